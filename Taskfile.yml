@@ -13,7 +13,7 @@ tasks:
     env: {CGO_ENABLED: "0"}
     cmds:
       - go build -o bin/clusterd ./clusterd
-      - go build -o bin/clusterctl ./cli
+      - go build -o bin/clusterctl ./cli/clusterctl
   generate:
     desc: Messages, events, errors and API tables from protocol/schemas
     cmds: [go generate ./protocol/...]

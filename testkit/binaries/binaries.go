@@ -33,7 +33,7 @@ func Build() (Paths, error) {
 		return Paths{}, fmt.Errorf("make directory for binaries: %w", err)
 	}
 	p := Paths{filepath.Join(dir, "clusterd"), filepath.Join(dir, "clusterctl")}
-	for out, pkg := range map[string]string{p.Clusterd: "./clusterd", p.Clusterctl: "./cli"} {
+	for out, pkg := range map[string]string{p.Clusterd: "./clusterd", p.Clusterctl: "./cli/clusterctl"} {
 		cmd := exec.Command("go", "build", "-o", out, pkg)
 		cmd.Dir = root
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")

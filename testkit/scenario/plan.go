@@ -66,7 +66,7 @@ var Plan = []Bullet{
 	{Part: Unit, Text: "Source-side Released=true marker semantics: stale Register rejected with MIRROR_SYNC_RELEASED_REQUIRES_FRESH_PROMOTION; fresh recovery Register clears the marker",
 		By: in("actors/core/registration", "TestAdmissionTable", "TestM2MirrorMarkerStays", "TestC1bStaleRecoveryDoesNotUndoTheSecondRelease", "TestK6BareRecoveryOfAPlainPeer")},
 	{Part: Unit, Text: "MirrorCommand source-compatibility probe: rejects --alter --sync / --add --sync when the source's Fetch version < 20 or mirror.sync.version is disabled; warns and proceeds when unreachable; succeeds when compatible",
-		By: and(in("cli", "TestTheProbeRefusesASourceThatCannotGate"), here("TestCLIWorkflow", "TestCLISourceCompatibilityProbeIncompatible", "TestCLISourceCompatibilityProbeUnreachable"))},
+		By: and(in("cli/internal/ctl", "TestTheProbeRefusesASourceThatCannotGate"), here("TestCLIWorkflow", "TestCLISourceCompatibilityProbeIncompatible", "TestCLISourceCompatibilityProbeUnreachable"))},
 	{Part: Unit, Text: "Source MirrorCoordinator Layer-2 validation: returns MIRROR_SYNC_VERSION_MISMATCH per-topic; destination keeps effective ASYNC and retries with RetryAttempt-driven backoff",
 		By: and(in("clusterd/daemon", "TestAFeatureThatIsOffIsNotShownAndAdmitsNoMirror"), in("actors/core/mirror", "TestRefusedPromotionBacksOff"), here("TestCLISourceCompatibilityProbeUnreachable"))},
 	{Part: Unit, Text: "Source partition leader propagation-race detection: MIRROR_REGISTRATION_PROPAGATING when it has not applied what the controller committed; INVALID_SYNC_REGISTRATION otherwise",

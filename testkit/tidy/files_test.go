@@ -114,6 +114,8 @@ func TestEveryPackageHasATest(t *testing.T) {
 var testedElsewhere = map[string]bool{
 	"actors/core":       true, // vocabulary only
 	"actors/core/rules": true, // compiled only with the switches on
+	"cli":               true, // calls cli/internal/ctl
+	"cli/clusterctl":    true, // calls cli/internal/ctl
 	"testkit":           true, // flags only
 	"testkit/binaries":  true, // every real-process test builds through it
 	"testkit/clients":   true, // is itself a test
