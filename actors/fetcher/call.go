@@ -40,7 +40,7 @@ func (f *Fetchers) Call(ctx context.Context, config map[string]string, req kmsg.
 	if old > 0 {
 		last = errors.New(last.Error()) // a broker that is down may know it
 	}
-	last = fmt.Errorf("no broker of the source answers: %w", last)
+	last = fmt.Errorf("no source broker is reachable: %w", last)
 	if !sent {
 		return nil, unsent{last}
 	}
@@ -80,7 +80,7 @@ func callAt(ctx context.Context, c Config, addr string, req kmsg.Request) (resp 
 		return nil, false, err
 	}
 	if newest := cn.newest(req.Key()); newest < req.GetVersion() {
-		return nil, false, unsupported{fmt.Errorf("the source does not know API key %d version %d: it can be mirrored ASYNC only", req.Key(), req.GetVersion())}
+		return nil, false, unsupported{fmt.Errorf("the source does not support API key %d version %d: only ASYNC mirroring is possible", req.Key(), req.GetVersion())}
 	}
 	resp, err = cn.roundTrip(ctx, req)
 	return resp, true, err

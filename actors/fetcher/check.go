@@ -51,7 +51,7 @@ func (f *fetcher) dueChecks(now time.Time) []question {
 		}
 		view, ok := f.mirror.home().View(id)
 		if !ok {
-			c.fail(now, perr.NotLeaderOrFollower, "no replica of this cluster leads the partition")
+			c.fail(now, perr.NotLeaderOrFollower, "the partition has no leader on this cluster")
 			c.until = now.Add(c.pause.next(localPace))
 			f.mirror.reports.failing(c, f.mono())
 			continue
@@ -85,7 +85,7 @@ func (f *fetcher) waitsForNewer(c *cursor, view partition.View, now time.Time) b
 	if !view.Mirroring || c.SourceEpoch >= view.Adopted || c.Accept || now.Sub(c.Since) >= lowerAfter || !lowerEpochMustLast {
 		return false
 	}
-	c.fail(now, perr.FencedLeaderEpoch, fmt.Sprintf("the source's metadata states leader epoch %d, and epoch %d was mirrored already: waiting %s for newer metadata",
+	c.fail(now, perr.FencedLeaderEpoch, fmt.Sprintf("the source's metadata has stale leader epoch %d (epoch %d is already mirrored): waiting %s for newer metadata",
 		c.SourceEpoch, view.Adopted, lowerAfter))
 	c.until = now.Add(c.pause.next(epochPace))
 	f.mirror.reports.failing(c, f.mono())
@@ -133,7 +133,7 @@ func (l *line) check(ctx context.Context, m *mirrorRun, addr string, list []ques
 const fetchByID = 13
 
 // unanswered is what a partition keeps that the source left out of an answer.
-const unanswered = "the source's answer leaves the partition out"
+const unanswered = "the partition is missing from the source's response"
 
 // askEnds sends OffsetForLeaderEpoch. A log without records has no epoch to ask for: the source knows
 // nothing we know, and there is nothing to cut.
@@ -183,7 +183,7 @@ func askEnds(ctx context.Context, conn *conn, m *mirrorRun, list []question, res
 				r.endEpoch, r.endOffset = core.NoEpoch, 0
 			}
 			if r.code == 0 && r.endEpoch > r.last {
-				r.code, r.text = perr.UnknownServerError, fmt.Sprintf("asked where epoch %d ends, the source answers for epoch %d", r.last, r.endEpoch)
+				r.code, r.text = perr.UnknownServerError, fmt.Sprintf("requested the end offset of epoch %d, but the source returned epoch %d", r.last, r.endEpoch)
 			}
 		}
 	}
@@ -234,7 +234,7 @@ func askStarts(ctx context.Context, conn *conn, m *mirrorRun, list []question, r
 			}
 			r.code, r.text, r.start = perr.Code(p.ErrorCode), "", core.Offset(p.Offset)
 			if r.code == 0 && r.start < 0 {
-				r.code, r.text = perr.UnknownServerError, fmt.Sprintf("the source states log start %d", r.start)
+				r.code, r.text = perr.UnknownServerError, fmt.Sprintf("the source reports log start offset %d", r.start)
 			}
 		}
 	}
@@ -326,7 +326,7 @@ func (r *check) compare(m *mirrorRun, theirs int64) {
 	}
 	ours, err := m.home().Tail(r.id, at)
 	if err != nil {
-		r.code, r.text = perr.KafkaStorageError, fmt.Sprintf("our own record %d cannot be read: %v", at, err)
+		r.code, r.text = perr.KafkaStorageError, fmt.Sprintf("cannot read the local record at offset %d: %v", at, err)
 		return
 	}
 	r.differs = ours != -1 && (ours < 0 || ours != theirs) // -1: our log has changed, and the answer is late
@@ -367,5 +367,5 @@ func (r check) cut() cut {
 }
 
 func tooOld(api string, max, needed int16) error {
-	return fmt.Errorf("source speaks %s up to version %d, a mirror needs %d", api, max, needed)
+	return fmt.Errorf("the source supports %s up to version %d, but mirroring requires version %d", api, max, needed)
 }

@@ -56,8 +56,8 @@ const (
 // that is written out is refused, because settings of mirrors are journaled.
 func ParseConfig(kv map[string]string, places *properties.Places) (Config, error) {
 	if name := properties.Literal(kv); name != "" {
-		return Config{}, fmt.Errorf("%s holds a secret, and the settings of a mirror are journaled: write ${file:PATH:KEY} or ${env:NAME} "+
-			"in its place, in sasl.jaas.config password=\"${file:PATH:KEY}\"; clusterd looks it up where --mirror-secrets allows it to", name)
+		return Config{}, fmt.Errorf("%s contains a secret, which would be stored in the journal: replace it with ${file:PATH:KEY} or "+
+			"${env:NAME} (in sasl.jaas.config: password=\"${file:PATH:KEY}\") and allow that location with clusterd --mirror-secrets", name)
 	}
 	security, err := properties.ReadSecurity(bare(kv), places)
 	if err != nil {
@@ -89,7 +89,7 @@ func ParseConfig(kv map[string]string, places *properties.Places) (Config, error
 		return Config{}, r.err
 	}
 	if c.FetchWait >= c.RequestTimeout {
-		return Config{}, fmt.Errorf("fetch.wait.max.ms=%d must be below request.timeout.ms=%d, else every idle fetch times out",
+		return Config{}, fmt.Errorf("fetch.wait.max.ms=%d must be below request.timeout.ms=%d, or every idle fetch times out",
 			c.FetchWait.Milliseconds(), c.RequestTimeout.Milliseconds())
 	}
 	return c, nil
@@ -115,7 +115,7 @@ func CheckConfig(kv map[string]string, places *properties.Places) error {
 	for _, name := range slices.Sorted(maps.Keys(kv)) {
 		present := strings.TrimPrefix(name, "mirror.")
 		if !slices.Contains(ofMirror, name) && !slices.Contains(ofFetching, present) && !properties.Follows(present) && !properties.OfNoConsequence(present) {
-			return fmt.Errorf("%.80q is no setting of a mirror that is followed here: leave it out; which topics are mirrored is said by --topics and --exclude", name)
+			return fmt.Errorf("unsupported mirror setting %.80q: remove it; to select topics, use --topics and --exclude", name)
 		}
 	}
 	return nil

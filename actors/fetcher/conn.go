@@ -60,7 +60,7 @@ func dial(ctx context.Context, c Config, addr string) (*conn, error) {
 	}
 	if err := cn.readVersions(ctx); err != nil {
 		cn.close()
-		return nil, fmt.Errorf("ask for versions: %w", cn.unanswered(err))
+		return nil, fmt.Errorf("ApiVersions request: %w", cn.unanswered(err))
 	}
 	if err := cn.authenticate(ctx); err != nil {
 		cn.close()
@@ -79,9 +79,9 @@ func (c *conn) authenticate(ctx context.Context) (err error) {
 func (c *conn) unanswered(err error) error {
 	switch err = properties.TLSError(c.addr, err); {
 	case errors.Is(err, errLength):
-		return fmt.Errorf("%w: it speaks TLS there, or not Kafka; security.protocol is %s", err, c.security.Protocol())
+		return fmt.Errorf("%w: the listener uses TLS or is not a Kafka listener; security.protocol is %s", err, c.security.Protocol())
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET):
-		return fmt.Errorf("the broker closed the connection (%w): it is stopping, or wants another security.protocol than %s", err, c.security.Protocol())
+		return fmt.Errorf("the broker closed the connection (%w): it is shutting down, or requires a security.protocol other than %s", err, c.security.Protocol())
 	default:
 		return err
 	}
@@ -149,7 +149,7 @@ func (c *conn) exchange(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 		return nil, cause(ctx, err)
 	}
 	if corr := int32(binary.BigEndian.Uint32(body)); corr != c.corr {
-		return nil, fmt.Errorf("answer carries correlation id %d, request had %d", corr, c.corr)
+		return nil, fmt.Errorf("response has correlation id %d, expected %d", corr, c.corr)
 	}
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())
@@ -158,10 +158,10 @@ func (c *conn) exchange(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 		r.SkipTags()
 	}
 	if err := r.Err(); err != nil {
-		return nil, fmt.Errorf("answer header: %w", err)
+		return nil, fmt.Errorf("response header: %w", err)
 	}
 	if err := resp.ReadFrom(r.Rest()); err != nil {
-		return nil, fmt.Errorf("answer to API key %d version %d: %w", req.Key(), req.GetVersion(), err)
+		return nil, fmt.Errorf("response to API key %d version %d: %w", req.Key(), req.GetVersion(), err)
 	}
 	return resp, nil
 }
@@ -176,7 +176,7 @@ func (c *conn) readFrame() ([]byte, error) {
 	}
 	size := int32(binary.BigEndian.Uint32(head[:]))
 	if size < 4 || size > c.limit {
-		return nil, fmt.Errorf("%w of %d bytes, allowed are 4 to %d", errLength, size, c.limit)
+		return nil, fmt.Errorf("%w of %d bytes, expected 4 to %d", errLength, size, c.limit)
 	}
 	body := make([]byte, 0, min(int(size), readStep))
 	for len(body) < int(size) {

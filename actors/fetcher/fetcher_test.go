@@ -163,7 +163,7 @@ func TestARefusedSyncFetchKeepsDataFlowing(t *testing.T) {
 			r.upTo(0, 2)
 			r.home.await(t, "the refusal is reported", func() bool {
 				return toldOf(r.home, func(c mirror.ReportFailure) bool {
-					return c.Code == code && c.Session == 1 && c.Asked > 0 && c.Text == "the source says: "+code.Message()
+					return c.Code == code && c.Session == 1 && c.Asked > 0 && c.Text == "the source returned: "+code.Message()
 				})
 			})
 			if code == perr.InvalidSyncRegistration {

@@ -121,7 +121,7 @@ func (m *mirrorRun) receive(msg any) (changed bool) {
 		m.raw = maps.Clone(msg.config)
 		c, err := ParseConfig(msg.config, m.all.options.Secrets)
 		if err != nil {
-			m.log.Error("mirror configuration cannot be used", "error", err)
+			m.log.Error("invalid mirror configuration", "error", err)
 			m.failAll(perr.InvalidConfig, err.Error())
 			return false
 		}
@@ -188,7 +188,7 @@ func (m *mirrorRun) readSource() {
 	now := time.Now()
 	if err != nil {
 		m.count.metadataFailures.Add(1)
-		m.log.Warn("no broker of the source answers", "bootstrap", m.config.Bootstrap, "error", err)
+		m.log.Warn("no source broker is reachable", "bootstrap", m.config.Bootstrap, "error", err)
 		code := perr.BrokerNotAvailable
 		if errors.As(err, new(*properties.Refused)) {
 			code = perr.SaslAuthenticationFailed

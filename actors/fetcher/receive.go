@@ -151,7 +151,7 @@ func (f *fetcher) corrupt(c *cursor, err error, now time.Time) {
 		f.mirror.reports.rejected(c, err.Error())
 		c.corrupt = 0
 	}
-	f.log.Warn("answer is not a continuation of our log and is dropped", "topic", c.Topic, "partition", c.ID.Index, "error", err)
+	f.log.Warn("discarding a fetch response that does not continue the local log", "topic", c.Topic, "partition", c.ID.Index, "error", err)
 	c.retryAlignment(now, pace{f.mirror.config.FetchBackoff, maxBackoff})
 }
 
@@ -252,7 +252,7 @@ func (f *fetcher) ask(c *cursor, build func(core.RequestID) partition.Command, n
 	id, attempt, box := c.ID, c.attempt, f.inbox
 	if !f.mirror.home().Ask(id, build, func(reply any) { box.put(answered{id, attempt, reply}) }) {
 		f.mirror.count.localStale.Add(1)
-		c.fail(now, perr.NotLeaderOrFollower, "no replica of this cluster leads the partition")
+		c.fail(now, perr.NotLeaderOrFollower, "the partition has no leader on this cluster")
 		f.mirror.reports.failing(c, f.mono())
 		c.retryAlignment(now, localPace)
 	}
@@ -268,7 +268,7 @@ func (f *fetcher) receiveAnswer(m answered, now time.Time) {
 	if !ok {
 		f.mirror.count.localStale.Add(1)
 		if died, is := m.reply.(shell.Failed); is {
-			c.fail(now, died.Code, "our own partition: "+died.Text)
+			c.fail(now, died.Code, "local partition: "+died.Text)
 			f.mirror.reports.failing(c, f.mono())
 		}
 		c.retryAlignment(now, localPace)
@@ -302,7 +302,7 @@ func (f *fetcher) receiveAnswer(m answered, now time.Time) {
 		c.retryAlignment(now, pace{f.mirror.config.FetchBackoff, maxBackoff})
 	case partition.MirrorRejected:
 		f.mirror.count.rejects.Add(1)
-		f.corrupt(c, fmt.Errorf("our partition refuses the batches: %s", a.Text), now)
+		f.corrupt(c, fmt.Errorf("the local partition rejected the batches: %s", a.Text), now)
 	default:
 		panic("fetcher: unknown mirror outcome")
 	}

@@ -137,7 +137,7 @@ func (r *reports) failed(id core.PartitionID, session core.MirrorSession, asked 
 // refused says that the source does not take the partition's sync fetches; its data flows on (C5).
 func (r *reports) refused(c *cursor, asked int64) {
 	r.health.failed(Failing{r.name, c.ID, c.refuse.code})
-	cmd := &mirror.ReportFailure{ID: c.ID, Session: c.Session, Asked: asked, Code: c.refuse.code, Text: "the source says: " + c.refuse.code.Message()}
+	cmd := &mirror.ReportFailure{ID: c.ID, Session: c.Session, Asked: asked, Code: c.refuse.code, Text: "the source returned: " + c.refuse.code.Message()}
 	r.note(c.ID, func(p *pendingReport) { p.failure = cmd })
 }
 
@@ -168,7 +168,7 @@ func (r *reports) adopted(c *cursor, before cut, a partition.MirrorAnswered) {
 	case a.BelowFloor && !before.clean:
 		r.reset(c, a.Text)
 	case a.LEO < before.hw:
-		r.reset(c, fmt.Sprintf("followed the source below its own HW %d: cut to %d", before.hw, a.LEO))
+		r.reset(c, fmt.Sprintf("truncated below the local high watermark %d to offset %d to follow the source", before.hw, a.LEO))
 	}
 }
 

@@ -169,7 +169,7 @@ func TestASourceThatWantsAnotherProtocolIsNamed(t *testing.T) {
 		_, err = Discover(ctx, c, func(string) bool { return true })
 		return fmt.Sprint(err)
 	}
-	if said := ask(map[string]string{"bootstrap.servers": r.peer.addr()}); !strings.Contains(said, "another security.protocol than PLAINTEXT") {
+	if said := ask(map[string]string{"bootstrap.servers": r.peer.addr()}); !strings.Contains(said, "a security.protocol other than PLAINTEXT") {
 		t.Errorf("a client without a login is told: %s", said)
 	}
 	alert, err := net.Listen("tcp", "127.0.0.1:0")
@@ -188,7 +188,7 @@ func TestASourceThatWantsAnotherProtocolIsNamed(t *testing.T) {
 			nc.Close()
 		}
 	}()
-	if said := ask(map[string]string{"bootstrap.servers": alert.Addr().String()}); !strings.Contains(said, "it speaks TLS there") {
+	if said := ask(map[string]string{"bootstrap.servers": alert.Addr().String()}); !strings.Contains(said, "the listener uses TLS") {
 		t.Errorf("a client without TLS is told: %s", said)
 	}
 }
@@ -197,7 +197,7 @@ func TestASourceThatWantsAnotherProtocolIsNamed(t *testing.T) {
 func TestSettingsOfAMirrorAreRefusedByName(t *testing.T) {
 	login := "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"dr\" password=\"" + secret + "\";"
 	for _, c := range []struct{ name, value, want string }{
-		{"sasl.jaas.config", login, "sasl.jaas.config holds a secret"},
+		{"sasl.jaas.config", login, "sasl.jaas.config contains a secret"},
 		{"mirror.sasl.password", secret, "mirror.sasl.password holds a secret"},
 		{"ssl.keystore.key", secret, "ssl.keystore.key holds a secret"},
 		{"sasl.jaas.config", strings.Replace(login, secret, "${env:P}", 1), "sasl.jaas.config does nothing under security.protocol=PLAINTEXT"},

@@ -70,14 +70,14 @@ func fits(b batch.Batch, next core.Offset, last, adopted core.LeaderEpoch) error
 	}
 	switch base, epoch := core.Offset(b.BaseOffset), core.LeaderEpoch(b.LeaderEpoch); {
 	case base < 0 || base != next && (last != core.NoEpoch || base > next || core.Offset(b.LastOffset()) < next):
-		return fmt.Errorf("batch begins at offset %d where our log ends at %d", base, next)
+		return fmt.Errorf("batch begins at offset %d, but the local log ends at %d", base, next)
 	case b.LastOffsetDelta < 0 || b.LastOffset() < b.BaseOffset:
-		return fmt.Errorf("batch at offset %d states last offset delta %d", base, b.LastOffsetDelta)
+		return fmt.Errorf("batch at offset %d has invalid last offset delta %d", base, b.LastOffsetDelta)
 	case epoch < last:
-		return fmt.Errorf("batch at offset %d is of leader epoch %d, older than epoch %d before it", base, epoch, last)
+		return fmt.Errorf("batch at offset %d has leader epoch %d, older than the preceding epoch %d", base, epoch, last)
 	case epoch > adopted:
 		// The answering leader is newer than the one we asked: it must be aligned with first.
-		return fmt.Errorf("batch at offset %d is of leader epoch %d, newer than the adopted epoch %d", base, epoch, adopted)
+		return fmt.Errorf("batch at offset %d has leader epoch %d, newer than the adopted epoch %d", base, epoch, adopted)
 	}
 	return nil
 }

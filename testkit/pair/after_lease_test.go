@@ -33,7 +33,7 @@ func TestAReleaseAfterTheLeaseOutlastsTheClaimOfASilentDestination(t *testing.T)
 	if !strings.Contains(out, "at most 3.3s") {
 		t.Errorf("release:\n%s", out)
 	}
-	if out := source.mustCLI(t, "--describe", "--sources"); !strings.Contains(out, "acks wait for it") {
+	if out := source.mustCLI(t, "--describe", "--sources"); !strings.Contains(out, "), acks wait ") {
 		t.Errorf("while it leaves:\n%s", out)
 	}
 	if a := source.produce(t, "orders", 0, acksAll(time.Second, "waits")); a.code != perr.MirrorSyncReplicationTimeout && time.Since(silent) < 3*time.Second {
@@ -68,7 +68,7 @@ func TestAPromiseLetsTheDestinationSayRPOZeroAndAReachableOneEndsTheWait(t *test
 		t.Errorf("preview:\n%s", out)
 	}
 	out := source.mustCLI(t, "--release-sync", "--hold", "--mirror", "dr", "--wait", "--timeout", "60s")
-	if !strings.Contains(out, "promised by lockstep.release.after.lease") || !strings.Contains(out, "do not wait for mirror dr any more") {
+	if !strings.Contains(out, "required by lockstep.release.after.lease") || !strings.Contains(out, "no longer wait for mirror dr") {
 		t.Errorf("release:\n%s", out)
 	}
 	source.mustProduce(t, "orders", 0, "without the destination")

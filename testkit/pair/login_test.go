@@ -108,7 +108,7 @@ func TestAMirrorLogsInWithTheRightsItNeeds(t *testing.T) {
 		}
 	}
 	out, code := define(mirrorPassword)
-	refused("a password that would be journaled", out, code, "sasl.jaas.config holds a secret", "${file:PATH:KEY}")
+	refused("a password that would be journaled", out, code, "sasl.jaas.config contains a secret", "${file:PATH:KEY}")
 	out, code = define("${env:HOME}")
 	refused("a place that the operator did not list", out, code, "--mirror-secrets env:HOME")
 	named := "${file:" + filepath.Join(secrets, "source.properties") + ":password}"
@@ -121,7 +121,7 @@ func TestAMirrorLogsInWithTheRightsItNeeds(t *testing.T) {
 	}
 
 	out, code = destination.cli(t, "--start", "--mirror", "dr", "--topics", "orders")
-	if code != 0 || !strings.Contains(out, "No topic of the source matches yet") {
+	if code != 0 || !strings.Contains(out, "No source topic matches yet") {
 		t.Errorf("a topic that may not be seen: exit %d\n%s", code, out)
 	}
 	source.grant(t, []string{"orders"}, kadm.OpRead)

@@ -241,7 +241,7 @@ func TestASourceOfAnOlderKafkaIsMirroredAsync(t *testing.T) {
 	ackedBy(t, source, "first")
 	destination.startSync(t, "dr", "orders")
 	now := destination.awaitTopic(t, "dr", "orders", "told why", func(now described) bool {
-		return now.ErrorMessage != nil && strings.Contains(*now.ErrorMessage, "ASYNC only")
+		return now.ErrorMessage != nil && strings.Contains(*now.ErrorMessage, "only ASYNC")
 	})
 	if now.EffectiveMirrorType == admin.Sync {
 		t.Errorf("claimed: %s", sight(now))

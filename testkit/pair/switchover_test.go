@@ -117,7 +117,7 @@ func TestASwitchoverThatCannotEndIsGivenUpAtTheSource(t *testing.T) {
 		}
 	}
 	startAsync()
-	if r := destination.take(t, destination.admin.SwitchTopics, "dr", "orders"); r.Err == nil || !strings.Contains(r.Err.Error(), "not SYNC") {
+	if r := destination.take(t, destination.admin.SwitchTopics, "dr", "orders"); r.Err == nil || !strings.Contains(r.Err.Error(), "requires SYNC") {
 		t.Errorf("a switchover of an ASYNC topic: %v", r.Err)
 	}
 	destination.alter(t, "dr", "orders", admin.Sync)

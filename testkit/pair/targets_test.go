@@ -44,7 +44,7 @@ func TestTheDestinationThatWasGatedIsNamedAsTarget(t *testing.T) {
 	targets("far is named, and neither has heard the source since its start")
 
 	out, code := clusterctl(t, "targets", "--bootstrap-server", near.Bootstrap()[0], "--bootstrap-server", near.Bootstrap()[0])
-	if code != 1 || !strings.Contains(out, "are one cluster, dc2") {
+	if code != 1 || !strings.Contains(out, "are the same cluster, dc2") {
 		t.Errorf("the same destination twice: exit code %d, %s", code, out)
 	}
 }

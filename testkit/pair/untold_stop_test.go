@@ -16,7 +16,7 @@ func TestAStopThatItsSourceDidNotHearSaysSo(t *testing.T) {
 	source, destination := mirroredPair(t, process.Spec{Cluster: "dc1", Brokers: 1}, process.Spec{Cluster: "dc2", Brokers: 1}, 1)
 	source.mustProduce(t, "orders", 0, "before")
 	source.Kill()
-	const remedy = "until --release-sync --mirror dr is run there"
+	const remedy = "until you run --release-sync --mirror dr on that cluster"
 	if out := destination.mustCLI(t, "--stop", "--mirror", "dr", "--topics", "orders", "--wait"); !strings.Contains(out, remedy) {
 		t.Errorf("the stop said %s", out)
 	}

@@ -29,7 +29,7 @@ func (s *State) decideCreate(now core.Now, c CreateMirror) (out outcome) {
 	answer := Answered{Ref: c.Ref}
 	switch {
 	case s.exists:
-		answer.Code, answer.Text = perr.ClusterMirrorAlreadyExists, fmt.Sprintf("mirror %q exists already, from cluster %s: choose another name, or go on with this one", s.name, s.source)
+		answer.Code, answer.Text = perr.ClusterMirrorAlreadyExists, fmt.Sprintf("mirror %q already exists with source cluster %s: use it, or choose another name", s.name, s.source)
 	case c.Config["bootstrap.servers"] == "" || c.SourceCluster == "":
 		answer.Code, answer.Text = perr.InvalidRequest, fmt.Sprintf("mirror %q needs bootstrap.servers and the id of the source cluster", c.Mirror)
 	default:
@@ -151,7 +151,8 @@ func (w *turn) alter(want Type) TopicResult {
 		result.Code, result.Text = perr.TopicNotInClusterMirror, fmt.Sprintf("topic %q was stopped: it is no longer mirrored", t.Name)
 		return result
 	case t.Pending == pendingSwitchover && want != t.wants():
-		result.Code, result.Text = perr.MirrorTopicBeingStopped, fmt.Sprintf("topic %q is being switched over: cluster %s hands it over or says why not within its lockstep.switchover.timeout.ms", t.Name, w.s.source)
+		result.Code, result.Text = perr.MirrorTopicBeingStopped, fmt.Sprintf("topic %q is being switched over: wait for cluster %s to "+
+			"complete or reject the switchover (at most its lockstep.switchover.timeout.ms)", t.Name, w.s.source)
 		return result
 	case want != t.wants():
 		w.happen(DesiredTypeChanged{Topic: t.Topic, Desired: int8(want)})
@@ -164,7 +165,7 @@ func (w *turn) alter(want Type) TopicResult {
 	if want == TypeSync && t.phase() != Sync {
 		result.Warning = fmt.Sprintf("topic %q becomes SYNC once its lag is zero", t.Name)
 		if w.minISR() == 1 && t.live[0].at != 0 {
-			result.Warning += "; min.insync.replicas is 1 here, so SYNC would rest on a single volume"
+			result.Warning += "; min.insync.replicas is 1 on this cluster, so SYNC would depend on a single volume"
 		}
 	}
 	return result
@@ -201,7 +202,8 @@ func (s *State) decideRecover(now core.Now, c RecoverTopics) (out outcome) {
 				break
 			}
 			result.Code = perr.InvalidClusterMirrorState
-			result.Text = fmt.Sprintf("topic %q diverged from its source; recovery would cut records: --stop keeps this copy and makes it writable, --recover --accept-source takes the source's and moves what is cut to quarantine", t.Name)
+			result.Text = fmt.Sprintf("topic %q diverged from its source and recovery would truncate records: --stop keeps this copy and "+
+				"makes it writable; --recover --accept-source follows the source and moves the truncated records to quarantine", t.Name)
 		default:
 			result.Code, result.Text = perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q is %s: only a FAILED, ORPHANED or DIVERGED topic needs to be recovered", t.Name, t.phase())
 		}

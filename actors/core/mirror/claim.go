@@ -18,7 +18,7 @@ func (s *State) decideEvidence(now core.Now, t *topic, c ReportEvidence) outcome
 	if c.Epoch != t.Epoch && ownRegistrationOnly {
 		if c.Epoch > t.Epoch && newestEvidenceGoverns {
 			w := s.turn(now, t)
-			w.demote(reasonOther, 0, fmt.Sprintf("the source gates under registration %d, ours is %d", c.Epoch, t.Epoch))
+			w.demote(reasonOther, 0, fmt.Sprintf("registration epoch mismatch: the source has %d, this cluster has %d", c.Epoch, t.Epoch))
 			return w.out
 		}
 		return outcome{}

@@ -75,7 +75,8 @@ func (s *State) classOf(t *topic) Class {
 }
 
 // unsyncedText is what an operator reads where proof is asked for and a page cache stands between.
-const unsyncedText = "one of both clusters runs with durability=os, so what it has is not on disk, and lockstep.sync.min.class=proven: start it with --durability fsync, or set the mirror or the topic to reported"
+const unsyncedText = "lockstep.sync.min.class=proven requires fsync, but one of the clusters runs with durability=os: start it with " +
+	"--durability fsync, or set the class of the mirror or topic to reported"
 
 // restsOnAnswers: what is claimed, or will be, follows from answered sync fetches.
 func (t *topic) restsOnAnswers() bool {
@@ -94,7 +95,8 @@ func (c Class) claims() string {
 }
 
 // belowMinClassText is what an operator reads where a class is missing.
-const belowMinClassText = "the source speaks only the KIP, so what it acknowledges cannot be proven to be here, and lockstep.sync.min.class=proven: upgrade the source, or set the mirror or the topic to reported"
+const belowMinClassText = "lockstep.sync.min.class=proven, but the source supports only the draft KIP, which cannot prove replication: " +
+	"upgrade the source, or set the class of the mirror or topic to reported"
 
 // provenOnly: the topic's own setting decides, else the mirror's.
 func (s *State) provenOnly(t *topic) bool {

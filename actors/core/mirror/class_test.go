@@ -243,7 +243,7 @@ func TestMinClassProven(t *testing.T) { // R14
 	d.tick(tickNs)
 	d.phase(Registering)
 	send := last[SendUnregister](t, d.admit(0))
-	if send.Stop || !strings.Contains(d.describe().ErrorMessage, "speaks only the KIP") {
+	if send.Stop || !strings.Contains(d.describe().ErrorMessage, "supports only the draft KIP") {
 		t.Fatalf("sent %+v, described as %+v", send, d.describe())
 	}
 	d.phase(CatchingUp)

@@ -179,7 +179,7 @@ func (w *turn) finish() bool {
 	case claims && t.wants() == TypeAsync:
 		w.demote(reasonOperator, 0, "")
 	case p == Sync && !t.allArmed():
-		w.demote(reasonReset, 0, "the data here was reset")
+		w.demote(reasonReset, 0, "the destination's data was reset")
 	case p == Registering && t.Pending == pendingNone:
 		w.issue(pendingRegister)
 	case !claims && p != Stopped && t.Standing && t.Pending == pendingNone:

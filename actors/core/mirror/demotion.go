@@ -148,7 +148,8 @@ func (s *State) decideBroken(now core.Now, t *topic, partition int32, diverged b
 }
 
 // orphanedRemedy lists the ways out: this copy, the same topic if the source has it again, or the one that has its name.
-const orphanedRemedy = "; the copy here is kept: --stop makes it writable, --recover follows the source if it has the topic again, and to follow another topic of that name --stop this one, delete it here and --start it"
+const orphanedRemedy = "; the local copy is kept: --stop makes it writable; --recover resumes mirroring if the source topic is " +
+	"restored; to mirror a new topic of the same name, --stop this one, delete it and --start again"
 
 // decideGone keeps the copy of a topic that its source deleted. Nothing is attached in its place by itself: a topic made
 // again under the name is another one (F34).

@@ -58,7 +58,7 @@ func (s *State) describeTopic(t *topic, now core.Now) TopicDescription {
 	return d
 }
 
-const divergedRemedy = "; --stop makes the copy here writable, --recover --accept-source takes the source's and moves what is cut to quarantine"
+const divergedRemedy = "; --stop makes the local copy writable; --recover --accept-source follows the source and moves the truncated records to quarantine"
 
 // state is the one word or sentence an operator reads first. SYNC always comes with T, and not at all while a
 // partition is not gated or the claim is older than the lease (C4, I44).
@@ -135,7 +135,7 @@ func (s *State) describePartition(t *topic, i int, now core.Now) PartitionDescri
 	if p.Fenced {
 		d.DestinationOffset = p.End
 		if p.StopAt != core.Unknown && p.End != p.StopAt {
-			d.ErrorMessage = fmt.Sprintf("ends at %d here, and the source ended at %d", p.End, p.StopAt)
+			d.ErrorMessage = fmt.Sprintf("the local log end offset is %d, but the source ended at %d", p.End, p.StopAt)
 		}
 	}
 	if p.Text != "" {

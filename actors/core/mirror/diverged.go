@@ -12,7 +12,7 @@ import (
 func (w *turn) accept(fresh core.Incarnation) (warning string) {
 	w.happen(SourceAccepted{Topic: w.t.Topic, Session: w.t.Session + 1, Incarnation: fresh})
 	w.withdraw()
-	return fmt.Sprintf("partitions %v of topic %q follow cluster %s again; what is cut here is kept in quarantine (clusterctl journal quarantine)", w.t.accepting(), w.t.Name, w.s.source)
+	return fmt.Sprintf("partitions %v of topic %q follow cluster %s again; truncated records are kept in quarantine (clusterctl journal quarantine)", w.t.accepting(), w.t.Name, w.s.source)
 }
 
 // decideProgress ends the acceptance of a partition that stands under its source's history: the next cut is judged by

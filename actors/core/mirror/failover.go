@@ -14,10 +14,10 @@ func (w *turn) failover() TopicResult {
 	result := TopicResult{Topic: t.Topic, Name: t.Name}
 	switch p := t.phase(); {
 	case p == Stopping:
-		result.Code, result.Text = perr.MirrorTopicBeingStopped, fmt.Sprintf("topic %q is being stopped already (%s)", t.Name, t.step())
+		result.Code, result.Text = perr.MirrorTopicBeingStopped, fmt.Sprintf("topic %q is already being stopped (%s)", t.Name, t.step())
 		return result
 	case p == Stopped:
-		result.Warning = fmt.Sprintf("topic %q was stopped before and is writable", t.Name)
+		result.Warning = fmt.Sprintf("topic %q is already stopped and writable", t.Name)
 		return result
 	}
 	if w.inContact() && warnAliveSource {
@@ -40,9 +40,9 @@ func (w *turn) failover() TopicResult {
 func (w *turn) aliveSource() string {
 	lost, instead := "with acks=0 or 1 may be lost", "--switchover loses nothing"
 	if w.t.phase() != Sync {
-		lost, instead = "and this copy has not read is lost", "once the topic is SYNC --switchover loses nothing"
+		lost, instead = "that are not yet mirrored are lost", "once the topic is SYNC --switchover loses nothing"
 	}
-	return fmt.Sprintf("cluster %s was reachable a moment ago: what it acknowledged %s, and its producers are refused only once it has heard of this; %s", w.s.source, lost, instead)
+	return fmt.Sprintf("cluster %s was reachable a moment ago: records it acknowledged %s, and it accepts writes until it learns of the failover; %s", w.s.source, lost, instead)
 }
 
 // heard takes the old source's answer. Either way it is one, and nobody is asked again: a source that does not obey has
@@ -54,7 +54,7 @@ func (w *turn) heard(c SupersedeAnswered) {
 	case c.Code != perr.None && !isAnswer(c.Code):
 		// asked again when it is due
 	default:
-		w.happen(FailoverHeard{Topic: w.t.Topic, Text: fmt.Sprintf("cluster %s does not stop taking writes: %s (%s)", w.s.source, c.Text, c.Code)})
+		w.happen(FailoverHeard{Topic: w.t.Topic, Text: fmt.Sprintf("cluster %s refused to stop accepting writes: %s (%s)", w.s.source, c.Text, c.Code)})
 	}
 }
 

@@ -26,7 +26,7 @@ func TestAFailoverFromALivingSourceWarnsOfSwitchover(t *testing.T) {
 // What a source that lives acknowledged without a gate is lost whatever its acks were, and a switchover would be refused.
 func TestAFailoverOfATopicThatIsNotSyncPromisesNoSwitchover(t *testing.T) {
 	got := registering(t).leave(VerbFailover)
-	if strings.Contains(got.Warning, "acks=0 or 1") || !strings.Contains(got.Warning, "this copy has not read is lost") || !strings.Contains(got.Warning, "once the topic is SYNC") {
+	if strings.Contains(got.Warning, "acks=0 or 1") || !strings.Contains(got.Warning, "not yet mirrored are lost") || !strings.Contains(got.Warning, "once the topic is SYNC") {
 		t.Fatalf("answered %+v", got)
 	}
 }

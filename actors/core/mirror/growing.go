@@ -51,7 +51,7 @@ func (s *State) decideGrown(now core.Now, c LocalTopicGrown) (out outcome) {
 		return out // asked again: the stop goes on
 	}
 	if c.Code != perr.None {
-		w.happen(TopicFailed{Topic: t.Topic, Text: fmt.Sprintf("topic %q cannot get %d partitions here: %s (%s)", t.Name, c.Count, c.Text, c.Code)})
+		w.happen(TopicFailed{Topic: t.Topic, Text: fmt.Sprintf("topic %q cannot be expanded to %d partitions on this cluster: %s (%s)", t.Name, c.Count, c.Text, c.Code)})
 		w.withdraw()
 		return w.out
 	}

@@ -137,12 +137,12 @@ func (w *turn) promoted() bool {
 func (w *turn) refused(c RegisterAnswered) {
 	t := w.t
 	ev := RegisterRefused{Topic: t.Topic, Code: int16(c.Code), RetryAttempt: t.RetryAttempt + 1}
-	ev.Text = fmt.Sprintf("the source refused to gate: %s (%s)", c.Text, c.Code)
+	ev.Text = fmt.Sprintf("the source rejected the sync registration: %s (%s)", c.Text, c.Code)
 	if c.Code == perr.MirrorSyncReleasedRequiresFreshPromotion {
 		ev.Release = c.Number
 		ev.Text = "released by the source, recovering"
 		if c.Held {
-			ev.Text = "released by the source and held there: its operator must run --release-sync --unhold"
+			ev.Text = "released and held by the source: run --release-sync --unhold on the source to resume SYNC"
 		}
 	}
 	w.happen(ev)

@@ -40,19 +40,20 @@ func (s *State) refuseStart(st StartTopic) (perr.Code, string) {
 	src, local := st.Source, st.Local
 	if t := s.topics[src.ID]; t != nil {
 		if t.phase() == Stopped {
-			return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q was stopped and is writable here; what was written since would be lost: delete the topic here to mirror it again from the start", t.Name)
+			return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q was stopped and is writable, so mirroring it again would discard "+
+				"local writes: delete the topic on this cluster first", t.Name)
 		}
-		return perr.MirrorTopicNotStopped, fmt.Sprintf("topic %q is mirrored already (%s): nothing to start; --alter changes its type", t.Name, t.phase())
+		return perr.MirrorTopicNotStopped, fmt.Sprintf("topic %q is already mirrored (%s): use --alter to change its type", t.Name, t.phase())
 	}
 	switch {
 	case src.Partitions <= 0:
 		return perr.UnknownTopicOrPartition, fmt.Sprintf("the source has no topic %q", src.Name)
 	case local.Exists && local.ID != src.ID:
-		return perr.InconsistentTopicId, fmt.Sprintf("topic %q has id %s here and %s at the source: delete the local one, after a --stop if a mirror fills it", src.Name, local.ID, src.ID)
+		return perr.InconsistentTopicId, fmt.Sprintf("topic %q has id %s on this cluster and %s on the source: delete the local topic (--stop it first if it is mirrored)", src.Name, local.ID, src.ID)
 	case local.Exists && local.Mirror != "" && local.Mirror != s.name && local.State != image.MirrorStopped:
 		return perr.TopicAlreadyInClusterMirror, fmt.Sprintf("topic %q belongs to mirror %q: stop it there first", src.Name, local.Mirror)
 	case local.Exists && local.Records > 0:
-		return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q holds %d records here that did not come from the source, and would be cut: delete it here first", src.Name, local.Records)
+		return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q holds %d records that did not come from the source and would be truncated: delete the local topic first", src.Name, local.Records)
 	}
 	return perr.None, ""
 }
@@ -71,7 +72,7 @@ func (s *State) decideMade(now core.Now, c LocalTopicAnswered) outcome {
 	}
 	w := s.turn(now, t)
 	if c.Code != perr.None {
-		w.happen(TopicFailed{Topic: t.Topic, Text: fmt.Sprintf("topic %q cannot be made here: %s (%s)", t.Name, c.Text, c.Code)})
+		w.happen(TopicFailed{Topic: t.Topic, Text: fmt.Sprintf("topic %q cannot be created on this cluster: %s (%s)", t.Name, c.Text, c.Code)})
 		return w.out
 	}
 	w.happen(LocalTopicMade{Topic: t.Topic})

@@ -51,10 +51,10 @@ func (w *turn) stop() TopicResult {
 	result := TopicResult{Topic: t.Topic, Name: t.Name}
 	switch p := t.phase(); {
 	case p == Stopping:
-		result.Code, result.Text = perr.MirrorTopicBeingStopped, fmt.Sprintf("topic %q is being stopped already (%s)", t.Name, t.step())
+		result.Code, result.Text = perr.MirrorTopicBeingStopped, fmt.Sprintf("topic %q is already being stopped (%s)", t.Name, t.step())
 		return result
 	case p == Stopped:
-		result.Warning = fmt.Sprintf("topic %q was stopped before and is writable", t.Name)
+		result.Warning = fmt.Sprintf("topic %q is already stopped and writable", t.Name)
 		return result
 	case !stopFromAnywhere && (p == Failed || p == Diverged):
 		result.Code, result.Text = perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q is %s", t.Name, p)
@@ -62,7 +62,7 @@ func (w *turn) stop() TopicResult {
 	}
 	alive := w.inContact()
 	if alive && warnAliveSource {
-		result.Warning = fmt.Sprintf("cluster %s answered a moment ago: if it lives, it goes on acknowledging writes to %q without this mirror: move the producers now", w.s.source, t.Name)
+		result.Warning = fmt.Sprintf("cluster %s was reachable a moment ago and may still acknowledge writes to %q without this mirror: move the producers now", w.s.source, t.Name)
 	}
 	tell := t.Standing && (alive || !skipWithoutContact)
 	untold := t.Standing && !tell
@@ -112,7 +112,8 @@ func (w *turn) ungated(c UnregisterAnswered) {
 // untold opens the copy of a source that may not have heard. Nobody will tell it later, so its producers wait for a mirror
 // that is no more, and only its own operators can end that.
 func (w *turn) untold() {
-	w.happen(StopDrained{Topic: w.t.Topic, Text: fmt.Sprintf("cluster %s did not answer the stop: where it lives or comes back, its producers may wait for this mirror until --release-sync --mirror %s is run there", w.s.source, w.s.name)})
+	w.happen(StopDrained{Topic: w.t.Topic, Text: fmt.Sprintf("cluster %s did not respond to the stop request: its producers may block on "+
+		"this mirror until you run --release-sync --mirror %s on that cluster", w.s.source, w.s.name)})
 	w.fence()
 }
 
@@ -155,7 +156,7 @@ func (w *turn) drained() (text string, done bool) {
 		if waited <= w.s.leaseNs() && w.now.Mono-w.t.stepSince <= drainMostNs {
 			return "", false
 		}
-		text = fmt.Sprintf("partition %d may have opened below offset %d, where the source ended at un-gating: it stopped serving", i, p.StopAt)
+		text = fmt.Sprintf("partition %d may be missing records below offset %d, the source's log end offset when the mirror unregistered: the source stopped serving fetches", i, p.StopAt)
 	}
 	return text, true
 }

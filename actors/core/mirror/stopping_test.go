@@ -57,7 +57,7 @@ func TestStopRunsInOrder(t *testing.T) {
 		d.progress(p, 10, 10)
 	}
 	warning := d.stop().Warning
-	if !strings.Contains(warning, "goes on acknowledging") {
+	if !strings.Contains(warning, "may still acknowledge") {
 		t.Fatalf("warning %q", warning)
 	}
 	if got := d.describe(); got.Effective != TypeAsync || got.Phase != Stopping {
@@ -191,7 +191,7 @@ func TestDrainGivesUpWithTheSource(t *testing.T) {
 	}
 	d.tick(3e9)
 	d.local(100)
-	if got := d.describe(); got.Phase != Stopped || !strings.Contains(got.ErrorMessage, "offset 20, where the source ended") {
+	if got := d.describe(); got.Phase != Stopped || !strings.Contains(got.ErrorMessage, "offset 20, the source's log end offset") {
 		t.Fatalf("%+v", got)
 	}
 }

@@ -22,20 +22,21 @@ func (w *turn) switchover() TopicResult {
 	}
 	switch p := t.phase(); {
 	case p == Stopped:
-		result.Warning = fmt.Sprintf("topic %q was stopped before and is writable", t.Name)
+		result.Warning = fmt.Sprintf("topic %q is already stopped and writable", t.Name)
 		return result
 	case p == Stopping:
-		return refuse(perr.MirrorTopicBeingStopped, "topic %q is being stopped already (%s)", t.Name, t.step())
+		return refuse(perr.MirrorTopicBeingStopped, "topic %q is already being stopped (%s)", t.Name, t.step())
 	case t.Pending == pendingSwitchover:
-		return refuse(perr.MirrorTopicBeingStopped, "topic %q is being switched over already: cluster %s hands it over or says why not", t.Name, w.s.source)
+		return refuse(perr.MirrorTopicBeingStopped, "topic %q is already being switched over: wait for cluster %s to complete or reject the switchover", t.Name, w.s.source)
 	case p != Sync && switchoverOnlyFromSync:
-		return refuse(perr.InvalidClusterMirrorState, "topic %q is not SYNC but %s, and nothing else can be switched over without loss: --alter --sync first, or --failover if cluster %s is lost", t.Name, p, w.s.source)
+		return refuse(perr.InvalidClusterMirrorState, "topic %q is %s, but a switchover requires SYNC: run --alter --sync first, or --failover if cluster %s is lost", t.Name, p, w.s.source)
 	case switchoverOnlyConfirmed && w.s.unconfirmed(t, w.now):
-		return refuse(perr.InvalidClusterMirrorState, "cluster %s does not answer, and a switchover of topic %q needs it: use --failover if it is lost", w.s.source, t.Name)
+		return refuse(perr.InvalidClusterMirrorState, "cluster %s is unreachable, so topic %q cannot be switched over: use --failover if the cluster is lost", w.s.source, t.Name)
 	case switchoverOnlyConfirmed && w.s.partial(t, w.now):
-		return refuse(perr.InvalidClusterMirrorState, "topic %q is not gated on all partitions now: --describe names them; wait, or use --failover if cluster %s is lost", t.Name, w.s.source)
+		return refuse(perr.InvalidClusterMirrorState, "topic %q is not gated on all partitions (see --describe): wait, or use --failover if cluster %s is lost", t.Name, w.s.source)
 	case t.Epoch == 0:
-		return refuse(perr.UnsupportedVersion, "cluster %s cannot hand topic %q over: it does not number its registrations", w.s.source, t.Name)
+		return refuse(perr.UnsupportedVersion, "cluster %s does not support switchover of topic %q (it has no registration epochs): stop "+
+			"the producers, wait for zero lag, then use --stop", w.s.source, t.Name)
 	}
 	w.issue(pendingSwitchover)
 	return result
@@ -63,7 +64,7 @@ func (w *turn) switched(c SupersedeAnswered) {
 	case c.Outcome == Superseded:
 		w.committed(c)
 	case c.Newest != 0:
-		w.endSwitchover("this journal is older than what the source knows: " + c.Text)
+		w.endSwitchover("this cluster's journal is older than its registration on the source: " + c.Text)
 		if restoredStartsAfresh {
 			w.happen(GenerationOvertaken{Topic: t.Topic, Newest: c.Newest, Incarnation: c.Fresh})
 			w.demote(reasonReset, 0, "the journal was restored")
@@ -76,7 +77,7 @@ func (w *turn) switched(c SupersedeAnswered) {
 	case c.Code != perr.None:
 		w.endSwitchover(fmt.Sprintf("switchover refused by cluster %s: %s (%s)", w.s.source, c.Text, c.Code))
 	default:
-		w.endSwitchover(fmt.Sprintf("switchover ended, cluster %s takes the writes as before: %s", w.s.source, c.Text))
+		w.endSwitchover(fmt.Sprintf("switchover aborted, cluster %s still accepts writes: %s", w.s.source, c.Text))
 	}
 }
 

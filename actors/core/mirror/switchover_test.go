@@ -112,7 +112,7 @@ func TestWhatMayBeSwitchedOver(t *testing.T) {
 		text string
 	}{
 		{"SYNC", synced, perr.None, ""},
-		{"ASYNC", func(t *testing.T) *site { return started(t, TypeAsync) }, perr.InvalidClusterMirrorState, "not SYNC"},
+		{"ASYNC", func(t *testing.T) *site { return started(t, TypeAsync) }, perr.InvalidClusterMirrorState, "requires SYNC"},
 		{"ARMING", func(t *testing.T) *site { d := registering(t); d.admit(1); return d }, perr.InvalidClusterMirrorState, "--failover"},
 		{"SYNC, unconfirmed", func(t *testing.T) *site { d := synced(t); d.tick(11e9); return d }, perr.InvalidClusterMirrorState, "use --failover"},
 		{"SYNC, just started", func(t *testing.T) *site { d := synced(t); d.restart(); return d }, perr.InvalidClusterMirrorState, "use --failover"},

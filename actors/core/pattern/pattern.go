@@ -16,14 +16,14 @@ const MaxSteps = 2048
 // for whoever sent it.
 func Compile(text string) (*regexp.Regexp, error) {
 	if boundPatterns && len(text) > MaxSteps {
-		return nil, fmt.Errorf("the pattern has %d bytes, at most %d are taken: name the topics, or use several patterns", len(text), MaxSteps)
+		return nil, fmt.Errorf("the pattern is %d bytes long, the limit is %d: list the topics, or use several patterns", len(text), MaxSteps)
 	}
 	tree, err := syntax.Parse(text, syntax.Perl) // alone: a parenthesis must not close ours
 	if err != nil {
 		return nil, err
 	}
 	if n := steps(tree); boundPatterns && n > MaxSteps {
-		return nil, fmt.Errorf("the pattern has more than %d steps with its repetitions written out: repeat fewer times", MaxSteps)
+		return nil, fmt.Errorf("the pattern expands to more than %d steps: use smaller repetition counts", MaxSteps)
 	}
 	return regexp.Compile(`\A(?:` + text + `)\z`)
 }

@@ -62,7 +62,7 @@ func (s *State) wrongTopic(id core.TopicID, name string, source Source) (perr.Co
 	case !topicIDDecides:
 		return perr.None, ""
 	case !source.Known || s.dropped[id]:
-		return perr.UnknownTopicId, fmt.Sprintf("cluster %s has no topic with id %s (named %q): mirror the topic that has the name now, or remove it from the mirror", s.cluster, id, name)
+		return perr.UnknownTopicId, fmt.Sprintf("cluster %s has no topic with id %s (named %q): mirror the current topic of that name, or remove it from the mirror", s.cluster, id, name)
 	case name != "" && name != source.Name:
 		return perr.InconsistentTopicId, fmt.Sprintf("topic id %s is called %q in cluster %s, not %q", id, source.Name, s.cluster, name)
 	}
@@ -76,12 +76,13 @@ func (e entry) superseded(g core.Generation, content CommandRecord) (core.Genera
 	switch {
 	case !refuseOlderCommands:
 	case g == 0 && e.numbered && numberedStaysNumbered:
-		return e.generation, fmt.Sprintf("superseded: this mirror numbers its commands, the newest is %d; send a generation, or release the mirror here first", e.generation)
+		return e.generation, fmt.Sprintf("superseded: the request has no generation, but this mirror is at generation %d; send a "+
+			"generation, or release the mirror on the source first", e.generation)
 	case g == 0:
 	case g < e.generation:
 		return e.generation, fmt.Sprintf("superseded: generation %d is older than %d", g, e.generation)
 	case g == e.generation && content != e.content:
-		return e.generation, fmt.Sprintf("superseded: generation %d was used for another command; continue above it with a new data incarnation", g)
+		return e.generation, fmt.Sprintf("superseded: generation %d was used for another request; use a higher generation and a new data incarnation", g)
 	}
 	return 0, ""
 }
@@ -104,38 +105,42 @@ func (c RegisterTopic) plain() bool { return c.Generation == 0 }
 // refuse says why a Register that stands is not admitted.
 func (s *State) refuse(k LedgerKey, c RegisterTopic) (code perr.Code, text string, number core.ReleaseNumber) {
 	if !c.CanGate {
-		return perr.MirrorSyncVersionMismatch, fmt.Sprintf("cluster %s does not gate acknowledgements: start it with mirror.version=1 and mirror.sync.version=1", s.cluster), 0
+		return perr.MirrorSyncVersionMismatch, fmt.Sprintf("synchronous mirroring is disabled on cluster %s: start it with mirror.version=1 and mirror.sync.version=1", s.cluster), 0
 	}
 	if owner, held := s.owner(c.Key.Mirror); refuseSecondCluster && held && owner != c.Key {
 		return perr.MirrorNameInUse, fmt.Sprintf("mirror name %q belongs to cluster %s: choose another name, or release the old mirror with --forget on cluster %s", c.Key.Mirror, owner.Cluster, s.cluster), 0
 	}
 	if c.Source.ProvenOnly && c.plain() && refuseBelowMinClass {
-		return perr.MirrorSyncVersionMismatch, fmt.Sprintf("topic %q has lockstep.sync.min.class=proven and mirror %q speaks only the KIP, so what it has cannot be proven: upgrade it, or set the topic to reported", c.Source.Name, c.Key.Mirror), 0
+		return perr.MirrorSyncVersionMismatch, fmt.Sprintf("topic %q has lockstep.sync.min.class=proven, but mirror %q supports only the "+
+			"draft KIP, which cannot prove replication: upgrade the destination, or set the topic's class to reported", c.Source.Name, c.Key.Mirror), 0
 	}
 	if c.Source.ProvenOnly && (c.Unsynced || c.Source.Unsynced) && refuseUnsynced {
 		who := c.Key.Cluster
 		if c.Source.Unsynced {
 			who = s.cluster
 		}
-		return perr.MirrorSyncVersionMismatch, fmt.Sprintf("topic %q has lockstep.sync.min.class=proven and cluster %s runs with durability=os, so what it has is not on disk: start it with --durability fsync, or set the topic to reported", c.Source.Name, who), 0
+		return perr.MirrorSyncVersionMismatch, fmt.Sprintf("topic %q has lockstep.sync.min.class=proven, which requires fsync, but cluster "+
+			"%s runs with durability=os: start it with --durability fsync, or set the topic's class to reported", c.Source.Name, who), 0
 	}
 	if refuseMirroredTopic && c.Source.Mirrored {
-		return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q follows a mirror in cluster %s itself, so its acknowledgements cannot be gated there: register with the cluster that takes its writes", c.Source.Name, s.cluster), 0
+		return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q is itself a mirror topic in cluster %s and cannot be a SYNC source: "+
+			"mirror it from the cluster that accepts its writes", c.Source.Name, s.cluster), 0
 	}
 	if refuseCycle && (c.Key.Cluster == s.cluster || slices.Contains(c.Path, s.cluster)) {
-		return perr.InvalidClusterMirrorState, fmt.Sprintf("cluster %s would wait for itself: it gates behind cluster %s already", s.cluster, c.Key.Cluster), 0
+		return perr.InvalidClusterMirrorState, fmt.Sprintf("mirroring cycle: cluster %s is already a synchronous destination of cluster %s and would wait for itself", s.cluster, c.Key.Cluster), 0
 	}
 	if r := s.successions[k.Topic]; r.standing() == Superseded && !(s.entries[k].registered && r.by() != c.Key) && refuseAfterSuccession {
-		return perr.InvalidClusterMirrorState, fmt.Sprintf("cluster %s has taken over topic %q (era %d) and cluster %s takes no more writes of it: register there", r.Cluster, c.Source.Name, r.Next, s.cluster), 0
+		return perr.InvalidClusterMirrorState, fmt.Sprintf("cluster %s has taken over topic %q (era %d) and cluster %s no longer accepts "+
+			"writes to it: mirror from the new source", r.Cluster, c.Source.Name, r.Next, s.cluster), 0
 	}
 	n := s.released(k)
 	if n != 0 && s.held(k) {
-		return perr.MirrorSyncReleasedRequiresFreshPromotion, fmt.Sprintf("released (release %d) and held here by an operator: run --release-sync --unhold --mirror %s on cluster %s", n, c.Key.Mirror, s.cluster), n
+		return perr.MirrorSyncReleasedRequiresFreshPromotion, fmt.Sprintf("released (release %d) and held by an operator: run --release-sync --unhold --mirror %s on cluster %s", n, c.Key.Mirror, s.cluster), n
 	}
 	if n == 0 || s.answersRelease(k, n, c) {
 		return perr.None, "", 0
 	}
-	return perr.MirrorSyncReleasedRequiresFreshPromotion, fmt.Sprintf("released here by an operator (release %d): catch up, then register again echoing it", n), n
+	return perr.MirrorSyncReleasedRequiresFreshPromotion, fmt.Sprintf("released by an operator (release %d): catch up, then register again with that release number", n), n
 }
 
 // answersRelease decides whether a Register may clear the markers that cover its topic. A flag alone, or an

@@ -28,7 +28,7 @@ func TestAdmissionTable(t *testing.T) {
 		{"feature off", nil, func(c *RegisterTopic) { c.CanGate = false }, perr.MirrorSyncVersionMismatch, "mirror.sync.version=1", 0},
 		{"unknown topic id (C10, F34)", nil, func(c *RegisterTopic) { c.Source = Source{} }, perr.UnknownTopicId, "no topic with id", 0},
 		{"id and name do not match (C10, F34)", nil, func(c *RegisterTopic) { c.Name = "b" }, perr.InconsistentTopicId, `called "a"`, 0},
-		{"topic follows a mirror itself (C11)", nil, func(c *RegisterTopic) { c.Source.Mirrored = true }, perr.InvalidClusterMirrorState, "takes its writes", 0},
+		{"topic follows a mirror itself (C11)", nil, func(c *RegisterTopic) { c.Source.Mirrored = true }, perr.InvalidClusterMirrorState, "accepts its writes", 0},
 		{"the path closes a cycle (C11)", nil, func(c *RegisterTopic) { c.Path = []core.ClusterID{"dst", "src"} }, perr.InvalidClusterMirrorState, "wait for itself", 0},
 		{"second cluster with the name (C10, F33)", func(l *ledger) { l.register(register(1, 0)) }, func(c *RegisterTopic) { c.Key.Cluster = "other" }, perr.MirrorNameInUse, "belongs to cluster dst", 1},
 	} {

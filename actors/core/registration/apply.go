@@ -26,7 +26,7 @@ func apply(s *State, ev Event) {
 		delete(s.leaveBy, k)
 		e.number(ev.Generation, ev.Content)
 		s.entries[k] = s.markersAfter(k, e, ev.Content)
-		s.endFence(ev.Topic, k.Mirror, "the mirror unregistered meanwhile")
+		s.endFence(ev.Topic, k.Mirror, "the mirror unregistered during the switchover")
 	case MirrorReleased:
 		s.release(ev)
 	case ReleaseEnded:
@@ -153,7 +153,7 @@ func (s *State) release(ev MirrorReleased) {
 			e.hold = ev.Number
 		}
 		s.entries[k] = e
-		s.endFence(topic, at, fmt.Sprintf("an operator released the mirror meanwhile (release %d)", ev.Number))
+		s.endFence(topic, at, fmt.Sprintf("an operator released the mirror during the switchover (release %d)", ev.Number))
 	}
 }
 

@@ -21,7 +21,7 @@ func (s *State) decideSupersede(now core.Now, c SupersedeTopic) (out outcome) {
 		return reply(out, answer)
 	}
 	if !c.Era.Plausible() {
-		answer.Code, answer.Text = perr.InvalidRequest, fmt.Sprintf("era %d of topic %q cannot be one: the message is damaged or forged", c.Era, c.Name)
+		answer.Code, answer.Text = perr.InvalidRequest, fmt.Sprintf("invalid era %d for topic %q: the request is corrupt or forged", c.Era, c.Name)
 		return reply(out, answer)
 	}
 	if r := s.successions[c.Topic]; r.is(Superseded, c.Key) && (c.Mode == ModeSwitchover || c.Era <= r.Next) {
@@ -84,11 +84,11 @@ func (s *State) refuseSwitchover(k LedgerKey, c SupersedeTopic) (perr.Code, stri
 	r := s.successions[c.Topic]
 	switch {
 	case c.Source.Mirrored:
-		return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q follows a mirror in cluster %s itself: switch over from the cluster that takes its writes", c.Source.Name, s.cluster)
+		return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q is itself a mirror topic in cluster %s: switch over from the cluster that accepts its writes", c.Source.Name, s.cluster)
 	case r.standing() == Superseded:
 		return perr.InvalidClusterMirrorState, fmt.Sprintf("cluster %s has taken over topic %q (era %d): switch over from there", r.Cluster, c.Source.Name, r.Next)
 	case r.standing() == Fenced && r.by() != c.Key:
-		return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q is being moved to cluster %s: wait for the end of that", c.Source.Name, r.Cluster)
+		return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q is being moved to cluster %s: wait for that switchover to finish", c.Source.Name, r.Cluster)
 	case !s.entries[k].registered && onlyRegisteredTakesOver:
 		return perr.InvalidSyncRegistration, s.notRegistered(k, c.Source.Name)
 	}
@@ -117,13 +117,13 @@ func (s *State) decideClaim(c SupersedeTopic, answer SupersedeAnswered) (out out
 	// A mirror that leaves has not been told that its claim is over, and nothing was acknowledged without it yet (C4).
 	case !s.entries[k].gating() && onlyRegisteredTakesOver:
 		answer.Code = perr.InvalidSyncRegistration
-		answer.Text = s.notRegistered(k, c.Source.Name) + ": it goes on taking writes"
+		answer.Text = s.notRegistered(k, c.Source.Name) + ": it continues to accept writes"
 	case c.Source.Mirrored:
 		answer.Code = perr.InvalidClusterMirrorState
-		answer.Text = fmt.Sprintf("topic %q follows a mirror in cluster %s itself", c.Source.Name, s.cluster)
+		answer.Text = fmt.Sprintf("topic %q is itself a mirror topic in cluster %s", c.Source.Name, s.cluster)
 	case c.Era <= newest && onlyHigherEraObeyed:
 		answer.Code, answer.Era = perr.InvalidClusterMirrorState, newest
-		answer.Text = fmt.Sprintf("era %d of topic %q is not above %d, which cluster %s knows of", c.Era, c.Source.Name, newest, s.cluster)
+		answer.Text = fmt.Sprintf("stale era %d for topic %q: it must be above %d, the latest era in cluster %s", c.Era, c.Source.Name, newest, s.cluster)
 		if r.standing() == Superseded {
 			answer.Text += fmt.Sprintf(": cluster %s has taken it over", r.Cluster)
 		}

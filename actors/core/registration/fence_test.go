@@ -61,7 +61,7 @@ func TestASwitchoverIsCommittedWhenEveryPartitionIsThere(t *testing.T) {
 	if len(l.early) != 0 || position[Publish](effects) > position[SupersedeAnswered](effects) {
 		t.Fatalf("effects %+v", effects)
 	}
-	if f := l.fence(); f.Code != perr.NotLeaderOrFollower || !strings.Contains(f.Text, "connect there") {
+	if f := l.fence(); f.Code != perr.NotLeaderOrFollower || !strings.Contains(f.Text, "connect to that cluster") {
 		t.Fatalf("fence %+v", f)
 	}
 	l.restart()
@@ -258,7 +258,7 @@ func TestWhoMayNotSwitchOver(t *testing.T) {
 			l.do(move)
 		}, nil, perr.InvalidClusterMirrorState, "moved to cluster third"},
 		{"unknown topic", func(l *ledger) { l.register(register(1, 0)) }, func(c *SupersedeTopic) { c.Source = Source{} }, perr.UnknownTopicId, ""},
-		{"follows a mirror", func(l *ledger) { l.register(register(1, 0)) }, func(c *SupersedeTopic) { c.Source.Mirrored = true }, perr.InvalidClusterMirrorState, "takes its writes"},
+		{"follows a mirror", func(l *ledger) { l.register(register(1, 0)) }, func(c *SupersedeTopic) { c.Source.Mirrored = true }, perr.InvalidClusterMirrorState, "accepts its writes"},
 		{"older than what was sent since", func(l *ledger) { l.register(register(7, 0)) }, nil, perr.InvalidSyncRegistration, "superseded"},
 		{"without a number", func(l *ledger) { l.register(register(1, 0)) }, func(c *SupersedeTopic) { c.Generation = 0 }, perr.InvalidSyncRegistration, ""},
 	} {

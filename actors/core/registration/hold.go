@@ -69,7 +69,7 @@ func (s *State) decideLift(c LiftHold) (out outcome) {
 	m, whole := s.mirrors[at], len(c.Topics) == 0
 	if whole && len(lifted) == 0 && m.hold <= m.lifted {
 		answer.Code = perr.InvalidRequest
-		answer.Text = fmt.Sprintf("nothing of mirror %q is held in cluster %s (%d topics registered or released)", at.Mirror, s.cluster, len(found))
+		answer.Text = fmt.Sprintf("mirror %q has no held topics in cluster %s (%d topics registered or released)", at.Mirror, s.cluster, len(found))
 		return reply(out, answer)
 	}
 	if c.DryRun || !whole && len(lifted) == 0 {

@@ -31,7 +31,7 @@ func (s *State) decideUnregister(now core.Now, c UnregisterTopic) (out outcome) 
 	if r := s.successions[c.Topic]; r.is(Superseded, c.Key) && supersededKeepsGates {
 		// The mirror has opened: an Unregister that it sent before would acknowledge what it does not have (I46).
 		answer.Code = perr.InvalidClusterMirrorState
-		answer.Text = fmt.Sprintf("cluster %s has taken over topic %q (era %d): what waits here is not acknowledged any more", r.Cluster, c.Source.Name, r.Next)
+		answer.Text = fmt.Sprintf("cluster %s has taken over topic %q (era %d): pending writes will not be acknowledged", r.Cluster, c.Source.Name, r.Next)
 		out.Events = s.numbered(k, c.Source.Name, c.Generation, content, answer.Code)
 		return reply(out, answer)
 	}
@@ -112,7 +112,7 @@ func (s *State) decideRelease(now core.Now, c ReleaseMirror) (out outcome) {
 	whole := len(c.Topics) == 0
 	if c.Forget && !whole {
 		answer.Code = perr.InvalidRequest
-		answer.Text = fmt.Sprintf("--forget gives up the name of mirror %q and needs a release of all its topics: leave out --topics", c.Mirror)
+		answer.Text = fmt.Sprintf("--forget frees the name of mirror %q and releases all its topics: remove --topics", c.Mirror)
 		return reply(out, answer)
 	}
 	var released []core.TopicID
@@ -163,7 +163,7 @@ func (s *State) toRelease(at core.MirrorKey, c ReleaseMirror) (rows []ReleasedTo
 			refused = append(refused, k.Topic)
 			rows = append(rows, ReleasedTopic{
 				Topic: k.Topic, Name: s.entries[k].name, Gated: true, Code: perr.InvalidClusterMirrorState,
-				Text: fmt.Sprintf("cluster %s has taken over topic %q (era %d): releasing it would let two clusters take its writes; --force does so", at.Cluster, s.entries[k].name, r.Next),
+				Text: fmt.Sprintf("cluster %s has taken over topic %q (era %d): releasing it would let two clusters accept writes; use --force to release it anyway", at.Cluster, s.entries[k].name, r.Next),
 			})
 			continue
 		}

@@ -56,12 +56,12 @@ func (r SuccessionRecord) refusal(topic core.TopicID) image.Fence {
 	case r.standing() == TakesWrites:
 		return image.Fence{}
 	case r.standing() == Fenced:
-		f.Text = fmt.Sprintf("topic %q is being moved to cluster %s (era %d): ask again", name, r.Cluster, r.Next)
+		f.Text = fmt.Sprintf("topic %q is being moved to cluster %s (era %d): retry", name, r.Cluster, r.Next)
 	case r.Planned:
-		f.Text = fmt.Sprintf("topic %q was moved to cluster %s (era %d): connect there", name, r.Cluster, r.Next)
+		f.Text = fmt.Sprintf("topic %q was moved to cluster %s (era %d): connect to that cluster", name, r.Cluster, r.Next)
 	default:
 		f.Code = perr.ReadOnlyTopic
-		f.Text = fmt.Sprintf("cluster %s has taken over topic %q (era %d) by a failover: write there", r.Cluster, name, r.Next)
+		f.Text = fmt.Sprintf("cluster %s has taken over topic %q (era %d) by a failover: produce to that cluster", r.Cluster, name, r.Next)
 	}
 	return f
 }

@@ -87,9 +87,9 @@ func undecided(a, b Candidate) string {
 		if a.reach() != core.Unknown {
 			c = b
 		}
-		return string(c.Cluster) + " has no leader for it: what it holds is not known"
+		return string(c.Cluster) + " has no leader for the partition, so its log end offset is unknown"
 	}
-	return string(a.Cluster) + " follows a newer leader of the source, of which it does not know whether it waited for it, and holds less than " + string(b.Cluster)
+	return string(a.Cluster) + " follows a newer source leader that may not have waited for it, and has fewer records than " + string(b.Cluster)
 }
 
 // compare says which of two candidates is better: positive for a. why is empty if that cannot be told.

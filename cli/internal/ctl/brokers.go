@@ -13,8 +13,8 @@ import (
 
 type brokersCommand struct {
 	List  brokersList  `cmd:"" default:"withargs" help:"Show every logical broker and whether it is live."`
-	Stop  brokersStop  `cmd:"" help:"Stop one logical broker: it leaves every ISR, its leaderships move. Its data directory stays in use; to change that, stop clusterd."`
-	Start brokersStart `cmd:"" help:"Start a stopped broker: it truncates and rejoins. A volume that was lost or refused is opened and checked again."`
+	Stop  brokersStop  `cmd:"" help:"Stop a logical broker. It leaves every ISR and its partitions elect new leaders. Its data directory stays open until clusterd stops."`
+	Start brokersStart `cmd:"" help:"Start a stopped broker. It truncates its logs to match the leaders and rejoins. A failed or rejected data directory is reopened and checked."`
 }
 
 type httpAddress struct {
@@ -23,7 +23,7 @@ type httpAddress struct {
 
 type brokersList struct {
 	httpAddress
-	JSON bool `name:"json" help:"As JSON."`
+	JSON bool `name:"json" help:"Print JSON."`
 }
 
 type brokersStop struct {
@@ -49,7 +49,7 @@ func (c *brokersList) Run(w io.Writer) error {
 	}
 	var rows []brokerRow
 	if err := json.Unmarshal(body, &rows); err != nil {
-		return fmt.Errorf("answer of %s is not a broker list: %w", c.HTTP, err)
+		return fmt.Errorf("the response from %s is not a broker list: %w", c.HTTP, err)
 	}
 	if c.JSON {
 		return printJSON(w, rows)
@@ -94,12 +94,12 @@ func (a httpAddress) call(method, path string) ([]byte, error) {
 	}
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return nil, fmt.Errorf("no clusterd answers at --http %s, its --http-listen: %w; is it running there?", a.HTTP, err)
+		return nil, fmt.Errorf("cannot reach clusterd at --http %s: %w; check that it is running with this --http-listen address", a.HTTP, err)
 	}
 	defer res.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(res.Body, 1<<20))
 	if err != nil {
-		return nil, fmt.Errorf("read answer of %s: %w", a.HTTP, err)
+		return nil, fmt.Errorf("read response from %s: %w", a.HTTP, err)
 	}
 	if res.StatusCode >= 300 {
 		return nil, fmt.Errorf("%s %s: %s: %s", method, path, res.Status, strings.TrimSpace(string(body)))

@@ -236,7 +236,7 @@ func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Clien
 				names = append(names, name+" ("+shown[name]+")")
 			}
 			sort.Strings(names)
-			return fmt.Errorf("%w after %s: %s\n%s", errUnwanted, c.Timeout, strings.Join(names, ", "), next)
+			return fmt.Errorf("%w: timed out after %s: %s\n%s", errUnwanted, c.Timeout, strings.Join(names, ", "), next)
 		}
 		select {
 		case <-time.After(200 * time.Millisecond):
@@ -247,7 +247,7 @@ func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Clien
 }
 
 // goesOn ends a --wait that ran out of time.
-const goesOn = "it goes on by itself; --describe shows what it waits for"
+const goesOn = "the operation continues in the background; --describe shows what it is waiting for"
 
 // settled is where --wait ends. PARTIAL and UNCONFIRMED topics are of type SYNC, and their zero RPO is not confirmed. A
 // DEMOTING topic is of type ASYNC, and producers at the source may still wait for it.

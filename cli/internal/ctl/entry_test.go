@@ -29,7 +29,7 @@ func TestWrongFlagsEndWithOne(t *testing.T) {
 		"no command":              {[]string{"clusterctl"}, []string{"mirrors", "brokers", "journal"}},
 		"an unknown command":      {[]string{"clusterctl", "destroy"}, []string{"destroy"}},
 		"no server":               {[]string{"clusterctl", "mirrors", "--list"}, []string{"--bootstrap-server"}},
-		"no action":               {kip, []string{"what to do is missing", "--create", "--describe"}},
+		"no action":               {kip, []string{"no action given", "--create", "--describe"}},
 		"two actions":             {append(kip, "--list", "--describe"), []string{"--describe and --list", "exactly one"}},
 		"a mirror without name":   {append(kip, "--create"), []string{"--create needs --mirror", "--create needs --mirror-config"}},
 		"a start without topics":  {append(kip, "--start", "--mirror", "m"), []string{"--start needs --topics"}},

@@ -70,9 +70,9 @@ func (c *journalDump) topicID() (string, error) {
 	}
 	sort.Strings(names)
 	if len(names) == 0 {
-		return "", fmt.Errorf("no topic %s in these journals: they know none; give the --data-dir of another broker too", c.Topic)
+		return "", fmt.Errorf("no topic %s in these journals, which contain no topics: add the --data-dir of another broker", c.Topic)
 	}
-	return "", fmt.Errorf("no topic %s in these journals; they know: %s", c.Topic, strings.Join(names, ", "))
+	return "", fmt.Errorf("no topic %s in these journals; known topics: %s", c.Topic, strings.Join(names, ", "))
 }
 
 func learnSnapshot(payload []byte, learn func(core.TopicID, string, int)) error {
@@ -160,7 +160,7 @@ func (c *journalDump) explain(w io.Writer, topic string) error {
 		printExplanation(w, out)
 	}
 	if out.Entry == nil {
-		return fmt.Errorf("the record is %w: %s", errUnwanted, unproven(out))
+		return fmt.Errorf("record %w: %s", errUnwanted, unproven(out))
 	}
 	return nil
 }
@@ -189,13 +189,13 @@ func (c *journalDump) consider(e audit.Entry, out *explanation) error {
 // unproven says where the proof may be.
 func unproven(e explanation) string {
 	if len(e.Holders) == 0 && len(e.Deletions) > 0 {
-		return "its log begins above it, and nothing here proves that it was acknowledged before it was deleted; give the --data-dir of every broker"
+		return "the offset is below the log start offset, and these journals do not prove that it was acknowledged before deletion; pass the --data-dir of every broker"
 	}
 	if len(e.Holders) == 0 {
-		return "nothing here proves that it exists; look at the partition and offset, and give the --data-dir of every broker"
+		return "it was not found in these journals; check the partition and offset, and pass the --data-dir of every broker"
 	}
-	return "the replicas above hold it, and nothing here proves that it was acknowledged; give the --data-dir of every broker. " +
-		"If this cluster mirrors the topic, the entry that released the ack is in the journals of the source"
+	return "the replicas above hold it, but these journals do not prove that it was acknowledged; pass the --data-dir of every broker. " +
+		"For a mirror topic, the acknowledgement is recorded in the journals of the source"
 }
 
 func verdict(e explanation) string {
@@ -207,9 +207,9 @@ func verdict(e explanation) string {
 	}
 	switch {
 	case e.Entry == nil && len(e.Compacted) > 0 && len(e.Holders)+len(e.Deletions) == 0:
-		return "COMPACTED: a newer record of its key took its place, it was a tombstone whose time was over, or it was aborted; no ledger entry here covers it"
+		return "COMPACTED: the record was replaced by a newer one with the same key, was an expired tombstone, or was aborted; no ledger entry covers it"
 	case e.Entry == nil && gone != "":
-		return "DELETED: the log begins above it, and no ledger entry here covers it"
+		return "DELETED: the offset is below the log start offset, and no ledger entry covers it"
 	case e.Entry == nil && len(e.Holders) == 0:
 		return "UNKNOWN: no replica here holds the record and no ledger entry covers it"
 	case e.Entry == nil:

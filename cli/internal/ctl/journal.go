@@ -18,10 +18,10 @@ import (
 )
 
 type journalCommand struct {
-	Dump       journalDump       `cmd:"" help:"Show entries. Safe on a live or copied directory. With --topic --partition --offset: who had the record, and what released its ack."`
-	Verify     journalVerify     `cmd:"" help:"Check every CRC, the hash chain, pins and witnesses. Safe on a live or copied directory. Exit code 2 when something is wrong."`
-	Rebuild    journalRebuild    `cmd:"" help:"Make the index of a stopped volume again from its commit log."`
-	Quarantine journalQuarantine `cmd:"" help:"List what truncations cut out of mirrored logs, and check it. Exit code 2 when a file is not what was cut."`
+	Dump       journalDump       `cmd:"" help:"Print journal entries. With --topic, --partition and --offset, show which replicas hold a record and why it was acknowledged. Safe on a live or copied directory."`
+	Verify     journalVerify     `cmd:"" help:"Check journal integrity (CRCs, hash chain, pins and witnesses). Safe on a live or copied directory. Exits with code 2 if a check fails."`
+	Rebuild    journalRebuild    `cmd:"" help:"Rebuild the index of a data directory from its commit log. Stop clusterd first."`
+	Quarantine journalQuarantine `cmd:"" help:"List and verify the records truncated from mirror topics. Exits with code 2 if a quarantine file fails verification."`
 	Forget     journalForget     `cmd:"" name:"forget-volume" help:"Drop a lost volume from the control quorum of a stopped cluster."`
 }
 
@@ -31,7 +31,7 @@ type dataDirs struct {
 
 type journalVerify struct {
 	dataDirs
-	JSON bool `name:"json" help:"As JSON."`
+	JSON bool `name:"json" help:"Print JSON."`
 }
 
 // verifyRow is one volume as JSON.
@@ -81,7 +81,7 @@ func (c *journalVerify) Run(w io.Writer) error {
 		}
 	}
 	if err == nil && !report.OK() {
-		err = fmt.Errorf("journal is %w: see the problems listed", errUnwanted)
+		err = fmt.Errorf("journal %w: see the problems listed", errUnwanted)
 	}
 	return err
 }
@@ -101,7 +101,7 @@ func (c *journalRebuild) Run(w io.Writer) error {
 
 type journalForget struct {
 	dataDirs
-	Broker []int32 `required:"" help:"Broker id of the lost volume; --data-dir names the ones that are left."`
+	Broker []int32 `required:"" help:"Broker id of the lost volume. Pass the remaining volumes with --data-dir."`
 }
 
 // Run opens the remaining volumes as the daemon would, which a running one refuses, and writes the
@@ -139,17 +139,17 @@ func (c *journalForget) Run(w io.Writer) error {
 		err = errors.Join(err, v.Close())
 	}
 	if err == nil {
-		fmt.Fprintf(w, "Broker %v is no longer a member of the control quorum; %d volumes are\n", c.Broker, len(volumes))
+		fmt.Fprintf(w, "Broker %v is no longer a member of the control quorum; %d volumes remain\n", c.Broker, len(volumes))
 	}
 	return err
 }
 
 type journalDump struct {
 	dataDirs
-	Stream    string `help:"Only streams that begin with this, as in ledger/ or control/mirror/."`
+	Stream    string `help:"Only streams with this prefix, such as ledger/ or control/mirror/."`
 	Topic     string `help:"Only this topic, by name or id."`
 	Partition int32  `default:"-1" help:"Only this partition."`
-	Offset    int64  `default:"-1" help:"With --topic and --partition: this record, and what released its ack."`
+	Offset    int64  `default:"-1" help:"With --topic and --partition: show this record and why it was acknowledged."`
 	JSON      bool   `name:"json" help:"One JSON object per line."`
 }
 
@@ -158,7 +158,7 @@ func (c *journalDump) Run(w io.Writer) error {
 	err := c.dump(w)
 	var damage *log.Damage
 	if errors.As(err, &damage) {
-		err = fmt.Errorf("journal is %w: %w", errUnwanted, err)
+		err = fmt.Errorf("journal %w: %w", errUnwanted, err)
 	}
 	return err
 }

@@ -91,11 +91,11 @@ func TestVerifySaysWhatItFoundByItsExitCode(t *testing.T) {
 	}
 	damage(t, dir)
 	got = call("clusterctl", "journal", "verify", "--data-dir", dir)
-	if got.code != exitUnwanted || !strings.Contains(got.out, "PROBLEM") || !strings.Contains(got.out, ".seg") || !strings.Contains(got.err, "not as wanted") {
+	if got.code != exitUnwanted || !strings.Contains(got.out, "PROBLEM") || !strings.Contains(got.out, ".seg") || !strings.Contains(got.err, "check failed") {
 		t.Errorf("verify of a damaged journal: %+v", got)
 	}
 	got = call("clusterctl", "journal", "dump", "--data-dir", dir)
-	if got.code != exitUnwanted || !strings.Contains(got.err, ".seg") || !strings.Contains(got.err, "not as wanted") {
+	if got.code != exitUnwanted || !strings.Contains(got.err, ".seg") || !strings.Contains(got.err, "check failed") {
 		t.Errorf("dump of a damaged journal: %+v", got)
 	}
 }
@@ -117,7 +117,7 @@ func TestDumpOfOneOffset(t *testing.T) {
 		t.Errorf("as JSON: %+v, %v", e, err)
 	}
 	for offset, want := range map[string]string{"3": "UNKNOWN: no durable ledger entry covers the record", "9": "UNKNOWN: no replica here holds the record"} {
-		if got := of(offset); got.code != exitUnwanted || !strings.Contains(got.out, want) || !strings.Contains(got.err, "not as wanted") || !strings.Contains(got.err, "--data-dir of every broker") {
+		if got := of(offset); got.code != exitUnwanted || !strings.Contains(got.out, want) || !strings.Contains(got.err, "check failed") || !strings.Contains(got.err, "--data-dir of every broker") {
 			t.Errorf("offset %s: %+v", offset, got)
 		}
 	}
@@ -161,7 +161,7 @@ func TestDumpOfADeletedOffset(t *testing.T) {
 	if err := v.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for offset, want := range map[string]string{"2": "DELETED since", "4": "DELETED: the log begins above it"} {
+	for offset, want := range map[string]string{"2": "DELETED since", "4": "DELETED: the offset is below the log start offset"} {
 		if got := of(offset); !strings.Contains(got.out, want) || !strings.Contains(got.out, "begins at 5") || (got.code == 0) != (offset == "2") {
 			t.Errorf("offset %s: %+v", offset, got)
 		}

@@ -15,39 +15,39 @@ import (
 
 // mirrorsCommand has the flags of the KIP's tool: one action, and what goes with it.
 type mirrorsCommand struct {
-	BootstrapServer string `name:"bootstrap-server" required:"" help:"Kafka listeners of the cluster to ask, host:port[,host:port]: the destination, except for --release-sync."`
+	BootstrapServer string `name:"bootstrap-server" required:"" help:"Cluster to connect to, as host:port[,host:port]. Use the destination, or the source for --release-sync and --describe --sources."`
 	CommandConfig   string `name:"command-config" type:"existingfile" help:"Client properties for this tool."`
 
-	Create      bool `help:"Define a mirror from --mirror-config."`
+	Create      bool `help:"Create a mirror from --mirror-config."`
 	Start       bool `aliases:"add" help:"Mirror the source's topics that match --topics (also: --add)."`
-	Stop        bool `aliases:"remove" help:"Stop mirroring; topics become writable. Needs no reachable source (also: --remove)."`
-	Switchover  bool `help:"Planned move: the source hands the topics' writes over and this cluster takes them. Loses nothing; topics must be SYNC."`
-	Failover    bool `help:"Disaster: take the topics' writes over from a source that is lost. It is told if it comes back, and stops then."`
+	Stop        bool `aliases:"remove" help:"Stop mirroring and make the topics writable, even if the source is unreachable (also: --remove)."`
+	Switchover  bool `help:"Planned switchover: move writes from the source to this cluster without data loss. Topics must be SYNC."`
+	Failover    bool `help:"Disaster failover: make the topics writable on this cluster. If the source returns, it is notified and stops accepting writes."`
 	Alter       bool `help:"Set the desired type of topics with --sync or --async."`
-	Describe    bool `help:"Show every partition: offsets, lag, state, and what is promised."`
+	Describe    bool `help:"Show the offsets, lag, state and guarantee of each partition."`
 	List        bool `help:"Show the mirrors of this cluster."`
-	Recover     bool `help:"Mirror FAILED and ORPHANED topics again; DIVERGED ones with --accept-source."`
-	ReleaseSync bool `name:"release-sync" help:"On the SOURCE: stop waiting for an unreachable destination. Breaks zero RPO until it has recovered."`
+	Recover     bool `help:"Resume mirroring of FAILED and ORPHANED topics. DIVERGED topics also need --accept-source."`
+	ReleaseSync bool `name:"release-sync" help:"On the SOURCE: stop waiting for an unreachable destination. Suspends zero RPO until the destination recovers."`
 
 	Mirror       string        `help:"Name of the mirror."`
-	MirrorConfig string        `name:"mirror-config" type:"existingfile" help:"Properties of the mirror; bootstrap.servers of the source is required. Secrets are named in them: ${file:PATH:KEY} or ${env:NAME} of the cluster's machine."`
-	SourceConfig string        `name:"source-config" type:"existingfile" help:"With --sync: client properties to ask the source whether it can gate, where it wants TLS."`
+	MirrorConfig string        `name:"mirror-config" type:"existingfile" help:"Mirror properties file; must set the source's bootstrap.servers. Write secrets as ${file:PATH:KEY} or ${env:NAME}, resolved on the destination host."`
+	SourceConfig string        `name:"source-config" type:"existingfile" help:"With --sync: client properties for checking that a TLS source supports synchronous mirroring."`
 	Topics       []string      `aliases:"topic" help:"Names or regular expressions, comma separated; each must match a whole name."`
-	Exclude      []string      `help:"With --start: names or regular expressions that win over --topics."`
+	Exclude      []string      `help:"With --start: names or regular expressions to exclude from --topics."`
 	Sync         bool          `xor:"type" help:"With --start and --alter: promote to synchronous as soon as lag is zero."`
-	Async        bool          `xor:"type" help:"With --alter: back to asynchronous at once."`
-	DryRun       bool          `name:"dry-run" help:"With --release-sync: say what would be released."`
-	AcceptSource bool          `name:"accept-source" help:"With --recover: a DIVERGED topic takes its source's history; what is cut here moves to quarantine. (--stop keeps this copy instead.)"`
-	Hold         bool          `xor:"hold" help:"With --release-sync: refuse the destination's return to SYNC until --unhold."`
-	Unhold       bool          `xor:"hold" help:"With --release-sync: release nothing, and let the destination return."`
-	Forget       bool          `help:"With --release-sync, without --topics: the mirror's name becomes free for another cluster."`
-	AfterLease   bool          `name:"after-lease" help:"With --release-sync: producers wait until the destination has heard of it or its claim lease is over, so that it never shows SYNC for what it lacks."`
-	Force        bool          `help:"With --release-sync: also topics that the mirror has taken over (two clusters take their writes then), and no wait where lockstep.release.after.lease promised one."`
-	Preview      bool          `help:"With --switchover, --failover and --stop: show per partition what would be kept, and do nothing."`
-	Sources      bool          `help:"With --describe: only this cluster's own topics that mirrors of others gate or have taken over."`
-	Wait         bool          `help:"With --start, --alter, --stop, --switchover, --failover and --release-sync: until it is so, or --timeout."`
-	Timeout      time.Duration `default:"60s" help:"With --wait: exit code 2 after this long."`
-	JSON         bool          `name:"json" help:"As JSON, instead of text; errors stay text."`
+	Async        bool          `xor:"type" help:"With --alter: switch to asynchronous mirroring immediately."`
+	DryRun       bool          `name:"dry-run" help:"With --release-sync: show what would be released."`
+	AcceptSource bool          `name:"accept-source" help:"With --recover: truncate a DIVERGED topic to match its source and quarantine the removed records. To keep the local copy, use --stop instead."`
+	Hold         bool          `xor:"hold" help:"With --release-sync: prevent the destination from returning to SYNC until --unhold."`
+	Unhold       bool          `xor:"hold" help:"With --release-sync: remove a hold so that the destination can return to SYNC. Releases nothing."`
+	Forget       bool          `help:"With --release-sync, without --topics: free the mirror name for use by another cluster."`
+	AfterLease   bool          `name:"after-lease" help:"With --release-sync: block producers until the destination confirms the release or its claim lease expires, so that it never reports SYNC while missing records."`
+	Force        bool          `help:"With --release-sync: also release topics that the destination has taken over (both clusters then accept writes), and skip the wait for lockstep.release.after.lease."`
+	Preview      bool          `help:"With --switchover, --failover and --stop: show what each partition would keep, without making changes."`
+	Sources      bool          `help:"With --describe: show only source topics that other clusters mirror synchronously or have taken over."`
+	Wait         bool          `help:"With --start, --alter, --stop, --switchover, --failover and --release-sync: wait for completion, up to --timeout."`
+	Timeout      time.Duration `default:"60s" help:"With --wait: exit with code 2 after this long."`
+	JSON         bool          `name:"json" help:"Print JSON. Errors are still printed as text."`
 	Failed       bool          `help:"With --describe: only partitions that are failing."`
 }
 
@@ -95,20 +95,20 @@ func (c *mirrorsCommand) action() (action, error) {
 	const actions = "--create, --start (--add), --stop (--remove), --switchover, --failover, --alter, --describe, --list, --recover, --release-sync"
 	switch len(names) {
 	case 0:
-		return nil, fmt.Errorf("what to do is missing: name one of %s", actions)
+		return nil, fmt.Errorf("no action given: specify one of %s", actions)
 	case 1:
 	default:
-		return nil, fmt.Errorf("%s were given together: name exactly one of %s", strings.Join(names, " and "), actions)
+		return nil, fmt.Errorf("%s cannot be combined: specify exactly one of %s", strings.Join(names, " and "), actions)
 	}
 	name := names[0]
 	if c.Preview && name != "--switchover" && name != "--failover" && name != "--stop" {
-		return nil, fmt.Errorf("--preview goes with --switchover, --failover and --stop, not with %s", name)
+		return nil, fmt.Errorf("--preview applies to --switchover, --failover and --stop, not to %s", name)
 	}
 	if c.Force && name != "--release-sync" {
-		return nil, fmt.Errorf("--force goes with --release-sync, not with %s", name)
+		return nil, fmt.Errorf("--force applies to --release-sync, not to %s", name)
 	}
 	if c.Sources && name != "--describe" {
-		return nil, fmt.Errorf("--sources goes with --describe, not with %s", name)
+		return nil, fmt.Errorf("--sources applies to --describe, not to %s", name)
 	}
 	needs := func(flag string, given bool) error {
 		if given {
@@ -130,19 +130,19 @@ func (c *mirrorsCommand) action() (action, error) {
 		err = needs("--mirror", c.Mirror != "")
 	}
 	if name != "--release-sync" && (c.Hold || c.Unhold || c.Forget || c.DryRun || c.AfterLease) {
-		err = errors.Join(err, fmt.Errorf("--hold, --unhold, --forget, --after-lease and --dry-run go with --release-sync, not with %s", name))
+		err = errors.Join(err, fmt.Errorf("--hold, --unhold, --forget, --after-lease and --dry-run apply to --release-sync, not to %s", name))
 	}
 	if c.AcceptSource && name != "--recover" {
-		err = errors.Join(err, fmt.Errorf("--accept-source goes with --recover, not with %s", name))
+		err = errors.Join(err, fmt.Errorf("--accept-source applies to --recover, not to %s", name))
 	}
 	if c.SourceConfig != "" && !c.Sync {
-		err = errors.Join(err, errors.New("--source-config goes with --sync: without it the source is not asked by this tool"))
+		err = errors.Join(err, errors.New("--source-config requires --sync: this tool does not contact the source otherwise"))
 	}
 	if c.Forget && (c.Hold || c.Unhold || len(c.Topics) > 0) {
-		err = errors.Join(err, errors.New("--forget gives up the whole mirror: leave out --topics, --hold and --unhold"))
+		err = errors.Join(err, errors.New("--forget applies to the whole mirror: remove --topics, --hold and --unhold"))
 	}
 	if c.AfterLease && (c.Unhold || c.Force) {
-		err = errors.Join(err, errors.New("--after-lease goes neither with --unhold, which releases nothing, nor with --force, which does not wait"))
+		err = errors.Join(err, errors.New("--after-lease cannot be combined with --unhold or --force"))
 	}
 	return chosen[name], err
 }
@@ -186,7 +186,8 @@ func (c *mirrorsCommand) start(ctx context.Context, w io.Writer, cl *admin.Clien
 	}
 	progress := c.progress(w)
 	if len(results) == 0 {
-		fmt.Fprintf(progress, "No topic of the source matches yet; the patterns are saved in mirror %s, and a topic that matches is\nmirrored by itself, a minute after it was made (repeat --start to do it at once)\n", c.Mirror)
+		fmt.Fprintf(progress, "No source topic matches yet. The patterns are saved in mirror %s, and matching topics are\nmirrored within a "+
+			"minute of their creation (repeat --start to pick them up immediately)\n", c.Mirror)
 		return c.ended(ctx, w, cl, "start", nil, nil)
 	}
 	done, err := report(progress, results)

@@ -22,7 +22,8 @@ func (c *mirrorsCommand) pending(ctx context.Context, w io.Writer, cl *admin.Cli
 			if !slices.Contains(topics, printable(t.TopicName)) || t.EffectiveMirrorType == admin.Sync {
 				continue
 			}
-			fmt.Fprintf(w, "Warning: topic %s: pending lag drain (%s): it stays ASYNC, and is promoted by itself once its lag is zero and the source gates\n", printable(t.TopicName), behind(t.Partitions, "lag not known yet"))
+			fmt.Fprintf(w, "Warning: topic %s: pending lag drain (%s): it stays ASYNC until its lag is zero and the source has registered the "+
+				"mirror, then becomes SYNC automatically\n", printable(t.TopicName), behind(t.Partitions, "lag not known yet"))
 		}
 	}
 	return nil

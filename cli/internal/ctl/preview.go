@@ -52,7 +52,7 @@ func (c *mirrorsCommand) preview(ctx context.Context, w io.Writer, cl *admin.Cli
 		return printJSON(w, rows)
 	}
 	if len(rows) == 0 {
-		fmt.Fprintf(w, "No topic of mirror %s that matches is still mirrored\n", c.Mirror)
+		fmt.Fprintf(w, "Mirror %s has no matching topic that is still mirrored\n", c.Mirror)
 		return nil
 	}
 	t := table{heads: []string{"TOPIC", "PARTITION", "CLASS", "SOURCE-EPOCH", "FLOOR", "LOG-END", "SOURCE-OFFSET", "T", "KEPT"}, limits: []int{40, 10, 8, 12, 12, 12, 13, 24, 120}, names: []int{0}, spare: []int{3, 6}}
@@ -74,13 +74,13 @@ func (c *mirrorsCommand) preview(ctx context.Context, w io.Writer, cl *admin.Cli
 func (c *mirrorsCommand) objection(t messages.DescribeClusterMirrorsResponseTopic) string {
 	switch {
 	case t.Phase == "STOPPING":
-		return "is being stopped already: " + t.State
+		return "is already being stopped: " + t.State
 	case c.Switchover && t.Phase != "SYNC":
 		return "a switchover would be refused: it is " + t.State + ", not SYNC"
 	case c.Switchover && (t.Unconfirmed || t.Partial):
 		return "a switchover would be refused: " + t.State
 	case c.Failover && t.Phase == "SYNC" && !t.Unconfirmed:
-		return "its source answered a moment ago: if it still does, --switchover loses nothing"
+		return "the source was reachable a moment ago: if it still is, --switchover loses nothing"
 	}
 	return ""
 }
@@ -91,19 +91,19 @@ func previewOne(mirror string, t messages.DescribeClusterMirrorsResponseTopic, p
 	switch {
 	case t.ZeroRpo && p.Armed:
 		row.Class = "ARMED"
-		row.Kept = "every acks=all record acknowledged until now (RPO 0: the source releases after the claim lease only)"
+		row.Kept = "every acks=all record acknowledged until now (RPO 0: the source releases only after the claim lease)"
 	case p.Armed && t.ClaimTimeMs > 0:
 		row.Class = "ARMED"
 		row.Kept = "every acks=all record acknowledged up to T, and all later ones unless the source released this mirror after T"
 	case p.Armed:
 		row.Class = "ARMED"
-		row.Kept = "every acks=all record since the source gates on this partition"
+		row.Kept = "every acks=all record since the source began gating this partition"
 	case p.Lag == 0:
-		row.Kept = "all that the source had in its newest answer; acknowledgements were not gated"
+		row.Kept = "all records as of the source's last response; acknowledgements were not gated"
 	case p.Lag > 0:
-		row.Kept = fmt.Sprintf("all but %d records of what the source had in its newest answer; acknowledgements were not gated", p.Lag)
+		row.Kept = fmt.Sprintf("all but %d records as of the source's last response; acknowledgements were not gated", p.Lag)
 	default:
-		row.Kept = "what is here; the source has not answered since the start of this process"
+		row.Kept = "the records mirrored so far; the source has not responded since this cluster started"
 	}
 	return row
 }

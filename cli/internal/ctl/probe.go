@@ -42,7 +42,7 @@ func (c *mirrorsCommand) probe(ctx context.Context, cl *admin.Client) error {
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "lockstep", "1"
 	res, err := req.RequestWith(ctx, source.Kafka)
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "Warning: source %s cannot be reached (%v); topics will be promoted when it can, or show why not\n", bootstrap, err)
+		fmt.Fprintf(os.Stderr, "Warning: source %s cannot be reached (%v); topics become SYNC once the destination can reach it; check with --describe\n", bootstrap, err)
 		return nil
 	}
 	return compatible(bootstrap, res)
@@ -63,7 +63,7 @@ func compatible(bootstrap string, res *kmsg.ApiVersionsResponse) error {
 	}
 	switch {
 	case fetch < syncFetch:
-		return fmt.Errorf("source %s speaks Fetch up to version %d and cannot gate acknowledgements (needs %d): mirror it without --sync", bootstrap, fetch, syncFetch)
+		return fmt.Errorf("source %s supports Fetch up to version %d, but synchronous mirroring requires version %d: mirror it without --sync", bootstrap, fetch, syncFetch)
 	case feature < 1:
 		return fmt.Errorf("source %s has feature mirror.sync.version disabled: enable it there (kafka-features.sh upgrade --feature mirror.sync.version=1), or mirror without --sync", bootstrap)
 	}

@@ -20,13 +20,13 @@ const (
 )
 
 // errUnwanted marks the outcome of a check that was carried out and did not find what was wanted.
-var errUnwanted = errors.New("not as wanted")
+var errUnwanted = errors.New("check failed")
 
 type program struct {
-	Mirrors    mirrorsCommand    `cmd:"" help:"Create, start, stop, alter, describe and release mirrors (the KIP's flags)."`
-	Targets    targetsCommand    `cmd:"" help:"Ask every destination of a lost source which of them to fail over to."`
+	Mirrors    mirrorsCommand    `cmd:"" help:"Manage cluster mirrors (same flags as kafka-cluster-mirrors.sh)."`
+	Targets    targetsCommand    `cmd:"" help:"Compare the destinations of a lost source and recommend a failover target."`
 	Brokers    brokersCommand    `cmd:"" help:"List, stop and start the logical brokers of a clusterd."`
-	Partitions partitionsCommand `cmd:"" help:"Decide about partitions that nobody may lead."`
+	Partitions partitionsCommand `cmd:"" help:"Recover offline partitions that have no eligible leader."`
 	Journal    journalCommand    `cmd:"" help:"Dump, verify and rebuild journals."`
 }
 

@@ -10,7 +10,7 @@ import (
 
 type journalQuarantine struct {
 	dataDirs
-	JSON bool `name:"json" help:"As JSON."`
+	JSON bool `name:"json" help:"Print JSON."`
 }
 
 // Run lists the ranges of every directory. Their files hold record batches as they stood in the log.
@@ -38,12 +38,12 @@ func (c *journalQuarantine) Run(w io.Writer) error {
 			return err
 		}
 	} else if len(rows) == 0 {
-		fmt.Fprintln(w, "No truncation has cut anything out of a mirrored log")
+		fmt.Fprintln(w, "No quarantined records found")
 	} else {
 		t.print(w)
 	}
 	if bad > 0 {
-		return fmt.Errorf("%d of %d ranges are %w", bad, len(rows), errUnwanted)
+		return fmt.Errorf("%d of %d quarantined ranges: %w", bad, len(rows), errUnwanted)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 func TestQuarantineIsListedAndAChangedFileIsNoticed(t *testing.T) {
 	dir := t.TempDir()
 	var none bytes.Buffer
-	if got := run([]string{"clusterctl", "journal", "quarantine", "--data-dir", dir}, &none, io.Discard); got != 0 || !strings.Contains(none.String(), "No truncation") {
+	if got := run([]string{"clusterctl", "journal", "quarantine", "--data-dir", dir}, &none, io.Discard); got != 0 || !strings.Contains(none.String(), "No quarantined records") {
 		t.Errorf("of nothing: exit code %d, %q", got, none.String())
 	}
 	path, err := quarantine.Write(dir, quarantine.Note{Topic: "AAECAwQFBgcICQoLDA0ODw", Partition: 2, From: 40, To: 44, Mirror: "dr",

@@ -29,14 +29,14 @@ func (c *mirrorsCommand) recoverTopics(ctx context.Context, w io.Writer, cl *adm
 
 // partitionsCommand is what an operator decides about partitions of this cluster itself.
 type partitionsCommand struct {
-	AcceptLoss acceptLoss `cmd:"" name:"accept-loss" help:"Let the best LOSSY replica lead a partition that has no intact one. Acknowledged records may be missing from then on."`
+	AcceptLoss acceptLoss `cmd:"" name:"accept-loss" help:"Elect the best LOSSY replica as leader of a partition that has no intact replica. Acknowledged records may be lost."`
 }
 
 type acceptLoss struct {
 	BootstrapServer string  `name:"bootstrap-server" required:"" help:"Kafka listeners of the cluster, host:port[,host:port]."`
 	CommandConfig   string  `name:"command-config" type:"existingfile" help:"Client properties for this tool."`
-	Topic           string  `required:"" help:"The topic."`
-	Partition       []int32 `help:"Its partitions, comma separated; without it all that nobody leads."`
+	Topic           string  `required:"" help:"Topic name."`
+	Partition       []int32 `help:"Partitions, comma separated. Default: all partitions without a leader."`
 }
 
 func (c *acceptLoss) Run(w io.Writer) error {
@@ -57,7 +57,7 @@ func (c *acceptLoss) Run(w io.Writer) error {
 	}
 	done, err := report(w, results)
 	if len(done) > 0 {
-		fmt.Fprintf(w, "Accepted the loss of %s: records acknowledged before may be missing, and mirrors keep what they have until their operator decides\n", done)
+		fmt.Fprintf(w, "Accepted the loss of %s: acknowledged records may be missing; mirrors keep their copies until an operator stops or recovers them\n", done)
 	}
 	return err
 }

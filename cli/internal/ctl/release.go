@@ -44,7 +44,7 @@ func (c *mirrorsCommand) outcome(w io.Writer, r admin.Release) ([]string, error)
 		c.released(w, r, done)
 	}
 	if len(taken) > 0 {
-		fmt.Fprintf(c.progress(w), "Left alone: %d topic(s) that %s has taken over: %s\n", len(taken), printable(r.Cluster), taken)
+		fmt.Fprintf(c.progress(w), "Skipped %d topic(s) that %s has taken over: %s\n", len(taken), printable(r.Cluster), taken)
 	}
 	return done, err
 }
@@ -88,7 +88,7 @@ func (c *mirrorsCommand) released(w io.Writer, r admin.Release, done []string) {
 		fmt.Fprintf(w, "Release %d: records acknowledged from now on are not on %s; sync resumes only after --release-sync --unhold --mirror %s\n", r.Number, cluster, c.Mirror)
 	default:
 		from := map[bool]string{false: "from now on", true: "after that"}[r.Wait > 0]
-		fmt.Fprintf(w, "Release %d: records acknowledged %s are not on %s until it has caught up and sync has resumed by itself\n", r.Number, from, cluster)
+		fmt.Fprintf(w, "Release %d: records acknowledged %s are not on %s until it catches up; sync then resumes automatically\n", r.Number, from, cluster)
 	}
 }
 
@@ -131,9 +131,9 @@ func waits(r admin.Release, dryRun bool) string {
 		verb = "would wait"
 	}
 	if r.Promised {
-		why = " (promised by lockstep.release.after.lease; --force does not wait)"
+		why = " (required by lockstep.release.after.lease; --force skips the wait)"
 	}
-	return fmt.Sprintf("Producers %s until %s has heard of it or its claim lease is over: at most %s%s", verb, printable(r.Cluster), r.Wait, why)
+	return fmt.Sprintf("Producers %s until %s confirms the release or its claim lease expires: at most %s%s", verb, printable(r.Cluster), r.Wait, why)
 }
 
 // untilLeft polls the source until no ack waits for the mirror any more.
@@ -154,10 +154,10 @@ func (c *mirrorsCommand) untilLeft(ctx context.Context, w io.Writer, cl *admin.C
 		}
 		switch {
 		case len(left) == 0:
-			fmt.Fprintf(w, "Acknowledgements do not wait for mirror %s any more\n", c.Mirror)
+			fmt.Fprintf(w, "Acknowledgements no longer wait for mirror %s\n", c.Mirror)
 			return nil
 		case time.Now().After(deadline):
-			return fmt.Errorf("%w after %s: producers of %s still wait; %s", errUnwanted, c.Timeout, strings.Join(left, ", "), goesOn)
+			return fmt.Errorf("%w: timed out after %s: producers of %s are still waiting; %s", errUnwanted, c.Timeout, strings.Join(left, ", "), goesOn)
 		}
 		select {
 		case <-time.After(200 * time.Millisecond):

@@ -69,10 +69,10 @@ func TestAReleaseOfAMirrorLeavesWhatItTookOverAlone(t *testing.T) {
 		refused bool
 		want    string
 	}{
-		{"the whole mirror", mirrorsCommand{}, []admin.TopicResult{taken, pays}, false, "Left alone: 1 topic(s) that dc2 has taken over: [orders]"},
+		{"the whole mirror", mirrorsCommand{}, []admin.TopicResult{taken, pays}, false, "Skipped 1 topic(s) that dc2 has taken over: [orders]"},
 		{"by name", mirrorsCommand{Topics: []string{"orders", "pays"}}, []admin.TopicResult{taken, pays}, true, "Released 1 topic(s)"},
 		{"nothing else", mirrorsCommand{}, []admin.TopicResult{taken}, true, ""},
-		{"another refusal", mirrorsCommand{}, []admin.TopicResult{taken, other, pays}, true, "Left alone: 1 topic(s)"},
+		{"another refusal", mirrorsCommand{}, []admin.TopicResult{taken, other, pays}, true, "Skipped 1 topic(s)"},
 		{"JSON", mirrorsCommand{JSON: true}, []admin.TopicResult{taken, pays}, false, `"error": "INVALID_CLUSTER_MIRROR_STATE: taken over; --force"`},
 	} {
 		var w bytes.Buffer

@@ -93,9 +93,9 @@ func registrationText(r messages.DescribeClusterMirrorsResponseRegistration) str
 	case r.Registered:
 		return name + " gated"
 	case r.Leaving && r.LeaveMs >= 0:
-		return fmt.Sprintf("%s released (%d), acks wait for it for %s at most", name, r.ReleaseNumber, ago(r.LeaveMs))
+		return fmt.Sprintf("%s released (%d), acks wait for at most %s", name, r.ReleaseNumber, ago(r.LeaveMs))
 	case r.Leaving:
-		return fmt.Sprintf("%s released (%d), acks wait for it for its claim lease at most", name, r.ReleaseNumber)
+		return fmt.Sprintf("%s released (%d), acks wait at most until its claim lease expires", name, r.ReleaseNumber)
 	case r.ReleaseNumber != 0:
 		return fmt.Sprintf("%s released (%d)", name, r.ReleaseNumber)
 	default:
@@ -109,12 +109,12 @@ const silentMs = 3400
 
 // holding says since when producers wait for a mirror, how long it has been silent, and the remedy.
 func holding(r messages.DescribeClusterMirrorsResponseRegistration) string {
-	heard := "never heard by its leaders"
+	heard := "no contact with the partition leaders yet"
 	if r.SilentMs >= 0 {
 		heard = "silent for " + ago(r.SilentMs)
 	}
 	if r.SilentMs >= 0 && r.SilentMs < silentMs {
-		return "holds acks for " + ago(r.HoldsMs) + ", heard a moment ago"
+		return "holds acks for " + ago(r.HoldsMs) + ", last contact a moment ago"
 	}
 	return fmt.Sprintf("holds acks for %s, %s: repair cluster %s, or --release-sync --mirror %s (ends zero RPO)", ago(r.HoldsMs), heard, r.ClusterId, r.MirrorName)
 }
@@ -137,10 +137,10 @@ func sourceNote(s messages.DescribeClusterMirrorsResponseSourceTopic) string {
 		if s.Planned {
 			verb = "switchover"
 		}
-		note = fmt.Sprintf("cluster %s took over by a %s (era %d); --release-sync --force takes the writes back", s.SuccessorCluster, verb, s.SuccessorEra)
+		note = fmt.Sprintf("cluster %s took over by a %s (era %d); --release-sync --force makes the topic writable here again", s.SuccessorCluster, verb, s.SuccessorEra)
 	}
 	if s.IgnoredClaims > 0 {
-		note = strings.TrimPrefix(fmt.Sprintf("%s; %d claims of an era by clusters that may not make them were ignored", note, s.IgnoredClaims), "; ")
+		note = strings.TrimPrefix(fmt.Sprintf("%s; ignored %d takeover claims from ineligible clusters", note, s.IgnoredClaims), "; ")
 	}
 	return note
 }

@@ -49,7 +49,7 @@ func (t *table) print(w io.Writer) {
 		}
 	}
 	if len(l.left) > 0 {
-		fmt.Fprintf(w, "(too narrow for %s: --json has them)\n", strings.Join(l.left, ", "))
+		fmt.Fprintf(w, "(terminal too narrow for %s: use --json)\n", strings.Join(l.left, ", "))
 	}
 }
 

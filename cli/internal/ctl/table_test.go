@@ -24,7 +24,7 @@ func TestATableSaysWhatItLeavesOut(t *testing.T) {
 	var out strings.Builder
 	tb.print(&out)
 	lines := strings.Split(out.String(), "\n")
-	if len(lines) != 5 || !strings.HasPrefix(lines[1], "...nnnnnnnnn aaa") || lines[2] != "    because" || lines[3] != "(too narrow for B: --json has them)" {
+	if len(lines) != 5 || !strings.HasPrefix(lines[1], "...nnnnnnnnn aaa") || lines[2] != "    because" || lines[3] != "(terminal too narrow for B: use --json)" {
 		t.Errorf("%q", lines)
 	}
 }

@@ -16,11 +16,11 @@ import (
 
 // targetsCommand asks every destination of a lost source and says which of them to fail over to (ruling C15).
 type targetsCommand struct {
-	BootstrapServers []string      `name:"bootstrap-server" required:"" sep:"none" help:"Kafka listeners of one destination, host:port[,host:port]; once for each destination there is."`
+	BootstrapServers []string      `name:"bootstrap-server" required:"" sep:"none" help:"Brokers of one destination, as host:port[,host:port]. Repeat for every destination."`
 	CommandConfig    string        `name:"command-config" type:"existingfile" help:"Client properties for this tool."`
 	Topics           []string      `aliases:"topic" help:"Names or regular expressions, comma separated; each must match a whole name."`
-	Timeout          time.Duration `default:"30s" help:"For each destination."`
-	JSON             bool          `name:"json" help:"As JSON."`
+	Timeout          time.Duration `default:"30s" help:"Timeout for each destination."`
+	JSON             bool          `name:"json" help:"Print JSON."`
 }
 
 // targetRow is one partition at one destination, as JSON. -1 means unknown.
@@ -57,10 +57,10 @@ func (c *targetsCommand) Run(w io.Writer) error {
 	for _, servers := range c.BootstrapServers {
 		cluster, found, err := c.ask(servers)
 		if err != nil {
-			return fmt.Errorf("destination %s: %w; leave it out only if it is lost as well", servers, err)
+			return fmt.Errorf("destination %s: %w; omit it only if it is also lost", servers, err)
 		}
 		if before, twice := asked[cluster]; twice {
-			return fmt.Errorf("--bootstrap-server %s and %s are one cluster, %s: name each destination once", before, servers, cluster)
+			return fmt.Errorf("--bootstrap-server %s and %s are the same cluster, %s: list each destination once", before, servers, cluster)
 		}
 		asked[cluster] = servers
 		rows = append(rows, found...)
@@ -74,7 +74,7 @@ func (c *targetsCommand) Run(w io.Writer) error {
 		printTargets(w, rows, verdicts)
 	}
 	if slices.ContainsFunc(verdicts, func(v targetOf) bool { return v.cluster == "" }) {
-		return fmt.Errorf("there are topics without one best destination: %w", errUnwanted)
+		return fmt.Errorf("some topics have no single best destination: %w", errUnwanted)
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func judge(rows []targetRow) (verdicts []targetOf) {
 			}
 		}
 		if v.cluster == "" {
-			v.reason = cmp.Or(doubt, "different destinations are best for different partitions: compare them below, and take one for the whole topic")
+			v.reason = cmp.Or(doubt, "different destinations are best for different partitions: compare them below and choose one for the whole topic")
 		}
 		verdicts = append(verdicts, v)
 	}
@@ -172,12 +172,12 @@ func runs(rows []targetRow, same func(a, b targetRow) bool) (list [][]targetRow)
 
 func printTargets(w io.Writer, rows []targetRow, verdicts []targetOf) {
 	if len(rows) == 0 {
-		fmt.Fprintln(w, "No destination mirrors a topic that matches")
+		fmt.Fprintln(w, "No destination mirrors a matching topic")
 		return
 	}
 	topics := table{heads: []string{"TOPIC", "PARTITIONS", "FAIL-OVER-TO", "WHY"}, limits: []int{40, 10, 30, 120}, names: []int{0, 2}}
 	for _, v := range verdicts {
-		topics.add(v.topic, strconv.Itoa(v.partitions), cmp.Or(v.cluster, "(people must choose)"), v.reason)
+		topics.add(v.topic, strconv.Itoa(v.partitions), cmp.Or(v.cluster, "(choose manually)"), v.reason)
 	}
 	topics.print(w)
 	fmt.Fprintln(w)

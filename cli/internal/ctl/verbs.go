@@ -46,8 +46,8 @@ func ungated(t messages.DescribeClusterMirrorsResponseTopic) string {
 	if len(open) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("was %s: %d of %d partitions did not gate acks (%s at the newest answer of the source), so acknowledged records of them may be missing here",
-		t.State, len(open), len(t.Partitions), behind(open, "how far behind is not known"))
+	return fmt.Sprintf("was %s: %d of %d partitions did not gate acks (%s as of the source's last response), so acknowledged records may be missing on this cluster",
+		t.State, len(open), len(t.Partitions), behind(open, "lag unknown"))
 }
 
 // take moves the writes of topics to this cluster. Topics that are writable here already are left alone, so that the
@@ -117,8 +117,8 @@ func (c *mirrorsCommand) ended(ctx context.Context, w io.Writer, cl *admin.Clien
 
 // stuck says what to do about a verb that --wait gave up on.
 var stuck = map[string]string{
-	"switchover": "it goes on by itself once the source answers; if the source is gone, --failover takes its place",
-	"failover":   "it goes on by itself; --describe and the log of this cluster show what it waits for",
+	"switchover": "the switchover continues when the source responds; if the source is lost, use --failover",
+	"failover":   "the failover continues in the background; --describe and this cluster's log show what it is waiting for",
 }
 
 // untilTaken waits for the end of a switchover or failover. A switchover may end with the source keeping the writes.

@@ -25,9 +25,9 @@ func TestVerbsAreCheckedBeforeTheClusterIsAsked(t *testing.T) {
 		{"a forced release", mirrorsCommand{ReleaseSync: true, Mirror: "dr", Force: true}, ""},
 		{"of no mirror", mirrorsCommand{Failover: true}, "--failover needs --mirror"},
 		{"both", mirrorsCommand{Switchover: true, Failover: true, Mirror: "dr"}, "exactly one"},
-		{"a preview of nothing", mirrorsCommand{List: true, Preview: true}, "--preview goes with"},
-		{"force of nothing", mirrorsCommand{Failover: true, Mirror: "dr", Force: true}, "--force goes with --release-sync"},
-		{"sources of nothing", mirrorsCommand{List: true, Sources: true}, "--sources goes with --describe"},
+		{"a preview of nothing", mirrorsCommand{List: true, Preview: true}, "--preview applies to"},
+		{"force of nothing", mirrorsCommand{Failover: true, Mirror: "dr", Force: true}, "--force applies to --release-sync"},
+		{"sources of nothing", mirrorsCommand{List: true, Sources: true}, "--sources applies to --describe"},
 	} {
 		_, err := row.command.action()
 		if got := textOf(err); row.want == "" && err != nil || !strings.Contains(got, row.want) {
@@ -58,14 +58,14 @@ func TestAPreviewSaysWhatWouldBeKept(t *testing.T) {
 		}, "ARMED", "up to T"},
 		{"armed without T", func(_ *messages.DescribeClusterMirrorsResponseTopic, p *messages.DescribeClusterMirrorsResponsePartition) {
 			p.Armed = true
-		}, "ARMED", "since the source gates"},
-		{"caught up", nil, "UNARMED", "all that the source had"},
+		}, "ARMED", "since the source began gating"},
+		{"caught up", nil, "UNARMED", "all records as of the source's last response"},
 		{"behind", func(_ *messages.DescribeClusterMirrorsResponseTopic, p *messages.DescribeClusterMirrorsResponsePartition) {
 			p.Lag = 7
 		}, "UNARMED", "all but 7 records"},
 		{"never heard", func(_ *messages.DescribeClusterMirrorsResponseTopic, p *messages.DescribeClusterMirrorsResponsePartition) {
 			p.Lag, p.SourceOffset = -1, -1
-		}, "UNARMED", "has not answered"},
+		}, "UNARMED", "has not responded"},
 	} {
 		topic, partition := mirrored("SYNC", "SYNC"), p
 		topic.ClaimTimeMs = -1
@@ -86,9 +86,9 @@ func TestAPreviewSaysWhatWouldBeRefusedOrIsNotNeeded(t *testing.T) {
 	}{
 		{mirrorsCommand{Switchover: true}, mirrored("SYNC", "SYNC"), ""},
 		{mirrorsCommand{Switchover: true}, mirrored("ARMING", "ARMING 1 of 2"), "refused: it is ARMING 1 of 2, not SYNC"},
-		{mirrorsCommand{Failover: true}, mirrored("SYNC", "SYNC"), "if it still does, --switchover loses nothing"},
+		{mirrorsCommand{Failover: true}, mirrored("SYNC", "SYNC"), "if it still is, --switchover loses nothing"},
 		{mirrorsCommand{Failover: true}, mirrored("ASYNC", "ASYNC"), ""},
-		{mirrorsCommand{Failover: true}, mirrored("STOPPING", "STOPPING (epoch)"), "being stopped already"},
+		{mirrorsCommand{Failover: true}, mirrored("STOPPING", "STOPPING (epoch)"), "already being stopped"},
 	} {
 		if got := row.command.objection(row.topic); !strings.Contains(got, row.want) || row.want == "" && got != "" {
 			t.Errorf("%+v of %s: %q, want %q", row.command, row.topic.State, got, row.want)
@@ -119,7 +119,7 @@ func TestAFailoverWarnsOfPartitionsThatDidNotGate(t *testing.T) {
 		{mirrored("STOPPING", "STOPPING (epoch)", partition(false, 0)), ""},
 		{mirrored("ARMING", "ARMING 1 of 3", partition(true, 9), partition(false, 4), partition(false, 0)),
 			"was ARMING 1 of 3: 2 of 3 partitions did not gate acks (4 records behind"},
-		{mirrored("ASYNC", "ASYNC", partition(false, -1)), "1 of 1 partitions did not gate acks (how far behind is not known"},
+		{mirrored("ASYNC", "ASYNC", partition(false, -1)), "1 of 1 partitions did not gate acks (lag unknown"},
 	} {
 		if got := ungated(row.topic); !strings.Contains(got, row.want) || row.want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", row.topic.State, got, row.want)
@@ -135,8 +135,9 @@ func TestASourceSaysWhoTakesItsWrites(t *testing.T) {
 		{messages.DescribeClusterMirrorsResponseSourceTopic{Standing: "PRIMARY"}, ""},
 		{messages.DescribeClusterMirrorsResponseSourceTopic{Standing: "PRIMARY", Text: "timed out: x"}, "not switched over: timed out: x"},
 		{messages.DescribeClusterMirrorsResponseSourceTopic{Standing: "FENCED", SuccessorCluster: "dc2", SuccessorEra: 3, Text: "partition 0 ends at 9"}, "producers wait while cluster dc2 takes over as era 3: partition 0 ends at 9"},
-		{messages.DescribeClusterMirrorsResponseSourceTopic{Standing: "SUPERSEDED", SuccessorCluster: "dc2", SuccessorEra: 3}, "cluster dc2 took over by a failover (era 3); --release-sync --force takes the writes back"},
-		{messages.DescribeClusterMirrorsResponseSourceTopic{Standing: "PRIMARY", IgnoredClaims: 2}, "2 claims of an era by clusters that may not make them were ignored"},
+		{messages.DescribeClusterMirrorsResponseSourceTopic{Standing: "SUPERSEDED", SuccessorCluster: "dc2", SuccessorEra: 3}, "cluster dc2 took over by a failover " +
+			"(era 3); --release-sync --force makes the topic writable here again"},
+		{messages.DescribeClusterMirrorsResponseSourceTopic{Standing: "PRIMARY", IgnoredClaims: 2}, "ignored 2 takeover claims from ineligible clusters"},
 	} {
 		if got := sourceNote(row.source); got != row.want {
 			t.Errorf("%+v: %q, want %q", row.source, got, row.want)
