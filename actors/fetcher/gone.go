@@ -25,7 +25,7 @@ func (m *mirrorRun) findGone(ctx context.Context, conn *conn, md metadata) error
 	if len(missing) == 0 {
 		return nil
 	}
-	all, err := describe(ctx, conn, nil)
+	all, err := m.describeAll(ctx, conn)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (m *mirrorRun) describeAt(ctx context.Context, addr string, ids []core.Topi
 		return metadata{}, err
 	}
 	defer cn.close()
-	return describe(ctx, cn, ids)
+	return m.describeMirrored(ctx, cn, ids)
 }
 
 func (md metadata) has(id core.TopicID) bool {

@@ -96,21 +96,26 @@ type metadata struct {
 	topics  []kmsg.MetadataResponseTopic
 }
 
-// describe reads metadata of the topics, of all when ids is nil. Topic ids need version 10, asking by id 12.
+// describe reads metadata of the topics, of all when ids is nil. Sources before Kafka 3.1 need describeByName instead
+// of a list of ids.
 func describe(ctx context.Context, conn *conn, ids []core.TopicID) (metadata, error) {
+	if ids == nil {
+		return requestMetadata(ctx, conn, nil)
+	}
+	topics := make([]kmsg.MetadataRequestTopic, len(ids))
+	for i, id := range ids {
+		topics[i].TopicID = id
+	}
+	return requestMetadata(ctx, conn, topics)
+}
+
+func requestMetadata(ctx context.Context, conn *conn, topics []kmsg.MetadataRequestTopic) (metadata, error) {
 	req := kmsg.NewPtrMetadataRequest()
-	req.Version = min(12, conn.newest(req.Key()))
-	if req.Version < 10 || ids != nil && req.Version < 12 {
-		return metadata{}, fmt.Errorf("source speaks Metadata up to version %d, a mirror needs 12 for topic ids", req.Version)
+	req.Version = min(idMetadataVersion, conn.newest(req.Key()))
+	if req.Version < oldestMetadataVersion {
+		return metadata{}, fmt.Errorf("the source supports Metadata only up to version %d: upgrade it to Kafka 2.1 or later", req.Version)
 	}
-	if ids != nil {
-		req.Topics = []kmsg.MetadataRequestTopic{}
-	}
-	for _, id := range ids {
-		t := kmsg.NewMetadataRequestTopic()
-		t.TopicID = id
-		req.Topics = append(req.Topics, t)
-	}
+	req.Topics, req.AllowAutoTopicCreation = topics, false
 	resp, err := do[*kmsg.MetadataResponse](ctx, conn, req)
 	if err != nil {
 		return metadata{}, err
@@ -119,6 +124,7 @@ func describe(ctx context.Context, conn *conn, ids []core.TopicID) (metadata, er
 	if resp.ClusterID != nil {
 		md.cluster = core.ClusterID(*resp.ClusterID)
 	}
+	md.deriveMissingIDs()
 	for _, b := range resp.Brokers {
 		if b.Port > 0 && b.Port < 1<<16 && b.Host != "" {
 			md.brokers[core.ReplicaID(b.NodeID)] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
@@ -133,7 +139,7 @@ func describe(ctx context.Context, conn *conn, ids []core.TopicID) (metadata, er
 func (md metadata) matching(match func(string) bool) []mirror.SourceTopic {
 	var list []mirror.SourceTopic
 	for _, t := range md.topics {
-		if t.Topic == nil || t.ErrorCode != 0 || core.TopicID(t.TopicID).IsZero() || !match(*t.Topic) {
+		if t.Topic == nil || t.ErrorCode != 0 || isInternal(t) || !match(*t.Topic) {
 			continue
 		}
 		list = append(list, mirror.SourceTopic{ID: t.TopicID, Name: *t.Topic, Partitions: int32(len(t.Partitions))})
@@ -244,9 +250,9 @@ func (m *mirrorRun) readMetadata(ctx context.Context, conn *conn) error {
 	looks := len(m.watch.Include) > 0 && now.Sub(m.watched) >= m.config.MetadataRefresh
 	all, err := metadata{}, error(nil)
 	if looks || len(ids) == 0 {
-		all, err = describe(ctx, conn, nil)
+		all, err = m.describeAll(ctx, conn)
 	} else {
-		all, err = describe(ctx, conn, ids)
+		all, err = m.describeMirrored(ctx, conn, ids)
 	}
 	if err != nil {
 		return err
