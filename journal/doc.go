@@ -34,7 +34,7 @@
 //	<volume>/log/meta               JSON: format version, cluster id, broker id, volume uuid, checksum
 //	<volume>/log/LOCK               flock of the process that has it open
 //	<volume>/log/pin                two slots of one sector
-//	<volume>/log/<number hex>.seg   segments; the highest may be prepared and not begun
+//	<volume>/log/<number hex>.seg   segments, growing from 2 MiB to SegmentBytes; the highest may be prepared and not begun
 //	<volume>/log/<n>.spare          zeroed or recycled files, worth nothing
 //	<volume>/log/ballast            given up when the disk fills
 //	<volume>/index/                 Badger: may be deleted at any time while stopped

@@ -27,7 +27,7 @@ func (b *Broker) Space() (total, usable int64, err error) {
 	if err := unix.Statfs(b.slot.Dir, &st); err != nil {
 		return 0, 0, &os.PathError{Op: "statfs", Path: b.slot.Dir, Err: err}
 	}
-	return int64(st.Blocks) * st.Bsize, int64(st.Bavail) * st.Bsize, nil
+	return int64(st.Blocks) * int64(st.Bsize), int64(st.Bavail) * int64(st.Bsize), nil
 }
 
 // Sizes is how many bytes the record batches of replicas of this broker take on its volume. The error is why the volume

@@ -30,7 +30,6 @@ func (x *Index) Apply(g log.Group) error { return x.apply(g, false) }
 func (x *Index) Reapply(g log.Group) error { return x.apply(g, true) }
 
 func (x *Index) apply(g log.Group, careful bool) error {
-	x.room.keep()
 	c := &change{
 		x: x, txn: x.db.NewTransaction(true), careful: careful,
 		streams: map[journal.Stream]*state{}, usage: map[uint64]*Usage{},
@@ -56,7 +55,7 @@ func (x *Index) apply(g log.Group, careful bool) error {
 	if err := c.set([]byte("c"), covered); err != nil {
 		return err
 	}
-	if err := c.txn.Commit(); err != nil {
+	if err := c.commit(); err != nil {
 		return err
 	}
 	x.mu.Lock()
@@ -74,10 +73,12 @@ func (x *Index) apply(g log.Group, careful bool) error {
 // set and del go on in a further transaction when one is full: what was committed is then found
 // again by the careful rerun, because the covered index comes last.
 func (c *change) set(k, v []byte) error {
+	c.x.room.written += int64(len(k) + len(v) + entryOverhead)
 	return c.retry(func() error { return c.txn.Set(k, v) })
 }
 
 func (c *change) del(k []byte) error {
+	c.x.room.written += int64(len(k) + entryOverhead)
 	return c.retry(func() error { return c.txn.Delete(k) })
 }
 
@@ -86,7 +87,7 @@ func (c *change) retry(f func() error) error {
 	if !errors.Is(err, bdg.ErrTxnTooBig) {
 		return err
 	}
-	if err := c.txn.Commit(); err != nil {
+	if err := c.commit(); err != nil {
 		return err
 	}
 	c.txn = c.x.db.NewTransaction(true)

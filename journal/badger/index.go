@@ -29,6 +29,7 @@ import (
 	"github.com/dgraph-io/badger/v4/options"
 
 	"lockstep/journal"
+	"lockstep/journal/internal/disk"
 	"lockstep/journal/log"
 )
 
@@ -104,7 +105,8 @@ func Open(o Options) (*Index, error) {
 		return nil, err
 	}
 	x := &Index{db: db, room: room{dir: o.Dir, bytes: roomOf(o.MemTableBytes)}, toClose: SpaceNeeded(o.MemTableBytes), streams: map[journal.Stream]*state{}, segments: map[uint64]*Usage{}}
-	if err := errors.Join(x.room.open(), x.load()); err != nil {
+	err = x.load()
+	if err := errors.Join(err, x.room.open(x.covered)); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	return x, nil
@@ -175,7 +177,7 @@ func (x *Index) Covered() (uint64, log.Hash) {
 // Close makes everything durable on the way out. Without the space for that, Badger is left as a kill would leave it,
 // memory and lock included: what it writes when it closes goes through maps as well, and an index is whole without.
 func (x *Index) Close() error {
-	if free, err := freeOn(x.room.dir); err == nil && free < x.toClose {
+	if free, err := disk.Free(x.room.dir); err == nil && free < x.toClose {
 		return nil
 	}
 	return x.db.Close()

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"lockstep/journal/internal/disk"
 )
 
 // Badger writes its memtables through maps of sparse files. A store to a page that the disk has no block for is no
@@ -27,6 +27,10 @@ type room struct {
 	bytes int64
 	next  int  // number of the file that is ready
 	held  bool // the blocks of a table
+
+	allocated int64 // bytes reserved in the first memtable's file
+	written   int64 // upper bound of the bytes written to memtables since open
+	earlier   int64 // estimate of the bytes written before open
 }
 
 // clearRoom removes what room left: Badger takes an empty file that it finds at open for a damaged one.
@@ -76,38 +80,26 @@ var ErrNoRoom = errors.New("too little space to open the index")
 
 // enoughToOpen refuses before Badger maps anything: what it writes at open would be SIGBUS, too.
 func enoughToOpen(dir string, memTableBytes int64) error {
-	free, err := freeOn(dir)
+	free, err := disk.Free(dir)
 	if need := 3 * roomOf(memTableBytes); err == nil && free < need {
 		err = fmt.Errorf("%w: %s has %d MiB free and needs %d MiB: free space there and start again", ErrNoRoom, dir, free>>20, need>>20)
 	}
 	return err
 }
 
-func freeOn(dir string) (int64, error) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, fmt.Errorf("space left under %s: %w", dir, err)
-	}
-	return int64(st.Bavail) * st.Bsize, nil
-}
-
-// open takes the blocks of the memtable that Badger has begun, and makes the next one ready.
-func (r *room) open() error {
+// open makes the first reservation for an index that already covers this many frames.
+func (r *room) open(frames uint64) error {
 	n, _, err := memFiles(r.dir)
 	if err != nil {
 		return err
 	}
-	if err := r.take(n, os.O_WRONLY); err != nil {
-		return fmt.Errorf("room for %d MiB of the index in %s: %w; free space there", r.bytes>>20, r.dir, err)
-	}
-	r.next = n + 1
-	r.prepare()
-	return nil
+	r.next, r.earlier = n+1, int64(frames)*bytesPerFrame
+	return r.reserve()
 }
 
 // keep is called before each transaction: when Badger has begun the file that was ready, the next one is due.
 func (r *room) keep() {
-	if free, err := freeOn(r.dir); err == nil {
+	if free, err := disk.Free(r.dir); err == nil {
 		r.hold(free)
 	}
 	info, err := os.Stat(r.path(r.next))
@@ -148,13 +140,9 @@ func (r *room) take(n, flags int) error { return takeBlocks(r.path(n), flags, r.
 
 // takeBlocks is nil where the file system cannot take blocks ahead.
 func takeBlocks(name string, flags int, size int64) error {
-	f, err := os.OpenFile(name, flags|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0o600)
+	f, err := os.OpenFile(name, flags|disk.NoFollow, 0o600)
 	if err != nil {
 		return err
 	}
-	err = unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, size)
-	if errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.ENOSYS) {
-		err = nil
-	}
-	return errors.Join(err, f.Close())
+	return errors.Join(disk.Allocate(f, size), f.Close())
 }

@@ -37,7 +37,7 @@ type Options struct {
 	Dir          vfs.FS
 	Cluster      core.ClusterID
 	Broker       core.ReplicaID
-	SegmentBytes int64 // 64 MiB
+	SegmentBytes int64 // 64 MiB; the first segments are smaller, see segmentSize
 	GroupBytes   int   // most bytes one write takes from the queue, 4 MiB
 	Durability   Durability
 	Witness      *Witness // shared by the volumes of the process; own one if nil

@@ -78,7 +78,7 @@ func (l *Log) open() (Report, error) {
 	if err := l.meta.check(l.dir, l.o.Cluster, l.o.Broker); err != nil {
 		return report, err
 	}
-	l.spares = spares{dir: l.dir, volume: l.meta.Volume, size: l.o.SegmentBytes, ahead: l.o.Spares, foreground: l.o.Foreground}
+	l.spares = spares{dir: l.dir, volume: l.meta.Volume, size: l.o.SegmentBytes, sizeOf: l.o.segmentSize, ahead: l.o.Spares, foreground: l.o.Foreground}
 	for _, name := range names {
 		if strings.HasSuffix(name, spareSuffix) {
 			if err := l.dir.Remove(name); err != nil {
@@ -181,7 +181,7 @@ func (l *Log) recover(numbers []uint64, report *Report) error {
 
 // firstSegment begins segment 1 of a fresh volume.
 func (l *Log) firstSegment() error {
-	s, err := l.begin(SegmentHeader{Volume: l.meta.Volume, Number: 1, First: 1}, l.o.SegmentBytes)
+	s, err := l.begin(SegmentHeader{Volume: l.meta.Volume, Number: 1, First: 1}, l.o.segmentSize(1))
 	if err != nil {
 		return err
 	}
@@ -218,7 +218,7 @@ func (l *Log) unbegun(numbers []uint64) ([]uint64, error) {
 	if group > 0 {
 		return numbers, f.Close() // attach will say what is wrong
 	}
-	if errors.Is(bad, ErrPrepared) && size == l.o.SegmentBytes {
+	if errors.Is(bad, ErrPrepared) && size == l.o.segmentSize(n) {
 		l.spares.ready = append(l.spares.ready, spare{segmentName(n), f, size})
 		return numbers[:len(numbers)-1], nil
 	}

@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 
 	"lockstep/actors/core"
 	"lockstep/journal/vfs"
@@ -16,7 +15,7 @@ import (
 // hash in its header proves where its predecessor ended.
 func (w *writer) switchSegment(need int) error {
 	l := w.log
-	size := max(l.o.SegmentBytes, int64(padded(Sector+need)))
+	size := max(l.o.segmentSize(w.active.header.Number+1), int64(padded(Sector+need)))
 	if l.o.Durability == OS {
 		// The next header proves where this segment ends: that must be true after a power loss too.
 		if err := w.active.file.Sync(); err != nil {
@@ -25,7 +24,7 @@ func (w *writer) switchSegment(need int) error {
 	}
 	h := SegmentHeader{Volume: l.meta.Volume, Number: w.active.header.Number + 1, First: w.next, Prev: w.hash}
 	seg, err := l.begin(h, size)
-	for errors.Is(err, unix.ENOSPC) && (l.space.dropBallast(l.dir) || l.waitForRoom(size)) {
+	for errors.Is(err, syscall.ENOSPC) && (l.space.dropBallast(l.dir) || l.waitForRoom(size)) {
 		seg, err = l.begin(h, size)
 	}
 	if err != nil {
@@ -36,6 +35,7 @@ func (w *writer) switchSegment(need int) error {
 	}
 	w.active, w.off = seg, Sector
 	w.live = append(slices.Clone(w.live), h.Number)
+	l.space.ballast.Store(l.o.ballastSize(h.Number))
 	l.space.check(l)
 	l.spares.want(h.Number + 1)
 	l.o.OnSwitch(h.Number)
@@ -86,6 +86,7 @@ type spares struct {
 	dir        vfs.FS
 	volume     core.Incarnation
 	size       int64
+	sizeOf     func(number uint64) int64
 	ahead      int // how many to zero at open
 	foreground bool
 
@@ -163,7 +164,7 @@ func (s *spares) prepare(number uint64) {
 	s.mu.Unlock()
 	err := error(nil)
 	if sp.file == nil {
-		sp, err = s.make(s.size)
+		sp, err = s.make(s.sizeOf(number))
 	}
 	if err == nil {
 		err = s.name(&sp, number)
@@ -253,7 +254,7 @@ func (s *spares) make(size int64) (spare, error) {
 	if err != nil {
 		return spare{}, err
 	}
-	if err := fill(f, size); err != nil {
+	if err := fill(f, 0, size); err != nil {
 		return spare{}, errors.Join(err, f.Close(), s.dir.Remove(name))
 	}
 	return spare{name, f, size}, nil
@@ -261,9 +262,9 @@ func (s *spares) make(size int64) (spare, error) {
 
 // fill writes zeros and syncs every few of them: one sync of a whole segment would stand in the way of
 // the groups that other files sync meanwhile.
-func fill(f vfs.File, size int64) error {
+func fill(f vfs.File, from, size int64) error {
 	const syncEvery = 4 << 20
-	for off := int64(0); off < size; off += int64(len(zeros)) {
+	for off := from; off < size; off += int64(len(zeros)) {
 		if err := f.WriteAt([][]byte{zeros[:min(int64(len(zeros)), size-off)]}, off); err != nil {
 			return err
 		}

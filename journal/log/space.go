@@ -21,23 +21,26 @@ import (
 // Whoever else fills the disk is faster than any mark. Then a new segment has no room, and the writer waits for it:
 // nothing is lost or refused that an actor has already decided, and it all goes on when space returns.
 type space struct {
-	reserve int64
-	ballast int64 // bytes of the ballast file; 0 for none
-	free    atomic.Int64
-	mu      sync.Mutex
-	held    bool // the ballast file exists
-	waits   atomic.Int64
+	reserve   int64
+	ballast   atomic.Int64 // bytes the ballast file should have; 0 for none
+	free      atomic.Int64
+	mu        sync.Mutex
+	held      bool // the ballast file exists
+	heldBytes int64
+	waits     atomic.Int64
 }
 
 const ballastName = "ballast"
 
 func (s *space) open(l *Log) error {
-	s.reserve, s.ballast = l.o.Reserve, min(l.o.Reserve/4, l.o.SegmentBytes)
+	s.reserve = l.o.Reserve
+	s.ballast.Store(l.o.ballastSize(l.w.active.header.Number))
 	f, err := l.dir.OpenRead(ballastName)
 	switch {
 	case err == nil:
 		s.held = true
-		err = f.Close()
+		s.heldBytes, err = f.Size()
+		err = errors.Join(err, f.Close())
 	case errors.Is(err, fs.ErrNotExist):
 		err = nil
 	}
@@ -61,22 +64,28 @@ func (s *space) check(l *Log) {
 	}
 }
 
-// takeBallast writes the ballast file; on any error it goes without.
+// takeBallast writes or extends the ballast file; on any error it goes without.
 func (s *space) takeBallast(dir vfs.FS) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.held || s.ballast == 0 {
+	size := s.ballast.Load()
+	if s.heldBytes >= size {
 		return
 	}
-	f, err := dir.Create(ballastName)
+	open := dir.Create
+	if s.held {
+		open = dir.Open
+	}
+	f, err := open(ballastName)
 	if err != nil {
 		return
 	}
-	if err := errors.Join(fill(f, s.ballast), f.Close()); err != nil {
+	if err := errors.Join(fill(f, s.heldBytes, size), f.Close()); err != nil {
 		_ = dir.Remove(ballastName) // whatever was written of it is what the disk lacks
+		s.held, s.heldBytes = false, 0
 		return
 	}
-	s.held = true
+	s.held, s.heldBytes = true, size
 }
 
 // dropBallast gives the ballast file back and reports whether there was one.
@@ -86,7 +95,7 @@ func (s *space) dropBallast(dir vfs.FS) bool {
 	if !s.held {
 		return false
 	}
-	s.held = false
+	s.held, s.heldBytes = false, 0
 	return dir.Remove(ballastName) == nil
 }
 
@@ -94,7 +103,7 @@ func (s *space) dropBallast(dir vfs.FS) bool {
 // every second, off the writer's path.
 func (l *Log) CheckSpace() {
 	l.space.check(l)
-	if l.space.free.Load() > l.space.reserve+2*l.space.ballast {
+	if l.space.free.Load() > l.space.reserve+2*l.space.ballast.Load() {
 		l.space.takeBallast(l.dir)
 	}
 }

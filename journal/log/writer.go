@@ -65,6 +65,7 @@ func (l *Log) take(to []*Item) ([]*Item, bool) {
 		return to, false
 	}
 	n, bytes, frames := 0, 0, 0
+	maxBytes := int(min(int64(l.o.GroupBytes), l.o.segmentSize(l.w.active.header.Number)/2))
 	for n < len(l.queue) {
 		it := l.queue[n]
 		if n > 0 && it.copies() {
@@ -74,7 +75,7 @@ func (l *Log) take(to []*Item) ([]*Item, bool) {
 			bytes += frameSize(&it.Records[i])
 		}
 		frames += len(it.Records)
-		if n > 0 && (bytes > l.o.GroupBytes || frames > groupFrames) {
+		if n > 0 && (bytes > maxBytes || frames > groupFrames) {
 			break
 		}
 		n++

@@ -2,8 +2,7 @@ package vfs
 
 import (
 	"sync"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 )
 
 // Faults are what a Faulty directory does wrong, counted over all its files. Numbers count from the
@@ -78,7 +77,7 @@ func (f *Faulty) hit(counter *int) error {
 	if f.faults.Err != nil {
 		return f.faults.Err
 	}
-	return unix.EIO
+	return syscall.EIO
 }
 
 // Create implements FS.
@@ -141,7 +140,7 @@ func (f *faultyFile) WriteAt(bufs [][]byte, off int64) error {
 			end += int64(len(b))
 		}
 		if end > fullAt {
-			return unix.ENOSPC
+			return syscall.ENOSPC
 		}
 	}
 	return f.File.WriteAt(bufs, off)

@@ -7,8 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
-	"golang.org/x/sys/unix"
+	"lockstep/journal/internal/disk"
 )
 
 // Real is a directory of the operating system: files 0600, the directory 0700, symbolic links refused
@@ -41,7 +42,7 @@ func OpenReal(dir string) (*Real, error) {
 func (r *Real) String() string { return r.dir }
 
 func (r *Real) open(name string, flags int) (File, error) {
-	f, err := os.OpenFile(filepath.Join(r.dir, name), flags|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0o600)
+	f, err := os.OpenFile(filepath.Join(r.dir, name), flags|disk.NoFollow, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -95,22 +96,16 @@ func syncPath(dir string) error {
 }
 
 // Free implements FS: what an unprivileged writer may still use.
-func (r *Real) Free() (int64, error) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(r.dir, &st); err != nil {
-		return 0, &os.PathError{Op: "statfs", Path: r.dir, Err: err}
-	}
-	return int64(st.Bavail) * st.Bsize, nil
-}
+func (r *Real) Free() (int64, error) { return disk.Free(r.dir) }
 
 // Lock implements FS with an flock, which the kernel drops when the process dies.
 func (r *Real) Lock() (func() error, error) {
 	path := filepath.Join(r.dir, "LOCK")
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|unix.O_NOFOLLOW, 0o600)
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|disk.NoFollow, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := disk.TryLock(f); err != nil {
 		return nil, errors.Join(fmt.Errorf("%w: %s is held by another process; stop it first", ErrLocked, path), f.Close())
 	}
 	return f.Close, nil
@@ -134,8 +129,8 @@ func (r *realFile) WriteAt(bufs [][]byte, off int64) error {
 		}
 		n := copy(scratch[:], rest)
 		scratch[0] = rest[0][skip:]
-		wrote, err := unix.Pwritev(int(r.f.Fd()), scratch[:n], off)
-		if err == unix.EINTR {
+		wrote, err := disk.WriteBuffers(r.f, scratch[:n], off)
+		if errors.Is(err, syscall.EINTR) {
 			continue
 		}
 		if err == nil && wrote == 0 {
@@ -157,12 +152,12 @@ func (r *realFile) WriteAt(bufs [][]byte, off int64) error {
 
 func (r *realFile) Sync() error {
 	for {
-		err := unix.Fdatasync(int(r.f.Fd()))
-		if err == unix.EINTR {
+		err := disk.Flush(r.f)
+		if errors.Is(err, syscall.EINTR) {
 			continue
 		}
 		if err != nil {
-			return &os.PathError{Op: "fdatasync", Path: r.f.Name(), Err: err}
+			return &os.PathError{Op: disk.FlushCall, Path: r.f.Name(), Err: err}
 		}
 		return nil
 	}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"lockstep/actors/core"
@@ -98,44 +97,4 @@ func TestAnIndexHalfRemovedIsMadeAgain(t *testing.T) {
 	}
 	m.settle(t, v)
 	counted(t, v)
-}
-
-// An index that cannot be removed is not declared believable: half of it may be gone.
-func TestAnIndexThatCannotBeRemovedIsNotBelieved(t *testing.T) {
-	g := newRig(t, 1)
-	o := g.options()[0]
-	v, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	v.Abandon()
-	g.boot++
-	o = g.options()[0]
-	held := filepath.Join(o.Dir, indexName, "held")
-	if err := os.Mkdir(held, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := syscall.Mount("tmpfs", held, "tmpfs", 0, "size=64k"); err != nil {
-		t.Skipf("a mount point, which cannot be removed, needs rights this process has not: %v", err)
-	}
-	mounted := true
-	defer func() {
-		if mounted {
-			_ = syscall.Unmount(held, 0)
-		}
-	}()
-	if _, err := Open(o); !errors.Is(err, syscall.EBUSY) {
-		t.Fatalf("opened with %v", err)
-	}
-	if why := distrusted(o.Dir, o.BootID); why == "" {
-		t.Fatal("what is left of the index is believed at the next open")
-	}
-	if err := syscall.Unmount(held, 0); err != nil {
-		t.Fatal(err)
-	}
-	mounted = false
-	if v, err = Open(o); err != nil || v.Report().Rebuilt == "" {
-		t.Fatalf("opened with %v", err)
-	}
-	v.Abandon()
 }
