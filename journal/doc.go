@@ -87,6 +87,7 @@
 //  5. The index has no version: change its keys at will and make openIndex remove what it does not know;
 //     it is made again from the log.
 //  6. Payloads of events have versions of their own (protocol/schemas/journal); the log does not look.
+//  7. A release that writes anything its predecessor cannot read raises dataVersion in log/version.go.
 //
 // # Why an own log
 //

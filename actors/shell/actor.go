@@ -2,6 +2,7 @@ package shell
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/journal"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/wire"
 )
 
 const (
@@ -263,6 +265,11 @@ func (a *machineActor[S, C, E, F]) lost(err error) {
 	a.abandon(storageFailed(a.ref.id, err))
 	if t := a.ref.tickets; !t.reported {
 		t.reported = true
+		if errors.Is(err, wire.ErrNewerFormat) {
+			// The volume is intact. Reporting it as lost would invite the operator to replace it.
+			a.ref.system.Exit(err.Error() + "; keep the data directories and run the release that wrote them, or a later one")
+			return
+		}
 		a.spec.Lost(err)
 	}
 }

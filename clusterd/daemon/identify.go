@@ -33,6 +33,8 @@ func identify(c config.Config) (core.ClusterID, error) {
 		meta, err := log.ReadMeta(open)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
+		case errors.Is(err, log.ErrNewerFormat): // refuse before any volume is opened and changed
+			return "", err
 		case err != nil: // the volume's own open says what to do about it
 		case c.ClusterID != "" && meta.Cluster != core.ClusterID(c.ClusterID):
 			return "", fmt.Errorf("--data-dir %s belongs to cluster %s, not to --cluster-id %s: give the right one of them", dir, meta.Cluster, c.ClusterID)

@@ -124,7 +124,7 @@ func Start(ctx context.Context, s Spec) (*Process, error) {
 	p.cmd.Stderr = p.log
 	// A child must not outlive a parent that is killed, and must not die of the terminal's Ctrl-C
 	// before the parent has said how it is to end.
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	p.cmd.SysProcAttr = childAttributes()
 	started := make(chan error, 1)
 	ready := make(chan struct{})
 	go p.run(stdout, started, ready)

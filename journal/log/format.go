@@ -11,7 +11,7 @@ import (
 	"lockstep/journal"
 )
 
-// FormatVersion is the version of meta, segments, groups, frames and pins this build writes, and the
+// FormatVersion is the version of segments, groups, frames and pins this build writes, and the
 // only one it reads. See the package comment of journal for how to change it.
 const FormatVersion = 1
 

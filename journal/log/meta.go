@@ -42,41 +42,47 @@ func (m metaFile) render() ([]byte, error) {
 // ReadMeta returns the identity of the volume in dir; an error that is fs.ErrNotExist means that dir
 // was never formatted.
 func ReadMeta(dir vfs.FS) (Meta, error) {
+	meta, _, err := readMeta(dir)
+	return meta, err
+}
+
+// readMeta also returns the format version of the volume.
+func readMeta(dir vfs.FS) (Meta, int, error) {
 	f, err := dir.OpenRead(metaName)
 	if err != nil {
-		return Meta{}, err
+		return Meta{}, 0, err
 	}
 	defer f.Close()
 	size, err := f.Size()
 	if err != nil {
-		return Meta{}, err
+		return Meta{}, 0, err
 	}
 	b := make([]byte, min(size, 4096))
 	if _, err := f.ReadAt(b, 0); err != nil {
-		return Meta{}, fmt.Errorf("%s/%s: %w", dir, metaName, err)
+		return Meta{}, 0, fmt.Errorf("%s/%s: %w", dir, metaName, err)
 	}
 	var m metaFile
 	if err := json.Unmarshal(b, &m); err != nil {
-		return Meta{}, fmt.Errorf("%s/%s is damaged: %w; restore it from a backup or refill this volume from its peers", dir, metaName, err)
+		return Meta{}, 0, fmt.Errorf("%s/%s is damaged: %w; restore it from a backup or refill this volume from its peers", dir, metaName, err)
 	}
-	if m.FormatVersion != FormatVersion {
-		return Meta{}, fmt.Errorf("%s has format version %d, this build reads %d; use the build that wrote it", dir, m.FormatVersion, FormatVersion)
+	if err := m.checkVersion(dir); err != nil {
+		return Meta{}, 0, err
 	}
 	id, err := hex.DecodeString(m.Volume)
 	if err != nil || len(id) != 16 || m.CRC != m.checksum() {
-		return Meta{}, fmt.Errorf("%s/%s is damaged: its checksum does not match; restore it from a backup or refill this volume from its peers", dir, metaName)
+		return Meta{}, 0, fmt.Errorf("%s/%s is damaged: its checksum does not match; restore it from a backup or refill this volume from its peers", dir, metaName)
 	}
 	if written, err := m.render(); err != nil || string(written) != string(b) {
-		return Meta{}, fmt.Errorf("%s/%s is damaged: it is not as it was written; restore it from a backup or refill this volume from its peers", dir, metaName)
+		return Meta{}, 0, fmt.Errorf("%s/%s is damaged: it is not as it was written; restore it from a backup or refill this volume from its peers", dir, metaName)
 	}
 	meta := Meta{Cluster: core.ClusterID(m.Cluster), Broker: core.ReplicaID(m.Broker)}
 	copy(meta.Volume[:], id)
-	return meta, nil
+	return meta, m.FormatVersion, nil
 }
 
 func writeMeta(dir vfs.FS, m Meta) error {
 	out := metaFile{
-		FormatVersion: FormatVersion, Cluster: string(m.Cluster), Broker: int32(m.Broker), Volume: m.Volume.String(),
+		FormatVersion: dataVersion, Cluster: string(m.Cluster), Broker: int32(m.Broker), Volume: m.Volume.String(),
 	}
 	out.CRC = out.checksum()
 	b, err := out.render()

@@ -59,7 +59,8 @@ func (l *Log) open() (Report, error) {
 	if err != nil {
 		return report, err
 	}
-	l.meta, err = ReadMeta(l.dir)
+	var version int
+	l.meta, version, err = readMeta(l.dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if len(segmentNumbers(names)) > 0 {
@@ -68,7 +69,7 @@ func (l *Log) open() (Report, error) {
 		if err := l.format(); err != nil {
 			return report, err
 		}
-		report.Formatted = true
+		report.Formatted, version = true, dataVersion
 		if names, err = l.dir.List(); err != nil {
 			return report, err
 		}
@@ -89,7 +90,10 @@ func (l *Log) open() (Report, error) {
 	if err := l.recover(segmentNumbers(names), &report); err != nil {
 		return report, err
 	}
-	return report, l.space.open(l)
+	if err := l.space.open(l); err != nil {
+		return report, err
+	}
+	return report, l.upgradeMeta(version)
 }
 
 // format makes the first segment and the pin before meta: a directory without meta holds nothing.

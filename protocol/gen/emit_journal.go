@@ -87,7 +87,7 @@ func (w *printer) events(machine string, events []*schema) {
 		w.p("e.readFrom(&r, version, true)")
 		w.p("out = e")
 	}
-	w.p("default:\nreturn nil, fmt.Errorf(\"%s: event id %%d version %%d is unknown to this program\", id, version)\n}", machine)
+	w.p("default:\nreturn nil, fmt.Errorf(\"%s: event id %%d version %%d is unknown: it was %%w\", id, version, wire.ErrNewerFormat)\n}", machine)
 	w.p("if err := r.Complete(); err != nil {")
 	w.p("return nil, fmt.Errorf(\"%s: event id %%d version %%d: %%w\", id, version, err)\n}", machine)
 	w.p("return out, nil\n}\n")
@@ -102,7 +102,7 @@ func (w *printer) snapshot(machine string, s *schema) {
 	w.p("r := wire.NewReader(b)")
 	w.p("version := r.Int16()")
 	w.p("if r.Err() == nil && (version < %d || version > %d) {", s.valid.lo, s.valid.hi)
-	w.p("return fmt.Errorf(\"%s: snapshot version %%d is unknown to this program\", version)\n}", machine)
+	w.p("return fmt.Errorf(\"%s: snapshot version %%d is unknown: it was %%w\", version, wire.ErrNewerFormat)\n}", machine)
 	w.p("m.readFrom(&r, version, true)")
 	w.p("if err := r.Complete(); err != nil {")
 	w.p("return fmt.Errorf(\"%s: %s: %%w\", err)\n}", machine, strings.ToLower(s.Name))

@@ -414,7 +414,7 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		e.readFrom(&r, version, true)
 		out = e
 	default:
-		return nil, fmt.Errorf("highwater: event id %d version %d is unknown to this program", id, version)
+		return nil, fmt.Errorf("highwater: event id %d version %d is unknown: it was %w", id, version, wire.ErrNewerFormat)
 	}
 	if err := r.Complete(); err != nil {
 		return nil, fmt.Errorf("highwater: event id %d version %d: %w", id, version, err)
@@ -432,7 +432,7 @@ func (m *Snapshot) ReadFrom(b []byte) error {
 	r := wire.NewReader(b)
 	version := r.Int16()
 	if r.Err() == nil && (version < 0 || version > 0) {
-		return fmt.Errorf("highwater: snapshot version %d is unknown to this program", version)
+		return fmt.Errorf("highwater: snapshot version %d is unknown: it was %w", version, wire.ErrNewerFormat)
 	}
 	m.readFrom(&r, version, true)
 	if err := r.Complete(); err != nil {
