@@ -25,6 +25,10 @@ var errUnwanted = errors.New("check failed")
 type program struct {
 	Mirrors    mirrorsCommand    `cmd:"" help:"Manage cluster mirrors (same flags as kafka-cluster-mirrors.sh)."`
 	Targets    targetsCommand    `cmd:"" help:"Compare the destinations of a lost source and recommend a failover target."`
+	Topics     topicsCommand     `cmd:"" help:"List, create, describe, alter and delete topics."`
+	Produce    produceCommand    `cmd:"" help:"Write each line of standard input to a topic, with acks=all."`
+	Consume    consumeCommand    `cmd:"" help:"Print the records of a topic, one per line."`
+	Groups     groupsCommand     `cmd:"" help:"Show consumer groups and their lag."`
 	Brokers    brokersCommand    `cmd:"" help:"List, stop and start the logical brokers of a clusterd."`
 	Partitions partitionsCommand `cmd:"" help:"Recover offline partitions that have no eligible leader."`
 	Journal    journalCommand    `cmd:"" help:"Dump, verify and rebuild journals."`
@@ -47,6 +51,15 @@ func run(args []string, stdout, stderr io.Writer) int {
 		kong.Exit(func(code int) { ended = code }), kong.BindTo(stdout, (*io.Writer)(nil)))
 	if err != nil {
 		panic(err) // the grammar is ours
+	}
+	if len(args) == 1 && len(parser.Model.Children) > 0 {
+		// kong's own error names only the first five commands.
+		var commands []string
+		for _, command := range parser.Model.Children {
+			commands = append(commands, command.Name)
+		}
+		fmt.Fprintf(stderr, "%s: expected a command: %s; see %[1]s --help\n", name, strings.Join(commands, ", "))
+		return exitError
 	}
 	ctx, err := parser.Parse(args[1:])
 	if ended >= 0 {

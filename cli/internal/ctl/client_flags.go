@@ -1,0 +1,81 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// clientFlags are shared by the commands that act as an ordinary Kafka client.
+type clientFlags struct {
+	BootstrapServer string        `name:"bootstrap-server" required:"" placeholder:"HOST:PORT" help:"Kafka listeners of the cluster, comma separated."`
+	CommandConfig   string        `name:"command-config" type:"existingfile" placeholder:"FILE" help:"Client properties file with TLS and SASL settings."`
+	Timeout         time.Duration `default:"30s" help:"How long to wait for the cluster."`
+	JSON            bool          `name:"json" help:"Print JSON instead of text."`
+}
+
+func (f *clientFlags) newClient(extra ...kgo.Opt) (*kgo.Client, error) {
+	if f.Timeout < time.Second {
+		return nil, fmt.Errorf("--timeout %s is too short: use 1s or more", f.Timeout)
+	}
+	seeds, err := addresses(f.BootstrapServer)
+	if err != nil {
+		return nil, err
+	}
+	configured, err := clientOptions("--command-config", f.CommandConfig)
+	if err != nil {
+		return nil, err
+	}
+	// These commands often run right after a topic was created or moved, so stale metadata must be refreshed quickly.
+	opts := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.ClientID("clusterctl"), kgo.MetadataMinAge(100 * time.Millisecond)}
+	return kgo.NewClient(append(append(opts, configured...), extra...)...)
+}
+
+// withAdmin runs requests on a short-lived admin client, within --timeout.
+func (f *clientFlags) withAdmin(requests func(context.Context, *kadm.Client) error) error {
+	client, err := f.newClient()
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), f.Timeout)
+	defer cancel()
+	err = requests(ctx, kadm.NewClient(client))
+	if _, network := errors.AsType[*net.OpError](err); network || errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("%w; check that the cluster is running and that %s is its Kafka listener", err, f.BootstrapServer)
+	}
+	return err
+}
+
+// brokerError prefers the broker's message, which names the cause, to the generic text of the error code.
+func brokerError(err error, message string) error {
+	return &kadm.ErrAndMessage{Err: err, ErrMessage: printable(message)}
+}
+
+// listedOffset returns -1 when the partition's leader did not supply the offset.
+func listedOffset(offsets kadm.ListedOffsets, topic string, partition int32) int64 {
+	if listed, ok := offsets.Lookup(topic, partition); ok && listed.Err == nil {
+		return listed.Offset
+	}
+	return -1
+}
+
+// offsetRanges lists log start and end offsets. Offline partitions are left out, so that the others can still be shown.
+func offsetRanges(ctx context.Context, adm *kadm.Client, topics ...string) (starts, ends kadm.ListedOffsets, err error) {
+	if len(topics) == 0 {
+		return nil, nil, nil // kadm would list every topic
+	}
+	starts, startErr := adm.ListStartOffsets(ctx, topics...)
+	ends, endErr := adm.ListEndOffsets(ctx, topics...)
+	for _, err := range []error{startErr, endErr} {
+		if _, partial := errors.AsType[*kadm.ShardErrors](err); err != nil && !partial {
+			return nil, nil, fmt.Errorf("list offsets: %w", err)
+		}
+	}
+	return starts, ends, nil
+}

@@ -1,0 +1,95 @@
+package ctl
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// maxLineBytes keeps one record and its batch header within the client's default batch size.
+const maxLineBytes = 999_000
+
+type produceCommand struct {
+	topicArgument
+	clientFlags
+	KeySeparator string `placeholder:"TEXT" help:"Split each line into key and value at the first occurrence of this text."`
+}
+
+func (c *produceCommand) Run(w io.Writer) error { return c.produce(os.Stdin, w) }
+
+func (c *produceCommand) produce(input io.Reader, w io.Writer) error {
+	err := c.withAdmin(func(ctx context.Context, adm *kadm.Client) error {
+		_, err := c.lookUp(ctx, adm)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	// Without cancellation an idempotent producer retries for as long as a SYNC destination is down.
+	client, err := c.newClient(kgo.DefaultProduceTopic(c.Topic), kgo.MaxBufferedBytes(32<<20), kgo.RecordDeliveryTimeout(c.Timeout),
+		kgo.ProduceRequestTimeout(c.Timeout/3), kgo.AllowIdempotentProduceCancellation())
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+
+	ctx, fail := context.WithCancelCause(context.Background())
+	defer fail(nil)
+	var acknowledged atomic.Int64
+	inputDone := make(chan error, 1)
+	// Reading has its own goroutine so that a failed write is reported while the input is still open.
+	go func() {
+		inputDone <- c.readRecords(ctx, input, func(line int, record *kgo.Record) {
+			client.Produce(ctx, record, func(_ *kgo.Record, err error) {
+				if err != nil {
+					fail(fmt.Errorf("line %d was not acknowledged and may or may not be stored: %w; for a mirrored topic see `clusterctl mirrors --describe`", line, err))
+					return
+				}
+				acknowledged.Add(1)
+			})
+		})
+	}()
+	select {
+	case err = <-inputDone:
+	case <-ctx.Done():
+	}
+	if err = errors.Join(err, client.Flush(context.Background()), context.Cause(ctx)); err != nil {
+		return fmt.Errorf("produce to %q (%d acknowledged): %w", c.Topic, acknowledged.Load(), err)
+	}
+	if c.JSON {
+		return printJSON(w, struct {
+			Topic   string `json:"topic"`
+			Records int64  `json:"records"`
+		}{c.Topic, acknowledged.Load()})
+	}
+	_, err = fmt.Fprintf(w, "Produced %d record(s) to %s\n", acknowledged.Load(), c.Topic)
+	return err
+}
+
+func (c *produceCommand) readRecords(ctx context.Context, input io.Reader, send func(line int, record *kgo.Record)) error {
+	scanner := bufio.NewScanner(input)
+	scanner.Buffer(nil, maxLineBytes)
+	line := 1
+	for ; scanner.Scan() && ctx.Err() == nil; line++ {
+		record := &kgo.Record{Value: bytes.Clone(scanner.Bytes())}
+		if c.KeySeparator != "" {
+			var found bool
+			if record.Key, record.Value, found = bytes.Cut(record.Value, []byte(c.KeySeparator)); !found {
+				return fmt.Errorf("line %d has no key separator %q: add a key, or omit --key-separator", line, c.KeySeparator)
+			}
+		}
+		send(line, record)
+	}
+	if errors.Is(scanner.Err(), bufio.ErrTooLong) {
+		return fmt.Errorf("line %d reaches the limit of %d bytes: use a Kafka client for larger records", line, maxLineBytes)
+	}
+	return scanner.Err()
+}
