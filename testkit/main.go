@@ -12,6 +12,7 @@ import (
 	"lockstep/testkit/faults"
 	"lockstep/testkit/frameworks"
 	"lockstep/testkit/fuzz"
+	"lockstep/testkit/internal/compat"
 	"lockstep/testkit/model"
 	"lockstep/testkit/mutants"
 	"lockstep/testkit/rules"
@@ -26,6 +27,7 @@ type program struct {
 	Authorizer  authorizer.Command   `cmd:"" help:"Random ACLs and questions about them; Kafka's own StandardAuthorizer must say the same."`
 	Checker     checker.Command      `cmd:"" help:"Clients of every kind write down what they did and saw under kill -9 and broker stops; no history may break a promise of Kafka."`
 	Clients     clients.Command      `cmd:"" help:"Stock clients in several languages write and read the same topic; digests must agree."`
+	Compat      compat.Command       `cmd:"" help:"Check stored data, mirroring, flags and the Go API against a release built from git history."`
 	Connections connections.Command  `cmd:"" help:"What thousands of idle connections cost those that work: latency, pairwise, and memory."`
 	Crash       crash.Command        `cmd:"" help:"kill -9 of one clusterd under load, again and again; every acknowledged record must be there."`
 	Faults      faults.Command       `cmd:"" help:"Two or three clusters for minutes under random faults between them; nothing lost, every refusal right."`

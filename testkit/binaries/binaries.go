@@ -33,14 +33,13 @@ func Build() (Paths, error) {
 		return Paths{}, fmt.Errorf("make directory for binaries: %w", err)
 	}
 	p := Paths{filepath.Join(dir, "clusterd"), filepath.Join(dir, "clusterctl")}
-	for out, pkg := range map[string]string{p.Clusterd: "./clusterd", p.Clusterctl: "./cli/clusterctl"} {
-		cmd := exec.Command("go", "build", "-o", out, pkg)
-		cmd.Dir = root
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if text, err := cmd.CombinedOutput(); err != nil {
-			_ = os.RemoveAll(dir)
-			return Paths{}, fmt.Errorf("build %s: %w\n%s", pkg, err, text)
-		}
+	// Leaving out debug information shortens linking; stack traces do not need it.
+	cmd := exec.Command("go", "build", "-ldflags=-s", "-o", dir, "./clusterd", "./cli/clusterctl")
+	cmd.Dir = root
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if text, err := cmd.CombinedOutput(); err != nil {
+		_ = os.RemoveAll(dir)
+		return Paths{}, fmt.Errorf("build clusterd and clusterctl: %w\n%s", err, text)
 	}
 	built = &p
 	return p, nil

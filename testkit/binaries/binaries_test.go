@@ -7,6 +7,9 @@ import (
 
 // A job removes what it ran, and the next one of the same command starts clusters again.
 func TestWhatWasRemovedIsBuiltAgain(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the binaries")
+	}
 	defer Remove()
 	for range 2 {
 		p, err := Build()

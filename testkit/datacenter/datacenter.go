@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"sync/atomic"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -33,9 +34,12 @@ type Datacenter struct {
 	pid   atomic.Int64      // of the newest process
 }
 
-// Products are the binaries, built once per process.
+// Products are the binaries, built once per process. Under -short it skips the test.
 func Products(t T) binaries.Paths {
 	t.Helper()
+	if test, ok := t.(*testing.T); ok && testing.Short() {
+		test.Skip("starts real processes")
+	}
 	bin, err := binaries.Build()
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +52,9 @@ func Start(t T, s process.Spec) *Datacenter { t.Helper(); return startPast(t, s,
 
 func startPast(t T, s process.Spec, past map[string]string) *Datacenter {
 	t.Helper()
-	s.Binary = Products(t).Clusterd
+	if s.Binary == "" {
+		s.Binary = Products(t).Clusterd
+	}
 	if s.Dir == "" {
 		s.Dir = filepath.Join(t.TempDir(), s.Cluster)
 	}

@@ -1,0 +1,68 @@
+package compat
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	dc "lockstep/testkit/datacenter"
+)
+
+var (
+	commandLine = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*(?: [a-z][a-z-]*)*)`)
+	flagLine    = regexp.MustCompile(`(?m)^ {2,6}(?:-\w, )?(--[a-z][a-z0-9-]*)`)
+)
+
+// checkFlags requires every command and flag in the release's help to be in the current help.
+func checkFlags(t dc.T, released, current build) {
+	count := 0
+	for before, after := range map[string]string{released.Clusterd: current.Clusterd, released.Clusterctl: current.Clusterctl} {
+		commands := captures(commandLine, run(t, "", before, "--help"))
+		if len(commands) == 0 {
+			t.Fatalf("found no commands in %s --help", before)
+		}
+		for _, command := range commands {
+			args := append(strings.Fields(command), "--help")
+			offered := captures(flagLine, run(t, "", after, args...))
+			for _, flag := range captures(flagLine, run(t, "", before, args...)) {
+				count++
+				if !slices.Contains(offered, flag) {
+					t.Errorf("%s %s no longer has %s", filepath.Base(after), command, flag)
+				}
+			}
+		}
+	}
+	t.Logf("compared %d flags", count)
+}
+
+func captures(pattern *regexp.Regexp, text string) (found []string) {
+	for _, match := range pattern.FindAllStringSubmatch(text, -1) {
+		found = append(found, match[1])
+	}
+	return found
+}
+
+// checkAPI requires that no exported Go name outside testkit was removed or retyped.
+func checkAPI(t dc.T, released, current build) {
+	apidiff := strings.TrimSpace(run(t, current.source, "bash", ".ci/tool", "apidiff"))
+	export := func(b build) string {
+		path := filepath.Join(t.TempDir(), "api")
+		run(t, b.source, apidiff, "-m", "-w", path, "lockstep")
+		return path
+	}
+	for _, change := range outsideTestkit(run(t, "", apidiff, "-m", "-incompatible", export(released), export(current))) {
+		t.Errorf("incompatible change: %s", change)
+	}
+}
+
+var testkitChange = regexp.MustCompile(`^(\./|(package )?lockstep/)testkit[/.:]`)
+
+func outsideTestkit(report string) (changes []string) {
+	for line := range strings.Lines(report) {
+		if change := strings.TrimPrefix(strings.TrimSpace(line), "- "); change != "" && !testkitChange.MatchString(change) {
+			changes = append(changes, change)
+		}
+	}
+	return changes
+}

@@ -1,0 +1,100 @@
+package compat
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"lockstep/clusterd/process"
+	dc "lockstep/testkit/datacenter"
+)
+
+func startSite(t dc.T, name string, b build) *dc.Datacenter {
+	return dc.Start(t, process.Spec{Binary: b.Clusterd, Cluster: name, Args: []string{
+		"--segment-bytes", "1048576", "--set", "log.cleaner.backoff.ms=100", "--set", "super.users=User:ANONYMOUS",
+		"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+	}})
+}
+
+// checkUpgrade opens data that the release left after SIGTERM and after kill -9.
+func checkUpgrade(t dc.T, released, current build) {
+	for _, crash := range []bool{false, true} {
+		east, west := writeReleasedData(t, released)
+		// The destination goes first, so that it cannot hide a loss by copying from the source again.
+		sites := []*dc.Datacenter{west, east}
+		var before []string
+		for _, site := range sites {
+			facts, err := inventory(t.Context(), site)
+			require(t, "read "+site.Cluster, err)
+			before = append(before, facts)
+			if crash {
+				site.Kill()
+			} else {
+				require(t, "stop", site.Stop(dc.Patience))
+			}
+		}
+		for i, site := range sites {
+			site.Binary = current.Clusterd
+			site.Restart(t)
+			dc.Eventually(t, fmt.Sprintf("upgraded %s holds\n%s\n", site.Cluster, before[i]), func() (string, bool) {
+				after, err := inventory(t.Context(), site)
+				return fmt.Sprintf("\n%s\nerror: %v", after, err), err == nil && after == before[i]
+			})
+		}
+		awaitMirror(t, east, west)
+		writeRound(t, east, 4)
+		awaitMirror(t, east, west)
+		for _, site := range sites {
+			require(t, "stop", site.Stop(dc.Patience))
+			for broker := 1; broker <= site.Brokers; broker++ {
+				run(t, "", current.Clusterctl, "journal", "verify", "--data-dir", filepath.Join(site.Dir, fmt.Sprint("broker-", broker)))
+			}
+			checkDowngrade(t, site, released)
+		}
+		t.Logf("both sites kept their data and are SYNC again (after kill -9: %t)", crash)
+	}
+}
+
+func writeReleasedData(t dc.T, released build) (east, west *dc.Datacenter) {
+	east, west = startSite(t, "east", released), startSite(t, "west", released)
+	createTopics(t, east)
+	startMirror(t, released, east, west, strings.Join(mirroredTopics, "|"))
+	writeRound(t, east, 1)
+	writeRound(t, east, 2)
+	for _, site := range []*dc.Datacenter{east, west} {
+		awaitCompaction(t, site, 2)
+		// Compaction must not change the records between the two inventories.
+		require(t, "stop", site.Stop(dc.Patience))
+		site.Args[slices.Index(site.Args, "log.cleaner.backoff.ms=100")] = "log.cleaner.backoff.ms=86400000"
+		site.Restart(t)
+	}
+	writeRound(t, east, 3)
+	awaitMirror(t, east, west)
+	return east, west
+}
+
+func awaitMirror(t dc.T, source, destination *dc.Datacenter) {
+	for _, topic := range mirroredTopics {
+		destination.AwaitSync(t, "dr", topic)
+	}
+	dc.Eventually(t, "deleted records are deleted at the mirror", func() (string, bool) {
+		want, got := source.LogStart(t, "trimmed", 0), destination.LogStart(t, "trimmed", 0)
+		return fmt.Sprintf("log start %d, want %d", got, want), got == want
+	})
+	destination.SameLogAs(t, source, "orders", partitions)
+	destination.SameLogAs(t, source, "transactions", partitions)
+}
+
+// checkDowngrade requires the release to either run on upgraded data or refuse it by its format version.
+func checkDowngrade(t dc.T, site *dc.Datacenter, released build) {
+	spec := site.Spec
+	spec.Binary = released.Clusterd
+	downgraded, err := process.Start(t.Context(), spec)
+	if err == nil {
+		err = downgraded.Stop(dc.Patience)
+	}
+	if err != nil && !strings.Contains(err.Error(), "has format version") {
+		t.Errorf("the release fails on upgraded data; raise dataVersion in journal/log/version.go: %v", err)
+	}
+}
