@@ -20,7 +20,7 @@ import (
 
 type program struct {
 	Serve serve        `cmd:"" default:"withargs" help:"Run a cluster (the default)."`
-	Demo  demo.Command `cmd:"" help:"Two datacenters, a real producer, a kill, a failover, the proof."`
+	Demo  demo.Command `cmd:"" help:"Start two clusters, kill one under load, fail over, and verify that no acknowledged record is lost."`
 }
 
 type serve struct{ config.Config }

@@ -57,7 +57,7 @@ func TestWrongStartsEndWithOneAndALine(t *testing.T) {
 		"a missing file":                  {free("--config", "/does/not/exist"), []string{"--config", "/does/not/exist"}},
 		"an unknown setting":              {free("--set", "foo=1"), []string{"foo=1", "--set"}},
 		"a directory that cannot be made": {free("--data-dir", "/proc/x"), []string{"--data-dir /proc/x", "directory"}},
-		"a directory under a file":        {free("--data-dir", filepath.Join(file, "x")), []string{"--data-dir " + file, "another path"}},
+		"a directory under a file":        {free("--data-dir", filepath.Join(file, "x")), []string{"--data-dir " + file, "use a directory"}},
 		"a taken Kafka port":              {free("--kafka-listen", "OTHER://"+taken.Addr().String(), "--set", "listener.security.protocol.map=OTHER:PLAINTEXT"), []string{"--kafka-listen", taken.Addr().String(), "choose"}},
 		"a taken NATS port":               {free("--nats-listen", taken.Addr().String()), []string{"--nats-listen", taken.Addr().String(), "choose"}},
 		"a taken HTTP port":               {free("--http-listen", taken.Addr().String()), []string{"--http-listen", taken.Addr().String(), "choose"}},

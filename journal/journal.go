@@ -9,7 +9,7 @@ import (
 
 // ErrFull says that a volume is above its high mark: batches are refused before they are appended,
 // and admitted again by themselves once space returns. The broker answers KAFKA_STORAGE_ERROR.
-var ErrFull = errors.New("journal: volume is above its high mark; free space or delete topics, it recovers by itself")
+var ErrFull = errors.New("journal: the volume is almost full; free space or delete topics, and writes resume automatically")
 
 // ErrClosed is what done gets for an Append after Close.
 var ErrClosed = errors.New("journal: closed")

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrFrameTooLarge says that a peer announced more bytes than it may send.
-var ErrFrameTooLarge = errors.New("frame is larger than is allowed")
+var ErrFrameTooLarge = errors.New("frame exceeds the size limit")
 
 // frameStep is how much of a frame is allocated ahead of what has arrived: a length prefix is a claim, not
 // data (compat-P07, compat-S04).
@@ -29,7 +29,7 @@ func ReadFrame(r io.Reader, limit int) ([]byte, error) {
 	n := int64(int32(binary.BigEndian.Uint32(size[:])))
 	switch {
 	case n < 0:
-		return nil, fmt.Errorf("frame states length %d", n)
+		return nil, fmt.Errorf("invalid frame length %d", n)
 	case n > int64(limit):
 		return nil, fmt.Errorf("frame of %d bytes, limit %d: %w", n, limit, ErrFrameTooLarge)
 	}
@@ -170,7 +170,7 @@ func DecodeResponse(frame []byte, resp kmsg.Response) error {
 		err = resp.ReadFrom(body)
 	}
 	if err != nil {
-		return fmt.Errorf("answer of API key %d version %d: %w", resp.Key(), resp.GetVersion(), err)
+		return fmt.Errorf("response to API key %d version %d: %w", resp.Key(), resp.GetVersion(), err)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func fewNames(key, version int16, body []byte) error {
 		return nil
 	}
 	if n := len(body) - blobs; err == nil && n > maxNames {
-		return fmt.Errorf("%d bytes beside records or data of members, limit %d: %w", n, maxNames, ErrFrameTooLarge)
+		return fmt.Errorf("%d bytes excluding records and member metadata, limit %d: %w", n, maxNames, ErrFrameTooLarge)
 	}
 	return err
 }

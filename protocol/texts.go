@@ -16,7 +16,7 @@ func shortTexts(key int16, size int, req any) error {
 		return nil
 	}
 	if n := longestText(reflect.ValueOf(req)); n > math.MaxInt16 {
-		return fmt.Errorf("a text of %d bytes, limit %d: %w", n, math.MaxInt16, ErrFrameTooLarge)
+		return fmt.Errorf("string of %d bytes, limit %d: %w", n, math.MaxInt16, ErrFrameTooLarge)
 	}
 	return nil
 }

@@ -123,14 +123,14 @@ func (b *Broker) strays() []controller.ReplicaLog {
 	}
 	streams, err := b.store.Streams("partition/")
 	if err != nil {
-		b.cluster.system.Logger.Error("streams of a volume cannot be listed", "broker", int(b.id), "err", err)
+		b.cluster.system.Logger.Error("cannot list the streams of a volume", "broker", int(b.id), "err", err)
 		return nil
 	}
 	var list []controller.ReplicaLog
 	for _, s := range streams {
 		id, ok := partitionIn(s)
 		if ok && b.replicas[id] == nil {
-			b.cluster.system.Logger.Info("data of no current topic", "broker", int(b.id), "stream", string(s))
+			b.cluster.system.Logger.Info("found data that belongs to no current topic", "broker", int(b.id), "stream", string(s))
 			list = append(list, controller.ReplicaLog{ID: id, Replica: b.id, LastEpoch: core.NoEpoch})
 		}
 	}

@@ -81,7 +81,7 @@ func (c *compactor) due(r *Replica, log *cleanedLog) (_ *cleanedLog, again bool)
 	limit := min(v.HW, v.LSO, c.floors(leader, img.Sync[r.id.Topic].Gates))
 	log = log.current(r, v)
 	if err := r.look(&log.log, v.HW, rules.segments); err != nil {
-		cluster.system.Logger.Warn("compaction cannot look at a log", "replica", string(r.stream), "err", err)
+		cluster.system.Logger.Warn("compaction cannot inspect the log", "replica", string(r.stream), "err", err)
 		return log, false
 	}
 	now := cluster.Now().Wall
@@ -152,7 +152,7 @@ func (c *compactor) pass(r *Replica, name string, to core.Offset, p compaction.P
 			return !full
 		})
 		if err != nil {
-			log.Warn("compaction cannot read a log", "err", err)
+			log.Warn("compaction cannot read the log", "err", err)
 			return false
 		}
 		again = full
@@ -170,13 +170,13 @@ func (c *compactor) pass(r *Replica, name string, to core.Offset, p compaction.P
 	r.passes.Add(1)
 	switch {
 	case err != nil:
-		log.Warn("compaction cannot read a log", "err", err)
+		log.Warn("compaction cannot read the log", "err", err)
 		return false
 	case w.why != "":
-		log.Info("a pass of compaction was given up", "reason", w.why)
+		log.Info("compaction pass aborted", "reason", w.why)
 		return false
 	}
-	log.Info("a log was compacted", "to", int64(end), "keys", keys.Len(), "batches", w.batches, "bytes", w.written)
+	log.Info("log compacted", "to", int64(end), "keys", keys.Len(), "batches", w.batches, "bytes", w.written)
 	return again
 }
 
@@ -237,7 +237,7 @@ func (w *writer) add(list []batch.Batch) {
 
 func (w *writer) flush(c partition.CleanBatches) {
 	if !w.compactor.running() {
-		w.why = "the broker stops"
+		w.why = "the broker is stopping"
 		return
 	}
 	if err := w.replica.store.Admit(); err != nil {
@@ -245,7 +245,7 @@ func (w *writer) flush(c partition.CleanBatches) {
 		return
 	}
 	if w.removes && !w.compactor.everybodyHas(w.replica.id, w.end) {
-		w.why = "somebody who is new, or has begun anew, has yet to copy what it takes away"
+		w.why = "a replica or mirror has not yet copied the tombstones this pass would remove"
 		return
 	}
 	c.Pass, c.Batches = w.pass, w.list

@@ -65,7 +65,7 @@ func (b *Broker) shorten(r *Replica, log *cleanedLog) *cleanedLog {
 	}
 	log = log.current(r, v)
 	if err := r.look(&log.log, v.HW, rules); err != nil {
-		b.cluster.system.Logger.Warn("retention cannot look at a log", "replica", string(r.stream), "err", err)
+		b.cluster.system.Logger.Warn("retention cannot inspect the log", "replica", string(r.stream), "err", err)
 		return nil
 	}
 	start, why, ok := log.log.Expired(rules, b.cluster.Now().Wall, held(r.Gates(), img.Sync[r.id.Topic].Gates, v))
@@ -76,7 +76,7 @@ func (b *Broker) shorten(r *Replica, log *cleanedLog) *cleanedLog {
 	if why == retention.Size {
 		reason = partition.ReasonSize
 	}
-	b.cluster.system.Logger.Info("old records go", "topic", topic.Name, "partition", r.id.Index, "log_start", int64(v.LogStart), "to", int64(start), "size", why == retention.Size)
+	b.cluster.system.Logger.Info("deleting records past retention", "topic", topic.Name, "partition", r.id.Index, "log_start", int64(v.LogStart), "to", int64(start), "size", why == retention.Size)
 	r.partition.Tell(partition.ExpireRecords{Epoch: v.Epoch, Before: start, Reason: reason})
 	return log
 }

@@ -65,7 +65,7 @@ func (c *Cluster) writeMarker(shard int, e transaction.WriteMarker) {
 	}
 	again := func(why string) {
 		if e.Tries%stuckTries == stuckTries-1 {
-			c.system.Logger.Warn("a transaction is decided and cannot be ended in a partition yet", "transactional_id", e.ID,
+			c.system.Logger.Warn("cannot write a transaction marker to a partition yet", "transactional_id", e.ID,
 				"producer_id", e.ProducerID, "commit", e.Commit, "partition", e.Partition.String(), "reason", why)
 		}
 		told.Outcome = transaction.MarkerAgain
@@ -86,7 +86,7 @@ func (c *Cluster) writeMarker(shard int, e transaction.WriteMarker) {
 			case perr.None:
 				c.transactions[shard].Tell(told)
 			case perr.InvalidProducerEpoch: // whoever raised the epoch there has ended what was open under ours
-				c.system.Logger.Warn("a transaction was ended in a partition by somebody else", "transactional_id", e.ID, "partition", e.Partition.String(), "reason", a.Text)
+				c.system.Logger.Warn("transaction was already ended in the partition by another writer", "transactional_id", e.ID, "partition", e.Partition.String(), "reason", a.Text)
 				told.Outcome = transaction.MarkerNowhere
 				c.transactions[shard].Tell(told)
 			default:

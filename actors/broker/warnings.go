@@ -21,32 +21,33 @@ func (c *Cluster) warnOfMirror(name core.MirrorName, ev mirror.Event) {
 	case mirror.TopicUnclaimed:
 		switch {
 		case e.ByOperator():
-			warn("topic is not SYNC any more", e.Topic, "an operator of this cluster set it to ASYNC",
-				"nothing, if that was meant; else clusterctl mirrors --alter --sync")
+			warn("topic is no longer SYNC", e.Topic, "an operator of this cluster set it to ASYNC",
+				"if this was unintended, run clusterctl mirrors --alter --sync")
 		case e.Release != 0:
-			warn("topic is not SYNC any more: released by its source", e.Topic, e.Text,
-				"nothing: it catches up and returns to SYNC by itself; until then a failover to this copy may lose records; see "+describe, "release", int64(e.Release))
+			warn("topic is no longer SYNC: released by its source", e.Topic, e.Text,
+				"no action needed: it catches up and returns to SYNC automatically; until then a failover to this copy may lose records; see "+describe, "release", int64(e.Release))
 		case e.DataReset():
-			warn("topic is not SYNC any more: its data began anew", e.Topic, e.Text,
-				"look at what was cut with clusterctl journal quarantine; it returns to SYNC by itself")
+			warn("topic is no longer SYNC: its data was reset", e.Topic, e.Text,
+				"inspect the truncated records with clusterctl journal quarantine; the topic returns to SYNC automatically")
 		default:
-			warn("topic is not SYNC any more", e.Topic, e.Text,
-				"it tries again by itself; if that does not help, see its registration at the source and "+describe)
+			warn("topic is no longer SYNC", e.Topic, e.Text,
+				"promotion is retried automatically; if it keeps failing, check the registration on the source and "+describe)
 		}
 	case mirror.PartitionBroken:
 		if e.Diverged {
-			warn("partition is DIVERGED and not mirrored any more; its data is kept", e.Topic, e.Text,
-				"find out what the source lost; then open this copy with --stop, or delete the topic here and start it again", "partition", int(e.Partition))
+			warn("partition is DIVERGED and no longer mirrored; its data is kept", e.Topic, e.Text,
+				"find out what the source lost; then make this copy writable with --stop, or follow the source with --recover --accept-source", "partition", int(e.Partition))
 			return
 		}
-		warn("partition FAILED and is not mirrored any more; its data is kept", e.Topic, e.Text,
-			"repair what the source sends, or open this copy with --stop; --stop and --start begin anew", "partition", int(e.Partition))
+		warn("partition FAILED and is no longer mirrored; its data is kept", e.Topic, e.Text,
+			"fix the cause and run --recover, or make this copy writable with --stop", "partition", int(e.Partition))
 	case mirror.TopicOrphaned:
-		warn("topic is ORPHANED: its source no longer has it; the copy is kept and not mirrored any more", e.Topic, e.Text,
-			"open this copy with --stop, --recover it if the source has it again, or delete it here and start the topic that has the name now")
+		warn("topic is ORPHANED: its source no longer has it; mirroring has stopped and the local copy is kept", e.Topic, e.Text,
+			"make this copy writable with --stop, or run --recover if the source topic is restored; to mirror a new topic of the same name, "+
+				"--stop this one, delete it and --start again")
 	case mirror.TopicFailed:
-		warn("topic FAILED and is not mirrored any more; its data is kept", e.Topic, e.Text,
-			"open this copy with --stop, or remove the cause and --recover it")
+		warn("topic FAILED and is no longer mirrored; its data is kept", e.Topic, e.Text,
+			"fix the cause and run --recover, or make this copy writable with --stop")
 	default: // the line of the event itself says enough
 	}
 }
@@ -59,25 +60,25 @@ func (c *Cluster) warnOfRegistration(ev registration.Event) {
 		for _, id := range e.Topics {
 			names = append(names, c.topicName(id))
 		}
-		what := "mirror released: acknowledgements do not wait for it any more"
+		what := "mirror released: acknowledgements no longer wait for it"
 		if e.AfterLease {
-			what = "mirror released: acknowledgements wait for it until its cluster has heard of that or its claim lease is over"
+			what = "mirror released: acknowledgements wait for it until the destination confirms the release or its claim lease expires"
 		}
 		c.warn(what, "mirror", string(e.Mirror), "cluster", string(e.Cluster), "topics", names,
 			"why", fmt.Sprintf("an operator of this cluster released it (release %d)", e.Number),
-			"next", fmt.Sprintf("repair cluster %s: it registers again by itself; until then a failover to it may lose records", e.Cluster))
+			"next", fmt.Sprintf("repair cluster %s, which then registers again automatically; until then a failover to it may lose records", e.Cluster))
 	case registration.ReleaseEnded:
 		var names []string
 		for _, id := range e.Topics {
 			names = append(names, c.topicName(id))
 		}
-		c.warn("mirror let go: acknowledgements do not wait for it any more", "mirror", string(e.Mirror), "cluster", string(e.Cluster), "topics", names,
-			"why", "it was released after its claim lease, which is over or was given up by its cluster",
-			"next", fmt.Sprintf("repair cluster %s: it registers again by itself; until then a failover to it may lose records", e.Cluster))
+		c.warn("mirror release completed: acknowledgements no longer wait for it", "mirror", string(e.Mirror), "cluster", string(e.Cluster), "topics", names,
+			"why", "the claim lease expired, or the destination confirmed the release",
+			"next", fmt.Sprintf("repair cluster %s, which then registers again automatically; until then a failover to it may lose records", e.Cluster))
 	case registration.TopicUnregistered:
-		c.warn("mirror left: acknowledgements of the topic do not wait for it any more", "mirror", string(e.Mirror), "cluster", string(e.Cluster),
+		c.warn("mirror unregistered: acknowledgements of the topic no longer wait for it", "mirror", string(e.Mirror), "cluster", string(e.Cluster),
 			"topic", c.topicName(e.Topic), "why", fmt.Sprintf("cluster %s withdrew its registration", e.Cluster),
-			"next", fmt.Sprintf("if it was not stopped or set to ASYNC there, see its log and clusterctl mirrors --describe --mirror %s on cluster %s", e.Mirror, e.Cluster))
+			"next", fmt.Sprintf("unless it was stopped or set to ASYNC on purpose, check the log and clusterctl mirrors --describe --mirror %s on cluster %s", e.Mirror, e.Cluster))
 	default: // the line of the event itself says enough
 	}
 }

@@ -59,17 +59,17 @@ func TestWhateverEndsZeroRPOIsAWarning(t *testing.T) {
 	}, func(a any) { unregister <- a })
 	<-unregister
 	r.eventually("so is a mirror that leaves", func() bool {
-		return log.find("level=WARN", "mirror left", "mirror=dr", "cluster=dc2", "topic=orders", "withdrew", "next=") != ""
+		return log.find("level=WARN", "mirror unregistered", "mirror=dr", "cluster=dc2", "topic=orders", "withdrew", "next=") != ""
 	})
 
 	for _, c := range []struct {
 		ev    mirror.Event
 		words []string
 	}{
-		{mirror.TopicUnclaimed{Topic: id.Topic, Reason: 1}, []string{"not SYNC any more", "an operator of this cluster"}},
-		{mirror.TopicUnclaimed{Topic: id.Topic, Reason: 2, Release: 7, Text: "released by the source, recovering"}, []string{"released by its source", "release=7", "by itself"}},
-		{mirror.TopicUnclaimed{Topic: id.Topic, Reason: 3, Text: "the source refused sync fetches"}, []string{"not SYNC any more", "the source refused sync fetches", "tries again"}},
-		{mirror.TopicUnclaimed{Topic: id.Topic, Reason: 4, Text: "records 3 to 9 were deleted"}, []string{"began anew", "records 3 to 9", "journal quarantine"}},
+		{mirror.TopicUnclaimed{Topic: id.Topic, Reason: 1}, []string{"no longer SYNC", "an operator of this cluster"}},
+		{mirror.TopicUnclaimed{Topic: id.Topic, Reason: 2, Release: 7, Text: "released by the source, recovering"}, []string{"released by its source", "release=7", "automatically"}},
+		{mirror.TopicUnclaimed{Topic: id.Topic, Reason: 3, Text: "the source refused sync fetches"}, []string{"no longer SYNC", "the source refused sync fetches", "is retried"}},
+		{mirror.TopicUnclaimed{Topic: id.Topic, Reason: 4, Text: "records 3 to 9 were deleted"}, []string{"data was reset", "records 3 to 9", "journal quarantine"}},
 		{mirror.PartitionBroken{Topic: id.Topic, Partition: 5, Diverged: true, Text: "it lost data"}, []string{"DIVERGED", "partition=5", "it lost data", "--stop"}},
 		{mirror.PartitionBroken{Topic: id.Topic, Partition: 6, Text: "bad batch"}, []string{"FAILED", "partition=6", "bad batch", "--stop"}},
 		{mirror.TopicOrphaned{Topic: id.Topic, Text: "no topic with that id"}, []string{"ORPHANED", "no topic with that id", "--stop", "--recover"}},

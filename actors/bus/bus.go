@@ -107,7 +107,7 @@ func Open(o Options) (*Bus, error) {
 		return nil, err
 	}
 	if (o.Listen == "") == (o.URL == "") {
-		return nil, fmt.Errorf("give either --nats-listen or --nats-url, not %q and %q", o.Listen, o.URL)
+		return nil, fmt.Errorf("set either --nats-listen or --nats-url, not both (%q and %q)", o.Listen, o.URL)
 	}
 	var extra []nats.Option
 	if o.Listen != "" {

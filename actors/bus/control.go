@@ -71,7 +71,7 @@ func registered(b *Bus, cmd mirror.SendRegister, resp *messages.RegisterMirrorSy
 		b.options.Home.Tell(cmd.Mirror, a)
 		return nil
 	}
-	return fmt.Errorf("the answer to Register leaves out topic %s", cmd.Name)
+	return fmt.Errorf("the registration response is missing topic %s", cmd.Name)
 }
 
 // Unregister carries one attempt of an Unregister. A stop goes over the Kafka port alone, on a connection of
@@ -156,7 +156,7 @@ func superseded(b *Bus, cmd mirror.SendSupersede, resp *messages.SupersedeMirror
 		return nil
 	}
 	if a.Code == perr.None {
-		return fmt.Errorf("the answer to a %s leaves out topic %s", "switchover or failover", cmd.Name)
+		return fmt.Errorf("the %s response is missing topic %s", "switchover or failover", cmd.Name)
 	}
 	b.options.Home.Tell(cmd.Mirror, a)
 	return nil
@@ -228,7 +228,7 @@ func ask[R kmsg.Response](ctx context.Context, way transport, config map[string]
 	}
 	r, ok := resp.(R)
 	if !ok {
-		return r, fmt.Errorf("answer has the wrong type %T", resp)
+		return r, fmt.Errorf("unexpected response type %T", resp)
 	}
 	return r, nil
 }
@@ -266,7 +266,7 @@ func (b *Bus) begin(limit time.Duration, run func(context.Context) error) {
 		defer cancel()
 		if err := run(ctx); err != nil {
 			b.count.expired.Add(1)
-			b.options.Log.Debug("no answer to a registration command", "error", err)
+			b.options.Log.Debug("no response to a registration request", "error", err)
 			return
 		}
 		b.count.requestAnswers.Add(1)
@@ -279,7 +279,7 @@ func (o *outlet) ask(ctx context.Context, _ map[string]string, req kmsg.Request)
 	l, source := o.link, o.source
 	o.mu.Unlock()
 	if l == nil {
-		return nil, fmt.Errorf("no link to the NATS of the source")
+		return nil, fmt.Errorf("not connected to the source's NATS server")
 	}
 	payload := messages.EncodeBus(&messages.ControlRequest{SourceCluster: string(source), DestinationCluster: string(o.bus.options.Cluster),
 		ApiKey: req.Key(), ApiVersion: req.GetVersion(), Body: req.AppendTo(nil)})
@@ -295,10 +295,10 @@ func (o *outlet) ask(ctx context.Context, _ map[string]string, req kmsg.Request)
 	a, ok := msg.(*messages.ControlAnswer)
 	if !ok || a.ApiKey != req.Key() || a.ApiVersion != req.GetVersion() {
 		o.bus.count.foreign.Add(1)
-		return nil, fmt.Errorf("answer over the bus is not for this request")
+		return nil, fmt.Errorf("the NATS response does not match the request")
 	}
 	if a.ErrorCode != 0 {
-		return nil, fmt.Errorf("source does not take the request over NATS: %s: %s", perr.Code(a.ErrorCode).Name(), text(a.ErrorMessage))
+		return nil, fmt.Errorf("the source rejected the request over NATS: %s: %s", perr.Code(a.ErrorCode).Name(), text(a.ErrorMessage))
 	}
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())

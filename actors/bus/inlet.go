@@ -142,7 +142,7 @@ func (n *inlet) receiveControl(m *nats.Msg) {
 		return
 	}
 	if n.bus.options.Authorized {
-		text := "a source with an authorizer takes commands on its Kafka port, where it knows who gives them"
+		text := "a source with an authorizer accepts mirror requests only on its Kafka port, where clients are authenticated"
 		answer.ErrorCode, answer.ErrorMessage = int16(perr.ClusterAuthorizationFailed), &text
 		n.link.publish(m.Reply, messages.EncodeBus(answer))
 		return
@@ -159,7 +159,7 @@ func controlRequest(c *messages.ControlRequest) (kmsg.Request, error) {
 	switch c.ApiKey {
 	case messages.KeyRegisterMirrorSyncTopic, messages.KeyUnregisterMirrorSyncTopic, messages.KeySupersedeMirrorTopics:
 	default:
-		return nil, fmt.Errorf("API key %d is not served over the bus", c.ApiKey)
+		return nil, fmt.Errorf("API key %d is not supported over NATS", c.ApiKey)
 	}
 	req, err := messages.NewRequest(c.ApiKey, c.ApiVersion)
 	if err != nil {

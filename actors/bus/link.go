@@ -41,11 +41,11 @@ func (l *link) missed(name string, err error) {
 	if l.ended.Load() || l.absent.Swap(true) {
 		return
 	}
-	text := "nobody answers" // the client gives no reason for a connection that ends
+	text := "no response" // the client gives no reason for a connection that ends
 	if err != nil {
 		text = err.Error()
 	}
-	l.log.Warn("nats is not reached: what it would carry goes over the Kafka port until it is", "link", name, "reason", text)
+	l.log.Warn("NATS is unreachable; using the Kafka port until it reconnects", "link", name, "reason", text)
 }
 
 // dial starts a link; it returns at once even when the server is down. up runs after every connect and
@@ -56,7 +56,7 @@ func dial(url, name string, count *counters, log *slog.Logger, up func(), extra 
 		l.live.Store(true)
 		count.connects.Add(1)
 		if l.absent.Swap(false) {
-			log.Info("nats is reached again", "link", name)
+			log.Info("NATS connection restored", "link", name)
 		}
 		up()
 	}
@@ -83,7 +83,7 @@ func dial(url, name string, count *counters, log *slog.Logger, up func(), extra 
 				return
 			}
 			count.linkErrors.Add(1)
-			log.Warn("nats link", "link", name, "error", err)
+			log.Warn("NATS connection error", "link", name, "error", err)
 		}),
 	}, extra...)
 	nc, err := nats.Connect(url, opts...)
@@ -114,7 +114,7 @@ func (l *link) listen(subject string, handle func(*nats.Msg)) error {
 func (l *link) publish(subject string, payload []byte) {
 	if len(payload) > MaxPayload {
 		l.count.oversized.Add(1)
-		l.log.Error("message exceeds the bus payload limit and is not sent", "subject", subject, "bytes", len(payload), "limit", MaxPayload)
+		l.log.Error("dropping a message that exceeds the NATS payload limit", "subject", subject, "bytes", len(payload), "limit", MaxPayload)
 		return
 	}
 	if !l.up() || l.nc.Publish(subject, payload) != nil {
@@ -128,7 +128,7 @@ func (l *link) publish(subject string, payload []byte) {
 func (l *link) request(ctx context.Context, subject string, payload []byte) ([]byte, error) {
 	if len(payload) > MaxPayload {
 		l.count.oversized.Add(1)
-		return nil, fmt.Errorf("request of %d bytes exceeds the bus payload limit of %d", len(payload), MaxPayload)
+		return nil, fmt.Errorf("request of %d bytes exceeds the NATS payload limit of %d", len(payload), MaxPayload)
 	}
 	if !l.up() {
 		return nil, nats.ErrDisconnected

@@ -107,7 +107,7 @@ func TestANATSThatIsNotReachedIsSaidOnce(t *testing.T) {
 	l.close()
 	mu.Lock()
 	defer mu.Unlock()
-	if n := strings.Count(text.String(), "nats is not reached"); n != 1 || !strings.Contains(text.String(), "link=dr") {
+	if n := strings.Count(text.String(), "NATS is unreachable"); n != 1 || !strings.Contains(text.String(), "link=dr") {
 		t.Errorf("%d lines of one outage:\n%s", n, text.String())
 	}
 }

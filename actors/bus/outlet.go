@@ -98,7 +98,7 @@ func (o *outlet) relink(url string, source core.ClusterID) {
 	}
 	src, err := token(source)
 	if err != nil {
-		o.log.Warn("source names itself by an id that cannot be used", "error", err)
+		o.log.Warn("the source reported an invalid cluster id", "error", err)
 		return
 	}
 	self, _ := token(o.bus.options.Cluster) // checked by Open
@@ -110,7 +110,7 @@ func (o *outlet) relink(url string, source core.ClusterID) {
 		}
 	}
 	if err != nil {
-		o.log.Warn("no link to the NATS of the source; floors travel in fetches only", "url", url, "error", err)
+		o.log.Warn("cannot connect to the source's NATS server; reporting replication progress in Fetch requests only", "url", url, "error", err)
 		return
 	}
 	o.mu.Lock()

@@ -46,7 +46,7 @@ func startServer(name, listen string, insecure bool, log *slog.Logger) (*server.
 	srv.Start()
 	if !srv.ReadyForConnections(10 * time.Second) {
 		srv.Shutdown()
-		return nil, fmt.Errorf("nats server does not listen on %s: is the port taken? choose another --nats-listen", listen)
+		return nil, fmt.Errorf("the NATS server cannot listen on %s: free the port, or choose another --nats-listen", listen)
 	}
 	return srv, nil
 }

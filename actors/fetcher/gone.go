@@ -35,7 +35,7 @@ func (m *mirrorRun) findGone(ctx context.Context, conn *conn, md metadata) error
 	}
 	for _, id := range missing {
 		m.home().Tell(m.name, mirror.ReportSourceTopicGone{Topic: id,
-			Text: fmt.Sprintf("source cluster %s has no topic with id %s (name here: %s)%s", all.cluster, id, m.topics[id].Name, namesake(all, m.topics[id].Name))})
+			Text: fmt.Sprintf("source cluster %s has no topic with id %s (local name: %s)%s", all.cluster, id, m.topics[id].Name, namesake(all, m.topics[id].Name))})
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func (m *mirrorRun) othersDeny(ctx context.Context, asked *conn, all metadata, m
 		}
 		md, err := m.describeAt(ctx, addr, missing)
 		if err != nil {
-			m.log.Info("a broker of the source does not say whether topics are gone", "broker", addr, "error", err)
+			m.log.Info("cannot confirm topic deletion with a source broker", "broker", addr, "error", err)
 			continue
 		}
 		answers++
@@ -90,7 +90,7 @@ func (md metadata) denies(id core.TopicID) bool {
 func namesake(all metadata, name string) string {
 	for _, t := range all.topics {
 		if t.Topic != nil && *t.Topic == name && t.ErrorCode == 0 {
-			return fmt.Sprintf("; a topic of that name was made there since, with id %s", core.TopicID(t.TopicID))
+			return fmt.Sprintf("; the topic was recreated on the source with id %s", core.TopicID(t.TopicID))
 		}
 	}
 	return ""

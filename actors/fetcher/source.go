@@ -42,7 +42,7 @@ func Discover(ctx context.Context, c Config, match func(name string) bool) (Sour
 			break
 		}
 	}
-	return Source{}, fmt.Errorf("no broker of the source answers: %w", last)
+	return Source{}, fmt.Errorf("no source broker is reachable: %w", last)
 }
 
 func discoverAt(ctx context.Context, c Config, addr string, match func(string) bool) (Source, error) {
@@ -64,14 +64,14 @@ func discoverAt(ctx context.Context, c Config, addr string, match func(string) b
 	}
 	denied, err := copySettings(ctx, conn, c, s.Topics)
 	if err == nil && len(denied) > 0 {
-		err = fmt.Errorf("the source does not show the settings of %.200q, which a mirror copies; %s", denied, neededRight(perr.TopicAuthorizationFailed))
+		err = fmt.Errorf("not authorized to describe the configs of source topics %.200q; %s", denied, neededRight(perr.TopicAuthorizationFailed))
 	}
 	return s, err
 }
 
 func (c Config) checkCluster(id core.ClusterID) error {
 	if c.SourceCluster != "" && c.SourceCluster != string(id) && oneSourceClusterForAll {
-		return fmt.Errorf("bootstrap.servers answer as cluster %q, but the mirror was made for %q: correct bootstrap.servers", id, c.SourceCluster)
+		return fmt.Errorf("bootstrap.servers points to cluster %q, but the mirror was created for %q: correct bootstrap.servers", id, c.SourceCluster)
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func requestMetadata(ctx context.Context, conn *conn, topics []kmsg.MetadataRequ
 		}
 	}
 	if len(md.brokers) == 0 {
-		return metadata{}, fmt.Errorf("source names no brokers")
+		return metadata{}, fmt.Errorf("the source's metadata lists no brokers")
 	}
 	return md, nil
 }
@@ -218,9 +218,9 @@ func copySettings(ctx context.Context, conn *conn, c Config, topics []mirror.Sou
 func neededRight(code perr.Code) string {
 	switch code {
 	case perr.TopicAuthorizationFailed:
-		return "the mirror's user needs READ and DESCRIBE_CONFIGS of the topic at the source"
+		return "the mirror's user needs READ and DESCRIBE_CONFIGS on the source topic"
 	case perr.ClusterAuthorizationFailed:
-		return "the mirror's user needs CLUSTER_ACTION of the cluster at the source, which gates acknowledgements for it"
+		return "the mirror's user needs CLUSTER_ACTION on the source cluster for synchronous mirroring"
 	default:
 		return ""
 	}

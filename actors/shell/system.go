@@ -46,7 +46,7 @@ type System struct {
 func NewSystem(clock Clock, logger *slog.Logger) *System {
 	s := &System{Clock: clock, Logger: logger, pairs: map[string][]*actor.PID{}}
 	s.Exit = func(reason string) {
-		s.Logger.Error("giving up", "reason", reason)
+		s.Logger.Error("fatal error; exiting", "reason", reason)
 		os.Exit(3)
 	}
 	// The library reports each failure at Info without its stack; the supervisor below says it better.

@@ -241,7 +241,7 @@ func (d *Daemon) exposed() metrics.Process {
 }
 
 // errStopped ends the wait for an answer of the controller.
-var errStopped = errors.New("clusterd is closing")
+var errStopped = errors.New("clusterd is shutting down")
 
 // stopBroker closes the broker's listener and then the broker.
 func (d *Daemon) stopBroker(ctx context.Context, id core.ReplicaID) error {

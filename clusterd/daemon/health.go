@@ -59,7 +59,7 @@ func (h *httpServer) mirrors(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
 	if err := json.NewEncoder(w).Encode(all); err != nil {
-		h.daemon.log.Debug("answer not read", "err", err)
+		h.daemon.log.Debug("cannot write the HTTP response", "err", err)
 	}
 }
 
@@ -72,9 +72,9 @@ func missing(t mirror.TopicDescription) (reason string, wanted bool) {
 	case t.Phase != mirror.Sync && t.ErrorMessage != "":
 		return t.ErrorMessage, true
 	case t.Phase != mirror.Sync && t.Recovery:
-		return "released or demoted, on its way back", true
+		return "released or demoted, returning to SYNC", true
 	case t.Phase != mirror.Sync:
-		return "not yet admitted and armed at the source", true
+		return "not yet registered and armed at the source", true
 	case t.Partial && t.ErrorMessage != "":
 		return t.ErrorMessage, true
 	case t.Partial:
@@ -97,9 +97,9 @@ func (h *httpServer) describe(name core.MirrorName) (m mirror.Description, reaso
 		case shell.Failed:
 			return m, a.Text
 		default:
-			return m, "the mirror gave no description"
+			return m, "the mirror returned no status"
 		}
 	case <-time.After(describeWait):
-		return m, "the mirror did not answer within " + describeWait.String()
+		return m, "the mirror did not respond within " + describeWait.String()
 	}
 }

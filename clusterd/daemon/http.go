@@ -45,7 +45,7 @@ func serveHTTP(d *Daemon) (*httpServer, error) {
 	go func() {
 		defer close(h.ended)
 		if err := h.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			d.log.Error("http listener ended", "err", err)
+			d.log.Error("HTTP listener failed", "err", err)
 		}
 	}()
 	return h, nil
@@ -55,7 +55,7 @@ func (h *httpServer) address() string { return h.listener.Addr().String() }
 
 func (h *httpServer) readyz(w http.ResponseWriter, _ *http.Request) {
 	if !h.ready.Load() {
-		http.Error(w, "starting or closing", http.StatusServiceUnavailable)
+		http.Error(w, "starting or shutting down", http.StatusServiceUnavailable)
 		return
 	}
 	fmt.Fprintln(w, "ok")
@@ -82,7 +82,7 @@ func (h *httpServer) brokers(w http.ResponseWriter, _ *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	if err := json.NewEncoder(w).Encode(list); err != nil {
-		h.daemon.log.Debug("answer not read", "err", err)
+		h.daemon.log.Debug("cannot write the HTTP response", "err", err)
 	}
 }
 
@@ -91,7 +91,7 @@ func (h *httpServer) change(do func(context.Context, core.ReplicaID) error) http
 	return func(w http.ResponseWriter, r *http.Request) {
 		host, _, err := net.SplitHostPort(r.RemoteAddr)
 		if ip := net.ParseIP(host); err != nil || ip == nil || !ip.IsLoopback() || r.Header.Get("Origin") != "" {
-			http.Error(w, "brokers are stopped and started from the machine that runs them: run clusterctl there", http.StatusForbidden)
+			http.Error(w, "brokers can be stopped and started only from the clusterd host: run clusterctl there", http.StatusForbidden)
 			return
 		}
 		id, err := strconv.ParseInt(r.PathValue("id"), 10, 32)

@@ -26,9 +26,9 @@ func identify(c config.Config) (core.ClusterID, error) {
 		case errors.Is(err, syscall.EIO): // a dead disk is a lost volume, which the cluster may survive
 			continue
 		case errors.Is(err, syscall.ENOTDIR):
-			return "", fmt.Errorf("--data-dir %s: %w; a file stands where a directory is needed: give another path", dir, err)
+			return "", fmt.Errorf("--data-dir %s: %w; the path is a file or lies under one: use a directory", dir, err)
 		case err != nil:
-			return "", fmt.Errorf("--data-dir %s: %w; give a directory that this user may use", dir, err)
+			return "", fmt.Errorf("--data-dir %s: %w; use a directory that this user can access", dir, err)
 		}
 		meta, err := log.ReadMeta(open)
 		switch {
@@ -37,11 +37,11 @@ func identify(c config.Config) (core.ClusterID, error) {
 			return "", err
 		case err != nil: // the volume's own open says what to do about it
 		case c.ClusterID != "" && meta.Cluster != core.ClusterID(c.ClusterID):
-			return "", fmt.Errorf("--data-dir %s belongs to cluster %s, not to --cluster-id %s: give the right one of them", dir, meta.Cluster, c.ClusterID)
+			return "", fmt.Errorf("--data-dir %s belongs to cluster %s, not to --cluster-id %s: correct one of the two flags", dir, meta.Cluster, c.ClusterID)
 		case meta.Broker != core.ReplicaID(i+1):
-			return "", fmt.Errorf("--data-dir %s belongs to broker %d of cluster %s, not to broker %d: give the directories in the order of the brokers", dir, meta.Broker, meta.Cluster, i+1)
+			return "", fmt.Errorf("--data-dir %s belongs to broker %d of cluster %s, not to broker %d: list the directories in broker id order", dir, meta.Broker, meta.Cluster, i+1)
 		case found != "" && meta.Cluster != found:
-			return "", fmt.Errorf("--data-dir %s belongs to cluster %s, another one to cluster %s: give directories of one cluster", dir, meta.Cluster, found)
+			return "", fmt.Errorf("--data-dir %s belongs to cluster %s, another one to cluster %s: all directories must belong to one cluster", dir, meta.Cluster, found)
 		default:
 			found = meta.Cluster
 		}
@@ -67,7 +67,7 @@ func makeDirs(dirs []string) error {
 			err = writable(dir)
 		}
 		if err != nil {
-			return fmt.Errorf("--data-dir %s cannot be used for a new cluster: %w; give a directory on a disk that this user may write", dir, err)
+			return fmt.Errorf("--data-dir %s cannot be used for a new cluster: %w; use a directory that this user can write to", dir, err)
 		}
 	}
 	return nil

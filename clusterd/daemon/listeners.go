@@ -19,7 +19,7 @@ func (d *Daemon) listen() (lines [][]net.Listener, err error) {
 	}
 	for _, l := range configured {
 		policy, err := d.config.Policy(l, func(err error) {
-			d.log.Error("certificates that have changed cannot be used, those of before stay", "listener", l.Name, "err", err)
+			d.log.Error("TLS certificate reload failed; keeping the previous certificates", "listener", l.Name, "err", err)
 		})
 		if err != nil {
 			return nil, err
@@ -59,7 +59,7 @@ func portFree(flag, address string) error {
 }
 
 // listenRemedy is what an operator can do about an address that cannot be listened on.
-const listenRemedy = "stop what holds the port, or choose an address of this machine with a free one"
+const listenRemedy = "stop the process that uses the port, or choose a free port on a local address"
 
 // serve begins to accept the clients of one broker, on all its listeners.
 func (d *Daemon) serve(b *broker.Broker, lines []net.Listener) {
@@ -80,7 +80,7 @@ func (d *Daemon) serve(b *broker.Broker, lines []net.Listener) {
 	for i, l := range lines {
 		go func() {
 			if err := f.Serve(l, d.listeners[i]); err != nil {
-				d.log.Error("listener ended", "broker", int(b.ID()), "listener", d.listeners[i].Name, "err", err)
+				d.log.Error("Kafka listener failed", "broker", int(b.ID()), "listener", d.listeners[i].Name, "err", err)
 			}
 		}()
 	}

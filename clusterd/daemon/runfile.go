@@ -78,6 +78,6 @@ func (d *Daemon) withdraw() {
 		return // another process serves from here
 	}
 	if err := os.Remove(d.runPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		d.log.Warn("run.json stays behind", "err", err)
+		d.log.Warn("cannot remove run.json", "err", err)
 	}
 }

@@ -72,7 +72,7 @@ func openStore(c config.Config, m Machine, logger *slog.Logger) (*store, error) 
 			slot.Store, slot.Lossy, member.Journal = v, v.Report().Lossy != "", v
 			s.report(id, v.Report())
 		} else {
-			logger.Error("volume not opened", "broker", int(id), "dir", slot.Dir, "err", failures[i])
+			logger.Error("cannot open volume", "broker", int(id), "dir", slot.Dir, "err", failures[i])
 		}
 		s.slots, members = append(s.slots, slot), append(members, member)
 	}
@@ -95,7 +95,7 @@ func (s *store) report(id core.ReplicaID, r volume.Report) {
 		s.log.Error("volume is LOSSY: its replicas are refilled from their peers", "broker", int(id), "why", r.Lossy)
 	}
 	if r.Rebuilt != "" {
-		s.log.Warn("index of the volume was made again from its log", "broker", int(id), "why", r.Rebuilt)
+		s.log.Warn("volume index rebuilt from the log", "broker", int(id), "why", r.Rebuilt)
 	}
 }
 
@@ -139,7 +139,7 @@ func (s *store) reopen(id core.ReplicaID) (journal.Volume, bool, error) {
 func (s *store) close() {
 	if s.quorum != nil {
 		if err := s.quorum.Close(); err != nil {
-			s.log.Error("close of the control quorum", "err", err)
+			s.log.Error("cannot close the control quorum", "err", err)
 		}
 	}
 	s.mu.Lock()
@@ -149,7 +149,7 @@ func (s *store) close() {
 			continue
 		}
 		if err := v.Close(); err != nil {
-			s.log.Error("close of a volume", "broker", i+1, "err", err)
+			s.log.Error("cannot close volume", "broker", i+1, "err", err)
 		}
 	}
 }

@@ -66,10 +66,10 @@ func (f *Front) createClusterMirror(r *messages.CreateClusterMirrorRequest, from
 	}
 	switch {
 	case !mirrorNames.MatchString(r.MirrorName) || r.MirrorName == "." || r.MirrorName == "..":
-		refuse(perr.InvalidRequest, fmt.Sprintf("mirror name %q; use 1 to 249 of A-Z a-z 0-9 . _ -", r.MirrorName))
+		refuse(perr.InvalidRequest, fmt.Sprintf("invalid mirror name %q; use 1 to 249 of the characters A-Z a-z 0-9 . _ -", r.MirrorName))
 		return
 	case config[bootstrapServers] == "":
-		refuse(perr.InvalidRequest, "the mirror's settings need bootstrap.servers: host:port of brokers of the source")
+		refuse(perr.InvalidRequest, "the mirror configuration must set bootstrap.servers to the source's brokers (host:port)")
 		return
 	}
 	if why := f.source.Check(config); why != "" {
@@ -83,16 +83,17 @@ func (f *Front) createClusterMirror(r *messages.CreateClusterMirrorRequest, from
 		found, err := f.source.Identify(ctx, asked)
 		switch {
 		case err != nil && source == "":
-			refuse(perr.InvalidRequest, fmt.Sprintf("the source at %s did not say which cluster it is (%v); start it, or add source.cluster.id to the mirror's settings", config[bootstrapServers], err))
+			refuse(perr.InvalidRequest, fmt.Sprintf("cannot get the cluster id of the source at %s (%v); check that it is running, or set "+
+				"source.cluster.id in the mirror configuration", config[bootstrapServers], err))
 			return
 		case err == nil && source != "" && found != source:
-			refuse(perr.InvalidConfig, fmt.Sprintf("source.cluster.id is %s, but %s answers as cluster %s", source, config[bootstrapServers], found))
+			refuse(perr.InvalidConfig, fmt.Sprintf("source.cluster.id is %s, but %s belongs to cluster %s", source, config[bootstrapServers], found))
 			return
 		case err == nil:
 			source = found
 		}
 		if source == f.cluster.ID() {
-			refuse(perr.InvalidConfig, fmt.Sprintf("%s is this cluster, %s: a mirror's source must be another one", config[bootstrapServers], source))
+			refuse(perr.InvalidConfig, fmt.Sprintf("%s is this cluster, %s: set bootstrap.servers to a different cluster", config[bootstrapServers], source))
 			return
 		}
 		config[sourceClusterID] = string(source)

@@ -98,7 +98,8 @@ func clash(r *messages.RegisterMirrorSyncTopicRequest, resp *messages.RegisterMi
 		*out = messages.NewRegisterMirrorSyncTopicResponseTopicResult()
 		out.TopicName, out.TopicId = r.Topics[i].TopicName, r.Topics[i].TopicId
 		out.ErrorCode = int16(perr.InvalidSyncRegistration)
-		out.ErrorMessage = text(fmt.Sprintf("clusters %s and %s draw producer ids from the same prefix %d: one is a copy of the other's disks; format the destination anew",
+		out.ErrorMessage = text(fmt.Sprintf("clusters %s and %s share producer id prefix %d, so one was copied from the other's disks: "+
+			"recreate the destination with empty data directories",
 			resp.ClusterId, r.ClusterId, r.ProducerIdPrefix))
 	}
 }

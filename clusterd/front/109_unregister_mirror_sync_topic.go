@@ -75,11 +75,11 @@ func Unregister(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest,
 	case r.Mode == modeRelease:
 		release(c, r, resp, reply)
 	case r.Mode != modeDemote && r.Mode != modeStop:
-		refuse(fmt.Sprintf("mode %d; 0 is DEMOTE, 1 is STOP, 2 is RELEASE", r.Mode))
+		refuse(fmt.Sprintf("invalid mode %d; 0 is DEMOTE, 1 is STOP, 2 is RELEASE", r.Mode))
 	case len(r.Topics) == 0:
 		// Only a release may mean a whole mirror: an empty list from a destination is a mistake that
 		// would un-gate everything.
-		refuse("the request names no topics; only mode RELEASE means the whole mirror then")
+		refuse("the request lists no topics; only mode RELEASE can apply to the whole mirror")
 	default:
 		withdraw(c, r, resp, reply)
 	}
@@ -138,13 +138,13 @@ func release(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest, re
 	}
 	switch {
 	case r.Hold < holdNone || r.Hold > holdLift:
-		refuse(fmt.Sprintf("hold %d; 0 is none, 1 holds recoveries back, 2 lifts a hold", r.Hold))
+		refuse(fmt.Sprintf("invalid hold %d; 0 is none, 1 sets a hold, 2 lifts it", r.Hold))
 		return
 	case r.AfterLease && r.Hold == holdLift:
-		refuse("--unhold releases nothing: --after-lease does not go with it")
+		refuse("--unhold cannot be combined with --after-lease")
 		return
 	case r.Forget && r.Hold != holdNone:
-		refuse("--forget gives the mirror's name away: there is nothing left to hold")
+		refuse("--forget cannot be combined with --hold or --unhold")
 		return
 	}
 	var named []core.TopicID

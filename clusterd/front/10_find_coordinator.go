@@ -50,7 +50,7 @@ func (f *Front) coordinatorOf(kind int8, key string, from Client) kmsg.FindCoord
 	case kind == coordinatorTxn:
 		owner = f.cluster.TransactionOwner(img, key)
 	case kind != coordinatorGroup:
-		return refuse(perr.InvalidRequest, "only consumer groups and transactional ids have coordinators here")
+		return refuse(perr.InvalidRequest, "unsupported coordinator type; use group or transaction")
 	case key == "":
 		return refuse(perr.InvalidGroupId, perr.InvalidGroupId.Message())
 	default:

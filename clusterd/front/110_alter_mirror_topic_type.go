@@ -48,7 +48,7 @@ func (f *Front) alterTypes(r *messages.AlterMirrorTopicTypeRequest, d mirror.Des
 		case !ok:
 			code, why = perr.TopicNotInClusterMirror, fmt.Sprintf("mirror %s has no topic %s", name, t.TopicName)
 		case kind != mirror.TypeAsync && kind != mirror.TypeSync:
-			code, why = perr.InvalidRequest, fmt.Sprintf("mirror type %d; 0 is ASYNC, 1 is SYNC", t.MirrorType)
+			code, why = perr.InvalidRequest, fmt.Sprintf("invalid mirror type %d; 0 is ASYNC, 1 is SYNC", t.MirrorType)
 		default:
 			if cmds[kind] == nil {
 				cmds[kind] = &mirror.AlterType{Type: kind}

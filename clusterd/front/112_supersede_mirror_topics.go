@@ -33,7 +33,7 @@ func Supersede(c *broker.Cluster, r *messages.SupersedeMirrorTopicsRequest, repl
 	mode := registration.Mode(r.Mode)
 	if mode != registration.ModeSwitchover && mode != registration.ModeFailover {
 		resp.ErrorCode = int16(perr.InvalidRequest)
-		resp.ErrorMessage = text(fmt.Sprintf("mode %d; %d is SWITCHOVER, %d is FAILOVER", r.Mode, registration.ModeSwitchover, registration.ModeFailover))
+		resp.ErrorMessage = text(fmt.Sprintf("invalid mode %d; %d is SWITCHOVER, %d is FAILOVER", r.Mode, registration.ModeSwitchover, registration.ModeFailover))
 		reply(resp)
 		return
 	}

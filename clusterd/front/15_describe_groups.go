@@ -44,7 +44,7 @@ func describeGroup(out *kmsg.DescribeGroupsResponseGroup, d group.Described, ver
 	if !d.Found && version >= 6 {
 		out.ErrorCode, out.ErrorMessage = int16(perr.GroupIdNotFound), text("group "+out.Group+" does not exist")
 		if d.Consumers {
-			out.ErrorMessage = text("group " + out.Group + " is one of the consumer protocol; ask ConsumerGroupDescribe")
+			out.ErrorMessage = text("group " + out.Group + " uses the consumer protocol; use ConsumerGroupDescribe")
 		}
 	}
 	g := d.Description

@@ -46,9 +46,9 @@ func (f *Front) createAll(r *messages.CreateTopicsRequest, from Client, all []mi
 		case times[rt.Name] == 1 && !may(rt.Name):
 			code, why = perr.TopicAuthorizationFailed, "Authorization failed."
 		case choosesID(rt) && !f.mayCluster(from, access.ClusterAction):
-			code, why = perr.ClusterAuthorizationFailed, "only brokers choose the id of a topic: it takes CLUSTER_ACTION of the cluster"
+			code, why = perr.ClusterAuthorizationFailed, "assigning a topic id requires CLUSTER_ACTION on the cluster"
 		case claims(all, rt.Name):
-			code, why = perr.InvalidTopicException, fmt.Sprintf("a mirror of this cluster makes topic %s itself: its include pattern matches the name", rt.Name)
+			code, why = perr.InvalidTopicException, fmt.Sprintf("topic %s matches the include pattern of a mirror on this cluster, which creates it from the source", rt.Name)
 		case asked > maxPartitionsAsked:
 			code, why = perr.PolicyViolation, tooManyPartitions(asked)
 		case times[rt.Name] > 1:
@@ -93,7 +93,7 @@ func choosesID(rt *messages.CreateTopicsRequestTopic) bool {
 const maxPartitionsAsked = 10_000
 
 func tooManyPartitions(asked int64) string {
-	return fmt.Sprintf("the request makes %d partitions in all; %d are the most for one request", asked, maxPartitionsAsked)
+	return fmt.Sprintf("the request creates %d partitions; the limit is %d per request", asked, maxPartitionsAsked)
 }
 
 // partitionsAsked is how many partitions a request makes, of the topics that may be made, if nothing else is wrong with it.

@@ -42,9 +42,9 @@ func (f *Front) deleteTopics(r *kmsg.DeleteTopicsRequest, from Client, slot *Slo
 		why := code.Message()
 		switch {
 		case byID && rt.Topic != nil:
-			code, why = perr.InvalidRequest, "name the topic or its id, not both"
+			code, why = perr.InvalidRequest, "specify the topic name or id, not both"
 		case !byID && rt.Topic == nil:
-			code, why = perr.InvalidRequest, "neither a topic nor an id is named"
+			code, why = perr.InvalidRequest, "a topic name or id is required"
 		case byID && code == perr.None && !deletesAny && !f.may(from, access.Delete, access.Topic, topic.Name):
 			// Who may not describe it does not learn its name either.
 			if f.sees(from, access.Describe, access.Topic, topic.Name) {
@@ -113,7 +113,7 @@ func mirroredRefusal(img *image.Image, t *image.Topic) (perr.Code, string) {
 	if !ok || m.State == image.MirrorStopped || m.State == image.MirrorNone {
 		return perr.None, ""
 	}
-	return perr.ReadOnlyTopic, fmt.Sprintf("topic %s is filled by mirror %s; stop it first: clusterctl mirrors --stop --mirror %s --topics %s", t.Name, m.Mirror, m.Mirror, t.Name)
+	return perr.ReadOnlyTopic, fmt.Sprintf("topic %s is mirrored by %s; stop it first: clusterctl mirrors --stop --mirror %s --topics %s", t.Name, m.Mirror, m.Mirror, t.Name)
 }
 
 // whenGone calls done when this broker's image has forgotten the topics, or after a second.

@@ -85,7 +85,7 @@ func (f *Front) deletedRecords(at *kmsg.DeleteRecordsResponseTopicPartition, ver
 			f.whenDeleted(at, id, e.LogStart, until, done)
 			return
 		}
-		f.log.Info("records are not deleted", "partition", id.String(), "code", e.Code.String(), "reason", e.Text)
+		f.log.Info("DeleteRecords rejected", "partition", id.String(), "code", e.Code.String(), "reason", e.Text)
 		at.ErrorCode = int16(perr.ForVersion(messages.KeyDeleteRecords, version, e.Code))
 	case shell.Failed:
 		at.ErrorCode = int16(e.Code)

@@ -44,7 +44,7 @@ func (f *Front) initProducerID(r *kmsg.InitProducerIDRequest, from Client, slot 
 	f.broker.ProducerID(func(id int64, why string) {
 		switch {
 		case id < 0:
-			f.log.Warn("no producer id could be drawn", "reason", why)
+			f.log.Warn("cannot allocate a producer id", "reason", why)
 			refuse(perr.CoordinatorLoadInProgress) // retriable, and known to every version
 		case r.TransactionalID == nil:
 			resp.ProducerID, resp.ProducerEpoch = id, 0
@@ -58,7 +58,7 @@ func (f *Front) initProducerID(r *kmsg.InitProducerIDRequest, from Client, slot 
 					a := reply.(transaction.Initialized)
 					code, resp.ProducerID, resp.ProducerEpoch = a.Code, a.ProducerID, a.Epoch
 					if a.Text != "" {
-						f.log.Info("InitProducerId is refused", "transactional_id", *r.TransactionalID, "reason", a.Text)
+						f.log.Info("InitProducerId rejected", "transactional_id", *r.TransactionalID, "reason", a.Text)
 					}
 				}
 				refuse(code)

@@ -10,7 +10,7 @@ import (
 // DescribeAcls v1–3: the bindings that one filter selects, by resource pattern. A null name, principal or host leaves it open.
 // Without an authorizer that is said, which tools know: an empty list would say that somebody checks. v2 is flexible.
 
-const noAuthorizer = "this cluster has no authorizer: everybody may do everything"
+const noAuthorizer = "no authorizer is configured: set authorizer.class.name to use ACLs"
 
 func (f *Front) describeACLs(r *kmsg.DescribeACLsRequest, from Client, slot *Slot) {
 	resp := r.ResponseKind().(*kmsg.DescribeACLsResponse)

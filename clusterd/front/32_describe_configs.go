@@ -113,7 +113,7 @@ func (f *Front) settingsOf(img *image.Image, rr kmsg.DescribeConfigsRequestResou
 			return f.clusterSettings(img), perr.None, ""
 		}
 		if rr.ResourceName != strconv.Itoa(int(f.broker.ID())) {
-			return nil, perr.InvalidRequest, fmt.Sprintf("this is broker %d, ask broker %s itself", f.broker.ID(), rr.ResourceName)
+			return nil, perr.InvalidRequest, fmt.Sprintf("this is broker %d; send the request to broker %s", f.broker.ID(), rr.ResourceName)
 		}
 		for _, s := range controller.Settings {
 			if s.Scope&controller.BrokerScope != 0 {
@@ -121,14 +121,14 @@ func (f *Front) settingsOf(img *image.Image, rr kmsg.DescribeConfigsRequestResou
 			}
 		}
 		nats := f.brokerSetting(controller.Setting{Name: natsURL, Type: controller.String,
-			Meaning: "Where mirrors of other clusters reach this cluster's NATS; empty: over the Kafka port only."})
+			Meaning: "NATS URL advertised to mirrors on other clusters. If empty, they use only the Kafka port."})
 		return append(list, nats), perr.None, ""
 	case kmsg.ConfigResourceTypeGroupConfig:
 		return settingsOfGroup(groups, rr.ResourceName)
 	case clusterMirror:
 		return f.mirrorSettings(mirrors, core.MirrorName(rr.ResourceName))
 	default:
-		return nil, perr.InvalidRequest, fmt.Sprintf("resource type %d has no settings here; topics (2), brokers (4), groups (32) and mirrors (64) have", rr.ResourceType)
+		return nil, perr.InvalidRequest, fmt.Sprintf("unsupported config resource type %d; use topic (2), broker (4), group (32) or mirror (64)", rr.ResourceType)
 	}
 }
 

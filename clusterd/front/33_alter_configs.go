@@ -61,7 +61,8 @@ func (f *Front) alterConfigs(r *kmsg.AlterConfigsRequest, from Client, slot *Slo
 			}
 			f.setGroup(c, answer)
 		default:
-			answer(perr.InvalidRequest, fmt.Sprintf("resource type %d cannot be altered as a whole; topics (2), brokers (4) and groups (32) can, mirrors (64) with IncrementalAlterConfigs", rr.ResourceType))
+			answer(perr.InvalidRequest, fmt.Sprintf("AlterConfigs does not support resource type %d; use topic (2), broker (4) or group (32), "+
+				"or IncrementalAlterConfigs for a mirror (64)", rr.ResourceType))
 		}
 	}
 }

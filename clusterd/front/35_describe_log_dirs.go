@@ -38,7 +38,7 @@ func (f *Front) answerLogDirs(r *kmsg.DescribeLogDirsRequest) kmsg.Response {
 	sizes, err := f.broker.Sizes(replicas)
 	if err != nil {
 		// As in Kafka: the directory is named, and nothing is said of what may be in it.
-		f.log.Warn("log directory not described", "dir", dir.Dir, "reason", err.Error())
+		f.log.Warn("cannot describe log directory", "dir", dir.Dir, "reason", err.Error())
 		dir.ErrorCode = int16(perr.KafkaStorageError)
 		resp.Dirs = append(resp.Dirs, dir)
 		return resp

@@ -11,6 +11,6 @@ import (
 
 func (f *Front) saslAuthenticate(r *kmsg.SASLAuthenticateRequest, _ Client, slot *Slot) {
 	resp := r.ResponseKind().(*kmsg.SASLAuthenticateResponse)
-	resp.ErrorCode, resp.ErrorMessage = int16(perr.IllegalSaslState), text("this listener does not ask who its clients are")
+	resp.ErrorCode, resp.ErrorMessage = int16(perr.IllegalSaslState), text("SASL is not enabled on this listener")
 	slot.Reply(resp)
 }

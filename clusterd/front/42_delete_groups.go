@@ -38,7 +38,7 @@ func (f *Front) deleteGroups(r *kmsg.DeleteGroupsRequest, from Client, slot *Slo
 			case perr.GroupIdNotFound:
 				out.ErrorMessage = text("group " + id + " does not exist")
 			case perr.NonEmptyGroup:
-				out.ErrorMessage = text("group " + id + " has members; end them, or remove them, first")
+				out.ErrorMessage = text("group " + id + " has members; stop or remove them first")
 			default:
 				out.ErrorMessage = text(code.Message())
 			}

@@ -52,7 +52,7 @@ func (f *Front) incrementalAlterConfigs(r *kmsg.IncrementalAlterConfigsRequest, 
 		case rr.ResourceType == kmsg.ConfigResourceTypeBroker:
 			f.alterBroker(rr, r.ValidateOnly, answer)
 		default:
-			answer(perr.InvalidRequest, fmt.Sprintf("resource type %d cannot be altered; topics (2), brokers (4), groups (32) and mirrors (64) can", rr.ResourceType))
+			answer(perr.InvalidRequest, fmt.Sprintf("resource type %d cannot be altered; use topic (2), broker (4), group (32) or mirror (64)", rr.ResourceType))
 		}
 	}
 }
@@ -87,7 +87,7 @@ func altered(now map[string]string, ops []kmsg.IncrementalAlterConfigsRequestRes
 			}
 			set[op.Name] = listed(now[op.Name], *op.Value, op.Op == kmsg.IncrementalAlterConfigOpAppend)
 		default:
-			return nil, nil, fmt.Sprintf("operation %d; 0 sets, 1 deletes, 2 appends, 3 subtracts", op.Op)
+			return nil, nil, fmt.Sprintf("invalid operation %d; use 0 (set), 1 (delete), 2 (append) or 3 (subtract)", op.Op)
 		}
 	}
 	return set, deleted, ""
@@ -141,7 +141,7 @@ const maxTopicValue = math.MaxInt16
 func (f *Front) setTopic(c controller.AlterTopic, answer func(perr.Code, string)) {
 	for name, value := range c.Set {
 		if len(value) > maxTopicValue {
-			answer(perr.InvalidConfig, fmt.Sprintf("%s would have a value of %d bytes; %d are the most: take some of it away first", name, len(value), maxTopicValue))
+			answer(perr.InvalidConfig, fmt.Sprintf("%s would have a value of %d bytes; the limit is %d: remove some items first", name, len(value), maxTopicValue))
 			return
 		}
 	}

@@ -76,11 +76,11 @@ func judgeQuotaFilter(c kmsg.DescribeClientQuotasRequestComponent) (perr.Code, s
 	case c.EntityType == "ip":
 		return perr.None, "" // there are none, and kafka-configs.sh asks for them all the same
 	case c.EntityType != quotaUser && c.EntityType != quotaClient:
-		return perr.UnsupportedVersion, fmt.Sprintf("no quotas of %q here; use user or client-id", c.EntityType)
+		return perr.UnsupportedVersion, fmt.Sprintf("unsupported quota entity type %q; use user or client-id", c.EntityType)
 	case c.MatchType < kmsg.QuotasMatchTypeExact || c.MatchType > kmsg.QuotasMatchTypeAny:
-		return perr.InvalidRequest, fmt.Sprintf("match type %d of %s; 0 is a name, 1 the default, 2 any", c.MatchType, c.EntityType)
+		return perr.InvalidRequest, fmt.Sprintf("invalid match type %d for %s; use 0 (exact name), 1 (default) or 2 (any)", c.MatchType, c.EntityType)
 	case (c.MatchType == kmsg.QuotasMatchTypeExact) != (c.Match != nil):
-		return perr.InvalidRequest, fmt.Sprintf("a name of %s goes with match type 0 and with no other", c.EntityType)
+		return perr.InvalidRequest, fmt.Sprintf("a %s name is required with match type 0 and not allowed with other match types", c.EntityType)
 	default:
 		return perr.None, ""
 	}

@@ -74,7 +74,7 @@ func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (e image.Quot
 		case quotaClient:
 			n = &e.Client
 		default:
-			return e, fmt.Sprintf("no quotas of %q here; use user, client-id or both", p.Type)
+			return e, fmt.Sprintf("unsupported quota entity type %q; use user, client-id or both", p.Type)
 		}
 		if n.Kind != image.QuotaAbsent {
 			return e, fmt.Sprintf("the entity names %s twice", p.Type)

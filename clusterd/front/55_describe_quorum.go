@@ -32,7 +32,7 @@ func (f *Front) describeQuorum(r *kmsg.DescribeQuorumRequest, from Client, slot 
 			if rt.Topic != metadataTopic || rp.Partition != 0 || !f.fillQuorum(&at) {
 				at.LeaderID, at.LeaderEpoch, at.HighWatermark = int32(core.NoReplica), -1, -1
 				at.ErrorCode = int16(perr.UnknownTopicOrPartition)
-				at.ErrorMessage = text(fmt.Sprintf("%s/%d has no quorum; %s/0 has", rt.Topic, rp.Partition, metadataTopic))
+				at.ErrorMessage = text(fmt.Sprintf("%s/%d has no quorum; use %s/0", rt.Topic, rp.Partition, metadataTopic))
 			}
 			for _, v := range at.CurrentVoters {
 				resp.Nodes = append(resp.Nodes, kmsg.DescribeQuorumResponseNode{NodeID: v.ReplicaID})

@@ -39,7 +39,7 @@ func (f *Front) updateFeatures(r *kmsg.UpdateFeaturesRequest, from Client, slot 
 			down = u.UpgradeType == downgradeSafe || u.UpgradeType == downgradeUnsafe
 			if u.UpgradeType < upgradeOnly || u.UpgradeType > downgradeUnsafe {
 				resp.ErrorCode = int16(perr.InvalidRequest)
-				resp.ErrorMessage = text(fmt.Sprintf("feature %s: update type %d; 1 is an upgrade, 2 a safe and 3 an unsafe downgrade", u.Feature, u.UpgradeType))
+				resp.ErrorMessage = text(fmt.Sprintf("feature %s: invalid update type %d; use 1 (upgrade), 2 (safe downgrade) or 3 (unsafe downgrade)", u.Feature, u.UpgradeType))
 				slot.Reply(resp)
 				return
 			}

@@ -55,7 +55,7 @@ func (f *Front) consumerGroupHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, fr
 			resp.Assignment = &a
 		}
 		if b.Code == perr.CoordinatorLoadInProgress {
-			f.log.Warn("a member was not admitted", "group", r.Group, "client", from.ID, "address", from.Addr, "code", b.Code.Name(), "reason", b.Text)
+			f.log.Warn("group member rejected", "group", r.Group, "client", from.ID, "address", from.Addr, "code", b.Code.Name(), "reason", b.Text)
 		}
 		slot.Reply(resp)
 	})
@@ -65,7 +65,7 @@ func (f *Front) consumerGroupHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, fr
 func (f *Front) judgeBeat(r *kmsg.ConsumerGroupHeartbeatRequest, from Client) (perr.Code, string) {
 	switch {
 	case f.finalized(f.broker.Image(), "group.version") < 1:
-		return perr.UnsupportedVersion, "the consumer protocol is off here: group.version is 0"
+		return perr.UnsupportedVersion, "the consumer protocol is disabled: group.version is 0"
 	case !f.may(from, access.Read, access.Group, r.Group):
 		return perr.GroupAuthorizationFailed, denial(from, access.Read, access.Group, r.Group)
 	}

@@ -57,7 +57,7 @@ func (f *Front) startTopics(ctx context.Context, r *messages.AddTopicsToMirrorRe
 	cmd, missing, err := f.topicsToStart(ctx, r, d)
 	if err != nil {
 		resp.ErrorCode = int16(perr.RequestTimedOut)
-		resp.ErrorMessage = text(fmt.Sprintf("the source at %s could not be asked for its topics: %v", d.Config[bootstrapServers], err))
+		resp.ErrorMessage = text(fmt.Sprintf("cannot list the topics of the source at %s: %v", d.Config[bootstrapServers], err))
 		slot.Reply(resp)
 		return
 	}

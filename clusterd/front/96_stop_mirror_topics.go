@@ -22,7 +22,7 @@ func (f *Front) stopMirrorTopics(r *messages.StopMirrorTopicsRequest, from Clien
 		return
 	}
 	if v := mirror.Verb(r.Verb); v != mirror.VerbStop && v != mirror.VerbSwitchover && v != mirror.VerbFailover {
-		resp.ErrorCode, resp.ErrorMessage = int16(perr.InvalidRequest), text(fmt.Sprintf("verb %d; 0 is STOP, 1 is SWITCHOVER, 2 is FAILOVER", r.Verb))
+		resp.ErrorCode, resp.ErrorMessage = int16(perr.InvalidRequest), text(fmt.Sprintf("invalid verb %d; 0 is STOP, 1 is SWITCHOVER, 2 is FAILOVER", r.Verb))
 		slot.Reply(resp)
 		return
 	}

@@ -177,7 +177,7 @@ func TestDenialsAreLoggedSeldom(t *testing.T) {
 	}
 	line := log.String()
 	for _, want := range []string{"User:mallory", "10.0.0.1", "DESCRIBE", "TOPIC", secretTopic} {
-		if strings.Count(line, "not allowed") != 1 || !strings.Contains(line, want) {
+		if strings.Count(line, "authorization denied") != 1 || !strings.Contains(line, want) {
 			t.Errorf("a hundred denials of %s are logged as %q", want, line)
 		}
 	}

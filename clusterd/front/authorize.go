@@ -17,7 +17,7 @@ func (f *Front) may(from Client, op access.Operation, t access.ResourceType, nam
 	if f.sees(from, op, t, name) {
 		return true
 	}
-	f.denials.warn(f.log, "not allowed", "principal", string(from.Principal), "address", from.Addr, "operation", kmsg.ACLOperation(op).String(),
+	f.denials.warn(f.log, "authorization denied", "principal", string(from.Principal), "address", from.Addr, "operation", kmsg.ACLOperation(op).String(),
 		"resource", kindOf(t), "name", name[:min(len(name), 100)])
 	return false
 }
@@ -93,7 +93,7 @@ func (f *Front) mayConfigure(from Client, op access.Operation, kind kmsg.ConfigR
 
 // denial tells who is denied what they lack, of a resource that they named themselves.
 func denial(from Client, op access.Operation, t access.ResourceType, name string) string {
-	return fmt.Sprintf("%s needs %s on %s %s, by an ACL or as one of super.users", from.Principal, kmsg.ACLOperation(op), kindOf(t), name)
+	return fmt.Sprintf("%s needs %s on %s %s: add an ACL, or list the principal in super.users", from.Principal, kmsg.ACLOperation(op), kindOf(t), name)
 }
 
 // kindOf is Kafka's name of a type of resources.

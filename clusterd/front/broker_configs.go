@@ -50,9 +50,9 @@ func (f *Front) configuredBroker(name string) (core.ReplicaID, string) {
 	id, err := strconv.ParseInt(name, 10, 32)
 	switch {
 	case err != nil:
-		return 0, fmt.Sprintf("broker %q: use the id of a broker, or no name for all of them", name)
+		return 0, fmt.Sprintf("invalid broker %q: use a broker id, or an empty name for all brokers", name)
 	case core.ReplicaID(id) != f.broker.ID():
-		return 0, fmt.Sprintf("this is broker %d, ask broker %s itself", f.broker.ID(), name)
+		return 0, fmt.Sprintf("this is broker %d; send the request to broker %s", f.broker.ID(), name)
 	}
 	return f.broker.ID(), ""
 }

@@ -186,7 +186,7 @@ func (c *conn) read() (err error) {
 		if err != nil {
 			c.release(p)
 			if errors.Is(err, os.ErrDeadlineExceeded) {
-				return fmt.Errorf("a request of %d bytes was not here within %s: send smaller ones over a line this slow", size, c.front.limits.Stall)
+				return fmt.Errorf("timed out reading a request of %d bytes after %s: send smaller requests on a slow network", size, c.front.limits.Stall)
 			}
 			return ordinaryEnd(err)
 		}
@@ -327,7 +327,7 @@ func (c *conn) start(p *pending, frame []byte) error {
 	case a == nil || !c.front.serves(a.API, h.Version):
 		if h.Key != messages.KeyApiVersions {
 			c.release(p)
-			return fmt.Errorf("api key %d version %d is not served here", h.Key, h.Version)
+			return fmt.Errorf("api key %d version %d is not supported", h.Key, h.Version)
 		}
 		handle = func() error { p.Reply(unsupportedApiVersions()); return nil }
 	default:

@@ -105,12 +105,12 @@ func (c *connections) admit(n net.Conn, stop <-chan struct{}) bool {
 	}
 	if c.from[ip] >= most {
 		c.refused++
-		c.warn("a connection was closed because its address has too many", "client", ip.String(), "max.connections.per.ip", most)
+		c.warn("connection closed: too many connections from this address", "client", ip.String(), "max.connections.per.ip", most)
 		c.mu.Unlock()
 		return false
 	}
 	for c.open >= c.limits.most {
-		c.warn("new connections wait until others end", "max.connections", c.limits.most)
+		c.warn("connection limit reached; new connections wait until others close", "max.connections", c.limits.most)
 		c.mu.Unlock()
 		again := time.NewTimer(lookAgain)
 		select {

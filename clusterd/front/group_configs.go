@@ -16,8 +16,8 @@ import (
 
 // groupSettings says what the settings of a group mean.
 var groupSettings = map[string]string{
-	group.HeartbeatSetting: "How often members of the group's consumer protocol are told to be heard.",
-	group.SessionSetting:   "How long a member of the group's consumer protocol may be silent before it loses its place.",
+	group.HeartbeatSetting: "Heartbeat interval for members that use the consumer protocol.",
+	group.SessionSetting:   "Session timeout for members that use the consumer protocol.",
 }
 
 // withGroups asks for the settings of the groups among the resources, and then calls f, which may run on a shard's
@@ -52,7 +52,7 @@ func settingsOfGroup(groups map[string]group.Configured, name string) ([]setting
 	}
 	c, ok := groups[name]
 	if !ok {
-		return nil, perr.CoordinatorNotAvailable, "the coordinator of group " + name + " does not answer; try again"
+		return nil, perr.CoordinatorNotAvailable, "the coordinator of group " + name + " is not available; try again"
 	}
 	var list []setting
 	for _, key := range group.GroupSettings {
@@ -86,6 +86,6 @@ func (f *Front) setGroup(c group.ConfigureGroup, answer func(perr.Code, string))
 			answer(done.Code, done.Text)
 			return
 		}
-		answer(perr.CoordinatorNotAvailable, "the coordinator of group "+c.Group+" does not answer; try again")
+		answer(perr.CoordinatorNotAvailable, "the coordinator of group "+c.Group+" is not available; try again")
 	})
 }

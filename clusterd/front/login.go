@@ -55,7 +55,7 @@ func (l *login) unknown(err error) {
 		return
 	}
 	l.at.counts.failed.Add(1)
-	l.front.refused.warn(l.front.log, "a client did not show who it is", "client", l.net.RemoteAddr().String(), "listener", l.at.Name, "reason", err.Error())
+	l.front.refused.warn(l.front.log, "authentication failed", "client", l.net.RemoteAddr().String(), "listener", l.at.Name, "reason", err.Error())
 }
 
 // step serves one frame of an exchange.
@@ -64,7 +64,7 @@ func (l *login) step(in *bufio.Reader, until time.Time) error {
 	frame, err := l.frame(in)
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("the client did not show within %s who it is", l.front.limits.Login)
+		return fmt.Errorf("the client did not authenticate within %s", l.front.limits.Login)
 	case err != nil:
 		return err
 	}
@@ -87,7 +87,7 @@ func (l *login) frame(in *bufio.Reader) ([]byte, error) {
 	}
 	size := int(int32(binary.BigEndian.Uint32(prefix)))
 	if size < 0 || size > l.at.Receive {
-		return nil, fmt.Errorf("frame length %d of a client that has not shown who it is, is not within 0..%d (sasl.server.max.receive.size)", size, l.at.Receive)
+		return nil, fmt.Errorf("frame length %d before authentication is not within 0..%d (sasl.server.max.receive.size)", size, l.at.Receive)
 	}
 	in.Discard(4)
 	frame, err := io.ReadAll(io.LimitReader(in, int64(size)))
@@ -105,7 +105,7 @@ func (l *login) request(p *pending, frame []byte) error {
 	case h.Key == messages.KeySaslHandshake, h.Key == messages.KeySaslAuthenticate, h.Key == messages.KeyApiVersions && l.exchange == nil:
 		return l.start(p, frame)
 	default:
-		err = fmt.Errorf("api key %d came before the client had shown who it is: listener %s speaks %s", h.Key, l.at.Name, l.at.Protocol)
+		err = fmt.Errorf("unexpected api key %d before authentication: listener %s uses %s", h.Key, l.at.Name, l.at.Protocol)
 	}
 	l.release(p)
 	return err
@@ -135,7 +135,7 @@ func (l *login) handshake(r *kmsg.SASLHandshakeRequest, p *pending) error {
 	switch {
 	case l.exchange != nil:
 		resp.ErrorCode = int16(perr.IllegalSaslState)
-		return l.refuse(p, resp, errors.New("a handshake came in the middle of another exchange"))
+		return l.refuse(p, resp, errors.New("unexpected SaslHandshake during authentication"))
 	case l.known && (l.ends.IsZero() || now.Sub(l.again) < againAfter):
 		resp.ErrorCode = int16(perr.IllegalSaslState)
 		p.Reply(resp)
@@ -145,7 +145,7 @@ func (l *login) handshake(r *kmsg.SASLHandshakeRequest, p *pending) error {
 		return l.refuse(p, resp, fmt.Errorf("mechanism %.40q is not in sasl.enabled.mechanisms %v", r.Mechanism, l.at.Mechanisms))
 	case l.known && r.Mechanism != l.mechanism:
 		resp.ErrorCode, resp.SupportedMechanisms = int16(perr.UnsupportedSaslMechanism), []string{l.mechanism}
-		return l.refuse(p, resp, fmt.Errorf("the client showed by %s who it is, and wants to again by %s", l.mechanism, r.Mechanism))
+		return l.refuse(p, resp, fmt.Errorf("the client authenticated with %s and cannot re-authenticate with %s", l.mechanism, r.Mechanism))
 	}
 	if l.known {
 		l.again = now
@@ -165,13 +165,13 @@ func (l *login) next(r *kmsg.SASLAuthenticateRequest, p *pending) error {
 		p.Reply(resp)
 		return nil
 	case l.exchange == nil:
-		resp.ErrorCode, resp.ErrorMessage = int16(perr.IllegalSaslState), text("SaslHandshake comes first")
-		return l.refuse(p, resp, errors.New("SaslAuthenticate came without a handshake"))
+		resp.ErrorCode, resp.ErrorMessage = int16(perr.IllegalSaslState), text("send SaslHandshake before SaslAuthenticate")
+		return l.refuse(p, resp, errors.New("unexpected SaslAuthenticate before SaslHandshake"))
 	}
 	mechanism := l.mechanism
 	answer, err := l.judge(r.SASLAuthBytes)
 	if err != nil {
-		resp.ErrorCode, resp.ErrorMessage = int16(perr.SaslAuthenticationFailed), text("authentication by "+mechanism+" failed: "+reason(err))
+		resp.ErrorCode, resp.ErrorMessage = int16(perr.SaslAuthenticationFailed), text("authentication with "+mechanism+" failed: "+reason(err))
 		return l.refuse(p, resp, err)
 	}
 	resp.SASLAuthBytes = answer
@@ -221,7 +221,7 @@ func (l *login) judge(token []byte) ([]byte, error) {
 }
 
 // errOther: requests that are under way, and fetch sessions, are those of the user that the connection began with.
-var errOther = errors.New("a connection cannot become another user's")
+var errOther = errors.New("the principal cannot change during re-authentication")
 
 // reason is what of err a client may hear.
 func reason(err error) string {
@@ -244,7 +244,7 @@ func (l *login) refuse(p *pending, resp kmsg.Response, why error) error {
 	} else {
 		l.at.counts.failed.Add(1)
 	}
-	l.front.refused.warn(l.front.log, "a client did not show who it is", "client", l.net.RemoteAddr().String(), "listener", l.at.Name, "mechanism", l.mechanism, "user", user, "reason", why.Error())
+	l.front.refused.warn(l.front.log, "authentication failed", "client", l.net.RemoteAddr().String(), "listener", l.at.Name, "mechanism", l.mechanism, "user", user, "reason", why.Error())
 	timer := time.NewTimer(l.at.Penalty)
 	defer timer.Stop()
 	select {

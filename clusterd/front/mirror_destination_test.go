@@ -77,7 +77,7 @@ func TestAMirrorIsMadeOnlyOfAnotherCluster(t *testing.T) {
 	}{
 		{"no servers", "m", nil, perr.InvalidRequest, "bootstrap.servers"},
 		{"a bad name", "a/b", []string{bootstrapServers, there}, perr.InvalidRequest, "a/b"},
-		{"itself", "m", []string{bootstrapServers, here}, perr.InvalidConfig, "another one"},
+		{"itself", "m", []string{bootstrapServers, here}, perr.InvalidConfig, "a different cluster"},
 		{"another than it says", "m", []string{bootstrapServers, there, sourceClusterID, "dc9"}, perr.InvalidConfig, "dc9"},
 		{"nobody there", "m", []string{bootstrapServers, "127.0.0.1:1"}, perr.InvalidRequest, "source.cluster.id"},
 		{"a good one", "m", []string{bootstrapServers, there}, perr.None, ""},
@@ -241,7 +241,7 @@ func TestAMirrorNobodyMadeIsUnknown(t *testing.T) {
 		"stop":     h.raw(1, stop, 0).(*messages.StopMirrorTopicsResponse).ErrorMessage,
 		"describe": h.describeMirror("typo").ErrorMessage,
 	} {
-		if why == nil || !strings.Contains(*why, `no mirror "typo" in cluster dc1`) || !strings.Contains(*why, "at its destination") {
+		if why == nil || !strings.Contains(*why, `no mirror "typo" in cluster dc1`) || !strings.Contains(*why, "the mirror's destination") {
 			t.Errorf("%s: whoever asked the wrong cluster is not told: %v", name, why)
 		}
 	}

@@ -95,7 +95,7 @@ func (f *Front) standing(img *image.Image, key core.MirrorKey, topic core.TopicI
 		told := registration.ReportTold{Key: key, Topic: topic, Number: entry.Released}
 		f.cluster.Registration(func(core.RequestID) registration.Command { return told }, nil)
 	default:
-		f.log.Warn("a mirror reports under a registration that the ledger does not have", "mirror", key.String(),
+		f.log.Warn("mirror reported progress under an unknown registration", "mirror", key.String(),
 			"topic", topic.String(), "registration_epoch", int64(epoch))
 	}
 	return report{epoch: epoch, refusal: perr.InvalidSyncRegistration, released: entry.Released, leaving: leaving}

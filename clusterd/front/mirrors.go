@@ -66,7 +66,7 @@ func (f *Front) withMirror(name core.MirrorName, use func(d mirror.Description, 
 // noMirror says that this cluster has no mirror of a name. Whoever asks the source for its destination's mirror, which is one
 // wrong --bootstrap-server away, must hear which cluster answered.
 func (f *Front) noMirror(name core.MirrorName) string {
-	return fmt.Sprintf("no mirror %q in cluster %s: a mirror is at its destination, ask there; --list shows those that are here, --create makes one", name, f.cluster.ID())
+	return fmt.Sprintf("no mirror %q in cluster %s: connect to the mirror's destination cluster; use --list to see mirrors, or --create to add one", name, f.cluster.ID())
 }
 
 // claims reports whether an include pattern of a mirror matches a name: only the mirror may make that

@@ -25,11 +25,11 @@ const maxPatterns = 1000
 func checkPatterns(lists ...[]string) string {
 	all := slices.Concat(lists...)
 	if len(all) > maxPatterns {
-		return fmt.Sprintf("%d patterns in one request; at most %d are taken: let one pattern name several topics", len(all), maxPatterns)
+		return fmt.Sprintf("%d patterns in one request; the limit is %d: use patterns that match several topics", len(all), maxPatterns)
 	}
 	for _, p := range all {
 		if _, err := pattern.Compile(p); err != nil {
-			return fmt.Sprintf("pattern %.100q is not taken: %v", p, err)
+			return fmt.Sprintf("invalid pattern %.100q: %v", p, err)
 		}
 	}
 	return ""

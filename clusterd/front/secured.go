@@ -24,7 +24,7 @@ func (c *conn) secured() bool {
 	}
 	if err != nil {
 		c.at.counts.failed.Add(1)
-		c.front.refused.warn(c.front.log, "a connection of TLS did not come about", "client", c.net.RemoteAddr().String(), "listener", c.at.Name, "reason", err.Error())
+		c.front.refused.warn(c.front.log, "TLS handshake failed", "client", c.net.RemoteAddr().String(), "listener", c.at.Name, "reason", err.Error())
 		return false
 	}
 	line.SetDeadline(time.Time{})

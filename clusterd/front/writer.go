@@ -59,7 +59,7 @@ func (w *writer) one(p *pending) (ok bool) {
 	delivered := false
 	defer func() {
 		if r := recover(); r != nil {
-			c.front.log.Error("an answer could not be composed", "client", c.net.RemoteAddr().String(),
+			c.front.log.Error("cannot build a response", "client", c.net.RemoteAddr().String(),
 				"reason", fmt.Sprint(r), "stack", string(debug.Stack()))
 			ok = false
 		}

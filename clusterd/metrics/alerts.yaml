@@ -9,38 +9,38 @@ groups:
         for: 30s
         labels: {severity: major}
         annotations:
-          summary: "{{ $labels.topic }} should be SYNC by mirror {{ $labels.mirror }} and is not confirmed to be. Losing the source now may lose acknowledged records."
-          remedy: "kafka-cluster-mirrors.sh --describe --mirror {{ $labels.mirror }} says why."
+          summary: "{{ $labels.topic }} in mirror {{ $labels.mirror }} is configured as SYNC, but SYNC is not confirmed. Losing the source now may lose acknowledged records."
+          remedy: "Run clusterctl mirrors --describe --mirror {{ $labels.mirror }} on the destination to see the cause."
       - alert: MirrorReleasedMarkerPresent
         expr: kafka_server_mirror_released_topics > 0
         for: 5m
         labels: {severity: major}
         annotations:
-          summary: "{{ $value }} topics were released from mirror {{ $labels.mirror }} and have not returned: their acks do not wait for it."
+          summary: "{{ $value }} topics were released from mirror {{ $labels.mirror }} and have not returned to SYNC: their acks do not wait for it."
       - alert: MirrorHoldsAcks
         expr: kafka_server_mirror_gate_held_by > 0
         for: 30s
         labels: {severity: major}
         annotations:
-          summary: "Mirror {{ $labels.mirror }} holds the acks of {{ $value }} partitions; producers time out with MIRROR_SYNC_REPLICATION_TIMEOUT."
-          remedy: "Repair the destination, or --release-sync at the source, which ends zero RPO."
+          summary: "Mirror {{ $labels.mirror }} is blocking acks on {{ $value }} partitions; producers time out with MIRROR_SYNC_REPLICATION_TIMEOUT."
+          remedy: "Repair the destination, or run clusterctl mirrors --release-sync on the source, which suspends zero RPO."
       - alert: MirrorUnderMinIsr
         expr: kafka_server_mirror_gate_under_min_isr > 0
         for: 10s
         labels: {severity: major}
         annotations:
-          summary: "Mirror {{ $labels.mirror }} has too few in-sync replicas for {{ $value }} partitions; their acks=all producers are refused."
+          summary: "Mirror {{ $labels.mirror }} has too few in-sync replicas for {{ $value }} partitions; acks=all writes are rejected."
       - alert: MirrorSyncLatencyHigh
         expr: histogram_quantile(0.99, sum by (instance, mirror, topic, le) (rate(kafka_server_mirror_sync_replication_latency_ms_bucket[5m]))) > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "p99 of the wait for mirror {{ $labels.mirror }} on {{ $labels.topic }} is {{ $value }} ms."
+          summary: "p99 replication latency of mirror {{ $labels.mirror }} on {{ $labels.topic }} is {{ $value }} ms."
       - alert: MirrorUnprotectedAcks
         expr: increase(kafka_server_mirror_unprotected_acks_total[5m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "acks=0 or acks=1 producers write to mirrored topics; what they write is not protected. --describe names the clients."
+          summary: "acks=0 or acks=1 producers write to mirrored topics; these records may be lost in a failover. clusterctl mirrors --describe lists the clients."
   - name: mirroring
     rules:
       - alert: MirrorNoProgress
@@ -48,7 +48,7 @@ groups:
         for: 1m
         labels: {severity: major}
         annotations:
-          summary: "{{ $labels.topic }}/{{ $labels.partition }} of mirror {{ $labels.mirror }} misses a record for {{ $value }} s."
+          summary: "{{ $labels.topic }}/{{ $labels.partition }} of mirror {{ $labels.mirror }} is {{ $value }} s behind its source."
       - alert: MirrorTaskStuck
         expr: kafka_server_mirror_task_last_success_age_seconds{task!="metadata"} > 30 or kafka_server_mirror_task_last_success_age_seconds{task="metadata"} > 300
         for: 1m
@@ -65,13 +65,13 @@ groups:
         expr: increase(kafka_server_mirror_sync_registration_rejected_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "The source turned mirror {{ $labels.mirror }} down: {{ $labels.reason }}."
+          summary: "The source rejected the sync registration of mirror {{ $labels.mirror }}: {{ $labels.reason }}."
       - alert: MirrorBusy
         expr: kafka_server_mirror_described == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Mirror {{ $labels.mirror }} does not answer scrapes: its other metrics are absent, not zero."
+          summary: "Mirror {{ $labels.mirror }} is too busy to respond to scrapes, so its other metrics are missing."
   - name: kafka
     rules:
       - alert: AbnormalControllerState
@@ -79,7 +79,7 @@ groups:
         for: 10s
         labels: {severity: major}
         annotations:
-          summary: "No clusterd of this Prometheus has a controller."
+          summary: "No scraped clusterd reports an active controller."
       - alert: OfflinePartitions
         expr: kafka_controller_kafkacontroller_offlinepartitionscount > 0
         for: 10s
@@ -91,19 +91,19 @@ groups:
         for: 10s
         labels: {severity: major}
         annotations:
-          summary: "{{ $value }} partitions led by broker {{ $labels.broker }} are under min.insync.replicas: acks=all is refused."
+          summary: "{{ $value }} partitions led by broker {{ $labels.broker }} are under min.insync.replicas: acks=all writes are rejected."
       - alert: UnderReplicatedPartitions
         expr: kafka_server_replicamanager_underreplicatedpartitions > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions led by broker {{ $labels.broker }} lack replicas."
+          summary: "{{ $value }} partitions led by broker {{ $labels.broker }} are under-replicated."
       - alert: OfflineLogDirectoryCount
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         for: 10s
         labels: {severity: major}
         annotations:
-          summary: "The volume of broker {{ $labels.broker }} is lost."
+          summary: "The data directory of broker {{ $labels.broker }} is offline."
       - alert: UncleanLeaderElection
         expr: increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m]) > 0
         labels: {severity: major}
@@ -114,13 +114,13 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of listener {{ $labels.listener }} expires in {{ $value }} seconds: replace its file, which is read anew."
+          summary: "The certificate of listener {{ $labels.listener }} expires in {{ $value }} seconds: replace its file, which is reloaded automatically."
       - alert: FailedAuthentications
         expr: rate(kafka_server_socket_server_metrics_failed_authentication_total[10m]) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} clients a second do not show who they are on listener {{ $labels.listener }}."
+          summary: "{{ $value }} failed authentications per second on listener {{ $labels.listener }}."
       - alert: ScrapeProblem
         expr: up{job="clusterd"} == 0
         for: 1m

@@ -20,19 +20,22 @@ const fresh = 10 * time.Second
 type destination struct{ Process }
 
 var (
-	lagOffsets = describe(prefix+"lag_offsets", "Source high watermark less the local log end.", "mirror", "topic", "partition")
-	lagBytes   = describe(prefix+"lag_bytes", "Estimate of what the missing records weigh.", "mirror", "topic", "partition")
-	lagSeconds = describe(prefix+"lag_seconds", "How long the oldest missing record has been known to be missing; 0 while none is.", "mirror", "topic", "partition")
-	desired    = describe(prefix+"topic_desired_sync", "1 when the operator wants SYNC, 0 for ASYNC.", "mirror", "topic")
+	lagOffsets = describe(prefix+"lag_offsets", "Source high watermark minus the local log end offset.", "mirror", "topic", "partition")
+	lagBytes   = describe(prefix+"lag_bytes", "Estimated size of the records not yet mirrored.", "mirror", "topic", "partition")
+	lagSeconds = describe(prefix+"lag_seconds", "Seconds since the oldest unmirrored record was first seen on the source; 0 when caught up.", "mirror", "topic", "partition")
+	desired    = describe(prefix+"topic_desired_sync", "1 if the topic is configured as SYNC, 0 for ASYNC.", "mirror", "topic")
 	effective  = describe(prefix+"topic_effective_sync", "1 while the source's acks wait for this mirror, 0 for ASYNC.", "mirror", "topic")
-	rpo        = describe(prefix+"rpo_seconds", "Age of the instant up to which every acks=all record is known to be here: 0 while SYNC is confirmed. Absent where it never was.", "mirror", "topic")
+	rpo        = describe(prefix+"rpo_seconds", "Seconds since this cluster was last known to hold every acks=all record; 0 while SYNC is "+
+		"confirmed. Absent if the topic was never SYNC.", "mirror", "topic")
 	topics     = describe(prefix+"topics", "Topics of a mirror by phase.", "mirror", "phase")
 	partitions = describe(prefix+"partitions", "Partitions of a mirror by state.", "mirror", "state")
-	failing    = describe(prefix+"sync_partitions_failing", "Partitions whose fetches fail. Absent while that of any other partition is not known.", "mirror", "topic")
-	rejected   = describe(prefix+"sync_registration_rejected_total", "Times the sync mirroring of a topic was turned down: refused registrations, and claims that the source ended.", "mirror", "reason")
-	failures   = describe(prefix+"sync_partition_fetch_failures_total", "Fetches of a partition that failed. INVALID_SYNC_REGISTRATION and PROPAGATING refuse the gate and not the data.", "mirror", "topic", "partition", "reason")
-	lastDone   = describe(prefix+"task_last_success_age_seconds", "How long ago each task of a mirror last succeeded, for the partition it is longest ago; +Inf: not since the process started.", "mirror", "task")
-	unanswered = describe(prefix+"described", "1 when the mirror answered this scrape, 0 when it was too busy, so that its other metrics are absent.", "mirror")
+	failing    = describe(prefix+"sync_partitions_failing", "Partitions whose fetches are failing. Absent while the status of any other partition is unknown.", "mirror", "topic")
+	rejected   = describe(prefix+"sync_registration_rejected_total", "Sync registrations that the source rejected or ended.", "mirror", "reason")
+	failures   = describe(prefix+"sync_partition_fetch_failures_total", "Failed partition fetches. INVALID_SYNC_REGISTRATION and "+
+		"PROPAGATING reject only sync mode; records are still mirrored.", "mirror", "topic", "partition", "reason")
+	lastDone = describe(prefix+"task_last_success_age_seconds", "Seconds since each mirror task last succeeded, for the stalest "+
+		"partition; +Inf if it has not succeeded since startup.", "mirror", "task")
+	unanswered = describe(prefix+"described", "1 if the mirror responded to this scrape; 0 if it was too busy, in which case its other metrics are absent.", "mirror")
 )
 
 // Describe implements prometheus.Collector.

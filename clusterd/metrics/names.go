@@ -14,7 +14,7 @@ const (
 	always       = "always"
 	gatedTopic   = "a topic that a mirror gates or gated"
 	registration = "a registered mirror"
-	mirroring    = "a mirror with a topic, its source heard lately"
+	mirroring    = "a mirror with a topic and recent source contact"
 	mirrorExists = "a mirror"
 	// ListenerWithTLS is what not every cluster has.
 	ListenerWithTLS = "a listener with TLS"
@@ -76,7 +76,7 @@ var Names = []Name{
 	{"kafka.server:type=BrokerTopicMetrics,name=FailedFetchRequestsPerSec", topicMetrics + "failedfetchrequests_total", "", always},
 	{"kafka.network:type=RequestMetrics,name=RequestsPerSec", "kafka_network_requestmetrics_requests_total", "request", always},
 	{"kafka.network:type=RequestMetrics,name=TotalTimeMs", "kafka_network_requestmetrics_totaltimems", "request", always},
-	{"kafka.network:type=RequestMetrics,name=ErrorsPerSec", "kafka_network_requestmetrics_errors_total", "request,error", "a Produce or Fetch that was answered with it"},
+	{"kafka.network:type=RequestMetrics,name=ErrorsPerSec", "kafka_network_requestmetrics_errors_total", "request,error", "a Produce or Fetch that returned the error"},
 	{"kafka.server:type=socket-server-metrics,name=connection-count", socketServer + "connection_count", "broker", always},
 	{"kafka.server:type=socket-server-metrics,name=successful-authentication-total", socketServer + "successful_authentication_total", "listener", always},
 	{"kafka.server:type=socket-server-metrics,name=failed-authentication-total", socketServer + "failed_authentication_total", "listener", always},

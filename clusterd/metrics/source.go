@@ -12,16 +12,19 @@ import (
 type source struct{ Process }
 
 var (
-	acks       = describe(prefix+"acks_total", "Batches acknowledged, by the mode of the ledger entry that released them.", "mode")
-	wait       = describe(prefix+"sync_replication_latency_ms", "From the append of an acks=all batch until every in-sync replica of the mirror has it, in ms. A batch that was given up counts with the time it waited.", "mirror", "topic")
-	stages     = describe(prefix+"ack_stage_ms", "What acks=all batches wait for, in ms since the append at the leader: leader, isr, mirrors, total. At a destination: destination_append from the answer to our leader's disk, destination_isr from there to the floor.", "stage")
+	acks = describe(prefix+"acks_total", "Batches acknowledged, by the mode of the ledger entry that released them.", "mode")
+	wait = describe(prefix+"sync_replication_latency_ms", "Time from appending an acks=all batch until every in-sync replica of the "+
+		"mirror has it, in ms. A failed batch is counted with the time it waited.", "mirror", "topic")
+	stages = describe(prefix+"ack_stage_ms", "Latency of acks=all batches by stage, in ms since the leader's append: leader, isr, "+
+		"mirrors, total. On a destination: destination_append (fetch response to the leader's disk) and destination_isr (from there "+
+		"to all in-sync replicas).", "stage")
 	registered = describe(prefix+"registered_topics", "Topics whose acks wait for a mirror.", "mirror")
-	released   = describe(prefix+"released_topics", "Topics that the operator released and that have not returned.", "mirror")
-	leaving    = describe(prefix+"leaving_topics", "Topics that the operator released after the lease, and whose acks still wait for the mirror.", "mirror")
-	heldBy     = describe(prefix+"gate_held_by", "Partitions whose high watermark a mirror holds below the local ISR now.", "mirror")
-	underMin   = describe(prefix+"gate_under_min_isr", "Partitions that a mirror freezes because fewer of its replicas are in sync than it needs.", "mirror")
-	unheard    = describe(prefix+"gate_unknown", "Partitions that wait for a mirror's first report since their leader, or the registration, began.", "mirror")
-	weakAcks   = describe(prefix+"unprotected_acks_total", "Batches acknowledged to acks=0 and acks=1 producers on topics that a mirror gates: no mirror need have them.")
+	released   = describe(prefix+"released_topics", "Topics released by an operator that have not returned to SYNC.", "mirror")
+	leaving    = describe(prefix+"leaving_topics", "Released topics whose acks still wait for the mirror until its claim lease ends.", "mirror")
+	heldBy     = describe(prefix+"gate_held_by", "Partitions whose high watermark is currently held back by a mirror.", "mirror")
+	underMin   = describe(prefix+"gate_under_min_isr", "Partitions blocked because a mirror has fewer in-sync replicas than it requires.", "mirror")
+	unheard    = describe(prefix+"gate_unknown", "Partitions waiting for a mirror's first progress report after a leader change or registration.", "mirror")
+	weakAcks   = describe(prefix+"unprotected_acks_total", "Batches accepted with acks=0 or acks=1 on synchronously mirrored topics. They may be lost in a failover.")
 )
 
 // Describe implements prometheus.Collector.

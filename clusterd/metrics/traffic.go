@@ -31,7 +31,7 @@ func collectCounts(to chan<- prometheus.Metric, prefix string, counts any) {
 	v := reflect.ValueOf(counts)
 	for i := range v.NumField() {
 		name := prefix + snake(v.Type().Field(i).Name) + "_total"
-		counter(to, describe(name, "Since process start; see the Counts of the package."), v.Field(i).Int())
+		counter(to, describe(name, "Diagnostic counter of the mirror fetchers (lockstep_fetcher) or NATS links (lockstep_bus), since startup."), v.Field(i).Int())
 	}
 }
 

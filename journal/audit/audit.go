@@ -35,10 +35,10 @@ func dir(path string) (vfs.FS, error) {
 	}
 	d, err := vfs.OpenReal(path)
 	if err != nil {
-		return nil, fmt.Errorf("--data-dir: %w; give the directory of a volume", err)
+		return nil, fmt.Errorf("--data-dir: %w; pass a broker's data directory", err)
 	}
 	if _, err := log.ReadMeta(d); errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s is not a journal: it has no meta file; give the directory of a volume", path)
+		return nil, fmt.Errorf("%s is not a journal: it has no meta file; pass a broker's data directory", path)
 	}
 	return d, nil
 }

@@ -202,7 +202,7 @@ func TestALostSegmentAndAReplacedVolumeAreDetected(t *testing.T) {
 		t.Fatal(err)
 	}
 	report, err = Verify(paths...)
-	if err != nil || report.OK() || !strings.Contains(report.Volumes[0].Problems[0].String(), "stood in its place") {
+	if err != nil || report.OK() || !strings.Contains(report.Volumes[0].Problems[0].String(), "expected volume") {
 		t.Fatalf("%+v, %v", report, err)
 	}
 }

@@ -194,7 +194,7 @@ func (v *VolumeReport) segments(d vfs.FS, numbers []uint64, pin log.Pin) (list r
 			continue
 		}
 		if before != nil && numbers[i-1] == n-1 && (before.Next != h.First || before.Hash != h.Prev) {
-			v.problem(d, name, 0, "begins at index %d behind hash %s, the segment before it ends before %d with %s", h.First, h.Prev, before.Next, before.Hash)
+			v.problem(d, name, 0, "begins at index %d after hash %s, but the previous segment ends before index %d with hash %s", h.First, h.Prev, before.Next, before.Hash)
 		}
 		if v.Segments == 0 {
 			v.First = h.First
@@ -244,9 +244,9 @@ func (v *VolumeReport) checkPin(d vfs.FS, pin log.Pin) {
 	case pin.Volume != v.Meta.Volume:
 		v.problem(d, "pin", -1, "belongs to volume %s, this is %s", pin.Volume, v.Meta.Volume)
 	case pin.Index > v.Last:
-		v.problem(d, "pin", -1, "swears to index %d, the log ends at %d", pin.Index, v.Last)
+		v.problem(d, "pin", -1, "records index %d as durable, but the log ends at %d", pin.Index, v.Last)
 	case known && pin.Index > 0 && h != pin.Hash:
-		v.problem(d, "pin", -1, "swears to hash %s at index %d, the log has %s", pin.Hash, pin.Index, h)
+		v.problem(d, "pin", -1, "records hash %s at index %d, but the log has %s", pin.Hash, pin.Index, h)
 	}
 }
 
@@ -273,7 +273,7 @@ func (v *VolumeReport) witnessed(from *VolumeReport) {
 		h, known := v.ends[m.Index]
 		switch {
 		case m.Volume != v.Meta.Volume:
-			text = fmt.Sprintf("is volume %s, volume %s stood in its place", v.Meta.Volume, m.Volume)
+			text = fmt.Sprintf("is volume %s, expected volume %s", v.Meta.Volume, m.Volume)
 		case m.Index > v.Last:
 			text = fmt.Sprintf("ends at index %d, index %d was durable", v.Last, m.Index)
 		case known && h != m.Hash:
@@ -282,6 +282,6 @@ func (v *VolumeReport) witnessed(from *VolumeReport) {
 			continue
 		}
 		told[m.Broker] = true
-		v.Problems = append(v.Problems, Problem{v.Path, "log", -1, fmt.Sprintf("%s, as the volume of broker %d witnessed", text, from.Meta.Broker)})
+		v.Problems = append(v.Problems, Problem{v.Path, "log", -1, fmt.Sprintf("%s, according to the volume of broker %d", text, from.Meta.Broker)})
 	}
 }

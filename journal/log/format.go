@@ -251,7 +251,7 @@ const (
 )
 
 // ErrPrepared says that a segment has its file and its name but was not begun.
-var ErrPrepared = errors.New("segment was prepared but not begun")
+var ErrPrepared = errors.New("segment was preallocated but never started")
 
 func encodeSegmentHeader(magic uint32, h SegmentHeader) []byte {
 	le := binary.LittleEndian

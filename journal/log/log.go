@@ -182,7 +182,7 @@ func (l *Log) fail(err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.poison == nil {
-		l.poison = fmt.Errorf("volume of broker %d in %s is poisoned: %w; its replicas leave the ISR, restart the broker to have it checked", l.o.Broker, l.dir, err)
+		l.poison = fmt.Errorf("volume of broker %d in %s has failed: %w; its replicas leave the ISR; restart the broker to check the volume", l.o.Broker, l.dir, err)
 	}
 	return l.poison
 }

@@ -26,7 +26,7 @@ func Lossy(volumes []Opened, witness *Witness) map[core.ReplicaID]string {
 					continue
 				}
 				if reason := v.contradicts(m); reason != "" {
-					lossy[m.Broker] = fmt.Sprintf("volume of broker %d is LOSSY: %s, as witnessed by the volume of broker %d", m.Broker, reason, from.Log.meta.Broker)
+					lossy[m.Broker] = fmt.Sprintf("volume of broker %d is LOSSY: %s, according to the volume of broker %d", m.Broker, reason, from.Log.meta.Broker)
 				}
 			}
 		}
@@ -42,7 +42,7 @@ func Lossy(volumes []Opened, witness *Witness) map[core.ReplicaID]string {
 func (v Opened) contradicts(m Mark) string {
 	switch {
 	case v.Log.meta.Volume != m.Volume && m.Index > 0:
-		return fmt.Sprintf("it is volume %s, volume %s with %d entries stood in its place", v.Log.meta.Volume, m.Volume, m.Index)
+		return fmt.Sprintf("it is volume %s, expected volume %s with %d entries", v.Log.meta.Volume, m.Volume, m.Index)
 	case m.Index > v.Report.Last:
 		return fmt.Sprintf("it ends at index %d, index %d was durable", v.Report.Last, m.Index)
 	}
@@ -66,7 +66,7 @@ func LossyBeside(v Opened, witness *Witness) string {
 		witness.Publish(Mark{v.Log.meta.Volume, v.Log.meta.Broker, v.Report.Last, v.Report.Hash})
 	}
 	if reason != "" {
-		reason = fmt.Sprintf("volume of broker %d is LOSSY: %s, as its siblings witnessed", v.Log.meta.Broker, reason)
+		reason = fmt.Sprintf("volume of broker %d is LOSSY: %s, according to the other volumes", v.Log.meta.Broker, reason)
 	}
 	return reason
 }

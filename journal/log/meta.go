@@ -73,7 +73,7 @@ func readMeta(dir vfs.FS) (Meta, int, error) {
 		return Meta{}, 0, fmt.Errorf("%s/%s is damaged: its checksum does not match; restore it from a backup or refill this volume from its peers", dir, metaName)
 	}
 	if written, err := m.render(); err != nil || string(written) != string(b) {
-		return Meta{}, 0, fmt.Errorf("%s/%s is damaged: it is not as it was written; restore it from a backup or refill this volume from its peers", dir, metaName)
+		return Meta{}, 0, fmt.Errorf("%s/%s is damaged: its content was modified; restore it from a backup or refill this volume from its peers", dir, metaName)
 	}
 	meta := Meta{Cluster: core.ClusterID(m.Cluster), Broker: core.ReplicaID(m.Broker)}
 	copy(meta.Volume[:], id)

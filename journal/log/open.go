@@ -143,7 +143,7 @@ func (l *Log) recover(numbers []uint64, report *Report) error {
 	}
 	if len(numbers) == 0 {
 		if pin.Index > 0 {
-			return fmt.Errorf("%s holds no segment, but its pin swears to index %d: refill this volume from its peers", l.dir, pin.Index)
+			return fmt.Errorf("%s holds no segment, but its pin file records index %d as durable: refill this volume from its peers", l.dir, pin.Index)
 		}
 		if err := l.firstSegment(); err != nil {
 			return err
@@ -244,7 +244,7 @@ func (l *Log) attach(n uint64) error {
 	s.header, s.bad = ReadSegmentHeader(l.dir, n, f)
 	switch {
 	case errors.Is(s.bad, ErrPrepared):
-		s.bad = refused(&Damage{l.dir.String(), n, 0, "it was never begun, but it has groups or later segments exist"})
+		s.bad = refused(&Damage{l.dir.String(), n, 0, "the segment was never started, but it contains data or later segments exist"})
 	case s.bad == nil && s.header.Volume != l.meta.Volume:
 		s.bad = refused(&Damage{l.dir.String(), n, 0, fmt.Sprintf("segment of volume %s, this is %s", s.header.Volume, l.meta.Volume)})
 	}
@@ -322,11 +322,11 @@ func (l *Log) checkPin(pin Pin, end SegmentEnd, report *Report) error {
 	last := end.Next - 1
 	newest := end.Last.Segment
 	if pin.Index > last {
-		return fmt.Errorf("journal refuses to open: %s ends at index %d (segment %s, offset %d), but its pin swears to index %d in segment %s: acknowledged data is missing; refill this volume from its peers, or run clusterctl journal verify on it",
+		return fmt.Errorf("cannot open journal: %s ends at index %d (segment %s, offset %d), but its pin file records index %d in segment %s: acknowledged data is missing; refill this volume from its peers, or run clusterctl journal verify on it",
 			l.dir, last, segmentName(max(newest, 1)), end.Offset, pin.Index, segmentName(max(pin.Segment, 1)))
 	}
 	if h, known := report.recent[pin.Index]; known && pin.Index > 0 && h != pin.Hash {
-		return fmt.Errorf("journal refuses to open: %s has hash %s at index %d, its pin says %s: the log or the pin was replaced; restore both from one copy or refill this volume", l.dir, h, pin.Index, pin.Hash)
+		return fmt.Errorf("cannot open journal: %s has hash %s at index %d, but its pin file records %s: the log or the pin was replaced; restore both from one copy or refill this volume", l.dir, h, pin.Index, pin.Hash)
 	}
 	return nil
 }
@@ -372,7 +372,7 @@ func (l *Log) matchList(numbers []uint64, list retained) error {
 	}
 	for _, n := range live {
 		if l.segments[n] == nil {
-			return fmt.Errorf("journal refuses to open: %s/%s is missing although the log retains it: restore the file or refill this volume from its peers", l.dir, segmentName(n))
+			return fmt.Errorf("cannot open journal: %s/%s is missing although the log retains it: restore the file or refill this volume from its peers", l.dir, segmentName(n))
 		}
 		if bad := l.segments[n].bad; bad != nil {
 			return bad

@@ -25,7 +25,8 @@ func (d *Damage) Error() string {
 
 // refused is the error an operator reads when acknowledged data is damaged.
 func refused(d *Damage) error {
-	return fmt.Errorf("journal refuses to open: %w; acknowledged data is damaged: refill this volume from its peers (move the directory away and start), or run clusterctl journal verify on it", d)
+	return fmt.Errorf("cannot open journal: %w; acknowledged data is damaged: refill this volume from its peers (move the directory away "+
+		"and start), or run clusterctl journal verify on it", d)
 }
 
 // SegmentName is the file name of segment n.
@@ -193,7 +194,7 @@ func (s *Scanner) group(b []byte, headerLen int, g *GroupHeader, end *SegmentEnd
 	}
 	for _, pad := range b[off:] {
 		if pad != 0 {
-			return records, "padding behind the last frame is not zero"
+			return records, "padding after the last frame is not zero"
 		}
 	}
 	end.Hash = hash

@@ -117,7 +117,7 @@ func (l *Log) Admit() error {
 		return err
 	}
 	if l.space.free.Load() < l.space.reserve {
-		return fmt.Errorf("%w: %s has %d MiB free, of %d MiB that it keeps", journal.ErrFull, l.dir, l.space.free.Load()>>20, l.space.reserve>>20)
+		return fmt.Errorf("%w: %s has %d MiB free and needs a reserve of %d MiB", journal.ErrFull, l.dir, l.space.free.Load()>>20, l.space.reserve>>20)
 	}
 	return nil
 }

@@ -162,7 +162,7 @@ func read(path string) Range {
 	text, err := os.ReadFile(noteOf(path))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		r.Problem = "not finished: nothing was cut for it"
+		r.Problem = "not finished: no records were truncated"
 		return r
 	case err == nil:
 		err = json.Unmarshal(text, &r.Note)
@@ -183,7 +183,7 @@ func read(path string) Range {
 	case err != nil:
 		r.Problem = err.Error()
 	case n != r.Bytes || hex.EncodeToString(sum.Sum(nil)) != r.SHA256:
-		r.Problem = fmt.Sprintf("changed since it was written: %d bytes, %d were cut", n, r.Bytes)
+		r.Problem = fmt.Sprintf("changed since it was written: %d bytes, expected %d", n, r.Bytes)
 	}
 	return r
 }

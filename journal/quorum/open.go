@@ -105,11 +105,14 @@ func (q *Quorum) elect() (*member, error) {
 		}
 		configured := slices.ContainsFunc(q.members, func(m *member) bool { return m.id == id })
 		if !configured && !slices.Contains(q.o.Forget, id) {
-			return nil, fmt.Errorf("control streams were kept on the volumes of brokers %v, broker %d is not configured any more: give its --data-dir again, or give it up with clusterctl journal forget-volume --broker %d and a --data-dir for each volume that is left", before, id, id)
+			return nil, fmt.Errorf("the control quorum has the volumes of brokers %v, but broker %d is no longer configured: add its "+
+				"--data-dir again, or remove it with clusterctl journal forget-volume --broker %d and a --data-dir for each remaining volume", before, id, id)
 		}
 	}
 	if best == nil || found < readers(len(before)) || alive < q.need {
-		return nil, fmt.Errorf("%w: of the volumes of brokers %v, %d can be used, %d are needed to write and %d of the last term %v to read (%s): repair them, or give a lost one up with clusterctl journal forget-volume --broker ID and a --data-dir for each volume that is left",
+		return nil, fmt.Errorf("%w: of the volumes of brokers %v, %d are usable; writing needs %d, and reading needs %d of the previous "+
+			"members %v (%s): repair them, or remove a lost one with clusterctl journal forget-volume --broker ID and a --data-dir for "+
+			"each remaining volume",
 			ErrLost, ids(q.members), alive, q.need, readers(len(before)), before, strings.Join(why, "; "))
 	}
 	return best, nil

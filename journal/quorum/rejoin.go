@@ -27,7 +27,7 @@ func (q *Quorum) Rejoin(id core.ReplicaID, j journal.Journal) error {
 	}
 	switch {
 	case m == nil:
-		err = fmt.Errorf("broker %d keeps no control streams; add its volume and restart", id)
+		err = fmt.Errorf("broker %d is not in the control quorum; add its volume and restart", id)
 	case m.err == nil:
 		err = fmt.Errorf("the volume of broker %d did not fail", id)
 	case q.lost != nil:

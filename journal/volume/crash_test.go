@@ -237,7 +237,7 @@ func TestAVolumeBelowItsWitnessIsLossy(t *testing.T) {
 		dur     log.Durability
 		want    string
 	}{
-		{"machine went down: the sibling knows", true, log.Fsync, "witnessed by the volume of broker 2"},
+		{"machine went down: the sibling knows", true, log.Fsync, "according to the volume of broker 2"},
 		{"durability os promises nothing", true, log.OS, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -337,7 +337,7 @@ func TestAReplacedVolumeIsLossy(t *testing.T) {
 	if vs, err = OpenAll(g.options(), nil); err != nil {
 		t.Fatal(err)
 	}
-	if got := vs[0].Report().Lossy; !strings.Contains(got, "stood in its place") {
+	if got := vs[0].Report().Lossy; !strings.Contains(got, "expected volume") {
 		t.Fatalf("LOSSY: %q", got)
 	}
 	for _, v := range vs {
@@ -365,7 +365,7 @@ func TestAVolumeReopenedBesideItsSiblingsIsComparedWithThem(t *testing.T) {
 	back.Abandon()
 	o := g.options()[0]
 	o.LogDir = vfs.NewBarrier("new disk", g.power)
-	if back, err = OpenBeside(o, vs); err != nil || !strings.Contains(back.Report().Lossy, "stood in its place") {
+	if back, err = OpenBeside(o, vs); err != nil || !strings.Contains(back.Report().Lossy, "expected volume") {
 		t.Fatalf("%v, LOSSY %q", err, back.Report().Lossy)
 	}
 	back.Abandon()

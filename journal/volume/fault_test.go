@@ -63,7 +63,7 @@ func TestAnyWriteOrSyncErrorPoisonsForGood(t *testing.T) {
 				}
 				acked++
 			}
-			if bad == nil || !strings.Contains(bad.Error(), "poisoned") {
+			if bad == nil || !strings.Contains(bad.Error(), "has failed") {
 				t.Fatalf("%d appends, then %v", acked, bad)
 			}
 			for range 3 {
@@ -185,7 +185,7 @@ func TestDamageToAcknowledgedDataRefusesToOpen(t *testing.T) {
 		flip  int64 // offset in the newest segment
 		want  []string
 	}{
-		{"clean close, a byte of the newest group", true, 0, []string{"pin swears to index", "refill this volume"}},
+		{"clean close, a byte of the newest group", true, 0, []string{"pin file records index", "refill this volume"}},
 		{"crash, a byte in the middle", false, 600, []string{".seg at offset 512", "was written after it was synced", "clusterctl journal verify"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

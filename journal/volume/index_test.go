@@ -92,7 +92,7 @@ func TestAnIndexHalfRemovedIsMadeAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer v.Abandon()
-	if r := v.Report(); !strings.Contains(r.Rebuilt, "being made") || r.Lossy != "" {
+	if r := v.Report(); !strings.Contains(r.Rebuilt, "during an index rebuild") || r.Lossy != "" {
 		t.Fatalf("rebuilt %q, LOSSY %q", r.Rebuilt, r.Lossy)
 	}
 	m.settle(t, v)

@@ -133,7 +133,7 @@ func (v *Volume) openIndex() error {
 		why = distrusted(v.o.Dir, v.o.BootID)
 	}
 	if v.o.Rebuild {
-		why = "it was asked for"
+		why = "a rebuild was requested"
 	}
 	open := func() (err error) {
 		v.index, err = badger.Open(badger.Options{Dir: dir, MemTableBytes: v.o.MemTableBytes, Logger: v.o.Logger})
@@ -272,12 +272,12 @@ func (v *Volume) tend(ctx context.Context) {
 			v.log.CheckSpace()
 			if n := v.log.Waiting(); n > 0 && v.o.Logger != nil && time.Since(sinceSaid) >= saidEvery {
 				sinceSaid = time.Now()
-				v.o.Logger.Error("the disk is full: nothing is written until it has room for a segment; free space on it", "volume", v.o.Broker, "dir", v.o.Dir, "bytes_needed", n)
+				v.o.Logger.Error("the disk is full: writes are blocked until there is room for a segment; free space on it", "volume", v.o.Broker, "dir", v.o.Dir, "bytes_needed", n)
 			}
 			if v.o.Retention > 0 && time.Since(sinceClean) >= v.o.Retention {
 				sinceClean = time.Now()
 				if err := v.Clean(); err != nil && v.o.Logger != nil && ctx.Err() == nil {
-					v.o.Logger.Warn("cleaning segments", "volume", v.o.Broker, "error", err)
+					v.o.Logger.Warn("segment cleaning failed", "volume", v.o.Broker, "error", err)
 				}
 			}
 		}

@@ -77,7 +77,7 @@ func (v *Volume) unreadable(s journal.Stream, seq journal.Seq, pos log.Position,
 
 // distrust has the index made again by the next open and says so.
 func (v *Volume) distrust(err error) error {
-	err = fmt.Errorf("index of broker %d in %s does not match its log: %w; restart this broker, which makes the index again, or run clusterctl journal rebuild on the stopped volume", v.o.Broker, v.o.Dir, err)
+	err = fmt.Errorf("index of broker %d in %s does not match its log: %w; restart this broker to rebuild the index, or run clusterctl journal rebuild on the stopped volume", v.o.Broker, v.o.Dir, err)
 	v.marking.Lock()
 	v.wrong = true
 	v.marking.Unlock()

@@ -245,7 +245,7 @@ func (v *Volume) markIndex(word string) error {
 	return os.Rename(draft, path)
 }
 
-const whyWrong = "it pointed to something that is not in the log"
+const whyWrong = "the index referred to an entry that is not in the log"
 
 // distrusted says why the index on disk may not be believed, empty if it may.
 func distrusted(dir, boot string) string {
@@ -256,9 +256,9 @@ func distrusted(dir, boot string) string {
 	case word == indexWrong:
 		return whyWrong
 	case word == indexMaking:
-		return "the process ended while it was being made"
+		return "the process exited during an index rebuild"
 	default:
-		return "the machine stopped without a clean close"
+		return "the machine stopped without a clean shutdown"
 	}
 }
 

@@ -47,7 +47,7 @@ func New(seeds []string, opts ...kgo.Opt) (*Client, error) {
 		kgo.RetryTimeout(10 * time.Second), kgo.ClientID("lockstep-admin")}
 	cl, err := kgo.NewClient(append(base, opts...)...)
 	if err != nil {
-		return nil, fmt.Errorf("make client for %v: %w", seeds, err)
+		return nil, fmt.Errorf("create client for %v: %w", seeds, err)
 	}
 	return &Client{Kafka: cl, seeds: seeds}, nil
 }
@@ -83,21 +83,22 @@ func refusal(code int16, text *string) error {
 // unanswered says which cluster it was, and what to look at when no connection came about.
 func (c *Client) unanswered(err error) error {
 	if errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism) || errors.Is(err, kerr.IllegalSaslState) {
-		return fmt.Errorf("the cluster at %s does not let us in: %w; see sasl.mechanism and sasl.jaas.config", strings.Join(c.seeds, ","), err)
+		return fmt.Errorf("authentication to the cluster at %s failed: %w; check sasl.mechanism and sasl.jaas.config", strings.Join(c.seeds, ","), err)
 	}
 	var network *net.OpError
 	if errors.As(err, &network) && !strings.HasSuffix(network.Op, "error") { // TLS has its alerts as such
-		return fmt.Errorf("no broker answers at %s: %w; is the cluster running, and is this its Kafka listener?", strings.Join(c.seeds, ","), err)
+		return fmt.Errorf("no broker is reachable at %s: %w; check that the cluster is running and that this is its Kafka listener", strings.Join(c.seeds, ","), err)
 	}
 	var ended *kgo.ErrFirstReadEOF
 	if errors.As(err, &ended) {
-		return fmt.Errorf("a broker of %s closed the connection: it may be stopping, see its log, or its listener wants a security.protocol other than ours; else this is not its Kafka listener", strings.Join(c.seeds, ","))
+		return fmt.Errorf("a broker at %s closed the connection: check that security.protocol matches, that this is its Kafka listener, and "+
+			"that the broker is not shutting down (see its log)", strings.Join(c.seeds, ","))
 	}
 	// The client's error for a first answer that is no frame has no type; it is what any other listener of ours causes.
 	if strings.Contains(err.Error(), "invalid large response size") {
-		return fmt.Errorf("what answers at %s does not speak Kafka in the clear: %w; give its Kafka listener, and the security.protocol that it has", strings.Join(c.seeds, ","), err)
+		return fmt.Errorf("%s is not a plaintext Kafka listener: %w; check the address and security.protocol", strings.Join(c.seeds, ","), err)
 	}
-	return fmt.Errorf("ask the cluster at %s: %w", strings.Join(c.seeds, ","), err)
+	return fmt.Errorf("request to the cluster at %s: %w", strings.Join(c.seeds, ","), err)
 }
 
 // ask sends req and returns the answer as its own type.
@@ -109,7 +110,7 @@ func ask[R kmsg.Response](ctx context.Context, c *Client, req kmsg.Request) (R, 
 	}
 	typed, ok := res.(R)
 	if !ok {
-		return none, fmt.Errorf("answer to API key %d is a %T", req.Key(), res)
+		return none, fmt.Errorf("the response to API key %d has unexpected type %T", req.Key(), res)
 	}
 	return typed, nil
 }

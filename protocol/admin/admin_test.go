@@ -47,7 +47,7 @@ func TestAClusterThatIsNotThereIsNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	if _, err := cl.List(context.Background()); err == nil || !strings.HasPrefix(err.Error(), "no broker answers at "+addr) || !strings.Contains(err.Error(), "is the cluster running") {
+	if _, err := cl.List(context.Background()); err == nil || !strings.HasPrefix(err.Error(), "no broker is reachable at "+addr) || !strings.Contains(err.Error(), "check that the cluster is running") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -55,8 +55,8 @@ func TestAClusterThatIsNotThereIsNamed(t *testing.T) {
 // The ports of a cluster are easily mixed up: NATS greets whoever connects.
 func TestAListenerThatIsNotKafkasIsSaidToBeNone(t *testing.T) {
 	for name, row := range map[string]struct{ greeting, want string }{
-		"NATS":    {"INFO {}\r\n", "what answers at ADDRESS does not speak Kafka"},
-		"stopped": {"", "a broker of ADDRESS closed the connection: it may be stopping"},
+		"NATS":    {"INFO {}\r\n", "ADDRESS is not a plaintext Kafka listener"},
+		"stopped": {"", "a broker at ADDRESS closed the connection: check that security.protocol"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, err := net.Listen("tcp", "127.0.0.1:0")

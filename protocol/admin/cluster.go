@@ -17,7 +17,7 @@ func (c *Client) ClusterID(ctx context.Context) (string, error) {
 		return "", c.unanswered(err)
 	}
 	if resp.ClusterID == nil {
-		return "", errors.New("the cluster states no id")
+		return "", errors.New("the cluster returned no cluster id")
 	}
 	return *resp.ClusterID, nil
 }

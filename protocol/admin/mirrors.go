@@ -91,7 +91,7 @@ func (c *Client) knowsVerbs(ctx context.Context) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the cluster does not know switchover and failover (API %d): upgrade its clusterd, or use --stop", messages.KeySupersedeMirrorTopics)
+	return fmt.Errorf("the cluster does not support switchover and failover (API %d): upgrade its clusterd, or use --stop", messages.KeySupersedeMirrorTopics)
 }
 
 func (c *Client) end(ctx context.Context, mirror string, topics []string, verb int8) ([]TopicResult, error) {

@@ -157,7 +157,7 @@ func (c *Client) ConfigureMirror(ctx context.Context, mirror string, settings ma
 		return err
 	}
 	if len(res.Resources) != 1 {
-		return fmt.Errorf("settings of mirror %s: %d answers to one question", mirror, len(res.Resources))
+		return fmt.Errorf("settings of mirror %s: expected one result, got %d", mirror, len(res.Resources))
 	}
 	return refusal(res.Resources[0].ErrorCode, res.Resources[0].ErrorMessage)
 }

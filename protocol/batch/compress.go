@@ -16,7 +16,7 @@ import (
 )
 
 // errTooLarge says that a small batch grows beyond all measure.
-var errTooLarge = errors.New("the records are larger, decompressed, than is allowed")
+var errTooLarge = errors.New("the decompressed records exceed the size limit")
 
 // zstdWindow is the largest window a batch may ask us to keep: that of level 19 four times over.
 const zstdWindow = 32 << 20

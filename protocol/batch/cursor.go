@@ -106,14 +106,14 @@ func (c *cursor) record(i int32) (timeDelta int64, hasKey bool, text string) {
 		return 0, false, "the batch ends before this record"
 	}
 	if left == 0 || !c.skip(1) { // attributes, none of which is in use
-		return 0, false, "the record ends inside itself"
+		return 0, false, "the record is truncated"
 	}
 	left--
 	timeDelta, ok = c.counted(&left)
 	offset, ok2 := c.counted(&left)
 	switch {
 	case !ok || !ok2:
-		return 0, false, "the record ends inside itself"
+		return 0, false, "the record is truncated"
 	case offset != int64(i):
 		return 0, false, "the offset delta is not the record's index"
 	}
@@ -126,7 +126,7 @@ func (c *cursor) record(i int32) (timeDelta int64, hasKey bool, text string) {
 		headers, ok = c.counted(&left)
 	}
 	if !ok || headers < 0 || headers > left/2 {
-		return 0, false, "key, value or headers have lengths that the record does not have"
+		return 0, false, "invalid key, value or headers length"
 	}
 	for ; headers > 0 && ok; headers-- {
 		if _, ok = c.field(&left, false); ok {
@@ -135,7 +135,7 @@ func (c *cursor) record(i int32) (timeDelta int64, hasKey bool, text string) {
 	}
 	switch {
 	case !ok:
-		return 0, false, "a header has lengths that the record does not have"
+		return 0, false, "invalid header length"
 	case left != 0:
 		return 0, false, "the record is longer than its fields"
 	default:

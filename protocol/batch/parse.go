@@ -8,7 +8,7 @@ import (
 )
 
 // ErrShort says that the bytes end inside a batch: normal at the end of a fetch answer.
-var ErrShort = errors.New("the bytes end inside a record batch")
+var ErrShort = errors.New("the record batch is truncated")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -19,12 +19,12 @@ func Parse(p []byte) (b Batch, rest []byte, err error) {
 		return b, p, ErrShort
 	}
 	if m := p[posMagic]; m != magic {
-		return b, p, fmt.Errorf("record batch has magic %d, only 2 is spoken", m)
+		return b, p, fmt.Errorf("record batch has magic %d, only 2 is supported", m)
 	}
 	length := int64(int32(binary.BigEndian.Uint32(p[posLength:])))
 	switch {
 	case length < HeaderLen-lengthBias:
-		return b, p, fmt.Errorf("record batch states length %d, less than a header", length)
+		return b, p, fmt.Errorf("record batch length %d is smaller than a batch header", length)
 	case length+lengthBias > int64(len(p)):
 		return b, p, ErrShort
 	}

@@ -53,7 +53,7 @@ func (b Batch) Each(limit int64, fn func(Record) bool) error {
 	return nil
 }
 
-var errRecord = errors.New("the record's lengths do not fit its bytes")
+var errRecord = errors.New("the record's length fields do not match its size")
 
 func (b Batch) next(p []byte) (rec Record, rest []byte, err error) {
 	body, rest, ok := chunk(p)

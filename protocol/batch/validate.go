@@ -36,13 +36,13 @@ func Validate(b Batch) error {
 func (b Batch) sound() *Invalid {
 	switch crc := b.Checksum(); {
 	case crc != b.CRC:
-		return invalid(perr.CorruptMessage, "record batch has CRC %08x, its bytes have %08x", b.CRC, crc)
+		return invalid(perr.CorruptMessage, "record batch has CRC %08x, computed %08x", b.CRC, crc)
 	case b.LastOffsetDelta < 0 || b.BaseOffset < 0 || b.BaseOffset > math.MaxInt64-int64(b.LastOffsetDelta):
 		return invalid(perr.InvalidRecord, "record batch has base offset %d and last offset delta %d", b.BaseOffset, b.LastOffsetDelta)
 	case b.Records < 0 || int64(b.Records) > int64(b.LastOffsetDelta)+1:
-		return invalid(perr.InvalidRecord, "record batch states %d records in %d offsets", b.Records, int64(b.LastOffsetDelta)+1)
+		return invalid(perr.InvalidRecord, "record batch declares %d records in %d offsets", b.Records, int64(b.LastOffsetDelta)+1)
 	case b.Codec() > Zstd:
-		return invalid(perr.InvalidRecord, "record batch has compression codec %d; known are 0 to 4", int8(b.Codec()))
+		return invalid(perr.InvalidRecord, "record batch has unknown compression codec %d; use 0 to 4", int8(b.Codec()))
 	default:
 		return nil
 	}
@@ -56,7 +56,7 @@ func Produced(records []byte, r Rules) (Batch, *Invalid) {
 	b, rest, err := Parse(records)
 	switch {
 	case len(records) == 0:
-		return b, invalid(perr.InvalidRecord, "the partition comes without a record batch; exactly one is required")
+		return b, invalid(perr.InvalidRecord, "the partition has no record batch; exactly one is required")
 	case errors.Is(err, ErrShort):
 		return b, invalid(perr.CorruptMessage, "%v", err)
 	case err != nil && len(records) > posMagic && records[posMagic] < magic:
@@ -106,24 +106,24 @@ func (b Batch) fits(r Rules) *Invalid {
 func (b Batch) fromClient(r Rules) *Invalid {
 	switch {
 	case b.BaseOffset != 0:
-		return invalid(perr.InvalidRecord, "record batch has base offset %d; a producer's is 0", b.BaseOffset)
+		return invalid(perr.InvalidRecord, "record batch has base offset %d; producers must use 0", b.BaseOffset)
 	case b.Records <= 0 || int64(b.Records) != int64(b.LastOffsetDelta)+1:
-		return invalid(perr.InvalidRecord, "record batch states %d records and last offset delta %d; a producer's delta is the count less one", b.Records, b.LastOffsetDelta)
+		return invalid(perr.InvalidRecord, "record batch declares %d records and last offset delta %d; the delta must be the count minus one", b.Records, b.LastOffsetDelta)
 	case b.IsControl():
 		return invalid(perr.InvalidRecord, "clients may not write control records")
 	case b.Attributes&^attrKnown != 0:
 		return invalid(perr.InvalidRecord, "record batch has unknown attributes %#04x", uint16(b.Attributes))
 	case b.HasAppendTime():
-		return invalid(perr.InvalidTimestamp, "a producer states create times, the time of append is the broker's")
+		return invalid(perr.InvalidTimestamp, "producers must use timestamp type CreateTime, not LogAppendTime")
 	case b.Codec() == Zstd && r.Version < 7:
 		return invalid(perr.UnsupportedCompressionType, "zstd needs Produce version 7, this request has %d", r.Version)
 	}
 	// Without a producer id the epoch and sequence say nothing: several clients leave them 0.
 	switch {
 	case b.ProducerID < -1:
-		return invalid(perr.InvalidRecord, "record batch has producer id %d", b.ProducerID)
+		return invalid(perr.InvalidRecord, "record batch has invalid producer id %d", b.ProducerID)
 	case b.ProducerID >= 0 && (b.ProducerEpoch < 0 || b.BaseSequence < 0):
-		return invalid(perr.InvalidRecord, "record batch has producer id %d with epoch %d and sequence %d", b.ProducerID, b.ProducerEpoch, b.BaseSequence)
+		return invalid(perr.InvalidRecord, "record batch has producer id %d with invalid epoch %d or sequence %d", b.ProducerID, b.ProducerEpoch, b.BaseSequence)
 	case b.ProducerID < 0 && b.IsTransactional():
 		return invalid(perr.InvalidRecord, "a transactional record batch needs a producer id")
 	default:
@@ -188,7 +188,7 @@ func (c *cursor) records(b Batch, r Rules) (newest int64, bad *Invalid) {
 		}
 	}
 	if !c.empty() && c.err == nil {
-		return 0, invalid(perr.InvalidRecord, "record batch states %d records, but more bytes follow them", b.Records)
+		return 0, invalid(perr.InvalidRecord, "record batch declares %d records, but more bytes follow them", b.Records)
 	}
 	if code != perr.None {
 		return 0, &Invalid{Code: code, Records: faults, Text: "one or more records were refused: " + faults[0].Text}

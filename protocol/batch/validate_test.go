@@ -25,8 +25,8 @@ func TestABadBatchIsRefusedWithItsReason(t *testing.T) {
 		record int32 // -1: none named
 	}{
 		{"nothing", func(p []byte) []byte { return nil }, false, Rules{}, perr.InvalidRecord, "exactly one", -1},
-		{"cut", func(p []byte) []byte { return p[:len(p)-1] }, false, Rules{}, perr.CorruptMessage, "end inside", -1},
-		{"cut in the header", func(p []byte) []byte { return p[:12] }, false, Rules{}, perr.CorruptMessage, "end inside", -1},
+		{"cut", func(p []byte) []byte { return p[:len(p)-1] }, false, Rules{}, perr.CorruptMessage, "batch is truncated", -1},
+		{"cut in the header", func(p []byte) []byte { return p[:12] }, false, Rules{}, perr.CorruptMessage, "batch is truncated", -1},
 		{"magic 1", set(posMagic, 1), true, Rules{}, perr.InvalidRecord, "magic 1", -1},
 		{"magic 3", set(posMagic, 3), true, Rules{}, perr.CorruptMessage, "magic 3", -1},
 		{"length negative", set(posLength, 0xff), false, Rules{}, perr.CorruptMessage, "length -", -1},
@@ -43,7 +43,7 @@ func TestABadBatchIsRefusedWithItsReason(t *testing.T) {
 		{"delta negative", set(posLastDelta, i32(-2)...), true, Rules{}, perr.InvalidRecord, "delta -2", -1},
 		{"control bit", set(posAttributes+1, attrControl), true, Rules{}, perr.InvalidRecord, "control", -1},
 		{"unknown attribute", set(posAttributes, 1), true, Rules{}, perr.InvalidRecord, "attributes", -1},
-		{"append time", set(posAttributes+1, attrAppendTime), true, Rules{}, perr.InvalidTimestamp, "create times", -1},
+		{"append time", set(posAttributes+1, attrAppendTime), true, Rules{}, perr.InvalidTimestamp, "CreateTime", -1},
 		{"codec 5", set(posAttributes+1, 5), true, Rules{}, perr.InvalidRecord, "codec 5", -1},
 		{"codec that does not fit", set(posAttributes+1, 3), true, Rules{}, perr.CorruptMessage, "lz4", -1},
 		{"zstd for an old client", set(posAttributes+1, 4), true, Rules{Version: 6}, perr.UnsupportedCompressionType, "version 7", -1},

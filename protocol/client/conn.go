@@ -185,7 +185,7 @@ func Do[R kmsg.Response](ctx context.Context, c *Conn, req kmsg.Request) (R, err
 	}
 	typed, ok := resp.(R)
 	if !ok {
-		return none, fmt.Errorf("%s: the answer to %s is a %T", c.addr, name(req.Key()), resp)
+		return none, fmt.Errorf("%s: the response to %s has unexpected type %T", c.addr, name(req.Key()), resp)
 	}
 	return typed, nil
 }
@@ -264,7 +264,7 @@ func (c *Conn) read() {
 		delete(c.waiting, id)
 		c.mu.Unlock()
 		if err != nil || !known {
-			c.fail(fmt.Errorf("%s: answer with correlation id %d, which nobody waits for", c.addr, id))
+			c.fail(fmt.Errorf("%s: response with unexpected correlation id %d", c.addr, id))
 			return
 		}
 		if answer != nil {

@@ -48,7 +48,7 @@ func (c *Conn) handshake(ctx context.Context) error {
 		}
 		version = min(version-1, ranges[messages.KeyApiVersions].max)
 	}
-	return fmt.Errorf("the broker refuses every version of the question")
+	return fmt.Errorf("the broker rejected every version of the request")
 }
 
 // refusedVersion tells whether the body begins with UNSUPPORTED_VERSION, whatever its layout.
@@ -87,5 +87,5 @@ func (c *Conn) unsupported(key, version int16) error {
 	if !ok {
 		return fmt.Errorf("%s: %s: %w", c.addr, name(key), ErrUnsupported)
 	}
-	return fmt.Errorf("%s: %s version %d: %w, it speaks %d to %d", c.addr, name(key), version, ErrUnsupported, s.min, s.max)
+	return fmt.Errorf("%s: %s version %d: %w, which supports %d to %d", c.addr, name(key), version, ErrUnsupported, s.min, s.max)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // ErrShort says that a message ended inside a value, or states a length it does not have.
-var ErrShort = errors.New("message is shorter than its lengths say")
+var ErrShort = errors.New("message is truncated")
 
 // Reader reads one message. It is not safe for concurrent use. Byte slices it returns are copies, save those of View,
 // Rest and Records.
@@ -265,7 +265,7 @@ func (r *Reader) sane(n int) int {
 	case r.err != nil:
 		return 0
 	case n < -1:
-		r.Fail(fmt.Errorf("length %d", n))
+		r.Fail(fmt.Errorf("invalid length %d", n))
 		return 0
 	default:
 		return n

@@ -21,10 +21,10 @@ var programs embed.FS
 
 // Command is `testkit authorizer`.
 type Command struct {
-	Clusters int    `default:"300" help:"Sets of random ACLs."`
-	ACLs     int    `name:"acls" default:"30" help:"Fewer ACLs than this in each."`
-	Asks     int    `default:"200" help:"Questions about each."`
-	Seed     uint64 `help:"Seed of the first set; 0 draws one."`
+	Clusters int    `default:"300" help:"Number of random ACL sets."`
+	ACLs     int    `name:"acls" default:"30" help:"Upper bound (exclusive) on ACLs per set."`
+	Asks     int    `default:"200" help:"Authorization checks per set."`
+	Seed     uint64 `help:"Seed of the first set; 0 picks a random seed."`
 	JSON     string `name:"json" type:"path" help:"Write the table to this file as JSON; - is standard output."`
 }
 

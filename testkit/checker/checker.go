@@ -20,14 +20,14 @@ import (
 
 // Command is `testkit checker`.
 type Command struct {
-	Minutes float64       `default:"1" help:"How long."`
+	Minutes float64       `default:"1" help:"Duration in minutes."`
 	Rate    int           `default:"30" help:"Records per second of each writer."`
-	Every   time.Duration `default:"4s" help:"Between two faults, on average."`
+	Every   time.Duration `default:"4s" help:"Average interval between faults."`
 	Faults  string        `help:"Only faults whose name contains this."`
-	Seed    uint64        `help:"Seed of clients and faults; 0 draws one."`
-	Mirror  bool          `help:"Mirror both topics synchronously; at the end the source dies, and what is there is what its mirror has."`
-	History string        `type:"path" help:"Write the history to this file. One that breaks a promise is always written."`
-	Judge   string        `type:"path" help:"Run nothing: judge the history in this file."`
+	Seed    uint64        `help:"Seed for clients and faults; 0 picks a random seed."`
+	Mirror  bool          `help:"Mirror both topics synchronously, kill the source at the end, and check the destination."`
+	History string        `type:"path" help:"Write the history to this file. A failing history is always written."`
+	Judge   string        `type:"path" help:"Check the history in this file instead of running a test."`
 	JSON    string        `name:"json" type:"path" help:"Write the verdict to this file; - is standard output."`
 }
 

@@ -28,7 +28,7 @@ type Command struct {
 	Only         []string `help:"Only clients whose name contains one of these."`
 	Bootstrap    string   `help:"Use this cluster instead of starting one."`
 	Transactions bool     `help:"Write in transactions, every second one aborted, and read what is committed."`
-	Migration    bool     `help:"A live classic group is joined by members of the consumer protocol (KIP-848), left by the others, and goes back."`
+	Migration    bool     `help:"Migrate a live classic group to the consumer protocol (KIP-848) and back."`
 }
 
 // Run has each client write its own topic and every client read all of them.

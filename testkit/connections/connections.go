@@ -18,13 +18,13 @@ import (
 
 // Command is `testkit connections`.
 type Command struct {
-	Idle   int           `default:"1000" help:"Connections that say nothing after their handshake; the full size is 10000."`
-	Active int           `default:"100" help:"Connections that write a record, acks=all, and read it back, again and again; the full size is 1000."`
-	Pace   time.Duration `default:"1s" help:"How often each active connection does so. A beat that is late counts from when it was due."`
+	Idle   int           `default:"1000" help:"Idle connections; a full run uses 10000."`
+	Active int           `default:"100" help:"Connections that repeatedly produce a record with acks=all and fetch it; a full run uses 1000."`
+	Pace   time.Duration `default:"1s" help:"Interval between records on each active connection. Latency is measured from the scheduled time."`
 	Length time.Duration `default:"5s" help:"How long each load lasts."`
-	Rounds int           `default:"3" help:"Pairs of loads: the same one with the idle connections and without them."`
-	Factor float64       `default:"2" help:"The most that the p99 with them may be of the p99 without them, in the median of the rounds."`
-	Memory int64         `default:"512" help:"The most MiB that clusterd may have resident at any time."`
+	Rounds int           `default:"3" help:"Rounds, each running the same load with and without idle connections."`
+	Factor float64       `default:"2" help:"Maximum median ratio of p99 latency with idle connections to p99 without them."`
+	Memory int64         `default:"512" help:"Maximum resident memory of clusterd, in MiB."`
 	JSON   bool          `help:"The report as JSON; progress goes to stderr."`
 }
 

@@ -20,14 +20,14 @@ import (
 
 // Command is `testkit faults`.
 type Command struct {
-	Minutes      float64       `default:"2" help:"How long."`
-	Destinations int           `default:"1" help:"1 or 2: two or three processes."`
-	Most         time.Duration `default:"4s" help:"The longest that one fault lasts."`
-	Rate         int           `default:"1000" help:"Records per second of the client, so that the disk lasts; 0: as many as the clusters take."`
+	Minutes      float64       `default:"2" help:"Duration in minutes."`
+	Destinations int           `default:"1" help:"Number of destination clusters, 1 or 2."`
+	Most         time.Duration `default:"4s" help:"Maximum duration of a fault."`
+	Rate         int           `default:"1000" help:"Records produced per second, to limit disk use; 0 for no limit."`
 	Seed         uint64        `help:"Seed of the faults; 0 draws one."`
 	Only         string        `help:"Only faults whose name contains this."`
-	List         bool          `help:"Print the faults and end."`
-	JSON         string        `name:"json" type:"path" help:"Write what was done, answered and measured to this file; - is standard output."`
+	List         bool          `help:"List the faults and exit."`
+	JSON         string        `name:"json" type:"path" help:"Write the JSON report to this file; - is standard output."`
 }
 
 const (

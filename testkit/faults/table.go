@@ -12,7 +12,7 @@ import (
 // What a refusal says, and of whom. A text that none of these is, is wrong.
 var (
 	mirrorBehind = regexp.MustCompile(`^appended at offset (\d+), not yet durable on ([a-z]+)$`)
-	mirrorUnder  = regexp.MustCompile(`^(appended, not committed: )?mirror ([a-z]+) of cluster \S+ has \d+ in-sync replicas and needs \d+; it recovers by itself or must be released$`)
+	mirrorUnder  = regexp.MustCompile(`^(appended, not committed: )?mirror ([a-z]+) of cluster \S+ has \d+ in-sync replicas and needs \d+; wait for it to recover, or release it with --release-sync$`)
 	oursBehind   = regexp.MustCompile(`^appended at offset \d+, not yet durable on the in-sync replicas \[[\d ]+\]$`)
 	oursUnder    = regexp.MustCompile(`^appended at offset \d+, not committed: in-sync replicas \[[\d ]*\] are fewer than min\.insync\.replicas \d+$`)
 	oursRefused  = regexp.MustCompile(`^in-sync replicas \[[\d ]*\] are fewer than min\.insync\.replicas \d+$`)

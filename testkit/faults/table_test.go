@@ -11,7 +11,7 @@ func TestTheTableOfRefusals(t *testing.T) {
 	const (
 		far     = "appended at offset 4, not yet durable on far"
 		near    = "appended at offset 4, not yet durable on near"
-		few     = "mirror far of cluster dc3 has 1 in-sync replicas and needs 2; it recovers by itself or must be released"
+		few     = "mirror far of cluster dc3 has 1 in-sync replicas and needs 2; wait for it to recover, or release it with --release-sync"
 		fewHere = "in-sync replicas [1] are fewer than min.insync.replicas 2"
 		ours    = "appended at offset 4, not yet durable on the in-sync replicas [1 2 3]"
 	)

@@ -21,11 +21,11 @@ var programs embed.FS
 // Command is `testkit frameworks`.
 type Command struct {
 	What    string        `arg:"" optional:"" default:"all" enum:"all,streams,connect" help:"all, streams or connect."`
-	Minutes float64       `default:"1" help:"How long each is fed under faults."`
-	Rate    int           `default:"100" help:"Lines per second that each is fed."`
-	Pause   time.Duration `default:"4s" help:"From the proof that one fault has passed to the next, on average."`
+	Minutes float64       `default:"1" help:"Minutes to run each framework under faults."`
+	Rate    int           `default:"100" help:"Input lines per second."`
+	Pause   time.Duration `default:"4s" help:"Average pause between recovery from one fault and the next fault."`
 	Calm    bool          `help:"No faults."`
-	Seed    uint64        `help:"Seed of the faults and of what is fed; 0 draws one."`
+	Seed    uint64        `help:"Seed for faults and input; 0 picks a random seed."`
 	JSON    string        `name:"json" type:"path" help:"Write the table to this file as JSON; - is standard output."`
 }
 

@@ -18,10 +18,10 @@ import (
 
 // Command is `testkit fuzz`.
 type Command struct {
-	For     time.Duration `default:"5s" help:"How long each target runs, after its known inputs."`
+	For     time.Duration `default:"5s" help:"Fuzzing time per target, after its seed corpus."`
 	Only    string        `help:"Only targets whose package and name, as in protocol/batch FuzzStored, contain this."`
 	Workers int           `default:"1" help:"Processes that fuzz at a time."`
-	List    bool          `help:"Print the targets and end."`
+	List    bool          `help:"List the targets and exit."`
 	JSON    string        `name:"json" type:"path" help:"Write what was run to this file; - is standard output."`
 }
 

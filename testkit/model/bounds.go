@@ -14,25 +14,25 @@ type Bounds struct {
 	SrcElections int `default:"1" help:"Clean elections at the source."`
 	DstElections int `default:"1" help:"Clean elections at each destination."`
 	Unclean      int `default:"0" help:"Unclean elections at the source."`
-	SrcCrashes   int `default:"0" help:"Crashes of a broker of the source; what is not synced is gone, a leader that comes back leads a new epoch, or is told to lead its old one."`
+	SrcCrashes   int `default:"0" help:"Source broker crashes. Unsynced data is lost; a restarted leader is assigned a new epoch or its old one."`
 	DstCrashes   int `default:"0" help:"Crashes of a broker of a destination."`
 	Losses       int `default:"0" help:"Restarts of the source with empty disks, unnoticed."`
-	Ticks        int `default:"0" help:"Steps of the clock by 11 s: lagging followers leave the ISR, floors are said again."`
+	Ticks        int `default:"0" help:"Clock steps of 11 s, at which lagging followers leave the ISR and floor reports are resent."`
 	Releases     int `default:"0" help:"Releases of the first destination; each may be followed by a registration under a new epoch."`
-	Retries      int `default:"0" help:"Times the producer, idempotent then, sends its newest record again."`
+	Retries      int `default:"0" help:"Retries of the latest record. Makes the producer idempotent."`
 	MinISR       int `name:"min-isr" default:"1" help:"min.insync.replicas of every cluster, pinned for its mirrors."`
-	Floors       int `default:"2" help:"Floor reports on their way. Each may arrive late, never, or again and again, until the newest pushes out the oldest."`
-	Answers      int `default:"1" help:"Mirror fetch answers on their way, in any order."`
+	Floors       int `default:"2" help:"Floor reports in flight. Each may be delayed, lost or duplicated; the newest evicts the oldest."`
+	Answers      int `default:"1" help:"Mirror fetch responses in flight, delivered in any order."`
 
 	Graceful bool   `help:"Elections may also leave the old leader in the ISR."`
-	SrcSync  bool   `default:"true" negatable:"" help:"Durability at the source is a step of its own."`
-	DstSync  bool   `default:"true" negatable:"" help:"Durability at destinations is a step of its own."`
-	Lag      bool   `default:"true" negatable:"" help:"Brokers hear of elections and ISR changes as a step of its own, the new leader first; a leader that has not heard acts on."`
+	SrcSync  bool   `default:"true" negatable:"" help:"Model fsync on the source as a separate step."`
+	DstSync  bool   `default:"true" negatable:"" help:"Model fsync on destinations as a separate step."`
+	Lag      bool   `default:"true" negatable:"" help:"Deliver elections and ISR changes as separate steps, to the new leader first; a stale leader keeps running."`
 	Outside  bool   `help:"The second broker of each destination starts outside the ISR."`
-	Fenced   bool   `help:"With --outside: the controller of each destination takes its second broker for dead at first."`
-	Start    string `default:"quiet" enum:"quiet,removal,restart" help:"quiet; or record 1 is at the destination's leader, and its second broker has been late with it and its removal is proposed (removal), or has crashed before it read it (restart)."`
+	Fenced   bool   `help:"With --outside: the second broker of each destination starts fenced."`
+	Start    string `default:"quiet" enum:"quiet,removal,restart" help:"Initial state: quiet, removal (record 1 is on the destination's leader, whose lagging follower is about to leave the ISR) or restart (that follower crashed before reading it)."`
 	// Under mutants it shows the loss itself instead of the first step that makes it possible.
-	AcksOnly bool `help:"Check only what was acknowledged (I01) and HW going back (I14)."`
+	AcksOnly bool `help:"Check only that acknowledged records survive (I01) and that the high watermark never decreases (I14)."`
 	// Unregistered starts without a gate: registration is one of the steps.
 	Unregistered bool `help:"Registration is a step, not given at the start."`
 }

@@ -13,11 +13,11 @@ type Command struct {
 	Bounds
 	Scenario string        `default:"all" help:"One scenario, \"all\", or \"flags\": the bounds of the flags."`
 	Quick    bool          `help:"Only the scenarios that end within seconds: under a minute together."`
-	Budget   time.Duration `default:"10m" help:"Give up after this long in all. A scenario that was not finished is an error: it proves nothing."`
-	Limit    int           `help:"Give up a scenario after this many states; 0: never. About 1 kB of memory each while they wait."`
+	Budget   time.Duration `default:"10m" help:"Total time limit. An unfinished scenario is an error."`
+	Limit    int           `help:"Maximum states per scenario; 0 for no limit. Each queued state uses about 1 kB."`
 	Workers  int           `help:"Processors to use; 0: all."`
-	Rule     string        `help:"Switch rules off, one at a time, and show the schedule that goes wrong: a ruling (R5), a switch (admitAboveFloor) or \"all\". Each is tried in the scenario that is about it, or in --scenario."`
-	Traces   bool          `help:"With --rule: print every schedule that goes wrong."`
+	Rule     string        `help:"Disable rules one at a time and show a failing schedule. Takes a rule code (R5), a switch (admitAboveFloor) or \"all\". Each runs in its own scenario, or in --scenario."`
+	Traces   bool          `help:"With --rule: print every failing schedule."`
 }
 
 const (

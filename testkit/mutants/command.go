@@ -19,7 +19,7 @@ import (
 type Command struct {
 	Only  []string `help:"Only these findings or model runs, as in F04,A1." placeholder:"NAME"`
 	Tier  []string `help:"Only these tiers: unit, model, sim." placeholder:"TIER"`
-	Every bool     `help:"Every tier that knows a rule must notice it, not only the cheapest that does."`
+	Every bool     `help:"Require every applicable tier to detect a disabled rule, not just the cheapest."`
 	List  bool     `help:"Print the table without running anything."`
 }
 

@@ -29,7 +29,7 @@ func TestOneFlippedByteIsNoticedAndRefilled(t *testing.T) {
 	}
 
 	dc.restart(t)
-	for _, part := range []string{"volume not opened", "broker=2", ".seg at offset", "refill this volume from its peers"} {
+	for _, part := range []string{"cannot open volume", "broker=2", ".seg at offset", "refill this volume from its peers"} {
 		if !strings.Contains(dc.Log(), part) {
 			t.Errorf("the log does not say %q: %s", part, dc.Log())
 		}

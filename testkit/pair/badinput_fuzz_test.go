@@ -72,7 +72,7 @@ func TestAHostileNetwork(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(written)) {
-		if strings.Contains(line, "panic") || strings.Contains(line, "could not be composed") {
+		if strings.Contains(line, "panic") || strings.Contains(line, "cannot build a response") {
 			t.Errorf("%.2000s", line)
 			break
 		}

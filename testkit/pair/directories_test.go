@@ -28,7 +28,7 @@ func TestAWrongDataDirectoryIsRefused(t *testing.T) {
 	mustStop(t, ours)
 	mustStop(t, theirs)
 	swap(t, dir(ours, "broker-1"), dir(ours, "broker-2"))
-	refused(t, "two brokers swapped", ours.Spec, dir(ours, "broker-1"), "broker 1", "broker 2", "order of the brokers")
+	refused(t, "two brokers swapped", ours.Spec, dir(ours, "broker-1"), "broker 1", "broker 2", "broker id order")
 	swap(t, dir(ours, "broker-1"), dir(ours, "broker-2"))
 
 	swap(t, dir(ours, "broker-3"), dir(theirs, "broker-1"))
@@ -40,7 +40,7 @@ func TestAWrongDataDirectoryIsRefused(t *testing.T) {
 	if err := os.CopyFS(dir(ours, "broker-3"), os.DirFS(dir(ours, "broker-2"))); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, "a copy of broker 2 as broker 3", ours.Spec, dir(ours, "broker-3"), "broker 2", "broker 3", "order of the brokers")
+	refused(t, "a copy of broker 2 as broker 3", ours.Spec, dir(ours, "broker-3"), "broker 2", "broker 3", "broker id order")
 	if err := os.RemoveAll(dir(ours, "broker-3")); err != nil {
 		t.Fatal(err)
 	}

@@ -114,7 +114,7 @@ func TestATopicMadeAgainAtTheSourceIsNotMirroredIntoTheOldCopy(t *testing.T) { /
 	}
 	destination.mustCLI(t, "--recover", "--mirror", "dr", "--topics", "orders") // still gone: it is found out again
 	destination.awaitTopic(t, "dr", "orders", "ORPHANED, with its namesake", func(now described) bool {
-		return now.Phase == "ORPHANED" && now.ErrorMessage != nil && strings.Contains(*now.ErrorMessage, "made there since")
+		return now.Phase == "ORPHANED" && now.ErrorMessage != nil && strings.Contains(*now.ErrorMessage, "recreated on the source")
 	})
 	destination.logged(t, "level=WARN", "ORPHANED", "mirror=dr", "topic=orders", "--stop")
 	if seen := destination.consume(t, "orders", 0); !seen.has("first life") || seen.has("second life") {

@@ -14,8 +14,8 @@ import (
 // Command is `testkit rules`.
 type Command struct {
 	Package string `help:"Only rules of this package, as in highwater or actors/core/highwater."`
-	Rule    string `help:"Only this ruling or switch, as in R5 or requireMirrorTerm."`
-	Write   bool   `help:"Note which tests noticed, so that the next run asks them first."`
+	Rule    string `help:"Only this rule code or switch, such as R5 or requireMirrorTerm."`
+	Write   bool   `help:"Record which tests failed, so that the next run tries them first."`
 }
 
 func (c *Command) wants(r Rule) bool {

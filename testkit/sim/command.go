@@ -14,31 +14,31 @@ import (
 
 // Command is `testkit sim`.
 type Command struct {
-	One   oneCommand   `cmd:"" default:"withargs" help:"One seed, or the run of a replay file."`
-	Smoke smokeCommand `cmd:"" help:"Fixed seeds and one fresh one, for every change: about a minute on two cores."`
-	Night nightCommand `cmd:"" help:"Fresh seeds on all cores for a while, and a table of what was done."`
+	One   oneCommand   `cmd:"" default:"withargs" help:"Run one seed or a replay file."`
+	Smoke smokeCommand `cmd:"" help:"Run the fixed seeds and one random seed (about a minute on two cores)."`
+	Night nightCommand `cmd:"" help:"Run random seeds on all cores and print a summary."`
 }
 
 type oneCommand struct {
-	Seed   string `help:"Seed, decimal or 0x… A fresh one is drawn and printed if there is none."`
+	Seed   string `help:"Seed, decimal or 0x… By default a random seed is picked and printed."`
 	Ticks  int64  `default:"60000" help:"Simulated ms with faults; healing comes after."`
 	Replay string `help:"Play this file instead." type:"existingfile"`
-	Whole  bool   `help:"Print the whole narrative of a violation, not its last 60 lines."`
-	Quiet  bool   `help:"Do not print the narrative of a run without violation."`
+	Whole  bool   `help:"Print the full trace of a violation instead of its last 60 lines."`
+	Quiet  bool   `help:"Do not print the trace of a passing run."`
 	Off    string `help:"Switch this rule off first, as in requireMirrorTerm. Only in a build with -tags mutants."`
 }
 
 type smokeCommand struct {
-	Off   string        `help:"Switch this rule off and look for a seed that notices, instead of the fixed ones. Only in a build with -tags mutants."`
-	Seeds int           `default:"0" help:"How many seeds; 0: as many as are fixed, or 2000 with --off."`
-	For   time.Duration `default:"5m" help:"With --off: look no longer than this."`
+	Off   string        `help:"Disable this rule and search for a failing seed. Requires a build with -tags mutants."`
+	Seeds int           `default:"0" help:"Number of seeds; 0 runs the fixed seeds, or 2000 with --off."`
+	For   time.Duration `default:"5m" help:"With --off: time limit for the search."`
 }
 
 type nightCommand struct {
-	Minutes int    `default:"60" help:"How long, in wall minutes."`
+	Minutes int    `default:"60" help:"Duration in wall-clock minutes."`
 	Ticks   int64  `default:"60000" help:"Simulated ms with faults, per seed."`
-	Workers int    `default:"0" help:"Runs at a time; 0: one a core."`
-	From    uint64 `help:"What the seeds are drawn from, as an earlier night printed it; without it they are fresh."`
+	Workers int    `default:"0" help:"Parallel runs; 0 for one per core."`
+	From    uint64 `help:"Base seed printed by an earlier run. Random by default."`
 }
 
 var errViolated = errors.New("an invariant does not hold")

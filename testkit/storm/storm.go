@@ -20,13 +20,13 @@ import (
 // Command is `testkit storm`.
 type Command struct {
 	Runs   int           `default:"20" help:"How many pairs of clusters."`
-	Faults int           `default:"8" help:"Faults per pair, before the source dies and the destination is opened."`
+	Faults int           `default:"8" help:"Faults per pair before the final failover."`
 	Stall  time.Duration `default:"60s" help:"How long SYNC and new acknowledgements may take to come back after a fault."`
-	Seed   uint64        `help:"Seed of the faults; 0 draws one."`
+	Seed   uint64        `help:"Seed for faults; 0 picks a random seed."`
 	Only   string        `help:"Only faults whose name contains this."`
-	Keep   bool          `help:"Keep the data of runs that went well, too."`
+	Keep   bool          `help:"Also keep the data of passing runs."`
 
-	Switchover bool `help:"End every pair with a switchover instead of a disaster: nothing acknowledged may be lost or be there twice."`
+	Switchover bool `help:"End each run with a switchover instead of a failover."`
 }
 
 // Run plays one pair after the other. A stall or a wrong verdict ends it, with the goroutines of both

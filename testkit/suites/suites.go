@@ -24,11 +24,11 @@ const clusterd = "clusterd"
 // Command is `testkit suites`.
 type Command struct {
 	Suites  []string      `arg:"" optional:"" help:"Only these, by name."`
-	List    bool          `help:"Name the suites and end."`
-	Against string        `enum:"clusterd,kafka" default:"clusterd" help:"What the suites test: clusterd, or Apache Kafka, to prove that what fails here fails there."`
-	Timeout time.Duration `help:"Ends each suite after this; default: by suite."`
+	List    bool          `help:"List the suites and exit."`
+	Against string        `enum:"clusterd,kafka" default:"clusterd" help:"Run against clusterd, or against Apache Kafka to compare failures."`
+	Timeout time.Duration `help:"Timeout for each suite. The default depends on the suite."`
 	JSON    bool          `name:"json" help:"Print the results as JSON at the end."`
-	Write   bool          `help:"Keep the results in testkit/suites: results.json, and RESULTS.md made from it. With --list: the latter only."`
+	Write   bool          `help:"Save results.json and RESULTS.md in testkit/suites. With --list, only regenerate RESULTS.md."`
 }
 
 // Run runs the suites one after the other, each against a cluster of its own. It fails if a suite could not be run, or a

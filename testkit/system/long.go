@@ -8,8 +8,8 @@ import (
 
 type long struct {
 	For   time.Duration `default:"2m" help:"How long; the draft asks for 168h."`
-	Every time.Duration `default:"10s" help:"Between two samples."`
-	Pace  time.Duration `default:"5ms" help:"Between two records, so that disks last as long as the run."`
+	Every time.Duration `default:"10s" help:"Interval between samples."`
+	Pace  time.Duration `default:"5ms" help:"Interval between records, to limit disk use."`
 }
 
 // usage is what one process held at one sample.

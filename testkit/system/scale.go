@@ -14,7 +14,7 @@ import (
 type scale struct {
 	Topics     int           `default:"100" help:"Topics; the draft asks for 1000."`
 	Partitions int32         `default:"3" help:"Partitions of each; the draft asks for 100."`
-	Within     time.Duration `default:"10m" help:"Until every topic must be SYNC."`
+	Within     time.Duration `default:"10m" help:"Time limit for every topic to reach SYNC."`
 }
 
 // Run starts all topics by one pattern and waits until each is SYNC; then one record into each, acknowledged by both.

@@ -15,13 +15,13 @@ import (
 
 // Command is `testkit system`.
 type Command struct {
-	Wan      wan      `cmd:"" help:"Performance Benchmark: throughput and latency over a distance, and the latency histogram beside the client's own figures."`
+	Wan      wan      `cmd:"" help:"Performance Benchmark: throughput and latency over a simulated WAN, as measured by the broker and the client."`
 	Scale    scale    `cmd:"" help:"Scalability Test: many topics in sync mode. The draft's size is --topics 1000 --partitions 100."`
 	Long     long     `cmd:"" help:"Long-Running Stability: memory, descriptors, disk and latency over time. The draft's length is --for 168h."`
 	Failover failover `cmd:"" help:"Sync Failover and Failback: the source dies under load; every acknowledged record is at the destination."`
-	Release  release  `cmd:"" help:"Source-Side Release Under Load: producers go on at once, and sync returns by itself."`
+	Release  release  `cmd:"" help:"Source-Side Release Under Load: producers resume immediately, and SYNC is restored automatically."`
 	Failback waiting  `cmd:"" help:"Failback into sync after a crash. Waits for a recovered source that keeps its data; testkit/pair moves a topic there and back."`
-	Mixed    mixed    `cmd:"" help:"Mixed-Mode Transaction Failover: one transaction over a SYNC and an ASYNC topic, and how each comes out."`
+	Mixed    mixed    `cmd:"" help:"Mixed-Mode Transaction Failover: the outcome of a transaction that spans a SYNC and an ASYNC topic."`
 }
 
 // waiting is a bullet that needs what is not built yet.

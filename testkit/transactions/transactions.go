@@ -24,9 +24,9 @@ import (
 type Command struct {
 	Runs      int           `default:"10" help:"How many faults: every third stops a broker and starts it again, the others kill the process."`
 	Load      time.Duration `default:"3s" help:"Load before each fault, on average."`
-	Producers int           `default:"6" help:"Transactional ids; every second one speaks transaction version 1."`
-	Seed      uint64        `help:"Seed of instants and faults; 0 draws one."`
-	Failover  bool          `help:"Each fault is the death of a source whose topics are mirrored synchronously; what is read is the mirror."`
+	Producers int           `default:"6" help:"Number of transactional producers; half use transaction version 1."`
+	Seed      uint64        `help:"Seed for faults and their timing; 0 picks a random seed."`
+	Failover  bool          `help:"Make each fault a failover from a killed source, and read from the destination."`
 	Keep      bool          `help:"Keep the data directory."`
 }
 

@@ -19,27 +19,27 @@ func (b Binding) Check() string {
 	p := b.Pattern
 	switch {
 	case !p.Type.known():
-		return fmt.Sprintf("resource type %d of an ACL; use 2 (topic), 3 (group), 4 (cluster), 5 (transactional id), 6 (delegation token), 7 (user) or 8 (cluster mirror)", p.Type)
+		return fmt.Sprintf("invalid ACL resource type %d; use 2 (topic), 3 (group), 4 (cluster), 5 (transactional id), 6 (delegation token), 7 (user) or 8 (cluster mirror)", p.Type)
 	case p.Kind != Literal && p.Kind != Prefixed:
-		return fmt.Sprintf("pattern type %d of an ACL; use 3 (literal) or 4 (prefixed)", p.Kind)
+		return fmt.Sprintf("invalid ACL pattern type %d; use 3 (literal) or 4 (prefixed)", p.Kind)
 	case !b.Operation.known():
-		return fmt.Sprintf("operation %d of an ACL; use 2 (all) to %d", b.Operation, TwoPhaseCommit)
+		return fmt.Sprintf("invalid ACL operation %d; use 2 (all) to %d", b.Operation, TwoPhaseCommit)
 	case b.Permission != Deny && b.Permission != Allow:
-		return fmt.Sprintf("permission type %d of an ACL; use 2 (deny) or 3 (allow)", b.Permission)
+		return fmt.Sprintf("invalid ACL permission type %d; use 2 (deny) or 3 (allow)", b.Permission)
 	case p.Name == "":
 		return "the resource name of an ACL is empty; use a name, or * for all"
 	case len(p.Name) > maxName:
-		return fmt.Sprintf("resource name %.32q… has %d bytes; %d is the most", p.Name, len(p.Name), maxName)
+		return fmt.Sprintf("resource name %.32q… has %d bytes; the limit is %d", p.Name, len(p.Name), maxName)
 	case p.Type == Cluster && p.Name != ClusterName:
-		return fmt.Sprintf("resource name %.100q of an ACL of the cluster; the only name is %s", p.Name, ClusterName)
+		return fmt.Sprintf("invalid resource name %.100q for a cluster ACL; use %s", p.Name, ClusterName)
 	case !strings.Contains(string(b.Principal), ":"):
-		return fmt.Sprintf("principal %.100q has no type: use type:name, as User:alice, or %s for everybody", b.Principal, Everybody)
+		return fmt.Sprintf("principal %.100q has no type: use type:name, such as User:alice, or %s for all users", b.Principal, Everybody)
 	case len(b.Principal) > maxPrincipal:
-		return fmt.Sprintf("principal %.32q… has %d bytes; %d is the most", b.Principal, len(b.Principal), maxPrincipal)
+		return fmt.Sprintf("principal %.32q… has %d bytes; the limit is %d", b.Principal, len(b.Principal), maxPrincipal)
 	case b.Host == "":
 		return "the host of an ACL is empty; use an address, or * for all"
 	case len(b.Host) > maxHost:
-		return fmt.Sprintf("host %.32q… has %d bytes; %d is the most", b.Host, len(b.Host), maxHost)
+		return fmt.Sprintf("host %.32q… has %d bytes; the limit is %d", b.Host, len(b.Host), maxHost)
 	default:
 		return ""
 	}
@@ -49,13 +49,13 @@ func (b Binding) Check() string {
 func (f Filter) Check() string {
 	switch {
 	case f.Type != AnyType && !f.Type.known():
-		return fmt.Sprintf("resource type %d of a filter of ACLs; use 1 (any) to %d", f.Type, ClusterMirror)
+		return fmt.Sprintf("invalid resource type %d in ACL filter; use 1 (any) to %d", f.Type, ClusterMirror)
 	case f.Kind < AnyPattern || f.Kind > Prefixed:
-		return fmt.Sprintf("pattern type %d of a filter of ACLs; use 1 (any), 2 (match), 3 (literal) or 4 (prefixed)", f.Kind)
+		return fmt.Sprintf("invalid pattern type %d in ACL filter; use 1 (any), 2 (match), 3 (literal) or 4 (prefixed)", f.Kind)
 	case f.Operation != AnyOperation && !f.Operation.known():
-		return fmt.Sprintf("operation %d of a filter of ACLs; use 1 (any) to %d", f.Operation, TwoPhaseCommit)
+		return fmt.Sprintf("invalid operation %d in ACL filter; use 1 (any) to %d", f.Operation, TwoPhaseCommit)
 	case f.Permission < AnyPermission || f.Permission > Allow:
-		return fmt.Sprintf("permission type %d of a filter of ACLs; use 1 (any), 2 (deny) or 3 (allow)", f.Permission)
+		return fmt.Sprintf("invalid permission type %d in ACL filter; use 1 (any), 2 (deny) or 3 (allow)", f.Permission)
 	default:
 		return ""
 	}

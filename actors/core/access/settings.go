@@ -31,7 +31,7 @@ func ParseSuperUsers(list string) (map[Principal]bool, error) {
 			continue
 		}
 		if !Principal(item).valid() {
-			return nil, fmt.Errorf("%s=%q: %q is no principal; use type:name, as User:admin, and a semicolon between two", SuperUsers, list, item)
+			return nil, fmt.Errorf("%s=%q: %q is not a principal; use type:name, such as User:admin, separated by semicolons", SuperUsers, list, item)
 		}
 		super[Principal(item)] = true
 	}

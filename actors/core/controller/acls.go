@@ -16,7 +16,7 @@ const (
 )
 
 // tooMany is of entries that nobody looked at. It is one text, because there may be a million of them.
-const tooMany = "too many entries in one request: send them in several"
+const tooMany = "too many entries in one request: split it into several requests"
 
 // createACLs judges each binding by itself, as Kafka does.
 func (s *State) createACLs(c CreateACLs) outcome {
@@ -37,7 +37,7 @@ func (s *State) createACLs(c CreateACLs) outcome {
 			continue
 		}
 		if s.acls.Len()+len(added) >= maxACLs {
-			r.Code, r.Text = perr.PolicyViolation, fmt.Sprintf("%d ACLs are there, which is the most: remove some, or let prefixed ones stand for many", maxACLs)
+			r.Code, r.Text = perr.PolicyViolation, fmt.Sprintf("the limit of %d ACLs is reached: remove some, or combine them into prefixed ACLs", maxACLs)
 			continue
 		}
 		adding[b] = true
@@ -64,13 +64,14 @@ func (s *State) deleteACLs(c DeleteACLs) outcome {
 		}
 		if f.Wide() {
 			if wide++; wide > maxWideFilters {
-				r.Code, r.Text = perr.PolicyViolation, fmt.Sprintf("more than %d filters of one request look at every ACL: name the resource and its pattern type, or send them one after the other", maxWideFilters)
+				r.Code, r.Text = perr.PolicyViolation, fmt.Sprintf("more than %d filters in one request scan every ACL: specify the resource "+
+					"name and pattern type, or split the request", maxWideFilters)
 				continue
 			}
 		}
 		found, fits := s.acls.SelectedUpTo(f, room)
 		if !fits {
-			r.Code, r.Text = perr.PolicyViolation, fmt.Sprintf("the filters of one request select more than %d ACLs together: send them one after the other", maxACLs)
+			r.Code, r.Text = perr.PolicyViolation, fmt.Sprintf("the filters in one request match more than %d ACLs: split the request", maxACLs)
 			continue
 		}
 		room -= len(found)

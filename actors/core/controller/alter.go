@@ -43,7 +43,7 @@ func (s *State) alterTopic(c AlterTopic) outcome {
 	}
 	for _, name := range c.Delete {
 		if s, known := FindSetting(name); !known || s.Scope&TopicScope == 0 {
-			return reply(outcome{}, Done{Ref: c.Ref, Code: perr.InvalidConfig, Text: fmt.Sprintf("topic %s: %q is no setting of topics", t.name, name)})
+			return reply(outcome{}, Done{Ref: c.Ref, Code: perr.InvalidConfig, Text: fmt.Sprintf("topic %s: unknown topic setting %q", t.name, name)})
 		}
 		delete(now, name)
 	}

@@ -80,13 +80,13 @@ func CheckBrokerSetting(name, value string, all bool) string {
 	s, known := FindSetting(name)
 	switch {
 	case !known || s.Scope&BrokerScope == 0:
-		return fmt.Sprintf("%q (value %q) is no setting of brokers here; kafka-configs --describe --all lists those that are", name, value)
+		return fmt.Sprintf("unknown broker setting %q (value %q); kafka-configs --describe --all lists the supported settings", name, value)
 	case s.Scope&(DynamicScope|ClusterScope) == 0:
-		return fmt.Sprintf("Cannot update these configs dynamically: %s; give it at start with --set %s=%s", name, name, value)
+		return fmt.Sprintf("Cannot update these configs dynamically: %s; set it at startup with --set %s=%s", name, name, value)
 	case s.Scope&DynamicScope == 0 && !all:
-		return fmt.Sprintf("%s counts for the whole cluster: set it for all brokers (--entity-default), or on topics", name)
+		return fmt.Sprintf("%s is a cluster-wide setting: set it for all brokers (--entity-default), or on topics", name)
 	case len(value) > maxBrokerValue:
-		return fmt.Sprintf("%s has a value of %d bytes; %d are the most", name, len(value), maxBrokerValue)
+		return fmt.Sprintf("%s has a value of %d bytes; the limit is %d", name, len(value), maxBrokerValue)
 	}
 	return s.Check(value)
 }

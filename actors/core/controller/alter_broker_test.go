@@ -26,7 +26,7 @@ func TestSettingsOfRunningBrokersChangeAllOrNone(t *testing.T) {
 		{AlterBroker{Broker: 1, Set: v{"retention.ms": "1"}}, "retention.ms"},
 		{AlterBroker{Broker: 1, Set: v{"num.partitions": "3"}}, "--set num.partitions=3"},
 		{AlterBroker{Broker: core.NoReplica, Set: v{"log.retention.hours": "3"}}, "dynamically"},
-		{AlterBroker{Broker: 1, Set: v{"min.insync.replicas": "1"}}, "whole cluster"},
+		{AlterBroker{Broker: 1, Set: v{"min.insync.replicas": "1"}}, "cluster-wide"},
 		{AlterBroker{Broker: 1, Set: v{"leader.replication.throttled.rate": "-1"}}, "leader.replication.throttled.rate"},
 		{AlterBroker{Broker: 1, Set: v{"metric.reporters": strings.Repeat("x", maxBrokerValue+1)}}, "metric.reporters"},
 		{AlterBroker{Broker: 9, Set: v{"log.retention.ms": "1"}}, "no broker 9"},

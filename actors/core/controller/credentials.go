@@ -34,7 +34,7 @@ func (s *State) alterCredentials(c AlterCredentials) (out outcome) {
 		case n >= maxCredentials:
 			r.Code, r.Text = perr.PolicyViolation, tooMany
 		case twice:
-			r.Code, r.Text = perr.DuplicateResource, fmt.Sprintf("user %q is named twice in one request: send one for each mechanism", change.Of.User)
+			r.Code, r.Text = perr.DuplicateResource, fmt.Sprintf("user %q appears twice in one request: send one request for each mechanism", change.Of.User)
 		default:
 			r.Code, r.Text = s.judgeCredential(change)
 		}
@@ -48,7 +48,7 @@ func (s *State) alterCredentials(c AlterCredentials) (out outcome) {
 		}
 		if _, had := s.credentials[change.Of]; !had {
 			if room--; room < 0 {
-				r.Code, r.Text = perr.PolicyViolation, fmt.Sprintf("%d SCRAM credentials are there, which is the most: remove some", maxCredentials)
+				r.Code, r.Text = perr.PolicyViolation, fmt.Sprintf("the limit of %d SCRAM credentials is reached: remove some", maxCredentials)
 				continue
 			}
 		}
@@ -74,9 +74,9 @@ func (s *State) judgeCredential(c CredentialChange) (perr.Code, string) {
 	case c.Of.User == "":
 		return unacceptable("the user of a SCRAM credential is empty; use 1 to %d bytes", maxQuotaName)
 	case len(c.Of.User) > maxQuotaName:
-		return unacceptable("user %.32q… has %d bytes; %d is the most", c.Of.User, len(c.Of.User), maxQuotaName)
+		return unacceptable("user %.32q… has %d bytes; the limit is %d", c.Of.User, len(c.Of.User), maxQuotaName)
 	case !c.Of.Mechanism.Known():
-		return perr.UnsupportedSaslMechanism, fmt.Sprintf("SCRAM mechanism %d of user %q; use 1 (%s) or 2 (%s)", c.Of.Mechanism, c.Of.User, access.ScramSHA256, access.ScramSHA512)
+		return perr.UnsupportedSaslMechanism, fmt.Sprintf("unknown SCRAM mechanism %d for user %q; use 1 (%s) or 2 (%s)", c.Of.Mechanism, c.Of.User, access.ScramSHA256, access.ScramSHA512)
 	case c.Remove:
 		if _, there := s.credentials[c.Of]; !there {
 			return perr.ResourceNotFound, fmt.Sprintf("user %q has no %s credential to delete", c.Of.User, c.Of.Mechanism)
@@ -87,7 +87,7 @@ func (s *State) judgeCredential(c CredentialChange) (perr.Code, string) {
 	case c.Credential.Iterations > access.MaxIterations:
 		return unacceptable("too many iterations, %d, for user %q; use %d to %d", c.Credential.Iterations, c.Of.User, access.MinIterations, access.MaxIterations)
 	case len(c.Credential.Salt) == 0 || len(c.Credential.Salt) > maxSalt:
-		return unacceptable("a salt of %d bytes for user %q; use 1 to %d random bytes", len(c.Credential.Salt), c.Of.User, maxSalt)
+		return unacceptable("invalid salt of %d bytes for user %q; use 1 to %d random bytes", len(c.Credential.Salt), c.Of.User, maxSalt)
 	default:
 		return perr.None, ""
 	}

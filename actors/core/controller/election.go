@@ -122,13 +122,13 @@ func newestEpoch(p PartitionRecord, e electorate) core.LeaderEpoch {
 func offline(p PartitionRecord, e electorate) string {
 	lossy := filter(p.ISR, func(id core.ReplicaID) bool { return slices.Contains(p.Lossy, id) })
 	if len(lossy) == len(p.ISR) {
-		return fmt.Sprintf("offline: every in-sync replica is LOSSY, records that were acknowledged are missing on %s; "+
-			"put back an intact volume of one of them and run clusterctl brokers start %d, or accept the loss with clusterctl partitions accept-loss",
+		return fmt.Sprintf("offline: every in-sync replica is LOSSY, acknowledged records are missing on %s; restore an intact volume for "+
+			"one of them and run clusterctl brokers start %d, or accept the loss with clusterctl partitions accept-loss",
 			brokers(lossy), lossy[0])
 	}
 	down := filter(p.ISR, func(id core.ReplicaID) bool { return !slices.Contains(p.Lossy, id) && !e.live[id] })
 	if len(down) == 0 {
-		return "offline: no replica may lead"
+		return "offline: no eligible leader"
 	}
 	return fmt.Sprintf("offline: %s has every acknowledged record and is down; run clusterctl brokers start %d", brokers(down), down[0])
 }

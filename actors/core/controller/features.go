@@ -58,13 +58,14 @@ func (s *State) updateFeatures(c UpdateFeatures) outcome {
 		known, some := feature(u.Feature)
 		switch {
 		case !some:
-			r.Code, r.Text = perr.InvalidUpdateVersion, fmt.Sprintf("no feature %q here; features are group.version, metadata.version, mirror.sync.version, mirror.version and transaction.version", u.Feature)
+			r.Code, r.Text = perr.InvalidUpdateVersion, fmt.Sprintf("unknown feature %q; the supported features are group.version, "+
+				"metadata.version, mirror.sync.version, mirror.version and transaction.version", u.Feature)
 		case twice:
 			r.Code, r.Text = perr.InvalidRequest, fmt.Sprintf("feature %s is named twice", u.Feature)
 		case u.Level < known.Lowest || u.Level > known.Highest:
 			r.Code, r.Text = perr.InvalidUpdateVersion, fmt.Sprintf("feature %s has levels %d to %d, not %d", u.Feature, known.Lowest, known.Highest, u.Level)
 		case u.Level < now && !u.Downgrade:
-			r.Code, r.Text = perr.InvalidUpdateVersion, fmt.Sprintf("feature %s is at level %d: going down to %d must be asked for as a downgrade", u.Feature, now, u.Level)
+			r.Code, r.Text = perr.InvalidUpdateVersion, fmt.Sprintf("feature %s is at level %d: lowering it to %d requires a downgrade request", u.Feature, now, u.Level)
 		}
 		good = good && r.Code == perr.None
 		answer.Results = append(answer.Results, r)

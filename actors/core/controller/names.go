@@ -20,11 +20,11 @@ func nameProblem(name string) string {
 	case name == "":
 		return "the topic name is empty; use 1 to 249 of the characters a-z A-Z 0-9 . _ -"
 	case name == "." || name == "..":
-		return fmt.Sprintf("topic name %q would be a directory; choose another", name)
+		return fmt.Sprintf("topic name %q is not allowed because it denotes a directory; choose another", name)
 	case len(name) > maxNameLength:
-		return fmt.Sprintf("topic name %q… has %d characters; 249 is the most", name[:32], len(name))
+		return fmt.Sprintf("topic name %q… has %d characters; the limit is 249", name[:32], len(name))
 	case reserved[name]:
-		return fmt.Sprintf("topic name %q is kept for an internal topic of Kafka; choose another", name)
+		return fmt.Sprintf("topic name %q is reserved for an internal Kafka topic; choose another", name)
 	}
 	for _, r := range name {
 		if !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '_' || r == '-') {

@@ -35,11 +35,11 @@ func (s *State) morePartitions(t *topic, c CreatePartitions) (added []PartitionR
 	have := int32(len(t.partitions))
 	switch {
 	case c.Count <= have:
-		return nil, problem{perr.InvalidPartitions, fmt.Sprintf("topic %s has %d partitions; ask for more than that, %d would take some away", t.name, have, c.Count)}
+		return nil, problem{perr.InvalidPartitions, fmt.Sprintf("topic %s has %d partitions and the count can only increase; requested %d", t.name, have, c.Count)}
 	case c.Count > maxPartitions:
-		return nil, problem{perr.PolicyViolation, fmt.Sprintf("topic %s: %d partitions; %d is the most for one topic", t.name, c.Count, maxPartitions)}
+		return nil, problem{perr.PolicyViolation, fmt.Sprintf("topic %s: %d partitions requested; the limit is %d per topic", t.name, c.Count, maxPartitions)}
 	case c.Assignment != nil && len(c.Assignment) != int(c.Count-have):
-		return nil, problem{perr.InvalidReplicaAssignment, fmt.Sprintf("topic %s: %d partitions are added, %d are assigned", t.name, c.Count-have, len(c.Assignment))}
+		return nil, problem{perr.InvalidReplicaAssignment, fmt.Sprintf("topic %s: %d partitions are added, but the assignment lists %d", t.name, c.Count-have, len(c.Assignment))}
 	}
 	factor := s.moving[t.partitions[0].id()].factor(t.partitions[0])
 	placed := c.Assignment
@@ -67,10 +67,10 @@ func (s *State) assignable(name string, index int32, replicas []core.ReplicaID, 
 	}
 	for i, id := range replicas {
 		if _, known := s.brokers[id]; !known {
-			return problem{perr.InvalidReplicaAssignment, fmt.Sprintf("topic %s: partition %d names broker %d; this cluster has %v", name, index, id, s.brokerIDs())}
+			return problem{perr.InvalidReplicaAssignment, fmt.Sprintf("topic %s: partition %d is assigned to unknown broker %d; this cluster has %v", name, index, id, s.brokerIDs())}
 		}
 		if slices.Contains(replicas[:i], id) {
-			return problem{perr.InvalidReplicaAssignment, fmt.Sprintf("topic %s: partition %d names broker %d twice", name, index, id)}
+			return problem{perr.InvalidReplicaAssignment, fmt.Sprintf("topic %s: partition %d lists broker %d twice", name, index, id)}
 		}
 	}
 	return problem{}

@@ -35,13 +35,14 @@ func (s *State) place(c CreateTopic) ([][]core.ReplicaID, problem) {
 	}
 	switch {
 	case partitions <= 0:
-		return nil, problem{perr.InvalidPartitions, fmt.Sprintf("topic %s: %d partitions; ask for 1 or more, or -1 for the default", c.Name, partitions)}
+		return nil, problem{perr.InvalidPartitions, fmt.Sprintf("topic %s: cannot create %d partitions; use 1 or more, or -1 for the default", c.Name, partitions)}
 	case partitions > maxPartitions:
-		return nil, problem{perr.PolicyViolation, fmt.Sprintf("topic %s: %d partitions; %d is the most for one topic", c.Name, partitions, maxPartitions)}
+		return nil, problem{perr.PolicyViolation, fmt.Sprintf("topic %s: %d partitions requested; the limit is %d per topic", c.Name, partitions, maxPartitions)}
 	case rf <= 0:
-		return nil, problem{perr.InvalidReplicationFactor, fmt.Sprintf("topic %s: replication factor %d; ask for 1 or more, or -1 for the default", c.Name, rf)}
+		return nil, problem{perr.InvalidReplicationFactor, fmt.Sprintf("topic %s: invalid replication factor %d; use 1 or more, or -1 for the default", c.Name, rf)}
 	case rf > n:
-		return nil, problem{perr.InvalidReplicationFactor, fmt.Sprintf("topic %s: replication factor %d is larger than the number of brokers, %d; ask for %d or less, or start with more --data-dir", c.Name, rf, n, n)}
+		return nil, problem{perr.InvalidReplicationFactor, fmt.Sprintf("topic %s: replication factor %d is larger than the number of "+
+			"brokers, %d; use %d or less, or add brokers with more --data-dir", c.Name, rf, n, n)}
 	}
 	return s.spread(int(partitions), int(rf)), problem{}
 }
@@ -76,10 +77,10 @@ func (s *State) assigned(c CreateTopic) ([][]core.ReplicaID, problem) {
 		return nil, problem{perr.InvalidReplicaAssignment, "topic " + c.Name + ": " + fmt.Sprintf(format, args...)}
 	}
 	if c.Partitions != -1 || c.Replication != -1 {
-		return nil, problem{perr.InvalidRequest, fmt.Sprintf("topic %s: give either an assignment or numbers; with an assignment both numbers must be -1", c.Name)}
+		return nil, problem{perr.InvalidRequest, fmt.Sprintf("topic %s: with a replica assignment, the partition count and replication factor must be -1", c.Name)}
 	}
 	if len(c.Assignment) == 0 {
-		return nil, problem{perr.InvalidPartitions, fmt.Sprintf("topic %s: the assignment names no partition", c.Name)}
+		return nil, problem{perr.InvalidPartitions, fmt.Sprintf("topic %s: the replica assignment is empty", c.Name)}
 	}
 	out := make([][]core.ReplicaID, len(c.Assignment))
 	for i := range out {
@@ -94,10 +95,10 @@ func (s *State) assigned(c CreateTopic) ([][]core.ReplicaID, problem) {
 		}
 		for j, id := range replicas {
 			if _, known := s.brokers[id]; !known {
-				return bad("partition %d names broker %d; this cluster has %v", i, id, s.brokerIDs())
+				return bad("partition %d is assigned to unknown broker %d; this cluster has %v", i, id, s.brokerIDs())
 			}
 			if slices.Contains(replicas[:j], id) {
-				return bad("partition %d names broker %d twice", i, id)
+				return bad("partition %d lists broker %d twice", i, id)
 			}
 		}
 		out[i] = slices.Clone(replicas)

@@ -15,7 +15,7 @@ func (s *State) electPreferred(c ElectPreferred) outcome {
 	done := Done{Ref: c.Ref}
 	t, p, known := s.partition(c.ID)
 	if !known {
-		done.Code, done.Text = perr.UnknownTopicOrPartition, "there is no such partition; kafka-topics.sh --describe shows those there are"
+		done.Code, done.Text = perr.UnknownTopicOrPartition, "no such partition; list the partitions with kafka-topics.sh --describe"
 		return reply(outcome{}, done)
 	}
 	e := s.electorate(c.Logs)
@@ -26,7 +26,7 @@ func (s *State) electPreferred(c ElectPreferred) outcome {
 	case !electable(p, e, preferred):
 		done.Code, done.Text = perr.PreferredLeaderNotAvailable, fmt.Sprintf("%s/%d: broker %d is down, or has lost records; run clusterctl brokers start %d", t.name, p.Index, preferred, preferred)
 	case !slices.Contains(p.ISR, preferred):
-		done.Code, done.Text = perr.PreferredLeaderNotAvailable, fmt.Sprintf("%s/%d: broker %d is not in sync yet; ask again when kafka-topics.sh --describe shows it in the ISR", t.name, p.Index, preferred)
+		done.Code, done.Text = perr.PreferredLeaderNotAvailable, fmt.Sprintf("%s/%d: broker %d is not in sync yet; retry when kafka-topics.sh --describe shows it in the ISR", t.name, p.Index, preferred)
 	}
 	if done.Code != perr.None {
 		return reply(outcome{}, done)

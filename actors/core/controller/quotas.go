@@ -46,7 +46,7 @@ func (s *State) alterQuotas(c AlterQuotas) outcome {
 		after := e.changed(before)
 		switch {
 		case !had && len(after.Limits) > 0 && len(s.quotas)+added >= maxQuotas:
-			r.Code, r.Text = perr.PolicyViolation, fmt.Sprintf("%d entities have quotas already, which is the most: remove some", maxQuotas)
+			r.Code, r.Text = perr.PolicyViolation, fmt.Sprintf("the limit of %d quota entities is reached: remove some", maxQuotas)
 			continue
 		case slices.Equal(before.Limits, after.Limits) || c.DryRun:
 			continue
@@ -72,14 +72,14 @@ func judgeQuota(e QuotaAlteration) (perr.Code, string) {
 	}
 	for what, n := range map[string]image.QuotaName{"user": e.Entity.User, "client-id": e.Entity.Client} {
 		if n.Kind == image.QuotaNamed && (n.Name == "" || len(n.Name) > maxQuotaName) {
-			return refuse("%s of %d bytes; use 1 to %d, or null for the default", what, len(n.Name), maxQuotaName)
+			return refuse("invalid %s of %d bytes; use 1 to %d, or null for the default", what, len(n.Name), maxQuotaName)
 		}
 	}
 	for i, l := range e.Limits {
 		whole := l.Key == ProducerByteRate || l.Key == ConsumerByteRate
 		switch {
 		case !whole && l.Key != RequestPercentage:
-			return refuse("limit %q is not one of %s", l.Key, strings.Join([]string{ProducerByteRate, ConsumerByteRate, RequestPercentage}, ", "))
+			return refuse("unknown quota %q; use one of %s", l.Key, strings.Join([]string{ProducerByteRate, ConsumerByteRate, RequestPercentage}, ", "))
 		case slices.ContainsFunc(e.Limits[:i], func(o QuotaLimit) bool { return o.Key == l.Key }):
 			return refuse("%s is named twice", l.Key)
 		case l.Remove:

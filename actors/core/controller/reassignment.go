@@ -54,7 +54,7 @@ func (s *State) alterReassignments(c AlterReassignments) outcome {
 		r := &answer.Results[i]
 		t, p, known := s.partition(e.ID)
 		if !known {
-			r.Code, r.Text = perr.UnknownTopicOrPartition, "there is no such partition; kafka-topics.sh --describe shows those there are"
+			r.Code, r.Text = perr.UnknownTopicOrPartition, "no such partition; list the partitions with kafka-topics.sh --describe"
 			continue
 		}
 		target, bad := s.judgeTarget(t, p, e, c.SameFactor)
@@ -93,16 +93,16 @@ func (s *State) judgeTarget(t *topic, p PartitionRecord, e ReassignmentAlteratio
 	case e.Target == nil:
 		return r.Original, problem{}
 	case len(e.Target) == 0:
-		return nil, problem{perr.InvalidReplicaAssignment, at + ": the target names no broker; leave it null to cancel"}
+		return nil, problem{perr.InvalidReplicaAssignment, at + ": the target replica list is empty; use null to cancel the reassignment"}
 	case sameFactor && len(e.Target) != len(r.original(p)):
-		return nil, problem{perr.InvalidReplicationFactor, fmt.Sprintf("%s has %d replicas, the target %d, and the request allows no change of the factor", at, len(r.original(p)), len(e.Target))}
+		return nil, problem{perr.InvalidReplicationFactor, fmt.Sprintf("%s has %d replicas and the target has %d, but the request does not allow a replication factor change", at, len(r.original(p)), len(e.Target))}
 	}
 	for i, id := range e.Target {
 		if _, known := s.brokers[id]; !known {
-			return nil, problem{perr.InvalidReplicaAssignment, fmt.Sprintf("%s: the target names broker %d; this cluster has %v", at, id, s.brokerIDs())}
+			return nil, problem{perr.InvalidReplicaAssignment, fmt.Sprintf("%s: the target lists unknown broker %d; this cluster has %v", at, id, s.brokerIDs())}
 		}
 		if slices.Contains(e.Target[:i], id) {
-			return nil, problem{perr.InvalidReplicaAssignment, fmt.Sprintf("%s: the target names broker %d twice", at, id)}
+			return nil, problem{perr.InvalidReplicaAssignment, fmt.Sprintf("%s: the target lists broker %d twice", at, id)}
 		}
 	}
 	return slices.Clone(e.Target), problem{}

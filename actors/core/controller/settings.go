@@ -67,10 +67,10 @@ func FindSetting(name string) (Setting, bool) {
 func CheckTopicSetting(name, value string) string {
 	s, known := FindSetting(name)
 	if !known {
-		return fmt.Sprintf("unknown setting %q (value %q); clusterctl and kafka-configs list the names that exist", name, value)
+		return fmt.Sprintf("unknown setting %q (value %q); kafka-configs --describe --all lists the supported settings", name, value)
 	}
 	if s.Scope&TopicScope == 0 {
-		return fmt.Sprintf("%s is a setting of the broker; give it at start with --set %s=%s", name, name, value)
+		return fmt.Sprintf("%s is a broker setting; set it at startup with --set %s=%s", name, name, value)
 	}
 	return s.Check(value)
 }
@@ -83,7 +83,7 @@ func (s Setting) Check(value string) string {
 			return fmt.Sprintf("%s=%q; use true or false", s.Name, value)
 		}
 		if s.Allowed != nil && !slices.Contains(s.Allowed, value) {
-			return fmt.Sprintf("%s=%s is not possible: %s", s.Name, value, s.Meaning)
+			return fmt.Sprintf("%s=%s is not supported: %s", s.Name, value, s.Meaning)
 		}
 	case String:
 		if s.Allowed != nil && !slices.Contains(s.Allowed, value) {
@@ -109,7 +109,7 @@ func (s Setting) checkList(value string) string {
 	if s.Name == "leader.replication.throttled.replicas" || s.Name == "follower.replication.throttled.replicas" {
 		for item := range strings.SplitSeq(value, ",") {
 			if _, _, ok := replicaOf(item); !ok && value != "" && value != everyReplica {
-				return fmt.Sprintf("%s=%q: %q is no replica; use partition:broker, separated by commas, or %s for all", s.Name, value, item, everyReplica)
+				return fmt.Sprintf("%s=%q: invalid replica %q; use partition:broker, separated by commas, or %s for all", s.Name, value, item, everyReplica)
 			}
 		}
 		return ""
@@ -119,7 +119,7 @@ func (s Setting) checkList(value string) string {
 	}
 	for item := range strings.SplitSeq(value, ",") {
 		if !slices.Contains(s.Allowed, strings.TrimSpace(item)) {
-			return fmt.Sprintf("%s=%q: %q is none of %s", s.Name, value, item, strings.Join(s.Allowed, ", "))
+			return fmt.Sprintf("%s=%q: %q is not one of %s", s.Name, value, item, strings.Join(s.Allowed, ", "))
 		}
 	}
 	return ""

@@ -111,9 +111,9 @@ func withDefaults(table []Setting) []Setting {
 		for i, n := range t.Defaults {
 			s := t
 			s.Name, s.Scope, s.Defaults, s.Default = n.Name, BrokerScope|DynamicScope, t.Defaults[i+1:], ""
-			s.Meaning = "What topics have that do not set " + t.Name + "."
+			s.Meaning = "Default for the topic setting " + t.Name + "."
 			if strings.Contains(t.Meaning, kept) {
-				s.Meaning = "What topics have that do not set " + t.Name + kept + "."
+				s.Meaning = "Default for the topic setting " + t.Name + kept + "."
 			}
 			if len(t.Defaults) > 1 && i == len(t.Defaults)-1 || n.Factor != 0 {
 				s.Scope = BrokerScope

@@ -81,7 +81,7 @@ func (s *State) checkIdentity(c CreateTopic) problem {
 	switch {
 	case taken && !c.ID.IsZero() && c.ID != id:
 		return problem{perr.InconsistentTopicId, fmt.Sprintf(
-			"topic %s exists here with id %s, the source's has id %s: it is another topic; delete it here first", c.Name, id, c.ID)}
+			"topic %s already exists with id %s, but the source topic has id %s: delete the local topic first", c.Name, id, c.ID)}
 	case taken:
 		return problem{perr.TopicAlreadyExists, fmt.Sprintf("topic %s already exists", c.Name)}
 	}
@@ -110,7 +110,7 @@ func (s *State) checkSettings(c CreateTopic) (records []SettingRecord, note stri
 		records = append(records, SettingRecord{Name: name, Value: value})
 	}
 	if len(left) > 0 {
-		note = "settings of the source that are not known here were left out: " + strings.Join(left, ", ")
+		note = "skipped unsupported settings of the source topic: " + strings.Join(left, ", ")
 	}
 	return records, note, problem{}
 }
@@ -120,7 +120,7 @@ func (s *State) deleteTopic(c DeleteTopic) outcome {
 	if id.IsZero() {
 		named, known := s.names[c.Name]
 		if !known {
-			return reply(outcome{}, Done{Ref: c.Ref, Code: perr.UnknownTopicOrPartition, Text: fmt.Sprintf("no topic is called %q", c.Name)})
+			return reply(outcome{}, Done{Ref: c.Ref, Code: perr.UnknownTopicOrPartition, Text: fmt.Sprintf("topic %q does not exist", c.Name)})
 		}
 		id = named
 	}

@@ -43,7 +43,7 @@ func TestCreateTopicAnswersWhatKafkaAnswers(t *testing.T) {
 		{"unknown broker", CreateTopic{Name: "n", Partitions: -1, Replication: -1, Assignment: map[int32][]core.ReplicaID{0: {1, 8}}}, perr.InvalidReplicaAssignment, "broker 8"},
 		{"broker twice", CreateTopic{Name: "n", Partitions: -1, Replication: -1, Assignment: map[int32][]core.ReplicaID{0: {1, 1}}}, perr.InvalidReplicaAssignment, "twice"},
 		{"uneven", CreateTopic{Name: "n", Partitions: -1, Replication: -1, Assignment: map[int32][]core.ReplicaID{0: {1, 2}, 1: {1}}}, perr.InvalidReplicaAssignment, "same number"},
-		{"empty assignment", CreateTopic{Name: "n", Partitions: -1, Replication: -1, Assignment: map[int32][]core.ReplicaID{}}, perr.InvalidPartitions, "no partition"},
+		{"empty assignment", CreateTopic{Name: "n", Partitions: -1, Replication: -1, Assignment: map[int32][]core.ReplicaID{}}, perr.InvalidPartitions, "assignment is empty"},
 		{"mirrored: same name, other id", CreateTopic{Name: "t", ID: id, Mirrored: true, Partitions: 1}, perr.InconsistentTopicId, id.String()},
 		{"mirrored: same id, other name", CreateTopic{Name: "n", ID: core.TopicID{1}, Mirrored: true, Partitions: 1}, perr.InconsistentTopicId, "belongs to topic t"},
 		{"mirrored: here already", CreateTopic{Name: "t", ID: core.TopicID{1}, Mirrored: true, Partitions: 1}, perr.TopicAlreadyExists, "already exists"},

@@ -221,10 +221,11 @@ func (b *beat) tooMuch(m, before *consumer, joined bool) (perr.Code, string) {
 		said += len(t)
 	}
 	if limit := int(b.s.settings.MaxMemberBytes); boundGroups && said > limit {
-		return perr.InvalidRequest, fmt.Sprintf("the subscription of a member of group %s has %d bytes, lockstep.group.member.max.bytes is %d: subscribe to less, or raise it", b.req.Group, said, limit)
+		return perr.InvalidRequest, fmt.Sprintf("a member's subscription in group %s has %d bytes, but lockstep.group.member.max.bytes is "+
+			"%d: subscribe to fewer topics, or raise the limit", b.req.Group, said, limit)
 	}
 	if boundGroups && m.said.Regex != before.said.Regex && len(subscriptionsOf(b.with(m, "")).patterns) > maxPatterns {
-		return perr.InvalidRequest, fmt.Sprintf("the members of group %s have %d patterns already: let them subscribe by the same ones", b.req.Group, maxPatterns)
+		return perr.InvalidRequest, fmt.Sprintf("group %s has reached the limit of %d subscription patterns: use the same patterns across members", b.req.Group, maxPatterns)
 	}
 	more := m.bytes()
 	if !joined {
@@ -234,7 +235,8 @@ func (b *beat) tooMuch(m, before *consumer, joined bool) (perr.Code, string) {
 		more += groupBytes(b.req.Group)
 	}
 	if limit := b.s.settings.MaxShardBytes; boundGroups && more > 0 && b.s.kept+more > limit {
-		return perr.CoordinatorLoadInProgress, fmt.Sprintf("the coordinator of group %s holds %d bytes of groups and offsets, lockstep.group.shard.max.bytes is %d: end unused members, or raise it", b.req.Group, b.s.kept, limit)
+		return perr.CoordinatorLoadInProgress, fmt.Sprintf("the coordinator of group %s holds %d bytes of groups and offsets, and "+
+			"lockstep.group.shard.max.bytes is %d: remove unused members, or raise the limit", b.req.Group, b.s.kept, limit)
 	}
 	return 0, ""
 }

@@ -53,7 +53,8 @@ func (t *turn) tooMuch(c JoinGroup) (perr.Code, string) {
 	}
 	said := protocolBytes(c.Protocols)
 	if said > int64(t.settings.MaxMemberBytes) {
-		return perr.MessageTooLarge, fmt.Sprintf("the protocols of a member of group %s have %d bytes, lockstep.group.member.max.bytes is %d: subscribe to less, or raise it", c.Group, said, t.settings.MaxMemberBytes)
+		return perr.MessageTooLarge, fmt.Sprintf("a member's protocol metadata in group %s has %d bytes, but "+
+			"lockstep.group.member.max.bytes is %d: subscribe to fewer topics, or raise the limit", c.Group, said, t.settings.MaxMemberBytes)
 	}
 	more := said + memberCost + int64(len(c.MemberID)+len(c.NewMemberID)+len(c.ClientID)+len(c.ClientHost))
 	if m := t.members[c.MemberID]; m != nil {
@@ -72,7 +73,8 @@ func (t *turn) noRoom(more int64) (perr.Code, string) {
 	if !boundGroups || more <= 0 || t.held+more <= limit && t.kept+fresh <= limit {
 		return 0, ""
 	}
-	return perr.CoordinatorLoadInProgress, fmt.Sprintf("the coordinator of group %s holds %d bytes of members and %d of groups and offsets, lockstep.group.shard.max.bytes is %d: end unused members, or raise it",
+	return perr.CoordinatorLoadInProgress, fmt.Sprintf("the coordinator of group %s holds %d bytes of members and %d of groups and "+
+		"offsets, and lockstep.group.shard.max.bytes is %d: remove unused members, or raise the limit",
 		t.group, t.held, t.kept, limit)
 }
 

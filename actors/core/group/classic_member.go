@@ -54,9 +54,10 @@ func (b *beat) checkClassic(c JoinGroup) (perr.Code, string) {
 		return perr.InvalidSessionTimeout, fmt.Sprintf("session timeout %d ms is outside group.min.session.timeout.ms=%d to group.max.session.timeout.ms=%d",
 			c.SessionTimeoutMs, settings.MinSessionMs, settings.MaxSessionMs)
 	case c.ProtocolType != consumerType || len(c.Protocols) == 0 || !b.g.supports(c):
-		return perr.InconsistentGroupProtocol, fmt.Sprintf("group %s has consumers and no protocol that all of its classic members and this one support", c.Group)
+		return perr.InconsistentGroupProtocol, fmt.Sprintf("the member has no protocol in common with the classic members of consumer group %s", c.Group)
 	case boundGroups && said > int64(settings.MaxMemberBytes):
-		return perr.MessageTooLarge, fmt.Sprintf("the protocols of a member of group %s have %d bytes, lockstep.group.member.max.bytes is %d: subscribe to less, or raise it", c.Group, said, settings.MaxMemberBytes)
+		return perr.MessageTooLarge, fmt.Sprintf("a member's protocol metadata in group %s has %d bytes, but "+
+			"lockstep.group.member.max.bytes is %d: subscribe to fewer topics, or raise the limit", c.Group, said, settings.MaxMemberBytes)
 	}
 	return 0, ""
 }

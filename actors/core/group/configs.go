@@ -91,7 +91,7 @@ func (s *State) judge(c ConfigureGroup, all map[string]string) (perr.Code, strin
 	known := func(name string) bool { return slices.Contains(GroupSettings, name) }
 	for _, name := range slices.Concat(c.Delete, slices.Sorted(maps.Keys(all))) {
 		if !known(name) {
-			return perr.InvalidConfig, fmt.Sprintf("groups have no setting %s; they have %s and %s", name, HeartbeatSetting, SessionSetting)
+			return perr.InvalidConfig, fmt.Sprintf("unknown group setting %s; the supported settings are %s and %s", name, HeartbeatSetting, SessionSetting)
 		}
 	}
 	for _, name := range GroupSettings {
@@ -101,11 +101,11 @@ func (s *State) judge(c ConfigureGroup, all map[string]string) (perr.Code, strin
 			continue
 		}
 		if n, err := strconv.ParseInt(text, 10, 32); err != nil || n < bounds[0] || n > bounds[1] {
-			return perr.InvalidConfig, fmt.Sprintf("%s=%s of group %s; it must be a number from %d to %d", name, text, c.Group, bounds[0], bounds[1])
+			return perr.InvalidConfig, fmt.Sprintf("invalid %s=%s for group %s; it must be a number from %d to %d", name, text, c.Group, bounds[0], bounds[1])
 		}
 	}
 	if session, beat := s.settings.of(all); beat >= session {
-		return perr.InvalidConfig, fmt.Sprintf("%s of group %s would be %d and %s %d; a member must be heard more often than its session ends", HeartbeatSetting, c.Group, beat, SessionSetting, session)
+		return perr.InvalidConfig, fmt.Sprintf("%s of group %s (%d) must be less than %s (%d)", HeartbeatSetting, c.Group, beat, SessionSetting, session)
 	}
 	if more := groupBytes(c.Group); boundGroups && s.configs[c.Group] == nil && len(all) > 0 && s.kept+more > s.settings.MaxShardBytes {
 		return perr.CoordinatorLoadInProgress, fmt.Sprintf("the coordinator of group %s holds %d bytes of groups and offsets, lockstep.group.shard.max.bytes is %d: raise it", c.Group, s.kept, s.settings.MaxShardBytes)

@@ -22,7 +22,7 @@ func (t *turn) join(c JoinGroup) {
 	case !t.known && c.MemberID != "":
 		refuse(perr.UnknownMemberId, "")
 	case t.full(c):
-		refuse(perr.GroupMaxSizeReached, fmt.Sprintf("group %s has group.max.size=%d members", c.Group, t.settings.MaxSize))
+		refuse(perr.GroupMaxSizeReached, fmt.Sprintf("group %s is full (group.max.size=%d)", c.Group, t.settings.MaxSize))
 	case tooMuch != 0:
 		refuse(tooMuch, why)
 	case !t.supports(c.ProtocolType, c.Protocols):

@@ -35,7 +35,7 @@ func (b *beat) upgrade(l *live) (perr.Code, string) {
 	limit := b.s.settings.ConsumerMaxSize
 	switch {
 	case b.s.settings.Migration&Upgrade == 0:
-		return refuse("group.consumer.migration.policy lets no classic group become one")
+		return refuse("group.consumer.migration.policy does not allow upgrading a classic group")
 	case l.protocolType != consumerType:
 		return refuse(fmt.Sprintf("its members are of type %q", l.protocolType))
 	case limit > 0 && len(l.members) >= int(limit):
@@ -53,10 +53,10 @@ func (b *beat) upgrade(l *live) (perr.Code, string) {
 		said, ok := readSubscription(m.protocols[0].Metadata)
 		had, whole := readAssignment(b.s.lastAssigned(b.req.Group, l, m))
 		if !ok || !whole {
-			return refuse(fmt.Sprintf("what member %s says cannot be read", m.id))
+			return refuse(fmt.Sprintf("the metadata of member %s cannot be parsed", m.id))
 		}
 		if hasUserData(b.s.lastAssigned(b.req.Group, l, m)) {
-			return refuse(fmt.Sprintf("the assignor of its members gave member %s more than partitions, which would be lost", m.id))
+			return refuse(fmt.Sprintf("the assignment of member %s contains user data, which an upgrade would lose", m.id))
 		}
 		r.speaks(m.protocols, m.sessionMs, said)
 		owned[m.id] = byID(said.owned, b.req.Image.TopicNamed)

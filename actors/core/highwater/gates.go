@@ -73,7 +73,7 @@ func underMinText(g gate) string {
 	if g.Key.Cluster != "" { // a peer that speaks only the KIP names none
 		of = fmt.Sprintf(" of cluster %s", g.Key.Cluster)
 	}
-	return fmt.Sprintf("mirror %s%s has %d in-sync replicas and needs %d; it recovers by itself or must be released",
+	return fmt.Sprintf("mirror %s%s has %d in-sync replicas and needs %d; wait for it to recover, or release it with --release-sync",
 		g.Key.Mirror, of, g.ISRSize, g.MinISR)
 }
 

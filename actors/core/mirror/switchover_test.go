@@ -119,7 +119,7 @@ func TestWhatMayBeSwitchedOver(t *testing.T) {
 		{"PARTIAL", func(t *testing.T) *site { d := synced(t); refuse(d, 0, perr.InvalidSyncRegistration); return d }, perr.InvalidClusterMirrorState, "not gated on all partitions"},
 		{"being switched over", switching, perr.MirrorTopicBeingStopped, "already"},
 		{"being stopped", func(t *testing.T) *site { d := synced(t); d.stop(); return d }, perr.MirrorTopicBeingStopped, "already"},
-		{"of a source without numbers", func(t *testing.T) *site { d := synced(t); d.topic().Epoch = 0; return d }, perr.UnsupportedVersion, "number"},
+		{"of a source without numbers", func(t *testing.T) *site { d := synced(t); d.topic().Epoch = 0; return d }, perr.UnsupportedVersion, "no registration epochs"},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			d := row.make(t)

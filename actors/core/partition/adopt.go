@@ -41,7 +41,8 @@ func (d *decision) adopt(c AdoptSource) {
 	}
 	if c.Differs && anotherRecordDiverges {
 		if !c.FollowUnclean && !(c.Accept && operatorMayAccept) {
-			d.diverged(c, fmt.Sprintf("the source has another record at %d under the same leader epoch %d: it was restored from an older copy, which counts its epochs again; ours is kept", to-1, c.EndEpoch))
+			d.diverged(c, fmt.Sprintf("the source has a different record at offset %d in the same leader epoch %d: it was restored from an "+
+				"older copy and reused the epoch; the local copy is kept", to-1, c.EndEpoch))
 			return
 		}
 		// Epochs that were counted twice do not say where the two histories part: nothing of ours is taken for common.
@@ -62,7 +63,7 @@ func (d *decision) adopt(c AdoptSource) {
 		d.cutAndAdopt()
 		return
 	}
-	d.quarantine(c, to, fmt.Sprintf("source epoch %d: the source's log parts from ours here", c.SourceEpoch))
+	d.quarantine(c, to, fmt.Sprintf("source epoch %d: the local log diverges from the source's log", c.SourceEpoch))
 }
 
 // quarantine asks for what will be cut to be saved (F43).
@@ -91,7 +92,7 @@ func (d *decision) startOver(c AdoptSource) {
 }
 
 func gap(c AdoptSource, end core.Offset) string {
-	return fmt.Sprintf("records %d to %d were deleted at the source before they were mirrored: its log begins at %d, ours ended at %d",
+	return fmt.Sprintf("records %d to %d were deleted at the source before they were mirrored: its log begins at %d, the local log ended at %d",
 		end, c.SourceStart-1, c.SourceStart, end)
 }
 
@@ -153,18 +154,18 @@ func (s *State) refusesCut(c AdoptSource, to core.Offset) string {
 	if s.mirroring && c.SourceEpoch == s.adopted && anEpochNeverShrinks {
 		// A leader's log does not shrink within its epoch, and every restart is a new one (R12): this is an older
 		// copy of the source, which counts its epochs again.
-		return fmt.Sprintf("the source's log ends at %d in epoch %d, in which we mirrored up to %d: it was restored from an older copy; ours is kept", to, c.SourceEpoch, s.leo)
+		return fmt.Sprintf("the source's log ends at %d in epoch %d, which was mirrored up to %d: it was restored from an older copy; the local copy is kept", to, c.SourceEpoch, s.leo)
 	}
 	h, r := s.trackedHW(), s.highestFloor()
 	if to < h && keepBelowSourceHW {
-		return fmt.Sprintf("the source ends the common history at %d, but it had committed up to %d: it lost data; ours is kept", to, h)
+		return fmt.Sprintf("the source diverges at offset %d, but had committed up to %d: it lost data; the local copy is kept", to, h)
 	}
 	if !keepBelowFloorUnlessClean {
 		return ""
 	}
 	clean := c.Stated && c.LastUnclean <= s.adopted && followCleanLineage
 	if c.Stated && !clean && to < r {
-		return fmt.Sprintf("the source had an unclean election in epoch %d and ends the common history at %d, below the floor %d we stated; ours is kept", c.LastUnclean, to, r)
+		return fmt.Sprintf("the source had an unclean election in epoch %d and diverges at offset %d, below offset %d that this mirror confirmed; the local copy is kept", c.LastUnclean, to, r)
 	}
 	return ""
 }
@@ -183,7 +184,7 @@ func (d *decision) quarantined(c Quarantined) {
 func (d *decision) unsaved(c QuarantineFailed) {
 	if a := d.s.adopting; a.on && a.adopt.Session == c.Session && a.to == c.From && d.s.leo == c.To {
 		d.emit(AdoptionEnded{})
-		d.answerMirror(a.adopt.Ref, MirrorUnsaved, fmt.Sprintf("records %d to %d must be cut and could not be saved first: %s", c.From, c.To-1, c.Text))
+		d.answerMirror(a.adopt.Ref, MirrorUnsaved, fmt.Sprintf("records %d to %d must be truncated but could not be quarantined: %s", c.From, c.To-1, c.Text))
 	}
 }
 
@@ -242,7 +243,7 @@ func (d *decision) adoptNow(c AdoptSource, leo core.Offset, rearm bool, reset st
 	case reset != "":
 		a.Reset, a.Text = true, reset
 	case rearm:
-		a.Text = fmt.Sprintf("cut to %d, below a floor we had stated", leo)
+		a.Text = fmt.Sprintf("truncated to %d, below an offset that this mirror had confirmed", leo)
 	}
 	d.late(a)
 }

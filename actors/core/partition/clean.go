@@ -77,7 +77,7 @@ func (d *decision) cleanBatches(c CleanBatches) {
 
 func (s *State) refusesCleaning(c CleanBatches) string {
 	if c.Pass == 0 || c.Pass != s.cleaning.pass {
-		return "the pass has ended: the log was cut, or another leads"
+		return "the log was truncated or the leader changed"
 	}
 	if c.To > s.cleaning.limit && cleanCommittedOnly {
 		return fmt.Sprintf("the pass ends at %d, above its limit %d", c.To, s.cleaning.limit)

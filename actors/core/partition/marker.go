@@ -20,7 +20,7 @@ func (d *decision) writeMarker(c WriteMarker) {
 		refuse(perr.NotLeaderOrFollower, "")
 		return
 	case s.role == Stopping:
-		refuse(perr.NotLeaderOrFollower, "the topic is about to be written here")
+		refuse(perr.NotLeaderOrFollower, "the topic is becoming writable on this cluster")
 		return
 	}
 	closed, why := s.closedForMarkers()
@@ -29,7 +29,7 @@ func (d *decision) writeMarker(c WriteMarker) {
 		newest := p[len(p)-1]
 		switch {
 		case c.ProducerEpoch < newest.Epoch:
-			refuse(perr.InvalidProducerEpoch, fmt.Sprintf("producer %d has epoch %d here, above %d", c.ProducerID, newest.Epoch, c.ProducerEpoch))
+			refuse(perr.InvalidProducerEpoch, fmt.Sprintf("producer %d has epoch %d, newer than the marker's epoch %d", c.ProducerID, newest.Epoch, c.ProducerEpoch))
 			return
 		case newest.Marker && newest.Epoch == c.ProducerEpoch && markersAreIdempotent:
 			offset = newest.Base // it has ended: this is the answer that was not heard
@@ -59,7 +59,7 @@ func (d *decision) writeMarker(c WriteMarker) {
 func (s *State) closedForMarkers() (closed bool, why string) {
 	switch {
 	case s.role != Writable && mirrorsAreReadOnly:
-		return true, "the topic is mirrored by " + string(s.mirror) + ": only its source writes to it"
+		return true, "the topic is mirrored by " + string(s.mirror) + ": it is read-only, so produce to the source cluster"
 	case s.fence.Number != 0 && (s.fence.Final || !markersPassTheFence):
 		return true, s.fence.Text
 	default:

@@ -21,13 +21,13 @@ func (d *decision) appendMirrored(c AppendMirrored) {
 		answer(MirrorStale, "the source epoch has not been adopted here yet")
 		return
 	case c.Session != s.session && requireCurrentSession:
-		answer(MirrorStale, "asked in an older session")
+		answer(MirrorStale, "the response belongs to a stale fetch session")
 		return
 	case c.SourceEpoch != s.adopted && requireAdoptedEpoch:
-		answer(MirrorStale, fmt.Sprintf("source epoch %d is not the adopted %d", c.SourceEpoch, s.adopted))
+		answer(MirrorStale, fmt.Sprintf("source epoch %d differs from the adopted epoch %d", c.SourceEpoch, s.adopted))
 		return
 	case c.SourceIncarnation != s.adoptedOf && requireAdoptedIncarnation:
-		answer(MirrorStale, fmt.Sprintf("the answer is of source incarnation %s, adopted is %s: the source was started again", c.SourceIncarnation, s.adoptedOf))
+		answer(MirrorStale, fmt.Sprintf("the response is from source incarnation %s, expected %s: the source has restarted", c.SourceIncarnation, s.adoptedOf))
 		return
 	}
 	next, epoch := s.leo, s.lastEpoch()
@@ -41,7 +41,8 @@ func (d *decision) appendMirrored(c AppendMirrored) {
 		}
 		switch {
 		case base > next:
-			answer(MirrorRejected, fmt.Sprintf("batch at offset %d does not follow offset %d: the source has nothing between; if it compacts this topic, set cleanup.policy of the topic to compact here, too", base, next))
+			answer(MirrorRejected, fmt.Sprintf("batch at offset %d does not follow offset %d: the source's log has a gap; if the source topic "+
+				"is compacted, set cleanup.policy=compact on the mirror topic too", base, next))
 			return
 		case base < next:
 			answer(MirrorRejected, fmt.Sprintf("batch at offset %d does not follow offset %d", base, next))

@@ -30,7 +30,7 @@ func (d *decision) lead(c Lead) {
 		return
 	}
 	if c.Epoch <= s.led && requireNewEpochToLead {
-		d.emit(Troubled{Text: fmt.Sprintf("epoch %d was led here before a restart: waiting for a higher one", c.Epoch)})
+		d.emit(Troubled{Text: fmt.Sprintf("leader epoch %d was used before a restart: waiting for a new epoch", c.Epoch)})
 		d.publish()
 		return
 	}

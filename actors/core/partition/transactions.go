@@ -92,7 +92,7 @@ func (t Transactions) judge(b batch.Batch, inTxn bool) (perr.Code, string) {
 	case !b.IsTransactional() && t.openOf(b.ProducerID) >= 0:
 		return perr.InvalidTxnState, fmt.Sprintf("producer %d has a transaction open in this partition and sent a batch outside of it", b.ProducerID)
 	case b.IsTransactional() && !inTxn && !t.Has(b.ProducerID, b.ProducerEpoch):
-		return perr.InvalidTxnState, fmt.Sprintf("the transaction of producer %d has ended in this partition, or never had it", b.ProducerID)
+		return perr.InvalidTxnState, fmt.Sprintf("the transaction of producer %d has ended or does not include this partition", b.ProducerID)
 	}
 	return 0, ""
 }

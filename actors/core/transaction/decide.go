@@ -166,7 +166,7 @@ func (t *turn) expire() {
 		if w := t.waiters[i]; w.until <= now {
 			t.waiters = slices.Delete(t.waiters, i, i+1)
 			i--
-			t.tell(w, perr.ConcurrentTransactions, "the transaction is decided and has not ended everywhere yet")
+			t.tell(w, perr.ConcurrentTransactions, "the transaction is still completing")
 		}
 	}
 	if t.expires != 0 && t.expires <= now {

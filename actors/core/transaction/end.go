@@ -43,7 +43,7 @@ func (t *turn) endTxn(c EndTxn) {
 		return
 	}
 	wrong := func() {
-		refuse(perr.InvalidTxnState, fmt.Sprintf("transactional id %s is in state %s: it cannot be ended with commit %v", c.ID, phase, c.Commit))
+		refuse(perr.InvalidTxnState, fmt.Sprintf("transactional id %s is in state %s, which does not allow EndTxn with commit=%v", c.ID, phase, c.Commit))
 	}
 	as := func(commit Phase, abort Phase) bool {
 		return c.Commit && phase == commit || !c.Commit && phase == abort

@@ -21,7 +21,7 @@ func (t *turn) init(c InitProducerID) {
 		refuse(perr.InvalidRequest, "the transactional id is empty")
 		return
 	case c.TimeoutMs <= 0 || int64(c.TimeoutMs) > t.s.settings.MaxTimeoutMs:
-		refuse(perr.InvalidTransactionTimeout, fmt.Sprintf("transaction.timeout.ms is %d, transaction.max.timeout.ms is %d", c.TimeoutMs, t.s.settings.MaxTimeoutMs))
+		refuse(perr.InvalidTransactionTimeout, fmt.Sprintf("transaction.timeout.ms is %d; it must be positive and at most transaction.max.timeout.ms (%d)", c.TimeoutMs, t.s.settings.MaxTimeoutMs))
 		return
 	case r == nil:
 		if code, text := t.s.noRoom(idCost + int64(len(c.ID))); code != 0 {
@@ -80,7 +80,7 @@ func (t *turn) fence() {
 func (t *turn) wait(w waiter) {
 	w.until = t.now.Mono + holdNs
 	if boundShards && len(t.waiters) >= maxWaiters {
-		t.tell(t.waiters[0], perr.ConcurrentTransactions, "others wait for the same end")
+		t.tell(t.waiters[0], perr.ConcurrentTransactions, "other requests are already waiting for the transaction to complete")
 		t.waiters = slices.Delete(t.waiters, 0, 1)
 	}
 	t.waiters = append(t.waiters, w)

@@ -24,7 +24,7 @@ func (t *turn) add(c AddPartitions) {
 		refuse(perr.ProducerFenced, "")
 		return
 	case r.phase().prepared():
-		refuse(perr.ConcurrentTransactions, "the transaction before is decided and has not ended everywhere yet")
+		refuse(perr.ConcurrentTransactions, "the previous transaction is still completing")
 		return
 	}
 	missing, groups := t.lacks(c)
@@ -46,7 +46,7 @@ func (t *turn) add(c AddPartitions) {
 		more += int64(groupCost + len(g))
 	}
 	if held := len(r.openGroups()) + len(groups); boundShards && len(groups) > 0 && held > maxGroups {
-		refuse(perr.TransactionAbortable, fmt.Sprintf("the transaction of %s has offsets of %d groups already: end it first", c.ID, maxGroups))
+		refuse(perr.TransactionAbortable, fmt.Sprintf("the transaction of %s has reached the limit of offsets for %d groups: commit or abort it first", c.ID, maxGroups))
 		return
 	}
 	if code, text := t.s.noRoom(more); code != 0 {
