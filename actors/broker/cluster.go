@@ -76,6 +76,8 @@ type Options struct {
 	PromiseRelease bool
 	// Mirrors are what mirrors of this cluster do unless their own settings say otherwise.
 	Mirrors mirror.Defaults
+	// MetadataSync copies metadata for the mirrors of this cluster and serves it to those of others. Optional.
+	MetadataSync MetadataSync
 	// Reopen opens and checks the volume of a broker that lost it, for StartBroker; lossy says that its
 	// log ends below a witness. Nil: such a broker comes back only with the process.
 	Reopen func(core.ReplicaID) (v journal.Volume, lossy bool, err error)

@@ -78,7 +78,11 @@ func (c *compactor) due(r *Replica, log *cleanedLog) (_ *cleanedLog, again bool)
 	if !ok {
 		return log, false
 	}
-	limit := min(v.HW, v.LSO, c.floors(leader, img.Sync[r.id.Topic].Gates))
+	confirmed := cluster.cleanLimit(img, r.id, v.HW)
+	if confirmed == core.Unknown {
+		return log, false
+	}
+	limit := min(v.HW, v.LSO, confirmed, c.floors(leader, img.Sync[r.id.Topic].Gates))
 	log = log.current(r, v)
 	if err := r.look(&log.log, v.HW, rules.segments); err != nil {
 		cluster.system.Logger.Warn("compaction cannot inspect the log", "replica", string(r.stream), "err", err)

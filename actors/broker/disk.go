@@ -69,6 +69,10 @@ func (r *Replica) quarantine(e partition.QuarantineRange) {
 		return
 	}
 	log.Warn("range moved to quarantine; clusterctl journal quarantine lists it", "reason", e.Reason, "file", path)
+	if err := r.broker.cluster.truncateOffsets(r.id, e.From); err != nil {
+		r.partition.Tell(partition.QuarantineFailed{Session: e.Session, From: e.From, To: e.To, Text: err.Error()})
+		return
+	}
 	r.partition.Tell(partition.Quarantined{Session: e.Session, From: e.From, To: e.To})
 }
 

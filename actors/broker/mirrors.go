@@ -211,7 +211,7 @@ func (c *Cluster) performMirror(self *shell.Ref[mirror.Command], f mirror.Effect
 			}
 		})
 	case mirror.WritePidReset:
-		c.writePidReset(self, e)
+		c.metadataSync().BeforeOpen(e.ID, func() { c.writePidReset(self, e) })
 	case mirror.WatchSource:
 		if o != nil {
 			o.fetchers.Watch(e)

@@ -60,7 +60,7 @@ func (b *Broker) shorten(r *Replica, log *cleanedLog) *cleanedLog {
 		return nil
 	}
 	rules := b.retentionOf(img, topic)
-	if !rules.Deletes() {
+	if !rules.Deletes() || b.cluster.cleanLimit(img, r.id, v.HW) < v.HW {
 		return nil
 	}
 	log = log.current(r, v)

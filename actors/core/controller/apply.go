@@ -57,6 +57,10 @@ func apply(s *State, ev Event) {
 		s.acls = s.acls.Changed(bindings(ev.Added), bindings(ev.Removed))
 	case CredentialAltered:
 		s.setCredential(ev.Credential)
+	case OriginsChanged:
+		s.setOrigins(ev.Origins)
+	case CheckpointSaved:
+		s.setCheckpoint(ev.Checkpoint)
 	case ProducerIDsAllocated:
 		s.prefix, s.nextID = ev.Prefix, ev.Next
 	default:

@@ -7,6 +7,7 @@ func (s *State) snapshot() []byte {
 		Cluster: s.cluster, Incarnation: s.incarnation, Defaults: s.defaults,
 		Placed: s.placed, Prefix: s.prefix, Next: s.nextID, Features: s.features, Quotas: s.quotasInOrder(), Reassignments: s.movingInOrder(),
 		BrokerSettings: s.brokerSetsInOrder(), ACLs: aclRecords(s.acls.Selected(access.Everything())), Credentials: s.credentialsInOrder(),
+		Origins: s.originsInOrder(), Checkpoints: s.checkpointsInOrder(),
 	}
 	for _, id := range s.brokerIDs() {
 		out.Brokers = append(out.Brokers, s.brokers[id])
@@ -49,6 +50,10 @@ func restore(_ string, b []byte) (*State, error) {
 	}
 	for _, d := range in.Deleted {
 		s.deleted[d.Topic] = d
+	}
+	s.setOrigins(in.Origins)
+	for _, r := range in.Checkpoints {
+		s.setCheckpoint(r)
 	}
 	return s, nil
 }

@@ -42,13 +42,21 @@ func decide(s *State, _ core.Now, cmd Command) outcome {
 	case FinishReassignment:
 		return s.finishReassignment(c)
 	case AlterQuotas:
-		return s.alterQuotas(c)
+		return s.madeLocally(s.alterQuotas(c), nil)
 	case CreateACLs:
-		return s.createACLs(c)
+		return s.madeLocally(s.createACLs(c), c.Bindings)
 	case DeleteACLs:
 		return s.deleteACLs(c)
 	case AlterCredentials:
-		return s.alterCredentials(c)
+		return s.madeLocally(s.alterCredentials(c), nil)
+	case MirrorPolicies:
+		return s.mirrorPolicies(c)
+	case ExportPolicies:
+		return s.exportPolicies(c)
+	case SaveCheckpoints:
+		return s.saveCheckpoints(c)
+	case LoadCheckpoints:
+		return s.loadCheckpoints(c)
 	case AllocateProducerIDs:
 		return s.allocateProducerIDs(c)
 	default:

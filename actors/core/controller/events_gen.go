@@ -1126,6 +1126,157 @@ func (m *CredentialAltered) readFrom(r *wire.Reader, version int16, flexible boo
 	}
 }
 
+// OriginRecord says where a mirror copied an ACL, a quota or a SCRAM credential from.
+type OriginRecord struct {
+	// 1 ACL, 2 quota, 3 SCRAM credential.
+	Kind int8
+	// The ACL, for kind 1.
+	ACL ACLRecord
+	// The entity without limits, for kind 2.
+	Quota QuotaRecord
+	// The user, for kind 3.
+	User string
+	// The mechanism, for kind 3.
+	Mechanism int8
+	// From the cluster where it was created to the mirror's source; empty if it is not a copy.
+	Path []core.ClusterID
+}
+
+// Default sets every field to its default.
+func (m *OriginRecord) Default() {
+	*m = OriginRecord{}
+	m.ACL.Default()
+	m.Quota.Default()
+}
+
+func (m *OriginRecord) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendInt8(b, m.Kind)
+	b = m.ACL.appendTo(b, version, flexible)
+	b = m.Quota.appendTo(b, version, flexible)
+	b = wire.AppendString(b, m.User, flexible)
+	b = wire.AppendInt8(b, m.Mechanism)
+	b = wire.AppendArrayLen(b, len(m.Path), flexible)
+	for i := range m.Path {
+		b = wire.AppendString(b, string(m.Path[i]), flexible)
+	}
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *OriginRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Kind = r.Int8()
+	m.ACL.readFrom(r, version, flexible)
+	m.Quota.readFrom(r, version, flexible)
+	m.User = r.String(flexible)
+	m.Mechanism = r.Int8()
+	if n := r.ArrayLen(flexible, 1); n > 0 {
+		m.Path = make([]core.ClusterID, n)
+		for i := range m.Path {
+			m.Path[i] = core.ClusterID(r.String(flexible))
+		}
+	}
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// CheckpointRecord is one value that metadata sync keeps across restarts.
+type CheckpointRecord struct {
+	// The topic or mirror it belongs to.
+	Key string
+	// JSON; empty deletes the key.
+	Value []byte
+}
+
+// Default sets every field to its default.
+func (m *CheckpointRecord) Default() {
+	*m = CheckpointRecord{}
+}
+
+func (m *CheckpointRecord) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.Key, flexible)
+	b = wire.AppendBytes(b, m.Value, flexible)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *CheckpointRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Key = r.String(flexible)
+	m.Value = r.Bytes(flexible)
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// OriginsChanged says that policies became copies, or stopped being copies.
+type OriginsChanged struct {
+	// The new origins.
+	Origins []OriginRecord
+}
+
+// Default sets every field to its default.
+func (m *OriginsChanged) Default() {
+	*m = OriginsChanged{}
+}
+
+func (m *OriginsChanged) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendArrayLen(b, len(m.Origins), flexible)
+	for i := range m.Origins {
+		b = m.Origins[i].appendTo(b, version, flexible)
+	}
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *OriginsChanged) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	if n := r.ArrayLen(flexible, 19); n > 0 {
+		m.Origins = make([]OriginRecord, n)
+		for i := range m.Origins {
+			m.Origins[i].readFrom(r, version, flexible)
+		}
+	}
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// CheckpointSaved replaces one checkpoint of metadata sync.
+type CheckpointSaved struct {
+	// The new value.
+	Checkpoint CheckpointRecord
+}
+
+// Default sets every field to its default.
+func (m *CheckpointSaved) Default() {
+	*m = CheckpointSaved{}
+	m.Checkpoint.Default()
+}
+
+func (m *CheckpointSaved) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = m.Checkpoint.appendTo(b, version, flexible)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *CheckpointSaved) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Checkpoint.readFrom(r, version, flexible)
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // Snapshot is all of the controller's hard state.
 type Snapshot struct {
 	// The cluster.
@@ -1158,6 +1309,10 @@ type Snapshot struct {
 	ACLs []ACLRecord
 	// By user and mechanism.
 	Credentials []CredentialRecord
+	// Of the policies that mirrors copied.
+	Origins []OriginRecord
+	// By key.
+	Checkpoints []CheckpointRecord
 }
 
 // Default sets every field to its default.
@@ -1219,6 +1374,18 @@ func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
 		b = wire.AppendArrayLen(b, len(m.Credentials), flexible)
 		for i := range m.Credentials {
 			b = m.Credentials[i].appendTo(b, version, flexible)
+		}
+	}
+	if version >= 6 {
+		b = wire.AppendArrayLen(b, len(m.Origins), flexible)
+		for i := range m.Origins {
+			b = m.Origins[i].appendTo(b, version, flexible)
+		}
+	}
+	if version >= 6 {
+		b = wire.AppendArrayLen(b, len(m.Checkpoints), flexible)
+		for i := range m.Checkpoints {
+			b = m.Checkpoints[i].appendTo(b, version, flexible)
 		}
 	}
 	if flexible {
@@ -1301,6 +1468,22 @@ func (m *Snapshot) readFrom(r *wire.Reader, version int16, flexible bool) {
 			}
 		}
 	}
+	if version >= 6 {
+		if n := r.ArrayLen(flexible, 19); n > 0 {
+			m.Origins = make([]OriginRecord, n)
+			for i := range m.Origins {
+				m.Origins[i].readFrom(r, version, flexible)
+			}
+		}
+	}
+	if version >= 6 {
+		if n := r.ArrayLen(flexible, 3); n > 0 {
+			m.Checkpoints = make([]CheckpointRecord, n)
+			for i := range m.Checkpoints {
+				m.Checkpoints[i].readFrom(r, version, flexible)
+			}
+		}
+	}
 	if flexible {
 		r.SkipTags()
 	}
@@ -1348,6 +1531,12 @@ func (ACLsAltered) isDurable() {}
 func (CredentialAltered) isEvent()   {}
 func (CredentialAltered) isDurable() {}
 
+func (OriginsChanged) isEvent()   {}
+func (OriginsChanged) isDurable() {}
+
+func (CheckpointSaved) isEvent()   {}
+func (CheckpointSaved) isDurable() {}
+
 // EncodeEvent renders a durable event: int16 message id, int16 version, flexible body.
 func EncodeEvent(e DurableEvent) []byte {
 	switch e := e.(type) {
@@ -1379,6 +1568,10 @@ func EncodeEvent(e DurableEvent) []byte {
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 160), 0), 0, true)
 	case CredentialAltered:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 161), 0), 0, true)
+	case OriginsChanged:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 176), 0), 0, true)
+	case CheckpointSaved:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 177), 0), 0, true)
 	default:
 		panic(fmt.Sprintf("controller: %T is not a durable event of this machine", e))
 	}
@@ -1447,6 +1640,14 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		var e CredentialAltered
 		e.readFrom(&r, version, true)
 		out = e
+	case id == 176 && version >= 0 && version <= 0: // OriginsChanged
+		var e OriginsChanged
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 177 && version >= 0 && version <= 0: // CheckpointSaved
+		var e CheckpointSaved
+		e.readFrom(&r, version, true)
+		out = e
 	default:
 		return nil, fmt.Errorf("controller: event id %d version %d is unknown: it was %w", id, version, wire.ErrNewerFormat)
 	}
@@ -1458,14 +1659,14 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 
 // AppendTo appends the version and the fields of the snapshot.
 func (m *Snapshot) AppendTo(b []byte) []byte {
-	return m.appendTo(wire.AppendInt16(b, 5), 5, true)
+	return m.appendTo(wire.AppendInt16(b, 6), 6, true)
 }
 
 // ReadFrom reads what AppendTo wrote, all of b. An unknown version is an error.
 func (m *Snapshot) ReadFrom(b []byte) error {
 	r := wire.NewReader(b)
 	version := r.Int16()
-	if r.Err() == nil && (version < 0 || version > 5) {
+	if r.Err() == nil && (version < 0 || version > 6) {
 		return fmt.Errorf("controller: snapshot version %d is unknown: it was %w", version, wire.ErrNewerFormat)
 	}
 	m.readFrom(&r, version, true)

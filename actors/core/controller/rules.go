@@ -15,4 +15,7 @@ const (
 	skipUsedProducerIDs  = true // C13: nor those of two lives of one cluster
 	keepOnlyInSync       = true // R12: a reassignment ends with those of its target that are in sync, and no others in the ISR
 	acceptOnlyLoss       = true // R12: no loss is accepted where an intact replica exists
+
+	keepLocalPolicies    = true // a mirror removes only the ACLs, quotas and credentials that were copied from its source
+	ignoreEchoedPolicies = true // a policy is never copied back to a cluster it came from
 )

@@ -17,4 +17,7 @@ var (
 	skipUsedProducerIDs  = rules.Kept("C13 skipUsedProducerIDs")
 	keepOnlyInSync       = rules.Kept("R12 keepOnlyInSync")
 	acceptOnlyLoss       = rules.Kept("R12 acceptOnlyLoss")
+
+	keepLocalPolicies    = rules.Kept("D22 keepLocalPolicies")
+	ignoreEchoedPolicies = rules.Kept("D22 ignoreEchoedPolicies")
 )

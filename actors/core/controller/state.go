@@ -30,6 +30,9 @@ type State struct {
 	brokerSets  map[core.ReplicaID]BrokerSettingsRecord   // of running brokers; NoReplica: of all
 	prefix      int32                                     // upper 31 bits of producer ids; 0: none yet
 	nextID      int64                                     // next producer id counter
+
+	origins     map[PolicyKey][]core.ClusterID // the path of every policy that a mirror copied
+	checkpoints map[string]string              // of metadata sync
 }
 
 // topic owns its partitions slice; the records' own slices are never mutated.
@@ -51,6 +54,8 @@ func newState() *State {
 
 		credentials: map[access.UserMechanism]CredentialRecord{},
 		brokerSets:  map[core.ReplicaID]BrokerSettingsRecord{},
+		origins:     map[PolicyKey][]core.ClusterID{},
+		checkpoints: map[string]string{},
 	}
 }
 

@@ -59,6 +59,12 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 		return s.delete(c, now.Mono)
 	case DeleteOffsets:
 		return s.deleteOffsets(c, now.Mono)
+	case MirrorOffsets:
+		return s.mirrorOffsets(c, now)
+	case TruncateOffsets:
+		return s.truncateOffsets(c)
+	case ExportOffsets:
+		return s.exportOffsets(c, now)
 	case Tick:
 		return s.tick(now)
 	default:

@@ -77,6 +77,9 @@ func (l *live) mayExpire() bool {
 // over: nobody has used an offset for as long as it is kept. One whose client said how long is kept for just that long
 // since it was committed, as in Kafka.
 func (c *committed) over(l *live, o OffsetRecord, age, retention int64) bool {
+	if o.mirrored() && keepMirroredOffsets {
+		return false
+	}
 	if o.RetainMs > 0 {
 		return age-o.Age >= o.RetainMs
 	}

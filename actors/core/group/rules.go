@@ -15,4 +15,8 @@ const (
 	waitForRelease        = true // KIP-848: a partition is given to nobody while another has it
 	matchTopicID          = true // F34: offsets belong to the topic's id, not to its name
 	pendingUntilTheEnd    = true // T13: offsets of a transaction count with its records, and are unstable until then
+
+	neverRewindLiveGroups   = true // a mirror never rewinds a group that has members here
+	keepMirroredOffsets     = true // a copied offset does not expire while the source has it
+	offsetsFollowTruncation = true // no offset stays beyond the point where its log is cut
 )

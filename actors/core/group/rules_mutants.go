@@ -17,4 +17,8 @@ var (
 	waitForRelease        = rules.Kept("K848 waitForRelease")
 	matchTopicID          = rules.Kept("F34 matchTopicID")
 	pendingUntilTheEnd    = rules.Kept("T13 pendingUntilTheEnd")
+
+	neverRewindLiveGroups   = rules.Kept("D22 neverRewindLiveGroups")
+	keepMirroredOffsets     = rules.Kept("D22 keepMirroredOffsets")
+	offsetsFollowTruncation = rules.Kept("D22 offsetsFollowTruncation")
 )

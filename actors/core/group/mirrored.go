@@ -1,0 +1,231 @@
+package group
+
+import (
+	"maps"
+	"slices"
+
+	"lockstep/actors/core"
+)
+
+// retainWhileMirrored is the RetainMs of an offset that a mirror copied. Such an offset expires at the source, not here.
+const retainWhileMirrored = -2
+
+func (o *OffsetRecord) mirrored() bool { return o.RetainMs == retainWhileMirrored }
+
+// MirrorOffsets stores the offsets that groups of this shard committed at a mirror's source. Answered by OffsetsMirrored.
+type MirrorOffsets struct {
+	Ref core.RequestID
+	// Topics limits the command: offsets of other topics are left alone.
+	Topics map[string]bool
+	Groups []SourceGroup
+	// Complete says that Groups lists every group of the shard that the mirror follows. Copied offsets of the others
+	// start to expire. They are not deleted, because a group that the source's ACLs hide looks like a deleted one.
+	Complete bool
+	// Final says that the topics are about to become writable: their offsets are this cluster's own from now on.
+	Final bool
+}
+
+// SourceGroup holds all offsets that one group has at the source for the topics of the command.
+type SourceGroup struct {
+	Group   string
+	Offsets []SourceOffset
+}
+
+// SourceOffset is one offset of the source, already limited to the end of the local copy.
+type SourceOffset struct {
+	OffsetToCommit
+	// Fresh says that the mirror has not stored this value yet. Only a fresh value rewinds a commit made at this
+	// cluster, so a group that has moved here is not pulled back each time it restarts.
+	Fresh bool
+	// Deferred says that the source has an offset that cannot be used yet; the stored one stays.
+	Deferred bool
+}
+
+// SkipReason says why offsets of a group were not stored.
+type SkipReason int8
+
+// The reasons for skipping a group.
+const (
+	SkippedLiveMembers SkipReason = iota + 1
+	SkippedLocalCommit
+	SkippedShardFull
+)
+
+// OffsetsMirrored answers MirrorOffsets and TruncateOffsets.
+type OffsetsMirrored struct {
+	Ref     core.RequestID
+	Skipped map[string]SkipReason // by group
+}
+
+// TruncateOffsets lowers every offset of a partition to End, where its log is about to be cut. Other records will take
+// the place of the cut ones, and a group that stayed beyond End would skip them. Answered by OffsetsMirrored.
+type TruncateOffsets struct {
+	Ref       core.RequestID
+	Topic     string
+	Partition int32
+	End       core.Offset
+}
+
+// ExportOffsets reads the committed offsets of many groups at once. Answered by OffsetsExported.
+type ExportOffsets struct {
+	Ref    core.RequestID
+	Groups []string // nil: every group of the shard
+}
+
+// OffsetsExported answers ExportOffsets. A group that was named and does not exist is listed without offsets.
+type OffsetsExported struct {
+	Ref    core.RequestID
+	Groups []ExportedGroup
+}
+
+// ExportedGroup is the committed state of one group.
+type ExportedGroup struct {
+	Group      string
+	Offsets    []FetchedOffset // by topic and partition
+	HasMembers bool
+	// UnstableTopics have offsets in a transaction that has not ended.
+	UnstableTopics []string
+}
+
+// ReplyTo names the request.
+func (e OffsetsMirrored) ReplyTo() core.RequestID { return e.Ref }
+
+// ReplyTo names the request.
+func (e OffsetsExported) ReplyTo() core.RequestID { return e.Ref }
+
+func (MirrorOffsets) isCommand()   {}
+func (TruncateOffsets) isCommand() {}
+func (ExportOffsets) isCommand()   {}
+func (OffsetsMirrored) isEffect()  {}
+func (OffsetsExported) isEffect()  {}
+
+// offsetCopy is one MirrorOffsets decision in progress.
+type offsetCopy struct {
+	state   *State
+	cmd     MirrorOffsets
+	now     core.Now
+	room    int64 // bytes that the shard may still grow by
+	events  []Event
+	skipped map[string]SkipReason
+}
+
+func (s *State) mirrorOffsets(cmd MirrorOffsets, now core.Now) outcome {
+	c := offsetCopy{state: s, cmd: cmd, now: now, room: s.settings.MaxShardBytes - s.kept, skipped: map[string]SkipReason{}}
+	listed := map[string]bool{}
+	for _, g := range cmd.Groups {
+		listed[g.Group] = true
+		c.copyGroup(g, true)
+	}
+	if cmd.Complete || cmd.Final {
+		for _, name := range slices.Sorted(maps.Keys(s.groups)) {
+			if !listed[name] {
+				c.copyGroup(SourceGroup{Group: name}, false)
+			}
+		}
+	}
+	out := outcome{Events: c.events}
+	answer(&out, OffsetsMirrored{Ref: cmd.Ref, Skipped: c.skipped})
+	return out
+}
+
+func (c *offsetCopy) copyGroup(g SourceGroup, atSource bool) {
+	s := c.state
+	local, overhead := s.groups[g.Group], int64(0)
+	if local == nil {
+		local, overhead = newCommitted(), groupBytes(g.Group)
+	}
+	members := s.current(g.Group, c.now.Mono)
+	live := neverRewindLiveGroups && s.hasMembers(g.Group, members)
+	subscribed, inTransaction := s.subscribed(g.Group, members), s.unstable(g.Group)
+	stored, removed := OffsetsStored{Group: g.Group}, OffsetsRemoved{Group: g.Group}
+	offered, written := map[position]bool{}, map[position]bool{}
+	for _, o := range g.Offsets {
+		at := position{o.Topic, o.Partition}
+		offered[at] = true
+		next := c.stamp(OffsetRecord{Topic: o.Topic, ID: o.TopicID, Partition: o.Partition, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata}, !c.cmd.Final)
+		old, exists := local.offsets[at]
+		growth := overhead + next.bytes()
+		if exists {
+			growth -= old.bytes()
+		}
+		rewinds := exists && sameTopic(old.ID, next.ID) && next.Offset < old.Offset
+		switch {
+		case o.Deferred, exists && fetched(old) == fetched(next) && (live || old.RetainMs == next.RetainMs):
+		// The final copy does move a live group forward: after a quick failback its members are often only sessions
+		// that have not timed out yet.
+		case live && (rewinds || subscribed(o.Topic) && !c.cmd.Final):
+			c.skipped[g.Group] = SkippedLiveMembers
+		case rewinds && !old.mirrored() && !o.Fresh:
+			c.skipped[g.Group] = SkippedLocalCommit
+		case growth > 0 && growth > c.room:
+			c.skipped[g.Group] = SkippedShardFull
+		default:
+			c.room, overhead, written[at] = c.room-growth, 0, true
+			stored.Offsets = append(stored.Offsets, next)
+		}
+	}
+	for _, old := range local.sorted() {
+		at := position{old.Topic, old.Partition}
+		switch {
+		case !old.mirrored() || !c.cmd.Topics[old.Topic] || written[at] || inTransaction(at):
+		case atSource && !offered[at] && !live:
+			removed.Positions = append(removed.Positions, PositionRecord{Topic: old.Topic, Partition: old.Partition})
+		case c.cmd.Final || !offered[at]:
+			stored.Offsets = append(stored.Offsets, c.stamp(old, false))
+		}
+	}
+	if len(stored.Offsets) > 0 {
+		c.events = append(c.events, stored)
+	}
+	if len(removed.Positions) > 0 {
+		c.events = append(c.events, removed)
+	}
+}
+
+// stamp restarts the retention of an offset.
+func (c *offsetCopy) stamp(o OffsetRecord, mirrored bool) OffsetRecord {
+	o.CommittedAt, o.Age, o.RetainMs = c.now.Wall, c.state.ageAt(c.now), -1
+	if mirrored {
+		o.RetainMs = retainWhileMirrored
+	}
+	return o
+}
+
+func (s *State) hasMembers(group string, l *live) bool {
+	return s.hasConsumers(group) || l.phase != Empty
+}
+
+func (s *State) truncateOffsets(c TruncateOffsets) (out outcome) {
+	for _, name := range slices.Sorted(maps.Keys(s.groups)) {
+		if o, exists := s.groups[name].offsets[position{c.Topic, c.Partition}]; exists && o.Offset > c.End && offsetsFollowTruncation {
+			o.Offset, o.LeaderEpoch = c.End, core.NoEpoch
+			out.Events = append(out.Events, OffsetsStored{Group: name, Offsets: []OffsetRecord{o}})
+		}
+	}
+	answer(&out, OffsetsMirrored{Ref: c.Ref})
+	return out
+}
+
+func (s *State) exportOffsets(c ExportOffsets, now core.Now) (out outcome) {
+	names := c.Groups
+	if names == nil {
+		names = slices.Sorted(maps.Keys(s.groups))
+	}
+	reply := OffsetsExported{Ref: c.Ref}
+	for _, name := range names {
+		g := ExportedGroup{Group: name, HasMembers: s.hasMembers(name, s.current(name, now.Mono))}
+		if local := s.groups[name]; local != nil {
+			for _, o := range local.sorted() {
+				g.Offsets = append(g.Offsets, fetched(o))
+			}
+		}
+		for _, pending := range s.pending[name].list() {
+			g.UnstableTopics = append(g.UnstableTopics, pending.Offset.Topic)
+		}
+		slices.Sort(g.UnstableTopics)
+		g.UnstableTopics = slices.Compact(g.UnstableTopics)
+		reply.Groups = append(reply.Groups, g)
+	}
+	answer(&out, reply)
+	return out
+}
