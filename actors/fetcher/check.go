@@ -40,6 +40,7 @@ type check struct {
 	source    core.Incarnation // of the source that counted the epoch; zero: it states none
 	differs   bool             // the source has another record where the common history ends
 	begins    core.Offset      // the source's epoch, of a source that states nothing; Unknown: not learned
+	noEpochs  bool             // the source has no epoch history for this log
 }
 
 // dueChecks moves every cursor that needs a check, and may have one now, to aligning.
@@ -111,6 +112,15 @@ func (l *line) check(ctx context.Context, m *mirrorRun, addr string, list []ques
 		err = askStarts(ctx, conn, m, list, results)
 	}
 	fetch := min(conn.newest(messages.KeyFetch), syncFetchVersion)
+	for _, q := range list {
+		fetch = min(fetch, conn.fetchVersion(q.id.Topic, q.topic))
+	}
+	if err == nil && fetch < syncFetchVersion {
+		err = askLogEnds(ctx, conn, list, results)
+	}
+	if err == nil && fetch < fetchByID {
+		err = confirmTopicIDs(ctx, conn, list, results)
+	}
 	if err == nil && fetch >= fetchByID {
 		err = askUnclean(ctx, conn, m, fetch, list, results)
 	}

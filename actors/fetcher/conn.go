@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/core"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/properties"
 	"lockstep/protocol/wire"
@@ -24,6 +25,8 @@ import (
 type conn struct {
 	addr     string
 	nc       net.Conn
+	reader   io.Reader      // nc, or a watchdog around it
+	cluster  core.ClusterID // the source that the mirror was created for
 	format   *kmsg.RequestFormatter
 	versions map[int16]int16 // newest version the broker speaks, by API key
 	limit    int32           // largest answer read; a lying length prefix allocates nothing
@@ -55,6 +58,7 @@ func dial(ctx context.Context, c Config, addr string) (*conn, error) {
 		return nil, err
 	}
 	cn := &conn{addr: addr, nc: secured, format: kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.ClientID)), limit: c.FetchMaxBytes + answerSlack, security: c.Security}
+	cn.reader, cn.cluster = secured, core.ClusterID(c.SourceCluster)
 	if cn.limit < 0 {
 		cn.limit = 1<<31 - 1
 	}
@@ -171,7 +175,7 @@ var errLength = errors.New("answer")
 // readFrame reads one answer. Its length is the peer's word: room is made as the bytes come.
 func (c *conn) readFrame() ([]byte, error) {
 	var head [4]byte
-	if _, err := io.ReadFull(c.nc, head[:]); err != nil {
+	if _, err := io.ReadFull(c.reader, head[:]); err != nil {
 		return nil, err
 	}
 	size := int32(binary.BigEndian.Uint32(head[:]))
@@ -183,7 +187,7 @@ func (c *conn) readFrame() ([]byte, error) {
 		if len(body) == cap(body) {
 			body = append(make([]byte, 0, min(int(size), 2*cap(body))), body...)
 		}
-		n, err := io.ReadFull(c.nc, body[len(body):cap(body)])
+		n, err := io.ReadFull(c.reader, body[len(body):cap(body)])
 		body = body[:len(body)+n]
 		if err != nil {
 			return nil, err

@@ -66,6 +66,10 @@ type cursor struct {
 	appendOf  asked     // the question whose answer is being appended
 	received  time.Time // when that answer came, if it had batches
 	cut       cut       // what the check that is out may cut
+
+	byName   bool        // the source is fetched by topic name, which a recreated topic shares
+	noEpochs bool        // the source's log is in a message format without leader epochs
+	gapEnd   core.Offset // see mirror.ReportProgress.GapEnd
 }
 
 // assignment is what the mirror's metadata says of one partition.
@@ -82,6 +86,7 @@ type assignment struct {
 	Accept        bool             // an operator took the source's history for this partition (R11)
 	SourceEpoch   core.LeaderEpoch // of the source's leader, which is this fetcher's broker
 	Since         time.Time        // when metadata began to state an epoch as low as that
+	WantsSync     bool
 }
 
 // asked identifies one question, so that a late answer can be told from a current one.
@@ -91,7 +96,8 @@ type asked struct {
 	attempt uint64
 	offset  core.Offset
 	sync    bool
-	sent    int64 // mono ns of the actors' clock; freshness counts from here (F19)
+	wait    time.Duration // the configured fetch wait
+	sent    int64         // mono ns of the actors' clock; freshness counts from here (F19)
 }
 
 func newCursor(a assignment) *cursor {

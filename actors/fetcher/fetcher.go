@@ -161,6 +161,7 @@ func (f *fetcher) assign(partitions map[core.PartitionID]assignment) {
 			f.cursors[id] = newCursor(a)
 			continue
 		}
+		kick = kick || a.WantsSync && !c.WantsSync // promotion needs a fresh response, however long the fetch wait is
 		// A consumer-style fetch parks at the source's HW; once the source gates, HW waits for our
 		// floors and floors for the records above HW. So the mode changes at once (model G7).
 		if c.reassign(a) && a.Sync && syncModeAtOnce {
@@ -286,8 +287,9 @@ func (f *fetcher) unreachable(now time.Time, err error) {
 // line is one connection to the fetcher's broker, dialled when it is needed. It is used by one request
 // at a time; close may come from the loop while none is running.
 type line struct {
-	mu   sync.Mutex
-	conn *conn
+	mu     sync.Mutex
+	conn   *conn
+	stalls int // consecutive fetches that the source left unanswered
 }
 
 func (l *line) open(ctx context.Context, m *mirrorRun, addr string) (*conn, error) {
@@ -296,6 +298,8 @@ func (l *line) open(ctx context.Context, m *mirrorRun, addr string) (*conn, erro
 	if l.conn != nil {
 		return l.conn, nil
 	}
+	ctx, cancel := context.WithTimeoutCause(ctx, m.config.DialTimeout, silenceError{m.config.DialTimeout})
+	defer cancel()
 	conn, err := m.dial(ctx, addr)
 	if err != nil {
 		return nil, err

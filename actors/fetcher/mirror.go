@@ -202,6 +202,7 @@ func (m *mirrorRun) readSource() {
 	m.all.health.readMetadata(m.name, now)
 	m.soonest = now.Add(refreshGap)
 	m.next = now.Add(m.config.MetadataRefresh)
+	m.retryLeaderless(now)
 	m.assign()
 }
 
@@ -270,7 +271,8 @@ func (m *mirrorRun) assign() {
 				per[l.broker] = map[core.PartitionID]assignment{}
 			}
 			per[l.broker][id] = assignment{ID: id, Topic: t.Name, Session: t.Session, Sync: t.Mode == mirror.FetchSync,
-				Epoch: t.Epoch, Incarnation: t.Incarnation, FollowUnclean: t.FollowUnclean, Accept: slices.Contains(t.Accept, i), SourceEpoch: l.epoch, Since: l.since}
+				Epoch: t.Epoch, Incarnation: t.Incarnation, FollowUnclean: t.FollowUnclean, Accept: slices.Contains(t.Accept, i), SourceEpoch: l.epoch, Since: l.since,
+				WantsSync: t.WantsSync}
 		}
 	}
 	for broker, f := range m.fetchers {

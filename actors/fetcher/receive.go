@@ -29,11 +29,15 @@ func (f *fetcher) receiveFetch(m fetched, now time.Time) {
 			if c, ok := f.cursors[id]; ok {
 				c.fail(now, perr.NetworkException, m.err.Error())
 				f.mirror.reports.failing(c, m.flight.sent)
+				if c.byName && c.phase == fetching {
+					c.restart() // the topic may be recreated before the source is reachable again
+				}
 			}
 		}
 		return
 	}
 	f.pause.reset()
+	defer f.obeyThrottle(m, now)
 	f.laggards = now.Add(laggardWait)
 	seen := map[core.PartitionID]bool{}
 	if code := perr.Code(m.resp.ErrorCode); code != 0 {
@@ -61,6 +65,7 @@ func (f *fetcher) receiveFetch(m fetched, now time.Time) {
 			default:
 				seen[id] = true
 				c.flying--
+				c.byName = m.resp.Version < idFetchVersion
 				f.mirror.count.answers.Add(1)
 				if m.resp.Version < syncFetchVersion && oldFetchIsAsync {
 					q.sync = false // what it said of our replicas was not sent, or skipped
@@ -99,7 +104,7 @@ func (f *fetcher) receivePartition(c *cursor, q asked, p *messages.FetchResponse
 		c.retryAlignment(now, epochPace)
 		return
 	}
-	list, err := Verify(p.Records, q.offset, c.last, q.epoch, p.Evidence == nil && f.mirror.home().Compacts(c.ID.Topic))
+	list, err := c.readBatches(q, p)
 	if err != nil {
 		f.corrupt(c, err, now)
 		return
@@ -117,6 +122,7 @@ func (f *fetcher) receivePartition(c *cursor, q asked, p *messages.FetchResponse
 		size += int64(len(list[i].Bytes))
 		c.records += int64(list[i].Records)
 	}
+	c.noteGaps(list)
 	c.bytes += size
 	f.charge(c, size, now)
 	c.rate.add(size, now)
@@ -230,6 +236,7 @@ func (f *fetcher) receiveCheck(m checked, now time.Time) {
 			continue
 		}
 		c.cut, c.begins, c.source = r.cut(), r.begins, r.source
+		c.noEpochs = r.noEpochs
 		f.ask(c, func(ref core.RequestID) partition.Command {
 			return partition.AdoptSource{Ref: ref, Session: c.Session, SourceEpoch: r.epoch, SourceIncarnation: r.source,
 				EndEpoch: r.endEpoch, EndOffset: r.endOffset, Differs: r.differs, OfLEO: r.next, OfEpoch: partition.NewestEpoch(r.epochs), KnowsLEO: true, SourceStart: r.start,

@@ -45,5 +45,5 @@ func TestARefusalAfterTheTopicBecameAsyncKeepsFetchesWaiting(t *testing.T) {
 	r.peer.awaitFetch(func(q peerFetch) bool { return q.Sync && q.Offset == 1 && q.MaxWait > time.Second })
 	r.mirror(1, mirror.FetchAsync)
 	r.peer.change(func() { r.peer.logs[0].refuse = perr.InvalidSyncRegistration })
-	r.peer.awaitFetch(func(q peerFetch) bool { return !q.Sync && q.Offset == 1 && q.MaxWait == asyncWait })
+	r.peer.awaitFetch(func(q peerFetch) bool { return !q.Sync && q.Offset == 1 && q.MaxWait >= asyncWait })
 }

@@ -111,7 +111,10 @@ func (r *reports) progress(c *cursor, q asked) {
 	cmd := &mirror.ReportProgress{ID: c.ID, Session: q.session, Asked: sent, Sync: q.sync, SourceEpoch: q.epoch, Adopted: c.adopted,
 		SourceHW: c.sourceHW, LEO: c.next, LagBytes: lag, Rate: c.rate.perSecond(),
 		Floor: floor, EpochStart: c.begins, Stated: c.stated, Unsynced: c.unsynced,
-		LocalEpoch: c.home, ISRSize: int32(len(local.ISR)), MinISR: local.MinISR}
+		LocalEpoch: c.home, ISRSize: int32(len(local.ISR)), MinISR: local.MinISR, FetchWait: q.wait, GapEnd: c.gapEnd}
+	if settings, ok := r.to.(TombstoneSettings); ok {
+		cmd.DeleteRetentionMs, cmd.Compacted = settings.DeleteRetention(c.ID.Topic)
+	}
 	r.note(c.ID, func(p *pendingReport) {
 		p.progress = cmd
 		if !c.refuse.active() {

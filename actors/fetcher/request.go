@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -19,8 +20,7 @@ const (
 	// asyncWait bounds how old an idle partition's newest answer gets: lag zero is measured against one
 	// younger than a second (C7).
 	asyncWait = 500 * time.Millisecond
-	// idFetchVersion is the first Fetch that names topics by id; older ones are not spoken: a name is only
-	// a label (F34).
+	// idFetchVersion is the first Fetch that names topics by id.
 	idFetchVersion = 13
 )
 
@@ -36,7 +36,7 @@ func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 	req.ReplicaId, req.IsolationLevel = -1, 0
 	req.MinBytes, req.MaxBytes = m.config.FetchMinBytes, m.config.FetchMaxBytes
 	wait := m.config.FetchWait
-	if slices.ContainsFunc(ready, func(c *cursor) bool { return !c.Sync }) {
+	if slices.ContainsFunc(ready, func(c *cursor) bool { return c.WantsSync && !c.Sync }) {
 		wait = min(wait, asyncWait)
 	}
 	if len(ready) < f.alive() {
@@ -65,7 +65,7 @@ func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 			}
 			wait = min(wait, closed, asyncWait)
 		}
-		q := asked{session: c.Session, epoch: c.adopted, attempt: c.attempt, offset: c.next, sync: sync, sent: fl.sent}
+		q := asked{session: c.Session, epoch: c.adopted, attempt: c.attempt, offset: c.next, sync: sync, sent: fl.sent, wait: m.config.FetchWait}
 		fl.asked[c.ID] = q
 		c.flying++
 		c.flight = fl
@@ -138,12 +138,15 @@ func (f *fetcher) tightest(list []*cursor, now time.Time) int64 {
 func addPartition(req *messages.FetchRequest, c *cursor, max int32, noRecords bool) {
 	n := len(req.Topics)
 	if n == 0 || req.Topics[n-1].TopicId != c.ID.Topic {
-		req.Topics = append(req.Topics, messages.FetchRequestTopic{TopicId: c.ID.Topic})
+		req.Topics = append(req.Topics, messages.FetchRequestTopic{Topic: c.Topic, TopicId: c.ID.Topic})
 		n++
 	}
 	p := messages.NewFetchRequestPartition()
 	p.Partition, p.CurrentLeaderEpoch = c.ID.Index, int32(c.adopted)
 	p.FetchOffset, p.LastFetchedEpoch, p.PartitionMaxBytes = int64(c.next), int32(c.last), max
+	if c.noEpochs {
+		p.LastFetchedEpoch = int32(core.NoEpoch) // Kafka answers OFFSET_OUT_OF_RANGE for an epoch that it cannot look up
+	}
 	p.NoRecords = noRecords
 	t := &req.Topics[n-1]
 	t.Partitions = append(t.Partitions, p)
@@ -222,8 +225,25 @@ func (l *line) fetch(ctx context.Context, m *mirrorRun, addr string, req *messag
 		return nil, err
 	}
 	req.SetVersion(min(syncFetchVersion, conn.newest(req.Key())))
-	if req.GetVersion() < idFetchVersion {
-		return nil, tooOld("Fetch", req.GetVersion(), idFetchVersion)
+	for _, t := range req.Topics {
+		req.Version = min(req.Version, conn.fetchVersion(t.TopicId, t.Topic))
 	}
-	return do[*messages.FetchResponse](ctx, conn, req)
+	if req.Version < oldestFetchVersion {
+		return nil, tooOld("Fetch", req.Version, oldestFetchVersion)
+	}
+	// Each consecutive stall allows more time, so that a source that is only slow is still read.
+	ctx, stop := conn.watchSilence(ctx, time.Duration(req.MaxWaitMs)*time.Millisecond+time.Duration(l.stalls+1)*silenceLimit)
+	defer stop()
+	resp, err := do[*messages.FetchResponse](ctx, conn, req)
+	if errors.As(err, new(silenceError)) {
+		l.stalls++
+	}
+	if err != nil {
+		return nil, err
+	}
+	l.stalls = 0
+	if req.Version < idFetchVersion {
+		resolveTopicIDs(req, resp)
+	}
+	return resp, nil
 }

@@ -95,6 +95,8 @@ func topicOf(ev Event) core.TopicID {
 		return ev.Topic
 	case TopicOrphaned:
 		return ev.Topic
+	case TombstonesChecked:
+		return ev.Topic
 	case SourceDurabilitySeen:
 		return ev.Topic
 	case TopicRecovered:
@@ -191,6 +193,9 @@ func (t *topic) apply(ev Event) {
 	case TopicFailed:
 		t.Gone = true
 		t.end(Failed, ev.Text)
+	case TombstonesChecked:
+		p := &t.Partitions[ev.Partition]
+		p.CaughtUpMs, p.TombstonesMissed = ev.CaughtUpMs, ev.Missed
 	case SourceDurabilitySeen:
 		t.SourceUnsynced = ev.Unsynced
 	case TopicOrphaned:

@@ -1,6 +1,8 @@
 package mirror
 
 import (
+	"time"
+
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/protocol/perr"
@@ -163,6 +165,12 @@ type ReportProgress struct {
 	Unsynced   bool // and it said that the source runs with durability=os
 	ISRSize    int32
 	MinISR     int32 // effective, of this cluster
+
+	FetchWait time.Duration // how long the source may hold an idle fetch
+	// GapEnd is the end of the last fetched batch from which the source had removed records; 0 if there was none.
+	GapEnd            core.Offset
+	Compacted         bool
+	DeleteRetentionMs int64
 }
 
 // ReportFailure says that a fetch of a partition failed. Code 952 and 953 are about the registration and do

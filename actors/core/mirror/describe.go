@@ -148,6 +148,8 @@ func (s *State) describePartition(t *topic, i int, now core.Now) PartitionDescri
 	case l.failedAt != 0:
 		d.Failing, d.FailingSinceWall = true, l.failedWall
 	}
+	t.describeStall(&d, now)
+	t.describeTombstones(&d)
 	if t.phase() == Sync && !s.gated(t, i, now) {
 		d.State = "NOT CONFIRMED"
 		if l.refusedAt != 0 {

@@ -19,6 +19,10 @@ func (w *turn) accept(fresh core.Incarnation) (warning string) {
 // R11 again.
 func (s *State) decideProgress(now core.Now, t *topic, c ReportProgress) outcome {
 	w := s.turn(now, t)
+	w.checkTombstones(c)
+	if t.phase() == Async && t.live[c.ID.Index].refusedAt != 0 {
+		w.happen(FailuresForgotten{Topic: t.Topic}) // no sync fetch will follow that could clear the refusal
+	}
 	w.happen(ProgressReported{Report: c, At: now.Mono, AtWall: now.Wall})
 	if c.Stated && c.Unsynced != t.SourceUnsynced {
 		w.happen(SourceDurabilitySeen{Topic: t.Topic, Unsynced: c.Unsynced})

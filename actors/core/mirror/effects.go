@@ -95,6 +95,8 @@ type FetchTopic struct {
 	FollowUnclean bool
 	// Accept lists partitions whose next alignment takes the source's history, whatever it cuts (R11).
 	Accept []int32
+	// WantsSync shortens the fetch wait of an asynchronous fetch, because promotion needs a fresh lag.
+	WantsSync bool
 }
 
 // SendRegister carries one Register to the source. It is repeated with the same content and rising Attempt

@@ -72,6 +72,10 @@ type PartitionRecord struct {
 	Accept bool
 	// Newest source epoch whose leader was seen to gate on us since the partition is armed; -1 before.
 	GatedIn core.LeaderEpoch
+	// See TombstonesChecked; 0 if not tracked.
+	CaughtUpMs int64
+	// Keys deleted at the source may remain in the copy.
+	TombstonesMissed bool
 }
 
 // Default sets every field to its default.
@@ -100,7 +104,26 @@ func (m *PartitionRecord) appendTo(b []byte, version int16, flexible bool) []byt
 		b = wire.AppendInt32(b, int32(m.GatedIn))
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.CaughtUpMs != 0 {
+			tags++
+		}
+		if m.TombstonesMissed {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.CaughtUpMs != 0 {
+			b = wire.AppendTag(b, 10400, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.CaughtUpMs)
+				return b
+			})
+		}
+		if m.TombstonesMissed {
+			b = wire.AppendTag(b, 10401, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.TombstonesMissed)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -126,7 +149,21 @@ func (m *PartitionRecord) readFrom(r *wire.Reader, version int16, flexible bool)
 		m.GatedIn = core.LeaderEpoch(r.Int32())
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 10400:
+				func(r *wire.Reader) {
+					m.CaughtUpMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10401:
+				func(r *wire.Reader) {
+					m.TombstonesMissed = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 
@@ -1123,6 +1160,46 @@ func (m *TopicOrphaned) readFrom(r *wire.Reader, version int16, flexible bool) {
 	}
 }
 
+// TombstonesChecked records how far behind a compacted partition is, and whether it may have missed
+// tombstones.
+type TombstonesChecked struct {
+	// The topic.
+	Topic core.TopicID
+	// The partition.
+	Partition int32
+	// Unix ms. Everything the source had committed by then has been fetched, or the copy started then.
+	CaughtUpMs int64
+	// Keys deleted at the source may remain in the copy.
+	Missed bool
+}
+
+// Default sets every field to its default.
+func (m *TombstonesChecked) Default() {
+	*m = TombstonesChecked{}
+}
+
+func (m *TombstonesChecked) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendUUID(b, [16]byte(m.Topic))
+	b = wire.AppendInt32(b, m.Partition)
+	b = wire.AppendInt64(b, m.CaughtUpMs)
+	b = wire.AppendBool(b, m.Missed)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *TombstonesChecked) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Topic = core.TopicID(r.UUID())
+	m.Partition = r.Int32()
+	m.CaughtUpMs = r.Int64()
+	m.Missed = r.Bool()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // SourceDurabilitySeen says whether the source has on disk what it calls durable (R14).
 type SourceDurabilitySeen struct {
 	// The topic.
@@ -2017,6 +2094,9 @@ func (TopicFailed) isDurable() {}
 func (TopicOrphaned) isEvent()   {}
 func (TopicOrphaned) isDurable() {}
 
+func (TombstonesChecked) isEvent()   {}
+func (TombstonesChecked) isDurable() {}
+
 func (SourceDurabilitySeen) isEvent()   {}
 func (SourceDurabilitySeen) isDurable() {}
 
@@ -2125,6 +2205,8 @@ func EncodeEvent(e DurableEvent) []byte {
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 248), 0), 0, true)
 	case TopicOrphaned:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 400), 0), 0, true)
+	case TombstonesChecked:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 429), 0), 0, true)
 	case SourceDurabilitySeen:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 401), 0), 0, true)
 	case TopicRecovered:
@@ -2261,6 +2343,10 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		out = e
 	case id == 400 && version >= 0 && version <= 0: // TopicOrphaned
 		var e TopicOrphaned
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 429 && version >= 0 && version <= 0: // TombstonesChecked
+		var e TombstonesChecked
 		e.readFrom(&r, version, true)
 		out = e
 	case id == 401 && version >= 0 && version <= 0: // SourceDurabilitySeen

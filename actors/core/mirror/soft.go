@@ -44,6 +44,9 @@ func (l *live) progressed(ev ProgressReported) {
 	r := ev.Report
 	l.at, l.atWall, l.progress = ev.At, ev.AtWall, r
 	l.contacted(r.Asked, ev.At)
+	if r.Compacted {
+		l.catchUp.advance(r, ev.AtWall)
+	}
 	l.failedAt = 0
 	if r.Sync || l.refusedAt == 0 { // async reads between refused sync fetches prove nothing of the registration
 		l.refusedAt, l.failures, l.code, l.text = 0, 0, perr.None, ""

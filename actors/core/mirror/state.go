@@ -50,6 +50,7 @@ type live struct {
 	at          int64 // mono ns of the newest answered fetch; 0: none yet
 	atWall      int64
 	progress    ReportProgress
+	catchUp     catchUp
 	zeroAt      int64 // when lag zero was last seen in zeroEpoch; 0: not
 	zeroEpoch   core.LeaderEpoch
 	highest     core.LeaderEpoch // of all epochs seen

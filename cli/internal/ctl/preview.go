@@ -88,6 +88,9 @@ func (c *mirrorsCommand) objection(t messages.DescribeClusterMirrorsResponseTopi
 func previewOne(mirror string, t messages.DescribeClusterMirrorsResponseTopic, p messages.DescribeClusterMirrorsResponsePartition) previewRow {
 	row := previewRow{Mirror: mirror, Topic: t.TopicName, Partition: p.PartitionIndex, Class: "UNARMED", SourceEpoch: p.SourceEpoch, Floor: p.Floor,
 		LogEnd: p.DestinationOffset, SourceOffset: p.SourceOffset, ZeroRPOFrom: p.ZeroRpoFrom, ClaimTime: instant(t.ClaimTimeMs), State: t.State, Era: t.Era}
+	if p.Lag < 0 && p.SourceOffset >= 0 {
+		p.Lag = max(0, p.SourceOffset-p.DestinationOffset) // the source is unreachable, so use its last response
+	}
 	switch {
 	case t.ZeroRpo && p.Armed:
 		row.Class = "ARMED"

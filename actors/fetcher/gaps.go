@@ -1,0 +1,24 @@
+package fetcher
+
+import (
+	"lockstep/actors/core"
+	"lockstep/protocol/batch"
+)
+
+// TombstoneSettings is an optional interface of a Destination. It lets a mirror report that it may have missed tombstones.
+type TombstoneSettings interface {
+	// DeleteRetention returns the topic's effective delete.retention.ms and whether the topic is compacted.
+	DeleteRetention(id core.TopicID) (ms int64, compacted bool)
+}
+
+// noteGaps records the end of the last fetched batch from which the source had removed records.
+func (c *cursor) noteGaps(batches []batch.Batch) {
+	if c.last == core.NoEpoch {
+		return // an empty copy holds no key that a missed tombstone could have deleted
+	}
+	for _, b := range batches {
+		if b.Records <= b.LastOffsetDelta {
+			c.gapEnd = core.Offset(b.LastOffset()) + 1
+		}
+	}
+}
