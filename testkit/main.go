@@ -13,6 +13,7 @@ import (
 	"lockstep/testkit/frameworks"
 	"lockstep/testkit/fuzz"
 	"lockstep/testkit/internal/compat"
+	"lockstep/testkit/internal/migration"
 	"lockstep/testkit/model"
 	"lockstep/testkit/mutants"
 	"lockstep/testkit/rules"
@@ -24,23 +25,25 @@ import (
 )
 
 type program struct {
-	Authorizer  authorizer.Command   `cmd:"" help:"Compare decisions on random ACLs with Kafka's StandardAuthorizer."`
-	Checker     checker.Command      `cmd:"" help:"Record client histories under kill -9 and broker stops, and check them against Kafka's guarantees."`
-	Clients     clients.Command      `cmd:"" help:"Stock clients in several languages write and read the same topic; digests must agree."`
-	Compat      compat.Command       `cmd:"" help:"Check stored data, mirroring, flags and the Go API against a release built from git history."`
-	Connections connections.Command  `cmd:"" help:"Measure the latency and memory cost of thousands of idle connections."`
-	Crash       crash.Command        `cmd:"" help:"Repeatedly kill -9 a clusterd under load and check that no acknowledged record is lost."`
-	Faults      faults.Command       `cmd:"" help:"Run two or three clusters under random faults and check for lost records and incorrect errors."`
-	Frames      frameworks.Command   `cmd:"" name:"frameworks" help:"Run Kafka Streams and Kafka Connect under kill -9 and broker stops, and check their output."`
-	Fuzz        fuzz.Command         `cmd:"" help:"Run every fuzz target, checking decoders for panics and excessive allocation."`
-	Model       model.Command        `cmd:"" help:"Model-check a small mirrored partition and its registration, using the production state machines."`
-	Mutants     mutants.Command      `cmd:"" help:"For each known protocol flaw, disable the rule that prevents it and show which test fails."`
-	Rules       rules.Command        `cmd:"" help:"Disable each protocol rule in turn and check that a test fails."`
-	Sim         sim.Command          `cmd:"" help:"Simulate whole clusters deterministically with disk, network, clock and operator faults."`
-	Storm       storm.Command        `cmd:"" help:"Randomly kill, pause and partition both sides of a mirror, then fail over and check for lost or duplicate records."`
-	Suites      suites.Command       `cmd:"" help:"Public test suites of clients, unchanged, against clusterd or Apache Kafka."`
-	Txn         transactions.Command `cmd:"" name:"transactions" help:"Check transaction atomicity and exactly-once delivery under kill -9 and broker stops."`
-	System      system.Command       `cmd:"" help:"Run the system tests from the draft KIP's test plan."`
+	Authorizer  authorizer.Command     `cmd:"" help:"Compare decisions on random ACLs with Kafka's StandardAuthorizer."`
+	Checker     checker.Command        `cmd:"" help:"Record client histories under kill -9 and broker stops, and check them against Kafka's guarantees."`
+	Clients     clients.Command        `cmd:"" help:"Stock clients in several languages write and read the same topic; digests must agree."`
+	Compat      compat.Command         `cmd:"" help:"Check stored data, mirroring, flags and the Go API against a release built from git history."`
+	Connections connections.Command    `cmd:"" help:"Measure the latency and memory cost of thousands of idle connections."`
+	Crash       crash.Command          `cmd:"" help:"Repeatedly kill -9 a clusterd under load and check that no acknowledged record is lost."`
+	Faults      faults.Command         `cmd:"" help:"Run two or three clusters under random faults and check for lost records and incorrect errors."`
+	Frames      frameworks.Command     `cmd:"" name:"frameworks" help:"Run Kafka Streams and Kafka Connect under kill -9 and broker stops, and check their output."`
+	Fuzz        fuzz.Command           `cmd:"" help:"Run every fuzz target, checking decoders for panics and excessive allocation."`
+	Migration   migration.Command      `cmd:"" help:"Migrate a live application from real Apache Kafka; consumers must continue at exactly their offsets."`
+	Move        frameworks.MoveCommand `cmd:"" help:"Move Kafka Streams and Kafka Connect to another site by switchover and by failover, and count the reprocessing."`
+	Model       model.Command          `cmd:"" help:"Model-check a small mirrored partition and its registration, using the production state machines."`
+	Mutants     mutants.Command        `cmd:"" help:"For each known protocol flaw, disable the rule that prevents it and show which test fails."`
+	Rules       rules.Command          `cmd:"" help:"Disable each protocol rule in turn and check that a test fails."`
+	Sim         sim.Command            `cmd:"" help:"Simulate whole clusters deterministically with disk, network, clock and operator faults."`
+	Storm       storm.Command          `cmd:"" help:"Randomly kill, pause and partition both sides of a mirror, then fail over and check for lost or duplicate records."`
+	Suites      suites.Command         `cmd:"" help:"Public test suites of clients, unchanged, against clusterd or Apache Kafka."`
+	Txn         transactions.Command   `cmd:"" name:"transactions" help:"Check transaction atomicity and exactly-once delivery under kill -9 and broker stops."`
+	System      system.Command         `cmd:"" help:"Run the system tests from the draft KIP's test plan."`
 }
 
 func main() {

@@ -54,6 +54,7 @@ func (f *reader) toTheEnd(r *run) {
 		defer cancel()
 		all, err := f.admin.ListEndOffsets(ctx, f.topic)
 		stable, err2 := f.admin.ListCommittedOffsets(ctx, f.topic)
+		starts, _ := f.admin.ListStartOffsets(ctx, f.topic) // a purged partition has nothing to read; on an error, 0 is safe
 		if err != nil || err2 != nil || all.Error() != nil || stable.Error() != nil {
 			return fmt.Sprint(err, err2, all.Error(), stable.Error()), false
 		}
@@ -63,7 +64,7 @@ func (f *reader) toTheEnd(r *run) {
 		all.Each(func(o kadm.ListedOffset) {
 			s, _ := stable.Lookup(o.Topic, o.Partition)
 			seen += fmt.Sprintf("; %d is stable up to %d of %d", o.Partition, s.Offset, o.Offset)
-			ok = ok && s.Offset == o.Offset && f.next[o.Partition] >= o.Offset
+			ok = ok && s.Offset == o.Offset && max(f.next[o.Partition], starts[o.Topic][o.Partition].Offset) >= o.Offset
 		})
 		return seen, ok
 	})

@@ -32,7 +32,9 @@ type wordCount struct {
 	program  *jvm.Program
 	state    string
 	log      string
-	tally    tally
+	tally    *tally
+	// numberLines starts each line with a unique word, so that reprocessed lines cannot make up for a missing one.
+	numberLines bool
 }
 
 func (w *wordCount) start(r *run) {
@@ -41,6 +43,13 @@ func (w *wordCount) start(r *run) {
 	w.rng, w.sent, w.failures = rand.New(rand.NewPCG(r.Seed, 2)), map[string]int{}, make(chan error, 1)
 	dir := r.job.TempDir()
 	w.state, w.log = filepath.Join(dir, "state"), filepath.Join(dir, "streams.log")
+	w.connect(r)
+	w.launch(r)
+	r.job.Cleanup(func() { w.program.Kill() })
+}
+
+// connect points the input producer and the output reader at r.cluster.
+func (w *wordCount) connect(r *run) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(r.cluster.Bootstrap()...), kgo.DefaultProduceTopic(linesIn), kgo.ProducerLinger(5*time.Millisecond),
 		kgo.MetadataMinAge(50*time.Millisecond))
 	if err != nil {
@@ -48,9 +57,8 @@ func (w *wordCount) start(r *run) {
 	}
 	w.producer = cl
 	r.job.Cleanup(cl.Close)
+	w.tally = &tally{}
 	w.tally.follow(r)
-	w.launch(r)
-	r.job.Cleanup(func() { w.program.Kill() })
 }
 
 func (w *wordCount) launch(r *run) {
@@ -61,10 +69,13 @@ func (w *wordCount) launch(r *run) {
 	w.program = p
 }
 
-func (w *wordCount) feed(ctx context.Context, _ int) error {
+func (w *wordCount) feed(ctx context.Context, n int) error {
 	words := make([]string, wordsPerLine)
 	for i := range words {
 		words[i] = fmt.Sprintf("word-%03d", w.rng.IntN(1+w.rng.IntN(vocabulary))) // some far more often than others
+		if i == 0 && w.numberLines {
+			words[i] = fmt.Sprint("line-", n)
+		}
 		w.sent[words[i]]++
 	}
 	// The record is in whatever becomes of the feeding: a client that gives up one would make the sum unknown.

@@ -30,7 +30,7 @@ public class WordCount {
         StreamsBuilder b = new StreamsBuilder();
         b.stream(args[1], Consumed.with(Serdes.String(), Serdes.String()))
             .flatMapValues(line -> Arrays.asList(line.split(" ")))
-            .groupBy((key, word) -> word, Grouped.with(Serdes.String(), Serdes.String()))
+            .groupBy((key, word) -> word, Grouped.with("words", Serdes.String(), Serdes.String()))
             .count(Materialized.with(Serdes.String(), Serdes.Long()))
             .toStream()
             .mapValues(String::valueOf)
