@@ -20,3 +20,7 @@ func (d *decision) settleAdditions() {
 		}
 	}
 }
+
+// awaitsMirror reports whether this is a new topic that a mirror's SYNC pattern covers and the mirror has not registered.
+// It takes no writes, and a batch that was appended before the leader knew of it is not committed (C11).
+func (s *State) awaitsMirror() bool { return len(s.image.Awaited) > 0 && gateNewTopicsByPattern }

@@ -2,6 +2,7 @@ package highwater
 
 import (
 	"testing"
+	"time"
 
 	"lockstep/actors/core"
 	"lockstep/protocol/perr"
@@ -37,5 +38,21 @@ func TestAnAddedPartitionIsClosedUntilTheMirrorHasIt(t *testing.T) {
 	b.image(func(img *AppliedImage) { img.Gates = []Gate{added} })
 	if a, _ := newest[ChangeAdmission](b); a.Closed || a.Code != 0 {
 		t.Fatalf("the ledger knows that the mirror has it: %+v", a)
+	}
+}
+
+func TestAwaitedTopicAcknowledgesNothing(t *testing.T) {
+	b := source(t, 0).image(func(img *AppliedImage) { img.Awaited = []core.MirrorKey{mirrorA} })
+	if a, _ := newest[ChangeAdmission](b); !a.Closed || a.Code != perr.LeaderNotAvailable {
+		t.Fatalf("admission %+v", a)
+	}
+	// A batch can reach the log before the partition learns that it is closed.
+	b.await(1, 5).report(1, 5).report(2, 5).report(3, 5).wantHW(0)
+	if r := refusal(b.after(time.Minute)); len(r.Refs) != 1 || !r.Code.Retriable() {
+		t.Fatalf("the waiting produce got %+v", r)
+	}
+	b.image(func(img *AppliedImage) { img.Awaited, img.Gates = nil, []Gate{gateOf(mirrorA)} }).wantHW(0)
+	if a, _ := newest[ChangeAdmission](b.floor(mirrorA, 5).wantHW(5)); a.Closed {
+		t.Fatalf("after the registration: %+v", a)
 	}
 }

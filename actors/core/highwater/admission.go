@@ -23,6 +23,11 @@ func (d *decision) settleAdmission() {
 			next.Closed, next.Code = true, perr.LeaderNotAvailable
 			next.Text = fmt.Sprintf("the partition was added to a topic that mirror %s of cluster %s protects, and takes writes once it is there", g.Key.Mirror, g.Key.Cluster)
 		}
+		if s.awaitsMirror() {
+			key := s.image.Awaited[0]
+			next.Closed, next.Code = true, perr.LeaderNotAvailable
+			next.Text = fmt.Sprintf("the topic matches a SYNC pattern of mirror %s and accepts writes once cluster %s has registered it; if that cluster is down, run --release-sync --mirror %[1]s on this cluster", key.Mirror, key.Cluster)
+		}
 	default:
 		next.R, next.H = s.r, s.h
 	}

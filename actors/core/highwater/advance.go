@@ -149,6 +149,9 @@ func (s *State) candidate(now int64) core.Offset {
 			p.floors = append(p.floors, g.Floor)
 			p.underMin = p.underMin || g.UnderSince != 0
 		}
+		if s.awaitsMirror() {
+			p.floors = append(p.floors, core.Unknown)
+		}
 		return committed(s.hw, p)
 	}
 }

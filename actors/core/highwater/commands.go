@@ -38,6 +38,8 @@ type AppliedImage struct {
 	MinISR         int32            // effective: min(config, RF)
 	Mode           Mode
 	Gates          []Gate
+	// Awaited lists mirrors whose SYNC pattern matches this new topic and that have not registered it yet.
+	Awaited []core.MirrorKey
 	// Released lists mirrors whose registration the operator released and which have not returned:
 	// acks are stamped RELEASED while it is not empty and Gates is.
 	Released []core.MirrorKey

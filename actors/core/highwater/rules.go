@@ -46,4 +46,5 @@ const (
 	plainPeersByListAlone      = true // R14: floors are ours: a plain registration never gets one
 	ledgerNamesUnsynced        = true // R14: an ack that rests on a page cache says so
 	ledgerNamesClass           = true // R14: an ack that rests on a list says so
+	gateNewTopicsByPattern     = true // C11: a topic that matches a SYNC pattern is gated from its first record
 )

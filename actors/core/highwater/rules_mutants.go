@@ -47,4 +47,5 @@ var (
 	plainPeersByListAlone      = rules.Kept("R14 plainPeersByListAlone")
 	ledgerNamesUnsynced        = rules.Kept("R14 ledgerNamesUnsynced")
 	ledgerNamesClass           = rules.Kept("R14 ledgerNamesClass")
+	gateNewTopicsByPattern     = rules.Kept("C11 gateNewTopicsByPattern")
 )

@@ -96,6 +96,8 @@ func (w *writer) apply(f Fact) {
 		} else {
 			w.img.Credentials[f.Of] = f.Credential
 		}
+	case PatternsChanged:
+		w.img.Patterns = f.Mirrors
 	case RegistrationsChanged:
 		own(&w.img.Sync, &w.syn)
 		if f.Registrations.empty() {

@@ -17,7 +17,7 @@ func (i *Image) Equal(o *Image) bool {
 		maps.EqualFunc(i.Topics, o.Topics, func(a, b *Topic) bool { return a.Equal(b) }) &&
 		maps.EqualFunc(i.Quotas, o.Quotas, maps.Equal[map[string]float64, map[string]float64]) &&
 		maps.EqualFunc(i.Settings, o.Settings, maps.Equal[map[string]string, map[string]string]) &&
-		i.ACLs.Equal(o.ACLs) &&
+		i.ACLs.Equal(o.ACLs) && slices.EqualFunc(i.Patterns, o.Patterns, MirrorPatterns.equal) &&
 		maps.EqualFunc(i.Credentials, o.Credentials, access.Credential.Equal) &&
 		maps.EqualFunc(i.Sync, o.Sync, Registrations.Equal)
 }
@@ -38,5 +38,5 @@ func (p Partition) Equal(o Partition) bool {
 
 // Equal reports whether the same mirrors are registered and released, under the same fence and era.
 func (r Registrations) Equal(o Registrations) bool {
-	return r.Fence == o.Fence && r.Era == o.Era && slices.Equal(r.Gates, o.Gates) && slices.Equal(r.Released, o.Released)
+	return r.Fence == o.Fence && r.Era == o.Era && slices.Equal(r.Gates, o.Gates) && slices.Equal(r.Released, o.Released) && slices.Equal(r.Settled, o.Settled)
 }

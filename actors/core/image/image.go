@@ -26,6 +26,8 @@ type Image struct {
 	Mirrors map[core.TopicID]MirrorTopic
 	// Sync lists, per topic, the mirrors of other clusters registered for synchronous mirroring here.
 	Sync map[core.TopicID]Registrations
+	// Patterns are the topic patterns that mirrors of other clusters have registered here, sorted by mirror.
+	Patterns []MirrorPatterns
 	// Features are levels that an operator finalized; a feature that is not among them is at its highest.
 	Features map[string]int16
 	// Quotas are what clients may take, by entity and by Kafka's name of the limit.
@@ -124,13 +126,14 @@ type MirrorTopic struct {
 type Registrations struct {
 	Gates    []Gate
 	Released []core.MirrorKey
+	Settled  []core.MirrorKey // mirrors with patterns that have registered this topic before, or were released from it
 	Fence    Fence
 	Era      core.Era // under which this cluster takes, or took, the topic's writes
 }
 
 // empty reports whether there is nothing to know.
 func (r Registrations) empty() bool {
-	return len(r.Gates) == 0 && len(r.Released) == 0 && r.Fence == Fence{} && r.Era == 0
+	return len(r.Gates) == 0 && len(r.Released) == 0 && len(r.Settled) == 0 && r.Fence == Fence{} && r.Era == 0
 }
 
 // Fence says that the topic takes no produce here: a mirror is taking over or has taken over (C8).

@@ -40,7 +40,7 @@ func Applied(img *image.Image, id core.PartitionID, p image.Partition) highwater
 	a := highwater.AppliedImage{
 		Epoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, ISR: p.ISR, MinISR: p.MinISR,
 		Version: img.Version, LastUnclean: p.LastUnclean, Released: img.Sync[id.Topic].Released,
-		Incarnation: img.Incarnation,
+		Incarnation: img.Incarnation, Awaited: img.Awaited(id.Topic),
 	}
 	for _, replica := range p.Replicas {
 		if !img.Brokers[replica].Live {
@@ -89,7 +89,16 @@ func Touched(facts []image.Fact, before, now *image.Image) []core.PartitionID {
 	}
 	for _, fact := range facts {
 		switch f := fact.(type) {
-		case image.ClusterNamed, image.FeaturesChanged, image.QuotaChanged, image.SettingsChanged, image.ACLsChanged, image.CredentialChanged:
+		case image.ClusterNamed, image.FeaturesChanged, image.QuotaChanged, image.SettingsChanged, image.CredentialChanged:
+		case image.PatternsChanged, image.ACLsChanged:
+			if len(now.Patterns) == 0 {
+				continue
+			}
+			for _, id := range sorted(now) {
+				if !slices.Equal(before.Awaited(id), now.Awaited(id)) {
+					whole(id)
+				}
+			}
 		case image.BrokerChanged: // leaders learn whom the controller would refuse in an ISR
 			for _, id := range sorted(now) {
 				for i, p := range now.Topics[id].Partitions {

@@ -34,7 +34,11 @@ func (d *decision) appendClient(c AppendBatch) {
 		refuse(perr.InvalidRequiredAcks, fmt.Sprintf("acks=%d is not protected by the topic's synchronous mirrors: produce with acks=all, or set lockstep.weak.acks=allow", c.Acks))
 		return
 	case (c.Acks == -1 || s.admission.closed) && s.admission.code != 0 && obeyAdmission:
+		d.noteRefused(c.Batch)
 		refuse(s.admission.code, s.admission.text)
+		return
+	case d.overtakesRefused(c.Batch):
+		refuse(perr.OutOfOrderSequenceNumber, "")
 		return
 	}
 	original, duplicate, code := d.was.checkSequence(c.Batch)

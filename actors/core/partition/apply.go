@@ -74,6 +74,10 @@ func Apply(s *State, ev Event) {
 		for _, ref := range e.Refs {
 			delete(s.waits, ref)
 		}
+	case FirstBatchRefused:
+		s.rememberRefused(e)
+	case FirstBatchAdmitted:
+		s.forgetRefused(e.Producer)
 	case AdmissionLearned:
 		a := e.Admission
 		s.admission = admission{known: true, code: a.Code, text: a.Text, gated: a.Gated, closed: a.Closed, r: a.R, h: a.H}

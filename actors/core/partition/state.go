@@ -110,6 +110,7 @@ type soft struct {
 	followers []follower
 	waits     map[core.RequestID]Wait
 	admission admission
+	refused   []FirstBatchRefused
 
 	// As follower.
 	joined     bool

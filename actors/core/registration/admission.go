@@ -102,13 +102,21 @@ func (e entry) sameKind(c RegisterTopic) bool {
 // plain: a peer that speaks only the KIP numbers nothing.
 func (c RegisterTopic) plain() bool { return c.Generation == 0 }
 
+// refuseMirror says why a mirror may not gate any topic here.
+func (s *State) refuseMirror(key core.MirrorKey, canGate bool) (perr.Code, string) {
+	if !canGate {
+		return perr.MirrorSyncVersionMismatch, fmt.Sprintf("synchronous mirroring is disabled on cluster %s: start it with mirror.version=1 and mirror.sync.version=1", s.cluster)
+	}
+	if owner, held := s.owner(key.Mirror); refuseSecondCluster && held && owner != key {
+		return perr.MirrorNameInUse, fmt.Sprintf("mirror name %q belongs to cluster %s: choose another name, or release the old mirror with --forget on cluster %s", key.Mirror, owner.Cluster, s.cluster)
+	}
+	return perr.None, ""
+}
+
 // refuse says why a Register that stands is not admitted.
 func (s *State) refuse(k LedgerKey, c RegisterTopic) (code perr.Code, text string, number core.ReleaseNumber) {
-	if !c.CanGate {
-		return perr.MirrorSyncVersionMismatch, fmt.Sprintf("synchronous mirroring is disabled on cluster %s: start it with mirror.version=1 and mirror.sync.version=1", s.cluster), 0
-	}
-	if owner, held := s.owner(c.Key.Mirror); refuseSecondCluster && held && owner != c.Key {
-		return perr.MirrorNameInUse, fmt.Sprintf("mirror name %q belongs to cluster %s: choose another name, or release the old mirror with --forget on cluster %s", c.Key.Mirror, owner.Cluster, s.cluster), 0
+	if code, text := s.refuseMirror(c.Key, c.CanGate); code != perr.None {
+		return code, text, 0
 	}
 	if c.Source.ProvenOnly && c.plain() && refuseBelowMinClass {
 		return perr.MirrorSyncVersionMismatch, fmt.Sprintf("topic %q has lockstep.sync.min.class=proven, but mirror %q supports only the "+

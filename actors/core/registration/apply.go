@@ -27,6 +27,13 @@ func apply(s *State, ev Event) {
 		e.number(ev.Generation, ev.Content)
 		s.entries[k] = s.markersAfter(k, e, ev.Content)
 		s.endFence(ev.Topic, k.Mirror, "the mirror unregistered during the switchover")
+	case PatternsRegistered:
+		s.applyPatterns(ev.Patterns)
+	case TopicAwaited:
+		k := key(ev.Cluster, ev.Mirror, ev.Topic)
+		e := s.entries[k]
+		e.name = ev.Name
+		s.entries[k] = e
 	case MirrorReleased:
 		s.release(ev)
 	case ReleaseEnded:
@@ -132,6 +139,7 @@ func (s *State) release(ev MirrorReleased) {
 	m.number = max(m.number, ev.Number)
 	if ev.Whole {
 		m.marker = ev.Number
+		s.releasePatterns(at)
 		if ev.Hold {
 			m.hold = ev.Number
 		}

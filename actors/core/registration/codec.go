@@ -8,7 +8,7 @@ import (
 )
 
 func (s *State) snapshot() []byte {
-	out := Snapshot{LastEpoch: s.lastEpoch}
+	out := Snapshot{LastEpoch: s.lastEpoch, Patterns: s.patternRecords()}
 	for _, k := range slices.SortedFunc(maps.Keys(s.mirrors), compareMirrors) {
 		m := s.mirrors[k]
 		out.Mirrors = append(out.Mirrors, MirrorRecord{Cluster: k.Cluster, Mirror: k.Mirror, Number: m.number, Marker: m.marker, Owner: m.owner, Hold: m.hold, Lifted: m.lifted})
@@ -51,6 +51,9 @@ func restore(cluster string, b []byte) (*State, error) {
 	s.fences, s.promised = in.Fences, in.Promised
 	for _, r := range in.Successions {
 		s.successions[r.Topic] = r
+	}
+	for _, r := range in.Patterns {
+		s.patterns[r.key()] = r
 	}
 	for _, t := range in.Dropped {
 		s.dropped[t] = true

@@ -105,6 +105,8 @@ type ReleaseMirror struct {
 	Hold   bool           // refuse recoveries until LiftHold (C4)
 	DryRun bool
 	Force  bool // also topics that the mirror has taken over: this cluster takes their writes again; and no promise is kept
+	// Awaited are the new topics that are closed until the mirror registers them.
+	Awaited []NamedTopic
 	// AfterLease withholds acks until the destination has said that it claims nothing any more, or Lease is over. A
 	// promise given in evidence asks for it, whether the operator does or not.
 	AfterLease bool

@@ -20,7 +20,9 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 	case ReportFenced:
 		return s.decideFenced(c)
 	case ReleaseMirror:
-		return s.decideRelease(now, c)
+		return s.decideReleaseAwaited(now, c)
+	case RegisterPatterns:
+		return s.decidePatterns(c)
 	case ReleasePublished:
 		return s.decidePublished(now, c)
 	case LiftHold:
@@ -88,6 +90,9 @@ func (s *State) registrations() map[core.TopicID]image.Registrations {
 		} else if s.released(k) != 0 {
 			r.Released = append(r.Released, k.Mirror)
 		}
+		if s.settled(k) {
+			r.Settled = append(r.Settled, k.Mirror)
+		}
 		all[k.Topic] = r
 	}
 	for id, moving := range s.successions {
@@ -126,6 +131,9 @@ func (s *State) decideResume(now core.Now, c Resume) (out outcome) {
 	out.Events = append(out.Events, s.promise(now, c)...)
 	next := s.after(out.Events)
 	out = s.publish(out, topics...)
+	if patternsSurviveRestart {
+		out = s.publishPatterns(out)
+	}
 	out = next.noteLeaving(out)
 	if next.lowerAt != 0 {
 		out.Early = append(out.Early, ArmTimer{At: next.lowerAt})

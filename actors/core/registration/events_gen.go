@@ -1113,6 +1113,199 @@ func (*MirrorRecord) least(version int16, flexible bool) int {
 	return max(n, 1)
 }
 
+// RuleRecord is one topic pattern.
+type RuleRecord struct {
+	// A name or regular expression.
+	Pattern string
+	// 0 ASYNC, 1 SYNC, 2 skip.
+	Action int8
+}
+
+// Default sets every field to its default.
+func (m *RuleRecord) Default() {
+	*m = RuleRecord{}
+}
+
+func (m *RuleRecord) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.Pattern, flexible)
+	b = wire.AppendInt8(b, m.Action)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *RuleRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Pattern = r.String(flexible)
+	m.Action = r.Int8()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// PatternsRecord is the topic patterns of one mirror.
+type PatternsRecord struct {
+	// The destination cluster.
+	Cluster core.ClusterID
+	// Its mirror.
+	Mirror core.MirrorName
+	// Rises with every change and release.
+	Revision int64
+	// Identifies the connection that registered them.
+	Session int64
+	// Oldest first.
+	Rules []RuleRecord
+	// Patterns that override Rules.
+	Exclude []string
+	// Matching topics that do not wait for the mirror, sorted.
+	Exempt []core.TopicID
+	// New topics do not wait for the mirror.
+	Released bool
+	// The mirror's user.
+	Principal string
+	// The address that it connects from.
+	Host string
+	// ACLs apply to the user.
+	Restricted bool
+	// allow.everyone.if.no.acl.found.
+	OpenUnlessNamed bool
+}
+
+// Default sets every field to its default.
+func (m *PatternsRecord) Default() {
+	*m = PatternsRecord{}
+}
+
+func (m *PatternsRecord) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, string(m.Cluster), flexible)
+	b = wire.AppendString(b, string(m.Mirror), flexible)
+	b = wire.AppendInt64(b, m.Revision)
+	b = wire.AppendInt64(b, m.Session)
+	b = wire.AppendArrayLen(b, len(m.Rules), flexible)
+	for i := range m.Rules {
+		b = m.Rules[i].appendTo(b, version, flexible)
+	}
+	b = wire.AppendArrayLen(b, len(m.Exclude), flexible)
+	for i := range m.Exclude {
+		b = wire.AppendString(b, m.Exclude[i], flexible)
+	}
+	b = wire.AppendArrayLen(b, len(m.Exempt), flexible)
+	for i := range m.Exempt {
+		b = wire.AppendUUID(b, [16]byte(m.Exempt[i]))
+	}
+	b = wire.AppendBool(b, m.Released)
+	b = wire.AppendString(b, m.Principal, flexible)
+	b = wire.AppendString(b, m.Host, flexible)
+	b = wire.AppendBool(b, m.Restricted)
+	b = wire.AppendBool(b, m.OpenUnlessNamed)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *PatternsRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Cluster = core.ClusterID(r.String(flexible))
+	m.Mirror = core.MirrorName(r.String(flexible))
+	m.Revision = r.Int64()
+	m.Session = r.Int64()
+	if n := r.ArrayLen(flexible, 3); n > 0 {
+		m.Rules = make([]RuleRecord, n)
+		for i := range m.Rules {
+			m.Rules[i].readFrom(r, version, flexible)
+		}
+	}
+	if n := r.ArrayLen(flexible, 1); n > 0 {
+		m.Exclude = make([]string, n)
+		for i := range m.Exclude {
+			m.Exclude[i] = r.String(flexible)
+		}
+	}
+	if n := r.ArrayLen(flexible, 16); n > 0 {
+		m.Exempt = make([]core.TopicID, n)
+		for i := range m.Exempt {
+			m.Exempt[i] = core.TopicID(r.UUID())
+		}
+	}
+	m.Released = r.Bool()
+	m.Principal = r.String(flexible)
+	m.Host = r.String(flexible)
+	m.Restricted = r.Bool()
+	m.OpenUnlessNamed = r.Bool()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// PatternsRegistered replaces the topic patterns of a mirror.
+type PatternsRegistered struct {
+	// The new patterns.
+	Patterns PatternsRecord
+}
+
+// Default sets every field to its default.
+func (m *PatternsRegistered) Default() {
+	*m = PatternsRegistered{}
+	m.Patterns.Default()
+}
+
+func (m *PatternsRegistered) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = m.Patterns.appendTo(b, version, flexible)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *PatternsRegistered) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Patterns.readFrom(r, version, flexible)
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// TopicAwaited names a topic that is released before its first registration.
+type TopicAwaited struct {
+	// The destination cluster.
+	Cluster core.ClusterID
+	// Its mirror.
+	Mirror core.MirrorName
+	// The topic.
+	Topic core.TopicID
+	// Its name.
+	Name string
+}
+
+// Default sets every field to its default.
+func (m *TopicAwaited) Default() {
+	*m = TopicAwaited{}
+}
+
+func (m *TopicAwaited) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, string(m.Cluster), flexible)
+	b = wire.AppendString(b, string(m.Mirror), flexible)
+	b = wire.AppendUUID(b, [16]byte(m.Topic))
+	b = wire.AppendString(b, m.Name, flexible)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *TopicAwaited) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Cluster = core.ClusterID(r.String(flexible))
+	m.Mirror = core.MirrorName(r.String(flexible))
+	m.Topic = core.TopicID(r.UUID())
+	m.Name = r.String(flexible)
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // Snapshot is the ledger.
 type Snapshot struct {
 	// Newest registration epoch given out.
@@ -1129,6 +1322,8 @@ type Snapshot struct {
 	Successions []SuccessionRecord
 	// Milliseconds that evidence may have promised.
 	Promised int64
+	// Sorted by mirror.
+	Patterns []PatternsRecord
 }
 
 // Default sets every field to its default.
@@ -1161,6 +1356,12 @@ func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
 	}
 	if version >= 3 {
 		b = wire.AppendInt64(b, m.Promised)
+	}
+	if version >= 4 {
+		b = wire.AppendArrayLen(b, len(m.Patterns), flexible)
+		for i := range m.Patterns {
+			b = m.Patterns[i].appendTo(b, version, flexible)
+		}
 	}
 	if flexible {
 		b = append(b, 0)
@@ -1202,6 +1403,14 @@ func (m *Snapshot) readFrom(r *wire.Reader, version int16, flexible bool) {
 	}
 	if version >= 3 {
 		m.Promised = r.Int64()
+	}
+	if version >= 4 {
+		if n := r.ArrayLen(flexible, 27); n > 0 {
+			m.Patterns = make([]PatternsRecord, n)
+			for i := range m.Patterns {
+				m.Patterns[i].readFrom(r, version, flexible)
+			}
+		}
 	}
 	if flexible {
 		r.SkipTags()
@@ -1253,6 +1462,12 @@ func (SuccessionEnded) isDurable() {}
 func (TopicReturned) isEvent()   {}
 func (TopicReturned) isDurable() {}
 
+func (PatternsRegistered) isEvent()   {}
+func (PatternsRegistered) isDurable() {}
+
+func (TopicAwaited) isEvent()   {}
+func (TopicAwaited) isDurable() {}
+
 // EncodeEvent renders a durable event: int16 message id, int16 version, flexible body.
 func EncodeEvent(e DurableEvent) []byte {
 	switch e := e.(type) {
@@ -1286,6 +1501,10 @@ func EncodeEvent(e DurableEvent) []byte {
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 218), 0), 0, true)
 	case TopicReturned:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 219), 0), 0, true)
+	case PatternsRegistered:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 228), 0), 0, true)
+	case TopicAwaited:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 229), 0), 0, true)
 	default:
 		panic(fmt.Sprintf("registration: %T is not a durable event of this machine", e))
 	}
@@ -1358,6 +1577,14 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		var e TopicReturned
 		e.readFrom(&r, version, true)
 		out = e
+	case id == 228 && version >= 0 && version <= 0: // PatternsRegistered
+		var e PatternsRegistered
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 229 && version >= 0 && version <= 0: // TopicAwaited
+		var e TopicAwaited
+		e.readFrom(&r, version, true)
+		out = e
 	default:
 		return nil, fmt.Errorf("registration: event id %d version %d is unknown: it was %w", id, version, wire.ErrNewerFormat)
 	}
@@ -1369,14 +1596,14 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 
 // AppendTo appends the version and the fields of the snapshot.
 func (m *Snapshot) AppendTo(b []byte) []byte {
-	return m.appendTo(wire.AppendInt16(b, 3), 3, true)
+	return m.appendTo(wire.AppendInt16(b, 4), 4, true)
 }
 
 // ReadFrom reads what AppendTo wrote, all of b. An unknown version is an error.
 func (m *Snapshot) ReadFrom(b []byte) error {
 	r := wire.NewReader(b)
 	version := r.Int16()
-	if r.Err() == nil && (version < 0 || version > 3) {
+	if r.Err() == nil && (version < 0 || version > 4) {
 		return fmt.Errorf("registration: snapshot version %d is unknown: it was %w", version, wire.ErrNewerFormat)
 	}
 	m.readFrom(&r, version, true)

@@ -139,7 +139,7 @@ func (s *State) decideRelease(now core.Now, c ReleaseMirror) (out outcome) {
 		}
 	}
 	out.Events = append(out.Events, s.takenBack(at, released)...)
-	out = s.answerAsking(s.publish(out, released...), released...)
+	out = s.answerAsking(s.publishPatterns(s.publish(out, released...)), released...)
 	notice := NotifyReleased{Key: at, Number: number}
 	if !whole {
 		notice.Topics = released

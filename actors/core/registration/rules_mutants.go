@@ -48,4 +48,7 @@ var (
 	ungateAfterLease        = rules.Kept("C4 ungateAfterLease")
 	leaseFromPublished      = rules.Kept("C4 leaseFromPublished")
 	promiseOutlivesSetting  = rules.Kept("C4 promiseOutlivesSetting")
+	fenceStalePatterns      = rules.Kept("C11 fenceStalePatterns")
+	closedTopicsStayClosed  = rules.Kept("C11 closedTopicsStayClosed")
+	patternsSurviveRestart  = rules.Kept("C11 patternsSurviveRestart")
 )

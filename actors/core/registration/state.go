@@ -15,6 +15,7 @@ type State struct {
 	lastEpoch core.RegistrationEpoch // newest given out, over all keys: never used twice
 	mirrors   map[core.MirrorKey]mirror
 	entries   map[LedgerKey]entry
+	patterns  map[core.MirrorKey]PatternsRecord
 	dropped   map[core.TopicID]bool // deleted topics that had entries
 	fences    int64                 // newest fence number given out: never used twice
 	// successions are values, like entries. Topics that no mirror ever took over or tried to are not in it.
@@ -69,12 +70,13 @@ type entry struct {
 
 func newState(cluster string) *State {
 	return &State{
-		cluster: core.ClusterID(cluster),
-		mirrors: map[core.MirrorKey]mirror{},
-		entries: map[LedgerKey]entry{},
-		dropped: map[core.TopicID]bool{},
-		told:    map[LedgerKey]core.ReleaseNumber{},
-		leaveBy: map[LedgerKey]int64{},
+		cluster:  core.ClusterID(cluster),
+		mirrors:  map[core.MirrorKey]mirror{},
+		entries:  map[LedgerKey]entry{},
+		patterns: map[core.MirrorKey]PatternsRecord{},
+		dropped:  map[core.TopicID]bool{},
+		told:     map[LedgerKey]core.ReleaseNumber{},
+		leaveBy:  map[LedgerKey]int64{},
 
 		successions: map[core.TopicID]SuccessionRecord{}, draining: map[core.TopicID]draining{}, ignored: map[core.TopicID]int64{},
 	}
@@ -112,7 +114,7 @@ func (s *State) after(events []Event) *State {
 		told: maps.Clone(s.told), waiting: slices.Clone(s.waiting), additions: maps.Clone(s.additions),
 		promised: s.promised, lease: s.lease, promises: s.promises, lowerAt: s.lowerAt, leaveBy: maps.Clone(s.leaveBy),
 		fences: s.fences, successions: maps.Clone(s.successions), draining: maps.Clone(s.draining),
-		asking: slices.Clone(s.asking), ignored: maps.Clone(s.ignored),
+		asking: slices.Clone(s.asking), ignored: maps.Clone(s.ignored), patterns: maps.Clone(s.patterns),
 	}
 	for _, ev := range events {
 		apply(next, ev)

@@ -1,0 +1,196 @@
+package registration
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/access"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/pattern"
+	"lockstep/protocol/perr"
+)
+
+// NamedTopic identifies a topic of this cluster.
+type NamedTopic struct {
+	ID   core.TopicID
+	Name string
+}
+
+// RegisterPatterns replaces the topic patterns of a mirror. A topic that is created later and matches a SYNC pattern
+// accepts no writes until the mirror has registered it. Answered with PatternsAnswered.
+type RegisterPatterns struct {
+	Ref core.RequestID
+	Key core.MirrorKey
+	// Revision is the one that the sender saw last. A request that was delayed past a release or past a newer
+	// request carries an older one and changes nothing.
+	Revision int64
+	// Session differs per connection, so that a reconnect takes a new revision and fences the old connection.
+	Session   int64
+	Selection pattern.Selection
+	Reader    image.Reader
+	Declined  []core.TopicID // matching topics that the mirror will not register
+	Topics    []NamedTopic   // all topics of this cluster
+	CanGate   bool
+}
+
+// PatternsAnswered answers RegisterPatterns. With FencedStateEpoch the sender retries under Revision.
+type PatternsAnswered struct {
+	Ref      core.RequestID
+	Code     perr.Code
+	Text     string
+	Revision int64
+}
+
+func (RegisterPatterns) isCommand() {}
+func (PatternsAnswered) isEffect()  {}
+
+// ReplyTo implements core.Reply.
+func (e PatternsAnswered) ReplyTo() core.RequestID { return e.Ref }
+
+func (s *State) decidePatterns(c RegisterPatterns) (out outcome) {
+	old := s.patterns[c.Key]
+	answer := PatternsAnswered{Ref: c.Ref, Revision: old.Revision}
+	if c.Revision != old.Revision && fenceStalePatterns {
+		answer.Code = perr.FencedStateEpoch
+		return reply(out, answer)
+	}
+	if len(c.Selection.Patterns(pattern.Sync)) > 0 {
+		answer.Code, answer.Text = s.refusePatterns(c)
+	}
+	next := PatternsRecord{
+		Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Revision: old.Revision, Session: c.Session,
+		Exclude: c.Selection.Exclude, Exempt: old.Exempt, Released: answer.Code != perr.None,
+		Principal: string(c.Reader.Principal), Host: c.Reader.Host, Restricted: c.Reader.Restricted, OpenUnlessNamed: c.Reader.OpenUnlessNamed,
+	}
+	for _, r := range c.Selection.Rules {
+		next.Rules = append(next.Rules, RuleRecord{Pattern: r.Pattern, Action: int8(r.Action)})
+	}
+	if len(c.Declined) > 0 || !reflect.DeepEqual(next, old) {
+		next.Exempt = s.exempt(old, c)
+	}
+	if reflect.DeepEqual(next, old) {
+		return reply(out, answer)
+	}
+	next.Revision++
+	answer.Revision = next.Revision
+	out.Events = []Event{PatternsRegistered{Patterns: next}}
+	return reply(s.publishPatterns(out), answer)
+}
+
+func (s *State) refusePatterns(c RegisterPatterns) (perr.Code, string) {
+	if code, text := s.refuseMirror(c.Key, c.CanGate); code != perr.None {
+		return code, text
+	}
+	if m := s.mirrors[c.Key]; m.hold > m.lifted {
+		return perr.MirrorSyncReleasedRequiresFreshPromotion,
+			fmt.Sprintf("the mirror is released and on hold: run --release-sync --unhold --mirror %s on cluster %s", c.Key.Mirror, s.cluster)
+	}
+	return perr.None, ""
+}
+
+// exempt lists the matching topics that stay open. An existing topic may hold a backlog, and closing it would block
+// its producers for the whole catch-up. A topic that the previous patterns closed stays closed.
+func (s *State) exempt(old PatternsRecord, c RegisterPatterns) (list []core.TopicID) {
+	before, selector, declined := old.compile(), c.Selection.Compile(), setOf(c.Declined)
+	for _, t := range c.Topics {
+		if selector.Select(t.Name) != pattern.Sync {
+			continue
+		}
+		closed := !before.Released && !before.Exempt[t.ID] && before.Selector.Select(t.Name) == pattern.Sync
+		if !closed || declined[t.ID] || !closedTopicsStayClosed {
+			list = append(list, t.ID)
+		}
+	}
+	slices.SortFunc(list, func(a, b core.TopicID) int { return slices.Compare(a[:], b[:]) })
+	return list
+}
+
+func (s *State) applyPatterns(r PatternsRecord) {
+	key := r.key()
+	s.patterns[key] = r
+	// Holding the name lets an operator release a mirror that has registered no topic yet.
+	if !r.Released && len(r.selection().Patterns(pattern.Sync)) > 0 {
+		m := s.mirrors[key]
+		m.owner = true
+		s.mirrors[key] = m
+	}
+}
+
+// releasePatterns suspends a mirror's patterns as part of a release of the whole mirror.
+func (s *State) releasePatterns(key core.MirrorKey) {
+	if r, registered := s.patterns[key]; registered {
+		r.Released = true
+		r.Revision++
+		s.patterns[key] = r
+	}
+}
+
+// decideReleaseAwaited is a release that also covers the topics that wait for the mirror's first registration. They
+// get a ledger entry first, so that markers and holds apply to them as to any other topic.
+func (s *State) decideReleaseAwaited(now core.Now, c ReleaseMirror) outcome {
+	var entries []Event
+	if key, known := s.owner(c.Mirror); known {
+		for _, t := range c.Awaited {
+			if len(c.Topics) == 0 || slices.Contains(c.Topics, t.ID) {
+				entries = append(entries, TopicAwaited{Cluster: key.Cluster, Mirror: key.Mirror, Topic: t.ID, Name: t.Name})
+			}
+		}
+	}
+	out := s.after(entries).decideRelease(now, c)
+	if len(out.Events) > 0 {
+		out.Events = append(entries, out.Events...)
+	}
+	return out
+}
+
+// publishPatterns tells the brokers the patterns as they are once the outcome's events are durable.
+func (s *State) publishPatterns(out outcome) outcome {
+	var fact image.PatternsChanged
+	for _, r := range s.after(out.Events).patternRecords() {
+		fact.Mirrors = append(fact.Mirrors, r.compile())
+	}
+	if len(fact.Mirrors) > 0 {
+		out.Late = append(out.Late, Publish{Facts: []image.Fact{fact}})
+	}
+	return out
+}
+
+// settled reports whether a topic's own registration or release has taken over from the mirror's patterns.
+func (s *State) settled(k LedgerKey) bool {
+	_, hasPatterns := s.patterns[k.Mirror]
+	return hasPatterns && (s.entries[k].epoch != 0 || s.entries[k].marker != 0)
+}
+
+func (s *State) patternRecords() []PatternsRecord {
+	return slices.SortedFunc(maps.Values(s.patterns), func(a, b PatternsRecord) int { return compareMirrors(a.key(), b.key()) })
+}
+
+func (r PatternsRecord) key() core.MirrorKey {
+	return core.MirrorKey{Cluster: r.Cluster, Mirror: r.Mirror}
+}
+
+func (r PatternsRecord) selection() pattern.Selection {
+	selection := pattern.Selection{Exclude: r.Exclude}
+	for _, rule := range r.Rules {
+		selection.Rules = append(selection.Rules, pattern.Rule{Pattern: rule.Pattern, Action: pattern.Action(rule.Action)})
+	}
+	return selection
+}
+
+func (r PatternsRecord) compile() image.MirrorPatterns {
+	return image.MirrorPatterns{
+		Key: r.key(), Selector: r.selection().Compile(), Released: r.Released, Exempt: setOf(r.Exempt),
+		Reader: image.Reader{Principal: access.Principal(r.Principal), Host: r.Host, Restricted: r.Restricted, OpenUnlessNamed: r.OpenUnlessNamed},
+	}
+}
+
+func setOf(ids []core.TopicID) map[core.TopicID]bool {
+	set := make(map[core.TopicID]bool, len(ids))
+	for _, id := range ids {
+		set[id] = true
+	}
+	return set
+}
