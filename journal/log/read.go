@@ -24,7 +24,7 @@ func (l *Log) Read(pos Position) (Record, error) {
 	}
 	defer s.readers.Done()
 	if pos.Length > frameMax || pos.Length < frameHeader+frameCRC {
-		return Record{}, fmt.Errorf("invalid frame position %+v", pos)
+		return Record{}, fmt.Errorf("invalid frame position: segment %d, offset %d, length %d", pos.Segment, pos.Offset, pos.Length)
 	}
 	b := make([]byte, pos.Length)
 	if _, err := s.file.ReadAt(b, pos.Offset); err != nil {

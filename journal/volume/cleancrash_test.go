@@ -248,7 +248,7 @@ func TestAProcessKilledWhileCleaningLosesNothing(t *testing.T) {
 				t.Fatalf("seed %d round %d: %v", seed, round, err)
 			}
 			for i, v := range vs {
-				if r := v.Report(); r.Lossy != "" || strings.Contains(r.Rebuilt, "referred to") {
+				if r := v.Report(); r.Lossy != "" || strings.Contains(r.Rebuilt, "point") {
 					t.Fatalf("seed %d round %d volume %d: LOSSY %q, rebuilt %q", seed, round, i+1, r.Lossy, r.Rebuilt)
 				}
 				m := all[i]

@@ -245,7 +245,7 @@ func (v *Volume) markIndex(word string) error {
 	return os.Rename(draft, path)
 }
 
-const whyWrong = "the index referred to an entry that is not in the log"
+const whyWrong = "the index pointed to an entry that is not in the log"
 
 // distrusted says why the index on disk may not be believed, empty if it may.
 func distrusted(dir, boot string) string {

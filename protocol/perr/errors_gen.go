@@ -5,7 +5,7 @@ package perr
 //go:generate go run lockstep/protocol/gen errors
 
 const (
-	// UnknownServerError (final): the server met an error it did not expect.
+	// UnknownServerError (final): unexpected server error.
 	UnknownServerError Code = -1
 	// None (final): no error.
 	None Code = 0
@@ -15,14 +15,14 @@ const (
 	CorruptMessage Code = 2
 	// UnknownTopicOrPartition (retriable): this broker does not know the topic or partition.
 	UnknownTopicOrPartition Code = 3
-	// InvalidFetchSize (final): the fetch size is not legal.
+	// InvalidFetchSize (final): invalid fetch size.
 	InvalidFetchSize Code = 4
 	// LeaderNotAvailable (retriable): the partition has no leader now.
 	LeaderNotAvailable Code = 5
 	// NotLeaderOrFollower (retriable): this broker is not the leader, or holds no replica, of the
 	// partition.
 	NotLeaderOrFollower Code = 6
-	// RequestTimedOut (retriable): the request was not finished in its time.
+	// RequestTimedOut (retriable): the request timed out.
 	RequestTimedOut Code = 7
 	// BrokerNotAvailable (final): the broker is not available.
 	BrokerNotAvailable Code = 8
@@ -34,7 +34,7 @@ const (
 	StaleControllerEpoch Code = 11
 	// OffsetMetadataTooLarge (final): the metadata of the offset commit is too long.
 	OffsetMetadataTooLarge Code = 12
-	// NetworkException (retriable): the connection ended before an answer.
+	// NetworkException (retriable): the connection closed before a response was received.
 	NetworkException Code = 13
 	// CoordinatorLoadInProgress (retriable): the coordinator is still loading.
 	CoordinatorLoadInProgress Code = 14
@@ -42,7 +42,8 @@ const (
 	CoordinatorNotAvailable Code = 15
 	// NotCoordinator (retriable): this broker is not the coordinator.
 	NotCoordinator Code = 16
-	// InvalidTopicException (final): the topic name is not legal, or the topic may not be used so.
+	// InvalidTopicException (final): invalid topic name, or the operation is not allowed on this
+	// topic.
 	InvalidTopicException Code = 17
 	// RecordListTooLarge (final): the record batch is larger than a segment.
 	RecordListTooLarge Code = 18
@@ -53,11 +54,11 @@ const (
 	NotEnoughReplicasAfterAppend Code = 20
 	// InvalidRequiredAcks (final): acks must be -1, 0 or 1.
 	InvalidRequiredAcks Code = 21
-	// IllegalGeneration (final): the generation is not the group's.
+	// IllegalGeneration (final): the generation id does not match the group's generation.
 	IllegalGeneration Code = 22
-	// InconsistentGroupProtocol (final): the member's protocols do not fit those of the group.
+	// InconsistentGroupProtocol (final): the member's protocols are incompatible with the group's.
 	InconsistentGroupProtocol Code = 23
-	// InvalidGroupId (final): the group id is not legal.
+	// InvalidGroupId (final): invalid group id.
 	InvalidGroupId Code = 24
 	// UnknownMemberId (final): the coordinator does not know this member.
 	UnknownMemberId Code = 25
@@ -67,34 +68,34 @@ const (
 	RebalanceInProgress Code = 27
 	// InvalidCommitOffsetSize (final): the committed offset is too large.
 	InvalidCommitOffsetSize Code = 28
-	// TopicAuthorizationFailed (final): the topic is not open to this principal.
+	// TopicAuthorizationFailed (final): not authorized to access the topic.
 	TopicAuthorizationFailed Code = 29
-	// GroupAuthorizationFailed (final): the group is not open to this principal.
+	// GroupAuthorizationFailed (final): not authorized to access the group.
 	GroupAuthorizationFailed Code = 30
-	// ClusterAuthorizationFailed (final): the cluster operation is not open to this principal.
+	// ClusterAuthorizationFailed (final): not authorized to perform the cluster operation.
 	ClusterAuthorizationFailed Code = 31
 	// InvalidTimestamp (final): the timestamp of a record is outside the allowed range.
 	InvalidTimestamp Code = 32
 	// UnsupportedSaslMechanism (final): the broker does not offer this SASL mechanism.
 	UnsupportedSaslMechanism Code = 33
-	// IllegalSaslState (final): the request is not legal at this point of authentication.
+	// IllegalSaslState (final): the request is invalid in the current SASL state.
 	IllegalSaslState Code = 34
 	// UnsupportedVersion (final): the version of the API, or the feature, is not supported.
 	UnsupportedVersion Code = 35
-	// TopicAlreadyExists (final): a topic of this name exists.
+	// TopicAlreadyExists (final): the topic already exists.
 	TopicAlreadyExists Code = 36
-	// InvalidPartitions (final): the number of partitions is not legal.
+	// InvalidPartitions (final): invalid number of partitions.
 	InvalidPartitions Code = 37
 	// InvalidReplicationFactor (final): the replication factor is below 1 or above the number of
 	// available brokers.
 	InvalidReplicationFactor Code = 38
-	// InvalidReplicaAssignment (final): the replica assignment is not legal.
+	// InvalidReplicaAssignment (final): invalid replica assignment.
 	InvalidReplicaAssignment Code = 39
 	// InvalidConfig (final): a setting has an unknown name or an illegal value.
 	InvalidConfig Code = 40
 	// NotController (retriable): this broker is not the controller.
 	NotController Code = 41
-	// InvalidRequest (final): the request contradicts itself or the protocol.
+	// InvalidRequest (final): the request is malformed or inconsistent.
 	InvalidRequest Code = 42
 	// UnsupportedForMessageFormat (final): the record format does not support the request.
 	UnsupportedForMessageFormat Code = 43
@@ -107,7 +108,7 @@ const (
 	DuplicateSequenceNumber Code = 46
 	// InvalidProducerEpoch (final): the producer's epoch is older than the newest known.
 	InvalidProducerEpoch Code = 47
-	// InvalidTxnState (final): the transaction is not in a state for this request.
+	// InvalidTxnState (final): the request is invalid in the current transaction state.
 	InvalidTxnState Code = 48
 	// InvalidProducerIdMapping (final): the producer id does not belong to the transactional id.
 	InvalidProducerIdMapping Code = 49
@@ -117,12 +118,11 @@ const (
 	ConcurrentTransactions Code = 51
 	// TransactionCoordinatorFenced (final): the sender is no longer the coordinator of this producer.
 	TransactionCoordinatorFenced Code = 52
-	// TransactionalIdAuthorizationFailed (final): the transactional id is not open to this principal.
+	// TransactionalIdAuthorizationFailed (final): not authorized to use the transactional id.
 	TransactionalIdAuthorizationFailed Code = 53
 	// SecurityDisabled (final): no authorizer is configured.
 	SecurityDisabled Code = 54
-	// OperationNotAttempted (final): an earlier failure in the same request kept this from being
-	// tried.
+	// OperationNotAttempted (final): not attempted because of an earlier failure in the same request.
 	OperationNotAttempted Code = 55
 	// KafkaStorageError (retriable): the volume failed.
 	KafkaStorageError Code = 56
@@ -130,7 +130,7 @@ const (
 	LogDirNotFound Code = 57
 	// SaslAuthenticationFailed (final): authentication failed.
 	SaslAuthenticationFailed Code = 58
-	// UnknownProducerId (final): the broker knows nothing of this producer id.
+	// UnknownProducerId (final): the broker has no state for this producer id.
 	UnknownProducerId Code = 59
 	// ReassignmentInProgress (final): the partition is being reassigned.
 	ReassignmentInProgress Code = 60
@@ -140,10 +140,10 @@ const (
 	DelegationTokenNotFound Code = 62
 	// DelegationTokenOwnerMismatch (final): the principal is neither owner nor renewer of the token.
 	DelegationTokenOwnerMismatch Code = 63
-	// DelegationTokenRequestNotAllowed (final): delegation tokens may not be asked for on this
+	// DelegationTokenRequestNotAllowed (final): delegation token requests are not allowed on this
 	// connection.
 	DelegationTokenRequestNotAllowed Code = 64
-	// DelegationTokenAuthorizationFailed (final): the delegation token is not open to this principal.
+	// DelegationTokenAuthorizationFailed (final): not authorized to access the delegation token.
 	DelegationTokenAuthorizationFailed Code = 65
 	// DelegationTokenExpired (final): the delegation token has expired.
 	DelegationTokenExpired Code = 66
@@ -157,7 +157,7 @@ const (
 	FetchSessionIdNotFound Code = 70
 	// InvalidFetchSessionEpoch (retriable): the epoch of the fetch session is not the expected one.
 	InvalidFetchSessionEpoch Code = 71
-	// ListenerNotFound (retriable): the leader has no listener of the kind that was asked on.
+	// ListenerNotFound (retriable): the leader has no listener matching the one used for the request.
 	ListenerNotFound Code = 72
 	// TopicDeletionDisabled (final): topics may not be deleted.
 	TopicDeletionDisabled Code = 73
@@ -165,14 +165,13 @@ const (
 	FencedLeaderEpoch Code = 74
 	// UnknownLeaderEpoch (retriable): the leader epoch of the request is newer than the broker's.
 	UnknownLeaderEpoch Code = 75
-	// UnsupportedCompressionType (final): the version of the request does not know the compression of
-	// the records.
+	// UnsupportedCompressionType (final): the request version does not support the compression type.
 	UnsupportedCompressionType Code = 76
-	// StaleBrokerEpoch (final): the broker has registered again since.
+	// StaleBrokerEpoch (final): the broker epoch is stale.
 	StaleBrokerEpoch Code = 77
 	// OffsetNotAvailable (retriable): the new leader has not confirmed its high watermark yet.
 	OffsetNotAvailable Code = 78
-	// MemberIdRequired (final): join again with the member id of this answer.
+	// MemberIdRequired (final): rejoin with the member id in this response.
 	MemberIdRequired Code = 79
 	// PreferredLeaderNotAvailable (retriable): the preferred leader is not available.
 	PreferredLeaderNotAvailable Code = 80
@@ -180,7 +179,7 @@ const (
 	GroupMaxSizeReached Code = 81
 	// FencedInstanceId (final): another member has taken this group instance id.
 	FencedInstanceId Code = 82
-	// EligibleLeadersNotAvailable (retriable): no replica may become the leader.
+	// EligibleLeadersNotAvailable (retriable): no eligible leader is available.
 	EligibleLeadersNotAvailable Code = 83
 	// ElectionNotNeeded (retriable): the partition needs no election.
 	ElectionNotNeeded Code = 84
@@ -204,7 +203,7 @@ const (
 	UnacceptableCredential Code = 93
 	// InconsistentVoterSet (final): the sender or the receiver is not a voter.
 	InconsistentVoterSet Code = 94
-	// InvalidUpdateVersion (final): the feature level is not legal.
+	// InvalidUpdateVersion (final): invalid feature level.
 	InvalidUpdateVersion Code = 95
 	// FeatureUpdateFailed (final): the feature could not be changed.
 	FeatureUpdateFailed Code = 96
@@ -220,9 +219,9 @@ const (
 	DuplicateBrokerRegistration Code = 101
 	// BrokerIdNotRegistered (final): the broker id is not registered.
 	BrokerIdNotRegistered Code = 102
-	// InconsistentTopicId (retriable): the topic id is not the one this name has here.
+	// InconsistentTopicId (retriable): the topic id does not match the broker's id for this topic.
 	InconsistentTopicId Code = 103
-	// InconsistentClusterId (final): the cluster id is not ours.
+	// InconsistentClusterId (final): the cluster id does not match this cluster.
 	InconsistentClusterId Code = 104
 	// TransactionalIdNotFound (final): the transactional id does not exist.
 	TransactionalIdNotFound Code = 105
@@ -240,9 +239,9 @@ const (
 	UnreleasedInstanceId Code = 111
 	// UnsupportedAssignor (final): the group does not support the assignor.
 	UnsupportedAssignor Code = 112
-	// StaleMemberEpoch (final): the member epoch is old.
+	// StaleMemberEpoch (final): the member epoch is stale.
 	StaleMemberEpoch Code = 113
-	// MismatchedEndpointType (final): the request belongs on another kind of endpoint.
+	// MismatchedEndpointType (final): the request was sent to the wrong endpoint type.
 	MismatchedEndpointType Code = 114
 	// UnsupportedEndpointType (final): the kind of endpoint is not supported.
 	UnsupportedEndpointType Code = 115
@@ -252,7 +251,7 @@ const (
 	UnknownSubscriptionId Code = 117
 	// TelemetryTooLarge (final): the telemetry is too large.
 	TelemetryTooLarge Code = 118
-	// InvalidRegistration (final): the registration of the broker is not legal.
+	// InvalidRegistration (final): invalid broker registration.
 	InvalidRegistration Code = 119
 	// TransactionAbortable (final): the transaction failed and can be aborted.
 	TransactionAbortable Code = 120
@@ -270,15 +269,15 @@ const (
 	DuplicateVoter Code = 126
 	// VoterNotFound (final): the voter is not in the set.
 	VoterNotFound Code = 127
-	// InvalidRegularExpression (final): the regular expression is not legal.
+	// InvalidRegularExpression (final): invalid regular expression.
 	InvalidRegularExpression Code = 128
-	// RebootstrapRequired (final): go back to the bootstrap servers, this is not the cluster you mean.
+	// RebootstrapRequired (final): the client's metadata is stale; reconnect to the bootstrap servers.
 	RebootstrapRequired Code = 129
-	// StreamsInvalidTopology (final): the topology is not legal.
+	// StreamsInvalidTopology (final): invalid topology.
 	StreamsInvalidTopology Code = 130
-	// StreamsInvalidTopologyEpoch (final): the topology epoch is not legal.
+	// StreamsInvalidTopologyEpoch (final): invalid topology epoch.
 	StreamsInvalidTopologyEpoch Code = 131
-	// StreamsTopologyFenced (final): the topology epoch is old.
+	// StreamsTopologyFenced (final): the topology epoch is stale.
 	StreamsTopologyFenced Code = 132
 	// ShareSessionLimitReached (retriable): there are too many share sessions.
 	ShareSessionLimitReached Code = 133
@@ -306,16 +305,16 @@ const (
 	MirrorTopicBeingStopped Code = 942
 	// ClusterMirrorNotEmpty (final): the mirror has topics that are not stopped.
 	ClusterMirrorNotEmpty Code = 943
-	// ClusterMirrorAuthorizationFailed (final): the mirror is not open to this principal.
+	// ClusterMirrorAuthorizationFailed (final): not authorized to access the mirror.
 	ClusterMirrorAuthorizationFailed Code = 944
-	// InvalidClusterMirrorState (final): the mirror or topic is not in a state for this request.
+	// InvalidClusterMirrorState (final): the request is invalid in the current mirror or topic state.
 	InvalidClusterMirrorState Code = 945
 	// MirrorTopicNotStopped (final): mirroring of the topic is not stopped.
 	MirrorTopicNotStopped Code = 946
-	// MirrorSyncReplicationTimeout (retriable): the records are written here, but a synchronous mirror
-	// did not have them in time.
+	// MirrorSyncReplicationTimeout (retriable): the records were appended, but replication to a
+	// synchronous mirror timed out.
 	MirrorSyncReplicationTimeout Code = 950
-	// NotEnoughRemoteReplicasAfterAppend (retriable): the records are written here, but a synchronous
+	// NotEnoughRemoteReplicasAfterAppend (retriable): the records were appended, but a synchronous
 	// mirror has fewer in-sync replicas than it requires.
 	NotEnoughRemoteReplicasAfterAppend Code = 951
 	// InvalidSyncRegistration (final): this cluster holds no synchronous registration of that mirror
@@ -327,7 +326,7 @@ const (
 	// MirrorSyncReleasedRequiresFreshPromotion (final): the source released this mirror; catch up and
 	// register with recovery.
 	MirrorSyncReleasedRequiresFreshPromotion Code = 954
-	// MirrorSyncVersionMismatch (final): the source cannot gate acknowledgements on a mirror.
+	// MirrorSyncVersionMismatch (final): the source does not support synchronous mirroring.
 	MirrorSyncVersionMismatch Code = 955
 	// MirrorNameInUse (final): another cluster uses this mirror name for the topic.
 	MirrorNameInUse Code = 956

@@ -21,7 +21,7 @@ func (d *decision) settleAdmission() {
 		next.Code, next.Text = d.refusal()
 		if g, missing := s.missingAt(); missing {
 			next.Closed, next.Code = true, perr.LeaderNotAvailable
-			next.Text = fmt.Sprintf("the partition was added to a topic that mirror %s of cluster %s protects, and takes writes once it is there", g.Key.Mirror, g.Key.Cluster)
+			next.Text = fmt.Sprintf("the new partition accepts writes once synchronous mirror %s of cluster %s has created it", g.Key.Mirror, g.Key.Cluster)
 		}
 		if s.awaitsMirror() {
 			key := s.image.Awaited[0]
@@ -54,7 +54,7 @@ func (d *decision) refusal() (perr.Code, string) {
 		bytes, batches = bytes/2, batches/2
 	}
 	if boundPurgatory && (s.waitBytes >= bytes || len(s.waiters) >= batches) {
-		text := fmt.Sprintf("%d batches (%d bytes) wait for confirmation already", len(s.waiters), s.waitBytes)
+		text := fmt.Sprintf("%d batches (%d bytes) are already waiting for replication", len(s.waiters), s.waitBytes)
 		if s.told.Code == perr.NotEnoughReplicas && s.told.Text != "" {
 			text = s.told.Text // one refusal, one message
 		} else if g, gated := s.slowestGate(); gated {

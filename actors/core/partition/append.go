@@ -28,7 +28,7 @@ func (d *decision) appendClient(c AppendBatch) {
 	case c.Acks != -1 && !s.admission.known && weakNeedsAdmission:
 		// Whether mirrors gate this log, and whether all of them have the partition, comes from the HW actor: HW holds
 		// acks=all back until then, and nothing would hold these back.
-		refuse(perr.LeaderNotAvailable, "the leader has just begun and does not know yet what its mirrors need: produce again")
+		refuse(perr.LeaderNotAvailable, "the new leader has not loaded its mirror registrations yet: retry")
 		return
 	case weak && c.Weak == WeakRefuse:
 		refuse(perr.InvalidRequiredAcks, fmt.Sprintf("acks=%d is not protected by the topic's synchronous mirrors: produce with acks=all, or set lockstep.weak.acks=allow", c.Acks))
@@ -70,9 +70,9 @@ func (s *State) closedForClients() (perr.Code, string) {
 	case !s.leading():
 		return perr.NotLeaderOrFollower, ""
 	case s.role != Writable && s.opening && openingAsksToWait:
-		return perr.NotLeaderOrFollower, "the topic is about to be written here: ask again"
+		return perr.NotLeaderOrFollower, "the topic is becoming writable: retry"
 	case s.role != Writable && mirrorsAreReadOnly:
-		return perr.ReadOnlyTopic, "the topic is mirrored by " + string(s.mirror) + ": only its source writes to it"
+		return perr.ReadOnlyTopic, "the topic is mirrored by " + string(s.mirror) + ": it is read-only, so produce to the source cluster"
 	case s.fence.Number != 0 && fenceRefusesProduce:
 		return s.fence.Code, s.fence.Text
 	default:

@@ -20,7 +20,7 @@ func (d *decision) writeMarker(c WriteMarker) {
 		refuse(perr.NotLeaderOrFollower, "")
 		return
 	case s.role == Stopping:
-		refuse(perr.NotLeaderOrFollower, "the topic is becoming writable on this cluster")
+		refuse(perr.NotLeaderOrFollower, "the topic is becoming writable")
 		return
 	}
 	closed, why := s.closedForMarkers()
