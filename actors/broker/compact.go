@@ -140,7 +140,7 @@ func (c *compactor) everybodyHas(id core.PartitionID, to core.Offset) bool {
 // pass makes one pass up to to, exclusive. It returns true if it came to an end before, because there were too many keys.
 func (c *compactor) pass(r *Replica, name string, to core.Offset, p compaction.Pass, dirty bool) (again bool) {
 	log := c.broker.cluster.system.Logger.With("topic", name, "replica", string(r.stream))
-	prepared, ok := c.ask(r, func(ref core.RequestID) partition.Command { return partition.PrepareCleaning{Ref: ref} }).(partition.CleaningPrepared)
+	prepared, ok := c.ask(r, func(ref core.RequestID) partition.Command { return partition.PrepareCleaning{Ref: ref, To: to} }).(partition.CleaningPrepared)
 	if !ok || !prepared.OK {
 		return false
 	}

@@ -89,8 +89,8 @@ func (c *Cluster) performController(f controller.Effect) {
 func (c *Cluster) topicGone(id core.TopicID) {
 	c.registration.Tell(registration.DropTopic{Topic: id})
 	c.forgetKnown(id)
-	if m, mirrored := c.Newest().Mirrors[id]; mirrored {
-		c.tellMirror(m.Mirror, mirror.LocalTopicDeleted{Topic: id})
+	for _, name := range c.Mirrors() { // every mirror that ever had the topic remembers it
+		c.tellMirror(name, mirror.LocalTopicDeleted{Topic: id})
 	}
 }
 

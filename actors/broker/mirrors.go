@@ -180,7 +180,9 @@ func (c *Cluster) performMirror(self *shell.Ref[mirror.Command], f mirror.Effect
 	o := c.outside.Load()
 	switch e := f.(type) {
 	case mirror.Publish:
+		before := c.Newest()
 		c.publisher.publish(e.Facts)
+		c.yieldMirrored(before, e.Facts)
 		for _, topic := range orders.Returned(c.Newest(), e.Facts) {
 			c.registration.Tell(registration.ReturnTopic{Topic: topic})
 		}

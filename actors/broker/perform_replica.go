@@ -87,6 +87,12 @@ func (r *Replica) tellHighWatermark(cmd highwater.Command) {
 		}
 		r.highwater.Tell(started)
 		r.tellImage()
+	case highwater.CutLedger:
+		if r.View().IsLeader {
+			r.known.acked.lower(started.To)
+			r.known.shown.lower(started.To)
+		}
+		r.highwater.Tell(cmd)
 	case highwater.StepDown:
 		r.floor.Store(nil)
 		r.highwater.Tell(cmd)

@@ -20,6 +20,8 @@ func Apply(s *State, ev Event) {
 		s.weakFlushed(e)
 	case LedgerGap:
 		s.hard.Epoch, s.hard.To = e.LeaderEpoch, max(s.hard.To, e.To)
+	case LedgerCut:
+		s.hard.To = e.To
 	case LeaderBegan:
 		s.begin(e)
 	case ImageArrived:

@@ -59,6 +59,8 @@ func Decide(s *State, now core.Now, cmd Command) core.Outcome[Event, Effect] {
 		if s.leading && c.Term > s.term {
 			d.emit(TermBegan{Adopted: c, At: now.Mono})
 		}
+	case CutLedger:
+		d.cutLedger(c)
 	case TrackSourceHW:
 		d.trackSource(c)
 	case AwaitCommit:

@@ -327,6 +327,41 @@ func (m *LedgerGap) readFrom(r *wire.Reader, version int16, flexible bool) {
 	}
 }
 
+// LedgerCut says that a failback truncated the log below the end of this ledger.
+type LedgerCut struct {
+	// End of the ledger before.
+	From core.Offset
+	// End of the ledger after.
+	To core.Offset
+	// Wall clock.
+	WallMs int64
+}
+
+// Default sets every field to its default.
+func (m *LedgerCut) Default() {
+	*m = LedgerCut{}
+}
+
+func (m *LedgerCut) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendInt64(b, int64(m.From))
+	b = wire.AppendInt64(b, int64(m.To))
+	b = wire.AppendInt64(b, m.WallMs)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *LedgerCut) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.From = core.Offset(r.Int64())
+	m.To = core.Offset(r.Int64())
+	m.WallMs = r.Int64()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // Snapshot is the hard state of a ledger.
 type Snapshot struct {
 	// Newest stamp number.
@@ -374,6 +409,9 @@ func (WeakAcksGranted) isDurable() {}
 func (LedgerGap) isEvent()   {}
 func (LedgerGap) isDurable() {}
 
+func (LedgerCut) isEvent()   {}
+func (LedgerCut) isDurable() {}
+
 // EncodeEvent renders a durable event: int16 message id, int16 version, flexible body.
 func EncodeEvent(e DurableEvent) []byte {
 	switch e := e.(type) {
@@ -385,6 +423,8 @@ func EncodeEvent(e DurableEvent) []byte {
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 102), 0), 0, true)
 	case LedgerGap:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 103), 0), 0, true)
+	case LedgerCut:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 119), 0), 0, true)
 	default:
 		panic(fmt.Sprintf("highwater: %T is not a durable event of this machine", e))
 	}
@@ -411,6 +451,10 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		out = e
 	case id == 103 && version >= 0 && version <= 0: // LedgerGap
 		var e LedgerGap
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 119 && version >= 0 && version <= 0: // LedgerCut
+		var e LedgerCut
 		e.readFrom(&r, version, true)
 		out = e
 	default:

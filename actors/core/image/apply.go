@@ -64,6 +64,9 @@ func (w *writer) apply(f Fact) {
 	case TopicGone:
 		w.gone(f.ID)
 	case MirrorTopicChanged:
+		if !f.Topic.replaces(w.img.Mirrors[f.ID]) {
+			return
+		}
 		own(&w.img.Mirrors, &w.mirrors)
 		if f.Topic.State == MirrorNone {
 			delete(w.img.Mirrors, f.ID)

@@ -16,7 +16,7 @@ func (d *decision) adopt(c AdoptSource) {
 	case !s.leading() || s.role != Mirroring || c.Session < s.session || (s.wasFenced && c.Session <= s.fenced && fenceOldSessions):
 		d.answerMirror(c.Ref, MirrorStale, "")
 		return
-	case c.SourceEpoch < s.adopted && s.mirroring && refuseLowerSourceEpoch && !c.Accept:
+	case c.SourceEpoch < s.adopted && s.mirroring && refuseLowerSourceEpoch && !c.Accept && !s.rejoining(c):
 		d.diverged(c, fmt.Sprintf("the source is at epoch %d, but epoch %d was mirrored already: it was restored or is another cluster", c.SourceEpoch, s.adopted))
 		return
 	case c.SourceEpoch > s.epoch-epochStride && raiseEpochAboveSource:
@@ -27,12 +27,15 @@ func (d *decision) adopt(c AdoptSource) {
 		// not have been on disk, so its view did not show it. This answer is late: the next question is about all.
 		d.late(d.mirrorAnswer(c.Ref, MirrorAgain, ""))
 		return
+	case s.refusesLateWrites(c) != "":
+		d.diverged(c, s.refusesLateWrites(c))
+		return
 	case c.SourceStart > s.leo && followSourceStart:
 		d.startOver(c)
 		return
 	}
 	to, final := s.commonEnd(c)
-	if !final {
+	if !final && !c.Compared {
 		// The epoch it named is not in our log: ask again with ours. Nothing is cut on a guess.
 		a := d.mirrorAnswer(c.Ref, MirrorAgain, "")
 		a.LastEpoch = s.newestAtOrBelow(c.EndEpoch)
@@ -40,7 +43,7 @@ func (d *decision) adopt(c AdoptSource) {
 		return
 	}
 	if c.Differs && anotherRecordDiverges {
-		if !c.FollowUnclean && !(c.Accept && operatorMayAccept) {
+		if !c.FollowUnclean && !(c.Accept && operatorMayAccept) && !s.rejoining(c) {
 			d.diverged(c, fmt.Sprintf("the source has a different record at offset %d in the same leader epoch %d: it was restored from an "+
 				"older copy and reused the epoch; the local copy is kept", to-1, c.EndEpoch))
 			return
@@ -48,22 +51,36 @@ func (d *decision) adopt(c AdoptSource) {
 		// Epochs that were counted twice do not say where the two histories part: nothing of ours is taken for common.
 		to = s.logStart
 	}
-	if to >= s.leo {
+	if c.Compared {
+		to = c.Matched
+	}
+	if s.rejoining(c) {
+		to = s.rejoinEnd(c, to)
+	}
+	if to-c.Recopy >= s.leo {
 		d.adoptNow(c, s.leo, false, "")
 		return
 	}
-	to = s.whole(to)
-	if why := s.refusesCut(c, to); why != "" {
+	// Only the divergent tail goes to quarantine. If compaction has dropped older records in favour of that tail, the
+	// log is truncated further, and the shared records are copied again.
+	tail := to
+	to = s.whole(max(to-c.Recopy, 0))
+	judged := to
+	if s.rejoining(c) {
+		judged = tail
+	}
+	tail = max(tail, s.logStart)
+	if why := s.refusesCut(c, judged); why != "" {
 		d.diverged(c, why)
 		return
 	}
 	d.endAdoption()
-	d.emit(AdoptionBegan{Adopt: c, To: to})
-	if !quarantineBeforeTruncation || s.leo == s.logStart {
+	d.emit(AdoptionBegan{Adopt: c, To: to, Tail: tail})
+	if !quarantineBeforeTruncation || tail >= s.leo {
 		d.cutAndAdopt()
 		return
 	}
-	d.quarantine(c, to, fmt.Sprintf("source epoch %d: the local log diverges from the source's log", c.SourceEpoch))
+	d.quarantine(c, tail, fmt.Sprintf("source epoch %d: the local log diverges from the source's log", c.SourceEpoch))
 }
 
 // quarantine asks for what will be cut to be saved (F43).
@@ -151,6 +168,9 @@ func (s *State) refusesCut(c AdoptSource, to core.Offset) string {
 	if c.FollowUnclean || c.Accept && operatorMayAccept {
 		return ""
 	}
+	if s.rejoining(c) {
+		return s.refusesRejoin(c, to)
+	}
 	if s.mirroring && c.SourceEpoch == s.adopted && anEpochNeverShrinks {
 		// A leader's log does not shrink within its epoch, and every restart is a new one (R12): this is an older
 		// copy of the source, which counts its epochs again.
@@ -174,7 +194,7 @@ func (s *State) refusesCut(c AdoptSource, to core.Offset) string {
 func (d *decision) quarantined(c Quarantined) {
 	s := &d.s
 	if !s.leading() || !s.adopting.on || s.adopting.adopt.Session != c.Session ||
-		s.adopting.to != c.From || s.leo != c.To {
+		s.adopting.tail != c.From || s.leo != c.To {
 		return
 	}
 	d.cutAndAdopt()
@@ -182,7 +202,7 @@ func (d *decision) quarantined(c Quarantined) {
 
 // unsaved gives a cut up: the disk would not take the copy. Whoever asked asks again.
 func (d *decision) unsaved(c QuarantineFailed) {
-	if a := d.s.adopting; a.on && a.adopt.Session == c.Session && a.to == c.From && d.s.leo == c.To {
+	if a := d.s.adopting; a.on && a.adopt.Session == c.Session && a.tail == c.From && d.s.leo == c.To {
 		d.emit(AdoptionEnded{})
 		d.answerMirror(a.adopt.Ref, MirrorUnsaved, fmt.Sprintf("records %d to %d must be truncated but could not be quarantined: %s", c.From, c.To-1, c.Text))
 	}
@@ -204,6 +224,7 @@ func (d *decision) cutAndAdopt() {
 	rearm := below && !(c.Stated && c.LastUnclean <= s.adopted)
 	end, over := s.leo, c.SourceStart > s.leo && followSourceStart
 	d.truncate(LogTruncated{From: s.leo, To: to, SourceEpoch: c.SourceEpoch, BelowFloor: below, WallMs: d.now.Wall})
+	d.finishRejoin(c, s.adopting.tail, end)
 	if over {
 		d.beginAt(c, end)
 		return
@@ -216,6 +237,7 @@ func (d *decision) cutAndAdopt() {
 func (d *decision) adoptNow(c AdoptSource, leo core.Offset, rearm bool, reset string) {
 	s := &d.s
 	cut := s.adopting.on
+	d.finishRejoin(c, leo, leo)
 	same := c.SourceEpoch == s.adopted && c.SourceIncarnation == s.adoptedOf
 	if s.current && same && c.Session == s.session && !cut {
 		d.answerMirror(c.Ref, MirrorOK, "") // asked twice

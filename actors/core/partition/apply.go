@@ -31,6 +31,8 @@ func Apply(s *State, ev Event) {
 		s.fenced, s.mirroring, s.wasFenced = max(s.fenced, e.Session), false, true
 		s.lme, s.fencedLEO = e.LME, e.LEO
 		s.current, s.adopting = false, adoption{}
+	case LogRejoined:
+		s.applyRejoined(e)
 	case LogStartedAt:
 		s.startedAt(e.Start)
 	case LogStartAdvanced:
@@ -90,7 +92,7 @@ func Apply(s *State, ev Event) {
 			delete(s.parked, ref)
 		}
 	case AdoptionBegan:
-		s.adopting, s.current = adoption{on: true, adopt: e.Adopt, to: e.To}, false
+		s.adopting, s.current = adoption{on: true, adopt: e.Adopt, to: e.To, tail: max(e.To, e.Tail)}, false
 	case AdoptionEnded:
 		s.adopting = adoption{}
 	case TermBegan:

@@ -17,6 +17,9 @@ func (d *decision) prepareCleaning(c PrepareCleaning) {
 		return
 	}
 	limit := s.readable()
+	if c.To > 0 {
+		limit = min(limit, c.To) // a later truncation above the pass then leaves the compacted part alone
+	}
 	d.emit(CleaningBegan{Pass: c.Ref, Limit: min(limit, s.txns.LSO(limit))})
 	p := CleaningPrepared{Ref: c.Ref, OK: true, Pass: c.Ref, LogStart: s.logStart, Cleaned: max(s.cleaned, s.logStart), Limit: s.cleaning.limit}
 	p.Newest = make(map[int64]compaction.Newest, len(d.was.producers))

@@ -91,7 +91,10 @@ type ExpireRecords struct {
 }
 
 // PrepareCleaning begins a pass of compaction, over this replica's own log, whoever leads. Answered by CleaningPrepared.
-type PrepareCleaning struct{ Ref core.RequestID }
+type PrepareCleaning struct {
+	Ref core.RequestID
+	To  core.Offset // the pass stays below this offset; 0: no limit of its own
+}
 
 // CleanBatches are the next batches of a pass, by offset. Done says that it has come to its end at To, exclusive, and when the
 // next tombstone or marker may go. Answered by BatchesCleaned, once they are on disk.
@@ -157,6 +160,13 @@ type AdoptSource struct {
 	FollowUnclean bool
 	// Accept: an operator has taken this source's history, whatever it lost; what is cut is in quarantine first.
 	Accept bool
+	// Rejoin is set if the log held data before its mirror started.
+	Rejoin Rejoin
+	// Compared says that the logs were compared batch by batch, and are equal below Matched.
+	Compared bool
+	Matched  core.Offset
+	// Recopy is how many shared offsets a truncation must also remove, so that they are copied again.
+	Recopy core.Offset
 }
 
 // Quarantined says that the range a truncation will cut is safe in a side file.
@@ -203,6 +213,7 @@ type JoinLeader struct {
 	Epoch     core.LeaderEpoch
 	LastEpoch core.LeaderEpoch
 	LEO       core.Offset
+	Rejoined  RejoinMark
 }
 
 // AlignTo is the leader's answer to JoinLeader when the logs disagree, or when the leader truncated:
@@ -236,6 +247,7 @@ type Aligned struct {
 	Under              core.LeaderEpoch
 	AdoptedIncarnation core.Incarnation
 	LogStart           core.Offset
+	Rejoined           RejoinMark
 }
 
 // Replicate carries batches from the leader (pushed, or read from its journal).

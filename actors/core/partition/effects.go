@@ -210,6 +210,10 @@ type View struct {
 	Cleaned core.Offset
 	Horizon int64
 	Text    string // why the partition is not healthy, "" if it is
+	// Rejoined is where the log was last truncated to become a mirror again.
+	Rejoined RejoinMark
+
+	resets []pidReset // never mutated
 }
 
 // EpochStart says where an epoch begins in the log.

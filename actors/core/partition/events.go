@@ -103,6 +103,7 @@ type (
 	AdoptionBegan struct {
 		Adopt AdoptSource
 		To    core.Offset
+		Tail  core.Offset // where the logs diverge, if that is above To
 	}
 	// AdoptionEnded forgets a cut that will not happen.
 	AdoptionEnded struct{}

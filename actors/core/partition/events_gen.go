@@ -325,6 +325,77 @@ func (m *ProducersForgotten) readFrom(r *wire.Reader, version int16, flexible bo
 	}
 }
 
+// RejoinMark says where a log that had been writable was truncated to become a mirror.
+type RejoinMark struct {
+	// The session that started the rejoin; 0: none.
+	Session core.MirrorSession
+	// The session of the rejoin before it; 0: none.
+	Previous core.MirrorSession
+	// Log end after the truncation.
+	At core.Offset
+	// First offset moved to quarantine.
+	TailFrom core.Offset
+	// End of the quarantined range, exclusive.
+	TailTo core.Offset
+}
+
+// Default sets every field to its default.
+func (m *RejoinMark) Default() {
+	*m = RejoinMark{}
+}
+
+func (m *RejoinMark) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendInt64(b, int64(m.Session))
+	b = wire.AppendInt64(b, int64(m.Previous))
+	b = wire.AppendInt64(b, int64(m.At))
+	b = wire.AppendInt64(b, int64(m.TailFrom))
+	b = wire.AppendInt64(b, int64(m.TailTo))
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *RejoinMark) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Session = core.MirrorSession(r.Int64())
+	m.Previous = core.MirrorSession(r.Int64())
+	m.At = core.Offset(r.Int64())
+	m.TailFrom = core.Offset(r.Int64())
+	m.TailTo = core.Offset(r.Int64())
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// LogRejoined says that the log no longer has a divergent tail.
+type LogRejoined struct {
+	// Where the leader truncated.
+	Mark RejoinMark
+}
+
+// Default sets every field to its default.
+func (m *LogRejoined) Default() {
+	*m = LogRejoined{}
+	m.Mark.Default()
+}
+
+func (m *LogRejoined) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = m.Mark.appendTo(b, version, flexible)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *LogRejoined) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Mark.readFrom(r, version, flexible)
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // SnapshotEpoch Leader-epoch history, ascending.
 type SnapshotEpoch struct {
 	// Leader epoch.
@@ -707,12 +778,15 @@ type Snapshot struct {
 	Horizon int64
 	// Empty batches above that, which came as such, ascending.
 	Empties []SnapshotEmpty
+	// The newest rejoin.
+	Rejoined RejoinMark
 }
 
 // Default sets every field to its default.
 func (m *Snapshot) Default() {
 	*m = Snapshot{}
 	m.Horizon = -1
+	m.Rejoined.Default()
 }
 
 func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
@@ -774,6 +848,9 @@ func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
 		for i := range m.Empties {
 			b = m.Empties[i].appendTo(b, version, flexible)
 		}
+	}
+	if version >= 5 {
+		b = m.Rejoined.appendTo(b, version, flexible)
 	}
 	if flexible {
 		b = append(b, 0)
@@ -856,6 +933,9 @@ func (m *Snapshot) readFrom(r *wire.Reader, version int16, flexible bool) {
 			}
 		}
 	}
+	if version >= 5 {
+		m.Rejoined.readFrom(r, version, flexible)
+	}
 	if flexible {
 		r.SkipTags()
 	}
@@ -888,6 +968,9 @@ func (LogCleaned) isDurable() {}
 func (ProducersForgotten) isEvent()   {}
 func (ProducersForgotten) isDurable() {}
 
+func (LogRejoined) isEvent()   {}
+func (LogRejoined) isDurable() {}
+
 // EncodeEvent renders a durable event: int16 message id, int16 version, flexible body.
 func EncodeEvent(e DurableEvent) []byte {
 	switch e := e.(type) {
@@ -909,6 +992,8 @@ func EncodeEvent(e DurableEvent) []byte {
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 127), 0), 0, true)
 	case ProducersForgotten:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 128), 0), 0, true)
+	case LogRejoined:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 149), 0), 0, true)
 	default:
 		panic(fmt.Sprintf("partition: %T is not a durable event of this machine", e))
 	}
@@ -957,6 +1042,10 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		var e ProducersForgotten
 		e.readFrom(&r, version, true)
 		out = e
+	case id == 149 && version >= 0 && version <= 0: // LogRejoined
+		var e LogRejoined
+		e.readFrom(&r, version, true)
+		out = e
 	default:
 		return nil, fmt.Errorf("partition: event id %d version %d is unknown: it was %w", id, version, wire.ErrNewerFormat)
 	}
@@ -968,14 +1057,14 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 
 // AppendTo appends the version and the fields of the snapshot.
 func (m *Snapshot) AppendTo(b []byte) []byte {
-	return m.appendTo(wire.AppendInt16(b, 4), 4, true)
+	return m.appendTo(wire.AppendInt16(b, 5), 5, true)
 }
 
 // ReadFrom reads what AppendTo wrote, all of b. An unknown version is an error.
 func (m *Snapshot) ReadFrom(b []byte) error {
 	r := wire.NewReader(b)
 	version := r.Int16()
-	if r.Err() == nil && (version < 0 || version > 4) {
+	if r.Err() == nil && (version < 0 || version > 5) {
 		return fmt.Errorf("partition: snapshot version %d is unknown: it was %w", version, wire.ErrNewerFormat)
 	}
 	m.readFrom(&r, version, true)

@@ -13,7 +13,7 @@ func (d *decision) joinLeader() {
 	}
 	d.emit(Looked{At: d.now.Mono})
 	d.early(TellReplica{To: s.leader, Command: JoinLeader{
-		From: s.self, Epoch: s.epoch, LastEpoch: s.lastEpoch(), LEO: s.leo,
+		From: s.self, Epoch: s.epoch, LastEpoch: s.lastEpoch(), LEO: s.leo, Rejoined: s.rejoined,
 	}})
 	d.early(ArmTimer{At: d.now.Mono + joinEvery})
 }
@@ -64,6 +64,9 @@ func (d *decision) aligned(c Aligned) {
 	}
 	if s.leo < c.LogStart {
 		d.beginAnew(c.LogStart)
+	}
+	if c.Rejoined.Session != s.rejoined.Session {
+		d.markRejoined(c.Rejoined)
 	}
 	d.emit(Joined{Term: c.Term, Tail: c.Tail, Adopted: c.Adopted})
 	if standAsTheLeader {

@@ -14,7 +14,7 @@ func (d *decision) join(c JoinLeader) {
 	if !s.leading() || c.Epoch != s.epoch {
 		return
 	}
-	if _, known := s.follower(c.From); !known {
+	if _, known := s.follower(c.From); !known || d.alignAcrossRejoin(c) {
 		return
 	}
 	epoch, end := core.NoEpoch, s.leo
@@ -46,6 +46,7 @@ func (d *decision) startPushing(c JoinLeader) {
 	d.early(TellReplica{To: c.From, Command: Aligned{
 		From: s.self, Epoch: s.epoch, Term: s.term, LastEpoch: c.LastEpoch, LEO: c.LEO,
 		Behind: c.LEO < s.leo, Tail: s.leo, HW: s.hw, Adopted: s.adoptedHere(), Under: s.under(), AdoptedIncarnation: s.adoptedOf, LogStart: s.logStart,
+		Rejoined: s.rejoined,
 	}})
 }
 

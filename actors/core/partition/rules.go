@@ -58,4 +58,10 @@ const (
 	openingAsksToWait          = true // C8: a client that moves early keeps its records
 	fenceRefusesProduce        = true // C8: a topic that moves takes no batch, whatever its acks
 	raiseEpochAboveSource      = true // D23, E08: consumers must not see epochs above ours
+	rejoinLimitsEpochs         = true // C14: epochs counted after two clusters parted are not shared history
+	rejoinOnce                 = true // C14: what was copied after a rejoin is not truncated again
+	rejoinKeepsLateWrites      = true // C14: writes that raced with the start are not truncated
+	rejoinKeepsSharedRecords   = true // C14: a source that lost shared records does not destroy their last copy
+	followersRejoin            = true // C14: a follower that missed the truncation repeats it
+	rejoinFailsWaiters         = true // C14: a truncated batch is never acknowledged
 )

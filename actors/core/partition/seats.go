@@ -22,6 +22,9 @@ func (d *decision) lead(c Lead) {
 		if c.Session > s.session || c.Role != Mirroring {
 			d.endAdoption()
 		}
+		if role != Mirroring && c.Role == Mirroring && rejoinFailsWaiters {
+			d.failWaits() // their batches may be truncated, and the high watermark will pass other records
+		}
 		d.emit(LeadUpdated{Lead: c})
 		if role != c.Role {
 			d.wakeAll()

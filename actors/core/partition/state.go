@@ -50,6 +50,7 @@ type hard struct {
 	wasFenced bool
 	lme       core.LeaderEpoch
 	fencedLEO core.Offset
+	rejoined  RejoinMark
 
 	cleaned core.Offset // compaction has looked at all below
 	emptied core.Offset // below it batches were put together, and records are gone for others that are below it
@@ -135,6 +136,7 @@ type adoption struct {
 	on    bool
 	adopt AdoptSource
 	to    core.Offset
+	tail  core.Offset // first offset to quarantine; records from to up to it are copied again
 }
 
 // follower is what the leader knows of one of its followers.

@@ -114,6 +114,9 @@ func (s *State) decideClaim(c SupersedeTopic, answer SupersedeAnswered) (out out
 		newest = max(newest, r.Next)
 	}
 	switch {
+	case s.yielded(k, c.Source):
+		answer.Outcome, answer.Era = OutcomeSuperseded, c.Era
+		return reply(out, answer)
 	// A mirror that leaves has not been told that its claim is over, and nothing was acknowledged without it yet (C4).
 	case !s.entries[k].gating() && onlyRegisteredTakesOver:
 		answer.Code = perr.InvalidSyncRegistration

@@ -87,6 +87,8 @@ const (
 type AbortOpen struct {
 	Topic     core.TopicID
 	Producers []int64
+	// AnyProducer aborts every open transaction on the topic, whatever Producers lists.
+	AnyProducer bool
 }
 
 // DescribeTransaction asks for one transactional id. Answered by Described.

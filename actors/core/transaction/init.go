@@ -96,7 +96,7 @@ func (s *State) abortOpen(c AbortOpen, now core.Now) outcome {
 	producers := producerSet(c.Producers)
 	for _, id := range s.ids() {
 		r := s.txns[id]
-		if r.phase() != Ongoing || !producers[r.ProducerID] ||
+		if r.phase() != Ongoing || !c.AnyProducer && !producers[r.ProducerID] ||
 			!slices.ContainsFunc(r.Partitions, func(p PartitionRecord) bool { return p.Topic == c.Topic }) {
 			continue
 		}

@@ -1,0 +1,133 @@
+package partition
+
+import (
+	"fmt"
+	"sort"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/highwater"
+)
+
+// Rejoin describes how a log that has been writable here becomes a mirror of another copy of the same topic.
+//
+// Leader epochs alone cannot align the two logs, because each cluster has counted its own epochs since they parted and
+// may have used the same numbers. The log is therefore first limited to what one cluster mirrored from the other, and
+// the ordinary epoch lookup runs within that prefix.
+type Rejoin struct {
+	// Session is the mirror session that started the rejoin. Zero means that there is none.
+	Session core.MirrorSession
+	// Epoch and End limit the shared prefix: its last leader epoch and its end offset. End is Unknown if neither cluster
+	// has a record of the other, and the logs are then compared batch by batch.
+	Epoch core.LeaderEpoch
+	End   core.Offset
+	// MaxLEO is the log end that the start was approved for. A longer log has taken writes since, and is kept.
+	MaxLEO core.Offset
+	// Force is set when an operator has accepted the source's log, whatever that removes here.
+	Force bool
+}
+
+// Shared returns the end of the prefix of v that the source may also have.
+func (r Rejoin) Shared(v View) core.Offset {
+	if r.End == core.Unknown || !rejoinLimitsEpochs {
+		return v.LEO
+	}
+	_, end := endOf(v.Epochs, v.LEO, r.Epoch)
+	return min(end, r.End)
+}
+
+// Pending reports whether the replica of v has yet to be truncated for this rejoin.
+func (r Rejoin) Pending(v View) bool {
+	return r.Session > v.Rejoined.Session || r.Session != 0 && !rejoinOnce
+}
+
+// LastTakeover returns the leader epoch of the newest MIRROR_PID_RESET in the log, or NoEpoch. A cluster writes one
+// whenever it makes a mirrored topic writable.
+func (v View) LastTakeover() core.LeaderEpoch {
+	if n := len(v.resets); n > 0 {
+		return v.resets[n-1].Epoch
+	}
+	return core.NoEpoch
+}
+
+// OnlyStopMarkersFrom reports whether the log holds nothing from offset on but the control batches of one stop.
+func (v View) OnlyStopMarkersFrom(offset core.Offset) bool {
+	n := len(v.resets)
+	return n > 0 && v.resets[n-1].Offset == v.LEO-1 && (n == 1 || v.resets[n-2].Offset < offset)
+}
+
+// KnowsOpenAt reports whether every replica can tell which transactions a truncation to offset reopens. Replicas only
+// remember the most recently ended transactions.
+func (t Transactions) KnowsOpenAt(offset core.Offset) bool {
+	kept := sort.Search(len(t.ended), func(i int) bool { return t.ended[i].Marker >= offset })
+	return len(t.ended)-kept < endedKept
+}
+
+func (s *State) rejoining(c AdoptSource) bool { return c.Rejoin.Pending(Describe(s)) }
+
+// rejoinEnd lowers the common end found by the epoch lookup to what is known to be shared.
+func (s *State) rejoinEnd(c AdoptSource, common core.Offset) core.Offset {
+	if !c.Compared && (c.Rejoin.End == core.Unknown || c.EndEpoch == core.NoEpoch) {
+		return 0
+	}
+	return min(common, c.Rejoin.Shared(Describe(s)))
+}
+
+// refusesLateWrites returns why the log is kept if it grew between the approval of the start and becoming read-only.
+func (s *State) refusesLateWrites(c AdoptSource) string {
+	if !s.rejoining(c) || s.leo <= c.Rejoin.MaxLEO || c.Rejoin.Force || c.Accept || !rejoinKeepsLateWrites {
+		return ""
+	}
+	return fmt.Sprintf("offsets %d to %d were written here while the mirror was starting; the local log is kept", c.Rejoin.MaxLEO, s.leo-1)
+}
+
+// refusesRejoin returns why the log is kept if the source has lost committed records that both clusters once had.
+func (s *State) refusesRejoin(c AdoptSource, to core.Offset) string {
+	shared := c.Rejoin.Shared(Describe(s))
+	if c.Rejoin.Force || max(to, s.logStart) >= shared || !rejoinKeepsSharedRecords {
+		return ""
+	}
+	return fmt.Sprintf("the source no longer has offsets %d to %d, which both clusters once had; the local log is kept", to, shared-1)
+}
+
+// finishRejoin marks the leader's log once the quarantined range [from, to) is gone from it.
+func (d *decision) finishRejoin(c AdoptSource, from, to core.Offset) {
+	if s := &d.s; c.Rejoin.Session > s.rejoined.Session {
+		d.markRejoined(RejoinMark{Session: c.Rejoin.Session, Previous: s.rejoined.Session, At: s.leo, TailFrom: from, TailTo: to})
+	}
+}
+
+// markRejoined records that this replica's log is a prefix of the new source's.
+func (d *decision) markRejoined(mark RejoinMark) {
+	d.emit(LogRejoined{Mark: mark})
+	d.tell(highwater.CutLedger{To: d.s.leo})
+}
+
+// applyRejoined also forgets the previous source, whose epochs and high watermark say nothing about the new one.
+func (s *State) applyRejoined(e LogRejoined) {
+	s.rejoined = e.Mark
+	s.adopted, s.adoptedOf, s.mirroring, s.wasFenced = core.NoEpoch, core.Incarnation{}, false, false
+	s.sourceHW, s.heardHW = core.Unknown, core.Unknown
+}
+
+// alignAcrossRejoin truncates a follower if only one of it and the leader has been through a rejoin, and reports
+// whether it did. Above the rejoin point the two may hold different records under the same leader epoch.
+func (d *decision) alignAcrossRejoin(c JoinLeader) bool {
+	s := &d.s
+	var shared core.Offset // stays 0 if they are more than one rejoin apart
+	switch {
+	case c.Rejoined.Session == s.rejoined.Session || !followersRejoin:
+		return false
+	case c.Rejoined.Session == s.rejoined.Previous:
+		shared = s.rejoined.At
+	case c.Rejoined.Previous == s.rejoined.Session:
+		shared = c.Rejoined.At
+	}
+	if c.LEO <= max(shared, s.logStart) {
+		return false
+	}
+	shared = min(shared, s.leo)
+	n := sort.Search(len(s.epochs), func(i int) bool { return s.epochs[i].Start >= shared })
+	epoch, end := endOf(s.epochs[:n], shared, c.LastEpoch)
+	d.alignFollower(c.From, epoch, end)
+	return true
+}
