@@ -20,7 +20,7 @@ const mirrorStreams = "control/mirror/"
 
 // quorumLost ends the process: without a majority of control volumes nothing can be decided (D15).
 func (c *Cluster) quorumLost(err error) {
-	c.system.Exit("control quorum lost: " + err.Error() + "; restore a volume so that a majority of them is there, then start again")
+	c.system.Exit("control quorum lost: " + err.Error() + "; restore a volume so that a majority is available, then restart")
 }
 
 func (c *Cluster) spawnController(replayed func(*controller.State)) *shell.Ref[controller.Command] {

@@ -25,7 +25,7 @@ func (c *Cluster) warnOfMirror(name core.MirrorName, ev mirror.Event) {
 				"if this was unintended, run clusterctl mirrors --alter --sync")
 		case e.Release != 0:
 			warn("topic is no longer SYNC: released by its source", e.Topic, e.Text,
-				"no action needed: it catches up and returns to SYNC automatically; until then a failover to this copy may lose records; see "+describe, "release", int64(e.Release))
+				"it catches up and returns to SYNC automatically unless the source used --hold; until then a failover to this copy may lose records; see "+describe, "release", int64(e.Release))
 		case e.DataReset():
 			warn("topic is no longer SYNC: its data was reset", e.Topic, e.Text,
 				"inspect the truncated records with clusterctl journal quarantine; the topic returns to SYNC automatically")
@@ -66,7 +66,7 @@ func (c *Cluster) warnOfRegistration(ev registration.Event) {
 		}
 		c.warn(what, "mirror", string(e.Mirror), "cluster", string(e.Cluster), "topics", names,
 			"why", fmt.Sprintf("an operator of this cluster released it (release %d)", e.Number),
-			"next", fmt.Sprintf("repair cluster %s, which then registers again automatically; until then a failover to it may lose records", e.Cluster))
+			"next", fmt.Sprintf("repair cluster %s; SYNC resumes automatically (after --unhold, if held); until then a failover to it may lose records", e.Cluster))
 	case registration.ReleaseEnded:
 		var names []string
 		for _, id := range e.Topics {
@@ -74,7 +74,7 @@ func (c *Cluster) warnOfRegistration(ev registration.Event) {
 		}
 		c.warn("mirror release completed: acknowledgements no longer wait for it", "mirror", string(e.Mirror), "cluster", string(e.Cluster), "topics", names,
 			"why", "the claim lease expired, or the destination confirmed the release",
-			"next", fmt.Sprintf("repair cluster %s, which then registers again automatically; until then a failover to it may lose records", e.Cluster))
+			"next", fmt.Sprintf("repair cluster %s; SYNC resumes automatically (after --unhold, if held); until then a failover to it may lose records", e.Cluster))
 	case registration.TopicUnregistered:
 		c.warn("mirror unregistered: acknowledgements of the topic no longer wait for it", "mirror", string(e.Mirror), "cluster", string(e.Cluster),
 			"topic", c.topicName(e.Topic), "why", fmt.Sprintf("cluster %s withdrew its registration", e.Cluster),
