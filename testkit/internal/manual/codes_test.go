@@ -1,0 +1,60 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"lockstep/testkit/mutants"
+)
+
+var (
+	// Codes are cited in comments, rule switches, schema descriptions and the simulator's reports.
+	citingText = regexp.MustCompile(`(?m)(?:^|\s)//.*|rules\.Kept\(.*|"about":.*|"I\d\d\b`)
+	citation   = regexp.MustCompile(`\b(?:compat-|attack-|model )?[A-Z]\d{1,2}[a-d]?\b`)
+	definition = regexp.MustCompile(`(?m)^(?:\| |- \*\*)((?:attack-|model )?[A-Z]\d{1,2}[a-d]?) \S`)
+)
+
+// definedCodes returns each code with and without its prefix, because comments cite both forms.
+func definedCodes(t *testing.T) map[string]bool {
+	t.Helper()
+	defined := map[string]bool{}
+	for page, prefix := range map[string]string{"docs/protocol-rules.md": "", "protocol/COMPAT.md": "compat-"} {
+		for _, match := range definition.FindAllStringSubmatch(read(t, page), -1) {
+			name := prefix + match[1]
+			defined[name] = true
+			defined[name[strings.LastIndexAny(name, "- ")+1:]] = true
+		}
+	}
+	return defined
+}
+
+func undefinedCodes(source string, defined map[string]bool) []string {
+	cited := citation.FindAllString(strings.Join(citingText.FindAllString(source, -1), "\n"), -1)
+	return slices.DeleteFunc(cited, func(name string) bool { return defined[name] })
+}
+
+func TestCitedCodesAreDefined(t *testing.T) {
+	defined := definedCodes(t)
+	for path, source := range repositoryFiles(t, ".go", ".json") {
+		if missing := undefinedCodes(source, defined); len(missing) > 0 {
+			t.Errorf("%s cites %v: define them in docs/protocol-rules.md", path, missing)
+		}
+	}
+	page := read(t, "docs/protocol-rules.md")
+	for prefix, entries := range map[string][]mutants.Entry{"": mutants.Findings, "model ": mutants.Variants} {
+		for _, entry := range entries {
+			if !strings.Contains(page, "\n| "+prefix+entry.Name+" |") {
+				t.Errorf("testkit/mutants lists %s%s: define it in docs/protocol-rules.md", prefix, entry.Name)
+			}
+		}
+	}
+}
+
+func TestUndefinedCodesAreFound(t *testing.T) {
+	got := undefinedCodes("var X1 int // R5, R99, model G4, model R5, compat-F01, compat-F58, CRC32", definedCodes(t))
+	if want := []string{"R99", "model R5", "compat-F58"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
