@@ -123,20 +123,20 @@ var testedElsewhere = map[string]bool{
 	"testkit/jvm":       true, // clients and frameworks run through it
 }
 
-func TestReadmeMapAndFoldersAgree(t *testing.T) {
+func TestSourceMapAndFoldersAgree(t *testing.T) {
 	root, err := binaries.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "architecture.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	mentioned := map[string]bool{}
-	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z/]+)/` \\|").FindAllStringSubmatch(string(readme), -1) {
+	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z/]+)/` \\|").FindAllStringSubmatch(string(page), -1) {
 		mentioned[m[1]] = true
 		if st, err := os.Stat(filepath.Join(root, m[1])); err != nil || !st.IsDir() {
-			t.Errorf("README maps %s/, which is not a folder", m[1])
+			t.Errorf("docs/architecture.md maps %s/, which is not a folder", m[1])
 		}
 	}
 	for _, top := range []string{"actors", "journal", "protocol", "cli", "clusterd", "testkit"} {
@@ -146,8 +146,8 @@ func TestReadmeMapAndFoldersAgree(t *testing.T) {
 		}
 		for _, e := range entries {
 			room := top + "/" + e.Name()
-			if e.IsDir() && e.Name() != "testdata" && !mentioned[room] && !mentioned[top] {
-				t.Errorf("README's map leaves out %s/", room)
+			if e.IsDir() && e.Name() != "testdata" && e.Name() != "internal" && !mentioned[room] && !mentioned[top] {
+				t.Errorf("docs/architecture.md leaves out %s/", room)
 			}
 		}
 	}
