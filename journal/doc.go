@@ -113,7 +113,7 @@
 //
 // The fifth row decides alone: both take a damaged acknowledged group in the newest segment (raft-wal
 // always, etcd when it reads as zeros) for a torn tail, which is the one thing invariant I32 forbids. The
-// first row costs the factor that journal.md measured (a sync that has metadata to write: about ten
+// first row slows every sync (a sync that has metadata to write: about ten
 // times one that overwrites), and neither could carry several streams in one group without a layer above
 // that would have been most of this package. They do have what we took: prepared files ahead of the
 // writer, one sync per batch, and recovery that never trusts a length it has not checked.

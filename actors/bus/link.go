@@ -25,7 +25,7 @@ const (
 )
 
 // link is one connection to a NATS server, kept up for ever. It promises nothing: whatever it carries
-// is a monotone fact that is sent again, or a request that is retried (faults.md §2.4).
+// is a monotone fact that is sent again, or a request that is retried.
 type link struct {
 	nc    *nats.Conn
 	live  atomic.Bool // what the client's handlers said last; the client itself answers nobody while it connects
@@ -68,7 +68,7 @@ func dial(url, name string, count *counters, log *slog.Logger, up func(), extra 
 		nats.ReconnectBufSize(-1),
 		nats.PingInterval(pingInterval), nats.MaxPingsOutstanding(maxPingsOut),
 		// The address we were given may be a proxy or a NAT; the server's own idea of its address
-		// leads past it (measured.md §4, leaf URL gossip).
+		// leads past it (leaf URL gossip).
 		nats.IgnoreDiscoveredServers(),
 		nats.ConnectHandler(connected), nats.ReconnectHandler(connected),
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {

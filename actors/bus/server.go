@@ -13,7 +13,7 @@ import (
 
 const (
 	// MaxPayload is the same everywhere: with different limits on two sides a large message makes the
-	// connection drop and takes the next message with it (measured.md §4).
+	// connection drop and takes the next message with it.
 	MaxPayload = 1 << 20
 	// MaxChunk is what one message of ours may hold, far enough below MaxPayload for any header.
 	MaxChunk = 512<<10 - 4<<10

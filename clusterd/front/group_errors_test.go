@@ -100,7 +100,7 @@ func TestMembersOfAGroupNeverSeen(t *testing.T) {
 	}
 }
 
-// TestAGroupNeverSeenIsDescribed: up to v5 it is Dead, from v6 it is not found (compat §1.1).
+// TestAGroupNeverSeenIsDescribed: up to v5 it is Dead, from v6 it is not found.
 func TestAGroupNeverSeenIsDescribed(t *testing.T) {
 	h := newHouse(t, 1)
 	for version := int16(0); version <= 6; version++ {

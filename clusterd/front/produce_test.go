@@ -195,7 +195,7 @@ func TestADuplicateHasTheTimeOfItsOriginal(t *testing.T) { // compat-P05, compat
 	}
 }
 
-// TestSyncErrorsAreMappedDownBelowProduce14: compat §1.4, rulings §1.
+// TestSyncErrorsAreMappedDownBelowProduce14: see protocol/schemas/README.md.
 func TestSyncErrorsAreMappedDownBelowProduce14(t *testing.T) {
 	for _, c := range []struct {
 		code    perr.Code

@@ -2,7 +2,7 @@
 
 package front
 
-// The rules of rulings.md that stand in the front. Those about offsets, gates and claims stand in the cores.
+// The rules of docs/protocol-rules.md that stand in the front. Those about offsets, gates and claims stand in the cores.
 const (
 	answerBeforeClientGivesUp = true // R10: at 90 % of timeoutMs, so that the client hears the reason
 	denyUnregistered          = true // C1, F47: a report of a stranger is denied per partition

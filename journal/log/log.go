@@ -177,7 +177,7 @@ func (l *Log) Err() error {
 }
 
 // fail poisons the log: an error of a write or a sync means that nothing is known about what was not
-// yet synced, and a retry that succeeds would prove nothing (faults.md 2.2).
+// yet synced, and a retry that succeeds would prove nothing.
 func (l *Log) fail(err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

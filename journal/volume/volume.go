@@ -20,7 +20,7 @@ import (
 	"lockstep/journal/vfs"
 )
 
-// Options of a volume. Zero values take the defaults of journal.md.
+// Options of a volume. Zero values take the defaults.
 type Options struct {
 	Dir          string // holds log/ and index/
 	Cluster      core.ClusterID

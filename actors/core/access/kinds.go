@@ -7,7 +7,7 @@ import "strings"
 // ResourceType is what an ACL is about, by Kafka's code.
 type ResourceType int8
 
-// The resource types; 2 to 6 are Kafka's, 8 is that of mirrors (rulings §1; KIP-1279).
+// The resource types; 2 to 6 are Kafka's, 8 is that of mirrors (KIP-1279).
 const (
 	AnyType         ResourceType = 1 // in filters only
 	Topic           ResourceType = 2
