@@ -32,6 +32,8 @@ type produce struct {
 	img     *image.Image
 	now     core.Now
 	at      *Listener
+	memory  *Memory
+	grown   int64 // bytes taken from memory; only written while the request is dispatched
 
 	mu      sync.Mutex
 	resp    *kmsg.ProduceResponse
@@ -41,7 +43,7 @@ type produce struct {
 
 func (f *Front) produce(r *kmsg.ProduceRequest, from Client, slot *Slot) {
 	p := &produce{version: r.Version, acks: r.Acks, slot: slot, traffic: f.traffic, img: f.broker.Image(), now: f.cluster.Now(), at: from.at,
-		resp: r.ResponseKind().(*kmsg.ProduceResponse), pending: 1}
+		resp: r.ResponseKind().(*kmsg.ProduceResponse), pending: 1, memory: f.memory.grown}
 	denied := f.mayNotWriteTransactions(r, from)
 	for i := range r.Topics {
 		rt := &r.Topics[i]
@@ -107,6 +109,9 @@ func (f *Front) append(p *produce, r *kmsg.ProduceRequest, topic *image.Topic, r
 	}
 	rules := f.rulesOf(topic)
 	b, bad := batch.Produced(rp.Records, rules.at(p.now.Wall, r.Version))
+	if bad == nil {
+		b, bad = p.recompress(b, rules)
+	}
 	switch {
 	case bad != nil:
 		// The batch is refused whole; the list tells the client which records it owes that to (compat-P03).
@@ -184,6 +189,9 @@ func (p *produce) finish() {
 	p.pending--
 	last, failed := p.pending == 0, p.failed
 	p.mu.Unlock()
+	if last {
+		p.memory.Give(p.grown)
+	}
 	switch {
 	case !last:
 	case p.acks != 0:

@@ -14,6 +14,7 @@ type Memory struct {
 	asks    *Memory // what large requests other than produces grow to; nil in itself
 	large   *Memory // what is charged for large produces before they are read; nil in itself
 	answers *Memory // records on their way to consumers; nil in itself
+	grown   *Memory // what recompression has added to produces in flight; nil in itself
 
 	mu    sync.Mutex
 	held  int64
@@ -24,6 +25,7 @@ type Memory struct {
 func NewMemory(limit int64) *Memory {
 	return &Memory{limit: limit, freed: make(chan struct{}),
 		asks:    &Memory{limit: asksBytes, freed: make(chan struct{})},
+		grown:   &Memory{limit: limit / 4, freed: make(chan struct{})},
 		large:   &Memory{limit: limit / 2, freed: make(chan struct{})},
 		answers: &Memory{limit: answersBytes, freed: make(chan struct{})}}
 }

@@ -23,6 +23,8 @@ type topicRules struct {
 	before     int64 // ms
 	after      int64 // ms
 	weak       partition.WeakAcks
+
+	compression *batch.Compression // nil: as produced
 }
 
 var weakAcks = map[string]partition.WeakAcks{"allow": partition.WeakAllow, "refuse": partition.WeakRefuse, "upgrade": partition.WeakUpgrade}
@@ -55,6 +57,7 @@ func (f *Front) rulesOf(t *image.Topic) topicRules {
 		after:      found.Number("message.timestamp.after.max.ms"),
 		weak:       weakAcks[found.Effective("lockstep.weak.acks")],
 	}
+	r.compression = topicCompression(found)
 	if f.rules.rules == nil || len(f.rules.rules) >= rulesKept {
 		f.rules.rules = map[core.TopicID]topicRules{}
 	}

@@ -69,6 +69,10 @@ func open(c Codec, p []byte, limit int64) (src io.Reader, back func(), err error
 		d.Reset(bytes.NewReader(p))
 		return &bounded{d, limit}, func() { lz4s.Put(d) }, nil
 	case Zstd:
+		if hasLargeWindow(p) {
+			records, err := decodeLargeWindow(p, limit)
+			return bytes.NewReader(records), func() {}, err
+		}
 		d := zstds.Get().(*zstd.Decoder)
 		if err := d.Reset(bytes.NewReader(p)); err != nil {
 			return nil, nil, err
@@ -157,33 +161,5 @@ func (s *snapBlocks) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// compress is the inverse of decompress. Few batches are written by a broker: nothing is kept for the next one.
-func compress(c Codec, p []byte) ([]byte, error) {
-	var out bytes.Buffer
-	var w io.WriteCloser
-	var err error
-	switch c {
-	case None:
-		return p, nil
-	case Gzip:
-		w = gzip.NewWriter(&out)
-	case Snappy:
-		return snappy.Encode(nil, p), nil
-	case LZ4:
-		w = lz4.NewWriter(&out)
-	case Zstd:
-		w, err = zstd.NewWriter(&out, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20), zstd.WithLowerEncoderMem(true))
-	default:
-		err = fmt.Errorf("compression codec %d is not known", int8(c))
-	}
-	if err != nil {
-		return nil, err
-	}
-	if _, err := w.Write(p); err != nil {
-		return nil, errors.Join(err, w.Close())
-	}
-	if err := w.Close(); err != nil {
-		return nil, err
-	}
-	return out.Bytes(), nil
-}
+// compress is the inverse of decompress, at the default level.
+func compress(c Codec, p []byte) ([]byte, error) { return Compression{Codec: c}.encode(p) }
