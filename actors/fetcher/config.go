@@ -112,6 +112,13 @@ func CheckConfig(kv map[string]string, places *properties.Places) error {
 	if _, err := ParseConfig(kv, places); err != nil {
 		return err
 	}
+	// These checks are not in ParseConfig, which must keep accepting what is already journaled.
+	if _, err := properties.BootstrapServers(bare(kv)["bootstrap.servers"]); err != nil {
+		return fmt.Errorf("bootstrap.servers: %w", err)
+	}
+	if value := kv[mirror.FollowUncleanSetting]; value != "" && value != "true" && value != "false" {
+		return fmt.Errorf("%s=%q: use true or false", mirror.FollowUncleanSetting, value)
+	}
 	for _, name := range slices.Sorted(maps.Keys(kv)) {
 		present := strings.TrimPrefix(name, "mirror.")
 		if !slices.Contains(ofMirror, name) && !slices.Contains(ofFetching, present) && !properties.Follows(present) && !properties.OfNoConsequence(present) {
@@ -173,6 +180,9 @@ func (s *settings) addresses(key string) string {
 		a = strings.TrimSpace(a)
 		if a == "" {
 			continue
+		}
+		if plain, err := properties.BootstrapServers(a); err == nil {
+			a = plain[0]
 		}
 		if _, port, err := net.SplitHostPort(a); err != nil || port == "" {
 			s.fail(fmt.Errorf("%s: %q is not host:port", key, a))

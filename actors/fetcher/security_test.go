@@ -200,7 +200,7 @@ func TestSettingsOfAMirrorAreRefusedByName(t *testing.T) {
 		{"sasl.jaas.config", login, "sasl.jaas.config contains a secret"},
 		{"mirror.sasl.password", secret, "mirror.sasl.password holds a secret"},
 		{"ssl.keystore.key", secret, "ssl.keystore.key holds a secret"},
-		{"sasl.jaas.config", strings.Replace(login, secret, "${env:P}", 1), "sasl.jaas.config does nothing under security.protocol=PLAINTEXT"},
+		{"sasl.jaas.config", strings.Replace(login, secret, "${env:P}", 1), "sasl.jaas.config has no effect with security.protocol=PLAINTEXT"},
 		{"mirror.security.protocol", "TLS", "security.protocol=TLS"},
 		{"sasl.kerberos.service.name", "kafka", "sasl.kerberos.service.name"},
 		{"topics.include", ".*", "topics.include"},

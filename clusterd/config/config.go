@@ -4,36 +4,39 @@ package config
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
-	"lockstep/actors/core/controller"
 	"lockstep/protocol/properties"
 )
 
-// Config is one struct for all three sources. A flag beats the environment, which beats the file.
+// Config is one struct for all sources. In order of precedence: flags, LOCKSTEP_* variables, the file, KAFKA_* variables.
 type Config struct {
-	ClusterID      string            `name:"cluster-id" help:"Name of this cluster, [A-Za-z0-9_-]{1,64}. Drawn and stored in the data directories when absent."`
-	DataDir        []string          `name:"data-dir" default:"./data" help:"Directory of one logical broker's volume; repeat it, or separate by commas, for each broker. A single one holds sub-directories for --brokers."`
-	Brokers        Count             `name:"brokers" help:"Logical brokers inside a single --data-dir, default 3."`
-	KafkaListen    []string          `name:"kafka-listen" default:"127.0.0.1:9092" placeholder:"[NAME://]HOST:PORT" help:"Kafka listener of broker 1, default 127.0.0.1:9092; the others take the next ports. Port 0 lets the system choose each. Repeat it for further listeners: the name is a protocol, PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, or has one in the setting listener.security.protocol.map."`
-	Advertise      []string          `name:"advertise" placeholder:"[NAME://]HOST[:PORT]" help:"What Kafka clients are told for broker 1; the others take the next ports. Repeat it for further listeners, in their order or by their names."`
-	NATSListen     string            `name:"nats-listen" xor:"nats" help:"Listener of the embedded NATS server, default 127.0.0.1:4222."`
-	NATSURL        string            `name:"nats-url" xor:"nats" help:"Use this NATS instead of the embedded one."`
-	NATSAdvertise  string            `name:"nats-advertise" help:"NATS URL that mirrors of this cluster are told."`
-	HTTPListen     string            `name:"http-listen" default:"127.0.0.1:8080" help:"Listener of /livez, /readyz, /metrics and /v1/brokers."`
-	Durability     string            `name:"durability" enum:"fsync,os" default:"fsync" help:"fsync: on disk before every ack. os: left to the page cache, as Kafka does; a power loss loses acknowledged records."`
-	File           string            `name:"config" help:"Properties file with Kafka's names and the names of these flags."`
-	Set            map[string]string `name:"set" mapsep:"none" placeholder:"KEY=VALUE" help:"A broker setting by Kafka's name; repeat it."`
-	SegmentBytes   int64             `name:"segment-bytes" default:"67108864" help:"Size of a commit log segment of a volume."`
-	InsecureListen bool              `name:"insecure-listen" help:"Allow plaintext listeners beyond loopback."`
-	MirrorSecrets  []string          `name:"mirror-secrets" placeholder:"PATH" help:"Where settings of mirrors may point for passwords and keys: files, directories, or env:NAME; repeat it. Nowhere else is looked."`
-	Debug          bool              `name:"debug" help:"Log every event of the data plane."`
+	ClusterID      string            `name:"cluster-id" help:"Cluster ID: 1 to 64 of A-Z a-z 0-9 _ -. Generated at the first start if omitted."`
+	DataDir        []string          `name:"data-dir" default:"./data" help:"Data directory (Kafka: log.dirs). Give one per broker, repeated or comma-separated, or a single directory that gets a subdirectory for each broker."`
+	Brokers        Count             `name:"brokers" help:"Number of logical brokers in a single --data-dir (default 3)."`
+	KafkaListen    []string          `name:"kafka-listen" default:"127.0.0.1:9092" placeholder:"[NAME://]HOST:PORT" help:"Kafka listener of broker 1 (Kafka: listeners; default 127.0.0.1:9092). The other brokers use the following ports; port 0 picks free ones. Repeat for more listeners. NAME is PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL or a name in listener.security.protocol.map."`
+	Advertise      []string          `name:"advertise" placeholder:"[NAME://]HOST[:PORT]" help:"Address advertised to clients for broker 1 (Kafka: advertised.listeners). The other brokers use the following ports. Repeat for more listeners, matched by name or by position."`
+	NATSListen     string            `name:"nats-listen" xor:"nats" help:"Listen address of the embedded NATS server (default 127.0.0.1:4222)."`
+	NATSURL        string            `name:"nats-url" xor:"nats" help:"URL of an external NATS server to use instead of the embedded one."`
+	NATSAdvertise  string            `name:"nats-advertise" help:"NATS URL advertised to clusters that mirror this one."`
+	HTTPListen     string            `name:"http-listen" default:"127.0.0.1:8080" help:"Listen address for /livez, /readyz, /metrics and /v1/brokers."`
+	Durability     string            `name:"durability" enum:"fsync,os" default:"fsync" help:"fsync: flush to disk before acknowledging. os: leave flushing to the page cache, as Kafka does; a power failure can lose acknowledged records."`
+	File           string            `name:"config" help:"Properties file with broker settings and flag names as keys, such as Kafka's server.properties."`
+	Set            map[string]string `name:"set" mapsep:"none" placeholder:"KEY=VALUE" help:"Set a broker setting by its Kafka name. Repeatable."`
+	SegmentBytes   int64             `name:"segment-bytes" default:"67108864" help:"Size in bytes of each segment of a broker's commit log."`
+	InsecureListen bool              `name:"insecure-listen" help:"Allow unencrypted or unauthenticated listeners on non-loopback addresses."`
+	MirrorSecrets  []string          `name:"mirror-secrets" placeholder:"PATH" help:"File, directory or env:NAME from which mirrors may read passwords and keys. Repeatable; nothing is allowed by default."`
+	Debug          bool              `name:"debug" help:"Enable debug logging, including every data-plane event."`
+
+	report report
 }
 
 // maxBrokers is how many logical brokers a process may have: each is a volume, a listener and a share of memory.
@@ -57,45 +60,50 @@ var clusterID = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 // Check looks at every field and every pair that must agree, once all sources are in. Each error names
 // flag, value and remedy.
 func (c *Config) Check() error {
+	c.KafkaListen, c.Advertise, c.MirrorSecrets = trimItems(c.KafkaListen), trimItems(c.Advertise), trimItems(c.MirrorSecrets)
+	// An empty directory is left to be refused: dropping it would change the number of brokers.
+	if dirs := trimItems(c.DataDir); len(dirs) == len(c.DataDir) {
+		c.DataDir = dirs
+	}
+	c.canonicalize()
+	c.applyKafkaFlags()
+	c.warnOfMissingSecrets()
+	errs := slices.Clone(c.report.errs)
 	if c.ClusterID != "" && !clusterID.MatchString(c.ClusterID) {
-		return fmt.Errorf("--cluster-id %q: use 1 to 64 of A-Z a-z 0-9 _ -", c.ClusterID)
-	}
-	if err := c.validateDirs(); err != nil {
-		return err
-	}
-	if err := c.validateListeners(); err != nil {
-		return err
+		errs = append(errs, fmt.Errorf("%s %q: use 1 to 64 of A-Z a-z 0-9 _ -", c.flag("--cluster-id", ""), c.ClusterID))
 	}
 	if c.SegmentBytes < 1<<20 || c.SegmentBytes > 1<<32 {
-		return fmt.Errorf("--segment-bytes %d: use 1048576 to 4294967296", c.SegmentBytes)
+		errs = append(errs, fmt.Errorf("%s %d: use 1048576 to 4294967296", c.flag("--segment-bytes", ""), c.SegmentBytes))
 	}
-	if err := c.validateNATS(); err != nil {
-		return err
+	for _, item := range c.MirrorSecrets {
+		if _, err := properties.ParsePlaces([]string{item}); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", c.flag("--mirror-secrets", item), err))
+		}
 	}
-	if _, err := properties.ParsePlaces(c.MirrorSecrets); err != nil {
-		return fmt.Errorf("--mirror-secrets: %w", err)
+	for _, dir := range c.DataDir {
+		errs = append(errs, c.checkNewDir(dir))
 	}
-	return c.validateSettings()
+	return combine(append(errs, c.validateDirs(), c.validateListeners(), c.validateNATS(), c.validateSettings())...)
 }
 
 func (c *Config) validateDirs() error {
 	if n := int(c.Brokers); n != 0 && len(c.DataDir) > 1 && n != len(c.DataDir) {
-		return fmt.Errorf("--brokers %d disagrees with %d --data-dir: leave --brokers out, each directory is one broker", n, len(c.DataDir))
+		return fmt.Errorf("%s %d does not match the %d data directories: remove it, because each directory is one broker", c.flag("--brokers", ""), n, len(c.DataDir))
 	}
 	if n := c.brokers(); n < 1 || n > maxBrokers {
-		return fmt.Errorf("%d brokers, by --brokers or one for each --data-dir: use 1 to %d", n, maxBrokers)
+		return fmt.Errorf("%d brokers configured by --brokers or --data-dir: use 1 to %d", n, maxBrokers)
 	}
 	if len(c.DataDir) == 0 {
-		return fmt.Errorf("--data-dir is empty: give the directory of broker 1")
+		return fmt.Errorf("%s is empty: name the directory of broker 1", c.flag("--data-dir", ""))
 	}
 	seen := map[string]int{}
 	for i, dir := range c.DataDir {
 		path, err := filepath.Abs(dir)
-		if err != nil || dir == "" || strings.ContainsRune(dir, 0) {
-			return fmt.Errorf("--data-dir %q is not a path: give the directory of broker %d", dir, i+1)
+		if err != nil || strings.TrimSpace(dir) == "" || strings.ContainsRune(dir, 0) {
+			return fmt.Errorf("%s %q is not a valid path: name the directory of broker %d", c.flag("--data-dir", dir), dir, i+1)
 		}
 		if first, twice := seen[path]; twice {
-			return fmt.Errorf("--data-dir %s is given to brokers %d and %d: each needs its own", dir, first, i+1)
+			return fmt.Errorf("%s %s is used by brokers %d and %d: each broker needs its own directory", c.flag("--data-dir", dir), dir, first, i+1)
 		}
 		seen[path] = i + 1
 	}
@@ -110,7 +118,7 @@ func (c *Config) validateSingle() error {
 	}
 	dir := c.DataDir[0]
 	if _, err := os.Stat(filepath.Join(dir, "log", "meta")); err == nil {
-		return fmt.Errorf("--data-dir %s is the volume of one broker, and a single --data-dir holds a directory for each: give the --data-dir of every broker, in the order of the first start", dir)
+		return fmt.Errorf("%s %s holds the data of only one broker: list the directory of every broker, in the same order as at the first start", c.flag("--data-dir", dir), dir)
 	}
 	return nil
 }
@@ -121,15 +129,11 @@ func (c *Config) validateListeners() error {
 		c.NATSListen = "127.0.0.1:4222"
 	}
 	kafka, err := c.Listeners()
-	if err != nil {
-		return err
-	}
-	for i, l := range kafka {
-		if err := c.refuse(l, c.KafkaListen[i]); err != nil {
-			return err
-		}
-		if unspecified(l.host) && l.told == "" {
-			return fmt.Errorf("--kafka-listen %q listens everywhere, but clients need one address: add --advertise host", c.KafkaListen[i])
+	errs := []error{err}
+	for _, l := range kafka {
+		errs = append(errs, c.refuse(l))
+		if unspecified(l.host) && l.told == "" && err == nil {
+			errs = append(errs, c.listenError(l.text, "a wildcard address cannot be advertised to clients; set --advertise or advertised.listeners"))
 		}
 	}
 	listeners := []struct{ flag, address string }{{"--nats-listen", c.NATSListen}, {"--http-listen", c.HTTPListen}}
@@ -139,16 +143,17 @@ func (c *Config) validateListeners() error {
 		}
 		host, _, err := splitPort(l.address)
 		if err != nil {
-			return fmt.Errorf("%s %q: %w; use host:port", l.flag, l.address, err)
-		}
-		if !c.InsecureListen && !loopback(host) {
-			return fmt.Errorf("%s %q would serve plaintext beyond this machine, without authentication: use a loopback address, or add --insecure-listen", l.flag, l.address)
+			errs = append(errs, fmt.Errorf("%s %q: %w; use host:port", c.flag(l.flag, ""), l.address, err))
+		} else if !c.InsecureListen && !loopback(host) {
+			errs = append(errs, fmt.Errorf("%s %q: %s", c.flag(l.flag, ""), l.address, openPlaintext))
 		}
 	}
-	return nil
+	return errors.Join(errs...)
 }
 
-var hostName = regexp.MustCompile(`^[A-Za-z0-9.-]+$`)
+const openPlaintext = "unauthenticated plaintext listener on a non-loopback address; use a loopback address, or add --insecure-listen"
+
+var hostName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
 func splitPort(address string) (host string, port int, err error) {
 	host, text, err := net.SplitHostPort(address)
@@ -157,7 +162,7 @@ func splitPort(address string) (host string, port int, err error) {
 	}
 	port, err = strconv.Atoi(text)
 	if err != nil || port < 0 || port > 65535 {
-		return "", 0, fmt.Errorf("port %q is not 0 to 65535", text)
+		return "", 0, fmt.Errorf("port %q is not a number from 0 to 65535", text)
 	}
 	return host, port, nil
 }
@@ -172,54 +177,13 @@ func unspecified(host string) bool {
 	return host == "" || ip != nil && ip.IsUnspecified()
 }
 
-// unclean is for the controller alone, which keeps it in its journal.
-const unclean = "unclean.leader.election.enable"
-
-func (c *Config) validateSettings() error {
-	listeners, err := c.Listeners()
-	if err != nil {
-		return err
-	}
-	for name, value := range c.Set {
-		base, why := c.base(name, listeners)
-		setting, known := controller.FindSetting(base)
-		switch text := ""; {
-		case why != "":
-			return fmt.Errorf("setting %s, from --set, LOCKSTEP_SET or %s: %s", name, c.fileName(), why)
-		case !known:
-			return fmt.Errorf("setting %s, from --set, LOCKSTEP_SET or %s, is unknown: %s", legible(name, value), c.fileName(), nearest(name))
-		case name == unclean && value == "true":
-			return fmt.Errorf("setting %s=%s, from --set, LOCKSTEP_SET or %s, is not read at start: set it on topics, or for all brokers with kafka-configs --alter --entity-type brokers --entity-default", name, value, c.fileName())
-		default:
-			if text = setting.Check(value); text != "" {
-				return fmt.Errorf("setting from --set, LOCKSTEP_SET or %s: %s", c.fileName(), text)
-			}
-		}
-	}
-	if delay, idle := c.Int("connection.failed.authentication.delay.ms", 100), c.Int("connections.max.idle.ms", 600_000); idle >= 0 && delay >= idle {
-		return fmt.Errorf("setting connection.failed.authentication.delay.ms=%d is not below connections.max.idle.ms=%d: lower it", delay, idle)
-	}
-	for _, l := range listeners {
-		if _, err := c.Policy(l, func(error) {}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // legible is a setting as errors show it: what may be a secret is left out.
 func legible(name, value string) string {
-	if properties.Secret(name) || strings.Contains(strings.ToLower(name), "jaas") || strings.Contains(name, "key") {
-		return name
+	shown := properties.DisplayKey(name)
+	if _, err := strconv.ParseInt(value, 10, 16); err != nil || properties.Secret(name) || strings.Contains(name, "ssl") || strings.Contains(name, "sasl") {
+		return shown
 	}
-	return name + "=" + value
-}
-
-func (c *Config) fileName() string {
-	if c.File == "" {
-		return "the --config file"
-	}
-	return c.File
+	return shown + "=" + value
 }
 
 // brokers is how many logical brokers there are.

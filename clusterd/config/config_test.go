@@ -106,8 +106,8 @@ func TestErrorsNameFlagValueAndRemedy(t *testing.T) {
 		{slices.Repeat([]string{"--data-dir", "x"}, 2), []string{"--data-dir x", "brokers 1 and 2"}},
 		{manyDirs(101), []string{"101 brokers", "--data-dir", "1 to 100"}},
 		{[]string{"--brokers", "x"}, []string{"--brokers", `"x"`, "1 to 100"}},
-		{[]string{"--set", "num.partition=1"}, []string{"num.partition=1", "--set", "Kafka's", "num.partitions?"}},
-		{[]string{"--set", "nothing.like.this=1"}, []string{"nothing.like.this=1", "Kafka's", "kafka-configs"}},
+		{[]string{"--set", "num.partition=1"}, []string{"num.partition=1", "--set", "num.partitions?"}},
+		{[]string{"--set", "nothing.like.this=1"}, []string{"nothing.like.this=1", "kafka-configs"}},
 		{[]string{"--set", "unclean.leader.election.enable=true"}, []string{"unclean.leader.election.enable", "--entity-default"}},
 		{[]string{"--set", "num.partitions=0"}, []string{"--set", "num.partitions"}},
 		{[]string{"--set", "num.partitions"}, []string{"--set", "num.partitions", "<key>=<value>"}},
@@ -126,12 +126,12 @@ func TestErrorsNameFlagValueAndRemedy(t *testing.T) {
 		{[]string{"--segment-bytes", "5"}, []string{"--segment-bytes 5"}},
 		{[]string{"--durability", "maybe"}, []string{"durability", "fsync"}},
 		{[]string{"--nats-url", "nats://x", "--nats-listen", "127.0.0.1:1"}, []string{"nats-listen", "nats-url"}},
-		{[]string{"--config", "/does/not/exist"}, []string{"--config /does/not/exist", "no such file", "leave it out"}},
+		{[]string{"--config", "/does/not/exist"}, []string{"--config /does/not/exist", "no such file", "properties file"}},
 		{[]string{"--config", t.TempDir()}, []string{"--config", "is a directory", "properties file"}},
-		{[]string{"--config", broken}, []string{"--config", "line 1", "cluster-idd", "--help"}},
+		{[]string{"--config", broken}, []string{"--config", "line 1", "cluster-idd", "did you mean cluster-id?"}},
 		{[]string{"--config", written("no key here")}, []string{"--config", "line 1", "key=value"}},
-		{[]string{"--config", written("\n\n" + strings.Repeat("x", 1<<20))}, []string{"--config", "after line 2", "too long"}},
-		{[]string{"--config", written("brokers=1\nbrokers=2\n")}, []string{"--config", "brokers twice"}},
+		{[]string{"--config", written("\n\n" + strings.Repeat("x", 16<<20))}, []string{"--config", "limit of 16 MiB"}},
+		{[]string{"--config", written("brokers=1\nbrokers=two\n")}, []string{"--config", "line 2", `"two"`}},
 	} {
 		_, err := load(t, c.args...)
 		if err == nil {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"regexp"
@@ -15,6 +16,7 @@ import (
 type Listener struct {
 	Name     string
 	Protocol security.Protocol
+	text     string // as written
 	host     string
 	port     int    // of broker 1, 0: any
 	told     string // --advertise of it, host or host:port; "": host and the port it has
@@ -26,36 +28,41 @@ const protocolMap = "listener.security.protocol.map"
 // listenerName is what a listener may be called.
 var listenerName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 
-// Listeners are those of --kafka-listen, in that order. Each error names flag, value and remedy.
+// Listeners are those of --kafka-listen, in that order. With an error it returns the ones that could be parsed, so that
+// checking can go on.
 func (c *Config) Listeners() ([]Listener, error) {
 	protocols, err := c.protocols()
-	if err != nil {
-		return nil, err
-	}
+	errs := []error{err}
 	var list []Listener
 	for _, text := range c.KafkaListen {
 		l, err := parseListener(text, protocols)
 		if err != nil {
-			return nil, err
+			errs = append(errs, c.listenError(text, "%w", err))
+			continue
 		}
 		last := l.port + c.brokers() - 1
 		if l.port != 0 && last > 65535 {
-			return nil, fmt.Errorf("--kafka-listen %q: %d brokers need ports up to %d; use a lower port", text, c.brokers(), last)
+			errs = append(errs, c.listenError(text, "%d brokers need ports up to %d; use a lower port", c.brokers(), last))
 		}
-		for i, other := range list {
+		for _, other := range list {
 			if strings.EqualFold(other.Name, l.Name) {
-				return nil, fmt.Errorf("--kafka-listen %q: %s is called %s, too; give one of them a name, as in NAME://host:port, and the protocol of that name in %s", text, c.KafkaListen[i], l.Name, protocolMap)
-			}
-			if other.overlaps(l, c.brokers()) {
-				return nil, fmt.Errorf("--kafka-listen %q: %s takes ports %d to %d for %d brokers; choose others", text, c.KafkaListen[i], other.port, other.port+c.brokers()-1, c.brokers())
+				errs = append(errs, c.listenError(text, "%s is also named %s; rename one with NAME://host:port, and add that name to %s", other.text, l.Name, protocolMap))
+			} else if other.overlaps(l, c.brokers()) {
+				errs = append(errs, c.listenError(text, "%s uses ports %d to %d for %d brokers; space the listeners' ports further apart", other.text, other.port, other.port+c.brokers()-1, c.brokers()))
 			}
 		}
 		list = append(list, l)
 	}
-	if len(list) == 0 {
-		return nil, fmt.Errorf("--kafka-listen is empty: give host:port")
+	if len(c.KafkaListen) == 0 {
+		errs = append(errs, fmt.Errorf("%s has no listener for clients: add one as NAME://host:port", c.flag("--kafka-listen", "")))
+	} else if len(list) == len(c.KafkaListen) {
+		errs = append(errs, c.advertise(list))
 	}
-	return list, c.advertise(list)
+	return list, errors.Join(errs...)
+}
+
+func (c *Config) listenError(text, format string, args ...any) error {
+	return fmt.Errorf("%s %q: %w", c.flag("--kafka-listen", text), text, fmt.Errorf(format, args...))
 }
 
 func parseListener(text string, protocols map[string]security.Protocol) (l Listener, err error) {
@@ -63,13 +70,13 @@ func parseListener(text string, protocols map[string]security.Protocol) (l Liste
 	if !named {
 		name, address = string(security.Plaintext), text
 	}
-	l.Name = name
+	l.Name, l.text = name, text
 	l.host, l.port, err = splitPort(address)
 	switch {
 	case err != nil:
-		return l, fmt.Errorf("--kafka-listen %q: %w; use host:port, or NAME://host:port", text, err)
+		return l, fmt.Errorf("%w; use host:port or NAME://host:port, separated by commas", err)
 	case !listenerName.MatchString(name):
-		return l, fmt.Errorf("--kafka-listen %q: the name %q is not 1 to 64 of A-Z a-z 0-9 _ -", text, name)
+		return l, fmt.Errorf("invalid listener name %q; use 1 to 64 of A-Z a-z 0-9 _ -", name)
 	}
 	var known bool
 	if l.Protocol, known = protocols[strings.ToUpper(name)]; known {
@@ -81,7 +88,7 @@ func parseListener(text string, protocols map[string]security.Protocol) (l Liste
 			return l, nil
 		}
 	}
-	return l, fmt.Errorf("--kafka-listen %q: %s is no protocol: use one of %v, or say in %s what it speaks, as in %s:SASL_SSL", text, name, security.Protocols, protocolMap, name)
+	return l, fmt.Errorf("listener %s has no security protocol: name it one of %v, or add it to %s, as in %s:SASL_SSL", name, security.Protocols, protocolMap, name)
 }
 
 // protocols are those of listener.security.protocol.map, by names in upper case.
@@ -94,12 +101,12 @@ func (c *Config) protocols() (map[string]security.Protocol, error) {
 		name, protocol, _ := strings.Cut(item, ":")
 		known := false
 		for _, p := range security.Protocols {
-			if string(p) == strings.TrimSpace(protocol) {
+			if strings.EqualFold(string(p), strings.TrimSpace(protocol)) {
 				protocols[strings.ToUpper(strings.TrimSpace(name))], known = p, true
 			}
 		}
 		if !known {
-			return nil, fmt.Errorf("setting %s=%q: %q is not name:protocol with one of %v", protocolMap, c.Set[protocolMap], item, security.Protocols)
+			return protocols, fmt.Errorf("%s: %s: %q is not name:protocol with one of %v", c.report.origins[protocolMap], protocolMap, item, security.Protocols)
 		}
 	}
 	return protocols, nil
@@ -107,9 +114,7 @@ func (c *Config) protocols() (map[string]security.Protocol, error) {
 
 // advertise gives each listener what clients are told: what has its name, else what stands in its place.
 func (c *Config) advertise(list []Listener) error {
-	if len(c.Advertise) > len(list) {
-		return fmt.Errorf("--advertise is given %d times, and --kafka-listen %d times: give it once for each listener", len(c.Advertise), len(list))
-	}
+	var errs []error
 	for i, text := range c.Advertise {
 		at := i
 		name, address, named := strings.Cut(text, "://")
@@ -122,19 +127,25 @@ func (c *Config) advertise(list []Listener) error {
 			}
 		}
 		host, port, err := splitPort(address)
+		var why string
 		switch bare := err != nil; {
 		case named:
-			return fmt.Errorf("--advertise %q: no listener is called %s; --kafka-listen names them", text, name)
+			why = fmt.Sprintf("no listener is named %s; add it to --kafka-listen or listeners", name)
+		case at >= len(list):
+			why = fmt.Sprintf("%d advertised addresses for %d listeners; give one per listener", len(c.Advertise), len(list))
 		case list[at].told != "":
-			return fmt.Errorf("--advertise %q: listener %s has %s already; keep one of them", text, list[at].Name, list[at].told)
-		case bare && net.ParseIP(address) == nil && !hostName.MatchString(address), !bare && host == "":
-			return fmt.Errorf("--advertise %q: use host or host:port", text)
+			why = fmt.Sprintf("listener %s is already advertised as %s; keep one of them", list[at].Name, list[at].told)
+		case bare && net.ParseIP(address) == nil && !hostName.MatchString(address), !bare && (host == "" || strings.ContainsAny(host, " \t;\"'${}<>")):
+			why = "use host or host:port, separated by commas"
 		case !bare && (port == 0 || port+c.brokers()-1 > 65535):
-			return fmt.Errorf("--advertise %q: %d brokers are told ports %d to %d; use 1 to 65535", text, c.brokers(), port, port+c.brokers()-1)
+			why = fmt.Sprintf("%d brokers would advertise ports %d to %d; use 1 to 65535", c.brokers(), port, port+c.brokers()-1)
+		default:
+			list[at].told = address
+			continue
 		}
-		list[at].told = address
+		errs = append(errs, fmt.Errorf("%s %q: %s", c.flag("--advertise", text), text, why))
 	}
-	return nil
+	return errors.Join(errs...)
 }
 
 func (l Listener) overlaps(other Listener, brokers int) bool {
@@ -163,18 +174,18 @@ func (l Listener) Advertised(i, port int) (string, int) {
 }
 
 // refuse says why a listener would serve everybody on a network by oversight.
-func (c *Config) refuse(l Listener, text string) error {
+func (c *Config) refuse(l Listener) error {
 	if loopback(l.host) || c.InsecureListen {
 		return nil
 	}
 	asks, _ := c.of(l, "", "ssl.client.auth")
 	switch {
 	case !l.Protocol.TLS() && l.Protocol.SASL():
-		return fmt.Errorf("--kafka-listen %q would serve plaintext beyond this machine, passwords of PLAIN and records: use a loopback address or SASL_SSL, or add --insecure-listen", text)
+		return c.listenError(l.text, "records and PLAIN passwords would cross the network unencrypted; use a loopback address or SASL_SSL, or add --insecure-listen")
 	case !l.Protocol.TLS():
-		return fmt.Errorf("--kafka-listen %q would serve plaintext beyond this machine, without authentication: use a loopback address, or add --insecure-listen", text)
+		return c.listenError(l.text, openPlaintext)
 	case !l.Protocol.SASL() && asks != "required" && c.opensToAll():
-		return fmt.Errorf("--kafka-listen %q would serve everybody beyond this machine: set ssl.client.auth=required, use SASL_SSL, or add --insecure-listen", text)
+		return c.listenError(l.text, "unauthenticated clients would have access on a non-loopback address; set ssl.client.auth=required, use SASL_SSL, or add --insecure-listen")
 	default:
 		return nil
 	}

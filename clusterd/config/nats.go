@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -13,20 +14,21 @@ var natsSchemes = []string{"nats", "tls", "ws", "wss"}
 // validateNATS looks at the addresses of NATS. A client given one that it cannot dial tries for ever, and the cluster
 // would only be slower, without a word.
 func (c *Config) validateNATS() error {
+	var errs []error
 	for _, l := range []struct{ flag, value string }{{"--nats-url", c.NATSURL}, {"--nats-advertise", c.NATSAdvertise}} {
 		if l.value == "" {
 			continue
 		}
 		for server := range strings.SplitSeq(l.value, ",") {
 			if err := checkNATS(strings.TrimSpace(server)); err != nil {
-				return fmt.Errorf("%s %q: %w; use nats://host:port, several separated by commas", l.flag, l.value, err)
+				errs = append(errs, fmt.Errorf("%s %q: %w; use nats://host:port, separated by commas", c.flag(l.flag, ""), l.value, err))
 			}
 		}
 	}
 	if strings.Contains(c.NATSURL, "@") && c.NATSAdvertise == "" {
-		return fmt.Errorf("--nats-url has a user or password, which every Kafka client could read as %s: add --nats-advertise with what mirrors of this cluster are to use", "lockstep.nats.url")
+		errs = append(errs, fmt.Errorf("%s contains credentials, which Kafka clients could read as lockstep.nats.url: set --nats-advertise to the URL that mirrors should use", c.flag("--nats-url", "")))
 	}
-	return nil
+	return errors.Join(errs...)
 }
 
 func checkNATS(server string) error {
@@ -36,15 +38,15 @@ func checkNATS(server string) error {
 	u, err := url.Parse(server)
 	switch {
 	case err != nil:
-		return fmt.Errorf("it is not a URL")
+		return fmt.Errorf("invalid URL")
 	case !slices.Contains(natsSchemes, u.Scheme):
-		return fmt.Errorf("scheme %q is none of %s", u.Scheme, strings.Join(natsSchemes, ", "))
+		return fmt.Errorf("scheme %q is not one of %s", u.Scheme, strings.Join(natsSchemes, ", "))
 	case u.Hostname() == "" || strings.Count(u.Host, ":") > 1 && u.Host[0] != '[':
-		return fmt.Errorf("it names no host")
+		return fmt.Errorf("the URL has no host")
 	case u.Port() != "" && !validPort(u.Port()):
-		return fmt.Errorf("port %q is not 1 to 65535", u.Port())
+		return fmt.Errorf("port %q is not a number from 1 to 65535", u.Port())
 	case u.Path != "" && u.Path != "/" || u.RawQuery != "" || u.Fragment != "":
-		return fmt.Errorf("%q is not part of an address", strings.TrimPrefix(server, u.Scheme+"://"+u.Host))
+		return fmt.Errorf("unexpected %q after the address", strings.TrimPrefix(server, u.Scheme+"://"+u.Host))
 	}
 	return nil
 }

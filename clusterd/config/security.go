@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ var ofListeners = map[string]bool{
 	"ssl.client.auth": true, "ssl.enabled.protocols": true, "ssl.keystore.certificate.chain": true, "ssl.keystore.key": true,
 	"ssl.keystore.location": true, "ssl.keystore.type": true, "ssl.principal.mapping.rules": true, "ssl.truststore.certificates": true,
 	"ssl.truststore.location": true, "ssl.truststore.type": true,
+	"ssl.keystore.password": true, "ssl.key.password": true, "ssl.truststore.password": true,
 }
 
 // ofMechanisms are those of one mechanism.
@@ -36,22 +38,22 @@ func (c *Config) base(name string, listeners []Listener) (base, why string) {
 	if own {
 		listener, of, _ := strings.Cut(rest, ".")
 		if !slices.ContainsFunc(listeners, func(l Listener) bool { return strings.EqualFold(l.Name, listener) }) {
-			return name, fmt.Sprintf("no listener is called %s; --kafka-listen names them", listener)
+			why = fmt.Sprintf("no listener is named %s; add it to --kafka-listen or listeners", listener)
 		}
 		rest = of
 	}
 	for _, m := range security.Mechanisms {
 		if of, prefixed := strings.CutPrefix(rest, strings.ToLower(m)+"."); prefixed {
 			if !ofMechanisms[of] {
-				return of, "it is not a setting of single mechanisms"
+				return of, "cannot be set per SASL mechanism; remove the mechanism prefix"
 			}
-			return of, ""
+			return of, why
 		}
 	}
 	if own && !ofListeners[rest] {
-		return rest, "it is not a setting of single listeners; give it without " + listenerPrefix
+		return rest, "cannot be set per listener; remove the listener.name prefix"
 	}
-	return rest, ""
+	return rest, why
 }
 
 // of is the value of a setting for a listener, and for a mechanism unless it is "": the one that names it best.
@@ -111,7 +113,7 @@ func (c *Config) askByName(l Listener, p *security.Policy) error {
 		}
 	}
 	if len(p.Mechanisms) == 0 {
-		return fmt.Errorf("listener %s asks its clients who they are, and no way to say so is enabled: set sasl.enabled.mechanisms to some of %s", l.Name, strings.Join(security.Mechanisms, ","))
+		return fmt.Errorf("listener %s uses SASL but has no mechanism enabled: set sasl.enabled.mechanisms to one or more of %s", l.Name, strings.Join(security.Mechanisms, ","))
 	}
 	receive, _ := c.of(l, "", "sasl.server.max.receive.size")
 	var err error
@@ -137,7 +139,7 @@ func (c *Config) askByName(l Listener, p *security.Policy) error {
 
 const (
 	plainModule = "org.apache.kafka.common.security.plain.PlainLoginModule"
-	plainRemedy = `give listener.name.%s.plain.sasl.jaas.config=` + plainModule + ` required user_NAME="password"; in the --config file`
+	plainRemedy = `set listener.name.%s.plain.sasl.jaas.config=` + plainModule + ` required user_NAME="password"; in the --config file`
 )
 
 // plainUsers are the users of PLAIN. Errors never show a password.
@@ -149,22 +151,22 @@ func (c *Config) plainUsers(l Listener) (map[string]string, error) {
 	}
 	remedy := fmt.Sprintf(plainRemedy, strings.ToLower(l.Name))
 	if text == "" {
-		return nil, fmt.Errorf("PLAIN is enabled on listener %s, and it has no users: %s, or leave PLAIN out of sasl.enabled.mechanisms", l.Name, remedy)
+		return nil, fmt.Errorf("PLAIN is enabled on listener %s but has no users: %s, or remove PLAIN from sasl.enabled.mechanisms", l.Name, remedy)
 	}
 	module, options, err := properties.ParseLogin(text)
 	if err == nil && module != plainModule {
-		err = errors.New("its login module is another one")
+		err = errors.New("unsupported login module")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s of PLAIN on listener %s: %w; %s", name, l.Name, err, remedy)
+		return nil, fmt.Errorf("%s for PLAIN on listener %s: %w; %s", name, l.Name, err, remedy)
 	}
 	users := map[string]string{}
 	for _, o := range options {
 		user, isUser := strings.CutPrefix(o.Name, "user_")
 		switch {
-		case o.Name == "username", o.Name == "password": // by which brokers of Kafka log in to each other
+		case o.Name == "username", o.Name == "password", o.Name == "serviceName": // by which brokers of Kafka log in to each other
 		case !isUser || user == "" || o.Value == "":
-			return nil, fmt.Errorf("%s of PLAIN on listener %s: option %.40q is not user_NAME with a password; %s", name, l.Name, o.Name, remedy)
+			return nil, fmt.Errorf("%s for PLAIN on listener %s: option %.40q is not user_NAME with a password; %s", name, l.Name, o.Name, remedy)
 		default:
 			users[user] = o.Value
 		}
@@ -175,29 +177,26 @@ func (c *Config) plainUsers(l Listener) (map[string]string, error) {
 // secure reads certificates and what they are for.
 func (c *Config) secure(l Listener, p *security.Policy, broken func(error)) (err error) {
 	s := security.Stores{}
-	s.KeyFile, _ = c.of(l, "", "ssl.keystore.location")
-	s.TrustFile, _ = c.of(l, "", "ssl.truststore.location")
-	for name, into := range map[string]*string{"ssl.keystore.key": &s.Key, "ssl.keystore.certificate.chain": &s.Chain, "ssl.truststore.certificates": &s.Trust} {
+	for name, into := range map[string]*string{
+		"ssl.keystore.location": &s.KeyFile, "ssl.keystore.key": &s.Key, "ssl.keystore.certificate.chain": &s.Chain,
+		"ssl.keystore.password": &s.StorePassword, "ssl.key.password": &s.KeyPassword,
+		"ssl.truststore.location": &s.TrustFile, "ssl.truststore.certificates": &s.Trust, "ssl.truststore.password": &s.TrustPassword,
+	} {
 		if *into, err = c.secret(l, "", name); err != nil {
 			return err
 		}
 	}
 	switch {
 	case s.KeyFile == "" && (s.Key == "" || s.Chain == ""):
-		return fmt.Errorf("listener %s speaks %s, and has no certificate: set ssl.keystore.location to a file in PEM with a key and its certificates, or ssl.keystore.key and ssl.keystore.certificate.chain", l.Name, l.Protocol)
+		return fmt.Errorf("listener %s uses %s but has no certificate: set ssl.keystore.location to a PEM, PKCS12 or JKS key store, or set ssl.keystore.key and ssl.keystore.certificate.chain", l.Name, l.Protocol)
 	case s.KeyFile != "" && s.Key+s.Chain != "", s.TrustFile != "" && s.Trust != "":
-		return fmt.Errorf("listener %s has a store both as a file and as a text: keep one of ssl.keystore.location and ssl.keystore.key, and one of ssl.truststore.location and ssl.truststore.certificates", l.Name)
+		return fmt.Errorf("listener %s has both a store file and inline PEM: keep one of ssl.keystore.location and ssl.keystore.key, and one of ssl.truststore.location and ssl.truststore.certificates", l.Name)
 	}
 	asks, _ := c.of(l, "", "ssl.client.auth")
 	s.ClientAuth = map[string]tls.ClientAuthType{"none": tls.NoClientCert, "requested": tls.VerifyClientCertIfGiven, "required": tls.RequireAndVerifyClientCert}[asks]
 	versions, _ := c.of(l, "", "ssl.enabled.protocols")
-	s.Oldest, s.Newest = tls.VersionTLS13, tls.VersionTLS12
-	for v := range strings.SplitSeq(versions, ",") {
-		if strings.TrimSpace(v) == "TLSv1.2" {
-			s.Oldest = tls.VersionTLS12
-		} else {
-			s.Newest = tls.VersionTLS13
-		}
+	if s.Oldest, s.Newest, err = properties.TLSVersions(cmp.Or(versions, "TLSv1.3")); err != nil {
+		return fmt.Errorf("listener %s: %w", l.Name, err)
 	}
 	rules, _ := c.of(l, "", "ssl.principal.mapping.rules")
 	if p.Names, err = security.ParseMapping(rules); err == nil {

@@ -56,7 +56,7 @@ func (f *Front) createClusterMirror(r *messages.CreateClusterMirrorRequest, from
 			refuse(perr.InvalidConfig, "setting "+c.Name+" has no value; leave it out to get the default")
 			return
 		}
-		config[c.Name] = *c.Value
+		config[c.Name] = controller.CanonicalValue(c.Name, *c.Value)
 	}
 	if class, given := config[mirror.MinClassSetting]; given {
 		if why := controller.CheckTopicSetting(mirror.MinClassSetting, class); why != "" {

@@ -127,7 +127,7 @@ func topicToCreate(rt *messages.CreateTopicsRequestTopic, validateOnly bool) (co
 		if s.Value == nil {
 			return cmd, perr.InvalidConfig, "setting " + s.Name + " has no value; leave it out to get the default"
 		}
-		cmd.Config[s.Name] = *s.Value
+		cmd.Config[s.Name] = controller.CanonicalValue(s.Name, *s.Value)
 	}
 	if len(rt.Assignments) == 0 {
 		return cmd, perr.None, ""

@@ -76,7 +76,7 @@ func wholeSet(rr *kmsg.AlterConfigsRequestResource) (set map[string]string, why 
 		if c.Value == nil {
 			return nil, fmt.Sprintf("%s of %s has no value; leave it out to get its default", c.Name, rr.ResourceName)
 		}
-		set[c.Name] = *c.Value
+		set[c.Name] = controller.CanonicalValue(c.Name, *c.Value)
 	}
 	return set, ""
 }

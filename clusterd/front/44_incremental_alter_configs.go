@@ -16,6 +16,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/properties"
 )
 
 // IncrementalAlterConfigs v0–1: settings of topics, of running brokers, of groups, and of mirrors under the KIP's resource
@@ -78,7 +79,7 @@ func altered(now map[string]string, ops []kmsg.IncrementalAlterConfigsRequestRes
 		}
 		switch op.Op {
 		case kmsg.IncrementalAlterConfigOpSet:
-			set[op.Name] = *op.Value
+			set[op.Name] = controller.CanonicalValue(op.Name, *op.Value)
 		case kmsg.IncrementalAlterConfigOpDelete:
 			deleted = append(deleted, op.Name)
 		case kmsg.IncrementalAlterConfigOpAppend, kmsg.IncrementalAlterConfigOpSubtract:
@@ -96,8 +97,7 @@ func altered(now map[string]string, ops []kmsg.IncrementalAlterConfigsRequestRes
 // listed is a list with items added, each once, or taken away. Between two commas with nothing between them is no item, as in
 // Kafka.
 func listed(list, items string, add bool) string {
-	comma := func(r rune) bool { return r == ',' }
-	now, named := strings.FieldsFunc(list, comma), strings.FieldsFunc(items, comma)
+	now, named := properties.List(list), properties.List(items)
 	if add {
 		return strings.Join(once(append(now, named...), itself), ",")
 	}

@@ -1,15 +1,14 @@
 package front
 
 import (
-	"fmt"
 	"log/slog"
 	"math"
 	"net"
 	"net/netip"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
+
+	"lockstep/clusterd/security"
 )
 
 // connections bounds how many clients a broker has and how fast new ones come, as Kafka does: who comes from one
@@ -77,20 +76,7 @@ func limitsOf(f *Front) connectionLimits {
 
 // ParseOverrides reads max.connections.per.ip.overrides: address:number, separated by commas.
 func ParseOverrides(list string) (map[netip.Addr]int, error) {
-	overrides := map[netip.Addr]int{}
-	for _, item := range strings.Split(list, ",") {
-		if item = strings.TrimSpace(item); item == "" {
-			continue
-		}
-		at := strings.LastIndexByte(item, ':')
-		address, err := netip.ParseAddr(strings.Trim(item[:max(at, 0)], "[]"))
-		n, bad := strconv.Atoi(item[at+1:])
-		if err != nil || bad != nil || n < 0 {
-			return nil, fmt.Errorf("max.connections.per.ip.overrides %q: use address:number, as in 10.0.0.7:200, separated by commas; host names are not looked up", item)
-		}
-		overrides[address.Unmap()] = n
-	}
-	return overrides, nil
+	return security.ParseConnectionOverrides(list)
 }
 
 // admit waits until the broker may have one more connection, and counts it. False: its address has too many, or stop was

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -122,6 +123,8 @@ func Start(ctx context.Context, s Spec) (*Process, error) {
 		return nil, fmt.Errorf("pipe stdout of %s: %w", s.Cluster, err)
 	}
 	p.cmd.Stderr = p.log
+	// KAFKA_* variables of the user's shell describe some other cluster.
+	p.cmd.Env = slices.DeleteFunc(os.Environ(), func(pair string) bool { return strings.HasPrefix(pair, "KAFKA_") })
 	// A child must not outlive a parent that is killed, and must not die of the terminal's Ctrl-C
 	// before the parent has said how it is to end.
 	p.cmd.SysProcAttr = childAttributes()

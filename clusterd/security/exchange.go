@@ -37,7 +37,7 @@ type Exchange interface {
 }
 
 // ErrNotAuthenticated is all that a client is told: whether its user exists, or its password is another, is nobody's to know.
-var ErrNotAuthenticated = errors.New("the user is unknown or its password is another")
+var ErrNotAuthenticated = errors.New("invalid username or password")
 
 // NewExchange begins an authentication, nil for a mechanism that is not spoken here.
 func NewExchange(mechanism string, users Users) Exchange {

@@ -16,7 +16,7 @@ type plainServer struct {
 	over  bool
 }
 
-var errOver = errors.New("the exchange is over")
+var errOver = errors.New("the SASL exchange has already ended")
 
 func (p *plainServer) User() string { return p.user }
 
@@ -27,15 +27,15 @@ func (p *plainServer) Next(token []byte) ([]byte, bool, error) {
 	p.over = true
 	parts := bytes.Split(token, []byte{0})
 	if len(parts) != 3 || !utf8.Valid(token) {
-		return nil, false, errors.New("the token is not [authorization id] NUL user NUL password in UTF-8")
+		return nil, false, errors.New("invalid SASL/PLAIN message: expected [authorization id] NUL user NUL password in UTF-8")
 	}
 	authorization, user, password := string(parts[0]), string(parts[1]), parts[2]
 	p.user = user
 	if user == "" || len(password) == 0 {
-		return nil, false, errors.New("the token has no user, or no password")
+		return nil, false, errors.New("username or password is missing")
 	}
 	if authorization != "" && authorization != user {
-		return nil, false, fmt.Errorf("the authorization id %.80q is not the user", authorization)
+		return nil, false, fmt.Errorf("the authorization id %.80q does not match the username", authorization)
 	}
 	// Digests are compared, and of unknown users as well, so that neither the time it takes nor the length tells anything.
 	known, exists := p.users[user]

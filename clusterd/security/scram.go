@@ -66,9 +66,9 @@ func (s *scramServer) first(message string) ([]byte, error) {
 	var why error
 	switch {
 	case !utf8.ValidString(message) || strings.ContainsRune(message, 0):
-		why = errors.New("the client's first message is not text")
+		why = errors.New("the SCRAM client-first message is not valid UTF-8 text")
 	case slices.Contains(strings.Split(message, ","), "tokenauth=true"):
-		why = errors.New("the client has a delegation token, and there are none here")
+		why = errors.New("delegation tokens are not supported")
 	}
 	text, err := s.conversation.Step(message)
 	s.user = s.conversation.Username()
@@ -78,9 +78,9 @@ func (s *scramServer) first(message string) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case s.user == "":
-		why = errors.New("the client's first message names no user")
+		why = errors.New("the SCRAM client-first message has no username")
 	case asked != "" && asked != s.user:
-		why = fmt.Errorf("the authorization id %.80q is not the user", asked)
+		why = fmt.Errorf("the authorization id %.80q does not match the username", asked)
 	default:
 		return []byte(text), nil
 	}

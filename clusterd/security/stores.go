@@ -2,16 +2,17 @@ package security
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"sync"
 	"time"
+
+	"lockstep/protocol/properties"
 )
 
-// Stores are where certificates and keys are, in PEM: a file of each kind, or the text itself.
+// Stores are where certificates and keys are: a PEM, PKCS12 or JKS file of each kind, or PEM text.
 type Stores struct {
 	KeyFile        string // a chain and its key
 	Key, Chain     string
@@ -19,6 +20,8 @@ type Stores struct {
 	Trust          string
 	ClientAuth     tls.ClientAuthType
 	Oldest, Newest uint16 // versions of TLS, inclusive
+
+	StorePassword, KeyPassword, TrustPassword string
 }
 
 // Certificates are those of a listener. Files that change are read anew, for connections that begin then. Methods may be
@@ -99,58 +102,64 @@ func (c *Certificates) stamps() (seen [2]stamp) {
 // read makes the config anew, or leaves it. c.mu is held, or nobody else knows c.
 func (c *Certificates) read() error {
 	s := c.stores
-	key, chain := []byte(s.Key), []byte(s.Chain)
-	if s.KeyFile != "" {
-		text, err := readStore("ssl.keystore.location", s.KeyFile, true)
-		if err != nil {
-			return err
-		}
-		key, chain = text, text
-	}
-	pair, err := tls.X509KeyPair(chain, key)
+	pair, err := s.keyPair()
 	if err != nil {
-		return fmt.Errorf("ssl.keystore: %w; it holds a certificate chain and its key, which is not encrypted, in PEM", err)
-	}
-	leaf, err := x509.ParseCertificate(pair.Certificate[0])
-	if err != nil {
-		return fmt.Errorf("ssl.keystore: %w", err)
+		return err
 	}
 	// No tickets: a session that is taken up again would stand on a certificate of before.
 	config := &tls.Config{MinVersion: s.Oldest, MaxVersion: s.Newest, Certificates: []tls.Certificate{pair}, ClientAuth: s.ClientAuth, SessionTicketsDisabled: true}
-	trust := []byte(s.Trust)
+	trustSetting, trust := "ssl.truststore.certificates", []byte(s.Trust)
 	if s.TrustFile != "" {
-		if trust, err = readStore("ssl.truststore.location", s.TrustFile, false); err != nil {
+		trustSetting = "ssl.truststore.location " + s.TrustFile
+		if trust, _, err = readStore("ssl.truststore.location", s.TrustFile); err != nil {
 			return err
 		}
 	}
 	if len(trust) > 0 {
-		config.ClientCAs = x509.NewCertPool()
-		if !config.ClientCAs.AppendCertsFromPEM(trust) {
-			return errors.New("ssl.truststore: no certificate in PEM is in it")
+		if config.ClientCAs, err = properties.ParseTrustStore(trust, s.TrustPassword); err != nil {
+			return fmt.Errorf("%s: %w", trustSetting, err)
 		}
 	}
 	if s.ClientAuth != tls.NoClientCert && config.ClientCAs == nil {
-		return errors.New("ssl.client.auth asks clients for certificates: say with ssl.truststore.location who may sign them")
+		return errors.New("ssl.client.auth needs a trust store: set ssl.truststore.location to the CAs that sign client certificates")
 	}
-	c.config, c.ends = config, leaf.NotAfter
+	c.config, c.ends = config, pair.Leaf.NotAfter
 	return nil
 }
 
-func readStore(setting, path string, secret bool) ([]byte, error) {
+func (s Stores) keyPair() (pair tls.Certificate, err error) {
+	setting, store, mode := "ssl.keystore.key", []byte(s.Key+s.Chain), fs.FileMode(0)
+	if s.KeyFile != "" {
+		setting = "ssl.keystore.location " + s.KeyFile
+		if store, mode, err = readStore("ssl.keystore.location", s.KeyFile); err != nil {
+			return pair, err
+		}
+	}
+	if pair, err = properties.ParseKeyStore(store, s.StorePassword, s.KeyPassword); err != nil {
+		return pair, fmt.Errorf("%s: %w", setting, err)
+	}
+	// keytool creates world-readable stores. That is acceptable as long as the key needs a password.
+	if Exposed(mode) {
+		if _, err := properties.ParseKeyStore(store, "", ""); err == nil || mode&0o002 != 0 {
+			return tls.Certificate{}, fmt.Errorf("%s contains a private key and is accessible to other users: chmod 600 %s", setting, s.KeyFile)
+		}
+	}
+	return pair, nil
+}
+
+func readStore(setting, path string) ([]byte, fs.FileMode, error) {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%s: %w", setting, err)
+		return nil, 0, fmt.Errorf("%s: %w", setting, err)
 	case !info.Mode().IsRegular() || info.Size() > maxStoreFile:
-		return nil, fmt.Errorf("%s %s is no file of at most %d bytes", setting, path, maxStoreFile)
-	case secret && Exposed(info.Mode()):
-		return nil, fmt.Errorf("%s %s holds a key, and others may read it: chmod 600 %s", setting, path, path)
+		return nil, 0, fmt.Errorf("%s %s is not a regular file of at most %d bytes", setting, path, maxStoreFile)
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", setting, err)
+		return nil, 0, fmt.Errorf("%s: %w", setting, err)
 	}
-	return text, nil
+	return text, info.Mode(), nil
 }
 
 // Exposed is whether a file with a secret in it may be read, or written, by more than its owner and group; writing is the

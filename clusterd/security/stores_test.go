@@ -71,7 +71,7 @@ func TestStoresThatCannotBeUsedAreNamed(t *testing.T) {
 		want string
 	}{
 		"no file":              {Stores{KeyFile: "/does/not/exist"}, "ssl.keystore.location"},
-		"a directory":          {Stores{KeyFile: t.TempDir()}, "is no file"},
+		"a directory":          {Stores{KeyFile: t.TempDir()}, "is not a regular file"},
 		"others may read":      {Stores{KeyFile: open}, "chmod 600 " + open},
 		"no key":               {Stores{KeyFile: a.File("chain.pem", one.Chain)}, "ssl.keystore"},
 		"another's key":        {Stores{Key: other.Key, Chain: one.Chain}, "ssl.keystore"},

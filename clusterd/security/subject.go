@@ -19,7 +19,7 @@ var attributes = map[string]string{"2.5.4.3": "CN", "2.5.4.6": "C", "2.5.4.7": "
 func Subject(cert *x509.Certificate) (string, error) {
 	var sets []asn1.RawValue
 	if rest, err := asn1.Unmarshal(cert.RawSubject, &sets); err != nil || len(rest) > 0 {
-		return "", fmt.Errorf("the subject of the certificate is not a name: %v", err)
+		return "", fmt.Errorf("the certificate subject is not a valid distinguished name: %v", err)
 	}
 	var parts []string
 	for i := len(sets) - 1; i >= 0; i-- {
@@ -31,7 +31,7 @@ func Subject(cert *x509.Certificate) (string, error) {
 			}
 			var err error
 			if rest, err = asn1.Unmarshal(rest, &pair); err != nil {
-				return "", fmt.Errorf("the subject of the certificate is not a name: %w", err)
+				return "", fmt.Errorf("the certificate subject is not a valid distinguished name: %w", err)
 			}
 			pairs = append(pairs, attribute(pair.Type, pair.Value))
 		}
@@ -90,7 +90,7 @@ func ParseMapping(text string) (Mapping, error) {
 		become, after, second := cutSlash(after)
 		letters, more, _ := strings.Cut(after, ",")
 		if letters = strings.TrimSpace(letters); !isRule || !slash || !second || letters != "" && letters != "L" && letters != "U" {
-			return nil, fmt.Errorf("ssl.principal.mapping.rules: %.80q is neither DEFAULT nor RULE:pattern/replacement/ with L or U behind it", rest)
+			return nil, fmt.Errorf("ssl.principal.mapping.rules: %.80q is neither DEFAULT nor RULE:pattern/replacement/[L|U]", rest)
 		}
 		compiled, err := regexp.Compile(`^(?:` + pattern + `)$`)
 		if err != nil {

@@ -23,7 +23,7 @@ func parseJAAS(text string) (account, error) {
 	}
 	a := account{module: module}
 	if _, known := loginModules[a.module]; !known {
-		return account{}, errors.New("its login module is not served: use org.apache.kafka.common.security.plain.PlainLoginModule, or …scram.ScramLoginModule")
+		return account{}, errors.New("unsupported login module: use org.apache.kafka.common.security.plain.PlainLoginModule or org.apache.kafka.common.security.scram.ScramLoginModule")
 	}
 	for _, o := range options {
 		switch o.Name {
@@ -31,8 +31,9 @@ func parseJAAS(text string) (account, error) {
 			a.user = o.Value
 		case "password":
 			a.password = o.Value
+		case "serviceName": // only Kerberos uses it
 		default:
-			return account{}, fmt.Errorf("option %.40q of the login module is not served; only username and password are", o.Name)
+			return account{}, fmt.Errorf("unsupported login module option %.40q; use only username and password", o.Name)
 		}
 	}
 	if a.user == "" || a.password == "" {
@@ -52,14 +53,14 @@ func ParseLogin(text string) (module string, options []LoginOption, err error) {
 		return "", nil, err
 	}
 	if len(tokens) < 3 || tokens[len(tokens)-1] != ";" {
-		return "", nil, errors.New(`write MODULE required username="…" password="…"; with the semicolon`)
+		return "", nil, errors.New(`expected MODULE required username="…" password="…"; ending in a semicolon (end a line with \ to continue it)`)
 	}
 	if !slices.Contains([]string{"required", "requisite", "sufficient", "optional"}, strings.ToLower(tokens[1])) {
-		return "", nil, errors.New("behind the login module goes the word required")
+		return "", nil, errors.New("expected the control flag required after the login module")
 	}
 	for rest := tokens[2 : len(tokens)-1]; len(rest) > 0; rest = rest[3:] {
 		if rest[0] == ";" {
-			return "", nil, errors.New("one login module is served, there are more")
+			return "", nil, errors.New("only one login module is supported")
 		}
 		if len(rest) < 3 || rest[1] != "=" {
 			return "", nil, errors.New("an option is not of the form name=\"value\"")
@@ -87,7 +88,7 @@ func jaasTokens(text string) (tokens []string, err error) {
 				b.WriteByte(text[i])
 			}
 			if i == len(text) {
-				return nil, errors.New("a quote is not closed")
+				return nil, errors.New("missing closing quote")
 			}
 			tokens = append(tokens, b.String())
 			i++
@@ -95,6 +96,9 @@ func jaasTokens(text string) (tokens []string, err error) {
 			end := i
 			for end < len(text) && !strings.ContainsRune(" \t\r\n=;\"'", rune(text[end])) {
 				end++
+			}
+			if strings.HasPrefix(text[i:], "“") || strings.HasPrefix(text[i:], "‘") {
+				return nil, errors.New(`found typographic quotes; use straight quotes (")`)
 			}
 			tokens = append(tokens, text[i:end])
 			i = end

@@ -15,7 +15,7 @@ import (
 )
 
 // Kgo turns the properties of a client of the operator's own, as of --command-config, into options of kgo. A setting that is
-// neither followed nor of no consequence is refused by name.
+// not used is skipped (see Unused), unless it concerns security.
 func Kgo(kv map[string]string) ([]kgo.Opt, error) {
 	s, err := ReadSecurity(kv, nil)
 	if err != nil {
@@ -29,6 +29,9 @@ func Kgo(kv map[string]string) ([]kgo.Opt, error) {
 	}
 	opts := s.Kgo(setup)
 	for _, name := range slices.Sorted(maps.Keys(kv)) {
+		if err := checkUnused(kv, name); err != nil {
+			return nil, err
+		}
 		opt, err := kgoOption(name, kv[name])
 		if err != nil {
 			return nil, err
@@ -46,15 +49,12 @@ func kgoOption(name, value string) (kgo.Opt, error) {
 		return kgo.ClientID(value), nil
 	case "request.timeout.ms":
 		d, err := millis(name, value)
-		return kgo.RequestTimeoutOverhead(max(d, 100*time.Millisecond)), err // least and most are kgo's
+		return kgo.RequestTimeoutOverhead(min(max(d, 100*time.Millisecond), 15*time.Minute)), err // least and most are kgo's
 	case "default.api.timeout.ms":
 		d, err := millis(name, value)
 		return kgo.RetryTimeout(d), err
 	}
-	if Follows(name) || about(name) || OfNoConsequence(name) {
-		return nil, nil
-	}
-	return nil, fmt.Errorf("%s is no setting that this client follows: remove it", strings.ToValidUTF8(fmt.Sprintf("%.80s", name), "?"))
+	return nil, nil
 }
 
 func millis(name, value string) (time.Duration, error) {
@@ -73,7 +73,7 @@ func OfNoConsequence(name string) bool {
 			return true
 		}
 	}
-	return slices.Contains([]string{"bootstrap.servers", "client.dns.lookup", "client.id", "default.api.timeout.ms", "enable.metrics.push",
+	return jvmTuning(name) || slices.Contains([]string{"bootstrap.servers", "client.dns.lookup", "client.id", "default.api.timeout.ms", "enable.metrics.push",
 		"receive.buffer.bytes", "request.timeout.ms", "retries", "send.buffer.bytes"}, name)
 }
 

@@ -26,11 +26,10 @@ func TestPropertiesAreReadAsKafkaWritesThem(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"a=b\nhunter2\n":        "line 2 ",
-		"=hunter2":              "line 1 ",
-		"a=1\nb=2\na=hunter2":   "line 3 sets a a second time",
-		"a=1\\\n2\nhunter2":     "line 3 ",
-		`password=hunter2\u00g`: "line 1, password",
+		"a=b\nhunter2\n":        "line 2:",
+		"=hunter2":              "line 1:",
+		"a=1\\\n2\nhunter2":     "line 3:",
+		`password=hunter2\u00g`: "line 1: password",
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: %v, want %q", text, err, want)

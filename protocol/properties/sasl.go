@@ -33,7 +33,7 @@ func (s Security) credentials() (user, password string, err error) {
 		password, err = s.places.Resolve(a.password)
 	}
 	if err == nil && (user == "" || password == "") {
-		err = errors.New("user or password is empty")
+		err = errors.New("username or password is empty")
 	}
 	if err != nil {
 		return "", "", fmt.Errorf("%s: %w", s.loginName(), err)
@@ -57,7 +57,7 @@ func (s Security) written() string {
 	if a, err := parseJAAS(s.login); err == nil {
 		return a.user
 	}
-	return "of sasl.jaas.config"
+	return "from sasl.jaas.config"
 }
 
 // Mechanism is nil without SASL.
@@ -103,11 +103,11 @@ func (s Security) Authenticate(ctx context.Context, addr string, newest int16, a
 	offered, ok := answer.(*kmsg.SASLHandshakeResponse)
 	switch {
 	case !ok:
-		return time.Time{}, fmt.Errorf("SaslHandshake was answered with a %T", answer)
+		return time.Time{}, fmt.Errorf("unexpected SaslHandshake response %T", answer)
 	case offered.ErrorCode == int16(perr.IllegalSaslState):
-		return time.Time{}, fmt.Errorf("%s asks for no authentication there: see security.protocol=%s and the port", addr, s.Protocol())
+		return time.Time{}, fmt.Errorf("the listener at %s does not use SASL: see security.protocol=%s and the port", addr, s.Protocol())
 	case offered.ErrorCode != 0:
-		return time.Time{}, fmt.Errorf("%s does not authenticate by sasl.mechanism=%s, it offers %.100q", addr, s.mechanism, offered.SupportedMechanisms)
+		return time.Time{}, fmt.Errorf("%s does not support sasl.mechanism=%s; enabled mechanisms: %.100q", addr, s.mechanism, offered.SupportedMechanisms)
 	}
 	session, out, err := mechanism.Authenticate(ctx, addr)
 	if err != nil {
@@ -124,13 +124,13 @@ func (s Security) Authenticate(ctx context.Context, addr string, newest int16, a
 		}
 		resp, ok := answer.(*kmsg.SASLAuthenticateResponse)
 		if !ok {
-			return time.Time{}, fmt.Errorf("SaslAuthenticate was answered with a %T", answer)
+			return time.Time{}, fmt.Errorf("unexpected SaslAuthenticate response %T", answer)
 		}
 		if resp.ErrorCode != 0 {
 			return time.Time{}, s.refused(addr, perr.Code(resp.ErrorCode), resp.ErrorMessage)
 		}
 		if done, out, err = session.Challenge(resp.SASLAuthBytes); err != nil {
-			return time.Time{}, fmt.Errorf("%s does not prove that it knows user %q by %s: %w; see %s", addr, s.written(), s.mechanism, err, s.loginName())
+			return time.Time{}, fmt.Errorf("cannot verify the SASL response of %s for user %q with %s: %w; see %s", addr, s.written(), s.mechanism, err, s.loginName())
 		}
 		lifetime = time.Duration(min(resp.SessionLifetimeMillis, int64(longestSession/time.Millisecond))) * time.Millisecond
 	}
@@ -150,7 +150,7 @@ func (s Security) refused(addr string, code perr.Code, text *string) error {
 	if text != nil {
 		said = cmp.Or(*text, said)
 	}
-	return &Refused{fmt.Errorf("%s does not let user %q in by %s: %s: %.200s; see %s", addr, s.written(), s.mechanism, code.Name(), said, s.loginName())}
+	return &Refused{fmt.Errorf("authentication at %s failed for user %q with %s: %s: %.200s; see %s", addr, s.written(), s.mechanism, code.Name(), said, s.loginName())}
 }
 
 // Refused says that a broker did not take our proof of who we are.

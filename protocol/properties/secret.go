@@ -70,11 +70,11 @@ func (p *Places) lookUp(provider, path, key string) (string, error) {
 	switch {
 	case provider == "env" && path == "":
 		if p != nil && !p.env[key] {
-			return "", fmt.Errorf("the operator of this cluster has not allowed it: start clusterd with --mirror-secrets env:%s", key)
+			return "", fmt.Errorf("mirrors may not read this variable: start clusterd with --mirror-secrets env:%s", key)
 		}
 		value, set := os.LookupEnv(key)
 		if !set {
-			return "", errors.New("no such environment variable where it is used")
+			return "", errors.New("the environment variable is not set in the process that connects")
 		}
 		return value, nil
 	case provider == "file" && path != "":
@@ -88,14 +88,14 @@ func (p *Places) lookUp(provider, path, key string) (string, error) {
 		}
 		value, set := kv[key]
 		if !set {
-			return "", errors.New("the file has no such line: add key=value, one a line")
+			return "", errors.New("the file has no such key: add a key=value line")
 		}
 		return value, nil
 	case provider == "directory" && path != "" && filepath.Base(key) == key:
 		text, err := p.read(filepath.Join(path, key))
-		return strings.TrimSuffix(string(text), "\n"), err
+		return strings.TrimSuffix(strings.TrimSuffix(decodeBOM(text), "\n"), "\r"), err
 	default:
-		return "", errors.New("not a reference that is known; use ${file:PATH:KEY}, ${directory:PATH:FILE} or ${env:NAME}")
+		return "", errors.New("unsupported config provider reference; use ${file:PATH:KEY}, ${directory:PATH:FILE} or ${env:NAME}")
 	}
 }
 
@@ -117,7 +117,7 @@ func (p *Places) allows(path string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the operator of this cluster has not allowed %s: start clusterd with --mirror-secrets and its directory", path)
+	return fmt.Errorf("mirrors may not read %s: start clusterd with --mirror-secrets and its directory", path)
 }
 
 func readSmall(path string) ([]byte, error) {
@@ -126,7 +126,7 @@ func readSmall(path string) ([]byte, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() || info.Size() > maxSecretFile {
-		return nil, fmt.Errorf("%s is no file of at most %d bytes", path, maxSecretFile)
+		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes", path, maxSecretFile)
 	}
 	f, err := os.Open(path)
 	if err != nil {

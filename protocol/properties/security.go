@@ -1,6 +1,7 @@
 package properties
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -26,8 +27,12 @@ type Security struct {
 	user      string // sasl.username and sasl.password, which are not Kafka's, if given
 	password  string
 
-	trustFile, trust     string // PEM: ssl.truststore.location or .certificates
-	keyFile, key, chain  string // PEM: ssl.keystore.location, or .key and .certificate.chain
+	trustFile, trust    string // ssl.truststore.location or .certificates
+	keyFile, key, chain string // ssl.keystore.location, or .key and .certificate.chain
+	chainFile           string // librdkafka's ssl.certificate.location
+
+	trustPassword, storePassword, keyPassword string
+
 	anyName              bool   // ssl.endpoint.identification.algorithm is empty
 	oldestTLS, newestTLS uint16 // 0: Go's
 }
@@ -38,6 +43,8 @@ var securityNames = []string{
 	"ssl.truststore.type", "ssl.truststore.location", "ssl.truststore.certificates",
 	"ssl.keystore.type", "ssl.keystore.location", "ssl.keystore.key", "ssl.keystore.certificate.chain",
 	"ssl.endpoint.identification.algorithm", "ssl.enabled.protocols", "ssl.protocol",
+	"ssl.truststore.password", "ssl.keystore.password", "ssl.key.password",
+	"sasl.mechanisms", "ssl.ca.location", "ssl.certificate.location", "ssl.key.location", // librdkafka's names
 	"config.providers", "config.providers.file.class", "config.providers.env.class", "config.providers.directory.class",
 }
 
@@ -55,15 +62,27 @@ func Follows(name string) bool { return slices.Contains(securityNames, name) }
 // whom one should not. Errors never show the value of a secret.
 func ReadSecurity(kv map[string]string, places *Places) (Security, error) {
 	s := Security{places: places}
+	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(kv)) {
-		if about(name) && !Follows(name) && kv[name] != "" {
-			return Security{}, fmt.Errorf("%s cannot be followed%s", name, remedies[name])
+		if !about(name) || Follows(name) || jvmTuning(name) || kv[name] == "" {
+			continue
+		}
+		remedy := "remove it"
+		if meant := Nearest(name, securityNames, 2); meant != "" {
+			remedy = "did you mean " + meant + "?"
+		}
+		errs = append(errs, fmt.Errorf("unsupported security setting %s; %s", DisplayKey(name), remedy))
+	}
+	for _, names := range [][2]string{{"sasl.mechanism", "sasl.mechanisms"}, {"ssl.truststore.location", "ssl.ca.location"}, {"ssl.keystore.location", "ssl.key.location"}} {
+		if java, alias := kv[names[0]], kv[names[1]]; java != "" && alias != "" && java != alias {
+			errs = append(errs, fmt.Errorf("%s and %s differ: keep one of them", names[0], names[1]))
 		}
 	}
 	for _, step := range []func(map[string]string) error{s.readProviders, s.readProtocol, s.readLogin, s.readStores, s.readVersions} {
-		if err := step(kv); err != nil {
-			return Security{}, err
-		}
+		errs = append(errs, step(kv))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return Security{}, err
 	}
 	return s, nil
 }
@@ -73,13 +92,6 @@ func about(name string) bool {
 		strings.HasPrefix(name, "config.providers")
 }
 
-var remedies = map[string]string{
-	"ssl.key.password":        ": encrypted keys are not read; write the key without a password (openssl pkey), in a file that only its user may read",
-	"ssl.keystore.password":   ": PEM stores have none; see ssl.keystore.type=PEM",
-	"ssl.truststore.password": ": PEM stores have none; see ssl.truststore.type=PEM",
-	"ssl.cipher.suites":       ": the suites are those of Go; leave it out",
-}
-
 func (s *Security) readProviders(kv map[string]string) error {
 	for name := range strings.SplitSeq(kv["config.providers"], ",") {
 		if name = strings.TrimSpace(name); name == "" {
@@ -87,7 +99,7 @@ func (s *Security) readProviders(kv map[string]string) error {
 		}
 		class, known := providerClasses[name]
 		if given := kv["config.providers."+name+".class"]; !known || given != "" && given != class {
-			return fmt.Errorf("config.providers=%s: provider %q is not served as it is set; file, env and directory are, with Kafka's classes", kv["config.providers"], name)
+			return fmt.Errorf("config.providers=%s: unsupported provider %q; use the names file, env and directory with Kafka's own classes", kv["config.providers"], name)
 		}
 	}
 	return nil
@@ -107,15 +119,16 @@ func (s *Security) readProtocol(kv map[string]string) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(kv)) {
 		idle := strings.HasPrefix(name, "sasl.") && !s.sasl || strings.HasPrefix(name, "ssl.") && !s.tls
-		if idle && kv[name] != "" && !harmless[name] {
-			return fmt.Errorf("%s does nothing under security.protocol=%s: set that to %s, or leave it out", name, s.Protocol(), wanting(name, s.tls || strings.HasPrefix(name, "ssl."), s.sasl))
+		if idle && kv[name] != "" && !harmless[name] && !jvmTuning(name) {
+			return fmt.Errorf("%s has no effect with security.protocol=%s: change the protocol to %s, or remove the setting", name, s.Protocol(), wanting(name, s.tls || strings.HasPrefix(name, "ssl."), s.sasl))
 		}
 	}
 	return nil
 }
 
 // harmless under a protocol that does not use them: no one is left to believe in a protection that is not there.
-var harmless = map[string]bool{"ssl.endpoint.identification.algorithm": true, "ssl.protocol": true, "ssl.enabled.protocols": true}
+var harmless = map[string]bool{"ssl.endpoint.identification.algorithm": true, "ssl.protocol": true, "ssl.enabled.protocols": true,
+	"ssl.keystore.type": true, "ssl.truststore.type": true}
 
 func wanting(name string, tls, sasl bool) string {
 	return Security{tls: tls, sasl: sasl || strings.HasPrefix(name, "sasl.")}.Protocol()
@@ -139,13 +152,13 @@ func (s *Security) readLogin(kv map[string]string) error {
 	if !s.sasl {
 		return nil
 	}
-	s.mechanism, s.login, s.user, s.password = kv["sasl.mechanism"], kv["sasl.jaas.config"], kv["sasl.username"], kv["sasl.password"]
+	s.mechanism, s.login, s.user, s.password = strings.ToUpper(cmp.Or(kv["sasl.mechanism"], kv["sasl.mechanisms"])), kv["sasl.jaas.config"], kv["sasl.username"], kv["sasl.password"]
 	if !slices.Contains([]string{Plain, ScramSHA256, ScramSHA512}, s.mechanism) {
 		return fmt.Errorf("sasl.mechanism=%s: use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", s.mechanism)
 	}
 	switch {
 	case s.login != "" && (s.user != "" || s.password != ""):
-		return errors.New("sasl.jaas.config and sasl.username were given: keep one of them")
+		return errors.New("sasl.jaas.config and sasl.username are both set: keep one of them")
 	case s.login == "" && (s.user == "" || s.password == ""):
 		return fmt.Errorf("security.protocol=%s needs sasl.jaas.config, or sasl.username and sasl.password", s.Protocol())
 	case s.login == "" || named(s.login): // it is read where it is used
@@ -162,7 +175,7 @@ func (s Security) account(text string) (account, error) {
 		return account{}, fmt.Errorf("sasl.jaas.config: %w", err)
 	}
 	if !slices.Contains(loginModules[a.module], s.mechanism) {
-		return account{}, fmt.Errorf("sasl.jaas.config: %s is not for sasl.mechanism=%s", a.module, s.mechanism)
+		return account{}, fmt.Errorf("sasl.jaas.config: %s does not match sasl.mechanism=%s", a.module, s.mechanism)
 	}
 	return a, nil
 }

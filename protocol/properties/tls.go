@@ -1,12 +1,14 @@
 package properties
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 )
 
@@ -14,29 +16,32 @@ func (s *Security) readStores(kv map[string]string) error {
 	if !s.tls {
 		return nil
 	}
-	s.trustFile, s.trust = kv["ssl.truststore.location"], kv["ssl.truststore.certificates"]
-	s.keyFile, s.key, s.chain = kv["ssl.keystore.location"], kv["ssl.keystore.key"], kv["ssl.keystore.certificate.chain"]
+	s.trustFile, s.trust = cmp.Or(kv["ssl.truststore.location"], kv["ssl.ca.location"]), kv["ssl.truststore.certificates"]
+	s.keyFile, s.key, s.chain = cmp.Or(kv["ssl.keystore.location"], kv["ssl.key.location"]), kv["ssl.keystore.key"], kv["ssl.keystore.certificate.chain"]
+	s.chainFile = kv["ssl.certificate.location"]
+	s.trustPassword, s.storePassword, s.keyPassword = kv["ssl.truststore.password"], kv["ssl.keystore.password"], kv["ssl.key.password"]
 	for _, store := range []struct{ name, file, inline string }{
 		{"ssl.truststore", s.trustFile, s.trust}, {"ssl.keystore", s.keyFile, s.key + s.chain},
 	} {
-		kind := strings.ToUpper(kv[store.name+".type"])
-		switch {
-		case store.file == "" && store.inline == "" && (kind == "" || kind == "PEM"):
-		case kind != "PEM":
-			return fmt.Errorf("%s.type=%s: stores are read as PEM; convert it (keytool -importkeystore, then openssl pkcs12) and say %s.type=PEM", store.name, kind, store.name)
-		case store.file != "" && store.inline != "":
-			return fmt.Errorf("%s.location and what it would hold were given: keep one of them", store.name)
+		if kind := kv[store.name+".type"]; !slices.Contains([]string{"", "PEM", "PKCS12", "JKS"}, strings.ToUpper(kind)) {
+			return fmt.Errorf("%s.type=%s is not supported: use PEM, PKCS12 or JKS", store.name, kind)
+		}
+		if store.file != "" && store.inline != "" {
+			return fmt.Errorf("%s.location and inline PEM are both set: keep one of them", store.name)
 		}
 	}
+	if (s.chainFile == "") != (kv["ssl.key.location"] == "") {
+		return errors.New("ssl.key.location and ssl.certificate.location must be set together")
+	}
 	if (s.key == "") != (s.chain == "") {
-		return errors.New("ssl.keystore.key and ssl.keystore.certificate.chain go together")
+		return errors.New("ssl.keystore.key and ssl.keystore.certificate.chain must be set together")
 	}
 	switch a := strings.ToLower(kv["ssl.endpoint.identification.algorithm"]); a {
 	case "https":
-	case "":
+	case "", "none":
 		_, s.anyName = kv["ssl.endpoint.identification.algorithm"]
 	default:
-		return fmt.Errorf("ssl.endpoint.identification.algorithm=%s: use https, or nothing to accept a certificate of any name", a)
+		return fmt.Errorf("ssl.endpoint.identification.algorithm=%s: use https, or an empty value to disable host name verification", a)
 	}
 	return nil
 }
@@ -50,17 +55,25 @@ func (s *Security) readVersions(kv map[string]string) error {
 	if !s.tls || kv["ssl.enabled.protocols"] == "" {
 		return nil
 	}
-	for p := range strings.SplitSeq(kv["ssl.enabled.protocols"], ",") {
-		v := tlsVersions[strings.TrimSpace(p)]
-		if v == 0 {
-			return fmt.Errorf("ssl.enabled.protocols=%s: use TLSv1.2, TLSv1.3 or both", kv["ssl.enabled.protocols"])
-		}
-		if s.oldestTLS == 0 || v < s.oldestTLS {
-			s.oldestTLS = v
-		}
-		s.newestTLS = max(s.newestTLS, v)
+	var err error
+	s.oldestTLS, s.newestTLS, err = TLSVersions(kv["ssl.enabled.protocols"])
+	return err
+}
+
+// ObsoleteTLS reports whether an item of ssl.enabled.protocols is a version that older files still list and that is never
+// negotiated.
+func ObsoleteTLS(version string) bool { return version == "TLSv1" || version == "TLSv1.1" }
+
+// TLSVersions returns the range of versions that ssl.enabled.protocols allows.
+func TLSVersions(list string) (oldest, newest uint16, err error) {
+	var versions []uint16
+	for _, name := range slices.DeleteFunc(List(list), ObsoleteTLS) {
+		versions = append(versions, tlsVersions[name])
 	}
-	return nil
+	if len(versions) == 0 || slices.Contains(versions, 0) {
+		return 0, 0, fmt.Errorf("ssl.enabled.protocols=%s: use TLSv1.2, TLSv1.3 or both, separated by a comma", list)
+	}
+	return slices.Min(versions), slices.Max(versions), nil
 }
 
 // tlsConfig reads the stores as they are now.
@@ -71,9 +84,12 @@ func (s Security) tlsConfig() (*tls.Config, error) {
 		return nil, err
 	}
 	if trust != nil {
-		c.RootCAs = x509.NewCertPool()
-		if !c.RootCAs.AppendCertsFromPEM(trust) {
-			return nil, errors.New("ssl.truststore: no certificate in PEM is in it")
+		password, err := s.places.Resolve(s.trustPassword)
+		if err != nil {
+			return nil, fmt.Errorf("ssl.truststore.password: %w", err)
+		}
+		if c.RootCAs, err = ParseTrustStore(trust, password); err != nil {
+			return nil, fmt.Errorf("ssl.truststore: %w", err)
 		}
 	}
 	key, err := s.pem("ssl.keystore.location", s.keyFile, "ssl.keystore.key", s.key, s.places.read)
@@ -81,17 +97,9 @@ func (s Security) tlsConfig() (*tls.Config, error) {
 		return nil, err
 	}
 	if key != nil {
-		chain := key // a file holds both
-		if s.keyFile == "" {
-			text, err := s.places.Resolve(s.chain)
-			if err != nil {
-				return nil, fmt.Errorf("ssl.keystore.certificate.chain: %w", err)
-			}
-			chain = []byte(text)
-		}
-		pair, err := tls.X509KeyPair(chain, key)
+		pair, err := s.clientCertificate(key)
 		if err != nil {
-			return nil, fmt.Errorf("ssl.keystore: %w; it holds a certificate chain and its key, which is not encrypted, in PEM", err)
+			return nil, err
 		}
 		c.Certificates = []tls.Certificate{pair}
 	}
@@ -100,7 +108,7 @@ func (s Security) tlsConfig() (*tls.Config, error) {
 		c.InsecureSkipVerify = true // the chain is verified here, its name is not
 		c.VerifyConnection = func(state tls.ConnectionState) error {
 			if len(state.PeerCertificates) == 0 {
-				return errors.New("the broker showed no certificate")
+				return errors.New("the broker presented no certificate")
 			}
 			between := x509.NewCertPool()
 			for _, cert := range state.PeerCertificates[1:] {
@@ -111,6 +119,27 @@ func (s Security) tlsConfig() (*tls.Config, error) {
 		}
 	}
 	return c, nil
+}
+
+// clientCertificate decodes a key store, or a PEM key whose chain is configured separately.
+func (s Security) clientCertificate(store []byte) (tls.Certificate, error) {
+	chain, err := s.pem("ssl.certificate.location", s.chainFile, "ssl.keystore.certificate.chain", s.chain, s.places.read)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	storePassword, err := s.places.Resolve(s.storePassword)
+	if err != nil {
+		return tls.Certificate{}, fmt.Errorf("ssl.keystore.password: %w", err)
+	}
+	keyPassword, err := s.places.Resolve(s.keyPassword)
+	if err != nil {
+		return tls.Certificate{}, fmt.Errorf("ssl.key.password: %w", err)
+	}
+	pair, err := ParseKeyStore(slices.Concat(store, chain), storePassword, keyPassword)
+	if err != nil {
+		return pair, fmt.Errorf("ssl.keystore: %w", err)
+	}
+	return pair, nil
 }
 
 // pem is what stands in a file or in the property itself, nil if neither was given.
@@ -165,17 +194,17 @@ func TLSError(addr string, err error) error {
 	case errors.As(err, new(*refusedTLS)):
 		return err
 	case errors.As(err, new(x509.HostnameError)):
-		remedy = "ask by a name in its certificate, or see ssl.endpoint.identification.algorithm"
+		remedy = "connect to a host name in the broker's certificate, or see ssl.endpoint.identification.algorithm"
 	case errors.As(err, new(*tls.CertificateVerificationError)), errors.As(err, new(x509.UnknownAuthorityError)):
 		remedy = "see ssl.truststore.location"
 	case errors.As(err, new(tls.RecordHeaderError)):
-		remedy = "the broker does not speak TLS there: see security.protocol and the port"
+		remedy = "the listener does not use TLS: see security.protocol and the port"
 	case errors.As(err, &alert), errors.As(err, &op) && op.Op == "remote error":
-		remedy = "the broker refused us: see ssl.keystore.location"
+		remedy = "the broker rejected the handshake: see ssl.keystore.location"
 	default:
 		return err
 	}
-	return &refusedTLS{fmt.Errorf("TLS with %s: %w; %s", addr, err, remedy)}
+	return &refusedTLS{fmt.Errorf("TLS handshake with %s failed: %w; %s", addr, err, remedy)}
 }
 
 // refusedTLS is an error that names its remedy.

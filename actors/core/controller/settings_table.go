@@ -30,10 +30,10 @@ var Settings = withDefaults([]Setting{
 	{Name: "cleanup.policy", Type: List, Default: "delete", Scope: TopicScope, Allowed: []string{"delete", "compact"}, Defaults: []Synonym{{Name: "log.cleanup.policy"}}, Meaning: "How old records are removed: delete (by " +
 		"retention), compact (keep the latest record for each key), or both. Records without a key that predate compaction are not " +
 		"compacted. Every replica compacts its own log, including on mirrors."},
-	{Name: "compression.gzip.level", Type: Int, Default: "-1", Scope: TopicScope | BrokerScope | DynamicScope, Min: -1, Max: 9, Meaning: "Batches keep the producer's compression" + kept + "."},
-	{Name: "compression.lz4.level", Type: Int, Default: "9", Scope: TopicScope | BrokerScope | DynamicScope, Min: 1, Max: 17, Meaning: "Batches keep the producer's compression" + kept + "."},
-	{Name: "compression.type", Type: String, Default: "producer", Scope: TopicScope | BrokerScope | DynamicScope, Allowed: []string{"uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"}, Meaning: "Batches always keep the producer's compression" + kept + "."},
-	{Name: "compression.zstd.level", Type: Int, Default: "3", Scope: TopicScope | BrokerScope | DynamicScope, Min: -131072, Max: 22, Meaning: "Batches keep the producer's compression" + kept + "."},
+	{Name: "compression.gzip.level", Type: Int, Default: "-1", Scope: TopicScope | BrokerScope | DynamicScope, Min: -1, Max: 9, Meaning: "Compression level when the leader recompresses to gzip."},
+	{Name: "compression.lz4.level", Type: Int, Default: "9", Scope: TopicScope | BrokerScope | DynamicScope, Min: 1, Max: 17, Meaning: "Compression level when the leader recompresses to lz4, mapped to the nearest level of the encoder."},
+	{Name: "compression.type", Type: String, Default: "producer", Scope: TopicScope | BrokerScope | DynamicScope, Allowed: []string{"uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"}, Meaning: "Codec of stored batches. The leader recompresses batches that arrive in another codec; producer keeps them as sent. Mirrored batches are never recompressed."},
+	{Name: "compression.zstd.level", Type: Int, Default: "3", Scope: TopicScope | BrokerScope | DynamicScope, Min: -131072, Max: 22, Meaning: "Compression level when the leader recompresses to zstd, mapped to the nearest level of the encoder."},
 	{Name: "connection.failed.authentication.delay.ms", Type: Int, Default: "100", Scope: BrokerScope, Min: 0, Max: maxInt, Meaning: "Delay before responding and closing the " +
 		"connection after a failed authentication."},
 	{Name: "connections.max.idle.ms", Type: Long, Default: "600000", Scope: BrokerScope, Min: -1, Max: maxLong, Meaning: "Idle time after which a connection is " +
@@ -191,18 +191,19 @@ var Settings = withDefaults([]Setting{
 	{Name: "ssl.client.auth", Type: String, Default: "none", Scope: BrokerScope, Allowed: []string{"required", "requested", "none"}, Meaning: "Whether TLS listeners request or " +
 		"require a client certificate. The principal comes from the certificate on SSL listeners, and from SASL on SASL_SSL listeners."},
 	{Name: "ssl.enabled.protocols", Type: List, Default: "TLSv1.2,TLSv1.3", Scope: BrokerScope, Allowed: []string{"TLSv1.2", "TLSv1.3"}, Meaning: "Enabled TLS versions."},
+	{Name: "ssl.key.password", Type: Password, Scope: BrokerScope, Meaning: "Password of an encrypted PEM key or of the key in a JKS store. Defaults to ssl.keystore.password."},
 	{Name: "ssl.keystore.certificate.chain", Type: Password, Scope: BrokerScope, Meaning: "Server certificate chain in PEM format."},
-	{Name: "ssl.keystore.key", Type: Password, Scope: BrokerScope, Meaning: "Unencrypted private key for ssl.keystore.certificate.chain, in PEM format."},
-	{Name: "ssl.keystore.location", Type: String, Scope: BrokerScope, Meaning: "PEM file with the private key and certificate chain, " +
-		"instead of ssl.keystore.key and ssl.keystore.certificate.chain. Reloaded for new connections when it changes."},
-	{Name: "ssl.keystore.type", Type: String, Default: "PEM", Scope: BrokerScope, Allowed: []string{"PEM"}, Meaning: "Store format. Only PEM is supported."},
+	{Name: "ssl.keystore.key", Type: Password, Scope: BrokerScope, Meaning: "Private key for ssl.keystore.certificate.chain, in PEM format. An encrypted key needs ssl.key.password."},
+	{Name: "ssl.keystore.location", Type: String, Scope: BrokerScope, Meaning: "PEM, PKCS12 or JKS file with one private key and its certificate chain. Reloaded for new connections when it changes."},
+	{Name: "ssl.keystore.password", Type: Password, Scope: BrokerScope, Meaning: "Password of a PKCS12 or JKS key store."},
+	{Name: "ssl.keystore.type", Type: String, Default: "PEM", Scope: BrokerScope, Allowed: []string{"PEM", "PKCS12", "JKS"}, Meaning: "Format of the key store. Optional: the format is detected from the content."},
 	{Name: "ssl.principal.mapping.rules", Type: String, Default: "DEFAULT", Scope: BrokerScope, Meaning: "Comma-separated rules that map a client " +
 		"certificate's distinguished name to a user: RULE:pattern/replacement/ with an optional L or U suffix, or DEFAULT to keep the " +
 		"name. The first match applies."},
 	{Name: "ssl.truststore.certificates", Type: Password, Scope: BrokerScope, Meaning: "CA certificates trusted for client authentication, in PEM format."},
-	{Name: "ssl.truststore.location", Type: String, Scope: BrokerScope, Meaning: "PEM file with the CA certificates trusted for client " +
-		"authentication. Reloaded for new connections when it changes."},
-	{Name: "ssl.truststore.type", Type: String, Default: "PEM", Scope: BrokerScope, Allowed: []string{"PEM"}, Meaning: "Store format. Only PEM is supported."},
+	{Name: "ssl.truststore.location", Type: String, Scope: BrokerScope, Meaning: "PEM, PKCS12 or JKS file with the CAs that sign client certificates. Reloaded for new connections when it changes."},
+	{Name: "ssl.truststore.password", Type: Password, Scope: BrokerScope, Meaning: "Password of a PKCS12 or JKS trust store."},
+	{Name: "ssl.truststore.type", Type: String, Default: "PEM", Scope: BrokerScope, Allowed: []string{"PEM", "PKCS12", "JKS"}, Meaning: "Format of the trust store. Optional: the format is detected from the content."},
 	{Name: access.SuperUsers, Type: String, Scope: BrokerScope, Meaning: "Principals that bypass ACL checks, as type:name separated by semicolons."},
 	{Name: "transaction.max.timeout.ms", Type: Int, Default: "900000", Scope: BrokerScope, Min: 1, Max: maxInt, Meaning: "Maximum transaction timeout that a producer may request."},
 	{Name: "transaction.partition.verification.enable", Type: Boolean, Default: "true", Scope: BrokerScope | DynamicScope, Meaning: "Transactional batches are always verified" + kept + "."},

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
+	"lockstep/protocol/properties"
 )
 
 // syncFetch is the Fetch version that carries MirrorReplicaInfo.
@@ -31,7 +31,11 @@ func (c *mirrorsCommand) probe(ctx context.Context, cl *admin.Client) error {
 	if err != nil {
 		return err
 	}
-	source, err := admin.New(strings.Split(bootstrap, ","), opts...)
+	seeds, err := properties.BootstrapServers(bootstrap)
+	if err != nil {
+		return fmt.Errorf("bootstrap.servers of mirror %s: %w", c.Mirror, err)
+	}
+	source, err := admin.New(seeds, opts...)
 	if err != nil {
 		return err
 	}

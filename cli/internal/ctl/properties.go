@@ -1,8 +1,10 @@
 package ctl
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -11,13 +13,16 @@ import (
 
 // propertiesOf reads the file of a flag.
 func propertiesOf(flag, file string) (map[string]string, error) {
-	text, err := os.ReadFile(file)
+	parsed, err := properties.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", flag, err)
 	}
-	config, err := properties.Parse(string(text))
-	if err != nil {
+	if err := errors.Join(parsed.Errors...); err != nil {
 		return nil, fmt.Errorf("%s %s: %w", flag, file, err)
+	}
+	config, overrides := parsed.Values()
+	for _, warning := range append(parsed.Warnings, overrides...) {
+		fmt.Fprintf(os.Stderr, "Warning: %s %s: %s\n", flag, file, warning)
 	}
 	return config, nil
 }
@@ -34,6 +39,9 @@ func clientOptions(flag, file string) ([]kgo.Opt, error) {
 	opts, err := properties.Kgo(config)
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: %w", flag, file, err)
+	}
+	if unused := properties.Unused(config); len(unused) > 0 {
+		fmt.Fprintf(os.Stderr, "Warning: %s %s: ignoring settings that clusterctl does not use: %s\n", flag, file, strings.Join(unused, ", "))
 	}
 	return opts, nil
 }

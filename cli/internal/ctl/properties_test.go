@@ -15,7 +15,7 @@ func TestClientSettingsThatAreNotServedAreRefused(t *testing.T) {
 		"security.protocol=SASL_SSL\nsasl.mechanism=GSSAPI":                                                          "sasl.mechanism=GSSAPI",
 		"ssl.truststore.location=/x":                                                                                 "ssl.truststore.location",
 		"sasl.jaas.config=secret":                                                                                    "sasl.jaas.config",
-		"not a setting":                                                                                              "line 1",
+		"[section]":                                                                                                  "line 1",
 	} {
 		file := filepath.Join(t.TempDir(), "client.properties")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

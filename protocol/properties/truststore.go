@@ -1,0 +1,82 @@
+package properties
+
+import (
+	"bytes"
+	"crypto/x509"
+	"errors"
+	"fmt"
+
+	"software.sslmate.com/src/go-pkcs12"
+)
+
+// ParseTrustStore reads trusted certificates from PEM, PKCS12 or JKS data. As in Java, a key entry contributes its own
+// certificate but not its issuers.
+func ParseTrustStore(data []byte, password string) (pool *x509.CertPool, err error) {
+	defer recoverMalformed(&err)
+	var trusted [][]byte
+	switch {
+	case isJKS(data):
+		trusted, err = jksTrusted(data, password)
+	case isDER(data):
+		trusted, err = pkcs12Trusted(data, password)
+	default:
+		trusted = pemCertificates(pemBlocks(data))
+	}
+	if err != nil {
+		return nil, err
+	}
+	pool = x509.NewCertPool()
+	for _, der := range trusted {
+		// CA bundles contain old certificates that Go rejects; crypto/x509 skips them too.
+		if cert, err := x509.ParseCertificate(der); err == nil {
+			pool.AddCert(cert)
+		}
+	}
+	if pool.Equal(x509.NewCertPool()) {
+		return nil, errors.New("found no certificate in PEM, PKCS12 or JKS format")
+	}
+	return pool, nil
+}
+
+func jksTrusted(data []byte, password string) ([][]byte, error) {
+	store, err := loadJKS(data, password, "ssl.truststore.password")
+	if err != nil {
+		return nil, err
+	}
+	var trusted [][]byte
+	for _, alias := range store.Aliases() {
+		if entry, err := store.GetTrustedCertificateEntry(alias); err == nil {
+			trusted = append(trusted, entry.Certificate.Content)
+		} else if chain, err := store.GetPrivateKeyEntryCertificateChain(alias); err == nil && len(chain) > 0 {
+			trusted = append(trusted, chain[0].Content)
+		}
+	}
+	return trusted, nil
+}
+
+func pkcs12Trusted(data []byte, password string) ([][]byte, error) {
+	certs, err := pkcs12.DecodeTrustStore(data, password)
+	if err != nil {
+		// A JDK's cacerts has no password, yet is usually configured with one.
+		if open, openErr := pkcs12.DecodeTrustStore(data, ""); openErr == nil {
+			certs = open
+		} else if _, leaf, others, keyErr := pkcs12.DecodeChain(data, password); keyErr == nil {
+			certs = append(afterChain(leaf, others), leaf)
+		} else {
+			return nil, fmt.Errorf("%w; check ssl.truststore.password, and that the certificates were added with keytool -importcert", err)
+		}
+	}
+	var trusted [][]byte
+	for _, cert := range certs {
+		trusted = append(trusted, cert.Raw)
+	}
+	return trusted, nil
+}
+
+// afterChain skips the issuers of leaf. In a store with a key, keytool writes the key's chain and then the trusted entries.
+func afterChain(leaf *x509.Certificate, certs []*x509.Certificate) []*x509.Certificate {
+	for len(certs) > 0 && !bytes.Equal(leaf.RawIssuer, leaf.RawSubject) && bytes.Equal(leaf.RawIssuer, certs[0].RawSubject) {
+		leaf, certs = certs[0], certs[1:]
+	}
+	return certs
+}
