@@ -53,8 +53,8 @@ func TestCitedCodesAreDefined(t *testing.T) {
 }
 
 func TestUndefinedCodesAreFound(t *testing.T) {
-	got := undefinedCodes("var X1 int // R5, R99, model G4, model R5, compat-F01, compat-F58, CRC32", definedCodes(t))
-	if want := []string{"R99", "model R5", "compat-F58"}; !slices.Equal(got, want) {
+	got := undefinedCodes("var X1 int // R5, R99, model G4, model R5, compat-F01, attack-A99, CRC32", definedCodes(t))
+	if want := []string{"R99", "model R5", "attack-A99"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
