@@ -24,7 +24,8 @@ func (f *Front) endTxn(r *kmsg.EndTxnRequest, from Client, slot *Slot) {
 	}
 	ask := func(fresh int64) {
 		f.askTransaction(r.TransactionalID, func(ref core.RequestID) transaction.Command {
-			return transaction.EndTxn{Ref: ref, ID: r.TransactionalID, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch,
+			return transaction.EndTxn{Topics: topicClasses{f.broker, f.cluster.Newest()},
+				Ref: ref, ID: r.TransactionalID, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch,
 				Commit: r.Commit, Bump: r.Version >= 5, Fresh: fresh}
 		}, func(reply any, code perr.Code) {
 			if code == perr.None {

@@ -58,8 +58,9 @@ type EndTxn struct {
 	Epoch      int16
 	Commit     bool
 	// Bump raises the epoch with the end of each transaction: transaction version 2 (KIP-890), EndTxn v5.
-	Bump  bool
-	Fresh int64 // a producer id that nobody has, for when the epochs are used up
+	Bump   bool
+	Fresh  int64        // a producer id that nobody has, for when the epochs are used up
+	Topics TopicClasses // orders the markers of a commit; nil writes them all at once
 }
 
 // MarkerAnswered reports what became of WriteMarker or EndOffsets. Any code but those of a partition that is gone makes

@@ -82,6 +82,9 @@ func (t *turn) decided(c EndTxn) {
 		t.wait(waiter{end: &c})
 	}
 	t.prepare(c.Commit, epoch, last, next)
+	if c.Commit && c.Topics != nil {
+		t.orderCommit(r.targets(), c.Topics, t.now.Mono)
+	}
 }
 
 func (t *turn) ended(c EndTxn) Ended {

@@ -75,7 +75,7 @@ func (t *turn) answered(c MarkerAnswered) {
 		t.due[c.Target] = d.again(t.now.Mono)
 	default:
 		delete(t.due, c.Target)
-		if len(t.due) == 0 {
+		if len(t.due) == 0 && !t.nextStage(t.now.Mono) {
 			t.complete()
 		}
 	}

@@ -5,6 +5,7 @@ package transaction
 const (
 	answerOnlyDurable   = true // D25: what a client or a partition is told of a transaction is on the control majority
 	answerWhenEnded     = true // C12, F30: EndTxn succeeds when every marker is committed, behind every gate
+	commitProgressLast  = true // a failover must not keep the offsets of a transaction whose output it aborts (C12)
 	resumePrepared      = true // T10: what is decided is finished after a restart
 	fenceOlderEpochs    = true // KIP-98: one producer at a time writes under a transactional id
 	requireOwnProducer  = true // C13, F49: a transactional id has one producer id, of this cluster

@@ -7,6 +7,7 @@ import "lockstep/actors/core/rules"
 var (
 	answerOnlyDurable   = rules.Kept("D25 answerOnlyDurable")
 	answerWhenEnded     = rules.Kept("C12 answerWhenEnded")
+	commitProgressLast  = rules.Kept("C12 commitProgressLast")
 	resumePrepared      = rules.Kept("T10 resumePrepared")
 	fenceOlderEpochs    = rules.Kept("T14 fenceOlderEpochs")
 	requireOwnProducer  = rules.Kept("C13 requireOwnProducer")

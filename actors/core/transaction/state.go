@@ -74,6 +74,7 @@ type live struct {
 	deadline int64 // Ongoing: when it is aborted, mono ns
 	expires  int64 // neither Ongoing nor prepared: when the id is forgotten, mono ns
 	due      map[Target]due
+	stages   [][]Target // markers that become due, one stage at a time, when due is empty
 	waiters  []waiter
 }
 
@@ -166,6 +167,9 @@ func (s *State) current(id string, now int64) *live {
 		l.deadline = now + int64(r.TimeoutMs)*ms
 	case r.phase().prepared() && resumePrepared:
 		l.owe(r.targets(), now)
+		if r.phase() == PrepareCommit {
+			l.orderCommit(r.targets(), nil, now)
+		}
 	default:
 		l.expires = now + s.settings.ExpirationMs*ms
 	}

@@ -1,0 +1,55 @@
+package transaction
+
+import (
+	"slices"
+	"testing"
+
+	"lockstep/actors/core"
+)
+
+type fixedClasses struct {
+	gated     bool
+	compacted core.TopicID
+}
+
+func (c fixedClasses) Gated(core.TopicID) bool        { return c.gated }
+func (c fixedClasses) Compacted(id core.TopicID) bool { return id == c.compacted }
+
+func TestGatedCommitRecordsProgressAfterOutput(t *testing.T) {
+	changelog, output, offsets := Target{Partition: part(0, 0)}, Target{Partition: part(1, 0)}, Target{Group: "g"}
+	for name, c := range map[string]struct {
+		gated, restart bool
+		stages         [][]Target
+	}{
+		"gated":           {true, false, [][]Target{{output}, {changelog}, {offsets}}},
+		"not gated":       {false, false, [][]Target{{changelog, output, offsets}}},
+		"after a restart": {true, true, [][]Target{{changelog, output}, {offsets}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			p := w.init("a")
+			w.add(p, changelog.Partition, output.Partition)
+			w.do(AddPartitions{Ref: w.next(), ID: p.id, ProducerID: p.pid, Epoch: p.epoch, Groups: []string{offsets.Group}})
+			w.do(EndTxn{Ref: w.next(), ID: p.id, ProducerID: p.pid, Epoch: p.epoch, Commit: true,
+				Topics: fixedClasses{c.gated, changelog.Partition.Topic}})
+			if c.restart {
+				w.restart()
+			}
+			for _, want := range c.stages {
+				w.settle(MarkerAgain) // a retry must not open the next stage
+				w.wait(retryMax / ms)
+				var got []Target
+				for _, marker := range w.markers {
+					got = append(got, answerTo(marker, MarkerCommitted).Target)
+				}
+				if !slices.Equal(got, want) || w.phase(p.id) != PrepareCommit {
+					t.Fatalf("%s with markers %v in flight, want %v", w.phase(p.id), got, want)
+				}
+				w.settle(MarkerCommitted)
+			}
+			if w.phase(p.id) != CompleteCommit {
+				t.Fatalf("%s after the last stage", w.phase(p.id))
+			}
+		})
+	}
+}
