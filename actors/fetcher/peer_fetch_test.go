@@ -68,7 +68,7 @@ func (p *peer) compose(req *messages.FetchRequest, asked []peerFetch) (*messages
 	resp := messages.NewPtrFetchResponse()
 	resp.SetVersion(req.GetVersion())
 	ready := false
-	out := messages.FetchResponseTopic{TopicId: p.topic}
+	out := messages.FetchResponseTopic{Topic: p.name, TopicId: p.topic}
 	for _, q := range asked {
 		l := p.logs[q.Partition]
 		r := messages.NewFetchResponsePartition()
@@ -139,4 +139,51 @@ func testBatch(n int) []byte {
 	}
 	binary.BigEndian.PutUint32(b[8:], uint32(len(b)-12))
 	return seal(b)
+}
+
+func (p *peer) ends(req *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
+	for _, t := range req.Topics {
+		out := kmsg.NewOffsetForLeaderEpochResponseTopic()
+		out.Topic = t.Topic
+		for _, q := range t.Partitions {
+			r := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
+			r.Partition = q.Partition
+			l := p.logs[q.Partition]
+			if r.ErrorCode = int16(l.fence(q.CurrentLeaderEpoch)); r.ErrorCode == 0 {
+				epoch, end := l.endOf(core.LeaderEpoch(q.LeaderEpoch))
+				r.LeaderEpoch, r.EndOffset = int32(epoch), int64(end)
+				if p.noEpochs {
+					r.LeaderEpoch, r.EndOffset = -1, -1
+				}
+			}
+			out.Partitions = append(out.Partitions, r)
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
+	return resp
+}
+
+func (p *peer) starts(req *kmsg.ListOffsetsRequest) kmsg.Response {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	resp := kmsg.NewPtrListOffsetsResponse()
+	for _, t := range req.Topics {
+		out := kmsg.NewListOffsetsResponseTopic()
+		out.Topic = t.Topic
+		for _, q := range t.Partitions {
+			r := kmsg.NewListOffsetsResponseTopicPartition()
+			r.Partition = q.Partition
+			l := p.logs[q.Partition]
+			r.ErrorCode, r.Offset, r.LeaderEpoch = int16(l.fence(q.CurrentLeaderEpoch)), int64(l.start), int32(l.epoch)
+			if q.Timestamp == latest {
+				r.Offset = int64(l.end())
+			}
+			out.Partitions = append(out.Partitions, r)
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
+	return resp
 }

@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"cmp"
 	"encoding/binary"
 	"io"
 	"net"
@@ -42,6 +43,8 @@ type peer struct {
 	conns       map[net.Conn]bool
 	doorman     *doorman // nil: anybody may ask
 	serving     sync.WaitGroup
+	versions    map[int16]int16 // overrides the newest version of an API
+	noEpochs    bool            // OffsetForLeaderEpoch finds nothing, as in message formats v0 and v1
 }
 
 // peerLog is one partition of the peer.
@@ -239,10 +242,12 @@ func (p *peer) serve(c net.Conn) {
 func (p *peer) answer(c net.Conn, req kmsg.Request) kmsg.Response {
 	switch req := req.(type) {
 	case *kmsg.ApiVersionsRequest:
+		p.mu.Lock()
+		defer p.mu.Unlock()
 		resp := kmsg.NewPtrApiVersionsResponse()
 		for key, newest := range map[int16]int16{1: p.newest, 2: 7, 3: 12, 17: 1, 18: 3, 23: 4, 32: 4, 36: 2, 108: 0, 109: 0} {
 			k := kmsg.NewApiVersionsResponseApiKey()
-			if k.ApiKey, k.MaxVersion = key, newest; key > 100 && p.knowsNoSync {
+			if k.ApiKey, k.MaxVersion = key, cmp.Or(p.versions[key], newest); key > 100 && p.knowsNoSync {
 				continue
 			}
 			resp.ApiKeys = append(resp.ApiKeys, k)
@@ -334,47 +339,6 @@ func (l *peerLog) fence(epoch int32) perr.Code {
 	default:
 		return perr.None
 	}
-}
-
-func (p *peer) ends(req *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
-	for _, t := range req.Topics {
-		out := kmsg.NewOffsetForLeaderEpochResponseTopic()
-		out.Topic = t.Topic
-		for _, q := range t.Partitions {
-			r := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
-			r.Partition = q.Partition
-			l := p.logs[q.Partition]
-			if r.ErrorCode = int16(l.fence(q.CurrentLeaderEpoch)); r.ErrorCode == 0 {
-				epoch, end := l.endOf(core.LeaderEpoch(q.LeaderEpoch))
-				r.LeaderEpoch, r.EndOffset = int32(epoch), int64(end)
-			}
-			out.Partitions = append(out.Partitions, r)
-		}
-		resp.Topics = append(resp.Topics, out)
-	}
-	return resp
-}
-
-func (p *peer) starts(req *kmsg.ListOffsetsRequest) kmsg.Response {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	resp := kmsg.NewPtrListOffsetsResponse()
-	for _, t := range req.Topics {
-		out := kmsg.NewListOffsetsResponseTopic()
-		out.Topic = t.Topic
-		for _, q := range t.Partitions {
-			r := kmsg.NewListOffsetsResponseTopicPartition()
-			r.Partition = q.Partition
-			l := p.logs[q.Partition]
-			r.ErrorCode, r.Offset, r.LeaderEpoch = int16(l.fence(q.CurrentLeaderEpoch)), int64(l.start), int32(l.epoch)
-			out.Partitions = append(out.Partitions, r)
-		}
-		resp.Topics = append(resp.Topics, out)
-	}
-	return resp
 }
 
 // awaitFetch waits until some fetch, past ones included, is as ok wants it.

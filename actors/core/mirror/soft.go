@@ -21,6 +21,9 @@ func (t *topic) applySoft(ev softEvent) {
 	case FailuresForgotten:
 		for i := range t.live {
 			t.live[i].refusedAt, t.live[i].refusedWall = 0, 0
+			if l := &t.live[i]; aboutRegistration(l.code) {
+				l.failures, l.code, l.text = 0, perr.None, ""
+			}
 		}
 	case AdmissionNoted:
 		t.admittedAt = ev.At

@@ -18,7 +18,7 @@ func (t *topic) describeStall(d *PartitionDescription, now core.Now) {
 		sinceMono, sinceWall = l.failedAt, l.failedWall
 	}
 	overdue := sinceMono != 0 && time.Duration(now.Mono-sinceMono) > l.progress.FetchWait+stallAfter
-	if overdue || l.failedAt != 0 {
+	if overdue || l.failedAt != 0 || t.Gone || t.Partitions[d.Partition].Broken {
 		d.Lag = -1
 	}
 	// A SYNC topic has its own states for this, which follow the claim lease.
