@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -76,6 +77,17 @@ func (m *migration) endOffsets(admin *kadm.Client, topic string) map[int32]int64
 	return ends
 }
 
+// v0Decompressor corrects the LZ4 frame checksum that Kafka writes in message format v0, which the client rejects.
+type v0Decompressor struct{ kgo.Decompressor }
+
+func (d v0Decompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	const frameHeader = "\x04\x22\x4d\x18\x60\x40"
+	if blocks, broken := bytes.CutPrefix(src, []byte(frameHeader+"\x1a")); broken {
+		src = append([]byte(frameHeader+"\x82"), blocks...)
+	}
+	return d.Decompressor.Decompress(src, codec)
+}
+
 type position struct {
 	partition int32
 	offset    int64
@@ -83,7 +95,11 @@ type position struct {
 
 // readCommitted returns the committed records of a topic, up to where it ends in Kafka.
 func (m *migration) readCommitted(bootstrap, topic string) map[position]string {
-	client := m.client(bootstrap, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
+	options := []kgo.Opt{kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords()}
+	if bootstrap == m.kafka {
+		options = append(options, kgo.WithDecompressor(v0Decompressor{kgo.DefaultDecompressor()}))
+	}
+	client := m.client(bootstrap, options...)
 	defer client.Close()
 	records := map[position]string{}
 	for ends := m.endOffsets(m.admin, topic); len(ends) > 0; {
