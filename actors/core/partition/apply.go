@@ -27,6 +27,9 @@ func Apply(s *State, ev Event) {
 		s.adopted, s.adoptedOf, s.mirroring = e.SourceEpoch, e.Incarnation, true
 	case SourceHighWatermarkTracked:
 		s.sourceHW = max(s.sourceHW, e.HW)
+	case MirrorHighWatermarkCheckpointed:
+		s.note = max(s.note, min(e.HW, s.leo))
+		s.hw = max(s.hw, s.note)
 	case MirroringFenced:
 		s.fenced, s.mirroring, s.wasFenced = max(s.fenced, e.Session), false, true
 		s.lme, s.fencedLEO = e.LME, e.LEO

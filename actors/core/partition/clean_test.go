@@ -126,8 +126,8 @@ func TestACutInsideOfWhatWasEmptiedTakesTheWholeLog(t *testing.T) { // F52
 func TestAFollowerTakesTheRestOfWhatIsEmpty(t *testing.T) { // R03
 	b := newBench(t).do(Follow{Epoch: 5, Leader: 2})
 	b.do(Aligned{From: 2, Epoch: 5, Term: 1, LastEpoch: core.NoEpoch, LEO: 0, Tail: 40})
-	b.do(Replicate{From: 2, Epoch: 5, Term: 1, Batches: []batch.Batch{client(9, 0, 0, 3).Stamped(0, 4)}, HW: 3})
-	more := Replicate{From: 2, Epoch: 5, Term: 1, Batches: []batch.Batch{batch.Nothing(0, 9, 4), client(9, 0, 3, 1).Stamped(10, 5)}, HW: 11}
+	b.do(Replicate{Adopted: core.NoEpoch, From: 2, Epoch: 5, Term: 1, Batches: []batch.Batch{client(9, 0, 0, 3).Stamped(0, 4)}, HW: 3})
+	more := Replicate{Adopted: core.NoEpoch, From: 2, Epoch: 5, Term: 1, Batches: []batch.Batch{batch.Nothing(0, 9, 4), client(9, 0, 3, 1).Stamped(10, 5)}, HW: 11}
 	for range 2 {
 		b.do(more)
 		if v := Describe(b.s); v.LEO != 11 || v.HW != 11 || !slices.Equal(v.Epochs, []EpochStart{{4, 0}, {5, 10}}) {

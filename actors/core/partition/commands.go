@@ -214,6 +214,7 @@ type JoinLeader struct {
 	LastEpoch core.LeaderEpoch
 	LEO       core.Offset
 	Rejoined  RejoinMark
+	MirrorHW  core.Offset // the follower's high watermark if its log is mirrored, else 0
 }
 
 // AlignTo is the leader's answer to JoinLeader when the logs disagree, or when the leader truncated:

@@ -154,6 +154,34 @@ func (m *SourceHighWatermarkTracked) readFrom(r *wire.Reader, version int16, fle
 	}
 }
 
+// MirrorHighWatermarkCheckpointed records how much of a mirrored log consumers may read, so that a
+// restart does not depend on the source.
+type MirrorHighWatermarkCheckpointed struct {
+	// The high watermark, exclusive.
+	HW core.Offset
+}
+
+// Default sets every field to its default.
+func (m *MirrorHighWatermarkCheckpointed) Default() {
+	*m = MirrorHighWatermarkCheckpointed{}
+}
+
+func (m *MirrorHighWatermarkCheckpointed) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendInt64(b, int64(m.HW))
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *MirrorHighWatermarkCheckpointed) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.HW = core.Offset(r.Int64())
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // MirroringFenced says that mirroring ended: answers of Session and older are refused, LME is
 // written once.
 type MirroringFenced struct {
@@ -953,6 +981,9 @@ func (SourceEpochAdopted) isDurable() {}
 func (SourceHighWatermarkTracked) isEvent()   {}
 func (SourceHighWatermarkTracked) isDurable() {}
 
+func (MirrorHighWatermarkCheckpointed) isEvent()   {}
+func (MirrorHighWatermarkCheckpointed) isDurable() {}
+
 func (MirroringFenced) isEvent()   {}
 func (MirroringFenced) isDurable() {}
 
@@ -982,6 +1013,8 @@ func EncodeEvent(e DurableEvent) []byte {
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 122), 1), 1, true)
 	case SourceHighWatermarkTracked:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 123), 0), 0, true)
+	case MirrorHighWatermarkCheckpointed:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 140), 0), 0, true)
 	case MirroringFenced:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 124), 0), 0, true)
 	case LogStartedAt:
@@ -1020,6 +1053,10 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		out = e
 	case id == 123 && version >= 0 && version <= 0: // SourceHighWatermarkTracked
 		var e SourceHighWatermarkTracked
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 140 && version >= 0 && version <= 0: // MirrorHighWatermarkCheckpointed
+		var e MirrorHighWatermarkCheckpointed
 		e.readFrom(&r, version, true)
 		out = e
 	case id == 124 && version >= 0 && version <= 0: // MirroringFenced

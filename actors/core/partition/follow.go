@@ -13,7 +13,7 @@ func (d *decision) joinLeader() {
 	}
 	d.emit(Looked{At: d.now.Mono})
 	d.early(TellReplica{To: s.leader, Command: JoinLeader{
-		From: s.self, Epoch: s.epoch, LastEpoch: s.lastEpoch(), LEO: s.leo, Rejoined: s.rejoined,
+		From: s.self, Epoch: s.epoch, LastEpoch: s.lastEpoch(), LEO: s.leo, MirrorHW: s.mirrorHW(), Rejoined: s.rejoined,
 	}})
 	d.early(ArmTimer{At: d.now.Mono + joinEvery})
 }
@@ -74,6 +74,9 @@ func (d *decision) aligned(c Aligned) {
 	}
 	d.noteSource(c.Adopted, c.AdoptedIncarnation, core.Unknown)
 	d.learn(c.HW)
+	if c.Under != core.NoEpoch {
+		d.checkpointMirrorHW()
+	}
 	if d.followStart(c.LogStart) {
 		d.publish()
 	}
@@ -134,6 +137,9 @@ func (d *decision) replicate(c Replicate) {
 	grown = d.drainStash() || grown
 	d.noteSource(c.Adopted, c.AdoptedIncarnation, c.SourceHW)
 	moved := d.learn(c.HW)
+	if c.Adopted != core.NoEpoch {
+		d.checkpointMirrorHW()
+	}
 	moved = d.followStart(c.LogStart) || moved
 	moved = d.followForgetting(c.Forgotten) || moved
 	if grown {

@@ -40,11 +40,7 @@ func (d *decision) appendMirrored(c AppendMirrored) {
 			next = base
 		}
 		switch {
-		case base > next:
-			answer(MirrorRejected, fmt.Sprintf("batch at offset %d does not follow offset %d: the source's log has a gap; if the source topic "+
-				"is compacted, set cleanup.policy=compact on the mirror topic too", base, next))
-			return
-		case base < next:
+		case base != next:
 			answer(MirrorRejected, fmt.Sprintf("batch at offset %d does not follow offset %d", base, next))
 			return
 		case of < epoch:

@@ -25,6 +25,7 @@ func (d *decision) join(c JoinLeader) {
 		d.alignFollower(c.From, epoch, end)
 		return
 	}
+	d.recoverMirrorHW(c)
 	d.startPushing(c)
 }
 

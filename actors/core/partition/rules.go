@@ -57,6 +57,7 @@ const (
 	mirrorsAreReadOnly         = true // F37: only the source writes
 	openingAsksToWait          = true // C8: a client that moves early keeps its records
 	fenceRefusesProduce        = true // C8: a topic that moves takes no batch, whatever its acks
+	journalMirrorHW            = true // a restart without the source must not hide records that consumers have seen (R8)
 	raiseEpochAboveSource      = true // D23, E08: consumers must not see epochs above ours
 	rejoinLimitsEpochs         = true // C14: epochs counted after two clusters parted are not shared history
 	rejoinOnce                 = true // C14: what was copied after a rejoin is not truncated again

@@ -58,6 +58,7 @@ var (
 	mirrorsAreReadOnly         = rules.Kept("F37 mirrorsAreReadOnly")
 	openingAsksToWait          = rules.Kept("C8 openingAsksToWait")
 	fenceRefusesProduce        = rules.Kept("C8 fenceRefusesProduce")
+	journalMirrorHW            = rules.Kept("R8 journalMirrorHW")
 	raiseEpochAboveSource      = rules.Kept("D23 raiseEpochAboveSource")
 	rejoinLimitsEpochs         = rules.Kept("C14 rejoinLimitsEpochs")
 	rejoinOnce                 = rules.Kept("C14 rejoinOnce")

@@ -135,6 +135,9 @@ func (d *decision) advanced(c Advanced) {
 	moved := c.HW > s.hw
 	if moved {
 		d.emit(HighWatermarkLearned{HW: c.HW})
+		if s.role == Mirroring {
+			d.checkpointMirrorHW()
+		}
 		d.followSource()
 	}
 	seen := s.readable()

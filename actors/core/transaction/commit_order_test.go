@@ -16,7 +16,7 @@ func (c fixedClasses) Gated(core.TopicID) bool        { return c.gated }
 func (c fixedClasses) Compacted(id core.TopicID) bool { return id == c.compacted }
 
 func TestGatedCommitRecordsProgressAfterOutput(t *testing.T) {
-	changelog, output, offsets := Target{Partition: part(0, 0)}, Target{Partition: part(1, 0)}, Target{Group: "g"}
+	changelog, output, offsets := Target{Partition: core.PartitionID{Topic: part(0, 0).Topic}}, Target{Partition: core.PartitionID{Topic: part(1, 0).Topic}}, Target{Group: "g"}
 	for name, c := range map[string]struct {
 		gated, restart bool
 		stages         [][]Target
@@ -28,7 +28,7 @@ func TestGatedCommitRecordsProgressAfterOutput(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			p := w.init("a")
-			w.add(p, changelog.Partition, output.Partition)
+			w.add(p, part(0, 0), part(1, 0))
 			w.do(AddPartitions{Ref: w.next(), ID: p.id, ProducerID: p.pid, Epoch: p.epoch, Groups: []string{offsets.Group}})
 			w.do(EndTxn{Ref: w.next(), ID: p.id, ProducerID: p.pid, Epoch: p.epoch, Commit: true,
 				Topics: fixedClasses{c.gated, changelog.Partition.Topic}})

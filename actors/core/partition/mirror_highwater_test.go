@@ -1,0 +1,33 @@
+package partition
+
+import (
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/protocol/batch"
+)
+
+func expectServedAfterRestart(t *testing.T, b *bench, want core.Offset) {
+	t.Helper()
+	b.restarted().do(Lead{Epoch: b.s.led + 200, Role: Mirroring, Mirror: "dr", Session: 1, Replicas: []core.ReplicaID{1, 2}})
+	if v := Describe(b.s); v.HW != want || !v.Confirms {
+		t.Fatalf("high watermark %d, confirmed %t; want %d, confirmed", v.HW, v.Confirms, want)
+	}
+}
+
+func TestMirrorHighWatermarkSurvivesRestart(t *testing.T) {
+	expectServedAfterRestart(t, mirrored(t, 7, 7, 7).do(Advanced{Epoch: 100, HW: 2, Shown: true}), 2)
+
+	follower := newBench(t).do(Follow{Epoch: 100, Leader: 2})
+	follower.do(Aligned{From: 2, Epoch: 100, LastEpoch: core.NoEpoch, Adopted: 7, Under: 7})
+	follower.do(Replicate{From: 2, Epoch: 100, Adopted: 7, Batches: []batch.Batch{record(1).Stamped(0, 7), record(2).Stamped(1, 7)}})
+	expectServedAfterRestart(t, follower.do(Replicate{From: 2, Epoch: 100, Adopted: 7, HW: 1}), 1)
+}
+
+func TestNewMirrorLeaderTakesHighWatermarkOfMatchingFollower(t *testing.T) {
+	b := mirrored(t, 7, 7, 7)
+	expectServedAfterRestart(t, b, 0)
+	b.do(JoinLeader{From: 2, Epoch: b.s.epoch, LastEpoch: 6, LEO: 3, MirrorHW: 3}) // a divergent log proves nothing
+	b.do(JoinLeader{From: 2, Epoch: b.s.epoch, LastEpoch: 7, LEO: 3, MirrorHW: 2})
+	expectServedAfterRestart(t, b, 2)
+}

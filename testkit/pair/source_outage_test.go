@@ -1,0 +1,100 @@
+package pair
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"lockstep/clusterd/process"
+	site "lockstep/testkit/datacenter"
+	link "lockstep/testkit/wire"
+)
+
+func outageTest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts real processes")
+	}
+	t.Parallel()
+}
+
+func (d *datacenter) runOnOrders(t *testing.T, action ...string) {
+	t.Helper()
+	args := append([]string{"mirrors", "--bootstrap-server", d.Bootstrap()[0], "--mirror", "dr", "--topics", "orders"}, action...)
+	if out, code := clusterctl(t, args...); code != 0 {
+		t.Fatalf("%v: exit %d: %s", action, code, out)
+	}
+}
+
+func healthyWithoutLag(d site.Described) bool {
+	return len(d.Partitions) == 1 && d.Partitions[0].Lag == 0 && firstPartitionError(d) == ""
+}
+
+func firstPartitionError(d site.Described) string {
+	if len(d.Partitions) == 0 || d.Partitions[0].ErrorMessage == nil {
+		return ""
+	}
+	return *d.Partitions[0].ErrorMessage
+}
+
+func TestDestinationServesItsCopyAfterRestartWithoutSource(t *testing.T) {
+	outageTest(t)
+	east, west := mirroredPair(t, process.Spec{Cluster: "east", Brokers: 1}, process.Spec{Cluster: "west"}, 1)
+	last := east.put(t, "orders", "a=1", "b=2", "c=3")
+	exposed := west.table(t, "orders", last)
+	east.Kill()
+	west.Kill()
+	west.restart(t)
+	eventually(t, "the end offset from before the restart", func() (string, bool) {
+		ends, err := kadm.NewClient(west.admin.Kafka).ListEndOffsets(soon(t), "orders")
+		return fmt.Sprint(ends, err), errors.Join(err, ends.Error()) == nil && ends["orders"][0].Offset == last+1
+	})
+	if got := west.table(t, "orders", last); got != exposed {
+		t.Fatalf("read %s after the restart, want %s", got, exposed)
+	}
+}
+
+func TestSilentLinkStallsAsyncMirrorUntilItHeals(t *testing.T) {
+	outageTest(t)
+	east, road := site.StartBehind(t, process.Spec{Cluster: "east", Brokers: 1}, site.Filters{})
+	west := start(t, process.Spec{Cluster: "west", Brokers: 1})
+	east.CreateTopic(t, "orders", 1)
+	// The request timeout is out of reach, so only stall detection can notice.
+	west.CreateMirror(t, "dr", east, "bootstrap.servers", road.Bootstrap(), "request.timeout.ms", "600000")
+	west.runOnOrders(t, "--start")
+	west.AwaitTopic(t, "dr", "orders", "lag 0", healthyWithoutLag)
+	road.Each(func(w *link.Wire) { w.Hold(link.Down, true) })
+	west.AwaitTopic(t, "dr", "orders", "a stall", func(d site.Described) bool {
+		return d.Partitions[0].StateValue == "STALLED" && d.Partitions[0].Lag == -1 && firstPartitionError(d) != ""
+	})
+	road.Heal(t)
+	west.AwaitTopic(t, "dr", "orders", "the error to clear", healthyWithoutLag)
+}
+
+func TestMissedTombstoneIsReportedAndFixedByCopyingAgain(t *testing.T) {
+	outageTest(t)
+	eager := []string{"--set", "log.cleaner.backoff.ms=100", "--set", "segment.bytes=14", "--set", "min.cleanable.dirty.ratio=0"}
+	east, west := start(t, process.Spec{Cluster: "east", Brokers: 1, Args: eager}), start(t, process.Spec{Cluster: "west", Brokers: 1})
+	east.create(t, "orders", 1, 1, map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "1000"})
+	east.put(t, "orders", "deleted=1")
+	west.createMirror(t, "dr", east)
+	west.runOnOrders(t, "--start")
+	west.AwaitTopic(t, "dr", "orders", "lag 0", healthyWithoutLag)
+	west.Kill()
+	last := east.put(t, "orders", "deleted", "a=1", "b=1")
+	east.becomes(t, "orders", last, "2:a 3:b")
+	west.restart(t)
+	west.AwaitTopic(t, "dr", "orders", "the warning", func(d site.Described) bool {
+		return strings.Contains(firstPartitionError(d), "delete.retention.ms")
+	})
+
+	west.runOnOrders(t, "--stop", "--wait")
+	if _, err := kadm.NewClient(west.admin.Kafka).DeleteTopic(soon(t), "orders"); err != nil {
+		t.Fatal(err)
+	}
+	west.runOnOrders(t, "--start")
+	west.AwaitTopic(t, "dr", "orders", "a clean copy", healthyWithoutLag)
+	west.becomes(t, "orders", last, "2:a 3:b")
+}
