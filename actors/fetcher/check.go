@@ -15,16 +15,20 @@ import (
 
 // question is one partition of a divergence check.
 type question struct {
-	id      core.PartitionID
-	topic   string
-	attempt uint64
-	epoch   core.LeaderEpoch // the source epoch that is to be adopted; every request is fenced with it
-	last    core.LeaderEpoch // latest epoch in our log
-	next    core.Offset
-	adopted core.LeaderEpoch // the source epoch our log stands under, NoEpoch if it is a new leader's
-	hw      core.Offset
-	epochs  []partition.EpochStart // of our log
-	begin   core.Offset            // log start of ours
+	id        core.PartitionID
+	topic     string
+	attempt   uint64
+	epoch     core.LeaderEpoch // the source epoch that is to be adopted; every request is fenced with it
+	last      core.LeaderEpoch // latest epoch in our log
+	next      core.Offset
+	adopted   core.LeaderEpoch // the source epoch our log stands under, NoEpoch if it is a new leader's
+	hw        core.Offset
+	epochs    []partition.EpochStart // of our log
+	begin     core.Offset            // log start of ours
+	txns      partition.Transactions
+	rejoining bool        // the log has been writable here and has not been truncated yet
+	ownTail   core.Offset // how many offsets at the end of our log the source cannot have
+	unrelated bool        // neither cluster has a record of mirroring this log from the other
 }
 
 // check is what the source says of one partition.
@@ -41,6 +45,9 @@ type check struct {
 	differs   bool             // the source has another record where the common history ends
 	begins    core.Offset      // the source's epoch, of a source that states nothing; Unknown: not learned
 	noEpochs  bool             // the source has no epoch history for this log
+	compared  bool             // the logs were compared batch by batch
+	matched   core.Offset      // and are equal below this offset
+	recopy    core.Offset      // shared offsets that a truncation must also remove
 }
 
 // dueChecks moves every cursor that needs a check, and may have one now, to aligning.
@@ -73,7 +80,8 @@ func (f *fetcher) dueChecks(now time.Time) []question {
 		}
 		f.mirror.count.alignments.Add(1)
 		q := question{id: id, topic: c.Topic, attempt: c.attempt, epoch: c.SourceEpoch, last: c.last, next: c.next, adopted: view.Adopted, hw: view.HW,
-			epochs: view.Epochs, begin: view.LogStart}
+			epochs: view.Epochs, begin: view.LogStart, txns: view.Txns}
+		q.limitToShared(c.Rejoin, view)
 		list = append(list, q)
 	}
 	return list
@@ -83,7 +91,7 @@ func (f *fetcher) dueChecks(now time.Time) []question {
 // what the run before had mirrored, and to ask under it would make the copy DIVERGED. A source that was really restored
 // goes on stating it (R3).
 func (f *fetcher) waitsForNewer(c *cursor, view partition.View, now time.Time) bool {
-	if !view.Mirroring || c.SourceEpoch >= view.Adopted || c.Accept || now.Sub(c.Since) >= lowerAfter || !lowerEpochMustLast {
+	if !view.Mirroring || c.SourceEpoch >= view.Adopted || c.Accept || c.Rejoin.Pending(view) || now.Sub(c.Since) >= lowerAfter || !lowerEpochMustLast {
 		return false
 	}
 	c.fail(now, perr.FencedLeaderEpoch, fmt.Sprintf("the source's metadata has stale leader epoch %d (epoch %d is already mirrored): waiting %s for newer metadata",
@@ -123,6 +131,9 @@ func (l *line) check(ctx context.Context, m *mirrorRun, addr string, list []ques
 	}
 	if err == nil && fetch >= fetchByID {
 		err = askUnclean(ctx, conn, m, fetch, list, results)
+	}
+	if err == nil && fetch >= fetchByID {
+		err = refineCuts(ctx, conn, m, fetch, results)
 	}
 	if err == nil && fetch == syncFetchVersion {
 		err = askBeginnings(ctx, conn, m, list, results)
@@ -314,7 +325,7 @@ func askUnclean(ctx context.Context, conn *conn, m *mirrorRun, version int16, li
 // common is where the common history ends by the epochs alone, inclusive; Unknown: nothing is common, or the epoch that
 // the source named is not in our log and it will be asked again.
 func (r *check) common() core.Offset {
-	end := min(r.next, r.endOffset)
+	end := min(r.next-r.ownTail, r.endOffset)
 	known := false
 	for i, e := range r.epochs {
 		if known = known || e.Epoch == r.endEpoch; e.Epoch == r.endEpoch && i+1 < len(r.epochs) {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/partition"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -87,6 +88,7 @@ type assignment struct {
 	SourceEpoch   core.LeaderEpoch // of the source's leader, which is this fetcher's broker
 	Since         time.Time        // when metadata began to state an epoch as low as that
 	WantsSync     bool
+	Rejoin        partition.Rejoin
 }
 
 // asked identifies one question, so that a late answer can be told from a current one.

@@ -66,6 +66,9 @@ func (f *Front) startTopics(ctx context.Context, r *messages.AddTopicsToMirrorRe
 		resp.ErrorCode, resp.ErrorMessage = int16(code), text(why)
 		if answered, ok := reply.(mirror.TopicsAnswered); ok {
 			for _, t := range answered.Topics {
+				if t.Loop && !namesTopic(r, t.Name) {
+					continue // a pattern skips what the source mirrors from here
+				}
 				out := messages.NewAddTopicsToMirrorResponseTopicResult()
 				out.TopicName, out.ErrorCode, out.ErrorMessage, out.Warning = t.Name, int16(t.Code), text(t.Text), text(t.Warning)
 				resp.Topics = append(resp.Topics, out)
@@ -124,6 +127,9 @@ func (f *Front) topicsToStart(ctx context.Context, r *messages.AddTopicsToMirror
 			kind = mirror.Type(want.MirrorType)
 		}
 		have[t.Name] = true
+		if _, exists := f.cluster.Newest().TopicNamed(t.Name); exists && r.NewTopicsOnly {
+			continue
+		}
 		if named && want.TopicId != [16]byte{} && core.TopicID(want.TopicId) != t.ID {
 			missing = append(missing, startRefused(t.Name, perr.InconsistentTopicId,
 				fmt.Sprintf("the source has topic %s under id %s, not %s", t.Name, t.ID, core.TopicID(want.TopicId))))
@@ -137,7 +143,7 @@ func (f *Front) topicsToStart(ctx context.Context, r *messages.AddTopicsToMirror
 				fmt.Sprintf("the source at %s has no topic %s", d.Config[bootstrapServers], name)))
 		}
 	}
-	return cmd, missing, nil
+	return cmd, missing, f.addHistories(ctx, d, cmd.Topics, r.AcceptSource)
 }
 
 func startRefused(name string, code perr.Code, why string) messages.AddTopicsToMirrorResponseTopicResult {

@@ -82,6 +82,7 @@ func (f *Front) describeMirroredTopic(t mirror.TopicDescription) messages.Descri
 		at.FailingSinceMs = known(p.FailingSinceWall)
 		at.SourceEpoch, at.LastMirrorEpoch = int32(p.SourceEpoch), int32(p.LastMirroredEpoch)
 		at.SourceEnd, at.GatedIn, at.Refused = int64(p.SourceEnd), int32(p.GatedIn), p.Refused
+		f.addRejoin(&at, core.PartitionID{Topic: t.Topic, Index: p.Partition})
 		if t.Phase != mirror.Stopped {
 			f.addOwn(&at, core.PartitionID{Topic: t.Topic, Index: p.Partition})
 		}

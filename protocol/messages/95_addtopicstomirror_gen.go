@@ -81,6 +81,10 @@ type AddTopicsToMirrorRequest struct {
 	// For topics that the patterns find.
 	MirrorType int8
 	TimeoutMs  int32
+	// Start over a local copy even if that moves acknowledged records to quarantine.
+	AcceptSource bool
+	// Leave out topics whose names exist in this cluster.
+	NewTopicsOnly bool
 }
 
 // Default sets every field to its default.
@@ -121,8 +125,33 @@ func (m *AddTopicsToMirrorRequest) appendTo(b []byte, version int16, flexible bo
 	if version >= 1 {
 		b = wire.AppendInt32(b, m.TimeoutMs)
 	}
+	if version >= 1 && !(version >= 1) {
+		b = wire.AppendBool(b, m.AcceptSource)
+	}
+	if version >= 1 && !(version >= 1) {
+		b = wire.AppendBool(b, m.NewTopicsOnly)
+	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if version >= 1 && m.AcceptSource {
+			tags++
+		}
+		if version >= 1 && m.NewTopicsOnly {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if version >= 1 && m.AcceptSource {
+			b = wire.AppendTag(b, 10300, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.AcceptSource)
+				return b
+			})
+		}
+		if version >= 1 && m.NewTopicsOnly {
+			b = wire.AppendTag(b, 10301, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.NewTopicsOnly)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -160,8 +189,28 @@ func (m *AddTopicsToMirrorRequest) readFrom(r *wire.Reader, version int16, flexi
 	if version >= 1 {
 		m.TimeoutMs = r.Int32()
 	}
+	if version >= 1 && !(version >= 1) {
+		m.AcceptSource = r.Bool()
+	}
+	if version >= 1 && !(version >= 1) {
+		m.NewTopicsOnly = r.Bool()
+	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 10300 && version >= 1:
+				func(r *wire.Reader) {
+					m.AcceptSource = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10301 && version >= 1:
+				func(r *wire.Reader) {
+					m.NewTopicsOnly = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

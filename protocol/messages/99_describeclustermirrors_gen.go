@@ -226,6 +226,12 @@ type DescribeClusterMirrorsResponsePartition struct {
 	GatedIn int32
 	// The source has said since that it does not gate.
 	Refused bool
+	// The offset from which an existing local log was continued.
+	RejoinedAt int64
+	// First offset of the divergent tail that it lost.
+	QuarantinedFrom int64
+	// End of that tail, exclusive.
+	QuarantinedTo int64
 }
 
 // Default sets every field to its default.
@@ -242,6 +248,9 @@ func (m *DescribeClusterMirrorsResponsePartition) Default() {
 	m.Floor = -1
 	m.SourceEnd = -1
 	m.GatedIn = -1
+	m.RejoinedAt = -1
+	m.QuarantinedFrom = -1
+	m.QuarantinedTo = -1
 }
 
 // NewDescribeClusterMirrorsResponsePartition makes one with every field at its default.
@@ -288,6 +297,15 @@ func (m *DescribeClusterMirrorsResponsePartition) appendTo(b []byte, version int
 			tags++
 		}
 		if m.Refused {
+			tags++
+		}
+		if m.RejoinedAt != -1 {
+			tags++
+		}
+		if m.QuarantinedFrom != -1 {
+			tags++
+		}
+		if m.QuarantinedTo != -1 {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -348,6 +366,24 @@ func (m *DescribeClusterMirrorsResponsePartition) appendTo(b []byte, version int
 		if m.Refused {
 			b = wire.AppendTag(b, 10033, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.Refused)
+				return b
+			})
+		}
+		if m.RejoinedAt != -1 {
+			b = wire.AppendTag(b, 10300, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.RejoinedAt)
+				return b
+			})
+		}
+		if m.QuarantinedFrom != -1 {
+			b = wire.AppendTag(b, 10301, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.QuarantinedFrom)
+				return b
+			})
+		}
+		if m.QuarantinedTo != -1 {
+			b = wire.AppendTag(b, 10302, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.QuarantinedTo)
 				return b
 			})
 		}
@@ -416,6 +452,21 @@ func (m *DescribeClusterMirrorsResponsePartition) readFrom(r *wire.Reader, versi
 			case tag == 10033:
 				func(r *wire.Reader) {
 					m.Refused = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10300:
+				func(r *wire.Reader) {
+					m.RejoinedAt = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10301:
+				func(r *wire.Reader) {
+					m.QuarantinedFrom = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10302:
+				func(r *wire.Reader) {
+					m.QuarantinedTo = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -71,7 +71,7 @@ func (s *State) decideDelete(c DeleteMirror) (out outcome) {
 	out.Events = append(out.Events, MirrorDeleted{Mirror: s.name})
 	gone := Publish{}
 	for _, t := range s.sorted() {
-		gone.Facts = append(gone.Facts, image.MirrorTopicChanged{ID: t.Topic, Topic: image.MirrorTopic{State: image.MirrorNone}})
+		gone.Facts = append(gone.Facts, image.MirrorTopicChanged{ID: t.Topic, Topic: image.MirrorTopic{Mirror: s.name, State: image.MirrorNone}})
 	}
 	out.Late = append(out.Late, WatchSource{Mirror: s.name}, gone)
 	return reply(out, answer)
@@ -222,7 +222,7 @@ func (s *State) decideDeleted(c LocalTopicDeleted) (out outcome) {
 	off := s.turn(core.Now{}, t)
 	off.t.Gone = true
 	off.fetch()
-	out.Late = append(off.out.Late, Publish{Facts: []image.Fact{image.MirrorTopicChanged{ID: c.Topic, Topic: image.MirrorTopic{State: image.MirrorNone}}}})
+	out.Late = append(off.out.Late, Publish{Facts: []image.Fact{image.MirrorTopicChanged{ID: c.Topic, Topic: image.MirrorTopic{Mirror: s.name, State: image.MirrorNone}}}})
 	return out
 }
 

@@ -36,7 +36,8 @@ func apply(s *State, ev Event) {
 func added(ev TopicAdded) *topic {
 	r := TopicRecord{
 		Topic: ev.Topic, Name: ev.Name, Config: ev.Config, Phase: int8(Async), Desired: ev.Desired,
-		Incarnation: ev.Incarnation, Session: ev.Session,
+		Incarnation: ev.Incarnation, Session: ev.Session, Rejoins: ev.Rejoins, Era: ev.Era, Generation: ev.Generation,
+		Created: len(ev.Rejoins) > 0, Growing: len(ev.Rejoins) > 0 && len(ev.Rejoins) < int(ev.Count),
 	}
 	if Type(ev.Desired) == TypeSync {
 		r.Phase = int8(CatchingUp)

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"lockstep/actors/core"
-	"lockstep/actors/core/image"
 	"lockstep/protocol/perr"
 )
 
@@ -45,33 +44,6 @@ type ConfigureMirror struct {
 
 // DeleteMirror forgets the mirror; every topic must be STOPPED. Answered with Answered.
 type DeleteMirror struct{ Ref core.RequestID }
-
-// SourceTopic is a topic as the source describes it.
-type SourceTopic struct {
-	ID         core.TopicID
-	Name       string
-	Partitions int32
-	Config     map[string]string // overrides to copy, the exclude list already applied (D22)
-}
-
-// LocalTopic is what this cluster knows of a topic's name and id. The sender fills it in from its
-// released image.
-type LocalTopic struct {
-	Exists  bool
-	ID      core.TopicID // of the local topic with that name; or with that id under another name
-	Name    string
-	Records int64           // sum of LEO - log start over its partitions
-	Mirror  core.MirrorName // which mirror owns or owned it, "" none
-	State   image.MirrorState
-}
-
-// StartTopic is one topic to mirror.
-type StartTopic struct {
-	Source SourceTopic
-	Local  LocalTopic
-	Type   Type
-	Fresh  core.Incarnation // drawn by the sender for the data that will be mirrored
-}
 
 // StartTopics begins mirroring (API 95). Topics are resolved against the source by the sender; Include and
 // Exclude are the patterns to keep for topics that appear later (nil: leave them as they are). A topic

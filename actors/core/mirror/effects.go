@@ -35,6 +35,7 @@ type TopicResult struct {
 	Code    perr.Code
 	Text    string
 	Warning string
+	Loop    bool // refused because the source mirrors the topic from this cluster
 }
 
 // Described answers Describe.
@@ -97,6 +98,8 @@ type FetchTopic struct {
 	Accept []int32
 	// WantsSync shortens the fetch wait of an asynchronous fetch, because promotion needs a fresh lag.
 	WantsSync bool
+	// Rejoins has an entry for each partition that existed here before the start.
+	Rejoins []RejoinRecord
 }
 
 // SendRegister carries one Register to the source. It is repeated with the same content and rising Attempt

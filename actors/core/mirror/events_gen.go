@@ -178,6 +178,49 @@ func (*PartitionRecord) least(version int16, flexible bool) int {
 	return max(n, 1)
 }
 
+// RejoinRecord is a partition.Rejoin as journaled.
+type RejoinRecord struct {
+	// The session that started the rejoin.
+	Session core.MirrorSession
+	// Last leader epoch shared with the source.
+	Epoch core.LeaderEpoch
+	// End of the shared prefix; -1 if unknown.
+	End core.Offset
+	// The log end that the start was approved for.
+	MaxLEO core.Offset
+	// An operator accepted the source's log.
+	Force bool
+}
+
+// Default sets every field to its default.
+func (m *RejoinRecord) Default() {
+	*m = RejoinRecord{}
+}
+
+func (m *RejoinRecord) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendInt64(b, int64(m.Session))
+	b = wire.AppendInt32(b, int32(m.Epoch))
+	b = wire.AppendInt64(b, int64(m.End))
+	b = wire.AppendInt64(b, int64(m.MaxLEO))
+	b = wire.AppendBool(b, m.Force)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *RejoinRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Session = core.MirrorSession(r.Int64())
+	m.Epoch = core.LeaderEpoch(r.Int32())
+	m.End = core.Offset(r.Int64())
+	m.MaxLEO = core.Offset(r.Int64())
+	m.Force = r.Bool()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // TopicRecord is one mirrored topic.
 type TopicRecord struct {
 	// The topic.
@@ -242,6 +285,8 @@ type TopicRecord struct {
 	Growing bool
 	// The source runs with durability=os, in its newest answer.
 	SourceUnsynced bool
+	// By index, for the partitions that existed here before the start.
+	Rejoins []RejoinRecord
 }
 
 // Default sets every field to its default.
@@ -295,6 +340,12 @@ func (m *TopicRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 	}
 	if version >= 3 {
 		b = wire.AppendBool(b, m.SourceUnsynced)
+	}
+	if version >= 4 {
+		b = wire.AppendArrayLen(b, len(m.Rejoins), flexible)
+		for i := range m.Rejoins {
+			b = m.Rejoins[i].appendTo(b, version, flexible)
+		}
 	}
 	if flexible {
 		b = append(b, 0)
@@ -354,6 +405,14 @@ func (m *TopicRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
 	if version >= 3 {
 		m.SourceUnsynced = r.Bool()
 	}
+	if version >= 4 {
+		if n := r.ArrayLen(flexible, 30); n > 0 {
+			m.Rejoins = make([]RejoinRecord, n)
+			for i := range m.Rejoins {
+				m.Rejoins[i].readFrom(r, version, flexible)
+			}
+		}
+	}
 	if flexible {
 		r.SkipTags()
 	}
@@ -374,6 +433,9 @@ func (*TopicRecord) least(version int16, flexible bool) int {
 		n += 1
 	}
 	if version >= 3 {
+		n += 1
+	}
+	if version >= 4 {
 		n += 1
 	}
 	return max(n, 1)
@@ -524,6 +586,12 @@ type TopicAdded struct {
 	Incarnation core.Incarnation
 	// Fetch session.
 	Session core.MirrorSession
+	// By index, for the partitions that already exist here.
+	Rejoins []RejoinRecord
+	// Highest era of the topic at either cluster.
+	Era core.Era
+	// Newest command number that this mirror used for the topic before.
+	Generation core.Generation
 }
 
 // Default sets every field to its default.
@@ -542,6 +610,18 @@ func (m *TopicAdded) appendTo(b []byte, version int16, flexible bool) []byte {
 	b = wire.AppendInt8(b, m.Desired)
 	b = wire.AppendUUID(b, [16]byte(m.Incarnation))
 	b = wire.AppendInt64(b, int64(m.Session))
+	if version >= 1 {
+		b = wire.AppendArrayLen(b, len(m.Rejoins), flexible)
+		for i := range m.Rejoins {
+			b = m.Rejoins[i].appendTo(b, version, flexible)
+		}
+	}
+	if version >= 1 {
+		b = wire.AppendInt64(b, int64(m.Era))
+	}
+	if version >= 1 {
+		b = wire.AppendInt64(b, int64(m.Generation))
+	}
 	if flexible {
 		b = append(b, 0)
 	}
@@ -562,6 +642,20 @@ func (m *TopicAdded) readFrom(r *wire.Reader, version int16, flexible bool) {
 	m.Desired = r.Int8()
 	m.Incarnation = core.Incarnation(r.UUID())
 	m.Session = core.MirrorSession(r.Int64())
+	if version >= 1 {
+		if n := r.ArrayLen(flexible, 30); n > 0 {
+			m.Rejoins = make([]RejoinRecord, n)
+			for i := range m.Rejoins {
+				m.Rejoins[i].readFrom(r, version, flexible)
+			}
+		}
+	}
+	if version >= 1 {
+		m.Era = core.Era(r.Int64())
+	}
+	if version >= 1 {
+		m.Generation = core.Generation(r.Int64())
+	}
 	if flexible {
 		r.SkipTags()
 	}
@@ -2170,7 +2264,7 @@ func EncodeEvent(e DurableEvent) []byte {
 	case PatternsChanged:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 232), 0), 0, true)
 	case TopicAdded:
-		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 233), 0), 0, true)
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 233), 1), 1, true)
 	case LocalTopicMade:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 234), 0), 0, true)
 	case DesiredTypeChanged:
@@ -2273,7 +2367,7 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		var e PatternsChanged
 		e.readFrom(&r, version, true)
 		out = e
-	case id == 233 && version >= 0 && version <= 0: // TopicAdded
+	case id == 233 && version >= 0 && version <= 1: // TopicAdded
 		var e TopicAdded
 		e.readFrom(&r, version, true)
 		out = e
@@ -2444,14 +2538,14 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 
 // AppendTo appends the version and the fields of the snapshot.
 func (m *Snapshot) AppendTo(b []byte) []byte {
-	return m.appendTo(wire.AppendInt16(b, 3), 3, true)
+	return m.appendTo(wire.AppendInt16(b, 4), 4, true)
 }
 
 // ReadFrom reads what AppendTo wrote, all of b. An unknown version is an error.
 func (m *Snapshot) ReadFrom(b []byte) error {
 	r := wire.NewReader(b)
 	version := r.Int16()
-	if r.Err() == nil && (version < 0 || version > 3) {
+	if r.Err() == nil && (version < 0 || version > 4) {
 		return fmt.Errorf("mirror: snapshot version %d is unknown: it was %w", version, wire.ErrNewerFormat)
 	}
 	m.readFrom(&r, version, true)

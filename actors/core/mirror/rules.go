@@ -75,4 +75,6 @@ const (
 	countBeforeClaim        = true // C4, C11: T speaks for every partition the source has, known here or not
 	armAdded                = true // C2, C4: an added partition is armed before the topic is SYNC
 	acceptOnce              = true // R11: an accepted history covers one alignment, not the source's next loss
+	newerTakeoverWins       = true // C14: an older takeover does not justify truncating the current writer
+	stopPicksNoWinner       = true // C14: after a plain stop an operator decides whose records go
 )

@@ -77,4 +77,6 @@ var (
 	countBeforeClaim        = rules.Kept("C4 countBeforeClaim")
 	armAdded                = rules.Kept("C2 armAdded")
 	acceptOnce              = rules.Kept("R11 acceptOnce")
+	newerTakeoverWins       = rules.Kept("C14 newerTakeoverWins")
+	stopPicksNoWinner       = rules.Kept("C14 stopPicksNoWinner")
 )

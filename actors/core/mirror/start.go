@@ -8,10 +8,43 @@ import (
 	"lockstep/protocol/perr"
 )
 
+// SourceTopic is a topic as the source describes it.
+type SourceTopic struct {
+	ID         core.TopicID
+	Name       string
+	Partitions int32
+	Config     map[string]string // overrides to copy, the exclude list already applied (D22)
+}
+
+// LocalTopic is what this cluster knows of a topic's name and id. The sender fills it in from its
+// released image.
+type LocalTopic struct {
+	Exists  bool
+	ID      core.TopicID // of the local topic with that name; or with that id under another name
+	Name    string
+	Records int64           // sum of LEO - log start over its partitions
+	Mirror  core.MirrorName // which mirror owns or owned it, "" none
+	State   image.MirrorState
+}
+
+// StartTopic is one topic to mirror.
+type StartTopic struct {
+	Source  SourceTopic
+	Local   LocalTopic
+	Type    Type
+	Fresh   core.Incarnation // drawn by the sender for the data that will be mirrored
+	History *History         // only for an explicit start of a topic that is writable here
+}
+
 // start begins to mirror one topic: its fact leaves before it is made, so that no producer writes to it for
 // an instant.
 func (s *State) start(now core.Now, st StartTopic, out *outcome) TopicResult {
 	result := TopicResult{Topic: st.Source.ID, Name: st.Source.Name}
+	if h := st.History; h != nil && h.SourceFollows == h.Cluster {
+		result.Code, result.Loop = perr.InvalidClusterMirrorState, true
+		result.Text = fmt.Sprintf("cluster %s mirrors topic %q from this cluster, so mirroring it back would form a loop: run --switchover, --failover or --stop there first", s.source, st.Source.Name)
+		return result
+	}
 	if result.Code, result.Text = s.refuseStart(st); result.Code != perr.None {
 		return result
 	}
@@ -19,18 +52,29 @@ func (s *State) start(now core.Now, st StartTopic, out *outcome) TopicResult {
 		Topic: st.Source.ID, Name: st.Source.Name, Count: st.Source.Partitions, Config: settingRecords(st.Source.Config),
 		Desired: int8(st.Type), Incarnation: st.Fresh, Session: 1,
 	}
+	if st.History != nil && st.Local.Exists {
+		refusal, warning := s.rejoin(st.History, &ev)
+		if refusal != "" {
+			result.Code, result.Text = perr.InvalidClusterMirrorState, refusal
+			return result
+		}
+		result.Warning = warning
+	}
 	w := s.turn(now, added(ev))
 	w.out.Events = append(w.out.Events, ev)
 	publish := Publish{Facts: s.facts(w.t)}
-	if readOnlyBeforeMade {
+	switch {
+	case w.t.Created:
+		w.tell()
+	case readOnlyBeforeMade:
 		w.do(publish)
 		w.create()
-	} else {
+	default:
 		w.create()
 		w.do(publish)
 	}
 	w.into(out)
-	if st.Type == TypeSync {
+	if st.Type == TypeSync && result.Warning == "" {
 		result.Warning = fmt.Sprintf("topic %q becomes SYNC once its lag is zero", st.Source.Name)
 	}
 	return result
@@ -38,10 +82,10 @@ func (s *State) start(now core.Now, st StartTopic, out *outcome) TopicResult {
 
 func (s *State) refuseStart(st StartTopic) (perr.Code, string) {
 	src, local := st.Source, st.Local
-	if t := s.topics[src.ID]; t != nil {
+	if t := s.topics[src.ID]; t != nil && (t.phase() != Stopped || st.History == nil) {
 		if t.phase() == Stopped {
-			return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q was stopped and is writable, so mirroring it again would discard "+
-				"local writes: delete the topic on this cluster first", t.Name)
+			return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q was stopped in this mirror and cannot be compared with the source: "+
+				"stop any other mirror of it, or delete the topic on this cluster", t.Name)
 		}
 		return perr.MirrorTopicNotStopped, fmt.Sprintf("topic %q is already mirrored (%s): use --alter to change its type", t.Name, t.phase())
 	}
@@ -52,7 +96,7 @@ func (s *State) refuseStart(st StartTopic) (perr.Code, string) {
 		return perr.InconsistentTopicId, fmt.Sprintf("topic %q has id %s on this cluster and %s on the source: delete the local topic (--stop it first if it is mirrored)", src.Name, local.ID, src.ID)
 	case local.Exists && local.Mirror != "" && local.Mirror != s.name && local.State != image.MirrorStopped:
 		return perr.TopicAlreadyInClusterMirror, fmt.Sprintf("topic %q belongs to mirror %q: stop it there first", src.Name, local.Mirror)
-	case local.Exists && local.Records > 0:
+	case local.Exists && local.Records > 0 && st.History == nil:
 		return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q holds %d records that did not come from the source and would be truncated: delete the local topic first", src.Name, local.Records)
 	}
 	return perr.None, ""

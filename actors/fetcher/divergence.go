@@ -1,0 +1,221 @@
+package fetcher
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/partition"
+	"lockstep/protocol/batch"
+	"lockstep/protocol/messages"
+	"lockstep/protocol/perr"
+)
+
+// BatchLocator is a Destination that knows where its batches begin and end. Without it, a log whose leader epochs
+// cannot be trusted is copied again from the start.
+type BatchLocator interface {
+	// BatchAt returns the first and last offset of the leader's batch that holds offset. It may read from the disk.
+	BatchAt(id core.PartitionID, offset core.Offset) (base, last core.Offset, err error)
+}
+
+// limitToShared restricts the epoch lookup of a log that has been writable here to the epochs that it shares with the
+// source.
+func (q *question) limitToShared(rejoin partition.Rejoin, view partition.View) {
+	if !rejoin.Pending(view) {
+		return
+	}
+	q.rejoining, q.unrelated = true, rejoin.End == core.Unknown
+	q.ownTail = view.LEO - rejoin.Shared(view)
+	last := core.NoEpoch
+	for _, e := range view.Epochs {
+		if e.Epoch <= q.last && (q.unrelated || e.Epoch <= rejoin.Epoch) {
+			last = e.Epoch
+		}
+	}
+	q.last = last
+}
+
+// partitionError fails the check of one partition and leaves the connection usable.
+type partitionError struct {
+	code perr.Code
+	text string
+}
+
+func (e partitionError) Error() string { return e.text }
+
+// refineCuts asks the follow-up questions for partitions whose truncation point the epoch lookup does not settle.
+func refineCuts(ctx context.Context, conn *conn, m *mirrorRun, version int16, results map[core.PartitionID]*check) error {
+	for _, r := range results {
+		if r.code != perr.None {
+			continue
+		}
+		p := prober{conn: conn, version: version, home: m.home(), check: r}
+		err := p.findDivergence(ctx)
+		if err == nil {
+			err = p.findAbortedStart(ctx)
+		}
+		if err == nil {
+			err = p.checkTombstoneAge(ctx)
+		}
+		var failed partitionError
+		if errors.As(err, &failed) {
+			r.code, r.text = failed.code, failed.text
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// prober reads single batches of one partition at the source.
+type prober struct {
+	conn    *conn
+	version int16
+	home    Destination
+	*check
+}
+
+// probe fetches at offset as a read_committed consumer, and asks for the checksum of the batch that ends at compare.
+func (p prober) probe(ctx context.Context, offset, compare core.Offset) (*messages.FetchResponsePartition, error) {
+	asked := messages.NewFetchRequestPartition()
+	asked.Partition, asked.CurrentLeaderEpoch, asked.PartitionMaxBytes = p.id.Index, int32(p.epoch), 1
+	asked.FetchOffset, asked.CompareOffset = int64(offset), int64(compare)
+	req := messages.NewPtrFetchRequest()
+	req.SetVersion(p.version)
+	req.ReplicaId, req.MaxBytes, req.IsolationLevel = -1, 1, 1
+	req.Topics = []messages.FetchRequestTopic{{TopicId: p.id.Topic, Partitions: []messages.FetchRequestPartition{asked}}}
+	resp, err := do[*messages.FetchResponse](ctx, p.conn, req)
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Responses) != 1 || len(resp.Responses[0].Partitions) != 1 {
+		return nil, partitionError{perr.UnknownServerError, unanswered}
+	}
+	answer := &resp.Responses[0].Partitions[0]
+	if answer.ErrorCode != 0 {
+		return nil, partitionError{perr.Code(answer.ErrorCode), fmt.Sprintf("comparing logs with the source at offset %d", offset)}
+	}
+	return answer, nil
+}
+
+// findDivergence locates the last batch that both logs have, by checksum. It is needed when equal epochs may stand for
+// different records: the source was restored from a backup, or the two copies have no recorded relation.
+func (p prober) findDivergence(ctx context.Context) error {
+	locator, ok := p.home.(BatchLocator)
+	epochUnknown := p.last != core.NoEpoch && p.endEpoch == core.NoEpoch
+	needed := p.differs || p.unrelated || epochUnknown
+	if !ok || !p.stated || !needed {
+		return nil
+	}
+	end := p.next - p.ownTail
+	if p.differs {
+		end = p.common() + 1
+	}
+	matched, err := lastMatch(max(p.begin, p.start), end, func(offset core.Offset) (comparison, error) {
+		base, last, err := locator.BatchAt(p.id, offset)
+		var ours int64
+		if err == nil {
+			ours, err = p.home.Tail(p.id, last)
+		}
+		if err != nil {
+			return comparison{}, partitionError{perr.KafkaStorageError, fmt.Sprintf("cannot read local offset %d: %v", offset, err)}
+		}
+		answer, err := p.probe(ctx, p.start, last)
+		if err != nil {
+			return comparison{}, err
+		}
+		theirs := answer.ComparedCrc
+		return comparison{base: base, last: last, equal: ours >= 0 && ours == theirs, unknown: ours == -1 || theirs == -1}, nil
+	})
+	p.compared, p.matched = err == nil, matched
+	return err
+}
+
+// comparison is the result for one local batch. It is unknown if either side has compacted the batch or lacks it.
+type comparison struct {
+	base, last     core.Offset
+	equal, unknown bool
+}
+
+// lastMatch bisects [from, to) and returns the end of the last batch found equal, or 0 if there is none.
+//
+// Batches that cannot be compared lie at the compacted head of a log or beyond the source's end, so the search first
+// steps over them upwards and then downwards.
+func lastMatch(from, to core.Offset, compare func(core.Offset) (comparison, error)) (core.Offset, error) {
+	var matched core.Offset
+	for _, upwards := range []bool{true, false} {
+		for low, high := max(from, matched), to; low < high; {
+			c, err := compare(low + (high-low)/2)
+			switch {
+			case err != nil:
+				return 0, err
+			case c.equal:
+				matched, low = c.last+1, c.last+1
+			case !c.unknown:
+				to, high = c.base, c.base
+			case upwards:
+				low = c.last + 1
+			default:
+				high = c.base
+			}
+		}
+	}
+	return matched, nil
+}
+
+// findAbortedStart extends a deep truncation to the first record of every transaction that spans it and that the source
+// aborted. The replicas have forgotten that those transactions were open there. They would ignore the abort markers,
+// and read_committed consumers would see the records.
+func (p prober) findAbortedStart(ctx context.Context) error {
+	cut := p.cutPoint()
+	if p.txns.KnowsOpenAt(cut) {
+		return nil
+	}
+	for at := cut; at > max(p.begin, p.start); at = cut - p.recopy {
+		answer, err := p.probe(ctx, at-1, core.Unknown)
+		if err != nil {
+			return err
+		}
+		first := min(at, max(core.Offset(answer.LastStableOffset), 0))
+		for _, txn := range answer.AbortedTransactions {
+			first = min(first, max(core.Offset(txn.FirstOffset), 0))
+		}
+		if first == at {
+			break
+		}
+		p.recopy = cut - first
+	}
+	return nil
+}
+
+// checkTombstoneAge copies a compacted log again if the two copies parted more than delete.retention.ms ago. The source
+// may have dropped tombstones since, and keeping the shared prefix would bring their keys back.
+func (p prober) checkTombstoneAge(ctx context.Context) error {
+	settings, ok := p.home.(TombstoneSettings)
+	cut := p.cutPoint()
+	if !ok || !p.rejoining || cut == 0 {
+		return nil
+	}
+	retentionMs, compacted := settings.DeleteRetention(p.id.Topic)
+	if !compacted {
+		return nil
+	}
+	// After a takeover, the source's next batch is a control batch with the time of the takeover.
+	answer, err := p.probe(ctx, cut, core.Unknown)
+	if err != nil {
+		return err
+	}
+	if next, _, err := batch.Parse(answer.Records); err == nil && p.home.Now().Wall-next.MaxTimestamp > retentionMs {
+		p.recopy = cut
+	}
+	return nil
+}
+
+// cutPoint is where the logs diverge, or 0 if they share nothing or that is not known yet.
+func (p prober) cutPoint() core.Offset {
+	if p.compared {
+		return p.matched
+	}
+	return p.common() + 1
+}

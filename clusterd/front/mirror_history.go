@@ -1,0 +1,115 @@
+package front
+
+import (
+	"context"
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/core/registration"
+	"lockstep/protocol/messages"
+)
+
+// MirrorDescriber is a Source that can report the source cluster's own mirrors. Without it, a topic that already has
+// records here cannot be started.
+type MirrorDescriber interface {
+	DescribeMirrors(ctx context.Context, config map[string]string) (*messages.DescribeClusterMirrorsResponse, error)
+}
+
+// addHistories fills in the history of every topic that is writable here under the source's topic id.
+func (f *Front) addHistories(ctx context.Context, d mirror.Description, topics []mirror.StartTopic, acceptSource bool) error {
+	img := f.cluster.Newest()
+	hasCopy := func(t mirror.StartTopic) bool {
+		_, exists := img.Topic(t.Source.ID)
+		m, mirrored := img.Mirrors[t.Source.ID]
+		return exists && (!mirrored || m.State == image.MirrorStopped)
+	}
+	describer, ok := f.source.(MirrorDescriber)
+	if !ok || !slices.ContainsFunc(topics, hasCopy) {
+		return nil
+	}
+	remote, err := describer.DescribeMirrors(ctx, d.Config)
+	if err != nil {
+		return err
+	}
+	described := make(chan []mirror.Description, 1)
+	f.withMirrors(func(all []mirror.Description) { described <- all })
+	var local []messages.DescribeClusterMirrorsResponseMirror
+	select {
+	case all := <-described:
+		for _, m := range all {
+			local = append(local, f.describeMirror(m))
+		}
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	ours, _ := takeovers(local)
+	theirs, follows := takeovers(remote.Mirrors)
+	successors := map[core.TopicID]core.ClusterID{}
+	for _, t := range remote.Sources {
+		if t.Standing == registration.Superseded.String() {
+			successors[t.TopicId] = core.ClusterID(t.SuccessorCluster)
+		}
+	}
+	for i, t := range topics {
+		if id := t.Source.ID; hasCopy(t) {
+			topics[i].History = &mirror.History{
+				Cluster: f.cluster.ID(), Logs: f.leaderViews(img.Topics[id]), Era: max(img.Sync[id].Era, ours[id].Era),
+				Local: ours[id], Source: theirs[id], SourceFollows: follows[id], SourceSuccessor: successors[id],
+				Released:     slices.ContainsFunc(img.Sync[id].Released, func(k core.MirrorKey) bool { return k.Cluster == d.SourceCluster }),
+				AcceptSource: acceptSource,
+			}
+		}
+	}
+	return nil
+}
+
+// leaderViews returns the view of each partition's leader, or a zero view if it has none.
+func (f *Front) leaderViews(t *image.Topic) []partition.View {
+	views := make([]partition.View, len(t.Partitions))
+	for i := range views {
+		if leader, ok := f.cluster.Leader(core.PartitionID{Topic: t.ID, Index: int32(i)}); ok {
+			views[i] = leader.View()
+		}
+	}
+	return views
+}
+
+// takeovers returns a cluster's newest takeover of each topic, and the source of each topic that it is still mirroring.
+func takeovers(mirrors []messages.DescribeClusterMirrorsResponseMirror) (map[core.TopicID]mirror.Takeover, map[core.TopicID]core.ClusterID) {
+	verbs := map[string]mirror.Verb{mirror.VerbSwitchover.String(): mirror.VerbSwitchover, mirror.VerbFailover.String(): mirror.VerbFailover}
+	newest, follows := map[core.TopicID]mirror.Takeover{}, map[core.TopicID]core.ClusterID{}
+	for _, m := range mirrors {
+		for _, t := range m.Topics {
+			if t.Phase != mirror.Stopped.String() {
+				follows[t.TopicId] = core.ClusterID(m.SourceClusterId)
+				continue
+			}
+			takeover := mirror.Takeover{From: core.ClusterID(m.SourceClusterId), Verb: verbs[t.Verb], Era: core.Era(t.Era)}
+			for _, p := range t.Partitions {
+				takeover.Ends = append(takeover.Ends, mirror.MirroredEnd{Epoch: core.LeaderEpoch(p.LastMirrorEpoch), Offset: core.Offset(max(p.DestinationOffset, 0))})
+			}
+			if takeover.Era.Plausible() && takeover.After(newest[t.TopicId]) {
+				newest[t.TopicId] = takeover
+			}
+		}
+	}
+	return newest, follows
+}
+
+// addRejoin reports where a partition that held data before its mirror started was truncated.
+func (f *Front) addRejoin(at *messages.DescribeClusterMirrorsResponsePartition, id core.PartitionID) {
+	if leader, ok := f.cluster.Leader(id); ok {
+		if mark := leader.View().Rejoined; mark.Session != 0 {
+			at.RejoinedAt, at.QuarantinedFrom, at.QuarantinedTo = int64(mark.At), int64(mark.TailFrom), int64(mark.TailTo)
+		}
+	}
+}
+
+// namesTopic reports whether a request asks for a topic by its literal name.
+func namesTopic(r *messages.AddTopicsToMirrorRequest, name string) bool {
+	return slices.Contains(r.IncludePatterns, name) ||
+		slices.ContainsFunc(r.Topics, func(t messages.AddTopicsToMirrorRequestTopicState) bool { return t.TopicName == name })
+}
