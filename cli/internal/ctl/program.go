@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+	"github.com/willabides/kongplete"
 )
 
 // Exit codes: 0 done, 1 error, 2 checked and not as wanted.
@@ -23,6 +24,8 @@ const (
 var errUnwanted = errors.New("check failed")
 
 type program struct {
+	Version versionFlag `help:"Print the version and exit."`
+
 	Mirrors    mirrorsCommand    `cmd:"" help:"Manage cluster mirrors (same flags as kafka-cluster-mirrors.sh)."`
 	Targets    targetsCommand    `cmd:"" help:"Compare the destinations of a lost source and recommend a failover target."`
 	Topics     topicsCommand     `cmd:"" help:"List, create, describe, alter and delete topics."`
@@ -32,10 +35,15 @@ type program struct {
 	Brokers    brokersCommand    `cmd:"" help:"List, stop and start the logical brokers of a clusterd."`
 	Partitions partitionsCommand `cmd:"" help:"Recover offline partitions that have no eligible leader."`
 	Journal    journalCommand    `cmd:"" help:"Dump, verify and rebuild journals."`
+	Completion completionCommand `cmd:"" help:"Print a shell completion script."`
 }
 
 // mirrorsProgram is the same tool under the KIP's name.
-type mirrorsProgram struct{ mirrorsCommand }
+type mirrorsProgram struct {
+	Version versionFlag `help:"Print the version and exit."`
+
+	mirrorsCommand
+}
 
 // Main runs the command line of this process and exits with its status.
 func Main() { os.Exit(run(os.Args, os.Stdout, os.Stderr)) }
@@ -51,6 +59,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 		kong.Exit(func(code int) { ended = code }), kong.BindTo(stdout, (*io.Writer)(nil)))
 	if err != nil {
 		panic(err) // the grammar is ours
+	}
+	if kongplete.Complete(parser); ended >= 0 {
+		return ended // the shell asked for completions
 	}
 	if len(args) == 1 && len(parser.Model.Children) > 0 {
 		// kong's own error names only the first five commands.
