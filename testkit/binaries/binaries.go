@@ -18,7 +18,11 @@ var (
 )
 
 // Build returns the binaries, building them on the first call and on the first one after Remove. Callable from any goroutine.
+// If TESTKIT_BINARIES is the absolute path of a directory, the binaries there are used instead.
 func Build() (Paths, error) {
+	if dir := os.Getenv("TESTKIT_BINARIES"); dir != "" {
+		return Paths{filepath.Join(dir, "clusterd"), filepath.Join(dir, "clusterctl")}, nil
+	}
 	mu.Lock()
 	defer mu.Unlock()
 	if built != nil {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,12 +15,12 @@ import (
 )
 
 // inventory returns what a client can see of a cluster, one sorted line per fact.
-func inventory(ctx context.Context, site *dc.Datacenter) (string, error) {
+func inventory(ctx context.Context, site *dc.Datacenter) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, dc.Patience)
 	defer cancel()
 	client, err := kadm.NewOptClient(kgo.SeedBrokers(site.Bootstrap()...))
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	defer client.Close()
 	topics, topicsErr := topicFacts(ctx, client, site)
@@ -29,7 +28,7 @@ func inventory(ctx context.Context, site *dc.Datacenter) (string, error) {
 	access, accessErr := accessFacts(ctx, client)
 	facts := slices.Concat(topics, groups, access)
 	slices.Sort(facts)
-	return strings.Join(facts, "\n"), errors.Join(topicsErr, groupsErr, accessErr)
+	return facts, errors.Join(topicsErr, groupsErr, accessErr)
 }
 
 func topicFacts(ctx context.Context, client *kadm.Client, site *dc.Datacenter) (facts []string, err error) {

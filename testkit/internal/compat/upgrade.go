@@ -2,6 +2,7 @@ package compat
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,9 +22,8 @@ func startSite(t dc.T, name string, b build) *dc.Datacenter {
 func checkUpgrade(t dc.T, released, current build) {
 	for _, crash := range []bool{false, true} {
 		east, west := writeReleasedData(t, released)
-		// The destination goes first, so that it cannot hide a loss by copying from the source again.
 		sites := []*dc.Datacenter{west, east}
-		var before []string
+		var before [][]string
 		for _, site := range sites {
 			facts, err := inventory(t.Context(), site)
 			require(t, "read "+site.Cluster, err)
@@ -34,13 +34,14 @@ func checkUpgrade(t dc.T, released, current build) {
 				require(t, "stop", site.Stop(dc.Patience))
 			}
 		}
-		for i, site := range sites {
+		backup := filepath.Join(t.TempDir(), "west")
+		run(t, "", "cp", "-R", west.Dir, backup)
+		for _, site := range sites {
 			site.Binary = current.Clusterd
 			site.Restart(t)
-			dc.Eventually(t, fmt.Sprintf("upgraded %s holds\n%s\n", site.Cluster, before[i]), func() (string, bool) {
-				after, err := inventory(t.Context(), site)
-				return fmt.Sprintf("\n%s\nerror: %v", after, err), err == nil && after == before[i]
-			})
+		}
+		for i, site := range sites {
+			awaitFacts(t, site, before[i])
 		}
 		awaitMirror(t, east, west)
 		writeRound(t, east, 4)
@@ -52,7 +53,29 @@ func checkUpgrade(t dc.T, released, current build) {
 			}
 			checkDowngrade(t, site, released)
 		}
+		// The documented way back: the release runs on the destination's backup and catches up.
+		west.Binary, west.Dir = released.Clusterd, backup
+		east.Restart(t)
+		west.Restart(t)
+		awaitMirror(t, east, west)
 		t.Logf("both sites kept their data and are SYNC again (after kill -9: %t)", crash)
+	}
+}
+
+// awaitFacts allows additional facts, because an upgraded mirror may copy more kinds of metadata.
+func awaitFacts(t dc.T, site *dc.Datacenter, want []string) {
+	dc.Eventually(t, "upgraded "+site.Cluster+" has all its data", func() (string, bool) {
+		got, err := inventory(t.Context(), site)
+		missing := slices.DeleteFunc(slices.Clone(want), func(fact string) bool { return slices.Contains(got, fact) })
+		return fmt.Sprintf("missing %q, error %v", missing, err), err == nil && len(missing) == 0
+	})
+	// Replication would hide the loss of one volume from clients, but not from the log.
+	log, err := os.ReadFile(filepath.Join(site.Dir, "clusterd.log"))
+	require(t, "read the log", err)
+	for line := range strings.Lines(string(log)) {
+		if strings.Contains(line, "level=ERROR") {
+			t.Errorf("%s logged %s", site.Cluster, line)
+		}
 	}
 }
 
