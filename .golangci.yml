@@ -1,8 +1,16 @@
+# Run .ci/lint. It appends the exemptions of older files, so exclusions.rules must stay last.
 version: "2"
+run:
+  relative-path-mode: gomod
+  allow-serial-runners: true
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
 linters:
   default: none
   enable:
     - depguard
+    - errcheck
     - errorlint
     - exhaustive
     - gochecksumtype
@@ -33,6 +41,7 @@ linters:
             - {pkg: log/slog, desc: the shell logs events}
             - {pkg: github.com/asynkron, desc: cores know no actors}
   exclusions:
+    generated: disable
     rules:
       # Generated code follows its schema, not our taste.
       - path: _gen\.go$

@@ -1,6 +1,6 @@
 version: "3"
 
-# Each task is an alias of a plain go command: Task itself is never needed.
+# Each task is an alias of a go command or a script: Task itself is never needed.
 tasks:
   demo:
     desc: Two datacenters, a producer, a kill, a failover, the proof
@@ -48,9 +48,11 @@ tasks:
     desc: Every finding in the draft, the rule that answers it, and what notices when it is off
     cmds: [go run ./testkit mutants {{.CLI_ARGS}}]
   lint:
-    desc: vet, forgotten cases, sealed types, error comparisons (pinned tools)
-    cmds:
-      - go vet ./...
-      - go run github.com/nishanths/exhaustive/cmd/exhaustive@v0.17.1 -d ./...
-      - go run github.com/alecthomas/go-check-sumtype/cmd/go-check-sumtype@v0.4.0 ./...
-      - go run github.com/polyfloyd/go-errorlint@v1.8.0 -errorf=false ./...
+    desc: Run the pinned linters
+    cmds: [".ci/lint {{.CLI_ARGS}}"]
+  compat:
+    desc: Check compatibility with the last release
+    cmds: ["go run ./testkit compat {{.CLI_ARGS}}"]
+  package:
+    desc: Build archives and Debian packages into bin/dist
+    cmds: ["clusterd/deploy/package.sh {{.CLI_ARGS}}"]
