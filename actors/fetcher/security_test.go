@@ -198,11 +198,11 @@ func TestSettingsOfAMirrorAreRefusedByName(t *testing.T) {
 	login := "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"dr\" password=\"" + secret + "\";"
 	for _, c := range []struct{ name, value, want string }{
 		{"sasl.jaas.config", login, "sasl.jaas.config contains a secret"},
-		{"mirror.sasl.password", secret, "mirror.sasl.password holds a secret"},
-		{"ssl.keystore.key", secret, "ssl.keystore.key holds a secret"},
+		{"mirror.sasl.password", secret, "mirror.sasl.password contains a secret"},
+		{"ssl.keystore.key", secret, "ssl.keystore.key contains a secret"},
 		{"sasl.jaas.config", strings.Replace(login, secret, "${env:P}", 1), "sasl.jaas.config has no effect with security.protocol=PLAINTEXT"},
 		{"mirror.security.protocol", "TLS", "security.protocol=TLS"},
-		{"sasl.kerberos.service.name", "kafka", "sasl.kerberos.service.name"},
+		{"sasl.login.class", "kafka", "sasl.login.class"},
 		{"topics.include", ".*", "topics.include"},
 		{"securty.protocol", "SSL", "securty.protocol"},
 		{"client.id", "x", ""},

@@ -14,9 +14,9 @@ func (f *File) value(e properties.Entry) string {
 	switch {
 	case e.Raw == e.Value || strings.HasSuffix(e.Key, ".password"):
 	case hasLiteralBackslashes(e):
-		f.report.warn(`%s: the backslashes in %s are not Java escapes and are kept as written; double them to make that explicit`, f.origin(e), properties.DisplayKey(e.Key))
+		f.report.warn(`%s: the backslashes in %s are not Java escapes and are kept as written; Kafka would drop them`, f.origin(e), properties.DisplayKey(e.Key))
 		return e.Raw
-	case strings.HasSuffix(e.Key, "ssl.principal.mapping.rules") && strings.Contains(e.Raw, `\\`):
+	case strings.Contains(e.Raw, `\\`):
 		f.report.warn(`%s: each \\ in %s is read as one backslash, as in Kafka`, f.origin(e), properties.DisplayKey(e.Key))
 	}
 	return e.Value
@@ -29,6 +29,10 @@ func hasLiteralBackslashes(e properties.Entry) bool {
 		}
 		_, _, err := properties.ParseLogin(e.Value)
 		return err != nil || !escapesOnly(e.Value, `\"'`)
+	}
+	// A regular expression has no need for \, but needs \\, to match the escaped comma of a distinguished name.
+	if strings.HasSuffix(e.Key, "ssl.principal.mapping.rules") && strings.Contains(e.Raw, `\\`) && escapesOnly(e.Value, ",") {
+		return true
 	}
 	if strings.Contains(escape.ReplaceAllString(e.Raw, ""), "=") {
 		// Whoever escapes for Java escapes every equals sign or none, so \= and \# belong to a distinguished name.

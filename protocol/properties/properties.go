@@ -58,7 +58,7 @@ func Read(data []byte) File {
 	lines := textLines(data)
 	for i := 0; i < len(lines); i++ {
 		first, line := i+1, strings.TrimSpace(lines[i])
-		if line == "" || line == `\` || line[0] == '#' || line[0] == '!' {
+		if line == "" || line == `\` && strings.HasSuffix(lines[i], line) || line[0] == '#' || line[0] == '!' {
 			continue
 		}
 		var joined strings.Builder
