@@ -10,6 +10,7 @@ func TestWhatWasRemovedIsBuiltAgain(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binaries")
 	}
+	t.Setenv("TESTKIT_BINARIES", "")
 	defer Remove()
 	for range 2 {
 		p, err := Build()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -49,13 +50,15 @@ func (c *Command) Run() error {
 	defer trial.Close()
 	fmt.Printf("%-7s %-26s %-25s %7s  %s\n", "RULING", "SWITCH", "PACKAGE", "SECONDS", "NOTICED BY")
 	var survived, broken []string
-	for _, r := range all {
-		test, took, err := trial.Try(r)
+	for r, v := range trial.tryAll(all, 3*runtime.GOMAXPROCS(0)) {
+		test, took, err := v.noticedBy, v.took, v.err
 		var b *BrokenError
 		switch {
 		case errors.As(err, &b):
 			if !slices.Contains(broken, r.Package) {
 				broken = append(broken, r.Package)
+			}
+			if b.Output != nil {
 				fmt.Fprintf(os.Stderr, "%v\n%s\n", err, b.Output)
 			}
 			test = "not tried: " + b.Error()

@@ -12,6 +12,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,9 +25,10 @@ type BrokenError struct {
 
 func (e *BrokenError) Error() string { return fmt.Sprintf("%s of %s", e.what, e.folder) }
 
-// Trial tries rules, one at a time. Its test binaries are kept for the next rule of their package.
+// Trial tries rules, and is safe for concurrent use. Its test binaries are kept for the next rule of their package.
 type Trial struct {
 	root, dir string
+	mu        sync.Mutex // guards suites and noticed
 	suites    map[string]*suite
 	noticed   hints
 }
@@ -33,8 +36,9 @@ type Trial struct {
 // suite is the tests of a package, built so that a switch can be off.
 type suite struct {
 	pkg, folder, binary string
-	broken              *BrokenError
-	whole               bool // all tests have been run with every rule on, not only the hinted ones
+	// Each runs its tests with every rule on, once.
+	checkHinted, checkAll func() *BrokenError
+	reported              atomic.Bool
 }
 
 // NewTrial begins with what is known about the tree at root. Close it.
@@ -64,52 +68,65 @@ func (t *Trial) note(tree []Rule) error {
 // the tests alone. The error is a *BrokenError if the tests fail with every rule on, or do not build.
 func (t *Trial) Try(r Rule) (by string, took time.Duration, err error) {
 	s := t.suite(r.Package)
-	if s.broken != nil {
-		once := *s.broken
-		s.broken.Output = nil
+	t.mu.Lock()
+	hint := t.noticed[r]
+	t.mu.Unlock()
+	if broken := s.checkHinted(); broken != nil {
+		once := *broken
+		if s.reported.Swap(true) {
+			once.Output = nil
+		}
 		return "", 0, &once
 	}
 	began := time.Now()
-	if hint := t.noticed[r]; hint != "" {
+	if hint != "" {
 		if by, err = s.run(r.Switch, hint); by != "" || err != nil {
 			return by, time.Since(began), err
 		}
 	}
-	if s.check(""); s.broken != nil {
-		return "", 0, s.broken
+	if broken := s.checkAll(); broken != nil {
+		return "", 0, broken
 	}
 	began = time.Now()
 	by, err = s.run(r.Switch, "")
 	if test := top(by); test != "" {
+		t.mu.Lock()
+		defer t.mu.Unlock()
 		t.noticed[r] = test
 	}
 	return by, time.Since(began), err
 }
 
-// suite builds the tests of a package and shows that those that will be asked first pass with every rule on.
+// suite builds the tests of a package on first use.
 func (t *Trial) suite(pkg string) *suite {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	if s := t.suites[pkg]; s != nil {
 		return s
 	}
 	s := &suite{pkg: pkg, folder: filepath.Join(t.root, filepath.FromSlash(pkg)), binary: filepath.Join(t.dir, strings.ReplaceAll(pkg, "/", "-")+".test")}
 	t.suites[pkg] = s
-	if out, err := command(s.folder, "go", "test", "-tags", "mutants", "-c", "-o", s.binary, ".").CombinedOutput(); err != nil {
-		s.broken = &BrokenError{"tests that do not build", pkg, out}
-	} else if hinted := t.noticed.of(pkg); hinted != nil {
-		s.check(strings.Join(hinted, "|"))
-	}
+	out, err := command(s.folder, "go", "test", "-tags", "mutants", "-vet=off", "-ldflags=-s", "-c", "-o", s.binary, ".").CombinedOutput()
+	hinted := t.noticed.of(pkg)
+	s.checkHinted = sync.OnceValue(func() *BrokenError {
+		switch {
+		case err != nil:
+			return &BrokenError{"tests that do not build", pkg, out}
+		case hinted == nil:
+			return s.checkAll()
+		}
+		return s.check(strings.Join(hinted, "|"))
+	})
+	s.checkAll = sync.OnceValue(func() *BrokenError { return s.check("") })
 	return s
 }
 
 // check runs tests with every rule on: one that fails anyway would seem to notice. "" is all of them.
-func (s *suite) check(tests string) {
-	if s.whole {
-		return
-	}
-	s.whole = tests == ""
+func (s *suite) check(tests string) *BrokenError {
 	if by, out := s.play("", tests); out != nil {
-		s.broken = &BrokenError{"failing test " + by, s.pkg, out}
+		return &BrokenError{"failing test " + by, s.pkg, out}
 	}
+	return nil
 }
 
 // run returns the first test that fails with a switch off.
