@@ -40,8 +40,10 @@ func (c *Cluster) withSource(cmd registration.Command) registration.Command {
 		r.Source = c.source(r.Topic)
 		return r
 	case registration.ReleaseMirror:
-		r.Lease = c.lease()
+		r.Lease, r.Awaited = c.lease(), c.awaitedBy(r.Mirror)
 		return r
+	case registration.RegisterPatterns:
+		return c.withTopics(r)
 	case registration.SupersedeTopic:
 		r.Source, r.Patience = c.source(r.Topic), c.patience()
 		return r

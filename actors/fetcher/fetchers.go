@@ -68,7 +68,7 @@ func (f *Fetchers) Fetch(t mirror.FetchTopic) {
 
 // Watch replaces which topics of the source are looked for.
 func (f *Fetchers) Watch(w mirror.WatchSource) {
-	f.tell(w.Mirror, w.Config, w, len(w.Include) == 0)
+	f.tell(w.Mirror, w.Config, w, len(w.Include) == 0 && !w.Unconfirmed)
 }
 
 // Refresh reads the metadata of a mirror's source before its time.

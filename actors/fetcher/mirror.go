@@ -30,6 +30,7 @@ type mirrorRun struct {
 	raw      map[string]string
 	topics   map[core.TopicID]mirror.FetchTopic
 	watch    mirror.WatchSource
+	poller   *patternPoller
 	leaders  map[core.PartitionID]leadership
 	brokers  map[core.ReplicaID]string // host:port
 	fetchers map[core.ReplicaID]*fetcher
@@ -83,6 +84,7 @@ func (m *mirrorRun) run() {
 	go m.reports.run(quit)
 	defer func() {
 		m.stopFetchers()
+		m.stopPoller()
 		close(quit)
 		<-m.reports.finished
 	}()
@@ -99,6 +101,7 @@ func (m *mirrorRun) run() {
 		for _, msg := range m.inbox.take() {
 			changed = m.receive(msg) || changed
 		}
+		m.pollPatterns()
 		if changed {
 			m.assign()
 		}
@@ -119,6 +122,9 @@ func (m *mirrorRun) receive(msg any) (changed bool) {
 			return false
 		}
 		m.raw = maps.Clone(msg.config)
+		if len(msg.config) == 0 {
+			return false // the mirror was deleted
+		}
 		c, err := ParseConfig(msg.config, m.all.options.Secrets)
 		if err != nil {
 			m.log.Error("invalid mirror configuration", "error", err)
@@ -152,6 +158,9 @@ func (m *mirrorRun) receive(msg any) (changed bool) {
 		m.watch = msg
 		m.watched = time.Time{}
 		m.wanted = m.wanted || len(msg.Include) > 0
+		return false
+	case discover:
+		m.watched, m.wanted = time.Time{}, true
 		return false
 	case refresh:
 		m.wanted = true

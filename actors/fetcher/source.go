@@ -311,8 +311,9 @@ func (m *mirrorRun) observe(ctx context.Context, conn *conn, md metadata) error 
 	include, exclude := patterns(m.watch.Include), patterns(m.watch.Exclude)
 	found := md.matching(func(name string) bool { return anyMatches(include, name) && !anyMatches(exclude, name) })
 	found = slices.DeleteFunc(found, func(t mirror.SourceTopic) bool { _, ok := m.topics[t.ID]; return ok })
-	if len(found) == 0 {
-		return nil
+	found, err := m.withoutLoops(ctx, conn, found)
+	if err != nil {
+		return err
 	}
 	denied, err := copySettings(ctx, conn, m.config, found)
 	if err != nil {

@@ -2,12 +2,12 @@ package fetcher
 
 import (
 	"context"
-	"slices"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/pattern"
 	"lockstep/protocol/perr"
 )
 
@@ -86,11 +86,6 @@ func describeByName(ctx context.Context, conn *conn, topics map[string]core.Topi
 	return md, err
 }
 
-// brokerTopics hold the state of a Kafka cluster itself. Kafka does not flag all of them as internal.
-var brokerTopics = []string{
-	"__cluster_metadata", "__consumer_offsets", "__mirror_state", "__remote_log_metadata", "__share_group_state", "__transaction_state",
-}
-
 func isInternal(t kmsg.MetadataResponseTopic) bool {
-	return t.IsInternal || slices.Contains(brokerTopics, *t.Topic)
+	return t.IsInternal || pattern.Internal(*t.Topic)
 }

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
 )
 
@@ -18,6 +19,8 @@ type mirrorsHealth struct {
 	Healthy bool          `json:"healthy"`
 	Sync    int           `json:"sync"` // topics that are SYNC, complete and confirmed now
 	Topics  []unprotected `json:"topics"`
+	// PatternGaps are matching source topics that are not protected. They do not affect Healthy.
+	PatternGaps []unprotected `json:"patternGaps,omitempty"`
 }
 
 // unprotected is one topic that should be SYNC and is not known to be so now. Topic is empty when the
@@ -41,6 +44,11 @@ func (h *httpServer) mirrors(w http.ResponseWriter, _ *http.Request) {
 		}
 		if !m.Exists {
 			continue
+		}
+		if len(m.Patterns.Patterns(pattern.Sync)) > 0 {
+			for _, gap := range m.Patterns.Gaps {
+				all.PatternGaps = append(all.PatternGaps, unprotected{Mirror: string(name), State: "NOT GATED", Reason: gap})
+			}
 		}
 		for _, t := range m.Topics {
 			reason, wanted := missing(t)
@@ -69,6 +77,8 @@ func missing(t mirror.TopicDescription) (reason string, wanted bool) {
 	switch {
 	case t.Desired != mirror.TypeSync || t.Phase == mirror.Stopped || t.Phase == mirror.Stopping:
 		return "", false
+	case t.Paused:
+		return "mirroring is paused: run --resume", true
 	case t.Phase != mirror.Sync && t.ErrorMessage != "":
 		return t.ErrorMessage, true
 	case t.Phase != mirror.Sync && t.Recovery:

@@ -31,7 +31,8 @@ func (f *Front) metadata(r *kmsg.MetadataRequest, from Client, slot *Slot) {
 		return
 	}
 	f.withMirrors(func(all []mirror.Description) {
-		names = slices.DeleteFunc(names, func(name string) bool { return claims(all, name) })
+		reserved := f.reservedNames(all)
+		names = slices.DeleteFunc(names, func(name string) bool { return reserved(name) != "" })
 		f.createByName(names, func(refused map[string]perr.Code) {
 			maps.Copy(refused, denied)
 			slot.Turn(func() (kmsg.Response, bool) { return f.describeMetadata(r, from, refused), true })

@@ -30,7 +30,7 @@ func (f *Front) createAll(r *messages.CreateTopicsRequest, from Client, all []mi
 	}
 	makesAny := f.seesCluster(from, access.Create)
 	may := func(topic string) bool { return makesAny || f.may(from, access.Create, access.Topic, topic) }
-	asked := f.partitionsAsked(r, may)
+	asked, reserved := f.partitionsAsked(r, may), f.reservedNames(all)
 	var mu sync.Mutex
 	var made []string
 	done := countdown(len(r.Topics), func() {
@@ -47,8 +47,8 @@ func (f *Front) createAll(r *messages.CreateTopicsRequest, from Client, all []mi
 			code, why = perr.TopicAuthorizationFailed, "Authorization failed."
 		case choosesID(rt) && !f.mayCluster(from, access.ClusterAction):
 			code, why = perr.ClusterAuthorizationFailed, "assigning a topic id requires CLUSTER_ACTION on the cluster"
-		case claims(all, rt.Name):
-			code, why = perr.InvalidTopicException, fmt.Sprintf("topic %s matches the include pattern of a mirror on this cluster, which creates it from the source", rt.Name)
+		case reserved(rt.Name) != "":
+			code, why = perr.InvalidTopicException, reserved(rt.Name)
 		case asked > maxPartitionsAsked:
 			code, why = perr.PolicyViolation, tooManyPartitions(asked)
 		case times[rt.Name] > 1:

@@ -54,6 +54,7 @@ func (f *Front) describeMirror(d mirror.Description) messages.DescribeClusterMir
 	out := messages.NewDescribeClusterMirrorsResponseMirror()
 	out.MirrorName, out.SourceClusterId, out.SourceBootstrap = string(d.Mirror), string(d.SourceCluster), d.Config[bootstrapServers]
 	out.IncludePatterns, out.ExcludePatterns = d.Include, d.Exclude
+	describePatterns(&out, d.Patterns)
 	for _, t := range d.Topics {
 		out.Topics = append(out.Topics, f.describeMirroredTopic(t))
 	}
@@ -69,7 +70,7 @@ func (f *Front) describeMirroredTopic(t mirror.TopicDescription) messages.Descri
 	out.Unconfirmed, out.Partial, out.Reporting, out.ZeroRpo = t.Unconfirmed, t.Partial, t.Reporting, t.ZeroRPO
 	out.ContactTimeMs = known(t.ContactWall)
 	out.RegistrationEpoch, out.Generation, out.ReleaseNumber = int64(t.Epoch), int64(t.Generation), int64(t.Release)
-	out.Class = t.Class.String()
+	out.Class, out.Paused = t.Class.String(), t.Paused
 	out.RetryAttempt, out.ErrorMessage = t.RetryAttempt, text(t.ErrorMessage)
 	out.Verb, out.Era, out.SwitchingOver, out.TellingSource, out.SourceObeys = t.Verb.String(), int64(t.Era), t.Moving, t.Telling, int8(t.Heard)
 	for _, p := range t.Partitions {

@@ -33,6 +33,21 @@ var mirrorRules = []accessRule{
 		r.MirrorName, r.Patterns = secretMirror, []string{".*"}
 		return r
 	}},
+	{key: messages.KeyPauseMirrorTopics, needs: "ALTER CLUSTER_MIRROR", denied: "-", code: perr.ClusterMirrorAuthorizationFailed, ask: func(core.TopicID, int16) kmsg.Request {
+		return &messages.PauseMirrorTopicsRequest{MirrorName: secretMirror}
+	}},
+	{key: messages.KeyResumeMirrorTopics, needs: "ALTER CLUSTER_MIRROR", denied: "-", code: perr.ClusterMirrorAuthorizationFailed, ask: func(core.TopicID, int16) kmsg.Request {
+		return &messages.ResumeMirrorTopicsRequest{MirrorName: secretMirror}
+	}},
+	{key: messages.KeyDeleteClusterMirror, needs: "DELETE CLUSTER_MIRROR:gone", denied: "-", code: perr.ClusterMirrorAuthorizationFailed, ask: func(core.TopicID, int16) kmsg.Request {
+		return &messages.DeleteClusterMirrorRequest{MirrorName: "gone"}
+	}},
+	{key: messages.KeyRegisterMirrorPatterns, needs: "CLUSTER_ACTION CLUSTER", denied: "-", code: perr.ClusterAuthorizationFailed, ask: func(core.TopicID, int16) kmsg.Request {
+		return &messages.RegisterMirrorPatternsRequest{MirrorName: secretMirror, ClusterId: "other"}
+	}},
+	{key: messages.KeyAlterMirrorPatterns, needs: "ALTER CLUSTER_MIRROR", denied: "-", code: perr.ClusterMirrorAuthorizationFailed, ask: func(core.TopicID, int16) kmsg.Request {
+		return &messages.AlterMirrorPatternsRequest{MirrorName: secretMirror}
+	}},
 	{key: messages.KeyListClusterMirrors, needs: "DESCRIBE CLUSTER_MIRROR", ask: func(core.TopicID, int16) kmsg.Request {
 		r := messages.NewPtrListClusterMirrorsRequest()
 		r.IncludeTopicNames = true

@@ -69,17 +69,6 @@ func (f *Front) noMirror(name core.MirrorName) string {
 	return fmt.Sprintf("no mirror %q in cluster %s: connect to the mirror's destination cluster; use --list to see mirrors, or --create to add one", name, f.cluster.ID())
 }
 
-// claims reports whether an include pattern of a mirror matches a name: only the mirror may make that
-// topic, with the id of its source (D26).
-func claims(all []mirror.Description, name string) bool {
-	for _, d := range all {
-		if matchesAny(d.Include, name) && !matchesAny(d.Exclude, name) {
-			return true
-		}
-	}
-	return false
-}
-
 // mirrorAnswer reads the answer about a mirror as a whole.
 func mirrorAnswer(reply any) (perr.Code, string) {
 	switch e := reply.(type) {

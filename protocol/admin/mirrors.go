@@ -82,20 +82,14 @@ func (c *Client) FailTopics(ctx context.Context, mirror string, topics []string)
 
 // knowsVerbs checks that the cluster would not step over the verb and stop: whoever serves API 112 knows it.
 func (c *Client) knowsVerbs(ctx context.Context) error {
-	res, err := ask[*kmsg.ApiVersionsResponse](ctx, c, kmsg.NewPtrApiVersionsRequest())
-	if err != nil {
+	if supported, err := c.supports(ctx, messages.KeySupersedeMirrorTopics); supported || err != nil {
 		return err
-	}
-	for _, k := range res.ApiKeys {
-		if k.ApiKey == messages.KeySupersedeMirrorTopics {
-			return nil
-		}
 	}
 	return fmt.Errorf("the cluster does not support switchover and failover (API %d): upgrade its clusterd, or use --stop", messages.KeySupersedeMirrorTopics)
 }
 
-func (c *Client) end(ctx context.Context, mirror string, topics []string, verb int8) ([]TopicResult, error) {
-	req := &messages.StopMirrorTopicsRequest{MirrorName: mirror, StateValidationOffset: -1, Verb: verb}
+func (c *Client) end(ctx context.Context, mirror string, topics []string, verb int8, patterns ...string) ([]TopicResult, error) {
+	req := &messages.StopMirrorTopicsRequest{MirrorName: mirror, StateValidationOffset: -1, Verb: verb, Patterns: patterns}
 	for _, name := range topics {
 		req.Topics = append(req.Topics, messages.StopMirrorTopicsRequestTopicState{TopicName: name})
 	}

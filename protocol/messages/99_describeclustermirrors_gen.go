@@ -521,6 +521,8 @@ type DescribeClusterMirrorsResponseTopic struct {
 	TellingSource bool
 	// After a failover: 0 no answer, 1 the old source takes no more writes, 2 it goes on.
 	SourceObeys int8
+	// An operator has suspended mirroring.
+	Paused bool
 	// What ClaimTimeMs rests on: PROVEN, or REPORTED by a peer that speaks only the KIP.
 	Class string
 }
@@ -616,6 +618,9 @@ func (m *DescribeClusterMirrorsResponseTopic) appendTo(b []byte, version int16, 
 			tags++
 		}
 		if m.SourceObeys != 0 {
+			tags++
+		}
+		if m.Paused {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -751,6 +756,12 @@ func (m *DescribeClusterMirrorsResponseTopic) appendTo(b []byte, version int16, 
 				return b
 			})
 		}
+		if m.Paused {
+			b = wire.AppendTag(b, 10100, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Paused)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -881,6 +892,11 @@ func (m *DescribeClusterMirrorsResponseTopic) readFrom(r *wire.Reader, version i
 					m.SourceObeys = r.Int8()
 				}(&body)
 				r.EndTag(tag, &body)
+			case tag == 10100:
+				func(r *wire.Reader) {
+					m.Paused = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
 			}
 		}
 	}
@@ -895,8 +911,20 @@ type DescribeClusterMirrorsResponseMirror struct {
 	SourceClusterId      string
 	SourceBootstrap      string
 	ErrorMessage         *string
-	IncludePatterns      []string
-	ExcludePatterns      []string
+	// The IncludePatterns whose new topics are SYNC.
+	SyncPatterns []string
+	// Names that a stop took out of IncludePatterns.
+	StoppedPatterns []string
+	// Patterns that a stop, switchover or failover ended.
+	RetiredPatterns []string
+	// The RetiredPatterns that were SYNC.
+	RetiredSyncPatterns []string
+	// The source has not responded since the patterns changed.
+	PatternsUnconfirmed bool
+	// Why matching source topics are not protected.
+	PatternGaps     []string
+	IncludePatterns []string
+	ExcludePatterns []string
 }
 
 // Default sets every field to its default.
@@ -936,6 +964,24 @@ func (m *DescribeClusterMirrorsResponseMirror) appendTo(b []byte, version int16,
 		if len(m.ExcludePatterns) > 0 {
 			tags++
 		}
+		if len(m.SyncPatterns) > 0 {
+			tags++
+		}
+		if len(m.StoppedPatterns) > 0 {
+			tags++
+		}
+		if len(m.RetiredPatterns) > 0 {
+			tags++
+		}
+		if len(m.RetiredSyncPatterns) > 0 {
+			tags++
+		}
+		if m.PatternsUnconfirmed {
+			tags++
+		}
+		if len(m.PatternGaps) > 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.SourceClusterId != "" {
 			b = wire.AppendTag(b, 10000, func(b []byte) []byte {
@@ -969,6 +1015,57 @@ func (m *DescribeClusterMirrorsResponseMirror) appendTo(b []byte, version int16,
 				b = wire.AppendArrayLen(b, len(m.ExcludePatterns), flexible)
 				for i := range m.ExcludePatterns {
 					b = wire.AppendString(b, m.ExcludePatterns[i], flexible)
+				}
+				return b
+			})
+		}
+		if len(m.SyncPatterns) > 0 {
+			b = wire.AppendTag(b, 10100, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.SyncPatterns), flexible)
+				for i := range m.SyncPatterns {
+					b = wire.AppendString(b, m.SyncPatterns[i], flexible)
+				}
+				return b
+			})
+		}
+		if len(m.StoppedPatterns) > 0 {
+			b = wire.AppendTag(b, 10101, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.StoppedPatterns), flexible)
+				for i := range m.StoppedPatterns {
+					b = wire.AppendString(b, m.StoppedPatterns[i], flexible)
+				}
+				return b
+			})
+		}
+		if len(m.RetiredPatterns) > 0 {
+			b = wire.AppendTag(b, 10102, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.RetiredPatterns), flexible)
+				for i := range m.RetiredPatterns {
+					b = wire.AppendString(b, m.RetiredPatterns[i], flexible)
+				}
+				return b
+			})
+		}
+		if len(m.RetiredSyncPatterns) > 0 {
+			b = wire.AppendTag(b, 10103, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.RetiredSyncPatterns), flexible)
+				for i := range m.RetiredSyncPatterns {
+					b = wire.AppendString(b, m.RetiredSyncPatterns[i], flexible)
+				}
+				return b
+			})
+		}
+		if m.PatternsUnconfirmed {
+			b = wire.AppendTag(b, 10104, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.PatternsUnconfirmed)
+				return b
+			})
+		}
+		if len(m.PatternGaps) > 0 {
+			b = wire.AppendTag(b, 10105, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.PatternGaps), flexible)
+				for i := range m.PatternGaps {
+					b = wire.AppendString(b, m.PatternGaps[i], flexible)
 				}
 				return b
 			})
@@ -1023,6 +1120,61 @@ func (m *DescribeClusterMirrorsResponseMirror) readFrom(r *wire.Reader, version 
 						m.ExcludePatterns = make([]string, n)
 						for i := range m.ExcludePatterns {
 							m.ExcludePatterns[i] = r.String(flexible)
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10100:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 1); n > 0 {
+						m.SyncPatterns = make([]string, n)
+						for i := range m.SyncPatterns {
+							m.SyncPatterns[i] = r.String(flexible)
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10101:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 1); n > 0 {
+						m.StoppedPatterns = make([]string, n)
+						for i := range m.StoppedPatterns {
+							m.StoppedPatterns[i] = r.String(flexible)
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10102:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 1); n > 0 {
+						m.RetiredPatterns = make([]string, n)
+						for i := range m.RetiredPatterns {
+							m.RetiredPatterns[i] = r.String(flexible)
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10103:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 1); n > 0 {
+						m.RetiredSyncPatterns = make([]string, n)
+						for i := range m.RetiredSyncPatterns {
+							m.RetiredSyncPatterns[i] = r.String(flexible)
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10104:
+				func(r *wire.Reader) {
+					m.PatternsUnconfirmed = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10105:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 1); n > 0 {
+						m.PatternGaps = make([]string, n)
+						for i := range m.PatternGaps {
+							m.PatternGaps[i] = r.String(flexible)
 						}
 					}
 				}(&body)

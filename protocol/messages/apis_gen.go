@@ -63,12 +63,17 @@ const (
 	KeyStopMirrorTopics             int16 = 96
 	KeyListClusterMirrors           int16 = 98
 	KeyDescribeClusterMirrors       int16 = 99
+	KeyPauseMirrorTopics            int16 = 102
+	KeyResumeMirrorTopics           int16 = 103
+	KeyDeleteClusterMirror          int16 = 104
 	KeyCreateClusterMirror          int16 = 107
 	KeyRegisterMirrorSyncTopic      int16 = 108
 	KeyUnregisterMirrorSyncTopic    int16 = 109
 	KeyAlterMirrorTopicType         int16 = 110
 	KeyRecoverMirrorTopics          int16 = 111
 	KeySupersedeMirrorTopics        int16 = 112
+	KeyRegisterMirrorPatterns       int16 = 113
+	KeyAlterMirrorPatterns          int16 = 118
 )
 
 var apis = []API{
@@ -129,10 +134,15 @@ var apis = []API{
 	{Key: KeyStopMirrorTopics, Name: "StopMirrorTopics", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyListClusterMirrors, Name: "ListClusterMirrors", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyDescribeClusterMirrors, Name: "DescribeClusterMirrors", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
+	{Key: KeyPauseMirrorTopics, Name: "PauseMirrorTopics", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
+	{Key: KeyResumeMirrorTopics, Name: "ResumeMirrorTopics", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
+	{Key: KeyDeleteClusterMirror, Name: "DeleteClusterMirror", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyCreateClusterMirror, Name: "CreateClusterMirror", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyRegisterMirrorSyncTopic, Name: "RegisterMirrorSyncTopic", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyUnregisterMirrorSyncTopic, Name: "UnregisterMirrorSyncTopic", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyAlterMirrorTopicType, Name: "AlterMirrorTopicType", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyRecoverMirrorTopics, Name: "RecoverMirrorTopics", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeySupersedeMirrorTopics, Name: "SupersedeMirrorTopics", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
+	{Key: KeyRegisterMirrorPatterns, Name: "RegisterMirrorPatterns", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
+	{Key: KeyAlterMirrorPatterns, Name: "AlterMirrorPatterns", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 }

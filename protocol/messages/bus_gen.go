@@ -797,6 +797,96 @@ func (m *ControlAnswer) readFrom(r *wire.Reader, version int16, flexible bool) {
 	}
 }
 
+// MirrorTopicName names a mirrored topic.
+type MirrorTopicName struct {
+	TopicName string
+}
+
+// Default sets every field to its default.
+func (m *MirrorTopicName) Default() {
+	*m = MirrorTopicName{}
+}
+
+// NewMirrorTopicName makes one with every field at its default.
+func NewMirrorTopicName() (m MirrorTopicName) {
+	m.Default()
+	return m
+}
+
+func (m *MirrorTopicName) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.TopicName, flexible)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *MirrorTopicName) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.TopicName = r.String(flexible)
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// MirrorTopicResult is the result of an operation on one mirrored topic.
+type MirrorTopicResult struct {
+	TopicName    string
+	ErrorCode    int16
+	ErrorMessage *string
+	Warning      *string
+}
+
+// Default sets every field to its default.
+func (m *MirrorTopicResult) Default() {
+	*m = MirrorTopicResult{}
+}
+
+// NewMirrorTopicResult makes one with every field at its default.
+func NewMirrorTopicResult() (m MirrorTopicResult) {
+	m.Default()
+	return m
+}
+
+func (m *MirrorTopicResult) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.TopicName, flexible)
+	b = wire.AppendInt16(b, m.ErrorCode)
+	b = wire.AppendNullableString(b, m.ErrorMessage, flexible)
+	if flexible {
+		tags := uint64(0)
+		if m.Warning != nil {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Warning != nil {
+			b = wire.AppendTag(b, 10000, func(b []byte) []byte {
+				b = wire.AppendNullableString(b, m.Warning, flexible)
+				return b
+			})
+		}
+	}
+	return b
+}
+
+func (m *MirrorTopicResult) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.TopicName = r.String(flexible)
+	m.ErrorCode = r.Int16()
+	m.ErrorMessage = r.NullableString(flexible)
+	if flexible {
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 10000:
+				func(r *wire.Reader) {
+					m.Warning = r.NullableString(flexible)
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
+	}
+}
+
 // BusMessage is one of the messages of the bus.
 type BusMessage interface{ isBusMessage() }
 

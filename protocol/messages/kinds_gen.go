@@ -19,6 +19,12 @@ func ownRequest(key int16) kmsg.Request {
 		return NewPtrListClusterMirrorsRequest()
 	case 99:
 		return NewPtrDescribeClusterMirrorsRequest()
+	case 102:
+		return NewPtrPauseMirrorTopicsRequest()
+	case 103:
+		return NewPtrResumeMirrorTopicsRequest()
+	case 104:
+		return NewPtrDeleteClusterMirrorRequest()
 	case 107:
 		return NewPtrCreateClusterMirrorRequest()
 	case 108:
@@ -31,6 +37,10 @@ func ownRequest(key int16) kmsg.Request {
 		return NewPtrRecoverMirrorTopicsRequest()
 	case 112:
 		return NewPtrSupersedeMirrorTopicsRequest()
+	case 113:
+		return NewPtrRegisterMirrorPatternsRequest()
+	case 118:
+		return NewPtrAlterMirrorPatternsRequest()
 	default:
 		return nil
 	}

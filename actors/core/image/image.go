@@ -112,6 +112,7 @@ type MirrorTopic struct {
 	Reporting   bool               // a Register was sent and not withdrawn: floors are published
 	Epoch       core.RegistrationEpoch
 	PinnedISR   int32
+	Paused      bool // an operator has suspended fetching and metadata sync
 	// FollowUnclean is mirror.support.unclean.leader.election.
 	FollowUnclean bool
 	// Era is the one of the source that is followed; of this cluster's own reign once it has taken over (C8).

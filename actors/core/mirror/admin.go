@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/pattern"
 	"lockstep/protocol/perr"
 )
 
@@ -44,7 +45,7 @@ func (s *State) decideConfigure(c ConfigureMirror) (out outcome) {
 		return reply(out, Answered{Ref: c.Ref, Code: perr.UnknownClusterMirror, Text: s.unknown()})
 	}
 	out.Events = append(out.Events, MirrorConfigured{Config: settingRecords(c.Config)})
-	next := &State{name: s.name, source: s.source, config: c.Config, include: s.include, exclude: s.exclude}
+	next := &State{name: s.name, source: s.source, config: c.Config, patterns: s.patterns}
 	next.defaults = s.defaults
 	next.watch(&out)
 	for _, t := range s.sorted() {
@@ -68,6 +69,11 @@ func (s *State) decideDelete(c DeleteMirror) (out outcome) {
 			return reply(out, answer)
 		}
 	}
+	if len(s.currentPatterns().selection().Patterns(pattern.Sync)) > 0 {
+		answer.Code = perr.ClusterMirrorNotEmpty
+		answer.Text = fmt.Sprintf("mirror %q has SYNC patterns, so new topics at the source would wait for it: run --stop --topics '.*' first", s.name)
+		return reply(out, answer)
+	}
 	out.Events = append(out.Events, MirrorDeleted{Mirror: s.name})
 	gone := Publish{}
 	for _, t := range s.sorted() {
@@ -87,14 +93,14 @@ func (s *State) decideStart(now core.Now, c StartTopics) (out outcome) {
 		answer.Code, answer.Text = perr.UnknownClusterMirror, s.unknown()
 		return reply(out, answer)
 	}
+	patterns := s.currentPatterns().including(c.Include, c.Exclude, c.Type)
+	if answer.Code, answer.Text = s.checkPatternCount(patterns); answer.Code != perr.None {
+		return reply(out, answer)
+	}
 	for _, st := range c.Topics {
-		answer.Topics = append(answer.Topics, s.start(now, st, &out))
+		answer.Topics = append(answer.Topics, s.startOrAdopt(now, st, &out))
 	}
-	if c.Include != nil || c.Exclude != nil {
-		ev := PatternsChanged{Include: merged(s.include, c.Include), Exclude: merged(s.exclude, c.Exclude), Desired: int8(c.Type)}
-		out.Events = append(out.Events, ev)
-		out.Late = append(out.Late, WatchSource{Mirror: s.name, Config: s.config, Include: ev.Include, Exclude: ev.Exclude})
-	}
+	s.setPatterns(patterns, &out)
 	return reply(out, answer)
 }
 
@@ -106,18 +112,6 @@ func merged(old, more []string) []string {
 		}
 	}
 	return list
-}
-
-// decideObserve starts what the patterns found. What cannot be started stays as it is at the source's next
-// listing; the operator sees it when he names it.
-func (s *State) decideObserve(now core.Now, c ObserveSource) (out outcome) {
-	for _, st := range c.Topics {
-		if s.exists && s.topics[st.Source.ID] == nil {
-			st.Type = s.desired
-			s.start(now, st, &out)
-		}
-	}
-	return out
 }
 
 // decideAlter changes what is wanted, with one event per topic (F53).

@@ -13,7 +13,9 @@ func apply(s *State, ev Event) {
 	case MirrorConfigured:
 		s.config = settings(ev.Config)
 	case PatternsChanged:
-		s.include, s.exclude, s.desired = ev.Include, ev.Exclude, Type(ev.Desired)
+		s.patterns = upgradedPatterns(ev.Include, ev.Exclude, ev.Desired)
+	case PatternStateChanged:
+		s.patterns = ev.State
 	case MirrorDeleted:
 		*s = *newState(string(s.name))
 	case TopicAdded:
@@ -53,6 +55,8 @@ func added(ev TopicAdded) *topic {
 func topicOf(ev Event) core.TopicID {
 	switch ev := ev.(type) {
 	case LocalTopicMade:
+		return ev.Topic
+	case TopicPaused:
 		return ev.Topic
 	case DesiredTypeChanged:
 		return ev.Topic
@@ -136,6 +140,8 @@ func (t *topic) apply(ev Event) {
 	switch ev := ev.(type) {
 	case LocalTopicMade:
 		t.Created = true
+	case TopicPaused:
+		t.Paused = ev.Paused
 	case DesiredTypeChanged:
 		t.desire(Type(ev.Desired))
 	case CommandIssued:
@@ -323,6 +329,7 @@ func (t *topic) applyStop(ev Event) bool {
 		if t.Step = int8(StepUnregister); !ev.Unregister {
 			t.Step, t.Standing = int8(StepFence), false
 		}
+		t.Paused = false
 		t.Verb, t.Era = ev.Verb, max(t.Era, ev.Era)
 		if ev.Tell {
 			t.Pending, t.Generation = pendingFailover, t.Generation+1

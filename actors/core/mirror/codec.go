@@ -5,7 +5,7 @@ import "slices"
 func (s *State) snapshot() []byte {
 	out := Snapshot{
 		Mirror: s.name, Exists: s.exists, Source: s.source, Config: settingRecords(s.config),
-		Include: s.include, Exclude: s.exclude, Desired: int8(s.desired),
+		Patterns: s.patterns,
 	}
 	for _, t := range s.sorted() {
 		out.Topics = append(out.Topics, t.TopicRecord)
@@ -20,7 +20,9 @@ func restore(name string, b []byte) (*State, error) {
 	}
 	s := newState(name)
 	s.name, s.exists, s.source, s.config = in.Mirror, in.Exists, in.Source, settings(in.Config)
-	s.include, s.exclude, s.desired = in.Include, in.Exclude, Type(in.Desired)
+	if s.patterns = in.Patterns; len(in.Include)+len(in.Exclude) > 0 {
+		s.patterns = upgradedPatterns(in.Include, in.Exclude, in.Desired)
+	}
 	for _, r := range in.Topics {
 		r.Partitions = slices.Clone(r.Partitions)
 		s.topics[r.Topic] = newTopic(r)

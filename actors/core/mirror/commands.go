@@ -74,7 +74,7 @@ type AlterType struct {
 type StopTopics struct {
 	Ref     core.RequestID
 	Topics  []core.TopicID
-	Exclude []string // patterns to add to the exclude list, so that they are not found again
+	Exclude []string // patterns that no longer select new topics
 	Verb    Verb
 }
 

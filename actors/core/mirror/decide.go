@@ -17,6 +17,12 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 		return s.decideStart(now, c)
 	case ObserveSource:
 		return s.decideObserve(now, c)
+	case AlterPatterns:
+		return s.decideAlterPatterns(now, c)
+	case ReportPatterns:
+		return s.decidePatternReport(c)
+	case PauseTopics:
+		return s.decidePause(now, c)
 	case AlterType:
 		return s.decideAlter(now, c)
 	case StopTopics:
@@ -196,13 +202,16 @@ func (s *State) startClock(now core.Now, out *outcome) {
 }
 
 func (s *State) watch(out *outcome) {
-	out.Late = append(out.Late, WatchSource{Mirror: s.name, Config: s.config, Include: s.include, Exclude: s.exclude})
+	out.Late = append(out.Late, s.watching(s.patterns))
 }
 
 // decideTick does what is due. A tick that nobody waits for any more does not start a second clock.
 func (s *State) decideTick(now core.Now) (out outcome) {
 	if !s.exists {
 		return out
+	}
+	if len(s.patterns.Leaving) > 0 {
+		s.setPatterns(s.currentPatterns(), &out)
 	}
 	if now.Mono >= s.nextTick {
 		s.startClock(now, &out)

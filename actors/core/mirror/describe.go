@@ -8,14 +8,16 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/pattern"
 )
 
 // describe renders the mirror at an instant. It is sent as a late effect, so it says only what is on disk.
 func describe(s *State, now core.Now) Description {
 	d := Description{
 		Mirror: s.name, Exists: s.exists, SourceCluster: s.source, Config: maps.Clone(s.config),
-		Include: slices.Clone(s.include), Exclude: slices.Clone(s.exclude),
+		Patterns: s.describePatterns(),
 	}
+	d.Include, d.Exclude = d.Patterns.Patterns(pattern.Async, pattern.Sync), d.Patterns.Exclude
 	for _, t := range s.sorted() {
 		d.Topics = append(d.Topics, s.describeTopic(t, now))
 	}
@@ -55,6 +57,7 @@ func (s *State) describeTopic(t *topic, now core.Now) TopicDescription {
 		}
 		d.Partitions = append(d.Partitions, p)
 	}
+	t.describePause(&d)
 	return d
 }
 

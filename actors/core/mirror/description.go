@@ -10,6 +10,7 @@ type Description struct {
 	Config        map[string]string
 	Include       []string
 	Exclude       []string
+	Patterns      PatternsDescription
 	Topics        []TopicDescription // by name
 }
 
@@ -21,6 +22,7 @@ type TopicDescription struct {
 	Phase     Phase
 	Desired   Type
 	Effective Type
+	Paused    bool
 	Recovery  bool // released or demoted, on its way back
 	// Reporting: the source may still gate on us (a Register was sent and not withdrawn).
 	Reporting   bool

@@ -4,6 +4,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/core/pattern"
 	"lockstep/protocol/perr"
 )
 
@@ -69,6 +70,10 @@ type WatchSource struct {
 	Config  map[string]string
 	Include []string
 	Exclude []string
+	// Rules are Include with its types and stops. The fetchers register them with the source.
+	Rules       []pattern.Rule
+	Unconfirmed bool           // the source may still hold older patterns
+	Declined    []core.TopicID // new topics that shall not wait for this mirror
 }
 
 // FetchMode says how partitions of a topic are fetched.

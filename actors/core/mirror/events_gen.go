@@ -287,6 +287,8 @@ type TopicRecord struct {
 	SourceUnsynced bool
 	// By index, for the partitions that existed here before the start.
 	Rejoins []RejoinRecord
+	// An operator has suspended mirroring.
+	Paused bool
 }
 
 // Default sets every field to its default.
@@ -346,6 +348,9 @@ func (m *TopicRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		for i := range m.Rejoins {
 			b = m.Rejoins[i].appendTo(b, version, flexible)
 		}
+	}
+	if version >= 5 {
+		b = wire.AppendBool(b, m.Paused)
 	}
 	if flexible {
 		b = append(b, 0)
@@ -413,6 +418,9 @@ func (m *TopicRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
 			}
 		}
 	}
+	if version >= 5 {
+		m.Paused = r.Bool()
+	}
 	if flexible {
 		r.SkipTags()
 	}
@@ -438,7 +446,222 @@ func (*TopicRecord) least(version int16, flexible bool) int {
 	if version >= 4 {
 		n += 1
 	}
+	if version >= 5 {
+		n += 1
+	}
 	return max(n, 1)
+}
+
+// RuleRecord is one topic pattern.
+type RuleRecord struct {
+	// A name or regular expression.
+	Pattern string
+	// 0 ASYNC, 1 SYNC, 2 skip.
+	Action int8
+}
+
+// Default sets every field to its default.
+func (m *RuleRecord) Default() {
+	*m = RuleRecord{}
+}
+
+func (m *RuleRecord) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.Pattern, flexible)
+	b = wire.AppendInt8(b, m.Action)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *RuleRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Pattern = r.String(flexible)
+	m.Action = r.Int8()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// SkippedTopic is a matching source topic whose name is taken in this cluster.
+type SkippedTopic struct {
+	// Its id at the source.
+	Topic core.TopicID
+	// Its name.
+	Name string
+}
+
+// Default sets every field to its default.
+func (m *SkippedTopic) Default() {
+	*m = SkippedTopic{}
+}
+
+func (m *SkippedTopic) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendUUID(b, [16]byte(m.Topic))
+	b = wire.AppendString(b, m.Name, flexible)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *SkippedTopic) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Topic = core.TopicID(r.UUID())
+	m.Name = r.String(flexible)
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// PatternState says which new source topics are mirrored.
+type PatternState struct {
+	// Oldest first.
+	Rules []RuleRecord
+	// Patterns that override Rules.
+	Exclude []string
+	// Rules that a stop, switchover or failover ended; a failback restores them.
+	Retired []RuleRecord
+	// Patterns that end when the running switchover commits.
+	Leaving []string
+	// The source has not responded to the newest Rules and Exclude.
+	Unconfirmed bool
+	// Why the source does not gate all new matching topics.
+	Problem string
+	// Matching topics that cannot be mirrored.
+	Skipped []SkippedTopic
+}
+
+// Default sets every field to its default.
+func (m *PatternState) Default() {
+	*m = PatternState{}
+}
+
+func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendArrayLen(b, len(m.Rules), flexible)
+	for i := range m.Rules {
+		b = m.Rules[i].appendTo(b, version, flexible)
+	}
+	b = wire.AppendArrayLen(b, len(m.Exclude), flexible)
+	for i := range m.Exclude {
+		b = wire.AppendString(b, m.Exclude[i], flexible)
+	}
+	b = wire.AppendArrayLen(b, len(m.Retired), flexible)
+	for i := range m.Retired {
+		b = m.Retired[i].appendTo(b, version, flexible)
+	}
+	b = wire.AppendArrayLen(b, len(m.Leaving), flexible)
+	for i := range m.Leaving {
+		b = wire.AppendString(b, m.Leaving[i], flexible)
+	}
+	b = wire.AppendBool(b, m.Unconfirmed)
+	b = wire.AppendString(b, m.Problem, flexible)
+	b = wire.AppendArrayLen(b, len(m.Skipped), flexible)
+	for i := range m.Skipped {
+		b = m.Skipped[i].appendTo(b, version, flexible)
+	}
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *PatternState) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	if n := r.ArrayLen(flexible, 3); n > 0 {
+		m.Rules = make([]RuleRecord, n)
+		for i := range m.Rules {
+			m.Rules[i].readFrom(r, version, flexible)
+		}
+	}
+	if n := r.ArrayLen(flexible, 1); n > 0 {
+		m.Exclude = make([]string, n)
+		for i := range m.Exclude {
+			m.Exclude[i] = r.String(flexible)
+		}
+	}
+	if n := r.ArrayLen(flexible, 3); n > 0 {
+		m.Retired = make([]RuleRecord, n)
+		for i := range m.Retired {
+			m.Retired[i].readFrom(r, version, flexible)
+		}
+	}
+	if n := r.ArrayLen(flexible, 1); n > 0 {
+		m.Leaving = make([]string, n)
+		for i := range m.Leaving {
+			m.Leaving[i] = r.String(flexible)
+		}
+	}
+	m.Unconfirmed = r.Bool()
+	m.Problem = r.String(flexible)
+	if n := r.ArrayLen(flexible, 18); n > 0 {
+		m.Skipped = make([]SkippedTopic, n)
+		for i := range m.Skipped {
+			m.Skipped[i].readFrom(r, version, flexible)
+		}
+	}
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// PatternStateChanged replaces the patterns and their status. It supersedes PatternsChanged.
+type PatternStateChanged struct {
+	// The new state.
+	State PatternState
+}
+
+// Default sets every field to its default.
+func (m *PatternStateChanged) Default() {
+	*m = PatternStateChanged{}
+	m.State.Default()
+}
+
+func (m *PatternStateChanged) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = m.State.appendTo(b, version, flexible)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *PatternStateChanged) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.State.readFrom(r, version, flexible)
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// TopicPaused pauses or resumes a topic.
+type TopicPaused struct {
+	// The topic.
+	Topic core.TopicID
+	// False resumes it.
+	Paused bool
+}
+
+// Default sets every field to its default.
+func (m *TopicPaused) Default() {
+	*m = TopicPaused{}
+}
+
+func (m *TopicPaused) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendUUID(b, [16]byte(m.Topic))
+	b = wire.AppendBool(b, m.Paused)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *TopicPaused) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Topic = core.TopicID(r.UUID())
+	m.Paused = r.Bool()
+	if flexible {
+		r.SkipTags()
+	}
 }
 
 // MirrorCreated says that the mirror exists.
@@ -2056,11 +2279,14 @@ type Snapshot struct {
 	Desired int8
 	// Sorted by id.
 	Topics []TopicRecord
+	// Replaces Include, Exclude and Desired.
+	Patterns PatternState
 }
 
 // Default sets every field to its default.
 func (m *Snapshot) Default() {
 	*m = Snapshot{}
+	m.Patterns.Default()
 }
 
 func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
@@ -2083,6 +2309,9 @@ func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
 	b = wire.AppendArrayLen(b, len(m.Topics), flexible)
 	for i := range m.Topics {
 		b = m.Topics[i].appendTo(b, version, flexible)
+	}
+	if version >= 5 {
+		b = m.Patterns.appendTo(b, version, flexible)
 	}
 	if flexible {
 		b = append(b, 0)
@@ -2120,10 +2349,19 @@ func (m *Snapshot) readFrom(r *wire.Reader, version int16, flexible bool) {
 			m.Topics[i].readFrom(r, version, flexible)
 		}
 	}
+	if version >= 5 {
+		m.Patterns.readFrom(r, version, flexible)
+	}
 	if flexible {
 		r.SkipTags()
 	}
 }
+
+func (PatternStateChanged) isEvent()   {}
+func (PatternStateChanged) isDurable() {}
+
+func (TopicPaused) isEvent()   {}
+func (TopicPaused) isDurable() {}
 
 func (MirrorCreated) isEvent()   {}
 func (MirrorCreated) isDurable() {}
@@ -2257,6 +2495,10 @@ func (MirrorDeleted) isDurable() {}
 // EncodeEvent renders a durable event: int16 message id, int16 version, flexible body.
 func EncodeEvent(e DurableEvent) []byte {
 	switch e := e.(type) {
+	case PatternStateChanged:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 415), 0), 0, true)
+	case TopicPaused:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 416), 0), 0, true)
 	case MirrorCreated:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 230), 0), 0, true)
 	case MirrorConfigured:
@@ -2355,6 +2597,14 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 	var out DurableEvent
 	switch {
 	case r.Err() != nil:
+	case id == 415 && version >= 0 && version <= 0: // PatternStateChanged
+		var e PatternStateChanged
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 416 && version >= 0 && version <= 0: // TopicPaused
+		var e TopicPaused
+		e.readFrom(&r, version, true)
+		out = e
 	case id == 230 && version >= 0 && version <= 0: // MirrorCreated
 		var e MirrorCreated
 		e.readFrom(&r, version, true)
@@ -2538,14 +2788,14 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 
 // AppendTo appends the version and the fields of the snapshot.
 func (m *Snapshot) AppendTo(b []byte) []byte {
-	return m.appendTo(wire.AppendInt16(b, 4), 4, true)
+	return m.appendTo(wire.AppendInt16(b, 5), 5, true)
 }
 
 // ReadFrom reads what AppendTo wrote, all of b. An unknown version is an error.
 func (m *Snapshot) ReadFrom(b []byte) error {
 	r := wire.NewReader(b)
 	version := r.Int16()
-	if r.Err() == nil && (version < 0 || version > 4) {
+	if r.Err() == nil && (version < 0 || version > 5) {
 		return fmt.Errorf("mirror: snapshot version %d is unknown: it was %w", version, wire.ErrNewerFormat)
 	}
 	m.readFrom(&r, version, true)

@@ -25,6 +25,8 @@ func (t *topic) applySoft(ev softEvent) {
 				l.failures, l.code, l.text = 0, perr.None, ""
 			}
 		}
+	case TopicDiscovered:
+		t.discovered = ev.Discovered
 	case AdmissionNoted:
 		t.admittedAt = ev.At
 	case CommandSent:

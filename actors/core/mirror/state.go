@@ -14,14 +14,12 @@ import (
 
 // State is one mirror.
 type State struct {
-	name    core.MirrorName
-	exists  bool
-	source  core.ClusterID
-	config  map[string]string // never mutated in place
-	include []string
-	exclude []string
-	desired Type // of topics that include finds
-	topics  map[core.TopicID]*topic
+	name     core.MirrorName
+	exists   bool
+	source   core.ClusterID
+	config   map[string]string // never mutated in place
+	patterns PatternState      // its slices are never mutated in place
+	topics   map[core.TopicID]*topic
 
 	// Soft.
 	defaults  Defaults
@@ -43,6 +41,7 @@ type topic struct {
 	claimedAt  int64 // when T was journaled
 	admittedAt int64 // when the newest Register was answered with OK
 	live       []live
+	discovered bool
 }
 
 // live is what was measured of one partition since the process started.
@@ -170,7 +169,7 @@ func (s *State) fact(t *topic) image.Fact {
 		Mirror: s.name, State: state, Session: t.Session, Incarnation: t.Incarnation,
 		Reporting: t.Standing, Epoch: t.Epoch, PinnedISR: t.MinISR, FollowUnclean: t.FollowUnclean, Era: t.Era,
 		Opening:  t.phase() == Stopping || t.Pending == pendingSwitchover,
-		RepeatNs: s.leaseNs() / 3,
+		RepeatNs: s.leaseNs() / 3, Paused: t.Paused,
 	}}
 }
 
@@ -178,7 +177,7 @@ func (s *State) fact(t *topic) image.Fact {
 // is answered it may hold acks for our floors, and floors come only from sync fetches (C1, model G7; C6, F24).
 func (t *topic) fetchMode() FetchMode {
 	switch {
-	case !t.Created || t.Gone || t.phase() == Stopped || t.phase() == Stopping && t.step() >= StepFence:
+	case !t.Created || t.Gone || t.idle() || t.phase() == Stopped || t.phase() == Stopping && t.step() >= StepFence:
 		return FetchOff
 	case t.phase() == Demoting && !reportWhileDemoting:
 		return FetchAsync

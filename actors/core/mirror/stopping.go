@@ -24,11 +24,7 @@ func (s *State) decideStop(now core.Now, c StopTopics) (out outcome) {
 		answer.Topics = append(answer.Topics, w.leave(c.Verb))
 		w.into(&out)
 	}
-	if len(c.Exclude) > 0 {
-		ev := PatternsChanged{Include: s.include, Exclude: merged(s.exclude, c.Exclude), Desired: int8(s.desired)}
-		out.Events = append(out.Events, ev)
-		out.Late = append(out.Late, WatchSource{Mirror: s.name, Config: s.config, Include: ev.Include, Exclude: ev.Exclude})
-	}
+	s.stopPatterns(c, &out)
 	return reply(out, answer)
 }
 

@@ -15,36 +15,38 @@ import (
 
 // describeRow is one partition as JSON. Users pipe it to jq: fields may be added, never renamed.
 type describeRow struct {
-	Mirror            string `json:"mirror"`
-	Topic             string `json:"topic"`
-	Partition         int32  `json:"partition"`
-	SourceOffset      int64  `json:"sourceOffset"`
-	DestinationOffset int64  `json:"destinationOffset"`
-	Lag               int64  `json:"lag"`
-	State             string `json:"state"`
-	RetryAttempt      int16  `json:"retryAttempt"`
-	ErrorMessage      string `json:"errorMessage"`
-	DesiredType       string `json:"desiredType"`
-	EffectiveType     string `json:"effectiveType"`
-	RecoveryPending   bool   `json:"recoveryPending"`
-	TopicState        string `json:"topicState"`
-	Phase             string `json:"phase"`
-	ArmedPartitions   int32  `json:"armedPartitions"`
-	Armed             bool   `json:"armed"`
-	ZeroRPOFrom       int64  `json:"zeroRpoFrom"`
-	ClaimTime         string `json:"claimTime"`
-	Unconfirmed       bool   `json:"unconfirmed"`
-	LastMirrorEpoch   int32  `json:"lastMirrorEpoch"`
-	SourceEpoch       int32  `json:"sourceEpoch"`
-	Floor             int64  `json:"floor"`
-	SourceEnd         int64  `json:"sourceEnd"`
-	Era               int64  `json:"era"`
-	Verb              string `json:"verb"`
-	SwitchingOver     bool   `json:"switchingOver"`
-	SourceObeys       string `json:"sourceObeys"`
-	Class             string `json:"class"`
-	ZeroRPO           bool   `json:"zeroRpo"`
-	TopicMessage      string `json:"topicMessage"`
+	Mirror            string   `json:"mirror"`
+	Topic             string   `json:"topic"`
+	Partition         int32    `json:"partition"`
+	SourceOffset      int64    `json:"sourceOffset"`
+	DestinationOffset int64    `json:"destinationOffset"`
+	Lag               int64    `json:"lag"`
+	State             string   `json:"state"`
+	RetryAttempt      int16    `json:"retryAttempt"`
+	ErrorMessage      string   `json:"errorMessage"`
+	DesiredType       string   `json:"desiredType"`
+	EffectiveType     string   `json:"effectiveType"`
+	RecoveryPending   bool     `json:"recoveryPending"`
+	TopicState        string   `json:"topicState"`
+	Phase             string   `json:"phase"`
+	ArmedPartitions   int32    `json:"armedPartitions"`
+	Armed             bool     `json:"armed"`
+	ZeroRPOFrom       int64    `json:"zeroRpoFrom"`
+	ClaimTime         string   `json:"claimTime"`
+	Unconfirmed       bool     `json:"unconfirmed"`
+	LastMirrorEpoch   int32    `json:"lastMirrorEpoch"`
+	SourceEpoch       int32    `json:"sourceEpoch"`
+	Floor             int64    `json:"floor"`
+	SourceEnd         int64    `json:"sourceEnd"`
+	Era               int64    `json:"era"`
+	Verb              string   `json:"verb"`
+	SwitchingOver     bool     `json:"switchingOver"`
+	SourceObeys       string   `json:"sourceObeys"`
+	Class             string   `json:"class"`
+	ZeroRPO           bool     `json:"zeroRpo"`
+	TopicMessage      string   `json:"topicMessage"`
+	Paused            bool     `json:"paused"`
+	PatternGaps       []string `json:"patternGaps,omitempty"`
 }
 
 func (c *mirrorsCommand) describe(ctx context.Context, w io.Writer, cl *admin.Client) error {
@@ -60,13 +62,14 @@ func (c *mirrorsCommand) describe(ctx context.Context, w io.Writer, cl *admin.Cl
 		return err
 	}
 	rows := []describeRow{}
-	var notes []string
+	var notes, known []string
 	topics := table{heads: []string{"MIRROR", "TOPIC", "TYPE", "ARMED", "ERA", "STATE"}, limits: []int{30, 40}, names: []int{0, 1}, spare: []int{2, 4}}
 	for _, m := range mirrors {
 		for _, t := range m.Topics {
 			if len(c.Topics) > 0 && !c.matches(t.TopicName) {
 				continue
 			}
+			known = append(known, t.TopicName)
 			kind := typeName(t.EffectiveMirrorType)
 			if t.DesiredMirrorType != t.EffectiveMirrorType {
 				kind += " (desired " + typeName(t.DesiredMirrorType) + ")"
@@ -77,6 +80,7 @@ func (c *mirrorsCommand) describe(ctx context.Context, w io.Writer, cl *admin.Cl
 			}
 			for _, p := range t.Partitions {
 				row := describeOne(m.MirrorName, t, p)
+				row.Paused, row.PatternGaps = t.Paused, m.PatternGaps
 				broken := row.State == "FAILED" || row.State == "DIVERGED" || row.State == "ORPHANED"
 				if c.Failed && broken && row.ErrorMessage == "" {
 					row.ErrorMessage = row.TopicMessage
@@ -87,6 +91,9 @@ func (c *mirrorsCommand) describe(ctx context.Context, w io.Writer, cl *admin.Cl
 			}
 		}
 	}
+	if len(mirrors) > 0 {
+		warnUnmatched(c.warnings, c.Topics, known, "that is mirrored to this cluster")
+	}
 	switch {
 	case c.JSON:
 		return printJSON(w, rows)
@@ -94,12 +101,14 @@ func (c *mirrorsCommand) describe(ctx context.Context, w io.Writer, cl *admin.Cl
 		printFailed(w, rows)
 	case len(rows) == 0:
 		fmt.Fprintln(w, "No mirror partitions found")
+		printPatterns(w, mirrors)
 		return c.describeSources(ctx, w, cl)
 	default:
 		topics.print(w)
 		for _, n := range notes {
-			fmt.Fprintln(w, strings.Join(wrap(n, screen-4), "\n    "))
+			fmt.Fprintln(w, indented(n))
 		}
+		printPatterns(w, mirrors)
 		fmt.Fprintln(w)
 		printPartitions(w, rows)
 		return c.describeSources(ctx, w, cl)
@@ -176,6 +185,7 @@ type listRow struct {
 	Topics          []string `json:"topics"`
 	SourceClusterID string   `json:"sourceClusterId"`
 	SourceBootstrap string   `json:"sourceBootstrap"`
+	patternsRow
 }
 
 func (c *mirrorsCommand) list(ctx context.Context, w io.Writer, cl *admin.Client) error {
@@ -183,10 +193,18 @@ func (c *mirrorsCommand) list(ctx context.Context, w io.Writer, cl *admin.Client
 	if err != nil {
 		return err
 	}
+	described, err := cl.Describe(ctx)
+	if err != nil {
+		return err
+	}
+	patterns := map[string]patternsRow{}
+	for _, m := range described {
+		patterns[m.MirrorName] = patternsOf(m)
+	}
 	rows := []listRow{}
 	t := table{heads: []string{"MIRROR", "TOPICS", "SOURCE-CLUSTER-ID", "SOURCE-BOOTSTRAP-SERVER"}, limits: []int{30, 10, 26, 50}, names: []int{0, 2}}
 	for _, m := range mirrors {
-		rows = append(rows, listRow{m.MirrorName, m.TopicNames, m.SourceClusterId, m.SourceBootstrap})
+		rows = append(rows, listRow{m.MirrorName, m.TopicNames, m.SourceClusterId, m.SourceBootstrap, patterns[m.MirrorName]})
 		t.add(m.MirrorName, strconv.Itoa(int(m.TopicCount)), m.SourceClusterId, m.SourceBootstrap)
 	}
 	switch {

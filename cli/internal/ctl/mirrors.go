@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sort"
 	"strings"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
@@ -23,17 +24,23 @@ type mirrorsCommand struct {
 	Stop        bool `aliases:"remove" help:"Stop mirroring and make the topics writable, even if the source is unreachable (also: --remove)."`
 	Switchover  bool `help:"Planned switchover: move writes from the source to this cluster without data loss. Topics must be SYNC."`
 	Failover    bool `help:"Disaster failover: make the topics writable on this cluster. If the source returns, it is notified and stops accepting writes."`
-	Alter       bool `help:"Set the desired type of topics with --sync or --async."`
+	Pause       bool `help:"Suspend mirroring and keep the topics read-only. The source stops waiting for SYNC topics."`
+	Resume      bool `help:"Continue mirroring of paused topics. SYNC topics return to SYNC."`
+	Delete      bool `help:"Delete a mirror whose topics are all stopped. The topics remain."`
+	Alter       bool `help:"Change the type of --topics, or the mirror's settings (--mirror-config) and patterns (--include, --exclude)."`
 	Describe    bool `help:"Show the offsets, lag, state and guarantee of each partition."`
 	List        bool `help:"Show the mirrors of this cluster."`
 	Recover     bool `help:"Resume mirroring of FAILED and ORPHANED topics. DIVERGED topics also need --accept-source."`
 	ReleaseSync bool `name:"release-sync" help:"On the SOURCE: stop waiting for an unreachable destination. Suspends zero RPO until the destination recovers."`
 
 	Mirror       string        `help:"Name of the mirror."`
-	MirrorConfig string        `name:"mirror-config" type:"existingfile" help:"Mirror properties file; must set the source's bootstrap.servers. Write secrets as ${file:PATH:KEY} or ${env:NAME}, resolved on the destination host."`
+	MirrorConfig string        `name:"mirror-config" type:"existingfile" help:"Mirror properties file. With --create it must set the source's bootstrap.servers; with --alter it holds the settings to change. Write secrets as ${file:PATH:KEY} or ${env:NAME}, resolved on the destination host."`
 	SourceConfig string        `name:"source-config" type:"existingfile" help:"With --sync: client properties for checking that a TLS source supports synchronous mirroring."`
-	Topics       []string      `aliases:"topic" help:"Names or regular expressions, comma separated; each must match a whole name."`
-	Exclude      []string      `help:"With --start: names or regular expressions to exclude from --topics."`
+	Topics       topicList     `aliases:"topic" help:"Names or regular expressions, comma separated; each must match a whole name."`
+	Exclude      topicList     `help:"With --start and --alter: names or regular expressions that no pattern selects. --alter also stops the topics that match."`
+	Include      topicList     `help:"With --alter and --sync or --async: patterns to add. Works while the source is down."`
+	DropPatterns topicList     `name:"drop-patterns" help:"With --alter: topic or exclude patterns to remove. Topics that are already mirrored continue."`
+	DeleteConfig []string      `name:"delete-config" help:"With --alter: mirror settings to reset to their defaults."`
 	Sync         bool          `xor:"type" help:"With --start and --alter: promote to synchronous as soon as lag is zero."`
 	Async        bool          `xor:"type" help:"With --alter: switch to asynchronous mirroring immediately."`
 	DryRun       bool          `name:"dry-run" help:"With --release-sync: show what would be released."`
@@ -45,18 +52,18 @@ type mirrorsCommand struct {
 	Force        bool          `help:"With --release-sync: also release topics that the destination has taken over (both clusters then accept writes), and skip the wait for lockstep.release.after.lease."`
 	Preview      bool          `help:"With --switchover, --failover and --stop: show what each partition would keep, without making changes."`
 	Sources      bool          `help:"With --describe: show only source topics that other clusters mirror synchronously or have taken over."`
-	Wait         bool          `help:"With --start, --alter, --stop, --switchover, --failover and --release-sync: wait for completion, up to --timeout."`
+	Wait         bool          `help:"With --start, --alter, --pause, --resume, --stop, --switchover, --failover and --release-sync: wait for completion, up to --timeout."`
 	Timeout      time.Duration `default:"60s" help:"With --wait: exit with code 2 after this long."`
 	JSON         bool          `name:"json" help:"Print JSON. Errors are still printed as text."`
 	Failed       bool          `help:"With --describe: only partitions that are failing."`
+
+	warnings io.Writer // standard error, so that --json prints one value
 }
 
-func (c *mirrorsCommand) Run(w io.Writer) error {
+func (c *mirrorsCommand) Run(w io.Writer, app *kong.Context) error {
+	c.warnings = app.Stderr
 	action, err := c.action()
 	if err != nil {
-		return err
-	}
-	if err := checkPatterns(c.Topics); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), c.Timeout+30*time.Second)
@@ -67,84 +74,6 @@ func (c *mirrorsCommand) Run(w io.Writer) error {
 	}
 	defer cl.Close()
 	return action(ctx, w, cl)
-}
-
-type action func(ctx context.Context, w io.Writer, cl *admin.Client) error
-
-// action checks everything that can be checked without asking the cluster.
-func (c *mirrorsCommand) action() (action, error) {
-	chosen := map[string]action{}
-	for _, a := range []struct {
-		name string
-		on   bool
-		do   action
-	}{
-		{"--create", c.Create, c.create}, {"--start", c.Start, c.start}, {"--stop", c.Stop, c.stop}, {"--switchover", c.Switchover, c.switchover}, {"--failover", c.Failover, c.failover}, {"--alter", c.Alter, c.alter},
-		{"--describe", c.Describe, c.describe}, {"--list", c.List, c.list}, {"--release-sync", c.ReleaseSync, c.release},
-		{"--recover", c.Recover, c.recoverTopics},
-	} {
-		if a.on {
-			chosen[a.name] = a.do
-		}
-	}
-	names := make([]string, 0, len(chosen))
-	for name := range chosen {
-		names = append(names, name)
-	}
-	sort.Strings(names)
-	const actions = "--create, --start (--add), --stop (--remove), --switchover, --failover, --alter, --describe, --list, --recover, --release-sync"
-	switch len(names) {
-	case 0:
-		return nil, fmt.Errorf("no action given: specify one of %s", actions)
-	case 1:
-	default:
-		return nil, fmt.Errorf("%s cannot be combined: specify exactly one of %s", strings.Join(names, " and "), actions)
-	}
-	name := names[0]
-	if c.Preview && name != "--switchover" && name != "--failover" && name != "--stop" {
-		return nil, fmt.Errorf("--preview applies to --switchover, --failover and --stop, not to %s", name)
-	}
-	if c.Force && name != "--release-sync" {
-		return nil, fmt.Errorf("--force applies to --release-sync, not to %s", name)
-	}
-	if c.Sources && name != "--describe" {
-		return nil, fmt.Errorf("--sources applies to --describe, not to %s", name)
-	}
-	needs := func(flag string, given bool) error {
-		if given {
-			return nil
-		}
-		return fmt.Errorf("%s needs %s", name, flag)
-	}
-	var err error
-	switch name {
-	case "--create":
-		err = errors.Join(needs("--mirror", c.Mirror != ""), needs("--mirror-config", c.MirrorConfig != ""))
-	case "--switchover", "--failover":
-		err = needs("--mirror", c.Mirror != "")
-	case "--start", "--stop", "--recover":
-		err = errors.Join(needs("--mirror", c.Mirror != ""), needs("--topics", len(c.Topics) > 0))
-	case "--alter":
-		err = errors.Join(needs("--mirror", c.Mirror != ""), needs("--topics", len(c.Topics) > 0), needs("--sync or --async", c.Sync || c.Async))
-	case "--release-sync":
-		err = needs("--mirror", c.Mirror != "")
-	}
-	if name != "--release-sync" && (c.Hold || c.Unhold || c.Forget || c.DryRun || c.AfterLease) {
-		err = errors.Join(err, fmt.Errorf("--hold, --unhold, --forget, --after-lease and --dry-run apply to --release-sync, not to %s", name))
-	}
-	if c.AcceptSource && name != "--recover" {
-		err = errors.Join(err, fmt.Errorf("--accept-source applies to --recover, not to %s", name))
-	}
-	if c.SourceConfig != "" && !c.Sync {
-		err = errors.Join(err, errors.New("--source-config requires --sync: this tool does not contact the source otherwise"))
-	}
-	if c.Forget && (c.Hold || c.Unhold || len(c.Topics) > 0) {
-		err = errors.Join(err, errors.New("--forget applies to the whole mirror: remove --topics, --hold and --unhold"))
-	}
-	if c.AfterLease && (c.Unhold || c.Force) {
-		err = errors.Join(err, errors.New("--after-lease cannot be combined with --unhold or --force"))
-	}
-	return chosen[name], err
 }
 
 // createdRow is a mirror that was made, as JSON. The source's id is empty until the source has answered.
@@ -185,11 +114,11 @@ func (c *mirrorsCommand) start(ctx context.Context, w io.Writer, cl *admin.Clien
 		return err
 	}
 	progress := c.progress(w)
-	if len(results) == 0 {
-		fmt.Fprintf(progress, "No source topic matches yet. The patterns are saved in mirror %s, and matching topics are\nmirrored within a "+
-			"minute of their creation (repeat --start to pick them up immediately)\n", c.Mirror)
-		return c.ended(ctx, w, cl, "start", nil, nil)
+	var found []string
+	for _, r := range results {
+		found = append(found, r.Topic)
 	}
+	warnUnmatched(c.warnings, c.Topics, found, "to mirror yet; it is saved, and matching topics are mirrored when they appear at the source")
 	done, err := report(progress, results)
 	if len(done) > 0 {
 		fmt.Fprintf(progress, "Started %d mirror topic(s) in mirror %s: %s\n", len(done), c.Mirror, done)
@@ -198,6 +127,9 @@ func (c *mirrorsCommand) start(ctx context.Context, w io.Writer, cl *admin.Clien
 		err = c.until(ctx, progress, cl, done, goesOn, func(t messages.DescribeClusterMirrorsResponseTopic) bool { return settled(t, kind) })
 	} else if err == nil && c.Sync {
 		err = c.pending(ctx, progress, cl, done)
+	}
+	if err == nil {
+		err = c.reportPatterns(ctx, cl)
 	}
 	return c.ended(ctx, w, cl, "start", results, err)
 }
@@ -210,8 +142,14 @@ func (c *mirrorsCommand) alter(ctx context.Context, w io.Writer, cl *admin.Clien
 			return err
 		}
 	}
+	if c.altersMirror() {
+		return c.alterMirror(ctx, w, cl, kind)
+	}
 	names, err := c.matching(ctx, cl)
 	if err != nil {
+		return err
+	}
+	if err := c.retypePatterns(ctx, cl, kind); err != nil {
 		return err
 	}
 	results, err := cl.AlterType(ctx, c.Mirror, names, kind)
@@ -228,6 +166,9 @@ func (c *mirrorsCommand) alter(ctx context.Context, w io.Writer, cl *admin.Clien
 	} else if err == nil && c.Sync {
 		err = c.pending(ctx, progress, cl, done)
 	}
+	if err == nil && c.Sync {
+		err = c.reportPatterns(ctx, cl)
+	}
 	return c.ended(ctx, w, cl, "alter", results, err)
 }
 
@@ -239,7 +180,7 @@ func (c *mirrorsCommand) stop(ctx context.Context, w io.Writer, cl *admin.Client
 	if err != nil {
 		return err
 	}
-	results, err := cl.StopTopics(ctx, c.Mirror, names)
+	results, err := cl.EndTopics(ctx, c.Mirror, names, c.endedPatterns(), admin.Stop)
 	if err != nil {
 		return err
 	}
@@ -247,6 +188,8 @@ func (c *mirrorsCommand) stop(ctx context.Context, w io.Writer, cl *admin.Client
 	done, err := report(progress, results)
 	if len(done) > 0 {
 		fmt.Fprintf(progress, "Stopped mirroring for topics %s in mirror %s\n", done, c.Mirror)
+	} else if err == nil {
+		fmt.Fprintf(progress, "Stopped patterns %q of mirror %s; they had no topics\n", c.Topics, c.Mirror)
 	}
 	if err == nil && c.Wait {
 		err = c.until(ctx, progress, cl, done, goesOn, func(t messages.DescribeClusterMirrorsResponseTopic) bool {
@@ -284,21 +227,23 @@ func (c *mirrorsCommand) matching(ctx context.Context, cl *admin.Client) ([]stri
 }
 
 func (c *mirrorsCommand) matchingTopics(ctx context.Context, cl *admin.Client) ([]messages.DescribeClusterMirrorsResponseTopic, error) {
-	mirrors, err := cl.Describe(ctx, c.Mirror)
+	m, err := c.info(ctx, cl)
 	if err != nil {
 		return nil, err
 	}
-	var topics []messages.DescribeClusterMirrorsResponseTopic
-	for _, m := range mirrors {
-		for _, t := range m.Topics {
-			if c.matches(t.TopicName) {
-				topics = append(topics, t)
-			}
+	return c.selectTopics(m)
+}
+
+func (c *mirrorsCommand) selectTopics(m mirrorInfo) (topics []topicInfo, _ error) {
+	for _, t := range m.Topics {
+		if c.matches(t.TopicName) {
+			topics = append(topics, t)
 		}
 	}
-	if len(topics) == 0 {
+	if len(topics) == 0 && !c.namesPattern(m) {
 		return nil, fmt.Errorf("no topic of mirror %s matches --topics %s", c.Mirror, strings.Join(c.Topics, ","))
 	}
+	warnUnmatched(c.warnings, c.Topics, namesOf(topics), "of mirror "+c.Mirror)
 	return topics, nil
 }
 

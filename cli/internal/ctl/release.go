@@ -186,5 +186,6 @@ func (c *mirrorsCommand) registered(ctx context.Context, cl *admin.Client) ([]st
 	if len(names) == 0 {
 		return nil, fmt.Errorf("no topic that mirror %s registered here matches --topics %s; nothing was released", c.Mirror, strings.Join(c.Topics, ","))
 	}
+	warnUnmatched(c.warnings, c.Topics, names, "that mirror "+c.Mirror+" registered here")
 	return names, nil
 }

@@ -18,7 +18,7 @@ import (
 type targetsCommand struct {
 	BootstrapServers []string      `name:"bootstrap-server" required:"" sep:"none" help:"Brokers of one destination, as host:port[,host:port]. Repeat for every destination."`
 	CommandConfig    string        `name:"command-config" type:"existingfile" help:"Client properties for this tool."`
-	Topics           []string      `aliases:"topic" help:"Names or regular expressions, comma separated; each must match a whole name."`
+	Topics           topicList     `aliases:"topic" help:"Names or regular expressions, comma separated; each must match a whole name."`
 	Timeout          time.Duration `default:"30s" help:"Timeout for each destination."`
 	JSON             bool          `name:"json" help:"Print JSON."`
 }
@@ -49,9 +49,6 @@ type targetOf struct {
 }
 
 func (c *targetsCommand) Run(w io.Writer) error {
-	if err := checkPatterns(c.Topics); err != nil {
-		return err
-	}
 	var rows []targetRow
 	asked := map[string]string{}
 	for _, servers := range c.BootstrapServers {

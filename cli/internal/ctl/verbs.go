@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,11 +25,11 @@ type verbRow struct {
 }
 
 func (c *mirrorsCommand) switchover(ctx context.Context, w io.Writer, cl *admin.Client) error {
-	return c.take(ctx, w, cl, "switchover", cl.SwitchTopics, nil)
+	return c.take(ctx, w, cl, "switchover", admin.Switchover, nil)
 }
 
 func (c *mirrorsCommand) failover(ctx context.Context, w io.Writer, cl *admin.Client) error {
-	return c.take(ctx, w, cl, "failover", cl.FailTopics, ungated)
+	return c.take(ctx, w, cl, "failover", admin.Failover, ungated)
 }
 
 // ungated warns of partitions that a failover takes over without the promise of a SYNC topic: whoever does not look at
@@ -52,22 +53,28 @@ func ungated(t messages.DescribeClusterMirrorsResponseTopic) string {
 
 // take moves the writes of topics to this cluster. Topics that are writable here already are left alone, so that the
 // command can be repeated. warn, unless it is nil, says what to think over about a topic as it was before.
-func (c *mirrorsCommand) take(ctx context.Context, w io.Writer, cl *admin.Client, verb string, begin func(context.Context, string, []string) ([]admin.TopicResult, error), warn func(messages.DescribeClusterMirrorsResponseTopic) string) error {
+func (c *mirrorsCommand) take(ctx context.Context, w io.Writer, cl *admin.Client, verb string, kind int8, warn func(messages.DescribeClusterMirrorsResponseTopic) string) error {
 	if c.Preview {
 		return c.preview(ctx, w, cl)
 	}
-	topics, err := c.matchingTopics(ctx, cl)
+	m, err := c.info(ctx, cl)
 	if err != nil {
 		return err
 	}
-	warnings := map[string]string{}
+	printWarnings(c.warnings, m.PatternGaps)
+	topics, err := c.selectTopics(m)
+	if err != nil {
+		return err
+	}
+	warnings, writable := map[string]string{}, map[string]bool{}
 	for _, t := range topics {
+		writable[t.TopicName] = stopped(t)
 		if warn != nil {
 			warnings[t.TopicName] = warn(t)
 		}
 	}
 	started := time.Now()
-	results, err := begin(ctx, c.Mirror, namesOf(topics))
+	results, err := cl.EndTopics(ctx, c.Mirror, namesOf(topics), c.endedPatterns(), kind)
 	if err != nil {
 		return err
 	}
@@ -78,6 +85,10 @@ func (c *mirrorsCommand) take(ctx context.Context, w io.Writer, cl *admin.Client
 	}
 	progress := c.progress(w)
 	done, err := report(progress, results)
+	done = slices.DeleteFunc(done, func(name string) bool { return writable[name] })
+	if len(done) == 0 && err == nil {
+		fmt.Fprintf(progress, "Nothing to do: no matching topic of mirror %s is being mirrored\n", c.Mirror)
+	}
 	if len(done) > 0 {
 		fmt.Fprintf(progress, "Began a %s of %d topic(s) of mirror %s: %s\n", verb, len(done), c.Mirror, done)
 	}

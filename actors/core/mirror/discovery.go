@@ -1,0 +1,135 @@
+package mirror
+
+import (
+	"fmt"
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/pattern"
+)
+
+// ReportPatterns is the source's response to the registration of the mirror's patterns.
+type ReportPatterns struct {
+	Selection pattern.Selection // as it was sent
+	Problem   string            // why the source does not gate all new matching topics; empty if it does
+	Awaited   []StartTopic      // topics that accept no writes at the source until this mirror registers or declines them
+}
+
+func (ReportPatterns) isCommand() {}
+
+// PatternsDescription says what happens to topics that are created at the source from now on.
+type PatternsDescription struct {
+	pattern.Selection
+	Retired     []pattern.Rule // ended by a stop, switchover or failover
+	Unconfirmed bool           // the source has not responded since the last change
+	// Gaps describe the matching source topics that this mirror does not protect, each with its remedy.
+	Gaps []string
+}
+
+// decideObserve starts the source topics that the patterns select. It never takes over a topic that exists here:
+// that may be the original of which the source holds a copy, and only an operator may make it read-only.
+func (s *State) decideObserve(now core.Now, c ObserveSource) (out outcome) {
+	before := s.currentPatterns()
+	next, selector := before, before.selection().Compile()
+	next.Skipped = nil
+	for _, st := range c.Topics {
+		action := selector.Select(st.Source.Name)
+		switch {
+		case action == pattern.Skip || s.topics[st.Source.ID] != nil:
+		case !st.Local.Exists:
+			st.Type = Type(action)
+			s.start(now, st, &out)
+			out.Events = append(out.Events, TopicDiscovered{Topic: st.Source.ID, Discovered: true})
+		case st.Local.ID != st.Source.ID || before.skips(st.Source.ID):
+			next.Skipped = append(next.Skipped, SkippedTopic{Topic: st.Source.ID, Name: st.Source.Name})
+		}
+	}
+	s.setPatterns(next, &out)
+	return out
+}
+
+// decidePatternReport declines the awaited topics that this mirror will not register, so that their producers do not
+// wait for ever. The reason is durable before the source hears of it, so a later failover can still name the topic.
+func (s *State) decidePatternReport(c ReportPatterns) (out outcome) {
+	next := s.currentPatterns()
+	if !s.exists || !c.Selection.Equal(next.selection()) {
+		return out
+	}
+	next.Unconfirmed, next.Problem = false, c.Problem
+	var declined []core.TopicID
+	for _, st := range c.Awaited {
+		switch t := s.topics[st.Source.ID]; {
+		case t == nil && !st.Local.Exists, t != nil && t.registers():
+			continue
+		case t == nil && !next.skips(st.Source.ID):
+			next.Skipped = append(slices.Clip(next.Skipped), SkippedTopic{Topic: st.Source.ID, Name: st.Source.Name})
+		}
+		declined = append(declined, st.Source.ID)
+	}
+	s.setPatterns(next, &out)
+	if len(declined) > 0 {
+		watch := s.watching(next)
+		watch.Declined = declined
+		out.Late = append(out.Late, watch)
+	}
+	return out
+}
+
+// registers reports whether the topic is SYNC or on its way there.
+func (t *topic) registers() bool {
+	return !t.Paused && slices.Contains([]Phase{CatchingUp, Registering, Arming, Sync}, t.phase())
+}
+
+func (p PatternState) skips(id core.TopicID) bool {
+	return slices.ContainsFunc(p.Skipped, func(t SkippedTopic) bool { return t.Topic == id })
+}
+
+func (s *State) describePatterns() PatternsDescription {
+	p := s.currentPatterns()
+	d := PatternsDescription{Selection: p.selection(), Retired: rulesOf(p.Retired), Unconfirmed: p.Unconfirmed}
+	switch {
+	case !slices.ContainsFunc(d.Patterns(pattern.Sync), s.findsNewTopics()):
+	case p.Unconfirmed:
+		d.Gaps = append(d.Gaps, fmt.Sprintf("cluster %s has not confirmed the SYNC patterns, so it may acknowledge records of new topics that are not here: check the connection to the source", s.source))
+	case p.Problem != "":
+		d.Gaps = append(d.Gaps, fmt.Sprintf("cluster %s may acknowledge records of new topics that are not here: %s", s.source, p.Problem))
+	}
+	for _, t := range p.Skipped {
+		if s.topics[t.Topic] == nil {
+			d.Gaps = append(d.Gaps, fmt.Sprintf("source topic %q is not mirrored because this cluster already has a topic of that name: delete it here, or use --alter --exclude", t.Name))
+		}
+	}
+	return d
+}
+
+// findsNewTopics returns a test for patterns that are more than the name of a topic that is mirrored already.
+func (s *State) findsNewTopics() func(string) bool {
+	names := make(map[string]bool, len(s.topics))
+	for _, t := range s.topics {
+		names[t.Name] = true
+	}
+	return func(text string) bool { return !names[text] }
+}
+
+// TopicDiscovered marks a topic that a pattern started, until an operator's --start names it.
+type TopicDiscovered struct {
+	Topic      core.TopicID
+	Discovered bool
+}
+
+func (TopicDiscovered) isEvent()              {}
+func (TopicDiscovered) isVolatile()           {}
+func (e TopicDiscovered) topic() core.TopicID { return e.Topic }
+
+// startOrAdopt lets a --start succeed that lost the race for a new topic to the mirror's own patterns.
+func (s *State) startOrAdopt(now core.Now, st StartTopic, out *outcome) TopicResult {
+	t := s.topics[st.Source.ID]
+	if t == nil || !t.discovered || !t.active() {
+		return s.start(now, st, out)
+	}
+	w := s.turn(now, t)
+	w.happen(TopicDiscovered{Topic: t.Topic})
+	result := w.alter(max(st.Type, t.wants()))
+	w.into(out)
+	return result
+}

@@ -1,0 +1,242 @@
+package mirror
+
+import (
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/pattern"
+	"lockstep/protocol/perr"
+)
+
+// MaxPatterns is how many topic and exclude patterns one mirror can have.
+const MaxPatterns = 10_000
+
+// allTopics in a stop or a change of type stands for every pattern of the mirror.
+const allTopics = ".*"
+
+var topicName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
+
+// AlterPatterns edits the mirror's patterns without contacting the source. Answered with TopicsAnswered, which lists
+// the topics that Exclude stops.
+type AlterPatterns struct {
+	Ref     core.RequestID
+	Drop    []string // removed from the topic patterns and the exclude patterns
+	Include []string // added with Type
+	Retype  []string // existing patterns that get Type
+	Exclude []string
+	Type    Type
+}
+
+func (AlterPatterns) isCommand() {}
+
+func (s *State) decideAlterPatterns(now core.Now, c AlterPatterns) (out outcome) {
+	answer := TopicsAnswered{Ref: c.Ref}
+	if !s.exists {
+		answer.Code, answer.Text = perr.UnknownClusterMirror, s.unknown()
+		return reply(out, answer)
+	}
+	next := s.currentPatterns()
+	for _, text := range c.Drop {
+		rules, exclude := withoutRule(next.Rules, text), without(next.Exclude, text)
+		if len(rules) == len(next.Rules) && len(exclude) == len(next.Exclude) {
+			answer.Code, answer.Text = perr.InvalidRequest, fmt.Sprintf("mirror %s has no pattern %q: --describe lists its patterns", s.name, text)
+			return reply(out, answer)
+		}
+		next.Rules, next.Exclude = rules, exclude
+	}
+	next = next.including(c.Include, c.Exclude, c.Type).retyped(c.Retype, c.Type)
+	if answer.Code, answer.Text = s.checkPatternCount(next); answer.Code != perr.None {
+		return reply(out, answer)
+	}
+	excluded := pattern.Selection{Exclude: c.Exclude}.Compile()
+	for _, t := range s.sorted() {
+		if t.active() && excluded.Excludes(t.Name) {
+			w := s.turn(now, t)
+			answer.Topics = append(answer.Topics, w.leave(VerbStop))
+			w.into(&out)
+		}
+	}
+	s.setPatterns(next, &out)
+	return reply(out, answer)
+}
+
+func (s *State) checkPatternCount(p PatternState) (perr.Code, string) {
+	if n := len(p.Rules) + len(p.Exclude); n > MaxPatterns {
+		return perr.InvalidRequest, fmt.Sprintf("mirror %s would have %d patterns and the limit is %d: replace topic names with wider patterns (--alter --include, --drop-patterns)", s.name, n, MaxPatterns)
+	}
+	return perr.None, ""
+}
+
+// setPatterns journals a change and passes it on to the fetchers, which tell the source.
+func (s *State) setPatterns(next PatternState, out *outcome) {
+	if !next.selection().Equal(s.patterns.selection()) {
+		next.Unconfirmed, next.Problem = true, ""
+	}
+	if len(next.Rules) == 0 {
+		next.Skipped = nil
+	}
+	if !reflect.DeepEqual(next, s.patterns) {
+		out.Events = append(out.Events, PatternStateChanged{State: next})
+		out.Late = append(out.Late, s.watching(next))
+	}
+}
+
+func (s *State) watching(p PatternState) WatchSource {
+	selection := p.selection()
+	return WatchSource{
+		Mirror: s.name, Config: s.config, Include: selection.Patterns(pattern.Async, pattern.Sync), Exclude: p.Exclude,
+		Rules: selection.Rules, Unconfirmed: p.Unconfirmed,
+	}
+}
+
+// stopPatterns ends the patterns that a stop, switchover or failover covers, which frees the names in this cluster.
+func (s *State) stopPatterns(c StopTopics, out *outcome) {
+	ended := c.Exclude
+	if len(ended) == 0 && c.Verb != VerbStop && s.coversActiveTopics(c.Topics) {
+		ended = []string{allTopics} // older clients name the topics of a whole mirror one by one
+	}
+	next := s.currentPatterns()
+	if c.Verb == VerbSwitchover {
+		next.Leaving = merged(next.Leaving, ended)
+	} else {
+		next = next.stopped(ended)
+	}
+	s.setPatterns(next, out)
+}
+
+func (s *State) coversActiveTopics(ids []core.TopicID) bool {
+	for _, t := range s.topics {
+		if t.active() && !slices.Contains(ids, t.Topic) {
+			return false
+		}
+	}
+	return len(ids) > 0
+}
+
+// currentPatterns accounts for a switchover that has ended since the last tick. Its patterns end only if all their
+// topics moved: where the source kept the writes, it must go on gating new topics.
+func (s *State) currentPatterns() PatternState {
+	p := s.patterns
+	if len(p.Leaving) == 0 {
+		return p
+	}
+	leaving, moved := pattern.Selection{Exclude: p.Leaving}.Compile(), true
+	for _, t := range s.topics {
+		if t.active() && leaving.Excludes(t.Name) {
+			if t.Pending == pendingSwitchover {
+				return p
+			}
+			moved = false
+		}
+	}
+	if moved {
+		p = p.stopped(p.Leaving)
+	}
+	p.Leaving = nil
+	return p
+}
+
+func (t *topic) active() bool { return t.phase() != Stopping && t.phase() != Stopped }
+
+func (p PatternState) selection() pattern.Selection {
+	return pattern.Selection{Rules: rulesOf(p.Rules), Exclude: p.Exclude}
+}
+
+func rulesOf(records []RuleRecord) (list []pattern.Rule) {
+	for _, r := range records {
+		list = append(list, pattern.Rule{Pattern: r.Pattern, Action: pattern.Action(r.Action)})
+	}
+	return list
+}
+
+// including adds patterns. Repeating a SYNC pattern without --sync does not demote it, as with a topic.
+func (p PatternState) including(include, exclude []string, kind Type) PatternState {
+	for _, text := range include {
+		rule := RuleRecord{Pattern: text, Action: int8(pattern.Sync)}
+		if kind != TypeSync && !slices.Contains(p.Rules, rule) {
+			rule.Action = int8(pattern.Async)
+		}
+		p.Rules = append(withoutRule(p.Rules, text), rule)
+		p.Retired, p.Exclude = withoutRule(p.Retired, text), without(p.Exclude, text)
+	}
+	p.Exclude = merged(p.Exclude, exclude)
+	return p
+}
+
+func (p PatternState) retyped(patterns []string, kind Type) PatternState {
+	p.Rules = slices.Clone(p.Rules)
+	for _, text := range patterns {
+		covered := covering(text)
+		for i, r := range p.Rules {
+			if r.mirrors() && covered(r) {
+				p.Rules[i].Action = int8(kind)
+			}
+		}
+	}
+	return p
+}
+
+// stopped retires the rules that the patterns cover, and overrides the rules that they may cover in part.
+func (p PatternState) stopped(patterns []string) PatternState {
+	for _, text := range patterns {
+		covered := covering(text)
+		var kept []RuleRecord
+		for _, r := range p.Rules {
+			switch {
+			case !covered(r):
+				kept = append(kept, r)
+			case r.mirrors():
+				p.Retired = append(withoutRule(p.Retired, r.Pattern), r)
+			}
+		}
+		p.Rules = kept
+		if slices.ContainsFunc(kept, func(r RuleRecord) bool { return r.mirrors() && mayOverlap(r.Pattern, text) }) {
+			p.Rules = append(p.Rules, RuleRecord{Pattern: text, Action: int8(pattern.Skip)})
+		}
+		if !slices.ContainsFunc(kept, RuleRecord.mirrors) {
+			p.Rules = nil
+		}
+	}
+	return p
+}
+
+// covering returns a test for rules whose names all match the pattern, as far as their text shows it.
+func covering(text string) func(RuleRecord) bool {
+	matcher := pattern.NewMatcher(text)
+	return func(r RuleRecord) bool {
+		return text == allTopics || text == r.Pattern || topicName.MatchString(r.Pattern) && matcher.Match(r.Pattern)
+	}
+}
+
+// mayOverlap reports whether a rule that the stopped pattern does not cover can still select some of its names.
+func mayOverlap(rule, stopped string) bool {
+	return !topicName.MatchString(rule) && (!topicName.MatchString(stopped) || pattern.NewMatcher(rule).Match(stopped))
+}
+
+func (r RuleRecord) mirrors() bool { return pattern.Action(r.Action) != pattern.Skip }
+
+// upgradedPatterns converts the patterns of format 1, which had one type for all of them.
+func upgradedPatterns(include, exclude []string, kind int8) PatternState {
+	return PatternState{Unconfirmed: len(include) > 0}.including(include, exclude, Type(kind))
+}
+
+func withoutRule(list []RuleRecord, text string) (rest []RuleRecord) {
+	for _, r := range list {
+		if r.Pattern != text {
+			rest = append(rest, r)
+		}
+	}
+	return rest
+}
+
+func without(list []string, text string) (rest []string) {
+	for _, item := range list {
+		if item != text {
+			rest = append(rest, item)
+		}
+	}
+	return rest
+}

@@ -1,0 +1,74 @@
+package mirror
+
+import (
+	"slices"
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/pattern"
+	"lockstep/protocol/perr"
+)
+
+func (d *site) selects(name string) pattern.Action {
+	return d.s.describePatterns().Compile().Select(name)
+}
+
+func TestStopEndsOnlyThePatternsItCovers(t *testing.T) {
+	d := synced(t)
+	d.do(StartTopics{Include: []string{"orders.*", "payments"}, Type: TypeSync})
+	d.do(StartTopics{Include: []string{"logs.*"}})
+	d.do(StopTopics{Exclude: []string{"orders-eu.*", "pay.*"}})
+	d.restart()
+	for name, want := range map[string]pattern.Action{"orders-us": pattern.Sync, "orders-eu": pattern.Skip, "payments": pattern.Skip, "logs": pattern.Async} {
+		if got := d.selects(name); got != want {
+			t.Errorf("%s: action %d, want %d", name, got, want)
+		}
+	}
+	if d.do(StartTopics{Include: []string{"orders.*"}}); d.selects("orders-eu") != pattern.Sync {
+		t.Error("starting a pattern again must lift the stop and keep its type")
+	}
+	d.do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbFailover})
+	if got := d.s.describePatterns(); len(got.Rules) != 0 || len(got.Retired) != 3 {
+		t.Errorf("after a failover of every topic: %+v", got)
+	}
+}
+
+func TestPatternsEndOnlyIfSwitchoverCommits(t *testing.T) {
+	for want, answer := range map[pattern.Action]SupersedeAnswered{
+		pattern.Skip: {Outcome: Superseded, Era: 1},
+		pattern.Sync: {Code: perr.InvalidClusterMirrorState},
+	} {
+		d := synced(t)
+		d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})
+		d.do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbSwitchover})
+		if d.restart(); d.selects("new") != pattern.Sync {
+			t.Fatal("the patterns ended before the source responded")
+		}
+		answer.Topic, answer.Generation = topicA, d.topic().Generation
+		d.do(answer)
+		d.tick(tickNs)
+		if d.restart(); d.selects("new") != want {
+			t.Errorf("after %+v: action %d, want %d", answer, d.selects("new"), want)
+		}
+	}
+}
+
+func TestDeclinedTopicIsReportedAfterRestart(t *testing.T) {
+	d := synced(t)
+	d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})
+	if d.do(ReportPatterns{}); len(d.s.describePatterns().Gaps) != 1 {
+		t.Fatal("a response about other patterns counts as confirmation")
+	}
+	taken := StartTopic{Source: SourceTopic{ID: core.TopicID{7}, Name: "taken"}, Local: LocalTopic{Exists: true, ID: core.TopicID{8}}}
+	fresh := StartTopic{Source: SourceTopic{ID: core.TopicID{9}, Name: "fresh"}}
+	effects := d.do(ReportPatterns{Selection: d.s.patterns.selection(), Awaited: []StartTopic{taken, fresh, startOf(TypeSync)}})
+	if got := last[WatchSource](t, effects).Declined; !slices.Equal(got, []core.TopicID{taken.Source.ID}) {
+		t.Fatalf("declined %v", got)
+	}
+	if d.restart(); len(d.s.describePatterns().Gaps) != 1 {
+		t.Fatalf("gaps after a restart: %q", d.s.describePatterns().Gaps)
+	}
+	if d.do(ObserveSource{}); len(d.s.describePatterns().Gaps) != 0 {
+		t.Fatal("the gap outlives the source topic")
+	}
+}

@@ -1,0 +1,35 @@
+package mirror
+
+import (
+	"testing"
+
+	"lockstep/actors/core"
+)
+
+func TestPauseFetchesUntilSourceHasUngated(t *testing.T) {
+	d := synced(t)
+	effects := d.do(PauseTopics{Topics: []core.TopicID{topicA}})
+	if last[TopicsAnswered](t, effects).Topics[0].Warning == "" || first[SendUnregister](effects) < 0 {
+		t.Fatalf("a pause must warn and unregister: %+v", effects)
+	}
+	if d.restart(); d.mode() != FetchSync || d.describe().State != "PAUSING" {
+		t.Fatalf("while the source may wait: mode %d, %s", d.mode(), d.describe().State)
+	}
+	d.unregistered()
+	catchUp := func() []Effect {
+		for p := range int32(partitions) {
+			d.progress(p, 10, 10)
+		}
+		return d.tick(tickNs)
+	}
+	if d.mode() != FetchOff || first[SendRegister](catchUp()) >= 0 {
+		t.Fatal("a paused topic is fetched or registers")
+	}
+	if got := d.describe(); got.State != "PAUSED" || got.Partitions[0].Lag != -1 {
+		t.Fatalf("paused: %+v", got)
+	}
+	d.do(PauseTopics{Topics: []core.TopicID{topicA}, Resume: true})
+	if d.mode() != FetchAsync || first[SendRegister](catchUp()) < 0 {
+		t.Fatal("a resumed topic does not return to SYNC")
+	}
+}

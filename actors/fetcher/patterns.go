@@ -1,0 +1,185 @@
+package fetcher
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
+	"lockstep/protocol/messages"
+	"lockstep/protocol/perr"
+)
+
+const (
+	// patternWait is how long the source may hold a pattern request while nothing changes.
+	patternWait = 2 * time.Second
+	// patternRetry is the pause before a source that does not accept pattern requests is asked again.
+	patternRetry = 10 * time.Second
+)
+
+// discover asks the mirror's goroutine to list the source's topics now.
+type discover struct{}
+
+// patternPoller registers one version of a mirror's patterns with the source and long-polls for new matching topics.
+type patternPoller struct {
+	run    *mirrorRun
+	config Config
+	watch  mirror.WatchSource
+	cancel context.CancelFunc
+	done   chan struct{}
+}
+
+func selectionOf(w mirror.WatchSource) pattern.Selection {
+	return pattern.Selection{Rules: w.Rules, Exclude: w.Exclude}
+}
+
+// pollPatterns starts, replaces or stops the poller to match the mirror's settings. A mirror without patterns needs
+// one until the source has confirmed their removal.
+func (m *mirrorRun) pollPatterns() {
+	wanted := m.config.Bootstrap != "" && (len(m.watch.Rules) > 0 || m.watch.Unconfirmed)
+	if p := m.poller; p != nil && wanted && p.config == m.config &&
+		selectionOf(p.watch).Equal(selectionOf(m.watch)) && slices.Equal(p.watch.Declined, m.watch.Declined) {
+		return
+	}
+	m.stopPoller()
+	if wanted {
+		ctx, cancel := context.WithCancel(m.ctx)
+		m.poller = &patternPoller{run: m, config: m.config, watch: m.watch, cancel: cancel, done: make(chan struct{})}
+		go m.poller.loop(ctx)
+	}
+}
+
+func (m *mirrorRun) stopPoller() {
+	if m.poller != nil {
+		m.poller.cancel()
+		<-m.poller.done
+		m.poller = nil
+	}
+}
+
+func (p *patternPoller) loop(ctx context.Context) {
+	defer close(p.done)
+	var pause backoff
+	for attempt := 0; ; attempt++ {
+		addrs := slices.Concat(p.config.Addresses(), p.run.all.known(p.config))
+		wait := patternRetry
+		if err := p.session(ctx, addrs[attempt%len(addrs)], &pause); err != nil {
+			p.run.log.Debug("pattern registration failed", "error", err)
+			wait = min(pause.next(p.run.all.connect), time.Second)
+		}
+		if !sleep(ctx, wait) {
+			return
+		}
+	}
+}
+
+// session polls over one connection. It returns nil if the source does not accept pattern requests.
+func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff) error {
+	setup, cancel := context.WithTimeout(ctx, metadataTimeout)
+	defer cancel()
+	cn, err := dial(setup, p.config, addr)
+	if err != nil {
+		return err
+	}
+	defer cn.close()
+	if err := cn.belongs(setup, p.config); err != nil {
+		return err
+	}
+	req := p.request()
+	if cn.newest(req.Key()) < 0 {
+		p.report("it does not support gating by pattern; upgrade it, or run --start --sync --wait for each new topic before producing to it", nil)
+		return nil
+	}
+	for sleep(ctx, refreshGap) {
+		call, cancel := context.WithTimeout(ctx, patternWait+metadataTimeout)
+		resp, err := do[*messages.RegisterMirrorPatternsResponse](call, cn, req)
+		cancel()
+		if err != nil {
+			return err
+		}
+		pause.reset()
+		req.Revision = resp.Revision
+		code := perr.Code(resp.ErrorCode)
+		if code == perr.FencedStateEpoch || code.Retriable() {
+			continue
+		}
+		p.report(patternProblem(resp), resp.Awaited)
+		if code == perr.ClusterAuthorizationFailed {
+			return nil
+		}
+		if resp.Digest != req.Digest || len(resp.Awaited) > 0 {
+			p.run.inbox.put(discover{})
+		}
+		req.Digest, req.Declined, req.MaxWaitMs = resp.Digest, nil, int32(patternWait.Milliseconds())
+	}
+	return ctx.Err()
+}
+
+func (p *patternPoller) request() *messages.RegisterMirrorPatternsRequest {
+	req := messages.NewPtrRegisterMirrorPatternsRequest()
+	req.ClusterId, req.MirrorName, req.Session = string(p.run.home().ID()), string(p.run.name), rand.Int64()
+	req.ExcludePatterns = p.watch.Exclude
+	for _, r := range p.watch.Rules {
+		req.Rules = append(req.Rules, messages.RegisterMirrorPatternsRequestRule{Pattern: r.Pattern, Action: int8(r.Action)})
+	}
+	for _, id := range p.watch.Declined {
+		req.Declined = append(req.Declined, id)
+	}
+	return req
+}
+
+func (p *patternPoller) report(problem string, awaited []messages.RegisterMirrorPatternsResponseTopic) {
+	home, cmd := p.run.home(), mirror.ReportPatterns{Selection: selectionOf(p.watch), Problem: problem}
+	for _, t := range awaited {
+		cmd.Awaited = append(cmd.Awaited, mirror.StartTopic{
+			Source: mirror.SourceTopic{ID: t.TopicId, Name: t.TopicName}, Local: home.Topic(t.TopicId, t.TopicName),
+		})
+	}
+	home.Tell(p.run.name, cmd)
+}
+
+func patternProblem(resp *messages.RegisterMirrorPatternsResponse) string {
+	switch {
+	case resp.ErrorMessage != nil:
+		return fmt.Sprintf("%.500s", *resp.ErrorMessage)
+	case resp.ErrorCode != 0:
+		return perr.Code(resp.ErrorCode).Message()
+	case resp.Unreadable > 0:
+		return fmt.Sprintf("ACLs hide %d matching topic(s); grant the mirror's user READ and DESCRIBE_CONFIGS on them, or use --alter --exclude", resp.Unreadable)
+	}
+	return ""
+}
+
+// sleep reports whether the duration passed before the context ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// withoutLoops drops the topics that the source itself mirrors from this cluster. Mirroring one back would leave it
+// read-only at both sites.
+func (m *mirrorRun) withoutLoops(ctx context.Context, cn *conn, topics []mirror.SourceTopic) ([]mirror.SourceTopic, error) {
+	if len(topics) == 0 || cn.newest(messages.KeyListClusterMirrors) < 0 {
+		return topics, nil
+	}
+	resp, err := do[*messages.ListClusterMirrorsResponse](ctx, cn, &messages.ListClusterMirrorsRequest{IncludeTopicNames: true})
+	if err != nil {
+		return nil, err
+	}
+	copies := map[string]bool{}
+	for _, reverse := range resp.Mirrors {
+		if reverse.SourceClusterId == string(m.home().ID()) {
+			for _, name := range reverse.TopicNames {
+				copies[name] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(topics, func(t mirror.SourceTopic) bool { return copies[t.Name] }), nil
+}

@@ -1,0 +1,139 @@
+package front
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/access"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
+	"lockstep/actors/core/registration"
+	"lockstep/protocol/messages"
+	"lockstep/protocol/perr"
+)
+
+// RegisterMirrorPatterns v0: a destination registers its topic patterns and long-polls for topics that match them.
+
+// patternPollStep is how often a waiting request looks for a new image.
+const patternPollStep = 50 * time.Millisecond
+
+func (f *Front) registerMirrorPatterns(r *messages.RegisterMirrorPatternsRequest, from Client, slot *Slot) {
+	resp := r.ResponseKind().(*messages.RegisterMirrorPatternsResponse)
+	refuse := func(code perr.Code, why string) {
+		resp.ErrorCode, resp.ErrorMessage = int16(code), text(why)
+		slot.Reply(resp)
+	}
+	// An ASYNC mirror works without this permission, so the denial is not logged.
+	if !f.seesCluster(from, access.ClusterAction) {
+		refuse(perr.ClusterAuthorizationFailed, denial(from, access.ClusterAction, access.Cluster, access.ClusterName))
+		return
+	}
+	cmd, why := f.patternsToRegister(r, from)
+	if why != "" {
+		refuse(perr.InvalidRequest, why)
+		return
+	}
+	f.detached(slot, func(ctx context.Context) {
+		answers := make(chan registration.PatternsAnswered, 1)
+		f.cluster.Registration(func(ref core.RequestID) registration.Command { cmd.Ref = ref; return cmd }, func(reply any) {
+			answer, ok := reply.(registration.PatternsAnswered)
+			if !ok {
+				answer.Code = perr.CoordinatorNotAvailable
+			}
+			answers <- answer
+		})
+		answer := <-answers
+		resp.ErrorCode, resp.ErrorMessage, resp.Revision = int16(answer.Code), text(answer.Text), answer.Revision
+		if answer.Code != perr.FencedStateEpoch {
+			f.awaitMatchingTopics(ctx, r, cmd.Key, resp)
+		}
+		slot.Reply(resp)
+	})
+}
+
+func (f *Front) patternsToRegister(r *messages.RegisterMirrorPatternsRequest, from Client) (cmd registration.RegisterPatterns, why string) {
+	if !mirrorNames.MatchString(r.MirrorName) || !mirrorNames.MatchString(r.ClusterId) || core.ClusterID(r.ClusterId) == f.cluster.ID() {
+		return cmd, fmt.Sprintf("invalid mirror %.100q of cluster %.100q: send the destination's mirror name and cluster id", r.MirrorName, r.ClusterId)
+	}
+	// Stops are never refused and may add rules beyond the destination's own limit.
+	if n := len(r.Rules) + len(r.ExcludePatterns); n > 2*mirror.MaxPatterns {
+		return cmd, fmt.Sprintf("the mirror has %d patterns and the limit is %d: use wider patterns", n, 2*mirror.MaxPatterns)
+	}
+	cmd = registration.RegisterPatterns{
+		Key:      core.MirrorKey{Cluster: core.ClusterID(r.ClusterId), Mirror: core.MirrorName(r.MirrorName)},
+		Revision: r.Revision, Session: r.Session, Selection: pattern.Selection{Exclude: r.ExcludePatterns},
+		Reader: image.Reader{Principal: from.Principal, Host: from.Host,
+			Restricted: f.access.On && !f.access.Super[from.Principal], OpenUnlessNamed: f.access.OpenUnlessNamed},
+	}
+	texts := slices.Clone(r.ExcludePatterns)
+	for _, rule := range r.Rules {
+		action := pattern.Action(rule.Action)
+		if action < pattern.Async || action > pattern.Skip {
+			return cmd, fmt.Sprintf("invalid action %d for pattern %.100q: use 0 (ASYNC), 1 (SYNC) or 2 (skip)", action, rule.Pattern)
+		}
+		cmd.Selection.Rules = append(cmd.Selection.Rules, pattern.Rule{Pattern: rule.Pattern, Action: action})
+		texts = append(texts, rule.Pattern)
+	}
+	for _, id := range r.Declined {
+		cmd.Declined = append(cmd.Declined, id)
+	}
+	if registered := f.image().PatternsOf(cmd.Key); !registered.Selector.Equal(cmd.Selection) {
+		for chunk := range slices.Chunk(texts, maxPatterns) {
+			if why := checkPatterns(chunk); why != "" {
+				return cmd, why
+			}
+		}
+	}
+	return cmd, ""
+}
+
+// awaitMatchingTopics fills in the response once the matching topics differ from the request's digest, or at MaxWaitMs.
+func (f *Front) awaitMatchingTopics(ctx context.Context, r *messages.RegisterMirrorPatternsRequest, key core.MirrorKey, resp *messages.RegisterMirrorPatternsResponse) {
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(r.MaxWaitMs)*time.Millisecond)
+	defer cancel()
+	ticker := time.NewTicker(patternPollStep)
+	defer ticker.Stop()
+	for seen := (*image.Image)(nil); ; {
+		if img := f.cluster.Newest(); img != seen {
+			seen = img
+			if matchingTopics(img, key, resp); resp.Digest != r.Digest {
+				return
+			}
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func matchingTopics(img *image.Image, key core.MirrorKey, resp *messages.RegisterMirrorPatternsResponse) {
+	resp.Digest, resp.Unreadable, resp.Awaited = 0, 0, nil
+	registered := img.PatternsOf(key)
+	if registered.Released {
+		resp.Digest++ // wakes the destination, which registers again
+	}
+	for id, t := range img.Topics {
+		action := registered.Selector.Select(t.Name)
+		if action == pattern.Skip {
+			continue
+		}
+		if !img.MayMirror(registered.Reader, t.Name) {
+			if _, copied := img.Mirrors[id]; action == pattern.Sync && !copied {
+				resp.Unreadable++
+				resp.Digest += 2
+			}
+			continue
+		}
+		resp.Digest += int64(binary.BigEndian.Uint64(id[8:])) // ids are random, so their sum identifies the set
+		if slices.Contains(img.Awaited(id), key) {
+			resp.Awaited = append(resp.Awaited, messages.RegisterMirrorPatternsResponseTopic{TopicId: id, TopicName: t.Name})
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package front
+
+import (
+	"fmt"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/access"
+	"lockstep/actors/core/mirror"
+	"lockstep/protocol/messages"
+	"lockstep/protocol/perr"
+)
+
+// mirrorReply completes a request that changes a mirror.
+type mirrorReply func(code perr.Code, why string, topics []messages.MirrorTopicResult)
+
+// withAuthorizedMirror calls use if the mirror exists and the client may perform op on it, and replies otherwise.
+func (f *Front) withAuthorizedMirror(from Client, op access.Operation, name string, reply mirrorReply, use func(mirror.Description)) {
+	if !f.may(from, op, access.ClusterMirror, name) {
+		reply(perr.ClusterMirrorAuthorizationFailed, denial(from, op, access.ClusterMirror, name), nil)
+		return
+	}
+	f.withMirror(core.MirrorName(name), func(d mirror.Description, exists bool) {
+		if !exists {
+			reply(perr.UnknownClusterMirror, f.noMirror(core.MirrorName(name)), nil)
+			return
+		}
+		use(d)
+	})
+}
+
+// changeMirror sends a command to a mirror and replies with its results after those in refused.
+func (f *Front) changeMirror(name core.MirrorName, build func(core.RequestID) mirror.Command, refused []messages.MirrorTopicResult, reply mirrorReply) {
+	f.cluster.Mirror(name, build, func(answer any) {
+		code, why := mirrorAnswer(answer)
+		answered, _ := answer.(mirror.TopicsAnswered)
+		results := refused
+		for _, t := range answered.Topics {
+			results = append(results, messages.MirrorTopicResult{TopicName: t.Name, ErrorCode: int16(t.Code), ErrorMessage: text(t.Text), Warning: text(t.Warning)})
+		}
+		reply(code, why, results)
+	})
+}
+
+// pauseOrResume resolves the topic names of a pause or resume request and passes them to the mirror.
+func (f *Front) pauseOrResume(from Client, name string, topics []messages.MirrorTopicName, cmd mirror.PauseTopics, reply mirrorReply) {
+	f.withAuthorizedMirror(from, access.Alter, name, reply, func(d mirror.Description) {
+		var refused []messages.MirrorTopicResult
+		for _, t := range once(topics, func(t messages.MirrorTopicName) string { return t.TopicName }) {
+			if id, ok := topicOf(d, t.TopicName, core.TopicID{}); ok {
+				cmd.Topics = append(cmd.Topics, id)
+				continue
+			}
+			refused = append(refused, messages.MirrorTopicResult{TopicName: t.TopicName, ErrorCode: int16(perr.TopicNotInClusterMirror),
+				ErrorMessage: text(fmt.Sprintf("mirror %s has no topic %.249q: --describe lists its topics", name, t.TopicName))})
+		}
+		f.changeMirror(d.Mirror, func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return cmd }, refused, reply)
+	})
+}

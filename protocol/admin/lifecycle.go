@@ -1,0 +1,133 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/protocol/messages"
+	"lockstep/protocol/perr"
+)
+
+// PauseTopics suspends mirroring of topics. They stay read-only, and the source stops waiting for SYNC ones.
+func (c *Client) PauseTopics(ctx context.Context, mirror string, topics []string) ([]TopicResult, error) {
+	res, err := askIfSupported[*messages.PauseMirrorTopicsResponse](ctx, c, &messages.PauseMirrorTopicsRequest{MirrorName: mirror, Topics: topicNames(topics), StateValidationOffset: -1})
+	if err != nil {
+		return nil, err
+	}
+	return topicResults(res.Topics), refusal(res.ErrorCode, res.ErrorMessage)
+}
+
+// ResumeTopics continues mirroring of paused topics.
+func (c *Client) ResumeTopics(ctx context.Context, mirror string, topics []string) ([]TopicResult, error) {
+	res, err := askIfSupported[*messages.ResumeMirrorTopicsResponse](ctx, c, &messages.ResumeMirrorTopicsRequest{MirrorName: mirror, Topics: topicNames(topics), StateValidationOffset: -1})
+	if err != nil {
+		return nil, err
+	}
+	return topicResults(res.Topics), refusal(res.ErrorCode, res.ErrorMessage)
+}
+
+// DeleteMirror removes a mirror whose topics are all stopped.
+func (c *Client) DeleteMirror(ctx context.Context, mirror string) error {
+	res, err := askIfSupported[*messages.DeleteClusterMirrorResponse](ctx, c, &messages.DeleteClusterMirrorRequest{MirrorName: mirror, StateValidationOffset: -1})
+	if err != nil {
+		return err
+	}
+	return refusal(res.ErrorCode, res.ErrorMessage)
+}
+
+// PatternChange is an edit of a mirror's patterns.
+type PatternChange struct {
+	Drop    []string // topic or exclude patterns to remove
+	Include []string // topic patterns to add with Type
+	Retype  []string // existing topic patterns that get Type
+	Exclude []string // exclude patterns to add; mirrored topics that match are stopped
+	Type    int8
+}
+
+// AlterPatterns edits a mirror's patterns and returns the topics that this stopped. It works while the source is down.
+func (c *Client) AlterPatterns(ctx context.Context, mirror string, change PatternChange) ([]TopicResult, error) {
+	res, err := askIfSupported[*messages.AlterMirrorPatternsResponse](ctx, c, &messages.AlterMirrorPatternsRequest{
+		MirrorName: mirror, Drop: change.Drop, Include: change.Include, Retype: change.Retype, Exclude: change.Exclude, MirrorType: change.Type,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return topicResults(res.Topics), refusal(res.ErrorCode, res.ErrorMessage)
+}
+
+// EndTopics stops, switches over or fails over topics, and ends the mirror's patterns that the given patterns cover.
+func (c *Client) EndTopics(ctx context.Context, mirror string, topics, patterns []string, verb int8) ([]TopicResult, error) {
+	if verb != Stop {
+		if err := c.knowsVerbs(ctx); err != nil {
+			return nil, err
+		}
+	}
+	supported, err := c.supports(ctx, messages.KeyAlterMirrorPatterns)
+	if err != nil {
+		return nil, err
+	}
+	if !supported {
+		patterns = nil // an older clusterd would exclude them for good
+	}
+	return c.end(ctx, mirror, topics, verb, patterns...)
+}
+
+// AlterMirrorConfig sets and removes settings of a mirror in one step. It works while the source is down.
+func (c *Client) AlterMirrorConfig(ctx context.Context, mirror string, set map[string]string, remove []string) error {
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: mirrorResource, ResourceName: mirror}
+	for _, name := range slices.Sorted(maps.Keys(set)) {
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(set[name])})
+	}
+	for _, name := range remove {
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete})
+	}
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources = append(req.Resources, resource)
+	res, err := ask[*kmsg.IncrementalAlterConfigsResponse](ctx, c, req)
+	if err != nil {
+		return err
+	}
+	if len(res.Resources) != 1 {
+		return fmt.Errorf("the cluster returned %d results for mirror %s, expected 1", len(res.Resources), mirror)
+	}
+	return refusal(res.Resources[0].ErrorCode, res.Resources[0].ErrorMessage)
+}
+
+func (c *Client) supports(ctx context.Context, key int16) (bool, error) {
+	res, err := ask[*kmsg.ApiVersionsResponse](ctx, c, kmsg.NewPtrApiVersionsRequest())
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(res.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key }), nil
+}
+
+// askIfSupported is ask with an error that names the remedy where the cluster is too old for the request.
+func askIfSupported[R kmsg.Response](ctx context.Context, c *Client, req kmsg.Request) (none R, err error) {
+	supported, err := c.supports(ctx, req.Key())
+	if err != nil {
+		return none, err
+	}
+	if !supported {
+		api, _ := messages.APIOf(req.Key())
+		return none, &Error{Code: perr.UnsupportedVersion, Text: fmt.Sprintf("the cluster does not support %s: upgrade its clusterd", api.Name)}
+	}
+	return ask[R](ctx, c, req)
+}
+
+func topicNames(names []string) (list []messages.MirrorTopicName) {
+	for _, name := range names {
+		list = append(list, messages.MirrorTopicName{TopicName: name})
+	}
+	return list
+}
+
+func topicResults(topics []messages.MirrorTopicResult) (list []TopicResult) {
+	for _, t := range topics {
+		list = append(list, TopicResult{Topic: t.TopicName, Err: refusal(t.ErrorCode, t.ErrorMessage), Warning: text(t.Warning)})
+	}
+	return list
+}
