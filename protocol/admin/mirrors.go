@@ -39,6 +39,17 @@ func (c *Client) CreateMirror(ctx context.Context, mirror string, config map[str
 func (c *Client) StartTopics(ctx context.Context, mirror string, include, exclude []string, mirrorType int8) ([]TopicResult, error) {
 	req := &messages.AddTopicsToMirrorRequest{Version: 1, MirrorName: mirror, IncludePatterns: include,
 		ExcludePatterns: exclude, MirrorType: mirrorType, TimeoutMs: 30000}
+	return c.start(ctx, req)
+}
+
+// StartTopicsAcceptingSource is StartTopics that also starts over local copies whose acknowledged records the source
+// does not have. Those records are moved to quarantine.
+func (c *Client) StartTopicsAcceptingSource(ctx context.Context, mirror string, include, exclude []string, mirrorType int8) ([]TopicResult, error) {
+	return c.start(ctx, &messages.AddTopicsToMirrorRequest{Version: 1, MirrorName: mirror, IncludePatterns: include,
+		ExcludePatterns: exclude, MirrorType: mirrorType, TimeoutMs: 30000, AcceptSource: true})
+}
+
+func (c *Client) start(ctx context.Context, req *messages.AddTopicsToMirrorRequest) ([]TopicResult, error) {
 	res, err := ask[*messages.AddTopicsToMirrorResponse](ctx, c, req)
 	if err != nil {
 		return nil, err

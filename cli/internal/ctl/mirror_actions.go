@@ -24,6 +24,7 @@ func (c *mirrorsCommand) action() (action, error) {
 		{"--create", c.Create, c.create}, {"--start", c.Start, c.start}, {"--stop", c.Stop, c.stop}, {"--switchover", c.Switchover, c.switchover}, {"--failover", c.Failover, c.failover}, {"--alter", c.Alter, c.alter},
 		{"--describe", c.Describe, c.describe}, {"--list", c.List, c.list}, {"--release-sync", c.ReleaseSync, c.release},
 		{"--recover", c.Recover, c.recoverTopics}, {"--pause", c.Pause, c.pause}, {"--resume", c.Resume, c.resume}, {"--delete", c.Delete, c.deleteMirror},
+		{"--failback", c.Failback, c.failback},
 	} {
 		if a.on {
 			chosen[a.name] = a.do
@@ -34,7 +35,7 @@ func (c *mirrorsCommand) action() (action, error) {
 		names = append(names, name)
 	}
 	sort.Strings(names)
-	const actions = "--create, --start (--add), --stop (--remove), --switchover, --failover, --pause, --resume, --delete, --alter, --describe, --list, --recover, --release-sync"
+	const actions = "--create, --start (--add), --stop (--remove), --switchover, --failover, --failback, --pause, --resume, --delete, --alter, --describe, --list, --recover, --release-sync"
 	switch len(names) {
 	case 0:
 		return nil, fmt.Errorf("no action given: specify one of %s", actions)
@@ -62,7 +63,7 @@ func (c *mirrorsCommand) action() (action, error) {
 	switch name {
 	case "--create":
 		err = errors.Join(needs("--mirror", c.Mirror != ""), needs("--mirror-config", c.MirrorConfig != ""))
-	case "--pause", "--resume", "--delete", "--switchover", "--failover":
+	case "--pause", "--resume", "--delete", "--switchover", "--failover", "--failback":
 		err = needs("--mirror", c.Mirror != "")
 	case "--start", "--stop", "--recover":
 		err = errors.Join(needs("--mirror", c.Mirror != ""), needs("--topics", len(c.Topics) > 0))
@@ -83,11 +84,14 @@ func (c *mirrorsCommand) action() (action, error) {
 	if c.Delete && len(c.Topics) > 0 {
 		err = errors.Join(err, errors.New("--delete removes the whole mirror: remove --topics, or use --stop for single topics"))
 	}
-	if c.AcceptSource && name != "--recover" {
-		err = errors.Join(err, fmt.Errorf("--accept-source applies to --recover, not to %s", name))
+	if c.AcceptSource && !c.Recover && !c.Start && !c.Failback {
+		err = errors.Join(err, fmt.Errorf("--accept-source applies to --recover, --start and --failback, not to %s", name))
 	}
-	if c.SourceConfig != "" && !c.Sync {
-		err = errors.Join(err, errors.New("--source-config requires --sync: this tool does not contact the source otherwise"))
+	if c.Failback && c.Async {
+		err = errors.Join(err, errors.New("--failback always ends SYNC: remove --async, and use --alter --async afterwards"))
+	}
+	if c.SourceConfig != "" && !c.Sync && !c.Failback {
+		err = errors.Join(err, errors.New("--source-config requires --sync or --failback: this tool does not contact the source otherwise"))
 	}
 	if c.Forget && (c.Hold || c.Unhold || len(c.Topics) > 0) {
 		err = errors.Join(err, errors.New("--forget applies to the whole mirror: remove --topics, --hold and --unhold"))

@@ -27,6 +27,7 @@ type mirrorsCommand struct {
 	Pause       bool `help:"Suspend mirroring and keep the topics read-only. The source stops waiting for SYNC topics."`
 	Resume      bool `help:"Continue mirroring of paused topics. SYNC topics return to SYNC."`
 	Delete      bool `help:"Delete a mirror whose topics are all stopped. The topics remain."`
+	Failback    bool `help:"After a failover or switchover: move writes back to the mirror's source and make the mirror SYNC again. Repeat the command to resume it."`
 	Alter       bool `help:"Change the type of --topics, or the mirror's settings (--mirror-config) and patterns (--include, --exclude)."`
 	Describe    bool `help:"Show the offsets, lag, state and guarantee of each partition."`
 	List        bool `help:"Show the mirrors of this cluster."`
@@ -34,8 +35,8 @@ type mirrorsCommand struct {
 	ReleaseSync bool `name:"release-sync" help:"On the SOURCE: stop waiting for an unreachable destination. Suspends zero RPO until the destination recovers."`
 
 	Mirror       string        `help:"Name of the mirror."`
-	MirrorConfig string        `name:"mirror-config" type:"existingfile" help:"Mirror properties file. With --create it must set the source's bootstrap.servers; with --alter it holds the settings to change. Write secrets as ${file:PATH:KEY} or ${env:NAME}, resolved on the destination host."`
-	SourceConfig string        `name:"source-config" type:"existingfile" help:"With --sync: client properties for checking that a TLS source supports synchronous mirroring."`
+	MirrorConfig string        `name:"mirror-config" type:"existingfile" help:"Mirror properties file. With --create it must set the source's bootstrap.servers; with --alter it holds the settings to change. Write secrets as ${file:PATH:KEY} or ${env:NAME}, resolved on the destination host. With --failback: how the old source connects to this cluster."`
+	SourceConfig string        `name:"source-config" type:"existingfile" help:"With --sync and --failback: client properties for this tool's connection to the source."`
 	Topics       topicList     `aliases:"topic" help:"Names or regular expressions, comma separated; each must match a whole name."`
 	Exclude      topicList     `help:"With --start and --alter: names or regular expressions that no pattern selects. --alter also stops the topics that match."`
 	Include      topicList     `help:"With --alter and --sync or --async: patterns to add. Works while the source is down."`
@@ -44,7 +45,7 @@ type mirrorsCommand struct {
 	Sync         bool          `xor:"type" help:"With --start and --alter: promote to synchronous as soon as lag is zero."`
 	Async        bool          `xor:"type" help:"With --alter: switch to asynchronous mirroring immediately."`
 	DryRun       bool          `name:"dry-run" help:"With --release-sync: show what would be released."`
-	AcceptSource bool          `name:"accept-source" help:"With --recover: truncate a DIVERGED topic to match its source and quarantine the removed records. To keep the local copy, use --stop instead."`
+	AcceptSource bool          `name:"accept-source" help:"With --recover, --start and --failback: truncate a diverged copy to match the cluster that it follows, and quarantine the removed records, even acknowledged ones."`
 	Hold         bool          `xor:"hold" help:"With --release-sync: prevent the destination from returning to SYNC until --unhold."`
 	Unhold       bool          `xor:"hold" help:"With --release-sync: remove a hold so that the destination can return to SYNC. Releases nothing."`
 	Forget       bool          `help:"With --release-sync, without --topics: free the mirror name for use by another cluster."`
@@ -53,7 +54,7 @@ type mirrorsCommand struct {
 	Preview      bool          `help:"With --switchover, --failover and --stop: show what each partition would keep, without making changes."`
 	Sources      bool          `help:"With --describe: show only source topics that other clusters mirror synchronously or have taken over."`
 	Wait         bool          `help:"With --start, --alter, --pause, --resume, --stop, --switchover, --failover and --release-sync: wait for completion, up to --timeout."`
-	Timeout      time.Duration `default:"60s" help:"With --wait: exit with code 2 after this long."`
+	Timeout      time.Duration `default:"60s" help:"With --wait and --failback: exit with code 2 after this long."`
 	JSON         bool          `name:"json" help:"Print JSON. Errors are still printed as text."`
 	Failed       bool          `help:"With --describe: only partitions that are failing."`
 
@@ -109,7 +110,11 @@ func (c *mirrorsCommand) start(ctx context.Context, w io.Writer, cl *admin.Clien
 			return err
 		}
 	}
-	results, err := cl.StartTopics(ctx, c.Mirror, c.Topics, c.Exclude, kind)
+	startTopics := cl.StartTopics
+	if c.AcceptSource {
+		startTopics = cl.StartTopicsAcceptingSource
+	}
+	results, err := startTopics(ctx, c.Mirror, c.Topics, c.Exclude, kind)
 	if err != nil {
 		return err
 	}

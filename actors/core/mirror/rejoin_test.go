@@ -1,0 +1,52 @@
+package mirror
+
+import (
+	"strings"
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/partition"
+)
+
+func TestRejoinNeverCutsTheWinnerWithoutConsent(t *testing.T) {
+	takeover := func(from core.ClusterID, verb Verb, era core.Era, epoch core.LeaderEpoch, end core.Offset) Takeover {
+		return Takeover{From: from, Verb: verb, Era: era, Ends: []MirroredEnd{{epoch, end}}}
+	}
+	failedOver := takeover("east", VerbFailover, 1, 1, 10)
+	for name, c := range map[string]struct {
+		history History
+		refusal string
+		keeps   core.Offset
+	}{
+		"west failed over":                  {history: History{Source: failedOver}, keeps: 10},
+		"west stopped and has everything":   {history: History{Source: takeover("east", VerbStop, 0, 2048, 30)}, keeps: 30},
+		"west stopped and east wrote on":    {history: History{Source: takeover("east", VerbStop, 0, 1, 10)}, refusal: "offsets 10 to 29"},
+		"east released west":                {history: History{Source: failedOver, Released: true}, refusal: "both clusters"},
+		"east took the topic back by force": {history: History{Source: failedOver, Era: 2}, refusal: "both clusters"},
+		"west is no longer the writer":      {history: History{Source: failedOver, SourceSuccessor: "north"}, refusal: "both clusters"},
+		"east failed over since":            {history: History{Source: failedOver, Local: takeover("west", VerbFailover, 2, 1024, 20), Era: 2}, refusal: "other direction"},
+		"east stopped since, with no era":   {history: History{Source: failedOver, Local: takeover("west", VerbStop, 0, 1024, 20)}, refusal: "offsets 20 to 29"},
+		"west failed over a second time": {
+			history: History{Source: takeover("east", VerbFailover, 3, 2048, 25), Local: takeover("west", VerbSwitchover, 2, 1024, 20), Era: 2}, keeps: 25},
+		"and before it had copied anything": {
+			history: History{Source: takeover("east", VerbFailover, 3, 1024, 20), Local: takeover("west", VerbSwitchover, 2, 1024, 20), Era: 2}, keeps: 20},
+		"both failed over from north": {
+			history: History{Source: takeover("north", VerbFailover, 1, 1, 10), Local: takeover("north", VerbFailover, 1, 1, 10), Era: 1}, refusal: "other direction"},
+		"no takeover is known": {refusal: "reports no takeover"},
+	} {
+		h := c.history
+		h.Cluster = "east"
+		h.Logs = []partition.View{{IsLeader: true, Epoch: 2048, LEO: 30, Epochs: []partition.EpochStart{{Epoch: 1}, {Epoch: 1024, Start: 10}, {Epoch: 2048, Start: 20}}}}
+		plan := h.plan("orders", "west")
+		if !strings.Contains(plan.refusal, c.refusal) || c.refusal == "" && plan.refusal != "" {
+			t.Errorf("%s: refusal %q, want %q", name, plan.refusal, c.refusal)
+		}
+		if kept := partition.Rejoin(plan.partitions[0]).Shared(h.Logs[0]); c.refusal == "" && kept != c.keeps {
+			t.Errorf("%s: keeps %d offsets, want %d", name, kept, c.keeps)
+		}
+		h.AcceptSource = true
+		if refusal := h.plan("orders", "west").refusal; refusal != "" {
+			t.Errorf("%s: refused despite consent: %s", name, refusal)
+		}
+	}
+}

@@ -1,0 +1,27 @@
+package fetcher
+
+import (
+	"testing"
+
+	"lockstep/actors/core"
+)
+
+// The log has 12 batches of 3 records. Every combination of compacted head, divergence point and source end is tried.
+func TestLastMatchNeverPassesTheDivergencePoint(t *testing.T) {
+	const batches, size = core.Offset(12), 3
+	for compacted := range batches + 1 {
+		for diverges := range batches + 1 {
+			for sourceEnd := diverges; sourceEnd <= batches; sourceEnd++ {
+				got, err := lastMatch(0, batches*size, func(offset core.Offset) (comparison, error) {
+					i := offset / size
+					unknown := i < compacted || i >= sourceEnd
+					return comparison{base: i * size, last: i*size + size - 1, unknown: unknown, equal: !unknown && i < diverges}, nil
+				})
+				exact := compacted == 0 || sourceEnd == batches && compacted < diverges
+				if err != nil || got > diverges*size || exact && got != diverges*size {
+					t.Fatalf("compacted %d, diverges %d, source ends %d: got offset %d, %v", compacted, diverges, sourceEnd, got, err)
+				}
+			}
+		}
+	}
+}
