@@ -58,6 +58,11 @@ func TestLastValueWinsWithAWarning(t *testing.T) {
 	wantInOrder(t, log, "WARN", "line 2: brokers overrides line 1", "WARN", "line 4: log.retention.hours overrides line 3")
 }
 
+func TestEmptyFileGetsAWarning(t *testing.T) {
+	_, log := mustLoad(t, "\n")
+	wantInOrder(t, log, "WARN", "the file is empty")
+}
+
 func TestSpellingsOfServerSettings(t *testing.T) {
 	for text, want := range map[string]string{
 		"# comment\rnum.partitions=4\r":                    "num.partitions:4",

@@ -83,6 +83,8 @@ func (c *Config) checkSetting(name, value string, listeners []Listener) error {
 	guard, guarded := safeguards[base]
 	listener, _, _ := strings.Cut(strings.TrimPrefix(name, listenerPrefix), ".")
 	switch {
+	case name == kafkaControllers:
+		return nil
 	case why != "" && c.isController(listener):
 	case guarded && value != "" && !strings.EqualFold(value, guard.accepted):
 		return fmt.Errorf("%s=%.200q is not supported: %s", name, value, guard.remedy)

@@ -31,7 +31,7 @@ func ParseKeyStore(data []byte, storePassword, keyPassword string) (pair tls.Cer
 	case isDER(data):
 		key, first, others, err := pkcs12.DecodeChain(data, storePassword)
 		if err != nil {
-			return pair, fmt.Errorf("%w; check ssl.keystore.password, and that the file is a PKCS12 store with one key", err)
+			return pair, fmt.Errorf("%w; check ssl.keystore.password%s, and that the file is a PKCS12 store with one key", err, quoteHint(storePassword))
 		}
 		chain := [][]byte{first.Raw}
 		for _, cert := range others {
@@ -95,7 +95,7 @@ func loadJKS(data []byte, password, setting string) (keystore.KeyStore, error) {
 	}
 	// Without a password Java skips the integrity check. The library makes that check last, and has no error value for it.
 	if err := store.Load(bytes.NewReader(data), encoded); err != nil && (password != "" || err.Error() != "got invalid digest") {
-		return store, fmt.Errorf("cannot read the JKS store (%w); %s is wrong or the file is damaged", err, setting)
+		return store, fmt.Errorf("cannot read the JKS store (%w); %s is wrong or the file is damaged", err, setting+quoteHint(password))
 	}
 	return store, nil
 }

@@ -150,7 +150,8 @@ func (s Security) refused(addr string, code perr.Code, text *string) error {
 	if text != nil {
 		said = cmp.Or(*text, said)
 	}
-	return &Refused{fmt.Errorf("authentication at %s failed for user %q with %s: %s: %.200s; see %s", addr, s.written(), s.mechanism, code.Name(), said, s.loginName())}
+	_, password, _ := s.credentials() // only for the hint
+	return &Refused{fmt.Errorf("authentication at %s failed for user %q with %s: %s: %.200s; see %s", addr, s.written(), s.mechanism, code.Name(), said, s.loginName()+quoteHint(password))}
 }
 
 // Refused says that a broker did not take our proof of who we are.

@@ -115,7 +115,7 @@ func (s *Security) readProtocol(kv map[string]string) error {
 	case "SASL_SSL":
 		s.tls, s.sasl = true, true
 	default:
-		return fmt.Errorf("security.protocol=%s: use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", p)
+		return fmt.Errorf("security.protocol=%s: use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL%s", p, quoteHint(p))
 	}
 	for _, name := range slices.Sorted(maps.Keys(kv)) {
 		idle := strings.HasPrefix(name, "sasl.") && !s.sasl || strings.HasPrefix(name, "ssl.") && !s.tls
@@ -154,7 +154,7 @@ func (s *Security) readLogin(kv map[string]string) error {
 	}
 	s.mechanism, s.login, s.user, s.password = strings.ToUpper(cmp.Or(kv["sasl.mechanism"], kv["sasl.mechanisms"])), kv["sasl.jaas.config"], kv["sasl.username"], kv["sasl.password"]
 	if !slices.Contains([]string{Plain, ScramSHA256, ScramSHA512}, s.mechanism) {
-		return fmt.Errorf("sasl.mechanism=%s: use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", s.mechanism)
+		return fmt.Errorf("sasl.mechanism=%s: use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512%s", s.mechanism, quoteHint(s.mechanism))
 	}
 	switch {
 	case s.login != "" && (s.user != "" || s.password != ""):

@@ -11,6 +11,8 @@ import (
 	"unicode/utf16"
 
 	"golang.org/x/text/encoding/unicode"
+
+	"lockstep/protocol/perr"
 )
 
 func TestSpellingsOfClientAndSecretFiles(t *testing.T) {
@@ -72,6 +74,18 @@ func TestMisspeltProtocolDoesNotFallBackToPlaintext(t *testing.T) {
 	for _, key := range []string{"securty.protocol", "SECURITY_PROTOCOL", "consumer.security.protocol", `"security.protocol"`} {
 		if _, err := Kgo(map[string]string{key: "SSL"}); err == nil || !strings.Contains(err.Error(), " security.protocol") {
 			t.Errorf("%s: %v", key, err)
+		}
+	}
+}
+
+func TestErrorsPointOutQuotedValues(t *testing.T) {
+	quoted := `"` + secret + `"`
+	_, protocolErr := Kgo(map[string]string{"security.protocol": `"SSL"`})
+	_, storeErr := ParseKeyStore([]byte(storeFile(t, "key.jks")), quoted, "")
+	loginErr := Security{user: "app", password: quoted}.refused("broker:9092", perr.SaslAuthenticationFailed, nil)
+	for _, err := range []error{protocolErr, storeErr, loginErr} {
+		if err == nil || !strings.Contains(err.Error(), "in quotes") || strings.Contains(err.Error(), secret) {
+			t.Error(err)
 		}
 	}
 }

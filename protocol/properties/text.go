@@ -28,7 +28,20 @@ func ReadFile(path string) (File, error) {
 	if len(data) > maxFileBytes {
 		return File{}, fmt.Errorf("%s is larger than the limit of %d MiB", path, maxFileBytes>>20)
 	}
-	return Read(data), nil
+	file := Read(data)
+	if len(strings.TrimSpace(decodeBOM(data))) == 0 {
+		file.Warnings = append(file.Warnings, "the file is empty; using the defaults")
+	}
+	return file, nil
+}
+
+// quoteHint explains a refused value that was quoted as in a shell. The quotes cannot be dropped when reading, because a
+// password may contain them.
+func quoteHint(value string) string {
+	if len(value) < 2 || value[0] != value[len(value)-1] || value[0] != '"' && value[0] != '\'' {
+		return ""
+	}
+	return " (the value is in quotes, which a properties file keeps as part of it)"
 }
 
 // decodeBOM converts text that starts with a byte order mark to UTF-8, and leaves other text unchanged.

@@ -63,7 +63,7 @@ func pkcs12Trusted(data []byte, password string) ([][]byte, error) {
 		} else if _, leaf, others, keyErr := pkcs12.DecodeChain(data, password); keyErr == nil {
 			certs = append(afterChain(leaf, others), leaf)
 		} else {
-			return nil, fmt.Errorf("%w; check ssl.truststore.password, and that the certificates were added with keytool -importcert", err)
+			return nil, fmt.Errorf("%w; check ssl.truststore.password%s, and that the certificates were added with keytool -importcert", err, quoteHint(password))
 		}
 	}
 	var trusted [][]byte
