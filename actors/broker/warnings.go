@@ -76,6 +76,9 @@ func (c *Cluster) warnOfRegistration(ev registration.Event) {
 			"why", "the claim lease expired, or the destination confirmed the release",
 			"next", fmt.Sprintf("repair cluster %s; SYNC resumes automatically (after --unhold, if held); until then a failover to it may lose records", e.Cluster))
 	case registration.TopicUnregistered:
+		if !e.Content.Unregister {
+			return // the topic became a mirror here, so there are no acknowledgements to protect
+		}
 		c.warn("mirror unregistered: acknowledgements of the topic no longer wait for it", "mirror", string(e.Mirror), "cluster", string(e.Cluster),
 			"topic", c.topicName(e.Topic), "why", fmt.Sprintf("cluster %s withdrew its registration", e.Cluster),
 			"next", fmt.Sprintf("unless it was stopped or set to ASYNC on purpose, check the log and clusterctl mirrors --describe --mirror %s on cluster %s", e.Mirror, e.Cluster))

@@ -178,7 +178,10 @@ func (c *Client) startSync(ctx context.Context, mirror string, topics []failback
 
 // promote makes sure that a mirrored topic is on its way to SYNC.
 func (c *Client) promote(ctx context.Context, mirror string, t *describedTopic) error {
-	if slices.Contains([]string{"DIVERGED", "FAILED", "ORPHANED", "PAUSED"}, t.Phase) {
+	if t.State == "PAUSED" {
+		return &Error{Code: perr.InvalidClusterMirrorState, Text: fmt.Sprintf("topic %q of mirror %s is paused: resume it first", t.TopicName, mirror)}
+	}
+	if slices.Contains([]string{"DIVERGED", "FAILED", "ORPHANED"}, t.Phase) {
 		return &Error{Code: perr.InvalidClusterMirrorState, Text: fmt.Sprintf("topic %q of mirror %s is %s: %s", t.TopicName, mirror, t.Phase, text(t.ErrorMessage))}
 	}
 	if t.DesiredMirrorType == Sync {
