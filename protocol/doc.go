@@ -65,12 +65,19 @@
 //	StopMirrorTopics            96  0-0       own    96_stop_mirror_topics.go
 //	ListClusterMirrors          98  0-0       own    98_list_cluster_mirrors.go
 //	DescribeClusterMirrors      99  0-0       own    99_describe_cluster_mirrors.go
+//	PauseMirrorTopics          102  0-0       own    102_pause_mirror_topics.go
+//	ResumeMirrorTopics         103  0-0       own    103_resume_mirror_topics.go
+//	DeleteClusterMirror        104  0-0       own    104_delete_cluster_mirror.go
 //	CreateClusterMirror        107  0-0       own    107_create_cluster_mirror.go
 //	RegisterMirrorSyncTopic    108  0-0       own    108_register_mirror_sync_topic.go
 //	UnregisterMirrorSyncTopic  109  0-0       own    109_unregister_mirror_sync_topic.go
 //	AlterMirrorTopicType       110  0-0       own    110_alter_mirror_topic_type.go
 //	RecoverMirrorTopics        111  0-0       own    111_recover_mirror_topics.go
 //	SupersedeMirrorTopics      112  0-0       own    112_supersede_mirror_topics.go
+//	RegisterMirrorPatterns     113  0-0       own    113_register_mirror_patterns.go
+//	FetchMirrorMetadata        114  0-0       own    114_fetch_mirror_metadata.go
+//	DescribeMirrorMetadata     115  0-0       own    115_describe_mirror_metadata.go
+//	AlterMirrorPatterns        118  0-0       own    118_alter_mirror_patterns.go
 //
 // Produce is shown from version 0, since old librdkafka infers features from it. 100, 101, 105 and 106 are calls
 // between brokers and are never shown to clients; this slice does not serve them. Everything else is

@@ -28,6 +28,7 @@ func (c *Cluster) spawnController(replayed func(*controller.State)) *shell.Ref[c
 		ID: "controller", Machine: controller.Machine(), Journal: c.options.Control, Stream: "control/controller", Level: slog.LevelInfo,
 		Timer:   func(controller.Effect) (int64, bool) { return 0, false },
 		Perform: c.performController,
+		Observe: c.MetadataSync().ControllerEvent,
 		Started: func(s *controller.State, again bool) {
 			if again {
 				c.republish(s.Facts())
@@ -57,6 +58,7 @@ func (c *Cluster) republish(facts []image.Fact) {
 		}
 	}
 	c.publisher.publish(facts)
+	c.MetadataSync().Published(facts)
 }
 
 func (c *Cluster) performController(f controller.Effect) {
@@ -64,6 +66,7 @@ func (c *Cluster) performController(f controller.Effect) {
 	case controller.Publish:
 		c.stats.published(c.Newest(), e)
 		c.publisher.publish(e.Facts)
+		c.MetadataSync().Published(e.Facts)
 		if _, first := e.Facts[0].(image.ClusterNamed); first {
 			c.once.Do(func() { close(c.restarted) })
 		}
@@ -78,7 +81,7 @@ func (c *Cluster) performController(f controller.Effect) {
 	case controller.HandOver:
 		c.handOver(e)
 	case controller.ReassignmentsAnswered, controller.CreatedTopic, controller.Done, controller.EpochRaised, controller.FeaturesAnswered, controller.QuotasAnswered, controller.ProducerIDs,
-		controller.ACLsCreated, controller.ACLsDeleted, controller.CredentialsAnswered:
+		controller.ACLsCreated, controller.ACLsDeleted, controller.CredentialsAnswered, controller.PoliciesMirrored, controller.PoliciesExported, controller.CheckpointsLoaded:
 		panic(fmt.Sprintf("broker: %T is routed by the shell", f))
 	default:
 		panic(fmt.Sprintf("broker: unknown controller effect %T", f))
@@ -151,6 +154,7 @@ func (c *Cluster) spawnGroup(shard int) *shell.Ref[group.Command] {
 		ID: name, Machine: group.Machine(), Journal: c.options.Control, Stream: journal.Stream("control/" + name), Level: slog.LevelInfo, Tick: group.Tick{},
 		Timer:   func(f group.Effect) (int64, bool) { t, ok := f.(group.ArmTimer); return t.At, ok },
 		Perform: func(f group.Effect) { panic(fmt.Sprintf("broker: unknown group effect %T", f)) },
+		Observe: c.MetadataSync().GroupEvent,
 		Started: func(_ *group.State, again bool) {
 			if again {
 				c.groups[shard].Tell(group.Resume{Settings: c.options.Groups})

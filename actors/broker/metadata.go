@@ -36,7 +36,8 @@ func (noMetadataSync) CleanLimit(_ *image.Image, _ core.PartitionID, hw core.Off
 	return hw
 }
 
-func (c *Cluster) metadataSync() MetadataSync {
+// MetadataSync returns Options.MetadataSync, or an implementation that does nothing.
+func (c *Cluster) MetadataSync() MetadataSync {
 	if c.options.MetadataSync == nil {
 		return noMetadataSync{}
 	}
@@ -50,7 +51,7 @@ func (c *Cluster) Controller(build func(core.RequestID) controller.Command, repl
 
 // cleanLimit is MetadataSync.CleanLimit for a broker whose image may lag behind the settings that were confirmed.
 func (c *Cluster) cleanLimit(img *image.Image, id core.PartitionID, hw core.Offset) core.Offset {
-	limit := c.metadataSync().CleanLimit(img, id, hw)
+	limit := c.MetadataSync().CleanLimit(img, id, hw)
 	if newest, known := c.Newest().Topic(id.Topic); !known || !maps.Equal(newest.Config, img.Topics[id.Topic].Config) {
 		return core.Unknown
 	}

@@ -215,7 +215,7 @@ func (c *Cluster) performMirror(self *shell.Ref[mirror.Command], f mirror.Effect
 			}
 		})
 	case mirror.WritePidReset:
-		c.metadataSync().BeforeOpen(e.ID, func() { c.writePidReset(self, e) })
+		c.MetadataSync().BeforeOpen(e.ID, func() { c.writePidReset(self, e) })
 	case mirror.WatchSource:
 		if o != nil {
 			o.fetchers.Watch(e)

@@ -42,8 +42,6 @@ type Config struct {
 }
 
 const defaultExclude = "follower.replication.throttled.replicas,leader.replication.throttled.replicas," +
-	"message.timestamp.difference.max.ms,message.timestamp.before.max.ms,message.timestamp.after.max.ms," +
-	"log.message.timestamp.before.max.ms,log.message.timestamp.after.max.ms,message.timestamp.type," +
 	"unclean.leader.election.enable,min.insync.replicas,mirror.replication.throttled.replicas,mirror.support.unclean.leader.election"
 
 const (
@@ -131,7 +129,8 @@ func CheckConfig(kv map[string]string, places *properties.Places) error {
 // What a mirror's settings may be: those read here, under either name, and those of its machine.
 var (
 	ofFetching = []string{"source.cluster.id", "lockstep.nats.url", "metadata.refresh.interval.ms", "fetch.wait.max.ms", "fetch.backoff.ms", "fetch.min.bytes",
-		"fetch.response.max.bytes", "fetch.max.bytes", "replication.throttled.rate", "topic.properties.exclude"}
+		"fetch.response.max.bytes", "fetch.max.bytes", "replication.throttled.rate", "topic.properties.exclude",
+		"groups.include", "groups.exclude", "acls.include", "lockstep.quotas.sync", "lockstep.scram.users.include"}
 	ofMirror = []string{"lockstep.claim.lease.ms", "mirror.sync.topic.demote.timeout.ms", mirror.MinClassSetting, mirror.FollowUncleanSetting}
 )
 

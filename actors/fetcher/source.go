@@ -194,7 +194,7 @@ func copySettings(ctx context.Context, conn *conn, c Config, topics []mirror.Sou
 	if err != nil {
 		return nil, err
 	}
-	exclude := strings.Split(c.Exclude, ",")
+	exclude := excludedSettings(c)
 	for i := range topics {
 		for _, v := range values {
 			if v.ResourceName != topics[i].Name || v.ErrorCode != 0 {
@@ -205,7 +205,7 @@ func copySettings(ctx context.Context, conn *conn, c Config, topics []mirror.Sou
 			}
 			topics[i].Config = map[string]string{}
 			for _, kv := range v.Configs {
-				if kv.Source == kmsg.ConfigSourceDynamicTopicConfig && kv.Value != nil && !slices.Contains(exclude, kv.Name) {
+				if kv.Source == kmsg.ConfigSourceDynamicTopicConfig && kv.Value != nil && !exclude(kv.Name) {
 					topics[i].Config[kv.Name] = *kv.Value
 				}
 			}

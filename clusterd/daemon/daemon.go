@@ -24,6 +24,7 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/clusterd/config"
 	"lockstep/clusterd/front"
+	"lockstep/clusterd/internal/metasync"
 	"lockstep/clusterd/metrics"
 	"lockstep/protocol/properties"
 )
@@ -42,6 +43,7 @@ type Daemon struct {
 	cluster  *broker.Cluster
 	bus      *bus.Bus
 	fetchers *fetcher.Fetchers
+	metadata *metasync.Service
 	http     *httpServer
 	memory   *front.Memory
 	traffic  front.Traffic
@@ -107,6 +109,7 @@ func (d *Daemon) start() error {
 		return err
 	}
 	d.clock = shell.NewRealClock()
+	d.metadata = metasync.New()
 	if d.cluster, err = broker.Start(d.options()); err != nil {
 		return err
 	}
@@ -151,7 +154,7 @@ func (d *Daemon) options() broker.Options {
 		PromiseRelease: c.Set["lockstep.release.after.lease"] == "true",
 		SwitchoverMs:   c.Int("lockstep.switchover.timeout.ms", 0),
 		Settings:       c.Shown(), RetentionCheckMs: c.Int("log.retention.check.interval.ms", 0),
-		Reopen: d.store.reopen, Exit: d.machine.Exit,
+		Reopen: d.store.reopen, Exit: d.machine.Exit, MetadataSync: d.metadata,
 	}
 	for _, v := range d.store.slots {
 		told := d.listeners[0].Addresses[v.ID]
@@ -209,6 +212,9 @@ func (d *Daemon) connect() (err error) {
 		return err
 	}
 	d.fetchers = fetcher.New(fetcher.Options{Destination: w, Links: d.bus, Log: d.log, ThrottledRate: d.throttledRate(), Secrets: d.secrets})
+	if err := d.startMetadataSync(); err != nil {
+		return err
+	}
 	d.cluster.Attach(d.fetchers, d.bus)
 	return nil
 }
@@ -309,6 +315,9 @@ func (d *Daemon) close() {
 	d.mu.Unlock()
 	for _, f := range fronts {
 		f.Close()
+	}
+	if d.metadata != nil {
+		d.metadata.Close()
 	}
 	if d.fetchers != nil {
 		d.fetchers.Close()

@@ -76,6 +76,11 @@ func (f *Front) createClusterMirror(r *messages.CreateClusterMirrorRequest, from
 		refuse(perr.InvalidConfig, why)
 		return
 	}
+	f.defaultACLSync(from, config)
+	if code, why := f.checkMetadataSync(from, nil, config); code != perr.None {
+		refuse(code, why)
+		return
+	}
 	f.detached(slot, func(ctx context.Context) {
 		source := core.ClusterID(config[sourceClusterID])
 		asked := maps.Clone(config)

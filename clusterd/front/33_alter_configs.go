@@ -47,7 +47,7 @@ func (f *Front) alterConfigs(r *kmsg.AlterConfigsRequest, from Client, slot *Slo
 				answer(code, code.Message())
 				break
 			}
-			f.setTopic(controller.AlterTopic{ID: topic.ID, Set: set, Whole: true, DryRun: r.ValidateOnly}, answer)
+			f.setUnlessMirrored(controller.AlterTopic{ID: topic.ID, Set: set, Whole: true, DryRun: r.ValidateOnly}, answer)
 		case rr.ResourceType == kmsg.ConfigResourceTypeBroker:
 			f.setBroker(rr.ResourceName, controller.AlterBroker{Set: set, Whole: true, DryRun: r.ValidateOnly}, answer)
 		case rr.ResourceType == kmsg.ConfigResourceTypeGroupConfig && rr.ResourceName == "":

@@ -49,7 +49,7 @@ func (f *Front) incrementalAlterConfigs(r *kmsg.IncrementalAlterConfigsRequest, 
 		case rr.ResourceType == kmsg.ConfigResourceTypeGroupConfig:
 			f.alterGroup(rr, r.ValidateOnly, answer)
 		case rr.ResourceType == clusterMirror:
-			f.alterMirror(rr, r.ValidateOnly, answer)
+			f.alterMirror(rr, from, r.ValidateOnly, answer)
 		case rr.ResourceType == kmsg.ConfigResourceTypeBroker:
 			f.alterBroker(rr, r.ValidateOnly, answer)
 		default:
@@ -131,7 +131,7 @@ func (f *Front) alterTopic(rr *kmsg.IncrementalAlterConfigsRequestResource, dryR
 		s, known := controller.FindSetting(name)
 		return !known || s.Scope&controller.TopicScope == 0
 	})
-	f.setTopic(controller.AlterTopic{ID: topic.ID, Set: set, Delete: deleted, DryRun: dryRun}, answer)
+	f.setUnlessMirrored(controller.AlterTopic{ID: topic.ID, Set: set, Delete: deleted, DryRun: dryRun}, answer)
 }
 
 // maxTopicValue is the longest value of a topic's setting, in bytes: as long as a text may be in every version that tells of
@@ -186,7 +186,7 @@ func (f *Front) whenConfigured(c controller.AlterTopic, done func()) {
 // fixedMirrorSettings say whom a mirror follows, which never changes.
 var fixedMirrorSettings = []string{sourceClusterID}
 
-func (f *Front) alterMirror(rr *kmsg.IncrementalAlterConfigsRequestResource, dryRun bool, answer func(perr.Code, string)) {
+func (f *Front) alterMirror(rr *kmsg.IncrementalAlterConfigsRequestResource, from Client, dryRun bool, answer func(perr.Code, string)) {
 	name := core.MirrorName(rr.ResourceName)
 	f.withMirrors(func(all []mirror.Description) {
 		i := slices.IndexFunc(all, func(d mirror.Description) bool { return d.Mirror == name })
@@ -210,6 +210,10 @@ func (f *Front) alterMirror(rr *kmsg.IncrementalAlterConfigsRequestResource, dry
 		}
 		if why == "" {
 			why = f.source.Check(config)
+		}
+		if code, problem := f.checkMetadataSync(from, all[i].Config, config); why == "" && code != perr.None {
+			answer(code, problem)
+			return
 		}
 		if why != "" || dryRun {
 			code := perr.InvalidConfig

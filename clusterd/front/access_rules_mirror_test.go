@@ -95,6 +95,12 @@ var mirrorRules = []accessRule{
 		r.MirrorName, r.Topics = secretMirror, append(r.Topics, t)
 		return r
 	}},
+	{key: messages.KeyFetchMirrorMetadata, needs: "DESCRIBE TOPIC", ask: func(core.TopicID, int16) kmsg.Request {
+		return messages.NewPtrFetchMirrorMetadataRequest()
+	}},
+	{key: messages.KeyDescribeMirrorMetadata, needs: "DESCRIBE CLUSTER_MIRROR", denied: "-", code: perr.ClusterMirrorAuthorizationFailed, ask: func(core.TopicID, int16) kmsg.Request {
+		return &messages.DescribeMirrorMetadataRequest{MirrorName: secretMirror, Preview: true}
+	}},
 	{key: messages.KeySupersedeMirrorTopics, needs: "CLUSTER_ACTION CLUSTER", denied: "-", code: perr.ClusterAuthorizationFailed, ask: func(id core.TopicID, _ int16) kmsg.Request {
 		r := messages.NewPtrSupersedeMirrorTopicsRequest()
 		t := messages.NewSupersedeMirrorTopicsRequestTopicState()

@@ -20,6 +20,7 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/metasync"
 	"lockstep/clusterd/process"
 	"lockstep/journal"
 	"lockstep/journal/memory"
@@ -105,11 +106,21 @@ func (h *house) start() {
 		options.Volumes = append(options.Volumes, broker.Volume{ID: core.ReplicaID(i + 1), Store: v, Dir: h.t.TempDir(),
 			Host: "127.0.0.1", Port: int32(l.Addr().(*net.TCPAddr).Port)})
 	}
+	sync := metasync.New()
+	if h.source == (stillSource{}) { // the access tests cover every API
+		options.MetadataSync = sync
+	}
 	c, err := broker.Start(options)
 	if err != nil {
 		h.t.Fatal(err)
 	}
 	h.cluster = c
+	if options.MetadataSync != nil {
+		if err := sync.Start(metasync.Options{Cluster: c, Log: testLogger()}); err != nil {
+			h.t.Fatal(err)
+		}
+		h.t.Cleanup(sync.Close)
+	}
 	for i, b := range c.Brokers() {
 		may, err := access.ReadSettings(h.settings)
 		if err != nil {

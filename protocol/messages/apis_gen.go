@@ -73,6 +73,8 @@ const (
 	KeyRecoverMirrorTopics          int16 = 111
 	KeySupersedeMirrorTopics        int16 = 112
 	KeyRegisterMirrorPatterns       int16 = 113
+	KeyFetchMirrorMetadata          int16 = 114
+	KeyDescribeMirrorMetadata       int16 = 115
 	KeyAlterMirrorPatterns          int16 = 118
 )
 
@@ -144,5 +146,7 @@ var apis = []API{
 	{Key: KeyRecoverMirrorTopics, Name: "RecoverMirrorTopics", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeySupersedeMirrorTopics, Name: "SupersedeMirrorTopics", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyRegisterMirrorPatterns, Name: "RegisterMirrorPatterns", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
+	{Key: KeyFetchMirrorMetadata, Name: "FetchMirrorMetadata", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
+	{Key: KeyDescribeMirrorMetadata, Name: "DescribeMirrorMetadata", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyAlterMirrorPatterns, Name: "AlterMirrorPatterns", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 }

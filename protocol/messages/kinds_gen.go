@@ -39,6 +39,10 @@ func ownRequest(key int16) kmsg.Request {
 		return NewPtrSupersedeMirrorTopicsRequest()
 	case 113:
 		return NewPtrRegisterMirrorPatternsRequest()
+	case 114:
+		return NewPtrFetchMirrorMetadataRequest()
+	case 115:
+		return NewPtrDescribeMirrorMetadataRequest()
 	case 118:
 		return NewPtrAlterMirrorPatternsRequest()
 	default:

@@ -20,6 +20,8 @@ func stable(v reflect.Value, path string) {
 	h.Write([]byte(path))
 	n := h.Sum64()
 	switch v.Kind() {
+	case reflect.Float64:
+		v.SetFloat(float64(n % 1000))
 	case reflect.Bool:
 		v.SetBool(true)
 	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:

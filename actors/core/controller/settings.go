@@ -89,6 +89,11 @@ func (s Setting) Check(value string) string {
 		if s.Allowed != nil && !slices.Contains(s.Allowed, value) {
 			return fmt.Sprintf("%s=%q; use one of %s", s.Name, value, strings.Join(slices.DeleteFunc(slices.Clone(s.Allowed), func(a string) bool { return a == "" }), ", "))
 		}
+		if s.Name == "lockstep.scram.export.principals" {
+			if _, err := access.ParseSuperUsers(value); err != nil {
+				return fmt.Sprintf("%s=%q; use User:name, with a semicolon between principals", s.Name, value)
+			}
+		}
 		if s.Name == access.SuperUsers {
 			if _, err := access.ParseSuperUsers(value); err != nil {
 				return err.Error()

@@ -97,6 +97,7 @@ var Settings = withDefaults([]Setting{
 		"when all the topics they request have been taken over by another cluster."},
 	{Name: "lockstep.switchover.timeout.ms", Type: Long, Default: "30000", Scope: BrokerScope, Min: 1, Max: maxInt, Meaning: "How long a switchover may block " +
 		"producers on the source before it is aborted."},
+	{Name: "lockstep.scram.export.principals", Type: String, Scope: BrokerScope | ClusterScope, Meaning: "Principals whose mirrors may copy this cluster's SCRAM credentials, as User:name separated by semicolons. Super users are not included."},
 	{Name: "lockstep.sync.min.class", Type: String, Default: "reported", Scope: TopicScope, Allowed: []string{"reported", "proven"}, Meaning: "Minimum guarantee required for SYNC. " +
 		"reported accepts peers that support only the draft KIP or run with durability=os; proven rejects them. Also a mirror setting."},
 	{Name: "lockstep.transaction.shard.max.bytes", Type: Long, Default: "33554432", Scope: BrokerScope, Min: 65536, Max: maxLong, Meaning: "Memory limit for transactional ids and " +

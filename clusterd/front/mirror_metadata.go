@@ -1,0 +1,93 @@
+package front
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"lockstep/actors/core/access"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/clusterd/internal/metasync"
+	"lockstep/protocol/perr"
+)
+
+const noMetadataSync = "this cluster runs without metadata sync"
+
+// metadataSync is nil in a program that embeds the brokers without the daemon.
+func (f *Front) metadataSync() *metasync.Service { return metasync.Of(f.cluster) }
+
+// defaultACLSync turns ACL sync on in the settings of a new mirror. The default is written into them because its
+// absence marks the mirrors of older releases, which must not start to copy ACLs after an upgrade.
+func (f *Front) defaultACLSync(from Client, config map[string]string) {
+	if _, given := metasync.Lookup(config, metasync.ACLsInclude); !given && f.access.On && f.seesCluster(from, access.Alter) {
+		config[metasync.ACLsInclude] = "*"
+	}
+}
+
+// checkMetadataSync validates the metadata settings of a mirror. Whoever chooses a mirror's source chooses the ACLs,
+// users and quotas it copies, so that takes the permission to change them directly.
+func (f *Front) checkMetadataSync(from Client, before, config map[string]string) (perr.Code, string) {
+	c, err := metasync.ParseConfig(config)
+	switch {
+	case err != nil:
+		return perr.InvalidConfig, err.Error()
+	case maps.Equal(policySettings(before), policySettings(config)):
+	case c.CopiesAccess() && !f.mayCluster(from, access.Alter):
+		return perr.ClusterAuthorizationFailed, fmt.Sprintf("the mirror copies ACLs or users (%s, %s): %s",
+			metasync.ACLsInclude, metasync.UsersInclude, denial(from, access.Alter, access.Cluster, access.ClusterName))
+	case c.CopiesQuotas() && !f.mayCluster(from, access.AlterConfigs):
+		return perr.ClusterAuthorizationFailed, fmt.Sprintf("the mirror copies quotas (%s): %s",
+			metasync.SyncQuotas, denial(from, access.AlterConfigs, access.Cluster, access.ClusterName))
+	}
+	return perr.None, ""
+}
+
+// policySettings picks the mirror settings that decide which policies are copied, and from whom.
+func policySettings(config map[string]string) map[string]string {
+	prefixes := []string{bootstrapServers, "security.", "ssl.", "sasl.", metasync.ACLsInclude, metasync.UsersInclude, metasync.SyncQuotas}
+	picked := map[string]string{}
+	for key, value := range config {
+		if slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(strings.TrimPrefix(key, "mirror."), p) }) {
+			picked[key] = value
+		}
+	}
+	return picked
+}
+
+// setUnlessMirrored is setTopic for a client. It refuses to change a setting that a copy takes from its source.
+func (f *Front) setUnlessMirrored(change controller.AlterTopic, answer func(perr.Code, string)) {
+	img := f.cluster.Newest()
+	m, mirrored := img.Mirrors[change.ID]
+	topic, exists := img.Topic(change.ID)
+	if !exists || !mirrored || m.State == image.MirrorStopped {
+		f.setOwnTopic(change, answer)
+		return
+	}
+	f.withMirror(m.Mirror, func(d mirror.Description, _ bool) {
+		config, _ := metasync.ParseConfig(d.Config) // what is invalid excludes nothing, here as in the sync
+		if why := config.RefuseAlter(m.Mirror, topic, change); why != "" {
+			answer(perr.PolicyViolation, why)
+			return
+		}
+		f.setTopic(change, answer)
+	})
+}
+
+func (f *Front) setOwnTopic(change controller.AlterTopic, answer func(perr.Code, string)) {
+	f.setTopic(change, func(code perr.Code, why string) {
+		sync := f.metadataSync()
+		if code != perr.None || change.DryRun || sync == nil {
+			answer(code, why)
+			return
+		}
+		sync.TopicAltered(change, func(err error) {
+			if err != nil {
+				code, why = perr.RequestTimedOut, "the settings changed, but retention and compaction are still suspended; retry: "+err.Error()
+			}
+			answer(code, why)
+		})
+	})
+}

@@ -1,0 +1,138 @@
+package metasync
+
+import (
+	"container/list"
+	"sync"
+
+	"github.com/google/uuid"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/group"
+	"lockstep/actors/core/image"
+)
+
+// maxChanges bounds the change log. A reader that falls further behind gets a complete response.
+const maxChanges = 100_000
+
+type changeKind int8
+
+const (
+	groupChanged changeKind = iota
+	topicChanged
+	policyChanged
+	brokerSettingsChanged
+)
+
+// change names something that changed. The log holds no values: the feed reads them from the owning actor, which
+// replies only with durable state.
+type change struct {
+	kind   changeKind
+	name   string
+	policy controller.PolicyKey
+}
+
+type logEntry struct {
+	change
+	sequence int64
+}
+
+// cursor is a position in the change log of one process.
+type cursor struct {
+	feed     uuid.UUID
+	sequence int64
+}
+
+// changeLog keeps the latest change of each key, oldest first.
+type changeLog struct {
+	mu         sync.Mutex
+	head       cursor
+	dropped    int64 // sequence of the newest entry that was evicted
+	capacity   int
+	entries    list.List // of *logEntry
+	byKey      map[change]*list.Element
+	topicNames map[core.TopicID]string // a deletion names only the id
+}
+
+func newChangeLog(capacity int) *changeLog {
+	return &changeLog{head: cursor{feed: uuid.New()}, capacity: capacity, byKey: map[change]*list.Element{}, topicNames: map[core.TopicID]string{}}
+}
+
+// add must be called with mu held.
+func (l *changeLog) add(c change) {
+	l.head.sequence++
+	if e := l.byKey[c]; e != nil {
+		e.Value.(*logEntry).sequence = l.head.sequence
+		l.entries.MoveToBack(e)
+		return
+	}
+	l.byKey[c] = l.entries.PushBack(&logEntry{c, l.head.sequence})
+	if l.entries.Len() > l.capacity {
+		oldest := l.entries.Remove(l.entries.Front()).(*logEntry)
+		delete(l.byKey, oldest.change)
+		l.dropped = oldest.sequence
+	}
+}
+
+// since lists what changed after from. ok is false if the log cannot tell.
+func (l *changeLog) since(from cursor) (changes []change, head cursor, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if from.feed != l.head.feed || from.sequence < l.dropped || from.sequence > l.head.sequence {
+		return nil, l.head, false
+	}
+	for e := l.entries.Back(); e != nil && e.Value.(*logEntry).sequence > from.sequence; e = e.Prev() {
+		changes = append(changes, e.Value.(*logEntry).change)
+	}
+	return changes, l.head, true
+}
+
+// GroupEvent implements broker.MetadataSync.
+func (l *changeLog) GroupEvent(ev group.Event) {
+	var name string
+	switch ev := ev.(type) {
+	case group.OffsetsStored:
+		name = ev.Group
+	case group.OffsetsRemoved:
+		name = ev.Group
+	case group.TxnOffsetsStored:
+		name = ev.Group
+	case group.TxnOffsetsSettled:
+		name = ev.Group
+	case group.GroupDeleted:
+		name = ev.Group
+	default:
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.add(change{kind: groupChanged, name: name})
+}
+
+// ControllerEvent implements broker.MetadataSync.
+func (l *changeLog) ControllerEvent(ev controller.Event) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, key := range controller.ChangedPolicies(ev) {
+		l.add(change{kind: policyChanged, policy: key})
+	}
+}
+
+// Published implements broker.MetadataSync.
+func (l *changeLog) Published(facts []image.Fact) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, fact := range facts {
+		switch f := fact.(type) {
+		case image.TopicChanged:
+			l.topicNames[f.Topic.ID] = f.Topic.Name
+			l.add(change{kind: topicChanged, name: f.Topic.Name})
+		case image.TopicGone:
+			l.add(change{kind: topicChanged, name: l.topicNames[f.ID]})
+			delete(l.topicNames, f.ID)
+		case image.SettingsChanged:
+			l.add(change{kind: brokerSettingsChanged})
+		default: // the feed carries nothing of it
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package metasync
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strings"
+	"sync"
+	"time"
+
+	"lockstep/actors/broker"
+	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
+)
+
+// checkpoint is what survives a restart, so that a failover and its preview work while the source is down. Each key
+// uses one group of fields. The JSON names are stored on disk and must not change.
+type checkpoint struct {
+	// Under topicKey.
+	Settings       topicSettings `json:"settings,omitempty"` // as last read from the source
+	Opened         bool          `json:"opened,omitempty"`
+	Suspended      bool          `json:"suspended,omitempty"` // retention and compaction wait for a confirmation
+	OffsetsWarning string        `json:"offsetsWarning,omitempty"`
+	// Under namesKey: the source's topics or principals.
+	Names  []string `json:"names,omitempty"`
+	Listed bool     `json:"listed,omitempty"`
+	// Under successKey.
+	LastSuccess map[task]time.Time `json:"lastSuccess,omitempty"`
+}
+
+const topicKeyPrefix = "topic/"
+
+func topicKey(id core.TopicID) string { return fmt.Sprintf("%s%x", topicKeyPrefix, id[:]) }
+
+func namesKey(mirror core.MirrorName, t task) string {
+	return "mirror/" + string(mirror) + "/" + string(t)
+}
+
+func successKey(mirror core.MirrorName) string { return "mirror/" + string(mirror) }
+
+// checkpoints caches the controller's checkpoints. It shows a value only once that is durable.
+type checkpoints struct {
+	cluster *broker.Cluster
+	saving  sync.Mutex // makes an update atomic without blocking readers
+
+	mu     sync.RWMutex
+	values map[string]checkpoint // nil until loaded
+}
+
+// edits are changes by key. An edit replaces the maps and slices of its checkpoint and never modifies them.
+type edits map[string]func(*checkpoint)
+
+func erase(c *checkpoint) { *c = checkpoint{} }
+
+func (c *checkpoints) load(ctx context.Context, cluster *broker.Cluster) error {
+	loaded, err := askController[controller.CheckpointsLoaded](ctx, cluster, func(ref core.RequestID) controller.Command {
+		return controller.LoadCheckpoints{Ref: ref}
+	})
+	if err != nil {
+		return err
+	}
+	values := map[string]checkpoint{}
+	for key, text := range loaded.Values {
+		var value checkpoint
+		if err := json.Unmarshal([]byte(text), &value); err != nil {
+			return fmt.Errorf("checkpoint %s: %w", key, err)
+		}
+		values[key] = value
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cluster, c.values = cluster, values
+	return nil
+}
+
+func (c *checkpoints) loaded() bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.values != nil
+}
+
+func (c *checkpoints) get(key string) checkpoint {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.values[key]
+}
+
+func (c *checkpoints) update(ctx context.Context, changes edits) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	c.saving.Lock()
+	defer c.saving.Unlock()
+	next, encoded := map[string]checkpoint{}, map[string]string{}
+	for key, edit := range changes {
+		value := c.get(key)
+		edit(&value)
+		text, err := json.Marshal(value)
+		if err != nil {
+			return fmt.Errorf("checkpoint %s: %w", key, err)
+		}
+		if string(text) == "{}" {
+			encoded[key] = ""
+		} else {
+			next[key], encoded[key] = value, string(text)
+		}
+	}
+	if _, err := askController[controller.Done](ctx, c.cluster, func(ref core.RequestID) controller.Command {
+		return controller.SaveCheckpoints{Ref: ref, Values: encoded}
+	}); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for key := range encoded {
+		delete(c.values, key)
+	}
+	maps.Copy(c.values, next)
+	return nil
+}
+
+func (c *checkpoints) forgetDeleted(ctx context.Context) error {
+	gone := edits{}
+	c.mu.RLock()
+	for key := range c.values {
+		if strings.HasPrefix(key, topicKeyPrefix) {
+			gone[key] = erase
+		}
+	}
+	c.mu.RUnlock()
+	for id := range c.cluster.Newest().Topics {
+		delete(gone, topicKey(id))
+	}
+	return c.update(ctx, gone)
+}

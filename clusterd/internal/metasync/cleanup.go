@@ -1,0 +1,122 @@
+package metasync
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/image"
+)
+
+const suspendedMessage = "retention and compaction are suspended because the source could not confirm the topic's settings; " +
+	"check them, then run clusterctl mirrors --confirm-settings, or set cleanup.policy or retention.ms on the topic"
+
+// cleanupGate limits the compaction of a copy to the records that it held before its settings were last read. Later
+// records may have been written under settings that have not arrived yet.
+type cleanupGate struct {
+	mu     sync.Mutex
+	topics map[core.TopicID]*topicGate
+}
+
+type topicGate struct {
+	confirmation
+	partitions map[int32]partitionGate
+}
+
+// confirmation says that a topic had its source's settings.
+type confirmation struct {
+	readAt, expires time.Time
+	brokerSettings  int64 // image.SettingsAt: a later change of the local defaults voids it
+}
+
+type partitionGate struct {
+	limit     core.Offset
+	candidate core.Offset // becomes the limit after a read that starts later than seenAt
+	seenAt    time.Time
+}
+
+func (g *cleanupGate) confirm(id core.TopicID, c confirmation) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.topics == nil {
+		g.topics = map[core.TopicID]*topicGate{}
+	}
+	if g.topics[id] == nil {
+		g.topics[id] = &topicGate{partitions: map[int32]partitionGate{}}
+	}
+	g.topics[id].confirmation = c
+}
+
+func (g *cleanupGate) revoke(id core.TopicID) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(g.topics, id)
+}
+
+func (g *cleanupGate) forgetDeleted(img *image.Image) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	maps.DeleteFunc(g.topics, func(id core.TopicID, _ *topicGate) bool { return img.Topics[id] == nil })
+}
+
+func (g *cleanupGate) limit(id core.PartitionID, hw core.Offset, brokerSettings int64, now time.Time) core.Offset {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	t := g.topics[id.Topic]
+	if t == nil || now.After(t.expires) || t.brokerSettings != brokerSettings {
+		return core.Unknown
+	}
+	p := t.partitions[id.Index]
+	if t.readAt.After(p.seenAt) {
+		p = partitionGate{limit: p.candidate, candidate: hw, seenAt: now}
+		t.partitions[id.Index] = p
+	}
+	return min(p.limit, hw)
+}
+
+// CleanLimit implements broker.MetadataSync.
+func (s *Service) CleanLimit(img *image.Image, id core.PartitionID, hw core.Offset) core.Offset {
+	switch {
+	case !noCleanupOnStaleSettings:
+		return hw
+	case !s.store.loaded() || s.store.get(topicKey(id.Topic)).Suspended:
+		return core.Unknown
+	case isCopy(img, id.Topic):
+		return s.cleanup.limit(id, hw, img.SettingsAt, time.Now())
+	}
+	return hw
+}
+
+func isCopy(img *image.Image, id core.TopicID) bool {
+	m, mirrored := img.Mirrors[id]
+	return mirrored && m.State != image.MirrorStopped
+}
+
+// SuspendedTopics lists the writable topics whose retention and compaction wait for their settings to be confirmed.
+func (s *Service) SuspendedTopics() (names []string) {
+	for id, t := range s.Cluster.Newest().Topics {
+		if s.store.get(topicKey(id)).Suspended {
+			names = append(names, t.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// TopicAltered resumes the cleanup of a suspended topic once an operator has stated a setting that controls it. It does
+// not block; done runs when that is durable.
+func (s *Service) TopicAltered(change controller.AlterTopic, done func(error)) {
+	states := change.Whole || slices.ContainsFunc(cleanupSettings, func(name string) bool {
+		_, set := change.Set[name]
+		return set || slices.Contains(change.Delete, name)
+	})
+	key := topicKey(change.ID)
+	if !states || !s.store.get(key).Suspended {
+		done(nil)
+		return
+	}
+	go func() { done(s.store.update(s.ctx, edits{key: func(c *checkpoint) { c.Suspended = false }})) }()
+}

@@ -1,0 +1,123 @@
+package metasync
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"lockstep/actors/core/pattern"
+)
+
+// Settings of a mirror that control metadata sync. Each is also read with the prefix "mirror.".
+const (
+	ACLsInclude     = "acls.include"
+	SyncQuotas      = "lockstep.quotas.sync"
+	UsersInclude    = "lockstep.scram.users.include"
+	groupsInclude   = "groups.include"
+	groupsExclude   = "groups.exclude"
+	settingsExclude = "topic.properties.exclude"
+)
+
+// ExportCredentialsTo is the broker setting that lists the principals who may copy a source's SCRAM credentials.
+const ExportCredentialsTo = "lockstep.scram.export.principals"
+
+// These depend on how many brokers a site has and how it trades durability for availability.
+const defaultSettingsExclude = "min.insync.replicas,unclean.leader.election.enable"
+
+// Config says which metadata a mirror copies.
+type Config struct {
+	groupsInclude, groupsExclude patterns
+	settingsExclude              patterns
+	users                        patterns
+	acls                         []aclRule
+	quotas                       bool
+}
+
+// ParseConfig reads the metadata settings of a mirror and ignores its others. With an error it returns what could be
+// read, because a mirror of an older release may hold values that were never checked.
+func ParseConfig(settings map[string]string) (c Config, err error) {
+	read := func(key, fallback string) patterns {
+		value, given := Lookup(settings, key)
+		if !given || value == "" && key == settingsExclude {
+			value = fallback
+		}
+		list, problem := parsePatterns(key, value)
+		err = cmp.Or(err, problem)
+		return list
+	}
+	c.groupsInclude, c.groupsExclude = read(groupsInclude, ".*"), read(groupsExclude, "")
+	c.settingsExclude, c.users = read(settingsExclude, defaultSettingsExclude), read(UsersInclude, "")
+	switch value, _ := Lookup(settings, SyncQuotas); strings.ToLower(value) {
+	case "true":
+		c.quotas = true
+	case "false", "":
+	default:
+		err = fmt.Errorf("%s=%.80q: use true or false", SyncQuotas, value)
+	}
+	value, _ := Lookup(settings, ACLsInclude)
+	rules, problem := parseACLRules(value)
+	c.acls = rules
+	return c, cmp.Or(err, problem)
+}
+
+// Lookup finds a mirror setting under its current name or its older, prefixed one.
+func Lookup(settings map[string]string, key string) (value string, given bool) {
+	if value, given = settings[key]; !given {
+		value, given = settings["mirror."+key]
+	}
+	return strings.TrimSpace(value), given
+}
+
+// CopiesAccess reports whether the mirror can change who may log in or what they may do.
+func (c Config) CopiesAccess() bool { return c.enabled(taskACLs) || c.enabled(taskUsers) }
+
+// CopiesQuotas reports whether the mirror can change client quotas.
+func (c Config) CopiesQuotas() bool { return c.quotas }
+
+func (c Config) enabled(t task) bool {
+	switch t {
+	case taskOffsets:
+		return len(c.groupsInclude) > 0
+	case taskACLs:
+		return len(c.acls) > 0
+	case taskQuotas:
+		return c.quotas
+	case taskUsers:
+		return len(c.users) > 0
+	case taskSettings:
+	}
+	return true
+}
+
+func (c Config) followsGroup(name string) bool {
+	return c.groupsInclude.match(name) && !c.groupsExclude.match(name)
+}
+
+func (c Config) followsSetting(name string) bool {
+	return !siteLocal(name) && !c.settingsExclude.match(name)
+}
+
+// siteLocal settings name the brokers or the mirrors of one cluster, and mean nothing in another.
+func siteLocal(name string) bool {
+	return strings.HasPrefix(name, "mirror.") || strings.HasSuffix(name, ".throttled.replicas")
+}
+
+type patterns []*regexp.Regexp
+
+func (p patterns) match(name string) bool {
+	return slices.ContainsFunc(p, func(re *regexp.Regexp) bool { return re.MatchString(name) })
+}
+
+func parsePatterns(key, value string) (list patterns, err error) {
+	for _, text := range pattern.SplitAtCommas(value) {
+		re, problem := pattern.Compile(text)
+		if problem != nil {
+			err = fmt.Errorf("%s: %.80q is not a regular expression (.* matches every name): %w", key, text, problem)
+			continue
+		}
+		list = append(list, re)
+	}
+	return list, err
+}

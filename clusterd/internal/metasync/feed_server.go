@@ -1,0 +1,159 @@
+package metasync
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/access"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/group"
+	"lockstep/actors/core/image"
+	"lockstep/protocol/messages"
+)
+
+type feedResponse = messages.FetchMirrorMetadataResponse
+
+// ServeFeed fills resp with what changed since the request's cursor. The asker sees what Kafka's admin APIs would show
+// it, and SCRAM keys only if ExportCredentialsTo names it.
+func (s *Service) ServeFeed(ctx context.Context, req *messages.FetchMirrorMetadataRequest, asker access.Asker, resp *feedResponse) error {
+	changes, head, incremental := s.since(cursor{req.FeedId, req.Sequence})
+	resp.ClusterId, resp.FeedId, resp.Sequence = string(s.Cluster.ID()), head.feed, head.sequence
+	resp.Complete = !incremental || slices.ContainsFunc(changes, func(c change) bool { return c.affectsEverything(asker) })
+	topics, groups, policies := []string{}, []string{}, []controller.PolicyKey{}
+	for _, c := range changes {
+		switch c.kind {
+		case topicChanged:
+			topics = append(topics, c.name)
+		case groupChanged:
+			groups = append(groups, c.name)
+		case policyChanged:
+			policies = append(policies, c.policy)
+		case brokerSettingsChanged:
+		}
+	}
+	if resp.Complete {
+		groups, policies = nil, nil
+	}
+	var exported controller.PoliciesExported
+	exportedGroups, err := s.exportGroups(ctx, groups)
+	if err == nil && (resp.Complete || len(policies) > 0) {
+		exported, err = askController[controller.PoliciesExported](ctx, s.Cluster, func(ref core.RequestID) controller.Command {
+			return controller.ExportPolicies{Ref: ref, Keys: policies}
+		})
+	}
+	if err != nil {
+		return err
+	}
+	// The image is taken after the controller's reply, so it has every ACL change up to head.
+	img := s.Cluster.Newest()
+	asker.Rules = img.ACLs
+	resp.AllGroupsAllowed = asker.May(access.Describe, access.Group, access.Wildcard)
+	resp.AclsAllowed = asker.May(access.Describe, access.Cluster, access.ClusterName)
+	resp.QuotasAllowed = asker.May(access.DescribeConfigs, access.Cluster, access.ClusterName)
+	resp.CredentialsAllowed = req.IncludeCredentials && s.mayExportCredentials(img, asker.Principal)
+	if resp.Complete {
+		topics = img.TopicNames()
+	}
+	for _, name := range topics {
+		s.addTopic(resp, img, asker, name)
+	}
+	for _, g := range exportedGroups {
+		addGroup(resp, img, asker, g)
+	}
+	for _, p := range exported.Policies {
+		addPolicy(resp, p)
+	}
+	return nil
+}
+
+// affectsEverything reports whether a change can alter any topic's effective settings, or what the asker may see.
+func (c change) affectsEverything(asker access.Asker) bool {
+	if c.policy.Kind != controller.PolicyACL {
+		return c.kind == brokerSettingsChanged
+	}
+	who := c.policy.ACL.Principal
+	return !asker.Settings.Super[asker.Principal] && (who == asker.Principal || who == access.Everybody || asker.Settings.OpenUnlessNamed)
+}
+
+func (s *Service) mayExportCredentials(img *image.Image, who access.Principal) bool {
+	granted, err := access.ParseSuperUsers(s.Cluster.Brokers()[0].Layers(img, nil).Effective(ExportCredentialsTo))
+	return err == nil && granted[who]
+}
+
+func (s *Service) addTopic(resp *feedResponse, img *image.Image, asker access.Asker, name string) {
+	if !asker.May(access.Describe, access.Topic, name) {
+		return
+	}
+	topic, exists := img.TopicNamed(name)
+	if !exists {
+		resp.DeletedTopics = append(resp.DeletedTopics, name)
+		return
+	}
+	out := messages.FetchMirrorMetadataResponseTopic{Name: name, TopicId: topic.ID, SettingsAllowed: asker.May(access.DescribeConfigs, access.Topic, name)}
+	if out.SettingsAllowed {
+		settings := s.localSettings(img, topic)
+		for _, key := range slices.Sorted(maps.Keys(settings)) {
+			out.Settings = append(out.Settings, messages.FetchMirrorMetadataResponseSetting{Name: key, Value: settings[key].Value, Override: settings[key].Override})
+		}
+	}
+	resp.Topics = append(resp.Topics, out)
+}
+
+func addGroup(resp *feedResponse, img *image.Image, asker access.Asker, g group.ExportedGroup) {
+	if !asker.May(access.Describe, access.Group, g.Group) {
+		return
+	}
+	hidden := func(topic string) bool { return !asker.May(access.Describe, access.Topic, topic) }
+	out := messages.FetchMirrorMetadataResponseGroup{GroupId: g.Group, UnstableTopics: slices.DeleteFunc(g.UnstableTopics, hidden)}
+	for _, o := range g.Offsets {
+		if !belongsToTopic(img, o) || hidden(o.Topic) {
+			continue
+		}
+		if n := len(out.Topics); n == 0 || out.Topics[n-1].Name != o.Topic {
+			out.Topics = append(out.Topics, messages.FetchMirrorMetadataResponseGroupTopic{Name: o.Topic})
+		}
+		last := &out.Topics[len(out.Topics)-1]
+		last.Offsets = append(last.Offsets, messages.FetchMirrorMetadataResponseOffset{
+			Partition: o.Partition, Offset: int64(o.Offset), LeaderEpoch: int32(o.LeaderEpoch), Metadata: o.Metadata})
+	}
+	resp.Groups = append(resp.Groups, out)
+}
+
+// belongsToTopic is false for an offset that was committed for a deleted topic, even if the name is in use again.
+func belongsToTopic(img *image.Image, o group.FetchedOffset) bool {
+	id, exists := img.Names[o.Topic]
+	return exists && (o.TopicID.IsZero() || o.TopicID == id)
+}
+
+func addPolicy(resp *feedResponse, p controller.Policy) {
+	path := convert[string](p.Path)
+	switch key := p.Key; {
+	case key.Kind == controller.PolicyACL && resp.AclsAllowed:
+		b := key.ACL
+		resp.Acls = append(resp.Acls, messages.FetchMirrorMetadataResponseAcl{Exists: p.Exists, Path: path,
+			ResourceType: int8(b.Pattern.Type), ResourceName: b.Pattern.Name, PatternType: int8(b.Pattern.Kind),
+			Principal: string(b.Principal), Host: b.Host, Operation: int8(b.Operation), PermissionType: int8(b.Permission)})
+	case key.Kind == controller.PolicyQuota && resp.QuotasAllowed:
+		q := messages.FetchMirrorMetadataResponseQuota{Path: path,
+			UserKind: int8(key.Quota.User.Kind), User: key.Quota.User.Name, ClientKind: int8(key.Quota.Client.Kind), Client: key.Quota.Client.Name}
+		for _, name := range slices.Sorted(maps.Keys(p.Limits)) {
+			q.Limits = append(q.Limits, messages.FetchMirrorMetadataResponseLimit{Name: name, Value: p.Limits[name]})
+		}
+		resp.Quotas = append(resp.Quotas, q)
+	case key.Kind == controller.PolicyCredential && (resp.AclsAllowed || resp.CredentialsAllowed):
+		u := messages.FetchMirrorMetadataResponseUser{Exists: p.Exists, Path: path, Name: key.User.User, Mechanism: int8(key.User.Mechanism)}
+		if c := p.Credential; resp.CredentialsAllowed {
+			u.Iterations, u.Salt, u.StoredKey, u.ServerKey = c.Iterations, c.Salt, c.StoredKey, c.ServerKey
+		}
+		resp.Users = append(resp.Users, u)
+	}
+}
+
+func convert[To, From ~string](list []From) (out []To) {
+	for _, item := range list {
+		out = append(out, To(item))
+	}
+	return out
+}

@@ -1,0 +1,199 @@
+package metasync
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/group"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/partition"
+)
+
+const (
+	groupExcluded = "excluded by " + groupsInclude + " or " + groupsExclude
+	shareGroup    = "clusterd has no share groups"
+	copyBehind    = "the source's offset is beyond the end of the copy, so the group is held at that end"
+	copyNotReady  = "a partition has no leader here or has not been compared with the source yet"
+)
+
+var skipReasons = map[group.SkipReason]string{
+	group.SkippedLiveMembers: "the group has live members at this cluster",
+	group.SkippedLocalCommit: "the group has committed a later offset at this cluster",
+	group.SkippedShardFull:   "the group coordinator is full; raise lockstep.group.shard.max.bytes",
+}
+
+// offsetSync tracks which groups of the source still have to be stored here.
+type offsetSync struct {
+	all       bool
+	dirty     map[string]bool
+	retry     map[string]bool // stored in part
+	retriedAt time.Time
+	topics    map[string]bool                           // covered by the last pass
+	stored    map[string]map[topicPartition]core.Offset // source offsets that the coordinator has accepted, by group
+	skipped   map[string]string                         // reasons by group
+}
+
+func newOffsetSync() offsetSync {
+	return offsetSync{dirty: map[string]bool{}, retry: map[string]bool{}, stored: map[string]map[topicPartition]core.Offset{}, skipped: map[string]string{}}
+}
+
+// forget makes the source's offsets of a topic replace those that were committed here before it became a copy.
+func (o *offsetSync) forget(topic string) {
+	for _, offsets := range o.stored {
+		maps.DeleteFunc(offsets, func(at topicPartition, _ core.Offset) bool { return at.topic == topic })
+	}
+}
+
+func (r *runner) syncOffsets(ctx context.Context) error {
+	o, topics := &r.offsets, map[string]bool{}
+	for name, t := range r.topics {
+		if _, known := r.sourceOf(t); known && t.follows() {
+			topics[name] = true
+		}
+	}
+	if o.all = o.all || !maps.Equal(topics, o.topics); o.all {
+		clear(o.skipped)
+		clear(o.retry)
+		maps.DeleteFunc(o.stored, func(name string, _ map[topicPartition]core.Offset) bool { return r.source.groups[name].offsets == nil })
+		for name := range r.source.groups {
+			o.dirty[name] = true
+		}
+	} else if time.Since(o.retriedAt) >= retryInterval {
+		o.retriedAt = time.Now()
+		maps.Copy(o.dirty, o.retry)
+	}
+	cmd := group.MirrorOffsets{Topics: topics, Complete: o.all && r.last.errs[taskOffsets] == nil}
+	skipped, err := r.storeOffsets(ctx, cmd, slices.Collect(maps.Keys(o.dirty)))
+	if err != nil {
+		return err
+	}
+	for name := range o.dirty {
+		delete(o.skipped, name)
+		delete(o.retry, name)
+		g, reason := r.source.groups[name], skipped[name]
+		if reason != "" {
+			o.skipped[name] = reason
+		}
+		if reason != "" && reason != groupExcluded && g.problem == "" {
+			o.retry[name] = true
+		}
+		if len(g.offsets)+len(g.unstable) == 0 && g.problem == "" {
+			delete(r.source.groups, name)
+		}
+	}
+	o.all, o.topics = false, topics
+	clear(o.dirty)
+	return nil
+}
+
+// storeOffsets sends the named groups to their coordinators, and returns the reason for each that is not stored as the
+// source has it.
+func (r *runner) storeOffsets(ctx context.Context, cmd group.MirrorOffsets, names []string) (map[string]string, error) {
+	skipped := map[string]string{}
+	var byShard [group.Shards][]group.SourceGroup
+	for _, name := range names {
+		source, known := r.source.groups[name]
+		if !known || len(cmd.Topics) == 0 {
+			continue
+		}
+		g, reason := r.translate(name, source, cmd)
+		switch {
+		case !r.config.followsGroup(name):
+			if len(g.Offsets) > 0 || source.problem != "" {
+				skipped[name] = groupExcluded
+			}
+			continue
+		case source.problem != "" || reason != "":
+			skipped[name] = cmp.Or(source.problem, reason)
+		}
+		if source.offsets != nil {
+			byShard[group.Shard(name)] = append(byShard[group.Shard(name)], g)
+		}
+	}
+	replies, err := askShards[group.OffsetsMirrored](ctx, r.Cluster, &byShard, cmd.Complete || cmd.Final, func(ref core.RequestID, groups []group.SourceGroup) group.Command {
+		forShard := cmd
+		forShard.Ref, forShard.Groups = ref, groups
+		return forShard
+	})
+	if err != nil {
+		return nil, err
+	}
+	for shard, groups := range byShard {
+		for _, g := range groups {
+			reason, refused := replies[shard].Skipped[g.Group]
+			if refused {
+				skipped[g.Group] = skipReasons[reason]
+			}
+			if !refused || reason == group.SkippedLocalCommit {
+				r.markStored(g)
+			}
+		}
+	}
+	return skipped, nil
+}
+
+func (r *runner) markStored(g group.SourceGroup) {
+	if r.offsets.stored[g.Group] == nil {
+		r.offsets.stored[g.Group] = map[topicPartition]core.Offset{}
+	}
+	for _, o := range g.Offsets {
+		if at := (topicPartition{o.Topic, o.Partition}); !o.Deferred {
+			r.offsets.stored[g.Group][at] = r.source.groups[g.Group].offsets[at].offset
+		}
+	}
+}
+
+// translate fits a group's offsets to the local copies. reason is set if any of them had to be lowered or deferred.
+func (r *runner) translate(name string, source sourceGroup, cmd group.MirrorOffsets) (g group.SourceGroup, reason string) {
+	g.Group = name
+	for at, c := range source.offsets {
+		if !cmd.Topics[at.topic] || c.offset < 0 {
+			continue
+		}
+		t := r.topics[at.topic]
+		stored, known := r.offsets.stored[name][at]
+		o := group.SourceOffset{Fresh: !known || stored != c.offset,
+			OffsetToCommit: group.OffsetToCommit{Topic: at.topic, TopicID: t.Topic, Partition: at.partition, Metadata: c.metadata}}
+		view, led := r.leaderView(core.PartitionID{Topic: t.Topic, Index: at.partition})
+		if !led || !t.aligned(at.partition, view) {
+			o.Deferred, reason = true, copyNotReady
+		} else if o.Offset, o.LeaderEpoch = fitToCopy(c, view); o.Offset < c.offset {
+			reason = cmp.Or(reason, copyBehind)
+		}
+		g.Offsets = append(g.Offsets, o)
+	}
+	return g, reason
+}
+
+// aligned reports whether a partition's log has been compared with the source's. Before that, a former source still
+// holds its divergent tail, where the same offsets are other records.
+func (t *mirroredTopic) aligned(index int32, view partition.View) bool {
+	if t.Phase != mirror.Stopping {
+		return view.Mirroring
+	}
+	// Stopping clears Mirroring. A log that ends in an epoch above the adopted one was written here and never cut.
+	mirrored := t.Step > mirror.StepFence && index >= 0 && int(index) < len(t.Partitions) && t.Partitions[index].LastMirroredEpoch <= view.Adopted
+	return view.Mirroring || t.Verb == mirror.VerbSwitchover || mirrored
+}
+
+// fitToCopy limits an offset to the end of the copy. After a failover new records take the offsets beyond that end,
+// and a group that had committed one of them would skip those records.
+func fitToCopy(c commit, view partition.View) (core.Offset, core.LeaderEpoch) {
+	end := view.HW
+	if view.Role != partition.Mirroring {
+		end = view.LEO // the log is fenced, and all of it becomes readable
+	}
+	switch {
+	case !limitOffsetsToCopy:
+	case c.offset > end:
+		return end, core.NoEpoch
+	case c.epoch > view.Epoch:
+		// Java consumers ignore metadata that is older than the epoch of their commit, and would wait for ever.
+		return c.offset, core.NoEpoch
+	}
+	return c.offset, c.epoch
+}

@@ -1,0 +1,215 @@
+package metasync
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/group"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/partition"
+)
+
+const (
+	// transactionPatience is how long the final copy waits for transactions that hold offsets. One that is committing
+	// ends well within it; one that is still open has not changed the committed offsets.
+	transactionPatience = 2 * time.Second
+	// switchoverPatience is the extra time for a source that has just handed a topic over, and so was alive.
+	switchoverPatience = 25 * time.Second
+	// unreachablePatience is how long --stop retries a source that fails every read.
+	unreachablePatience = time.Second
+)
+
+// openings are the partitions that wait for their topic's final copy before they become writable.
+type openings struct {
+	wake chan struct{}
+
+	mu      sync.Mutex
+	waiting map[core.TopicID]map[int32]func()
+}
+
+func newOpenings() openings {
+	return openings{wake: make(chan struct{}, 1), waiting: map[core.TopicID]map[int32]func(){}}
+}
+
+func (o *openings) add(id core.PartitionID, proceed func()) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.waiting[id.Topic] == nil {
+		o.waiting[id.Topic] = map[int32]func(){}
+	}
+	o.waiting[id.Topic][id.Index] = proceed
+	o.signal()
+}
+
+func (o *openings) signal() {
+	select {
+	case o.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (o *openings) has(id core.TopicID) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.waiting[id] != nil
+}
+
+func (o *openings) take(id core.TopicID) map[int32]func() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	waiting := o.waiting[id]
+	delete(o.waiting, id)
+	return waiting
+}
+
+// openTopics makes the final copy for the topics that wait for it, and lets them proceed.
+func (r *runner) openTopics(ctx context.Context) error {
+	var due []*mirroredTopic
+	for _, t := range r.topics {
+		if t.Phase != mirror.Stopping || t.Step != mirror.StepReset || t.opened || !r.openings.has(t.Topic) {
+			continue
+		}
+		if t.openingAt.IsZero() {
+			t.openingAt = time.Now()
+		}
+		switch {
+		case r.awaitsSource(t):
+		case r.hasLeaders(t):
+			due = append(due, t)
+		case time.Since(t.openingAt) < tick:
+			time.AfterFunc(tick/20, r.openings.signal)
+		}
+	}
+	if len(due) > 0 {
+		if err := r.finalCopy(ctx, due); err != nil {
+			return err
+		}
+	}
+	for _, t := range r.topics {
+		if !t.opened {
+			continue
+		}
+		for _, proceed := range r.openings.take(t.Topic) {
+			if t.Phase == mirror.Stopping {
+				proceed()
+			}
+		}
+	}
+	return nil
+}
+
+func (r *runner) awaitsSource(t *mirroredTopic) bool {
+	waited := time.Since(t.openingAt)
+	switch {
+	case t.Verb == mirror.VerbFailover || t.foreign:
+		return false
+	case r.readSince(t.openingAt) && cmp.Or(r.last.errs[taskOffsets], r.last.errs[taskSettings]) == nil:
+		return waited < transactionPatience && r.inTransaction(t.Name)
+	case t.Verb == mirror.VerbSwitchover:
+		return waited < r.readPatience()+switchoverPatience
+	case r.readErr != nil:
+		return waited < unreachablePatience
+	}
+	return waited < r.readPatience()
+}
+
+// hasLeaders waits out the election that precedes opening: only a leader knows where the log ends.
+func (r *runner) hasLeaders(t *mirroredTopic) bool {
+	return !slices.ContainsFunc(t.Partitions, func(p mirror.PartitionDescription) bool {
+		view, led := r.leaderView(core.PartitionID{Topic: t.Topic, Index: p.Partition})
+		return !led || view.Role == partition.Mirroring
+	})
+}
+
+func (r *runner) inTransaction(topic string) bool {
+	for name, g := range r.source.groups {
+		if slices.Contains(g.unstable, topic) && r.config.followsGroup(name) {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *runner) finalCopy(ctx context.Context, due []*mirroredTopic) error {
+	known, unknown := map[string]bool{}, map[string]bool{}
+	for _, t := range due {
+		if _, ok := r.sourceOf(t); ok && !t.foreign {
+			known[t.Name] = true
+		} else {
+			unknown[t.Name] = true
+		}
+	}
+	skipped, err := r.storeOffsets(ctx, group.MirrorOffsets{Topics: known, Final: true}, slices.Collect(maps.Keys(r.source.groups)))
+	if err != nil {
+		return err
+	}
+	if _, err := r.storeOffsets(ctx, group.MirrorOffsets{Topics: unknown, Final: true}, nil); err != nil {
+		return err
+	}
+	if err := r.storeSettings(ctx, due); err != nil {
+		return err
+	}
+	changes := edits{}
+	for _, t := range due {
+		current := known[t.Name] && r.readSince(t.openingAt)
+		warning := r.offsetsWarning(t, current, skipped)
+		if t.suspended = !current || !t.settingsMatch; t.suspended {
+			r.Log.Warn(suspendedMessage, "mirror", string(r.name), "topic", t.Name)
+		}
+		if warning != "" {
+			r.Log.Warn("the topic opens without the source's final group offsets", "mirror", string(r.name), "topic", t.Name, "reason", warning)
+		}
+		changes[topicKey(t.Topic)] = func(c *checkpoint) { c.Opened, c.Suspended, c.OffsetsWarning = true, t.suspended, warning }
+	}
+	if err := r.store.update(ctx, changes); err != nil {
+		return err
+	}
+	for _, t := range due {
+		t.opened, t.skipped = true, nil
+		t.since = t.openingAt // only a later read can confirm the settings of a suspended topic
+	}
+	return nil
+}
+
+// offsetsWarning says what the final copy of a topic's group offsets missed.
+func (r *runner) offsetsWarning(t *mirroredTopic, current bool, skipped map[string]string) string {
+	at, synced := r.lastSuccess[taskOffsets]
+	switch {
+	case !r.config.enabled(taskOffsets):
+		return ""
+	case t.foreign || t.Paused && !current:
+		return "group offsets are from before the topic was paused or stopped matching its source"
+	case !synced:
+		return "group offsets were never copied in full; groups without one start at their auto.offset.reset"
+	case !current || r.last.errs[taskOffsets] != nil:
+		return fmt.Sprintf("group offsets are as of %s; groups re-read what they consumed after that", at.UTC().Format(time.RFC3339))
+	}
+	count, first := 0, ""
+	for _, name := range slices.Sorted(maps.Keys(skipped)) {
+		if reason := skipped[name]; reason != groupExcluded && r.source.groups[name].mayUse(t.Name) {
+			count, first = count+1, cmp.Or(first, reason)
+		}
+	}
+	switch {
+	case count > 0:
+		return fmt.Sprintf("%d group(s) did not get the source's final offsets: %s", count, first)
+	case r.inTransaction(t.Name):
+		return "a transaction that holds group offsets was still open at the source; its offsets were not copied"
+	}
+	return ""
+}
+
+func (g sourceGroup) mayUse(topic string) bool {
+	for at := range g.offsets {
+		if at.topic == topic {
+			return true
+		}
+	}
+	return g.offsets == nil
+}

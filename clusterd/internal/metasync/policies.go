@@ -1,0 +1,151 @@
+package metasync
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/access"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/image"
+)
+
+// policySync tracks which ACLs, quotas and credentials of the source still have to be stored here.
+type policySync struct {
+	local  cursor // in this cluster's own change log
+	byTask map[task]*policyTask
+}
+
+type policyTask struct {
+	all     bool
+	dirty   map[controller.PolicyKey]bool
+	skipped map[controller.PolicyKey]string
+}
+
+func newPolicySync() policySync {
+	p := policySync{byTask: map[task]*policyTask{}}
+	for t := range policyKinds {
+		p.byTask[t] = &policyTask{dirty: map[controller.PolicyKey]bool{}, skipped: map[controller.PolicyKey]string{}}
+	}
+	return p
+}
+
+func (p *policySync) changed(t task, policies policySet, complete bool) {
+	p.byTask[t].all = p.byTask[t].all || complete
+	for key := range policies {
+		p.byTask[t].dirty[key] = true
+	}
+}
+
+func (p *policySync) repair() {
+	for _, t := range p.byTask {
+		t.all = true
+	}
+}
+
+// noticeLocalPolicies reconsiders the policies that an operator or another mirror changed here.
+func (r *runner) noticeLocalPolicies() {
+	changes, head, ok := r.since(r.policies.local)
+	if r.policies.local = head; !ok {
+		r.policies.repair()
+	}
+	for _, c := range changes {
+		for t, known := range r.source.policies {
+			if known[c.policy].Exists {
+				r.policies.byTask[t].dirty[c.policy] = true
+			}
+		}
+	}
+}
+
+// syncPolicies acts only right after a read: an older listing could undo what a second mirror of the same source stored.
+func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error {
+	p, source := r.policies.byTask[t], r.source.policies[t]
+	if !r.config.enabled(t) || !r.active() || r.last.errs[t] != nil || r.last.policies[t] == nil {
+		p.all = true
+		clear(p.dirty)
+		return nil
+	}
+	if !justRead || !p.all && len(p.dirty) == 0 {
+		return nil
+	}
+	if p.all {
+		clear(p.skipped)
+		r.policies.changed(t, source, true)
+	}
+	cmd := controller.MirrorPolicies{Source: r.mirror.SourceCluster, Kind: policyKinds[t], Complete: p.all, Followed: r.followedClusters(t)}
+	for key := range p.dirty {
+		policy, reason := source[key], r.config.excludes(key)
+		policy.Key = key
+		delete(p.skipped, key)
+		if reason != "" && policy.Exists {
+			p.skipped[key] = reason
+		}
+		cmd.Policies = append(cmd.Policies, controller.SourcePolicy{Policy: policy, Excluded: reason != ""})
+	}
+	reply, err := askController[controller.PoliciesMirrored](ctx, r.Cluster, func(ref core.RequestID) controller.Command { cmd.Ref = ref; return cmd })
+	if err != nil {
+		return err
+	}
+	maps.Copy(p.skipped, reply.Skipped)
+	p.all = false
+	clear(p.dirty)
+	return nil
+}
+
+// followedClusters lists the sources that some mirror takes this kind of policy from.
+func (s *Service) followedClusters(t task) (clusters []core.ClusterID) {
+	for _, status := range s.Tasks() {
+		if status.Task == string(t) && status.Running() {
+			clusters = append(clusters, status.source)
+		}
+	}
+	return clusters
+}
+
+// excludes says why the mirror does not copy a policy, or returns "".
+func (c Config) excludes(key controller.PolicyKey) string {
+	switch {
+	case key.Kind == controller.PolicyCredential && !c.users.match(key.User.User):
+		return "not selected by " + UsersInclude
+	case key.Kind != controller.PolicyACL:
+		return ""
+	case key.ACL.Pattern.Type == access.ClusterMirror:
+		return "ACLs on mirrors apply to one cluster only"
+	case !slices.ContainsFunc(c.acls, func(rule aclRule) bool { return rule.matches(key.ACL) }):
+		return "not selected by " + ACLsInclude
+	}
+	return ""
+}
+
+func policyName(key controller.PolicyKey) string {
+	switch key.Kind {
+	case controller.PolicyACL:
+		b, resource := key.ACL, "CLUSTER_MIRROR"
+		if b.Pattern.Type != access.ClusterMirror {
+			resource = kmsg.ACLResourceType(b.Pattern.Type).String()
+		}
+		return fmt.Sprintf("%s %s %s on %s:%s:%s from %s", kmsg.ACLPermissionType(b.Permission), b.Principal, kmsg.ACLOperation(b.Operation),
+			resource, kmsg.ACLResourcePatternType(b.Pattern.Kind), b.Pattern.Name, b.Host)
+	case controller.PolicyQuota:
+		return strings.TrimSpace(quotaPart("user", key.Quota.User) + " " + quotaPart("client-id", key.Quota.Client))
+	case controller.PolicyCredential:
+	}
+	return fmt.Sprintf("%s (%s)", key.User.User, key.User.Mechanism)
+}
+
+func quotaPart(kind string, name image.QuotaName) string {
+	switch name.Kind {
+	case image.QuotaNamed:
+		return kind + "=" + name.Name
+	case image.QuotaDefault:
+		return kind + "=<default>"
+	case image.QuotaAbsent:
+	}
+	return ""
+}

@@ -1,0 +1,244 @@
+package metasync
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/mirror"
+)
+
+const (
+	// describeInterval bounds how long a change of the mirror goes unnoticed if it does not show in the image.
+	describeInterval = time.Second
+	// repairInterval is how often everything known is stored again, which restores a group that was deleted here.
+	repairInterval = time.Minute
+	retryInterval  = 500 * time.Millisecond
+)
+
+// runner is the metadata sync of one mirror. Reads of the source run beside its loop, so that a source that hangs
+// never delays a failover.
+type runner struct {
+	*Service
+	name     core.MirrorName
+	openings openings
+	stepNow  chan struct{}
+	summary  atomic.Pointer[[]TaskStatus]
+
+	mu           sync.Mutex // guards the rest; Describe reads it
+	mirror       mirror.Description
+	describedAt  time.Time
+	imageVersion int64
+	config       Config
+	topics       map[string]*mirroredTopic
+	lastSuccess  map[task]time.Time
+	errs         map[task]error
+	repairedAt   time.Time
+	session
+}
+
+// session is the state that starts over when the mirror's configuration changes.
+type session struct {
+	reader   *reader
+	inFlight *read
+	nextRead time.Time
+	readTime time.Duration // of the last successful read
+	readErr  error         // of the last read
+	last     *update       // the last successful read
+	source   metadata
+
+	offsets       offsetSync
+	policies      policySync
+	settingsDirty bool
+	namesDirty    map[task]bool
+}
+
+type read struct {
+	started time.Time
+	result  chan *update
+}
+
+func newRunner(s *Service, name core.MirrorName) *runner {
+	r := &runner{Service: s, name: name, openings: newOpenings(), stepNow: make(chan struct{}), session: newSession(),
+		topics: map[string]*mirroredTopic{}, lastSuccess: map[task]time.Time{}, errs: map[task]error{}}
+	maps.Copy(r.lastSuccess, s.store.get(successKey(name)).LastSuccess)
+	return r
+}
+
+func newSession() session {
+	return session{source: newMetadata(), offsets: newOffsetSync(), policies: newPolicySync(), namesDirty: map[task]bool{}}
+}
+
+func (r *runner) run(ctx context.Context) {
+	ticker := time.NewTicker(tick)
+	defer ticker.Stop()
+	var u *update
+	for {
+		r.mu.Lock()
+		if err := r.step(ctx, u); err != nil && ctx.Err() == nil {
+			for _, t := range tasks {
+				r.report(t, err)
+			}
+		}
+		r.publishSummary()
+		r.mu.Unlock()
+		var result chan *update
+		if r.inFlight != nil {
+			result = r.inFlight.result
+		}
+		u = nil
+		select {
+		case <-ctx.Done():
+			r.mu.Lock()
+			r.disconnect()
+			r.mu.Unlock()
+			return
+		case u = <-result:
+		case <-ticker.C:
+		case <-r.stepNow:
+		case <-r.openings.wake:
+		}
+	}
+}
+
+// step stores whatever is due. u is the result of the read that was in flight, if that has just ended.
+func (r *runner) step(ctx context.Context, u *update) error {
+	if u != nil {
+		r.receive(u)
+	}
+	if err := r.followMirror(ctx); err != nil {
+		return err
+	}
+	if r.last != nil {
+		r.report(taskSettings, r.syncSettings(ctx))
+		r.report(taskOffsets, r.syncOffsets(ctx))
+		r.noticeLocalPolicies()
+		for t := range policyKinds {
+			r.report(t, r.syncPolicies(ctx, t, u == r.last))
+		}
+	} else if r.readErr != nil {
+		for _, t := range tasks {
+			r.report(t, nil)
+		}
+	}
+	err := cmp.Or(r.openTopics(ctx), r.saveProgress(ctx))
+	r.startRead(ctx)
+	return err
+}
+
+func (r *runner) receive(u *update) {
+	r.inFlight = nil
+	if u.err != nil {
+		r.readErr, r.nextRead = fmt.Errorf("cannot read the source: %w", u.err), time.Now().Add(retryInterval)
+		return
+	}
+	r.readErr, r.last, r.readTime = nil, u, time.Since(u.started)
+	if r.nextRead = u.started.Add(tick / 2); !u.feed {
+		r.nextRead = time.Now().Add(r.reader.pollInterval)
+	}
+	r.source.merge(u)
+	if u.complete || len(u.topics)+len(u.deletedTopics) > 0 {
+		r.settingsDirty, r.namesDirty[taskSettings] = true, true
+	}
+	r.offsets.all = r.offsets.all || u.complete
+	for name := range u.groups {
+		r.offsets.dirty[name] = true
+	}
+	for t, changed := range u.policies {
+		r.policies.changed(t, changed, u.complete)
+		r.namesDirty[t] = r.namesDirty[t] || u.complete || len(changed) > 0
+	}
+}
+
+func (r *runner) startRead(ctx context.Context) {
+	q, urgent := query{topics: map[string]bool{}}, false
+	for name, t := range r.topics {
+		if t.follows() || t.suspended {
+			q.topics[name] = true
+			q.final = q.final || t.opening()
+			urgent = urgent || r.readErr == nil && (!r.readSince(t.since) || t.opening() && (!r.readSince(t.openingAt) || time.Since(r.last.started) > tick/2))
+		}
+	}
+	if len(q.topics) == 0 {
+		r.disconnect()
+		return
+	}
+	if r.inFlight != nil || !urgent && time.Now().Before(r.nextRead) {
+		return
+	}
+	if r.reader == nil {
+		if r.reader, r.readErr = newReader(r.mirror, r.config, r.Secrets); r.readErr != nil {
+			r.nextRead = time.Now().Add(retryInterval)
+			return
+		}
+	}
+	reader, result := r.reader, make(chan *update, 1)
+	r.inFlight = &read{started: time.Now(), result: result}
+	r.running.Go(func() { result <- reader.read(ctx, q) })
+}
+
+// readSince reports whether the cached metadata is at least as new as the instant.
+func (r *runner) readSince(instant time.Time) bool {
+	return r.last != nil && !r.last.started.Before(instant)
+}
+
+func (r *runner) disconnect() {
+	if r.reader != nil {
+		r.running.Go(r.reader.client.Close)
+	}
+	r.reader, r.inFlight, r.readErr = nil, nil, nil
+}
+
+// report records the outcome of a task. storeErr is the failure to store what was read, if any.
+func (r *runner) report(t task, storeErr error) {
+	if !r.config.enabled(t) || !r.active() {
+		delete(r.errs, t)
+		return
+	}
+	err := cmp.Or(r.readErr, storeErr)
+	if r.last != nil {
+		err = cmp.Or(r.readErr, r.last.errs[t], storeErr)
+	}
+	if err == nil && r.inFlight != nil && time.Since(r.inFlight.started) > r.readPatience() {
+		err = fmt.Errorf("the source has not responded for %s", time.Since(r.inFlight.started).Round(time.Second))
+	}
+	switch {
+	case err == nil:
+		r.lastSuccess[t] = r.last.started
+		if r.errs[t] != nil {
+			r.Log.Info("metadata sync recovered", "mirror", string(r.name), "task", string(t))
+		}
+	case r.errs[t] == nil && r.ctx.Err() == nil:
+		r.Log.Warn("metadata sync is failing and will retry", "mirror", string(r.name), "task", string(t), "err", err)
+	}
+	r.errs[t] = err
+}
+
+// readPatience is how long a read may take before the source counts as unresponsive.
+func (r *runner) readPatience() time.Duration { return 5*time.Second + 3*r.readTime }
+
+// saveProgress checkpoints what a preview needs after a restart.
+func (r *runner) saveProgress(ctx context.Context) error {
+	changes := edits{}
+	for t, dirty := range r.namesDirty {
+		if dirty && t != taskQuotas {
+			changes[namesKey(r.name, t)] = func(c *checkpoint) { c.Names, c.Listed = r.sourceNames(t), true }
+		}
+	}
+	saved := r.store.get(successKey(r.name)).LastSuccess
+	for t, at := range r.lastSuccess {
+		if at.Sub(saved[t]) > repairInterval {
+			changes[successKey(r.name)] = func(c *checkpoint) { c.LastSuccess = maps.Clone(r.lastSuccess) }
+		}
+	}
+	if err := r.store.update(ctx, changes); err != nil {
+		return err
+	}
+	clear(r.namesDirty)
+	return nil
+}

@@ -1,0 +1,135 @@
+package metasync
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/image"
+)
+
+// settingsLifetime is how long after a read was due its predecessor still counts as current.
+const settingsLifetime = 10 * time.Second
+
+func (r *runner) syncSettings(ctx context.Context) error {
+	img := r.Cluster.Newest()
+	var due []*mirroredTopic
+	for _, t := range r.topics {
+		if t.follows() && r.readSince(t.since) && (r.settingsDirty || t.skipped == nil || img.Version != r.imageVersion) {
+			due = append(due, t)
+		}
+	}
+	if err := r.storeSettings(ctx, due); err != nil {
+		return err
+	}
+	r.settingsDirty = false
+	confirmed := confirmation{readAt: r.last.started, expires: r.last.started.Add(r.readTime + settingsLifetime), brokerSettings: img.SettingsAt}
+	if !r.last.feed && r.reader != nil {
+		confirmed.expires = confirmed.expires.Add(r.reader.pollInterval)
+	}
+	var unread error
+	for _, t := range r.topics {
+		if t.follows() && t.settingsMatch {
+			r.cleanup.confirm(t.Topic, confirmed)
+			continue
+		}
+		r.cleanup.revoke(t.Topic)
+		if reason := t.skipped[""]; reason != "" && t.follows() {
+			unread = fmt.Errorf("topic %s: %s", t.Name, reason)
+		}
+	}
+	return cmp.Or(r.resumeCleanup(ctx, img), unread)
+}
+
+// storeSettings gives copies the settings that were last read from the source, before a restart if need be.
+func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) error {
+	img, changes := r.Cluster.Newest(), edits{}
+	var brokers []controller.Layers
+	for _, b := range r.Cluster.Brokers() {
+		brokers = append(brokers, b.Layers(img, nil))
+	}
+	var altering errgroup.Group
+	altering.SetLimit(64)
+	for _, t := range topics {
+		local, key := img.Topics[t.Topic], topicKey(t.Topic)
+		settings := r.store.get(key).Settings
+		source, known := r.sourceOf(t)
+		t.skipped, t.settingsMatch = map[string]string{}, known && source.settings != nil
+		if !t.settingsMatch {
+			t.skipped[""] = cmp.Or(source.problem, "the source does not show this topic to the mirror's principal")
+		} else if !maps.Equal(settings, source.settings) {
+			settings = source.settings
+			changes[key] = func(c *checkpoint) { c.Settings = settings }
+		}
+		if local == nil || settings == nil {
+			continue
+		}
+		plan := r.config.planSettings(settings, local.Config, brokers)
+		for name, reason := range plan.invalid {
+			t.skipped[name] = fmt.Sprintf("%.80q at the source; %s", settings[name].Value, reason)
+			t.settingsMatch = t.settingsMatch && !slices.Contains(cleanupSettings, name)
+		}
+		for _, d := range differences(settings, r.localSettings(img, local)) {
+			if !r.config.followsSetting(d.name) {
+				t.skipped[d.name] = fmt.Sprintf("%.80q at the source, %.80q here; %s", d.source, d.local, settingExcluded)
+			}
+		}
+		if len(plan.set)+len(plan.remove) > 0 {
+			altering.Go(func() error {
+				return r.alterTopic(ctx, controller.AlterTopic{ID: t.Topic, Set: plan.set, Delete: plan.remove})
+			})
+		}
+	}
+	return cmp.Or(r.store.update(ctx, changes), altering.Wait())
+}
+
+func (r *runner) alterTopic(ctx context.Context, change controller.AlterTopic) error {
+	done, err := ask[controller.Done](ctx, func(reply func(any)) { r.Cluster.AlterTopic(change, reply) })
+	return cmp.Or(err, responseError(int16(done.Code), &done.Text))
+}
+
+// resumeCleanup ends the suspension of the topics whose former source is back and has the same cleanup settings. If it
+// has others, they are shown and the operator decides, since the topic is this cluster's own by now.
+func (r *runner) resumeCleanup(ctx context.Context, img *image.Image) error {
+	changes := edits{}
+	for _, t := range r.topics {
+		if !t.suspended || img.Topics[t.Topic] == nil {
+			continue
+		}
+		source, known := r.sourceOf(t)
+		if !known || source.settings == nil {
+			continue
+		}
+		differ := slices.ContainsFunc(differences(source.settings, r.localSettings(img, img.Topics[t.Topic])), func(d difference) bool {
+			return slices.Contains(cleanupSettings, d.name) && r.config.followsSetting(d.name)
+		})
+		if key := topicKey(t.Topic); !differ || !maps.Equal(r.store.get(key).Settings, source.settings) {
+			changes[key] = func(c *checkpoint) { c.Settings, c.Suspended = source.settings, c.Suspended && differ }
+		}
+		if t.suspended = differ; !differ {
+			r.Log.Info("the former source confirmed the topic's settings; retention and compaction resume", "mirror", string(r.name), "topic", t.Name)
+		}
+	}
+	return r.store.update(ctx, changes)
+}
+
+const settingExcluded = "excluded by " + settingsExclude
+
+type difference struct{ name, source, local string }
+
+func differences(source, local topicSettings) (list []difference) {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(source)), maps.Keys(local))
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		if d := (difference{name, source.value(name), local.value(name)}); d.source != d.local && !siteLocal(name) {
+			list = append(list, d)
+		}
+	}
+	return list
+}

@@ -1,0 +1,128 @@
+package metasync
+
+import (
+	"maps"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
+)
+
+// task is one kind of metadata. The names appear in describe and as a metric label.
+type task string
+
+const (
+	taskOffsets  task = "group_offsets"
+	taskSettings task = "topic_settings"
+	taskACLs     task = "acls"
+	taskQuotas   task = "quotas"
+	taskUsers    task = "scram_users"
+)
+
+var (
+	tasks       = []task{taskOffsets, taskSettings, taskACLs, taskQuotas, taskUsers}
+	policyKinds = map[task]controller.PolicyKind{taskACLs: controller.PolicyACL, taskQuotas: controller.PolicyQuota, taskUsers: controller.PolicyCredential}
+)
+
+type topicPartition struct {
+	topic     string
+	partition int32
+}
+
+type commit struct {
+	offset   core.Offset
+	epoch    core.LeaderEpoch
+	metadata string
+}
+
+type sourceGroup struct {
+	offsets  map[topicPartition]commit
+	unstable []string // topics with offsets in an unfinished transaction
+	problem  string   // why the offsets could not be read
+}
+
+type sourceTopic struct {
+	id       core.TopicID  // zero before Kafka 2.8
+	settings topicSettings // nil if they were not read
+	problem  string        // why not
+}
+
+type policySet map[controller.PolicyKey]controller.Policy
+
+// metadata is all or part of what a source has.
+type metadata struct {
+	topics   map[string]sourceTopic
+	groups   map[string]sourceGroup
+	policies map[task]policySet // a task is absent if its policies were not read
+}
+
+func newMetadata() metadata {
+	return metadata{topics: map[string]sourceTopic{}, groups: map[string]sourceGroup{}, policies: map[task]policySet{}}
+}
+
+// update is the result of one read of the source.
+type update struct {
+	metadata
+	started       time.Time
+	err           error // nothing was read
+	feed          bool
+	complete      bool // replaces what was known, except for the tasks in errs
+	deletedTopics []string
+	errs          map[task]error
+	notes         map[task]map[string]string // what the source withheld, with the reason
+}
+
+func newUpdate() *update {
+	return &update{metadata: newMetadata(), started: time.Now(), errs: map[task]error{}, notes: map[task]map[string]string{}}
+}
+
+func (u *update) note(t task, item, reason string) {
+	if u.notes[t] == nil {
+		u.notes[t] = map[string]string{}
+	}
+	u.notes[t][item] = reason
+}
+
+func (m *metadata) merge(u *update) {
+	if u.complete {
+		clear(m.topics)
+	}
+	for name, t := range u.topics {
+		if old, known := m.topics[name]; known && old.id != t.id {
+			m.dropTopic(name)
+		}
+		m.topics[name] = t
+	}
+	for _, name := range u.deletedTopics {
+		m.dropTopic(name)
+	}
+	if u.complete && u.errs[taskOffsets] == nil {
+		maps.DeleteFunc(m.groups, func(name string, _ sourceGroup) bool { _, listed := u.groups[name]; return !listed })
+	}
+	for name, g := range u.groups {
+		if g.problem != "" {
+			g.offsets = m.groups[name].offsets
+		}
+		m.groups[name] = g
+	}
+	for t, changed := range u.policies {
+		if u.complete || m.policies[t] == nil {
+			m.policies[t] = policySet{}
+		}
+		for key, p := range changed {
+			if p.Exists {
+				m.policies[t][key] = p
+			} else {
+				delete(m.policies[t], key)
+			}
+		}
+	}
+}
+
+// dropTopic also drops the topic's offsets, which a new topic of the same name must not inherit.
+func (m *metadata) dropTopic(name string) {
+	delete(m.topics, name)
+	for _, g := range m.groups {
+		maps.DeleteFunc(g.offsets, func(at topicPartition, _ commit) bool { return at.topic == name })
+	}
+}

@@ -1,0 +1,129 @@
+package metasync
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/fetcher"
+)
+
+// mirroredTopic is the runner's state for one topic of its mirror.
+type mirroredTopic struct {
+	mirror.TopicDescription
+	since     time.Time // metadata read earlier may predate a failback, and is not used
+	foreign   bool      // the source's log is not the one that was copied, so its offsets mean nothing here
+	openingAt time.Time // when the topic asked for its final copy
+	opened    bool      // the final copy is done
+	suspended bool
+
+	settingsMatch bool              // the settings that control cleanup are the source's
+	skipped       map[string]string // reasons by setting; the empty name stands for all
+}
+
+// follows reports whether the topic takes metadata from the source.
+func (t *mirroredTopic) follows() bool {
+	return !t.opened && !t.foreign && t.Phase != mirror.Stopped && (!t.Paused || t.Phase == mirror.Stopping)
+}
+
+func (t *mirroredTopic) opening() bool { return !t.openingAt.IsZero() && !t.opened }
+
+func (t *mirroredTopic) stopping() bool {
+	return t.Phase == mirror.Stopping || t.Phase == mirror.Stopped
+}
+
+func (r *runner) active() bool {
+	for _, t := range r.topics {
+		if t.follows() {
+			return true
+		}
+	}
+	return false
+}
+
+// sourceOf returns the source's view of a topic, unless that is outdated or belongs to another topic of the same name.
+func (r *runner) sourceOf(t *mirroredTopic) (sourceTopic, bool) {
+	source, listed := r.source.topics[t.Name]
+	return source, listed && r.readSince(t.since) && fetcher.SameTopic(r.mirror.SourceCluster, t.Name, t.Topic, source.id)
+}
+
+// followMirror picks up changes of the mirror's configuration and topics.
+func (r *runner) followMirror(ctx context.Context) error {
+	if time.Since(r.repairedAt) > repairInterval {
+		r.repairedAt, r.offsets.all = time.Now(), true
+		r.policies.repair()
+	}
+	img := r.Cluster.Newest()
+	if img.Version == r.imageVersion && time.Since(r.describedAt) < describeInterval {
+		return nil
+	}
+	d, err := r.describeMirror(ctx, r.name)
+	if err != nil {
+		return err
+	}
+	changes := edits{}
+	if !maps.Equal(d.Config, r.mirror.Config) || d.Exists != r.mirror.Exists {
+		r.reconfigure(d, changes)
+	}
+	topics := map[string]*mirroredTopic{}
+	for _, described := range d.Topics {
+		if img.Topics[described.Topic] == nil || img.Mirrors[described.Topic].Mirror != r.name {
+			continue
+		}
+		t, key := r.followTopic(described), topicKey(described.Topic)
+		saved := r.store.get(key)
+		if saved.Opened && !t.stopping() {
+			changes[key] = erase
+		}
+		topics[t.Name], t.suspended = t, saved.Suspended && t.stopping()
+	}
+	r.settingsDirty = r.settingsDirty || img.Version != r.imageVersion
+	r.mirror, r.topics = d, topics
+	if err := r.store.update(ctx, changes); err != nil {
+		return err
+	}
+	r.imageVersion, r.describedAt = img.Version, time.Now()
+	return nil
+}
+
+func (r *runner) reconfigure(d mirror.Description, changes edits) {
+	r.disconnect()
+	stored := r.offsets.stored
+	r.session = newSession()
+	r.offsets.stored = stored
+	clear(r.errs)
+	var err error
+	if r.config, err = ParseConfig(d.Config); err != nil {
+		r.Log.Warn("ignoring an invalid mirror setting; correct it with --alter --mirror-config", "mirror", string(r.name), "err", err)
+	}
+	for _, t := range r.topics {
+		r.cleanup.revoke(t.Topic)
+	}
+	if r.mirror.Exists && (!d.Exists || d.SourceCluster != r.mirror.SourceCluster) {
+		clear(r.lastSuccess)
+		changes[successKey(r.name)] = erase
+		for _, t := range tasks {
+			changes[namesKey(r.name, t)] = erase
+		}
+	}
+}
+
+func (r *runner) followTopic(d mirror.TopicDescription) *mirroredTopic {
+	next := &mirroredTopic{TopicDescription: d, since: time.Now(), foreign: d.Phase == mirror.Diverged || d.Phase == mirror.Orphaned}
+	t := r.topics[d.Name]
+	if t == nil || t.Topic != d.Topic || t.Incarnation != d.Incarnation || !next.stopping() && t.follows() != next.follows() {
+		r.cleanup.revoke(d.Topic)
+		r.offsets.forget(d.Name)
+		return next
+	}
+	// A new source epoch may have cut the log, and with it the stored offsets.
+	if !slices.EqualFunc(t.Partitions, d.Partitions, func(a, b mirror.PartitionDescription) bool { return a.SourceEpoch == b.SourceEpoch }) {
+		r.offsets.all = true
+	}
+	if t.TopicDescription = d; !t.stopping() {
+		t.foreign, t.opened, t.openingAt = next.foreign, false, time.Time{}
+	}
+	return t
+}

@@ -1,0 +1,150 @@
+package pair
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/clusterd/process"
+)
+
+// withoutFeed makes a source offer only Kafka's APIs, so that its mirrors poll it.
+var withoutFeed = []string{"--set", "unstable.api.versions.enable=false"}
+
+func eachSyncMethod(t *testing.T, test func(t *testing.T, sourceArgs []string)) {
+	t.Parallel()
+	for method, args := range map[string][]string{"feed": nil, "poll": withoutFeed} {
+		t.Run(method, func(t *testing.T) { t.Parallel(); test(t, args) })
+	}
+}
+
+func (d *datacenter) kadm() *kadm.Client { return kadm.NewClient(d.admin.Kafka) }
+
+func (d *datacenter) appendRecords(t *testing.T, topic string, n int) {
+	t.Helper()
+	for i := range n {
+		if err := d.admin.Kafka.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: fmt.Append(nil, i)}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func (d *datacenter) commitOffset(t *testing.T, group, topic string, offset int64) {
+	t.Helper()
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: topic, At: offset, LeaderEpoch: -1})
+	if err := d.kadm().CommitAllOffsets(t.Context(), group, offsets); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// groupOffset is -1 for a group without an offset.
+func (d *datacenter) groupOffset(t *testing.T, group, topic string) int64 {
+	t.Helper()
+	fetched, err := d.kadm().FetchOffsets(t.Context(), group)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if o, ok := fetched.Lookup(topic, 0); ok {
+		return o.At
+	}
+	return -1
+}
+
+func (d *datacenter) wantGroupOffset(t *testing.T, group, topic string, want int64) {
+	t.Helper()
+	if got := d.groupOffset(t, group, topic); got != want {
+		t.Fatalf("group %s is at %d in %s, want %d", group, got, topic, want)
+	}
+}
+
+func (d *datacenter) awaitGroupOffset(t *testing.T, group, topic string, want int64) {
+	t.Helper()
+	eventually(t, fmt.Sprintf("group %s at %d in %s", group, want, topic), func() (string, bool) {
+		got := d.groupOffset(t, group, topic)
+		return fmt.Sprint(got), got == want
+	})
+}
+
+// awaitMetadata waits until the metadata report of mirror dr contains every one of the texts.
+func (d *datacenter) awaitMetadata(t *testing.T, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		eventually(t, text, func() (string, bool) {
+			report, err := d.admin.DescribeMetadata(t.Context(), "dr", true)
+			seen := fmt.Sprint(report, err)
+			return seen, strings.Contains(seen, text)
+		})
+	}
+}
+
+func TestGroupOffsetsFollowTheSourceUntilTheTopicStops(t *testing.T) {
+	eachSyncMethod(t, func(t *testing.T, sourceArgs []string) {
+		source, destination := start(t, process.Spec{Cluster: "dc1", Args: sourceArgs}), start(t, process.Spec{Cluster: "dc2"})
+		for _, topic := range []string{"orders", "refunds"} {
+			source.createTopic(t, topic, 1)
+			source.appendRecords(t, topic, 10)
+		}
+		for _, group := range []string{"app-billing", "app-test", "other"} {
+			source.commitOffset(t, group, "orders", 7)
+		}
+		destination.createMirror(t, "dr", source, "groups.include", "app-.*", "mirror.groups.exclude", ".*-test", "metadata.refresh.interval.ms", "200")
+		destination.mustCLI(t, "--start", "--mirror", "dr", "--topics", ".*")
+		destination.awaitGroupOffset(t, "app-billing", "orders", 7)
+		destination.awaitMetadata(t, "app-test excluded by", "other excluded by")
+		destination.wantGroupOffset(t, "app-test", "orders", -1)
+		destination.wantGroupOffset(t, "other", "orders", -1)
+
+		source.commitOffset(t, "app-billing", "orders", 2)
+		destination.awaitGroupOffset(t, "app-billing", "orders", 2)
+
+		source.commitOffset(t, "app-ahead", "orders", 12)
+		destination.awaitGroupOffset(t, "app-ahead", "orders", 10)
+		source.appendRecords(t, "orders", 5)
+		destination.awaitGroupOffset(t, "app-ahead", "orders", 12)
+		if _, err := source.kadm().DeleteGroup(t.Context(), "app-ahead"); err != nil {
+			t.Fatal(err)
+		}
+		destination.awaitGroupOffset(t, "app-ahead", "orders", -1)
+
+		destination.mustCLI(t, "--stop", "--mirror", "dr", "--topics", "orders", "--wait")
+		destination.commitOffset(t, "app-billing", "orders", 9)
+		source.commitOffset(t, "app-billing", "orders", 4)
+		source.commitOffset(t, "app-billing", "refunds", 5)
+		destination.awaitGroupOffset(t, "app-billing", "refunds", 5)
+		destination.wantGroupOffset(t, "app-billing", "orders", 9)
+	})
+}
+
+func TestStopCopiesTheFinalOffsets(t *testing.T) {
+	t.Parallel()
+	source, destination := start(t, process.Spec{Cluster: "dc1", Args: withoutFeed}), start(t, process.Spec{Cluster: "dc2"})
+	source.createTopic(t, "orders", 1)
+	source.appendRecords(t, "orders", 10)
+	source.commitOffset(t, "billing", "orders", 10)
+	destination.createMirror(t, "dr", source, "metadata.refresh.interval.ms", "3600000")
+	destination.mustCLI(t, "--start", "--mirror", "dr", "--topics", "orders")
+	destination.awaitGroupOffset(t, "billing", "orders", 10)
+	source.commitOffset(t, "late", "orders", 8)
+	destination.stopTopic(t, "dr", "orders")
+	destination.awaitStopped(t, "dr", "orders")
+	destination.wantGroupOffset(t, "late", "orders", 8)
+}
+
+func TestSwitchoverCopiesTheFinalOffsets(t *testing.T) {
+	t.Parallel()
+	source, destination := mirroredPair(t, process.Spec{Cluster: "dc1"}, process.Spec{Cluster: "dc2"}, 1)
+	source.appendRecords(t, "orders", 10)
+	source.commitOffset(t, "billing", "orders", 10)
+	if _, err := destination.admin.SwitchTopics(t.Context(), "dr", []string{"orders"}); err != nil {
+		t.Fatal(err)
+	}
+	destination.awaitStopped(t, "dr", "orders")
+	destination.wantGroupOffset(t, "billing", "orders", 10)
+	if report, err := destination.admin.DescribeMetadata(t.Context(), "dr", false); err != nil || len(report.Warnings) > 0 || report.Method != "feed" {
+		t.Errorf("after a clean switchover: %+v, %v", report, err)
+	}
+}
