@@ -57,6 +57,18 @@ func (f *Front) describeSources(d registration.Description) []messages.DescribeC
 		at.SuccessorCluster, at.SuccessorMirror, at.SuccessorEra = string(s.By.Cluster), string(s.By.Mirror), int64(s.Next)
 		at.Text, at.IgnoredClaims = s.Text, s.Ignored
 	}
+	img := f.cluster.Newest()
+	for id, t := range img.Topics {
+		for _, key := range img.Awaited(id) {
+			at := row(id, t.Name)
+			at.Registrations = slices.DeleteFunc(at.Registrations, func(r messages.DescribeClusterMirrorsResponseRegistration) bool {
+				return r.MirrorName == string(key.Mirror)
+			})
+			out := messages.NewDescribeClusterMirrorsResponseRegistration()
+			out.ClusterId, out.MirrorName, out.Awaited = string(key.Cluster), string(key.Mirror), true
+			at.Registrations = append(at.Registrations, out)
+		}
+	}
 	list := make([]messages.DescribeClusterMirrorsResponseSourceTopic, 0, len(rows))
 	for _, r := range rows {
 		list = append(list, *r)

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -74,27 +73,6 @@ func (c *Client) EndTopics(ctx context.Context, mirror string, topics, patterns 
 		patterns = nil // an older clusterd would exclude them for good
 	}
 	return c.end(ctx, mirror, topics, verb, patterns...)
-}
-
-// AlterMirrorConfig sets and removes settings of a mirror in one step. It works while the source is down.
-func (c *Client) AlterMirrorConfig(ctx context.Context, mirror string, set map[string]string, remove []string) error {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: mirrorResource, ResourceName: mirror}
-	for _, name := range slices.Sorted(maps.Keys(set)) {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(set[name])})
-	}
-	for _, name := range remove {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete})
-	}
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources = append(req.Resources, resource)
-	res, err := ask[*kmsg.IncrementalAlterConfigsResponse](ctx, c, req)
-	if err != nil {
-		return err
-	}
-	if len(res.Resources) != 1 {
-		return fmt.Errorf("the cluster returned %d results for mirror %s, expected 1", len(res.Resources), mirror)
-	}
-	return refusal(res.Resources[0].ErrorCode, res.Resources[0].ErrorMessage)
 }
 
 func (c *Client) supports(ctx context.Context, key int16) (bool, error) {

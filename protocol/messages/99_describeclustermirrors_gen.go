@@ -1200,6 +1200,8 @@ type DescribeClusterMirrorsResponseRegistration struct {
 	LeaveMs int64
 	// How long ago any leader heard a report of it that it believed; -1: not since it leads.
 	SilentMs int64
+	// The topic is new and accepts no writes until this mirror registers it.
+	Awaited bool
 	// How long it has kept some partition's acks waiting; -1: it does not.
 	HoldsMs int64
 }
@@ -1239,6 +1241,9 @@ func (m *DescribeClusterMirrorsResponseRegistration) appendTo(b []byte, version 
 		if m.HoldsMs != -1 {
 			tags++
 		}
+		if m.Awaited {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Leaving {
 			b = wire.AppendTag(b, 10000, func(b []byte) []byte {
@@ -1261,6 +1266,12 @@ func (m *DescribeClusterMirrorsResponseRegistration) appendTo(b []byte, version 
 		if m.HoldsMs != -1 {
 			b = wire.AppendTag(b, 10003, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.HoldsMs)
+				return b
+			})
+		}
+		if m.Awaited {
+			b = wire.AppendTag(b, 10100, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Awaited)
 				return b
 			})
 		}
@@ -1298,6 +1309,11 @@ func (m *DescribeClusterMirrorsResponseRegistration) readFrom(r *wire.Reader, ve
 			case tag == 10003:
 				func(r *wire.Reader) {
 					m.HoldsMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10100:
+				func(r *wire.Reader) {
+					m.Awaited = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

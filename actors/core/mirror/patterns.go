@@ -99,7 +99,7 @@ func (s *State) stopPatterns(c StopTopics, out *outcome) {
 		ended = []string{allTopics} // older clients name the topics of a whole mirror one by one
 	}
 	next := s.currentPatterns()
-	if c.Verb == VerbSwitchover {
+	if c.Verb == VerbSwitchover && len(next.Rules) > 0 {
 		next.Leaving = merged(next.Leaving, ended)
 	} else {
 		next = next.stopped(ended)

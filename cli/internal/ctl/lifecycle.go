@@ -152,20 +152,19 @@ func (c *mirrorsCommand) alterMirror(ctx context.Context, w io.Writer, cl *admin
 }
 
 func (c *mirrorsCommand) alterConfig(ctx context.Context, w io.Writer, cl *admin.Client) (err error) {
-	var set map[string]string
+	set := map[string]string{}
 	if c.MirrorConfig != "" {
 		if set, err = propertiesOf("--mirror-config", c.MirrorConfig); err != nil {
 			return err
 		}
 	}
-	var remove []string
-	for _, name := range c.DeleteConfig {
-		remove = append(remove, strings.Fields(name)...)
+	for _, name := range strings.Fields(strings.Join(c.DeleteConfig, " ")) {
+		set[name] = ""
 	}
-	if err := cl.AlterMirrorConfig(ctx, c.Mirror, set, remove); err != nil {
+	if err := cl.ConfigureMirror(ctx, c.Mirror, set); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "Updated mirror %s: set %q, removed %q; other settings are unchanged\n", c.Mirror, slices.Sorted(maps.Keys(set)), remove)
+	fmt.Fprintf(w, "Updated %q of mirror %s; other settings are unchanged\n", slices.Sorted(maps.Keys(set)), c.Mirror)
 	return nil
 }
 

@@ -35,6 +35,7 @@ type registrationRow struct {
 	LeaveMs    int64  `json:"leaveMs"`
 	SilentMs   int64  `json:"silentMs"`
 	HoldsMs    int64  `json:"holdsMs"`
+	Awaited    bool   `json:"awaited"`
 }
 
 // describeSources shows this cluster as a source. Without --sources an empty table is left out.
@@ -52,7 +53,7 @@ func (c *mirrorsCommand) describeSources(ctx context.Context, w io.Writer, cl *a
 		row := sourceRow{Topic: s.TopicName, Standing: s.Standing, Era: s.Era, SuccessorCluster: s.SuccessorCluster, SuccessorMirror: s.SuccessorMirror,
 			SuccessorEra: s.SuccessorEra, Planned: s.Planned, Note: s.Text, IgnoredClaims: s.IgnoredClaims, Registrations: []registrationRow{}}
 		for _, r := range s.Registrations {
-			row.Registrations = append(row.Registrations, registrationRow{r.ClusterId, r.MirrorName, r.Registered, r.RegistrationEpoch, r.ReleaseNumber, r.Leaving, r.LeaveMs, r.SilentMs, r.HoldsMs})
+			row.Registrations = append(row.Registrations, registrationRow{r.ClusterId, r.MirrorName, r.Registered, r.RegistrationEpoch, r.ReleaseNumber, r.Leaving, r.LeaveMs, r.SilentMs, r.HoldsMs, r.Awaited})
 		}
 		rows = append(rows, row)
 		addSource(&t, s)
@@ -88,6 +89,8 @@ func addSource(t *table, s messages.DescribeClusterMirrorsResponseSourceTopic) {
 func registrationText(r messages.DescribeClusterMirrorsResponseRegistration) string {
 	name := r.ClusterId + "/" + r.MirrorName
 	switch {
+	case r.Awaited:
+		return fmt.Sprintf("%s has not registered this new topic, so it accepts no writes: repair cluster %s, or run --release-sync --mirror %s", name, r.ClusterId, r.MirrorName)
 	case r.Registered && r.HoldsMs >= 0:
 		return name + " gated, " + holding(r)
 	case r.Registered:
