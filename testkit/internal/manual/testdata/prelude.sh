@@ -3,7 +3,7 @@ set -eo pipefail
 exec 3>&1 4<&0 </dev/null
 ({ read -r _ <&4 || kill -9 0; } &)
 export GOBIN=$PWD/bin LOCKSTEP_HTTP=127.0.0.1:8080
-PATH=$GOBIN:$PATH
+PATH=${TESTKIT_BINARIES:-$GOBIN}:$PATH
 
 begin_block() {
   echo "== $1:$2 (${SECONDS}s)"
