@@ -13,6 +13,9 @@ import (
 // R12: the power goes between the decision to raise a leader epoch and its durability, at every sync around it. A
 // number under which a replica led, appended or was seen by a client never comes back for another instance.
 func TestAnEpochThatWasActedUnderIsNeverUsedAgain(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs many generated cases")
+	}
 	for _, survive := range []bool{false, true} {
 		random := rand.New(rand.NewPCG(22, 1))
 		d := newDisks(t, true)

@@ -225,6 +225,9 @@ func TestWhatWasAcknowledgedIsAtTheDestination(t *testing.T) {
 // D19: NATS down, everything still works over the Kafka port. A fetch that parked while it owes a floor would
 // hold every ack for its whole wait (F45), which is made so long here that a slow machine is not taken for it.
 func TestWithoutNATSEverythingWorksOverTheKafkaPort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	const wait, acks = 3 * time.Second, 10
 	p := startPair(t, map[string]string{"lockstep.nats.url": "nats://127.0.0.1:1", "fetch.wait.max.ms": strconv.Itoa(int(wait.Milliseconds()))})
 	begin := time.Now()

@@ -205,6 +205,9 @@ func worked(t *testing.T) time.Duration {
 
 // Each setting was compared with all before it, and each item of a list: megabytes of short names took minutes.
 func TestManySettingsAreReadInOnePass(t *testing.T) {
+	if testing.Short() {
+		t.Skip("uses a large input")
+	}
 	const many = 300_000
 	names := make([]string, many)
 	ops := make([]op, many)

@@ -16,6 +16,9 @@ import (
 // What clients ask for and do not take is held for each of them: consumers far behind, on slow lines, took a gigabyte for
 // each twenty. Answers are smaller while others hold much, and none is refused.
 func TestAnswersThatAreNotTakenAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	const clients, records = 40, 40
 	h := newHouse(t, 1)
 	id := h.fill("t", records, 1<<20-200)

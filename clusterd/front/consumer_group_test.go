@@ -91,6 +91,9 @@ func TestMembersOfTheConsumerProtocolShareATopic(t *testing.T) {
 
 // TestPatternsFindNewTopics: compat-G14.
 func TestPatternsFindNewTopics(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	h := newHouse(t, 1)
 	h.create("x-1", 1, 1, nil)
 	c := h.client(kgo.ConsumerGroup("g"), kgo.ServerSideBalancer(), kgo.ConsumeRegex(), kgo.ConsumeTopics("^x-.*$"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
@@ -206,6 +209,9 @@ func TestASilentMemberLosesItsPlace(t *testing.T) {
 
 // TestMembersGoOnWhenTheCoordinatorMoves: another broker takes the shard, and nobody has to begin anew.
 func TestMembersGoOnWhenTheCoordinatorMoves(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	h := newHouse(t, 3)
 	h.create("t", 2, 3, nil)
 	c := h.member("g", kgo.ServerSideBalancer(), kgo.DisableAutoCommit())

@@ -98,6 +98,9 @@ func (f *flow) becomes(kind string, members int) {
 
 // KIP-848: members of a live group change the protocol one after the other, there and back, and nothing is left unread.
 func TestALiveGroupChangesItsProtocolAndBack(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	for name, balancer := range map[string]kgo.GroupBalancer{"eager": kgo.RangeBalancer(), "cooperative": kgo.CooperativeStickyBalancer()} {
 		t.Run(name, func(t *testing.T) {
 			h := newHouse(t, 3)

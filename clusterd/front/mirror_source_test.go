@@ -174,6 +174,9 @@ func TestARegistrationOnItsWayIsPropagating(t *testing.T) {
 // TestAProduceIsAnsweredBeforeItsClientGivesUp: R10, D29. At 90 % of timeoutMs, with the mirror's name,
 // mapped down below version 14.
 func TestAProduceIsAnsweredBeforeItsClientGivesUp(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	h := newHouse(t, 1)
 	id := h.fill("t", 1, 10)
 	m := &farMirror{h: h, data: [16]byte{1}}

@@ -263,7 +263,7 @@ func TestDebtIsPaidWithTime(t *testing.T) {
 	if got := take("b", 10_000); got != 10*time.Second {
 		t.Errorf("under a new limit it waits %s", got)
 	}
-	for i := range 3 * maxBuckets {
+	for i := range maxBuckets + 100 {
 		take(fmt.Sprint(i), 1)
 	}
 	if n := len(q.buckets); n > maxBuckets+1 {

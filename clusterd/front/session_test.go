@@ -98,6 +98,9 @@ func TestAConnectionStaysItsUsers(t *testing.T) {
 
 // TestStockClientsRenewTheirSessions while they work, and lose nothing.
 func TestStockClientsRenewTheirSessions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	h := newHouse(t, 1)
 	h.asking(func(l *Listener) { l.Sessions = sessions(1500 * time.Millisecond) })
 	c := h.client(kgo.SASL(mechanisms("alice", "alice-secret")[security.ScramSHA256]), kgo.AllowAutoTopicCreation(),

@@ -122,6 +122,9 @@ func TestASuccessorFencesItsPredecessor(t *testing.T) {
 
 // Consume, transform, produce: offsets and records are committed together, whoever is stopped in between.
 func TestOffsetsAreCommittedWithTheirRecords(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	bothVersions(t, func(t *testing.T, opts ...kgo.Opt) {
 		h := newHouse(t, 2)
 		h.create("in", 2, 2, nil)

@@ -11,6 +11,9 @@ import (
 )
 
 func TestBlocksAreReservedBeforeBadgerNeedsThem(t *testing.T) {
+	if testing.Short() {
+		t.Skip("uses a large input")
+	}
 	index, err := Open(Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

@@ -17,6 +17,9 @@ import (
 // stream, what was acknowledged and what a life saw replayed: acknowledged entries stay for ever, and
 // what a life did not see never appears in a later one.
 func TestWhatAMajorityHasIsNeverLostAndNothingComesBack(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs many generated cases")
+	}
 	for seed := range uint64(300) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { lives(t, rand.New(rand.NewPCG(seed, 7)), 1+int(seed%3)) })
 	}

@@ -157,6 +157,9 @@ func check(t *testing.T, v *Volume, m *model) {
 }
 
 func TestPowerLossAtEverySyncLosesNothingAcknowledged(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs many generated cases")
+	}
 	points := 0
 	defer func() { t.Log(points, "power losses") }()
 	for _, n := range []int{1, 3} {

@@ -18,6 +18,9 @@ import (
 // Within the bounds of the cheap scenarios every schedule keeps every promise. Switch a rule off (build
 // tag mutants) and one of them shows a shortest schedule that does not.
 func TestNoScheduleWithinSmallBoundsBreaksAPromise(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs many generated cases")
+	}
 	for _, s := range Scenarios()[:3] {
 		r := Search(s.Bounds, Limits{Deadline: time.Now().Add(time.Minute)})
 		switch {
@@ -101,6 +104,9 @@ func TestRulesAreInsideOrOutside(t *testing.T) {
 
 // The same for the control plane: no schedule claims what is not so, undoes a release or leaves a gate behind.
 func TestNoScheduleOfTheControlPlaneBreaksAPromise(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs many generated cases")
+	}
 	claimed := 0
 	for _, s := range Scenarios() {
 		if b := s.Pact; b == nil || !s.Quick || b.Records > 1 || b.SrcRestarts+b.DstRestarts+b.Restores > 0 {

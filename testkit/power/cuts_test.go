@@ -31,6 +31,9 @@ var lives = []struct {
 }
 
 func TestNothingAcknowledgedDependsOnUnsyncedBytes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs many generated cases")
+	}
 	for _, life := range lives {
 		t.Run(fmt.Sprint("seed ", life.seed), func(t *testing.T) {
 			t.Parallel()

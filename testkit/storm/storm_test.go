@@ -8,6 +8,9 @@ import (
 )
 
 func TestOneShortStorm(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts real processes")
+	}
 	c := Command{Runs: 1, Faults: 2, Stall: time.Minute, Seed: 1, Switchover: true}
 	if err := c.Run(); err != nil {
 		t.Fatal(err)

@@ -16,6 +16,9 @@ func TestMain(m *testing.M) {
 
 // A short life; `testkit transactions` lives longer.
 func TestTransactionsSurviveFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts real processes")
+	}
 	c := Command{Runs: 3, Load: time.Second, Producers: 4, Seed: 7}
 	if err := c.run(); err != nil {
 		t.Fatal(err)

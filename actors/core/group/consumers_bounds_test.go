@@ -142,6 +142,9 @@ func TestAPatternOfAMemberIsBounded(t *testing.T) {
 
 // A filter is compared with every group of a shard, and may have any length.
 func TestALongFilterIsASet(t *testing.T) {
+	if testing.Short() {
+		t.Skip("uses a large input")
+	}
 	w := newWorld(t)
 	w.do(Resume{Settings: w.settings})
 	w.topics("t:2")

@@ -110,6 +110,9 @@ func (l *processors) law() {
 }
 
 func TestARandomLifeOfConsumersSharesNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs many generated cases")
+	}
 	for seed := range uint64(120) {
 		r := rand.New(rand.NewPCG(seed, 6))
 		l := &processors{world: newWorld(t), r: r, offsets: map[string]core.Offset{}}

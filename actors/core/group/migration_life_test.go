@@ -239,6 +239,9 @@ func (l *migrants) beaten(c *processor, e ConsumerBeaten) {
 }
 
 func TestARandomLifeOfBothProtocolsSharesNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs many generated cases")
+	}
 	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 7))
 		l := &migrants{processors: processors{world: newWorld(t), r: r, offsets: map[string]core.Offset{}}}
