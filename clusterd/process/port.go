@@ -20,7 +20,7 @@ const (
 func FreePorts(n int) (int, error) {
 	for range 200 {
 		base := lowestPort + rand.IntN(highestPort-lowestPort-n)
-		if allFree(base, n) {
+		if leasePorts(base, n) && allFree(base, n) {
 			return base, nil
 		}
 	}
