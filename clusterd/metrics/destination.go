@@ -40,13 +40,14 @@ var (
 
 // Describe implements prometheus.Collector.
 func (destination) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{lagOffsets, lagBytes, lagSeconds, desired, effective, rpo, topics, partitions, failing, rejected, failures, lastDone, unanswered} {
+	for _, d := range []*prometheus.Desc{lagOffsets, lagBytes, lagSeconds, desired, effective, rpo, topics, partitions, failing, rejected, failures, lastDone, unanswered, skippedItems, suspendedTopics} {
 		to <- d
 	}
 }
 
 // Collect implements prometheus.Collector.
 func (d destination) Collect(to chan<- prometheus.Metric) {
+	d.collectMetadataSync(to)
 	single := d.single()
 	var failed map[mirrorPartition]map[string]int64
 	if d.Fetchers != nil && single {

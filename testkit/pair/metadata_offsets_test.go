@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/clusterd/process"
+	site "lockstep/testkit/datacenter"
 )
 
 // withoutFeed makes a source offer only Kafka's APIs, so that its mirrors poll it.
@@ -23,10 +25,22 @@ func eachSyncMethod(t *testing.T, test func(t *testing.T, sourceArgs []string)) 
 
 func (d *datacenter) kadm() *kadm.Client { return kadm.NewClient(d.admin.Kafka) }
 
+// eagerClient refreshes its metadata without franz-go's default pause of 5 s.
+func (d *datacenter) eagerClient(t *testing.T, opts ...kgo.Opt) *kgo.Client {
+	t.Helper()
+	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(d.Bootstrap()...), kgo.MetadataMinAge(10*time.Millisecond))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return client
+}
+
 func (d *datacenter) appendRecords(t *testing.T, topic string, n int) {
 	t.Helper()
+	client := d.eagerClient(t)
+	defer client.Close()
 	for i := range n {
-		if err := d.admin.Kafka.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: fmt.Append(nil, i)}).FirstErr(); err != nil {
+		if err := client.ProduceSync(soon(t), &kgo.Record{Topic: topic, Value: fmt.Append(nil, i)}).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -147,4 +161,74 @@ func TestSwitchoverCopiesTheFinalOffsets(t *testing.T) {
 	if report, err := destination.admin.DescribeMetadata(t.Context(), "dr", false); err != nil || len(report.Warnings) > 0 || report.Method != "feed" {
 		t.Errorf("after a clean switchover: %+v, %v", report, err)
 	}
+}
+
+func TestFailbackReplacesTheFormerSourcesOffsets(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, process.Spec{Cluster: "dc1"}, process.Spec{Cluster: "dc2"}, 1)
+	east.appendRecords(t, "orders", 5)
+	west.mustCLI(t, "--alter", "--async", "--mirror", "dr", "--topics", "orders", "--wait")
+	west.Kill()
+	east.appendRecords(t, "orders", 5)
+	east.commitOffset(t, "billing", "orders", 10)
+	east.commitOffset(t, "east-only", "orders", 10)
+	east.Kill()
+	west.restart(t)
+	west.mustCLI(t, "--failover", "--mirror", "dr", "--wait")
+	west.appendRecords(t, "orders", 10)
+	west.commitOffset(t, "billing", "orders", 3)
+
+	east.restart(t)
+	east.createMirror(t, "dr", west)
+	east.mustCLI(t, "--start", "--mirror", "dr", "--topics", "orders", "--sync", "--accept-source", "--wait")
+	east.mustCLI(t, "--switchover", "--mirror", "dr", "--wait")
+	east.wantGroupOffset(t, "billing", "orders", 3)
+	east.wantGroupOffset(t, "east-only", "orders", 5)
+}
+
+func TestConsumerProtocolGroupResumesAfterAFailover(t *testing.T) {
+	t.Parallel()
+	source, destination := mirroredPair(t, process.Spec{Cluster: "dc1"}, process.Spec{Cluster: "dc2"}, 1)
+	source.appendRecords(t, "orders", 2)
+	consumeOne := func(d *datacenter, want int64) {
+		client := d.eagerClient(t, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(), kgo.ServerSideBalancer())
+		defer client.Close()
+		records := client.PollRecords(soon(t), 1).Records()
+		if err := client.CommitRecords(soon(t), records...); err != nil || len(records) != 1 || records[0].Offset != want {
+			t.Fatalf("%s: records %v, want offset %d; commit: %v", d.Cluster, records, want, err)
+		}
+		if listed, err := d.kadm().ListGroupsByType(t.Context(), []string{"consumer"}); err != nil || len(listed) != 1 {
+			t.Fatalf("groups of the consumer protocol: %v, %v", listed, err)
+		}
+	}
+	consumeOne(source, 0)
+	destination.awaitGroupOffset(t, "billing", "orders", 1)
+	source.Kill()
+	destination.mustCLI(t, "--failover", "--mirror", "dr", "--wait")
+	consumeOne(destination, 1)
+}
+
+// BenchmarkOffsetSync measures the time from a commit at the source until the destination serves it. Each commit
+// follows a read of the feed at once, which is the worst case.
+func BenchmarkOffsetSync(b *testing.B) {
+	source, destination := site.Start(b, process.Spec{Cluster: "dc1"}), site.Start(b, process.Spec{Cluster: "dc2"})
+	source.CreateTopic(b, "orders", 1)
+	destination.CreateMirror(b, "dr", source)
+	destination.StartSync(b, "dr", "orders")
+	destination.AwaitSync(b, "dr", "orders")
+	var slowest time.Duration
+	for b.Loop() {
+		began := time.Now()
+		var offsets kadm.Offsets
+		offsets.Add(kadm.Offset{Topic: "orders", Metadata: began.String()})
+		if err := kadm.NewClient(source.Admin.Kafka).CommitAllOffsets(b.Context(), "billing", offsets); err != nil {
+			b.Fatal(err)
+		}
+		site.Eventually(b, "the commit arrives", func() (string, bool) {
+			fetched, err := kadm.NewClient(destination.Admin.Kafka).FetchOffsets(b.Context(), "billing")
+			return fmt.Sprint(fetched, err), fetched["orders"][0].Metadata == began.String()
+		})
+		slowest = max(slowest, time.Since(began))
+	}
+	b.ReportMetric(float64(slowest.Milliseconds()), "max-ms")
 }

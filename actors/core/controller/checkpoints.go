@@ -33,7 +33,7 @@ func (CheckpointsLoaded) isEffect() {}
 func (s *State) saveCheckpoints(c SaveCheckpoints) (out outcome) {
 	for _, key := range slices.Sorted(maps.Keys(c.Values)) {
 		if value := c.Values[key]; value != s.checkpoints[key] {
-			out.Events = append(out.Events, CheckpointSaved{Checkpoint: CheckpointRecord{Key: key, Value: []byte(value)}})
+			out.Events = append(out.Events, CheckpointSaved{Checkpoint: CheckpointRecord{Key: key, Value: append([]byte(nil), value...)}})
 		}
 	}
 	return reply(out, Done{Ref: c.Ref})

@@ -47,6 +47,8 @@ type describeRow struct {
 	TopicMessage      string   `json:"topicMessage"`
 	Paused            bool     `json:"paused"`
 	PatternGaps       []string `json:"patternGaps,omitempty"`
+
+	MetadataSync *metadataSync `json:"metadataSync,omitempty"` // on the first row of each mirror
 }
 
 func (c *mirrorsCommand) describe(ctx context.Context, w io.Writer, cl *admin.Client) error {
@@ -94,6 +96,7 @@ func (c *mirrorsCommand) describe(ctx context.Context, w io.Writer, cl *admin.Cl
 	if len(mirrors) > 0 {
 		warnUnmatched(c.warnings, c.Topics, known, "that is mirrored to this cluster")
 	}
+	c.addMetadataSync(ctx, cl, rows)
 	switch {
 	case c.JSON:
 		return printJSON(w, rows)
@@ -111,6 +114,7 @@ func (c *mirrorsCommand) describe(ctx context.Context, w io.Writer, cl *admin.Cl
 		printPatterns(w, mirrors)
 		fmt.Fprintln(w)
 		printPartitions(w, rows)
+		c.printMetadataSync(w, rows)
 		return c.describeSources(ctx, w, cl)
 	}
 	return nil

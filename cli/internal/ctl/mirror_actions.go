@@ -24,7 +24,7 @@ func (c *mirrorsCommand) action() (action, error) {
 		{"--create", c.Create, c.create}, {"--start", c.Start, c.start}, {"--stop", c.Stop, c.stop}, {"--switchover", c.Switchover, c.switchover}, {"--failover", c.Failover, c.failover}, {"--alter", c.Alter, c.alter},
 		{"--describe", c.Describe, c.describe}, {"--list", c.List, c.list}, {"--release-sync", c.ReleaseSync, c.release},
 		{"--recover", c.Recover, c.recoverTopics}, {"--pause", c.Pause, c.pause}, {"--resume", c.Resume, c.resume}, {"--delete", c.Delete, c.deleteMirror},
-		{"--failback", c.Failback, c.failback},
+		{"--failback", c.Failback, c.failback}, {"--confirm-settings", c.ConfirmSettings, c.confirmSettings},
 	} {
 		if a.on {
 			chosen[a.name] = a.do
@@ -35,7 +35,7 @@ func (c *mirrorsCommand) action() (action, error) {
 		names = append(names, name)
 	}
 	sort.Strings(names)
-	const actions = "--create, --start (--add), --stop (--remove), --switchover, --failover, --failback, --pause, --resume, --delete, --alter, --describe, --list, --recover, --release-sync"
+	const actions = "--create, --start (--add), --stop (--remove), --switchover, --failover, --failback, --pause, --resume, --delete, --alter, --describe, --list, --recover, --release-sync, --confirm-settings"
 	switch len(names) {
 	case 0:
 		return nil, fmt.Errorf("no action given: specify one of %s", actions)
@@ -63,7 +63,7 @@ func (c *mirrorsCommand) action() (action, error) {
 	switch name {
 	case "--create":
 		err = errors.Join(needs("--mirror", c.Mirror != ""), needs("--mirror-config", c.MirrorConfig != ""))
-	case "--pause", "--resume", "--delete", "--switchover", "--failover", "--failback":
+	case "--pause", "--resume", "--delete", "--switchover", "--failover", "--failback", "--confirm-settings":
 		err = needs("--mirror", c.Mirror != "")
 	case "--start", "--stop", "--recover":
 		err = errors.Join(needs("--mirror", c.Mirror != ""), needs("--topics", len(c.Topics) > 0))

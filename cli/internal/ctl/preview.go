@@ -25,6 +25,8 @@ type previewRow struct {
 	State        string `json:"state"`
 	Era          int64  `json:"era"`
 	Kept         string `json:"kept"`
+
+	Applications *applicationPreview `json:"applications,omitempty"` // on the first row
 }
 
 // preview says what a verb would keep, from what this cluster knows now, and does nothing.
@@ -48,6 +50,9 @@ func (c *mirrorsCommand) preview(ctx context.Context, w io.Writer, cl *admin.Cli
 			}
 		}
 	}
+	if len(rows) > 0 {
+		rows[0].Applications = c.previewApplications(ctx, cl)
+	}
 	if c.JSON {
 		return printJSON(w, rows)
 	}
@@ -67,6 +72,7 @@ func (c *mirrorsCommand) preview(ctx context.Context, w io.Writer, cl *admin.Cli
 			fmt.Fprintf(w, "Topic %s: %s\n", printable(r.Topic), printable(text))
 		}
 	}
+	rows[0].Applications.print(w, c.Failover)
 	return nil
 }
 

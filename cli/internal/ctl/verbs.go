@@ -120,6 +120,7 @@ func (c *mirrorsCommand) progress(w io.Writer) io.Writer {
 
 // ended is the end of an action on topics that came out as err: with --json it prints what became of each topic.
 func (c *mirrorsCommand) ended(ctx context.Context, w io.Writer, cl *admin.Client, verb string, results []admin.TopicResult, err error) error {
+	c.warnAfterOpening(ctx, w, cl, verb)
 	if !c.JSON {
 		return err
 	}

@@ -1,0 +1,114 @@
+package group
+
+import (
+	"testing"
+
+	"lockstep/actors/core"
+)
+
+func fromSource(offset core.Offset, fresh bool) MirrorOffsets {
+	return MirrorOffsets{Topics: map[string]bool{"t": true}, Groups: []SourceGroup{
+		{Group: "g", Offsets: []SourceOffset{{OffsetToCommit: OffsetToCommit{Topic: "t", Offset: offset}, Fresh: fresh}}}}}
+}
+
+func asFinal(c MirrorOffsets) MirrorOffsets { c.Final = true; return c }
+
+func (w *world) wantOffset(want core.Offset) {
+	w.t.Helper()
+	reply := w.do(OffsetFetch{Group: "g", Topics: []TopicPartitions{{Topic: "t", Partitions: []int32{0}}}})[0].(OffsetsFetched)
+	if got := reply.Offsets[0].Offset; got != want {
+		w.t.Fatalf("offset %d, want %d", got, want)
+	}
+}
+
+func (w *world) mirror(c MirrorOffsets, want core.Offset, reason SkipReason) {
+	w.t.Helper()
+	if got := w.do(c)[0].(OffsetsMirrored).Skipped["g"]; got != reason {
+		w.t.Fatalf("skip reason %d, want %d", got, reason)
+	}
+	w.wantOffset(want)
+}
+
+func (w *world) commitLocally(offset core.Offset) {
+	w.do(OffsetCommit{Group: "g", Generation: -1, Offsets: []OffsetToCommit{{Topic: "t", Offset: offset}}})
+}
+
+func TestMirrorNeverRewindsALiveGroup(t *testing.T) {
+	for protocol, join := range map[string]func(*world){
+		"classic":  func(w *world) { w.join("g", "a", 0) },
+		"consumer": func(w *world) { w.hear("g", "a", nil) },
+	} {
+		t.Run(protocol, func(t *testing.T) {
+			w := small(t)
+			w.topics("t:1")
+			w.mirror(fromSource(50, true), 50, 0)
+			join(w)
+			w.mirror(fromSource(10, true), 50, SkippedLiveMembers)
+			w.mirror(fromSource(60, true), 50, SkippedLiveMembers)
+			w.mirror(MirrorOffsets{Topics: map[string]bool{"t": true}, Groups: []SourceGroup{{Group: "g"}}}, 50, 0)
+			w.mirror(asFinal(fromSource(10, true)), 50, SkippedLiveMembers)
+			w.mirror(asFinal(fromSource(60, true)), 60, 0)
+		})
+	}
+}
+
+func TestOnlyANewSourceCommitRewindsALocalOne(t *testing.T) {
+	w := small(t)
+	w.commitLocally(90)
+	w.mirror(fromSource(50, false), 90, SkippedLocalCommit)
+	w.mirror(fromSource(51, true), 51, 0)
+}
+
+func TestMirrorDeletesOnlyOffsetsThatItCopied(t *testing.T) {
+	w := small(t)
+	deleted := MirrorOffsets{Topics: map[string]bool{"t": true}, Groups: []SourceGroup{{Group: "g"}}}
+	w.mirror(fromSource(50, true), 50, 0)
+	w.mirror(MirrorOffsets{Topics: map[string]bool{"other": true}, Groups: deleted.Groups}, 50, 0)
+	w.mirror(deleted, core.Unknown, 0)
+	w.commitLocally(7)
+	w.mirror(deleted, 7, 0)
+}
+
+func TestMirroredOffsetsExpireOnlyAfterTheMirrorLetsGo(t *testing.T) {
+	for _, release := range []MirrorOffsets{asFinal(fromSource(50, false)), {Topics: map[string]bool{"t": true}, Complete: true}} {
+		w := newWorld(t)
+		w.settings.RetentionMs, w.settings.RetentionCheckMs = 1000, 100
+		w.do(Resume{Settings: w.settings})
+		w.mirror(fromSource(50, true), 50, 0)
+		w.restart()
+		w.wait(5000)
+		w.wantOffset(50)
+		w.mirror(release, 50, 0)
+		w.wait(800)
+		w.wantOffset(50)
+		w.wait(400)
+		w.wantOffset(core.Unknown)
+	}
+}
+
+func TestUnchangedSourceOffsetsWriteNothing(t *testing.T) {
+	w := small(t)
+	w.mirror(fromSource(50, true), 50, 0)
+	before := len(w.entries)
+	if w.mirror(fromSource(50, true), 50, 0); len(w.entries) != before {
+		t.Errorf("%d new journal entries", len(w.entries)-before)
+	}
+}
+
+func TestMirroredOffsetsRespectTheShardLimit(t *testing.T) {
+	w := small(t)
+	c := fromSource(50, true)
+	c.Groups[0].Offsets[0].Metadata = string(make([]byte, w.settings.MaxShardBytes))
+	w.mirror(c, core.Unknown, SkippedShardFull)
+}
+
+func TestTruncationLowersOffsetsBeyondTheCut(t *testing.T) {
+	w := small(t)
+	w.commitLocally(90)
+	w.do(TruncateOffsets{Topic: "t", End: 95})
+	w.do(TruncateOffsets{Topic: "t", Partition: 1, End: 5})
+	w.wantOffset(90)
+	w.do(TruncateOffsets{Topic: "t", End: 80})
+	w.restart()
+	w.wantOffset(80)
+}

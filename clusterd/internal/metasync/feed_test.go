@@ -1,0 +1,155 @@
+package metasync
+
+import (
+	"fmt"
+	"log/slog"
+	"testing"
+
+	"lockstep/actors/broker"
+	"lockstep/actors/core"
+	"lockstep/actors/core/access"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/group"
+	"lockstep/actors/shell"
+	"lockstep/journal/memory"
+	"lockstep/protocol/messages"
+)
+
+// feedSource is a one-broker cluster with topics orders and payroll, and one reader of its feed.
+type feedSource struct {
+	*Service
+	t       *testing.T
+	asker   access.Asker
+	request messages.FetchMirrorMetadataRequest
+}
+
+func newFeedSource(t *testing.T) *feedSource {
+	s, clock, log := New(), shell.NewRealClock(), slog.New(slog.DiscardHandler)
+	cluster, err := broker.Start(broker.Options{Cluster: "east", Control: memory.New(memory.Options{}), Clock: clock, Logger: log, MetadataSync: s,
+		Groups: group.DefaultSettings(), Volumes: []broker.Volume{{ID: 1, Store: memory.New(memory.Options{}), Dir: t.TempDir()}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close(); cluster.Close(); clock.Close() })
+	if err := s.Start(Options{Cluster: cluster, Log: log}); err != nil {
+		t.Fatal(err)
+	}
+	f := &feedSource{Service: s, t: t, asker: access.Asker{Principal: "User:dr"}}
+	for _, name := range []string{"orders", "payroll"} {
+		apply(f, cluster.CreateTopic, controller.CreateTopic{Name: name, Partitions: 1, Replication: 1})
+	}
+	return f
+}
+
+func apply[C controller.Command](f *feedSource, send func(C, func(any)), cmd C) {
+	f.await(func(reply func(any)) { send(cmd, reply) })
+}
+
+func (f *feedSource) await(send func(reply func(any))) {
+	f.t.Helper()
+	if _, err := ask[core.Reply](f.t.Context(), send); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func (f *feedSource) tellGroup(name string, build func(core.RequestID) group.Command) {
+	f.await(func(reply func(any)) { f.Cluster.Group(name, build, reply) })
+}
+
+func (f *feedSource) commit(name, topic string, offset core.Offset) {
+	f.tellGroup(name, func(ref core.RequestID) group.Command {
+		return group.OffsetCommit{Ref: ref, Group: name, Generation: -1, Offsets: []group.OffsetToCommit{{Topic: topic, Offset: offset}}}
+	})
+}
+
+func (f *feedSource) next() *feedResponse {
+	f.t.Helper()
+	resp := &feedResponse{}
+	if err := f.ServeFeed(f.t.Context(), &f.request, f.asker, resp); err != nil {
+		f.t.Fatal(err)
+	}
+	f.request.FeedId, f.request.Sequence = resp.FeedId, resp.Sequence
+	return resp
+}
+
+func TestFeedCostsWhatChanged(t *testing.T) {
+	f := newFeedSource(t)
+	for i := range 10_000 {
+		f.commit(fmt.Sprint("group-", i), "orders", 1)
+	}
+	first, idle := f.next(), f.next()
+	f.commit("group-7", "orders", 2)
+	f.commit("group-7", "orders", 3)
+	delta := f.next()
+	size := func(r *feedResponse) int { return len(r.AppendTo(nil)) }
+	t.Logf("response bytes: first %d, idle %d, one changed group %d", size(first), size(idle), size(delta))
+	if len(first.Groups) != 10_000 || size(idle) > 64 || size(delta) > 128 || delta.Groups[0].Topics[0].Offsets[0].Offset != 3 {
+		t.Errorf("%d groups at first, then %+v and %+v", len(first.Groups), idle, delta)
+	}
+}
+
+func TestFeedShowsTransactionalOffsetsOnceCommitted(t *testing.T) {
+	f := newFeedSource(t)
+	for _, commit := range []bool{false, true} {
+		f.tellGroup("g", func(ref core.RequestID) group.Command {
+			return group.TxnOffsetCommit{Ref: ref, Group: "g", ProducerID: 1, Generation: -1, Offsets: []group.OffsetToCommit{{Topic: "orders", Offset: 5}}}
+		})
+		if g := f.next().Groups[0]; len(g.Topics) != 0 || len(g.UnstableTopics) != 1 {
+			t.Errorf("open transaction: %+v", g)
+		}
+		f.tellGroup("g", func(ref core.RequestID) group.Command {
+			return group.EndTxnOffsets{Ref: ref, Group: "g", ProducerID: 1, Commit: commit}
+		})
+		if g := f.next().Groups[0]; (len(g.Topics) == 1) != commit || len(g.UnstableTopics) != 0 {
+			t.Errorf("commit=%t: %+v", commit, g)
+		}
+	}
+}
+
+func TestFeedObeysTheSourcesACLs(t *testing.T) {
+	f := newFeedSource(t)
+	f.asker.Settings.On = true
+	f.commit("billing", "orders", 1)
+	f.commit("billing", "payroll", 1)
+	f.commit("hr", "orders", 1)
+	if r := f.next(); len(r.Topics)+len(r.Groups) != 0 || r.AllGroupsAllowed {
+		t.Errorf("without ACLs: %+v", r)
+	}
+	apply(f, f.Cluster.CreateACLs, controller.CreateACLs{Bindings: []access.Binding{readACL(access.Topic, "orders", "User:dr"), readACL(access.Group, "billing", "User:dr")}})
+	if r := f.next(); len(r.Topics) != 1 || r.Topics[0].Settings != nil || len(r.Groups) != 1 || len(r.Groups[0].Topics) != 1 || r.Acls != nil {
+		t.Errorf("with READ on one topic and one group: %+v", r)
+	}
+}
+
+func TestFeedExportsCredentialsOnlyByGrant(t *testing.T) {
+	f := newFeedSource(t)
+	f.request.IncludeCredentials = true
+	f.asker.Settings = access.Settings{On: true, Super: map[access.Principal]bool{"User:dr": true}}
+	apply(f, f.Cluster.AlterCredentials, controller.AlterCredentials{Changes: []controller.CredentialChange{
+		{Of: userKey("app", 1).User, Credential: access.ScramSHA256.Salted([]byte("password"), []byte("salt"), 4096)}}})
+	if u := f.next().Users[0]; u.StoredKey != nil || u.ServerKey != nil || u.Salt != nil {
+		t.Error("a super user got keys without the grant")
+	}
+	apply(f, f.Cluster.AlterBroker, controller.AlterBroker{Broker: core.NoReplica, Set: map[string]string{ExportCredentialsTo: "User:dr"}})
+	if r := f.next(); len(r.Users) != 1 || r.Users[0].StoredKey == nil {
+		t.Error("no keys after the grant")
+	}
+}
+
+func TestChangeLogRejectsCursorsItCannotServe(t *testing.T) {
+	l := newChangeLog(2)
+	start := l.head
+	for _, name := range []string{"a", "b", "a"} {
+		l.GroupEvent(group.GroupDeleted{Group: name})
+	}
+	changes, head, ok := l.since(start)
+	if !ok || len(changes) != 2 {
+		t.Errorf("changes: %v", changes)
+	}
+	l.GroupEvent(group.GroupDeleted{Group: "c"})
+	for from, want := range map[cursor]bool{head: true, start: false, {sequence: head.sequence}: false, {head.feed, 99}: false} {
+		if _, _, ok := l.since(from); ok != want {
+			t.Errorf("cursor %v served: %t", from, ok)
+		}
+	}
+}

@@ -1,0 +1,50 @@
+package metasync
+
+import (
+	"context"
+	"net"
+	"slices"
+	"testing"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/mirror"
+)
+
+func TestFailoverFromASilentSourceSuspendsCleanupBeforeOpening(t *testing.T) {
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = silent.Close() }()
+	f, id := newFeedSource(t), core.TopicID{7}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	tell := func(cmd mirror.Command) {
+		f.Cluster.Mirror("dr", func(core.RequestID) mirror.Command { return cmd }, nil)
+	}
+	until := func(reached func() bool) {
+		for !reached() {
+			if err := f.runner("dr").catchUp(ctx); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	f.await(func(reply func(any)) {
+		f.Cluster.Mirror("dr", func(ref core.RequestID) mirror.Command {
+			return mirror.CreateMirror{Ref: ref, Mirror: "dr", SourceCluster: "west", Config: map[string]string{"bootstrap.servers": silent.Addr().String()}}
+		}, reply)
+	})
+	tell(mirror.StartTopics{Topics: []mirror.StartTopic{{Source: mirror.SourceTopic{ID: id, Name: "copy", Partitions: 1}}}})
+	until(func() bool { _, led := f.leaderView(core.PartitionID{Topic: id}); return led })
+	tell(mirror.LocalTopicAnswered{Topic: id}) // the controller's own answer may still be on its way
+	f.next()
+	tell(mirror.StopTopics{Topics: []core.TopicID{id}, Verb: mirror.VerbFailover})
+	until(func() bool { return !isCopy(f.Cluster.Newest(), id) })
+	if got := f.SuspendedTopics(); !slices.Equal(got, []string{"copy"}) {
+		t.Errorf("suspended: %v", got)
+	}
+	if topics := f.next().Topics; len(topics) != 1 || !topics[0].CleanupSuspended {
+		t.Errorf("the feed does not pass the suspension on: %+v", topics)
+	}
+}
