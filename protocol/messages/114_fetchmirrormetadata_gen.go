@@ -144,9 +144,13 @@ func (m *FetchMirrorMetadataResponseSetting) readFrom(r *wire.Reader, version in
 
 // FetchMirrorMetadataResponseTopic is a part of the message that contains it.
 type FetchMirrorMetadataResponseTopic struct {
-	Name            string
-	TopicId         [16]byte
-	SettingsAllowed bool
+	Name    string
+	TopicId [16]byte
+	// The source itself mirrors the topic.
+	IsCopy bool
+	// The source took the topic over and its settings are not confirmed.
+	CleanupSuspended bool
+	SettingsAllowed  bool
 	// Effective values.
 	Settings []FetchMirrorMetadataResponseSetting
 }
@@ -165,6 +169,8 @@ func NewFetchMirrorMetadataResponseTopic() (m FetchMirrorMetadataResponseTopic) 
 func (m *FetchMirrorMetadataResponseTopic) appendTo(b []byte, version int16, flexible bool) []byte {
 	b = wire.AppendString(b, m.Name, flexible)
 	b = wire.AppendUUID(b, m.TopicId)
+	b = wire.AppendBool(b, m.IsCopy)
+	b = wire.AppendBool(b, m.CleanupSuspended)
 	b = wire.AppendBool(b, m.SettingsAllowed)
 	b = wire.AppendArrayLen(b, len(m.Settings), flexible)
 	for i := range m.Settings {
@@ -180,6 +186,8 @@ func (m *FetchMirrorMetadataResponseTopic) readFrom(r *wire.Reader, version int1
 	m.Default()
 	m.Name = r.String(flexible)
 	m.TopicId = r.UUID()
+	m.IsCopy = r.Bool()
+	m.CleanupSuspended = r.Bool()
 	m.SettingsAllowed = r.Bool()
 	if n := r.ArrayLen(flexible, 4); n > 0 {
 		m.Settings = make([]FetchMirrorMetadataResponseSetting, n)
@@ -654,7 +662,7 @@ func (m *FetchMirrorMetadataResponse) readFrom(r *wire.Reader, version int16, fl
 	m.AclsAllowed = r.Bool()
 	m.QuotasAllowed = r.Bool()
 	m.CredentialsAllowed = r.Bool()
-	if n := r.ArrayLen(flexible, 20); n > 0 {
+	if n := r.ArrayLen(flexible, 22); n > 0 {
 		m.Topics = make([]FetchMirrorMetadataResponseTopic, n)
 		for i := range m.Topics {
 			m.Topics[i].readFrom(r, version, flexible)

@@ -39,6 +39,9 @@ type SourceOffset struct {
 	Fresh bool
 	// Deferred says that the source has an offset that cannot be used yet; the stored one stays.
 	Deferred bool
+	// KeepUpTo is the highest stored offset that is still valid. It exceeds Offset while the high watermark lags behind
+	// the log, as it does after a restart.
+	KeepUpTo core.Offset
 }
 
 // SkipReason says why offsets of a group were not stored.
@@ -150,7 +153,8 @@ func (c *offsetCopy) copyGroup(g SourceGroup, atSource bool) {
 		}
 		rewinds := exists && sameTopic(old.ID, next.ID) && next.Offset < old.Offset
 		switch {
-		case o.Deferred, exists && fetched(old) == fetched(next) && (live || old.RetainMs == next.RetainMs):
+		case o.Deferred, rewinds && old.Offset <= o.KeepUpTo:
+		case exists && fetched(old) == fetched(next) && (live || old.RetainMs == next.RetainMs):
 		// The final copy does move a live group forward: after a quick failback its members are often only sessions
 		// that have not timed out yet.
 		case live && (rewinds || subscribed(o.Topic) && !c.cmd.Final):

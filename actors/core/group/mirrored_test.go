@@ -59,6 +59,16 @@ func TestOnlyANewSourceCommitRewindsALocalOne(t *testing.T) {
 	w.mirror(fromSource(51, true), 51, 0)
 }
 
+func TestLaggingHighWatermarkDoesNotRewindAMirroredOffset(t *testing.T) {
+	w := small(t)
+	w.mirror(fromSource(50, true), 50, 0)
+	lagging := fromSource(0, true)
+	lagging.Groups[0].Offsets[0].KeepUpTo = 50
+	w.mirror(lagging, 50, 0)
+	lagging.Groups[0].Offsets[0].KeepUpTo = 49
+	w.mirror(lagging, 0, 0)
+}
+
 func TestMirrorDeletesOnlyOffsetsThatItCopied(t *testing.T) {
 	w := small(t)
 	deleted := MirrorOffsets{Topics: map[string]bool{"t": true}, Groups: []SourceGroup{{Group: "g"}}}

@@ -58,6 +58,12 @@ func newChangeLog(capacity int) *changeLog {
 	return &changeLog{head: cursor{feed: uuid.New()}, capacity: capacity, byKey: map[change]*list.Element{}, topicNames: map[core.TopicID]string{}}
 }
 
+func (l *changeLog) record(c change) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.add(c)
+}
+
 // add must be called with mu held.
 func (l *changeLog) add(c change) {
 	l.head.sequence++
@@ -104,9 +110,7 @@ func (l *changeLog) GroupEvent(ev group.Event) {
 	default:
 		return
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.add(change{kind: groupChanged, name: name})
+	l.record(change{kind: groupChanged, name: name})
 }
 
 // ControllerEvent implements broker.MetadataSync.

@@ -42,6 +42,7 @@ func successKey(mirror core.MirrorName) string { return "mirror/" + string(mirro
 // checkpoints caches the controller's checkpoints. It shows a value only once that is durable.
 type checkpoints struct {
 	cluster *broker.Cluster
+	feed    *changeLog // told when a topic is suspended or resumed
 	saving  sync.Mutex // makes an update atomic without blocking readers
 
 	mu     sync.RWMutex
@@ -113,10 +114,22 @@ func (c *checkpoints) update(ctx context.Context, changes edits) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	flipped := map[string]bool{}
 	for key := range encoded {
+		if c.values[key].Suspended != next[key].Suspended {
+			flipped[key] = true
+		}
 		delete(c.values, key)
 	}
 	maps.Copy(c.values, next)
+	if len(flipped) == 0 {
+		return nil
+	}
+	for id, t := range c.cluster.Newest().Topics {
+		if flipped[topicKey(id)] {
+			c.feed.record(change{kind: topicChanged, name: t.Name})
+		}
+	}
 	return nil
 }
 

@@ -92,6 +92,7 @@ func (s *Service) addTopic(resp *feedResponse, img *image.Image, asker access.As
 		return
 	}
 	out := messages.FetchMirrorMetadataResponseTopic{Name: name, TopicId: topic.ID, SettingsAllowed: asker.May(access.DescribeConfigs, access.Topic, name)}
+	out.IsCopy, out.CleanupSuspended = isCopy(img, topic.ID), s.store.get(topicKey(topic.ID)).Suspended
 	if out.SettingsAllowed {
 		settings := s.localSettings(img, topic)
 		for _, key := range slices.Sorted(maps.Keys(settings)) {

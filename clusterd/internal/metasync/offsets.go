@@ -162,7 +162,7 @@ func (r *runner) translate(name string, source sourceGroup, cmd group.MirrorOffs
 		if !led || !t.aligned(at.partition, view) {
 			o.Deferred, reason = true, copyNotReady
 		} else if o.Offset, o.LeaderEpoch = fitToCopy(c, view); o.Offset < c.offset {
-			reason = cmp.Or(reason, copyBehind)
+			o.KeepUpTo, reason = min(c.offset, view.LEO), cmp.Or(reason, copyBehind)
 		}
 		g.Offsets = append(g.Offsets, o)
 	}

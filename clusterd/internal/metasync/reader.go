@@ -129,6 +129,7 @@ func (r *reader) readFeed(ctx context.Context, u *update) error {
 				topic.settings.add(s.Name, setting{s.Value, s.Override})
 			}
 		}
+		topic.isCopy, topic.suspended = t.IsCopy, t.CleanupSuspended
 		u.topics[t.Name] = topic
 	}
 	for _, g := range resp.Groups {

@@ -48,6 +48,7 @@ type Service struct {
 // New returns a service that can observe a starting cluster. It allows no retention or compaction until Start.
 func New() *Service {
 	s := &Service{changeLog: newChangeLog(maxChanges), runners: map[core.MirrorName]*runner{}}
+	s.store.feed = s.changeLog
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }

@@ -67,6 +67,7 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 			settings = source.settings
 			changes[key] = func(c *checkpoint) { c.Settings = settings }
 		}
+		t.settingsMatch = t.settingsMatch && !source.suspended
 		if local == nil || settings == nil {
 			continue
 		}
@@ -103,7 +104,8 @@ func (r *runner) resumeCleanup(ctx context.Context, img *image.Image) error {
 			continue
 		}
 		source, known := r.sourceOf(t)
-		if !known || source.settings == nil {
+		// During a failback the former source takes its settings from here, so it can no longer confirm them.
+		if !known || source.settings == nil || source.isCopy || source.suspended {
 			continue
 		}
 		differ := slices.ContainsFunc(differences(source.settings, r.localSettings(img, img.Topics[t.Topic])), func(d difference) bool {

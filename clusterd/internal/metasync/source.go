@@ -45,6 +45,9 @@ type sourceTopic struct {
 	id       core.TopicID  // zero before Kafka 2.8
 	settings topicSettings // nil if they were not read
 	problem  string        // why not
+
+	isCopy    bool // the source itself mirrors the topic
+	suspended bool // the source does not trust these settings yet
 }
 
 type policySet map[controller.PolicyKey]controller.Policy

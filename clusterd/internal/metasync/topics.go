@@ -113,6 +113,12 @@ func (r *runner) reconfigure(d mirror.Description, changes edits) {
 func (r *runner) followTopic(d mirror.TopicDescription) *mirroredTopic {
 	next := &mirroredTopic{TopicDescription: d, since: time.Now(), foreign: d.Phase == mirror.Diverged || d.Phase == mirror.Orphaned}
 	t := r.topics[d.Name]
+	if t == nil && d.Phase == mirror.Stopping {
+		// After a restart in mid-stop, only the recorded error of a partition shows that the topic may have diverged.
+		next.foreign = slices.ContainsFunc(d.Partitions, func(p mirror.PartitionDescription) bool {
+			return p.ErrorMessage != "" && !p.Failing && p.SourceEnd < 0 && p.RetryAttempt == 0
+		})
+	}
 	if t == nil || t.Topic != d.Topic || t.Incarnation != d.Incarnation || !next.stopping() && t.follows() != next.follows() {
 		r.cleanup.revoke(d.Topic)
 		r.offsets.forget(d.Name)
