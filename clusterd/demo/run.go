@@ -20,6 +20,7 @@ import (
 const (
 	topic  = "orders"
 	mirror = "dr"
+	group  = "billing"
 )
 
 // run is one pair of datacenters from birth to verdict.
@@ -34,6 +35,8 @@ type run struct {
 	sourceAdmin         *admin.Client
 	destinationAdmin    *admin.Client
 	producer            *acked.Producer
+	route               acked.Route
+	group               *acked.Group
 }
 
 type result struct {
@@ -63,16 +66,24 @@ func (r *run) do(ctx context.Context) (res result, err error) {
 	if err := r.waitForSync(ctx); err != nil {
 		return res, err
 	}
+	if err := r.awaitGroup(ctx, 0); err != nil {
+		return res, err
+	}
 	if err := pause(ctx, r.load); err != nil {
 		return res, err
 	}
 	res.run, res.died = r.number, "source"
-	survivor := r.destination
 	if r.destinationDies {
-		res.died, survivor = "destination", r.source
+		res.died = "destination"
 		res.firstWrite, err = r.loseDestination(ctx)
 	} else {
 		res.firstWrite, err = r.loseSource(ctx)
+		if err == nil {
+			err = r.moveGroup(ctx, r.destination, r.destinationAdmin)
+		}
+		if err == nil {
+			err = r.failBack(ctx)
+		}
 	}
 	if err != nil {
 		return res, err
@@ -86,10 +97,16 @@ func (r *run) do(ctx context.Context) (res result, err error) {
 		return res, err
 	}
 	res.p50, res.p99 = r.producer.Latency(0.50), r.producer.Latency(0.99)
-	r.say("reading everything back from %s", survivor.Cluster)
-	res.Verdict, err = r.producer.Compare(ctx, survivor.Bootstrap())
-	r.say("acked %d, found %d, lost %d, twice %d", res.Acked, res.Found, res.Lost, res.Duplicated)
-	return res, err
+	r.say("reading everything back from %s", r.source.Cluster)
+	if res.Verdict, err = r.producer.Compare(ctx, r.source.Bootstrap()); err != nil {
+		return res, err
+	}
+	read := r.group.Finish(ctx)
+	r.say("%d acknowledged: %d lost, %d duplicated, %d skipped by the group (it re-read %d)", res.Acked, res.Lost, res.Duplicated, read.Lost, read.Duplicated)
+	if read.Lost > 0 {
+		return res, fmt.Errorf("group %s skipped %d acknowledged records, for example %v", group, read.Lost, read.LostSample)
+	}
+	return res, nil
 }
 
 func (r *run) startBoth(ctx context.Context) (err error) {
@@ -117,9 +134,15 @@ func (r *run) mirrorTopic(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("create topic %s on dc1: %w", topic, err)
 	}
+	r.route.SwitchTo(r.source.Bootstrap())
 	// Two seconds is the broker's time-out for acks=all: a dead destination shows soon.
-	r.producer, err = acked.NewProducer(r.source.Bootstrap(), topic, uint64(r.number), r.Size, kgo.ProduceRequestTimeout(2*time.Second))
+	r.producer, err = acked.NewProducer(r.source.Bootstrap(), topic, uint64(r.number), r.Size, kgo.ProduceRequestTimeout(2*time.Second), kgo.Dialer(r.route.Dial))
 	if err != nil {
+		return err
+	}
+	r.producer.Rate = r.Rate
+	r.group = r.producer.NewGroup(group)
+	if err := r.group.Join(r.source.Bootstrap()); err != nil {
 		return err
 	}
 	if _, err := r.destinationAdmin.CreateMirror(ctx, mirror, map[string]string{"bootstrap.servers": strings.Join(r.source.Bootstrap(), ",")}); err != nil {
@@ -134,7 +157,7 @@ func (r *run) mirrorTopic(ctx context.Context) (err error) {
 			return fmt.Errorf("start topic %s in mirror %s: %w", t.Topic, mirror, t.Err)
 		}
 	}
-	r.say("topic %s with %d partitions; mirror %s started with --sync, producer at full speed", topic, r.Partitions, mirror)
+	r.say("topic %s with %d partitions; mirror %s started with --sync; a producer and group %s run at dc1", topic, r.Partitions, mirror, group)
 	return nil
 }
 
@@ -183,31 +206,29 @@ func (r *run) waitForSync(ctx context.Context) error {
 	})
 }
 
-// loseSource kills the source, fails over by stopping the mirror, and moves the same client.
+// loseSource kills the source, fails over, and moves the same client.
 func (r *run) loseSource(ctx context.Context) (time.Duration, error) {
 	killed := time.Now()
 	r.source.Kill()
 	r.say("kill -9 dc1 after %d acknowledgements", r.producer.Acked())
-	results, err := r.destinationAdmin.StopTopics(ctx, mirror, []string{topic})
+	results, err := r.destinationAdmin.FailTopics(ctx, mirror, []string{topic})
 	if err != nil {
-		return 0, fmt.Errorf("stop mirror %s: %w", mirror, err)
+		return 0, fmt.Errorf("fail over mirror %s: %w", mirror, err)
 	}
 	for _, t := range results {
 		if t.Err != nil {
-			return 0, fmt.Errorf("stop topic %s: %w", t.Topic, t.Err)
+			return 0, fmt.Errorf("fail over topic %s: %w", t.Topic, t.Err)
 		}
 	}
 	next := r.producer.NextNew()
-	if err := r.producer.MoveTo(r.destination.Bootstrap()); err != nil {
-		return 0, err
-	}
+	r.moveProducer(r.destination)
 	if err := r.until(ctx, isStopped); err != nil {
 		return 0, err
 	}
 	select {
 	case <-next:
 		took := time.Since(killed)
-		r.say("the same client, producer id and sequences go on at dc2: first new write %s after the kill", ms(took))
+		r.say("the same producer continues at dc2: first new write %s after the kill", ms(took))
 		return took, nil
 	case <-ctx.Done():
 		n, failure := r.producer.Failed()
@@ -226,6 +247,7 @@ func isStopped(t messages.DescribeClusterMirrorsResponseTopic) bool {
 
 func (r *run) close() {
 	if r.producer != nil {
+		r.group.Leave()
 		r.producer.Client.Close()
 	}
 	for _, a := range []*admin.Client{r.sourceAdmin, r.destinationAdmin} {
