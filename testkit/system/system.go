@@ -3,7 +3,6 @@
 package system
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -20,16 +19,8 @@ type Command struct {
 	Long     long     `cmd:"" help:"Long-Running Stability: memory, descriptors, disk and latency over time. The draft's length is --for 168h."`
 	Failover failover `cmd:"" help:"Sync Failover and Failback: the source dies under load; every acknowledged record is at the destination."`
 	Release  release  `cmd:"" help:"Source-Side Release Under Load: producers resume immediately, and SYNC is restored automatically."`
-	Failback waiting  `cmd:"" help:"Failback into sync after a crash. Waits for a recovered source that keeps its data; testkit/pair moves a topic there and back."`
+	Failback failback `cmd:"" help:"Failover and failback round trips under load, with random kills: identical logs and no full copy."`
 	Mixed    mixed    `cmd:"" help:"Mixed-Mode Transaction Failover: the outcome of a transaction that spans a SYNC and an ASYNC topic."`
-}
-
-// waiting is a bullet that needs what is not built yet.
-type waiting struct{}
-
-// Run says so.
-func (waiting) Run() error {
-	return errors.New("not run: it needs what is not built yet; see --help")
 }
 
 // pair is a source behind wires and its destination, with one topic mirrored synchronously.

@@ -1,0 +1,246 @@
+package pair
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/clusterd/process"
+	"lockstep/journal/quarantine"
+	"lockstep/protocol/perr"
+)
+
+func singleBroker(cluster string) process.Spec { return process.Spec{Cluster: cluster, Brokers: 1} }
+
+// runMirrors runs clusterctl mirrors with space-separated arguments, and checks its exit code and output.
+func (d *datacenter) runMirrors(t *testing.T, wantCode int, args string, want ...string) {
+	t.Helper()
+	out, code := clusterctl(t, append([]string{"mirrors", "--bootstrap-server", strings.Join(d.Bootstrap(), ",")}, strings.Fields(args)...)...)
+	if code != wantCode || slices.ContainsFunc(want, func(s string) bool { return !strings.Contains(out, s) }) {
+		t.Fatalf("%s at %s: exit code %d, want %d and %q:\n%s", args, d.Cluster, code, wantCode, want, out)
+	}
+}
+
+// expectQuarantine checks the offset ranges in a cluster's quarantine.
+func (d *datacenter) expectQuarantine(t *testing.T, want ...string) {
+	t.Helper()
+	var got []string
+	for i := range d.Brokers {
+		ranges, err := quarantine.List(filepath.Join(d.Dir, fmt.Sprint("broker-", i+1)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range ranges {
+			got = append(got, fmt.Sprintf("%d-%d%s", r.From, r.To-1, r.Problem))
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("%s quarantined offsets %v, want %v", d.Cluster, got, want)
+	}
+}
+
+func (d *datacenter) writeOrders(t *testing.T, acks int16, values ...string) {
+	t.Helper()
+	for _, value := range values {
+		eventually(t, "produce "+value, func() (string, bool) {
+			a := d.produce(t, "orders", 0, send{14, acks, patience, value})
+			return a.String(), a.err == nil && a.code == perr.None
+		})
+	}
+}
+
+// failOverWithTail lets east take writes that west never sees, kills east and fails over.
+func failOverWithTail(t *testing.T, east, west *datacenter, write func()) {
+	t.Helper()
+	west.Kill()
+	write()
+	east.Kill()
+	west.restart(t)
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+}
+
+func TestFailbackQuarantinesDivergentTail(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, process.Spec{Cluster: "east", Brokers: 2}, singleBroker("west"), 1)
+	east.writeOrders(t, -1, "1", "2", "3", "4", "5", "6")
+	failOverWithTail(t, east, west, func() { east.writeOrders(t, 1, "lost 1", "lost 2") })
+	west.writeOrders(t, -1, "7")
+	east.restart(t)
+	west.runMirrors(t, 1, "--start --mirror dr --topics orders", "other direction")
+
+	east.createMirror(t, "back", west)
+	east.runMirrors(t, 0, "--start --mirror back --topics orders --sync --wait", "partition 0 offsets 6 to 7")
+	east.sameLogAs(t, west, "orders", 1)
+	east.expectQuarantine(t, "6-7")
+	west.runMirrors(t, 1, "--start --mirror dr --topics orders", "loop")
+	east.runMirrors(t, 0, "--switchover --mirror back --wait")
+	if got := east.stable(t, "orders"); len(got) != 7 || slices.Contains(got, "lost 1") {
+		t.Errorf("east has %q, want 1 to 7", got)
+	}
+	east.Kill()
+	east.restart(t)
+	east.writeOrders(t, -1, "8")
+	east.runMirrors(t, 1, "--start --mirror back --topics orders", "other direction")
+
+	west.runMirrors(t, 0, "--failback --mirror dr", "[4/4]", "6-7") // finishes what was begun by hand
+	east.sameLogAs(t, west, "orders", 1)
+	west.expectQuarantine(t)
+	if out, code := clusterctl(t, append([]string{"journal", "verify"}, east.dirs()...)...); code != 0 {
+		t.Errorf("journal verify: exit code %d:\n%s", code, out)
+	}
+}
+
+func TestFailbackRestoresPatternsTopicsAndGroups(t *testing.T) {
+	t.Parallel()
+	east, west := start(t, singleBroker("east")), start(t, singleBroker("west"))
+	east.createTopic(t, "orders", 1)
+	west.createMirror(t, "dr", east)
+	west.runMirrors(t, 0, "--start --mirror dr --topics orders.* --sync --wait")
+	west.runMirrors(t, 0, "--failback --mirror dr", "Nothing to fail back")
+	for round := range 2 {
+		east.writeOrders(t, -1, "at east")
+		east.Kill()
+		west.runMirrors(t, 0, "--failover --mirror dr --wait")
+		created := fmt.Sprint("orders-dlq-", round)
+		west.createTopic(t, created, 1)
+		west.mustProduce(t, created, 0, "at west")
+		westAdmin := kadm.NewClient(west.admin.Kafka)
+		if _, err := westAdmin.CreatePartitions(soon(t), 1, "orders"); err != nil {
+			t.Fatal(err)
+		}
+		west.mustProduce(t, "orders", int32(round+1), "in a new partition")
+		position := west.mustProduce(t, "orders", 0, "at west")
+		if err := westAdmin.CommitAllOffsets(soon(t), "billing", kadm.OffsetsList{{Topic: "orders", At: position, LeaderEpoch: -1}}.Offsets()); err != nil {
+			t.Fatal(err)
+		}
+		east.restart(t)
+
+		west.runMirrors(t, 0, "--failback --mirror dr", created, "Failback complete")
+		west.runMirrors(t, 0, "--failback --mirror dr", "Failback complete")
+		committed, err := kadm.NewClient(east.admin.Kafka).FetchOffsets(soon(t), "billing")
+		if got, _ := committed.Lookup("orders", 0); err != nil || got.At != position {
+			t.Errorf("the group is at %d (%v), want %d", got.At, err, position)
+		}
+		east.mustProduce(t, created, 0, "at east")
+		east.sameLogAs(t, west, created, 1)
+		east.sameLogAs(t, west, "orders", int32(round+2))
+	}
+	east.createTopic(t, "orders-late", 1)
+	west.awaitSync(t, "dr", "orders-late")
+}
+
+func TestStartAfterBothSitesWroteNeedsConsent(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	east.writeOrders(t, -1, "shared")
+	west.runMirrors(t, 0, "--stop --mirror dr --topics orders --wait")
+	east.writeOrders(t, -1, "shared too")
+	west.runMirrors(t, 0, "--start --mirror dr --topics orders --sync --wait") // west wrote nothing
+	west.runMirrors(t, 0, "--stop --mirror dr --topics orders --wait")
+	east.writeOrders(t, -1, "only east")
+	west.writeOrders(t, -1, "only west")
+
+	west.runMirrors(t, 1, "--start --mirror dr --topics orders", "--accept-source")
+	west.runMirrors(t, 1, "--failback --mirror dr", "Skipped topic orders")
+	west.runMirrors(t, 1, "--failback --mirror dr --topics orders", "offsets 2 to 2", "--accept-source")
+	east.expectQuarantine(t)
+	west.runMirrors(t, 0, "--failback --mirror dr --topics orders --accept-source")
+	east.sameLogAs(t, west, "orders", 1)
+	east.expectQuarantine(t, "2-2")
+}
+
+func TestFailbackWithoutTheOldMirrorComparesBatches(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	east.writeOrders(t, -1, "1", "2", "3")
+	failOverWithTail(t, east, west, func() { east.writeOrders(t, 1, "lost") })
+	west.writeOrders(t, -1, "4")
+	east.restart(t)
+	west.awaitTopic(t, "dr", "orders", "known to east", func(d described) bool { return !d.TellingSource })
+	west.runMirrors(t, 0, "--delete --mirror dr")
+	east.createMirror(t, "back", west)
+	east.runMirrors(t, 1, "--start --mirror back --topics orders", "reports no takeover")
+	east.runMirrors(t, 0, "--start --mirror back --topics orders --accept-source --sync --wait")
+	east.sameLogAs(t, west, "orders", 1)
+	east.expectQuarantine(t, "3-3")
+}
+
+func TestThirdSiteFollowsTheWinner(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	north := start(t, singleBroker("north"))
+	north.createMirror(t, "from-east", east)
+	north.runMirrors(t, 0, "--start --mirror from-east --topics orders --sync --wait")
+	east.writeOrders(t, -1, "1", "2", "3")
+	failOverWithTail(t, east, west, func() {
+		east.writeOrders(t, 1, "north is ahead")
+		north.awaitTopic(t, "from-east", "orders", "ahead", func(d described) bool { return d.Partitions[0].DestinationOffset == 4 })
+	})
+	west.writeOrders(t, -1, "4", "5", "6")
+
+	north.runMirrors(t, 0, "--stop --mirror from-east --topics orders --wait")
+	north.createMirror(t, "from-west", west)
+	north.runMirrors(t, 0, "--start --mirror from-west --topics orders --sync --wait", "offsets 3 to 3")
+	north.expectQuarantine(t, "3-4") // with the marker of its own stop
+	north.Kill()
+	north.restart(t)
+	north.runMirrors(t, 0, "--delete --mirror from-east")
+	west.writeOrders(t, -1, "7")
+	north.sameLogAs(t, west, "orders", 1)
+	if a := north.produce(t, "orders", 0, acksAll(time.Second, "refused")); a.code != perr.ReadOnlyTopic {
+		t.Errorf("the stopped mirror made the topic writable: %s", a)
+	}
+}
+
+func TestTransactionsAbortedByAFailoverStayAborted(t *testing.T) {
+	t.Parallel()
+	east, west := start(t, singleBroker("east")), start(t, singleBroker("west"))
+	east.createTopic(t, "orders", 1)
+	west.createMirror(t, "dr", east)
+	west.runMirrors(t, 0, "--start --mirror dr --topics orders --wait")
+	busy, idle := east.transactional(t, "busy"), east.transactional(t, "idle")
+	want := write(t, busy, "before", "orders")
+	end(t, busy, true)
+	write(t, busy, "committed only at east", "orders")
+	write(t, idle, "left open", "orders")
+	east.sameLogAs(t, west, "orders", 1)
+	failOverWithTail(t, east, west, func() {
+		end(t, busy, true)
+		for range 520 { // more ended transactions than a replica remembers
+			if err := busy.BeginTransaction(); err != nil {
+				t.Fatal(err)
+			}
+			if err := busy.ProduceSync(soon(t), &kgo.Record{Topic: "orders", Value: []byte("tail")}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+			end(t, busy, true)
+		}
+	})
+	east.restart(t)
+	west.runMirrors(t, 0, "--failback --mirror dr")
+
+	if err := idle.EndTransaction(soon(t), kgo.TryCommit); err == nil {
+		t.Error("a transaction that the failover aborted was committed")
+	}
+	restarted := east.transactional(t, "busy")
+	want = append(write(t, restarted, "after", "orders"), want...)
+	end(t, restarted, true)
+	if got := east.stable(t, "orders"); !slices.Equal(got, want) {
+		t.Errorf("read_committed returns %q, want %q", got, want)
+	}
+
+	// East once acknowledged much higher offsets. After a restart, that must not commit what west lacks.
+	west.Kill()
+	east.writeOrders(t, 1, "not mirrored")
+	east.Kill()
+	east.restart(t)
+	if east.consume(t, "orders", 0).has("not mirrored") {
+		t.Error("a record that the SYNC mirror lacks is visible")
+	}
+}
