@@ -49,24 +49,30 @@ func (m *migration) startProducer(bootstrap string) (stop func()) {
 	}
 }
 
-// consume joins the group, processes count records, commits and leaves. Each record must follow the previous one of
-// its partition, in whichever cluster that was read.
+// consume joins the group, processes count records, commits and leaves. It keeps control records, because the one
+// that ends mirroring takes up an offset.
 func (m *migration) consume(bootstrap string, count int) {
-	client := m.client(bootstrap, kgo.ConsumerGroup(group), kgo.ConsumeTopics(liveTopic), kgo.DisableAutoCommit())
+	client := m.client(bootstrap, kgo.ConsumerGroup(group), kgo.ConsumeTopics(liveTopic), kgo.DisableAutoCommit(), kgo.KeepControlRecords())
 	defer client.Close()
 	for count > 0 {
 		fetches := client.PollRecords(m.ctx, count)
 		m.must("consume", fetches.Err())
 		for _, r := range fetches.Records() {
-			if want := m.positions[r.Partition]; r.Offset != want {
-				m.job.Errorf("partition %d: the group continued at offset %d, want %d", r.Partition, r.Offset, want)
+			if err := m.received.add(r); err != nil {
+				m.job.Error(err)
 			}
-			m.positions[r.Partition] = r.Offset + 1
-			m.deliveries[string(r.Value)]++
 			count--
 		}
 		m.must("commit", client.CommitUncommittedOffsets(m.ctx))
 	}
+}
+
+// backlog is how many records of the live topic the group has yet to read in a cluster.
+func (m *migration) backlog(admin *kadm.Client) (records int) {
+	for partition, end := range m.endOffsets(admin, liveTopic) {
+		records += int(end - m.received.next[partition])
+	}
+	return records
 }
 
 func (m *migration) endOffsets(admin *kadm.Client, topic string) map[int32]int64 {

@@ -47,7 +47,7 @@ func (c *Command) Run() error {
 	var results []result
 	var failed error
 	for _, version := range c.Kafka {
-		m := &migration{result: result{Kafka: version}, deliveries: map[string]int{}, positions: map[int32]int64{}}
+		m := &migration{result: result{Kafka: version}, received: newDeliveries()}
 		if err := datacenter.Do("migration-"+version, m.run); err != nil {
 			m.result.Error = err.Error()
 			failed = errors.Join(failed, fmt.Errorf("from Kafka %s: %w", version, err))
@@ -63,15 +63,14 @@ func (c *Command) Run() error {
 }
 
 type migration struct {
-	ctx        context.Context
-	job        *datacenter.Job
-	kafka      string       // bootstrap address
-	admin      *kadm.Client // of Kafka
-	west       *datacenter.Datacenter
-	topics     []string
-	deliveries map[string]int  // how often the group received each value
-	positions  map[int32]int64 // the next offset that the group must receive
-	result     result
+	ctx      context.Context
+	job      *datacenter.Job
+	kafka    string       // bootstrap address
+	admin    *kadm.Client // of Kafka
+	west     *datacenter.Datacenter
+	topics   []string
+	received deliveries
+	result   result
 }
 
 func (m *migration) run(job *datacenter.Job) {
@@ -108,6 +107,10 @@ func (m *migration) mirrorUnderLoad() {
 	m.extendHistory()
 	m.west.Restart(m.job)
 	m.consume(m.kafka, 500)
+	datacenter.Eventually(m.job, "a backlog for the cutover", func() (string, bool) {
+		backlog := m.backlog(m.admin)
+		return fmt.Sprint(backlog), backlog >= 500
+	})
 	stopProducer()
 }
 
@@ -119,7 +122,7 @@ func (m *migration) cutOver() {
 		m.job.Error("the pattern selected an internal topic")
 	}
 	// This commit is too recent for the periodic sync, so --stop has to copy it. The group leaves a backlog.
-	m.consume(m.kafka, (m.result.Produced-len(m.deliveries))/2)
+	m.consume(m.kafka, m.backlog(m.admin)/2)
 	m.mirrors("--stop", "--topics", ".*", "--wait")
 	for _, topic := range m.topics {
 		m.compare(topic)
@@ -128,22 +131,12 @@ func (m *migration) cutOver() {
 
 func (m *migration) resumeApplication() {
 	west := m.west.Bootstrap()[0]
-	m.job.Logf("group %s must continue on clusterd at offsets %v", group, m.positions)
+	m.job.Logf("group %s must continue on clusterd at offsets %v", group, m.received.next)
 	stopProducer := m.startProducer(west)
 	m.consume(west, 500)
 	stopProducer()
-	backlog := 0
-	for partition, end := range m.endOffsets(kadm.NewClient(m.west.Admin.Kafka), liveTopic) {
-		backlog += int(end - m.positions[partition])
-	}
-	m.consume(west, backlog)
-	for n := range m.result.Produced {
-		if times := m.deliveries[orderValue(n)]; times == 0 {
-			m.result.Lost++
-		} else {
-			m.result.Reread += times - 1
-		}
-	}
+	m.consume(west, m.backlog(kadm.NewClient(m.west.Admin.Kafka)))
+	m.result.Lost, m.result.Reread = m.received.audit(m.result.Produced)
 	if m.result.Lost+m.result.Reread > 0 {
 		m.job.Errorf("the group lost %d records and re-read %d", m.result.Lost, m.result.Reread)
 	}
