@@ -141,7 +141,7 @@ func (c *Cluster) performRegistration(f registration.Effect) {
 		c.registration.Tell(registration.ReleasePublished{Key: e.Key, Number: e.Number, Lease: c.lease()})
 	case registration.NotifyLifted:
 		c.withBus(func(b Bus) { b.Lifted(e.Key, e.Topics) })
-	case registration.ArmTimer, registration.Described, registration.PatternsAnswered, registration.RegisterAnswered, registration.ReleaseAnswered, registration.SupersedeAnswered, registration.UnregisterAnswered:
+	case registration.ArmTimer, registration.Described, registration.PatternsAnswered, registration.RebindAnswered, registration.RegisterAnswered, registration.ReleaseAnswered, registration.SupersedeAnswered, registration.UnregisterAnswered:
 		panic(fmt.Sprintf("broker: %T is routed by the shell", f))
 	default:
 		panic(fmt.Sprintf("broker: unknown registration effect %T", f))

@@ -8,7 +8,6 @@ import (
 
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
-	"lockstep/actors/core/access"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
@@ -56,7 +55,7 @@ type parked struct {
 
 func (f *Front) fetch(r *messages.FetchRequest, from Client, slot *Slot) {
 	code := judgeMirrorSession(r)
-	if reportsFloors(r) && !f.mayCluster(from, access.ClusterAction) && reportersActForTheCluster {
+	if reportsFloors(r) && !f.mayReport(r, from) && reportersActForTheCluster {
 		code = perr.ClusterAuthorizationFailed
 	}
 	if code != perr.None {

@@ -16,12 +16,12 @@ import (
 // over the bus, which is why the work is a function of the cluster alone.
 
 func (f *Front) registerMirrorSyncTopic(r *messages.RegisterMirrorSyncTopicRequest, from Client, slot *Slot) {
-	if !f.mayCluster(from, access.ClusterAction) {
-		slot.Reply(refusedRegister(r, from))
+	if why := f.actsFor(from, mirrorKey(r.ClusterId, r.MirrorName), deniedRegister); why != "" {
+		slot.Reply(refusedRegister(r, why))
 		return
 	}
 	begin := func() {
-		Register(f.cluster, r, func(resp *messages.RegisterMirrorSyncTopicResponse) { slot.Reply(resp) })
+		registerAs(f.cluster, f.sender(from), f.asker(from), r, func(resp *messages.RegisterMirrorSyncTopicResponse) { slot.Reply(resp) })
 	}
 	if registerNumbered(r) {
 		begin()
@@ -33,6 +33,10 @@ func (f *Front) registerMirrorSyncTopic(r *messages.RegisterMirrorSyncTopicReque
 // Register asks the registration ledger once per topic and answers when all have been judged. reply runs
 // on the ledger's goroutine, or on the caller's.
 func Register(c *broker.Cluster, r *messages.RegisterMirrorSyncTopicRequest, reply func(*messages.RegisterMirrorSyncTopicResponse)) {
+	registerAs(c, registration.Sender{}, access.Asker{}, r, reply)
+}
+
+func registerAs(c *broker.Cluster, sender registration.Sender, asker access.Asker, r *messages.RegisterMirrorSyncTopicRequest, reply func(*messages.RegisterMirrorSyncTopicResponse)) {
 	resp := r.ResponseKind().(*messages.RegisterMirrorSyncTopicResponse)
 	resp.ClusterId = string(c.ID())
 	resp.Topics = make([]messages.RegisterMirrorSyncTopicResponseTopicResult, len(r.Topics))
@@ -48,8 +52,15 @@ func Register(c *broker.Cluster, r *messages.RegisterMirrorSyncTopicRequest, rep
 		t, out := &r.Topics[i], &resp.Topics[i]
 		*out = messages.NewRegisterMirrorSyncTopicResponseTopicResult()
 		out.TopicName, out.TopicId = t.TopicName, t.TopicId
+		// A registration can block a topic's producers and take the topic over.
+		if topic, known := c.Newest().Topic(t.TopicId); known && !asker.May(access.Read, access.Topic, topic.Name) {
+			out.ErrorCode = int16(perr.TopicAuthorizationFailed)
+			out.ErrorMessage = text(denial(Client{Principal: asker.Principal}, access.Read, access.Topic, t.TopicName))
+			done()
+			continue
+		}
 		cmd := registration.RegisterTopic{
-			Key: key, Topic: t.TopicId, Name: t.TopicName,
+			Key: key, Topic: t.TopicId, Name: t.TopicName, Sender: sender,
 			Generation: core.Generation(t.Generation), Echo: core.ReleaseNumber(t.EchoRelease),
 			Recovery: t.RecoveryPromotion, Incarnation: t.DataIncarnation, MinISR: t.MinIsr, Partitions: t.Partitions, Unsynced: t.Unsynced, CanGate: c.CanGate(),
 		}
@@ -79,12 +90,12 @@ func Register(c *broker.Cluster, r *messages.RegisterMirrorSyncTopicRequest, rep
 }
 
 // refusedRegister refuses whoever is no broker of a destination.
-func refusedRegister(r *messages.RegisterMirrorSyncTopicRequest, from Client) *messages.RegisterMirrorSyncTopicResponse {
+func refusedRegister(r *messages.RegisterMirrorSyncTopicRequest, why string) *messages.RegisterMirrorSyncTopicResponse {
 	resp := r.ResponseKind().(*messages.RegisterMirrorSyncTopicResponse)
 	for i := range r.Topics {
 		out := messages.NewRegisterMirrorSyncTopicResponseTopicResult()
 		out.TopicName, out.TopicId = r.Topics[i].TopicName, r.Topics[i].TopicId
-		out.ErrorCode, out.ErrorMessage = int16(perr.ClusterAuthorizationFailed), text(denial(from, access.ClusterAction, access.Cluster, access.ClusterName))
+		out.ErrorCode, out.ErrorMessage = int16(perr.ClusterAuthorizationFailed), text(why)
 		resp.Topics = append(resp.Topics, out)
 	}
 	return resp

@@ -5,7 +5,6 @@ import (
 
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
-	"lockstep/actors/core/access"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
@@ -43,7 +42,7 @@ func (f *Front) unregisterMirrorSyncTopic(r *messages.UnregisterMirrorSyncTopicR
 		return
 	}
 	begin := func() {
-		Unregister(f.cluster, r, func(resp *messages.UnregisterMirrorSyncTopicResponse) { slot.Reply(resp) })
+		unregisterAs(f.cluster, f.sender(from), r, func(resp *messages.UnregisterMirrorSyncTopicResponse) { slot.Reply(resp) })
 	}
 	if unregisterNumbered(r) {
 		begin()
@@ -54,18 +53,21 @@ func (f *Front) unregisterMirrorSyncTopic(r *messages.UnregisterMirrorSyncTopicR
 
 // judgeUnregister: a release is an operator's, everything else a destination's.
 func (f *Front) judgeUnregister(r *messages.UnregisterMirrorSyncTopicRequest, from Client) (perr.Code, string) {
-	switch {
-	case r.Mode == modeRelease && !f.may(from, access.Alter, access.ClusterMirror, r.MirrorName):
-		return perr.ClusterMirrorAuthorizationFailed, denial(from, access.Alter, access.ClusterMirror, r.MirrorName)
-	case r.Mode != modeRelease && !f.mayCluster(from, access.ClusterAction):
-		return perr.ClusterAuthorizationFailed, denial(from, access.ClusterAction, access.Cluster, access.ClusterName)
-	default:
-		return perr.None, ""
+	if r.Mode == modeRelease {
+		return f.mayRelease(from, r.MirrorName)
 	}
+	if why := f.actsFor(from, mirrorKey(r.ClusterId, r.MirrorName), deniedUnregister); why != "" {
+		return perr.ClusterAuthorizationFailed, why
+	}
+	return perr.None, ""
 }
 
 // Unregister asks the registration ledger. reply runs on the ledger's goroutine, or on the caller's.
 func Unregister(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest, reply func(*messages.UnregisterMirrorSyncTopicResponse)) {
+	unregisterAs(c, registration.Sender{}, r, reply)
+}
+
+func unregisterAs(c *broker.Cluster, sender registration.Sender, r *messages.UnregisterMirrorSyncTopicRequest, reply func(*messages.UnregisterMirrorSyncTopicResponse)) {
 	resp := r.ResponseKind().(*messages.UnregisterMirrorSyncTopicResponse)
 	refuse := func(why string) {
 		resp.ErrorCode, resp.ErrorMessage = int16(perr.InvalidRequest), text(why)
@@ -81,13 +83,13 @@ func Unregister(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest,
 		// would un-gate everything.
 		refuse("the request lists no topics; only mode RELEASE can apply to the whole mirror")
 	default:
-		withdraw(c, r, resp, reply)
+		withdraw(c, sender, r, resp, reply)
 	}
 }
 
 // withdraw is the destination's wish, topic by topic. The first error is the answer's: a peer that
 // speaks only the KIP sees no other.
-func withdraw(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest, resp *messages.UnregisterMirrorSyncTopicResponse,
+func withdraw(c *broker.Cluster, sender registration.Sender, r *messages.UnregisterMirrorSyncTopicRequest, resp *messages.UnregisterMirrorSyncTopicResponse,
 	reply func(*messages.UnregisterMirrorSyncTopicResponse)) {
 	key := core.MirrorKey{Cluster: core.ClusterID(r.ClusterId), Mirror: core.MirrorName(r.MirrorName)}
 	resp.Topics = make([]messages.UnregisterMirrorSyncTopicResponseTopicResult, len(r.Topics))
@@ -104,7 +106,7 @@ func withdraw(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest, r
 		t, out := &r.Topics[i], &resp.Topics[i]
 		*out = messages.NewUnregisterMirrorSyncTopicResponseTopicResult()
 		out.TopicId, out.TopicName = t.TopicId, t.TopicName
-		cmd := registration.UnregisterTopic{Key: key, Topic: t.TopicId, Name: t.TopicName,
+		cmd := registration.UnregisterTopic{Key: key, Topic: t.TopicId, Name: t.TopicName, Sender: sender,
 			Generation: core.Generation(t.Generation), Mode: registration.Mode(r.Mode)}
 		c.Registration(func(ref core.RequestID) registration.Command { cmd.Ref = ref; return cmd }, func(answer any) {
 			defer done()

@@ -5,7 +5,6 @@ import (
 
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
-	"lockstep/actors/core/access"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
@@ -16,18 +15,22 @@ import (
 // The same message travels over the bus.
 
 func (f *Front) supersedeMirrorTopics(r *messages.SupersedeMirrorTopicsRequest, from Client, slot *Slot) {
-	if !f.mayCluster(from, access.ClusterAction) {
+	if why := f.actsFor(from, mirrorKey(r.ClusterId, r.MirrorName), deniedTakeover); why != "" {
 		resp := r.ResponseKind().(*messages.SupersedeMirrorTopicsResponse)
-		resp.ErrorCode, resp.ErrorMessage = int16(perr.ClusterAuthorizationFailed), text(denial(from, access.ClusterAction, access.Cluster, access.ClusterName))
+		resp.ErrorCode, resp.ErrorMessage = int16(perr.ClusterAuthorizationFailed), text(why)
 		slot.Reply(resp)
 		return
 	}
-	Supersede(f.cluster, r, func(resp *messages.SupersedeMirrorTopicsResponse) { slot.Reply(resp) })
+	supersedeAs(f.cluster, f.sender(from), r, func(resp *messages.SupersedeMirrorTopicsResponse) { slot.Reply(resp) })
 }
 
 // Supersede asks the registration ledger once per topic. A switchover under way holds the answer for up to a second.
 // reply runs on the ledger's goroutine, or on the caller's.
 func Supersede(c *broker.Cluster, r *messages.SupersedeMirrorTopicsRequest, reply func(*messages.SupersedeMirrorTopicsResponse)) {
+	supersedeAs(c, registration.Sender{}, r, reply)
+}
+
+func supersedeAs(c *broker.Cluster, sender registration.Sender, r *messages.SupersedeMirrorTopicsRequest, reply func(*messages.SupersedeMirrorTopicsResponse)) {
 	resp := r.ResponseKind().(*messages.SupersedeMirrorTopicsResponse)
 	resp.ClusterId = string(c.ID())
 	mode := registration.Mode(r.Mode)
@@ -44,7 +47,7 @@ func Supersede(c *broker.Cluster, r *messages.SupersedeMirrorTopicsRequest, repl
 		t, out := &r.Topics[i], &resp.Topics[i]
 		*out = messages.NewSupersedeMirrorTopicsResponseTopicResult()
 		out.TopicId, out.TopicName = t.TopicId, t.TopicName
-		cmd := registration.SupersedeTopic{Key: key, Topic: t.TopicId, Name: t.TopicName, Generation: core.Generation(t.Generation), Mode: mode, Era: core.Era(t.Era)}
+		cmd := registration.SupersedeTopic{Key: key, Topic: t.TopicId, Name: t.TopicName, Sender: sender, Generation: core.Generation(t.Generation), Mode: mode, Era: core.Era(t.Era)}
 		c.Registration(func(ref core.RequestID) registration.Command { cmd.Ref = ref; return cmd }, func(answer any) {
 			defer done()
 			switch e := answer.(type) {

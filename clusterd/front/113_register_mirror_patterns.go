@@ -28,9 +28,14 @@ func (f *Front) registerMirrorPatterns(r *messages.RegisterMirrorPatternsRequest
 		resp.ErrorCode, resp.ErrorMessage = int16(code), text(why)
 		slot.Reply(resp)
 	}
-	// An ASYNC mirror works without this permission, so the denial is not logged.
-	if !f.seesCluster(from, access.ClusterAction) {
+	key := mirrorKey(r.ClusterId, r.MirrorName)
+	// An ASYNC mirror works without this permission, so its denial is neither logged nor counted.
+	if f.cluster.Registrations().Admits(key, from.Principal) && !f.seesCluster(from, access.ClusterAction) {
 		refuse(perr.ClusterAuthorizationFailed, denial(from, access.ClusterAction, access.Cluster, access.ClusterName))
+		return
+	}
+	if why := f.actsFor(from, key, deniedPatterns); why != "" {
+		refuse(perr.ClusterAuthorizationFailed, why)
 		return
 	}
 	cmd, why := f.patternsToRegister(r, from)
@@ -49,7 +54,7 @@ func (f *Front) registerMirrorPatterns(r *messages.RegisterMirrorPatternsRequest
 		})
 		answer := <-answers
 		resp.ErrorCode, resp.ErrorMessage, resp.Revision = int16(answer.Code), text(answer.Text), answer.Revision
-		if answer.Code != perr.FencedStateEpoch {
+		if answer.Code != perr.FencedStateEpoch && answer.Code != perr.ClusterAuthorizationFailed {
 			f.awaitMatchingTopics(ctx, r, cmd.Key, resp)
 		}
 		slot.Reply(resp)
@@ -66,7 +71,7 @@ func (f *Front) patternsToRegister(r *messages.RegisterMirrorPatternsRequest, fr
 	}
 	cmd = registration.RegisterPatterns{
 		Key:      core.MirrorKey{Cluster: core.ClusterID(r.ClusterId), Mirror: core.MirrorName(r.MirrorName)},
-		Revision: r.Revision, Session: r.Session, Selection: pattern.Selection{Exclude: r.ExcludePatterns},
+		Revision: r.Revision, Session: r.Session, Sender: f.sender(from), Selection: pattern.Selection{Exclude: r.ExcludePatterns},
 		Reader: image.Reader{Principal: from.Principal, Host: from.Host,
 			Restricted: f.access.On && !f.access.Super[from.Principal], OpenUnlessNamed: f.access.OpenUnlessNamed},
 	}

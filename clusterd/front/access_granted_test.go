@@ -109,6 +109,9 @@ func TestTheRightsOfARuleAreEnoughAndNeeded(t *testing.T) {
 	for _, try := range all {
 		_, version := versionsOf(try.rule)
 		a, _ := messages.APIOf(try.rule.key)
+		if try.id == gated {
+			h.rebind(try.who)
+		}
 		resp := h.as(try.who, try.rule.ask(try.id, version), version)
 		refused, told := map[string][]perr.Code{}, map[string]bool{}
 		errorsIn(reflect.ValueOf(resp), "", refused)

@@ -38,6 +38,7 @@ func TestAReaderMayNotReportForAMirror(t *testing.T) {
 		t.Fatalf("acknowledged on a reader's word: %+v", a)
 	case <-time.After(50 * time.Millisecond):
 	}
+	h.rebind(destination)
 	if got := h.as(destination, m.request(id, reg.RegistrationEpoch, 2, 2, 0), 20).(*messages.FetchResponse); got.ErrorCode != 0 {
 		t.Errorf("the report of a destination: %s", perr.Code(got.ErrorCode))
 	}

@@ -48,6 +48,9 @@ var mirrorRules = []accessRule{
 	{key: messages.KeyAlterMirrorPatterns, needs: "ALTER CLUSTER_MIRROR", denied: "-", code: perr.ClusterMirrorAuthorizationFailed, ask: func(core.TopicID, int16) kmsg.Request {
 		return &messages.AlterMirrorPatternsRequest{MirrorName: secretMirror}
 	}},
+	{key: messages.KeyRebindMirror, needs: "ALTER CLUSTER", denied: "-", code: perr.ClusterAuthorizationFailed, ask: func(core.TopicID, int16) kmsg.Request {
+		return &messages.RebindMirrorRequest{MirrorName: "m", Principal: string(stranger)}
+	}},
 	{key: messages.KeyListClusterMirrors, needs: "DESCRIBE CLUSTER_MIRROR", ask: func(core.TopicID, int16) kmsg.Request {
 		r := messages.NewPtrListClusterMirrorsRequest()
 		r.IncludeTopicNames = true
@@ -71,7 +74,7 @@ var mirrorRules = []accessRule{
 		}
 		return r
 	}},
-	{key: messages.KeyRegisterMirrorSyncTopic, needs: "CLUSTER_ACTION CLUSTER", denied: "Topics", code: perr.ClusterAuthorizationFailed, ask: func(id core.TopicID, _ int16) kmsg.Request {
+	{key: messages.KeyRegisterMirrorSyncTopic, needs: "CLUSTER_ACTION CLUSTER, READ TOPIC:" + secretGated, denied: "Topics", code: perr.ClusterAuthorizationFailed, ask: func(id core.TopicID, _ int16) kmsg.Request {
 		r := messages.NewPtrRegisterMirrorSyncTopicRequest()
 		r.MirrorName, r.ClusterId = "new", "dc9"
 		t := messages.NewRegisterMirrorSyncTopicRequestTopicState()

@@ -102,6 +102,7 @@ func handlers() map[int16]func(*Front, kmsg.Request, Client, *Slot) {
 		messages.KeyDeleteClusterMirror:          handler((*Front).deleteClusterMirror),
 		messages.KeyRegisterMirrorPatterns:       handler((*Front).registerMirrorPatterns),
 		messages.KeyAlterMirrorPatterns:          handler((*Front).alterMirrorPatterns),
+		messages.KeyRebindMirror:                 handler((*Front).rebindMirror),
 		messages.KeyElectLeaders:                 handler((*Front).electLeaders),
 		messages.KeyRecoverMirrorTopics:          handler((*Front).recoverMirrorTopics),
 		messages.KeyAlterMirrorTopicType:         handler((*Front).alterMirrorTopicType),

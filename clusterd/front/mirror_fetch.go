@@ -15,6 +15,7 @@ import (
 // they are gated. The methods of a nil mirrorFetch are those of an ordinary consumer's fetch.
 type mirrorFetch struct {
 	front   *Front
+	from    Client
 	key     core.MirrorKey
 	plain   bool // the peer speaks only the KIP: lists instead of floors
 	reports map[core.PartitionID]report
@@ -36,7 +37,7 @@ func (f *Front) takeReports(r *messages.FetchRequest, from Client) *mirrorFetch 
 	if r.Version < 20 {
 		return nil
 	}
-	m := &mirrorFetch{front: f, reports: map[core.PartitionID]report{}}
+	m := &mirrorFetch{front: f, from: from, reports: map[core.PartitionID]report{}}
 	for _, t := range r.MirrorReplicaInfo.Topics {
 		for _, p := range t.Partitions {
 			m.reports[core.PartitionID{Topic: t.TopicId, Index: p.Partition}] = report{refusal: perr.InvalidSyncRegistration}
@@ -166,7 +167,7 @@ func (m *mirrorFetch) state(out *answeredPartition, asked *askedPartition, id co
 		return
 	}
 	if replica != nil && asked.CompareOffset >= 0 {
-		out.ComparedCrc = m.front.tail(replica, core.Offset(asked.CompareOffset))
+		m.compare(out, replica, core.Offset(asked.CompareOffset))
 	}
 	r := m.reports[id]
 	out.ReleaseNumber = int64(r.released)

@@ -24,7 +24,7 @@ func (f *Front) withLedger(use func(registration.Description)) {
 // describeSources is this cluster as the source of others: who gates its topics, and who took them over.
 func (f *Front) describeSources(d registration.Description) []messages.DescribeClusterMirrorsResponseSourceTopic {
 	now := f.cluster.Now().Mono
-	gates := f.gatesByMirror()
+	gates, principals := f.gatesByMirror(), f.cluster.Registrations().Principals
 	rows := map[core.TopicID]*messages.DescribeClusterMirrorsResponseSourceTopic{}
 	row := func(id core.TopicID, name string) *messages.DescribeClusterMirrorsResponseSourceTopic {
 		if rows[id] == nil {
@@ -42,7 +42,7 @@ func (f *Front) describeSources(d registration.Description) []messages.DescribeC
 		out := messages.NewDescribeClusterMirrorsResponseRegistration()
 		out.ClusterId, out.MirrorName, out.Registered = string(r.Key.Cluster), string(r.Key.Mirror), r.Registered
 		out.RegistrationEpoch, out.Generation, out.ReleaseNumber = int64(r.Epoch), int64(r.Generation), int64(r.Released)
-		out.Leaving = r.Leaving
+		out.Leaving, out.Principal = r.Leaving, string(principals[r.Key])
 		if r.LeaveBy != 0 {
 			out.LeaveMs = max(0, r.LeaveBy-now) / 1e6
 		}
@@ -66,6 +66,7 @@ func (f *Front) describeSources(d registration.Description) []messages.DescribeC
 			})
 			out := messages.NewDescribeClusterMirrorsResponseRegistration()
 			out.ClusterId, out.MirrorName, out.Awaited = string(key.Cluster), string(key.Mirror), true
+			out.Principal = string(principals[key])
 			at.Registrations = append(at.Registrations, out)
 		}
 	}

@@ -22,6 +22,8 @@ type Traffic struct {
 	listeners sync.Map
 	// core.ReplicaID → *fetchSessions, of the broker's newest listener
 	sessions sync.Map
+
+	mirrorDenials [len(deniedLabels)]atomic.Int64
 }
 
 // apiKeys bounds the api keys that are counted; ours end well below.

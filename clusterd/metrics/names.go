@@ -84,6 +84,7 @@ var Names = []Name{
 	{"kafka.server:type=socket-server-metrics,name=failed-authentication-total", socketServer + "failed_authentication_total", "listener", always},
 	{"kafka.server:type=socket-server-metrics,name=successful-reauthentication-total", socketServer + "successful_reauthentication_total", "listener", always},
 	{"kafka.server:type=socket-server-metrics,name=failed-reauthentication-total", socketServer + "failed_reauthentication_total", "listener", always},
+	{"", "kafka_server_mirror_requests_denied_total", "request", always},
 	{"kafka.server:type=socket-server-metrics,name=expired-connections-killed-count", socketServer + "expired_connections_killed_total", "listener", always},
 	{"", "kafka_server_listener_certificate_expires_seconds", "listener", ListenerWithTLS},
 	{"kafka.server:type=FetchSessionCache,name=NumIncrementalFetchSessions", "kafka_server_fetchsessioncache_numincrementalfetchsessions", "broker", always},

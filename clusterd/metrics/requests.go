@@ -32,6 +32,7 @@ var (
 	notRenewed      = describe(socketServer+"failed_reauthentication_total", "Failed SASL re-authentications.", "listener")
 	expired         = describe(socketServer+"expired_connections_killed_total", "Connections closed because their SASL session expired.", "listener")
 	certificateEnds = describe("kafka_server_listener_certificate_expires_seconds", "Seconds until the listener's certificate expires; negative once it has expired.", "listener")
+	mirrorDenials   = describe("kafka_server_mirror_requests_denied_total", "Requests denied because their sender may not act for the mirror they named.", "request")
 	fetchSessions   = describe("kafka_server_fetchsessioncache_numincrementalfetchsessions", "Incremental fetch sessions that the broker keeps.", "broker")
 	sessionParts    = describe("kafka_server_fetchsessioncache_numincrementalfetchpartitionscached", "Partitions of incremental fetch sessions.", "broker")
 	sessionsEvicted = describe("kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total", "Fetch sessions evicted since the listener was opened.", "broker")
@@ -39,7 +40,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (requests) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{recordsIn, bytesIn, bytesOut, mirrorsOut, requestCount, requestTime, requestError, failedWrites, failedReads, connections, authenticated, notAuthentic, reauthenticated, notRenewed, expired, certificateEnds, fetchSessions, sessionParts, sessionsEvicted} {
+	for _, d := range []*prometheus.Desc{recordsIn, bytesIn, bytesOut, mirrorsOut, requestCount, requestTime, requestError, failedWrites, failedReads, connections, authenticated, notAuthentic, reauthenticated, notRenewed, expired, certificateEnds, mirrorDenials, fetchSessions, sessionParts, sessionsEvicted} {
 		to <- d
 	}
 }
@@ -68,6 +69,9 @@ func (r requests) Collect(to chan<- prometheus.Metric) {
 	}
 	counter(to, failedWrites, failed["Produce"])
 	counter(to, failedReads, failed["Fetch"])
+	for request, n := range r.Traffic.MirrorDenials() {
+		counter(to, mirrorDenials, n, request)
+	}
 	for _, a := range r.Traffic.Admissions() {
 		counter(to, authenticated, a.Known, a.Listener)
 		counter(to, notAuthentic, a.Failed, a.Listener)

@@ -1202,6 +1202,8 @@ type DescribeClusterMirrorsResponseRegistration struct {
 	SilentMs int64
 	// The topic is new and accepts no writes until this mirror registers it.
 	Awaited bool
+	// Who may act for the mirror; empty if it is unbound.
+	Principal string
 	// How long it has kept some partition's acks waiting; -1: it does not.
 	HoldsMs int64
 }
@@ -1244,6 +1246,9 @@ func (m *DescribeClusterMirrorsResponseRegistration) appendTo(b []byte, version 
 		if m.Awaited {
 			tags++
 		}
+		if m.Principal != "" {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Leaving {
 			b = wire.AppendTag(b, 10000, func(b []byte) []byte {
@@ -1272,6 +1277,12 @@ func (m *DescribeClusterMirrorsResponseRegistration) appendTo(b []byte, version 
 		if m.Awaited {
 			b = wire.AppendTag(b, 10100, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.Awaited)
+				return b
+			})
+		}
+		if m.Principal != "" {
+			b = wire.AppendTag(b, 10600, func(b []byte) []byte {
+				b = wire.AppendString(b, m.Principal, flexible)
 				return b
 			})
 		}
@@ -1314,6 +1325,11 @@ func (m *DescribeClusterMirrorsResponseRegistration) readFrom(r *wire.Reader, ve
 			case tag == 10100:
 				func(r *wire.Reader) {
 					m.Awaited = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10600:
+				func(r *wire.Reader) {
+					m.Principal = r.String(flexible)
 				}(&body)
 				r.EndTag(tag, &body)
 			}

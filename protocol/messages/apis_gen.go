@@ -76,6 +76,7 @@ const (
 	KeyFetchMirrorMetadata          int16 = 114
 	KeyDescribeMirrorMetadata       int16 = 115
 	KeyAlterMirrorPatterns          int16 = 118
+	KeyRebindMirror                 int16 = 121
 )
 
 var apis = []API{
@@ -149,4 +150,5 @@ var apis = []API{
 	{Key: KeyFetchMirrorMetadata, Name: "FetchMirrorMetadata", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyDescribeMirrorMetadata, Name: "DescribeMirrorMetadata", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyAlterMirrorPatterns, Name: "AlterMirrorPatterns", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
+	{Key: KeyRebindMirror, Name: "RebindMirror", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 }

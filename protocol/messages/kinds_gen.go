@@ -45,6 +45,8 @@ func ownRequest(key int16) kmsg.Request {
 		return NewPtrDescribeMirrorMetadataRequest()
 	case 118:
 		return NewPtrAlterMirrorPatternsRequest()
+	case 121:
+		return NewPtrRebindMirrorRequest()
 	default:
 		return nil
 	}

@@ -80,7 +80,7 @@ func (p *process) spawnRegistration() {
 				p.registration.tell(registration.ReleasePublished{Key: e.Key, Number: e.Number, Lease: p.site.world.options.Lease})
 			case registration.NotifyLifted:
 				p.inlet.lifted(e.Key, e.Topics)
-			case registration.ArmTimer, registration.Described, registration.PatternsAnswered, registration.RegisterAnswered, registration.ReleaseAnswered, registration.SupersedeAnswered, registration.UnregisterAnswered:
+			case registration.ArmTimer, registration.Described, registration.PatternsAnswered, registration.RebindAnswered, registration.RegisterAnswered, registration.ReleaseAnswered, registration.SupersedeAnswered, registration.UnregisterAnswered:
 			default:
 				panic(fmt.Sprintf("sim: unknown registration effect %T", f))
 			}

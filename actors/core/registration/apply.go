@@ -29,6 +29,8 @@ func apply(s *State, ev Event) {
 		s.endFence(ev.Topic, k.Mirror, "the mirror unregistered during the switchover")
 	case PatternsRegistered:
 		s.applyPatterns(ev.Patterns)
+	case MirrorBound:
+		s.applyBound(ev)
 	case TopicAwaited:
 		k := key(ev.Cluster, ev.Mirror, ev.Topic)
 		e := s.entries[k]

@@ -49,6 +49,7 @@ type RegisterTopic struct {
 	Unsynced    bool               // the destination runs with durability=os
 	CanGate     bool               // this cluster can gate: feature on, Fetch >= 20
 	Source      Source
+	Sender      Sender
 }
 
 // UnregisterTopic ends a registration at the destination's wish. It never clears a release marker.
@@ -61,6 +62,7 @@ type UnregisterTopic struct {
 	Generation core.Generation
 	Mode       Mode
 	Source     Source
+	Sender     Sender
 }
 
 // SupersedeTopic hands a topic's writes to the destination (C8). ModeSwitchover is answered when it is done, over, or a
@@ -76,6 +78,7 @@ type SupersedeTopic struct {
 	Era        core.Era // ModeFailover: the destination's; ModeSwitchover: the least it may become, 0 for any
 	Source     Source
 	Patience   int64 // ns until a fence is lifted by itself (lockstep.switchover.timeout.ms)
+	Sender     Sender
 }
 
 // ReportFenced comes from a partition leader that applies a fence, whenever its LEO or floors change.

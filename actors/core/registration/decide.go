@@ -12,17 +12,21 @@ type outcome = core.Outcome[Event, Effect]
 func decide(s *State, now core.Now, cmd Command) outcome {
 	switch c := cmd.(type) {
 	case RegisterTopic:
-		return s.decideRegister(c)
+		return s.decideFrom(c.Key, c.Sender, c, func(s *State) outcome { return s.decideRegister(c) })
 	case UnregisterTopic:
-		return s.decideUnregister(now, c)
+		return s.decideFrom(c.Key, c.Sender, c, func(s *State) outcome { return s.decideUnregister(now, c) })
 	case SupersedeTopic:
-		return s.decideSupersede(now, c)
+		return s.decideFrom(c.Key, c.Sender, c, func(s *State) outcome { return s.decideSupersede(now, c) })
 	case ReportFenced:
 		return s.decideFenced(c)
 	case ReleaseMirror:
 		return s.decideReleaseAwaited(now, c)
 	case RegisterPatterns:
-		return s.decidePatterns(c)
+		return s.decideFrom(c.Key, c.Sender, c, func(s *State) outcome { return s.decidePatterns(c) })
+	case AdoptMirror:
+		return s.decideFrom(c.Key, c.Sender, c, func(*State) outcome { return outcome{} })
+	case RebindMirror:
+		return s.decideRebind(c)
 	case ReleasePublished:
 		return s.decidePublished(now, c)
 	case LiftHold:
@@ -106,7 +110,7 @@ func (s *State) registrations() map[core.TopicID]image.Registrations {
 }
 
 func (s *State) ledger() Ledger {
-	l := Ledger{Version: s.version, Lease: s.lease, Promised: s.promises > 0, Entries: make(map[LedgerKey]LedgerEntry, len(s.entries))}
+	l := Ledger{Version: s.version, Lease: s.lease, Promised: s.promises > 0, Principals: s.principals(), Entries: make(map[LedgerKey]LedgerEntry, len(s.entries))}
 	for k, e := range s.entries {
 		row := LedgerEntry{Released: s.released(k), Leaving: e.leaving}
 		if e.registered {

@@ -2,6 +2,7 @@ package registration
 
 import (
 	"lockstep/actors/core"
+	"lockstep/actors/core/access"
 	"lockstep/actors/core/image"
 	"lockstep/protocol/perr"
 )
@@ -147,6 +148,8 @@ type Ledger struct {
 	Lease    int64
 	Promised bool
 	Entries  map[LedgerKey]LedgerEntry
+	// Principals holds who may act for each registered mirror; "" if the mirror is unbound.
+	Principals map[core.MirrorKey]access.Principal
 }
 
 // LedgerKey names one registration (C10).

@@ -1059,6 +1059,8 @@ type MirrorRecord struct {
 	Hold core.ReleaseNumber
 	// Holds up to this release were lifted for all topics.
 	Lifted core.ReleaseNumber
+	// Who may act for the mirror; empty if it is unbound.
+	Principal string
 }
 
 // Default sets every field to its default.
@@ -1077,6 +1079,9 @@ func (m *MirrorRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 	}
 	if version >= 1 {
 		b = wire.AppendInt64(b, int64(m.Lifted))
+	}
+	if version >= 5 {
+		b = wire.AppendString(b, m.Principal, flexible)
 	}
 	if flexible {
 		b = append(b, 0)
@@ -1097,6 +1102,9 @@ func (m *MirrorRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
 	if version >= 1 {
 		m.Lifted = core.ReleaseNumber(r.Int64())
 	}
+	if version >= 5 {
+		m.Principal = r.String(flexible)
+	}
 	if flexible {
 		r.SkipTags()
 	}
@@ -1109,6 +1117,9 @@ func (*MirrorRecord) least(version int16, flexible bool) int {
 	}
 	if version >= 1 {
 		n += 8
+	}
+	if version >= 5 {
+		n += 1
 	}
 	return max(n, 1)
 }
@@ -1306,6 +1317,41 @@ func (m *TopicAwaited) readFrom(r *wire.Reader, version int16, flexible bool) {
 	}
 }
 
+// MirrorBound sets the principal that may act for a mirror.
+type MirrorBound struct {
+	// The destination cluster.
+	Cluster core.ClusterID
+	// Its mirror.
+	Mirror core.MirrorName
+	// Empty if the mirror is unbound.
+	Principal string
+}
+
+// Default sets every field to its default.
+func (m *MirrorBound) Default() {
+	*m = MirrorBound{}
+}
+
+func (m *MirrorBound) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, string(m.Cluster), flexible)
+	b = wire.AppendString(b, string(m.Mirror), flexible)
+	b = wire.AppendString(b, m.Principal, flexible)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *MirrorBound) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Cluster = core.ClusterID(r.String(flexible))
+	m.Mirror = core.MirrorName(r.String(flexible))
+	m.Principal = r.String(flexible)
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // Snapshot is the ledger.
 type Snapshot struct {
 	// Newest registration epoch given out.
@@ -1468,6 +1514,9 @@ func (PatternsRegistered) isDurable() {}
 func (TopicAwaited) isEvent()   {}
 func (TopicAwaited) isDurable() {}
 
+func (MirrorBound) isEvent()   {}
+func (MirrorBound) isDurable() {}
+
 // EncodeEvent renders a durable event: int16 message id, int16 version, flexible body.
 func EncodeEvent(e DurableEvent) []byte {
 	switch e := e.(type) {
@@ -1505,6 +1554,8 @@ func EncodeEvent(e DurableEvent) []byte {
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 228), 0), 0, true)
 	case TopicAwaited:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 229), 0), 0, true)
+	case MirrorBound:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 226), 0), 0, true)
 	default:
 		panic(fmt.Sprintf("registration: %T is not a durable event of this machine", e))
 	}
@@ -1585,6 +1636,10 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		var e TopicAwaited
 		e.readFrom(&r, version, true)
 		out = e
+	case id == 226 && version >= 0 && version <= 0: // MirrorBound
+		var e MirrorBound
+		e.readFrom(&r, version, true)
+		out = e
 	default:
 		return nil, fmt.Errorf("registration: event id %d version %d is unknown: it was %w", id, version, wire.ErrNewerFormat)
 	}
@@ -1596,14 +1651,14 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 
 // AppendTo appends the version and the fields of the snapshot.
 func (m *Snapshot) AppendTo(b []byte) []byte {
-	return m.appendTo(wire.AppendInt16(b, 4), 4, true)
+	return m.appendTo(wire.AppendInt16(b, 5), 5, true)
 }
 
 // ReadFrom reads what AppendTo wrote, all of b. An unknown version is an error.
 func (m *Snapshot) ReadFrom(b []byte) error {
 	r := wire.NewReader(b)
 	version := r.Int16()
-	if r.Err() == nil && (version < 0 || version > 4) {
+	if r.Err() == nil && (version < 0 || version > 5) {
 		return fmt.Errorf("registration: snapshot version %d is unknown: it was %w", version, wire.ErrNewerFormat)
 	}
 	m.readFrom(&r, version, true)

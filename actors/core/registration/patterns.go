@@ -34,6 +34,7 @@ type RegisterPatterns struct {
 	Declined  []core.TopicID // matching topics that the mirror will not register
 	Topics    []NamedTopic   // all topics of this cluster
 	CanGate   bool
+	Sender    Sender
 }
 
 // PatternsAnswered answers RegisterPatterns. With FencedStateEpoch the sender retries under Revision.

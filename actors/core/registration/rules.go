@@ -46,6 +46,7 @@ const (
 	ungateAfterLease        = true // C4, F19: what was stated before a release is not outlived by a gate that opened
 	leaseFromPublished      = true // C4: evidence may be stated until the ledger without it is out
 	promiseOutlivesSetting  = true // C4: what evidence promised is kept, also by a process that promises nothing
+	onlyBoundPrincipal      = true // C10: only the principal that registered a mirror may act for it
 	fenceStalePatterns      = true // C11: a delayed request does not undo a release of patterns
 	closedTopicsStayClosed  = true // C11: registering patterns again does not open a new topic
 	patternsSurviveRestart  = true // C11: patterns are published before any partition accepts writes

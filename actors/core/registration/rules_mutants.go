@@ -48,6 +48,7 @@ var (
 	ungateAfterLease        = rules.Kept("C4 ungateAfterLease")
 	leaseFromPublished      = rules.Kept("C4 leaseFromPublished")
 	promiseOutlivesSetting  = rules.Kept("C4 promiseOutlivesSetting")
+	onlyBoundPrincipal      = rules.Kept("C10 onlyBoundPrincipal")
 	fenceStalePatterns      = rules.Kept("C11 fenceStalePatterns")
 	closedTopicsStayClosed  = rules.Kept("C11 closedTopicsStayClosed")
 	patternsSurviveRestart  = rules.Kept("C11 patternsSurviveRestart")

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/access"
 )
 
 // State is the ledger. Entries are values: a snapshot handed out is never changed afterwards.
@@ -47,6 +48,8 @@ type mirror struct {
 	owner  bool               // this cluster holds the mirror's name (F33)
 	hold   core.ReleaseNumber // newest release of the whole mirror that refuses recoveries
 	lifted core.ReleaseNumber // holds up to it were lifted for all topics
+
+	principal access.Principal // who may act for the mirror; "" if it is unbound
 }
 
 type entry struct {
