@@ -121,7 +121,7 @@ func TestAMirrorLogsInWithTheRightsItNeeds(t *testing.T) {
 	}
 
 	out, code = destination.cli(t, "--start", "--mirror", "dr", "--topics", "orders")
-	if code != 0 || !strings.Contains(out, "No source topic matches yet") {
+	if code != 0 || !strings.Contains(out, `"orders" matches no topic`) {
 		t.Errorf("a topic that may not be seen: exit %d\n%s", code, out)
 	}
 	source.grant(t, []string{"orders"}, kadm.OpRead)
