@@ -34,7 +34,7 @@ linters:
     depguard:
       rules:
         cores:
-          files: ["**/actors/core/**"]
+          files: ["**/actors/core/**", "!$test"]
           deny:
             - {pkg: time$, desc: time arrives as core.Now}
             - {pkg: math/rand, desc: randomness travels in the command}
@@ -46,3 +46,7 @@ linters:
       # Generated code follows its schema, not our taste.
       - path: _gen\.go$
         linters: [staticcheck, unused]
+      # A status line that cannot be printed must not interrupt a failover or a failback.
+      - path: (^|/)cli/
+        linters: [errcheck]
+        text: "`fmt\\.Fprint"
