@@ -36,7 +36,7 @@ linters:
         cores:
           files: ["**/actors/core/**", "!$test"]
           deny:
-            - {pkg: time$, desc: time arrives as core.Now}
+            # Durations are allowed; testkit/tidy checks that no core reads the clock.
             - {pkg: math/rand, desc: randomness travels in the command}
             - {pkg: log/slog, desc: the shell logs events}
             - {pkg: github.com/asynkron, desc: cores know no actors}

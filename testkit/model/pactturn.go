@@ -66,7 +66,7 @@ func (p *pact) performLedger(e registration.Effect) {
 		p.send(message{toMirror: c})
 	case registration.UnregisterAnswered:
 		p.send(message{toMirror: mirror.UnregisterAnswered{Topic: pactTopic, Generation: core.Generation(e.Ref), Code: e.Code, Newest: e.Newest, LEO: e.LEO}})
-	case registration.ReleaseAnswered, registration.Described, registration.ArmTimer:
+	case registration.ReleaseAnswered, registration.Described, registration.PatternsAnswered, registration.RebindAnswered, registration.ArmTimer:
 	case registration.NotifyLifted, registration.SupersedeAnswered:
 		panic(fmt.Sprintf("model: %T, but nothing is held or handed over here", e))
 	default:

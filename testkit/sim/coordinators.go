@@ -55,6 +55,7 @@ func (p *process) performController(f controller.Effect) {
 	case controller.HandOver:
 		p.handOver(e)
 	case controller.QuotasAnswered, controller.ReassignmentsAnswered, controller.ACLsCreated, controller.ACLsDeleted, controller.CredentialsAnswered:
+	case controller.CheckpointsLoaded, controller.PoliciesExported, controller.PoliciesMirrored:
 	default:
 		panic(fmt.Sprintf("sim: unknown controller effect %T", f))
 	}
