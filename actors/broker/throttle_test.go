@@ -14,6 +14,9 @@ import (
 // A follower that lacks much reads it no faster than the throttle of either side, and at once when that is taken away;
 // what is in sync is not throttled.
 func TestFollowersCatchUpWithinTheThrottle(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	for _, c := range []struct {
 		name           string
 		rate, replicas string

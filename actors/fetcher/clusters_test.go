@@ -245,6 +245,9 @@ func TestWithoutNATSEverythingWorksOverTheKafkaPort(t *testing.T) {
 // Leaders move on both sides while records flow: every source epoch is checked and adopted, every new leader
 // at home is aligned (R3, R4, F46).
 func TestLeadersMayMoveOnBothSides(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	p := startPair(t, nil)
 	p.produce(10)
 	p.src.broker("stop", 1)
@@ -265,6 +268,9 @@ func TestLeadersMayMoveOnBothSides(t *testing.T) {
 
 // C5: the operator of the source releases us; data flows on, and the topic returns to SYNC by itself.
 func TestAReleasedTopicKeepsItsDataFlowingAndReturns(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	p := startPair(t, nil)
 	p.produce(10)
 	a := p.src.admin()

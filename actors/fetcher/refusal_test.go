@@ -11,6 +11,9 @@ import (
 
 // A refusal was to the registration of the request: a new one is tried at once.
 func TestANewRegistrationIsTriedAtOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	r := newRig(t, 1, nil)
 	r.config["fetch.wait.max.ms"], r.config["request.timeout.ms"] = "20000", "30000"
 	r.home.add(r.id(0), 1)

@@ -138,6 +138,9 @@ func TestAMirrorShowsWhoItIs(t *testing.T) {
 
 // KIP-368: the session is renewed on its connection before it ends, so that nothing is lost on the way.
 func TestASessionIsRenewedBeforeItEnds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	r, door, file := guarded(t, time.Second)
 	write(t, file, "password="+secret)
 	r.home.add(r.id(0), 1)

@@ -175,6 +175,9 @@ func TestACompactedTopicKeepsTheNewestOfEachKey(t *testing.T) {
 
 // R04: who reads within delete.retention.ms hears that a key is gone, and then nothing of it is left, whoever leads.
 func TestTombstonesGoAfterTheirTime(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	h := compacting(t, 3)
 	h.create("t", 1, 3, compacted("delete.retention.ms", "1500"))
 	c := h.client()

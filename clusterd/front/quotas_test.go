@@ -120,6 +120,9 @@ func answerOn(t *testing.T, c net.Conn, r kmsg.Request, version int16) kmsg.Resp
 // TestAProducerAboveItsQuotaIsMuted: compat-S03. It hears so at once, its connection is not read for as long as it was
 // told, and nobody else waits.
 func TestAProducerAboveItsQuotaIsMuted(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	h := newHouse(t, 1)
 	h.fill("t", 0, 0)
 	if err := h.quotaOf(controller.ProducerByteRate, 20_000, "client-id", "raw"); err != nil {

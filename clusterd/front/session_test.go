@@ -15,6 +15,9 @@ import (
 // TestASessionEnds unless its client shows again who it is. What is asked before and meanwhile is answered in its order
 // (compat-S01, S02).
 func TestASessionEnds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	const session = time.Second
 	h := newHouse(t, 1)
 	id := h.fill("t", 0, 0)

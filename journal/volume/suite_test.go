@@ -24,6 +24,9 @@ func (d *dir) Open(t *testing.T) *Volume {
 func (d *dir) Crash(_ *testing.T, v *Volume) { v.Abandon() }
 
 func TestVolumeKeepsTheContract(t *testing.T) {
+	if testing.Short() {
+		t.Skip("writes and flushes many segments")
+	}
 	for name, segment := range map[string]int64{"one segment": 1 << 20, "many segments": 16 << 10} {
 		t.Run(name, func(t *testing.T) {
 			journaltest.Volume(t, func(t *testing.T) journaltest.Disk[*Volume] { return &dir{t.TempDir(), segment} })

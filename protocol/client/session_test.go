@@ -55,6 +55,9 @@ func withPassword(t *testing.T, password string) Options {
 
 // Whoever asks when the session is about to end renews it for all, and nobody asks anything meanwhile.
 func TestASessionIsRenewedForAllWhoAsk(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	b, logins := loginBroker(t, "right", 2*time.Second)
 	c := dial(t, b, withPassword(t, "right"))
 	go func() {
