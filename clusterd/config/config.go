@@ -27,7 +27,8 @@ type Config struct {
 	NATSListen     string            `name:"nats-listen" xor:"nats" help:"Listen address of the embedded NATS server (default 127.0.0.1:4222)."`
 	NATSURL        string            `name:"nats-url" xor:"nats" help:"URL of an external NATS server to use instead of the embedded one."`
 	NATSAdvertise  string            `name:"nats-advertise" help:"NATS URL advertised to clusters that mirror this one."`
-	HTTPListen     string            `name:"http-listen" default:"127.0.0.1:8080" help:"Listen address for /livez, /readyz, /metrics and /v1/brokers."`
+	HTTPListen     string            `name:"http-listen" default:"127.0.0.1:8080" placeholder:"[NAME://]HOST:PORT" help:"Listen address for /livez, /readyz, /metrics and /v1/brokers (default 127.0.0.1:8080). With a NAME as in --kafka-listen, such as SASL_SSL, it uses the TLS settings and users of that name, and the cluster's ACLs."`
+	HTTPHost       []string          `name:"http-host" placeholder:"NAME" help:"Additional host name under which a plaintext HTTP listener is reached. Other names are refused, to prevent DNS rebinding. Repeatable."`
 	Durability     string            `name:"durability" enum:"fsync,os" default:"fsync" help:"fsync: flush to disk before acknowledging. os: leave flushing to the page cache, as Kafka does; a power failure can lose acknowledged records."`
 	File           string            `name:"config" help:"Properties file with broker settings and flag names as keys, such as Kafka's server.properties."`
 	Set            map[string]string `name:"set" mapsep:"none" placeholder:"KEY=VALUE" help:"Set a broker setting by its Kafka name. Repeatable."`
@@ -83,7 +84,7 @@ func (c *Config) Check() error {
 	for _, dir := range c.DataDir {
 		errs = append(errs, c.checkNewDir(dir))
 	}
-	return combine(append(errs, c.validateDirs(), c.validateListeners(), c.validateNATS(), c.validateSettings())...)
+	return combine(append(errs, c.validateDirs(), c.validateListeners(), c.validateNATS(), c.validateHTTP(), c.validateSettings())...)
 }
 
 func (c *Config) validateDirs() error {
@@ -136,17 +137,10 @@ func (c *Config) validateListeners() error {
 			errs = append(errs, c.listenError(l.text, "a wildcard address cannot be advertised to clients; set --advertise or advertised.listeners"))
 		}
 	}
-	listeners := []struct{ flag, address string }{{"--nats-listen", c.NATSListen}, {"--http-listen", c.HTTPListen}}
-	for _, l := range listeners {
-		if l.address == "" && l.flag == "--nats-listen" {
-			continue
-		}
-		host, _, err := splitPort(l.address)
-		if err != nil {
-			errs = append(errs, fmt.Errorf("%s %q: %w; use host:port", c.flag(l.flag, ""), l.address, err))
-		} else if !c.InsecureListen && !loopback(host) {
-			errs = append(errs, fmt.Errorf("%s %q: %s", c.flag(l.flag, ""), l.address, openPlaintext))
-		}
+	if host, _, err := splitPort(c.NATSListen); err != nil && c.NATSListen != "" {
+		errs = append(errs, fmt.Errorf("%s %q: %w; use host:port", c.flag("--nats-listen", ""), c.NATSListen, err))
+	} else if err == nil && !c.InsecureListen && !loopback(host) {
+		errs = append(errs, fmt.Errorf("%s %q: %s", c.flag("--nats-listen", ""), c.NATSListen, openPlaintext))
 	}
 	return errors.Join(errs...)
 }

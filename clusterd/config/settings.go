@@ -52,6 +52,7 @@ func (c *Config) canonicalize() {
 
 func (c *Config) validateSettings() error {
 	listeners, _ := c.Listeners() // validateListeners reports the error
+	listeners = c.withHTTPListener(listeners)
 	var errs []error
 	valid := *c
 	valid.Set = map[string]string{}

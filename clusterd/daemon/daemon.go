@@ -102,7 +102,7 @@ func (d *Daemon) start() error {
 	if _, err := front.ParseOverrides(d.config.Set["max.connections.per.ip.overrides"]); err != nil {
 		return err
 	}
-	if err := errors.Join(portFree("--nats-listen", d.config.NATSListen), portFree("--http-listen", d.config.HTTPListen)); err != nil {
+	if err := errors.Join(portFree("--nats-listen", d.config.NATSListen), portFree("--http-listen", d.httpAddress())); err != nil {
 		return err
 	}
 	if d.store, err = openStore(d.config, d.machine, d.log); err != nil {

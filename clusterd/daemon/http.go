@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"strconv"
@@ -14,6 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/access"
+	"lockstep/clusterd/internal/httpauth"
 	"lockstep/clusterd/metrics"
 )
 
@@ -23,25 +26,27 @@ type httpServer struct {
 	daemon   *Daemon
 	server   *http.Server
 	listener net.Listener
+	guard    *httpauth.Guard
+	mux      http.ServeMux
 	ready    atomic.Bool
 	ended    chan struct{}
 }
 
 func serveHTTP(d *Daemon) (*httpServer, error) {
-	l, err := net.Listen("tcp", d.config.HTTPListen)
+	l, guard, err := d.listenHTTP()
 	if err != nil {
-		return nil, fmt.Errorf("--http-listen %s: %w; %s", d.config.HTTPListen, err, listenRemedy)
+		return nil, err
 	}
-	h := &httpServer{daemon: d, listener: l, ended: make(chan struct{})}
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	mux.HandleFunc("GET /readyz", h.readyz)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics.Registry(d.exposed()), promhttp.HandlerOpts{}))
-	mux.HandleFunc("GET /health/mirrors", h.mirrors)
-	mux.HandleFunc("GET /v1/brokers", h.brokers)
-	mux.HandleFunc("POST /v1/brokers/{id}/stop", h.change(d.stopBroker))
-	mux.HandleFunc("POST /v1/brokers/{id}/start", h.change(d.startBroker))
-	h.server = &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10}
+	h := &httpServer{daemon: d, listener: l, guard: guard, ended: make(chan struct{})}
+	h.mux.Handle("GET /livez", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = fmt.Fprintln(w, "ok") }))
+	h.mux.Handle("GET /readyz", http.HandlerFunc(h.readyz))
+	h.mux.Handle("GET /health/mirrors", guard.SameOrigin(guard.Probe(http.HandlerFunc(h.mirrors))))
+	h.handleUnlessOpen("GET /metrics", access.Describe, promhttp.HandlerFor(metrics.Registry(d.exposed()), promhttp.HandlerOpts{}))
+	h.handleUnlessOpen("GET /v1/brokers", access.Describe, http.HandlerFunc(h.brokers))
+	h.handleUnlessOpen("POST /v1/brokers/{id}/stop", access.Alter, h.change(d.stopBroker))
+	h.handleUnlessOpen("POST /v1/brokers/{id}/start", access.Alter, h.change(d.startBroker))
+	h.server = &http.Server{Handler: &h.mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10}
+	h.server.ErrorLog = slog.NewLogLogger(d.log.Handler(), slog.LevelWarn)
 	go func() {
 		defer close(h.ended)
 		if err := h.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
@@ -86,12 +91,11 @@ func (h *httpServer) brokers(w http.ResponseWriter, _ *http.Request) {
 	}
 }
 
-// change guards what alters the cluster: only from this machine, and not by a web page in a browser.
+// change guards what alters the cluster: only from this machine or after a login, and not by a web page in a browser.
 func (h *httpServer) change(do func(context.Context, core.ReplicaID) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		host, _, err := net.SplitHostPort(r.RemoteAddr)
-		if ip := net.ParseIP(host); err != nil || ip == nil || !ip.IsLoopback() || r.Header.Get("Origin") != "" {
-			http.Error(w, "brokers can be stopped and started only from the clusterd host: run clusterctl there", http.StatusForbidden)
+		if !localOrNamed(r) || r.Header.Get("Origin") != "" {
+			http.Error(w, "without a login, brokers can be stopped and started only from the clusterd host: run clusterctl there", http.StatusForbidden)
 			return
 		}
 		id, err := strconv.ParseInt(r.PathValue("id"), 10, 32)

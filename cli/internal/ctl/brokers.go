@@ -1,24 +1,17 @@
 package ctl
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"strconv"
-	"strings"
-	"time"
 )
 
 type brokersCommand struct {
 	List  brokersList  `cmd:"" default:"withargs" help:"Show every logical broker and whether it is live."`
 	Stop  brokersStop  `cmd:"" help:"Stop a logical broker. It leaves every ISR and its partitions elect new leaders. Its data directory stays open until clusterd stops."`
 	Start brokersStart `cmd:"" help:"Start a stopped broker. It truncates its logs to match the leaders and rejoins. A failed or rejected data directory is reopened and checked."`
-}
-
-type httpAddress struct {
-	HTTP string `name:"http" default:"127.0.0.1:8080" help:"HTTP address of the clusterd (--http-listen)." env:"LOCKSTEP_HTTP"`
 }
 
 type brokersList struct {
@@ -83,26 +76,4 @@ func (c *brokersStart) Run(w io.Writer) error {
 	}
 	fmt.Fprintf(w, "Started broker %d\n", c.ID)
 	return nil
-}
-
-func (a httpAddress) call(method, path string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+a.HTTP+path, nil)
-	if err != nil {
-		return nil, fmt.Errorf("--http %q is not an address: %w", a.HTTP, err)
-	}
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, fmt.Errorf("cannot reach clusterd at --http %s: %w; check that it is running with this --http-listen address", a.HTTP, err)
-	}
-	defer res.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(res.Body, 1<<20))
-	if err != nil {
-		return nil, fmt.Errorf("read response from %s: %w", a.HTTP, err)
-	}
-	if res.StatusCode >= 300 {
-		return nil, fmt.Errorf("%s %s: %s: %s", method, path, res.Status, strings.TrimSpace(string(body)))
-	}
-	return body, nil
 }
