@@ -18,13 +18,14 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nats-server/v2/server"
-	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/bus/facts"
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/messages"
+	"lockstep/protocol/properties"
 )
 
 // Options say where NATS is and whom the bus serves.
@@ -46,6 +47,18 @@ type Options struct {
 	// ctx ends first, the connection ends with it, so that nothing is delivered later.
 	Ask func(ctx context.Context, config map[string]string, req kmsg.Request) (kmsg.Response, error)
 	Log *slog.Logger
+
+	// Secured accepts only the signed messages of links with a Grant. The embedded server then requires TLS and a login.
+	Secured bool
+	// Permits reports whether the holder of a Grant may act as its mirror. It is asked for every message, because ACLs
+	// and bindings change while a link is up. It must not block.
+	Permits func(Peer) bool
+	// AdvertiseHost replaces the host of Listen in the advertised URL.
+	AdvertiseHost string
+	// Login is for the server at URL.
+	Login properties.NATS
+	// Secrets limits the files that the settings of mirrors may name.
+	Secrets *properties.Places
 }
 
 // Source is what messages of destinations reach in this cluster. Nothing here blocks.
@@ -87,6 +100,9 @@ type Bus struct {
 	running sync.WaitGroup
 	asking  chan struct{} // bounds commands under way
 
+	grants      grants
+	certificate []byte // of the embedded server, if it is secured
+
 	mu      sync.Mutex
 	closed  bool
 	outlets map[core.MirrorName]*outlet
@@ -107,36 +123,19 @@ func Open(o Options) (*Bus, error) {
 		return nil, err
 	}
 	if (o.Listen == "") == (o.URL == "") {
-		return nil, fmt.Errorf("set either --nats-listen or --nats-url, not both (%q and %q)", o.Listen, o.URL)
+		return nil, fmt.Errorf("set either --nats-listen or --nats-url, not both (%q and %q)", o.Listen, properties.RedactURL(o.URL))
 	}
-	var extra []nats.Option
+	extra := loginOptions(o.Login)
 	if o.Listen != "" {
-		if b.server, err = startServer(self, o.Listen, o.Insecure, o.Log); err != nil {
+		if extra, err = b.startServer(); err != nil {
 			return nil, err
 		}
-		extra = append(extra, nats.InProcessServer(b.server))
 	}
 	if b.inlet, err = openInlet(b, self, extra); err != nil {
 		b.Close()
 		return nil, err
 	}
 	return b, nil
-}
-
-// URL is what destinations are told to connect to (the broker setting lockstep.nats.url).
-func (b *Bus) URL() string {
-	switch {
-	case b.options.Advertise != "":
-		return b.options.Advertise
-	case b.server != nil:
-		url, err := serverURL(b.server)
-		if err != nil {
-			return ""
-		}
-		return url
-	default:
-		return b.options.URL
-	}
 }
 
 // Close ends all links, then the server, and waits for everything the bus runs.
@@ -167,15 +166,14 @@ func (b *Bus) outlet(name core.MirrorName) *outlet {
 		o = newOutlet(b, name)
 		b.outlets[name] = o
 		b.running.Go(o.run)
+		b.running.Go(o.keepLink)
 	}
 	return o
 }
 
 // Source names the cluster and the NATS of a mirror's source. An empty URL leaves the mirror without.
 func (b *Bus) Source(name core.MirrorName, cluster core.ClusterID, url string) {
-	if o := b.outlet(name); o != nil {
-		o.aim(cluster, url)
-	}
+	b.Connect(name, facts.Source{Cluster: cluster, NATSURL: url})
 }
 
 // Placed says which source broker leads a partition, and whether acks wait there for our floor.
@@ -185,7 +183,7 @@ func (b *Bus) Placed(name core.MirrorName, id core.PartitionID, broker core.Repl
 	}
 }
 
-// Connected reports whether the link to the mirror's source is up.
+// Connected reports whether the mirror's source cluster responds over NATS.
 func (b *Bus) Connected(name core.MirrorName) bool {
 	o := b.outlet(name)
 	return o != nil && o.connected()

@@ -236,7 +236,9 @@ func ask[R kmsg.Response](ctx context.Context, way transport, config map[string]
 // attempt sends one attempt the way its number says.
 func (b *Bus) attempt(name core.MirrorName, number int32, send attempt) {
 	way := transport(b.kafka)
-	if o := b.outlet(name); o != nil && number%2 == 1 && o.connected() {
+	// A signed link carries no commands: the Kafka port authorizes them.
+	link, known := b.Status(name)
+	if o := b.outlet(name); o != nil && number%2 == 1 && known && link.Err == nil && !link.Signed {
 		way = o.ask
 	}
 	if number > 0 {
@@ -276,7 +278,7 @@ func (b *Bus) begin(limit time.Duration, run func(context.Context) error) {
 // ask sends a request over NATS.
 func (o *outlet) ask(ctx context.Context, _ map[string]string, req kmsg.Request) (kmsg.Response, error) {
 	o.mu.Lock()
-	l, source := o.link, o.source
+	l, source := o.link, o.source.Cluster
 	o.mu.Unlock()
 	if l == nil {
 		return nil, fmt.Errorf("not connected to the source's NATS server")

@@ -6,7 +6,7 @@ import "sync/atomic"
 type counters struct {
 	connects, disconnects, slowConsumer, linkErrors   atomic.Int64
 	published, publishLost, oversized, received       atomic.Int64
-	malformed, foreign                                atomic.Int64
+	malformed, foreign, denied                        atomic.Int64
 	floorsSent, floorsReceived                        atomic.Int64
 	evidenceSent, evidenceReceived                    atomic.Int64
 	requests, requestRetries, requestAnswers, expired atomic.Int64
@@ -24,6 +24,7 @@ type Counts struct {
 	Received     int64
 	Malformed    int64 // received, not readable as a message of ours; dropped
 	Foreign      int64 // received, readable, addressed to somebody else; dropped
+	Denied       int64 // logins and messages refused for missing or wrong credentials
 
 	FloorsSent       int64 // partition floors, repeats included
 	FloorsReceived   int64
@@ -44,7 +45,7 @@ func (b *Bus) Counts() Counts {
 		SlowConsumer: c.slowConsumer.Load(), LinkErrors: c.linkErrors.Load(),
 		Published: c.published.Load(), PublishLost: c.publishLost.Load(),
 		Oversized: c.oversized.Load(), Received: c.received.Load(),
-		Malformed: c.malformed.Load(), Foreign: c.foreign.Load(),
+		Malformed: c.malformed.Load(), Foreign: c.foreign.Load(), Denied: c.denied.Load(),
 		FloorsSent: c.floorsSent.Load(), FloorsReceived: c.floorsReceived.Load(),
 		EvidenceSent: c.evidenceSent.Load(), EvidenceReceived: c.evidenceReceived.Load(),
 		Requests: c.requests.Load(), RequestRetries: c.requestRetries.Load(),

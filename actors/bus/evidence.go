@@ -120,5 +120,5 @@ func (n *inlet) state(key core.MirrorKey, list []stated) {
 		m.Topics[k-1].Partitions = append(m.Topics[k-1].Partitions, messages.GateEvidencePartition{Partition: s.id.Index, Evidence: s.body})
 	}
 	n.bus.count.evidenceSent.Add(int64(len(list)))
-	n.link.publish(evidenceSubject(string(n.bus.options.Cluster), to), messages.EncodeBus(m))
+	n.sendTo(key, messages.EncodeBus(m))
 }

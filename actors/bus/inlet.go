@@ -64,11 +64,15 @@ func openInlet(b *Bus, self string, extra []nats.Option) (*inlet, error) {
 		return nil, err
 	}
 	n.link = l
-	if err := l.listen(anyFloorsSubject(self), func(m *nats.Msg) { n.receiveFloors(m.Data) }); err != nil {
+	if err := l.listen(anyFloorsSubject(self), n.ifOpen(func(m *nats.Msg) { n.receiveFloors(m.Data, nil) })); err != nil {
 		l.close()
 		return nil, err
 	}
-	if err := l.listen(controlSubject(self), n.receiveControl); err != nil {
+	if err := l.listen(controlSubject(self), n.ifOpen(n.receiveControl)); err != nil {
+		l.close()
+		return nil, err
+	}
+	if err := l.listen(channelPrefix(self)+"*.up", n.receiveSigned); err != nil {
 		l.close()
 		return nil, err
 	}
@@ -82,8 +86,8 @@ func (n *inlet) close() {
 }
 
 // receiveFloors hands on a destination's floors. Every one is fenced by the HW actor; a forged mirror or
-// an unknown partition finds no gate there.
-func (n *inlet) receiveFloors(payload []byte) {
+// an unknown partition finds no gate there. signer is nil for an unsigned message.
+func (n *inlet) receiveFloors(payload []byte, signer *core.MirrorKey) {
 	msg, err := messages.DecodeBus(payload)
 	if err != nil {
 		n.bus.count.malformed.Add(1)
@@ -99,6 +103,10 @@ func (n *inlet) receiveFloors(payload []byte) {
 		return
 	}
 	key := core.MirrorKey{Cluster: core.ClusterID(m.DestinationCluster), Mirror: core.MirrorName(m.MirrorName)}
+	if signer != nil && key != *signer && floorsOfSignerOnly {
+		n.bus.count.denied.Add(1)
+		return
+	}
 	for i := range m.Topics {
 		for j := range m.Topics[i].Partitions {
 			p := &m.Topics[i].Partitions[j]
@@ -147,6 +155,11 @@ func (n *inlet) receiveControl(m *nats.Msg) {
 		n.link.publish(m.Reply, messages.EncodeBus(answer))
 		return
 	}
+	if isOpenProbe(c) {
+		answer.Body = req.ResponseKind().AppendTo(nil)
+		n.link.publish(m.Reply, messages.EncodeBus(answer))
+		return
+	}
 	n.bus.options.Source.Handle(req, func(resp kmsg.Response) {
 		resp.SetVersion(c.ApiVersion)
 		answer.Body = resp.AppendTo(nil)
@@ -189,5 +202,5 @@ func (n *inlet) notify(key core.MirrorKey, m *messages.ReleasedNotice, topics []
 	for _, t := range topics {
 		m.TopicIds = append(m.TopicIds, t)
 	}
-	n.link.publish(evidenceSubject(string(n.bus.options.Cluster), to), messages.EncodeBus(m))
+	n.sendTo(key, messages.EncodeBus(m))
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,17 +28,31 @@ const (
 // link is one connection to a NATS server, kept up for ever. It promises nothing: whatever it carries
 // is a monotone fact that is sent again, or a request that is retried.
 type link struct {
-	nc    *nats.Conn
+	conn  atomic.Pointer[nats.Conn]
 	live  atomic.Bool // what the client's handlers said last; the client itself answers nobody while it connects
 	count *counters
 	log   *slog.Logger
 
 	absent atomic.Bool // it was said that nobody is there
 	ended  atomic.Bool // by us
+
+	route        route       // of a destination's link
+	verified     atomic.Bool // the source answered the last probe on this connection
+	lastErr      atomic.Pointer[error]
+	errorLog     throttle
+	resubscribed throttle
+
+	url      string
+	options  []nats.Option
+	mu       sync.Mutex // held while the connection is replaced
+	handlers map[string]func(*nats.Msg)
 }
 
 // missed says once per outage that nobody is there: each attempt would be a line every second.
 func (l *link) missed(name string, err error) {
+	if err != nil {
+		l.lastErr.Store(&err)
+	}
 	if l.ended.Load() || l.absent.Swap(true) {
 		return
 	}
@@ -51,19 +66,21 @@ func (l *link) missed(name string, err error) {
 // dial starts a link; it returns at once even when the server is down. up runs after every connect and
 // reconnect, on a goroutine of the client. Only malformed URLs are errors.
 func dial(url, name string, count *counters, log *slog.Logger, up func(), extra ...nats.Option) (*link, error) {
-	l := &link{count: count, log: log}
+	l := &link{count: count, log: log, url: url, handlers: map[string]func(*nats.Msg){}}
 	connected := func(*nats.Conn) {
 		l.live.Store(true)
+		l.lastErr.Store(nil)
 		count.connects.Add(1)
 		if l.absent.Swap(false) {
 			log.Info("NATS connection restored", "link", name)
 		}
 		up()
 	}
-	opts := append([]nats.Option{
+	l.options = append([]nats.Option{
 		nats.Name(name),
 		nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1), nats.Timeout(dialTimeout),
 		nats.ReconnectWait(reconnectWait), nats.ReconnectJitter(reconnectWait/4, reconnectWait/4),
+		nats.IgnoreAuthErrorAbort(), nats.ClosedHandler(func(*nats.Conn) { l.redial() }),
 		// No buffer while disconnected: old floors would only delay new ones.
 		nats.ReconnectBufSize(-1),
 		nats.PingInterval(pingInterval), nats.MaxPingsOutstanding(maxPingsOut),
@@ -73,41 +90,40 @@ func dial(url, name string, count *counters, log *slog.Logger, up func(), extra 
 		nats.ConnectHandler(connected), nats.ReconnectHandler(connected),
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
 			l.live.Store(false)
+			l.verified.Store(false)
 			count.disconnects.Add(1)
 			l.missed(name, err)
 		}),
 		nats.ReconnectErrHandler(func(_ *nats.Conn, err error) { l.missed(name, err) }),
-		nats.ErrorHandler(func(_ *nats.Conn, sub *nats.Subscription, err error) {
+		nats.ErrorHandler(func(nc *nats.Conn, sub *nats.Subscription, err error) {
 			if errors.Is(err, nats.ErrSlowConsumer) {
 				count.slowConsumer.Add(1)
 				return
 			}
 			count.linkErrors.Add(1)
-			log.Warn("NATS connection error", "link", name, "error", err)
+			l.lastErr.Store(&err)
+			if l.errorLog.allow() {
+				log.Warn("NATS connection error", "link", name, "error", err)
+			}
+			if errors.Is(err, nats.ErrPermissionViolation) && strings.Contains(err.Error(), "for Subscription") {
+				l.resubscribe(nc)
+			}
 		}),
 	}, extra...)
-	nc, err := nats.Connect(url, opts...)
-	if err != nil {
-		return nil, fmt.Errorf("nats url %q: %w", url, err)
+	if err := l.connect(); err != nil {
+		l.ended.Store(true)
+		return nil, fmt.Errorf("connect to NATS: %w", err)
 	}
-	l.nc = nc
 	return l, nil
 }
 
 // listen calls handle for each message of subject, in order, on one goroutine of the client. A panic
 // there would end the process, so whatever reads a payload must be total.
 func (l *link) listen(subject string, handle func(*nats.Msg)) error {
-	sub, err := l.nc.Subscribe(subject, func(m *nats.Msg) {
-		l.count.received.Add(1)
-		handle(m)
-	})
-	if err != nil {
-		return fmt.Errorf("subscribe %s: %w", subject, err)
-	}
-	if err := sub.SetPendingLimits(pendingMessages, pendingBytes); err != nil {
-		return fmt.Errorf("subscribe %s: %w", subject, err)
-	}
-	return nil
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.handlers[subject] = handle
+	return l.subscribe(subject, handle)
 }
 
 // publish sends one message if the link is up. A loss is counted, never reported: the sender repeats.
@@ -117,7 +133,7 @@ func (l *link) publish(subject string, payload []byte) {
 		l.log.Error("dropping a message that exceeds the NATS payload limit", "subject", subject, "bytes", len(payload), "limit", MaxPayload)
 		return
 	}
-	if !l.up() || l.nc.Publish(subject, payload) != nil {
+	if !l.live.Load() || l.conn.Load().Publish(subject, payload) != nil {
 		l.count.publishLost.Add(1)
 		return
 	}
@@ -133,7 +149,7 @@ func (l *link) request(ctx context.Context, subject string, payload []byte) ([]b
 	if !l.up() {
 		return nil, nats.ErrDisconnected
 	}
-	m, err := l.nc.RequestWithContext(ctx, subject, payload)
+	m, err := l.conn.Load().RequestWithContext(ctx, subject, payload)
 	if err != nil {
 		return nil, err
 	}
@@ -142,12 +158,14 @@ func (l *link) request(ctx context.Context, subject string, payload []byte) ([]b
 
 // up never waits: whoever reports a floor asks it under the lock that every floor needs, and the client holds a lock of its
 // own for as long as a server that says nothing may take.
-func (l *link) up() bool { return l.live.Load() }
+func (l *link) up() bool { return l.live.Load() && l.verified.Load() }
 
 // close may wait for a connect that is under way.
 func (l *link) close() {
 	l.ended.Store(true)
-	l.nc.Close()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.conn.Load().Close()
 }
 
 const subjectRoot = "lockstep.v1."

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"lockstep/actors/bus/facts"
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
@@ -19,18 +17,19 @@ import (
 
 // outlet is a mirror's way to its source: floors out, evidence and notices in.
 type outlet struct {
-	bus  *Bus
-	name core.MirrorName
-	log  *slog.Logger
-	wake chan struct{}
+	bus        *Bus
+	name       core.MirrorName
+	log        *slog.Logger
+	wake       chan struct{}
+	sourceSeen chan struct{} // wakes keepLink
 
-	mu     sync.Mutex
-	source core.ClusterID
-	url    string
-	link   *link // nil while there is no URL
-	floors map[core.PartitionID]*sentFloor
-	dirty  map[core.PartitionID]bool
-	again  bool // the link came up: everything once more
+	mu      sync.Mutex
+	source  facts.Source
+	linkErr error
+	link    *link // nil while there is no URL
+	floors  map[core.PartitionID]*sentFloor
+	dirty   map[core.PartitionID]bool
+	again   bool // the link came up: everything once more
 }
 
 // sentFloor is the newest floor of one partition.
@@ -51,21 +50,14 @@ const (
 )
 
 func newOutlet(b *Bus, name core.MirrorName) *outlet {
-	return &outlet{bus: b, name: name, log: b.options.Log.With("mirror", name), wake: make(chan struct{}, 1),
+	return &outlet{bus: b, name: name, log: b.options.Log.With("mirror", name), wake: make(chan struct{}, 1), sourceSeen: make(chan struct{}, 1),
 		floors: map[core.PartitionID]*sentFloor{}, dirty: map[core.PartitionID]bool{}}
 }
 
-// run owns the link and sends what is due.
+// run sends what is due.
 func (o *outlet) run() {
 	ticker := time.NewTicker(repeatWaiting)
 	defer ticker.Stop()
-	defer func() {
-		if o.link != nil {
-			o.link.close()
-		}
-	}()
-	var url string
-	var source core.ClusterID
 	for {
 		select {
 		case <-o.bus.ctx.Done():
@@ -73,59 +65,7 @@ func (o *outlet) run() {
 		case <-o.wake:
 		case <-ticker.C:
 		}
-		o.mu.Lock()
-		wantURL, wantSource := o.url, o.source
-		o.mu.Unlock()
-		if wantURL != url || wantSource != source {
-			url, source = wantURL, wantSource
-			o.relink(url, source)
-		}
 		o.flush()
-	}
-}
-
-// relink replaces the link. Dialling may take its time; floors wait meanwhile in the table.
-func (o *outlet) relink(url string, source core.ClusterID) {
-	old := o.link
-	o.mu.Lock()
-	o.link = nil
-	o.mu.Unlock()
-	if old != nil {
-		old.close()
-	}
-	if url == "" {
-		return
-	}
-	src, err := token(source)
-	if err != nil {
-		o.log.Warn("the source reported an invalid cluster id", "error", err)
-		return
-	}
-	self, _ := token(o.bus.options.Cluster) // checked by Open
-	l, err := dial(url, string(o.name), &o.bus.count, o.log, o.repeat)
-	if err == nil {
-		err = l.listen(evidenceSubject(src, self), func(m *nats.Msg) { o.receive(m.Data, source) })
-		if err != nil {
-			l.close()
-		}
-	}
-	if err != nil {
-		o.log.Warn("cannot connect to the source's NATS server; reporting replication progress in Fetch requests only", "url", url, "error", err)
-		return
-	}
-	o.mu.Lock()
-	o.link = l
-	o.mu.Unlock()
-	o.repeat()
-}
-
-func (o *outlet) aim(source core.ClusterID, url string) {
-	o.mu.Lock()
-	changed := o.source != source || o.url != url
-	o.source, o.url = source, url
-	o.mu.Unlock()
-	if changed {
-		o.nudge()
 	}
 }
 
@@ -240,13 +180,13 @@ func (o *outlet) send(broker core.ReplicaID, ids []core.PartitionID, now int64) 
 		}
 		facts.AddFloor(m, id, e.floor)
 	}
-	l, source := o.link, o.source
+	l := o.link
 	o.mu.Unlock()
 	if l == nil {
 		return
 	}
 	o.bus.count.floorsSent.Add(int64(len(ids)))
-	l.publish(floorsSubject(string(source), broker), messages.EncodeBus(m))
+	l.publishFloors(broker, messages.EncodeBus(m))
 }
 
 // receive reads what the source says. It runs on a goroutine of the client.

@@ -10,4 +10,7 @@ const (
 	keepNewestFloor          = true // R3: a late publish of an older leader does not replace a newer floor
 	evidenceOfReportedOnly   = true // F13: evidence of partitions we never reported is not believed
 	newerWithdrawsOlder      = true // C3, F16: a plain source would take whichever comes last
+	verifySignatures         = true // a NATS server and its other users could forge floors (C10)
+	floorsOfSignerOnly       = true // one destination could release the acks that wait for another (C10)
+	securedRefusesUnsigned   = true // the old subjects would bypass the signatures (C10)
 )

@@ -12,4 +12,7 @@ var (
 	keepNewestFloor          = rules.Kept("R3 keepNewestFloor")
 	evidenceOfReportedOnly   = rules.Kept("C4 evidenceOfReportedOnly")
 	newerWithdrawsOlder      = rules.Kept("C3 newerWithdrawsOlder")
+	verifySignatures         = rules.Kept("C10 verifySignatures")
+	floorsOfSignerOnly       = rules.Kept("C10 floorsOfSignerOnly")
+	securedRefusesUnsigned   = rules.Kept("C10 securedRefusesUnsigned")
 )

@@ -1,7 +1,6 @@
 package bus
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 )
 
 const (
@@ -27,28 +27,38 @@ const (
 	writeDeadline = time.Second
 )
 
-// startServer runs a NATS server inside this process. listen is host:port; port 0 picks a free one.
-func startServer(name, listen string, insecure bool, log *slog.Logger) (*server.Server, error) {
-	host, port, err := splitListen(listen, insecure)
+// startServer runs a NATS server inside this process, and returns the options with which the process connects to it.
+func (b *Bus) startServer() (own []nats.Option, err error) {
+	name, listen := string(b.options.Cluster), b.options.Listen
+	host, port, err := splitListen(listen, b.options.Insecure || b.options.Secured)
 	if err != nil {
 		return nil, err
 	}
-	srv, err := server.NewServer(&server.Options{
+	options := &server.Options{
 		ServerName: name, Host: host, Port: port,
 		MaxPayload: MaxPayload, MaxPending: maxPending, WriteDeadline: writeDeadline,
 		PingInterval: pingInterval, MaxPingsOut: maxPingsOut,
 		MaxControlLine: 4096, NoSigs: true, DisableShortFirstPing: true,
-	})
+	}
+	if b.options.Secured {
+		login, err := b.secureServer(options)
+		if err != nil {
+			return nil, err
+		}
+		own = append(own, login)
+	}
+	srv, err := server.NewServer(options)
 	if err != nil {
 		return nil, fmt.Errorf("nats server: %w", err)
 	}
-	srv.SetLoggerV2(serverLog{log}, false, false, false)
+	srv.SetLoggerV2(serverLog{b.options.Log, &throttle{}}, false, false, false)
 	srv.Start()
 	if !srv.ReadyForConnections(10 * time.Second) {
 		srv.Shutdown()
 		return nil, fmt.Errorf("the NATS server cannot listen on %s: free the port, or choose another --nats-listen", listen)
 	}
-	return srv, nil
+	b.server = srv
+	return append(own, nats.InProcessServer(srv)), nil
 }
 
 // splitListen refuses to open an unauthenticated port to the network unless told so.
@@ -71,23 +81,21 @@ func splitListen(listen string, insecure bool) (host string, port int, err error
 	return host, port, nil
 }
 
-// serverURL is the address clients on this host use.
-func serverURL(srv *server.Server) (string, error) {
-	addr, ok := srv.Addr().(*net.TCPAddr)
-	if !ok {
-		return "", errors.New("nats server has no TCP address")
-	}
-	return "nats://" + addr.String(), nil
-}
-
 // serverLog carries the server's own log lines to slog.
-type serverLog struct{ log *slog.Logger }
+type serverLog struct {
+	log    *slog.Logger
+	errors *throttle
+}
 
 func (l serverLog) Noticef(f string, a ...any) {
 	l.log.Debug("nats server", "text", fmt.Sprintf(f, a...))
 }
 func (l serverLog) Warnf(f string, a ...any) { l.log.Warn("nats server", "text", fmt.Sprintf(f, a...)) }
 func (l serverLog) Errorf(f string, a ...any) {
+	if !l.errors.allow() {
+		l.Debugf(f, a...)
+		return
+	}
 	l.log.Warn("nats server", "text", fmt.Sprintf(f, a...))
 }
 func (l serverLog) Fatalf(f string, a ...any) {

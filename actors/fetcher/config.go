@@ -114,12 +114,15 @@ func CheckConfig(kv map[string]string, places *properties.Places) error {
 	if _, err := properties.BootstrapServers(bare(kv)["bootstrap.servers"]); err != nil {
 		return fmt.Errorf("bootstrap.servers: %w", err)
 	}
+	if err := properties.CheckNATS(kv, places); err != nil {
+		return err
+	}
 	if value := kv[mirror.FollowUncleanSetting]; value != "" && value != "true" && value != "false" {
 		return fmt.Errorf("%s=%q: use true or false", mirror.FollowUncleanSetting, value)
 	}
 	for _, name := range slices.Sorted(maps.Keys(kv)) {
 		present := strings.TrimPrefix(name, "mirror.")
-		if !slices.Contains(ofMirror, name) && !slices.Contains(ofFetching, present) && !properties.Follows(present) && !properties.OfNoConsequence(present) {
+		if !slices.Contains(ofMirror, name) && !slices.Contains(ofFetching, present) && !properties.Follows(present) && !properties.IsNATSSetting(present) && !properties.OfNoConsequence(present) {
 			return fmt.Errorf("unsupported mirror setting %.80q: remove it; to select topics, use --topics and --exclude", name)
 		}
 	}

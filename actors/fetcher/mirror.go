@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/actors/bus/facts"
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/perr"
@@ -28,6 +29,7 @@ type mirrorRun struct {
 	config   Config
 	throttle *throttle // of this mirror alone; nil: none
 	raw      map[string]string
+	source   facts.Source
 	topics   map[core.TopicID]mirror.FetchTopic
 	watch    mirror.WatchSource
 	poller   *patternPoller
@@ -103,6 +105,7 @@ func (m *mirrorRun) run() {
 		}
 		m.pollPatterns()
 		if changed {
+			m.announceSource()
 			m.assign()
 		}
 		now := time.Now()
@@ -123,6 +126,8 @@ func (m *mirrorRun) receive(msg any) (changed bool) {
 		}
 		m.raw = maps.Clone(msg.config)
 		if len(msg.config) == 0 {
+			m.source = facts.Source{}
+			m.announceSource()
 			return false // the mirror was deleted
 		}
 		c, err := ParseConfig(msg.config, m.all.options.Secrets)

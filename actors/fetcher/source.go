@@ -12,9 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/bus/facts"
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
+	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
 
@@ -150,19 +152,19 @@ func (md metadata) matching(match func(string) bool) []mirror.SourceTopic {
 
 // natsURL reads the broker setting lockstep.nats.url; a source that does not know it has no NATS for us.
 func natsURL(ctx context.Context, conn *conn, md metadata, addr string) (string, error) {
-	node := core.NoReplica
+	// A broker describes only itself. If addr is an alias, every broker of a clusterd is named, and one of them matches.
+	var resources []kmsg.DescribeConfigsRequestResource
 	for id, a := range md.brokers {
-		if a == addr || node == core.NoReplica {
-			node = id
-			if a == addr {
-				break
-			}
+		res := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id)), ConfigNames: []string{natsSetting}}
+		if a == addr {
+			resources = append(resources[:0], res)
+			break
+		}
+		if len(resources) == 0 || conn.newest(messages.KeySupersedeMirrorTopics) >= 0 {
+			resources = append(resources, res)
 		}
 	}
-	res := kmsg.NewDescribeConfigsRequestResource()
-	res.ResourceType, res.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(node))
-	res.ConfigNames = []string{natsSetting}
-	values, err := describeConfigs(ctx, conn, []kmsg.DescribeConfigsRequestResource{res})
+	values, err := describeConfigs(ctx, conn, resources)
 	if err != nil {
 		return "", err
 	}
@@ -263,13 +265,12 @@ func (m *mirrorRun) readMetadata(ctx context.Context, conn *conn) error {
 	m.brokers = all.brokers
 	m.all.saw(m.config, all.brokers)
 	m.readLeaders(all, now)
-	url := m.config.NATSURL
-	if url == "" {
-		if url, err = natsURL(ctx, conn, all, conn.addr); err != nil {
-			return err
-		}
+	url, err := natsURL(ctx, conn, all, conn.addr)
+	if err != nil {
+		return err
 	}
-	m.links().Source(m.name, all.cluster, url)
+	m.source = facts.Source{Cluster: all.cluster, Broker: conn.addr, NATSURL: url, Grants: conn.newest(messages.KeyOpenMirrorLink) >= 0}
+	m.announceSource()
 	if looks {
 		m.watched = now
 		if err := m.observe(ctx, conn, all); err != nil {

@@ -24,9 +24,13 @@ type Config struct {
 	Brokers        Count             `name:"brokers" help:"Number of logical brokers in a single --data-dir (default 3)."`
 	KafkaListen    []string          `name:"kafka-listen" default:"127.0.0.1:9092" placeholder:"[NAME://]HOST:PORT" help:"Kafka listener of broker 1 (Kafka: listeners; default 127.0.0.1:9092). The other brokers use the following ports; port 0 picks free ones. Repeat for more listeners. NAME is PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL or a name in listener.security.protocol.map."`
 	Advertise      []string          `name:"advertise" placeholder:"[NAME://]HOST[:PORT]" help:"Address advertised to clients for broker 1 (Kafka: advertised.listeners). The other brokers use the following ports. Repeat for more listeners, matched by name or by position."`
-	NATSListen     string            `name:"nats-listen" xor:"nats" help:"Listen address of the embedded NATS server (default 127.0.0.1:4222)."`
+	NATSListen     string            `name:"nats-listen" xor:"nats" help:"Listen address of the embedded NATS server (default: port 4222 on the host of the first non-loopback Kafka listener, or on 127.0.0.1)."`
 	NATSURL        string            `name:"nats-url" xor:"nats" help:"URL of an external NATS server to use instead of the embedded one."`
-	NATSAdvertise  string            `name:"nats-advertise" help:"NATS URL advertised to clusters that mirror this one."`
+	NATSAdvertise  string            `name:"nats-advertise" help:"NATS URL advertised to clusters that mirror this one (default: follows --advertise)."`
+	NATSCA         string            `name:"nats-ca" placeholder:"FILE" help:"PEM file with the CAs of the external NATS server."`
+	NATSCert       string            `name:"nats-cert" placeholder:"FILE" help:"PEM client certificate for the external NATS server."`
+	NATSKey        string            `name:"nats-key" placeholder:"FILE" help:"PEM key of --nats-cert."`
+	NATSCreds      string            `name:"nats-creds" placeholder:"FILE" help:"Credentials file (user JWT and seed) for the external NATS server."`
 	HTTPListen     string            `name:"http-listen" default:"127.0.0.1:8080" placeholder:"[NAME://]HOST:PORT" help:"Listen address for /livez, /readyz, /metrics and /v1/brokers (default 127.0.0.1:8080). With a NAME as in --kafka-listen, such as SASL_SSL, it uses the TLS settings and users of that name, and the cluster's ACLs."`
 	HTTPHost       []string          `name:"http-host" placeholder:"NAME" help:"Additional host name under which a plaintext HTTP listener is reached. Other names are refused, to prevent DNS rebinding. Repeatable."`
 	Durability     string            `name:"durability" enum:"fsync,os" default:"fsync" help:"fsync: flush to disk before acknowledging. os: leave flushing to the page cache, as Kafka does; a power failure can lose acknowledged records."`
@@ -37,7 +41,8 @@ type Config struct {
 	MirrorSecrets  []string          `name:"mirror-secrets" placeholder:"PATH" help:"File, directory or env:NAME from which mirrors may read passwords and keys. Repeatable; nothing is allowed by default."`
 	Debug          bool              `name:"debug" help:"Enable debug logging, including every data-plane event."`
 
-	report report
+	report        report
+	natsDefaulted bool
 }
 
 // maxBrokers is how many logical brokers a process may have: each is a volume, a listener and a share of memory.
@@ -127,7 +132,7 @@ func (c *Config) validateSingle() error {
 func (c *Config) validateListeners() error {
 	// The default is no tag, because kong counts one as a use of the flag, which excludes --nats-url.
 	if c.NATSURL == "" && c.NATSListen == "" {
-		c.NATSListen = "127.0.0.1:4222"
+		c.NATSListen, c.natsDefaulted = "127.0.0.1:4222", true
 	}
 	kafka, err := c.Listeners()
 	errs := []error{err}
@@ -139,7 +144,7 @@ func (c *Config) validateListeners() error {
 	}
 	if host, _, err := splitPort(c.NATSListen); err != nil && c.NATSListen != "" {
 		errs = append(errs, fmt.Errorf("%s %q: %w; use host:port", c.flag("--nats-listen", ""), c.NATSListen, err))
-	} else if err == nil && !c.InsecureListen && !loopback(host) {
+	} else if err == nil && !c.InsecureListen && !loopback(host) && !c.PlanNATS().Secured {
 		errs = append(errs, fmt.Errorf("%s %q: %s", c.flag("--nats-listen", ""), c.NATSListen, openPlaintext))
 	}
 	return errors.Join(errs...)

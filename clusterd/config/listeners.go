@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -139,6 +140,8 @@ func (c *Config) advertise(list []Listener) error {
 			why = "use host or host:port, separated by commas"
 		case !bare && (port == 0 || port+c.brokers()-1 > 65535):
 			why = fmt.Sprintf("%d brokers would advertise ports %d to %d; use 1 to 65535", c.brokers(), port, port+c.brokers()-1)
+		case undialable(cmp.Or(host, address)) != "":
+			why = undialable(cmp.Or(host, address)) + "; use the name or address under which clients reach this host"
 		default:
 			list[at].told = address
 			continue

@@ -28,6 +28,7 @@ type accessRow struct {
 // accessRows run in order against a site that is the source of orders for mirror dr of cluster west, and becomes the
 // destination of mirror local.
 func (s *securedSite) accessRows(orders [16]byte, source string) []accessRow {
+	rows := s.natsRows()
 	register := &messages.RegisterMirrorSyncTopicRequest{MirrorName: "dr", ClusterId: "west", ProducerIdPrefix: -1,
 		Topics: []messages.RegisterMirrorSyncTopicRequestTopicState{{TopicId: orders, Generation: 1, MinIsr: 1}}}
 	if allowed, response := s.api("dr", register).try("dr"); !allowed {
@@ -35,9 +36,10 @@ func (s *securedSite) accessRows(orders [16]byte, source string) []accessRow {
 	}
 	floors := messages.NewPtrFetchRequest()
 	floors.MirrorReplicaInfo.Floors = &messages.ReplicaFloors{DestinationCluster: "west", MirrorName: "dr", Topics: []messages.ReplicaFloorsTopic{{TopicId: orders}}}
-	return []accessRow{
+	return append(rows,
 		s.api("dr", register),
 		s.api("dr", floors),
+		s.api("dr", &messages.OpenMirrorLinkRequest{ClusterId: "west", MirrorName: "dr"}),
 		s.api("dr", &messages.RegisterMirrorPatternsRequest{MirrorName: "dr", ClusterId: "west"}),
 		s.listing("dr", messages.NewPtrFetchMirrorMetadataRequest(), "payments"),
 		s.api("dr", &messages.SupersedeMirrorTopicsRequest{MirrorName: "dr", ClusterId: "west", Mode: 4,
@@ -57,6 +59,8 @@ func (s *securedSite) accessRows(orders [16]byte, source string) []accessRow {
 		s.listing("operator", messages.NewPtrListClusterMirrorsRequest(), "local"),
 		s.api("operator", &messages.DescribeClusterMirrorsRequest{MirrorNames: []string{"local"}}),
 		s.api("operator", &messages.DescribeMirrorMetadataRequest{MirrorName: "local"}),
+		s.api("operator", &messages.DiagnoseMirrorRequest{MirrorName: "local"}),
+		s.api("monitor", &messages.DiagnoseMirrorRequest{Host: true}),
 		s.api("operator", &messages.StopMirrorTopicsRequest{MirrorName: "local", Patterns: []string{".*"}}),
 		s.api("operator", &messages.DeleteClusterMirrorRequest{MirrorName: "local", StateValidationOffset: -1}),
 
@@ -67,7 +71,7 @@ func (s *securedSite) accessRows(orders [16]byte, source string) []accessRow {
 		s.route("monitor", "GET /v1/brokers"),
 		s.route("admin", "POST /v1/brokers/{id}/stop"),
 		s.route("admin", "POST /v1/brokers/{id}/start"),
-	}
+	)
 }
 
 func TestAccessTable(t *testing.T) {
@@ -98,7 +102,7 @@ func TestAccessTable(t *testing.T) {
 		}
 	}
 	_, metrics := s.https(s.login("monitor"), "GET /metrics", "")
-	for _, request := range []string{"floors", "register", "unregister", "takeover", "patterns"} {
+	for _, request := range []string{"floors", "register", "unregister", "takeover", "patterns", "credentials"} {
 		if want := fmt.Sprintf("kafka_server_mirror_requests_denied_total{request=%q} 2\n", request); !strings.Contains(metrics, want) {
 			t.Errorf("the metrics lack %s", want)
 		}

@@ -42,6 +42,8 @@ type Daemon struct {
 	store    *store
 	cluster  *broker.Cluster
 	bus      *bus.Bus
+	nats     config.NATSPlan
+	network  network
 	fetchers *fetcher.Fetchers
 	metadata *metasync.Service
 	http     *httpServer
@@ -102,7 +104,8 @@ func (d *Daemon) start() error {
 	if _, err := front.ParseOverrides(d.config.Set["max.connections.per.ip.overrides"]); err != nil {
 		return err
 	}
-	if err := errors.Join(portFree("--nats-listen", d.config.NATSListen), portFree("--http-listen", d.httpAddress())); err != nil {
+	d.nats = d.planNATS()
+	if err := errors.Join(portFree("--nats-listen", d.nats.Listen), portFree("--http-listen", d.httpAddress())); err != nil {
 		return err
 	}
 	if d.store, err = openStore(d.config, d.machine, d.log); err != nil {
@@ -200,15 +203,16 @@ func (d *Daemon) connect() (err error) {
 	ask := func(ctx context.Context, config map[string]string, req request) (response, error) {
 		return d.fetchers.Call(ctx, config, req) // the bus asks only for mirrors, and those resume below
 	}
-	d.bus, err = bus.Open(bus.Options{
-		Cluster: d.cluster.ID(), Listen: d.config.NATSListen, URL: d.config.NATSURL, Advertise: d.config.NATSAdvertise,
+	if d.secrets, err = properties.ParsePlaces(d.config.MirrorSecrets); err != nil {
+		return err
+	}
+	d.network.daemon = d
+	d.bus, err = d.openBus(bus.Options{
+		Cluster: d.cluster.ID(), URL: d.config.NATSURL, Advertise: d.config.NATSAdvertise,
 		Unsynced: d.config.Durability == "os", Insecure: d.config.InsecureListen, Lease: time.Duration(d.config.Int("lockstep.claim.lease.ms", claimLeaseMs)) * time.Millisecond, Source: w, Home: w, Ask: ask, Log: d.log,
 		Authorized: d.config.Set["authorizer.class.name"] != "",
 	})
 	if err != nil {
-		return err
-	}
-	if d.secrets, err = properties.ParsePlaces(d.config.MirrorSecrets); err != nil {
 		return err
 	}
 	d.fetchers = fetcher.New(fetcher.Options{Destination: w, Links: d.bus, Log: d.log, ThrottledRate: d.throttledRate(), Secrets: d.secrets})

@@ -63,7 +63,7 @@ const listenRemedy = "stop the process that uses the port, or choose a free port
 
 // serve begins to accept the clients of one broker, on all its listeners.
 func (d *Daemon) serve(b *broker.Broker, lines []net.Listener) {
-	settings := map[string]string{"lockstep.nats.url": d.bus.URL()}
+	settings := map[string]string{"lockstep.nats.url": d.bus.AnonymousURL()}
 	for name, value := range d.config.Shown() {
 		settings[name] = value
 	}
@@ -72,7 +72,7 @@ func (d *Daemon) serve(b *broker.Broker, lines []net.Listener) {
 		panic(err) // Check has seen it
 	}
 	f := front.New(front.Config{
-		Cluster: d.cluster, Broker: b, Memory: d.memory, Traffic: &d.traffic, Limits: d.limits(), Settings: settings, Access: may, Source: sources{d.secrets}, Log: d.log,
+		Cluster: d.cluster, Broker: b, Memory: d.memory, Traffic: &d.traffic, Limits: d.limits(), Settings: settings, Access: may, Source: sources{d.secrets}, Network: &d.network, Log: d.log,
 	})
 	d.mu.Lock()
 	d.fronts[b.ID()] = f

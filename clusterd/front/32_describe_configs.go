@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -73,7 +74,11 @@ func (f *Front) answerConfigs(r *kmsg.DescribeConfigsRequest, from Client, mirro
 		*out = kmsg.NewDescribeConfigsResponseResource()
 		out.ResourceType, out.ResourceName = rr.ResourceType, rr.ResourceName
 		var list []setting
-		code, why := f.mayConfigure(from, access.DescribeConfigs, rr.ResourceType, rr.ResourceName)
+		code, why := perr.None, ""
+		// Every mirror asks for this setting. With an authorizer it is empty, so a denial would only fill the log.
+		if rr.ResourceType != kmsg.ConfigResourceTypeBroker || !slices.Equal(rr.ConfigNames, []string{natsURL}) || f.settings[natsURL] != "" {
+			code, why = f.mayConfigure(from, access.DescribeConfigs, rr.ResourceType, rr.ResourceName)
+		}
 		if code == perr.None {
 			list, code, why = f.settingsOf(img, rr, mirrors, groups)
 		}
@@ -121,7 +126,7 @@ func (f *Front) settingsOf(img *image.Image, rr kmsg.DescribeConfigsRequestResou
 			}
 		}
 		nats := f.brokerSetting(controller.Setting{Name: natsURL, Type: controller.String,
-			Meaning: "NATS URL advertised to mirrors on other clusters. If empty, they use only the Kafka port."})
+			Meaning: "NATS URL advertised to mirrors on other clusters. Empty if they need credentials, which come with the URL."})
 		return append(list, nats), perr.None, ""
 	case kmsg.ConfigResourceTypeGroupConfig:
 		return settingsOfGroup(groups, rr.ResourceName)
@@ -154,7 +159,7 @@ func (f *Front) mirrorSettings(mirrors []mirror.Description, name core.MirrorNam
 		var list []setting
 		for _, key := range slices.Sorted(maps.Keys(m.Config)) {
 			kind := controller.String
-			if properties.Secret(key) { // only a reference to it, but of an older release it may be itself
+			if properties.Secret(key) || strings.HasSuffix(key, natsURL) && strings.Contains(m.Config[key], "@") { // only a reference to it, but of an older release it may be itself
 				kind = controller.Password
 			}
 			s := setting{Setting: controller.Setting{Name: key, Type: kind}, synonyms: []synonym{{value: m.Config[key], source: kmsg.ConfigSourceDynamicTopicConfig}}}

@@ -55,6 +55,9 @@ func (f *Front) describeMirror(d mirror.Description) messages.DescribeClusterMir
 	out.MirrorName, out.SourceClusterId, out.SourceBootstrap = string(d.Mirror), string(d.SourceCluster), d.Config[bootstrapServers]
 	out.IncludePatterns, out.ExcludePatterns = d.Include, d.Exclude
 	describePatterns(&out, d.Patterns)
+	if f.network != nil {
+		f.network.DescribeLink(&out)
+	}
 	for _, t := range d.Topics {
 		out.Topics = append(out.Topics, f.describeMirroredTopic(t))
 	}

@@ -104,6 +104,15 @@ var mirrorRules = []accessRule{
 	{key: messages.KeyDescribeMirrorMetadata, needs: "DESCRIBE CLUSTER_MIRROR", denied: "-", code: perr.ClusterMirrorAuthorizationFailed, ask: func(core.TopicID, int16) kmsg.Request {
 		return &messages.DescribeMirrorMetadataRequest{MirrorName: secretMirror, Preview: true}
 	}},
+	{key: messages.KeyOpenMirrorLink, needs: "CLUSTER_ACTION CLUSTER", denied: "-", code: perr.ClusterAuthorizationFailed, ask: func(core.TopicID, int16) kmsg.Request {
+		return &messages.OpenMirrorLinkRequest{ClusterId: "dc2", MirrorName: "unbound"}
+	}},
+	{key: messages.KeyDiagnoseMirror, needs: "DESCRIBE CLUSTER_MIRROR", denied: "-", code: perr.ClusterMirrorAuthorizationFailed, ask: func(core.TopicID, int16) kmsg.Request {
+		return &messages.DiagnoseMirrorRequest{MirrorName: secretMirror}
+	}},
+	{key: messages.KeyDiagnoseMirror, needs: "DESCRIBE CLUSTER", denied: "-", code: perr.ClusterAuthorizationFailed, ask: func(core.TopicID, int16) kmsg.Request {
+		return &messages.DiagnoseMirrorRequest{Host: true}
+	}},
 	{key: messages.KeySupersedeMirrorTopics, needs: "CLUSTER_ACTION CLUSTER", denied: "-", code: perr.ClusterAuthorizationFailed, ask: func(id core.TopicID, _ int16) kmsg.Request {
 		r := messages.NewPtrSupersedeMirrorTopicsRequest()
 		t := messages.NewSupersedeMirrorTopicsRequestTopicState()

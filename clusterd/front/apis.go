@@ -107,6 +107,8 @@ func handlers() map[int16]func(*Front, kmsg.Request, Client, *Slot) {
 		messages.KeyRecoverMirrorTopics:          handler((*Front).recoverMirrorTopics),
 		messages.KeyAlterMirrorTopicType:         handler((*Front).alterMirrorTopicType),
 		messages.KeySupersedeMirrorTopics:        handler((*Front).supersedeMirrorTopics),
+		messages.KeyOpenMirrorLink:               handler((*Front).openMirrorLink),
+		messages.KeyDiagnoseMirror:               handler((*Front).diagnoseMirror),
 		messages.KeyFetchMirrorMetadata:          handler((*Front).fetchMirrorMetadata),
 		messages.KeyDescribeMirrorMetadata:       handler((*Front).describeMirrorMetadata),
 	}

@@ -55,7 +55,9 @@ type Config struct {
 	Access access.Settings
 	// Source asks the source cluster of a mirror; nil where this process makes no mirrors.
 	Source Source
-	Log    *slog.Logger
+	// Network is nil where this process has no links to other sites.
+	Network Network
+	Log     *slog.Logger
 }
 
 // Front serves Kafka clients for one logical broker. Serve and Close may be called from any goroutine.
@@ -71,6 +73,7 @@ type Front struct {
 	refused  seldom // clients that did not show who they are
 	denials  seldom // of the authorizer
 	source   Source
+	network  Network
 	log      *slog.Logger
 	rules    rulesByTopic
 	sessions *fetchSessions
@@ -103,6 +106,7 @@ func New(c Config) *Front {
 		settings: c.Settings,
 		access:   c.Access,
 		source:   c.Source,
+		network:  c.Network,
 		log:      c.Log,
 		lines:    map[net.Listener]bool{},
 		conns:    map[*conn]bool{},

@@ -25,7 +25,16 @@ func (traffic) Describe(chan<- *prometheus.Desc) {}
 func (t traffic) Collect(to chan<- prometheus.Metric) {
 	collectCounts(to, "lockstep_fetcher_", t.fetchers.Counts())
 	collectCounts(to, "lockstep_bus_", t.bus.Counts())
+	for name, link := range t.bus.Links() {
+		up := 0.0
+		if link.Err == nil {
+			up = 1
+		}
+		gauge(to, natsUp, up, string(name))
+	}
 }
+
+var natsUp = describe("lockstep_mirror_nats_up", "1 while the mirror's source responds over NATS, 0 while the mirror uses the Kafka port alone.", "mirror")
 
 func collectCounts(to chan<- prometheus.Metric, prefix string, counts any) {
 	v := reflect.ValueOf(counts)

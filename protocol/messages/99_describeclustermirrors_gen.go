@@ -922,7 +922,13 @@ type DescribeClusterMirrorsResponseMirror struct {
 	// The source has not responded since the patterns changed.
 	PatternsUnconfirmed bool
 	// Why matching source topics are not protected.
-	PatternGaps     []string
+	PatternGaps []string
+	// How floors reach the source: NATS, NATS_OPEN or IN_BAND; empty if no link was tried.
+	Link string
+	// Why the link is IN_BAND.
+	LinkError string
+	// Without credentials.
+	NatsUrl         string
 	IncludePatterns []string
 	ExcludePatterns []string
 }
@@ -980,6 +986,15 @@ func (m *DescribeClusterMirrorsResponseMirror) appendTo(b []byte, version int16,
 			tags++
 		}
 		if len(m.PatternGaps) > 0 {
+			tags++
+		}
+		if m.Link != "" {
+			tags++
+		}
+		if m.LinkError != "" {
+			tags++
+		}
+		if m.NatsUrl != "" {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -1067,6 +1082,24 @@ func (m *DescribeClusterMirrorsResponseMirror) appendTo(b []byte, version int16,
 				for i := range m.PatternGaps {
 					b = wire.AppendString(b, m.PatternGaps[i], flexible)
 				}
+				return b
+			})
+		}
+		if m.Link != "" {
+			b = wire.AppendTag(b, 10500, func(b []byte) []byte {
+				b = wire.AppendString(b, m.Link, flexible)
+				return b
+			})
+		}
+		if m.LinkError != "" {
+			b = wire.AppendTag(b, 10501, func(b []byte) []byte {
+				b = wire.AppendString(b, m.LinkError, flexible)
+				return b
+			})
+		}
+		if m.NatsUrl != "" {
+			b = wire.AppendTag(b, 10502, func(b []byte) []byte {
+				b = wire.AppendString(b, m.NatsUrl, flexible)
 				return b
 			})
 		}
@@ -1177,6 +1210,21 @@ func (m *DescribeClusterMirrorsResponseMirror) readFrom(r *wire.Reader, version 
 							m.PatternGaps[i] = r.String(flexible)
 						}
 					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10500:
+				func(r *wire.Reader) {
+					m.Link = r.String(flexible)
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10501:
+				func(r *wire.Reader) {
+					m.LinkError = r.String(flexible)
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10502:
+				func(r *wire.Reader) {
+					m.NatsUrl = r.String(flexible)
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -76,6 +76,8 @@ const (
 	KeyFetchMirrorMetadata          int16 = 114
 	KeyDescribeMirrorMetadata       int16 = 115
 	KeyAlterMirrorPatterns          int16 = 118
+	KeyOpenMirrorLink               int16 = 119
+	KeyDiagnoseMirror               int16 = 120
 	KeyRebindMirror                 int16 = 121
 )
 
@@ -150,5 +152,7 @@ var apis = []API{
 	{Key: KeyFetchMirrorMetadata, Name: "FetchMirrorMetadata", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyDescribeMirrorMetadata, Name: "DescribeMirrorMetadata", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyAlterMirrorPatterns, Name: "AlterMirrorPatterns", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
+	{Key: KeyOpenMirrorLink, Name: "OpenMirrorLink", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
+	{Key: KeyDiagnoseMirror, Name: "DiagnoseMirror", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 	{Key: KeyRebindMirror, Name: "RebindMirror", Min: 0, Max: 0, ShownMin: 0, ShownMax: 0, Advertised: true, Own: true},
 }

@@ -45,6 +45,10 @@ func ownRequest(key int16) kmsg.Request {
 		return NewPtrDescribeMirrorMetadataRequest()
 	case 118:
 		return NewPtrAlterMirrorPatternsRequest()
+	case 119:
+		return NewPtrOpenMirrorLinkRequest()
+	case 120:
+		return NewPtrDiagnoseMirrorRequest()
 	case 121:
 		return NewPtrRebindMirrorRequest()
 	default:

@@ -46,7 +46,7 @@ func TestForgedAndRepeatedFloorsAcknowledgeNothing(t *testing.T) {
 	destination := start(t, process.Spec{Cluster: "dc2", Brokers: 1})
 	source.createTopic(t, "orders", 1)
 	destination.createMirror(t, "dr", source)
-	liar, err := nats.Connect(source.NATS)
+	liar, err := nats.Connect(source.NATS, nats.NoEcho()) // or its own flood makes it a slow consumer
 	if err != nil {
 		t.Fatal(err)
 	}

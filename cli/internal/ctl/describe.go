@@ -47,6 +47,8 @@ type describeRow struct {
 	TopicMessage      string   `json:"topicMessage"`
 	Paused            bool     `json:"paused"`
 	PatternGaps       []string `json:"patternGaps,omitempty"`
+	Link              string   `json:"link,omitempty"`
+	LinkError         string   `json:"linkError,omitempty"`
 
 	MetadataSync *metadataSync `json:"metadataSync,omitempty"` // on the first row of each mirror
 }
@@ -83,6 +85,7 @@ func (c *mirrorsCommand) describe(ctx context.Context, w io.Writer, cl *admin.Cl
 			for _, p := range t.Partitions {
 				row := describeOne(m.MirrorName, t, p)
 				row.Paused, row.PatternGaps = t.Paused, m.PatternGaps
+				row.Link, row.LinkError = m.Link, m.LinkError
 				broken := row.State == "FAILED" || row.State == "DIVERGED" || row.State == "ORPHANED"
 				if c.Failed && broken && row.ErrorMessage == "" {
 					row.ErrorMessage = row.TopicMessage
@@ -111,6 +114,7 @@ func (c *mirrorsCommand) describe(ctx context.Context, w io.Writer, cl *admin.Cl
 		for _, n := range notes {
 			fmt.Fprintln(w, indented(n))
 		}
+		printLinks(w, mirrors)
 		printPatterns(w, mirrors)
 		fmt.Fprintln(w)
 		printPartitions(w, rows)

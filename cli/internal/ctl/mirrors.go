@@ -94,6 +94,7 @@ func (c *mirrorsCommand) create(ctx context.Context, w io.Writer, cl *admin.Clie
 	if err != nil {
 		return err
 	}
+	defer checkNewMirror(ctx, c.warnings, cl, c.Mirror)
 	if c.JSON {
 		return printJSON(w, createdRow{c.Mirror, source})
 	}

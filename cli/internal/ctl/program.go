@@ -27,11 +27,14 @@ type program struct {
 	Version versionFlag `help:"Print the version and exit."`
 
 	Mirrors    mirrorsCommand    `cmd:"" help:"Manage cluster mirrors (same flags as kafka-cluster-mirrors.sh)."`
+	Doctor     doctorCommand     `cmd:"" help:"Check a site and the connections of its mirrors to their sources."`
 	Targets    targetsCommand    `cmd:"" help:"Compare the destinations of a lost source and recommend a failover target."`
 	Topics     topicsCommand     `cmd:"" help:"List, create, describe, alter and delete topics."`
 	Produce    produceCommand    `cmd:"" help:"Write each line of standard input to a topic, with acks=all."`
 	Consume    consumeCommand    `cmd:"" help:"Print the records of a topic, one per line."`
 	Groups     groupsCommand     `cmd:"" help:"Show consumer groups and their lag."`
+	Users      usersCommand      `cmd:"" help:"List, set and delete SCRAM users."`
+	ACLs       aclsCommand       `cmd:"" name:"acls" help:"List, add and remove ACLs, including those on mirrors."`
 	Brokers    brokersCommand    `cmd:"" help:"List, stop and start the logical brokers of a clusterd."`
 	Partitions partitionsCommand `cmd:"" help:"Recover offline partitions that have no eligible leader."`
 	Journal    journalCommand    `cmd:"" help:"Dump, verify and rebuild journals."`

@@ -112,7 +112,8 @@ func withFreePorts(t *testing.T, script string) string {
 	})
 }
 
-func runScript(t *testing.T, script string) (string, error) {
+// runScript runs bash, under the wrapper command if there is one.
+func runScript(t *testing.T, script string, wrapper ...string) (string, error) {
 	t.Helper()
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Skip("needs bash")
@@ -122,7 +123,8 @@ func runScript(t *testing.T, script string) (string, error) {
 	must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "bash", "-c", withFreePorts(t, prelude+script))
+	command := append(wrapper, "bash", "-c", withFreePorts(t, prelude+script))
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Dir = dir
 	for _, variable := range os.Environ() {
 		if !strings.HasPrefix(variable, "LOCKSTEP_") && !strings.HasPrefix(variable, "KAFKA_") {

@@ -1,0 +1,71 @@
+package bus
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"lockstep/actors/core"
+	"lockstep/protocol/messages"
+)
+
+// receiveSigned handles floors and probes. They share a subject, so that an answered probe proves the path of the floors.
+func (n *inlet) receiveSigned(m *nats.Msg) {
+	id := strings.TrimSuffix(strings.TrimPrefix(m.Subject, channelPrefix(string(n.bus.options.Cluster))), ".up")
+	kind := kindFloors
+	if m.Reply != "" {
+		kind = kindProbe
+	}
+	g, granted := n.bus.grants.find(id, time.Now())
+	payload, signed := g.verify(kind, m.Data)
+	switch {
+	case !granted || !signed || !n.permits(g):
+		n.bus.count.denied.Add(1)
+	case kind == kindFloors:
+		n.receiveFloors(payload, &g.peer.Key)
+	case strings.HasPrefix(m.Reply, g.downSubject()+"."):
+		n.link.publish(m.Reply, g.sign(kindProbeReply, payload))
+	default:
+		n.bus.count.denied.Add(1)
+	}
+}
+
+func (n *inlet) permits(g grant) bool {
+	return n.bus.options.Permits != nil && n.bus.options.Permits(g.peer)
+}
+
+// ifOpen guards the subjects that carry unsigned messages.
+func (n *inlet) ifOpen(handle func(*nats.Msg)) func(*nats.Msg) {
+	if !n.bus.options.Secured || !securedRefusesUnsigned {
+		return handle
+	}
+	warned := false
+	return func(m *nats.Msg) {
+		n.bus.count.denied.Add(1)
+		if !warned {
+			warned = true
+			n.log.Warn("ignoring unsigned NATS messages; if an older destination sends them, upgrade it or remove lockstep.nats.url from its mirror", "subject", m.Subject)
+		}
+	}
+}
+
+// sendTo publishes evidence or a notice for one mirror.
+func (n *inlet) sendTo(key core.MirrorKey, payload []byte) {
+	if !n.bus.options.Secured {
+		n.link.publish(evidenceSubject(string(n.bus.options.Cluster), string(key.Cluster)), payload)
+	}
+	for _, g := range n.bus.grants.ofMirror(key, time.Now()) {
+		if n.permits(g) {
+			n.link.publish(g.downSubject(), g.sign(kindEvidence, payload))
+		}
+	}
+}
+
+// openProbe is the probe of an unsigned link: a Register without topics, which every release answers and none acts on.
+var openProbe = messages.NewPtrRegisterMirrorSyncTopicRequest().AppendTo(nil)
+
+func isOpenProbe(c *messages.ControlRequest) bool {
+	return c.ApiKey == messages.KeyRegisterMirrorSyncTopic && slices.Equal(c.Body, openProbe)
+}

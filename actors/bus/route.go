@@ -1,0 +1,176 @@
+package bus
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"lockstep/actors/bus/facts"
+	"lockstep/actors/core"
+	"lockstep/protocol/messages"
+	"lockstep/protocol/perr"
+	"lockstep/protocol/properties"
+)
+
+var (
+	// ErrNoNATS means that the source has no NATS to connect to, as with Apache Kafka.
+	ErrNoNATS = errors.New("the source advertises no NATS server")
+	// ErrNoGrant means that the source did not issue credentials.
+	ErrNoGrant = errors.New("cannot get NATS credentials from the source")
+)
+
+// route is everything needed to connect to a source's NATS. A link is replaced when its route changes.
+type route struct {
+	channel     // id and key are empty on an unsigned link
+	server      properties.NATS
+	certificate string // of an embedded server
+}
+
+func (r route) signed() bool { return r.id != "" }
+
+// resolve finds a mirror's route, and asks the source for credentials if it requires them.
+func (b *Bus) resolve(ctx context.Context, name core.MirrorName, source facts.Source, renew string) (r route, err error) {
+	if r.server, err = properties.ReadNATS(source.Config, b.options.Secrets); err != nil {
+		return route{}, err
+	}
+	advertised := source.NATSURL
+	if advertised == "" && source.Grants {
+		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+		defer cancel()
+		req := &messages.OpenMirrorLinkRequest{ClusterId: string(b.options.Cluster), MirrorName: string(name), LinkId: renew}
+		resp, err := ask[*messages.OpenMirrorLinkResponse](ctx, b.kafka, source.Config, req)
+		if err != nil {
+			return route{}, fmt.Errorf("%w: %w", ErrNoGrant, err)
+		}
+		if resp.ErrorCode != 0 {
+			return route{}, fmt.Errorf("%w: %s", ErrNoGrant, cmp.Or(text(resp.ErrorMessage), perr.Code(resp.ErrorCode).Name()))
+		}
+		if _, err := token(core.ClusterID(resp.LinkId)); err != nil {
+			return route{}, fmt.Errorf("%w: invalid link id %.80q", ErrNoGrant, resp.LinkId)
+		}
+		advertised, r.id, r.key, r.certificate = resp.Url, resp.LinkId, resp.SigningKey, string(resp.Certificate)
+		if r.certificate != "" {
+			r.server = properties.NATS{URL: properties.RedactURL(r.server.URL), User: resp.LinkId, Password: resp.Password}
+		}
+	}
+	if r.server.URL = cmp.Or(r.server.URL, replaceWildcard(advertised, source.Broker)); r.server.URL == "" {
+		return route{}, ErrNoNATS
+	}
+	r.source, err = token(source.Cluster)
+	return r, err
+}
+
+// replaceWildcard corrects the URL of an older source, which advertises its listen address even if that is 0.0.0.0.
+func replaceWildcard(url, broker string) string {
+	host, port, err := net.SplitHostPort(strings.TrimPrefix(url, "nats://"))
+	if err != nil || !net.ParseIP(host).IsUnspecified() {
+		return url
+	}
+	if host, _, err = net.SplitHostPort(broker); err != nil {
+		return url
+	}
+	return "nats://" + net.JoinHostPort(host, port)
+}
+
+// loginOptions read their files again at every connect, so that the files can be replaced.
+func loginOptions(n properties.NATS) (options []nats.Option) {
+	if n.User != "" {
+		options = append(options, nats.UserInfo(n.User, n.Password))
+	} else if n.Password != "" {
+		options = append(options, nats.Token(n.Password))
+	}
+	if n.CAFile != "" {
+		options = append(options, nats.RootCAs(n.CAFile))
+	}
+	if n.CertFile != "" {
+		options = append(options, nats.ClientCert(n.CertFile, n.KeyFile))
+	}
+	if n.CredsFile != "" {
+		options = append(options, nats.UserCredentials(n.CredsFile))
+	}
+	return options
+}
+
+// dial returns a link that is not up until a probe has succeeded.
+func (r route) dial(name core.MirrorName, count *counters, log *slog.Logger, connected func(), extra ...nats.Option) (*link, error) {
+	options := append(loginOptions(r.server), extra...)
+	if r.signed() {
+		options = append(options, nats.CustomInboxPrefix(r.downSubject()))
+	}
+	if r.certificate != "" {
+		config, err := pinned([]byte(r.certificate))
+		if err != nil {
+			return nil, err
+		}
+		options = append(options, nats.Secure(config))
+	}
+	l, err := dial(r.server.URL, string(name), count, log, connected, options...)
+	if err == nil {
+		l.route = r
+	}
+	return l, err
+}
+
+// probe checks that the source cluster itself responds. Any NATS server would accept the floors and drop them.
+func (l *link) probe(ctx context.Context, self core.ClusterID) error {
+	r, nonce := l.route, []byte(rand.Text())
+	subject, request := r.upSubject(), r.sign(kindProbe, nonce)
+	if !r.signed() {
+		subject = controlSubject(r.source)
+		request = messages.EncodeBus(&messages.ControlRequest{SourceCluster: r.source, DestinationCluster: string(self),
+			ApiKey: messages.KeyRegisterMirrorSyncTopic, Body: openProbe})
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	reply, err := l.conn.Load().RequestWithContext(ctx, subject, request)
+	switch {
+	case errors.Is(err, nats.ErrNoResponders):
+		return fmt.Errorf("cluster %s is not connected to this NATS server", r.source)
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("cluster %s did not respond over NATS within %s", r.source, probeTimeout)
+	case err != nil:
+		return err
+	case !r.answers(reply.Data, nonce):
+		return fmt.Errorf("the response over NATS is not from cluster %s", r.source)
+	}
+	return nil
+}
+
+func (r route) answers(reply, nonce []byte) bool {
+	if r.signed() {
+		echo, ok := r.verify(kindProbeReply, reply)
+		return ok && bytes.Equal(echo, nonce)
+	}
+	decoded, err := messages.DecodeBus(reply)
+	_, ok := decoded.(*messages.ControlAnswer)
+	return err == nil && ok
+}
+
+func (l *link) publishFloors(broker core.ReplicaID, payload []byte) {
+	if r := &l.route; r.signed() {
+		l.publish(r.upSubject(), r.sign(kindFloors, payload))
+	} else {
+		l.publish(floorsSubject(r.source, broker), payload)
+	}
+}
+
+func (l *link) listenForEvidence(self core.ClusterID, handle func(payload []byte)) error {
+	if !l.route.signed() {
+		return l.listen(evidenceSubject(l.route.source, string(self)), func(m *nats.Msg) { handle(m.Data) })
+	}
+	return l.listen(l.route.downSubject(), func(m *nats.Msg) {
+		if payload, ok := l.route.verify(kindEvidence, m.Data); ok {
+			handle(payload)
+		} else {
+			l.count.denied.Add(1)
+		}
+	})
+}

@@ -1,0 +1,157 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"lockstep/protocol/admin"
+	"lockstep/protocol/messages"
+	"lockstep/protocol/perr"
+)
+
+type doctorCommand struct {
+	clientFlags
+	Mirror string `placeholder:"NAME" help:"Check only this mirror (default: all mirrors of the cluster)."`
+	Strict bool   `help:"Exit with code 2 on warnings too."`
+}
+
+type finding struct {
+	Mirror string `json:"mirror"` // empty for the checks of the cluster itself
+	Check  string `json:"check"`
+	Status string `json:"status"`
+	Detail string `json:"detail"`
+	Remedy string `json:"remedy"`
+}
+
+func (c *doctorCommand) Run(w io.Writer) error {
+	cl, err := connect(c.BootstrapServer, c.CommandConfig)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	mirrors, err := c.mirrors(cl)
+	if err != nil {
+		return err
+	}
+	text := w
+	if c.JSON {
+		text = io.Discard
+	}
+	var all []finding
+	host := true
+	for _, mirror := range append([]string{""}, mirrors...) {
+		if mirror == "" {
+			fmt.Fprintln(text, "This site")
+		} else {
+			fmt.Fprintf(text, "\nSource of mirror %s\n", printable(mirror))
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), c.Timeout)
+		findings, err := diagnose(ctx, cl, mirror, host)
+		cancel()
+		if refusedWith(err, perr.ClusterAuthorizationFailed) && len(mirrors) > 0 {
+			host, findings = false, []finding{{Check: "host", Status: "SKIP", Detail: "disks and limits were not checked", Remedy: err.Error()}}
+		} else if err != nil {
+			return err
+		}
+		printFindings(text, findings)
+		all = append(all, findings...)
+	}
+	if len(mirrors) == 0 {
+		fmt.Fprintln(text, "\nNo mirrors found. To check a pair of sites, run this against the destination.")
+	}
+	if c.JSON {
+		if err := printJSON(w, all); err != nil {
+			return err
+		}
+	}
+	count := map[string]int{}
+	for _, f := range all {
+		count[f.Status]++
+	}
+	if count["FAIL"] > 0 || c.Strict && count["WARN"] > 0 {
+		return fmt.Errorf("%w: %d failure(s), %d warning(s)", errUnwanted, count["FAIL"], count["WARN"])
+	}
+	return nil
+}
+
+func (c *doctorCommand) mirrors(cl *admin.Client) (names []string, err error) {
+	if c.Mirror != "" {
+		return []string{c.Mirror}, nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), c.Timeout)
+	defer cancel()
+	listed, err := cl.List(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the mirrors of %s: %w", c.BootstrapServer, err)
+	}
+	for _, m := range listed {
+		names = append(names, m.MirrorName)
+	}
+	slices.Sort(names)
+	return names, nil
+}
+
+func refusedWith(err error, code perr.Code) bool {
+	refusal, ok := errors.AsType[*admin.Error](err)
+	return ok && refusal.Code == code
+}
+
+func diagnose(ctx context.Context, cl *admin.Client, mirror string, host bool) (findings []finding, err error) {
+	found, err := cl.Diagnose(ctx, mirror, host)
+	for _, f := range found {
+		findings = append(findings, finding{mirror, f.Check, f.Status, f.Detail, f.Remedy})
+	}
+	return findings, err
+}
+
+func printFindings(w io.Writer, findings []finding) {
+	const margin = 21
+	for _, f := range findings {
+		lines := wrap(printable(f.Detail), screen-margin)
+		if f.Remedy != "" {
+			lines = append(lines, wrap("Remedy: "+printable(f.Remedy), screen-margin)...)
+		}
+		label := printable(fmt.Sprintf("  %-4s  %s", f.Status, f.Check))
+		for _, line := range lines {
+			fmt.Fprintf(w, "%-*s%s\n", margin, label, line)
+			label = ""
+		}
+	}
+}
+
+// checkNewMirror only warns: a mirror may be created before its firewall rules and ACLs.
+func checkNewMirror(ctx context.Context, w io.Writer, cl *admin.Client, mirror string) {
+	findings, err := diagnose(ctx, cl, mirror, false)
+	if err != nil && !refusedWith(err, perr.UnsupportedVersion) {
+		fmt.Fprintf(w, "Warning: the connection to the source was not checked: %s\n", printable(err.Error()))
+	}
+	findings = slices.DeleteFunc(findings, func(f finding) bool { return f.Status == "OK" || f.Status == "SKIP" })
+	if len(findings) > 0 {
+		fmt.Fprintln(w, "Warning: the connection to the source needs attention; clusterctl doctor repeats these checks.")
+		printFindings(w, findings)
+	}
+}
+
+// printLinks shows how each mirror with SYNC topics reports its progress to the source.
+func printLinks(w io.Writer, mirrors []messages.DescribeClusterMirrorsResponseMirror) {
+	for _, m := range mirrors {
+		if m.Link == "" || !slices.ContainsFunc(m.Topics, func(t messages.DescribeClusterMirrorsResponseTopic) bool { return t.DesiredMirrorType == admin.Sync }) {
+			continue
+		}
+		state := "NATS at " + m.NatsUrl
+		switch {
+		case m.Link == "NATS_OPEN":
+			state += ", not authenticated"
+		case m.Link == "NATS":
+			state += ", authenticated"
+		case m.NatsUrl != "":
+			state = fmt.Sprintf("in band, over the Kafka port (%s: %s)", m.NatsUrl, m.LinkError)
+		default:
+			state = fmt.Sprintf("in band, over the Kafka port (%s)", m.LinkError)
+		}
+		fmt.Fprintln(w, indented(printable(fmt.Sprintf("Link of mirror %s: %s", m.MirrorName, state))))
+	}
+}
