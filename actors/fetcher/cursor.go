@@ -26,7 +26,7 @@ const (
 
 // window is how many fetches of one cursor may be outstanding. The cursor carries everything that more
 // than one needs (session, epoch and attempt of each answer); only the source's session cursor is
-// missing, which tells a fetch without offset where to go on (measured.md §6).
+// missing, which tells a fetch without offset where to go on.
 const window = 1
 
 // cursor is where one mirrored partition stands. It belongs to the goroutine of one fetcher.

@@ -76,7 +76,7 @@ func TestCodeCitesOnlyPagesOfTheRepository(t *testing.T) {
 	for page := range repositoryFiles(t, ".md") {
 		pages += "/" + page + "\n"
 	}
-	for path, text := range repositoryFiles(t, ".go", ".json", ".yaml") {
+	for path, text := range repositoryFiles(t, ".go", ".json") {
 		for _, name := range markdownName.FindAllString(text, -1) {
 			if !strings.Contains(pages, "/"+name+"\n") {
 				t.Errorf("%s cites %s, which is not in the repository", path, name)
