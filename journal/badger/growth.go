@@ -3,6 +3,8 @@ package badger
 import (
 	"fmt"
 	"os"
+
+	"lockstep/journal/internal/disk"
 )
 
 // The blocks reserved for Badger grow with use, so that a new volume is small. The budget covers the first
@@ -45,5 +47,6 @@ func (c *change) commit() error {
 	if err := c.x.room.reserve(); err != nil {
 		return err
 	}
+	disk.AwaitDescriptor() // the commit may start a memtable file, and Badger does not survive failing to
 	return c.txn.Commit()
 }

@@ -140,7 +140,7 @@ func (r *room) take(n, flags int) error { return takeBlocks(r.path(n), flags, r.
 
 // takeBlocks is nil where the file system cannot take blocks ahead.
 func takeBlocks(name string, flags int, size int64) error {
-	f, err := os.OpenFile(name, flags|disk.NoFollow, 0o600)
+	f, err := disk.Open(name, flags|disk.NoFollow)
 	if err != nil {
 		return err
 	}

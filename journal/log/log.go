@@ -82,6 +82,8 @@ type Log struct {
 
 	segMu    sync.RWMutex
 	segments map[uint64]*segment
+	files    *fileCache
+	active   atomic.Pointer[segment] // the writer's, for other goroutines
 
 	space  space
 	spares spares
@@ -104,11 +106,13 @@ type Item struct {
 
 // segment is one file of the log.
 type segment struct {
-	header  SegmentHeader
-	file    vfs.File
-	size    int64
-	bad     error          // why the header cannot be believed; only during Open
-	readers sync.WaitGroup // D14: recycling waits for them
+	header   SegmentHeader
+	file     *segmentFile
+	used     atomic.Int64 // bytes written
+	overhead atomic.Int64 // of those, the group headers and padding around copied entries
+	size     int64
+	bad      error          // why the header cannot be believed; only during Open
+	readers  sync.WaitGroup // D14: recycling waits for them
 }
 
 func segmentName(n uint64) string { return fmt.Sprintf("%016x.seg", n) }

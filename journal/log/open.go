@@ -30,7 +30,7 @@ type Report struct {
 // starts the writer. Damage to acknowledged data refuses to open.
 func Open(o Options) (*Log, Report, error) {
 	o.defaults()
-	l := &Log{o: o, dir: o.Dir, segments: map[uint64]*segment{}}
+	l := &Log{o: o, dir: o.Dir, segments: map[uint64]*segment{}, files: newFileCache(o.Dir)}
 	l.work = sync.NewCond(&l.mu)
 	l.w.log = l
 	l.hasher.wake = sync.NewCond(&l.hasher.mu)
@@ -231,16 +231,14 @@ func (l *Log) unbegun(numbers []uint64) ([]uint64, error) {
 
 // attach opens segment n. What is wrong with its header is kept for whoever needs the segment: a file that
 // is on its way to become a spare may still have its old name and already the mark of its next life.
-func (l *Log) attach(n uint64) error {
-	f, err := l.dir.Open(segmentName(n))
-	if err != nil {
-		return err
-	}
+func (l *Log) attach(n uint64) (err error) {
+	f := &segmentFile{cache: l.files, name: segmentName(n)}
 	s := &segment{file: f}
 	l.segments[n] = s
 	if s.size, err = f.Size(); err != nil {
 		return err
 	}
+	s.used.Store(s.size)
 	s.header, s.bad = ReadSegmentHeader(l.dir, n, f)
 	switch {
 	case errors.Is(s.bad, ErrPrepared):
@@ -336,6 +334,11 @@ func (l *Log) checkPin(pin Pin, end SegmentEnd, report *Report) error {
 func (l *Log) cut(end SegmentEnd, report *Report) error {
 	_, newest := l.Segments()
 	s := l.segments[newest]
+	if _, err := s.file.pin(); err != nil {
+		return err
+	}
+	s.used.Store(end.Offset)
+	l.active.Store(s)
 	if end.Stop != nil {
 		report.Cut = end.Stop
 		until := min(end.Offset+Sector, s.size)

@@ -108,7 +108,11 @@ func (l *Log) Retire(n uint64) error {
 		return nil // Close took it
 	}
 	s.readers.Wait()
-	if err := l.spares.put(segmentName(n), s.file, s.size); err != nil {
+	file, err := s.file.pin()
+	if err != nil {
+		return err
+	}
+	if err := l.spares.put(segmentName(n), file, s.size); err != nil {
 		return err
 	}
 	l.space.check(l)

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"lockstep/actors/core"
+	"lockstep/journal/internal/disk"
 	"lockstep/journal/vfs"
 )
 
@@ -24,7 +25,7 @@ func (w *writer) switchSegment(need int) error {
 	}
 	h := SegmentHeader{Volume: l.meta.Volume, Number: w.active.header.Number + 1, First: w.next, Prev: w.hash}
 	seg, err := l.begin(h, size)
-	for errors.Is(err, syscall.ENOSPC) && (l.space.dropBallast(l.dir) || l.waitForRoom(size)) {
+	for errors.Is(err, syscall.ENOSPC) && (l.space.dropBallast(l.dir) || l.waitForRoom(size)) || disk.OutOfDescriptors(err) && l.waitForRoom(size) {
 		seg, err = l.begin(h, size)
 	}
 	if err != nil {
@@ -33,7 +34,9 @@ func (w *writer) switchSegment(need int) error {
 	if err := w.pinTail(false); err != nil {
 		return err
 	}
+	w.active.file.unpin()
 	w.active, w.off = seg, Sector
+	l.active.Store(seg)
 	w.live = append(slices.Clone(w.live), h.Number)
 	l.space.ballast.Store(l.o.ballastSize(h.Number))
 	l.space.check(l)
@@ -56,7 +59,7 @@ func (l *Log) begin(h SegmentHeader, size int64) (*segment, error) {
 	if err := s.file.Sync(); err != nil {
 		return nil, err
 	}
-	seg := &segment{header: h, file: s.file, size: s.size}
+	seg := &segment{header: h, file: &segmentFile{cache: l.files, name: s.name, file: s.file, pinned: true}, size: s.size}
 	l.segMu.Lock()
 	l.segments[h.Number] = seg
 	l.segMu.Unlock()
@@ -233,7 +236,7 @@ func (s *spares) take(number uint64, size int64) (spare, error) {
 	} else {
 		s.mu.Unlock()
 	}
-	sp, err := s.make(size)
+	sp, err := s.reuseOrMake(size)
 	if err != nil {
 		return spare{}, err
 	}
@@ -241,6 +244,19 @@ func (s *spares) take(number uint64, size int64) (spare, error) {
 		return spare{}, errors.Join(err, sp.file.Close())
 	}
 	return sp, nil
+}
+
+// reuseOrMake prefers a recycled file, which may be the only space that a full disk has.
+func (s *spares) reuseOrMake(size int64) (spare, error) {
+	s.mu.Lock()
+	if last := len(s.ready) - 1; last >= 0 && s.ready[last].size >= size {
+		defer s.mu.Unlock()
+		sp := s.ready[last]
+		s.ready = s.ready[:last]
+		return sp, nil
+	}
+	s.mu.Unlock()
+	return s.make(size)
 }
 
 // make writes a file of zeros and syncs it. What it leaves behind on an error is removed, so that a

@@ -141,7 +141,7 @@ func (l *Log) waitForRoom(size int64) bool {
 		if closing {
 			return false
 		}
-		if free, err := l.dir.Free(); err != nil || free >= size {
+		if free, err := l.dir.Free(); err != nil || free+l.spares.bytes() >= size {
 			return true
 		}
 	}

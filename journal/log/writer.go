@@ -136,6 +136,7 @@ func (w *writer) commit(items []*Item) error {
 	}
 	g := Group{First: w.next, Last: w.next + uint64(len(w.records)) - 1, Hash: hash, Records: w.records}
 	w.off += int64(length)
+	w.account(length, items[0].copies())
 	w.next, w.hash = g.Last+1, hash
 	w.log.groups.Add(1)
 	w.log.bytes.Add(uint64(length))

@@ -42,7 +42,7 @@ func OpenReal(dir string) (*Real, error) {
 func (r *Real) String() string { return r.dir }
 
 func (r *Real) open(name string, flags int) (File, error) {
-	f, err := os.OpenFile(filepath.Join(r.dir, name), flags|disk.NoFollow, 0o600)
+	f, err := disk.Open(filepath.Join(r.dir, name), flags|disk.NoFollow)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (r *Real) List() ([]string, error) {
 func (r *Real) SyncDir() error { return syncPath(r.dir) }
 
 func syncPath(dir string) error {
-	d, err := os.Open(dir)
+	d, err := disk.Open(dir, os.O_RDONLY)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ func (v *Volume) Clean() error {
 	if err := v.behind.drain(); err != nil {
 		return err
 	}
-	oldest := true
+	oldest, dropped := true, v.dropped.Swap(0)
 	for _, n := range numbers {
 		if n == active {
 			break
@@ -35,24 +35,21 @@ func (v *Volume) Clean() error {
 			oldest = false
 			continue
 		}
-		// The count only says where to look: a segment is given up because its frames were asked one by one.
-		if err := v.copyLive(n, oldest); err != nil {
+		freed, err := v.recycle(n, oldest)
+		if err != nil {
 			return err
 		}
-		if err := v.log.Retire(n); err != nil {
-			return err
-		}
-		if err := v.index.Forget(n); err != nil {
-			return err
-		}
+		oldest = oldest && freed > 0
+		dropped -= freed
 	}
-	return nil
+	return v.reclaim(dropped)
 }
 
 // copyLive appends what segment n still holds to the head of the log. The writer asks again, just
 // before it writes, whether a copy is live: a truncation may have come in between.
 func (v *Volume) copyLive(n uint64, oldest bool) error {
-	const step = 1 << 20
+	// A step that does not fit wastes the end of the active segment, so small segments take small steps.
+	step := int(min(max(v.log.SegmentBytes(n)/16, 16<<10), 1<<20))
 	durable := make(chan error, 1)
 	var records []log.Record
 	bytes, waiting := 0, 0

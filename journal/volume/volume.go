@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockstep/actors/core"
@@ -75,8 +76,9 @@ type Volume struct {
 	mu       sync.Mutex
 	last     map[journal.Stream]*journal.Seq // handed out
 	cleaning sync.Mutex
-	marking  sync.Mutex // index.boot
-	wrong    bool       // the index was found wrong; the next open makes it again
+	dropped  atomic.Int64 // bytes of the streams dropped since the last Clean
+	marking  sync.Mutex   // index.boot
+	wrong    bool         // the index was found wrong; the next open makes it again
 	cancel   context.CancelFunc
 	ended    sync.WaitGroup
 	closed   bool
@@ -145,7 +147,13 @@ func (v *Volume) Drop(s journal.Stream, done journal.Done) {
 	defer v.mu.Unlock()
 	seq := v.seqOf(s)
 	*seq++
-	v.submit([]log.Record{{Type: log.RecordDrop, Stream: s, Seq: *seq}}, *seq, done)
+	size := v.index.Size(s)
+	v.submit([]log.Record{{Type: log.RecordDrop, Stream: s, Seq: *seq}}, *seq, func(durable journal.Seq, err error) {
+		v.dropped.Add(size)
+		if done != nil {
+			done(durable, err)
+		}
+	})
 }
 
 // Streams implements journal.Journal.
