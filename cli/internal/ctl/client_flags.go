@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,6 +18,8 @@ type clientFlags struct {
 	CommandConfig   string        `name:"command-config" type:"existingfile" placeholder:"FILE" help:"Client properties file with TLS and SASL settings."`
 	Timeout         time.Duration `default:"30s" help:"How long to wait for the cluster."`
 	JSON            bool          `name:"json" help:"Print JSON instead of text."`
+
+	configured []kgo.Opt // from CommandConfig, kept so that its warnings are printed once
 }
 
 func (f *clientFlags) newClient(extra ...kgo.Opt) (*kgo.Client, error) {
@@ -27,13 +30,14 @@ func (f *clientFlags) newClient(extra ...kgo.Opt) (*kgo.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	configured, err := clientOptions("--command-config", f.CommandConfig)
-	if err != nil {
-		return nil, err
+	if f.configured == nil {
+		if f.configured, err = clientOptions("--command-config", f.CommandConfig); err != nil {
+			return nil, err
+		}
 	}
 	// These commands often run right after a topic was created or moved, so stale metadata must be refreshed quickly.
 	opts := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.ClientID("clusterctl"), kgo.MetadataMinAge(100 * time.Millisecond)}
-	return kgo.NewClient(append(append(opts, configured...), extra...)...)
+	return kgo.NewClient(slices.Concat(opts, f.configured, extra)...)
 }
 
 // withAdmin runs requests on a short-lived admin client, within --timeout.
