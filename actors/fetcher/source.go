@@ -222,7 +222,7 @@ func neededRight(code perr.Code) string {
 	case perr.TopicAuthorizationFailed:
 		return "the mirror's user needs READ and DESCRIBE_CONFIGS on the source topic"
 	case perr.ClusterAuthorizationFailed:
-		return "the mirror's user needs CLUSTER_ACTION on the source cluster for synchronous mirroring"
+		return "the mirror's user needs CLUSTER_ACTION on the source cluster for synchronous mirroring, and must be the user that registered the mirror: after a change of user, run --rebind on the source"
 	default:
 		return ""
 	}

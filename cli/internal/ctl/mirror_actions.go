@@ -24,7 +24,7 @@ func (c *mirrorsCommand) action() (action, error) {
 		{"--create", c.Create, c.create}, {"--start", c.Start, c.start}, {"--stop", c.Stop, c.stop}, {"--switchover", c.Switchover, c.switchover}, {"--failover", c.Failover, c.failover}, {"--alter", c.Alter, c.alter},
 		{"--describe", c.Describe, c.describe}, {"--list", c.List, c.list}, {"--release-sync", c.ReleaseSync, c.release},
 		{"--recover", c.Recover, c.recoverTopics}, {"--pause", c.Pause, c.pause}, {"--resume", c.Resume, c.resume}, {"--delete", c.Delete, c.deleteMirror},
-		{"--failback", c.Failback, c.failback}, {"--confirm-settings", c.ConfirmSettings, c.confirmSettings},
+		{"--failback", c.Failback, c.failback}, {"--confirm-settings", c.ConfirmSettings, c.confirmSettings}, {"--rebind", c.Rebind, c.rebind},
 	} {
 		if a.on {
 			chosen[a.name] = a.do
@@ -35,7 +35,7 @@ func (c *mirrorsCommand) action() (action, error) {
 		names = append(names, name)
 	}
 	sort.Strings(names)
-	const actions = "--create, --start (--add), --stop (--remove), --switchover, --failover, --failback, --pause, --resume, --delete, --alter, --describe, --list, --recover, --release-sync, --confirm-settings"
+	const actions = "--create, --start (--add), --stop (--remove), --switchover, --failover, --failback, --pause, --resume, --delete, --alter, --describe, --list, --recover, --release-sync, --rebind, --confirm-settings"
 	switch len(names) {
 	case 0:
 		return nil, fmt.Errorf("no action given: specify one of %s", actions)
@@ -67,12 +67,14 @@ func (c *mirrorsCommand) action() (action, error) {
 		err = needs("--mirror", c.Mirror != "")
 	case "--start", "--stop", "--recover":
 		err = errors.Join(needs("--mirror", c.Mirror != ""), needs("--topics", len(c.Topics) > 0))
+	case "--rebind":
+		err = errors.Join(needs("--mirror", c.Mirror != ""), needs("--principal", c.Principal != ""))
 	case "--alter":
 		err = errors.Join(needs("--mirror", c.Mirror != ""), c.checkAlter())
 	case "--release-sync":
 		err = needs("--mirror", c.Mirror != "")
 	}
-	if name != "--release-sync" && (c.Hold || c.Unhold || c.Forget || c.DryRun || c.AfterLease) {
+	if name != "--release-sync" && (c.Hold || c.Unhold || c.Forget || c.DryRun && !c.Rebind || c.AfterLease) {
 		err = errors.Join(err, fmt.Errorf("--hold, --unhold, --forget, --after-lease and --dry-run apply to --release-sync, not to %s", name))
 	}
 	if name != "--alter" && len(c.Include)+len(c.DropPatterns)+len(c.DeleteConfig) > 0 {
@@ -80,6 +82,12 @@ func (c *mirrorsCommand) action() (action, error) {
 	}
 	if name != "--alter" && name != "--start" && len(c.Exclude) > 0 {
 		err = errors.Join(err, fmt.Errorf("--exclude applies to --start and --alter, not to %s: select the topics with --topics", name))
+	}
+	if c.Principal != "" && !c.Rebind {
+		err = errors.Join(err, fmt.Errorf("--principal applies to --rebind, not to %s", name))
+	}
+	if c.Rebind && len(c.Topics) > 0 {
+		err = errors.Join(err, errors.New("--rebind applies to the whole mirror: remove --topics"))
 	}
 	if c.Delete && len(c.Topics) > 0 {
 		err = errors.Join(err, errors.New("--delete removes the whole mirror: remove --topics, or use --stop for single topics"))

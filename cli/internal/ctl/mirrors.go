@@ -16,7 +16,7 @@ import (
 
 // mirrorsCommand has the flags of the KIP's tool: one action, and what goes with it.
 type mirrorsCommand struct {
-	BootstrapServer string `name:"bootstrap-server" required:"" help:"Cluster to connect to, as host:port[,host:port]. Use the destination, or the source for --release-sync and --describe --sources."`
+	BootstrapServer string `name:"bootstrap-server" required:"" help:"Cluster to connect to, as host:port[,host:port]. Use the destination, or the source for --release-sync, --rebind and --describe --sources."`
 	CommandConfig   string `name:"command-config" type:"existingfile" help:"Client properties for this tool."`
 
 	Create      bool `help:"Create a mirror from --mirror-config."`
@@ -32,6 +32,7 @@ type mirrorsCommand struct {
 	Describe    bool `help:"Show the offsets, lag, state and guarantee of each partition."`
 	List        bool `help:"Show the mirrors of this cluster."`
 	Recover     bool `help:"Resume mirroring of FAILED and ORPHANED topics. DIVERGED topics also need --accept-source."`
+	Rebind      bool `help:"On the SOURCE: let --principal act for the mirror, instead of the user that registered it."`
 	ReleaseSync bool `name:"release-sync" help:"On the SOURCE: stop waiting for an unreachable destination. Suspends zero RPO until the destination recovers."`
 
 	ConfirmSettings bool `name:"confirm-settings" help:"After a failover: accept the topics' current settings and resume retention and compaction."`
@@ -46,7 +47,8 @@ type mirrorsCommand struct {
 	DeleteConfig []string      `name:"delete-config" help:"With --alter: mirror settings to reset to their defaults."`
 	Sync         bool          `xor:"type" help:"With --start and --alter: promote to synchronous as soon as lag is zero."`
 	Async        bool          `xor:"type" help:"With --alter: switch to asynchronous mirroring immediately."`
-	DryRun       bool          `name:"dry-run" help:"With --release-sync: show what would be released."`
+	Principal    string        `placeholder:"User:NAME" help:"With --rebind: the user that the destination logs in as."`
+	DryRun       bool          `name:"dry-run" help:"With --release-sync and --rebind: show what would change."`
 	AcceptSource bool          `name:"accept-source" help:"With --recover, --start and --failback: truncate a diverged copy to match the cluster that it follows, and quarantine the removed records, even acknowledged ones."`
 	Hold         bool          `xor:"hold" help:"With --release-sync: prevent the destination from returning to SYNC until --unhold."`
 	Unhold       bool          `xor:"hold" help:"With --release-sync: remove a hold so that the destination can return to SYNC. Releases nothing."`
@@ -95,6 +97,7 @@ func (c *mirrorsCommand) create(ctx context.Context, w io.Writer, cl *admin.Clie
 		return err
 	}
 	defer checkNewMirror(ctx, c.warnings, cl, c.Mirror)
+	c.warnIfOffsetsOff(ctx, cl, config)
 	if c.JSON {
 		return printJSON(w, createdRow{c.Mirror, source})
 	}

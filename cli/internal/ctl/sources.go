@@ -36,6 +36,7 @@ type registrationRow struct {
 	SilentMs   int64  `json:"silentMs"`
 	HoldsMs    int64  `json:"holdsMs"`
 	Awaited    bool   `json:"awaited"`
+	Principal  string `json:"principal"`
 }
 
 // describeSources shows this cluster as a source. Without --sources an empty table is left out.
@@ -53,7 +54,7 @@ func (c *mirrorsCommand) describeSources(ctx context.Context, w io.Writer, cl *a
 		row := sourceRow{Topic: s.TopicName, Standing: s.Standing, Era: s.Era, SuccessorCluster: s.SuccessorCluster, SuccessorMirror: s.SuccessorMirror,
 			SuccessorEra: s.SuccessorEra, Planned: s.Planned, Note: s.Text, IgnoredClaims: s.IgnoredClaims, Registrations: []registrationRow{}}
 		for _, r := range s.Registrations {
-			row.Registrations = append(row.Registrations, registrationRow{r.ClusterId, r.MirrorName, r.Registered, r.RegistrationEpoch, r.ReleaseNumber, r.Leaving, r.LeaveMs, r.SilentMs, r.HoldsMs, r.Awaited})
+			row.Registrations = append(row.Registrations, registrationRow{r.ClusterId, r.MirrorName, r.Registered, r.RegistrationEpoch, r.ReleaseNumber, r.Leaving, r.LeaveMs, r.SilentMs, r.HoldsMs, r.Awaited, r.Principal})
 		}
 		rows = append(rows, row)
 		addSource(&t, s)
@@ -88,6 +89,9 @@ func addSource(t *table, s messages.DescribeClusterMirrorsResponseSourceTopic) {
 
 func registrationText(r messages.DescribeClusterMirrorsResponseRegistration) string {
 	name := r.ClusterId + "/" + r.MirrorName
+	if r.Principal != "" {
+		name += " (" + r.Principal + ")"
+	}
 	switch {
 	case r.Awaited:
 		return fmt.Sprintf("%s has not registered this new topic, so it accepts no writes: repair cluster %s, or run --release-sync --mirror %s", name, r.ClusterId, r.MirrorName)
