@@ -53,6 +53,7 @@ const (
 // read is an error naming key, value and what would be right. Secrets are found where places allows it, nil: anywhere; one
 // that is written out is refused, because settings of mirrors are journaled.
 func ParseConfig(kv map[string]string, places *properties.Places) (Config, error) {
+	places = places.For(kv)
 	if name := properties.Literal(kv); name != "" {
 		return Config{}, fmt.Errorf("%s contains a secret, which would be stored in the journal: replace it with ${file:PATH:KEY} or "+
 			"${env:NAME} (in sasl.jaas.config: password=\"${file:PATH:KEY}\") and allow that location with clusterd --mirror-secrets", name)
@@ -107,10 +108,14 @@ func bare(kv map[string]string) map[string]string {
 // CheckConfig is ParseConfig for settings that an operator is about to give a mirror: one that nobody would look at is
 // refused by name.
 func CheckConfig(kv map[string]string, places *properties.Places) error {
-	if _, err := ParseConfig(kv, places); err != nil {
+	c, err := ParseConfig(kv, places)
+	if err != nil {
 		return err
 	}
 	// These checks are not in ParseConfig, which must keep accepting what is already journaled.
+	if err := c.Security.CheckTrustStore(); err != nil {
+		return err
+	}
 	if _, err := properties.BootstrapServers(bare(kv)["bootstrap.servers"]); err != nil {
 		return fmt.Errorf("bootstrap.servers: %w", err)
 	}

@@ -38,7 +38,7 @@ type Config struct {
 	Set            map[string]string `name:"set" mapsep:"none" placeholder:"KEY=VALUE" help:"Set a broker setting by its Kafka name. Repeatable."`
 	SegmentBytes   int64             `name:"segment-bytes" default:"67108864" help:"Size in bytes of each segment of a broker's commit log."`
 	InsecureListen bool              `name:"insecure-listen" help:"Allow unencrypted or unauthenticated listeners on non-loopback addresses."`
-	MirrorSecrets  []string          `name:"mirror-secrets" placeholder:"PATH" help:"File, directory or env:NAME from which mirrors may read passwords and keys. Repeatable; nothing is allowed by default."`
+	MirrorSecrets  []string          `name:"mirror-secrets" placeholder:"PATH[=HOST]" help:"File, directory or env:NAME from which mirrors may read passwords, keys and trust stores. With =HOST or =HOST:PORT, only mirrors of that server may. Repeatable; nothing is allowed by default."`
 	Debug          bool              `name:"debug" help:"Enable debug logging, including every data-plane event."`
 
 	report        report

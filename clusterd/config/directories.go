@@ -8,6 +8,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"lockstep/actors/core/access"
+	"lockstep/protocol/properties"
 )
 
 func exists(path string) bool {
@@ -72,6 +75,10 @@ func trimItems(list []string) []string {
 // warnOfMissingSecrets names items of --mirror-secrets that match nothing. They may appear later, so this is no error.
 func (c *Config) warnOfMissingSecrets() {
 	for _, item := range c.MirrorSecrets {
+		item, server := properties.SplitPlace(item)
+		if server == "" && c.Set[access.AuthorizerClass] == "" {
+			c.report.warn("%s %q: without an authorizer, any client can have a mirror send this secret to a server of its choice; append =HOST to pin it to the source", c.flag("--mirror-secrets", item), item)
+		}
 		name, isEnv := strings.CutPrefix(item, "env:")
 		if _, set := os.LookupEnv(name); isEnv && !set || filepath.IsAbs(item) && !exists(item) {
 			c.report.warn("%s %q does not exist", c.flag("--mirror-secrets", item), item)

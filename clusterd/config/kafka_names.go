@@ -10,15 +10,16 @@ import (
 type safeguard struct{ accepted, remedy string }
 
 var safeguards = map[string]safeguard{
-	"alter.config.policy.class.name":     {"", "Java plugins cannot be loaded; use ACLs"},
-	"create.topic.policy.class.name":     {"", "Java plugins cannot be loaded; use ACLs"},
-	"delete.topic.enable":                {"true", "remove it and deny the DELETE operation with ACLs"},
-	"log.cleaner.enable":                 {"true", "remove it and set cleanup.policy=delete on topics that must not be compacted"},
-	"principal.builder.class":            {"org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", "Java plugins cannot be loaded; use ssl.principal.mapping.rules"},
-	"remote.log.storage.system.enable":   {"false", "there is no tiered storage; remove it and size the disks for the full retention"},
-	"sasl.server.callback.handler.class": {"", "Java plugins cannot be loaded; use SCRAM, or list PLAIN users in sasl.jaas.config"},
-	"ssl.cipher.suites":                  {"", "Go's default cipher suites are used; remove it, and restrict ssl.enabled.protocols if needed"},
-	"ssl.engine.factory.class":           {"", "Java plugins cannot be loaded; use ssl.keystore.location"},
+	"alter.config.policy.class.name":       {"", "Java plugins cannot be loaded; use ACLs"},
+	"create.topic.policy.class.name":       {"", "Java plugins cannot be loaded; use ACLs"},
+	"delete.topic.enable":                  {"true", "remove it and deny the DELETE operation with ACLs"},
+	"log.cleaner.enable":                   {"true", "remove it and set cleanup.policy=delete on topics that must not be compacted"},
+	"principal.builder.class":              {"org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", "Java plugins cannot be loaded; use ssl.principal.mapping.rules"},
+	"remote.log.storage.system.enable":     {"false", "there is no tiered storage; remove it and size the disks for the full retention"},
+	"sasl.oauthbearer.jwt.validator.class": {"org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator", "Java plugins cannot be loaded; use the sasl.oauthbearer.expected settings"},
+	"sasl.server.callback.handler.class":   {"", "Java plugins cannot be loaded; use SCRAM, or list PLAIN users in sasl.jaas.config"},
+	"ssl.cipher.suites":                    {"", "Go's default cipher suites are used; remove it, and restrict ssl.enabled.protocols if needed"},
+	"ssl.engine.factory.class":             {"", "Java plugins cannot be loaded; use ssl.keystore.location"},
 }
 
 // hasNoEffect reports whether a name that is not in the settings table is a Kafka broker setting, rather than a typo.

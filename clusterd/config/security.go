@@ -25,10 +25,14 @@ var ofListeners = map[string]bool{
 	"ssl.keystore.location": true, "ssl.keystore.type": true, "ssl.principal.mapping.rules": true, "ssl.truststore.certificates": true,
 	"ssl.truststore.location": true, "ssl.truststore.type": true,
 	"ssl.keystore.password": true, "ssl.key.password": true, "ssl.truststore.password": true,
+	jwksURL: true, jwksRefresh: true, tokenAudience: true, tokenIssuer: true, tokenUserClaim: true, tokenClockSkew: true,
 }
 
 // ofMechanisms are those of one mechanism.
-var ofMechanisms = map[string]bool{"sasl.jaas.config": true, "connections.max.reauth.ms": true}
+var ofMechanisms = map[string]bool{
+	"sasl.jaas.config": true, "connections.max.reauth.ms": true,
+	jwksURL: true, jwksRefresh: true, tokenAudience: true, tokenIssuer: true, tokenUserClaim: true, tokenClockSkew: true,
+}
 
 const listenerPrefix = "listener.name."
 
@@ -128,6 +132,11 @@ func (c *Config) askByName(l Listener, p *security.Policy) error {
 			return fmt.Errorf("setting connections.max.reauth.ms=%q of listener %s: %w", text, l.Name, err)
 		}
 		p.Sessions[m] = time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
+	}
+	if slices.Contains(p.Mechanisms, security.OAuthBearer) {
+		if p.Tokens, err = c.tokenVerifier(l); err != nil {
+			return err
+		}
 	}
 	if slices.Contains(p.Mechanisms, security.Plain) {
 		if p.Plain, err = c.plainUsers(l); err != nil {

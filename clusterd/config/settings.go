@@ -84,7 +84,7 @@ func (c *Config) checkSetting(name, value string, listeners []Listener) error {
 	guard, guarded := safeguards[base]
 	listener, _, _ := strings.Cut(strings.TrimPrefix(name, listenerPrefix), ".")
 	switch {
-	case name == kafkaControllers:
+	case name == kafkaControllers, isKafkaTokenValidator(base, value):
 		return nil
 	case why != "" && c.isController(listener):
 	case guarded && value != "" && !strings.EqualFold(value, guard.accepted):

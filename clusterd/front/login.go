@@ -32,6 +32,7 @@ type login struct {
 	bare      bool              // its tokens have no requests around them: the handshake was of version 0
 	again     time.Time         // when the newest exchange after the first began
 	ends      time.Time         // the session; zero: never
+	lifetime  time.Duration     // of the session; 0: unlimited
 }
 
 // againAfter is how long a client that was known just now is not asked to show it again, as in Kafka.
@@ -151,7 +152,7 @@ func (l *login) handshake(r *kmsg.SASLHandshakeRequest, p *pending) error {
 		l.again = now
 	}
 	l.mechanism, l.bare = r.Mechanism, r.Version == 0
-	l.exchange = security.NewExchange(r.Mechanism, security.Users{Plain: l.at.Plain, Scram: l.front.credential})
+	l.exchange = security.NewExchange(r.Mechanism, security.Users{Plain: l.at.Plain, Scram: l.front.credential, Tokens: l.at.Tokens})
 	p.Reply(resp)
 	return nil
 }
@@ -176,7 +177,7 @@ func (l *login) next(r *kmsg.SASLAuthenticateRequest, p *pending) error {
 	}
 	resp.SASLAuthBytes = answer
 	if l.exchange == nil {
-		resp.SessionLifetimeMillis = l.at.Sessions[mechanism].Milliseconds()
+		resp.SessionLifetimeMillis = l.lifetime.Milliseconds()
 	}
 	p.Reply(resp)
 	return nil
@@ -213,9 +214,10 @@ func (l *login) judge(token []byte) ([]byte, error) {
 	} else {
 		l.at.counts.known.Add(1)
 	}
+	l.lifetime = security.SessionLifetime(l.exchange, l.at.Sessions[l.mechanism])
 	l.user, l.known, l.exchange = who, true, nil
-	if session := l.at.Sessions[l.mechanism]; session > 0 {
-		l.ends = time.Now().Add(session)
+	if l.lifetime > 0 {
+		l.ends = time.Now().Add(l.lifetime)
 	}
 	return answer, nil
 }
@@ -227,6 +229,9 @@ var errOther = errors.New("the principal cannot change during re-authentication"
 func reason(err error) string {
 	if errors.Is(err, errOther) {
 		return errOther.Error()
+	}
+	if errors.Is(err, security.ErrInvalidToken) {
+		return security.ErrInvalidToken.Error()
 	}
 	return security.ErrNotAuthenticated.Error()
 }

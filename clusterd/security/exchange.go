@@ -10,7 +10,7 @@ const (
 )
 
 // Mechanisms are those that a listener may enable.
-var Mechanisms = []string{Plain, ScramSHA256, ScramSHA512}
+var Mechanisms = []string{Plain, ScramSHA256, ScramSHA512, OAuthBearer}
 
 // Credential is what is known of a user of SCRAM. The password is not, nor can it be had from this.
 type Credential struct {
@@ -24,7 +24,8 @@ type Credential struct {
 type Users struct {
 	Plain map[string]string // the password of each user of PLAIN
 	// Scram finds the credential of a user for one of the SCRAM mechanisms.
-	Scram func(mechanism, user string) (Credential, bool)
+	Scram  func(mechanism, user string) (Credential, bool)
+	Tokens *TokenVerifier // for OAUTHBEARER
 }
 
 // Exchange is the server's side of one authentication. It is used by one goroutine.
@@ -46,6 +47,8 @@ func NewExchange(mechanism string, users Users) Exchange {
 		return &plainServer{users: users.Plain}
 	case ScramSHA256, ScramSHA512:
 		return &scramServer{mechanism: mechanism, users: users.Scram}
+	case OAuthBearer:
+		return &bearerServer{verifier: users.Tokens}
 	default:
 		return nil
 	}

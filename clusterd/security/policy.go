@@ -8,6 +8,7 @@ type Policy struct {
 	Protocol   Protocol
 	Mechanisms []string          // sasl.enabled.mechanisms, of those that are spoken here
 	Plain      map[string]string // the password of each user of PLAIN
+	Tokens     *TokenVerifier    // nil unless OAUTHBEARER is enabled
 	// Sessions are connections.max.reauth.ms of each mechanism: how long who a client is counts until it shows it again; none
 	// or 0: for ever.
 	Sessions map[string]time.Duration

@@ -29,6 +29,11 @@ func (s Security) Do(req *http.Request) (*http.Response, error) {
 }
 
 func (s Security) authorize(req *http.Request) error {
+	if s.mechanism == OAuthBearer {
+		auth, err := s.bearer(req.Context())
+		req.Header.Set("Authorization", "Bearer "+auth.Token)
+		return err
+	}
 	user, password, err := s.credentials()
 	req.SetBasicAuth(user, password)
 	return err

@@ -8,11 +8,15 @@ import (
 )
 
 // account is who logs in, with references as they were written.
-type account struct{ module, user, password string }
+type account struct {
+	module, user, password, scope string
+	extensions                    map[string]string
+}
 
 var loginModules = map[string][]string{
 	"org.apache.kafka.common.security.plain.PlainLoginModule": {Plain},
 	"org.apache.kafka.common.security.scram.ScramLoginModule": {ScramSHA256, ScramSHA512},
+	oauthModule: {OAuthBearer},
 }
 
 // parseJAAS reads who a client logs in as. Its errors never show a value.
@@ -21,9 +25,12 @@ func parseJAAS(text string) (account, error) {
 	if err != nil {
 		return account{}, err
 	}
+	if module == oauthModule {
+		return parseOAuthOptions(options)
+	}
 	a := account{module: module}
 	if _, known := loginModules[a.module]; !known {
-		return account{}, errors.New("unsupported login module: use org.apache.kafka.common.security.plain.PlainLoginModule or org.apache.kafka.common.security.scram.ScramLoginModule")
+		return account{}, errors.New("unsupported login module: use org.apache.kafka.common.security.plain.PlainLoginModule, org.apache.kafka.common.security.scram.ScramLoginModule or " + oauthModule)
 	}
 	for _, o := range options {
 		switch o.Name {

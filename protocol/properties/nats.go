@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,6 +40,7 @@ func IsNATSSetting(name string) bool {
 
 // ReadNATS reads a mirror's NATS settings, resolves the password and checks that the mirror may read the files.
 func ReadNATS(kv map[string]string, places *Places) (NATS, error) {
+	places = places.For(kv)
 	get := func(name string) string {
 		value, set := kv[name]
 		if !set {
@@ -55,6 +57,7 @@ func ReadNATS(kv map[string]string, places *Places) (NATS, error) {
 			// Otherwise the source would choose where this site's credentials are sent.
 			err = fmt.Errorf("set %s to the server that it is for", NATSURLSetting)
 		case strings.HasSuffix(f.setting, ".file"):
+			*f.value = filepath.Clean(*f.value) // the NATS client must open the path that was checked
 			_, err = places.read(*f.value)
 		default:
 			*f.value, err = places.Resolve(*f.value)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
@@ -17,17 +18,9 @@ import (
 
 // credentials are looked up anew for each authentication, so that a password may be changed under a client that runs.
 func (s Security) credentials() (user, password string, err error) {
-	a := account{user: s.user, password: s.password}
-	if s.login != "" {
-		text := s.login
-		if named(text) {
-			if text, err = s.places.Resolve(text); err != nil {
-				return "", "", fmt.Errorf("sasl.jaas.config: %w", err)
-			}
-		}
-		if a, err = s.account(text); err != nil {
-			return "", "", err
-		}
+	a, err := s.jaasAccount()
+	if err != nil {
+		return "", "", err
 	}
 	if user, err = s.places.Resolve(a.user); err == nil {
 		password, err = s.places.Resolve(a.password)
@@ -41,8 +34,26 @@ func (s Security) credentials() (user, password string, err error) {
 	return user, password, nil
 }
 
+// jaasAccount reads sasl.jaas.config, or without one the settings that stand for it.
+func (s Security) jaasAccount() (account, error) {
+	switch {
+	case s.login == "":
+		return account{user: s.user, password: s.password}, nil
+	case !named(s.login):
+		return s.account(s.login)
+	}
+	text, err := s.places.Resolve(s.login)
+	if err != nil {
+		return account{}, fmt.Errorf("sasl.jaas.config: %w", err)
+	}
+	return s.account(text)
+}
+
 // loginName is the setting that says who logs in.
 func (s Security) loginName() string {
+	if s.mechanism == OAuthBearer {
+		return tokenEndpoint
+	}
 	if s.login != "" {
 		return "sasl.jaas.config"
 	}
@@ -70,6 +81,8 @@ func (s Security) Mechanism() sasl.Mechanism {
 		return scram.Auth{User: user, Pass: password}, err
 	}
 	switch s.mechanism {
+	case OAuthBearer:
+		return oauth.Oauth(s.bearer)
 	case ScramSHA256:
 		return scram.Sha256(scrams)
 	case ScramSHA512:
@@ -125,6 +138,9 @@ func (s Security) Authenticate(ctx context.Context, addr string, newest int16, a
 		resp, ok := answer.(*kmsg.SASLAuthenticateResponse)
 		if !ok {
 			return time.Time{}, fmt.Errorf("unexpected SaslAuthenticate response %T", answer)
+		}
+		if s.mechanism == OAuthBearer && (resp.ErrorCode != 0 || len(resp.SASLAuthBytes) > 0) {
+			tokens.set(s, issuedToken{}) // the token was refused, so the next login requests a new one
 		}
 		if resp.ErrorCode != 0 {
 			return time.Time{}, s.refused(addr, perr.Code(resp.ErrorCode), resp.ErrorMessage)

@@ -10,29 +10,6 @@ import (
 	"strings"
 )
 
-// Places say where references to secrets may lead. Whoever sets the properties of a mirror chooses what is looked up on the
-// machine of its cluster and whom it is told (as in CVE-2024-31141), so there only what the operator listed is. A nil
-// *Places is the operator's own machine: anywhere.
-type Places struct {
-	paths []string // files, and directories with all that is in them
-	env   map[string]bool
-}
-
-// ParsePlaces reads a list of absolute paths and of env:NAME.
-func ParsePlaces(list []string) (*Places, error) {
-	p := &Places{env: map[string]bool{}}
-	for _, s := range list {
-		if name, ok := strings.CutPrefix(s, "env:"); ok && name != "" {
-			p.env[name] = true
-		} else if filepath.IsAbs(s) {
-			p.paths = append(p.paths, filepath.Clean(s))
-		} else {
-			return nil, fmt.Errorf("%q is neither an absolute path nor env:NAME", s)
-		}
-	}
-	return p, nil
-}
-
 // reference is Kafka's form of one, ${provider:path:key} or ${provider:key}.
 var reference = regexp.MustCompile(`\$\{([^}:]*):(?:([^}:]*):)?([^}]*)\}`)
 
@@ -69,8 +46,8 @@ func (p *Places) Resolve(value string) (string, error) {
 func (p *Places) lookUp(provider, path, key string) (string, error) {
 	switch {
 	case provider == "env" && path == "":
-		if p != nil && !p.env[key] {
-			return "", fmt.Errorf("mirrors may not read this variable: start clusterd with --mirror-secrets env:%s", key)
+		if err := p.allows("env:" + key); err != nil {
+			return "", err
 		}
 		value, set := os.LookupEnv(key)
 		if !set {
@@ -99,28 +76,9 @@ func (p *Places) lookUp(provider, path, key string) (string, error) {
 	}
 }
 
-// read is the content of a file that references may lead to.
-func (p *Places) read(path string) ([]byte, error) {
-	if err := p.allows(path); err != nil {
-		return nil, err
-	}
-	return readSmall(path)
-}
+func readSmall(path string) ([]byte, error) { return readSmallWith(path, os.Open) }
 
-func (p *Places) allows(path string) error {
-	if p == nil {
-		return nil
-	}
-	clean := filepath.Clean(path)
-	for _, at := range p.paths {
-		if clean == at || strings.HasPrefix(clean, strings.TrimSuffix(at, "/")+"/") {
-			return nil
-		}
-	}
-	return fmt.Errorf("mirrors may not read %s: start clusterd with --mirror-secrets and its directory", path)
-}
-
-func readSmall(path string) ([]byte, error) {
+func readSmallWith(path string, open func(string) (*os.File, error)) ([]byte, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
@@ -128,7 +86,7 @@ func readSmall(path string) ([]byte, error) {
 	if !info.Mode().IsRegular() || info.Size() > maxSecretFile {
 		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes", path, maxSecretFile)
 	}
-	f, err := os.Open(path)
+	f, err := open(path)
 	if err != nil {
 		return nil, err
 	}

@@ -27,6 +27,8 @@ type Security struct {
 	user      string // sasl.username and sasl.password, which are not Kafka's, if given
 	password  string
 
+	tokenURL, scope string // of OAUTHBEARER, whose client id and secret are user and password
+
 	trustFile, trust    string // ssl.truststore.location or .certificates
 	keyFile, key, chain string // ssl.keystore.location, or .key and .certificate.chain
 	chainFile           string // librdkafka's ssl.certificate.location
@@ -45,6 +47,7 @@ var securityNames = []string{
 	"ssl.endpoint.identification.algorithm", "ssl.enabled.protocols", "ssl.protocol",
 	"ssl.truststore.password", "ssl.keystore.password", "ssl.key.password",
 	"sasl.mechanisms", "ssl.ca.location", "ssl.certificate.location", "ssl.key.location", // librdkafka's names
+	loginHandler, tokenEndpoint, oauthClientID, oauthSecret, oauthScope, rdClientID, rdSecret,
 	"config.providers", "config.providers.file.class", "config.providers.env.class", "config.providers.directory.class",
 }
 
@@ -78,7 +81,7 @@ func ReadSecurity(kv map[string]string, places *Places) (Security, error) {
 			errs = append(errs, fmt.Errorf("%s and %s differ: keep one of them", names[0], names[1]))
 		}
 	}
-	for _, step := range []func(map[string]string) error{s.readProviders, s.readProtocol, s.readLogin, s.readStores, s.readVersions} {
+	for _, step := range []func(map[string]string) error{s.readProviders, s.readProtocol, s.readLogin, s.checkLoginHandler, s.readStores, s.readVersions} {
 		errs = append(errs, step(kv))
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -153,8 +156,11 @@ func (s *Security) readLogin(kv map[string]string) error {
 		return nil
 	}
 	s.mechanism, s.login, s.user, s.password = strings.ToUpper(cmp.Or(kv["sasl.mechanism"], kv["sasl.mechanisms"])), kv["sasl.jaas.config"], kv["sasl.username"], kv["sasl.password"]
+	if s.mechanism == OAuthBearer {
+		return s.readOAuth(kv)
+	}
 	if !slices.Contains([]string{Plain, ScramSHA256, ScramSHA512}, s.mechanism) {
-		return fmt.Errorf("sasl.mechanism=%s: use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512%s", s.mechanism, quoteHint(s.mechanism))
+		return fmt.Errorf("sasl.mechanism=%s: use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER%s", s.mechanism, quoteHint(s.mechanism))
 	}
 	switch {
 	case s.login != "" && (s.user != "" || s.password != ""):
@@ -189,7 +195,7 @@ func Literal(kv map[string]string) string {
 			continue
 		}
 		if strings.HasSuffix(name, "sasl.jaas.config") {
-			if a, err := parseJAAS(value); err == nil && named(a.password) {
+			if a, err := parseJAAS(value); err == nil && (a.password == "" || named(a.password)) {
 				continue
 			}
 		}

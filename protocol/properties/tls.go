@@ -79,7 +79,7 @@ func TLSVersions(list string) (oldest, newest uint16, err error) {
 // tlsConfig reads the stores as they are now.
 func (s Security) tlsConfig() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: max(s.oldestTLS, tls.VersionTLS12), MaxVersion: s.newestTLS}
-	trust, err := s.pem("ssl.truststore.location", s.trustFile, "ssl.truststore.certificates", s.trust, readSmall)
+	trust, err := s.pem("ssl.truststore.location", s.trustFile, "ssl.truststore.certificates", s.trust, s.readTrustStore)
 	if err != nil {
 		return nil, err
 	}
@@ -150,6 +150,10 @@ func (s Security) pem(fileName, file, inlineName, inline string, read func(strin
 			var text []byte
 			if text, err = read(path); err == nil {
 				return text, nil
+			}
+			if path != file && s.places != nil {
+				// The error would show the path, and with it the value of any secret that the reference names.
+				err = fmt.Errorf("%s does not name a readable file within --mirror-secrets", file)
 			}
 		}
 		return nil, fmt.Errorf("%s: %w", fileName, err)

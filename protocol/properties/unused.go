@@ -36,7 +36,7 @@ func checkUnused(kv map[string]string, name string) error {
 	return nil
 }
 
-// jvmTuning reports whether a security setting only concerns the JVM or a SASL mechanism that cannot be selected here.
+// jvmTuning reports whether a security setting only concerns the JVM or a SASL mechanism that may not be the selected one.
 func jvmTuning(name string) bool {
 	return slices.ContainsFunc([]string{
 		"sasl.kerberos.", "sasl.oauthbearer.", "sasl.login.refresh.", "sasl.login.retry.", "sasl.login.connect.", "sasl.login.read.",

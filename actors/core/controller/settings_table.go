@@ -181,11 +181,17 @@ var Settings = withDefaults([]Setting{
 	{Name: "segment.jitter.ms", Type: Long, Default: "0", Scope: TopicScope, Min: 0, Max: maxLong, Defaults: []Synonym{{Name: "log.roll.jitter.ms"}, {Name: "log.roll.jitter.hours", Factor: hour}}, Meaning: "Random jitter for segment rolling" + kept + "."},
 	{Name: "segment.ms", Type: Long, Default: "604800000", Scope: TopicScope, Min: 1, Max: maxLong, Defaults: []Synonym{{Name: "log.roll.ms"}, {Name: "log.roll.hours", Factor: hour}}, Meaning: "Time span of a partition's logical " +
 		"segment, the unit of retention and compaction, by record timestamps."},
-	{Name: "sasl.enabled.mechanisms", Type: List, Scope: BrokerScope, Allowed: []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}, Meaning: "SASL mechanisms enabled on SASL listeners."},
+	{Name: "sasl.enabled.mechanisms", Type: List, Scope: BrokerScope, Allowed: []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"}, Meaning: "SASL mechanisms enabled on SASL listeners."},
 	{Name: "sasl.jaas.config", Type: Password, Scope: BrokerScope, Meaning: "SASL/PLAIN users: " +
 		"org.apache.kafka.common.security.plain.PlainLoginModule required user_NAME=\"password\" …; For one listener, use " +
 		"listener.name.LISTENER.plain.sasl.jaas.config."},
 	{Name: "sasl.kerberos.min.time.before.relogin", Type: Long, Default: "60000", Scope: BrokerScope | DynamicScope, Min: 0, Max: maxLong, Meaning: "Kerberos is not supported" + kept + "."},
+	{Name: "sasl.oauthbearer.clock.skew.seconds", Type: Int, Default: "30", Scope: BrokerScope, Min: 0, Max: maxInt, Meaning: "Clock difference allowed when checking the times in a token."},
+	{Name: "sasl.oauthbearer.expected.audience", Type: List, Scope: BrokerScope, Meaning: "A token's aud claim must contain one of these. If empty, tokens that have an audience are refused."},
+	{Name: "sasl.oauthbearer.expected.issuer", Type: String, Scope: BrokerScope, Meaning: "If set, a token's iss claim must equal it."},
+	{Name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", Type: Long, Default: "3600000", Scope: BrokerScope, Min: 0, Max: 1 << 40, Meaning: "Age at which the next login reloads the key set. An unknown key id also reloads it."},
+	{Name: "sasl.oauthbearer.jwks.endpoint.url", Type: String, Scope: BrokerScope, Meaning: "https:// or file:// URL of the JSON Web Key Set that verifies OAUTHBEARER tokens."},
+	{Name: "sasl.oauthbearer.sub.claim.name", Type: String, Default: "sub", Scope: BrokerScope, Meaning: "The token claim that holds the user name."},
 	{Name: "sasl.server.max.receive.size", Type: Int, Default: "65536", Scope: BrokerScope, Min: 1024, Max: 524288, Meaning: "Maximum request size before authentication."},
 	{Name: "socket.request.max.bytes", Type: Int, Default: "104857600", Scope: BrokerScope, Min: 1024, Max: maxInt, Meaning: "Maximum request size. A larger request " +
 		"closes the connection. Requests other than Produce have lower limits."},

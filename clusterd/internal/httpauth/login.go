@@ -51,6 +51,10 @@ func (g *Guard) authenticate(r *http.Request) (access.Principal, error) {
 }
 
 func (g *Guard) login(r *http.Request) (string, error) {
+	if token := security.BearerToken(r.Header.Get("Authorization")); token != "" && g.Policy.Tokens != nil {
+		user, _, err := g.Policy.Tokens.Verify(token)
+		return user, err
+	}
 	user, password, ok := r.BasicAuth()
 	if !ok {
 		return "", errors.New("no usable Authorization header")
@@ -78,6 +82,9 @@ func (g *Guard) challenge(w http.ResponseWriter) {
 		if needed = "the credentials of a Kafka user"; g.needsCertificate() {
 			needed += " and a client certificate"
 		}
+	}
+	if g.Policy.Tokens != nil {
+		w.Header().Add("WWW-Authenticate", `Bearer realm="clusterd"`)
 	}
 	http.Error(w, "missing or invalid credentials: send "+needed+" (clusterctl: --command-config)", http.StatusUnauthorized)
 }
