@@ -303,7 +303,7 @@ func (c *Cluster) LocalTopic(source mirror.SourceTopic) mirror.LocalTopic {
 	return orders.LocalTopic(c.Newest(), source, func(id core.PartitionID) int64 {
 		r, ok := c.Leader(id)
 		if !ok {
-			return 0
+			return -1
 		}
 		v := r.View()
 		return int64(v.LEO - v.LogStart)

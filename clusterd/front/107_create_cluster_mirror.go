@@ -77,7 +77,8 @@ func (f *Front) createClusterMirror(r *messages.CreateClusterMirrorRequest, from
 		return
 	}
 	f.defaultACLSync(from, config)
-	if code, why := f.checkMetadataSync(from, nil, config); code != perr.None {
+	f.defaultGroupSync(from, config)
+	if code, why := f.authorizeMirrorConfig(from, mirror.Description{}, config); code != perr.None {
 		refuse(code, why)
 		return
 	}

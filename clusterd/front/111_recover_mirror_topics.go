@@ -40,6 +40,10 @@ func (f *Front) recoverMirrorTopics(r *messages.RecoverMirrorTopicsRequest, from
 				add(t.TopicName, perr.TopicNotInClusterMirror, fmt.Sprintf("mirror %s has no topic %s", name, t.TopicName), "")
 				continue
 			}
+			if why := f.missingOnTopic(from, t.TopicName, access.Delete); r.AcceptSource && why != "" {
+				add(t.TopicName, perr.TopicAuthorizationFailed, "--accept-source removes records: "+why, "")
+				continue
+			}
 			cmd.Topics = append(cmd.Topics, id)
 		}
 		f.cluster.Mirror(name, func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return cmd }, func(reply any) {

@@ -26,6 +26,13 @@ func (f *Front) alterMirrorPatterns(r *messages.AlterMirrorPatternsRequest, from
 		return
 	}
 	f.withAuthorizedMirror(from, access.Alter, r.MirrorName, reply, func(d mirror.Description) {
+		if cmd.Include, why = f.authorizePatterns(from, r.Include); why == "" {
+			why = f.missingToDrop(from, d, r.Drop)
+		}
+		if why != "" {
+			reply(perr.TopicAuthorizationFailed, why, nil)
+			return
+		}
 		f.changeMirror(d.Mirror, func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return cmd }, nil, reply)
 	})
 }

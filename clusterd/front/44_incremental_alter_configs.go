@@ -211,7 +211,7 @@ func (f *Front) alterMirror(rr *kmsg.IncrementalAlterConfigsRequestResource, fro
 		if why == "" {
 			why = f.source.Check(config)
 		}
-		if code, problem := f.checkMetadataSync(from, all[i].Config, config); why == "" && code != perr.None {
+		if code, problem := f.authorizeMirrorConfig(from, all[i], config); why == "" && code != perr.None {
 			answer(code, problem)
 			return
 		}

@@ -37,24 +37,29 @@ func (f *Front) addTopicsToMirror(r *messages.AddTopicsToMirrorRequest, from Cli
 		refuse(perr.InvalidRequest, why)
 		return
 	}
+	var why string
+	if r.IncludePatterns, why = f.authorizePatterns(from, r.IncludePatterns); why != "" {
+		refuse(perr.TopicAuthorizationFailed, why)
+		return
+	}
 	f.withMirror(name, func(d mirror.Description, ok bool) {
 		if !ok {
 			refuse(perr.UnknownClusterMirror, f.noMirror(name))
 			return
 		}
-		f.detached(slot, func(ctx context.Context) { f.startTopics(ctx, r, d, resp, slot) })
+		f.detached(slot, func(ctx context.Context) { f.startTopics(ctx, from, r, d, resp, slot) })
 	})
 }
 
 // startTopics resolves at the source, tells the mirror, and gathers what became of each topic.
-func (f *Front) startTopics(ctx context.Context, r *messages.AddTopicsToMirrorRequest, d mirror.Description,
+func (f *Front) startTopics(ctx context.Context, from Client, r *messages.AddTopicsToMirrorRequest, d mirror.Description,
 	resp *messages.AddTopicsToMirrorResponse, slot *Slot) {
 	if r.Version >= 1 && r.TimeoutMs > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Duration(r.TimeoutMs)*time.Millisecond)
 		defer cancel()
 	}
-	cmd, missing, err := f.topicsToStart(ctx, r, d)
+	cmd, missing, err := f.topicsToStart(ctx, from, r, d)
 	if err != nil {
 		resp.ErrorCode = int16(perr.RequestTimedOut)
 		resp.ErrorMessage = text(fmt.Sprintf("cannot list the topics of the source at %s: %v", d.Config[bootstrapServers], err))
@@ -102,7 +107,7 @@ func mirrorOf(r *messages.AddTopicsToMirrorRequest) (core.MirrorName, error) {
 
 // topicsToStart asks the source what the names and patterns stand for. missing are results for names
 // that the source does not have, or has under another id than was asked for.
-func (f *Front) topicsToStart(ctx context.Context, r *messages.AddTopicsToMirrorRequest, d mirror.Description) (
+func (f *Front) topicsToStart(ctx context.Context, from Client, r *messages.AddTopicsToMirrorRequest, d mirror.Description) (
 	cmd mirror.StartTopics, missing []messages.AddTopicsToMirrorResponseTopicResult, err error) {
 	asked := map[string]messages.AddTopicsToMirrorRequestTopicState{}
 	var names []string
@@ -128,6 +133,10 @@ func (f *Front) topicsToStart(ctx context.Context, r *messages.AddTopicsToMirror
 		}
 		have[t.Name] = true
 		if _, exists := f.cluster.Newest().TopicNamed(t.Name); exists && r.NewTopicsOnly {
+			continue
+		}
+		if why := f.missingToStart(from, t); why != "" {
+			missing = append(missing, startRefused(t.Name, perr.TopicAuthorizationFailed, why))
 			continue
 		}
 		if named && want.TopicId != [16]byte{} && core.TopicID(want.TopicId) != t.ID {

@@ -3,8 +3,6 @@ package front
 import (
 	"fmt"
 	"maps"
-	"slices"
-	"strings"
 
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
@@ -48,13 +46,7 @@ func (f *Front) checkMetadataSync(from Client, before, config map[string]string)
 // policySettings picks the mirror settings that decide which policies are copied, and from whom.
 func policySettings(config map[string]string) map[string]string {
 	prefixes := []string{bootstrapServers, "security.", "ssl.", "sasl.", metasync.ACLsInclude, metasync.UsersInclude, metasync.SyncQuotas}
-	picked := map[string]string{}
-	for key, value := range config {
-		if slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(strings.TrimPrefix(key, "mirror."), p) }) {
-			picked[key] = value
-		}
-	}
-	return picked
+	return settingsWithPrefix(config, prefixes)
 }
 
 // setUnlessMirrored is setTopic for a client. It refuses to change a setting that a copy takes from its source.

@@ -302,6 +302,8 @@ func TestRefusedTopicsSayWhatAndWhy(t *testing.T) {
 	}{
 		{"other id", func(s *StartTopic) { s.Local = LocalTopic{Exists: true, ID: core.TopicID{7}, Name: "a"} }, perr.InconsistentTopicId, core.TopicID{7}.String()},
 		{"data here", func(s *StartTopic) { s.Local = LocalTopic{Exists: true, ID: topicA, Name: "a", Records: 42} }, perr.InvalidClusterMirrorState, "42 records"},
+		{"offline", func(s *StartTopic) { s.Local = LocalTopic{Exists: true, ID: topicA, Name: "a", Offline: true} }, perr.InvalidClusterMirrorState, "offline partition"},
+		{"other name", func(s *StartTopic) { s.Local = LocalTopic{Exists: true, ID: topicA, Name: "b"} }, perr.InconsistentTopicId, "another name"},
 		{"other mirror", func(s *StartTopic) {
 			s.Local = LocalTopic{Exists: true, ID: topicA, Name: "a", Mirror: "n", State: 3}
 		}, perr.TopicAlreadyInClusterMirror, `"n"`},

@@ -23,6 +23,7 @@ type LocalTopic struct {
 	ID      core.TopicID // of the local topic with that name; or with that id under another name
 	Name    string
 	Records int64           // sum of LEO - log start over its partitions
+	Offline bool            // a partition has no leader, so Records may be too low
 	Mirror  core.MirrorName // which mirror owns or owned it, "" none
 	State   image.MirrorState
 }
@@ -96,6 +97,10 @@ func (s *State) refuseStart(st StartTopic) (perr.Code, string) {
 		return perr.InconsistentTopicId, fmt.Sprintf("topic %q has id %s on this cluster and %s on the source: delete the local topic (--stop it first if it is mirrored)", src.Name, local.ID, src.ID)
 	case local.Exists && local.Mirror != "" && local.Mirror != s.name && local.State != image.MirrorStopped:
 		return perr.TopicAlreadyInClusterMirror, fmt.Sprintf("topic %q belongs to mirror %q: stop it there first", src.Name, local.Mirror)
+	case local.Exists && local.Name != "" && local.Name != src.Name:
+		return perr.InconsistentTopicId, fmt.Sprintf("the id of source topic %q belongs to a topic of another name on this cluster: check the mirror's source", src.Name)
+	case local.Offline && st.History == nil:
+		return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q has an offline partition here, whose records would be truncated: retry when it has a leader", src.Name)
 	case local.Exists && local.Records > 0 && st.History == nil:
 		return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q holds %d records that did not come from the source and would be truncated: delete the local topic first", src.Name, local.Records)
 	}

@@ -68,7 +68,7 @@ func (l Local) fresh(i *core.Incarnation) {
 }
 
 // LocalTopic is what stands in an image under a source topic's name, or else its id. records counts what the leader
-// of a partition holds, 0 if there is none.
+// of a partition holds, -1 if there is none.
 func LocalTopic(img *image.Image, source mirror.SourceTopic, records func(core.PartitionID) int64) mirror.LocalTopic {
 	t, exists := img.TopicNamed(source.Name)
 	if !exists {
@@ -80,7 +80,8 @@ func LocalTopic(img *image.Image, source mirror.SourceTopic, records func(core.P
 		id = t.ID
 		local.Exists, local.ID, local.Name = true, t.ID, t.Name
 		for i := range t.Partitions {
-			local.Records += records(core.PartitionID{Topic: t.ID, Index: int32(i)})
+			n := records(core.PartitionID{Topic: t.ID, Index: int32(i)})
+			local.Records, local.Offline = local.Records+max(n, 0), local.Offline || n < 0
 		}
 	}
 	if m, mirrored := img.Mirrors[id]; mirrored {

@@ -1,0 +1,150 @@
+package front
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"lockstep/actors/core/access"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
+	"lockstep/clusterd/internal/metasync"
+	"lockstep/protocol/perr"
+	"lockstep/protocol/properties"
+)
+
+// A mirror writes with the broker's own authority, from a source that its operator chose. So whoever extends what it
+// writes, or changes where it reads, needs the permissions to make those writes directly. The functions named missing…
+// return a message about the first permission that the client lacks, or "".
+
+const groupsInclude = "groups.include"
+
+func (f *Front) missingOn(from Client, t access.ResourceType, spans []pattern.Span, ops ...access.Operation) string {
+	asker := f.asker(from)
+	for _, op := range ops {
+		if op == access.Create && f.seesCluster(from, access.Create) {
+			continue // as in CreateTopics
+		}
+		for _, span := range spans {
+			switch {
+			case !span.Prefix && !asker.May(op, t, span.Text):
+				return denial(from, op, t, span.Text)
+			case span.Prefix && !asker.MayAllWithPrefix(op, t, span.Text):
+				return denial(from, op, t, span.Text+"* (every such name, with no DENY)")
+			}
+		}
+	}
+	return ""
+}
+
+func (f *Front) missingOnTopic(from Client, name string, ops ...access.Operation) string {
+	return f.missingOn(from, access.Topic, []pattern.Span{{Text: name}}, ops...)
+}
+
+// missingForPatterns covers every name that the patterns can match, because they also start topics that appear later.
+func (f *Front) missingForPatterns(from Client, patterns ...string) string {
+	for _, text := range patterns {
+		if why := f.missingOn(from, access.Topic, pattern.Cover(text), access.Create, access.Write); why != "" {
+			return fmt.Sprintf("to mirror %.100q, %s", text, why)
+		}
+	}
+	return ""
+}
+
+// authorizePatterns checks patterns that are being added. Where the client has rights on a name such as orders.eu but
+// not on all that it matches as a pattern, it is replaced by a pattern for that name alone.
+func (f *Front) authorizePatterns(from Client, patterns []string) (allowed []string, why string) {
+	for _, text := range patterns {
+		if why = f.missingForPatterns(from, text); why != "" {
+			if !mirrorNames.MatchString(text) || f.missingOnTopic(from, text, access.Create, access.Write) != "" {
+				return nil, why
+			}
+			text = regexp.QuoteMeta(text)
+		}
+		allowed = append(allowed, text)
+	}
+	return allowed, ""
+}
+
+// missingToDrop checks the removal of patterns that keep topics out of a mirror.
+func (f *Front) missingToDrop(from Client, d mirror.Description, drop []string) string {
+	limits := append(d.Patterns.Patterns(pattern.Skip), d.Patterns.Exclude...)
+	return f.missingForPatterns(from, slices.DeleteFunc(limits, func(text string) bool { return !slices.Contains(drop, text) })...)
+}
+
+// missingToStart also looks the topic up by id: a source may give the id of any local topic a harmless name. Starting
+// over a local topic truncates it and replaces its settings.
+func (f *Front) missingToStart(from Client, t mirror.SourceTopic) string {
+	why := f.missingOnTopic(from, t.Name, access.Create, access.Write)
+	img := f.cluster.Newest()
+	m, mirrored := img.Mirrors[t.ID]
+	if local, exists := img.Topic(t.ID); exists && why == "" && (!mirrored || m.State == image.MirrorStopped) {
+		why = f.missingOnTopic(from, local.Name, access.Write, access.Delete, access.AlterConfigs)
+	}
+	return why
+}
+
+func (f *Front) missingForGroups(from Client, config map[string]string) string {
+	include, given := metasync.Lookup(config, groupsInclude)
+	if !given {
+		include = ".*"
+	}
+	for _, text := range pattern.SplitAtCommas(include) {
+		if why := f.missingOn(from, access.Group, pattern.Cover(text), access.Read); why != "" {
+			return fmt.Sprintf("the mirror commits offsets for %s=%.100s; narrow that setting, or else %s", groupsInclude, include, why)
+		}
+	}
+	return ""
+}
+
+// defaultGroupSync turns offset sync off for a creator who named no groups and may not commit for all of them.
+func (f *Front) defaultGroupSync(from Client, config map[string]string) {
+	if _, given := metasync.Lookup(config, groupsInclude); !given && f.missingForGroups(from, config) != "" {
+		config[groupsInclude] = ""
+	}
+}
+
+// authorizeMirrorConfig checks the settings of a new mirror, for which d is zero, or a change to those of d.
+func (f *Front) authorizeMirrorConfig(from Client, d mirror.Description, config map[string]string) (perr.Code, string) {
+	if code, why := f.checkMetadataSync(from, d.Config, config); code != perr.None {
+		return code, why
+	}
+	changed := func(prefixes ...string) bool {
+		return !maps.Equal(settingsWithPrefix(d.Config, prefixes), settingsWithPrefix(config, prefixes))
+	}
+	redirected := changed(bootstrapServers, "security.", "ssl.", "sasl.", "lockstep.nats.")
+	if setting := properties.ReadsSecret(config); redirected && setting != "" && !f.mayCluster(from, access.AlterConfigs) {
+		return perr.ClusterAuthorizationFailed, fmt.Sprintf("%s uses a secret of this cluster (--mirror-secrets); to choose where it is sent, %s",
+			setting, denial(from, access.AlterConfigs, access.Cluster, access.ClusterName))
+	}
+	if why := f.missingForGroups(from, config); why != "" && (redirected || changed("groups.")) {
+		return perr.GroupAuthorizationFailed, why
+	}
+	if redirected || changed("topic.properties.", "support.unclean.") {
+		why := f.missingForPatterns(from, d.Patterns.Patterns(pattern.Async, pattern.Sync)...)
+		for _, t := range d.Topics {
+			if t.Phase != mirror.Stopped {
+				why = cmp.Or(why, f.missingOnTopic(from, t.Name, access.Create, access.Write))
+			}
+		}
+		if why != "" {
+			return perr.TopicAuthorizationFailed, "this change decides what is written to the mirror's topics: " + why
+		}
+	}
+	return perr.None, ""
+}
+
+// settingsWithPrefix also finds settings under their older names, which start with "mirror.".
+func settingsWithPrefix(config map[string]string, prefixes []string) map[string]string {
+	picked := map[string]string{}
+	for key, value := range config {
+		if slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(strings.TrimPrefix(key, "mirror."), p) }) {
+			picked[key] = value
+		}
+	}
+	return picked
+}
