@@ -2,6 +2,6 @@ package process
 
 import "syscall"
 
-// macOS has no parent-death signal. The child stays in the parent's process group instead, so that Ctrl-C
-// or closing the terminal ends both.
-func childAttributes() *syscall.SysProcAttr { return nil }
+// ChildAttributes leaves a child in its parent's process group, so that Ctrl-C or closing the terminal
+// ends both. macOS has no parent-death signal.
+func ChildAttributes() *syscall.SysProcAttr { return nil }

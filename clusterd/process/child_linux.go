@@ -2,6 +2,7 @@ package process
 
 import "syscall"
 
-func childAttributes() *syscall.SysProcAttr {
+// ChildAttributes gives a child its own process group and kills it when the thread that started it ends.
+func ChildAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

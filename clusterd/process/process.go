@@ -127,7 +127,7 @@ func Start(ctx context.Context, s Spec) (*Process, error) {
 	p.cmd.Env = slices.DeleteFunc(os.Environ(), func(pair string) bool { return strings.HasPrefix(pair, "KAFKA_") })
 	// A child must not outlive a parent that is killed, and must not die of the terminal's Ctrl-C
 	// before the parent has said how it is to end.
-	p.cmd.SysProcAttr = childAttributes()
+	p.cmd.SysProcAttr = ChildAttributes()
 	started := make(chan error, 1)
 	ready := make(chan struct{})
 	go p.run(stdout, started, ready)

@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"syscall"
 	"time"
+
+	"lockstep/clusterd/process"
 )
 
 // Program is a running class. Its methods may be called from any goroutine.
@@ -25,7 +27,7 @@ func (h Home) Start(log, class string, args ...string) (*Program, error) {
 	line := h.Args(class, args...)
 	p := &Program{cmd: exec.Command(line[0], line[1:]...), done: make(chan struct{})}
 	p.cmd.Stdout, p.cmd.Stderr = out, out
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	p.cmd.SysProcAttr = process.ChildAttributes()
 	started := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread() // Linux delivers Pdeathsig when the thread that forked ends
