@@ -27,6 +27,9 @@ func TestTransactionsSurviveFaults(t *testing.T) {
 
 // C12: what was answered is at the mirror, whenever the source dies.
 func TestAnsweredTransactionsSurviveTheirSource(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts real processes")
+	}
 	c := Command{Runs: 1, Load: 2 * time.Second, Producers: 4, Seed: 7, Failover: true}
 	if err := c.run(); err != nil {
 		t.Fatal(err)
