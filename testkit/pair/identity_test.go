@@ -107,7 +107,7 @@ func TestATopicMadeAgainAtTheSourceIsNotMirroredIntoTheOldCopy(t *testing.T) { /
 
 	source.deleteTopic(t, "orders")
 	source.createTopic(t, "orders", 1)
-	source.mustProduce(t, "orders", 0, "of the second life")
+	source.produceOnceOpen(t, "orders", "of the second life")
 	now := destination.awaitTopic(t, "dr", "orders", "ORPHANED", func(now described) bool { return now.Phase == "ORPHANED" })
 	if out := destination.mustCLI(t, "--describe", "--mirror", "dr"); !strings.Contains(out, "ORPHANED") || !strings.Contains(out, "--recover") {
 		t.Errorf("describe:\n%s", out)
