@@ -12,7 +12,6 @@ import (
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/partition"
-	"lockstep/actors/shell"
 	"lockstep/journal"
 	"lockstep/protocol/batch"
 	"lockstep/protocol/perr"
@@ -332,11 +331,11 @@ func (r *Replica) Ask(build func(core.RequestID) partition.Command, reply func(a
 	switch cmd.(type) {
 	case partition.AppendBatch, partition.AppendMirrored, partition.WriteMarker:
 		// Before anything is appended: a full volume refuses, it does not poison.
-		if err := r.store.Admit(); err != nil {
+		if err := r.admit(); err != nil {
 			if lost := r.store.Err(); lost != nil {
 				r.broker.volumeLost(lost)
 			}
-			reply(shell.Failed{Code: perr.KafkaStorageError, Text: err.Error()})
+			r.refuse(ref, cmd, err, reply)
 			return ref
 		}
 	default: // appends nothing that a caller could be refused

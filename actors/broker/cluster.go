@@ -38,6 +38,9 @@ type Cluster struct {
 	groups       []*shell.Ref[group.Command]
 	transactions []*shell.Ref[transaction.Command]
 
+	full        atomic.Pointer[[]core.ReplicaID] // see FullVolumes
+	fullWatcher *fullWatcher
+
 	compacting chan struct{} // holds one while a broker compacts
 
 	mu      sync.RWMutex

@@ -244,7 +244,7 @@ func (w *writer) flush(c partition.CleanBatches) {
 		w.why = "the broker is stopping"
 		return
 	}
-	if err := w.replica.store.Admit(); err != nil {
+	if err := w.replica.admitCompaction(w.size); err != nil {
 		w.why = err.Error() // what is written again takes room before it gives room back
 		return
 	}

@@ -18,7 +18,7 @@ const catchUpBytes = 1 << 20
 // follower that hears nothing, because the leader is gone or the read failed, asks again.
 func (r *Replica) catchUp(e partition.ReadLeaderLog) {
 	leader, ok := r.broker.cluster.replica(e.Leader, r.id)
-	if !ok {
+	if !ok || r.copyingPaused() {
 		return
 	}
 	if leader.lagging.wait(r, e, leader.View) {

@@ -96,6 +96,9 @@ func newReplica(b *Broker, id core.PartitionID, store journal.Volume, replayed f
 	r.partition = shell.Spawn(c.system, shell.Spec[partition.State, partition.Command, partition.Event, partition.Effect]{
 		ID: identity(id, b), Machine: partition.Machine(), Journal: store, Stream: r.stream, Level: slog.LevelDebug, Tick: partition.Tick{},
 		Accept: func(cmd partition.Command) bool {
+			if push, ok := cmd.(partition.Replicate); ok && len(push.Batches) > 0 {
+				return !r.copyingPaused()
+			}
 			lead, ok := cmd.(partition.Lead)
 			return !ok || int32(lead.Epoch) >= r.notBefore.Load()
 		},
@@ -219,6 +222,8 @@ func (r *Replica) tellImage() {
 func (r *Replica) applied(img *image.Image, p image.Partition) highwater.AppliedImage {
 	a := orders.Applied(img, r.id, p)
 	a.Unsynced = r.broker.cluster.options.Mirrors.Unsynced
+	a.Fenced = append(a.Fenced, r.broker.cluster.FullVolumes()...)
+	a.DiskFull = r.broker.cluster.BlockedByFullVolume(p) != nil
 	return a
 }
 

@@ -63,6 +63,7 @@ func Start(o Options) (*Cluster, error) {
 		t.Tell(transaction.Resume{Settings: o.Transactions})
 	}
 	c.brokers[0].producerIDs.fill()
+	c.fullWatcher = watchFullVolumes(c)
 	for _, b := range c.brokers {
 		b.cleaner.begin(min(firstRetention, b.cleaner.rest()))
 		b.idle.begin(b.idle.rest())
@@ -139,6 +140,7 @@ func (c *Cluster) startCoordinators() ([]image.Topic, error) {
 // Close ends every actor: what was accepted is decided, made durable and answered, what waits is failed,
 // snapshots are queued. Listeners, fetchers and bus are closed before, journals after.
 func (c *Cluster) Close() {
+	waitAll(1, c.fullWatcher.inbox.Close)
 	var replicas []*Replica
 	for _, b := range c.brokers {
 		close(b.compactor.stopped)

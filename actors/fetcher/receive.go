@@ -278,6 +278,11 @@ func (f *fetcher) receiveAnswer(m answered, now time.Time) {
 		if died, is := m.reply.(shell.Failed); is {
 			c.fail(now, died.Code, "local partition: "+died.Text)
 			f.mirror.reports.failing(c, f.mono())
+			if died.Code == perr.KafkaStorageError {
+				// Every attempt downloads the refused batches again.
+				c.retryAlignment(now, pace{f.mirror.config.FetchBackoff, maxBackoff})
+				return
+			}
 		}
 		c.retryAlignment(now, localPace)
 		return

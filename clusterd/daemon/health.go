@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"time"
@@ -21,6 +22,8 @@ type mirrorsHealth struct {
 	Topics  []unprotected `json:"topics"`
 	// PatternGaps are matching source topics that are not protected. They do not affect Healthy.
 	PatternGaps []unprotected `json:"patternGaps,omitempty"`
+	// FullVolumes are the brokers that are out of disk space. They affect Healthy only by blocking a SYNC topic.
+	FullVolumes []core.ReplicaID `json:"fullVolumes,omitempty"`
 }
 
 // unprotected is one topic that should be SYNC and is not known to be so now. Topic is empty when the
@@ -35,7 +38,7 @@ type unprotected struct {
 // mirrors answers 200 while every topic that an operator wants SYNC is SYNC and confirmed, else 503. It
 // is about protection, not about this process: orchestrators restart on /livez, never on this.
 func (h *httpServer) mirrors(w http.ResponseWriter, _ *http.Request) {
-	all := mirrorsHealth{Topics: []unprotected{}}
+	all := mirrorsHealth{Topics: []unprotected{}, FullVolumes: h.daemon.cluster.FullVolumes()}
 	for _, name := range h.daemon.cluster.Mirrors() {
 		m, reason := h.describe(name)
 		if reason != "" {
@@ -52,6 +55,7 @@ func (h *httpServer) mirrors(w http.ResponseWriter, _ *http.Request) {
 		}
 		for _, t := range m.Topics {
 			reason, wanted := missing(t)
+			reason = cmp.Or(h.daemon.fullVolumeReason(t.Topic), reason)
 			switch {
 			case !wanted:
 			case reason == "":

@@ -130,6 +130,7 @@ func floorOf(key core.MirrorKey, p messages.ReplicaFloorsPartition) highwater.Re
 		DestEpoch:   core.LeaderEpoch(p.DestinationEpoch),
 		Seq:         p.Seq,
 		Unsynced:    p.Unsynced,
+		DiskFull:    p.DiskFull,
 
 		SourceIncarnation: p.SourceIncarnation,
 	}

@@ -72,6 +72,41 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Mirror {{ $labels.mirror }} is too busy to respond to scrapes, so its other metrics are missing."
+  - name: resources
+    rules:
+      - alert: VolumeFillingUp
+        expr: kafka_log_volume_free_bytes / kafka_log_volume_size_bytes < 0.15
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of broker {{ $labels.broker }} has less than 15% free."
+          remedy: "Grow the file system, lower retention or delete topics."
+      - alert: VolumeFull
+        expr: max_over_time(kafka_log_volume_full[1m]) == 1
+        labels: {severity: major}
+        annotations:
+          summary: "The volume of broker {{ $labels.broker }} is full and accepts no new records."
+          remedy: "Grow the file system, lower retention or delete topics."
+      - alert: MirrorDestinationFull
+        expr: kafka_server_mirror_gate_disk_full > 0
+        for: 10s
+        labels: {severity: major}
+        annotations:
+          summary: "The destination of mirror {{ $labels.mirror }} has a full disk; acks=all writes to {{ $value }} partitions are rejected."
+          remedy: "Free space at the destination, or run clusterctl mirrors --release-sync on the source, which suspends zero RPO."
+      - alert: ConnectionBudgetLow
+        expr: kafka_server_connection_budget_used / kafka_server_connection_budget > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over 80% of the {{ $labels.protocol }} connection budget is in use."
+          remedy: "Raise ulimit -n, or find the client that leaks connections."
+      - alert: ConnectionsDropped
+        expr: increase(kafka_server_connection_budget_dropped_total[5m]) > 0
+        labels: {severity: major}
+        annotations:
+          summary: "{{ $labels.protocol }} connections are dropped for lack of file descriptors."
+          remedy: "Raise ulimit -n, or find the client that leaks connections."
   - name: kafka
     rules:
       - alert: AbnormalControllerState

@@ -15,6 +15,7 @@ import (
 	"lockstep/actors/fetcher"
 	"lockstep/actors/histogram"
 	"lockstep/clusterd/front"
+	"lockstep/clusterd/internal/descriptors"
 )
 
 const prefix = "kafka_server_mirror_"
@@ -27,13 +28,15 @@ type Process struct {
 	Traffic  *front.Traffic // nil: it has no listeners
 	// Partitions is the most partitions a cluster may have for series of single ones (lockstep.metrics.partitions.max).
 	Partitions int
+	// Descriptors is the connection budget. Optional.
+	Descriptors *descriptors.Budget
 }
 
 // Registry makes the collectors of one process. Every scrape reads the machines anew.
 func Registry(p Process) *prometheus.Registry {
 	r := prometheus.NewRegistry()
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	r.MustRegister(source{p}, destination{p}, cluster{p})
+	r.MustRegister(source{p}, destination{p}, cluster{p}, resources{p})
 	if p.Traffic != nil {
 		r.MustRegister(requests{p})
 	}

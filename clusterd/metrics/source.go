@@ -23,13 +23,14 @@ var (
 	leaving    = describe(prefix+"leaving_topics", "Released topics whose acks still wait for the mirror until its claim lease ends.", "mirror")
 	heldBy     = describe(prefix+"gate_held_by", "Partitions whose high watermark is currently held back by a mirror.", "mirror")
 	underMin   = describe(prefix+"gate_under_min_isr", "Partitions blocked because a mirror has fewer in-sync replicas than it requires.", "mirror")
+	diskFull   = describe(prefix+"gate_disk_full", "Partitions blocked because a mirror's destination has a full disk.", "mirror")
 	unheard    = describe(prefix+"gate_unknown", "Partitions waiting for a mirror's first progress report after a leader change or registration.", "mirror")
 	weakAcks   = describe(prefix+"unprotected_acks_total", "Batches accepted with acks=0 or acks=1 on synchronously mirrored topics. They may be lost in a failover.")
 )
 
 // Describe implements prometheus.Collector.
 func (source) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{acks, wait, stages, registered, released, leaving, heldBy, underMin, unheard, weakAcks} {
+	for _, d := range []*prometheus.Desc{acks, wait, stages, registered, released, leaving, heldBy, underMin, diskFull, unheard, weakAcks} {
 		to <- d
 	}
 }
@@ -55,7 +56,7 @@ func (s source) Collect(to chan<- prometheus.Metric) {
 }
 
 func (s source) gates(to chan<- prometheus.Metric) {
-	counts := map[*prometheus.Desc]map[string]int{registered: {}, released: {}, leaving: {}, heldBy: {}, underMin: {}, unheard: {}}
+	counts := map[*prometheus.Desc]map[string]int{registered: {}, released: {}, leaving: {}, heldBy: {}, underMin: {}, diskFull: {}, unheard: {}}
 	for key, entry := range s.Cluster.Registrations().Entries {
 		name := string(key.Mirror.Mirror)
 		for _, values := range counts {
@@ -89,6 +90,9 @@ func countGates(counts map[*prometheus.Desc]map[string]int, p highwater.PublishG
 		name := string(g.Key.Mirror)
 		if g.HoldsSince != 0 {
 			counts[heldBy][name]++
+		}
+		if g.DiskFull {
+			counts[diskFull][name]++
 		}
 		if g.UnderMin {
 			counts[underMin][name]++

@@ -28,6 +28,8 @@ type ReplicaFloorsPartition struct {
 	Unsynced bool
 	// Of the source whose epoch the destination has adopted (R3).
 	SourceIncarnation [16]byte
+	// The destination cannot append to this partition for lack of disk space.
+	DiskFull bool
 }
 
 // Default sets every field to its default.
@@ -62,6 +64,9 @@ func (m *ReplicaFloorsPartition) appendTo(b []byte, version int16, flexible bool
 		if m.SourceIncarnation != [16]byte{} {
 			tags++
 		}
+		if m.DiskFull {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Unsynced {
 			b = wire.AppendTag(b, 10000, func(b []byte) []byte {
@@ -72,6 +77,12 @@ func (m *ReplicaFloorsPartition) appendTo(b []byte, version int16, flexible bool
 		if m.SourceIncarnation != [16]byte{} {
 			b = wire.AppendTag(b, 10001, func(b []byte) []byte {
 				b = wire.AppendUUID(b, m.SourceIncarnation)
+				return b
+			})
+		}
+		if m.DiskFull {
+			b = wire.AppendTag(b, 10700, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.DiskFull)
 				return b
 			})
 		}
@@ -102,6 +113,11 @@ func (m *ReplicaFloorsPartition) readFrom(r *wire.Reader, version int16, flexibl
 			case tag == 10001:
 				func(r *wire.Reader) {
 					m.SourceIncarnation = r.UUID()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10700:
+				func(r *wire.Reader) {
+					m.DiskFull = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

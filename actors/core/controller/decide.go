@@ -33,6 +33,8 @@ func decide(s *State, _ core.Now, cmd Command) outcome {
 		return s.acceptLoss(c)
 	case ElectPreferred:
 		return s.electPreferred(c)
+	case EvictFull:
+		return s.evictFull(c)
 	case ElectUnclean:
 		return s.electUnclean(c)
 	case UpdateFeatures:

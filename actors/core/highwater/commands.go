@@ -54,8 +54,10 @@ type AppliedImage struct {
 	Unsynced bool
 	// Incarnation is of this cluster's process: no other run of it, or of a copy of its disks, has it.
 	Incarnation core.Incarnation
-	// Fenced lists replicas that the controller would not take into the ISR now (broker not live).
+	// Fenced lists replicas that the controller would not take into the ISR now (broker not live), or would evict (volume full).
 	Fenced []core.ReplicaID
+	// DiskFull: the partition accepts no batches until a volume has space again.
+	DiskFull bool
 }
 
 // Gate is one registered mirror that HW waits for.
@@ -130,6 +132,7 @@ type ReportFloor struct {
 	DestEpoch         core.LeaderEpoch
 	Seq               int64
 	Unsynced          bool // the destination runs with durability=os (R14)
+	DiskFull          bool // the destination cannot append for lack of disk space
 }
 
 // ReportReplicas is what a peer that speaks only the KIP says of its replicas, in a Fetch of its leader (R14).

@@ -27,6 +27,8 @@ type decision struct {
 	gatesMoved bool
 	// looked says that time passed or acks were given up: a gate that began to hold HW in between is told now.
 	looked bool
+	// diskChanged says that DiskFull has changed, which the source must hear at once.
+	diskChanged bool
 }
 
 func (d *decision) emit(ev Event) {
@@ -141,6 +143,7 @@ func (d *decision) applyImage(c AppliedImage) {
 		return
 	}
 	before := d.s.gates
+	d.diskChanged = c.DiskFull != d.s.image.DiskFull
 	d.emit(ImageArrived{Image: c, At: d.now.Mono})
 	d.applied(before)
 }

@@ -69,6 +69,7 @@ type PublishFloor struct {
 	DestEpoch         core.LeaderEpoch
 	Seq               int64
 	Unsynced          bool // this cluster runs with durability=os (R14)
+	DiskFull          bool // the partition cannot append for lack of disk space
 	// Replicas and ISR are the KIP's own form of the same report, for a plain peer.
 	Replicas []ReplicaLEO
 	ISR      []core.ReplicaID
@@ -98,6 +99,7 @@ type GateState struct {
 	Floor      core.Offset // accepted; Unknown blocks HW
 	Armed      bool        // floor >= gate start in this source epoch
 	UnderMin   bool
+	DiskFull   bool
 	ISRSize    int32
 	MinISR     int32
 	LastReport int64 // mono ns of the newest accepted report

@@ -27,13 +27,14 @@ func (d *decision) settleFloor() {
 	if low := lowest(s.counting(d.now.Mono)); low != core.Unknown && (size >= need || !noFloorUnderMinISR) {
 		floor = max(floor, low)
 	}
-	if floor == s.floor && size == s.statedISR && d.now.Mono < s.repeatAt() {
+	if floor == s.floor && size == s.statedISR && !d.diskChanged && d.now.Mono < s.repeatAt() {
 		return
 	}
 	d.emit(FloorStated{Floor: floor, ISRSize: size, Seq: s.seq + 1, At: d.now.Mono})
 	report := PublishFloor{
 		Mirror: of.Mirror, Epoch: of.Epoch, SourceEpoch: s.adopted, SourceIncarnation: s.adoptedOf, Incarnation: of.Incarnation,
 		Floor: floor, ISRSize: size, MinISR: need, DestEpoch: s.epoch, Seq: s.seq, ISR: s.image.ISR, Unsynced: s.image.Unsynced,
+		DiskFull: s.image.DiskFull,
 	}
 	for _, p := range s.replicas {
 		if p.LEO != core.Unknown {

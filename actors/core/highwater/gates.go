@@ -73,6 +73,9 @@ func underMinText(g gate) string {
 	if g.Key.Cluster != "" { // a peer that speaks only the KIP names none
 		of = fmt.Sprintf(" of cluster %s", g.Key.Cluster)
 	}
+	if g.DiskFull {
+		return fmt.Sprintf("mirror %s%s has a full disk; free space there, or release it with --release-sync", g.Key.Mirror, of)
+	}
 	return fmt.Sprintf("mirror %s%s has %d in-sync replicas and needs %d; wait for it to recover, or release it with --release-sync",
 		g.Key.Mirror, of, g.ISRSize, g.MinISR)
 }
@@ -116,7 +119,7 @@ func (s *State) gatesNow() PublishGates {
 		p.Gates = append(p.Gates, GateState{
 			Key: g.Key, Epoch: g.Epoch, GateStart: g.Start, Floor: g.Floor,
 			Armed:    g.Floor != core.Unknown && g.Floor >= g.Start,
-			UnderMin: g.UnderSince != 0, ISRSize: g.ISRSize, MinISR: g.MinISR,
+			UnderMin: g.UnderSince != 0 && (!g.DiskFull || g.ISRSize < g.MinISR), DiskFull: g.DiskFull, ISRSize: g.ISRSize, MinISR: g.MinISR,
 			LastReport: g.LastReport, HoldsSince: g.HoldsSince, Plain: g.Plain,
 		})
 	}

@@ -123,6 +123,7 @@ type gate struct {
 	LastReport int64
 	HoldsSince int64
 	Unsynced   bool // its newest report said so
+	DiskFull   bool // likewise; writes are then refused as under min ISR
 }
 
 // Waiter is one acks=all batch that waits for HW.

@@ -78,6 +78,8 @@ func Decide(s *State, now core.Now, cmd Command) core.Outcome[Event, Effect] {
 		d.writePidReset(c)
 	case JoinLeader:
 		d.join(c)
+	case Resync:
+		d.resync()
 	case AlignTo:
 		d.alignTo(c)
 	case Aligned:

@@ -1,0 +1,208 @@
+//go:build linux
+
+package pair
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sys/unix"
+
+	"lockstep/clusterd/process"
+	"lockstep/protocol/perr"
+)
+
+const (
+	// volumeReserve is the reserve of a volume with the harness's 4 MiB segments.
+	volumeReserve = 104 << 20
+	memoryCap     = 1 << 30
+)
+
+func noError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// startCapped starts a cluster that dies if it allocates more than memoryCap, and fails the test if it exits.
+func startCapped(t *testing.T, spec process.Spec) *datacenter {
+	t.Helper()
+	dc := start(t, spec)
+	noError(t, unix.Prlimit(dc.PID, unix.RLIMIT_DATA, &unix.Rlimit{Cur: memoryCap, Max: memoryCap}, nil))
+	t.Cleanup(func() {
+		select {
+		case <-dc.Done():
+			t.Error("clusterd exited")
+		default:
+		}
+	})
+	return dc
+}
+
+// startOnSmallDisks gives each broker a file system of its own.
+func startOnSmallDisks(t *testing.T, cluster string, brokers int) (dc *datacenter, disks []string) {
+	t.Helper()
+	root := smallDisk(t, "200m")
+	for i := range brokers {
+		dir := filepath.Join(root, fmt.Sprint("broker-", i+1))
+		noError(t, os.Mkdir(dir, 0o700))
+		noError(t, unix.Mount("tmpfs", dir, "tmpfs", 0, "size=200m")) // detached together with root
+		disks = append(disks, dir)
+	}
+	return startCapped(t, process.Spec{Cluster: cluster, Brokers: brokers, Dir: root, Args: []string{"--set", "log.cleaner.backoff.ms=200"}}), disks
+}
+
+// leaveFree fills a small disk up to the given bytes and returns what undoes it.
+func leaveFree(t *testing.T, disk string, bytes int64) (undo func()) {
+	t.Helper()
+	path := filepath.Join(disk, "filler")
+	noError(t, os.Truncate(path, fill(t, path)-bytes))
+	return func() { noError(t, os.Remove(path)) }
+}
+
+func (d *datacenter) awaitFullVolumes(t *testing.T, want float64) {
+	t.Helper()
+	eventually(t, fmt.Sprint(want, " volumes are full"), func() (string, bool) {
+		got := d.Metric(t, "kafka_log_volume_full")
+		return fmt.Sprint(got), got == want
+	})
+}
+
+// writeInterleaved writes about 24 MiB to each of two topics, all with one key, so that they share every segment.
+func (d *datacenter) writeInterleaved(t *testing.T, a, b string) {
+	t.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(d.Bootstrap()...), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordDeliveryTimeout(patience))
+	noError(t, err)
+	defer client.Close()
+	key, value := []byte("key"), make([]byte, 240<<10)
+	for range 100 {
+		noError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: a, Key: key, Value: value}, &kgo.Record{Topic: b, Key: key, Value: value}).FirstErr())
+	}
+}
+
+func (d *datacenter) deleteRecordsBelow(t *testing.T, topic string, offset int64) {
+	t.Helper()
+	var offsets kadm.Offsets
+	offsets.AddOffset(topic, 0, offset, -1)
+	deleted, err := kadm.NewClient(d.Admin.Kafka).DeleteRecords(t.Context(), offsets)
+	noError(t, errors.Join(err, deleted.Error()))
+}
+
+func TestFullBrokerLeavesISRAndReturns(t *testing.T) {
+	t.Parallel()
+	dc, disks := startOnSmallDisks(t, "dc1", 3)
+	dc.createTopic(t, "orders", 3)
+	load := dc.ProduceAt(t, 1000, "orders", kgo.MetadataMinAge(100*time.Millisecond))
+	load.AwaitMore(t, 200)
+	awaitISR := func(member bool) {
+		for index := range int32(3) {
+			eventually(t, fmt.Sprint("broker 2 in the ISR: ", member), func() (string, bool) {
+				isr := dc.Partition(t, "orders", index).ISR
+				return fmt.Sprint(isr), slices.Contains(isr, 2) == member
+			})
+			dc.mustProduce(t, "orders", index, "probe")
+		}
+		load.AwaitMore(t, 200)
+	}
+	undo := leaveFree(t, disks[1], 0)
+	awaitISR(false)
+	undo()
+	awaitISR(true)
+	load.Finish(t)
+	dc.stopBroker(t, 1)
+	dc.stopBroker(t, 3)
+	load.Check(t, dc.Datacenter)
+}
+
+func TestFullVolumeFreesItsOwnSpace(t *testing.T) {
+	t.Parallel()
+	for name, remedy := range map[string]func(*testing.T, *datacenter, *kadm.Client){
+		"delete records": func(t *testing.T, dc *datacenter, _ *kadm.Client) { dc.deleteRecordsBelow(t, "bulk", 100) },
+		"delete topic": func(t *testing.T, _ *datacenter, admin *kadm.Client) {
+			_, err := admin.DeleteTopic(t.Context(), "bulk")
+			noError(t, err)
+		},
+		"compact": func(t *testing.T, _ *datacenter, admin *kadm.Client) {
+			altered, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{
+				{Name: "cleanup.policy", Value: new("compact")}, {Name: "max.compaction.lag.ms", Value: new("100")}}, "bulk")
+			noError(t, err)
+			noError(t, altered[0].Err)
+		},
+		"reassign": func(t *testing.T, _ *datacenter, admin *kadm.Client) {
+			moved, err := admin.AlterPartitionAssignments(t.Context(), kadm.AlterPartitionAssignmentsReq{"bulk": {0: {2}}})
+			noError(t, errors.Join(err, moved.Error()))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dc, disks := startOnSmallDisks(t, "dc1", 2)
+			dc.createTopic(t, "bulk", 1)
+			dc.createTopic(t, "orders", 1)
+			dc.writeInterleaved(t, "bulk", "orders")
+			leaveFree(t, disks[0], volumeReserve-12<<20)
+			dc.awaitFullVolumes(t, 1)
+			remedy(t, dc, kadm.NewClient(dc.Admin.Kafka))
+			dc.awaitFullVolumes(t, 0)
+			eventually(t, "broker 1 is in sync", func() (string, bool) {
+				isr := dc.Partition(t, "orders", 0).ISR
+				return fmt.Sprint(isr), len(isr) == 2
+			})
+			dc.stopBroker(t, 2)
+			dc.mustProduce(t, "orders", 0, "after")
+			if got := len(dc.Consume(t, "orders", 0).Bases); got != 101 {
+				t.Errorf("orders has %d batches, want 101", got)
+			}
+		})
+	}
+}
+
+func TestFullDestinationIsReportedAndFollowsDeletions(t *testing.T) {
+	t.Parallel()
+	destination := startCapped(t, process.Spec{Cluster: "dc2", Brokers: 1, Dir: smallDisk(t, "200m")})
+	source := startCapped(t, process.Spec{Cluster: "dc1", Brokers: 1, Dir: smallDisk(t, "200m")})
+	destination.createMirror(t, "dr", source)
+	for _, topic := range []string{"bulk", "orders"} {
+		source.createTopic(t, topic, 1)
+		destination.startSync(t, "dr", topic)
+		destination.awaitSync(t, "dr", topic)
+	}
+	source.writeInterleaved(t, "bulk", "orders")
+	leaveFree(t, destination.Dir, volumeReserve-12<<20)
+	destination.awaitFullVolumes(t, 1)
+
+	// The unacknowledged record puts a batch that cannot be appended into every fetch response for bulk.
+	source.produce(t, "bulk", 0, send{14, 1, patience, "pending"})
+	if a := source.produce(t, "orders", 0, acksAll(patience, "refused")); a.code == perr.None || !strings.Contains(a.text, "mirror dr of cluster dc2 has a full disk") {
+		t.Errorf("produce: %s", a)
+	}
+	if code, body := destination.Get(t, "/health/mirrors"); code != http.StatusServiceUnavailable || !strings.Contains(body, "almost full") {
+		t.Errorf("health: %d %s", code, body)
+	}
+	awaitBlocked := func(want float64) {
+		eventually(t, fmt.Sprint(want, " partitions are blocked"), func() (string, bool) {
+			got := source.Metric(t, "kafka_server_mirror_gate_disk_full", "mirror", "dr")
+			return fmt.Sprint(got), got == want
+		})
+	}
+	awaitBlocked(2)
+
+	source.deleteRecordsBelow(t, "bulk", 100)
+	awaitBlocked(0)
+	source.mustProduce(t, "bulk", 0, "after")
+	source.mustProduce(t, "orders", 0, "after")
+	source.sameLogAs(t, destination, "orders", 1)
+	eventually(t, "the mirror is healthy", func() (string, bool) {
+		code, body := destination.Get(t, "/health/mirrors")
+		return body, code == http.StatusOK
+	})
+}
