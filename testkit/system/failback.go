@@ -128,8 +128,8 @@ func (r *roundTrips) roundTrip(round int) {
 		written += r.logBytes(p.Partition, takeover.Partitions[p.Partition].DestinationOffset, p.CopiedTo)
 		quarantined += p.QuarantinedTo - p.QuarantinedFrom
 	}
-	j.Logf("round %d: killed %s at step %d; copied %.0f bytes for %.0f written (%.3f x), quarantined %d records",
-		round, victim.Cluster, step, copied, written, copied/written, quarantined)
+	j.Logf("round %d: killed %s at step %d; copied %.0f bytes for %.0f written (%.3f x), quarantined %d records, group re-read %d so far",
+		round, victim.Cluster, step, copied, written, copied/written, quarantined, r.group.Verdict().Duplicated)
 	if copied == 0 || copied > maxCopyRatio*written {
 		j.Errorf("round %d: want more than 0 and at most %.1f x", round, maxCopyRatio)
 	}
@@ -143,6 +143,9 @@ func (r *roundTrips) failBack(interruptAt admin.FailbackStep, delay time.Duratio
 		Source: r.east.Admin, Destination: r.west.Admin, Mirror: "dr",
 		ReverseConfig: map[string]string{"bootstrap.servers": strings.Join(r.west.Bootstrap(), ",")},
 		Progress: func(step admin.FailbackStep, _ string) {
+			if step >= admin.FailbackSwitch {
+				r.group.Leave() // commits made at west after the switchover would stay there
+			}
 			if step >= admin.FailbackProtect {
 				r.route.SwitchTo(r.east.Bootstrap())
 			}
