@@ -57,6 +57,7 @@ func (c *Cluster) CanGate() bool {
 
 // CreatePartitions is answered with controller.Done. Ref is filled in.
 func (c *Cluster) CreatePartitions(cmd controller.CreatePartitions, reply func(any)) {
+	cmd.Limits = c.topicLimits()
 	c.controller.Ask(func(ref core.RequestID) controller.Command { cmd.Ref = ref; return cmd }, reply)
 }
 
@@ -145,6 +146,7 @@ func (c *Cluster) AlterCredentials(cmd controller.AlterCredentials, reply func(a
 
 // CreateTopic is answered with controller.CreatedTopic. Ref and, when zero, Fresh are filled in.
 func (c *Cluster) CreateTopic(cmd controller.CreateTopic, reply func(any)) {
+	cmd.Limits = c.topicLimits()
 	if cmd.Fresh.IsZero() {
 		cmd.Fresh = core.TopicID(randomID())
 	}

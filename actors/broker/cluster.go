@@ -41,7 +41,8 @@ type Cluster struct {
 	full        atomic.Pointer[[]core.ReplicaID] // see FullVolumes
 	fullWatcher *fullWatcher
 
-	compacting chan struct{} // holds one while a broker compacts
+	compacting     chan struct{} // holds one while a broker compacts
+	creatingMirror sync.Mutex
 
 	mu      sync.RWMutex
 	mirrors map[core.MirrorName]*shell.Ref[mirror.Command]

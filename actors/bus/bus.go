@@ -53,6 +53,8 @@ type Options struct {
 	// Permits reports whether the holder of a Grant may act as its mirror. It is asked for every message, because ACLs
 	// and bindings change while a link is up. It must not block.
 	Permits func(Peer) bool
+	// MaxConnections bounds the clients of the embedded server; 0 is the default of NATS.
+	MaxConnections int
 	// AdvertiseHost replaces the host of Listen in the advertised URL.
 	AdvertiseHost string
 	// Login is for the server at URL.

@@ -38,7 +38,7 @@ func (b *Bus) startServer() (own []nats.Option, err error) {
 		ServerName: name, Host: host, Port: port,
 		MaxPayload: MaxPayload, MaxPending: maxPending, WriteDeadline: writeDeadline,
 		PingInterval: pingInterval, MaxPingsOut: maxPingsOut,
-		MaxControlLine: 4096, NoSigs: true, DisableShortFirstPing: true,
+		MaxConn: b.options.MaxConnections, MaxControlLine: 4096, NoSigs: true, DisableShortFirstPing: true,
 	}
 	if b.options.Secured {
 		login, err := b.secureServer(options)

@@ -24,6 +24,7 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/clusterd/config"
 	"lockstep/clusterd/front"
+	"lockstep/clusterd/internal/descriptors"
 	"lockstep/clusterd/internal/metasync"
 	"lockstep/clusterd/metrics"
 	"lockstep/protocol/properties"
@@ -48,6 +49,7 @@ type Daemon struct {
 	metadata *metasync.Service
 	http     *httpServer
 	memory   *front.Memory
+	budget   *descriptors.Budget
 	traffic  front.Traffic
 	secrets  *properties.Places
 
@@ -109,6 +111,9 @@ func (d *Daemon) start() error {
 		return err
 	}
 	if d.store, err = openStore(d.config, d.machine, d.log); err != nil {
+		return err
+	}
+	if d.budget, err = descriptors.Start(len(d.store.slots), d.log); err != nil {
 		return err
 	}
 	d.clock = shell.NewRealClock()
@@ -194,6 +199,7 @@ func groupSettings(c config.Config) group.Settings {
 	s.RetentionCheckMs = c.Int("offsets.retention.check.interval.ms", s.RetentionCheckMs)
 	s.MaxMemberBytes = int32(c.Int("lockstep.group.member.max.bytes", int64(s.MaxMemberBytes)))
 	s.MaxShardBytes = c.Int("lockstep.group.shard.max.bytes", s.MaxShardBytes)
+	s.MaxShardGroups = int32(c.Int("lockstep.group.shard.max.groups", int64(s.MaxShardGroups)))
 	return s
 }
 
@@ -246,7 +252,7 @@ func (d *Daemon) limits() front.Limits {
 
 // exposed is what /metrics shows.
 func (d *Daemon) exposed() metrics.Process {
-	return metrics.Process{Cluster: d.cluster, Fetchers: d.fetchers, Bus: d.bus, Traffic: &d.traffic,
+	return metrics.Process{Cluster: d.cluster, Fetchers: d.fetchers, Bus: d.bus, Traffic: &d.traffic, Descriptors: d.budget,
 		Partitions: int(d.config.Int("lockstep.metrics.partitions.max", 10_000))}
 }
 
@@ -334,6 +340,9 @@ func (d *Daemon) close() {
 	}
 	if d.http != nil {
 		d.http.close()
+	}
+	if d.budget != nil {
+		d.budget.Close()
 	}
 	if d.store != nil {
 		d.store.close()

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -80,6 +81,9 @@ func (h *httpServer) brokers(w http.ResponseWriter, _ *http.Request) {
 	list := []brokerStatus{}
 	for _, b := range h.daemon.cluster.Brokers() {
 		known := img.Brokers[b.ID()]
+		if known.Text == "" && slices.Contains(h.daemon.cluster.FullVolumes(), b.ID()) {
+			known.Text = "the volume is full; free space on it"
+		}
 		list = append(list, brokerStatus{
 			ID: int32(b.ID()), Live: known.Live, Lossy: known.Lossy, Text: known.Text,
 			Address: net.JoinHostPort(known.Host, strconv.Itoa(int(known.Port))),

@@ -36,6 +36,7 @@ func (d *Daemon) listenHTTP() (net.Listener, *httpauth.Guard, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("--http-listen %s: %w; %s", d.config.HTTPListen, err, listenRemedy)
 	}
+	l = d.budget.HTTP.Limit(l)
 	guard := httpauth.New(o)
 	if at.Protocol.TLS() {
 		l = tls.NewListener(l, guard.TLSConfig())

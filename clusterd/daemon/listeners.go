@@ -79,7 +79,7 @@ func (d *Daemon) serve(b *broker.Broker, lines []net.Listener) {
 	d.mu.Unlock()
 	for i, l := range lines {
 		go func() {
-			if err := f.Serve(l, d.listeners[i]); err != nil {
+			if err := f.Serve(d.budget.Kafka.Limit(l), d.listeners[i]); err != nil {
 				d.log.Error("Kafka listener failed", "broker", int(b.ID()), "listener", d.listeners[i].Name, "err", err)
 			}
 		}()

@@ -45,6 +45,7 @@ func (d *Daemon) openBus(o bus.Options) (*bus.Bus, error) {
 		return d.cluster.Newest().ACLs.Allowed(authorizer, p.Principal, p.Host, access.ClusterAction, access.Cluster, access.ClusterName) &&
 			d.cluster.Registrations().Admits(p.Key, p.Principal)
 	}
+	o.MaxConnections = d.budget.NATS
 	return bus.Open(o)
 }
 

@@ -102,8 +102,11 @@ func (f *Front) createByName(names []string, done func(map[string]perr.Code)) {
 	for _, name := range names {
 		f.cluster.CreateTopic(controller.CreateTopic{Name: name, Partitions: -1, Replication: -1}, func(reply any) {
 			mu.Lock()
-			if code, _ := createdCode(reply); code != perr.None && code != perr.TopicAlreadyExists {
+			if code, why := createdCode(reply); code != perr.None && code != perr.TopicAlreadyExists {
 				refused[name] = code
+				if code == perr.PolicyViolation {
+					f.overLimit.warn(f.log, "automatic topic creation rejected", "reason", why)
+				}
 			} else {
 				made = append(made, name)
 			}

@@ -83,6 +83,11 @@ func (f *Front) createClusterMirror(r *messages.CreateClusterMirrorRequest, from
 		return
 	}
 	f.detached(slot, func(ctx context.Context) {
+		// Checked early too, because the source may take seconds to answer.
+		if err := f.cluster.CheckMirrorLimit(core.MirrorName(r.MirrorName)); err != nil {
+			refuse(perr.PolicyViolation, err.Error())
+			return
+		}
 		source := core.ClusterID(config[sourceClusterID])
 		asked := maps.Clone(config)
 		delete(asked, sourceClusterID) // who answers is the question
@@ -104,7 +109,7 @@ func (f *Front) createClusterMirror(r *messages.CreateClusterMirrorRequest, from
 		}
 		config[sourceClusterID] = string(source)
 		resp.SourceClusterId = string(source)
-		f.cluster.Mirror(core.MirrorName(r.MirrorName), func(ref core.RequestID) mirror.Command {
+		f.cluster.CreateMirror(core.MirrorName(r.MirrorName), func(ref core.RequestID) mirror.Command {
 			return mirror.CreateMirror{Ref: ref, Mirror: core.MirrorName(r.MirrorName), SourceCluster: source, Config: config}
 		}, func(reply any) {
 			code, why := mirrorAnswer(reply)

@@ -50,7 +50,7 @@ func (f *Front) joinGroup(r *kmsg.JoinGroupRequest, from Client, slot *Slot) {
 		}
 		j := reply.(group.Joined)
 		switch j.Code {
-		case perr.MessageTooLarge, perr.GroupMaxSizeReached, perr.CoordinatorLoadInProgress:
+		case perr.MessageTooLarge, perr.GroupMaxSizeReached, perr.PolicyViolation, perr.CoordinatorLoadInProgress:
 			// The answer has no place for a text, and the remedy is the operator's.
 			f.log.Warn("group member rejected", "group", r.Group, "client", from.ID, "address", from.Addr, "code", j.Code.Name(), "reason", j.Text)
 		default: // the client's own affair

@@ -83,6 +83,8 @@ type Front struct {
 	done     chan struct{} // closed by Close
 	asking   asking
 
+	overLimit seldom // refusals whose response has no field for the reason
+
 	mu     sync.Mutex
 	closed bool
 	lines  map[net.Listener]bool

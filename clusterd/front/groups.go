@@ -24,6 +24,9 @@ func (f *Front) askGroup(id string, build func(core.RequestID) group.Command, an
 			answer(nil, perr.NotCoordinator)
 			return
 		}
+		if committed, ok := reply.(group.OffsetsCommitted); ok && committed.Text != "" {
+			f.overLimit.warn(f.log, "offset commit rejected", "group", id, "reason", committed.Text)
+		}
 		answer(reply, perr.None)
 	})
 }

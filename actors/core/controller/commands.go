@@ -67,6 +67,7 @@ type CreateTopic struct {
 	Assignment   map[int32][]core.ReplicaID // nil: spread
 	Config       map[string]string
 	ValidateOnly bool
+	Limits       Limits
 	// Mirrored topics are made by a mirror: RF = min(3, brokers), leaders spread, min ISR from our
 	// defaults, settings we do not know left out and named in the answer's text (D22).
 	Mirrored bool
@@ -115,6 +116,7 @@ type CreatePartitions struct {
 	ID         core.TopicID
 	Count      int32              // all of them, the present ones included
 	Assignment [][]core.ReplicaID // of the new ones, by index; nil: spread
+	Limits     Limits
 	DryRun     bool
 	// Mirrored partitions are added by a mirror: that they are there already is success.
 	Mirrored bool

@@ -41,6 +41,9 @@ func (s *State) morePartitions(t *topic, c CreatePartitions) (added []PartitionR
 	case c.Assignment != nil && len(c.Assignment) != int(c.Count-have):
 		return nil, problem{perr.InvalidReplicaAssignment, fmt.Sprintf("topic %s: %d partitions are added, but the assignment lists %d", t.name, c.Count-have, len(c.Assignment))}
 	}
+	if bad := s.checkPartitionLimit(c.Limits, t.name, int(c.Count-have)); bad.Code != 0 {
+		return nil, bad
+	}
 	factor := s.moving[t.partitions[0].id()].factor(t.partitions[0])
 	placed := c.Assignment
 	if placed == nil {

@@ -86,9 +86,13 @@ var Settings = withDefaults([]Setting{
 	{Name: "lockstep.group.member.max.bytes", Type: Int, Default: "1048576", Scope: BrokerScope, Min: 1024, Max: maxInt, Meaning: "Maximum size of one group member's protocol names and subscriptions."},
 	{Name: "lockstep.group.shard.max.bytes", Type: Long, Default: "33554432", Scope: BrokerScope, Min: 65536, Max: maxLong, Meaning: "Memory limit for each of the 16 group " +
 		"coordinator shards. It applies separately to members and to groups with their offsets."},
+	{Name: "lockstep.group.shard.max.groups", Type: Int, Default: "10000", Scope: BrokerScope, Min: 1, Max: maxInt, Meaning: "Maximum number of groups in each of the 16 group coordinator shards."},
 	{Name: "lockstep.ledger", Type: String, Default: "evidence", Scope: TopicScope, Allowed: []string{"evidence", "strict"}, Meaning: "Durability of the acknowledgement " +
 		"ledger. strict: each ack waits until its ledger entry is on disk. evidence: acks do not wait, so an audit may report UNKNOWN " +
 		"for the last ones before a crash."},
+	{Name: MaxMirrorsSetting, Type: Int, Default: "100", Scope: BrokerScope | DynamicScope, Min: 1, Max: maxInt, Meaning: "Maximum number of mirrors that have this cluster as their destination."},
+	{Name: MaxPartitionsSetting, Type: Int, Default: "200000", Scope: BrokerScope | DynamicScope, Min: 1, Max: maxInt, Meaning: "Maximum number of partitions in the cluster, not counting replicas."},
+	{Name: MaxTopicsSetting, Type: Int, Default: "20000", Scope: BrokerScope | DynamicScope, Min: 1, Max: maxInt, Meaning: "Maximum number of topics in the cluster."},
 	{Name: "lockstep.metrics.partitions.max", Type: Int, Default: "10000", Scope: BrokerScope, Min: 0, Max: 2147483647, Meaning: "Per-partition metrics are omitted when " +
 		"the cluster has more partitions than this. 0 always omits them."},
 	{Name: "lockstep.release.after.lease", Type: Boolean, Default: "false", Scope: BrokerScope, Meaning: "Make every mirror release hold acks " +

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,6 +41,9 @@ func (s *State) newTopic(c CreateTopic) (record TopicRecord, note string, bad pr
 	}
 	placed, bad := s.place(c)
 	if bad.Code != 0 {
+		return record, "", bad
+	}
+	if bad = cmp.Or(s.checkTopicLimit(c.Limits, c.Name), s.checkPartitionLimit(c.Limits, c.Name, len(placed))); bad.Code != 0 {
 		return record, "", bad
 	}
 	id := c.ID

@@ -37,13 +37,14 @@ type Settings struct {
 	RetentionMs          int64 // offsets.retention.minutes
 	RetentionCheckMs     int64 // offsets.retention.check.interval.ms
 	MaxShardBytes        int64 // lockstep.group.shard.max.bytes: of members, and again of groups with their offsets
+	MaxShardGroups       int32 // lockstep.group.shard.max.groups; 0 is unlimited
 }
 
 // DefaultSettings are Kafka's, as far as it has them.
 func DefaultSettings() Settings {
 	return Settings{InitialDelayMs: 3_000, MinSessionMs: 6_000, MaxSessionMs: 1_800_000, MaxMetadataBytes: 4096,
 		ConsumerSessionMs: 45_000, HeartbeatMs: 5_000, MinConsumerSessionMs: 45_000, MaxConsumerSessionMs: 60_000, MinHeartbeatMs: 5_000, MaxHeartbeatMs: 15_000,
-		Migration: Bidirectional, RetentionMs: 7 * 24 * 3_600_000, RetentionCheckMs: 600_000, MaxMemberBytes: 1 << 20, MaxShardBytes: 32 << 20}
+		Migration: Bidirectional, RetentionMs: 7 * 24 * 3_600_000, RetentionCheckMs: 600_000, MaxMemberBytes: 1 << 20, MaxShardBytes: 32 << 20, MaxShardGroups: 10_000}
 }
 
 // JoinGroup asks for a place in the next generation. Answered by Joined, at once or when the round of

@@ -10,6 +10,9 @@ import (
 type outcome = core.Outcome[Event, Effect]
 
 func decide(s *State, now core.Now, cmd Command) outcome {
+	if refusal := s.refuseNewGroup(cmd); refusal != nil {
+		return outcome{Late: []Effect{refusal}}
+	}
 	switch c := cmd.(type) {
 	case Resume:
 		return s.resume(c, now)

@@ -65,6 +65,7 @@ type LeftMember struct {
 type OffsetsCommitted struct {
 	Ref   core.RequestID
 	Codes []perr.Code
+	Text  string // why the whole group was refused, for the log
 }
 
 // OffsetsFetched answers OffsetFetch, in the order asked; for "all" sorted by topic and partition.

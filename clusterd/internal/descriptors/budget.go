@@ -100,7 +100,9 @@ func (b *Budget) measure() {
 	case err != nil:
 		other = limit / 4 // the system cannot list descriptors
 	}
-	b.Kafka.resize(max(limit-other-headroom-http.Capacity-b.NATS, minConnections), b.NATS+headroom/2)
+	capacity := max(limit-other-headroom-http.Capacity-b.NATS, minConnections)
+	// Open connections are closed only for a shortage that the previous measurement saw too.
+	b.Kafka.resize(capacity, max(0, kafka.Capacity-capacity)+b.NATS+headroom/2)
 }
 
 // currentLimit is the soft limit, which the Go runtime raises to the hard limit at start.
