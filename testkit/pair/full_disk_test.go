@@ -206,3 +206,23 @@ func TestFullDestinationIsReportedAndFollowsDeletions(t *testing.T) {
 		return body, code == http.StatusOK
 	})
 }
+
+// The default layout has all volumes on one disk, so they fill at about the same time.
+func TestProducerFillsSharedDisk(t *testing.T) {
+	t.Parallel()
+	dc := startCapped(t, process.Spec{Cluster: "dc1", Dir: smallDisk(t, "240m")})
+	dc.createTopic(t, "bulk", 1)
+	dc.createTopic(t, "orders", 3)
+	load := dc.ProduceAt(t, 200, "orders", kgo.MetadataMinAge(100*time.Millisecond))
+	value := strings.Repeat("x", 500<<10)
+	eventually(t, "writes are refused", func() (string, bool) {
+		a := dc.produce(t, "bulk", 0, acksAll(patience, value))
+		return a.String(), a.code == perr.KafkaStorageError && dc.Metric(t, "kafka_log_volume_full") >= 2
+	})
+	_, err := kadm.NewClient(dc.Admin.Kafka).DeleteTopic(t.Context(), "bulk")
+	noError(t, err)
+	dc.awaitFullVolumes(t, 0)
+	load.AwaitMore(t, 100)
+	load.Finish(t)
+	load.Check(t, dc.Datacenter)
+}
