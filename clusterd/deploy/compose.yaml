@@ -18,8 +18,6 @@ services:
       - --kafka-listen=HOST://0.0.0.0:9092
       - --advertise=INTERNAL://east
       - --advertise=HOST://127.0.0.1
-      - --nats-listen=0.0.0.0:4222
-      - --nats-advertise=nats://east:4222
       - --http-listen=0.0.0.0:8080
     ports: ["127.0.0.1:9092-9094:9092-9094", "127.0.0.1:8080:8080"]
     volumes: ["east:/var/lib/lockstep"]
@@ -35,8 +33,6 @@ services:
       - --kafka-listen=HOST://0.0.0.0:29092
       - --advertise=INTERNAL://west
       - --advertise=HOST://127.0.0.1
-      - --nats-listen=0.0.0.0:4222
-      - --nats-advertise=nats://west:4222
       - --http-listen=0.0.0.0:8080
     ports: ["127.0.0.1:29092-29094:29092-29094", "127.0.0.1:28080:8080"]
     volumes: ["west:/var/lib/lockstep"]
