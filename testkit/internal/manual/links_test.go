@@ -22,6 +22,9 @@ var (
 // tests contain broken examples.
 func repositoryFiles(t *testing.T, extensions ...string) map[string]string {
 	t.Helper()
+	// go test does not see the directory change in TestMain. Without this one it would watch the wrong paths, and
+	// keep a cached result after a page has changed.
+	must(t, os.Chdir("."))
 	files := map[string]string{}
 	for _, top := range []string{"README.md", ".ci", "actors", "cli", "clusterd", "docs", "journal", "protocol", "testkit"} {
 		must(t, filepath.WalkDir(top, func(path string, entry fs.DirEntry, err error) error {

@@ -35,13 +35,13 @@ func read(t *testing.T, path string) string {
 	return string(text)
 }
 
-// products builds both programs. It also reads their sources, so that go test drops a cached result when they change.
+// products builds both programs. It also reads the sources and pages, so that go test drops a cached result when they change.
 func products(t *testing.T) binaries.Paths {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("runs real processes")
 	}
-	repositoryFiles(t, ".go")
+	repositoryFiles(t, ".go", ".md")
 	programs, err := binaries.Build()
 	must(t, err)
 	return programs
