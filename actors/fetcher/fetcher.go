@@ -42,6 +42,8 @@ type flight struct {
 	sent   int64 // mono ns of the actors' clock
 	parks  bool  // it may wait at the source for longer than shortWait
 	kicked bool  // we ended it
+
+	needsNATS bool // while it is parked, only NATS carries the floors
 }
 
 const (
@@ -211,7 +213,8 @@ func (f *fetcher) work(ctx context.Context, now time.Time) {
 		}
 	}
 	if f.flight != nil {
-		if f.flight.parks && f.idleReady(now) {
+		linkLost := f.flight.needsNATS && !f.mirror.links().Connected(f.mirror.name)
+		if f.flight.parks && (linkLost || f.idleReady(now)) {
 			f.kick()
 		}
 		return

@@ -72,6 +72,7 @@ func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 		addPartition(req, c, int32(min(int64(m.config.PartitionBytes), room)), room == 0)
 		if sync {
 			addReplicas(req, m, c)
+			fl.needsNATS = !inBand
 		}
 	}
 	if len(fl.asked) == 0 {

@@ -17,6 +17,7 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/authority"
+	link "lockstep/testkit/wire"
 )
 
 func (d *datacenter) runOK(t *testing.T, args ...string) string {
@@ -54,11 +55,11 @@ func (d *datacenter) awaitFinding(t *testing.T, check, status, detail string) {
 	})
 }
 
-func (d *datacenter) awaitLink(t *testing.T, link string) {
+func (d *datacenter) awaitLink(t *testing.T, state string) {
 	t.Helper()
-	eventually(t, "the link is "+link, func() (string, bool) {
+	eventually(t, "the link is "+state, func() (string, bool) {
 		out := d.runOK(t, "mirrors", "--describe", "--json")
-		return out, strings.Contains(out, `"link": "`+link+`"`)
+		return out, strings.Contains(out, `"link": "`+state+`"`)
 	})
 }
 
@@ -89,6 +90,31 @@ func TestLinkToTheWrongNATSGoesInBand(t *testing.T) {
 		t.Errorf("lockstep_mirror_nats_up is %v", up)
 	}
 	destination.runOK(t, "mirrors", "--alter", "--mirror", "dr", "--mirror-config", files.File("dr", settings, "lockstep.nats.url="+fmt.Sprint("127.0.0.1:", source.NATSPort)))
+	destination.awaitLink(t, "NATS_OPEN")
+}
+
+// Fetches that were sent while the link seemed up are parked for ten minutes. The floor must not wait for them.
+func TestSilentNATSLinkGoesInBandAndRecovers(t *testing.T) {
+	t.Parallel()
+	source, destination := start(t, process.Spec{Cluster: "dc1", Brokers: 1}), start(t, process.Spec{Cluster: "dc2"})
+	proxy, err := link.Listen(nobody(t), strings.TrimPrefix(source.NATS, "nats://"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer proxy.End()
+	source.createTopic(t, "orders", 1)
+	destination.createMirror(t, "dr", source, "lockstep.nats.url", proxy.Address(), "fetch.wait.max.ms", "600000", "request.timeout.ms", "700000")
+	destination.startSync(t, "dr", "orders")
+	destination.awaitSync(t, "dr", "orders")
+	destination.awaitLink(t, "NATS_OPEN")
+	proxy.Hold(link.Up, true)
+	for range 20 {
+		if a := source.produce(t, "orders", 0, acksAll(20*time.Second, "in band")); a.err != nil || a.code != perr.None {
+			t.Fatal(a)
+		}
+	}
+	destination.awaitLink(t, "IN_BAND")
+	proxy.Hold(link.Up, false)
 	destination.awaitLink(t, "NATS_OPEN")
 }
 
