@@ -78,3 +78,15 @@ func TestStoresStayWithinTheirPlaces(t *testing.T) {
 		}
 	}
 }
+
+func TestStoredTrustStoreOutsideThePlacesIsStillRead(t *testing.T) {
+	root, places := secretTree(t)
+	config, err := ParseConfig(map[string]string{"bootstrap.servers": "127.0.0.1:1", "security.protocol": "SSL", "ssl.truststore.location": root + "/outside/key"}, places)
+	if err == nil {
+		conn, _ := net.Pipe()
+		_, err = config.Security.Secure(t.Context(), conn, "127.0.0.1:1")
+	}
+	if err == nil || !strings.Contains(err.Error(), "found no certificate") {
+		t.Errorf("want an error about the file's content, got %v", err)
+	}
+}

@@ -198,3 +198,17 @@ func TestClusterctlLogsIn(t *testing.T) {
 		}
 	}
 }
+
+func TestCreateWarnsWhenACLsTurnOffsetSyncOff(t *testing.T) {
+	t.Parallel()
+	o := newOAuthSites(t)
+	source, destination := o.start("dc1"), o.start("dc2")
+	if out, exit := clusterctl(t, "acls", "add", "User:team", "--operation", "all", "--mirror", "dr", "--bootstrap-server", destination.Bootstrap()[0]); exit != 0 {
+		t.Fatal(out)
+	}
+	out, exit := clusterctl(t, "mirrors", "--bootstrap-server", destination.BootstrapOf("SASL_SSL")[0], "--command-config", o.login(destination, "team"),
+		"--create", "--mirror", "dr", "--mirror-config", o.ca.File("plain", "bootstrap.servers=", source.Bootstrap()[0]))
+	if exit != 0 || !strings.Contains(out, "group offsets are not copied") {
+		t.Errorf("exit %d: %s", exit, out)
+	}
+}
