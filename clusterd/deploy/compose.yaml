@@ -19,6 +19,7 @@ services:
       - --advertise=INTERNAL://east
       - --advertise=HOST://127.0.0.1
       - --http-listen=0.0.0.0:8080
+      - --http-host=east
     ports: ["127.0.0.1:9092-9094:9092-9094", "127.0.0.1:8080:8080"]
     volumes: ["east:/var/lib/lockstep"]
 
@@ -34,6 +35,7 @@ services:
       - --advertise=INTERNAL://west
       - --advertise=HOST://127.0.0.1
       - --http-listen=0.0.0.0:8080
+      - --http-host=west
     ports: ["127.0.0.1:29092-29094:29092-29094", "127.0.0.1:28080:8080"]
     volumes: ["west:/var/lib/lockstep"]
 
