@@ -59,8 +59,13 @@ func (r *Replica) catchUp(e partition.ReadLeaderLog) {
 // fails nothing is cut, and whoever asked for the truncation is told, so that it asks again.
 func (r *Replica) quarantine(e partition.QuarantineRange) {
 	log := r.broker.cluster.system.Logger.With("replica", string(r.stream), "mirror", string(e.Mirror), "from", int64(e.From), "to", int64(e.To))
+	name := ""
+	if t, known := r.broker.Image().Topic(r.id.Topic); known {
+		name = t.Name
+	}
 	path, err := quarantine.Write(r.broker.slot.Dir, quarantine.Note{
-		Topic: r.id.Topic.String(), Partition: r.id.Index, From: int64(e.From), To: int64(e.To), Mirror: string(e.Mirror),
+		TopicName: name,
+		Topic:     r.id.Topic.String(), Partition: r.id.Index, From: int64(e.From), To: int64(e.To), Mirror: string(e.Mirror),
 		SourceEpoch: int32(e.SourceEpoch), LeaderEpoch: int32(e.Epoch), Reason: e.Reason, Time: time.UnixMilli(r.broker.cluster.Now().Wall).UTC(),
 	}, func(w io.Writer) error { return r.copyRange(w, e.From, e.To) })
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/registration"
 	"lockstep/protocol/messages"
 )
@@ -71,7 +72,10 @@ func (f *Front) describeSources(d registration.Description) []messages.DescribeC
 		}
 	}
 	list := make([]messages.DescribeClusterMirrorsResponseSourceTopic, 0, len(rows))
-	for _, r := range rows {
+	for id, r := range rows {
+		if m, copied := img.Mirrors[id]; copied && m.State != image.MirrorStopped && r.Standing == registration.TakesWrites.String() {
+			r.Standing = "MIRROR" // it was writable here before a failback
+		}
 		list = append(list, *r)
 	}
 	slices.SortFunc(list, func(a, b messages.DescribeClusterMirrorsResponseSourceTopic) int {

@@ -29,6 +29,7 @@ const (
 // other, as they stood in the log.
 type Note struct {
 	Topic       string    `json:"topic"` // id, as in stream names
+	TopicName   string    `json:"topicName,omitempty"`
 	Partition   int32     `json:"partition"`
 	From        int64     `json:"from"`
 	To          int64     `json:"to"` // exclusive

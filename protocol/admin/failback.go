@@ -45,6 +45,10 @@ const (
 type FailbackResult struct {
 	Partitions []FailbackPartition `json:"partitions"`
 	Skipped    map[string]string   `json:"skipped"` // the reason, by topic
+	// Conflicts are the skipped topics that were recreated at one site, so that both sites have one of that name.
+	Conflicts []string `json:"conflicts,omitempty"`
+	// SourceOnly are matching topics that only the old source had. The restored patterns mirror them.
+	SourceOnly []string `json:"sourceOnly,omitempty"`
 }
 
 // FailbackPartition gives the offset ranges that the old source copied and quarantined. The ends are exclusive.
@@ -67,6 +71,7 @@ const failbackPoll = 100 * time.Millisecond
 func (f Failback) Run(ctx context.Context) (FailbackResult, error) {
 	var step FailbackStep
 	var detail string
+	var sourceOnly []string
 	report := func(s FailbackStep, d string) {
 		if f.Progress != nil {
 			f.Progress(s, d)
@@ -78,10 +83,15 @@ func (f Failback) Run(ctx context.Context) (FailbackResult, error) {
 	for {
 		state, err := f.observe(ctx)
 		if err == nil {
+			if step == 0 {
+				sourceOnly = state.sourceOnly
+			}
 			next, topics := state.next()
 			report(next, summarize(next, topics))
-			if err = f.advance(ctx, state, next, topics); err == nil && next == FailbackDone {
-				return state.result(), nil
+			if err = f.advance(ctx, state, next, topics); err == nil && next == FailbackDone && state.patternsRestored() {
+				result := state.result()
+				result.SourceOnly = sourceOnly
+				return result, nil
 			}
 		}
 		switch {
@@ -100,19 +110,24 @@ func (f Failback) Run(ctx context.Context) (FailbackResult, error) {
 
 func permanent(err error) bool {
 	var refused *Error
-	return errors.As(err, &refused) && !refused.Code.Retriable() || errors.Is(err, kerr.SaslAuthenticationFailed)
+	return errors.As(err, &refused) && (!refused.Code.Retriable() || refused.Code == perr.InconsistentTopicId) || errors.Is(err, kerr.SaslAuthenticationFailed)
 }
 
 // advance sends the requests of a step for the topics that still need them.
 func (f Failback) advance(ctx context.Context, state failbackState, step FailbackStep, topics []failbackTopic) error {
 	switch step {
 	case FailbackRejoin:
+		if err := f.refuseAcknowledgedTail(ctx, state, topics); err != nil {
+			return err
+		}
 		if !state.hasReverse {
 			if err := f.createReverse(ctx); err != nil {
 				return err
 			}
 		}
-		return f.Source.startSync(ctx, f.ReverseMirror(), topics, f.AcceptSource)
+		if err := f.Source.startSync(ctx, f.ReverseMirror(), topics, f.AcceptSource); err != nil {
+			return fmt.Errorf("cluster %s responded: %w", state.mirror.SourceClusterId, err)
+		}
 	case FailbackCatchUp:
 		for _, t := range topics {
 			if err := f.Source.promote(ctx, t.reverseMirror, t.reverse); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 
@@ -26,6 +27,9 @@ type failbackState struct {
 	hasReverse bool
 	topics     []failbackTopic
 	skipped    map[string]string
+	conflicts  []string
+	atSource   map[string][16]byte // topic ids by name
+	sourceOnly []string
 }
 
 // failbackTopic is one topic as the original mirror (forward) and a mirror in the other direction (reverse) describe
@@ -71,7 +75,7 @@ func (s failbackState) next() (step FailbackStep, topics []failbackTopic) {
 
 func (f Failback) observe(ctx context.Context) (failbackState, error) {
 	state := failbackState{skipped: map[string]string{}}
-	destination, names, err := f.Destination.topicNames(ctx)
+	destination, ids, err := f.Destination.listTopics(ctx)
 	if err != nil {
 		return state, err
 	}
@@ -85,7 +89,17 @@ func (f Failback) observe(ctx context.Context) (failbackState, error) {
 	}
 	included := matcher(slices.Concat(state.mirror.IncludePatterns, state.mirror.RetiredPatterns))
 	excluded := matcher(state.mirror.ExcludePatterns)
-	for _, name := range names {
+	own, err := f.ownTopics(ctx, state.mirror.SourceClusterId)
+	if err != nil {
+		return state, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(state.atSource)) {
+		if _, exists := ids[name]; !exists && included(name) && !excluded(name) {
+			state.sourceOnly = append(state.sourceOnly, name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(ids)) {
+		sourceID, atSource := state.atSource[name]
 		t := reverse[name]
 		t.name, t.forward = name, forward[name]
 		started := t.reverseMirror == f.ReverseMirror() && mirroring(t.reverse)
@@ -100,6 +114,12 @@ func (f Failback) observe(ctx context.Context) (failbackState, error) {
 			if !mirroring(t.forward) {
 				state.skipped[name] = "it was not selected"
 			}
+		case atSource && sourceID != ids[name]:
+			state.conflicts = append(state.conflicts, name)
+			state.skipped[name] = fmt.Sprintf("clusters %s and %s have different topics of this name, and each may hold the only copy of its records; "+
+				"save what you need, delete the topic at one site and run the failback again", state.mirror.SourceClusterId, destination)
+		case f.Select == nil && t.forward == nil && t.reverse == nil && own[name]:
+			state.skipped[name] = "it belongs to this cluster and was mirrored in the other direction; name it to move it"
 		case f.Select == nil && t.step() == FailbackRejoin && t.forward != nil && t.forward.Verb == "stop":
 			state.skipped[name] = "it was stopped without a failover or switchover; name it to fail it back"
 		case f.Select == nil && t.forward == nil && mirroring(t.reverse) && !started:
@@ -139,10 +159,11 @@ func (f Failback) observeForward(ctx context.Context, state *failbackState) (map
 // observeReverse returns, for each topic, the old source's newest mirror of it from the destination. That may be one
 // that an operator started by hand.
 func (f Failback) observeReverse(ctx context.Context, state *failbackState, destination string) (map[string]failbackTopic, error) {
-	source, _, err := f.Source.topicNames(ctx)
+	source, ids, err := f.Source.listTopics(ctx)
 	if err != nil {
 		return nil, err
 	}
+	state.atSource = ids
 	if want := state.mirror.SourceClusterId; source != want {
 		return nil, &Error{Code: perr.InvalidRequest, Text: fmt.Sprintf("the source of mirror %s is cluster %s, but cluster %s answers at its address", f.Mirror, want, source)}
 	}
@@ -169,19 +190,19 @@ func (f Failback) observeReverse(ctx context.Context, state *failbackState, dest
 	return reverse, nil
 }
 
-// topicNames returns the cluster's id and the sorted names of its topics, without internal ones.
-func (c *Client) topicNames(ctx context.Context) (cluster string, names []string, err error) {
+// listTopics returns the cluster's id and the ids of its topics by name, without internal ones.
+func (c *Client) listTopics(ctx context.Context) (cluster string, ids map[string][16]byte, err error) {
 	res, err := ask[*kmsg.MetadataResponse](ctx, c, kmsg.NewPtrMetadataRequest())
 	if err != nil {
 		return "", nil, err
 	}
+	ids = map[string][16]byte{}
 	for _, t := range res.Topics {
 		if !t.IsInternal {
-			names = append(names, text(t.Topic))
+			ids[text(t.Topic)] = t.TopicID
 		}
 	}
-	slices.Sort(names)
-	return text(res.ClusterID), names, nil
+	return text(res.ClusterID), ids, nil
 }
 
 // matcher matches whole names against patterns that a cluster has already validated.
@@ -201,6 +222,11 @@ func matcher(patterns []string) func(string) bool {
 func (f Failback) restorePatterns(ctx context.Context, state failbackState) error {
 	if len(state.topics) == 0 {
 		return nil
+	}
+	if stops := state.obsoleteStops(); len(stops) > 0 {
+		if _, err := f.Destination.AlterPatterns(ctx, f.Mirror, PatternChange{Drop: stops}); err != nil {
+			return err
+		}
 	}
 	for _, pattern := range state.mirror.RetiredPatterns {
 		req := &messages.AddTopicsToMirrorRequest{
@@ -244,7 +270,7 @@ func summarize(step FailbackStep, topics []failbackTopic) string {
 }
 
 func (s failbackState) result() FailbackResult {
-	result := FailbackResult{Partitions: []FailbackPartition{}, Skipped: s.skipped}
+	result := FailbackResult{Partitions: []FailbackPartition{}, Skipped: s.skipped, Conflicts: s.conflicts}
 	for _, t := range s.topics {
 		for _, p := range t.reverse.Partitions {
 			result.Partitions = append(result.Partitions, FailbackPartition{

@@ -79,7 +79,7 @@ func TestFailbackAfterUncleanElectionsAtBothSites(t *testing.T) {
 	}
 	west.loseInUncleanElection(t, func() { west.writeOrders(t, -1, "lost by west") })
 	west.writeOrders(t, -1, "3")
-	west.runMirrors(t, 0, "--failback --mirror dr")
+	west.runMirrors(t, 0, "--failback --mirror dr --accept-source")
 	east.sameLogAs(t, west, "orders", 1)
 	east.expectQuarantine(t, "2-3")
 }

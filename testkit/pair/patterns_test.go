@@ -103,7 +103,12 @@ func TestFailoverNamesTopicThatCouldNotBeMirrored(t *testing.T) {
 	t.Parallel()
 	source, destination := smallPair(t)
 	destination.createTopic(t, "taken", 1)
+	destination.createTopic(t, "freed", 1)
 	destination.onMirror(t, 0, "", "--start", "--topics", ".*", "--sync", "--wait")
+	source.createTopic(t, "freed", 1)
+	source.produceOnceOpen(t, "freed", "unprotected")
+	destination.deleteTopic(t, "freed")
+	destination.awaitSync(t, "dr", "freed")
 	source.createTopic(t, "taken", 1)
 	source.produceOnceOpen(t, "taken", "unprotected")
 	source.Kill()
@@ -133,6 +138,8 @@ func TestTwoSitesProtectEachOtherWithOnePattern(t *testing.T) {
 	if now, err := a.describe(t.Context(), "dr", "t"); err == nil {
 		t.Fatalf("the deleted topic came back from its own copy: %s", sight(now))
 	}
+	a.Kill()
+	b.onMirror(t, 0, "run --release-sync --mirror dr here", "--failover", "--wait")
 }
 
 func TestStoppedAndExcludedTopicsAreNotRediscovered(t *testing.T) {

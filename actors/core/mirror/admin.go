@@ -208,6 +208,9 @@ func (s *State) decideRecover(now core.Now, c RecoverTopics) (out outcome) {
 }
 
 func (s *State) decideDeleted(c LocalTopicDeleted) (out outcome) {
+	if len(s.patterns.Skipped) > 0 {
+		s.watch(&out) // the deleted topic may have blocked the name of a source topic
+	}
 	t := s.topics[c.Topic]
 	if t == nil {
 		return out
@@ -216,7 +219,8 @@ func (s *State) decideDeleted(c LocalTopicDeleted) (out outcome) {
 	off := s.turn(core.Now{}, t)
 	off.t.Gone = true
 	off.fetch()
-	out.Late = append(off.out.Late, Publish{Facts: []image.Fact{image.MirrorTopicChanged{ID: c.Topic, Topic: image.MirrorTopic{Mirror: s.name, State: image.MirrorNone}}}})
+	off.into(&out)
+	out.Late = append(out.Late, Publish{Facts: []image.Fact{image.MirrorTopicChanged{ID: c.Topic, Topic: image.MirrorTopic{Mirror: s.name, State: image.MirrorNone}}}})
 	return out
 }
 

@@ -96,7 +96,7 @@ func (s *State) describePatterns() PatternsDescription {
 	}
 	for _, t := range p.Skipped {
 		if s.topics[t.Topic] == nil {
-			d.Gaps = append(d.Gaps, fmt.Sprintf("source topic %q is not mirrored because this cluster already has a topic of that name: delete it here, or use --alter --exclude", t.Name))
+			d.Gaps = append(d.Gaps, fmt.Sprintf("source topic %q is not mirrored because this cluster already has a topic of that name: save its records and delete it here (after --stop, if it is an old copy), or use --alter --exclude", t.Name))
 		}
 	}
 	return d

@@ -94,7 +94,7 @@ func (s *State) refuseStart(st StartTopic) (perr.Code, string) {
 	case src.Partitions <= 0:
 		return perr.UnknownTopicOrPartition, fmt.Sprintf("the source has no topic %q", src.Name)
 	case local.Exists && local.ID != src.ID:
-		return perr.InconsistentTopicId, fmt.Sprintf("topic %q has id %s on this cluster and %s on the source: delete the local topic (--stop it first if it is mirrored)", src.Name, local.ID, src.ID)
+		return perr.InconsistentTopicId, fmt.Sprintf("topic %q has id %s on this cluster and %s on the source: they are different topics; save the records you need, then delete the local topic (--stop it first if it is mirrored)", src.Name, local.ID, src.ID)
 	case local.Exists && local.Mirror != "" && local.Mirror != s.name && local.State != image.MirrorStopped:
 		return perr.TopicAlreadyInClusterMirror, fmt.Sprintf("topic %q belongs to mirror %q: stop it there first", src.Name, local.Mirror)
 	case local.Exists && local.Name != "" && local.Name != src.Name:

@@ -58,6 +58,9 @@ func (c *mirrorsCommand) failback(ctx context.Context, w io.Writer, cl *admin.Cl
 	default:
 		printFailback(w, result, home, c.Mirror)
 	}
+	if len(result.Conflicts) > 0 {
+		return errors.Join(err, fmt.Errorf("%w: topics %q differ between the sites and are not protected", errUnwanted, result.Conflicts))
+	}
 	if len(result.Partitions) == 0 && (len(result.Skipped) > 0 || len(c.Topics) > 0) {
 		return errors.Join(err, fmt.Errorf("no topic of mirror %s was failed back: use --topics to name topics that are STOPPED", c.Mirror))
 	}
@@ -84,7 +87,7 @@ func failbackProgress(w io.Writer, home, mirror string) func(admin.FailbackStep,
 
 func printFailback(w io.Writer, result admin.FailbackResult, home, mirror string) {
 	for _, name := range slices.Sorted(maps.Keys(result.Skipped)) {
-		fmt.Fprintf(w, "Skipped topic %s: %s\n", printable(name), printable(result.Skipped[name]))
+		fmt.Fprintln(w, indented("Skipped topic "+printable(name)+": "+printable(result.Skipped[name])))
 	}
 	if len(result.Partitions) == 0 {
 		fmt.Fprintf(w, "Nothing to fail back in mirror %s\n", mirror)
@@ -105,6 +108,12 @@ func printFailback(w io.Writer, result admin.FailbackResult, home, mirror string
 	t.print(w)
 	if quarantined {
 		fmt.Fprintf(w, "To find the quarantined records, run clusterctl journal quarantine on the data directories of %s\n", home)
+	}
+	if len(result.SourceOnly) > 0 {
+		printWarnings(w, []string{fmt.Sprintf("only %s had the topics %q, which are mirrored again: if you deleted them here, delete them there too", home, result.SourceOnly)})
+	}
+	if len(result.Conflicts) > 0 {
+		return
 	}
 	fmt.Fprintf(w, "Failback complete: %s takes the writes and mirror %s is SYNC\n", home, mirror)
 }

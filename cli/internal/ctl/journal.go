@@ -25,10 +25,6 @@ type journalCommand struct {
 	Forget     journalForget     `cmd:"" name:"forget-volume" help:"Drop a lost volume from the control quorum of a stopped cluster."`
 }
 
-type dataDirs struct {
-	DataDir []string `name:"data-dir" required:"" sep:"none" help:"Data directory of a logical broker; repeat for each."`
-}
-
 type journalVerify struct {
 	dataDirs
 	JSON bool `name:"json" help:"Print JSON."`

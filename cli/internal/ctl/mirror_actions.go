@@ -47,6 +47,9 @@ func (c *mirrorsCommand) action() (action, error) {
 	if c.Preview && name != "--switchover" && name != "--failover" && name != "--stop" {
 		return nil, fmt.Errorf("--preview applies to --switchover, --failover and --stop, not to %s", name)
 	}
+	if c.DryRun && (c.Failover || c.Switchover || c.Stop) {
+		return nil, fmt.Errorf("--dry-run applies to --release-sync: use --preview with %s", name)
+	}
 	if c.Force && name != "--release-sync" {
 		return nil, fmt.Errorf("--force applies to --release-sync, not to %s", name)
 	}

@@ -112,7 +112,7 @@ func previewOne(mirror string, t messages.DescribeClusterMirrorsResponseTopic, p
 	case p.Lag > 0:
 		row.Kept = fmt.Sprintf("all but %d records as of the source's last response; acknowledgements were not gated", p.Lag)
 	default:
-		row.Kept = "the records mirrored so far; the source has not responded since this cluster started"
+		row.Kept = "the records mirrored so far; the lag is unknown"
 	}
 	return row
 }

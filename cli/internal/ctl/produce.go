@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -49,6 +50,10 @@ func (c *produceCommand) produce(input io.Reader, w io.Writer) error {
 	go func() {
 		inputDone <- c.readRecords(ctx, input, func(line int, record *kgo.Record) {
 			client.Produce(ctx, record, func(_ *kgo.Record, err error) {
+				if errors.Is(err, kerr.PolicyViolation) {
+					fail(fmt.Errorf("line %d was refused with POLICY_VIOLATION: the topic is read-only at this site; `clusterctl mirrors --list` shows its source", line))
+					return
+				}
 				if err != nil {
 					fail(fmt.Errorf("line %d was not acknowledged and may or may not be stored: %w; for a mirrored topic see `clusterctl mirrors --describe`", line, err))
 					return

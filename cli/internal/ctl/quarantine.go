@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"time"
@@ -10,13 +11,14 @@ import (
 
 type journalQuarantine struct {
 	dataDirs
-	JSON bool `name:"json" help:"Print JSON."`
+	JSON    bool `name:"json" help:"Print JSON."`
+	Records bool `help:"Print the quarantined records, one JSON object per line."`
 }
 
 // Run lists the ranges of every directory. Their files hold record batches as they stood in the log.
 func (c *journalQuarantine) Run(w io.Writer) error {
 	rows := []quarantine.Range{}
-	t := table{heads: []string{"TIME", "TOPIC-ID", "PARTITION", "FROM", "TO", "MIRROR", "SOURCE-EPOCH", "LEADER-EPOCH", "BYTES", "RESULT", "REASON", "FILE"}, names: []int{5}, spare: []int{8, 6, 7}, texts: 2}
+	t := table{heads: []string{"TIME", "TOPIC", "PARTITION", "FROM", "TO", "MIRROR", "SOURCE-EPOCH", "LEADER-EPOCH", "BYTES", "RESULT", "REASON", "FILE"}, names: []int{5}, spare: []int{8, 6, 7}, texts: 2}
 	bad := 0
 	for _, dir := range c.DataDir {
 		list, err := quarantine.List(dir)
@@ -29,11 +31,15 @@ func (c *journalQuarantine) Run(w io.Writer) error {
 			if r.Problem != "" {
 				result, bad = r.Problem, bad+1
 			}
-			t.add(r.Time.Format(time.RFC3339), r.Topic, fmt.Sprint(r.Partition), fmt.Sprint(r.From), fmt.Sprint(r.To), r.Mirror,
+			t.add(r.Time.Format(time.RFC3339), cmp.Or(r.TopicName, r.Topic), fmt.Sprint(r.Partition), fmt.Sprint(r.From), fmt.Sprint(r.To), r.Mirror,
 				fmt.Sprint(r.SourceEpoch), fmt.Sprint(r.LeaderEpoch), fmt.Sprint(r.Bytes), result, r.Reason, r.Path)
 		}
 	}
-	if c.JSON {
+	if c.Records {
+		if err := printQuarantined(w, rows); err != nil {
+			return err
+		}
+	} else if c.JSON {
 		if err := printJSON(w, rows); err != nil {
 			return err
 		}

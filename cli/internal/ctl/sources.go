@@ -144,10 +144,25 @@ func sourceNote(s messages.DescribeClusterMirrorsResponseSourceTopic) string {
 		if s.Planned {
 			verb = "switchover"
 		}
-		note = fmt.Sprintf("cluster %s took over by a %s (era %d); --release-sync --force makes the topic writable here again", s.SuccessorCluster, verb, s.SuccessorEra)
+		note = fmt.Sprintf("cluster %s took over by a %s (era %d); run --failback there to move back (--release-sync --force would leave both sites writable)", s.SuccessorCluster, verb, s.SuccessorEra)
 	}
 	if s.IgnoredClaims > 0 {
-		note = strings.TrimPrefix(fmt.Sprintf("%s; ignored %d takeover claims from ineligible clusters", note, s.IgnoredClaims), "; ")
+		note = strings.TrimPrefix(fmt.Sprintf("%s; ignored %d failover notices of mirrors that were not SYNC, so both sites may accept writes", note, s.IgnoredClaims), "; ")
 	}
 	return note
+}
+
+// warnOfGates names the mirrors of a lost cluster that this cluster's own topics still wait for.
+func (c *mirrorsCommand) warnOfGates(ctx context.Context, cl *admin.Client, lost string) error {
+	sources, err := cl.Sources(ctx)
+	warned := map[string]bool{}
+	for _, s := range sources {
+		for _, r := range s.Registrations {
+			if s.Standing == "PRIMARY" && r.ClusterId == lost && (r.Registered || r.Awaited) && !warned[r.MirrorName] {
+				warned[r.MirrorName] = true
+				printWarnings(c.warnings, []string{fmt.Sprintf("producers of this cluster's own topics, such as %q, wait for cluster %s: run --release-sync --mirror %s here", s.TopicName, lost, r.MirrorName)})
+			}
+		}
+	}
+	return err
 }

@@ -99,6 +99,9 @@ func (c *mirrorsCommand) take(ctx context.Context, w io.Writer, cl *admin.Client
 		}
 		err = errors.Join(err, ended)
 	}
+	if kind == admin.Failover {
+		err = errors.Join(err, c.warnOfGates(ctx, cl, m.SourceClusterId))
+	}
 	return c.ended(ctx, w, cl, verb, results, err)
 }
 

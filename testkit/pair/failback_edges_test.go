@@ -1,0 +1,50 @@
+package pair
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestFailbackAsksBeforeRemovingAcknowledgedRecords(t *testing.T) {
+	t.Parallel()
+	east, west := smallPair(t)
+	for _, topic := range []string{"orders", "orders-clash", "orders-deleted"} {
+		east.createTopic(t, topic, 1)
+	}
+	west.onMirror(t, 0, "", "--start", "--topics", "orders.*", "--sync", "--wait")
+	west.onMirror(t, 0, "", "--pause", "--topics", "orders", "--wait")
+	east.mustProduce(t, "orders", 0, "only at east")
+	east.Kill()
+	west.onMirror(t, 0, "", "--failover", "--wait")
+	west.deleteTopic(t, "orders-deleted")
+	west.deleteTopic(t, "orders-clash")
+	west.createTopic(t, "orders-clash", 1)
+	east.restart(t)
+
+	west.onMirror(t, 1, "only cluster dc1 has its last 1 acknowledged", "--failback")
+	east.expectQuarantine(t)
+	west.runMirrors(t, 2, "--failback --mirror dr --accept-source", "Skipped topic orders-clash", "orders-deleted")
+	if standing := west.asSource(t, "orders").Standing; standing != "MIRROR" {
+		t.Errorf("the read-only site shows %s", standing)
+	}
+	west.Kill()
+	east.createTopic(t, "orders-new", 1)
+	east.wantClosed(t, "orders-new")
+
+	out, code := clusterctl(t, "journal", "quarantine", "--data-dir", east.Dir, "--records")
+	if code != 0 || strings.Count(out, `"value":"only at east"`) != 1 || !strings.Contains(out, `"topic":"orders"`) {
+		t.Errorf("quarantined records: exit %d:\n%s", code, out)
+	}
+}
+
+func TestFailbackLiftsThePartialStopOfAPattern(t *testing.T) {
+	t.Parallel()
+	east, west := smallPair(t)
+	east.createTopic(t, "orders", 1)
+	west.onMirror(t, 0, "", "--start", "--topics", ".*", "--sync", "--wait")
+	west.onMirror(t, 0, "", "--switchover", "--topics", "orders.*", "--wait")
+	west.onMirror(t, 0, "Failback complete", "--failback")
+	west.Kill()
+	east.createTopic(t, "orders-new", 1)
+	east.wantClosed(t, "orders-new")
+}
