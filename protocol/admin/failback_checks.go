@@ -34,7 +34,7 @@ func (f Failback) refuseAcknowledgedTail(ctx context.Context, state failbackStat
 		}
 		if tail > 0 {
 			refusals = append(refusals, &Error{Code: perr.InvalidClusterMirrorState, Text: fmt.Sprintf(
-				"topic %q was not SYNC at the failover, and only cluster %s has its last %d acknowledged record(s): "+
+				"topic %q was not SYNC at the failover, and only cluster %s has its last acknowledged records (%d offset(s) beyond the copy): "+
 					"repeat with --accept-source to move them to quarantine, or leave the topic out with --topics", t.name, state.mirror.SourceClusterId, tail)})
 		}
 	}

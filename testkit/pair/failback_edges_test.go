@@ -21,7 +21,7 @@ func TestFailbackAsksBeforeRemovingAcknowledgedRecords(t *testing.T) {
 	west.createTopic(t, "orders-clash", 1)
 	east.restart(t)
 
-	west.onMirror(t, 1, "only cluster dc1 has its last 1 acknowledged", "--failback")
+	west.onMirror(t, 1, "only cluster dc1 has its last acknowledged records (1 ", "--failback")
 	east.expectQuarantine(t)
 	west.runMirrors(t, 2, "--failback --mirror dr --accept-source", "Skipped topic orders-clash", "orders-deleted")
 	if standing := west.asSource(t, "orders").Standing; standing != "MIRROR" {

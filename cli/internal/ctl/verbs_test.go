@@ -65,7 +65,7 @@ func TestAPreviewSaysWhatWouldBeKept(t *testing.T) {
 		}, "UNARMED", "all but 7 records"},
 		{"never heard", func(_ *messages.DescribeClusterMirrorsResponseTopic, p *messages.DescribeClusterMirrorsResponsePartition) {
 			p.Lag, p.SourceOffset = -1, -1
-		}, "UNARMED", "has not responded"},
+		}, "UNARMED", "lag is unknown"},
 	} {
 		topic, partition := mirrored("SYNC", "SYNC"), p
 		topic.ClaimTimeMs = -1
