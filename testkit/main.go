@@ -12,6 +12,7 @@ import (
 	"lockstep/testkit/faults"
 	"lockstep/testkit/frameworks"
 	"lockstep/testkit/fuzz"
+	"lockstep/testkit/internal/bench"
 	"lockstep/testkit/internal/compat"
 	"lockstep/testkit/internal/migration"
 	"lockstep/testkit/model"
@@ -26,6 +27,7 @@ import (
 
 type program struct {
 	Authorizer  authorizer.Command     `cmd:"" help:"Compare decisions on random ACLs with Kafka's StandardAuthorizer."`
+	Bench       bench.Command          `cmd:"" help:"Measure ack latency, throughput, idle cost and failover time on real processes."`
 	Checker     checker.Command        `cmd:"" help:"Record client histories under kill -9 and broker stops, and check them against Kafka's guarantees."`
 	Clients     clients.Command        `cmd:"" help:"Stock clients in several languages write and read the same topic; digests must agree."`
 	Compat      compat.Command         `cmd:"" help:"Check stored data, mirroring, flags and the Go API against a release built from git history."`

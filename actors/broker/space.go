@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"lockstep/actors/histogram"
 	"lockstep/journal"
 )
 
@@ -47,4 +48,14 @@ func (b *Broker) Sizes(replicas []*Replica) ([]int64, error) {
 		streams[i] = r.stream
 	}
 	return store.Sizes(streams)
+}
+
+// SyncTimes is the fsync latency of the broker's volume. It returns false if the broker has no volume on disk.
+func (b *Broker) SyncTimes() (histogram.Snapshot, bool) {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	if store, ok := b.store.(interface{ SyncTimes() histogram.Snapshot }); ok {
+		return store.SyncTimes(), true
+	}
+	return histogram.Snapshot{}, false
 }

@@ -33,6 +33,7 @@ type Config struct {
 	NATSCreds      string            `name:"nats-creds" placeholder:"FILE" help:"Credentials file (user JWT and seed) for the external NATS server."`
 	HTTPListen     string            `name:"http-listen" default:"127.0.0.1:8080" placeholder:"[NAME://]HOST:PORT" help:"Listen address for /livez, /readyz, /metrics and /v1/brokers (default 127.0.0.1:8080). With a NAME as in --kafka-listen, such as SASL_SSL, it uses the TLS settings and users of that name, and the cluster's ACLs."`
 	HTTPHost       []string          `name:"http-host" placeholder:"NAME" help:"Additional host name under which a plaintext HTTP listener is reached. Other names are refused, to prevent DNS rebinding. Repeatable."`
+	Pprof          bool              `name:"pprof" help:"Serve Go runtime profiles under /debug/pprof/ on the HTTP listener, to clients with ALTER on the cluster."`
 	Durability     string            `name:"durability" enum:"fsync,os" default:"fsync" help:"fsync: flush to disk before acknowledging. os: leave flushing to the page cache, as Kafka does; a power failure can lose acknowledged records."`
 	File           string            `name:"config" help:"Properties file with broker settings and flag names as keys, such as Kafka's server.properties."`
 	Set            map[string]string `name:"set" mapsep:"none" placeholder:"KEY=VALUE" help:"Set a broker setting by its Kafka name. Repeatable."`

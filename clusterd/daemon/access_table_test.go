@@ -71,6 +71,7 @@ func (s *securedSite) accessRows(orders [16]byte, source string) []accessRow {
 		s.route("monitor", "GET /v1/brokers"),
 		s.route("admin", "POST /v1/brokers/{id}/stop"),
 		s.route("admin", "POST /v1/brokers/{id}/start"),
+		s.route("admin", "GET /debug/pprof/{name...}"),
 	)
 }
 

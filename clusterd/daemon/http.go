@@ -46,6 +46,7 @@ func serveHTTP(d *Daemon) (*httpServer, error) {
 	h.handleUnlessOpen("GET /v1/brokers", access.Describe, http.HandlerFunc(h.brokers))
 	h.handleUnlessOpen("POST /v1/brokers/{id}/stop", access.Alter, h.change(d.stopBroker))
 	h.handleUnlessOpen("POST /v1/brokers/{id}/start", access.Alter, h.change(d.startBroker))
+	h.handle("GET /debug/pprof/{name...}", access.Alter, http.HandlerFunc(h.profile))
 	h.server = &http.Server{Handler: &h.mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10}
 	h.server.ErrorLog = slog.NewLogLogger(d.log.Handler(), slog.LevelWarn)
 	go func() {

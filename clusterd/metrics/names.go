@@ -71,6 +71,7 @@ var Names = []Name{
 	{"", "kafka_log_volume_full", "broker", always},
 	{"", "kafka_log_volume_free_bytes", "broker", always},
 	{"", "kafka_log_volume_size_bytes", "broker", always},
+	{"", "kafka_log_fsync_time_ms", "broker", always},
 	{"", "kafka_server_connection_budget", "protocol", always},
 	{"", "kafka_server_connection_budget_used", "protocol", always},
 	{"", "kafka_server_connection_budget_dropped_total", "protocol", always},

@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 	"slices"
 
+	"lockstep/actors/histogram"
 	"lockstep/journal/vfs"
 )
 
@@ -29,6 +30,8 @@ type writer struct {
 	gather  [][]byte
 	records []*Record
 	marks   []Mark
+
+	syncTimes histogram.Histogram // also read by other goroutines
 }
 
 func (w *writer) run() {
@@ -130,7 +133,7 @@ func (w *writer) commit(items []*Item) error {
 	}
 	clear(w.gather)
 	if w.log.o.Durability == Fsync {
-		if err := w.active.file.Sync(); err != nil {
+		if err := w.syncGroup(); err != nil {
 			return err
 		}
 	}

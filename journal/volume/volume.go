@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/histogram"
 	"lockstep/journal"
 	"lockstep/journal/badger"
 	"lockstep/journal/log"
@@ -277,3 +278,6 @@ func bootID() string {
 	}
 	return string(b[:min(36, len(b))])
 }
+
+// SyncTimes is the fsync latency of the commit log since the volume was opened.
+func (v *Volume) SyncTimes() histogram.Snapshot { return v.log.SyncTimes() }

@@ -1,0 +1,124 @@
+package bench
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"lockstep/protocol/admin"
+	dc "lockstep/testkit/datacenter"
+)
+
+const partitionsPerTopic = 100
+
+// scale runs the cases that depend on the number of SYNC partitions. They share one pair, which the failover ends.
+func (r run) scale(partitions int) {
+	p := r.startPair(0)
+	topics := make([]string, partitions/partitionsPerTopic)
+	for i := range topics {
+		topics[i] = fmt.Sprintf("t-%04d", i)
+	}
+	r.job.Logf("creating %d partitions", partitions)
+	for chunk := range slices.Chunk(topics, 10) {
+		created, err := kadm.NewClient(p.source.Admin.Kafka).CreateTopics(r.job.Context(), partitionsPerTopic, 3, nil, chunk...)
+		r.check("create topics", err)
+		r.check("create topics", created.Error())
+	}
+	wait := r.profile(fmt.Sprint("start-", partitions), r.Sample, p.source, p.destination)
+	r.startMirroring(p, "t-.*", admin.Sync)
+	r.awaitAll(p, len(topics), "SYNC", dc.InSync)
+	wait()
+	if r.selected("ack") {
+		r.ack(p, topics[0], partitions)
+	}
+	if r.selected("idle") {
+		r.idle(p, partitions)
+	}
+	// A cluster that has dropped out of SYNC would look both fast and cheap.
+	if n := r.countTopics(p, dc.InSync); n != len(topics) {
+		r.job.Errorf("only %d of %d topics are still SYNC: disregard the rows for %d partitions", n, len(topics), partitions)
+	}
+	if r.selected("failover") {
+		r.failover(p, topics, partitions)
+	}
+}
+
+func (r run) countTopics(p pair, matches func(dc.Described) bool) (n int) {
+	mirrors, err := p.destination.Admin.Describe(r.job.Context(), mirrorName)
+	r.check("describe the mirror", err)
+	for _, mirror := range mirrors {
+		for _, topic := range mirror.Topics {
+			if matches(topic) {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// awaitAll gives up only when progress stops. It polls a larger mirror less often, because describing it costs more.
+func (r run) awaitAll(p pair, topics int, state string, matches func(dc.Described) bool) {
+	best, progressed, logged := 0, time.Now(), time.Now()
+	for n := r.countTopics(p, matches); n < topics; n = r.countTopics(p, matches) {
+		if n > best {
+			best, progressed = n, time.Now()
+		}
+		if time.Since(progressed) > dc.Patience {
+			r.job.Fatalf("%d of %d topics are %s, with no progress for %s", n, topics, state, dc.Patience)
+		}
+		if time.Since(logged) > 5*time.Second {
+			r.job.Logf("%d of %d topics are %s", n, topics, state)
+			logged = time.Now()
+		}
+		time.Sleep(time.Duration(10+2*topics) * time.Millisecond)
+	}
+}
+
+// ack takes its baseline from a third cluster, whose acks do not queue behind the pair's actors.
+func (r run) ack(p pair, topic string, partitions int) {
+	plain := dc.Start(r.job, r.spec("plain"))
+	defer plain.Kill()
+	plain.CreateTopic(r.job, topic, partitionsPerTopic)
+	toPlain, toSync := r.producer(plain, topic, partitionsPerTopic), r.producer(p.source, topic, partitionsPerTopic)
+	defer r.profile(fmt.Sprint("ack-", partitions), 2*r.allRounds(), p.source, p.destination)()
+	var baseline, p50, p99 samples
+	for range r.Rounds {
+		baseline = append(baseline, r.latencies(toPlain, 100).median())
+		latencies := r.latencies(toSync, 100)
+		p50, p99 = append(p50, latencies.median()), append(p99, latencies.quantile(0.99))
+	}
+	r.add(newRow("ack", fmt.Sprintf("%d partitions: ack p50", partitions), "ms", p50).over("unmirrored", baseline.median()).atMost(3))
+	r.add(newRow("ack", fmt.Sprintf("%d partitions: ack p99", partitions), "ms", p99))
+}
+
+func (r run) idle(p pair, partitions int) {
+	// Idle work recurs every third of the 10 s lease, so a shorter sample could miss it.
+	length := max(r.Sample, 10*time.Second/3)
+	defer r.profile(fmt.Sprint("idle-", partitions), length*time.Duration(r.Rounds), p.source, p.destination)()
+	var cpu, memory samples
+	for range r.Rounds {
+		start := time.Now()
+		before, _, err := p.usage()
+		r.check("read CPU time (Linux only)", err)
+		time.Sleep(length)
+		after, resident, err := p.usage()
+		r.check("read CPU time", err)
+		cpu, memory = append(cpu, 100*(after-before).Seconds()/time.Since(start).Seconds()), append(memory, resident/(1<<20))
+	}
+	cpuTargets, memoryTargets := map[int]float64{5000: 10, 100_000: 40}, map[int]float64{100_000: 10 << 10}
+	r.add(newRow("idle", fmt.Sprintf("%d partitions: idle CPU, both sites", partitions), "% of a core", cpu).atMost(cpuTargets[partitions]))
+	r.add(newRow("memory", fmt.Sprintf("%d partitions: memory, both sites", partitions), "MiB", memory).atMost(memoryTargets[partitions]))
+}
+
+func (r run) failover(p pair, topics []string, partitions int) {
+	p.source.Kill()
+	defer r.profile(fmt.Sprint("failover-", partitions), r.allRounds(), p.destination)()
+	start := time.Now()
+	r.checkTopics(p.destination.Admin.FailTopics(r.job.Context(), mirrorName, topics))
+	r.awaitAll(p, len(topics), "STOPPED", dc.Stopped)
+	p.destination.MustProduce(r.job, topics[len(topics)-1], partitionsPerTopic-1, "after the failover")
+	targets := map[int]float64{5000: 1.5}
+	r.add(newRow("failover", fmt.Sprintf("%d partitions: failover", partitions), "s", samples{time.Since(start).Seconds()}).atMost(targets[partitions]))
+}

@@ -1,0 +1,148 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"lockstep/protocol/admin"
+	dc "lockstep/testkit/datacenter"
+)
+
+func (r run) allRounds() time.Duration { return r.Sample * time.Duration(r.Rounds) }
+
+// wan measures ack latency across the delay, at the client and at the broker.
+func (r run) wan() {
+	p := r.startPair(r.RTT)
+	r.createSyncTopic(p, "orders")
+	send, rtt := r.producer(p.source, "orders", 1), milliseconds(r.RTT)
+	clientTargets := map[int]float64{100: 1.2, 1000: 1.4}
+	for _, rate := range r.Rates {
+		var p50, p99, broker, fsync samples
+		wait := r.profile(fmt.Sprint("wan-", rate), r.allRounds(), p.source, p.destination)
+		for range r.Rounds {
+			before := p.source.Metrics(r.job)
+			latencies := r.latencies(send, rate)
+			after := p.source.Metrics(r.job)
+			p50, p99 = append(p50, latencies.median()), append(p99, latencies.quantile(0.99))
+			broker = append(broker, r.mean(before, after, "kafka_network_requestmetrics_totaltimems", "request", "Produce"))
+			fsync = append(fsync, r.mean(before, after, "kafka_log_fsync_time_ms"))
+		}
+		wait()
+		name := fmt.Sprintf("RTT %s, %d records/s: ", r.RTT, rate)
+		r.add(newRow("wan", name+"broker mean", "ms", broker).over("RTT", rtt).atMost(1.05 + 2*fsync.median()/rtt))
+		r.add(newRow("wan", name+"client p50", "ms", p50).over("RTT", rtt).atMost(clientTargets[rate]))
+		r.add(newRow("wan", name+"client p99", "ms", p99).over("RTT", rtt).atMost(1.7))
+	}
+}
+
+// throughput measures how fast one partition reaches the destination. An ASYNC sample ends when the copy is complete.
+func (r run) throughput() {
+	const producers = 4 // each keeps at most five batches in flight
+	p := r.startPair(r.RTT)
+	p.source.CreateTopic(r.job, "async", 1)
+	r.startMirroring(p, "async", admin.Async)
+	r.createSyncTopic(p, "sync")
+	var toSync, toAsync []sender
+	for range producers {
+		toSync = append(toSync, r.producer(p.source, "sync", 1, kgo.MaxBufferedRecords(6000)))
+		toAsync = append(toAsync, r.producer(p.source, "async", 1, kgo.MaxBufferedRecords(6000)))
+	}
+	defer r.profile("throughput", r.allRounds(), p.source, p.destination)()
+	var syncRates, asyncRates samples
+	total := producers
+	for range r.Rounds {
+		start := time.Now()
+		records := r.flood(r.Sample, maxFloodRecords, toSync...)
+		syncRates = append(syncRates, megabytesPerSecond(records, start))
+		start = time.Now()
+		records = r.flood(dc.Patience, records, toAsync...)
+		total += records
+		r.awaitCopy(p, "async", total)
+		asyncRates = append(asyncRates, megabytesPerSecond(records, start))
+	}
+	name := fmt.Sprintf("RTT %s, one partition: ", r.RTT)
+	r.add(newRow("throughput", name+"ASYNC", "MB/s", asyncRates))
+	r.add(newRow("throughput", name+"SYNC", "MB/s", syncRates).atLeast(40))
+	r.add(newRow("throughput", name+"SYNC to ASYNC", "MB/s", syncRates).over("ASYNC", asyncRates.median()).atLeast(0.9))
+}
+
+func (r run) awaitCopy(p pair, topic string, records int) {
+	p.destination.AwaitTopic(r.job, mirrorName, topic, "copied", func(t dc.Described) bool {
+		var copied int64
+		for _, partition := range t.Partitions {
+			copied += partition.DestinationOffset
+		}
+		return copied >= int64(records)
+	})
+}
+
+// catchUp measures the acks of a SYNC topic while the same mirror copies another topic's backlog from every broker.
+func (r run) catchUp() {
+	const partitions, backlogRecords = 3, 96 << 10
+	p := r.startPair(r.RTT)
+	r.createSyncTopic(p, "orders")
+	send := r.producer(p.source, "orders", 1)
+	var alone, during samples
+	for round := range r.Rounds {
+		topic := fmt.Sprint("backlog-", round)
+		alone = append(alone, r.latencies(send, 100).quantile(0.99))
+		p.source.CreateTopic(r.job, topic, partitions)
+		records := r.flood(dc.Patience, backlogRecords, r.producer(p.source, topic, partitions))
+		var copied atomic.Bool
+		var load errgroup.Group
+		var latencies samples
+		load.Go(func() (err error) {
+			latencies, err = atRate(send, 100, func(sent int) bool { return sent == 0 || !copied.Load() && r.job.Context().Err() == nil })
+			return err
+		})
+		r.startMirroring(p, topic, admin.Async)
+		r.awaitCopy(p, topic, partitions+records)
+		copied.Store(true)
+		r.check("produce", load.Wait())
+		during = append(during, latencies.quantile(0.99))
+	}
+	r.add(newRow("catchup", "Ack p99 while another topic catches up", "ms", during).over("p99 alone", alone.median()).atMost(2))
+}
+
+// local measures one unmirrored partition.
+func (r run) local() {
+	site := dc.Start(r.job, r.spec("east"))
+	for _, batch := range []struct {
+		name  string
+		bytes int32
+	}{{"16 KiB", 16 << 10}, {"1 MB", 1e6}} {
+		var writes, reads samples
+		wait := r.profile(fmt.Sprint("local-", batch.bytes), r.allRounds(), site)
+		for round := range r.Rounds {
+			topic := fmt.Sprintf("local-%d-%d", batch.bytes, round)
+			site.CreateTopic(r.job, topic, 1)
+			send := r.producer(site, topic, 1, kgo.ProducerBatchMaxBytes(batch.bytes))
+			start := time.Now()
+			records := r.flood(r.Sample, maxFloodRecords, send)
+			writes = append(writes, megabytesPerSecond(records, start))
+			reads = append(reads, r.read(site, topic, records))
+		}
+		wait()
+		r.add(newRow("local", "Unmirrored produce, "+batch.name+" batches", "MB/s", writes))
+		r.add(newRow("local", "Catch-up read, "+batch.name+" batches", "MB/s", reads))
+	}
+}
+
+// read consumes from the start of a topic and returns MB/s.
+func (r run) read(site *dc.Datacenter, topic string, records int) float64 {
+	ctx, cancel := context.WithTimeout(r.job.Context(), dc.Patience)
+	defer cancel()
+	start, consumed := time.Now(), 0
+	client := r.client(site, kgo.ConsumeTopics(topic))
+	for consumed < records {
+		fetches := client.PollFetches(ctx)
+		r.check("consume "+topic, fetches.Err())
+		consumed += fetches.NumRecords()
+	}
+	return megabytesPerSecond(consumed, start)
+}
