@@ -224,7 +224,7 @@ func TestNothingIsServedToWhoIsNotKnown(t *testing.T) {
 	}
 
 	k = h.talk(1)
-	if resp := k.handshake("GSSAPI", 1); resp == nil || resp.ErrorCode != int16(perr.UnsupportedSaslMechanism) || len(resp.SupportedMechanisms) != 3 {
+	if resp := k.handshake("GSSAPI", 1); resp == nil || resp.ErrorCode != int16(perr.UnsupportedSaslMechanism) || len(resp.SupportedMechanisms) != len(security.Mechanisms) {
 		t.Errorf("an unknown mechanism: %+v", resp)
 	}
 	k.over("an unknown mechanism")

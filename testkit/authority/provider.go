@@ -37,7 +37,9 @@ func NewProvider(t *testing.T, lifetime time.Duration) *Provider {
 }
 
 // Rotate replaces the signing key.
-func (p *Provider) Rotate(keyID string) { p.key.Store(&jose.JSONWebKey{Key: newKey(p.t), KeyID: keyID}) }
+func (p *Provider) Rotate(keyID string) {
+	p.key.Store(&jose.JSONWebKey{Key: newKey(p.t), KeyID: keyID})
+}
 
 // Token signs a valid token for a user, after change, if any, has altered its claims.
 func (p *Provider) Token(user string, change func(*jwt.Claims)) (token string) {
@@ -64,12 +66,12 @@ func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/jwks":
 		p.KeyLoads.Add(1)
 		key, _ := json.Marshal(p.key.Load().Public())
-		fmt.Fprintf(w, `{"keys":[{"kty":"unknown"},%s]}`, key)
+		_, _ = fmt.Fprintf(w, `{"keys":[{"kty":"unknown"},%s]}`, key)
 	case secret != id+"-secret" || r.FormValue("grant_type") != "client_credentials":
 		w.WriteHeader(http.StatusUnauthorized)
-		fmt.Fprintf(w, `{"error":"invalid_client","error_description":%q}`, secret+r.FormValue("client_secret"))
+		_, _ = fmt.Fprintf(w, `{"error":"invalid_client","error_description":%q}`, secret+r.FormValue("client_secret"))
 	default:
 		p.Issued.Add(1)
-		fmt.Fprintf(w, `{"access_token":%q,"token_type":"Bearer","expires_in":%d}`, p.Token(id, nil), int(p.lifetime.Seconds()))
+		_, _ = fmt.Fprintf(w, `{"access_token":%q,"token_type":"Bearer","expires_in":%d}`, p.Token(id, nil), int(p.lifetime.Seconds()))
 	}
 }

@@ -102,5 +102,7 @@ func (g *Guard) identify(r *http.Request) (access.Asker, error) {
 }
 
 func (g *Guard) warn(r *http.Request, reason string) {
-	g.warnings.Do(func() { g.Log.Warn("HTTP request denied", "client", r.RemoteAddr, "route", r.Pattern, "reason", reason) })
+	g.warnings.Do(func() {
+		g.Log.Warn("HTTP request denied", "client", r.RemoteAddr, "route", r.Pattern, "reason", reason)
+	})
 }

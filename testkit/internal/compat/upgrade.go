@@ -44,6 +44,10 @@ func checkUpgrade(t dc.T, released, current build) {
 			awaitFacts(t, site, before[i])
 		}
 		awaitMirror(t, east, west)
+		dc.Eventually(t, "the release's registrations are bound to their principal", func() (string, bool) {
+			out := mirrors(t, current, east, "--describe", "--sources", "--json")
+			return out, strings.Contains(out, "User:ANONYMOUS")
+		})
 		writeRound(t, east, 4)
 		awaitMirror(t, east, west)
 		for _, site := range sites {
