@@ -22,7 +22,7 @@ type program struct {
 	Version versionFlag `env:"-" help:"Print the version and exit."`
 
 	Serve serve        `cmd:"" default:"withargs" help:"Run a cluster (the default)."`
-	Demo  demo.Command `cmd:"" help:"Start two clusters, kill one under load, fail over, and verify that no acknowledged record is lost."`
+	Demo  demo.Command `cmd:"" help:"Start two clusters, kill one under load, fail over and back, and verify that no acknowledged record is lost."`
 }
 
 type serve struct{ config.Config }

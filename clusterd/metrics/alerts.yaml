@@ -144,6 +144,12 @@ groups:
         labels: {severity: major}
         annotations:
           summary: "{{ $value }} partitions may have lost records."
+      - alert: CleanupSuspended
+        expr: kafka_server_mirror_cleanup_suspended_topics > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Retention and compaction of {{ $value }} topics are suspended after a failover: check their settings and run clusterctl mirrors --confirm-settings."
       - alert: CertificateExpires
         expr: kafka_server_listener_certificate_expires_seconds < 7 * 86400
         for: 1h
