@@ -89,7 +89,15 @@ func (s *Slot) OnClose(undo func()) {
 // Wait blocks until the slot is completed and returns its response, nil for a silent one. ok is false
 // when stop was closed first, or the slot hangs up.
 func (s *Slot) Wait(stop <-chan struct{}) (r kmsg.Response, ok bool) {
-	for {
+	return s.wait(stop, func() bool { return true })
+}
+
+// wait is Wait, but calls flush whenever the response may take a while. It gives up if flush returns false.
+func (s *Slot) wait(stop <-chan struct{}, flush func() bool) (r kmsg.Response, ok bool) {
+	for retry := false; ; retry = true {
+		if (retry || len(s.ready) == 0) && !flush() {
+			return nil, false
+		}
 		select {
 		case <-s.ready:
 		case <-stop:
@@ -114,9 +122,6 @@ func (s *Slot) Wait(stop <-chan struct{}) (r kmsg.Response, ok bool) {
 		}
 	}
 }
-
-// settled reports whether Wait would return without waiting for somebody else.
-func (s *Slot) settled() bool { return len(s.ready) > 0 }
 
 // abandon is called once, when no answer can be delivered any more.
 func (s *Slot) abandon() {

@@ -32,11 +32,6 @@ func (c *conn) write() {
 				return
 			}
 		}
-		// Answers that are ready leave together; nobody waits behind one that is not.
-		if !p.settled() && !w.flush() {
-			c.drop(p)
-			return
-		}
 		if !w.one(p) {
 			return
 		}
@@ -68,7 +63,8 @@ func (w *writer) one(p *pending) (ok bool) {
 		}
 		c.release(p)
 	}()
-	r, ok := p.Wait(c.done)
+	// Finished responses are written together, but never held behind one that has to wait.
+	r, ok := p.wait(c.done, w.flush)
 	if !ok {
 		w.flush() // answers before this one are complete and owed
 		return false
@@ -100,6 +96,7 @@ func (w *writer) flush() bool {
 		n := min(len(rest), piece)
 		c.net.SetWriteDeadline(time.Now().Add(c.front.limits.Stall))
 		if _, err := c.net.Write(rest[:n]); err != nil {
+			w.buf = nil // a later flush must not repeat the part that was written
 			return false
 		}
 		rest = rest[n:]
