@@ -73,6 +73,8 @@ type FetchRequestPartition struct {
 	// Last offset that a mirror believes to have in common with the leader: the answer says what is
 	// there. -1: none.
 	CompareOffset int64
+	// In a stream: a number, unique on the connection, that updates and responses use for this entry.
+	Subscription int64
 }
 
 // Default sets every field to its default.
@@ -120,6 +122,9 @@ func (m *FetchRequestPartition) appendTo(b []byte, version int16, flexible bool)
 	if version >= 20 && !(version >= 20) {
 		b = wire.AppendInt64(b, m.CompareOffset)
 	}
+	if version >= 20 && !(version >= 20) {
+		b = wire.AppendInt64(b, m.Subscription)
+	}
 	if flexible {
 		tags := uint64(0)
 		if version >= 17 && m.ReplicaDirectoryId != [16]byte{} {
@@ -135,6 +140,9 @@ func (m *FetchRequestPartition) appendTo(b []byte, version int16, flexible bool)
 			tags++
 		}
 		if version >= 20 && m.CompareOffset != -1 {
+			tags++
+		}
+		if version >= 20 && m.Subscription != 0 {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -165,6 +173,12 @@ func (m *FetchRequestPartition) appendTo(b []byte, version int16, flexible bool)
 		if version >= 20 && m.CompareOffset != -1 {
 			b = wire.AppendTag(b, 10001, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.CompareOffset)
+				return b
+			})
+		}
+		if version >= 20 && m.Subscription != 0 {
+			b = wire.AppendTag(b, 10800, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.Subscription)
 				return b
 			})
 		}
@@ -201,6 +215,9 @@ func (m *FetchRequestPartition) readFrom(r *wire.Reader, version int16, flexible
 	if version >= 20 && !(version >= 20) {
 		m.CompareOffset = r.Int64()
 	}
+	if version >= 20 && !(version >= 20) {
+		m.Subscription = r.Int64()
+	}
 	if flexible {
 		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
 			tag, body := r.Tag()
@@ -228,6 +245,11 @@ func (m *FetchRequestPartition) readFrom(r *wire.Reader, version int16, flexible
 			case tag == 10001 && version >= 20:
 				func(r *wire.Reader) {
 					m.CompareOffset = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10800 && version >= 20:
+				func(r *wire.Reader) {
+					m.Subscription = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}
@@ -600,6 +622,104 @@ func (m *FetchRequestMirrorReplicaInfo) readFrom(r *wire.Reader, version int16, 
 	}
 }
 
+// FetchRequestStreamUpdate is a part of the message that contains it.
+type FetchRequestStreamUpdate struct {
+	Subscription int64
+	// Record bytes, counted from the start of the subscription, after which it pauses.
+	Limit int64
+	// List the partition in the next response even if it has no records.
+	Refresh bool
+}
+
+// Default sets every field to its default.
+func (m *FetchRequestStreamUpdate) Default() {
+	*m = FetchRequestStreamUpdate{}
+}
+
+// NewFetchRequestStreamUpdate makes one with every field at its default.
+func NewFetchRequestStreamUpdate() (m FetchRequestStreamUpdate) {
+	m.Default()
+	return m
+}
+
+func (m *FetchRequestStreamUpdate) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendInt64(b, m.Subscription)
+	b = wire.AppendInt64(b, m.Limit)
+	b = wire.AppendBool(b, m.Refresh)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FetchRequestStreamUpdate) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Subscription = r.Int64()
+	m.Limit = r.Int64()
+	m.Refresh = r.Bool()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// FetchRequestStream Makes this request part of the connection's stream: Topics subscribes,
+// ForgottenTopicsData unsubscribes, and the source tracks the offsets.
+type FetchRequestStream struct {
+	// How many requests may wait at the source. Older ones are answered at once.
+	Window int32
+	// Time between responses while at most half of the window is waiting.
+	PaceUs int32
+	// Record bytes, counted from the start of the stream, after which subscriptions made with
+	// MirrorReplicaInfo pause.
+	SyncLimit int64
+	// The same for all other subscriptions.
+	AsyncLimit int64
+	Updates    []FetchRequestStreamUpdate
+}
+
+// Default sets every field to its default.
+func (m *FetchRequestStream) Default() {
+	*m = FetchRequestStream{}
+}
+
+// NewFetchRequestStream makes one with every field at its default.
+func NewFetchRequestStream() (m FetchRequestStream) {
+	m.Default()
+	return m
+}
+
+func (m *FetchRequestStream) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendInt32(b, m.Window)
+	b = wire.AppendInt32(b, m.PaceUs)
+	b = wire.AppendInt64(b, m.SyncLimit)
+	b = wire.AppendInt64(b, m.AsyncLimit)
+	b = wire.AppendArrayLen(b, len(m.Updates), flexible)
+	for i := range m.Updates {
+		b = m.Updates[i].appendTo(b, version, flexible)
+	}
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FetchRequestStream) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Window = r.Int32()
+	m.PaceUs = r.Int32()
+	m.SyncLimit = r.Int64()
+	m.AsyncLimit = r.Int64()
+	if n := r.ArrayLen(flexible, 18); n > 0 {
+		m.Updates = make([]FetchRequestStreamUpdate, n)
+		for i := range m.Updates {
+			m.Updates[i].readFrom(r, version, flexible)
+		}
+	}
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // FetchRequest asks for records.
 type FetchRequest struct {
 	// Version is the version it is written and read in.
@@ -623,6 +743,12 @@ type FetchRequest struct {
 	RackId              string
 	// The replicas of a destination; MirrorName is empty in a fetch that reports none.
 	MirrorReplicaInfo FetchRequestMirrorReplicaInfo
+	// The mirror can continue this connection as a stream. A source that can too responds at once,
+	// with MaxStreamRequests.
+	AcceptsStream bool
+	// Makes this request part of the connection's stream: Topics subscribes, ForgottenTopicsData
+	// unsubscribes, and the source tracks the offsets.
+	Stream *FetchRequestStream
 }
 
 // Default sets every field to its default.
@@ -677,12 +803,28 @@ func (m *FetchRequest) appendTo(b []byte, version int16, flexible bool) []byte {
 	if version >= 20 {
 		b = m.MirrorReplicaInfo.appendTo(b, version, flexible)
 	}
+	if version >= 20 && !(version >= 20) {
+		b = wire.AppendBool(b, m.AcceptsStream)
+	}
+	if version >= 20 && !(version >= 20) {
+		if m.Stream == nil {
+			b = wire.AppendInt8(b, -1)
+		} else {
+			b = m.Stream.appendTo(wire.AppendInt8(b, 1), version, flexible)
+		}
+	}
 	if flexible {
 		tags := uint64(0)
 		if version >= 12 && m.ClusterId != nil {
 			tags++
 		}
 		if version >= 15 && !m.ReplicaState.isDefault() {
+			tags++
+		}
+		if version >= 20 && m.AcceptsStream {
+			tags++
+		}
+		if version >= 20 && m.Stream != nil {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -695,6 +837,22 @@ func (m *FetchRequest) appendTo(b []byte, version int16, flexible bool) []byte {
 		if version >= 15 && !m.ReplicaState.isDefault() {
 			b = wire.AppendTag(b, 1, func(b []byte) []byte {
 				b = m.ReplicaState.appendTo(b, version, flexible)
+				return b
+			})
+		}
+		if version >= 20 && m.AcceptsStream {
+			b = wire.AppendTag(b, 10800, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.AcceptsStream)
+				return b
+			})
+		}
+		if version >= 20 && m.Stream != nil {
+			b = wire.AppendTag(b, 10801, func(b []byte) []byte {
+				if m.Stream == nil {
+					b = wire.AppendInt8(b, -1)
+				} else {
+					b = m.Stream.appendTo(wire.AppendInt8(b, 1), version, flexible)
+				}
 				return b
 			})
 		}
@@ -743,6 +901,15 @@ func (m *FetchRequest) readFrom(r *wire.Reader, version int16, flexible bool) {
 	if version >= 20 {
 		m.MirrorReplicaInfo.readFrom(r, version, flexible)
 	}
+	if version >= 20 && !(version >= 20) {
+		m.AcceptsStream = r.Bool()
+	}
+	if version >= 20 && !(version >= 20) {
+		if m.Stream = nil; r.Int8() >= 0 {
+			m.Stream = new(FetchRequestStream)
+			m.Stream.readFrom(r, version, flexible)
+		}
+	}
 	if flexible {
 		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
 			tag, body := r.Tag()
@@ -755,6 +922,19 @@ func (m *FetchRequest) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 1 && version >= 15:
 				func(r *wire.Reader) {
 					m.ReplicaState.readFrom(r, version, flexible)
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10800 && version >= 20:
+				func(r *wire.Reader) {
+					m.AcceptsStream = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10801 && version >= 20:
+				func(r *wire.Reader) {
+					if m.Stream = nil; r.Int8() >= 0 {
+						m.Stream = new(FetchRequestStream)
+						m.Stream.readFrom(r, version, flexible)
+					}
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -206,6 +206,8 @@ type FetchResponsePartition struct {
 	ComparedCrc int64
 	// Producers whose newest batch ends below it are forgotten at the leader; 0: nothing is stated.
 	ForgottenBefore int64
+	// In a stream: the subscription that this entry continues. An error or a diverging epoch ends it.
+	Subscription int64
 }
 
 // Default sets every field to its default.
@@ -279,6 +281,9 @@ func (m *FetchResponsePartition) appendTo(b []byte, version int16, flexible bool
 	if version >= 20 && !(version >= 20) {
 		b = wire.AppendInt64(b, m.ForgottenBefore)
 	}
+	if version >= 20 && !(version >= 20) {
+		b = wire.AppendInt64(b, m.Subscription)
+	}
 	if flexible {
 		tags := uint64(0)
 		if version >= 12 && !m.DivergingEpoch.isDefault() {
@@ -303,6 +308,9 @@ func (m *FetchResponsePartition) appendTo(b []byte, version int16, flexible bool
 			tags++
 		}
 		if version >= 20 && m.ForgottenBefore != 0 {
+			tags++
+		}
+		if version >= 20 && m.Subscription != 0 {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -358,6 +366,12 @@ func (m *FetchResponsePartition) appendTo(b []byte, version int16, flexible bool
 				return b
 			})
 		}
+		if version >= 20 && m.Subscription != 0 {
+			b = wire.AppendTag(b, 10800, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.Subscription)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -408,6 +422,9 @@ func (m *FetchResponsePartition) readFrom(r *wire.Reader, version int16, flexibl
 	if version >= 20 && !(version >= 20) {
 		m.ForgottenBefore = r.Int64()
 	}
+	if version >= 20 && !(version >= 20) {
+		m.Subscription = r.Int64()
+	}
 	if flexible {
 		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
 			tag, body := r.Tag()
@@ -453,6 +470,11 @@ func (m *FetchResponsePartition) readFrom(r *wire.Reader, version int16, flexibl
 			case tag == 10004 && version >= 20:
 				func(r *wire.Reader) {
 					m.ForgottenBefore = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10800 && version >= 20:
+				func(r *wire.Reader) {
+					m.Subscription = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}
@@ -593,6 +615,11 @@ type FetchResponse struct {
 	SessionId      int32
 	Responses      []FetchResponseTopic
 	NodeEndpoints  []FetchResponseNodeEndpoint
+	// Answers AcceptsStream: how many requests may be in flight on this connection. 0: no streams.
+	MaxStreamRequests int32
+	// In a stream: how long the request waited at the source, so that the mirror can measure the round
+	// trip.
+	HeldUs int64
 }
 
 // Default sets every field to its default.
@@ -624,9 +651,21 @@ func (m *FetchResponse) appendTo(b []byte, version int16, flexible bool) []byte 
 			b = m.NodeEndpoints[i].appendTo(b, version, flexible)
 		}
 	}
+	if version >= 20 && !(version >= 20) {
+		b = wire.AppendInt32(b, m.MaxStreamRequests)
+	}
+	if version >= 20 && !(version >= 20) {
+		b = wire.AppendInt64(b, m.HeldUs)
+	}
 	if flexible {
 		tags := uint64(0)
 		if version >= 16 && len(m.NodeEndpoints) > 0 {
+			tags++
+		}
+		if version >= 20 && m.MaxStreamRequests != 0 {
+			tags++
+		}
+		if version >= 20 && m.HeldUs != 0 {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -636,6 +675,18 @@ func (m *FetchResponse) appendTo(b []byte, version int16, flexible bool) []byte 
 				for i := range m.NodeEndpoints {
 					b = m.NodeEndpoints[i].appendTo(b, version, flexible)
 				}
+				return b
+			})
+		}
+		if version >= 20 && m.MaxStreamRequests != 0 {
+			b = wire.AppendTag(b, 10800, func(b []byte) []byte {
+				b = wire.AppendInt32(b, m.MaxStreamRequests)
+				return b
+			})
+		}
+		if version >= 20 && m.HeldUs != 0 {
+			b = wire.AppendTag(b, 10801, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.HeldUs)
 				return b
 			})
 		}
@@ -666,6 +717,12 @@ func (m *FetchResponse) readFrom(r *wire.Reader, version int16, flexible bool) {
 			}
 		}
 	}
+	if version >= 20 && !(version >= 20) {
+		m.MaxStreamRequests = r.Int32()
+	}
+	if version >= 20 && !(version >= 20) {
+		m.HeldUs = r.Int64()
+	}
 	if flexible {
 		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
 			tag, body := r.Tag()
@@ -678,6 +735,16 @@ func (m *FetchResponse) readFrom(r *wire.Reader, version int16, flexible bool) {
 							m.NodeEndpoints[i].readFrom(r, version, flexible)
 						}
 					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10800 && version >= 20:
+				func(r *wire.Reader) {
+					m.MaxStreamRequests = r.Int32()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10801 && version >= 20:
+				func(r *wire.Reader) {
+					m.HeldUs = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}
