@@ -264,7 +264,7 @@ func (r *Replica) ID() core.PartitionID { return r.id }
 func (r *Replica) Broker() core.ReplicaID { return r.broker.id }
 
 // View is what readers may know: released facts only.
-func (r *Replica) View() partition.View { return *r.view.Load() }
+func (r *Replica) View() partition.View { return r.withAcked(*r.view.Load()) }
 
 // Gates is what the leader last published of its gates. For evidence use Evidence, which checks it.
 func (r *Replica) Gates() highwater.PublishGates { return *r.gates.Load() }

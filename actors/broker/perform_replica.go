@@ -122,6 +122,7 @@ func (r *Replica) performHighWatermark(f highwater.Effect) {
 		if r.view.Load().Role != partition.Mirroring || !mirrorsForgetTheirHW {
 			r.known.acked.raise(e.HW)
 		}
+		r.noteAcked(e)
 		r.confirmed(len(e.Confirmed))
 		r.partition.Tell(partition.Advanced(e))
 	case highwater.Show:

@@ -33,6 +33,7 @@ type Replica struct {
 	throttled atomic.Pointer[partition.ReadLeaderLog] // the newest question that waits for room; nil: none does
 
 	view   atomic.Pointer[partition.View]
+	acked  atomic.Pointer[ackedOffset]
 	passes atomic.Int64 // of compaction that have begun
 	gates  atomic.Pointer[highwater.PublishGates]
 	floor  atomic.Pointer[highwater.PublishFloor]

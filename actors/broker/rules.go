@@ -14,4 +14,5 @@ const (
 	compactionWaitsForMirrors = true // F52: nor does compaction: what a tombstone ends is known to who has to know
 	tombstonesWaitForReplicas = true // F52, compat-R04: and a replica that is behind hears of it, too
 	cleanedIsNotCompared      = true // R11: a copy that was compacted is no other history
+	viewsIncludeAcks          = true // I14: a reader that follows an ack waits for the record, even if the ack overtook its view
 )

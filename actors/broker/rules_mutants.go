@@ -16,4 +16,5 @@ var (
 	compactionWaitsForMirrors = rules.Kept("F52 compactionWaitsForMirrors")
 	tombstonesWaitForReplicas = rules.Kept("F52 tombstonesWaitForReplicas")
 	cleanedIsNotCompared      = rules.Kept("R11 cleanedIsNotCompared")
+	viewsIncludeAcks          = rules.Kept("I14 viewsIncludeAcks")
 )

@@ -160,7 +160,8 @@ func (d *decision) advanced(c Advanced) {
 		case wait.Marker:
 			d.late(MarkerWritten{Ref: ref})
 		default:
-			d.late(AckProduce{Ref: ref, Base: wait.Base, LogStart: s.logStart, LogAppendTime: wait.At})
+			// The high watermark counts only synced offsets, so the ack need not wait for the sync of newer batches.
+			d.early(AckProduce{Ref: ref, Base: wait.Base, LogStart: s.logStart, LogAppendTime: wait.At})
 		}
 	}
 	if len(refs) > 0 {
