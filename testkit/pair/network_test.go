@@ -103,9 +103,12 @@ func TestSilentNATSLinkGoesInBandAndRecovers(t *testing.T) {
 	}
 	defer proxy.End()
 	source.createTopic(t, "orders", 1)
-	destination.createMirror(t, "dr", source, "lockstep.nats.url", proxy.Address(), "fetch.wait.max.ms", "600000", "request.timeout.ms", "700000")
+	destination.createMirror(t, "dr", source, "lockstep.nats.url", proxy.Address())
 	destination.startSync(t, "dr", "orders")
 	destination.awaitSync(t, "dr", "orders")
+	longWait := authority.New(t, "files").File("dr", "fetch.wait.max.ms=600000\nrequest.timeout.ms=700000")
+	destination.runOK(t, "mirrors", "--alter", "--mirror", "dr", "--mirror-config", longWait)
+	source.mustProduce(t, "orders", 0, "with the new settings")
 	destination.awaitLink(t, "NATS_OPEN")
 	proxy.Hold(link.Up, true)
 	for range 20 {
