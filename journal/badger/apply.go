@@ -17,6 +17,7 @@ import (
 type change struct {
 	x       *Index
 	txn     *bdg.Txn
+	pending pendingWrites
 	streams map[journal.Stream]*state // touched, private until the commit
 	usage   map[uint64]*Usage
 	// careful looks before it counts: a rerun of the log may meet what is already there.
@@ -73,11 +74,13 @@ func (x *Index) apply(g log.Group, careful bool) error {
 // set and del go on in a further transaction when one is full: what was committed is then found
 // again by the careful rerun, because the covered index comes last.
 func (c *change) set(k, v []byte) error {
+	c.pending.add(k, v)
 	c.x.room.written += int64(len(k) + len(v) + entryOverhead)
 	return c.retry(func() error { return c.txn.Set(k, v) })
 }
 
 func (c *change) del(k []byte) error {
+	c.pending.add(k, nil)
 	c.x.room.written += int64(len(k) + entryOverhead)
 	return c.retry(func() error { return c.txn.Delete(k) })
 }
@@ -259,28 +262,6 @@ func (c *change) get(k []byte) ([]byte, error) {
 
 // pair is a key with its value, copied out of an iterator.
 type pair struct{ k, v []byte }
-
-// collect copies the pairs of a prefix between from (inclusive) and to (exclusive); nil is open.
-func (c *change) collect(pre, from, to []byte) ([]pair, error) {
-	it := c.txn.NewIterator(bdg.IteratorOptions{PrefetchValues: true, PrefetchSize: 100, Prefix: pre})
-	defer it.Close()
-	if from == nil {
-		from = pre
-	}
-	var out []pair
-	for it.Seek(from); it.Valid(); it.Next() {
-		k := it.Item().KeyCopy(nil)
-		if to != nil && string(k) >= string(to) {
-			break
-		}
-		v, err := it.Item().ValueCopy(nil)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, pair{k, v})
-	}
-	return out, nil
-}
 
 // unindex removes the batches of [from, to) that are older than seq. Those a snapshot covers are dead
 // with it; the others stay as history until one does.
