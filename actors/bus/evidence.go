@@ -37,60 +37,72 @@ func (n *inlet) run() {
 // publish sends the evidence that is due, by destination and mirror.
 func (n *inlet) publish(now time.Time) {
 	n.mu.Lock()
-	dirty := n.dirty
+	n.markRepeats(now)
+	// Echoes are read before the evidence is composed. A later one would extend the lease past the check it rests on (F19).
+	dirty, echoes := n.dirty, maps.Clone(n.heard)
 	n.dirty = map[core.PartitionID]bool{}
-	for id, sent := range n.gated {
-		if now.Sub(sent) >= n.bus.options.Lease/3 {
-			dirty[id] = true
-		}
-	}
 	n.mu.Unlock()
 
 	per := map[core.MirrorKey][]stated{}
 	for id := range dirty {
-		// The echo is read before the evidence is composed: it may only answer what came before (F19).
 		list := n.bus.options.Source.Evidence(id)
 		n.mu.Lock()
 		due := n.due(id, list, now)
 		n.mu.Unlock()
-		for _, e := range due {
-			per[e.Key] = append(per[e.Key], stated{id, e.Body})
+		for i := range due {
+			e := &due[i]
+			per[e.Key] = append(per[e.Key], stated{id, &e.Body})
 		}
 	}
 	for key, list := range per {
 		slices.SortFunc(list, func(a, b stated) int { return comparePartitions(a.id, b.id) })
 		for chunk := range slices.Chunk(list, partitionsPerEvidence) {
-			n.state(key, chunk)
+			n.state(key, echoes[key], chunk)
+		}
+	}
+}
+
+// markRepeats marks deferred partitions and those whose evidence is getting old. n.mu must be held.
+func (n *inlet) markRepeats(now time.Time) {
+	if !now.Before(n.nextDeferred) {
+		maps.Copy(n.dirty, n.deferred)
+		n.deferred, n.nextDeferred = map[core.PartitionID]bool{}, now.Add(evidenceEvery/2)
+	}
+	if now.Before(n.nextSweep) {
+		return
+	}
+	lease := n.bus.options.Lease
+	n.nextSweep = now.Add(lease / sweepsPerLease)
+	for id, sent := range n.gated {
+		if now.Sub(sent.at) >= lease/3 {
+			n.dirty[id] = true
 		}
 	}
 }
 
 type stated struct {
 	id   core.PartitionID
-	body messages.PartitionEvidence
+	body *messages.PartitionEvidence
 }
 
-// due keeps what is worth saying now. The rest stays dirty until evidenceEvery has passed.
+// due keeps what is worth saying now. The rest is deferred until evidenceEvery has passed.
 func (n *inlet) due(id core.PartitionID, list []Evidence, now time.Time) []Evidence {
+	delete(n.deferred, id)
 	sent, gated := n.gated[id]
 	if len(list) == 0 {
 		delete(n.gated, id)
-		maps.DeleteFunc(n.stated, func(s statement, _ messages.PartitionEvidence) bool { return s.id == id })
 		return nil
 	}
-	news := !gated || now.Sub(sent) >= evidenceEvery
+	news := !gated || now.Sub(sent.at) >= evidenceEvery
 	for _, e := range list {
-		last, ok := n.stated[statement{id, e.Key}]
-		news = news || !ok || changesMind(last, e.Body)
+		i := slices.IndexFunc(sent.list, func(last Evidence) bool { return last.Key == e.Key })
+		news = news || i < 0 || changesMind(sent.list[i].Body, e.Body)
 	}
 	if !news {
-		n.dirty[id] = true // the ticker comes back to it
+		n.deferred[id] = true // the ticker comes back to it
 		return nil
 	}
-	n.gated[id] = now
-	for _, e := range list {
-		n.stated[statement{id, e.Key}] = e.Body
-	}
+	n.gated[id] = sentEvidence{now, slices.Clone(list)}
 	return list
 }
 
@@ -101,14 +113,11 @@ func changesMind(a, b messages.PartitionEvidence) bool {
 		a.GateStart != b.GateStart || armed(a) != armed(b) || !a.HasWaiters && b.HasWaiters
 }
 
-func (n *inlet) state(key core.MirrorKey, list []stated) {
+func (n *inlet) state(key core.MirrorKey, echo heard, list []stated) {
 	to, err := token(key.Cluster)
 	if err != nil {
 		return // registered under an id that cannot be addressed: the fetch answers carry its evidence
 	}
-	n.mu.Lock()
-	echo := n.heard[key]
-	n.mu.Unlock()
 	m := &messages.GateEvidence{SourceCluster: string(n.bus.options.Cluster), DestinationCluster: to, MirrorName: string(key.Mirror),
 		Sender: echo.sender, SentMono: echo.mono}
 	for _, s := range list {
@@ -117,7 +126,7 @@ func (n *inlet) state(key core.MirrorKey, list []stated) {
 			m.Topics = append(m.Topics, messages.GateEvidenceTopic{TopicId: s.id.Topic})
 			k++
 		}
-		m.Topics[k-1].Partitions = append(m.Topics[k-1].Partitions, messages.GateEvidencePartition{Partition: s.id.Index, Evidence: s.body})
+		m.Topics[k-1].Partitions = append(m.Topics[k-1].Partitions, messages.GateEvidencePartition{Partition: s.id.Index, Evidence: *s.body})
 	}
 	n.bus.count.evidenceSent.Add(int64(len(list)))
 	n.sendTo(key, messages.EncodeBus(m))

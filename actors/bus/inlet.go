@@ -23,11 +23,14 @@ type inlet struct {
 	wake chan struct{}
 	done chan struct{}
 
-	mu     sync.Mutex
-	heard  map[core.MirrorKey]heard
-	gated  map[core.PartitionID]time.Time // partitions that had evidence, and when it was last sent
-	stated map[statement]messages.PartitionEvidence
-	dirty  map[core.PartitionID]bool
+	mu    sync.Mutex
+	heard map[core.MirrorKey]heard
+	gated map[core.PartitionID]sentEvidence
+	dirty map[core.PartitionID]bool
+
+	deferred     map[core.PartitionID]bool // changed, but too soon after their last evidence
+	nextDeferred time.Time
+	nextSweep    time.Time
 }
 
 // heard is the newest report of a destination that was taken in: evidence composed after it echoes it.
@@ -36,9 +39,10 @@ type heard struct {
 	mono   int64
 }
 
-type statement struct {
-	id  core.PartitionID
-	key core.MirrorKey
+// sentEvidence is what was last sent about a partition, one entry per mirror.
+type sentEvidence struct {
+	at   time.Time
+	list []Evidence
 }
 
 const (
@@ -57,8 +61,8 @@ const (
 // openInlet connects to this cluster's own NATS and begins to listen.
 func openInlet(b *Bus, self string, extra []nats.Option) (*inlet, error) {
 	n := &inlet{bus: b, log: b.options.Log, wake: make(chan struct{}, 1), done: make(chan struct{}),
-		heard: map[core.MirrorKey]heard{}, gated: map[core.PartitionID]time.Time{},
-		stated: map[statement]messages.PartitionEvidence{}, dirty: map[core.PartitionID]bool{}}
+		heard: map[core.MirrorKey]heard{}, gated: map[core.PartitionID]sentEvidence{},
+		deferred: map[core.PartitionID]bool{}, dirty: map[core.PartitionID]bool{}}
 	l, err := dial(b.options.URL, "source", &b.count, b.options.Log, func() {}, extra...)
 	if err != nil {
 		return nil, err
@@ -107,6 +111,7 @@ func (n *inlet) receiveFloors(payload []byte, signer *core.MirrorKey) {
 		n.bus.count.denied.Add(1)
 		return
 	}
+	n.hear(key, heard{m.Sender, m.SentMono}) // first, so that the evidence these floors trigger echoes them
 	for i := range m.Topics {
 		for j := range m.Topics[i].Partitions {
 			p := &m.Topics[i].Partitions[j]
@@ -114,7 +119,6 @@ func (n *inlet) receiveFloors(payload []byte, signer *core.MirrorKey) {
 			n.bus.options.Source.ReportFloor(core.PartitionID{Topic: m.Topics[i].TopicId, Index: p.Partition}, facts.Report(key, p))
 		}
 	}
-	n.hear(key, heard{m.Sender, m.SentMono})
 }
 
 // hear keeps the newest report of a sender; a late one of the same process is older.

@@ -30,15 +30,19 @@ type outlet struct {
 	floors  map[core.PartitionID]*sentFloor
 	dirty   map[core.PartitionID]bool
 	again   bool // the link came up: everything once more
+
+	waiting    map[core.PartitionID]bool // acks wait for these floors
+	byTopic    map[core.TopicID][]int32  // the keys of floors
+	nextRepeat int64                     // mono ns of the next pass over waiting
+	nextSweep  int64                     // mono ns of the next pass over all floors
 }
 
 // sentFloor is the newest floor of one partition.
 type sentFloor struct {
-	known   bool // false: only the place is known
-	floor   highwater.PublishFloor
-	broker  core.ReplicaID
-	waiters bool
-	sent    int64 // mono ns
+	known  bool // false: only the place is known
+	floor  highwater.PublishFloor
+	broker core.ReplicaID
+	sent   int64 // mono ns
 }
 
 const (
@@ -47,11 +51,14 @@ const (
 	repeatWaiting = 100 * time.Millisecond
 	// floorsPerMessage keeps a message of floors, about 100 bytes a partition with its topic, below MaxChunk.
 	floorsPerMessage = 4096
+	// sweepsPerLease is how often all partitions are checked for an overdue repeat. In between, only those that changed are visited.
+	sweepsPerLease = 10
 )
 
 func newOutlet(b *Bus, name core.MirrorName) *outlet {
 	return &outlet{bus: b, name: name, log: b.options.Log.With("mirror", name), wake: make(chan struct{}, 1), sourceSeen: make(chan struct{}, 1),
-		floors: map[core.PartitionID]*sentFloor{}, dirty: map[core.PartitionID]bool{}}
+		floors: map[core.PartitionID]*sentFloor{}, dirty: map[core.PartitionID]bool{},
+		waiting: map[core.PartitionID]bool{}, byTopic: map[core.TopicID][]int32{}}
 }
 
 // run sends what is due.
@@ -108,8 +115,16 @@ func (o *outlet) put(id core.PartitionID, f highwater.PublishFloor) {
 func (o *outlet) placed(id core.PartitionID, broker core.ReplicaID, waiters bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	e := o.entry(id)
-	e.broker, e.waiters = broker, waiters
+	o.entry(id).broker = broker
+	o.setWaiting(id, waiters)
+}
+
+func (o *outlet) setWaiting(id core.PartitionID, waiters bool) {
+	if waiters && repeatFloorsWhileWaiting {
+		o.waiting[id] = true
+	} else {
+		delete(o.waiting, id)
+	}
 }
 
 func (o *outlet) entry(id core.PartitionID) *sentFloor {
@@ -117,6 +132,7 @@ func (o *outlet) entry(id core.PartitionID) *sentFloor {
 	if !ok {
 		e = &sentFloor{}
 		o.floors[id] = e
+		o.byTopic[id.Topic] = append(o.byTopic[id.Topic], id.Index)
 	}
 	return e
 }
@@ -124,12 +140,13 @@ func (o *outlet) entry(id core.PartitionID) *sentFloor {
 func (o *outlet) forget(topic core.TopicID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for id := range o.floors {
-		if id.Topic == topic {
-			delete(o.floors, id)
-			delete(o.dirty, id)
-		}
+	for _, index := range o.byTopic[topic] {
+		id := core.PartitionID{Topic: topic, Index: index}
+		delete(o.floors, id)
+		delete(o.dirty, id)
+		delete(o.waiting, id)
 	}
+	delete(o.byTopic, topic)
 }
 
 // due takes the floors that are to be sent now, by the source broker that leads their partition.
@@ -139,20 +156,38 @@ func (o *outlet) due(now int64) map[core.ReplicaID][]core.PartitionID {
 	if o.link == nil || !o.link.up() {
 		return nil // what stays dirty goes when the link is up
 	}
+	o.markRepeats(now)
 	per := map[core.ReplicaID][]core.PartitionID{}
-	for id, e := range o.floors {
-		age := time.Duration(now - e.sent)
-		switch {
-		case !e.known:
-			continue
-		case o.again, o.dirty[id], repeatFloorsWhileWaiting && e.waiters && age >= repeatWaiting, age >= o.bus.options.Lease/3:
+	for id := range o.dirty {
+		if e := o.floors[id]; e.known {
 			e.sent = now
 			per[e.broker] = append(per[e.broker], id)
 		}
 	}
-	o.again = false
-	clear(o.dirty)
+	o.dirty = map[core.PartitionID]bool{} // a cleared map would keep its largest size, and iterating costs that much
 	return per
+}
+
+// markRepeats marks the unchanged floors that must be sent again. o.mu must be held.
+func (o *outlet) markRepeats(now int64) {
+	if now >= o.nextRepeat {
+		o.nextRepeat = now + int64(repeatWaiting/4)
+		for id := range o.waiting {
+			if time.Duration(now-o.floors[id].sent) >= repeatWaiting {
+				o.dirty[id] = true
+			}
+		}
+	}
+	if !o.again && now < o.nextSweep {
+		return
+	}
+	lease := o.bus.options.Lease
+	for id, e := range o.floors {
+		if o.again || time.Duration(now-e.sent) >= lease/3 {
+			o.dirty[id] = true
+		}
+	}
+	o.again, o.nextSweep = false, now+int64(lease/sweepsPerLease)
 }
 
 // flush sends what is due, chunked.
@@ -233,7 +268,7 @@ func (o *outlet) receiveEvidence(m *messages.GateEvidence) {
 			o.mu.Lock()
 			known := o.floors[id]
 			if known != nil {
-				known.waiters = e.HasWaiters
+				o.setWaiting(id, e.HasWaiters)
 			}
 			o.mu.Unlock()
 			o.bus.count.evidenceReceived.Add(1)
