@@ -35,6 +35,9 @@ type Broker struct {
 	retiring map[core.PartitionID][]func()         // replicas that are being closed, and what waits for it
 	barred   map[core.PartitionID]core.LeaderEpoch // epochs in which a replica that was closed may lead again
 	dropping map[core.PartitionID]int              // drops under way: a name and a stream are free when they are durable
+
+	compacted compactedTopics
+	snapshots snapshotPacer
 }
 
 func newBroker(c *Cluster, slot Volume) *Broker {
@@ -214,16 +217,6 @@ func (b *Broker) volumeLost(err error) {
 	b.cluster.fence(b, text, func(any) {})
 	if f := b.cluster.options.VolumeLost; f != nil {
 		f(b.id, err)
-	}
-}
-
-// snapshot makes every actor on this volume write one, so that old segments can be recycled.
-func (b *Broker) snapshot() {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	for _, r := range b.replicas {
-		r.partition.Snapshot()
-		r.highwater.Snapshot()
 	}
 }
 

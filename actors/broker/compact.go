@@ -2,7 +2,6 @@ package broker
 
 import (
 	"strconv"
-	"strings"
 	"time"
 
 	"lockstep/actors/core"
@@ -277,10 +276,10 @@ type compactionRules struct {
 }
 
 func (c *compactor) rules(img *image.Image, t *image.Topic) (rules compactionRules, compacts bool) {
-	settings := c.broker.Layers(img, t)
-	if !strings.Contains(settings.Effective("cleanup.policy"), "compact") {
+	if !c.broker.Compacts(img, t) {
 		return rules, false
 	}
+	settings := c.broker.Layers(img, t)
 	number := settings.Number
 	ratio, err := strconv.ParseFloat(settings.Effective("min.cleanable.dirty.ratio"), 64)
 	if err != nil {

@@ -202,6 +202,8 @@ func TestACrashInAPassLosesNothing(t *testing.T) {
 		r.Brokers()[0].compactor.inbox.Post(struct{}{})
 		r.crash()
 		leader = r.leader(id)
+		// An ack does not wait for its ledger entry, so the new leader may start one record lower.
+		r.eventually("the high watermark recovers", func() bool { return leader.View().HW == 41 })
 		if got := r.shown(leader); !strings.HasSuffix(got, want) || leader.View().LEO != 41 {
 			t.Fatalf("round %d: %s", round, got)
 		}

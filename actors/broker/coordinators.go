@@ -28,6 +28,7 @@ func (c *Cluster) spawnController(replayed func(*controller.State)) *shell.Ref[c
 		ID: "controller", Machine: controller.Machine(), Journal: c.options.Control, Stream: "control/controller", Level: slog.LevelInfo,
 		Timer:   func(controller.Effect) (int64, bool) { return 0, false },
 		Perform: c.performController,
+		Compact: batchEpochRaises,
 		Observe: c.MetadataSync().ControllerEvent,
 		Started: func(s *controller.State, again bool) {
 			if again {
@@ -103,6 +104,7 @@ func (c *Cluster) spawnRegistration() *shell.Ref[registration.Command] {
 		Level: slog.LevelInfo, Tick: registration.Tick{},
 		Timer:   func(f registration.Effect) (int64, bool) { t, ok := f.(registration.ArmTimer); return t.At, ok },
 		Perform: c.performRegistration,
+		Routine: routineRegistrationEvent,
 		Observe: c.warnOfRegistration,
 		Started: func(_ *registration.State, again bool) {
 			if again {

@@ -162,6 +162,7 @@ func (c *Cluster) spawnMirror(name core.MirrorName) *shell.Ref[mirror.Command] {
 	self = shell.Spawn(c.system, shell.Spec[mirror.State, mirror.Command, mirror.Event, mirror.Effect]{
 		ID: "mirror/" + string(name), Machine: namedAs(mirror.Machine(), string(name)), Journal: c.options.Control, Stream: journal.Stream(mirrorStreams + string(name)),
 		Level: slog.LevelInfo, Tick: mirror.Tick{},
+		Routine: routineMirrorEvent,
 		Timer:   func(f mirror.Effect) (int64, bool) { t, ok := f.(mirror.ArmTimer); return t.At, ok },
 		Perform: func(f mirror.Effect) { c.performMirror(self, f) },
 		Observe: c.observeMirror(name),

@@ -305,7 +305,11 @@ func (a *machineActor[S, C, E, F]) tryFinish(c actor.Context) {
 // log writes the one line of a durable event. Record batches are named, not printed.
 func (a *machineActor[S, C, E, F]) log(ev E, entry core.Entry) {
 	logger, ctx := a.ref.system.Logger, context.Background()
-	if !logger.Enabled(ctx, a.spec.Level) {
+	level := a.spec.Level
+	if a.spec.Routine != nil && a.spec.Routine(ev) {
+		level = slog.LevelDebug
+	}
+	if !logger.Enabled(ctx, level) {
 		return
 	}
 	name := fmt.Sprintf("%T", ev)
@@ -315,5 +319,5 @@ func (a *machineActor[S, C, E, F]) log(ev E, entry core.Entry) {
 	} else {
 		attrs = append(attrs, eventFields(ev)...)
 	}
-	logger.LogAttrs(ctx, a.spec.Level, strings.TrimPrefix(name, "*"), attrs...)
+	logger.LogAttrs(ctx, level, strings.TrimPrefix(name, "*"), attrs...)
 }

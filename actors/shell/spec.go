@@ -18,6 +18,8 @@ type Spec[S, C, E, F any] struct {
 	Stream  journal.Stream
 	Level   slog.Level // of the one line that each durable event is logged with
 	Tick    C          // what a due timer is decided as
+	// Routine selects events that are too frequent for Level and are logged at debug level instead. Optional.
+	Routine func(E) bool
 	// Accept may refuse a command that was sent to the instance before a panic. Optional; a refused Ask
 	// is answered like any other while the actor restarts.
 	Accept func(C) bool

@@ -1,8 +1,6 @@
 package daemon
 
 import (
-	"strings"
-
 	"lockstep/actors/core"
 	"lockstep/actors/fetcher"
 )
@@ -12,9 +10,9 @@ var _ fetcher.TombstoneSettings = (*wiring)(nil)
 func (w *wiring) DeleteRetention(id core.TopicID) (ms int64, compacted bool) {
 	img := w.cluster.Newest()
 	topic, known := img.Topic(id)
-	if !known {
+	b := w.cluster.Brokers()[0]
+	if !known || !b.Compacts(img, topic) {
 		return 0, false
 	}
-	settings := w.cluster.Brokers()[0].Layers(img, topic)
-	return settings.Number("delete.retention.ms"), strings.Contains(settings.Effective("cleanup.policy"), "compact")
+	return b.Layers(img, topic).Number("delete.retention.ms"), true
 }
