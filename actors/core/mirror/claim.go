@@ -45,6 +45,10 @@ func (s *State) decideEvidence(now core.Now, t *topic, c ReportEvidence) outcome
 		})
 	}
 	w.gatedIn(c.ID.Index, c.SourceEpoch)
+	mayPromote := w.t.phase() == Arming && (w.t.allArmed() || !claimInsideGate)
+	if !mayPromote && c.Era <= t.Era {
+		return w.endWith(seen)
+	}
 	w.happen(seen)
 	w.sawEra(c.Era)
 	w.promoted()
@@ -111,7 +115,8 @@ func (w *turn) claim() {
 }
 
 func (t *topic) smallest() (at ClaimTime) {
-	for i, l := range t.live {
+	for i := range t.live {
+		l := &t.live[i]
 		older := l.claim.Clock < at.Clock
 		if !smallestT {
 			older = !older
@@ -168,16 +173,16 @@ func (s *State) zeroRPO(t *topic, now core.Now) bool {
 
 // gated reports whether nothing speaks against a partition's gate: armed, not refused, and evidence no older
 // than the lease.
-func (s *State) gated(t *topic, i int, now core.Now) bool {
-	l := t.live[i]
-	return t.Partitions[i].Armed && l.refusedAt == 0 && l.sent != 0 && now.Mono-l.sent <= s.leaseOf(t)
+func (t *topic) gated(i int, now core.Now, lease int64) bool {
+	l := &t.live[i]
+	return t.Partitions[i].Armed && l.refusedAt == 0 && l.sent != 0 && now.Mono-l.sent <= lease
 }
 
 // partial reports whether some partitions are gated and some are not. Then the topic is not called SYNC (I44).
 func (s *State) partial(t *topic, now core.Now) bool {
-	gated, refused := 0, 0
+	gated, refused, lease := 0, 0, s.leaseOf(t)
 	for i := range t.live {
-		if s.gated(t, i, now) {
+		if t.gated(i, now, lease) {
 			gated++
 		} else if t.live[i].refusedAt != 0 {
 			refused++

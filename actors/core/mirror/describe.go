@@ -50,8 +50,10 @@ func (s *State) describeTopic(t *topic, now core.Now) TopicDescription {
 	if t.phase() == Diverged {
 		d.ErrorMessage += divergedRemedy
 	}
+	lease := s.leaseOf(t)
+	d.Partitions = slices.Grow(d.Partitions, len(t.Partitions))
 	for i := range t.Partitions {
-		p := s.describePartition(t, i, now)
+		p := s.describePartition(t, i, now, lease)
 		if d.ErrorMessage == "" && p.ErrorMessage != "" {
 			d.ErrorMessage = fmt.Sprintf("partition %d: %s", i, p.ErrorMessage)
 		}
@@ -117,8 +119,8 @@ func instant(ms int64) string {
 	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
-func (s *State) describePartition(t *topic, i int, now core.Now) PartitionDescription {
-	p, l := t.Partitions[i], t.live[i]
+func (s *State) describePartition(t *topic, i int, now core.Now, lease int64) PartitionDescription {
+	p, l := &t.Partitions[i], &t.live[i]
 	d := PartitionDescription{
 		Partition: int32(i), State: t.phase().String(), SourceOffset: core.Unknown, DestinationOffset: core.Unknown, Lag: -1,
 		Armed: p.Armed, ZeroRPOFrom: p.From, T: l.claim, RetryAttempt: l.failures, ErrorMessage: l.text,
@@ -153,7 +155,7 @@ func (s *State) describePartition(t *topic, i int, now core.Now) PartitionDescri
 	}
 	t.describeStall(&d, now)
 	t.describeTombstones(&d)
-	if t.phase() == Sync && !s.gated(t, i, now) {
+	if t.phase() == Sync && !t.gated(i, now, lease) {
 		d.State = "NOT CONFIRMED"
 		if l.refusedAt != 0 {
 			d.State = "NOT GATED"

@@ -23,8 +23,13 @@ func (s *State) decideProgress(now core.Now, t *topic, c ReportProgress) outcome
 	if t.phase() == Async && t.live[c.ID.Index].refusedAt != 0 {
 		w.happen(FailuresForgotten{Topic: t.Topic}) // no sync fetch will follow that could clear the refusal
 	}
-	w.happen(ProgressReported{Report: c, At: now.Mono, AtWall: now.Wall})
-	if c.Stated && c.Unsynced != t.SourceUnsynced {
+	progress := ProgressReported{Report: c, At: now.Mono, AtWall: now.Wall}
+	durabilityChanged := c.Stated && c.Unsynced != t.SourceUnsynced
+	if !durabilityChanged && !t.restsOnAnswers() && !t.Partitions[c.ID.Index].Accept {
+		return w.endWith(progress)
+	}
+	w.happen(progress)
+	if durabilityChanged {
 		w.happen(SourceDurabilitySeen{Topic: t.Topic, Unsynced: c.Unsynced})
 		if c.Unsynced && s.provenOnly(t) && refuseBelowMinClass && (t.phase() == Registering || t.phase() == Arming || t.phase() == Sync) {
 			w.demote(reasonOther, 0, unsyncedText)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"maps"
 	"reflect"
+	"slices"
 	"testing"
 
 	"lockstep/actors/core"
@@ -26,6 +27,13 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	return &site{t: t, s: Machine().Init("m"), now: core.Now{Mono: 100e9, Wall: 1_700_000_000_000}}
+}
+
+func (t *topic) clone() *topic {
+	c := *t
+	c.Partitions = slices.Clone(t.Partitions)
+	c.live = slices.Clone(t.live)
+	return &c
 }
 
 func cloneState(s *State) *State {

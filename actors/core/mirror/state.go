@@ -96,13 +96,6 @@ func newTopic(r TopicRecord) *topic {
 	return &topic{TopicRecord: r, live: newLive(len(r.Partitions))}
 }
 
-func (t *topic) clone() *topic {
-	c := *t
-	c.Partitions = slices.Clone(t.Partitions)
-	c.live = slices.Clone(t.live)
-	return &c
-}
-
 func (t *topic) phase() Phase { return Phase(t.Phase) }
 func (t *topic) wants() Type  { return Type(t.Desired) }
 func (t *topic) step() Step   { return Step(t.Step) }

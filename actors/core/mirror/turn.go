@@ -25,11 +25,17 @@ type turn struct {
 	now core.Now
 	t   *topic
 	out outcome
+
+	ownsPartitions, ownsLive bool // the slice of t is no longer shared with the state
 }
 
-func (s *State) turn(now core.Now, t *topic) *turn { return &turn{s: s, now: now, t: t.clone()} }
+func (s *State) turn(now core.Now, t *topic) *turn {
+	draft := *t
+	return &turn{s: s, now: now, t: &draft}
+}
 
 func (w *turn) happen(ev Event) {
+	w.unshare(ev)
 	w.t.apply(ev)
 	w.out.Events = append(w.out.Events, ev)
 }

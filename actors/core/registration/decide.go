@@ -68,7 +68,7 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 // find it confirmed (C4, model G5).
 func (s *State) publish(out outcome, topics ...core.TopicID) outcome {
 	next := s.after(out.Events)
-	all := next.registrations()
+	all := next.registrationsOf(topics)
 	facts := make([]image.Fact, 0, len(topics))
 	for _, t := range topics {
 		facts = append(facts, image.RegistrationsChanged{ID: t, Registrations: all[t]})
@@ -86,10 +86,24 @@ func (s *State) publish(out outcome, topics ...core.TopicID) outcome {
 	return out
 }
 
-// registrations is what the leaders of each topic gate on.
-func (s *State) registrations() map[core.TopicID]image.Registrations {
-	all := make(map[core.TopicID]image.Registrations)
-	for _, k := range s.keys() {
+// registrationsOf is what the leaders of the given topics gate on.
+func (s *State) registrationsOf(topics []core.TopicID) map[core.TopicID]image.Registrations {
+	all := make(map[core.TopicID]image.Registrations, len(topics))
+	for _, id := range topics {
+		var r image.Registrations
+		if moving, ok := s.successions[id]; ok {
+			r.Era, r.Fence = moving.Era, moving.refusal(id)
+		}
+		all[id] = r
+	}
+	var keys []LedgerKey
+	for k := range s.entries {
+		if _, wanted := all[k.Topic]; wanted {
+			keys = append(keys, k)
+		}
+	}
+	slices.SortFunc(keys, compareKeys)
+	for _, k := range keys {
 		e, r := s.entries[k], all[k.Topic]
 		if e.registered || e.leaving {
 			r.Gates = append(r.Gates, image.Gate{Key: k.Mirror, Epoch: e.epoch, Incarnation: e.incarnation, MinISR: e.minISR, Partitions: e.partitions, Plain: e.plain})
@@ -100,11 +114,6 @@ func (s *State) registrations() map[core.TopicID]image.Registrations {
 			r.Settled = append(r.Settled, k.Mirror)
 		}
 		all[k.Topic] = r
-	}
-	for id, moving := range s.successions {
-		r := all[id]
-		r.Era, r.Fence = moving.Era, moving.refusal(id)
-		all[id] = r
 	}
 	return all
 }

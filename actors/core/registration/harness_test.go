@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/testkit/laws"
 )
 
@@ -140,4 +141,8 @@ func position[E any](effects []Effect) int {
 		}
 	}
 	return -1
+}
+
+func (s *State) registrations() map[core.TopicID]image.Registrations {
+	return s.registrationsOf(s.known())
 }
