@@ -15,6 +15,19 @@ type Fetchers interface {
 	Refresh(core.MirrorName)
 }
 
+// FloorWatcher is an optional interface of Fetchers. FloorMoved follows every change of Replica.Floor and does not block.
+type FloorWatcher interface {
+	FloorMoved(core.MirrorName, core.PartitionID)
+}
+
+func (c *Cluster) floorMoved(name core.MirrorName, id core.PartitionID) {
+	if o := c.outside.Load(); o != nil {
+		if w, ok := o.fetchers.(FloorWatcher); ok {
+			w.FloorMoved(name, id)
+		}
+	}
+}
+
 // Bus carries what cannot wait for a fetch. Implemented by actors/bus, and by a simulator. Calls do not
 // block, and whatever they carry may be lost: all of it is repeated or also travels in band.
 type Bus interface {

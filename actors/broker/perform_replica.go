@@ -136,6 +136,7 @@ func (r *Replica) performHighWatermark(f highwater.Effect) {
 	case highwater.PublishFloor:
 		r.floor.Store(&e)
 		c.withBus(func(b Bus) { b.PublishFloor(r.id, e) })
+		c.floorMoved(e.Mirror, r.id)
 	case highwater.PublishGates:
 		r.publishGates(e)
 	case highwater.GateApplied:

@@ -53,7 +53,7 @@ type check struct {
 // dueChecks moves every cursor that needs a check, and may have one now, to aligning.
 func (f *fetcher) dueChecks(now time.Time) []question {
 	var list []question
-	for id, c := range f.cursors {
+	for id, c := range f.pending {
 		if c.phase != unaligned || now.Before(c.until) {
 			continue
 		}

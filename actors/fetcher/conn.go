@@ -148,12 +148,16 @@ func (c *conn) exchange(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 	if _, err := c.nc.Write(c.format.AppendRequest(nil, req, c.corr)); err != nil {
 		return nil, cause(ctx, err)
 	}
+	return c.readResponse(ctx, req, c.corr)
+}
+
+func (c *conn) readResponse(ctx context.Context, req kmsg.Request, correlation int32) (kmsg.Response, error) {
 	body, err := c.readFrame()
 	if err != nil {
 		return nil, cause(ctx, err)
 	}
-	if corr := int32(binary.BigEndian.Uint32(body)); corr != c.corr {
-		return nil, fmt.Errorf("response has correlation id %d, expected %d", corr, c.corr)
+	if corr := int32(binary.BigEndian.Uint32(body)); corr != correlation {
+		return nil, fmt.Errorf("response has correlation id %d, expected %d", corr, correlation)
 	}
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())

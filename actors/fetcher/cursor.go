@@ -19,28 +19,26 @@ const (
 	aligning        // the divergence check is on its way, to the source or in our own partition actor
 	raising         // our own leader epoch is being raised above the source's (D23)
 	fetching        // may be part of the next fetch
-	appending       // an answer is with the partition actor; its durable append opens the next fetch
+	appending       // responses are with the partition actor; only a stream reads on before they are durable
 	diverged        // R11 forbids to follow: nothing is fetched until a new session (an operator decides)
 	lost            // the source leader or epoch is not known; metadata decides
 )
-
-// window is how many fetches of one cursor may be outstanding. The cursor carries everything that more
-// than one needs (session, epoch and attempt of each answer); only the source's session cursor is
-// missing, which tells a fetch without offset where to go on.
-const window = 1
 
 // cursor is where one mirrored partition stands. It belongs to the goroutine of one fetcher.
 type cursor struct {
 	assignment
 
-	phase   phase
-	home    core.LeaderEpoch // our own leader epoch when the source's was adopted
-	agreed  core.LeaderEpoch // the epoch our partition actor wants to be asked for next, NoEpoch: its newest
-	adopted core.LeaderEpoch // the source epoch our log stands under in this session
-	source  core.Incarnation // of the source that counted it, as the check learned it; zero: it states none
-	next    core.Offset      // our durable LEO: where the next fetch starts
-	last    core.LeaderEpoch // latest epoch in our log below next
-	flying  int              // fetches outstanding, at most window
+	phase    phase
+	home     core.LeaderEpoch // our own leader epoch when the source's was adopted
+	agreed   core.LeaderEpoch // the epoch our partition actor wants to be asked for next, NoEpoch: its newest
+	adopted  core.LeaderEpoch // the source epoch our log stands under in this session
+	source   core.Incarnation // of the source that counted it, as the check learned it; zero: it states none
+	next     core.Offset      // our durable LEO
+	received core.Offset      // the end of what was handed to the partition actor: where reading continues
+	last     core.LeaderEpoch // latest epoch below received
+	flying   int              // ordinary fetches outstanding, at most one
+	appends  int              // not answered yet, in phase appending
+	sub      *subscription    // nil unless a stream reads the partition
 	// attempt is raised whenever what was asked before must not count any more: answers carry the
 	// attempt they were asked in (R3, model A1). The partition actor checks session and epoch again.
 	attempt uint64
@@ -62,11 +60,9 @@ type cursor struct {
 	bytes     int64       // read, for the mean size of a record
 	records   int64
 	rate      meter
-	corrupt   int       // bad answers in a row
-	flight    *flight   // the fetch it is part of
-	appendOf  asked     // the question whose answer is being appended
-	received  time.Time // when that answer came, if it had batches
-	cut       cut       // what the check that is out may cut
+	corrupt   int     // bad answers in a row
+	flight    *flight // the fetch it is part of
+	cut       cut     // what the check that is out may cut
 
 	byName   bool        // the source is fetched by topic name, which a recreated topic shares
 	noEpochs bool        // the source's log is in a message format without leader epochs
@@ -100,7 +96,15 @@ type asked struct {
 	sync    bool
 	wait    time.Duration // the configured fetch wait
 	sent    int64         // mono ns of the actors' clock; freshness counts from here (F19)
+
+	// Set when the response arrives.
+	sourceHW core.Offset
+	arrived  time.Time // zero if it had no batches
+	charge   charge
 }
+
+// reading reports whether the cursor's log is aligned with the source's.
+func (c *cursor) reading() bool { return c.phase == fetching || c.phase == appending }
 
 func newCursor(a assignment) *cursor {
 	return &cursor{assignment: a, home: core.NoEpoch, agreed: core.NoEpoch, adopted: core.NoEpoch, next: core.Unknown, last: core.NoEpoch, begins: core.Unknown,

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/protocol/messages"
 )
 
 // fetcher reads from one broker of one mirror's source. Its loop owns every cursor; requests run on
-// goroutines of their own, at most one fetch and one divergence check at a time, and report back through
+// goroutines of their own, at most one fetch or stream and one divergence check at a time, and report back through
 // the inbox. Two connections: a parked fetch must not hold up a check.
 type fetcher struct {
 	mirror *mirrorRun
@@ -21,6 +22,8 @@ type fetcher struct {
 
 	inbox   *inbox
 	cursors map[core.PartitionID]*cursor
+	// pending are the cursors that the loop has to poll: all but those that a stream reads without a refusal.
+	pending map[core.PartitionID]*cursor
 	turn    int // where the next fetch begins, so that the size limit of an answer starves nobody
 
 	data, control line
@@ -33,6 +36,12 @@ type fetcher struct {
 	running       sync.WaitGroup
 	stop          context.CancelFunc
 	done          chan struct{}
+
+	stream        *stream // nil while ordinary fetches are used
+	offered       int     // MaxStreamRequests of the response that has just arrived
+	noStreamUntil time.Time
+	image         *image.Image // the destination's, at most watchEvery old; nil if it provides none
+	homeChecked   *image.Image // the image with which watchHome last compared all cursors
 }
 
 // flight is one fetch on its way.
@@ -74,8 +83,9 @@ type (
 		err     error
 	}
 	answered struct {
-		id      core.PartitionID
+		cursor  *cursor
 		attempt uint64
+		asked   asked // zero for an adoption
 		reply   any
 	}
 	raised struct {
@@ -89,7 +99,7 @@ func startFetcher(m *mirrorRun, broker core.ReplicaID, addr string) *fetcher {
 	ctx, stop := context.WithCancel(m.ctx)
 	f := &fetcher{mirror: m, broker: broker, addr: addr, stop: stop, done: make(chan struct{}),
 		log:   m.log.With("source_broker", broker),
-		inbox: newInbox(), cursors: map[core.PartitionID]*cursor{}}
+		inbox: newInbox(), cursors: map[core.PartitionID]*cursor{}, pending: map[core.PartitionID]*cursor{}}
 	go f.run(ctx)
 	return f
 }
@@ -103,6 +113,7 @@ func (f *fetcher) close() {
 func (f *fetcher) run(ctx context.Context) {
 	defer close(f.done)
 	defer func() {
+		f.closeStream()
 		f.running.Wait()
 		f.data.close()
 		f.control.close()
@@ -135,6 +146,10 @@ func (f *fetcher) receive(m any, now time.Time) {
 		f.assign(m.partitions)
 	case fetched:
 		f.receiveFetch(m, now)
+	case streamResponse:
+		f.receiveStream(m, now)
+	case floorMoved:
+		f.sendFloor(m.id)
 	case checked:
 		f.receiveCheck(m, now)
 	case answered:
@@ -151,9 +166,11 @@ func (f *fetcher) receive(m any, now time.Time) {
 
 // assign replaces the partitions this fetcher reads.
 func (f *fetcher) assign(partitions map[core.PartitionID]assignment) {
-	for id := range f.cursors {
+	for id, c := range f.cursors {
 		if _, ok := partitions[id]; !ok {
+			f.unsubscribe(c)
 			delete(f.cursors, id)
+			delete(f.pending, id)
 		}
 	}
 	kick := false
@@ -161,7 +178,12 @@ func (f *fetcher) assign(partitions map[core.PartitionID]assignment) {
 		c, ok := f.cursors[id]
 		if !ok {
 			f.cursors[id] = newCursor(a)
+			f.pending[id] = f.cursors[id]
 			continue
+		}
+		if c.sub != nil && a.WantsSync && !c.WantsSync {
+			c.sub.refresh = true
+			f.stream.update(c.sub, true)
 		}
 		kick = kick || a.WantsSync && !c.WantsSync // promotion needs a fresh response, however long the fetch wait is
 		// A consumer-style fetch parks at the source's HW; once the source gates, HW waits for our
@@ -169,6 +191,7 @@ func (f *fetcher) assign(partitions map[core.PartitionID]assignment) {
 		if c.reassign(a) && a.Sync && syncModeAtOnce {
 			kick = true
 		}
+		f.review(c)
 	}
 	if kick {
 		f.kick()
@@ -187,18 +210,30 @@ func (f *fetcher) kick() {
 // watchHome starts over where another leader, or a leader of a new epoch, has taken over at home: it has
 // adopted nothing yet, and without this an idle partition would publish no floor until data arrives.
 func (f *fetcher) watchHome() {
+	if f.image = f.mirror.image(); f.image != nil && f.image == f.homeChecked {
+		return
+	}
+	f.homeChecked = f.image
 	for id, c := range f.cursors {
-		if c.phase != fetching && c.phase != appending {
+		if !c.reading() {
 			continue
 		}
 		if p, ok := f.mirror.home().Partition(id); ok && p.LeaderEpoch > c.home {
 			c.restart()
+			f.review(c)
 		}
 	}
 }
 
 // work starts what can be started.
 func (f *fetcher) work(ctx context.Context, now time.Time) {
+	if f.offered > 1 && f.mayStream(now) {
+		f.openStream(ctx, f.offered, now)
+	}
+	f.offered = 0
+	if f.stream != nil {
+		f.feedStream(now)
+	}
 	if now.Before(f.until) {
 		return
 	}
@@ -219,7 +254,7 @@ func (f *fetcher) work(ctx context.Context, now time.Time) {
 		}
 		return
 	}
-	if f.waitsForAppends(now) {
+	if f.stream != nil || f.waitsForAppends(now) {
 		return
 	}
 	req, fl := f.buildFetch(now)
@@ -272,7 +307,14 @@ func (f *fetcher) nap(now time.Time) time.Duration {
 	}
 	sooner(f.until)
 	sooner(f.laggards)
-	for _, c := range f.cursors {
+	if s := f.stream; s != nil {
+		sooner(s.schedule.nextTick())
+		sooner(s.renewAt)
+		if _, pace := s.window(f.mirror.config); s.urgent {
+			sooner(s.lastSent.Add(pace))
+		}
+	}
+	for _, c := range f.pending {
 		sooner(c.until)
 		sooner(c.refuse.probe)
 	}

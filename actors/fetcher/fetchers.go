@@ -39,6 +39,7 @@ type Fetchers struct {
 	sender  [16]byte // of this process: tells its reports from those of an earlier one
 	count   counters
 	health  health
+	inBand  sync.Map // keys are the *fetcher whose streams have to carry floors
 	ctx     context.Context
 	stop    context.CancelFunc
 

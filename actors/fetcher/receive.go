@@ -38,6 +38,7 @@ func (f *fetcher) receiveFetch(m fetched, now time.Time) {
 	}
 	f.pause.reset()
 	defer f.obeyThrottle(m, now)
+	f.offered = int(m.resp.MaxStreamRequests)
 	f.laggards = now.Add(laggardWait)
 	seen := map[core.PartitionID]bool{}
 	if code := perr.Code(m.resp.ErrorCode); code != 0 {
@@ -127,7 +128,11 @@ func (f *fetcher) receivePartition(c *cursor, q asked, p *messages.FetchResponse
 	f.charge(c, size, now)
 	c.rate.add(size, now)
 	c.sourceHW = max(core.Offset(p.HighWatermark), core.Unknown)
-	hw, start := Clamp(core.Offset(p.HighWatermark), core.Offset(p.LogStartOffset), q.offset, end)
+	q.sourceHW = c.sourceHW
+	if len(list) == 0 && c.phase == appending && offsetsFollowAppends {
+		return // a refresh brings these offsets again
+	}
+	hw, start := Clamp(core.Offset(p.HighWatermark), core.Offset(p.LogStartOffset), min(q.offset, c.next), end)
 	forgotten := core.Offset(max(p.ForgottenBefore, 0))
 	if len(list) == 0 && hw == c.tracked && start == c.trimmed && forgotten == c.forgotten && c.waiters == c.told {
 		f.mirror.reports.progress(c, q)
@@ -135,13 +140,14 @@ func (f *fetcher) receivePartition(c *cursor, q asked, p *messages.FetchResponse
 	}
 	f.mirror.count.batches.Add(int64(len(list)))
 	f.mirror.count.bytes.Add(size)
-	c.phase, c.appendOf, c.received = appending, q, time.Time{}
+	c.phase = appending
+	c.appends++
 	if len(list) > 0 {
-		c.received = now
+		q.arrived, c.received, c.last = now, end, core.LeaderEpoch(list[len(list)-1].LeaderEpoch)
 	}
 	c.tracked, c.trimmed, c.forgotten, c.told = hw, start, forgotten, c.waiters
 	source := statedSource(p)
-	f.ask(c, func(ref core.RequestID) partition.Command {
+	f.ask(c, q, func(ref core.RequestID) partition.Command {
 		return partition.AppendMirrored{Ref: ref, Session: q.session, SourceEpoch: q.epoch, SourceIncarnation: source, Batches: list, SourceHW: hw, SourceLogStart: start, SourceForgotten: forgotten, HasWaiters: c.told}
 	}, now)
 }
@@ -237,7 +243,7 @@ func (f *fetcher) receiveCheck(m checked, now time.Time) {
 		}
 		c.cut, c.begins, c.source = r.cut(), r.begins, r.source
 		c.noEpochs = r.noEpochs
-		f.ask(c, func(ref core.RequestID) partition.Command {
+		f.ask(c, asked{}, func(ref core.RequestID) partition.Command {
 			return partition.AdoptSource{Ref: ref, Session: c.Session, SourceEpoch: r.epoch, SourceIncarnation: r.source,
 				EndEpoch: r.endEpoch, EndOffset: r.endOffset, Differs: r.differs, OfLEO: r.next, OfEpoch: partition.NewestEpoch(r.epochs), KnowsLEO: true, SourceStart: r.start,
 				LastUnclean: r.unclean, Stated: r.stated, FollowUnclean: f.followsUnclean(c), Accept: c.Accept,
@@ -256,9 +262,11 @@ func (f *fetcher) followsUnclean(c *cursor) bool {
 }
 
 // ask hands a command to the replica that leads at home; its answer comes through the inbox.
-func (f *fetcher) ask(c *cursor, build func(core.RequestID) partition.Command, now time.Time) {
+func (f *fetcher) ask(c *cursor, q asked, build func(core.RequestID) partition.Command, now time.Time) {
 	id, attempt, box := c.ID, c.attempt, f.inbox
-	if !f.mirror.home().Ask(id, build, func(reply any) { box.put(answered{id, attempt, reply}) }) {
+	q.charge.hold()
+	if !f.mirror.home().Ask(id, build, func(reply any) { box.put(answered{c, attempt, q, reply}) }) {
+		f.release(q.charge)
 		f.mirror.count.localStale.Add(1)
 		c.fail(now, perr.NotLeaderOrFollower, "the partition has no leader on this cluster")
 		f.mirror.reports.failing(c, f.mono())
@@ -268,10 +276,12 @@ func (f *fetcher) ask(c *cursor, build func(core.RequestID) partition.Command, n
 
 // receiveAnswer reads what our own partition actor made of a check or of batches.
 func (f *fetcher) receiveAnswer(m answered, now time.Time) {
-	c, ok := f.cursors[m.id]
-	if !ok || c.attempt != m.attempt || c.phase != aligning && c.phase != appending {
+	f.release(m.asked.charge)
+	c := m.cursor
+	if f.cursors[c.ID] != c || c.attempt != m.attempt || c.phase != aligning && c.phase != appending {
 		return
 	}
+	defer f.review(c)
 	a, ok := m.reply.(partition.MirrorAnswered)
 	if !ok {
 		f.mirror.count.localStale.Add(1)
@@ -289,7 +299,7 @@ func (f *fetcher) receiveAnswer(m answered, now time.Time) {
 	}
 	switch a.Outcome {
 	case partition.MirrorOK:
-		f.accepted(c, a, now)
+		f.accepted(c, m.asked, a, now)
 	case partition.MirrorStale:
 		f.mirror.count.localStale.Add(1)
 		c.retryAlignment(now, localPace)
@@ -324,24 +334,33 @@ func (f *fetcher) receiveAnswer(m answered, now time.Time) {
 // epochHeadroom is by how much our leader epoch is raised above the source's (D23).
 const epochHeadroom = 10
 
-// accepted goes on after a durable adoption or append: the next fetch starts at the durable LEO.
-func (f *fetcher) accepted(c *cursor, a partition.MirrorAnswered, now time.Time) {
+// accepted goes on after a durable adoption or append.
+func (f *fetcher) accepted(c *cursor, q asked, a partition.MirrorAnswered, now time.Time) {
 	if c.phase == aligning {
 		f.mirror.count.adoptions.Add(1)
 		f.mirror.reports.adopted(c, c.cut, a)
-		c.adopted, c.agreed = c.SourceEpoch, core.NoEpoch
+		c.adopted, c.agreed, c.appends = c.SourceEpoch, core.NoEpoch, 0
+		f.homeChecked = nil // the leader that answered may have been replaced already
 		c.tracked, c.trimmed, c.forgotten = core.Unknown, core.Unknown, 0
 		c.pause.reset()
 	}
-	appended := c.phase == appending
-	c.phase = fetching
-	c.home, c.next, c.last = a.Epoch, a.LEO, a.LastEpoch
-	c.until = time.Time{}
-	if appended {
-		if !c.received.IsZero() {
-			f.mirror.all.health.appends.Observe(now.Sub(c.received))
+	c.home, c.next = a.Epoch, a.LEO
+	if c.phase == appending {
+		c.appends--
+		if !q.arrived.IsZero() {
+			f.mirror.all.health.appends.Observe(now.Sub(q.arrived))
 		}
-		f.mirror.reports.progress(c, c.appendOf)
+		// Under load, a newer response's high watermark is always ahead of the disk, and lag would never reach zero.
+		if progressOfOneResponse {
+			c.sourceHW = q.sourceHW
+		}
+		f.mirror.reports.progress(c, q)
+	}
+	if c.appends == 0 {
+		c.received, c.last, c.until = a.LEO, a.LastEpoch, time.Time{}
+	}
+	if c.appends == 0 || !fetchFromDurable {
+		c.phase = fetching
 	}
 }
 

@@ -35,6 +35,7 @@ func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 	req := messages.NewPtrFetchRequest()
 	req.ReplicaId, req.IsolationLevel = -1, 0
 	req.MinBytes, req.MaxBytes = m.config.FetchMinBytes, m.config.FetchMaxBytes
+	req.AcceptsStream = f.mayStream(now)
 	wait := m.config.FetchWait
 	if slices.ContainsFunc(ready, func(c *cursor) bool { return c.WantsSync && !c.Sync }) {
 		wait = min(wait, asyncWait)
@@ -65,7 +66,7 @@ func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 			}
 			wait = min(wait, closed, asyncWait)
 		}
-		q := asked{session: c.Session, epoch: c.adopted, attempt: c.attempt, offset: c.next, sync: sync, sent: fl.sent, wait: m.config.FetchWait}
+		q := asked{session: c.Session, epoch: c.adopted, attempt: c.attempt, offset: c.received, sync: sync, sent: fl.sent, wait: m.config.FetchWait}
 		fl.asked[c.ID] = q
 		c.flying++
 		c.flight = fl
@@ -91,18 +92,20 @@ func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 func (f *fetcher) ready(now time.Time) []*cursor {
 	var list []*cursor
 	for _, c := range f.cursors {
-		if c.phase == fetching && c.flying < window && !now.Before(c.until) {
+		if c.phase == fetching && c.flying == 0 && !now.Before(c.until) {
 			list = append(list, c)
 		}
 	}
-	slices.SortFunc(list, func(a, b *cursor) int {
-		return cmp.Or(bytes.Compare(a.ID.Topic[:], b.ID.Topic[:]), cmp.Compare(a.ID.Index, b.ID.Index))
-	})
+	slices.SortFunc(list, compareCursors)
 	if len(list) == 0 {
 		return nil
 	}
 	f.turn = (f.turn + 1) % len(list)
 	return slices.Concat(list[f.turn:], list[:f.turn])
+}
+
+func compareCursors(a, b *cursor) int {
+	return cmp.Or(bytes.Compare(a.ID.Topic[:], b.ID.Topic[:]), cmp.Compare(a.ID.Index, b.ID.Index))
 }
 
 // alive counts the cursors that will be read again without an operator.
@@ -144,11 +147,14 @@ func addPartition(req *messages.FetchRequest, c *cursor, max int32, noRecords bo
 	}
 	p := messages.NewFetchRequestPartition()
 	p.Partition, p.CurrentLeaderEpoch = c.ID.Index, int32(c.adopted)
-	p.FetchOffset, p.LastFetchedEpoch, p.PartitionMaxBytes = int64(c.next), int32(c.last), max
+	p.FetchOffset, p.LastFetchedEpoch, p.PartitionMaxBytes = int64(c.received), int32(c.last), max
 	if c.noEpochs {
 		p.LastFetchedEpoch = int32(core.NoEpoch) // Kafka answers OFFSET_OUT_OF_RANGE for an epoch that it cannot look up
 	}
 	p.NoRecords = noRecords
+	if c.sub != nil {
+		p.Subscription = c.sub.number
+	}
 	t := &req.Topics[n-1]
 	t.Partitions = append(t.Partitions, p)
 }

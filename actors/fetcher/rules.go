@@ -23,4 +23,8 @@ const (
 	throttleReads             = true // mirror.replication.throttled.rate
 	throttleRecordsAlone      = true // F51: floors, and the evidence that answers them, are never held back
 	listsNothingAboveFloor    = true // R14, F01: a plain source commits no more than the floor
+	fenceSubscriptions        = true // R3: a response to an earlier subscription is dropped
+	progressOfOneResponse     = true // C7: progress pairs the durable offset with the high watermark of the response that brought it
+	fetchFromDurable          = true // R14: an ordinary fetch waits for all appends, because a source may count its offset as durable
+	offsetsFollowAppends      = true // R8: a high watermark is not handed over while the records below it can still be refused
 )

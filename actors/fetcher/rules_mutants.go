@@ -25,4 +25,8 @@ var (
 	throttleReads             = rules.Kept("F51 throttleReads")
 	throttleRecordsAlone      = rules.Kept("F51 throttleRecordsAlone")
 	listsNothingAboveFloor    = rules.Kept("R14 listsNothingAboveFloor")
+	fenceSubscriptions        = rules.Kept("R3 fenceSubscriptions")
+	progressOfOneResponse     = rules.Kept("C7 progressOfOneResponse")
+	fetchFromDurable          = rules.Kept("R14 fetchFromDurable")
+	offsetsFollowAppends      = rules.Kept("R8 offsetsFollowAppends")
 )

@@ -56,7 +56,7 @@ func (f *fetcher) obeyThrottle(m fetched, now time.Time) {
 	if pause <= 0 {
 		return
 	}
-	f.until = now.Add(pause)
+	f.until, f.noStreamUntil = now.Add(pause), now.Add(pause+streamRetry)
 	f.mirror.count.throttled.Add(1)
 	if pause < silenceLimit {
 		return

@@ -14,7 +14,7 @@ import (
 	"lockstep/protocol/perr"
 )
 
-// Fetch v4–20. v5 brings the log start, v7 sessions (see fetch_session.go; mirrors have none), v9 leader epochs, v10 zstd, v11 racks, v12 is flexible and brings divergence, v13 topic ids, v16 node
+// Fetch v4–20. v5 brings the log start, v7 sessions (see fetch_session.go; for mirrors, mirror_stream.go), v9 leader epochs, v10 zstd, v11 racks, v12 is flexible and brings divergence, v13 topic ids, v16 node
 // endpoints, v19 and v20 are mirroring's: see mirror_fetch.go.
 //
 // A fetch is parked in every partition it asks for and looks again when one of them moves, when its
@@ -54,6 +54,10 @@ type parked struct {
 }
 
 func (f *Front) fetch(r *messages.FetchRequest, from Client, slot *Slot) {
+	if r.Stream != nil {
+		f.streamFetch(r, from, slot)
+		return
+	}
 	code := judgeMirrorSession(r)
 	if reportsFloors(r) && !f.mayReport(r, from) && reportersActForTheCluster {
 		code = perr.ClusterAuthorizationFailed
@@ -114,6 +118,9 @@ func (q *fetch) attempt() (kmsg.Response, bool) {
 	q.takeRoom(&a)
 	limit := a.budget
 	a.compose()
+	if q.req.AcceptsStream && q.from.stream != nil {
+		a.resp.MaxStreamRequests, a.urgent = int32(q.front.limits.Requests), true
+	}
 	until := q.late
 	if a.coming && a.bytes == 0 && q.grace.After(until) {
 		until = q.grace

@@ -29,7 +29,8 @@ type Client struct {
 	at        *Listener // by which it came; nil outside of a connection
 	// ended reports whether the client has closed its side behind this request. It is nil outside of a connection,
 	// and may be called only before the handler returns.
-	ended func() bool
+	ended  func() bool
+	stream *mirrorStream // of the connection; nil outside of one
 }
 
 // conn is one client connection: the goroutine that reads, the ordered window of slots, and the
@@ -49,6 +50,7 @@ type conn struct {
 	host   string           // of the client
 	user   access.Principal // who the client has shown to be; the reader's own once it reads
 	login  *login           // nil: the listener does not speak SASL
+	stream mirrorStream
 
 	unmuted bool // a mirror that gates reports here: no quota holds it back; the writer's own
 }
@@ -85,6 +87,7 @@ func newConn(f *Front, n net.Conn, at *Listener) *conn {
 		memory: NewMemory(f.limits.ConnBytes),
 		done:   make(chan struct{}),
 	}
+	c.stream.muted = &c.muted
 	if at.Certificates != nil {
 		c.net = tls.Server(n, at.Certificates.Config())
 	}
@@ -117,6 +120,7 @@ func (c *conn) serve() {
 	err := c.read()
 	c.close()
 	<-wrote
+	c.stream.close()
 	// The writer is gone, so whatever the reader queued meanwhile is ours to let go.
 	for {
 		select {
@@ -336,7 +340,7 @@ func (c *conn) start(p *pending, frame []byte) error {
 			c.release(p)
 			return err
 		}
-		from := Client{Addr: c.net.RemoteAddr().String(), Host: c.host, Principal: c.user, at: c.at, ended: c.ended}
+		from := Client{Addr: c.net.RemoteAddr().String(), Host: c.host, Principal: c.user, at: c.at, ended: c.ended, stream: &c.stream}
 		if h.ClientID != nil {
 			from.ID = *h.ClientID
 		}

@@ -14,4 +14,6 @@ var (
 	plainOneAtATime           = rules.Kept("C3 plainOneAtATime")
 	waitForShown              = rules.Kept("I14 waitForShown")
 	refuseSharedPrefix        = rules.Kept("C13 refuseSharedPrefix")
+	streamsNeedFloors         = rules.Kept("R14 streamsNeedFloors")
+	streamsReauthorize        = rules.Kept("F47 streamsReauthorize")
 )
