@@ -39,6 +39,7 @@ type Config struct {
 	FetchMaxBytes   int32 // whole answer
 	PartitionBytes  int32 // one partition; the first batch comes whole even when it is larger
 	FetchWindow     int   // most fetches that wait at one source broker; below 2: no streams
+	BacklogMinBytes int32 // async records that a stream may have in flight however much they delay acks
 	ThrottledRate   int64 // bytes per second that the whole mirror may read; 0: unlimited
 }
 
@@ -77,6 +78,7 @@ func ParseConfig(kv map[string]string, places *properties.Places) (Config, error
 		FetchMaxBytes:   r.bytes("fetch.response.max.bytes", 10<<20, 1),
 		PartitionBytes:  r.bytes("fetch.max.bytes", 1<<20, 1),
 		FetchWindow:     int(r.number("lockstep.fetch.window", defaultWindow, 1, defaultWindow)),
+		BacklogMinBytes: r.bytes("lockstep.fetch.backlog.min.bytes", 1<<20, 1<<10),
 	}
 	c.ThrottledRate = r.number("replication.throttled.rate", 0, 1, math.MaxInt64)
 	if c.ThrottledRate == math.MaxInt64 { // Kafka's word for unlimited
@@ -139,7 +141,7 @@ func CheckConfig(kv map[string]string, places *properties.Places) error {
 // What a mirror's settings may be: those read here, under either name, and those of its machine.
 var (
 	ofFetching = []string{"source.cluster.id", "lockstep.nats.url", "metadata.refresh.interval.ms", "fetch.wait.max.ms", "fetch.backoff.ms", "fetch.min.bytes",
-		"fetch.response.max.bytes", "fetch.max.bytes", "lockstep.fetch.window", "replication.throttled.rate", "topic.properties.exclude",
+		"fetch.response.max.bytes", "fetch.max.bytes", "lockstep.fetch.window", "lockstep.fetch.backlog.min.bytes", "replication.throttled.rate", "topic.properties.exclude",
 		"groups.include", "groups.exclude", "acls.include", "lockstep.quotas.sync", "lockstep.scram.users.include"}
 	ofMirror = []string{"lockstep.claim.lease.ms", "mirror.sync.topic.demote.timeout.ms", mirror.MinClassSetting, mirror.FollowUncleanSetting}
 )

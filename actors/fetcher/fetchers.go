@@ -12,6 +12,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/google/uuid"
 
@@ -42,6 +43,8 @@ type Fetchers struct {
 	inBand  sync.Map // keys are the *fetcher whose streams have to carry floors
 	ctx     context.Context
 	stop    context.CancelFunc
+
+	syncActiveUntil atomic.Int64 // mono ns until which backlogs yield to sync records
 
 	mu        sync.Mutex
 	closed    bool

@@ -93,7 +93,8 @@ func (f *fetcher) feedStream(now time.Time) {
 		sub.refresh = true
 		s.update(sub, true)
 	}
-	s.credit.expire(now)
+	s.credit.expire(s.rtt.value(), now)
+	f.limitBacklog()
 	renew := !s.renewAt.IsZero() && !now.Before(s.renewAt)
 	s.urgent = s.urgent || renew || s.credit.owed()
 	window, pace := s.window(f.mirror.config)
@@ -144,10 +145,13 @@ func (f *fetcher) receiveStream(m streamResponse, now time.Time) {
 	if m.renew {
 		s.renewing, s.renewAt = false, m.renewAt
 	}
-	d, err := s.credit.receive(m.resp, now)
+	d, err := s.credit.receive(m.resp, m.transit, now)
 	if err != nil {
 		f.failStream(m, err, now)
 		return
+	}
+	if d[syncLane] != nil {
+		f.mirror.all.syncActiveUntil.Store(f.mono() + int64(syncActiveFor))
 	}
 	for _, t := range m.resp.Responses {
 		for i := range t.Partitions {

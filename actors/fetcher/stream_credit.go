@@ -29,6 +29,7 @@ func laneOf(subscription int64) int { return int(subscription & 1) }
 type credit struct {
 	lanes      [laneCount]lane
 	deliveries []*delivery // not released yet
+	backlog    backlogWindow
 }
 
 // lane counts record bytes from the start of the stream.
@@ -44,6 +45,7 @@ type lane struct {
 type delivery struct {
 	lane    int
 	bytes   int64
+	transit time.Duration
 	arrived time.Time
 	appends int // not answered yet
 }
@@ -63,7 +65,7 @@ var errCreditExceeded = errors.New("the source sent more records than the fetch 
 
 func newCredit(c Config) credit {
 	l := lane{window: 2 * int64(c.FetchMaxBytes)}
-	return credit{lanes: [laneCount]lane{l, l}}
+	return credit{lanes: [laneCount]lane{l, l}, backlog: backlogWindow{least: int64(c.BacklogMinBytes)}}
 }
 
 // grant returns the limit for the next request.
@@ -79,7 +81,7 @@ func (c *credit) owed() bool {
 }
 
 // receive charges a response. A lane without records has a nil delivery.
-func (c *credit) receive(resp *messages.FetchResponse, now time.Time) (deliveries [laneCount]*delivery, err error) {
+func (c *credit) receive(resp *messages.FetchResponse, transit time.Duration, now time.Time) (deliveries [laneCount]*delivery, err error) {
 	var sizes [laneCount]int64
 	for _, t := range resp.Responses {
 		for i := range t.Partitions {
@@ -94,19 +96,22 @@ func (c *credit) receive(resp *messages.FetchResponse, now time.Time) (deliverie
 			return deliveries, errCreditExceeded
 		}
 		c.lanes[i].received += size
-		deliveries[i] = &delivery{lane: i, bytes: size, arrived: now}
+		deliveries[i] = &delivery{lane: i, bytes: size, transit: transit, arrived: now}
 		c.deliveries = append(c.deliveries, deliveries[i])
 	}
 	return deliveries, nil
 }
 
 // expire releases the deliveries that are written, discarded or overdue.
-func (c *credit) expire(now time.Time) {
+func (c *credit) expire(rtt time.Duration, now time.Time) {
 	c.deliveries = slices.DeleteFunc(c.deliveries, func(d *delivery) bool {
 		if d.appends > 0 && now.Sub(d.arrived) < deliveryTimeout {
 			return false
 		}
 		c.lanes[d.lane].released += d.bytes
+		if d.lane == asyncLane {
+			c.backlog.observe(d, rtt, now)
+		}
 		return true
 	})
 }
