@@ -18,7 +18,8 @@ type stream struct {
 	maxInFlight int
 	inFlight    int
 	lastSent    time.Time
-	rtt         recentMin
+	rtt         recentMin // sizes the window, so it follows a new route quickly
+	baseRTT     recentMin // outlasts the queues that a backlog causes
 	renewAt     time.Time // when the SASL session must be renewed; zero: never
 	renewing    bool
 	inBand      bool // NATS is down, so only requests carry floors
@@ -93,7 +94,7 @@ func (f *fetcher) feedStream(now time.Time) {
 		sub.refresh = true
 		s.update(sub, true)
 	}
-	s.credit.expire(s.rtt.value(), now)
+	s.credit.expire(s.baseRTT.value(), now)
 	f.limitBacklog()
 	renew := !s.renewAt.IsZero() && !now.Before(s.renewAt)
 	s.urgent = s.urgent || renew || s.credit.owed()
@@ -141,7 +142,8 @@ func (f *fetcher) receiveStream(m streamResponse, now time.Time) {
 		return
 	}
 	s.inFlight--
-	s.rtt.observe(m.transit, now)
+	s.rtt.observe(m.transit, 500*time.Millisecond, now)
+	s.baseRTT.observe(m.transit, 10*time.Second, now)
 	if m.renew {
 		s.renewing, s.renewAt = false, m.renewAt
 	}

@@ -140,13 +140,11 @@ type recentMin struct {
 	since             time.Time
 }
 
-const recentMinPeriod = 10 * time.Second
-
-func (m *recentMin) observe(sample time.Duration, now time.Time) {
+func (m *recentMin) observe(sample, period time.Duration, now time.Time) {
 	switch {
 	case m.since.IsZero():
 		*m = recentMin{sample, sample, now}
-	case now.Sub(m.since) >= recentMinPeriod:
+	case now.Sub(m.since) >= period:
 		*m = recentMin{sample, m.current, now}
 	default:
 		m.current = min(m.current, sample)

@@ -32,7 +32,7 @@
 //
 // Groups, quotas, retention, unclean elections, accepted losses and the last copy destroyed, the control quorum's own
 // messages (it is one disk that loses nothing synced), frames on the wire, failback, patterns of topics that appear
-// later. A mirror has one fetch in flight per source broker, as the shipped fetcher has (its window is 1). A disk never
+// later. A mirror has one fetch in flight per source broker, and fetch streams are not simulated. A disk never
 // lies: what it called synced stays.
 //
 // # A run

@@ -59,6 +59,7 @@ func (r run) throughput() {
 		start := time.Now()
 		records := r.flood(r.Sample, maxFloodRecords, toSync...)
 		syncRates = append(syncRates, megabytesPerSecond(records, start))
+		time.Sleep(2500 * time.Millisecond) // ASYNC topics yield for 2 s after the last SYNC record
 		start = time.Now()
 		records = r.flood(dc.Patience, records, toAsync...)
 		total += records

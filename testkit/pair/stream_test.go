@@ -1,0 +1,29 @@
+package pair
+
+import (
+	"testing"
+	"time"
+
+	dc "lockstep/testkit/datacenter"
+)
+
+func TestFetchResponsesLeaveOutIdlePartitions(t *testing.T) {
+	t.Parallel()
+	const partitions, records = 40, 50
+	source, destination := dc.Inside(t, "east", 1, nil), dc.Inside(t, "west", 1, nil)
+	source.CreateTopic(t, "orders", partitions)
+	destination.CreateMirror(t, "dr", source, "fetch.wait.max.ms", "3000")
+	destination.StartSync(t, "dr", "orders")
+	destination.AwaitSync(t, "dr", "orders")
+
+	start := time.Now()
+	before := destination.Metric(t, "lockstep_fetcher_answers_total")
+	for range records {
+		source.MustProduce(t, "orders", 0, "v")
+	}
+	listed := destination.Metric(t, "lockstep_fetcher_answers_total") - before
+	// Ordinary fetches would list every partition for every record. A stream adds only refreshes.
+	if most := 4*records + partitions*(4+time.Since(start).Seconds()); listed < records || listed > most {
+		t.Errorf("responses listed %.0f partitions for %d records, want at most %.0f", listed, records, most)
+	}
+}
