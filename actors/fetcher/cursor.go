@@ -64,6 +64,7 @@ type cursor struct {
 	flight    *flight // the fetch it is part of
 	cut       cut     // what the check that is out may cut
 
+	newMode  bool        // no ordinary fetch has been sent since the mode or the registration changed
 	byName   bool        // the source is fetched by topic name, which a recreated topic shares
 	noEpochs bool        // the source's log is in a message format without leader epochs
 	gapEnd   core.Offset // see mirror.ReportProgress.GapEnd
@@ -119,6 +120,7 @@ func (c *cursor) reassign(a assignment) (modeChanged bool) {
 	newSession := a.Session != c.Session
 	c.assignment = a
 	if modeChanged {
+		c.newMode = true
 		c.refuse = refusal{} // also of another registration: what was refused to the old one says nothing
 	}
 	if newSession {

@@ -46,6 +46,10 @@ func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 	inBand := !m.links().Connected(m.name)
 	for _, c := range ready {
 		sync := c.readsSync(now)
+		if c.newMode {
+			// Only a response clears a refusal from before the change, and the demotion timeout is running.
+			wait, c.newMode = min(wait, shortWait), false
+		}
 		if c.refuse.active() {
 			if sync {
 				m.count.probes.Add(1)

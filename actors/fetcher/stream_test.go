@@ -209,3 +209,18 @@ func TestSourceThatIgnoresCreditLosesItsStream(t *testing.T) {
 		t.Fatalf("received up to offset %d, failure %q", r.first.received, r.first.failed.text)
 	}
 }
+
+func TestFirstOrdinaryFetchOfARegistrationDoesNotPark(t *testing.T) {
+	r := newStreamRig(t, 1)
+	r.f.closeStream()
+	a := r.first.assignment
+	a.Epoch++
+	r.f.assign(map[core.PartitionID]assignment{a.ID: a})
+	for i, want := range []bool{false, true} {
+		_, fl := r.f.buildFetch(r.now)
+		if fl.parks != want {
+			t.Fatalf("fetch %d: parks = %v, want %v", i, fl.parks, want)
+		}
+		r.f.landed(fl)
+	}
+}
