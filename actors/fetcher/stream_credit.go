@@ -20,7 +20,7 @@ func subscriptionNumber(serial int64, sync bool) int64 {
 	if sync {
 		return serial<<1 | syncLane
 	}
-	return serial<<1 | asyncLane
+	return serial << 1
 }
 
 func laneOf(subscription int64) int { return int(subscription & 1) }
