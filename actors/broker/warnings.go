@@ -16,9 +16,9 @@ func (c *Cluster) warnOfMirror(name core.MirrorName, ev mirror.Event) {
 	warn := func(what string, topic core.TopicID, why, next string, more ...any) {
 		c.warn(what, append([]any{"mirror", string(name), "topic", c.topicName(topic), "why", why, "next", next}, more...)...)
 	}
-	describe := fmt.Sprintf("clusterctl mirrors --describe --mirror %s", name)
 	switch e := ev.(type) {
 	case mirror.TopicUnclaimed:
+		describe := fmt.Sprintf("clusterctl mirrors --describe --mirror %s", name)
 		switch {
 		case e.ByOperator():
 			warn("topic is no longer SYNC", e.Topic, "an operator of this cluster set it to ASYNC",

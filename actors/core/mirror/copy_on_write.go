@@ -3,7 +3,7 @@ package mirror
 import "slices"
 
 // unshare copies the per-partition slices that ev can write. A turn shares them with the state until then, so that a
-// tick or a report about one partition does not copy the whole topic. Events that are not listed copy both.
+// tick or a report about one partition does not copy the whole topic.
 func (w *turn) unshare(ev Event) {
 	records, measurements := true, true
 	switch ev.(type) {
@@ -13,6 +13,7 @@ func (w *turn) unshare(ev Event) {
 		measurements = false
 	case ProgressReported, EvidenceReported:
 		records = false
+	default: // any other event may write both
 	}
 	if records && !w.ownsPartitions {
 		w.t.Partitions, w.ownsPartitions = slices.Clone(w.t.Partitions), true

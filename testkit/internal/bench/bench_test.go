@@ -34,7 +34,7 @@ func TestSaveReplacesOnlyTheResultsSection(t *testing.T) {
 	dir := t.TempDir()
 	page := filepath.Join(dir, "page.md")
 	r := report{Rows: []row{
-		newRow("wan", "a < b", "ms", samples{70, 55, 60}).over("RTT", 50).atMost(1.4),
+		newRow("wan", "a < b", "ms", samples{70, 55, 58, 62}).over("RTT", 50).atMost(1.4),
 		newRow("throughput", "c", "MB/s", samples{16}).atLeast(40),
 	}}
 	if err := errors.Join(os.WriteFile(page, []byte("head\n"+resultsBegin+"stale\n"+resultsEnd+"tail\n"), 0o644), r.save(dir, page)); err != nil {

@@ -125,4 +125,7 @@ func (s samples) quantile(q float64) float64 {
 	return slices.Sorted(slices.Values(s))[max(0, int(math.Ceil(q*float64(len(s))))-1)]
 }
 
-func (s samples) median() float64 { return s.quantile(0.5) }
+func (s samples) median() float64 {
+	sorted := slices.Sorted(slices.Values(s))
+	return (sorted[(len(s)-1)/2] + sorted[len(s)/2]) / 2
+}

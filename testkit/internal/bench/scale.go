@@ -3,6 +3,7 @@ package bench
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -91,6 +92,10 @@ func (r run) ack(p pair, topic string, partitions int) {
 	}
 	r.add(newRow("ack", fmt.Sprintf("%d partitions: ack p50", partitions), "ms", p50).over("unmirrored", baseline.median()).atMost(3))
 	r.add(newRow("ack", fmt.Sprintf("%d partitions: ack p99", partitions), "ms", p99))
+	if rows := r.report.group("ack"); len(rows) > 2 {
+		size, _, _ := strings.Cut(rows[0].Name, ":")
+		r.add(newRow("growth", fmt.Sprintf("%d partitions: growth of ack p50", partitions), "ms", p50).over(size, rows[0].Median).atMost(1.5))
+	}
 }
 
 func (r run) idle(p pair, partitions int) {

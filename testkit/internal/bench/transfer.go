@@ -21,13 +21,15 @@ func (r run) wan() {
 	r.createSyncTopic(p, "orders")
 	send, rtt := r.producer(p.source, "orders", 1), milliseconds(r.RTT)
 	clientTargets := map[int]float64{100: 1.2, 1000: 1.4}
+	destinationSyncs := func() float64 { return r.metric(p.destination.Metrics(r.job), "kafka_log_fsync_time_ms_count") }
 	for _, rate := range r.Rates {
-		var p50, p99, broker, fsync samples
+		var p50, p99, broker, fsync, syncsPerRecord samples
 		wait := r.profile(fmt.Sprint("wan-", rate), r.allRounds(), p.source, p.destination)
 		for range r.Rounds {
-			before := p.source.Metrics(r.job)
+			before, syncsBefore := p.source.Metrics(r.job), destinationSyncs()
 			latencies := r.latencies(send, rate)
 			after := p.source.Metrics(r.job)
+			syncsPerRecord = append(syncsPerRecord, (destinationSyncs()-syncsBefore)/float64(len(latencies)))
 			p50, p99 = append(p50, latencies.median()), append(p99, latencies.quantile(0.99))
 			broker = append(broker, r.mean(before, after, "kafka_network_requestmetrics_totaltimems", "request", "Produce"))
 			fsync = append(fsync, r.mean(before, after, "kafka_log_fsync_time_ms"))
@@ -37,6 +39,10 @@ func (r run) wan() {
 		r.add(newRow("wan", name+"broker mean", "ms", broker).over("RTT", rtt).atMost(1.05 + 2*fsync.median()/rtt))
 		r.add(newRow("wan", name+"client p50", "ms", p50).over("RTT", rtt).atMost(clientTargets[rate]))
 		r.add(newRow("wan", name+"client p99", "ms", p99).over("RTT", rtt).atMost(1.7))
+		if rate == r.Rates[0] {
+			r.add(newRow("disk", name+"mean fsync", "ms", fsync))
+			r.add(newRow("disk", name+"destination fsyncs", "per record", syncsPerRecord))
+		}
 	}
 }
 
