@@ -223,7 +223,7 @@ func TestTransactionsAbortedByAFailoverStayAborted(t *testing.T) {
 		}
 	})
 	east.restart(t)
-	west.runMirrors(t, 0, "--failback --mirror dr")
+	west.runMirrors(t, 0, "--failback --mirror dr --accept-source")
 
 	if err := idle.EndTransaction(soon(t), kgo.TryCommit); err == nil {
 		t.Error("a transaction that the failover aborted was committed")
