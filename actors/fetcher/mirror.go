@@ -160,6 +160,9 @@ func (m *mirrorRun) receive(msg any) (changed bool) {
 		m.topics[msg.Topic] = msg
 		return true
 	case mirror.WatchSource:
+		if msg.Unconfirmed && !m.watch.Unconfirmed {
+			m.stopPoller() // it may be waiting out a refusal
+		}
 		m.watch = msg
 		m.watched = time.Time{}
 		m.wanted = m.wanted || len(msg.Include) > 0

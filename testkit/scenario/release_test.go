@@ -98,11 +98,19 @@ func TestReleasePersistentSourceHold(t *testing.T) {
 	}
 	var asked []time.Time
 	dc.Eventually(t, "four attempts", func() (string, bool) {
-		for range frames.Seen(messages.KeyRegisterMirrorSyncTopic) - sent - len(asked) {
+		// Refusals are counted because a slow response makes the mirror resend the same attempt. The release itself is retry 1.
+		now, err := p.destination.Describe(t.Context(), "dr", "orders")
+		if err != nil {
+			return err.Error(), false
+		}
+		for range int(now.RetryAttempt) - 1 - len(asked) {
 			asked = append(asked, time.Now())
 		}
 		return fmt.Sprint(len(asked)), len(asked) >= 4
 	})
+	if n := frames.Seen(messages.KeyRegisterMirrorSyncTopic) - sent; n < len(asked) || n > 4*len(asked) {
+		t.Errorf("%d requests for %d attempts", n, len(asked))
+	}
 	// An attempt is seen a moment late, so that a gap may look shorter than it was by as much.
 	for i, least := 1, 500*time.Millisecond; i < len(asked); i, least = i+1, 2*least {
 		if gap := asked[i].Sub(asked[i-1]); gap < least*3/4 {

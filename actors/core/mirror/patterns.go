@@ -162,6 +162,8 @@ func (p PatternState) including(include, exclude []string, kind Type) PatternSta
 		p.Rules = append(withoutRule(p.Rules, text), rule)
 		p.Retired, p.Exclude = withoutRule(p.Retired, text), without(p.Exclude, text)
 	}
+	// The operator may have just fixed what the source refused, so it is asked again at once.
+	p.Unconfirmed = p.Unconfirmed || len(include) > 0 && p.Problem != ""
 	p.Exclude = merged(p.Exclude, exclude)
 	return p
 }

@@ -72,3 +72,13 @@ func TestDeclinedTopicIsReportedAfterRestart(t *testing.T) {
 		t.Fatal("the gap outlives the source topic")
 	}
 }
+
+func TestRepeatedStartRetriesRefusedPatterns(t *testing.T) {
+	d := synced(t)
+	start := StartTopics{Include: []string{".*"}, Type: TypeSync}
+	d.do(start)
+	d.do(ReportPatterns{Selection: d.s.patterns.selection(), Problem: "denied"})
+	if !last[WatchSource](t, d.do(start)).Unconfirmed {
+		t.Fatal("the old refusal counts as the source's response")
+	}
+}

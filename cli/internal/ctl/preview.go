@@ -38,6 +38,7 @@ func (c *mirrorsCommand) preview(ctx context.Context, w io.Writer, cl *admin.Cli
 	rows := []previewRow{}
 	notes := map[string]string{}
 	for _, m := range mirrors {
+		printWarnings(c.warnings, m.PatternGaps)
 		for _, t := range m.Topics {
 			if !c.matches(t.TopicName) || t.Phase == "STOPPED" {
 				continue

@@ -75,7 +75,7 @@ func TestLinksResolve(t *testing.T) {
 }
 
 func TestCodeCitesOnlyPagesOfTheRepository(t *testing.T) {
-	var pages string
+	pages := "/results.md\n/page.md\n" // files that the benchmark and its test write
 	for page := range repositoryFiles(t, ".md") {
 		pages += "/" + page + "\n"
 	}
