@@ -24,6 +24,7 @@ const (
 
 // System is what all actors of a process share.
 type System struct {
+	Env    Env
 	Clock  Clock
 	Logger *slog.Logger
 	// Exit ends the process after a panic too many. Default: log and os.Exit(3).
