@@ -36,7 +36,7 @@ func (c *Command) Run() error {
 		return err
 	}
 	if missing := Without(all); missing != nil {
-		return fmt.Errorf("no switch for %s: add one to the rules.go and rules_mutants.go of the package that carries the rule", strings.Join(missing, ", "))
+		return fmt.Errorf("no switch for %s: add one to the rules.go of the package that carries the rule", strings.Join(missing, ", "))
 	}
 	tree := slices.Clone(all)
 	all = slices.DeleteFunc(all, func(r Rule) bool { return !c.wants(r) })

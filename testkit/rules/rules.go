@@ -20,9 +20,12 @@ type Rule struct{ Ruling, Switch, Package string }
 var Required = []string{"R1", "R2", "R3", "R4", "R5", "R6", "R7", "R8", "R9", "R10", "R11", "R12", "R13", "R14",
 	"C1", "C2", "C3", "C4", "C5", "C6", "C7", "C8", "C9", "C10", "C12", "C13"}
 
-var kept = regexp.MustCompile(`(\w+)\s*=\s*rules\.Kept\("([A-Z]+)(\d+) (\w+)"\)`)
+// productOnly begins a rules.go that declares switches.
+const productOnly = "//go:build !mutants\n"
 
-// Find lists the switches of every rules_mutants.go below root, sorted by ruling.
+var declared = regexp.MustCompile(`(?m)^\s*(?:const )?(\w+)\s*=(?: true +// ([A-Z]\d+)\b)?`)
+
+// Find lists the switches of every rules.go below root, sorted by ruling.
 func Find(root string) ([]Rule, error) {
 	var out []Rule
 	err := filepath.WalkDir(root, func(file string, d fs.DirEntry, err error) error {
@@ -31,11 +34,11 @@ func Find(root string) ([]Rule, error) {
 			return err
 		case d.IsDir() && file != root && strings.HasPrefix(d.Name(), "."):
 			return filepath.SkipDir
-		case d.IsDir() || d.Name() != "rules_mutants.go":
+		case d.IsDir() || d.Name() != "rules.go":
 			return nil
 		}
 		text, err := os.ReadFile(file)
-		if err != nil {
+		if err != nil || !strings.HasPrefix(string(text), productOnly) {
 			return err
 		}
 		folder, err := filepath.Rel(root, filepath.Dir(file))
@@ -53,19 +56,14 @@ func Find(root string) ([]Rule, error) {
 	return out, nil
 }
 
-// Parse reads the switches of one rules_mutants.go. A variable and the name it asks for must agree, or
-// switching the name off would leave the rule on and every test would pass.
+// Parse reads the switches of one rules.go. The comment of each begins with its rule code.
 func Parse(folder, text string) ([]Rule, error) {
-	found := kept.FindAllStringSubmatch(text, -1)
-	if calls := strings.Count(text, "rules.Kept("); calls != len(found) {
-		return nil, fmt.Errorf("%s/rules_mutants.go: %d of %d switches do not read `name = rules.Kept(\"R5 name\")`", folder, calls-len(found), calls)
-	}
 	var out []Rule
-	for _, m := range found {
-		if m[1] != m[4] {
-			return nil, fmt.Errorf("%s/rules_mutants.go: switch %s asks for %s; name it as the variable", folder, m[1], m[4])
+	for _, m := range declared.FindAllStringSubmatch(text, -1) {
+		if m[2] == "" {
+			return nil, fmt.Errorf("%s/rules.go: cannot read switch %s: write it as `%[2]s = true // R5: reason`", folder, m[1])
 		}
-		out = append(out, Rule{m[2] + m[3], m[4], folder})
+		out = append(out, Rule{m[2], m[1], folder})
 	}
 	return out, nil
 }

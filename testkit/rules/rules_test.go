@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,19 +13,15 @@ import (
 )
 
 func TestParseReadsSwitches(t *testing.T) {
-	text := "var (\n\trequireMirrorTerm = rules.Kept(\"R4 requireMirrorTerm\")\n\tkeepIt   = rules.Kept(\"C13 keepIt\")\n)\n"
+	text := "const (\n\trequireMirrorTerm = true // R4\n\tkeepIt   = true // C13, F3: a = b\n)\n"
 	got, err := Parse("actors/core/highwater", text)
 	want := []Rule{{"R4", "requireMirrorTerm", "actors/core/highwater"}, {"C13", "keepIt", "actors/core/highwater"}}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
-	for text, complaint := range map[string]string{
-		`a = rules.Kept("R4 b")`:                           "switch a asks for b",
-		`a = rules.Kept("requireMirrorTerm")`:              "1 of 1 switches do not read",
-		"a = rules.Kept(\"R1 a\")\nb = rules.Kept(name())": "1 of 2 switches do not read",
-	} {
-		if _, err := Parse("p", text); err == nil || !strings.Contains(err.Error(), complaint) || !strings.Contains(err.Error(), "p/rules_mutants.go") {
-			t.Errorf("%s: %v, want %q and the file", text, err, complaint)
+	for _, text := range []string{"a = true", "const a = true // no code", "a = false // R4: off"} {
+		if _, err := Parse("p", text); err == nil || !strings.Contains(err.Error(), "p/rules.go: cannot read switch a") {
+			t.Errorf("%s: got %v, want an error that names the file and the switch", text, err)
 		}
 	}
 }
@@ -83,28 +78,11 @@ func TestEveryRulingHasASwitch(t *testing.T) {
 	if missing := Without(slices.DeleteFunc(slices.Clone(all), func(r Rule) bool { return r.Ruling == "C13" })); !slices.Equal(missing, []string{"C13"}) {
 		t.Errorf("without the switches of C13, missing are %v", missing)
 	}
-	// A switch without its constant breaks only the mutant build, a constant without its switch is tried by nobody.
-	for _, folder := range folders(all) {
-		text, err := os.ReadFile(filepath.Join(root, folder, "rules.go"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range regexp.MustCompile(`(?m)^\s*(?:const )?(\w+)\s*= true`).FindAllStringSubmatch(string(text), -1) {
-			if !slices.ContainsFunc(all, func(r Rule) bool { return r.Package == folder && r.Switch == m[1] }) {
-				t.Errorf("%s/rules.go: %s cannot be switched off; add it to rules_mutants.go", folder, m[1])
-			}
+	for name, want := range Generate(all) {
+		if got, err := os.ReadFile(filepath.Join(root, name)); err != nil || string(got) != want {
+			t.Errorf("%s is missing or stale: run go generate ./testkit/rules", name)
 		}
 	}
-}
-
-func folders(all []Rule) []string {
-	var out []string
-	for _, r := range all {
-		if !slices.Contains(out, r.Package) {
-			out = append(out, r.Package)
-		}
-	}
-	return out
 }
 
 func TestHintsAreReadAsTheyWereWritten(t *testing.T) {

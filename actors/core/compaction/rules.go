@@ -2,7 +2,7 @@
 
 package compaction
 
-// Each constant is one rule of compaction; rules_mutants.go can switch one off for a test.
+// Each constant is one rule of compaction; rules_gen.go can switch one off for a test.
 const (
 	abortedHidesNothing     = true // F52, compat-R01: an aborted record takes no committed one with it
 	markersOutliveTheirData = true // F52, compat-R02: without its marker, what was committed is open again

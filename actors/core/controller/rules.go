@@ -16,6 +16,6 @@ const (
 	keepOnlyInSync       = true // R12: a reassignment ends with those of its target that are in sync, and no others in the ISR
 	acceptOnlyLoss       = true // R12: no loss is accepted where an intact replica exists
 
-	keepLocalPolicies    = true // a mirror removes only the ACLs, quotas and credentials that were copied from its source
-	ignoreEchoedPolicies = true // a policy is never copied back to a cluster it came from
+	keepLocalPolicies    = true // D22: a mirror removes only the ACLs, quotas and credentials that were copied from its source
+	ignoreEchoedPolicies = true // D22: a policy is never copied back to a cluster it came from
 )

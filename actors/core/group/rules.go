@@ -4,19 +4,19 @@ package group
 
 const (
 	answerOnlyDurable     = true // D25: a commit, a generation, an assignment is answered at quorum durability
-	neverReuseGeneration  = true // a generation is journaled before anybody is told its number
+	neverReuseGeneration  = true // D25: a generation is journaled before anybody is told its number
 	keepMembersOnRestart  = true // D25: a stable group survives a restart without a rebalance
 	boundGroups           = true // I61: what members say and commit is bounded per shard
 	ageByUptime           = true // D1: offsets expire by the time the shard has lived, not by the wall clock
-	keepSubscribedOffsets = true // compat-G05: what a member subscribes to does not expire
-	keepGroupsInUse       = true // a group with members is not deleted
-	fenceMemberEpochs     = true // KIP-848: a member acts only on the epoch it was told
-	waitForRevocation     = true // KIP-848: a member stays on its epoch until it has given up what it is to
-	waitForRelease        = true // KIP-848: a partition is given to nobody while another has it
+	keepSubscribedOffsets = true // G5, compat-G05: what a member subscribes to does not expire
+	keepGroupsInUse       = true // G4: a group with members is not deleted
+	fenceMemberEpochs     = true // K848, KIP-848: a member acts only on the epoch it was told
+	waitForRevocation     = true // K848, KIP-848: a member stays on its epoch until it has given up what it is to
+	waitForRelease        = true // K848, KIP-848: a partition is given to nobody while another has it
 	matchTopicID          = true // F34: offsets belong to the topic's id, not to its name
 	pendingUntilTheEnd    = true // T13: offsets of a transaction count with its records, and are unstable until then
 
-	neverRewindLiveGroups   = true // a mirror never rewinds a group that has members here
-	keepMirroredOffsets     = true // a copied offset does not expire while the source has it
-	offsetsFollowTruncation = true // no offset stays beyond the point where its log is cut
+	neverRewindLiveGroups   = true // D22: a mirror never rewinds a group that has members here
+	keepMirroredOffsets     = true // D22: a copied offset does not expire while the source has it
+	offsetsFollowTruncation = true // D22: no offset stays beyond the point where its log is cut
 )

@@ -2,13 +2,13 @@
 
 package highwater
 
-// Each constant is one rule of the data plane; rules_mutants.go can switch one off for a test.
+// Each constant is one rule of the data plane; rules_gen.go can switch one off for a test.
 const (
 	unknownBlocks              = true // R2, F01: a mirror that has not reported is not "in sync"
 	resetOnRegistration        = true // R2, F44, G8: a new registration or data incarnation is Unknown again
 	requireExactSourceEpoch    = true // R3, F04: a floor counts only in exactly our epoch
 	requireSourceIncarnation   = true // R3: a floor counts only in the run of this cluster that it was stated to
-	floorOfWholeKey            = true // F03, F33, T3: a floor is of one cluster's mirror, not of a name
+	floorOfWholeKey            = true // F33, F03, T3: a floor is of one cluster's mirror, not of a name
 	forgetReportsOnEpoch       = true // R3, F01: a new leader has heard nobody
 	requireMirrorTerm          = true // R4, F05: follower LEOs of an older mirror term say nothing
 	admitAboveFloor            = true // R5, F06: a joiner must hold every floor we published
@@ -32,7 +32,7 @@ const (
 	serveFromElectionImage     = true // C1, D9, G11: acks and evidence wait for the election's registrations
 	showWhenOnDisk             = true // I14: what a consumer saw survives the crash of everything
 	ledgerWeakAcks             = true // R13: an unprotected ack is on record
-	repeatWithinLease          = true // D19, C4: an idle floor is repeated three times in a lease, whatever the lease is
+	repeatWithinLease          = true // C4, D19: an idle floor is repeated three times in a lease, whatever the lease is
 	strictLedgerWaits          = true // D3: with lockstep.ledger=strict no ack is ahead of its entry
 	closeUntilMirrorHasIt      = true // C11, F36: an added partition takes no writes before the mirrors have it
 	boundPurgatory             = true // F57

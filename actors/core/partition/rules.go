@@ -2,7 +2,7 @@
 
 package partition
 
-// Each constant is one rule of the data plane; rules_mutants.go can switch one off for a test.
+// Each constant is one rule of the data plane; rules_gen.go can switch one off for a test.
 const (
 	confirmPastLastOffset      = true // R1, F02: success needs HW >= last offset + 1
 	requireAdoptedEpoch        = true // R3, A1: an answer of another source epoch is not appended
@@ -26,13 +26,13 @@ const (
 	cleanCommittedOnly         = true // F52, R03: what is not committed is not compacted, whoever asks for it
 	aCutEndsCleaning           = true // F52: what a pass would write stands for records that are not there any more
 	aCutTakesWhatWasHidden     = true // F52: an older record went for a newer one: where that one is cut, both are copied again
-	cutsGoAroundEmpties        = true // R5, F52: whoever is in sync does not give up what is committed for an empty batch behind it
+	cutsGoAroundEmpties        = true // F52, R5: whoever is in sync does not give up what is committed for an empty batch behind it
 	newestIsCommitted          = true // F52, T06: what may be cut is not what is left of a producer
 	anewWhereNothingIsCommon   = true // F52: a follower whose common history ends at our log start begins anew there
 	followLogStart             = true // F52: what the leader, or the source, has deleted is deleted here
 	producersOutliveTheirLog   = true // T06: deleted batches are still those that a retry repeats
 	openProducersStay          = true // T05: whose transaction is open is not forgotten
-	highestProducerStays       = true // C13, T05: ids are handed out above the highest of the log
+	highestProducerStays       = true // T05, C13: ids are handed out above the highest of the log
 	forgetCommittedOnly        = true // T05: what may be cut, or is still on its way, is not forgotten
 	followCleanLineage         = true // R11, P6: a clean source may cut us, else we are spuriously DIVERGED
 	anEpochNeverShrinks        = true // R11, R12: a source that is shorter in the same epoch is another copy of it
@@ -57,7 +57,7 @@ const (
 	mirrorsAreReadOnly         = true // F37: only the source writes
 	openingAsksToWait          = true // C8: a client that moves early keeps its records
 	fenceRefusesProduce        = true // C8: a topic that moves takes no batch, whatever its acks
-	journalMirrorHW            = true // a restart without the source must not hide records that consumers have seen (R8)
+	journalMirrorHW            = true // R8: a restart without the source must not hide records that consumers have seen
 	raiseEpochAboveSource      = true // D23, E08: consumers must not see epochs above ours
 	rejoinLimitsEpochs         = true // C14: epochs counted after two clusters parted are not shared history
 	rejoinOnce                 = true // C14: what was copied after a rejoin is not truncated again

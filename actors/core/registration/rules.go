@@ -3,7 +3,7 @@
 package registration
 
 const (
-	neverReuseEpoch         = true // R2, C2, model G8: a registration admitted anew has an epoch of its own
+	neverReuseEpoch         = true // C2, R2, model G8: a registration admitted anew has an epoch of its own
 	newDataRegistersAnew    = true // R2, F44: other data at the destination is another registration
 	journalGeneration       = true // C3, model K1: also when nothing else changes
 	refuseOlderCommands     = true // C3, F16, models C2 and C4
@@ -12,7 +12,7 @@ const (
 	unregisterKeepsMarker   = true // C3, model K4
 	echoCurrentRelease      = true // C3, F14, F15, models C1 and C1b
 	tellPlainPeersFirst     = true // C3, model K6
-	oneReleaseCounter       = true // C3, C10, model M1
+	oneReleaseCounter       = true // C10, C3, model M1
 	mirrorMarkerStays       = true // C10, model M2
 	wholeReleaseMarks       = true // C10, F35
 	refuseSecondCluster     = true // C10, F33

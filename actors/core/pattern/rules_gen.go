@@ -1,3 +1,5 @@
+// Code generated from rules.go by go generate ./testkit/rules. DO NOT EDIT.
+
 //go:build mutants
 
 package pattern

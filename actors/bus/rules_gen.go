@@ -1,0 +1,18 @@
+// Code generated from rules.go by go generate ./testkit/rules. DO NOT EDIT.
+
+//go:build mutants
+
+package bus
+
+import "lockstep/actors/core/rules"
+
+var keepNewestFloor = rules.Kept("R3 keepNewestFloor")
+var repeatFloorsWhileWaiting = rules.Kept("R5 repeatFloorsWhileWaiting")
+var newerWithdrawsOlder = rules.Kept("C3 newerWithdrawsOlder")
+var echoOfThisProcessOnly = rules.Kept("C4 echoOfThisProcessOnly")
+var evidenceOfReportedOnly = rules.Kept("C4 evidenceOfReportedOnly")
+var stopOverKafkaPortAlone = rules.Kept("C8 stopOverKafkaPortAlone")
+var addressInsideMessage = rules.Kept("C10 addressInsideMessage")
+var floorsOfSignerOnly = rules.Kept("C10 floorsOfSignerOnly")
+var securedRefusesUnsigned = rules.Kept("C10 securedRefusesUnsigned")
+var verifySignatures = rules.Kept("C10 verifySignatures")

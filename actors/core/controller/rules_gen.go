@@ -1,0 +1,22 @@
+// Code generated from rules.go by go generate ./testkit/rules. DO NOT EDIT.
+
+//go:build mutants
+
+package controller
+
+import "lockstep/actors/core/rules"
+
+var stateUncleanElection = rules.Kept("R11 stateUncleanElection")
+var acceptOnlyLoss = rules.Kept("R12 acceptOnlyLoss")
+var bumpOnInPlaceRestart = rules.Kept("R12 bumpOnInPlaceRestart")
+var dropLossyFromISR = rules.Kept("R12 dropLossyFromISR")
+var electLongestLog = rules.Kept("R12 electLongestLog")
+var keepOnlyInSync = rules.Kept("R12 keepOnlyInSync")
+var raiseEpochOnRestart = rules.Kept("R12 raiseEpochOnRestart")
+var refuseLossyLeader = rules.Kept("R12 refuseLossyLeader")
+var prefixProducerIDs = rules.Kept("C13 prefixProducerIDs")
+var skipUsedProducerIDs = rules.Kept("C13 skipUsedProducerIDs")
+var fencePartitionEpoch = rules.Kept("D2 fencePartitionEpoch")
+var publishOnlyDurable = rules.Kept("D9 publishOnlyDurable")
+var ignoreEchoedPolicies = rules.Kept("D22 ignoreEchoedPolicies")
+var keepLocalPolicies = rules.Kept("D22 keepLocalPolicies")

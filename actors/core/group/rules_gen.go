@@ -1,0 +1,23 @@
+// Code generated from rules.go by go generate ./testkit/rules. DO NOT EDIT.
+
+//go:build mutants
+
+package group
+
+import "lockstep/actors/core/rules"
+
+var ageByUptime = rules.Kept("D1 ageByUptime")
+var keepMirroredOffsets = rules.Kept("D22 keepMirroredOffsets")
+var neverRewindLiveGroups = rules.Kept("D22 neverRewindLiveGroups")
+var offsetsFollowTruncation = rules.Kept("D22 offsetsFollowTruncation")
+var answerOnlyDurable = rules.Kept("D25 answerOnlyDurable")
+var keepMembersOnRestart = rules.Kept("D25 keepMembersOnRestart")
+var neverReuseGeneration = rules.Kept("D25 neverReuseGeneration")
+var matchTopicID = rules.Kept("F34 matchTopicID")
+var keepGroupsInUse = rules.Kept("G4 keepGroupsInUse")
+var keepSubscribedOffsets = rules.Kept("G5 keepSubscribedOffsets")
+var boundGroups = rules.Kept("I61 boundGroups")
+var fenceMemberEpochs = rules.Kept("K848 fenceMemberEpochs")
+var waitForRelease = rules.Kept("K848 waitForRelease")
+var waitForRevocation = rules.Kept("K848 waitForRevocation")
+var pendingUntilTheEnd = rules.Kept("T13 pendingUntilTheEnd")

@@ -1,0 +1,19 @@
+// Code generated from rules.go by go generate ./testkit/rules. DO NOT EDIT.
+
+//go:build mutants
+
+package transaction
+
+import "lockstep/actors/core/rules"
+
+var abortOpenAtHandover = rules.Kept("C8 abortOpenAtHandover")
+var answerWhenEnded = rules.Kept("C12 answerWhenEnded")
+var commitProgressLast = rules.Kept("C12 commitProgressLast")
+var requireOwnProducer = rules.Kept("C13 requireOwnProducer")
+var answerOnlyDurable = rules.Kept("D25 answerOnlyDurable")
+var boundShards = rules.Kept("I61 boundShards")
+var resumePrepared = rules.Kept("T10 resumePrepared")
+var bumpAtFence = rules.Kept("T14 bumpAtFence")
+var fenceOlderEpochs = rules.Kept("T14 fenceOlderEpochs")
+var retryOfOwnEnd = rules.Kept("T14 retryOfOwnEnd")
+var successorsLast = rules.Kept("T14 successorsLast")

@@ -1,0 +1,32 @@
+// Code generated from rules.go by go generate ./testkit/rules. DO NOT EDIT.
+
+//go:build mutants
+
+package fetcher
+
+import "lockstep/actors/core/rules"
+
+var checkAnotherIncarnation = rules.Kept("R3 checkAnotherIncarnation")
+var fenceAnswers = rules.Kept("R3 fenceAnswers")
+var fenceSubscriptions = rules.Kept("R3 fenceSubscriptions")
+var lowerEpochMustLast = rules.Kept("R3 lowerEpochMustLast")
+var reportsOfAdoptedEpoch = rules.Kept("R3 reportsOfAdoptedEpoch")
+var offsetsFollowAppends = rules.Kept("R8 offsetsFollowAppends")
+var compareTails = rules.Kept("R11 compareTails")
+var destinationDecidesUnclean = rules.Kept("R11 destinationDecidesUnclean")
+var fetchFromDurable = rules.Kept("R14 fetchFromDurable")
+var listsNothingAboveFloor = rules.Kept("R14 listsNothingAboveFloor")
+var oldFetchIsAsync = rules.Kept("R14 oldFetchIsAsync")
+var syncModeAtOnce = rules.Kept("C1 syncModeAtOnce")
+var freshnessFromSending = rules.Kept("C4 freshnessFromSending")
+var readAsyncWhileRefused = rules.Kept("C5 readAsyncWhileRefused")
+var progressOfOneResponse = rules.Kept("C7 progressOfOneResponse")
+var shareTimeOfAddresses = rules.Kept("C8 shareTimeOfAddresses")
+var clampStatedOffsets = rules.Kept("A26 clampStatedOffsets")
+var verifyBatchesAgain = rules.Kept("A26 verifyBatchesAgain")
+var askWhoAnswers = rules.Kept("F34 askWhoAnswers")
+var checkedByID = rules.Kept("F34 checkedByID")
+var oneSourceClusterForAll = rules.Kept("F34 oneSourceClusterForAll")
+var othersMustAgree = rules.Kept("F34 othersMustAgree")
+var throttleReads = rules.Kept("F51 throttleReads")
+var throttleRecordsAlone = rules.Kept("F51 throttleRecordsAlone")

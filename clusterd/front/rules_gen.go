@@ -1,0 +1,19 @@
+// Code generated from rules.go by go generate ./testkit/rules. DO NOT EDIT.
+
+//go:build mutants
+
+package front
+
+import "lockstep/actors/core/rules"
+
+var answerBeforeClientGivesUp = rules.Kept("R10 answerBeforeClientGivesUp")
+var listsOfOpenConnections = rules.Kept("R14 listsOfOpenConnections")
+var streamsNeedFloors = rules.Kept("R14 streamsNeedFloors")
+var denyUnregistered = rules.Kept("C1 denyUnregistered")
+var mirrorsAloneReadAboveHW = rules.Kept("C1 mirrorsAloneReadAboveHW")
+var reportersActForTheCluster = rules.Kept("C1 reportersActForTheCluster")
+var tellPropagatingApart = rules.Kept("C1 tellPropagatingApart")
+var plainOneAtATime = rules.Kept("C3 plainOneAtATime")
+var refuseSharedPrefix = rules.Kept("C13 refuseSharedPrefix")
+var streamsReauthorize = rules.Kept("F47 streamsReauthorize")
+var waitForShown = rules.Kept("I14 waitForShown")

@@ -1,0 +1,12 @@
+// Code generated from rules.go by go generate ./testkit/rules. DO NOT EDIT.
+
+//go:build mutants
+
+package metasync
+
+import "lockstep/actors/core/rules"
+
+var copyBeforeOpening = rules.Kept("D22 copyBeforeOpening")
+var followBrokerDefaults = rules.Kept("D22 followBrokerDefaults")
+var limitOffsetsToCopy = rules.Kept("D22 limitOffsetsToCopy")
+var noCleanupOnStaleSettings = rules.Kept("D22 noCleanupOnStaleSettings")
