@@ -35,13 +35,14 @@ func TestASourceThatComesBackAfterAFailoverStops(t *testing.T) {
 	moved := destination.produceUnderLoad(t, "orders")
 	moved.awaitMore(t, 300)
 
+	// Responses for records that dc2 already holds can reach the client at any time, so only later records count.
+	ackedLater := load.NextNew()
 	source.resume(t) // its own client goes on, too: what it sent before is answered or refused now
 	was := source.awaitStanding(t, "orders", "SUPERSEDED")
 	if was.SuccessorCluster != "dc2" || was.SuccessorEra != 1 || was.Planned {
 		t.Errorf("the old source says %+v", was)
 	}
 	destination.awaitTopic(t, "dr", "orders", "obeyed by the old source", func(now described) bool { return now.SourceObeys == 1 && !now.TellingSource })
-	answered := load.Acked()
 	for _, partition := range []int32{0, 1, 2} {
 		for _, s := range []send{{14, -1, time.Second, "late"}, {14, 1, time.Second, "late"}} {
 			if a := source.produce(t, "orders", partition, s); a.code != perr.ReadOnlyTopic || !strings.Contains(a.text, "dc2") {
@@ -56,8 +57,10 @@ func TestASourceThatComesBackAfterAFailoverStops(t *testing.T) {
 	}
 	moved.awaitMore(t, 300)
 	load.End()
-	if n := load.Acked(); n != answered {
-		t.Errorf("the old source acknowledged %d records after it was superseded", n-answered)
+	select {
+	case <-ackedLater:
+		t.Error("the old source acknowledged a record that was sent after the failover")
+	default:
 	}
 	moved.drain(t)
 	moved.compare(t, destination)
