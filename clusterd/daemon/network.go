@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
 	"lockstep/actors/fetcher"
 	"lockstep/clusterd/config"
 	"lockstep/clusterd/front"
@@ -86,7 +87,8 @@ func (n *network) CheckMirror(ctx context.Context, d mirror.Description, host bo
 	if err != nil {
 		return []doctor.Finding{doctor.InvalidSettings(err)}
 	}
-	m := doctor.Mirror{Cluster: n.daemon.cluster.ID(), Name: d.Mirror, Settings: d.Config, Config: parsed, Bus: n.daemon.bus}
+	m := doctor.Mirror{Cluster: n.daemon.cluster.ID(), Name: d.Mirror, Settings: d.Config, Config: parsed, Bus: n.daemon.bus,
+		Sync: len(d.Patterns.Patterns(pattern.Sync)) > 0, Gaps: d.Patterns.Gaps}
 	for _, t := range d.Topics {
 		if t.Phase != mirror.Stopped {
 			m.Topics, m.Sync = append(m.Topics, t.Name), m.Sync || t.Desired == mirror.TypeSync

@@ -2,6 +2,7 @@ package front
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -13,6 +14,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/properties"
 )
 
 // CreateClusterMirror v0: makes a mirror with this cluster as its destination. The source's cluster id is
@@ -92,7 +94,11 @@ func (f *Front) createClusterMirror(r *messages.CreateClusterMirrorRequest, from
 		asked := maps.Clone(config)
 		delete(asked, sourceClusterID) // who answers is the question
 		found, err := f.source.Identify(ctx, asked)
+		_, loginRefused := errors.AsType[*properties.Refused](err)
 		switch {
+		case loginRefused && source == "":
+			refuse(perr.InvalidRequest, fmt.Sprintf("the source at %s refused the mirror's login (%v); correct the mirror's credentials, or the user at the source", config[bootstrapServers], err))
+			return
 		case err != nil && source == "":
 			refuse(perr.InvalidRequest, fmt.Sprintf("cannot get the cluster id of the source at %s (%v); check that it is running, or set "+
 				"source.cluster.id in the mirror configuration", config[bootstrapServers], err))

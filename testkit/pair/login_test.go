@@ -114,7 +114,7 @@ func TestAMirrorLogsInWithTheRightsItNeeds(t *testing.T) {
 	named := "${file:" + filepath.Join(secrets, "source.properties") + ":password}"
 	remember("wrong")
 	out, code = define(named)
-	refused("a wrong password", out, code, "SASL_AUTHENTICATION_FAILED", "sasl.jaas.config")
+	refused("a wrong password", out, code, "SASL_AUTHENTICATION_FAILED", "sasl.jaas.config", "correct the mirror's credentials")
 	remember(mirrorPassword)
 	if out, code = define(named); code != 0 {
 		t.Fatalf("create: exit %d\n%s", code, out)

@@ -138,6 +138,14 @@ func TestDoctorFindsAnAdvertisedAddressOfAnotherCluster(t *testing.T) {
 	destination.awaitFinding(t, "bootstrap", "FAIL", "refused")
 }
 
+func TestDoctorAtTheSourceNamesTheMirrorThatHoldsAcks(t *testing.T) {
+	t.Parallel()
+	source, destination := mirroredPair(t, process.Spec{Cluster: "dc1", Brokers: 1}, process.Spec{Cluster: "dc2", Brokers: 1}, 1)
+	destination.Kill()
+	source.produce(t, "orders", 0, acksAll(3*time.Second, "held"))
+	source.awaitFinding(t, "acks", "FAIL", "mirror dr of cluster dc2")
+}
+
 // The mirror must log in again every second, so it cannot get through on its old sessions. The producer never retries.
 func TestCertificatesAndPasswordRotateUnderLoad(t *testing.T) {
 	t.Parallel()

@@ -153,6 +153,7 @@ func TestSyncPatternLeavesHiddenTopicOpenUntilGranted(t *testing.T) {
 	source.createTopic(t, "orders-hidden", 1)
 	source.mustProduce(t, "orders-hidden", 0, "before the grant")
 	awaitWarning(true)
+	destination.awaitFinding(t, "patterns", "FAIL", "ACLs hide 1 matching topic")
 
 	source.grant(t, []string{"orders-hidden"}, kadm.OpRead, kadm.OpDescribeConfigs)
 	destination.awaitSync(t, "dr", "orders-hidden")
@@ -163,6 +164,23 @@ func TestSyncPatternLeavesHiddenTopicOpenUntilGranted(t *testing.T) {
 	if got := destination.consume(t, "orders-hidden", 0); !got.has("before the grant") || !got.has("after the grant") {
 		t.Error("the copy lacks an acknowledged record")
 	}
+}
+
+func TestRepeatedStartGatesNewTopicsOnceTheRightIsGranted(t *testing.T) {
+	t.Parallel()
+	o := newOAuthSites(t)
+	source, destination := o.start("dc1"), o.start("dc2")
+	source.grant(t, []string{"*"}, kadm.OpRead, kadm.OpDescribeConfigs)
+	destination.onMirror(t, 0, "Created", "--create", "--mirror-config", o.login(source, "dr"))
+	startSync := []string{"--start", "--topics", "orders.*", "--sync", "--wait", "--source-config", o.login(source, "root")}
+	destination.onMirror(t, 0, "may acknowledge records of new topics", startSync...)
+	destination.awaitFinding(t, "acls", "FAIL", "cannot mirror synchronously")
+
+	source.grant(t, nil, kadm.OpClusterAction)
+	destination.onMirror(t, 0, "", startSync...)
+	destination.Kill()
+	source.createTopic(t, "orders-late", 1)
+	source.wantClosed(t, "orders-late")
 }
 
 func TestMirrorRenewsExpiringTokens(t *testing.T) {

@@ -50,6 +50,9 @@ func (c *doctorCommand) Run(w io.Writer) error {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), c.Timeout)
 		findings, err := diagnose(ctx, cl, mirror, host)
+		if mirror == "" && err == nil {
+			findings = append(findings, heldAcks(ctx, cl)...)
+		}
 		cancel()
 		if refusedWith(err, perr.ClusterAuthorizationFailed) && len(mirrors) > 0 {
 			host, findings = false, []finding{{Check: "host", Status: "SKIP", Detail: "disks and limits were not checked", Remedy: err.Error()}}
@@ -92,6 +95,26 @@ func (c *doctorCommand) mirrors(cl *admin.Client) (names []string, err error) {
 	}
 	slices.Sort(names)
 	return names, nil
+}
+
+// heldAcks reports each destination that has stopped this cluster's producers.
+func heldAcks(ctx context.Context, cl *admin.Client) (findings []finding) {
+	sources, err := cl.Sources(ctx)
+	if err != nil {
+		return []finding{{Check: "acks", Status: "SKIP", Detail: "waiting producers were not checked", Remedy: err.Error()}}
+	}
+	reported := map[string]bool{}
+	for _, s := range sources {
+		for _, r := range s.Registrations {
+			if s.Standing == "PRIMARY" && r.Registered && r.HoldsMs >= silentMs && !reported[r.MirrorName] {
+				reported[r.MirrorName] = true
+				findings = append(findings, finding{Check: "acks", Status: "FAIL",
+					Detail: fmt.Sprintf("producers of topic %q have waited %s for mirror %s of cluster %s", s.TopicName, ago(r.HoldsMs), r.MirrorName, r.ClusterId),
+					Remedy: fmt.Sprintf("run clusterctl doctor against cluster %s, or give up zero RPO here with clusterctl mirrors --release-sync --mirror %s", r.ClusterId, r.MirrorName)})
+			}
+		}
+	}
+	return findings
 }
 
 func refusedWith(err error, code perr.Code) bool {

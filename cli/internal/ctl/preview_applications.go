@@ -105,6 +105,7 @@ func (p *applicationPreview) printSections(w io.Writer, failover bool) {
 		principals.add(principal.Principal, principal.Reason)
 	}
 	printSection(w, "Principals that cannot log in or have no access here", principals)
+	printNote(w, "Passwords are not compared.")
 	topics := table{heads: []string{"TOPIC", "REASON"}, limits: []int{40}, names: []int{0}}
 	for _, t := range p.UnprotectedTopics {
 		topics.add(t.Topic, t.Reason)

@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,9 +36,10 @@ func (c *produceCommand) produce(input io.Reader, w io.Writer) error {
 	if err != nil {
 		return err
 	}
+	var dials dialFailures
 	// Without cancellation an idempotent producer retries for as long as a SYNC destination is down.
 	client, err := c.newClient(kgo.DefaultProduceTopic(c.Topic), kgo.MaxBufferedBytes(32<<20), kgo.RecordDeliveryTimeout(c.Timeout),
-		kgo.ProduceRequestTimeout(c.Timeout/3), kgo.AllowIdempotentProduceCancellation())
+		kgo.ProduceRequestTimeout(c.Timeout/3), kgo.AllowIdempotentProduceCancellation(), kgo.WithHooks(&dials))
 	if err != nil {
 		return err
 	}
@@ -55,7 +58,7 @@ func (c *produceCommand) produce(input io.Reader, w io.Writer) error {
 					return
 				}
 				if err != nil {
-					fail(fmt.Errorf("line %d was not acknowledged and may or may not be stored: %w; for a mirrored topic see `clusterctl mirrors --describe`", line, err))
+					fail(fmt.Errorf("line %d was not acknowledged and may or may not be stored: %w; %s", line, err, dials.advice()))
 					return
 				}
 				acknowledged.Add(1)
@@ -97,4 +100,21 @@ func (c *produceCommand) readRecords(ctx context.Context, input io.Reader, send 
 		return fmt.Errorf("line %d reaches the limit of %d bytes: use a Kafka client for larger records", line, maxLineBytes)
 	}
 	return scanner.Err()
+}
+
+// dialFailures remembers the last failed connection, which kgo leaves out of a delivery timeout.
+type dialFailures struct{ last atomic.Pointer[string] }
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (d *dialFailures) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if err != nil && broker.NodeID >= 0 { // bootstrap addresses have negative ids
+		d.last.Store(new(fmt.Sprintf("broker %d could not be reached (%v): check that it runs, the firewall and the cluster's --advertise", broker.NodeID, err)))
+	}
+}
+
+func (d *dialFailures) advice() string {
+	if last := d.last.Load(); last != nil {
+		return *last
+	}
+	return "for a mirrored topic see `clusterctl mirrors --describe`"
 }

@@ -57,12 +57,14 @@ func (c *mirrorsCommand) describeSources(ctx context.Context, w io.Writer, cl *a
 			row.Registrations = append(row.Registrations, registrationRow{r.ClusterId, r.MirrorName, r.Registered, r.RegistrationEpoch, r.ReleaseNumber, r.Leaving, r.LeaveMs, r.SilentMs, r.HoldsMs, r.Awaited, r.Principal})
 		}
 		rows = append(rows, row)
-		addSource(&t, s)
+		if c.Sources || s.Standing != "MIRROR" { // a read-only copy has only former registrations
+			addSource(&t, s)
+		}
 	}
 	switch {
 	case c.JSON:
 		return printJSON(w, rows)
-	case len(rows) > 0:
+	case len(t.rows) > 0:
 		fmt.Fprintln(w, "\nTopics of this cluster that other clusters mirror synchronously:")
 		t.print(w)
 	case c.Sources:

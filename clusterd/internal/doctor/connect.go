@@ -6,9 +6,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -65,7 +67,7 @@ func (m Mirror) connect(ctx context.Context, b *broker, kind check, remedy strin
 	b.loopback = socket.RemoteAddr().(*net.TCPAddr).IP.IsLoopback()
 	if socket, err = m.Config.Security.Secure(ctx, socket, b.address); err != nil {
 		return new(checkTLS.problem(Fail, fmt.Sprintf("%s: %v", b.address, err),
-			"the listener must use TLS, with a current certificate for this host from a CA in the mirror's ssl.truststore.location"))
+			orConnectionLimit(err, "the listener must use TLS, with a current certificate for this host from a CA in the mirror's ssl.truststore.location")))
 	}
 	if secured, ok := socket.(*tls.Conn); ok {
 		b.chain = secured.ConnectionState().PeerCertificates
@@ -78,12 +80,22 @@ func (m Mirror) connect(ctx context.Context, b *broker, kind check, remedy strin
 		return new(checkLogin.problem(Fail, err.Error(), "correct the mirror's password file, or set the password at the source with clusterctl users set"))
 	}
 	if err != nil {
-		return new(checkLogin.problem(Fail, err.Error(), "check that the mirror's security.protocol, client certificate and secrets match this listener"))
+		return new(checkLogin.problem(Fail, err.Error(),
+			orConnectionLimit(err, "check that the mirror's security.protocol, client certificate and secrets match this listener")))
 	}
 	if id := b.metadata.ClusterID; id != nil && *id != m.Config.SourceCluster {
 		return new(kind.problem(Fail, fmt.Sprintf("%s leads to cluster %s, not to %s", b.address, *id, m.Config.SourceCluster), remedy))
 	}
 	return nil
+}
+
+// orConnectionLimit extends a remedy, because a source at its connection limit closes the socket just as it does
+// for the wrong protocol.
+func orConnectionLimit(err error, remedy string) string {
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) {
+		return "the source closed the connection: look for a connection limit in its log; otherwise " + remedy
+	}
+	return remedy
 }
 
 func describe(ctx context.Context, conn *client.Conn, topics []string) (_ *kmsg.MetadataResponse, err error) {

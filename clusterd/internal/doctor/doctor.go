@@ -28,6 +28,7 @@ const (
 	checkTLS         check = "tls"
 	checkLogin       check = "login"
 	checkACLs        check = "acls"
+	checkPatterns    check = "patterns"
 	checkNATS        check = "nats"
 	checkRoundTrip   check = "round-trip"
 	checkClock       check = "clock"

@@ -33,7 +33,8 @@ type Mirror struct {
 	Settings map[string]string
 	Config   fetcher.Config
 	Topics   []string
-	Sync     bool // some topic is meant to be SYNC
+	Sync     bool     // some topic or pattern is meant to be SYNC
+	Gaps     []string // why source topics that match a pattern are not protected
 	Bus      *bus.Bus
 }
 
@@ -63,6 +64,9 @@ func (m Mirror) Check(ctx context.Context, host bool) (findings []Finding) {
 	findings = append(findings, checkBootstrap.ok("%s is cluster %s", seed.address, m.Config.SourceCluster),
 		encryption(seed, time.Now()), checkLogin.ok("accepted over %s", m.Config.Security.Protocol()))
 	findings = slices.Concat(findings, timing(ctx, seed.conn), m.rights(ctx, seed.conn))
+	for _, gap := range m.Gaps {
+		findings = append(findings, checkPatterns.problem(Fail, gap, "fix the cause, then repeat clusterctl mirrors --start with --wait"))
+	}
 
 	// Behind a firewall that drops packets, each of these runs into a timeout.
 	var advertised, link, sourceHost []Finding
@@ -151,7 +155,7 @@ func (m Mirror) rights(ctx context.Context, conn *client.Conn) (findings []Findi
 			"at the source, allow it CLUSTER_ACTION on the cluster; if the mirror was registered by another user, rebind it there"))
 	}
 	if len(findings) == 0 {
-		return []Finding{checkACLs.ok("sufficient for %d mirrored topic(s)", len(m.Topics))}
+		return []Finding{checkACLs.ok("sufficient for %d mirrored topic(s); group offsets also need DESCRIBE on the groups, which cannot be checked from here", len(m.Topics))}
 	}
 	return findings
 }
