@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
+	"lockstep/actors/internal/throttle"
 	"lockstep/actors/shell"
 	"lockstep/journal"
 )
@@ -22,8 +23,8 @@ type Broker struct {
 	producerIDs *producerIDs
 	cleaner     *rounds[cleanedLog]
 	idle        *rounds[idleLog]
-	giving      throttle // leader.replication.throttled.rate
-	taking      throttle // follower.replication.throttled.rate
+	giving      throttle.Bucket // leader.replication.throttled.rate
+	taking      throttle.Bucket // follower.replication.throttled.rate
 	compactor   *compactor
 
 	mu       sync.RWMutex

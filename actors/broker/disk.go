@@ -49,7 +49,7 @@ func (r *Replica) catchUp(e partition.ReadLeaderLog) {
 		}
 		push.Batches = append(push.Batches, b)
 		for _, t := range throttles {
-			t.charge(len(s.Bytes))
+			t.Take(int64(len(s.Bytes)), t.rate, r.broker.cluster.Now().Mono)
 		}
 	}
 	r.partition.Tell(push)

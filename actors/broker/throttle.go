@@ -2,12 +2,11 @@ package broker
 
 import (
 	"slices"
-	"sync"
 	"time"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/internal/throttle"
 )
 
 // The settings of Kafka's replication throttle. A rate is one broker's, in bytes per second; which replicas it counts for,
@@ -22,35 +21,9 @@ const (
 // throttleLook is how soon who is throttled looks again at the rate: it may have been raised.
 const throttleLook = int64(200 * time.Millisecond)
 
-// throttle bounds what a broker's leaders give, or its followers take, of what followers lack. It may be used from any
-// goroutine. The rate is given with each use, because it may change.
-type throttle struct {
-	mu     sync.Mutex
-	tokens float64 // bytes that may be read; what is read is charged afterwards, so it may fall below 0
-	at     int64   // mono; 0: not used yet
-}
-
-// room is how many bytes may be read now; 0: none.
-func (t *throttle) room(rate int64, now core.Now) int64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.at == 0 {
-		t.tokens, t.at = float64(rate), now.Mono
-	}
-	passed := time.Duration(max(now.Mono-t.at, 0)).Seconds()
-	t.tokens, t.at = min(t.tokens+passed*float64(rate), float64(rate)), max(t.at, now.Mono)
-	return int64(max(t.tokens, 0))
-}
-
-func (t *throttle) charge(n int) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.tokens -= float64(n)
-}
-
 // charged is one throttle that a reading follower is under.
 type charged struct {
-	*throttle
+	*throttle.Bucket
 	rate int64
 }
 
@@ -65,7 +38,7 @@ func (r *Replica) throttlesOf(leader *Replica) (all []charged) {
 	}
 	for _, side := range []struct {
 		of             *Broker
-		throttle       *throttle
+		throttle       *throttle.Bucket
 		rate, replicas string
 	}{
 		{leader.broker, &leader.broker.giving, leaderRate, leaderReplicas},
@@ -84,7 +57,7 @@ func (r *Replica) throttlesOf(leader *Replica) (all []charged) {
 func (r *Replica) admitted(under []charged) int {
 	room := int64(catchUpBytes)
 	for _, c := range under {
-		room = min(room, c.room(c.rate, r.broker.cluster.Now()))
+		room = min(room, max(c.Available(c.rate, r.broker.cluster.Now().Mono), 0))
 	}
 	return int(room)
 }

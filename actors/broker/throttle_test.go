@@ -67,27 +67,6 @@ func TestFollowersCatchUpWithinTheThrottle(t *testing.T) {
 	}
 }
 
-func TestAThrottleKeepsToItsRate(t *testing.T) {
-	var b throttle
-	at := func(ms int64) core.Now { return core.Now{Mono: 1 + ms*int64(time.Millisecond)} }
-	if got := b.room(1000, at(0)); got != 1000 {
-		t.Errorf("at first %d", got)
-	}
-	b.charge(3000)
-	for ms, want := range map[int64]int64{1000: 0, 2000: 0, 2500: 500} {
-		b := throttle{tokens: b.tokens, at: b.at}
-		if got := b.room(1000, at(ms)); got != want {
-			t.Errorf("after %d ms there is room for %d, want %d", ms, got, want)
-		}
-	}
-	if got := b.room(1000, at(60_000)); got != 1000 {
-		t.Errorf("after a minute %d", got)
-	}
-	if got := b.room(0, at(70_000)); got != 0 {
-		t.Errorf("with rate 0 %d", got)
-	}
-}
-
 func (r *rig) alterBroker(c controller.AlterBroker) {
 	r.t.Helper()
 	answer := make(chan any, 1)
