@@ -60,6 +60,7 @@ type Options struct {
 	Incarnation core.Incarnation // of this process; drawn when zero
 	Volumes     []Volume         // one logical broker each, ids 1..N
 	Control     journal.Journal  // controller, registrations, mirrors, groups and transactions
+	Env         shell.Env        // the zero value is the real machine
 	Clock       shell.Clock
 	Logger      *slog.Logger
 	Defaults    controller.Defaults

@@ -29,6 +29,7 @@ func Start(o Options) (*Cluster, error) {
 		options: o, system: shell.NewSystem(o.Clock, o.Logger), tails: newTails(), restarted: make(chan struct{}), compacting: make(chan struct{}, 1),
 		mirrors: map[core.MirrorName]*shell.Ref[mirror.Command]{}, known: map[core.PartitionID]*known{}, ids: map[int32]int64{}, prefix: -1,
 	}
+	c.system.Env = o.Env
 	if o.Exit != nil {
 		c.system.Exit = o.Exit
 	}

@@ -1,0 +1,9 @@
+package partition
+
+// ProduceReply answers AppendBatch. It is an AckProduce or a RefuseProduce.
+//
+//sumtype:decl
+type ProduceReply interface{ isProduceReply() }
+
+func (AckProduce) isProduceReply()    {}
+func (RefuseProduce) isProduceReply() {}
