@@ -1,6 +1,8 @@
 package pair
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -47,4 +49,25 @@ func TestFailbackLiftsThePartialStopOfAPattern(t *testing.T) {
 	west.Kill()
 	east.createTopic(t, "orders-new", 1)
 	east.wantClosed(t, "orders-new")
+}
+
+func TestFailbackRefillsASourceThatLostItsDisks(t *testing.T) {
+	t.Parallel()
+	east, west := smallPair(t)
+	east.createTopic(t, "orders", 1)
+	west.onMirror(t, 0, "", "--start", "--topics", "orders.*", "--sync", "--wait")
+	east.mustProduce(t, "orders", 0, "before the loss")
+	east.Kill()
+	west.onMirror(t, 0, "", "--failover", "--wait")
+	west.mustProduce(t, "orders", 0, "after the loss")
+	if err := os.RemoveAll(filepath.Join(east.Dir, "broker-1")); err != nil {
+		t.Fatal(err)
+	}
+	east.restart(t)
+	west.onMirror(t, 0, "Failback complete", "--failback")
+	east.mustProduce(t, "orders", 0, "home")
+	if got := east.consume(t, "orders", 0); !got.has("before the loss") || !got.has("after the loss") {
+		t.Error("the refilled source lacks an acknowledged record")
+	}
+	west.sameLogAs(t, east, "orders", 1)
 }

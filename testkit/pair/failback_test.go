@@ -21,7 +21,7 @@ func singleBroker(cluster string) process.Spec { return process.Spec{Cluster: cl
 // runMirrors runs clusterctl mirrors with space-separated arguments, and checks its exit code and output.
 func (d *datacenter) runMirrors(t *testing.T, wantCode int, args string, want ...string) {
 	t.Helper()
-	out, code := clusterctl(t, append([]string{"mirrors", "--bootstrap-server", strings.Join(d.Bootstrap(), ",")}, strings.Fields(args)...)...)
+	out, code := d.cli(t, strings.Fields(args)...)
 	if code != wantCode || slices.ContainsFunc(want, func(s string) bool { return !strings.Contains(out, s) }) {
 		t.Fatalf("%s at %s: exit code %d, want %d and %q:\n%s", args, d.Cluster, code, wantCode, want, out)
 	}

@@ -1,12 +1,19 @@
 package pair
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/clusterd/process"
+	"lockstep/protocol/client"
+	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
 
@@ -63,4 +70,69 @@ func TestMirrorIsChangedWhileSourceIsDown(t *testing.T) {
 	moved.mustProduce(t, "orders", 0, "after the move")
 	destination.awaitCommitted(t, "orders", "after the move")
 	destination.awaitSync(t, "dr", "payments")
+}
+
+// The consumer stays connected to the copy while the leader epochs of both sites rise.
+func TestCopyAndItsConsumerSurviveRollingBothSites(t *testing.T) {
+	t.Parallel()
+	source, destination := mirroredPair(t, process.Spec{Cluster: "dc1"}, process.Spec{Cluster: "dc2"}, 1)
+	consumer, err := kgo.NewClient(kgo.SeedBrokers(destination.Bootstrap()...), kgo.ConsumeTopics("orders"), kgo.MetadataMinAge(50*time.Millisecond),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer consumer.Close()
+	next := int64(0)
+	consumeThrough := func(offset int64) {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		for next <= offset && ctx.Err() == nil {
+			consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+				if r.Offset != next {
+					t.Fatalf("read offset %d, want %d", r.Offset, next)
+				}
+				next++
+			})
+		}
+		if next <= offset {
+			t.Fatalf("the consumer hangs at offset %d", next)
+		}
+	}
+	for _, site := range []*datacenter{source, destination} {
+		for broker := int32(1); broker <= 3; broker++ {
+			site.stopBroker(t, broker)
+			consumeThrough(source.mustProduce(t, "orders", 0, "rolling"))
+			site.startBroker(t, broker)
+			eventually(t, "the broker rejoins the ISR", func() (string, bool) {
+				isr := site.Partition(t, "orders", 0).ISR
+				return fmt.Sprint(isr), len(isr) == 3
+			})
+		}
+	}
+	destination.sameLogAs(t, source, "orders", 1)
+}
+
+func TestPrecreatedTopicIsMirroredOnlyWithTheSourcesID(t *testing.T) {
+	t.Parallel()
+	source, destination := smallPair(t)
+	source.createTopic(t, "orders", 1)
+	source.mustProduce(t, "orders", 0, "first")
+	source.createTopic(t, "namesake", 1)
+	destination.createTopic(t, "namesake", 1)
+	destination.onMirror(t, 1, "delete", "--start", "--topics", "namesake")
+
+	req := &messages.CreateTopicsRequest{Version: 8, TimeoutMs: int32(patience.Milliseconds()), Topics: []messages.CreateTopicsRequestTopic{{
+		Name: "orders", NumPartitions: 1, ReplicationFactor: 1,
+		MirrorInfo: &messages.CreateTopicsRequestMirrorInfo{TopicId: source.Partition(t, "orders", 0).Topic},
+	}}}
+	conn, err := client.Dial(t.Context(), destination.Bootstrap()[0], client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close() }()
+	if resp, err := conn.Do(t.Context(), req); err != nil || resp.(*messages.CreateTopicsResponse).Topics[0].ErrorCode != 0 {
+		t.Fatalf("create the topic with the source's id: %+v, %v", resp, err)
+	}
+	destination.onMirror(t, 0, "SYNC", "--start", "--topics", "orders", "--sync", "--wait")
+	destination.sameLogAs(t, source, "orders", 1)
 }
