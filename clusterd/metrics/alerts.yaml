@@ -18,7 +18,7 @@ groups:
         annotations:
           summary: "{{ $value }} topics were released from mirror {{ $labels.mirror }} and have not returned to SYNC: their acks do not wait for it."
       - alert: MirrorHoldsAcks
-        expr: kafka_server_mirror_gate_held_by > 0
+        expr: kafka_server_mirror_gate_stalled > 0
         for: 30s
         labels: {severity: major}
         annotations:
@@ -40,7 +40,7 @@ groups:
         expr: increase(kafka_server_mirror_unprotected_acks_total[5m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "acks=0 or acks=1 producers write to mirrored topics; these records may be lost in a failover. clusterctl mirrors --describe lists the clients."
+          summary: "acks=0 or acks=1 producers write to mirrored topics; these records may be lost in a failover. clusterctl status names the clients."
   - name: mirroring
     rules:
       - alert: MirrorNoProgress

@@ -31,6 +31,7 @@ var Names = []Name{
 	{"", prefix + "released_topics", "mirror", registration},
 	{"", prefix + "leaving_topics", "mirror", registration},
 	{"", prefix + "gate_held_by", "mirror", registration},
+	{"", prefix + "gate_stalled", "mirror", registration},
 	{"", prefix + "gate_under_min_isr", "mirror", registration},
 	{"", prefix + "gate_disk_full", "mirror", registration},
 	{"", prefix + "gate_unknown", "mirror", registration},

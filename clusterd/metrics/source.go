@@ -22,6 +22,7 @@ var (
 	released   = describe(prefix+"released_topics", "Topics released by an operator that have not returned to SYNC.", "mirror")
 	leaving    = describe(prefix+"leaving_topics", "Released topics whose acks still wait for the mirror until its claim lease ends.", "mirror")
 	heldBy     = describe(prefix+"gate_held_by", "Partitions whose high watermark is currently held back by a mirror.", "mirror")
+	stalled    = describe(prefix+"gate_stalled", "Partitions whose high watermark a mirror has kept from advancing for 4 seconds or more.", "mirror")
 	underMin   = describe(prefix+"gate_under_min_isr", "Partitions blocked because a mirror has fewer in-sync replicas than it requires.", "mirror")
 	diskFull   = describe(prefix+"gate_disk_full", "Partitions blocked because a mirror's destination has a full disk.", "mirror")
 	unheard    = describe(prefix+"gate_unknown", "Partitions waiting for a mirror's first progress report after a leader change or registration.", "mirror")
@@ -30,7 +31,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (source) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{acks, wait, stages, registered, released, leaving, heldBy, underMin, diskFull, unheard, weakAcks} {
+	for _, d := range []*prometheus.Desc{acks, wait, stages, registered, released, leaving, heldBy, stalled, underMin, diskFull, unheard, weakAcks} {
 		to <- d
 	}
 }
@@ -56,7 +57,7 @@ func (s source) Collect(to chan<- prometheus.Metric) {
 }
 
 func (s source) gates(to chan<- prometheus.Metric) {
-	counts := map[*prometheus.Desc]map[string]int{registered: {}, released: {}, leaving: {}, heldBy: {}, underMin: {}, diskFull: {}, unheard: {}}
+	counts := map[*prometheus.Desc]map[string]int{registered: {}, released: {}, leaving: {}, heldBy: {}, stalled: {}, underMin: {}, diskFull: {}, unheard: {}}
 	for key, entry := range s.Cluster.Registrations().Entries {
 		name := string(key.Mirror.Mirror)
 		for _, values := range counts {
@@ -76,7 +77,7 @@ func (s source) gates(to chan<- prometheus.Metric) {
 		for _, r := range b.Replicas() {
 			// What another cluster has taken over waits for nobody: its mirror reports no more, and that is no alarm.
 			if r.View().IsLeader && !s.Cluster.Newest().Sync[r.ID().Topic].Fence.Moved {
-				countGates(counts, r.Gates())
+				countGates(counts, r.Gates(), s.Cluster.Now())
 			}
 		}
 	}
@@ -85,11 +86,14 @@ func (s source) gates(to chan<- prometheus.Metric) {
 	}
 }
 
-func countGates(counts map[*prometheus.Desc]map[string]int, p highwater.PublishGates) {
+func countGates(counts map[*prometheus.Desc]map[string]int, p highwater.PublishGates, now core.Now) {
 	for _, g := range p.Gates {
 		name := string(g.Key.Mirror)
 		if g.HoldsSince != 0 {
 			counts[heldBy][name]++
+		}
+		if g.Stalled(now) {
+			counts[stalled][name]++
 		}
 		if g.DiskFull {
 			counts[diskFull][name]++

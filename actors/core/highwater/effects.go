@@ -88,6 +88,8 @@ type PublishGates struct {
 	HW          core.Offset
 	HasWaiters  bool
 	Gates       []GateState
+	LastWeakAck int64  // mono ns of the newest ledger entry for acks=0 or acks=1; 0: none in this epoch
+	WeakClient  string // the client id in that entry
 	LastUnclean core.LeaderEpoch
 }
 
@@ -104,7 +106,8 @@ type GateState struct {
 	MinISR     int32
 	LastReport int64 // mono ns of the newest accepted report
 	Plain      bool  // REPORTED: the peer speaks only the KIP
-	HoldsSince int64 // mono ns since when this gate is what holds HW below the local ISR; 0 if it is not
+	HoldsSince int64 // mono ns since when this gate has kept HW where it is, below the local ISR; 0 if it does not
+	Unsynced   bool  // one of the two clusters runs with durability=os
 }
 
 // GateApplied tells the ledger that this leader gates under Epoch from GateStart on (D17). Late.

@@ -97,7 +97,7 @@ func (d *decision) settleGates() {
 		since := int64(0)
 		if held := local > s.hw && g.Floor <= s.hw; held {
 			since = g.HoldsSince
-			if since == 0 {
+			if since == 0 || d.hwMoved { // under steady load a healthy mirror is always the slowest
 				since, moved = max(d.now.Mono, 1), true
 			}
 		}
@@ -120,8 +120,13 @@ func (s *State) gatesNow() PublishGates {
 			Key: g.Key, Epoch: g.Epoch, GateStart: g.Start, Floor: g.Floor,
 			Armed:    g.Floor != core.Unknown && g.Floor >= g.Start,
 			UnderMin: g.UnderSince != 0 && (!g.DiskFull || g.ISRSize < g.MinISR), DiskFull: g.DiskFull, ISRSize: g.ISRSize, MinISR: g.MinISR,
-			LastReport: g.LastReport, HoldsSince: g.HoldsSince, Plain: g.Plain,
+			LastReport: g.LastReport, HoldsSince: g.HoldsSince, Plain: g.Plain, Unsynced: g.Unsynced || s.image.Unsynced,
 		})
+	}
+	for _, t := range s.weak {
+		if t.Flushed > p.LastWeakAck {
+			p.LastWeakAck, p.WeakClient = t.Flushed, t.Client
+		}
 	}
 	return p
 }

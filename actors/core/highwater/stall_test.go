@@ -1,0 +1,25 @@
+package highwater
+
+import (
+	"testing"
+	"time"
+
+	"lockstep/actors/core"
+)
+
+func TestGateThatTrailsButAdvancesIsNotStalled(t *testing.T) {
+	b := source(t, 10, gateOf(mirrorA)).floor(mirrorA, 9)
+	stalled := func() bool {
+		published, _ := newest[PublishGates](b)
+		return published.Gates[0].Stalled(b.now)
+	}
+	for end := core.Offset(11); end < 20; end++ {
+		b.report(1, end).report(2, end).report(3, end).after(time.Second)
+		if b.floor(mirrorA, end-1).wantHW(end - 1); stalled() {
+			t.Fatalf("stalled although HW has just moved to %d", end-1)
+		}
+	}
+	if b.after(StallAfter); !stalled() {
+		t.Error("not stalled although HW has stopped")
+	}
+}
