@@ -19,10 +19,10 @@ const maxListed = 20
 
 // metadataSync is the metadata sync of one mirror as JSON.
 type metadataSync struct {
-	Method        string           `json:"method"`
-	Tasks         []syncTask       `json:"tasks"`
-	SettingsDrift []settingDrift   `json:"settingsDrift"`
-	Warnings      []openingWarning `json:"warnings"`
+	Method        string               `json:"method"`
+	Tasks         []syncTask           `json:"tasks"`
+	SettingsDrift []admin.SettingDrift `json:"settingsDrift"`
+	Warnings      []openingWarning     `json:"warnings"`
 
 	mirror string
 }
@@ -41,14 +41,6 @@ type skippedItem struct {
 	Reason string `json:"reason"`
 }
 
-type settingDrift struct {
-	Topic       string `json:"topic"`
-	Name        string `json:"name"`
-	SourceValue string `json:"sourceValue"`
-	LocalValue  string `json:"localValue"`
-	Reason      string `json:"reason"`
-}
-
 type openingWarning struct {
 	Topic            string `json:"topic"`
 	CleanupSuspended bool   `json:"cleanupSuspended"`
@@ -58,7 +50,7 @@ type openingWarning struct {
 func (c *mirrorsCommand) selects(topic string) bool { return len(c.Topics) == 0 || c.matches(topic) }
 
 func (c *mirrorsCommand) metadataSyncOf(mirror string, report *metadataReport) *metadataSync {
-	m := &metadataSync{mirror: mirror, Method: report.Method, SettingsDrift: []settingDrift{}, Warnings: []openingWarning{}}
+	m := &metadataSync{mirror: mirror, Method: report.Method, SettingsDrift: []admin.SettingDrift{}, Warnings: []openingWarning{}}
 	for _, t := range report.Tasks {
 		task := syncTask{t.Name, t.State, t.LastSuccessAgeMs, t.Error, t.SkippedCount, []skippedItem{}}
 		for _, s := range t.Skipped {
@@ -68,7 +60,7 @@ func (c *mirrorsCommand) metadataSyncOf(mirror string, report *metadataReport) *
 	}
 	for _, s := range report.Settings {
 		if c.selects(s.Topic) {
-			m.SettingsDrift = append(m.SettingsDrift, settingDrift(s))
+			m.SettingsDrift = append(m.SettingsDrift, admin.SettingDrift(s))
 		}
 	}
 	for _, w := range report.Warnings {

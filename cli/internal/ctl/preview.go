@@ -93,27 +93,9 @@ func (c *mirrorsCommand) objection(t messages.DescribeClusterMirrorsResponseTopi
 }
 
 func previewOne(mirror string, t messages.DescribeClusterMirrorsResponseTopic, p messages.DescribeClusterMirrorsResponsePartition) previewRow {
-	row := previewRow{Mirror: mirror, Topic: t.TopicName, Partition: p.PartitionIndex, Class: "UNARMED", SourceEpoch: p.SourceEpoch, Floor: p.Floor,
+	row := previewRow{Mirror: mirror, Topic: t.TopicName, Partition: p.PartitionIndex, SourceEpoch: p.SourceEpoch, Floor: p.Floor,
 		LogEnd: p.DestinationOffset, SourceOffset: p.SourceOffset, ZeroRPOFrom: p.ZeroRpoFrom, ClaimTime: instant(t.ClaimTimeMs), State: t.State, Era: t.Era}
-	if p.Lag < 0 && p.SourceOffset >= 0 {
-		p.Lag = max(0, p.SourceOffset-p.DestinationOffset) // the source is unreachable, so use its last response
-	}
-	switch {
-	case t.ZeroRpo && p.Armed:
-		row.Class = "ARMED"
-		row.Kept = "every acks=all record acknowledged until now (RPO 0: the source releases only after the claim lease)"
-	case p.Armed && t.ClaimTimeMs > 0:
-		row.Class = "ARMED"
-		row.Kept = "every acks=all record acknowledged up to T, and all later ones unless the source released this mirror after T"
-	case p.Armed:
-		row.Class = "ARMED"
-		row.Kept = "every acks=all record since the source began gating this partition"
-	case p.Lag == 0:
-		row.Kept = "all records as of the source's last response; acknowledgements were not gated"
-	case p.Lag > 0:
-		row.Kept = fmt.Sprintf("all but %d records as of the source's last response; acknowledgements were not gated", p.Lag)
-	default:
-		row.Kept = "the records mirrored so far; the lag is unknown"
-	}
+	row.Class, row.Kept = admin.PartitionCopy{Armed: p.Armed, ZeroRPO: t.ZeroRpo, ClaimTimeMs: t.ClaimTimeMs,
+		Lag: p.Lag, SourceOffset: p.SourceOffset, LogEnd: p.DestinationOffset}.Preview()
 	return row
 }

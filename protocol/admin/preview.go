@@ -1,0 +1,152 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+
+	"lockstep/protocol/messages"
+)
+
+// PartitionCopy is what a destination knows about its copy of one partition. -1 means unknown.
+type PartitionCopy struct {
+	Armed, ZeroRPO            bool
+	ClaimTimeMs               int64
+	Lag, SourceOffset, LogEnd int64
+}
+
+// Preview returns ARMED or UNARMED, and a sentence on what a failover would keep. T stands for the claim time.
+func (p PartitionCopy) Preview() (class, kept string) {
+	switch lag := p.LastKnownLag(); {
+	case p.Armed && p.ZeroRPO:
+		return "ARMED", "every acks=all record acknowledged until now (RPO 0: the source releases only after the claim lease)"
+	case p.Armed && p.ClaimTimeMs > 0:
+		return "ARMED", "every acks=all record acknowledged up to T, and all later ones unless the source released this mirror after T"
+	case p.Armed:
+		return "ARMED", "every acks=all record since the source began gating this partition"
+	case lag == 0:
+		return "UNARMED", "all records as of the source's last response; acknowledgements were not gated"
+	case lag > 0:
+		return "UNARMED", fmt.Sprintf("all but %d records as of the source's last response; acknowledgements were not gated", lag)
+	default:
+		return "UNARMED", "the records mirrored so far; the lag is unknown"
+	}
+}
+
+// LastKnownLag falls back to the source's last response while the source is unreachable.
+func (p PartitionCopy) LastKnownLag() int64 {
+	if p.Lag < 0 && p.SourceOffset >= 0 {
+		return max(0, p.SourceOffset-p.LogEnd)
+	}
+	return p.Lag
+}
+
+// ApplicationPreview is what applications meet once a mirror's topics are writable at the destination. -1 means unknown.
+type ApplicationPreview struct {
+	Groups            []GroupPreview     `json:"groups"`
+	Transactions      []OpenTransaction  `json:"abortedTransactions"`
+	Principals        []LockedPrincipal  `json:"lockedOutPrincipals"`
+	UnprotectedTopics []UnprotectedTopic `json:"unprotectedTopics"`
+	Unknown           []string           `json:"unknown"`
+}
+
+// GroupPreview is where a consumer group would resume in one partition.
+type GroupPreview struct {
+	Group         string `json:"group"`
+	Topic         string `json:"topic"`
+	Partition     int32  `json:"partition"`
+	Offset        int64  `json:"offset"`
+	SourceOffset  int64  `json:"sourceOffset"`
+	RereadAtLeast int64  `json:"rereadAtLeast"`
+	RereadAtMost  int64  `json:"rereadAtMost"`
+	Note          string `json:"note"`
+}
+
+// OpenTransaction is a transaction that would abort.
+type OpenTransaction struct {
+	Topic       string `json:"topic"`
+	Partition   int32  `json:"partition"`
+	ProducerID  int64  `json:"producerId"`
+	FirstOffset int64  `json:"firstOffset"`
+}
+
+// LockedPrincipal is a user of the source who cannot log in or has no access at the destination.
+type LockedPrincipal struct {
+	Principal string `json:"principal"`
+	Reason    string `json:"reason"`
+}
+
+// UnprotectedTopic is a source topic whose records may be missing.
+type UnprotectedTopic struct {
+	Topic  string `json:"topic"`
+	Reason string `json:"reason"`
+}
+
+// SettingDrift is a topic setting that differs from the source's.
+type SettingDrift struct {
+	Topic       string `json:"topic"`
+	Name        string `json:"name"`
+	SourceValue string `json:"sourceValue"`
+	LocalValue  string `json:"localValue"`
+	Reason      string `json:"reason"`
+}
+
+// PreviewApplications reads a response to DescribeMetadata, keeping the groups and transactions of the selected topics.
+func PreviewApplications(report *messages.DescribeMirrorMetadataResponse, selects func(topic string) bool) ApplicationPreview {
+	p := ApplicationPreview{[]GroupPreview{}, []OpenTransaction{}, []LockedPrincipal{}, []UnprotectedTopic{}, append([]string{}, report.Unknown...)}
+	for _, g := range report.Groups {
+		if selects(g.Topic) {
+			p.Groups = append(p.Groups, GroupPreview(g))
+		}
+	}
+	for _, t := range report.Transactions {
+		if selects(t.Topic) {
+			p.Transactions = append(p.Transactions, OpenTransaction{t.Topic, t.Partition, t.ProducerId, t.FirstOffset})
+		}
+	}
+	for _, principal := range report.Principals {
+		p.Principals = append(p.Principals, LockedPrincipal(principal))
+	}
+	for _, t := range report.UnprotectedTopics {
+		p.UnprotectedTopics = append(p.UnprotectedTopics, UnprotectedTopic(t))
+	}
+	return p
+}
+
+// UnknownApplications is the preview when DescribeMetadata has failed.
+func UnknownApplications(err error) ApplicationPreview {
+	return PreviewApplications(&messages.DescribeMirrorMetadataResponse{Unknown: []string{"what applications will meet: " + err.Error()}}, nil)
+}
+
+// GroupTotal is how many records of one topic a group would read again.
+type GroupTotal struct {
+	Group      string `json:"group"`
+	Topic      string `json:"topic"`
+	Partitions int    `json:"partitions"`
+	Rereads    string `json:"rereads"` // a number, a range or "unknown"
+	Note       string `json:"note"`
+}
+
+// GroupTotals sums the partitions of each group and topic, which arrive in that order.
+func (p ApplicationPreview) GroupTotals() (totals []GroupTotal) {
+	for rest := p.Groups; len(rest) > 0; {
+		total := GroupTotal{Group: rest[0].Group, Topic: rest[0].Topic}
+		least, most, unknown := int64(0), int64(0), false
+		for ; len(rest) > 0 && rest[0].Group == total.Group && rest[0].Topic == total.Topic; rest = rest[1:] {
+			g := rest[0]
+			least, most, unknown = least+g.RereadAtLeast, most+g.RereadAtMost, unknown || g.RereadAtMost < 0
+			total.Note = cmp.Or(total.Note, g.Note)
+			total.Partitions++
+		}
+		switch {
+		case unknown:
+			total.Rereads = "unknown"
+		case least == most:
+			total.Rereads = strconv.FormatInt(most, 10)
+		default:
+			total.Rereads = fmt.Sprintf("%d to %d", least, most)
+		}
+		totals = append(totals, total)
+	}
+	return totals
+}
