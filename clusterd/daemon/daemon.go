@@ -9,7 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"math"
-	"slices"
+	"net"
 	"sync"
 	"time"
 
@@ -37,6 +37,7 @@ const claimLeaseMs = 10_000
 // Daemon is a running process. Its methods may be called from any goroutine.
 type Daemon struct {
 	config   config.Config
+	host     Hosting
 	machine  Machine
 	log      *slog.Logger
 	clock    *shell.RealClock
@@ -69,7 +70,8 @@ func Run(ctx context.Context, c config.Config, log *slog.Logger, out io.Writer) 
 
 // RunOn is Run on a machine whose power can be lost.
 func RunOn(ctx context.Context, m Machine, c config.Config, log *slog.Logger, out io.Writer) error {
-	d := &Daemon{config: c, machine: m, log: log, memory: front.NewMemory(front.ProcessBytes), fronts: map[core.ReplicaID]*front.Front{}, kafka: map[core.ReplicaID][]string{}}
+	d := newDaemon(c, Hosting{Log: log, Exit: m.Exit, Listen: func(address string) (net.Listener, error) { return net.Listen("tcp", address) }})
+	d.machine = m
 	defer d.close()
 	if err := d.start(); err != nil {
 		return err
@@ -98,9 +100,7 @@ func (d *Daemon) start() error {
 	served := false
 	defer func() {
 		if !served {
-			for _, l := range slices.Concat(lines...) {
-				l.Close()
-			}
+			closeListeners(lines...)
 		}
 	}()
 	if _, err := front.ParseOverrides(d.config.Set["max.connections.per.ip.overrides"]); err != nil {
@@ -117,34 +117,38 @@ func (d *Daemon) start() error {
 		return err
 	}
 	d.clock = shell.NewRealClock()
-	d.metadata = metasync.New()
-	if d.cluster, err = broker.Start(d.options()); err != nil {
-		return err
-	}
-	d.store.attached.Store(d.cluster)
-	if d.machine.Opened != nil {
-		d.machine.Opened(d.cluster)
-	}
-	if err := d.connect(); err != nil {
+	d.host.Clock, d.host.Cluster, d.host.Volumes = d.clock, d.store.cluster, d.store.slots
+	d.host.Control, d.host.Reopen = d.store.quorum, d.store.reopen
+	if err := d.startSite(); err != nil {
 		return err
 	}
 	if d.http, err = serveHTTP(d); err != nil {
 		return err
 	}
 	served = true
-	for i, b := range d.cluster.Brokers() {
-		for _, l := range lines[i] {
-			d.kafka[b.ID()] = append(d.kafka[b.ID()], l.Addr().String())
-		}
-		d.serve(b, lines[i])
-	}
+	d.serveAll(lines)
 	return nil
+}
+
+// startSite starts the brokers, the bus, the fetchers and metadata sync.
+func (d *Daemon) startSite() (err error) {
+	d.metadata = metasync.New(d.host.Env)
+	if d.cluster, err = broker.Start(d.options()); err != nil {
+		return err
+	}
+	if d.store != nil {
+		d.store.attached.Store(d.cluster)
+	}
+	if d.machine.Opened != nil {
+		d.machine.Opened(d.cluster)
+	}
+	return d.connect()
 }
 
 func (d *Daemon) options() broker.Options {
 	c := d.config
 	o := broker.Options{
-		Cluster: d.store.cluster, Control: d.store.quorum, Clock: d.clock, Logger: d.log,
+		Env: d.host.Env, Cluster: d.host.Cluster, Control: d.host.Control, Clock: d.host.Clock, Logger: d.log,
 		Defaults: controller.Defaults{
 			Partitions:  int32(c.Int("num.partitions", 0)),
 			Replication: int16(c.Int("default.replication.factor", 0)),
@@ -162,12 +166,15 @@ func (d *Daemon) options() broker.Options {
 		PromiseRelease: c.Set["lockstep.release.after.lease"] == "true",
 		SwitchoverMs:   c.Int("lockstep.switchover.timeout.ms", 0),
 		Settings:       c.Shown(), RetentionCheckMs: c.Int("log.retention.check.interval.ms", 0),
-		Reopen: d.store.reopen, Exit: d.machine.Exit, MetadataSync: d.metadata,
+		Reopen: d.host.Reopen, Exit: d.host.Exit, MetadataSync: d.metadata,
 	}
-	for _, v := range d.store.slots {
+	for _, v := range d.host.Volumes {
 		told := d.listeners[0].Addresses[v.ID]
 		v.Host, v.Port = told.Host, told.Port
 		o.Volumes = append(o.Volumes, v)
+	}
+	if d.host.Configure != nil {
+		d.host.Configure(&o)
 	}
 	return o
 }
@@ -259,9 +266,9 @@ func (d *Daemon) exposed() metrics.Process {
 // errStopped ends the wait for an answer of the controller.
 var errStopped = errors.New("clusterd is shutting down")
 
-// stopBroker closes the broker's listener and then the broker.
-func (d *Daemon) stopBroker(ctx context.Context, id core.ReplicaID) error {
-	d.changing.Lock()
+// StopBroker closes the broker's listener and then the broker.
+func (d *Daemon) StopBroker(ctx context.Context, id core.ReplicaID) error {
+	d.host.Env.Lock(&d.changing)
 	defer d.changing.Unlock()
 	d.mu.Lock()
 	f := d.fronts[id]
@@ -270,14 +277,14 @@ func (d *Daemon) stopBroker(ctx context.Context, id core.ReplicaID) error {
 	if f != nil {
 		f.Close()
 	}
-	return await(ctx, func(reply func(any)) { d.cluster.StopBroker(id, reply) })
+	return d.await(ctx, func(reply func(any)) { d.cluster.StopBroker(id, reply) })
 }
 
-// startBroker undoes it: the broker first, then its listener at the old address.
-func (d *Daemon) startBroker(ctx context.Context, id core.ReplicaID) error {
-	d.changing.Lock()
+// StartBroker undoes it: the broker first, then its listener at the old address.
+func (d *Daemon) StartBroker(ctx context.Context, id core.ReplicaID) error {
+	d.host.Env.Lock(&d.changing)
 	defer d.changing.Unlock()
-	if err := await(ctx, func(reply func(any)) { d.cluster.StartBroker(id, reply) }); err != nil {
+	if err := d.await(ctx, func(reply func(any)) { d.cluster.StartBroker(id, reply) }); err != nil {
 		return err
 	}
 	d.mu.Lock()
@@ -287,7 +294,7 @@ func (d *Daemon) startBroker(ctx context.Context, id core.ReplicaID) error {
 	if running || !known {
 		return nil
 	}
-	lines, err := listenAgain(id, addresses)
+	lines, err := d.listenAgain(id, addresses)
 	if err != nil {
 		return err
 	}
@@ -295,23 +302,21 @@ func (d *Daemon) startBroker(ctx context.Context, id core.ReplicaID) error {
 	return nil
 }
 
-func await(ctx context.Context, ask func(reply func(any))) error {
-	answer := make(chan any, 1)
-	ask(func(a any) { answer <- a })
-	select {
-	case <-ctx.Done():
-		return errStopped
-	case a := <-answer:
-		switch a := a.(type) {
-		case controller.Done:
-			if a.Code != 0 {
-				return fmt.Errorf("%s: %s", a.Code.Name(), a.Text)
-			}
-		case shell.Failed:
-			return fmt.Errorf("%s: %s", a.Code.Name(), a.Text)
+func (d *Daemon) await(ctx context.Context, ask func(reply func(any))) error {
+	answer := make(chan controller.Done, 1)
+	ask(shell.Typed(func(done controller.Done, failed *shell.Failed) {
+		if failed != nil {
+			done.Code, done.Text = failed.Code, failed.Text
 		}
-		return nil
+		answer <- done
+	}))
+	switch done, ok := shell.Recv(d.host.Env, answer, ctx.Done()); {
+	case !ok:
+		return errStopped
+	case done.Code != 0:
+		return fmt.Errorf("%s: %s", done.Code.Name(), done.Text)
 	}
+	return nil
 }
 
 // close is the reverse of start. It runs after a failed start too, over what there is.
@@ -319,25 +324,7 @@ func (d *Daemon) close() {
 	if d.http != nil {
 		d.http.ready.Store(false)
 	}
-	d.mu.Lock()
-	fronts := d.fronts
-	d.fronts = map[core.ReplicaID]*front.Front{}
-	d.mu.Unlock()
-	for _, f := range fronts {
-		f.Close()
-	}
-	if d.metadata != nil {
-		d.metadata.Close()
-	}
-	if d.fetchers != nil {
-		d.fetchers.Close()
-	}
-	if d.bus != nil {
-		d.bus.Close()
-	}
-	if d.cluster != nil {
-		d.cluster.Close()
-	}
+	d.Close()
 	if d.http != nil {
 		d.http.close()
 	}

@@ -44,8 +44,8 @@ func serveHTTP(d *Daemon) (*httpServer, error) {
 	h.mux.Handle("GET /health/mirrors", guard.SameOrigin(guard.Probe(http.HandlerFunc(h.mirrors))))
 	h.handleUnlessOpen("GET /metrics", access.Describe, promhttp.HandlerFor(metrics.Registry(d.exposed()), promhttp.HandlerOpts{}))
 	h.handleUnlessOpen("GET /v1/brokers", access.Describe, http.HandlerFunc(h.brokers))
-	h.handleUnlessOpen("POST /v1/brokers/{id}/stop", access.Alter, h.change(d.stopBroker))
-	h.handleUnlessOpen("POST /v1/brokers/{id}/start", access.Alter, h.change(d.startBroker))
+	h.handleUnlessOpen("POST /v1/brokers/{id}/stop", access.Alter, h.change(d.StopBroker))
+	h.handleUnlessOpen("POST /v1/brokers/{id}/start", access.Alter, h.change(d.StartBroker))
 	h.handle("GET /debug/pprof/{name...}", access.Alter, http.HandlerFunc(h.profile))
 	h.server = &http.Server{Handler: &h.mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10}
 	h.server.ErrorLog = slog.NewLogLogger(d.log.Handler(), slog.LevelWarn)

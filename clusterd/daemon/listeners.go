@@ -29,11 +29,9 @@ func (d *Daemon) listen() (lines [][]net.Listener, err error) {
 	for i := range d.config.Dirs() {
 		var own []net.Listener
 		for j, at := range configured {
-			l, err := net.Listen("tcp", at.Address(i))
+			l, err := d.host.Listen(at.Address(i))
 			if err != nil {
-				for _, l := range append(slices.Concat(lines...), own...) {
-					l.Close()
-				}
+				closeListeners(append(lines, own)...)
 				return nil, fmt.Errorf("--kafka-listen %s, broker %d: %w; %s", d.config.KafkaListen[j], i+1, err, listenRemedy)
 			}
 			host, port := at.Advertised(i, l.Addr().(*net.TCPAddr).Port)
@@ -61,6 +59,21 @@ func portFree(flag, address string) error {
 // listenRemedy is what an operator can do about an address that cannot be listened on.
 const listenRemedy = "stop the process that uses the port, or choose a free port on a local address"
 
+func closeListeners(lists ...[]net.Listener) {
+	for _, l := range slices.Concat(lists...) {
+		_ = l.Close()
+	}
+}
+
+func (d *Daemon) serveAll(lines [][]net.Listener) {
+	for i, b := range d.cluster.Brokers() {
+		for _, l := range lines[i] {
+			d.kafka[b.ID()] = append(d.kafka[b.ID()], l.Addr().String())
+		}
+		d.serve(b, lines[i])
+	}
+}
+
 // serve begins to accept the clients of one broker, on all its listeners.
 func (d *Daemon) serve(b *broker.Broker, lines []net.Listener) {
 	settings := map[string]string{"lockstep.nats.url": d.bus.AnonymousURL()}
@@ -73,28 +86,30 @@ func (d *Daemon) serve(b *broker.Broker, lines []net.Listener) {
 	}
 	f := front.New(front.Config{
 		Cluster: d.cluster, Broker: b, Memory: d.memory, Traffic: &d.traffic, Limits: d.limits(), Settings: settings, Access: may, Source: sources{d.secrets}, Network: &d.network, Log: d.log,
+		Env: d.host.Env,
 	})
 	d.mu.Lock()
 	d.fronts[b.ID()] = f
 	d.mu.Unlock()
 	for i, l := range lines {
-		go func() {
-			if err := f.Serve(d.budget.Kafka.Limit(l), d.listeners[i]); err != nil {
+		if d.budget != nil {
+			l = d.budget.Kafka.Limit(l)
+		}
+		d.host.Env.Go(func() {
+			if err := f.Serve(l, d.listeners[i]); err != nil {
 				d.log.Error("Kafka listener failed", "broker", int(b.ID()), "listener", d.listeners[i].Name, "err", err)
 			}
-		}()
+		})
 	}
 }
 
 // listenAgain takes the ports of a broker that was stopped.
-func listenAgain(id core.ReplicaID, addresses []string) ([]net.Listener, error) {
+func (d *Daemon) listenAgain(id core.ReplicaID, addresses []string) ([]net.Listener, error) {
 	var lines []net.Listener
 	for _, address := range addresses {
-		l, err := net.Listen("tcp", address)
+		l, err := d.host.Listen(address)
 		if err != nil {
-			for _, l := range lines {
-				l.Close()
-			}
+			closeListeners(lines)
 			return nil, fmt.Errorf("broker %d runs but cannot listen on %s: %w; free the address and start it again", id, address, err)
 		}
 		lines = append(lines, l)

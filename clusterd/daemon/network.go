@@ -46,7 +46,12 @@ func (d *Daemon) openBus(o bus.Options) (*bus.Bus, error) {
 		return d.cluster.Newest().ACLs.Allowed(authorizer, p.Principal, p.Host, access.ClusterAction, access.Cluster, access.ClusterName) &&
 			d.cluster.Registrations().Admits(p.Key, p.Principal)
 	}
-	o.MaxConnections = d.budget.NATS
+	if d.budget != nil {
+		o.MaxConnections = d.budget.NATS
+	}
+	if d.host.ConfigureBus != nil {
+		d.host.ConfigureBus(&o)
+	}
 	return bus.Open(o)
 }
 

@@ -125,13 +125,17 @@ func (f *Front) append(p *produce, r *kmsg.ProduceRequest, topic *image.Topic, r
 		p.refuse(out, perr.TransactionalIdAuthorizationFailed, "a transactional record batch needs a transactional id in its request")
 		return
 	}
+	acks := r.Acks
+	if !passAcksAll {
+		acks = 1
+	}
 	deadline := p.now.Mono + patience(r.TimeoutMillis).Nanoseconds()
 	p.mu.Lock()
 	p.pending++
 	p.mu.Unlock()
 	ask := func(inTxn bool) {
 		replica.Ask(func(ref core.RequestID) partition.Command {
-			return partition.AppendBatch{Ref: ref, Batch: b, Acks: r.Acks, Deadline: deadline, Client: from.ID, Weak: rules.weak, InTxn: inTxn}
+			return partition.AppendBatch{Ref: ref, Batch: b, Acks: acks, Deadline: deadline, Client: from.ID, Weak: rules.weak, InTxn: inTxn}
 		}, func(reply any) {
 			p.answered(out, reply, b, topic.ID)
 			p.finish()

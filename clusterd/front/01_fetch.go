@@ -30,7 +30,7 @@ type fetch struct {
 	mirror *mirrorFetch // nil for everybody but mirrors
 	late   time.Time
 	grace  time.Time // until when an empty answer waits for what was acknowledged before it
-	timer  *time.Timer
+	timer  shell.Timer
 
 	// Written when the first attempt begins.
 	begun    bool
@@ -66,13 +66,14 @@ func (f *Front) fetch(r *messages.FetchRequest, from Client, slot *Slot) {
 		slot.Reply(refusedFetch(r, code, 0))
 		return
 	}
+	now := f.env.Now()
 	q := &fetch{front: f, slot: slot, from: from, req: r, parked: map[place]parked{}, failed: map[place]perr.Code{},
-		late: time.Now().Add(time.Duration(max(r.MaxWaitMs, 0)) * time.Millisecond), grace: time.Now().Add(showGrace)}
+		late: now.Add(time.Duration(max(r.MaxWaitMs, 0)) * time.Millisecond), grace: now.Add(showGrace)}
 	// A report counts when it arrives, not when the answer's turn comes: acks may hang on it.
 	q.mirror = f.takeReports(r, from)
 	slot.unmuted = q.mirror.gates()
 	if q.mirror.reportsAgain() {
-		q.late = sooner(q.late, time.Now().Add(listWait))
+		q.late = sooner(q.late, now.Add(listWait))
 	}
 	slot.OnClose(q.end)
 	slot.Turn(q.attempt)
@@ -127,7 +128,7 @@ func (q *fetch) attempt() (kmsg.Response, bool) {
 	} else if a.enough(limit) {
 		until = time.Time{}
 	}
-	if a.urgent || !time.Now().Before(until) {
+	if a.urgent || !q.front.env.Now().Before(until) {
 		q.end()
 		a.settle()
 		q.hold(a.bytes)
@@ -200,9 +201,9 @@ func (q *fetch) park(watches []watch, until time.Time) {
 	switch {
 	case q.over:
 	case q.timer == nil:
-		q.timer = time.AfterFunc(time.Until(until), q.slot.Look)
+		q.timer = q.front.env.AfterFunc(q.front.env.Until(until), q.slot.Look)
 	default:
-		q.timer.Reset(time.Until(until))
+		q.timer.Reset(q.front.env.Until(until))
 	}
 }
 
@@ -248,7 +249,7 @@ func (q *fetch) end() {
 		q.timer.Stop()
 	}
 	q.mu.Unlock()
-	for _, p := range waiting {
+	for _, p := range shell.Entries(q.front.env, waiting) {
 		if p.ref != 0 {
 			p.replica.Unpark(p.ref)
 		}

@@ -127,12 +127,10 @@ func (f *Front) createClusterMirror(r *messages.CreateClusterMirrorRequest, from
 // detached runs work that blocks, beside the connection, for at most sourcePatience; it ends early when
 // the client goes away.
 func (f *Front) detached(slot *Slot, work func(context.Context)) {
-	ctx, cancel := context.WithTimeout(context.Background(), sourcePatience)
+	ctx, cancel := f.env.WithTimeout(context.Background(), sourcePatience)
 	slot.OnClose(cancel)
-	f.live.Add(1)
-	go func() {
-		defer f.live.Done()
+	f.live.Go(f.env, func() {
 		defer cancel()
 		work(ctx)
-	}()
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -59,7 +60,7 @@ func (f *Front) alterTypes(r *messages.AlterMirrorTopicTypeRequest, d mirror.Des
 		out.ErrorCode, out.ErrorMessage = int16(code), text(why)
 	}
 	done := countdown(len(cmds), func() { slot.Reply(resp) })
-	for kind, cmd := range cmds {
+	for kind, cmd := range shell.Entries(f.env, cmds) {
 		f.cluster.Mirror(name, func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return *cmd }, func(reply any) {
 			defer done()
 			code, why := mirrorAnswer(reply)

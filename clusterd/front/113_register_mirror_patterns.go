@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -44,15 +45,10 @@ func (f *Front) registerMirrorPatterns(r *messages.RegisterMirrorPatternsRequest
 		return
 	}
 	f.detached(slot, func(ctx context.Context) {
-		answers := make(chan registration.PatternsAnswered, 1)
-		f.cluster.Registration(func(ref core.RequestID) registration.Command { cmd.Ref = ref; return cmd }, func(reply any) {
-			answer, ok := reply.(registration.PatternsAnswered)
-			if !ok {
-				answer.Code = perr.CoordinatorNotAvailable
-			}
-			answers <- answer
-		})
-		answer := <-answers
+		answer, err := shell.Call(context.WithoutCancel(ctx), f.env, f.cluster.ToRegistration(), cmd)
+		if err != nil {
+			answer.Code = perr.CoordinatorNotAvailable
+		}
 		resp.ErrorCode, resp.ErrorMessage, resp.Revision = int16(answer.Code), text(answer.Text), answer.Revision
 		if answer.Code != perr.FencedStateEpoch && answer.Code != perr.ClusterAuthorizationFailed {
 			f.awaitMatchingTopics(ctx, r, cmd.Key, resp)
@@ -99,32 +95,28 @@ func (f *Front) patternsToRegister(r *messages.RegisterMirrorPatternsRequest, fr
 
 // awaitMatchingTopics fills in the response once the matching topics differ from the request's digest, or at MaxWaitMs.
 func (f *Front) awaitMatchingTopics(ctx context.Context, r *messages.RegisterMirrorPatternsRequest, key core.MirrorKey, resp *messages.RegisterMirrorPatternsResponse) {
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(r.MaxWaitMs)*time.Millisecond)
+	ctx, cancel := f.env.WithTimeout(ctx, time.Duration(r.MaxWaitMs)*time.Millisecond)
 	defer cancel()
-	ticker := time.NewTicker(patternPollStep)
-	defer ticker.Stop()
 	for seen := (*image.Image)(nil); ; {
 		if img := f.cluster.Newest(); img != seen {
 			seen = img
-			if matchingTopics(img, key, resp); resp.Digest != r.Digest {
+			if f.matchingTopics(img, key, resp); resp.Digest != r.Digest {
 				return
 			}
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if f.env.WaitFor(patternPollStep, ctx.Done()) != shell.TimedOut {
 			return
 		}
 	}
 }
 
-func matchingTopics(img *image.Image, key core.MirrorKey, resp *messages.RegisterMirrorPatternsResponse) {
+func (f *Front) matchingTopics(img *image.Image, key core.MirrorKey, resp *messages.RegisterMirrorPatternsResponse) {
 	resp.Digest, resp.Unreadable, resp.Awaited = 0, 0, nil
 	registered := img.PatternsOf(key)
 	if registered.Released {
 		resp.Digest++ // wakes the destination, which registers again
 	}
-	for id, t := range img.Topics {
+	for id, t := range shell.Entries(f.env, img.Topics) {
 		action := registered.Selector.Select(t.Name)
 		if action == pattern.Skip {
 			continue

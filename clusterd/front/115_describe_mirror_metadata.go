@@ -6,6 +6,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -30,14 +31,13 @@ func (f *Front) describeMirrorMetadata(r *messages.DescribeMirrorMetadataRequest
 	f.withMirror(name, func(_ mirror.Description, ok bool) { exists <- ok })
 	f.detached(slot, func(ctx context.Context) {
 		var err error
-		select {
-		case <-ctx.Done():
+		switch found, ok := shell.Recv(f.env, exists, ctx.Done()); {
+		case !ok:
 			err = ctx.Err()
-		case ok := <-exists:
-			if !ok {
-				refuse(perr.UnknownClusterMirror, f.noMirror(name))
-				return
-			}
+		case !found:
+			refuse(perr.UnknownClusterMirror, f.noMirror(name))
+			return
+		default:
 			err = sync.Describe(ctx, name, r.Preview, f.asker(from), resp)
 		}
 		if err != nil {

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"bytes"
 	"math"
 	"net"
 	"strings"
@@ -40,7 +41,7 @@ func (f *Front) joinGroup(r *kmsg.JoinGroupRequest, from Client, slot *Slot) {
 	if r.InstanceID != nil {
 		stem = *r.InstanceID
 	}
-	cmd.NewMemberID = strings.ToValidUTF8(stem[:min(len(stem), maxStem)], "") + "-" + uuid.NewString()
+	cmd.NewMemberID = strings.ToValidUTF8(stem[:min(len(stem), maxStem)], "") + "-" + f.newMemberID()
 	for _, p := range r.Protocols {
 		cmd.Protocols = append(cmd.Protocols, group.Protocol{Name: p.Name, Metadata: p.Metadata})
 	}
@@ -85,4 +86,9 @@ func clientHost(from Client) string {
 		host = from.Addr
 	}
 	return "/" + host
+}
+
+func (f *Front) newMemberID() string {
+	random := f.env.RandomID()
+	return uuid.Must(uuid.NewRandomFromReader(bytes.NewReader(random[:]))).String()
 }

@@ -2,11 +2,11 @@ package front
 
 import (
 	"context"
-	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -15,7 +15,7 @@ import (
 func (f *Front) diagnoseMirror(r *messages.DiagnoseMirrorRequest, from Client, slot *Slot) {
 	resp := r.ResponseKind().(*messages.DiagnoseMirrorResponse)
 	reply := func(code perr.Code, why string) {
-		resp.ErrorCode, resp.ErrorMessage, resp.TimeMs = int16(code), text(why), time.Now().UnixMilli()
+		resp.ErrorCode, resp.ErrorMessage, resp.TimeMs = int16(code), text(why), f.env.Now().UnixMilli()
 		slot.Reply(resp)
 	}
 	name := core.MirrorName(r.MirrorName)
@@ -37,14 +37,12 @@ func (f *Front) diagnoseMirror(r *messages.DiagnoseMirrorRequest, from Client, s
 		described := make(chan mirror.Description, 1)
 		f.withMirror(name, func(d mirror.Description, _ bool) { described <- d })
 		f.detached(slot, func(ctx context.Context) {
-			select {
-			case <-ctx.Done():
+			switch d, ok := shell.Recv(f.env, described, ctx.Done()); {
+			case !ok:
 				reply(perr.RequestTimedOut, "the mirror did not respond")
-			case d := <-described:
-				if !d.Exists {
-					reply(perr.UnknownClusterMirror, f.noMirror(name))
-					return
-				}
+			case !d.Exists:
+				reply(perr.UnknownClusterMirror, f.noMirror(name))
+			default:
 				resp.Findings = f.network.CheckMirror(ctx, d, r.Host)
 				reply(perr.None, "")
 			}

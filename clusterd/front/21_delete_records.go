@@ -21,7 +21,7 @@ import (
 func (f *Front) deleteRecords(r *kmsg.DeleteRecordsRequest, from Client, slot *Slot) {
 	resp := r.ResponseKind().(*kmsg.DeleteRecordsResponse)
 	img := f.broker.Image()
-	until := time.Now().Add(patience(r.TimeoutMillis))
+	until := f.env.Now().Add(patience(r.TimeoutMillis))
 	named := map[namedPartition]int{}
 	for _, rt := range r.Topics {
 		for _, rp := range rt.Partitions {
@@ -104,10 +104,10 @@ func (f *Front) whenDeleted(at *kmsg.DeleteRecordsResponseTopicPartition, id cor
 	case low >= start:
 	case low == core.Unknown: // the topic is gone, or its leader is
 		at.ErrorCode = int16(perr.NotLeaderOrFollower)
-	case !time.Now().Before(until):
+	case !f.env.Now().Before(until):
 		at.ErrorCode = int16(perr.RequestTimedOut)
 	default:
-		time.AfterFunc(step, func() { f.whenDeleted(at, id, start, until, done) })
+		f.env.AfterFunc(step, func() { f.whenDeleted(at, id, start, until, done) })
 		return
 	}
 	done()

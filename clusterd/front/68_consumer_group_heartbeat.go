@@ -1,13 +1,13 @@
 package front
 
 import (
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/assignor"
 	"lockstep/actors/core/group"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
@@ -28,7 +28,7 @@ func (f *Front) consumerGroupHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, fr
 	if r.Version >= 1 {
 		cmd.Regex = r.SubscribedTopicRegex
 	} else if r.MemberID == "" && r.MemberEpoch == 0 {
-		cmd.MemberID = uuid.NewString()
+		cmd.MemberID = f.newMemberID()
 	}
 	if r.Topics != nil {
 		owned := map[core.TopicID][]int32{}
@@ -49,7 +49,7 @@ func (f *Front) consumerGroupHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, fr
 		resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = text(b.MemberID), b.Epoch, int32(b.HeartbeatMs)
 		if b.Assigned {
 			a := kmsg.NewConsumerGroupHeartbeatResponseAssignment()
-			for t, partitions := range b.Assignment {
+			for t, partitions := range shell.Entries(f.env, b.Assignment) {
 				a.Topics = append(a.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: t, Partitions: partitions})
 			}
 			resp.Assignment = &a

@@ -56,7 +56,7 @@ func (f *Front) startTopics(ctx context.Context, from Client, r *messages.AddTop
 	resp *messages.AddTopicsToMirrorResponse, slot *Slot) {
 	if r.Version >= 1 && r.TimeoutMs > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Duration(r.TimeoutMs)*time.Millisecond)
+		ctx, cancel = f.env.WithTimeout(ctx, time.Duration(r.TimeoutMs)*time.Millisecond)
 		defer cancel()
 	}
 	cmd, missing, err := f.topicsToStart(ctx, from, r, d)

@@ -106,7 +106,7 @@ func (h *house) start() {
 		options.Volumes = append(options.Volumes, broker.Volume{ID: core.ReplicaID(i + 1), Store: v, Dir: h.t.TempDir(),
 			Host: "127.0.0.1", Port: int32(l.Addr().(*net.TCPAddr).Port)})
 	}
-	sync := metasync.New()
+	sync := metasync.New(shell.Env{})
 	if h.source == (stillSource{}) { // the access tests cover every API
 		options.MetadataSync = sync
 	}

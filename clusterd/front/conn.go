@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"lockstep/actors/core/access"
+	"lockstep/actors/shell"
 	"lockstep/protocol"
 	"lockstep/protocol/messages"
 )
@@ -36,6 +37,7 @@ type Client struct {
 // conn is one client connection: the goroutine that reads, the ordered window of slots, and the
 // goroutine that writes (D8). It is not an actor, and its end fails nothing but its own requests.
 type conn struct {
+	env    shell.Env
 	front  *Front
 	net    net.Conn
 	at     *Listener
@@ -78,6 +80,7 @@ func newConn(f *Front, n net.Conn, at *Listener) *conn {
 		host = n.RemoteAddr().String() // a pipe has no port
 	}
 	c := &conn{
+		env:    f.env,
 		front:  f,
 		host:   host,
 		net:    n,
@@ -87,7 +90,7 @@ func newConn(f *Front, n net.Conn, at *Listener) *conn {
 		memory: NewMemory(f.limits.ConnBytes),
 		done:   make(chan struct{}),
 	}
-	c.stream.muted = &c.muted
+	c.stream.env, c.stream.muted = f.env, &c.muted
 	if at.Certificates != nil {
 		c.net = tls.Server(n, at.Certificates.Config())
 	}
@@ -112,24 +115,18 @@ func (c *conn) serve() {
 		return
 	}
 	wrote := make(chan struct{})
-	go func() {
+	c.env.Go(func() {
 		defer close(wrote)
 		defer c.close()
 		c.write()
-	}()
+	})
 	err := c.read()
 	c.close()
-	<-wrote
+	c.env.Wait(wrote)
 	c.stream.close()
 	// The writer is gone, so whatever the reader queued meanwhile is ours to let go.
-	for {
-		select {
-		case p := <-c.window:
-			c.drop(p)
-			continue
-		default:
-		}
-		break
+	for len(c.window) > 0 {
+		c.drop(<-c.window)
 	}
 	if err != nil {
 		c.front.log.Warn("connection closed", "client", c.net.RemoteAddr().String(), "reason", err.Error())
@@ -168,7 +165,7 @@ func (c *conn) read() (err error) {
 	}
 	for {
 		if c.login != nil && c.login.tokens() {
-			if err := c.login.step(in, time.Now().Add(c.front.limits.Login)); err != nil || c.login.gone() {
+			if err := c.login.step(in, c.env.Now().Add(c.front.limits.Login)); err != nil || c.login.gone() {
 				return ordinaryEnd(err)
 			}
 			continue
@@ -180,12 +177,12 @@ func (c *conn) read() (err error) {
 		if !c.listen() {
 			return nil
 		}
-		p := &pending{Slot: NewSlot(), size: size, bytes: spread(key, size), process: int64(size)}
+		p := &pending{Slot: newSlot(c.env), size: size, bytes: spread(key, size), process: int64(size)}
 		if !c.admit(key, p) {
 			return nil
 		}
 		c.flight.Add(1)
-		c.net.SetReadDeadline(time.Now().Add(c.front.limits.Stall))
+		c.net.SetReadDeadline(c.env.Now().Add(c.front.limits.Stall))
 		frame, err := protocol.ReadFrame(in, size)
 		if err != nil {
 			c.release(p)
@@ -198,18 +195,18 @@ func (c *conn) read() (err error) {
 			c.release(p)
 			return nil
 		}
-		began := time.Now()
+		began := c.env.Now()
 		if err := c.start(p, frame); err != nil {
 			return err
 		}
-		c.worked.Add(int64(time.Since(began) - p.stood))
+		c.worked.Add(int64(c.env.Since(began) - p.stood))
 	}
 }
 
 // admit waits until the request fits; false when the connection ended meanwhile. Only produces wait for
 // the process: everything else is small, and some of it is what lets waiting produces go.
 func (c *conn) admit(key int16, p *pending) bool {
-	if !c.memory.Take(p.bytes, c.done) {
+	if !c.memory.take(c.env, p.bytes, c.done) {
 		return false
 	}
 	switch {
@@ -222,11 +219,11 @@ func (c *conn) admit(key int16, p *pending) bool {
 	}
 	// A frame this large has its room before it is read. But a length is only a claim, and a peer has a minute to keep
 	// it: all claims together leave half of the process to produces that are here.
-	if !c.front.memory.large.Take(p.process, c.done) {
+	if !c.front.memory.large.take(c.env, p.process, c.done) {
 		c.memory.Give(p.bytes)
 		return false
 	}
-	if !c.front.memory.Take(p.process, c.done) {
+	if !c.front.memory.take(c.env, p.process, c.done) {
 		c.front.memory.large.Give(p.process)
 		c.memory.Give(p.bytes)
 		return false
@@ -240,7 +237,7 @@ func (c *conn) admitLate(p *pending) bool {
 	if p.late == 0 {
 		return true
 	}
-	if !c.front.memory.Take(p.late, c.done) {
+	if !c.front.memory.take(c.env, p.late, c.done) {
 		return false
 	}
 	p.process, p.late = p.late, 0
@@ -263,7 +260,7 @@ func (c *conn) admitNames(size int, p *pending) bool {
 }
 
 func (c *conn) takeAsk(n int64, p *pending) bool {
-	if !c.front.memory.asks.Take(n, c.done) {
+	if !c.front.memory.asks.take(c.env, n, c.done) {
 		return false
 	}
 	p.asks = n
@@ -307,7 +304,7 @@ func (c *conn) idleUntil() time.Time {
 	if c.front.limits.Idle < 0 {
 		return time.Time{}
 	}
-	return time.Now().Add(c.front.limits.Idle)
+	return c.env.Now().Add(c.front.limits.Idle)
 }
 
 // start decodes one frame, queues its slot and hands it to the handler.
@@ -317,7 +314,7 @@ func (c *conn) start(p *pending, frame []byte) error {
 		c.release(p)
 		return err
 	}
-	p.correlation, p.key, p.arrived = h.Correlation, h.Key, time.Now()
+	p.correlation, p.key, p.arrived = h.Correlation, h.Key, c.env.Now()
 	c.front.traffic.asked(h.Key)
 	if c.login != nil && c.login.expired(h.Key) {
 		c.release(p)
@@ -345,6 +342,9 @@ func (c *conn) start(p *pending, frame []byte) error {
 			from.ID = *h.ClientID
 		}
 		p.taker = from.taker()
+		if c.front.audit != nil {
+			p.observer = c.front.audit(req, from)
+		}
 		handle = func() error { a.handle(c.front, req, from, p.Slot); return nil }
 		if c.login != nil {
 			if own := c.login.handler(req, p); own != nil {
@@ -361,15 +361,14 @@ func (c *conn) start(p *pending, frame []byte) error {
 // queue gives p its place in the order of answers; false when the connection ended meanwhile. A full window stops the reader
 // here: that is the backpressure (D8).
 func (c *conn) queue(p *pending) bool {
-	waits := time.Now()
-	select {
-	case c.window <- p:
-		p.stood = time.Since(waits)
-		return true
-	case <-c.done:
+	waits := c.env.Now()
+	if !shell.Send(c.env, c.window, p, c.done) {
+		p.observe(nil)
 		c.drop(p)
 		return false
 	}
+	p.stood = c.env.Since(waits)
+	return true
 }
 
 // endsBehind looks whether the end of the stream is all that is left of it.
@@ -377,7 +376,7 @@ func (c *conn) endsBehind(in *bufio.Reader) bool {
 	if in.Buffered() > 0 {
 		return false
 	}
-	c.net.SetReadDeadline(time.Now().Add(endLook))
+	c.net.SetReadDeadline(c.env.Now().Add(endLook))
 	_, err := in.Peek(1)
 	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }

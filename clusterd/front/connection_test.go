@@ -70,7 +70,7 @@ func TestAClosedClientLeavesNothing(t *testing.T) {
 func (f *Front) inFlight() (n int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for c := range f.conns {
+	for _, c := range f.conns {
 		n += c.flight.Load()
 	}
 	return n

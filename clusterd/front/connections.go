@@ -98,37 +98,24 @@ func (c *connections) admit(n net.Conn, stop <-chan struct{}) bool {
 	for c.open >= c.limits.most {
 		c.warn("connection limit reached; new connections wait until others close", "max.connections", c.limits.most)
 		c.mu.Unlock()
-		again := time.NewTimer(lookAgain)
-		select {
-		case <-c.freed:
-		case <-again.C:
-		case <-stop:
-			again.Stop()
+		if c.front.env.WaitFor(lookAgain, stop, c.freed) == 0 {
 			return false
 		}
-		again.Stop()
 		c.mu.Lock()
 		c.refresh()
 	}
 	c.open++
 	c.from[ip]++
-	pause := c.pace(time.Now())
+	pause := c.pace(c.front.env.Now())
 	if c.open < c.limits.most {
 		c.signal() // two may have ended while one waited
 	}
 	c.mu.Unlock()
-	if pause <= 0 {
-		return true
-	}
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-stop:
+	if pause > 0 && c.front.env.WaitFor(pause, stop) == 0 {
 		c.leave(n)
 		return false
 	}
+	return true
 }
 
 // pace is how long the newest connection waits for the creation rate. As many as a second allows may come at once.
@@ -165,7 +152,7 @@ func (c *connections) signal() {
 
 // warn logs a refusal unless one was logged just now. c.mu is held.
 func (c *connections) warn(what string, about ...any) {
-	if now := time.Now(); now.Sub(c.warned) >= warnEvery {
+	if now := c.front.env.Now(); now.Sub(c.warned) >= warnEvery {
 		c.warned = now
 		c.log.Warn(what, append(about, "open", c.open, "refused", c.refused)...)
 	}

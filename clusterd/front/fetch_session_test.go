@@ -12,6 +12,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -250,7 +251,7 @@ func TestLeakedSessionsHurtNobody(t *testing.T) {
 // TestWhoMakesRoom in the cache, and who is refused.
 func TestWhoMakesRoom(t *testing.T) {
 	now := time.Unix(0, 0)
-	c := newFetchSessions(2)
+	c := newFetchSessions(shell.Env{}, 2)
 	c.now = func() time.Time { return now }
 	open := func(n int) *fetchSession {
 		s := newFetchSession(true, "", nil)
@@ -290,7 +291,7 @@ func TestWhoMakesRoom(t *testing.T) {
 	if n := c.counts(); n.Sessions != 2 || n.Partitions != 3 {
 		t.Errorf("%+v", n)
 	}
-	wide := newFetchSessions(math.MaxInt32)
+	wide := newFetchSessions(shell.Env{}, math.MaxInt32)
 	for range 20 {
 		s := newFetchSession(true, "", nil)
 		s.readings = make([]*reading, sessionPartitions)
@@ -302,7 +303,7 @@ func TestWhoMakesRoom(t *testing.T) {
 	if n := wide.counts(); n.Partitions > cachePartitions || n.Sessions != cachePartitions/sessionPartitions {
 		t.Errorf("%+v", n)
 	}
-	if none := newFetchSessions(0); none.open(newFetchSession(true, "", []*reading{{}})) != 0 {
+	if none := newFetchSessions(shell.Env{}, 0); none.open(newFetchSession(true, "", []*reading{{}})) != 0 {
 		t.Error("no slots, and a session")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/actors/core/access"
+	"lockstep/actors/shell"
 )
 
 // fetchSessions are the sessions of one broker. A client may leave them behind without a word, and some open one with
@@ -14,6 +15,7 @@ import (
 // session, which costs it bytes and nothing else (compat-F07).
 type fetchSessions struct {
 	slots int // max.incremental.fetch.session.cache.slots
+	env   shell.Env
 	now   func() time.Time
 
 	mu         sync.Mutex
@@ -44,8 +46,8 @@ const (
 	sessionIdle = 2 * time.Minute
 )
 
-func newFetchSessions(slots int) *fetchSessions {
-	return &fetchSessions{slots: slots, now: time.Now, byID: map[int32]*held{}}
+func newFetchSessions(env shell.Env, slots int) *fetchSessions {
+	return &fetchSessions{slots: slots, env: env, now: env.Now, byID: map[int32]*held{}}
 }
 
 func (c *fetchSessions) find(id int32) *fetchSession {
@@ -71,7 +73,7 @@ func (c *fetchSessions) open(s *fetchSession) int32 {
 		}
 	}
 	for s.id == 0 || c.byID[s.id] != nil {
-		s.id = rand.Int32()
+		s.id = rand.New(c.env).Int32()
 	}
 	now := c.now()
 	h := &held{session: s, in: &c.fresh, partitions: n, opened: now, last: now}

@@ -10,9 +10,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"lockstep/actors/broker"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/image"
+	"lockstep/actors/shell"
 )
 
 // Limits bound what clients can make a listener hold.
@@ -58,10 +61,16 @@ type Config struct {
 	// Network is nil where this process has no links to other sites.
 	Network Network
 	Log     *slog.Logger
+	Env     shell.Env // the zero value is the real machine
+	// Audit, if set, sees each request before its handler. The function it returns, if any, gets the response as soon as
+	// that exists, or nil if there will be none. It must not block, and only its first call counts.
+	Audit func(req kmsg.Request, from Client) func(kmsg.Response)
 }
 
 // Front serves Kafka clients for one logical broker. Serve and Close may be called from any goroutine.
 type Front struct {
+	env      shell.Env
+	audit    func(kmsg.Request, Client) func(kmsg.Response)
 	cluster  *broker.Cluster
 	broker   *broker.Broker
 	memory   *Memory
@@ -87,9 +96,10 @@ type Front struct {
 
 	mu     sync.Mutex
 	closed bool
-	lines  map[net.Listener]bool
-	conns  map[*conn]bool
-	live   sync.WaitGroup
+	lines  []net.Listener
+	conns  map[int64]*conn
+	lastID int64
+	live   shell.Group
 }
 
 // New makes a front that serves nobody yet.
@@ -99,6 +109,8 @@ func New(c Config) *Front {
 		open = c.Traffic.connections(c.Broker.ID())
 	}
 	f := &Front{
+		env:      c.Env,
+		audit:    c.Audit,
 		cluster:  c.Cluster,
 		broker:   c.Broker,
 		memory:   c.Memory,
@@ -110,14 +122,14 @@ func New(c Config) *Front {
 		source:   c.Source,
 		network:  c.Network,
 		log:      c.Log,
-		lines:    map[net.Listener]bool{},
-		conns:    map[*conn]bool{},
+		conns:    map[int64]*conn{},
 	}
 	f.done = make(chan struct{})
+	f.refused.env, f.denials.env, f.overLimit.env = c.Env, c.Env, c.Env
 	f.quotas = newQuotas()
 	f.room = newConnections(f)
 	f.maxFetch = int(f.brokerNumber("fetch.max.bytes"))
-	f.sessions = newFetchSessions(int(f.brokerNumber("max.incremental.fetch.session.cache.slots")))
+	f.sessions = newFetchSessions(f.env, int(f.brokerNumber("max.incremental.fetch.session.cache.slots")))
 	if c.Traffic != nil {
 		c.Traffic.sessions.Store(c.Broker.ID(), f.sessions)
 	}
@@ -139,11 +151,16 @@ func (f *Front) Serve(l net.Listener, at Listener) error {
 		f.mu.Unlock()
 		return l.Close()
 	}
-	f.lines[l] = true
+	f.lines = append(f.lines, l)
 	at.counts = f.traffic.admitted(&at)
-	f.live.Add(1)
+	ended := make(chan error, 1)
+	f.live.Go(f.env, func() { ended <- f.accept(l, at) })
 	f.mu.Unlock()
-	defer f.live.Done()
+	err, _ := shell.Recv(f.env, ended, nil)
+	return err
+}
+
+func (f *Front) accept(l net.Listener, at Listener) error {
 	for {
 		n, err := l.Accept()
 		if err == nil {
@@ -163,7 +180,7 @@ func (f *Front) Serve(l net.Listener, at Listener) error {
 		}
 		// Out of file descriptors, or a connection that was reset while it queued: both pass.
 		f.log.Warn("accepting a connection failed", "listener", l.Addr().String(), "reason", err.Error())
-		time.Sleep(50 * time.Millisecond)
+		f.env.WaitFor(50 * time.Millisecond)
 	}
 }
 
@@ -182,19 +199,19 @@ func (f *Front) take(n net.Conn, at *Listener) {
 		f.room.leave(n)
 		return
 	}
-	f.conns[c] = true
-	f.live.Add(1)
-	f.mu.Unlock()
+	defer f.mu.Unlock()
+	f.lastID++
+	id := f.lastID
+	f.conns[id] = c
 	f.open.Add(1)
-	go func() {
-		defer f.live.Done()
+	f.live.Go(f.env, func() {
 		c.serve()
 		f.room.leave(n)
 		f.open.Add(-1)
 		f.mu.Lock()
-		delete(f.conns, c)
+		delete(f.conns, id)
 		f.mu.Unlock()
-	}()
+	})
 }
 
 // Close ends listeners and connections and returns when every goroutine of the front has ended.
@@ -204,14 +221,14 @@ func (f *Front) Close() {
 		close(f.done)
 	}
 	f.closed = true
-	for l := range f.lines {
+	for _, l := range f.lines {
 		l.Close()
 	}
-	var closing sync.WaitGroup
-	for c := range f.conns {
-		closing.Go(c.close) // with TLS it tells the peer, who may not be listening
+	var closing shell.Group
+	for _, c := range shell.Entries(f.env, f.conns) {
+		closing.Go(f.env, c.close) // with TLS it tells the peer, who may not be listening
 	}
 	f.mu.Unlock()
-	closing.Wait()
-	f.live.Wait()
+	closing.Wait(f.env)
+	f.live.Wait(f.env)
 }

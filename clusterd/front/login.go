@@ -40,7 +40,7 @@ const againAfter = time.Second
 
 // authenticate serves a client until it is known. A nil error without that is an ordinary end.
 func (l *login) authenticate(in *bufio.Reader) error {
-	until := time.Now().Add(l.front.limits.Login)
+	until := l.env.Now().Add(l.front.limits.Login)
 	for !l.known && !l.gone() {
 		if err := l.step(in, until); err != nil {
 			return ordinaryEnd(err)
@@ -69,7 +69,7 @@ func (l *login) step(in *bufio.Reader, until time.Time) error {
 	case err != nil:
 		return err
 	}
-	p := &pending{Slot: NewSlot(), size: len(frame)}
+	p := &pending{Slot: newSlot(l.env), size: len(frame)}
 	l.flight.Add(1)
 	if l.tokens() {
 		return l.token(p, frame)
@@ -126,13 +126,13 @@ func (l *login) handler(r kmsg.Request, p *pending) func() error {
 
 // expired is whether a request comes too late: only a handshake may, and what belongs to it.
 func (l *login) expired(key int16) bool {
-	return !l.ends.IsZero() && time.Now().After(l.ends) && key != messages.KeySaslHandshake && (key != messages.KeySaslAuthenticate || l.exchange == nil)
+	return !l.ends.IsZero() && l.env.Now().After(l.ends) && key != messages.KeySaslHandshake && (key != messages.KeySaslAuthenticate || l.exchange == nil)
 }
 
 func (l *login) handshake(r *kmsg.SASLHandshakeRequest, p *pending) error {
 	resp := r.ResponseKind().(*kmsg.SASLHandshakeResponse)
 	resp.SupportedMechanisms = l.at.Mechanisms
-	now := time.Now()
+	now := l.env.Now()
 	switch {
 	case l.exchange != nil:
 		resp.ErrorCode = int16(perr.IllegalSaslState)
@@ -185,7 +185,7 @@ func (l *login) next(r *kmsg.SASLAuthenticateRequest, p *pending) error {
 
 // token is one without a request around it. A failure has no answer but the end.
 func (l *login) token(p *pending, token []byte) error {
-	p.key, p.bare, p.arrived = messages.KeySaslAuthenticate, true, time.Now()
+	p.key, p.bare, p.arrived = messages.KeySaslAuthenticate, true, l.env.Now()
 	if !l.queue(p) {
 		return nil
 	}
@@ -217,7 +217,7 @@ func (l *login) judge(token []byte) ([]byte, error) {
 	l.lifetime = security.SessionLifetime(l.exchange, l.at.Sessions[l.mechanism])
 	l.user, l.known, l.exchange = who, true, nil
 	if l.lifetime > 0 {
-		l.ends = time.Now().Add(l.lifetime)
+		l.ends = l.env.Now().Add(l.lifetime)
 	}
 	return answer, nil
 }
@@ -250,25 +250,21 @@ func (l *login) refuse(p *pending, resp kmsg.Response, why error) error {
 		l.at.counts.failed.Add(1)
 	}
 	l.front.refused.warn(l.front.log, "authentication failed", "client", l.net.RemoteAddr().String(), "listener", l.at.Name, "mechanism", l.mechanism, "user", user, "reason", why.Error())
-	timer := time.NewTimer(l.at.Penalty)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-l.done:
+	if l.env.WaitFor(l.at.Penalty, l.done) == 0 {
 		return nil
 	}
 	if resp == nil {
 		p.HangUp()
 	} else {
 		p.Reply(resp)
-		end := &pending{Slot: NewSlot()}
+		end := &pending{Slot: newSlot(l.env)}
 		l.flight.Add(1)
 		if !l.queue(end) {
 			return nil
 		}
 		end.HangUp()
 	}
-	<-l.done // the writer's, once all that is owed has been written
+	l.env.Wait(l.done) // the writer's, once all that is owed has been written
 	return nil
 }
 

@@ -3,6 +3,7 @@ package front
 import (
 	"sync"
 
+	"lockstep/actors/shell"
 	"lockstep/protocol"
 	"lockstep/protocol/messages"
 )
@@ -81,7 +82,9 @@ func neverWaits(key int16) bool {
 
 // Take waits until n bytes fit and takes them; false if stop was closed first. A request that is larger
 // than the whole budget is let in when nothing else is held, else it would wait for ever.
-func (m *Memory) Take(n int64, stop <-chan struct{}) bool {
+func (m *Memory) Take(n int64, stop <-chan struct{}) bool { return m.take(shell.Env{}, n, stop) }
+
+func (m *Memory) take(env shell.Env, n int64, stop <-chan struct{}) bool {
 	for {
 		m.mu.Lock()
 		if m.held == 0 || m.held+n <= m.limit {
@@ -91,9 +94,7 @@ func (m *Memory) Take(n int64, stop <-chan struct{}) bool {
 		}
 		freed := m.freed
 		m.mu.Unlock()
-		select {
-		case <-freed:
-		case <-stop:
+		if env.Wait(stop, freed) == 0 {
 			return false
 		}
 	}

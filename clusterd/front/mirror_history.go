@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/registration"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 )
 
@@ -36,14 +37,13 @@ func (f *Front) addHistories(ctx context.Context, d mirror.Description, topics [
 	}
 	described := make(chan []mirror.Description, 1)
 	f.withMirrors(func(all []mirror.Description) { described <- all })
-	var local []messages.DescribeClusterMirrorsResponseMirror
-	select {
-	case all := <-described:
-		for _, m := range all {
-			local = append(local, f.describeMirror(m))
-		}
-	case <-ctx.Done():
+	all, ok := shell.Recv(f.env, described, ctx.Done())
+	if !ok {
 		return ctx.Err()
+	}
+	var local []messages.DescribeClusterMirrorsResponseMirror
+	for _, m := range all {
+		local = append(local, f.describeMirror(m))
 	}
 	ours, _ := takeovers(local)
 	theirs, follows := takeovers(remote.Mirrors)

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -17,6 +18,7 @@ import (
 //
 // The offsets of a stream say what was sent. Only floors say what is durable at the mirror.
 type mirrorStream struct {
+	env   shell.Env
 	muted *atomic.Int64 // the connection's quota pause
 
 	// Owned by the connection's reader.
@@ -34,7 +36,7 @@ type mirrorStream struct {
 	subscriptions
 	settings     *messages.FetchRequestStream // of the newest request
 	lastResponse time.Time
-	timer        *time.Timer
+	timer        shell.Timer
 }
 
 // wakeup says that a partition has new records or a new role, or that its actor has failed.
@@ -50,7 +52,7 @@ func (f *Front) streamFetch(r *messages.FetchRequest, from Client, slot *Slot) {
 		slot.Reply(refusedFetch(r, perr.InvalidRequest, 0))
 		return
 	}
-	arrival := time.Now()
+	arrival := s.env.Now()
 	q := &fetch{front: f, slot: slot, from: from, req: r, late: arrival.Add(time.Duration(r.MaxWaitMs) * time.Millisecond)}
 	code := s.admit(q)
 	if code == perr.None {
@@ -69,7 +71,7 @@ func (f *Front) streamFetch(r *messages.FetchRequest, from Client, slot *Slot) {
 		if resp == nil {
 			return nil, false
 		}
-		resp.HeldUs = time.Since(arrival).Microseconds()
+		resp.HeldUs = s.env.Since(arrival).Microseconds()
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.waiting[0], s.waiting = nil, s.waiting[1:]
@@ -136,7 +138,7 @@ func (s *mirrorStream) respond(q *fetch) *messages.FetchResponse {
 		s.enqueue(w.sub)
 	}
 
-	now, window := time.Now(), int(s.settings.Window)
+	now, window := s.env.Now(), int(s.settings.Window)
 	retry := q.late
 	// Pacing makes the second half of the window last until the requests that replace the first half arrive.
 	if paced := s.lastResponse.Add(time.Duration(s.settings.PaceUs) * time.Microsecond); waiting <= window/2 && now.Before(paced) {
@@ -158,10 +160,10 @@ func (s *mirrorStream) respond(q *fetch) *messages.FetchResponse {
 
 func (s *mirrorStream) lookAt(t time.Time) {
 	if s.timer == nil {
-		s.timer = time.AfterFunc(time.Until(t), s.look)
+		s.timer = s.env.AfterFunc(s.env.Until(t), s.look)
 		return
 	}
-	s.timer.Reset(time.Until(t))
+	s.timer.Reset(s.env.Until(t))
 }
 
 // close runs after the connection's reader and writer have ended.
@@ -169,7 +171,7 @@ func (s *mirrorStream) close() {
 	if s.timer != nil {
 		s.timer.Stop()
 	}
-	for _, sub := range s.byNumber {
+	for _, sub := range shell.Entries(s.env, s.byNumber) {
 		s.remove(sub)
 	}
 }

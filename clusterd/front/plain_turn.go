@@ -42,14 +42,13 @@ func (s *Slot) inTurn(begin func()) {
 		return
 	}
 	var at time.Time
-	begun := false
 	s.Turn(func() (kmsg.Response, bool) {
 		switch {
 		case at.IsZero():
-			at = time.Now().Add(endNoticed)
-			time.AfterFunc(endNoticed, s.Look)
-		case !begun && !time.Now().Before(at):
-			begun = true
+			at = s.env.Now().Add(endNoticed)
+			s.env.AfterFunc(endNoticed, s.Look)
+		case !s.env.Now().Before(at):
+			s.Turn(nil) // begin completes the slot
 			begin()
 		}
 		return nil, false

@@ -141,7 +141,7 @@ func (c *conn) charge(p *pending, r kmsg.Response) {
 	if img == nil || len(img.Quotas) == 0 || p.key >= firstMirrorKey {
 		return
 	}
-	now, q := time.Now(), c.front.quotas
+	now, q := c.env.Now(), c.front.quotas
 	wait := min(maxRequestThrottle, q.take(img, controller.RequestPercentage, p.taker, worked.Seconds(), 0.01, now))
 	switch {
 	case p.key == messages.KeyProduce:
@@ -177,15 +177,11 @@ func recordBytes(r *messages.FetchResponse) (n int) {
 // listen waits until the connection may be read again; false when it ended meanwhile.
 func (c *conn) listen() bool {
 	for {
-		wait := time.Until(time.Unix(0, c.muted.Load()))
+		wait := c.env.Until(time.Unix(0, c.muted.Load()))
 		if wait <= 0 {
 			return true
 		}
-		timer := time.NewTimer(wait)
-		select {
-		case <-timer.C:
-		case <-c.done:
-			timer.Stop()
+		if c.env.WaitFor(wait, c.done) == 0 {
 			return false
 		}
 	}

@@ -6,6 +6,7 @@ package front
 
 import "lockstep/actors/core/rules"
 
+var passAcksAll = rules.Kept("R1 passAcksAll")
 var answerBeforeClientGivesUp = rules.Kept("R10 answerBeforeClientGivesUp")
 var listsOfOpenConnections = rules.Kept("R14 listsOfOpenConnections")
 var streamsNeedFloors = rules.Kept("R14 streamsNeedFloors")

@@ -17,7 +17,7 @@ func (c *conn) secured() bool {
 		}
 		return true
 	}
-	line.SetDeadline(time.Now().Add(c.front.limits.Login))
+	line.SetDeadline(c.env.Now().Add(c.front.limits.Login))
 	err := line.Handshake()
 	if err == nil {
 		err = c.named(line.ConnectionState())

@@ -16,7 +16,7 @@ func (f *Front) whenSeen(there func(*image.Image) bool, done func()) {
 			done()
 			return
 		}
-		time.AfterFunc(step, func() { look(n + 1) })
+		f.env.AfterFunc(step, func() { look(n + 1) })
 	}
 	look(0)
 }

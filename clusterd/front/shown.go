@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/shell"
 )
 
 // An ack does not wait until the ledger entry of its HW is on disk; what readers are shown does (I14). A reader
@@ -21,7 +22,7 @@ const showGrace = time.Second
 // whenShown composes an answer once the partitions show everything that was acknowledged before the request, or the wait
 // is over.
 func (f *Front) whenShown(slot *Slot, bounds func() []*broker.Replica, compose func(*showing) kmsg.Response) {
-	w := &showing{slot: slot, parked: map[*broker.Replica]core.RequestID{}, wanted: map[*broker.Replica]core.Offset{}}
+	w := &showing{env: f.env, slot: slot, parked: map[*broker.Replica]core.RequestID{}, wanted: map[*broker.Replica]core.Offset{}}
 	slot.OnClose(w.end)
 	begun := false
 	slot.Turn(func() (kmsg.Response, bool) {
@@ -39,13 +40,15 @@ func (f *Front) whenShown(slot *Slot, bounds func() []*broker.Replica, compose f
 
 // showing is one answer that waits for partitions to show what they acknowledged.
 type showing struct {
+	env  shell.Env
 	slot *Slot
 
 	mu     sync.Mutex
 	parked map[*broker.Replica]core.RequestID // 0: not known yet
 	wanted map[*broker.Replica]core.Offset    // HW that the answer must not be below, of those that did not show it
+	order  []*broker.Replica                  // the keys of parked, in a repeatable order
 	late   time.Time
-	timer  *time.Timer
+	timer  shell.Timer
 	ended  bool
 }
 
@@ -59,11 +62,11 @@ func (w *showing) await(replicas []*broker.Replica) {
 		_, waits := w.parked[r]
 		w.wanted[r] = v.Coming
 		if w.timer == nil {
-			w.late = time.Now().Add(showGrace)
-			w.timer = time.AfterFunc(showGrace, w.slot.Look)
+			w.late = w.env.Now().Add(showGrace)
+			w.timer = w.env.AfterFunc(showGrace, w.slot.Look)
 		}
 		if !waits {
-			w.parked[r] = 0
+			w.parked[r], w.order = 0, append(w.order, r)
 		}
 		w.mu.Unlock()
 		if waits {
@@ -90,7 +93,7 @@ func (w *showing) woken(r *broker.Replica) {
 func (w *showing) over() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.ended || len(w.parked) == 0 || !time.Now().Before(w.late)
+	return w.ended || len(w.parked) == 0 || !w.env.Now().Before(w.late)
 }
 
 // lacks tells whether a partition does not show yet what was acknowledged before the request.
@@ -102,14 +105,14 @@ func (w *showing) lacks(r *broker.Replica, v partition.View) bool {
 
 func (w *showing) end() {
 	w.mu.Lock()
-	waiting := w.parked
+	waiting, order := w.parked, w.order
 	w.parked, w.ended = map[*broker.Replica]core.RequestID{}, true
 	if w.timer != nil {
 		w.timer.Stop()
 	}
 	w.mu.Unlock()
-	for r, ref := range waiting {
-		if ref != 0 {
+	for _, r := range order {
+		if ref := waiting[r]; ref != 0 {
 			r.Unpark(ref)
 		}
 	}

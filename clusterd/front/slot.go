@@ -4,6 +4,8 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/actors/shell"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -11,7 +13,9 @@ import (
 // and completes it exactly once, at once or later and from any goroutine; nothing here blocks, so an
 // actor may complete a slot on its own goroutine.
 type Slot struct {
-	ready chan struct{} // capacity 1: something to render, or a reason to look again
+	env      shell.Env
+	observer func(kmsg.Response) // see Config.Audit; may be nil
+	ready    chan struct{}       // capacity 1: something to render, or a reason to look again
 
 	mu      sync.Mutex
 	render  func() (kmsg.Response, bool)
@@ -33,10 +37,19 @@ const (
 )
 
 // NewSlot makes a slot outside of a connection: the simulator's way in.
-func NewSlot() *Slot { return &Slot{ready: make(chan struct{}, 1)} }
+func NewSlot() *Slot { return newSlot(shell.Env{}) }
+
+func newSlot(env shell.Env) *Slot { return &Slot{env: env, ready: make(chan struct{}, 1)} }
+
+func (s *Slot) observe(r kmsg.Response) {
+	if s.observer != nil {
+		s.observer(r)
+	}
+}
 
 // Reply completes the slot with a finished response.
 func (s *Slot) Reply(r kmsg.Response) {
+	s.observe(r)
 	s.Turn(func() (kmsg.Response, bool) { return r, true })
 }
 
@@ -47,7 +60,11 @@ func (s *Slot) Reply(r kmsg.Response) {
 func (s *Slot) Turn(render func() (kmsg.Response, bool)) {
 	s.mu.Lock()
 	s.render = render
+	closing := s.closing
 	s.mu.Unlock()
+	if closing {
+		s.observe(nil)
+	}
 	s.Look()
 }
 
@@ -67,6 +84,7 @@ func (s *Slot) Silent() { s.finish(silent) }
 func (s *Slot) HangUp() { s.finish(hungUp) }
 
 func (s *Slot) finish(o outcome) {
+	s.observe(nil)
 	s.mu.Lock()
 	s.outcome = o
 	s.render = func() (kmsg.Response, bool) { return nil, true }
@@ -98,9 +116,7 @@ func (s *Slot) wait(stop <-chan struct{}, flush func() bool) (r kmsg.Response, o
 		if (retry || len(s.ready) == 0) && !flush() {
 			return nil, false
 		}
-		select {
-		case <-s.ready:
-		case <-stop:
+		if _, ok := shell.Recv(s.env, s.ready, stop); !ok {
 			return nil, false
 		}
 		select {
@@ -114,10 +130,11 @@ func (s *Slot) wait(stop <-chan struct{}, flush func() bool) (r kmsg.Response, o
 		if render == nil {
 			continue
 		}
-		began := time.Now()
+		began := s.env.Now()
 		r, done := render()
-		s.rendered += time.Since(began)
+		s.rendered += s.env.Since(began)
 		if done {
+			s.observe(r)
 			return r, how != hungUp
 		}
 	}
@@ -127,8 +144,11 @@ func (s *Slot) wait(stop <-chan struct{}, flush func() bool) (r kmsg.Response, o
 func (s *Slot) abandon() {
 	s.mu.Lock()
 	s.closing = true
-	undo := s.onClose
+	undo, render := s.onClose, s.render
 	s.mu.Unlock()
+	if render != nil {
+		s.observe(nil)
+	}
 	if undo != nil {
 		undo()
 	}

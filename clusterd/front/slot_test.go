@@ -17,7 +17,7 @@ func pipeline(t *testing.T, limits Limits) (*conn, net.Conn) {
 	waitFor(t, "the connection", func() bool {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		for c = range f.conns {
+		for _, c = range f.conns {
 		}
 		return c != nil
 	})

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/shell"
 	"lockstep/protocol"
 )
 
@@ -19,20 +19,10 @@ const piece = 1 << 20
 func (c *conn) write() {
 	w := writer{conn: c}
 	for {
-		var p *pending
-		select {
-		case p = <-c.window:
-		default:
-			if !w.flush() {
-				return
-			}
-			select {
-			case p = <-c.window:
-			case <-c.done:
-				return
-			}
+		if len(c.window) == 0 && !w.flush() {
+			return
 		}
-		if !w.one(p) {
+		if p, ok := shell.Recv(c.env, c.window, c.done); !ok || !w.one(p) {
 			return
 		}
 	}
@@ -83,7 +73,7 @@ func (w *writer) one(p *pending) (ok bool) {
 	} else {
 		w.buf = protocol.AppendResponse(w.buf, p.correlation, r)
 	}
-	c.front.traffic.answered(p.key, time.Since(p.arrived))
+	c.front.traffic.answered(p.key, c.env.Since(p.arrived))
 	if len(w.buf) < piece {
 		return true
 	}
@@ -94,7 +84,7 @@ func (w *writer) flush() bool {
 	c := w.conn
 	for rest := w.buf; len(rest) > 0; {
 		n := min(len(rest), piece)
-		c.net.SetWriteDeadline(time.Now().Add(c.front.limits.Stall))
+		c.net.SetWriteDeadline(c.env.Now().Add(c.front.limits.Stall))
 		if _, err := c.net.Write(rest[:n]); err != nil {
 			w.buf = nil // a later flush must not repeat the part that was written
 			return false

@@ -7,6 +7,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,9 @@ import (
 type Client struct {
 	Kafka *kgo.Client
 	seeds []string // as the operator gave them
+
+	over  kmsg.Requestor // replaces Kafka if set
+	sleep func(context.Context, time.Duration) error
 }
 
 // Versions are the ones we send: Kafka's stable ones and every API of our own at its newest. kgo refuses
@@ -52,8 +56,31 @@ func New(seeds []string, opts ...kgo.Opt) (*Client, error) {
 	return &Client{Kafka: cl, seeds: seeds}, nil
 }
 
+// Over returns a client that sends through r and waits with sleep, as a simulation needs. r must choose versions and
+// route requests as franz-go does, and stays the caller's to close. The client's Kafka field is nil.
+func Over(r kmsg.Requestor, sleep func(context.Context, time.Duration) error) *Client {
+	return &Client{over: r, sleep: sleep}
+}
+
+func (c *Client) requestor() kmsg.Requestor { return cmp.Or[kmsg.Requestor](c.over, c.Kafka) }
+
+func (c *Client) pause(ctx context.Context, d time.Duration) error {
+	if c.sleep != nil {
+		return c.sleep(ctx, d)
+	}
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
 // Close drops the connections.
-func (c *Client) Close() { c.Kafka.Close() }
+func (c *Client) Close() {
+	if c.Kafka != nil {
+		c.Kafka.Close()
+	}
+}
 
 // Error is a refusal by the cluster.
 type Error struct {
@@ -104,7 +131,7 @@ func (c *Client) unanswered(err error) error {
 // ask sends req and returns the answer as its own type.
 func ask[R kmsg.Response](ctx context.Context, c *Client, req kmsg.Request) (R, error) {
 	var none R
-	res, err := c.Kafka.Request(ctx, req)
+	res, err := c.requestor().Request(ctx, req)
 	if err != nil {
 		return none, c.unanswered(err)
 	}

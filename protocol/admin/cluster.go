@@ -12,7 +12,7 @@ import (
 func (c *Client) ClusterID(ctx context.Context) (string, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{}
-	resp, err := req.RequestWith(ctx, c.Kafka)
+	resp, err := req.RequestWith(ctx, c.requestor())
 	if err != nil {
 		return "", c.unanswered(err)
 	}

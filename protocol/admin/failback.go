@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -78,8 +79,6 @@ func (f Failback) Run(ctx context.Context) (FailbackResult, error) {
 		}
 		step, detail = s, d
 	}
-	poll := time.NewTicker(failbackPoll)
-	defer poll.Stop()
 	for {
 		state, err := f.observe(ctx)
 		if err == nil {
@@ -100,10 +99,8 @@ func (f Failback) Run(ctx context.Context) (FailbackResult, error) {
 		case err != nil && ctx.Err() == nil:
 			report(step, "retrying: "+err.Error())
 		}
-		select {
-		case <-poll.C:
-		case <-ctx.Done():
-			return FailbackResult{}, fmt.Errorf("failback of mirror %s is at step %d (%s): %w", f.Mirror, step, detail, ctx.Err())
+		if err := f.Destination.pause(ctx, failbackPoll); err != nil {
+			return FailbackResult{}, fmt.Errorf("failback of mirror %s is at step %d (%s): %w", f.Mirror, step, detail, err)
 		}
 	}
 }
@@ -168,8 +165,8 @@ func (f Failback) switchBack(ctx context.Context, topics []failbackTopic) error 
 			byMirror[t.reverseMirror] = append(byMirror[t.reverseMirror], t.name)
 		}
 	}
-	for mirror, names := range byMirror {
-		results, err := f.Source.SwitchTopics(ctx, mirror, names)
+	for _, mirror := range slices.Sorted(maps.Keys(byMirror)) {
+		results, err := f.Source.SwitchTopics(ctx, mirror, byMirror[mirror])
 		// A topic that has just lost SYNC goes back to the previous step.
 		if err := errors.Join(err, topicErrors(results, perr.MirrorTopicBeingStopped, perr.InvalidClusterMirrorState)); err != nil {
 			return err

@@ -1,12 +1,14 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/protocol/perr"
 )
@@ -20,8 +22,8 @@ func (f Failback) refuseAcknowledgedTail(ctx context.Context, state failbackStat
 			int(t.forward.ArmedPartitions) == len(t.forward.Partitions) {
 			continue
 		}
-		ends, err := kadm.NewClient(f.Source.Kafka).ListEndOffsets(ctx, t.name)
-		if err := errors.Join(err, ends.Error()); err != nil {
+		ends, err := f.Source.endOffsets(ctx, t.name)
+		if err != nil {
 			return fmt.Errorf("list the offsets of topic %q at the old source: %w", t.name, err)
 		}
 		mirrored := map[int32]int64{}
@@ -29,8 +31,8 @@ func (f Failback) refuseAcknowledgedTail(ctx context.Context, state failbackStat
 			mirrored[p.PartitionIndex] = max(p.DestinationOffset, 0)
 		}
 		var tail int64
-		for partition, end := range ends[t.name] {
-			tail += max(end.Offset-mirrored[partition], 0)
+		for partition, end := range ends {
+			tail += max(end-mirrored[partition], 0)
 		}
 		if tail > 0 {
 			refusals = append(refusals, &Error{Code: perr.InvalidClusterMirrorState, Text: fmt.Sprintf(
@@ -39,6 +41,40 @@ func (f Failback) refuseAcknowledgedTail(ctx context.Context, state failbackStat
 		}
 	}
 	return errors.Join(refusals...)
+}
+
+// endOffsets returns the high watermark of every partition of a topic.
+func (c *Client) endOffsets(ctx context.Context, topic string) (map[int32]int64, error) {
+	metadata, err := ask[*kmsg.MetadataResponse](ctx, c, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}})
+	if err != nil {
+		return nil, err
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic}}
+	for _, t := range metadata.Topics {
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+			return nil, err
+		}
+		for _, p := range t.Partitions {
+			latest := kmsg.NewListOffsetsRequestTopicPartition()
+			latest.Partition, latest.Timestamp = p.Partition, -1
+			req.Topics[0].Partitions = append(req.Topics[0].Partitions, latest)
+		}
+	}
+	res, err := ask[*kmsg.ListOffsetsResponse](ctx, c, req)
+	if err != nil {
+		return nil, err
+	}
+	ends := map[int32]int64{}
+	for _, t := range res.Topics {
+		for _, p := range t.Partitions {
+			ends[p.Partition], err = p.Offset, cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
+		}
+	}
+	if asked := len(req.Topics[0].Partitions); err == nil && len(ends) < asked {
+		err = fmt.Errorf("the response has only %d of %d partitions", len(ends), asked)
+	}
+	return ends, err
 }
 
 // ownTopics returns the destination's topics that the old source protects with a mirror of its own. The destination

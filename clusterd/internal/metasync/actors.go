@@ -1,39 +1,47 @@
 package metasync
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
-	"lockstep/actors/broker"
 	"lockstep/actors/core"
-	"lockstep/actors/core/controller"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/shell"
 )
 
-func askController[R core.Reply](ctx context.Context, c *broker.Cluster, build func(core.RequestID) controller.Command) (R, error) {
-	return ask[R](ctx, func(reply func(any)) { c.Controller(build, reply) })
-}
+// maxInFlight bounds the requests of one parallel call.
+const maxInFlight = 64
 
-// askShards sends each group shard its items, all at once so that they share a disk sync. Shards without items are
-// asked only if all is set.
-func askShards[R core.Reply, T any](ctx context.Context, c *broker.Cluster, items *[group.Shards][]T, all bool, build func(core.RequestID, []T) group.Command) ([]R, error) {
-	replies := make([]R, group.Shards)
-	var pending errgroup.Group
-	for shard, list := range items {
-		if len(list) == 0 && !all {
-			continue
-		}
-		pending.Go(func() (err error) {
-			replies[shard], err = ask[R](ctx, func(reply func(any)) {
-				c.GroupShard(int32(shard), func(ref core.RequestID) group.Command { return build(ref, list) }, reply)
-			})
-			return err
+// parallel makes calls concurrently, so that they share a disk sync, and returns the first error.
+func (s *Service) parallel(calls []func() error) error {
+	errs, inFlight := make([]error, len(calls)), make(chan struct{}, maxInFlight)
+	var running shell.Group
+	for i, call := range calls {
+		shell.Send(s.env, inFlight, struct{}{}, nil)
+		running.Go(s.env, func() {
+			errs[i] = call()
+			<-inFlight
 		})
 	}
-	return replies, pending.Wait()
+	running.Wait(s.env)
+	return cmp.Or(errs...)
+}
+
+// askShards sends each group shard its items. Shards without items are asked only if all is set.
+func askShards[R, T any, Q shell.Request[group.Command, R]](ctx context.Context, s *Service, items *[group.Shards][]T, all bool, request func([]T) Q) ([]R, error) {
+	replies := make([]R, group.Shards)
+	var calls []func() error
+	for shard, list := range items {
+		if len(list) > 0 || all {
+			calls = append(calls, func() (err error) {
+				replies[shard], err = shell.Call(ctx, s.env, s.Cluster.ToGroups(int32(shard)), request(list))
+				return err
+			})
+		}
+	}
+	return replies, s.parallel(calls)
 }
 
 // exportGroups reads the named groups, or every group if names is nil.
@@ -42,8 +50,8 @@ func (s *Service) exportGroups(ctx context.Context, names []string) (groups []gr
 	for _, name := range names {
 		byShard[group.Shard(name)] = append(byShard[group.Shard(name)], name)
 	}
-	replies, err := askShards[group.OffsetsExported](ctx, s.Cluster, &byShard, names == nil, func(ref core.RequestID, names []string) group.Command {
-		return group.ExportOffsets{Ref: ref, Groups: names}
+	replies, err := askShards[group.OffsetsExported](ctx, s, &byShard, names == nil, func(names []string) group.ExportOffsets {
+		return group.ExportOffsets{Groups: names}
 	})
 	for _, reply := range replies {
 		groups = slices.Concat(groups, reply.Groups)

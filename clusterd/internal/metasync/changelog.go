@@ -54,8 +54,8 @@ type changeLog struct {
 	topicNames map[core.TopicID]string // a deletion names only the id
 }
 
-func newChangeLog(capacity int) *changeLog {
-	return &changeLog{head: cursor{feed: uuid.New()}, capacity: capacity, byKey: map[change]*list.Element{}, topicNames: map[core.TopicID]string{}}
+func newChangeLog(feed uuid.UUID, capacity int) *changeLog {
+	return &changeLog{head: cursor{feed: feed}, capacity: capacity, byKey: map[change]*list.Element{}, topicNames: map[core.TopicID]string{}}
 }
 
 func (l *changeLog) record(c change) {

@@ -12,6 +12,7 @@ import (
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
+	"lockstep/actors/shell"
 )
 
 // checkpoint is what survives a restart, so that a failover and its preview work while the source is down. Each key
@@ -41,6 +42,7 @@ func successKey(mirror core.MirrorName) string { return "mirror/" + string(mirro
 
 // checkpoints caches the controller's checkpoints. It shows a value only once that is durable.
 type checkpoints struct {
+	env     shell.Env
 	cluster *broker.Cluster
 	feed    *changeLog // told when a topic is suspended or resumed
 	saving  sync.Mutex // makes an update atomic without blocking readers
@@ -55,9 +57,7 @@ type edits map[string]func(*checkpoint)
 func erase(c *checkpoint) { *c = checkpoint{} }
 
 func (c *checkpoints) load(ctx context.Context, cluster *broker.Cluster) error {
-	loaded, err := askController[controller.CheckpointsLoaded](ctx, cluster, func(ref core.RequestID) controller.Command {
-		return controller.LoadCheckpoints{Ref: ref}
-	})
+	loaded, err := shell.Call(ctx, c.env, cluster.ToController(), controller.LoadCheckpoints{})
 	if err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func (c *checkpoints) update(ctx context.Context, changes edits) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	c.saving.Lock()
+	c.env.Lock(&c.saving)
 	defer c.saving.Unlock()
 	next, encoded := map[string]checkpoint{}, map[string]string{}
 	for key, edit := range changes {
@@ -107,9 +107,7 @@ func (c *checkpoints) update(ctx context.Context, changes edits) error {
 			next[key], encoded[key] = value, string(text)
 		}
 	}
-	if _, err := askController[controller.Done](ctx, c.cluster, func(ref core.RequestID) controller.Command {
-		return controller.SaveCheckpoints{Ref: ref, Values: encoded}
-	}); err != nil {
+	if _, err := shell.Call(ctx, c.env, c.cluster.ToController(), controller.SaveCheckpoints{Values: encoded}); err != nil {
 		return err
 	}
 	c.mu.Lock()
@@ -125,7 +123,7 @@ func (c *checkpoints) update(ctx context.Context, changes edits) error {
 	if len(flipped) == 0 {
 		return nil
 	}
-	for id, t := range c.cluster.Newest().Topics {
+	for id, t := range shell.Entries(c.env, c.cluster.Newest().Topics) {
 		if flipped[topicKey(id)] {
 			c.feed.record(change{kind: topicChanged, name: t.Name})
 		}

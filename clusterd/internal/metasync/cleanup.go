@@ -85,7 +85,7 @@ func (s *Service) CleanLimit(img *image.Image, id core.PartitionID, hw core.Offs
 	case !s.store.loaded() || s.store.get(topicKey(id.Topic)).Suspended:
 		return core.Unknown
 	case isCopy(img, id.Topic):
-		return s.cleanup.limit(id, hw, img.SettingsAt, time.Now())
+		return s.cleanup.limit(id, hw, img.SettingsAt, s.env.Now())
 	}
 	return hw
 }
@@ -118,5 +118,5 @@ func (s *Service) TopicAltered(change controller.AlterTopic, done func(error)) {
 		done(nil)
 		return
 	}
-	go func() { done(s.store.update(s.ctx, edits{key: func(c *checkpoint) { c.Suspended = false }})) }()
+	s.env.Go(func() { done(s.store.update(s.ctx, edits{key: func(c *checkpoint) { c.Suspended = false }})) })
 }

@@ -5,11 +5,11 @@ import (
 	"maps"
 	"slices"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/image"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 )
 
@@ -39,9 +39,7 @@ func (s *Service) ServeFeed(ctx context.Context, req *messages.FetchMirrorMetada
 	var exported controller.PoliciesExported
 	exportedGroups, err := s.exportGroups(ctx, groups)
 	if err == nil && (resp.Complete || len(policies) > 0) {
-		exported, err = askController[controller.PoliciesExported](ctx, s.Cluster, func(ref core.RequestID) controller.Command {
-			return controller.ExportPolicies{Ref: ref, Keys: policies}
-		})
+		exported, err = shell.Call(ctx, s.env, s.Cluster.ToController(), controller.ExportPolicies{Keys: policies})
 	}
 	if err != nil {
 		return err

@@ -24,7 +24,7 @@ type feedSource struct {
 }
 
 func newFeedSource(t *testing.T) *feedSource {
-	s, clock, log := New(), shell.NewRealClock(), slog.New(slog.DiscardHandler)
+	s, clock, log := New(shell.Env{}), shell.NewRealClock(), slog.New(slog.DiscardHandler)
 	cluster, err := broker.Start(broker.Options{Cluster: "east", Control: memory.New(memory.Options{}), Clock: clock, Logger: log, MetadataSync: s,
 		Groups: group.DefaultSettings(), Volumes: []broker.Volume{{ID: 1, Store: memory.New(memory.Options{}), Dir: t.TempDir()}}})
 	if err != nil {
@@ -47,8 +47,10 @@ func apply[C controller.Command](f *feedSource, send func(C, func(any)), cmd C) 
 
 func (f *feedSource) await(send func(reply func(any))) {
 	f.t.Helper()
-	if _, err := ask[core.Reply](f.t.Context(), send); err != nil {
-		f.t.Fatal(err)
+	replies := make(chan any, 1)
+	send(func(reply any) { replies <- reply })
+	if failed, ok := (<-replies).(shell.Failed); ok {
+		f.t.Fatal(failed.Text)
 	}
 }
 
@@ -137,7 +139,7 @@ func TestFeedExportsCredentialsOnlyByGrant(t *testing.T) {
 }
 
 func TestChangeLogRejectsCursorsItCannotServe(t *testing.T) {
-	l := newChangeLog(2)
+	l := newChangeLog([16]byte{1}, 2)
 	start := l.head
 	for _, name := range []string{"a", "b", "a"} {
 		l.GroupEvent(group.GroupDeleted{Group: name})

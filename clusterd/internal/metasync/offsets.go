@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/shell"
 )
 
 const (
@@ -62,12 +63,12 @@ func (r *runner) syncOffsets(ctx context.Context) error {
 		for name := range r.source.groups {
 			o.dirty[name] = true
 		}
-	} else if time.Since(o.retriedAt) >= retryInterval {
-		o.retriedAt = time.Now()
+	} else if r.env.Since(o.retriedAt) >= retryInterval {
+		o.retriedAt = r.env.Now()
 		maps.Copy(o.dirty, o.retry)
 	}
 	cmd := group.MirrorOffsets{Topics: topics, Complete: o.all && r.last.errs[taskOffsets] == nil}
-	skipped, err := r.storeOffsets(ctx, cmd, slices.Collect(maps.Keys(o.dirty)))
+	skipped, err := r.storeOffsets(ctx, cmd, slices.Sorted(maps.Keys(o.dirty)))
 	if err != nil {
 		return err
 	}
@@ -114,9 +115,9 @@ func (r *runner) storeOffsets(ctx context.Context, cmd group.MirrorOffsets, name
 			byShard[group.Shard(name)] = append(byShard[group.Shard(name)], g)
 		}
 	}
-	replies, err := askShards[group.OffsetsMirrored](ctx, r.Cluster, &byShard, cmd.Complete || cmd.Final, func(ref core.RequestID, groups []group.SourceGroup) group.Command {
+	replies, err := askShards[group.OffsetsMirrored](ctx, r.Service, &byShard, cmd.Complete || cmd.Final, func(groups []group.SourceGroup) group.MirrorOffsets {
 		forShard := cmd
-		forShard.Ref, forShard.Groups = ref, groups
+		forShard.Groups = groups
 		return forShard
 	})
 	if err != nil {
@@ -150,7 +151,7 @@ func (r *runner) markStored(g group.SourceGroup) {
 // translate fits a group's offsets to the local copies. reason is set if any of them had to be lowered or deferred.
 func (r *runner) translate(name string, source sourceGroup, cmd group.MirrorOffsets) (g group.SourceGroup, reason string) {
 	g.Group = name
-	for at, c := range source.offsets {
+	for at, c := range shell.Entries(r.env, source.offsets) {
 		if !cmd.Topics[at.topic] || c.offset < 0 {
 			continue
 		}

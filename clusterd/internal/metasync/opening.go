@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/shell"
 )
 
 const (
@@ -47,12 +48,7 @@ func (o *openings) add(id core.PartitionID, proceed func()) {
 	o.signal()
 }
 
-func (o *openings) signal() {
-	select {
-	case o.wake <- struct{}{}:
-	default:
-	}
-}
+func (o *openings) signal() { shell.Signal(o.wake) }
 
 func (o *openings) has(id core.TopicID) bool {
 	o.mu.Lock()
@@ -71,19 +67,19 @@ func (o *openings) take(id core.TopicID) map[int32]func() {
 // openTopics makes the final copy for the topics that wait for it, and lets them proceed.
 func (r *runner) openTopics(ctx context.Context) error {
 	var due []*mirroredTopic
-	for _, t := range r.topics {
+	for _, t := range shell.Entries(r.env, r.topics) {
 		if t.Phase != mirror.Stopping || t.Step != mirror.StepReset || t.opened || !r.openings.has(t.Topic) {
 			continue
 		}
 		if t.openingAt.IsZero() {
-			t.openingAt = time.Now()
+			t.openingAt = r.env.Now()
 		}
 		switch {
 		case r.awaitsSource(t):
 		case r.hasLeaders(t):
 			due = append(due, t)
-		case time.Since(t.openingAt) < tick:
-			time.AfterFunc(tick/20, r.openings.signal)
+		case r.env.Since(t.openingAt) < tick:
+			r.env.AfterFunc(tick/20, r.openings.signal)
 		}
 	}
 	if len(due) > 0 {
@@ -91,11 +87,11 @@ func (r *runner) openTopics(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, t := range r.topics {
+	for _, t := range shell.Entries(r.env, r.topics) {
 		if !t.opened {
 			continue
 		}
-		for _, proceed := range r.openings.take(t.Topic) {
+		for _, proceed := range shell.Entries(r.env, r.openings.take(t.Topic)) {
 			if t.Phase == mirror.Stopping {
 				proceed()
 			}
@@ -105,7 +101,7 @@ func (r *runner) openTopics(ctx context.Context) error {
 }
 
 func (r *runner) awaitsSource(t *mirroredTopic) bool {
-	waited := time.Since(t.openingAt)
+	waited := r.env.Since(t.openingAt)
 	switch {
 	case t.Verb == mirror.VerbFailover || t.foreign:
 		return false
@@ -145,7 +141,7 @@ func (r *runner) finalCopy(ctx context.Context, due []*mirroredTopic) error {
 			unknown[t.Name] = true
 		}
 	}
-	skipped, err := r.storeOffsets(ctx, group.MirrorOffsets{Topics: known, Final: true}, slices.Collect(maps.Keys(r.source.groups)))
+	skipped, err := r.storeOffsets(ctx, group.MirrorOffsets{Topics: known, Final: true}, slices.Sorted(maps.Keys(r.source.groups)))
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
+	"lockstep/actors/shell"
 )
 
 // policySync tracks which ACLs, quotas and credentials of the source still have to be stored here.
@@ -79,7 +80,7 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 		r.policies.changed(t, source, true)
 	}
 	cmd := controller.MirrorPolicies{Source: r.mirror.SourceCluster, Kind: policyKinds[t], Complete: p.all, Followed: r.followedClusters(t)}
-	for key := range p.dirty {
+	for key := range shell.Entries(r.env, p.dirty) {
 		policy, reason := source[key], r.config.excludes(key)
 		policy.Key = key
 		delete(p.skipped, key)
@@ -88,7 +89,7 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 		}
 		cmd.Policies = append(cmd.Policies, controller.SourcePolicy{Policy: policy, Excluded: reason != ""})
 	}
-	reply, err := askController[controller.PoliciesMirrored](ctx, r.Cluster, func(ref core.RequestID) controller.Command { cmd.Ref = ref; return cmd })
+	reply, err := shell.Call(ctx, r.env, r.Cluster.ToController(), cmd)
 	if err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func (r *reader) pollSettings(ctx context.Context, broker int32, topics []string
 	for _, name := range topics {
 		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name})
 	}
-	raw, err := r.client.Broker(int(broker)).RetriableRequest(ctx, req)
+	raw, err := r.kafka.Broker(int(broker)).RetriableRequest(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (r *reader) pollGroups(ctx context.Context, q query, u *update) error {
 		u.note(taskOffsets, "all groups", "the source does not support ListGroups")
 		return nil
 	}
-	admin := kadm.NewClient(r.client)
+	admin := kadm.NewClient(r.kafka)
 	listed, failure := admin.ListGroups(ctx)
 	if failure != nil {
 		failure = fmt.Errorf("list the source's groups: %w", failure)

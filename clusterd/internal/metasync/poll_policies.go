@@ -20,7 +20,7 @@ const principalsInterval = time.Minute
 var errNoCredentialExport = errors.New("only a current clusterd can export SCRAM credentials; create the users here and remove " + UsersInclude)
 
 func (r *reader) pollPolicies(ctx context.Context, u *update) {
-	principalsDue := time.Since(r.principalsAt) >= principalsInterval
+	principalsDue := r.env.Since(r.principalsAt) >= principalsInterval
 	if principalsDue || r.config.enabled(taskACLs) {
 		u.errs[taskACLs] = r.pollACLs(ctx, u)
 	}
@@ -28,7 +28,7 @@ func (r *reader) pollPolicies(ctx context.Context, u *update) {
 		u.errs[taskQuotas] = r.pollQuotas(ctx, u)
 	}
 	if principalsDue {
-		r.principalsAt = time.Now()
+		r.principalsAt = r.env.Now()
 		r.pollUserNames(ctx, u)
 	}
 	u.errs[taskUsers] = errNoCredentialExport

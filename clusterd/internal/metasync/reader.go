@@ -16,9 +16,9 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/fetcher"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
-	"lockstep/protocol/properties"
 )
 
 const defaultPollInterval = 5 * time.Second
@@ -36,7 +36,9 @@ const (
 
 // reader reads the metadata of one source. One read runs at a time.
 type reader struct {
-	client       *kgo.Client
+	env          shell.Env
+	client       kmsg.Requestor
+	kafka        *kgo.Client // the same client, for polling; nil in a simulation
 	cluster      core.ClusterID
 	config       Config
 	timeout      time.Duration
@@ -54,31 +56,36 @@ type query struct {
 	final  bool // also find the offsets that unfinished transactions will change
 }
 
-func newReader(d mirror.Description, config Config, secrets *properties.Places) (*reader, error) {
-	c, err := fetcher.ParseConfig(d.Config, secrets)
+func (s *Service) newReader(d mirror.Description, config Config) (*reader, error) {
+	c, err := fetcher.ParseConfig(d.Config, s.Secrets)
 	if err != nil {
 		return nil, err
+	}
+	r := &reader{env: s.env, cluster: d.SourceCluster, config: config, timeout: c.RequestTimeout, pollInterval: defaultPollInterval}
+	if _, given := Lookup(d.Config, "metadata.refresh.interval.ms"); given {
+		r.pollInterval = c.MetadataRefresh
+	}
+	if s.Client != nil {
+		r.client = s.Client(c.Addresses())
+		return r, nil
 	}
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(messages.KeyFetchMirrorMetadata, 0)
 	versions.SetMaxKeyVersion(messages.KeyOffsetFetch, 9) // the last version that names topics
-	client, err := kgo.NewClient(append(c.Security.Kgo(c.DialTimeout), kgo.SeedBrokers(c.Addresses()...), kgo.ClientID(c.ClientID),
+	r.kafka, err = kgo.NewClient(append(c.Security.Kgo(c.DialTimeout), kgo.SeedBrokers(c.Addresses()...), kgo.ClientID(c.ClientID),
 		kgo.MaxVersions(versions), kgo.DisableClientMetrics(), kgo.BrokerMaxReadBytes(1<<29), kgo.MetadataMinAge(tick),
 		kgo.RequestRetries(3), kgo.RetryBackoffFn(func(int) time.Duration { return 25 * time.Millisecond }))...)
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{client: client, cluster: d.SourceCluster, config: config, timeout: c.RequestTimeout, pollInterval: defaultPollInterval}
-	if _, given := Lookup(d.Config, "metadata.refresh.interval.ms"); given {
-		r.pollInterval = c.MetadataRefresh
-	}
+	r.client = r.kafka
 	return r, nil
 }
 
 func (r *reader) read(ctx context.Context, q query) *update {
-	ctx, cancel := context.WithTimeout(ctx, r.timeout)
+	ctx, cancel := r.env.WithTimeout(ctx, r.timeout)
 	defer cancel()
-	u := newUpdate()
+	u := newUpdate(r.env.Now())
 	if r.versions == nil {
 		resp, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, r.client)
 		if err != nil {
@@ -87,7 +94,7 @@ func (r *reader) read(ctx context.Context, q query) *update {
 		}
 		r.versions = kversion.FromApiVersionsResponse(resp)
 	}
-	if u.feed = r.versions.HasKey(messages.KeyFetchMirrorMetadata); u.feed {
+	if u.feed = r.versions.HasKey(messages.KeyFetchMirrorMetadata) || r.kafka == nil; u.feed {
 		u.err = r.readFeed(ctx, u)
 	} else {
 		u.err = r.poll(ctx, q, u)

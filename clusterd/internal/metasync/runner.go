@@ -11,6 +11,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 )
 
 const (
@@ -60,11 +61,12 @@ type session struct {
 
 type read struct {
 	started time.Time
-	result  chan *update
+	done    chan struct{}
+	result  *update
 }
 
 func newRunner(s *Service, name core.MirrorName) *runner {
-	r := &runner{Service: s, name: name, openings: newOpenings(), stepNow: make(chan struct{}), session: newSession(),
+	r := &runner{Service: s, name: name, openings: newOpenings(), stepNow: make(chan struct{}, 1), session: newSession(),
 		topics: map[string]*mirroredTopic{}, lastSuccess: map[task]time.Time{}, errs: map[task]error{}}
 	maps.Copy(r.lastSuccess, s.store.get(successKey(name)).LastSuccess)
 	return r
@@ -75,11 +77,12 @@ func newSession() session {
 }
 
 func (r *runner) run(ctx context.Context) {
-	ticker := time.NewTicker(tick)
-	defer ticker.Stop()
 	var u *update
-	for {
-		r.mu.Lock()
+	for nextTick := r.env.Now(); ctx.Err() == nil; {
+		if r.env.Until(nextTick) <= 0 {
+			nextTick = r.env.Now().Add(tick)
+		}
+		r.env.Lock(&r.mu)
 		if err := r.step(ctx, u); err != nil && ctx.Err() == nil {
 			for _, t := range tasks {
 				r.report(t, err)
@@ -87,23 +90,18 @@ func (r *runner) run(ctx context.Context) {
 		}
 		r.publishSummary()
 		r.mu.Unlock()
-		var result chan *update
+		var readDone chan struct{}
 		if r.inFlight != nil {
-			result = r.inFlight.result
+			readDone = r.inFlight.done
 		}
 		u = nil
-		select {
-		case <-ctx.Done():
-			r.mu.Lock()
-			r.disconnect()
-			r.mu.Unlock()
-			return
-		case u = <-result:
-		case <-ticker.C:
-		case <-r.stepNow:
-		case <-r.openings.wake:
+		if r.env.WaitFor(r.env.Until(nextTick), readDone, ctx.Done(), r.stepNow, r.openings.wake) == 0 {
+			u = r.inFlight.result
 		}
 	}
+	r.env.Lock(&r.mu)
+	defer r.mu.Unlock()
+	r.disconnect()
 }
 
 // step stores whatever is due. u is the result of the read that was in flight, if that has just ended.
@@ -118,7 +116,7 @@ func (r *runner) step(ctx context.Context, u *update) error {
 		r.report(taskSettings, r.syncSettings(ctx))
 		r.report(taskOffsets, r.syncOffsets(ctx))
 		r.noticeLocalPolicies()
-		for t := range policyKinds {
+		for t := range shell.Entries(r.env, policyKinds) {
 			r.report(t, r.syncPolicies(ctx, t, u == r.last))
 		}
 	} else if r.readErr != nil {
@@ -134,12 +132,12 @@ func (r *runner) step(ctx context.Context, u *update) error {
 func (r *runner) receive(u *update) {
 	r.inFlight = nil
 	if u.err != nil {
-		r.readErr, r.nextRead = fmt.Errorf("cannot read the source: %w", u.err), time.Now().Add(retryInterval)
+		r.readErr, r.nextRead = fmt.Errorf("cannot read the source: %w", u.err), r.env.Now().Add(retryInterval)
 		return
 	}
-	r.readErr, r.last, r.readTime = nil, u, time.Since(u.started)
+	r.readErr, r.last, r.readTime = nil, u, r.env.Since(u.started)
 	if r.nextRead = u.started.Add(tick / 2); !u.feed {
-		r.nextRead = time.Now().Add(r.reader.pollInterval)
+		r.nextRead = r.env.Now().Add(r.reader.pollInterval)
 	}
 	r.source.merge(u)
 	if u.complete || len(u.topics)+len(u.deletedTopics) > 0 {
@@ -161,25 +159,28 @@ func (r *runner) startRead(ctx context.Context) {
 		if t.follows() || t.suspended {
 			q.topics[name] = true
 			q.final = q.final || t.opening()
-			urgent = urgent || r.readErr == nil && (!r.readSince(t.since) || t.opening() && (!r.readSince(t.openingAt) || time.Since(r.last.started) > tick/2))
+			urgent = urgent || r.readErr == nil && (!r.readSince(t.since) || t.opening() && (!r.readSince(t.openingAt) || r.env.Since(r.last.started) > tick/2))
 		}
 	}
 	if len(q.topics) == 0 {
 		r.disconnect()
 		return
 	}
-	if r.inFlight != nil || !urgent && time.Now().Before(r.nextRead) {
+	if r.inFlight != nil || !urgent && r.env.Now().Before(r.nextRead) {
 		return
 	}
 	if r.reader == nil {
-		if r.reader, r.readErr = newReader(r.mirror, r.config, r.Secrets); r.readErr != nil {
-			r.nextRead = time.Now().Add(retryInterval)
+		if r.reader, r.readErr = r.newReader(r.mirror, r.config); r.readErr != nil {
+			r.nextRead = r.env.Now().Add(retryInterval)
 			return
 		}
 	}
-	reader, result := r.reader, make(chan *update, 1)
-	r.inFlight = &read{started: time.Now(), result: result}
-	r.running.Go(func() { result <- reader.read(ctx, q) })
+	reader, next := r.reader, &read{started: r.env.Now(), done: make(chan struct{})}
+	r.inFlight = next
+	r.running.Go(r.env, func() {
+		next.result = reader.read(ctx, q)
+		close(next.done)
+	})
 }
 
 // readSince reports whether the cached metadata is at least as new as the instant.
@@ -189,7 +190,9 @@ func (r *runner) readSince(instant time.Time) bool {
 
 func (r *runner) disconnect() {
 	if r.reader != nil {
-		r.running.Go(r.reader.client.Close)
+		if client, ok := r.reader.client.(interface{ Close() }); ok {
+			r.running.Go(r.env, client.Close)
+		}
 	}
 	r.reader, r.inFlight, r.readErr = nil, nil, nil
 }
@@ -204,8 +207,8 @@ func (r *runner) report(t task, storeErr error) {
 	if r.last != nil {
 		err = cmp.Or(r.readErr, r.last.errs[t], storeErr)
 	}
-	if err == nil && r.inFlight != nil && time.Since(r.inFlight.started) > r.readPatience() {
-		err = fmt.Errorf("the source has not responded for %s", time.Since(r.inFlight.started).Round(time.Second))
+	if err == nil && r.inFlight != nil && r.env.Since(r.inFlight.started) > r.readPatience() {
+		err = fmt.Errorf("the source has not responded for %s", r.env.Since(r.inFlight.started).Round(time.Second))
 	}
 	switch {
 	case err == nil:

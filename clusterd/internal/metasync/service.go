@@ -11,9 +11,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
-	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/security"
 	"lockstep/protocol/properties"
@@ -22,33 +23,38 @@ import (
 // tick is how often a runner reads a change feed and looks for work.
 const tick = 200 * time.Millisecond
 
+const housekeepingInterval = 5 * time.Minute
+
 // Options are what the service needs from its process.
 type Options struct {
 	Cluster   *broker.Cluster
 	Secrets   *properties.Places
 	Listeners []security.Policy // tell a preview who can log in here
 	Log       *slog.Logger
+	// Client replaces franz-go in a simulation. Sources must then offer the change feed.
+	Client func(seeds []string) kmsg.Requestor
 }
 
 // Service is the metadata sync of one cluster. It implements broker.MetadataSync.
 type Service struct {
 	*changeLog
 	Options
+	env     shell.Env
 	store   checkpoints
 	cleanup cleanupGate
 
 	ctx     context.Context
 	cancel  context.CancelFunc
-	running sync.WaitGroup
+	running shell.Group
 
 	mu      sync.Mutex
 	runners map[core.MirrorName]*runner
 }
 
 // New returns a service that can observe a starting cluster. It allows no retention or compaction until Start.
-func New() *Service {
-	s := &Service{changeLog: newChangeLog(maxChanges), runners: map[core.MirrorName]*runner{}}
-	s.store.feed = s.changeLog
+func New(env shell.Env) *Service {
+	s := &Service{env: env, changeLog: newChangeLog(env.RandomID(), maxChanges), runners: map[core.MirrorName]*runner{}}
+	s.store.env, s.store.feed = env, s.changeLog
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -59,7 +65,7 @@ func (s *Service) Start(o Options) error {
 	if err := s.store.load(s.ctx, o.Cluster); err != nil {
 		return fmt.Errorf("load the state of metadata sync: %w", err)
 	}
-	s.running.Go(s.supervise)
+	s.running.Go(s.env, s.supervise)
 	return nil
 }
 
@@ -68,22 +74,20 @@ func (s *Service) Close() {
 	s.mu.Lock()
 	s.cancel()
 	s.mu.Unlock()
-	s.running.Wait()
+	s.running.Wait(s.env)
 }
 
 func (s *Service) supervise() {
-	discover, housekeeping := time.NewTicker(tick), time.NewTicker(5*time.Minute)
-	defer discover.Stop()
-	defer housekeeping.Stop()
+	cleaned := s.env.Now()
 	for {
 		for _, name := range s.Cluster.Mirrors() {
 			s.runner(name)
 		}
-		select {
-		case <-s.ctx.Done():
+		if s.env.WaitFor(tick, s.ctx.Done()) != shell.TimedOut {
 			return
-		case <-discover.C:
-		case <-housekeeping.C:
+		}
+		if s.env.Since(cleaned) >= housekeepingInterval {
+			cleaned = s.env.Now()
 			s.cleanup.forgetDeleted(s.Cluster.Newest())
 			if err := s.store.forgetDeleted(s.ctx); err != nil {
 				s.Log.Warn("cannot remove the metadata checkpoints of deleted topics", "err", err)
@@ -104,7 +108,7 @@ func (s *Service) runner(name core.MirrorName) *runner {
 		r = newRunner(s, name)
 		s.runners[name] = r
 		if s.ctx.Err() == nil {
-			s.running.Go(func() { r.run(s.ctx) })
+			s.running.Go(s.env, func() { r.run(s.ctx) })
 		}
 	}
 	return r
@@ -118,32 +122,6 @@ func (s *Service) BeforeOpen(id core.PartitionID, proceed func()) {
 		return
 	}
 	s.runner(m.Mirror).openings.add(id, proceed)
-}
-
-func (s *Service) describeMirror(ctx context.Context, name core.MirrorName) (mirror.Description, error) {
-	described, err := ask[mirror.Described](ctx, func(reply func(any)) {
-		s.Cluster.Mirror(name, func(ref core.RequestID) mirror.Command { return mirror.Describe{Ref: ref} }, reply)
-	})
-	return described.Mirror, err
-}
-
-// ask sends one request to an actor and waits for its reply.
-func ask[R core.Reply](ctx context.Context, send func(reply func(any))) (none R, err error) {
-	replies := make(chan any, 1)
-	send(func(reply any) { replies <- reply })
-	select {
-	case <-ctx.Done():
-		return none, ctx.Err()
-	case reply := <-replies:
-		switch r := reply.(type) {
-		case R:
-			return r, nil
-		case shell.Failed:
-			return none, fmt.Errorf("%s: %s", r.Code.Name(), r.Text)
-		default:
-			return none, fmt.Errorf("unexpected reply %T", reply)
-		}
-	}
 }
 
 // Of returns the service that a cluster was started with, or nil.

@@ -8,10 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
+	"lockstep/actors/shell"
 )
 
 // settingsLifetime is how long after a read was due its predecessor still counts as current.
@@ -20,7 +19,7 @@ const settingsLifetime = 10 * time.Second
 func (r *runner) syncSettings(ctx context.Context) error {
 	img := r.Cluster.Newest()
 	var due []*mirroredTopic
-	for _, t := range r.topics {
+	for _, t := range shell.Entries(r.env, r.topics) {
 		if t.follows() && r.readSince(t.since) && (r.settingsDirty || t.skipped == nil || img.Version != r.imageVersion) {
 			due = append(due, t)
 		}
@@ -34,7 +33,7 @@ func (r *runner) syncSettings(ctx context.Context) error {
 		confirmed.expires = confirmed.expires.Add(r.reader.pollInterval)
 	}
 	var unread error
-	for _, t := range r.topics {
+	for _, t := range shell.Entries(r.env, r.topics) {
 		if t.follows() && t.settingsMatch {
 			r.cleanup.confirm(t.Topic, confirmed)
 			continue
@@ -49,13 +48,15 @@ func (r *runner) syncSettings(ctx context.Context) error {
 
 // storeSettings gives copies the settings that were last read from the source, before a restart if need be.
 func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) error {
+	if len(topics) == 0 {
+		return nil
+	}
 	img, changes := r.Cluster.Newest(), edits{}
 	var brokers []controller.Layers
 	for _, b := range r.Cluster.Brokers() {
 		brokers = append(brokers, b.Layers(img, nil))
 	}
-	var altering errgroup.Group
-	altering.SetLimit(64)
+	calls := []func() error{func() error { return r.store.update(ctx, changes) }}
 	for _, t := range topics {
 		local, key := img.Topics[t.Topic], topicKey(t.Topic)
 		settings := r.store.get(key).Settings
@@ -82,16 +83,16 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 			}
 		}
 		if len(plan.set)+len(plan.remove) > 0 {
-			altering.Go(func() error {
+			calls = append(calls, func() error {
 				return r.alterTopic(ctx, controller.AlterTopic{ID: t.Topic, Set: plan.set, Delete: plan.remove})
 			})
 		}
 	}
-	return cmp.Or(r.store.update(ctx, changes), altering.Wait())
+	return r.parallel(calls)
 }
 
 func (r *runner) alterTopic(ctx context.Context, change controller.AlterTopic) error {
-	done, err := ask[controller.Done](ctx, func(reply func(any)) { r.Cluster.AlterTopic(change, reply) })
+	done, err := shell.Call(ctx, r.env, r.Cluster.ToController(), change)
 	return cmp.Or(err, responseError(int16(done.Code), &done.Text))
 }
 
@@ -99,7 +100,7 @@ func (r *runner) alterTopic(ctx context.Context, change controller.AlterTopic) e
 // has others, they are shown and the operator decides, since the topic is this cluster's own by now.
 func (r *runner) resumeCleanup(ctx context.Context, img *image.Image) error {
 	changes := edits{}
-	for _, t := range r.topics {
+	for _, t := range shell.Entries(r.env, r.topics) {
 		if !t.suspended || img.Topics[t.Topic] == nil {
 			continue
 		}

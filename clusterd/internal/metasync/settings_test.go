@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
+	"lockstep/actors/shell"
 )
 
 func TestPlanFollowsEffectiveSettings(t *testing.T) {
@@ -64,7 +65,7 @@ func TestCopyRefusesChangesOfFollowedSettings(t *testing.T) {
 }
 
 func TestCleanupWaitsForConfirmedSettings(t *testing.T) {
-	s, img, id := New(), image.Empty(), core.PartitionID{Topic: core.TopicID{1}}
+	s, img, id := New(shell.Env{}), image.Empty(), core.PartitionID{Topic: core.TopicID{1}}
 	want := func(when string, hw, limit core.Offset) {
 		t.Helper()
 		if got := s.CleanLimit(img, id, hw); got != limit {

@@ -75,8 +75,8 @@ type update struct {
 	notes         map[task]map[string]string // what the source withheld, with the reason
 }
 
-func newUpdate() *update {
-	return &update{metadata: newMetadata(), started: time.Now(), errs: map[task]error{}, notes: map[task]map[string]string{}}
+func newUpdate(started time.Time) *update {
+	return &update{metadata: newMetadata(), started: started, errs: map[task]error{}, notes: map[task]map[string]string{}}
 }
 
 func (u *update) note(t task, item, reason string) {

@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 )
 
@@ -43,7 +44,7 @@ func (t TaskStatus) Running() bool { return t.state != stateIdle && t.state != s
 func (s *Service) Tasks() (all []TaskStatus) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, r := range s.runners {
+	for _, r := range shell.Entries(s.env, s.runners) {
 		if summary := r.summary.Load(); summary != nil {
 			all = append(all, *summary...)
 		}
@@ -94,7 +95,7 @@ func (s *Service) Describe(ctx context.Context, name core.MirrorName, preview bo
 	if err := r.catchUp(ctx); err != nil {
 		return err
 	}
-	r.mu.Lock()
+	r.env.Lock(&r.mu)
 	defer r.mu.Unlock()
 	if r.last != nil {
 		if resp.Method = "poll"; r.last.feed {
@@ -115,10 +116,8 @@ func (s *Service) Describe(ctx context.Context, name core.MirrorName, preview bo
 
 // catchUp waits for one step of the runner, so that a description reflects the commands that were answered before it.
 func (r *runner) catchUp(ctx context.Context) error {
-	for range 2 { // the second signal is taken only after the step that the first one caused
-		select {
-		case r.stepNow <- struct{}{}:
-		case <-ctx.Done():
+	for range 3 { // the channel has room for the third signal only after the step that the first one caused
+		if !shell.Send(r.env, r.stepNow, struct{}{}, ctx.Done()) {
 			return ctx.Err()
 		}
 	}
@@ -129,7 +128,7 @@ func (r *runner) describeTask(t task, asker access.Asker) messages.DescribeMirro
 	status := r.status(t)
 	out := messages.DescribeMirrorMetadataResponseTask{Name: status.Task, State: status.state, LastSuccessAgeMs: -1, SkippedCount: int32(status.Skipped)}
 	if !status.LastSuccess.IsZero() {
-		out.LastSuccessAgeMs = max(0, time.Since(status.LastSuccess).Milliseconds())
+		out.LastSuccessAgeMs = max(0, r.env.Since(status.LastSuccess).Milliseconds())
 	}
 	if status.state == stateFailing {
 		out.Error = r.errs[t].Error()

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/fetcher"
+	"lockstep/actors/shell"
 )
 
 // mirroredTopic is the runner's state for one topic of its mirror.
@@ -51,19 +52,19 @@ func (r *runner) sourceOf(t *mirroredTopic) (sourceTopic, bool) {
 
 // followMirror picks up changes of the mirror's configuration and topics.
 func (r *runner) followMirror(ctx context.Context) error {
-	if time.Since(r.repairedAt) > repairInterval {
-		r.repairedAt, r.offsets.all = time.Now(), true
+	if r.env.Since(r.repairedAt) > repairInterval {
+		r.repairedAt, r.offsets.all = r.env.Now(), true
 		r.policies.repair()
 	}
 	img := r.Cluster.Newest()
-	if img.Version == r.imageVersion && time.Since(r.describedAt) < describeInterval {
+	if img.Version == r.imageVersion && r.env.Since(r.describedAt) < describeInterval {
 		return nil
 	}
-	d, err := r.describeMirror(ctx, r.name)
+	reply, err := shell.Call(ctx, r.env, r.Cluster.ToMirror(r.name), mirror.Describe{})
 	if err != nil {
 		return err
 	}
-	changes := edits{}
+	d, changes := reply.Mirror, edits{}
 	if !maps.Equal(d.Config, r.mirror.Config) || d.Exists != r.mirror.Exists {
 		r.reconfigure(d, changes)
 	}
@@ -84,7 +85,7 @@ func (r *runner) followMirror(ctx context.Context) error {
 	if err := r.store.update(ctx, changes); err != nil {
 		return err
 	}
-	r.imageVersion, r.describedAt = img.Version, time.Now()
+	r.imageVersion, r.describedAt = img.Version, r.env.Now()
 	return nil
 }
 
@@ -111,7 +112,7 @@ func (r *runner) reconfigure(d mirror.Description, changes edits) {
 }
 
 func (r *runner) followTopic(d mirror.TopicDescription) *mirroredTopic {
-	next := &mirroredTopic{TopicDescription: d, since: time.Now(), foreign: d.Phase == mirror.Diverged || d.Phase == mirror.Orphaned}
+	next := &mirroredTopic{TopicDescription: d, since: r.env.Now(), foreign: d.Phase == mirror.Diverged || d.Phase == mirror.Orphaned}
 	t := r.topics[d.Name]
 	if t == nil && d.Phase == mirror.Stopping {
 		// After a restart in mid-stop, only the recorded error of a partition shows that the topic may have diverged.
