@@ -38,6 +38,7 @@
 //	<volume>/log/<n>.spare          zeroed or recycled files, worth nothing
 //	<volume>/log/ballast            given up when the disk fills
 //	<volume>/index/                 Badger: may be deleted at any time while stopped
+//	<volume>/audit-index/           where each stream lies in the sealed segments: may be deleted at any time
 //	<volume>/index.boot             whether that index may be believed: "clean", or "open <boot id>"; not when
 //	                                "making" (its removal was under way) or "wrong" (see R12)
 //
@@ -47,7 +48,7 @@
 //	          Then groups, each padded with zeros to a sector. What follows the last group is zeros or
 //	          the former life of a recycled file: its groups name another segment number.
 //	group     magic, version, number of marks, segment, offset, volume uuid, first index, frames, length,
-//	          previous hash, marks of the siblings (uuid, broker, durable index, hash), CRC; then frames.
+//	          previous hash, time, marks of the siblings (uuid, broker, durable index, hash), CRC; then frames.
 //	frame     length, type, version, kind, op, index, seq, base, last, max timestamp, note, epoch, stream
 //	          length, flags (copy, unindexed), stream, payload, CRC.
 //	          Types: 1 entry, 2 snapshot, 3 drop, 4 list of retained segments.

@@ -24,7 +24,7 @@ func (s Stream) Valid() bool {
 }
 
 // IsLedger reports whether snapshots leave the entries of s in place: evidence is kept until the
-// stream is dropped (D3, D12).
+// stream is trimmed or dropped (D3, D12).
 func (s Stream) IsLedger() bool { return strings.HasPrefix(string(s), "ledger/") }
 
 // Seq is the position of an entry in its stream: 1 for the first, gapless, never reused.

@@ -352,7 +352,7 @@ func (c *change) drop(r *log.Record) error {
 		c.dead(st.snapPos)
 		st.hasSnap, st.snapPos = false, log.Position{}
 	}
-	if err := c.forgetEvents(r.Stream, 1, r.Seq); err != nil {
+	if err := c.forgetEvents(r.Stream, st.drop+1, r.Seq); err != nil {
 		return err
 	}
 	st.drop = r.Seq

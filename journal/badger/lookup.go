@@ -49,21 +49,7 @@ func (x *Index) History(s journal.Stream, from journal.Seq, most int) (snapshot 
 	if st.hasSnap {
 		snapshot = &st.snapPos
 	}
-	from = max(from, st.snap+1, st.drop+1)
-	err = x.db.View(func(txn *bdg.Txn) error {
-		it := txn.NewIterator(bdg.IteratorOptions{PrefetchValues: true, PrefetchSize: 100, Prefix: prefix('e', s)})
-		defer it.Close()
-		for it.Seek(key('e', s, uint64(from))); it.Valid() && len(entries) < most; it.Next() {
-			if err := it.Item().Value(func(v []byte) error {
-				e, err := decodeEvent(v)
-				entries = append(entries, e.pos)
-				return err
-			}); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	entries, err = x.Entries(s, max(from, st.snap+1, st.drop+1), most)
 	return snapshot, st.snap, entries, err
 }
 

@@ -115,6 +115,15 @@ func parseFrame(b []byte) (Record, error) {
 	if got := crc32.Checksum(b[:length-frameCRC], castagnoli); got != crc {
 		return Record{}, fmt.Errorf("frame CRC is %08x, stored %08x", got, crc)
 	}
+	r, err := parseFrameHeader(b)
+	r.CRC, r.Entry.Payload = crc, b[frameHeader+stream:length-frameCRC]
+	return r, err
+}
+
+// parseFrameHeader reads what precedes the payload. b must reach to the end of the stream name.
+func parseFrameHeader(b []byte) (Record, error) {
+	le := binary.LittleEndian
+	stream := int(le.Uint16(b[60:]))
 	if b[5] != FormatVersion {
 		return Record{}, fmt.Errorf("frame format version %d, this build reads %d", b[5], FormatVersion)
 	}
@@ -125,7 +134,6 @@ func parseFrame(b []byte) (Record, error) {
 		Index:     le.Uint64(b[8:]),
 		Seq:       journal.Seq(le.Uint64(b[16:])),
 		Stream:    journal.Stream(b[frameHeader : frameHeader+stream]),
-		CRC:       crc,
 		Entry: core.Entry{
 			Kind:         core.EntryKind(b[6]),
 			Op:           core.IndexOp(b[7]),
@@ -134,7 +142,6 @@ func parseFrame(b []byte) (Record, error) {
 			MaxTimestamp: int64(le.Uint64(b[40:])),
 			Note:         core.Offset(le.Uint64(b[48:])),
 			Epoch:        core.LeaderEpoch(le.Uint32(b[56:])),
-			Payload:      b[frameHeader+stream : length-frameCRC],
 		},
 	}
 	if r.Type < RecordEntry || r.Type > RecordSegments {
@@ -172,6 +179,7 @@ type GroupHeader struct {
 	Length  uint32 // header, frames and padding
 	Prev    Hash   // the chain before this group
 	Marks   []Mark
+	WallMs  int64 // when it was written; 0 in format 1
 }
 
 const (
@@ -195,7 +203,7 @@ func appendGroupHeader(b []byte, g *GroupHeader) []byte {
 	b = le.AppendUint32(b, g.Frames)
 	b = le.AppendUint32(b, g.Length)
 	b = append(b, g.Prev[:]...)
-	b = le.AppendUint64(b, 0)
+	b = le.AppendUint64(b, uint64(g.WallMs))
 	for _, m := range g.Marks {
 		b = append(b, m.Volume[:]...)
 		b = le.AppendUint32(b, uint32(m.Broker))
@@ -224,6 +232,7 @@ func parseGroupHeader(b []byte) (g GroupHeader, size int, ok bool) {
 		First:   le.Uint64(b[40:]),
 		Frames:  le.Uint32(b[48:]),
 		Length:  le.Uint32(b[52:]),
+		WallMs:  int64(le.Uint64(b[88:])),
 	}
 	copy(g.Volume[:], b[24:])
 	copy(g.Prev[:], b[56:])

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"slices"
+	"time"
 
 	"lockstep/actors/histogram"
 	"lockstep/journal/vfs"
@@ -187,7 +188,7 @@ func (w *writer) encode(length int) Hash {
 	}
 	g := GroupHeader{
 		Segment: w.active.header.Number, Offset: w.off, Volume: w.log.meta.Volume, First: w.next,
-		Frames: uint32(len(w.records)), Length: uint32(length), Prev: w.hash, Marks: w.marks,
+		Frames: uint32(len(w.records)), Length: uint32(length), Prev: w.hash, Marks: w.marks, WallMs: time.Now().UnixMilli(),
 	}
 	b := appendGroupHeader(w.buf[:0], &g)
 	hash := link(w.hash, b[:len(b)-frameCRC], Hash{})
