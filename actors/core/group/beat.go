@@ -155,8 +155,8 @@ func sameRecord(a, b ConsumerRecord) bool {
 
 // with lists the members as they are once this heartbeat is applied; old is the id whose place the member takes.
 func (b *beat) with(m *consumer, old string) []*consumer {
-	var list []*consumer
-	for _, o := range b.g.inOrder() {
+	list := make([]*consumer, 0, len(b.g.members)+1)
+	for _, o := range b.g.members {
 		if id := o.said.Member; id != m.said.Member && id != old {
 			list = append(list, o)
 		}
@@ -200,8 +200,13 @@ func (b *beat) retarget(m *consumer, old string, epoch int32, topics map[string]
 		return targets[m.said.Member], epoch
 	}
 	name, anew := assign(b.with(m, old), topics, targets)
-	b.event(TargetAssigned{Group: b.req.Group, Epoch: epoch, Assignor: name, Targets: targetRecords(anew)})
-	return anew[m.said.Member], epoch
+	own := anew[m.said.Member]
+	maps.DeleteFunc(anew, func(id string, target assignor.Partitions) bool {
+		before, had := targets[id]
+		return had && before.Equal(target)
+	})
+	b.event(TargetAssigned{Group: b.req.Group, Epoch: epoch, Assignor: name, Targets: targetRecords(anew), Incremental: true})
+	return own, epoch
 }
 
 // deadline is until when the member has to have given up what it is to, mono ns; 0: nothing.

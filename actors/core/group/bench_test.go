@@ -9,6 +9,24 @@ import (
 	"lockstep/actors/core/image"
 )
 
+func TestAJoinJournalsOnlyTheTargetsThatChange(t *testing.T) {
+	s, id := Machine().Init(""), topicID("t")
+	img := image.Apply(image.Empty(), image.TopicChanged{Topic: image.Topic{ID: id, Name: "t", Partitions: make([]image.Partition, 100)}})
+	var newest TargetAssigned
+	for i := range 51 {
+		join := ConsumerBeat{Group: "g", MemberID: fmt.Sprint("m", i), RebalanceMs: 1000, Topics: []string{"t"}, Owned: assignor.Partitions{}, Image: img}
+		for _, ev := range Machine().Decide(s, core.Now{Mono: 1}, join).Events {
+			Machine().Apply(s, ev)
+			if assigned, ok := ev.(TargetAssigned); ok {
+				newest = assigned
+			}
+		}
+	}
+	if journaled, kept := len(newest.Targets), len(s.groups["g"].consumers.targets); journaled != 2 || kept != 51 {
+		t.Fatalf("the last join journaled %d of %d targets, want 2 of 51", journaled, kept)
+	}
+}
+
 // A group of 500 members over 1,000 partitions: a heartbeat that changes nothing, and a member that joins and leaves.
 func BenchmarkConsumers(b *testing.B) {
 	s := Machine().Init("")

@@ -50,7 +50,9 @@ func (g *consumers) raised(ev GroupEpochRaised) {
 
 func (g *consumers) assignedAnew(ev TargetAssigned) {
 	g.targetEpoch, g.assignor = ev.Epoch, ev.Assignor
-	g.targets = map[string]assignor.Partitions{}
+	if !ev.Incremental {
+		g.targets = map[string]assignor.Partitions{}
+	}
 	for _, t := range ev.Targets {
 		g.targets[t.Member] = setOf(t.Partitions)
 	}

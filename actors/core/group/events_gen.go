@@ -1049,6 +1049,8 @@ type TargetAssigned struct {
 	Assignor string
 	// By member.
 	Targets []TargetRecord
+	// Members that are not listed keep their targets.
+	Incremental bool
 }
 
 // Default sets every field to its default.
@@ -1063,6 +1065,9 @@ func (m *TargetAssigned) appendTo(b []byte, version int16, flexible bool) []byte
 	b = wire.AppendArrayLen(b, len(m.Targets), flexible)
 	for i := range m.Targets {
 		b = m.Targets[i].appendTo(b, version, flexible)
+	}
+	if version >= 1 {
+		b = wire.AppendBool(b, m.Incremental)
 	}
 	if flexible {
 		b = append(b, 0)
@@ -1080,6 +1085,9 @@ func (m *TargetAssigned) readFrom(r *wire.Reader, version int16, flexible bool) 
 		for i := range m.Targets {
 			m.Targets[i].readFrom(r, version, flexible)
 		}
+	}
+	if version >= 1 {
+		m.Incremental = r.Bool()
 	}
 	if flexible {
 		r.SkipTags()
@@ -1526,7 +1534,7 @@ func EncodeEvent(e DurableEvent) []byte {
 	case GroupEpochRaised:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 279), 0), 0, true)
 	case TargetAssigned:
-		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 280), 0), 0, true)
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 280), 1), 1, true)
 	case ConsumerReconciled:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 281), 0), 0, true)
 	case GroupConfigured:
@@ -1591,7 +1599,7 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		var e GroupEpochRaised
 		e.readFrom(&r, version, true)
 		out = e
-	case id == 280 && version >= 0 && version <= 0: // TargetAssigned
+	case id == 280 && version >= 0 && version <= 1: // TargetAssigned
 		var e TargetAssigned
 		e.readFrom(&r, version, true)
 		out = e
