@@ -629,6 +629,9 @@ type FetchRequestStreamUpdate struct {
 	Limit int64
 	// List the partition in the next response even if it has no records.
 	Refresh bool
+	// With Refresh: other subscriptions of the topic, which the response should name as Unchanged if
+	// they are.
+	Idle []int64
 }
 
 // Default sets every field to its default.
@@ -647,7 +650,20 @@ func (m *FetchRequestStreamUpdate) appendTo(b []byte, version int16, flexible bo
 	b = wire.AppendInt64(b, m.Limit)
 	b = wire.AppendBool(b, m.Refresh)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if len(m.Idle) > 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if len(m.Idle) > 0 {
+			b = wire.AppendTag(b, 11200, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Idle), flexible)
+				for i := range m.Idle {
+					b = wire.AppendInt64(b, m.Idle[i])
+				}
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -658,7 +674,21 @@ func (m *FetchRequestStreamUpdate) readFrom(r *wire.Reader, version int16, flexi
 	m.Limit = r.Int64()
 	m.Refresh = r.Bool()
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 11200:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 8); n > 0 {
+						m.Idle = make([]int64, n)
+						for i := range m.Idle {
+							m.Idle[i] = r.Int64()
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -208,6 +208,9 @@ type FetchResponsePartition struct {
 	ForgottenBefore int64
 	// In a stream: the subscription that this entry continues. An error or a diverging epoch ends it.
 	Subscription int64
+	// The Idle subscriptions, in request order, whose last entry still held after this entry's
+	// evidence was composed.
+	Unchanged []int64
 }
 
 // Default sets every field to its default.
@@ -284,6 +287,12 @@ func (m *FetchResponsePartition) appendTo(b []byte, version int16, flexible bool
 	if version >= 20 && !(version >= 20) {
 		b = wire.AppendInt64(b, m.Subscription)
 	}
+	if version >= 20 && !(version >= 20) {
+		b = wire.AppendArrayLen(b, len(m.Unchanged), flexible)
+		for i := range m.Unchanged {
+			b = wire.AppendInt64(b, m.Unchanged[i])
+		}
+	}
 	if flexible {
 		tags := uint64(0)
 		if version >= 12 && !m.DivergingEpoch.isDefault() {
@@ -311,6 +320,9 @@ func (m *FetchResponsePartition) appendTo(b []byte, version int16, flexible bool
 			tags++
 		}
 		if version >= 20 && m.Subscription != 0 {
+			tags++
+		}
+		if version >= 20 && len(m.Unchanged) > 0 {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -372,6 +384,15 @@ func (m *FetchResponsePartition) appendTo(b []byte, version int16, flexible bool
 				return b
 			})
 		}
+		if version >= 20 && len(m.Unchanged) > 0 {
+			b = wire.AppendTag(b, 11200, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Unchanged), flexible)
+				for i := range m.Unchanged {
+					b = wire.AppendInt64(b, m.Unchanged[i])
+				}
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -425,6 +446,14 @@ func (m *FetchResponsePartition) readFrom(r *wire.Reader, version int16, flexibl
 	if version >= 20 && !(version >= 20) {
 		m.Subscription = r.Int64()
 	}
+	if version >= 20 && !(version >= 20) {
+		if n := r.ArrayLen(flexible, 8); n > 0 {
+			m.Unchanged = make([]int64, n)
+			for i := range m.Unchanged {
+				m.Unchanged[i] = r.Int64()
+			}
+		}
+	}
 	if flexible {
 		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
 			tag, body := r.Tag()
@@ -475,6 +504,16 @@ func (m *FetchResponsePartition) readFrom(r *wire.Reader, version int16, flexibl
 			case tag == 10800 && version >= 20:
 				func(r *wire.Reader) {
 					m.Subscription = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 11200 && version >= 20:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 8); n > 0 {
+						m.Unchanged = make([]int64, n)
+						for i := range m.Unchanged {
+							m.Unchanged[i] = r.Int64()
+						}
+					}
 				}(&body)
 				r.EndTag(tag, &body)
 			}

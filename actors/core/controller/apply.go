@@ -23,6 +23,8 @@ func apply(s *State, ev Event) {
 		s.setPartitions(ev.Partitions)
 	case PartitionChanged:
 		s.setPartitions([]PartitionRecord{ev.Partition})
+	case PartitionsChanged:
+		s.setPartitions(ev.Partitions)
 	case TopicCreated:
 		s.addTopic(ev.Topic)
 		s.placed += int64(len(ev.Topic.Partitions))

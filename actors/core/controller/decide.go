@@ -23,6 +23,8 @@ func decide(s *State, _ core.Now, cmd Command) outcome {
 		return s.changeISR(c)
 	case RaiseEpoch:
 		return s.raiseEpoch(c)
+	case RaiseEpochs:
+		return s.raiseEpochs(c)
 	case CreatePartitions:
 		return s.createPartitions(c)
 	case AlterTopic:

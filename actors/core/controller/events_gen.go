@@ -446,6 +446,41 @@ func (m *PartitionChanged) readFrom(r *wire.Reader, version int16, flexible bool
 	}
 }
 
+// PartitionsChanged raises the leader epochs of several partitions.
+type PartitionsChanged struct {
+	// The partitions as they are now.
+	Partitions []PartitionRecord
+}
+
+// Default sets every field to its default.
+func (m *PartitionsChanged) Default() {
+	*m = PartitionsChanged{}
+}
+
+func (m *PartitionsChanged) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendArrayLen(b, len(m.Partitions), flexible)
+	for i := range m.Partitions {
+		b = m.Partitions[i].appendTo(b, version, flexible)
+	}
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *PartitionsChanged) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	if n := r.ArrayLen(flexible, 41); n > 0 {
+		m.Partitions = make([]PartitionRecord, n)
+		for i := range m.Partitions {
+			m.Partitions[i].readFrom(r, version, flexible)
+		}
+	}
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // TopicCreated says that a topic was made.
 type TopicCreated struct {
 	// The topic.
@@ -1498,6 +1533,9 @@ func (BrokerChanged) isDurable() {}
 func (PartitionChanged) isEvent()   {}
 func (PartitionChanged) isDurable() {}
 
+func (PartitionsChanged) isEvent()   {}
+func (PartitionsChanged) isDurable() {}
+
 func (TopicCreated) isEvent()   {}
 func (TopicCreated) isDurable() {}
 
@@ -1546,6 +1584,8 @@ func EncodeEvent(e DurableEvent) []byte {
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 151), 0), 0, true)
 	case PartitionChanged:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 152), 0), 0, true)
+	case PartitionsChanged:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 170), 0), 0, true)
 	case TopicCreated:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 153), 0), 0, true)
 	case TopicDeleted:
@@ -1594,6 +1634,10 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		out = e
 	case id == 152 && version >= 0 && version <= 0: // PartitionChanged
 		var e PartitionChanged
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 170 && version >= 0 && version <= 0: // PartitionsChanged
+		var e PartitionsChanged
 		e.readFrom(&r, version, true)
 		out = e
 	case id == 153 && version >= 0 && version <= 0: // TopicCreated

@@ -122,6 +122,8 @@ func topicOf(ev Event) core.TopicID {
 		return ev.Topic
 	case PartitionFenced:
 		return ev.Topic
+	case PartitionsFenced:
+		return ev.Topic
 	case PartitionRaised:
 		return ev.Topic
 	case StopOpenedHW:
@@ -356,11 +358,9 @@ func (t *topic) applyStop(ev Event) bool {
 	case StopDrained:
 		t.Step, t.Text, t.Pending, t.Standing = int8(StepFence), ev.Text, pendingNone, false
 	case PartitionFenced:
-		p := &t.Partitions[ev.Partition]
-		p.Fenced, p.LME, p.End, p.Target, p.Keep = true, ev.LME, ev.End, ev.Target, ev.Keep
-		if t.step() == StepFence && t.every(func(p PartitionRecord) bool { return p.Fenced }) {
-			t.Step = int8(StepEpoch)
-		}
+		t.applyFences(FenceRecord{Partition: ev.Partition, LME: ev.LME, End: ev.End, Target: ev.Target, Keep: ev.Keep})
+	case PartitionsFenced:
+		t.applyFences(ev.Fences...)
 	case PartitionRaised:
 		t.Partitions[ev.Partition].Raised = true
 		if t.step() == StepEpoch && t.every(func(p PartitionRecord) bool { return p.Raised }) {

@@ -106,6 +106,9 @@ func (w *turn) claim() {
 	if t.phase() != Sync || w.now.Mono-t.claimedAt < claimEveryNs && t.claimedAt != 0 {
 		return
 	}
+	if len(t.live) > 0 && t.live[0].claim.Clock <= t.Clock && smallestT {
+		return // saves an idle topic the walk over its partitions
+	}
 	at := t.smallest()
 	if at.Clock <= t.Clock {
 		return
@@ -130,8 +133,8 @@ func (t *topic) smallest() (at ClaimTime) {
 
 // contact is when the newest request left that was confirmed for every partition; 0: not since start.
 func (t *topic) contact() (sent, wall int64) {
-	for i, l := range t.live {
-		if i == 0 || l.sent < sent {
+	for i := range t.live {
+		if l := &t.live[i]; i == 0 || l.sent < sent {
 			sent, wall = l.sent, l.sentWall
 		}
 	}
@@ -149,8 +152,8 @@ func (s *State) unconfirmed(t *topic, now core.Now) bool {
 // it would still be shown when they are given without us.
 func (s *State) leaseOf(t *topic) int64 {
 	lease := s.leaseNs()
-	for _, l := range t.live {
-		if l.lease != 0 && sourceLeaseCounts {
+	for i := range t.live {
+		if l := &t.live[i]; l.lease != 0 && sourceLeaseCounts {
 			lease = min(lease, l.lease)
 		}
 	}

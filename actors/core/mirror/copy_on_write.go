@@ -7,9 +7,9 @@ import "slices"
 func (w *turn) unshare(ev Event) {
 	records, measurements := true, true
 	switch ev.(type) {
-	case ClaimConfirmed, ClaimNoted, CommandSent, StepDriven:
+	case ClaimConfirmed, ClaimNoted, CommandSent, StepDriven, StopOpenedHW, TopicStopping, TopicStopped:
 		return
-	case PartitionArmed, PartitionGated, PartitionFenced, PartitionRaised, PartitionReset, TombstonesChecked:
+	case PartitionArmed, PartitionGated, PartitionFenced, PartitionsFenced, PartitionRaised, PartitionReset, TombstonesChecked:
 		measurements = false
 	case ProgressReported, EvidenceReported:
 		records = false

@@ -49,6 +49,10 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 		return s.decideUnregisterAnswer(now, c)
 	case SupersedeAnswered:
 		return s.decideSupersedeAnswer(now, c)
+	case StepAnswered:
+		return s.decideStep(now, c)
+	case ReportIdle:
+		return s.decideIdle(now, c)
 	case RequestEpoch:
 		return outcome{Late: []Effect{RaiseEpoch{ID: c.ID, Min: c.SourceEpoch + 10}}}
 	case Republish:
@@ -57,6 +61,8 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 		return s.decideResume(now, c)
 	case Describe:
 		return outcome{Late: []Effect{Described{Ref: c.Ref, Mirror: describe(s, now)}}}
+	case DescribeBriefly:
+		return outcome{Late: []Effect{Described{Ref: c.Ref, Mirror: s.describeWith(now, s.describeBriefly)}}}
 	case Tick:
 		return s.decideTick(now)
 	default:

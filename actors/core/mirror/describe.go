@@ -12,14 +12,17 @@ import (
 )
 
 // describe renders the mirror at an instant. It is sent as a late effect, so it says only what is on disk.
-func describe(s *State, now core.Now) Description {
+func describe(s *State, now core.Now) Description { return s.describeWith(now, s.describeTopic) }
+
+func (s *State) describeWith(now core.Now, describeTopic func(*topic, core.Now) TopicDescription) Description {
 	d := Description{
 		Mirror: s.name, Exists: s.exists, SourceCluster: s.source, Config: maps.Clone(s.config),
 		Patterns: s.describePatterns(),
 	}
 	d.Include, d.Exclude = d.Patterns.Patterns(pattern.Async, pattern.Sync), d.Patterns.Exclude
+	d.Topics = slices.Grow(d.Topics, len(s.topics))
 	for _, t := range s.sorted() {
-		d.Topics = append(d.Topics, s.describeTopic(t, now))
+		d.Topics = append(d.Topics, describeTopic(t, now))
 	}
 	slices.SortStableFunc(d.Topics, func(a, b TopicDescription) int { return cmp.Compare(a.Name, b.Name) })
 	return d
@@ -31,6 +34,7 @@ func (s *State) describeTopic(t *topic, now core.Now) TopicDescription {
 		Epoch: t.Epoch, Generation: t.Generation, Release: t.Release, Incarnation: t.Incarnation, Session: t.Session,
 		Armed: t.armed(), T: ClaimTime{t.Clock, t.Index}, RetryAttempt: t.RetryAttempt, ErrorMessage: t.Text, Step: t.step(),
 		Verb: t.verb(), Era: t.Era, Moving: t.Pending == pendingSwitchover && t.phase() != Stopping, Telling: t.Pending == pendingFailover, Heard: Heard(t.Heard),
+		SourceEpochChanges: t.sourceEpochChanges,
 	}
 	_, d.ContactWall = t.contact()
 	if t.phase() == Sync {

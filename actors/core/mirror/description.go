@@ -48,6 +48,9 @@ type TopicDescription struct {
 	Telling      bool  // a failover that the old source has not answered
 	Heard        Heard // what it answered
 	Partitions   []PartitionDescription
+
+	// SourceEpochChanges grows whenever the SourceEpoch of a partition changes. It restarts with the process.
+	SourceEpochChanges int64
 }
 
 // PartitionDescription is one mirrored partition.

@@ -1739,6 +1739,88 @@ func (m *StopDrained) readFrom(r *wire.Reader, version int16, flexible bool) {
 	}
 }
 
+// FenceRecord is one partition of PartitionsFenced.
+type FenceRecord struct {
+	// The partition.
+	Partition int32
+	// Last mirrored epoch.
+	LME core.LeaderEpoch
+	// LEO.
+	End core.Offset
+	// Leader epoch to raise to (D23).
+	Target core.LeaderEpoch
+	// Producer state that survives (C13).
+	Keep int8
+}
+
+// Default sets every field to its default.
+func (m *FenceRecord) Default() {
+	*m = FenceRecord{}
+}
+
+func (m *FenceRecord) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendInt32(b, m.Partition)
+	b = wire.AppendInt32(b, int32(m.LME))
+	b = wire.AppendInt64(b, int64(m.End))
+	b = wire.AppendInt32(b, int32(m.Target))
+	b = wire.AppendInt8(b, m.Keep)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FenceRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Partition = r.Int32()
+	m.LME = core.LeaderEpoch(r.Int32())
+	m.End = core.Offset(r.Int64())
+	m.Target = core.LeaderEpoch(r.Int32())
+	m.Keep = r.Int8()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// PartitionsFenced is PartitionFenced for several partitions of a topic.
+type PartitionsFenced struct {
+	// The topic.
+	Topic core.TopicID
+	// The partitions.
+	Fences []FenceRecord
+}
+
+// Default sets every field to its default.
+func (m *PartitionsFenced) Default() {
+	*m = PartitionsFenced{}
+}
+
+func (m *PartitionsFenced) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendUUID(b, [16]byte(m.Topic))
+	b = wire.AppendArrayLen(b, len(m.Fences), flexible)
+	for i := range m.Fences {
+		b = m.Fences[i].appendTo(b, version, flexible)
+	}
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *PartitionsFenced) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Topic = core.TopicID(r.UUID())
+	if n := r.ArrayLen(flexible, 22); n > 0 {
+		m.Fences = make([]FenceRecord, n)
+		for i := range m.Fences {
+			m.Fences[i].readFrom(r, version, flexible)
+		}
+	}
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // PartitionFenced says that the partition refuses mirror appends; LME is written once.
 type PartitionFenced struct {
 	// The topic.
@@ -2444,6 +2526,9 @@ func (StopUngated) isDurable() {}
 func (StopDrained) isEvent()   {}
 func (StopDrained) isDurable() {}
 
+func (PartitionsFenced) isEvent()   {}
+func (PartitionsFenced) isDurable() {}
+
 func (PartitionFenced) isEvent()   {}
 func (PartitionFenced) isDurable() {}
 
@@ -2553,6 +2638,8 @@ func EncodeEvent(e DurableEvent) []byte {
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 251), 0), 0, true)
 	case StopDrained:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 252), 0), 0, true)
+	case PartitionsFenced:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 422), 0), 0, true)
 	case PartitionFenced:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 253), 0), 0, true)
 	case PartitionRaised:
@@ -2711,6 +2798,10 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		out = e
 	case id == 252 && version >= 0 && version <= 0: // StopDrained
 		var e StopDrained
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 422 && version >= 0 && version <= 0: // PartitionsFenced
+		var e PartitionsFenced
 		e.readFrom(&r, version, true)
 		out = e
 	case id == 253 && version >= 0 && version <= 0: // PartitionFenced

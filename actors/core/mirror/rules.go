@@ -78,4 +78,5 @@ const (
 	newerTakeoverWins        = true // C14: an older takeover does not justify truncating the current writer
 	stopPicksNoWinner        = true // C14: after a plain stop an operator decides whose records go
 	fetchUntilPauseConfirmed = true // C6: a paused topic reports floors until the source stops waiting for them
+	renewOnlyGated           = true // C4: evidence in bulk renews only partitions that were armed and seen gated in that source epoch
 )

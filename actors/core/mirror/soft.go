@@ -8,7 +8,13 @@ import (
 func (t *topic) applySoft(ev softEvent) {
 	switch ev := ev.(type) {
 	case ProgressReported:
-		t.live[ev.Report.ID.Index].progressed(ev)
+		l := &t.live[ev.Report.ID.Index]
+		if l.at == 0 || l.progress.SourceEpoch != ev.Report.SourceEpoch {
+			t.sourceEpochChanges++
+		}
+		l.progressed(ev)
+	case IdleRenewed:
+		t.renew(ev)
 	case FailureReported:
 		t.live[ev.ID.Index].failed(ev)
 	case EvidenceReported:
@@ -109,11 +115,15 @@ func (t *topic) confirmed(ev EvidenceReported) {
 	if !t.Partitions[e.ID.Index].Armed && armedPartitionsOnly {
 		return
 	}
+	l.extendClaim(&e, ev.SentWall)
+}
+
+func (l *live) extendClaim(e *ReportEvidence, sentWall int64) {
 	if e.T.Clock > l.claim.Clock {
 		l.claim = e.T
 	}
 	if e.Sent > l.sent {
-		l.sent, l.sentWall = e.Sent, ev.SentWall
+		l.sent, l.sentWall = e.Sent, sentWall
 		l.contactAt = max(l.contactAt, e.Sent)
 		l.lease, l.promised = e.LeaseMs*1e6, e.Promised
 	}

@@ -42,6 +42,8 @@ type topic struct {
 	admittedAt int64 // when the newest Register was answered with OK
 	live       []live
 	discovered bool
+
+	sourceEpochChanges int64
 }
 
 // live is what was measured of one partition since the process started.

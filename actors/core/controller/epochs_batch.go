@@ -1,0 +1,60 @@
+package controller
+
+import (
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/protocol/perr"
+)
+
+// RaiseEpochs is RaiseEpoch for many partitions, with one journal entry and one image update.
+type RaiseEpochs struct {
+	Ref        core.RequestID
+	Partitions []MinEpoch
+}
+
+// MinEpoch is the lowest leader epoch that a partition should have.
+type MinEpoch struct {
+	ID  core.PartitionID
+	Min core.LeaderEpoch
+}
+
+// EpochsRaised answers RaiseEpochs, in the order of the request.
+type EpochsRaised struct {
+	Ref     core.RequestID
+	Results []EpochRaised
+}
+
+func (RaiseEpochs) isCommand() {}
+func (EpochsRaised) isEffect() {}
+
+// ReplyTo implements core.Reply.
+func (e EpochsRaised) ReplyTo() core.RequestID { return e.Ref }
+
+func (s *State) raiseEpochs(c RaiseEpochs) (out outcome) {
+	var (
+		ev      PartitionsChanged
+		facts   []image.Fact
+		results []EpochRaised
+		raised  = map[core.PartitionID]PartitionRecord{}
+	)
+	for _, want := range c.Partitions {
+		_, p, known := s.partition(want.ID)
+		if !known {
+			results = append(results, EpochRaised{Code: perr.UnknownTopicOrPartition, Epoch: core.NoEpoch})
+			continue
+		}
+		if newer, repeated := raised[want.ID]; repeated {
+			p = newer
+		}
+		if want.Min > p.LeaderEpoch {
+			p.LeaderEpoch = want.Min
+			p.PartitionEpoch++
+			raised[want.ID], ev.Partitions = p, append(ev.Partitions, p)
+		}
+		facts, results = append(facts, s.fact(p)), append(results, EpochRaised{Epoch: p.LeaderEpoch})
+	}
+	if len(ev.Partitions) > 0 {
+		out.Events = []Event{ev}
+	}
+	return reply(publish(out, facts...), EpochsRaised{Ref: c.Ref, Results: results})
+}

@@ -1,0 +1,17 @@
+package mirror
+
+import "lockstep/actors/core"
+
+// DescribeBriefly is Describe for callers that poll. Only a STOPPING topic is described in full; the others have just
+// their identity and phase, so the cost does not depend on their partitions.
+type DescribeBriefly struct{ Ref core.RequestID }
+
+func (DescribeBriefly) isCommand() {}
+
+func (s *State) describeBriefly(t *topic, now core.Now) TopicDescription {
+	if t.phase() == Stopping {
+		return s.describeTopic(t, now)
+	}
+	return TopicDescription{Topic: t.Topic, Name: t.Name, Phase: t.phase(), Desired: t.wants(), Paused: t.Paused, Verb: t.verb(),
+		Incarnation: t.Incarnation, SourceEpochChanges: t.sourceEpochChanges}
+}
