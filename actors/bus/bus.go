@@ -16,7 +16,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -24,6 +23,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/properties"
 )
@@ -61,6 +61,11 @@ type Options struct {
 	Login properties.NATS
 	// Secrets limits the files that the settings of mirrors may name.
 	Secrets *properties.Places
+
+	// Env runs the bus; the zero value is the real process.
+	Env shell.Env
+	// Transport, if set, replaces NATS. It needs URL instead of Listen.
+	Transport Transport
 }
 
 // Source is what messages of destinations reach in this cluster. Nothing here blocks.
@@ -93,13 +98,14 @@ type Destination interface {
 // Bus is one cluster's side of NATS. Its methods never block, except Open and Close.
 type Bus struct {
 	options Options
+	env     shell.Env
 	sender  [16]byte // of this process: echoes of an earlier one prove no contact
 	count   counters
 	server  *server.Server
 	inlet   *inlet
 	ctx     context.Context
 	stop    context.CancelFunc
-	running sync.WaitGroup
+	running shell.Group
 	asking  chan struct{} // bounds commands under way
 
 	grants      grants
@@ -119,7 +125,8 @@ const maxAsking = 64
 // is no error: the link comes up when it does.
 func Open(o Options) (*Bus, error) {
 	ctx, stop := context.WithCancel(context.Background())
-	b := &Bus{options: o, sender: uuid.New(), ctx: ctx, stop: stop, outlets: map[core.MirrorName]*outlet{}, out: map[question]outgoing{}, asking: make(chan struct{}, maxAsking)}
+	b := &Bus{options: o, env: o.Env, sender: o.Env.RandomID(), ctx: ctx, stop: stop, grants: grants{env: o.Env},
+		outlets: map[core.MirrorName]*outlet{}, out: map[question]outgoing{}, asking: make(chan struct{}, maxAsking)}
 	self, err := token(o.Cluster)
 	if err != nil {
 		return nil, err
@@ -146,9 +153,9 @@ func (b *Bus) Close() {
 	b.closed = true
 	b.mu.Unlock()
 	b.stop()
-	b.running.Wait()
+	b.running.Wait(b.env)
 	if b.inlet != nil {
-		b.inlet.close()
+		b.inlet.link.close()
 	}
 	if b.server != nil {
 		b.server.Shutdown()
@@ -167,8 +174,8 @@ func (b *Bus) outlet(name core.MirrorName) *outlet {
 	if !ok {
 		o = newOutlet(b, name)
 		b.outlets[name] = o
-		b.running.Go(o.run)
-		b.running.Go(o.keepLink)
+		b.running.Go(b.env, o.run)
+		b.running.Go(b.env, o.keepLink)
 	}
 	return o
 }

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 )
 
@@ -130,7 +131,7 @@ func TestABigSetOfFloorsTravelsInSmallMessages(t *testing.T) {
 		o.dirty[p] = true
 	}
 	o.mu.Unlock()
-	o.nudge()
+	shell.Signal(o.wake)
 	w.await("all floors", func() bool { return len(w.newest) == partitions })
 	if err := watcher.Flush(); err != nil {
 		t.Fatal(err)
@@ -242,5 +243,18 @@ func TestListenAddressesAreChecked(t *testing.T) {
 	}
 	if _, err := Open(Options{Cluster: "a"}); err == nil {
 		t.Error("neither a listener nor a URL was taken")
+	}
+}
+
+func TestFloorIsNotRaisedByAFastReplica(t *testing.T) {
+	w := newWorld(t)
+	_, dst := w.pair(time.Hour)
+	floor := floorAt(1, 100)
+	floor.Replicas = []highwater.ReplicaLEO{{Replica: 1, LEO: 150}, {Replica: 2, LEO: 100}}
+	dst.PublishFloor(id(1), floor)
+	var got core.Offset
+	w.await("the floor", func() bool { got = w.newest[id(1)].Floor; return got > 0 })
+	if got != 100 {
+		t.Errorf("the source received floor %d, want 100", got)
 	}
 }

@@ -43,7 +43,7 @@ func (b *Bus) Register(cmd mirror.SendRegister) {
 		t.Path = append(t.Path, string(id))
 	}
 	req.Topics = append(req.Topics, t)
-	b.attempt(cmd.Mirror, cmd.Attempt, b.newest(cmd.Mirror, cmd.Topic, cmd.Generation, func(ctx context.Context, way transport) error {
+	b.attempt(cmd.Mirror, cmd.Attempt, b.newest(cmd.Mirror, cmd.Topic, cmd.Generation, func(ctx context.Context, way requester) error {
 		resp, err := ask[*messages.RegisterMirrorSyncTopicResponse](ctx, way, cmd.Config, req)
 		if unsupported(err) {
 			b.options.Home.Tell(cmd.Mirror, mirror.RegisterAnswered{Topic: cmd.Topic, Generation: cmd.Generation,
@@ -86,7 +86,7 @@ func (b *Bus) Unregister(cmd mirror.SendUnregister) {
 	t := messages.NewUnregisterMirrorSyncTopicRequestTopicState()
 	t.TopicId, t.TopicName, t.Generation = cmd.Topic, cmd.Name, int64(cmd.Generation)
 	req.Topics = append(req.Topics, t)
-	send := b.newest(cmd.Mirror, cmd.Topic, cmd.Generation, func(ctx context.Context, way transport) error {
+	send := b.newest(cmd.Mirror, cmd.Topic, cmd.Generation, func(ctx context.Context, way requester) error {
 		resp, err := ask[*messages.UnregisterMirrorSyncTopicResponse](ctx, way, cmd.Config, req)
 		if unsupported(err) {
 			// It has never registered anybody.
@@ -127,7 +127,7 @@ func (b *Bus) Supersede(cmd mirror.SendSupersede) {
 	t := messages.NewSupersedeMirrorTopicsRequestTopicState()
 	t.TopicId, t.TopicName, t.Generation, t.Era = cmd.Topic, cmd.Name, int64(cmd.Generation), int64(cmd.Era)
 	req.Topics = append(req.Topics, t)
-	b.attempt(cmd.Mirror, cmd.Attempt, b.newest(cmd.Mirror, cmd.Topic, cmd.Generation, func(ctx context.Context, way transport) error {
+	b.attempt(cmd.Mirror, cmd.Attempt, b.newest(cmd.Mirror, cmd.Topic, cmd.Generation, func(ctx context.Context, way requester) error {
 		resp, err := ask[*messages.SupersedeMirrorTopicsResponse](ctx, way, cmd.Config, req)
 		if unsupported(err) {
 			b.options.Home.Tell(cmd.Mirror, mirror.SupersedeAnswered{Topic: cmd.Topic, Generation: cmd.Generation, Code: perr.UnsupportedVersion, Text: err.Error()})
@@ -213,14 +213,14 @@ func text(s *string) string {
 	return *s
 }
 
-// transport is one of the two ways of a command.
-type transport func(ctx context.Context, config map[string]string, req kmsg.Request) (kmsg.Response, error)
+// requester is one of the two ways of a command.
+type requester func(ctx context.Context, config map[string]string, req kmsg.Request) (kmsg.Response, error)
 
 func (b *Bus) kafka(ctx context.Context, config map[string]string, req kmsg.Request) (kmsg.Response, error) {
 	return b.options.Ask(ctx, config, req)
 }
 
-func ask[R kmsg.Response](ctx context.Context, way transport, config map[string]string, req kmsg.Request) (R, error) {
+func ask[R kmsg.Response](ctx context.Context, way requester, config map[string]string, req kmsg.Request) (R, error) {
 	resp, err := way(ctx, config, req)
 	if err != nil {
 		var none R
@@ -235,7 +235,7 @@ func ask[R kmsg.Response](ctx context.Context, way transport, config map[string]
 
 // attempt sends one attempt the way its number says.
 func (b *Bus) attempt(name core.MirrorName, number int32, send attempt) {
-	way := transport(b.kafka)
+	way := requester(b.kafka)
 	// A signed link carries no commands: the Kafka port authorizes them.
 	link, known := b.Status(name)
 	if o := b.outlet(name); o != nil && number%2 == 1 && known && link.Err == nil && !link.Signed {
@@ -262,9 +262,9 @@ func (b *Bus) begin(limit time.Duration, run func(context.Context) error) {
 		return
 	}
 	b.count.requests.Add(1)
-	b.running.Go(func() {
+	b.running.Go(b.env, func() {
 		defer func() { <-b.asking }()
-		ctx, cancel := context.WithTimeout(b.ctx, limit)
+		ctx, cancel := b.env.WithTimeout(b.ctx, limit)
 		defer cancel()
 		if err := run(ctx); err != nil {
 			b.count.expired.Add(1)

@@ -6,31 +6,17 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 )
 
 // run composes evidence: at once for what changes a destination's mind, now and then for the rest, and
 // every third of a lease for everything that gates, so that T moves on while nothing else does.
 func (n *inlet) run() {
-	defer close(n.done)
-	ticker := time.NewTicker(evidenceEvery)
-	defer ticker.Stop()
-	pause := time.NewTimer(0)
-	defer pause.Stop()
-	for {
-		select {
-		case <-n.bus.ctx.Done():
-			return
-		case <-pause.C:
-		}
-		select {
-		case <-n.bus.ctx.Done():
-			return
-		case <-n.wake:
-		case <-ticker.C:
-		}
-		n.publish(time.Now())
-		pause.Reset(evidenceGap)
+	env, closed := n.bus.env, n.bus.ctx.Done()
+	for env.WaitFor(evidenceEvery-evidenceGap, closed, n.wake) != 0 {
+		n.publish(env.Now())
+		env.WaitFor(evidenceGap, closed)
 	}
 }
 
@@ -44,7 +30,7 @@ func (n *inlet) publish(now time.Time) {
 	n.mu.Unlock()
 
 	per := map[core.MirrorKey][]stated{}
-	for id := range dirty {
+	for id := range shell.Entries(n.bus.env, dirty) {
 		list := n.bus.options.Source.Evidence(id)
 		n.mu.Lock()
 		due := n.due(id, list, now)
@@ -54,7 +40,7 @@ func (n *inlet) publish(now time.Time) {
 			per[e.Key] = append(per[e.Key], stated{id, &e.Body})
 		}
 	}
-	for key, list := range per {
+	for key, list := range shell.Entries(n.bus.env, per) {
 		slices.SortFunc(list, func(a, b stated) int { return comparePartitions(a.id, b.id) })
 		for chunk := range slices.Chunk(list, partitionsPerEvidence) {
 			n.state(key, echoes[key], chunk)
@@ -99,7 +85,7 @@ func (n *inlet) due(id core.PartitionID, list []Evidence, now time.Time) []Evide
 		news = news || i < 0 || changesMind(sent.list[i].Body, e.Body)
 	}
 	if !news {
-		n.deferred[id] = true // the ticker comes back to it
+		n.deferred[id] = true // a later round comes back to it
 		return nil
 	}
 	n.gated[id] = sentEvidence{now, slices.Clone(list)}

@@ -1,13 +1,13 @@
 package bus
 
 import (
-	"crypto/rand"
 	"fmt"
 	"sync"
 	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 )
 
@@ -34,6 +34,7 @@ type grant struct {
 }
 
 type grants struct {
+	env      shell.Env
 	mu       sync.RWMutex
 	byID     map[string]grant
 	byMirror map[core.MirrorKey]map[access.Principal]string
@@ -48,7 +49,7 @@ func (b *Bus) Grant(peer Peer, renew, host string) (*messages.OpenMirrorLinkResp
 	if n := len(peer.Key.Mirror); n == 0 || n > maxName {
 		return nil, fmt.Errorf("the mirror name has %d characters: use 1 to %d", n, maxName)
 	}
-	g, err := b.grants.issue(string(b.options.Cluster), peer, renew, time.Now())
+	g, err := b.grants.issue(string(b.options.Cluster), peer, renew, b.env.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +77,7 @@ func (t *grants) issue(source string, peer Peer, renew string, now time.Time) (g
 		if held >= maxGrants {
 			return grant{}, fmt.Errorf("%s has reached the limit of %d NATS links: unused ones expire after %s", peer.Principal, maxGrants, grantLifetime)
 		}
-		g = grant{channel: channel{source: source, id: rand.Text(), key: rand.Text()}, password: rand.Text()}
+		g = grant{channel: channel{source: source, id: t.env.RandomText(), key: t.env.RandomText()}, password: t.env.RandomText()}
 	}
 	g.peer, g.expires = peer, now.Add(grantLifetime)
 	if t.byMirror[peer.Key] == nil {
@@ -104,7 +105,7 @@ func (t *grants) find(id string, now time.Time) (grant, bool) {
 func (t *grants) ofMirror(key core.MirrorKey, now time.Time) (list []grant) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for _, id := range t.byMirror[key] {
+	for _, id := range shell.Entries(t.env, t.byMirror[key]) {
 		if g := t.byID[id]; now.Before(g.expires) {
 			list = append(list, g)
 		}

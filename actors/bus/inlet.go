@@ -11,8 +11,10 @@ import (
 
 	"lockstep/actors/bus/facts"
 	"lockstep/actors/core"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/properties"
 )
 
 // inlet is the source's side: floors and commands of destinations in, evidence and notices out.
@@ -21,7 +23,6 @@ type inlet struct {
 	link *link
 	log  *slog.Logger
 	wake chan struct{}
-	done chan struct{}
 
 	mu    sync.Mutex
 	heard map[core.MirrorKey]heard
@@ -60,15 +61,15 @@ const (
 
 // openInlet connects to this cluster's own NATS and begins to listen.
 func openInlet(b *Bus, self string, extra []nats.Option) (*inlet, error) {
-	n := &inlet{bus: b, log: b.options.Log, wake: make(chan struct{}, 1), done: make(chan struct{}),
+	n := &inlet{bus: b, log: b.options.Log, wake: make(chan struct{}, 1),
 		heard: map[core.MirrorKey]heard{}, gated: map[core.PartitionID]sentEvidence{},
 		deferred: map[core.PartitionID]bool{}, dirty: map[core.PartitionID]bool{}}
-	l, err := dial(b.options.URL, "source", &b.count, b.options.Log, func() {}, extra...)
+	l, err := dial(b.options.Transport, route{server: properties.NATS{URL: b.options.URL}}, "source", &b.count, b.options.Log, func() {}, extra...)
 	if err != nil {
 		return nil, err
 	}
 	n.link = l
-	if err := l.listen(anyFloorsSubject(self), n.ifOpen(func(m *nats.Msg) { n.receiveFloors(m.Data, nil) })); err != nil {
+	if err := l.listen(anyFloorsSubject(self), n.ifOpen(func(m Message) { n.receiveFloors(m.Data, nil) })); err != nil {
 		l.close()
 		return nil, err
 	}
@@ -80,13 +81,8 @@ func openInlet(b *Bus, self string, extra []nats.Option) (*inlet, error) {
 		l.close()
 		return nil, err
 	}
-	go n.run()
+	b.running.Go(b.env, n.run)
 	return n, nil
-}
-
-func (n *inlet) close() {
-	<-n.done
-	n.link.close()
 }
 
 // receiveFloors hands on a destination's floors. Every one is fenced by the HW actor; a forged mirror or
@@ -133,7 +129,7 @@ func (n *inlet) hear(key core.MirrorKey, h heard) {
 }
 
 // receiveControl answers a Register or Unregister with what the Kafka port would answer.
-func (n *inlet) receiveControl(m *nats.Msg) {
+func (n *inlet) receiveControl(m Message) {
 	msg, err := messages.DecodeBus(m.Data)
 	if err != nil {
 		n.bus.count.malformed.Add(1)
@@ -190,10 +186,7 @@ func (n *inlet) changed(id core.PartitionID) {
 	n.mu.Lock()
 	n.dirty[id] = true
 	n.mu.Unlock()
-	select {
-	case n.wake <- struct{}{}:
-	default:
-	}
+	shell.Signal(n.wake)
 }
 
 // notify is sent once: what it says comes again with every refused fetch and Register.

@@ -3,22 +3,19 @@ package bus
 import (
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/nats-io/nats.go"
 
 	"lockstep/actors/core"
 	"lockstep/protocol/messages"
 )
 
 // receiveSigned handles floors and probes. They share a subject, so that an answered probe proves the path of the floors.
-func (n *inlet) receiveSigned(m *nats.Msg) {
+func (n *inlet) receiveSigned(m Message) {
 	id := strings.TrimSuffix(strings.TrimPrefix(m.Subject, channelPrefix(string(n.bus.options.Cluster))), ".up")
 	kind := kindFloors
 	if m.Reply != "" {
 		kind = kindProbe
 	}
-	g, granted := n.bus.grants.find(id, time.Now())
+	g, granted := n.bus.grants.find(id, n.bus.env.Now())
 	payload, signed := g.verify(kind, m.Data)
 	switch {
 	case !granted || !signed || !n.permits(g):
@@ -37,12 +34,12 @@ func (n *inlet) permits(g grant) bool {
 }
 
 // ifOpen guards the subjects that carry unsigned messages.
-func (n *inlet) ifOpen(handle func(*nats.Msg)) func(*nats.Msg) {
+func (n *inlet) ifOpen(handle func(Message)) func(Message) {
 	if !n.bus.options.Secured || !securedRefusesUnsigned {
 		return handle
 	}
 	warned := false
-	return func(m *nats.Msg) {
+	return func(m Message) {
 		n.bus.count.denied.Add(1)
 		if !warned {
 			warned = true
@@ -56,7 +53,7 @@ func (n *inlet) sendTo(key core.MirrorKey, payload []byte) {
 	if !n.bus.options.Secured {
 		n.link.publish(evidenceSubject(string(n.bus.options.Cluster), string(key.Cluster)), payload)
 	}
-	for _, g := range n.bus.grants.ofMirror(key, time.Now()) {
+	for _, g := range n.bus.grants.ofMirror(key, n.bus.env.Now()) {
 		if n.permits(g) {
 			n.link.publish(g.downSubject(), g.sign(kindEvidence, payload))
 		}

@@ -3,7 +3,6 @@ package bus
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"log/slog"
 	"maps"
@@ -14,6 +13,7 @@ import (
 
 	"lockstep/actors/bus/facts"
 	"lockstep/actors/core"
+	"lockstep/actors/shell"
 	"lockstep/protocol/properties"
 )
 
@@ -73,17 +73,17 @@ func (r route) status(err error) LinkStatus {
 
 // CheckLink connects to a source's NATS once, under a name of its own, so that no mirror's credentials are replaced.
 func (b *Bus) CheckLink(ctx context.Context, source facts.Source) LinkStatus {
-	name := core.MirrorName("doctor-" + rand.Text())
+	name := core.MirrorName("doctor-" + b.env.RandomText())
 	r, err := b.resolve(ctx, name, source, "")
 	if err != nil {
 		return LinkStatus{Err: err}
 	}
-	l, err := r.dial(name, &counters{}, slog.New(slog.DiscardHandler), func() {}, nats.RetryOnFailedConnect(false), nats.NoReconnect())
+	l, err := dial(b.options.Transport, r, string(name), &counters{}, slog.New(slog.DiscardHandler), func() {}, nats.RetryOnFailedConnect(false), nats.NoReconnect())
 	if err != nil {
 		return r.status(err)
 	}
 	defer l.close()
-	return r.status(l.probe(ctx, b.options.Cluster))
+	return r.status(b.probe(ctx, l))
 }
 
 // Connect points a mirror's link at its source. The zero Source closes the link.
@@ -92,14 +92,7 @@ func (b *Bus) Connect(name core.MirrorName, source facts.Source) {
 		o.mu.Lock()
 		o.source = source
 		o.mu.Unlock()
-		signal(o.sourceSeen)
-	}
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
+		shell.Signal(o.sourceSeen)
 	}
 }
 
@@ -119,25 +112,22 @@ type keeper struct {
 
 func (o *outlet) keepLink() {
 	k := &keeper{outlet: o, connected: make(chan struct{}, 1), resolveErr: ErrNoNATS}
-	defer k.replace(nil)
-	ticker := time.NewTicker(probeEvery)
-	defer ticker.Stop()
+	env := o.bus.env
 	for {
-		tick := ticker.C
+		wait := probeEvery
 		if errors.Is(k.resolveErr, ErrNoNATS) {
-			tick = nil
+			wait = renewEvery
 		}
-		select {
-		case <-o.bus.ctx.Done():
+		switch env.WaitFor(wait, o.bus.ctx.Done(), o.sourceSeen, k.connected) {
+		case 0:
+			k.replace(nil)
 			return
-		case <-o.sourceSeen:
+		case 1:
 			k.readSource()
-		case <-k.connected:
-		case <-tick:
 		}
-		if age := time.Since(k.resolved); age >= renewEvery || !k.up && age >= k.backoff {
+		if age := env.Since(k.resolved); age >= renewEvery || !k.up && age >= k.backoff {
 			k.resolveErr = k.relink()
-			k.resolved, k.backoff = time.Now(), min(max(2*k.backoff, minResolveWait), maxResolveWait)
+			k.resolved, k.backoff = env.Now(), min(max(2*k.backoff, minResolveWait), maxResolveWait)
 		}
 		k.report(k.probe())
 	}
@@ -171,7 +161,7 @@ func (k *keeper) relink() error {
 		return err
 	}
 	k.replace(nil)
-	l, err := r.dial(o.name, &o.bus.count, o.log, func() { signal(k.connected) })
+	l, err := dial(o.bus.options.Transport, r, string(o.name), &o.bus.count, o.log, func() { shell.Signal(k.connected) })
 	if err != nil {
 		return err
 	}
@@ -203,7 +193,7 @@ func (k *keeper) probe() error {
 	if !k.link.live.Load() {
 		return cmp.Or(k.resolveErr, k.link.outage())
 	}
-	err := k.link.probe(k.outlet.bus.ctx, k.outlet.bus.options.Cluster)
+	err := k.outlet.bus.probe(k.outlet.bus.ctx, k.link)
 	if err != nil {
 		k.link.verified.Store(false)
 		return cmp.Or(k.resolveErr, err)

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"lockstep/protocol/properties"
 )
 
 // Behind a firewall that drops packets, or on a port of something else, a connect takes as long as it may. Nobody waits for it:
@@ -38,7 +40,7 @@ func TestAServerThatSaysNothingHoldsUpNobody(t *testing.T) {
 	dst := w.open("dst", "127.0.0.1:0", time.Second)
 	t.Cleanup(dst.Close)
 	dst.Source("dr", "src", "")
-	l, err := dial("nats://"+listener.Addr().String(), "dr", &dst.count, slog.New(slog.DiscardHandler), func() {}, nats.Timeout(time.Minute))
+	l, err := dial(nil, route{server: properties.NATS{URL: "nats://" + listener.Addr().String()}}, "dr", &dst.count, slog.New(slog.DiscardHandler), func() {}, nats.Timeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +95,7 @@ func TestANATSThatIsNotReachedIsSaidOnce(t *testing.T) {
 	var mu sync.Mutex
 	var text bytes.Buffer
 	log := slog.New(slog.NewTextHandler(lockedWriter{&mu, &text}, nil))
-	l, err := dial("nats://"+listener.Addr().String(), "dr", &counters{}, log, func() {})
+	l, err := dial(nil, route{server: properties.NATS{URL: "nats://" + listener.Addr().String()}}, "dr", &counters{}, log, func() {})
 	if err != nil {
 		t.Fatal(err)
 	}

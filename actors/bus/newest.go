@@ -34,13 +34,13 @@ func (b *Bus) newest(name core.MirrorName, topic core.TopicID, g core.Generation
 		o.ctx, o.withdraw = context.WithCancel(b.ctx)
 		b.out[question{name, topic}] = o
 	}
-	return func(ctx context.Context, way transport) error {
+	return func(ctx context.Context, way requester) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		defer context.AfterFunc(o.ctx, cancel)()
+		defer b.env.OnDone(o.ctx, cancel)()
 		return send(ctx, way)
 	}
 }
 
 // attempt carries one attempt of a command one of the two ways.
-type attempt func(ctx context.Context, way transport) error
+type attempt func(ctx context.Context, way requester) error

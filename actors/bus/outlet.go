@@ -12,6 +12,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 )
 
@@ -63,15 +64,7 @@ func newOutlet(b *Bus, name core.MirrorName) *outlet {
 
 // run sends what is due.
 func (o *outlet) run() {
-	ticker := time.NewTicker(repeatWaiting)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-o.bus.ctx.Done():
-			return
-		case <-o.wake:
-		case <-ticker.C:
-		}
+	for o.bus.env.WaitFor(repeatWaiting, o.bus.ctx.Done(), o.wake) != 0 {
 		o.flush()
 	}
 }
@@ -87,18 +80,16 @@ func (o *outlet) repeat() {
 	o.mu.Lock()
 	o.again = true
 	o.mu.Unlock()
-	o.nudge()
-}
-
-func (o *outlet) nudge() {
-	select {
-	case o.wake <- struct{}{}:
-	default:
-	}
+	shell.Signal(o.wake)
 }
 
 // put takes a floor. Two leaders in turn may publish; both tell the truth, the newer one is kept.
 func (o *outlet) put(id core.PartitionID, f highwater.PublishFloor) {
+	if !busSendsFloorUnchanged {
+		for _, r := range f.Replicas {
+			f.Floor = max(f.Floor, r.LEO)
+		}
+	}
 	o.mu.Lock()
 	e := o.entry(id)
 	older := keepNewestFloor && e.known && (f.DestEpoch < e.floor.DestEpoch || f.DestEpoch == e.floor.DestEpoch && f.Seq < e.floor.Seq)
@@ -108,7 +99,7 @@ func (o *outlet) put(id core.PartitionID, f highwater.PublishFloor) {
 	}
 	o.mu.Unlock()
 	if !older {
-		o.nudge()
+		shell.Signal(o.wake)
 	}
 }
 
@@ -193,7 +184,7 @@ func (o *outlet) markRepeats(now int64) {
 // flush sends what is due, chunked.
 func (o *outlet) flush() {
 	now := o.bus.options.Home.Now().Mono
-	for broker, ids := range o.due(now) {
+	for broker, ids := range shell.Entries(o.bus.env, o.due(now)) {
 		slices.SortFunc(ids, comparePartitions)
 		for chunk := range slices.Chunk(ids, floorsPerMessage) {
 			o.send(broker, chunk, now)

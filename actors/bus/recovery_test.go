@@ -84,7 +84,7 @@ func TestLinkRecoversFromErrorsThatStopTheClient(t *testing.T) {
 	p.carries(1)
 
 	// The server answers an overlong subject with an error, and the client closes for good.
-	nc := p.src.Load().inlet.link.conn.Load()
+	nc := p.src.Load().inlet.link.conn.(*natsConn).conn.Load()
 	must(t, nc.Publish(strings.Repeat("x", 8192), nil))
 	eventually(t, "the client has given up", nc.IsClosed)
 	p.carries(2)

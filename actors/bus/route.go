@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"strings"
 
@@ -43,7 +41,7 @@ func (b *Bus) resolve(ctx context.Context, name core.MirrorName, source facts.So
 	}
 	advertised := source.NATSURL
 	if advertised == "" && source.Grants {
-		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+		ctx, cancel := b.env.WithTimeout(ctx, attemptTimeout)
 		defer cancel()
 		req := &messages.OpenMirrorLinkRequest{ClusterId: string(b.options.Cluster), MirrorName: string(name), LinkId: renew}
 		resp, err := ask[*messages.OpenMirrorLinkResponse](ctx, b.kafka, source.Config, req)
@@ -99,38 +97,18 @@ func loginOptions(n properties.NATS) (options []nats.Option) {
 	return options
 }
 
-// dial returns a link that is not up until a probe has succeeded.
-func (r route) dial(name core.MirrorName, count *counters, log *slog.Logger, connected func(), extra ...nats.Option) (*link, error) {
-	options := append(loginOptions(r.server), extra...)
-	if r.signed() {
-		options = append(options, nats.CustomInboxPrefix(r.downSubject()))
-	}
-	if r.certificate != "" {
-		config, err := pinned([]byte(r.certificate))
-		if err != nil {
-			return nil, err
-		}
-		options = append(options, nats.Secure(config))
-	}
-	l, err := dial(r.server.URL, string(name), count, log, connected, options...)
-	if err == nil {
-		l.route = r
-	}
-	return l, err
-}
-
 // probe checks that the source cluster itself responds. Any NATS server would accept the floors and drop them.
-func (l *link) probe(ctx context.Context, self core.ClusterID) error {
-	r, nonce := l.route, []byte(rand.Text())
+func (b *Bus) probe(ctx context.Context, l *link) error {
+	r, nonce := l.route, []byte(b.env.RandomText())
 	subject, request := r.upSubject(), r.sign(kindProbe, nonce)
 	if !r.signed() {
 		subject = controlSubject(r.source)
-		request = messages.EncodeBus(&messages.ControlRequest{SourceCluster: r.source, DestinationCluster: string(self),
+		request = messages.EncodeBus(&messages.ControlRequest{SourceCluster: r.source, DestinationCluster: string(b.options.Cluster),
 			ApiKey: messages.KeyRegisterMirrorSyncTopic, Body: openProbe})
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := b.env.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	reply, err := l.conn.Load().RequestWithContext(ctx, subject, request)
+	reply, err := l.conn.Request(ctx, subject, request)
 	switch {
 	case errors.Is(err, nats.ErrNoResponders):
 		return fmt.Errorf("cluster %s is not connected to this NATS server", r.source)
@@ -138,7 +116,7 @@ func (l *link) probe(ctx context.Context, self core.ClusterID) error {
 		return fmt.Errorf("cluster %s did not respond over NATS within %s", r.source, probeTimeout)
 	case err != nil:
 		return err
-	case !r.answers(reply.Data, nonce):
+	case !r.answers(reply, nonce):
 		return fmt.Errorf("the response over NATS is not from cluster %s", r.source)
 	}
 	return nil
@@ -164,9 +142,9 @@ func (l *link) publishFloors(broker core.ReplicaID, payload []byte) {
 
 func (l *link) listenForEvidence(self core.ClusterID, handle func(payload []byte)) error {
 	if !l.route.signed() {
-		return l.listen(evidenceSubject(l.route.source, string(self)), func(m *nats.Msg) { handle(m.Data) })
+		return l.listen(evidenceSubject(l.route.source, string(self)), func(m Message) { handle(m.Data) })
 	}
-	return l.listen(l.route.downSubject(), func(m *nats.Msg) {
+	return l.listen(l.route.downSubject(), func(m Message) {
 		if payload, ok := l.route.verify(kindEvidence, m.Data); ok {
 			handle(payload)
 		} else {

@@ -13,4 +13,5 @@ const (
 	verifySignatures         = true // C10: a NATS server and its other users could forge floors
 	floorsOfSignerOnly       = true // C10: one destination could release the acks that wait for another
 	securedRefusesUnsigned   = true // C10: the old subjects would bypass the signatures
+	busSendsFloorUnchanged   = true // R5: the offset of the fastest replica would release acks that the others lack
 )

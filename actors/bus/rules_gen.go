@@ -7,6 +7,7 @@ package bus
 import "lockstep/actors/core/rules"
 
 var keepNewestFloor = rules.Kept("R3 keepNewestFloor")
+var busSendsFloorUnchanged = rules.Kept("R5 busSendsFloorUnchanged")
 var repeatFloorsWhileWaiting = rules.Kept("R5 repeatFloorsWhileWaiting")
 var newerWithdrawsOlder = rules.Kept("C3 newerWithdrawsOlder")
 var echoOfThisProcessOnly = rules.Kept("C4 echoOfThisProcessOnly")

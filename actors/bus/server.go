@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+	"golang.org/x/time/rate"
 )
 
 const (
@@ -51,7 +52,7 @@ func (b *Bus) startServer() (own []nats.Option, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("nats server: %w", err)
 	}
-	srv.SetLoggerV2(serverLog{b.options.Log, &throttle{}}, false, false, false)
+	srv.SetLoggerV2(serverLog{b.options.Log, oncePerMinute()}, false, false, false)
 	srv.Start()
 	if !srv.ReadyForConnections(10 * time.Second) {
 		srv.Shutdown()
@@ -84,7 +85,7 @@ func splitListen(listen string, insecure bool) (host string, port int, err error
 // serverLog carries the server's own log lines to slog.
 type serverLog struct {
 	log    *slog.Logger
-	errors *throttle
+	errors *rate.Limiter
 }
 
 func (l serverLog) Noticef(f string, a ...any) {
@@ -92,7 +93,7 @@ func (l serverLog) Noticef(f string, a ...any) {
 }
 func (l serverLog) Warnf(f string, a ...any) { l.log.Warn("nats server", "text", fmt.Sprintf(f, a...)) }
 func (l serverLog) Errorf(f string, a ...any) {
-	if !l.errors.allow() {
+	if !l.errors.Allow() {
 		l.Debugf(f, a...)
 		return
 	}

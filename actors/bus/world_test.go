@@ -172,7 +172,7 @@ func (w *world) link(src, dst *Bus) {
 	o.mu.Lock()
 	l := o.link
 	o.mu.Unlock()
-	if err := l.conn.Load().FlushTimeout(8 * time.Second); err != nil {
+	if err := l.conn.(*natsConn).conn.Load().FlushTimeout(8 * time.Second); err != nil {
 		w.t.Fatal("the subscription does not reach the server: ", err)
 	}
 }

@@ -13,7 +13,7 @@ import (
 // Call sends one request to some broker of a mirror's source, on a connection of its own, and waits for the
 // answer. When ctx ends first, the connection ends with it and with everything not delivered yet.
 func (f *Fetchers) Call(ctx context.Context, config map[string]string, req kmsg.Request) (kmsg.Response, error) {
-	c, err := ParseConfig(config, f.options.Secrets)
+	c, err := f.parseConfig(config)
 	if err != nil {
 		return nil, err
 	}
@@ -21,7 +21,7 @@ func (f *Fetchers) Call(ctx context.Context, config map[string]string, req kmsg.
 	sent, old, tried := false, 0, 0
 	addrs := slices.Concat(c.Addresses(), f.known(c))
 	for i, addr := range addrs {
-		turn, cancel := share(ctx, len(addrs)-i)
+		turn, cancel := c.share(ctx, len(addrs)-i)
 		resp, reached, err := callAt(turn, c, addr, req)
 		cancel()
 		if err == nil || ctx.Err() != nil {
@@ -49,12 +49,12 @@ func (f *Fetchers) Call(ctx context.Context, config map[string]string, req kmsg.
 
 // share is an equal part of the time that is left, for one of so many addresses: one that swallows everything
 // must not keep us from asking the next.
-func share(ctx context.Context, addresses int) (context.Context, context.CancelFunc) {
+func (c Config) share(ctx context.Context, addresses int) (context.Context, context.CancelFunc) {
 	until, bounded := ctx.Deadline()
 	if !bounded || addresses < 2 || !shareTimeOfAddresses {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeout(ctx, time.Until(until)/time.Duration(addresses))
+	return c.Env.WithTimeout(ctx, c.Env.Until(until)/time.Duration(addresses))
 }
 
 // unsent says that the request left for nobody: there is nothing to withdraw and nothing to wait for.
@@ -71,17 +71,15 @@ func (unsupported) Unsupported() bool { return true }
 
 // callAt asks one broker; reached is true as soon as the request may have left.
 func callAt(ctx context.Context, c Config, addr string, req kmsg.Request) (resp kmsg.Response, reached bool, err error) {
-	cn, err := dial(ctx, c, addr)
+	cn, err := Dial(ctx, c, addr)
 	if err != nil {
 		return nil, false, err
 	}
-	defer cn.withdraw()
-	if err := cn.belongs(ctx, c); err != nil {
-		return nil, false, err
-	}
+	cn.resetOnClose()
+	defer cn.Close()
 	if newest := cn.newest(req.Key()); newest < req.GetVersion() {
 		return nil, false, unsupported{fmt.Errorf("the source does not support API key %d version %d: only ASYNC mirroring is possible", req.Key(), req.GetVersion())}
 	}
-	resp, err = cn.roundTrip(ctx, req)
+	resp, err = cn.Do(ctx, req)
 	return resp, true, err
 }

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -53,7 +54,7 @@ type check struct {
 // dueChecks moves every cursor that needs a check, and may have one now, to aligning.
 func (f *fetcher) dueChecks(now time.Time) []question {
 	var list []question
-	for id, c := range f.pending {
+	for id, c := range shell.Entries(f.env, f.pending) {
 		if c.phase != unaligned || now.Before(c.until) {
 			continue
 		}
@@ -105,7 +106,7 @@ func (f *fetcher) waitsForNewer(c *cursor, view partition.View, now time.Time) b
 // check asks where our last epochs end at the source, where its log begins, and what it states of unclean
 // elections. The three requests are fenced with the same epoch; a partition is answered only if all agree.
 func (l *line) check(ctx context.Context, m *mirrorRun, addr string, list []question) ([]check, error) {
-	ctx, cancel := context.WithTimeout(ctx, m.config.RequestTimeout)
+	ctx, cancel := m.env.WithTimeout(ctx, m.config.RequestTimeout)
 	defer cancel()
 	conn, err := l.open(ctx, m, addr)
 	if err != nil {
@@ -158,7 +159,7 @@ const unanswered = "the partition is missing from the source's response"
 
 // askEnds sends OffsetForLeaderEpoch. A log without records has no epoch to ask for: the source knows
 // nothing we know, and there is nothing to cut.
-func askEnds(ctx context.Context, conn *conn, m *mirrorRun, list []question, results map[core.PartitionID]*check) error {
+func askEnds(ctx context.Context, conn *Conn, m *mirrorRun, list []question, results map[core.PartitionID]*check) error {
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.Version = min(4, conn.newest(req.Key()))
 	if req.Version < 2 {
@@ -212,7 +213,7 @@ func askEnds(ctx context.Context, conn *conn, m *mirrorRun, list []question, res
 }
 
 // askStarts sends ListOffsets for the log start.
-func askStarts(ctx context.Context, conn *conn, m *mirrorRun, list []question, results map[core.PartitionID]*check) error {
+func askStarts(ctx context.Context, conn *Conn, m *mirrorRun, list []question, results map[core.PartitionID]*check) error {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.Version = min(7, conn.newest(req.Key()))
 	if req.Version < 4 {
@@ -277,7 +278,7 @@ func topicIDs(list []question) map[string]core.TopicID {
 // fetch answer carries it, so this is a fetch that wants no data: it reports nothing, and what records it
 // brings are dropped. A source that states nothing leaves stated false. It is asked last and by the topic's id: the two
 // requests before name the topic, and another one may have the name by now (F34, I41).
-func askUnclean(ctx context.Context, conn *conn, m *mirrorRun, version int16, list []question, results map[core.PartitionID]*check) error {
+func askUnclean(ctx context.Context, conn *Conn, m *mirrorRun, version int16, list []question, results map[core.PartitionID]*check) error {
 	req := messages.NewPtrFetchRequest()
 	req.SetVersion(version)
 	req.ReplicaId, req.MaxBytes = -1, 1
@@ -355,7 +356,7 @@ func (r *check) compare(m *mirrorRun, theirs int64) {
 
 // askBeginnings asks a source that states nothing where its leader's epoch begins: what the leaders before it
 // acknowledged lies below, and its own HW may be older (R14). Without an answer nothing is armed there.
-func askBeginnings(ctx context.Context, conn *conn, m *mirrorRun, list []question, results map[core.PartitionID]*check) error {
+func askBeginnings(ctx context.Context, conn *Conn, m *mirrorRun, list []question, results map[core.PartitionID]*check) error {
 	var ask []question
 	before := map[core.PartitionID]*check{}
 	for _, q := range list {

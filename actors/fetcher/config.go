@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 	"lockstep/protocol/properties"
 )
 
@@ -41,6 +42,9 @@ type Config struct {
 	FetchWindow     int   // most fetches that wait at one source broker; below 2: no streams
 	BacklogMinBytes int32 // async records that a stream may have in flight however much they delay acks
 	ThrottledRate   int64 // bytes per second that the whole mirror may read; 0: unlimited
+
+	// Env makes the connections. ParseConfig leaves it zero, which is the real network.
+	Env shell.Env
 }
 
 const defaultExclude = "follower.replication.throttled.replicas,leader.replication.throttled.replicas," +

@@ -13,7 +13,7 @@ func DescribeMirrors(ctx context.Context, c Config) (*messages.DescribeClusterMi
 	var last error
 	addrs := c.Addresses()
 	for i, addr := range addrs {
-		attempt, cancel := share(ctx, len(addrs)-i)
+		attempt, cancel := c.share(ctx, len(addrs)-i)
 		resp, _, err := callAt(attempt, c, addr, &messages.DescribeClusterMirrorsRequest{})
 		cancel()
 		if errors.As(err, new(unsupported)) {

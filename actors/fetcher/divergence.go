@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/shell"
 	"lockstep/protocol/batch"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
@@ -45,8 +46,8 @@ type partitionError struct {
 func (e partitionError) Error() string { return e.text }
 
 // refineCuts asks the follow-up questions for partitions whose truncation point the epoch lookup does not settle.
-func refineCuts(ctx context.Context, conn *conn, m *mirrorRun, version int16, results map[core.PartitionID]*check) error {
-	for _, r := range results {
+func refineCuts(ctx context.Context, conn *Conn, m *mirrorRun, version int16, results map[core.PartitionID]*check) error {
+	for _, r := range shell.Entries(m.env, results) {
 		if r.code != perr.None {
 			continue
 		}
@@ -70,7 +71,7 @@ func refineCuts(ctx context.Context, conn *conn, m *mirrorRun, version int16, re
 
 // prober reads single batches of one partition at the source.
 type prober struct {
-	conn    *conn
+	conn    *Conn
 	version int16
 	home    Destination
 	*check

@@ -3,11 +3,11 @@ package fetcher
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 )
 
@@ -16,6 +16,7 @@ import (
 // the inbox. Two connections: a parked fetch must not hold up a check.
 type fetcher struct {
 	mirror *mirrorRun
+	env    shell.Env
 	broker core.ReplicaID
 	addr   string
 	log    *slog.Logger
@@ -32,10 +33,9 @@ type fetcher struct {
 	laggards      time.Time // until when the next fetch waits for appends of the last answer
 	watched       time.Time // when home was looked at last
 	pause         backoff
-	until         time.Time // the broker did not answer: not before
-	running       sync.WaitGroup
+	until         time.Time   // the broker did not answer: not before
+	running       shell.Group // the loop and its requests
 	stop          context.CancelFunc
-	done          chan struct{}
 
 	stream        *stream // nil while ordinary fetches are used
 	offered       int     // MaxStreamRequests of the response that has just arrived
@@ -71,6 +71,7 @@ const (
 type (
 	assign struct {
 		partitions map[core.PartitionID]assignment
+		topics     map[core.TopicID]int32 // the topics that it replaces, with their partition counts; nil: all
 	}
 	fetched struct {
 		flight *flight
@@ -97,37 +98,25 @@ type (
 
 func startFetcher(m *mirrorRun, broker core.ReplicaID, addr string) *fetcher {
 	ctx, stop := context.WithCancel(m.ctx)
-	f := &fetcher{mirror: m, broker: broker, addr: addr, stop: stop, done: make(chan struct{}),
+	f := &fetcher{mirror: m, broker: broker, addr: addr, stop: stop, env: m.env,
 		log:   m.log.With("source_broker", broker),
 		inbox: newInbox(), cursors: map[core.PartitionID]*cursor{}, pending: map[core.PartitionID]*cursor{}}
-	go f.run(ctx)
+	f.running.Go(f.env, func() { f.run(ctx) })
 	return f
 }
 
 // close ends the loop and waits for it and for its requests.
 func (f *fetcher) close() {
 	f.stop()
-	<-f.done
+	f.running.Wait(f.env)
+	f.closeStream()
+	f.data.close()
+	f.control.close()
 }
 
 func (f *fetcher) run(ctx context.Context) {
-	defer close(f.done)
-	defer func() {
-		f.closeStream()
-		f.running.Wait()
-		f.data.close()
-		f.control.close()
-	}()
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-f.inbox.ready:
-		case <-timer.C:
-		}
-		now := time.Now()
+	for nap := time.Duration(0); f.env.WaitFor(nap, ctx.Done(), f.inbox.ready) != 0; {
+		now := f.env.Now()
 		for _, m := range f.inbox.take() {
 			f.receive(m, now)
 		}
@@ -136,13 +125,14 @@ func (f *fetcher) run(ctx context.Context) {
 			f.watchHome()
 		}
 		f.work(ctx, now)
-		timer.Reset(f.nap(now))
+		nap = f.nap(now)
 	}
 }
 
 func (f *fetcher) receive(m any, now time.Time) {
 	switch m := m.(type) {
 	case assign:
+		f.dropUnassigned(m)
 		f.assign(m.partitions)
 	case fetched:
 		f.receiveFetch(m, now)
@@ -164,17 +154,30 @@ func (f *fetcher) receive(m any, now time.Time) {
 	}
 }
 
-// assign replaces the partitions this fetcher reads.
-func (f *fetcher) assign(partitions map[core.PartitionID]assignment) {
-	for id, c := range f.cursors {
-		if _, ok := partitions[id]; !ok {
-			f.unsubscribe(c)
+func (f *fetcher) dropUnassigned(m assign) {
+	drop := func(id core.PartitionID) {
+		if _, keep := m.partitions[id]; !keep && f.cursors[id] != nil {
+			f.unsubscribe(f.cursors[id])
 			delete(f.cursors, id)
 			delete(f.pending, id)
 		}
 	}
+	if m.topics == nil {
+		for id := range shell.Entries(f.env, f.cursors) {
+			drop(id)
+		}
+	}
+	for topic, count := range shell.Entries(f.env, m.topics) {
+		for i := range count {
+			drop(core.PartitionID{Topic: topic, Index: i})
+		}
+	}
+}
+
+// assign adds or updates partitions.
+func (f *fetcher) assign(partitions map[core.PartitionID]assignment) {
 	kick := false
-	for id, a := range partitions {
+	for id, a := range shell.Entries(f.env, partitions) {
 		c, ok := f.cursors[id]
 		if !ok {
 			f.cursors[id] = newCursor(a)
@@ -214,7 +217,7 @@ func (f *fetcher) watchHome() {
 		return
 	}
 	f.homeChecked = f.image
-	for id, c := range f.cursors {
+	for id, c := range shell.Entries(f.env, f.cursors) {
 		if !c.reading() {
 			continue
 		}
@@ -241,7 +244,7 @@ func (f *fetcher) work(ctx context.Context, now time.Time) {
 		if list := f.dueChecks(now); len(list) > 0 {
 			f.checking = true
 			m, addr := f.mirror, f.addr
-			f.running.Go(func() {
+			f.running.Go(f.env, func() {
 				results, err := f.control.check(ctx, m, addr, list)
 				f.inbox.put(checked{list, results, err})
 			})
@@ -262,11 +265,11 @@ func (f *fetcher) work(ctx context.Context, now time.Time) {
 		return
 	}
 	wait := time.Duration(req.MaxWaitMs) * time.Millisecond
-	reqCtx, cancel := context.WithTimeout(ctx, wait+f.mirror.config.RequestTimeout)
+	reqCtx, cancel := f.env.WithTimeout(ctx, wait+f.mirror.config.RequestTimeout)
 	fl.cancel = cancel
 	f.flight = fl
 	m, addr := f.mirror, f.addr
-	f.running.Go(func() {
+	f.running.Go(f.env, func() {
 		defer cancel()
 		resp, err := f.data.fetch(reqCtx, m, addr, req)
 		f.inbox.put(fetched{fl, resp, err})
@@ -332,18 +335,15 @@ func (f *fetcher) unreachable(now time.Time, err error) {
 // line is one connection to the fetcher's broker, dialled when it is needed. It is used by one request
 // at a time; close may come from the loop while none is running.
 type line struct {
-	mu     sync.Mutex
-	conn   *conn
+	conn   *Conn
 	stalls int // consecutive fetches that the source left unanswered
 }
 
-func (l *line) open(ctx context.Context, m *mirrorRun, addr string) (*conn, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (l *line) open(ctx context.Context, m *mirrorRun, addr string) (*Conn, error) {
 	if l.conn != nil {
 		return l.conn, nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, m.config.DialTimeout, silenceError{m.config.DialTimeout})
+	ctx, cancel := m.env.WithTimeoutCause(ctx, m.config.DialTimeout, silenceError{m.config.DialTimeout})
 	defer cancel()
 	conn, err := m.dial(ctx, addr)
 	if err != nil {
@@ -354,10 +354,8 @@ func (l *line) open(ctx context.Context, m *mirrorRun, addr string) (*conn, erro
 }
 
 func (l *line) close() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	if l.conn != nil {
-		l.conn.close()
+		l.conn.Close()
 		l.conn = nil
 	}
 }

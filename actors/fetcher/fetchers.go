@@ -14,10 +14,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/google/uuid"
-
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/internal/throttle"
+	"lockstep/actors/shell"
 	"lockstep/protocol/properties"
 )
 
@@ -31,6 +31,8 @@ type Options struct {
 	ThrottledRate int64
 	// Secrets say where the settings of mirrors may point for passwords and keys; nil: anywhere.
 	Secrets *properties.Places
+	// Env runs the fetchers; the zero value is the real process.
+	Env shell.Env
 }
 
 // Fetchers runs the fetchers of every mirror of one destination cluster. Its methods never block, except
@@ -40,7 +42,7 @@ type Fetchers struct {
 	sender  [16]byte // of this process: tells its reports from those of an earlier one
 	count   counters
 	health  health
-	inBand  sync.Map // keys are the *fetcher whose streams have to carry floors
+	inBand  atomic.Pointer[[]*fetcher] // those whose streams have to carry floors; replaced under mu
 	ctx     context.Context
 	stop    context.CancelFunc
 
@@ -49,10 +51,10 @@ type Fetchers struct {
 	mu        sync.Mutex
 	closed    bool
 	mirrors   map[core.MirrorName]*mirrorRun
-	throttles map[core.ReplicaID]*throttle
+	throttles map[core.ReplicaID]*throttle.Bucket
 	connect   pace
 	seen      map[string][]string // brokers of a source, by the bootstrap addresses that led to them
-	ending    sync.WaitGroup
+	ending    shell.Group
 }
 
 // New starts nothing yet.
@@ -61,8 +63,10 @@ func New(o Options) *Fetchers {
 		o.Links = noLinks{}
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	return &Fetchers{options: o, ctx: ctx, stop: stop, mirrors: map[core.MirrorName]*mirrorRun{},
-		connect: connectPace, throttles: map[core.ReplicaID]*throttle{}, seen: map[string][]string{}, sender: uuid.New()}
+	f := &Fetchers{options: o, ctx: ctx, stop: stop, mirrors: map[core.MirrorName]*mirrorRun{},
+		connect: connectPace, throttles: map[core.ReplicaID]*throttle.Bucket{}, seen: map[string][]string{}, sender: o.Env.RandomID()}
+	f.inBand.Store(new([]*fetcher))
+	return f
 }
 
 // Fetch replaces what is fetched for one topic.
@@ -99,10 +103,16 @@ func (f *Fetchers) tell(name core.MirrorName, config map[string]string, m any, o
 		}
 		r = newMirrorRun(f, name)
 		f.mirrors[name] = r
-		f.ending.Go(r.run)
+		f.ending.Go(f.options.Env, r.run)
 	}
 	r.inbox.put(configured{config})
 	r.inbox.put(m)
+}
+
+func (f *Fetchers) parseConfig(settings map[string]string) (Config, error) {
+	c, err := ParseConfig(settings, f.options.Secrets)
+	c.Env = f.options.Env
+	return c, err
 }
 
 // saw remembers the brokers of a source beyond the bootstrap addresses.
@@ -127,7 +137,7 @@ func (f *Fetchers) Close() {
 	f.closed = true
 	f.mu.Unlock()
 	f.stop()
-	f.ending.Wait()
+	f.ending.Wait(f.options.Env)
 }
 
 // noLinks stands in where there is no bus.

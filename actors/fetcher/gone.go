@@ -9,15 +9,16 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
 // findGone tells the mirror which of its topics the source does not have any more: asking by id does not know them,
 // neither does a fresh list, and the source's other brokers agree. The metadata of one broker may lag by minutes, and a
 // copy that is ORPHANED waits for people.
-func (m *mirrorRun) findGone(ctx context.Context, conn *conn, md metadata) error {
+func (m *mirrorRun) findGone(ctx context.Context, conn *Conn, md metadata) error {
 	var missing []core.TopicID
-	for id := range m.topics {
+	for id := range shell.Entries(m.env, m.topics) {
 		if md.denies(id) {
 			missing = append(missing, id)
 		}
@@ -42,9 +43,9 @@ func (m *mirrorRun) findGone(ctx context.Context, conn *conn, md metadata) error
 
 // othersDeny returns the topics that every broker which answers denies, if those are more than half of the source's.
 // Otherwise none: the next refresh asks again.
-func (m *mirrorRun) othersDeny(ctx context.Context, asked *conn, all metadata, missing []core.TopicID) []core.TopicID {
+func (m *mirrorRun) othersDeny(ctx context.Context, asked *Conn, all metadata, missing []core.TopicID) []core.TopicID {
 	answers := 0
-	for _, addr := range all.brokers {
+	for _, addr := range shell.Entries(m.env, all.brokers) {
 		if len(missing) == 0 {
 			return nil
 		}
@@ -71,7 +72,7 @@ func (m *mirrorRun) describeAt(ctx context.Context, addr string, ids []core.Topi
 	if err != nil {
 		return metadata{}, err
 	}
-	defer cn.close()
+	defer cn.Close()
 	return m.describeMirrored(ctx, cn, ids)
 }
 

@@ -44,7 +44,7 @@ func (f *Fetchers) MetadataRead(name core.MirrorName) (time.Duration, bool) {
 	f.health.mu.Lock()
 	defer f.health.mu.Unlock()
 	at, ok := f.health.metadata[name]
-	return time.Since(at), ok
+	return f.options.Env.Since(at), ok
 }
 
 // Appends is how long fetched batches took to be on our leader's disk.

@@ -1,6 +1,10 @@
 package fetcher
 
-import "sync"
+import (
+	"sync"
+
+	"lockstep/actors/shell"
+)
 
 // inbox is what the outside tells one goroutine. put never blocks, because reply functions run on the
 // goroutines of actors; what waits in it is bounded by what was asked.
@@ -16,10 +20,7 @@ func (b *inbox) put(m any) {
 	b.mu.Lock()
 	b.queue = append(b.queue, m)
 	b.mu.Unlock()
-	select {
-	case b.ready <- struct{}{}:
-	default:
-	}
+	shell.Signal(b.ready)
 }
 
 func (b *inbox) take() []any {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"maps"
 	"slices"
@@ -12,6 +13,8 @@ import (
 	"lockstep/actors/bus/facts"
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/internal/throttle"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/properties"
 )
@@ -19,6 +22,7 @@ import (
 // mirrorRun is one mirror: its goroutine knows the source's metadata and says which fetcher reads what.
 type mirrorRun struct {
 	all     *Fetchers
+	env     shell.Env
 	name    core.MirrorName
 	log     *slog.Logger
 	ctx     context.Context
@@ -27,10 +31,11 @@ type mirrorRun struct {
 	reports *reports
 
 	config   Config
-	throttle *throttle // of this mirror alone; nil: none
+	throttle throttle.Bucket // of this mirror alone
 	raw      map[string]string
 	source   facts.Source
 	topics   map[core.TopicID]mirror.FetchTopic
+	changed  map[core.TopicID]int32 // partition counts of the topics that fetchers have not been told about
 	watch    mirror.WatchSource
 	poller   *patternPoller
 	leaders  map[core.PartitionID]leadership
@@ -70,8 +75,8 @@ type (
 )
 
 func newMirrorRun(f *Fetchers, name core.MirrorName) *mirrorRun {
-	return &mirrorRun{all: f, name: name, log: f.options.Log.With("mirror", name), ctx: f.ctx, count: &f.count, inbox: newInbox(),
-		reports: newReports(name, f.options.Destination, &f.health), topics: map[core.TopicID]mirror.FetchTopic{},
+	return &mirrorRun{all: f, env: f.options.Env, changed: map[core.TopicID]int32{}, name: name, log: f.options.Log.With("mirror", name), ctx: f.ctx, count: &f.count, inbox: newInbox(),
+		reports: newReports(f.options.Env, name, f.options.Destination, &f.health), topics: map[core.TopicID]mirror.FetchTopic{},
 		leaders: map[core.PartitionID]leadership{}, brokers: map[core.ReplicaID]string{}, fetchers: map[core.ReplicaID]*fetcher{}}
 }
 
@@ -82,23 +87,9 @@ func (m *mirrorRun) links() Links      { return m.all.options.Links }
 func (m *mirrorRun) refresh() { m.inbox.put(refresh{}) }
 
 func (m *mirrorRun) run() {
-	quit := make(chan struct{})
-	go m.reports.run(quit)
-	defer func() {
-		m.stopFetchers()
-		m.stopPoller()
-		close(quit)
-		<-m.reports.finished
-	}()
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-m.ctx.Done():
-			return
-		case <-m.inbox.ready:
-		case <-timer.C:
-		}
+	var reporter shell.Group
+	reporter.Go(m.env, func() { m.reports.run(m.ctx.Done()) })
+	for nap := time.Duration(0); m.env.WaitFor(nap, m.ctx.Done(), m.inbox.ready) != 0; nap = m.nap(m.env.Now()) {
 		changed := false
 		for _, msg := range m.inbox.take() {
 			changed = m.receive(msg) || changed
@@ -106,15 +97,15 @@ func (m *mirrorRun) run() {
 		m.pollPatterns()
 		if changed {
 			m.announceSource()
-			m.assign()
+			m.assignChanged()
 		}
-		now := time.Now()
-		if m.wants(now) {
+		if m.wants(m.env.Now()) {
 			m.readSource()
-			now = time.Now()
 		}
-		timer.Reset(m.nap(now))
 	}
+	m.stopFetchers()
+	m.stopPoller()
+	reporter.Wait(m.env)
 }
 
 // receive takes one message; changed says that fetchers must hear of it.
@@ -130,7 +121,7 @@ func (m *mirrorRun) receive(msg any) (changed bool) {
 			m.announceSource()
 			return false // the mirror was deleted
 		}
-		c, err := ParseConfig(msg.config, m.all.options.Secrets)
+		c, err := m.all.parseConfig(msg.config)
 		if err != nil {
 			m.log.Error("invalid mirror configuration", "error", err)
 			m.failAll(perr.InvalidConfig, err.Error())
@@ -139,7 +130,7 @@ func (m *mirrorRun) receive(msg any) (changed bool) {
 		if c != m.config {
 			m.stopFetchers() // they read settings without a lock
 			if c.ThrottledRate != m.config.ThrottledRate {
-				m.throttle = newThrottle(c.ThrottledRate)
+				m.throttle = throttle.Bucket{}
 			}
 			m.config = c
 			m.leaders = map[core.PartitionID]leadership{}
@@ -147,6 +138,7 @@ func (m *mirrorRun) receive(msg any) (changed bool) {
 		}
 		return true
 	case mirror.FetchTopic:
+		m.changed[msg.Topic] = max(m.changed[msg.Topic], m.topics[msg.Topic].Partitions, msg.Partitions)
 		if msg.Mode != mirror.FetchSync {
 			m.links().Forget(m.name, msg.Topic)
 		}
@@ -202,7 +194,7 @@ func (m *mirrorRun) readSource() {
 	m.wanted = false
 	m.count.metadataRefreshes.Add(1)
 	err := m.tryBrokers(m.readMetadata)
-	now := time.Now()
+	now := m.env.Now()
 	if err != nil {
 		m.count.metadataFailures.Add(1)
 		m.log.Warn("no source broker is reachable", "bootstrap", m.config.Bootstrap, "error", err)
@@ -224,14 +216,9 @@ func (m *mirrorRun) readSource() {
 }
 
 // dial connects to one broker of the source.
-func (m *mirrorRun) dial(ctx context.Context, addr string) (*conn, error) {
+func (m *mirrorRun) dial(ctx context.Context, addr string) (*Conn, error) {
 	m.count.dials.Add(1)
-	cn, err := dial(ctx, m.config, addr)
-	if err == nil {
-		if err = cn.belongs(ctx, m.config); err != nil {
-			cn.close()
-		}
-	}
+	cn, err := Dial(ctx, m.config, addr)
 	if err != nil {
 		m.count.dialFailures.Add(1)
 		return nil, err
@@ -241,9 +228,9 @@ func (m *mirrorRun) dial(ctx context.Context, addr string) (*conn, error) {
 
 // tryBrokers calls read with a connection to one broker after the other, known ones first, until one
 // succeeds.
-func (m *mirrorRun) tryBrokers(read func(context.Context, *conn) error) error {
+func (m *mirrorRun) tryBrokers(read func(context.Context, *Conn) error) error {
 	addrs := m.config.Addresses()
-	for _, a := range m.brokers {
+	for _, a := range shell.Entries(m.env, m.brokers) {
 		addrs = append(addrs, a)
 	}
 	var last error
@@ -254,13 +241,13 @@ func (m *mirrorRun) tryBrokers(read func(context.Context, *conn) error) error {
 		}
 		tried[a] = true
 		last = func() error {
-			ctx, cancel := context.WithTimeout(m.ctx, min(m.config.RequestTimeout, metadataTimeout))
+			ctx, cancel := m.env.WithTimeout(m.ctx, min(m.config.RequestTimeout, metadataTimeout))
 			defer cancel()
 			cn, err := m.dial(ctx, a)
 			if err != nil {
 				return err
 			}
-			defer cn.close()
+			defer cn.Close()
 			return read(ctx, cn)
 		}()
 		if last == nil {
@@ -274,10 +261,28 @@ func (m *mirrorRun) tryBrokers(read func(context.Context, *conn) error) error {
 // metadataTimeout is short: another broker may answer at once.
 const metadataTimeout = 5 * time.Second
 
-// assign tells every fetcher what to read; fetchers of brokers that lead nothing end.
-func (m *mirrorRun) assign() {
+// assignChanged updates the fetchers' share of the changed topics, without visiting the others.
+func (m *mirrorRun) assignChanged() {
+	per := m.place(maps.Keys(m.changed))
+	sameFetchers := len(m.topics) > 0
+	for broker := range per {
+		sameFetchers = sameFetchers && m.fetchers[broker] != nil && m.fetchers[broker].addr == m.brokers[broker]
+	}
+	if sameFetchers {
+		for broker, f := range shell.Entries(m.env, m.fetchers) {
+			f.inbox.put(assign{per[broker], m.changed})
+		}
+	} else {
+		m.assign()
+	}
+	m.changed = map[core.TopicID]int32{}
+}
+
+// place groups the partitions of some topics by their leader at the source.
+func (m *mirrorRun) place(topics iter.Seq[core.TopicID]) map[core.ReplicaID]map[core.PartitionID]assignment {
 	per := map[core.ReplicaID]map[core.PartitionID]assignment{}
-	for _, t := range m.topics {
+	for topic := range topics {
+		t := m.topics[topic]
 		for i := range t.Partitions {
 			id := core.PartitionID{Topic: t.Topic, Index: i}
 			l, ok := m.leaders[id]
@@ -292,24 +297,30 @@ func (m *mirrorRun) assign() {
 				WantsSync: t.WantsSync}
 		}
 	}
-	for broker, f := range m.fetchers {
+	return per
+}
+
+// assign tells every fetcher what to read; fetchers of brokers that lead nothing end.
+func (m *mirrorRun) assign() {
+	per := m.place(maps.Keys(m.topics))
+	for broker, f := range shell.Entries(m.env, m.fetchers) {
 		if per[broker] == nil || f.addr != m.brokers[broker] {
 			f.close()
 			delete(m.fetchers, broker)
 		}
 	}
-	for broker, list := range per {
+	for broker, list := range shell.Entries(m.env, per) {
 		f, ok := m.fetchers[broker]
 		if !ok {
 			f = startFetcher(m, broker, m.brokers[broker])
 			m.fetchers[broker] = f
 		}
-		f.inbox.put(assign{list})
+		f.inbox.put(assign{partitions: list})
 	}
 }
 
 func (m *mirrorRun) stopFetchers() {
-	for broker, f := range m.fetchers {
+	for broker, f := range shell.Entries(m.env, m.fetchers) {
 		f.close()
 		delete(m.fetchers, broker)
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core"
+	"lockstep/actors/shell"
 	"lockstep/protocol/batch"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
@@ -19,7 +20,7 @@ const (
 )
 
 // fetchVersion is the newest Fetch version in which the broker can be asked for a topic.
-func (c *conn) fetchVersion(id core.TopicID, name string) int16 {
+func (c *Conn) fetchVersion(id core.TopicID, name string) int16 {
 	version := min(syncFetchVersion, c.newest(messages.KeyFetch))
 	if version < syncFetchVersion && id == derivedTopicID(c.cluster, name) {
 		return min(version, idFetchVersion-1)
@@ -53,7 +54,7 @@ func (c *cursor) readBatches(q asked, p *messages.FetchResponsePartition) ([]bat
 }
 
 // confirmTopicIDs ends a divergence check that could only use names: it fails the topics that were deleted or recreated.
-func confirmTopicIDs(ctx context.Context, conn *conn, list []question, results map[core.PartitionID]*check) error {
+func confirmTopicIDs(ctx context.Context, conn *Conn, list []question, results map[core.PartitionID]*check) error {
 	md, err := describeByName(ctx, conn, topicIDs(list))
 	if err != nil {
 		return err
@@ -68,7 +69,7 @@ func confirmTopicIDs(ctx context.Context, conn *conn, list []question, results m
 
 // askLogEnds completes the divergence check of Kafka logs in message format v0 or v1. They have no epoch history, so
 // the only divergence that can be detected is a source log shorter than the copy.
-func askLogEnds(ctx context.Context, conn *conn, list []question, results map[core.PartitionID]*check) error {
+func askLogEnds(ctx context.Context, conn *Conn, list []question, results map[core.PartitionID]*check) error {
 	partitions := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
 	for _, q := range list {
 		r := results[q.id]
@@ -84,7 +85,7 @@ func askLogEnds(ctx context.Context, conn *conn, list []question, results map[co
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.Version, req.ReplicaID = min(7, conn.newest(req.Key())), debuggingReplicaID
-	for topic, wanted := range partitions {
+	for topic, wanted := range shell.Entries(conn.tcp.env, partitions) {
 		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic, Partitions: wanted})
 	}
 	resp, err := do[*kmsg.ListOffsetsResponse](ctx, conn, req)

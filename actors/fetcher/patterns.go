@@ -9,6 +9,7 @@ import (
 
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -25,11 +26,11 @@ type discover struct{}
 
 // patternPoller registers one version of a mirror's patterns with the source and long-polls for new matching topics.
 type patternPoller struct {
-	run    *mirrorRun
-	config Config
-	watch  mirror.WatchSource
-	cancel context.CancelFunc
-	done   chan struct{}
+	run     *mirrorRun
+	config  Config
+	watch   mirror.WatchSource
+	cancel  context.CancelFunc
+	running shell.Group
 }
 
 func selectionOf(w mirror.WatchSource) pattern.Selection {
@@ -47,21 +48,21 @@ func (m *mirrorRun) pollPatterns() {
 	m.stopPoller()
 	if wanted {
 		ctx, cancel := context.WithCancel(m.ctx)
-		m.poller = &patternPoller{run: m, config: m.config, watch: m.watch, cancel: cancel, done: make(chan struct{})}
-		go m.poller.loop(ctx)
+		p := &patternPoller{run: m, config: m.config, watch: m.watch, cancel: cancel}
+		p.running.Go(m.env, func() { p.loop(ctx) })
+		m.poller = p
 	}
 }
 
 func (m *mirrorRun) stopPoller() {
 	if m.poller != nil {
 		m.poller.cancel()
-		<-m.poller.done
+		m.poller.running.Wait(m.env)
 		m.poller = nil
 	}
 }
 
 func (p *patternPoller) loop(ctx context.Context) {
-	defer close(p.done)
 	var pause backoff
 	for attempt := 0; ; attempt++ {
 		addrs := slices.Concat(p.config.Addresses(), p.run.all.known(p.config))
@@ -70,7 +71,7 @@ func (p *patternPoller) loop(ctx context.Context) {
 			p.run.log.Debug("pattern registration failed", "error", err)
 			wait = min(pause.next(p.run.all.connect), time.Second)
 		}
-		if !sleep(ctx, wait) {
+		if !p.sleep(ctx, wait) {
 			return
 		}
 	}
@@ -78,23 +79,20 @@ func (p *patternPoller) loop(ctx context.Context) {
 
 // session polls over one connection. It returns nil if the source does not accept pattern requests.
 func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff) error {
-	setup, cancel := context.WithTimeout(ctx, metadataTimeout)
+	setup, cancel := p.run.env.WithTimeout(ctx, metadataTimeout)
 	defer cancel()
-	cn, err := dial(setup, p.config, addr)
+	cn, err := Dial(setup, p.config, addr)
 	if err != nil {
 		return err
 	}
-	defer cn.close()
-	if err := cn.belongs(setup, p.config); err != nil {
-		return err
-	}
+	defer cn.Close()
 	req := p.request()
 	if cn.newest(req.Key()) < 0 {
 		p.report("it does not support gating by pattern; upgrade it, or run --start --sync --wait for each new topic before producing to it", nil)
 		return nil
 	}
-	for sleep(ctx, refreshGap) {
-		call, cancel := context.WithTimeout(ctx, patternWait+metadataTimeout)
+	for p.sleep(ctx, refreshGap) {
+		call, cancel := p.run.env.WithTimeout(ctx, patternWait+metadataTimeout)
 		resp, err := do[*messages.RegisterMirrorPatternsResponse](call, cn, req)
 		cancel()
 		if err != nil {
@@ -120,7 +118,7 @@ func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff
 
 func (p *patternPoller) request() *messages.RegisterMirrorPatternsRequest {
 	req := messages.NewPtrRegisterMirrorPatternsRequest()
-	req.ClusterId, req.MirrorName, req.Session = string(p.run.home().ID()), string(p.run.name), rand.Int64()
+	req.ClusterId, req.MirrorName, req.Session = string(p.run.home().ID()), string(p.run.name), rand.New(p.run.env).Int64()
 	req.ExcludePatterns = p.watch.Exclude
 	for _, r := range p.watch.Rules {
 		req.Rules = append(req.Rules, messages.RegisterMirrorPatternsRequestRule{Pattern: r.Pattern, Action: int8(r.Action)})
@@ -154,18 +152,13 @@ func patternProblem(resp *messages.RegisterMirrorPatternsResponse) string {
 }
 
 // sleep reports whether the duration passed before the context ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
+func (p *patternPoller) sleep(ctx context.Context, d time.Duration) bool {
+	return p.run.env.WaitFor(d, ctx.Done()) == shell.TimedOut
 }
 
 // withoutLoops drops the topics that the source itself mirrors from this cluster. Mirroring one back would leave it
 // read-only at both sites.
-func (m *mirrorRun) withoutLoops(ctx context.Context, cn *conn, topics []mirror.SourceTopic) ([]mirror.SourceTopic, error) {
+func (m *mirrorRun) withoutLoops(ctx context.Context, cn *Conn, topics []mirror.SourceTopic) ([]mirror.SourceTopic, error) {
 	if len(topics) == 0 || cn.newest(messages.KeyListClusterMirrors) < 0 {
 		return topics, nil
 	}

@@ -125,7 +125,7 @@ func (f *fetcher) receivePartition(c *cursor, q asked, p *messages.FetchResponse
 	}
 	c.noteGaps(list)
 	c.bytes += size
-	f.charge(c, size, now)
+	f.charge(c, size)
 	c.rate.add(size, now)
 	c.sourceHW = max(core.Offset(p.HighWatermark), core.Unknown)
 	q.sourceHW = c.sourceHW

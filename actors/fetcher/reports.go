@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
@@ -18,14 +19,14 @@ const reportEvery = 20 * time.Millisecond
 // reports carries what fetchers learn to the mirror actor: progress, evidence and failures newest first
 // per partition, everything else as it comes.
 type reports struct {
+	env    shell.Env
 	name   core.MirrorName
 	to     Destination
 	health *health
 
-	mu       sync.Mutex
-	pending  map[core.PartitionID]*pendingReport
-	ready    chan struct{}
-	finished chan struct{}
+	mu      sync.Mutex
+	pending map[core.PartitionID]*pendingReport
+	ready   chan struct{}
 }
 
 type pendingReport struct {
@@ -34,28 +35,15 @@ type pendingReport struct {
 	evidence *mirror.ReportEvidence
 }
 
-func newReports(name core.MirrorName, to Destination, h *health) *reports {
-	return &reports{name: name, to: to, health: h, pending: map[core.PartitionID]*pendingReport{}, ready: make(chan struct{}, 1), finished: make(chan struct{})}
+func newReports(env shell.Env, name core.MirrorName, to Destination, h *health) *reports {
+	return &reports{env: env, name: name, to: to, health: h, pending: map[core.PartitionID]*pendingReport{}, ready: make(chan struct{}, 1)}
 }
 
 // run flushes until quit is closed.
 func (r *reports) run(quit <-chan struct{}) {
-	defer close(r.finished)
-	pause := time.NewTimer(0)
-	defer pause.Stop()
-	for {
-		select {
-		case <-quit:
-			return
-		case <-pause.C:
-		}
-		select {
-		case <-quit:
-			return
-		case <-r.ready:
-		}
+	for r.env.Wait(quit, r.ready) != 0 {
 		r.flush()
-		pause.Reset(reportEvery)
+		r.env.WaitFor(reportEvery, quit)
 	}
 }
 
@@ -64,7 +52,7 @@ func (r *reports) flush() {
 	batch := r.pending
 	r.pending = map[core.PartitionID]*pendingReport{}
 	r.mu.Unlock()
-	for _, p := range batch {
+	for _, p := range shell.Entries(r.env, batch) {
 		if p.failure != nil {
 			r.to.Tell(r.name, *p.failure)
 		}
@@ -86,10 +74,7 @@ func (r *reports) note(id core.PartitionID, set func(*pendingReport)) {
 	}
 	set(p)
 	r.mu.Unlock()
-	select {
-	case r.ready <- struct{}{}:
-	default:
-	}
+	shell.Signal(r.ready)
 }
 
 // progress follows an answered fetch, once what it brought is durable here. asked is when it was sent:

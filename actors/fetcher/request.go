@@ -60,7 +60,7 @@ func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 			// Without the bus only the next fetch can carry the floor: do not park this one for long.
 			wait = min(wait, owedWait)
 		}
-		room, closed := f.room(c, now)
+		room, closed := f.room(c)
 		if room == 0 {
 			m.count.throttled.Add(1)
 			if !c.stated || !throttleRecordsAlone {
@@ -83,7 +83,7 @@ func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 	if len(fl.asked) == 0 {
 		return nil, nil
 	}
-	if throttled := f.tightest(ready, now); throttled < int64(req.MaxBytes) {
+	if throttled := f.tightest(ready); throttled < int64(req.MaxBytes) {
 		req.MaxBytes = int32(max(throttled, 1))
 	}
 	req.MaxWaitMs = int32(wait.Milliseconds())
@@ -132,10 +132,10 @@ func (c *cursor) owes(home Destination) bool {
 }
 
 // tightest is how many bytes one answer may bring: no more than the mirror, and each broker at home, has room for.
-func (f *fetcher) tightest(list []*cursor, now time.Time) int64 {
+func (f *fetcher) tightest(list []*cursor) int64 {
 	least := int64(1) << 62
 	for _, c := range list {
-		if room, _ := f.room(c, now); room > 0 {
+		if room, _ := f.room(c); room > 0 {
 			least = min(least, room)
 		}
 	}
@@ -243,8 +243,8 @@ func (l *line) fetch(ctx context.Context, m *mirrorRun, addr string, req *messag
 		return nil, tooOld("Fetch", req.Version, oldestFetchVersion)
 	}
 	// Each consecutive stall allows more time, so that a source that is only slow is still read.
-	ctx, stop := conn.watchSilence(ctx, time.Duration(req.MaxWaitMs)*time.Millisecond+time.Duration(l.stalls+1)*silenceLimit)
-	defer stop()
+	wait := time.Duration(req.MaxWaitMs) * time.Millisecond
+	conn.tcp.watch(wait+time.Duration(l.stalls+1)*silenceLimit, wait+m.config.RequestTimeout)
 	resp, err := do[*messages.FetchResponse](ctx, conn, req)
 	if errors.As(err, new(silenceError)) {
 		l.stalls++

@@ -27,4 +27,5 @@ const (
 	progressOfOneResponse     = true // C7: progress pairs the durable offset with the high watermark of the response that brought it
 	fetchFromDurable          = true // R14: an ordinary fetch waits for all appends, because a source may count its offset as durable
 	offsetsFollowAppends      = true // R8: a high watermark is not handed over while the records below it can still be refused
+	streamReportsDurableFloor = true // R5: a stream reports the floor of the local replicas, never the offset that it has received
 )

@@ -16,6 +16,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -33,7 +34,7 @@ func Discover(ctx context.Context, c Config, match func(name string) bool) (Sour
 	var last error
 	addrs := c.Addresses()
 	for i, addr := range addrs {
-		turn, cancel := share(ctx, len(addrs)-i)
+		turn, cancel := c.share(ctx, len(addrs)-i)
 		s, err := discoverAt(turn, c, addr, match)
 		cancel()
 		if err == nil {
@@ -48,11 +49,11 @@ func Discover(ctx context.Context, c Config, match func(name string) bool) (Sour
 }
 
 func discoverAt(ctx context.Context, c Config, addr string, match func(string) bool) (Source, error) {
-	conn, err := dial(ctx, c, addr)
+	conn, err := Dial(ctx, c, addr)
 	if err != nil {
 		return Source{}, err
 	}
-	defer conn.close()
+	defer conn.Close()
 	md, err := describe(ctx, conn, nil)
 	if err != nil {
 		return Source{}, err
@@ -80,7 +81,7 @@ func (c Config) checkCluster(id core.ClusterID) error {
 
 // belongs asks who answers, before anything that counts is asked or told. Addresses are reused: another cluster
 // there would take our Unregister for an unknown topic, which is an answer, while the source goes on gating.
-func (c *conn) belongs(ctx context.Context, to Config) error {
+func (c *Conn) belongs(ctx context.Context, to Config) error {
 	if to.SourceCluster == "" || !askWhoAnswers {
 		return nil
 	}
@@ -100,7 +101,7 @@ type metadata struct {
 
 // describe reads metadata of the topics, of all when ids is nil. Sources before Kafka 3.1 need describeByName instead
 // of a list of ids.
-func describe(ctx context.Context, conn *conn, ids []core.TopicID) (metadata, error) {
+func describe(ctx context.Context, conn *Conn, ids []core.TopicID) (metadata, error) {
 	if ids == nil {
 		return requestMetadata(ctx, conn, nil)
 	}
@@ -111,7 +112,7 @@ func describe(ctx context.Context, conn *conn, ids []core.TopicID) (metadata, er
 	return requestMetadata(ctx, conn, topics)
 }
 
-func requestMetadata(ctx context.Context, conn *conn, topics []kmsg.MetadataRequestTopic) (metadata, error) {
+func requestMetadata(ctx context.Context, conn *Conn, topics []kmsg.MetadataRequestTopic) (metadata, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Version = min(idMetadataVersion, conn.newest(req.Key()))
 	if req.Version < oldestMetadataVersion {
@@ -151,10 +152,10 @@ func (md metadata) matching(match func(string) bool) []mirror.SourceTopic {
 }
 
 // natsURL reads the broker setting lockstep.nats.url; a source that does not know it has no NATS for us.
-func natsURL(ctx context.Context, conn *conn, md metadata, addr string) (string, error) {
+func natsURL(ctx context.Context, conn *Conn, md metadata, addr string) (string, error) {
 	// A broker describes only itself. If addr is an alias, every broker of a clusterd is named, and one of them matches.
 	var resources []kmsg.DescribeConfigsRequestResource
-	for id, a := range md.brokers {
+	for id, a := range shell.Entries(conn.tcp.env, md.brokers) {
 		res := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id)), ConfigNames: []string{natsSetting}}
 		if a == addr {
 			resources = append(resources[:0], res)
@@ -182,7 +183,7 @@ const natsSetting = "lockstep.nats.url"
 
 // copySettings fills in the overrides that a mirror copies (D22), and names the topics whose settings are not for its user
 // to see.
-func copySettings(ctx context.Context, conn *conn, c Config, topics []mirror.SourceTopic) (denied []string, err error) {
+func copySettings(ctx context.Context, conn *Conn, c Config, topics []mirror.SourceTopic) (denied []string, err error) {
 	var resources []kmsg.DescribeConfigsRequestResource
 	for _, t := range topics {
 		r := kmsg.NewDescribeConfigsRequestResource()
@@ -228,7 +229,7 @@ func neededRight(code perr.Code) string {
 	}
 }
 
-func describeConfigs(ctx context.Context, conn *conn, resources []kmsg.DescribeConfigsRequestResource) ([]kmsg.DescribeConfigsResponseResource, error) {
+func describeConfigs(ctx context.Context, conn *Conn, resources []kmsg.DescribeConfigsRequestResource) ([]kmsg.DescribeConfigsResponseResource, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Version = min(4, conn.newest(req.Key()))
 	if req.Version < 1 {
@@ -243,12 +244,12 @@ func describeConfigs(ctx context.Context, conn *conn, resources []kmsg.DescribeC
 }
 
 // readMetadata is one refresh: who leads what, where NATS is, what has appeared and what has gone.
-func (m *mirrorRun) readMetadata(ctx context.Context, conn *conn) error {
+func (m *mirrorRun) readMetadata(ctx context.Context, conn *Conn) error {
 	var ids []core.TopicID
-	for id := range m.topics {
+	for id := range shell.Entries(m.env, m.topics) {
 		ids = append(ids, id)
 	}
-	now := time.Now()
+	now := m.env.Now()
 	looks := len(m.watch.Include) > 0 && now.Sub(m.watched) >= m.config.MetadataRefresh
 	all, err := metadata{}, error(nil)
 	if looks || len(ids) == 0 {
@@ -308,7 +309,7 @@ func (m *mirrorRun) readLeaders(md metadata, now time.Time) {
 }
 
 // observe tells the mirror which topics of the source match its patterns and are not mirrored yet.
-func (m *mirrorRun) observe(ctx context.Context, conn *conn, md metadata) error {
+func (m *mirrorRun) observe(ctx context.Context, conn *Conn, md metadata) error {
 	include, exclude := patterns(m.watch.Include), patterns(m.watch.Exclude)
 	found := md.matching(func(name string) bool { return anyMatches(include, name) && !anyMatches(exclude, name) })
 	found = slices.DeleteFunc(found, func(t mirror.SourceTopic) bool { _, ok := m.topics[t.ID]; return ok })

@@ -1,12 +1,14 @@
 package fetcher
 
 import (
-	"context"
+	"errors"
 	"fmt"
-	"io"
+	"net"
+	"os"
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
@@ -24,29 +26,34 @@ func (e silenceError) Error() string {
 	return fmt.Sprintf("stalled: no response from the source for %s; check the source and the link to it", e.limit)
 }
 
-// watchdog reads from a connection and restarts its timer whenever bytes arrive.
-type watchdog struct {
-	reader io.Reader
-	timer  *time.Timer
-	limit  time.Duration
+// watchedConn fails a read when nothing arrives for a while. This notices a dead link long before the request's
+// deadline, which has to leave time for a large response on a slow link.
+type watchedConn struct {
+	net.Conn
+	env      shell.Env
+	silence  time.Duration // 0: not watched
+	deadline time.Time
 }
 
-func (w watchdog) Read(p []byte) (int, error) {
-	defer w.timer.Reset(w.limit)
-	return w.reader.Read(p)
+// watch sets the limits for the next response. Only the reading goroutine may call it.
+func (c *watchedConn) watch(silence, total time.Duration) {
+	c.silence, c.deadline = silence, c.env.Now().Add(total)
 }
 
-// watchSilence returns a context that ends when the connection delivers nothing for limit. Unlike a deadline, it lets a
-// large response finish on a slow link.
-func (c *conn) watchSilence(ctx context.Context, limit time.Duration) (_ context.Context, stop func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	timer := time.AfterFunc(limit, func() { cancel(silenceError{limit}) })
-	c.reader = watchdog{c.nc, timer, limit}
-	return ctx, func() {
-		timer.Stop()
-		c.reader = c.nc
-		cancel(nil)
+func (c *watchedConn) Read(p []byte) (int, error) {
+	if c.silence == 0 {
+		return c.Conn.Read(p)
 	}
+	now := c.env.Now()
+	limit := min(c.silence, c.deadline.Sub(now))
+	if err := c.SetReadDeadline(now.Add(limit)); err != nil {
+		return 0, err
+	}
+	n, err := c.Conn.Read(p)
+	if limit == c.silence && errors.Is(err, os.ErrDeadlineExceeded) {
+		err = silenceError{limit}
+	}
+	return n, err
 }
 
 // obeyThrottle pauses the fetcher for as long as the source's quota demands (KIP-219). It runs after the response has

@@ -3,9 +3,11 @@ package fetcher
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -50,13 +52,13 @@ const (
 // mayStream reports whether the settings allow a stream. Rate limits and minimum sizes apply to one fetch at a time.
 func (f *fetcher) mayStream(now time.Time) bool {
 	m := f.mirror
-	return m.config.FetchWindow > 1 && m.config.FetchMinBytes <= 1 && m.throttle == nil && m.all.options.ThrottledRate <= 0 &&
+	return m.config.FetchWindow > 1 && m.config.FetchMinBytes <= 1 && m.config.ThrottledRate <= 0 && m.all.options.ThrottledRate <= 0 &&
 		!now.Before(f.noStreamUntil)
 }
 
 // openStream turns the data connection, on which nothing is in flight, into a stream.
 func (f *fetcher) openStream(ctx context.Context, maxRequests int, now time.Time) {
-	s := &stream{maxInFlight: min(maxRequests, f.mirror.config.FetchWindow+urgentRequests), renewAt: f.data.conn.again,
+	s := &stream{maxInFlight: min(maxRequests, f.mirror.config.FetchWindow+urgentRequests), renewAt: f.data.conn.socket.RenewAt(),
 		schedule: newRefreshSchedule(now), credit: newCredit(f.mirror.config)}
 	s.pipe = f.startPipeline(ctx, s.maxInFlight)
 	f.stream = s
@@ -71,7 +73,7 @@ func (f *fetcher) closeStream() {
 	}
 	f.stream.pipe.cancel()
 	f.stream = nil
-	f.mirror.all.inBand.Delete(f)
+	f.watchFloors(false)
 	f.data.close()
 }
 
@@ -196,11 +198,23 @@ type floorMoved struct{ id core.PartitionID }
 
 // FloorMoved lets a stream whose mirror has no NATS link send a partition's new floor at once.
 func (f *Fetchers) FloorMoved(name core.MirrorName, id core.PartitionID) {
-	for key := range f.inBand.Range {
-		if reader := key.(*fetcher); reader.mirror.name == name {
+	for _, reader := range *f.inBand.Load() {
+		if reader.mirror.name == name {
 			reader.inbox.put(floorMoved{id})
 		}
 	}
+}
+
+// watchFloors starts or stops floorMoved messages.
+func (f *fetcher) watchFloors(on bool) {
+	all := f.mirror.all
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	readers := slices.DeleteFunc(slices.Clone(*all.inBand.Load()), func(other *fetcher) bool { return other == f })
+	if on {
+		readers = append(readers, f)
+	}
+	all.inBand.Store(&readers)
 }
 
 // watchLink follows the state of the NATS link. When it goes down, the floors that it may have lost are sent again.
@@ -210,12 +224,11 @@ func (f *fetcher) watchLink() {
 	if inBand == s.inBand {
 		return
 	}
-	if s.inBand = inBand; !inBand {
-		f.mirror.all.inBand.Delete(f)
+	s.inBand = inBand
+	if f.watchFloors(inBand); !inBand {
 		return
 	}
-	f.mirror.all.inBand.Store(f, nil)
-	for id := range f.cursors {
+	for id := range shell.Entries(f.env, f.cursors) {
 		f.sendFloor(id)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 )
 
@@ -37,27 +38,28 @@ func (f *fetcher) startPipeline(ctx context.Context, depth int) *pipeline {
 	p := &pipeline{requests: make(chan streamRequest, depth), cancel: cancel}
 	written := make(chan streamRequest, depth)
 	conn, timeout := f.data.conn, f.mirror.config.RequestTimeout
-	context.AfterFunc(ctx, conn.close)
-	f.running.Go(func() {
+	f.env.OnDone(ctx, conn.Close)
+	f.running.Go(f.env, func() {
 		defer close(written)
 		for {
-			select {
-			case <-ctx.Done():
+			r, ok := shell.Recv(f.env, p.requests, ctx.Done())
+			if !ok {
 				return
-			case r := <-p.requests:
-				conn.corr++
-				frame := conn.format.AppendRequest(nil, r.req, conn.corr)
-				r.correlation, r.written = conn.corr, time.Now()
-				written <- r // before the write, so that the reader's deadline also covers a write that blocks
-				if _, err := conn.nc.Write(frame); err != nil {
-					return // the reader reports the broken connection
-				}
+			}
+			r.correlation, r.written = conn.socket.NextID(), f.env.Now()
+			written <- r // before the write, so that the reader's deadline also covers a write that blocks
+			if conn.socket.Send(r.correlation, r.req) != nil {
+				return // the reader reports the broken connection
 			}
 		}
 	})
-	f.running.Go(func() {
+	f.running.Go(f.env, func() {
 		defer cancel()
-		for r := range written {
+		for {
+			r, ok := shell.Recv(f.env, written, nil)
+			if !ok {
+				return
+			}
 			m := conn.readStream(ctx, r, timeout)
 			m.pipe = p
 			f.inbox.put(m)
@@ -69,22 +71,20 @@ func (f *fetcher) startPipeline(ctx context.Context, depth int) *pipeline {
 	return p
 }
 
-func (c *conn) readStream(ctx context.Context, r streamRequest, timeout time.Duration) streamResponse {
+func (c *Conn) readStream(ctx context.Context, r streamRequest, timeout time.Duration) streamResponse {
 	wait := time.Duration(r.req.MaxWaitMs) * time.Millisecond
-	ctx, cancel := context.WithTimeout(ctx, wait+timeout)
-	defer cancel()
-	ctx, stop := c.watchSilence(ctx, wait+silenceLimit)
-	defer stop()
-	defer context.AfterFunc(ctx, c.close)()
-	resp, err := c.readResponse(ctx, r.req, r.correlation)
+	c.tcp.watch(wait+silenceLimit, wait+timeout)
+	resp, err := c.socket.Receive(r.correlation, r.req)
 	if err != nil {
 		return streamResponse{streamRequest: r, err: err}
 	}
 	m := streamResponse{streamRequest: r, resp: resp.(*messages.FetchResponse)}
-	m.transit = max(time.Since(r.written)-max(time.Duration(m.resp.HeldUs)*time.Microsecond, 0), 0)
+	m.transit = max(c.tcp.env.Since(r.written)-max(time.Duration(m.resp.HeldUs)*time.Microsecond, 0), 0)
 	if r.renew {
-		m.err = c.authenticate(ctx)
-		m.renewAt = c.again
+		ctx, cancel := c.tcp.env.WithTimeout(ctx, timeout)
+		defer cancel()
+		m.err = c.socket.Authenticate(ctx)
+		m.renewAt = c.socket.RenewAt()
 	}
 	return m
 }

@@ -108,6 +108,9 @@ func (f *fetcher) addUpdate(req *messages.FetchRequest, sub *subscription) {
 	case sub.asked.sync && (f.stream.inBand || !sub.settled):
 		// Floors that acks may wait for go this way even while NATS seems to be up.
 		if floor := c.currentFloor(m); floor.Epoch != 0 {
+			if !streamReportsDurableFloor {
+				floor.Floor = c.received
+			}
 			facts.AddFloor(req.MirrorReplicaInfo.Floors, c.ID, floor)
 		}
 	}

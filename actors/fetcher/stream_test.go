@@ -93,6 +93,10 @@ func TestStreamReportsOnlyDurableProgress(t *testing.T) {
 	if len(sent) != 3 || r.first.received != 3 || r.first.next != 0 {
 		t.Fatalf("before any sync: %d new requests, received %d, durable %d; want 3, 3, 0", len(sent), r.first.received, r.first.next)
 	}
+	r.f.sendFloor(r.first.ID)
+	if floor := r.f.buildStreamFetch().MirrorReplicaInfo.Floors.Topics[0].Partitions[0].Floor; floor > 0 {
+		t.Errorf("floor %d was reported before any sync", floor)
+	}
 	r.finishAppend()
 	r.f.mirror.reports.flush()
 	if !toldOf(r.home, func(p mirror.ReportProgress) bool { return p.LEO == 1 && p.SourceHW == 1 }) {

@@ -8,31 +8,6 @@ import (
 	"lockstep/actors/core/mirror"
 )
 
-func TestAThrottleFillsWithTimeUpToItsBurst(t *testing.T) {
-	now := time.Unix(1000, 0)
-	th := newThrottle(1000)
-	if n := th.room(now); n != 1000 {
-		t.Fatalf("at first %d", n)
-	}
-	th.charge(3000, now)
-	if n, d := th.room(now), th.opens(now); n != 0 || d < 2*time.Second || d > 2*time.Second+10*time.Millisecond {
-		t.Fatalf("in debt: room %d, opens in %v", n, d)
-	}
-	if n := th.room(now.Add(2500 * time.Millisecond)); n != 500 {
-		t.Fatalf("2.5 s later %d", n)
-	}
-	if n := th.room(now.Add(time.Hour)); n != 1000 {
-		t.Fatalf("after an hour %d: what was not used is not saved up", n)
-	}
-	th.charge(5000, now) // the clock of another goroutine is behind
-	if n := th.room(now.Add(time.Hour)); n != 0 {
-		t.Fatalf("%d", n)
-	}
-	if newThrottle(0).room(now) < 1<<40 {
-		t.Fatal("no rate bounds nothing")
-	}
-}
-
 // F51: a partition that may not read goes on reporting its floor and hears of its gate.
 func TestAThrottledMirrorReportsAndIsAnswered(t *testing.T) {
 	r := newRig(t, 1, nil)

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/pattern"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
@@ -34,7 +35,7 @@ func (md metadata) deriveMissingIDs() {
 
 // describeAll lists every topic of the source. A topic mirrored under a derived id keeps that id after an upgrade of
 // the source has assigned it a real one.
-func (m *mirrorRun) describeAll(ctx context.Context, conn *conn) (metadata, error) {
+func (m *mirrorRun) describeAll(ctx context.Context, conn *Conn) (metadata, error) {
 	md, err := describe(ctx, conn, nil)
 	for i, t := range md.topics {
 		if t.Topic == nil {
@@ -49,7 +50,7 @@ func (m *mirrorRun) describeAll(ctx context.Context, conn *conn) (metadata, erro
 }
 
 // describeMirrored reads the metadata of some mirrored topics, by id where the source supports that.
-func (m *mirrorRun) describeMirrored(ctx context.Context, conn *conn, ids []core.TopicID) (metadata, error) {
+func (m *mirrorRun) describeMirrored(ctx context.Context, conn *Conn, ids []core.TopicID) (metadata, error) {
 	byName := conn.newest(int16(kmsg.Metadata)) < idMetadataVersion
 	topics := make(map[string]core.TopicID, len(ids))
 	for _, id := range ids {
@@ -65,9 +66,9 @@ func (m *mirrorRun) describeMirrored(ctx context.Context, conn *conn, ids []core
 
 // describeByName queries topics by name and returns what a query by id would have: a topic that was deleted, or
 // recreated with another id, is reported as UNKNOWN_TOPIC_ID.
-func describeByName(ctx context.Context, conn *conn, topics map[string]core.TopicID) (metadata, error) {
+func describeByName(ctx context.Context, conn *Conn, topics map[string]core.TopicID) (metadata, error) {
 	wanted := make([]kmsg.MetadataRequestTopic, 0, len(topics))
-	for name := range topics {
+	for name := range shell.Entries(conn.tcp.env, topics) {
 		wanted = append(wanted, kmsg.MetadataRequestTopic{Topic: &name})
 	}
 	md, err := requestMetadata(ctx, conn, wanted)

@@ -221,14 +221,14 @@ func (d *Daemon) connect() (err error) {
 	}
 	d.network.daemon = d
 	d.bus, err = d.openBus(bus.Options{
-		Cluster: d.cluster.ID(), URL: d.config.NATSURL, Advertise: d.config.NATSAdvertise,
+		Env: d.host.Env, Cluster: d.cluster.ID(), URL: d.config.NATSURL, Advertise: d.config.NATSAdvertise,
 		Unsynced: d.config.Durability == "os", Insecure: d.config.InsecureListen, Lease: time.Duration(d.config.Int("lockstep.claim.lease.ms", claimLeaseMs)) * time.Millisecond, Source: w, Home: w, Ask: ask, Log: d.log,
 		Authorized: d.config.Set["authorizer.class.name"] != "",
 	})
 	if err != nil {
 		return err
 	}
-	d.fetchers = fetcher.New(fetcher.Options{Destination: w, Links: d.bus, Log: d.log, ThrottledRate: d.throttledRate(), Secrets: d.secrets})
+	d.fetchers = fetcher.New(fetcher.Options{Env: d.host.Env, Destination: w, Links: d.bus, Log: d.log, ThrottledRate: d.throttledRate(), Secrets: d.secrets})
 	if err := d.startMetadataSync(); err != nil {
 		return err
 	}

@@ -35,5 +35,6 @@ func (s sources) DescribeMirrors(ctx context.Context, config map[string]string) 
 	if err != nil {
 		return nil, err
 	}
+	c.Env = s.env
 	return fetcher.DescribeMirrors(ctx, c)
 }

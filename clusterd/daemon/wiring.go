@@ -19,6 +19,7 @@ import (
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/fetcher"
+	"lockstep/actors/shell"
 	"lockstep/clusterd/front"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/properties"
@@ -145,7 +146,10 @@ func (w *wiring) Topic(id core.TopicID, name string) mirror.LocalTopic {
 }
 
 // sources asks source clusters for the front.
-type sources struct{ secrets *properties.Places }
+type sources struct {
+	secrets *properties.Places
+	env     shell.Env
+}
 
 func (s sources) Identify(ctx context.Context, config map[string]string) (core.ClusterID, error) {
 	found, err := s.discover(ctx, config, func(string) bool { return false })
@@ -179,6 +183,7 @@ func (s sources) discover(ctx context.Context, config map[string]string, match f
 	if err != nil {
 		return fetcher.Source{}, err
 	}
+	c.Env = s.env
 	return fetcher.Discover(ctx, c, match)
 }
 

@@ -36,21 +36,15 @@ type Options struct {
 // the calls and are answered by correlation id. An answer that cannot be matched, or any IO error, breaks the
 // connection, and every call fails with the reason.
 type Conn struct {
-	addr     string
-	net      net.Conn
-	clientID *string
-	limit    int
-	ranges   map[int16]span
-	reader   sync.WaitGroup
-	security properties.Security
+	apiVersions
+	socket *Socket
+	reader sync.WaitGroup
 
 	session sync.RWMutex // held alone while the session is renewed: nothing else may be asked then
-	again   time.Time    // when to do so; zero: never
 
 	write sync.Mutex // held while bytes go out; order of calls is order on the wire
 
 	mu      sync.Mutex
-	next    int32
 	waiting map[int32]chan []byte // nil channel: the caller has gone, drop the answer
 	err     error
 	broken  chan struct{}
@@ -64,9 +58,6 @@ func Dial(ctx context.Context, addr string, o Options) (*Conn, error) {
 	if o.DialTimeout <= 0 {
 		o.DialTimeout = 10 * time.Second
 	}
-	if o.MaxAnswer <= 0 {
-		o.MaxAnswer = 128 << 20
-	}
 	ctx, cancel := context.WithTimeout(ctx, o.DialTimeout)
 	defer cancel()
 	var dialer net.Dialer
@@ -77,19 +68,17 @@ func Dial(ctx context.Context, addr string, o Options) (*Conn, error) {
 	if nc, err = o.Security.Secure(ctx, nc, addr); err != nil {
 		return nil, err
 	}
-	c := &Conn{addr: addr, net: nc, limit: o.MaxAnswer, security: o.Security, waiting: map[int32]chan []byte{}, broken: make(chan struct{})}
-	if o.ClientID != "" {
-		c.clientID = &o.ClientID
+	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
+	socket, err := Open(ctx, nc, addr, o)
+	if !stop() {
+		err = fmt.Errorf("handshake with %s: %w", addr, ctx.Err())
 	}
-	c.reader.Go(c.read)
-	if err := c.handshake(ctx); err != nil {
-		c.Close()
-		return nil, fmt.Errorf("ApiVersions of %s: %w", addr, properties.TLSError(addr, err))
-	}
-	if err := c.authenticate(ctx); err != nil {
-		c.Close()
+	if err != nil {
+		_ = nc.Close()
 		return nil, err
 	}
+	c := &Conn{apiVersions: socket.apiVersions, socket: socket, waiting: map[int32]chan []byte{}, broken: make(chan struct{})}
+	c.reader.Go(c.read)
 	return c, nil
 }
 
@@ -126,11 +115,7 @@ func (c *Conn) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) 
 	if err != nil || answer == nil {
 		return nil, err
 	}
-	frame, err := c.await(ctx, req, id, answer)
-	if err != nil {
-		return nil, err
-	}
-	return c.decode(frame, req)
+	return c.await(ctx, req, id, answer)
 }
 
 func (c *Conn) decode(frame []byte, req kmsg.Request) (kmsg.Response, error) {
@@ -145,31 +130,18 @@ func (c *Conn) decode(frame []byte, req kmsg.Request) (kmsg.Response, error) {
 
 // renew proves again who we are when the session is about to end (KIP-368).
 func (c *Conn) renew(ctx context.Context) error {
-	due := func() bool { return !c.again.IsZero() && !time.Now().Before(c.again) }
 	c.session.RLock()
-	ends := due()
+	ends := c.socket.RenewalDue(time.Now())
 	c.session.RUnlock()
 	if !ends {
 		return nil
 	}
 	c.session.Lock()
 	defer c.session.Unlock()
-	if !due() {
+	if !c.socket.RenewalDue(time.Now()) {
 		return nil
 	}
-	return c.authenticate(ctx)
-}
-
-// authenticate is called by whoever alone may ask.
-func (c *Conn) authenticate(ctx context.Context) (err error) {
-	_, newest, _ := c.Versions(int16(kmsg.SASLAuthenticate))
-	c.again, err = c.security.Authenticate(ctx, c.addr, newest, func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		frame, err := c.exchange(ctx, req)
-		if err != nil {
-			return nil, err
-		}
-		return c.decode(frame, req)
-	})
+	err := c.socket.authenticate(ctx, c.exchange)
 	if err != nil {
 		c.fail(err)
 	}
@@ -190,8 +162,8 @@ func Do[R kmsg.Response](ctx context.Context, c *Conn, req kmsg.Request) (R, err
 	return typed, nil
 }
 
-// exchange sends one request and returns the frame of its answer.
-func (c *Conn) exchange(ctx context.Context, req kmsg.Request) ([]byte, error) {
+// exchange sends one request and returns its response.
+func (c *Conn) exchange(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	id, answer, err := c.send(ctx, req)
 	if err != nil {
 		return nil, err
@@ -199,10 +171,10 @@ func (c *Conn) exchange(ctx context.Context, req kmsg.Request) ([]byte, error) {
 	return c.await(ctx, req, id, answer)
 }
 
-func (c *Conn) await(ctx context.Context, req kmsg.Request, id int32, answer chan []byte) ([]byte, error) {
+func (c *Conn) await(ctx context.Context, req kmsg.Request, id int32, answer chan []byte) (kmsg.Response, error) {
 	select {
 	case frame := <-answer:
-		return frame, nil
+		return c.decode(frame, req)
 	case <-ctx.Done():
 		c.mu.Lock()
 		if _, ok := c.waiting[id]; ok {
@@ -213,7 +185,7 @@ func (c *Conn) await(ctx context.Context, req kmsg.Request, id int32, answer cha
 	case <-c.broken:
 		select {
 		case frame := <-answer: // it came before the connection broke
-			return frame, nil
+			return c.decode(frame, req)
 		default:
 			return nil, c.Err()
 		}
@@ -231,8 +203,7 @@ func (c *Conn) send(ctx context.Context, req kmsg.Request) (int32, chan []byte, 
 		defer c.mu.Unlock()
 		return 0, nil, c.err
 	}
-	id := c.next
-	c.next++
+	id := c.socket.NextID()
 	var answer chan []byte
 	if !silent {
 		answer = make(chan []byte, 1)
@@ -241,8 +212,8 @@ func (c *Conn) send(ctx context.Context, req kmsg.Request) (int32, chan []byte, 
 	c.mu.Unlock()
 	// The deadline is of this write only; a half-written frame breaks the connection anyway.
 	deadline, _ := ctx.Deadline()
-	c.net.SetWriteDeadline(deadline)
-	if _, err := c.net.Write(protocol.AppendRequest(nil, id, c.clientID, req)); err != nil {
+	_ = c.socket.net.SetWriteDeadline(deadline)
+	if err := c.socket.Send(id, req); err != nil {
 		err = fmt.Errorf("write to %s: %w", c.addr, err)
 		c.fail(err)
 		return 0, nil, err
@@ -253,17 +224,16 @@ func (c *Conn) send(ctx context.Context, req kmsg.Request) (int32, chan []byte, 
 // read is the only reader of the socket.
 func (c *Conn) read() {
 	for {
-		frame, err := protocol.ReadFrame(c.net, c.limit)
+		id, frame, err := c.socket.readFrame()
 		if err != nil {
 			c.fail(fmt.Errorf("read from %s: %w", c.addr, err))
 			return
 		}
-		id, err := protocol.ResponseCorrelation(frame)
 		c.mu.Lock()
 		answer, known := c.waiting[id]
 		delete(c.waiting, id)
 		c.mu.Unlock()
-		if err != nil || !known {
+		if !known {
 			c.fail(fmt.Errorf("%s: response with unexpected correlation id %d", c.addr, id))
 			return
 		}
@@ -283,7 +253,7 @@ func (c *Conn) fail(err error) {
 	}
 	c.mu.Unlock()
 	if first {
-		c.net.Close()
+		_ = c.socket.net.Close()
 	}
 }
 

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,14 +15,24 @@ import (
 // so their absence from the broker's list refuses nothing.
 const firstMirrorKey = 95
 
+// apiVersions is what the broker at addr supports.
+type apiVersions struct {
+	addr   string
+	ranges map[int16]span
+}
+
 // handshake learns which versions the broker speaks. A broker that does not know the version of the question
 // answers in the oldest form, naming its own range for the question.
-func (c *Conn) handshake(ctx context.Context) error {
+func (s *Socket) handshake() error {
 	version := int16(3)
 	for range 2 {
 		req := kmsg.NewPtrApiVersionsRequest()
 		req.Version, req.ClientSoftwareName, req.ClientSoftwareVersion = version, "lockstep", "1"
-		frame, err := c.exchange(ctx, req)
+		id := s.NextID()
+		if err := s.Send(id, req); err != nil {
+			return err
+		}
+		frame, err := s.expect(id)
 		if err != nil {
 			return err
 		}
@@ -43,7 +52,7 @@ func (c *Conn) handshake(ctx context.Context) error {
 			if code := perr.Code(resp.ErrorCode); code != perr.None {
 				return fmt.Errorf("refused with %s", code)
 			}
-			c.ranges = ranges
+			s.ranges = ranges
 			return nil
 		}
 		version = min(version-1, ranges[messages.KeyApiVersions].max)
@@ -59,13 +68,13 @@ func refusedVersion(frame []byte) bool {
 }
 
 // Versions is the range of an API that the broker shows; ok is false if it shows none.
-func (c *Conn) Versions(key int16) (min, max int16, ok bool) {
+func (c *apiVersions) Versions(key int16) (min, max int16, ok bool) {
 	s, ok := c.ranges[key]
 	return s.min, s.max, ok
 }
 
 // Pick is the newest version of an API that is not above newest and that the broker speaks.
-func (c *Conn) Pick(key, newest int16) (int16, error) {
+func (c *apiVersions) Pick(key, newest int16) (int16, error) {
 	s, ok := c.ranges[key]
 	if v := min(newest, s.max); ok && v >= s.min {
 		return v, nil
@@ -73,7 +82,7 @@ func (c *Conn) Pick(key, newest int16) (int16, error) {
 	return 0, c.unsupported(key, newest)
 }
 
-func (c *Conn) speaks(req kmsg.Request) error {
+func (c *apiVersions) speaks(req kmsg.Request) error {
 	s, shown := c.ranges[req.Key()]
 	v := req.GetVersion()
 	if shown && s.min <= v && v <= s.max || !shown && req.Key() >= firstMirrorKey {
@@ -82,7 +91,7 @@ func (c *Conn) speaks(req kmsg.Request) error {
 	return c.unsupported(req.Key(), v)
 }
 
-func (c *Conn) unsupported(key, version int16) error {
+func (c *apiVersions) unsupported(key, version int16) error {
 	s, ok := c.ranges[key]
 	if !ok {
 		return fmt.Errorf("%s: %s: %w", c.addr, name(key), ErrUnsupported)
