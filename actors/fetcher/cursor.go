@@ -27,18 +27,16 @@ const (
 // cursor is where one mirrored partition stands. It belongs to the goroutine of one fetcher.
 type cursor struct {
 	assignment
+	Window
 
-	phase    phase
-	home     core.LeaderEpoch // our own leader epoch when the source's was adopted
-	agreed   core.LeaderEpoch // the epoch our partition actor wants to be asked for next, NoEpoch: its newest
-	adopted  core.LeaderEpoch // the source epoch our log stands under in this session
-	source   core.Incarnation // of the source that counted it, as the check learned it; zero: it states none
-	next     core.Offset      // our durable LEO
-	received core.Offset      // the end of what was handed to the partition actor: where reading continues
-	last     core.LeaderEpoch // latest epoch below received
-	flying   int              // ordinary fetches outstanding, at most one
-	appends  int              // not answered yet, in phase appending
-	sub      *subscription    // nil unless a stream reads the partition
+	phase   phase
+	home    core.LeaderEpoch // our own leader epoch when the source's was adopted
+	agreed  core.LeaderEpoch // the epoch our partition actor wants to be asked for next, NoEpoch: its newest
+	adopted core.LeaderEpoch // the source epoch our log stands under in this session
+	source  core.Incarnation // of the source that counted it, as the check learned it; zero: it states none
+	last    core.LeaderEpoch // latest epoch below received
+	flying  int              // ordinary fetches outstanding, at most one
+	sub     *subscription    // nil unless a stream reads the partition
 	// attempt is raised whenever what was asked before must not count any more: answers carry the
 	// attempt they were asked in (R3, model A1). The partition actor checks session and epoch again.
 	attempt uint64
@@ -108,7 +106,7 @@ type asked struct {
 func (c *cursor) reading() bool { return c.phase == fetching || c.phase == appending }
 
 func newCursor(a assignment) *cursor {
-	return &cursor{assignment: a, home: core.NoEpoch, agreed: core.NoEpoch, adopted: core.NoEpoch, next: core.Unknown, last: core.NoEpoch, begins: core.Unknown,
+	return &cursor{assignment: a, home: core.NoEpoch, agreed: core.NoEpoch, adopted: core.NoEpoch, Window: Window{next: core.Unknown}, last: core.NoEpoch, begins: core.Unknown,
 		sourceHW: core.Unknown, tracked: core.Unknown, trimmed: core.Unknown}
 }
 

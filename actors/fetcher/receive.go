@@ -129,7 +129,7 @@ func (f *fetcher) receivePartition(c *cursor, q asked, p *messages.FetchResponse
 	c.rate.add(size, now)
 	c.sourceHW = max(core.Offset(p.HighWatermark), core.Unknown)
 	q.sourceHW = c.sourceHW
-	if len(list) == 0 && c.phase == appending && offsetsFollowAppends {
+	if !c.Accepts(end) {
 		return // a refresh brings these offsets again
 	}
 	hw, start := Clamp(core.Offset(p.HighWatermark), core.Offset(p.LogStartOffset), min(q.offset, c.next), end)
@@ -141,9 +141,9 @@ func (f *fetcher) receivePartition(c *cursor, q asked, p *messages.FetchResponse
 	f.mirror.count.batches.Add(int64(len(list)))
 	f.mirror.count.bytes.Add(size)
 	c.phase = appending
-	c.appends++
+	c.Append(end)
 	if len(list) > 0 {
-		q.arrived, c.received, c.last = now, end, core.LeaderEpoch(list[len(list)-1].LeaderEpoch)
+		q.arrived, c.last = now, core.LeaderEpoch(list[len(list)-1].LeaderEpoch)
 	}
 	c.tracked, c.trimmed, c.forgotten, c.told = hw, start, forgotten, c.waiters
 	source := statedSource(p)
@@ -339,14 +339,14 @@ func (f *fetcher) accepted(c *cursor, q asked, a partition.MirrorAnswered, now t
 	if c.phase == aligning {
 		f.mirror.count.adoptions.Add(1)
 		f.mirror.reports.adopted(c, c.cut, a)
-		c.adopted, c.agreed, c.appends = c.SourceEpoch, core.NoEpoch, 0
+		c.adopted, c.agreed, c.Window = c.SourceEpoch, core.NoEpoch, NewWindow(a.LEO)
 		f.homeChecked = nil // the leader that answered may have been replaced already
 		c.tracked, c.trimmed, c.forgotten = core.Unknown, core.Unknown, 0
 		c.pause.reset()
 	}
-	c.home, c.next = a.Epoch, a.LEO
+	c.home = a.Epoch
 	if c.phase == appending {
-		c.appends--
+		c.Confirm(a.LEO)
 		if !q.arrived.IsZero() {
 			f.mirror.all.health.appends.Observe(now.Sub(q.arrived))
 		}
@@ -357,9 +357,9 @@ func (f *fetcher) accepted(c *cursor, q asked, a partition.MirrorAnswered, now t
 		f.mirror.reports.progress(c, q)
 	}
 	if c.appends == 0 {
-		c.received, c.last, c.until = a.LEO, a.LastEpoch, time.Time{}
+		c.last, c.until = a.LastEpoch, time.Time{}
 	}
-	if c.appends == 0 || !fetchFromDurable {
+	if c.MayFetch() {
 		c.phase = fetching
 	}
 }

@@ -28,4 +28,5 @@ const (
 	fetchFromDurable          = true // R14: an ordinary fetch waits for all appends, because a source may count its offset as durable
 	offsetsFollowAppends      = true // R8: a high watermark is not handed over while the records below it can still be refused
 	streamReportsDurableFloor = true // R5: a stream reports the floor of the local replicas, never the offset that it has received
+	confirmOneAppend          = true // R5: a reply makes only its own append durable, not everything received since
 )

@@ -34,6 +34,14 @@ const (
 	actRegister
 	actUnfence // the controller of destination c hears of its second broker again
 	actTell    // destination c hears the epoch it is registered under
+
+	// Steps of the fetch stream of destination broker a.
+	actOpenStream
+	actSend
+	actReceive
+	actRefuse
+	actSeeRefusal
+	actCutStream
 )
 
 // action is one step that may be next. c is a cluster; a and b depend on the kind.
@@ -148,6 +156,7 @@ func (w *world) enabledAt(i int, id core.ReplicaID, add func(actionKind, int, in
 		}
 	}
 	if v := partition.Describe(b.part); i > 0 && v.IsLeader && v.Role == partition.Mirroring {
+		w.enabledStream(i, id, add)
 		for s := core.ReplicaID(1); s <= 2; s++ {
 			w.enabledFetch(i, id, s, add)
 		}
@@ -162,7 +171,7 @@ func (w *world) enabledFetch(i int, id, s core.ReplicaID, add func(actionKind, i
 	switch {
 	case !from.view.IsLeader || f.asking:
 	case f.ready && f.epoch == from.view.Epoch:
-		if len(w.answers)+int(f.owed) >= w.bounds.Answers {
+		if w.bounds.Window > 0 || len(w.answers)+int(f.owed) >= w.bounds.Answers {
 			return
 		}
 		next := w.fetched(i, id, s)
@@ -239,6 +248,8 @@ func (w *world) do(a action) {
 		f.told = max(f.told, one.cmd.SourceHW)
 		one.cmd.Batches = slices.Clone(one.cmd.Batches)
 		w.tell(int(one.cluster), one.to, one.cmd)
+	case actOpenStream, actSend, actReceive, actRefuse, actSeeRefusal, actCutStream:
+		w.stepStream(a.kind, i, id)
 	case actFloor:
 		w.tellHW(0, core.ReplicaID(a.b), w.floors[a.a].report)
 	case actTick:

@@ -23,6 +23,8 @@ type Bounds struct {
 	MinISR       int `name:"min-isr" default:"1" help:"min.insync.replicas of every cluster, pinned for its mirrors."`
 	Floors       int `default:"2" help:"Floor reports in flight. Each may be delayed, lost or duplicated; the newest evicts the oldest."`
 	Answers      int `default:"1" help:"Mirror fetch responses in flight, delivered in any order."`
+	Window       int `default:"0" help:"Responses in flight on a fetch stream, which replaces --answers."`
+	StreamFaults int `default:"0" help:"With --window: lost connections, and appends that a full volume refuses."`
 
 	Graceful bool   `help:"Elections may also leave the old leader in the ISR."`
 	SrcSync  bool   `default:"true" negatable:"" help:"Model fsync on the source as a separate step."`
@@ -60,6 +62,8 @@ func (b Bounds) String() string {
 	}
 	say(b.Floors, "floors in flight")
 	say(b.Answers, "answers in flight")
+	say(b.Window, "stream responses in flight")
+	say(b.StreamFaults, "stream faults")
 	for _, f := range []struct {
 		on   bool
 		what string

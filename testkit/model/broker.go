@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/invariants"
 	"lockstep/actors/core/partition"
+	shipped "lockstep/actors/fetcher"
 	"lockstep/protocol/batch"
 )
 
@@ -132,6 +133,7 @@ func (w *world) perform(i int, id core.ReplicaID, f partition.Effect) {
 	b := w.edit(i, id)
 	switch e := f.(type) {
 	case partition.TellHighWatermark:
+		w.checkTracked(c, id, e.Command)
 		w.post(i, id, id, letter{hw: e.Command})
 	case partition.TellReplica:
 		w.post(i, id, e.To, letter{cmd: e.Command})
@@ -226,6 +228,10 @@ func (w *world) answered(c *cluster, id core.ReplicaID, e partition.MirrorAnswer
 	f := &w.edit(c.at, id).fetcher
 	if e.Ref == refCheck || e.Ref == refCurrent {
 		f.asking = false
+		w.edit(c.at, id).stream = stream{window: shipped.NewWindow(e.LEO)}
+	} else if w.bounds.Window > 0 {
+		w.streamAnswered(c, id, e)
+		return
 	} else {
 		f.owed = max(0, f.owed-1)
 	}

@@ -23,7 +23,7 @@ type forms struct {
 	without map[string]bool // as in "highwater.soft.timer"
 	boxed   sync.Map        // reflect.Type of a value in an interface -> box
 
-	part, hw, idle, late, batches, view, fetcher, read,
+	part, hw, idle, late, batches, view, fetcher, stream, read,
 	ints, links, proposals, floors, answer, acked, stated renderer
 }
 
@@ -79,6 +79,7 @@ func newForms(b *Bounds) *forms {
 	f.links, f.proposals = f.compile(reflect.TypeFor[[]letter]()), f.compile(reflect.TypeFor[[]proposal]())
 	f.floors, f.answer = f.compile(reflect.TypeFor[[]floorOnWay]()), f.compile(reflect.TypeFor[answer]())
 	f.acked, f.stated = f.compile(reflect.TypeFor[[]ack]()), f.compile(reflect.TypeFor[[]statement]())
+	f.stream = f.compile(reflect.TypeFor[stream]())
 	idle := &forms{without: map[string]bool{}}
 	for name := range f.without {
 		idle.without[name] = true

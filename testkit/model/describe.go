@@ -33,6 +33,18 @@ func (w *world) describe(a action) string {
 		one := w.answers[a.a]
 		return fmt.Sprintf("answer of source epoch %d with %d records, HW %d, reaches %s/broker-%d",
 			one.cmd.SourceEpoch, len(one.cmd.Batches), one.cmd.SourceHW, w.cl[one.cluster].name, one.to)
+	case actOpenStream:
+		return at + " connects and fetches"
+	case actSend:
+		return "the source sends a stream response to " + at
+	case actReceive:
+		return at + " receives the oldest stream response"
+	case actRefuse:
+		return at + " receives the oldest stream response, but its volume is full"
+	case actSeeRefusal:
+		return "the fetcher of " + at + " sees that an append was refused"
+	case actCutStream:
+		return "the stream of " + at + " loses its connection"
 	case actFloor:
 		r := w.floors[a.a].report
 		return fmt.Sprintf("floor %d of source epoch %d, registration %d, from %s reaches source broker-%d", r.Floor, r.SourceEpoch, r.Epoch, r.Key.Cluster, a.b)

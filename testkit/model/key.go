@@ -58,7 +58,7 @@ func (w *world) key(scratch []byte) (sum, []byte) {
 	for d := range w.gates {
 		b = append(b, byte(w.gates[d]), byte(w.newest[d]), byte(w.elected[d]))
 	}
-	b = append(b, byte(w.elected[2]), byte(w.produced), byte(w.retries), byte(w.ticks), byte(w.crashes[0]), byte(w.crashes[1]), byte(w.releases), byte(w.unclean), byte(w.losses), byte(w.carried[0]), byte(w.carried[1]))
+	b = append(b, byte(w.elected[2]), byte(w.produced), byte(w.retries), byte(w.ticks), byte(w.crashes[0]), byte(w.crashes[1]), byte(w.releases), byte(w.unclean), byte(w.losses), byte(w.streamFaults), byte(w.carried[0]), byte(w.carried[1]))
 	return sumOf(b), b
 }
 
@@ -79,6 +79,9 @@ func (r *broker) form(f *forms, bounds *Bounds, b []byte, version int64) []byte 
 	b = f.batches(b, unsafe.Pointer(&r.disk))
 	b = f.view(b, unsafe.Pointer(&r.view))
 	b = f.fetcher(b, unsafe.Pointer(&r.fetcher))
+	if r.streaming(bounds) {
+		b = f.stream(b, unsafe.Pointer(&r.stream))
+	}
 	b = f.ints(b, unsafe.Pointer(&r.stamps))
 	if r.read != nil {
 		b = f.read(b, unsafe.Pointer(r.read))

@@ -15,7 +15,7 @@ var carriers = []string{"actors/core/highwater", "actors/core/partition", "actor
 // ofModel reports whether a rule is one of R1 to R13, or another that the machines of these models carry and
 // somebody has looked at.
 func ofModel(r rules.Rule) bool {
-	if slices.Contains(carriers, r.Package) && (Counterexamples[r.Switch] != "" || outside[r.Switch] != "") {
+	if Counterexamples[r.Switch] != "" || slices.Contains(carriers, r.Package) && outside[r.Switch] != "" {
 		return true
 	}
 	n, err := strconv.Atoi(strings.TrimPrefix(r.Ruling, "R"))
@@ -42,6 +42,9 @@ var Counterexamples = map[string]string{
 	"keepBelowSourceHW":          "source-loss",
 	"keepBelowFloorUnlessClean":  "unclean",
 	"requireNewEpochToLead":      "in-place",
+
+	// Of the fetch window.
+	"confirmOneAppend": "window", "fetchFromDurable": "window", "offsetsFollowAppends": "window-async",
 
 	// Of the control plane.
 	"claimInsideGate": "changes-of-mind", "syncFetchWhileGated": "early-changes", "promoteWithT": "early-changes",
@@ -85,7 +88,7 @@ var outside = map[string]string{
 
 // Outside is why the rule is not one this model can miss, "" if it can.
 func Outside(r rules.Rule) string {
-	if why := outside[r.Switch]; why != "" || slices.Contains(carriers, r.Package) {
+	if why := outside[r.Switch]; why != "" || Counterexamples[r.Switch] != "" || slices.Contains(carriers, r.Package) {
 		return why
 	}
 	return "carried by " + r.Package + ", which the model does not drive"

@@ -31,6 +31,12 @@ func Scenarios() []Scenario {
 		change(&b)
 		return Scenario{Name: name, Quick: quick, Bounds: b}
 	}
+	windowed := func(name string, quick bool, change func(*Bounds)) Scenario {
+		return of(name, quick, func(b *Bounds) {
+			b.Records, b.Floors, b.Answers, b.Window, b.DstSync = 2, 1, 0, 2, true
+			change(b)
+		})
+	}
 	pact := func(name string, quick bool, b PactBounds) Scenario {
 		return Scenario{Name: name, Quick: quick, Pact: &b}
 	}
@@ -61,6 +67,10 @@ func Scenarios() []Scenario {
 		of("two-answers", false, func(b *Bounds) { b.SrcElections, b.Answers, b.Records = 1, 2, 2 }),
 		of("re-elected", false, func(b *Bounds) { b.SrcElections, b.Floors, b.Lag, b.Graceful = 2, 1, true, true }),
 		of("two-destinations", false, func(b *Bounds) { b.Destinations, b.SrcElections = 2, 1 }),
+		windowed("window", true, func(b *Bounds) { b.StreamFaults = 1 }),
+		windowed("window-async", true, func(b *Bounds) { b.Records, b.StreamFaults, b.Unregistered = 1, 1, true }),
+		windowed("window-crash", false, func(b *Bounds) { b.DstCrashes = 1 }),
+		windowed("window-election", false, func(b *Bounds) { b.SrcElections = 1 }),
 		pact("claim", true, PactBounds{Records: 2, Messages: 2, Evidence: 2, Elections: 1, Commands: 2}),
 		pact("claim-lags", true, PactBounds{Records: 1, Messages: 2, Evidence: 1, Elections: 1, Commands: 2, Lag: true}),
 		pact("released", false, PactBounds{Records: 1, Messages: 2, Evidence: 1, Releases: 1, Ticks: 1, Commands: 3, Rest: true}),

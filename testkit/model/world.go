@@ -37,6 +37,7 @@ type world struct {
 
 	produced, retries, ticks, releases, unclean, losses int
 	crashes                                             [2]int // at the source, at destinations
+	streamFaults                                        int
 	elected                                             [3]int
 
 	// Not part of the state: what one step leaves for its own end, and what it found.
@@ -80,6 +81,7 @@ type broker struct {
 	unclean          core.LeaderEpoch
 	session          core.MirrorSession
 	fetcher          fetcher
+	stream           stream
 	read             *partition.ReadLeaderLog
 	stamps           []uint8 // per offset: destinations that gated when HW passed it
 }
@@ -193,6 +195,11 @@ func newWorld(b *Bounds) *world {
 	for w.settle() {
 	}
 	for _, a := range starts[b.Start] {
+		if b.Window > 0 && a.kind == actFetch {
+			a = action{actSend, 1, 1, 0}
+		} else if b.Window > 0 && a.kind == actAnswer {
+			a = action{actReceive, 1, 1, 0}
+		}
 		w.do(a)
 	}
 	// Floors that say 0 need not arrive: whoever waits for them is Unknown, as after any registration.
@@ -223,7 +230,7 @@ func partitionID(id core.ReplicaID) string { return fmt.Sprintf("partition/t/0/b
 func (w *world) settle() bool {
 	for _, a := range w.enabled() {
 		switch a.kind {
-		case actHear, actLink, actSync, actAdopt, actRead:
+		case actHear, actLink, actSync, actAdopt, actRead, actOpenStream:
 			w.do(a)
 			return true
 		default: // a choice, which is the search's
