@@ -182,7 +182,7 @@ func (a *machineActor[S, C, E, F]) decide(cmd C) {
 	}
 	a.perform(out.Early)
 	if len(out.Late) > 0 {
-		if seq := a.ref.tickets.issued; seq > a.durable || len(a.late) > 0 {
+		if seq := a.ref.tickets.issued; seq > a.durable && effectsWaitForFsync || len(a.late) > 0 {
 			a.late = append(a.late, promise[F]{seq, out.Late})
 		} else {
 			a.perform(out.Late)
@@ -239,6 +239,9 @@ func (a *machineActor[S, C, E, F]) perform(effects []F) {
 			ref := reply.ReplyTo()
 			if handle := a.handles[ref]; handle != nil {
 				delete(a.handles, ref)
+				if a.spec.Replying != nil {
+					a.spec.Replying(f)
+				}
 				handle(f)
 			}
 			continue
@@ -278,7 +281,7 @@ func (a *machineActor[S, C, E, F]) lost(err error) {
 func (a *machineActor[S, C, E, F]) abandon(why Failed) {
 	handles := a.handles
 	a.handles, a.late = map[core.RequestID]func(any){}, nil
-	for _, handle := range handles {
+	for _, handle := range Entries(a.ref.system.Env, handles) {
 		handle(why)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"encoding/binary"
 	"net"
 	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
 )
 
 // Env gives a process its goroutines, time, network and randomness. The zero value uses the real ones.
@@ -26,6 +28,10 @@ type Simulator interface {
 	AfterFunc(d time.Duration, f func()) Timer
 	Dial(ctx context.Context, address string) (net.Conn, error)
 	Uint64() uint64
+	// Mailbox makes the mailbox of an actor.
+	Mailbox(id string) actor.Mailbox
+	// Spawning shows the *Spec and *Ref of an actor before it starts. Checkers wrap the spec's functions to watch it.
+	Spawning(spec, ref any)
 }
 
 // Timer is a pending call, as returned by time.AfterFunc.

@@ -29,6 +29,8 @@ type Spec[S, C, E, F any] struct {
 	Perform func(f F)
 	// Observe sees every event once it is applied, replays excepted: metrics are views of events. Optional.
 	Observe func(E)
+	// Replying sees every reply just before it is delivered. Optional.
+	Replying func(F)
 	// Compact may drop effects that later ones of the same release make pointless. Optional.
 	Compact func(released []F) []F
 	// Started is called after each replay, before the first command; again says that a panic led to it.
@@ -41,6 +43,9 @@ type Spec[S, C, E, F any] struct {
 // Spawn starts the actor; its first act is the replay of its stream.
 func Spawn[S, C, E, F any](system *System, spec Spec[S, C, E, F]) *Ref[C] {
 	r := &Ref[C]{id: spec.ID, system: system, tickets: &tickets{}, pid: system.actors.NewLocalPID(spec.ID)}
+	if sim := system.Env.sim; sim != nil {
+		sim.Spawning(&spec, r)
+	}
 	system.spawn(spec.ID, func() actor.Actor {
 		return &machineActor[S, C, E, F]{spec: &spec, ref: r, handles: map[core.RequestID]func(any){}, armed: map[int64]bool{}}
 	})

@@ -29,8 +29,7 @@ type System struct {
 	Logger *slog.Logger
 	// Exit ends the process after a panic too many. Default: log and os.Exit(3).
 	Exit func(reason string)
-	// Mailbox makes the mailbox of every actor; nil is protoactor's unbounded one. A simulator puts a
-	// mailbox here that its scheduler drives.
+	// Mailbox makes the mailbox of every actor; nil is protoactor's unbounded one. A simulated Env overrides it.
 	Mailbox actor.MailboxProducer
 	// Dispatcher runs mailboxes; nil is a goroutine per activation.
 	Dispatcher actor.Dispatcher
@@ -61,7 +60,9 @@ func (s *System) NextRequest() core.RequestID { return core.RequestID(s.request.
 
 func (s *System) spawn(id string, produce func() actor.Actor) {
 	options := []actor.PropsOption{actor.WithGuardian(s)}
-	if s.Mailbox != nil {
+	if sim := s.Env.sim; sim != nil {
+		options = append(options, actor.WithMailbox(func() actor.Mailbox { return sim.Mailbox(id) }))
+	} else if s.Mailbox != nil {
 		options = append(options, actor.WithMailbox(s.Mailbox))
 	}
 	if s.Dispatcher != nil {

@@ -13,6 +13,9 @@ import (
 // Open compares the histories, refills who is behind, and starts a new term. It needs a majority that
 // works.
 func Open(members []Member, o Options) (*Quorum, error) {
+	if o.Scheduler == nil {
+		o.Scheduler = goScheduler{}
+	}
 	q := &Quorum{o: o, need: writers(len(members)), streams: map[journal.Stream]journal.Seq{}}
 	for _, m := range members {
 		mem := &member{id: m.ID, journal: m.Journal}
@@ -31,7 +34,7 @@ func Open(members []Member, o Options) (*Quorum, error) {
 		if m.err != nil || m == best || m.agrees(best) {
 			continue
 		}
-		if _, err := refill(best.journal, best.content, m.journal, m.content, best.content.last); err != nil {
+		if _, err := q.refill(best.journal, best.content, m.journal, m.content, best.content.last); err != nil {
 			m.err = fmt.Errorf("refill from broker %d: %w", best.id, err)
 		}
 	}
@@ -135,7 +138,7 @@ func (q *Quorum) begin() error {
 	}
 	q.term++
 	list := encodeMembers(ids(q.members))
-	err := settle(func(done journal.Done) {
+	err := q.settle(func(done journal.Done) {
 		q.mu.Lock()
 		q.propose(Stream, 0, func(p Position) func(journal.Journal, journal.Done) {
 			e := wrap(core.Entry{Kind: kindMarker, Payload: list}, p, 0)

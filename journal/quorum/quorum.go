@@ -35,7 +35,20 @@ type Options struct {
 	// Forget names members that are given up for good (clusterctl journal forget-volume). Without it
 	// a member that is no longer configured refuses to open.
 	Forget []core.ReplicaID
+	// Scheduler replaces the Go scheduler in a simulation. Optional.
+	Scheduler Scheduler
 }
+
+// Scheduler starts goroutines and waits for a channel to close.
+type Scheduler interface {
+	Go(func())
+	Wait(done <-chan struct{})
+}
+
+type goScheduler struct{}
+
+func (goScheduler) Go(f func())               { go f() }
+func (goScheduler) Wait(done <-chan struct{}) { <-done }
 
 // Quorum implements journal.Journal for streams control/*.
 type Quorum struct {
@@ -87,7 +100,7 @@ func (q *Quorum) propose(s journal.Stream, seq journal.Seq, build func(Position)
 	}
 	if err != nil {
 		if done != nil {
-			go done(0, err)
+			q.o.Scheduler.Go(func() { done(0, err) })
 		}
 		return
 	}
@@ -105,7 +118,7 @@ func (q *Quorum) propose(s journal.Stream, seq journal.Seq, build func(Position)
 		}
 	}
 	if alive := q.alive(); alive < q.need {
-		go q.heard(nil, nil, 0, nil) // every member failed before this call: nobody else will say so
+		q.o.Scheduler.Go(func() { q.heard(nil, nil, 0, nil) }) // every member failed before this call: nobody else will say so
 	}
 }
 
@@ -335,7 +348,7 @@ func (q *Quorum) Close() error {
 	q.mu.Unlock()
 	for _, j := range working {
 		// A failure is told to whoever waits for the entry; here it only means that nothing is queued.
-		_ = settle(func(done journal.Done) { j.Append(Stream, nil, done) })
+		_ = q.settle(func(done journal.Done) { j.Append(Stream, nil, done) })
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"lockstep/actors/core"
@@ -13,42 +14,37 @@ import (
 // crash in between leaves a history with holes.
 //
 // It returns the place up to which each stream was copied, which lies above upTo where a snapshot does.
-func refill(from journal.Journal, source *content, to journal.Journal, target *content, upTo Position) (map[journal.Stream]Position, error) {
-	if err := settle(func(done journal.Done) {
+func (q *Quorum) refill(from journal.Journal, source *content, to journal.Journal, target *content, upTo Position) (map[journal.Stream]Position, error) {
+	if err := q.settle(func(done journal.Done) {
 		to.Append(Stream, []core.Entry{{Kind: kindBegin}}, done)
 	}); err != nil {
 		return nil, err
 	}
 	copied := map[journal.Stream]Position{}
-	for s := range target.streams {
+	for _, s := range slices.Sorted(maps.Keys(target.streams)) {
 		if !source.streams[s].exists() {
-			if err := settle(func(done journal.Done) { to.Drop(s, done) }); err != nil {
+			if err := q.settle(func(done journal.Done) { to.Drop(s, done) }); err != nil {
 				return nil, err
 			}
 		}
 	}
-	names := make([]journal.Stream, 0, len(source.streams))
-	for s := range source.streams {
-		names = append(names, s)
-	}
-	slices.Sort(names)
-	for _, s := range names {
-		reached, err := copyStream(from, to, s, source.streams[s], target.streams[s], upTo)
+	for _, s := range slices.Sorted(maps.Keys(source.streams)) {
+		reached, err := q.copyStream(from, to, s, source.streams[s], target.streams[s], upTo)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", s, err)
 		}
 		copied[s] = reached
 	}
 	// The markers last, and with them the end.
-	if err := settle(func(done journal.Done) { to.Snapshot(Stream, source.state(), nil); to.Append(Stream, nil, done) }); err != nil {
+	if err := q.settle(func(done journal.Done) { to.Snapshot(Stream, source.state(), nil); to.Append(Stream, nil, done) }); err != nil {
 		return nil, err
 	}
 	end := wrap(core.Entry{Kind: kindEnd}, Position{source.last.Term, min(source.last.Seq, upTo.Seq)}, 0)
-	return copied, settle(func(done journal.Done) { to.Append(Stream, []core.Entry{end}, done) })
+	return copied, q.settle(func(done journal.Done) { to.Append(Stream, []core.Entry{end}, done) })
 }
 
 // copyStream appends what is missing, or starts over from a snapshot where the two disagree.
-func copyStream(from, to journal.Journal, s journal.Stream, have, theirs *history, upTo Position) (Position, error) {
+func (q *Quorum) copyStream(from, to journal.Journal, s journal.Stream, have, theirs *history, upTo Position) (Position, error) {
 	reached := Position{}
 	skip := 0
 	if theirs.prefixOf(have) {
@@ -72,7 +68,7 @@ func copyStream(from, to journal.Journal, s journal.Stream, have, theirs *histor
 		}
 		if skip < 0 {
 			skip = 0
-			return settle(func(done journal.Done) { to.Snapshot(s, b, done) })
+			return q.settle(func(done journal.Done) { to.Snapshot(s, b, done) })
 		}
 		return nil
 	}, func(_ journal.Seq, e core.Entry) error {
@@ -83,7 +79,7 @@ func copyStream(from, to journal.Journal, s journal.Stream, have, theirs *histor
 		if skip < 0 {
 			skip = 0
 			base := wrapSnapshot(nil, Position{}, seq-1, true)
-			if err := settle(func(done journal.Done) { to.Snapshot(s, base, done) }); err != nil {
+			if err := q.settle(func(done journal.Done) { to.Snapshot(s, base, done) }); err != nil {
 				return err
 			}
 		}
@@ -99,17 +95,21 @@ func copyStream(from, to journal.Journal, s journal.Stream, have, theirs *histor
 		}
 		send := batch
 		batch = nil
-		return settle(func(done journal.Done) { to.Append(s, send, done) })
+		return q.settle(func(done journal.Done) { to.Append(s, send, done) })
 	})
 	if err == nil && len(batch) > 0 {
-		err = settle(func(done journal.Done) { to.Append(s, batch, done) })
+		err = q.settle(func(done journal.Done) { to.Append(s, batch, done) })
 	}
 	return reached, err
 }
 
 // settle waits for one call.
-func settle(call func(journal.Done)) error {
-	done := make(chan error, 1)
-	call(func(_ journal.Seq, err error) { done <- err })
-	return <-done
+func (q *Quorum) settle(call func(journal.Done)) (result error) {
+	done := make(chan struct{})
+	call(func(_ journal.Seq, err error) {
+		result = err
+		close(done)
+	})
+	q.o.Scheduler.Wait(done)
+	return result
 }

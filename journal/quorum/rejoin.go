@@ -60,7 +60,7 @@ func (q *Quorum) Rejoin(id core.ReplicaID, j journal.Journal) error {
 			if reached, ok := copied[c.stream]; ok && !reached.Less(c.place) {
 				continue // a snapshot that was copied covers it
 			}
-			if err = settle(func(done journal.Done) { c.tell(j, done) }); err != nil {
+			if err = q.settle(func(done journal.Done) { c.tell(j, done) }); err != nil {
 				break
 			}
 		}
@@ -75,12 +75,12 @@ func (q *Quorum) Rejoin(id core.ReplicaID, j journal.Journal) error {
 // fill waits until the source has everything up to upTo on disk, and copies it.
 func (q *Quorum) fill(from, to *member, target *content, upTo Position) (map[journal.Stream]Position, error) {
 	// Behind whatever was handed to the source before, on its own writer.
-	if err := settle(func(done journal.Done) { from.journal.Append(Stream, nil, done) }); err != nil {
+	if err := q.settle(func(done journal.Done) { from.journal.Append(Stream, nil, done) }); err != nil {
 		return nil, err
 	}
 	source, err := read(from.journal)
 	if err != nil {
 		return nil, err
 	}
-	return refill(from.journal, source, to.journal, target, upTo)
+	return q.refill(from.journal, source, to.journal, target, upTo)
 }
