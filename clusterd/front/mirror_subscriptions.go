@@ -38,6 +38,8 @@ type subscription struct {
 	queued      bool // in lane.ready
 	refresh     bool // to be listed even without records
 	removed     bool
+	idle        []int64    // subscriptions to confirm with the refresh
+	basis       entryBasis // of its last entry
 }
 
 // apply takes over the changes that a request carries.
@@ -70,6 +72,7 @@ func (s *subscriptions) apply(r *messages.FetchRequest, reports map[core.Partiti
 		}
 		sub.limit = update.Limit
 		if update.Refresh {
+			sub.idle = update.Idle
 			s.requestRefresh(sub)
 		}
 		if update.Refresh || sub.parked.replica == nil {
@@ -176,6 +179,7 @@ func (s *mirrorStream) serve(a *answer, sub *subscription, records bool) (w watc
 	if sub.lane == &s.sync {
 		a.mirror.reports[sub.id] = sub.report
 	}
+	basis := a.basisOf(sub)
 	if topic, code := a.front.topicFor(a.from, access.Read, a.img, "", sub.id.Topic, true); code != perr.None {
 		a.refuse(&out, code)
 	} else {
@@ -186,6 +190,7 @@ func (s *mirrorStream) serve(a *answer, sub *subscription, records bool) (w watc
 	}
 	if sub.removed || sub.refresh || len(out.Records) > 0 {
 		sub.refresh = false
+		s.confirmIdle(a, sub, basis, &out)
 		sub.advance(out.Records)
 		appendPartition(a.resp, sub.id.Topic, out)
 	}

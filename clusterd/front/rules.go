@@ -16,4 +16,5 @@ const (
 	refuseSharedPrefix        = true // C13, M01: two clusters with one producer id prefix
 	streamsNeedFloors         = true // R14: the offsets of a stream are not durable, so replica lists do not count there
 	streamsReauthorize        = true // F47: a stream ends when its principal loses the right to act for the mirror
+	confirmOnlyUnchanged      = true // C4: evidence covers an idle partition only while its leader, log and gates are those of its last entry
 )

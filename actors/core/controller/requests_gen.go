@@ -113,6 +113,12 @@ func (c RaiseEpoch) Request(ref core.RequestID, _ *EpochRaised) Command {
 }
 
 // Request implements shell.Request.
+func (c RaiseEpochs) Request(ref core.RequestID, _ *EpochsRaised) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
 func (c UpdateFeatures) Request(ref core.RequestID, _ *FeaturesAnswered) Command {
 	c.Ref = ref
 	return c

@@ -29,6 +29,12 @@ func (c Describe) Request(ref core.RequestID, _ *Described) Command {
 }
 
 // Request implements shell.Request.
+func (c DescribeBriefly) Request(ref core.RequestID, _ *Described) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
 func (c AlterPatterns) Request(ref core.RequestID, _ *TopicsAnswered) Command {
 	c.Ref = ref
 	return c

@@ -18,7 +18,7 @@ var requests = map[string]map[string]string{
 		"Done": `AcceptLoss AlterBroker AlterTopic CreatePartitions DeleteTopic ElectPreferred ElectUnclean EvictFull
 			FinishReassignment SaveCheckpoints StartBroker StopBroker`,
 		"ACLsCreated": "CreateACLs", "ACLsDeleted": "DeleteACLs", "CheckpointsLoaded": "LoadCheckpoints",
-		"CreatedTopic": "CreateTopic", "CredentialsAnswered": "AlterCredentials", "EpochRaised": "RaiseEpoch",
+		"CreatedTopic": "CreateTopic", "CredentialsAnswered": "AlterCredentials", "EpochRaised": "RaiseEpoch", "EpochsRaised": "RaiseEpochs",
 		"FeaturesAnswered": "UpdateFeatures", "PoliciesExported": "ExportPolicies", "PoliciesMirrored": "MirrorPolicies",
 		"ProducerIDs": "AllocateProducerIDs", "QuotasAnswered": "AlterQuotas", "ReassignmentsAnswered": "AlterReassignments",
 	},
@@ -31,7 +31,7 @@ var requests = map[string]map[string]string{
 		"TxnOffsetsEnded": "EndTxnOffsets",
 	},
 	"mirror": {
-		"Answered": "ConfigureMirror CreateMirror DeleteMirror", "Described": "Describe",
+		"Answered": "ConfigureMirror CreateMirror DeleteMirror", "Described": "Describe DescribeBriefly",
 		"TopicsAnswered": "AlterPatterns AlterType PauseTopics RecoverTopics StartTopics StopTopics",
 	},
 	"partition": {

@@ -47,14 +47,18 @@ func (r *runner) previewTopic(t *mirroredTopic, resp *report) {
 	if r.store.get(topicKey(t.Topic)).Settings == nil {
 		resp.Unknown = append(resp.Unknown, "the settings of topic "+t.Name+" at the source: never read")
 	}
-	for _, p := range t.Partitions {
-		view, led := r.leaderView(core.PartitionID{Topic: t.Topic, Index: p.Partition})
+	local, exists := r.Cluster.Newest().Topic(t.Topic)
+	if !exists {
+		return
+	}
+	for index := range int32(len(local.Partitions)) {
+		view, led := r.leaderView(core.PartitionID{Topic: t.Topic, Index: index})
 		if !led {
-			resp.Unknown = append(resp.Unknown, fmt.Sprintf("open transactions of %s-%d: it has no leader here", t.Name, p.Partition))
+			resp.Unknown = append(resp.Unknown, fmt.Sprintf("open transactions of %s-%d: it has no leader here", t.Name, index))
 		}
 		for _, txn := range view.Txns.Open {
 			resp.Transactions = append(resp.Transactions, messages.DescribeMirrorMetadataResponseTransaction{
-				Topic: t.Name, Partition: p.Partition, ProducerId: txn.ProducerID, FirstOffset: int64(txn.First)})
+				Topic: t.Name, Partition: index, ProducerId: txn.ProducerID, FirstOffset: int64(txn.First)})
 		}
 	}
 }

@@ -60,7 +60,7 @@ func (r *runner) followMirror(ctx context.Context) error {
 	if img.Version == r.imageVersion && r.env.Since(r.describedAt) < describeInterval {
 		return nil
 	}
-	reply, err := shell.Call(ctx, r.env, r.Cluster.ToMirror(r.name), mirror.Describe{})
+	reply, err := shell.Call(ctx, r.env, r.Cluster.ToMirror(r.name), mirror.DescribeBriefly{})
 	if err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (r *runner) followTopic(d mirror.TopicDescription) *mirroredTopic {
 		return next
 	}
 	// A new source epoch may have cut the log, and with it the stored offsets.
-	if !slices.EqualFunc(t.Partitions, d.Partitions, func(a, b mirror.PartitionDescription) bool { return a.SourceEpoch == b.SourceEpoch }) {
+	if t.SourceEpochChanges != d.SourceEpochChanges {
 		r.offsets.all = true
 	}
 	if t.TopicDescription = d; !t.stopping() {
