@@ -1,149 +1,159 @@
+// Package broker assembles a site in one process: a node for each volume, one control plane, and the seams between them.
+//
+// Send requests with shell.Ask or shell.Call to a Replica, or to one of Cluster's targets: ToController,
+// ToRegistration, ToMirror, ToGroups and ToTransactions. Reply functions run on an actor's goroutine and must not block.
 package broker
 
 import (
-	"crypto/rand"
-	"encoding/binary"
-	"log/slog"
-	"sync"
-	"sync/atomic"
-	"time"
+	"cmp"
+	"fmt"
+	"slices"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
-	"lockstep/actors/core/group"
-	"lockstep/actors/core/mirror"
-	"lockstep/actors/core/registration"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/transaction"
+	"lockstep/actors/internal/cleaner"
+	"lockstep/actors/internal/control"
+	"lockstep/actors/internal/node"
+	"lockstep/actors/internal/seam"
+	"lockstep/actors/internal/stats"
 	"lockstep/actors/shell"
-	"lockstep/journal"
+	"lockstep/journal/quarantine"
+	"lockstep/protocol/perr"
 )
 
-const retryNs = int64(100 * time.Millisecond)
+// cacheBytes is the memory for the newest batches of all replicas. The nodes get equal shares.
+const cacheBytes = 256 << 20
 
-// Cluster is all logical brokers of this process, and the coordinators they share.
+type (
+	plane  = control.Plane
+	totals = stats.Totals
+)
+
+// Cluster is all brokers of this process. It also has the methods of their control plane and of their statistics.
 type Cluster struct {
-	options   Options
-	system    *shell.System
-	brokers   []*Broker
-	publisher *publisher
-	tails     *tails
-	outside   atomic.Pointer[outside]
-	ledger    atomic.Pointer[registration.Ledger]
-	restarted chan struct{} // closed when the controller has published everything it knows
-	once      sync.Once
-	stats     stats
-
-	controller   *shell.Ref[controller.Command]
-	registration *shell.Ref[registration.Command]
-	groups       []*shell.Ref[group.Command]
-	transactions []*shell.Ref[transaction.Command]
-
-	full        atomic.Pointer[[]core.ReplicaID] // see FullVolumes
-	fullWatcher *fullWatcher
-
-	compacting     chan struct{} // holds one while a broker compacts
-	creatingMirror sync.Mutex
-
-	mu      sync.RWMutex
-	mirrors map[core.MirrorName]*shell.Ref[mirror.Command]
-	known   map[core.PartitionID]*known
-	ids     map[int32]int64 // highest producer id found in a log, by prefix
-	prefix  int32           // of our own producer ids, -1 until a block was drawn
+	*plane
+	*totals
+	system  *shell.System
+	server  control.Server
+	nodes   seam.Local
+	brokers []*Broker
 }
 
-// DefaultSwitchoverMs is the default of lockstep.switchover.timeout.ms.
-const DefaultSwitchoverMs = int64(30_000)
-
-// Options say what a cluster is made of.
-type Options struct {
-	Cluster     core.ClusterID
-	Incarnation core.Incarnation // of this process; drawn when zero
-	Volumes     []Volume         // one logical broker each, ids 1..N
-	Control     journal.Journal  // controller, registrations, mirrors, groups and transactions
-	Env         shell.Env        // the zero value is the real machine
-	Clock       shell.Clock
-	Logger      *slog.Logger
-	Defaults    controller.Defaults
-	Groups      group.Settings
-	// Transactions are the settings of the transaction coordinator; zero: its defaults.
-	Transactions transaction.Settings
-	// NoGating refuses every mirror that asks to gate, whatever features are finalized: the process was started with
-	// mirror.sync.version, mirror.version or a switch for unstable versions turned off.
-	NoGating bool
-	// SwitchoverMs is how long a switchover may fence a topic before it is handed over; 0: DefaultSwitchoverMs.
-	SwitchoverMs int64
-	// Settings are the broker settings that an operator gave, by Kafka's names: they stand in for those that a topic does not
-	// override.
-	Settings map[string]string
-	// RetentionCheckMs is how often logs are looked through for what retention lets go; 0: DefaultRetentionCheckMs.
-	RetentionCheckMs int64
-	// PromiseRelease is lockstep.release.after.lease: every release waits for the claim lease, and evidence says so.
-	PromiseRelease bool
-	// Mirrors are what mirrors of this cluster do unless their own settings say otherwise.
-	Mirrors mirror.Defaults
-	// MetadataSync copies metadata for the mirrors of this cluster and serves it to those of others. Optional.
-	MetadataSync MetadataSync
-	// Reopen opens and checks the volume of a broker that lost it, for StartBroker; lossy says that its
-	// log ends below a witness. Nil: such a broker comes back only with the process.
-	Reopen func(core.ReplicaID) (v journal.Volume, lossy bool, err error)
-	// VolumeLost is told once per lost volume, after the broker was fenced. Optional.
-	VolumeLost func(core.ReplicaID, error)
-	// Exit ends the process: the control quorum is lost, or actors panic over and over. Nil: os.Exit(3).
-	Exit func(reason string)
-}
-
-// Volume is one logical broker's part of Options.
-type Volume struct {
-	ID    core.ReplicaID
-	Store journal.Volume // nil when it could not be opened; then Err says why
-	Err   error
-	Dir   string // where quarantine files go
-	Host  string // what clients are told
-	Port  int32
-	Lossy bool
-}
-
-func (c *Cluster) replica(broker core.ReplicaID, id core.PartitionID) (*Replica, bool) {
-	b, ok := c.Broker(broker)
-	if !ok {
-		return nil, false
+// Start replays the control plane and then all volumes, and holds elections. It returns when every broker acts on their
+// result. The caller closes Volumes and Control, after Close.
+func Start(o Options) (*Cluster, error) {
+	c := assemble(o)
+	replayed, err := c.server.Replay()
+	if err != nil {
+		return nil, err
 	}
-	return b.Replica(id)
+	brokers, logs := make([]image.Broker, len(c.brokers)), make([][]controller.ReplicaLog, len(c.brokers))
+	c.eachNode(func(i int, n node.Node) { brokers[i], logs[i] = n.Replay(replayed.Topics) })
+	c.server.Elect(replayed, controller.RestartCluster{
+		Cluster: o.Cluster, Incarnation: cmp.Or(o.Incarnation, o.Env.RandomID()), Defaults: o.Defaults, Brokers: brokers, Logs: slices.Concat(logs...),
+	})
+	c.eachNode(func(_ int, n node.Node) { n.Serve() })
+	c.server.Serve()
+	node.Node{Broker: c.brokers[0]}.RefillProducerIDs(func(*shell.Failed) {}) // establishes ProducerPrefix
+	return c, nil
 }
 
-// Leader is the replica that the controller's newest word makes the leader, if its broker has it.
+func assemble(o Options) *Cluster {
+	recorder := stats.NewRecorder(o.Clock)
+	c := &Cluster{system: shell.NewSystem(o.Clock, o.Logger), totals: &recorder.Totals}
+	c.system.Env = o.Env
+	if o.Exit != nil {
+		c.system.Exit = o.Exit
+	}
+	if o.Quarantine == nil {
+		o.Quarantine = quarantine.Write
+	}
+	c.server = control.New(c.system, &c.nodes, control.Config{
+		Cluster: o.Cluster, Log: o.Control, Stats: recorder, Settings: o.Settings, Groups: o.Groups, Mirrors: o.Mirrors,
+		MetadataSync: o.MetadataSync, NoGating: o.NoGating, PromiseRelease: o.PromiseRelease,
+		Transactions: cmp.Or(o.Transactions, transaction.DefaultSettings()),
+		SwitchoverMs: cmp.Or(max(o.SwitchoverMs, 0), DefaultSwitchoverMs),
+	})
+	c.plane = c.server.Plane
+	cleaning := cleaner.Config{RetentionCheckMs: cmp.Or(max(o.RetentionCheckMs, 0), DefaultRetentionCheckMs), Turn: make(chan struct{}, 1)}
+	for _, v := range o.Volumes {
+		n := node.New(c.system, o.Intercept.control(v.ID, c.server), &c.nodes, node.Config{
+			Volume: v, Cleaner: cleaning, Stats: recorder, CacheBytes: cacheBytes / len(o.Volumes), Settings: o.Settings,
+			Unsynced: o.Mirrors.Unsynced, Reopen: o.Reopen, VolumeLost: o.VolumeLost, Quarantine: o.Quarantine,
+			FloorMoved: c.server.FloorMoved, GatesChanged: c.server.GatesChanged,
+		})
+		c.brokers, c.nodes.Nodes = append(c.brokers, n.Broker), append(c.nodes.Nodes, o.Intercept.node(n))
+	}
+	return c
+}
+
+// eachNode runs f for all nodes in parallel and waits.
+func (c *Cluster) eachNode(f func(i int, n node.Node)) {
+	var running shell.Group
+	for i, b := range c.brokers {
+		running.Go(c.Env(), func() { f(i, node.Node{Broker: b}) })
+	}
+	running.Wait(c.Env())
+}
+
+// Close ends every actor. Accepted commands are made durable and answered, waiting requests fail, and snapshots are
+// queued. Close listeners, fetchers and the bus before it, and journals after it.
+func (c *Cluster) Close() {
+	c.server.Close(func() { c.eachNode(func(_ int, n node.Node) { n.Close() }) })
+}
+
+// Brokers are all brokers by id, stopped ones included.
+func (c *Cluster) Brokers() []*Broker { return c.brokers }
+
+// Broker looks one up.
+func (c *Cluster) Broker(id core.ReplicaID) (*Broker, bool) {
+	for _, b := range c.brokers {
+		if b.ID() == id {
+			return b, true
+		}
+	}
+	return nil, false
+}
+
+// Leader is the replica that leads a partition in the newest image, if it is running.
 func (c *Cluster) Leader(id core.PartitionID) (*Replica, bool) {
-	return c.replica(c.Newest().Leader(id), id)
+	if b, ok := c.Broker(c.Newest().Leader(id)); ok {
+		return b.Replica(id)
+	}
+	return nil, false
 }
 
-// Snapshot makes everything that a broker's volume holds entries of write a snapshot: the volume has begun
-// a new segment and wants to recycle old ones (D12). It does not wait.
+// BlockedByFullVolume returns an error if a partition cannot accept batches until a volume has space again.
+func (c *Cluster) BlockedByFullVolume(p image.Partition) error {
+	return node.Blocked(p, c.FullVolumes())
+}
+
+// Snapshot asks every actor with entries on a broker's volume for a snapshot, so that old segments can be recycled.
+// It does not wait.
 func (c *Cluster) Snapshot(id core.ReplicaID) {
 	if b, ok := c.Broker(id); ok {
-		b.snapshot()
+		node.Node{Broker: b}.Snapshot()
 	}
-	c.controller.Snapshot()
-	c.registration.Snapshot()
-	for _, g := range c.groups {
-		g.Snapshot()
-	}
-	for _, t := range c.transactions {
-		t.Snapshot()
-	}
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	for _, m := range c.mirrors {
-		m.Snapshot()
-	}
+	c.server.Snapshot()
 }
 
-func randomID() (id [16]byte) {
-	rand.Read(id[:])
-	return id
+// StopBroker closes a broker's replicas and fences it. The reply is controller.Done; see shell.Typed. The volume stays
+// open as a voter of the control quorum. Close the broker's listener first.
+func (c *Cluster) StopBroker(id core.ReplicaID, reply func(any)) {
+	c.operate(id, node.Node.Stop, reply)
 }
 
-func randomPrefix() int32 {
-	var b [4]byte
-	rand.Read(b[:])
-	return int32(binary.BigEndian.Uint32(b[:]) >> 1)
+// StartBroker undoes StopBroker, and reopens a lost volume. The reply is controller.Done.
+func (c *Cluster) StartBroker(id core.ReplicaID, reply func(any)) {
+	c.operate(id, node.Node.Start, reply)
+}
+
+func (c *Cluster) operate(id core.ReplicaID, operation func(node.Node, func(controller.Done, *shell.Failed)), reply func(any)) {
+	if b, ok := c.Broker(id); ok {
+		operation(node.Node{Broker: b}, shell.Untyped[controller.Done](reply))
+	} else {
+		reply(controller.Done{Code: perr.BrokerNotAvailable, Text: fmt.Sprintf("no broker %d in this cluster", id)})
+	}
 }

@@ -49,6 +49,17 @@ func Typed[R any](reply func(R, *Failed)) func(any) {
 	}
 }
 
+// Untyped is the inverse of Typed.
+func Untyped[R any](reply func(any)) func(R, *Failed) {
+	return func(r R, failed *Failed) {
+		if failed != nil {
+			reply(*failed)
+		} else {
+			reply(r)
+		}
+	}
+}
+
 // Call sends a request and waits for the reply or the end of ctx.
 func Call[C, R any](ctx context.Context, env Env, to Target[C], request Request[C, R]) (R, error) {
 	var reply, zero R

@@ -33,6 +33,11 @@ var impure = map[string]string{
 // pure are packages that do nothing of what the one above them does.
 var pure = map[string]bool{"net/netip": true} // addresses, and how they are written
 
+// belowSeams is what a node and the control plane may both import. Neither may import the other.
+func belowSeams(more ...string) []string {
+	return append(more, "std", "lockstep/actors/core", "lockstep/actors/shell", "lockstep/actors/internal/seam", "lockstep/journal", "lockstep/protocol")
+}
+
 var layers = []layer{
 	{under: "lockstep/protocol", never: map[string]string{
 		"lockstep/actors": "protocol knows nothing of ours above it", "lockstep/journal": "protocol knows nothing of ours above it",
@@ -45,6 +50,12 @@ var layers = []layer{
 		"lockstep/protocol": "entries are opaque bytes here", "lockstep/clusterd": "the daemon opens journals, not the other way round",
 	}},
 	{under: "lockstep/actors", never: map[string]string{"lockstep/clusterd": "the daemon wires actors, not the other way round"}},
+	{under: "lockstep/actors/internal/seam", only: belowSeams()},
+	{under: "lockstep/actors/internal/cleaner", only: belowSeams()},
+	{under: "lockstep/actors/internal/stats", only: belowSeams("lockstep/actors/histogram")},
+	{under: "lockstep/actors/internal/control", only: belowSeams("lockstep/actors/internal/stats")},
+	{under: "lockstep/actors/internal/node", only: belowSeams("lockstep/actors/internal/stats", "lockstep/actors/internal/cleaner",
+		"lockstep/actors/internal/throttle", "lockstep/actors/histogram", "golang.org/x/sys")},
 	{under: "lockstep/cli", never: map[string]string{"lockstep/clusterd": "talk to a running daemon through protocol/client",
 		"lockstep/actors/broker": "talk to a running daemon through protocol/client"}},
 }
@@ -53,7 +64,7 @@ var layers = []layer{
 var owners = map[string][]string{
 	"github.com/dgraph-io/badger": {"lockstep/journal/badger"},
 	"github.com/nats-io":          {"lockstep/actors/bus"},
-	"github.com/asynkron/protoactor-go": {"lockstep/actors/shell", "lockstep/actors/broker", "lockstep/actors/fetcher", "lockstep/actors/bus",
+	"github.com/asynkron/protoactor-go": {"lockstep/actors/shell", "lockstep/actors/fetcher", "lockstep/actors/bus",
 		"lockstep/clusterd/front", "lockstep/testkit/sim"},
 }
 
@@ -143,6 +154,9 @@ func TestTheLayerTableNoticesAForbiddenImport(t *testing.T) {
 		{"lockstep/protocol/batch", "lockstep/actors/core"},
 		{"lockstep/journal/log", "github.com/dgraph-io/badger/v4"},
 		{"lockstep/clusterd/front", "github.com/nats-io/nats.go"},
+		{"lockstep/actors/internal/node", "lockstep/actors/internal/control"},
+		{"lockstep/actors/internal/control", "lockstep/actors/internal/node"},
+		{"lockstep/actors/internal/cleaner", "lockstep/actors/internal/node"},
 		{"lockstep/cli", "lockstep/clusterd/config"},
 	} {
 		var inner testing.T

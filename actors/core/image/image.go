@@ -1,5 +1,5 @@
 // Package image is the metadata image of one logical broker: what it has been told of the cluster,
-// in one ordered stream of facts. Each broker owns its image; the pointer is never shared, so that
+// in one ordered stream of facts. Each broker moves to the next image on its own, so that
 // lag between brokers stays observable (D9).
 package image
 

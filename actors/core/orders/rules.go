@@ -1,0 +1,17 @@
+//go:build !mutants
+
+package orders
+
+const (
+	checkLedgerForEvidence    = true // C4: a release ends evidence before any leader hears of it
+	checkEpochForEvidence     = true // C4: only the leader of the newest epoch gives evidence
+	raiseEpochAfterPanic      = true // R12: a restarted replica leads only in a new epoch
+	mirrorsForgetTheirHW      = true // R8: a mirror's log can be truncated, so it inherits no high watermark
+	lossLowersHW              = true // R12: after an accepted loss, the old high watermark covers other records
+	bringBackOnlyCurrent      = true // F34: a stale image does not recreate a deleted partition
+	retentionWaitsForMirrors  = true // F52: retention keeps what a registered mirror has not copied
+	compactionWaitsForMirrors = true // F52: so does compaction
+	tombstonesWaitForReplicas = true // F52: a tombstone stays until every replica has it
+	cleanedIsNotCompared      = true // R11: compaction on one side is not divergence
+	viewsIncludeAcks          = true // I14: a read that follows an ack waits for the acknowledged record
+)

@@ -1,0 +1,19 @@
+// Code generated from rules.go by go generate ./testkit/rules. DO NOT EDIT.
+
+//go:build mutants
+
+package orders
+
+import "lockstep/actors/core/rules"
+
+var mirrorsForgetTheirHW = rules.Kept("R8 mirrorsForgetTheirHW")
+var cleanedIsNotCompared = rules.Kept("R11 cleanedIsNotCompared")
+var lossLowersHW = rules.Kept("R12 lossLowersHW")
+var raiseEpochAfterPanic = rules.Kept("R12 raiseEpochAfterPanic")
+var checkEpochForEvidence = rules.Kept("C4 checkEpochForEvidence")
+var checkLedgerForEvidence = rules.Kept("C4 checkLedgerForEvidence")
+var bringBackOnlyCurrent = rules.Kept("F34 bringBackOnlyCurrent")
+var compactionWaitsForMirrors = rules.Kept("F52 compactionWaitsForMirrors")
+var retentionWaitsForMirrors = rules.Kept("F52 retentionWaitsForMirrors")
+var tombstonesWaitForReplicas = rules.Kept("F52 tombstonesWaitForReplicas")
+var viewsIncludeAcks = rules.Kept("I14 viewsIncludeAcks")

@@ -1,0 +1,216 @@
+package cleaner
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/compaction"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/core/retention"
+	"lockstep/actors/shell"
+	"lockstep/protocol/batch"
+)
+
+// chunkBytes is how much a pass reads at once, and how much it writes before it waits for the disk.
+const chunkBytes = 1 << 20
+
+func compactionRules(settings controller.Layers) (retention.Rules, retention.Lag) {
+	ratio, err := strconv.ParseFloat(settings.Effective("min.cleanable.dirty.ratio"), 64)
+	if err != nil {
+		panic("cleaner: min.cleanable.dirty.ratio is not a number: " + err.Error())
+	}
+	number := settings.Number
+	lag := retention.Lag{LeastMs: number("min.compaction.lag.ms"), MostMs: number("max.compaction.lag.ms"), Ratio: ratio}
+	// As in Kafka, the maximum lag also ends a segment. One that is written all the time would otherwise stay too young.
+	return retention.Rules{Ms: -1, Bytes: -1, SegmentMs: min(number("segment.ms"), lag.MostMs), SegmentBytes: number("segment.bytes")}, lag
+}
+
+// compact runs the passes that are due on the log of a leader or follower.
+func (c *Cleaner) compact(l *Log) (waitMs int64) {
+	if !shell.Send(c.system.Env, c.turn, struct{}{}, c.ctx.Done()) {
+		return onChange
+	}
+	defer func() { <-c.turn }()
+	for {
+		if p, wait := c.plan(l); p == nil || !p.run() {
+			return wait
+		}
+	}
+}
+
+// plan returns the pass that is due, if any.
+func (c *Cleaner) plan(l *Log) (_ *pass, waitMs int64) {
+	id, img, v := l.ID(), c.broker.Image(), l.View()
+	topic, known := img.Topic(id.Topic)
+	if !known || !c.broker.Compacts(img, topic) || v.Leader == core.NoReplica || v.Role == partition.Stopping || v.Fence != 0 || v.HW == 0 {
+		l.compacted = nil
+		return nil, onChange
+	}
+	_, mirrored := c.leaderLimit(id)
+	limit := min(v.HW, v.LSO, mirrored, c.control.CleanLimit(img, id, v.HW))
+	if limit == core.Unknown {
+		return nil, nextRound
+	}
+	settings := c.broker.Layers(img, topic)
+	rules, lag := compactionRules(settings)
+	var err error
+	if l.compacted, err = l.scan(l.compacted, v, rules); err != nil {
+		c.system.Logger.Warn("compaction cannot inspect the log", "replica", string(l.stream), "err", err)
+		return nil, nextRound
+	}
+	now, keep := c.system.Clock.Now().Wall, settings.Number("delete.retention.ms")
+	end, dirty := l.compacted.Dirty(v.Cleaned, lag, now, limit)
+	end = max(end, v.Cleaned)
+	remove := limit >= v.Cleaned && c.copiedEverywhere(id, end)
+	untilTombstones := onChange
+	if v.Horizon >= 0 { // a pass reads the whole log, so expired tombstones accumulate for a while
+		untilTombstones = min(v.Horizon-now, maxWait) + keep/8
+	}
+	switch {
+	case dirty || remove && untilTombstones <= 0:
+		return &pass{Log: l, topic: topic.Name, end: end, dirty: dirty, rules: compaction.Pass{Now: now, Retention: keep, Remove: remove}}, nextRound
+	case min(limit, l.compacted.Next()) < v.HW: // these advance without a change of the view
+		return nil, nextRound
+	default:
+		return nil, min(untilTombstones, l.compacted.UntilDirty(v.Cleaned, lag, now))
+	}
+}
+
+// leaderLimit returns the leader's last report and the offset below which its mirrors allow compaction.
+func (c *Cleaner) leaderLimit(id core.PartitionID) (*partition.ReportDurable, core.Offset) {
+	leader, ok := c.peers.Status(c.control.Newest().Leader(id), id)
+	if !ok {
+		return nil, core.Unknown
+	}
+	return leader.Durable, orders.CompactionLimit(*leader.Gates, c.broker.Image().Sync[id.Topic].Gates, *leader.View)
+}
+
+// copiedEverywhere reports whether all registered mirrors and all assigned replicas, live or not, have the log up to end.
+// One that is behind would never learn of a tombstone or transaction marker that was removed.
+func (c *Cleaner) copiedEverywhere(id core.PartitionID, end core.Offset) bool {
+	p, known := c.control.Newest().Partition(id)
+	leader, limit := c.leaderLimit(id)
+	return known && limit >= end && !slices.ContainsFunc(p.Replicas, func(node core.ReplicaID) bool {
+		replica, _ := c.peers.Status(node, id)
+		return !orders.HasTombstones(replica.Durable, leader, end)
+	})
+}
+
+// pass rewrites a log from its start up to end.
+type pass struct {
+	*Log
+	topic string
+	end   core.Offset
+	dirty bool // there are new keys, and not only expired tombstones
+	rules compaction.Pass
+
+	chunk            partition.CleanBatches
+	size             int // of chunk
+	batches, written int
+}
+
+// run returns true if the pass succeeded but had no room for all keys, so that another one may be due.
+func (p *pass) run() (again bool) {
+	c := p.cleaner
+	prepared, err := shell.Call(c.ctx, c.system.Env, p.Replica, partition.PrepareCleaning{To: p.end})
+	if err != nil || !prepared.OK {
+		return false
+	}
+	defer p.passes.Add(1)
+	p.rules.Newest, p.rules.Aborted, p.chunk.Pass, p.end = prepared.Newest, prepared.Aborted, prepared.Pass, min(p.end, prepared.Limit)
+	keys := compaction.NewKeys(p.rules, c.setting("log.cleaner.dedupe.buffer.size"))
+	if p.dirty {
+		err = p.walk(max(prepared.Cleaned, prepared.LogStart), func(b batch.Batch) bool {
+			if again = !keys.Add(b); again {
+				p.end = core.Offset(b.BaseOffset)
+			}
+			return !again
+		})
+	}
+	var aborted error
+	if err == nil {
+		aborted, err = p.rewrite(prepared.LogStart, compaction.NewCleaner(p.rules, keys))
+	}
+	log := c.system.Logger.With("topic", p.topic, "replica", string(p.stream))
+	switch {
+	case err != nil:
+		log.Warn("compaction cannot read the log", "err", err)
+	case aborted != nil:
+		log.Info("compaction pass aborted", "reason", aborted.Error())
+	default:
+		log.Info("log compacted", "to", int64(p.end), "keys", keys.Len(), "batches", p.batches, "bytes", p.written)
+		return again
+	}
+	return false
+}
+
+func (p *pass) rewrite(from core.Offset, filter *compaction.Cleaner) (writeErr, readErr error) {
+	readErr = p.walk(from, func(b batch.Batch) bool {
+		for _, kept := range filter.Clean(b) {
+			p.chunk.Batches, p.size = append(p.chunk.Batches, kept), p.size+len(kept.Bytes)
+		}
+		if p.size >= chunkBytes || len(p.chunk.Batches) >= extentsAtOnce {
+			writeErr = p.flush()
+		}
+		return writeErr == nil
+	})
+	if writeErr != nil || readErr != nil {
+		return writeErr, readErr
+	}
+	p.chunk.Batches = append(p.chunk.Batches, filter.End()...)
+	p.chunk.Done, p.chunk.To, p.chunk.Horizon = true, p.end, filter.Horizon()
+	return p.flush(), nil
+}
+
+// walk visits the batches from the one that holds from to the end of the pass, until visit returns false.
+func (p *pass) walk(from core.Offset, visit func(batch.Batch) bool) error {
+	for from < p.end && p.cleaner.ctx.Err() == nil {
+		stored, err := p.store.ReadBatches(p.stream, from, chunkBytes)
+		if err != nil || len(stored) == 0 {
+			return err
+		}
+		for _, s := range stored {
+			if s.Last >= p.end {
+				return nil
+			}
+			if b, _, err := batch.Parse(s.Bytes); err != nil || !visit(b) {
+				return err
+			}
+			from = s.Last + 1
+		}
+	}
+	return nil
+}
+
+// flush hands the chunk to the replica and waits until it is durable.
+func (p *pass) flush() error {
+	c := p.cleaner
+	if c.ctx.Err() != nil {
+		return errors.New("the broker is stopping")
+	}
+	if err := p.makeRoom(); err != nil {
+		return err
+	}
+	if p.rules.Remove && !c.copiedEverywhere(p.ID(), p.end) {
+		return errors.New("a replica or mirror has not yet copied the tombstones this pass would remove")
+	}
+	done, err := shell.Call(c.ctx, c.system.Env, p.Replica, p.chunk)
+	if err == nil && !done.OK {
+		return errors.New(done.Text)
+	}
+	p.batches, p.written = p.batches+len(p.chunk.Batches), p.written+p.size
+	p.chunk.Batches, p.size = nil, 0
+	return err
+}
+
+// makeRoom admits the chunk. Rewritten batches take space before the old ones give it back.
+func (p *pass) makeRoom() error {
+	if store, ok := p.store.(interface{ MakeRoom(int64) error }); ok {
+		return store.MakeRoom(int64(p.size))
+	}
+	return p.store.Admit()
+}

@@ -1,0 +1,64 @@
+package control
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"strconv"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/group"
+	"lockstep/actors/core/image"
+	"lockstep/actors/shell"
+)
+
+func (c *Plane) spawnGroups(shard int) {
+	c.groups[shard] = spawn(c, shell.Spec[group.State, group.Command, group.Event, group.Effect]{
+		ID: "group-" + strconv.Itoa(shard), Machine: group.Machine(), Level: slog.LevelInfo, Tick: group.Tick{},
+		Timer:   func(f group.Effect) (int64, bool) { t, ok := f.(group.ArmTimer); return t.At, ok },
+		Perform: func(f group.Effect) { panic(fmt.Sprintf("control: unknown group effect %T", f)) },
+		Observe: c.MetadataSync().GroupEvent,
+		Started: afterPanic[group.State](func() { c.groups[shard].Tell(group.Resume{Settings: c.config.Groups}) }),
+	})
+}
+
+// ToGroups addresses a shard of the group coordinator; see group.Shard. The caller checks GroupOwner.
+func (c *Plane) ToGroups(shard int32) shell.Target[group.Command] { return c.groups[shard] }
+
+// TruncateOffsets implements seam.Control.
+func (c Server) TruncateOffsets(id core.PartitionID, end core.Offset) (err error) {
+	topic, known := c.Newest().Topic(id.Topic)
+	if !known {
+		return nil
+	}
+	results := make(chan *shell.Failed, len(c.groups))
+	for _, shard := range c.groups {
+		shell.Ask(shard, group.TruncateOffsets{Topic: topic.Name, Partition: id.Index, End: end}, func(_ group.OffsetsMirrored, failed *shell.Failed) { results <- failed })
+	}
+	for range c.groups {
+		if failed, _ := shell.Recv(c.Env(), results, nil); failed != nil {
+			err = errors.New("lower the group offsets to the cut: " + failed.Text)
+		}
+	}
+	return err
+}
+
+// GroupOwner is the broker that serves a group, as img sees it; NoReplica while none is live.
+func (c *Plane) GroupOwner(img *image.Image, groupID string) core.ReplicaID {
+	return img.ShardOwner(group.Shard(groupID))
+}
+
+// GroupShards lists the shards that img gives to a broker.
+func (c *Plane) GroupShards(img *image.Image, owner core.ReplicaID) []int32 {
+	return shardsOf(img, owner, group.Shards)
+}
+
+// shardsOf lists the first n shards that img gives to a broker.
+func shardsOf(img *image.Image, owner core.ReplicaID, n int32) (list []int32) {
+	for shard := range n {
+		if img.ShardOwner(shard) == owner {
+			list = append(list, shard)
+		}
+	}
+	return list
+}

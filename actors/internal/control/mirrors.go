@@ -1,0 +1,206 @@
+package control
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/core/registration"
+	"lockstep/actors/shell"
+	"lockstep/protocol/perr"
+)
+
+// ToMirror addresses one mirror of this destination cluster. Local topics and fresh incarnations are filled in.
+// A mirror.CreateMirror blocks while the mirrors are counted against their limit.
+func (c *Plane) ToMirror(name core.MirrorName) shell.Target[mirror.Command] {
+	return shell.Route[mirror.Command]{System: c.system, Send: func(ref core.RequestID, cmd mirror.Command, reply func(any)) {
+		if _, create := cmd.(mirror.CreateMirror); create {
+			// The command is queued under the lock, so the next count sees its outcome.
+			c.Env().Lock(&c.creatingMirror)
+			defer c.creatingMirror.Unlock()
+			if err := c.CheckMirrorLimit(name); err != nil {
+				reply(mirror.Answered{Code: perr.PolicyViolation, Text: err.Error()})
+				return
+			}
+		}
+		Server{c}.SendMirror(name, ref, cmd, reply)
+	}}
+}
+
+// SendMirror is ToMirror without the limit. reply may be nil.
+func (c Server) SendMirror(name core.MirrorName, ref core.RequestID, cmd mirror.Command, reply func(any)) {
+	cmd = orders.Local{Defaults: c.config.Mirrors, Fresh: func() core.Incarnation { return c.Env().RandomID() }, Topic: c.LocalTopic}.Fill(cmd)
+	m := c.mirror(name)
+	if m == nil {
+		// An empty machine knows the right error for each command, and a misspelt name creates no actor.
+		machine := mirror.Machine()
+		out := machine.Decide(machine.Init(string(name)), c.Now(), cmd)
+		if _, create := cmd.(mirror.CreateMirror); !create || len(out.Events) == 0 {
+			effects := append(out.Early, out.Late...)
+			switch i := slices.IndexFunc(effects, func(f mirror.Effect) bool { _, ok := f.(core.Reply); return ok }); {
+			case reply == nil:
+			case i >= 0:
+				reply(effects[i])
+			default:
+				reply(shell.Failed{Code: perr.UnknownServerError, Text: fmt.Sprintf("mirror %s does not exist", name)})
+			}
+			return
+		}
+		m = c.spawnMirror(name)
+	}
+	if reply == nil {
+		m.Tell(cmd)
+	} else {
+		m.AskAs(ref, cmd, reply)
+	}
+}
+
+// Mirrors lists the names of all mirrors, deleted ones included, in order.
+func (c *Plane) Mirrors() []core.MirrorName {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return slices.Sorted(maps.Keys(c.mirrors))
+}
+
+func (c *Plane) mirror(name core.MirrorName) *shell.Ref[mirror.Command] {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.mirrors[name]
+}
+
+func (c *Plane) tellMirrors(cmd mirror.Command) {
+	for _, name := range c.Mirrors() {
+		c.mirror(name).Tell(cmd)
+	}
+}
+
+func (c *Plane) spawnMirror(name core.MirrorName) *shell.Ref[mirror.Command] {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if m := c.mirrors[name]; m != nil {
+		return m
+	}
+	count := c.config.Stats.MirrorObserver(name)
+	c.mirrors[name] = spawn(c, shell.Spec[mirror.State, mirror.Command, mirror.Event, mirror.Effect]{
+		ID: "mirror/" + string(name), Machine: namedAs(mirror.Machine(), string(name)), Level: slog.LevelInfo, Tick: mirror.Tick{},
+		Routine: routineMirrorEvent,
+		Timer:   func(f mirror.Effect) (int64, bool) { t, ok := f.(mirror.ArmTimer); return t.At, ok },
+		Perform: func(f mirror.Effect) { c.performMirror(c.mirror(name), f) },
+		Observe: func(ev mirror.Event) {
+			c.warnOfMirror(name, ev)
+			count(ev)
+		},
+		Started: afterPanic[mirror.State](func() {
+			c.mirror(name).Tell(mirror.Republish{Defaults: c.config.Mirrors})
+			c.mirror(name).Tell(mirror.Resume{Defaults: c.config.Mirrors})
+		}),
+	})
+	return c.mirrors[name]
+}
+
+func (c *Plane) performMirror(self *shell.Ref[mirror.Command], f mirror.Effect) {
+	switch e := f.(type) {
+	case mirror.Publish:
+		before := c.Newest()
+		Server{c}.Publish(e.Facts)
+		c.yieldMirrored(before, e.Facts)
+		for _, topic := range orders.Returned(c.Newest(), e.Facts) {
+			c.registration.Tell(registration.ReturnTopic{Topic: topic})
+		}
+	case mirror.CreateLocalTopic:
+		t := e.Topic
+		create := controller.CreateTopic{ID: t.ID, Name: t.Name, Partitions: t.Partitions, Replication: -1, Config: t.Config, Mirrored: true}
+		shell.Ask(c.ToController(), create, func(a controller.CreatedTopic, failed *shell.Failed) {
+			if failed != nil {
+				a.Code, a.Text = failed.Code, failed.Text
+			}
+			self.Tell(orders.TopicMade(t.ID, a))
+		})
+	case mirror.GrowLocalTopic:
+		shell.Ask(c.ToController(), controller.CreatePartitions{ID: e.Topic, Count: e.Count, Mirrored: true}, func(a controller.Done, failed *shell.Failed) {
+			if failed != nil {
+				a.Code, a.Text = failed.Code, failed.Text
+			}
+			self.Tell(mirror.LocalTopicGrown{Topic: e.Topic, Count: e.Count, Code: a.Code, Text: a.Text})
+		})
+	case mirror.RaiseEpoch:
+		shell.Ask(c.controller, controller.RaiseEpoch{ID: e.ID, Min: e.Min}, func(a controller.EpochRaised, failed *shell.Failed) {
+			result := orders.EpochRaised(e.ID, a)
+			if failed != nil {
+				result.Code, result.Text = failed.Code, failed.Text
+			}
+			self.Tell(result)
+		})
+	case mirror.FencePartition:
+		c.fencePartition(self, e)
+	case mirror.WritePidReset:
+		c.MetadataSync().BeforeOpen(e.ID, func() { c.writePidReset(self, e) })
+	case mirror.RefreshSource:
+		c.attached(func(o *outside) { o.Refresh(e.Mirror) })
+	case mirror.WatchSource:
+		c.attached(func(o *outside) { o.Watch(e) })
+	case mirror.FetchTopic:
+		c.attached(func(o *outside) { o.Fetch(e) })
+	case mirror.SendRegister:
+		c.attached(func(o *outside) { o.Register(e) })
+	case mirror.SendUnregister:
+		c.attached(func(o *outside) { o.Unregister(e) })
+	case mirror.SendSupersede:
+		c.attached(func(o *outside) { o.Supersede(e) })
+	case mirror.Answered, mirror.ArmTimer, mirror.Described, mirror.TopicsAnswered:
+		panic(fmt.Sprintf("control: %T is routed by the shell", f))
+	default:
+		panic(fmt.Sprintf("control: unknown mirror effect %T", f))
+	}
+}
+
+func noLeader(id core.PartitionID) string { return fmt.Sprintf("partition %s has no leader", id) }
+
+func (c *Plane) fencePartition(self *shell.Ref[mirror.Command], e mirror.FencePartition) {
+	leader, _, ok := c.leader(e.ID)
+	if !ok {
+		self.Tell(mirror.FenceAnswered{ID: e.ID, Text: noLeader(e.ID)})
+		return
+	}
+	shell.Ask(leader.ToPartition(e.ID), partition.FenceMirror{Session: e.Session, Keep: e.Keep}, func(a partition.MirrorFenced, failed *shell.Failed) {
+		switch status, running := leader.Status(e.ID); {
+		case failed != nil:
+			self.Tell(mirror.FenceAnswered{ID: e.ID, Text: failed.Text})
+		case !running:
+			self.Tell(mirror.FenceAnswered{ID: e.ID, Text: noLeader(e.ID)})
+		default:
+			self.Tell(orders.Fenced(e.ID, a, status.View.Epoch))
+		}
+	})
+}
+
+func (c *Plane) writePidReset(self *shell.Ref[mirror.Command], e mirror.WritePidReset) {
+	leader, _, ok := c.leader(e.ID)
+	if !ok {
+		self.Tell(mirror.ResetAnswered{ID: e.ID, Text: noLeader(e.ID)})
+		return
+	}
+	shell.Ask(leader.ToPartition(e.ID), partition.WritePidReset{Keep: e.Keep}, func(a partition.PidResetWritten, failed *shell.Failed) {
+		result := mirror.ResetAnswered{ID: e.ID, OK: a.OK}
+		if failed != nil {
+			result.Text = failed.Text
+		}
+		self.Tell(result)
+	})
+}
+
+// LocalTopic describes the topic that has a source topic's name, or else its id, in the newest image.
+func (c *Plane) LocalTopic(source mirror.SourceTopic) mirror.LocalTopic {
+	return orders.LocalTopic(c.Newest(), source, func(id core.PartitionID) int64 {
+		if _, status, ok := c.leader(id); ok {
+			return int64(status.View.LEO - status.View.LogStart)
+		}
+		return -1
+	})
+}

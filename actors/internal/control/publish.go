@@ -1,0 +1,39 @@
+package control
+
+import (
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/registration"
+	"lockstep/actors/internal/seam"
+)
+
+// Newest is the image with every fact published so far. Use it to check what is true now (C4). Responses to clients
+// use their broker's image, which may lag.
+func (c *Plane) Newest() *image.Image { return c.image.Load() }
+
+// Publish appends durable facts to the one sequence that all nodes see. Newest changes before any node hears of them.
+func (c Server) Publish(facts []image.Fact) {
+	c.publishing.Lock()
+	update := seam.ImageUpdate{Image: image.ApplyAll(c.Newest(), facts), Facts: facts}
+	c.image.Store(update.Image)
+	for _, n := range c.nodes.Nodes {
+		n.Update(update)
+	}
+	c.publishing.Unlock()
+	for _, fact := range facts {
+		if gone, ok := fact.(image.TopicGone); ok {
+			c.registration.Tell(registration.DropTopic{Topic: gone.ID})
+			c.mu.Lock()
+			delete(c.watermarks, gone.ID) // a mirrored topic can return under the same id, with an empty log
+			c.mu.Unlock()
+			c.tellMirrors(mirror.LocalTopicDeleted{Topic: gone.ID})
+		}
+	}
+}
+
+// SendSnapshot brings a feed up to date after it has lost updates.
+func (c Server) SendSnapshot(feed seam.ImageFeed) {
+	c.publishing.Lock()
+	defer c.publishing.Unlock()
+	feed.Update(seam.ImageUpdate{Image: c.Newest()})
+}

@@ -1,0 +1,115 @@
+package control
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/core/registration"
+	"lockstep/actors/shell"
+)
+
+func (c *Plane) spawnRegistration() {
+	c.registration = spawn(c, shell.Spec[registration.State, registration.Command, registration.Event, registration.Effect]{
+		ID: "registration", Machine: namedAs(registration.Machine(), string(c.ID())), Level: slog.LevelInfo, Tick: registration.Tick{},
+		Timer:   func(f registration.Effect) (int64, bool) { t, ok := f.(registration.ArmTimer); return t.At, ok },
+		Perform: c.performRegistration,
+		Routine: routineRegistrationEvent,
+		Observe: c.warnOfRegistration,
+		Started: afterPanic[registration.State](func() { c.resumeRegistration(c.Newest()) }),
+	})
+}
+
+func (c *Plane) resumeRegistration(img *image.Image) {
+	resume := registration.Resume{Topics: []core.TopicID{}, Patience: c.patience(), Lease: c.lease(), Promise: c.config.PromiseRelease}
+	for id := range shell.Entries(c.Env(), img.Topics) {
+		resume.Topics = append(resume.Topics, id)
+	}
+	c.registration.Tell(resume)
+}
+
+// patience is how long a switchover may keep producers waiting, in ns.
+func (c *Plane) patience() int64 { return c.config.SwitchoverMs * 1e6 }
+
+// lease is how long a release that waits for the claim lease withholds acks, in ns.
+func (c *Plane) lease() int64 {
+	return cmp.Or(max(c.config.Mirrors.LeaseMs, 0), mirror.DefaultLeaseMs) * 1e6
+}
+
+// ToRegistration addresses the registrations of this source cluster. The state of the topics is filled in.
+func (c *Plane) ToRegistration() shell.Target[registration.Command] {
+	return shell.Route[registration.Command]{System: c.system, Send: func(ref core.RequestID, cmd registration.Command, reply func(any)) {
+		c.registration.AskAs(ref, c.withSource(cmd), reply)
+	}}
+}
+
+// Report implements seam.Control.
+func (c Server) Report(cmd registration.Command) { c.registration.Tell(c.withSource(cmd)) }
+
+// Registrations are the durable registrations, against which evidence, sync fetches and floors are checked.
+func (c *Plane) Registrations() registration.Ledger { return *c.ledger.Load() }
+
+// CanGate reports whether mirrors are admitted to gate acknowledgements of this cluster.
+func (c *Plane) CanGate() bool {
+	img := c.Newest()
+	return !c.config.NoGating && img.Feature("mirror.version") > 0 && img.Feature("mirror.sync.version") > 0
+}
+
+func (c *Plane) withSource(cmd registration.Command) registration.Command {
+	switch r := cmd.(type) {
+	case registration.RegisterTopic:
+		r.Source = c.source(r.Topic)
+		return r
+	case registration.UnregisterTopic:
+		r.Source = c.source(r.Topic)
+		return r
+	case registration.ReleaseMirror:
+		r.Lease, r.Awaited = c.lease(), c.awaitedBy(r.Mirror)
+		return r
+	case registration.RegisterPatterns:
+		return c.withTopics(r)
+	case registration.SupersedeTopic:
+		r.Source, r.Patience = c.source(r.Topic), c.patience()
+		return r
+	default:
+		return cmd
+	}
+}
+
+func (c *Plane) source(id core.TopicID) registration.Source {
+	img := c.Newest()
+	t, known := img.Topic(id)
+	if !known {
+		return registration.Source{}
+	}
+	s := registration.Source{Known: true, Name: t.Name, Partitions: int32(len(t.Partitions)), Mirrored: orders.Role(img, id) != partition.Writable,
+		Unsynced: c.config.Mirrors.Unsynced, ProvenOnly: t.Config[mirror.MinClassSetting] == mirror.ClassProven.Setting()}
+	if m, mirrored := img.Mirrors[id]; mirrored && !s.Mirrored {
+		s.Era = m.Era
+	}
+	return s
+}
+
+func (c *Plane) performRegistration(f registration.Effect) {
+	switch e := f.(type) {
+	case registration.Publish:
+		Server{c}.Publish(e.Facts)
+	case registration.PublishLedger:
+		c.ledger.Store(&e.Ledger)
+	case registration.NotifyReleased:
+		c.attached(func(o *outside) { o.Released(e.Key, e.Number, e.Topics) })
+	case registration.NoteRelease:
+		c.registration.Tell(registration.ReleasePublished{Key: e.Key, Number: e.Number, Lease: c.lease()})
+	case registration.NotifyLifted:
+		c.attached(func(o *outside) { o.Lifted(e.Key, e.Topics) })
+	case registration.ArmTimer, registration.Described, registration.PatternsAnswered, registration.RebindAnswered, registration.RegisterAnswered, registration.ReleaseAnswered, registration.SupersedeAnswered, registration.UnregisterAnswered:
+		panic(fmt.Sprintf("control: %T is routed by the shell", f))
+	default:
+		panic(fmt.Sprintf("control: unknown registration effect %T", f))
+	}
+}

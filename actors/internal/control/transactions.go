@@ -1,0 +1,108 @@
+package control
+
+import (
+	"fmt"
+	"log/slog"
+	"strconv"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/group"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/core/transaction"
+	"lockstep/actors/shell"
+	"lockstep/protocol/perr"
+)
+
+func (c *Plane) spawnTransactions(shard int) {
+	c.transactions[shard] = spawn(c, shell.Spec[transaction.State, transaction.Command, transaction.Event, transaction.Effect]{
+		ID: "transaction-" + strconv.Itoa(shard), Machine: transaction.Machine(), Level: slog.LevelDebug, Tick: transaction.Tick{},
+		Timer:   func(f transaction.Effect) (int64, bool) { t, ok := f.(transaction.ArmTimer); return t.At, ok },
+		Perform: func(f transaction.Effect) { c.performTransaction(c.transactions[shard], f) },
+		Started: afterPanic[transaction.State](func() { c.transactions[shard].Tell(transaction.Resume{Settings: c.config.Transactions}) }),
+	})
+}
+
+func (c *Plane) performTransaction(self *shell.Ref[transaction.Command], f transaction.Effect) {
+	switch e := f.(type) {
+	case transaction.WriteMarker:
+		c.writeMarker(self, e)
+	case transaction.EndOffsets:
+		result := transaction.MarkerAnswered{ID: e.ID, ProducerID: e.ProducerID, Epoch: e.Epoch, Target: transaction.Target{Group: e.Group}}
+		end := group.EndTxnOffsets{Group: e.Group, ProducerID: e.ProducerID, Commit: e.Commit}
+		shell.Ask(c.groups[group.Shard(e.Group)], end, func(_ group.TxnOffsetsEnded, failed *shell.Failed) {
+			if failed != nil {
+				result.Outcome = transaction.MarkerAgain
+			}
+			self.Tell(result)
+		})
+	case transaction.ArmTimer, transaction.Described, transaction.Ended, transaction.Initialized, transaction.Listed, transaction.PartitionsAnswered:
+		panic(fmt.Sprintf("control: %T is routed by the shell", f))
+	default:
+		panic(fmt.Sprintf("control: unknown transaction effect %T", f))
+	}
+}
+
+// triesPerWarning makes a marker that keeps failing log a warning about once a minute.
+const triesPerWarning = 32
+
+// writeMarker sends from the coordinator's goroutine, so the marker follows every batch that the coordinator verified.
+func (c *Plane) writeMarker(self *shell.Ref[transaction.Command], e transaction.WriteMarker) {
+	result := transaction.MarkerAnswered{ID: e.ID, ProducerID: e.ProducerID, Epoch: e.Epoch, Target: transaction.Target{Partition: e.Partition}}
+	if _, exists := c.Newest().Partition(e.Partition); !exists {
+		result.Outcome = transaction.MarkerNowhere
+		self.Tell(result)
+		return
+	}
+	retry := func(reason string) {
+		if e.Tries%triesPerWarning == triesPerWarning-1 {
+			c.system.Logger.Warn("cannot write a transaction marker to a partition yet", "transactional_id", e.ID,
+				"producer_id", e.ProducerID, "commit", e.Commit, "partition", e.Partition.String(), "reason", reason)
+		}
+		result.Outcome = transaction.MarkerAgain
+		self.Tell(result)
+	}
+	leader, status, ok := c.leader(e.Partition)
+	if !ok {
+		retry("the partition has no leader")
+		return
+	}
+	marker := partition.WriteMarker{Epoch: status.View.Epoch, ProducerID: e.ProducerID, ProducerEpoch: e.Epoch, Commit: e.Commit}
+	shell.Ask(leader.ToPartition(e.Partition), marker, func(a partition.MarkerWritten, failed *shell.Failed) {
+		switch {
+		case failed != nil:
+			retry(failed.Text)
+		case a.Code == perr.None:
+			self.Tell(result)
+		case a.Code == perr.InvalidProducerEpoch: // the writer of the newer epoch has ended this transaction there
+			c.system.Logger.Warn("transaction was already ended in the partition by another writer", "transactional_id", e.ID, "partition", e.Partition.String(), "reason", a.Text)
+			result.Outcome = transaction.MarkerNowhere
+			self.Tell(result)
+		default:
+			retry(a.Code.String() + ": " + a.Text)
+		}
+	})
+}
+
+// AbortOpen implements seam.Control.
+func (c Server) AbortOpen(abort transaction.AbortOpen) {
+	for _, shard := range c.transactions {
+		shard.Tell(abort)
+	}
+}
+
+// ToTransactions addresses a shard of the transaction coordinator; see transaction.Shard. The caller checks
+// TransactionOwner. What a reply function hands to a partition or group is ahead of every marker decided later.
+func (c *Plane) ToTransactions(shard int32) shell.Target[transaction.Command] {
+	return c.transactions[shard]
+}
+
+// TransactionOwner is the broker that serves a transactional id, as img sees it; NoReplica while none is live.
+func (c *Plane) TransactionOwner(img *image.Image, id string) core.ReplicaID {
+	return img.ShardOwner(transaction.Shard(id))
+}
+
+// TransactionShards lists the shards that img gives to a broker.
+func (c *Plane) TransactionShards(img *image.Image, owner core.ReplicaID) []int32 {
+	return shardsOf(img, owner, transaction.Shards)
+}

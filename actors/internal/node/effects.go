@@ -1,0 +1,156 @@
+package node
+
+import (
+	"fmt"
+
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/highwater"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/core/registration"
+	"lockstep/actors/core/transaction"
+	"lockstep/actors/internal/seam"
+)
+
+func (r *Replica) performPartition(f partition.Effect) {
+	switch e := f.(type) {
+	case partition.TellHighWatermark:
+		r.tellHighWatermark(e.Command)
+	case partition.TellReplica:
+		r.send(e.To, seam.Message{Command: e.Command})
+	case partition.ReportDurable:
+		r.reported.Store(&e)
+		if e.Leader == r.broker.id {
+			r.highwater.Tell(highwater.ReportReplica{Replica: e.Leader, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
+		} else {
+			r.send(e.Leader, seam.Message{Report: &e})
+		}
+	case partition.ReadLeaderLog:
+		r.requestRead(e)
+	case partition.QuarantineRange:
+		r.broker.io.Post(func() { r.quarantine(e) })
+	case partition.PublishView:
+		r.publishView(e.View)
+	case partition.CacheBatch:
+		r.tail.add(e.Batch)
+	case partition.DropCache:
+		r.tail.dropFrom(e.From)
+	case partition.DropCacheHead:
+		r.tail.dropBelow(e.Below)
+	case partition.AckProduce, partition.ArmTimer, partition.MarkerWritten, partition.MirrorAnswered, partition.MirrorFenced, partition.PidResetWritten,
+		partition.ProducersDescribed, partition.RecordsDeleted, partition.CleaningPrepared, partition.BatchesCleaned, partition.RefuseProduce, partition.WakeFetch:
+		panic(fmt.Sprintf("node: %T is routed by the shell", f))
+	default:
+		panic(fmt.Sprintf("node: unknown partition effect %T", f))
+	}
+}
+
+func (r *Replica) publishView(v partition.View) {
+	if v.IsLeader && v.Role != partition.Mirroring {
+		v = v.Shown(min(r.watermarks.Shown.Load(), v.LEO))
+		r.watermarks.Shown.Raise(v.HW)
+	}
+	r.view.Store(&v)
+	r.releaseReads()
+	r.cleaning.Changed()
+	r.reportFence()
+}
+
+func (r *Replica) tellHighWatermark(cmd highwater.Command) {
+	switch c := cmd.(type) {
+	case highwater.LeaderStarted:
+		r.floor.Store(nil)
+		hw, void := orders.Inherit(c, r.watermarks.Acked.Load())
+		r.watermarks.Cut(void)
+		if hw > c.HW {
+			c.HW = hw
+			r.partition.Tell(partition.Advanced{Epoch: c.Epoch, HW: hw})
+		}
+		r.highwater.Tell(c)
+		r.tellImage()
+		return
+	case highwater.CutLedger:
+		if r.view.Load().IsLeader {
+			r.watermarks.Cut(c.To)
+		}
+	case highwater.StepDown:
+		r.floor.Store(nil)
+	default:
+	}
+	r.highwater.Tell(cmd)
+}
+
+func (r *Replica) performHighWatermark(f highwater.Effect) {
+	b := r.broker
+	switch e := f.(type) {
+	case highwater.Advance:
+		if orders.Inheritable(r.view.Load().Role == partition.Mirroring) {
+			r.watermarks.Acked.Raise(e.HW)
+		}
+		if len(e.Confirmed) > 0 { // before the partition actor hears of it, because that sends the acks at once
+			r.acked.Store(&orders.Acked{Epoch: e.Epoch, HW: e.HW})
+			r.acks.Count(len(e.Confirmed))
+		}
+		r.partition.Tell(partition.Advanced(e))
+	case highwater.Show:
+		r.partition.Tell(partition.Shown(e))
+	case highwater.Refuse:
+		r.partition.Tell(partition.Refused{Epoch: e.Epoch, Refs: e.Refs, Code: e.Code, Text: e.Text})
+	case highwater.ChangeAdmission:
+		r.partition.Tell(partition.AdmissionChanged{Epoch: e.Epoch, Code: e.Code, Text: e.Text, Gated: e.Gated, Closed: e.Closed, R: e.R, H: e.H})
+	case highwater.ProposeISR:
+		b.control.ProposeISR(controller.ChangeISR{ID: r.id, Leader: b.id, Epoch: e.Epoch, PartitionEpoch: e.PartitionEpoch, ISR: e.ISR})
+	case highwater.PublishFloor:
+		r.floor.Store(&e)
+		b.config.FloorMoved(r.id, e)
+	case highwater.PublishGates:
+		r.publishGates(e)
+	case highwater.GateApplied:
+		b.control.Report(registration.ReportGate{Key: e.Key, ID: r.id, Epoch: e.Epoch, LeaderEpoch: e.LeaderEpoch, GateStart: e.GateStart})
+	case highwater.ConfirmAddition:
+		b.control.Report(registration.ReportAddition{Key: e.Key, ID: r.id, Epoch: e.Epoch})
+	case highwater.NoteStamp:
+		r.highwater.Tell(highwater.StampDurable(e))
+	case highwater.ArmTimer:
+		panic(fmt.Sprintf("node: %T is routed by the shell", f))
+	default:
+		panic(fmt.Sprintf("node: unknown high watermark effect %T", f))
+	}
+}
+
+// publishGates also reports the gates that this leader has removed, because a stopping mirror waits for that (F17).
+func (r *Replica) publishGates(e highwater.PublishGates) {
+	before := r.gates.Swap(&e)
+	for _, old := range before.Gates {
+		if before.Epoch == e.Epoch && !orders.Applies(e, old) {
+			r.broker.control.Report(registration.ReportUngated{Key: old.Key, ID: r.id, Epoch: old.Epoch, LEO: r.view.Load().LEO})
+		}
+	}
+	r.reportFence()
+	r.broker.config.GatesChanged(r.id)
+}
+
+// reportFence reports how far a partition has drained for a switchover. The view and the gates come from two actors,
+// so both call it, and the later call sees both.
+func (r *Replica) reportFence() {
+	b, v, g := r.broker, r.view.Load(), r.gates.Load()
+	if v.Fence == 0 || !v.IsLeader || !orders.Leads(b.control.Newest(), r.id, b.id, v.Epoch) {
+		return
+	}
+	// The log is not final while transactions are open. Undecided ones are aborted; the others' markers are in flight.
+	if len(v.Txns.Open) > 0 && !b.control.Newest().Sync[r.id.Topic].Fence.Moved {
+		abort := transaction.AbortOpen{Topic: r.id.Topic}
+		for _, t := range v.Txns.Open {
+			abort.Producers = append(abort.Producers, t.ProducerID)
+		}
+		b.control.AbortOpen(abort)
+		return
+	}
+	report := registration.ReportFenced{ID: r.id, Number: v.Fence, LeaderEpoch: v.Epoch, LEO: v.LEO}
+	if g.Epoch == v.Epoch {
+		for _, gate := range g.Gates {
+			report.Floors = append(report.Floors, registration.GateFloor{Key: gate.Key, Epoch: gate.Epoch, Floor: gate.Floor})
+		}
+	}
+	b.control.Report(report)
+}

@@ -1,0 +1,85 @@
+package node
+
+import (
+	"sync/atomic"
+
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/internal/seam"
+	"lockstep/actors/shell"
+)
+
+// feed is the node's end of seam.ImageFeed. All but image belongs to the goroutine of inbox.
+type feed struct {
+	inbox    *shell.Inbox[func()]
+	image    atomic.Pointer[image.Image]
+	received *image.Image // ahead of image only while held
+	held     bool
+	waiting  []func() // run again after the next update
+}
+
+// Image is the broker's immutable view of the cluster. It may lag behind the control plane.
+func (b *Broker) Image() *image.Image { return b.feed.image.Load() }
+
+// HoldImage freezes the broker's image until it is called with false. Tests use it to make a broker lag.
+func (b *Broker) HoldImage(hold bool) {
+	b.feed.inbox.Post(func() {
+		b.feed.held = hold
+		Node{b}.apply(seam.ImageUpdate{Image: b.feed.received})
+	})
+}
+
+// Update implements seam.ImageFeed.
+func (n Node) Update(u seam.ImageUpdate) {
+	n.feed.inbox.Post(func() {
+		waiting := n.feed.waiting
+		n.feed.received, n.feed.waiting = u.Image, nil
+		n.apply(u)
+		for _, retry := range waiting {
+			retry()
+		}
+	})
+}
+
+// whenCurrent calls f on the feed's goroutine once the node has received everything that is published by now.
+func (b *Broker) whenCurrent(f func()) {
+	version := b.control.Newest().Version
+	var try func()
+	try = func() {
+		if b.feed.received.Version < version {
+			b.feed.waiting = append(b.feed.waiting, try)
+			return
+		}
+		f()
+	}
+	b.feed.inbox.Post(try)
+}
+
+// apply installs an image, and creates, instructs or drops the replicas that it concerns.
+func (n Node) apply(u seam.ImageUpdate) {
+	before, now, facts := n.Image(), u.Image, u.Facts
+	if n.feed.held {
+		return
+	}
+	n.feed.image.Store(now)
+	if before.Version+int64(len(facts)) != now.Version && reconcileAfterGap {
+		facts = nil // updates were missed, so any topic may have changed
+		for _, img := range []*image.Image{before, now} {
+			for _, t := range shell.Entries(n.system.Env, img.Topics) {
+				facts = append(facts, image.TopicChanged{Topic: *t})
+			}
+		}
+	}
+	for _, id := range orders.Touched(facts, before, now) {
+		if orders.Assigned(now, id, n.id) {
+			n.assign(id)
+		} else if _, exists := n.Replica(id); exists || orders.Assigned(before, id, n.id) {
+			n.Drop(id)
+		}
+	}
+	if now.SettingsAt != before.SettingsAt {
+		for _, r := range n.Replicas() {
+			r.cleaning.Changed()
+		}
+	}
+}

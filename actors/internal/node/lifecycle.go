@@ -1,0 +1,202 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/image"
+	"lockstep/actors/shell"
+	"lockstep/protocol/perr"
+)
+
+// Replay creates the replicas that topics assign to the node and waits until they have replayed their streams. It
+// returns what the controller needs for elections.
+func (n Node) Replay(topics map[core.TopicID]*image.Topic) (image.Broker, []controller.ReplicaLog) {
+	var wanted []core.PartitionID
+	n.mu.Lock()
+	n.running = n.lost == nil
+	for _, t := range shell.Entries(n.system.Env, topics) {
+		for i, p := range t.Partitions {
+			if id := (core.PartitionID{Topic: t.ID, Index: int32(i)}); slices.Contains(p.Replicas, n.id) && n.mayCreate(id) {
+				wanted = append(wanted, id)
+			}
+		}
+	}
+	n.system.Env.Join(func(done func()) {
+		defer n.mu.Unlock()
+		replayed := shell.Countdown(2*len(wanted)+1, done)
+		for _, id := range wanted {
+			n.replicas[id] = newReplica(n.Broker, id, replayed)
+		}
+		replayed()
+	})
+	self := image.Broker{ID: n.id, Live: true, Lossy: n.config.Lossy, Host: n.config.Host, Port: n.config.Port}
+	if err := n.Err(); err != nil {
+		self.Live, self.Text = false, err.Error()
+		return self, nil
+	}
+	return self, append(n.LogEnds(), n.strays()...)
+}
+
+// strays lists the logs on the volume that belong to no replica. The controller drops those of deleted topics.
+func (b *Broker) strays() (list []controller.ReplicaLog) {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	streams, err := b.store.Streams("partition/")
+	if err != nil {
+		b.system.Logger.Error("cannot list the streams of a volume", "broker", int(b.id), "err", err)
+		return nil
+	}
+	for _, s := range streams {
+		if id, ok := partitionIn(s); ok && b.replicas[id] == nil {
+			b.system.Logger.Info("found data that belongs to no current topic", "broker", int(b.id), "stream", string(s))
+			list = append(list, controller.ReplicaLog{ID: id, Replica: b.id, LastEpoch: core.NoEpoch})
+		}
+	}
+	return list
+}
+
+// Serve waits until the node has acted on the current image, and starts its background work.
+func (n Node) Serve() {
+	n.system.Env.Join(n.whenCurrent)
+	n.cleaner.Start()
+}
+
+// Stop closes the replicas before the broker is fenced, so that the election compares logs that no longer grow.
+func (n Node) Stop(reply func(controller.Done, *shell.Failed)) {
+	n.removeAll(func() { n.fence("stopped by an operator", reply) })
+}
+
+func (b *Broker) removeAll(done func()) {
+	b.mu.Lock()
+	b.running = false
+	b.stopping++
+	closed := shell.Countdown(len(b.replicas)+1, func() {
+		done()
+		b.stopped()
+	})
+	for _, r := range shell.Entries(b.system.Env, b.replicas) {
+		b.remove(r, closed)
+	}
+	b.mu.Unlock()
+	closed()
+}
+
+func (b *Broker) fence(reason string, reply func(controller.Done, *shell.Failed)) {
+	b.mu.Lock()
+	b.stopping++
+	b.mu.Unlock()
+	shell.Ask(b.controller, controller.StopBroker{Broker: b.id, Text: reason}, func(done controller.Done, failed *shell.Failed) {
+		reply(done, failed)
+		b.stopped()
+	})
+}
+
+// stopped ends one of the operations that b.stopping counts.
+func (b *Broker) stopped() {
+	var starts []func()
+	b.mu.Lock()
+	if b.stopping--; b.stopping == 0 {
+		starts, b.starts = b.starts, nil
+	}
+	b.mu.Unlock()
+	for _, start := range starts {
+		start()
+	}
+}
+
+// Start undoes Stop, and reopens a lost volume. It first waits until earlier stops are complete and in the node's image.
+func (n Node) Start(reply func(controller.Done, *shell.Failed)) {
+	postponed := func() bool {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		if n.stopping > 0 {
+			n.starts = append(n.starts, func() { n.Start(reply) })
+		}
+		return n.stopping > 0
+	}
+	restart := func() {
+		if !postponed() { // by a stop that came meanwhile
+			n.restart(reply)
+		}
+	}
+	if !startWithCurrentImage {
+		n.io.Post(restart)
+	} else if !postponed() {
+		n.whenCurrent(func() { n.io.Post(restart) })
+	}
+}
+
+func (n Node) restart(reply func(controller.Done, *shell.Failed)) {
+	lossy, err := n.reopen()
+	if err != nil {
+		reply(controller.Done{Code: perr.KafkaStorageError, Text: err.Error()}, nil)
+		return
+	}
+	self, logs := n.Replay(n.control.Newest().Topics)
+	if !self.Live {
+		reply(controller.Done{Code: perr.KafkaStorageError, Text: self.Text}, nil)
+		return
+	}
+	self.Lossy = lossy
+	shell.Ask(n.controller, controller.StartBroker{Broker: self, Logs: logs}, reply)
+}
+
+// reopen replaces a lost volume. A healthy one stays.
+func (b *Broker) reopen() (lossy bool, err error) {
+	if b.Err() == nil {
+		return false, nil
+	}
+	if b.config.Reopen == nil {
+		return false, fmt.Errorf("broker %d lost its volume (%w); restart the process to open it again", b.id, b.Err())
+	}
+	b.system.Env.Join(b.removeAll)
+	store, lossy, err := b.config.Reopen(b.id)
+	if err != nil {
+		return false, fmt.Errorf("broker %d: %w", b.id, err)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.store, b.lost = store, nil
+	return lossy, nil
+}
+
+// volumeLost fences the broker after a journal error. Its replicas respond with KAFKA_STORAGE_ERROR from then on.
+func (b *Broker) volumeLost(err error) {
+	b.mu.Lock()
+	if b.lost != nil {
+		b.mu.Unlock()
+		return
+	}
+	b.lost = err
+	for _, r := range shell.Entries(b.system.Env, b.replicas) {
+		if poisonWholeVolume {
+			r.partition.Poison(err)
+			r.highwater.Poison(err)
+		}
+	}
+	b.mu.Unlock()
+	b.system.Logger.Error("volume lost", "broker", int(b.id), "dir", b.config.Dir, "err", err)
+	b.fence(fmt.Sprintf("volume lost: %v; repair it and run clusterctl brokers start %d, or restart the process", err, b.id), func(controller.Done, *shell.Failed) {})
+	if b.config.VolumeLost != nil {
+		b.config.VolumeLost(b.id, err)
+	}
+}
+
+// Close ends all actors of the node. The control plane must still be running.
+func (n Node) Close() {
+	n.cleaner.Close()
+	n.system.Env.Join(n.io.Close) // first, because a restart in flight creates replicas
+	n.system.Env.Join(n.feed.inbox.Close, func(done func()) {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.running = false
+		closed := shell.Countdown(len(n.replicas)+1, done)
+		for _, r := range shell.Entries(n.system.Env, n.replicas) {
+			r.close(closed) // it stays listed, because an election in flight needs the end of its log
+		}
+		closed()
+	})
+}

@@ -1,0 +1,187 @@
+// Package node runs one broker: its volume, its image and its replicas. It reaches other nodes and the control plane
+// only through package seam.
+package node
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"sync"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/highwater"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/internal/cleaner"
+	"lockstep/actors/internal/seam"
+	"lockstep/actors/internal/stats"
+	"lockstep/actors/shell"
+	"lockstep/journal"
+	"lockstep/journal/quarantine"
+	"lockstep/protocol/perr"
+)
+
+// Volume describes one broker.
+type Volume struct {
+	ID    core.ReplicaID
+	Store journal.Volume // nil when it could not be opened; then Err says why
+	Err   error
+	Dir   string // where quarantine files go
+	Host  string // advertised to clients
+	Port  int32
+	Lossy bool
+}
+
+// Config is what a node is made of. Fields without a comment are described in broker.Options.
+type Config struct {
+	Volume
+	Cleaner    cleaner.Config
+	Stats      *stats.Recorder
+	CacheBytes int // for the newest batches of all replicas together
+	Settings   map[string]string
+	Unsynced   bool // the site runs with durability=os
+	Reopen     func(core.ReplicaID) (v journal.Volume, lossy bool, err error)
+	VolumeLost func(core.ReplicaID, error)
+	Quarantine func(dir string, note quarantine.Note, content func(io.Writer) error) (path string, err error)
+	// FloorMoved and GatesChanged pass a leader's news on to other sites.
+	FloorMoved   func(core.PartitionID, highwater.PublishFloor)
+	GatesChanged func(core.PartitionID)
+}
+
+// Node implements seam.Node and the life cycle of a Broker. It is a type of its own because Broker's methods are public.
+type Node struct{ *Broker }
+
+// Broker is a node as its request handlers see it.
+type Broker struct {
+	id         core.ReplicaID
+	config     Config
+	system     *shell.System
+	control    seam.Control
+	peers      seam.Peers
+	controller shell.Target[controller.Command] // through control
+
+	feed        feed
+	io          *shell.Inbox[func()] // blocking disk work: catch-up reads, quarantine, reopening
+	cleaner     *cleaner.Cleaner
+	tails       tails
+	producerIDs producerIDs
+	compacted   compactedTopics
+	snapshots   snapshotPacer
+
+	leaderThrottle, followerThrottle catchUpThrottle
+
+	mu        sync.RWMutex
+	running   bool // assigned replicas are created
+	store     journal.Volume
+	lost      error // why the volume failed
+	replicas  map[core.PartitionID]*Replica
+	closing   map[core.PartitionID][]func()         // replicas that are being closed, and what waits for them
+	suspended map[core.PartitionID]int              // drops and handovers in flight, during which no replica is created
+	minEpoch  map[core.PartitionID]core.LeaderEpoch // first epoch in which a suspended replica may lead again
+	stopping  int                                   // closes and fence requests in flight
+	starts    []func()                              // wait for stopping to reach zero
+}
+
+// New returns a node without replicas. Replay and Serve follow.
+func New(system *shell.System, control seam.Control, peers seam.Peers, config Config) Node {
+	b := &Broker{
+		id: config.ID, config: config, system: system, control: control, peers: peers,
+		controller: shell.Route[controller.Command]{System: system, Send: control.AskController},
+		store:      config.Store, running: config.Store != nil, lost: config.Err,
+		tails:    tails{perPartition: tailBytesPerPartition, total: config.CacheBytes},
+		replicas: map[core.PartitionID]*Replica{}, closing: map[core.PartitionID][]func(){},
+		suspended: map[core.PartitionID]int{}, minEpoch: map[core.PartitionID]core.LeaderEpoch{},
+	}
+	b.leaderThrottle, b.followerThrottle = catchUpThrottle{broker: b, side: "leader"}, catchUpThrottle{broker: b, side: "follower"}
+	b.feed.received = image.Empty()
+	b.feed.image.Store(b.feed.received)
+	b.feed.inbox = shell.SpawnInbox(system, "image/"+b.name(), func(work func()) { work() })
+	b.io = shell.SpawnInbox(system, "io/"+b.name(), func(work func()) { work() })
+	b.cleaner = cleaner.New(system, b, control, peers, config.Cleaner)
+	return Node{b}
+}
+
+// ID is the broker's id within its cluster.
+func (b *Broker) ID() core.ReplicaID { return b.id }
+
+func (b *Broker) name() string { return "broker-" + strconv.Itoa(int(b.id)) }
+
+// Err is why the broker's volume failed, or nil.
+func (b *Broker) Err() error {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	return b.lost
+}
+
+// Layers resolves this broker's settings in an image, and those of t unless it is nil.
+func (b *Broker) Layers(img *image.Image, t *image.Topic) controller.Layers {
+	l := controller.Layers{Broker: img.Settings[b.id], Cluster: img.Settings[core.NoReplica], Static: b.config.Settings}
+	if t != nil {
+		l.Topic = t.Config
+	}
+	return l
+}
+
+// Replica looks up this broker's replica of a partition. A stopped broker has none.
+func (b *Broker) Replica(id core.PartitionID) (*Replica, bool) {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	r, ok := b.replicas[id]
+	return r, ok
+}
+
+// Replicas are all replicas of this broker, in no order.
+func (b *Broker) Replicas() []*Replica {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	list := make([]*Replica, 0, len(b.replicas))
+	for _, r := range shell.Entries(b.system.Env, b.replicas) {
+		list = append(list, r)
+	}
+	return list
+}
+
+// Status implements seam.Node.
+func (n Node) Status(id core.PartitionID) (seam.Status, bool) {
+	if r, ok := n.Replica(id); ok {
+		return seam.Status{View: r.view.Load(), Gates: r.gates.Load(), Durable: r.reported.Load()}, true
+	}
+	return seam.Status{}, false
+}
+
+// LogEnds implements seam.Node.
+func (n Node) LogEnds(ids ...core.PartitionID) (ends []controller.ReplicaLog) {
+	if n.Err() != nil {
+		return nil
+	}
+	if len(ids) == 0 {
+		for _, r := range n.Replicas() {
+			ends = append(ends, r.logEnd())
+		}
+	}
+	for _, id := range ids {
+		if r, ok := n.Replica(id); ok {
+			ends = append(ends, r.logEnd())
+		}
+	}
+	return ends
+}
+
+// ToPartition implements seam.Node.
+func (n Node) ToPartition(id core.PartitionID) shell.Target[partition.Command] {
+	return shell.Route[partition.Command]{System: n.system, Send: func(ref core.RequestID, cmd partition.Command, reply func(any)) {
+		if r, ok := n.Replica(id); ok {
+			r.ask(ref, cmd, reply)
+		} else {
+			reply(shell.Failed{Code: perr.NotLeaderOrFollower, Text: fmt.Sprintf("partition %s is not running on broker %d", id, n.id)})
+		}
+	}}
+}
+
+// TellHighWatermark implements seam.Node.
+func (n Node) TellHighWatermark(id core.PartitionID, cmd highwater.Command) {
+	if r, ok := n.Replica(id); ok {
+		r.highwater.Tell(cmd)
+	}
+}

@@ -1,0 +1,122 @@
+package node
+
+import (
+	"sync"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/highwater"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/internal/seam"
+	"lockstep/actors/shell"
+	"lockstep/protocol/batch"
+)
+
+// catchUpBytes is the most that a follower reads of its leader's log at a time.
+const catchUpBytes = 1 << 20
+
+func (r *Replica) send(to core.ReplicaID, m seam.Message) {
+	m.From, m.To, m.Partition = r.broker.id, to, r.id
+	r.broker.peers.Send(m)
+}
+
+// Receive implements seam.Node.
+func (n Node) Receive(m seam.Message) {
+	if join, ok := m.Command.(partition.JoinLeader); ok {
+		if r := n.ensure(m.Partition); r != nil { // the follower's image may be ahead of ours
+			r.join(join)
+		}
+		return
+	}
+	r, ok := n.Replica(m.Partition)
+	switch {
+	case !ok:
+	case m.Command != nil:
+		r.partition.Tell(m.Command)
+	case m.Report != nil:
+		e := m.Report
+		r.highwater.Tell(highwater.ReportReplica{Replica: m.From, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
+		r.partition.Tell(partition.ReplicaReported{Replica: m.From, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
+	case m.Read != nil:
+		r.serveRead(m.From, *m.Read)
+	case m.CatchUp != nil:
+		n.followerThrottle.charge(transfer{r.id, n.id}, m.CatchUp.Batches)
+		r.partition.Tell(*m.CatchUp)
+	}
+}
+
+// Reconnected implements seam.Node. A new join repeats the follower's report, resets its push credit and reveals any gap.
+func (n Node) Reconnected(peer core.ReplicaID) {
+	for _, r := range n.Replicas() {
+		// A change of leader reaches the image before the replica, and the view after it.
+		if (n.Image().Leader(r.id) == peer || r.view.Load().Leader == peer) && rejoinAfterReconnect {
+			r.partition.Tell(partition.Resync{})
+		}
+	}
+}
+
+// requestRead asks the leader for what this follower lacks. The partition machine retries if nothing comes.
+func (r *Replica) requestRead(e partition.ReadLeaderLog) {
+	if !r.copyingPaused() {
+		r.broker.followerThrottle.admit(transfer{r.id, r.broker.id}, func(maxBytes int) {
+			r.send(e.Leader, seam.Message{Read: &seam.Read{ReadLeaderLog: e, MaxBytes: maxBytes}})
+		})
+	}
+}
+
+// parkedReads holds each follower's newest request for batches that the leader is still syncing. Refusing it would
+// delay acks until the follower's next retry.
+type parkedReads struct {
+	mu    sync.Mutex
+	reads map[core.ReplicaID]seam.Read
+}
+
+func (r *Replica) serveRead(follower core.ReplicaID, read seam.Read) {
+	r.parked.mu.Lock()
+	if r.parked.reads == nil {
+		r.parked.reads = map[core.ReplicaID]seam.Read{}
+	}
+	r.parked.reads[follower] = read
+	r.parked.mu.Unlock()
+	r.releaseReads()
+}
+
+// releaseReads starts the reads that the current view can answer.
+func (r *Replica) releaseReads() {
+	r.parked.mu.Lock()
+	defer r.parked.mu.Unlock()
+	if len(r.parked.reads) == 0 {
+		r.parked.reads = nil
+		return
+	}
+	for follower, read := range shell.Entries(r.broker.system.Env, r.parked.reads) {
+		if !orders.Ahead(read.ReadLeaderLog, r.View()) {
+			delete(r.parked.reads, follower)
+			r.broker.leaderThrottle.admit(transfer{r.id, follower}, func(maxBytes int) { r.sendLog(follower, read, maxBytes) })
+		}
+	}
+}
+
+func (r *Replica) sendLog(follower core.ReplicaID, read seam.Read, maxBytes int) {
+	view, log := r.View(), r.broker.system.Logger
+	if current, _ := r.broker.Replica(r.id); current != r || !view.IsLeader || view.Epoch != read.Epoch {
+		return
+	}
+	stored, err := r.Read(read.From, view.LEO, min(maxBytes, read.MaxBytes))
+	if err != nil {
+		log.Warn("follower cannot read its leader's log", "replica", string(r.stream), "from", int64(read.From), "err", err)
+		return
+	}
+	// The follower got the adopted source epoch with Aligned. This view may be older, so it sends none.
+	push := partition.Replicate{From: read.Leader, Epoch: read.Epoch, Term: read.Term, HW: view.HW, LogStart: view.LogStart, Adopted: core.NoEpoch, SourceHW: core.Unknown}
+	for _, s := range stored {
+		b, _, err := batch.Parse(s.Bytes)
+		if err != nil {
+			log.Error("leader's log holds an unreadable batch", "replica", string(r.stream), "base", int64(s.Base), "err", err)
+			return
+		}
+		push.Batches = append(push.Batches, b)
+	}
+	r.broker.leaderThrottle.charge(transfer{r.id, follower}, push.Batches)
+	r.send(follower, seam.Message{CatchUp: &push})
+}

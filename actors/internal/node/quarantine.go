@@ -1,0 +1,56 @@
+package node
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/partition"
+	"lockstep/journal/quarantine"
+)
+
+// quarantine copies what a truncation will cut into a side file before anything is cut (R11, F43). When it
+// fails nothing is cut, and whoever asked for the truncation is told, so that it asks again.
+func (r *Replica) quarantine(e partition.QuarantineRange) {
+	log := r.broker.system.Logger.With("replica", string(r.stream), "mirror", string(e.Mirror), "from", int64(e.From), "to", int64(e.To))
+	name := ""
+	if t, known := r.broker.Image().Topic(r.id.Topic); known {
+		name = t.Name
+	}
+	path, err := r.broker.config.Quarantine(r.broker.config.Dir, quarantine.Note{
+		TopicName: name,
+		Topic:     r.id.Topic.String(), Partition: r.id.Index, From: int64(e.From), To: int64(e.To), Mirror: string(e.Mirror),
+		SourceEpoch: int32(e.SourceEpoch), LeaderEpoch: int32(e.Epoch), Reason: e.Reason, Time: time.UnixMilli(r.broker.system.Clock.Now().Wall).UTC(),
+	}, func(w io.Writer) error { return r.copyRange(w, e.From, e.To) })
+	if err != nil {
+		log.Error("quarantine failed, nothing was truncated: free space on the volume", "err", err)
+		r.partition.Tell(partition.QuarantineFailed{Session: e.Session, From: e.From, To: e.To, Text: err.Error()})
+		return
+	}
+	log.Warn("range moved to quarantine; clusterctl journal quarantine lists it", "reason", e.Reason, "file", path)
+	if err := r.broker.control.TruncateOffsets(r.id, e.From); err != nil {
+		r.partition.Tell(partition.QuarantineFailed{Session: e.Session, From: e.From, To: e.To, Text: err.Error()})
+		return
+	}
+	r.partition.Tell(partition.Quarantined{Session: e.Session, From: e.From, To: e.To})
+}
+
+func (r *Replica) copyRange(w io.Writer, from, to core.Offset) error {
+	for at := from; at < to; {
+		batches, err := r.Read(at, to, catchUpBytes)
+		if err != nil {
+			return err
+		}
+		if len(batches) == 0 {
+			return fmt.Errorf("log of %s ends at %d, before %d", r.stream, at, to)
+		}
+		for _, b := range batches {
+			if _, err := w.Write(b.Bytes); err != nil {
+				return err
+			}
+			at = b.Last + 1
+		}
+	}
+	return nil
+}

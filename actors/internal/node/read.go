@@ -1,0 +1,88 @@
+package node
+
+import (
+	"sort"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/highwater"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/partition"
+	"lockstep/journal"
+	"lockstep/protocol/batch"
+)
+
+// View is what readers may know of the log.
+func (r *Replica) View() partition.View {
+	v := *r.view.Load()
+	r.acked.Load().AddTo(&v)
+	return v
+}
+
+// Gates is what the leader last published of its gates. For evidence use Cluster.Evidence, which checks it.
+func (r *Replica) Gates() highwater.PublishGates { return *r.gates.Load() }
+
+// Floor is the newest floor that this destination leader has published, if any.
+func (r *Replica) Floor() (floor highwater.PublishFloor, ok bool) {
+	if f := r.floor.Load(); f != nil {
+		return *f, true
+	}
+	return floor, false
+}
+
+func (r *Replica) logEnd() controller.ReplicaLog {
+	v := r.view.Load()
+	end := controller.ReplicaLog{ID: r.id, Replica: r.broker.id, LastEpoch: core.NoEpoch, LEO: v.LEO}
+	if n := len(v.Epochs); n > 0 {
+		end.LastEpoch = v.Epochs[n-1].Epoch
+	}
+	return end
+}
+
+// Read returns whole batches that end below below, starting with the one that holds from, up to max bytes but at least
+// one. Callers take below from View and must not modify the bytes. It may block on the disk.
+func (r *Replica) Read(from, below core.Offset, max int) ([]journal.StoredBatch, error) {
+	if from >= below {
+		return nil, nil
+	}
+	if list, ok := r.tail.read(from, below, max); ok {
+		return list, nil
+	}
+	list, err := r.store.ReadBatches(r.stream, from, max)
+	if err != nil {
+		return nil, err
+	}
+	return list[:sort.Search(len(list), func(i int) bool { return list[i].Last >= below })], nil
+}
+
+// Results of Tail that are not a checksum.
+const (
+	NoTail    = -1 // the offset is not in the log, or compaction has rewritten its batch
+	OtherTail = -2 // no batch ends at the offset
+)
+
+// Tail is the CRC of the batch that ends at an offset. Two logs with the same batch in the same place have the same
+// history (R11). An error comes with NoTail. It may block on the disk.
+func (r *Replica) Tail(at core.Offset) (int64, error) {
+	view := r.View()
+	if at < view.LogStart {
+		return NoTail, nil
+	}
+	stored, err := r.Read(at, view.LEO, 0)
+	if len(stored) == 0 {
+		return NoTail, err
+	}
+	switch b, _, err := batch.Parse(stored[0].Bytes); {
+	case err != nil || !orders.Comparable(b):
+		return NoTail, err
+	case stored[0].Last != at:
+		return OtherTail, nil
+	default:
+		return int64(b.Checksum()), nil
+	}
+}
+
+// FindTimestamp returns the first batch with MaxTimestamp >= ts at or above from, if any.
+func (r *Replica) FindTimestamp(from core.Offset, ts int64) (journal.StoredBatch, bool, error) {
+	return r.store.FindTimestamp(r.stream, from, ts)
+}

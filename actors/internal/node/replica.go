@@ -1,0 +1,230 @@
+package node
+
+import (
+	"encoding/base64"
+	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/highwater"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/internal/cleaner"
+	"lockstep/actors/internal/seam"
+	"lockstep/actors/internal/stats"
+	"lockstep/actors/shell"
+	"lockstep/journal"
+)
+
+const epochRetry = 100 * time.Millisecond
+
+// Replica is one partition on one broker: its partition actor, its HW actor, and what they have published.
+type Replica struct {
+	id         core.PartitionID
+	broker     *Broker
+	store      journal.Volume
+	stream     journal.Stream
+	partition  *shell.Ref[partition.Command]
+	highwater  *shell.Ref[highwater.Command]
+	tail       *tail
+	watermarks *seam.Watermarks
+	cleaning   *cleaner.Log
+	parked     parkedReads
+	acks       stats.AckTiming // belongs to the HW actor
+
+	view     atomic.Pointer[partition.View]
+	acked    atomic.Pointer[orders.Acked]
+	gates    atomic.Pointer[highwater.PublishGates]
+	floor    atomic.Pointer[highwater.PublishFloor]
+	reported atomic.Pointer[partition.ReportDurable]
+
+	// roleMu is held from reading the image to sending a role, so that a stale role never follows a newer one.
+	roleMu     sync.Mutex
+	ledEpoch   core.LeaderEpoch       // the newest in which it was told to lead
+	earlyJoins []partition.JoinLeader // of later epochs, one per follower
+	minEpoch   atomic.Int32           // see orders.EpochAfterRestart
+}
+
+// ID names the partition.
+func (r *Replica) ID() core.PartitionID { return r.id }
+
+// Broker is where the replica lives.
+func (r *Replica) Broker() core.ReplicaID { return r.broker.id }
+
+func (b *Broker) partitionStream(id core.PartitionID) journal.Stream {
+	return journal.Stream("partition/" + id.String() + "/" + b.name())
+}
+
+func ledgerStream(id core.PartitionID) journal.Stream { return journal.Stream("ledger/" + id.String()) }
+
+// partitionIn is the inverse of partitionStream.
+func partitionIn(s journal.Stream) (id core.PartitionID, ok bool) {
+	parts := strings.Split(string(s), "/")
+	if len(parts) != 4 || parts[0] != "partition" {
+		return id, false
+	}
+	topic, err := base64.RawURLEncoding.DecodeString(parts[1])
+	index, err2 := strconv.ParseInt(parts[2], 10, 32)
+	if err != nil || err2 != nil || len(topic) != len(id.Topic) {
+		return id, false
+	}
+	copy(id.Topic[:], topic)
+	id.Index = int32(index)
+	return id, true
+}
+
+// newReplica spawns the two actors and needs b.mu. Each calls replayed, if set, once, even if the volume fails.
+func newReplica(b *Broker, id core.PartitionID, replayed func()) *Replica {
+	r := &Replica{id: id, broker: b, store: b.store, stream: b.partitionStream(id), ledEpoch: core.NoEpoch,
+		tail: &tail{shared: &b.tails}, watermarks: b.control.Watermarks(id), acks: b.config.Stats.AckTiming(id.Topic)}
+	r.cleaning = b.cleaner.Add(r, r.store, r.stream)
+	r.minEpoch.Store(max(0, int32(b.minEpoch[id])))
+	r.view.Store(&partition.View{Leader: core.NoReplica, Epoch: core.NoEpoch, Adopted: core.NoEpoch})
+	r.gates.Store(&highwater.PublishGates{Epoch: core.NoEpoch})
+	logReplayed, ledgerReplayed := func() {}, func() {}
+	if replayed != nil {
+		logReplayed, ledgerReplayed = shell.Countdown(1, replayed), shell.Countdown(1, replayed)
+	}
+	r.roleMu.Lock() // holds back an actor that has replayed before both references are set
+	defer r.roleMu.Unlock()
+	r.partition = shell.Spawn(b.system, shell.Spec[partition.State, partition.Command, partition.Event, partition.Effect]{
+		ID: string(r.stream), Machine: partition.Machine(), Journal: r.store, Stream: r.stream, Level: slog.LevelDebug, Tick: partition.Tick{},
+		Accept: func(cmd partition.Command) bool {
+			if push, ok := cmd.(partition.Replicate); ok && len(push.Batches) > 0 {
+				return !r.copyingPaused()
+			}
+			lead, ok := cmd.(partition.Lead)
+			return !ok || r.mayLead(lead.Epoch)
+		},
+		Timer:   func(f partition.Effect) (int64, bool) { t, ok := f.(partition.ArmTimer); return t.At, ok },
+		Perform: r.performPartition,
+		Compact: orders.CompactReports,
+		Started: func(s *partition.State, again bool) {
+			r.view.Store(new(partition.Describe(s)))
+			b.control.SawProducerIDs(partition.HighestProducerIDs(s))
+			logReplayed()
+			r.started(again)
+		},
+		Lost: func(err error) { b.volumeLost(err); logReplayed() },
+	})
+	r.highwater = shell.Spawn(b.system, shell.Spec[highwater.State, highwater.Command, highwater.Event, highwater.Effect]{
+		ID: "ledger/" + id.String() + "/" + b.name(), Machine: highwater.Machine(), Journal: r.store, Stream: ledgerStream(id), Level: slog.LevelDebug, Tick: highwater.Tick{},
+		Accept: func(cmd highwater.Command) bool {
+			started, ok := cmd.(highwater.LeaderStarted)
+			return !ok || r.mayLead(started.Epoch)
+		},
+		Timer:   func(f highwater.Effect) (int64, bool) { t, ok := f.(highwater.ArmTimer); return t.At, ok },
+		Perform: r.performHighWatermark,
+		Observe: r.acks.Observe,
+		Started: func(s *highwater.State, again bool) {
+			r.watermarks.Acked.Raise(highwater.HighWatermark(s))
+			r.watermarks.Shown.Raise(highwater.HighWatermark(s))
+			ledgerReplayed()
+			r.started(again)
+		},
+		Lost: func(err error) { b.volumeLost(err); ledgerReplayed() },
+	})
+	shell.Pair(r.partition, r.highwater)
+	return r
+}
+
+func (r *Replica) mayLead(epoch core.LeaderEpoch) bool { return int32(epoch) >= r.minEpoch.Load() }
+
+func (r *Replica) started(afterPanic bool) {
+	if afterPanic {
+		r.requestEpoch(r.endEpoch())
+	}
+	r.tellRole()
+}
+
+// endEpoch bars the replica from the epochs that it has led, and returns the first in which it may lead again.
+func (r *Replica) endEpoch() core.LeaderEpoch {
+	r.roleMu.Lock()
+	defer r.roleMu.Unlock()
+	epoch := max(core.LeaderEpoch(r.minEpoch.Load()), orders.EpochAfterRestart(r.ledEpoch))
+	r.minEpoch.Store(int32(epoch))
+	return epoch
+}
+
+// requestEpoch retries until the partition has that epoch or another leader.
+func (r *Replica) requestEpoch(epoch core.LeaderEpoch) {
+	b := r.broker
+	if p, known := b.control.Newest().Partition(r.id); !known || p.Leader != b.id || p.LeaderEpoch >= epoch {
+		return
+	}
+	shell.Ask(b.controller, controller.RaiseEpoch{ID: r.id, Min: epoch}, func(_ controller.EpochRaised, failed *shell.Failed) {
+		if failed != nil {
+			b.system.After(epochRetry, func() { r.requestEpoch(epoch) })
+		}
+	})
+}
+
+// tellRole sends the actors their role in the broker's image.
+func (r *Replica) tellRole() {
+	r.roleMu.Lock()
+	defer r.roleMu.Unlock()
+	r.cleaning.Changed() // the topic's settings may be new
+	img := r.broker.Image()
+	switch p, known := img.Partition(r.id); {
+	case !known:
+	case p.Leader != r.broker.id:
+		r.partition.Tell(partition.Follow{Epoch: p.LeaderEpoch, Leader: p.Leader})
+	case r.mayLead(p.LeaderEpoch):
+		r.ledEpoch = max(r.ledEpoch, p.LeaderEpoch)
+		r.partition.Tell(orders.Lead(img, r.id, p))
+		r.highwater.Tell(r.applied(img, p))
+		r.releaseJoins()
+	}
+}
+
+// join hands over a follower's request. One that arrives before the leader has heard of its election waits here,
+// because the follower would retry only after half a second.
+func (r *Replica) join(cmd partition.JoinLeader) {
+	r.roleMu.Lock()
+	defer r.roleMu.Unlock()
+	r.earlyJoins = append(slices.DeleteFunc(r.earlyJoins, func(old partition.JoinLeader) bool { return old.From == cmd.From }), cmd)
+	r.releaseJoins()
+}
+
+func (r *Replica) releaseJoins() {
+	joins := r.earlyJoins
+	r.earlyJoins = nil
+	for _, join := range joins {
+		if join.Epoch <= r.ledEpoch {
+			r.partition.Tell(join)
+		} else {
+			r.earlyJoins = append(r.earlyJoins, join)
+		}
+	}
+}
+
+// tellImage repeats the image to the HW actor of a leader.
+func (r *Replica) tellImage() {
+	r.roleMu.Lock()
+	defer r.roleMu.Unlock()
+	img := r.broker.Image()
+	if p, known := img.Partition(r.id); known && p.Leader == r.broker.id {
+		r.highwater.Tell(r.applied(img, p))
+	}
+}
+
+func (r *Replica) applied(img *image.Image, p image.Partition) highwater.AppliedImage {
+	a, full := orders.Applied(img, r.id, p), r.broker.control.FullVolumes()
+	a.Unsynced, a.Fenced, a.DiskFull = r.broker.config.Unsynced, append(a.Fenced, full...), Blocked(p, full) != nil
+	return a
+}
+
+// close ends both actors and calls done when their names are free.
+func (r *Replica) close(done func()) {
+	closed := shell.Countdown(2, done)
+	r.cleaning.Close()
+	r.partition.Close(closed)
+	r.highwater.Close(closed)
+}

@@ -1,0 +1,12 @@
+// Code generated from rules.go by go generate ./testkit/rules. DO NOT EDIT.
+
+//go:build mutants
+
+package node
+
+import "lockstep/actors/core/rules"
+
+var poisonWholeVolume = rules.Kept("R12 poisonWholeVolume")
+var rejoinAfterReconnect = rules.Kept("D7 rejoinAfterReconnect")
+var reconcileAfterGap = rules.Kept("D9 reconcileAfterGap")
+var startWithCurrentImage = rules.Kept("I14 startWithCurrentImage")

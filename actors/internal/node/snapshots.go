@@ -1,0 +1,59 @@
+package node
+
+import (
+	"sync"
+	"time"
+
+	"lockstep/actors/shell"
+)
+
+const (
+	snapshotsPerStep = 128
+	snapshotStep     = 100 * time.Millisecond
+)
+
+// snapshotPacer spreads a broker's snapshots over time. The log writer indexes snapshots itself, so thousands at once
+// would hold up every ack on the volume. A late snapshot only delays the recycling of old segments.
+type snapshotPacer struct {
+	mu      sync.Mutex
+	pending []*Replica
+	again   bool // another round was requested during this one
+}
+
+// Snapshot asks every replica that has changed for a snapshot.
+func (n Node) Snapshot() {
+	n.snapshots.request(n.system, n.Replicas, func(r *Replica) {
+		r.partition.Snapshot()
+		r.highwater.Snapshot()
+	})
+}
+
+func (p *snapshotPacer) request(system *shell.System, list func() []*Replica, snapshot func(*Replica)) {
+	var step func()
+	step = func() {
+		n := min(len(p.pending), snapshotsPerStep)
+		for _, r := range p.pending[:n] {
+			snapshot(r)
+		}
+		if p.pending = p.pending[n:]; len(p.pending) == 0 && p.again {
+			p.pending, p.again = list(), false
+		}
+		if len(p.pending) == 0 {
+			p.pending = nil // lets deleted replicas be collected
+			return
+		}
+		system.After(snapshotStep, func() {
+			system.Env.Go(func() { // list takes the broker's lock, and the clock must not wait
+				p.mu.Lock()
+				defer p.mu.Unlock()
+				step()
+			})
+		})
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.again = len(p.pending) > 0; !p.again {
+		p.pending = list()
+		step()
+	}
+}

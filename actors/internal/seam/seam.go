@@ -1,0 +1,109 @@
+// Package seam defines the four interfaces between the nodes of a site and its control plane: Peers, Control,
+// ImageFeed and ControlLog. Messages are plain data, and nobody modifies one after it is sent.
+package seam
+
+import (
+	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/highwater"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/core/registration"
+	"lockstep/actors/core/transaction"
+	"lockstep/actors/shell"
+	"lockstep/journal"
+)
+
+// Peers connects a node to the other nodes.
+type Peers interface {
+	// Send does not block. Messages from one node to another arrive in order. If some are lost, both nodes get
+	// Node.Reconnected before the next one arrives.
+	Send(Message)
+	// Status is Node.Status of any node.
+	Status(core.ReplicaID, core.PartitionID) (Status, bool)
+}
+
+// Message travels between two replicas of a partition. Exactly one of the last four fields is set.
+type Message struct {
+	From, To  core.ReplicaID
+	Partition core.PartitionID
+
+	Command partition.Command        // a join, an alignment or a push
+	Report  *partition.ReportDurable // a follower's progress
+	Read    *Read                    // a follower's catch-up request
+	CatchUp *partition.Replicate     // the response to Read
+}
+
+// Read asks a leader for batches that it did not push.
+type Read struct {
+	partition.ReadLeaderLog
+	MaxBytes int
+}
+
+// Status is what a replica published last.
+type Status struct {
+	View    *partition.View
+	Gates   *highwater.PublishGates
+	Durable *partition.ReportDurable // nil before the first report
+}
+
+// Control connects a node to the control plane. Node is its other direction.
+type Control interface {
+	// Requests and reports do not block. They may be delayed, but are neither lost nor reordered.
+
+	// AskController is the Send of a shell.Route, through which requests get their typed replies.
+	AskController(ref core.RequestID, cmd controller.Command, reply func(any))
+	ProposeISR(controller.ChangeISR)
+	Report(registration.Command)
+	AbortOpen(transaction.AbortOpen)
+
+	// The other methods take effect before they return.
+
+	// Newest is the read barrier: an image with every fact published before the call.
+	Newest() *image.Image
+	FullVolumes() []core.ReplicaID
+	// CleanLimit is the offset below which the settings in img may be used to remove records, or core.Unknown.
+	CleanLimit(img *image.Image, id core.PartitionID, hw core.Offset) core.Offset
+	// TruncateOffsets durably lowers the group offsets of a partition whose log is about to be cut at end. It blocks.
+	TruncateOffsets(id core.PartitionID, end core.Offset) error
+	// SawProducerIDs reports the highest producer id of each prefix in a replayed log.
+	SawProducerIDs(map[int32]int64)
+	Watermarks(core.PartitionID) *Watermarks
+}
+
+// ImageFeed carries metadata from the control plane to one node, in order. Updates may be lost if a later one follows.
+type ImageFeed interface{ Update(ImageUpdate) }
+
+// ImageUpdate is a whole image and the facts that led to it from the previous one. A snapshot has no facts.
+type ImageUpdate struct {
+	Image *image.Image
+	Facts []image.Fact
+}
+
+// ControlLog stores the events of the control plane.
+type ControlLog = journal.Journal
+
+// Node is a node's end of the seams. No method blocks.
+type Node interface {
+	ID() core.ReplicaID
+	ImageFeed
+
+	// Receive and Reconnected serve Peers.
+	Receive(Message)
+	Reconnected(peer core.ReplicaID)
+
+	// Status returns false if the node runs no replica of the partition.
+	Status(core.PartitionID) (Status, bool)
+	// LogEnds returns the durable ends of the given replicas, or of all. A lost volume has none.
+	LogEnds(...core.PartitionID) []controller.ReplicaLog
+	ToPartition(core.PartitionID) shell.Target[partition.Command]
+	TellHighWatermark(core.PartitionID, highwater.Command)
+	// Drop deletes a replica and its log.
+	Drop(core.PartitionID)
+	// Suspend closes a replica until Resume. closed is not called if the replica is not running.
+	Suspend(id core.PartitionID, closed func())
+	Resume(core.PartitionID)
+	Full() bool
+	// FullVolumesChanged follows every change of Control.FullVolumes.
+	FullVolumesChanged(before, now []core.ReplicaID)
+}
