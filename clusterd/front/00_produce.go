@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/connection"
 	"lockstep/protocol/batch"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
@@ -32,7 +33,7 @@ type produce struct {
 	img     *image.Image
 	now     core.Now
 	at      *Listener
-	memory  *Memory
+	memory  *connection.Budget
 	grown   int64 // bytes taken from memory; only written while the request is dispatched
 
 	mu      sync.Mutex
@@ -43,7 +44,7 @@ type produce struct {
 
 func (f *Front) produce(r *kmsg.ProduceRequest, from Client, slot *Slot) {
 	p := &produce{version: r.Version, acks: r.Acks, slot: slot, traffic: f.traffic, img: f.broker.Image(), now: f.cluster.Now(), at: from.at,
-		resp: r.ResponseKind().(*kmsg.ProduceResponse), pending: 1, memory: f.memory.grown}
+		resp: r.ResponseKind().(*kmsg.ProduceResponse), pending: 1, memory: &f.memory.Recompressed}
 	denied := f.mayNotWriteTransactions(r, from)
 	for i := range r.Topics {
 		rt := &r.Topics[i]

@@ -10,16 +10,22 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/fetchsession"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
 
-// Fetch v4–20. v5 brings the log start, v7 sessions (see fetch_session.go; for mirrors, mirror_stream.go), v9 leader epochs, v10 zstd, v11 racks, v12 is flexible and brings divergence, v13 topic ids, v16 node
+// Fetch v4–20. v5 brings the log start, v7 sessions (see package fetchsession; for mirrors, mirror_stream.go), v9 leader epochs, v10 zstd, v11 racks, v12 is flexible and brings divergence, v13 topic ids, v16 node
 // endpoints, v19 and v20 are mirroring's: see mirror_fetch.go.
 //
 // A fetch is parked in every partition it asks for and looks again when one of them moves, when its
 // time is over, and first of all when it is its turn in the order of the connection. It reads on the
 // connection's writer goroutine, never through a partition actor's mailbox.
+
+const (
+	leastAnswer  = 256 << 10 // bytes of records that a fetch may get however little memory is left
+	answerCopies = 2         // records are held once as read and once as encoded
+)
 
 // fetch is one request on its way.
 type fetch struct {
@@ -33,10 +39,8 @@ type fetch struct {
 	timer  shell.Timer
 
 	// Written when the first attempt begins.
-	begun    bool
-	readings []*reading    // of the session, if there is one: its order holds as long as epoch does
-	session  *fetchSession // nil for a fetch that continues none
-	epoch    int32         // of the session's next request
+	begun   bool
+	session fetchsession.Fetch
 
 	mu     sync.Mutex
 	parked map[place]parked
@@ -44,7 +48,7 @@ type fetch struct {
 	over   bool
 }
 
-// place is one partition of the fetch: its index among the readings.
+// place is one partition of the fetch: its index among the session's partitions.
 type place int
 
 // parked is where a fetch waits. ref is 0 until the partition's actor has been asked.
@@ -71,7 +75,7 @@ func (f *Front) fetch(r *messages.FetchRequest, from Client, slot *Slot) {
 		late: now.Add(time.Duration(max(r.MaxWaitMs, 0)) * time.Millisecond), grace: now.Add(showGrace)}
 	// A report counts when it arrives, not when the answer's turn comes: acks may hang on it.
 	q.mirror = f.takeReports(r, from)
-	slot.unmuted = q.mirror.gates()
+	slot.Unthrottled = q.mirror.gates()
 	if q.mirror.reportsAgain() {
 		q.late = sooner(q.late, now.Add(listWait))
 	}
@@ -99,28 +103,27 @@ func refusedFetch(r *messages.FetchRequest, code perr.Code, session int32) kmsg.
 func (q *fetch) attempt() (kmsg.Response, bool) {
 	if !q.begun {
 		q.begun = true
-		if code := q.begin(); code != perr.None {
+		var code perr.Code
+		if q.session, code = q.front.sessions.Begin(q.req, q.from.Principal, q.mirror != nil); code != perr.None {
 			q.end()
 			return refusedFetch(q.req, code, 0), true
 		}
 	}
-	if s := q.session; s != nil {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if s.epoch != q.epoch { // it was continued on another connection
-			q.end()
-			return refusedFetch(q.req, perr.InvalidFetchSessionEpoch, s.id), true
-		}
+	q.session.Lock()
+	defer q.session.Unlock()
+	if q.session.Stale() {
+		q.end()
+		return refusedFetch(q.req, perr.InvalidFetchSessionEpoch, q.req.SessionId), true
 	}
 	a := answer{fetch: q, budget: min(int(q.req.MaxBytes), q.front.maxFetch), img: q.front.broker.Image()}
-	if !q.slot.unmuted {
-		a.budget = q.front.quotas.fetchBudget(a.img, q.from.taker(), a.budget)
+	if !q.slot.Unthrottled {
+		a.budget = q.from.limitFetch(a.img, a.budget)
 	}
 	q.takeRoom(&a)
 	limit := a.budget
 	a.compose()
-	if q.req.AcceptsStream && q.from.stream != nil {
-		a.resp.MaxStreamRequests, a.urgent = int32(q.front.limits.Requests), true
+	if q.req.AcceptsStream && q.from.conn != nil {
+		a.resp.MaxStreamRequests, a.urgent = int32(q.front.server.Limits.Requests), true
 	}
 	until := q.late
 	if a.coming && a.bytes == 0 && q.grace.After(until) {
@@ -130,7 +133,7 @@ func (q *fetch) attempt() (kmsg.Response, bool) {
 	}
 	if a.urgent || !q.front.env.Now().Before(until) {
 		q.end()
-		a.settle()
+		a.resp.SessionId = q.session.Commit()
 		q.hold(a.bytes)
 		q.front.traffic.fetched(a.resp, a.topicID, q.mirror != nil)
 		return a.resp, true
@@ -143,27 +146,27 @@ func (q *fetch) attempt() (kmsg.Response, bool) {
 // takeRoom charges an answer for as much as it may have, which is less while many others are on their way. On what a mirror
 // that gates is answered acks hang, and there are few.
 func (q *fetch) takeRoom(a *answer) {
-	if q.slot.unmuted || a.budget <= 0 {
+	if q.slot.Unthrottled || a.budget <= 0 {
 		return
 	}
 	asked := int64(0) // of all partitions: consumers of a few ask for no more than these may have
-	for _, r := range q.readings {
-		asked += int64(max(r.asked.PartitionMaxBytes, 0))
+	for _, r := range q.session.Partitions {
+		asked += int64(max(r.Request.PartitionMaxBytes, 0))
 	}
-	q.slot.answer = q.front.memory.answers.Grant(answerCopies*min(asked, int64(a.budget)), answerCopies*leastAnswer)
-	if granted := int(q.slot.answer / answerCopies); int64(granted) < asked {
+	q.slot.ResponseBytes = q.front.memory.Responses.Grant(answerCopies*min(asked, int64(a.budget)), answerCopies*leastAnswer)
+	if granted := int(q.slot.ResponseBytes / answerCopies); int64(granted) < asked {
 		a.budget = min(a.budget, granted)
 	}
 }
 
 // hold corrects the charge to that of n bytes of records; what is left is given back when the answer is written.
 func (q *fetch) hold(n int) {
-	if q.slot.unmuted {
+	if q.slot.Unthrottled {
 		return
 	}
 	held := int64(answerCopies * n)
-	q.front.memory.answers.Give(q.slot.answer - held)
-	q.slot.answer = held
+	q.front.memory.Responses.Give(q.slot.ResponseBytes - held)
+	q.slot.ResponseBytes = held
 }
 
 // watch is what a partition must pass for the fetch to look again.

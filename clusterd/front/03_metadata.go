@@ -105,7 +105,7 @@ func (f *Front) createByName(names []string, done func(map[string]perr.Code)) {
 			if code, why := createdCode(reply); code != perr.None && code != perr.TopicAlreadyExists {
 				refused[name] = code
 				if code == perr.PolicyViolation {
-					f.overLimit.warn(f.log, "automatic topic creation rejected", "reason", why)
+					f.overLimit.Warn("automatic topic creation rejected", "reason", why)
 				}
 			} else {
 				made = append(made, name)

@@ -129,7 +129,7 @@ func (f *Front) createClusterMirror(r *messages.CreateClusterMirrorRequest, from
 func (f *Front) detached(slot *Slot, work func(context.Context)) {
 	ctx, cancel := f.env.WithTimeout(context.Background(), sourcePatience)
 	slot.OnClose(cancel)
-	f.live.Go(f.env, func() {
+	f.server.Go(func() {
 		defer cancel()
 		work(ctx)
 	})

@@ -27,7 +27,7 @@ func (f *Front) registerMirrorSyncTopic(r *messages.RegisterMirrorSyncTopicReque
 		begin()
 		return
 	}
-	slot.inTurn(begin)
+	f.inTurn(slot, begin)
 }
 
 // Register asks the registration ledger once per topic and answers when all have been judged. reply runs

@@ -48,7 +48,7 @@ func (f *Front) unregisterMirrorSyncTopic(r *messages.UnregisterMirrorSyncTopicR
 		begin()
 		return
 	}
-	slot.inTurn(begin)
+	f.inTurn(slot, begin)
 }
 
 // judgeUnregister: a release is an operator's, everything else a destination's.

@@ -13,6 +13,8 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
+	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/connection"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -169,7 +171,7 @@ func TestDenialsAreLoggedSeldom(t *testing.T) {
 	h := guarded(t, nil)
 	h.secrets()
 	var log bytes.Buffer
-	h.fronts[0].log = slog.New(slog.NewTextHandler(&log, nil))
+	h.fronts[0].denials = connection.NewThrottledLog(shell.Env{}, slog.New(slog.NewTextHandler(&log, nil)))
 	h.as(stranger, kmsg.NewPtrListGroupsRequest(), 5)
 	h.as(stranger, kmsg.NewPtrMetadataRequest(), 12)
 	if log.Len() > 0 {

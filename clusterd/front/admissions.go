@@ -6,15 +6,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockstep/clusterd/internal/connection"
 	"lockstep/clusterd/security"
 )
 
 // admissions counts who came to one listener, of all brokers, as Kafka's socket server counts them.
 type admissions struct {
-	known, failed           atomic.Int64
-	knownAgain, failedAgain atomic.Int64
-	expired                 atomic.Int64
-	certificates            atomic.Pointer[security.Certificates]
+	connection.AuthCounts
+	certificates atomic.Pointer[security.Certificates]
 }
 
 // Admissions is who came to one listener since the process started.
@@ -30,8 +29,8 @@ type Admissions struct {
 func (t *Traffic) Admissions() (list []Admissions) {
 	t.listeners.Range(func(name, counts any) bool {
 		a := counts.(*admissions)
-		out := Admissions{Listener: name.(string), Known: a.known.Load(), Failed: a.failed.Load(), KnownAgain: a.knownAgain.Load(),
-			FailedAgain: a.failedAgain.Load(), Expired: a.expired.Load()}
+		out := Admissions{Listener: name.(string), Known: a.Succeeded.Load(), Failed: a.Failed.Load(), KnownAgain: a.ReauthSucceeded.Load(),
+			FailedAgain: a.ReauthFailed.Load(), Expired: a.Expired.Load()}
 		if c := a.certificates.Load(); c != nil {
 			out.CertificateEnds = c.Ends()
 		}

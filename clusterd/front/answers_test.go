@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/clusterd/internal/connection"
+	"lockstep/clusterd/internal/fetchsession"
 	"lockstep/protocol/messages"
 )
 
@@ -36,7 +38,7 @@ func TestAnswersThatAreNotTakenAreBounded(t *testing.T) {
 		sendRequest(t, c, 1, ask(), 13)
 		conns = append(conns, c)
 	}
-	answers := h.memory.answers
+	answers := &h.memory.Responses
 	sizes := make([][4]byte, clients)
 	for i, c := range conns { // each answer is on its way, and no more of it is taken for now
 		if _, err := io.ReadFull(c, sizes[i][:]); err != nil {
@@ -45,7 +47,7 @@ func TestAnswersThatAreNotTakenAreBounded(t *testing.T) {
 	}
 	runtime.GC()
 	runtime.ReadMemStats(&after)
-	most := int64(answersBytes + clients*answerCopies<<20) // each has its first batch
+	most := int64(connection.ResponseLimit + clients*answerCopies<<20) // each has its first batch
 	if held := answers.Held(); held > most {
 		t.Errorf("%d bytes are charged, %d are the most", held, most)
 	}
@@ -78,26 +80,26 @@ func TestAFetchTakesRoomForWhatItMayHave(t *testing.T) {
 	}{
 		{[]int32{1 << 20, 1 << 10}, 50 << 20, 0, 2 * (1<<20 + 1<<10), 50 << 20},
 		{[]int32{1 << 30, 1 << 30}, 50 << 20, 0, 100 << 20, 50 << 20},
-		{[]int32{1 << 30}, 50 << 20, answersBytes - 40<<20, 20 << 20, 10 << 20},
-		{[]int32{1 << 30}, 50 << 20, answersBytes + 1<<20, 2 * leastAnswer, leastAnswer},
-		{[]int32{100}, 50 << 20, answersBytes, 200, 50 << 20},
+		{[]int32{1 << 30}, 50 << 20, connection.ResponseLimit - 40<<20, 20 << 20, 10 << 20},
+		{[]int32{1 << 30}, 50 << 20, connection.ResponseLimit + 1<<20, 2 * leastAnswer, leastAnswer},
+		{[]int32{100}, 50 << 20, connection.ResponseLimit, 200, 50 << 20},
 		{[]int32{-1}, -1, 0, 0, -1},
 	} {
 		q := &fetch{front: f, slot: NewSlot()}
 		for _, n := range c.partitions {
-			r := &reading{}
-			r.asked.PartitionMaxBytes = n
-			q.readings = append(q.readings, r)
+			r := &fetchsession.Partition{}
+			r.Request.PartitionMaxBytes = n
+			q.session.Partitions = append(q.session.Partitions, r)
 		}
-		f.memory.answers.Force(c.held)
+		f.memory.Responses.Force(c.held)
 		a := &answer{budget: c.budget}
-		if q.takeRoom(a); q.slot.answer != c.charged || a.budget != c.left {
-			t.Errorf("%v of %d beside %d: %d are charged and %d left", c.partitions, c.budget, c.held, q.slot.answer, a.budget)
+		if q.takeRoom(a); q.slot.ResponseBytes != c.charged || a.budget != c.left {
+			t.Errorf("%v of %d beside %d: %d are charged and %d left", c.partitions, c.budget, c.held, q.slot.ResponseBytes, a.budget)
 		}
-		if q.hold(0); f.memory.answers.Held() != c.held {
-			t.Errorf("%d are held after it", f.memory.answers.Held())
+		if q.hold(0); f.memory.Responses.Held() != c.held {
+			t.Errorf("%d are held after it", f.memory.Responses.Held())
 		}
-		f.memory.answers.Give(c.held)
+		f.memory.Responses.Give(c.held)
 	}
 }
 

@@ -17,7 +17,7 @@ func (f *Front) may(from Client, op access.Operation, t access.ResourceType, nam
 	if f.sees(from, op, t, name) {
 		return true
 	}
-	f.denials.warn(f.log, "authorization denied", "principal", string(from.Principal), "address", from.Addr, "operation", kmsg.ACLOperation(op).String(),
+	f.denials.Warn("authorization denied", "principal", string(from.Principal), "address", from.Addr, "operation", kmsg.ACLOperation(op).String(),
 		"resource", kindOf(t), "name", name[:min(len(name), 100)])
 	return false
 }

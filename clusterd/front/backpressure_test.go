@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/actors/core"
+	"lockstep/clusterd/internal/connection"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -64,7 +65,7 @@ func TestAnnouncedFramesHoldUpNobody(t *testing.T) {
 		announce(20 << 20)
 	}
 	for range 80 {
-		announce(smallProduce)
+		announce(connection.SmallProduce)
 	}
 	waitFor(t, "the announced frames", func() bool { return h.memory.Held() == 20<<20 && h.fronts[0].inFlight() == 81 })
 	for i := range 20 {

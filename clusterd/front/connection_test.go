@@ -67,14 +67,7 @@ func TestAClosedClientLeavesNothing(t *testing.T) {
 	waitFor(t, "goroutines to end", func() bool { return runtime.NumGoroutine() <= before+2 })
 }
 
-func (f *Front) inFlight() (n int64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, c := range f.conns {
-		n += c.flight.Load()
-	}
-	return n
-}
+func (f *Front) inFlight() int64 { return f.server.InFlight() }
 
 // TestIdleConnectionsEnd, and those that wait for an answer do not (compat-S06).
 func TestIdleConnectionsEnd(t *testing.T) {

@@ -53,11 +53,7 @@ func TestOneAddressHasSoManyConnections(t *testing.T) {
 		more.Close()
 	}
 	first.Close()
-	waitFor(t, "its place to be free", func() bool {
-		h.fronts[0].room.mu.Lock()
-		defer h.fronts[0].room.mu.Unlock()
-		return h.fronts[0].room.open == 2
-	})
+	waitFor(t, "its place to be free", func() bool { return h.traffic.Connections(1) == 2 })
 	if !served(t, dial(t, h.addrs[0])) {
 		t.Error("a place that became free is not given")
 	}
@@ -82,25 +78,6 @@ func TestAFullBrokerLetsClientsWait(t *testing.T) {
 	}
 	dial(t, h.addrs[0])
 	h.stop() // while somebody waits
-}
-
-// TestConnectionsComeAtARate: as many as a second allows may come at once.
-func TestConnectionsComeAtARate(t *testing.T) {
-	c := &connections{limits: connectionLimits{rate: 10}}
-	now := time.Unix(1000, 0)
-	for i := range 10 {
-		if wait := c.pace(now); wait > 0 {
-			t.Fatalf("connection %d waits %s", i, wait)
-		}
-	}
-	for i := range 3 {
-		if wait, want := c.pace(now), time.Duration(i+1)*100*time.Millisecond; wait != want {
-			t.Errorf("connection %d waits %s, want %s", 10+i, wait, want)
-		}
-	}
-	if wait := c.pace(now.Add(time.Hour)); wait > 0 {
-		t.Errorf("after an hour one waits %s", wait)
-	}
 }
 
 // TestOverridesAreChecked, and say what is wrong.

@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/partition"
+	"lockstep/clusterd/internal/fetchsession"
 	"lockstep/journal"
 	"lockstep/protocol/batch"
 	"lockstep/protocol/messages"
@@ -26,7 +27,6 @@ type answer struct {
 	urgent  bool
 	coming  bool // records this reader asked for are acknowledged, and shown in a moment
 	watches []watch
-	results []result // of each reading
 }
 
 // compose lists every partition that is read, with data as long as the budget lasts (compat-F02); in a session that is
@@ -34,28 +34,26 @@ type answer struct {
 func (a *answer) compose() {
 	r := a.req
 	a.resp = r.ResponseKind().(*messages.FetchResponse)
-	a.results = make([]result, 0, len(a.readings))
-	last := -1
-	for i, reading := range a.readings {
+	var last *fetchsession.Partition
+	for i, reading := range a.session.Partitions {
 		at := messages.NewFetchResponsePartition()
-		at.PartitionIndex = reading.asked.Partition
+		at.PartitionIndex = reading.Request.Partition
 		at.HighWatermark, at.LastStableOffset, at.LogStartOffset, at.PreferredReadReplica = -1, -1, -1, -1
 		at.Records = []byte{} // never null (compat-F16)
-		if topic, unknown := a.front.topicFor(a.from, access.Read, a.img, reading.topic, reading.id, r.Version >= 13); unknown != perr.None {
+		if topic, unknown := a.front.topicFor(a.from, access.Read, a.img, reading.Topic, reading.TopicID, r.Version >= 13); unknown != perr.None {
 			a.refuse(&at, unknown)
 		} else {
-			a.partition(place(i), topic, &reading.asked, &at)
+			a.partition(place(i), topic, &reading.Request, &at)
 		}
-		a.results = append(a.results, resultOf(&at))
-		if a.session != nil && !reading.changed(&at) {
+		if !a.session.Record(reading, &at) {
 			continue
 		}
-		if last < 0 || a.readings[last].topic != reading.topic || a.readings[last].id != reading.id {
+		if last == nil || last.Topic != reading.Topic || last.TopicID != reading.TopicID {
 			out := messages.NewFetchResponseTopic()
-			out.Topic, out.TopicId = reading.topic, reading.id
+			out.Topic, out.TopicId = reading.Topic, reading.TopicID
 			a.resp.Responses = append(a.resp.Responses, out)
 		}
-		last = i
+		last = reading
 		out := &a.resp.Responses[len(a.resp.Responses)-1]
 		out.Partitions = append(out.Partitions, at)
 	}
@@ -65,20 +63,6 @@ func (a *answer) compose() {
 // counts as well: waiting would not fill it. A minimum beyond the limit of the answer is that limit.
 func (a *answer) enough(limit int) bool {
 	return a.bytes+a.kept >= min(int(a.req.MinBytes), max(limit, 1))
-}
-
-// settle is called for the attempt that is answered: the session, or a new one, remembers it.
-func (a *answer) settle() {
-	switch {
-	case a.session != nil:
-		a.session.answered(a.results)
-		a.resp.SessionId = a.session.id
-	case a.opens():
-		for i, r := range a.readings {
-			r.told = a.results[i].told
-		}
-		a.resp.SessionId = a.front.sessions.open(newFetchSession(a.req.Version >= 13, a.from.Principal, a.readings))
-	}
 }
 
 type (

@@ -2,7 +2,6 @@ package front
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +11,6 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
-	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -85,7 +83,7 @@ func TestASessionNamesOnlyWhatChanged(t *testing.T) {
 	if resp := h.inSession(gone, id, 8, 13); resp.SessionId != 0 || resp.ErrorCode != 0 || len(resp.Responses) != 0 {
 		t.Errorf("an empty session goes on: %+v", resp)
 	}
-	if n := h.fronts[0].sessions.counts(); n.Sessions != 0 || n.Partitions != 0 {
+	if n := h.fronts[0].sessions.Counts(); n.Sessions != 0 || n.Partitions != 0 {
 		t.Errorf("left behind: %+v", n)
 	}
 }
@@ -143,7 +141,7 @@ func TestSessionErrors(t *testing.T) {
 	if end := h.inSession(fetchRequest(1<<20, ask{topic: id}), byName, -1, 13); end.SessionId != 0 || partitionsOf(end, id) != "0:1+" {
 		t.Errorf("%+v", end)
 	}
-	if n := h.fronts[0].sessions.counts(); n.Sessions != 1 {
+	if n := h.fronts[0].sessions.Counts(); n.Sessions != 1 {
 		t.Errorf("%+v", n)
 	}
 }
@@ -209,14 +207,13 @@ func TestASessionContinuedElsewhere(t *testing.T) {
 	r := fetchRequest(1 << 20)
 	r.MaxWaitMs, r.SessionId, r.SessionEpoch = 20_000, s.SessionId, 1
 	sendRequest(t, c, 1, r, 13)
-	session := h.fronts[0].sessions.find(s.SessionId)
+	var overtaking *messages.FetchResponse
 	waitFor(t, "the poll to be under way", func() bool {
-		session.mu.Lock()
-		defer session.mu.Unlock()
-		return session.epoch == 2
+		overtaking = h.inSession(fetchRequest(1<<20), s.SessionId, 2, 13)
+		return perr.Code(overtaking.ErrorCode) != perr.InvalidFetchSessionEpoch
 	})
-	if resp := h.inSession(fetchRequest(1<<20), s.SessionId, 2, 13); resp.ErrorCode != 0 || resp.SessionId != s.SessionId {
-		t.Fatalf("%+v", resp)
+	if overtaking.ErrorCode != 0 || overtaking.SessionId != s.SessionId {
+		t.Fatalf("%+v", overtaking)
 	}
 	h.produceOnce("t", 9, -1, oneRecord(plain, "v")) // wakes the first
 	_, body := readResponse(t, c)
@@ -245,66 +242,6 @@ func TestLeakedSessionsHurtNobody(t *testing.T) {
 	}
 	if n := h.traffic.Sessions(1); n != (SessionCounts{10, 10, 91}) {
 		t.Errorf("%+v", n)
-	}
-}
-
-// TestWhoMakesRoom in the cache, and who is refused.
-func TestWhoMakesRoom(t *testing.T) {
-	now := time.Unix(0, 0)
-	c := newFetchSessions(shell.Env{}, 2)
-	c.now = func() time.Time { return now }
-	open := func(n int) *fetchSession {
-		s := newFetchSession(true, "", nil)
-		s.readings = make([]*reading, n)
-		c.open(s)
-		return s
-	}
-	small, large := open(1), open(3)
-	c.use(small, 1)
-	c.use(large, 3)
-	if s := open(2); s.id != 0 {
-		t.Error("young sessions that are in use made room")
-	}
-	now = now.Add(sessionIdle + time.Second)
-	c.use(small, 1)
-	c.use(large, 3)
-	if s := open(1); s.id != 0 {
-		t.Error("a session as small as the new one made room")
-	}
-	middle := open(2)
-	if middle.id == 0 || c.find(small.id) != nil || c.find(large.id) == nil {
-		t.Error("the smaller one that is no longer young makes room")
-	}
-	c.use(middle, 2)
-	now = now.Add(time.Second)
-	c.use(middle, 2)
-	now = now.Add(sessionIdle)
-	if s := open(1); s.id == 0 || c.find(large.id) != nil {
-		t.Error("the idle one makes room, however large")
-	}
-	if c.use(large, 4) || c.use(middle, sessionPartitions+1) {
-		t.Error("a session that is gone, or grew too large, goes on")
-	}
-	if s := open(sessionPartitions + 1); s.id != 0 {
-		t.Error("too large, and kept")
-	}
-	if n := c.counts(); n.Sessions != 2 || n.Partitions != 3 {
-		t.Errorf("%+v", n)
-	}
-	wide := newFetchSessions(shell.Env{}, math.MaxInt32)
-	for range 20 {
-		s := newFetchSession(true, "", nil)
-		s.readings = make([]*reading, sessionPartitions)
-		wide.use(s, len(s.readings))
-		if wide.open(s) != 0 {
-			wide.use(s, len(s.readings))
-		}
-	}
-	if n := wide.counts(); n.Partitions > cachePartitions || n.Sessions != cachePartitions/sessionPartitions {
-		t.Errorf("%+v", n)
-	}
-	if none := newFetchSessions(shell.Env{}, 0); none.open(newFetchSession(true, "", []*reading{{}})) != 0 {
-		t.Error("no slots, and a session")
 	}
 }
 

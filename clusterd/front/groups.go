@@ -25,7 +25,7 @@ func (f *Front) askGroup(id string, build func(core.RequestID) group.Command, an
 			return
 		}
 		if committed, ok := reply.(group.OffsetsCommitted); ok && committed.Text != "" {
-			f.overLimit.warn(f.log, "offset commit rejected", "group", id, "reason", committed.Text)
+			f.overLimit.Warn("offset commit rejected", "group", id, "reason", committed.Text)
 		}
 		answer(reply, perr.None)
 	})

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/clusterd/internal/connection"
 	"lockstep/protocol"
 	"lockstep/protocol/messages"
 )
@@ -223,7 +224,7 @@ func TestARequestThatDoesNotArriveIsLogged(t *testing.T) {
 func TestALengthPrefixIsNotAnAllocation(t *testing.T) {
 	limits := DefaultLimits()
 	f, addr, _ := bareFront(t, limits)
-	f.memory = NewMemory(1 << 40) // the bound of the process is another test
+	f.memory.Memory = connection.NewMemory(1 << 40) // the bound of the process is another test
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)

@@ -53,7 +53,7 @@ func (f *Front) actsFor(from Client, key core.MirrorKey, kind deniedRequest) (wh
 		why = denial(from, access.ClusterAction, access.Cluster, access.ClusterName)
 	case !f.cluster.Registrations().Admits(key, from.Principal):
 		why = registration.WrongPrincipal(key, from.Principal)
-		f.denials.warn(f.log, "mirror request denied: the mirror is bound to another principal", "mirror", key.String(),
+		f.denials.Warn("mirror request denied: the mirror is bound to another principal", "mirror", key.String(),
 			"request", deniedLabels[kind], "principal", string(from.Principal), "address", from.Addr)
 	default:
 		return ""

@@ -21,7 +21,7 @@ const listWait = 20 * time.Millisecond
 func (m *mirrorFetch) takeLists(r *messages.FetchRequest, from Client) {
 	m.key, m.plain = core.MirrorKey{Mirror: core.MirrorName(r.MirrorReplicaInfo.MirrorName)}, true
 	img := m.front.broker.Image()
-	gone := len(r.MirrorReplicaInfo.Topics) > 0 && from.ended != nil && from.ended() && listsOfOpenConnections
+	gone := len(r.MirrorReplicaInfo.Topics) > 0 && from.conn != nil && from.conn.PeerClosed() && listsOfOpenConnections
 	entries := map[core.PartitionID]*askedPartition{}
 	for i := range r.Topics {
 		for j := range r.Topics[i].Partitions {

@@ -2,7 +2,6 @@ package front
 
 import (
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,8 +17,7 @@ import (
 //
 // The offsets of a stream say what was sent. Only floors say what is durable at the mirror.
 type mirrorStream struct {
-	env   shell.Env
-	muted *atomic.Int64 // the connection's quota pause
+	env shell.Env
 
 	// Owned by the connection's reader.
 	key     *core.MirrorKey // named by the first request
@@ -47,19 +45,18 @@ type wakeup struct {
 
 // streamFetch queues a request of a stream. Its floors and changes count at once, not when its turn comes.
 func (f *Front) streamFetch(r *messages.FetchRequest, from Client, slot *Slot) {
-	s := from.stream
-	if s == nil {
+	if from.conn == nil {
 		slot.Reply(refusedFetch(r, perr.InvalidRequest, 0))
 		return
 	}
-	arrival := s.env.Now()
+	s, arrival := &from.conn.stream, f.env.Now()
 	q := &fetch{front: f, slot: slot, from: from, req: r, late: arrival.Add(time.Duration(r.MaxWaitMs) * time.Millisecond)}
 	code := s.admit(q)
 	if code == perr.None {
 		q.mirror = f.takeReports(r, from)
 		s.gates = s.gates || q.mirror.gates()
 	}
-	slot.unmuted = s.gates
+	slot.Unthrottled = s.gates
 	s.mu.Lock()
 	if s.refusal == perr.None {
 		s.refusal = code
@@ -145,7 +142,7 @@ func (s *mirrorStream) respond(q *fetch) *messages.FetchResponse {
 		s.lookAt(paced)
 		return nil
 	}
-	if unmute := time.Unix(0, s.muted.Load()); now.Before(unmute) {
+	if unmute := q.from.conn.MutedUntil(); now.Before(unmute) {
 		retry = sooner(retry, unmute)
 	} else {
 		s.compose(q, resp)

@@ -117,10 +117,10 @@ func (s *mirrorStream) compose(q *fetch, resp *messages.FetchResponse) {
 	a := &answer{fetch: q, img: q.front.broker.Image(), resp: resp}
 	q.failed = map[place]perr.Code{}
 	budget := max(min(int(q.req.MaxBytes), q.front.maxFetch), 1)
-	if !q.slot.unmuted {
-		budget = q.front.quotas.fetchBudget(a.img, q.from.taker(), budget)
-		q.slot.answer = q.front.memory.answers.Grant(answerCopies*int64(budget), answerCopies*leastAnswer)
-		budget = int(q.slot.answer / answerCopies)
+	if !q.slot.Unthrottled {
+		budget = q.from.limitFetch(a.img, budget)
+		q.slot.ResponseBytes = q.front.memory.Responses.Grant(answerCopies*int64(budget), answerCopies*leastAnswer)
+		budget = int(q.slot.ResponseBytes / answerCopies)
 	}
 	size := s.drain(a, &s.sync, budget)
 	size += s.drain(a, &s.async, budget-size)

@@ -36,7 +36,7 @@ func unregisterNumbered(r *messages.UnregisterMirrorSyncTopicRequest) bool {
 }
 
 // inTurn begins a command of a plain peer on the connection's writer, at its place in the order of answers.
-func (s *Slot) inTurn(begin func()) {
+func (f *Front) inTurn(s *Slot, begin func()) {
 	if !plainOneAtATime {
 		begin()
 		return
@@ -45,9 +45,9 @@ func (s *Slot) inTurn(begin func()) {
 	s.Turn(func() (kmsg.Response, bool) {
 		switch {
 		case at.IsZero():
-			at = s.env.Now().Add(endNoticed)
-			s.env.AfterFunc(endNoticed, s.Look)
-		case !s.env.Now().Before(at):
+			at = f.env.Now().Add(endNoticed)
+			f.env.AfterFunc(endNoticed, s.Look)
+		case !f.env.Now().Before(at):
 			s.Turn(nil) // begin completes the slot
 			begin()
 		}

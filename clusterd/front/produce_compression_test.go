@@ -31,12 +31,12 @@ func TestGrowthByRecompressionIsBounded(t *testing.T) {
 	if bad != nil {
 		t.Fatal(bad)
 	}
-	budget := h.memory.grown
-	budget.Force(budget.limit)
+	budget := &h.memory.Recompressed
+	budget.Force(ProcessBytes)
 	if got := h.produceOnce("t", 9, -1, b.Bytes); perr.Code(got.ErrorCode) != perr.RequestTimedOut {
 		t.Errorf("with no memory left: %s", perr.Code(got.ErrorCode))
 	}
-	budget.Give(budget.limit)
+	budget.Give(ProcessBytes)
 	for range 2 { // the second is a duplicate
 		if got := h.produceOnce("t", 9, -1, b.Bytes); got.ErrorCode != 0 || got.BaseOffset != 0 || budget.Held() != 0 {
 			t.Errorf("retry: %s at offset %d, %d bytes still held", perr.Code(got.ErrorCode), got.BaseOffset, budget.Held())

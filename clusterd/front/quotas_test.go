@@ -2,7 +2,6 @@ package front
 
 import (
 	"fmt"
-	"maps"
 	"net"
 	"strings"
 	"testing"
@@ -14,7 +13,6 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
-	"lockstep/actors/core/image"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -211,70 +209,5 @@ func TestRequestTimeIsCharged(t *testing.T) {
 	}
 	if told == 0 || told > 1000 {
 		t.Errorf("50 requests with a millionth of a thread: %d ms", told)
-	}
-}
-
-// TestTheBestNameDecides: Kafka's order of precedence, and who shares a limit.
-func TestTheBestNameDecides(t *testing.T) {
-	n := func(s string) image.QuotaName { return image.QuotaName{Kind: image.QuotaNamed, Name: s} }
-	rest, none := image.QuotaName{Kind: image.QuotaDefault}, image.QuotaName{}
-	order := []image.QuotaEntity{{User: n("alice"), Client: n("a")}, {User: n("alice"), Client: rest}, {User: n("alice"), Client: none},
-		{User: rest, Client: n("a")}, {User: rest, Client: rest}, {User: rest, Client: none}, {User: none, Client: n("a")}, {User: none, Client: rest}}
-	img := image.Empty()
-	img.Quotas[image.QuotaEntity{Client: n("b")}] = map[string]float64{controller.ProducerByteRate: 99}
-	img.Quotas[order[0]] = map[string]float64{controller.ConsumerByteRate: 98}
-	q := newQuotas()
-	for i := len(order) - 1; i >= 0; i-- {
-		limits := map[string]float64{controller.ProducerByteRate: float64(i)}
-		maps.Copy(limits, img.Quotas[order[i]])
-		img.Quotas[order[i]] = limits
-		value, key, _ := q.find(img, controller.ProducerByteRate, taker{"alice", "a"})
-		if want := (bucketKey{controller.ProducerByteRate, map[bool]string{true: "alice"}[order[i].User != none], map[bool]string{true: "a"}[order[i].Client != none]}); value != float64(i) || key != want {
-			t.Errorf("%+v decides %g, shared by %+v", order[i], value, key)
-		}
-	}
-	if _, _, set := q.find(img, controller.RequestPercentage, taker{"alice", "a"}); set {
-		t.Error("a limit that nobody set")
-	}
-	if value, _, _ := q.find(image.Empty(), controller.ProducerByteRate, taker{"alice", "a"}); value != 0 {
-		t.Error("no quotas, and one found")
-	}
-}
-
-// TestDebtIsPaidWithTime.
-func TestDebtIsPaidWithTime(t *testing.T) {
-	img := image.Empty()
-	rest := image.QuotaEntity{Client: image.QuotaName{Kind: image.QuotaDefault}}
-	img.Quotas[rest] = map[string]float64{controller.ProducerByteRate: 100}
-	q, now := newQuotas(), time.Unix(1000, 0)
-	take := func(client string, n float64) time.Duration {
-		return q.take(img, controller.ProducerByteRate, taker{"alice", client}, n, 1, now)
-	}
-	for i, want := range []time.Duration{0, 0, time.Second, 11 * time.Second, maxThrottle} {
-		if got := take("a", []float64{400, 600, 100, 1000, 1e9}[i]); got != want {
-			t.Errorf("step %d waits %s, want %s", i, got, want)
-		}
-	}
-	if got := take("b", 1000); got != 0 {
-		t.Errorf("another client waits %s", got)
-	}
-	now = now.Add(5 * time.Second)
-	if got := take("b", 500); got != 0 {
-		t.Errorf("after five seconds it waits %s", got)
-	}
-	img.Quotas[rest] = map[string]float64{controller.ProducerByteRate: 1000}
-	if got := take("b", 10_000); got != 10*time.Second {
-		t.Errorf("under a new limit it waits %s", got)
-	}
-	for i := range maxBuckets + 100 {
-		take(fmt.Sprint(i), 1)
-	}
-	if n := len(q.buckets); n > maxBuckets+1 {
-		t.Errorf("%d clients are told apart", n)
-	}
-	now = now.Add(time.Hour * 24 * 365)
-	take("c", 1)
-	if n := len(q.buckets); n > 3 {
-		t.Errorf("%d clients are remembered that took nothing for long", n)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/histogram"
+	"lockstep/clusterd/internal/fetchsession"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -20,7 +21,7 @@ type Traffic struct {
 	conns  sync.Map // core.ReplicaID → *atomic.Int64
 	// listeners by name → *admissions
 	listeners sync.Map
-	// core.ReplicaID → *fetchSessions, of the broker's newest listener
+	// core.ReplicaID → *fetchsession.Cache, of the broker's newest listener
 	sessions sync.Map
 
 	mirrorDenials [len(deniedLabels)]atomic.Int64
@@ -96,10 +97,13 @@ func (t *Traffic) Errors() (list []APIError) {
 // Connections is how many clients are connected to a broker's listener now.
 func (t *Traffic) Connections(id core.ReplicaID) int64 { return t.connections(id).Load() }
 
+// SessionCounts are a broker's fetch sessions, their partitions, and the evictions since its listener started.
+type SessionCounts fetchsession.Counts
+
 // Sessions counts the fetch sessions of a broker.
 func (t *Traffic) Sessions(id core.ReplicaID) SessionCounts {
 	if s, ok := t.sessions.Load(id); ok {
-		return s.(*fetchSessions).counts()
+		return SessionCounts(s.(*fetchsession.Cache).Counts())
 	}
 	return SessionCounts{}
 }

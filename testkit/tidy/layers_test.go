@@ -38,6 +38,8 @@ func belowSeams(more ...string) []string {
 	return append(more, "std", "lockstep/actors/core", "lockstep/actors/shell", "lockstep/actors/internal/seam", "lockstep/journal", "lockstep/protocol")
 }
 
+const kmsg = "github.com/twmb/franz-go/pkg/kmsg"
+
 var layers = []layer{
 	{under: "lockstep/protocol", never: map[string]string{
 		"lockstep/actors": "protocol knows nothing of ours above it", "lockstep/journal": "protocol knows nothing of ours above it",
@@ -56,6 +58,11 @@ var layers = []layer{
 	{under: "lockstep/actors/internal/control", only: belowSeams("lockstep/actors/internal/stats")},
 	{under: "lockstep/actors/internal/node", only: belowSeams("lockstep/actors/internal/stats", "lockstep/actors/internal/cleaner",
 		"lockstep/actors/internal/throttle", "lockstep/actors/histogram", "golang.org/x/sys")},
+	{under: "lockstep/clusterd/internal/connection", only: []string{"std", kmsg, "golang.org/x/time/rate", "lockstep/protocol",
+		"lockstep/actors/shell", "lockstep/actors/core/access", "lockstep/clusterd/security"}},
+	{under: "lockstep/clusterd/internal/fetchsession", only: []string{"std", "lockstep/protocol", "lockstep/actors/shell", "lockstep/actors/core"}},
+	{under: "lockstep/clusterd/internal/quota", only: []string{"std", kmsg, "lockstep/protocol", "lockstep/actors/core"}},
+	{under: "lockstep/clusterd/front", never: map[string]string{"bufio": "package connection reads the socket", "crypto/tls": "package connection authenticates"}},
 	{under: "lockstep/cli", never: map[string]string{"lockstep/clusterd": "talk to a running daemon through protocol/client",
 		"lockstep/actors/broker": "talk to a running daemon through protocol/client"}},
 }
@@ -65,7 +72,7 @@ var owners = map[string][]string{
 	"github.com/dgraph-io/badger": {"lockstep/journal/badger"},
 	"github.com/nats-io":          {"lockstep/actors/bus"},
 	"github.com/asynkron/protoactor-go": {"lockstep/actors/shell", "lockstep/actors/fetcher", "lockstep/actors/bus",
-		"lockstep/clusterd/front", "lockstep/testkit/sim"},
+		"lockstep/testkit/sim"},
 }
 
 type pkg struct {
@@ -157,6 +164,8 @@ func TestTheLayerTableNoticesAForbiddenImport(t *testing.T) {
 		{"lockstep/actors/internal/node", "lockstep/actors/internal/control"},
 		{"lockstep/actors/internal/control", "lockstep/actors/internal/node"},
 		{"lockstep/actors/internal/cleaner", "lockstep/actors/internal/node"},
+		{"lockstep/clusterd/internal/connection", "lockstep/actors/broker"},
+		{"lockstep/clusterd/front", "crypto/tls"},
 		{"lockstep/cli", "lockstep/clusterd/config"},
 	} {
 		var inner testing.T

@@ -1,40 +1,57 @@
-package front
+package connection
 
 import (
+	"encoding/binary"
+	"log/slog"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// pipeline is a connection whose requests are slots that the test completes as it likes.
-func pipeline(t *testing.T, limits Limits) (*conn, net.Conn) {
-	t.Helper()
-	f, addr, _ := bareFront(t, limits)
-	client := dial(t, addr)
-	var c *conn
-	waitFor(t, "the connection", func() bool {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		for _, c = range f.conns {
-		}
-		return c != nil
-	})
+// idleHandler gets no requests, because the tests queue their own.
+type idleHandler struct{ Handler }
+
+func (idleHandler) BeforeWrite(*Request, kmsg.Response, time.Duration) {}
+func (idleHandler) Close()                                             {}
+
+func testServer() *Server {
+	return NewServer(Config{Log: slog.Default(), Memory: new(NewMemory(512 << 20)), Open: new(atomic.Int64), Responded: func(int16, time.Duration) {},
+		Limits: Limits{Requests: 64, ConnBytes: 64 << 20, Idle: -1, Stall: time.Minute}})
+}
+
+func pipeline(t *testing.T) (*Conn, net.Conn) {
+	socket, client := net.Pipe()
+	_ = client.SetDeadline(time.Now().Add(time.Minute))
+	c := newConn(testServer(), socket, &Listener{Counts: &AuthCounts{}, NewHandler: func(*Conn) Handler { return idleHandler{} }})
+	c.server.start(c)
+	t.Cleanup(c.server.Close)
 	return c, client
 }
 
-func (c *conn) slot(correlation int32) *pending {
-	p := &pending{Slot: NewSlot(), correlation: correlation}
-	c.flight.Add(1)
-	c.window <- p
-	return p
+func (c *Conn) slot(correlation int32) *Request {
+	r := c.newRequest(0)
+	r.correlation = correlation
+	c.inFlight.Add(1)
+	c.queue <- r
+	return r
+}
+
+func readCorrelation(t *testing.T, client net.Conn) int32 {
+	t.Helper()
+	frame, err := readUntrusted(client, 1<<10)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return int32(binary.BigEndian.Uint32(frame))
 }
 
 // TestRepliesLeaveInRequestOrder however the slots are completed.
 func TestRepliesLeaveInRequestOrder(t *testing.T) {
-	c, client := pipeline(t, DefaultLimits())
-	var slots []*pending
+	c, client := pipeline(t)
+	var slots []*Request
 	for i := range int32(20) {
 		slots = append(slots, c.slot(i))
 	}
@@ -49,7 +66,7 @@ func TestRepliesLeaveInRequestOrder(t *testing.T) {
 		if i%5 == 3 {
 			continue
 		}
-		if got, _ := readResponse(t, client); got != i {
+		if got := readCorrelation(t, client); got != i {
 			t.Fatalf("answer %d came in the place of %d", got, i)
 		}
 	}
@@ -57,7 +74,7 @@ func TestRepliesLeaveInRequestOrder(t *testing.T) {
 
 // TestATurnMayFindNothingYet: a render function that is not done runs again when told to look.
 func TestATurnMayFindNothingYet(t *testing.T) {
-	c, client := pipeline(t, DefaultLimits())
+	c, client := pipeline(t)
 	p := c.slot(1)
 	looks := make(chan int, 10)
 	n := 0
@@ -72,19 +89,19 @@ func TestATurnMayFindNothingYet(t *testing.T) {
 		}
 		p.Look()
 	}
-	if got, _ := readResponse(t, client); got != 1 {
+	if got := readCorrelation(t, client); got != 1 {
 		t.Fatalf("answer %d", got)
 	}
 }
 
 // TestHangUpAnswersWhatCameBefore: the connection ends at the failed request, not before it.
 func TestHangUpAnswersWhatCameBefore(t *testing.T) {
-	c, client := pipeline(t, DefaultLimits())
+	c, client := pipeline(t)
 	first, second, third := c.slot(1), c.slot(2), c.slot(3)
 	third.Reply(kmsg.NewPtrHeartbeatResponse())
 	second.HangUp()
 	first.Reply(kmsg.NewPtrHeartbeatResponse())
-	if got, _ := readResponse(t, client); got != 1 {
+	if got := readCorrelation(t, client); got != 1 {
 		t.Fatalf("answer %d", got)
 	}
 	if n, err := client.Read(make([]byte, 1)); err == nil {
@@ -94,7 +111,7 @@ func TestHangUpAnswersWhatCameBefore(t *testing.T) {
 
 // TestACloseUndoesEverySlot that was not answered, exactly once, wherever it stands.
 func TestACloseUndoesEverySlot(t *testing.T) {
-	c, client := pipeline(t, DefaultLimits())
+	c, client := pipeline(t)
 	undone := make(chan int32, 10)
 	for i := range int32(5) {
 		p := c.slot(i)
@@ -103,9 +120,9 @@ func TestACloseUndoesEverySlot(t *testing.T) {
 			p.Reply(kmsg.NewPtrHeartbeatResponse())
 		}
 	}
-	readResponse(t, client)
-	client.Close()
-	c.front.Close()
+	readCorrelation(t, client)
+	_ = client.Close()
+	c.server.Close()
 	close(undone)
 	seen := map[int32]int{}
 	for i := range undone {
@@ -114,7 +131,7 @@ func TestACloseUndoesEverySlot(t *testing.T) {
 	if len(seen) != 4 || seen[0] != 0 {
 		t.Errorf("undone %v, want 1 to 4 once each", seen)
 	}
-	if n := c.flight.Load(); n != 0 {
+	if n := c.inFlight.Load(); n != 0 {
 		t.Errorf("%d requests are still counted", n)
 	}
 }
