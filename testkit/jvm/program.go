@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"syscall"
 	"time"
 
@@ -20,11 +21,17 @@ type Program struct {
 
 // Start runs a class of the home; what it prints is appended to the file log. It dies with the caller.
 func (h Home) Start(log, class string, args ...string) (*Program, error) {
+	return h.StartWith(nil, log, class, args...)
+}
+
+// StartWith is Start with JVM options, which override the default ones.
+func (h Home) StartWith(options []string, log, class string, args ...string) (*Program, error) {
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open log of %s: %w", class, err)
 	}
 	line := h.Args(class, args...)
+	line = slices.Insert(line, len(line)-len(args)-1, options...)
 	p := &Program{cmd: exec.Command(line[0], line[1:]...), done: make(chan struct{})}
 	p.cmd.Stdout, p.cmd.Stderr = out, out
 	p.cmd.SysProcAttr = process.ChildAttributes()
@@ -45,6 +52,9 @@ func (h Home) Start(log, class string, args ...string) (*Program, error) {
 	}
 	return p, nil
 }
+
+// PID is the process id.
+func (p *Program) PID() int { return p.cmd.Process.Pid }
 
 // Kill is kill -9, and waits until the program is gone.
 func (p *Program) Kill() {

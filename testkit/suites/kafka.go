@@ -76,18 +76,24 @@ func startKafka(ctx context.Context, n Needs, login int, dir string) (bootstrap 
 }
 
 func startKafkaBroker(ctx context.Context, kafka jvm.Home, n Needs, id, port, controller, login int, dir string) (*jvm.Program, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, err
-	}
-	file := filepath.Join(dir, "server.properties")
-	if err := os.WriteFile(file, []byte(kafkaProperties(n, id, port, controller, login, dir)), 0o644); err != nil {
-		return nil, err
-	}
-	format := kafka.Args("kafka.tools.StorageTool", "format", "--cluster-id", "bG9ja3N0ZXAtc3VpdGVzIQ", "--config", file)
-	if err := fetched.Run(ctx, filepath.Join(dir, "format.log"), "", format...); err != nil {
+	file, err := formatKafka(ctx, kafka, kafkaProperties(n, id, port, controller, login, dir), dir)
+	if err != nil {
 		return nil, err
 	}
 	return kafka.Start(filepath.Join(dir, "kafka.log"), "kafka.Kafka", file)
+}
+
+// formatKafka writes a broker's properties file, formats its storage and returns the file's path.
+func formatKafka(ctx context.Context, kafka jvm.Home, properties, dir string) (string, error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", err
+	}
+	file := filepath.Join(dir, "server.properties")
+	if err := os.WriteFile(file, []byte(properties), 0o644); err != nil {
+		return "", err
+	}
+	format := kafka.Args("kafka.tools.StorageTool", "format", "--cluster-id", "bG9ja3N0ZXAtc3VpdGVzIQ", "--config", file)
+	return file, fetched.Run(ctx, filepath.Join(dir, "format.log"), "", format...)
 }
 
 func kafkaPorts(n Needs) (controller, first int, err error) {

@@ -33,7 +33,7 @@ func TestFailedRecordFailsTheSample(t *testing.T) {
 func TestSaveReplacesOnlyTheResultsSection(t *testing.T) {
 	dir := t.TempDir()
 	page := filepath.Join(dir, "page.md")
-	r := report{Rows: []row{
+	r := report{Runs: []invocation{{}}, Rows: []row{
 		newRow("wan", "a < b", "ms", samples{70, 55, 58, 62}).over("RTT", 50).atMost(1.4),
 		newRow("throughput", "c", "MB/s", samples{16}).atLeast(40),
 	}}
@@ -42,7 +42,7 @@ func TestSaveReplacesOnlyTheResultsSection(t *testing.T) {
 	}
 	text, _ := os.ReadFile(page)
 	for _, want := range []string{"head\n" + resultsBegin + "Measured", "| 60 ms (55 to 70) | 1.20 x RTT | at most 1.4 x: met |",
-		"at least 40 MB/s: **missed**", "(./wan.svg)\n" + resultsEnd + "tail\n"} {
+		"at least 40 MB/s: **missed**", "(./wan.svg)\n", "|\n" + resultsEnd + "tail\n"} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("the page lacks %q:\n%s", want, text)
 		}
@@ -56,5 +56,63 @@ func TestSaveReplacesOnlyTheResultsSection(t *testing.T) {
 	}
 	if err := r.save(dir, filepath.Join(dir, "results.json")); err == nil {
 		t.Error("a file without a results section was overwritten")
+	}
+}
+
+func TestRerunReplacesAFailedStepAndKeepsTheRest(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	c := &Command{Out: t.TempDir()}
+	first := run{Command: c, report: &report{}}
+	failure := first.measure("a", func(r run) { r.add(newRow("wan", "a", "ms", samples{9})); r.check("produce", os.ErrClosed) })
+	err := first.measure("b", func(r run) { r.add(newRow("unlisted", "b", "ms", samples{2})) })
+	if page := first.report.markdown("."); failure == nil || err != nil || !strings.Contains(page, "unreliable:** a.") {
+		t.Fatalf("errors %v and %v, page:\n%s", failure, err, page)
+	}
+	second := run{Command: c, report: &report{}}
+	if err := errors.Join(second.report.load(c.Out), second.measure("a", func(r run) { r.add(newRow("wan", "a", "ms", samples{1})) })); err != nil {
+		t.Fatal(err)
+	}
+	page := second.report.markdown(".")
+	for text, want := range map[string]bool{"| a | 1 ms": true, "| b | 2 ms": true, "9 ms": false, "failed": false} {
+		if strings.Contains(page, text) != want {
+			t.Errorf("page contains %q: want %v\n%s", text, want, page)
+		}
+	}
+}
+
+func TestWarmUpEndsOnlyWhenThroughputAndCompilersAreSteady(t *testing.T) {
+	for name, c := range map[string]struct {
+		steps     int
+		gain, jit float64
+		want      bool
+	}{
+		"flat":             {9, 0, 2, true},
+		"too short":        {8, 0, 2, false},
+		"slowly improving": {30, 0.5, 2, false},
+		"still compiling":  {30, 0, 60, false},
+	} {
+		var w warmUp
+		for i := range c.steps {
+			w.Steps = append(w.Steps, warmUpStep{Throughput: 100 + c.gain*float64(i), JIT: c.jit})
+		}
+		if w.steady() != c.want {
+			t.Errorf("%s: steady is %v", name, !c.want)
+		}
+	}
+}
+
+func TestCompareBuildsKnowsWhichDirectionIsWorse(t *testing.T) {
+	rows := func(values ...float64) (all []row) {
+		for _, v := range values {
+			all = append(all, newRow("", "speed", "MB/s", samples{v}), newRow("", "ack", "ms", samples{v}), newRow("", "lost", "records", samples{0}))
+		}
+		return all
+	}
+	var verdicts []string
+	for _, r := range compareBuilds(rows(200, 90, 80), rows(100, 100, 100)) {
+		verdicts = append(verdicts, r.verdict())
+	}
+	if want := []string{"at least 0.95 x: **missed**", "", "at most 1.05 x: met", "", "", ""}; !slices.Equal(verdicts, want) {
+		t.Errorf("verdicts %q, want %q", verdicts, want)
 	}
 }

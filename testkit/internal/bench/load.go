@@ -2,9 +2,11 @@ package bench
 
 import (
 	"context"
+	"crypto/rand"
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,28 +20,51 @@ const (
 	maxFloodRecords = 256 << 10
 )
 
-var payload = make([]byte, recordBytes)
+// payload is random, because a virtual disk may skip blocks of zeros.
+var payload = func() []byte {
+	b := make([]byte, recordBytes)
+	_, _ = rand.Read(b) // never fails
+	return b
+}()
 
 // sender produces one record and calls done when it is acknowledged or has failed. It may block.
 type sender func(done func(error))
 
-func (r run) client(site *dc.Datacenter, options ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(site.Bootstrap()...), kgo.Dialer(site.Dial))...)
+func (r run) client(site cluster, options ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(site.Bootstrap()...), kgo.Dialer(site.Dial),
+		kgo.MetadataMinAge(50*time.Millisecond), kgo.DisableClientMetrics())...)
 	r.check("create a client", err)
 	r.job.Cleanup(client.Close)
 	return client
 }
 
 // producer writes to a topic's partitions in turn, idempotently and with acks=all. It has already written to each of them.
-func (r run) producer(site *dc.Datacenter, topic string, partitions int, options ...kgo.Opt) sender {
-	client := r.client(site, append(options, kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
-		kgo.MetadataMinAge(100*time.Millisecond))...)
+func (r run) producer(site cluster, topic string, partitions int, options ...kgo.Opt) sender {
+	return r.sender(r.producerClient(site, topic, options...), partitions)
+}
+
+func (r run) producerClient(site cluster, topic string, options ...kgo.Opt) *kgo.Client {
+	return r.client(site, append(options, kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
+}
+
+func (r run) sender(client *kgo.Client, partitions int) sender {
+	// Produce blocks while the client's buffer is full, so a dead cluster would otherwise hang the whole run.
+	ctx, cancel := context.WithCancel(r.job.Context())
+	var entered, returned atomic.Int64
+	go func() {
+		defer cancel()
+		for calls := int64(0); returned.Load() >= calls && ctx.Err() == nil; time.Sleep(dc.Patience / 4) {
+			calls = entered.Load()
+		}
+	}()
 	send := func(done func(error)) {
-		client.Produce(r.job.Context(), &kgo.Record{Value: payload}, func(_ *kgo.Record, err error) { done(err) })
+		entered.Add(1)
+		defer returned.Add(1)
+		client.Produce(ctx, &kgo.Record{Value: payload}, func(_ *kgo.Record, err error) { done(err) })
 	}
 	_, err := atRate(send, 1000, func(sent int) bool { return sent < partitions })
-	r.check("warm up "+topic, err)
+	r.check("produce a first record", err)
 	return send
 }
 
@@ -95,8 +120,13 @@ func atRate(send sender, perSecond int, more func(sent int) bool) (samples, erro
 	return latencies, nil
 }
 
+// during ends an atRate schedule after length.
+func during(length time.Duration, perSecond int) func(sent int) bool {
+	return func(sent int) bool { return float64(sent) < length.Seconds()*float64(perSecond) }
+}
+
 func (r run) latencies(send sender, perSecond int) samples {
-	latencies, err := atRate(send, perSecond, func(sent int) bool { return float64(sent) < r.Sample.Seconds()*float64(perSecond) })
+	latencies, err := atRate(send, perSecond, during(r.Sample, perSecond))
 	r.check("produce", err)
 	return latencies
 }
@@ -112,10 +142,18 @@ func (r run) flood(length time.Duration, records int, senders ...sender) (sent i
 	return sent
 }
 
+// floodRate is flood in MB/s.
+func (r run) floodRate(length time.Duration, senders ...sender) float64 {
+	start := time.Now()
+	return megabytesPerSecond(r.flood(length, maxFloodRecords, senders...), start)
+}
+
+func megabytes(records int) float64 { return float64(records) * recordBytes / 1e6 }
+
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
 func megabytesPerSecond(records int, start time.Time) float64 {
-	return float64(records) * recordBytes / 1e6 / time.Since(start).Seconds()
+	return megabytes(records) / time.Since(start).Seconds()
 }
 
 type samples []float64

@@ -3,7 +3,6 @@ package bench
 import (
 	"encoding/json"
 	"fmt"
-	"html"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -17,15 +16,40 @@ const (
 	resultsEnd   = "<!-- results end -->\n"
 )
 
-// plots lists the groups of rows that are drawn. The rows of a group share a unit.
-var plots = []struct{ group, title string }{
-	{"wan", "Ack latency between distant sites"}, {"ack", "Ack latency by partition count"}, {"idle", "Idle CPU by partition count"},
+type report struct {
+	Runs    []invocation `json:"runs"`
+	Failed  []string     `json:"failed,omitempty"`
+	Rows    []row        `json:"rows"`
+	WarmUps []warmUp     `json:"warmUps,omitempty"`
 }
 
-type report struct {
+type invocation struct {
 	Command string `json:"command"`
 	Machine string `json:"machine"`
-	Rows    []row  `json:"rows"`
+}
+
+func (r *report) load(dir string) error {
+	text, err := os.ReadFile(filepath.Join(dir, "results.json"))
+	if err == nil {
+		err = json.Unmarshal(text, r)
+	}
+	if err != nil {
+		return fmt.Errorf("--update needs the results of an earlier run in %s: %w", dir, err)
+	}
+	return nil
+}
+
+func (r *report) put(result row) {
+	r.Rows = upsert(r.Rows, result, func(r row) string { return r.Name })
+}
+
+// upsert replaces the element that has item's key, or appends item.
+func upsert[T any](list []T, item T, key func(T) string) []T {
+	if i := slices.IndexFunc(list, func(old T) bool { return key(old) == key(item) }); i >= 0 {
+		list[i] = item
+		return list
+	}
+	return append(list, item)
 }
 
 func describeMachine() string {
@@ -53,10 +77,13 @@ func (r *report) save(dir, page string) error {
 		return err
 	}
 	files := map[string]string{filepath.Join(dir, "results.json"): string(encoded) + "\n"}
-	for _, plot := range plots {
-		if rows := r.group(plot.group); len(rows) > 0 {
-			files[filepath.Join(dir, plot.group+".svg")] = barChart(plot.title, rows)
+	for group, title := range plots {
+		if rows := r.group(group); len(rows) > 0 {
+			files[filepath.Join(dir, group+".svg")] = barChart(title, rows)
 		}
+	}
+	if len(r.WarmUps) > 0 {
+		files[filepath.Join(dir, "warmup.svg")] = warmUpChart(r.WarmUps)
 	}
 	if page == "" {
 		files[filepath.Join(dir, "results.md")] = r.markdown(".")
@@ -91,40 +118,4 @@ func splitPage(page string) (before, after string, err error) {
 		return "", "", fmt.Errorf("--page %s has no results section: add the lines %q and %q", page, resultsBegin, resultsEnd)
 	}
 	return before, after, nil
-}
-
-func (r *report) markdown(plotDir string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "Measured with `%s`\non %s.\n\n| Case | Median (range) | Ratio | Target |\n|---|---|---|---|\n", r.Command, r.Machine)
-	for _, result := range r.Rows {
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", result.Name, result.measured(), result.relative(), result.verdict())
-	}
-	for _, plot := range plots {
-		if len(r.group(plot.group)) > 0 {
-			fmt.Fprintf(&b, "\n![%s](%s/%s.svg)\n", plot.title, plotDir, plot.group)
-		}
-	}
-	return b.String()
-}
-
-// barChart draws each median as a bar from zero and the range of its samples as a line.
-func barChart(title string, rows []row) string {
-	const left, width, top, step = 290.0, 330.0, 40, 26
-	longest := 1e-9
-	for _, r := range rows {
-		longest = max(longest, slices.Max(r.Samples))
-	}
-	x := func(value float64) float64 { return left + width*value/longest }
-	var b strings.Builder
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="860" height="%d" font-family="sans-serif" font-size="13">
-<rect width="100%%" height="100%%" fill="white"/><text x="10" y="22" font-weight="bold">%s</text>
-`, top+step*len(rows), html.EscapeString(title))
-	for i, r := range rows {
-		low, high := x(slices.Min(r.Samples)), x(slices.Max(r.Samples))
-		label := strings.TrimSuffix(figure(r.Median)+" "+r.Unit+", "+r.relative(), ", ")
-		fmt.Fprintf(&b, `<g transform="translate(0 %d)"><text x="10" y="13">%s</text>`, top+step*i, html.EscapeString(r.Name))
-		fmt.Fprintf(&b, `<rect x="%.0f" width="%.1f" height="18" fill="#7aa6d6"/><path d="M%.1f 9H%.1f" stroke="black"/>`, left, x(r.Median)-left, low, high)
-		fmt.Fprintf(&b, `<text x="%.1f" y="13">%s</text></g>`+"\n", high+8, html.EscapeString(label))
-	}
-	return b.String() + "</svg>\n"
 }

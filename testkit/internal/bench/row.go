@@ -9,6 +9,7 @@ import (
 type row struct {
 	Group    string  `json:"group"`
 	Name     string  `json:"name"`
+	Peer     bool    `json:"peer,omitempty"`
 	Unit     string  `json:"unit"`
 	Samples  samples `json:"samples"`
 	Median   float64 `json:"median"`
@@ -23,9 +24,19 @@ func newRow(group, name, unit string, s samples) row {
 }
 
 func (r row) over(baseline string, value float64) row {
-	r.Baseline, r.Ratio = baseline, r.Median/value
+	if value != 0 { // JSON cannot hold an infinite ratio
+		r.Baseline, r.Ratio = baseline, r.Median/value
+	}
 	return r
 }
+
+// of marks the row as a peer's.
+func (r row) of(peer string) row {
+	r.Name, r.Peer = r.Name+", "+peer, true
+	return r
+}
+
+func (r row) String() string { return fmt.Sprintf("%-60s %s  %s", r.Name, r.measured(), r.relative()) }
 
 func (r row) atMost(target float64) row  { r.AtMost = target; return r }
 func (r row) atLeast(target float64) row { r.AtLeast = target; return r }

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -27,7 +26,7 @@ func (r run) spec(name string) process.Spec {
 	if r.Profile {
 		args = append(args, "--pprof")
 	}
-	return process.Spec{Cluster: name, Args: args}
+	return process.Spec{Binary: r.binary, Cluster: name, Args: args}
 }
 
 // startPair connects two sites through a delaying proxy, or directly if rtt is 0. Clients always bypass the proxy.
@@ -39,14 +38,16 @@ func (r run) startPair(rtt time.Duration) pair {
 	} else {
 		var road dc.Road
 		p.source, road = dc.StartBehind(r.job, r.spec("east"), dc.Filters{})
-		road.Each(func(w *wire.Wire) {
-			w.Delay(wire.Up, rtt/2)
-			w.Delay(wire.Down, rtt/2)
-		})
+		road.Each(func(w *wire.Wire) { setRTT(w, rtt) })
 		p.destination.CreateMirror(r.job, mirrorName, p.source, "bootstrap.servers", road.Bootstrap())
 	}
 	go r.limitMemory(p)
 	return p
+}
+
+func setRTT(proxy *wire.Wire, rtt time.Duration) {
+	proxy.Delay(wire.Up, rtt/2)
+	proxy.Delay(wire.Down, rtt/2)
 }
 
 func (r run) startMirroring(p pair, pattern string, mirrorType int8) {
@@ -85,19 +86,13 @@ func (r run) mean(before, after dc.Page, name string, labels ...string) float64 
 
 // usage reads /proc, because a scrape would add its own cost to an idle cluster.
 func (p pair) usage() (cpu time.Duration, residentBytes float64, err error) {
-	const clockTick = 10 * time.Millisecond // USER_HZ
 	for _, site := range []*dc.Datacenter{p.source, p.destination} {
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", site.PID))
+		stat, err := readStat(fmt.Sprint("/proc/", site.PID))
 		if err != nil {
 			return 0, 0, err
 		}
-		fields := strings.Fields(string(stat))
-		var user, system, pages int
-		if _, err := fmt.Sscan(fields[13]+" "+fields[14]+" "+fields[23], &user, &system, &pages); err != nil {
-			return 0, 0, err
-		}
-		cpu += time.Duration(user+system) * clockTick
-		residentBytes += float64(pages * os.Getpagesize())
+		cpu += stat.cpu
+		residentBytes += float64(stat.residentBytes)
 	}
 	return cpu, residentBytes, nil
 }

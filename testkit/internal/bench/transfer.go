@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"context"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -20,10 +19,11 @@ func (r run) wan() {
 	p := r.startPair(r.RTT)
 	r.createSyncTopic(p, "orders")
 	send, rtt := r.producer(p.source, "orders", 1), milliseconds(r.RTT)
+	toKafka := r.stretchedProducers(1)
 	clientTargets := map[int]float64{100: 1.2, 1000: 1.4}
 	destinationSyncs := func() float64 { return r.metric(p.destination.Metrics(r.job), "kafka_log_fsync_time_ms_count") }
 	for _, rate := range r.Rates {
-		var p50, p99, broker, fsync, syncsPerRecord samples
+		var p50, p99, broker, fsync, syncsPerRecord, kafkaP50, kafkaP99 samples
 		wait := r.profile(fmt.Sprint("wan-", rate), r.allRounds(), p.source, p.destination)
 		for range r.Rounds {
 			before, syncsBefore := p.source.Metrics(r.job), destinationSyncs()
@@ -33,17 +33,38 @@ func (r run) wan() {
 			p50, p99 = append(p50, latencies.median()), append(p99, latencies.quantile(0.99))
 			broker = append(broker, r.mean(before, after, "kafka_network_requestmetrics_totaltimems", "request", "Produce"))
 			fsync = append(fsync, r.mean(before, after, "kafka_log_fsync_time_ms"))
+			if r.peers != nil {
+				latencies = r.latencies(toKafka[0], rate)
+				kafkaP50, kafkaP99 = append(kafkaP50, latencies.median()), append(kafkaP99, latencies.quantile(0.99))
+			}
 		}
 		wait()
 		name := fmt.Sprintf("RTT %s, %d records/s: ", r.RTT, rate)
 		r.add(newRow("wan", name+"broker mean", "ms", broker).over("RTT", rtt).atMost(1.05 + 2*fsync.median()/rtt))
 		r.add(newRow("wan", name+"client p50", "ms", p50).over("RTT", rtt).atMost(clientTargets[rate]))
 		r.add(newRow("wan", name+"client p99", "ms", p99).over("RTT", rtt).atMost(1.7))
+		if r.peers != nil {
+			r.add(newRow("wan", name+"client p50", "ms", kafkaP50).of(r.peers.stretched().name).over("RTT", rtt))
+			r.add(newRow("wan", name+"client p99", "ms", kafkaP99).of(r.peers.stretched().name).over("RTT", rtt))
+		}
 		if rate == r.Rates[0] {
 			r.add(newRow("disk", name+"mean fsync", "ms", fsync))
 			r.add(newRow("disk", name+"destination fsyncs", "per record", syncsPerRecord))
 		}
 	}
+}
+
+// stretchedProducers write to one new partition of stretched Kafka. Without peers there are none.
+func (r run) stretchedProducers(n int, options ...kgo.Opt) (senders []sender) {
+	if r.peers == nil {
+		return nil
+	}
+	kafka := r.peers.stretched()
+	topic := r.createTopic(kafka)
+	for range n {
+		senders = append(senders, r.producer(kafka, topic, 1, options...))
+	}
+	return senders
 }
 
 // throughput measures how fast one partition reaches the destination. An ASYNC sample ends when the copy is complete.
@@ -59,13 +80,19 @@ func (r run) throughput() {
 		toAsync = append(toAsync, r.producer(p.source, "async", 1, kgo.MaxBufferedRecords(6000)))
 	}
 	defer r.profile("throughput", r.allRounds(), p.source, p.destination)()
-	var syncRates, asyncRates samples
+	toKafka := r.stretchedProducers(producers, kgo.MaxBufferedRecords(6000))
+	var syncRates, asyncRates, kafkaRates samples
 	total := producers
 	for range r.Rounds {
 		start := time.Now()
 		records := r.flood(r.Sample, maxFloodRecords, toSync...)
 		syncRates = append(syncRates, megabytesPerSecond(records, start))
-		time.Sleep(2500 * time.Millisecond) // ASYNC topics yield for 2 s after the last SYNC record
+		yielding := time.After(2500 * time.Millisecond) // ASYNC topics yield for 2 s after the last SYNC record
+		if r.peers != nil {
+			kafkaRates = append(kafkaRates, r.floodRate(r.Sample, toKafka...))
+			r.settle(r.peers.stretched())
+		}
+		<-yielding
 		start = time.Now()
 		records = r.flood(dc.Patience, records, toAsync...)
 		total += records
@@ -76,6 +103,9 @@ func (r run) throughput() {
 	r.add(newRow("throughput", name+"ASYNC", "MB/s", asyncRates))
 	r.add(newRow("throughput", name+"SYNC", "MB/s", syncRates).atLeast(40))
 	r.add(newRow("throughput", name+"SYNC to ASYNC", "MB/s", syncRates).over("ASYNC", asyncRates.median()).atLeast(0.9))
+	if r.peers != nil {
+		r.add(newRow("throughput", name+"acks=all", "MB/s", kafkaRates).of(r.peers.stretched().name))
+	}
 }
 
 func (r run) awaitCopy(p pair, topic string, records int) {
@@ -114,42 +144,4 @@ func (r run) catchUp() {
 		during = append(during, latencies.quantile(0.99))
 	}
 	r.add(newRow("catchup", "Ack p99 while another topic catches up", "ms", during).over("p99 alone", alone.median()).atMost(2))
-}
-
-// local measures one unmirrored partition.
-func (r run) local() {
-	site := dc.Start(r.job, r.spec("east"))
-	for _, batch := range []struct {
-		name  string
-		bytes int32
-	}{{"16 KiB", 16 << 10}, {"1 MB", 1e6}} {
-		var writes, reads samples
-		wait := r.profile(fmt.Sprint("local-", batch.bytes), r.allRounds(), site)
-		for round := range r.Rounds {
-			topic := fmt.Sprintf("local-%d-%d", batch.bytes, round)
-			site.CreateTopic(r.job, topic, 1)
-			send := r.producer(site, topic, 1, kgo.ProducerBatchMaxBytes(batch.bytes))
-			start := time.Now()
-			records := r.flood(r.Sample, maxFloodRecords, send)
-			writes = append(writes, megabytesPerSecond(records, start))
-			reads = append(reads, r.read(site, topic, records))
-		}
-		wait()
-		r.add(newRow("local", "Unmirrored produce, "+batch.name+" batches", "MB/s", writes))
-		r.add(newRow("local", "Catch-up read, "+batch.name+" batches", "MB/s", reads))
-	}
-}
-
-// read consumes from the start of a topic and returns MB/s.
-func (r run) read(site *dc.Datacenter, topic string, records int) float64 {
-	ctx, cancel := context.WithTimeout(r.job.Context(), dc.Patience)
-	defer cancel()
-	start, consumed := time.Now(), 0
-	client := r.client(site, kgo.ConsumeTopics(topic))
-	for consumed < records {
-		fetches := client.PollFetches(ctx)
-		r.check("consume "+topic, fetches.Err())
-		consumed += fetches.NumRecords()
-	}
-	return megabytesPerSecond(consumed, start)
 }
