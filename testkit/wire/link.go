@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"net"
 	"sync"
 	"time"
@@ -69,10 +70,10 @@ func (l *link) read(way Way, to chan<- parcel) {
 			filter = f
 		}
 	}
+	buf := make([]byte, piece)
 	for {
-		buf := make([]byte, piece)
 		n, err := l.ends[1-way].Read(buf)
-		filter(buf[:n])
+		filter(bytes.Clone(buf[:n]))
 		if err != nil {
 			return
 		}
