@@ -121,9 +121,8 @@ func (w *wiring) Ask(id core.PartitionID, build func(core.RequestID) partition.C
 }
 
 func (w *wiring) RaiseEpoch(id core.PartitionID, min core.LeaderEpoch, reply func(ok bool)) {
-	w.cluster.RaiseEpoch(controller.RaiseEpoch{ID: id, Min: min}, func(answer any) {
-		raised, ok := answer.(controller.EpochRaised)
-		reply(ok && raised.Code == 0)
+	shell.Ask(w.cluster.ToController(), controller.RaiseEpoch{ID: id, Min: min}, func(raised controller.EpochRaised, failed *shell.Failed) {
+		reply(failed == nil && raised.Code == 0)
 	})
 }
 

@@ -135,10 +135,9 @@ func (f *Front) append(p *produce, r *kmsg.ProduceRequest, topic *image.Topic, r
 	p.pending++
 	p.mu.Unlock()
 	ask := func(inTxn bool) {
-		replica.Ask(func(ref core.RequestID) partition.Command {
-			return partition.AppendBatch{Ref: ref, Batch: b, Acks: acks, Deadline: deadline, Client: from.ID, Weak: rules.weak, InTxn: inTxn}
-		}, func(reply any) {
-			p.answered(out, reply, b, topic.ID)
+		request := partition.AppendBatch{Batch: b, Acks: acks, Deadline: deadline, Client: from.ID, Weak: rules.weak, InTxn: inTxn}
+		shell.Ask(replica, request, func(reply partition.ProduceReply, failed *shell.Failed) {
+			p.answered(out, reply, failed, b, topic.ID)
 			p.finish()
 		})
 	}
@@ -153,7 +152,7 @@ func (f *Front) append(p *produce, r *kmsg.ProduceRequest, topic *image.Topic, r
 }
 
 // answered writes down what became of one batch. It runs on the partition actor's goroutine.
-func (p *produce) answered(out *kmsg.ProduceResponseTopicPartition, reply any, b batch.Batch, topic core.TopicID) {
+func (p *produce) answered(out *kmsg.ProduceResponseTopicPartition, reply partition.ProduceReply, failed *shell.Failed, b batch.Batch, topic core.TopicID) {
 	switch e := reply.(type) {
 	case partition.AckProduce:
 		p.mu.Lock()
@@ -168,10 +167,8 @@ func (p *produce) answered(out *kmsg.ProduceResponseTopicPartition, reply any, b
 			e.Code = perr.TransactionAbortable // the transaction ended while the batch was on its way
 		}
 		p.refuse(out, e.Code, e.Text)
-	case shell.Failed:
-		p.refuse(out, e.Code, e.Text)
 	default:
-		panic("front: unknown answer to AppendBatch")
+		p.refuse(out, failed.Code, failed.Text)
 	}
 }
 

@@ -184,9 +184,8 @@ func (q *fetch) park(watches []watch, until time.Time) {
 		if !q.claim(w) {
 			continue
 		}
-		ref := w.replica.Ask(func(ref core.RequestID) partition.Command {
-			return partition.ParkFetch{Ref: ref, Until: w.until, Beyond: w.beyond}
-		}, func(reply any) { q.woken(w.place, reply) })
+		request := partition.ParkFetch{Until: w.until, Beyond: w.beyond}
+		ref := shell.Ask(w.replica, request, func(_ partition.WakeFetch, failed *shell.Failed) { q.woken(w.place, failed) })
 		q.mu.Lock()
 		_, waiting := q.parked[w.place] // not if the wake-up overtook us
 		if waiting {
@@ -222,11 +221,11 @@ func (q *fetch) claim(w watch) bool {
 
 // woken runs on a partition actor's goroutine, or on ours when that actor is gone. A failure is the
 // partition's answer: waiting again would fail again, as fast as the machine can.
-func (q *fetch) woken(at place, reply any) {
+func (q *fetch) woken(at place, failed *shell.Failed) {
 	q.mu.Lock()
 	delete(q.parked, at)
-	if gone, ok := reply.(shell.Failed); ok {
-		q.failed[at] = gone.Code
+	if failed != nil {
+		q.failed[at] = failed.Code
 	}
 	q.mu.Unlock()
 	q.slot.Look()

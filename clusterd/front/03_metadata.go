@@ -100,9 +100,9 @@ func (f *Front) createByName(names []string, done func(map[string]perr.Code)) {
 	var made []string
 	finish := countdown(len(names), func() { f.whenKnown(made, func() { done(refused) }) })
 	for _, name := range names {
-		f.cluster.CreateTopic(controller.CreateTopic{Name: name, Partitions: -1, Replication: -1}, func(reply any) {
+		f.createTopic(controller.CreateTopic{Name: name, Partitions: -1, Replication: -1}, func(created controller.CreatedTopic) {
 			mu.Lock()
-			if code, why := createdCode(reply); code != perr.None && code != perr.TopicAlreadyExists {
+			if code, why := created.Code, created.Text; code != perr.None && code != perr.TopicAlreadyExists {
 				refused[name] = code
 				if code == perr.PolicyViolation {
 					f.overLimit.Warn("automatic topic creation rejected", "reason", why)

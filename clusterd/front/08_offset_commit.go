@@ -62,12 +62,15 @@ func (f *Front) offsetCommit(r *kmsg.OffsetCommitRequest, from Client, slot *Slo
 		slot.Reply(resp)
 		return
 	}
-	f.askGroup(r.Group, func(ref core.RequestID) group.Command { cmd.Ref = ref; return cmd }, func(reply any, code perr.Code) {
+	askGroup(f, r.Group, cmd, func(reply group.OffsetsCommitted, code perr.Code) {
+		if reply.Text != "" {
+			f.overLimit.Warn("offset commit rejected", "group", r.Group, "reason", reply.Text)
+		}
 		for i, at := range places {
 			if code != perr.None {
 				at.ErrorCode = int16(code)
 			} else {
-				at.ErrorCode = int16(reply.(group.OffsetsCommitted).Codes[i])
+				at.ErrorCode = int16(reply.Codes[i])
 			}
 		}
 		slot.Reply(resp)

@@ -58,13 +58,12 @@ func (f *Front) offsetFetch(r *kmsg.OffsetFetchRequest, from Client, slot *Slot)
 			}
 			cmd.Topics = append(cmd.Topics, asked)
 		}
-		f.askGroup(rg.Group, func(ref core.RequestID) group.Command { cmd.Ref = ref; return cmd }, func(reply any, code perr.Code) {
+		askGroup(f, rg.Group, cmd, func(fetched group.OffsetsFetched, code perr.Code) {
 			defer done()
 			if code != perr.None {
 				out.ErrorCode = int16(code)
 				return
 			}
-			fetched := reply.(group.OffsetsFetched)
 			out.ErrorCode = int16(fetched.Code)
 			if fetched.Code == perr.None {
 				out.Topics = refused
@@ -142,10 +141,9 @@ func (f *Front) offsetFetchOne(img *image.Image, r *kmsg.OffsetFetchRequest, fro
 			denied = append(denied, group.FetchedOffset{Topic: rt.Topic, Partition: index, Offset: core.Unknown, LeaderEpoch: core.NoEpoch, Code: perr.TopicAuthorizationFailed})
 		}
 	}
-	answer := func(reply any, code perr.Code) {
+	answer := func(fetched group.OffsetsFetched, code perr.Code) {
 		var offsets []group.FetchedOffset
 		if code == perr.None {
-			fetched := reply.(group.OffsetsFetched)
 			code, offsets = fetched.Code, f.existing(img, from, cmd, fetched.Offsets)
 			offsets = append(offsets, denied...)
 		}
@@ -174,10 +172,10 @@ func (f *Front) offsetFetchOne(img *image.Image, r *kmsg.OffsetFetchRequest, fro
 		slot.Reply(resp)
 	}
 	if !f.may(from, access.Describe, access.Group, r.Group) {
-		answer(nil, perr.GroupAuthorizationFailed)
+		answer(group.OffsetsFetched{}, perr.GroupAuthorizationFailed)
 		return
 	}
-	f.askGroup(r.Group, func(ref core.RequestID) group.Command { cmd.Ref = ref; return cmd }, answer)
+	askGroup(f, r.Group, cmd, answer)
 }
 
 // existing leaves out what is stored of topics that do not exist, or not any more under the id, when everything was

@@ -1,7 +1,6 @@
 package front
 
 import (
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/messages"
@@ -15,6 +14,6 @@ func (f *Front) deleteClusterMirror(r *messages.DeleteClusterMirrorRequest, from
 		slot.Reply(&messages.DeleteClusterMirrorResponse{Version: r.Version, ErrorCode: int16(code), ErrorMessage: text(why)})
 	}
 	f.withAuthorizedMirror(from, access.Delete, r.MirrorName, reply, func(d mirror.Description) {
-		f.changeMirror(d.Mirror, func(ref core.RequestID) mirror.Command { return mirror.DeleteMirror{Ref: ref} }, nil, reply)
+		f.askMirror(d.Mirror, mirror.DeleteMirror{}, func(code perr.Code, why string) { reply(code, why, nil) })
 	})
 }

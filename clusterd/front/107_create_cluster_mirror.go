@@ -115,12 +115,8 @@ func (f *Front) createClusterMirror(r *messages.CreateClusterMirrorRequest, from
 		}
 		config[sourceClusterID] = string(source)
 		resp.SourceClusterId = string(source)
-		f.cluster.CreateMirror(core.MirrorName(r.MirrorName), func(ref core.RequestID) mirror.Command {
-			return mirror.CreateMirror{Ref: ref, Mirror: core.MirrorName(r.MirrorName), SourceCluster: source, Config: config}
-		}, func(reply any) {
-			code, why := mirrorAnswer(reply)
-			refuse(code, why)
-		})
+		request := mirror.CreateMirror{Mirror: core.MirrorName(r.MirrorName), SourceCluster: source, Config: config}
+		f.askMirror(core.MirrorName(r.MirrorName), request, refuse)
 	})
 }
 

@@ -67,23 +67,20 @@ func registerAs(c *broker.Cluster, sender registration.Sender, asker access.Aske
 		for _, id := range t.Path {
 			cmd.Path = append(cmd.Path, core.ClusterID(id))
 		}
-		c.Registration(func(ref core.RequestID) registration.Command { cmd.Ref = ref; return cmd }, func(answer any) {
+		shell.Ask(c.ToRegistration(), cmd, func(e registration.RegisterAnswered, failed *shell.Failed) {
 			defer done()
-			switch e := answer.(type) {
-			case registration.RegisterAnswered:
-				out.ErrorCode, out.ErrorMessage = int16(e.Code), text(e.Text)
-				out.RegistrationEpoch, out.ReleaseNumber, out.NewestGeneration = int64(e.Epoch), int64(e.Number), int64(e.Newest)
-				out.Era = int64(e.Era)
-				out.Held = e.Held
-				for _, g := range e.Gates {
-					at := messages.NewRegisterMirrorSyncTopicResponseGate()
-					at.Partition, at.LeaderEpoch, at.GateStart = g.Partition, int32(g.LeaderEpoch), int64(g.Start)
-					out.Gates = append(out.Gates, at)
-				}
-			case shell.Failed:
-				out.ErrorCode, out.ErrorMessage = int16(perr.CoordinatorNotAvailable), text(e.Text)
-			default:
-				panic("front: unknown answer to RegisterTopic")
+			if failed != nil {
+				out.ErrorCode, out.ErrorMessage = int16(perr.CoordinatorNotAvailable), text(failed.Text)
+				return
+			}
+			out.ErrorCode, out.ErrorMessage = int16(e.Code), text(e.Text)
+			out.RegistrationEpoch, out.ReleaseNumber, out.NewestGeneration = int64(e.Epoch), int64(e.Number), int64(e.Newest)
+			out.Era = int64(e.Era)
+			out.Held = e.Held
+			for _, g := range e.Gates {
+				at := messages.NewRegisterMirrorSyncTopicResponseGate()
+				at.Partition, at.LeaderEpoch, at.GateStart = g.Partition, int32(g.LeaderEpoch), int64(g.Start)
+				out.Gates = append(out.Gates, at)
 			}
 		})
 	}

@@ -108,24 +108,21 @@ func withdraw(c *broker.Cluster, sender registration.Sender, r *messages.Unregis
 		out.TopicId, out.TopicName = t.TopicId, t.TopicName
 		cmd := registration.UnregisterTopic{Key: key, Topic: t.TopicId, Name: t.TopicName, Sender: sender,
 			Generation: core.Generation(t.Generation), Mode: registration.Mode(r.Mode)}
-		c.Registration(func(ref core.RequestID) registration.Command { cmd.Ref = ref; return cmd }, func(answer any) {
+		shell.Ask(c.ToRegistration(), cmd, func(e registration.UnregisterAnswered, failed *shell.Failed) {
 			defer done()
-			switch e := answer.(type) {
-			case registration.UnregisterAnswered:
-				out.ErrorCode, out.ErrorMessage, out.NewestGeneration = int16(e.Code), text(e.Text), int64(e.Newest)
-				out.Gated = e.LEO != nil
-				for index, leo := range e.LEO {
-					if leo == core.Unknown {
-						continue
-					}
-					at := messages.NewUnregisterMirrorSyncTopicResponseUngated()
-					at.Partition, at.LogEndOffset = int32(index), int64(leo)
-					out.Partitions = append(out.Partitions, at)
+			if failed != nil {
+				out.ErrorCode, out.ErrorMessage = int16(perr.CoordinatorNotAvailable), text(failed.Text)
+				return
+			}
+			out.ErrorCode, out.ErrorMessage, out.NewestGeneration = int16(e.Code), text(e.Text), int64(e.Newest)
+			out.Gated = e.LEO != nil
+			for index, leo := range e.LEO {
+				if leo == core.Unknown {
+					continue
 				}
-			case shell.Failed:
-				out.ErrorCode, out.ErrorMessage = int16(perr.CoordinatorNotAvailable), text(e.Text)
-			default:
-				panic("front: unknown answer to UnregisterTopic")
+				at := messages.NewUnregisterMirrorSyncTopicResponseUngated()
+				at.Partition, at.LogEndOffset = int32(index), int64(leo)
+				out.Partitions = append(out.Partitions, at)
 			}
 		})
 	}
@@ -166,15 +163,16 @@ func release(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest, re
 		}
 		named = append(named, id)
 	}
-	c.Registration(func(ref core.RequestID) registration.Command {
-		name := core.MirrorName(r.MirrorName)
-		if r.Hold == holdLift {
-			return registration.LiftHold{Ref: ref, Mirror: name, Topics: named, DryRun: r.DryRun}
-		}
-		return registration.ReleaseMirror{Ref: ref, Mirror: name, Topics: named, Forget: r.Forget, Hold: r.Hold == holdSet, DryRun: r.DryRun, Force: r.Force, AfterLease: r.AfterLease}
-	}, func(answer any) {
-		switch e := answer.(type) {
-		case registration.ReleaseAnswered:
+	name := core.MirrorName(r.MirrorName)
+	var request shell.Request[registration.Command, registration.ReleaseAnswered] = registration.ReleaseMirror{
+		Mirror: name, Topics: named, Forget: r.Forget, Hold: r.Hold == holdSet, DryRun: r.DryRun, Force: r.Force, AfterLease: r.AfterLease}
+	if r.Hold == holdLift {
+		request = registration.LiftHold{Mirror: name, Topics: named, DryRun: r.DryRun}
+	}
+	shell.Ask(c.ToRegistration(), request, func(e registration.ReleaseAnswered, failed *shell.Failed) {
+		if failed != nil {
+			resp.ErrorCode, resp.ErrorMessage = int16(perr.CoordinatorNotAvailable), text(failed.Text)
+		} else {
 			resp.ErrorCode, resp.ErrorMessage = int16(e.Code), text(e.Text)
 			resp.ClusterId, resp.ReleaseNumber = string(e.Cluster), int64(e.Number)
 			resp.WaitMs, resp.Promised = e.Wait/1e6, e.Promised
@@ -184,10 +182,6 @@ func release(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest, re
 				out.ErrorCode, out.ErrorMessage = int16(t.Code), text(t.Text)
 				resp.Topics = append(resp.Topics, out)
 			}
-		case shell.Failed:
-			resp.ErrorCode, resp.ErrorMessage = int16(perr.CoordinatorNotAvailable), text(e.Text)
-		default:
-			panic("front: unknown answer to ReleaseMirror")
 		}
 		reply(resp)
 	})

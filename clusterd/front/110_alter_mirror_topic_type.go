@@ -61,14 +61,12 @@ func (f *Front) alterTypes(r *messages.AlterMirrorTopicTypeRequest, d mirror.Des
 	}
 	done := countdown(len(cmds), func() { slot.Reply(resp) })
 	for kind, cmd := range shell.Entries(f.env, cmds) {
-		f.cluster.Mirror(name, func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return *cmd }, func(reply any) {
+		f.askMirrorTopics(name, *cmd, func(answered mirror.TopicsAnswered) {
 			defer done()
-			code, why := mirrorAnswer(reply)
-			answered, _ := reply.(mirror.TopicsAnswered)
 			for n, i := range places[kind] {
 				out := &resp.Topics[i]
-				out.ErrorCode, out.ErrorMessage = int16(code), text(why)
-				if code == perr.None && n < len(answered.Topics) {
+				out.ErrorCode, out.ErrorMessage = int16(answered.Code), text(answered.Text)
+				if answered.Code == perr.None && n < len(answered.Topics) {
 					t := answered.Topics[n]
 					out.ErrorCode, out.ErrorMessage, out.Warning = int16(t.Code), text(t.Text), text(t.Warning)
 				}

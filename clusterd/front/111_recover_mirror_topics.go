@@ -46,13 +46,10 @@ func (f *Front) recoverMirrorTopics(r *messages.RecoverMirrorTopicsRequest, from
 			}
 			cmd.Topics = append(cmd.Topics, id)
 		}
-		f.cluster.Mirror(name, func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return cmd }, func(reply any) {
-			code, why := mirrorAnswer(reply)
-			resp.ErrorCode, resp.ErrorMessage = int16(code), text(why)
-			if answered, ok := reply.(mirror.TopicsAnswered); ok {
-				for _, t := range answered.Topics {
-					add(t.Name, t.Code, t.Text, t.Warning)
-				}
+		f.askMirrorTopics(name, cmd, func(answered mirror.TopicsAnswered) {
+			resp.ErrorCode, resp.ErrorMessage = int16(answered.Code), text(answered.Text)
+			for _, t := range answered.Topics {
+				add(t.Name, t.Code, t.Text, t.Warning)
 			}
 			slot.Reply(resp)
 		})

@@ -48,21 +48,18 @@ func supersedeAs(c *broker.Cluster, sender registration.Sender, r *messages.Supe
 		*out = messages.NewSupersedeMirrorTopicsResponseTopicResult()
 		out.TopicId, out.TopicName = t.TopicId, t.TopicName
 		cmd := registration.SupersedeTopic{Key: key, Topic: t.TopicId, Name: t.TopicName, Sender: sender, Generation: core.Generation(t.Generation), Mode: mode, Era: core.Era(t.Era)}
-		c.Registration(func(ref core.RequestID) registration.Command { cmd.Ref = ref; return cmd }, func(answer any) {
+		shell.Ask(c.ToRegistration(), cmd, func(e registration.SupersedeAnswered, failed *shell.Failed) {
 			defer done()
-			switch e := answer.(type) {
-			case registration.SupersedeAnswered:
-				out.ErrorCode, out.ErrorMessage = int16(e.Code), text(e.Text)
-				out.Outcome, out.Era, out.NewestGeneration = int8(e.Outcome), int64(e.Era), int64(e.Newest)
-				for _, end := range e.Ends {
-					at := messages.NewSupersedeMirrorTopicsResponseEnd()
-					at.Partition, at.LeaderEpoch, at.LogEndOffset = end.Partition, int32(end.LeaderEpoch), int64(end.LEO)
-					out.Ends = append(out.Ends, at)
-				}
-			case shell.Failed:
-				out.ErrorCode, out.ErrorMessage = int16(perr.CoordinatorNotAvailable), text(e.Text)
-			default:
-				panic("front: unknown answer to SupersedeTopic")
+			if failed != nil {
+				out.ErrorCode, out.ErrorMessage = int16(perr.CoordinatorNotAvailable), text(failed.Text)
+				return
+			}
+			out.ErrorCode, out.ErrorMessage = int16(e.Code), text(e.Text)
+			out.Outcome, out.Era, out.NewestGeneration = int8(e.Outcome), int64(e.Era), int64(e.Newest)
+			for _, end := range e.Ends {
+				at := messages.NewSupersedeMirrorTopicsResponseEnd()
+				at.Partition, at.LeaderEpoch, at.LogEndOffset = end.Partition, int32(end.LeaderEpoch), int64(end.LEO)
+				out.Ends = append(out.Ends, at)
 			}
 		})
 	}

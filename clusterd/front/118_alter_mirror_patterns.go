@@ -3,7 +3,6 @@ package front
 import (
 	"fmt"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/messages"
@@ -33,6 +32,6 @@ func (f *Front) alterMirrorPatterns(r *messages.AlterMirrorPatternsRequest, from
 			reply(perr.TopicAuthorizationFailed, why, nil)
 			return
 		}
-		f.changeMirror(d.Mirror, func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return cmd }, nil, reply)
+		f.changeMirror(d.Mirror, cmd, nil, reply)
 	})
 }

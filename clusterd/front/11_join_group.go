@@ -9,7 +9,6 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/protocol/perr"
@@ -45,11 +44,10 @@ func (f *Front) joinGroup(r *kmsg.JoinGroupRequest, from Client, slot *Slot) {
 	for _, p := range r.Protocols {
 		cmd.Protocols = append(cmd.Protocols, group.Protocol{Name: p.Name, Metadata: p.Metadata})
 	}
-	f.askGroup(r.Group, func(ref core.RequestID) group.Command { cmd.Ref = ref; return cmd }, func(reply any, code perr.Code) {
+	askGroup(f, r.Group, cmd, func(j group.Joined, code perr.Code) {
 		if code != perr.None {
-			reply = group.Joined{Code: code, Generation: -1, MemberID: r.MemberID}
+			j = group.Joined{Code: code, Generation: -1, MemberID: r.MemberID}
 		}
-		j := reply.(group.Joined)
 		switch j.Code {
 		case perr.MessageTooLarge, perr.GroupMaxSizeReached, perr.PolicyViolation, perr.CoordinatorLoadInProgress:
 			// The answer has no place for a text, and the remedy is the operator's.

@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/registration"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -27,11 +28,9 @@ func (f *Front) rebindMirror(r *messages.RebindMirrorRequest, from Client, slot 
 		reply(registration.RebindAnswered{Code: perr.InvalidRequest, Text: fmt.Sprintf("invalid principal %.100q: name one user, as User:NAME", r.Principal)})
 		return
 	}
-	f.cluster.Registration(func(ref core.RequestID) registration.Command {
-		return registration.RebindMirror{Ref: ref, Mirror: core.MirrorName(r.MirrorName), Principal: access.Principal(r.Principal), DryRun: r.DryRun}
-	}, func(result any) {
-		answer, ok := result.(registration.RebindAnswered)
-		if !ok {
+	request := registration.RebindMirror{Mirror: core.MirrorName(r.MirrorName), Principal: access.Principal(r.Principal), DryRun: r.DryRun}
+	shell.Ask(f.cluster.ToRegistration(), request, func(answer registration.RebindAnswered, failed *shell.Failed) {
+		if failed != nil {
 			answer.Code = perr.CoordinatorNotAvailable
 		}
 		reply(answer)

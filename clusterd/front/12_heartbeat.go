@@ -3,7 +3,6 @@ package front
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/protocol/perr"
@@ -18,11 +17,10 @@ func (f *Front) heartbeat(r *kmsg.HeartbeatRequest, from Client, slot *Slot) {
 		slot.Reply(resp)
 		return
 	}
-	f.askGroup(r.Group, func(ref core.RequestID) group.Command {
-		return group.Heartbeat{Ref: ref, Group: r.Group, Generation: r.Generation, MemberID: r.MemberID, InstanceID: r.InstanceID}
-	}, func(reply any, code perr.Code) {
+	request := group.Heartbeat{Group: r.Group, Generation: r.Generation, MemberID: r.MemberID, InstanceID: r.InstanceID}
+	askGroup(f, r.Group, request, func(reply group.Beaten, code perr.Code) {
 		if code == perr.None {
-			code = reply.(group.Beaten).Code
+			code = reply.Code
 		}
 		resp := r.ResponseKind().(*kmsg.HeartbeatResponse)
 		resp.ErrorCode = int16(code)

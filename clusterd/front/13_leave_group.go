@@ -3,7 +3,6 @@ package front
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/protocol/perr"
@@ -26,11 +25,9 @@ func (f *Front) leaveGroup(r *kmsg.LeaveGroupRequest, from Client, slot *Slot) {
 	for _, m := range r.Members {
 		cmd.Members = append(cmd.Members, group.Leaver{MemberID: m.MemberID, InstanceID: m.InstanceID})
 	}
-	f.askGroup(r.Group, func(ref core.RequestID) group.Command { cmd.Ref = ref; return cmd }, func(reply any, code perr.Code) {
+	askGroup(f, r.Group, cmd, func(left group.Left, code perr.Code) {
 		resp := r.ResponseKind().(*kmsg.LeaveGroupResponse)
-		var left group.Left
 		if code == perr.None {
-			left = reply.(group.Left)
 			code = left.Code
 		}
 		for _, m := range left.Members {

@@ -3,7 +3,6 @@ package front
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/protocol/perr"
@@ -32,11 +31,10 @@ func (f *Front) syncGroup(r *kmsg.SyncGroupRequest, from Client, slot *Slot) {
 	for _, a := range r.GroupAssignment {
 		cmd.Assignments = append(cmd.Assignments, group.Assignment{MemberID: a.MemberID, Data: a.MemberAssignment})
 	}
-	f.askGroup(r.Group, func(ref core.RequestID) group.Command { cmd.Ref = ref; return cmd }, func(reply any, code perr.Code) {
+	askGroup(f, r.Group, cmd, func(s group.Synced, code perr.Code) {
 		resp := r.ResponseKind().(*kmsg.SyncGroupResponse)
 		resp.MemberAssignment = []byte{}
 		if code == perr.None {
-			s := reply.(group.Synced)
 			code = s.Code
 			resp.ProtocolType, resp.Protocol = text(s.ProtocolType), text(s.Protocol)
 			if s.Assignment != nil {

@@ -3,7 +3,6 @@ package front
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/protocol/perr"
@@ -26,15 +25,13 @@ func (f *Front) describeGroups(r *kmsg.DescribeGroupsRequest, from Client, slot 
 			done()
 			continue
 		}
-		f.askGroup(id, func(ref core.RequestID) group.Command {
-			return group.DescribeGroup{Ref: ref, Group: id}
-		}, func(reply any, code perr.Code) {
+		askGroup(f, id, group.DescribeGroup{Group: id}, func(reply group.Described, code perr.Code) {
 			defer done()
 			if code != perr.None {
 				out.ErrorCode, out.ErrorMessage = int16(code), text(code.Message())
 				return
 			}
-			describeGroup(out, reply.(group.Described), r.Version)
+			describeGroup(out, reply, r.Version)
 			out.AuthorizedOperations = f.operations(from, access.Group, id, r.IncludeAuthorizedOperations && out.ErrorCode == 0)
 		})
 	}

@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
@@ -21,14 +21,12 @@ func (f *Front) listGroups(r *kmsg.ListGroupsRequest, from Client, slot *Slot) {
 	var mu sync.Mutex
 	done := countdown(len(shards), func() { slot.Reply(resp) })
 	for _, shard := range shards {
-		f.cluster.GroupShard(shard, func(ref core.RequestID) group.Command {
-			return group.ListGroups{Ref: ref, States: r.StatesFilter, Types: r.TypesFilter}
-		}, func(reply any) {
+		request := group.ListGroups{States: r.StatesFilter, Types: r.TypesFilter}
+		shell.Ask(f.cluster.ToGroups(shard), request, func(listed group.Listed, failed *shell.Failed) {
 			defer done()
 			mu.Lock()
 			defer mu.Unlock()
-			listed, ok := reply.(group.Listed)
-			if !ok {
+			if failed != nil {
 				resp.ErrorCode = int16(perr.CoordinatorNotAvailable)
 				return
 			}

@@ -59,12 +59,9 @@ func (f *Front) createAll(r *messages.CreateTopicsRequest, from Client, all []mi
 			done()
 			continue
 		}
-		f.cluster.CreateTopic(cmd, func(reply any) {
+		f.createTopic(cmd, func(created controller.CreatedTopic) {
 			defer done()
-			code, why := createdCode(reply)
-			out.ErrorCode, out.ErrorMessage = int16(code), text(why)
-			created, ok := reply.(controller.CreatedTopic)
-			if !ok || code != perr.None {
+			if out.ErrorCode, out.ErrorMessage = int16(created.Code), text(created.Text); created.Code != perr.None {
 				return
 			}
 			out.TopicId = created.Topic.ID
@@ -146,16 +143,13 @@ func topicToCreate(rt *messages.CreateTopicsRequestTopic, validateOnly bool) (co
 	return cmd, perr.None, ""
 }
 
-// createdCode reads the controller's answer to CreateTopic.
-func createdCode(reply any) (perr.Code, string) {
-	switch e := reply.(type) {
-	case controller.CreatedTopic:
-		return e.Code, e.Text
-	case shell.Failed:
-		return perr.RequestTimedOut, e.Text
-	default:
-		panic("front: unknown answer to CreateTopic")
-	}
+func (f *Front) createTopic(cmd controller.CreateTopic, reply func(controller.CreatedTopic)) {
+	shell.Ask(f.cluster.ToController(), cmd, func(created controller.CreatedTopic, failed *shell.Failed) {
+		if failed != nil {
+			created.Code, created.Text = perr.RequestTimedOut, failed.Text
+		}
+		reply(created)
+	})
 }
 
 // describeCreated returns the topic as made, with the settings it has now.

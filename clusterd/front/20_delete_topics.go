@@ -10,7 +10,6 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
-	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -70,16 +69,9 @@ func (f *Front) deleteTopics(r *kmsg.DeleteTopicsRequest, from Client, slot *Slo
 		if out.ErrorCode != 0 {
 			continue
 		}
-		f.cluster.DeleteTopic(controller.DeleteTopic{ID: out.TopicID}, func(reply any) {
+		f.askController(controller.DeleteTopic{ID: out.TopicID}, func(e controller.Done) {
 			defer done()
-			switch e := reply.(type) {
-			case controller.Done:
-				out.ErrorCode, out.ErrorMessage = int16(e.Code), text(e.Text)
-			case shell.Failed:
-				out.ErrorCode, out.ErrorMessage = int16(perr.RequestTimedOut), text(e.Text)
-			default:
-				panic("front: unknown answer to DeleteTopic")
-			}
+			out.ErrorCode, out.ErrorMessage = int16(e.Code), text(e.Text)
 		})
 	}
 }

@@ -50,9 +50,9 @@ func (f *Front) deleteRecords(r *kmsg.DeleteRecordsRequest, from Client, slot *S
 				continue
 			}
 			asks = append(asks, func(done func()) {
-				replica.Ask(func(ref core.RequestID) partition.Command {
-					return partition.DeleteRecords{Ref: ref, Before: core.Offset(rp.Offset)}
-				}, func(reply any) { f.deletedRecords(at, r.Version, replica.ID(), reply, until, done) })
+				shell.Ask(replica, partition.DeleteRecords{Before: core.Offset(rp.Offset)}, func(reply partition.RecordsDeleted, failed *shell.Failed) {
+					f.deletedRecords(at, r.Version, replica.ID(), reply, failed, until, done)
+				})
 			})
 		}
 	}
@@ -78,19 +78,16 @@ func (f *Front) deletesHere(t *image.Topic, index int32) (*broker.Replica, perr.
 }
 
 // deletedRecords runs on the partition actor's goroutine.
-func (f *Front) deletedRecords(at *kmsg.DeleteRecordsResponseTopicPartition, version int16, id core.PartitionID, reply any, until time.Time, done func()) {
-	switch e := reply.(type) {
-	case partition.RecordsDeleted:
-		if e.Code == perr.None {
-			f.whenDeleted(at, id, e.LogStart, until, done)
-			return
-		}
+func (f *Front) deletedRecords(at *kmsg.DeleteRecordsResponseTopicPartition, version int16, id core.PartitionID, e partition.RecordsDeleted, failed *shell.Failed, until time.Time, done func()) {
+	switch {
+	case failed != nil:
+		at.ErrorCode = int16(failed.Code)
+	case e.Code == perr.None:
+		f.whenDeleted(at, id, e.LogStart, until, done)
+		return
+	default:
 		f.log.Info("DeleteRecords rejected", "partition", id.String(), "code", e.Code.String(), "reason", e.Text)
 		at.ErrorCode = int16(perr.ForVersion(messages.KeyDeleteRecords, version, e.Code))
-	case shell.Failed:
-		at.ErrorCode = int16(e.Code)
-	default:
-		panic("front: unknown answer to DeleteRecords")
 	}
 	done()
 }

@@ -3,7 +3,6 @@ package front
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/transaction"
 	"lockstep/protocol/messages"
@@ -50,12 +49,10 @@ func (f *Front) initProducerID(r *kmsg.InitProducerIDRequest, from Client, slot 
 			resp.ProducerID, resp.ProducerEpoch = id, 0
 			slot.Reply(resp)
 		default:
-			f.askTransaction(*r.TransactionalID, func(ref core.RequestID) transaction.Command {
-				return transaction.InitProducerID{Ref: ref, ID: *r.TransactionalID, Fresh: id, TimeoutMs: r.TransactionTimeoutMillis,
-					ExpectedID: r.ProducerID, ExpectedEpoch: r.ProducerEpoch}
-			}, func(reply any, code perr.Code) {
+			request := transaction.InitProducerID{ID: *r.TransactionalID, Fresh: id, TimeoutMs: r.TransactionTimeoutMillis,
+				ExpectedID: r.ProducerID, ExpectedEpoch: r.ProducerEpoch}
+			askTransaction(f, *r.TransactionalID, request, func(a transaction.Initialized, code perr.Code) {
 				if code == perr.None {
-					a := reply.(transaction.Initialized)
 					code, resp.ProducerID, resp.ProducerEpoch = a.Code, a.ProducerID, a.Epoch
 					if a.Text != "" {
 						f.log.Info("InitProducerId rejected", "transactional_id", *r.TransactionalID, "reason", a.Text)

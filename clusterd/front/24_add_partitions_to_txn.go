@@ -100,9 +100,8 @@ func (f *Front) addToTxn(img *image.Image, version int16, from Client, t kmsg.Ad
 		answer(out)
 		return
 	}
-	f.askTransaction(t.TransactionalID, func(ref core.RequestID) transaction.Command { cmd.Ref = ref; return cmd }, func(reply any, code perr.Code) {
+	askTransaction(f, t.TransactionalID, cmd, func(a transaction.PartitionsAnswered, code perr.Code) {
 		if code == perr.None {
-			a := reply.(transaction.PartitionsAnswered)
 			code = a.Code
 			f.toldOperator(t.TransactionalID, a)
 			for _, i := range a.Missing {

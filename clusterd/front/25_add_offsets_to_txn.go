@@ -3,7 +3,6 @@ package front
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/transaction"
 	"lockstep/protocol/messages"
@@ -29,11 +28,9 @@ func (f *Front) addOffsetsToTxn(r *kmsg.AddOffsetsToTxnRequest, from Client, slo
 		slot.Reply(resp)
 		return
 	}
-	f.askTransaction(r.TransactionalID, func(ref core.RequestID) transaction.Command {
-		return transaction.AddPartitions{Ref: ref, ID: r.TransactionalID, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch, Groups: []string{r.Group}}
-	}, func(reply any, code perr.Code) {
+	request := transaction.AddPartitions{ID: r.TransactionalID, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch, Groups: []string{r.Group}}
+	askTransaction(f, r.TransactionalID, request, func(a transaction.PartitionsAnswered, code perr.Code) {
 		if code == perr.None {
-			a := reply.(transaction.PartitionsAnswered)
 			code = a.Code
 			f.toldOperator(r.TransactionalID, a)
 			if code == perr.TransactionAbortable && r.Version < 4 {

@@ -3,7 +3,6 @@ package front
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/transaction"
 	"lockstep/protocol/messages"
@@ -23,13 +22,11 @@ func (f *Front) endTxn(r *kmsg.EndTxnRequest, from Client, slot *Slot) {
 		return
 	}
 	ask := func(fresh int64) {
-		f.askTransaction(r.TransactionalID, func(ref core.RequestID) transaction.Command {
-			return transaction.EndTxn{Topics: topicClasses{f.broker, f.cluster.Newest()},
-				Ref: ref, ID: r.TransactionalID, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch,
-				Commit: r.Commit, Bump: r.Version >= 5, Fresh: fresh}
-		}, func(reply any, code perr.Code) {
+		request := transaction.EndTxn{Topics: topicClasses{f.broker, f.cluster.Newest()},
+			ID: r.TransactionalID, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch,
+			Commit: r.Commit, Bump: r.Version >= 5, Fresh: fresh}
+		askTransaction(f, r.TransactionalID, request, func(a transaction.Ended, code perr.Code) {
 			if code == perr.None {
-				a := reply.(transaction.Ended)
 				code, resp.ProducerID, resp.ProducerEpoch = a.Code, a.ProducerID, a.Epoch
 			}
 			resp.ErrorCode = int16(perr.ForVersion(messages.KeyEndTxn, r.Version, code))

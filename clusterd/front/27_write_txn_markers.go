@@ -35,10 +35,12 @@ func (f *Front) writeTxnMarkers(r *kmsg.WriteTxnMarkersRequest, from Client, slo
 					replica, view, not := f.leaderHere(topic, index)
 					if code = not; code == perr.None {
 						waits = append(waits, func(done func()) {
-							replica.Ask(func(ref core.RequestID) partition.Command {
-								return partition.WriteMarker{Ref: ref, Epoch: view.Epoch, ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch,
-									Commit: m.Committed, CoordinatorEpoch: m.CoordinatorEpoch}
-							}, func(reply any) { at.ErrorCode = int16(markerCode(reply)); done() })
+							request := partition.WriteMarker{Epoch: view.Epoch, ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch,
+								Commit: m.Committed, CoordinatorEpoch: m.CoordinatorEpoch}
+							shell.Ask(replica, request, func(reply partition.MarkerWritten, failed *shell.Failed) {
+								at.ErrorCode = int16(markerCode(reply, failed))
+								done()
+							})
 						})
 					}
 				}
@@ -54,16 +56,12 @@ func (f *Front) writeTxnMarkers(r *kmsg.WriteTxnMarkersRequest, from Client, slo
 	}
 }
 
-func markerCode(reply any) perr.Code {
-	switch e := reply.(type) {
-	case partition.MarkerWritten:
-		if e.Code == perr.ReadOnlyTopic {
-			return perr.PolicyViolation
-		}
-		return e.Code
-	case shell.Failed:
-		return e.Code
-	default:
-		panic("front: unknown answer to WriteMarker")
+func markerCode(e partition.MarkerWritten, failed *shell.Failed) perr.Code {
+	if failed != nil {
+		return failed.Code
 	}
+	if e.Code == perr.ReadOnlyTopic {
+		return perr.PolicyViolation
+	}
+	return e.Code
 }

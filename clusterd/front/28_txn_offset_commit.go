@@ -80,12 +80,10 @@ func (f *Front) txnOffsetCommit(r *kmsg.TxnOffsetCommitRequest, from Client, slo
 		refuse(perr.NotCoordinator)
 		return
 	}
-	f.cluster.Transaction(r.TransactionalID, func(ref core.RequestID) transaction.Command {
-		return transaction.AddPartitions{Ref: ref, ID: r.TransactionalID, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch,
-			Groups: []string{r.Group}, Verify: r.Version < 5}
-	}, func(reply any) {
-		a, ok := reply.(transaction.PartitionsAnswered)
-		if !ok {
+	request := transaction.AddPartitions{ID: r.TransactionalID, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch,
+		Groups: []string{r.Group}, Verify: r.Version < 5}
+	shell.Ask(f.cluster.ToTransactions(transaction.Shard(r.TransactionalID)), request, func(a transaction.PartitionsAnswered, failed *shell.Failed) {
+		if failed != nil {
 			refuse(perr.CoordinatorLoadInProgress)
 			return
 		}
@@ -94,18 +92,15 @@ func (f *Front) txnOffsetCommit(r *kmsg.TxnOffsetCommitRequest, from Client, slo
 			refuse(code)
 			return
 		}
-		f.cluster.Group(r.Group, func(ref core.RequestID) group.Command { cmd.Ref = ref; return cmd }, func(reply any) {
-			switch e := reply.(type) {
-			case group.OffsetsCommitted:
-				for i, p := range places {
-					*p = int16(e.Codes[i])
-				}
-				slot.Reply(resp)
-			case shell.Failed:
+		shell.Ask(f.cluster.ToGroups(group.Shard(r.Group)), cmd, func(e group.OffsetsCommitted, failed *shell.Failed) {
+			if failed != nil {
 				refuse(perr.NotCoordinator)
-			default:
-				panic("front: unknown answer to TxnOffsetCommit")
+				return
 			}
+			for i, p := range places {
+				*p = int16(e.Codes[i])
+			}
+			slot.Reply(resp)
 		})
 	})
 }

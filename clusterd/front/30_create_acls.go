@@ -31,18 +31,15 @@ func (f *Front) createACLs(r *kmsg.CreateACLsRequest, from Client, slot *Slot) {
 		cmd.Bindings[i] = access.Binding{Pattern: access.Pattern{Type: access.ResourceType(c.ResourceType), Name: c.ResourceName, Kind: access.PatternType(c.ResourcePatternType)},
 			Principal: access.Principal(c.Principal), Host: c.Host, Operation: access.Operation(c.Operation), Permission: access.Permission(c.PermissionType)}
 	}
-	f.cluster.CreateACLs(cmd, func(reply any) {
-		switch e := reply.(type) {
-		case controller.ACLsCreated:
-			for i, result := range e.Results {
-				resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = int16(result.Code), text(result.Text)
-			}
-			f.whenACLs(cmd.Bindings, func() { slot.Reply(resp) })
-		case shell.Failed:
-			refuse(perr.RequestTimedOut, text(e.Text))
-		default:
-			panic("front: unknown answer to CreateACLs")
+	shell.Ask(f.cluster.ToController(), cmd, func(e controller.ACLsCreated, failed *shell.Failed) {
+		if failed != nil {
+			refuse(perr.RequestTimedOut, text(failed.Text))
+			return
 		}
+		for i, result := range e.Results {
+			resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = int16(result.Code), text(result.Text)
+		}
+		f.whenACLs(cmd.Bindings, func() { slot.Reply(resp) })
 	})
 }
 

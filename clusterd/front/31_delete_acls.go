@@ -28,20 +28,17 @@ func (f *Front) deleteACLs(r *kmsg.DeleteACLsRequest, from Client, slot *Slot) {
 	for i, filter := range r.Filters {
 		cmd.Filters[i] = filterOf(filter)
 	}
-	f.cluster.DeleteACLs(cmd, func(reply any) {
-		switch e := reply.(type) {
-		case controller.ACLsDeleted:
-			var removed []access.Binding
-			for i, result := range e.Results {
-				resp.Results[i] = matchedBy(result)
-				removed = append(removed, result.Removed...)
-			}
-			f.whenACLs(removed, func() { slot.Reply(resp) })
-		case shell.Failed:
-			refuse(perr.RequestTimedOut, text(e.Text))
-		default:
-			panic("front: unknown answer to DeleteACLs")
+	shell.Ask(f.cluster.ToController(), cmd, func(e controller.ACLsDeleted, failed *shell.Failed) {
+		if failed != nil {
+			refuse(perr.RequestTimedOut, text(failed.Text))
+			return
 		}
+		var removed []access.Binding
+		for i, result := range e.Results {
+			resp.Results[i] = matchedBy(result)
+			removed = append(removed, result.Removed...)
+		}
+		f.whenACLs(removed, func() { slot.Reply(resp) })
 	})
 }
 

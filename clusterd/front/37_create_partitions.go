@@ -9,7 +9,6 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
-	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -62,16 +61,9 @@ func (f *Front) createPartitions(r *kmsg.CreatePartitionsRequest, from Client, s
 	}
 	done := countdown(len(cmds), func() { f.whenGrown(grown, func() { slot.Reply(resp) }) })
 	for i, cmd := range cmds {
-		f.cluster.CreatePartitions(cmd, func(reply any) {
+		f.askController(cmd, func(e controller.Done) {
 			defer done()
-			switch e := reply.(type) {
-			case controller.Done:
-				outs[i].ErrorCode, outs[i].ErrorMessage = int16(e.Code), text(e.Text)
-			case shell.Failed:
-				outs[i].ErrorCode, outs[i].ErrorMessage = int16(perr.RequestTimedOut), text(e.Text)
-			default:
-				panic("front: unknown answer to CreatePartitions")
-			}
+			outs[i].ErrorCode, outs[i].ErrorMessage = int16(e.Code), text(e.Text)
 		})
 	}
 }

@@ -3,7 +3,6 @@ package front
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/protocol/perr"
@@ -25,12 +24,10 @@ func (f *Front) deleteGroups(r *kmsg.DeleteGroupsRequest, from Client, slot *Slo
 			done()
 			continue
 		}
-		f.askGroup(id, func(ref core.RequestID) group.Command {
-			return group.DeleteGroup{Ref: ref, Group: id}
-		}, func(reply any, code perr.Code) {
+		askGroup(f, id, group.DeleteGroup{Group: id}, func(reply group.Deleted, code perr.Code) {
 			defer done()
 			if code == perr.None {
-				code = reply.(group.Deleted).Code
+				code = reply.Code
 			}
 			out.ErrorCode = int16(code)
 			switch code {

@@ -26,11 +26,11 @@ func (f *Front) electLeaders(r *kmsg.ElectLeadersRequest, from Client, slot *Slo
 		slot.Reply(resp)
 		return
 	}
-	elect, due := f.cluster.ElectPreferred, func(p image.Partition) bool { return p.Leader != p.Replicas[0] }
+	elect, due := preferredElection, func(p image.Partition) bool { return p.Leader != p.Replicas[0] }
 	switch r.ElectionType {
 	case 0:
 	case electUnclean:
-		elect, due = f.cluster.AcceptLoss, func(p image.Partition) bool { return p.Leader == core.NoReplica }
+		elect, due = uncleanElection, func(p image.Partition) bool { return p.Leader == core.NoReplica }
 	default:
 		resp.ErrorCode = int16(perr.InvalidRequest)
 		slot.Reply(resp)
@@ -72,18 +72,11 @@ func (f *Front) electLeaders(r *kmsg.ElectLeadersRequest, from Client, slot *Slo
 				done()
 				continue
 			}
-			elect(core.PartitionID{Topic: topic.ID, Index: index}, func(reply any) {
+			f.askController(elect(core.PartitionID{Topic: topic.ID, Index: index}), func(e controller.Done) {
 				defer done()
 				mu.Lock()
 				defer mu.Unlock()
-				switch e := reply.(type) {
-				case controller.Done:
-					at.ErrorCode, at.ErrorMessage = int16(e.Code), text(e.Text)
-				case shell.Failed:
-					at.ErrorCode, at.ErrorMessage = int16(perr.RequestTimedOut), text(e.Text)
-				default:
-					panic("front: unknown answer to an election")
-				}
+				at.ErrorCode, at.ErrorMessage = int16(e.Code), text(e.Text)
 			})
 		}
 	}
@@ -123,3 +116,8 @@ func electOnce(asked []kmsg.ElectLeadersRequestTopic) (kept []kmsg.ElectLeadersR
 	}
 	return kept
 }
+
+type election = shell.Request[controller.Command, controller.Done]
+
+func preferredElection(id core.PartitionID) election { return controller.ElectPreferred{ID: id} }
+func uncleanElection(id core.PartitionID) election   { return controller.AcceptLoss{ID: id} }

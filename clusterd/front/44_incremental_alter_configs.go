@@ -14,7 +14,6 @@ import (
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
-	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/properties"
 )
@@ -145,20 +144,13 @@ func (f *Front) setTopic(c controller.AlterTopic, answer func(perr.Code, string)
 			return
 		}
 	}
-	f.cluster.AlterTopic(c, func(reply any) {
-		switch e := reply.(type) {
-		case controller.Done:
-			if e.Code != perr.None || c.DryRun {
-				answer(e.Code, e.Text)
-				return
-			}
-			// Whoever asks this broker next sees what was answered.
-			f.whenConfigured(c, func() { answer(perr.None, "") })
-		case shell.Failed:
-			answer(perr.RequestTimedOut, e.Text)
-		default:
-			panic("front: unknown answer to AlterTopic")
+	f.askController(c, func(e controller.Done) {
+		if e.Code != perr.None || c.DryRun {
+			answer(e.Code, e.Text)
+			return
 		}
+		// Whoever asks this broker next sees what was answered.
+		f.whenConfigured(c, func() { answer(perr.None, "") })
 	})
 }
 
@@ -223,11 +215,6 @@ func (f *Front) alterMirror(rr *kmsg.IncrementalAlterConfigsRequestResource, fro
 			answer(code, why)
 			return
 		}
-		f.cluster.Mirror(name, func(ref core.RequestID) mirror.Command {
-			return mirror.ConfigureMirror{Ref: ref, Config: config}
-		}, func(reply any) {
-			code, why := mirrorAnswer(reply)
-			answer(code, why)
-		})
+		f.askMirror(name, mirror.ConfigureMirror{Config: config}, answer)
 	})
 }

@@ -54,17 +54,14 @@ func (f *Front) alterPartitionReassignments(r *kmsg.AlterPartitionAssignmentsReq
 		slot.Reply(resp)
 		return
 	}
-	f.cluster.AlterReassignments(cmd, func(reply any) {
-		switch e := reply.(type) {
-		case controller.ReassignmentsAnswered:
+	shell.Ask(f.cluster.ToController(), cmd, func(e controller.ReassignmentsAnswered, failed *shell.Failed) {
+		if failed != nil {
+			resp.ErrorCode, resp.ErrorMessage = int16(perr.RequestTimedOut), text(failed.Text)
+		} else {
 			for i, result := range e.Results {
 				out := &resp.Topics[at[i].topic].Partitions[at[i].partition]
 				out.ErrorCode, out.ErrorMessage = int16(result.Code), text(result.Text)
 			}
-		case shell.Failed:
-			resp.ErrorCode, resp.ErrorMessage = int16(perr.RequestTimedOut), text(e.Text)
-		default:
-			panic("front: unknown answer to AlterReassignments")
 		}
 		slot.Reply(resp)
 	})

@@ -39,9 +39,8 @@ func (f *Front) offsetDelete(r *kmsg.OffsetDeleteRequest, from Client, slot *Slo
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	f.askGroup(r.Group, func(ref core.RequestID) group.Command { cmd.Ref = ref; return cmd }, func(reply any, code perr.Code) {
+	askGroup(f, r.Group, cmd, func(deleted group.OffsetsDeleted, code perr.Code) {
 		if code == perr.None {
-			deleted := reply.(group.OffsetsDeleted)
 			code = deleted.Code
 			for i, at := range places {
 				at.ErrorCode = int16(deleted.Codes[i])

@@ -44,23 +44,19 @@ func (f *Front) alterClientQuotas(r *kmsg.AlterClientQuotasRequest, from Client,
 		slot.Reply(resp)
 		return
 	}
-	f.cluster.AlterQuotas(cmd, func(reply any) {
-		switch e := reply.(type) {
-		case controller.QuotasAnswered:
-			for i, result := range e.Results {
-				out := &resp.Entries[at[i]]
-				out.ErrorCode, out.ErrorMessage = int16(result.Code), text(result.Text)
-			}
-			f.whenQuotas(cmd, e.Results, func() { slot.Reply(resp) })
-			return
-		case shell.Failed:
+	shell.Ask(f.cluster.ToController(), cmd, func(e controller.QuotasAnswered, failed *shell.Failed) {
+		if failed != nil {
 			for _, i := range at {
-				resp.Entries[i].ErrorCode, resp.Entries[i].ErrorMessage = int16(perr.RequestTimedOut), text(e.Text)
+				resp.Entries[i].ErrorCode, resp.Entries[i].ErrorMessage = int16(perr.RequestTimedOut), text(failed.Text)
 			}
-		default:
-			panic("front: unknown answer to AlterQuotas")
+			slot.Reply(resp)
+			return
 		}
-		slot.Reply(resp)
+		for i, result := range e.Results {
+			out := &resp.Entries[at[i]]
+			out.ErrorCode, out.ErrorMessage = int16(result.Code), text(result.Text)
+		}
+		f.whenQuotas(cmd, e.Results, func() { slot.Reply(resp) })
 	})
 }
 

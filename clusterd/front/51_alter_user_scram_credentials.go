@@ -41,18 +41,15 @@ func (f *Front) alterUserScramCredentials(r *kmsg.AlterUserSCRAMCredentialsReque
 			c.Credential = c.Of.Mechanism.Salted(u.SaltedPassword, u.Salt, u.Iterations)
 		}
 	}
-	f.cluster.AlterCredentials(cmd, func(reply any) {
-		switch e := reply.(type) {
-		case controller.CredentialsAnswered:
-			for _, result := range e.Results {
-				resp.Results = append(resp.Results, alteredUser(result))
-			}
-			f.whenCredentials(cmd.Changes, func() { slot.Reply(resp) })
-		case shell.Failed:
-			refuse(perr.RequestTimedOut, e.Text)
-		default:
-			panic("front: unknown answer to AlterCredentials")
+	shell.Ask(f.cluster.ToController(), cmd, func(e controller.CredentialsAnswered, failed *shell.Failed) {
+		if failed != nil {
+			refuse(perr.RequestTimedOut, failed.Text)
+			return
 		}
+		for _, result := range e.Results {
+			resp.Results = append(resp.Results, alteredUser(result))
+		}
+		f.whenCredentials(cmd.Changes, func() { slot.Reply(resp) })
 	})
 }
 

@@ -57,9 +57,10 @@ func (f *Front) updateFeatures(r *kmsg.UpdateFeaturesRequest, from Client, slot 
 		}
 		named[u.Feature] = true
 	}
-	f.cluster.UpdateFeatures(cmd, func(reply any) {
-		switch e := reply.(type) {
-		case controller.FeaturesAnswered:
+	shell.Ask(f.cluster.ToController(), cmd, func(e controller.FeaturesAnswered, failed *shell.Failed) {
+		if failed != nil {
+			resp.ErrorCode, resp.ErrorMessage = int16(perr.RequestTimedOut), text(failed.Text)
+		} else {
 			for _, result := range e.Results {
 				out := kmsg.NewUpdateFeaturesResponseResult()
 				out.Feature, out.ErrorCode, out.ErrorMessage = result.Feature, int16(result.Code), text(result.Text)
@@ -73,10 +74,6 @@ func (f *Front) updateFeatures(r *kmsg.UpdateFeaturesRequest, from Client, slot 
 					resp.Results = append(resp.Results, out)
 				}
 			}
-		case shell.Failed:
-			resp.ErrorCode, resp.ErrorMessage = int16(perr.RequestTimedOut), text(e.Text)
-		default:
-			panic("front: unknown answer to UpdateFeatures")
 		}
 		if resp.ErrorCode != 0 {
 			slot.Reply(resp)

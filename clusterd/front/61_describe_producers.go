@@ -35,8 +35,11 @@ func (f *Front) describeProducers(r *kmsg.DescribeProducersRequest, from Client,
 					code = perr.NotLeaderOrFollower
 				default:
 					waits = append(waits, func(done func()) {
-						replica.Ask(func(ref core.RequestID) partition.Command { return partition.DescribeProducers{Ref: ref} },
-							func(reply any) { describedProducers(at, reply); done() })
+						shell.Ask(replica, partition.DescribeProducers{},
+							func(reply partition.ProducersDescribed, failed *shell.Failed) {
+								describedProducers(at, reply, failed)
+								done()
+							})
 					})
 				}
 			}
@@ -52,17 +55,14 @@ func (f *Front) describeProducers(r *kmsg.DescribeProducersRequest, from Client,
 }
 
 // describedProducers runs on the partition actor's goroutine.
-func describedProducers(at *kmsg.DescribeProducersResponseTopicPartition, reply any) {
-	switch e := reply.(type) {
-	case partition.ProducersDescribed:
-		for _, p := range e.Producers {
-			at.ActiveProducers = append(at.ActiveProducers, kmsg.DescribeProducersResponseTopicPartitionActiveProducer{
-				ProducerID: p.ProducerID, ProducerEpoch: int32(p.Epoch), LastSequence: p.LastSequence, LastTimestamp: p.LastTimestamp,
-				CoordinatorEpoch: p.CoordinatorEpoch, CurrentTxnStartOffset: int64(p.TxnStart)})
-		}
-	case shell.Failed:
-		at.ErrorCode, at.ErrorMessage = int16(e.Code), text(e.Text)
-	default:
-		panic("front: unknown answer to DescribeProducers")
+func describedProducers(at *kmsg.DescribeProducersResponseTopicPartition, e partition.ProducersDescribed, failed *shell.Failed) {
+	if failed != nil {
+		at.ErrorCode, at.ErrorMessage = int16(failed.Code), text(failed.Text)
+		return
+	}
+	for _, p := range e.Producers {
+		at.ActiveProducers = append(at.ActiveProducers, kmsg.DescribeProducersResponseTopicPartitionActiveProducer{
+			ProducerID: p.ProducerID, ProducerEpoch: int32(p.Epoch), LastSequence: p.LastSequence, LastTimestamp: p.LastTimestamp,
+			CoordinatorEpoch: p.CoordinatorEpoch, CurrentTxnStartOffset: int64(p.TxnStart)})
 	}
 }

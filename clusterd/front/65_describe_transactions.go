@@ -3,7 +3,6 @@ package front
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/transaction"
 	"lockstep/protocol/perr"
@@ -24,10 +23,10 @@ func (f *Front) describeTransactions(r *kmsg.DescribeTransactionsRequest, from C
 			done()
 			continue
 		}
-		f.askTransaction(id, func(ref core.RequestID) transaction.Command { return transaction.DescribeTransaction{Ref: ref, ID: id} },
-			func(reply any, code perr.Code) {
+		askTransaction(f, id, transaction.DescribeTransaction{ID: id},
+			func(reply transaction.Described, code perr.Code) {
 				if code == perr.None {
-					code = f.describedTransaction(from, out, reply.(transaction.Described))
+					code = f.describedTransaction(from, out, reply)
 				}
 				out.ErrorCode = int16(code)
 				done()

@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/transaction"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
@@ -60,16 +60,11 @@ func (f *Front) listTransactions(r *kmsg.ListTransactionsRequest, from Client, s
 		})
 	})
 	for _, shard := range shards {
-		f.cluster.TransactionShard(shard, func(ref core.RequestID) transaction.Command {
-			c := cmd
-			c.Ref = ref
-			return c
-		}, func(reply any) {
+		shell.Ask(f.cluster.ToTransactions(shard), cmd, func(listed transaction.Listed, failed *shell.Failed) {
 			defer done()
 			mu.Lock()
 			defer mu.Unlock()
-			listed, ok := reply.(transaction.Listed)
-			if !ok {
+			if failed != nil {
 				resp.ErrorCode = int16(perr.CoordinatorNotAvailable)
 				return
 			}

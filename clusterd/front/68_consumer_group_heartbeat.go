@@ -37,14 +37,13 @@ func (f *Front) consumerGroupHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, fr
 		}
 		cmd.Owned = assignor.SetOf(owned)
 	}
-	f.askGroup(r.Group, func(ref core.RequestID) group.Command { cmd.Ref = ref; return cmd }, func(reply any, code perr.Code) {
+	askGroup(f, r.Group, cmd, func(b group.ConsumerBeaten, code perr.Code) {
 		resp := r.ResponseKind().(*kmsg.ConsumerGroupHeartbeatResponse)
 		if code != perr.None {
 			resp.ErrorCode, resp.ErrorMessage = int16(code), text(code.Message())
 			slot.Reply(resp)
 			return
 		}
-		b := reply.(group.ConsumerBeaten)
 		resp.ErrorCode, resp.ErrorMessage = int16(b.Code), text(b.Text)
 		resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = text(b.MemberID), b.Epoch, int32(b.HeartbeatMs)
 		if b.Assigned {

@@ -3,7 +3,6 @@ package front
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/assignor"
 	"lockstep/actors/core/group"
@@ -34,15 +33,12 @@ func (f *Front) consumerGroupDescribe(r *kmsg.ConsumerGroupDescribeRequest, from
 			done()
 			continue
 		}
-		f.askGroup(id, func(ref core.RequestID) group.Command {
-			return group.DescribeConsumers{Ref: ref, Group: id}
-		}, func(reply any, code perr.Code) {
+		askGroup(f, id, group.DescribeConsumers{Group: id}, func(d group.ConsumersDescribed, code perr.Code) {
 			defer done()
 			if code != perr.None {
 				out.ErrorCode, out.ErrorMessage = int16(code), text(code.Message())
 				return
 			}
-			d := reply.(group.ConsumersDescribed)
 			if !d.Found {
 				out.ErrorCode, out.ErrorMessage = int16(perr.GroupIdNotFound), text("Group "+id+" is not a consumer group.")
 				return

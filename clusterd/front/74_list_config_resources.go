@@ -7,11 +7,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
@@ -98,11 +98,11 @@ func (f *Front) configuredGroups(answer func([]string, perr.Code)) {
 		answer(names, code)
 	})
 	for shard := range int32(group.Shards) {
-		f.cluster.GroupShard(shard, func(ref core.RequestID) group.Command { return group.ListConfigured{Ref: ref} }, func(reply any) {
+		shell.Ask(f.cluster.ToGroups(shard), group.ListConfigured{}, func(l group.ConfiguredListed, failed *shell.Failed) {
 			defer done()
 			mu.Lock()
 			defer mu.Unlock()
-			if l, ok := reply.(group.ConfiguredListed); ok {
+			if failed == nil {
 				names = append(names, l.Groups...)
 			} else {
 				code = perr.CoordinatorNotAvailable

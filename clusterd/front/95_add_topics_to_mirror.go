@@ -66,18 +66,15 @@ func (f *Front) startTopics(ctx context.Context, from Client, r *messages.AddTop
 		slot.Reply(resp)
 		return
 	}
-	f.cluster.Mirror(d.Mirror, func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return cmd }, func(reply any) {
-		code, why := mirrorAnswer(reply)
-		resp.ErrorCode, resp.ErrorMessage = int16(code), text(why)
-		if answered, ok := reply.(mirror.TopicsAnswered); ok {
-			for _, t := range answered.Topics {
-				if t.Loop && !namesTopic(r, t.Name) {
-					continue // a pattern skips what the source mirrors from here
-				}
-				out := messages.NewAddTopicsToMirrorResponseTopicResult()
-				out.TopicName, out.ErrorCode, out.ErrorMessage, out.Warning = t.Name, int16(t.Code), text(t.Text), text(t.Warning)
-				resp.Topics = append(resp.Topics, out)
+	f.askMirrorTopics(d.Mirror, cmd, func(answered mirror.TopicsAnswered) {
+		resp.ErrorCode, resp.ErrorMessage = int16(answered.Code), text(answered.Text)
+		for _, t := range answered.Topics {
+			if t.Loop && !namesTopic(r, t.Name) {
+				continue // a pattern skips what the source mirrors from here
 			}
+			out := messages.NewAddTopicsToMirrorResponseTopicResult()
+			out.TopicName, out.ErrorCode, out.ErrorMessage, out.Warning = t.Name, int16(t.Code), text(t.Text), text(t.Warning)
+			resp.Topics = append(resp.Topics, out)
 		}
 		resp.Topics = append(resp.Topics, missing...)
 		slot.Reply(resp)

@@ -64,13 +64,10 @@ func (f *Front) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Descrip
 			cmd.Topics = append(cmd.Topics, t.Topic)
 		}
 	}
-	f.cluster.Mirror(d.Mirror, func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return cmd }, func(reply any) {
-		code, why := mirrorAnswer(reply)
-		resp.ErrorCode, resp.ErrorMessage = int16(code), text(why)
-		if answered, ok := reply.(mirror.TopicsAnswered); ok {
-			for _, t := range answered.Topics {
-				add(t.Name, t.Code, t.Text, t.Warning)
-			}
+	f.askMirrorTopics(d.Mirror, cmd, func(answered mirror.TopicsAnswered) {
+		resp.ErrorCode, resp.ErrorMessage = int16(answered.Code), text(answered.Text)
+		for _, t := range answered.Topics {
+			add(t.Name, t.Code, t.Text, t.Warning)
 		}
 		slot.Reply(resp)
 	})

@@ -10,7 +10,6 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
-	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
@@ -69,31 +68,24 @@ func (f *Front) setBroker(name string, c controller.AlterBroker, answer func(per
 		answer(perr.InvalidRequest, why)
 		return
 	}
-	f.cluster.AlterBroker(c, func(reply any) {
-		switch e := reply.(type) {
-		case controller.Done:
-			if e.Code != perr.None || c.DryRun {
-				answer(e.Code, e.Text)
-				return
-			}
-			f.whenSeen(func(img *image.Image) bool {
-				now := maps.Clone(img.Settings[c.Broker])
-				for _, name := range c.Delete {
-					if _, left := now[name]; left {
-						return false
-					}
-				}
-				for key, value := range c.Set {
-					if now[key] != value {
-						return false
-					}
-				}
-				return !c.Whole || len(now) == len(c.Set)
-			}, func() { answer(perr.None, "") })
-		case shell.Failed:
-			answer(perr.RequestTimedOut, e.Text)
-		default:
-			panic("front: unknown answer to AlterBroker")
+	f.askController(c, func(e controller.Done) {
+		if e.Code != perr.None || c.DryRun {
+			answer(e.Code, e.Text)
+			return
 		}
+		f.whenSeen(func(img *image.Image) bool {
+			now := maps.Clone(img.Settings[c.Broker])
+			for _, name := range c.Delete {
+				if _, left := now[name]; left {
+					return false
+				}
+			}
+			for key, value := range c.Set {
+				if now[key] != value {
+					return false
+				}
+			}
+			return !c.Whole || len(now) == len(c.Set)
+		}, func() { answer(perr.None, "") })
 	})
 }

@@ -5,10 +5,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/group"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
@@ -33,10 +33,8 @@ func (f *Front) withGroups(from Client, resources []kmsg.DescribeConfigsRequestR
 	found := map[string]group.Configured{}
 	done := countdown(len(names), func() { answer(found) })
 	for _, name := range names {
-		f.cluster.Group(name, func(ref core.RequestID) group.Command {
-			return group.DescribeConfig{Ref: ref, Group: name}
-		}, func(reply any) {
-			if c, ok := reply.(group.Configured); ok {
+		shell.Ask(f.cluster.ToGroups(group.Shard(name)), group.DescribeConfig{Group: name}, func(c group.Configured, failed *shell.Failed) {
+			if failed == nil {
 				mu.Lock()
 				found[name] = c
 				mu.Unlock()
@@ -81,8 +79,8 @@ func (f *Front) alterGroup(rr *kmsg.IncrementalAlterConfigsRequestResource, dryR
 }
 
 func (f *Front) setGroup(c group.ConfigureGroup, answer func(perr.Code, string)) {
-	f.cluster.Group(c.Group, func(ref core.RequestID) group.Command { c.Ref = ref; return c }, func(reply any) {
-		if done, ok := reply.(group.Configured); ok {
+	shell.Ask(f.cluster.ToGroups(group.Shard(c.Group)), c, func(done group.Configured, failed *shell.Failed) {
+		if failed == nil {
 			answer(done.Code, done.Text)
 			return
 		}

@@ -1,31 +1,28 @@
 package front
 
 import (
-	"lockstep/actors/core"
 	"lockstep/actors/core/group"
 	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
 // askGroup asks the coordinator of a group if this broker is it (D25). Otherwise, and when the
-// coordinator stepped away, answer is called with nil and a code that makes the client look again.
-func (f *Front) askGroup(id string, build func(core.RequestID) group.Command, answer func(reply any, code perr.Code)) {
+// coordinator stepped away, answer is called with a zero reply and a code that makes the client look again.
+func askGroup[R any](f *Front, id string, request shell.Request[group.Command, R], answer func(R, perr.Code)) {
+	var none R
 	if id == "" {
-		answer(nil, perr.InvalidGroupId)
+		answer(none, perr.InvalidGroupId)
 		return
 	}
 	if f.cluster.GroupOwner(f.broker.Image(), id) != f.broker.ID() {
-		answer(nil, perr.NotCoordinator)
+		answer(none, perr.NotCoordinator)
 		return
 	}
-	f.cluster.Group(id, build, func(reply any) {
-		if failed, ok := reply.(shell.Failed); ok {
+	shell.Ask(f.cluster.ToGroups(group.Shard(id)), request, func(reply R, failed *shell.Failed) {
+		if failed != nil {
 			f.log.Warn("a group coordinator failed", "group", id, "reason", failed.Text)
-			answer(nil, perr.NotCoordinator)
+			answer(none, perr.NotCoordinator)
 			return
-		}
-		if committed, ok := reply.(group.OffsetsCommitted); ok && committed.Text != "" {
-			f.overLimit.Warn("offset commit rejected", "group", id, "reason", committed.Text)
 		}
 		answer(reply, perr.None)
 	})

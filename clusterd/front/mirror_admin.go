@@ -29,15 +29,13 @@ func (f *Front) withAuthorizedMirror(from Client, op access.Operation, name stri
 }
 
 // changeMirror sends a command to a mirror and replies with its results after those in refused.
-func (f *Front) changeMirror(name core.MirrorName, build func(core.RequestID) mirror.Command, refused []messages.MirrorTopicResult, reply mirrorReply) {
-	f.cluster.Mirror(name, build, func(answer any) {
-		code, why := mirrorAnswer(answer)
-		answered, _ := answer.(mirror.TopicsAnswered)
+func (f *Front) changeMirror(name core.MirrorName, request mirrorTopicsRequest, refused []messages.MirrorTopicResult, reply mirrorReply) {
+	f.askMirrorTopics(name, request, func(answered mirror.TopicsAnswered) {
 		results := refused
 		for _, t := range answered.Topics {
 			results = append(results, messages.MirrorTopicResult{TopicName: t.Name, ErrorCode: int16(t.Code), ErrorMessage: text(t.Text), Warning: text(t.Warning)})
 		}
-		reply(code, why, results)
+		reply(answered.Code, answered.Text, results)
 	})
 }
 
@@ -53,6 +51,6 @@ func (f *Front) pauseOrResume(from Client, name string, topics []messages.Mirror
 			refused = append(refused, messages.MirrorTopicResult{TopicName: t.TopicName, ErrorCode: int16(perr.TopicNotInClusterMirror),
 				ErrorMessage: text(fmt.Sprintf("mirror %s has no topic %.249q: --describe lists its topics", name, t.TopicName))})
 		}
-		f.changeMirror(d.Mirror, func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return cmd }, refused, reply)
+		f.changeMirror(d.Mirror, cmd, refused, reply)
 	})
 }

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"cmp"
 	"slices"
 
 	"lockstep/actors/core"
@@ -215,11 +216,9 @@ func (s *mirrorStream) park(sub *subscription, w watch) {
 	if sub.parked.replica != nil {
 		return
 	}
-	sub.parked = parked{w.replica, w.replica.Ask(func(ref core.RequestID) partition.Command {
-		return partition.ParkFetch{Ref: ref, Until: w.until, Beyond: w.beyond}
-	}, func(reply any) {
-		failed, _ := reply.(shell.Failed)
-		s.wake(wakeup{sub, failed.Code})
+	request := partition.ParkFetch{Until: w.until, Beyond: w.beyond}
+	sub.parked = parked{w.replica, shell.Ask(w.replica, request, func(_ partition.WakeFetch, failed *shell.Failed) {
+		s.wake(wakeup{sub, cmp.Or(failed, &shell.Failed{}).Code})
 	})}
 }
 

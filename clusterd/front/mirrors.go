@@ -27,11 +27,9 @@ func (f *Front) withMirrors(use func([]mirror.Description)) {
 		use(there)
 	})
 	for i, name := range names {
-		f.cluster.Mirror(name, func(ref core.RequestID) mirror.Command { return mirror.Describe{Ref: ref} }, func(reply any) {
-			defer done()
-			if d, ok := reply.(mirror.Described); ok {
-				list[i] = d.Mirror
-			}
+		shell.Ask(f.cluster.ToMirror(name), mirror.Describe{}, func(d mirror.Described, _ *shell.Failed) {
+			list[i] = d.Mirror
+			done()
 		})
 	}
 }
@@ -69,16 +67,23 @@ func (f *Front) noMirror(name core.MirrorName) string {
 	return fmt.Sprintf("no mirror %q in cluster %s: connect to the mirror's destination cluster; use --list to see mirrors, or --create to add one", name, f.cluster.ID())
 }
 
-// mirrorAnswer reads the answer about a mirror as a whole.
-func mirrorAnswer(reply any) (perr.Code, string) {
-	switch e := reply.(type) {
-	case mirror.Answered:
-		return e.Code, e.Text
-	case mirror.TopicsAnswered:
-		return e.Code, e.Text
-	case shell.Failed:
-		return perr.CoordinatorNotAvailable, e.Text
-	default:
-		panic("front: unknown answer of a mirror")
-	}
+// askMirror sends a request about a mirror as a whole.
+func (f *Front) askMirror(name core.MirrorName, request shell.Request[mirror.Command, mirror.Answered], reply func(perr.Code, string)) {
+	shell.Ask(f.cluster.ToMirror(name), request, func(a mirror.Answered, failed *shell.Failed) {
+		if failed != nil {
+			a.Code, a.Text = perr.CoordinatorNotAvailable, failed.Text
+		}
+		reply(a.Code, a.Text)
+	})
+}
+
+type mirrorTopicsRequest = shell.Request[mirror.Command, mirror.TopicsAnswered]
+
+func (f *Front) askMirrorTopics(name core.MirrorName, request mirrorTopicsRequest, reply func(mirror.TopicsAnswered)) {
+	shell.Ask(f.cluster.ToMirror(name), request, func(a mirror.TopicsAnswered, failed *shell.Failed) {
+		if failed != nil {
+			a.Code, a.Text = perr.CoordinatorNotAvailable, failed.Text
+		}
+		reply(a)
+	})
 }

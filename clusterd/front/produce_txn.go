@@ -65,23 +65,19 @@ func (f *Front) inTxn(version int16, id string, b batch.Batch, topic *image.Topi
 		return
 	}
 	f.asking.begin(at)
-	f.cluster.Transaction(id, func(ref core.RequestID) transaction.Command {
-		return transaction.AddPartitions{Ref: ref, ID: id, ProducerID: b.ProducerID, Epoch: b.ProducerEpoch,
-			Partitions: []transaction.PartitionRecord{inTransaction(topic, index)}, Verify: version < implicitProduce}
-	}, func(reply any) {
+	request := transaction.AddPartitions{ID: id, ProducerID: b.ProducerID, Epoch: b.ProducerEpoch,
+		Partitions: []transaction.PartitionRecord{inTransaction(topic, index)}, Verify: version < implicitProduce}
+	shell.Ask(f.cluster.ToTransactions(transaction.Shard(id)), request, func(a transaction.PartitionsAnswered, failed *shell.Failed) {
 		defer f.asking.end(at)
-		switch a := reply.(type) {
-		case transaction.PartitionsAnswered:
-			f.toldOperator(id, a)
-			if code := verified(messages.KeyProduce, version, abortableProduce, implicitProduce, a); code != perr.None {
-				refuse(code, a.Text)
-				return
-			}
-			ask(true)
-		case shell.Failed:
-			refuse(perr.NotEnoughReplicas, a.Text)
-		default:
-			panic("front: unknown answer to AddPartitions")
+		if failed != nil {
+			refuse(perr.NotEnoughReplicas, failed.Text)
+			return
 		}
+		f.toldOperator(id, a)
+		if code := verified(messages.KeyProduce, version, abortableProduce, implicitProduce, a); code != perr.None {
+			refuse(code, a.Text)
+			return
+		}
+		ask(true)
 	})
 }

@@ -72,9 +72,8 @@ func (w *showing) await(replicas []*broker.Replica) {
 		if waits {
 			continue
 		}
-		ref := r.Ask(func(ref core.RequestID) partition.Command {
-			return partition.ParkFetch{Ref: ref, Until: partition.PositionHW, Beyond: v.Coming - 1}
-		}, func(any) { w.woken(r) })
+		request := partition.ParkFetch{Until: partition.PositionHW, Beyond: v.Coming - 1}
+		ref := shell.Ask(r, request, func(partition.WakeFetch, *shell.Failed) { w.woken(r) })
 		w.mu.Lock()
 		if _, waits := w.parked[r]; waits {
 			w.parked[r] = ref

@@ -8,18 +8,13 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/registration"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 )
 
 // withLedger calls use with what the registration ledger of this cluster says; empty if it cannot be asked now.
 func (f *Front) withLedger(use func(registration.Description)) {
-	f.cluster.Registration(func(ref core.RequestID) registration.Command { return registration.Describe{Ref: ref} }, func(reply any) {
-		if d, ok := reply.(registration.Described); ok {
-			use(d.Ledger)
-			return
-		}
-		use(registration.Description{})
-	})
+	shell.Ask(f.cluster.ToRegistration(), registration.Describe{}, func(d registration.Described, _ *shell.Failed) { use(d.Ledger) })
 }
 
 // describeSources is this cluster as the source of others: who gates its topics, and who took them over.

@@ -1,7 +1,6 @@
 package front
 
 import (
-	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/transaction"
 	"lockstep/actors/shell"
@@ -10,20 +9,21 @@ import (
 )
 
 // askTransaction asks the coordinator of a transactional id if this broker is it. Otherwise, and when the coordinator
-// stepped away, answer is called with nil and a code that makes the client look again.
-func (f *Front) askTransaction(id string, build func(core.RequestID) transaction.Command, answer func(reply any, code perr.Code)) {
+// stepped away, answer is called with a zero reply and a code that makes the client look again.
+func askTransaction[R any](f *Front, id string, request shell.Request[transaction.Command, R], answer func(R, perr.Code)) {
+	var none R
 	if id == "" {
-		answer(nil, perr.InvalidRequest)
+		answer(none, perr.InvalidRequest)
 		return
 	}
 	if f.cluster.TransactionOwner(f.broker.Image(), id) != f.broker.ID() {
-		answer(nil, perr.NotCoordinator)
+		answer(none, perr.NotCoordinator)
 		return
 	}
-	f.cluster.Transaction(id, build, func(reply any) {
-		if failed, ok := reply.(shell.Failed); ok {
+	shell.Ask(f.cluster.ToTransactions(transaction.Shard(id)), request, func(reply R, failed *shell.Failed) {
+		if failed != nil {
 			f.log.Warn("a transaction coordinator failed", "transactional_id", id, "reason", failed.Text)
-			answer(nil, perr.NotCoordinator)
+			answer(none, perr.NotCoordinator)
 			return
 		}
 		answer(reply, perr.None)
