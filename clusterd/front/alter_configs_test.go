@@ -208,7 +208,7 @@ func TestManySettingsAreReadInOnePass(t *testing.T) {
 	if testing.Short() {
 		t.Skip("uses a large input")
 	}
-	const many = 300_000
+	const many = 500_000
 	names := make([]string, many)
 	ops := make([]op, many)
 	for i := range names {
@@ -216,16 +216,12 @@ func TestManySettingsAreReadInOnePass(t *testing.T) {
 		ops[i] = set(names[i], "")
 	}
 	list := strings.Join(names, ",")
-	for what, do := range map[string]func(){
-		"settings":      func() { altered(nil, ops) },
-		"items added":   func() { listed("", list, true) },
-		"items removed": func() { listed(list, list, false) },
-	} {
-		began := worked(t)
-		do()
-		if took := worked(t) - began; took > 10*time.Second {
-			t.Errorf("%d %s took %v", many, what, took)
-		}
+	// At this size, quadratic code runs into the test binary's timeout.
+	if set, _, why := altered(nil, ops); len(set) != many {
+		t.Errorf("%d of %d settings were read: %s", len(set), many, why)
+	}
+	if listed("", list, true) != list || listed(list, list, false) != "" {
+		t.Error("a long list was not added or removed in full")
 	}
 	if got := listed("a,b", "b,c,c", true); got != "a,b,c" {
 		t.Errorf("added: %q", got)
