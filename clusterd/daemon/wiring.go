@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -163,16 +162,9 @@ func (s sources) Check(config map[string]string) string {
 }
 
 func (s sources) Topics(ctx context.Context, config map[string]string, names, include, exclude []string) ([]mirror.SourceTopic, error) {
-	wanted, err := patterns(include)
-	if err != nil {
-		return nil, err
-	}
-	unwanted, err := patterns(exclude)
-	if err != nil {
-		return nil, err
-	}
+	wanted, unwanted := pattern.NewList(include), pattern.NewList(exclude) // the handler has validated them
 	found, err := s.discover(ctx, config, func(name string) bool {
-		return (slices.Contains(names, name) || wanted(name)) && !unwanted(name)
+		return (slices.Contains(names, name) || wanted.Match(name)) && !unwanted.Match(name)
 	})
 	return found.Topics, err
 }
@@ -184,19 +176,4 @@ func (s sources) discover(ctx context.Context, config map[string]string, match f
 	}
 	c.Env = s.env
 	return fetcher.Discover(ctx, c, match)
-}
-
-// patterns matches a name as a whole against any of list.
-func patterns(list []string) (func(string) bool, error) {
-	var compiled []*regexp.Regexp
-	for _, p := range list {
-		re, err := pattern.Compile(p)
-		if err != nil {
-			return nil, fmt.Errorf("pattern %q: %w", p, err)
-		}
-		compiled = append(compiled, re)
-	}
-	return func(name string) bool {
-		return slices.ContainsFunc(compiled, func(re *regexp.Regexp) bool { return re.MatchString(name) })
-	}, nil
 }

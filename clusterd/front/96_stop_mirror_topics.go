@@ -6,6 +6,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -59,8 +60,9 @@ func (f *Front) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Descrip
 		named[t.TopicName] = true
 		cmd.Topics = append(cmd.Topics, id)
 	}
+	patterns := pattern.NewList(r.Patterns)
 	for _, t := range d.Topics {
-		if !named[t.Name] && t.Phase != mirror.Stopped && matchesAny(r.Patterns, t.Name) {
+		if !named[t.Name] && t.Phase != mirror.Stopped && patterns.Match(t.Name) {
 			cmd.Topics = append(cmd.Topics, t.Topic)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/broker"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/connection"
 	"lockstep/clusterd/internal/fetchsession"
@@ -62,7 +63,8 @@ type Front struct {
 	maxFetch int // fetch.max.bytes: the most that one answer carries beyond its first batch
 	asking   asking
 
-	overLimit *connection.ThrottledLog // refusals whose response has no field for the reason
+	selectors atomic.Pointer[[]pattern.Selector] // see selectorsOf
+	overLimit *connection.ThrottledLog           // refusals whose response has no field for the reason
 }
 
 // New makes a front that serves nobody yet.

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
 	"lockstep/actors/fetcher"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
@@ -32,7 +33,7 @@ func (askedSource) Identify(ctx context.Context, config map[string]string) (core
 
 func (askedSource) Topics(ctx context.Context, config map[string]string, names, include, exclude []string) ([]mirror.SourceTopic, error) {
 	s, err := discovered(ctx, config, func(name string) bool {
-		return slices.Contains(names, name) || matchesAny(include, name) && !matchesAny(exclude, name)
+		return slices.Contains(names, name) || pattern.NewList(include).Match(name) && !pattern.NewList(exclude).Match(name)
 	})
 	return s.Topics, err
 }

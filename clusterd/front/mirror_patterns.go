@@ -14,11 +14,7 @@ import (
 // mirror's pattern selects is reserved for the source's topic (D26). The exception is a name that the source mirrors
 // from this cluster in turn: sites that protect each other could otherwise create the topic at neither.
 func (f *Front) reservedNames(all []mirror.Description) func(name string) string {
-	img := f.cluster.Newest()
-	selectors := make([]pattern.Selector, len(all))
-	for i, d := range all {
-		selectors[i] = d.Patterns.Compile()
-	}
+	img, selectors := f.cluster.Newest(), f.selectorsOf(all)
 	return func(name string) string {
 		for i, d := range all {
 			mutual := func(p image.MirrorPatterns) bool {
@@ -30,6 +26,20 @@ func (f *Front) reservedNames(all []mirror.Description) func(name string) string
 		}
 		return ""
 	}
+}
+
+// selectorsOf compiles the mirrors' patterns, unless they are the same as last time.
+func (f *Front) selectorsOf(all []mirror.Description) []pattern.Selector {
+	current := func(s pattern.Selector, d mirror.Description) bool { return s.Equal(d.Patterns.Selection) }
+	if last := f.selectors.Load(); last != nil && slices.EqualFunc(*last, all, current) {
+		return *last
+	}
+	selectors := make([]pattern.Selector, len(all))
+	for i, d := range all {
+		selectors[i] = d.Patterns.Compile()
+	}
+	f.selectors.Store(&selectors)
+	return selectors
 }
 
 func describePatterns(out *messages.DescribeClusterMirrorsResponseMirror, d mirror.PatternsDescription) {

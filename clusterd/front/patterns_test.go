@@ -1,16 +1,16 @@
 package front
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
 
-// Patterns of a stop are kept as exclusions and matched with every name from then on, and were not looked at. What was
-// compiled for requests was kept for ever.
+// Patterns of a stop are kept as exclusions and matched with every name from then on, and were not looked at.
 func TestPatternsOfARequestAreChecked(t *testing.T) {
 	h := newHouse(t, 1)
 	for _, bad := range [][]string{{"("}, {strings.Repeat("(?:.?){1000}", 9)}, make([]string, maxPatterns+1)} {
@@ -26,12 +26,19 @@ func TestPatternsOfARequestAreChecked(t *testing.T) {
 	if why := checkPatterns([]string{"orders.*"}, []string{"a|b"}); why != "" {
 		t.Error(why)
 	}
-	for i := range 3 * maxCompiled {
-		matchesAny([]string{fmt.Sprint("x", i, ".*")}, "orders")
+}
+
+func TestSelectorsAreCompiledOncePerChange(t *testing.T) {
+	var f Front
+	selector := func(text string) *pattern.Selector {
+		var d mirror.Description
+		d.Patterns.Rules = []pattern.Rule{{Pattern: text, Action: pattern.Sync}}
+		return &f.selectorsOf([]mirror.Description{d})[0]
 	}
-	patterns.Lock()
-	defer patterns.Unlock()
-	if n := len(patterns.compiled); n > maxCompiled {
-		t.Errorf("%d are kept", n)
+	if first := selector("a.*"); selector("a.*") != first {
+		t.Error("an unchanged pattern was compiled again")
+	}
+	if changed := selector("b.*"); changed.Select("a1") != pattern.Skip || changed.Select("b1") != pattern.Sync {
+		t.Error("a changed pattern still uses the old selector")
 	}
 }

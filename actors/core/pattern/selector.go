@@ -47,17 +47,14 @@ func (s Selection) Patterns(actions ...Action) (list []string) {
 // and the destination did not select would never open.
 type Selector struct {
 	Selection
-	rules, exclude []Matcher
+	rules, exclude List
 }
 
 // Compile prepares the selection for matching.
 func (s Selection) Compile() Selector {
-	c := Selector{Selection: s}
+	c := Selector{Selection: s, exclude: NewList(s.Exclude)}
 	for _, r := range s.Rules {
 		c.rules = append(c.rules, NewMatcher(r.Pattern))
-	}
-	for _, p := range s.Exclude {
-		c.exclude = append(c.exclude, NewMatcher(p))
 	}
 	return c
 }
@@ -78,9 +75,7 @@ func (c Selector) Select(name string) Action {
 }
 
 // Excludes reports whether an exclude pattern matches the name.
-func (c Selector) Excludes(name string) bool {
-	return slices.ContainsFunc(c.exclude, func(m Matcher) bool { return m.Match(name) })
-}
+func (c Selector) Excludes(name string) bool { return c.exclude.Match(name) }
 
 // brokerTopics hold the state of a Kafka cluster itself. Kafka does not flag all of them as internal.
 var brokerTopics = []string{
@@ -108,4 +103,20 @@ func NewMatcher(text string) Matcher {
 // Match reports whether the pattern is the name or matches all of it.
 func (m Matcher) Match(name string) bool {
 	return m.text == name || m.re != nil && m.re.MatchString(name)
+}
+
+// List matches names against several patterns.
+type List []Matcher
+
+// NewList compiles each pattern with NewMatcher.
+func NewList(texts []string) (list List) {
+	for _, text := range texts {
+		list = append(list, NewMatcher(text))
+	}
+	return list
+}
+
+// Match reports whether any pattern matches the name.
+func (l List) Match(name string) bool {
+	return slices.ContainsFunc(l, func(m Matcher) bool { return m.Match(name) })
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/actors/core/pattern"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
 )
@@ -74,8 +75,9 @@ func (c *mirrorsCommand) confirmPatterns(ctx context.Context, cl *admin.Client) 
 func (c *mirrorsCommand) reportPatterns(ctx context.Context, cl *admin.Client) error {
 	m, err := c.confirmPatterns(ctx, cl)
 	printWarnings(c.warnings, m.PatternGaps)
+	excluded := pattern.NewList(c.Exclude)
 	for _, t := range m.Topics {
-		if len(c.Exclude) > 0 && matches(c.Exclude, t.TopicName) && verbOf(t) == "" {
+		if excluded.Match(t.TopicName) && verbOf(t) == "" {
 			printWarnings(c.warnings, []string{fmt.Sprintf("topic %q matches --exclude but is already mirrored: use --stop to end that", t.TopicName)})
 		}
 	}

@@ -62,7 +62,8 @@ type mirrorsCommand struct {
 	JSON         bool          `name:"json" help:"Print JSON. Errors are still printed as text."`
 	Failed       bool          `help:"With --describe: only partitions that are failing."`
 
-	warnings io.Writer // standard error, so that --json prints one value
+	warnings io.Writer               // standard error, so that --json prints one value
+	selector func(topic string) bool // Topics, compiled on first use
 }
 
 func (c *mirrorsCommand) Run(w io.Writer, app *kong.Context) error {
@@ -266,7 +267,12 @@ func namesOf(topics []messages.DescribeClusterMirrorsResponseTopic) (names []str
 }
 
 // matches reports whether a topic is meant: by name, by pattern, or by leaving --topics out.
-func (c *mirrorsCommand) matches(name string) bool { return matches(c.Topics, name) }
+func (c *mirrorsCommand) matches(name string) bool {
+	if c.selector == nil {
+		c.selector = selectTopics(c.Topics)
+	}
+	return c.selector(name)
+}
 
 func typeName(t int8) string {
 	if t == admin.Sync {

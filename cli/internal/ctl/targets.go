@@ -92,9 +92,10 @@ func (c *targetsCommand) ask(servers string) (cluster string, rows []targetRow, 
 	if err != nil {
 		return "", nil, err
 	}
+	selected := selectTopics(c.Topics)
 	for _, m := range mirrors {
 		for _, t := range m.Topics {
-			if t.Phase == "STOPPED" || !matches(c.Topics, t.TopicName) {
+			if t.Phase == "STOPPED" || !selected(t.TopicName) {
 				continue
 			}
 			for _, p := range t.Partitions {

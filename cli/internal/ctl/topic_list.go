@@ -95,9 +95,10 @@ func impossibleLiteral(re *syntax.Regexp) string {
 	return ""
 }
 
-// matches reports whether an item matches the whole name. An empty list matches every name.
-func matches(items []string, name string) bool {
-	return len(items) == 0 || slices.ContainsFunc(items, func(item string) bool { return pattern.NewMatcher(item).Match(name) })
+// selectTopics returns a function that reports whether an item matches a whole name. An empty list matches every name.
+func selectTopics(items []string) func(name string) bool {
+	list := pattern.NewList(items)
+	return func(name string) bool { return len(list) == 0 || list.Match(name) }
 }
 
 // warnUnmatched names the items that match none of the topics, because a typo must not look like success.
