@@ -26,15 +26,21 @@ import (
 // cacheBytes is the memory for the newest batches of all replicas. The nodes get equal shares.
 const cacheBytes = 256 << 20
 
+// These types are documented in package control.
 type (
-	plane  = control.Plane
-	totals = stats.Totals
+	Bus      control.Bus
+	Evidence control.Evidence
+	Fetchers control.Fetchers
+
+	FloorWatcher = control.FloorWatcher
+	MetadataSync = control.MetadataSync
+	plane        = control.Plane
 )
 
-// Cluster is all brokers of this process. It also has the methods of their control plane and of their statistics.
+// Cluster is all brokers of this process. It also has the methods of their control plane.
 type Cluster struct {
 	*plane
-	*totals
+	stats   *stats.Recorder
 	system  *shell.System
 	server  control.Server
 	nodes   seam.Local
@@ -56,13 +62,13 @@ func Start(o Options) (*Cluster, error) {
 	})
 	c.eachNode(func(_ int, n node.Node) { n.Serve() })
 	c.server.Serve()
-	node.Node{Broker: c.brokers[0]}.RefillProducerIDs(func(*shell.Failed) {}) // establishes ProducerPrefix
+	node.Node{Broker: c.brokers[0].node()}.RefillProducerIDs(func(*shell.Failed) {}) // establishes ProducerPrefix
 	return c, nil
 }
 
 func assemble(o Options) *Cluster {
 	recorder := stats.NewRecorder(o.Clock)
-	c := &Cluster{system: shell.NewSystem(o.Clock, o.Logger), totals: &recorder.Totals}
+	c := &Cluster{system: shell.NewSystem(o.Clock, o.Logger), stats: recorder}
 	c.system.Env = o.Env
 	if o.Exit != nil {
 		c.system.Exit = o.Exit
@@ -80,11 +86,11 @@ func assemble(o Options) *Cluster {
 	cleaning := cleaner.Config{RetentionCheckMs: cmp.Or(max(o.RetentionCheckMs, 0), DefaultRetentionCheckMs), Turn: make(chan struct{}, 1)}
 	for _, v := range o.Volumes {
 		n := node.New(c.system, o.Intercept.control(v.ID, c.server), &c.nodes, node.Config{
-			Volume: v, Cleaner: cleaning, Stats: recorder, CacheBytes: cacheBytes / len(o.Volumes), Settings: o.Settings,
+			Volume: node.Volume(v), Cleaner: cleaning, Stats: recorder, CacheBytes: cacheBytes / len(o.Volumes), Settings: o.Settings,
 			Unsynced: o.Mirrors.Unsynced, Reopen: o.Reopen, VolumeLost: o.VolumeLost, Quarantine: o.Quarantine,
 			FloorMoved: c.server.FloorMoved, GatesChanged: c.server.GatesChanged,
 		})
-		c.brokers, c.nodes.Nodes = append(c.brokers, n.Broker), append(c.nodes.Nodes, o.Intercept.node(n))
+		c.brokers, c.nodes.Nodes = append(c.brokers, (*Broker)(n.Broker)), append(c.nodes.Nodes, o.Intercept.node(n))
 	}
 	return c
 }
@@ -93,7 +99,7 @@ func assemble(o Options) *Cluster {
 func (c *Cluster) eachNode(f func(i int, n node.Node)) {
 	var running shell.Group
 	for i, b := range c.brokers {
-		running.Go(c.Env(), func() { f(i, node.Node{Broker: b}) })
+		running.Go(c.Env(), func() { f(i, node.Node{Broker: b.node()}) })
 	}
 	running.Wait(c.Env())
 }
@@ -102,6 +108,15 @@ func (c *Cluster) eachNode(f func(i int, n node.Node)) {
 // queued. Close listeners, fetchers and the bus before it, and journals after it.
 func (c *Cluster) Close() {
 	c.server.Close(func() { c.eachNode(func(_ int, n node.Node) { n.Close() }) })
+}
+
+// Attach sets the fetchers and the bus, and resumes the mirrors.
+func (c *Cluster) Attach(fetchers Fetchers, bus Bus) { c.plane.Attach(fetchers, bus) }
+
+// Evidence returns what this source may tell destinations about a partition, or false if its leader cannot vouch yet.
+func (c *Cluster) Evidence(id core.PartitionID) (Evidence, bool) {
+	e, ok := c.plane.Evidence(id)
+	return Evidence(e), ok
 }
 
 // Brokers are all brokers by id, stopped ones included.
@@ -134,7 +149,7 @@ func (c *Cluster) BlockedByFullVolume(p image.Partition) error {
 // It does not wait.
 func (c *Cluster) Snapshot(id core.ReplicaID) {
 	if b, ok := c.Broker(id); ok {
-		node.Node{Broker: b}.Snapshot()
+		node.Node{Broker: b.node()}.Snapshot()
 	}
 	c.server.Snapshot()
 }
@@ -152,7 +167,7 @@ func (c *Cluster) StartBroker(id core.ReplicaID, reply func(any)) {
 
 func (c *Cluster) operate(id core.ReplicaID, operation func(node.Node, func(controller.Done, *shell.Failed)), reply func(any)) {
 	if b, ok := c.Broker(id); ok {
-		operation(node.Node{Broker: b}, shell.Untyped[controller.Done](reply))
+		operation(node.Node{Broker: b.node()}, shell.Untyped[controller.Done](reply))
 	} else {
 		reply(controller.Done{Code: perr.BrokerNotAvailable, Text: fmt.Sprintf("no broker %d in this cluster", id)})
 	}

@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/transaction"
+	"lockstep/actors/internal/node"
 	"lockstep/actors/shell"
 	"lockstep/journal"
 	"lockstep/journal/quarantine"
@@ -62,3 +63,6 @@ type Options struct {
 	// Quarantine stores records before they are truncated. Nil: quarantine.Write.
 	Quarantine func(dir string, note quarantine.Note, content func(io.Writer) error) (path string, err error)
 }
+
+// Volume is one broker's part of Options.
+type Volume node.Volume

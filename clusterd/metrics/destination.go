@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"context"
 	"math"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
@@ -239,13 +241,8 @@ func (d destination) unfailed(to chan<- prometheus.Metric, name core.MirrorName,
 
 // mirror asks one mirror; a busy one is left out of this scrape.
 func (d destination) mirror(name core.MirrorName) (mirror.Description, bool) {
-	answer := make(chan any, 1)
-	d.Cluster.Mirror(name, func(ref core.RequestID) mirror.Command { return mirror.Describe{Ref: ref} }, func(a any) { answer <- a })
-	select {
-	case a := <-answer:
-		described, ok := a.(mirror.Described)
-		return described.Mirror, ok
-	case <-time.After(time.Second):
-		return mirror.Description{}, false
-	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	described, err := shell.Call(ctx, d.Cluster.Env(), d.Cluster.ToMirror(name), mirror.Describe{})
+	return described.Mirror, err == nil
 }

@@ -154,6 +154,24 @@ func (r *rig) leader(id core.PartitionID) *node.Replica {
 	return leader
 }
 
+// Brokers, Broker and Leader return the types behind those of package broker.
+func (r *rig) Brokers() (list []*node.Broker) {
+	for _, b := range r.Cluster.Brokers() {
+		list = append(list, (*node.Broker)(b))
+	}
+	return list
+}
+
+func (r *rig) Broker(id core.ReplicaID) (*node.Broker, bool) {
+	b, ok := r.Cluster.Broker(id)
+	return (*node.Broker)(b), ok
+}
+
+func (r *rig) Leader(id core.PartitionID) (*node.Replica, bool) {
+	leader, ok := r.Cluster.Leader(id)
+	return (*node.Replica)(leader), ok
+}
+
 func (r *rig) replica(on core.ReplicaID, id core.PartitionID) (*node.Replica, bool) {
 	return r.Brokers()[on-1].Replica(id)
 }

@@ -24,11 +24,6 @@ const (
 	ackStages
 )
 
-// String is the value of the metric's label.
-func (s AckStage) String() string {
-	return [...]string{"leader", "isr", "mirrors", "total", "destination_isr"}[s]
-}
-
 // AckStage is how long batches waited for a stage since the process started.
 func (c *Totals) AckStage(s AckStage) histogram.Snapshot { return c.stages[s].Snapshot() }
 

@@ -23,11 +23,6 @@ const (
 	ackModes
 )
 
-// String is the ledger's word.
-func (m AckMode) String() string {
-	return [...]string{"LOCAL", "SYNC", "RELEASED", "UNPROTECTED"}[m]
-}
-
 // Recorder is the writing side of Totals, whose own methods are public through broker.Cluster.
 type Recorder struct{ Totals }
 
