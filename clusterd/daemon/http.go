@@ -47,6 +47,7 @@ func serveHTTP(d *Daemon) (*httpServer, error) {
 	h.handleUnlessOpen("POST /v1/brokers/{id}/stop", access.Alter, h.change(d.StopBroker))
 	h.handleUnlessOpen("POST /v1/brokers/{id}/start", access.Alter, h.change(d.StartBroker))
 	h.handle("GET /debug/pprof/{name...}", access.Alter, http.HandlerFunc(h.profile))
+	h.serveConsole()
 	h.server = &http.Server{Handler: &h.mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10}
 	h.server.ErrorLog = slog.NewLogLogger(d.log.Handler(), slog.LevelWarn)
 	go func() {

@@ -53,6 +53,8 @@ type Registration struct {
 	// Leaving: released, and acks wait for it until LeaveBy (mono ns, 0: the lease has not begun to run) or its word.
 	Leaving bool
 	LeaveBy int64
+	// Withdrawn is set if the destination unregistered the topic before any release, so that Released cost it no protection.
+	Withdrawn bool
 }
 
 func describe(s *State) (d Description) {
@@ -67,7 +69,7 @@ func describe(s *State) (d Description) {
 			Key: k.Mirror, Topic: k.Topic, Name: e.name, Registered: e.registered, Epoch: e.epoch, Generation: e.generation,
 			Released: s.released(k), Held: s.held(k), Incarnation: e.incarnation, MinISR: e.minISR,
 			Gates: gateStarts(e.gates), Partitions: e.partitions, Plain: e.plain,
-			Leaving: e.leaving, LeaveBy: s.leaveBy[k],
+			Leaving: e.leaving, LeaveBy: s.leaveBy[k], Withdrawn: !e.registered && e.content.Unregister && e.marker <= e.admitted,
 		})
 	}
 	for _, id := range s.spokenOf() {

@@ -26,6 +26,7 @@ var errUnwanted = errors.New("check failed")
 type program struct {
 	Version versionFlag `help:"Print the version and exit."`
 
+	Status     statusCommand     `cmd:"" help:"Show whether a site's topics are protected now, and how to fix what is wrong. Exits with code 2 unless all are."`
 	Mirrors    mirrorsCommand    `cmd:"" help:"Manage cluster mirrors (same flags as kafka-cluster-mirrors.sh)."`
 	Doctor     doctorCommand     `cmd:"" help:"Check a site and the connections of its mirrors to their sources."`
 	Targets    targetsCommand    `cmd:"" help:"Compare the destinations of a lost source and recommend a failover target."`

@@ -1,0 +1,121 @@
+package ctl
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"lockstep/protocol/admin"
+)
+
+type statusCommand struct {
+	httpAddress
+	AllowPartial bool `name:"allow-partial" help:"Exit with code 0 also if some topics are ASYNC or not mirrored, and nothing else is wrong."`
+	JSON         bool `name:"json" help:"Print JSON."`
+}
+
+func (c *statusCommand) Run(w io.Writer) error {
+	body, err := c.call(http.MethodGet, "/v1/status")
+	if err != nil {
+		return err
+	}
+	var status admin.Status
+	if err := json.Unmarshal(body, &status); err != nil || status.Verdict == "" {
+		return fmt.Errorf("the response from --http %s is not a status: use the --http-listen address of a clusterd", c.HTTP)
+	}
+	if c.CommandConfig != "" {
+		for _, p := range status.Problems {
+			for i, r := range p.Remedies {
+				p.Remedies[i].Command = strings.ReplaceAll(r.Command, admin.ClientProperties, admin.ShellQuote(c.CommandConfig))
+			}
+		}
+	}
+	if !c.JSON {
+		printStatus(w, status)
+	} else if err := printJSON(w, status); err != nil {
+		return err
+	}
+	if status.Verdict == admin.ProtectionFull || status.Verdict == admin.ProtectionPartial && c.AllowPartial {
+		return nil
+	}
+	return fmt.Errorf("%w: the verdict is %s", errUnwanted, printable(string(status.Verdict)))
+}
+
+func printStatus(w io.Writer, s admin.Status) {
+	printWrapped(w, "", s.Headline)
+	printWrapped(w, "", s.Detail)
+	fmt.Fprintf(w, "\nSite %s at %s, %d of %d brokers live\n", printable(s.Site), instant(s.TimeMs), s.LiveBrokers, s.Brokers)
+	var counts []string
+	for _, state := range slices.Sorted(maps.Keys(s.Topics)) {
+		counts = append(counts, fmt.Sprintf("%d %s", s.Topics[state], state))
+	}
+	if len(counts) > 0 {
+		printWrapped(w, "", "Topics: "+strings.Join(counts, ", "))
+	}
+	if s.HiddenTopics > 0 {
+		fmt.Fprintf(w, "Your ACLs hide the names of %d of them. The verdict covers all.\n", s.HiddenTopics)
+	}
+	links := table{heads: []string{"MIRROR", "DIRECTION", "RPO-NOW", "ACK-LATENCY", "CONTACT", "STATE"}, names: []int{0, 1}}
+	for _, l := range s.Links {
+		links.add(l.Mirror, l.Source+" -> "+l.Destination, l.RPO, latencyText(l.AckLatency), knownDuration(l.ContactAgeMs, " ago"), l.Summary)
+	}
+	stages := table{heads: []string{"ACK-STAGE", "PARTITIONS-WAITING", "LONGEST", "LAST-MINUTE"}, names: []int{0}}
+	for _, stage := range s.Stages {
+		stages.add(stage.Label, number(int64(stage.Waiting)), knownDuration(stage.LongestMs, ""), latencyText(stage.Latency))
+	}
+	for _, t := range []table{links, stages} {
+		if len(t.rows) > 0 {
+			fmt.Fprintln(w)
+			t.print(w)
+		}
+	}
+	for _, p := range s.Problems {
+		printProblem(w, p)
+	}
+}
+
+func printProblem(w io.Writer, p admin.Problem) {
+	fmt.Fprintln(w)
+	printWrapped(w, "", strings.ToUpper(p.Severity)+": "+p.Title)
+	printWrapped(w, "  ", p.Detail)
+	if names := strings.Join(p.Topics, ", "); names != "" {
+		if more := p.TopicCount - len(p.Topics); more > 0 {
+			names += fmt.Sprintf(" and %d more", more)
+		}
+		printWrapped(w, "  ", "Topics: "+names)
+	}
+	printWrapped(w, "  ", p.Reason)
+	for _, r := range p.Remedies {
+		if printWrapped(w, "  ", r.Text); r.Command != "" {
+			fmt.Fprintln(w, "      "+printable(r.Command)) // on one line, so that it can be pasted
+		}
+	}
+}
+
+func printWrapped(w io.Writer, indent, text string) {
+	for _, line := range wrap(printable(text), screen-len(indent)) {
+		fmt.Fprintln(w, indent+line)
+	}
+}
+
+func latencyText(l *admin.Latency) string {
+	switch {
+	case l == nil:
+		return "-"
+	case l.P99Ms < 0:
+		return fmt.Sprintf("mean %.1fms", l.MeanMs)
+	default:
+		return fmt.Sprintf("mean %.1fms, p99 <= %gms", l.MeanMs, l.P99Ms)
+	}
+}
+
+func knownDuration(ms int64, suffix string) string {
+	if ms < 0 {
+		return "-"
+	}
+	return ago(ms) + suffix
+}

@@ -1,0 +1,31 @@
+package daemon
+
+import (
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/access"
+	"lockstep/clusterd/front"
+	"lockstep/clusterd/internal/console"
+	"lockstep/clusterd/security"
+)
+
+func (h *httpServer) serveConsole() {
+	d := h.daemon
+	// Remedies name the Kafka listener on which the console's own login is most likely to work.
+	listener := d.listeners[max(0, slices.IndexFunc(d.listeners, func(l front.Listener) bool { return l.Protocol == h.guard.Policy.Protocol }))]
+	o := console.Options{Cluster: d.cluster, Metadata: d.metadata, Bootstrap: map[core.ReplicaID]string{}, Secured: listener.Protocol != security.Plaintext}
+	for id, at := range listener.Addresses {
+		o.Bootstrap[id] = net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port)))
+	}
+	c := console.Start(o, h.ended)
+	h.handle("GET /{$}", access.Describe, http.HandlerFunc(console.Page))
+	h.handle("GET /console/{file}", access.Describe, http.HandlerFunc(console.Page))
+	h.handle("GET /v1/status", access.Describe, http.HandlerFunc(c.Status))
+	h.handle("GET /v1/topics", access.Describe, http.HandlerFunc(c.Topics))
+	h.handle("GET /v1/topics/{name}", access.Describe, http.HandlerFunc(c.Topic))
+	h.handle("GET /v1/failover", access.Describe, http.HandlerFunc(c.Failover))
+}

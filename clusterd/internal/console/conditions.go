@@ -1,0 +1,189 @@
+package console
+
+import "lockstep/protocol/admin"
+
+type severity int
+
+const (
+	none severity = iota
+	info
+	warning
+	critical
+)
+
+func (s severity) String() string { return [...]string{"", "info", "warning", "critical"}[s] }
+
+// condition is a situation that the console recognizes. Its texts and commands hold the placeholders that view.problem fills in.
+type condition struct {
+	code          string
+	severity      severity         // none: it is not listed as a problem
+	state         admin.Protection // empty: it does not decide a topic's state
+	summary       string
+	title, detail string
+	remedies      []step
+}
+
+type step struct{ text, command string }
+
+const (
+	mirrorsHere = "clusterctl mirrors {connect} "
+	releaseRisk = "Or let producers continue without protection. First make sure that nobody is failing over to {destination}."
+)
+
+var (
+	describeMirror    = step{"See the details.", mirrorsHere + "--describe {--mirror}"}
+	describeSources   = step{"Only the console of {destination} shows the cause. This lists what {source} knows.", mirrorsHere + "--describe --sources"}
+	checkLink         = step{"Check the connection to {source}.", "clusterctl doctor {connect} {--mirror}"}
+	checkSite         = step{"Check this site.", "clusterctl doctor {connect}"}
+	repairDestination = step{text: "Repair {destination} or the link to it. Writes then continue by themselves."}
+	failBack          = step{"When {source} is running and the settings here are confirmed, move the writes back and make the mirror SYNC again. This also resumes an interrupted failback.", mirrorsHere + "--failback {--mirror} --timeout 30m{failback-configs}"}
+	makeAllSync       = step{text: "Make all of these topics SYNC. The console of the destination shows the commands."}
+	failOver          = step{"If {source} is lost, fail over. First make sure that nobody is releasing the mirror there.", mirrorsHere + "--failover {--mirror} --wait"}
+	previewFailover   = step{"See what a failover would keep.", mirrorsHere + "--failover {--mirror} --preview"}
+	switchOver        = step{"If {source} is running and every topic is SYNC, switch over. This loses nothing.", mirrorsHere + "--switchover {--mirror} --wait"}
+)
+
+// Conditions of a topic at either site.
+var (
+	protected   = &condition{code: "sync", state: admin.ProtectionFull, summary: "SYNC"}
+	localOnly   = &condition{code: "no-sync-mirror", state: admin.ProtectionNotSync, summary: "No mirror has registered it"}
+	undescribed = &condition{code: "undescribed", state: admin.ProtectionUnknown, summary: "The mirror did not respond"}
+	unproven    = &condition{"unproven", warning, admin.ProtectionUnproven, "SYNC, not proven on disk",
+		"Mirror {mirror} cannot prove that records are on disk",
+		"One site runs with --durability os, or implements only the draft KIP. A power loss can lose acknowledged records.",
+		[]step{{text: "Run clusterd with --durability fsync at both sites."}}}
+	unavailable = &condition{"unavailable", critical, admin.ProtectionBlocked, "Partitions unavailable",
+		"{site} cannot commit records of {topics}",
+		"A partition has no leader, too few in-sync replicas or no disk space.",
+		[]step{{"Find the brokers that are stopped or full.", "clusterctl brokers list {http}"}}}
+)
+
+// Conditions of a topic at its source.
+var (
+	asyncSource       = &condition{code: "not-waiting", state: admin.ProtectionAsync, summary: "Acks do not wait for the mirror"}
+	destinationSilent = &condition{"destination-silent", critical, admin.ProtectionBlocked, "Not responding",
+		"{destination} is not responding",
+		"acks=all writes wait for mirror {mirror} and time out. Consumers see no new records.",
+		[]step{repairDestination, {releaseRisk, mirrorsHere + "--release-sync {--mirror}"}}}
+	holdsAcks = &condition{"mirror-holds-acks", critical, admin.ProtectionBlocked, "Holding acks",
+		"Mirror {mirror} holds the acks of {topics}",
+		"{destination} does not confirm new records, so acks=all writes wait or are rejected.",
+		[]step{repairDestination, {releaseRisk, mirrorsHere + "--release-sync {--mirror} {--topics}"}}}
+	awaited = &condition{"awaiting-mirror", critical, admin.ProtectionBlocked, "Waiting for registration",
+		"{destination} has yet to register {topics}",
+		"A new topic that matches a SYNC pattern accepts writes only after mirror {mirror} has registered it.", holdsAcks.remedies}
+	unreported = &condition{"unreported", warning, admin.ProtectionUnknown, "No recent report",
+		"{destination} has not reported on {topics}",
+		"acks=all writes wait for the next report. A short gap is normal after a leader change.", []step{describeSources}}
+	arming = &condition{"arming", warning, admin.ProtectionLost, "Becoming SYNC",
+		"{destination} is still catching up on {topics}",
+		"Protection begins when it has all older records.", []step{describeSources}}
+	released = &condition{"released", critical, admin.ProtectionLost, "Released",
+		"Mirror {mirror} was released",
+		"Acks no longer wait for {destination}. Losing {source} now can lose every record written since the release.",
+		[]step{{"Bring {destination} back. It catches up and returns to SYNC by itself. This shows when it has.", mirrorsHere + "--describe --sources"}}}
+	held = &condition{"held", critical, admin.ProtectionLost, "Released and held",
+		"Mirror {mirror} was released with --hold", released.detail,
+		[]step{{"Let {destination} return to SYNC.", mirrorsHere + "--release-sync --unhold {--mirror}"}}}
+	notGated = &condition{"not-gated", warning, admin.ProtectionNotSync, "Matches a SYNC pattern, but is not SYNC",
+		"The SYNC patterns of mirror {mirror} leave {topics} unprotected",
+		"{destination} is still copying them, may not read them, keeps them ASYNC or has other topics of the same names.", []step{describeSources}}
+	switchingOver = &condition{"switching-over", warning, admin.ProtectionBlocked, "Switching over",
+		"A switchover to {destination} is running",
+		"Producers wait until it completes or times out.", []step{describeSources}}
+	moved = &condition{"moved", warning, admin.ProtectionMoved, "Taken over",
+		"{destination} has taken over {topics}",
+		"{source} refuses their writes and does not receive their new records.",
+		[]step{{text: "Point clients at {destination}. Its console shows the command to fail back."}}}
+	ignoredFailover = &condition{"ignored-failover", critical, admin.ProtectionLost, "Writable at two sites",
+		"Two sites may accept writes to {topics}",
+		"Another site failed over while they were not SYNC, so {site} still accepts writes.",
+		[]step{{text: "Keep producers away from {site}, and fail back from the other site."}}}
+)
+
+// Conditions of a topic at its destination.
+var (
+	asyncCopy = &condition{"async", info, admin.ProtectionAsync, "ASYNC",
+		"Mirror {mirror} copies {topics} asynchronously",
+		"Losing {source} can lose the newest records.",
+		[]step{{"To protect them, at the cost of a round trip per ack:", mirrorsHere + "--alter {--mirror} {--topics} --sync --wait"}}}
+	notMirrored = &condition{"not-mirrored", info, admin.ProtectionNotSync, "Not mirrored to this site",
+		"Mirror {mirror} leaves out {topics} of {source}",
+		"A failover would bring none of their records.",
+		[]step{{"To protect them, unless a pattern excludes them:", mirrorsHere + "--start {--mirror} {--topics} --sync --wait"}}}
+	selectedButMissing = &condition{"missing", critical, admin.ProtectionLost, "Matches a SYNC pattern, but is not mirrored",
+		"The SYNC patterns of mirror {mirror} miss {topics}", notMirrored.detail, []step{describeMirror}}
+	asyncStalled = &condition{"async-stalled", warning, admin.ProtectionAsync, "ASYNC, not copying",
+		"Mirror {mirror} cannot fetch {topics}",
+		"These ASYNC copies fall further behind.", []step{checkLink}}
+	unconfirmed = &condition{"unconfirmed", critical, admin.ProtectionUnknown, "Not confirmed",
+		"{source} has stopped confirming {topics}",
+		"Every acks=all record up to the last confirmation is here. So are the later ones, unless the mirror was released at {source}.",
+		[]step{checkLink, previewFailover, failOver}}
+	catchingUp = &condition{"catching-up", critical, admin.ProtectionLost, "Catching up",
+		"Mirror {mirror} is not yet SYNC for {topics}",
+		"Acknowledged records may be missing here. A topic becomes SYNC by itself once it has caught up.", []step{describeMirror, checkLink}}
+	paused = &condition{"paused", critical, admin.ProtectionLost, "Paused",
+		"Mirror {mirror} is paused for {topics}",
+		"No records, offsets or settings are copied.",
+		[]step{{"Resume mirroring.", mirrorsHere + "--resume {--mirror} {--topics} --wait"}}}
+	diverged = &condition{"diverged", critical, admin.ProtectionLost, "Diverged",
+		"{source} has lost records of {topics}",
+		"Copying has stopped. {site} may have the only copy of acknowledged records.",
+		[]step{{"Keep this copy and make it writable.", mirrorsHere + "--stop {--mirror} {--topics} --wait"},
+			{"Or follow {source}, and move the records that it lacks to quarantine.", mirrorsHere + "--recover --accept-source {--mirror} {--topics}"}}}
+	orphaned = &condition{"orphaned", critical, admin.ProtectionLost, "Deleted at the source",
+		"{source} no longer has {topics}",
+		"The copy is kept. A new topic of the same name is not mirrored.", diverged.remedies[:1]}
+	failed = &condition{"failed", critical, admin.ProtectionLost, "Failed",
+		"Mirror {mirror} has failed for {topics}", "Copying has stopped.",
+		[]step{{"Fix the cause, then retry.", mirrorsHere + "--recover {--mirror} {--topics}"}}}
+	stopping = &condition{"stopping", warning, admin.ProtectionLost, "Becoming writable",
+		"Mirror {mirror} is ending for {topics}", "They are about to become writable at {site}.", []step{describeMirror}}
+	failedOver = &condition{"failed-over", critical, admin.ProtectionLost, "Failed over",
+		"{topics} failed over to {site}",
+		"{site} takes the writes, and no other site mirrors them synchronously.", []step{failBack}}
+	switchedOver = &condition{"switched-over", critical, admin.ProtectionLost, "Switched over",
+		"{topics} switched over to {site}", failedOver.detail, []step{failBack}}
+	failingBack = &condition{"failing-back", critical, admin.ProtectionLost, "Failing back",
+		"The failback of {topics} is not complete", failedOver.detail,
+		[]step{{text: "Wait for --failback to finish. If it was interrupted, run it again at {source}."}}}
+	splitBrain = &condition{"split-brain", critical, admin.ProtectionLost, "Writable at two sites",
+		"Both sites accept writes to {topics}",
+		"They were not SYNC at the failover, so {source} did not give them up.",
+		[]step{{"Stop the producers at {source}, then fail back. Records that only {source} has move to quarantine, even acknowledged ones.", failBack.command + " --accept-source"}}}
+)
+
+// Conditions that leave the state of topics as it is.
+var (
+	patternGap = &condition{code: "pattern-gap", severity: warning, title: "The patterns of mirror {mirror} have gaps",
+		detail: "A matching topic can accept writes that are not mirrored.", remedies: []step{describeMirror}}
+	patternsReleased = &condition{code: "patterns-released", severity: warning, title: "New topics do not wait for mirror {mirror}",
+		detail: "The release suspended its SYNC patterns.", remedies: []step{{text: "They apply again when {destination} returns and no hold is set."}}}
+	metadataStale = &condition{code: "metadata-stale", severity: warning, title: "Offsets or settings from {source} are out of date",
+		detail: "After a failover, consumers would read more records again, and recent changes to settings or ACLs would be missing.", remedies: []step{describeMirror}}
+	offsetsOff = &condition{code: "offsets-off", severity: warning, title: "Mirror {mirror} does not copy group offsets",
+		detail:   "After a failover, consumers would start from auto.offset.reset.",
+		remedies: []step{{"Copy the offsets of all groups.", mirrorsHere + "--alter {--mirror} --delete-config groups.include"}}}
+	offsetsSkipped = &condition{code: "offsets-skipped", severity: warning, title: "Mirror {mirror} skips the offsets of some groups",
+		detail: "After a failover, these groups would not resume where they stopped.", remedies: []step{describeMirror}}
+	cleanupSuspended = &condition{code: "cleanup-suspended", severity: warning, title: "Retention and compaction are suspended for {topics}",
+		detail:   "{source} may have changed their settings just before the failover. Disk use grows until you confirm them.",
+		remedies: []step{{"Check cleanup.policy and the retention settings, then confirm.", mirrorsHere + "--confirm-settings {--mirror}"}}}
+	weakAcks = &condition{code: "weak-acks", severity: warning, title: "Producers write to {topics} with acks=0 or acks=1",
+		detail:   "A failover can lose these records. This notice ends five minutes after the last such write.",
+		remedies: []step{{"Make such writes wait like acks=all.", "clusterctl topics alter {connect} --config lockstep.weak.acks=upgrade -- {each-topic}"}}}
+	mixedTransactions = &condition{code: "mixed-transactions", severity: warning, title: "Transactions of {subject} mix SYNC and other topics",
+		detail: "After a failover, a committed transaction can be missing from the topics below, which are not SYNC.", remedies: []step{makeAllSync}}
+	mixedStreams = &condition{code: "mixed-streams", severity: warning, title: "Streams application {subject} mixes SYNC and other topics",
+		detail: "After a failover, its state can disagree with its input, because the topics below are not SYNC.", remedies: []step{makeAllSync}}
+	brokerDown = &condition{code: "broker-down", severity: warning, title: "Broker {subject} is stopped",
+		detail:   "Its partitions have one replica fewer.",
+		remedies: []step{{"Repair its disk if that failed, then start it. Without a login, run this on the host of {site}.", "clusterctl brokers start {subject} {http}"}}}
+	brokerLossy = &condition{code: "broker-lossy", severity: warning, title: "Broker {subject} has lost data",
+		detail: "It is being refilled from the other brokers.", remedies: []step{checkSite}}
+	volumeFull = &condition{code: "volume-full", severity: critical, title: "The volume of broker {subject} is full",
+		detail: "Grow the file system, lower retention or delete topics.", remedies: []step{checkSite}}
+	unreadable = &condition{code: "unreadable", severity: critical, state: admin.ProtectionUnknown, title: "Part of {site} did not respond",
+		detail: "Could not read {subject}.", remedies: []step{checkSite}}
+)

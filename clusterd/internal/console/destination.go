@@ -1,0 +1,154 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
+)
+
+// staleMetadata is the threshold of the MirrorTaskStuck alert too.
+const staleMetadata = 30 * time.Second
+
+func (a *assessment) routeOf(m mirrorFacts) route {
+	return route{cmp.Or(string(m.SourceCluster), "the source"), a.site, string(m.Mirror)}
+}
+
+func (m mirrorFacts) copying() bool {
+	return slices.ContainsFunc(m.Topics, func(t mirror.TopicDescription) bool { return t.Phase != mirror.Stopped && t.Phase != mirror.Stopping })
+}
+
+// assessCopies gives every topic that this site mirrors its first leg.
+func (a *assessment) assessCopies() {
+	for _, m := range a.mirrors {
+		for i := range m.Topics {
+			d := &m.Topics[i]
+			t := a.byName[d.Name]
+			exists := t != nil && t.id == d.Topic
+			if d.Phase == mirror.Stopped {
+				if exists && !t.readOnly && a.image.Mirrors[d.Topic].Mirror == m.Mirror {
+					t.copied, t.inbound = d, a.routeOf(m)
+				}
+				continue
+			}
+			if !exists {
+				t = a.add(&topic{id: d.Topic, name: d.Name})
+			}
+			t.copied, t.inbound, t.readOnly, t.sync = d, a.routeOf(m), true, d.Desired == mirror.TypeSync
+			t.legs = []leg{a.copyLeg(t.inbound, d)}
+		}
+	}
+	for _, t := range a.topics {
+		if m, copied := a.image.Mirrors[t.id]; copied && m.State != image.MirrorStopped && t.copied == nil {
+			t.readOnly, t.legs = true, []leg{newLeg(route{}, undescribed)}
+		}
+	}
+	for _, m := range a.mirrors {
+		a.assessMirror(m)
+	}
+}
+
+func (a *assessment) copyLeg(r route, d *mirror.TopicDescription) leg {
+	l := leg{route: r, condition: copyCondition(d), reason: d.ErrorMessage, contactAgeMs: -1}
+	for _, p := range d.Partitions {
+		l.lag = addLag(l.lag, p.Lag)
+	}
+	if d.ContactWall != 0 && d.Phase == mirror.Sync {
+		l.contactAgeMs = max(0, a.now.Wall-d.ContactWall)
+	}
+	if l.condition == unconfirmed && d.T.Clock != 0 {
+		l.reason = fmt.Sprintf("complete until %s; %s", instant(d.T.Clock), cmp.Or(d.ErrorMessage, "no confirmation since"))
+	}
+	return l
+}
+
+func copyCondition(d *mirror.TopicDescription) *condition {
+	failing := slices.ContainsFunc(d.Partitions, func(p mirror.PartitionDescription) bool { return p.Failing })
+	refused := slices.ContainsFunc(d.Partitions, func(p mirror.PartitionDescription) bool { return p.Refused })
+	switch {
+	case d.Phase == mirror.Diverged:
+		return diverged
+	case d.Phase == mirror.Orphaned:
+		return orphaned
+	case d.Phase == mirror.Failed:
+		return failed
+	case d.Phase == mirror.Stopping:
+		return stopping
+	case d.Paused:
+		return paused
+	case d.Desired != mirror.TypeSync && failing:
+		return asyncStalled
+	case d.Desired != mirror.TypeSync:
+		return asyncCopy
+	case d.Phase != mirror.Sync || refused:
+		return catchingUp
+	// The claim outlives a broken link by its lease, but the source may release the mirror in that time.
+	case d.Unconfirmed || d.Partial || failing:
+		return unconfirmed
+	case d.Class != mirror.ClassProven:
+		return unproven
+	default:
+		return protected
+	}
+}
+
+// assessMirror reports what a mirror leaves out: topics, future topics and metadata.
+func (a *assessment) assessMirror(m mirrorFacts) {
+	r := a.routeOf(m)
+	if gaps := m.Patterns.Gaps; len(gaps) > 0 {
+		reason := gaps[0]
+		if len(gaps) > 1 {
+			reason += fmt.Sprintf(" (and %d more)", len(gaps)-1)
+		}
+		a.report(findingKey{condition: patternGap, route: r}, nil, reason)
+	}
+	for _, w := range m.metadata.Warnings {
+		if t := a.byName[w.Topic]; t != nil && w.CleanupSuspended {
+			a.report(findingKey{condition: cleanupSuspended, route: r}, t, "")
+		}
+	}
+	if !m.copying() {
+		return // its list of source topics is out of date
+	}
+	selector := m.Patterns.Compile()
+	for _, missing := range m.metadata.UnprotectedTopics {
+		if t := a.byName[missing.Topic]; t != nil && t.inbound.source == r.source {
+			continue
+		}
+		l := newLeg(r, notMirrored)
+		if l.reason = missing.Reason; selector.Select(missing.Topic) == pattern.Sync {
+			l.condition = selectedButMissing
+		}
+		a.add(&topic{name: missing.Topic, inbound: r, readOnly: true, legs: []leg{l}})
+	}
+	a.assessMetadata(m)
+}
+
+func (a *assessment) assessMetadata(m mirrorFacts) {
+	r := a.routeOf(m)
+	for _, task := range slices.Backward(m.metadata.Tasks) { // the first task's reason wins
+		age, offsets := time.Duration(task.LastSuccessAgeMs)*time.Millisecond, task.Name == "group_offsets"
+		switch {
+		case task.State == "OFF" && offsets:
+			a.report(findingKey{condition: offsetsOff, route: r}, nil, "")
+		case task.State == "OFF" || task.State == "IDLE":
+		case task.State != "OK" || age < 0 || age > staleMetadata:
+			reason := task.Name + " never copied"
+			if age >= 0 {
+				reason = fmt.Sprintf("%s last copied %s ago", task.Name, age.Round(time.Second))
+			}
+			if task.Error != "" {
+				reason += ": " + task.Error
+			}
+			a.report(findingKey{condition: metadataStale, route: r}, nil, reason)
+		case offsets && task.SkippedCount > 0:
+			a.report(findingKey{condition: offsetsSkipped, route: r}, nil, "")
+		}
+	}
+}
+
+func instant(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }

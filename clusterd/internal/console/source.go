@@ -1,0 +1,188 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/highwater"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
+	"lockstep/actors/core/registration"
+)
+
+// weakAckMemory is how long an acks=0 or acks=1 write stays a problem, as in the MirrorUnprotectedAcks alert.
+const weakAckMemory = 5 * time.Minute
+
+func (a *assessment) routeTo(key core.MirrorKey) route {
+	return route{a.site, cmp.Or(string(key.Cluster), "the destination"), string(key.Mirror)}
+}
+
+// assessSources adds a leg for each mirror of another site.
+func (a *assessment) assessSources() {
+	registrations, successions := map[core.TopicID][]registration.Registration{}, map[core.TopicID]registration.Succession{}
+	for _, r := range a.ledger.Registrations {
+		registrations[r.Topic] = append(registrations[r.Topic], r)
+	}
+	for _, s := range a.ledger.Successions {
+		successions[s.Topic] = s
+	}
+	lastReports := map[core.MirrorKey]int64{}
+	for _, partitions := range a.partitions {
+		for _, p := range partitions {
+			for _, g := range p.gates.Gates {
+				lastReports[g.Key] = max(lastReports[g.Key], g.LastReport)
+			}
+		}
+	}
+	for _, t := range a.topics {
+		succession := successions[t.id]
+		if !t.readOnly && succession.Standing != registration.TakesWrites {
+			l := newLeg(a.routeTo(succession.By), moved)
+			if succession.Standing == registration.Fenced {
+				l.condition, l.reason = switchingOver, succession.Text
+			}
+			t.legs, t.sync = []leg{l}, true
+			continue
+		}
+		for _, r := range registrations[t.id] {
+			// After a failback, a copy can still list the site that it now follows.
+			if r.Registered && !r.Leaving && (!t.readOnly || string(r.Key.Cluster) != t.inbound.source) {
+				t.legs, t.sync = append(t.legs, a.gatedLeg(t, r, a.ageMs(lastReports[r.Key]))), t.sync || !t.readOnly
+			}
+		}
+		if !t.readOnly {
+			a.assessWritable(t, registrations[t.id], succession)
+		}
+	}
+}
+
+// assessReleasedPatterns reports a release that no topic shows, because it affects only those that are yet to be created.
+func (a *assessment) assessReleasedPatterns() {
+	for _, p := range a.image.Patterns {
+		key := func(c *condition) findingKey { return findingKey{condition: c, route: a.routeTo(p.Key)} }
+		if p.Released && len(p.Selector.Patterns(pattern.Sync)) > 0 && a.findings[key(released)] == nil && a.findings[key(held)] == nil {
+			a.report(key(patternsReleased), nil, "")
+		}
+	}
+}
+
+// gatedLeg judges a registered mirror by what the leaders have heard. Registration alone proves no copy.
+func (a *assessment) gatedLeg(t *topic, r registration.Registration, mirrorSilentMs int64) leg {
+	l := leg{route: a.routeTo(r.Key), condition: protected}
+	worsen := func(c *condition, reason string) {
+		if worseLeg(leg{condition: c}, l) < 0 {
+			l.condition, l.reason = c, reason
+		}
+	}
+	var lastReport int64
+	waiting := false
+	for i, p := range a.partitions[t.id] {
+		at := slices.IndexFunc(p.gates.Gates, func(g highwater.GateState) bool { return g.Key == r.Key && g.Epoch == r.Epoch })
+		if at < 0 {
+			l.lag = -1
+			worsen(arming, fmt.Sprintf("the leader of partition %d does not wait for the mirror yet", i))
+			continue
+		}
+		g := p.gates.Gates[at]
+		waiting = waiting || p.waitsFor(g)
+		lastReport, l.lag = max(lastReport, g.LastReport), addLag(l.lag, gateLag(p.gates.HW, g))
+		switch {
+		case g.DiskFull:
+			worsen(holdsAcks, "the destination has a full disk")
+		case g.UnderMin:
+			worsen(holdsAcks, fmt.Sprintf("the destination has %s of partition %d and needs %d", count(int(g.ISRSize), "in-sync replica"), i, g.MinISR))
+		case g.Stalled(a.now):
+			worsen(holdsAcks, fmt.Sprintf("partition %d has waited for %d s", i, a.ageMs(g.HoldsSince)/1000))
+		case g.Floor == core.Unknown:
+			worsen(unreported, fmt.Sprintf("no report for partition %d", i))
+		case !g.Armed || g.Floor < p.gates.HW:
+			worsen(arming, fmt.Sprintf("partition %d lacks older records", i))
+		case g.Plain || g.Unsynced:
+			worsen(unproven, "")
+		}
+	}
+	l.contactAgeMs = a.ageMs(lastReport)
+	switch lease := a.lease.Milliseconds(); {
+	case mirrorSilentMs < 0:
+		l.condition, l.reason = destinationSilent, "no contact yet"
+	case mirrorSilentMs > lease || waiting && mirrorSilentMs > lease*2/5: // an idle mirror reports three times per lease
+		l.condition, l.reason = destinationSilent, fmt.Sprintf("no contact for %d s", mirrorSilentMs/1000)
+	case l.contactAgeMs > lease:
+		worsen(unreported, fmt.Sprintf("no report for %d s", l.contactAgeMs/1000))
+	}
+	return l
+}
+
+func gateLag(hw core.Offset, g highwater.GateState) int64 {
+	if g.Floor == core.Unknown {
+		return -1
+	}
+	return int64(max(0, hw-g.Floor))
+}
+
+// assessWritable adds the mirrors that a topic does not wait for. t.legs holds those that it does.
+func (a *assessment) assessWritable(t *topic, registrations []registration.Registration, succession registration.Succession) {
+	gated := len(t.legs) > 0
+	add := func(key core.MirrorKey, c *condition) {
+		if r := a.routeTo(key); !slices.ContainsFunc(t.legs, func(l leg) bool { return l.route == r }) {
+			t.legs, t.sync = append(t.legs, newLeg(r, c)), t.sync || c != asyncSource && c != notGated
+		}
+	}
+	takenOver := t.copied != nil && t.copied.Verb != mirror.VerbStop
+	for _, key := range a.image.Awaited(t.id) {
+		add(key, awaited)
+	}
+	for _, r := range registrations {
+		switch {
+		case takenOver && t.copied.Telling: // the entry predates the failover
+		case !slices.ContainsFunc(a.ledger.Owners, func(o registration.Owner) bool { return o.Key == r.Key }): // released with --forget
+		case r.Held:
+			add(r.Key, held)
+		case r.Released != 0 && !r.Withdrawn || r.Leaving:
+			add(r.Key, released)
+		case !takenOver || a.image.PatternsOf(r.Key).Selector.Select(t.name) != pattern.Skip:
+			add(r.Key, asyncSource)
+		}
+	}
+	if takenOver && len(t.legs) == 0 {
+		l := newLeg(t.inbound, takeoverCondition(t))
+		l.reason = t.copied.State
+		t.legs, t.sync = []leg{l}, true
+		return
+	}
+	for _, p := range a.image.Patterns {
+		switch action := p.Selector.Select(t.name); {
+		case action == pattern.Async:
+			add(p.Key, asyncSource)
+		case action == pattern.Sync && p.Released:
+			add(p.Key, released)
+		case action == pattern.Sync:
+			add(p.Key, notGated)
+		}
+	}
+	if succession.Ignored > 0 && !gated {
+		t.legs = append(t.legs, newLeg(route{}, ignoredFailover))
+	}
+	for _, p := range a.partitions[t.id] {
+		if age := a.ageMs(p.gates.LastWeakAck); gated && age >= 0 && age < weakAckMemory.Milliseconds() {
+			a.report(findingKey{condition: weakAcks}, t, fmt.Sprintf("client %.100q, %d s ago", p.gates.WeakClient, age/1000))
+		}
+	}
+}
+
+func takeoverCondition(t *topic) *condition {
+	switch {
+	case t.copied.Heard == mirror.HeardRefused:
+		return splitBrain
+	case t.copied.Verb == mirror.VerbFailover:
+		return failedOver
+	case strings.HasSuffix(t.inbound.mirror, "-failback"):
+		return failingBack
+	default:
+		return switchedOver
+	}
+}

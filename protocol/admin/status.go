@@ -1,0 +1,103 @@
+package admin
+
+import (
+	"regexp"
+	"strings"
+)
+
+// Protection says what losing a site would mean for a topic, a link or a whole site. docs/console.md defines the values.
+type Protection string
+
+// The values from worst to best. ProtectionDegraded and ProtectionPartial apply only to a site.
+const (
+	ProtectionBlocked  Protection = "BLOCKED"
+	ProtectionLost     Protection = "UNPROTECTED"
+	ProtectionUnknown  Protection = "UNKNOWN"
+	ProtectionMoved    Protection = "MOVED"
+	ProtectionDegraded Protection = "DEGRADED"
+	ProtectionUnproven Protection = "UNPROVEN"
+	ProtectionPartial  Protection = "PARTIAL"
+	ProtectionNotSync  Protection = "NOT_SYNC"
+	ProtectionAsync    Protection = "ASYNC"
+	ProtectionFull     Protection = "PROTECTED"
+)
+
+// Status is the response to GET /v1/status. -1 means unknown.
+type Status struct {
+	Site         string             `json:"site"`
+	TimeMs       int64              `json:"timeMs"`
+	AgeMs        int64              `json:"ageMs"`
+	Verdict      Protection         `json:"verdict"`
+	Headline     string             `json:"headline"`
+	Detail       string             `json:"detail"`
+	Brokers      int                `json:"brokers"`
+	LiveBrokers  int                `json:"liveBrokers"`
+	Topics       map[Protection]int `json:"topics"`
+	HiddenTopics int                `json:"hiddenTopics"`
+	Links        []Link             `json:"links"`
+	Stages       []AckStage         `json:"stages"`
+	Problems     []Problem          `json:"problems"`
+}
+
+// Link is a mirror to or from the site that reports it.
+type Link struct {
+	Mirror       string             `json:"mirror"`
+	Source       string             `json:"source"`
+	Destination  string             `json:"destination"`
+	State        Protection         `json:"state"`
+	Summary      string             `json:"summary"`
+	RPO          string             `json:"rpo"`
+	Ended        bool               `json:"ended"` // the destination has taken over every topic
+	Topics       map[Protection]int `json:"topics"`
+	ContactAgeMs int64              `json:"contactAgeMs"`
+	AckLatency   *Latency           `json:"ackLatency"` // nil at a destination and without traffic
+}
+
+// AckStage is one thing that acks=all batches wait for.
+type AckStage struct {
+	Stage     string   `json:"stage"`
+	Mirror    string   `json:"mirror,omitempty"`
+	Label     string   `json:"label"`
+	Waiting   int      `json:"waitingPartitions"`
+	LongestMs int64    `json:"longestWaitMs"`
+	Latency   *Latency `json:"latency"`
+}
+
+// Latency summarizes about the last minute.
+type Latency struct {
+	Batches int64   `json:"batches"`
+	MeanMs  float64 `json:"meanMs"`
+	P99Ms   float64 `json:"p99AtMostMs"` // the upper bound of a histogram bucket; -1 above the last one
+}
+
+// Problem is one cause with all the topics that it affects.
+type Problem struct {
+	Code       string   `json:"code"`
+	Severity   string   `json:"severity"` // critical, warning or info
+	Mirror     string   `json:"mirror,omitempty"`
+	Title      string   `json:"title"`
+	Detail     string   `json:"detail"`
+	Reason     string   `json:"reason,omitempty"` // what one of the topics reports
+	TopicCount int      `json:"topicCount"`
+	Topics     []string `json:"topics"` // the first few
+	Remedies   []Remedy `json:"remedies"`
+}
+
+// Remedy is a step for the operator. Command is a line for a POSIX shell.
+type Remedy struct {
+	Text    string `json:"text"`
+	Command string `json:"command,omitempty"`
+}
+
+// ClientProperties stands for the operator's --command-config file in a Remedy. The shell refuses it while it is unset.
+const ClientProperties = `"${CLIENT_PROPERTIES:?}"`
+
+var shellSafe = regexp.MustCompile(`^[\w./:,-]+$`)
+
+// ShellQuote makes text one word of a POSIX shell command.
+func ShellQuote(text string) string {
+	if shellSafe.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
