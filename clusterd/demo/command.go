@@ -4,6 +4,7 @@ package demo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -21,6 +22,7 @@ type Command struct {
 	Size       int           `default:"256" help:"Bytes of a record's value."`
 	Dir        string        `help:"Directory for both clusters; by default a temporary one."`
 	Rate       int           `default:"20000" help:"Records per second; 0 produces at full speed."`
+	Keep       bool          `help:"Kill nothing: keep a mirrored pair running with at most 200 records per second, and print its addresses. Ctrl-C ends it."`
 }
 
 // victims is who dies: of every four runs one loses the destination instead.
@@ -28,6 +30,12 @@ const destinationDiesEvery = 4
 
 // Run fails when an acknowledged record is lost, or any record is there twice.
 func (c *Command) Run(w io.Writer) error {
+	if c.Keep && (c.Runs > 1 || c.Seed != 0) {
+		return errors.New("--runs and --seed do not apply to --keep, which kills nothing: remove them")
+	}
+	if c.Keep && (c.Rate < 0 || c.Size < 0) {
+		return fmt.Errorf("--rate %d and --size %d must not be negative", c.Rate, c.Size)
+	}
 	if c.Seed == 0 {
 		c.Seed = rand.Uint64()
 	}
@@ -41,6 +49,9 @@ func (c *Command) Run(w io.Writer) error {
 			return fmt.Errorf("make directory: %w", err)
 		}
 		defer os.RemoveAll(dir)
+	}
+	if c.Keep {
+		return c.keep(w, binary, dir)
 	}
 	fmt.Fprintf(w, "seed %d, data under %s\n", c.Seed, dir)
 	var results []result

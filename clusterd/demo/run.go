@@ -145,19 +145,26 @@ func (r *run) mirrorTopic(ctx context.Context) (err error) {
 	if err := r.group.Join(r.source.Bootstrap()); err != nil {
 		return err
 	}
+	if err := r.startMirror(ctx, topic); err != nil {
+		return err
+	}
+	r.say("topic %s with %d partitions; mirror %s started with --sync; a producer and group %s run at dc1", topic, r.Partitions, mirror, group)
+	return nil
+}
+
+func (r *run) startMirror(ctx context.Context, topics ...string) error {
 	if _, err := r.destinationAdmin.CreateMirror(ctx, mirror, map[string]string{"bootstrap.servers": strings.Join(r.source.Bootstrap(), ",")}); err != nil {
 		return fmt.Errorf("create mirror %s on dc2: %w", mirror, err)
 	}
-	results, err := r.destinationAdmin.StartTopics(ctx, mirror, []string{topic}, nil, admin.Sync)
+	results, err := r.destinationAdmin.StartTopics(ctx, mirror, topics, nil, admin.Sync)
 	if err != nil {
-		return fmt.Errorf("start topic %s in mirror %s: %w", topic, mirror, err)
+		return fmt.Errorf("start topic %s in mirror %s: %w", strings.Join(topics, ", "), mirror, err)
 	}
 	for _, t := range results {
 		if t.Err != nil {
 			return fmt.Errorf("start topic %s in mirror %s: %w", t.Topic, mirror, t.Err)
 		}
 	}
-	r.say("topic %s with %d partitions; mirror %s started with --sync; a producer and group %s run at dc1", topic, r.Partitions, mirror, group)
 	return nil
 }
 
