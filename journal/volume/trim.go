@@ -49,9 +49,14 @@ func (v *Volume) Trim(s journal.Stream, upTo journal.Seq) (bool, error) {
 	if s.IsLedger() {
 		last = covered
 	}
-	if upTo = min(upTo, last, dropped+trimStep); upTo <= dropped {
+	if upTo = min(upTo, last); upTo <= dropped {
 		return false, nil
 	}
+	oldest, err := v.Entries(s, dropped+1, 1) // a rebuilt index may not know of earlier trims
+	if err != nil || len(oldest) == 0 || oldest[0].Seq > upTo {
+		return false, err
+	}
+	upTo = min(upTo, oldest[0].Seq+trimStep)
 	durable := make(chan error, 1)
 	v.submit([]log.Record{{Type: log.RecordDrop, Stream: s, Seq: upTo}}, upTo, func(_ journal.Seq, err error) { durable <- err })
 	return true, <-durable

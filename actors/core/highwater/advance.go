@@ -29,7 +29,7 @@ type gateID struct {
 
 func (s *State) ledgerMode() int8 {
 	switch {
-	case len(s.gates) > 0:
+	case len(s.gates) > 0 || s.awaitsMirror():
 		return ledgerSync
 	case len(s.image.Released) > 0:
 		return ledgerReleased

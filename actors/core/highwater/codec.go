@@ -11,7 +11,11 @@ func encode(ev Event) (core.Entry, bool) {
 	if !ok {
 		return core.Entry{}, false
 	}
-	return core.Entry{Kind: core.EntryEvent, Payload: EncodeEvent(durable)}, true
+	entry := core.Entry{Kind: core.EntryEvent, Payload: EncodeEvent(durable)}
+	if moved, ok := ev.(HighWatermarkAdvanced); ok {
+		entry.Base, entry.Last = moved.From, moved.To // lets an audit find an offset without reading every entry
+	}
+	return entry, true
 }
 
 func decode(entry core.Entry) (Event, error) {

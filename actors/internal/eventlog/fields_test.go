@@ -1,4 +1,4 @@
-package shell
+package eventlog
 
 import (
 	"log/slog"
@@ -34,7 +34,7 @@ type loggedEvent struct {
 func loggedFields(t *testing.T, event loggedEvent) string {
 	t.Helper()
 	var out strings.Builder
-	slog.New(slog.NewTextHandler(&out, nil)).LogAttrs(t.Context(), slog.LevelInfo, "event", eventFields(&event)...)
+	slog.New(slog.NewTextHandler(&out, nil)).LogAttrs(t.Context(), slog.LevelInfo, "event", Fields(&event)...)
 	_, fields, _ := strings.Cut(out.String(), "msg=event")
 	return strings.TrimSpace(strings.Replace(fields, ` salt="0 hidden bytes"`, "", 1))
 }
