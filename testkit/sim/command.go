@@ -15,7 +15,7 @@ import (
 // Command is `testkit sim`.
 type Command struct {
 	One   oneCommand   `cmd:"" default:"withargs" help:"Run one seed or a replay file."`
-	Smoke smokeCommand `cmd:"" help:"Run the fixed seeds and one random seed (about a minute on two cores)."`
+	Smoke smokeCommand `cmd:"" help:"Run the fixed seeds and one random seed (about 40 s of CPU)."`
 	Night nightCommand `cmd:"" help:"Run random seeds on all cores and print a summary."`
 }
 
@@ -45,7 +45,7 @@ var errViolated = errors.New("an invariant does not hold")
 
 // tune trades memory for time: a run keeps little, and throws away much.
 func tune() {
-	debug.SetGCPercent(1600)
+	debug.SetGCPercent(400)
 	runtime.MemProfileRate = 0
 }
 

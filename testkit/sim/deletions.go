@@ -28,7 +28,7 @@ func (f *faults) deleteRecords(r *rand.Rand, s *site) {
 	if chance(r, 0.7) {
 		before = core.Offset(r.Int64N(int64(leader.view.HW) + 2))
 	}
-	leader.ask(func(ref core.RequestID) partition.Command { return partition.DeleteRecords{Ref: ref, Before: before} }, func(answer any) {
+	leader.partition.Ask(func(ref core.RequestID) partition.Command { return partition.DeleteRecords{Ref: ref, Before: before} }, func(answer any) {
 		if d, ok := answer.(partition.RecordsDeleted); ok && d.Code == perr.None {
 			w.say("%s: %s begins at %d now, asked was %d", s.id, id, d.LogStart, before)
 			if v := partition.Describe(leader.partition.state); d.LogStart < before || v.LogStart < d.LogStart {

@@ -1,114 +1,105 @@
 package sim
 
 import (
+	"bytes"
 	"errors"
+	"io"
 	"math/rand/v2"
 	"slices"
 
 	"lockstep/actors/core"
 	"lockstep/journal"
+	"lockstep/journal/memory"
+	"lockstep/journal/quarantine"
 	"lockstep/protocol/batch"
 )
 
-// disk is one commit log: everything appended, in order, of which a prefix is synced. One sync is under way
-// at a time and takes what was queued during the one before (group commit). A volume is a disk of one
-// broker; the control quorum is a disk whose sync is that of a majority.
+// disk models one commit log. One sync is under way at a time, and takes what was queued during the one before.
 type disk struct {
 	world   *world
-	name    string
 	random  *rand.Rand
-	streams map[string]*diskStream
-	order   []written // what is not synced yet, oldest first; the first inFlight of them are being written
-	flying  int
-	slow    int64 // ns: until then syncs take long
-	lost    error
-	wiped   bool // another disk stands in its place, and the controller has not taken note yet
-	life    int  // of the process that has it open: syncs of an earlier one tell nobody
+	content *memory.Journal // what is synced
+	streams map[journal.Stream]*diskStream
+	volume  *volume
+	order   []written // what is not synced yet, oldest first
+	flying  int       // how many of those are being written
+	slow    int64     // until then syncs take long
+	wiped   bool      // it was replaced by an empty one, and the controller does not know yet
+	life    int       // counts crashes, which cancel the sync under way
 }
 
-// written is one Append or Snapshot: durable as a whole or not at all.
+// written is one call of a journal, which becomes durable as a whole or not at all.
 type written struct {
-	stream *diskStream
-	items  int
-	done   func(journal.Seq, error)
-	at     journal.Seq
+	stream  *diskStream
+	entries []core.Entry
+	seq     journal.Seq
+	apply   func()
+	done    journal.Done
 }
 
-// diskStream is one stream: items up to synced survive a crash.
+func (one written) complete(seq journal.Seq, err error) {
+	if one.done != nil {
+		one.done(seq, err)
+	}
+}
+
+// diskStream is the oracles' index of one stream.
 type diskStream struct {
-	items   []item
-	synced  int
-	batches []batch.Batch // of all items, truncations applied: what readers find
-	disk    []batch.Batch // of the synced items alone
-	cuts    int           // truncations and trims that are not synced; without one, disk is where batches begins
-	name    string
-}
-
-type item struct {
-	entry    core.Entry
-	snapshot []byte // not nil: an item without an entry
+	synced  journal.Seq
+	batches []batch.Batch // including those that are not synced
+	disk    []batch.Batch // those that survive a crash
 }
 
 var errDisk = errors.New("input/output error")
 
 func newDisk(w *world, name string) *disk {
-	return &disk{world: w, name: name, random: stream(w.seed, "disk/%s", name), streams: map[string]*diskStream{}}
+	d := &disk{world: w, random: stream(w.seed, "disk/%s", name)}
+	d.format()
+	return d
 }
 
-func (d *disk) stream(name string) *diskStream {
-	s := d.streams[name]
-	if s == nil {
-		s = &diskStream{name: name}
-		d.streams[name] = s
-	}
-	return s
+func (d *disk) format() {
+	d.content, d.streams = memory.New(memory.Options{Manual: true}), map[journal.Stream]*diskStream{}
 }
 
-func (d *disk) append(name string, entries []core.Entry, done func(journal.Seq, error)) journal.Seq {
-	s := d.stream(name)
-	if d.lost != nil {
-		done(0, d.lost)
-		return journal.Seq(len(s.items) + len(entries))
+func (d *disk) stream(name journal.Stream) *diskStream {
+	if d.streams[name] == nil {
+		d.streams[name] = &diskStream{}
 	}
-	for _, e := range entries {
-		s.items = append(s.items, item{entry: e})
-		s.batches = index(s.batches, e)
-		if cuts(e) {
-			s.cuts++
-		}
-	}
-	at := journal.Seq(len(s.items))
-	d.write(written{s, len(entries), done, at})
-	return at
-}
-
-func (d *disk) snapshot(name string, state []byte) {
-	if d.lost != nil {
-		return
-	}
-	s := d.stream(name)
-	s.items = append(s.items, item{snapshot: append([]byte{}, state...)})
-	d.write(written{s, 1, func(journal.Seq, error) {}, journal.Seq(len(s.items))})
+	return d.streams[name]
 }
 
 func (d *disk) write(one written) {
-	if d.lost != nil {
-		one.done(0, d.lost)
-		return
+	for _, e := range one.entries {
+		one.stream.batches = index(one.stream.batches, e)
 	}
 	d.order = append(d.order, one)
 	d.sync()
 }
 
+// quarantine stands in for a quarantine file. While there are faults, one in ten cannot be written.
+func (s *site) quarantine(_ string, _ quarantine.Note, write func(io.Writer) error) (path string, err error) {
+	if s.proc.random.IntN(10) == 0 && !s.world.healed {
+		return "", errors.New("no space left on device")
+	}
+	var file bytes.Buffer
+	if err := write(&file); err != nil {
+		return "", err
+	}
+	s.quarantined = append(s.quarantined, parseBatches(file.Bytes())...)
+	s.world.cover(coverQuarantine)
+	return "simulated", nil
+}
+
 // sync begins a group, unless one is under way.
 func (d *disk) sync() {
-	if d.flying > 0 || len(d.order) == 0 || d.lost != nil {
+	if d.flying > 0 || len(d.order) == 0 {
 		return
 	}
 	d.flying = len(d.order)
 	life := d.life
 	d.world.after(d.latency(), func() {
-		if d.life == life && d.lost == nil {
+		if d.life == life {
 			d.synced()
 		}
 	})
@@ -132,32 +123,24 @@ func (d *disk) latency() int64 {
 func (d *disk) synced() {
 	group := d.order[:d.flying]
 	d.order, d.flying = d.order[d.flying:], 0
-	for _, one := range group {
-		one.stream.advance(one.items)
-	}
+	d.persist(group)
 	d.sync()
 	for _, one := range group {
-		one.done(one.at, nil)
+		one.complete(one.seq, nil)
 	}
+	d.volume.host.poll()
 }
 
-func (s *diskStream) advance(n int) {
-	for range n {
-		switch it := &s.items[s.synced]; {
-		case it.snapshot != nil:
-		case s.cuts == 0 && it.entry.Op == core.IndexAdd:
-			s.disk = s.batches[:len(s.disk)+1]
-		default:
-			s.disk = index(s.disk[:len(s.disk):len(s.disk)], it.entry)
-			if cuts(it.entry) {
-				s.cuts--
-			}
+func (d *disk) persist(group []written) {
+	for _, one := range group {
+		one.apply()
+		one.stream.synced = one.seq
+		for _, e := range one.entries {
+			one.stream.disk = index(one.stream.disk, e)
 		}
-		s.synced++
 	}
+	d.content.Sync()
 }
-
-func cuts(e core.Entry) bool { return e.Op != core.IndexNone && e.Op != core.IndexAdd }
 
 // index applies one entry to a list of batches. Lists that were handed out keep what they had.
 func index(list []batch.Batch, e core.Entry) []batch.Batch {
@@ -198,92 +181,23 @@ func (d *disk) crash() {
 	if d.flying > 0 {
 		kept = d.random.IntN(d.flying + 1)
 	}
-	for _, one := range d.order[:kept] {
-		one.stream.advance(one.items)
-	}
+	d.persist(d.order[:kept])
 	for _, one := range d.order[kept:] {
-		s := one.stream
-		s.items = s.items[:s.synced:s.synced]
-		s.batches, s.cuts = s.disk[:len(s.disk):len(s.disk)], 0
+		one.stream.batches = slices.Clip(one.stream.disk)
 	}
-	d.order, d.flying, d.lost = nil, 0, nil
+	d.order, d.flying = nil, 0
 	d.life++
 }
 
-// fail is a failed write or sync: the volume is lost to this process, and nothing on it is retried (D4).
+// fail is a failed write or sync: the process loses the volume until it opens it again.
 func (d *disk) fail() {
-	if d.lost != nil {
-		return
-	}
 	order := d.order
 	d.crash()
-	d.lost = errDisk
+	d.volume.err = errDisk
 	for _, one := range order {
-		one.done(0, errDisk)
+		one.complete(0, errDisk)
 	}
-}
-
-// reopen makes a failed volume usable again, with what is on it.
-func (d *disk) reopen() {
-	d.lost = nil
-	d.life++
-}
-
-// replay calls back with the newest snapshot and what follows it.
-func (d *disk) replay(name string, snapshot func([]byte) error, entry func(journal.Seq, core.Entry) error) error {
-	s := d.stream(name)
-	from := 0
-	for i := len(s.items) - 1; i >= 0; i-- {
-		if s.items[i].snapshot != nil {
-			from = i + 1
-			if err := snapshot(s.items[i].snapshot); err != nil {
-				return err
-			}
-			break
-		}
-	}
-	for i := from; i < len(s.items); i++ {
-		if err := entry(journal.Seq(i+1), s.items[i].entry); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// drop forgets a stream. Its name may be used again at once; what is under way for it tells nobody.
-func (d *disk) drop(name string, done func()) {
-	s := d.streams[name]
-	delete(d.streams, name)
-	if s == nil {
-		d.world.after(ms, done)
-		return
-	}
-	d.write(written{s, 0, func(journal.Seq, error) { done() }, 0})
-}
-
-// names lists the streams with a prefix that hold something, sorted.
-func (d *disk) names(prefix string) []string {
-	var list []string
-	for _, name := range sortedKeys(d.streams) {
-		if s := d.streams[name]; len(s.items) > 0 && len(name) >= len(prefix) && name[:len(prefix)] == prefix {
-			list = append(list, name)
-		}
-	}
-	return list
-}
-
-// read returns whole batches that end below below, from the one that holds from.
-func (s *diskStream) read(from, below core.Offset, max int) []batch.Batch {
-	first := find(s.batches, from)
-	var list []batch.Batch
-	size := 0
-	for _, b := range s.batches[first:] {
-		if core.Offset(b.LastOffset()) >= below || len(list) > 0 && size+len(b.Bytes) > max {
-			break
-		}
-		list, size = append(list, b), size+len(b.Bytes)
-	}
-	return list
+	d.volume.host.poll()
 }
 
 // find is the index of the first batch that ends at or above an offset.

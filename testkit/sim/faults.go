@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"syscall"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
@@ -59,7 +60,7 @@ func newFaults(w *world, until int64, dropped []string) *faults {
 	for _, kind := range moveKinds {
 		r := stream(w.seed, "faults/%s", kind)
 		on, at := chance(r, 0.2), within(r, until/4, until)
-		if on && !slices.Contains(dropped, kind) {
+		if on && w.options.Story == "" && !slices.Contains(dropped, kind) {
 			f.plan = append(f.plan, planned{kind, kind, at})
 		}
 	}
@@ -95,20 +96,35 @@ func (f *faults) inject(p planned) {
 	case "poison":
 		f.poison(r, s)
 	case "slow-disk":
-		pick(r, append(slices.Clone(s.volumes), s.control)).slow = w.now + within(r, 100*ms, 10*sec)
+		for _, i := range r.Perm(len(s.volumes))[:pick(r, []int{1, 1, len(s.volumes)})] {
+			s.slowDisk(s.volumes[i], within(r, 100*ms, 10*sec))
+		}
+	case "seam-delay", "seam-drop":
+		f.disturbSeam(r, s, p.Kind == "seam-drop")
+	case "reset":
+		for _, c := range w.net.conns {
+			if c.host.site == s && chance(r, 0.3) {
+				c.fail(syscall.ECONNRESET)
+				c.peer.fail(syscall.ECONNRESET)
+			}
+		}
 	case "cut":
 		f.link(r).cut(w.now + within(r, 0, 20*sec))
 	case "hole-to", "hole-from":
 		f.hole(r, p.Kind)
 	case "pause":
 		if home := s.alive(); home != nil {
-			home.pausedUntil = max(home.pausedUntil, w.now+logUniform(r, 50*ms, 15*sec))
+			home.pausedUntil = max(home.pausedUntil, s.stall(logUniform(r, 50*ms, 15*sec)))
 		}
 	case "hold-image":
-		f.holdImage(r, s)
+		if home := s.serving(); home != nil {
+			pick(r, home.brokers).holdImage(logUniform(r, 10*ms, 10*sec))
+		}
 	case "starve":
 		if home := s.alive(); home != nil && len(home.boxes) > 0 {
-			pick(r, home.boxes).slow = w.now + within(r, 100*ms, 5*sec)
+			for range 1 + len(home.boxes)/16 { // most actors are idle coordinator shards
+				pick(r, home.boxes).slow = s.stall(within(r, 100*ms, 5*sec))
+			}
 		}
 	case "panic":
 		f.panics(r, s)
@@ -189,22 +205,8 @@ func (f *faults) stopBroker(r *rand.Rand, s *site) {
 		return
 	}
 	if b := pick(r, home.brokers); b.running && b.lost == nil {
-		f.stopBrokerOf(r, home, b)
+		b.stopFor(downtime(r))
 	}
-}
-
-func (f *faults) stopBrokerOf(r *rand.Rand, home *process, b *broker) {
-	w, s := f.world, home.site
-	w.say("%s: %s is stopped", s.id, b.name())
-	back := logUniform(r, 200*ms, 30*sec)
-	b.stop(func() {
-		w.after(back, func() {
-			if !home.dead && !b.running {
-				w.say("%s: %s is started", s.id, b.name())
-				b.restart()
-			}
-		})
-	})
 }
 
 func (f *faults) running(home *process) (n int) {
@@ -222,44 +224,19 @@ func (f *faults) poison(r *rand.Rand, s *site) {
 	if home == nil || !home.ready {
 		return
 	}
-	if b := pick(r, home.brokers); b.lost == nil {
+	if b := pick(r, home.brokers); b.running && b.lost == nil {
 		f.poisonBroker(r, s, b)
 	}
 }
 
 func (f *faults) poisonBroker(r *rand.Rand, s *site, b *broker) {
-	w, home := f.world, b.home
-	w.say("%s: the volume of %s fails", s.id, b.name())
+	f.world.say("%s: the volume of %s fails", s.id, b.name())
+	b.lost = errDisk
 	b.disk.fail()
-	b.volumeLost(errDisk)
-	lost := 0
-	for _, b := range home.brokers {
-		if b.lost != nil {
-			lost++
-		}
-	}
-	if n := len(home.brokers); n-lost <= n/2 {
-		home.exit("control quorum lost")
-		return
-	}
-	w.after(logUniform(r, 200*ms, 30*sec), func() {
-		if !home.dead && b.lost != nil {
-			w.say("%s: %s is started with its volume", s.id, b.name())
-			b.restart()
-		}
-	})
+	b.home.Go(func() { b.startAfter(downtime(r)) })
 }
 
-// holdImage keeps new facts from one broker for a while (D9: the lag is part of the specification).
-func (f *faults) holdImage(r *rand.Rand, s *site) {
-	w, home := f.world, s.alive()
-	if home == nil {
-		return
-	}
-	b := pick(r, home.brokers)
-	b.feed.hold(true)
-	w.after(logUniform(r, 10*ms, 10*sec), func() { b.feed.hold(false) })
-}
+func downtime(r *rand.Rand) int64 { return logUniform(r, 200*ms, 30*sec) }
 
 // panics restarts the pair of one replica in place (R12).
 func (f *faults) panics(r *rand.Rand, s *site) {
@@ -283,15 +260,10 @@ func (f *faults) usurp(r *rand.Rand, s *site) {
 		s = f.world.sites[0]
 	}
 	w, home := f.world, s.alive()
-	if home == nil || !home.ready {
+	if home == nil || !home.ready || len(home.newest.Topics) == 0 {
 		return
 	}
-	id := core.PartitionID{Topic: topicID(r.IntN(len(w.options.Topics)))}
-	t, known := home.newest.Topic(id.Topic)
-	if !known {
-		return
-	}
-	id.Index = int32(r.IntN(len(t.Partitions)))
+	id := pick(r, partitionsOf(*home.newest.Topics[pick(r, sortedTopics(home.newest.Topics))]))
 	p, _ := home.newest.Partition(id)
 	leader := home.broker(p.Leader)
 	followers := slices.DeleteFunc(slices.Clone(p.ISR), func(b core.ReplicaID) bool { return b == p.Leader })
@@ -299,11 +271,11 @@ func (f *faults) usurp(r *rand.Rand, s *site) {
 		return
 	}
 	w.say("%s: %s is led on by %s while brokers %v do not hear of it", s.id, id, leader.name(), followers)
+	held := logUniform(r, 50*ms, 5*sec)
 	for _, b := range followers {
-		home.broker(b).feed.hold(true)
+		home.broker(b).holdImage(held + logUniform(r, ms, 500*ms))
 	}
 	leader.replicas[id].panic()
-	held := logUniform(r, 50*ms, 5*sec)
 	w.after(held, func() {
 		if home.dead || !leader.running || leader.lost != nil {
 			return
@@ -316,12 +288,7 @@ func (f *faults) usurp(r *rand.Rand, s *site) {
 		if chance(r, 0.3) {
 			f.poisonBroker(r, s, leader)
 		} else {
-			f.stopBrokerOf(r, home, leader)
-		}
-	})
-	w.after(held+logUniform(r, ms, 500*ms), func() {
-		for _, b := range followers {
-			home.broker(b).feed.hold(false)
+			leader.stopFor(downtime(r))
 		}
 	})
 }
@@ -338,7 +305,7 @@ func (f *faults) release(r *rand.Rand) {
 		cmd.Topics = []core.TopicID{topicID(r.IntN(len(w.options.Topics)))}
 	}
 	w.oracle.counts.Releases++
-	home.registration.ask(func(ref core.RequestID) registration.Command { cmd.Ref = ref; return cmd }, func(any) {})
+	home.cluster.Registration(func(ref core.RequestID) registration.Command { cmd.Ref = ref; return cmd }, func(any) {})
 }
 
 // alter changes what a destination wants of a topic, and back.
@@ -348,7 +315,7 @@ func (f *faults) alter(r *rand.Rand) {
 	topic := topicID(r.IntN(len(w.options.Topics)))
 	order := func(want mirror.Type) {
 		if home := d.serving(); home != nil && home.mirrors[mirrorName(d)] != nil {
-			home.mirrors[mirrorName(d)].ask(func(ref core.RequestID) mirror.Command {
+			home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command {
 				return mirror.AlterType{Ref: ref, Topics: []core.TopicID{topic}, Type: want}
 			}, func(any) {})
 		}

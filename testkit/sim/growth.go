@@ -26,7 +26,7 @@ func (f *faults) grow(r *rand.Rand) {
 	}
 	from, count := int32(len(t.Partitions)), int32(len(t.Partitions)+more)
 	w.say("%s: topic %s is to have %d partitions", w.sites[0].id, id, count)
-	home.controller.ask(func(ref core.RequestID) controller.Command {
+	home.controller.Ask(func(ref core.RequestID) controller.Command {
 		return controller.CreatePartitions{Ref: ref, ID: id, Count: count}
 	}, func(answer any) {
 		if done, ok := answer.(controller.Done); !ok || done.Code != perr.None {
@@ -82,11 +82,11 @@ func (f *faults) replace(r *rand.Rand) {
 	}
 	w.say("%s: topic %s is deleted", w.sites[0].id, old)
 	for _, p := range w.load.producers {
-		if p.id.Topic == old && p.site == w.sites[0] {
+		if p.id.Topic == old && p.target == w.sites[0] {
 			p.leaves = true
 		}
 	}
-	home.controller.ask(func(ref core.RequestID) controller.Command {
+	home.controller.Ask(func(ref core.RequestID) controller.Command {
 		return controller.DeleteTopic{Ref: ref, ID: old}
 	}, func(any) {})
 	w.after(logUniform(r, 20*ms, 5*sec), func() { w.createTopic(i, again(old), w.options.Topics[i]) })
@@ -111,12 +111,12 @@ func (w *world) replaceCopy(d *site, old core.TopicID) {
 			return
 		case t.Topic != old:
 		case t.Phase == mirror.Stopped:
-			home.controller.ask(func(ref core.RequestID) controller.Command {
+			home.controller.Ask(func(ref core.RequestID) controller.Command {
 				return controller.DeleteTopic{Ref: ref, ID: old}
 			}, func(any) {})
 			return
 		case t.Phase != mirror.Stopping:
-			m.ask(func(ref core.RequestID) mirror.Command {
+			home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command {
 				return mirror.StopTopics{Ref: ref, Topics: []core.TopicID{old}, Verb: mirror.VerbStop}
 			}, func(any) {})
 			return

@@ -25,7 +25,7 @@ func (f *faults) hold(r *rand.Rand) {
 	w.held++
 	w.say("%s: the operator releases %s and holds it", w.sites[0].id, cmd.Mirror)
 	w.oracle.counts.Releases++
-	home.registration.ask(func(ref core.RequestID) registration.Command { cmd.Ref = ref; return cmd }, func(any) {})
+	home.cluster.Registration(func(ref core.RequestID) registration.Command { cmd.Ref = ref; return cmd }, func(any) {})
 	w.after(logUniform(r, 200*ms, 40*sec), func() { w.unhold(d) })
 }
 
@@ -40,7 +40,7 @@ func (w *world) unhold(d *site) {
 		return
 	}
 	asked := w.held
-	home.registration.ask(func(ref core.RequestID) registration.Command {
+	home.cluster.Registration(func(ref core.RequestID) registration.Command {
 		return registration.LiftHold{Ref: ref, Mirror: mirrorName(d)}
 	}, func(answer any) {
 		a, ok := answer.(registration.ReleaseAnswered)
@@ -67,7 +67,7 @@ func (f *faults) forget(r *rand.Rand) {
 		return
 	}
 	w.oracle.counts.Releases++
-	home.registration.ask(func(ref core.RequestID) registration.Command {
+	home.cluster.Registration(func(ref core.RequestID) registration.Command {
 		return registration.ReleaseMirror{Ref: ref, Mirror: mirrorName(d), Forget: true}
 	}, func(any) {})
 }
@@ -76,7 +76,7 @@ func (w *world) ledgerOf(p *process) []registration.Registration {
 	if p.registration.state == nil {
 		return nil
 	}
-	out := p.registration.spec.machine.Decide(p.registration.state, p.clock(), registration.Describe{})
+	out := p.registration.spec.Machine.Decide(p.registration.state, p.clock(), registration.Describe{})
 	for _, f := range out.Late {
 		if described, ok := f.(registration.Described); ok {
 			return described.Ledger.Registrations

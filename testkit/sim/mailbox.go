@@ -1,83 +1,122 @@
 package sim
 
-// mailbox is the queue of one actor: first in first out over all senders, one message a step. Between two
-// steps anything else may run. It belongs to one life of a process and dies with it.
+import protoactor "github.com/asynkron/protoactor-go/actor"
+
+// mailbox is a protoactor mailbox that handles one message per step, so that anything else may run between two.
 type mailbox struct {
-	home  *process
-	name  string
-	queue []func()
-	first int  // of the queue; what is before it was handled
-	due   bool // a step is scheduled
-	next  func()
-	slow  int64 // ns: until then every step of it is late (a starved actor)
-	stuck int64 // ns: until then it takes none
+	home         *process
+	hash         uint64
+	invoker      protoactor.MessageInvoker
+	user, system []any
+	suspended    bool
+	busy         bool               // a step is scheduled or running
+	slow         int64              // until then every step is late
+	stuck        int64              // until then it takes no step
+	ended        func(stopped bool) // called before the actor restarts or stops; optional
+	step         func()
 }
 
-func (p *process) newMailbox(name string) *mailbox {
-	m := &mailbox{home: p, name: name}
-	m.next = m.step
+// injectedPanic is a message that no actor knows, which makes the shell panic.
+type injectedPanic struct{}
+
+func (p *process) newMailbox(id string) *mailbox {
+	m := &mailbox{home: p, hash: hashName(id)}
+	handle := m.handle
+	m.step = func() {
+		if wait := m.stuck - p.world.now; wait > 0 {
+			p.after(min(wait, 100*ms), m.step)
+		} else {
+			p.run(handle)
+		}
+	}
+	p.boxes = append(p.boxes, m)
 	return m
 }
 
-// post hands over one message. A dead process forgets it.
-func (m *mailbox) post(message func()) {
-	if m.home.dead {
-		return
+// Mailbox returns the mailbox that Spawning has just made for a watched actor, or else a new one.
+func (p *process) Mailbox(id string) protoactor.Mailbox {
+	if n := len(p.boxes); n > 0 && p.boxes[n-1].hash == hashName(id) && p.boxes[n-1].invoker == nil {
+		return p.boxes[n-1]
 	}
-	m.queue = append(m.queue, message)
+	return p.newMailbox(id)
+}
+
+func (m *mailbox) RegisterHandlers(i protoactor.MessageInvoker, _ protoactor.Dispatcher) {
+	m.invoker = i
+}
+func (m *mailbox) Start()                {}
+func (m *mailbox) UserMessageCount() int { return len(m.user) }
+
+func (m *mailbox) PostUserMessage(message any) {
+	m.user = append(m.user, message)
+	m.schedule()
+}
+
+func (m *mailbox) PostSystemMessage(message any) {
+	m.system = append(m.system, message)
 	m.schedule()
 }
 
 func (m *mailbox) schedule() {
-	if m.due || m.first == len(m.queue) {
+	if m.busy || len(m.system) == 0 && (m.suspended || len(m.user) == 0) {
 		return
 	}
-	m.due = true
-	w := m.home.site.world
-	w.after(w.stepDelay(m), m.next)
+	w := m.home.world
+	delay := w.stepDelay()
+	if m.slow > w.now {
+		delay = within(w.sched, ms, 30*ms)
+	}
+	m.busy = true
+	m.home.after(delay, m.step)
 }
 
-func (m *mailbox) step() {
-	m.due = false
-	p := m.home
-	switch {
-	case p.dead:
-		m.queue, m.first = nil, 0
-		return
-	case p.pausedUntil > p.site.world.now: // the whole process stands still
-		m.due = true
-		p.site.world.after(p.pausedUntil-p.site.world.now, m.next)
-		return
+func (m *mailbox) handle() {
+	m.home.world.steps++
+	m.home.world.mix(m.hash)
+	if len(m.system) > 0 {
+		m.handleSystem(pop(&m.system))
+	} else {
+		m.handleUser(pop(&m.user))
 	}
-	if w := p.site.world; m.stuck > w.now {
-		m.due = true
-		w.after(min(m.stuck-w.now, 100*ms), m.next)
-		return
-	}
-	message := m.queue[m.first]
-	m.queue[m.first] = nil
-	if m.first++; m.first == len(m.queue) || m.first >= 1024 {
-		m.queue, m.first = m.queue[:copy(m.queue, m.queue[m.first:])], 0
-	}
-	p.site.world.steps++
-	message()
+	m.busy = false
 	m.schedule()
 }
 
-// stepDelay is how long an actor waits for its turn, by the scheduler of this seed.
-func (w *world) stepDelay(m *mailbox) int64 {
-	if m.slow > w.now {
-		return within(w.sched, ms, 30*ms)
-	}
-	switch w.options.Scheduler {
-	case schedulerBurst: // mostly an actor runs until it is idle
-		if w.sched.IntN(8) > 0 {
-			return 200
+func (m *mailbox) handleSystem(message any) {
+	switch message.(type) {
+	case *protoactor.SuspendMailbox, *protoactor.ResumeMailbox:
+		_, m.suspended = message.(*protoactor.SuspendMailbox)
+		return
+	case *protoactor.Restart, *protoactor.Stop:
+		if _, stopped := message.(*protoactor.Stop); m.ended != nil {
+			m.ended(stopped)
 		}
-		return within(w.sched, 1*us, 300*us)
-	case schedulerSlow: // long queues everywhere
-		return within(w.sched, 1*us, 2*ms)
-	default:
-		return within(w.sched, 500, 60*us)
 	}
+	m.invoker.InvokeSystemMessage(message)
+}
+
+// handleUser passes an injected panic to the shell's supervisor. Any other panic fails the run.
+func (m *mailbox) handleUser(message any) {
+	switch message := message.(type) {
+	case delivery:
+		message()
+		return
+	case injectedPanic:
+		defer func() {
+			if reason := recover(); reason != nil {
+				m.invoker.EscalateFailure(reason, message)
+			}
+		}()
+	}
+	m.invoker.InvokeUserMessage(message)
+}
+
+func pop[T any](queue *[]T) T {
+	first := (*queue)[0]
+	if len(*queue) == 1 {
+		*queue = (*queue)[:0]
+	} else {
+		*queue = (*queue)[1:]
+	}
+	return first
 }

@@ -64,7 +64,7 @@ func (w *world) moveTopic(d *site, topic core.TopicID, verb mirror.Verb, share f
 		return
 	}
 	w.say("%s: the operator asks for the %s of topic %s", d.id, verb, topic)
-	home.mirrors[mirrorName(d)].ask(func(ref core.RequestID) mirror.Command {
+	home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command {
 		return mirror.StopTopics{Ref: ref, Topics: []core.TopicID{topic}, Verb: verb}
 	}, func(any) {})
 	w.after(300*ms, func() { w.watchMove(d, topic, verb, share, 5) })
@@ -104,7 +104,7 @@ func (w *world) movedTopic(d *site, home *process, topic core.TopicID, share flo
 	w.oracle.unmirrored(d, home)
 	w.say("%s is open for writers of topic %s", d.id, topic)
 	for _, p := range w.load.producers {
-		if p.id.Topic == topic && p.site == w.sites[0] && chance(p.random, share) {
+		if p.id.Topic == topic && p.target == w.sites[0] && chance(p.random, share) {
 			p.redirect(d)
 		}
 	}

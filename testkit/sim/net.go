@@ -1,52 +1,57 @@
 package sim
 
 import (
-	"cmp"
-	"errors"
+	"context"
+	"io"
 	"math/rand/v2"
+	"net"
+	"net/netip"
+	"os"
 	"slices"
+	"syscall"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/testkit/internal/simnats"
 )
 
-// network is everything between sites: Kafka connections, and NATS datagrams to the source's server.
+const firstClientPort = 1024
+
+// network carries TCP connections and NATS messages. It opens no real socket.
 type network struct {
-	world *world
-	links map[[2]int]*link // by (destination, source)
+	world     *world
+	local     *link   // within a site
+	links     []*link // from each destination to the source
+	listeners map[string]*listener
+	conns     []*conn
+	nats      simnats.Network
 }
 
-// link is the way between two sites. Kafka traffic on it is a set of connections with one request at a time
-// each, as the shipped fetchers and callers use them; NATS traffic is datagrams.
+// link is the path between two sites.
 type link struct {
 	world    *world
-	from, to *site // from calls, to answers
+	from     *site // the destination
 	random   *rand.Rand
 	rtt      int64
-	hole     [2]int64 // until when requests (0) and answers (1) are swallowed: held back, not lost
-	cutUntil int64    // until then no connection can be made
-	natsDown int64    // until then the destination has no link to the source's NATS
-	natsLife int      // of the source process that the NATS connection was made to
-	calls    map[uint64]*call
-	next     uint64
-	loss     float64 // of datagrams
-	twice    float64
-	late     float64
+	hole     [2]int64 // until when nothing reaches the source (0) or the destination (1); TCP retransmits afterwards
+	cutUntil int64    // until when connections are refused
+	natsDown int64
+	// Probabilities for each NATS message.
+	loss, twice, late float64
 }
 
-var (
-	errCut     = errors.New("connection reset")
-	errRefused = errors.New("connection refused")
-	errTimeout = errors.New("request timed out")
-	errDial    = errors.New("dial timed out")
-)
-
-func newNetwork(w *world) *network { return &network{world: w, links: map[[2]int]*link{}} }
-
-func (n *network) connect(from, to *site, rtt int64) *link {
-	l := &link{world: n.world, from: from, to: to, rtt: rtt, calls: map[uint64]*call{}, random: stream(n.world.seed, "net/%s->%s", from.id, to.id)}
-	n.links[[2]int{from.index, to.index}] = l
-	return l
+func newNetwork(w *world) *network {
+	n := &network{world: w, listeners: map[string]*listener{}, local: &link{world: w, rtt: 200 * us, random: stream(w.seed, "net")}}
+	n.nats.Send = n.datagram
+	return n
 }
 
-func (n *network) link(from, to *site) *link { return n.links[[2]int{from.index, to.index}] }
+func (n *network) link(a, b *site) *link {
+	if a == nil || b == nil || a == b {
+		return n.local
+	}
+	return n.links[max(a.index, b.index)-1]
+}
 
 func (l *link) delay() int64 {
 	d := l.rtt / 2
@@ -57,190 +62,237 @@ func (l *link) delay() int64 {
 	return d
 }
 
-// call is one request on one connection.
-type call struct {
-	link    *link
-	id      uint64
-	client  *process
-	server  *process // nil until it was delivered
-	over    bool
-	dropped bool // never delivered from here on
-	sent    bool // it left, so it may have been delivered
-	done    func(answer any, err error)
-}
-
-// ask sends a request over a connection; fresh says that the connection has to be made first. handle runs at
-// the source once the request is there, unless its process is gone; it answers at most once. done runs at the
-// caller's, exactly once unless the call is abandoned or its process dies.
-func (l *link) ask(client *process, fresh bool, dial, timeout int64, handle func(server *process, answer func(any)), done func(answer any, err error)) *call {
-	l.next++
-	c := &call{link: l, id: l.next, client: client, done: done}
-	l.calls[c.id] = c
-	w := l.world
-	setup := int64(0)
-	if fresh {
-		setup = l.delay() + l.delay()
-	}
-	switch {
-	case fresh && (l.to.gone || l.blind()):
-		w.after(dial, func() { c.finish(nil, errDial) })
-		return c
-	case fresh && (l.cutUntil > w.now || l.to.serving() == nil):
-		w.after(setup, func() { c.finish(nil, errRefused) })
-		return c
-	}
-	c.sent = true
-	l.carry(0, setup+l.delay(), func() { c.deliver(handle) }, func() bool { return c.dropped })
-	w.after(setup+timeout, func() { c.finish(nil, errTimeout) })
-	return c
-}
-
 // blind reports whether a handshake gets nowhere.
-func (l *link) blind() bool { return l.hole[0] > l.world.now || l.hole[1] > l.world.now }
+func (l *link) blind() bool { return max(l.hole[0], l.hole[1]) > l.world.now }
 
-// carry moves one message. What meets a black hole is held by its sender until the hole closes, as TCP
-// does; lost says that nobody sends it any more.
-func (l *link) carry(direction int, d int64, arrive func(), lost func() bool) {
-	l.world.after(d, func() {
-		switch {
-		case lost():
-		case l.hole[direction] > l.world.now:
-			l.carry(direction, l.hole[direction]-l.world.now+l.delay(), arrive, lost)
-		default:
-			arrive()
-		}
-	})
+func (l *link) swallows(sender *site) bool {
+	if sender == l.from {
+		return l.hole[0] > l.world.now
+	}
+	return l.hole[1] > l.world.now
 }
 
-func (c *call) deliver(handle func(*process, func(any))) {
-	server := c.link.to.serving()
-	switch {
-	case c.dropped || c.link.to.gone:
-		return
-	case server == nil:
-		c.fail(errCut)
-		return
-	case server.pausedUntil > c.link.world.now:
-		c.link.world.after(server.pausedUntil-c.link.world.now+within(c.link.random, 0, 100*us), func() { c.deliver(handle) })
-		return
-	}
-	c.server = server
-	handle(server, func(answer any) {
-		if server.dead || c.over {
-			return
-		}
-		err, broken := answer.(error) // nobody listens at that broker
-		if broken {
-			answer = nil
-		}
-		c.link.carry(1, c.link.delay(), func() { c.finish(answer, err) }, func() bool { return c.over })
-	})
-}
-
-// fail breaks the connection: the client hears of it.
-func (c *call) fail(err error) {
-	c.link.world.after(c.link.delay(), func() { c.finish(nil, err) })
-}
-
-func (c *call) finish(answer any, err error) {
-	if c.over {
-		return
-	}
-	c.over = true
-	if err != nil {
-		c.dropped = true // the connection is gone, and what the kernel still held with it
-	}
-	delete(c.link.calls, c.id)
-	if !c.client.dead {
-		c.done(answer, err)
-	}
-}
-
-// abandon closes the connection: nobody waits for the answer. A request that is still held by this side's
-// kernel is never delivered.
-func (c *call) abandon() {
-	if c.over {
-		return
-	}
-	c.over, c.dropped = true, c.link.hole[0] > c.link.world.now
-	delete(c.link.calls, c.id)
-}
-
-// cut breaks every connection of the link now and lets none be made for a while.
+// cut resets every connection of the link and refuses new ones for a while.
 func (l *link) cut(until int64) {
 	l.cutUntil = max(l.cutUntil, until)
 	l.natsDown = max(l.natsDown, until+within(l.random, 0, 2*sec))
-	for _, id := range sortedKeys(l.calls) {
-		c := l.calls[id]
-		if c.server == nil && l.random.IntN(2) == 0 {
-			c.dropped = true
-		}
-		c.fail(errCut)
-	}
-}
-
-// processDied resets the connections to and from a process: its kernel says so.
-func (n *network) processDied(s *site) {
-	for _, key := range sortedLinks(n.links) {
-		l := n.links[key]
-		for _, id := range sortedKeys(l.calls) {
-			c := l.calls[id]
-			switch {
-			case l.from == s:
-				delete(l.calls, id)
-				c.over = true
-			case l.to == s && !l.blind():
-				c.fail(errCut)
-			}
-		}
-		if l.to == s {
-			l.natsDown = max(l.natsDown, n.world.now+within(l.random, 0, 2*sec))
+	n := l.world.net
+	n.nats.Disconnect(string(l.from.id))
+	for _, c := range n.conns {
+		if c.link == l {
+			l.world.after(l.delay(), func() { c.fail(syscall.ECONNRESET) })
 		}
 	}
 }
 
-// nats reports whether the destination's client is connected to the source's server. A black hole is noticed
-// by pings, two seconds later.
-func (l *link) nats() bool {
-	return l.natsDown <= l.world.now && l.cutUntil <= l.world.now && l.to.serving() != nil && !l.to.gone
+// processDied closes the sockets of a process, as its kernel would.
+func (n *network) processDied(p *process) {
+	n.nats.Kill(string(p.site.id))
+	for _, c := range slices.Clone(n.conns) {
+		if c.host == p.host {
+			_ = c.Close()
+		}
+	}
 }
 
-// datagram carries one message of NATS: lost, doubled and reordered as this seed has it.
-func (l *link) datagram(toSource bool, arrive func(*process)) {
-	w := l.world
-	if !l.nats() {
+// datagram carries one NATS message, which may be lost, repeated or late.
+func (n *network) datagram(from, to string, deliver func()) {
+	w := n.world
+	sender, receiver := w.siteNamed(core.ClusterID(from)), w.siteNamed(core.ClusterID(to))
+	l, p := n.link(sender, receiver), receiver.alive()
+	if p == nil || l.natsDown > w.now || l.swallows(sender) {
 		return
-	}
-	direction, target := 0, l.to
-	if !toSource {
-		direction, target = 1, l.from
 	}
 	copies := 1
 	if chance(l.random, l.twice) {
 		copies = 2
 	}
 	for range copies {
-		if chance(l.random, l.loss) || l.hole[direction] > w.now {
-			continue
-		}
 		d := l.delay()
 		if chance(l.random, l.late) {
 			d += within(l.random, 0, 10*sec)
 		}
-		life := target.lives
-		w.after(d, func() {
-			if p := target.serving(); p != nil && target.lives == life {
-				arrive(p)
-			}
-		})
+		if !chance(l.random, l.loss) {
+			p.after(d, func() { p.run(deliver) })
+		}
 	}
 }
 
-func sortedLinks(m map[[2]int]*link) [][2]int {
-	list := make([][2]int, 0, len(m))
-	for key := range m {
-		list = append(list, key)
-	}
-	slices.SortFunc(list, func(a, b [2]int) int { return cmp.Or(cmp.Compare(a[0], b[0]), cmp.Compare(a[1], b[1])) })
-	return list
+type listener struct {
+	host    *host
+	address *net.TCPAddr
+	backlog []*conn
+	closed  bool
 }
+
+func (h *host) listen(address string) (net.Listener, error) {
+	l := &listener{host: h, address: net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address))}
+	h.world.net.listeners[address] = l
+	return l, nil
+}
+
+func (l *listener) Addr() net.Addr { return l.address }
+
+func (l *listener) Accept() (net.Conn, error) {
+	l.host.Await(func() bool { return l.closed || len(l.backlog) > 0 })
+	if l.closed {
+		return nil, net.ErrClosed
+	}
+	return pop(&l.backlog), nil
+}
+
+func (l *listener) Close() error {
+	l.closed = true
+	for _, c := range l.backlog {
+		_ = c.Close()
+	}
+	return nil
+}
+
+func (h *host) Dial(ctx context.Context, address string) (net.Conn, error) {
+	n := h.world.net
+	refused := &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
+	if n.listeners[address] == nil {
+		return nil, refused
+	}
+	to := n.listeners[address].host.site
+	path := n.link(h.site, to)
+	h.env.WaitFor(time.Duration(path.delay()+path.delay()), ctx.Done())
+	for ctx.Err() == nil && (to.gone || path.blind()) {
+		h.env.WaitFor(time.Second, ctx.Done())
+	}
+	l := n.listeners[address]
+	switch {
+	case ctx.Err() != nil:
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: ctx.Err()}
+	case l.closed || l.host.dead || path.cutUntil > h.world.now:
+		return nil, refused
+	}
+	client := &conn{host: h, link: path, address: &net.TCPAddr{IP: l.address.IP, Port: firstClientPort + h.random.IntN(60000)}}
+	client.peer = &conn{host: l.host, link: path, address: l.address, peer: client}
+	n.conns, l.backlog = append(n.conns, client, client.peer), append(l.backlog, client.peer)
+	l.host.poll()
+	return client, nil
+}
+
+// conn is one end of a TCP connection with unbounded buffers.
+type conn struct {
+	host      *host
+	link      *link
+	peer      *conn
+	address   *net.TCPAddr
+	inFlight  []segment
+	received  []byte
+	err       error // what Read returns after the received bytes
+	streaming bool
+	reader    *task
+	deadline  time.Time
+	timeout   *timer
+	abort     bool // Close discards what a black hole holds back
+}
+
+type segment struct {
+	arrival int64
+	data    []byte // nil ends the stream
+}
+
+func (c *conn) Read(p []byte) (int, error) {
+	for {
+		switch {
+		case !c.deadline.IsZero() && !c.host.Now().Before(c.deadline):
+			return 0, &net.OpError{Op: "read", Net: "tcp", Err: os.ErrDeadlineExceeded}
+		case len(c.received) > 0:
+			n := copy(p, c.received)
+			c.received = c.received[n:]
+			return n, nil
+		case c.err != nil:
+			return 0, c.err
+		}
+		c.reader = c.host.world.running
+		c.host.world.suspend()
+	}
+}
+
+func (c *conn) wakeReader() {
+	if t := c.reader; t != nil {
+		c.reader = nil
+		c.host.after(c.host.world.stepDelay(), func() { c.host.resume(t) })
+	}
+}
+
+func (c *conn) Write(p []byte) (int, error) {
+	if c.err != nil {
+		return 0, &net.OpError{Op: "write", Net: "tcp", Err: syscall.EPIPE}
+	}
+	if c.link.from != nil && c.address.Port >= firstClientPort && !c.streaming && opensStream(p) {
+		c.streaming = true
+		c.host.world.cover(coverStream)
+	}
+	c.send(append([]byte{}, p...))
+	return len(p), nil
+}
+
+func (c *conn) send(data []byte) {
+	w, delay := c.host.world, c.link.delay()
+	w.mix(uint64(len(data)))
+	if c.inFlight = append(c.inFlight, segment{w.now + delay, data}); len(c.inFlight) == 1 {
+		w.after(delay, c.arrive)
+	}
+}
+
+func (c *conn) arrive() {
+	w := c.host.world
+	if c.link.swallows(c.host.site) {
+		w.after(200*ms, c.arrive)
+		return
+	}
+	if data := pop(&c.inFlight).data; data == nil {
+		c.peer.fail(io.EOF)
+	} else if c.peer.err == nil {
+		c.peer.received = append(c.peer.received, data...)
+		c.peer.wakeReader()
+	}
+	if len(c.inFlight) > 0 {
+		w.after(c.inFlight[0].arrival-w.now, c.arrive)
+	}
+}
+
+func (c *conn) fail(err error) {
+	if c.err == nil {
+		c.err = err
+		c.wakeReader()
+	}
+}
+
+func (c *conn) Close() error {
+	n := c.host.world.net
+	if i := slices.Index(n.conns, c); i >= 0 {
+		n.conns, c.received = slices.Delete(n.conns, i, i+1), nil
+		c.fail(net.ErrClosed)
+		if c.abort && len(c.inFlight) > 0 && c.link.swallows(c.host.site) {
+			c.inFlight[0].data = nil
+		}
+		c.send(nil)
+	}
+	return nil
+}
+
+func (c *conn) SetReadDeadline(t time.Time) error {
+	if c.timeout == nil {
+		c.timeout = &timer{host: c.host, f: c.wakeReader}
+	}
+	if c.deadline = t; !t.IsZero() {
+		c.timeout.Reset(t.Sub(c.host.Now()))
+	}
+	return nil
+}
+
+func (c *conn) SetLinger(seconds int) error {
+	c.abort = seconds == 0
+	return nil
+}
+
+func (c *conn) SetDeadline(t time.Time) error    { return c.SetReadDeadline(t) }
+func (c *conn) SetWriteDeadline(time.Time) error { return nil }
+func (c *conn) LocalAddr() net.Addr              { return c.address }
+func (c *conn) RemoteAddr() net.Addr             { return c.peer.address }

@@ -26,6 +26,7 @@ type tally struct {
 	simulated  int64 // ns
 	steps      int64
 	counts     Counts
+	coverage   [len(coverageNames)]int
 	faults     map[string]int
 	violations []Result
 	twice      int
@@ -82,6 +83,9 @@ func (t *tally) one(ticks int64, seed func(int) (uint64, bool)) bool {
 	t.simulated += r.At
 	t.steps += r.Steps
 	t.counts.add(r.Counts)
+	for i, n := range r.Coverage {
+		t.coverage[i] += n
+	}
 	for kind, n := range r.Faults {
 		t.faults[kind] += n
 	}
@@ -112,7 +116,7 @@ func (t *tally) line() string {
 // print is the table at the end.
 func (t *tally) print(out io.Writer) {
 	minutes := time.Since(t.began).Minutes()
-	row := func(name string, value any) { fmt.Fprintf(out, "%-34s %v\n", name, value) }
+	row := func(name string, value any) { fmt.Fprintf(out, "%-44s %v\n", name, value) }
 	row("runs", t.runs)
 	row("simulated hours", fmt.Sprintf("%.1f", t.hours()))
 	row("simulated hours per wall minute", fmt.Sprintf("%.1f", t.hours()/minutes))
@@ -129,6 +133,9 @@ func (t *tally) print(out io.Writer) {
 	row("partitions added", t.counts.Grown)
 	row("replicas moved", t.counts.Moved)
 	row("leaders handed over", t.counts.HandedOver)
+	for i, name := range coverageNames {
+		row(name, t.coverage[i])
+	}
 	for _, kind := range append(append(slices.Clone(Kinds), "disaster", "stop-alive", "prefer"), moveKinds...) {
 		row("faults: "+kind, t.faults[kind])
 	}

@@ -43,9 +43,9 @@ func (w *world) createTopic(i int, id core.TopicID, t TopicOptions) {
 		w.useTopic(s, id)
 		return
 	}
-	home.controller.ask(func(ref core.RequestID) controller.Command {
+	home.controller.Ask(func(ref core.RequestID) controller.Command {
 		return controller.CreateTopic{Ref: ref, Fresh: id, Name: string(rune('a' + i)), Partitions: t.Partitions, Replication: t.Replication,
-			Config: map[string]string{"min.insync.replicas": string(rune('0' + t.MinISR))}}
+			Config: map[string]string{"min.insync.replicas": itoa(int64(t.MinISR)), "lockstep.weak.acks": []string{"allow", "refuse", "upgrade"}[t.Weak]}}
 	}, func(any) {})
 	again()
 }
@@ -64,15 +64,14 @@ func (w *world) createMirror(d *site) {
 		again()
 		return
 	}
-	name := mirrorName(d)
-	if home.mirrors[name] == nil {
-		machine := mirror.Machine()
-		create := mirror.CreateMirror{Mirror: name, SourceCluster: w.sites[0].id, Config: map[string]string{
-			"bootstrap.servers": "dc1:9092", "lockstep.claim.lease.ms": itoa(w.options.Lease / ms)}}
-		if len(machine.Decide(machine.Init(string(name)), home.clock(), create).Events) > 0 {
-			home.spawnMirror(name)
-			home.mirrors[name].tell(create)
-		}
+	if m := home.mirrors[mirrorName(d)]; m == nil || m.Durable() == 0 {
+		home.Go(func() {
+			home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command {
+				return mirror.CreateMirror{Ref: ref, Mirror: mirrorName(d), SourceCluster: w.sites[0].id, Config: w.sites[0].mirrorConfig()}
+			}, func(any) {})
+		})
+		again()
+		return
 	}
 	w.startTopics(d)
 }
@@ -119,7 +118,7 @@ func (w *world) startTopic(d *site, id core.TopicID, sync bool) bool {
 		want = mirror.TypeSync
 	}
 	cmd := mirror.StartTopics{Topics: []mirror.StartTopic{{Type: want, Source: mirror.SourceTopic{ID: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions))}}}}
-	home.mirrors[name].ask(func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return home.withLocal(cmd) }, func(any) {})
+	home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return cmd }, func(any) {})
 	return false
 }
 
@@ -149,7 +148,7 @@ func (w *world) wantSync(d *site, topic core.TopicID) {
 		w.after(sec, func() { w.wantSync(d, topic) })
 		return
 	}
-	home.mirrors[mirrorName(d)].ask(func(ref core.RequestID) mirror.Command {
+	home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command {
 		return mirror.AlterType{Ref: ref, Topics: []core.TopicID{topic}, Type: mirror.TypeSync}
 	}, func(any) {})
 }
@@ -172,7 +171,7 @@ func (w *world) recoverOrphans(d *site) {
 		}
 		w.say("%s: the operator recovers topic %s", d.id, t.Topic)
 		cmd := mirror.RecoverTopics{Topics: []core.TopicID{t.Topic}}
-		m.ask(func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return home.withLocal(cmd) }, func(any) {})
+		home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return cmd }, func(any) {})
 	}
 }
 
@@ -221,7 +220,7 @@ func (w *world) open(d *site, redirect bool, verb mirror.Verb) {
 	}
 	if len(list) > 0 {
 		w.say("%s: the operator asks for the %s of %d topics", d.id, verb, len(list))
-		m.ask(func(ref core.RequestID) mirror.Command { return mirror.StopTopics{Ref: ref, Topics: list, Verb: verb} }, func(answer any) {
+		home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command { return mirror.StopTopics{Ref: ref, Topics: list, Verb: verb} }, func(answer any) {
 			if a, ok := answer.(mirror.TopicsAnswered); ok && a.Code != perr.None {
 				w.found("I36", "%s: stop is refused: %s", d.id, a.Text)
 			}
@@ -240,7 +239,7 @@ func (w *world) opened(d *site, home *process, redirect bool) {
 	}
 	if redirect {
 		for _, p := range w.load.producers {
-			if has[p.id.Topic] && p.site == w.sites[0] {
+			if has[p.id.Topic] && p.target == w.sites[0] {
 				p.redirect(d)
 			}
 		}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -26,6 +27,9 @@ type Options struct {
 	DialTimeout   int64   // ns
 	Scheduler     int
 	SnapshotEvery int
+	FetchWindow   int64   // 1 turns fetch streams off
+	QueuedSeams   bool    // every message on a seam waits for a step of its own
+	Story         string  // empty in a replication run
 	Loss, Twice   float64 // of NATS datagrams
 	Late          float64
 	Drift         []int64            // ppm, by site
@@ -48,6 +52,7 @@ type TopicOptions struct {
 var Kinds = []string{
 	"kill", "stop-broker", "poison", "slow-disk", "cut", "hole-to", "hole-from", "pause", "hold-image", "starve", "panic", "usurp", "isr-window", "clock-step",
 	"release", "alter", "grow", "hold", "forget", "wipe", "isr-removal", reassignKind, "delete-records",
+	"seam-delay", "seam-drop", "reset",
 }
 
 // moveKinds are what an operator does once in a run, if at all: each is on in one seed of five.
@@ -57,7 +62,7 @@ var moveKinds = []string{"switchover", "failover", "replace"}
 func draw(seed uint64) Options {
 	r := stream(seed, "options")
 	o := Options{
-		Destinations: pick(r, []int{1, 1, 1, 2, 2, 3}), Scheduler: r.IntN(3), SnapshotEvery: pick(r, []int{50, 500, 10_000}),
+		Destinations: pick(r, []int{1, 1, 1, 2, 2, 3}), Scheduler: r.IntN(3), SnapshotEvery: pick(r, []int{7, 50, 500, 10_000}),
 		Lease: within(r, 1, 10) * sec, DialTimeout: within(r, 1, 10) * sec, Rates: map[string]float64{},
 		Disaster: chance(r, 0.35), StopAlive: chance(r, 0.2),
 	}
@@ -104,6 +109,11 @@ func draw(seed uint64) Options {
 	for i := range o.Topics {
 		o.Topics[i].Weak = pick(weak, []partition.WeakAcks{partition.WeakAllow, partition.WeakAllow, partition.WeakRefuse, partition.WeakUpgrade})
 	}
+	wiring := stream(seed, "options/wiring")
+	o.FetchWindow, o.QueuedSeams = pick(wiring, []int64{1, 4, 32}), chance(wiring, 0.3)
+	if seed%3 == 0 {
+		o.tell(stories[seed/3%uint64(len(stories))])
+	}
 	return o
 }
 
@@ -117,6 +127,7 @@ func logUniformFloat(r *rand.Rand, low, high float64) float64 {
 
 func (o Options) String() string {
 	var b strings.Builder
+	fmt.Fprintf(&b, "%s; fetch window %d, queued seams %v; ", cmp.Or(o.Story, "replication"), o.FetchWindow, o.QueuedSeams)
 	fmt.Fprintf(&b, "%d destinations, brokers %v, lease %ds, scheduler %d, rtt", o.Destinations, o.Brokers, o.Lease/sec, o.Scheduler)
 	for _, rtt := range o.RTT {
 		fmt.Fprintf(&b, " %.1fms", float64(rtt)/1e6)

@@ -123,7 +123,10 @@ func (o *oracle) sends(p *producer, s *sending) {
 	}
 }
 
-func (o *oracle) clientAcked(p *producer, s *sending, _ core.Offset) {
+func (o *oracle) clientAcked(p *producer, s *sending, base core.Offset) {
+	if !slices.Contains(s.acked, base) {
+		o.world.found("I06", "a producer of %s was told offset %d, but leaders acknowledged %v", p.id, base, s.acked)
+	}
 	if p.acks != -1 {
 		return
 	}
@@ -149,12 +152,12 @@ func (o *oracle) acked(r *replica, one batch.Batch, acks int16, base core.Offset
 	}
 	i := find(r.log.disk, base)
 	if i == len(r.log.disk) || core.Offset(r.log.disk[i].BaseOffset) != base {
-		w.found("I06", "%s acked offset %d of %s, which is not on its own disk", r.partition.spec.id, base, r.id)
+		w.found("I06", "%s acked offset %d of %s, which is not on its own disk", r.partition.spec.ID, base, r.id)
 		return
 	}
 	b := r.log.disk[i]
 	if b.CRC != one.CRC {
-		w.found("I07", "%s acked offset %d of %s, where another batch is", r.partition.spec.id, base, r.id)
+		w.found("I07", "%s acked offset %d of %s, where another batch is", r.partition.spec.ID, base, r.id)
 		return
 	}
 	a := ackTruth{base: base, last: core.Offset(b.LastOffset()), digest: digest(b), acks: acks, site: site.index, wall: site.wall()}
@@ -165,7 +168,7 @@ func (o *oracle) acked(r *replica, one batch.Batch, acks int16, base core.Offset
 			o.counts.AckedSync++
 		}
 		if hw := t.topHW[site.index]; hw <= a.last {
-			w.found("I15", "%s acked up to %d with HW %d", r.partition.spec.id, a.last, hw)
+			w.found("I15", "%s acked up to %d with HW %d", r.partition.spec.ID, a.last, hw)
 		}
 	}
 	if w.tells {
@@ -330,19 +333,19 @@ func (o *oracle) highwaterEvent(r *replica, ev highwater.Event) {
 	case highwater.WeakAckCounted:
 		r.truth.weak--
 	case highwater.HighWatermarkAdvanced:
-		if v := invariants.HighWatermarkKept(r.highwater.spec.id, e.From, e.To); v != nil {
+		if v := invariants.HighWatermarkKept(r.highwater.spec.ID, e.From, e.To); v != nil {
 			o.world.found(v.ID, "%s", v.Text)
 		}
 		// A destination that opens counts what all its electable replicas hold, however few they are (R8).
 		if p, known := r.broker.home.newest.Partition(r.id); known && site == 0 && len(e.Replicas) < int(p.MinISR) {
-			o.world.found("I06", "HW of %s moved to %d on %d replicas, below min.insync.replicas %d", r.highwater.spec.id, e.To, len(e.Replicas), p.MinISR)
+			o.world.found("I06", "HW of %s moved to %d on %d replicas, below min.insync.replicas %d", r.highwater.spec.ID, e.To, len(e.Replicas), p.MinISR)
 		}
 		gates := uint8(0)
 		for _, g := range e.Gates {
 			if g.Floor == core.Unknown {
-				o.world.found("I05", "HW of %s moved to %d while mirror %s/%s has not reported", r.highwater.spec.id, e.To, g.Cluster, g.Mirror)
+				o.world.found("I05", "HW of %s moved to %d while mirror %s/%s has not reported", r.highwater.spec.ID, e.To, g.Cluster, g.Mirror)
 			} else if g.Floor < e.To {
-				o.world.found("I16", "HW of %s moved to %d above the floor %d of %s/%s", r.highwater.spec.id, e.To, g.Floor, g.Cluster, g.Mirror)
+				o.world.found("I16", "HW of %s moved to %d above the floor %d of %s/%s", r.highwater.spec.ID, e.To, g.Floor, g.Cluster, g.Mirror)
 			}
 			for _, s := range o.world.sites {
 				if s.id == g.Cluster {
@@ -373,11 +376,11 @@ func (o *oracle) view(r *replica, before, now partition.View) {
 		return
 	}
 	if now.HW > now.LEO {
-		o.world.found("I15", "%s shows HW %d above its end %d", r.partition.spec.id, now.HW, now.LEO)
+		o.world.found("I15", "%s shows HW %d above its end %d", r.partition.spec.ID, now.HW, now.LEO)
 	}
 	o.shows(r, now.HW)
 	if before.IsLeader && now.IsLeader && before.Epoch == now.Epoch && before.Adopted == now.Adopted {
-		if v := invariants.HighWatermarkKept(r.partition.spec.id, before.HW, now.HW); v != nil {
+		if v := invariants.HighWatermarkKept(r.partition.spec.ID, before.HW, now.HW); v != nil {
 			o.world.found(v.ID, "%s", v.Text)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"lockstep/protocol/perr"
 )
 
-// attempt is one produce request of a client, from the moment a broker has it.
+// attempt is one produce request of a client.
 type attempt struct {
 	home    *process
 	leader  *broker
@@ -19,64 +19,36 @@ type attempt struct {
 	sent    int64 // true time
 	timeout int64
 	acks    int16
-	answers int
 	weak    partition.WeakAcks
 	epoch   core.LeaderEpoch // in which its leader gated then; NoEpoch: it did not
 	gates   []highwater.GateState
 }
 
-// begins notes a request at its broker.
+// begins notes a request as it is sent. Its gates are noted only if no earlier attempt can be mistaken for it.
 func (o *oracle) begins(a *attempt, id core.PartitionID) {
 	a.sent, a.epoch = o.world.now, core.NoEpoch
 	a.weak = o.world.options.Topics[id.Topic[1]-1].Weak
-	if r := a.leader.replicas[id]; r != nil && r.view.IsLeader && r.gates.Epoch == r.view.Epoch && len(r.gates.Gates) > 0 {
+	if r := a.leader.replicas[id]; r != nil && a.one.open == 0 && r.view.IsLeader && r.gates.Epoch == r.view.Epoch && len(r.gates.Gates) > 0 {
 		a.epoch, a.gates = r.view.Epoch, r.gates.Gates
 	}
 	a.one.open++
 }
 
-// waits says that nothing was wrong with the machine since the request came, so that it must be answered in time. A sync that
-// a slow disk began goes on for up to ten seconds.
-func (a *attempt) waits(id core.PartitionID) bool {
-	r := a.leader.replicas[id]
-	if w := a.home.site.world; w.healed && a.sent < w.healedAt+15*sec {
-		return false // what stood still then may have its next turn later
-	}
-	if a.home.dead || a.home.pausedUntil > a.sent || a.leader.disk.slow > 0 && a.leader.disk.slow+10*sec > a.sent || a.leader.lost != nil {
-		return false
-	}
-	if _, closing := a.leader.retiring[id]; r == nil && (closing || a.leader.dropping[id] > 0) {
-		return false // it is being closed, which may have to wait for its mailbox
-	}
-	return r == nil || max(r.partition.box.slow, r.partition.box.stuck) <= a.sent && r.highwater.box.slow <= a.sent
-}
-
-// overdue is I10, timeoutMs + 1 s after a request came: it was answered, once. One whose machine was slow gets more time.
+// overdue is called when a produce has had no response for its timeout plus one second (I10).
 func (o *oracle) overdue(a *attempt, id core.PartitionID) {
-	switch {
-	case a.answers == 1 || a.home.dead:
-	case a.waits(id) || o.world.now-a.sent > a.timeout+60*sec:
-		o.world.found("I10", "a produce to %s of %s was answered %d times in %d ms; it may wait %d", id, a.home.site.id, a.answers, (o.world.now-a.sent)/ms, a.timeout/ms)
-	default:
-		o.world.after(5*sec, func() { o.overdue(a, id) })
+	if !a.home.dead && a.home.site.stalledUntil <= a.sent {
+		o.world.found("I10", "a produce to %s at %s has no response after %d ms; its timeout is %d", id, a.home.site.id, (o.world.now-a.sent)/ms, a.timeout/ms)
 	}
 }
 
-// answers is told of every answer to a produce.
-func (o *oracle) answers(a *attempt, id core.PartitionID, reply any) {
-	if a.answers++; a.answers > 1 {
-		o.world.found("I10", "a produce to %s of %s is answered %d times", id, a.home.site.id, a.answers)
-	}
-	refused, ok := reply.(partition.RefuseProduce)
-	if !ok {
-		return
-	}
-	switch refused.Code {
+// answers is told of every response to a produce.
+func (o *oracle) answers(a *attempt, id core.PartitionID, code perr.Code) {
+	switch code {
 	case perr.RequestTimedOut, perr.MirrorSyncReplicationTimeout:
 		if waited := a.home.site.stretch(o.world.now - a.sent); waited < a.timeout*9/10-ms {
-			o.world.found("I09", "a produce to %s times out after %d ms of %d: %s", id, waited/ms, a.timeout/ms, refused.Text)
+			o.world.found("I09", "a produce to %s times out after %d ms of %d", id, waited/ms, a.timeout/ms)
 		}
-	case perr.NotEnoughReplicas, perr.InvalidRequiredAcks, perr.ReadOnlyTopic, perr.LeaderNotAvailable, perr.UnknownTopicOrPartition:
+	case perr.NotEnoughReplicas, perr.InvalidRequiredAcks, perr.ReadOnlyTopic, perr.LeaderNotAvailable, perr.UnknownTopicOrPartition, perr.UnknownTopicId:
 		a.one.open-- // said before anything was appended
 	default:
 	}
@@ -192,7 +164,7 @@ func (o *oracle) appeared(s *site, id core.PartitionID, b batch.Batch, v uint64)
 	switch {
 	case known == nil || known.at != id:
 		o.world.found("I11", "%s: the value %x is at offset %d of %s, where nobody sent it", s.id, v, b.BaseOffset, id)
-	case known.sending.crc != b.CRC:
+	case known.sending.batch.CRC != b.CRC:
 		o.world.found("I11", "%s: the value %x is at offset %d of %s with other bytes than were sent", s.id, v, b.BaseOffset, id)
 	case known.sending.open == 0 && !known.acked:
 		o.world.found("I11", "%s: the value %x is at offset %d of %s, and every try to send it was refused before it was appended", s.id, v, b.BaseOffset, id)

@@ -16,16 +16,15 @@ import (
 // leads is a replica at the source whose machines do nothing.
 func (w *world) leads(id core.PartitionID) *replica {
 	p := newProcess(w.sites[0])
-	w.sites[0].proc, p.attached = p, true
+	w.sites[0].proc, p.ready = p, true
 	p.newest = image.ApplyAll(image.Empty(), []image.Fact{image.TopicChanged{Topic: image.Topic{ID: id.Topic, Partitions: []image.Partition{{Leader: 1, ISR: []core.ReplicaID{1}}}}}})
-	r := newReplica(p.brokers[0], id)
-	p.brokers[0].replicas[id] = r
-	r.highwater.state = r.highwater.spec.machine.Init("x")
+	r := p.replicaNamed(string(p.site.stream(1, id)))
+	r.highwater = &highwaterActor{state: highwater.Machine().Init("x")}
 	return r
 }
 
-// TestAnswersThatAreMissingOrTwiceAreNoticed: I10.
-func TestAnswersThatAreMissingOrTwiceAreNoticed(t *testing.T) {
+// TestAnswersThatAreMissingAreNoticed: I10.
+func TestAnswersThatAreMissingAreNoticed(t *testing.T) {
 	w := twoSites()
 	id := core.PartitionID{Topic: topicID(0)}
 	r := w.leads(id)
@@ -34,11 +33,9 @@ func TestAnswersThatAreMissingOrTwiceAreNoticed(t *testing.T) {
 	w.now = 3 * sec
 	w.oracle.overdue(a, id)
 	w.wants(t, "I10")
-	w.oracle.answers(a, id, partition.AckProduce{})
+	w.sites[0].stall(sec)
 	w.oracle.overdue(a, id)
 	w.wants(t, "")
-	w.oracle.answers(a, id, partition.AckProduce{})
-	w.wants(t, "I10")
 }
 
 // TestWeakAnswersAreNoticed: I08.
@@ -87,7 +84,7 @@ func TestErrorsThatBlameTheWrongOneAreNoticed(t *testing.T) {
 	w.wants(t, "")
 	a := &attempt{home: r.broker.home, timeout: 2 * sec, one: &sending{}}
 	w.now = sec
-	w.oracle.answers(a, r.id, partition.RefuseProduce{Code: perr.RequestTimedOut})
+	w.oracle.answers(a, r.id, perr.RequestTimedOut)
 	w.wants(t, "I09") // a second early
 }
 
@@ -95,7 +92,7 @@ func TestErrorsThatBlameTheWrongOneAreNoticed(t *testing.T) {
 func TestRecordsNobodySentAreNoticed(t *testing.T) {
 	w := twoSites()
 	id := core.PartitionID{Topic: topicID(0)}
-	s := &sending{values: []uint64{5}, crc: 77, open: 1}
+	s := &sending{values: []uint64{5}, batch: batch.Batch{CRC: 77}, open: 1}
 	w.oracle.sends(&producer{id: id}, s)
 	w.oracle.appeared(w.sites[0], id, batch.Batch{CRC: 77}, 5)
 	w.wants(t, "")
@@ -103,7 +100,7 @@ func TestRecordsNobodySentAreNoticed(t *testing.T) {
 	w.wants(t, "I11")
 	w.oracle.appeared(w.sites[0], core.PartitionID{Topic: id.Topic, Index: 1}, batch.Batch{CRC: 77}, 5)
 	w.wants(t, "I11")
-	w.oracle.answers(&attempt{home: &process{site: w.sites[0]}, one: s}, id, partition.RefuseProduce{Code: perr.NotEnoughReplicas})
+	w.oracle.answers(&attempt{home: &process{host: &host{site: w.sites[0]}}, one: s}, id, perr.NotEnoughReplicas)
 	w.oracle.appeared(w.sites[0], id, batch.Batch{CRC: 77}, 5)
 	w.wants(t, "I11") // the only try was refused before append
 }

@@ -46,9 +46,6 @@ func (o *oracle) claims() {
 		}
 		for _, name := range sortedKeys(p.mirrors) {
 			m := p.mirrors[name]
-			if m.state == nil {
-				continue
-			}
 			for _, t := range describe(m, p).Topics {
 				o.wants(s, t)
 				if t.Effective != mirror.TypeSync {
@@ -67,7 +64,10 @@ func (o *oracle) claims() {
 }
 
 func describe(m *mirrorActor, p *process) (d mirror.Description) {
-	out := m.spec.machine.Decide(m.state, p.clock(), mirror.Describe{})
+	if m == nil || m.state == nil {
+		return d
+	}
+	out := m.spec.Machine.Decide(m.state, p.clock(), mirror.Describe{})
 	for _, f := range out.Late {
 		if described, ok := f.(mirror.Described); ok {
 			d = described.Mirror
@@ -154,19 +154,19 @@ func (o *oracle) divergedAt(p *process, id core.PartitionID, text string) {
 
 // consumed: an offset shows the same bytes for ever, in every cluster that shares the history. A mirror that
 // was stopped keeps what it has, whatever its old source commits at that offset later.
-func (o *oracle) consumed(c *consumer, b batch.Batch) {
-	t := o.truth(c.id)
+func (o *oracle) consumed(s *site, id core.PartitionID, b batch.Batch) {
+	t := o.truth(id)
 	base, d := core.Offset(b.BaseOffset), digest(b)
 	o.counts.Consumed++
 	for site, seen := range t.seen {
-		if site != c.site.index && (t.sites[site].forked != core.Unknown || t.sites[c.site.index].forked != core.Unknown) {
+		if site != s.index && (t.sites[site].forked != core.Unknown || t.sites[s.index].forked != core.Unknown) {
 			continue
 		}
 		if old, known := seen[base]; known && old != d {
-			o.world.found("I21", "a consumer at %s reads other bytes at offset %d of %s than were read before at %s", c.site.id, base, c.id, o.world.sites[site].id)
+			o.world.found("I21", "a consumer at %s reads other bytes at offset %d of %s than were read before at %s", s.id, base, id, o.world.sites[site].id)
 		}
 	}
-	t.seen[c.site.index][base] = d
+	t.seen[s.index][base] = d
 }
 
 // checkSite compares all that a site owes with what its disks hold.

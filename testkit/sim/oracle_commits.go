@@ -51,19 +51,19 @@ func (o *oracle) commits(t *truth, r *replica, site int, from, to core.Offset) {
 		one := commit{core.Offset(b.BaseOffset), core.Offset(b.LastOffset()), digest(b)}
 		if of := t.follows(site); of != site {
 			if known, ok := committedAt(t.committed[of], one.base); !ok || known != one {
-				o.world.found("I21", "%s commits %d..%d of %s, which its source has not committed", r.partition.spec.id, one.base, one.last, r.id)
+				o.world.found("I21", "%s commits %d..%d of %s, which its source has not committed", r.partition.spec.ID, one.base, one.last, r.id)
 				return
 			}
 		}
 		if known, ok := committedAt(t.committed[site], one.base); ok {
 			if known != one {
-				o.world.found("I04", "%s commits other bytes at offset %d of %s than were committed there before", r.partition.spec.id, one.base, r.id)
+				o.world.found("I04", "%s commits other bytes at offset %d of %s than were committed there before", r.partition.spec.ID, one.base, r.id)
 				return
 			}
 			continue
 		}
 		if one.base < end(t.committed[site]) {
-			o.world.found("I04", "%s commits %d..%d of %s across what was committed up to %d", r.partition.spec.id, one.base, one.last, r.id, end(t.committed[site]))
+			o.world.found("I04", "%s commits %d..%d of %s across what was committed up to %d", r.partition.spec.ID, one.base, one.last, r.id, end(t.committed[site]))
 			return
 		}
 		t.committed[site] = append(t.committed[site], one)
@@ -125,7 +125,7 @@ func (o *oracle) viewsHold() {
 			end = core.Offset(r.log.disk[n-1].LastOffset()) + 1
 		}
 		if r.view.LEO > max(end, r.view.LogStart) {
-			o.world.found("I26", "%s shows LEO %d, its disk ends at %d", r.partition.spec.id, r.view.LEO, end)
+			o.world.found("I26", "%s shows LEO %d, its disk ends at %d", r.partition.spec.ID, r.view.LEO, end)
 		}
 	}
 	o.world.viewed = o.world.viewed[:0]

@@ -141,7 +141,7 @@ func (o *oracle) orphan(d *site, t mirror.TopicDescription, gates []image.Gate) 
 // still. A leader whose volume failed applies nothing and answers nobody any more; the election of another may wait for the
 // control quorum longer than that. facts are about to be told.
 func (o *oracle) letsGo(p *process, facts []image.Fact) {
-	if p.site.index != 0 || !p.attached {
+	if p.site.index != 0 || !p.ready {
 		return
 	}
 	for _, fact := range facts {
@@ -160,13 +160,12 @@ func (o *oracle) letsGo(p *process, facts []image.Fact) {
 
 func (o *oracle) letGo(p *process, topic core.TopicID, old image.Gate, at int64) {
 	t, known := p.newest.Topic(topic)
-	if p.dead || !known || o.world.options.Scheduler == schedulerSlow || p.pausedUntil > at || o.world.healed && at < o.world.healedAt+15*sec {
+	if p.dead || !known || o.world.options.Scheduler == schedulerSlow || p.site.stalledUntil > at {
 		return
 	}
 	for _, id := range partitionsOf(*t) {
 		r := p.leader(id)
-		if r == nil || r.highwater.state == nil || r.highwater.err != nil || r.broker.feed.held || r.broker.feed.freed > at ||
-			max(r.broker.feed.box.slow, r.highwater.box.slow, r.partition.box.slow) > at {
+		if r == nil || r.highwater.state == nil || r.broker.lost != nil || !r.broker.running {
 			continue
 		}
 		o.stillGates(r.id, old, highwater.Describe(r.highwater.state), at)

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"lockstep/actors/core"
-	"lockstep/actors/core/controller"
 )
 
 // planPreferred draws when operators ask for preferred leaders, in one seed of five: often enough that live leaders step
@@ -29,15 +28,9 @@ func (f *faults) prefer(s *site) {
 	if home == nil || !home.ready {
 		return
 	}
-	var logs []controller.ReplicaLog
-	for _, b := range home.brokers {
-		logs = append(logs, b.logs()...)
-	}
 	for _, id := range sortedTopics(home.newest.Topics) {
 		for i := range home.newest.Topics[id].Partitions {
-			home.controller.ask(func(ref core.RequestID) controller.Command {
-				return controller.ElectPreferred{Ref: ref, ID: core.PartitionID{Topic: id, Index: int32(i)}, Logs: logs}
-			}, func(any) {})
+			home.Go(func() { home.cluster.ElectPreferred(core.PartitionID{Topic: id, Index: int32(i)}, func(any) {}) })
 		}
 	}
 }

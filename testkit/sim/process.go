@@ -2,190 +2,156 @@ package sim
 
 import (
 	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	shipped "lockstep/actors/broker"
+	"lockstep/actors/bus"
 	"lockstep/actors/core"
-	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
-	"lockstep/actors/core/mirror"
-	"lockstep/actors/core/registration"
+	"lockstep/actors/shell"
+	"lockstep/clusterd/config"
+	"lockstep/clusterd/daemon"
+	"lockstep/journal"
+	"lockstep/journal/quorum"
+	"lockstep/testkit/internal/simnats"
 )
 
-type (
-	controllerActor   = actor[controller.State, controller.Command, controller.Event, controller.Effect]
-	registrationActor = actor[registration.State, registration.Command, registration.Event, registration.Effect]
-	mirrorActor       = actor[mirror.State, mirror.Command, mirror.Event, mirror.Effect]
-)
-
-// process is one life of clusterd: everything in it is gone when it dies.
+// process is one life of clusterd, with the handles that faults and oracles need.
 type process struct {
-	site        *site
-	dead        bool
-	ready       bool  // listeners are open, mirrors have resumed
-	began       int64 // true time
-	pausedUntil int64
-	requests    core.RequestID
-	life        int
-	audits      []func()
-	boxes       []*mailbox
+	*host
+	daemon  *daemon.Daemon
+	cluster *shipped.Cluster
+	ready   bool
+	began   int64
+	life    int
+
+	boxes    []*mailbox
+	seams    map[shipped.Link]*seam
+	seamList []*seam // in order of first use
+	audits   []func()
 
 	controller   *controllerActor
 	registration *registrationActor
 	mirrors      map[core.MirrorName]*mirrorActor
 	brokers      []*broker
-	newest       *image.Image // every fact published so far
-	ledger       registration.Ledger
-	known        map[core.PartitionID]*known
-	highest      map[int32]int64 // producer ids found in logs, by prefix
-	attached     bool            // fetchers and bus are there
-	fetchers     map[core.MirrorName]*mirrorRun
-	outlets      map[core.MirrorName]*outlet
-	inlet        *inlet
-	sent         map[command]*sent
-	ids          idBlock
+	newest       *image.Image // the oracle's own fold of the published facts
+}
+
+// broker is what the simulator knows of a logical broker.
+type broker struct {
+	id       core.ReplicaID
+	home     *process
+	disk     *disk
+	replicas map[core.PartitionID]*replica
+	running  bool
+	lost     error
 }
 
 func newProcess(s *site) *process {
-	p := &process{site: s, began: s.world.now, life: s.lives, newest: image.Empty(), mirrors: map[core.MirrorName]*mirrorActor{},
-		known: map[core.PartitionID]*known{}, highest: map[int32]int64{}, fetchers: map[core.MirrorName]*mirrorRun{}, outlets: map[core.MirrorName]*outlet{}, sent: map[command]*sent{}}
-	for i := range s.volumes {
-		p.brokers = append(p.brokers, newBroker(p, core.ReplicaID(i+1), s.volumes[i]))
+	p := &process{host: s.world.newHost(fmt.Sprint(s.id, "/", s.lives)), began: s.world.now, life: s.lives, newest: image.Empty(),
+		mirrors: map[core.MirrorName]*mirrorActor{}, seams: map[shipped.Link]*seam{}}
+	p.site, p.env = s, shell.Simulated(p)
+	for i, d := range s.volumes {
+		p.brokers = append(p.brokers, &broker{id: core.ReplicaID(i + 1), home: p, disk: d, running: true, replicas: map[core.PartitionID]*replica{}})
 	}
-	p.inlet = newInlet(p)
 	return p
 }
 
-func (p *process) nextRequest() core.RequestID {
-	p.requests++
-	return p.requests
+// start opens the control quorum and runs the daemon's own wiring on it.
+func (p *process) start() error {
+	w, s := p.world, p.site
+	w.say("%s: process %d starts", s.id, p.life)
+	var members []quorum.Member
+	var volumes []shipped.Volume
+	for _, b := range p.brokers {
+		v := b.disk.open(p.host)
+		members = append(members, quorum.Member{ID: b.id, Journal: v})
+		volumes = append(volumes, shipped.Volume{ID: b.id, Store: v, Lossy: b.disk.wiped})
+	}
+	control, err := quorum.Open(members, quorum.Options{Scheduler: p})
+	if err != nil {
+		return err
+	}
+	p.daemon, err = daemon.Host(p.config(), daemon.Hosting{
+		Env: p.env, Clock: actorClock{p}, Log: p.logger(), Listen: p.listen, Exit: p.exit,
+		Cluster: s.id, Volumes: volumes, Control: control,
+		Reopen: func(id core.ReplicaID) (journal.Volume, bool, error) {
+			v := p.broker(id).disk.open(p.host)
+			w.cover(coverRejoin)
+			return v, false, control.Rejoin(id, v)
+		},
+		Configure: func(o *shipped.Options) { o.Intercept, o.Quarantine = p.intercept, p.site.quarantine },
+		ConfigureBus: func(o *bus.Options) {
+			o.Listen, o.URL, o.Transport = "", simnats.URL(string(s.id)), w.net.nats.Transport(string(s.id), p.env)
+		},
+		Client: func(seeds []string) kmsg.Requestor { return newClient(p.host, w.net.listeners[seeds[0]].host.site) },
+	})
+	if err != nil {
+		return err
+	}
+	p.cluster, p.ready = p.daemon.Cluster(), true
+	for _, d := range s.volumes {
+		d.wiped = false // the controller has recorded which brokers are LOSSY
+	}
+	w.say("%s: ready", s.id)
+	return nil
 }
 
-// clock is the present as this process sees it.
+func (p *process) config() config.Config {
+	return config.Config{
+		DataDir: []string{"simulated"}, Brokers: config.Count(len(p.brokers)), KafkaListen: []string{p.site.address(1)}, Durability: "fsync",
+		Set: map[string]string{
+			"lockstep.claim.lease.ms":           itoa(p.world.options.Lease / ms),
+			"log.retention.check.interval.ms":   "2000",
+			"log.cleaner.backoff.ms":            "2000",
+			"group.initial.rebalance.delay.ms":  "100",
+			"group.consumer.session.timeout.ms": "6000",
+		},
+	}
+}
+
+func (p *process) logger() *slog.Logger {
+	level := slog.LevelError
+	if p.world.tells {
+		level = slog.LevelInfo
+	}
+	return slog.New(slog.NewTextHandler(p, &slog.HandlerOptions{Level: level}))
+}
+
+// Write adds a log line to the narrative. Request handlers recover from panics, so the log is where those show.
+func (p *process) Write(line []byte) (int, error) {
+	_, text, _ := strings.Cut(strings.TrimSpace(string(line)), "level=")
+	p.world.say("%s: %.400s", p.site.id, text)
+	if strings.HasPrefix(text, "ERROR") && strings.Contains(text, "panic") && !strings.Contains(text, "injectedPanic") {
+		p.world.found("I55", "%s: %s", p.site.id, text)
+	}
+	return len(line), nil
+}
+
 func (p *process) clock() core.Now {
-	return core.Now{Mono: p.site.stretch(p.site.world.now-p.began) + 1, Wall: p.site.wall()}
+	return core.Now{Mono: p.site.stretch(p.world.now-p.began) + 1, Wall: p.site.wall()}
 }
 
-func (p *process) mono() int64 { return p.clock().Mono }
+type actorClock struct{ p *process }
 
-// wake calls f at or after a mono instant, unless the process is dead by then. f posts into a mailbox.
-func (p *process) wake(at int64, f func()) {
-	d := at - p.mono()
-	d += d/1000*-p.site.drift/1000 + 2*us
-	p.site.world.after(d, func() {
-		switch {
-		case p.dead:
-		case p.mono() < at:
-			p.wake(at, f)
-		default:
-			f()
-		}
+func (c actorClock) Now() core.Now           { return c.p.clock() }
+func (c actorClock) Wake(at int64, f func()) { c.p.AfterFunc(time.Duration(at-c.Now().Mono), f) }
+
+// exit is os.Exit under a supervisor that restarts the process.
+func (p *process) exit(reason string) {
+	p.world.say("%s: exits: %s", p.site.id, reason)
+	p.after(0, func() {
+		p.site.kill()
+		p.world.after(within(p.random, 500*ms, 5*sec), p.site.boot)
 	})
-}
-
-// start follows broker.Start, in the order of D6: coordinators replay, then every replica and its ledger;
-// registrations and mirrors are published; one event raises all epochs and elects; then mirrors resume.
-func (p *process) start() {
-	w := p.site.world
-	w.say("%s: process %d starts", p.site.id, p.life)
-	var topics []image.Topic
-	p.spawnController(func(s *controller.State) {
-		for _, fact := range s.Facts() {
-			if t, ok := fact.(image.TopicChanged); ok {
-				topics = append(topics, t.Topic)
-			}
-		}
-	})
-	p.spawnRegistration()
-	for _, name := range p.site.control.names(mirrorStreams) {
-		p.spawnMirror(core.MirrorName(strings.TrimPrefix(name, mirrorStreams)))
-	}
-	restart := controller.RestartCluster{Cluster: p.site.id, Incarnation: core.Incarnation{byte(p.site.index), byte(p.life)}}
-	for _, b := range p.brokers {
-		restart.Brokers = append(restart.Brokers, image.Broker{ID: b.id, Live: true, Lossy: b.disk.wiped, Host: string(p.site.id), Port: int32(9091 + b.id)})
-		restart.Logs = append(restart.Logs, b.spawnAll(topics)...)
-		restart.Logs = append(restart.Logs, b.strays()...)
-	}
-	ids := make([]core.TopicID, len(topics))
-	for i, t := range topics {
-		ids[i] = t.ID
-	}
-	p.registration.tell(registration.Resume{Topics: ids, Patience: patience})
-	waiting := 1 + len(p.mirrors)
-	one := func(any) {
-		if waiting--; waiting == 0 {
-			p.controller.tell(restart)
-		}
-	}
-	p.registration.ask(func(ref core.RequestID) registration.Command { return registration.Describe{Ref: ref} }, one)
-	for _, name := range sortedKeys(p.mirrors) {
-		m := p.mirrors[name]
-		m.tell(mirror.Republish{})
-		m.ask(func(ref core.RequestID) mirror.Command { return mirror.Describe{Ref: ref} }, one)
-	}
-}
-
-// restarted is told once the controller has published everything it knows.
-func (p *process) restarted() {
-	for _, b := range p.brokers {
-		b.disk.wiped = false // the controller has it on disk who is LOSSY
-	}
-	left := len(p.brokers)
-	for _, b := range p.brokers {
-		b.feed.box.post(func() {
-			if left--; left == 0 {
-				p.attach()
-			}
-		})
-	}
-}
-
-func (p *process) attach() {
-	p.attached, p.ready = true, true
-	p.inlet.start()
-	for _, name := range sortedKeys(p.mirrors) {
-		p.mirrors[name].tell(mirror.Resume{})
-	}
-	p.site.world.say("%s: ready", p.site.id)
-}
-
-// publish appends facts to the one ordered stream of the process (D9).
-func (p *process) publish(facts []image.Fact) {
-	before := p.newest
-	p.newest = image.ApplyAll(before, facts)
-	p.site.world.faults.window(p, before, facts)
-	for _, b := range p.brokers {
-		b.feed.post(facts)
-	}
-	p.site.world.oracle.published(p, before, facts)
-	for _, fact := range facts {
-		if gone, ok := fact.(image.TopicGone); ok {
-			p.topicGone(gone.ID)
-		}
-	}
-}
-
-// known is what has been let out of one partition since the process began, over all its leaders, as
-// actors/broker keeps it.
-type known struct{ acked, shown core.Offset }
-
-func (p *process) knownOf(id core.PartitionID) *known {
-	k := p.known[id]
-	if k == nil {
-		k = &known{}
-		p.known[id] = k
-	}
-	return k
-}
-
-func (p *process) topicGone(id core.TopicID) {
-	p.registration.tell(registration.DropTopic{Topic: id})
-	if m, mirrored := p.newest.Mirrors[id]; mirrored {
-		if a := p.mirrors[m.Mirror]; a != nil {
-			a.tell(mirror.LocalTopicDeleted{Topic: id})
-		}
-	}
 }
 
 func (p *process) broker(id core.ReplicaID) *broker {
@@ -195,36 +161,61 @@ func (p *process) broker(id core.ReplicaID) *broker {
 	return p.brokers[id-1]
 }
 
-func (p *process) replica(broker core.ReplicaID, id core.PartitionID) *replica {
-	if b := p.broker(broker); b != nil {
+// leader is the replica that the controller elected last, or nil.
+func (p *process) leader(id core.PartitionID) *replica {
+	if b := p.broker(p.newest.Leader(id)); b != nil {
 		return b.replicas[id]
 	}
 	return nil
 }
 
-// leader is the replica that the controller's newest word makes the leader, nil if its broker has none.
-func (p *process) leader(id core.PartitionID) *replica { return p.replica(p.newest.Leader(id), id) }
+func (b *broker) name() string { return fmt.Sprintf("broker-%d", b.id) }
 
-// exit is os.Exit: the control quorum is lost. A supervisor starts the process again.
-func (p *process) exit(reason string) {
-	if p.dead {
-		return
-	}
-	p.site.world.say("%s: gives up: %s", p.site.id, reason)
-	p.site.world.after(0, func() {
-		if !p.dead {
-			p.site.kill()
-			p.site.world.after(within(p.site.random, 500*ms, 5*sec), p.site.boot)
+func (b *broker) shipped() *shipped.Broker { return b.home.cluster.Brokers()[b.id-1] }
+
+// holdImage keeps new facts from the broker for a while.
+func (b *broker) holdImage(d int64) {
+	b.home.site.stall(d)
+	b.shipped().HoldImage(true)
+	b.home.after(d, func() { b.shipped().HoldImage(false) })
+}
+
+// stopFor stops the broker as an operator would, and starts it again later.
+func (b *broker) stopFor(d int64) {
+	p := b.home
+	b.running = false
+	p.Go(func() {
+		p.world.say("%s: stopping %s", p.site.id, b.name())
+		if err := p.daemon.StopBroker(context.Background(), b.id); err != nil {
+			p.world.say("%s: %s did not stop: %v", p.site.id, b.name(), err)
 		}
+		b.startAfter(d)
 	})
+}
+
+func (b *broker) startAfter(d int64) {
+	p := b.home
+	for p.sleep(d); ; p.sleep(sec) {
+		err := p.daemon.StartBroker(context.Background(), b.id)
+		p.world.say("%s: start of %s: error %v", p.site.id, b.name(), err)
+		if err == nil && b.disk.volume.err == nil {
+			b.running, b.lost = true, nil
+			return
+		}
+		if err == nil && p.world.healed && b.shipped().Err() == nil {
+			p.exit("the operator restarts the process to reopen an idle volume")
+		}
+	}
 }
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
-func comparePartitions(a, b core.PartitionID) int {
-	return cmp.Or(slices.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Index, b.Index))
+func sortedTopics[V any](m map[core.TopicID]V) []core.TopicID {
+	return slices.SortedFunc(maps.Keys(m), func(a, b core.TopicID) int { return slices.Compare(a[:], b[:]) })
 }
 
 func sortedPartitions[V any](m map[core.PartitionID]V) []core.PartitionID {
-	return slices.SortedFunc(maps.Keys(m), comparePartitions)
+	return slices.SortedFunc(maps.Keys(m), func(a, b core.PartitionID) int {
+		return cmp.Or(slices.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Index, b.Index))
+	})
 }

@@ -5,64 +5,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
-	"lockstep/actors/shell"
 )
-
-// handOver, finishReassignment and retire repeat the wiring of actors/broker.
-
-func (p *process) handOver(e controller.HandOver) {
-	if e.Leader == core.NoReplica {
-		p.finishReassignment(e, func() {})
-		return
-	}
-	if b := p.broker(e.Leader); b != nil {
-		b.retire(e.ID, func(back func()) { p.finishReassignment(e, back) })
-	}
-}
-
-func (p *process) finishReassignment(e controller.HandOver, done func()) {
-	var logs []controller.ReplicaLog
-	for _, b := range p.brokers {
-		for _, l := range b.logs() {
-			if l.ID == e.ID {
-				logs = append(logs, l)
-			}
-		}
-	}
-	p.controller.ask(func(ref core.RequestID) controller.Command {
-		return controller.FinishReassignment{Ref: ref, ID: e.ID, Closed: e.Leader, Logs: logs}
-	}, func(answer any) {
-		if _, failed := answer.(shell.Failed); failed {
-			p.wake(p.mono()+retryNs, func() { p.finishReassignment(e, done) })
-			return
-		}
-		done()
-	})
-}
-
-// retire closes a replica that is not to lead any more in its epoch.
-func (b *broker) retire(id core.PartitionID, closed func(back func())) {
-	r := b.replicas[id]
-	if r == nil || !b.running || b.lost != nil {
-		return
-	}
-	delete(b.replicas, id)
-	b.dropping[id]++
-	b.barred[id] = r.sentEpoch + 1
-	b.finish(id, r, func() { closed(func() { b.back(id) }) })
-}
-
-// back lets a replica be made again, if it is still assigned.
-func (b *broker) back(id core.PartitionID) {
-	if b.dropping[id]--; b.dropping[id] == 0 {
-		delete(b.dropping, id)
-	}
-	b.feed.box.post(func() {
-		if b.feed.assigns(b.feed.image, id) && b.feed.assigns(b.home.newest, id) {
-			b.feed.bring(id)
-		}
-	})
-}
 
 const reassignKind = "reassign"
 
@@ -83,7 +26,7 @@ func (f *faults) reassign(r *rand.Rand, s *site) {
 		}
 	}
 	f.world.say("%s: %s is to be on %v", s.id, e.ID, e.Target)
-	home.controller.ask(func(ref core.RequestID) controller.Command {
+	home.controller.Ask(func(ref core.RequestID) controller.Command {
 		return controller.AlterReassignments{Ref: ref, Entries: []controller.ReassignmentAlteration{e}}
 	}, func(any) {})
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"runtime/debug"
 	"strconv"
 
 	"lockstep/actors/core/invariants"
@@ -24,6 +25,7 @@ type Result struct {
 	Trace     uint64
 	Steps     int64
 	Counts    Counts
+	Coverage  [len(coverageNames)]int
 	Faults    map[string]int
 	Plan      []planned
 	Narrative []string
@@ -43,26 +45,29 @@ func Run(r Replay, narrate bool) (result Result) {
 		s.drift, s.offset = w.options.Drift[i], w.options.Offset[i]
 		w.sites = append(w.sites, s)
 		if i > 0 {
-			l := w.net.connect(s, w.sites[0], w.options.RTT[i-1])
-			l.loss, l.twice, l.late = w.options.Loss, w.options.Twice, w.options.Late
+			o := w.options
+			w.net.links = append(w.net.links, &link{world: w, from: s, random: stream(w.seed, "net/%s", s.id), rtt: o.RTT[i-1], loss: o.Loss, twice: o.Twice, late: o.Late})
 		}
 	}
 	until := r.Ticks * ms
 	w.faults = newFaults(w, until, r.Dropped)
 	defer func() {
 		if p := recover(); p != nil {
-			if w.violation == nil && !narrate {
-				panic(fmt.Sprintf("seed %#x at %d ns: %v", r.Seed, w.now, p))
-			}
-			w.found("I55", "a machine panicked: %v", p)
+			w.found("I55", "panic: %v\n%s", p, debug.Stack())
 		}
 		result.Violation, result.At, result.Trace, result.Steps = w.violation, w.now, w.trace, w.steps
 		result.Counts, result.Faults, result.Plan, result.Narrative = w.oracle.counts, w.faults.done, w.faults.plan, w.narrative
+		result.Coverage, w.tells = w.coverage, false
+		w.endTasks()
 	}()
 	for _, s := range w.sites {
 		s.boot()
 	}
-	w.setUp()
+	if w.options.Story != "" {
+		w.startStory(until)
+	} else {
+		w.setUp()
+	}
 	w.run(until)
 	w.heal()
 	return result
@@ -79,14 +84,12 @@ func (w *world) heal() {
 		return
 	}
 	w.say("all faults end")
-	w.healed, w.healedAt = true, w.now
-	for _, key := range sortedLinks(w.net.links) {
-		l := w.net.links[key]
+	w.healed = true
+	for _, l := range w.net.links {
 		l.hole, l.cutUntil, l.loss, l.late, l.twice = [2]int64{}, 0, 0, 0, 0
 		l.natsDown = min(l.natsDown, w.now+2*sec)
 	}
 	for _, s := range w.sites {
-		s.control.slow = 0
 		for _, d := range s.volumes {
 			d.slow = 0
 		}
@@ -95,16 +98,13 @@ func (w *world) heal() {
 		if p == nil {
 			continue
 		}
-		p.pausedUntil = 0
 		for _, b := range p.boxes {
 			b.slow, b.stuck = 0, 0
 		}
-		for _, b := range p.brokers {
-			b.feed.hold(false)
-			if b.lost != nil {
-				b.restart()
-			}
-		}
+	}
+	if w.story != nil {
+		w.story.finish()
+		return
 	}
 	for _, d := range w.sites[1:] {
 		w.unhold(d)
@@ -142,6 +142,9 @@ func (w *world) unsettled() string {
 		p := s.serving()
 		if p == nil {
 			return fmt.Sprintf("%s does not serve", s.id)
+		}
+		if w.faults.running(p) < len(p.brokers) {
+			return fmt.Sprintf("%s has a broker that does not start", s.id)
 		}
 		for _, id := range sortedTopics(p.newest.Topics) {
 			t := p.newest.Topics[id]
@@ -210,8 +213,8 @@ func (w *world) drain() {
 // waiting says who has not got what is theirs, "" if everybody has.
 func (w *world) waiting() string {
 	for _, p := range w.load.producers {
-		if len(p.flying) > 0 && !p.site.gone {
-			return fmt.Sprintf("producer %d still waits for an answer of %s", p.index, p.site.id)
+		if len(p.inFlight) > 0 && !p.target.gone {
+			return fmt.Sprintf("producer %d still waits for an answer of %s", p.index, p.target.id)
 		}
 	}
 	for _, s := range w.sites {

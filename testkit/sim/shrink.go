@@ -59,16 +59,6 @@ func shrink(failed Result) Result {
 	return best
 }
 
-// play is Run with a panic of a machine as a violation.
-func play(r Replay) (result Result) {
-	defer func() {
-		if p := recover(); p != nil {
-			result = Run(r, true) // the narrative run turns it into one
-		}
-	}()
-	return Run(r, false)
-}
-
 // explain prints a failing run and writes the file that replays it.
 func explain(out io.Writer, r Result, whole bool) error {
 	told := Run(r.Replay, true)
@@ -104,3 +94,6 @@ func readReplay(name string) (r Replay, err error) {
 	}
 	return r, nil
 }
+
+// play is Run without a narrative.
+func play(r Replay) Result { return Run(r, false) }

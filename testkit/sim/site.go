@@ -2,27 +2,29 @@ package sim
 
 import (
 	"fmt"
-	"math/rand/v2"
+	"strings"
 
 	"lockstep/actors/core"
+	"lockstep/journal"
+	"lockstep/protocol/batch"
 )
 
 // site is one datacenter: the disks of one cluster and whichever process runs on them. Site 0 is the source.
 type site struct {
-	world  *world
-	index  int
-	id     core.ClusterID
-	random *rand.Rand
+	world *world
+	index int
+	id    core.ClusterID
 
-	volumes []*disk // one per broker, ids 1..N
-	control *disk   // the control quorum over all volumes
-	proc    *process
-	lives   int   // processes so far
-	gone    bool  // lost for good, disks and all
-	offset  int64 // ms of its wall clock
-	drift   int64 // parts per million of both its clocks
+	volumes      []*disk // one per broker, ids 1..N
+	proc         *process
+	lives        int   // processes so far
+	gone         bool  // lost for good, disks and all
+	offset       int64 // ms of its wall clock
+	drift        int64 // parts per million of both its clocks
+	quarantined  []batch.Batch
+	stalledUntil int64 // until then a fault may make the process late
 
-	names map[logKey]string // of partition streams
+	names map[logKey]journal.Stream // of partition streams
 }
 
 type logKey struct {
@@ -31,23 +33,21 @@ type logKey struct {
 }
 
 // stream is the name of a replica's stream.
-func (s *site) stream(broker core.ReplicaID, id core.PartitionID) string {
+func (s *site) stream(broker core.ReplicaID, id core.PartitionID) journal.Stream {
 	key := logKey{broker, id}
 	name := s.names[key]
 	if name == "" {
-		name = partitionStream(id, broker)
+		name = journal.Stream(fmt.Sprintf("partition/%s/broker-%d", id, broker))
 		s.names[key] = name
 	}
 	return name
 }
 
 func newSite(w *world, index, brokers int) *site {
-	s := &site{world: w, index: index, id: core.ClusterID(fmt.Sprintf("dc%d", index+1)), names: map[logKey]string{}}
-	s.random = stream(w.seed, "site/%s", s.id)
+	s := &site{world: w, index: index, id: core.ClusterID(fmt.Sprintf("dc%d", index+1)), names: map[logKey]journal.Stream{}}
 	for b := range brokers {
 		s.volumes = append(s.volumes, newDisk(w, fmt.Sprintf("%s/%d", s.id, b+1)))
 	}
-	s.control = newDisk(w, string(s.id)+"/control")
 	return s
 }
 
@@ -58,7 +58,11 @@ func (s *site) boot() {
 	}
 	s.lives++
 	s.proc = newProcess(s)
-	s.proc.start()
+	s.proc.Go(func() {
+		if err := s.proc.start(); err != nil {
+			s.world.found("I65", "%s does not start: %v", s.id, err)
+		}
+	})
 }
 
 // alive is the running process, nil if there is none.
@@ -89,11 +93,10 @@ func (s *site) kill() {
 	}
 	p.dead = true
 	s.world.say("%s: the process dies", s.id)
-	s.world.net.processDied(s)
+	s.world.net.processDied(p)
 	for _, d := range s.volumes {
 		d.crash()
 	}
-	s.control.crash()
 	s.world.oracle.checkSite(s, "a crash")
 }
 
@@ -112,3 +115,28 @@ func (s *site) wall() int64 { return epoch + s.stretch(s.world.now)/ms + s.offse
 
 // stretch turns true time into what the site's clock counts.
 func (s *site) stretch(d int64) int64 { return d + d/1000*s.drift/1000 }
+
+// stall excuses the site from deadlines while a fault lasts, and returns when the fault ends.
+func (s *site) stall(d int64) int64 {
+	s.stalledUntil = max(s.stalledUntil, s.world.now+d+sec)
+	return s.world.now + d
+}
+
+// slowDisk also allows for the last slow sync, which can take ten seconds.
+func (s *site) slowDisk(d *disk, duration int64) { d.slow = s.stall(duration+10*sec) - 10*sec }
+
+// address is where a broker listens on the simulated network.
+func (s *site) address(broker core.ReplicaID) string {
+	return fmt.Sprintf("127.0.9.%d:%d", s.index+1, broker)
+}
+
+// mirrorConfig configures a mirror that copies from this site.
+func (s *site) mirrorConfig() map[string]string {
+	var servers []string
+	for i := range s.volumes {
+		servers = append(servers, s.address(core.ReplicaID(i+1)))
+	}
+	o := s.world.options
+	return map[string]string{"bootstrap.servers": strings.Join(servers, ","), "lockstep.fetch.window": itoa(o.FetchWindow),
+		"socket.connection.setup.timeout.ms": itoa(o.DialTimeout / ms)}
+}

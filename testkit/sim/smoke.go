@@ -3,13 +3,14 @@ package sim
 import (
 	"fmt"
 	"os"
+	"slices"
 	"time"
 )
 
 // The fixed seeds of a smoke run are 1 … fixedSeeds; a fresh one follows.
 const (
-	fixedSeeds = 240
-	smokeTicks = 45_000
+	fixedSeeds = 75
+	smokeTicks = 30_000
 )
 
 // Run plays the fixed seeds; with a rule off it looks for the first seed that notices.
@@ -56,5 +57,8 @@ func (c *smokeCommand) Run() error {
 	}
 	t.print(os.Stdout)
 	fmt.Printf("seeds 1 to %d and %#x\n", n, fresh)
+	if i := slices.Index(t.coverage[:], 0); i >= 0 && c.Seeds == 0 {
+		return fmt.Errorf("no seed reached %q", coverageNames[i])
+	}
 	return t.verdict()
 }

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"lockstep/actors/core/controller"
+	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/image"
 )
 
@@ -31,18 +31,17 @@ func (f *faults) window(p *process, before *image.Image, facts []image.Fact) {
 		r := stream(w.seed, "window/%s", one.Name)
 		w.mix(hashName(one.Name))
 		w.say("%s: %s does not hear that brokers %v are in the ISR of %s", p.site.id, leader.name(), changed.Partition.ISR, changed.ID)
-		leader.feed.hold(true)
 		held := logUniform(r, 5*ms, 2*sec)
+		leader.holdImage(held + us)
 		for _, b := range changed.Partition.ISR {
 			if !slices.Contains(was.ISR, b) {
-				p.broker(b).disk.slow = w.now + held
+				p.site.slowDisk(p.broker(b).disk, held)
 			}
 		}
 		w.after(held, func() {
 			if !p.dead && leader.running && leader.lost == nil {
 				f.poisonBroker(r, p.site, leader)
 			}
-			leader.feed.hold(false)
 		})
 		return
 	}
@@ -75,14 +74,14 @@ func (f *faults) lag(r *rand.Rand, s *site) {
 		return
 	}
 	one := &laggard{follower: pick(r, list), held: logUniform(r, 20*ms, 2*sec)}
-	one.follower.partition.box.stuck = f.world.now + 15*sec
+	one.follower.partition.box.stuck = s.stall(15 * sec)
 	f.laggards = append(f.laggards, one)
 	f.world.say("%s: %s of %s stands still", s.id, one.follower.id, one.follower.broker.name())
 }
 
 // removing holds a proposal back that takes a laggard out of the ISR, until its leader has stopped: whoever counted the
 // laggard as gone has acknowledged what its successor lacks.
-func (f *faults) removing(leader *replica, change controller.ChangeISR) bool {
+func (f *faults) removing(leader *replica, change highwater.ProposeISR, propose func()) bool {
 	at := slices.IndexFunc(f.laggards, func(l *laggard) bool {
 		return l.follower.id == leader.id && l.follower.broker.home == leader.broker.home && !slices.Contains(change.ISR, l.follower.broker.id)
 	})
@@ -93,18 +92,14 @@ func (f *faults) removing(leader *replica, change controller.ChangeISR) bool {
 	f.laggards = slices.Delete(f.laggards, at, at+1)
 	f.world.say("%s: the proposal of ISR %v of %s is under way", home.site.id, change.ISR, leader.id)
 	f.world.after(one.held, func() {
-		one.follower.partition.box.stuck = f.world.now // it stood still until now, as the oracle must know
+		one.follower.partition.box.stuck = f.world.now
 		if home.dead {
 			return
 		}
 		if leader.broker.running && leader.broker.lost == nil && f.running(home) > 1 && !f.world.healed {
-			f.stopBrokerOf(stream(f.world.seed, "removal/%s/%d", leader.id, f.world.now), home, leader.broker)
+			leader.broker.stopFor(downtime(home.random))
 		}
-		f.world.after(ms, func() {
-			if !home.dead {
-				home.controller.tell(change)
-			}
-		})
+		home.after(10*ms, func() { home.Go(propose) })
 	})
 	return true
 }

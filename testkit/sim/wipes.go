@@ -16,13 +16,14 @@ func (f *faults) wipe(r *rand.Rand, s *site) {
 		return
 	}
 	b := pick(r, home.brokers)
-	if c := home.controller; !s.spares(b.id) || c.durable != c.issued { // partitions that nobody has heard of may be on its disk
+	if c := home.controller; !s.spares(b.id) || c.Durable() < c.issued || f.running(home) < max(2, len(home.brokers)) { // partitions that nobody has heard of may be on its disk
 		f.done["wipe"]--
 		return
 	}
 	s.kill()
 	w.say("%s: %s comes back with an empty disk", s.id, b.name())
-	s.volumes[b.id-1].wipe()
+	b.disk.format()
+	b.disk.wiped = true
 	w.after(logUniform(r, 50*ms, 20*sec), s.boot)
 }
 
@@ -45,9 +46,4 @@ func (s *site) intact(isr []core.ReplicaID) []core.ReplicaID {
 		return isr
 	}
 	return slices.DeleteFunc(slices.Clone(isr), func(b core.ReplicaID) bool { return s.volumes[b-1].wiped })
-}
-
-func (d *disk) wipe() {
-	d.streams, d.wiped = map[string]*diskStream{}, true
-	d.life++
 }

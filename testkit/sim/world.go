@@ -29,19 +29,22 @@ type world struct {
 	sched   *rand.Rand
 	trace   uint64 // running hash of everything that happened
 	steps   int64
-	reached int // events executed
 
-	sites  []*site
-	net    *network
-	oracle *oracle
-	load   *workload
-	faults *faults
+	tasks, idle []*task
+	running     *task
+
+	sites    []*site
+	net      *network
+	oracle   *oracle
+	load     *workload
+	faults   *faults
+	story    *story // nil in a replication run
+	coverage [len(coverageNames)]int
 
 	viewed    []*replica   // that show another view since the event began
 	holds     map[int]bool // destinations, by site, that an operator holds released
 	held      int          // how often any was
-	healedAt  int64
-	healed    bool // no fault any more; liveness is demanded
+	healed    bool         // no fault any more; liveness is demanded
 	violation *invariants.Violation
 	narrative []string
 	tells     bool // keep the narrative
@@ -52,6 +55,7 @@ type event struct {
 	at   int64
 	prio uint32
 	seq  uint64
+	host *host // whose death or pause it is subject to; may be nil
 	do   func()
 }
 
@@ -111,9 +115,11 @@ func (h *eventHeap) pop() event {
 }
 
 // after runs do d ns from now.
-func (w *world) after(d int64, do func()) {
+func (w *world) after(d int64, do func()) { w.schedule(d, nil, do) }
+
+func (w *world) schedule(d int64, h *host, do func()) {
 	w.seq++
-	w.events.push(event{at: w.now + max(d, 0), prio: w.sched.Uint32(), seq: w.seq, do: do})
+	w.events.push(event{at: w.now + max(d, 0), prio: w.sched.Uint32(), seq: w.seq, host: h, do: do})
 }
 
 // run executes events until the instant, or until something is violated.
@@ -121,9 +127,13 @@ func (w *world) run(until int64) {
 	for len(w.events) > 0 && w.events[0].at <= until && w.violation == nil {
 		e := w.events.pop()
 		w.now = e.at
-		w.reached++
 		w.mix(uint64(e.at))
-		e.do()
+		switch h := e.host; {
+		case h == nil || !h.dead && h.pausedUntil <= w.now:
+			e.do()
+		case !h.dead:
+			h.after(h.pausedUntil-w.now, e.do)
+		}
 		if len(w.viewed) > 0 {
 			w.oracle.viewsHold()
 		}

@@ -1,0 +1,62 @@
+package sim
+
+import (
+	"lockstep/protocol"
+	"lockstep/protocol/messages"
+)
+
+// feature is a row of the coverage table. It counts outcomes, not attempts.
+type feature int
+
+const (
+	coverStream feature = iota
+	coverClassicCommit
+	coverConsumerCommit
+	coverOffsetSync
+	coverCommit
+	coverAbort
+	coverCompaction
+	coverRetention
+	coverUnclean
+	coverDiverged
+	coverPattern
+	coverForcedRelease
+	coverFailback
+	coverQuarantine
+	coverRejoin
+	coverSeamDelay
+	coverSeamDrop
+)
+
+var coverageNames = [...]string{
+	coverStream:         "fetch streams: opened",
+	coverClassicCommit:  "groups: commits, classic protocol",
+	coverConsumerCommit: "groups: commits, consumer protocol",
+	coverOffsetSync:     "offset sync: copied offsets checked",
+	coverCommit:         "transactions: committed",
+	coverAbort:          "transactions: aborted",
+	coverCompaction:     "compaction: records removed",
+	coverRetention:      "retention: records removed",
+	coverUnclean:        "unclean election: leaders elected",
+	coverDiverged:       "unclean election: DIVERGED topics recovered",
+	coverPattern:        "gating by pattern: first records checked",
+	coverForcedRelease:  "forced release: acks at the old source",
+	coverFailback:       "failback: completed",
+	coverQuarantine:     "quarantine: ranges saved",
+	coverRejoin:         "control quorum: volumes reopened",
+	coverSeamDelay:      "seams: messages delayed",
+	coverSeamDrop:       "seams: messages dropped",
+}
+
+func (w *world) cover(f feature) { w.coverage[f]++ }
+
+// opensStream reports whether a request frame belongs to a fetch stream.
+func opensStream(frame []byte) bool {
+	header, body, err := protocol.ParseHeader(frame[4:])
+	if err != nil {
+		return false
+	}
+	request, _ := protocol.DecodeRequest(header, body)
+	fetch, ok := request.(*messages.FetchRequest)
+	return ok && fetch.Stream != nil
+}

@@ -1,0 +1,313 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/mirror"
+	"lockstep/protocol/admin"
+)
+
+const (
+	storySteady        = "steady"
+	storySwitchover    = "switchover and failback"
+	storyFailover      = "failover and failback"
+	storyForcedRelease = "forced release"
+	storyUnclean       = "unclean election"
+
+	storyMirror     = "dr"
+	storyPartitions = 2
+)
+
+var stories = []string{storySteady, storySwitchover, storyFailover, storyForcedRelease, storyUnclean}
+
+// story is a run in which an operator follows a runbook on two sites while applications run. All of them use the
+// Kafka protocol, and the checks compare what they were told with what the sites hold.
+type story struct {
+	*host      // the operator
+	east, west *site
+	writer     *site // where the applications connect
+	admins     [2]*admin.Client
+	topics     []string
+	logs       []*appLog
+	checks     []func() string // each says what has not settled yet, or ""
+	writing    int             // applications that have not stopped yet
+
+	phase       int  // counts the operator's steps; in phase 0 every ack is gated
+	mayFailOver bool // a commit that east has not acknowledged may be torn
+	splitBrain  bool // east was released after west took over
+	waitingFor  string
+	stopped     bool
+	done        bool
+}
+
+// tell turns the options of a replication run into those of a story, whose operator is the only one.
+func (o *Options) tell(story string) {
+	o.Story, o.Destinations, o.Brokers, o.RTT = story, 1, o.Brokers[:2], o.RTT[:1]
+	o.Topics, o.Disaster, o.StopAlive = nil, false, false
+	for _, kind := range []string{"release", "alter", "grow", "hold", "forget", "delete-records"} {
+		delete(o.Rates, kind)
+	}
+	if story == storyUnclean {
+		o.Brokers[0] = 3
+	}
+}
+
+func (w *world) startStory(faultsEnd int64) {
+	s := &story{host: w.newHost("operator"), east: w.sites[0], west: w.sites[1], writer: w.sites[0]}
+	for i, at := range w.sites {
+		s.admins[i] = admin.Over(newClient(s.host, at), func(ctx context.Context, d time.Duration) error {
+			s.sleep(3 * int64(d))
+			return ctx.Err()
+		})
+	}
+	w.story, s.mayFailOver = s, w.options.Story == storyFailover || w.options.Story == storyForcedRelease
+	s.Go(func() {
+		s.setUp()
+		s.sleep(within(s.random, faultsEnd/10, faultsEnd/2))
+		s.createTopic("app-late", nil).write()
+		s.awaitPhase(mirror.Sync)
+		switch w.options.Story {
+		case storySwitchover, storyFailover, storyForcedRelease:
+			s.moveAndReturn()
+		case storyUnclean:
+			s.electUnclean()
+		}
+		s.sleep(max(faultsEnd-w.now, 0) + 3*sec)
+		s.stopped = true
+		s.until("the applications to stop", func() bool { return s.writing == 0 })
+		for _, check := range append([]func() string{w.unsettled}, s.checks...) {
+			for s.waitingFor = check(); s.waitingFor != ""; s.waitingFor = check() {
+				s.sleep(sec)
+			}
+		}
+		s.done = true
+	})
+}
+
+// finish runs the rest of the story after the faults have ended.
+func (s *story) finish() {
+	w := s.world
+	for deadline := w.now + 2*settleTime; w.violation == nil && !s.done; w.run(w.now + sec) {
+		if w.now > deadline {
+			w.found("I65", "%d s after all faults ended, still waiting: %s; %s", 2*settleTime/sec, s.waitingFor, w.unsettled())
+		}
+	}
+	for _, audit := range slices.Concat(s.east.proc.audits, s.west.proc.audits) {
+		audit()
+	}
+}
+
+func (s *story) until(what string, done func() bool) {
+	s.world.say("operator: waiting for %s", what)
+	for s.waitingFor = what; !done(); {
+		s.sleep(500 * ms)
+	}
+}
+
+// note keeps the reason why a step has to be repeated.
+func (s *story) note(results []admin.TopicResult, err error) {
+	for _, r := range results {
+		err = errors.Join(err, r.Err)
+	}
+	if err != nil {
+		s.waitingFor = err.Error()
+		s.world.say("operator: %v", err)
+	}
+}
+
+// setUp registers a SYNC pattern before any topic exists, so every record is protected from the first.
+func (s *story) setUp() {
+	ctx := context.Background()
+	s.until("the source to confirm the pattern", func() bool {
+		if len(s.east.proc.newest.Patterns) > 0 {
+			return true
+		}
+		_, err := s.admins[1].CreateMirror(ctx, storyMirror, s.east.mirrorConfig())
+		s.note(nil, err)
+		s.note(s.admins[1].StartTopics(ctx, storyMirror, []string{"app-.*"}, nil, admin.Sync))
+		return false
+	})
+	events := s.createTopic("app-events", nil)
+	events.write()
+	if s.world.options.Story == storyUnclean {
+		return
+	}
+	applications := []func(){
+		func() { s.consumeInGroup(events) },
+		func() { s.transact(s.createTopic("app-payments", nil)) },
+		func() { s.createTopic(expiringTopic, map[string]string{"retention.ms": itoa(retentionMs)}).write() },
+		func() {
+			s.createTopic(compactedTopic, map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.1", "delete.retention.ms": "4000"}).write()
+		},
+	}
+	for _, start := range applications {
+		if chance(s.random, 0.6) {
+			start()
+		}
+	}
+}
+
+func (s *story) createTopic(name string, settings map[string]string) *appLog {
+	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: storyPartitions, ReplicationFactor: int16(min(3, len(s.east.volumes)))}
+	all := map[string]string{"min.insync.replicas": "1", "segment.ms": "1000"}
+	maps.Copy(all, settings)
+	for _, key := range sortedKeys(all) {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new(all[key])})
+	}
+	c, request := newClient(s.host, s.east), kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 1000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
+	log := &appLog{story: s, name: name}
+	s.until("topic "+name, func() (exists bool) {
+		_, err := c.Request(context.Background(), &request)
+		s.note(nil, err)
+		log.id, exists = s.east.proc.newest.Names[name]
+		return exists
+	})
+	s.topics, s.logs, s.checks = append(s.topics, name), append(s.logs, log), append(s.checks, log.check)
+	return log
+}
+
+func (s *story) configure(topic, setting, value string) {
+	c, request := newClient(s.host, s.east), kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: setting, Value: &value}}}}}
+	s.until(setting+"="+value, func() bool {
+		got, err := request.RequestWith(context.Background(), c)
+		return err == nil && got.Resources[0].ErrorCode == 0
+	})
+}
+
+func (s *story) topicsIn(phase mirror.Phase) (names []string) {
+	for _, t := range describe(s.west.proc.mirrors[storyMirror], s.west.proc).Topics {
+		if t.Phase == phase && s.west.serving() != nil {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
+func (s *story) awaitPhase(phase mirror.Phase) {
+	s.until(fmt.Sprintf("all topics to be %s", phase), func() bool { return len(s.topicsIn(phase)) == len(s.topics) })
+}
+
+// moveAndReturn moves the writes to west and fails back.
+func (s *story) moveAndReturn() {
+	w, ctx, move := s.world, context.Background(), s.admins[1].SwitchTopics
+	if s.mayFailOver {
+		move = s.admins[1].FailTopics
+		if chance(s.random, 0.5) {
+			w.faults.kill(s.random, s.east)
+		} else {
+			w.net.link(s.east, s.west).cut(w.now + within(s.random, 0, 15*sec))
+		}
+	}
+	s.phase++
+	s.until("west to take over", func() bool {
+		s.note(move(ctx, storyMirror, s.topics))
+		return len(s.topicsIn(mirror.Stopped)) == len(s.topics)
+	})
+	s.writer = s.west
+	if s.splitBrain = w.options.Story == storyForcedRelease; s.splitBrain {
+		s.until("the forced release", func() bool {
+			_, err := s.admins[0].Release(ctx, storyMirror, []string{"app-late"}, admin.ReleaseOptions{Force: true})
+			s.note(nil, err)
+			return err == nil
+		})
+		straggler := newClient(s.host, s.east)
+		s.until("east to acknowledge a write", func() bool { return s.logs[len(s.logs)-1].writeOne(straggler) })
+		w.cover(coverForcedRelease)
+	}
+	s.sleep(within(s.random, sec, 10*sec))
+	s.failBack()
+}
+
+func (s *story) failBack() {
+	procedure := admin.Failback{Source: s.admins[0], Destination: s.admins[1], Mirror: storyMirror, ReverseConfig: s.west.mirrorConfig()}
+	procedure.Progress = func(step admin.FailbackStep, detail string) {
+		s.waitingFor = fmt.Sprintf("failback step %d: %s", step, detail)
+		if step >= admin.FailbackProtect {
+			s.writer, s.mayFailOver, s.splitBrain = s.east, false, false
+		} else if step == admin.FailbackSwitch && s.splitBrain && !procedure.AcceptSource {
+			s.world.found("I28", "the failback gave up records that east acknowledged, without --accept-source")
+		}
+	}
+	s.until("the failback", func() bool {
+		_, err := procedure.Run(context.Background())
+		s.note(nil, err)
+		if err != nil && strings.Contains(err.Error(), "--accept-source") {
+			procedure.AcceptSource = true
+		}
+		return err == nil
+	})
+	s.world.cover(coverFailback)
+}
+
+// electUnclean lets one broker fall behind, stops the others, and elects it.
+func (s *story) electUnclean() {
+	w, ctx, log := s.world, context.Background(), s.logs[0]
+	s.until("an unclean election", func() bool {
+		p := s.east.serving()
+		if p == nil || w.faults.running(p) < len(p.brokers) {
+			return false
+		}
+		stale := pick(s.random, p.brokers)
+		stale.stopFor(4 * sec)
+		s.sleep(3 * sec)
+		for _, b := range p.brokers {
+			if b.running && b.lost == nil {
+				b.stopFor(6 * sec)
+			}
+		}
+		s.sleep(2 * sec)
+		s.phase++
+		s.configure(log.name, "unclean.leader.election.enable", "true")
+		s.configure(log.name, "unclean.leader.election.enable", "false")
+		s.until("east to serve", func() bool { return s.east.serving() != nil })
+		now, _ := s.east.proc.newest.Partition(log.partition(0))
+		return now.LastUnclean != core.NoEpoch
+	})
+	w.cover(coverUnclean)
+	for _, r := range log.sent {
+		r.mayMove = true
+	}
+	acked := func(index int32) bool {
+		return slices.ContainsFunc(log.sent, func(r *appRecord) bool { return r.partition == index && !r.mayMove && r.offset >= 0 })
+	}
+	s.until("the mirror to follow the new history", func() bool {
+		if diverged := s.topicsIn(mirror.Diverged); diverged != nil {
+			w.cover(coverDiverged)
+			s.note(s.admins[1].RecoverTopics(ctx, storyMirror, diverged, true))
+			return false
+		}
+		return acked(0) && acked(1) && len(s.topicsIn(mirror.Sync)) == len(s.topics)
+	})
+}
+
+// application calls step over and over with a client of the site that takes the writes, while more is true.
+func (s *story) application(name string, more func() bool, step func(*client)) {
+	h := s.world.newHost(name)
+	clients, pause := []*client{newClient(h, s.east), newClient(h, s.west)}, logUniform(h.random, 100*ms, sec)
+	h.Go(func() {
+		for ; more(); h.sleep(within(h.random, ms, pause)) {
+			step(clients[s.writer.index])
+		}
+	})
+}
+
+// producer is an application that ends before the final checks.
+func (s *story) producer(name string, step func(*client)) {
+	s.writing++
+	s.application(name, func() bool {
+		if s.stopped {
+			s.writing--
+		}
+		return !s.stopped
+	}, step)
+}

@@ -1,0 +1,51 @@
+package sim
+
+import (
+	"lockstep/actors/core"
+	"lockstep/journal"
+	"lockstep/journal/memory"
+)
+
+// volume is a disk as one process has opened it. Reads go to the synced content.
+type volume struct {
+	*memory.Journal
+	disk *disk
+	host *host
+	next map[journal.Stream]journal.Seq
+	err  error
+}
+
+func (d *disk) open(h *host) *volume {
+	d.crash()
+	d.volume = &volume{Journal: d.content, disk: d, host: h, next: map[journal.Stream]journal.Seq{}}
+	for name, s := range d.streams {
+		d.volume.next[name] = s.synced
+	}
+	return d.volume
+}
+
+func (v *volume) Append(name journal.Stream, entries []core.Entry, done journal.Done) journal.Seq {
+	return v.write(name, len(entries), written{entries: entries, done: done, apply: func() { v.Journal.Append(name, entries, nil) }})
+}
+
+func (v *volume) Snapshot(name journal.Stream, state []byte, done journal.Done) {
+	v.write(name, 0, written{done: done, apply: func() { v.Journal.Snapshot(name, state, nil) }})
+}
+
+func (v *volume) Drop(name journal.Stream, done journal.Done) {
+	v.write(name, 1, written{entries: []core.Entry{{Op: core.IndexTruncate}}, done: done, apply: func() { v.Journal.Drop(name, nil) }})
+}
+
+func (v *volume) write(name journal.Stream, sequences int, one written) journal.Seq {
+	v.next[name] += journal.Seq(sequences)
+	one.stream, one.seq = v.disk.stream(name), v.next[name]
+	if v.err != nil {
+		v.host.Go(func() { one.complete(0, v.err) })
+	} else {
+		v.disk.write(one)
+	}
+	return one.seq
+}
+
+func (v *volume) Err() error   { return v.err }
+func (v *volume) Admit() error { return v.err }
