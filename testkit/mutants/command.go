@@ -218,7 +218,7 @@ func Switches(root string) (map[string]rules.Rule, error) {
 }
 
 func (c *Command) chosen() ([]Entry, error) {
-	all := append(slices.Clone(Findings), Variants...)
+	all := slices.Concat(Findings, Variants, Wiring)
 	if c.Only == nil {
 		return all, nil
 	}

@@ -103,6 +103,7 @@ type simulated struct{ *lazyHunt }
 var bySeeds = []string{
 	"confirmPastLastOffset", "duplicateWaitsForOriginal", "freezeUnderMinISR", "removalCountsWhenCommitted", "reportOnlyDurable",
 	"requireExactSourceEpoch", "syncFetchWhileGated", "unknownBlocks",
+	"effectsWaitForFsync", "reconcileAfterGap", "rejoinAfterReconnect", "passAcksAll", "streamReportsDurableFloor", "busSendsFloorUnchanged",
 }
 
 func (*simulated) Name() string { return "sim" }

@@ -100,7 +100,7 @@ func (f *faults) inject(p planned) {
 			s.slowDisk(s.volumes[i], within(r, 100*ms, 10*sec))
 		}
 	case "seam-delay", "seam-drop":
-		f.disturbSeam(r, s, p.Kind == "seam-drop")
+		f.disturbSeams(r, s, p.Kind == "seam-drop")
 	case "reset":
 		for _, c := range w.net.conns {
 			if c.host.site == s && chance(r, 0.3) {

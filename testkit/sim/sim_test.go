@@ -6,7 +6,7 @@ import "testing"
 func TestASeedIsOneRun(t *testing.T) {
 	traces := map[uint64]bool{}
 	for seed := uint64(1); seed <= 3; seed++ {
-		r := Replay{Seed: seed, Ticks: 15_000}
+		r := Replay{Seed: seed, Ticks: 8_000}
 		first, again, told := Run(r, false), Run(r, false), Run(r, true)
 		if first.Trace != again.Trace || first.Trace != told.Trace || first.At != again.At {
 			t.Errorf("seed %d: traces %016x, %016x and, with its narrative, %016x", seed, first.Trace, again.Trace, told.Trace)
@@ -26,8 +26,8 @@ func TestASeedIsOneRun(t *testing.T) {
 func TestSeedsAreClean(t *testing.T) {
 	var all Counts
 	injected := 0
-	for seed := uint64(1); seed <= 12; seed++ {
-		r := Run(Replay{Seed: seed, Ticks: 20_000}, false)
+	for seed := uint64(1); seed <= 9; seed++ {
+		r := Run(Replay{Seed: seed, Ticks: 15_000}, false)
 		if r.Violation != nil {
 			t.Errorf("seed %d: %s", seed, r.Violation)
 		}

@@ -44,7 +44,10 @@ func (p *process) replicaNamed(actorID string) *replica {
 	return b.replicas[id]
 }
 
-func (r *replica) panic() { r.partition.box.PostUserMessage(injectedPanic{}) }
+func (r *replica) panic() {
+	r.broker.home.site.stall(0)
+	r.partition.box.PostUserMessage(injectedPanic{})
+}
 
 func (r *replica) watchPartition(a *partitionActor) {
 	w, o := a.home.world, a.home.world.oracle
