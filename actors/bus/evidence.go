@@ -11,7 +11,7 @@ import (
 )
 
 // run composes evidence: at once for what changes a destination's mind, now and then for the rest, and
-// every third of a lease for everything that gates, so that T moves on while nothing else does.
+// in turns for idle partitions, so that T moves on while nothing else does.
 func (n *inlet) run() {
 	env, closed := n.bus.env, n.bus.ctx.Done()
 	for env.WaitFor(evidenceEvery-evidenceGap, closed, n.wake) != 0 {
@@ -59,10 +59,14 @@ func (n *inlet) markRepeats(now time.Time) {
 	}
 	lease := n.bus.options.Lease
 	n.nextSweep = now.Add(lease / sweepsPerLease)
-	for id, sent := range n.gated {
+	mark := func(id core.PartitionID, sent sentEvidence) {
 		if now.Sub(sent.at) >= lease/3 {
 			n.dirty[id] = true
 		}
+	}
+	n.idle.sweep(n.gated, mark)
+	for id := range n.waiting {
+		mark(id, n.gated[id])
 	}
 }
 
@@ -74,6 +78,11 @@ type stated struct {
 // due keeps what is worth saying now. The rest is deferred until evidenceEvery has passed.
 func (n *inlet) due(id core.PartitionID, list []Evidence, now time.Time) []Evidence {
 	delete(n.deferred, id)
+	if len(list) > 0 && list[0].Body.HasWaiters {
+		n.waiting[id] = true
+	} else {
+		delete(n.waiting, id)
+	}
 	sent, gated := n.gated[id]
 	if len(list) == 0 {
 		delete(n.gated, id)

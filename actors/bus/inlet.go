@@ -32,6 +32,8 @@ type inlet struct {
 	deferred     map[core.PartitionID]bool // changed, but too soon after their last evidence
 	nextDeferred time.Time
 	nextSweep    time.Time
+	idle         rotation[sentEvidence]
+	waiting      map[core.PartitionID]bool // gated partitions with pending acks; every sweep visits them
 }
 
 // heard is the newest report of a destination that was taken in: evidence composed after it echoes it.
@@ -63,7 +65,7 @@ const (
 func openInlet(b *Bus, self string, extra []nats.Option) (*inlet, error) {
 	n := &inlet{bus: b, log: b.options.Log, wake: make(chan struct{}, 1),
 		heard: map[core.MirrorKey]heard{}, gated: map[core.PartitionID]sentEvidence{},
-		deferred: map[core.PartitionID]bool{}, dirty: map[core.PartitionID]bool{}}
+		waiting: map[core.PartitionID]bool{}, deferred: map[core.PartitionID]bool{}, dirty: map[core.PartitionID]bool{}}
 	l, err := dial(b.options.Transport, route{server: properties.NATS{URL: b.options.URL}}, "source", &b.count, b.options.Log, func() {}, extra...)
 	if err != nil {
 		return nil, err

@@ -35,7 +35,9 @@ type outlet struct {
 	waiting    map[core.PartitionID]bool // acks wait for these floors
 	byTopic    map[core.TopicID][]int32  // the keys of floors
 	nextRepeat int64                     // mono ns of the next pass over waiting
-	nextSweep  int64                     // mono ns of the next pass over all floors
+	lastSweep  int64                     // mono ns
+	idle       rotation[*sentFloor]
+	lease      time.Duration // the mirror's own claim lease; 0: not known
 }
 
 // sentFloor is the newest floor of one partition.
@@ -52,7 +54,7 @@ const (
 	repeatWaiting = 100 * time.Millisecond
 	// floorsPerMessage keeps a message of floors, about 100 bytes a partition with its topic, below MaxChunk.
 	floorsPerMessage = 4096
-	// sweepsPerLease is how often all partitions are checked for an overdue repeat. In between, only those that changed are visited.
+	// sweepsPerLease is how often idle partitions are checked for an overdue repeat. In between, only those that changed are visited.
 	sweepsPerLease = 10
 )
 
@@ -94,7 +96,7 @@ func (o *outlet) put(id core.PartitionID, f highwater.PublishFloor) {
 	e := o.entry(id)
 	older := keepNewestFloor && e.known && (f.DestEpoch < e.floor.DestEpoch || f.DestEpoch == e.floor.DestEpoch && f.Seq < e.floor.Seq)
 	if !older {
-		e.floor, e.known = f, true
+		e.floor, e.known, o.lease = f, true, 3*time.Duration(f.RepeatNs)
 		o.dirty[id] = true
 	}
 	o.mu.Unlock()
@@ -169,16 +171,25 @@ func (o *outlet) markRepeats(now int64) {
 			}
 		}
 	}
-	if !o.again && now < o.nextSweep {
-		return
-	}
-	lease := o.bus.options.Lease
-	for id, e := range o.floors {
-		if o.again || time.Duration(now-e.sent) >= lease/3 {
+	if o.again {
+		for id := range o.floors {
 			o.dirty[id] = true
 		}
+		o.again = false
 	}
-	o.again, o.nextSweep = false, now+int64(lease/sweepsPerLease)
+	lease := o.bus.options.Lease
+	if o.lease > 0 && repeatWithinLease {
+		lease = min(lease, o.lease)
+	}
+	if time.Duration(now-o.lastSweep) < lease/sweepsPerLease {
+		return
+	}
+	o.lastSweep = now
+	o.idle.sweep(o.floors, func(id core.PartitionID, e *sentFloor) {
+		if time.Duration(now-e.sent) >= lease/3 {
+			o.dirty[id] = true
+		}
+	})
 }
 
 // flush sends what is due, chunked.

@@ -14,4 +14,5 @@ const (
 	floorsOfSignerOnly       = true // C10: one destination could release the acks that wait for another
 	securedRefusesUnsigned   = true // C10: the old subjects would bypass the signatures
 	busSendsFloorUnchanged   = true // R5: the offset of the fastest replica would release acks that the others lack
+	repeatWithinLease        = true // C4, D19: idle floors are repeated at the pace of the mirror's own lease
 )

@@ -42,6 +42,8 @@ type mirrorRun struct {
 	brokers  map[core.ReplicaID]string // host:port
 	fetchers map[core.ReplicaID]*fetcher
 
+	leadersMoved bool // since the last assignment
+
 	wanted  bool // metadata is wanted before its time
 	watched time.Time
 	next    time.Time // when metadata is read anyway
@@ -64,6 +66,8 @@ type leadership struct {
 const (
 	// refreshGap is the shortest time between two metadata requests.
 	refreshGap = 50 * time.Millisecond
+	// refreshGapPerPartition keeps a large mirror from spending most of its time on metadata.
+	refreshGapPerPartition = 20 * time.Microsecond
 	// lowerAfter is how long a lower source epoch must be stated before it is believed.
 	lowerAfter = 30 * time.Second
 )
@@ -191,6 +195,7 @@ func (m *mirrorRun) nap(now time.Time) time.Duration {
 
 // readSource reads metadata from any broker that answers, and acts on it.
 func (m *mirrorRun) readSource() {
+	periodic, brokers := !m.wanted, m.brokers
 	m.wanted = false
 	m.count.metadataRefreshes.Add(1)
 	err := m.tryBrokers(m.readMetadata)
@@ -209,10 +214,13 @@ func (m *mirrorRun) readSource() {
 	}
 	m.pause.reset()
 	m.all.health.readMetadata(m.name, now)
-	m.soonest = now.Add(refreshGap)
+	m.soonest = now.Add(max(refreshGap, time.Duration(len(m.leaders))*refreshGapPerPartition))
 	m.next = now.Add(m.config.MetadataRefresh)
 	m.retryLeaderless(now)
-	m.assign()
+	if !periodic || m.leadersMoved || !maps.Equal(brokers, m.brokers) {
+		m.leadersMoved = false
+		m.assign()
+	}
 }
 
 // dial connects to one broker of the source.

@@ -27,6 +27,8 @@ type reports struct {
 	mu      sync.Mutex
 	pending map[core.PartitionID]*pendingReport
 	ready   chan struct{}
+
+	failedAt map[core.TopicID]int64 // mono ns of the last failure that no fetcher saw
 }
 
 type pendingReport struct {
@@ -36,7 +38,7 @@ type pendingReport struct {
 }
 
 func newReports(env shell.Env, name core.MirrorName, to Destination, h *health) *reports {
-	return &reports{env: env, name: name, to: to, health: h, pending: map[core.PartitionID]*pendingReport{}, ready: make(chan struct{}, 1)}
+	return &reports{env: env, name: name, to: to, health: h, pending: map[core.PartitionID]*pendingReport{}, failedAt: map[core.TopicID]int64{}, ready: make(chan struct{}, 1)}
 }
 
 // run flushes until quit is closed.
@@ -119,7 +121,14 @@ func (r *reports) failing(c *cursor, asked int64) {
 func (r *reports) failed(id core.PartitionID, session core.MirrorSession, asked int64, code perr.Code, text string) {
 	r.health.failed(Failing{r.name, id, code})
 	cmd := &mirror.ReportFailure{ID: id, Session: session, Asked: asked, Code: code, Text: text}
-	r.note(id, func(p *pendingReport) { p.failure, p.progress = cmd, nil })
+	r.note(id, func(p *pendingReport) { p.failure, p.progress, r.failedAt[id.Topic] = cmd, nil, r.to.Now().Mono })
+}
+
+// lastFailed is when failed was last called for a topic. Only a later progress report clears such a failure.
+func (r *reports) lastFailed(topic core.TopicID) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.failedAt[topic]
 }
 
 // refused says that the source does not take the partition's sync fetches; its data flows on (C5).

@@ -29,4 +29,5 @@ const (
 	offsetsFollowAppends      = true // R8: a high watermark is not handed over while the records below it can still be refused
 	streamReportsDurableFloor = true // R5: a stream reports the floor of the local replicas, never the offset that it has received
 	confirmOneAppend          = true // R5: a reply makes only its own append durable, not everything received since
+	renewOnlyConfirmed        = true // C4, F13: the claim of an idle partition is renewed only if the source names it as unchanged
 )

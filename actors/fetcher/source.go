@@ -293,6 +293,7 @@ func (m *mirrorRun) readLeaders(md metadata, now time.Time) {
 				continue
 			}
 			known, ok := m.leaders[id]
+			m.leadersMoved = m.leadersMoved || !ok || epoch != known.epoch || leader != known.broker
 			switch {
 			case !ok || epoch > known.epoch:
 				m.leaders[id] = leadership{broker: leader, epoch: epoch, since: now}

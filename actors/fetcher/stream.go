@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -28,6 +29,7 @@ type stream struct {
 
 	subscriptions int64 // made so far
 	schedule      refreshSchedule
+	maxWait       time.Duration // the refresh interval; a lease counts from when a request left, so none should wait longer
 	credit        credit
 
 	// Changes that the source has not been sent yet.
@@ -92,10 +94,7 @@ func (f *fetcher) feedStream(now time.Time) {
 	s := f.stream
 	f.watchLink()
 	f.subscribeReady(now)
-	for _, sub := range s.schedule.due(now) {
-		sub.refresh = true
-		s.update(sub, true)
-	}
+	f.refreshDue(now)
 	s.credit.expire(s.baseRTT.value(), now)
 	f.limitBacklog()
 	renew := !s.renewAt.IsZero() && !now.Before(s.renewAt)
@@ -119,7 +118,7 @@ func (f *fetcher) buildStreamFetch() *messages.FetchRequest {
 	req := messages.NewPtrFetchRequest()
 	req.SetVersion(syncFetchVersion)
 	req.ReplicaId, req.MinBytes, req.MaxBytes = -1, 1, m.config.FetchMaxBytes
-	req.MaxWaitMs = int32(min(max(m.config.FetchWait, refreshTick), time.Second).Milliseconds())
+	req.MaxWaitMs = int32(min(max(m.config.FetchWait, refreshTick), cmp.Or(s.maxWait, time.Second), time.Second).Milliseconds())
 	req.Stream = &messages.FetchRequestStream{SyncLimit: s.credit.lanes[syncLane].grant(), AsyncLimit: s.credit.lanes[asyncLane].grant()}
 	ensureFloors(m, &req.MirrorReplicaInfo)
 	for _, id := range s.forgotten {

@@ -16,8 +16,10 @@ const (
 	refreshCost = 2 * time.Millisecond
 	// maxRefreshInterval is well below the time after which a partition is shown as stalled.
 	maxRefreshInterval = 3 * time.Second
-	// refreshGroup is how many consecutive subscription numbers are refreshed in the same tick.
-	refreshGroup = 256
+	// refreshStride is the distance in ticks between the groups of topics that are refreshed together.
+	refreshStride = 5
+	// refreshGroup is how many consecutive partitions of a topic are refreshed in the same tick.
+	refreshGroup = 128
 )
 
 // ImageSource is an optional interface of a Destination. It tells fetchers the claim lease of each topic, and saves
@@ -43,7 +45,9 @@ type refreshSchedule struct {
 }
 
 func newRefreshSchedule(now time.Time) refreshSchedule {
-	return refreshSchedule{start: now, ticks: map[int64][]*subscription{}}
+	// All streams count from the same instants, so that a topic's T moves, and is journaled, once per interval.
+	elapsed := now.Sub(now.Truncate(maxRefreshInterval))
+	return refreshSchedule{start: now.Add(-elapsed), done: int64(elapsed / refreshTick), ticks: map[int64][]*subscription{}}
 }
 
 func (r *refreshSchedule) tick(now time.Time) int64 { return int64(now.Sub(r.start) / refreshTick) }
@@ -72,13 +76,14 @@ func (r *refreshSchedule) due(now time.Time) (subs []*subscription) {
 }
 
 // scheduleRefresh follows every response. A partition that still expects its high watermark or its floor to be
-// confirmed is refreshed soon. The others are spread over their interval, so that no response is large.
+// confirmed is refreshed soon. The others are spread over their interval by topic, so that no response is large.
 func (f *fetcher) scheduleRefresh(sub *subscription, p *messages.FetchResponsePartition, now time.Time) {
 	c, e, schedule := sub.cursor, p.Evidence, &f.stream.schedule
 	confirmed := !sub.asked.sync || e != nil && e.Gating && !e.HasWaiters && core.Offset(e.FloorAccepted) >= c.received
 	sub.settled = confirmed && c.tracked >= c.received
 	tick, interval := schedule.tick(now), max(int64(f.refreshInterval(c, e)/refreshTick), 1)
-	wait := interval - (tick+sub.number/refreshGroup)%interval
+	f.stream.maxWait = time.Duration(interval) * refreshTick
+	wait := interval - (tick+int64(c.ID.Topic[15])*refreshStride+int64(c.ID.Index/refreshGroup))%interval
 	if sub.settled || len(p.Records) > 0 {
 		sub.backoff = 0
 	}

@@ -14,6 +14,7 @@ import (
 // than its offset, ends the subscription. The next one has a new number, which fences the responses still in flight.
 type subscription struct {
 	cursor       *cursor
+	id           core.PartitionID
 	number       int64
 	asked        asked // sent is 0 until the source has been told
 	registration core.RegistrationEpoch
@@ -22,6 +23,9 @@ type subscription struct {
 	refresh  bool // the next update asks for a refresh
 	answered bool
 	settled  bool // the last response left nothing to wait for
+
+	idle   idleState
+	covers []*subscription // idle ones that wait for its next entry
 
 	released int64 // record bytes that are durable here
 	granted  int64 // released, as last sent to the source
@@ -60,7 +64,7 @@ func (f *fetcher) subscribeReady(now time.Time) {
 			f.mirror.count.probes.Add(1)
 		}
 		s.subscriptions++
-		c.sub = &subscription{cursor: c, number: subscriptionNumber(s.subscriptions, sync), registration: c.Epoch,
+		c.sub = &subscription{cursor: c, id: c.ID, number: subscriptionNumber(s.subscriptions, sync), registration: c.Epoch,
 			asked: asked{session: c.Session, epoch: c.adopted, attempt: c.attempt, sync: sync, wait: f.mirror.config.FetchWait}}
 		s.update(c.sub, true)
 		f.review(c)
@@ -83,6 +87,7 @@ func (f *fetcher) review(c *cursor) {
 
 func (f *fetcher) unsubscribe(c *cursor) {
 	if c.sub != nil {
+		f.stream.refresh(c.sub.covers...)
 		c.sub, f.pending[c.ID] = nil, c
 		f.stream.forgotten, f.stream.urgent = append(f.stream.forgotten, c.ID), true
 	}
@@ -105,7 +110,7 @@ func (f *fetcher) addUpdate(req *messages.FetchRequest, sub *subscription) {
 		if sub.asked.sync {
 			addReplicas(req, m, c)
 		}
-	case sub.asked.sync && (f.stream.inBand || !sub.settled):
+	case sub.asked.sync && (f.stream.inBand || !sub.settled || sub.refresh):
 		// Floors that acks may wait for go this way even while NATS seems to be up.
 		if floor := c.currentFloor(m); floor.Epoch != 0 {
 			if !streamReportsDurableFloor {
@@ -115,7 +120,7 @@ func (f *fetcher) addUpdate(req *messages.FetchRequest, sub *subscription) {
 		}
 	}
 	req.Stream.Updates = append(req.Stream.Updates, messages.FetchRequestStreamUpdate{
-		Subscription: sub.number, Limit: sub.released + partitionCredit*int64(m.config.PartitionBytes), Refresh: sub.refresh})
+		Subscription: sub.number, Limit: sub.released + partitionCredit*int64(m.config.PartitionBytes), Refresh: sub.refresh, Idle: sub.coveredNumbers()})
 	sub.queued, sub.refresh, sub.granted = false, false, sub.released
 }
 
@@ -136,5 +141,7 @@ func (f *fetcher) receiveSubscribed(c *cursor, p *messages.FetchResponsePartitio
 	}
 	if f.review(c); sub.active() {
 		f.scheduleRefresh(sub, p, now)
+		f.noteIdle(sub, q, p.Evidence)
+		f.renewCovered(sub, q, p)
 	}
 }

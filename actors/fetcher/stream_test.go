@@ -172,12 +172,17 @@ func TestIdlePartitionsAreRefreshedInSlices(t *testing.T) {
 		r.respond(entries...)
 		r.now, entries = r.now.Add(refreshTick), nil
 		for _, req := range r.requests() {
-			if len(req.Topics) > 0 || len(req.Stream.Updates) > partitions/10 {
+			if len(req.Topics) > 0 || len(req.Stream.Updates) > 1 {
 				t.Fatalf("an idle request lists %d topics and %d updates", len(req.Topics), len(req.Stream.Updates))
 			}
 			for _, u := range req.Stream.Updates {
 				refreshes[byNumber[u.Subscription]]++
-				entries = append(entries, r.entry(byNumber[u.Subscription], 0))
+				for _, number := range u.Idle {
+					refreshes[byNumber[number]]++
+				}
+				entry := r.entry(byNumber[u.Subscription], 0)
+				entry.Unchanged = u.Idle
+				entries = append(entries, entry)
 			}
 		}
 	}

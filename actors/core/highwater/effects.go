@@ -68,8 +68,9 @@ type PublishFloor struct {
 	MinISR            int32
 	DestEpoch         core.LeaderEpoch
 	Seq               int64
-	Unsynced          bool // this cluster runs with durability=os (R14)
-	DiskFull          bool // the partition cannot append for lack of disk space
+	Unsynced          bool  // this cluster runs with durability=os (R14)
+	DiskFull          bool  // the partition cannot append for lack of disk space
+	RepeatNs          int64 // how often the bus should repeat the floor while the partition is idle; 0: its default
 	// Replicas and ISR are the KIP's own form of the same report, for a plain peer.
 	Replicas []ReplicaLEO
 	ISR      []core.ReplicaID

@@ -1,6 +1,10 @@
 package highwater
 
-import "lockstep/actors/core"
+import (
+	"math"
+
+	"lockstep/actors/core"
+)
 
 // trackSource takes what the source says of itself, if it is the epoch whose log we hold (R8, G10).
 func (d *decision) trackSource(c TrackSourceHW) {
@@ -34,7 +38,7 @@ func (d *decision) settleFloor() {
 	report := PublishFloor{
 		Mirror: of.Mirror, Epoch: of.Epoch, SourceEpoch: s.adopted, SourceIncarnation: s.adoptedOf, Incarnation: of.Incarnation,
 		Floor: floor, ISRSize: size, MinISR: need, DestEpoch: s.epoch, Seq: s.seq, ISR: s.image.ISR, Unsynced: s.image.Unsynced,
-		DiskFull: s.image.DiskFull,
+		DiskFull: s.image.DiskFull, RepeatNs: of.RepeatNs,
 	}
 	for _, p := range s.replicas {
 		if p.LEO != core.Unknown {
@@ -44,7 +48,8 @@ func (d *decision) settleFloor() {
 	d.late(report)
 }
 
-// repeatAt is when the newest report is sent again, because any of them may have been lost.
+// repeatAt is when the newest report is sent again, because any of them may have been lost. An idle partition
+// needs no timer: the bus and the fetchers repeat its floor.
 func (s *State) repeatAt() int64 {
 	if s.statedAt == never {
 		return never
@@ -52,8 +57,5 @@ func (s *State) repeatAt() int64 {
 	if s.waits {
 		return s.statedAt + floorRepeat
 	}
-	if every := s.image.MirrorOf.RepeatNs; every > 0 && repeatWithinLease {
-		return s.statedAt + every
-	}
-	return s.statedAt + floorIdleRepeat
+	return math.MaxInt64
 }

@@ -34,6 +34,7 @@ func TestNoNewFloorUnderMinISRButReportsGoOn(t *testing.T) { // R5, F32
 	if b.term(1, 1, 120); Describe(b.s).Floor != 100 {
 		t.Fatalf("floor %d with one of two replicas in sync", Describe(b.s).Floor)
 	}
+	b.do(TrackSourceHW{SourceEpoch: 9, HW: 0, Waits: true})
 	b.after(4 * time.Second)
 	if f, ok = in[PublishFloor](b); !ok || f.Floor != 100 {
 		t.Fatalf("the report is not repeated: %+v", b.effects)
@@ -55,9 +56,9 @@ func TestFloorsAreRepeated(t *testing.T) { // D19
 		}
 	}
 	b.do(TrackSourceHW{SourceEpoch: 9, HW: 0})
-	b.after(time.Duration(floorIdleRepeat))
-	if _, ok := in[PublishFloor](b); !ok {
-		t.Fatal("not repeated within a third of the lease")
+	b.after(time.Minute)
+	if _, ok := in[PublishFloor](b); ok || b.s.timer != 0 {
+		t.Fatal("an idle partition keeps a timer")
 	}
 }
 
@@ -125,17 +126,14 @@ func TestStoppingAfterARestartUnderMinISR(t *testing.T) { // R8
 }
 
 // A mirror with a short claim lease would be shown as unconfirmed between two idle repeats (C4, D19).
-func TestAnIdleFloorIsRepeatedThreeTimesInTheLease(t *testing.T) {
+func TestAFloorSaysHowOftenToRepeatIt(t *testing.T) {
 	b := mirror(t, 100)
 	lease := 900 * time.Millisecond
 	b.image(func(img *AppliedImage) {
 		img.Mode, img.ISR = Mirroring, []core.ReplicaID{1, 2}
 		img.MirrorOf = MirrorOf{Mirror: "a", PinnedISR: 2, Reporting: true, RepeatNs: int64(lease / 3)}
 	})
-	for range 3 {
-		b.after(lease / 3)
-		if _, ok := in[PublishFloor](b); !ok {
-			t.Fatal("not repeated within a third of the lease")
-		}
+	if f, _ := in[PublishFloor](b); f.RepeatNs != int64(lease/3) {
+		t.Fatalf("got %+v", f)
 	}
 }

@@ -14,7 +14,6 @@ const (
 	replicaLagTime   = int64(10 * time.Second)       // replica.lag.time.max.ms
 	underMinPatience = int64(time.Second)            // R9: a flapping mirror does not fail everybody
 	floorRepeat      = int64(100 * time.Millisecond) // while the source has waiters (D19)
-	floorIdleRepeat  = int64(10*time.Second) / 3     // a third of the default claim lease (D19)
 	proposalRetry    = int64(5 * time.Second)        // a proposal without an answer is sent again
 	refusalPause     = int64(time.Second)            // after a refused proposal
 	weakFlushEvery   = int64(time.Second)            // R13: one ledger entry per client and second

@@ -32,7 +32,7 @@ func (s *State) nextInstant(now int64) int64 {
 			consider(g.UnderSince + underMinPatience)
 		}
 	}
-	if s.mode == Mirroring && s.image.MirrorOf.Reporting && s.statedAt != never {
+	if s.mode == Mirroring && s.image.MirrorOf.Reporting && s.statedAt != never && s.waits {
 		consider(s.repeatAt())
 	}
 	for _, t := range s.weak {

@@ -40,10 +40,11 @@ func (c *Totals) MirrorLag(name core.MirrorName, id core.PartitionID) (MirrorLag
 	s := c.mirror(name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t := s.tracks[id]
-	if t == nil {
+	tracks := s.tracks[id.Topic]
+	if id.Index < 0 || int(id.Index) >= len(tracks) || !tracks[id.Index].known {
 		return MirrorLag{}, false
 	}
+	t := &tracks[id.Index]
 	now := c.clock.Now().Mono
 	lag := MirrorLag{Offsets: t.offsets, Bytes: t.bytes, AgeNs: now - t.at}
 	if len(t.ahead) > 0 {
@@ -56,7 +57,7 @@ func (c *Totals) MirrorLag(name core.MirrorName, id core.PartitionID) (MirrorLag
 type mirrorStats struct {
 	mu       sync.Mutex
 	rejected map[string]int64
-	tracks   map[core.PartitionID]*track
+	tracks   map[core.TopicID][]track
 }
 
 func (c *Totals) mirror(name core.MirrorName) *mirrorStats {
@@ -66,7 +67,7 @@ func (c *Totals) mirror(name core.MirrorName) *mirrorStats {
 		c.mirrors = map[core.MirrorName]*mirrorStats{}
 	}
 	if c.mirrors[name] == nil {
-		c.mirrors[name] = &mirrorStats{tracks: map[core.PartitionID]*track{},
+		c.mirrors[name] = &mirrorStats{tracks: map[core.TopicID][]track{},
 			rejected: map[string]int64{RejectedReleased: 0, RejectedFailing: 0, RejectedVersionMismatch: 0}}
 	}
 	return c.mirrors[name]
@@ -83,10 +84,17 @@ func (s *mirrorStats) observe(ev mirror.Event) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		id := e.Report.ID
-		if s.tracks[id] == nil {
-			s.tracks[id] = &track{}
+		for len(s.tracks[id.Topic]) <= int(id.Index) {
+			s.tracks[id.Topic] = append(s.tracks[id.Topic], track{})
 		}
-		s.tracks[id].note(e)
+		s.tracks[id.Topic][id.Index].note(e)
+	case mirror.IdleRenewed:
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		tracks := s.tracks[e.Topic]
+		for _, index := range e.Fetched {
+			tracks[index].at = e.At.Mono
+		}
 	case mirror.RegisterRefused:
 		s.reject(rejection(perr.Code(e.Code)))
 	case mirror.TopicUnclaimed:
@@ -128,6 +136,7 @@ func unclaimed(e mirror.TopicUnclaimed) string {
 
 // track is one partition's way behind its source.
 type track struct {
+	known   bool
 	at      int64 // mono ns of the newest answer
 	offsets int64
 	bytes   int64
@@ -144,6 +153,7 @@ const aheadMost = 256
 
 func (t *track) note(e mirror.ProgressReported) {
 	r := e.Report
+	t.known = true
 	t.at, t.offsets, t.bytes = e.At, int64(max(0, r.SourceHW-r.LEO)), r.LagBytes
 	for len(t.ahead) > 0 && t.ahead[len(t.ahead)-1].hw > r.SourceHW {
 		t.ahead = t.ahead[:len(t.ahead)-1] // the source lost its end
