@@ -17,6 +17,7 @@ import (
 
 const (
 	eventsPerSnapshot = 10_000            // D12
+	fewEvents         = 16                // see SnapshotDue
 	timerGrain        = int64(10_000_000) // ns: a purgatory of ten thousand waiters arms hundreds of timers, not thousands
 	panicText         = "the partition restarts after an internal error; try again"
 )
@@ -62,6 +63,9 @@ func (a *machineActor[S, C, E, F]) Receive(c actor.Context) {
 			m.reply(a.refusal())
 			return
 		}
+		if a.handles == nil {
+			a.handles = map[core.RequestID]func(any){}
+		}
 		a.handles[m.ref] = m.reply
 		a.decide(m.cmd)
 	case cancel[C]:
@@ -70,7 +74,9 @@ func (a *machineActor[S, C, E, F]) Receive(c actor.Context) {
 			a.decide(m.cmd)
 		}
 	case tick:
-		delete(a.armed, m.at)
+		if delete(a.armed, m.at); len(a.armed) == 0 {
+			a.armed = nil // an idle actor keeps no empty maps
+		}
 		if a.alive() {
 			a.decide(a.spec.Tick)
 		}
@@ -142,7 +148,7 @@ func (a *machineActor[S, C, E, F]) replay() {
 				return err
 			}
 			a.spec.Machine.Apply(state, ev)
-			a.events++
+			a.count(entry)
 			last = seq
 			return nil
 		})
@@ -168,6 +174,7 @@ func (a *machineActor[S, C, E, F]) decide(cmd C) {
 		m.Apply(a.state, ev)
 		if entry, ok := m.Encode(ev); ok {
 			entries = append(entries, entry)
+			a.count(entry)
 			a.log(ev, entry)
 		}
 		if a.spec.Observe != nil {
@@ -178,7 +185,6 @@ func (a *machineActor[S, C, E, F]) decide(cmd C) {
 		if seq := a.spec.Journal.Append(a.spec.Stream, entries, a.done); seq > a.ref.tickets.issued {
 			a.ref.tickets.issued = seq
 		}
-		a.events += len(entries)
 	}
 	a.perform(out.Early)
 	if len(out.Late) > 0 {
@@ -222,7 +228,9 @@ func (a *machineActor[S, C, E, F]) settled(c actor.Context) {
 			effects = append(effects, p.effects...)
 		}
 	}
-	a.late = a.late[n:]
+	if a.late = a.late[n:]; len(a.late) == 0 {
+		a.late = nil // the array still refers to the released effects
+	}
 	if n > 1 && a.spec.Compact != nil {
 		effects = a.spec.Compact(effects)
 	}
@@ -259,6 +267,9 @@ func (a *machineActor[S, C, E, F]) arm(at int64) {
 	if a.armed[at] {
 		return
 	}
+	if a.armed == nil {
+		a.armed = map[int64]bool{}
+	}
 	a.armed[at] = true
 	a.ref.system.Clock.Wake(at, func() { a.ref.system.actors.Root.Send(a.ref.pid, tick{at}) })
 }
@@ -280,7 +291,7 @@ func (a *machineActor[S, C, E, F]) lost(err error) {
 // abandon fails all who wait and forgets what was promised.
 func (a *machineActor[S, C, E, F]) abandon(why Failed) {
 	handles := a.handles
-	a.handles, a.late = map[core.RequestID]func(any){}, nil
+	a.handles, a.late = nil, nil
 	for _, handle := range Entries(a.ref.system.Env, handles) {
 		handle(why)
 	}
@@ -289,6 +300,13 @@ func (a *machineActor[S, C, E, F]) abandon(why Failed) {
 func (a *machineActor[S, C, E, F]) snapshot() {
 	a.spec.Journal.Snapshot(a.spec.Stream, a.spec.Machine.Snapshot(a.state), nil)
 	a.events = 0
+	a.ref.tickets.snapshotDue.Store(false)
+}
+
+func (a *machineActor[S, C, E, F]) count(entry core.Entry) {
+	if a.events++; a.events > fewEvents || entry.Op != core.IndexNone {
+		a.ref.tickets.snapshotDue.Store(true)
+	}
 }
 
 // tryFinish completes a Close once everything accepted before it is on disk and answered.

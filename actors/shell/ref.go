@@ -65,6 +65,10 @@ func (r *Ref[C]) Cancel(ref core.RequestID, cmd C) { r.post(cancel[C]{ref: ref, 
 // be recycled (D12).
 func (r *Ref[C]) Snapshot() { r.post(snap{}) }
 
+// SnapshotDue reports whether the stream has a batch, a truncation or more than a few events since its last snapshot.
+// Otherwise a snapshot would be no smaller than what it replaces.
+func (r *Ref[C]) SnapshotDue() bool { return r.tickets.snapshotDue.Load() }
+
 // Poison tells the actor that its journal is lost, as another actor on it has found out. One that has
 // nothing queued there would never hear of it, and whoever waits for it would wait for ever.
 func (r *Ref[C]) Poison(err error) {

@@ -47,7 +47,7 @@ func Spawn[S, C, E, F any](system *System, spec Spec[S, C, E, F]) *Ref[C] {
 		sim.Spawning(&spec, r)
 	}
 	system.spawn(spec.ID, func() actor.Actor {
-		return &machineActor[S, C, E, F]{spec: &spec, ref: r, handles: map[core.RequestID]func(any){}, armed: map[int64]bool{}}
+		return &machineActor[S, C, E, F]{spec: &spec, ref: r}
 	})
 	return r
 }

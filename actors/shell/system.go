@@ -44,7 +44,7 @@ type System struct {
 
 // NewSystem makes an empty system. Its fields may be changed until the first Spawn.
 func NewSystem(clock Clock, logger *slog.Logger) *System {
-	s := &System{Clock: clock, Logger: logger, Dispatcher: dispatcher{}, pairs: map[string][]*actor.PID{}}
+	s := &System{Clock: clock, Logger: logger, Dispatcher: &dispatcher{}, pairs: map[string][]*actor.PID{}}
 	s.Exit = func(reason string) {
 		s.Logger.Error("fatal error; exiting", "reason", reason)
 		os.Exit(3)

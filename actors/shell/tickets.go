@@ -10,9 +10,10 @@ import (
 // tickets is what an actor and the journal's writer share. It outlives a restart: entries that the old
 // instance queued must be on disk, or refused, before the new one replays (R12).
 type tickets struct {
-	issued  journal.Seq // newest assigned; the actor's own
-	durable atomic.Int64
-	posted  atomic.Bool // one durable message is in the mailbox: later groups ride with it
+	issued      journal.Seq // newest assigned; the actor's own
+	durable     atomic.Int64
+	posted      atomic.Bool // one durable message is in the mailbox: later groups ride with it
+	snapshotDue atomic.Bool
 
 	mu  sync.Mutex
 	err error // the first; nothing is durable after it

@@ -56,5 +56,8 @@ func (s *State) raiseEpochs(c RaiseEpochs) (out outcome) {
 	if len(ev.Partitions) > 0 {
 		out.Events = []Event{ev}
 	}
-	return reply(publish(out, facts...), EpochsRaised{Ref: c.Ref, Results: results})
+	if len(facts) > 0 {
+		out = publish(out, facts...)
+	}
+	return reply(out, EpochsRaised{Ref: c.Ref, Results: results})
 }

@@ -22,7 +22,6 @@ func (c *Plane) spawnController(replayed chan<- []image.Fact) {
 		ID: "controller", Machine: controller.Machine(), Level: slog.LevelInfo,
 		Timer:   func(controller.Effect) (int64, bool) { return 0, false },
 		Perform: c.performController,
-		Compact: batchEpochRaises,
 		Observe: c.MetadataSync().ControllerEvent,
 		Started: func(s *controller.State, again bool) {
 			if again {
@@ -66,7 +65,7 @@ func (c *Plane) performController(f controller.Effect) {
 		}
 	case controller.HandOver:
 		c.handOver(e)
-	case controller.ReassignmentsAnswered, controller.CreatedTopic, controller.Done, controller.EpochRaised, controller.FeaturesAnswered, controller.QuotasAnswered, controller.ProducerIDs,
+	case controller.ReassignmentsAnswered, controller.CreatedTopic, controller.Done, controller.EpochRaised, controller.EpochsRaised, controller.FeaturesAnswered, controller.QuotasAnswered, controller.ProducerIDs,
 		controller.ACLsCreated, controller.ACLsDeleted, controller.CredentialsAnswered, controller.PoliciesMirrored, controller.PoliciesExported, controller.CheckpointsLoaded:
 		panic(fmt.Sprintf("control: %T is routed by the shell", f))
 	default:
@@ -124,6 +123,11 @@ func (c Server) AskController(ref core.RequestID, cmd controller.Command, reply 
 		reply = c.afterUncleanElections(r.Set, r.DryRun, reply)
 	case controller.AlterBroker:
 		reply = c.afterUncleanElections(r.Set, r.DryRun, reply)
+	case controller.RaiseEpoch:
+		if !r.Bump {
+			c.epochs.raise(c.controller, controller.MinEpoch{ID: r.ID, Min: r.Min}, shell.Untyped[controller.EpochRaised](reply))
+			return
+		}
 	case controller.AllocateProducerIDs:
 		c.allocateProducerIDs(r, shell.Untyped[controller.ProducerIDs](reply))
 		return

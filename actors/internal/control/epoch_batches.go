@@ -1,30 +1,52 @@
 package control
 
-import "lockstep/actors/core/controller"
+import (
+	"sync"
 
-// batchEpochRaises merges consecutive epoch raises that became durable together into one publication, followed by their
-// replies. Each publication copies the topic table of every image, and a failover raises the epoch of every partition.
-func batchEpochRaises(released []controller.Effect) []controller.Effect {
-	var out, replies []controller.Effect
-	var batch controller.Publish
-	flush := func() {
-		if len(replies) > 0 {
-			out = append(append(out, batch), replies...)
-			batch, replies = controller.Publish{}, nil
-		}
+	"lockstep/actors/core/controller"
+	"lockstep/actors/shell"
+)
+
+const maxEpochBatch = 1024
+
+// epochBatcher sends the raises that arrive while the controller commits one batch as the next batch. Starting a mirror
+// and failing it over both raise the epoch of every partition.
+type epochBatcher struct {
+	mu       sync.Mutex
+	inFlight bool
+	queued   []controller.MinEpoch
+	replies  []func(controller.EpochRaised, *shell.Failed)
+}
+
+func (b *epochBatcher) raise(to shell.Target[controller.Command], want controller.MinEpoch, reply func(controller.EpochRaised, *shell.Failed)) {
+	b.mu.Lock()
+	b.queued, b.replies = append(b.queued, want), append(b.replies, reply)
+	idle := !b.inFlight
+	b.inFlight = true
+	b.mu.Unlock()
+	if idle {
+		b.sendNext(to)
 	}
-	for i := 0; i < len(released); i++ {
-		if publish, ok := released[i].(controller.Publish); ok && i+1 < len(released) {
-			// A refusal has no publication, so the one before it belongs to another command.
-			if reply, ok := released[i+1].(controller.EpochRaised); ok && reply.Code == 0 {
-				batch.Facts, replies = append(batch.Facts, publish.Facts...), append(replies, reply)
-				i++
-				continue
-			}
-		}
-		flush()
-		out = append(out, released[i])
+}
+
+func (b *epochBatcher) sendNext(to shell.Target[controller.Command]) {
+	b.mu.Lock()
+	n := min(len(b.queued), maxEpochBatch)
+	if n == 0 {
+		b.inFlight, b.queued, b.replies = false, nil, nil
+		b.mu.Unlock()
+		return
 	}
-	flush()
-	return out
+	batch, replies := b.queued[:n], b.replies[:n]
+	b.queued, b.replies = b.queued[n:], b.replies[n:]
+	b.mu.Unlock()
+	shell.Ask(to, controller.RaiseEpochs{Partitions: batch}, func(a controller.EpochsRaised, failed *shell.Failed) {
+		defer b.sendNext(to)
+		if failed != nil {
+			a.Results = make([]controller.EpochRaised, n)
+		}
+		for i, reply := range replies {
+			reply(a.Results[i], failed)
+		}
+	})
 }

@@ -1,27 +1,32 @@
 package control
 
 import (
-	"reflect"
+	"slices"
 	"testing"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
-	"lockstep/actors/core/image"
-	"lockstep/protocol/perr"
+	"lockstep/actors/shell"
 )
 
-func TestBatchedEpochRaisesKeepFactsInOrderAndAheadOfReplies(t *testing.T) {
-	publish := func(partitions ...int32) (p controller.Publish) {
-		for _, i := range partitions {
-			p.Facts = append(p.Facts, image.PartitionChanged{ID: core.PartitionID{Index: i}})
-		}
-		return p
+func TestRaisesBehindAFailedBatchFormTheNextOne(t *testing.T) {
+	var sizes []int
+	var respond func(any)
+	to := shell.Route[controller.Command]{System: &shell.System{}, Send: func(_ core.RequestID, cmd controller.Command, reply func(any)) {
+		sizes, respond = append(sizes, len(cmd.(controller.RaiseEpochs).Partitions)), reply
+	}}
+	var b epochBatcher
+	var got [3]core.LeaderEpoch
+	for i := range got {
+		b.raise(to, controller.MinEpoch{}, func(a controller.EpochRaised, failed *shell.Failed) {
+			if got[i] = a.Epoch; failed != nil {
+				got[i] = core.NoEpoch
+			}
+		})
 	}
-	raised := func(ref core.RequestID) controller.Effect { return controller.EpochRaised{Ref: ref} }
-	refused := controller.EpochRaised{Code: perr.UnknownTopicOrPartition}
-	got := batchEpochRaises([]controller.Effect{publish(1), raised(1), publish(2), raised(2), publish(3), refused, publish(4), raised(4)})
-	want := []controller.Effect{publish(1, 2), raised(1), raised(2), publish(3), refused, publish(4), raised(4)}
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v\nwant %v", got, want)
+	respond(shell.Failed{})
+	respond(controller.EpochsRaised{Results: []controller.EpochRaised{{Epoch: 7}, {Epoch: 8}}})
+	if !slices.Equal(sizes, []int{1, 2}) || got != [3]core.LeaderEpoch{core.NoEpoch, 7, 8} || b.inFlight {
+		t.Fatalf("batches of %v gave the epochs %v", sizes, got)
 	}
 }

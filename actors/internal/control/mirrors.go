@@ -10,7 +10,6 @@ import (
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
-	"lockstep/actors/core/partition"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
@@ -88,7 +87,7 @@ func (c *Plane) spawnMirror(name core.MirrorName) *shell.Ref[mirror.Command] {
 	}
 	count := c.config.Stats.MirrorObserver(name)
 	c.mirrors[name] = spawn(c, shell.Spec[mirror.State, mirror.Command, mirror.Event, mirror.Effect]{
-		ID: "mirror/" + string(name), Machine: namedAs(mirror.Machine(), string(name)), Level: slog.LevelInfo, Tick: mirror.Tick{},
+		ID: "mirror/" + string(name), Machine: namedAs(mirror.BatchingMachine(), string(name)), Level: slog.LevelInfo, Tick: mirror.Tick{},
 		Routine: routineMirrorEvent,
 		Timer:   func(f mirror.Effect) (int64, bool) { t, ok := f.(mirror.ArmTimer); return t.At, ok },
 		Perform: func(f mirror.Effect) { c.performMirror(c.mirror(name), f) },
@@ -129,18 +128,10 @@ func (c *Plane) performMirror(self *shell.Ref[mirror.Command], f mirror.Effect) 
 			}
 			self.Tell(mirror.LocalTopicGrown{Topic: e.Topic, Count: e.Count, Code: a.Code, Text: a.Text})
 		})
-	case mirror.RaiseEpoch:
-		shell.Ask(c.controller, controller.RaiseEpoch{ID: e.ID, Min: e.Min}, func(a controller.EpochRaised, failed *shell.Failed) {
-			result := orders.EpochRaised(e.ID, a)
-			if failed != nil {
-				result.Code, result.Text = failed.Code, failed.Text
-			}
-			self.Tell(result)
-		})
-	case mirror.FencePartition:
-		c.fencePartition(self, e)
-	case mirror.WritePidReset:
-		c.MetadataSync().BeforeOpen(e.ID, func() { c.writePidReset(self, e) })
+	case mirror.RunStep:
+		c.runStep(self, e)
+	case mirror.FencePartition, mirror.RaiseEpoch, mirror.WritePidReset:
+		panic(fmt.Sprintf("control: %T belongs in a RunStep", f))
 	case mirror.RefreshSource:
 		c.attached(func(o *outside) { o.Refresh(e.Mirror) })
 	case mirror.WatchSource:
@@ -158,41 +149,6 @@ func (c *Plane) performMirror(self *shell.Ref[mirror.Command], f mirror.Effect) 
 	default:
 		panic(fmt.Sprintf("control: unknown mirror effect %T", f))
 	}
-}
-
-func noLeader(id core.PartitionID) string { return fmt.Sprintf("partition %s has no leader", id) }
-
-func (c *Plane) fencePartition(self *shell.Ref[mirror.Command], e mirror.FencePartition) {
-	leader, _, ok := c.leader(e.ID)
-	if !ok {
-		self.Tell(mirror.FenceAnswered{ID: e.ID, Text: noLeader(e.ID)})
-		return
-	}
-	shell.Ask(leader.ToPartition(e.ID), partition.FenceMirror{Session: e.Session, Keep: e.Keep}, func(a partition.MirrorFenced, failed *shell.Failed) {
-		switch status, running := leader.Status(e.ID); {
-		case failed != nil:
-			self.Tell(mirror.FenceAnswered{ID: e.ID, Text: failed.Text})
-		case !running:
-			self.Tell(mirror.FenceAnswered{ID: e.ID, Text: noLeader(e.ID)})
-		default:
-			self.Tell(orders.Fenced(e.ID, a, status.View.Epoch))
-		}
-	})
-}
-
-func (c *Plane) writePidReset(self *shell.Ref[mirror.Command], e mirror.WritePidReset) {
-	leader, _, ok := c.leader(e.ID)
-	if !ok {
-		self.Tell(mirror.ResetAnswered{ID: e.ID, Text: noLeader(e.ID)})
-		return
-	}
-	shell.Ask(leader.ToPartition(e.ID), partition.WritePidReset{Keep: e.Keep}, func(a partition.PidResetWritten, failed *shell.Failed) {
-		result := mirror.ResetAnswered{ID: e.ID, OK: a.OK}
-		if failed != nil {
-			result.Text = failed.Text
-		}
-		self.Tell(result)
-	})
 }
 
 // LocalTopic describes the topic that has a source topic's name, or else its id, in the newest image.

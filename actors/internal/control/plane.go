@@ -61,6 +61,9 @@ type Plane struct {
 	prefix  atomic.Int32
 	elected chan struct{} // signals the controller's first publication
 
+	epochs epochBatcher
+	steps  runningSteps
+
 	publishing     sync.Mutex
 	creatingMirror sync.Mutex
 

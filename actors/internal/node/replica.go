@@ -25,6 +25,8 @@ import (
 
 const epochRetry = 100 * time.Millisecond
 
+var noGates = &highwater.PublishGates{Epoch: core.NoEpoch}
+
 // Replica is one partition on one broker: its partition actor, its HW actor, and what they have published.
 type Replica struct {
 	id         core.PartitionID
@@ -87,7 +89,7 @@ func newReplica(b *Broker, id core.PartitionID, replayed func()) *Replica {
 	r.cleaning = b.cleaner.Add(r, r.store, r.stream)
 	r.minEpoch.Store(max(0, int32(b.minEpoch[id])))
 	r.view.Store(&partition.View{Leader: core.NoReplica, Epoch: core.NoEpoch, Adopted: core.NoEpoch})
-	r.gates.Store(&highwater.PublishGates{Epoch: core.NoEpoch})
+	r.gates.Store(noGates)
 	logReplayed, ledgerReplayed := func() {}, func() {}
 	if replayed != nil {
 		logReplayed, ledgerReplayed = shell.Countdown(1, replayed), shell.Countdown(1, replayed)
@@ -175,7 +177,10 @@ func (r *Replica) tellRole() {
 	switch p, known := img.Partition(r.id); {
 	case !known:
 	case p.Leader != r.broker.id:
-		r.partition.Tell(partition.Follow{Epoch: p.LeaderEpoch, Leader: p.Leader})
+		// Most changes of a topic concern only its leaders. A restarted actor has reset its view.
+		if v := r.view.Load(); v.Epoch != p.LeaderEpoch || v.Leader != p.Leader {
+			r.partition.Tell(partition.Follow{Epoch: p.LeaderEpoch, Leader: p.Leader})
+		}
 	case r.mayLead(p.LeaderEpoch):
 		r.ledEpoch = max(r.ledEpoch, p.LeaderEpoch)
 		r.partition.Tell(orders.Lead(img, r.id, p))

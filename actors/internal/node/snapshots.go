@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -20,9 +21,12 @@ type snapshotPacer struct {
 	again   bool // another round was requested during this one
 }
 
-// Snapshot asks every replica that has changed for a snapshot.
+// Snapshot asks every replica for a snapshot that would free space or shorten its replay.
 func (n Node) Snapshot() {
-	n.snapshots.request(n.system, n.Replicas, func(r *Replica) {
+	due := func() []*Replica {
+		return slices.DeleteFunc(n.Replicas(), func(r *Replica) bool { return !r.partition.SnapshotDue() && !r.highwater.SnapshotDue() })
+	}
+	n.snapshots.request(n.system, due, func(r *Replica) {
 		r.partition.Snapshot()
 		r.highwater.Snapshot()
 	})
