@@ -53,7 +53,7 @@ type Registration struct {
 	// Leaving: released, and acks wait for it until LeaveBy (mono ns, 0: the lease has not begun to run) or its word.
 	Leaving bool
 	LeaveBy int64
-	// Withdrawn is set if the destination unregistered the topic before any release, so that Released cost it no protection.
+	// Withdrawn is set if the destination unregistered the topic before the newest release, so that release cost it no protection.
 	Withdrawn bool
 }
 
@@ -69,7 +69,7 @@ func describe(s *State) (d Description) {
 			Key: k.Mirror, Topic: k.Topic, Name: e.name, Registered: e.registered, Epoch: e.epoch, Generation: e.generation,
 			Released: s.released(k), Held: s.held(k), Incarnation: e.incarnation, MinISR: e.minISR,
 			Gates: gateStarts(e.gates), Partitions: e.partitions, Plain: e.plain,
-			Leaving: e.leaving, LeaveBy: s.leaveBy[k], Withdrawn: !e.registered && e.content.Unregister && e.marker <= e.admitted,
+			Leaving: e.leaving, LeaveBy: s.leaveBy[k], Withdrawn: !e.registered && e.content.Unregister && (!e.numbered || e.marker <= e.admitted),
 		})
 	}
 	for _, id := range s.spokenOf() {
