@@ -1,0 +1,112 @@
+# Input for promtool test rules. Every alert must fire for the faulty site, and none for the healthy one.
+rule_files: [../alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_server_mirror_topic_desired_sync{instance="healthy"}', values: 1+0x70}
+      - {series: 'kafka_server_mirror_topic_desired_sync{instance="faulty"}', values: 1+0x70}
+      - {series: 'kafka_server_mirror_rpo_seconds{instance="healthy"}', values: 0+0x70}
+      - {series: 'kafka_server_mirror_rpo_seconds{instance="faulty"}', values: 12+0x70}
+      - {series: 'kafka_server_mirror_released_topics{instance="healthy"}', values: 0+0x70}
+      - {series: 'kafka_server_mirror_released_topics{instance="faulty"}', values: 1+0x70}
+      - {series: 'kafka_server_mirror_gate_held_by{instance="healthy"}', values: 6+0x70}
+      - {series: 'kafka_server_mirror_gate_held_by{instance="faulty"}', values: 6+0x70}
+      - {series: 'kafka_server_mirror_gate_stalled{instance="healthy"}', values: 0+0x70}
+      - {series: 'kafka_server_mirror_gate_stalled{instance="faulty"}', values: 6+0x70}
+      - {series: 'kafka_server_mirror_gate_under_min_isr{instance="healthy"}', values: 0+0x70}
+      - {series: 'kafka_server_mirror_gate_under_min_isr{instance="faulty"}', values: 1+0x70}
+      - {series: 'kafka_server_mirror_sync_replication_latency_ms_bucket{instance="healthy", le="1000"}', values: 5+100x70}
+      - {series: 'kafka_server_mirror_sync_replication_latency_ms_bucket{instance="faulty", le="1000"}', values: 5+90x70}
+      - {series: 'kafka_server_mirror_sync_replication_latency_ms_bucket{instance="healthy", le="2000"}', values: 5+100x70}
+      - {series: 'kafka_server_mirror_sync_replication_latency_ms_bucket{instance="faulty", le="2000"}', values: 5+100x70}
+      - {series: 'kafka_server_mirror_sync_replication_latency_ms_bucket{instance="healthy", le="+Inf"}', values: 5+100x70}
+      - {series: 'kafka_server_mirror_sync_replication_latency_ms_bucket{instance="faulty", le="+Inf"}', values: 5+100x70}
+      - {series: 'kafka_server_mirror_unprotected_acks_total{instance="healthy"}', values: 5+0x70}
+      - {series: 'kafka_server_mirror_unprotected_acks_total{instance="faulty"}', values: 5+1x70}
+      - {series: 'kafka_server_mirror_lag_seconds{instance="healthy"}', values: 30+0x70}
+      - {series: 'kafka_server_mirror_lag_seconds{instance="faulty"}', values: 31+0x70}
+      - {series: 'kafka_server_mirror_task_last_success_age_seconds{instance="healthy", task="group_offsets"}', values: 30+0x70}
+      - {series: 'kafka_server_mirror_task_last_success_age_seconds{instance="faulty", task="group_offsets"}', values: 31+0x70}
+      - {series: 'kafka_server_mirror_task_last_success_age_seconds{instance="healthy", task="metadata"}', values: 300+0x70}
+      - {series: 'kafka_server_mirror_task_last_success_age_seconds{instance="faulty", task="metadata"}', values: 300+0x70}
+      - {series: 'kafka_server_mirror_sync_partitions_failing{instance="healthy"}', values: 0+0x70}
+      - {series: 'kafka_server_mirror_sync_partitions_failing{instance="faulty"}', values: 1+0x70}
+      - {series: 'kafka_server_mirror_sync_registration_rejected_total{instance="healthy"}', values: 5+0x70}
+      - {series: 'kafka_server_mirror_sync_registration_rejected_total{instance="faulty"}', values: 5+1x70}
+      - {series: 'kafka_server_mirror_described{instance="healthy"}', values: 1+0x70}
+      - {series: 'kafka_server_mirror_described{instance="faulty"}', values: 0+0x70}
+      - {series: 'kafka_log_volume_free_bytes{instance="healthy"}', values: 16+0x70}
+      - {series: 'kafka_log_volume_free_bytes{instance="faulty"}', values: 14+0x70}
+      - {series: 'kafka_log_volume_size_bytes{instance="healthy"}', values: 100+0x70}
+      - {series: 'kafka_log_volume_size_bytes{instance="faulty"}', values: 100+0x70}
+      - {series: 'kafka_log_volume_full{instance="healthy"}', values: 0+0x70}
+      - {series: 'kafka_log_volume_full{instance="faulty"}', values: 1+0x70}
+      - {series: 'kafka_server_mirror_gate_disk_full{instance="healthy"}', values: 0+0x70}
+      - {series: 'kafka_server_mirror_gate_disk_full{instance="faulty"}', values: 1+0x70}
+      - {series: 'kafka_server_connection_budget_used{instance="healthy"}', values: 79+0x70}
+      - {series: 'kafka_server_connection_budget_used{instance="faulty"}', values: 81+0x70}
+      - {series: 'kafka_server_connection_budget{instance="healthy"}', values: 100+0x70}
+      - {series: 'kafka_server_connection_budget{instance="faulty"}', values: 100+0x70}
+      - {series: 'kafka_server_connection_budget_dropped_total{instance="healthy"}', values: 5+0x70}
+      - {series: 'kafka_server_connection_budget_dropped_total{instance="faulty"}', values: 5+1x70}
+      - {series: 'kafka_controller_kafkacontroller_offlinepartitionscount{instance="healthy"}', values: 0+0x70}
+      - {series: 'kafka_controller_kafkacontroller_offlinepartitionscount{instance="faulty"}', values: 1+0x70}
+      - {series: 'kafka_server_replicamanager_underminisrpartitioncount{instance="healthy"}', values: 0+0x70}
+      - {series: 'kafka_server_replicamanager_underminisrpartitioncount{instance="faulty"}', values: 1+0x70}
+      - {series: 'kafka_server_replicamanager_underreplicatedpartitions{instance="healthy"}', values: 0+0x70}
+      - {series: 'kafka_server_replicamanager_underreplicatedpartitions{instance="faulty"}', values: 1+0x70}
+      - {series: 'kafka_log_logmanager_offlinelogdirectorycount{instance="healthy"}', values: 0+0x70}
+      - {series: 'kafka_log_logmanager_offlinelogdirectorycount{instance="faulty"}', values: 1+0x70}
+      - {series: 'kafka_controller_controllerstats_uncleanleaderelections_total{instance="healthy"}', values: 5+0x70}
+      - {series: 'kafka_controller_controllerstats_uncleanleaderelections_total{instance="faulty"}', values: 5+1x70}
+      - {series: 'kafka_server_mirror_cleanup_suspended_topics{instance="healthy"}', values: 0+0x70}
+      - {series: 'kafka_server_mirror_cleanup_suspended_topics{instance="faulty"}', values: 1+0x70}
+      - {series: 'kafka_server_listener_certificate_expires_seconds{instance="healthy"}', values: 700000+0x70}
+      - {series: 'kafka_server_listener_certificate_expires_seconds{instance="faulty"}', values: 600000+0x70}
+      - {series: 'kafka_server_socket_server_metrics_failed_authentication_total{instance="healthy"}', values: 5+30x70}
+      - {series: 'kafka_server_socket_server_metrics_failed_authentication_total{instance="faulty"}', values: 5+120x70}
+      - {series: 'up{instance="healthy", job="clusterd"}', values: 1+0x70}
+      - {series: 'up{instance="faulty", job="clusterd"}', values: 0+0x70}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{instance="healthy"}', values: 1+0x70}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - {labels: '{alertname="MirrorNotZeroRpo", instance="faulty"}', value: 1}
+          - {labels: '{alertname="MirrorReleasedMarkerPresent", instance="faulty"}', value: 1}
+          - {labels: '{alertname="MirrorHoldsAcks", instance="faulty"}', value: 1}
+          - {labels: '{alertname="MirrorUnderMinIsr", instance="faulty"}', value: 1}
+          - {labels: '{alertname="MirrorSyncLatencyHigh", instance="faulty"}', value: 1}
+          - {labels: '{alertname="MirrorUnprotectedAcks", instance="faulty"}', value: 1}
+          - {labels: '{alertname="MirrorNoProgress", instance="faulty"}', value: 1}
+          - {labels: '{alertname="MirrorTaskStuck", instance="faulty"}', value: 1}
+          - {labels: '{alertname="MirrorPartitionsFailing", instance="faulty"}', value: 1}
+          - {labels: '{alertname="MirrorRegistrationRejected", instance="faulty"}', value: 1}
+          - {labels: '{alertname="MirrorBusy", instance="faulty"}', value: 1}
+          - {labels: '{alertname="VolumeFillingUp", instance="faulty"}', value: 1}
+          - {labels: '{alertname="VolumeFull", instance="faulty"}', value: 1}
+          - {labels: '{alertname="MirrorDestinationFull", instance="faulty"}', value: 1}
+          - {labels: '{alertname="ConnectionBudgetLow", instance="faulty"}', value: 1}
+          - {labels: '{alertname="ConnectionsDropped", instance="faulty"}', value: 1}
+          - {labels: '{alertname="OfflinePartitions", instance="faulty"}', value: 1}
+          - {labels: '{alertname="UnderMinIsrPartitionCount", instance="faulty"}', value: 1}
+          - {labels: '{alertname="UnderReplicatedPartitions", instance="faulty"}', value: 1}
+          - {labels: '{alertname="OfflineLogDirectoryCount", instance="faulty"}', value: 1}
+          - {labels: '{alertname="UncleanLeaderElection", instance="faulty"}', value: 1}
+          - {labels: '{alertname="CleanupSuspended", instance="faulty"}', value: 1}
+          - {labels: '{alertname="CertificateExpires", instance="faulty"}', value: 1}
+          - {labels: '{alertname="FailedAuthentications", instance="faulty"}', value: 1}
+          - {labels: '{alertname="ScrapeProblem", instance="faulty"}', value: 1}
+
+  # Missing series: no site reports a controller, and a topic that was never SYNC has no RPO.
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_server_mirror_topic_desired_sync{topic="orders"}', values: 1+0x5}
+      - {series: 'kafka_server_mirror_topic_desired_sync{topic="logs"}', values: 0+0x5}
+    promql_expr_test:
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="AbnormalControllerState"}', value: 1}
+          - {labels: '{alertname="MirrorNotZeroRpo", topic="orders"}', value: 1}

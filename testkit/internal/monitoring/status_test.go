@@ -1,0 +1,122 @@
+package monitoring
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/protocol/admin"
+	"lockstep/testkit/datacenter"
+)
+
+func (s site) wantStatus(t *testing.T, exitCode int, text string, flags ...string) {
+	t.Helper()
+	datacenter.Eventually(t, "clusterctl status prints "+text, func() (string, bool) {
+		output, code := datacenter.Clusterctl(t, append([]string{"status", "--http", s.HTTP}, flags...)...)
+		return output, code == exitCode && strings.Contains(output, text)
+	})
+}
+
+func TestRemediesRestoreProtection(t *testing.T) {
+	t.Parallel()
+	east, west := startPair(t, 1, "orders")
+	east.wantStatus(t, 0, "east -> west")
+
+	// The name would be read as a flag, and as a pattern, if a command did not escape it.
+	const odd = "-app.v1-store-changelog"
+	east.CreateTopic(t, odd, 1)
+	east.wantStatus(t, 2, "Partly protected: 1 of 2 topics")
+	east.wantStatus(t, 0, `"verdict": "PARTIAL"`, "--allow-partial", "--json")
+	west.fix(t, admin.ProtectionPartial, "not-mirrored")
+	bothProtected(t, east, west)
+
+	west.mirrors(t, "--pause --mirror dr --topics '.*changelog' --wait")
+	east.await(t, admin.ProtectionPartial)
+	west.fix(t, admin.ProtectionLost, "paused")
+
+	east.mirrors(t, "--release-sync --hold --mirror dr --topics orders")
+	west.await(t, admin.ProtectionLost, "catching-up")
+	east.fix(t, admin.ProtectionLost, "held")
+	bothProtected(t, east, west)
+
+	check(t, west.Admin.ConfigureMirror(t.Context(), "dr", map[string]string{"groups.include": ","}))
+	west.fix(t, admin.ProtectionDegraded, "offsets-off")
+
+	west.mirrors(t, "--alter --mirror dr --topics '.*changelog' --async --wait")
+	east.mirrors(t, "--release-sync --mirror dr")
+	west.await(t, admin.ProtectionPartial, "async")
+	east.await(t, admin.ProtectionPartial) // the ASYNC topic does not stay released
+	east.commit(t, "-app.v1", "orders")
+	client, err := kgo.NewClient(kgo.SeedBrokers(east.Bootstrap()...), kgo.TransactionalID("checkout"))
+	check(t, err)
+	defer client.Close()
+	check(t, client.BeginTransaction())
+	check(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}, &kgo.Record{Topic: odd}).FirstErr())
+	check(t, client.EndTransaction(t.Context(), kgo.TryCommit))
+	east.wantStatus(t, 2, `Transactions of "checkout" mix`, "--allow-partial")
+	west.await(t, admin.ProtectionDegraded, "mixed-streams")
+	west.fix(t, admin.ProtectionDegraded, "mixed-transactions")
+	bothProtected(t, east, west)
+
+	east.Produce(t, odd, 0, datacenter.Send{Version: 9, Acks: 1, Timeout: time.Minute, Value: "weak"})
+	east.fix(t, admin.ProtectionDegraded, "weak-acks")
+}
+
+func TestVerdictsThroughFailoverAndFailback(t *testing.T) {
+	t.Parallel()
+	east, west := startPair(t, 1, "orders")
+	// The second round meets the stopped mirror and the registrations that the first one leaves behind.
+	for range 2 {
+		east.MustProduce(t, "orders", 0, "at east")
+		east.Kill()
+		east.wantStatus(t, 1, "cannot reach clusterd")
+		west.fix(t, admin.ProtectionUnknown, "unconfirmed")
+		west.fix(t, admin.ProtectionLost, "cleanup-suspended")
+		east.Restart(t)
+		east.await(t, admin.ProtectionMoved, "moved")
+		west.fix(t, admin.ProtectionLost, "failed-over")
+		for _, s := range []site{east, west} {
+			if status := s.await(t, admin.ProtectionFull); len(status.Links) != 1 || status.Links[0].Source != "east" || len(status.Problems) > 0 {
+				t.Fatalf("after the failback: %+v", status)
+			}
+		}
+	}
+
+	// The steps of a failback, one at a time.
+	west.mirrors(t, "--switchover --mirror dr --wait")
+	west.await(t, admin.ProtectionLost, "switched-over")
+	east.mirrors(t, "--start --mirror dr-failback --topics orders --sync --wait")
+	bothProtected(t, east, west)
+	east.mirrors(t, "--switchover --mirror dr-failback --wait")
+	east.await(t, admin.ProtectionLost, "failing-back")
+	west.await(t, admin.ProtectionMoved)
+	west.mirrors(t, "--failback --mirror dr")
+
+	west.mirrors(t, "--alter --mirror dr --topics orders --async --wait")
+	if status := east.await(t, admin.ProtectionLost); status.Topics[admin.ProtectionAsync] != 1 {
+		t.Errorf("a demotion after a failback: %+v", status)
+	}
+}
+
+func TestRemediesAfterUnprotectedWrites(t *testing.T) {
+	t.Parallel()
+	east, west := startPair(t, 1, "orders")
+	west.mirrors(t, "--alter --mirror dr --include 'new.*' --sync --wait")
+	west.Kill()
+	_, err := kadm.NewClient(east.Admin.Kafka).CreateTopic(t.Context(), 1, 1, nil, "new.eu")
+	check(t, err)
+	east.fix(t, admin.ProtectionBlocked, "awaiting-mirror")
+	east.MustProduce(t, "new.eu", 0, "unprotected")
+	west.Restart(t)
+	bothProtected(t, east, west)
+
+	west.mirrors(t, "--alter --mirror dr --topics orders --async --wait")
+	west.mirrors(t, "--failover --mirror dr --wait")
+	east.MustProduce(t, "orders", 0, "only at east")
+	east.await(t, admin.ProtectionLost, "ignored-failover")
+	west.fix(t, admin.ProtectionLost, "split-brain")
+	bothProtected(t, east, west)
+}
