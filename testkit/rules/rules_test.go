@@ -13,7 +13,7 @@ import (
 )
 
 func TestParseReadsSwitches(t *testing.T) {
-	text := "const (\n\trequireMirrorTerm = true // R4\n\tkeepIt   = true // C13, F3: a = b\n)\n"
+	text := "const (\n\trequireMirrorTerm = true // R4\n\tkeepIt   = true // C13, R4: a = b\n)\n"
 	got, err := Parse("actors/core/highwater", text)
 	want := []Rule{{"R4", "requireMirrorTerm", "actors/core/highwater"}, {"C13", "keepIt", "actors/core/highwater"}}
 	if err != nil || !reflect.DeepEqual(got, want) {
