@@ -56,6 +56,9 @@
 //	chain     h' = SHA-256(h ‖ group header or frame header with stream ‖ SHA-256(payload)); the digest of
 //	          a payload is computed once per process and shared by its volumes.
 //
+// A segment has its full size and all its blocks before it is begun. It is zeroed, recycled or, under a bulk load on
+// Linux, preallocated (see log/preallocate.go); recovery treats all three alike.
+//
 // Segment numbers are never reused, so a position never points into another life of a file. The list of
 // retained segments is the first frame of each segment's first group, whoever writes that, and is written again
 // before a segment is recycled. It speaks of its own segment and those below: one that is on it and missing is lost

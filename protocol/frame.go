@@ -19,6 +19,9 @@ var ErrFrameTooLarge = errors.New("frame exceeds the size limit")
 // data (compat-P07, compat-S04).
 const frameStep = 64 << 10
 
+// frameJump is what a frame grows to once its first step has arrived, so that a full-size batch is not copied repeatedly.
+const frameJump = 16 * frameStep
+
 // ReadFrame reads one size-prefixed frame of at most limit bytes. The frame belongs to the caller. io.EOF means
 // that the peer closed between two frames.
 func ReadFrame(r io.Reader, limit int) ([]byte, error) {
@@ -44,7 +47,7 @@ func ReadFrame(r io.Reader, limit int) ([]byte, error) {
 		if at = len(frame); at == int(n) {
 			return frame, nil
 		}
-		grown := make([]byte, min(int(n), 2*at))
+		grown := make([]byte, min(int(n), max(2*at, frameJump)))
 		copy(grown, frame)
 		frame = grown
 	}

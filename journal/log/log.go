@@ -111,6 +111,7 @@ type segment struct {
 	used     atomic.Int64 // bytes written
 	overhead atomic.Int64 // of those, the group headers and padding around copied entries
 	size     int64
+	unzeroed bool           // preallocated by this process, not zeroed
 	bad      error          // why the header cannot be believed; only during Open
 	readers  sync.WaitGroup // D14: recycling waits for them
 }

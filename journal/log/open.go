@@ -223,7 +223,7 @@ func (l *Log) unbegun(numbers []uint64) ([]uint64, error) {
 		return numbers, f.Close() // attach will say what is wrong
 	}
 	if errors.Is(bad, ErrPrepared) && size == l.o.segmentSize(n) {
-		l.spares.ready = append(l.spares.ready, spare{segmentName(n), f, size})
+		l.spares.ready = append(l.spares.ready, spare{name: segmentName(n), file: f, size: size})
 		return numbers[:len(numbers)-1], nil
 	}
 	return numbers[:len(numbers)-1], errors.Join(f.Close(), l.dir.Remove(segmentName(n)))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"lockstep/actors/core"
@@ -35,7 +36,8 @@ func (w *writer) switchSegment(need int) error {
 		return err
 	}
 	w.active.file.unpin()
-	w.active, w.off = seg, Sector
+	l.spares.bulk.Store(w.bulkBytes > w.off/2)
+	w.active, w.off, w.bulkBytes, w.zeroedTo = seg, Sector, 0, 0
 	l.active.Store(seg)
 	w.live = append(slices.Clone(w.live), h.Number)
 	l.space.ballast.Store(l.o.ballastSize(h.Number))
@@ -59,7 +61,7 @@ func (l *Log) begin(h SegmentHeader, size int64) (*segment, error) {
 	if err := s.file.Sync(); err != nil {
 		return nil, err
 	}
-	seg := &segment{header: h, file: &segmentFile{cache: l.files, name: s.name, file: s.file, pinned: true}, size: s.size}
+	seg := &segment{header: h, file: &segmentFile{cache: l.files, name: s.name, file: s.file, pinned: true}, size: s.size, unzeroed: s.unzeroed}
 	l.segMu.Lock()
 	l.segments[h.Number] = seg
 	l.segMu.Unlock()
@@ -78,9 +80,10 @@ func (w *writer) pinTail(clean bool) error {
 // spare is a pre-zeroed or recycled file that waits to become a segment: a sync that overwrites
 // blocks costs a tenth of one that extends a file.
 type spare struct {
-	name string
-	file vfs.File
-	size int64
+	name     string
+	file     vfs.File
+	size     int64
+	unzeroed bool
 }
 
 // spares prepares the next segment ahead of the writer: zeroed, named, and marked as not begun. Safe for
@@ -92,6 +95,7 @@ type spares struct {
 	sizeOf     func(number uint64) int64
 	ahead      int // how many to zero at open
 	foreground bool
+	bulk       atomic.Bool // the last segment was filled mostly by large groups
 
 	mu      sync.Mutex
 	wake    *sync.Cond
@@ -259,7 +263,7 @@ func (s *spares) reuseOrMake(size int64) (spare, error) {
 	return s.make(size)
 }
 
-// make writes a file of zeros and syncs it. What it leaves behind on an error is removed, so that a
+// make creates a file of zeros and syncs it. What it leaves behind on an error is removed, so that a
 // full disk does not fill further.
 func (s *spares) make(size int64) (spare, error) {
 	s.mu.Lock()
@@ -270,16 +274,24 @@ func (s *spares) make(size int64) (spare, error) {
 	if err != nil {
 		return spare{}, err
 	}
-	if err := fill(f, 0, size); err != nil {
+	zeroed := true
+	if s.bulk.Load() {
+		zeroed, err = preallocate(f, 0, size)
+	} else {
+		err = fill(f, 0, size)
+	}
+	if err != nil {
 		return spare{}, errors.Join(err, f.Close(), s.dir.Remove(name))
 	}
-	return spare{name, f, size}, nil
+	return spare{name, f, size, !zeroed}, nil
 }
 
 // fill writes zeros and syncs every few of them: one sync of a whole segment would stand in the way of
 // the groups that other files sync meanwhile.
 func fill(f vfs.File, from, size int64) error {
 	const syncEvery = 4 << 20
+	// Linux sizes page cache folios by the write that creates them, and small groups are slow to sync from large folios.
+	zeros := zeros[:64<<10]
 	for off := from; off < size; off += int64(len(zeros)) {
 		if err := f.WriteAt([][]byte{zeros[:min(int64(len(zeros)), size-off)]}, off); err != nil {
 			return err
@@ -306,7 +318,7 @@ func (s *spares) put(old string, f vfs.File, size int64) error {
 	if err := s.dir.Rename(old, name); err != nil {
 		return err
 	}
-	s.ready = append(s.ready, spare{name, f, size})
+	s.ready = append(s.ready, spare{name: name, file: f, size: size})
 	return nil
 }
 

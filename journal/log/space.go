@@ -12,7 +12,7 @@ import (
 	"lockstep/journal/vfs"
 )
 
-// space watches the room left on the volume. Segments in use are pre-zeroed, so a write into one
+// space watches the room left on the volume. Segments in use have their blocks, so a write into one
 // cannot meet a full disk: only new segments and the index can. Two marks, of Reserve:
 //
 //	below the whole   batches are not admitted
@@ -80,7 +80,8 @@ func (s *space) takeBallast(dir vfs.FS) {
 	if err != nil {
 		return
 	}
-	if err := errors.Join(fill(f, s.heldBytes, size), f.Close()); err != nil {
+	_, err = preallocate(f, s.heldBytes, size)
+	if err := errors.Join(err, f.Close()); err != nil {
 		_ = dir.Remove(ballastName) // whatever was written of it is what the disk lacks
 		s.held, s.heldBytes = false, 0
 		return

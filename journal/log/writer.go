@@ -29,8 +29,13 @@ type writer struct {
 
 	buf     []byte // group buffer, reused: headers, small payloads, CRCs, padding
 	gather  [][]byte
+	headers [][]byte // in buf: the group's, then each frame's
 	records []*Record
 	marks   []Mark
+
+	bulkBytes   int64 // written to the active segment in large groups
+	smallGroups int   // since the last large group
+	zeroedTo    int64 // where zeroAhead stopped in the active segment
 
 	syncTimes histogram.Histogram // also read by other goroutines
 }
@@ -128,7 +133,10 @@ func (w *writer) commit(items []*Item) error {
 		w.records = slices.Insert(w.records, 0, w.segmentList())
 		length = w.length()
 	}
-	hash := w.encode(length)
+	w.encode(length)
+	if ahead := w.zeroAhead(length); len(ahead) > 0 {
+		w.gather = append(w.gather, ahead)
+	}
 	if err := w.active.file.WriteAt(w.gather, w.off); err != nil {
 		return err
 	}
@@ -138,6 +146,7 @@ func (w *writer) commit(items []*Item) error {
 			return err
 		}
 	}
+	hash := w.chain()
 	g := Group{First: w.next, Last: w.next + uint64(len(w.records)) - 1, Hash: hash, Records: w.records}
 	w.off += int64(length)
 	w.account(length, items[0].copies())
@@ -172,10 +181,10 @@ func (w *writer) length() int {
 	return padded(n)
 }
 
-// encode renders the group into the gather list and returns the chain behind it. Large payloads are
+// encode renders the group into the gather list. Large payloads are
 // referred to, everything else is copied into the reused buffer; each byte is touched once by the
-// CRC, and once per process by SHA-256.
-func (w *writer) encode(length int) Hash {
+// CRC.
+func (w *writer) encode(length int) {
 	need := groupHeaderSize(len(w.marks)) + Sector
 	for _, r := range w.records {
 		need += frameSize(r)
@@ -191,7 +200,7 @@ func (w *writer) encode(length int) Hash {
 		Frames: uint32(len(w.records)), Length: uint32(length), Prev: w.hash, Marks: w.marks, WallMs: time.Now().UnixMilli(),
 	}
 	b := appendGroupHeader(w.buf[:0], &g)
-	hash := link(w.hash, b[:len(b)-frameCRC], Hash{})
+	w.headers = append(w.headers[:0], b[:len(b)-frameCRC])
 	w.gather = w.gather[:0]
 	chunk, off := 0, len(b)
 	for i, r := range w.records {
@@ -201,7 +210,7 @@ func (w *writer) encode(length int) Hash {
 		start := len(b)
 		b = appendFrameHeader(b, r)
 		payload := r.Entry.Payload
-		hash = link(hash, b[start:], digests.of(payload))
+		w.headers = append(w.headers, b[start:])
 		crc := crc32.Checksum(b[start:], castagnoli)
 		crc = crc32.Update(crc, castagnoli, payload)
 		if len(payload) >= gatherMin {
@@ -217,6 +226,15 @@ func (w *writer) encode(length int) Hash {
 	b = append(b, zeros[:length-off]...)
 	w.gather = append(w.gather, b[chunk:])
 	w.buf = b
+}
+
+// chain returns the hash behind the encoded group. Only the next group stores it, so the hasher can digest the payloads
+// while this one is written and synced.
+func (w *writer) chain() Hash {
+	hash := link(w.hash, w.headers[0], Hash{})
+	for i, r := range w.records {
+		hash = link(hash, w.headers[i+1], digests.of(r.Entry.Payload))
+	}
 	return hash
 }
 

@@ -3,6 +3,7 @@ package volume
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"lockstep/actors/core"
 	"lockstep/journal"
@@ -30,16 +31,21 @@ type behind struct {
 	recent  map[journal.Stream][]badger.Batch
 	err     error
 	closing bool
+	hurry   chan struct{} // ends a pause
 	ended   sync.WaitGroup
 }
 
 const (
 	behindMax   = 16 << 10 // records the index may be behind before the writer waits
 	behindMerge = 4 << 10  // records that go into one transaction
+
+	// A transaction costs far more than a record, so the indexer pauses to collect groups.
+	indexPause        = 10 * time.Millisecond
+	indexPauseRecords = 512 // enough to end the pause
 )
 
 func newBehind(index *badger.Index) *behind {
-	b := &behind{index: index, recent: map[journal.Stream][]badger.Batch{}}
+	b := &behind{index: index, hurry: make(chan struct{}, 1), recent: map[journal.Stream][]badger.Batch{}}
 	b.changed = sync.NewCond(&b.mu)
 	b.ended.Add(1)
 	go b.run()
@@ -80,6 +86,9 @@ func (b *behind) take(g log.Group) error {
 	b.queue = append(b.queue, g)
 	b.records += len(records)
 	b.taken++
+	if b.records >= indexPauseRecords {
+		b.endPause()
+	}
 	b.changed.Broadcast()
 	return b.err
 }
@@ -128,6 +137,26 @@ func (b *behind) run() {
 		b.records -= len(group.Records)
 		b.applied += uint64(n)
 		b.changed.Broadcast()
+		if b.records < indexPauseRecords && !b.closing {
+			b.pause()
+		}
+	}
+}
+
+// pause releases b.mu while it waits.
+func (b *behind) pause() {
+	b.mu.Unlock()
+	defer b.mu.Lock()
+	select {
+	case <-time.After(indexPause):
+	case <-b.hurry:
+	}
+}
+
+func (b *behind) endPause() {
+	select {
+	case b.hurry <- struct{}{}:
+	default:
 	}
 }
 
@@ -157,6 +186,7 @@ func (b *behind) drain() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for target := b.taken; b.applied < target && b.err == nil && !b.closing; {
+		b.endPause()
 		b.changed.Wait()
 	}
 	return b.err
@@ -169,6 +199,7 @@ func (b *behind) stop(drained bool) error {
 		b.queue = nil
 	}
 	b.closing = true
+	b.endPause()
 	b.changed.Broadcast()
 	b.mu.Unlock()
 	b.ended.Wait()
