@@ -72,6 +72,11 @@ func (r *Replica) Read(from, below core.Offset, max int) ([]journal.StoredBatch,
 	return r.node().Read(from, below, max)
 }
 
+// ReadInto is Read, but batches from the disk may be put into memory from buffer. See journal.PackedReader.
+func (r *Replica) ReadInto(from, below core.Offset, max int, buffer func(length int) []byte) ([]journal.StoredBatch, error) {
+	return r.node().ReadInto(from, below, max, buffer)
+}
+
 func (r *Replica) FindTimestamp(from core.Offset, ts int64) (journal.StoredBatch, bool, error) {
 	return r.node().FindTimestamp(from, ts)
 }

@@ -167,7 +167,7 @@ func TestAFetchThatADeletionOvertakesIsOutOfRange(t *testing.T) {
 	for offset, want := range map[int64]perr.Code{1: perr.OffsetOutOfRange, 3: perr.None} {
 		r := fetchRequest(1<<20, ask{topic: id, offset: offset})
 		out := messages.NewFetchResponsePartition()
-		a := &answer{fetch: &fetch{front: h.fronts[0], req: r}, budget: 1 << 20}
+		a := &answer{fetch: &fetch{front: h.fronts[0], req: r, slot: NewSlot()}, budget: 1 << 20}
 		var at place
 		a.read(at, replica, before, partition.PositionHW, &r.Topics[0].Partitions[0], &out)
 		if perr.Code(out.ErrorCode) != want || (len(out.Records) > 0) != (want == perr.None) {

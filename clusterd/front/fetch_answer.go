@@ -182,7 +182,7 @@ func (a *answer) read(at place, replica *broker.Replica, view partition.View, un
 		a.refuse(out, perr.OffsetOutOfRange)
 		return
 	}
-	end := from
+	end, taken := from, 0
 	for i, b := range batches {
 		if b.Last >= below || len(b.Bytes) > room && (i > 0 || a.bytes > 0) {
 			break
@@ -193,11 +193,12 @@ func (a *answer) read(at place, replica *broker.Replica, view partition.View, un
 			return
 		}
 		end = b.Last + 1
-		out.Records = append(out.Records, b.Bytes...)
+		taken++
 		room -= len(b.Bytes)
 		a.budget -= len(b.Bytes)
 		a.bytes += len(b.Bytes)
 	}
+	out.Records = journal.Concat(batches[:taken], a.slot.Scratch)
 	if end < below {
 		a.kept += max(room, 0)
 	}
@@ -219,7 +220,7 @@ const emptyReads = 64
 // answer without records. Where nothing follows it is given all the same, for there is no other way to the end.
 func (a *answer) batches(replica *broker.Replica, from, below core.Offset, room int) (list []journal.StoredBatch, deleted bool, err error) {
 	for n := 0; ; n++ {
-		list, err = replica.Read(from, below, room)
+		list, err = replica.ReadInto(from, below, room, a.slot.Scratch)
 		if err != nil || len(list) == 0 {
 			return list, false, err
 		}

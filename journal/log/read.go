@@ -13,29 +13,12 @@ var ErrMoved = errors.New("log: segment was recycled")
 // Read returns the frame at pos, verified. It pins the segment, so that recycling waits for it (D14).
 // The payload is fresh and belongs to the caller.
 func (l *Log) Read(pos Position) (Record, error) {
-	l.segMu.RLock()
-	s := l.segments[pos.Segment]
-	if s != nil {
-		s.readers.Add(1)
+	if err := pos.Check(); err != nil {
+		return Record{}, err
 	}
-	l.segMu.RUnlock()
-	if s == nil {
-		return Record{}, ErrMoved
-	}
-	defer s.readers.Done()
-	if pos.Length > frameMax || pos.Length < frameHeader+frameCRC {
-		return Record{}, fmt.Errorf("invalid frame position: segment %d, offset %d, length %d", pos.Segment, pos.Offset, pos.Length)
-	}
-	b := make([]byte, pos.Length)
-	if _, err := s.file.ReadAt(b, pos.Offset); err != nil {
-		return Record{}, fmt.Errorf("%s/%s at offset %d: %w", l.dir, segmentName(pos.Segment), pos.Offset, err)
-	}
-	r, err := parseFrame(b)
-	if err != nil {
-		return Record{}, &Damage{l.dir.String(), pos.Segment, pos.Offset, err.Error()}
-	}
-	r.Pos = pos
-	return r, nil
+	var record Record
+	err := l.ReadSpan([]Position{pos}, make([]byte, pos.Length), func(r Record) error { record = r; return nil })
+	return record, err
 }
 
 // Segments returns the numbers of the retained segments, ascending, and which one is active.

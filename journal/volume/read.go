@@ -16,15 +16,7 @@ var errStale = errors.New("the segment was reused")
 // ReadBatches implements journal.Volume.
 func (v *Volume) ReadBatches(s journal.Stream, from core.Offset, max int) ([]journal.StoredBatch, error) {
 	return v.lookTwice(func() ([]journal.StoredBatch, error) {
-		var found []badger.Batch
-		room := max
-		err := v.behind.batches(s, from, func(b badger.Batch) bool {
-			if room -= int(b.Pos.Length); room < 0 && len(found) > 0 {
-				return false
-			}
-			found = append(found, b)
-			return true
-		})
+		found, err := v.locate(s, from, max)
 		if err != nil {
 			return nil, err
 		}
@@ -38,6 +30,18 @@ func (v *Volume) ReadBatches(s journal.Stream, from core.Offset, max int) ([]jou
 		}
 		return out, nil
 	})
+}
+
+// locate looks up the batches that ReadBatches returns.
+func (v *Volume) locate(s journal.Stream, from core.Offset, room int) (found []badger.Batch, err error) {
+	err = v.behind.batches(s, from, func(b badger.Batch) bool {
+		if room -= int(b.Pos.Length); room < 0 && len(found) > 0 {
+			return false
+		}
+		found = append(found, b)
+		return true
+	})
+	return found, err
 }
 
 // FindTimestamp implements journal.Volume.
@@ -96,8 +100,17 @@ func (v *Volume) lookTwice(read func() ([]journal.StoredBatch, error)) ([]journa
 func (v *Volume) fetch(s journal.Stream, b badger.Batch) (journal.StoredBatch, error) {
 	r, err := v.log.Read(b.Pos)
 	if err != nil {
-		return journal.StoredBatch{}, fmt.Errorf("batch %d to %d of %s, entry %d in segment %d: %w", b.Base, b.Last, s, b.Seq, b.Pos.Segment, err)
+		return journal.StoredBatch{}, readError(s, b, err)
 	}
+	return storedBatch(s, b, r)
+}
+
+func readError(s journal.Stream, b badger.Batch, err error) error {
+	return fmt.Errorf("batch %d to %d of %s, entry %d in segment %d: %w", b.Base, b.Last, s, b.Seq, b.Pos.Segment, err)
+}
+
+// storedBatch checks that a frame is the one that the index describes.
+func storedBatch(s journal.Stream, b badger.Batch, r log.Record) (journal.StoredBatch, error) {
 	if r.Stream != s || r.Entry.Base != b.Base || r.Entry.Last != b.Last || r.CRC != b.CRC {
 		return journal.StoredBatch{}, fmt.Errorf("%w: segment %d offset %d holds %s base %d, expected %s base %d",
 			errStale, b.Pos.Segment, b.Pos.Offset, r.Stream, r.Entry.Base, s, b.Base)

@@ -42,13 +42,22 @@ func (r *Replica) logEnd() controller.ReplicaLog {
 // Read returns whole batches that end below below, starting with the one that holds from, up to max bytes but at least
 // one. Callers take below from View and must not modify the bytes. It may block on the disk.
 func (r *Replica) Read(from, below core.Offset, max int) ([]journal.StoredBatch, error) {
+	return r.ReadInto(from, below, max, nil)
+}
+
+// ReadInto is Read, but batches from the disk may be put into memory from buffer, unless that is nil. See journal.PackedReader.
+func (r *Replica) ReadInto(from, below core.Offset, max int, buffer func(length int) []byte) (list []journal.StoredBatch, err error) {
 	if from >= below {
 		return nil, nil
 	}
 	if list, ok := r.tail.read(from, below, max); ok {
 		return list, nil
 	}
-	list, err := r.store.ReadBatches(r.stream, from, max)
+	if packed, ok := r.store.(journal.PackedReader); ok && buffer != nil {
+		list, err = packed.ReadPacked(r.stream, from, max, buffer)
+	} else {
+		list, err = r.store.ReadBatches(r.stream, from, max)
+	}
 	if err != nil {
 		return nil, err
 	}

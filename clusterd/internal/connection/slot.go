@@ -23,6 +23,7 @@ type Slot struct {
 	env        shell.Env
 	ready      chan struct{}
 	renderTime time.Duration // owned by the writer
+	scratch    scratch
 
 	mu        sync.Mutex
 	render    func() (kmsg.Response, bool)
@@ -106,6 +107,7 @@ func (s *Slot) wait(stop <-chan struct{}, flush func() bool) (kmsg.Response, boo
 			s.observe(r)
 			return r, !hangUp
 		}
+		s.scratch.release()
 	}
 }
 

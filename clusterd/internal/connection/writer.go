@@ -62,8 +62,9 @@ func (w *writer) respond(r *Request) bool {
 	if r.rawToken {
 		*w.buf = protocol.AppendFrame(*w.buf, response.(*kmsg.SASLAuthenticateResponse).SASLAuthBytes)
 	} else {
-		*w.buf = protocol.AppendResponse(*w.buf, r.correlation, response)
+		*w.buf = protocol.AppendResponse(slices.Grow(*w.buf, sizeHint(response)), r.correlation, response)
 	}
+	r.scratch.release()
 	w.server.Responded(r.Key, w.env.Since(r.arrived))
 	return len(*w.buf) < writeChunk || w.flush()
 }
