@@ -19,11 +19,11 @@ func (r run) wan() {
 	p := r.startPair(r.RTT)
 	r.createSyncTopic(p, "orders")
 	send, rtt := r.producer(p.source, "orders", 1), milliseconds(r.RTT)
-	toKafka := r.stretchedProducers(1)
 	clientTargets := map[int]float64{100: 1.2, 1000: 1.4}
 	destinationSyncs := func() float64 { return r.metric(p.destination.Metrics(r.job), "kafka_log_fsync_time_ms_count") }
 	for _, rate := range r.Rates {
-		var p50, p99, broker, fsync, syncsPerRecord, kafkaP50, kafkaP99 samples
+		var p50, p99, broker, fsync, syncsPerRecord samples
+		kafka := r.stretchedLoads(rate)
 		wait := r.profile(fmt.Sprint("wan-", rate), r.allRounds(), p.source, p.destination)
 		for range r.Rounds {
 			before, syncsBefore := p.source.Metrics(r.job), destinationSyncs()
@@ -33,38 +33,19 @@ func (r run) wan() {
 			p50, p99 = append(p50, latencies.median()), append(p99, latencies.quantile(0.99))
 			broker = append(broker, r.mean(before, after, "kafka_network_requestmetrics_totaltimems", "request", "Produce"))
 			fsync = append(fsync, r.mean(before, after, "kafka_log_fsync_time_ms"))
-			if r.peers != nil {
-				latencies = r.latencies(toKafka[0], rate)
-				kafkaP50, kafkaP99 = append(kafkaP50, latencies.median()), append(kafkaP99, latencies.quantile(0.99))
-			}
+			r.sampleStretched(kafka, rate)
 		}
 		wait()
 		name := fmt.Sprintf("RTT %s, %d records/s: ", r.RTT, rate)
 		r.add(newRow("wan", name+"broker mean", "ms", broker).over("RTT", rtt).atMost(1.05 + 2*fsync.median()/rtt))
 		r.add(newRow("wan", name+"client p50", "ms", p50).over("RTT", rtt).atMost(clientTargets[rate]))
 		r.add(newRow("wan", name+"client p99", "ms", p99).over("RTT", rtt).atMost(1.7))
-		if r.peers != nil {
-			r.add(newRow("wan", name+"client p50", "ms", kafkaP50).of(r.peers.stretched().name).over("RTT", rtt))
-			r.add(newRow("wan", name+"client p99", "ms", kafkaP99).of(r.peers.stretched().name).over("RTT", rtt))
-		}
+		r.addStretched(kafka, name)
 		if rate == r.Rates[0] {
 			r.add(newRow("disk", name+"mean fsync", "ms", fsync))
 			r.add(newRow("disk", name+"destination fsyncs", "per record", syncsPerRecord))
 		}
 	}
-}
-
-// stretchedProducers write to one new partition of stretched Kafka. Without peers there are none.
-func (r run) stretchedProducers(n int, options ...kgo.Opt) (senders []sender) {
-	if r.peers == nil {
-		return nil
-	}
-	kafka := r.peers.stretched()
-	topic := r.createTopic(kafka)
-	for range n {
-		senders = append(senders, r.producer(kafka, topic, 1, options...))
-	}
-	return senders
 }
 
 // throughput measures how fast one partition reaches the destination. An ASYNC sample ends when the copy is complete.

@@ -67,15 +67,3 @@ func jitTime(pids []int) (total time.Duration) {
 	}
 	return total
 }
-
-// warmStretched removes the delay for the warm-up, because 20 requests a second would never get the code compiled.
-func (r run) warmStretched() {
-	s, proxy := r.peers.stretched(), r.peers.replicated.proxy
-	setRTT(proxy, 0)
-	defer setRTT(proxy, r.RTT)
-	topic := r.createTopic(s)
-	send := r.producer(s, topic, 1, smallBatches.options()...)
-	r.warm(s.name, s.pids, r.WarmUp/8, func() float64 { return r.floodRate(r.Sample/4, send) })
-	r.deleteTopic(s, topic)
-	r.settle(s)
-}
