@@ -75,6 +75,8 @@ func (s *securedSite) accessRows(orders [16]byte, source string) []accessRow {
 		s.route("monitor", "GET /v1/topics/{name}"),
 		s.route("monitor", "GET /v1/failover"),
 		s.route("monitor", "GET /v1/brokers"),
+		s.route("monitor", "GET /v1/audit/coverage"),
+		s.route("monitor", "POST /v1/audit/evidence"),
 		s.route("admin", "POST /v1/brokers/{id}/stop"),
 		s.route("admin", "POST /v1/brokers/{id}/start"),
 		s.route("admin", "GET /debug/pprof/{name...}"),

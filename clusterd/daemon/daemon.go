@@ -118,10 +118,11 @@ func (d *Daemon) start() error {
 	}
 	d.clock = shell.NewRealClock()
 	d.host.Clock, d.host.Cluster, d.host.Volumes = d.clock, d.store.cluster, d.store.slots
-	d.host.Control, d.host.Reopen = d.store.quorum, d.store.reopen
+	d.host.Control, d.host.Reopen = d.store.recorder, d.store.reopen
 	if err := d.startSite(); err != nil {
 		return err
 	}
+	d.keepEvidence()
 	if d.http, err = serveHTTP(d); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -48,6 +49,7 @@ func serveHTTP(d *Daemon) (*httpServer, error) {
 	h.handleUnlessOpen("POST /v1/brokers/{id}/start", access.Alter, h.change(d.StartBroker))
 	h.handle("GET /debug/pprof/{name...}", access.Alter, http.HandlerFunc(h.profile))
 	h.serveConsole()
+	h.serveAudits()
 	h.server = &http.Server{Handler: &h.mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10}
 	h.server.ErrorLog = slog.NewLogLogger(d.log.Handler(), slog.LevelWarn)
 	go func() {
@@ -109,7 +111,10 @@ func (h *httpServer) change(do func(context.Context, core.ReplicaID) error) http
 			http.Error(w, fmt.Sprintf("no broker %q; GET /v1/brokers lists them", r.PathValue("id")), http.StatusNotFound)
 			return
 		}
-		if err := do(r.Context(), core.ReplicaID(id)); err != nil {
+		record := h.daemon.store.recorder.Broker(r.URL.Path, string(cmp.Or(httpauth.Asker(r).Principal, access.Anonymous)), r.RemoteAddr)
+		err = do(r.Context(), core.ReplicaID(id))
+		record(err)
+		if err != nil {
 			http.Error(w, err.Error(), http.StatusConflict)
 			return
 		}

@@ -86,7 +86,7 @@ func (d *Daemon) serve(b *broker.Broker, lines []net.Listener) {
 	}
 	f := front.New(front.Config{
 		Cluster: d.cluster, Broker: b, Memory: d.memory, Traffic: &d.traffic, Limits: d.limits(), Settings: settings, Access: may, Source: sources{d.secrets, d.host.Env}, Network: &d.network, Log: d.log,
-		Env: d.host.Env,
+		Env: d.host.Env, Audit: d.recordRequest,
 	})
 	d.mu.Lock()
 	d.fronts[b.ID()] = f

@@ -6,10 +6,12 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/clusterd/config"
+	"lockstep/clusterd/internal/evidence"
 	"lockstep/journal"
 	"lockstep/journal/log"
 	"lockstep/journal/quorum"
@@ -26,6 +28,10 @@ type store struct {
 	quorum  *quorum.Quorum
 	log     *slog.Logger
 
+	recorder   *evidence.Recorder
+	sealed     chan struct{} // signalled when a volume begins a segment
+	stopKeeper func()
+
 	attached atomic.Pointer[broker.Cluster] // read by the volumes' writers
 
 	mu      sync.Mutex
@@ -39,7 +45,7 @@ func openStore(c config.Config, m Machine, logger *slog.Logger) (*store, error) 
 	if err != nil {
 		return nil, err
 	}
-	s := &store{cluster: cluster, machine: m, log: logger}
+	s := &store{cluster: cluster, machine: m, log: logger, sealed: make(chan struct{}, 1), stopKeeper: func() {}}
 	durability := log.Fsync
 	if c.Durability == "os" {
 		durability = log.OS
@@ -69,7 +75,7 @@ func openStore(c config.Config, m Machine, logger *slog.Logger) (*store, error) 
 		slot := broker.Volume{ID: id, Dir: s.options[i].Dir, Err: failures[i]}
 		member := quorum.Member{ID: id}
 		if v != nil {
-			slot.Store, slot.Lossy, member.Journal = v, v.Report().Lossy != "", v
+			slot.Store, slot.Lossy, member.Journal = evidence.Volume{Volume: v}, v.Report().Lossy != "", v
 			s.report(id, v.Report())
 		} else {
 			logger.Error("cannot open volume", "broker", int(id), "dir", slot.Dir, "err", failures[i])
@@ -82,6 +88,9 @@ func openStore(c config.Config, m Machine, logger *slog.Logger) (*store, error) 
 		},
 		Lost: func(err error) { logger.Error("control quorum lost", "err", err) }, // its actors hear of it and end the process
 	})
+	if err == nil {
+		s.recorder, err = evidence.NewRecorder(s.quorum, time.Now)
+	}
 	if err != nil {
 		s.close()
 		return nil, fmt.Errorf("control quorum of cluster %s: %w", cluster, errors.Join(append(failures, err)...))
@@ -104,6 +113,10 @@ func (s *store) report(id core.ReplicaID, r volume.Report) {
 func (s *store) snapshot(id core.ReplicaID) {
 	if c := s.attached.Load(); c != nil {
 		c.Snapshot(id)
+	}
+	select {
+	case s.sealed <- struct{}{}:
+	default:
 	}
 }
 
@@ -133,10 +146,11 @@ func (s *store) reopen(id core.ReplicaID) (journal.Volume, bool, error) {
 		return nil, false, fmt.Errorf("rejoin the control quorum: %w", err)
 	}
 	s.volumes[id-1] = v
-	return v, v.Report().Lossy != "", nil
+	return evidence.Volume{Volume: v}, v.Report().Lossy != "", nil
 }
 
 func (s *store) close() {
+	s.stopKeeper()
 	if s.quorum != nil {
 		if err := s.quorum.Close(); err != nil {
 			s.log.Error("cannot close the control quorum", "err", err)

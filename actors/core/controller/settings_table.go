@@ -81,6 +81,8 @@ var Settings = withDefaults([]Setting{
 		"comma-separated name:protocol pairs. By default a listener's name is its protocol."},
 	{Name: "local.retention.bytes", Type: Long, Default: "-2", Scope: TopicScope, Min: -2, Max: maxLong, Defaults: []Synonym{{Name: "log.local.retention.bytes"}}, Meaning: "Tiered storage is not supported; use retention.bytes" + kept + "."},
 	{Name: "local.retention.ms", Type: Long, Default: "-2", Scope: TopicScope, Min: -2, Max: maxLong, Defaults: []Synonym{{Name: "log.local.retention.ms"}}, Meaning: "Tiered storage is not supported; use retention.ms" + kept + "."},
+	{Name: "lockstep.audit.retention.ms", Type: Long, Default: "34560000000", Scope: BrokerScope, Min: -1, Max: maxLong, Meaning: "How long audits can look back: " +
+		"the retention of the control history and of folded ledger ranges; -1 is for ever."},
 	{Name: "lockstep.claim.lease.ms", Type: Long, Default: "10000", Scope: BrokerScope, Min: 300, Max: 3600000, Meaning: "How long a mirror's SYNC status stays " +
 		"confirmed without a new confirmation from its source. A mirror can override it."},
 	{Name: "lockstep.group.member.max.bytes", Type: Int, Default: "1048576", Scope: BrokerScope, Min: 1024, Max: maxInt, Meaning: "Maximum size of one group member's protocol names and subscriptions."},
@@ -90,6 +92,8 @@ var Settings = withDefaults([]Setting{
 	{Name: "lockstep.ledger", Type: String, Default: "evidence", Scope: TopicScope, Allowed: []string{"evidence", "strict"}, Meaning: "Durability of the acknowledgement " +
 		"ledger. strict: each ack waits until its ledger entry is on disk. evidence: acks do not wait, so an audit may report UNKNOWN " +
 		"for the last ones before a crash."},
+	{Name: "lockstep.ledger.retention.ms", Type: Long, Default: "604800000", Scope: BrokerScope, Min: -1, Max: maxLong, Meaning: "How long the ack ledger keeps " +
+		"single entries before only their folded ranges remain; -1 is for ever. A site upgraded from format 1 keeps them until this is set."},
 	{Name: MaxMirrorsSetting, Type: Int, Default: "100", Scope: BrokerScope | DynamicScope, Min: 1, Max: maxInt, Meaning: "Maximum number of mirrors that have this cluster as their destination."},
 	{Name: MaxPartitionsSetting, Type: Int, Default: "200000", Scope: BrokerScope | DynamicScope, Min: 1, Max: maxInt, Meaning: "Maximum number of partitions in the cluster, not counting replicas."},
 	{Name: MaxTopicsSetting, Type: Int, Default: "20000", Scope: BrokerScope | DynamicScope, Min: 1, Max: maxInt, Meaning: "Maximum number of topics in the cluster."},

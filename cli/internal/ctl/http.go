@@ -33,6 +33,10 @@ func (a httpAddress) security() (s properties.Security, err error) {
 
 // send logs in and returns the response, whatever its status.
 func (a httpAddress) send(ctx context.Context, method, path string) (*http.Response, error) {
+	return a.sendBody(ctx, method, path, nil)
+}
+
+func (a httpAddress) sendBody(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
 	security, err := a.security()
 	if err != nil {
 		return nil, err
@@ -45,7 +49,7 @@ func (a httpAddress) send(ctx context.Context, method, path string) (*http.Respo
 	default:
 		base = "http://" + base
 	}
-	req, err := http.NewRequestWithContext(ctx, method, base+path, nil)
+	req, err := http.NewRequestWithContext(ctx, method, base+path, body)
 	if err != nil {
 		return nil, fmt.Errorf("--http %q is not an address: %w", a.HTTP, err)
 	}

@@ -38,6 +38,7 @@ type program struct {
 	ACLs       aclsCommand       `cmd:"" name:"acls" help:"List, add and remove ACLs, including those on mirrors."`
 	Brokers    brokersCommand    `cmd:"" help:"List, stop and start the logical brokers of a clusterd."`
 	Partitions partitionsCommand `cmd:"" help:"Recover offline partitions that have no eligible leader."`
+	Audit      auditCommand      `cmd:"" help:"Prove from the journals what was acknowledged, protected and decided. Exits with code 2 unless the verdict is good."`
 	Journal    journalCommand    `cmd:"" help:"Dump, verify and rebuild journals."`
 	Completion completionCommand `cmd:"" help:"Print a shell completion script."`
 }

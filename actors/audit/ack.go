@@ -1,0 +1,174 @@
+package audit
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/partition"
+	disk "lockstep/journal/audit"
+)
+
+// Commit says that a site's high watermark passed an offset between FirstMs and LastMs. They differ once it is folded.
+type Commit struct {
+	Site   core.ClusterID `json:"site"`
+	Leader core.ReplicaID `json:"leader"`
+	Terms
+	FirstMs   int64 `json:"firstMs"`
+	LastMs    int64 `json:"lastMs"`
+	Truncated bool  `json:"truncated"` // the site has since removed the record, by a failback or an unclean election
+}
+
+// Holder is what one replica has at an offset now.
+type Holder struct {
+	Site   core.ClusterID   `json:"site"`
+	Broker core.ReplicaID   `json:"broker"`
+	InSync bool             `json:"inSync"`
+	State  string           `json:"state"` // HELD, ABSENT, DELETED or COMPACTED
+	Epoch  core.LeaderEpoch `json:"leaderEpoch"`
+	Record string           `json:"record,omitempty"` // a hash; empty without READ on the topic
+}
+
+const held = "HELD"
+
+// Acked is the result of Ack.
+type Acked struct {
+	Outcome
+	Topic
+	Partition int32       `json:"partition"`
+	Offset    core.Offset `json:"offset"`
+	Mode      string      `json:"mode"`    // of the first commit
+	Commits   []Commit    `json:"commits"` // oldest first
+	Weak      []WeakAcks  `json:"weakAcks"`
+	Holders   []Holder    `json:"holders"`
+	Notes     []string    `json:"notes"`
+}
+
+// Ack tells whether an offset was committed, when, in which mode, and who held it.
+func Ack(ctx context.Context, sources []Source, q Query) (Acked, error) {
+	all, outcome, err := gather(ctx, sources, KindAck, q, Committed)
+	a := Acked{outcome, Topic{Name: q.Topic}, q.Partition, q.Offset, "", []Commit{}, []WeakAcks{}, []Holder{}, []string{}}
+	for _, e := range all {
+		for _, t := range e.Topics {
+			if a.ID != "" && a.ID != t.ID {
+				return a, fmt.Errorf("the sites have different topics named %s: pass the id %s or %s as the topic", t.Name, a.ID, t.ID)
+			}
+			a.Topic = t
+		}
+		a.Commits, a.Weak, a.Holders = append(a.Commits, e.Commits...), append(a.Weak, e.Weak...), append(a.Holders, e.Holders...)
+	}
+	slices.SortStableFunc(a.Commits, func(x, y Commit) int { return cmp.Compare(x.FirstMs, y.FirstMs) })
+	a.judge()
+	return a, err
+}
+
+func (a *Acked) judge() {
+	note := func(v Verdict, text string) { a.Verdict, a.Notes = worse(a.Verdict, v), append(a.Notes, text) }
+	var current []Holder
+	for _, h := range a.Holders {
+		if h.State == held && h.InSync {
+			current = append(current, h)
+		}
+	}
+	if slices.ContainsFunc(current, func(h Holder) bool { return h.Record != current[0].Record && min(h.Record, current[0].Record) != "" }) {
+		note(Diverged, "Replicas hold different records at this offset. Audit each site alone, or run clusterctl audit compare.")
+	}
+	if len(a.Commits) == 0 {
+		note(Unknown, "No ledger entry covers this offset. It was not committed, or was committed just before a crash, or at a site that was not given.")
+		return
+	}
+	commit := a.Commits[0]
+	a.Mode = commit.Mode
+	if commit.protection() == Unproven {
+		note(Unproven, "No mirror proved that the record was on its disks: it is a plain peer, or a site ran with --durability os.")
+	}
+	if slices.ContainsFunc(a.Commits, func(c Commit) bool { return c.Truncated }) {
+		note(Truncated, "A record committed at this offset was truncated later, and the offset may have been used again. See clusterctl journal quarantine.")
+	} else if len(current) > 0 && current[0].Epoch < commit.Epoch {
+		note(Committed, "The record is from an earlier leader epoch, so its leader or source may have committed it before.")
+	}
+}
+
+func (v *view) ack(_ context.Context, q Query, e *Evidence) error {
+	topic, found, err := v.selectPartition(q, e)
+	if !found {
+		return err
+	}
+	for _, r := range v.volumes {
+		var log partition.Snapshot
+		if _, err := snapshotOf(partition.Machine(), r, partitionStream(r, topic, q.Partition), Query{}, log.ReadFrom); err != nil {
+			return err
+		}
+		if p := v.partitions[topic.ID]; p != nil && slices.Contains(p[q.Partition].Replicas, r.Meta.Broker) {
+			h, err := holderOf(r, topic, q, log)
+			if err != nil {
+				return err
+			}
+			h.InSync = slices.Contains(p[q.Partition].ISR, h.Broker)
+			e.Holders = append(e.Holders, h)
+		}
+		if err := addCommits(r, topic, q, log.Rejoined, e); err != nil {
+			return fmt.Errorf("%s: %w", r.Path, err)
+		}
+	}
+	for i, c := range e.Commits {
+		replaced := func(h Holder) bool { return h.InSync && h.State == held && h.Epoch > c.Epoch }
+		// The leader's own log and ledger are read at the same moment, which those of other volumes are not.
+		removed := func(h Holder) bool { return h.Broker == c.Leader && h.InSync && h.State == "ABSENT" }
+		e.Commits[i].Truncated = c.Truncated || slices.ContainsFunc(e.Holders, replaced) || slices.ContainsFunc(e.Holders, removed)
+	}
+	return nil
+}
+
+func addCommits(r *disk.Reader, t Topic, q Query, rejoined partition.RejoinMark, e *Evidence) error {
+	l, err := openLedger(r, ledgerStream(t, q.Partition))
+	if err != nil {
+		return err
+	}
+	own := len(e.Commits)
+	return l.mentions(q.Offset, func(at Range) {
+		for _, w := range at.Weak {
+			if w.From <= q.Offset && q.Offset < w.To {
+				e.Weak = append(e.Weak, w)
+			}
+		}
+		switch {
+		case q.Offset < at.From || q.Offset >= at.To:
+		case !at.Cut:
+			e.Commits = append(e.Commits, Commit{Site: e.Site, Leader: r.Meta.Broker, Terms: at.Terms, FirstMs: at.FirstMs, LastMs: at.LastMs})
+		case at.From != rejoined.At || q.Offset >= rejoined.TailFrom: // below the divergent tail, the failback copied the record again
+			for i := own; i < len(e.Commits); i++ {
+				e.Commits[i].Truncated = true
+			}
+		}
+	})
+}
+
+func holderOf(r *disk.Reader, t Topic, q Query, log partition.Snapshot) (Holder, error) {
+	h := Holder{Site: r.Meta.Cluster, Broker: r.Meta.Broker, State: "COMPACTED", Epoch: core.NoEpoch}
+	switch {
+	case q.Offset < log.LogStart:
+		h.State = "DELETED"
+	case q.Offset >= log.LEO:
+		h.State = "ABSENT"
+	default:
+		q.End = q.Offset + 1
+		records, err := fingerprints(r, t, q)
+		if len(records) > 0 {
+			h.State, h.Epoch, h.Record = held, epochAt(log, q.Offset), records[0].Hash
+		}
+		return h, err
+	}
+	return h, nil
+}
+
+func epochAt(log partition.Snapshot, offset core.Offset) core.LeaderEpoch {
+	for _, e := range slices.Backward(log.Epochs) {
+		if e.Start <= offset {
+			return e.Epoch
+		}
+	}
+	return core.NoEpoch
+}

@@ -1,0 +1,75 @@
+package audit
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"lockstep/actors/core"
+)
+
+func opened(ms int64, epoch core.LeaderEpoch, mode, class string, from, to core.Offset) Range {
+	return Range{Terms: Terms{Mode: mode, Epoch: epoch, Gates: []Gate{{"west", "dr", class}}}, Opens: true, From: from, To: to, FirstMs: ms, LastMs: ms + 5}
+}
+
+func TestCoverageNeverCallsMissingEvidenceProtected(t *testing.T) {
+	born := opened(10, 0, modeSync, "PROVEN", 0, 4)
+	for name, c := range map[string]struct {
+		builder   timelineBuilder
+		ranges    []Range
+		elsewhere bool
+		until     int64
+		want      string
+	}{
+		"complete":                  {ranges: []Range{born}, want: "10 PROTECTED"},
+		"crash lost a few entries":  {ranges: []Range{born, opened(50, 1, modeSync, "PROVEN", 6, 9)}, want: "10 PROTECTED"},
+		"a leader's ledger is gone": {ranges: []Range{born, opened(50, 2, modeSync, "PROVEN", 6, 9)}, want: "10 PROTECTED 15 UNKNOWN 50 PROTECTED"},
+		"the last leader is absent": {builder: timelineBuilder{volumeMissing: true}, ranges: []Range{born}, want: "10 PROTECTED 15 UNKNOWN"},
+		"the start has expired":     {ranges: []Range{opened(50, 2, modeSync, "PROVEN", 6, 9)}, want: "1 UNKNOWN 50 PROTECTED"},
+		"no ledger":                 {want: "1 UNKNOWN"},
+		"damage":                    {builder: timelineBuilder{damaged: true}, ranges: []Range{born}, want: "10 UNKNOWN"},
+		"after the journal's end":   {ranges: []Range{born}, until: 200, want: "10 PROTECTED 100 UNKNOWN"},
+		"plain peer":                {ranges: []Range{opened(10, 0, modeSync, "REPORTED", 0, 4)}, want: "10 UNPROVEN"},
+		"superseded in format 1":    {ranges: []Range{born}, elsewhere: true, want: "10 PROTECTED 16 UNKNOWN"},
+		"superseded": {builder: timelineBuilder{decisions: []Record{{TimeMs: 60, Action: topicSuperseded}}}, ranges: []Range{born}, elsewhere: true,
+			want: "10 PROTECTED 60 UNKNOWN"},
+		"the clock stepped back": {ranges: []Range{born, opened(50, 0, modeReleased, "", 4, 6), opened(40, 0, modeSync, "PROVEN", 6, 9)},
+			want: "10 PROTECTED 50 UNPROTECTED 56 PROTECTED"},
+	} {
+		c.builder.EndMs = 100
+		c.builder.addPartition(0, c.ranges, 2)
+		coverage, _ := combine([]Timeline{c.builder.finish(c.elsewhere)}, Query{SinceMs: 1, UntilMs: c.until})
+		var got []string
+		for _, in := range coverage.Intervals {
+			got = append(got, fmt.Sprint(in.FromMs, " ", in.State))
+		}
+		if strings.Join(got, " ") != c.want || coverage.Verdict.Good() != (c.want == "10 PROTECTED") {
+			t.Errorf("%s: %s %v, want %s", name, coverage.Verdict, got, c.want)
+		}
+	}
+}
+
+func TestComparisonVerdicts(t *testing.T) {
+	tookOver, gates := Log{End: 12, TookOverAt: 10}, []Gate{{Site: "west"}}
+	for name, c := range map[string]struct {
+		source, destination Log
+		shared              core.Offset
+		conflict            bool
+		want                string // the verdict, committed and held, held and not committed, lost
+	}{
+		"unacknowledged tail":   {Log{Committed: 8, End: 11, Gates: gates}, tookOver, 10, false, "OK 8 2 0"},
+		"tail without a gate":   {Log{Committed: 10, End: 11}, tookOver, 10, false, "UNKNOWN 10 0 0"},
+		"lost and then trimmed": {Log{Start: 13, Committed: 15, End: 15}, tookOver, 10, false, "LOST 0 0 5"},
+		"old copy of a source":  {Log{Committed: 6, End: 6, Gates: gates}, tookOver, 6, false, "UNKNOWN 6 0 0"},
+		"still copying":         {Log{Committed: 15, End: 15}, Log{Start: 3, End: 10, Mirroring: true}, 10, false, "BEHIND 7 0 0"},
+		"different records":     {Log{Committed: 15, End: 15}, Log{End: 15, Mirroring: true}, 4, true, "DIVERGED 4 0 11"},
+	} {
+		row := classify(side{Log: c.source, site: "east"}, side{Log: c.destination, site: "west"}, c.shared, c.conflict)
+		if got := fmt.Sprint(row.Verdict, " ", row.CommittedHeld, row.HeldUncommitted, row.Lost); got != c.want {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
+	}
+	if got := firstConflict([]Fingerprint{{1, "a"}, {3, "c"}, {5, "e"}}, []Fingerprint{{2, "b"}, {3, "c"}, {5, "x"}}, 9); got != 5 {
+		t.Errorf("the first conflict of two compacted logs is at %d, want 5", got)
+	}
+}

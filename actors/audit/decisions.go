@@ -1,0 +1,183 @@
+package audit
+
+import (
+	"reflect"
+	"strings"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/registration"
+	"lockstep/actors/internal/eventlog"
+	"lockstep/journal"
+)
+
+// A decision's action is the name of its event. These are the ones that coverage depends on.
+const (
+	topicCreated      = "TopicCreated"
+	topicDeleted      = "TopicDeleted"
+	mirrorReleased    = "MirrorReleased"
+	topicUnregistered = "TopicUnregistered"
+	topicSuperseded   = "TopicSuperseded"
+	successionEnded   = "SuccessionEnded"
+	topicAdded        = "TopicAdded"
+	topicPromoted     = "TopicPromoted"
+	topicUnclaimed    = "TopicUnclaimed"
+	topicPaused       = "TopicPaused"
+	typeChanged       = "DesiredTypeChanged"
+	topicStopping     = "TopicStopping"
+	topicStopped      = "TopicStopped"
+	switchedOver      = "SwitchoverCommitted"
+
+	// These name one case of a more general event.
+	failingOver      = "TopicFailingOver"
+	switchoverIssued = "SwitchoverIssued"
+	uncleanElection  = "UncleanElection"
+)
+
+// HasDecisions reports whether a stream's events belong in the history. Those of groups and transactions do not.
+func HasDecisions(s journal.Stream) bool {
+	return s == controllerStream || s == registrationStream || strings.HasPrefix(string(s), mirrorStreams)
+}
+
+// TopicNames maps topic ids to names. Decision keeps it up to date.
+type TopicNames map[string]string
+
+// Restore learns the names in a snapshot of the controller.
+func (names TopicNames) Restore(s journal.Stream, snapshot []byte) {
+	var state controller.Snapshot
+	if s == controllerStream && state.ReadFrom(snapshot) == nil { // the controller reports a snapshot that it cannot read
+		for _, t := range state.Topics {
+			names[t.Topic.String()] = t.Name
+		}
+	}
+}
+
+// Decision describes a control event without its secrets. ok is false for an event that recurs by itself or for each partition.
+func (names TopicNames) Decision(s journal.Stream, entry core.Entry) (r Record, ok bool) {
+	r = Record{Stream: s, TimeMs: int64(entry.Note), Result: "APPLIED"}
+	switch s {
+	case controllerStream:
+		event, err := controller.DecodeEvent(entry.Payload)
+		ok = err == nil && names.controllerDecision(event, &r)
+	case registrationStream:
+		event, err := registration.DecodeEvent(entry.Payload)
+		ok = err == nil && names.registrationDecision(event, &r)
+	default:
+		r.Mirror = strings.TrimPrefix(string(s), mirrorStreams)
+		event, err := mirror.DecodeEvent(entry.Payload)
+		ok = err == nil && names.mirrorDecision(event, &r)
+	}
+	return r, ok
+}
+
+func (names TopicNames) controllerDecision(event controller.DurableEvent, r *Record) bool {
+	switch e := event.(type) {
+	case controller.ProducerIDsAllocated, controller.CheckpointSaved, controller.OriginsChanged:
+		return false
+	case controller.PartitionChanged:
+		if p := e.Partition; p.LastUnclean != p.LeaderEpoch || len(p.ISR) > 1 {
+			return false
+		}
+		r.Action, r.Topics = uncleanElection, names.topics(e.Partition.Topic)
+	case controller.ReassignmentChanged:
+		r.Topics = names.topics(e.Partition.Topic)
+	case controller.TopicCreated:
+		names[e.Topic.Topic.String()] = e.Topic.Name
+		r.Action, r.Topics = topicCreated, names.topics(e.Topic.Topic)
+		return describe(names, struct {
+			Partitions int
+			Settings   []controller.SettingRecord
+		}{len(e.Topic.Partitions), e.Topic.Settings}, r)
+	case controller.ClusterRestarted:
+		r.Action = "ClusterRestarted"
+		return describe(names, struct{ Brokers int }{len(e.Brokers)}, r)
+	case controller.BrokerChanged:
+		r.Action = "BrokerChanged"
+		return describe(names, e.Broker, r)
+	default:
+	}
+	return describe(names, event, r)
+}
+
+func (names TopicNames) registrationDecision(event registration.DurableEvent, r *Record) bool {
+	switch e := event.(type) {
+	case registration.GateApplied, registration.CommandNumbered:
+		return false
+	case registration.PatternsRegistered:
+		r.Action = "PatternsRegistered"
+		return describe(names, e.Patterns, r)
+	default:
+		return describe(names, event, r)
+	}
+}
+
+func (names TopicNames) mirrorDecision(event mirror.DurableEvent, r *Record) bool {
+	const switchoverCommand = 4
+	switch e := event.(type) {
+	case mirror.ClaimConfirmed, mirror.TombstonesChecked, mirror.PartitionArmed, mirror.PartitionGated, mirror.PartitionFenced, mirror.PartitionRaised,
+		mirror.PartitionReset, mirror.SourceFollowed, mirror.LocalTopicMade, mirror.PartitionsMade, mirror.StopOpenedHW, mirror.StopUngated,
+		mirror.StopDrained, mirror.CommandSettled, mirror.RetriesForgotten:
+		return false
+	case mirror.RegisterRefused:
+		if e.RetryAttempt > 1 {
+			return false
+		}
+	case mirror.CommandIssued:
+		r.Action, r.Topics = switchoverIssued, names.topics(e.Topic)
+		return e.Kind == switchoverCommand
+	case mirror.DesiredTypeChanged:
+		r.Action, r.Topics, r.Detail = typeChanged, names.topics(e.Topic), "desired="+mirror.Type(e.Desired).String()
+		return true
+	case mirror.TopicAdded:
+		names[e.Topic.String()] = e.Name
+		r.Action, r.Topics, r.Detail = topicAdded, names.topics(e.Topic), "desired="+mirror.Type(e.Desired).String()
+		return true
+	case mirror.TopicStopping:
+		if mirror.Verb(e.Verb) == mirror.VerbFailover {
+			r.Action = failingOver
+		}
+	default:
+	}
+	return describe(names, event, r)
+}
+
+func (names TopicNames) topics(ids ...core.TopicID) (topics []Topic) {
+	for _, id := range ids {
+		topics = append(topics, Topic{names[id.String()], id.String()})
+	}
+	return topics
+}
+
+// describe uses reflection so that a new kind of event enters the history without code of its own.
+func describe[E any](names TopicNames, event E, r *Record) bool {
+	value := reflect.ValueOf(event)
+	if r.Action == "" {
+		r.Action = value.Type().Name()
+	}
+	for field, v := range value.Fields() {
+		switch v := v.Interface().(type) {
+		case core.TopicID:
+			r.Topics = names.topics(v)
+		case []core.TopicID:
+			if field.Name == "Topics" {
+				r.Topics = names.topics(v...)
+			}
+		case core.MirrorName:
+			r.Mirror = string(v)
+		}
+	}
+	var details []string
+	for _, attr := range eventlog.Fields(event) {
+		switch key, _, _ := strings.Cut(attr.Key, "."); key {
+		case "topic", "topics", "name", "mirror", "content":
+		default:
+			details = append(details, attr.String())
+		}
+	}
+	r.Detail = strings.Join(details, " ")
+	return true
+}
+
+// clip bounds text that a client chose.
+func clip(text string) string { return strings.ToValidUTF8(text[:min(len(text), 256)], "") }

@@ -1,0 +1,56 @@
+package daemon
+
+import (
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/actors/core/access"
+	"lockstep/clusterd/front"
+	"lockstep/clusterd/internal/evidence"
+	"lockstep/journal/volume"
+)
+
+const (
+	dayMs                  = 24 * 3600 * 1000
+	ledgerRetentionSetting = "lockstep.ledger.retention.ms"
+)
+
+// keepEvidence runs until the store is closed.
+func (d *Daemon) keepEvidence() {
+	s := d.store
+	keeper := evidence.Keeper{
+		Retention: evidence.Retention{LedgerMs: d.config.Int(ledgerRetentionSetting, 7*dayMs), AuditMs: d.config.Int("lockstep.audit.retention.ms", 400*dayMs)},
+		Interval:  time.Duration(min(d.config.Int("log.retention.check.interval.ms", 300_000), 300_000)) * time.Millisecond,
+		Recorder:  s.recorder, Image: d.cluster.Newest, Sealed: s.sealed, Log: d.log,
+		Volumes: func() []*volume.Volume {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			return slices.Clone(s.volumes)
+		},
+	}
+	if _, set := d.config.Set[ledgerRetentionSetting]; s.recorder.Upgraded && !set {
+		keeper.LedgerMs = -1
+		d.log.Info("this site was upgraded, so its ack ledger keeps every entry until you choose a retention", "setting", ledgerRetentionSetting)
+	}
+	if d.machine.Disk == nil {
+		keeper.Dirs = d.config.Dirs()
+	}
+	s.stopKeeper = keeper.Start()
+}
+
+func (d *Daemon) recordRequest(req kmsg.Request, from front.Client) func(kmsg.Response) {
+	if d.store == nil { // a simulated site keeps no history
+		return nil
+	}
+	return d.store.recorder.Kafka(req, string(from.Principal), from.Addr, from.ID)
+}
+
+func (h *httpServer) serveAudits() {
+	d := h.daemon
+	server := evidence.NewServer(d.store.cluster, d.config.Dirs(), d.store.recorder)
+	h.handle("GET /v1/audit/coverage", access.Describe, http.HandlerFunc(server.Coverage))
+	h.handle("POST /v1/audit/evidence", access.Describe, http.HandlerFunc(server.Evidence))
+}
