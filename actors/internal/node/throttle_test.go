@@ -85,3 +85,34 @@ func (r *rig) alterTopic(c controller.AlterTopic) {
 		r.t.Fatalf("%+v: %+v", c, d)
 	}
 }
+
+// Bytes are charged when the response arrives, so concurrent reads could each spend the whole budget.
+func TestThrottledPartitionsShareOneBudget(t *testing.T) {
+	const partitions, size = 6, 10_000
+	for _, side := range []string{"leader", "follower"} {
+		t.Run(side, func(t *testing.T) {
+			r := memoryRig(t, 2)
+			var ids []core.PartitionID
+			for i := range partitions {
+				ids = append(ids, r.create(fmt.Sprint("orders-", i)))
+			}
+			r.command(r.StopBroker, 2)
+			for _, id := range ids {
+				r.mustAck(r.leader(id), strings.Repeat("x", size))
+				r.alterTopic(controller.AlterTopic{ID: id.Topic, Set: map[string]string{side + ".replication.throttled.replicas": "*"}})
+			}
+			const rate = 3 * size
+			r.alterBroker(controller.AlterBroker{Broker: core.NoReplica, Set: map[string]string{side + ".replication.throttled.rate": fmt.Sprint(rate)}})
+			r.settled()
+			start := time.Now()
+			r.command(r.StartBroker, 2)
+			for _, id := range ids {
+				r.eventually("the follower catches up", func() bool { return len(r.isr(id)) == 2 })
+			}
+			// The bucket starts with a second's worth, and the last batch may overdraw it.
+			if took := time.Since(start).Seconds(); partitions*size > (took+1)*rate+size {
+				t.Errorf("%d bytes in %.2f s at %d bytes/s", partitions*size, took, rate)
+			}
+		})
+	}
+}
