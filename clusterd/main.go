@@ -41,6 +41,7 @@ func (s *serve) Run(file *config.File) error {
 	s.LogNotices(log)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
+	go limitHeapGrowth(ctx)
 	return daemon.Run(ctx, s.Config, log, os.Stdout)
 }
 

@@ -42,7 +42,8 @@ type mirrorRun struct {
 	brokers  map[core.ReplicaID]string // host:port
 	fetchers map[core.ReplicaID]*fetcher
 
-	leadersMoved bool // since the last assignment
+	added        []core.TopicID // topics whose leaders have not been looked up
+	leadersMoved bool           // since the last assignment
 
 	wanted  bool // metadata is wanted before its time
 	watched time.Time
@@ -99,6 +100,7 @@ func (m *mirrorRun) run() {
 			changed = m.receive(msg) || changed
 		}
 		m.pollPatterns()
+		m.locateAdded()
 		if changed {
 			m.announceSource()
 			m.assignChanged()
@@ -151,7 +153,7 @@ func (m *mirrorRun) receive(msg any) (changed bool) {
 			return true
 		}
 		if _, known := m.topics[msg.Topic]; !known {
-			m.wanted = true
+			m.added = append(m.added, msg.Topic)
 		}
 		m.topics[msg.Topic] = msg
 		return true
@@ -208,7 +210,7 @@ func (m *mirrorRun) readSource() {
 			code = perr.SaslAuthenticationFailed
 		}
 		m.failAll(code, fmt.Sprintf("source unreachable: %v", err))
-		m.soonest = now.Add(m.pause.next(m.all.connect))
+		m.soonest = now.Add(max(m.pause.next(m.all.connect), time.Duration(len(m.leaders))*refreshGapPerPartition))
 		m.wanted = true
 		return
 	}

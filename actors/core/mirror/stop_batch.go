@@ -27,11 +27,12 @@ func (RunStep) isEffect()       {}
 func (StepAnswered) isCommand() {}
 
 // BatchingMachine is Machine with its FencePartition, RaiseEpoch and WritePidReset effects grouped into RunStep.
+// It also creates the topics of a large mirror a few thousand partitions at a time.
 func BatchingMachine() core.Machine[State, Command, Event, Effect] {
 	m := Machine()
 	m.Decide = func(s *State, now core.Now, cmd Command) outcome {
 		out := decide(s, now, cmd)
-		out.Late = groupSteps(out.Late)
+		out.Late = groupSteps(s.paceCreations(now, out.Late))
 		return out
 	}
 	return m

@@ -20,12 +20,15 @@ func (r *runner) syncSettings(ctx context.Context) error {
 	img := r.Cluster.Newest()
 	var due []*mirroredTopic
 	for _, t := range shell.Entries(r.env, r.topics) {
-		if t.follows() && r.readSince(t.since) && (r.settingsDirty || t.skipped == nil || img.Version != r.imageVersion) {
+		if t.follows() && r.readSince(t.since) && (r.settingsDirty || t.skipped == nil || t.planned != img.Topics[t.Topic] || t.plannedAt != img.SettingsAt) {
 			due = append(due, t)
 		}
 	}
 	if err := r.storeSettings(ctx, due); err != nil {
 		return err
+	}
+	for _, t := range due {
+		t.planned, t.plannedAt = img.Topics[t.Topic], img.SettingsAt
 	}
 	r.settingsDirty = false
 	confirmed := confirmation{readAt: r.last.started, expires: r.last.started.Add(r.readTime + settingsLifetime), brokerSettings: img.SettingsAt}

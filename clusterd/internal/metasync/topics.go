@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/fetcher"
 	"lockstep/actors/shell"
@@ -20,6 +21,8 @@ type mirroredTopic struct {
 	opened    bool      // the final copy is done
 	suspended bool
 
+	planned       *image.Topic      // the local topic when its settings were last compared with the source's
+	plannedAt     int64             // image.SettingsAt then
 	settingsMatch bool              // the settings that control cleanup are the source's
 	skipped       map[string]string // reasons by setting; the empty name stands for all
 }
@@ -80,7 +83,6 @@ func (r *runner) followMirror(ctx context.Context) error {
 		}
 		topics[t.Name], t.suspended = t, saved.Suspended && t.stopping()
 	}
-	r.settingsDirty = r.settingsDirty || img.Version != r.imageVersion
 	r.mirror, r.topics = d, topics
 	if err := r.store.update(ctx, changes); err != nil {
 		return err

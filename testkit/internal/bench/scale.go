@@ -27,9 +27,11 @@ func (r run) scale(partitions int) {
 		r.check("create topics", err)
 		r.check("create topics", created.Error())
 	}
-	wait := r.profile(fmt.Sprint("start-", partitions), r.Sample, p.source, p.destination)
+	wait := r.profile(fmt.Sprint("start-", partitions), max(r.Sample, time.Duration(partitions)*time.Millisecond), p.source, p.destination)
+	start := time.Now()
 	r.startMirroring(p, "t-.*", admin.Sync)
 	r.awaitAll(p, len(topics), "SYNC", dc.InSync)
+	r.job.Logf("all partitions are SYNC after %.1f s", time.Since(start).Seconds())
 	wait()
 	if r.selected("ack") {
 		r.ack(p, topics[0], partitions)
@@ -59,10 +61,15 @@ func (r run) countTopics(p pair, matches func(dc.Described) bool) (n int) {
 	return n
 }
 
-// awaitAll gives up only when progress stops. It polls a larger mirror less often, because describing it costs more.
+// awaitAll gives up only when progress stops. It polls less often when describing the mirror is slow, which would delay it.
 func (r run) awaitAll(p pair, topics int, state string, matches func(dc.Described) bool) {
 	best, progressed, logged := 0, time.Now(), time.Now()
-	for n := r.countTopics(p, matches); n < topics; n = r.countTopics(p, matches) {
+	for {
+		asked := time.Now()
+		n := r.countTopics(p, matches)
+		if n == topics {
+			return
+		}
 		if n > best {
 			best, progressed = n, time.Now()
 		}
@@ -73,7 +80,7 @@ func (r run) awaitAll(p pair, topics int, state string, matches func(dc.Describe
 			r.job.Logf("%d of %d topics are %s", n, topics, state)
 			logged = time.Now()
 		}
-		time.Sleep(time.Duration(10+2*topics) * time.Millisecond)
+		time.Sleep(min(4*time.Since(asked), time.Duration(10+5*topics)*time.Millisecond))
 	}
 }
 
