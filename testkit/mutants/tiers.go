@@ -104,6 +104,7 @@ var bySeeds = []string{
 	"confirmPastLastOffset", "duplicateWaitsForOriginal", "freezeUnderMinISR", "removalCountsWhenCommitted", "reportOnlyDurable",
 	"requireExactSourceEpoch", "syncFetchWhileGated", "unknownBlocks",
 	"effectsWaitForFsync", "reconcileAfterGap", "rejoinAfterReconnect", "passAcksAll", "streamReportsDurableFloor", "busSendsFloorUnchanged",
+	"copyBeforeOpening", "limitOffsetsToCopy",
 }
 
 func (*simulated) Name() string { return "sim" }

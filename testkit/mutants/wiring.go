@@ -8,4 +8,6 @@ var Wiring = []Entry{
 	{Name: "acks", Severity: "S1", What: "the Produce handler treats acks=all as acks=1", Switches: []string{"front.passAcksAll"}},
 	{Name: "fetch", Severity: "S1", What: "a fetch stream reports a floor that is not durable", Switches: []string{"fetcher.streamReportsDurableFloor"}},
 	{Name: "bus", Severity: "S1", What: "the bus alters a floor", Switches: []string{"bus.busSendsFloorUnchanged"}},
+	{Name: "open", Severity: "S2", What: "a topic opens before its final group offsets are copied", Switches: []string{"metasync.copyBeforeOpening"}},
+	{Name: "clamp", Severity: "S1", What: "a copied offset points beyond the end of the copy", Switches: []string{"metasync.limitOffsetsToCopy"}},
 }

@@ -13,6 +13,7 @@ const (
 	coverClassicCommit
 	coverConsumerCommit
 	coverOffsetSync
+	coverFinalOffset
 	coverCommit
 	coverAbort
 	coverCompaction
@@ -33,6 +34,7 @@ var coverageNames = [...]string{
 	coverClassicCommit:  "groups: commits, classic protocol",
 	coverConsumerCommit: "groups: commits, consumer protocol",
 	coverOffsetSync:     "offset sync: copied offsets checked",
+	coverFinalOffset:    "offset sync: exact after a takeover",
 	coverCommit:         "transactions: committed",
 	coverAbort:          "transactions: aborted",
 	coverCompaction:     "compaction: records removed",

@@ -200,6 +200,7 @@ func (s *story) awaitPhase(phase mirror.Phase) {
 // moveAndReturn moves the writes to west and fails back.
 func (s *story) moveAndReturn() {
 	w, ctx, move := s.world, context.Background(), s.admins[1].SwitchTopics
+	checkOffsets := s.commitBeforeTakeover()
 	if s.mayFailOver {
 		move = s.admins[1].FailTopics
 		if chance(s.random, 0.5) {
@@ -213,6 +214,7 @@ func (s *story) moveAndReturn() {
 		s.note(move(ctx, storyMirror, s.topics))
 		return len(s.topicsIn(mirror.Stopped)) == len(s.topics)
 	})
+	checkOffsets()
 	s.writer = s.west
 	if s.splitBrain = w.options.Story == storyForcedRelease; s.splitBrain {
 		s.until("the forced release", func() bool {
