@@ -13,9 +13,9 @@ import (
 
 // Broker is a node as request handlers see it. Its methods, and those of Replica, are documented in package node.
 // Neither is an alias, because API checkers count a move to another package as a change of type.
-type Broker node.Broker
+type Broker node.Node
 
-func (b *Broker) node() *node.Broker                             { return (*node.Broker)(b) }
+func (b *Broker) node() *node.Node                               { return (*node.Node)(b) }
 func (b *Broker) ID() core.ReplicaID                             { return b.node().ID() }
 func (b *Broker) Err() error                                     { return b.node().Err() }
 func (b *Broker) Image() *image.Image                            { return b.node().Image() }

@@ -56,13 +56,13 @@ func Start(o Options) (*Cluster, error) {
 		return nil, err
 	}
 	brokers, logs := make([]image.Broker, len(c.brokers)), make([][]controller.ReplicaLog, len(c.brokers))
-	c.eachNode(func(i int, n node.Node) { brokers[i], logs[i] = n.Replay(replayed.Topics) })
+	c.eachNode(func(i int, n *node.Node) { brokers[i], logs[i] = n.Replay(replayed.Topics) })
 	c.server.Elect(replayed, controller.RestartCluster{
 		Cluster: o.Cluster, Incarnation: cmp.Or(o.Incarnation, o.Env.RandomID()), Defaults: o.Defaults, Brokers: brokers, Logs: slices.Concat(logs...),
 	})
-	c.eachNode(func(_ int, n node.Node) { n.Serve() })
+	c.eachNode(func(_ int, n *node.Node) { n.Serve() })
 	c.server.Serve()
-	node.Node{Broker: c.brokers[0].node()}.RefillProducerIDs(func(*shell.Failed) {}) // establishes ProducerPrefix
+	c.brokers[0].node().RefillProducerIDs(func(*shell.Failed) {}) // establishes ProducerPrefix
 	return c, nil
 }
 
@@ -90,16 +90,16 @@ func assemble(o Options) *Cluster {
 			Unsynced: o.Mirrors.Unsynced, Reopen: o.Reopen, VolumeLost: o.VolumeLost, Quarantine: o.Quarantine,
 			FloorMoved: c.server.FloorMoved, GatesChanged: c.server.GatesChanged,
 		})
-		c.brokers, c.nodes.Nodes = append(c.brokers, (*Broker)(n.Broker)), append(c.nodes.Nodes, o.Intercept.node(n))
+		c.brokers, c.nodes.Nodes = append(c.brokers, (*Broker)(n)), append(c.nodes.Nodes, o.Intercept.node(n))
 	}
 	return c
 }
 
 // eachNode runs f for all nodes in parallel and waits.
-func (c *Cluster) eachNode(f func(i int, n node.Node)) {
+func (c *Cluster) eachNode(f func(i int, n *node.Node)) {
 	var running shell.Group
 	for i, b := range c.brokers {
-		running.Go(c.Env(), func() { f(i, node.Node{Broker: b.node()}) })
+		running.Go(c.Env(), func() { f(i, b.node()) })
 	}
 	running.Wait(c.Env())
 }
@@ -107,7 +107,7 @@ func (c *Cluster) eachNode(f func(i int, n node.Node)) {
 // Close ends every actor. Accepted commands are made durable and answered, waiting requests fail, and snapshots are
 // queued. Close listeners, fetchers and the bus before it, and journals after it.
 func (c *Cluster) Close() {
-	c.server.Close(func() { c.eachNode(func(_ int, n node.Node) { n.Close() }) })
+	c.server.Close(func() { c.eachNode(func(_ int, n *node.Node) { n.Close() }) })
 }
 
 // Attach sets the fetchers and the bus, and resumes the mirrors.
@@ -149,7 +149,7 @@ func (c *Cluster) BlockedByFullVolume(p image.Partition) error {
 // It does not wait.
 func (c *Cluster) Snapshot(id core.ReplicaID) {
 	if b, ok := c.Broker(id); ok {
-		node.Node{Broker: b.node()}.Snapshot()
+		b.node().Snapshot()
 	}
 	c.server.Snapshot()
 }
@@ -157,17 +157,17 @@ func (c *Cluster) Snapshot(id core.ReplicaID) {
 // StopBroker closes a broker's replicas and fences it. The reply is controller.Done; see shell.Typed. The volume stays
 // open as a voter of the control quorum. Close the broker's listener first.
 func (c *Cluster) StopBroker(id core.ReplicaID, reply func(any)) {
-	c.operate(id, node.Node.Stop, reply)
+	c.operate(id, (*node.Node).Stop, reply)
 }
 
 // StartBroker undoes StopBroker, and reopens a lost volume. The reply is controller.Done.
 func (c *Cluster) StartBroker(id core.ReplicaID, reply func(any)) {
-	c.operate(id, node.Node.Start, reply)
+	c.operate(id, (*node.Node).Start, reply)
 }
 
-func (c *Cluster) operate(id core.ReplicaID, operation func(node.Node, func(controller.Done, *shell.Failed)), reply func(any)) {
+func (c *Cluster) operate(id core.ReplicaID, operation func(*node.Node, func(controller.Done, *shell.Failed)), reply func(any)) {
 	if b, ok := c.Broker(id); ok {
-		operation(node.Node{Broker: b.node()}, shell.Untyped[controller.Done](reply))
+		operation(b.node(), shell.Untyped[controller.Done](reply))
 	} else {
 		reply(controller.Done{Code: perr.BrokerNotAvailable, Text: fmt.Sprintf("no broker %d in this cluster", id)})
 	}

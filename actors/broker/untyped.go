@@ -80,7 +80,3 @@ func (c *Cluster) Mirror(name core.MirrorName, build func(core.RequestID) mirror
 	}
 	c.server.SendMirror(name, ref, build(ref), reply)
 }
-
-func (c *Cluster) CreateMirror(name core.MirrorName, build func(core.RequestID) mirror.Command, reply func(any)) {
-	c.ToMirror(name).Ask(build, reply)
-}

@@ -2,7 +2,9 @@ package daemon
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"time"
 
@@ -101,19 +103,14 @@ func missing(t mirror.TopicDescription) (reason string, wanted bool) {
 }
 
 func (h *httpServer) describe(name core.MirrorName) (m mirror.Description, reason string) {
-	answer := make(chan any, 1)
-	h.daemon.cluster.Mirror(name, func(ref core.RequestID) mirror.Command { return mirror.Describe{Ref: ref} }, func(a any) { answer <- a })
-	select {
-	case a := <-answer:
-		switch a := a.(type) {
-		case mirror.Described:
-			return a.Mirror, ""
-		case shell.Failed:
-			return m, a.Text
-		default:
-			return m, "the mirror returned no status"
-		}
-	case <-time.After(describeWait):
+	ctx, cancel := context.WithTimeout(context.Background(), describeWait)
+	defer cancel()
+	c := h.daemon.cluster
+	described, err := shell.Call(ctx, c.Env(), c.ToMirror(name), mirror.Describe{})
+	if errors.Is(err, context.DeadlineExceeded) {
 		return m, "the mirror did not respond within " + describeWait.String()
+	} else if err != nil {
+		return m, err.Error()
 	}
+	return described.Mirror, ""
 }

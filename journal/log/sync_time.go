@@ -1,18 +1,16 @@
 package log
 
-import (
-	"time"
-
-	"lockstep/actors/histogram"
-)
+import "time"
 
 // syncGroup makes the group just written durable and records how long the disk took.
 func (w *writer) syncGroup() error {
 	start := time.Now()
 	err := w.active.file.Sync()
-	w.syncTimes.Observe(time.Since(start))
+	if observe := w.observeSync.Load(); observe != nil {
+		(*observe)(time.Since(start))
+	}
 	return err
 }
 
-// SyncTimes is the fsync latency of the groups written since Open.
-func (l *Log) SyncTimes() histogram.Snapshot { return l.w.syncTimes.Snapshot() }
+// ObserveSyncs reports the fsync latency of every later group, on the writer's goroutine.
+func (l *Log) ObserveSyncs(observe func(time.Duration)) { l.w.observeSync.Store(&observe) }

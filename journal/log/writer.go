@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"slices"
+	"sync/atomic"
 	"time"
 
-	"lockstep/actors/histogram"
 	"lockstep/journal/vfs"
 )
 
@@ -37,7 +37,7 @@ type writer struct {
 	smallGroups int   // since the last large group
 	zeroedTo    int64 // where zeroAhead stopped in the active segment
 
-	syncTimes histogram.Histogram // also read by other goroutines
+	observeSync atomic.Pointer[func(time.Duration)]
 }
 
 func (w *writer) run() {

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"lockstep/actors/core"
-	"lockstep/actors/histogram"
 	"lockstep/journal"
 	"lockstep/journal/badger"
 	"lockstep/journal/log"
@@ -279,5 +278,5 @@ func bootID() string {
 	return string(b[:min(36, len(b))])
 }
 
-// SyncTimes is the fsync latency of the commit log since the volume was opened.
-func (v *Volume) SyncTimes() histogram.Snapshot { return v.log.SyncTimes() }
+// ObserveSyncs reports the latency of every later fsync of the commit log.
+func (v *Volume) ObserveSyncs(observe func(time.Duration)) { v.log.ObserveSyncs(observe) }

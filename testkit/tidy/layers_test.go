@@ -33,6 +33,9 @@ var impure = map[string]string{
 // pure are packages that do nothing of what the one above them does.
 var pure = map[string]bool{"net/netip": true} // addresses, and how they are written
 
+// vocabulary is the one package of actors that the journal may import, because its released signatures name these types.
+const vocabulary = "lockstep/actors/core"
+
 // belowSeams is what a node and the control plane may both import. Neither may import the other.
 func belowSeams(more ...string) []string {
 	return append(more, "std", "lockstep/actors/core", "lockstep/actors/shell", "lockstep/actors/internal/seam", "lockstep/journal", "lockstep/protocol")
@@ -48,7 +51,7 @@ var layers = []layer{
 	{under: "lockstep/actors/core", only: []string{"std", "lockstep/actors/core", "lockstep/protocol/wire", "lockstep/protocol/batch",
 		"lockstep/protocol/perr", "lockstep/protocol/messages"}, never: impure},
 	{under: "lockstep/journal", never: map[string]string{
-		"lockstep/actors/shell": "entries are opaque bytes here", "lockstep/actors/broker": "entries are opaque bytes here",
+		"lockstep/actors":   "actors import the journal, not the other way round",
 		"lockstep/protocol": "entries are opaque bytes here", "lockstep/clusterd": "the daemon opens journals, not the other way round",
 	}},
 	{under: "lockstep/actors", never: map[string]string{"lockstep/clusterd": "the daemon wires actors, not the other way round"}},
@@ -128,6 +131,9 @@ func TestPackagesImportOnlyWhatTheirLayerAllows(t *testing.T) {
 
 func check(t *testing.T, importer, imported string) {
 	t.Helper()
+	if imported == vocabulary && within(importer, "lockstep/journal") {
+		return
+	}
 	var rule *layer
 	for i, l := range layers {
 		if within(importer, l.under) && (rule == nil || len(l.under) > len(rule.under)) {
@@ -166,6 +172,7 @@ func TestTheLayerTableNoticesAForbiddenImport(t *testing.T) {
 		{"lockstep/actors/internal/cleaner", "lockstep/actors/internal/node"},
 		{"lockstep/clusterd/internal/connection", "lockstep/actors/broker"},
 		{"lockstep/clusterd/front", "crypto/tls"},
+		{"lockstep/journal/audit", "lockstep/actors/core/highwater"},
 		{"lockstep/cli", "lockstep/clusterd/config"},
 	} {
 		var inner testing.T

@@ -19,7 +19,7 @@ func (r *Replica) Tell(cmd partition.Command) { r.partition.Tell(cmd) }
 
 // Ask implements shell.Target. Appends get shell.Failed while a volume is full.
 func (r *Replica) Ask(build func(core.RequestID) partition.Command, reply func(any)) core.RequestID {
-	ref := r.broker.system.NextRequest()
+	ref := r.node.system.NextRequest()
 	r.ask(ref, build(ref), reply)
 	return ref
 }
@@ -35,7 +35,7 @@ func (r *Replica) ask(ref core.RequestID, cmd partition.Command, reply func(any)
 		// A write that fails later would cost the whole volume.
 		if err := r.admit(); err != nil {
 			if lost := r.store.Err(); lost != nil {
-				r.broker.volumeLost(lost)
+				r.node.volumeLost(lost)
 			}
 			r.refuse(ref, cmd, err, reply)
 			return
@@ -47,11 +47,11 @@ func (r *Replica) ask(ref core.RequestID, cmd partition.Command, reply func(any)
 
 // admit returns why this leader cannot append batches now.
 func (r *Replica) admit() error {
-	full := r.broker.control.FullVolumes()
+	full := r.node.control.FullVolumes()
 	if err := r.store.Admit(); err != nil || len(full) == 0 {
 		return err
 	}
-	p, _ := r.broker.control.Newest().Partition(r.id)
+	p, _ := r.node.control.Newest().Partition(r.id)
 	return Blocked(p, full)
 }
 
@@ -74,12 +74,12 @@ func (r *Replica) refuse(ref core.RequestID, cmd partition.Command, cause error,
 // copyingPaused reports whether this follower leaves its volume's reserve alone. A member of the ISR keeps copying,
 // because acknowledgements wait for it; it is either about to be evicted or its leader admits nothing new.
 func (r *Replica) copyingPaused() bool {
-	c := r.broker.control
-	if !slices.Contains(c.FullVolumes(), r.broker.id) {
+	c := r.node.control
+	if !slices.Contains(c.FullVolumes(), r.node.id) {
 		return false
 	}
 	p, _ := c.Newest().Partition(r.id)
-	return !slices.Contains(p.ISR, r.broker.id)
+	return !slices.Contains(p.ISR, r.node.id)
 }
 
 // Blocked returns an error if a partition cannot accept batches until one of the full volumes has space again.
@@ -91,7 +91,7 @@ func Blocked(p image.Partition, full []core.ReplicaID) error {
 }
 
 // Full implements seam.Node.
-func (n Node) Full() bool {
+func (n *Node) Full() bool {
 	n.mu.RLock()
 	store := n.store
 	n.mu.RUnlock()
@@ -99,7 +99,7 @@ func (n Node) Full() bool {
 }
 
 // FullVolumesChanged implements seam.Node.
-func (n Node) FullVolumesChanged(before, now []core.ReplicaID) {
+func (n *Node) FullVolumesChanged(before, now []core.ReplicaID) {
 	was, is := slices.Contains(before, n.id), slices.Contains(now, n.id)
 	switch {
 	case is && !was:

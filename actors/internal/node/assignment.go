@@ -7,30 +7,30 @@ import (
 )
 
 // assign tells a replica its role, after creating it if necessary.
-func (b *Broker) assign(id core.PartitionID) {
-	if r := b.ensure(id); r != nil {
+func (n *Node) assign(id core.PartitionID) {
+	if r := n.ensure(id); r != nil {
 		r.tellRole()
 	}
 }
 
 // ensure returns the replica of a partition, or nil if there is none and none may be created.
-func (b *Broker) ensure(id core.PartitionID) *Replica {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.mayCreate(id) && orders.MayCreate(b.control.Newest(), id, b.id) {
-		b.replicas[id] = newReplica(b, id, nil)
+func (n *Node) ensure(id core.PartitionID) *Replica {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.mayCreate(id) && orders.MayCreate(n.control.Newest(), id, n.id) {
+		n.replicas[id] = newReplica(n, id, nil)
 	}
-	return b.replicas[id]
+	return n.replicas[id]
 }
 
-// mayCreate needs b.mu.
-func (b *Broker) mayCreate(id core.PartitionID) bool {
-	return b.replicas[id] == nil && b.closing[id] == nil && b.running && b.lost == nil && b.suspended[id] == 0
+// mayCreate needs n.mu.
+func (n *Node) mayCreate(id core.PartitionID) bool {
+	return n.replicas[id] == nil && n.closing[id] == nil && n.running && n.lost == nil && n.suspended[id] == 0
 }
 
 // Drop implements seam.Node. The streams of a lost volume stay until Start reports them. Its actors end now, because
 // a mirrored topic can return under the same id and would need their names.
-func (n Node) Drop(id core.PartitionID) {
+func (n *Node) Drop(id core.PartitionID) {
 	n.mu.Lock()
 	r, store, lost := n.replicas[id], n.store, n.lost != nil
 	if store == nil || lost && r == nil {
@@ -61,7 +61,7 @@ func (n Node) Drop(id core.PartitionID) {
 }
 
 // Suspend implements seam.Node.
-func (n Node) Suspend(id core.PartitionID, closed func()) {
+func (n *Node) Suspend(id core.PartitionID, closed func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if r := n.replicas[id]; r != nil && n.running && n.lost == nil {
@@ -72,7 +72,7 @@ func (n Node) Suspend(id core.PartitionID, closed func()) {
 }
 
 // Resume implements seam.Node. It waits for the image, so that a new replica never takes the role of the old one.
-func (n Node) Resume(id core.PartitionID) {
+func (n *Node) Resume(id core.PartitionID) {
 	n.whenCurrent(func() {
 		n.mu.Lock()
 		if n.suspended[id]--; n.suspended[id] == 0 {
@@ -85,20 +85,20 @@ func (n Node) Resume(id core.PartitionID) {
 	})
 }
 
-// remove closes a replica and calls closed from one of its actors. It needs b.mu.
-func (b *Broker) remove(r *Replica, closed func()) {
-	delete(b.replicas, r.id)
-	b.closing[r.id] = []func(){closed}
-	b.stopping++
+// remove closes a replica and calls closed from one of its actors. It needs n.mu.
+func (n *Node) remove(r *Replica, closed func()) {
+	delete(n.replicas, r.id)
+	n.closing[r.id] = []func(){closed}
+	n.stopping++
 	r.close(func() {
 		r.tail.dropFrom(0)
-		b.mu.Lock()
-		waiting := b.closing[r.id]
-		delete(b.closing, r.id)
-		b.mu.Unlock()
+		n.mu.Lock()
+		waiting := n.closing[r.id]
+		delete(n.closing, r.id)
+		n.mu.Unlock()
 		for _, f := range waiting {
 			f()
 		}
-		b.stopped()
+		n.stopped()
 	})
 }

@@ -17,8 +17,8 @@ type compactedTopics struct {
 }
 
 // Compacts reports whether the cleanup.policy of a topic in img includes compaction.
-func (b *Broker) Compacts(img *image.Image, topic *image.Topic) bool {
-	c := &b.compacted
+func (n *Node) Compacts(img *image.Image, topic *image.Topic) bool {
+	c := &n.compacted
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.image != img {
@@ -26,7 +26,7 @@ func (b *Broker) Compacts(img *image.Image, topic *image.Topic) bool {
 	}
 	compacts, cached := c.byTopic[topic.ID]
 	if !cached {
-		compacts = strings.Contains(b.Layers(img, topic).Effective("cleanup.policy"), "compact")
+		compacts = strings.Contains(n.Layers(img, topic).Effective("cleanup.policy"), "compact")
 		c.byTopic[topic.ID] = compacts
 	}
 	return compacts

@@ -20,7 +20,7 @@ func (r *Replica) performPartition(f partition.Effect) {
 		r.send(e.To, seam.Message{Command: e.Command})
 	case partition.ReportDurable:
 		r.reported.Store(&e)
-		if e.Leader == r.broker.id {
+		if e.Leader == r.node.id {
 			r.highwater.Tell(highwater.ReportReplica{Replica: e.Leader, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
 		} else {
 			r.send(e.Leader, seam.Message{Report: &e})
@@ -28,7 +28,7 @@ func (r *Replica) performPartition(f partition.Effect) {
 	case partition.ReadLeaderLog:
 		r.requestRead(e)
 	case partition.QuarantineRange:
-		r.broker.io.Post(func() { r.quarantine(e) })
+		r.node.io.Post(func() { r.quarantine(e) })
 	case partition.PublishView:
 		r.publishView(e.View)
 	case partition.CacheBatch:
@@ -81,7 +81,7 @@ func (r *Replica) tellHighWatermark(cmd highwater.Command) {
 }
 
 func (r *Replica) performHighWatermark(f highwater.Effect) {
-	b := r.broker
+	n := r.node
 	switch e := f.(type) {
 	case highwater.Advance:
 		if orders.Inheritable(r.view.Load().Role == partition.Mirroring) {
@@ -99,16 +99,16 @@ func (r *Replica) performHighWatermark(f highwater.Effect) {
 	case highwater.ChangeAdmission:
 		r.partition.Tell(partition.AdmissionChanged{Epoch: e.Epoch, Code: e.Code, Text: e.Text, Gated: e.Gated, Closed: e.Closed, R: e.R, H: e.H})
 	case highwater.ProposeISR:
-		b.control.ProposeISR(controller.ChangeISR{ID: r.id, Leader: b.id, Epoch: e.Epoch, PartitionEpoch: e.PartitionEpoch, ISR: e.ISR})
+		n.control.ProposeISR(controller.ChangeISR{ID: r.id, Leader: n.id, Epoch: e.Epoch, PartitionEpoch: e.PartitionEpoch, ISR: e.ISR})
 	case highwater.PublishFloor:
 		r.floor.Store(&e)
-		b.config.FloorMoved(r.id, e)
+		n.config.FloorMoved(r.id, e)
 	case highwater.PublishGates:
 		r.publishGates(e)
 	case highwater.GateApplied:
-		b.control.Report(registration.ReportGate{Key: e.Key, ID: r.id, Epoch: e.Epoch, LeaderEpoch: e.LeaderEpoch, GateStart: e.GateStart})
+		n.control.Report(registration.ReportGate{Key: e.Key, ID: r.id, Epoch: e.Epoch, LeaderEpoch: e.LeaderEpoch, GateStart: e.GateStart})
 	case highwater.ConfirmAddition:
-		b.control.Report(registration.ReportAddition{Key: e.Key, ID: r.id, Epoch: e.Epoch})
+		n.control.Report(registration.ReportAddition{Key: e.Key, ID: r.id, Epoch: e.Epoch})
 	case highwater.NoteStamp:
 		r.highwater.Tell(highwater.StampDurable(e))
 	case highwater.ArmTimer:
@@ -123,27 +123,27 @@ func (r *Replica) publishGates(e highwater.PublishGates) {
 	before := r.gates.Swap(&e)
 	for _, old := range before.Gates {
 		if before.Epoch == e.Epoch && !orders.Applies(e, old) {
-			r.broker.control.Report(registration.ReportUngated{Key: old.Key, ID: r.id, Epoch: old.Epoch, LEO: r.view.Load().LEO})
+			r.node.control.Report(registration.ReportUngated{Key: old.Key, ID: r.id, Epoch: old.Epoch, LEO: r.view.Load().LEO})
 		}
 	}
 	r.reportFence()
-	r.broker.config.GatesChanged(r.id)
+	r.node.config.GatesChanged(r.id)
 }
 
 // reportFence reports how far a partition has drained for a switchover. The view and the gates come from two actors,
 // so both call it, and the later call sees both.
 func (r *Replica) reportFence() {
-	b, v, g := r.broker, r.view.Load(), r.gates.Load()
-	if v.Fence == 0 || !v.IsLeader || !orders.Leads(b.control.Newest(), r.id, b.id, v.Epoch) {
+	n, v, g := r.node, r.view.Load(), r.gates.Load()
+	if v.Fence == 0 || !v.IsLeader || !orders.Leads(n.control.Newest(), r.id, n.id, v.Epoch) {
 		return
 	}
 	// The log is not final while transactions are open. Undecided ones are aborted; the others' markers are in flight.
-	if len(v.Txns.Open) > 0 && !b.control.Newest().Sync[r.id.Topic].Fence.Moved {
+	if len(v.Txns.Open) > 0 && !n.control.Newest().Sync[r.id.Topic].Fence.Moved {
 		abort := transaction.AbortOpen{Topic: r.id.Topic}
 		for _, t := range v.Txns.Open {
 			abort.Producers = append(abort.Producers, t.ProducerID)
 		}
-		b.control.AbortOpen(abort)
+		n.control.AbortOpen(abort)
 		return
 	}
 	report := registration.ReportFenced{ID: r.id, Number: v.Fence, LeaderEpoch: v.Epoch, LEO: v.LEO}
@@ -152,5 +152,5 @@ func (r *Replica) reportFence() {
 			report.Floors = append(report.Floors, registration.GateFloor{Key: gate.Key, Epoch: gate.Epoch, Floor: gate.Floor})
 		}
 	}
-	b.control.Report(report)
+	n.control.Report(report)
 }

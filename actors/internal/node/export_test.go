@@ -12,27 +12,26 @@ import (
 
 // The tests of this folder run whole sites through package broker, and reach into their nodes here.
 
-func (r *Replica) Node() Node                                              { return Node{r.broker} }
+func (r *Replica) Node() *Node                                             { return r.node }
 func (r *Replica) Stream() journal.Stream                                  { return r.stream }
 func (r *Replica) RoleLock() *sync.Mutex                                   { return &r.roleMu }
 func (r *Replica) PublishedGates() *atomic.Pointer[highwater.PublishGates] { return &r.gates }
 
-func (b *Broker) Node() Node                          { return Node{b} }
-func (b *Broker) Control() seam.Control               { return b.control }
-func (b *Broker) Ensure(id core.PartitionID) *Replica { return b.ensure(id) }
-func (b *Broker) WhenCurrent(f func())                { b.whenCurrent(f) }
-func (b *Broker) AfterIO(f func())                    { b.io.Post(f) }
-func (b *Broker) CompactNow(done func())              { b.cleaner.CompactNow(done) }
+func (n *Node) Control() seam.Control               { return n.control }
+func (n *Node) Ensure(id core.PartitionID) *Replica { return n.ensure(id) }
+func (n *Node) WhenCurrent(f func())                { n.whenCurrent(f) }
+func (n *Node) AfterIO(f func())                    { n.io.Post(f) }
+func (n *Node) CompactNow(done func())              { n.cleaner.CompactNow(done) }
 
 // Quiet reports whether no stop, drop or handover is in flight.
-func (b *Broker) Quiet() bool {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	return b.stopping == 0 && len(b.suspended) == 0
+func (n *Node) Quiet() bool {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.stopping == 0 && len(n.suspended) == 0
 }
 
-func (b *Broker) ReplaceVolume(v journal.Volume) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.store, b.lost = v, nil
+func (n *Node) ReplaceVolume(v journal.Volume) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.store, n.lost = v, nil
 }

@@ -19,18 +19,18 @@ type feed struct {
 }
 
 // Image is the broker's immutable view of the cluster. It may lag behind the control plane.
-func (b *Broker) Image() *image.Image { return b.feed.image.Load() }
+func (n *Node) Image() *image.Image { return n.feed.image.Load() }
 
 // HoldImage freezes the broker's image until it is called with false. Tests use it to make a broker lag.
-func (b *Broker) HoldImage(hold bool) {
-	b.feed.inbox.Post(func() {
-		b.feed.held = hold
-		Node{b}.apply(seam.ImageUpdate{Image: b.feed.received})
+func (n *Node) HoldImage(hold bool) {
+	n.feed.inbox.Post(func() {
+		n.feed.held = hold
+		n.apply(seam.ImageUpdate{Image: n.feed.received})
 	})
 }
 
 // Update implements seam.ImageFeed.
-func (n Node) Update(u seam.ImageUpdate) {
+func (n *Node) Update(u seam.ImageUpdate) {
 	n.feed.inbox.Post(func() {
 		waiting := n.feed.waiting
 		n.feed.received, n.feed.waiting = u.Image, nil
@@ -42,21 +42,21 @@ func (n Node) Update(u seam.ImageUpdate) {
 }
 
 // whenCurrent calls f on the feed's goroutine once the node has received everything that is published by now.
-func (b *Broker) whenCurrent(f func()) {
-	version := b.control.Newest().Version
+func (n *Node) whenCurrent(f func()) {
+	version := n.control.Newest().Version
 	var try func()
 	try = func() {
-		if b.feed.received.Version < version {
-			b.feed.waiting = append(b.feed.waiting, try)
+		if n.feed.received.Version < version {
+			n.feed.waiting = append(n.feed.waiting, try)
 			return
 		}
 		f()
 	}
-	b.feed.inbox.Post(try)
+	n.feed.inbox.Post(try)
 }
 
 // apply installs an image, and creates, instructs or drops the replicas that it concerns.
-func (n Node) apply(u seam.ImageUpdate) {
+func (n *Node) apply(u seam.ImageUpdate) {
 	before, now, facts := n.Image(), u.Image, u.Facts
 	if n.feed.held {
 		return

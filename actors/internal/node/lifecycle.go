@@ -13,7 +13,7 @@ import (
 
 // Replay creates the replicas that topics assign to the node and waits until they have replayed their streams. It
 // returns what the controller needs for elections.
-func (n Node) Replay(topics map[core.TopicID]*image.Topic) (image.Broker, []controller.ReplicaLog) {
+func (n *Node) Replay(topics map[core.TopicID]*image.Topic) (image.Broker, []controller.ReplicaLog) {
 	var wanted []core.PartitionID
 	n.mu.Lock()
 	n.running = n.lost == nil
@@ -28,7 +28,7 @@ func (n Node) Replay(topics map[core.TopicID]*image.Topic) (image.Broker, []cont
 		defer n.mu.Unlock()
 		replayed := shell.Countdown(2*len(wanted)+1, done)
 		for _, id := range wanted {
-			n.replicas[id] = newReplica(n.Broker, id, replayed)
+			n.replicas[id] = newReplica(n, id, replayed)
 		}
 		replayed()
 	})
@@ -41,74 +41,74 @@ func (n Node) Replay(topics map[core.TopicID]*image.Topic) (image.Broker, []cont
 }
 
 // strays lists the logs on the volume that belong to no replica. The controller drops those of deleted topics.
-func (b *Broker) strays() (list []controller.ReplicaLog) {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	streams, err := b.store.Streams("partition/")
+func (n *Node) strays() (list []controller.ReplicaLog) {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	streams, err := n.store.Streams("partition/")
 	if err != nil {
-		b.system.Logger.Error("cannot list the streams of a volume", "broker", int(b.id), "err", err)
+		n.system.Logger.Error("cannot list the streams of a volume", "broker", int(n.id), "err", err)
 		return nil
 	}
 	for _, s := range streams {
-		if id, ok := partitionIn(s); ok && b.replicas[id] == nil {
-			b.system.Logger.Info("found data that belongs to no current topic", "broker", int(b.id), "stream", string(s))
-			list = append(list, controller.ReplicaLog{ID: id, Replica: b.id, LastEpoch: core.NoEpoch})
+		if id, ok := partitionIn(s); ok && n.replicas[id] == nil {
+			n.system.Logger.Info("found data that belongs to no current topic", "broker", int(n.id), "stream", string(s))
+			list = append(list, controller.ReplicaLog{ID: id, Replica: n.id, LastEpoch: core.NoEpoch})
 		}
 	}
 	return list
 }
 
 // Serve waits until the node has acted on the current image, and starts its background work.
-func (n Node) Serve() {
+func (n *Node) Serve() {
 	n.system.Env.Join(n.whenCurrent)
 	n.cleaner.Start()
 }
 
 // Stop closes the replicas before the broker is fenced, so that the election compares logs that no longer grow.
-func (n Node) Stop(reply func(controller.Done, *shell.Failed)) {
+func (n *Node) Stop(reply func(controller.Done, *shell.Failed)) {
 	n.removeAll(func() { n.fence("stopped by an operator", reply) })
 }
 
-func (b *Broker) removeAll(done func()) {
-	b.mu.Lock()
-	b.running = false
-	b.stopping++
-	closed := shell.Countdown(len(b.replicas)+1, func() {
+func (n *Node) removeAll(done func()) {
+	n.mu.Lock()
+	n.running = false
+	n.stopping++
+	closed := shell.Countdown(len(n.replicas)+1, func() {
 		done()
-		b.stopped()
+		n.stopped()
 	})
-	for _, r := range shell.Entries(b.system.Env, b.replicas) {
-		b.remove(r, closed)
+	for _, r := range shell.Entries(n.system.Env, n.replicas) {
+		n.remove(r, closed)
 	}
-	b.mu.Unlock()
+	n.mu.Unlock()
 	closed()
 }
 
-func (b *Broker) fence(reason string, reply func(controller.Done, *shell.Failed)) {
-	b.mu.Lock()
-	b.stopping++
-	b.mu.Unlock()
-	shell.Ask(b.controller, controller.StopBroker{Broker: b.id, Text: reason}, func(done controller.Done, failed *shell.Failed) {
+func (n *Node) fence(reason string, reply func(controller.Done, *shell.Failed)) {
+	n.mu.Lock()
+	n.stopping++
+	n.mu.Unlock()
+	shell.Ask(n.controller, controller.StopBroker{Broker: n.id, Text: reason}, func(done controller.Done, failed *shell.Failed) {
 		reply(done, failed)
-		b.stopped()
+		n.stopped()
 	})
 }
 
-// stopped ends one of the operations that b.stopping counts.
-func (b *Broker) stopped() {
+// stopped ends one of the operations that n.stopping counts.
+func (n *Node) stopped() {
 	var starts []func()
-	b.mu.Lock()
-	if b.stopping--; b.stopping == 0 {
-		starts, b.starts = b.starts, nil
+	n.mu.Lock()
+	if n.stopping--; n.stopping == 0 {
+		starts, n.starts = n.starts, nil
 	}
-	b.mu.Unlock()
+	n.mu.Unlock()
 	for _, start := range starts {
 		start()
 	}
 }
 
 // Start undoes Stop, and reopens a lost volume. It first waits until earlier stops are complete and in the node's image.
-func (n Node) Start(reply func(controller.Done, *shell.Failed)) {
+func (n *Node) Start(reply func(controller.Done, *shell.Failed)) {
 	postponed := func() bool {
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -129,7 +129,7 @@ func (n Node) Start(reply func(controller.Done, *shell.Failed)) {
 	}
 }
 
-func (n Node) restart(reply func(controller.Done, *shell.Failed)) {
+func (n *Node) restart(reply func(controller.Done, *shell.Failed)) {
 	lossy, err := n.reopen()
 	if err != nil {
 		reply(controller.Done{Code: perr.KafkaStorageError, Text: err.Error()}, nil)
@@ -145,48 +145,49 @@ func (n Node) restart(reply func(controller.Done, *shell.Failed)) {
 }
 
 // reopen replaces a lost volume. A healthy one stays.
-func (b *Broker) reopen() (lossy bool, err error) {
-	if b.Err() == nil {
+func (n *Node) reopen() (lossy bool, err error) {
+	if n.Err() == nil {
 		return false, nil
 	}
-	if b.config.Reopen == nil {
-		return false, fmt.Errorf("broker %d lost its volume (%w); restart the process to open it again", b.id, b.Err())
+	if n.config.Reopen == nil {
+		return false, fmt.Errorf("broker %d lost its volume (%w); restart the process to open it again", n.id, n.Err())
 	}
-	b.system.Env.Join(b.removeAll)
-	store, lossy, err := b.config.Reopen(b.id)
+	n.system.Env.Join(n.removeAll)
+	store, lossy, err := n.config.Reopen(n.id)
 	if err != nil {
-		return false, fmt.Errorf("broker %d: %w", b.id, err)
+		return false, fmt.Errorf("broker %d: %w", n.id, err)
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.store, b.lost = store, nil
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.store, n.lost = store, nil
+	n.observeSyncs()
 	return lossy, nil
 }
 
 // volumeLost fences the broker after a journal error. Its replicas respond with KAFKA_STORAGE_ERROR from then on.
-func (b *Broker) volumeLost(err error) {
-	b.mu.Lock()
-	if b.lost != nil {
-		b.mu.Unlock()
+func (n *Node) volumeLost(err error) {
+	n.mu.Lock()
+	if n.lost != nil {
+		n.mu.Unlock()
 		return
 	}
-	b.lost = err
-	for _, r := range shell.Entries(b.system.Env, b.replicas) {
+	n.lost = err
+	for _, r := range shell.Entries(n.system.Env, n.replicas) {
 		if poisonWholeVolume {
 			r.partition.Poison(err)
 			r.highwater.Poison(err)
 		}
 	}
-	b.mu.Unlock()
-	b.system.Logger.Error("volume lost", "broker", int(b.id), "dir", b.config.Dir, "err", err)
-	b.fence(fmt.Sprintf("volume lost: %v; repair it and run clusterctl brokers start %d, or restart the process", err, b.id), func(controller.Done, *shell.Failed) {})
-	if b.config.VolumeLost != nil {
-		b.config.VolumeLost(b.id, err)
+	n.mu.Unlock()
+	n.system.Logger.Error("volume lost", "broker", int(n.id), "dir", n.config.Dir, "err", err)
+	n.fence(fmt.Sprintf("volume lost: %v; repair it and run clusterctl brokers start %d, or restart the process", err, n.id), func(controller.Done, *shell.Failed) {})
+	if n.config.VolumeLost != nil {
+		n.config.VolumeLost(n.id, err)
 	}
 }
 
 // Close ends all actors of the node. The control plane must still be running.
-func (n Node) Close() {
+func (n *Node) Close() {
 	n.cleaner.Close()
 	n.system.Env.Join(n.io.Close) // first, because a restart in flight creates replicas
 	n.system.Env.Join(n.feed.inbox.Close, func(done func()) {

@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/histogram"
 	"lockstep/actors/internal/cleaner"
 	"lockstep/actors/internal/seam"
 	"lockstep/actors/internal/stats"
@@ -49,11 +50,8 @@ type Config struct {
 	GatesChanged func(core.PartitionID)
 }
 
-// Node implements seam.Node and the life cycle of a Broker. It is a type of its own because Broker's methods are public.
-type Node struct{ *Broker }
-
-// Broker is a node as its request handlers see it.
-type Broker struct {
+// Node is one broker. It implements seam.Node.
+type Node struct {
 	id         core.ReplicaID
 	config     Config
 	system     *shell.System
@@ -68,6 +66,7 @@ type Broker struct {
 	producerIDs producerIDs
 	compacted   compactedTopics
 	snapshots   snapshotPacer
+	syncTimes   histogram.Histogram
 
 	leaderThrottle, followerThrottle catchUpThrottle
 
@@ -84,8 +83,8 @@ type Broker struct {
 }
 
 // New returns a node without replicas. Replay and Serve follow.
-func New(system *shell.System, control seam.Control, peers seam.Peers, config Config) Node {
-	b := &Broker{
+func New(system *shell.System, control seam.Control, peers seam.Peers, config Config) *Node {
+	n := &Node{
 		id: config.ID, config: config, system: system, control: control, peers: peers,
 		controller: shell.Route[controller.Command]{System: system, Send: control.AskController},
 		store:      config.Store, running: config.Store != nil, lost: config.Err,
@@ -93,30 +92,31 @@ func New(system *shell.System, control seam.Control, peers seam.Peers, config Co
 		replicas: map[core.PartitionID]*Replica{}, closing: map[core.PartitionID][]func(){},
 		suspended: map[core.PartitionID]int{}, minEpoch: map[core.PartitionID]core.LeaderEpoch{},
 	}
-	b.leaderThrottle, b.followerThrottle = catchUpThrottle{broker: b, side: "leader"}, catchUpThrottle{broker: b, side: "follower"}
-	b.feed.received = image.Empty()
-	b.feed.image.Store(b.feed.received)
-	b.feed.inbox = shell.SpawnInbox(system, "image/"+b.name(), func(work func()) { work() })
-	b.io = shell.SpawnInbox(system, "io/"+b.name(), func(work func()) { work() })
-	b.cleaner = cleaner.New(system, b, control, peers, config.Cleaner)
-	return Node{b}
+	n.leaderThrottle, n.followerThrottle = catchUpThrottle{node: n, side: "leader"}, catchUpThrottle{node: n, side: "follower"}
+	n.feed.received = image.Empty()
+	n.feed.image.Store(n.feed.received)
+	n.feed.inbox = shell.SpawnInbox(system, "image/"+n.name(), func(work func()) { work() })
+	n.io = shell.SpawnInbox(system, "io/"+n.name(), func(work func()) { work() })
+	n.cleaner = cleaner.New(system, n, control, peers, config.Cleaner)
+	n.observeSyncs()
+	return n
 }
 
 // ID is the broker's id within its cluster.
-func (b *Broker) ID() core.ReplicaID { return b.id }
+func (n *Node) ID() core.ReplicaID { return n.id }
 
-func (b *Broker) name() string { return "broker-" + strconv.Itoa(int(b.id)) }
+func (n *Node) name() string { return "broker-" + strconv.Itoa(int(n.id)) }
 
 // Err is why the broker's volume failed, or nil.
-func (b *Broker) Err() error {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	return b.lost
+func (n *Node) Err() error {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.lost
 }
 
 // Layers resolves this broker's settings in an image, and those of t unless it is nil.
-func (b *Broker) Layers(img *image.Image, t *image.Topic) controller.Layers {
-	l := controller.Layers{Broker: img.Settings[b.id], Cluster: img.Settings[core.NoReplica], Static: b.config.Settings}
+func (n *Node) Layers(img *image.Image, t *image.Topic) controller.Layers {
+	l := controller.Layers{Broker: img.Settings[n.id], Cluster: img.Settings[core.NoReplica], Static: n.config.Settings}
 	if t != nil {
 		l.Topic = t.Config
 	}
@@ -124,26 +124,26 @@ func (b *Broker) Layers(img *image.Image, t *image.Topic) controller.Layers {
 }
 
 // Replica looks up this broker's replica of a partition. A stopped broker has none.
-func (b *Broker) Replica(id core.PartitionID) (*Replica, bool) {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	r, ok := b.replicas[id]
+func (n *Node) Replica(id core.PartitionID) (*Replica, bool) {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	r, ok := n.replicas[id]
 	return r, ok
 }
 
 // Replicas are all replicas of this broker, in no order.
-func (b *Broker) Replicas() []*Replica {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	list := make([]*Replica, 0, len(b.replicas))
-	for _, r := range shell.Entries(b.system.Env, b.replicas) {
+func (n *Node) Replicas() []*Replica {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	list := make([]*Replica, 0, len(n.replicas))
+	for _, r := range shell.Entries(n.system.Env, n.replicas) {
 		list = append(list, r)
 	}
 	return list
 }
 
 // Status implements seam.Node.
-func (n Node) Status(id core.PartitionID) (seam.Status, bool) {
+func (n *Node) Status(id core.PartitionID) (seam.Status, bool) {
 	if r, ok := n.Replica(id); ok {
 		return seam.Status{View: r.view.Load(), Gates: r.gates.Load(), Durable: r.reported.Load()}, true
 	}
@@ -151,7 +151,7 @@ func (n Node) Status(id core.PartitionID) (seam.Status, bool) {
 }
 
 // LogEnds implements seam.Node.
-func (n Node) LogEnds(ids ...core.PartitionID) (ends []controller.ReplicaLog) {
+func (n *Node) LogEnds(ids ...core.PartitionID) (ends []controller.ReplicaLog) {
 	if n.Err() != nil {
 		return nil
 	}
@@ -169,7 +169,7 @@ func (n Node) LogEnds(ids ...core.PartitionID) (ends []controller.ReplicaLog) {
 }
 
 // ToPartition implements seam.Node.
-func (n Node) ToPartition(id core.PartitionID) shell.Target[partition.Command] {
+func (n *Node) ToPartition(id core.PartitionID) shell.Target[partition.Command] {
 	return shell.Route[partition.Command]{System: n.system, Send: func(ref core.RequestID, cmd partition.Command, reply func(any)) {
 		if r, ok := n.Replica(id); ok {
 			r.ask(ref, cmd, reply)
@@ -180,7 +180,7 @@ func (n Node) ToPartition(id core.PartitionID) shell.Target[partition.Command] {
 }
 
 // TellHighWatermark implements seam.Node.
-func (n Node) TellHighWatermark(id core.PartitionID, cmd highwater.Command) {
+func (n *Node) TellHighWatermark(id core.PartitionID, cmd highwater.Command) {
 	if r, ok := n.Replica(id); ok {
 		r.highwater.Tell(cmd)
 	}

@@ -16,12 +16,12 @@ import (
 const catchUpBytes = 1 << 20
 
 func (r *Replica) send(to core.ReplicaID, m seam.Message) {
-	m.From, m.To, m.Partition = r.broker.id, to, r.id
-	r.broker.peers.Send(m)
+	m.From, m.To, m.Partition = r.node.id, to, r.id
+	r.node.peers.Send(m)
 }
 
 // Receive implements seam.Node.
-func (n Node) Receive(m seam.Message) {
+func (n *Node) Receive(m seam.Message) {
 	if join, ok := m.Command.(partition.JoinLeader); ok {
 		if r := n.ensure(m.Partition); r != nil { // the follower's image may be ahead of ours
 			r.join(join)
@@ -46,7 +46,7 @@ func (n Node) Receive(m seam.Message) {
 }
 
 // Reconnected implements seam.Node. A new join repeats the follower's report, resets its push credit and reveals any gap.
-func (n Node) Reconnected(peer core.ReplicaID) {
+func (n *Node) Reconnected(peer core.ReplicaID) {
 	for _, r := range n.Replicas() {
 		// A change of leader reaches the image before the replica, and the view after it.
 		if (n.Image().Leader(r.id) == peer || r.view.Load().Leader == peer) && rejoinAfterReconnect {
@@ -58,7 +58,7 @@ func (n Node) Reconnected(peer core.ReplicaID) {
 // requestRead asks the leader for what this follower lacks. The partition machine retries if nothing comes.
 func (r *Replica) requestRead(e partition.ReadLeaderLog) {
 	if !r.copyingPaused() {
-		r.broker.followerThrottle.admit(transfer{r.id, r.broker.id}, func(maxBytes int) {
+		r.node.followerThrottle.admit(transfer{r.id, r.node.id}, func(maxBytes int) {
 			r.send(e.Leader, seam.Message{Read: &seam.Read{ReadLeaderLog: e, MaxBytes: maxBytes}})
 		})
 	}
@@ -89,17 +89,17 @@ func (r *Replica) releaseReads() {
 		r.parked.reads = nil
 		return
 	}
-	for follower, read := range shell.Entries(r.broker.system.Env, r.parked.reads) {
+	for follower, read := range shell.Entries(r.node.system.Env, r.parked.reads) {
 		if !orders.Ahead(read.ReadLeaderLog, r.View()) {
 			delete(r.parked.reads, follower)
-			r.broker.leaderThrottle.admit(transfer{r.id, follower}, func(maxBytes int) { r.sendLog(follower, read, maxBytes) })
+			r.node.leaderThrottle.admit(transfer{r.id, follower}, func(maxBytes int) { r.sendLog(follower, read, maxBytes) })
 		}
 	}
 }
 
 func (r *Replica) sendLog(follower core.ReplicaID, read seam.Read, maxBytes int) {
-	view, log := r.View(), r.broker.system.Logger
-	if current, _ := r.broker.Replica(r.id); current != r || !view.IsLeader || view.Epoch != read.Epoch {
+	view, log := r.View(), r.node.system.Logger
+	if current, _ := r.node.Replica(r.id); current != r || !view.IsLeader || view.Epoch != read.Epoch {
 		return
 	}
 	stored, err := r.Read(read.From, view.LEO, min(maxBytes, read.MaxBytes))
@@ -117,6 +117,6 @@ func (r *Replica) sendLog(follower core.ReplicaID, read seam.Read, maxBytes int)
 		}
 		push.Batches = append(push.Batches, b)
 	}
-	r.broker.leaderThrottle.charge(transfer{r.id, follower}, push.Batches)
+	r.node.leaderThrottle.charge(transfer{r.id, follower}, push.Batches)
 	r.send(follower, seam.Message{CatchUp: &push})
 }

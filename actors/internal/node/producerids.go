@@ -17,8 +17,8 @@ type producerIDs struct {
 }
 
 // ProducerID draws one producer id. reply gets -1 and a text if the controller is unavailable; the client may retry.
-func (b *Broker) ProducerID(reply func(id int64, text string)) {
-	p := &b.producerIDs
+func (n *Node) ProducerID(reply func(id int64, text string)) {
+	p := &n.producerIDs
 	p.mu.Lock()
 	if id := p.next; id < p.end {
 		p.next++
@@ -27,17 +27,17 @@ func (b *Broker) ProducerID(reply func(id int64, text string)) {
 		return
 	}
 	p.mu.Unlock()
-	Node{b}.RefillProducerIDs(func(failed *shell.Failed) {
+	n.RefillProducerIDs(func(failed *shell.Failed) {
 		if failed != nil {
 			reply(-1, failed.Text)
 			return
 		}
-		b.ProducerID(reply)
+		n.ProducerID(reply)
 	})
 }
 
 // RefillProducerIDs requests the next block, unless a request is in flight.
-func (n Node) RefillProducerIDs(done func(*shell.Failed)) {
+func (n *Node) RefillProducerIDs(done func(*shell.Failed)) {
 	p := &n.producerIDs
 	p.mu.Lock()
 	inFlight := len(p.waiting) > 0

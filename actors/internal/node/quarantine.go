@@ -13,15 +13,15 @@ import (
 // quarantine copies what a truncation will cut into a side file before anything is cut (R11, F43). When it
 // fails nothing is cut, and whoever asked for the truncation is told, so that it asks again.
 func (r *Replica) quarantine(e partition.QuarantineRange) {
-	log := r.broker.system.Logger.With("replica", string(r.stream), "mirror", string(e.Mirror), "from", int64(e.From), "to", int64(e.To))
+	log := r.node.system.Logger.With("replica", string(r.stream), "mirror", string(e.Mirror), "from", int64(e.From), "to", int64(e.To))
 	name := ""
-	if t, known := r.broker.Image().Topic(r.id.Topic); known {
+	if t, known := r.node.Image().Topic(r.id.Topic); known {
 		name = t.Name
 	}
-	path, err := r.broker.config.Quarantine(r.broker.config.Dir, quarantine.Note{
+	path, err := r.node.config.Quarantine(r.node.config.Dir, quarantine.Note{
 		TopicName: name,
 		Topic:     r.id.Topic.String(), Partition: r.id.Index, From: int64(e.From), To: int64(e.To), Mirror: string(e.Mirror),
-		SourceEpoch: int32(e.SourceEpoch), LeaderEpoch: int32(e.Epoch), Reason: e.Reason, Time: time.UnixMilli(r.broker.system.Clock.Now().Wall).UTC(),
+		SourceEpoch: int32(e.SourceEpoch), LeaderEpoch: int32(e.Epoch), Reason: e.Reason, Time: time.UnixMilli(r.node.system.Clock.Now().Wall).UTC(),
 	}, func(w io.Writer) error { return r.copyRange(w, e.From, e.To) })
 	if err != nil {
 		log.Error("quarantine failed, nothing was truncated: free space on the volume", "err", err)
@@ -29,7 +29,7 @@ func (r *Replica) quarantine(e partition.QuarantineRange) {
 		return
 	}
 	log.Warn("range moved to quarantine; clusterctl journal quarantine lists it", "reason", e.Reason, "file", path)
-	if err := r.broker.control.TruncateOffsets(r.id, e.From); err != nil {
+	if err := r.node.control.TruncateOffsets(r.id, e.From); err != nil {
 		r.partition.Tell(partition.QuarantineFailed{Session: e.Session, From: e.From, To: e.To, Text: err.Error()})
 		return
 	}

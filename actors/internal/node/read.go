@@ -32,7 +32,7 @@ func (r *Replica) Floor() (floor highwater.PublishFloor, ok bool) {
 
 func (r *Replica) logEnd() controller.ReplicaLog {
 	v := r.view.Load()
-	end := controller.ReplicaLog{ID: r.id, Replica: r.broker.id, LastEpoch: core.NoEpoch, LEO: v.LEO}
+	end := controller.ReplicaLog{ID: r.id, Replica: r.node.id, LastEpoch: core.NoEpoch, LEO: v.LEO}
 	if n := len(v.Epochs); n > 0 {
 		end.LastEpoch = v.Epochs[n-1].Epoch
 	}

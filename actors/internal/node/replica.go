@@ -30,7 +30,7 @@ var noGates = &highwater.PublishGates{Epoch: core.NoEpoch}
 // Replica is one partition on one broker: its partition actor, its HW actor, and what they have published.
 type Replica struct {
 	id         core.PartitionID
-	broker     *Broker
+	node       *Node
 	store      journal.Volume
 	stream     journal.Stream
 	partition  *shell.Ref[partition.Command]
@@ -58,10 +58,10 @@ type Replica struct {
 func (r *Replica) ID() core.PartitionID { return r.id }
 
 // Broker is where the replica lives.
-func (r *Replica) Broker() core.ReplicaID { return r.broker.id }
+func (r *Replica) Broker() core.ReplicaID { return r.node.id }
 
-func (b *Broker) partitionStream(id core.PartitionID) journal.Stream {
-	return journal.Stream("partition/" + id.String() + "/" + b.name())
+func (n *Node) partitionStream(id core.PartitionID) journal.Stream {
+	return journal.Stream("partition/" + id.String() + "/" + n.name())
 }
 
 func ledgerStream(id core.PartitionID) journal.Stream { return journal.Stream("ledger/" + id.String()) }
@@ -82,12 +82,12 @@ func partitionIn(s journal.Stream) (id core.PartitionID, ok bool) {
 	return id, true
 }
 
-// newReplica spawns the two actors and needs b.mu. Each calls replayed, if set, once, even if the volume fails.
-func newReplica(b *Broker, id core.PartitionID, replayed func()) *Replica {
-	r := &Replica{id: id, broker: b, store: b.store, stream: b.partitionStream(id), ledEpoch: core.NoEpoch,
-		tail: &tail{shared: &b.tails}, watermarks: b.control.Watermarks(id), acks: b.config.Stats.AckTiming(id.Topic)}
-	r.cleaning = b.cleaner.Add(r, r.store, r.stream)
-	r.minEpoch.Store(max(0, int32(b.minEpoch[id])))
+// newReplica spawns the two actors and needs n.mu. Each calls replayed, if set, once, even if the volume fails.
+func newReplica(n *Node, id core.PartitionID, replayed func()) *Replica {
+	r := &Replica{id: id, node: n, store: n.store, stream: n.partitionStream(id), ledEpoch: core.NoEpoch,
+		tail: &tail{shared: &n.tails}, watermarks: n.control.Watermarks(id), acks: n.config.Stats.AckTiming(id.Topic)}
+	r.cleaning = n.cleaner.Add(r, r.store, r.stream)
+	r.minEpoch.Store(max(0, int32(n.minEpoch[id])))
 	r.view.Store(&partition.View{Leader: core.NoReplica, Epoch: core.NoEpoch, Adopted: core.NoEpoch})
 	r.gates.Store(noGates)
 	logReplayed, ledgerReplayed := func() {}, func() {}
@@ -96,7 +96,7 @@ func newReplica(b *Broker, id core.PartitionID, replayed func()) *Replica {
 	}
 	r.roleMu.Lock() // holds back an actor that has replayed before both references are set
 	defer r.roleMu.Unlock()
-	r.partition = shell.Spawn(b.system, shell.Spec[partition.State, partition.Command, partition.Event, partition.Effect]{
+	r.partition = shell.Spawn(n.system, shell.Spec[partition.State, partition.Command, partition.Event, partition.Effect]{
 		ID: string(r.stream), Machine: partition.Machine(), Journal: r.store, Stream: r.stream, Level: slog.LevelDebug, Tick: partition.Tick{},
 		Accept: func(cmd partition.Command) bool {
 			if push, ok := cmd.(partition.Replicate); ok && len(push.Batches) > 0 {
@@ -110,14 +110,14 @@ func newReplica(b *Broker, id core.PartitionID, replayed func()) *Replica {
 		Compact: orders.CompactReports,
 		Started: func(s *partition.State, again bool) {
 			r.view.Store(new(partition.Describe(s)))
-			b.control.SawProducerIDs(partition.HighestProducerIDs(s))
+			n.control.SawProducerIDs(partition.HighestProducerIDs(s))
 			logReplayed()
 			r.started(again)
 		},
-		Lost: func(err error) { b.volumeLost(err); logReplayed() },
+		Lost: func(err error) { n.volumeLost(err); logReplayed() },
 	})
-	r.highwater = shell.Spawn(b.system, shell.Spec[highwater.State, highwater.Command, highwater.Event, highwater.Effect]{
-		ID: "ledger/" + id.String() + "/" + b.name(), Machine: highwater.Machine(), Journal: r.store, Stream: ledgerStream(id), Level: slog.LevelDebug, Tick: highwater.Tick{},
+	r.highwater = shell.Spawn(n.system, shell.Spec[highwater.State, highwater.Command, highwater.Event, highwater.Effect]{
+		ID: "ledger/" + id.String() + "/" + n.name(), Machine: highwater.Machine(), Journal: r.store, Stream: ledgerStream(id), Level: slog.LevelDebug, Tick: highwater.Tick{},
 		Accept: func(cmd highwater.Command) bool {
 			started, ok := cmd.(highwater.LeaderStarted)
 			return !ok || r.mayLead(started.Epoch)
@@ -131,7 +131,7 @@ func newReplica(b *Broker, id core.PartitionID, replayed func()) *Replica {
 			ledgerReplayed()
 			r.started(again)
 		},
-		Lost: func(err error) { b.volumeLost(err); ledgerReplayed() },
+		Lost: func(err error) { n.volumeLost(err); ledgerReplayed() },
 	})
 	shell.Pair(r.partition, r.highwater)
 	return r
@@ -157,13 +157,13 @@ func (r *Replica) endEpoch() core.LeaderEpoch {
 
 // requestEpoch retries until the partition has that epoch or another leader.
 func (r *Replica) requestEpoch(epoch core.LeaderEpoch) {
-	b := r.broker
-	if p, known := b.control.Newest().Partition(r.id); !known || p.Leader != b.id || p.LeaderEpoch >= epoch {
+	n := r.node
+	if p, known := n.control.Newest().Partition(r.id); !known || p.Leader != n.id || p.LeaderEpoch >= epoch {
 		return
 	}
-	shell.Ask(b.controller, controller.RaiseEpoch{ID: r.id, Min: epoch}, func(_ controller.EpochRaised, failed *shell.Failed) {
+	shell.Ask(n.controller, controller.RaiseEpoch{ID: r.id, Min: epoch}, func(_ controller.EpochRaised, failed *shell.Failed) {
 		if failed != nil {
-			b.system.After(epochRetry, func() { r.requestEpoch(epoch) })
+			n.system.After(epochRetry, func() { r.requestEpoch(epoch) })
 		}
 	})
 }
@@ -173,10 +173,10 @@ func (r *Replica) tellRole() {
 	r.roleMu.Lock()
 	defer r.roleMu.Unlock()
 	r.cleaning.Changed() // the topic's settings may be new
-	img := r.broker.Image()
+	img := r.node.Image()
 	switch p, known := img.Partition(r.id); {
 	case !known:
-	case p.Leader != r.broker.id:
+	case p.Leader != r.node.id:
 		// Most changes of a topic concern only its leaders. A restarted actor has reset its view.
 		if v := r.view.Load(); v.Epoch != p.LeaderEpoch || v.Leader != p.Leader {
 			r.partition.Tell(partition.Follow{Epoch: p.LeaderEpoch, Leader: p.Leader})
@@ -214,15 +214,15 @@ func (r *Replica) releaseJoins() {
 func (r *Replica) tellImage() {
 	r.roleMu.Lock()
 	defer r.roleMu.Unlock()
-	img := r.broker.Image()
-	if p, known := img.Partition(r.id); known && p.Leader == r.broker.id {
+	img := r.node.Image()
+	if p, known := img.Partition(r.id); known && p.Leader == r.node.id {
 		r.highwater.Tell(r.applied(img, p))
 	}
 }
 
 func (r *Replica) applied(img *image.Image, p image.Partition) highwater.AppliedImage {
-	a, full := orders.Applied(img, r.id, p), r.broker.control.FullVolumes()
-	a.Unsynced, a.Fenced, a.DiskFull = r.broker.config.Unsynced, append(a.Fenced, full...), Blocked(p, full) != nil
+	a, full := orders.Applied(img, r.id, p), r.node.control.FullVolumes()
+	a.Unsynced, a.Fenced, a.DiskFull = r.node.config.Unsynced, append(a.Fenced, full...), Blocked(p, full) != nil
 	return a
 }
 

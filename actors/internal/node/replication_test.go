@@ -155,11 +155,11 @@ func TestALostVolumeKeepsNoActorOfADeletedTopic(t *testing.T) {
 	r.memory(b.ID()).Poison(errors.New("input/output error"))
 	r.produce(r.leader(id), -1, "during")
 	r.eventually("the volume is lost", func() bool { return b.Err() != nil })
-	b.Node().Drop(id)
+	b.Drop(id)
 	if again := b.Ensure(id); again != nil {
 		t.Error("a replica stands on a lost volume")
 	}
-	b.Node().Drop(id) // told once more
+	b.Drop(id) // told once more
 	r.eventually("the drops are done", b.Quiet)
 	b.ReplaceVolume(memory.New(memory.Options{}))
 	r.eventually("a replica on the volume that came back", func() bool { return b.Ensure(id) != nil })
@@ -192,9 +192,9 @@ func TestABrokerComesBackOnceItsStopIsKnown(t *testing.T) {
 // TestADropWaitsForTheReplicaThatIsBeingClosed: an actor that had not come to its close yet wrote to streams that a second
 // drop, or one of a stopped broker, had removed (testkit sim, I26 of seed 0x1fff6c7290d0188d).
 func TestADropWaitsForTheReplicaThatIsBeingClosed(t *testing.T) {
-	for name, first := range map[string]func(*rig, *node.Broker, core.PartitionID){
-		"dropped before":     func(_ *rig, b *node.Broker, id core.PartitionID) { b.Node().Drop(id) },
-		"its broker stopped": func(r *rig, b *node.Broker, _ core.PartitionID) { r.StopBroker(b.ID(), func(any) {}) },
+	for name, first := range map[string]func(*rig, *node.Node, core.PartitionID){
+		"dropped before":     func(_ *rig, b *node.Node, id core.PartitionID) { b.Drop(id) },
+		"its broker stopped": func(r *rig, b *node.Node, _ core.PartitionID) { r.StopBroker(b.ID(), func(any) {}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := memoryRig(t, 3)
@@ -209,7 +209,7 @@ func TestADropWaitsForTheReplicaThatIsBeingClosed(t *testing.T) {
 			}, func(any) { close(stuck); <-release })
 			<-stuck
 			first(r, b, id)
-			b.Node().Drop(id)
+			b.Drop(id)
 			behind := make(chan struct{})
 			store.Drop("partition/other", func(journal.Seq, error) { close(behind) })
 			<-behind

@@ -155,16 +155,16 @@ func (r *rig) leader(id core.PartitionID) *node.Replica {
 }
 
 // Brokers, Broker and Leader return the types behind those of package broker.
-func (r *rig) Brokers() (list []*node.Broker) {
+func (r *rig) Brokers() (list []*node.Node) {
 	for _, b := range r.Cluster.Brokers() {
-		list = append(list, (*node.Broker)(b))
+		list = append(list, (*node.Node)(b))
 	}
 	return list
 }
 
-func (r *rig) Broker(id core.ReplicaID) (*node.Broker, bool) {
+func (r *rig) Broker(id core.ReplicaID) (*node.Node, bool) {
 	b, ok := r.Cluster.Broker(id)
-	return (*node.Broker)(b), ok
+	return (*node.Node)(b), ok
 }
 
 func (r *rig) Leader(id core.PartitionID) (*node.Replica, bool) {

@@ -22,7 +22,7 @@ type snapshotPacer struct {
 }
 
 // Snapshot asks every replica for a snapshot that would free space or shorten its replay.
-func (n Node) Snapshot() {
+func (n *Node) Snapshot() {
 	due := func() []*Replica {
 		return slices.DeleteFunc(n.Replicas(), func(r *Replica) bool { return !r.partition.SnapshotDue() && !r.highwater.SnapshotDue() })
 	}

@@ -22,7 +22,7 @@ type transfer struct {
 // catchUpThrottle is one side of Kafka's replication throttle. Bytes are charged after they were read, so throttled
 // reads take turns. Its state belongs to the broker's io goroutine, on which all reads run.
 type catchUpThrottle struct {
-	broker *Broker
+	node   *Node
 	side   string // "leader" or "follower"
 	bucket throttle.Bucket
 	queue  []transfer
@@ -33,23 +33,23 @@ type catchUpThrottle struct {
 
 // applies exempts followers in the ISR, as Kafka does, because acks wait for them.
 func (t *catchUpThrottle) applies(to transfer) bool {
-	img := t.broker.Image()
+	img := t.node.Image()
 	p, known := img.Partition(to.id)
 	if !known || slices.Contains(p.ISR, to.follower) {
 		return false
 	}
 	list, set := img.Topics[to.id.Topic].Config[t.side+".replication.throttled.replicas"]
-	return set && controller.NamesReplica(list, to.id.Index, t.broker.id)
+	return set && controller.NamesReplica(list, to.id.Index, t.node.id)
 }
 
 func (t *catchUpThrottle) take(bytes int) (available int64) {
-	b := t.broker
-	return t.bucket.Take(int64(bytes), b.Layers(b.Image(), nil).Number(t.side+".replication.throttled.rate"), b.system.Clock.Now().Mono)
+	n := t.node
+	return t.bucket.Take(int64(bytes), n.Layers(n.Image(), nil).Number(t.side+".replication.throttled.rate"), n.system.Clock.Now().Mono)
 }
 
 // admit runs read as soon as the throttle allows it.
 func (t *catchUpThrottle) admit(to transfer, read func(maxBytes int)) {
-	t.broker.io.Post(func() {
+	t.node.io.Post(func() {
 		if !t.applies(to) {
 			t.cancel(to)
 			read(catchUpBytes)
@@ -76,7 +76,7 @@ func (t *catchUpThrottle) charge(to transfer, batches []batch.Batch) {
 	for _, b := range batches {
 		size += len(b.Bytes)
 	}
-	t.broker.io.Post(func() {
+	t.node.io.Post(func() {
 		t.take(size)
 		t.cancel(to) // a retry would read the same batches again
 		t.next()
@@ -103,8 +103,8 @@ func (t *catchUpThrottle) next() {
 		read(int(min(room, catchUpBytes)))
 	}
 	turn := t.turn
-	t.broker.system.After(throttleRetry, func() {
-		t.broker.io.Post(func() {
+	t.node.system.After(throttleRetry, func() {
+		t.node.io.Post(func() {
 			if t.turn == turn {
 				t.next()
 			}

@@ -25,7 +25,7 @@ const (
 )
 
 // AckStage is how long batches waited for a stage since the process started.
-func (c *Totals) AckStage(s AckStage) histogram.Snapshot { return c.stages[s].Snapshot() }
+func (rec *Recorder) AckStage(s AckStage) histogram.Snapshot { return rec.stages[s].Snapshot() }
 
 type mirroredTopic struct {
 	mirror core.MirrorName
@@ -41,33 +41,33 @@ type AckWait struct {
 
 // AckWaits are those of every mirror that gated since the process started, in no order. A batch that was
 // given up counts with the time it had waited.
-func (c *Totals) AckWaits() []AckWait {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	list := make([]AckWait, 0, len(c.waits))
-	for key, h := range c.waits {
+func (rec *Recorder) AckWaits() []AckWait {
+	rec.mu.RLock()
+	defer rec.mu.RUnlock()
+	list := make([]AckWait, 0, len(rec.waits))
+	for key, h := range rec.waits {
 		list = append(list, AckWait{key.mirror, key.topic, h.Snapshot()})
 	}
 	return list
 }
 
-func (c *Totals) waitsFor(mirror core.MirrorName, topic core.TopicID) *histogram.Histogram {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (rec *Recorder) waitsFor(mirror core.MirrorName, topic core.TopicID) *histogram.Histogram {
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
 	key := mirroredTopic{mirror, topic}
-	if c.waits == nil {
-		c.waits = map[mirroredTopic]*histogram.Histogram{}
+	if rec.waits == nil {
+		rec.waits = map[mirroredTopic]*histogram.Histogram{}
 	}
-	if c.waits[key] == nil {
-		c.waits[key] = &histogram.Histogram{}
+	if rec.waits[key] == nil {
+		rec.waits[key] = &histogram.Histogram{}
 	}
-	return c.waits[key]
+	return rec.waits[key]
 }
 
 // AckTiming follows the batches that wait at one leader. It sees the events of the HW machine on its actor's
 // goroutine, so it needs no lock, and decides nothing.
 type AckTiming struct {
-	totals *Totals
+	totals *Recorder
 	topic  core.TopicID
 	mode   AckMode // of the newest ledger entry
 
@@ -111,8 +111,8 @@ type timedEnd struct {
 const writtenMost = 4096
 
 // AckTiming returns the observer for one replica of a topic.
-func (s *Recorder) AckTiming(topic core.TopicID) AckTiming {
-	return AckTiming{totals: &s.Totals, topic: topic}
+func (rec *Recorder) AckTiming(topic core.TopicID) AckTiming {
+	return AckTiming{totals: rec, topic: topic}
 }
 
 // Count adds acknowledged batches under the mode of the newest ledger entry.

@@ -28,16 +28,16 @@ type MirrorLag struct {
 
 // MirrorRejections counts, by reason, how often the sync mirroring of a topic was turned down since the process
 // started. The reasons of the KIP are always there.
-func (c *Totals) MirrorRejections(name core.MirrorName) map[string]int64 {
-	s := c.mirror(name)
+func (rec *Recorder) MirrorRejections(name core.MirrorName) map[string]int64 {
+	s := rec.mirror(name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.rejected)
 }
 
 // MirrorLag is false while no fetch of the partition was answered since the process started.
-func (c *Totals) MirrorLag(name core.MirrorName, id core.PartitionID) (MirrorLag, bool) {
-	s := c.mirror(name)
+func (rec *Recorder) MirrorLag(name core.MirrorName, id core.PartitionID) (MirrorLag, bool) {
+	s := rec.mirror(name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	tracks := s.tracks[id.Topic]
@@ -45,7 +45,7 @@ func (c *Totals) MirrorLag(name core.MirrorName, id core.PartitionID) (MirrorLag
 		return MirrorLag{}, false
 	}
 	t := &tracks[id.Index]
-	now := c.clock.Now().Mono
+	now := rec.clock.Now().Mono
 	lag := MirrorLag{Offsets: t.offsets, Bytes: t.bytes, AgeNs: now - t.at}
 	if len(t.ahead) > 0 {
 		lag.BehindNs = now - t.ahead[0].at
@@ -60,22 +60,22 @@ type mirrorStats struct {
 	tracks   map[core.TopicID][]track
 }
 
-func (c *Totals) mirror(name core.MirrorName) *mirrorStats {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.mirrors == nil {
-		c.mirrors = map[core.MirrorName]*mirrorStats{}
+func (rec *Recorder) mirror(name core.MirrorName) *mirrorStats {
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
+	if rec.mirrors == nil {
+		rec.mirrors = map[core.MirrorName]*mirrorStats{}
 	}
-	if c.mirrors[name] == nil {
-		c.mirrors[name] = &mirrorStats{tracks: map[core.TopicID][]track{},
+	if rec.mirrors[name] == nil {
+		rec.mirrors[name] = &mirrorStats{tracks: map[core.TopicID][]track{},
 			rejected: map[string]int64{RejectedReleased: 0, RejectedFailing: 0, RejectedVersionMismatch: 0}}
 	}
-	return c.mirrors[name]
+	return rec.mirrors[name]
 }
 
 // MirrorObserver returns the function that counts the events of one mirror.
-func (s *Recorder) MirrorObserver(name core.MirrorName) func(mirror.Event) {
-	return s.mirror(name).observe
+func (rec *Recorder) MirrorObserver(name core.MirrorName) func(mirror.Event) {
+	return rec.mirror(name).observe
 }
 
 func (s *mirrorStats) observe(ev mirror.Event) {

@@ -23,14 +23,8 @@ const (
 	ackModes
 )
 
-// Recorder is the writing side of Totals, whose own methods are public through broker.Cluster.
-type Recorder struct{ Totals }
-
-// NewRecorder starts at zero.
-func NewRecorder(clock shell.Clock) *Recorder { return &Recorder{Totals{clock: clock}} }
-
-// Totals cover all partitions since the process started.
-type Totals struct {
+// Recorder keeps totals over all partitions since the process started.
+type Recorder struct {
 	clock     shell.Clock
 	acks      [ackModes]atomic.Int64
 	stages    [ackStages]histogram.Histogram
@@ -40,6 +34,9 @@ type Totals struct {
 	waits   map[mirroredTopic]*histogram.Histogram // of acks for one mirror
 	mirrors map[core.MirrorName]*mirrorStats
 }
+
+// NewRecorder starts at zero.
+func NewRecorder(clock shell.Clock) *Recorder { return &Recorder{clock: clock} }
 
 // Elections are what the controller changed, in totals since process start.
 type Elections struct {
@@ -52,18 +49,18 @@ type Elections struct {
 type elections struct{ isrShrinks, isrExpands, newLeaders, unclean atomic.Int64 }
 
 // Acks is how many batches were acknowledged under a mode since the process started.
-func (c *Totals) Acks(m AckMode) int64 { return c.acks[m].Load() }
+func (rec *Recorder) Acks(m AckMode) int64 { return rec.acks[m].Load() }
 
 // Elections is what the controller changed since the process started.
-func (c *Totals) Elections() Elections {
-	e := &c.elections
+func (rec *Recorder) Elections() Elections {
+	e := &rec.elections
 	return Elections{ISRShrinks: e.isrShrinks.Load(), ISRExpands: e.isrExpands.Load(), NewLeaders: e.newLeaders.Load(), Unclean: e.unclean.Load()}
 }
 
 // Published compares facts of the controller with the image they are about to change. The facts of a start
 // are whole topics, and say nothing of a change.
-func (s *Recorder) Published(img *image.Image, e controller.Publish) {
-	counts := &s.elections
+func (rec *Recorder) Published(img *image.Image, e controller.Publish) {
+	counts := &rec.elections
 	for _, fact := range e.Facts {
 		switch f := fact.(type) {
 		case image.PartitionChanged:
@@ -71,7 +68,7 @@ func (s *Recorder) Published(img *image.Image, e controller.Publish) {
 				counts.changed(before, f.Partition)
 			}
 		case image.TopicGone:
-			s.forget(f.ID)
+			rec.forget(f.ID)
 		default: // not about elections
 		}
 	}
@@ -92,12 +89,12 @@ func (e *elections) changed(before, now image.Partition) {
 	}
 }
 
-func (c *Totals) forget(topic core.TopicID) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for key := range c.waits {
+func (rec *Recorder) forget(topic core.TopicID) {
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
+	for key := range rec.waits {
 		if key.topic == topic {
-			delete(c.waits, key)
+			delete(rec.waits, key)
 		}
 	}
 }
