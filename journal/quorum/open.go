@@ -30,10 +30,18 @@ func Open(members []Member, o Options) (*Quorum, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A volume does not count while it is refilled. Interrupted refills go first, or another crash could leave too few.
+	var behind []*member
 	for _, m := range q.members {
-		if m.err != nil || m == best || m.agrees(best) {
-			continue
+		switch {
+		case m.err != nil || m == best || m.agrees(best):
+		case m.content.refilling:
+			behind = slices.Insert(behind, 0, m)
+		default:
+			behind = append(behind, m)
 		}
+	}
+	for _, m := range behind {
 		if _, err := q.refill(best.journal, best.content, m.journal, m.content, best.content.last); err != nil {
 			m.err = fmt.Errorf("refill from broker %d: %w", best.id, err)
 		}

@@ -1,0 +1,49 @@
+package quorum
+
+import (
+	"slices"
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/journal"
+	"lockstep/journal/journaltest"
+)
+
+// crashingJournal calls crash when a refill copies its first entries.
+type crashingJournal struct {
+	journal.Journal
+	crash func()
+}
+
+func (j crashingJournal) Append(s journal.Stream, entries []core.Entry, done journal.Done) journal.Seq {
+	if s != Stream {
+		j.crash()
+	}
+	return j.Journal.Append(s, entries, done)
+}
+
+func TestTwoInterruptedRefillsLeaveAReadableQuorum(t *testing.T) {
+	d := newDisks(3)
+	members := d.members()
+	members[0].Journal = nil // volume 1 falls behind
+	q, err := Open(members, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	journaltest.Append(t, q, "control/a", journaltest.Event("one"))
+	journaltest.Append(t, d.of[2], Stream, core.Entry{Kind: kindBegin}) // a refill of volume 3 was interrupted
+
+	members = d.members()
+	members[0].Journal = crashingJournal{d.of[0], func() {
+		for _, j := range d.of {
+			j.Poison(journal.ErrClosed)
+		}
+	}}
+	if _, err := Open(members, Options{}); err == nil {
+		t.Fatal("the start was not interrupted")
+	}
+	d.Crash(t, nil)
+	if got := journaltest.Replayed(t, d.Open(t), "control/a"); !slices.Equal(got, []string{"1 one"}) {
+		t.Fatalf("replayed %q", got)
+	}
+}
