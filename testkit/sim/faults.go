@@ -101,6 +101,8 @@ func (f *faults) inject(p planned) {
 		}
 	case "seam-delay", "seam-drop":
 		f.disturbSeams(r, s, p.Kind == "seam-drop")
+	case "quiet":
+		w.load.quietUntil = w.now + logUniform(r, sec, 15*sec)
 	case "reset":
 		for _, c := range w.net.conns {
 			if c.host.site == s && chance(r, 0.3) {
@@ -180,7 +182,20 @@ func (f *faults) kill(r *rand.Rand, s *site) {
 		return
 	}
 	s.kill()
-	f.world.after(logUniform(r, 50*ms, 20*sec), s.boot)
+	f.world.after(logUniform(r, 50*ms, 20*sec), func() {
+		if s.boot(); s.alive() != nil {
+			f.interruptRecovery(r, s.proc, 0)
+		}
+	})
+}
+
+// interruptRecovery sometimes kills a process while it refills or replays its volumes, which it starts after the delay.
+func (f *faults) interruptRecovery(r *rand.Rand, p *process, delay int64) {
+	p.after(delay+logUniform(r, ms, 30*ms), func() {
+		if chance(r, 0.3) && !f.world.healed {
+			f.kill(r, p.site)
+		}
+	})
 }
 
 // hole swallows one direction of a link, or both.
@@ -233,7 +248,9 @@ func (f *faults) poisonBroker(r *rand.Rand, s *site, b *broker) {
 	f.world.say("%s: the volume of %s fails", s.id, b.name())
 	b.lost = errDisk
 	b.disk.fail()
-	b.home.Go(func() { b.startAfter(downtime(r)) })
+	down := downtime(r)
+	b.home.Go(func() { b.startAfter(down) })
+	f.interruptRecovery(r, b.home, down)
 }
 
 func downtime(r *rand.Rand) int64 { return logUniform(r, 200*ms, 30*sec) }

@@ -52,7 +52,7 @@ type TopicOptions struct {
 var Kinds = []string{
 	"kill", "stop-broker", "poison", "slow-disk", "cut", "hole-to", "hole-from", "pause", "hold-image", "starve", "panic", "usurp", "isr-window", "clock-step",
 	"release", "alter", "grow", "hold", "forget", "wipe", "isr-removal", reassignKind, "delete-records",
-	"seam-delay", "seam-drop", "reset",
+	"seam-delay", "seam-drop", "reset", "quiet",
 }
 
 // moveKinds are what an operator does once in a run, if at all: each is on in one seed of five.

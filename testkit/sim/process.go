@@ -29,6 +29,7 @@ type process struct {
 	*host
 	daemon  *daemon.Daemon
 	cluster *shipped.Cluster
+	control *quorum.Quorum
 	ready   bool
 	began   int64
 	life    int
@@ -66,7 +67,7 @@ func newProcess(s *site) *process {
 }
 
 // start opens the control quorum and runs the daemon's own wiring on it.
-func (p *process) start() error {
+func (p *process) start() (err error) {
 	w, s := p.world, p.site
 	w.say("%s: process %d starts", s.id, p.life)
 	var members []quorum.Member
@@ -76,17 +77,17 @@ func (p *process) start() error {
 		members = append(members, quorum.Member{ID: b.id, Journal: v})
 		volumes = append(volumes, shipped.Volume{ID: b.id, Store: v, Lossy: b.disk.wiped})
 	}
-	control, err := quorum.Open(members, quorum.Options{Scheduler: p})
+	p.control, err = quorum.Open(members, quorum.Options{Scheduler: p})
 	if err != nil {
 		return err
 	}
 	p.daemon, err = daemon.Host(p.config(), daemon.Hosting{
 		Env: p.env, Clock: actorClock{p}, Log: p.logger(), Listen: p.listen, Exit: p.exit,
-		Cluster: s.id, Volumes: volumes, Control: control,
+		Cluster: s.id, Volumes: volumes, Control: p.control,
 		Reopen: func(id core.ReplicaID) (journal.Volume, bool, error) {
 			v := p.broker(id).disk.open(p.host)
 			w.cover(coverRejoin)
-			return v, false, control.Rejoin(id, v)
+			return v, false, p.control.Rejoin(id, v)
 		},
 		Configure: func(o *shipped.Options) { o.Intercept, o.Quarantine = p.intercept, p.site.quarantine },
 		ConfigureBus: func(o *bus.Options) {

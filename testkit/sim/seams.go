@@ -60,6 +60,8 @@ func (f *faults) disturbSeams(r *rand.Rand, at *site, drop bool) {
 	}
 	if chance(r, 0.5) {
 		f.panics(r, at) // may raise an epoch, which gives the image feed something to carry
+	} else if drop {
+		home.after(d, func() { f.world.load.quietUntil = f.world.now + 4*sec })
 	}
 	home.after(d+sec, func() { f.world.oracle.recovers(home) })
 }

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"bytes"
-	"errors"
 	"path"
 
 	"lockstep/actors/core"
@@ -16,7 +15,6 @@ import (
 	"lockstep/actors/core/transaction"
 	"lockstep/actors/shell"
 	"lockstep/journal"
-	"lockstep/journal/quorum"
 	"lockstep/protocol/perr"
 )
 
@@ -118,7 +116,7 @@ func (a *actor[S, C, E, F]) appended(seq journal.Seq) {
 
 // checkReplay verifies that replaying the stream gives the live state, if all of it is durable (I49).
 func (a *actor[S, C, E, F]) checkReplay() {
-	if a.state == nil || a.Durable() < a.issued {
+	if a.state == nil || a.Durable() < a.issued || a.home.control.Err() != nil {
 		return
 	}
 	m := a.spec.Machine
@@ -134,7 +132,6 @@ func (a *actor[S, C, E, F]) checkReplay() {
 		return err
 	})
 	switch {
-	case errors.Is(err, quorum.ErrLost):
 	case err != nil:
 		a.home.world.found("I51", "%s: %s cannot be replayed: %v", a.home.site.id, a.ID(), err)
 	case !bytes.Equal(m.Snapshot(a.state), m.Snapshot(state)):
@@ -157,8 +154,10 @@ func (p *process) watchMirror(a *mirrorActor) {
 	before(&a.spec.Perform, func(f mirror.Effect) {
 		if e, ok := f.(mirror.Publish); ok {
 			p.published(e.Facts)
-		} else if e, ok := f.(mirror.WritePidReset); ok {
-			p.world.oracle.reset(p.site, e.ID, e.Keep)
+		} else if e, ok := f.(mirror.RunStep); ok {
+			for _, reset := range e.Resets {
+				p.world.oracle.reset(p.site, reset.ID, reset.Keep)
+			}
 		}
 	})
 }

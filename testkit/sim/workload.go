@@ -20,9 +20,10 @@ import (
 
 // workload is the clients of a replication run: producers of unique values, and consumers.
 type workload struct {
-	world     *world
-	producers []*producer
-	stopped   bool // no new batches
+	world      *world
+	producers  []*producer
+	quietUntil int64 // no new batches until then, so that traffic cannot hide a lost message
+	stopped    bool  // no new batches
 }
 
 // producer pipelines bursts of batches to one partition, and retries them in order with the same sequences.
@@ -81,7 +82,7 @@ func (l *workload) addProducer(s *site, id core.PartitionID) {
 func (p *producer) produce() {
 	w := p.world
 	for p.sleep(within(p.random, 0, sec)); !w.load.stopped && !p.leaves; {
-		if p.target.gone || p.idempotent && p.header.ProducerID < 0 && !p.initialize() {
+		if p.target.gone || w.load.quietUntil > w.now || p.idempotent && p.header.ProducerID < 0 && !p.initialize() {
 			p.sleep(within(p.random, 100*ms, sec))
 			continue
 		}
