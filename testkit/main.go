@@ -14,6 +14,7 @@ import (
 	"lockstep/testkit/fuzz"
 	"lockstep/testkit/internal/bench"
 	"lockstep/testkit/internal/compat"
+	"lockstep/testkit/internal/disasters"
 	"lockstep/testkit/internal/migration"
 	"lockstep/testkit/model"
 	"lockstep/testkit/mutants"
@@ -33,6 +34,7 @@ type program struct {
 	Compat      compat.Command         `cmd:"" help:"Check stored data, mirroring, flags and the Go API against a release built from git history."`
 	Connections connections.Command    `cmd:"" help:"Measure the latency and memory cost of thousands of idle connections."`
 	Crash       crash.Command          `cmd:"" help:"Repeatedly kill -9 a clusterd under load and check that no acknowledged record is lost."`
+	Disasters   disasters.Command      `cmd:"" help:"Put two sites through random disasters, and check audits and previews against what clients recorded."`
 	Faults      faults.Command         `cmd:"" help:"Run two or three clusters under random faults and check for lost records and incorrect errors."`
 	Frames      frameworks.Command     `cmd:"" name:"frameworks" help:"Run Kafka Streams and Kafka Connect under kill -9 and broker stops, and check their output."`
 	Fuzz        fuzz.Command           `cmd:"" help:"Run every fuzz target, checking decoders for panics and excessive allocation."`

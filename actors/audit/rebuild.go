@@ -1,7 +1,6 @@
 package audit
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -89,7 +88,9 @@ func rebuild[S, C, E, F any](m core.Machine[S, C, E, F], r *disk.Reader, name jo
 		exact := !f.Copy && (q.UntilMs == 0 || f.WallMs != 0)
 		if isControl(name) {
 			_, quorumSeq = quorum.Place(entry)
-			f.WallMs, exact = cmp.Or(int64(entry.Note), f.WallMs), exact || q.UntilMs != 0 && entry.Note != 0
+			if f.WallMs = int64(entry.Note); q.UntilMs != 0 { // the entry keeps its own time when it is copied
+				exact = f.WallMs != 0
+			}
 		}
 		switch {
 		case f.Seq <= reached || q.reaches(f):

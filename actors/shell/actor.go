@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"lockstep/actors/core"
+	"lockstep/actors/internal/eventlog"
 	"lockstep/journal"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/wire"
@@ -338,7 +339,7 @@ func (a *machineActor[S, C, E, F]) log(ev E, entry core.Entry) {
 	if entry.Kind == core.EntryBatch {
 		attrs = append(attrs, slog.Int64("base", int64(entry.Base)), slog.Int64("last", int64(entry.Last)), slog.Int("bytes", len(entry.Payload)))
 	} else {
-		attrs = append(attrs, eventFields(ev)...)
+		attrs = append(attrs, eventlog.Fields(ev)...)
 	}
 	logger.LogAttrs(ctx, level, strings.TrimPrefix(name, "*"), attrs...)
 }

@@ -41,6 +41,7 @@ type Reader struct {
 	Problems []string        // damage, and data that should be there and is not
 
 	dir      vfs.FS
+	pinned   uint64 // an index that was durable
 	segments []*segment
 	inMemory int
 	spill    *os.File
@@ -86,7 +87,7 @@ func (r *Reader) problem(file, format string, args ...any) {
 
 func (r *Reader) load(ctx context.Context, o ReadOptions) error {
 	pin, _, pinned, pinErr := log.ReadPin(r.dir)
-	if !pinned || pinErr != nil {
+	if r.pinned = pin.Index; !pinned || pinErr != nil {
 		r.problem("pin", "is missing or damaged, so a truncation could go unnoticed")
 	}
 	numbers, err := begunSegments(r.dir)
@@ -150,7 +151,7 @@ func (r *Reader) scan(f vfs.File, h log.SegmentHeader, active, chained bool) (lo
 	if err != nil {
 		return end.Hash, err
 	}
-	if end.Stop != nil && (!active || end.Acknowledged) && (!active || !r.readableNow(f, h, end.Offset)) {
+	if end.Stop != nil && (!active || end.Next <= r.pinned || end.Acknowledged && !r.readableNow(f, h, end.Offset)) {
 		r.Problems = append(r.Problems, fmt.Sprintf("%v (entry %d)", end.Stop, end.Next))
 	}
 	built, err := r.keep(x.encode())

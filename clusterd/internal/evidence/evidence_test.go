@@ -148,4 +148,8 @@ func TestLedgerRetention(t *testing.T) {
 	}
 	expect(Retention{LedgerMs: -1, AuditMs: -1}, false, 0, 3)
 	expect(Retention{LedgerMs: -1, AuditMs: day.Milliseconds()}, false, 0, 2)
+	wait(t, func(done journal.Done) { Volume{l.Volume}.Drop(name, done) })
+	if _, last := l.Bounds(name); last != 3*perDay {
+		t.Errorf("dropping a fully folded ledger took sequence %d, which audits would report as a missing entry", last)
+	}
 }

@@ -21,7 +21,8 @@ type Volume struct{ *volume.Volume }
 
 // Drop resets a ledger instead of deleting it. A replica that comes back must not find its old high watermark.
 func (v Volume) Drop(s journal.Stream, done journal.Done) {
-	if dropped, last := v.Bounds(s); s.IsLedger() && last > dropped {
+	_, ranges := v.Bounds(audit.FoldedStream(s))
+	if dropped, last := v.Bounds(s); s.IsLedger() && (last > dropped || ranges > 0) {
 		v.Snapshot(s, highwater.Machine().Snapshot(highwater.New("")), done)
 		return
 	}

@@ -17,7 +17,7 @@ import (
 
 // Command is `testkit bench`.
 type Command struct {
-	Cases      []string      `arg:"" optional:"" enum:"local,wan,throughput,mirrormaker,catchup,ack,idle,failover" help:"Cases to run (default all): ${enum}."`
+	Cases      []string      `arg:"" optional:"" enum:"local,wan,throughput,mirrormaker,catchup,audit,ack,idle,failover" help:"Cases to run (default all): ${enum}."`
 	Quick      bool          `help:"Use 1 s samples, barely warm Kafka up, and stop at 5,000 partitions."`
 	Partitions []int         `help:"SYNC partitions for ack, idle and failover, in multiples of 100 (default 500,5000,20000)."`
 	Rates      []int         `default:"5,100,1000" help:"Records per second for wan."`
@@ -117,6 +117,7 @@ func (c *Command) Run() (err error) {
 		r.peers = nil
 	})
 	measure("catchup", run.catchUp, "catchup")
+	measure("audit", run.audit, "audit")
 	for _, n := range c.Partitions {
 		measure(fmt.Sprint(n, " partitions"), func(r run) { r.scale(n) }, "ack", "idle", "failover")
 	}

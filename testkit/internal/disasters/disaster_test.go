@@ -6,8 +6,13 @@ import (
 	"lockstep/testkit/binaries"
 )
 
+func TestMain(m *testing.M) {
+	defer binaries.Remove()
+	m.Run()
+}
+
 func TestAuditsAgreeWithClientsAfterADisaster(t *testing.T) {
-	t.Cleanup(binaries.Remove)
+	t.Parallel()
 	if d := run(t, 1); d.lost == 0 {
 		t.Errorf("the steps %v lost nothing, so choose a seed that does", d.steps)
 	}

@@ -29,7 +29,7 @@ var (
 func TestPages(t *testing.T) {
 	runbooks, err := filepath.Glob("docs/runbooks/*.md")
 	must(t, err)
-	for _, page := range append([]string{"README.md", "docs/quick-start.md"}, runbooks...) {
+	for _, page := range append([]string{"README.md", "docs/quick-start.md", "docs/audit.md"}, runbooks...) {
 		t.Run(strings.TrimSuffix(filepath.Base(page), ".md"), func(t *testing.T) {
 			t.Parallel()
 			output, err := runScript(t, pageScript(t, page, read(t, page)))
@@ -56,7 +56,7 @@ func TestFailingStepFailsThePage(t *testing.T) {
 func pageScript(t *testing.T, page, text string) string {
 	t.Helper()
 	var script, indent string
-	if strings.HasPrefix(page, "docs/runbooks/") {
+	if strings.HasPrefix(page, "docs/runbooks/") || page == "docs/audit.md" {
 		script = "set_up_sites\n"
 		if !strings.Contains(text, "<!-- test: no-mirror -->") {
 			script += "set_up_mirror\n"

@@ -1,9 +1,0 @@
-package shell
-
-import (
-	"log/slog"
-
-	"lockstep/actors/internal/eventlog"
-)
-
-func eventFields[E any](event E) []slog.Attr { return eventlog.Fields(event) }
