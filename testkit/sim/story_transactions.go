@@ -71,6 +71,7 @@ func (t *transactor) runOne(c *client) bool {
 		t.world.cover(coverCommit)
 	case end.Commit && c.target == t.east && t.mayFailOver:
 		t.history[n] = commitInterrupted
+		c.Go(func() { t.retryCommit(newClient(c.host, t.east), n, end) })
 	case end.Commit:
 		t.history[n] = commitUnknown
 	case ok:
@@ -80,6 +81,21 @@ func (t *transactor) runOne(c *client) bool {
 		t.header.ProducerID, t.header.ProducerEpoch = got.ProducerID, got.ProducerEpoch
 	}
 	return ok
+}
+
+// retryCommit is a producer that stays at the old source through the failover and the failback.
+func (t *transactor) retryCommit(c *client, n int, end kmsg.EndTxnRequest) {
+	for ; !t.stopped; c.sleep(sec) {
+		coordinator, ok := c.coordinator(transactionalID, 1)
+		if !ok {
+			continue
+		}
+		if got, err := end.RequestWith(context.Background(), coordinator); err == nil && got.ErrorCode == 0 {
+			t.world.say("%s: transaction %d: commit acknowledged on a retry", c.target.id, n)
+			t.history[n] = committed
+			return
+		}
+	}
 }
 
 func (t *transactor) writeAll(c *client, n int64) bool {

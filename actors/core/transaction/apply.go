@@ -10,6 +10,8 @@ func apply(s *State, ev Event) {
 		s.put(ev.ID, s.txns[ev.ID].after(ev))
 	case TransactionCompleted:
 		s.put(ev.ID, s.txns[ev.ID].after(ev))
+	case CommitInterrupted:
+		s.put(ev.ID, s.txns[ev.ID].after(ev))
 	case TransactionalIDExpired:
 		s.put(ev.ID, nil)
 	case SettingsChanged:
@@ -92,7 +94,7 @@ func (r *TransactionRecord) after(ev DurableEvent) *TransactionRecord {
 		n.Partitions = append(n.Partitions, e.Partitions...)
 		n.Groups = append(n.Groups, e.Groups...)
 	case TransactionPrepared:
-		n.ID, n.UpdatedMs, n.Phase = e.ID, e.At, int8(PrepareAbort)
+		n.ID, n.UpdatedMs, n.Phase, n.Interrupted = e.ID, e.At, int8(PrepareAbort), false
 		if e.Commit {
 			n.Phase = int8(PrepareCommit)
 		}
@@ -111,6 +113,8 @@ func (r *TransactionRecord) after(ev DurableEvent) *TransactionRecord {
 			n.PreviousID, n.ProducerID, n.Epoch, n.NextID = n.ProducerID, n.NextID, 0, -1
 		}
 		n.Partitions, n.Groups = nil, nil
+	case CommitInterrupted:
+		n.ID, n.Interrupted = e.ID, true
 	case TransactionalIDExpired:
 	default:
 		panic("transaction: unknown event")

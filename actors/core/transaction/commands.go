@@ -88,7 +88,8 @@ const (
 type AbortOpen struct {
 	Topic     core.TopicID
 	Producers []int64
-	// AnyProducer aborts every open transaction on the topic, whatever Producers lists.
+	// AnyProducer aborts every open transaction on the topic, whatever Producers lists, and interrupts the commits that
+	// still wait for it.
 	AnyProducer bool
 }
 

@@ -88,6 +88,9 @@ func (t *turn) decided(c EndTxn) {
 }
 
 func (t *turn) ended(c EndTxn) Ended {
+	if t.record.Interrupted {
+		return Ended{Ref: c.Ref, Code: perr.ProducerFenced, Text: "another cluster took over before the commit was complete", ProducerID: -1, Epoch: -1}
+	}
 	if !c.Bump {
 		return Ended{Ref: c.Ref, ProducerID: -1, Epoch: -1}
 	}

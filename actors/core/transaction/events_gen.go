@@ -258,6 +258,34 @@ func (m *TransactionalIDExpired) readFrom(r *wire.Reader, version int16, flexibl
 	}
 }
 
+// CommitInterrupted says that another cluster took over a topic before the prepared commit was
+// confirmed there.
+type CommitInterrupted struct {
+	// The transactional id.
+	ID string
+}
+
+// Default sets every field to its default.
+func (m *CommitInterrupted) Default() {
+	*m = CommitInterrupted{}
+}
+
+func (m *CommitInterrupted) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.ID, flexible)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *CommitInterrupted) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.ID = r.String(flexible)
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // TransactionRecord is one transactional id.
 type TransactionRecord struct {
 	// The transactional id.
@@ -284,6 +312,8 @@ type TransactionRecord struct {
 	StartMs int64
 	// Newest change, Unix milliseconds.
 	UpdatedMs int64
+	// The newest end of a transaction was followed by CommitInterrupted.
+	Interrupted bool
 }
 
 // Default sets every field to its default.
@@ -311,7 +341,17 @@ func (m *TransactionRecord) appendTo(b []byte, version int16, flexible bool) []b
 	b = wire.AppendInt64(b, m.StartMs)
 	b = wire.AppendInt64(b, m.UpdatedMs)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.Interrupted {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Interrupted {
+			b = wire.AppendTag(b, 11400, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Interrupted)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -341,7 +381,16 @@ func (m *TransactionRecord) readFrom(r *wire.Reader, version int16, flexible boo
 	m.StartMs = r.Int64()
 	m.UpdatedMs = r.Int64()
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 11400:
+				func(r *wire.Reader) {
+					m.Interrupted = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 
@@ -395,6 +444,9 @@ func (TransactionCompleted) isDurable() {}
 func (TransactionalIDExpired) isEvent()   {}
 func (TransactionalIDExpired) isDurable() {}
 
+func (CommitInterrupted) isEvent()   {}
+func (CommitInterrupted) isDurable() {}
+
 // EncodeEvent renders a durable event: int16 message id, int16 version, flexible body.
 func EncodeEvent(e DurableEvent) []byte {
 	switch e := e.(type) {
@@ -408,6 +460,8 @@ func EncodeEvent(e DurableEvent) []byte {
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 183), 0), 0, true)
 	case TransactionalIDExpired:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 184), 0), 0, true)
+	case CommitInterrupted:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 185), 0), 0, true)
 	default:
 		panic(fmt.Sprintf("transaction: %T is not a durable event of this machine", e))
 	}
@@ -438,6 +492,10 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		out = e
 	case id == 184 && version >= 0 && version <= 0: // TransactionalIDExpired
 		var e TransactionalIDExpired
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 185 && version >= 0 && version <= 0: // CommitInterrupted
+		var e CommitInterrupted
 		e.readFrom(&r, version, true)
 		out = e
 	default:

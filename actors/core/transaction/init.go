@@ -96,12 +96,17 @@ func (s *State) abortOpen(c AbortOpen, now core.Now) outcome {
 	producers := producerSet(c.Producers)
 	for _, id := range s.ids() {
 		r := s.txns[id]
-		if r.phase() != Ongoing || !c.AnyProducer && !producers[r.ProducerID] ||
+		committing := c.AnyProducer && r.phase() == PrepareCommit
+		if r.phase() != Ongoing && !committing || !c.AnyProducer && !producers[r.ProducerID] ||
 			!slices.ContainsFunc(r.Partitions, func(p PartitionRecord) bool { return p.Topic == c.Topic }) {
 			continue
 		}
 		t := s.begin(id, now)
-		t.fence()
+		if committing {
+			t.interruptCommit(c.Topic)
+		} else {
+			t.fence()
+		}
 		t.finish()
 		first = t.join(&out, first)
 	}

@@ -25,7 +25,7 @@ func (t *turn) send() {
 		t.due[at] = due{asked: true, tries: d.tries + 1}
 		commit := t.record.phase() == PrepareCommit
 		if at.Group != "" {
-			t.out.Late = append(t.out.Late, EndOffsets{ID: t.id, ProducerID: t.record.ProducerID, Epoch: t.record.Epoch, Group: at.Group, Commit: commit})
+			t.out.Late = append(t.out.Late, EndOffsets{ID: t.id, ProducerID: t.record.ProducerID, Epoch: t.record.Epoch, Group: at.Group, Commit: commit && !t.record.Interrupted})
 		} else {
 			t.out.Late = append(t.out.Late, WriteMarker{ID: t.id, ProducerID: t.record.ProducerID, Epoch: t.record.Epoch, Partition: at.Partition, Commit: commit, Tries: d.tries})
 		}

@@ -9,6 +9,7 @@ import "lockstep/actors/core/rules"
 var abortOpenAtHandover = rules.Kept("C8 abortOpenAtHandover")
 var answerWhenEnded = rules.Kept("C12 answerWhenEnded")
 var commitProgressLast = rules.Kept("C12 commitProgressLast")
+var failInterruptedCommit = rules.Kept("C12 failInterruptedCommit")
 var requireOwnProducer = rules.Kept("C13 requireOwnProducer")
 var answerOnlyDurable = rules.Kept("D25 answerOnlyDurable")
 var boundShards = rules.Kept("I61 boundShards")

@@ -16,14 +16,15 @@ func (c *Plane) yieldMirrored(before *image.Image, facts []image.Fact) {
 		if !ok || m.Topic.State != image.MirrorMirroring {
 			continue
 		}
-		if sync := img.Sync[m.ID]; len(sync.Gates) > 0 || sync.Fence.Number != 0 {
-			c.registration.Tell(registration.YieldTopic{Topic: m.ID})
-		}
 		// The other cluster aborted the open transactions when it took over, so they must not commit here later. This
 		// is repeated just before the topic becomes writable again, in case of a restart in between.
 		was := before.Mirrors[m.ID]
 		if _, exists := img.Topic(m.ID); exists && (was.State != image.MirrorMirroring || m.Topic.Opening) {
 			Server{c}.AbortOpen(transaction.AbortOpen{Topic: m.ID, AnyProducer: true})
+		}
+		// This comes second, because a commit that waits for a gate must be interrupted before the gate goes.
+		if sync := img.Sync[m.ID]; len(sync.Gates) > 0 || sync.Fence.Number != 0 {
+			c.registration.Tell(registration.YieldTopic{Topic: m.ID})
 		}
 	}
 }
