@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -311,8 +310,8 @@ func (m *mirrorRun) readLeaders(md metadata, now time.Time) {
 
 // observe tells the mirror which topics of the source match its patterns and are not mirrored yet.
 func (m *mirrorRun) observe(ctx context.Context, conn *Conn, md metadata) error {
-	include, exclude := patterns(m.watch.Include), patterns(m.watch.Exclude)
-	found := md.matching(func(name string) bool { return anyMatches(include, name) && !anyMatches(exclude, name) })
+	include, exclude := pattern.NewList(m.watch.Include), pattern.NewList(m.watch.Exclude)
+	found := md.matching(func(name string) bool { return include.Match(name) && !exclude.Match(name) })
 	found = slices.DeleteFunc(found, func(t mirror.SourceTopic) bool { _, ok := m.topics[t.ID]; return ok })
 	found, err := m.withoutLoops(ctx, conn, found)
 	if err != nil {
@@ -332,20 +331,4 @@ func (m *mirrorRun) observe(ctx context.Context, conn *Conn, md metadata) error 
 	}
 	m.home().Tell(m.name, cmd)
 	return nil
-}
-
-// patterns compiles regular expressions that must match the whole name. One that does not compile was
-// refused when it was set, and matches nothing here.
-func patterns(list []string) []*regexp.Regexp {
-	var out []*regexp.Regexp
-	for _, p := range list {
-		if re, err := pattern.Compile(p); err == nil {
-			out = append(out, re)
-		}
-	}
-	return out
-}
-
-func anyMatches(list []*regexp.Regexp, name string) bool {
-	return slices.ContainsFunc(list, func(re *regexp.Regexp) bool { return re.MatchString(name) })
 }
