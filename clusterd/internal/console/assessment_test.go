@@ -159,7 +159,7 @@ func TestVerdictAtTheDestination(t *testing.T) {
 			m, d = &f.mirrors[0], &f.mirrors[0].Topics[0]
 			test.change()
 			wantVerdict(t, f, test.want)
-			if got := (view{assessment: assess(f)}).preview(*m, &m.metadata).Verdict; m.copying() && got != test.readiness {
+			if got := (view{assessment: assess(f)}).preview(*m, &m.metadata, &m.metadata).Verdict; m.copying() && got != test.readiness {
 				t.Errorf("failover readiness %s, want %s", got, test.readiness)
 			}
 		})

@@ -135,7 +135,7 @@ func (a *assessment) assessMetadata(m mirrorFacts) {
 		switch {
 		case task.State == "OFF" && offsets:
 			a.report(findingKey{condition: offsetsOff, route: r}, nil, "")
-		case task.State == "OFF" || task.State == "IDLE":
+		case task.State == "OFF":
 		case task.State != "OK" || age < 0 || age > staleMetadata:
 			reason := task.Name + " never copied"
 			if age >= 0 {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"lockstep/actors/core"
-	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/image"
@@ -72,7 +71,8 @@ func (c *Console) gather(ctx context.Context) *facts {
 	}
 	for i := range f.mirrors {
 		m := &f.mirrors[i]
-		responded("metadata sync of mirror "+string(m.Mirror), c.Metadata.Describe(ctx, m.Mirror, true, access.Asker{}, &m.metadata))
+		m.metadata, err = c.Metadata.Overview(ctx, m.Mirror)
+		responded("metadata sync of mirror "+string(m.Mirror), err)
 	}
 	var streams, transactions bool
 	for id, t := range f.image.Topics {

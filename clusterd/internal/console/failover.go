@@ -47,8 +47,8 @@ type topicPreview struct {
 	Kept        string           `json:"kept"`
 }
 
-// preview takes its rows from report, which has passed the client's ACLs, and its verdict from the unfiltered facts.
-func (v view) preview(m mirrorFacts, report *metadataReport) mirrorPreview {
+// preview takes its rows from report, which has passed the client's ACLs, and its verdict from the unfiltered one.
+func (v view) preview(m mirrorFacts, report, unfiltered *metadataReport) mirrorPreview {
 	r := v.routeOf(m)
 	var topics []topicPreview
 	var exposed, doubtful int
@@ -81,7 +81,7 @@ func (v view) preview(m mirrorFacts, report *metadataReport) mirrorPreview {
 		p.Verdict, p.Headline = "LOSS_POSSIBLE", fmt.Sprintf("A failover now can lose acknowledged records of %s", count(exposed, "topic"))
 	case doubtful > 0:
 		p.Headline = fmt.Sprintf("Check before you fail over: protection is not confirmed for %s", count(doubtful, "topic"))
-	case len(p.Warnings)+len(m.metadata.Principals)+len(m.metadata.Settings)+len(m.metadata.Unknown) > 0:
+	case len(p.Warnings)+len(unfiltered.Principals)+len(unfiltered.Settings)+len(unfiltered.Unknown) > 0:
 		p.Headline = "The mirrored topics are complete, but check the findings below"
 	default:
 		p.Verdict, p.Headline = "READY", "Ready: a failover now keeps every record acknowledged with acks=all"

@@ -13,6 +13,7 @@ import (
 	"strconv"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/access"
 	"lockstep/clusterd/internal/httpauth"
 	"lockstep/protocol/admin"
 )
@@ -108,16 +109,23 @@ func (c *Console) Failover(w http.ResponseWriter, r *http.Request) {
 			all.HiddenMirrors++
 			continue
 		}
-		report := &m.metadata
+		unfiltered := c.previewMetadata(ctx, m.Mirror, access.Asker{})
+		report := unfiltered
 		if v.asker.Settings.On {
-			report = &metadataReport{}
-			if err := c.Metadata.Describe(ctx, m.Mirror, true, v.asker, report); err != nil {
-				report.Unknown = admin.UnknownApplications(err).Unknown
-			}
+			report = c.previewMetadata(ctx, m.Mirror, v.asker)
 		}
-		all.Mirrors = append(all.Mirrors, v.preview(m, report))
+		all.Mirrors = append(all.Mirrors, v.preview(m, report, unfiltered))
 	}
 	respond(w, all)
+}
+
+// previewMetadata never fails, because the preview of the records is still needed without it.
+func (c *Console) previewMetadata(ctx context.Context, mirror core.MirrorName, asker access.Asker) *metadataReport {
+	report := &metadataReport{}
+	if err := c.Metadata.Describe(ctx, mirror, true, asker, report); err != nil {
+		report.Unknown = admin.UnknownApplications(err).Unknown
+	}
+	return report
 }
 
 func (c *Console) view(r *http.Request) view {
