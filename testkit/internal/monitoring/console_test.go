@@ -15,9 +15,6 @@ func TestConsoleInChromium(t *testing.T) {
 	for _, group := range groups {
 		east.commit(t, group, "orders")
 	}
-	for range 20 {
-		east.MustProduce(t, "payments", 0, "record")
-	}
 	wantGroupsAsText := func() {
 		t.Helper()
 		if b.await("main", groups...); b.eval("document.querySelectorAll('main script, main img').length") != "0" {
@@ -31,6 +28,9 @@ func TestConsoleInChromium(t *testing.T) {
 	wantGroupsAsText()
 	b.inspect("readiness")
 	b.open(east, "")
+	for range 20 {
+		east.MustProduce(t, "payments", 0, "record")
+	}
 	b.await("main", "Protected: every topic", "west", "RPO now\n0\n", "p99 ≤")
 	b.inspect("healthy")
 	b.eval("document.querySelectorAll('nav a')[1].click()")
@@ -64,6 +64,7 @@ func TestConsoleInChromium(t *testing.T) {
 	east.MustProduce(t, "orders", 0, "protected again")
 	b.open(east, "topics/orders")
 	wantGroupsAsText()
+	b.await("[aria-label=intervals]", "Protected", "Unprotected", "released")
 	b.inspect("topic")
 
 	t.Log("stale")

@@ -96,9 +96,7 @@ func TestVerdictsThroughFailoverAndFailback(t *testing.T) {
 	west.mirrors(t, "--failback --mirror dr")
 
 	west.mirrors(t, "--alter --mirror dr --topics orders --async --wait")
-	if status := east.await(t, admin.ProtectionLost); status.Topics[admin.ProtectionAsync] != 1 {
-		t.Errorf("a demotion after a failback: %+v", status)
-	}
+	east.wantStatus(t, 2, "Topics: 1 ASYNC") // and no longer failing back
 }
 
 func TestRemediesAfterUnprotectedWrites(t *testing.T) {
