@@ -39,8 +39,9 @@ type Interval struct {
 }
 
 const (
-	causeWeak    = "WEAK_ACKS"
-	causeDemoted = "DEMOTED"
+	causeWeak       = "WEAK_ACKS"
+	causeSwitchover = "SWITCHOVER"
+	causeDemoted    = "DEMOTED"
 )
 
 // Where intervals overlap, the highest rank counts. A writer's ledger outranks what other sites saw.
@@ -178,7 +179,7 @@ func combine(sites []Timeline, q Query) (c TopicCoverage, existed bool) {
 			layers = append(layers, layer{in, rankOf(in)})
 		}
 	}
-	c.Intervals = flatten(layers, from, to)
+	c.Intervals = joinHandovers(flatten(layers, from, to))
 	for _, in := range c.Intervals {
 		c.Verdict = worse(c.Verdict, in.State)
 	}
@@ -191,6 +192,18 @@ func combine(sites []Timeline, q Query) (c TopicCoverage, existed bool) {
 		}
 	}
 	return c, true
+}
+
+// joinHandovers counts the moment between the two writers of a switchover as part of it.
+func joinHandovers(list []Interval) []Interval {
+	const longestMs = 10_000
+	for i := 1; i+1 < len(list); i++ {
+		if gap := list[i]; gap.Indirect && !list[i-1].Indirect && list[i+1].Cause == causeSwitchover && gap.ToMs-gap.FromMs < longestMs {
+			list[i+1].FromMs = gap.FromMs
+			list = slices.Delete(list, i, i+1)
+		}
+	}
+	return list
 }
 
 // demotedBy finds the operator behind a demotion at the destination. The source sees only the mirror's own principal.

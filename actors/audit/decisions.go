@@ -73,7 +73,7 @@ func (names TopicNames) Decision(s journal.Stream, entry core.Entry) (r Record, 
 
 func (names TopicNames) controllerDecision(event controller.DurableEvent, r *Record) bool {
 	switch e := event.(type) {
-	case controller.ProducerIDsAllocated, controller.CheckpointSaved, controller.OriginsChanged:
+	case controller.ProducerIDsAllocated, controller.CheckpointSaved, controller.OriginsChanged, controller.PartitionsChanged:
 		return false
 	case controller.PartitionChanged:
 		if p := e.Partition; p.LastUnclean != p.LeaderEpoch || len(p.ISR) > 1 {
@@ -117,7 +117,7 @@ func (names TopicNames) mirrorDecision(event mirror.DurableEvent, r *Record) boo
 	switch e := event.(type) {
 	case mirror.ClaimConfirmed, mirror.TombstonesChecked, mirror.PartitionArmed, mirror.PartitionGated, mirror.PartitionFenced, mirror.PartitionRaised,
 		mirror.PartitionReset, mirror.SourceFollowed, mirror.LocalTopicMade, mirror.PartitionsMade, mirror.StopOpenedHW, mirror.StopUngated,
-		mirror.StopDrained, mirror.CommandSettled, mirror.RetriesForgotten:
+		mirror.StopDrained, mirror.CommandSettled, mirror.RetriesForgotten, mirror.PartitionsFenced:
 		return false
 	case mirror.RegisterRefused:
 		if e.RetryAttempt > 1 {

@@ -20,6 +20,8 @@ const (
 	HistoryStreams = "control/history/"
 	// Upgraded is the first action in the history of a site that had run without one.
 	Upgraded = "HistoryStarted"
+	// VolumeLost is the action that says a volume was replaced or has lost entries, and with them perhaps ledgers.
+	VolumeLost = "VolumeLost"
 )
 
 // Record is one entry of a site's history: a decision of a machine, or a request with its result. It is stored as JSON.

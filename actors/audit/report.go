@@ -91,7 +91,7 @@ func (v *Verification) checkTimeline(reported, now TopicCoverage) {
 		for _, is := range now.Intervals {
 			if from := max(was.FromMs, is.FromMs); was.State == Protected && is.State != Protected && from < min(was.ToMs, is.ToMs, settled) {
 				v.addProblems(fmt.Sprintf("the report shows %s as PROTECTED at %s, but the journals show %s", reported.Name, FormatTime(from), is.State))
-				if is.State == Unprotected {
+				if is.State == Unprotected && !is.Indirect {
 					v.Verdict = Altered
 				}
 			}

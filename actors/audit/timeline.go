@@ -39,15 +39,22 @@ func (v *view) coverage(ctx context.Context, q Query, e *Evidence) error {
 		return err
 	}
 	decisions := map[string][]Record{}
+	var lostMs int64
 	for _, r := range history {
+		if r.Action == VolumeLost {
+			lostMs = r.TimeMs
+		}
 		for _, t := range r.Topics {
 			decisions[t.ID] = append(decisions[t.ID], r)
 		}
 	}
+	if len(v.missing) > 0 {
+		lostMs = forever
+	}
 	e.Topics = v.selectTopics(q, history)
 	for _, t := range e.Topics {
 		b := timelineBuilder{Timeline: Timeline{Topic: t, EndMs: v.endMs}, site: v.site, decisions: decisions[t.ID],
-			damaged: len(v.damage) > 0, volumeMissing: len(v.missing) > 0}
+			damaged: len(v.damage) > 0, lostMs: lostMs}
 		partitions := v.partitions[t.ID]
 		count, err := v.partitionCount(t)
 		if err != nil {
@@ -61,6 +68,11 @@ func (v *view) coverage(ctx context.Context, q Query, e *Evidence) error {
 			epoch := core.LeaderEpoch(math.MaxInt32)
 			if partitions != nil {
 				epoch = partitions[i].LeaderEpoch
+			}
+			for _, r := range ranges {
+				if slices.ContainsFunc(r.Replicas, func(id core.ReplicaID) bool { return v.volume(id) == nil }) { // a forgotten volume
+					b.lostMs = max(b.lostMs, r.LastMs+1)
+				}
 			}
 			b.addPartition(i, ranges, epoch)
 		}
@@ -92,9 +104,10 @@ func (v *view) partitionCount(t Topic) (count int32, err error) {
 
 type timelineBuilder struct {
 	Timeline
-	site                   core.ClusterID
-	decisions              []Record
-	damaged, volumeMissing bool
+	site      core.ClusterID
+	decisions []Record
+	damaged   bool
+	lostMs    int64 // ledgers from before it may be gone
 
 	layers     []layer
 	activeMs   []int64 // when the ledgers were written
@@ -127,18 +140,16 @@ func (b *timelineBuilder) addPartition(index int32, ranges []Range, epoch core.L
 		unknown.ToMs = ranges[0].FirstMs
 	}
 	if len(ranges) == 0 || !ranges[0].Opens || ranges[0].From > 0 || ranges[0].Epoch > 0 {
-		unknown.Indirect, b.incomplete = true, true
+		// Without the start of the topic's history, the site may have been a mirror then.
+		unknown.Indirect, b.incomplete = b.latest(forever, topicCreated).TimeMs == 0, true
 		b.add(rankUnknown, unknown)
 	} else if b.bornMs == 0 || ranges[0].FirstMs < b.bornMs {
 		b.bornMs = ranges[0].FirstMs
 	}
 	for i, r := range ranges {
-		in, doubtful := b.intervalOf(r), b.volumeMissing && epoch > r.Epoch
+		in, doubtful := b.intervalOf(r), b.lostMs > r.LastMs && epoch > r.Epoch
 		if i+1 < len(ranges) {
-			next := ranges[i+1]
-			in.ToMs = next.FirstMs
-			ungated := b.latest(in.ToMs, mirrorReleased, topicUnregistered).TimeMs > r.LastMs
-			doubtful = next.Epoch > r.Epoch+1 && (b.volumeMissing || next.From > r.To || ungated) || next.Epoch > r.Epoch && !next.Opens
+			in.ToMs, doubtful = ranges[i+1].FirstMs, b.missesLedger(r, ranges[i+1])
 		}
 		b.add(rankOf(in), in)
 		if doubtful {
@@ -150,6 +161,23 @@ func (b *timelineBuilder) addPartition(index int32, ranges []Range, epoch core.L
 			b.Exposed = append(b.Exposed, Exposure{r.FirstMs, r.LastMs, r.To - r.From})
 		}
 		b.activeMs = append(b.activeMs, r.LastMs+1)
+	}
+}
+
+// missesLedger reports whether some leader's entries may be missing between two ranges. Skipped offsets alone are
+// normal after a crash, and skipped epochs after quick elections. A time as a mirror skips both.
+func (b *timelineBuilder) missesLedger(r, next Range) bool {
+	between := func(actions ...string) bool { return b.latest(next.FirstMs, actions...).TimeMs > r.LastMs }
+	skipsEpochs, skipsEvents := next.Epoch > r.Epoch+1, next.From > r.To || between(mirrorReleased, topicUnregistered)
+	switch {
+	case next.Epoch == r.Epoch:
+		return false
+	case !next.Opens:
+		return true
+	case b.lostMs > r.LastMs:
+		return skipsEpochs || skipsEvents
+	default:
+		return skipsEpochs && skipsEvents && !between(topicAdded)
 	}
 }
 
@@ -194,7 +222,7 @@ func (b *timelineBuilder) explain(in *Interval, mode string) {
 	case failingOver:
 		in.Cause, in.Reason = "FAILOVER", fmt.Sprintf("%s took over by failover and had no SYNC mirror.", b.site)
 	case switchedOver:
-		in.Cause, in.Reason = "SWITCHOVER", fmt.Sprintf("%s took over by switchover and had no SYNC mirror.", b.site)
+		in.Cause, in.Reason = causeSwitchover, fmt.Sprintf("%s took over by switchover and had no SYNC mirror.", b.site)
 		in.Principal = b.latest(in.FromMs, switchoverIssued).Principal
 	default:
 		in.Cause, in.Reason, in.Principal = "NOT_SYNC", "The topic had no SYNC mirror.", string(Unknown)

@@ -95,6 +95,11 @@ func openStore(c config.Config, m Machine, logger *slog.Logger) (*store, error) 
 		s.close()
 		return nil, fmt.Errorf("control quorum of cluster %s: %w", cluster, errors.Join(append(failures, err)...))
 	}
+	for i, v := range s.volumes {
+		if v != nil {
+			s.recorder.VolumeOpened(s.slots[i].ID, v.Report())
+		}
+	}
 	return s, nil
 }
 
@@ -146,6 +151,7 @@ func (s *store) reopen(id core.ReplicaID) (journal.Volume, bool, error) {
 		return nil, false, fmt.Errorf("rejoin the control quorum: %w", err)
 	}
 	s.volumes[id-1] = v
+	s.recorder.VolumeOpened(id, v.Report())
 	return evidence.Volume{Volume: v}, v.Report().Lossy != "", nil
 }
 

@@ -105,9 +105,13 @@ func (w *auditText) comparison(c audit.Comparison) {
 }
 
 func (w *auditText) history(h audit.Decisions) {
-	t := table{heads: []string{"TIME", "SITE", "ACTION", "PRINCIPAL", "RESULT", "DETAILS"}, names: []int{1, 3, 2}}
+	t := table{heads: []string{"TIME", "SITE", "ACTION", "PRINCIPAL", "RESULT", "DETAILS"}, names: []int{1, 3}}
 	for _, r := range h.Records {
-		t.add(audit.FormatTime(r.TimeMs), string(r.Site), r.Action, cmp.Or(r.Principal, "-"), r.Result, auditpage.Details(r))
+		result, details := r.Result, auditpage.Details(r)
+		if strings.Contains(result, "_") { // error codes are too long for a column
+			result, details = "FAILED", result+"; "+details
+		}
+		t.add(audit.FormatTime(r.TimeMs), string(r.Site), r.Action, cmp.Or(r.Principal, "-"), result, details)
 	}
 	t.print(w)
 }

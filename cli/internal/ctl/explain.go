@@ -6,11 +6,13 @@ import (
 	"sort"
 	"strings"
 
+	evidence "lockstep/actors/audit"
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/journal"
 	"lockstep/journal/audit"
 	"lockstep/journal/log"
 	"lockstep/journal/quorum"
@@ -111,6 +113,7 @@ type explanation struct {
 	Holders   []holder                         `json:"holders"`
 	Deletions []deletion                       `json:"deletions"`
 	Compacted []compacted                      `json:"compacted"`
+	Folded    *evidence.Range                  `json:"folded,omitempty"`
 }
 
 // explain answers, for one record: which ledger entry released its ack, under which set of replicas and
@@ -119,6 +122,7 @@ func (c *journalDump) explain(w io.Writer, topic string) error {
 	out := explanation{Topic: c.Topic, Partition: c.Partition, Offset: c.Offset, Holders: []holder{}, Deletions: []deletion{}, Compacted: []compacted{}}
 	partition := fmt.Sprintf("partition/%s/%d/", topic, c.Partition)
 	ledger := fmt.Sprintf("ledger/%s/%d", topic, c.Partition)
+	folded := evidence.FoldedStream(journal.Stream(ledger))
 	for _, dir := range c.DataDir {
 		found, meta, starts := held{}, audit.Entry{}, logStart{}
 		if err := audit.Dump(dir, "", func(e audit.Entry) error {
@@ -131,6 +135,8 @@ func (c *journalDump) explain(w io.Writer, topic string) error {
 				return found.consider(e, c.Offset)
 			case string(e.Stream) == ledger && e.Type == log.RecordEntry:
 				return c.consider(e, &out)
+			case e.Stream == folded && e.Type == log.RecordEntry:
+				return out.considerRange(e.Entry.Payload)
 			}
 			return nil
 		}); err != nil {
@@ -151,6 +157,7 @@ func (c *journalDump) explain(w io.Writer, topic string) error {
 			out.Holders = append(out.Holders, holder{string(report.Volumes[0].Meta.Cluster), int32(meta.Broker), dir, b})
 		}
 	}
+	out.useRange()
 	out.Verdict = verdict(out)
 	if c.JSON {
 		if err := printJSON(w, out); err != nil {
@@ -240,6 +247,9 @@ func reported(e *highwater.HighWatermarkAdvanced) string {
 
 func printExplanation(w io.Writer, e explanation) {
 	fmt.Fprintf(w, "%s/%d offset %d: %s\n", e.Topic, e.Partition, e.Offset, e.Verdict)
+	if e.Folded != nil {
+		fmt.Fprintf(w, "The ledger entry has expired. This is its folded range, which began at %s.\n", instant(e.Folded.FirstMs))
+	}
 	if e.Entry != nil {
 		fmt.Fprintf(w, "\nreleased by: HW %d -> %d in leader epoch %d, stamp %d, at %s\n", e.Entry.From, e.Entry.To, e.Entry.LeaderEpoch, e.Entry.Stamp, instant(e.Entry.WallMs))
 		t := table{heads: []string{"PARTICIPANT", "DURABLE-BELOW"}, limits: []int{84}}

@@ -2,6 +2,7 @@
 package evidence
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/journal"
 	"lockstep/journal/quorum"
+	"lockstep/journal/volume"
 )
 
 // upgradedStream exists at a site whose first entries were written before ledgers had a retention.
@@ -137,6 +139,16 @@ func (r *Recorder) write(done journal.Done, records ...audit.Record) {
 	}
 	r.day = max(r.day, dayOf(r.now())) // a clock that steps back must not reorder the chain
 	r.Quorum.Append(r.day, entries, done)
+}
+
+// VolumeOpened records that a volume has lost entries, if it has.
+func (r *Recorder) VolumeOpened(broker core.ReplicaID, report volume.Report) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if report.Lossy != "" || report.Formatted && r.number > 0 {
+		detail := cmp.Or(report.Lossy, fmt.Sprintf("broker %d started on an empty volume", broker))
+		r.write(nil, audit.Record{TimeMs: r.now().UnixMilli(), Action: audit.VolumeLost, Result: "APPLIED", Detail: detail})
+	}
 }
 
 // Flush waits until the history so far is durable.

@@ -61,9 +61,10 @@ const (
 // request is one that has not been answered yet.
 type request struct {
 	audit.Record
-	causes  []string
-	topics  map[string]bool // empty if it may concern any
-	decided bool
+	causes   []string
+	topics   map[string]bool // empty if it may concern any
+	decided  bool
+	mayProbe bool // mirrors also send it just to learn the source's state
 }
 
 type limitKey struct{ action, result string }
@@ -124,7 +125,7 @@ func (p *request) describe(req kmsg.Request) (dryRun bool) {
 	if p.Detail = strings.Join(details, " "); byPattern {
 		clear(p.topics)
 	}
-	const modeRelease = 2
+	const modeRelease, liftHold = 2, 2
 	switch req := req.(type) {
 	case *messages.CreateTopicsRequest:
 		for _, t := range req.Topics {
@@ -135,8 +136,13 @@ func (p *request) describe(req kmsg.Request) (dryRun bool) {
 		p.Action = cmp.Or(map[int8]string{1: "Switchover", 2: "Failover"}[req.Verb], p.Action)
 	case *messages.UnregisterMirrorSyncTopicRequest:
 		if req.Mode == modeRelease {
-			p.Action, p.causes = "ReleaseSync", []string{"MirrorReleased", "HoldLifted", "SuccessionEnded"}
+			p.Action, p.causes = "ReleaseSync", []string{"MirrorReleased", "SuccessionEnded"}
 		}
+		if req.Mode == modeRelease && req.Hold == liftHold {
+			p.Action, p.causes = "LiftHold", []string{"HoldLifted"}
+		}
+	case *messages.RegisterMirrorSyncTopicRequest:
+		p.mayProbe = true
 	}
 	return dryRun
 }
@@ -191,6 +197,9 @@ func (r *Recorder) begin(p *request) (finish func(result string)) {
 			return
 		}
 		delete(r.inFlight, p)
+		if p.mayProbe && !p.decided && (result == resultOK || result == perr.UnknownTopicId.Name()) {
+			return
+		}
 		key := limitKey{p.Action, result}
 		if r.limits[key] == nil {
 			r.limits[key] = &limit{Limiter: rate.NewLimiter(rate.Every(idleRequestEvery), idleRequestBurst)}

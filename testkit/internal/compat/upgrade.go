@@ -34,6 +34,7 @@ func checkUpgrade(t dc.T, released, current build) {
 				require(t, "stop", site.Stop(dc.Patience))
 			}
 		}
+		run(t, "", current.Clusterctl, "audit", "compare", "--data-dir", east.Dir, "--data-dir", west.Dir)
 		backup := filepath.Join(t.TempDir(), "west")
 		run(t, "", "cp", "-R", west.Dir, backup)
 		for _, site := range sites {
@@ -50,6 +51,7 @@ func checkUpgrade(t dc.T, released, current build) {
 		})
 		writeRound(t, east, 4)
 		awaitMirror(t, east, west)
+		run(t, "", current.Clusterctl, "audit", "ack", "--http", east.HTTP, "--topic", "orders", "--partition", "0", "--offset", "0")
 		for _, site := range sites {
 			require(t, "stop", site.Stop(dc.Patience))
 			for broker := 1; broker <= site.Brokers; broker++ {

@@ -180,7 +180,9 @@ func (d *disaster) checkCoverage() {
 		}
 	}
 	for _, in := range intervals {
-		counted[in.Cause] += in.Offsets
+		if counted[in.Cause] += in.Offsets; in.State == audit.Unknown {
+			d.Errorf("after %v, no evidence is missing, but the coverage is %+v", d.steps, intervals)
+		}
 	}
 	for _, cause := range []string{released, demoted} {
 		if counted[cause] != acked[cause] {

@@ -17,6 +17,7 @@ import (
 
 	"lockstep/actors/audit"
 	"lockstep/clusterd/process"
+	"lockstep/journal"
 	disk "lockstep/journal/audit"
 	"lockstep/journal/log"
 	"lockstep/journal/vfs"
@@ -74,14 +75,32 @@ func TestEvidenceOutlivesFoldingRecyclingAndTheTopic(t *testing.T) {
 	for range 8 {
 		d.east.MustProduce(t, topic, 0, strings.Repeat("x", 400_000))
 	}
-	_, err := kadm.NewClient(d.east.Admin.Kafka).DeleteTopic(t.Context(), topic)
+	adm := kadm.NewClient(d.east.Admin.Kafka)
+	_, err := adm.DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: topic, At: -1}}.Offsets())
 	d.check(err)
+	dc.Eventually(t, "both ledgers to be trimmed", func() (string, bool) {
+		trimmed := map[journal.Stream]bool{}
+		err := disk.Dump(filepath.Join(d.east.Dir, "broker-1"), "ledger/", func(e disk.Entry) error {
+			if e.Type == log.RecordDrop {
+				trimmed[e.Stream] = true
+			}
+			return nil
+		})
+		return fmt.Sprint(trimmed, err), len(trimmed) == partitions
+	})
 	d.check(d.east.Stop(dc.Patience))
 	d.east.Restart(t) // a volume recycles at its start, and then only every 30 s
 	dc.Eventually(t, "the first segment to be recycled", func() (string, bool) {
 		found, _ := filepath.Glob(filepath.Join(d.east.Dir, "*", "log", log.SegmentName(1)))
 		return fmt.Sprint(found), len(found) == 0
 	})
+
+	out, code := dc.Clusterctl(t, "journal", "dump", "--data-dir", d.east.Dir, "--topic", topic, "--partition", fmt.Sprint(d.acks[0].partition), "--offset", "0")
+	if code != 0 || !strings.Contains(out, "COMMITTED under SYNC") || !strings.Contains(out, "folded range") {
+		t.Errorf("journal dump of a folded offset: exit code %d\n%s", code, out)
+	}
+	_, err = kadm.NewClient(d.client()).DeleteTopic(t.Context(), topic)
+	d.check(err)
 
 	if after := auditBoth[audit.Coverage](d, "coverage", "--until", until); !after.Topics[0].Deleted || !reflect.DeepEqual(states(before), states(after)) {
 		t.Errorf("the coverage was %+v and is now %+v", before, after)
