@@ -83,6 +83,14 @@ func (l ledger) mentions(offset core.Offset, visit func(Range)) error {
 	return readGapless(l.entries.Stream, next, l.entries.Last, wanted, single)
 }
 
+// preloadLedgers prepares for reading the ledgers of all partitions of a topic.
+func (v *view) preloadLedgers(t Topic) {
+	prefix := "ledger/" + t.ID + "/"
+	for _, r := range v.volumes {
+		r.Preload(prefix, string(FoldedStream(journal.Stream(prefix))))
+	}
+}
+
 // ranges returns the ledgers of all volumes for one partition, in the order of their leader epochs.
 func (v *view) ranges(name journal.Stream) ([]Range, error) {
 	var all []Range

@@ -44,6 +44,7 @@ func (v *view) logs(ctx context.Context, q Query, e *Evidence) error {
 		return err
 	}
 	for _, t := range e.Topics {
+		v.preloadLedgers(t)
 		for i := range int32(len(v.partitions[t.ID])) {
 			l, err := v.log(t, i)
 			if err != nil || ctx.Err() != nil {

@@ -53,6 +53,7 @@ func (v *view) coverage(ctx context.Context, q Query, e *Evidence) error {
 	}
 	e.Topics = v.selectTopics(q, history)
 	for _, t := range e.Topics {
+		v.preloadLedgers(t)
 		b := timelineBuilder{Timeline: Timeline{Topic: t, EndMs: v.endMs}, site: v.site, decisions: decisions[t.ID],
 			damaged: len(v.damage) > 0, lostMs: lostMs}
 		partitions := v.partitions[t.ID]

@@ -18,11 +18,20 @@ const (
 	ledgerRetentionSetting = "lockstep.ledger.retention.ms"
 )
 
+func (d *Daemon) evidenceRetention(upgraded bool) evidence.Retention {
+	retention := evidence.Retention{LedgerMs: d.config.Int(ledgerRetentionSetting, 7*dayMs), AuditMs: d.config.Int("lockstep.audit.retention.ms", 400*dayMs)}
+	if _, set := d.config.Set[ledgerRetentionSetting]; upgraded && !set {
+		retention.LedgerMs = -1
+		d.log.Info("this site was upgraded, so its ack ledger keeps every entry until you choose a retention", "setting", ledgerRetentionSetting)
+	}
+	return retention
+}
+
 // keepEvidence runs until the store is closed.
 func (d *Daemon) keepEvidence() {
 	s := d.store
 	keeper := evidence.Keeper{
-		Retention: evidence.Retention{LedgerMs: d.config.Int(ledgerRetentionSetting, 7*dayMs), AuditMs: d.config.Int("lockstep.audit.retention.ms", 400*dayMs)},
+		Retention: d.evidenceRetention(s.recorder.Upgraded),
 		Interval:  time.Duration(min(d.config.Int("log.retention.check.interval.ms", 300_000), 300_000)) * time.Millisecond,
 		Recorder:  s.recorder, Image: d.cluster.Newest, Sealed: s.sealed, Log: d.log,
 		Volumes: func() []*volume.Volume {
@@ -30,10 +39,6 @@ func (d *Daemon) keepEvidence() {
 			defer s.mu.Unlock()
 			return slices.Clone(s.volumes)
 		},
-	}
-	if _, set := d.config.Set[ledgerRetentionSetting]; s.recorder.Upgraded && !set {
-		keeper.LedgerMs = -1
-		d.log.Info("this site was upgraded, so its ack ledger keeps every entry until you choose a retention", "setting", ledgerRetentionSetting)
 	}
 	if d.machine.Disk == nil {
 		keeper.Dirs = d.config.Dirs()

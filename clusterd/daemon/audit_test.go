@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"io"
+	"log/slog"
 	"net/http"
 	"regexp"
 	"strings"
@@ -56,5 +57,16 @@ func TestAuditsNamePrincipalsAndFollowACLs(t *testing.T) {
 		if !regexp.MustCompile(c.want).Match(body) || strings.Contains(string(body), c.never) {
 			t.Errorf("%s as %s: want %s and no %s in %s", c.query, c.user, c.want, c.never, body)
 		}
+	}
+}
+
+func TestUpgradedSiteKeepsItsLedgerUntilAsked(t *testing.T) {
+	d := &Daemon{log: slog.New(slog.DiscardHandler)}
+	if fresh, upgraded := d.evidenceRetention(false), d.evidenceRetention(true); fresh.LedgerMs != 7*dayMs || upgraded.LedgerMs != -1 {
+		t.Errorf("by default a new site has %+v and an upgraded one %+v", fresh, upgraded)
+	}
+	d.config.Set = map[string]string{ledgerRetentionSetting: "5"}
+	if got := d.evidenceRetention(true); got.LedgerMs != 5 {
+		t.Errorf("with the setting an upgraded site has %+v", got)
 	}
 }

@@ -193,21 +193,22 @@ func (x segmentIndex) slot(i int) (s slot, name journal.Stream, err error) {
 }
 
 // seek visits the streams from the given name on, until visit returns false.
-func (x segmentIndex) seek(streams int, from journal.Stream, visit func(journal.Stream, slot) bool) (err error) {
+func (x segmentIndex) seek(streams int, from journal.Stream, visit func(journal.Stream, slot) bool) error {
+	buffer := make([]byte, max(len(from), 12))
 	first := sort.Search(streams, func(i int) bool {
-		_, name, slotErr := x.slot(i)
-		if slotErr != nil {
-			err = slotErr
-		}
-		return name >= from
+		// The search skips errors and checksums. Damage can mislead it only through the two slots around its result.
+		_, _ = x.ReadAt(buffer[:12], int64(headBytes+i*slotBytes)) // At and NameBytes
+		at, name := binary.LittleEndian.Uint64(buffer), buffer[:min(uint32(len(from)), binary.LittleEndian.Uint32(buffer[8:]))]
+		_, _ = x.ReadAt(name, int64(at))
+		return string(name) >= string(from)
 	})
-	for i := first; i < streams && err == nil; i++ {
+	for i := max(first-1, 0); i < streams; i++ {
 		s, name, err := x.slot(i)
-		if err != nil || !visit(name, s) {
+		if err != nil || name >= from && !visit(name, s) {
 			return err
 		}
 	}
-	return err
+	return nil
 }
 
 func (x segmentIndex) frames(segment uint64, s slot, visit func(Frame)) error {

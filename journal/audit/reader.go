@@ -48,6 +48,9 @@ type Reader struct {
 	spilled  int64
 	file     vfs.File // the segment that was read last
 	fileOf   uint64
+
+	prefixes  []string // of the streams in preloaded
+	preloaded map[journal.Stream][]block
 }
 
 type segment struct {

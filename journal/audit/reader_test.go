@@ -74,6 +74,9 @@ func TestReaderAgreesWithTheVolume(t *testing.T) {
 		if len(r.Problems) > 0 || round%2 == 1 && r.segments[0].built != nil {
 			t.Fatalf("round %d: problems %q, or a stored index was not used", round, r.Problems)
 		}
+		if round%3 == 0 {
+			r.Preload("partition/t/", "ledger/")
+		}
 		s, err := r.Stream(batches)
 		noError(t, err)
 		got, err := s.Batches(end/3, end+10)
@@ -115,4 +118,22 @@ func FuzzSegmentIndex(f *testing.F) {
 			})
 		})
 	})
+}
+
+func TestDamagedIndexNeverHidesAStream(t *testing.T) {
+	builder, names := newIndexBuilder(log.SegmentHeader{Number: 1, First: 1}), []journal.Stream{"", "a/1", "a/10", "a/2", "b"}
+	for _, name := range names {
+		builder.add(&log.GroupHeader{}, &log.Record{Stream: name})
+	}
+	for i := range builder.encode() {
+		data := builder.encode()
+		data[i] ^= 0x21
+		x := segmentIndex{io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data)))}
+		for _, name := range names {
+			found := false
+			if err := x.seek(len(names), name, func(s journal.Stream, _ slot) bool { found = s == name; return false }); err == nil && !found {
+				t.Fatalf("damage to byte %d hides stream %q", i, name)
+			}
+		}
+	}
 }

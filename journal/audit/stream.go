@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"strings"
 
 	"lockstep/actors/core"
 	"lockstep/journal"
@@ -30,16 +31,39 @@ type block struct {
 	segment *segment
 }
 
-// Stream finds a stream. One that does not exist is empty.
-func (r *Reader) Stream(name journal.Stream) (*Stream, error) {
-	s := &Stream{Name: name, Snapshot: -1, reader: r}
-	err := r.seek(name, func(found journal.Stream, b block) bool {
-		if found == name {
-			s.blocks = append(s.blocks, b)
-			s.Last, s.Dropped, s.Snapshot = max(s.Last, b.LastSeq), max(s.Dropped, b.Dropped), max(s.Snapshot, b.Snapshot)
+// Preload finds the streams with the given prefixes in one pass over the segments, which makes Stream quick for them
+// until the next call. It does nothing if that would take too much memory, and leaves errors to Stream.
+func (r *Reader) Preload(prefixes ...string) {
+	r.prefixes, r.preloaded = nil, nil
+	found, room := map[journal.Stream][]block{}, 1<<18
+	for _, prefix := range prefixes {
+		if err := r.seek(journal.Stream(prefix), func(name journal.Stream, b block) bool {
+			if room == 0 || !strings.HasPrefix(string(name), prefix) {
+				return false
+			}
+			found[name], room = append(found[name], b), room-1
+			return true
+		}); err != nil || room == 0 {
+			return
 		}
-		return false
-	})
+	}
+	r.prefixes, r.preloaded = prefixes, found
+}
+
+// Stream finds a stream. One that does not exist is empty.
+func (r *Reader) Stream(name journal.Stream) (s *Stream, err error) {
+	s = &Stream{Name: name, Snapshot: -1, reader: r, blocks: r.preloaded[name]}
+	if !slices.ContainsFunc(r.prefixes, func(prefix string) bool { return strings.HasPrefix(string(name), prefix) }) {
+		err = r.seek(name, func(found journal.Stream, b block) bool {
+			if found == name {
+				s.blocks = append(s.blocks, b)
+			}
+			return false
+		})
+	}
+	for _, b := range s.blocks {
+		s.Last, s.Dropped, s.Snapshot = max(s.Last, b.LastSeq), max(s.Dropped, b.Dropped), max(s.Snapshot, b.Snapshot)
+	}
 	slices.SortStableFunc(s.blocks, func(a, b block) int { return cmp.Compare(a.FirstSeq, b.FirstSeq) })
 	return s, err
 }
