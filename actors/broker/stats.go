@@ -67,3 +67,8 @@ func AckModes() []AckMode { return []AckMode{AckLocal, AckSync, AckReleased, Ack
 func AckStages() []AckStage {
 	return []AckStage{StageLeader, StageISR, StageMirrors, StageTotal, StageDestinationISR}
 }
+
+// MirrorFetchAge is the highest MirrorLag.AgeNs among a topic's partitions, or math.MaxInt64 if one has no lag yet.
+func (c *Cluster) MirrorFetchAge(name core.MirrorName, topic core.TopicID, partitions int) int64 {
+	return c.stats.MirrorFetchAge(name, topic, partitions)
+}

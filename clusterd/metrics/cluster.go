@@ -1,6 +1,8 @@
 package metrics
 
 import (
+	"sync"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/actors/core"
@@ -9,7 +11,18 @@ import (
 
 // cluster is what Kafka's own metrics say of brokers and controller. The brokers of a process share its page, so
 // what Kafka has once per broker has the label broker here.
-type cluster struct{ Process }
+type cluster struct {
+	Process
+	counts *partitionCounts
+}
+
+// partitionCounts are computed once per image.
+type partitionCounts struct {
+	mu              sync.Mutex
+	image           *image.Image
+	perBroker       map[*prometheus.Desc]map[string]int
+	leaderless, all int
+}
 
 const (
 	replicaManager = "kafka_server_replicamanager_"
@@ -75,7 +88,7 @@ func (c cluster) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-func (c cluster) partitions(to chan<- prometheus.Metric, img *image.Image) {
+func (c *partitionCounts) count(img *image.Image) {
 	perBroker := map[*prometheus.Desc]map[string]int{}
 	for _, d := range []*prometheus.Desc{partitionCount, leaderCount, underReplicated, underMinISR, atMinISR, offlineReplicas} {
 		perBroker[d] = map[string]int{}
@@ -110,12 +123,21 @@ func (c cluster) partitions(to chan<- prometheus.Metric, img *image.Image) {
 			}
 		}
 	}
-	for d, values := range perBroker {
+	c.image, c.perBroker, c.leaderless, c.all = img, perBroker, leaderless, all
+}
+
+func (c cluster) partitions(to chan<- prometheus.Metric, img *image.Image) {
+	c.counts.mu.Lock()
+	defer c.counts.mu.Unlock()
+	if c.counts.image != img {
+		c.counts.count(img)
+	}
+	for d, values := range c.counts.perBroker {
 		each(to, d, values)
 	}
-	gauge(to, offline, float64(leaderless))
+	gauge(to, offline, float64(c.counts.leaderless))
 	gauge(to, globalTopics, float64(len(img.Topics)))
-	gauge(to, globalParts, float64(all))
+	gauge(to, globalParts, float64(c.counts.all))
 }
 
 // logs shows only leaders that serve: nobody else knows the high watermark now.

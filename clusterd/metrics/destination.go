@@ -99,8 +99,12 @@ func (d destination) collect(to chan<- prometheus.Metric, m mirror.Description, 
 			gauge(to, rpo, age.Seconds(), name, t.Name)
 		}
 		down, known := 0, true
+		allFresh := d.fetchAge(m.Mirror, t) <= fresh
 		for _, p := range t.Partitions {
 			states[p.State]++
+			if allFresh && !single && !p.Failing {
+				continue
+			}
 			lag, measured := d.lag(m.Mirror, t, p)
 			switch {
 			case p.Failing:
@@ -138,6 +142,10 @@ func (d destination) lag(name core.MirrorName, t mirror.TopicDescription, p mirr
 	return lag, ok && fetched(t) && lag.AgeNs <= fresh.Nanoseconds()
 }
 
+func (d destination) fetchAge(name core.MirrorName, t mirror.TopicDescription) time.Duration {
+	return time.Duration(d.Cluster.MirrorFetchAge(name, t.Topic, len(t.Partitions)))
+}
+
 // exposure is how old the newest instant is up to which nothing that was acknowledged can be missing.
 func exposure(t mirror.TopicDescription, now core.Now) (time.Duration, bool) {
 	switch {
@@ -160,13 +168,7 @@ func (d destination) tasks(to chan<- prometheus.Metric, m mirror.Description) {
 			continue
 		}
 		any = true
-		for i := range t.Partitions {
-			lag, ok := d.Cluster.MirrorLag(m.Mirror, core.PartitionID{Topic: t.Topic, Index: int32(i)})
-			if !ok {
-				lag.AgeNs = math.MaxInt64
-			}
-			fetch = max(fetch, time.Duration(lag.AgeNs))
-		}
+		fetch = max(fetch, d.fetchAge(m.Mirror, t))
 		if t.Phase == mirror.Sync {
 			gated = true
 			age := time.Duration(math.MaxInt64)

@@ -36,7 +36,7 @@ type Process struct {
 func Registry(p Process) *prometheus.Registry {
 	r := prometheus.NewRegistry()
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	r.MustRegister(source{p}, destination{p}, cluster{p}, resources{p})
+	r.MustRegister(source{p}, destination{p}, cluster{p, &partitionCounts{}}, resources{p})
 	if p.Traffic != nil {
 		r.MustRegister(requests{p})
 	}

@@ -73,11 +73,14 @@ func (s source) gates(to chan<- prometheus.Metric) {
 			counts[leaving][name]++
 		}
 	}
-	for _, b := range s.Cluster.Brokers() {
-		for _, r := range b.Replicas() {
-			// What another cluster has taken over waits for nobody: its mirror reports no more, and that is no alarm.
-			if r.View().IsLeader && !s.Cluster.Newest().Sync[r.ID().Topic].Fence.Moved {
-				countGates(counts, r.Gates(), s.Cluster.Now())
+	img, now := s.Cluster.Newest(), s.Cluster.Now()
+	for id, registrations := range img.Sync {
+		// What another cluster has taken over waits for nobody: its mirror reports no more, and that is no alarm.
+		if t := img.Topics[id]; t != nil && !registrations.Fence.Moved {
+			for index := range int32(len(t.Partitions)) {
+				if r, led := s.Cluster.Leader(core.PartitionID{Topic: id, Index: index}); led {
+					countGates(counts, r.Gates(), now)
+				}
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package stats
 
 import (
 	"maps"
+	"math"
 	"sync"
 
 	"lockstep/actors/core"
@@ -51,6 +52,21 @@ func (rec *Recorder) MirrorLag(name core.MirrorName, id core.PartitionID) (Mirro
 		lag.BehindNs = now - t.ahead[0].at
 	}
 	return lag, true
+}
+
+// MirrorFetchAge is the highest MirrorLag.AgeNs among a topic's partitions, or math.MaxInt64 if one has no lag yet.
+func (rec *Recorder) MirrorFetchAge(name core.MirrorName, topic core.TopicID, partitions int) (ageNs int64) {
+	s := rec.mirror(name)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	tracks, now := s.tracks[topic], rec.clock.Now().Mono
+	for i := range partitions {
+		if i >= len(tracks) || !tracks[i].known {
+			return math.MaxInt64
+		}
+		ageNs = max(ageNs, now-tracks[i].at)
+	}
+	return ageNs
 }
 
 // mirrorStats is written by one mirror's actor, at most once per report, and read by scrapes.
