@@ -267,3 +267,10 @@ func (j *Journal) Err() error {
 	defer j.mu.Unlock()
 	return j.poison
 }
+
+// MayHold implements journal.MayHold.
+func (j *Journal) MayHold(s journal.Stream) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.streams[s] != nil || j.next[s] > 0
+}

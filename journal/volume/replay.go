@@ -9,13 +9,17 @@ import (
 	"lockstep/journal/log"
 )
 
+// MayHold implements journal.MayHold.
+func (v *Volume) MayHold(s journal.Stream) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.last[s] != nil
+}
+
 // Replay implements journal.Journal. A snapshot that was queued before may become durable on the way; what it covers is
 // gone from the index then, and the replay goes on from it.
 func (v *Volume) Replay(s journal.Stream, snapshot func([]byte) error, entry func(journal.Seq, core.Entry) error) error {
-	v.mu.Lock()
-	known := v.last[s] != nil
-	v.mu.Unlock()
-	if !known {
+	if !v.MayHold(s) {
 		return nil // a new replica need not wait for the index
 	}
 	if err := v.behind.drain(); err != nil {

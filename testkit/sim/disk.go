@@ -69,6 +69,9 @@ func (d *disk) stream(name journal.Stream) *diskStream {
 	return d.streams[name]
 }
 
+// MayHold implements journal.MayHold.
+func (v *volume) MayHold(name journal.Stream) bool { return v.disk.streams[name] != nil }
+
 func (d *disk) write(one written) {
 	for _, e := range one.entries {
 		one.stream.batches = index(one.stream.batches, e)

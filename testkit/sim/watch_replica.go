@@ -39,7 +39,7 @@ func (p *process) replicaNamed(actorID string) *replica {
 	}
 	b := p.broker(at)
 	if b.replicas[id] == nil {
-		b.replicas[id] = &replica{id: id, broker: b, log: b.disk.stream(p.site.stream(at, id)), gates: highwater.PublishGates{Epoch: core.NoEpoch}}
+		b.replicas[id] = &replica{id: id, broker: b, highwater: &highwaterActor{}, log: b.disk.stream(p.site.stream(at, id)), gates: highwater.PublishGates{Epoch: core.NoEpoch}}
 	}
 	return b.replicas[id]
 }

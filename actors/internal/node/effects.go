@@ -21,7 +21,7 @@ func (r *Replica) performPartition(f partition.Effect) {
 	case partition.ReportDurable:
 		r.reported.Store(&e)
 		if e.Leader == r.node.id {
-			r.highwater.Tell(highwater.ReportReplica{Replica: e.Leader, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
+			r.tellHW(highwater.ReportReplica{Replica: e.Leader, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
 		} else {
 			r.send(e.Leader, seam.Message{Report: &e})
 		}
@@ -66,7 +66,7 @@ func (r *Replica) tellHighWatermark(cmd highwater.Command) {
 			c.HW = hw
 			r.partition.Tell(partition.Advanced{Epoch: c.Epoch, HW: hw})
 		}
-		r.highwater.Tell(c)
+		r.tellHW(c)
 		r.tellImage()
 		return
 	case highwater.CutLedger:
@@ -77,7 +77,7 @@ func (r *Replica) tellHighWatermark(cmd highwater.Command) {
 		r.floor.Store(nil)
 	default:
 	}
-	r.highwater.Tell(cmd)
+	r.tellHW(cmd)
 }
 
 func (r *Replica) performHighWatermark(f highwater.Effect) {
@@ -110,7 +110,7 @@ func (r *Replica) performHighWatermark(f highwater.Effect) {
 	case highwater.ConfirmAddition:
 		n.control.Report(registration.ReportAddition{Key: e.Key, ID: r.id, Epoch: e.Epoch})
 	case highwater.NoteStamp:
-		r.highwater.Tell(highwater.StampDurable(e))
+		r.tellHW(highwater.StampDurable(e))
 	case highwater.ArmTimer:
 		panic(fmt.Sprintf("node: %T is routed by the shell", f))
 	default:

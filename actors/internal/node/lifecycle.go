@@ -175,7 +175,9 @@ func (n *Node) volumeLost(err error) {
 	for _, r := range shell.Entries(n.system.Env, n.replicas) {
 		if poisonWholeVolume {
 			r.partition.Poison(err)
-			r.highwater.Poison(err)
+			if hw := r.highwater.Load(); hw != nil {
+				hw.Poison(err)
+			}
 		}
 	}
 	n.mu.Unlock()

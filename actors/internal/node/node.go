@@ -182,6 +182,6 @@ func (n *Node) ToPartition(id core.PartitionID) shell.Target[partition.Command] 
 // TellHighWatermark implements seam.Node.
 func (n *Node) TellHighWatermark(id core.PartitionID, cmd highwater.Command) {
 	if r, ok := n.Replica(id); ok {
-		r.highwater.Tell(cmd)
+		r.tellHW(cmd)
 	}
 }

@@ -35,7 +35,7 @@ func (n *Node) Receive(m seam.Message) {
 		r.partition.Tell(m.Command)
 	case m.Report != nil:
 		e := m.Report
-		r.highwater.Tell(highwater.ReportReplica{Replica: m.From, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
+		r.tellHW(highwater.ReportReplica{Replica: m.From, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
 		r.partition.Tell(partition.ReplicaReported{Replica: m.From, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
 	case m.Read != nil:
 		r.serveRead(m.From, *m.Read)

@@ -34,12 +34,12 @@ type Replica struct {
 	store      journal.Volume
 	stream     journal.Stream
 	partition  *shell.Ref[partition.Command]
-	highwater  *shell.Ref[highwater.Command]
+	highwater  atomic.Pointer[shell.Ref[highwater.Command]] // nil until the replica leads or has a ledger
 	tail       *tail
 	watermarks *seam.Watermarks
 	cleaning   *cleaner.Log
 	parked     parkedReads
-	acks       stats.AckTiming // belongs to the HW actor
+	acks       *stats.AckTiming // belongs to the HW actor
 
 	view     atomic.Pointer[partition.View]
 	acked    atomic.Pointer[orders.Acked]
@@ -49,6 +49,7 @@ type Replica struct {
 
 	// roleMu is held from reading the image to sending a role, so that a stale role never follows a newer one.
 	roleMu     sync.Mutex
+	closed     bool
 	ledEpoch   core.LeaderEpoch       // the newest in which it was told to lead
 	earlyJoins []partition.JoinLeader // of later epochs, one per follower
 	minEpoch   atomic.Int32           // see orders.EpochAfterRestart
@@ -82,10 +83,11 @@ func partitionIn(s journal.Stream) (id core.PartitionID, ok bool) {
 	return id, true
 }
 
-// newReplica spawns the two actors and needs n.mu. Each calls replayed, if set, once, even if the volume fails.
+// newReplica spawns the actors and needs n.mu. replayed, if set, is called once for the log and once for the ledger,
+// even if the volume fails.
 func newReplica(n *Node, id core.PartitionID, replayed func()) *Replica {
 	r := &Replica{id: id, node: n, store: n.store, stream: n.partitionStream(id), ledEpoch: core.NoEpoch,
-		tail: &tail{shared: &n.tails}, watermarks: n.control.Watermarks(id), acks: n.config.Stats.AckTiming(id.Topic)}
+		tail: &tail{shared: &n.tails}, watermarks: n.control.Watermarks(id)}
 	r.cleaning = n.cleaner.Add(r, r.store, r.stream)
 	r.minEpoch.Store(max(0, int32(n.minEpoch[id])))
 	r.view.Store(&partition.View{Leader: core.NoReplica, Epoch: core.NoEpoch, Adopted: core.NoEpoch})
@@ -116,7 +118,19 @@ func newReplica(n *Node, id core.PartitionID, replayed func()) *Replica {
 		},
 		Lost: func(err error) { n.volumeLost(err); logReplayed() },
 	})
-	r.highwater = shell.Spawn(n.system, shell.Spec[highwater.State, highwater.Command, highwater.Event, highwater.Effect]{
+	if journal.MayHold(r.store, ledgerStream(id)) {
+		r.spawnHW(ledgerReplayed)
+	} else {
+		ledgerReplayed()
+	}
+	return r
+}
+
+// spawnHW needs r.roleMu. Most followers have never led, and save the memory of this actor.
+func (r *Replica) spawnHW(ledgerReplayed func()) {
+	n, id := r.node, r.id
+	r.acks = new(n.config.Stats.AckTiming(id.Topic))
+	hw := shell.Spawn(n.system, shell.Spec[highwater.State, highwater.Command, highwater.Event, highwater.Effect]{
 		ID: "ledger/" + id.String() + "/" + n.name(), Machine: highwater.Machine(), Journal: r.store, Stream: ledgerStream(id), Level: slog.LevelDebug, Tick: highwater.Tick{},
 		Accept: func(cmd highwater.Command) bool {
 			started, ok := cmd.(highwater.LeaderStarted)
@@ -133,8 +147,15 @@ func newReplica(n *Node, id core.PartitionID, replayed func()) *Replica {
 		},
 		Lost: func(err error) { n.volumeLost(err); ledgerReplayed() },
 	})
-	shell.Pair(r.partition, r.highwater)
-	return r
+	shell.Pair(r.partition, hw)
+	r.highwater.Store(hw)
+}
+
+// tellHW drops the command if there is no HW actor. One that has never led would ignore it.
+func (r *Replica) tellHW(cmd highwater.Command) {
+	if hw := r.highwater.Load(); hw != nil {
+		hw.Tell(cmd)
+	}
 }
 
 func (r *Replica) mayLead(epoch core.LeaderEpoch) bool { return int32(epoch) >= r.minEpoch.Load() }
@@ -175,16 +196,19 @@ func (r *Replica) tellRole() {
 	r.cleaning.Changed() // the topic's settings may be new
 	img := r.node.Image()
 	switch p, known := img.Partition(r.id); {
-	case !known:
+	case !known || r.closed:
 	case p.Leader != r.node.id:
 		// Most changes of a topic concern only its leaders. A restarted actor has reset its view.
 		if v := r.view.Load(); v.Epoch != p.LeaderEpoch || v.Leader != p.Leader {
 			r.partition.Tell(partition.Follow{Epoch: p.LeaderEpoch, Leader: p.Leader})
 		}
 	case r.mayLead(p.LeaderEpoch):
+		if r.highwater.Load() == nil {
+			r.spawnHW(func() {})
+		}
 		r.ledEpoch = max(r.ledEpoch, p.LeaderEpoch)
 		r.partition.Tell(orders.Lead(img, r.id, p))
-		r.highwater.Tell(r.applied(img, p))
+		r.tellHW(r.applied(img, p))
 		r.releaseJoins()
 	}
 }
@@ -216,7 +240,7 @@ func (r *Replica) tellImage() {
 	defer r.roleMu.Unlock()
 	img := r.node.Image()
 	if p, known := img.Partition(r.id); known && p.Leader == r.node.id {
-		r.highwater.Tell(r.applied(img, p))
+		r.tellHW(r.applied(img, p))
 	}
 }
 
@@ -228,8 +252,13 @@ func (r *Replica) applied(img *image.Image, p image.Partition) highwater.Applied
 
 // close ends both actors and calls done when their names are free.
 func (r *Replica) close(done func()) {
-	closed := shell.Countdown(2, done)
+	r.roleMu.Lock()
+	defer r.roleMu.Unlock()
+	r.closed = true
 	r.cleaning.Close()
-	r.partition.Close(closed)
-	r.highwater.Close(closed)
+	if hw := r.highwater.Load(); hw != nil {
+		done = shell.Countdown(2, done)
+		hw.Close(done)
+	}
+	r.partition.Close(done)
 }

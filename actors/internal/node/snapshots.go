@@ -24,11 +24,16 @@ type snapshotPacer struct {
 // Snapshot asks every replica for a snapshot that would free space or shorten its replay.
 func (n *Node) Snapshot() {
 	due := func() []*Replica {
-		return slices.DeleteFunc(n.Replicas(), func(r *Replica) bool { return !r.partition.SnapshotDue() && !r.highwater.SnapshotDue() })
+		return slices.DeleteFunc(n.Replicas(), func(r *Replica) bool {
+			hw := r.highwater.Load()
+			return !r.partition.SnapshotDue() && (hw == nil || !hw.SnapshotDue())
+		})
 	}
 	n.snapshots.request(n.system, due, func(r *Replica) {
 		r.partition.Snapshot()
-		r.highwater.Snapshot()
+		if hw := r.highwater.Load(); hw != nil {
+			hw.Snapshot()
+		}
 	})
 }
 

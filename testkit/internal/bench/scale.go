@@ -122,6 +122,10 @@ func (r run) idle(p pair, partitions int) {
 	cpuTargets, memoryTargets := map[int]float64{5000: 10, 100_000: 40}, map[int]float64{100_000: 10 << 10}
 	r.add(newRow("idle", fmt.Sprintf("%d partitions: idle CPU, both sites", partitions), "% of a core", cpu).atMost(cpuTargets[partitions]))
 	r.add(newRow("memory", fmt.Sprintf("%d partitions: memory, both sites", partitions), "MiB", memory).atMost(memoryTargets[partitions]))
+	start := time.Now()
+	p.source.Metrics(r.job)
+	p.destination.Metrics(r.job)
+	r.job.Logf("a scrape of both sites takes %d ms", time.Since(start).Milliseconds())
 }
 
 func (r run) failover(p pair, topics []string, partitions int) {
