@@ -27,3 +27,24 @@ func TestFetchResponsesLeaveOutIdlePartitions(t *testing.T) {
 		t.Errorf("responses listed %.0f partitions for %d records, want at most %.0f", listed, records, most)
 	}
 }
+
+func TestIdlePartitionsRenewTheirClaimInBulk(t *testing.T) {
+	t.Parallel()
+	const partitions = 60
+	source, destination := dc.Inside(t, "east", 1, nil), dc.Inside(t, "west", 1, nil)
+	source.CreateTopic(t, "orders", partitions)
+	destination.CreateMirror(t, "dr", source, "fetch.wait.max.ms", "200")
+	destination.StartSync(t, "dr", "orders")
+	destination.AwaitSync(t, "dr", "orders")
+
+	var claimed int64
+	var entries float64
+	destination.AwaitTopic(t, "dr", "orders", "a newer T without an entry for each partition", func(now dc.Described) bool {
+		if now.ClaimTimeMs == claimed {
+			return false
+		}
+		before := entries
+		claimed, entries = now.ClaimTimeMs, destination.Metric(t, "lockstep_fetcher_answers_total")+destination.Metric(t, "lockstep_bus_evidence_received_total")
+		return dc.InSync(now) && entries-before < partitions/2
+	})
+}
