@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,9 +31,10 @@ replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPoli
 plugin.discovery=service_load
 west.plugin.discovery=service_load
 west.producer.linger.ms=0
+west.producer.batch.size=262144
+east.consumer.receive.buffer.bytes=-1
 west.offset.storage.partitions=1
 west.status.storage.partitions=1
-offset-syncs.topic.location=target
 emit.offset-syncs.enabled=false
 emit.heartbeats.enabled=false
 emit.checkpoints.enabled=false
@@ -159,7 +161,8 @@ func (r run) mirrorWithMirrorMaker() mirroredTopic {
 	}
 	t := r.track(m)
 	defer t.close()
-	r.warm(mirrorMakerName, []int{worker.PID()}, r.WarmUp/8, func() float64 {
+	pids := slices.Concat([]int{worker.PID()}, source.system("").pids, destination.system("").pids)
+	r.warm(mirrorMakerName, pids, r.WarmUp/8, func() float64 {
 		start, records := time.Now(), 0
 		for time.Since(start) < r.Sample/4 {
 			records += r.flood(dc.Patience, 100, t.send)
