@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/clusterd/process"
 	"lockstep/testkit/datacenter"
 )
 
@@ -50,9 +49,9 @@ func startBrowser(t *testing.T) *browser {
 	responses, childOut, err := os.Pipe()
 	check(t, err)
 	var log strings.Builder
-	chromium.ExtraFiles, chromium.SysProcAttr = []*os.File{childIn, childOut}, process.ChildAttributes()
+	chromium.ExtraFiles = []*os.File{childIn, childOut}
 	chromium.Stderr, chromium.WaitDelay = &log, 10*time.Second
-	check(t, chromium.Start())
+	startChild(t, chromium)
 	t.Cleanup(func() {
 		_ = syscall.Kill(-chromium.Process.Pid, syscall.SIGKILL)
 		_, _, _ = chromium.Wait(), requests.Close(), responses.Close()

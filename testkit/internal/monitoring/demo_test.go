@@ -17,10 +17,10 @@ func TestDemoKeepsALoadedPair(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	demo := exec.CommandContext(t.Context(), datacenter.Products(t).Clusterd, "demo", "--keep", "--partitions=1", "--rate=10", "--dir", dir)
-	demo.Stderr, demo.SysProcAttr = t.Output(), process.ChildAttributes()
+	demo.Stderr = t.Output()
 	output, err := demo.StdoutPipe()
 	check(t, err)
-	check(t, demo.Start())
+	startChild(t, demo)
 	var sites []site
 	var kafka string
 	addresses := regexp.MustCompile(`console http://(\S+)/ +Kafka (\S+)`)

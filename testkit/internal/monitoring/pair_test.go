@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -39,6 +40,14 @@ func tool(t *testing.T, name string) string {
 		t.Skipf("%s is not on the PATH; .ci/monitoring-tools installs it", name)
 	}
 	return path
+}
+
+// startChild starts a program that cannot outlive the test. Linux kills it when the starting thread ends, so the test
+// keeps that thread: otherwise the supervisor of some clusterd could take it over and end it early.
+func startChild(t *testing.T, cmd *exec.Cmd) {
+	runtime.LockOSThread()
+	cmd.SysProcAttr = process.ChildAttributes()
+	check(t, cmd.Start())
 }
 
 type site struct{ *datacenter.Datacenter }

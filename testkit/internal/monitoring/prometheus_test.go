@@ -13,7 +13,6 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/clusterd/process"
 	"lockstep/testkit/datacenter"
 )
 
@@ -89,8 +88,8 @@ func startPrometheus(t *testing.T, binary string, east, west site) (address stri
 	check(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), config, 0o600))
 	address = fmt.Sprintf("127.0.0.1:%d", datacenter.Ports(t, 1))
 	server := exec.CommandContext(t.Context(), binary, "--config.file=prometheus.yml", "--storage.tsdb.path=data", "--web.listen-address="+address, "--log.level=warn")
-	server.Dir, server.Stderr, server.SysProcAttr = dir, t.Output(), process.ChildAttributes()
-	check(t, server.Start())
+	server.Dir, server.Stderr = dir, t.Output()
+	startChild(t, server)
 	t.Cleanup(func() { _ = server.Wait() }) // the end of the test's context kills it
 	return address
 }
