@@ -40,6 +40,7 @@ type produce struct {
 	resp    *kmsg.ProduceResponse
 	pending int
 	failed  bool
+	gated   bool // some batch waits for a mirror
 }
 
 func (f *Front) produce(r *kmsg.ProduceRequest, from Client, slot *Slot) {
@@ -133,6 +134,7 @@ func (f *Front) append(p *produce, r *kmsg.ProduceRequest, topic *image.Topic, r
 	deadline := p.now.Mono + patience(r.TimeoutMillis).Nanoseconds()
 	p.mu.Lock()
 	p.pending++
+	p.gated = p.gated || acks == -1 && len(p.img.Sync[topic.ID].Gates) > 0
 	p.mu.Unlock()
 	ask := func(inTxn bool) {
 		request := partition.AppendBatch{Batch: b, Acks: acks, Deadline: deadline, Client: from.ID, Weak: rules.weak, InTxn: inTxn}
@@ -197,6 +199,7 @@ func (p *produce) finish() {
 	switch {
 	case !last:
 	case p.acks != 0:
+		p.slot.Paced = p.gated && !failed
 		p.slot.Reply(p.resp)
 	case failed:
 		p.slot.HangUp()

@@ -17,6 +17,8 @@ type Slot struct {
 	Observer func(kmsg.Response)
 	// Unthrottled, if set before the slot is completed, exempts the connection from quotas.
 	Unthrottled bool
+	// Paced, if set before the slot is completed, marks an ack that waited for a mirror. See pacer.
+	Paced bool
 	// ResponseBytes is what rendering took from Memory.Responses. The writer gives it back.
 	ResponseBytes int64
 

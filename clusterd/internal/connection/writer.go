@@ -21,7 +21,8 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 // writer batches finished responses. It holds a buffer only while it has any, so idle connections hold none.
 type writer struct {
 	*Conn
-	buf *[]byte
+	pacer pacer
+	buf   *[]byte
 }
 
 func (c *Conn) writeLoop() {
@@ -50,6 +51,9 @@ func (w *writer) respond(r *Request) bool {
 	response, completed := r.wait(w.done, w.flush)
 	if !completed {
 		w.flush() // earlier responses are still owed
+		return false
+	}
+	if r.Paced && !w.pace(r) {
 		return false
 	}
 	w.handler.BeforeWrite(r, response, time.Duration(w.readerBusy.Swap(0))+r.renderTime)
