@@ -2,8 +2,12 @@
 package disasters
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"lockstep/testkit/binaries"
 	dc "lockstep/testkit/datacenter"
@@ -21,16 +25,25 @@ func (c *Command) Run() error {
 		return errors.New("--runs 0 would check nothing: use 1 or more")
 	}
 	defer binaries.Remove()
-	acks, lost := 0, 0
-	for seed := c.Seed; seed < c.Seed+c.Runs; seed++ {
-		if err := dc.Do("disaster", func(j *dc.Job) {
-			d := run(j, seed)
-			acks, lost = acks+len(d.acks), lost+d.lost
-			j.Logf("seed %d: %v: %d acks, %d lost", seed, d.steps, len(d.acks), d.lost)
-		}); err != nil {
-			return fmt.Errorf("%w\nrepeat with --seed %d --runs 1", err, seed)
-		}
+	var acks, lost atomic.Int64
+	group, ctx := errgroup.WithContext(context.Background())
+	group.SetLimit(3) // a disaster mostly waits for restarts and claims
+	for seed := c.Seed; seed < c.Seed+c.Runs && ctx.Err() == nil; seed++ {
+		group.Go(func() error {
+			if err := dc.Do("disaster", func(j *dc.Job) {
+				d := run(j, seed)
+				acks.Add(int64(len(d.acks)))
+				lost.Add(int64(d.lost))
+				j.Logf("seed %d: %v: %d acks, %d lost", seed, d.steps, len(d.acks), d.lost)
+			}); err != nil {
+				return fmt.Errorf("%w\nrepeat with --seed %d --runs 1", err, seed)
+			}
+			return nil
+		})
 	}
-	fmt.Printf("%d disasters: the audits agree with the clients on %d acks, of which %d were unprotected and lost\n", c.Runs, acks, lost)
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	fmt.Printf("%d disasters: the audits agree with the clients on %d acks, of which %d were unprotected and lost\n", c.Runs, acks.Load(), lost.Load())
 	return nil
 }

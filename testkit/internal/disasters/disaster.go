@@ -152,9 +152,9 @@ func (d *disaster) loseEastAfter(writes func()) {
 }
 
 // send starts a write. The function it returns waits for the response and records an ack.
-func (d *disaster) send(site *dc.Datacenter, cause string, beforeCrash bool) func() (string, bool) {
+func (d *disaster) send(site *dc.Datacenter, nth int, cause string, beforeCrash bool) func() (string, bool) {
 	d.sent++
-	a := ack{site: site, partition: d.random.Int32N(partitions), value: fmt.Sprint("record-", d.sent), cause: cause, sentMs: time.Now().UnixMilli(), beforeCrash: beforeCrash}
+	a := ack{site: site, partition: int32(nth % partitions), value: fmt.Sprint("record-", d.sent), cause: cause, sentMs: time.Now().UnixMilli(), beforeCrash: beforeCrash}
 	request := dc.AcksAll(dc.Patience, a.value)
 	if cause == weak {
 		request.Acks = 1
@@ -171,11 +171,11 @@ func (d *disaster) send(site *dc.Datacenter, cause string, beforeCrash bool) fun
 	}
 }
 
-// write produces a few records, and waits until consumers see them, which they do once the ledger is on disk.
+// write produces to every partition, and waits until consumers see them, which they do once the ledger is on disk.
 func (d *disaster) write(site *dc.Datacenter, cause string) {
 	first := len(d.acks)
-	for range 2 + d.random.IntN(5) {
-		dc.Eventually(d, "an ack", func() (string, bool) { return d.send(site, cause, false)() })
+	for i := range partitions + d.random.IntN(5) {
+		dc.Eventually(d, "an ack", func() (string, bool) { return d.send(site, i, cause, false)() })
 	}
 	for _, a := range d.acks[first:] {
 		dc.Eventually(d, a.value+" on record", func() (string, bool) {
@@ -189,8 +189,8 @@ func (d *disaster) write(site *dc.Datacenter, cause string) {
 
 func (d *disaster) killEastUnderLoad() {
 	var inFlight []func() (string, bool)
-	for range 4 + d.random.IntN(12) {
-		inFlight = append(inFlight, d.send(d.east, sync, true))
+	for i := range 4 + d.random.IntN(12) {
+		inFlight = append(inFlight, d.send(d.east, i, sync, true))
 	}
 	d.east.Kill()
 	for _, wait := range inFlight {
