@@ -55,9 +55,9 @@ func (p *pacer) sent(inFlight int, held bool, now time.Time) {
 		}
 	case held || p.delayed && inFlight == 1:
 		if p.full >= p.pause+steadyRun {
-			p.pause = minPause
+			p.pause = 0
 		} else {
-			p.pause = min(2*p.pause, maxPause)
+			p.pause = min(max(2*p.pause, minPause), maxPause)
 		}
 		p.full, p.delayed = 0, false
 	}
