@@ -97,16 +97,16 @@ type Destination interface {
 
 // Bus is one cluster's side of NATS. Its methods never block, except Open and Close.
 type Bus struct {
-	options Options
-	env     shell.Env
-	sender  [16]byte // of this process: echoes of an earlier one prove no contact
-	count   counters
-	server  *server.Server
-	inlet   *inlet
-	ctx     context.Context
-	stop    context.CancelFunc
-	running shell.Group
-	asking  chan struct{} // bounds commands under way
+	options  Options
+	env      shell.Env
+	sender   [16]byte // of this process: echoes of an earlier one prove no contact
+	count    counters
+	server   *server.Server
+	inlet    *inlet
+	ctx      context.Context
+	stop     context.CancelFunc
+	running  shell.Group
+	commands commandQueue
 
 	grants      grants
 	certificate []byte // of the embedded server, if it is secured
@@ -117,8 +117,7 @@ type Bus struct {
 	out     map[question]outgoing
 }
 
-// maxAsking bounds the control commands that wait for an answer at one time; their owner repeats what is
-// dropped beyond.
+// maxAsking bounds the commands in flight. Others wait for their turn.
 const maxAsking = 64
 
 // Open starts the embedded server, if there is one, and the source's side. An external NATS that is down
@@ -126,7 +125,7 @@ const maxAsking = 64
 func Open(o Options) (*Bus, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	b := &Bus{options: o, env: o.Env, sender: o.Env.RandomID(), ctx: ctx, stop: stop, grants: grants{env: o.Env},
-		outlets: map[core.MirrorName]*outlet{}, out: map[question]outgoing{}, asking: make(chan struct{}, maxAsking)}
+		outlets: map[core.MirrorName]*outlet{}, out: map[question]outgoing{}}
 	self, err := token(o.Cluster)
 	if err != nil {
 		return nil, err

@@ -43,7 +43,7 @@ func (b *Bus) Register(cmd mirror.SendRegister) {
 		t.Path = append(t.Path, string(id))
 	}
 	req.Topics = append(req.Topics, t)
-	b.attempt(cmd.Mirror, cmd.Attempt, b.newest(cmd.Mirror, cmd.Topic, cmd.Generation, func(ctx context.Context, way requester) error {
+	b.attempt(cmd.Mirror, cmd.Topic, cmd.Attempt, b.newest(cmd.Mirror, cmd.Topic, cmd.Generation, func(ctx context.Context, way requester) error {
 		resp, err := ask[*messages.RegisterMirrorSyncTopicResponse](ctx, way, cmd.Config, req)
 		if unsupported(err) {
 			b.options.Home.Tell(cmd.Mirror, mirror.RegisterAnswered{Topic: cmd.Topic, Generation: cmd.Generation,
@@ -100,11 +100,11 @@ func (b *Bus) Unregister(cmd mirror.SendUnregister) {
 		return unregistered(b, cmd, resp)
 	})
 	if cmd.Deadline == 0 || !stopOverKafkaPortAlone {
-		b.attempt(cmd.Mirror, cmd.Attempt, send)
+		b.attempt(cmd.Mirror, cmd.Topic, cmd.Attempt, send)
 		return
 	}
 	left := time.Duration(cmd.Deadline - b.options.Home.Now().Mono)
-	b.begin(left, func(ctx context.Context) error {
+	b.begin(question{cmd.Mirror, cmd.Topic}, left, false, func(ctx context.Context) error {
 		err := send(ctx, b.kafka)
 		if unsent(err) {
 			// The one try is over and left for nobody: waiting out its deadline would only make a failover
@@ -127,7 +127,7 @@ func (b *Bus) Supersede(cmd mirror.SendSupersede) {
 	t := messages.NewSupersedeMirrorTopicsRequestTopicState()
 	t.TopicId, t.TopicName, t.Generation, t.Era = cmd.Topic, cmd.Name, int64(cmd.Generation), int64(cmd.Era)
 	req.Topics = append(req.Topics, t)
-	b.attempt(cmd.Mirror, cmd.Attempt, b.newest(cmd.Mirror, cmd.Topic, cmd.Generation, func(ctx context.Context, way requester) error {
+	b.attempt(cmd.Mirror, cmd.Topic, cmd.Attempt, b.newest(cmd.Mirror, cmd.Topic, cmd.Generation, func(ctx context.Context, way requester) error {
 		resp, err := ask[*messages.SupersedeMirrorTopicsResponse](ctx, way, cmd.Config, req)
 		if unsupported(err) {
 			b.options.Home.Tell(cmd.Mirror, mirror.SupersedeAnswered{Topic: cmd.Topic, Generation: cmd.Generation, Code: perr.UnsupportedVersion, Text: err.Error()})
@@ -234,7 +234,7 @@ func ask[R kmsg.Response](ctx context.Context, way requester, config map[string]
 }
 
 // attempt sends one attempt the way its number says.
-func (b *Bus) attempt(name core.MirrorName, number int32, send attempt) {
+func (b *Bus) attempt(name core.MirrorName, topic core.TopicID, number int32, send attempt) {
 	way := requester(b.kafka)
 	// A signed link carries no commands: the Kafka port authorizes them.
 	link, known := b.Status(name)
@@ -244,35 +244,7 @@ func (b *Bus) attempt(name core.MirrorName, number int32, send attempt) {
 	if number > 0 {
 		b.count.requestRetries.Add(1)
 	}
-	b.begin(attemptTimeout, func(ctx context.Context) error { return send(ctx, way) })
-}
-
-// begin runs one command beside everything else, if not too many are under way.
-func (b *Bus) begin(limit time.Duration, run func(context.Context) error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.closed || limit <= 0 {
-		b.count.expired.Add(1)
-		return
-	}
-	select {
-	case b.asking <- struct{}{}:
-	default:
-		b.count.expired.Add(1)
-		return
-	}
-	b.count.requests.Add(1)
-	b.running.Go(b.env, func() {
-		defer func() { <-b.asking }()
-		ctx, cancel := b.env.WithTimeout(b.ctx, limit)
-		defer cancel()
-		if err := run(ctx); err != nil {
-			b.count.expired.Add(1)
-			b.options.Log.Debug("no response to a registration request", "error", err)
-			return
-		}
-		b.count.requestAnswers.Add(1)
-	})
+	b.begin(question{name, topic}, attemptTimeout, true, func(ctx context.Context) error { return send(ctx, way) })
 }
 
 // ask sends a request over NATS.
