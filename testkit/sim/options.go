@@ -111,6 +111,9 @@ func draw(seed uint64) Options {
 	}
 	wiring := stream(seed, "options/wiring")
 	o.FetchWindow, o.QueuedSeams = pick(wiring, []int64{1, 4, 32}), chance(wiring, 0.3)
+	if seed%15 == 4 { // other faults would excuse a slow recovery from lost messages
+		o.Rates, o.Brokers[1] = map[string]float64{"seam-drop": 15}, 3
+	}
 	if seed%3 == 0 {
 		o.tell(stories[seed/3%uint64(len(stories))])
 	}

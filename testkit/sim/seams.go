@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 
 	shipped "lockstep/actors/broker"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/shell"
 )
 
 // seam is one direction of a connection between two brokers, or between a broker and the control plane.
@@ -37,6 +39,9 @@ func (p *process) intercept(link shipped.Link, deliver func()) {
 
 // disturbSeams delays some seams of a site for a while, or drops their connections.
 func (f *faults) disturbSeams(r *rand.Rand, at *site, drop bool) {
+	if drop && chance(r, 0.7) && f.loseLastMessage(r) {
+		return
+	}
 	home := at.serving()
 	if home == nil {
 		return
@@ -60,10 +65,60 @@ func (f *faults) disturbSeams(r *rand.Rand, at *site, drop bool) {
 	}
 	if chance(r, 0.5) {
 		f.panics(r, at) // may raise an epoch, which gives the image feed something to carry
-	} else if drop {
-		home.after(d, func() { f.world.load.quietUntil = f.world.now + 4*sec })
 	}
 	home.after(d+sec, func() { f.world.oracle.recovers(home) })
+}
+
+// loseLastMessage loses a leader's next push or its next image update. It returns false if no partition has a follower in sync.
+func (f *faults) loseLastMessage(r *rand.Rand) bool {
+	for _, i := range r.Perm(len(f.world.sites)) {
+		home, ids := f.world.sites[i].serving(), sortedPartitions(f.world.oracle.partitions)
+		if home == nil || len(ids) == 0 {
+			continue
+		}
+		id := pick(r, ids)
+		p, _ := home.newest.Partition(id)
+		leader := home.leader(id)
+		if leader == nil || len(p.ISR) < 2 {
+			continue
+		}
+		if end := leader.view.LEO; chance(r, 0.6) {
+			f.world.say("%s: broker %d loses a push of %s", home.site.id, p.Leader, id)
+			home.dropUntil(func() bool { return leader.view.LEO != end }, func(l shipped.Link) bool { return l.Seam == shipped.SeamPeers && l.From == p.Leader })
+			return true
+		}
+		f.world.say("%s: broker %d misses a new epoch of %s", home.site.id, p.Leader, id)
+		raised := false
+		home.dropUntil(func() bool { return raised }, func(l shipped.Link) bool { return l.Seam == shipped.SeamImageFeed && l.To == p.Leader })
+		shell.Ask(home.cluster.ToController(), controller.RaiseEpoch{ID: id, Min: p.LeaderEpoch + 1}, func(controller.EpochRaised, *shell.Failed) { raised = true })
+		return true
+	}
+	return false
+}
+
+// dropUntil keeps some links down until a message is lost. Then the producers pause, so that no traffic repairs the loss.
+func (p *process) dropUntil(lost func() bool, selects func(shipped.Link) bool) {
+	const step = 20 * ms
+	w, deadline := p.world, p.world.now+3*sec
+	var poll func()
+	poll = func() {
+		down := !lost() && w.now < deadline
+		for _, s := range p.seamList {
+			if selects(s.link) {
+				if s.down = down; !down {
+					p.cluster.Reconnect(s.link)
+				}
+			}
+		}
+		if down {
+			p.site.stall(step)
+			p.after(step, poll)
+			return
+		}
+		w.load.quietUntil = max(w.load.quietUntil, w.now+4*sec)
+		p.after(sec, func() { w.oracle.recovers(p) })
+	}
+	poll()
 }
 
 // recovers checks that in-sync replicas soon get the epochs and records that they missed, unless another fault intervenes.
@@ -76,7 +131,7 @@ func (o *oracle) recovers(p *process) {
 		}
 		end := leader.view.LEO
 		p.after(3*sec, func() {
-			if p.site.stalledUntil > since || p.newest != img || w.faults.running(p) < len(p.brokers) {
+			if p.site.stalledUntil > since || p.newest.Topics[id.Topic] != img.Topics[id.Topic] || w.faults.running(p) < len(p.brokers) {
 				return
 			}
 			want, _ := img.Partition(id)
