@@ -14,12 +14,16 @@ import (
 )
 
 // refuseAcknowledgedTail stops a failback that would quarantine committed records. The old source can have them in
-// partitions that were not SYNC at the failover.
+// partitions that were not SYNC at the failover, and in topics that it released without the destination's knowledge.
 func (f Failback) refuseAcknowledgedTail(ctx context.Context, state failbackState, topics []failbackTopic) error {
+	released, err := f.releasedTopics(ctx)
+	if err != nil {
+		return fmt.Errorf("list the registrations at the old source: %w", err)
+	}
 	var refusals []error
 	for _, t := range topics {
 		if _, exists := state.atSource[t.name]; f.AcceptSource || !exists || t.forward == nil || t.forward.Verb != "failover" ||
-			int(t.forward.ArmedPartitions) == len(t.forward.Partitions) {
+			int(t.forward.ArmedPartitions) == len(t.forward.Partitions) && !released[t.name] {
 			continue
 		}
 		ends, err := f.Source.endOffsets(ctx, t.name)
@@ -41,6 +45,20 @@ func (f Failback) refuseAcknowledgedTail(ctx context.Context, state failbackStat
 		}
 	}
 	return errors.Join(refusals...)
+}
+
+// releasedTopics returns the old source's writable topics that no longer wait for the mirror.
+func (f Failback) releasedTopics(ctx context.Context) (map[string]bool, error) {
+	topics, err := f.Source.Sources(ctx)
+	released := map[string]bool{}
+	for _, t := range topics {
+		for _, r := range t.Registrations {
+			if t.Standing == "PRIMARY" && r.MirrorName == f.Mirror && !r.Registered {
+				released[t.TopicName] = true
+			}
+		}
+	}
+	return released, err
 }
 
 // endOffsets returns the high watermark of every partition of a topic.

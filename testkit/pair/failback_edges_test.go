@@ -71,3 +71,21 @@ func TestFailbackRefillsASourceThatLostItsDisks(t *testing.T) {
 	}
 	west.sameLogAs(t, east, "orders", 1)
 }
+
+func TestFailbackNamesEveryTopicThatWouldLoseRecords(t *testing.T) {
+	t.Parallel()
+	east, west := smallPair(t)
+	east.createTopic(t, "paused", 1)
+	east.createTopic(t, "released", 1)
+	west.onMirror(t, 0, "", "--start", "--topics", ".*", "--sync", "--wait")
+	west.onMirror(t, 0, "", "--pause", "--topics", "paused", "--wait")
+	west.Kill()
+	east.release(t, "dr")
+	east.mustProduce(t, "paused", 0, "only at east")
+	east.mustProduce(t, "released", 0, "only at east")
+	east.Kill()
+	west.restart(t)
+	west.onMirror(t, 0, "", "--failover", "--wait")
+	east.restart(t)
+	west.runMirrors(t, 1, "--failback --mirror dr", `"paused" was not SYNC`, `"released" was not SYNC`)
+}
