@@ -92,6 +92,13 @@ func TestVerdictAtTheSource(t *testing.T) {
 		{"MOVED moved", func() {
 			f.ledger.Successions = []registration.Succession{{Topic: orders, Standing: registration.Superseded, By: dr}}
 		}},
+		{"BLOCKED left-behind moved", func() {
+			f.addTopic(core.TopicID{2}, "moved")
+			gate.LastReport, f.ledger.Successions = -1, []registration.Succession{{Topic: core.TopicID{2}, Standing: registration.Superseded, By: dr}}
+		}},
+		{"UNPROTECTED ignored-failover", func() {
+			entry.Registered, entry.Released, f.ledger.Successions = false, 1, []registration.Succession{{Topic: orders, Ignored: 1}}
+		}},
 		{"DEGRADED released", func() {
 			north := core.MirrorKey{Cluster: "north", Mirror: "far"}
 			f.ledger.Owners = append(f.ledger.Owners, registration.Owner{Key: north})
@@ -119,6 +126,7 @@ func TestVerdictAtTheSource(t *testing.T) {
 }
 
 func TestVerdictAtTheDestination(t *testing.T) {
+	var f *facts
 	var m *mirrorFacts
 	var d *mirror.TopicDescription
 	missing := []messages.DescribeMirrorMetadataResponseUnprotectedTopic{{Topic: "logs"}}
@@ -146,12 +154,18 @@ func TestVerdictAtTheDestination(t *testing.T) {
 		{"DEGRADED metadata-stale", "CHECK", func() { m.metadata.Tasks[0].State = "FAILING" }},
 		{"DEGRADED offsets-skipped", "CHECK", func() { m.metadata.Tasks[0].SkippedCount = 1 }},
 		{"PARTIAL not-mirrored", "LOSS_POSSIBLE", func() { m.metadata.UnprotectedTopics = missing }},
+		{"PARTIAL not-mirrored", "LOSS_POSSIBLE", func() {
+			stopped := mirror.TopicDescription{Topic: core.TopicID{2}, Name: "logs", Phase: mirror.Stopped, Verb: mirror.VerbStop}
+			f.addTopic(stopped.Topic, stopped.Name)
+			f.image = image.Apply(f.image, image.MirrorTopicChanged{ID: stopped.Topic, Topic: image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped}})
+			m.Topics, m.metadata.UnprotectedTopics = append(m.Topics, stopped), missing
+		}},
 		{"UNPROTECTED missing", "LOSS_POSSIBLE", func() {
 			m.metadata.UnprotectedTopics, m.Patterns.Rules = missing, []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}
 		}},
 	} {
 		t.Run(test.want, func(t *testing.T) {
-			f := newSite()
+			f = newSite()
 			f.image = image.Apply(f.image, image.MirrorTopicChanged{ID: orders, Topic: image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring}})
 			f.mirrors = []mirrorFacts{{mirror.Description{Mirror: "dr", SourceCluster: "east", Topics: []mirror.TopicDescription{
 				{Topic: orders, Name: "orders", Phase: mirror.Sync, Desired: mirror.TypeSync, Partitions: []mirror.PartitionDescription{{Armed: true}}}}},

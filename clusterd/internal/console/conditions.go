@@ -65,6 +65,10 @@ var (
 		"{destination} is not responding",
 		"acks=all writes wait for mirror {mirror} and time out. Consumers see no new records.",
 		[]step{repairDestination, {releaseRisk, mirrorsHere + "--release-sync {--mirror}"}}}
+	leftBehind = &condition{"left-behind", critical, admin.ProtectionBlocked, "No longer reporting",
+		"{destination} no longer confirms {topics}",
+		"It has taken over other topics of mirror {mirror}. It may have taken over these too and deleted them, or it may be down.",
+		[]step{{text: "Check {destination} first. If it has failed over, fail back from there."}, holdsAcks.remedies[1]}}
 	holdsAcks = &condition{"mirror-holds-acks", critical, admin.ProtectionBlocked, "Holding acks",
 		"Mirror {mirror} holds the acks of {topics}",
 		"{destination} does not confirm new records, so acks=all writes wait or are rejected.",
@@ -132,9 +136,10 @@ var (
 		"Copying has stopped. {site} may have the only copy of acknowledged records.",
 		[]step{{"Keep this copy and make it writable.", mirrorsHere + "--stop {--mirror} {--topics} --wait"},
 			{"Or follow {source}, and move the records that it lacks to quarantine.", mirrorsHere + "--recover --accept-source {--mirror} {--topics}"}}}
-	orphaned = &condition{"orphaned", critical, admin.ProtectionLost, "Deleted at the source",
+	orphaned = &condition{"orphaned", critical, admin.ProtectionLost, "Topic deleted at the source",
 		"{source} no longer has {topics}",
-		"The copy is kept. A new topic of the same name is not mirrored.", diverged.remedies[:1]}
+		"The copy is kept. A new topic of the same name is not mirrored.",
+		[]step{diverged.remedies[0], {text: "To mirror a new topic of the same name, then delete the copy and run --start with that name."}}}
 	failed = &condition{"failed", critical, admin.ProtectionLost, "Failed",
 		"Mirror {mirror} has failed for {topics}", "Copying has stopped.",
 		[]step{{"Fix the cause, then retry.", mirrorsHere + "--recover {--mirror} {--topics}"}}}

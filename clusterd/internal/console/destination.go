@@ -116,7 +116,8 @@ func (a *assessment) assessMirror(m mirrorFacts) {
 	}
 	selector := m.Patterns.Compile()
 	for _, missing := range m.metadata.UnprotectedTopics {
-		if t := a.byName[missing.Topic]; t != nil && t.inbound.source == r.source {
+		// After a plain stop the source's topic lives on, and the former copy does not stand for it.
+		if t := a.byName[missing.Topic]; t != nil && t.inbound.source == r.source && (t.readOnly || t.copied.Verb != mirror.VerbStop) {
 			continue
 		}
 		l := newLeg(r, notMirrored)

@@ -27,8 +27,12 @@ func (a *assessment) assessSources() {
 	for _, r := range a.ledger.Registrations {
 		registrations[r.Topic] = append(registrations[r.Topic], r)
 	}
+	successors := map[core.MirrorKey]bool{}
 	for _, s := range a.ledger.Successions {
 		successions[s.Topic] = s
+		if s.Standing == registration.Superseded {
+			successors[s.By] = true
+		}
 	}
 	lastReports := map[core.MirrorKey]int64{}
 	for _, partitions := range a.partitions {
@@ -51,7 +55,11 @@ func (a *assessment) assessSources() {
 		for _, r := range registrations[t.id] {
 			// After a failback, a copy can still list the site that it now follows.
 			if r.Registered && !r.Leaving && (!t.readOnly || string(r.Key.Cluster) != t.inbound.source) {
-				t.legs, t.sync = append(t.legs, a.gatedLeg(t, r, a.ageMs(lastReports[r.Key]))), t.sync || !t.readOnly
+				l := a.gatedLeg(t, r, a.ageMs(lastReports[r.Key]))
+				if l.condition == destinationSilent && successors[r.Key] {
+					l.condition = leftBehind
+				}
+				t.legs, t.sync = append(t.legs, l), t.sync || !t.readOnly
 			}
 		}
 		if !t.readOnly {
@@ -144,7 +152,7 @@ func (a *assessment) assessWritable(t *topic, registrations []registration.Regis
 			add(r.Key, held)
 		case r.Released != 0 && !r.Withdrawn || r.Leaving:
 			add(r.Key, released)
-		case !takenOver || a.image.PatternsOf(r.Key).Selector.Select(t.name) != pattern.Skip:
+		case t.copied == nil || a.image.PatternsOf(r.Key).Selector.Select(t.name) != pattern.Skip:
 			add(r.Key, asyncSource)
 		}
 	}
@@ -165,7 +173,12 @@ func (a *assessment) assessWritable(t *topic, registrations []registration.Regis
 		}
 	}
 	if succession.Ignored > 0 && !gated {
-		t.legs = append(t.legs, newLeg(route{}, ignoredFailover))
+		// A released mirror that has failed over does not return to SYNC by itself.
+		if i := slices.IndexFunc(t.legs, func(l leg) bool { return l.condition == released }); i >= 0 {
+			t.legs[i].condition = ignoredFailover
+		} else {
+			t.legs = append(t.legs, newLeg(route{}, ignoredFailover))
+		}
 	}
 	for _, p := range a.partitions[t.id] {
 		if age := a.ageMs(p.gates.LastWeakAck); gated && age >= 0 && age < weakAckMemory.Milliseconds() {

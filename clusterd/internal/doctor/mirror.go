@@ -65,7 +65,7 @@ func (m Mirror) Check(ctx context.Context, host bool) (findings []Finding) {
 		encryption(seed, time.Now()), checkLogin.ok("accepted over %s", m.Config.Security.Protocol()))
 	findings = slices.Concat(findings, timing(ctx, seed.conn), m.rights(ctx, seed.conn))
 	for _, gap := range m.Gaps {
-		findings = append(findings, checkPatterns.problem(Fail, gap, "fix the cause, then repeat clusterctl mirrors --start with --wait"))
+		findings = append(findings, checkPatterns.problem(Fail, gap, "fix the cause; the mirror retries by itself, and new topics are protected once this finding is gone"))
 	}
 
 	// Behind a firewall that drops packets, each of these runs into a timeout.
