@@ -50,12 +50,13 @@ type Acked struct {
 func Ack(ctx context.Context, sources []Source, q Query) (Acked, error) {
 	all, outcome, err := gather(ctx, sources, KindAck, q, Committed)
 	a := Acked{outcome, Topic{Name: q.Topic}, q.Partition, q.Offset, "", []Commit{}, []WeakAcks{}, []Holder{}, []string{}}
+	var site core.ClusterID
 	for _, e := range all {
 		for _, t := range e.Topics {
 			if a.ID != "" && a.ID != t.ID {
-				return a, fmt.Errorf("the sites have different topics named %s: pass the id %s or %s as the topic", t.Name, a.ID, t.ID)
+				return a, fmt.Errorf("the sites have different topics named %s: pass --topic=%s for the one at %s, or --topic=%s for the one at %s", t.Name, a.ID, site, t.ID, e.Site)
 			}
-			a.Topic = t
+			a.Topic, site = t, e.Site
 		}
 		a.Commits, a.Weak, a.Holders = append(a.Commits, e.Commits...), append(a.Weak, e.Weak...), append(a.Holders, e.Holders...)
 	}

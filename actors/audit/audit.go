@@ -27,6 +27,7 @@ const (
 	Unproven    Verdict = "UNPROVEN"
 	Unprotected Verdict = "UNPROTECTED"
 	Behind      Verdict = "BEHIND"
+	Missing     Verdict = "MISSING"
 	Diverged    Verdict = "DIVERGED"
 	Lost        Verdict = "LOST"
 	Recycled    Verdict = "RECYCLED"
@@ -36,7 +37,7 @@ const (
 // Good reports whether the verdict needs nobody's attention.
 func (v Verdict) Good() bool { return v == OK || v == Committed || v == Protected }
 
-var severity = []Verdict{Unproven, Behind, Unknown, Unprotected, Truncated, Diverged, Lost, Altered}
+var severity = []Verdict{Unproven, Behind, Unknown, Missing, Unprotected, Truncated, Diverged, Lost, Altered}
 
 func worse(a, b Verdict) Verdict {
 	if slices.Index(severity, b) > slices.Index(severity, a) {
@@ -93,15 +94,18 @@ type Query struct {
 	TransactionalID string         `json:"transactionalId,omitempty"`
 	Heads           []Head         `json:"heads,omitempty"` // to verify
 
+	// SharedOnly limits a comparison to the topics that both sites have.
+	SharedOnly bool `json:"-"`
 	// Visible hides the topics that the caller may not see. Optional.
 	Visible func(topic string) bool `json:"-"`
 }
 
 // Evidence is one site's answer. The fields after Topics depend on the kind of the query.
 type Evidence struct {
-	Site     core.ClusterID `json:"site"`
-	Problems []string       `json:"problems,omitempty"`
-	Topics   []Topic        `json:"topics,omitempty"` // those that the query selected
+	Site      core.ClusterID `json:"site"`
+	Problems  []string       `json:"problems,omitempty"`
+	Topics    []Topic        `json:"topics,omitempty"`    // those that the query selected
+	HasMirror bool           `json:"hasMirror,omitempty"` // the history knows the query's mirror
 
 	Commits   []Commit      `json:"commits,omitempty"`
 	Weak      []WeakAcks    `json:"weak,omitempty"`

@@ -9,7 +9,7 @@ import (
 )
 
 func opened(ms int64, epoch core.LeaderEpoch, mode, class string, from, to core.Offset) Range {
-	return Range{Terms: Terms{Mode: mode, Epoch: epoch, Gates: []Gate{{"west", "dr", class}}}, Opens: true, From: from, To: to, FirstMs: ms, LastMs: ms + 5}
+	return Range{Terms: Terms{Mode: mode, Epoch: epoch, Gates: []Gate{{"west", "dr", class}}}, Opens: true, From: from, To: to, FirstMs: ms, LastMs: ms + 5, CommitMs: ms + 5}
 }
 
 func TestCoverageNeverCallsMissingEvidenceProtected(t *testing.T) {
@@ -18,6 +18,7 @@ func TestCoverageNeverCallsMissingEvidenceProtected(t *testing.T) {
 		builder   timelineBuilder
 		ranges    []Range
 		elsewhere bool
+		silent    bool // the destination
 		until     int64
 		want      string
 	}{
@@ -31,16 +32,23 @@ func TestCoverageNeverCallsMissingEvidenceProtected(t *testing.T) {
 		"after the journal's end":   {ranges: []Range{born}, until: 200, want: "10 PROTECTED 100 UNKNOWN"},
 		"plain peer":                {ranges: []Range{opened(10, 0, modeSync, "REPORTED", 0, 4)}, want: "10 UNPROVEN"},
 		"superseded in format 1":    {ranges: []Range{born}, elsewhere: true, want: "10 PROTECTED 16 UNKNOWN"},
-		"superseded": {builder: timelineBuilder{decisions: []Record{{TimeMs: 60, Action: topicSuperseded}}}, ranges: []Range{born}, elsewhere: true,
+		"superseded": {builder: timelineBuilder{decisions: []Record{{TimeMs: 60, Action: topicSuperseded, Detail: "planned=true"}}}, ranges: []Range{born}, elsewhere: true,
 			want: "10 PROTECTED 60 UNKNOWN"},
 		"a volume was restored": {builder: timelineBuilder{lostMs: 45}, ranges: []Range{born, opened(50, 1, modeSync, "PROVEN", 6, 9)},
 			want: "10 PROTECTED 15 UNKNOWN 50 PROTECTED"},
-		"failback": {builder: timelineBuilder{decisions: []Record{{TimeMs: 30, Action: topicSuperseded}, {TimeMs: 40, Action: topicAdded}, {TimeMs: 50, Action: topicStopped}}},
+		"failback": {builder: timelineBuilder{decisions: []Record{{TimeMs: 30, Action: topicSuperseded, Detail: "planned=true"}, {TimeMs: 40, Action: topicAdded}, {TimeMs: 50, Action: topicStopped}}},
 			ranges: []Range{born, opened(50, 20, modeSync, "PROVEN", 6, 9)}, want: "10 PROTECTED 30 UNKNOWN 40 UNPROTECTED 50 PROTECTED"},
+		"cut off": {silent: true, ranges: []Range{born}, until: 100, want: "10 PROTECTED 16 UNKNOWN"},
+		"told of a failover late": {builder: timelineBuilder{decisions: []Record{{TimeMs: 60, Action: topicSuperseded}}}, ranges: []Range{born},
+			want: "10 PROTECTED 16 UNKNOWN 60 UNKNOWN"},
+		"told of a stop late": {builder: timelineBuilder{decisions: []Record{{TimeMs: 60, Action: topicUnregistered}}},
+			ranges: []Range{born, opened(60, 1, modeLocal, "", 4, 4)}, want: "10 PROTECTED 16 UNKNOWN 60 UNPROTECTED"},
 		"the clock stepped back": {ranges: []Range{born, opened(50, 0, modeReleased, "", 4, 6), opened(40, 0, modeSync, "PROVEN", 6, 9)},
 			want: "10 PROTECTED 50 UNPROTECTED 56 PROTECTED"},
 	} {
-		c.builder.EndMs = 100
+		if c.builder.EndMs = 100; !c.silent {
+			c.builder.heard = map[core.MirrorKey]int64{{Cluster: "west", Mirror: "dr"}: 100}
+		}
 		c.builder.addPartition(0, c.ranges, 2)
 		coverage, _ := combine([]Timeline{c.builder.finish(c.elsewhere)}, Query{SinceMs: 1, UntilMs: c.until})
 		var got []string

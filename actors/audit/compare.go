@@ -13,7 +13,8 @@ import (
 type Comparison struct {
 	Outcome
 	Partitions []Compared `json:"partitions"`
-	Skipped    []Topic    `json:"skipped"` // at one site only
+	// Skipped lists by site the topics that only it has, and that are empty or were not expected at the other.
+	Skipped map[core.ClusterID][]Topic `json:"skipped"`
 }
 
 // Compared is one partition at two sites. All but FirstDifference count offsets, including compacted ones and markers.
@@ -34,6 +35,9 @@ type Compared struct {
 	WeakLost        core.Offset `json:"weakLost"`   // the part of SourceOnly that had acks=0 or acks=1
 	DestinationOnly core.Offset `json:"destinationOnly"`
 	Quarantined     core.Offset `json:"quarantined"` // by the latest failback
+	NoCopy          bool        `json:"noCopy"`      // the destination has no topic with this id
+
+	takenOver bool
 }
 
 // side is one partition at one site.
@@ -54,7 +58,7 @@ func (l Log) follows(other Log) bool {
 // Compare compares the partitions that two sites share. progress is called before each window of offsets.
 func Compare(ctx context.Context, a, b Source, q Query, progress func(what string, done, total int)) (Comparison, error) {
 	all, outcome, err := gather(ctx, []Source{a, b}, KindLogs, q, OK)
-	c := Comparison{outcome, []Compared{}, []Topic{}}
+	c := Comparison{outcome, []Compared{}, map[core.ClusterID][]Topic{}}
 	if err != nil {
 		return c, err
 	}
@@ -67,11 +71,6 @@ func Compare(ctx context.Context, a, b Source, q Query, progress func(what strin
 		c.addProblems(later.Problems...)
 	}
 	logsA, laterA, logsB := byTopic(all[0]), byTopic(later), byTopic(all[1])
-	for _, t := range slices.Concat(all[0].Topics, all[1].Topics) {
-		if laterA[t] == nil || logsB[t] == nil {
-			c.Skipped = append(c.Skipped, t)
-		}
-	}
 	for _, t := range all[0].Topics {
 		for i := 0; laterA[t] != nil && logsB[t] != nil && i < max(len(logsA[t]), len(logsB[t])); i++ {
 			source, destination := side{partitionOf(logsA[t], i), all[0].Site, a}, side{partitionOf(logsB[t], i), all[1].Site, b}
@@ -83,10 +82,41 @@ func Compare(ctx context.Context, a, b Source, q Query, progress func(what strin
 			}
 		}
 	}
+	shared := c.Partitions
+	c.addUnshared(all[0], all[1], shared, q)
+	c.addUnshared(all[1], later, shared, q)
 	if len(c.Partitions) == 0 && len(c.Problems) == 0 {
 		c.addProblems("nothing was compared: no selected topic has the same id at both sites")
 	}
 	return c, nil
+}
+
+// addUnshared judges the topics that a site has and the other lacks. They count unless the site is only a destination.
+func (c *Comparison) addUnshared(site, other Evidence, shared []Compared, q Query) {
+	isSource := slices.ContainsFunc(shared, func(row Compared) bool { return row.Source == site.Site })
+	takenOver := isSource && !slices.ContainsFunc(shared, func(row Compared) bool { return row.Source == site.Site && !row.takenOver })
+	unreadable := len(other.Logs) == 0 && len(other.Problems) > 0
+	logs, others := byTopic(site), byTopic(other)
+	for _, t := range site.Topics {
+		if others[t] != nil || unreadable {
+			continue
+		}
+		before := len(c.Partitions)
+		for _, l := range logs[t] {
+			if q.SharedOnly || l.Mirroring || l.End == l.Start || !isSource && len(shared) > 0 {
+				continue
+			}
+			row := Compared{Topic: t, Partition: l.Partition, Verdict: Missing, Source: site.Site, Destination: other.Site, NoCopy: true,
+				FirstDifference: l.Start, Trimmed: l.Start, Behind: l.Committed - l.Start, SourceOnly: l.End - l.Committed}
+			if takenOver && row.Behind > 0 {
+				row.Verdict, row.Lost, row.Behind = Lost, row.Behind, 0
+			}
+			c.Verdict, c.Partitions = worse(c.Verdict, row.Verdict), append(c.Partitions, row)
+		}
+		if len(c.Partitions) == before {
+			c.Skipped[site.Site] = append(c.Skipped[site.Site], t)
+		}
+	}
 }
 
 func byTopic(e Evidence) map[Topic][]Log {
@@ -157,6 +187,7 @@ func classify(source, destination side, shared core.Offset, conflict bool) Compa
 	trimmed, tail := min(max(source.Start, destination.Start), shared), max(shared, source.Committed)
 	row := Compared{
 		Topic: source.Topic, Partition: source.Partition, Verdict: OK, Source: source.site, Destination: destination.site,
+		takenOver:       !destination.Mirroring,
 		FirstDifference: shared, Trimmed: trimmed, Quarantined: source.Quarantined + destination.Quarantined,
 		CommittedHeld:   max(0, min(shared, source.Committed)-trimmed),
 		HeldUncommitted: max(0, shared-max(source.Committed, trimmed)),

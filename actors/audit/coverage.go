@@ -42,6 +42,8 @@ const (
 	causeWeak       = "WEAK_ACKS"
 	causeSwitchover = "SWITCHOVER"
 	causeDemoted    = "DEMOTED"
+
+	reasonProtected = "Acks waited for a SYNC mirror."
 )
 
 // Where intervals overlap, the highest rank counts. A writer's ledger outranks what other sites saw.
@@ -51,6 +53,7 @@ const (
 	rankIndirectUnprotected
 	rankIndirectUnproven
 	rankProtected
+	rankUnconfirmed // within a site only
 	rankUnproven
 	rankUnknown
 	rankWeak
@@ -62,14 +65,18 @@ const (
 
 func rankOf(in Interval) int {
 	switch {
-	case in.Indirect:
+	case in.Indirect || in.Cause == causeUnconfirmed:
 		return rankIndirectUnknown + slices.Index([]Verdict{Unknown, Unprotected, Unproven}, in.State)
 	case in.Cause == causeWeak:
 		return rankWeak
 	case in.State == Unprotected:
 		return rankUnprotected
+	case in.State == Unknown:
+		return rankUnknown
+	case in.State == Unproven:
+		return rankUnproven
 	default:
-		return rankProtected + slices.Index([]Verdict{Protected, Unproven, Unknown}, in.State)
+		return rankProtected
 	}
 }
 
@@ -176,10 +183,17 @@ func combine(sites []Timeline, q Query) (c TopicCoverage, existed bool) {
 			if in.Cause == causeDemoted {
 				in.Principal = cmp.Or(demotedBy(sites, in.FromMs), in.Principal)
 			}
+			if in.Cause == causeUnconfirmed {
+				layers = append(layers, confirm(in, sites)...)
+			}
 			layers = append(layers, layer{in, rankOf(in)})
 		}
 	}
 	c.Intervals = joinHandovers(flatten(layers, from, to))
+	if q.UntilMs == 0 {
+		c.endAtLastContact()
+		to = c.ToMs
+	}
 	for _, in := range c.Intervals {
 		c.Verdict = worse(c.Verdict, in.State)
 	}

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"reflect"
 	"strings"
 
@@ -33,6 +34,8 @@ const (
 	failingOver      = "TopicFailingOver"
 	switchoverIssued = "SwitchoverIssued"
 	uncleanElection  = "UncleanElection"
+
+	demotion = "reason=demotion" // the detail of topicUnregistered, unless the mirror stopped
 )
 
 // HasDecisions reports whether a stream's events belong in the history. Those of groups and transactions do not.
@@ -105,8 +108,19 @@ func (names TopicNames) registrationDecision(event registration.DurableEvent, r 
 	case registration.GateApplied, registration.CommandNumbered:
 		return false
 	case registration.PatternsRegistered:
-		r.Action = "PatternsRegistered"
-		return describe(names, e.Patterns, r)
+		r.Action, r.Mirror = "PatternsRegistered", string(e.Patterns.Mirror)
+		var rules []mirror.RuleRecord
+		for _, rule := range e.Patterns.Rules {
+			rules = append(rules, mirror.RuleRecord(rule))
+		}
+		r.Detail = describePatterns(rules, e.Patterns.Exclude)
+		return true
+	case registration.TopicUnregistered:
+		describe(names, event, r)
+		if r.Detail = "reason=stop"; e.Content.Mode == 0 {
+			r.Detail = demotion
+		}
+		return true
 	default:
 		return describe(names, event, r)
 	}
@@ -133,6 +147,9 @@ func (names TopicNames) mirrorDecision(event mirror.DurableEvent, r *Record) boo
 		names[e.Topic.String()] = e.Name
 		r.Action, r.Topics, r.Detail = topicAdded, names.topics(e.Topic), "desired="+mirror.Type(e.Desired).String()
 		return true
+	case mirror.PatternStateChanged:
+		r.Action, r.Detail = "PatternStateChanged", describePatterns(e.State.Rules, e.State.Exclude)
+		return true
 	case mirror.TopicStopping:
 		if mirror.Verb(e.Verb) == mirror.VerbFailover {
 			r.Action = failingOver
@@ -140,6 +157,17 @@ func (names TopicNames) mirrorDecision(event mirror.DurableEvent, r *Record) boo
 	default:
 	}
 	return describe(names, event, r)
+}
+
+func describePatterns(rules []mirror.RuleRecord, exclude []string) string {
+	var parts []string
+	for _, rule := range rules {
+		parts = append(parts, map[int8]string{0: "ASYNC ", 1: "SYNC ", 2: "skip "}[rule.Action]+rule.Pattern)
+	}
+	for _, pattern := range exclude {
+		parts = append(parts, "exclude "+pattern)
+	}
+	return "patterns: " + cmp.Or(clip(strings.Join(parts, ", ")), "none")
 }
 
 func (names TopicNames) topics(ids ...core.TopicID) (topics []Topic) {

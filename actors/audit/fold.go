@@ -78,13 +78,14 @@ type Range struct {
 	LastSeq  journal.Seq `json:"lastSeq"`
 	Digest   string      `json:"digest"` // of the entries
 	Terms
-	Opens   bool        `json:"opens,omitempty"` // the terms took effect at FirstMs
-	Cut     bool        `json:"cut,omitempty"`   // a failback removed [From, To) instead
-	From    core.Offset `json:"from"`
-	To      core.Offset `json:"to"`
-	FirstMs int64       `json:"firstMs"`
-	LastMs  int64       `json:"lastMs"`
-	Weak    []WeakAcks  `json:"weak,omitempty"`
+	Opens    bool        `json:"opens,omitempty"` // the terms took effect at FirstMs
+	Cut      bool        `json:"cut,omitempty"`   // a failback removed [From, To) instead
+	From     core.Offset `json:"from"`
+	To       core.Offset `json:"to"`
+	FirstMs  int64       `json:"firstMs"`
+	LastMs   int64       `json:"lastMs"`
+	CommitMs int64       `json:"commitMs,omitempty"` // of the last commit; LastMs can be that of a weak ack
+	Weak     []WeakAcks  `json:"weak,omitempty"`
 }
 
 // FoldedStream names the stream that holds the ranges of a ledger.
@@ -118,7 +119,7 @@ func rangeOf(seq journal.Seq, payload []byte) (Range, error) {
 	case highwater.StampOpened:
 		r = Range{Terms: termsOf(e.Mode, e.LeaderEpoch, e.Gates), Opens: true, From: e.From, To: e.From, FirstMs: e.WallMs}
 	case highwater.HighWatermarkAdvanced:
-		r = Range{Terms: termsOf(e.Mode, e.LeaderEpoch, e.Gates), From: e.From, To: e.To, FirstMs: e.WallMs}
+		r = Range{Terms: termsOf(e.Mode, e.LeaderEpoch, e.Gates), From: e.From, To: e.To, FirstMs: e.WallMs, CommitMs: e.WallMs}
 		for _, replica := range e.Replicas {
 			r.Replicas = append(r.Replicas, replica.Replica)
 		}
@@ -151,7 +152,7 @@ func (r *Range) extend(next Range) bool {
 		if next.From != r.To || next.Mode != r.Mode || !slices.Equal(next.Gates, r.Gates) || r.To > r.From && !slices.Equal(next.Replicas, r.Replicas) {
 			return false
 		}
-		r.To, r.Replicas = next.To, next.Replicas
+		r.To, r.Replicas, r.CommitMs = next.To, next.Replicas, next.CommitMs
 	}
 	for _, w := range next.Weak {
 		i := slices.IndexFunc(r.Weak, func(old WeakAcks) bool {

@@ -57,6 +57,9 @@ func History(ctx context.Context, sources []Source, q Query) (Decisions, error) 
 	for _, e := range all {
 		result.Records = append(result.Records, e.History...)
 	}
+	if err == nil && q.Mirror != "" && len(result.Problems) == 0 && !slices.ContainsFunc(all, func(e Evidence) bool { return e.HasMirror }) {
+		err = fmt.Errorf("no mirror %q in this history: check the name", q.Mirror)
+	}
 	slices.SortStableFunc(result.Records, func(a, b Record) int { return cmp.Compare(a.TimeMs, b.TimeMs) })
 	return result, err
 }
@@ -109,6 +112,7 @@ func (v *view) history(_ context.Context, q Query, e *Evidence) error {
 	}
 	e.Topics = v.selectTopics(q, records)
 	for _, r := range records {
+		e.HasMirror = e.HasMirror || r.Mirror == q.Mirror
 		inPeriod := r.TimeMs == 0 || r.TimeMs >= q.SinceMs && (q.UntilMs == 0 || r.TimeMs <= q.UntilMs)
 		if inPeriod && (q.Mirror == "" || q.Mirror == r.Mirror) && (q.Topic == "" || slices.ContainsFunc(r.Topics, q.selects)) {
 			e.History = append(e.History, r)

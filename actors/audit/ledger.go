@@ -98,7 +98,7 @@ func (v *view) ranges(name journal.Stream) ([]Range, error) {
 		// Nearly all of a long ledger is one protected stretch, which needs no detail.
 		if n := len(all); n > 0 && r.hasTerms() && !r.Opens && r.protection() == Protected {
 			if last := &all[n-1]; last.Epoch == r.Epoch && last.To == r.From && last.protection() == Protected {
-				last.To, last.LastMs, last.Weak = r.To, r.LastMs, append(last.Weak, r.Weak...)
+				last.To, last.LastMs, last.CommitMs, last.Weak = r.To, r.LastMs, r.CommitMs, append(last.Weak, r.Weak...)
 				return
 			}
 		}

@@ -59,9 +59,6 @@ func Verify(ctx context.Context, sources []Source, r Report) (Verification, erro
 		}
 	}
 	for _, e := range all {
-		if !slices.Contains(r.Sites, e.Site) {
-			return v, fmt.Errorf("the report covers %v, not site %s: leave that site out", r.Sites, e.Site)
-		}
 		for _, h := range e.Heads {
 			v.Verdict, v.Heads = worse(v.Verdict, h.Verdict), append(v.Heads, h)
 		}

@@ -19,7 +19,9 @@ type Site struct {
 	Cluster core.ClusterID
 	Dirs    []string
 	// Running says that the caller is the site's process, so that the evidence reaches to the present.
-	Running  bool
+	Running bool
+	// Heard tells when a running site last heard from each mirror that it gates on, in Unix milliseconds. Optional.
+	Heard    func() map[core.MirrorKey]int64
 	Progress func(path string, done, total int)
 
 	view *view
@@ -31,6 +33,7 @@ type view struct {
 	volumes    []*disk.Reader
 	control    *disk.Reader // has the longest control history
 	endMs      int64        // how far the evidence reaches; 0 in format 1
+	heard      func() map[core.MirrorKey]int64
 	verified   bool
 	damage     []string
 	missing    []string // volumes
@@ -95,7 +98,7 @@ func (s *Site) open(ctx context.Context, verify bool) error {
 		return nil
 	}
 	s.Close()
-	v, now := &view{site: s.Cluster, verified: verify}, time.Now().UnixMilli()
+	v, now := &view{site: s.Cluster, verified: verify, heard: s.Heard}, time.Now().UnixMilli()
 	s.view = v
 	options := disk.ReadOptions{Verify: verify, Progress: s.Progress}
 	var marks []log.Mark

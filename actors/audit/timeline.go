@@ -51,11 +51,15 @@ func (v *view) coverage(ctx context.Context, q Query, e *Evidence) error {
 	if len(v.missing) > 0 {
 		lostMs = forever
 	}
+	var heard map[core.MirrorKey]int64
+	if v.heard != nil {
+		heard = v.heard()
+	}
 	e.Topics = v.selectTopics(q, history)
 	for _, t := range e.Topics {
 		v.preloadLedgers(t)
 		b := timelineBuilder{Timeline: Timeline{Topic: t, EndMs: v.endMs}, site: v.site, decisions: decisions[t.ID],
-			damaged: len(v.damage) > 0, lostMs: lostMs}
+			damaged: len(v.damage) > 0, lostMs: lostMs, heard: heard}
 		partitions := v.partitions[t.ID]
 		count, err := v.partitionCount(t)
 		if err != nil {
@@ -109,7 +113,10 @@ type timelineBuilder struct {
 	decisions []Record
 	damaged   bool
 	lostMs    int64 // ledgers from before it may be gone
+	heard     map[core.MirrorKey]int64
 
+	contactsMs []int64
+	heardMs    int64
 	layers     []layer
 	activeMs   []int64 // when the ledgers were written
 	bornMs     int64   // the first entry of a partition that was empty then
@@ -136,6 +143,7 @@ func (b *timelineBuilder) addPartition(index int32, ranges []Range, epoch core.L
 		}
 	}
 	ranges = slices.DeleteFunc(ranges, func(r Range) bool { return !r.hasTerms() })
+	b.noteContacts(ranges)
 	unknown := noEvidence(0, forever, fmt.Sprintf("%s has no ledger of partition %d for this time.", b.site, index))
 	if len(ranges) > 0 {
 		unknown.ToMs = ranges[0].FirstMs
@@ -202,7 +210,7 @@ func (b *timelineBuilder) intervalOf(r Range) Interval {
 	case in.State == Unproven:
 		in.Cause, in.Reason = "UNPROVEN_MIRROR", "Acks waited for a plain peer, or a site ran with --durability os."
 	default:
-		in.Cause, in.Reason = modeSync, "Acks waited for a SYNC mirror."
+		in.Cause, in.Reason = modeSync, reasonProtected
 	}
 	return in
 }
@@ -267,7 +275,7 @@ func (b *timelineBuilder) addRoles(elsewhereNow bool) {
 		case topicPromoted:
 			assumeAway(d.TimeMs)
 			set(d.TimeMs, &Interval{State: Unproven, Cause: "DESTINATION_ONLY",
-				Reason: fmt.Sprintf("%s saw mirror %s as SYNC. Only the source's ledger can prove it.", b.site, d.Mirror)})
+				Reason: fmt.Sprintf("%s saw mirror %s as SYNC, but no journal of the source that was given reaches this time.", b.site, d.Mirror)})
 		case topicAdded, topicUnclaimed:
 			assumeAway(d.TimeMs)
 			set(d.TimeMs, &Interval{State: Unprotected, Cause: "NOT_SYNC", Principal: d.Principal, Reason: fmt.Sprintf("Mirror %s at %s was not SYNC.", d.Mirror, b.site)})
@@ -289,6 +297,9 @@ func (b *timelineBuilder) addRoles(elsewhereNow bool) {
 
 func (b *timelineBuilder) finish(elsewhereNow bool) Timeline {
 	b.addRoles(elsewhereNow)
+	if len(b.activeMs) > 0 { // otherwise there is no protected time to doubt
+		b.addUnconfirmed()
+	}
 	if i := slices.IndexFunc(b.decisions, func(d Record) bool { return d.Action == topicCreated }); i >= 0 {
 		b.CreatedMs = b.decisions[i].TimeMs
 	}

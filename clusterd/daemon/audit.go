@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/clusterd/front"
 	"lockstep/clusterd/internal/evidence"
@@ -53,9 +54,24 @@ func (d *Daemon) recordRequest(req kmsg.Request, from front.Client) func(kmsg.Re
 	return d.store.recorder.Kafka(req, string(from.Principal), from.Addr, from.ID)
 }
 
+// mirrorsHeard returns the wall time of each gating mirror's newest report to any leader.
+func (d *Daemon) mirrorsHeard() map[core.MirrorKey]int64 {
+	heard, now := map[core.MirrorKey]int64{}, d.cluster.Now()
+	for _, b := range d.cluster.Brokers() {
+		for _, r := range b.Replicas() {
+			for _, g := range r.Gates().Gates {
+				if g.LastReport > 0 {
+					heard[g.Key] = max(heard[g.Key], now.Wall-time.Duration(now.Mono-g.LastReport).Milliseconds())
+				}
+			}
+		}
+	}
+	return heard
+}
+
 func (h *httpServer) serveAudits() {
 	d := h.daemon
-	server := evidence.NewServer(d.store.cluster, d.config.Dirs(), d.store.recorder)
+	server := evidence.NewServer(d.store.cluster, d.config.Dirs(), d.store.recorder, d.mirrorsHeard)
 	h.handle("GET /v1/audit/coverage", access.Describe, http.HandlerFunc(server.Coverage))
 	h.handle("POST /v1/audit/evidence", access.Describe, http.HandlerFunc(server.Evidence))
 }

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -26,6 +27,9 @@ func FindVolumes(parent string) ([]Found, error) {
 		}
 	}
 	if len(volumes) == 0 {
+		if _, err := dir(parent); err != nil {
+			return nil, fmt.Errorf("no readable journal in %s: pass the --data-dir of a clusterd, once for each site", parent)
+		}
 		volumes = []Found{{Path: parent}}
 	}
 	var cluster core.ClusterID

@@ -94,11 +94,12 @@ func (c *auditCoverage) Run(cli *kong.Context) error {
 
 type auditCompare struct {
 	auditFlags
-	Topic string `help:"Only this topic, by name or id."`
+	Topic      string `help:"Only this topic, by name or id."`
+	SharedOnly bool   `help:"Leave out the topics that only one site has."`
 }
 
 func (c *auditCompare) Run(cli *kong.Context) error {
-	return runAudit(cli, &c.auditFlags, audit.Query{Topic: c.Topic}, func(ctx context.Context, sites []audit.Source, q audit.Query) (audit.Comparison, error) {
+	return runAudit(cli, &c.auditFlags, audit.Query{Topic: c.Topic, SharedOnly: c.SharedOnly}, func(ctx context.Context, sites []audit.Source, q audit.Query) (audit.Comparison, error) {
 		if len(sites) != 2 {
 			return audit.Comparison{}, fmt.Errorf("a comparison needs two sites, not %d: pass --data-dir or --http for each", len(sites))
 		}

@@ -81,6 +81,9 @@ func (w *auditText) comparison(c audit.Comparison) {
 	t := table{heads: []string{"PARTITION", "VERDICT", "COMMITTED-HELD", "HELD-UNCOMMITTED", "LOST", "FIRST-DIFFERENCE", "NOTES"}, names: []int{0}}
 	for _, p := range c.Partitions {
 		notes := fmt.Sprintf("%s to %s", p.Source, p.Destination)
+		if p.NoCopy {
+			notes += fmt.Sprintf("; %s has no topic with id %s", p.Destination, p.ID)
+		}
 		add := func(count int64, what string) {
 			if count > 0 {
 				notes += fmt.Sprintf("; %d %s", count, what)
@@ -99,8 +102,8 @@ func (w *auditText) comparison(c audit.Comparison) {
 		t.add(fmt.Sprintf("%s-%d", p.Name, p.Partition), string(p.Verdict), fmt.Sprint(p.CommittedHeld), fmt.Sprint(p.HeldUncommitted), fmt.Sprint(p.Lost), difference, notes)
 	}
 	w.table(t)
-	if len(c.Skipped) > 0 {
-		w.line("At one site only: %s", auditpage.Names(c.Skipped))
+	for _, site := range slices.Sorted(maps.Keys(c.Skipped)) {
+		w.line("Only at %s, and not compared: %s", site, auditpage.Names(c.Skipped[site]))
 	}
 }
 

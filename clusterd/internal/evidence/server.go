@@ -34,10 +34,10 @@ type Server struct {
 }
 
 // NewServer makes the handlers for a running site.
-func NewServer(cluster core.ClusterID, dirs []string, recorder *Recorder) *Server {
+func NewServer(cluster core.ClusterID, dirs []string, recorder *Recorder, heard func() map[core.MirrorKey]int64) *Server {
 	lane := func() chan *audit.Site {
 		c := make(chan *audit.Site, 1)
-		c <- &audit.Site{Cluster: cluster, Dirs: dirs, Running: true}
+		c <- &audit.Site{Cluster: cluster, Dirs: dirs, Running: true, Heard: heard}
 		return c
 	}
 	s := &Server{recorder: recorder, lookups: lane(), verification: lane()}

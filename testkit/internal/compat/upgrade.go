@@ -34,7 +34,7 @@ func checkUpgrade(t dc.T, released, current build) {
 				require(t, "stop", site.Stop(dc.Patience))
 			}
 		}
-		run(t, "", current.Clusterctl, "audit", "compare", "--data-dir", east.Dir, "--data-dir", west.Dir)
+		run(t, "", current.Clusterctl, "audit", "compare", "--shared-only", "--data-dir", east.Dir, "--data-dir", west.Dir)
 		backup := filepath.Join(t.TempDir(), "west")
 		run(t, "", "cp", "-R", west.Dir, backup)
 		for _, site := range sites {

@@ -191,6 +191,20 @@ func (d *disaster) checkCoverage() {
 	}
 }
 
+// checkEachSiteAlone allows one site's journals to know less than both, but not to call an unprotected ack protected.
+func (d *disaster) checkEachSiteAlone() {
+	for _, site := range []*dc.Datacenter{d.east, d.west} {
+		out, _ := dc.Clusterctl(d, "audit", "coverage", "--json", "--data-dir", site.Dir)
+		for _, in := range decode[audit.Coverage](d, out, "{").Topics[0].Intervals {
+			for _, a := range d.acks {
+				if a.cause != sync && a.cause != weak && in.State == audit.Protected && in.FromMs < a.sentMs && a.ackedMs < in.ToMs {
+					d.Errorf("after %v, %s alone says %+v, but a client recorded %+v", d.steps, site.Cluster, in, a)
+				}
+			}
+		}
+	}
+}
+
 func (d *disaster) writeReport() string {
 	file := filepath.Join(d.TempDir(), "report.html")
 	auditBoth[audit.Report](d, "report", "--out", file)

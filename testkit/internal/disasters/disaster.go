@@ -95,6 +95,7 @@ func run(t dc.T, seed uint64) *disaster {
 	d.east.Kill()
 	d.west.Kill()
 	d.checkCoverage()
+	d.checkEachSiteAlone()
 	d.verifyReport(report)
 	return d
 }

@@ -161,12 +161,17 @@ func TestCompareAndReplayOfACompactedAndTrimmedTopic(t *testing.T) {
 	d.east.Release(t, mirror)
 	produce(plain, "a", "a", "f", "g", "h")
 	compacted(9)
+	d.east.CreateTopic(t, "refunds", 1)
+	d.east.MustProduce(t, "refunds", 0, "never copied")
+	dc.Eventually(t, "its commit on disk", func() (string, bool) { return "", d.east.Consume(t, "refunds", 0).HW == 1 })
 	d.east.Kill()
 	d.west.Restart(t)
 	sites = fmt.Sprintf("--http %s --data-dir %s", d.west.HTTP, d.east.Dir)
-	expect(t, 2, "orders-0 BEHIND 8 0 0 9", "compare %s", sites)
+	expect(t, 2, "orders-0 BEHIND 8 0 0 9.*refunds-0 MISSING", "compare %s", sites)
+	expect(t, 2, "Only at east, and not compared: refunds", "compare --shared-only %s", sites)
+	expect(t, 1, `no mirror "rd"`, "history --mirror rd %s", sites)
 	d.mirrors("--failover --wait")
-	expect(t, 2, "orders-0 LOST 8 0 5 9", "compare %s", sites)
+	expect(t, 2, "orders-0 LOST 8 0 5 9.*refunds-0 LOST 0 0 1 0", "compare %s", sites)
 
 	for subject, want := range map[string][2]string{
 		"--topic orders --partition 0": {`east, [^w]*written [^L]*Log start 0, log end 2,.*OPEN-TRANSACTION`, "Log start 1, log end 14"},
