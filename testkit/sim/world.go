@@ -153,7 +153,7 @@ func (w *world) found(id, format string, args ...any) {
 	}
 }
 
-const narrativeLines = 4000
+const narrativeLines = 100_000
 
 func (w *world) say(format string, args ...any) {
 	if !w.tells {
