@@ -44,6 +44,8 @@ type story struct {
 	phase       int  // counts the operator's steps; in phase 0 every ack is gated
 	mayFailOver bool // a commit that east has not acknowledged may be torn
 	splitBrain  bool // east was released after west took over
+	fences      []mirror.PartitionsFenced
+	lostTails   []string // see noteLostTails
 	waitingFor  string
 	stopped     bool
 	done        bool
@@ -215,6 +217,7 @@ func (s *story) moveAndReturn() {
 		return len(s.topicsIn(mirror.Stopped)) == len(s.topics)
 	})
 	checkOffsets()
+	s.noteLostTails()
 	s.writer = s.west
 	if s.splitBrain = w.options.Story == storyForcedRelease; s.splitBrain {
 		s.until("the forced release", func() bool {
@@ -230,6 +233,22 @@ func (s *story) moveAndReturn() {
 	s.failBack()
 }
 
+// noteLostTails finds the topics whose last mirrored batch only west's leader had, and an election during the takeover
+// removed. Such a batch was never acknowledged, but the failback reports it as DIVERGED and needs the operator.
+func (s *story) noteLostTails() {
+	s.until("west to serve", func() bool { return s.west.serving() != nil })
+	for _, e := range s.fences {
+		topic := s.west.proc.newest.Topics[e.Topic]
+		for _, f := range e.Fences {
+			log := s.west.onDisk(topic.Partitions[f.Partition].ISR[0], core.PartitionID{Topic: e.Topic, Index: f.Partition})
+			if i := find(log, f.End-1); f.End > 0 && (i == len(log) || core.LeaderEpoch(log[i].LeaderEpoch) != f.LME) {
+				s.lostTails = append(s.lostTails, topic.Name)
+				break
+			}
+		}
+	}
+}
+
 func (s *story) failBack() {
 	procedure := admin.Failback{Source: s.admins[0], Destination: s.admins[1], Mirror: storyMirror, ReverseConfig: s.west.mirrorConfig()}
 	procedure.Progress = func(step admin.FailbackStep, detail string) {
@@ -243,7 +262,9 @@ func (s *story) failBack() {
 	s.until("the failback", func() bool {
 		_, err := procedure.Run(context.Background())
 		s.note(nil, err)
-		if err != nil && strings.Contains(err.Error(), "--accept-source") {
+		if err != nil && s.lostTails != nil && strings.Contains(err.Error(), "which both clusters once had") {
+			s.note(s.admins[0].RecoverTopics(context.Background(), procedure.ReverseMirror(), s.lostTails, true))
+		} else if err != nil && strings.Contains(err.Error(), "--accept-source") {
 			procedure.AcceptSource = true
 		}
 		return err == nil

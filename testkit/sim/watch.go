@@ -150,7 +150,12 @@ func (p *process) published(facts []image.Fact) {
 func (p *process) watchMirror(a *mirrorActor) {
 	name := core.MirrorName(path.Base(string(a.spec.Stream)))
 	p.mirrors[name] = a
-	before(&a.spec.Observe, func(ev mirror.Event) { p.world.oracle.mirrorEvent(p, ev) })
+	before(&a.spec.Observe, func(ev mirror.Event) {
+		p.world.oracle.mirrorEvent(p, ev)
+		if e, ok := ev.(mirror.PartitionsFenced); ok && p.world.story != nil {
+			p.world.story.fences = append(p.world.story.fences, e)
+		}
+	})
 	before(&a.spec.Perform, func(f mirror.Effect) {
 		if e, ok := f.(mirror.Publish); ok {
 			p.published(e.Facts)
