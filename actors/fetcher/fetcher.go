@@ -40,8 +40,9 @@ type fetcher struct {
 	stream        *stream // nil while ordinary fetches are used
 	offered       int     // MaxStreamRequests of the response that has just arrived
 	noStreamUntil time.Time
-	image         *image.Image // the destination's, at most watchEvery old; nil if it provides none
-	homeChecked   *image.Image // the image with which watchHome last compared all cursors
+	image         *image.Image       // the destination's, at most watchEvery old; nil if it provides none
+	homeChecked   *image.Image       // the image with which watchHome last compared all cursors
+	adopted       []core.PartitionID // cursors that have begun to read since then
 }
 
 // flight is one fetch on its way.
@@ -63,6 +64,8 @@ const (
 	// laggardWait is how long the next fetch waits for appends of the last answer. Beyond it the fetch
 	// goes without them, so that one sick volume does not hold up the other partitions.
 	laggardWait = 250 * time.Millisecond
+	// failurePause, per partition, separates two failures of all partitions. Reporting them must not slow a failover.
+	failurePause = 100 * time.Microsecond
 	// watchEvery is how often an idle loop looks for a new leader at home.
 	watchEvery = 100 * time.Millisecond
 )
@@ -213,12 +216,24 @@ func (f *fetcher) kick() {
 // watchHome starts over where another leader, or a leader of a new epoch, has taken over at home: it has
 // adopted nothing yet, and without this an idle partition would publish no floor until data arrives.
 func (f *fetcher) watchHome() {
-	if f.image = f.mirror.image(); f.image != nil && f.image == f.homeChecked {
-		return
+	before, suspects := f.homeChecked, f.adopted
+	f.image = f.mirror.image()
+	f.homeChecked, f.adopted = f.image, nil
+	switch {
+	case before == nil:
+		for id := range shell.Entries(f.env, f.cursors) {
+			suspects = append(suspects, id)
+		}
+	case before != f.image:
+		for id, t := range shell.Entries(f.env, f.image.Topics) {
+			for i := 0; before.Topics[id] != t && i < len(t.Partitions); i++ {
+				suspects = append(suspects, core.PartitionID{Topic: id, Index: int32(i)})
+			}
+		}
 	}
-	f.homeChecked = f.image
-	for id, c := range shell.Entries(f.env, f.cursors) {
-		if !c.reading() {
+	for _, id := range suspects {
+		c := f.cursors[id]
+		if c == nil || !c.reading() {
 			continue
 		}
 		if p, ok := f.mirror.home().Partition(id); ok && p.LeaderEpoch > c.home {
@@ -326,7 +341,7 @@ func (f *fetcher) nap(now time.Time) time.Duration {
 
 // unreachable pauses the whole fetcher after its broker did not answer.
 func (f *fetcher) unreachable(now time.Time, err error) {
-	d := f.pause.next(f.mirror.all.connect)
+	d := max(f.pause.next(f.mirror.all.connect), time.Duration(len(f.cursors))*failurePause)
 	f.until = now.Add(d)
 	f.log.Debug("source broker is unreachable", "error", err, "retry_in", d)
 	f.mirror.refresh()

@@ -45,11 +45,12 @@ type mirrorRun struct {
 	added        []core.TopicID // topics whose leaders have not been looked up
 	leadersMoved bool           // since the last assignment
 
-	wanted  bool // metadata is wanted before its time
-	watched time.Time
-	next    time.Time // when metadata is read anyway
-	soonest time.Time // not before
-	pause   backoff
+	wanted   bool // metadata is wanted before its time
+	watched  time.Time
+	failedAt time.Time // when the source was last reported as unreachable
+	next     time.Time // when metadata is read anyway
+	soonest  time.Time // not before
+	pause    backoff
 }
 
 // leadership is what the source's metadata says of one partition.
@@ -209,7 +210,10 @@ func (m *mirrorRun) readSource() {
 		if errors.As(err, new(*properties.Refused)) {
 			code = perr.SaslAuthenticationFailed
 		}
-		m.failAll(code, fmt.Sprintf("source unreachable: %v", err))
+		if now.Sub(m.failedAt) >= time.Duration(len(m.leaders))*failurePause {
+			m.failedAt = now
+			m.failAll(code, fmt.Sprintf("source unreachable: %v", err))
+		}
 		m.soonest = now.Add(max(m.pause.next(m.all.connect), time.Duration(len(m.leaders))*refreshGapPerPartition))
 		m.wanted = true
 		return

@@ -340,7 +340,7 @@ func (f *fetcher) accepted(c *cursor, q asked, a partition.MirrorAnswered, now t
 		f.mirror.count.adoptions.Add(1)
 		f.mirror.reports.adopted(c, c.cut, a)
 		c.adopted, c.agreed, c.Window = c.SourceEpoch, core.NoEpoch, NewWindow(a.LEO)
-		f.homeChecked = nil // the leader that answered may have been replaced already
+		f.adopted = append(f.adopted, c.ID) // the leader that answered may have been replaced already
 		c.tracked, c.trimmed, c.forgotten = core.Unknown, core.Unknown, 0
 		c.pause.reset()
 	}

@@ -17,8 +17,10 @@ import (
 )
 
 const (
-	eventsPerSnapshot = 10_000            // D12
-	fewEvents         = 16                // see SnapshotDue
+	eventsPerSnapshot = 10_000 // D12
+	fewEvents         = 16     // see SnapshotDue
+	largeSnapshot     = 1 << 20
+	bytesPerEvent     = 200               // roughly, with its frame
 	timerGrain        = int64(10_000_000) // ns: a purgatory of ten thousand waiters arms hundreds of timers, not thousands
 	panicText         = "the partition restarts after an internal error; try again"
 )
@@ -36,6 +38,8 @@ type machineActor[S, C, E, F any] struct {
 	handles map[core.RequestID]func(any) // outside the machine, so that they outlive its panic (D2)
 	armed   map[int64]bool
 	events  int // since the newest snapshot
+
+	minEvents int // before the next snapshot is worth its size
 }
 
 // promise is what may be done once everything up to seq is on disk.
@@ -85,7 +89,7 @@ func (a *machineActor[S, C, E, F]) Receive(c actor.Context) {
 		a.ref.tickets.posted.Store(false)
 		a.settled(c)
 	case snap:
-		if a.alive() && a.events > 0 {
+		if a.alive() && a.events > 0 && a.events >= a.minEvents {
 			a.snapshot()
 		}
 	case finish:
@@ -195,7 +199,7 @@ func (a *machineActor[S, C, E, F]) decide(cmd C) {
 			a.perform(out.Late)
 		}
 	}
-	if a.events >= eventsPerSnapshot {
+	if a.events >= max(eventsPerSnapshot, a.minEvents) {
 		a.snapshot()
 	}
 }
@@ -299,8 +303,14 @@ func (a *machineActor[S, C, E, F]) abandon(why Failed) {
 }
 
 func (a *machineActor[S, C, E, F]) snapshot() {
-	a.spec.Journal.Snapshot(a.spec.Stream, a.spec.Machine.Snapshot(a.state), nil)
-	a.events = 0
+	state := a.spec.Machine.Snapshot(a.state)
+	a.spec.Journal.Snapshot(a.spec.Stream, state, nil)
+	a.events, a.minEvents = 0, 0
+	// Frequent large snapshots fill segments with dead bytes, and cleaning those moves every live entry around them.
+	// Streams with batches are exempt, because only a snapshot frees their deleted records.
+	if len(state) > largeSnapshot && strings.HasPrefix(string(a.spec.Stream), "control/") {
+		a.minEvents = len(state) / bytesPerEvent
+	}
 	a.ref.tickets.snapshotDue.Store(false)
 }
 

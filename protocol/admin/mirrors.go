@@ -99,12 +99,20 @@ func (c *Client) knowsVerbs(ctx context.Context) error {
 	return fmt.Errorf("the cluster does not support switchover and failover (API %d): upgrade its clusterd, or use --stop", messages.KeySupersedeMirrorTopics)
 }
 
+// slowStop extends the client's read timeout. With very many partitions, a stop takes seconds to begin.
+type slowStop struct {
+	*messages.StopMirrorTopicsRequest
+}
+
+// Timeout implements kmsg.TimeoutRequest.
+func (slowStop) Timeout() int32 { return 30_000 }
+
 func (c *Client) end(ctx context.Context, mirror string, topics []string, verb int8, patterns ...string) ([]TopicResult, error) {
 	req := &messages.StopMirrorTopicsRequest{MirrorName: mirror, StateValidationOffset: -1, Verb: verb, Patterns: patterns}
 	for _, name := range topics {
 		req.Topics = append(req.Topics, messages.StopMirrorTopicsRequestTopicState{TopicName: name})
 	}
-	res, err := ask[*messages.StopMirrorTopicsResponse](ctx, c, req)
+	res, err := ask[*messages.StopMirrorTopicsResponse](ctx, c, slowStop{req})
 	if err != nil {
 		return nil, err
 	}

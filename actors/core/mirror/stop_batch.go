@@ -38,12 +38,13 @@ func BatchingMachine() core.Machine[State, Command, Event, Effect] {
 	return m
 }
 
-// groupSteps merges only neighbours, which keeps the order relative to other effects.
+// groupSteps puts the steps last: after the publications that they rely on, and after the reply to the operator.
 func groupSteps(effects []Effect) (grouped []Effect) {
 	var step *RunStep
+	var steps []Effect
 	flush := func() {
 		if step != nil {
-			grouped, step = append(grouped, *step), nil
+			steps, step = append(steps, *step), nil
 		}
 	}
 	open := func(id core.PartitionID) {
@@ -69,7 +70,7 @@ func groupSteps(effects []Effect) (grouped []Effect) {
 		}
 	}
 	flush()
-	return grouped
+	return append(grouped, steps...)
 }
 
 func (s *State) decideStep(now core.Now, c StepAnswered) outcome {

@@ -133,6 +133,7 @@ func (r run) failover(p pair, topics []string, partitions int) {
 	defer r.profile(fmt.Sprint("failover-", partitions), r.allRounds(), p.destination)()
 	start := time.Now()
 	r.checkTopics(p.destination.Admin.FailTopics(r.job.Context(), mirrorName, topics))
+	r.job.Logf("the failover has begun after %.2f s", time.Since(start).Seconds())
 	r.awaitAll(p, len(topics), "STOPPED", dc.Stopped)
 	p.destination.MustProduce(r.job, topics[len(topics)-1], partitionsPerTopic-1, "after the failover")
 	targets := map[int]float64{5000: 1.5}
