@@ -72,7 +72,7 @@ func (c *Cleaner) plan(l *Log) (_ *pass, waitMs int64) {
 	}
 	switch {
 	case dirty || remove && untilTombstones <= 0:
-		return &pass{Log: l, topic: topic.Name, end: end, dirty: dirty, rules: compaction.Pass{Now: now, Retention: keep, Remove: remove}}, nextRound
+		return &pass{Log: l, topic: topic.Name, end: end, rules: compaction.Pass{Now: now, Retention: keep, Remove: remove}}, nextRound
 	case min(limit, l.compacted.Next()) < v.HW: // these advance without a change of the view
 		return nil, nextRound
 	default:
@@ -105,7 +105,6 @@ type pass struct {
 	*Log
 	topic string
 	end   core.Offset
-	dirty bool // there are new keys, and not only expired tombstones
 	rules compaction.Pass
 
 	chunk            partition.CleanBatches
@@ -123,14 +122,13 @@ func (p *pass) run() (again bool) {
 	defer p.passes.Add(1)
 	p.rules.Newest, p.rules.Aborted, p.chunk.Pass, p.end = prepared.Newest, prepared.Aborted, prepared.Pass, min(p.end, prepared.Limit)
 	keys := compaction.NewKeys(p.rules, c.setting("log.cleaner.dedupe.buffer.size"))
-	if p.dirty {
-		err = p.walk(max(prepared.Cleaned, prepared.LogStart), func(b batch.Batch) bool {
-			if again = !keys.Add(b); again {
-				p.end = core.Offset(b.BaseOffset)
-			}
-			return !again
-		})
-	}
+	// Even a pass that is due only for expired tombstones needs the new keys, because it marks their range as clean.
+	err = p.walk(max(prepared.Cleaned, prepared.LogStart), func(b batch.Batch) bool {
+		if again = !keys.Add(b); again {
+			p.end = core.Offset(b.BaseOffset)
+		}
+		return !again
+	})
 	var aborted error
 	if err == nil {
 		aborted, err = p.rewrite(prepared.LogStart, compaction.NewCleaner(p.rules, keys))

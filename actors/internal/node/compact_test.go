@@ -288,3 +288,18 @@ func TestTheSpaceOfCompactedRecordsComesBack(t *testing.T) {
 	end()
 	v.Abandon()
 }
+
+// A pass that is due only for expired tombstones also covers newer records, however few they are.
+func TestTombstonePassDoesNotReviveADeletedKey(t *testing.T) {
+	r := memoryRig(t, 1)
+	leader := r.compacts("t", "min.cleanable.dirty.ratio", "0.5")
+	r.put(leader, "b", "a="+strings.Repeat("1", 1000), "c=1")
+	r.eventually("the high watermark", func() bool { return leader.View().HW == 3 })
+	r.eventually("the first pass", func() bool { r.look(); return leader.View().Cleaned >= 2 })
+	r.put(leader, "a", "d=1", "e=1")
+	r.eventually("the high watermark", func() bool { return leader.View().HW == 6 })
+	r.eventually("the tombstones to expire", func() bool { r.look(); return leader.View().Horizon < 0 })
+	if got := r.shown(leader); strings.Contains(got, "1:a=") && !strings.Contains(got, "3:a") {
+		t.Error("the tombstone of key a is gone, but its old value is still in the log")
+	}
+}
