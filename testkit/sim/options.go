@@ -114,6 +114,10 @@ func draw(seed uint64) Options {
 	if seed%15 == 4 { // other faults would excuse a slow recovery from lost messages
 		o.Rates, o.Brokers[1] = map[string]float64{"seam-drop": 15}, 3
 	}
+	if seed%15 == 7 { // logs that part while stale floors are under way, which a random mix of faults rarely gives
+		o.Rates, o.Late, o.Disaster, o.StopAlive, o.Brokers[0] = map[string]float64{"usurp": 30}, 0.4, false, false, 3
+		o.Topics = []TopicOptions{{Partitions: 1, Replication: 3, MinISR: 1, Producers: 4}}
+	}
 	if seed%3 == 0 {
 		o.tell(stories[seed/3%uint64(len(stories))])
 	}

@@ -137,6 +137,11 @@ func (s *site) mirrorConfig() map[string]string {
 		servers = append(servers, s.address(core.ReplicaID(i+1)))
 	}
 	o := s.world.options
-	return map[string]string{"bootstrap.servers": strings.Join(servers, ","), "lockstep.fetch.window": itoa(o.FetchWindow),
+	config := map[string]string{"bootstrap.servers": strings.Join(servers, ","), "lockstep.fetch.window": itoa(o.FetchWindow),
 		"socket.connection.setup.timeout.ms": itoa(o.DialTimeout / ms)}
+	if o.Story != "" {
+		// Stories expect unbroken protection, but one refused fetch followed by a long outage demotes a topic (C5).
+		config["mirror.sync.topic.demote.timeout.ms"] = "600000"
+	}
+	return config
 }

@@ -148,7 +148,7 @@ func (s *story) setUp() {
 		func() { s.transact(s.createTopic("app-payments", nil)) },
 		func() { s.createTopic(expiringTopic, map[string]string{"retention.ms": itoa(retentionMs)}).write() },
 		func() {
-			s.createTopic(compactedTopic, map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.1", "delete.retention.ms": "4000"}).write()
+			s.createTopic(compactedTopic, map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": pick(s.random, []string{"0.1", "0.5"}), "delete.retention.ms": "4000"}).write()
 		},
 	}
 	for _, start := range applications {
