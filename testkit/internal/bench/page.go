@@ -21,7 +21,7 @@ var sections = []struct {
 
 // plots has the title of each group that is drawn. The rows of such a group share a unit.
 var plots = map[string]string{
-	"wan":     "Ack latency between distant sites, clusterd and stretched Kafka (lower is better)",
+	"wan":     "Ack latency between distant sites (lower is better)",
 	"lag":     "Time until the destination serves a record (lower is better)",
 	"produce": "Unmirrored produce, one partition (higher is better)",
 	"read":    "Catch-up read, one partition (higher is better)",
