@@ -62,7 +62,8 @@ func (d *decision) aligned(c Aligned) {
 	if !resumed && (c.LEO != s.leo || c.LastEpoch != s.lastEpoch()) {
 		return // about a log we no longer have: the newest JoinLeader is answered too
 	}
-	if s.leo < c.LogStart {
+	jumped := s.leo < c.LogStart
+	if jumped {
 		d.beginAnew(c.LogStart)
 	}
 	if c.Rejoined.Session != s.rejoined.Session {
@@ -77,7 +78,7 @@ func (d *decision) aligned(c Aligned) {
 	if c.Under != core.NoEpoch {
 		d.checkpointMirrorHW()
 	}
-	if d.followStart(c.LogStart) {
+	if d.followStart(c.LogStart) || jumped {
 		d.publish()
 	}
 	d.report()
