@@ -136,7 +136,7 @@ func (o *oracle) recovers(p *process) {
 			}
 			want, _ := img.Partition(id)
 			for _, b := range want.ISR {
-				if r := p.broker(b).replicas[id]; r != nil && (r.view.Epoch < want.LeaderEpoch || max(r.view.LEO, leader.view.LogStart) < min(end, leader.view.LEO)) {
+				if r := p.broker(b).replicas[id]; r != nil && (r.view.Epoch < want.LeaderEpoch || r.view.LEO < min(end, leader.view.LEO)) {
 					w.found("I65", "4 s after its seams returned, %s/broker-%d has %s up to %d in epoch %d, not %d in epoch %d",
 						p.site.id, b, id, r.view.LEO, r.view.Epoch, end, want.LeaderEpoch)
 				}
