@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,12 +13,13 @@ import (
 )
 
 type batchSize struct {
-	name   string
-	bytes  int32
-	target float64 // produce throughput at RF 3, relative to Kafka without fsync
+	name    string
+	bytes   int32
+	target  float64 // produce throughput at RF 3, relative to Kafka without fsync
+	backlog int     // records that a catch-up read covers, per second of --sample
 }
 
-var smallBatches, largeBatches = batchSize{"16 KiB", 16 << 10, 3}, batchSize{"1 MB", 1e6, 1.5}
+var smallBatches, largeBatches = batchSize{"16 KiB", 16 << 10, 3, 6000}, batchSize{"1 MB", 1e6, 1.5, 40_000}
 
 // options buffers enough to keep five full batches in flight, and little enough for a slow system to finish its sample on time.
 func (b batchSize) options() []kgo.Opt {
@@ -39,13 +41,14 @@ func (r run) local(replicas ...int32) {
 		systems = append(systems, kafka, kafka.withFsync())
 	}
 	// A new volume starts with small segments.
-	r.fillAndRead(systems[0], largeBatches, r.Sample, new(localSamples))
+	r.fillAndRead(systems[0], largeBatches, r.Sample, 0, new(localSamples))
 	r.settle(systems[0])
 	for _, batch := range []batchSize{smallBatches, largeBatches} {
 		results := make([]localSamples, len(systems))
+		backlog := min(int(r.Sample.Seconds()*float64(batch.backlog)), maxFloodRecords)
 		wait := r.profile(fmt.Sprintf("local-rf%d-%d", rf, batch.bytes), r.allRounds()/2, site)
 		r.interleave(len(systems), func(i int) {
-			r.fillAndRead(systems[i], batch, r.Sample/2, &results[i])
+			r.fillAndRead(systems[i], batch, r.Sample/2, backlog, &results[i])
 			r.settle(systems[i])
 		})
 		wait()
@@ -100,12 +103,12 @@ func (r run) warmLocalKafka(replicas []int32) system {
 	steps := 0
 	r.warm(fmt.Sprint("Kafka, RF ", len(replicas)), kafka.pids, limit, func() float64 {
 		if steps%4 == 0 {
-			r.fillAndRead(kafka.withFsync(), smallBatches, r.Sample/10, new(localSamples))
-			r.fillAndRead(kafka, largeBatches, r.Sample/10, new(localSamples))
+			r.fillAndRead(kafka.withFsync(), smallBatches, r.Sample/10, 0, new(localSamples))
+			r.fillAndRead(kafka, largeBatches, r.Sample/10, 0, new(localSamples))
 		}
 		steps++
 		var step localSamples
-		r.fillAndRead(kafka, smallBatches, r.Sample, &step)
+		r.fillAndRead(kafka, smallBatches, r.Sample, 0, &step)
 		return step.produce[0]
 	})
 	r.settle(kafka)
@@ -126,10 +129,12 @@ func (c *Command) interleave(n int, sample func(i int)) {
 	}
 }
 
-// fillAndRead produces to a new topic at full speed, reads it back and deletes it.
-func (r run) fillAndRead(s system, batch batchSize, length time.Duration, into *localSamples) {
+// fillAndRead produces to a new topic at full speed, reads it back and deletes it. The read covers backlog
+// records, or all if that is 0. Compared reads must be equally long, because each includes connecting.
+func (r run) fillAndRead(s system, batch batchSize, length time.Duration, backlog int, into *localSamples) {
 	topic := r.createTopic(s)
 	client := r.producerClient(s, topic, batch.options()...)
+	defer client.Close()
 	send := r.sender(client, 1)
 	measure := func(throughput, cpu *samples, transfer func() (records int)) int {
 		before, start := r.cpuTime(s), time.Now()
@@ -139,12 +144,12 @@ func (r run) fillAndRead(s system, batch batchSize, length time.Duration, into *
 		return records
 	}
 	records := measure(&into.produce, &into.produceCPU, func() int { return r.flood(length, maxFloodRecords, send) })
-	client.Close()
 	if !s.flush {
+		r.flood(dc.Patience, backlog-records, send)
 		measure(&into.read, &into.readCPU, func() (consumed int) {
 			// One pass can be too short for the 10 ms resolution of CPU time.
 			for start := time.Now(); consumed == 0 || time.Since(start) < length/5; {
-				consumed += r.read(s, topic, records+1)
+				consumed += r.read(s, topic, cmp.Or(backlog, records))
 			}
 			return consumed
 		})
