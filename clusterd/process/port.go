@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"runtime"
+	"syscall"
 )
 
 func lockThread() { runtime.LockOSThread() }
@@ -28,6 +29,11 @@ func FreePorts(n int) (int, error) {
 }
 
 func allFree(base, n int) bool {
+	// A child forked during the probe would keep the port until it execs. On other systems Listen takes this lock itself.
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	for p := base; p < base+n; p++ {
 		l, err := listen(p)
 		if err != nil {
