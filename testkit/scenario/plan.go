@@ -62,7 +62,7 @@ var Plan = []Bullet{
 	{Part: Unit, Text: "STOPPING transition unregisters sync topics and cleans up mirror type state — UnregisterMirrorSyncTopicRequest is sent as the first step; STOPPING proceeds even if the Unregister fails",
 		By: and(in("actors/core/mirror", "TestStopRunsInOrder", "TestStopWithADeadSourceTellsNobody"), here("TestTopicRemoval", "TestTopicRemovalWithoutASource"))},
 	{Part: Unit, Text: "Source MirrorCoordinator admits a normal Register when no Released=true marker is present, and partition leaders begin gating",
-		By: and(in("actors/core/registration", "TestAdmissionTable"), in("clusterd/front", "TestAMirrorGatesAcksAndReadsAboveHW"), in("actors/broker", "TestALeaderThatHasNotAppliedARegistrationGivesNoEvidence"))},
+		By: and(in("actors/core/registration", "TestAdmissionTable"), in("clusterd/front", "TestAMirrorGatesAcksAndReadsAboveHW"), in("actors/internal/node", "TestALeaderThatHasNotAppliedARegistrationGivesNoEvidence"))},
 	{Part: Unit, Text: "Source-side Released=true marker semantics: stale Register rejected with MIRROR_SYNC_RELEASED_REQUIRES_FRESH_PROMOTION; fresh recovery Register clears the marker",
 		By: in("actors/core/registration", "TestAdmissionTable", "TestM2MirrorMarkerStays", "TestC1bStaleRecoveryDoesNotUndoTheSecondRelease", "TestK6BareRecoveryOfAPlainPeer")},
 	{Part: Unit, Text: "MirrorCommand source-compatibility probe: rejects --alter --sync / --add --sync when the source's Fetch version < 20 or mirror.sync.version is disabled; warns and proceeds when unreachable; succeeds when compatible",
@@ -111,7 +111,7 @@ var Plan = []Bullet{
 	{Part: System, Text: "Scalability Test: Replicate 1,000 topics with 100,000 partitions across clusters in sync mode", By: typed("system scale")},
 	{Part: System, Text: "Long-Running Stability: Run continuous replication for 7 days, verify no memory leaks or performance degradation", By: typed("system long")},
 	{Part: System, Text: "Sync Failover and Failback: destination retains all acked records on failover; failback into sync uses auto-promotion when lag reaches zero",
-		By: and(typed("system failover"), in("testkit/pair", "TestATopicMovesThereAndBack")), Waiting: "failback after a crash that keeps the recovered source's data"},
+		By: and(typed("system failover"), typed("system failback"), in("testkit/pair", "TestATopicMovesThereAndBack", "TestFailbackQuarantinesDivergentTail"))},
 	{Part: System, Text: "Source-Side Release Under Load: source unblocks producers immediately; the destination demotes the topic to ASYNC and auto-recovers without data loss", By: typed("system release")},
 	{Part: System, Text: "Mixed-Mode Transaction Failover: A's destination shows the transaction as committed while B's destination shows it as aborted", By: typed("system mixed")},
 }
