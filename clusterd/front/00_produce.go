@@ -136,18 +136,18 @@ func (f *Front) append(p *produce, r *kmsg.ProduceRequest, topic *image.Topic, r
 	p.pending++
 	p.gated = p.gated || acks == -1 && len(p.img.Sync[topic.ID].Gates) > 0
 	p.mu.Unlock()
-	ask := func(inTxn bool) {
-		request := partition.AppendBatch{Batch: b, Acks: acks, Deadline: deadline, Client: from.ID, Weak: rules.weak, InTxn: inTxn}
+	ask := func(guard partition.Guard) {
+		request := partition.AppendBatch{Batch: b, Acks: acks, Deadline: deadline, Client: from.ID, Weak: rules.weak, InTxn: guard != 0, Guard: guard}
 		shell.Ask(replica, request, func(reply partition.ProduceReply, failed *shell.Failed) {
 			p.answered(out, reply, failed, b, topic.ID)
 			p.finish()
 		})
 	}
 	if !b.IsTransactional() {
-		ask(false)
+		ask(0)
 		return
 	}
-	f.inTxn(p.version, *r.TransactionID, b, topic, rp.Partition, view, ask, func(code perr.Code, why string) {
+	f.inTxn(p.version, *r.TransactionID, b, topic, replica, view, ask, func(code perr.Code, why string) {
 		p.refuse(out, code, why)
 		p.finish()
 	})

@@ -3,6 +3,7 @@ package front
 import (
 	"sync"
 
+	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/partition"
@@ -24,6 +25,7 @@ const (
 type asking struct {
 	mu     sync.Mutex
 	counts map[producerAt]int
+	guard  partition.Guard // the last one issued
 }
 
 type producerAt struct {
@@ -31,13 +33,15 @@ type producerAt struct {
 	producer int64
 }
 
-func (a *asking) begin(at producerAt) {
+func (a *asking) begin(at producerAt) partition.Guard {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.counts == nil {
 		a.counts = map[producerAt]int{}
 	}
 	a.counts[at]++
+	a.guard++
+	return a.guard
 }
 
 func (a *asking) end(at producerAt) {
@@ -57,27 +61,36 @@ func (a *asking) any(at producerAt) bool {
 // inTxn asks the coordinator whether the batch's transaction has the partition, or from v12 on makes it have it. A
 // transaction that is open in the partition need not be asked about again: its marker is behind whatever is appended
 // while it is open. The order of a producer's batches is kept: all answers come in the order of the questions.
-func (f *Front) inTxn(version int16, id string, b batch.Batch, topic *image.Topic, index int32, view partition.View,
-	ask func(verified bool), refuse func(perr.Code, string)) {
-	at := producerAt{core.PartitionID{Topic: topic.ID, Index: index}, b.ProducerID}
+func (f *Front) inTxn(version int16, id string, b batch.Batch, topic *image.Topic, replica *broker.Replica, view partition.View,
+	ask func(partition.Guard), refuse func(perr.Code, string)) {
+	at := producerAt{replica.ID(), b.ProducerID}
 	if view.Txns.Has(b.ProducerID, b.ProducerEpoch) && !f.asking.any(at) {
-		ask(false)
+		ask(0)
 		return
 	}
-	f.asking.begin(at)
+	guard := f.asking.begin(at)
+	replica.Tell(partition.BeginVerification{Guard: guard, Producer: b.ProducerID})
+	fail := func(code perr.Code, why string) {
+		end := partition.EndVerification{Guard: guard}
+		if code.Retriable() {
+			end.Retry = &partition.FirstBatchRefused{Producer: b.ProducerID, Epoch: b.ProducerEpoch, Sequence: b.BaseSequence}
+		}
+		replica.Tell(end)
+		refuse(code, why)
+	}
 	request := transaction.AddPartitions{ID: id, ProducerID: b.ProducerID, Epoch: b.ProducerEpoch,
-		Partitions: []transaction.PartitionRecord{inTransaction(topic, index)}, Verify: version < implicitProduce}
+		Partitions: []transaction.PartitionRecord{inTransaction(topic, at.id.Index)}, Verify: version < implicitProduce}
 	shell.Ask(f.cluster.ToTransactions(transaction.Shard(id)), request, func(a transaction.PartitionsAnswered, failed *shell.Failed) {
 		defer f.asking.end(at)
 		if failed != nil {
-			refuse(perr.NotEnoughReplicas, failed.Text)
+			fail(perr.NotEnoughReplicas, failed.Text)
 			return
 		}
 		f.toldOperator(id, a)
 		if code := verified(messages.KeyProduce, version, abortableProduce, implicitProduce, a); code != perr.None {
-			refuse(code, a.Text)
+			fail(code, a.Text)
 			return
 		}
-		ask(true)
+		ask(guard)
 	})
 }

@@ -13,6 +13,9 @@ import (
 // ask for confirmation.
 func (d *decision) appendClient(c AppendBatch) {
 	s := &d.s
+	if c.Guard != 0 {
+		d.emit(VerificationEnded{Guard: c.Guard})
+	}
 	weak := c.Acks != -1 && s.admission.gated && obeyWeakAcks
 	if weak && c.Weak == WeakUpgrade {
 		c.Acks = -1
@@ -51,6 +54,10 @@ func (d *decision) appendClient(c AppendBatch) {
 		return
 	}
 	if code, text := s.txns.judge(c.Batch, c.InTxn); code != 0 {
+		refuse(code, text)
+		return
+	}
+	if code, text := d.checkGuard(c); code != 0 {
 		refuse(code, text)
 		return
 	}

@@ -83,6 +83,12 @@ func Apply(s *State, ev Event) {
 		s.rememberRefused(e)
 	case FirstBatchAdmitted:
 		s.forgetRefused(e.Producer)
+	case VerificationBegan:
+		s.addGuard(e)
+	case VerificationEnded:
+		delete(s.guards, e.Guard)
+	case MarkerReceived:
+		s.markerReceived(e)
 	case AdmissionLearned:
 		a := e.Admission
 		s.admission = admission{known: true, code: a.Code, text: a.Text, gated: a.Gated, closed: a.Closed, r: a.R, h: a.H}

@@ -60,6 +60,8 @@ type AppendBatch struct {
 	// InTxn: the transaction coordinator has said, just before, that the batch's transaction is open and has this
 	// partition. Needed for the first transactional batch of a transaction (KIP-890).
 	InTxn bool
+	// Guard is that of the BeginVerification which preceded the request to the coordinator.
+	Guard Guard
 }
 
 // WriteMarker ends the transaction of a producer in this partition, for its coordinator. It is answered when the
@@ -73,6 +75,7 @@ type WriteMarker struct {
 	ProducerEpoch    int16
 	Commit           bool
 	CoordinatorEpoch int32
+	FromCoordinator  bool // false for an operator's marker, whose CoordinatorEpoch is not compared
 }
 
 // DeleteRecords asks the leader to give up everything below Before, exclusive; Unknown stands for HW. Answered by

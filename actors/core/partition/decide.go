@@ -50,6 +50,10 @@ func Decide(s *State, now core.Now, cmd Command) core.Outcome[Event, Effect] {
 		d.follow(c)
 	case AppendBatch:
 		d.appendClient(c)
+	case BeginVerification:
+		d.emit(VerificationBegan(c))
+	case EndVerification:
+		d.endVerification(c)
 	case WriteMarker:
 		d.writeMarker(c)
 	case DeleteRecords:

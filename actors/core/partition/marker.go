@@ -23,6 +23,10 @@ func (d *decision) writeMarker(c WriteMarker) {
 		refuse(perr.NotLeaderOrFollower, "the topic is becoming writable")
 		return
 	}
+	if code, text := d.admitMarker(c); code != 0 {
+		refuse(code, text)
+		return
+	}
 	closed, why := s.closedForMarkers()
 	offset := s.leo
 	if p := s.visible(d.was.producers[c.ProducerID]); len(p) > 0 {

@@ -65,4 +65,6 @@ const (
 	rejoinKeepsSharedRecords   = true // C14: a source that lost shared records does not destroy their last copy
 	followersRejoin            = true // C14: a follower that missed the truncation repeats it
 	rejoinFailsWaiters         = true // C14: a truncated batch is never acknowledged
+	verificationGuard          = true // N3: a verified batch can arrive after the marker that ended its transaction
+	fenceOldCoordinators       = true // N3: a delayed marker of a former coordinator would end the next transaction
 )

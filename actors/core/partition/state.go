@@ -112,6 +112,7 @@ type soft struct {
 	waits     map[core.RequestID]Wait
 	admission admission
 	refused   []FirstBatchRefused
+	verifications
 
 	// As follower.
 	joined     bool
@@ -189,7 +190,7 @@ func emptySeat() soft {
 // asDraft makes a copy of a state what Decide draws its conclusions on: Apply skips the maps, which Decide
 // reads in the original, and copies slices before it writes to their elements.
 func (s *State) asDraft() {
-	s.draft, s.producers, s.waits, s.parked = true, nil, nil, nil
+	s.draft, s.producers, s.waits, s.parked, s.guards = true, nil, nil, nil, nil
 }
 
 func (s *State) leading() bool { return s.seat == seatLeader }
