@@ -25,25 +25,25 @@ func (n *inlet) publish(now time.Time) {
 	n.mu.Lock()
 	n.markRepeats(now)
 	// Echoes are read before the evidence is composed. A later one would extend the lease past the check it rests on (F19).
-	dirty, echoes := n.dirty, maps.Clone(n.heard)
+	dirty, echoes := n.dirty, maps.Clone(n.echoes.sent)
 	n.dirty = map[core.PartitionID]bool{}
 	n.mu.Unlock()
 
-	per := map[core.MirrorKey][]stated{}
+	per := map[reporter][]stated{}
 	for id := range shell.Entries(n.bus.env, dirty) {
 		list := n.bus.options.Source.Evidence(id)
 		n.mu.Lock()
 		due := n.due(id, list, now)
-		n.mu.Unlock()
 		for i := range due {
-			e := &due[i]
-			per[e.Key] = append(per[e.Key], stated{id, &e.Body})
+			to := n.echoes.reporterOf(due[i].Key, id)
+			per[to] = append(per[to], stated{id, &due[i].Body})
 		}
+		n.mu.Unlock()
 	}
-	for key, list := range shell.Entries(n.bus.env, per) {
+	for to, list := range shell.Entries(n.bus.env, per) {
 		slices.SortFunc(list, func(a, b stated) int { return comparePartitions(a.id, b.id) })
 		for chunk := range slices.Chunk(list, partitionsPerEvidence) {
-			n.state(key, echoes[key], chunk)
+			n.state(to, echoes[to], chunk)
 		}
 	}
 }
@@ -86,6 +86,7 @@ func (n *inlet) due(id core.PartitionID, list []Evidence, now time.Time) []Evide
 	sent, gated := n.gated[id]
 	if len(list) == 0 {
 		delete(n.gated, id)
+		delete(n.echoes.byPartition, id)
 		return nil
 	}
 	news := !gated || now.Sub(sent.at) >= evidenceEvery
@@ -108,13 +109,14 @@ func changesMind(a, b messages.PartitionEvidence) bool {
 		a.GateStart != b.GateStart || armed(a) != armed(b) || !a.HasWaiters && b.HasWaiters
 }
 
-func (n *inlet) state(key core.MirrorKey, echo heard, list []stated) {
+func (n *inlet) state(echoed reporter, sentMono int64, list []stated) {
+	key := echoed.Key
 	to, err := token(key.Cluster)
 	if err != nil {
 		return // registered under an id that cannot be addressed: the fetch answers carry its evidence
 	}
 	m := &messages.GateEvidence{SourceCluster: string(n.bus.options.Cluster), DestinationCluster: to, MirrorName: string(key.Mirror),
-		Sender: echo.sender, SentMono: echo.mono}
+		Sender: echoed.Sender, SentMono: sentMono}
 	for _, s := range list {
 		k := len(m.Topics)
 		if k == 0 || m.Topics[k-1].TopicId != s.id.Topic {

@@ -23,7 +23,16 @@ type Peer struct {
 	Key       core.MirrorKey
 	Principal access.Principal
 	Host      string
+	Node      core.ReplicaID // of a multi-node destination; otherwise 0
 }
+
+// holder has at most one grant for each mirror.
+type holder struct {
+	Principal access.Principal
+	Node      core.ReplicaID
+}
+
+func (p Peer) holder() holder { return holder{p.Principal, p.Node} }
 
 // grant is the credentials of one link. Grants are kept in memory only; after a restart, destinations ask again.
 type grant struct {
@@ -37,7 +46,7 @@ type grants struct {
 	env      shell.Env
 	mu       sync.RWMutex
 	byID     map[string]grant
-	byMirror map[core.MirrorKey]map[access.Principal]string
+	byMirror map[core.MirrorKey]map[holder]string
 }
 
 // Grant issues credentials for a mirror's link, or extends those named by renew. The caller has authorized the peer.
@@ -60,19 +69,19 @@ func (t *grants) issue(source string, peer Peer, renew string, now time.Time) (g
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.byID == nil {
-		t.byID, t.byMirror = map[string]grant{}, map[core.MirrorKey]map[access.Principal]string{}
+		t.byID, t.byMirror = map[string]grant{}, map[core.MirrorKey]map[holder]string{}
 	}
 	held := 0
 	for _, g := range t.byID {
 		own := g.peer.Principal == peer.Principal
 		switch {
-		case !now.Before(g.expires), own && g.peer.Key == peer.Key && g.id != renew:
+		case !now.Before(g.expires), own && g.peer.Key == peer.Key && g.peer.Node == peer.Node && g.id != renew:
 			t.remove(g)
 		case own:
 			held++
 		}
 	}
-	g, renewed := t.byID[t.byMirror[peer.Key][peer.Principal]]
+	g, renewed := t.byID[t.byMirror[peer.Key][peer.holder()]]
 	if !renewed {
 		if held >= maxGrants {
 			return grant{}, fmt.Errorf("%s has reached the limit of %d NATS links: unused ones expire after %s", peer.Principal, maxGrants, grantLifetime)
@@ -81,15 +90,15 @@ func (t *grants) issue(source string, peer Peer, renew string, now time.Time) (g
 	}
 	g.peer, g.expires = peer, now.Add(grantLifetime)
 	if t.byMirror[peer.Key] == nil {
-		t.byMirror[peer.Key] = map[access.Principal]string{}
+		t.byMirror[peer.Key] = map[holder]string{}
 	}
-	t.byID[g.id], t.byMirror[peer.Key][peer.Principal] = g, g.id
+	t.byID[g.id], t.byMirror[peer.Key][peer.holder()] = g, g.id
 	return g, nil
 }
 
 func (t *grants) remove(g grant) {
 	delete(t.byID, g.id)
-	delete(t.byMirror[g.peer.Key], g.peer.Principal)
+	delete(t.byMirror[g.peer.Key], g.peer.holder())
 	if len(t.byMirror[g.peer.Key]) == 0 {
 		delete(t.byMirror, g.peer.Key)
 	}

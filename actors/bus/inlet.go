@@ -21,25 +21,20 @@ import (
 type inlet struct {
 	bus  *Bus
 	link *link
+	node SourceNode // nil in a single-process site
 	log  *slog.Logger
 	wake chan struct{}
 
-	mu    sync.Mutex
-	heard map[core.MirrorKey]heard
-	gated map[core.PartitionID]sentEvidence
-	dirty map[core.PartitionID]bool
+	mu     sync.Mutex
+	echoes echoes
+	gated  map[core.PartitionID]sentEvidence
+	dirty  map[core.PartitionID]bool
 
 	deferred     map[core.PartitionID]bool // changed, but too soon after their last evidence
 	nextDeferred time.Time
 	nextSweep    time.Time
 	idle         rotation[sentEvidence]
 	waiting      map[core.PartitionID]bool // gated partitions with pending acks; every sweep visits them
-}
-
-// heard is the newest report of a destination that was taken in: evidence composed after it echoes it.
-type heard struct {
-	sender [16]byte
-	mono   int64
 }
 
 // sentEvidence is what was last sent about a partition, one entry per mirror.
@@ -64,8 +59,11 @@ const (
 // openInlet connects to this cluster's own NATS and begins to listen.
 func openInlet(b *Bus, self string, extra []nats.Option) (*inlet, error) {
 	n := &inlet{bus: b, log: b.options.Log, wake: make(chan struct{}, 1),
-		heard: map[core.MirrorKey]heard{}, gated: map[core.PartitionID]sentEvidence{},
+		echoes: newEchoes(), gated: map[core.PartitionID]sentEvidence{},
 		waiting: map[core.PartitionID]bool{}, deferred: map[core.PartitionID]bool{}, dirty: map[core.PartitionID]bool{}}
+	if node, ok := b.options.Source.(SourceNode); ok && node.MultiNode() {
+		n.node = node
+	}
 	l, err := dial(b.options.Transport, route{server: properties.NATS{URL: b.options.URL}}, "source", &b.count, b.options.Log, func() {}, extra...)
 	if err != nil {
 		return nil, err
@@ -109,25 +107,18 @@ func (n *inlet) receiveFloors(payload []byte, signer *core.MirrorKey) {
 		n.bus.count.denied.Add(1)
 		return
 	}
-	n.hear(key, heard{m.Sender, m.SentMono}) // first, so that the evidence these floors trigger echoes them
+	n.hear(key, m) // first, so that the evidence these floors trigger echoes them
 	for i := range m.Topics {
 		for j := range m.Topics[i].Partitions {
 			p := &m.Topics[i].Partitions[j]
+			id := core.PartitionID{Topic: m.Topics[i].TopicId, Index: p.Partition}
+			if signer == nil && n.shared() && !n.node.Leads(id) {
+				continue
+			}
 			n.bus.count.floorsReceived.Add(1)
-			n.bus.options.Source.ReportFloor(core.PartitionID{Topic: m.Topics[i].TopicId, Index: p.Partition}, facts.Report(key, p))
+			n.bus.options.Source.ReportFloor(id, facts.Report(key, p))
 		}
 	}
-}
-
-// hear keeps the newest report of a sender; a late one of the same process is older.
-func (n *inlet) hear(key core.MirrorKey, h heard) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	old, known := n.heard[key]
-	if !known && len(n.heard) >= maxHeard || known && old.sender == h.sender && h.mono <= old.mono {
-		return
-	}
-	n.heard[key] = h
 }
 
 // receiveControl answers a Register or Unregister with what the Kafka port would answer.
@@ -140,6 +131,9 @@ func (n *inlet) receiveControl(m Message) {
 	c, ok := msg.(*messages.ControlRequest)
 	if !ok || c.SourceCluster != string(n.bus.options.Cluster) || m.Reply == "" {
 		n.bus.count.foreign.Add(1)
+		return
+	}
+	if !n.answers(c) {
 		return
 	}
 	answer := &messages.ControlAnswer{ApiKey: c.ApiKey, ApiVersion: c.ApiVersion}

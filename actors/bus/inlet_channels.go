@@ -18,10 +18,12 @@ func (n *inlet) receiveSigned(m Message) {
 	g, granted := n.bus.grants.find(id, n.bus.env.Now())
 	payload, signed := g.verify(kind, m.Data)
 	switch {
+	case !granted && n.shared(): // it may be the link of another node
 	case !granted || !signed || !n.permits(g):
 		n.bus.count.denied.Add(1)
 	case kind == kindFloors:
 		n.receiveFloors(payload, &g.peer.Key)
+	case !n.canForward():
 	case strings.HasPrefix(m.Reply, g.downSubject()+"."):
 		n.link.publish(m.Reply, g.sign(kindProbeReply, payload))
 	default:

@@ -22,6 +22,8 @@ type OpenMirrorLinkRequest struct {
 	MirrorName string
 	// The credentials to renew. If empty or unknown, new ones replace the caller's previous ones.
 	LinkId string
+	// The node of a multi-node destination, each of which has its own link; otherwise 0.
+	NodeId int32
 }
 
 // Default sets every field to its default.
@@ -39,6 +41,7 @@ func (m *OpenMirrorLinkRequest) appendTo(b []byte, version int16, flexible bool)
 	b = wire.AppendString(b, m.ClusterId, flexible)
 	b = wire.AppendString(b, m.MirrorName, flexible)
 	b = wire.AppendString(b, m.LinkId, flexible)
+	b = wire.AppendInt32(b, m.NodeId)
 	if flexible {
 		b = append(b, 0)
 	}
@@ -50,6 +53,7 @@ func (m *OpenMirrorLinkRequest) readFrom(r *wire.Reader, version int16, flexible
 	m.ClusterId = r.String(flexible)
 	m.MirrorName = r.String(flexible)
 	m.LinkId = r.String(flexible)
+	m.NodeId = r.Int32()
 	if flexible {
 		r.SkipTags()
 	}
