@@ -13,6 +13,9 @@ import (
 // Open compares the histories, refills who is behind, and starts a new term. It needs a majority that
 // works.
 func Open(members []Member, o Options) (*Quorum, error) {
+	if err := refuseNodeVolumes(members); err != nil {
+		return nil, err
+	}
 	if o.Scheduler == nil {
 		o.Scheduler = goScheduler{}
 	}
