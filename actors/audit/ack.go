@@ -92,27 +92,25 @@ func (a *Acked) judge() {
 	}
 }
 
-func (v *view) ack(_ context.Context, q Query, e *Evidence) error {
+func (v *view) ack(ctx context.Context, q Query, e *Evidence) error {
 	topic, found, err := v.selectPartition(q, e)
 	if !found {
 		return err
 	}
-	for _, r := range v.volumes {
-		var log partition.Snapshot
-		if _, err := snapshotOf(partition.Machine(), r, partitionStream(r, topic, q.Partition), Query{}, log.ReadFrom); err != nil {
+	for _, n := range v.nodes {
+		request, p := ExportRequest{Query: q, Of: topic}, v.partitions[topic.ID]
+		if p != nil && slices.Contains(p[q.Partition].Replicas, n.Broker) {
+			request.Speaks = []int32{q.Partition}
+		}
+		x, err := n.Export(ctx, request)
+		if err != nil {
 			return err
 		}
-		if p := v.partitions[topic.ID]; p != nil && slices.Contains(p[q.Partition].Replicas, r.Meta.Broker) {
-			h, err := holderOf(r, topic, q, log)
-			if err != nil {
-				return err
-			}
+		for _, h := range x.Holders {
 			h.InSync = slices.Contains(p[q.Partition].ISR, h.Broker)
 			e.Holders = append(e.Holders, h)
 		}
-		if err := addCommits(r, topic, q, log.Rejoined, e); err != nil {
-			return fmt.Errorf("%s: %w", r.Path, err)
-		}
+		e.Commits, e.Weak = append(e.Commits, x.Commits...), append(e.Weak, x.Weak...)
 	}
 	for i, c := range e.Commits {
 		replaced := func(h Holder) bool { return h.InSync && h.State == held && h.Epoch > c.Epoch }
@@ -123,12 +121,26 @@ func (v *view) ack(_ context.Context, q Query, e *Evidence) error {
 	return nil
 }
 
+func exportAck(r *disk.Reader, q ExportRequest, e *Evidence) error {
+	var log partition.Snapshot
+	if _, err := snapshotOf(partition.Machine(), r, partitionStream(r, q.Of, q.Partition), Query{}, log.ReadFrom); err != nil {
+		return err
+	}
+	if len(q.Speaks) > 0 {
+		h, err := holderOf(r, q.Of, q.Query, log)
+		if err != nil {
+			return err
+		}
+		e.Holders = []Holder{h}
+	}
+	return addCommits(r, q.Of, q.Query, log.Rejoined, e)
+}
+
 func addCommits(r *disk.Reader, t Topic, q Query, rejoined partition.RejoinMark, e *Evidence) error {
 	l, err := openLedger(r, ledgerStream(t, q.Partition))
 	if err != nil {
 		return err
 	}
-	own := len(e.Commits)
 	return l.mentions(q.Offset, func(at Range) {
 		for _, w := range at.Weak {
 			if w.From <= q.Offset && q.Offset < w.To {
@@ -140,7 +152,7 @@ func addCommits(r *disk.Reader, t Topic, q Query, rejoined partition.RejoinMark,
 		case !at.Cut:
 			e.Commits = append(e.Commits, Commit{Site: e.Site, Leader: r.Meta.Broker, Terms: at.Terms, FirstMs: at.FirstMs, LastMs: at.LastMs})
 		case at.From != rejoined.At || q.Offset >= rejoined.TailFrom: // below the divergent tail, the failback copied the record again
-			for i := own; i < len(e.Commits); i++ {
+			for i := range e.Commits {
 				e.Commits[i].Truncated = true
 			}
 		}
@@ -158,15 +170,15 @@ func holderOf(r *disk.Reader, t Topic, q Query, log partition.Snapshot) (Holder,
 		q.End = q.Offset + 1
 		records, err := fingerprints(r, t, q)
 		if len(records) > 0 {
-			h.State, h.Epoch, h.Record = held, epochAt(log, q.Offset), records[0].Hash
+			h.State, h.Epoch, h.Record = held, epochAt(log.Epochs, q.Offset), records[0].Hash
 		}
 		return h, err
 	}
 	return h, nil
 }
 
-func epochAt(log partition.Snapshot, offset core.Offset) core.LeaderEpoch {
-	for _, e := range slices.Backward(log.Epochs) {
+func epochAt(epochs []partition.SnapshotEpoch, offset core.Offset) core.LeaderEpoch {
+	for _, e := range slices.Backward(epochs) {
 		if e.Start <= offset {
 			return e.Epoch
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/mirror"
 )
 
 func opened(ms int64, epoch core.LeaderEpoch, mode, class string, from, to core.Offset) Range {
@@ -14,6 +15,8 @@ func opened(ms int64, epoch core.LeaderEpoch, mode, class string, from, to core.
 
 func TestCoverageNeverCallsMissingEvidenceProtected(t *testing.T) {
 	born := opened(10, 0, modeSync, "PROVEN", 0, 4)
+	copied := born
+	copied.copyEndMs = 20
 	for name, c := range map[string]struct {
 		builder   timelineBuilder
 		ranges    []Range
@@ -38,6 +41,9 @@ func TestCoverageNeverCallsMissingEvidenceProtected(t *testing.T) {
 			want: "10 PROTECTED 15 UNKNOWN 50 PROTECTED"},
 		"failback": {builder: timelineBuilder{decisions: []Record{{TimeMs: 30, Action: topicSuperseded, Detail: "planned=true"}, {TimeMs: 40, Action: topicAdded}, {TimeMs: 50, Action: topicStopped}}},
 			ranges: []Range{born, opened(50, 20, modeSync, "PROVEN", 6, 9)}, want: "10 PROTECTED 30 UNKNOWN 40 UNPROTECTED 50 PROTECTED"},
+		"a node stopped a moment early": {ranges: []Range{copied}, want: "10 PROTECTED"},
+		"a node was copied before a release": {builder: timelineBuilder{decisions: []Record{{TimeMs: 60, Action: mirrorReleased}}}, ranges: []Range{copied},
+			want: "10 PROTECTED 20 UNKNOWN"},
 		"cut off": {silent: true, ranges: []Range{born}, until: 100, want: "10 PROTECTED 16 UNKNOWN"},
 		"told of a failover late": {builder: timelineBuilder{decisions: []Record{{TimeMs: 60, Action: topicSuperseded}}}, ranges: []Range{born},
 			want: "10 PROTECTED 16 UNKNOWN 60 UNKNOWN"},
@@ -83,5 +89,27 @@ func TestComparisonVerdicts(t *testing.T) {
 	}
 	if got := firstConflict([]Fingerprint{{1, "a"}, {3, "c"}, {5, "e"}}, []Fingerprint{{2, "b"}, {3, "c"}, {5, "x"}}, 9); got != 5 {
 		t.Errorf("the first conflict of two compacted logs is at %d, want 5", got)
+	}
+}
+
+func TestRoleComesFromTheMirrorsNotFromOneReplica(t *testing.T) {
+	copying := mirror.TopicRecord{Created: true, Phase: int8(mirror.Sync), Partitions: []mirror.PartitionRecord{{}}}
+	stopped := mirror.TopicRecord{Created: true, Phase: int8(mirror.Stopped), Partitions: []mirror.PartitionRecord{{Fenced: true, End: 7}}}
+	for name, c := range map[string]struct {
+		replica Log
+		mirrors []mirror.TopicRecord
+		want    string // whether it is a copy, and where it took over
+	}{
+		"elected after the takeover": {Log{End: 9, Mirroring: true, TookOverAt: -1}, []mirror.TopicRecord{stopped}, "false 7"},
+		"the mirror was deleted":     {Log{End: 9, Mirroring: true, TookOverAt: 7}, nil, "false 7"},
+		"empty old source":           {Log{TookOverAt: -1}, nil, "false -1"},
+		"empty new copy":             {Log{TookOverAt: -1}, []mirror.TopicRecord{copying}, "true -1"},
+		"a copy again":               {Log{End: 9, Mirroring: true, TookOverAt: 7}, []mirror.TopicRecord{stopped, copying}, "true -1"},
+		"before the failback's cut":  {Log{End: 9, TookOverAt: -1}, []mirror.TopicRecord{copying}, "false -1"},
+	} {
+		c.replica.setRole(c.mirrors)
+		if got := fmt.Sprint(c.replica.Mirroring, c.replica.TookOverAt); got != c.want {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
 	}
 }

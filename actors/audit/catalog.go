@@ -31,7 +31,7 @@ func (q Query) selects(t Topic) bool {
 	return (q.Topic == "" || q.Topic == t.Name || q.Topic == t.ID) && (q.Visible == nil || q.Visible(t.Name))
 }
 
-func (v *view) readCatalog() error {
+func (v *view) readCatalog(absent map[core.ReplicaID]error) error {
 	state, _, err := rebuild(controller.Machine(), v.control, controllerStream, Query{})
 	if err != nil {
 		return err
@@ -41,7 +41,11 @@ func (v *view) readCatalog() error {
 		return err
 	}
 	for _, b := range snapshot.Brokers {
-		if v.volume(b.Broker) == nil {
+		switch {
+		case v.node(b.Broker) != nil || !missingNodeIsUnknown:
+		case absent[b.Broker] != nil:
+			v.missing = append(v.missing, fmt.Sprintf("%s: %v; start it, or audit the data directories of all nodes", v.site, absent[b.Broker]))
+		default:
 			v.missing = append(v.missing, fmt.Sprintf("%s: the data directory of broker %d is missing", v.site, b.Broker))
 		}
 	}
@@ -88,12 +92,12 @@ func (v *view) selectPartition(q Query, e *Evidence) (t Topic, found bool, err e
 }
 
 // replica returns the volume that speaks for a partition: its leader's, or else that of another in-sync replica.
-func (v *view) replica(t Topic, index int32) (*disk.Reader, error) {
+func (v *view) replica(t Topic, index int32) (*Node, error) {
 	if partitions := v.partitions[t.ID]; int(index) < len(partitions) {
 		p := partitions[index]
 		for _, broker := range append([]core.ReplicaID{p.Leader}, p.ISR...) {
-			if r := v.volume(broker); r != nil {
-				return r, nil
+			if n := v.node(broker); n != nil {
+				return n, nil
 			}
 		}
 	}
@@ -114,6 +118,16 @@ func (v *view) writtenElsewhere() (map[string]bool, error) {
 	for _, s := range registrations.Successions {
 		ids[s.Topic.String()] = registration.Standing(s.Standing) == registration.Superseded
 	}
+	topics, err := v.mirroredTopics()
+	for id, records := range topics {
+		ids[id] = ids[id] || slices.ContainsFunc(records, func(t mirror.TopicRecord) bool { return !t.Gone && mirror.Phase(t.Phase) != mirror.Stopped })
+	}
+	return ids, err
+}
+
+// mirroredTopics returns what the site's mirrors record about each topic id.
+func (v *view) mirroredTopics() (map[string][]mirror.TopicRecord, error) {
+	topics := map[string][]mirror.TopicRecord{}
 	streams, err := v.control.Streams(mirrorStreams)
 	for _, name := range streams {
 		var m mirror.Snapshot
@@ -121,12 +135,10 @@ func (v *view) writtenElsewhere() (map[string]bool, error) {
 			return nil, err
 		}
 		for _, t := range m.Topics {
-			if !t.Gone && mirror.Phase(t.Phase) != mirror.Stopped {
-				ids[t.Topic.String()] = true
-			}
+			topics[t.Topic.String()] = append(topics[t.Topic.String()], t)
 		}
 	}
-	return ids, err
+	return topics, err
 }
 
 func isControl(s journal.Stream) bool { return strings.HasPrefix(string(s), "control/") }

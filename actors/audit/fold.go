@@ -86,6 +86,8 @@ type Range struct {
 	LastMs   int64       `json:"lastMs"`
 	CommitMs int64       `json:"commitMs,omitempty"` // of the last commit; LastMs can be that of a weak ack
 	Weak     []WeakAcks  `json:"weak,omitempty"`
+
+	copyEndMs int64 // where its volume ends, if that is older than the rest of the site
 }
 
 // FoldedStream names the stream that holds the ranges of a ledger.

@@ -38,43 +38,68 @@ func (v *view) heads(ctx context.Context, q Query, e *Evidence) error {
 	if err != nil {
 		e.Problems = append(e.Problems, err.Error())
 	}
-	if n := len(history); n > 0 {
+	if n := len(history); n > 0 && q.Heads == nil {
 		e.Heads = append(e.Heads, Head{Site: v.site, Chain: ChainHistory, Number: history[n-1].Number, Hash: history[n-1].hash})
 	}
-	for _, r := range v.volumes {
-		hash, _, err := r.HashAt(r.Last)
+	wanted := map[core.ReplicaID][]Head{}
+	for _, h := range q.Heads {
+		switch {
+		case h.Site != v.site:
+		case h.Chain == ChainHistory:
+			e.Heads = append(e.Heads, h.inHistory(history))
+		case v.node(h.Broker) == nil:
+			h.Verdict, h.Note = Unknown, volumeGone
+			e.Heads = append(e.Heads, h)
+		default:
+			wanted[h.Broker] = append(wanted[h.Broker], h)
+		}
+	}
+	for _, n := range v.nodes {
+		x, err := n.Export(ctx, ExportRequest{Query: Query{Kind: KindHeads, Heads: wanted[n.Broker]}})
 		if err != nil {
 			return err
 		}
-		head := Head{Site: v.site, Broker: r.Meta.Broker, Volume: r.Meta.Volume.String(), Chain: ChainJournal, Number: int64(r.Last), Hash: hex.EncodeToString(hash[:])}
-		e.Heads = append(e.Heads, head)
-		names, err := r.Streams("ledger/")
-		if err != nil {
-			return err
-		}
-		for _, name := range names {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			head.Chain = string(FoldedStream(name))
-			if head.Number, head.Hash, err = verifyLedger(r, name); err != nil && len(v.damage) == 0 {
-				return fmt.Errorf("%s: %w", r.Path, err)
-			}
-			if head.Number > 0 {
-				e.Heads = append(e.Heads, head)
-			}
-		}
-	}
-	if q.Heads == nil {
-		return nil
-	}
-	e.Heads = slices.DeleteFunc(slices.Clone(q.Heads), func(h Head) bool { return h.Site != v.site })
-	for i := range e.Heads {
-		if err := v.checkHead(&e.Heads[i], history); err != nil {
-			return err
+		if q.Heads == nil || wanted[n.Broker] != nil {
+			e.Heads = append(e.Heads, x.Heads...)
 		}
 	}
 	return nil
+}
+
+// exportHeads is heads for one volume.
+func exportHeads(ctx context.Context, r *disk.Reader, wanted []Head) ([]Head, error) {
+	hash, _, err := r.HashAt(r.Last)
+	if err != nil {
+		return nil, err
+	}
+	head := Head{Site: r.Meta.Cluster, Broker: r.Meta.Broker, Volume: r.Meta.Volume.String(), Chain: ChainJournal, Number: int64(r.Last), Hash: hex.EncodeToString(hash[:])}
+	heads := []Head{head}
+	names, err := r.Streams("ledger/")
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		head.Chain = string(FoldedStream(name))
+		if head.Number, head.Hash, err = verifyLedger(r, name); err != nil && len(r.Problems) == 0 {
+			return nil, err
+		}
+		if head.Number > 0 {
+			heads = append(heads, head)
+		}
+	}
+	if wanted == nil {
+		return heads, nil
+	}
+	heads = slices.Clone(wanted)
+	for i := range heads {
+		if err := checkHead(r, &heads[i]); err != nil {
+			return nil, err
+		}
+	}
+	return heads, nil
 }
 
 // verifyLedger checks the chain of ranges, and each range against its entries while they remain.
@@ -100,18 +125,26 @@ func verifyLedger(r *disk.Reader, name journal.Stream) (number int64, head strin
 	return number, head, err
 }
 
-func (v *view) checkHead(h *Head, history []Record) error {
+const volumeGone = "the volume is missing or was replaced"
+
+func (h Head) inHistory(history []Record) Head {
 	var last int64
 	var hash string
-	switch r := v.volume(h.Broker); {
-	case h.Chain == ChainHistory:
-		for _, record := range history {
-			if last = record.Number; last == h.Number {
-				hash = record.hash
-			}
+	for _, record := range history {
+		if last = record.Number; last == h.Number {
+			hash = record.hash
 		}
-	case r == nil || r.Meta.Volume.String() != h.Volume:
-		h.Verdict, h.Note = Unknown, "the volume is missing or was replaced"
+	}
+	h.judge(last, hash)
+	return h
+}
+
+func checkHead(r *disk.Reader, h *Head) error {
+	var last int64
+	var hash string
+	switch {
+	case r.Meta.Volume.String() != h.Volume:
+		h.Verdict, h.Note = Unknown, volumeGone
 		return nil
 	case h.Chain == ChainJournal:
 		found, retained, err := r.HashAt(uint64(h.Number))
@@ -133,6 +166,12 @@ func (v *view) checkHead(h *Head, history []Record) error {
 			return err
 		}
 	}
+	h.judge(last, hash)
+	return nil
+}
+
+// judge takes the end of the chain now, and its hash at h.Number.
+func (h *Head) judge(last int64, hash string) {
 	switch {
 	case last < h.Number:
 		h.Verdict, h.Note = Altered, fmt.Sprintf("truncated: the readable chain ends at entry %d", last)
@@ -143,5 +182,4 @@ func (v *view) checkHead(h *Head, history []Record) error {
 	default:
 		h.Verdict = OK
 	}
-	return nil
 }

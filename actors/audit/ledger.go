@@ -2,10 +2,10 @@ package audit
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
-	"slices"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
@@ -83,16 +83,33 @@ func (l ledger) mentions(offset core.Offset, visit func(Range)) error {
 	return readGapless(l.entries.Stream, next, l.entries.Last, wanted, single)
 }
 
-// preloadLedgers prepares for reading the ledgers of all partitions of a topic.
-func (v *view) preloadLedgers(t Topic) {
-	prefix := "ledger/" + t.ID + "/"
-	for _, r := range v.volumes {
-		r.Preload(prefix, string(FoldedStream(journal.Stream(prefix))))
+// exportLedgers reads a volume's ledgers of a topic, by partition.
+func exportLedgers(ctx context.Context, r *disk.Reader, t Topic) (map[int32][]Range, error) {
+	prefix, all := "ledger/"+t.ID+"/", map[int32][]Range{}
+	prefixes := []string{prefix, string(FoldedStream(journal.Stream(prefix)))}
+	r.Preload(prefixes...)
+	for _, prefix := range prefixes {
+		names, err := r.Streams(prefix)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			var index int32
+			if _, err := fmt.Sscan(string(name[len(prefix):]), &index); err == nil {
+				all[index] = nil
+			}
+		}
 	}
+	for index := range all {
+		var err error
+		if all[index], err = readRanges(r, ledgerStream(t, index)); err != nil || ctx.Err() != nil {
+			return nil, cmp.Or(err, ctx.Err())
+		}
+	}
+	return all, nil
 }
 
-// ranges returns the ledgers of all volumes for one partition, in the order of their leader epochs.
-func (v *view) ranges(name journal.Stream) ([]Range, error) {
+func readRanges(volume *disk.Reader, name journal.Stream) ([]Range, error) {
 	var all []Range
 	keep := func(r Range) {
 		// Nearly all of a long ledger is one protected stretch, which needs no detail.
@@ -104,23 +121,17 @@ func (v *view) ranges(name journal.Stream) ([]Range, error) {
 		}
 		all = append(all, r)
 	}
-	for _, volume := range v.volumes {
-		l, err := openLedger(volume, name)
-		if err != nil {
-			return nil, err
-		}
-		next, err := l.stored(nil, func(_ journal.Seq, r Range, _ string) error { keep(r); return nil })
-		folder := Folder{Emit: keep}
-		if err == nil {
-			err = readGapless(l.entries.Stream, next, l.entries.Last, nil, folder.Add)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", volume.Path, err)
-		}
-		folder.Flush()
+	l, err := openLedger(volume, name)
+	if err != nil {
+		return nil, err
 	}
-	slices.SortStableFunc(all, func(a, b Range) int { return cmp.Compare(a.Epoch, b.Epoch) })
-	return all, nil
+	next, err := l.stored(nil, func(_ journal.Seq, r Range, _ string) error { keep(r); return nil })
+	folder := Folder{Emit: keep}
+	if err == nil {
+		err = readGapless(l.entries.Stream, next, l.entries.Last, nil, folder.Add)
+	}
+	folder.Flush()
+	return all, err
 }
 
 // ledgerEnd is the high watermark that a volume's ledger would restore.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/partition"
 	disk "lockstep/journal/audit"
 	"lockstep/protocol/batch"
@@ -37,84 +38,133 @@ type Fingerprint struct {
 	Hash   string      `json:"h"`
 }
 
+// ReplicaLog is the part of a replica's state that a comparison needs.
+type ReplicaLog struct {
+	Log
+	Epochs []partition.SnapshotEpoch `json:"epochs"`
+}
+
 func (v *view) logs(ctx context.Context, q Query, e *Evidence) error {
 	e.Topics = v.selectTopics(q, nil)
-	elsewhere, err := v.writtenElsewhere()
+	mirrored, err := v.mirroredTopics()
 	if err != nil {
 		return err
 	}
 	for _, t := range e.Topics {
-		v.preloadLedgers(t)
-		for i := range int32(len(v.partitions[t.ID])) {
-			l, err := v.log(t, i)
-			if err != nil || ctx.Err() != nil {
+		count, speaks := int32(len(v.partitions[t.ID])), map[core.ReplicaID][]int32{}
+		for i := range count {
+			n, err := v.replica(t, i)
+			if err != nil {
 				return err
 			}
-			l.Mirroring = l.Mirroring || l.End == 0 && elsewhere[t.ID] // it has not reached its source yet
-			e.Logs = append(e.Logs, l)
+			speaks[n.Broker] = append(speaks[n.Broker], i)
+		}
+		all, err := v.exportTopic(ctx, KindLogs, t, speaks)
+		if err != nil {
+			return err
+		}
+		for i := range count {
+			l := all.Replicas[i]
+			if l.setRole(mirrored[t.ID]); !l.Mirroring {
+				l.addLedgers(all.Ends[i], all.Ledgers[i])
+			}
+			e.Logs = append(e.Logs, l.Log)
 		}
 	}
 	return nil
 }
 
-func (v *view) log(t Topic, index int32) (Log, error) {
-	r, err := v.replica(t, index)
-	if err != nil {
-		return Log{}, err
-	}
-	var p partition.Snapshot
-	if _, err := snapshotOf(partition.Machine(), r, partitionStream(r, t, index), Query{}, p.ReadFrom); err != nil {
-		return Log{}, err
-	}
-	l := Log{Topic: t, Partition: index, Broker: int32(r.Meta.Broker), Start: p.LogStart, End: p.LEO, Committed: max(p.Note, p.LogStart),
-		Mirroring: p.Mirroring, TookOverAt: core.Unknown, Quarantined: p.Rejoined.TailTo - p.Rejoined.TailFrom}
-	if p.Mirroring {
-		return l, nil
-	}
-	if p.WasFenced {
-		l.TookOverAt = p.FencedLEO
-	}
-	for _, volume := range v.volumes {
-		end, err := ledgerEnd(volume, t, Query{Partition: index})
-		if err != nil {
-			return l, err
+// setRole corrects a replica's role by the site's mirrors, because only the leader at a takeover journals its fence.
+func (l *Log) setRole(records []mirror.TopicRecord) {
+	copying, fence := false, mirror.PartitionRecord{End: core.Unknown, Target: core.NoEpoch}
+	for _, t := range records {
+		if int(l.Partition) < len(t.Partitions) && t.Partitions[l.Partition].Fenced {
+			if p := t.Partitions[l.Partition]; p.Target > fence.Target {
+				fence = p
+			}
+		} else if t.Created && mirror.Phase(t.Phase) != mirror.Stopped {
+			copying = true
 		}
-		l.Committed = min(max(l.Committed, end), l.End)
 	}
-	ranges, err := v.ranges(ledgerStream(t, index))
+	// An empty copy may not have reached its source yet. A log that waits for a failback is not a copy so far.
+	if l.Mirroring = copying && (l.Mirroring || l.End == 0); l.Mirroring {
+		l.TookOverAt = core.Unknown
+	} else {
+		l.TookOverAt = max(l.TookOverAt, min(fence.End, l.End))
+	}
+}
+
+func (l *ReplicaLog) addLedgers(end core.Offset, ranges []Range) {
+	l.Committed = min(max(l.Committed, end), l.End)
 	for _, at := range ranges {
 		if at.hasTerms() {
 			l.Gates = at.Gates
 		}
 		for _, w := range at.Weak {
-			if w.To > l.Committed && epochAt(p, w.To-1) == at.Epoch {
+			if w.To > l.Committed && epochAt(l.Epochs, w.To-1) == at.Epoch {
 				l.Weak = append(l.Weak, w)
 			}
 		}
 	}
-	return l, err
 }
 
-func (v *view) digest(_ context.Context, q Query, e *Evidence) error {
+func exportLogs(ctx context.Context, r *disk.Reader, q ExportRequest, x *Export) (err error) {
+	if x.Ledgers, err = exportLedgers(ctx, r, q.Of); err != nil {
+		return err
+	}
+	x.Ends, x.Replicas = map[int32]core.Offset{}, map[int32]ReplicaLog{}
+	for index := range x.Ledgers {
+		if x.Ends[index], err = ledgerEnd(r, q.Of, Query{Partition: index}); err != nil {
+			return err
+		}
+	}
+	for _, index := range q.Speaks {
+		var p partition.Snapshot
+		if _, err := snapshotOf(partition.Machine(), r, partitionStream(r, q.Of, index), Query{}, p.ReadFrom); err != nil {
+			return err
+		}
+		x.Replicas[index] = ReplicaLog{Epochs: p.Epochs, Log: Log{
+			Topic: q.Of, Partition: index, Broker: int32(r.Meta.Broker), Start: p.LogStart, End: p.LEO, Committed: max(p.Note, p.LogStart),
+			Mirroring: p.Mirroring, TookOverAt: takeoverOf(p), Quarantined: p.Rejoined.TailTo - p.Rejoined.TailFrom,
+		}}
+	}
+	return ctx.Err()
+}
+
+// takeoverOf finds the newest takeover in a replica. A follower knows it by the epoch of the producer reset.
+func takeoverOf(p partition.Snapshot) core.Offset {
+	if p.WasFenced && !p.Mirroring {
+		return p.FencedLEO
+	}
+	for _, e := range p.Epochs {
+		if n := len(p.Resets); n > 0 && e.Epoch == p.Resets[n-1].Epoch && e.Start <= p.Resets[n-1].Offset {
+			return e.Start
+		}
+	}
+	return core.Unknown
+}
+
+func (v *view) digest(ctx context.Context, q Query, e *Evidence) error {
 	if q.Offset < 0 || q.End < q.Offset || q.End-q.Offset > compareWindow {
 		return refuse("offsets %d to %d: ask for at most %d at a time", q.Offset, q.End, compareWindow)
 	}
 	t, found, err := v.selectPartition(q, e)
-	r := v.volume(q.Broker)
+	n := v.node(q.Broker)
 	if err != nil {
 		return err
 	}
-	if !found || r == nil {
+	if !found || n == nil {
 		return refuse("cannot read topic %s on broker %d of %s: a comparison needs READ on the topic", q.Topic, q.Broker, v.site)
 	}
-	if q.Kind == KindRecords {
-		e.Records, err = fingerprints(r, t, q)
-		return err
-	}
-	sum := sha256.New()
-	err = eachBatch(r, t, q, func(b batch.Batch) error { sum.Write(b.Bytes); return nil })
-	e.Digest = hex.EncodeToString(sum.Sum(nil))
+	x, err := n.Export(ctx, ExportRequest{Query: q, Of: t})
+	e.Digest, e.Records = x.Digest, x.Records
 	return err
+}
+
+func digestOf(r *disk.Reader, t Topic, q Query) (string, error) {
+	sum := sha256.New()
+	err := eachBatch(r, t, q, func(b batch.Batch) error { sum.Write(b.Bytes); return nil })
+	return hex.EncodeToString(sum.Sum(nil)), err
 }
 
 // eachBatch visits the batches of [q.Offset, q.End). Compaction leaves empty batches behind, so a gap is an error.
@@ -141,12 +191,12 @@ func eachBatch(r *disk.Reader, t Topic, q Query, visit func(batch.Batch) error) 
 			err = visit(b)
 		}
 		if err != nil {
-			return fmt.Errorf("offset %d of %s-%d in %s: %w", f.Base, t.Name, q.Partition, r.Path, err)
+			return fmt.Errorf("offset %d of %s-%d: %w", f.Base, t.Name, q.Partition, err)
 		}
 		next = f.Last + 1
 	}
 	if next < q.End {
-		return fmt.Errorf("the batch with offset %d of %s-%d is missing from %s", next, t.Name, q.Partition, r.Path)
+		return fmt.Errorf("the batch with offset %d of %s-%d is missing", next, t.Name, q.Partition)
 	}
 	return nil
 }

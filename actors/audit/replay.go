@@ -3,6 +3,7 @@ package audit
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/group"
@@ -93,35 +94,47 @@ func Replay(ctx context.Context, sources []Source, q Query) (Replayed, error) {
 	return result, err
 }
 
-func (v *view) replay(_ context.Context, q Query, e *Evidence) (err error) {
-	r, topic := v.control, Topic{}
+func (v *view) replay(ctx context.Context, q Query, e *Evidence) (err error) {
+	n, topic := v.node(v.control.Meta.Broker), Topic{}
 	if q.Topic != "" {
 		var found bool
 		if topic, found, err = v.selectPartition(q, e); !found {
 			return err
 		}
 		if replica, err := v.replica(topic, q.Partition); err == nil {
-			r = replica
+			n = replica
 		}
 	}
 	if q.Broker != 0 {
-		if r = v.volume(q.Broker); r == nil {
+		if n = v.node(q.Broker); n == nil {
 			return refuse("the data directory of broker %d of %s is not among those given", q.Broker, v.site)
 		}
 	}
-	if q.UntilIndex > r.Last || v.endMs != 0 && q.UntilMs > v.endMs {
-		e.Problems = append(e.Problems, fmt.Sprintf("%s: the journal ends before that point, at index %d and time %s", v.site, r.Last, FormatTime(v.endMs)))
+	// Query.Visible filters these states, and does not travel to another node.
+	if q.Topic == "" && !slices.ContainsFunc(v.volumes, func(r *disk.Reader) bool { return r.Meta.Broker == n.Broker }) {
+		return refuse("--broker %d is another node: pass its HTTP address", n.Broker)
 	}
-	e.State = &State{Site: v.site, Broker: r.Meta.Broker}
+	x, err := n.Export(ctx, ExportRequest{Query: q, Of: topic})
+	if e.State, e.Problems = x.State, x.Problems; v.endMs != 0 && q.UntilMs > v.endMs {
+		e.Problems = append(e.Problems, fmt.Sprintf("%s: the journal ends before that point, at time %s", v.site, FormatTime(v.endMs)))
+	}
+	return err
+}
+
+func exportReplay(r *disk.Reader, q ExportRequest, e *Evidence) error {
+	if q.UntilIndex > r.Last {
+		e.Problems = []string{fmt.Sprintf("%s: the journal ends before that point, at index %d", e.Site, r.Last)}
+	}
+	e.State = &State{Site: e.Site, Broker: r.Meta.Broker}
 	switch {
 	case q.Topic != "":
-		return e.State.replayPartition(r, topic, q)
+		return e.State.replayPartition(r, q.Of, q.Query)
 	case q.Mirror != "":
-		return e.State.replayMirror(r, q)
+		return e.State.replayMirror(r, q.Query)
 	case q.Group != "":
-		return e.State.replayGroup(r, q)
+		return e.State.replayGroup(r, q.Query)
 	default:
-		return e.State.replayTransaction(r, q)
+		return e.State.replayTransaction(r, q.Query)
 	}
 }
 

@@ -23,22 +23,27 @@ type Site struct {
 	// Heard tells when a running site last heard from each mirror that it gates on, in Unix milliseconds. Optional.
 	Heard    func() map[core.MirrorKey]int64
 	Progress func(path string, done, total int)
+	// Peers lists the other nodes of a running multi-node site. Optional.
+	Peers func() []Node
 
 	view *view
 }
 
 // view is the volumes of a site at one moment.
 type view struct {
-	site       core.ClusterID
-	volumes    []*disk.Reader
-	control    *disk.Reader // has the longest control history
-	endMs      int64        // how far the evidence reaches; 0 in format 1
-	heard      func() map[core.MirrorKey]int64
-	verified   bool
-	damage     []string
-	missing    []string // volumes
-	topics     []Topic
-	partitions map[string][]image.Partition // by the id of an existing topic
+	site        core.ClusterID
+	volumes     []*disk.Reader           // on this machine
+	nodes       []Node                   // all that can be read
+	olderCopies map[core.ReplicaID]int64 // where the volumes end that lack control entries
+	contacts    map[core.MirrorKey]int64 // the result of heard
+	control     *disk.Reader             // has the longest control history
+	endMs       int64                    // how far the evidence reaches; 0 in format 1
+	heard       func() map[core.MirrorKey]int64
+	verified    bool
+	damage      []string
+	missing     []string // volumes
+	topics      []Topic
+	partitions  map[string][]image.Partition // by the id of an existing topic
 }
 
 // badQuery is a mistake of the caller's. Every other error of a lookup means that evidence is missing.
@@ -109,6 +114,7 @@ func (s *Site) open(ctx context.Context, verify bool) error {
 			continue
 		}
 		v.volumes, marks = append(v.volumes, r), append(marks, r.Marks...)
+		v.nodes = append(v.nodes, localNode(r))
 	}
 	for _, r := range v.volumes {
 		if err := checkWitnesses(ctx, r, marks); err != nil {
@@ -125,7 +131,19 @@ func (s *Site) open(ctx context.Context, verify bool) error {
 	if v.control == nil || ctx.Err() != nil {
 		return errors.New("no volume could be read")
 	}
-	return v.readCatalog()
+	// The volumes of a multi-node site do not witness each other, and are copied one by one.
+	v.olderCopies = map[core.ReplicaID]int64{}
+	for _, r := range v.volumes {
+		witnessed := slices.ContainsFunc(r.Marks, func(m log.Mark) bool { return m.Volume != r.Meta.Volume })
+		if !witnessed && r.Control.Less(v.control.Control) {
+			v.olderCopies[r.Meta.Broker] = r.LastMs
+		}
+	}
+	var peers []Node
+	if s.Peers != nil {
+		peers = s.Peers()
+	}
+	return v.readCatalog(v.openPeers(ctx, peers))
 }
 
 // checkWitnesses notes a volume that is shorter than its siblings saw it.
@@ -147,15 +165,6 @@ func checkWitnesses(ctx context.Context, r *disk.Reader, marks []log.Mark) error
 	if again.Last < witnessed {
 		r.Problems = append(r.Problems, fmt.Sprintf("%s: the journal is truncated, or was copied while in use: another volume saw index %d durable, but it ends at %d",
 			r.Path, witnessed, again.Last))
-	}
-	return nil
-}
-
-func (v *view) volume(broker core.ReplicaID) *disk.Reader {
-	for _, r := range v.volumes {
-		if r.Meta.Broker == broker {
-			return r
-		}
 	}
 	return nil
 }

@@ -29,6 +29,9 @@ type Exposure struct {
 
 const forever = math.MaxInt64
 
+// copySlackMs is how much earlier than the others a node may stop before its directory counts as an old copy.
+const copySlackMs = 60_000
+
 func (v *view) coverage(ctx context.Context, q Query, e *Evidence) error {
 	history, err := v.readHistory()
 	if err != nil {
@@ -51,31 +54,41 @@ func (v *view) coverage(ctx context.Context, q Query, e *Evidence) error {
 	if len(v.missing) > 0 {
 		lostMs = forever
 	}
-	var heard map[core.MirrorKey]int64
+	for _, endMs := range v.olderCopies {
+		if endMs+copySlackMs < v.endMs {
+			lostMs = forever
+		}
+	}
+	heard := map[core.MirrorKey]int64{}
 	if v.heard != nil {
 		heard = v.heard()
 	}
 	e.Topics = v.selectTopics(q, history)
 	for _, t := range e.Topics {
-		v.preloadLedgers(t)
 		b := timelineBuilder{Timeline: Timeline{Topic: t, EndMs: v.endMs}, site: v.site, decisions: decisions[t.ID],
 			damaged: len(v.damage) > 0, lostMs: lostMs, heard: heard}
 		partitions := v.partitions[t.ID]
-		count, err := v.partitionCount(t)
+		all, err := v.exportTopic(ctx, KindCoverage, t, nil)
 		if err != nil {
 			return err
 		}
-		for i := range count {
-			ranges, err := v.ranges(ledgerStream(t, i))
-			if err != nil || ctx.Err() != nil {
-				return err
+		for _, c := range all.Contacts {
+			heard[c.Mirror] = max(heard[c.Mirror], c.TimeMs)
+		}
+		count := int32(len(partitions))
+		for index := range all.Ledgers {
+			if partitions == nil { // the topic was deleted
+				count = max(count, index+1)
 			}
+		}
+		for i := range count {
+			ranges := all.Ledgers[i]
 			epoch := core.LeaderEpoch(math.MaxInt32)
 			if partitions != nil {
 				epoch = partitions[i].LeaderEpoch
 			}
 			for _, r := range ranges {
-				if slices.ContainsFunc(r.Replicas, func(id core.ReplicaID) bool { return v.volume(id) == nil }) { // a forgotten volume
+				if slices.ContainsFunc(r.Replicas, func(id core.ReplicaID) bool { return v.node(id) == nil }) && missingNodeIsUnknown { // a forgotten volume
 					b.lostMs = max(b.lostMs, r.LastMs+1)
 				}
 			}
@@ -84,27 +97,6 @@ func (v *view) coverage(ctx context.Context, q Query, e *Evidence) error {
 		e.Timelines = append(e.Timelines, b.finish(elsewhere[t.ID]))
 	}
 	return nil
-}
-
-// partitionCount counts the ledgers if the topic was deleted.
-func (v *view) partitionCount(t Topic) (count int32, err error) {
-	if partitions := v.partitions[t.ID]; partitions != nil {
-		return int32(len(partitions)), nil
-	}
-	prefix := "ledger/" + t.ID + "/"
-	for _, r := range v.volumes {
-		names, err := r.Streams(prefix)
-		if err != nil {
-			return 0, err
-		}
-		for _, name := range names {
-			var index int32
-			if _, err := fmt.Sscan(string(name[len(prefix):]), &index); err == nil {
-				count = max(count, index+1)
-			}
-		}
-	}
-	return count, nil
 }
 
 type timelineBuilder struct {
@@ -164,6 +156,9 @@ func (b *timelineBuilder) addPartition(index int32, ranges []Range, epoch core.L
 		if doubtful {
 			b.add(rankUnknown, noEvidence(r.LastMs, in.ToMs, unknown.Reason))
 		}
+		if b.outlastsCopy(r, in.ToMs) {
+			b.add(rankUnknown, noEvidence(r.copyEndMs, in.ToMs, fmt.Sprintf("The directory of the leader of partition %d ends before this time.", index)))
+		}
 		if in.State == Unprotected && r.To > r.From {
 			in.ToMs = r.LastMs + 1
 			b.add(rankExposed, in)
@@ -171,6 +166,14 @@ func (b *timelineBuilder) addPartition(index int32, ranges []Range, epoch core.L
 		}
 		b.activeMs = append(b.activeMs, r.LastMs+1)
 	}
+}
+
+// outlastsCopy reports whether r's leader may have changed its terms between the end of its directory and toMs.
+func (b *timelineBuilder) outlastsCopy(r Range, toMs int64) bool {
+	if r.copyEndMs == 0 || !olderCopyIsUnknown {
+		return false
+	}
+	return min(toMs, b.EndMs) > r.copyEndMs+copySlackMs || toMs > r.copyEndMs && b.latest(toMs, mirrorReleased, topicUnregistered).TimeMs > r.FirstMs
 }
 
 // missesLedger reports whether some leader's entries may be missing between two ranges. Skipped offsets alone are

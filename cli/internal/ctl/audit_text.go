@@ -78,8 +78,19 @@ func (w *auditText) coverage(c audit.Coverage) {
 
 func (w *auditText) comparison(c audit.Comparison) {
 	w.line("Comparison of %d partition(s): %s", len(c.Partitions), c.Verdict)
-	t := table{heads: []string{"PARTITION", "VERDICT", "COMMITTED-HELD", "HELD-UNCOMMITTED", "LOST", "FIRST-DIFFERENCE", "NOTES"}, names: []int{0}}
+	var failed, good []audit.Compared
 	for _, p := range c.Partitions {
+		if p.Verdict.Good() {
+			good = append(good, p)
+		} else {
+			failed = append(failed, p)
+		}
+	}
+	if len(failed) > 0 && len(good) > 0 {
+		w.line("%d are OK. The other %d come first.", len(good), len(failed))
+	}
+	t := table{heads: []string{"PARTITION", "VERDICT", "COMMITTED-HELD", "HELD-UNCOMMITTED", "LOST", "FIRST-DIFFERENCE", "NOTES"}, names: []int{0}}
+	for _, p := range slices.Concat(failed, good) {
 		notes := fmt.Sprintf("%s to %s", p.Source, p.Destination)
 		if p.NoCopy {
 			notes += fmt.Sprintf("; %s has no topic with id %s", p.Destination, p.ID)

@@ -1,0 +1,10 @@
+// Code generated from rules.go by go generate ./testkit/rules. DO NOT EDIT.
+
+//go:build mutants
+
+package audit
+
+import "lockstep/actors/core/rules"
+
+var missingNodeIsUnknown = rules.Kept("N14 missingNodeIsUnknown")
+var olderCopyIsUnknown = rules.Kept("N14 olderCopyIsUnknown")
