@@ -17,6 +17,7 @@ type Keeper struct {
 	Retention
 	Interval time.Duration
 	Recorder *Recorder
+	Controls func() bool // this process writes the control log
 	Image    func() *image.Image
 	Dirs     []string                // by broker; nil if the logs are not plain files
 	Volumes  func() []*volume.Volume // by broker; nil for a lost one
@@ -42,7 +43,7 @@ func (k Keeper) index(ctx context.Context) {
 			}
 			var err error
 			if next[i], err = audit.WriteIndexes(ctx, k.Dirs[i], next[i]); err != nil {
-				k.Log.Warn("cannot index a segment; audits will scan it", "broker", i+1, "err", err)
+				k.Log.Warn("cannot index a segment; audits will scan it", "dir", k.Dirs[i], "err", err)
 			}
 		}
 		select {
@@ -74,6 +75,9 @@ func (k Keeper) retain(ctx context.Context) {
 			if err := all[i].pass(ctx, time.Now().UnixMilli(), func(id string) bool { return topics()[id] }); err != nil {
 				k.Log.Warn("cannot fold a ledger; its entries are kept", "broker", i+1, "err", err)
 			}
+		}
+		if !k.Controls() {
+			continue
 		}
 		if err := k.Recorder.Expire(time.UnixMilli(max(0, cutoff(time.Now().UnixMilli(), k.AuditMs)))); err != nil {
 			k.Log.Warn("cannot expire the audit history", "err", err)

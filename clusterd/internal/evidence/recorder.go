@@ -22,11 +22,12 @@ const upgradedStream journal.Stream = "control/upgraded"
 
 // Recorder is the control journal. It stamps each entry with the time, and adds decisions and requests to the history.
 type Recorder struct {
-	*quorum.Quorum
+	*stamped // of the newest term; nil on a node that has not been the controller
 	Upgraded bool
 	now      func() time.Time
 
 	mu       sync.Mutex
+	relay    func(audit.Record) bool
 	names    audit.TopicNames
 	day      journal.Stream // the newest stream of the history
 	number   int64
@@ -35,9 +36,31 @@ type Recorder struct {
 	limits   map[limitKey]*limit
 }
 
+// stamped is the control log of one term. Actors of an earlier term must not reach the log of a later one.
+type stamped struct {
+	journal.Journal
+	recorder *Recorder
+}
+
 // NewRecorder must run before any machine uses the quorum.
 func NewRecorder(q *quorum.Quorum, now func() time.Time) (*Recorder, error) {
-	r := &Recorder{Quorum: q, now: now, names: audit.TopicNames{}, inFlight: map[*request]bool{}, limits: map[limitKey]*limit{}}
+	r := NewNodeRecorder(now)
+	if _, err := r.Begin(q); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// NewNodeRecorder returns a recorder that has no log until Begin.
+func NewNodeRecorder(now func() time.Time) *Recorder {
+	return &Recorder{now: now, inFlight: map[*request]bool{}, limits: map[limitKey]*limit{}}
+}
+
+// Begin continues the history in a term's control log, and returns the journal for that term's actors.
+func (r *Recorder) Begin(q journal.Journal) (journal.Journal, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stamped, r.names, r.day, r.number, r.hash = &stamped{q, r}, audit.TopicNames{}, "", 0, ""
 	streams, err := q.Streams("control/")
 	if err != nil {
 		return nil, err
@@ -46,11 +69,13 @@ func NewRecorder(q *quorum.Quorum, now func() time.Time) (*Recorder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the audit history: %w", err)
 	}
-	r.Upgraded = slices.Contains(streams, upgradedStream)
-	if r.number == 0 && len(streams) > 0 {
+	if slices.Contains(streams, upgradedStream) {
+		r.Upgraded = true
+	}
+	if _, singleProcess := q.(*quorum.Quorum); singleProcess && r.number == 0 && len(streams) > 0 {
 		r.Upgraded = true
 		q.Append(upgradedStream, []core.Entry{{Kind: core.EntryEvent}}, nil)
-		r.write(nil, audit.Record{TimeMs: now().UnixMilli(), Action: audit.Upgraded, Result: "APPLIED"})
+		r.write(nil, audit.Record{TimeMs: r.now().UnixMilli(), Action: audit.Upgraded, Result: "APPLIED"})
 	}
 	// A crash can come between an event and its record. No snapshot can have covered such an event.
 	var missed []audit.Record
@@ -69,7 +94,29 @@ func NewRecorder(q *quorum.Quorum, now func() time.Time) (*Recorder, error) {
 	if len(missed) > 0 {
 		r.write(nil, missed...)
 	}
-	return r, nil
+	return r.stamped, nil
+}
+
+// Standing passes on how far the log is replicated.
+func (l *stamped) Standing() (s journal.Standing) {
+	if replicated, ok := l.Journal.(interface{ Standing() journal.Standing }); ok {
+		return replicated.Standing()
+	}
+	return s
+}
+
+// RelayTo offers the record of each request to relay, which reports whether it has sent it to the controller.
+func (r *Recorder) RelayTo(relay func(audit.Record) bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.relay = relay
+}
+
+// Relayed records a request that another node has served.
+func (r *Recorder) Relayed(record audit.Record) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.write(nil, record)
 }
 
 // resume finds the head of the history, and the newest event of each stream that its last day records.
@@ -93,17 +140,21 @@ func dayOf(t time.Time) journal.Stream {
 }
 
 // Append calls done once the records of the entries are durable too, so that no decision takes effect without one.
-func (r *Recorder) Append(s journal.Stream, entries []core.Entry, done journal.Done) journal.Seq {
+func (l *stamped) Append(s journal.Stream, entries []core.Entry, done journal.Done) journal.Seq {
+	r := l.recorder
 	entries = slices.Clone(entries)
 	now := core.Offset(r.now().UnixMilli())
 	for i := range entries {
 		entries[i].Note = now // otherwise unused in control streams, and kept when an entry is copied
 	}
 	if !audit.HasDecisions(s) {
-		return r.Quorum.Append(s, entries, done)
+		return l.Journal.Append(s, entries, done)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.stamped != l {
+		return l.Journal.Append(s, entries, done) // fails, because the term has ended
+	}
 	var decisions []audit.Record
 	for i, entry := range entries {
 		if d, ok := r.names.Decision(s, entry); ok {
@@ -112,9 +163,9 @@ func (r *Recorder) Append(s journal.Stream, entries []core.Entry, done journal.D
 		}
 	}
 	if len(decisions) == 0 {
-		return r.Quorum.Append(s, entries, done)
+		return l.Journal.Append(s, entries, done)
 	}
-	last := r.Quorum.Append(s, entries, nil)
+	last := l.Journal.Append(s, entries, nil)
 	for i := range decisions {
 		decisions[i].Seq += last
 	}
@@ -130,6 +181,9 @@ func (r *Recorder) Append(s journal.Stream, entries []core.Entry, done journal.D
 
 // write needs r.mu.
 func (r *Recorder) write(done journal.Done, records ...audit.Record) {
+	if r.stamped == nil {
+		return
+	}
 	entries := make([]core.Entry, len(records))
 	for i, record := range records {
 		r.number++
@@ -138,7 +192,7 @@ func (r *Recorder) write(done journal.Done, records ...audit.Record) {
 		entries[i], r.hash = core.Entry{Kind: core.EntryEvent, Payload: payload}, audit.Hash(payload)
 	}
 	r.day = max(r.day, dayOf(r.now())) // a clock that steps back must not reorder the chain
-	r.Quorum.Append(r.day, entries, done)
+	r.Journal.Append(r.day, entries, done)
 }
 
 // VolumeOpened records that a volume has lost entries, if it has.
@@ -151,11 +205,11 @@ func (r *Recorder) VolumeOpened(broker core.ReplicaID, report volume.Report) {
 	}
 }
 
-// Flush waits until the history so far is durable.
+// Flush waits until the history so far is durable. It needs a log.
 func (r *Recorder) Flush(ctx context.Context) {
 	durable := make(chan struct{})
 	r.mu.Lock()
-	r.Quorum.Append(max(r.day, audit.HistoryStreams), nil, func(journal.Seq, error) { close(durable) })
+	r.Journal.Append(max(r.day, audit.HistoryStreams), nil, func(journal.Seq, error) { close(durable) })
 	r.mu.Unlock()
 	select {
 	case <-durable:
@@ -165,6 +219,8 @@ func (r *Recorder) Flush(ctx context.Context) {
 
 // Expire drops the days before the cutoff's, except the newest, which holds the head of the chain.
 func (r *Recorder) Expire(cutoff time.Time) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	days, err := r.Streams(audit.HistoryStreams)
 	for i := 0; i < len(days)-1 && days[i] < dayOf(cutoff); i++ {
 		r.Drop(days[i], nil)

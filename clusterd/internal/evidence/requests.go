@@ -210,7 +210,9 @@ func (r *Recorder) begin(p *request) (finish func(result string)) {
 			return
 		}
 		p.TimeMs, p.Result, p.Omitted, l.omitted = r.now().UnixMilli(), result, l.omitted, 0
-		r.write(nil, p.Record)
+		if r.relay == nil || !r.relay(p.Record) {
+			r.write(nil, p.Record)
+		}
 	}
 }
 
