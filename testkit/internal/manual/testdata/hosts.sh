@@ -22,6 +22,7 @@ done
 open_only_kafka_ports() {
   for host in 192.0.2.1 192.0.2.2; do
     ip -n $host rule add ipproto tcp sport 1-9091 blackhole
+    ip -n $host rule add to 192.0.2.100 lookup main # the workstation also reaches the console
     ip -n $host rule add ipproto tcp sport 9095-32767 blackhole
   done
 }
