@@ -74,6 +74,7 @@ var layers = []layer{
 var owners = map[string][]string{
 	"github.com/dgraph-io/badger": {"lockstep/journal/badger"},
 	"github.com/nats-io":          {"lockstep/actors/bus"},
+	"go.etcd.io/etcd":             {"lockstep/clusterd/internal/etcdstore"},
 	"github.com/asynkron/protoactor-go": {"lockstep/actors/shell", "lockstep/actors/fetcher", "lockstep/actors/bus",
 		"lockstep/testkit/sim"},
 }

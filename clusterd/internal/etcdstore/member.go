@@ -1,0 +1,130 @@
+package etcdstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"golang.org/x/sync/singleflight"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/metadata"
+
+	"lockstep/journal"
+)
+
+const (
+	connectTimeout = 5 * time.Second
+	pingInterval   = 10 * time.Second // the shortest that gRPC allows
+)
+
+// member is the connection to one etcd server.
+type member struct {
+	endpoint           string
+	client             *clientv3.Client
+	username, password string
+	token              atomic.Pointer[string] // nil until logged in
+	logins             singleflight.Group
+}
+
+type rpc func(context.Context, *grpc.ClientConn) error
+
+func newMember(endpoint string, o Options) (*member, error) {
+	client, err := clientv3.New(clientv3.Config{
+		Endpoints: []string{endpoint}, TLS: o.TLS, Logger: zap.NewNop(),
+		DialKeepAliveTime: pingInterval, DialKeepAliveTimeout: connectTimeout,
+		DialOptions: []grpc.DialOption{
+			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
+			// After an outage, a node must reconnect before its lease expires. gRPC would wait up to two minutes.
+			grpc.WithConnectParams(grpc.ConnectParams{
+				Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 500 * time.Millisecond},
+				MinConnectTimeout: connectTimeout,
+			}),
+		},
+	})
+	return &member{endpoint: endpoint, client: client, username: o.Username, password: o.Password}, err
+}
+
+// invoke logs in again and repeats the call if etcd has refused its token.
+func (m *member) invoke(ctx context.Context, call rpc) (err error) {
+	if m.username == "" {
+		return call(ctx, m.client.ActiveConnection())
+	}
+	for range 2 {
+		token, loginErr := m.login(ctx)
+		if loginErr != nil {
+			return loginErr
+		}
+		authorized := ctx
+		if *token != "" {
+			authorized = metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, *token)
+		}
+		err = call(authorized, m.client.ActiveConnection())
+		// Without a token, etcd takes the user from the client certificate.
+		loginEnabled := *token == "" && isAny(err, rpctypes.ErrPermissionDenied, rpctypes.ErrUserEmpty)
+		if !loginEnabled && !isAny(err, rpctypes.ErrInvalidAuthToken, rpctypes.ErrAuthOldRevision) {
+			break
+		}
+		m.token.CompareAndSwap(token, nil)
+	}
+	return err
+}
+
+// login outlives the caller's deadline, because checking a password can take longer than a keep-alive may.
+func (m *member) login(ctx context.Context) (*string, error) {
+	if token := m.token.Load(); token != nil {
+		return token, nil
+	}
+	select {
+	case result := <-m.logins.DoChan("", func() (any, error) { return m.authenticate() }):
+		token, _ := result.Val.(*string)
+		return token, result.Err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func (m *member) authenticate() (*string, error) {
+	ctx, cancel := context.WithTimeout(clientv3.WithRequireLeader(m.client.Ctx()), connectTimeout)
+	defer cancel()
+	response, err := pb.NewAuthClient(m.client.ActiveConnection()).Authenticate(ctx, &pb.AuthenticateRequest{Name: m.username, Password: m.password})
+	// A replacement etcd starts without users, and running nodes must be able to reach it.
+	if err != nil && !isAny(err, rpctypes.ErrAuthNotEnabled) {
+		return nil, err
+	}
+	token := response.GetToken()
+	m.token.Store(&token)
+	return &token, nil
+}
+
+func isAny(err error, targets ...error) bool {
+	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(rpctypes.Error(err), target) })
+}
+
+// refusal translates an error that every member would give. It returns nil for any other.
+func (s *Store) refusal(err error) error {
+	switch {
+	case isAny(err, rpctypes.ErrCompacted, journal.ErrCompacted):
+		return journal.ErrCompacted
+	case isAny(err, rpctypes.ErrLeaseNotFound, journal.ErrLeaseExpired):
+		return journal.ErrLeaseExpired
+	case isAny(err, rpctypes.ErrNoSpace):
+		return journal.ErrCoordinatorFull
+	case isAny(err, rpctypes.ErrAuthFailed, rpctypes.ErrUserEmpty):
+		return fmt.Errorf("%w (%w): check --etcd-user and --etcd-password-file", journal.ErrAccessDenied, rpctypes.Error(err))
+	case isAny(err, rpctypes.ErrPermissionDenied):
+		return fmt.Errorf("%w: the user needs readwrite permission on the prefix %q", journal.ErrAccessDenied, s.prefix)
+	case isAny(err, rpctypes.ErrTooManyOps, rpctypes.ErrRequestTooLarge):
+		return fmt.Errorf("%w: etcd's --max-txn-ops must be at least %d and its --max-request-bytes at least %d",
+			rpctypes.Error(err), journal.MaxTxnOps, journal.MaxTxnBytes)
+	}
+	return nil
+}
