@@ -1,0 +1,91 @@
+package mesh
+
+import (
+	"bytes"
+	"reflect"
+	"testing"
+
+	"lockstep/actors/core/partition"
+	"lockstep/actors/internal/seam"
+	"lockstep/protocol/batch"
+)
+
+func testBatches() []batch.Batch {
+	large := batch.Build(batch.Batch{ProducerID: 7}, []batch.Record{{Value: make([]byte, 3*bufferBytes)}})
+	return []batch.Batch{large.Stamped(4, 2), batch.Nothing(5, 9, 2)}
+}
+
+func replicaMessages() []seam.Message {
+	return []seam.Message{
+		{From: 1, To: 2, Command: partition.JoinLeader{From: 1, LEO: 4}},
+		{From: 1, To: 2, Command: partition.AlignTo{From: 1, EndOffset: 4}},
+		{From: 1, To: 2, Command: partition.Aligned{From: 1, Tail: 4}},
+		{From: 1, To: 2, Command: partition.Replicate{From: 1, HW: 4}},
+		{From: 1, To: 2, Command: partition.Replicate{From: 1, Batches: testBatches()}},
+		{From: 1, To: 2, Report: &partition.ReportDurable{LEO: 10}},
+		{From: 1, To: 2, Read: &seam.Read{MaxBytes: 100}},
+		{From: 1, To: 2, CatchUp: &partition.Replicate{From: 1, Batches: testBatches()}},
+	}
+}
+
+func TestReplicaMessagesArriveUnchanged(t *testing.T) {
+	for _, security := range []func(*Config){nil, mutualTLS(t)} {
+		one, two, _ := connect(t, security)
+		for i, sent := range replicaMessages() {
+			one.replicas.Send(sent)
+			if want := replicaMessages()[i]; !reflect.DeepEqual(await(t, two.messages), want) || !reflect.DeepEqual(sent, want) {
+				t.Errorf("message %d changed", i)
+			}
+		}
+	}
+}
+
+func TestBothReplicasLearnOfAReconnect(t *testing.T) {
+	one, two, proxy := connect(t, nil)
+	proxy.Cut()
+	awaitUp(t, one, two)
+	if len(one.reconnected) != 4 || len(two.reconnected) != 4 {
+		t.Errorf("got %d and %d notices, want one for each connection that carries reports or pushes", len(one.reconnected), len(two.reconnected))
+	}
+}
+
+func TestNodeSendsOnlyInItsOwnName(t *testing.T) {
+	for _, forged := range []seam.Message{
+		{From: 3, To: 2, Report: &partition.ReportDurable{LEO: 10}},
+		{From: 1, To: 2, Command: partition.Replicate{From: 3}},
+		{From: 1, To: 2, Command: partition.Advanced{HW: 10}},
+	} {
+		one, two, _ := connect(t, nil)
+		one.replicas.Send(forged)
+		select {
+		case <-two.log:
+		case <-two.messages:
+			t.Errorf("delivered %+v", forged)
+		}
+	}
+}
+
+func FuzzFrame(f *testing.F) {
+	payload := batch.Nothing(5, 9, 2).Bytes
+	for _, m := range replicaMessages()[:4] {
+		body, err := encode(m, nil)
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(bytes.Join([][]byte{frame{kind: kindMessage, name: replicaMessage, body: body}.header(len(payload)), body, payload}, nil))
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		got, err := readFrame(bytes.NewReader(data), maxHelloBytes)
+		if err != nil {
+			return
+		}
+		if again := bytes.Join([][]byte{got.header(len(got.payload)), got.body, got.payload}, nil); !bytes.HasPrefix(data, again) {
+			t.Fatalf("read %x as %x", data, again)
+		}
+		if m, err := decodeReplicaMessage(got); err == nil {
+			if _, err := encode(m, nil); err != nil {
+				t.Fatalf("decoded a message that cannot be sent: %v", err)
+			}
+		}
+	})
+}
