@@ -40,7 +40,7 @@ func (f *Front) leaderHere(t *image.Topic, index int32) (*broker.Replica, partit
 		return nil, partition.View{}, perr.NotLeaderOrFollower
 	}
 	v := r.View()
-	if !v.IsLeader {
+	if !v.IsLeader || f.deposed(r.ID()) {
 		return nil, v, perr.NotLeaderOrFollower
 	}
 	return r, v, perr.None
