@@ -76,7 +76,7 @@ func (names TopicNames) Decision(s journal.Stream, entry core.Entry) (r Record, 
 
 func (names TopicNames) controllerDecision(event controller.DurableEvent, r *Record) bool {
 	switch e := event.(type) {
-	case controller.ProducerIDsAllocated, controller.CheckpointSaved, controller.OriginsChanged, controller.PartitionsChanged:
+	case controller.ProducerIDsAllocated, controller.CheckpointSaved, controller.OriginsChanged, controller.PartitionsChanged, controller.VolumeMarked:
 		return false
 	case controller.PartitionChanged:
 		if p := e.Partition; p.LastUnclean != p.LeaderEpoch || len(p.ISR) > 1 {
@@ -95,6 +95,13 @@ func (names TopicNames) controllerDecision(event controller.DurableEvent, r *Rec
 	case controller.ClusterRestarted:
 		r.Action = "ClusterRestarted"
 		return describe(names, struct{ Brokers int }{len(e.Brokers)}, r)
+	case controller.NodeChanged:
+		r.Action = "NodeChanged"
+		return describe(names, struct {
+			Broker                  int32
+			Live, Leaving, Draining bool
+			Text, Loss              string
+		}{int32(e.Broker.Broker), e.Broker.Live, e.Node.Leaving, e.Node.Draining, e.Broker.Text, e.Loss}, r)
 	case controller.BrokerChanged:
 		r.Action = "BrokerChanged"
 		return describe(names, e.Broker, r)

@@ -95,7 +95,12 @@ func (f *Front) deletedRecords(at *kmsg.DeleteRecordsResponseTopicPartition, ver
 // whenDeleted calls done when the log of every live replica begins at start or above, or when the client's time is over.
 func (f *Front) whenDeleted(at *kmsg.DeleteRecordsResponseTopicPartition, id core.PartitionID, start core.Offset, until time.Time, done func()) {
 	const step = 5 * time.Millisecond
-	low := f.cluster.LowWatermark(id)
+	low := core.Unknown
+	if !f.broker.Image().MultiNode() {
+		low = f.cluster.LowWatermark(id)
+	} else if leader, ok := f.broker.Replica(id); ok {
+		low = leader.LowWatermark()
+	}
 	at.LowWatermark = int64(low)
 	switch {
 	case low >= start:

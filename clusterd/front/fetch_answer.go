@@ -88,6 +88,10 @@ func (a *answer) partition(at place, topic *image.Topic, asked *askedPartition, 
 	if code == perr.None {
 		code = a.failure(at)
 	}
+	// A reader that is ahead may have read from a successor. OFFSET_OUT_OF_RANGE would make it reset its position (N6).
+	if code == perr.None && (core.Offset(asked.FetchOffset) > view.LEO || core.LeaderEpoch(asked.LastFetchedEpoch) > view.Epoch) && replica.MayBeDeposed() {
+		code = perr.NotLeaderOrFollower
+	}
 	if code != perr.None {
 		a.hintLeader(out, topic, asked.Partition, view)
 		a.refuse(out, code)

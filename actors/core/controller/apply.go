@@ -21,6 +21,20 @@ func apply(s *State, ev Event) {
 	case BrokerChanged:
 		s.brokers[ev.Broker.Broker] = ev.Broker
 		s.setPartitions(ev.Partitions)
+	case TermBegan:
+		s.cluster, s.incarnation, s.defaults, s.term, s.controller = ev.Cluster, ev.Incarnation, ev.Defaults, ev.Term, ev.Controller
+	case NodeChanged:
+		s.brokers[ev.Node.Broker], s.nodes[ev.Node.Broker] = ev.Broker, ev.Node
+		s.applyPurged(ev.Node.Broker, ev.Purged)
+	case NodeRemoved:
+		delete(s.brokers, ev.Broker)
+		delete(s.nodes, ev.Broker)
+		delete(s.brokerSets, ev.Broker)
+		s.applyPurged(ev.Broker, s.deletedIDs())
+	case VolumeMarked:
+		n := s.nodes[ev.Broker]
+		n.Mark = ev.Mark
+		s.nodes[ev.Broker] = n
 	case PartitionChanged:
 		s.setPartitions([]PartitionRecord{ev.Partition})
 	case PartitionsChanged:

@@ -7,10 +7,13 @@ func (s *State) snapshot() []byte {
 		Cluster: s.cluster, Incarnation: s.incarnation, Defaults: s.defaults,
 		Placed: s.placed, Prefix: s.prefix, Next: s.nextID, Features: s.features, Quotas: s.quotasInOrder(), Reassignments: s.movingInOrder(),
 		BrokerSettings: s.brokerSetsInOrder(), ACLs: aclRecords(s.acls.Selected(access.Everything())), Credentials: s.credentialsInOrder(),
-		Origins: s.originsInOrder(), Checkpoints: s.checkpointsInOrder(),
+		Origins: s.originsInOrder(), Checkpoints: s.checkpointsInOrder(), Term: s.term, Controller: s.controller,
 	}
 	for _, id := range s.brokerIDs() {
 		out.Brokers = append(out.Brokers, s.brokers[id])
+		if n, ok := s.nodes[id]; ok {
+			out.Nodes = append(out.Nodes, n)
+		}
 	}
 	for _, t := range s.inOrder() {
 		out.Topics = append(out.Topics, t.record())
@@ -31,6 +34,10 @@ func restore(_ string, b []byte) (*State, error) {
 	s.placed, s.prefix, s.nextID, s.features = in.Placed, in.Prefix, in.Next, in.Features
 	for _, b := range in.Brokers {
 		s.brokers[b.Broker] = b
+	}
+	s.term, s.controller = in.Term, in.Controller
+	for _, n := range in.Nodes {
+		s.nodes[n.Broker] = n
 	}
 	for _, t := range in.Topics {
 		s.addTopic(t)

@@ -11,6 +11,20 @@ func decide(s *State, _ core.Now, cmd Command) outcome {
 	switch c := cmd.(type) {
 	case RestartCluster:
 		return s.restart(c)
+	case BeginTerm:
+		return s.beginTerm(c)
+	case FenceNodes:
+		return s.fenceNodes(c)
+	case RegisterNode:
+		return s.registerNode(c)
+	case NoteVolumeMark:
+		return s.noteVolumeMark(c)
+	case ReportLogEnds:
+		return s.reportLogEnds(c)
+	case YieldLeadership:
+		return s.yieldLeadership(c)
+	case PlanNode:
+		return s.planNode(c)
 	case StopBroker:
 		return s.stopBroker(c)
 	case StartBroker:
@@ -28,9 +42,9 @@ func decide(s *State, _ core.Now, cmd Command) outcome {
 	case CreatePartitions:
 		return s.createPartitions(c)
 	case AlterTopic:
-		return s.alterTopic(c)
+		return s.settleAfter(s.alterTopic(c))
 	case AlterBroker:
-		return s.alterBroker(c)
+		return s.settleAfter(s.alterBroker(c))
 	case AcceptLoss:
 		return s.acceptLoss(c)
 	case ElectPreferred:
@@ -42,7 +56,7 @@ func decide(s *State, _ core.Now, cmd Command) outcome {
 	case UpdateFeatures:
 		return s.updateFeatures(c)
 	case AlterReassignments:
-		return s.alterReassignments(c)
+		return s.settleAfter(s.alterReassignments(c))
 	case FinishReassignment:
 		return s.finishReassignment(c)
 	case AlterQuotas:

@@ -12,9 +12,12 @@ import (
 // Facts is everything a broker must be told to know what the controller knows: the beginning of its
 // stream. brokers first, so that no image names a leader it has never heard of.
 func (s *State) Facts() []image.Fact {
-	facts := []image.Fact{image.ClusterNamed{Cluster: s.cluster, Incarnation: s.incarnation}}
+	facts := []image.Fact{image.ClusterNamed{Cluster: s.cluster, Incarnation: s.incarnation, Term: s.term, Controller: s.controller}}
 	for _, id := range s.brokerIDs() {
 		facts = append(facts, s.brokerFact(s.brokers[id], s.holdsLossy(id, everywhere)))
+		if n, ok := s.nodes[id]; ok {
+			facts = append(facts, image.NodeChanged{ID: id, Node: n.image()})
+		}
 	}
 	for _, t := range s.inOrder() {
 		facts = append(facts, image.TopicChanged{Topic: s.told(t)})
@@ -81,7 +84,7 @@ func (s *State) toldMoving(t *topic, p PartitionRecord, r ReassignmentRecord) im
 	return image.Partition{
 		Replicas: p.Replicas, ISR: p.ISR, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 		LastUnclean: p.LastUnclean, MinISR: s.minISR(t, r.factor(p)), Text: p.Text,
-		Adding: adding, Removing: removing,
+		Adding: adding, Removing: removing, Yield: len(s.successors(p, r, nil)) > 0, Awaited: s.awaited(p),
 	}
 }
 

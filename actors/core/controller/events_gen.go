@@ -11,6 +11,41 @@ import (
 
 //go:generate go run lockstep/protocol/gen journal/controller
 
+// LogEndRecord is the end of one replica of an offline partition.
+type LogEndRecord struct {
+	// The node.
+	Broker core.ReplicaID
+	// The epoch of its last batch.
+	LastEpoch core.LeaderEpoch
+	// Its durable end.
+	LEO core.Offset
+}
+
+// Default sets every field to its default.
+func (m *LogEndRecord) Default() {
+	*m = LogEndRecord{}
+}
+
+func (m *LogEndRecord) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendInt32(b, int32(m.Broker))
+	b = wire.AppendInt32(b, int32(m.LastEpoch))
+	b = wire.AppendInt64(b, int64(m.LEO))
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *LogEndRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Broker = core.ReplicaID(r.Int32())
+	m.LastEpoch = core.LeaderEpoch(r.Int32())
+	m.LEO = core.Offset(r.Int64())
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // PartitionRecord is what the controller committed for one partition.
 type PartitionRecord struct {
 	// The topic.
@@ -33,6 +68,14 @@ type PartitionRecord struct {
 	Lossy []core.ReplicaID
 	// Why it is offline, with the remedy; empty while it is led.
 	Text string
+	// Multi-node: replicas outside the ISR that were given every committed record.
+	Eligible []core.ReplicaID
+	// Multi-node: replicas that crashed and have not been compared since.
+	Unverified []core.ReplicaID
+	// Multi-node: what live replicas have reported since it went offline.
+	Ends []LogEndRecord
+	// Multi-node: the first replica takes over once it is in sync.
+	Prefer bool
 }
 
 // Default sets every field to its default.
@@ -61,7 +104,53 @@ func (m *PartitionRecord) appendTo(b []byte, version int16, flexible bool) []byt
 	}
 	b = wire.AppendString(b, m.Text, flexible)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if len(m.Eligible) > 0 {
+			tags++
+		}
+		if len(m.Unverified) > 0 {
+			tags++
+		}
+		if len(m.Ends) > 0 {
+			tags++
+		}
+		if m.Prefer {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if len(m.Eligible) > 0 {
+			b = wire.AppendTag(b, 11800, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Eligible), flexible)
+				for i := range m.Eligible {
+					b = wire.AppendInt32(b, int32(m.Eligible[i]))
+				}
+				return b
+			})
+		}
+		if len(m.Unverified) > 0 {
+			b = wire.AppendTag(b, 11801, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Unverified), flexible)
+				for i := range m.Unverified {
+					b = wire.AppendInt32(b, int32(m.Unverified[i]))
+				}
+				return b
+			})
+		}
+		if len(m.Ends) > 0 {
+			b = wire.AppendTag(b, 11802, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Ends), flexible)
+				for i := range m.Ends {
+					b = m.Ends[i].appendTo(b, version, flexible)
+				}
+				return b
+			})
+		}
+		if m.Prefer {
+			b = wire.AppendTag(b, 11803, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Prefer)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -94,7 +183,46 @@ func (m *PartitionRecord) readFrom(r *wire.Reader, version int16, flexible bool)
 	}
 	m.Text = r.String(flexible)
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 11800:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 4); n > 0 {
+						m.Eligible = make([]core.ReplicaID, n)
+						for i := range m.Eligible {
+							m.Eligible[i] = core.ReplicaID(r.Int32())
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 11801:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 4); n > 0 {
+						m.Unverified = make([]core.ReplicaID, n)
+						for i := range m.Unverified {
+							m.Unverified[i] = core.ReplicaID(r.Int32())
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 11802:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 17); n > 0 {
+						m.Ends = make([]LogEndRecord, n)
+						for i := range m.Ends {
+							m.Ends[i].readFrom(r, version, flexible)
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 11803:
+				func(r *wire.Reader) {
+					m.Prefer = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 
@@ -1312,6 +1440,224 @@ func (m *CheckpointSaved) readFrom(r *wire.Reader, version int16, flexible bool)
 	}
 }
 
+// NodeRecord is the process behind a broker of a multi-node site.
+type NodeRecord struct {
+	// The node.
+	Broker core.ReplicaID
+	// The broker epoch of its lease; 0 while fenced.
+	Epoch int64
+	// Its last registered process.
+	Boot core.Incarnation
+	// The highest volume mark that this process reported.
+	Mark int64
+	// Its volume.
+	Volume core.Incarnation
+	// Its rack, if any.
+	Rack string
+	// Advertised addresses, by name.
+	Listeners []SettingRecord
+	// It is shutting down.
+	Leaving bool
+	// It gets no new replicas.
+	Draining bool
+}
+
+// Default sets every field to its default.
+func (m *NodeRecord) Default() {
+	*m = NodeRecord{}
+}
+
+func (m *NodeRecord) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendInt32(b, int32(m.Broker))
+	b = wire.AppendInt64(b, m.Epoch)
+	b = wire.AppendUUID(b, [16]byte(m.Boot))
+	b = wire.AppendInt64(b, m.Mark)
+	b = wire.AppendUUID(b, [16]byte(m.Volume))
+	b = wire.AppendString(b, m.Rack, flexible)
+	b = wire.AppendArrayLen(b, len(m.Listeners), flexible)
+	for i := range m.Listeners {
+		b = m.Listeners[i].appendTo(b, version, flexible)
+	}
+	b = wire.AppendBool(b, m.Leaving)
+	b = wire.AppendBool(b, m.Draining)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *NodeRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Broker = core.ReplicaID(r.Int32())
+	m.Epoch = r.Int64()
+	m.Boot = core.Incarnation(r.UUID())
+	m.Mark = r.Int64()
+	m.Volume = core.Incarnation(r.UUID())
+	m.Rack = r.String(flexible)
+	if n := r.ArrayLen(flexible, 3); n > 0 {
+		m.Listeners = make([]SettingRecord, n)
+		for i := range m.Listeners {
+			m.Listeners[i].readFrom(r, version, flexible)
+		}
+	}
+	m.Leaving = r.Bool()
+	m.Draining = r.Bool()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// TermBegan says that a multi-node site has a new controller.
+type TermBegan struct {
+	// The cluster.
+	Cluster core.ClusterID
+	// Drawn in the first term.
+	Incarnation core.Incarnation
+	// The defaults of the controller's process.
+	Defaults DefaultsRecord
+	// Rises with each controller.
+	Term int32
+	// The elected node.
+	Controller core.ReplicaID
+}
+
+// Default sets every field to its default.
+func (m *TermBegan) Default() {
+	*m = TermBegan{}
+	m.Defaults.Default()
+}
+
+func (m *TermBegan) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, string(m.Cluster), flexible)
+	b = wire.AppendUUID(b, [16]byte(m.Incarnation))
+	b = m.Defaults.appendTo(b, version, flexible)
+	b = wire.AppendInt32(b, m.Term)
+	b = wire.AppendInt32(b, int32(m.Controller))
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *TermBegan) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Cluster = core.ClusterID(r.String(flexible))
+	m.Incarnation = core.Incarnation(r.UUID())
+	m.Defaults.readFrom(r, version, flexible)
+	m.Term = r.Int32()
+	m.Controller = core.ReplicaID(r.Int32())
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// NodeChanged says that a node registered, was fenced or changed its state.
+type NodeChanged struct {
+	// Its broker.
+	Broker BrokerRecord
+	// The node.
+	Node NodeRecord
+	// Why its replicas became LOSSY, if they did.
+	Loss string
+	// Deleted topics of which it has no log left.
+	Purged []core.TopicID
+}
+
+// Default sets every field to its default.
+func (m *NodeChanged) Default() {
+	*m = NodeChanged{}
+	m.Broker.Default()
+	m.Node.Default()
+}
+
+func (m *NodeChanged) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = m.Broker.appendTo(b, version, flexible)
+	b = m.Node.appendTo(b, version, flexible)
+	b = wire.AppendString(b, m.Loss, flexible)
+	b = wire.AppendArrayLen(b, len(m.Purged), flexible)
+	for i := range m.Purged {
+		b = wire.AppendUUID(b, [16]byte(m.Purged[i]))
+	}
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *NodeChanged) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Broker.readFrom(r, version, flexible)
+	m.Node.readFrom(r, version, flexible)
+	m.Loss = r.String(flexible)
+	if n := r.ArrayLen(flexible, 16); n > 0 {
+		m.Purged = make([]core.TopicID, n)
+		for i := range m.Purged {
+			m.Purged[i] = core.TopicID(r.UUID())
+		}
+	}
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// NodeRemoved says that an operator removed a node.
+type NodeRemoved struct {
+	// The node.
+	Broker core.ReplicaID
+}
+
+// Default sets every field to its default.
+func (m *NodeRemoved) Default() {
+	*m = NodeRemoved{}
+}
+
+func (m *NodeRemoved) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendInt32(b, int32(m.Broker))
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *NodeRemoved) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Broker = core.ReplicaID(r.Int32())
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// VolumeMarked records a mark that a node's volume must have at its next start.
+type VolumeMarked struct {
+	// The node.
+	Broker core.ReplicaID
+	// The mark.
+	Mark int64
+}
+
+// Default sets every field to its default.
+func (m *VolumeMarked) Default() {
+	*m = VolumeMarked{}
+}
+
+func (m *VolumeMarked) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendInt32(b, int32(m.Broker))
+	b = wire.AppendInt64(b, m.Mark)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *VolumeMarked) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Broker = core.ReplicaID(r.Int32())
+	m.Mark = r.Int64()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // Snapshot is all of the controller's hard state.
 type Snapshot struct {
 	// The cluster.
@@ -1348,6 +1694,12 @@ type Snapshot struct {
 	Origins []OriginRecord
 	// By key.
 	Checkpoints []CheckpointRecord
+	// 0 in a single-process site.
+	Term int32
+	// The node elected for Term.
+	Controller core.ReplicaID
+	// By id.
+	Nodes []NodeRecord
 }
 
 // Default sets every field to its default.
@@ -1424,7 +1776,38 @@ func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
 		}
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.Term != 0 {
+			tags++
+		}
+		if m.Controller != 0 {
+			tags++
+		}
+		if len(m.Nodes) > 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Term != 0 {
+			b = wire.AppendTag(b, 11800, func(b []byte) []byte {
+				b = wire.AppendInt32(b, m.Term)
+				return b
+			})
+		}
+		if m.Controller != 0 {
+			b = wire.AppendTag(b, 11801, func(b []byte) []byte {
+				b = wire.AppendInt32(b, int32(m.Controller))
+				return b
+			})
+		}
+		if len(m.Nodes) > 0 {
+			b = wire.AppendTag(b, 11802, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Nodes), flexible)
+				for i := range m.Nodes {
+					b = m.Nodes[i].appendTo(b, version, flexible)
+				}
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -1520,7 +1903,31 @@ func (m *Snapshot) readFrom(r *wire.Reader, version int16, flexible bool) {
 		}
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 11800:
+				func(r *wire.Reader) {
+					m.Term = r.Int32()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 11801:
+				func(r *wire.Reader) {
+					m.Controller = core.ReplicaID(r.Int32())
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 11802:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 57); n > 0 {
+						m.Nodes = make([]NodeRecord, n)
+						for i := range m.Nodes {
+							m.Nodes[i].readFrom(r, version, flexible)
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 
@@ -1575,6 +1982,18 @@ func (OriginsChanged) isDurable() {}
 func (CheckpointSaved) isEvent()   {}
 func (CheckpointSaved) isDurable() {}
 
+func (TermBegan) isEvent()   {}
+func (TermBegan) isDurable() {}
+
+func (NodeChanged) isEvent()   {}
+func (NodeChanged) isDurable() {}
+
+func (NodeRemoved) isEvent()   {}
+func (NodeRemoved) isDurable() {}
+
+func (VolumeMarked) isEvent()   {}
+func (VolumeMarked) isDurable() {}
+
 // EncodeEvent renders a durable event: int16 message id, int16 version, flexible body.
 func EncodeEvent(e DurableEvent) []byte {
 	switch e := e.(type) {
@@ -1612,6 +2031,14 @@ func EncodeEvent(e DurableEvent) []byte {
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 176), 0), 0, true)
 	case CheckpointSaved:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 177), 0), 0, true)
+	case TermBegan:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 162), 0), 0, true)
+	case NodeChanged:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 163), 0), 0, true)
+	case NodeRemoved:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 164), 0), 0, true)
+	case VolumeMarked:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 165), 0), 0, true)
 	default:
 		panic(fmt.Sprintf("controller: %T is not a durable event of this machine", e))
 	}
@@ -1690,6 +2117,22 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		out = e
 	case id == 177 && version >= 0 && version <= 0: // CheckpointSaved
 		var e CheckpointSaved
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 162 && version >= 0 && version <= 0: // TermBegan
+		var e TermBegan
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 163 && version >= 0 && version <= 0: // NodeChanged
+		var e NodeChanged
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 164 && version >= 0 && version <= 0: // NodeRemoved
+		var e NodeRemoved
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 165 && version >= 0 && version <= 0: // VolumeMarked
+		var e VolumeMarked
 		e.readFrom(&r, version, true)
 		out = e
 	default:

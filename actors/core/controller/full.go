@@ -26,6 +26,9 @@ func FullInISR(p image.Partition, full []core.ReplicaID) (members []core.Replica
 }
 
 func (s *State) evictFull(c EvictFull) outcome {
+	if s.multiNode() {
+		return s.evictFullFollowers(c)
+	}
 	e := s.electorate(c.Logs)
 	for _, id := range c.Brokers {
 		e.live[id] = false

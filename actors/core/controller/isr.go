@@ -18,8 +18,7 @@ func (s *State) changeISR(c ChangeISR) outcome {
 		out := publish(outcome{}, s.fact(p))
 		return reply(out, ISRRefused{ID: c.ID, Leader: c.Leader, PartitionEpoch: c.PartitionEpoch})
 	}
-	p.ISR = slices.Clone(c.ISR)
-	slices.Sort(p.ISR)
+	p = s.withISR(p, slices.Sorted(slices.Values(c.ISR)))
 	// A leader takes a replica in only when its durable log reaches the leader's: it is refilled.
 	refilled := filter(p.Lossy, func(id core.ReplicaID) bool { return slices.Contains(c.ISR, id) })
 	p.Lossy = filter(p.Lossy, func(id core.ReplicaID) bool { return !slices.Contains(c.ISR, id) })

@@ -19,6 +19,9 @@ func (s *State) acceptLoss(c AcceptLoss) outcome {
 		done.Code, done.Text = perr.UnknownTopicOrPartition, "no such partition; list the partitions with kafka-topics.sh --describe"
 		return reply(outcome{}, done)
 	}
+	if s.multiNode() && p.Leader == core.NoReplica {
+		return s.acceptNodeLoss(c.Ref, t, p)
+	}
 	whole := filter(p.ISR, func(id core.ReplicaID) bool { return !slices.Contains(p.Lossy, id) })
 	e := s.electorate(c.Logs)
 	next := p

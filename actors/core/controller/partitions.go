@@ -47,6 +47,9 @@ func (s *State) morePartitions(t *topic, c CreatePartitions) (added []PartitionR
 	factor := s.moving[t.partitions[0].id()].factor(t.partitions[0])
 	placed := c.Assignment
 	if placed == nil {
+		if s.multiNode() && factor > len(s.placeable()) {
+			return nil, s.tooFewNodes(t.name, factor, c.Mirrored)
+		}
 		placed = s.spread(int(c.Count-have), factor)
 	}
 	for i, replicas := range placed {

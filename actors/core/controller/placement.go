@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -32,6 +33,12 @@ func (s *State) place(c CreateTopic) ([][]core.ReplicaID, problem) {
 		if d := int32(s.defaults.Replication); d > 0 && !c.Mirrored {
 			rf = d
 		}
+		if s.multiNode() {
+			rf = int32(cmp.Or(s.defaults.Replication, multiNodeReplication))
+			if c.Mirrored {
+				rf = min(max(rf, int32(len(s.placeable()))), multiNodeReplication)
+			}
+		}
 	}
 	switch {
 	case partitions <= 0:
@@ -40,6 +47,8 @@ func (s *State) place(c CreateTopic) ([][]core.ReplicaID, problem) {
 		return nil, problem{perr.PolicyViolation, fmt.Sprintf("topic %s: %d partitions requested; the limit is %d per topic", c.Name, partitions, maxPartitions)}
 	case rf <= 0:
 		return nil, problem{perr.InvalidReplicationFactor, fmt.Sprintf("topic %s: invalid replication factor %d; use 1 or more, or -1 for the default", c.Name, rf)}
+	case s.multiNode() && int(rf) > len(s.placeable()):
+		return nil, s.tooFewNodes(c.Name, int(rf), c.Mirrored)
 	case rf > n:
 		return nil, problem{perr.InvalidReplicationFactor, fmt.Sprintf("topic %s: replication factor %d is larger than the number of "+
 			"brokers, %d; use %d or less, or add brokers with more --data-dir", c.Name, rf, n, n)}
@@ -51,6 +60,9 @@ func (s *State) place(c CreateTopic) ([][]core.ReplicaID, problem) {
 // grows by one with every round, so that the load of a stopped broker spreads over all others. Fenced
 // brokers take replicas (they will be back) but never the first place.
 func (s *State) spread(partitions, rf int) [][]core.ReplicaID {
+	if s.multiNode() {
+		return s.spreadOverRacks(partitions, rf)
+	}
 	ids := s.brokerIDs()
 	live := filter(ids, func(id core.ReplicaID) bool { return s.brokers[id].Live })
 	if len(live) == 0 {

@@ -32,6 +32,13 @@ func (s *State) electPreferred(c ElectPreferred) outcome {
 		return reply(outcome{}, done)
 	}
 	next := p
+	if s.multiNode() && onlyLeadersYield {
+		if p.Leader == core.NoReplica {
+			return reply(outcome{}, Done{Ref: c.Ref, Code: perr.PreferredLeaderNotAvailable, Text: fmt.Sprintf("%s/%d is %s", t.name, p.Index, p.Text)})
+		}
+		next.Prefer, next.PartitionEpoch = true, p.PartitionEpoch+1
+		return reply(publish(outcome{Events: []Event{PartitionChanged{Partition: next}}}, s.fact(next)), done)
+	}
 	next.Leader, next.Text = preferred, ""
 	next.LeaderEpoch, next.PartitionEpoch = newestEpoch(p, e)+1, p.PartitionEpoch+1
 	done.Text = fmt.Sprintf("%s/%d is led by broker %d in epoch %d", t.name, p.Index, preferred, next.LeaderEpoch)

@@ -168,6 +168,9 @@ func (s *State) handOverIf(out outcome, p PartitionRecord, r ReassignmentRecord)
 	}
 	ask := HandOver{ID: p.id(), Leader: core.NoReplica, Epoch: p.LeaderEpoch}
 	if !slices.Contains(r.Target, p.Leader) {
+		if s.multiNode() {
+			return out // the leader yields first
+		}
 		ask.Leader = p.Leader
 	}
 	out.Late = append(out.Late, ask)
@@ -220,6 +223,7 @@ func (r ReassignmentRecord) end(p PartitionRecord, e electorate) (PartitionRecor
 	stays := func(id core.ReplicaID) bool { return slices.Contains(r.Target, id) }
 	next := p
 	next.Replicas, next.ISR, next.Lossy = slices.Clone(r.Target), filter(p.ISR, stays), filter(p.Lossy, stays)
+	next.Eligible, next.Unverified = filter(p.Eligible, stays), filter(p.Unverified, stays)
 	if !keepOnlyInSync {
 		next.ISR = slices.Clone(r.Target)
 	}

@@ -107,6 +107,48 @@ func (c StopBroker) Request(ref core.RequestID, _ *Done) Command {
 }
 
 // Request implements shell.Request.
+func (c BeginTerm) Request(ref core.RequestID, _ *Done) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
+func (c FenceNodes) Request(ref core.RequestID, _ *Done) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
+func (c NoteVolumeMark) Request(ref core.RequestID, _ *Done) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
+func (c PlanNode) Request(ref core.RequestID, _ *Done) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
+func (c RegisterNode) Request(ref core.RequestID, _ *Done) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
+func (c ReportLogEnds) Request(ref core.RequestID, _ *Done) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
+func (c YieldLeadership) Request(ref core.RequestID, _ *Done) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
 func (c RaiseEpoch) Request(ref core.RequestID, _ *EpochRaised) Command {
 	c.Ref = ref
 	return c

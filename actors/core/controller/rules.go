@@ -18,4 +18,12 @@ const (
 
 	keepLocalPolicies    = true // D22: a mirror removes only the ACLs, quotas and credentials that were copied from its source
 	ignoreEchoedPolicies = true // D22: a policy is never copied back to a cluster it came from
+
+	detectRollback        = true // N4: a volume without the last registered boot and mark is LOSSY, even if it was closed cleanly
+	verifyAfterCrash      = true // N4: a crashed replica leads only after its log was compared with another
+	rememberEligible      = true // N4: the last ISR member is compared with the replicas that left just before it
+	restartVoidsProposals = true // N5: an ISR proposal does not outlive the process that it would admit
+	onlyLeadersYield      = true // N6: a leader with a lease is replaced only at its own request
+	recoverLongestLog     = true // N11: after an outage the longest of the compared logs leads
+	ignoreStaleLogEnds    = true // N11: a log end counts only from the current process and the leaderless epoch
 )

@@ -33,6 +33,10 @@ type State struct {
 
 	origins     map[PolicyKey][]core.ClusterID // the path of every policy that a mirror copied
 	checkpoints map[string]string              // of metadata sync
+
+	term       int32 // 0 in a single-process site
+	controller core.ReplicaID
+	nodes      map[core.ReplicaID]NodeRecord
 }
 
 // topic owns its partitions slice; the records' own slices are never mutated.
@@ -46,6 +50,7 @@ type topic struct {
 func newState() *State {
 	return &State{
 		brokers: map[core.ReplicaID]BrokerRecord{},
+		nodes:   map[core.ReplicaID]NodeRecord{},
 		topics:  map[core.TopicID]*topic{},
 		names:   map[string]core.TopicID{},
 		deleted: map[core.TopicID]DeletedRecord{},

@@ -22,6 +22,9 @@ type ElectUnclean struct {
 func (ElectUnclean) isCommand() {}
 
 func (s *State) electUnclean(c ElectUnclean) outcome {
+	if s.multiNode() { // the change of the setting has already held these elections
+		return reply(outcome{}, Done{Ref: c.Ref})
+	}
 	var out outcome
 	var facts []image.Fact
 	var elected []PartitionRecord

@@ -35,6 +35,7 @@ func (w *world) do(cmd Command) []Effect {
 	if !slices.Equal(before, w.s.snapshot()) {
 		w.t.Fatalf("deciding %#v changed the state", cmd)
 	}
+	partitions := w.partitions()
 	for _, ev := range out.Events {
 		entry, durable := Machine().Encode(ev)
 		if !durable {
@@ -46,6 +47,9 @@ func (w *world) do(cmd Command) []Effect {
 		}
 		w.apply(ev)
 		w.entries = append(w.entries, entry)
+	}
+	if w.s.multiNode() { // a fence and its elections are several events of one append
+		w.checkSteps(partitions, nil)
 	}
 	if len(out.Early) > 0 {
 		w.t.Fatalf("%#v leaves before its event is durable: %#v", cmd, out.Early)
@@ -62,7 +66,9 @@ func (w *world) do(cmd Command) []Effect {
 func (w *world) apply(ev Event) {
 	before := w.partitions()
 	Machine().Apply(w.s, ev)
-	w.checkSteps(before, ev)
+	if !w.s.multiNode() {
+		w.checkSteps(before, ev)
+	}
 }
 
 func (w *world) partitions() map[core.PartitionID]PartitionRecord {

@@ -58,6 +58,14 @@ type AppliedImage struct {
 	Fenced []core.ReplicaID
 	// DiskFull: the partition accepts no batches until a volume has space again.
 	DiskFull bool
+	// Boots names the registered process of each replica in a multi-node site.
+	Boots []ReplicaBoot
+}
+
+// ReplicaBoot is the process that runs a replica.
+type ReplicaBoot struct {
+	Replica core.ReplicaID
+	Boot    core.Incarnation
 }
 
 // Gate is one registered mirror that HW waits for.
@@ -89,6 +97,7 @@ type ReportReplica struct {
 	Epoch   core.LeaderEpoch
 	Term    core.MirrorTerm
 	LEO     core.Offset
+	Boot    core.Incarnation // the follower's process; zero in a single-process site
 }
 
 // SourceAdopted begins a mirror term: the leader truncated and stands under SourceEpoch. All LEOs, the

@@ -172,10 +172,10 @@ func (d *decision) reportReplica(c ReportReplica) {
 	if c.Term != d.s.term && (requireMirrorTerm || c.Replica == d.s.self) {
 		return
 	}
-	if p, known := d.s.progressOf(c.Replica); !known || c.LEO < p.LEO {
+	if p, known := d.s.progressOf(c.Replica); !known || c.LEO < p.LEO && (c.Boot == p.Boot || !reportsNameTheirBoot) {
 		return
 	}
-	d.emit(ReplicaProgressed{Replica: c.Replica, LEO: c.LEO, At: d.now.Mono})
+	d.emit(ReplicaProgressed{Replica: c.Replica, LEO: c.LEO, Boot: c.Boot, At: d.now.Mono})
 }
 
 func (d *decision) refuse(refs []core.RequestID, code perr.Code, text string) {

@@ -39,6 +39,7 @@ type (
 	ReplicaProgressed struct {
 		Replica core.ReplicaID
 		LEO     core.Offset
+		Boot    core.Incarnation
 		At      int64
 	}
 	// TermBegan makes every LEO unknown until it is reported under the new source epoch (R4).

@@ -25,7 +25,7 @@ func (d *decision) settleISR() {
 	next := committed[:len(committed):len(committed)]
 	line := s.admissionLine()
 	for _, p := range s.replicas {
-		if contains(committed, p.Replica) || contains(s.image.Fenced, p.Replica) || p.LEO == core.Unknown {
+		if contains(committed, p.Replica) || !s.admissible(p) {
 			continue
 		}
 		// Caught up, too: else one that stopped reporting is added again as soon as it has been removed.

@@ -18,6 +18,10 @@ func (s *State) progressed(e ReplicaProgressed) {
 		case p.Replica == e.Replica && p.Replica == s.self:
 			p.LEO = e.LEO
 		case p.Replica == e.Replica:
+			if e.Boot != p.Boot && p.Boot != (core.Incarnation{}) {
+				p.CaughtUp, p.ReportedAt = never, 0 // a restarted follower has to catch up before it holds back the HW
+			}
+			p.Boot = e.Boot
 			if e.LEO >= end {
 				p.CaughtUp = e.At
 			} else if p.EndThen != core.Unknown && p.ReportedAt != 0 && e.LEO >= p.EndThen {
@@ -90,9 +94,15 @@ func (s *State) counting(now int64) []core.Offset {
 	return leos
 }
 
+// admissible reports whether the controller would accept a follower, and whether its LEO comes from the registered
+// process. An earlier process may have had a longer log.
+func (s *State) admissible(p progress) bool {
+	current := len(s.image.Boots) == 0 || slices.Contains(s.image.Boots, ReplicaBoot{p.Replica, p.Boot})
+	return p.LEO != core.Unknown && !contains(s.image.Fenced, p.Replica) && (current || !reportsNameTheirBoot)
+}
+
 func (s *State) waitsToJoin(p progress, now int64) bool {
-	return p.LEO != core.Unknown && !contains(s.image.Fenced, p.Replica) &&
-		now-p.RefusedAt > replicaLagTime && s.caughtUp(p, now)
+	return s.admissible(p) && now-p.RefusedAt > replicaLagTime && s.caughtUp(p, now)
 }
 
 // admissionLine is the durable LEO a follower needs to join. A mirror's own HW lags behind what its

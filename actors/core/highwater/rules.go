@@ -46,4 +46,6 @@ const (
 	ledgerNamesUnsynced        = true // R14: an ack that rests on a page cache says so
 	ledgerNamesClass           = true // R14: an ack that rests on a list says so
 	gateNewTopicsByPattern     = true // C11: a topic that matches a SYNC pattern is gated from its first record
+
+	reportsNameTheirBoot = true // N5: a report of an earlier process does not admit a replica to the ISR
 )

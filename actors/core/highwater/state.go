@@ -94,7 +94,8 @@ type progress struct {
 	CaughtUp   int64
 	ReportedAt int64
 	EndThen    core.Offset
-	RefusedAt  int64 // the controller would not admit it
+	RefusedAt  int64            // the controller would not admit it
+	Boot       core.Incarnation // the process that reported LEO
 }
 
 // proposal is an ISR change under way.

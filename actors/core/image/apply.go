@@ -13,6 +13,7 @@ func Empty() *Image {
 	return &Image{
 		Controller: core.NoReplica,
 		Brokers:    map[core.ReplicaID]Broker{},
+		Nodes:      map[core.ReplicaID]Node{},
 		Topics:     map[core.TopicID]*Topic{},
 		Names:      map[string]core.TopicID{},
 		Mirrors:    map[core.TopicID]MirrorTopic{},
@@ -44,7 +45,7 @@ func ApplyAll(img *Image, facts []Fact) *Image {
 type writer struct {
 	img                                                    Image
 	brokers, topics, names, mirrors, syn, quotas, settings bool
-	credentials                                            bool
+	credentials, nodes                                     bool
 	partitions                                             map[core.TopicID]bool
 }
 
@@ -53,10 +54,20 @@ func (w *writer) apply(f Fact) {
 	switch f := f.(type) {
 	case ClusterNamed:
 		w.img.Cluster, w.img.Incarnation = f.Cluster, f.Incarnation
+		if f.Term > 0 {
+			w.img.Term, w.img.Controller = f.Term, f.Controller
+		}
+	case NodeChanged:
+		own(&w.img.Nodes, &w.nodes)
+		w.img.Nodes[f.ID] = f.Node
+	case NodeRemoved:
+		w.removeNode(f.ID)
 	case BrokerChanged:
 		own(&w.img.Brokers, &w.brokers)
 		w.img.Brokers[f.Broker.ID] = f.Broker
-		w.img.Controller = lowestLive(w.img.Brokers)
+		if !w.img.MultiNode() {
+			w.img.Controller = lowestLive(w.img.Brokers)
+		}
 	case TopicChanged:
 		w.topic(f.Topic)
 	case PartitionChanged:

@@ -10,7 +10,7 @@ import (
 // Equal reports whether two images say the same of the cluster. Versions are left out: a fact applied
 // twice is counted twice and says nothing new.
 func (i *Image) Equal(o *Image) bool {
-	return i.Cluster == o.Cluster && i.Controller == o.Controller &&
+	return i.Cluster == o.Cluster && i.Controller == o.Controller && i.Term == o.Term && maps.EqualFunc(i.Nodes, o.Nodes, Node.Equal) &&
 		maps.Equal(i.Brokers, o.Brokers) && maps.Equal(i.Features, o.Features) &&
 		maps.Equal(i.Names, o.Names) &&
 		maps.Equal(i.Mirrors, o.Mirrors) &&
@@ -33,7 +33,7 @@ func (p Partition) Equal(o Partition) bool {
 	return slices.Equal(p.Replicas, o.Replicas) && slices.Equal(p.ISR, o.ISR) &&
 		slices.Equal(p.Adding, o.Adding) && slices.Equal(p.Removing, o.Removing) &&
 		p.Leader == o.Leader && p.LeaderEpoch == o.LeaderEpoch && p.PartitionEpoch == o.PartitionEpoch &&
-		p.LastUnclean == o.LastUnclean && p.MinISR == o.MinISR && p.Text == o.Text
+		p.LastUnclean == o.LastUnclean && p.MinISR == o.MinISR && p.Text == o.Text && p.Yield == o.Yield && slices.Equal(p.Awaited, o.Awaited)
 }
 
 // Equal reports whether the same mirrors are registered and released, under the same fence and era.

@@ -15,6 +15,8 @@ type (
 	ClusterNamed struct {
 		Cluster     core.ClusterID
 		Incarnation core.Incarnation
+		Term        int32          // 0 in a single-process site
+		Controller  core.ReplicaID // elected for Term
 	}
 	// BrokerChanged replaces what is known of one broker.
 	BrokerChanged struct{ Broker Broker }

@@ -17,7 +17,7 @@ type Image struct {
 	Cluster core.ClusterID
 	// Incarnation was drawn by the process: a copy of its disks that is started elsewhere has another.
 	Incarnation core.Incarnation
-	Controller  core.ReplicaID // lowest live broker
+	Controller  core.ReplicaID // the elected node, or in a single process the lowest live broker
 	Brokers     map[core.ReplicaID]Broker
 	Topics      map[core.TopicID]*Topic
 	Names       map[string]core.TopicID
@@ -41,6 +41,9 @@ type Image struct {
 	Settings map[core.ReplicaID]map[string]string
 	// SettingsAt is the Version in which Settings changed last.
 	SettingsAt int64
+	// Term counts the controllers of a multi-node site. A single-process site has no term and no Nodes.
+	Term  int32
+	Nodes map[core.ReplicaID]Node
 }
 
 // QuotaEntity is whose quota it is: a user, a client id, or both.
@@ -91,6 +94,8 @@ type Partition struct {
 	Adding         []core.ReplicaID // of Replicas: those that a reassignment brings
 	Removing       []core.ReplicaID // of Replicas: those that it takes away once they are in sync
 	Text           string           // why nobody leads, with the remedy; "" while somebody does
+	Yield          bool             // multi-node: the leader should hand over
+	Awaited        []core.ReplicaID // multi-node: these replicas of an offline partition should report their log ends
 }
 
 // MirrorState is the KIP's state byte of a mirrored topic as far as this slice uses it.

@@ -75,7 +75,7 @@ func randomFact(r *rand.Rand) Fact {
 	part := Partition{Leader: core.ReplicaID(r.IntN(4)), LeaderEpoch: core.LeaderEpoch(r.IntN(9)), ISR: []core.ReplicaID{1, core.ReplicaID(r.IntN(3))}}
 	switch r.IntN(14) {
 	case 0:
-		return ClusterNamed{core.ClusterID(fmt.Sprint("dc", r.IntN(2))), core.Incarnation{byte(r.IntN(3))}}
+		return ClusterNamed{Cluster: core.ClusterID(fmt.Sprint("dc", r.IntN(2))), Incarnation: core.Incarnation{byte(r.IntN(3))}}
 	case 1:
 		return BrokerChanged{Broker{ID: core.ReplicaID(1 + r.IntN(3)), Live: r.IntN(2) == 0, Port: int32(r.IntN(3))}}
 	case 2: // a name belongs to one id, but a topic may be renamed

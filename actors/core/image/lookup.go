@@ -56,8 +56,14 @@ func (i *Image) Live() []core.ReplicaID {
 
 // ShardOwner is the live broker that a coordinator shard lives on (D25): the shard's own broker, or
 // the next live one, so that a stop moves only the shards of the broker that stopped. NoReplica when
-// no broker is live.
+// no broker is live. In a multi-node site all shards are on the controller.
 func (i *Image) ShardOwner(shard int32) core.ReplicaID {
+	if i.MultiNode() {
+		if _, registered := i.Brokers[i.Controller]; !registered {
+			return core.NoReplica
+		}
+		return i.Controller
+	}
 	all := slices.Sorted(maps.Keys(i.Brokers))
 	for step := range all {
 		id := all[(int(shard)+step)%len(all)]

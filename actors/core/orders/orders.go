@@ -43,7 +43,11 @@ func Applied(img *image.Image, id core.PartitionID, p image.Partition) highwater
 		Incarnation: img.Incarnation, Awaited: img.Awaited(id.Topic),
 	}
 	for _, replica := range p.Replicas {
-		if !img.Brokers[replica].Live {
+		node, multiNode := img.Nodes[replica]
+		if multiNode {
+			a.Boots = append(a.Boots, highwater.ReplicaBoot{Replica: replica, Boot: node.Boot})
+		}
+		if !img.Brokers[replica].Live || node.Leaving {
 			a.Fenced = append(a.Fenced, replica)
 		}
 	}
@@ -63,6 +67,9 @@ func Applied(img *image.Image, id core.PartitionID, p image.Partition) highwater
 	}
 	if m, mirrored := img.Mirrors[id.Topic]; mirrored && a.Mode != highwater.Leading {
 		a.MirrorOf = highwater.MirrorOf{Mirror: m.Mirror, PinnedISR: m.PinnedISR, Incarnation: m.Incarnation, Reporting: m.Reporting, Epoch: m.Epoch, RepeatNs: m.RepeatNs}
+		if img.MultiNode() { // recovery relies on a lone leader below its minimum ISR confirming nothing (N4)
+			a.MirrorOf.PinnedISR = max(m.PinnedISR, min(2, p.MinISR))
+		}
 	}
 	return a
 }
@@ -89,7 +96,7 @@ func Touched(facts []image.Fact, before, now *image.Image) []core.PartitionID {
 	}
 	for _, fact := range facts {
 		switch f := fact.(type) {
-		case image.ClusterNamed, image.FeaturesChanged, image.QuotaChanged, image.SettingsChanged, image.CredentialChanged:
+		case image.ClusterNamed, image.FeaturesChanged, image.QuotaChanged, image.SettingsChanged, image.CredentialChanged, image.NodeChanged, image.NodeRemoved:
 		case image.PatternsChanged, image.ACLsChanged:
 			if len(now.Patterns) == 0 {
 				continue

@@ -55,6 +55,9 @@ type Replica interface {
 	ID() core.PartitionID
 	View() partition.View
 	Gates() highwater.PublishGates
+	// Copied returns how far all registered mirrors have the committed log, and how far all assigned replicas, live or
+	// not, have it too. One that is behind would never learn of a removed tombstone or marker. It may block.
+	Copied() (mirrored, everywhere core.Offset)
 }
 
 // Config is what the cleaners of a process have in common.
@@ -69,7 +72,6 @@ type Cleaner struct {
 	system  *shell.System
 	broker  Broker
 	control seam.Control
-	peers   seam.Peers
 	turn    chan struct{}
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -87,8 +89,8 @@ type job struct {
 }
 
 // New returns a cleaner whose rounds begin with Start.
-func New(system *shell.System, b Broker, control seam.Control, peers seam.Peers, config Config) *Cleaner {
-	c := &Cleaner{system: system, broker: b, control: control, peers: peers, turn: config.Turn}
+func New(system *shell.System, b Broker, control seam.Control, config Config) *Cleaner {
+	c := &Cleaner{system: system, broker: b, control: control, turn: config.Turn}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.jobs = [jobs]job{
 		retentionJob:  {name: "retention", visit: c.expireRecords, intervalMs: func() int64 { return config.RetentionCheckMs }},

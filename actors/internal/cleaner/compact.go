@@ -2,13 +2,11 @@ package cleaner
 
 import (
 	"errors"
-	"slices"
 	"strconv"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/compaction"
 	"lockstep/actors/core/controller"
-	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/retention"
 	"lockstep/actors/shell"
@@ -50,7 +48,7 @@ func (c *Cleaner) plan(l *Log) (_ *pass, waitMs int64) {
 		l.compacted = nil
 		return nil, onChange
 	}
-	_, mirrored := c.leaderLimit(id)
+	mirrored, everywhere := l.Copied()
 	limit := min(v.HW, v.LSO, mirrored, c.control.CleanLimit(img, id, v.HW))
 	if limit == core.Unknown {
 		return nil, nextRound
@@ -65,7 +63,7 @@ func (c *Cleaner) plan(l *Log) (_ *pass, waitMs int64) {
 	now, keep := c.system.Clock.Now().Wall, settings.Number("delete.retention.ms")
 	end, dirty := l.compacted.Dirty(v.Cleaned, lag, now, limit)
 	end = max(end, v.Cleaned)
-	remove := limit >= v.Cleaned && c.copiedEverywhere(id, end)
+	remove := limit >= v.Cleaned && everywhere >= end
 	untilTombstones := onChange
 	if v.Horizon >= 0 { // a pass reads the whole log, so expired tombstones accumulate for a while
 		untilTombstones = min(v.Horizon-now, maxWait) + keep/8
@@ -78,26 +76,6 @@ func (c *Cleaner) plan(l *Log) (_ *pass, waitMs int64) {
 	default:
 		return nil, min(untilTombstones, l.compacted.UntilDirty(v.Cleaned, lag, now))
 	}
-}
-
-// leaderLimit returns the leader's last report and the offset below which its mirrors allow compaction.
-func (c *Cleaner) leaderLimit(id core.PartitionID) (*partition.ReportDurable, core.Offset) {
-	leader, ok := c.peers.Status(c.control.Newest().Leader(id), id)
-	if !ok {
-		return nil, core.Unknown
-	}
-	return leader.Durable, orders.CompactionLimit(*leader.Gates, c.broker.Image().Sync[id.Topic].Gates, *leader.View)
-}
-
-// copiedEverywhere reports whether all registered mirrors and all assigned replicas, live or not, have the log up to end.
-// One that is behind would never learn of a tombstone or transaction marker that was removed.
-func (c *Cleaner) copiedEverywhere(id core.PartitionID, end core.Offset) bool {
-	p, known := c.control.Newest().Partition(id)
-	leader, limit := c.leaderLimit(id)
-	return known && limit >= end && !slices.ContainsFunc(p.Replicas, func(node core.ReplicaID) bool {
-		replica, _ := c.peers.Status(node, id)
-		return !orders.HasTombstones(replica.Durable, leader, end)
-	})
 }
 
 // pass rewrites a log from its start up to end.
@@ -193,7 +171,7 @@ func (p *pass) flush() error {
 	if err := p.makeRoom(); err != nil {
 		return err
 	}
-	if p.rules.Remove && !c.copiedEverywhere(p.ID(), p.end) {
+	if _, everywhere := p.Copied(); p.rules.Remove && everywhere < p.end {
 		return errors.New("a replica or mirror has not yet copied the tombstones this pass would remove")
 	}
 	done, err := shell.Call(c.ctx, c.system.Env, p.Replica, p.chunk)

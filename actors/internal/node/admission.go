@@ -30,6 +30,13 @@ func (r *Replica) Unpark(ref core.RequestID) {
 }
 
 func (r *Replica) ask(ref core.RequestID, cmd partition.Command, reply func(any)) {
+	if r.remote != nil {
+		if produce, ok := cmd.(partition.AppendBatch); ok {
+			if reply, ok = r.guardProduce(produce, reply); !ok {
+				return
+			}
+		}
+	}
 	switch cmd.(type) {
 	case partition.AppendBatch, partition.AppendMirrored, partition.WriteMarker:
 		// A write that fails later would cost the whole volume.

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/orders"
@@ -20,10 +21,15 @@ func (r *Replica) performPartition(f partition.Effect) {
 		r.send(e.To, seam.Message{Command: e.Command})
 	case partition.ReportDurable:
 		r.reported.Store(&e)
+		var boot core.Incarnation
+		if m := r.node.member; m != nil {
+			boot = m.Boot
+			m.wrote.Store(true)
+		}
 		if e.Leader == r.node.id {
 			r.tellHW(highwater.ReportReplica{Replica: e.Leader, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
 		} else {
-			r.send(e.Leader, seam.Message{Report: &e})
+			r.send(e.Leader, seam.Message{Report: &e, Boot: boot})
 		}
 	case partition.ReadLeaderLog:
 		r.requestRead(e)
@@ -51,6 +57,7 @@ func (r *Replica) publishView(v partition.View) {
 		r.watermarks.Shown.Raise(v.HW)
 	}
 	r.view.Store(&v)
+	r.statusChanged()
 	r.releaseReads()
 	r.cleaning.Changed()
 	r.reportFence()
@@ -60,6 +67,9 @@ func (r *Replica) tellHighWatermark(cmd highwater.Command) {
 	switch c := cmd.(type) {
 	case highwater.LeaderStarted:
 		r.floor.Store(nil)
+		if r.remote != nil {
+			r.noteElection(c)
+		}
 		hw, void := orders.Inherit(c, r.watermarks.Acked.Load())
 		r.watermarks.Cut(void)
 		if hw > c.HW {
@@ -70,7 +80,7 @@ func (r *Replica) tellHighWatermark(cmd highwater.Command) {
 		r.tellImage()
 		return
 	case highwater.CutLedger:
-		if r.view.Load().IsLeader {
+		if r.view.Load().IsLeader || r.remote != nil {
 			r.watermarks.Cut(c.To)
 		}
 	case highwater.StepDown:
@@ -102,6 +112,7 @@ func (r *Replica) performHighWatermark(f highwater.Effect) {
 		n.control.ProposeISR(controller.ChangeISR{ID: r.id, Leader: n.id, Epoch: e.Epoch, PartitionEpoch: e.PartitionEpoch, ISR: e.ISR})
 	case highwater.PublishFloor:
 		r.floor.Store(&e)
+		r.statusChanged()
 		n.config.FloorMoved(r.id, e)
 	case highwater.PublishGates:
 		r.publishGates(e)
@@ -121,6 +132,7 @@ func (r *Replica) performHighWatermark(f highwater.Effect) {
 // publishGates also reports the gates that this leader has removed, because a stopping mirror waits for that (F17).
 func (r *Replica) publishGates(e highwater.PublishGates) {
 	before := r.gates.Swap(&e)
+	r.statusChanged()
 	for _, old := range before.Gates {
 		if before.Epoch == e.Epoch && !orders.Applies(e, old) {
 			r.node.control.Report(registration.ReportUngated{Key: old.Key, ID: r.id, Epoch: old.Epoch, LEO: r.view.Load().LEO})

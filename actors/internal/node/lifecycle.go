@@ -88,10 +88,16 @@ func (n *Node) fence(reason string, reply func(controller.Done, *shell.Failed)) 
 	n.mu.Lock()
 	n.stopping++
 	n.mu.Unlock()
-	shell.Ask(n.controller, controller.StopBroker{Broker: n.id, Text: reason}, func(done controller.Done, failed *shell.Failed) {
+	fenced := func(done controller.Done, failed *shell.Failed) {
 		reply(done, failed)
 		n.stopped()
-	})
+	}
+	if n.member != nil {
+		n.member.stopped.Store(&reason)
+		n.register(nil, fenced)
+		return
+	}
+	shell.Ask(n.controller, controller.StopBroker{Broker: n.id, Text: reason}, fenced)
 }
 
 // stopped ends one of the operations that n.stopping counts.
@@ -130,6 +136,10 @@ func (n *Node) Start(reply func(controller.Done, *shell.Failed)) {
 }
 
 func (n *Node) restart(reply func(controller.Done, *shell.Failed)) {
+	if n.member != nil { // only a new process has its volume checked
+		reply(controller.Done{Code: perr.InvalidRequest, Text: fmt.Sprintf("restart the process of node %d to start it again", n.id)}, nil)
+		return
+	}
 	lossy, err := n.reopen()
 	if err != nil {
 		reply(controller.Done{Code: perr.KafkaStorageError, Text: err.Error()}, nil)
@@ -182,7 +192,11 @@ func (n *Node) volumeLost(err error) {
 	}
 	n.mu.Unlock()
 	n.system.Logger.Error("volume lost", "broker", int(n.id), "dir", n.config.Dir, "err", err)
-	n.fence(fmt.Sprintf("volume lost: %v; repair it and run clusterctl brokers start %d, or restart the process", err, n.id), func(controller.Done, *shell.Failed) {})
+	remedy := "restart the process"
+	if n.member == nil {
+		remedy = fmt.Sprintf("run clusterctl brokers start %d, or %s", n.id, remedy)
+	}
+	n.fence(fmt.Sprintf("volume lost: %v; repair it and %s", err, remedy), func(controller.Done, *shell.Failed) {})
 	if n.config.VolumeLost != nil {
 		n.config.VolumeLost(n.id, err)
 	}
@@ -190,6 +204,11 @@ func (n *Node) volumeLost(err error) {
 
 // Close ends all actors of the node. The control plane must still be running.
 func (n *Node) Close() {
+	if m := n.member; m != nil {
+		m.cancel()
+		m.loops.Wait(n.system.Env)
+		defer n.recordShutdown()
+	}
 	n.cleaner.Close()
 	n.system.Env.Join(n.io.Close) // first, because a restart in flight creates replicas
 	n.system.Env.Join(n.feed.inbox.Close, func(done func()) {

@@ -37,6 +37,7 @@ type Volume struct {
 // Config is what a node is made of. Fields without a comment are described in broker.Options.
 type Config struct {
 	Volume
+	Member     *Member // nil in a single-process site
 	Cleaner    cleaner.Config
 	Stats      *stats.Recorder
 	CacheBytes int // for the newest batches of all replicas together
@@ -48,6 +49,8 @@ type Config struct {
 	// FloorMoved and GatesChanged pass a leader's news on to other sites.
 	FloorMoved   func(core.PartitionID, highwater.PublishFloor)
 	GatesChanged func(core.PartitionID)
+	// StatusChanged, if set, follows each change of Node.Status. It must not block.
+	StatusChanged func(core.PartitionID)
 }
 
 // Node is one broker. It implements seam.Node.
@@ -59,6 +62,7 @@ type Node struct {
 	peers      seam.Peers
 	controller shell.Target[controller.Command] // through control
 
+	member      *member // nil in a single-process site
 	feed        feed
 	io          *shell.Inbox[func()] // blocking disk work: catch-up reads, quarantine, reopening
 	cleaner     *cleaner.Cleaner
@@ -87,7 +91,7 @@ func New(system *shell.System, control seam.Control, peers seam.Peers, config Co
 	n := &Node{
 		id: config.ID, config: config, system: system, control: control, peers: peers,
 		controller: shell.Route[controller.Command]{System: system, Send: control.AskController},
-		store:      config.Store, running: config.Store != nil, lost: config.Err,
+		store:      config.Store, running: config.Store != nil && config.Member == nil, lost: config.Err, member: newMember(config.Member),
 		tails:    tails{perPartition: tailBytesPerPartition, total: config.CacheBytes},
 		replicas: map[core.PartitionID]*Replica{}, closing: map[core.PartitionID][]func(){},
 		suspended: map[core.PartitionID]int{}, minEpoch: map[core.PartitionID]core.LeaderEpoch{},
@@ -97,7 +101,7 @@ func New(system *shell.System, control seam.Control, peers seam.Peers, config Co
 	n.feed.image.Store(n.feed.received)
 	n.feed.inbox = shell.SpawnInbox(system, "image/"+n.name(), func(work func()) { work() })
 	n.io = shell.SpawnInbox(system, "io/"+n.name(), func(work func()) { work() })
-	n.cleaner = cleaner.New(system, n, control, peers, config.Cleaner)
+	n.cleaner = cleaner.New(system, n, control, config.Cleaner)
 	n.observeSyncs()
 	return n
 }
@@ -145,9 +149,15 @@ func (n *Node) Replicas() []*Replica {
 // Status implements seam.Node.
 func (n *Node) Status(id core.PartitionID) (seam.Status, bool) {
 	if r, ok := n.Replica(id); ok {
-		return seam.Status{View: r.view.Load(), Gates: r.gates.Load(), Durable: r.reported.Load()}, true
+		return seam.Status{View: r.view.Load(), Gates: r.gates.Load(), Durable: r.reported.Load(), Floor: r.floor.Load()}, true
 	}
 	return seam.Status{}, false
+}
+
+func (r *Replica) statusChanged() {
+	if changed := r.node.config.StatusChanged; changed != nil {
+		changed(r.id)
+	}
 }
 
 // LogEnds implements seam.Node.

@@ -24,6 +24,7 @@ func (r *Replica) send(to core.ReplicaID, m seam.Message) {
 func (n *Node) Receive(m seam.Message) {
 	if join, ok := m.Command.(partition.JoinLeader); ok {
 		if r := n.ensure(m.Partition); r != nil { // the follower's image may be ahead of ours
+			r.observe(m)
 			r.join(join)
 		}
 		return
@@ -35,8 +36,11 @@ func (n *Node) Receive(m seam.Message) {
 		r.partition.Tell(m.Command)
 	case m.Report != nil:
 		e := m.Report
-		r.tellHW(highwater.ReportReplica{Replica: m.From, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
+		r.observe(m)
+		r.tellHW(highwater.ReportReplica{Replica: m.From, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO, Boot: m.Boot})
 		r.partition.Tell(partition.ReplicaReported{Replica: m.From, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
+	case m.Cleaning != nil:
+		r.receiveCleaning(m)
 	case m.Read != nil:
 		r.serveRead(m.From, *m.Read)
 	case m.CatchUp != nil:

@@ -16,6 +16,9 @@ import (
 func (r *Replica) View() partition.View {
 	v := *r.view.Load()
 	r.acked.Load().AddTo(&v)
+	if r.remote != nil {
+		v.Confirms = r.confirms(v)
+	}
 	return v
 }
 

@@ -39,6 +39,7 @@ type Replica struct {
 	watermarks *seam.Watermarks
 	cleaning   *cleaner.Log
 	parked     parkedReads
+	remote     *remote          // nil in a single-process site
 	acks       *stats.AckTiming // belongs to the HW actor
 
 	view     atomic.Pointer[partition.View]
@@ -87,7 +88,12 @@ func partitionIn(s journal.Stream) (id core.PartitionID, ok bool) {
 // even if the volume fails.
 func newReplica(n *Node, id core.PartitionID, replayed func()) *Replica {
 	r := &Replica{id: id, node: n, store: n.store, stream: n.partitionStream(id), ledEpoch: core.NoEpoch,
-		tail: &tail{shared: &n.tails}, watermarks: n.control.Watermarks(id)}
+		tail: &tail{shared: &n.tails}}
+	if n.member == nil {
+		r.watermarks = n.control.Watermarks(id)
+	} else {
+		r.watermarks, r.remote = &seam.Watermarks{}, &remote{}
+	}
 	r.cleaning = n.cleaner.Add(r, r.store, r.stream)
 	r.minEpoch.Store(max(0, int32(n.minEpoch[id])))
 	r.view.Store(&partition.View{Leader: core.NoReplica, Epoch: core.NoEpoch, Adopted: core.NoEpoch})
@@ -112,6 +118,7 @@ func newReplica(n *Node, id core.PartitionID, replayed func()) *Replica {
 		Compact: orders.CompactReports,
 		Started: func(s *partition.State, again bool) {
 			r.view.Store(new(partition.Describe(s)))
+			r.statusChanged()
 			n.control.SawProducerIDs(partition.HighestProducerIDs(s))
 			logReplayed()
 			r.started(again)
@@ -195,8 +202,12 @@ func (r *Replica) tellRole() {
 	defer r.roleMu.Unlock()
 	r.cleaning.Changed() // the topic's settings may be new
 	img := r.node.Image()
-	switch p, known := img.Partition(r.id); {
-	case !known || r.closed:
+	p, known := img.Partition(r.id)
+	if !known || r.closed || !r.node.ownsRoles(img) {
+		return
+	}
+	r.noteDuties(p)
+	switch {
 	case p.Leader != r.node.id:
 		// Most changes of a topic concern only its leaders. A restarted actor has reset its view.
 		if v := r.view.Load(); v.Epoch != p.LeaderEpoch || v.Leader != p.Leader {
@@ -240,6 +251,7 @@ func (r *Replica) tellImage() {
 	defer r.roleMu.Unlock()
 	img := r.node.Image()
 	if p, known := img.Partition(r.id); known && p.Leader == r.node.id {
+		r.noteDuties(p)
 		r.tellHW(r.applied(img, p))
 	}
 }

@@ -7,4 +7,8 @@ const (
 	rejoinAfterReconnect  = true // D7: lost pushes and reports are not repeated, so followers join again
 	reconcileAfterGap     = true // D9: after a missed image update, every replica is told its role again
 	startWithCurrentImage = true // I14: with a stale image a restarted broker would lead partitions that have moved
+
+	rolesNeedRegistration  = true // N4: a new process neither leads nor follows until the controller has checked its volume
+	fenceWithoutLease      = true // N6: without a lease, a leader gives no acks=0 or acks=1 and no latest offset
+	withholdUnconfirmedEnd = true // N10: a new leader gives no latest offset until its high watermark has caught up
 )

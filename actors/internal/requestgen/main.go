@@ -16,7 +16,8 @@ import (
 var requests = map[string]map[string]string{
 	"controller": {
 		"Done": `AcceptLoss AlterBroker AlterTopic CreatePartitions DeleteTopic ElectPreferred ElectUnclean EvictFull
-			FinishReassignment SaveCheckpoints StartBroker StopBroker`,
+			FinishReassignment SaveCheckpoints StartBroker StopBroker
+			BeginTerm FenceNodes NoteVolumeMark PlanNode RegisterNode ReportLogEnds YieldLeadership`,
 		"ACLsCreated": "CreateACLs", "ACLsDeleted": "DeleteACLs", "CheckpointsLoaded": "LoadCheckpoints",
 		"CreatedTopic": "CreateTopic", "CredentialsAnswered": "AlterCredentials", "EpochRaised": "RaiseEpoch", "EpochsRaised": "RaiseEpochs",
 		"FeaturesAnswered": "UpdateFeatures", "PoliciesExported": "ExportPolicies", "PoliciesMirrored": "MirrorPolicies",

@@ -23,15 +23,17 @@ type Peers interface {
 	Status(core.ReplicaID, core.PartitionID) (Status, bool)
 }
 
-// Message travels between two replicas of a partition. Exactly one of the last four fields is set.
+// Message travels between two replicas of a partition. Exactly one of the last five fields is set.
 type Message struct {
 	From, To  core.ReplicaID
 	Partition core.PartitionID
+	Boot      core.Incarnation // the process that sent Report; zero in a single-process site
 
-	Command partition.Command        // a join, an alignment or a push
-	Report  *partition.ReportDurable // a follower's progress
-	Read    *Read                    // a follower's catch-up request
-	CatchUp *partition.Replicate     // the response to Read
+	Command  partition.Command        // a join, an alignment or a push
+	Report   *partition.ReportDurable // a follower's progress
+	Read     *Read                    // a follower's catch-up request
+	CatchUp  *partition.Replicate     // the response to Read
+	Cleaning *Cleaning
 }
 
 // Read asks a leader for batches that it did not push.
@@ -45,6 +47,7 @@ type Status struct {
 	View    *partition.View
 	Gates   *highwater.PublishGates
 	Durable *partition.ReportDurable // nil before the first report
+	Floor   *highwater.PublishFloor  // nil unless it leads a mirror that reports
 }
 
 // Control connects a node to the control plane. Node is its other direction.

@@ -1,0 +1,96 @@
+package controller
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/protocol/perr"
+)
+
+func (s *nodeWorld) plan(c PlanNode, refusal string) {
+	s.t.Helper()
+	if done := find[Done](s.t, s.do(c)); (done.Code == perr.None) != (refusal == "") || !strings.Contains(done.Text, refusal) {
+		s.t.Fatalf("%+v: got %+v, want %q", c, done, refusal)
+	}
+}
+
+func (s *nodeWorld) finishMoves() {
+	for _, p := range s.s.partitions(everywhere) {
+		s.do(proposal(p, filter(p.Replicas, s.s.serves)...))
+		s.yield(p)
+		s.do(FinishReassignment{ID: p.id(), Closed: core.NoReplica})
+	}
+	s.replay()
+}
+
+// wantSpread checks the number of nodes in use, the racks of each partition, and that loads differ by at most skew.
+func (s *nodeWorld) wantSpread(nodes, racks, skew int) {
+	s.t.Helper()
+	for _, p := range s.s.partitions(everywhere) {
+		used := map[string]bool{}
+		for _, id := range p.Replicas {
+			used[s.racks[id]] = true
+		}
+		if len(used) != racks || len(p.Replicas) != 3 || p.Leader != p.Replicas[0] {
+			s.t.Fatalf("racks %v: %+v", used, p)
+		}
+	}
+	l := s.s.load()
+	for _, counts := range []map[core.ReplicaID]int{l.replicas, l.leaders} {
+		if n := slices.Sorted(maps.Values(counts)); len(n) != nodes || n[nodes-1]-n[0] > skew {
+			s.t.Fatalf("uneven load %+v", l)
+		}
+	}
+}
+
+func TestPlacementSpreadsOverRacks(t *testing.T) {
+	s := emptySite(t, "a", "a", "b", "b", "c", "c")
+	s.create(CreateTopic{Name: "t", Fresh: part.Topic, Partitions: 12, Replication: -1}, 0)
+	s.do(CreatePartitions{ID: part.Topic, Count: 24})
+	s.wantSpread(6, 3, 2)
+	s.plan(PlanNode{Broker: 1, Action: DrainNode}, "")
+	s.finishMoves()
+	s.wantSpread(5, 3, 13) // node 2 is all that is left of its rack
+	s.plan(PlanNode{Broker: 1, Action: AddNode}, "")
+	s.finishMoves()
+	s.wantSpread(6, 3, 2)
+}
+
+func TestDefaultReplicationIgnoresMissingNodes(t *testing.T) {
+	s := emptySite(t, "", "")
+	topic := CreateTopic{Name: "t", Fresh: part.Topic, Partitions: 1, Replication: -1}
+	s.create(topic, int16(perr.InvalidReplicationFactor))
+	s.create(CreateTopic{Name: "t", ID: part.Topic, Partitions: 1, Mirrored: true}, int16(perr.InvalidReplicaAssignment))
+	s.start(70)
+	s.kill(1)
+	if p := s.create(topic, 0).Topic.Partitions[0]; len(p.Replicas) != 3 || p.MinISR != 2 {
+		t.Fatalf("%+v", p)
+	}
+	s.want(2, 2, 70)
+}
+
+func TestAddDrainAndRemoveANode(t *testing.T) {
+	s := emptySite(t, "", "", "")
+	s.create(CreateTopic{Name: "t", Fresh: part.Topic, Partitions: 12, Replication: -1}, 0)
+	s.plan(PlanNode{Broker: 1, Action: DrainNode}, "start another node first")
+	s.plan(PlanNode{Broker: 4, Action: AddNode}, "no broker 4")
+	s.plan(PlanNode{Broker: 1, Action: ReplaceNode}, "still running")
+	s.start(4)
+	s.plan(PlanNode{Broker: 4, Action: AddNode}, "")
+	s.finishMoves()
+	s.wantSpread(4, 1, 2)
+	s.plan(PlanNode{Broker: 1, Action: DrainNode}, "")
+	s.plan(PlanNode{Broker: 1, Action: RemoveNode}, "still has replicas")
+	s.finishMoves()
+	s.do(CreatePartitions{ID: part.Topic, Count: 15})
+	s.wantSpread(3, 1, 1)
+	s.plan(PlanNode{Broker: 1, Action: RemoveNode}, "still running")
+	s.shutDown(1)
+	s.plan(PlanNode{Broker: 1, Action: RemoveNode}, "")
+	if s.replay(); len(s.img.Brokers) != 3 || len(s.img.Nodes) != 3 {
+		t.Fatalf("%+v", s.img)
+	}
+}

@@ -1,0 +1,48 @@
+package image
+
+import (
+	"maps"
+
+	"lockstep/actors/core"
+)
+
+// Node is the process behind a broker of a multi-node site.
+type Node struct {
+	Epoch     int64            // the broker epoch of its lease; 0 while it is fenced
+	Boot      core.Incarnation // drawn at each process start
+	Volume    core.Incarnation // zero after an operator has given the volume up
+	Rack      string
+	Listeners map[string]string // advertised host:port, by name
+	Leaving   bool              // it is shutting down, and joins no ISR
+	Draining  bool              // it gets no new replicas
+}
+
+// NodeChanged adds or replaces a node. A BrokerChanged accompanies it.
+type NodeChanged struct {
+	ID   core.ReplicaID
+	Node Node
+}
+
+// NodeRemoved removes a node, its broker and its settings.
+type NodeRemoved struct{ ID core.ReplicaID }
+
+func (NodeChanged) isFact() {}
+func (NodeRemoved) isFact() {}
+
+// MultiNode reports whether each broker is a process of its own.
+func (i *Image) MultiNode() bool { return i.Term > 0 }
+
+// Equal reports whether two nodes are the same.
+func (n Node) Equal(o Node) bool {
+	return n.Epoch == o.Epoch && n.Boot == o.Boot && n.Volume == o.Volume && n.Rack == o.Rack &&
+		n.Leaving == o.Leaving && n.Draining == o.Draining && maps.Equal(n.Listeners, o.Listeners)
+}
+
+func (w *writer) removeNode(id core.ReplicaID) {
+	own(&w.img.Nodes, &w.nodes)
+	own(&w.img.Brokers, &w.brokers)
+	own(&w.img.Settings, &w.settings)
+	delete(w.img.Nodes, id)
+	delete(w.img.Brokers, id)
+	delete(w.img.Settings, id)
+}

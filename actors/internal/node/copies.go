@@ -1,0 +1,149 @@
+package node
+
+import (
+	"sync"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/internal/seam"
+)
+
+// cleaningTimeout is how long a follower's cleaner waits for the leader before it skips the log for a round.
+const cleaningTimeout = time.Second
+
+// copies is what a replica of a multi-node site has heard from the others.
+type copies struct {
+	mu        sync.Mutex
+	followers map[core.ReplicaID]followerCopy
+	request   core.RequestID // the cleaner's request in flight
+	respond   func(seam.Cleaning)
+}
+
+type followerCopy struct {
+	durable  *partition.ReportDurable
+	logStart core.Offset
+}
+
+func (c *copies) follower(id core.ReplicaID) followerCopy {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.followers[id]
+}
+
+func (c *copies) observe(m seam.Message) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f := c.followers[m.From]
+	switch {
+	case m.Report != nil:
+		f.durable = m.Report
+	case m.Cleaning == nil: // a follower that joins may have lost what it reported
+		f = followerCopy{}
+	case m.Cleaning.Request == c.request && c.respond != nil:
+		c.respond(*m.Cleaning)
+		c.respond = nil
+		return
+	default:
+		f.logStart = m.Cleaning.LogStart
+	}
+	if c.followers == nil {
+		c.followers = map[core.ReplicaID]followerCopy{}
+	}
+	c.followers[m.From] = f
+}
+
+// observe takes a join, a report or a cleaning response.
+func (r *Replica) observe(m seam.Message) {
+	if r.remote != nil {
+		r.remote.copies.observe(m)
+	}
+}
+
+func (r *Replica) receiveCleaning(m seam.Message) {
+	if m.Cleaning.Response {
+		r.observe(m)
+		return
+	}
+	v := r.view.Load()
+	response := seam.Cleaning{Request: m.Cleaning.Request, Response: true, Epoch: v.Epoch, LogStart: v.LogStart}
+	response.Mirrored, response.Everywhere = r.copiedFromHere()
+	r.send(m.From, seam.Message{Cleaning: &response})
+}
+
+// Copied implements cleaner.Replica.
+func (r *Replica) Copied() (mirrored, everywhere core.Offset) {
+	n, v := r.node, r.view.Load()
+	switch {
+	case r.remote == nil:
+		leader, _ := n.peers.Status(n.control.Newest().Leader(r.id), r.id)
+		return r.copied(leader, func(id core.ReplicaID) *partition.ReportDurable {
+			status, _ := n.peers.Status(id, r.id)
+			return status.Durable
+		})
+	case v.IsLeader || v.Leader == core.NoReplica:
+		return r.copiedFromHere()
+	}
+	var response seam.Cleaning
+	c, request, responded := &r.remote.copies, n.system.NextRequest(), make(chan struct{})
+	c.mu.Lock()
+	c.request, c.respond = request, func(got seam.Cleaning) {
+		response = got
+		close(responded)
+	}
+	c.mu.Unlock()
+	r.send(v.Leader, seam.Message{Cleaning: &seam.Cleaning{Request: request}})
+	if n.system.Env.WaitFor(cleaningTimeout, responded) != 0 || response.Epoch != v.Epoch {
+		return core.Unknown, core.Unknown
+	}
+	return response.Mirrored, response.Everywhere
+}
+
+func (r *Replica) copiedFromHere() (mirrored, everywhere core.Offset) {
+	own := seam.Status{View: r.view.Load(), Gates: r.gates.Load(), Durable: r.reported.Load()}
+	if r.mayBeDeposed(own.View.Epoch) {
+		return core.Unknown, core.Unknown
+	}
+	return r.copied(own, func(id core.ReplicaID) *partition.ReportDurable {
+		if id == r.node.id {
+			return own.Durable
+		}
+		return r.remote.copies.follower(id).durable
+	})
+}
+
+func (r *Replica) copied(leader seam.Status, report func(core.ReplicaID) *partition.ReportDurable) (mirrored, everywhere core.Offset) {
+	p, known := r.node.control.Newest().Partition(r.id)
+	if !known || leader.View == nil {
+		return core.Unknown, core.Unknown
+	}
+	mirrored = orders.CompactionLimit(*leader.Gates, r.node.Image().Sync[r.id.Topic].Gates, *leader.View)
+	everywhere = mirrored
+	for _, id := range p.Replicas {
+		if durable := report(id); !orders.HasTombstones(durable, leader.Durable, 0) {
+			everywhere = core.Unknown
+		} else if !orders.HasTombstones(durable, leader.Durable, everywhere) {
+			everywhere = durable.LEO
+		}
+	}
+	return mirrored, everywhere
+}
+
+// LowWatermark is, for a leader in a multi-node site, the lowest log start that the replicas on live nodes have
+// confirmed. It asks those that are behind, so callers poll it. Other replicas return core.Unknown.
+func (r *Replica) LowWatermark() core.Offset {
+	img, start := r.node.Image(), r.view.Load().LogStart
+	p, known := img.Partition(r.id)
+	if !known || p.Leader != r.node.id || r.remote == nil {
+		return core.Unknown
+	}
+	low := start
+	for _, id := range p.Replicas {
+		if theirs := r.remote.copies.follower(id).logStart; id != r.node.id && img.Brokers[id].Live && theirs < start {
+			low = min(low, theirs)
+			r.send(id, seam.Message{Cleaning: &seam.Cleaning{}})
+		}
+	}
+	return low
+}

@@ -1,0 +1,157 @@
+package node_test
+
+import (
+	"slices"
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/internal/seam"
+	"lockstep/actors/shell"
+	"lockstep/journal"
+	"lockstep/journal/memory"
+)
+
+// backUp copies a node's boot record and log. The copy of a running node looks like a crashed disk.
+func (s *memberSite) backUp(n *memberNode) *memory.Journal {
+	backup := memory.New(memory.Options{})
+	streams, err := n.store.Streams("partition/")
+	for _, stream := range append(streams, "node/boots") {
+		written := make(chan error, 1)
+		done := func(_ journal.Seq, err error) { written <- err }
+		if err == nil {
+			err = n.store.Replay(stream, func(state []byte) error {
+				backup.Snapshot(stream, state, done)
+				return <-written
+			}, func(_ journal.Seq, e core.Entry) error {
+				backup.Append(stream, []core.Entry{e}, done)
+				return <-written
+			})
+		}
+	}
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return backup
+}
+
+func TestSiteSurvivesAnOutageWithARolledBackLeader(t *testing.T) {
+	s := newMemberSite(t)
+	old := s.backUp(s.node(1))
+	s.ack(1, -1)
+	crashed := s.backUp(s.node(2))
+	s.stop(1, 2, 3)
+	s.start(1, old)
+	s.start(2, crashed)
+	if s.awaitLeader(1, 1, 2); s.replica(1).View().LEO != 2 {
+		t.Fatalf("an acknowledged record is gone: %+v", s.replica(1).View())
+	}
+}
+
+func TestOnlyTheLastCleanShutdownIsTrusted(t *testing.T) {
+	s := newMemberSite(t)
+	n := s.node(1)
+	s.stop(1, 2, 3)
+	old := s.backUp(n)
+	s.start(1, n.store)
+	s.awaitLeader(1, 1)
+	s.stop(1)
+	if s.start(1, old); !s.Newest().Brokers[1].Lossy {
+		t.Fatal("the older copy was accepted")
+	}
+}
+
+func TestUnregisteredProcessTakesNoRole(t *testing.T) {
+	s := newMemberSite(t)
+	s.node(1).close()
+	n := s.launch(1, memory.New(memory.Options{}))
+	shell.Env{}.Join(n.WhenCurrent)
+	n.Replay(s.Newest().Topics)
+	for range 2 { // the first request may be ahead of the role
+		if _, err := shell.Call(t.Context(), shell.Env{}, s.replica(1), partition.DescribeProducers{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if s.replica(1).View().IsLeader {
+		t.Fatal("an empty replica leads in the epoch of its predecessor")
+	}
+}
+
+func TestLeaderWithoutALeaseFencesItself(t *testing.T) {
+	s := newMemberSite(t)
+	s.ack(1, 1)
+	s.lose(func(m seam.Message) bool { // the lease ends between the append and its flush
+		if push, ok := m.Command.(partition.Replicate); ok && len(push.Batches) > 0 {
+			s.node(1).expired.Store(true)
+		}
+		return false
+	})
+	if <-s.produce(1, 1) || <-s.produce(1, 0) || s.replica(1).View().Confirms {
+		t.Fatal("a leader without a lease gave a weak ack or confirmed its end")
+	}
+	s.ack(1, -1)
+	s.heal()
+	s.node(1).expired.Store(false)
+	s.ack(1, 1)
+}
+
+func TestNewLeaderWithholdsItsEnd(t *testing.T) {
+	s := newMemberSite(t)
+	s.lose(func(m seam.Message) bool {
+		push, ok := m.Command.(partition.Replicate)
+		return ok && len(push.Batches) == 0 || m.From == 3 && m.To == 2
+	})
+	s.ack(1, -1)
+	s.stop(1)
+	s.awaitLeader(2, 2, 3)
+	if v := s.replica(2).View(); v.Confirms {
+		t.Fatalf("confirmed end %d after 2 records were acknowledged", v.HW)
+	}
+	s.heal()
+	s.eventually("a confirmed end", func() bool { v := s.replica(2).View(); return v.Confirms && v.HW == 2 })
+}
+
+func TestHandoverStoresNoRefusedBatch(t *testing.T) {
+	s := newMemberSite(t)
+	n, left := s.node(1), make(chan error, 1)
+	go func() { left <- n.Leave(t.Context()) }()
+	acked := core.Offset(1)
+	for <-s.produce(1, -1) {
+		acked++
+	}
+	if err := <-left; err != nil {
+		t.Fatal(err)
+	}
+	if s.awaitLeader(2, 2, 3); s.replica(2).View().LEO != acked {
+		t.Fatalf("%d records were acknowledged and %d stored", acked, s.replica(2).View().LEO)
+	}
+	s.stop(1)
+	s.start(1, n.store)
+	s.awaitLeader(1, 1, 2, 3)
+}
+
+func TestCleaningWaitsForAnUnreachableReplica(t *testing.T) {
+	s := newMemberSite(t)
+	copied := func(mirrored, everywhere core.Offset) func() bool {
+		return func() bool {
+			return !slices.ContainsFunc([]core.ReplicaID{1, 2}, func(id core.ReplicaID) bool {
+				m, e := s.replica(id).Copied()
+				return m != mirrored || e != everywhere
+			})
+		}
+	}
+	store := s.node(3).store
+	s.stop(3)
+	s.ack(1, -1)
+	s.eventually("tombstones to wait for node 3", copied(2, 1))
+	s.lose(func(m seam.Message) bool { return m.To == 3 })
+	s.start(3, store)
+	s.eventually("its old report to be void", copied(2, core.Unknown))
+	shell.Env{}.Join(s.node(1).WhenCurrent)
+	if _, err := shell.Call(t.Context(), shell.Env{}, s.replica(1), partition.DeleteRecords{Before: 1}); err != nil || s.replica(1).LowWatermark() != 0 {
+		t.Fatalf("low watermark %d, %v", s.replica(1).LowWatermark(), err)
+	}
+	s.heal()
+	s.eventually("node 3 to catch up", copied(2, 2))
+	s.eventually("all replicas to delete", func() bool { return s.replica(1).LowWatermark() == 1 })
+}
