@@ -15,6 +15,8 @@ var imageTypes = []reflect.Type{
 	reflect.TypeFor[image.CredentialChanged](),
 	reflect.TypeFor[image.FeaturesChanged](),
 	reflect.TypeFor[image.MirrorTopicChanged](),
+	reflect.TypeFor[image.NodeChanged](),
+	reflect.TypeFor[image.NodeRemoved](),
 	reflect.TypeFor[image.PartitionChanged](),
 	reflect.TypeFor[image.PatternsChanged](),
 	reflect.TypeFor[image.QuotaChanged](),
