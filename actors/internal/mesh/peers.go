@@ -88,7 +88,7 @@ func (p *Peers) Send(m seam.Message) {
 	default:
 		lane = Pushes
 	}
-	if m.Read != nil && p.repeatsRead(m) {
+	if m.Read != nil && p.repeatsRead(m, p.mesh.env.Now()) {
 		return
 	}
 	if m.CatchUp != nil {
@@ -102,13 +102,13 @@ func (p *Peers) Send(m seam.Message) {
 	Message[seam.Message]{Name: replicaMessage, Lane: lane}.send(p.mesh, m.To, m, payload)
 }
 
-func (p *Peers) repeatsRead(m seam.Message) bool {
+func (p *Peers) repeatsRead(m seam.Message, now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if last, ok := p.reads[m.Partition]; ok && last.read == m.Read.ReadLeaderLog && p.mesh.env.Since(last.at) < readRetry {
+	if last, ok := p.reads[m.Partition]; ok && last.read == m.Read.ReadLeaderLog && now.Sub(last.at) < readRetry {
 		return true
 	}
-	p.reads[m.Partition] = sentRead{m.Read.ReadLeaderLog, p.mesh.env.Now()}
+	p.reads[m.Partition] = sentRead{m.Read.ReadLeaderLog, now}
 	return false
 }
 

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"reflect"
 	"testing"
+	"time"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/internal/seam"
 	"lockstep/protocol/batch"
@@ -61,6 +63,20 @@ func TestNodeSendsOnlyInItsOwnName(t *testing.T) {
 		case <-two.log:
 		case <-two.messages:
 			t.Errorf("delivered %+v", forged)
+		}
+	}
+}
+
+func TestOnlyEarlyRepeatsOfAReadAreSuppressed(t *testing.T) {
+	peers := NewPeers(nil, nil)
+	for _, step := range []struct {
+		at         time.Duration
+		from       core.Offset
+		suppressed bool
+	}{{0, 5, false}, {readRetry - 1, 5, true}, {readRetry, 5, false}, {readRetry, 9, false}} {
+		m := seam.Message{Read: &seam.Read{ReadLeaderLog: partition.ReadLeaderLog{From: step.from}}}
+		if got := peers.repeatsRead(m, time.Unix(0, int64(step.at))); got != step.suppressed {
+			t.Errorf("%+v: got %t", step, got)
 		}
 	}
 }
