@@ -50,7 +50,7 @@ func NewHealth(env shell.Env, logger *slog.Logger, task string) *Health {
 
 // Observe records the result of an attempt.
 func (h *Health) Observe(err error) {
-	const grace, repeat = time.Second, 30 * time.Second // a switch to another etcd member is not worth a line
+	const grace, repeat = 2500 * time.Millisecond, 30 * time.Second // an election in etcd is not worth a line
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	now := h.env.Now()

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
 
 	"lockstep/actors/shell"
 )
@@ -66,6 +67,7 @@ func (s *Store) call(ctx context.Context, call rpc) error {
 		err = errors.New("no response; switched to another member")
 	default:
 		shell.Signal(s.suspect)
+		err = errors.New(status.Convert(err).Message())
 	}
 	return fmt.Errorf("etcd at %s: %w", r.member.endpoint, err)
 }
