@@ -30,6 +30,7 @@ const (
 	actTick
 	actCrash // broker a of cluster c; b: 0 it stays what it was, -1 it comes back in its old epoch, else the broker that is elected
 	actLose  // the source comes back with empty disks and does not notice
+	actWipe  // follower a of cluster c restarts with an empty disk
 	actRelease
 	actRegister
 	actUnfence // the controller of destination c hears of its second broker again
@@ -84,6 +85,9 @@ func (w *world) enabled() []action {
 			limit = bounds.SrcElections
 		}
 		other := 3 - c.leader
+		if w.wipes < bounds.Wipes {
+			add(actWipe, i, int(other), 0)
+		}
 		if w.elected[i] < limit && c.inISR(other) {
 			add(actElect, i, int(other), 0)
 			if bounds.Graceful {
@@ -256,6 +260,8 @@ func (w *world) do(a action) {
 		w.tick()
 	case actCrash:
 		w.crash(i, id, a.b)
+	case actWipe:
+		w.wipe(i, id)
 	case actLose:
 		w.lose()
 	case actRelease:

@@ -17,6 +17,7 @@ type Bounds struct {
 	SrcCrashes   int `default:"0" help:"Source broker crashes. Unsynced data is lost; a restarted leader is assigned a new epoch or its old one."`
 	DstCrashes   int `default:"0" help:"Crashes of a broker of a destination."`
 	Losses       int `default:"0" help:"Restarts of the source with empty disks, unnoticed."`
+	Wipes        int `default:"0" help:"Restarts of a follower with an empty disk, at any site. Its earlier reports may still arrive."`
 	Ticks        int `default:"0" help:"Clock steps of 11 s, at which lagging followers leave the ISR and floor reports are resent."`
 	Releases     int `default:"0" help:"Releases of the first destination; each may be followed by a registration under a new epoch."`
 	Retries      int `default:"0" help:"Retries of the latest record. Makes the producer idempotent."`
@@ -54,6 +55,7 @@ func (b Bounds) String() string {
 	say(b.SrcCrashes, "source crashes")
 	say(b.DstCrashes, "destination crashes")
 	say(b.Losses, "unnoticed losses of the source")
+	say(b.Wipes, "replaced follower disks")
 	say(b.Ticks, "clock steps")
 	say(b.Releases, "releases")
 	say(b.Retries, "retries of an idempotent producer")

@@ -138,7 +138,7 @@ func (w *world) perform(i int, id core.ReplicaID, f partition.Effect) {
 	case partition.TellReplica:
 		w.post(i, id, e.To, letter{cmd: e.Command})
 	case partition.ReportDurable:
-		w.post(i, id, e.Leader, letter{hw: highwater.ReportReplica{Replica: id, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO}})
+		w.post(i, id, e.Leader, letter{hw: highwater.ReportReplica{Replica: id, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO, Boot: w.boot(i, id)}})
 		// It also gives push credit back, which no bound here ever uses up.
 	case partition.ReadLeaderLog:
 		b.read = &e

@@ -24,6 +24,9 @@ func (w *world) hear(i int, id core.ReplicaID) {
 	img := highwater.AppliedImage{
 		Epoch: c.epoch, PartitionEpoch: c.pe, ISR: slices.Clone(c.isr), MinISR: int32(w.bounds.MinISR), Version: c.version, LastUnclean: c.lastUnclean,
 	}
+	if w.bounds.Wipes > 0 {
+		img.Boots = []highwater.ReplicaBoot{{Replica: 1, Boot: w.boot(i, 1)}, {Replica: 2, Boot: w.boot(i, 2)}}
+	}
 	if c.fenced {
 		img.Fenced = []core.ReplicaID{2}
 	}

@@ -50,6 +50,8 @@ func (w *world) describe(a action) string {
 		return fmt.Sprintf("floor %d of source epoch %d, registration %d, from %s reaches source broker-%d", r.Floor, r.SourceEpoch, r.Epoch, r.Key.Cluster, a.b)
 	case actTick:
 		return "11 s pass"
+	case actWipe:
+		return at + " registers with an empty disk and leaves the ISR"
 	case actLose:
 		return fmt.Sprintf("the source comes back with empty disks and does not notice; broker-%d leads in epoch %d", c.leader, c.epoch+1)
 	case actCrash:

@@ -40,7 +40,7 @@ func (w *world) key(scratch []byte) (sum, []byte) {
 			b = append(b, unsafe.Slice((*byte)(unsafe.Pointer(&r.sum)), 16)...)
 			b = append(b, flag(r.heard == c.version))
 		}
-		b = append(b, byte(c.reportingUnder), byte(c.leader), byte(c.epoch), byte(c.lastUnclean), byte(c.pe), byte(c.session), flag(c.fenced), byte(len(c.isr)))
+		b = append(b, byte(c.reportingUnder), byte(c.leader), byte(c.epoch), byte(c.lastUnclean), byte(c.pe), byte(c.session), flag(c.fenced), c.restarts[0], c.restarts[1], byte(len(c.isr)))
 		for _, r := range c.isr {
 			b = append(b, byte(r))
 		}

@@ -39,6 +39,7 @@ var Counterexamples = map[string]string{
 	"noFloorUnderMinISR":         "under-min-isr",
 	"freezeUnderMinISR":          "source-under-min-isr",
 	"sourceHWBoundedByISR":       "destination-election",
+	"reportsNameTheirBoot":       "replaced-disk",
 	"keepBelowSourceHW":          "source-loss",
 	"keepBelowFloorUnlessClean":  "unclean",
 	"requireNewEpochToLead":      "in-place",

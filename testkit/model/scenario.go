@@ -54,6 +54,7 @@ func Scenarios() []Scenario {
 		of("source-crash", true, func(b *Bounds) { b.SrcCrashes, b.SrcSync = 1, true }),
 		of("destination-crash", true, func(b *Bounds) { b.DstCrashes, b.DstSync = 1, true }),
 		of("source-loss", true, func(b *Bounds) { b.Losses = 1 }),
+		of("replaced-disk", true, func(b *Bounds) { b.Wipes, b.Floors, b.Lag = 1, 1, true }),
 		of("in-place", false, func(b *Bounds) { b.SrcCrashes, b.SrcSync, b.Records, b.Floors = 1, true, 2, 1 }),
 		of("zombie-source", false, func(b *Bounds) { b.SrcElections, b.Answers, b.Records, b.Floors, b.Lag = 1, 2, 2, 1, true }),
 		of("lagging", false, func(b *Bounds) { b.Ticks, b.DstElections, b.Floors = 1, 1, 1 }),

@@ -37,7 +37,7 @@ type world struct {
 
 	produced, retries, ticks, releases, unclean, losses int
 	crashes                                             [2]int // at the source, at destinations
-	streamFaults                                        int
+	streamFaults, wipes                                 int
 	elected                                             [3]int
 
 	// Not part of the state: what one step leaves for its own end, and what it found.
@@ -61,7 +61,8 @@ type cluster struct {
 	links          [2][2][]letter // by sender and receiver, oldest first
 	proposals      []proposal     // on their way to the controller
 	reportingUnder core.RegistrationEpoch
-	fenced         bool // broker 2: it is not taken into the ISR now
+	restarts       [2]uint8 // of each broker, with an empty disk
+	fenced         bool     // broker 2: it is not taken into the ISR now
 }
 
 type broker struct {
