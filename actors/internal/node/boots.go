@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// bootsStream has only snapshots: a JSON list of controller.Boot, oldest first.
+	// The snapshot of bootsStream is a JSON list of controller.Boot, oldest first.
 	bootsStream  journal.Stream = "node/boots"
 	bootsKept                   = 8 // a control log that was rebuilt may not know the newest registrations
 	markInterval                = 5 * time.Second
@@ -41,6 +41,8 @@ func (n *Node) saveBoots(ctx context.Context, earlier []controller.Boot, current
 		return err
 	}
 	saved := make(chan error, 1)
+	// The entry gives the snapshot a higher sequence. Segment cleaning could otherwise put an older one after it.
+	n.store.Append(bootsStream, []core.Entry{{Kind: core.EntryEvent}}, func(journal.Seq, error) {})
 	n.store.Snapshot(bootsStream, state, func(_ journal.Seq, err error) { saved <- err })
 	if err, ok := shell.Recv(n.system.Env, saved, ctx.Done()); ok {
 		return err
