@@ -67,7 +67,7 @@ func Applied(img *image.Image, id core.PartitionID, p image.Partition) highwater
 	}
 	if m, mirrored := img.Mirrors[id.Topic]; mirrored && a.Mode != highwater.Leading {
 		a.MirrorOf = highwater.MirrorOf{Mirror: m.Mirror, PinnedISR: m.PinnedISR, Incarnation: m.Incarnation, Reporting: m.Reporting, Epoch: m.Epoch, RepeatNs: m.RepeatNs}
-		if img.MultiNode() { // recovery relies on a lone leader below its minimum ISR confirming nothing (N4)
+		if img.MultiNode() && loneMirrorStatesNoFloor { // recovery relies on a lone leader below its minimum ISR confirming nothing (N4)
 			a.MirrorOf.PinnedISR = max(m.PinnedISR, min(2, p.MinISR))
 		}
 	}

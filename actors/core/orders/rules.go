@@ -14,4 +14,6 @@ const (
 	tombstonesWaitForReplicas = true // F52: a tombstone stays until every replica has it
 	cleanedIsNotCompared      = true // R11: compaction on one side is not divergence
 	viewsIncludeAcks          = true // I14: a read that follows an ack waits for the acknowledged record
+
+	loneMirrorStatesNoFloor = true // N4: below its minimum ISR a lone destination leader states no floor, whatever was pinned
 )

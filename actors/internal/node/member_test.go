@@ -3,8 +3,10 @@ package node_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/internal/seam"
 	"lockstep/actors/shell"
@@ -95,13 +97,30 @@ func TestLeaderWithoutALeaseFencesItself(t *testing.T) {
 	s.ack(1, 1)
 }
 
-func TestNewLeaderWithholdsItsEnd(t *testing.T) {
+// siteWithLaggingHW has two acknowledged records, and node 2 cannot learn that the second is committed.
+func siteWithLaggingHW(t *testing.T) *memberSite {
 	s := newMemberSite(t)
 	s.lose(func(m seam.Message) bool {
 		push, ok := m.Command.(partition.Replicate)
 		return ok && len(push.Batches) == 0 || m.From == 3 && m.To == 2
 	})
 	s.ack(1, -1)
+	return s
+}
+
+func TestNewDestinationLeaderWithholdsItsEnd(t *testing.T) {
+	s := siteWithLaggingHW(t)
+	s.img.Store(image.Apply(s.Newest(), image.MirrorTopicChanged{ID: memberPartition.Topic, Topic: image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring}}))
+	start := time.Now()
+	s.stop(1)
+	s.awaitLeader(2, 2, 3)
+	if v := s.replica(2).View(); v.Role != partition.Mirroring || v.Confirms && time.Since(start) < 5*time.Second {
+		t.Fatalf("%+v", v)
+	}
+}
+
+func TestNewLeaderWithholdsItsEnd(t *testing.T) {
+	s := siteWithLaggingHW(t)
 	s.stop(1)
 	s.awaitLeader(2, 2, 3)
 	if v := s.replica(2).View(); v.Confirms {
