@@ -311,6 +311,8 @@ type ResetAnswered struct {
 	ID   core.PartitionID
 	OK   bool
 	Text string
+	// End is where the mirrored records end in the committed log, if that is known.
+	End *MirroredEnd
 }
 
 // Republish is the first command after a replay, before any election: it publishes what is mirrored, and

@@ -88,9 +88,9 @@ func (w *turn) demoteFailing() bool {
 	refused := 0
 	for _, l := range t.live {
 		switch {
-		case l.refusedAt != 0 && w.now.Mono-l.refusedAt >= w.s.demoteNs():
+		case l.failedAt == 0 && l.refusedAt != 0 && w.now.Mono-l.refusedAt >= w.s.demoteNs():
 			refused++
-		case l.failedAt != 0 && l.refusedAt == 0 && otherErrorsDoNotBlock:
+		case l.failedAt != 0 && otherErrorsDoNotBlock:
 		default:
 			return false
 		}

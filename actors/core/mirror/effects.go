@@ -169,6 +169,8 @@ type RaiseEpoch struct {
 type WritePidReset struct {
 	ID   core.PartitionID
 	Keep partition.KeepProducers
+	// Target is the epoch to which this stop has raised the partition. Batches of lower epochs were mirrored.
+	Target core.LeaderEpoch
 }
 
 // ArmTimer asks for a Tick at At (mono ns).

@@ -79,4 +79,5 @@ const (
 	stopPicksNoWinner        = true // C14: after a plain stop an operator decides whose records go
 	fetchUntilPauseConfirmed = true // C6: a paused topic reports floors until the source stops waiting for them
 	renewOnlyGated           = true // C4: evidence in bulk renews only partitions that were armed and seen gated in that source epoch
+	endOfCommittedLog        = true // C9: the recorded end of the mirrored records is that of the committed log, whoever led at the fence
 )

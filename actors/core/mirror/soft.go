@@ -58,7 +58,7 @@ func (l *live) progressed(ev ProgressReported) {
 	if r.Compacted {
 		l.catchUp.advance(r, ev.AtWall)
 	}
-	l.failedAt = 0
+	l.recovered(ev.At)
 	if r.Sync || l.refusedAt == 0 { // async reads between refused sync fetches prove nothing of the registration
 		l.refusedAt, l.failures, l.code, l.text = 0, 0, perr.None, ""
 	}
@@ -71,6 +71,14 @@ func (l *live) progressed(ev ProgressReported) {
 	case l.zeroEpoch != r.SourceEpoch:
 		l.zeroAt = 0
 	}
+}
+
+// recovered ends an outage. It does not count towards the demotion timeout, because the source refused nothing meanwhile.
+func (l *live) recovered(at int64) {
+	if l.failedAt != 0 && l.refusedAt != 0 {
+		l.refusedAt += at - l.failedAt
+	}
+	l.failedAt = 0
 }
 
 // contacted notes that the source answered. An answer proves that the source was there after the request left,
@@ -92,7 +100,7 @@ func (l *live) failed(ev FailureReported) {
 	l.failures++
 	if aboutRegistration(ev.Code) {
 		l.contacted(ev.Asked, ev.At)
-		l.failedAt = 0
+		l.recovered(ev.At)
 		if l.refusedAt == 0 {
 			l.refusedAt, l.refusedWall = ev.At, ev.AtWall
 		}

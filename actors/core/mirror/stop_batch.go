@@ -147,12 +147,22 @@ func (w *turn) raisedAll(answers []EpochAnswered) {
 	}
 }
 
+// correctEnd records the end of the mirrored records again if an election has changed it since the fence. The new
+// leader may lack the last ones or have fetched more, and a failback truncates the former source at this end.
+func (w *turn) correctEnd(a ResetAnswered) {
+	p := w.t.Partitions[a.ID.Index]
+	if a.End != nil && *a.End != (MirroredEnd{Epoch: p.LME, Offset: p.End}) && endOfCommittedLog {
+		w.happen(PartitionsFenced{Topic: w.t.Topic, Fences: []FenceRecord{{Partition: a.ID.Index, LME: a.End.Epoch, End: a.End.Offset, Target: p.Target, Keep: p.Keep}}})
+	}
+}
+
 func (w *turn) resetAll(answers []ResetAnswered) {
 	var partial []Event
 	left := w.t.outstanding(func(p PartitionRecord) bool { return p.Reset })
 	for _, a := range answers {
 		if left[a.ID] && a.OK {
 			delete(left, a.ID)
+			w.correctEnd(a)
 			partial = append(partial, PartitionReset{Topic: w.t.Topic, Partition: a.ID.Index})
 		}
 	}

@@ -187,7 +187,7 @@ func (w *turn) drive() {
 		case t.step() == StepEpoch && !p.Raised:
 			w.do(RaiseEpoch{ID: id, Min: p.Target})
 		case t.step() == StepReset && !p.Reset:
-			w.do(WritePidReset{ID: id, Keep: p.keep()})
+			w.do(WritePidReset{ID: id, Keep: p.keep(), Target: p.Target})
 		}
 	}
 	if t.step() == StepOpenHW {
@@ -265,6 +265,7 @@ func (s *State) decidePidReset(now core.Now, t *topic, c ResetAnswered) outcome 
 		w.happen(StepDriven{Topic: t.Topic, Due: now.Mono + tickNs})
 		return w.out
 	}
+	w.correctEnd(c)
 	w.happen(PartitionReset{Topic: t.Topic, Partition: c.ID.Index})
 	if w.t.every(func(p PartitionRecord) bool { return p.Reset }) {
 		w.drive()

@@ -120,4 +120,5 @@ func (d *decision) confirm(c AppendBatch, base, last core.Offset, at int64, dupl
 func (d *decision) append(b batch.Batch) {
 	d.emit(BatchAppended{Batch: b, Note: d.s.hw})
 	d.early(CacheBatch{Batch: b})
+	d.noteTakeover(b)
 }

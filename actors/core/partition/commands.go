@@ -208,6 +208,8 @@ const (
 type WritePidReset struct {
 	Ref  core.RequestID
 	Keep KeepProducers
+	// MinEpoch is the first epoch of this stop. A reset below it was mirrored, or belongs to an earlier stop.
+	MinEpoch core.LeaderEpoch
 }
 
 // JoinLeader is sent by a follower of this leader: "my log ends at LEO in LastEpoch".

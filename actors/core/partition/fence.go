@@ -37,7 +37,7 @@ func (d *decision) writePidReset(c WritePidReset) {
 		return
 	}
 	offset := core.Unknown
-	if n := len(s.resets); n > 0 && s.resets[n-1].Epoch > max(s.adopted, s.lme) {
+	if n := len(s.resets); n > 0 && s.resets[n-1].Epoch > max(s.adopted, s.lme, c.MinEpoch-1) {
 		offset = s.resets[n-1].Offset
 	} else {
 		if abortOpenAtStopping {
