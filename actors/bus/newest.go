@@ -42,5 +42,16 @@ func (b *Bus) newest(name core.MirrorName, topic core.TopicID, g core.Generation
 	}
 }
 
+// WithdrawCommands cancels every command that is queued or in flight. A deposed controller calls it, because it does
+// not learn of the newer commands that would withdraw them.
+func (b *Bus) WithdrawCommands() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, o := range b.out {
+		o.withdraw()
+	}
+	clear(b.out)
+}
+
 // attempt carries one attempt of a command one of the two ways.
 type attempt func(ctx context.Context, way requester) error

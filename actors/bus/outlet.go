@@ -142,6 +142,22 @@ func (o *outlet) forget(topic core.TopicID) {
 	delete(o.byTopic, topic)
 }
 
+// ForgetPartition stops repeating the floor of a partition that another node now leads.
+func (b *Bus) ForgetPartition(name core.MirrorName, id core.PartitionID) {
+	o := b.outlet(name)
+	if o == nil {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	delete(o.floors, id)
+	delete(o.dirty, id)
+	delete(o.waiting, id)
+	if i := slices.Index(o.byTopic[id.Topic], id.Index); i >= 0 {
+		o.byTopic[id.Topic] = slices.Delete(o.byTopic[id.Topic], i, i+1)
+	}
+}
+
 // due takes the floors that are to be sent now, by the source broker that leads their partition.
 func (o *outlet) due(now int64) map[core.ReplicaID][]core.PartitionID {
 	o.mu.Lock()

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/protocol/messages"
+	"lockstep/protocol/perr"
 )
 
 // Call sends one request to some broker of a mirror's source, on a connection of its own, and waits for the
@@ -19,11 +22,14 @@ func (f *Fetchers) Call(ctx context.Context, config map[string]string, req kmsg.
 	}
 	var last error
 	sent, old, tried := false, 0, 0
-	addrs := slices.Concat(c.Addresses(), f.known(c))
+	addrs := f.addresses.list(c)
 	for i, addr := range addrs {
 		turn, cancel := c.share(ctx, len(addrs)-i)
 		resp, reached, err := callAt(turn, c, addr, req)
 		cancel()
+		if err != nil || lacksController(resp) {
+			f.addresses.prefer(c, addrs[(i+1)%len(addrs)])
+		}
 		if err == nil || ctx.Err() != nil {
 			return resp, err
 		}
@@ -54,7 +60,30 @@ func (c Config) share(ctx context.Context, addresses int) (context.Context, cont
 	if !bounded || addresses < 2 || !shareTimeOfAddresses {
 		return context.WithCancel(ctx)
 	}
-	return c.Env.WithTimeout(ctx, c.Env.Until(until)/time.Duration(addresses))
+	return c.Env.WithTimeout(ctx, c.Env.Until(until)/time.Duration(min(addresses, maxShares)))
+}
+
+// maxShares keeps a source with many brokers from leaving too little time for each.
+const maxShares = 4
+
+// lacksController reports whether a broker could not pass a request on to its controller. Another broker may be able to.
+func lacksController(resp kmsg.Response) bool {
+	var codes []int16
+	switch r := resp.(type) {
+	case *messages.RegisterMirrorSyncTopicResponse:
+		for _, t := range r.Topics {
+			codes = append(codes, t.ErrorCode)
+		}
+	case *messages.UnregisterMirrorSyncTopicResponse:
+		codes = append(codes, r.ErrorCode)
+	case *messages.SupersedeMirrorTopicsResponse:
+		codes = append(codes, r.ErrorCode)
+	}
+	return slices.ContainsFunc(codes, isControllerError)
+}
+
+func isControllerError(code int16) bool {
+	return slices.Contains([]perr.Code{perr.NotController, perr.CoordinatorNotAvailable, perr.RequestTimedOut}, perr.Code(code))
 }
 
 // unsent says that the request left for nobody: there is nothing to withdraw and nothing to wait for.

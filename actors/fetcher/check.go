@@ -65,6 +65,10 @@ func (f *fetcher) dueChecks(now time.Time) []question {
 			f.mirror.reports.failing(c, f.mono())
 			continue
 		}
+		if !view.IsLeader && f.mirror.all.multiNode() { // the replica has not acted on its election yet
+			c.until = now.Add(c.pause.next(localPace))
+			continue
+		}
 		if f.waitsForNewer(c, view, now) {
 			continue
 		}

@@ -84,6 +84,7 @@ type assignment struct {
 	Since         time.Time        // when metadata began to state an epoch as low as that
 	WantsSync     bool
 	Rejoin        partition.Rejoin
+	LocalEpoch    core.LeaderEpoch // set only in a multi-node site
 }
 
 // asked identifies one question, so that a late answer can be told from a current one.
@@ -116,6 +117,8 @@ func (c *cursor) reassign(a assignment) (modeChanged bool) {
 	restart := a.Session != c.Session || a.SourceEpoch != c.SourceEpoch
 	modeChanged = a.Sync != c.Sync || a.Epoch != c.Epoch
 	newSession := a.Session != c.Session
+	// The controller ignores a node that does not lead, so a re-elected one has to find and report a divergence again.
+	reelected := a.LocalEpoch != c.LocalEpoch && c.phase == diverged
 	c.assignment = a
 	if modeChanged {
 		c.newMode = true
@@ -125,7 +128,7 @@ func (c *cursor) reassign(a assignment) (modeChanged bool) {
 		c.adopted, c.sourceHW, c.tracked, c.trimmed, c.forgotten = core.NoEpoch, core.Unknown, core.Unknown, core.Unknown, 0
 	}
 	// DIVERGED ends only with a session: another source epoch cannot make our data agree with it.
-	if restart && (newSession || c.phase != diverged) {
+	if restart && (newSession || c.phase != diverged) || reelected {
 		c.restart()
 	} else if c.phase == lost {
 		c.phase = unaligned // metadata knows nothing newer: ask again, after the pause lose has set

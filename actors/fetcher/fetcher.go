@@ -36,6 +36,7 @@ type fetcher struct {
 	until         time.Time   // the broker did not answer: not before
 	running       shell.Group // the loop and its requests
 	stop          context.CancelFunc
+	leader        leaderWatch
 
 	stream        *stream // nil while ordinary fetches are used
 	offered       int     // MaxStreamRequests of the response that has just arrived
@@ -126,6 +127,7 @@ func (f *fetcher) run(ctx context.Context) {
 		if now.Sub(f.watched) >= watchEvery {
 			f.watched = now
 			f.watchHome()
+			f.watchLeader(now)
 		}
 		f.work(ctx, now)
 		nap = f.nap(now)

@@ -9,8 +9,6 @@ package fetcher
 import (
 	"context"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -33,6 +31,8 @@ type Options struct {
 	Secrets *properties.Places
 	// Env runs the fetchers; the zero value is the real process.
 	Env shell.Env
+	// Node is this process's id in a multi-node site, or 0. With it, Destination must be an ImageSource.
+	Node core.ReplicaID
 }
 
 // Fetchers runs the fetchers of every mirror of one destination cluster. Its methods never block, except
@@ -47,13 +47,15 @@ type Fetchers struct {
 	stop    context.CancelFunc
 
 	syncActiveUntil atomic.Int64 // mono ns until which backlogs yield to sync records
+	reportsLostAt   atomic.Int64 // mono ns
+
+	addresses *addressBook
 
 	mu        sync.Mutex
 	closed    bool
 	mirrors   map[core.MirrorName]*mirrorRun
 	throttles map[core.ReplicaID]*throttle.Bucket
 	connect   pace
-	seen      map[string][]string // brokers of a source, by the bootstrap addresses that led to them
 	ending    shell.Group
 }
 
@@ -64,7 +66,7 @@ func New(o Options) *Fetchers {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	f := &Fetchers{options: o, ctx: ctx, stop: stop, mirrors: map[core.MirrorName]*mirrorRun{},
-		connect: connectPace, throttles: map[core.ReplicaID]*throttle.Bucket{}, seen: map[string][]string{}, sender: o.Env.RandomID()}
+		connect: connectPace, throttles: map[core.ReplicaID]*throttle.Bucket{}, addresses: newAddressBook(), sender: o.Env.RandomID()}
 	f.inBand.Store(new([]*fetcher))
 	return f
 }
@@ -113,19 +115,6 @@ func (f *Fetchers) parseConfig(settings map[string]string) (Config, error) {
 	c, err := ParseConfig(settings, f.options.Secrets)
 	c.Env = f.options.Env
 	return c, err
-}
-
-// saw remembers the brokers of a source beyond the bootstrap addresses.
-func (f *Fetchers) saw(c Config, brokers map[core.ReplicaID]string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.seen[c.Bootstrap] = slices.Sorted(maps.Values(brokers))
-}
-
-func (f *Fetchers) known(c Config) []string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.seen[c.Bootstrap]
 }
 
 // Counts may be called from any goroutine.

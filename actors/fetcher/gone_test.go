@@ -33,7 +33,12 @@ func TestOneBrokerThatLagsOrphansNothing(t *testing.T) {
 	other, dead := startPeer(t, 1), startPeer(t, 1)
 	dead.stop()
 	r.home.add(r.id(0), 1)
-	r.peer.change(func() { r.peer.others = []*peer{other, dead} })
+	list := func(others ...*peer) {
+		for _, p := range []*peer{r.peer, other} {
+			p.change(func() { p.first, p.others = r.peer, others })
+		}
+	}
+	list(other, dead)
 	r.peer.produce(0, 1, true)
 	r.mirror(1, mirror.FetchAsync)
 	r.upTo(0, 1)
@@ -55,11 +60,12 @@ func TestOneBrokerThatLagsOrphansNothing(t *testing.T) {
 	}
 	other.awaitAsked(2) // the second question comes after the first refresh has ended
 	notYet("another broker has it")
+	list(other, dead, dead)
+	other.awaitAsked(2)
 	other.change(func() { other.gone = true })
-	r.peer.change(func() { r.peer.others = []*peer{other, dead, dead} })
 	r.peer.awaitAsked(3)
 	notYet("only half of the brokers say so")
-	r.peer.change(func() { r.peer.others = []*peer{other, dead} })
+	list(other, dead)
 	r.home.await(t, "gone is reported once most of them say so", reported)
 }
 

@@ -8,10 +8,12 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"lockstep/actors/bus/facts"
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/internal/throttle"
 	"lockstep/actors/shell"
@@ -44,6 +46,12 @@ type mirrorRun struct {
 
 	added        []core.TopicID // topics whose leaders have not been looked up
 	leadersMoved bool           // since the last assignment
+	lastAsked    string         // the address that metadata was last read from
+
+	// These are set only in a multi-node site.
+	owned     map[core.PartitionID]core.LeaderEpoch // what this node fetches, with the local leader epoch
+	ownedIn   *image.Image
+	rateShare atomic.Pointer[float64]
 
 	wanted   bool // metadata is wanted before its time
 	watched  time.Time
@@ -82,7 +90,7 @@ type (
 
 func newMirrorRun(f *Fetchers, name core.MirrorName) *mirrorRun {
 	return &mirrorRun{all: f, env: f.options.Env, changed: map[core.TopicID]int32{}, name: name, log: f.options.Log.With("mirror", name), ctx: f.ctx, count: &f.count, inbox: newInbox(),
-		reports: newReports(f.options.Env, name, f.options.Destination, &f.health), topics: map[core.TopicID]mirror.FetchTopic{},
+		reports: newReports(f.options.Env, name, f.options.Destination, &f.health), topics: map[core.TopicID]mirror.FetchTopic{}, owned: map[core.PartitionID]core.LeaderEpoch{},
 		leaders: map[core.PartitionID]leadership{}, brokers: map[core.ReplicaID]string{}, fetchers: map[core.ReplicaID]*fetcher{}}
 }
 
@@ -94,7 +102,7 @@ func (m *mirrorRun) refresh() { m.inbox.put(refresh{}) }
 
 func (m *mirrorRun) run() {
 	var reporter shell.Group
-	reporter.Go(m.env, func() { m.reports.run(m.ctx.Done()) })
+	reporter.Go(m.env, func() { m.reports.run(m.all.reportInterval(), m.ctx.Done()) })
 	for nap := time.Duration(0); m.env.WaitFor(nap, m.ctx.Done(), m.inbox.ready) != 0; nap = m.nap(m.env.Now()) {
 		changed := false
 		for _, msg := range m.inbox.take() {
@@ -102,7 +110,8 @@ func (m *mirrorRun) run() {
 		}
 		m.pollPatterns()
 		m.locateAdded()
-		if changed {
+		m.followLocalLeaders()
+		if changed || len(m.changed) > 0 {
 			m.announceSource()
 			m.assignChanged()
 		}
@@ -139,7 +148,7 @@ func (m *mirrorRun) receive(msg any) (changed bool) {
 			if c.ThrottledRate != m.config.ThrottledRate {
 				m.throttle = throttle.Bucket{}
 			}
-			m.config = c
+			m.config, m.lastAsked = c, ""
 			m.leaders = map[core.PartitionID]leadership{}
 			m.wanted = true
 		}
@@ -153,7 +162,7 @@ func (m *mirrorRun) receive(msg any) (changed bool) {
 			delete(m.topics, msg.Topic)
 			return true
 		}
-		if _, known := m.topics[msg.Topic]; !known {
+		if old, known := m.topics[msg.Topic]; !known || msg.Partitions > old.Partitions {
 			m.added = append(m.added, msg.Topic)
 		}
 		m.topics[msg.Topic] = msg
@@ -240,38 +249,6 @@ func (m *mirrorRun) dial(ctx context.Context, addr string) (*Conn, error) {
 	return cn, nil
 }
 
-// tryBrokers calls read with a connection to one broker after the other, known ones first, until one
-// succeeds.
-func (m *mirrorRun) tryBrokers(read func(context.Context, *Conn) error) error {
-	addrs := m.config.Addresses()
-	for _, a := range shell.Entries(m.env, m.brokers) {
-		addrs = append(addrs, a)
-	}
-	var last error
-	tried := map[string]bool{}
-	for _, a := range addrs {
-		if tried[a] || m.ctx.Err() != nil {
-			continue
-		}
-		tried[a] = true
-		last = func() error {
-			ctx, cancel := m.env.WithTimeout(m.ctx, min(m.config.RequestTimeout, metadataTimeout))
-			defer cancel()
-			cn, err := m.dial(ctx, a)
-			if err != nil {
-				return err
-			}
-			defer cn.Close()
-			return read(ctx, cn)
-		}()
-		if last == nil {
-			return nil
-		}
-		last = fmt.Errorf("%s: %w", a, last)
-	}
-	return last
-}
-
 // metadataTimeout is short: another broker may answer at once.
 const metadataTimeout = 5 * time.Second
 
@@ -300,7 +277,7 @@ func (m *mirrorRun) place(topics iter.Seq[core.TopicID]) map[core.ReplicaID]map[
 		for i := range t.Partitions {
 			id := core.PartitionID{Topic: t.Topic, Index: i}
 			l, ok := m.leaders[id]
-			if !ok || m.brokers[l.broker] == "" {
+			if !ok || m.brokers[l.broker] == "" || !m.owns(id) {
 				continue
 			}
 			if per[l.broker] == nil {
@@ -308,7 +285,7 @@ func (m *mirrorRun) place(topics iter.Seq[core.TopicID]) map[core.ReplicaID]map[
 			}
 			per[l.broker][id] = assignment{ID: id, Topic: t.Name, Session: t.Session, Sync: t.Mode == mirror.FetchSync,
 				Epoch: t.Epoch, Incarnation: t.Incarnation, FollowUnclean: t.FollowUnclean, Accept: slices.Contains(t.Accept, i), SourceEpoch: l.epoch, Since: l.since, Rejoin: t.Rejoin(i),
-				WantsSync: t.WantsSync}
+				WantsSync: t.WantsSync, LocalEpoch: m.owned[id]}
 		}
 	}
 	return per
@@ -345,7 +322,9 @@ func (m *mirrorRun) failAll(code perr.Code, text string) {
 	now := m.home().Now().Mono
 	for _, t := range m.topics {
 		for i := range t.Partitions {
-			m.reports.failed(core.PartitionID{Topic: t.Topic, Index: i}, t.Session, now, code, text)
+			if id := (core.PartitionID{Topic: t.Topic, Index: i}); m.owns(id) {
+				m.reports.failed(id, t.Session, now, code, text)
+			}
 		}
 	}
 }

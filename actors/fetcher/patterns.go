@@ -65,7 +65,7 @@ func (m *mirrorRun) stopPoller() {
 func (p *patternPoller) loop(ctx context.Context) {
 	var pause backoff
 	for attempt := 0; ; attempt++ {
-		addrs := slices.Concat(p.config.Addresses(), p.run.all.known(p.config))
+		addrs := p.run.all.addresses.list(p.config)
 		wait := patternRetry
 		if err := p.session(ctx, addrs[attempt%len(addrs)], &pause); err != nil {
 			p.run.log.Debug("pattern registration failed", "error", err)
@@ -97,6 +97,9 @@ func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff
 		cancel()
 		if err != nil {
 			return err
+		}
+		if isControllerError(resp.ErrorCode) {
+			return fmt.Errorf("%s has no controller: %s", addr, patternProblem(resp))
 		}
 		pause.reset()
 		req.Revision = resp.Revision

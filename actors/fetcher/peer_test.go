@@ -31,6 +31,7 @@ type peer struct {
 	logs   []*peerLog
 	gone   bool    // the topic does not exist
 	others []*peer // brokers of the same cluster
+	first  *peer   // broker 1 of that cluster; nil: this one
 	asked  int     // how often metadata of the topic was asked for
 	newest int16   // of Fetch
 	script func(q peerFetch, p *messages.FetchResponsePartition)
@@ -281,7 +282,7 @@ func (p *peer) metadata(req *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
 	resp.ClusterID = &p.cluster
 	b := kmsg.NewMetadataResponseBroker()
-	addr := p.ln.Addr().(*net.TCPAddr)
+	addr := cmp.Or(p.first, p).ln.Addr().(*net.TCPAddr)
 	b.NodeID, b.Host, b.Port = 1, "127.0.0.1", int32(addr.Port)
 	resp.Brokers = append(resp.Brokers, b)
 	for i, other := range p.others {

@@ -37,6 +37,7 @@ func (f *fetcher) receiveFetch(m fetched, now time.Time) {
 		return
 	}
 	f.pause.reset()
+	f.leader.heardAt = now
 	defer f.obeyThrottle(m, now)
 	f.offered = int(m.resp.MaxStreamRequests)
 	f.laggards = now.Add(laggardWait)
@@ -97,6 +98,7 @@ func (f *fetcher) receivePartition(c *cursor, q asked, p *messages.FetchResponse
 		return
 	}
 	f.heed(c, q, p)
+	f.leader.observe(p, q.sync, now)
 	if code := perr.Code(p.ErrorCode); code != 0 {
 		f.refused(c, q, code, "", now)
 		return
@@ -264,8 +266,15 @@ func (f *fetcher) followsUnclean(c *cursor) bool {
 // ask hands a command to the replica that leads at home; its answer comes through the inbox.
 func (f *fetcher) ask(c *cursor, q asked, build func(core.RequestID) partition.Command, now time.Time) {
 	id, attempt, box := c.ID, c.attempt, f.inbox
+	adopts, session, before := c.phase == aligning, c.Session, c.cut
 	q.charge.hold()
-	if !f.mirror.home().Ask(id, build, func(reply any) { box.put(answered{c, attempt, q, reply}) }) {
+	if !f.mirror.home().Ask(id, build, func(reply any) {
+		// A truncation is reported here, because an election may remove the cursor before the loop sees the reply.
+		if a, ok := reply.(partition.MirrorAnswered); ok && adopts && a.Outcome == partition.MirrorOK {
+			f.mirror.reports.adopted(id, session, before, a)
+		}
+		box.put(answered{c, attempt, q, reply})
+	}) {
 		f.release(q.charge)
 		f.mirror.count.localStale.Add(1)
 		c.fail(now, perr.NotLeaderOrFollower, "the partition has no leader on this cluster")
@@ -338,7 +347,6 @@ const epochHeadroom = 10
 func (f *fetcher) accepted(c *cursor, q asked, a partition.MirrorAnswered, now time.Time) {
 	if c.phase == aligning {
 		f.mirror.count.adoptions.Add(1)
-		f.mirror.reports.adopted(c, c.cut, a)
 		c.adopted, c.agreed, c.Window = c.SourceEpoch, core.NoEpoch, NewWindow(a.LEO)
 		f.adopted = append(f.adopted, c.ID) // the leader that answered may have been replaced already
 		c.tracked, c.trimmed, c.forgotten = core.Unknown, core.Unknown, 0

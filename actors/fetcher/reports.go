@@ -42,10 +42,10 @@ func newReports(env shell.Env, name core.MirrorName, to Destination, h *health) 
 }
 
 // run flushes until quit is closed.
-func (r *reports) run(quit <-chan struct{}) {
+func (r *reports) run(every time.Duration, quit <-chan struct{}) {
 	for r.env.Wait(quit, r.ready) != 0 {
 		r.flush()
-		r.env.WaitFor(reportEvery, quit)
+		r.env.WaitFor(every, quit)
 	}
 }
 
@@ -151,21 +151,21 @@ func (r *reports) rejected(c *cursor, text string) {
 }
 
 // reset tells the mirror that a promise about the partition's data is void (R2, R11).
-func (r *reports) reset(c *cursor, text string) {
-	r.to.Tell(r.name, mirror.ReportReset{ID: c.ID, Session: c.Session, Text: text})
+func (r *reports) reset(id core.PartitionID, session core.MirrorSession, text string) {
+	r.to.Tell(r.name, mirror.ReportReset{ID: id, Session: session, Text: text})
 }
 
 // adopted looks at what an adoption cut. A clean election may cut below a floor, because sync mode reads
 // past HW: nothing that was acknowledged went. Any other cut below a floor or below the source's HW ends
 // what was promised of the data (R11).
-func (r *reports) adopted(c *cursor, before cut, a partition.MirrorAnswered) {
+func (r *reports) adopted(id core.PartitionID, session core.MirrorSession, before cut, a partition.MirrorAnswered) {
 	switch {
 	case a.Reset:
-		r.reset(c, a.Text)
+		r.reset(id, session, a.Text)
 	case a.BelowFloor && !before.clean:
-		r.reset(c, a.Text)
+		r.reset(id, session, a.Text)
 	case a.LEO < before.hw:
-		r.reset(c, fmt.Sprintf("truncated below the local high watermark %d to offset %d to follow the source", before.hw, a.LEO))
+		r.reset(id, session, fmt.Sprintf("truncated below the local high watermark %d to offset %d to follow the source", before.hw, a.LEO))
 	}
 }
 

@@ -20,8 +20,6 @@ const (
 	// asyncWait bounds how old an idle partition's newest answer gets: lag zero is measured against one
 	// younger than a second (C7).
 	asyncWait = 500 * time.Millisecond
-	// renewedByNATS is how many partitions of a source broker may rely on repeats over NATS to keep their claim.
-	renewedByNATS = 32
 	// idFetchVersion is the first Fetch that names topics by id.
 	idFetchVersion = 13
 )
@@ -80,9 +78,8 @@ func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 		if sync {
 			addReplicas(req, m, c)
 			fl.needsNATS = !inBand
-			if len(f.cursors) > renewedByNATS {
-				wait = min(wait, f.refreshInterval(c, nil))
-			}
+			// Evidence over NATS cannot renew the claim if the link goes to another node than the partition's leader.
+			wait = min(wait, f.refreshInterval(c, nil))
 		}
 	}
 	if len(fl.asked) == 0 {

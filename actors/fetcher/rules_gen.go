@@ -6,9 +6,12 @@ package fetcher
 
 import "lockstep/actors/core/rules"
 
+var askBrokersInTurn = rules.Kept("R3 askBrokersInTurn")
 var checkAnotherIncarnation = rules.Kept("R3 checkAnotherIncarnation")
+var distrustUnusedMetadata = rules.Kept("R3 distrustUnusedMetadata")
 var fenceAnswers = rules.Kept("R3 fenceAnswers")
 var fenceSubscriptions = rules.Kept("R3 fenceSubscriptions")
+var lookForSuccessor = rules.Kept("R3 lookForSuccessor")
 var lowerEpochMustLast = rules.Kept("R3 lowerEpochMustLast")
 var reportsOfAdoptedEpoch = rules.Kept("R3 reportsOfAdoptedEpoch")
 var confirmOneAppend = rules.Kept("R5 confirmOneAppend")

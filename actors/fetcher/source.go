@@ -262,14 +262,17 @@ func (m *mirrorRun) readMetadata(ctx context.Context, conn *Conn) error {
 	if err := m.config.checkCluster(all.cluster); err != nil {
 		return err
 	}
-	m.brokers = all.brokers
-	m.all.saw(m.config, all.brokers)
-	m.readLeaders(all, now)
+	stale := m.readLeaders(all, now)
+	m.updateBrokers(all, stale)
 	url, err := natsURL(ctx, conn, all, conn.addr)
 	if err != nil {
 		return err
 	}
-	m.source = facts.Source{Cluster: all.cluster, Broker: conn.addr, NATSURL: url, Grants: conn.newest(messages.KeyOpenMirrorLink) >= 0}
+	// Each node of a multi-node source has its own NATS. A link that works is not moved.
+	if conn.addr == m.source.Broker || !m.links().Connected(m.name) || m.source.Cluster == "" {
+		m.source = facts.Source{Cluster: all.cluster, Broker: conn.addr, NATSURL: url, Grants: conn.newest(messages.KeyOpenMirrorLink) >= 0}
+		m.all.addresses.prefer(m.config, conn.addr)
+	}
 	m.announceSource()
 	if looks {
 		m.watched = now
@@ -280,7 +283,8 @@ func (m *mirrorRun) readMetadata(ctx context.Context, conn *Conn) error {
 	return m.findGone(ctx, conn, all)
 }
 
-func (m *mirrorRun) readLeaders(md metadata, now time.Time) {
+// readLeaders reports whether the response has an older epoch than an earlier one.
+func (m *mirrorRun) readLeaders(md metadata, now time.Time) (stale bool) {
 	for _, t := range md.topics {
 		if mirrored, ok := m.topics[t.TopicID]; ok && t.ErrorCode == 0 && len(t.Partitions) > int(mirrored.Partitions) {
 			m.home().Tell(m.name, mirror.ReportPartitions{Topic: t.TopicID, Count: int32(len(t.Partitions))})
@@ -292,6 +296,7 @@ func (m *mirrorRun) readLeaders(md metadata, now time.Time) {
 				continue
 			}
 			known, ok := m.leaders[id]
+			stale = stale || ok && epoch < known.epoch
 			m.leadersMoved = m.leadersMoved || !ok || epoch != known.epoch || leader != known.broker
 			switch {
 			case !ok || epoch > known.epoch:
@@ -306,6 +311,7 @@ func (m *mirrorRun) readLeaders(md metadata, now time.Time) {
 			}
 		}
 	}
+	return stale
 }
 
 // observe tells the mirror which topics of the source match its patterns and are not mirrored yet.

@@ -80,7 +80,7 @@ func (m *mirrorRun) retryLeaderless(now time.Time) {
 	for _, t := range m.topics {
 		for i := range t.Partitions {
 			id := core.PartitionID{Topic: t.Topic, Index: i}
-			if leader, known := m.leaders[id]; known && m.brokers[leader.broker] != "" {
+			if leader, known := m.leaders[id]; known && m.brokers[leader.broker] != "" || !m.owns(id) {
 				continue
 			}
 			m.reports.failed(id, t.Session, m.home().Now().Mono, perr.LeaderNotAvailable,

@@ -143,6 +143,7 @@ func (f *fetcher) receiveStream(m streamResponse, now time.Time) {
 		return
 	}
 	s.inFlight--
+	f.leader.heardAt = now
 	s.rtt.observe(m.transit, 500*time.Millisecond, now)
 	s.baseRTT.observe(m.transit, 10*time.Second, now)
 	if m.renew {
@@ -226,6 +227,9 @@ func (f *fetcher) watchLink() {
 	s.inBand = inBand
 	if f.watchFloors(inBand); !inBand {
 		return
+	}
+	if s.subscriptions > 0 {
+		f.mirror.refresh() // another node of the source may offer a link
 	}
 	for id := range shell.Entries(f.env, f.cursors) {
 		f.sendFloor(id)

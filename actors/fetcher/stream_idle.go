@@ -44,7 +44,7 @@ func (f *fetcher) refreshDue(now time.Time) {
 	slices.SortStableFunc(due, func(a, b *subscription) int { return slices.Compare(a.id.Topic[:], b.id.Topic[:]) })
 	for len(due) > 0 {
 		topic := due[0].id.Topic
-		local, failedAt := f.localTopic(topic), f.mirror.reports.lastFailed(topic)
+		local, failedAt := f.localTopic(topic), max(f.mirror.reports.lastFailed(topic), f.mirror.all.reportsLostAt.Load())
 		var idle []*subscription
 		for ; len(due) > 0 && due[0].id.Topic == topic; due = due[1:] {
 			if sub := due[0]; sub.idle.ok && sub.idle.local == local && sub.idle.asked > failedAt {

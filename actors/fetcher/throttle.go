@@ -30,7 +30,7 @@ func (f *Fetchers) brokerBucket(id core.ReplicaID) *throttle.Bucket {
 // limits returns the limits that apply to a partition.
 func (f *fetcher) limits(c *cursor) (limits []rateLimit) {
 	m := f.mirror
-	if rate := m.config.ThrottledRate; rate > 0 {
+	if rate := m.throttledRate(); rate > 0 {
 		limits = append(limits, rateLimit{&m.throttle, rate})
 	}
 	if rate := m.all.options.ThrottledRate; rate > 0 {
