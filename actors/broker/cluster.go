@@ -1,4 +1,5 @@
-// Package broker assembles a site in one process: a node for each volume, one control plane, and the seams between them.
+// Package broker assembles a site from nodes, a control plane and the seams between them. A single-process site has a
+// node for each volume. With Options.Site, the process is one node and hosts the control plane while it is elected.
 //
 // Send requests with shell.Ask or shell.Call to a Replica, or to one of Cluster's targets: ToController,
 // ToRegistration, ToMirror, ToGroups and ToTransactions. Reply functions run on an actor's goroutine and must not block.
@@ -6,6 +7,7 @@ package broker
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 
@@ -17,6 +19,7 @@ import (
 	"lockstep/actors/internal/control"
 	"lockstep/actors/internal/node"
 	"lockstep/actors/internal/seam"
+	"lockstep/actors/internal/site"
 	"lockstep/actors/internal/stats"
 	"lockstep/actors/shell"
 	"lockstep/journal/quarantine"
@@ -34,22 +37,27 @@ type (
 
 	FloorWatcher = control.FloorWatcher
 	MetadataSync = control.MetadataSync
-	plane        = control.Plane
 )
 
 // Cluster is all brokers of this process. It also has the methods of their control plane.
 type Cluster struct {
-	*plane
+	plane
+	control controlPlane
+	hooks   *site.TermHooks
 	stats   *stats.Recorder
 	system  *shell.System
-	server  control.Server
-	nodes   seam.Local
 	brokers []*Broker
+
+	site   *site.Site     // multi-node only
+	server control.Server // single-process only, as is nodes
+	nodes  seam.Local
 }
 
 // Start replays the control plane and then all volumes, and holds elections. It returns when every broker acts on their
 // result. The caller closes Volumes and Control, after Close.
-func Start(o Options) (*Cluster, error) {
+func Start(o Options) (*Cluster, error) { return Join(context.Background(), o) }
+
+func startSingleProcess(o Options) (*Cluster, error) {
 	c := assemble(o)
 	replayed, err := c.server.Replay()
 	if err != nil {
@@ -62,34 +70,49 @@ func Start(o Options) (*Cluster, error) {
 	})
 	c.eachNode(func(_ int, n *node.Node) { n.Serve() })
 	c.server.Serve()
+	c.hooks.Begin()
 	c.brokers[0].node().RefillProducerIDs(func(*shell.Failed) {}) // establishes ProducerPrefix
 	return c, nil
 }
 
-func assemble(o Options) *Cluster {
-	recorder := stats.NewRecorder(o.Clock)
-	c := &Cluster{system: shell.NewSystem(o.Clock, o.Logger), stats: recorder}
+func newCluster(o Options) *Cluster {
+	c := &Cluster{system: shell.NewSystem(o.Clock, o.Logger), stats: stats.NewRecorder(o.Clock), hooks: &site.TermHooks{Env: o.Env}}
 	c.system.Env = o.Env
 	if o.Exit != nil {
 		c.system.Exit = o.Exit
 	}
-	if o.Quarantine == nil {
-		o.Quarantine = quarantine.Write
-	}
-	c.server = control.New(c.system, &c.nodes, control.Config{
-		Cluster: o.Cluster, Log: o.Control, Stats: recorder, Settings: o.Settings, Groups: o.Groups, Mirrors: o.Mirrors,
+	return c
+}
+
+func (c *Cluster) controlConfig(o Options) control.Config {
+	return control.Config{
+		Cluster: o.Cluster, Log: o.Control, Stats: c.stats, Settings: o.Settings, Groups: o.Groups, Mirrors: o.Mirrors,
 		MetadataSync: o.MetadataSync, NoGating: o.NoGating, PromiseRelease: o.PromiseRelease,
 		Transactions: cmp.Or(o.Transactions, transaction.DefaultSettings()),
 		SwitchoverMs: cmp.Or(max(o.SwitchoverMs, 0), DefaultSwitchoverMs),
-	})
-	c.plane = c.server.Plane
+	}
+}
+
+func (c *Cluster) nodeConfigs(o Options) []node.Config {
+	if o.Quarantine == nil {
+		o.Quarantine = quarantine.Write
+	}
 	cleaning := cleaner.Config{RetentionCheckMs: cmp.Or(max(o.RetentionCheckMs, 0), DefaultRetentionCheckMs), Turn: make(chan struct{}, 1)}
-	for _, v := range o.Volumes {
-		n := node.New(c.system, o.Intercept.control(v.ID, c.server), &c.nodes, node.Config{
-			Volume: node.Volume(v), Cleaner: cleaning, Stats: recorder, CacheBytes: cacheBytes / len(o.Volumes), Settings: o.Settings,
+	return convert(o.Volumes, func(v Volume) node.Config {
+		return node.Config{
+			Volume: node.Volume(v), Cleaner: cleaning, Stats: c.stats, CacheBytes: cacheBytes / len(o.Volumes), Settings: o.Settings,
 			Unsynced: o.Mirrors.Unsynced, Reopen: o.Reopen, VolumeLost: o.VolumeLost, Quarantine: o.Quarantine,
-			FloorMoved: c.server.FloorMoved, GatesChanged: c.server.GatesChanged,
-		})
+		}
+	})
+}
+
+func assemble(o Options) *Cluster {
+	c := newCluster(o)
+	c.server = control.New(c.system, &c.nodes, c.controlConfig(o))
+	c.plane, c.control = c.server, c.server
+	for _, config := range c.nodeConfigs(o) {
+		config.FloorMoved, config.GatesChanged = c.server.FloorMoved, c.server.GatesChanged
+		n := node.New(c.system, o.Intercept.control(config.ID, c.server), &c.nodes, config)
 		c.brokers, c.nodes.Nodes = append(c.brokers, (*Broker)(n)), append(c.nodes.Nodes, o.Intercept.node(n))
 	}
 	return c
@@ -107,6 +130,11 @@ func (c *Cluster) eachNode(f func(i int, n *node.Node)) {
 // Close ends every actor. Accepted commands are made durable and answered, waiting requests fail, and snapshots are
 // queued. Close listeners, fetchers and the bus before it, and journals after it.
 func (c *Cluster) Close() {
+	if c.site != nil {
+		c.site.Close()
+		return
+	}
+	c.hooks.End()
 	c.server.Close(func() { c.eachNode(func(_ int, n *node.Node) { n.Close() }) })
 }
 
@@ -115,11 +143,14 @@ func (c *Cluster) Attach(fetchers Fetchers, bus Bus) { c.plane.Attach(fetchers, 
 
 // Evidence returns what this source may tell destinations about a partition, or false if its leader cannot vouch yet.
 func (c *Cluster) Evidence(id core.PartitionID) (Evidence, bool) {
-	e, ok := c.plane.Evidence(id)
+	if c.site != nil {
+		return Evidence{}, false
+	}
+	e, ok := c.server.Evidence(id)
 	return Evidence(e), ok
 }
 
-// Brokers are all brokers by id, stopped ones included.
+// Brokers are the brokers of this process by id, stopped ones included.
 func (c *Cluster) Brokers() []*Broker { return c.brokers }
 
 // Broker looks one up.
@@ -132,7 +163,7 @@ func (c *Cluster) Broker(id core.ReplicaID) (*Broker, bool) {
 	return nil, false
 }
 
-// Leader is the replica that leads a partition in the newest image, if it is running.
+// Leader is the replica that leads a partition in the newest image, if it is running in this process.
 func (c *Cluster) Leader(id core.PartitionID) (*Replica, bool) {
 	if b, ok := c.Broker(c.Newest().Leader(id)); ok {
 		return b.Replica(id)
@@ -151,7 +182,7 @@ func (c *Cluster) Snapshot(id core.ReplicaID) {
 	if b, ok := c.Broker(id); ok {
 		b.node().Snapshot()
 	}
-	c.server.Snapshot()
+	c.control.Snapshot()
 }
 
 // StopBroker closes a broker's replicas and fences it. The reply is controller.Done; see shell.Typed. The volume stays

@@ -58,7 +58,10 @@ type Options struct {
 	VolumeLost func(core.ReplicaID, error)
 	// Exit ends the process: the control quorum is lost, or actors panic over and over. Nil: os.Exit(3).
 	Exit func(reason string)
-	// Intercept sees the messages on the seams. Nil delivers them directly.
+	// Site makes this process one node of a multi-node site. Volumes then has one entry, whose ID is the node's, and
+	// Control is not used.
+	Site *Site
+	// Intercept sees the messages on the seams of a single process. Nil delivers them directly.
 	Intercept Interceptor
 	// Quarantine stores records before they are truncated. Nil: quarantine.Write.
 	Quarantine func(dir string, note quarantine.Note, content func(io.Writer) error) (path string, err error)

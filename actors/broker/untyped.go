@@ -66,7 +66,7 @@ func (c *Cluster) TransactionShard(shard int32, build func(core.RequestID) trans
 // Registration with a nil reply sends a command that has no response.
 func (c *Cluster) Registration(build func(core.RequestID) registration.Command, reply func(any)) {
 	if reply == nil {
-		c.server.Report(build(0))
+		c.control.Report(build(0))
 		return
 	}
 	c.ToRegistration().Ask(build, reply)
@@ -78,5 +78,5 @@ func (c *Cluster) Mirror(name core.MirrorName, build func(core.RequestID) mirror
 	if reply != nil {
 		ref = c.system.NextRequest()
 	}
-	c.server.SendMirror(name, ref, build(ref), reply)
+	c.control.SendMirror(name, ref, build(ref), reply)
 }

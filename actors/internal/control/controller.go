@@ -22,6 +22,7 @@ func (c *Plane) spawnController(replayed chan<- []image.Fact) {
 		ID: "controller", Machine: controller.Machine(), Level: slog.LevelInfo,
 		Timer:   func(controller.Effect) (int64, bool) { return 0, false },
 		Perform: c.performController,
+		Routine: func(ev controller.Event) bool { _, periodic := ev.(controller.VolumeMarked); return periodic },
 		Observe: c.MetadataSync().ControllerEvent,
 		Started: func(s *controller.State, again bool) {
 			if again {
@@ -60,7 +61,7 @@ func (c *Plane) performController(f controller.Effect) {
 	case controller.ISRRefused:
 		c.tellHighWatermark(e.Leader, e.ID, highwater.ISRRefused{PartitionEpoch: e.PartitionEpoch})
 	case controller.DropReplica:
-		if n, ok := c.nodes.Node(e.Replica); ok {
+		if n, ok := c.hosts.Host(e.Replica); ok {
 			n.Drop(e.ID)
 		}
 	case controller.HandOver:
@@ -85,7 +86,7 @@ func (c *Plane) handOver(e controller.HandOver) {
 // finishReassignment retries until the controller responds, because the partition may have no running leader.
 func (c *Plane) finishReassignment(e controller.HandOver) {
 	shell.Ask(c.controller, controller.FinishReassignment{ID: e.ID, Closed: e.Leader, Logs: c.logEnds(e.ID)}, func(_ controller.Done, failed *shell.Failed) {
-		if failed != nil {
+		if failed != nil && !c.ended() {
 			c.system.After(handOverRetry, func() { c.finishReassignment(e) })
 		} else if n, ok := c.nodes.Node(e.Leader); ok {
 			n.Resume(e.ID)
@@ -172,7 +173,7 @@ func (c *Plane) allocateProducerIDs(cmd controller.AllocateProducerIDs, reply fu
 				c.allocateProducerIDs(cmd, reply)
 				return
 			}
-			c.prefix.Store(prefix)
+			c.share(nil, func(s *Shared) { s.ProducerPrefix = prefix })
 		}
 		reply(block, failed)
 	})
@@ -188,4 +189,4 @@ func (c Server) SawProducerIDs(highest map[int32]int64) {
 }
 
 // ProducerPrefix is the upper half of every producer id of this cluster, or -1 until the first block is allocated.
-func (c *Plane) ProducerPrefix() int32 { return c.prefix.Load() }
+func (c *View) ProducerPrefix() int32 { return c.shared.Load().ProducerPrefix }

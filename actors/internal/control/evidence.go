@@ -35,7 +35,11 @@ type Evidence struct {
 // and in an image, in this order, or a newer epoch: either shows in a check made after T, so T vouches
 // for nothing that was acknowledged without us (model G5).
 func (c *Plane) Evidence(id core.PartitionID) (e Evidence, ok bool) {
-	t := mirror.ClaimTime{Clock: c.Now().Wall, Index: int64(c.controller.Durable())}
+	return c.EvidenceAt(mirror.ClaimTime{Clock: c.Now().Wall, Index: int64(c.controller.Durable())}, id)
+}
+
+// EvidenceAt is Evidence for a view that is known to hold everything published before t.
+func (c *View) EvidenceAt(t mirror.ClaimTime, id core.PartitionID) (e Evidence, ok bool) {
 	leader, status, ok := c.leader(id)
 	if !ok {
 		return e, false

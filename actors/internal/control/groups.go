@@ -44,12 +44,12 @@ func (c Server) TruncateOffsets(id core.PartitionID, end core.Offset) (err error
 }
 
 // GroupOwner is the broker that serves a group, as img sees it; NoReplica while none is live.
-func (c *Plane) GroupOwner(img *image.Image, groupID string) core.ReplicaID {
+func (c *View) GroupOwner(img *image.Image, groupID string) core.ReplicaID {
 	return img.ShardOwner(group.Shard(groupID))
 }
 
 // GroupShards lists the shards that img gives to a broker.
-func (c *Plane) GroupShards(img *image.Image, owner core.ReplicaID) []int32 {
+func (c *View) GroupShards(img *image.Image, owner core.ReplicaID) []int32 {
 	return shardsOf(img, owner, group.Shards)
 }
 

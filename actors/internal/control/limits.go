@@ -14,7 +14,7 @@ import (
 // limit is a setting that bounds the whole cluster. Where brokers differ, the lowest value counts.
 func (c *Plane) limit(setting string) int64 {
 	lowest, set := int64(math.MaxInt64), c.Newest().Settings
-	for _, n := range c.nodes.Nodes {
+	for _, n := range c.hosts.All() {
 		lowest = min(lowest, controller.Layers{Broker: set[n.ID()], Cluster: set[core.NoReplica], Static: c.config.Settings}.Number(setting))
 	}
 	return lowest

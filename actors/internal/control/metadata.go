@@ -35,7 +35,7 @@ func (noMetadataSync) CleanLimit(_ *image.Image, _ core.PartitionID, hw core.Off
 }
 
 // MetadataSync returns Options.MetadataSync, or an implementation that does nothing.
-func (c *Plane) MetadataSync() MetadataSync {
+func (c *View) MetadataSync() MetadataSync {
 	if c.config.MetadataSync == nil {
 		return noMetadataSync{}
 	}
@@ -43,7 +43,7 @@ func (c *Plane) MetadataSync() MetadataSync {
 }
 
 // CleanLimit is MetadataSync.CleanLimit for a broker whose image may lag behind the settings that were confirmed.
-func (c Server) CleanLimit(img *image.Image, id core.PartitionID, hw core.Offset) core.Offset {
+func (c *View) CleanLimit(img *image.Image, id core.PartitionID, hw core.Offset) core.Offset {
 	limit := c.MetadataSync().CleanLimit(img, id, hw)
 	if newest, known := c.Newest().Topic(id.Topic); !known || !maps.Equal(newest.Config, img.Topics[id.Topic].Config) {
 		return core.Unknown

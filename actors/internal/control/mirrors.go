@@ -53,18 +53,22 @@ func (c Server) SendMirror(name core.MirrorName, ref core.RequestID, cmd mirror.
 		}
 		m = c.spawnMirror(name)
 	}
-	if reply == nil {
+	switch {
+	case m != nil && reply == nil:
 		m.Tell(cmd)
-	} else {
+	case m != nil:
 		m.AskAs(ref, cmd, reply)
+	case reply != nil:
+		reply(shell.Failed{Code: perr.NotController, Text: errEnded.Error()})
 	}
 }
 
-// Mirrors lists the names of all mirrors, deleted ones included, in order.
-func (c *Plane) Mirrors() []core.MirrorName {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return slices.Sorted(maps.Keys(c.mirrors))
+func (c *Plane) shareMirrors() {
+	c.share(nil, func(s *Shared) {
+		c.mu.RLock()
+		defer c.mu.RUnlock()
+		s.Mirrors = slices.Sorted(maps.Keys(c.mirrors))
+	})
 }
 
 func (c *Plane) mirror(name core.MirrorName) *shell.Ref[mirror.Command] {
@@ -79,10 +83,12 @@ func (c *Plane) tellMirrors(cmd mirror.Command) {
 	}
 }
 
+// spawnMirror returns nil after Close, because the next term will need the actor's name.
 func (c *Plane) spawnMirror(name core.MirrorName) *shell.Ref[mirror.Command] {
+	defer c.shareMirrors()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if m := c.mirrors[name]; m != nil {
+	if m := c.mirrors[name]; m != nil || c.closed {
 		return m
 	}
 	count := c.config.Stats.MirrorObserver(name)
@@ -152,7 +158,7 @@ func (c *Plane) performMirror(self *shell.Ref[mirror.Command], f mirror.Effect) 
 }
 
 // LocalTopic describes the topic that has a source topic's name, or else its id, in the newest image.
-func (c *Plane) LocalTopic(source mirror.SourceTopic) mirror.LocalTopic {
+func (c *View) LocalTopic(source mirror.SourceTopic) mirror.LocalTopic {
 	return orders.LocalTopic(c.Newest(), source, func(id core.PartitionID) int64 {
 		if _, status, ok := c.leader(id); ok {
 			return int64(status.View.LEO - status.View.LogStart)

@@ -15,8 +15,8 @@ import (
 const fullCheckInterval = 100 * time.Millisecond
 
 // leader returns the node that leads a partition in the newest image, if its replica is running.
-func (c *Plane) leader(id core.PartitionID) (n seam.Node, status seam.Status, ok bool) {
-	if n, ok = c.nodes.Node(c.Newest().Leader(id)); ok {
+func (c *View) leader(id core.PartitionID) (n seam.Host, status seam.Status, ok bool) {
+	if n, ok = c.hosts.Host(c.Newest().Leader(id)); ok {
 		status, ok = n.Status(id)
 	}
 	return n, status, ok
@@ -24,35 +24,35 @@ func (c *Plane) leader(id core.PartitionID) (n seam.Node, status seam.Status, ok
 
 // logEnds collects the durable ends of the given partitions, or of all, for an election.
 func (c *Plane) logEnds(ids ...core.PartitionID) (ends []controller.ReplicaLog) {
-	for _, n := range c.nodes.Nodes {
+	for _, n := range c.hosts.All() {
 		ends = append(ends, n.LogEnds(ids...)...)
 	}
 	return ends
 }
 
-func (c *Plane) tellHighWatermark(node core.ReplicaID, id core.PartitionID, cmd highwater.Command) {
-	if n, ok := c.nodes.Node(node); ok {
+func (c *View) tellHighWatermark(node core.ReplicaID, id core.PartitionID, cmd highwater.Command) {
+	if n, ok := c.hosts.Host(node); ok {
 		n.TellHighWatermark(id, cmd)
 	}
 }
 
 // ReportFloor forwards a destination's report to the leader. Without one it is dropped, and the destination repeats it.
-func (c *Plane) ReportFloor(id core.PartitionID, report highwater.ReportFloor) {
+func (c *View) ReportFloor(id core.PartitionID, report highwater.ReportFloor) {
 	c.tellHighWatermark(c.Newest().Leader(id), id, report)
 }
 
 // ReportReplicas is ReportFloor for a destination that speaks only the KIP (R14).
-func (c *Plane) ReportReplicas(id core.PartitionID, report highwater.ReportReplicas) {
+func (c *View) ReportReplicas(id core.PartitionID, report highwater.ReportReplicas) {
 	c.tellHighWatermark(c.Newest().Leader(id), id, report)
 }
 
 // LowWatermark is the lowest durable log start among the replicas on live brokers, or core.Unknown if there are none.
-func (c *Plane) LowWatermark(id core.PartitionID) core.Offset {
+func (c *View) LowWatermark(id core.PartitionID) core.Offset {
 	img, low := c.Newest(), core.Unknown
 	p, _ := img.Partition(id)
 	for _, node := range p.Replicas {
 		start := core.Offset(0)
-		if status, ok := c.nodes.Status(node, id); ok {
+		if status, ok := c.ReplicaStatus(node, id); ok {
 			start = status.View.LogStart
 		}
 		if img.Brokers[node].Live && (low == core.Unknown || start < low) {
@@ -77,7 +77,7 @@ func (c Server) Watermarks(id core.PartitionID) *seam.Watermarks {
 }
 
 // FullVolumes lists the brokers whose volumes have less free space than their reserve. Callers must not modify it.
-func (c *Plane) FullVolumes() []core.ReplicaID { return *c.full.Load() }
+func (c *View) FullVolumes() []core.ReplicaID { return c.shared.Load().Full }
 
 func (c *Plane) scheduleFullCheck(scanned *image.Image) {
 	c.system.After(fullCheckInterval, func() { c.fullWatcher.Post(scanned) })
@@ -86,13 +86,13 @@ func (c *Plane) scheduleFullCheck(scanned *image.Image) {
 // checkFullVolumes evicts full brokers from the ISRs that can do without them. The image scanned is known to have none.
 func (c *Plane) checkFullVolumes(scanned *image.Image) {
 	var full []core.ReplicaID
-	for _, n := range c.nodes.Nodes {
+	for _, n := range c.hosts.All() {
 		if n.Full() {
 			full = append(full, n.ID())
 		}
 	}
 	if before := c.FullVolumes(); !slices.Equal(full, before) {
-		c.full.Store(&full)
+		c.share(nil, func(s *Shared) { s.Full = full })
 		scanned = nil
 		for _, n := range c.nodes.Nodes {
 			n.FullVolumesChanged(before, full)

@@ -44,18 +44,18 @@ type outside struct {
 
 // Attach sets the fetchers and the bus, and resumes the mirrors. Effects before it are dropped; resuming repeats them.
 func (c *Plane) Attach(fetchers Fetchers, bus Bus) {
-	c.outside.Store(&outside{fetchers, bus})
+	c.SetOutside(fetchers, bus)
 	c.tellMirrors(mirror.Resume{Defaults: c.config.Mirrors})
 }
 
-func (c *Plane) attached(f func(*outside)) {
+func (c *View) attached(f func(*outside)) {
 	if o := c.outside.Load(); o != nil {
 		f(o)
 	}
 }
 
 // FloorMoved sends a destination leader's floor to its source.
-func (c Server) FloorMoved(id core.PartitionID, floor highwater.PublishFloor) {
+func (c *View) FloorMoved(id core.PartitionID, floor highwater.PublishFloor) {
 	c.attached(func(o *outside) {
 		o.PublishFloor(id, floor)
 		if w, ok := o.Fetchers.(FloorWatcher); ok {
@@ -65,6 +65,6 @@ func (c Server) FloorMoved(id core.PartitionID, floor highwater.PublishFloor) {
 }
 
 // GatesChanged tells the bus that a partition has new evidence.
-func (c Server) GatesChanged(id core.PartitionID) {
+func (c *View) GatesChanged(id core.PartitionID) {
 	c.attached(func(o *outside) { o.GatesChanged(id) })
 }

@@ -3,10 +3,11 @@
 package control
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
@@ -36,17 +37,23 @@ type Config struct {
 	SwitchoverMs   int64
 	NoGating       bool
 	PromiseRelease bool
+
+	// The rest is set only for a term of a multi-node site.
+
+	Term         int64
+	FirstVersion int64           // of the image
+	Ended        <-chan struct{} // closed before Log fails because the term is over
+	// Changed sees every change of the shared state, in order. It must not block.
+	Changed func(now Shared, facts []image.Fact)
 }
 
-// Server implements seam.Control and the life cycle of a Plane. It is a type of its own because Plane's methods are
-// public through broker.Cluster.
+// Server implements seam.Control and the life cycle of a Plane.
 type Server struct{ *Plane }
 
 // Plane is the control plane as request handlers see it.
 type Plane struct {
-	config Config
-	system *shell.System
-	nodes  *seam.Local
+	*View
+	nodes *seam.Local // empty on a multi-node site
 
 	controller   *shell.Ref[controller.Command]
 	registration *shell.Ref[registration.Command]
@@ -54,11 +61,6 @@ type Plane struct {
 	transactions [transaction.Shards]*shell.Ref[transaction.Command]
 	fullWatcher  *shell.Inbox[*image.Image]
 
-	image   atomic.Pointer[image.Image]
-	ledger  atomic.Pointer[registration.Ledger]
-	outside atomic.Pointer[outside]
-	full    atomic.Pointer[[]core.ReplicaID]
-	prefix  atomic.Int32
 	elected chan struct{} // signals the controller's first publication
 
 	epochs epochBatcher
@@ -68,6 +70,7 @@ type Plane struct {
 	creatingMirror sync.Mutex
 
 	mu          sync.RWMutex
+	closed      bool
 	mirrors     map[core.MirrorName]*shell.Ref[mirror.Command]
 	watermarks  map[core.TopicID]map[int32]*seam.Watermarks
 	producerIDs map[int32]int64 // the highest in any replayed log, by prefix
@@ -76,14 +79,10 @@ type Plane struct {
 // New returns a control plane without actors. Replay, Elect and Serve follow, once nodes is complete.
 func New(system *shell.System, nodes *seam.Local, config Config) Server {
 	c := &Plane{
-		config: config, system: system, nodes: nodes, elected: make(chan struct{}, 1),
+		View: NewView(system, nodes, config), nodes: nodes, elected: make(chan struct{}, 1),
 		mirrors:    map[core.MirrorName]*shell.Ref[mirror.Command]{},
 		watermarks: map[core.TopicID]map[int32]*seam.Watermarks{}, producerIDs: map[int32]int64{},
 	}
-	c.image.Store(image.Empty())
-	c.ledger.Store(&registration.Ledger{})
-	c.full.Store(new([]core.ReplicaID))
-	c.prefix.Store(-1)
 	return Server{c}
 }
 
@@ -105,24 +104,31 @@ func (c Server) Replay() (*image.Image, error) {
 	for _, s := range streams {
 		c.spawnMirror(core.MirrorName(strings.TrimPrefix(string(s), mirrorStreams)))
 	}
-	facts, _ := shell.Recv(c.Env(), replayed, nil)
+	facts, ok := shell.Recv(c.Env(), replayed, c.config.Ended)
+	if !ok {
+		return nil, errEnded
+	}
 	return image.ApplyAll(image.Empty(), facts), nil
 }
 
-// Elect publishes registrations and mirrors, so that no leader starts without them, and then holds all elections.
+// Elect holds all elections.
 func (c Server) Elect(replayed *image.Image, restart controller.RestartCluster) {
-	c.Env().Join(func(done func()) {
-		// An actor responds to Describe only after its earlier publications.
-		published := shell.Countdown(1+len(c.Mirrors()), done)
-		c.resumeRegistration(replayed)
-		shell.Ask(c.registration, registration.Describe{}, func(registration.Described, *shell.Failed) { published() })
-		c.tellMirrors(mirror.Republish{Defaults: c.config.Mirrors})
-		for _, name := range c.Mirrors() {
-			shell.Ask(c.ToMirror(name), mirror.Describe{}, func(mirror.Described, *shell.Failed) { published() })
-		}
-	})
+	_ = c.publishMirroring(replayed) // an actor that panicked publishes when it restarts, and a lost log ends the process
 	c.controller.Tell(restart)
 	c.Env().Wait(c.elected)
+}
+
+// publishMirroring publishes registrations and mirrors. It precedes elections, so that no leader starts without them.
+func (c *Plane) publishMirroring(replayed *image.Image) error {
+	c.resumeRegistration(replayed)
+	c.tellMirrors(mirror.Republish{Defaults: c.config.Mirrors})
+	// An actor responds to Describe only after its earlier publications.
+	_, err := shell.Call(context.Background(), c.Env(), c.registration, registration.Describe{})
+	for _, name := range c.Mirrors() {
+		_, mirrorErr := shell.Call(context.Background(), c.Env(), c.ToMirror(name), mirror.Describe{})
+		err = errors.Join(err, mirrorErr)
+	}
+	return err
 }
 
 // Serve starts the work that needs leaders.
@@ -143,6 +149,9 @@ type actor interface {
 }
 
 func (c *Plane) actors() []actor {
+	if c.controller == nil {
+		return nil // the term ended before its replay
+	}
 	all := []actor{c.controller, c.registration}
 	for _, g := range c.groups {
 		all = append(all, g)
@@ -150,8 +159,10 @@ func (c *Plane) actors() []actor {
 	for _, t := range c.transactions {
 		all = append(all, t)
 	}
-	for _, name := range c.Mirrors() {
-		all = append(all, c.mirror(name))
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for _, m := range shell.Entries(c.Env(), c.mirrors) {
+		all = append(all, m)
 	}
 	return all
 }
@@ -165,8 +176,13 @@ func (c Server) Snapshot() {
 
 // Close stops watching the nodes, calls closeNodes, and then ends all actors.
 func (c Server) Close(closeNodes func()) {
-	c.Env().Join(c.fullWatcher.Close)
+	if c.fullWatcher != nil {
+		c.Env().Join(c.fullWatcher.Close)
+	}
 	closeNodes()
+	c.mu.Lock()
+	c.closed = true
+	c.mu.Unlock()
 	var closers []func(done func())
 	for _, a := range c.actors() {
 		closers = append(closers, a.Close)
@@ -175,27 +191,33 @@ func (c Server) Close(closeNodes func()) {
 }
 
 // ID is the name of the cluster.
-func (c *Plane) ID() core.ClusterID { return c.config.Cluster }
+func (c *View) ID() core.ClusterID { return c.config.Cluster }
 
 // Env is the environment of the process.
-func (c *Plane) Env() shell.Env { return c.system.Env }
+func (c *View) Env() shell.Env { return c.system.Env }
 
 // Now reads the actors' clock. AppendBatch.Deadline refers to its Mono.
-func (c *Plane) Now() core.Now { return c.system.Clock.Now() }
+func (c *View) Now() core.Now { return c.system.Clock.Now() }
 
 // ControlQuorum is how far each volume has the control log. ok is false if that log is not replicated.
-func (c *Plane) ControlQuorum() (s journal.Standing, ok bool) {
+func (c *View) ControlQuorum() (s journal.Standing, ok bool) {
 	if q, ok := c.config.Log.(interface{ Standing() journal.Standing }); ok {
 		return q.Standing(), true
 	}
 	return s, false
 }
 
-// spawn runs a machine on the control log. Nothing can be decided without that log, so its loss ends the process.
+// spawn runs a machine on the control log. Nothing can be decided without that log, so its loss ends the process,
+// unless the log has only passed to the next controller.
 func spawn[S, C, E, F any](c *Plane, spec shell.Spec[S, C, E, F]) *shell.Ref[C] {
 	spec.Journal, spec.Stream = c.config.Log, journal.Stream("control/"+spec.ID)
 	spec.Lost = func(err error) {
-		c.system.Exit("control quorum lost: " + err.Error() + "; restore a volume so that a majority is available, then restart")
+		switch {
+		case c.config.Term == 0:
+			c.system.Exit("control quorum lost: " + err.Error() + "; restore a volume so that a majority is available, then restart")
+		case !c.ended():
+			c.system.Exit("cannot use this node's copy of the control log: " + err.Error() + "; repair or replace its volume")
+		}
 	}
 	return shell.Spawn(c.system, spec)
 }

@@ -9,17 +9,11 @@ import (
 
 // Newest is the image with every fact published so far. Use it to check what is true now (C4). Responses to clients
 // use their broker's image, which may lag.
-func (c *Plane) Newest() *image.Image { return c.image.Load() }
+func (c *View) Newest() *image.Image { return c.shared.Load().Image }
 
 // Publish appends durable facts to the one sequence that all nodes see. Newest changes before any node hears of them.
 func (c Server) Publish(facts []image.Fact) {
-	c.publishing.Lock()
-	update := seam.ImageUpdate{Image: image.ApplyAll(c.Newest(), facts), Facts: facts}
-	c.image.Store(update.Image)
-	for _, n := range c.nodes.Nodes {
-		n.Update(update)
-	}
-	c.publishing.Unlock()
+	c.share(facts, func(s *Shared) { s.Image = image.ApplyAll(s.Image, facts) })
 	for _, fact := range facts {
 		if gone, ok := fact.(image.TopicGone); ok {
 			c.registration.Tell(registration.DropTopic{Topic: gone.ID})
@@ -27,6 +21,23 @@ func (c Server) Publish(facts []image.Fact) {
 			delete(c.watermarks, gone.ID) // a mirrored topic can return under the same id, with an empty log
 			c.mu.Unlock()
 			c.tellMirrors(mirror.LocalTopicDeleted{Topic: gone.ID})
+		}
+	}
+}
+
+// share changes the shared state and tells the nodes. facts are what change applies to the image.
+func (c *Plane) share(facts []image.Fact, change func(*Shared)) {
+	c.publishing.Lock()
+	defer c.publishing.Unlock()
+	state := c.Shared()
+	change(&state)
+	c.Install(state)
+	if c.config.Changed != nil {
+		c.config.Changed(state, facts)
+	}
+	if len(facts) > 0 {
+		for _, n := range c.nodes.Nodes {
+			n.Update(seam.ImageUpdate{Image: state.Image, Facts: facts})
 		}
 	}
 }

@@ -52,10 +52,10 @@ func (c *Plane) ToRegistration() shell.Target[registration.Command] {
 func (c Server) Report(cmd registration.Command) { c.registration.Tell(c.withSource(cmd)) }
 
 // Registrations are the durable registrations, against which evidence, sync fetches and floors are checked.
-func (c *Plane) Registrations() registration.Ledger { return *c.ledger.Load() }
+func (c *View) Registrations() registration.Ledger { return *c.shared.Load().Ledger }
 
 // CanGate reports whether mirrors are admitted to gate acknowledgements of this cluster.
-func (c *Plane) CanGate() bool {
+func (c *View) CanGate() bool {
 	img := c.Newest()
 	return !c.config.NoGating && img.Feature("mirror.version") > 0 && img.Feature("mirror.sync.version") > 0
 }
@@ -100,7 +100,7 @@ func (c *Plane) performRegistration(f registration.Effect) {
 	case registration.Publish:
 		Server{c}.Publish(e.Facts)
 	case registration.PublishLedger:
-		c.ledger.Store(&e.Ledger)
+		c.share(nil, func(s *Shared) { s.Ledger = &e.Ledger })
 	case registration.NotifyReleased:
 		c.attached(func(o *outside) { o.Released(e.Key, e.Number, e.Topics) })
 	case registration.NoteRelease:

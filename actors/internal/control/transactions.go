@@ -98,11 +98,11 @@ func (c *Plane) ToTransactions(shard int32) shell.Target[transaction.Command] {
 }
 
 // TransactionOwner is the broker that serves a transactional id, as img sees it; NoReplica while none is live.
-func (c *Plane) TransactionOwner(img *image.Image, id string) core.ReplicaID {
+func (c *View) TransactionOwner(img *image.Image, id string) core.ReplicaID {
 	return img.ShardOwner(transaction.Shard(id))
 }
 
 // TransactionShards lists the shards that img gives to a broker.
-func (c *Plane) TransactionShards(img *image.Image, owner core.ReplicaID) []int32 {
+func (c *View) TransactionShards(img *image.Image, owner core.ReplicaID) []int32 {
 	return shardsOf(img, owner, transaction.Shards)
 }

@@ -88,6 +88,7 @@ func (n *Node) Resume(id core.PartitionID) {
 // remove closes a replica and calls closed from one of its actors. It needs n.mu.
 func (n *Node) remove(r *Replica, closed func()) {
 	delete(n.replicas, r.id)
+	r.statusChanged()
 	n.closing[r.id] = []func(){closed}
 	n.stopping++
 	r.close(func() {

@@ -55,6 +55,9 @@ func (n *Node) whenCurrent(f func()) {
 	n.feed.inbox.Post(try)
 }
 
+// WhenCurrent exports whenCurrent.
+func (n *Node) WhenCurrent(f func()) { n.whenCurrent(f) }
+
 // apply installs an image, and creates, instructs or drops the replicas that it concerns.
 func (n *Node) apply(u seam.ImageUpdate) {
 	before, now, facts := n.Image(), u.Image, u.Facts

@@ -2,7 +2,7 @@ package seam
 
 import "lockstep/actors/core"
 
-// Local joins the nodes of one process by direct calls into their mailboxes. It implements Peers.
+// Local joins the nodes of one process by direct calls into their mailboxes. It implements Peers and Hosts.
 type Local struct{ Nodes []Node }
 
 // Node looks a node up.
@@ -13,6 +13,18 @@ func (l *Local) Node(id core.ReplicaID) (Node, bool) {
 		}
 	}
 	return nil, false
+}
+
+// Host implements Hosts.
+func (l *Local) Host(id core.ReplicaID) (Host, bool) { return l.Node(id) }
+
+// All implements Hosts.
+func (l *Local) All() []Host {
+	all := make([]Host, len(l.Nodes))
+	for i, n := range l.Nodes {
+		all[i] = n
+	}
+	return all
 }
 
 // Send implements Peers.

@@ -68,7 +68,7 @@ func (rec *Recorder) Published(img *image.Image, e controller.Publish) {
 				counts.changed(before, f.Partition)
 			}
 		case image.TopicGone:
-			rec.forget(f.ID)
+			rec.Forget(f.ID)
 		default: // not about elections
 		}
 	}
@@ -89,7 +89,8 @@ func (e *elections) changed(before, now image.Partition) {
 	}
 }
 
-func (rec *Recorder) forget(topic core.TopicID) {
+// Forget drops the measurements of a deleted topic.
+func (rec *Recorder) Forget(topic core.TopicID) {
 	rec.mu.Lock()
 	defer rec.mu.Unlock()
 	for key := range rec.waits {

@@ -1,0 +1,53 @@
+package site
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"lockstep/actors/internal/membership"
+	"lockstep/actors/internal/mesh"
+	"lockstep/actors/shell"
+)
+
+// How many lease periods a node stays isolated before it gives up its lease. Both exceed the one period in which a dead
+// peer's lease expires. The controller goes first, so that its isolation does not make all the others leave.
+const controllerPatience, nodePatience = 2, 3
+
+// watchIsolation gives up the lease of a node that reaches etcd but not its peers. With the lease it would keep its
+// leaderships, and could neither replicate nor shrink an ISR.
+func (s *Site) watchIsolation(ctx context.Context) {
+	env, ttl := s.Env(), cmp.Or(s.config.LeaseTTL, membership.DefaultLeaseTTL)
+	since, term, suspended := env.Now(), int64(0), false
+	for env.WaitFor(ttl/8, ctx.Done()) == shell.TimedOut {
+		view, _ := s.Membership.View()
+		isolated, patience := s.isolated(view)
+		switch {
+		case suspended && !isolated:
+			s.log.Info("node is no longer isolated and takes a new lease")
+			s.Membership.Suspend(false)
+			since, suspended = env.Now(), false
+		case !isolated || view.Term != term || !s.Membership.LeaseValid(env.Now()):
+			since, term = env.Now(), view.Term
+		case !suspended && env.Since(since) > time.Duration(patience)*ttl:
+			s.log.Error("node reaches etcd but not its peers, and gives up its lease until it does; check the peer addresses, certificates and firewalls",
+				"controller", int(view.Controller))
+			s.Membership.Suspend(true)
+			suspended = true
+		}
+	}
+}
+
+// isolated reports whether this node is cut off from the controller or, if no other node has that role, from most members.
+func (s *Site) isolated(view membership.View) (isolated bool, patience int) {
+	if view.Term != 0 && view.Controller != s.id {
+		return !s.Mesh.Connected(view.Controller, mesh.Control), nodePatience
+	}
+	reached := 0
+	for _, m := range view.Members {
+		if s.Mesh.Connected(m.ID, mesh.Control) {
+			reached++
+		}
+	}
+	return 2*reached < len(view.Members), controllerPatience
+}

@@ -1,0 +1,9 @@
+//go:build !mutants
+
+package site
+
+const (
+	confirmTermBeforeReply  = true // N7: a deposed controller would respond from state that its successor has changed
+	versionsGrowAcrossTerms = true // N8: leaders ignore an image whose version is below one that they have applied
+	sendOnlyCompleteImages  = true // N8: nodes would drop the replicas and gates that a new controller has not yet published
+)

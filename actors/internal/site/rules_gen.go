@@ -1,0 +1,11 @@
+// Code generated from rules.go by go generate ./testkit/rules. DO NOT EDIT.
+
+//go:build mutants
+
+package site
+
+import "lockstep/actors/core/rules"
+
+var confirmTermBeforeReply = rules.Kept("N7 confirmTermBeforeReply")
+var versionsGrowAcrossTerms = rules.Kept("N8 versionsGrowAcrossTerms")
+var sendOnlyCompleteImages = rules.Kept("N8 sendOnlyCompleteImages")
