@@ -73,7 +73,7 @@ func (n *Node) Suspend(id core.PartitionID, closed func()) {
 
 // Resume implements seam.Node. It waits for the image, so that a new replica never takes the role of the old one.
 func (n *Node) Resume(id core.PartitionID) {
-	n.whenCurrent(func() {
+	n.WhenCurrent(func() {
 		n.mu.Lock()
 		if n.suspended[id]--; n.suspended[id] == 0 {
 			delete(n.suspended, id)

@@ -19,7 +19,6 @@ func (r *Replica) PublishedGates() *atomic.Pointer[highwater.PublishGates] { ret
 
 func (n *Node) Control() seam.Control               { return n.control }
 func (n *Node) Ensure(id core.PartitionID) *Replica { return n.ensure(id) }
-func (n *Node) WhenCurrent(f func())                { n.whenCurrent(f) }
 func (n *Node) AfterIO(f func())                    { n.io.Post(f) }
 func (n *Node) CompactNow(done func())              { n.cleaner.CompactNow(done) }
 

@@ -41,8 +41,8 @@ func (n *Node) Update(u seam.ImageUpdate) {
 	})
 }
 
-// whenCurrent calls f on the feed's goroutine once the node has received everything that is published by now.
-func (n *Node) whenCurrent(f func()) {
+// WhenCurrent calls f on the feed's goroutine once the node has received everything that is published by now.
+func (n *Node) WhenCurrent(f func()) {
 	version := n.control.Newest().Version
 	var try func()
 	try = func() {
@@ -54,9 +54,6 @@ func (n *Node) whenCurrent(f func()) {
 	}
 	n.feed.inbox.Post(try)
 }
-
-// WhenCurrent exports whenCurrent.
-func (n *Node) WhenCurrent(f func()) { n.whenCurrent(f) }
 
 // apply installs an image, and creates, instructs or drops the replicas that it concerns.
 func (n *Node) apply(u seam.ImageUpdate) {

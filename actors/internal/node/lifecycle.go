@@ -60,7 +60,7 @@ func (n *Node) strays() (list []controller.ReplicaLog) {
 
 // Serve waits until the node has acted on the current image, and starts its background work.
 func (n *Node) Serve() {
-	n.system.Env.Join(n.whenCurrent)
+	n.system.Env.Join(n.WhenCurrent)
 	n.cleaner.Start()
 }
 
@@ -131,7 +131,7 @@ func (n *Node) Start(reply func(controller.Done, *shell.Failed)) {
 	if !startWithCurrentImage {
 		n.io.Post(restart)
 	} else if !postponed() {
-		n.whenCurrent(func() { n.io.Post(restart) })
+		n.WhenCurrent(func() { n.io.Post(restart) })
 	}
 }
 

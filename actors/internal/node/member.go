@@ -83,7 +83,7 @@ func (n *Node) Join(ctx context.Context) error {
 		} else if done.Text != "" {
 			n.system.Logger.Warn("replicas on this node are LOSSY until they have copied their leaders' logs", "dir", n.config.Dir, "reason", done.Text)
 		}
-		if env.Join(n.whenCurrent); !n.LeaseValid() && env.WaitFor(retryInterval, ctx.Done()) == 0 {
+		if env.Join(n.WhenCurrent); !n.LeaseValid() && env.WaitFor(retryInterval, ctx.Done()) == 0 {
 			return fmt.Errorf("register node %d: %w", n.id, ctx.Err())
 		}
 	}
