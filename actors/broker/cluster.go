@@ -48,7 +48,8 @@ type Cluster struct {
 	system  *shell.System
 	brokers []*Broker
 
-	site   *site.Site     // multi-node only
+	site   *site.Site // multi-node only, as is source
+	source nodeSource
 	server control.Server // single-process only, as is nodes
 	nodes  seam.Local
 }
@@ -131,6 +132,7 @@ func (c *Cluster) eachNode(f func(i int, n *node.Node)) {
 // queued. Close listeners, fetchers and the bus before it, and journals after it.
 func (c *Cluster) Close() {
 	if c.site != nil {
+		c.source.confirmations.Close()
 		c.site.Close()
 		return
 	}
@@ -139,15 +141,11 @@ func (c *Cluster) Close() {
 }
 
 // Attach sets the fetchers and the bus, and resumes the mirrors.
-func (c *Cluster) Attach(fetchers Fetchers, bus Bus) { c.plane.Attach(fetchers, bus) }
-
-// Evidence returns what this source may tell destinations about a partition, or false if its leader cannot vouch yet.
-func (c *Cluster) Evidence(id core.PartitionID) (Evidence, bool) {
+func (c *Cluster) Attach(fetchers Fetchers, bus Bus) {
 	if c.site != nil {
-		return Evidence{}, false
+		bus = newSiteBus(c, bus)
 	}
-	e, ok := c.server.Evidence(id)
-	return Evidence(e), ok
+	c.plane.Attach(fetchers, bus)
 }
 
 // Brokers are the brokers of this process by id, stopped ones included.

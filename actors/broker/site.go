@@ -39,6 +39,7 @@ func Join(ctx context.Context, o Options) (*Cluster, error) {
 		return nil, err
 	}
 	c.site, c.plane, c.control, c.brokers = s, s, s, []*Broker{(*Broker)(s.Node)}
+	c.source = newNodeSource(c)
 	return c, nil
 }
 

@@ -63,7 +63,7 @@ type network struct {
 
 func (n *network) OpenLink(r *messages.OpenMirrorLinkRequest, from front.Client, host string) (*messages.OpenMirrorLinkResponse, error) {
 	key := core.MirrorKey{Cluster: core.ClusterID(r.ClusterId), Mirror: core.MirrorName(r.MirrorName)}
-	return n.daemon.bus.Grant(bus.Peer{Key: key, Principal: from.Principal, Host: from.Host}, r.LinkId, host)
+	return n.daemon.bus.Grant(bus.Peer{Key: key, Principal: from.Principal, Host: from.Host, Node: core.ReplicaID(r.NodeId)}, r.LinkId, host)
 }
 
 func (n *network) DescribeLink(out *messages.DescribeClusterMirrorsResponseMirror) {

@@ -25,7 +25,7 @@ type mirrorFetch struct {
 // report is the standing of one reported partition when the request arrived.
 type report struct {
 	epoch    core.RegistrationEpoch
-	refusal  perr.Code // 952 or 953; None: registered, and read up to LEO
+	refusal  perr.Code // 952, 953, or see mayLag; None: registered, and read up to LEO
 	released core.ReleaseNumber
 	leaving  bool // released, and acks still wait for its floors (C4)
 }
@@ -80,7 +80,8 @@ func (f *Front) standing(img *image.Image, key core.MirrorKey, topic core.TopicI
 			own, gating = g, true
 		}
 	}
-	entry, known := f.cluster.Registrations().Look(key, topic)
+	ledger := f.cluster.Registrations()
+	entry, known := ledger.Look(key, topic)
 	// A mirror that was released hears of it at once, also while acks still wait for it (C4).
 	leaving := gating && known && entry.Epoch == 0 && entry.Released != 0
 	if gating {
@@ -90,6 +91,8 @@ func (f *Front) standing(img *image.Image, key core.MirrorKey, topic core.TopicI
 		return report{epoch: epoch}
 	}
 	switch {
+	case !gating && f.mayLag(img, ledger, entry, epoch):
+		return report{epoch: epoch, refusal: perr.UnknownLeaderEpoch}
 	case known && entry.Epoch != 0 && (entry.Epoch == epoch || epoch == unnamed) && tellPropagatingApart:
 		return report{epoch: epoch, refusal: perr.MirrorRegistrationPropagating}
 	case known && entry.Released != 0:
@@ -100,6 +103,16 @@ func (f *Front) standing(img *image.Image, key core.MirrorKey, topic core.TopicI
 			"topic", topic.String(), "registration_epoch", int64(epoch))
 	}
 	return report{epoch: epoch, refusal: perr.InvalidSyncRegistration, released: entry.Released, leaving: leaving}
+}
+
+// mayLag reports whether a registration may be missing from img only because this node is behind its controller. The
+// mirror then gets an ordinary retriable error, because 952 and 953 count towards a demotion (N1).
+func (f *Front) mayLag(img *image.Image, ledger registration.Ledger, entry registration.LedgerEntry, epoch core.RegistrationEpoch) bool {
+	ended := epoch > 0 && epoch <= ledger.LastEpoch && entry.Epoch != epoch
+	if !f.cluster.MultiNode() || epoch == 0 || ended {
+		return false
+	}
+	return !f.cluster.KnowsRegistration(epoch) || img != f.broker.Image()
 }
 
 // gates reports whether acknowledgements here wait, or are about to wait, for what this fetch reports.
@@ -200,6 +213,9 @@ func evidenceFor(c *broker.Cluster, r *broker.Replica, key core.MirrorKey, epoch
 	out.SourceEpoch, out.LastUncleanEpoch, out.HasWaiters = int32(e.Epoch), int32(e.LastUnclean), e.HasWaiters
 	out.Era, out.Unsynced, out.Incarnation = int64(e.Era), e.Unsynced, e.Incarnation
 	out.HighWatermark = int64(max(e.HW, view.HW)) // gates are published when they change, the view at every advance
+	if c.MultiNode() {
+		out.TimeMs = e.T.Clock // without it, even an ASYNC mirror looks for another leader
+	}
 	for _, g := range e.Gates {
 		if g.Key == key && g.Epoch == epoch {
 			out.Gating, out.RegistrationEpoch = true, int64(g.Epoch)

@@ -107,15 +107,22 @@ type gateAge struct {
 
 func (f *Front) gatesByMirror() map[registration.LedgerKey]gateAge {
 	ages := map[registration.LedgerKey]gateAge{}
-	for _, b := range f.cluster.Brokers() {
-		for _, r := range b.Replicas() {
-			if !r.View().IsLeader {
+	img := f.cluster.Newest()
+	for id, t := range img.Topics {
+		if len(img.Sync[id].Gates) == 0 {
+			continue
+		}
+		for index := range int32(len(t.Partitions)) {
+			leader, known := f.cluster.LeaderStatus(core.PartitionID{Topic: id, Index: index})
+			if !known || !leader.View.IsLeader {
 				continue
 			}
-			for _, g := range r.Gates().Gates {
-				k := registration.LedgerKey{Mirror: g.Key, Topic: r.ID().Topic}
+			for _, g := range leader.Gates.Gates {
+				k := registration.LedgerKey{Mirror: g.Key, Topic: id}
 				age := ages[k]
-				age.heard = max(age.heard, g.LastReport)
+				if g.LastReport != 0 && (age.heard == 0 || g.LastReport > age.heard) {
+					age.heard = g.LastReport
+				}
 				if g.HoldsSince != 0 && (age.holds == 0 || g.HoldsSince < age.holds) {
 					age.holds = g.HoldsSince
 				}
@@ -128,7 +135,7 @@ func (f *Front) gatesByMirror() map[registration.LedgerKey]gateAge {
 
 // since is in ms; -1: never.
 func since(now, at int64) int64 {
-	if at <= 0 {
+	if at == 0 { // a time of another node is negative if it precedes the start of this one
 		return -1
 	}
 	return max(0, now-at) / 1e6

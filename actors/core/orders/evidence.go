@@ -22,6 +22,15 @@ func Vouched(newest *image.Image, ledger registration.Ledger, id core.PartitionI
 	return gates, true
 }
 
+// Incarnation identifies the run of the process that hosts a leader. A site restored from backup uses its leader epochs
+// again, but never its boot ids. A restart ends the epoch, so an epoch has one incarnation.
+func Incarnation(img *image.Image, leader core.ReplicaID) core.Incarnation {
+	if img.MultiNode() && incarnationOfLeader {
+		return img.Nodes[leader].Boot
+	}
+	return img.Incarnation
+}
+
 // Leads reports whether img has a broker as the leader of a partition in the given epoch.
 func Leads(img *image.Image, id core.PartitionID, broker core.ReplicaID, epoch core.LeaderEpoch) bool {
 	p, known := img.Partition(id)

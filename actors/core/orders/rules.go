@@ -16,4 +16,5 @@ const (
 	viewsIncludeAcks          = true // I14: a read that follows an ack waits for the acknowledged record
 
 	loneMirrorStatesNoFloor = true // N4: below its minimum ISR a lone destination leader states no floor, whatever was pinned
+	incarnationOfLeader     = true // N12: the incarnation in the control log is restored with it
 )

@@ -144,6 +144,8 @@ type ArmTimer struct{ At int64 }
 // Ledger is an immutable snapshot of who is registered and who was released.
 type Ledger struct {
 	Version int64
+	// LastEpoch is the newest registration epoch issued. A copy of the ledger can say nothing about a later one.
+	LastEpoch core.RegistrationEpoch
 	// Lease is how long a release after the lease withholds acks here, in ms. Promised: every release does.
 	Lease    int64
 	Promised bool

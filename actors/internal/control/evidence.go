@@ -52,7 +52,7 @@ func (c *View) EvidenceAt(t mirror.ClaimTime, id core.PartitionID) (e Evidence, 
 	}
 	return Evidence{
 		T: t, Epoch: applied.Epoch, HW: applied.HW, HasWaiters: applied.HasWaiters, LastUnclean: applied.LastUnclean, Gates: gates,
-		Era: max(img.Sync[id.Topic].Era, img.Mirrors[id.Topic].Era), Partitions: int32(len(topic.Partitions)), Incarnation: img.Incarnation,
+		Era: max(img.Sync[id.Topic].Era, img.Mirrors[id.Topic].Era), Partitions: int32(len(topic.Partitions)), Incarnation: orders.Incarnation(img, leader.ID()),
 		LeaseMs: ledger.Lease, Promised: ledger.Promised, Unsynced: c.config.Mirrors.Unsynced,
 	}, true
 }

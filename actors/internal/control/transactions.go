@@ -46,10 +46,11 @@ func (c *Plane) performTransaction(self *shell.Ref[transaction.Command], f trans
 // triesPerWarning makes a marker that keeps failing log a warning about once a minute.
 const triesPerWarning = 32
 
-// writeMarker sends from the coordinator's goroutine, so the marker follows every batch that the coordinator verified.
+// writeMarker takes the leader epoch from this term's image, so a delayed marker cannot reach a leader of a later term.
 func (c *Plane) writeMarker(self *shell.Ref[transaction.Command], e transaction.WriteMarker) {
 	result := transaction.MarkerAnswered{ID: e.ID, ProducerID: e.ProducerID, Epoch: e.Epoch, Target: transaction.Target{Partition: e.Partition}}
-	if _, exists := c.Newest().Partition(e.Partition); !exists {
+	p, exists := c.Newest().Partition(e.Partition)
+	if !exists {
 		result.Outcome = transaction.MarkerNowhere
 		self.Tell(result)
 		return
@@ -62,12 +63,13 @@ func (c *Plane) writeMarker(self *shell.Ref[transaction.Command], e transaction.
 		result.Outcome = transaction.MarkerAgain
 		self.Tell(result)
 	}
-	leader, status, ok := c.leader(e.Partition)
+	leader, ok := c.hosts.Host(p.Leader)
 	if !ok {
-		retry("the partition has no leader")
+		retry("the partition has no reachable leader")
 		return
 	}
-	marker := partition.WriteMarker{Epoch: status.View.Epoch, ProducerID: e.ProducerID, ProducerEpoch: e.Epoch, Commit: e.Commit}
+	marker := partition.WriteMarker{Epoch: p.LeaderEpoch, ProducerID: e.ProducerID, ProducerEpoch: e.Epoch, Commit: e.Commit,
+		CoordinatorEpoch: int32(c.config.Term), FromCoordinator: true}
 	shell.Ask(leader.ToPartition(e.Partition), marker, func(a partition.MarkerWritten, failed *shell.Failed) {
 		switch {
 		case failed != nil:
@@ -92,7 +94,7 @@ func (c Server) AbortOpen(abort transaction.AbortOpen) {
 }
 
 // ToTransactions addresses a shard of the transaction coordinator; see transaction.Shard. The caller checks
-// TransactionOwner. What a reply function hands to a partition or group is ahead of every marker decided later.
+// TransactionOwner. What a reply function on the controller hands to a group is ahead of every marker decided later.
 func (c *Plane) ToTransactions(shard int32) shell.Target[transaction.Command] {
 	return c.transactions[shard]
 }
