@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/internal/seam"
 	"lockstep/journal"
 	"lockstep/protocol/batch"
 )
@@ -34,12 +35,7 @@ func (r *Replica) Floor() (floor highwater.PublishFloor, ok bool) {
 }
 
 func (r *Replica) logEnd() controller.ReplicaLog {
-	v := r.view.Load()
-	end := controller.ReplicaLog{ID: r.id, Replica: r.node.id, LastEpoch: core.NoEpoch, LEO: v.LEO}
-	if n := len(v.Epochs); n > 0 {
-		end.LastEpoch = v.Epochs[n-1].Epoch
-	}
-	return end
+	return seam.LogEnd(r.node.id, r.id, r.view.Load())
 }
 
 // Read returns whole batches that end below below, starting with the one that holds from, up to max bytes but at least

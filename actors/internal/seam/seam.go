@@ -10,7 +10,6 @@ import (
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/core/transaction"
-	"lockstep/actors/shell"
 	"lockstep/journal"
 )
 
@@ -52,7 +51,8 @@ type Status struct {
 
 // Control connects a node to the control plane. Node is its other direction.
 type Control interface {
-	// Requests and reports do not block. They may be delayed, but are neither lost nor reordered.
+	// Requests and reports do not block. They may be delayed but are never reordered. On a multi-node site they can be
+	// lost with a session: requests then fail, and the node repeats its reports in the next one.
 
 	// AskController is the Send of a shell.Route, through which requests get their typed replies.
 	AskController(ref core.RequestID, cmd controller.Command, reply func(any))
@@ -60,9 +60,9 @@ type Control interface {
 	Report(registration.Command)
 	AbortOpen(transaction.AbortOpen)
 
-	// The other methods take effect before they return.
+	// In a single process, the other methods take effect before they return.
 
-	// Newest is the read barrier: an image with every fact published before the call.
+	// Newest has every fact published before the call, or on a multi-node site every fact received.
 	Newest() *image.Image
 	FullVolumes() []core.ReplicaID
 	// CleanLimit is the offset below which the settings in img may be used to remove records, or core.Unknown.
@@ -88,25 +88,16 @@ type ControlLog = journal.Journal
 
 // Node is a node's end of the seams. No method blocks.
 type Node interface {
-	ID() core.ReplicaID
+	Host
 	ImageFeed
 
 	// Receive and Reconnected serve Peers.
 	Receive(Message)
 	Reconnected(peer core.ReplicaID)
 
-	// Status returns false if the node runs no replica of the partition.
-	Status(core.PartitionID) (Status, bool)
-	// LogEnds returns the durable ends of the given replicas, or of all. A lost volume has none.
-	LogEnds(...core.PartitionID) []controller.ReplicaLog
-	ToPartition(core.PartitionID) shell.Target[partition.Command]
-	TellHighWatermark(core.PartitionID, highwater.Command)
-	// Drop deletes a replica and its log.
-	Drop(core.PartitionID)
 	// Suspend closes a replica until Resume. closed is not called if the replica is not running.
 	Suspend(id core.PartitionID, closed func())
 	Resume(core.PartitionID)
-	Full() bool
 	// FullVolumesChanged follows every change of Control.FullVolumes.
 	FullVolumesChanged(before, now []core.ReplicaID)
 }

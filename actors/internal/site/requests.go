@@ -208,6 +208,9 @@ func (s *Site) Confirm(reply func(Stamp, error)) {
 
 func (s *Site) serveBarrier(_ mesh.Caller, number int64, respond func(Stamp, error)) {
 	t, err := s.serving(number)
+	if err == nil {
+		err = s.etcdFull()
+	}
 	if err != nil {
 		respond(Stamp{}, err)
 		return

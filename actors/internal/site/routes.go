@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/internal/mesh"
 	"lockstep/actors/shell"
+	"lockstep/journal"
 	"lockstep/protocol/perr"
 )
 
@@ -107,11 +108,22 @@ func (s *Site) serving(number int64) (*term, error) {
 	return nil, fmt.Errorf("node %d is no longer the controller; retry", s.id)
 }
 
+// etcdFull returns an error while no reply can be confirmed until an operator frees space.
+func (s *Site) etcdFull() error {
+	if err := s.Membership.Err(); errors.Is(err, journal.ErrCoordinatorFull) {
+		return err
+	}
+	return nil
+}
+
 // handle sets the controller's end. A reply without new events never touches the guarded log, so every reply is held
 // until the term is known to have lasted.
 func (r route[C]) handle(s *Site, deliver func(t *term, e envelope[C], reply func(any))) {
 	r.method().Handle(s.Mesh, func(_ mesh.Caller, e envelope[C], respond func(answer, error)) {
 		t, err := s.serving(e.Term)
+		if err == nil && !r.coordinator {
+			err = s.etcdFull()
+		}
 		switch {
 		case err != nil:
 			respond(answer{r.refused(err)}, nil)

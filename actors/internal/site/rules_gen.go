@@ -9,3 +9,4 @@ import "lockstep/actors/core/rules"
 var confirmTermBeforeReply = rules.Kept("N7 confirmTermBeforeReply")
 var versionsGrowAcrossTerms = rules.Kept("N8 versionsGrowAcrossTerms")
 var sendOnlyCompleteImages = rules.Kept("N8 sendOnlyCompleteImages")
+var repeatReportsPerSession = rules.Kept("N8 repeatReportsPerSession")

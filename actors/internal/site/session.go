@@ -63,7 +63,9 @@ func (s *Site) OnImage(f func(now *image.Image, facts []image.Fact)) {
 }
 
 func (s *Site) handleFeed() {
-	s.OnConnected(s.Node.RepeatReports)
+	if repeatReportsPerSession {
+		s.OnConnected(s.Node.RepeatReports)
+	}
 	s.OnConnected(s.sendProposals)
 	s.OnConnected(s.pushStatuses)
 	openSession.Handle(s.Mesh, s.receiveSnapshot)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"reflect"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -124,6 +125,41 @@ func TestNodeCatchesUpAfterLosingItsConnection(t *testing.T) {
 		status, ok := r.nodes[1].LeaderStatus(orders[3])
 		return !kept && ok && len(status.Gates.Gates) == 1
 	})
+}
+
+func TestLostReportsAreRepeated(t *testing.T) {
+	r := newRig(t, longLease, 1, 2, 3)
+	n, id := r.nodes[3], r.create("orders", 3)[3]
+	r.produce(id, 0)
+	n.inbound.Hold(wire.Down, true)
+	r.register(id.Topic, "orders")
+	r.eventually("the leader applies the gate", func() bool {
+		status, ok := n.LeaderStatus(id)
+		return ok && len(status.Gates.Gates) == 1
+	})
+	n.inbound.Close()
+	r.eventually("the session ends", func() bool { return !n.Connected() })
+	r.heal()
+	r.eventually("the controller has heard from all leaders", func() bool {
+		return len(call(r, r.nodes[1].ToRegistration(), registration.Describe{}).Ledger.Registrations[0].Gates) == 3
+	})
+}
+
+func TestFullEtcdRefusesChangesAndKeepsAcks(t *testing.T) {
+	r := newRig(t, longLease, 1, 2, 3)
+	id := r.create("orders", 3)[2]
+	r.etcd.SetFull(true)
+	stuck := failure(r.nodes[2].ToController(), controller.CreateTopic{Name: "first", Partitions: 1, Replication: 1})
+	r.eventually("the controller notices", func() bool { return r.nodes[1].CoordinatorErr() != nil })
+	refused := <-failure(r.nodes[2].ToController(), controller.CreateTopic{Name: "second", Partitions: 1, Replication: 1})
+	if refused == nil || refused.Code != perr.NotController || !strings.Contains(refused.Text, "etcd is full") {
+		t.Errorf("the request ended with %v", refused)
+	}
+	r.produce(id, 0)
+	r.etcd.SetFull(false)
+	if failed := <-stuck; failed != nil {
+		t.Errorf("the request in flight ended with %v", failed)
+	}
 }
 
 func TestRollingRestartHandsEverythingOver(t *testing.T) {
