@@ -30,13 +30,18 @@ func (f *Front) metadata(r *kmsg.MetadataRequest, from Client, slot *Slot) {
 		slot.Turn(func() (kmsg.Response, bool) { return f.describeMetadata(r, from, denied), true })
 		return
 	}
+	respond := func(refused map[string]perr.Code) {
+		maps.Copy(refused, denied)
+		slot.Turn(func() (kmsg.Response, bool) { return f.describeMetadata(r, from, refused), true })
+	}
+	if f.forwarder != nil && from.confirmed == nil {
+		f.forwarder.autoCreate(names, from, slot, respond)
+		return
+	}
 	f.withMirrors(func(all []mirror.Description) {
 		reserved := f.reservedNames(all)
 		names = slices.DeleteFunc(names, func(name string) bool { return reserved(name) != "" })
-		f.createByName(names, func(refused map[string]perr.Code) {
-			maps.Copy(refused, denied)
-			slot.Turn(func() (kmsg.Response, bool) { return f.describeMetadata(r, from, refused), true })
-		})
+		f.createByName(names, respond)
 	})
 }
 
@@ -134,7 +139,7 @@ func (f *Front) knowsLeaders(img *image.Image, names []string) bool {
 			}
 			b, ok := f.cluster.Broker(p.Leader)
 			if !ok {
-				return false
+				continue // on another node, which forwarder.awaitNodes asks
 			}
 			r, ok := b.Replica(core.PartitionID{Topic: t.ID, Index: int32(i)})
 			if !ok || !r.View().IsLeader {
@@ -157,7 +162,7 @@ func (f *Front) describeMetadata(r *kmsg.MetadataRequest, from Client, refused m
 	}
 	for _, b := range liveBrokers(img) {
 		n := kmsg.NewMetadataResponseBroker()
-		n.NodeID = int32(b.ID)
+		n.NodeID, n.Rack = int32(b.ID), text(img.Nodes[b.ID].Rack)
 		n.Host, n.Port = from.at.told(b)
 		resp.Brokers = append(resp.Brokers, n)
 	}

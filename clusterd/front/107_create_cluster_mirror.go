@@ -123,7 +123,11 @@ func (f *Front) createClusterMirror(r *messages.CreateClusterMirrorRequest, from
 // detached runs work that blocks, beside the connection, for at most sourcePatience; it ends early when
 // the client goes away.
 func (f *Front) detached(slot *Slot, work func(context.Context)) {
-	ctx, cancel := f.env.WithTimeout(context.Background(), sourcePatience)
+	f.detachedFor(sourcePatience, slot, work)
+}
+
+func (f *Front) detachedFor(timeout time.Duration, slot *Slot, work func(context.Context)) {
+	ctx, cancel := f.env.WithTimeout(context.Background(), timeout)
 	slot.OnClose(cancel)
 	f.server.Go(func() {
 		defer cancel()

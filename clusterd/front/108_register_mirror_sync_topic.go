@@ -17,7 +17,7 @@ import (
 
 func (f *Front) registerMirrorSyncTopic(r *messages.RegisterMirrorSyncTopicRequest, from Client, slot *Slot) {
 	if why := f.actsFor(from, mirrorKey(r.ClusterId, r.MirrorName), deniedRegister); why != "" {
-		slot.Reply(refusedRegister(r, why))
+		slot.Reply(refusedRegister(r, perr.ClusterAuthorizationFailed, why))
 		return
 	}
 	begin := func() {
@@ -87,12 +87,12 @@ func registerAs(c *broker.Cluster, sender registration.Sender, asker access.Aske
 }
 
 // refusedRegister refuses whoever is no broker of a destination.
-func refusedRegister(r *messages.RegisterMirrorSyncTopicRequest, why string) *messages.RegisterMirrorSyncTopicResponse {
+func refusedRegister(r *messages.RegisterMirrorSyncTopicRequest, code perr.Code, why string) *messages.RegisterMirrorSyncTopicResponse {
 	resp := r.ResponseKind().(*messages.RegisterMirrorSyncTopicResponse)
 	for i := range r.Topics {
 		out := messages.NewRegisterMirrorSyncTopicResponseTopicResult()
 		out.TopicName, out.TopicId = r.Topics[i].TopicName, r.Topics[i].TopicId
-		out.ErrorCode, out.ErrorMessage = int16(perr.ClusterAuthorizationFailed), text(why)
+		out.ErrorCode, out.ErrorMessage = int16(code), text(why)
 		resp.Topics = append(resp.Topics, out)
 	}
 	return resp

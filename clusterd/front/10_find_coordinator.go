@@ -60,6 +60,9 @@ func (f *Front) coordinatorOf(kind int8, key string, from Client) kmsg.FindCoord
 	if owner == core.NoReplica || !ok {
 		return refuse(perr.CoordinatorNotAvailable, "no broker is live")
 	}
+	if f.coordinatorAway() {
+		return refuse(perr.CoordinatorNotAvailable, "this node cannot reach a controller; retry, and check etcd if this lasts")
+	}
 	out.NodeID = int32(b.ID)
 	out.Host, out.Port = from.at.told(b)
 	return out

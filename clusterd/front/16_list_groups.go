@@ -17,6 +17,10 @@ import (
 func (f *Front) listGroups(r *kmsg.ListGroupsRequest, from Client, slot *Slot) {
 	resp := r.ResponseKind().(*kmsg.ListGroupsResponse)
 	all := f.seesCluster(from, access.Describe)
+	if f.coordinatorAway() {
+		slot.Reply(errorResponse(r, perr.CoordinatorLoadInProgress, ""))
+		return
+	}
 	shards := f.cluster.GroupShards(f.broker.Image(), f.broker.ID())
 	var mu sync.Mutex
 	done := countdown(len(shards), func() { slot.Reply(resp) })

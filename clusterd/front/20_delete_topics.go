@@ -18,14 +18,7 @@ import (
 
 func (f *Front) deleteTopics(r *kmsg.DeleteTopicsRequest, from Client, slot *Slot) {
 	resp := r.ResponseKind().(*kmsg.DeleteTopicsResponse)
-	asked := r.Topics
-	if r.Version < 6 {
-		asked = nil
-		for i := range r.TopicNames {
-			asked = append(asked, kmsg.DeleteTopicsRequestTopic{Topic: &r.TopicNames[i]})
-		}
-	}
-	asked = onceDeleted(asked)
+	asked := topicsToDelete(r)
 	resp.Topics = make([]kmsg.DeleteTopicsResponseTopic, len(asked))
 	img := f.broker.Image()
 	deletesAny := f.seesCluster(from, access.Delete)
@@ -85,7 +78,14 @@ func (f *Front) mayDelete(from Client, name string, found perr.Code) bool {
 	return f.may(from, op, access.Topic, name)
 }
 
-func onceDeleted(asked []kmsg.DeleteTopicsRequestTopic) []kmsg.DeleteTopicsRequestTopic {
+func topicsToDelete(r *kmsg.DeleteTopicsRequest) []kmsg.DeleteTopicsRequestTopic {
+	asked := r.Topics
+	if r.Version < 6 {
+		asked = nil
+		for i := range r.TopicNames {
+			asked = append(asked, kmsg.DeleteTopicsRequestTopic{Topic: &r.TopicNames[i]})
+		}
+	}
 	type topic struct {
 		id   [16]byte
 		name string

@@ -22,7 +22,7 @@ const electUnclean int8 = 1 // before v1 every election is a preferred one
 func (f *Front) electLeaders(r *kmsg.ElectLeadersRequest, from Client, slot *Slot) {
 	resp := r.ResponseKind().(*kmsg.ElectLeadersResponse)
 	if !f.mayCluster(from, access.Alter) {
-		refusedElections(r.Topics, from, resp)
+		refusedElections(r.Topics, perr.ClusterAuthorizationFailed, denial(from, access.Alter, access.Cluster, access.ClusterName), resp)
 		slot.Reply(resp)
 		return
 	}
@@ -82,14 +82,14 @@ func (f *Front) electLeaders(r *kmsg.ElectLeadersRequest, from Client, slot *Slo
 	}
 }
 
-// refusedElections says of the whole request and of each partition that it is not for the asker: v0 knows no error of the whole.
-func refusedElections(asked []kmsg.ElectLeadersRequestTopic, from Client, resp *kmsg.ElectLeadersResponse) {
-	resp.ErrorCode = int16(perr.ClusterAuthorizationFailed)
+// refusedElections fails the whole request and each partition, because v0 has no top-level error.
+func refusedElections(asked []kmsg.ElectLeadersRequestTopic, code perr.Code, why string, resp *kmsg.ElectLeadersResponse) {
+	resp.ErrorCode = int16(code)
 	for _, rt := range electOnce(asked) {
 		out := kmsg.ElectLeadersResponseTopic{Topic: rt.Topic}
 		for _, index := range rt.Partitions {
 			out.Partitions = append(out.Partitions, kmsg.ElectLeadersResponseTopicPartition{Partition: index,
-				ErrorCode: resp.ErrorCode, ErrorMessage: text(denial(from, access.Alter, access.Cluster, access.ClusterName))})
+				ErrorCode: resp.ErrorCode, ErrorMessage: text(why)})
 		}
 		resp.Topics = append(resp.Topics, out)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/protocol/perr"
@@ -29,7 +30,7 @@ func (f *Front) describeQuorum(r *kmsg.DescribeQuorumRequest, from Client, slot 
 		for _, rp := range once(rt.Partitions, func(p kmsg.DescribeQuorumRequestTopicPartition) int32 { return p.Partition }) {
 			at := kmsg.NewDescribeQuorumResponseTopicPartition()
 			at.Partition = rp.Partition
-			if rt.Topic != metadataTopic || rp.Partition != 0 || !f.fillQuorum(&at) {
+			if rt.Topic != metadataTopic || rp.Partition != 0 || !f.fillQuorum(&at, from) {
 				at.LeaderID, at.LeaderEpoch, at.HighWatermark = int32(core.NoReplica), -1, -1
 				at.ErrorCode = int16(perr.UnknownTopicOrPartition)
 				at.ErrorMessage = text(fmt.Sprintf("%s/%d has no quorum; use %s/0", rt.Topic, rp.Partition, metadataTopic))
@@ -44,8 +45,28 @@ func (f *Front) describeQuorum(r *kmsg.DescribeQuorumRequest, from Client, slot 
 	slot.Reply(resp)
 }
 
+// fillNodes describes a multi-node site, whose real voters are the members of etcd. The controller stands for them, and
+// the other nodes are observers at an unknown offset.
+func (f *Front) fillNodes(at *kmsg.DescribeQuorumResponseTopicPartition, log broker.Stamp) {
+	at.LeaderID, at.LeaderEpoch, at.HighWatermark = int32(f.broker.ID()), log.Term, log.Index+1
+	for _, m := range f.cluster.Members() {
+		node := kmsg.NewDescribeQuorumResponseTopicPartitionReplicaState()
+		node.ReplicaID, node.LogEndOffset = int32(m.ID), -1
+		if m.ID == f.broker.ID() {
+			node.LogEndOffset = at.HighWatermark
+			at.CurrentVoters = append(at.CurrentVoters, node)
+		} else {
+			at.Observers = append(at.Observers, node)
+		}
+	}
+}
+
 // fillQuorum is false where the control streams are on no quorum. Offsets of ends are exclusive.
-func (f *Front) fillQuorum(at *kmsg.DescribeQuorumResponseTopicPartition) bool {
+func (f *Front) fillQuorum(at *kmsg.DescribeQuorumResponseTopicPartition, from Client) bool {
+	if from.confirmed != nil {
+		f.fillNodes(at, *from.confirmed)
+		return true
+	}
 	standing, ok := f.cluster.ControlQuorum()
 	if !ok {
 		return false

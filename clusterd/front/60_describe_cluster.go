@@ -36,7 +36,7 @@ func (f *Front) describeCluster(r *kmsg.DescribeClusterRequest, from Client, slo
 			continue
 		}
 		n := kmsg.NewDescribeClusterResponseBroker()
-		n.NodeID, n.IsFenced = int32(b.ID), !b.Live
+		n.NodeID, n.IsFenced, n.Rack = int32(b.ID), !b.Live, text(img.Nodes[b.ID].Rack)
 		n.Host, n.Port = from.at.told(b)
 		resp.Brokers = append(resp.Brokers, n)
 	}

@@ -43,6 +43,10 @@ func (f *Front) listTransactions(r *kmsg.ListTransactionsRequest, from Client, s
 		slot.Reply(resp)
 		return
 	}
+	if f.coordinatorAway() {
+		slot.Reply(errorResponse(r, perr.CoordinatorLoadInProgress, ""))
+		return
+	}
 	shards := f.cluster.TransactionShards(f.broker.Image(), f.broker.ID())
 	var mu sync.Mutex
 	var all []transaction.ListedTransaction

@@ -27,8 +27,8 @@ func (f *Front) alterBroker(rr *kmsg.IncrementalAlterConfigsRequestResource, dry
 	for _, op := range rr.Configs {
 		if s, known := controller.FindSetting(op.Name); known && s.Type == controller.List {
 			l := f.layers(nil)
-			if id == core.NoReplica {
-				l.Broker = nil
+			if l.Broker = nil; id != core.NoReplica {
+				l.Broker = f.image().Settings[id]
 			}
 			now[op.Name] = l.Effective(op.Name)
 		}
@@ -50,10 +50,14 @@ func (f *Front) configuredBroker(name string) (core.ReplicaID, string) {
 	switch {
 	case err != nil:
 		return 0, fmt.Sprintf("invalid broker %q: use a broker id, or an empty name for all brokers", name)
+	case f.forwarder != nil: // the controller acts for every node
+		if _, known := f.image().Brokers[core.ReplicaID(id)]; !known {
+			return 0, fmt.Sprintf("cluster %s has no broker %s", f.cluster.ID(), name)
+		}
 	case core.ReplicaID(id) != f.broker.ID():
 		return 0, fmt.Sprintf("this is broker %d; send the request to broker %s", f.broker.ID(), name)
 	}
-	return f.broker.ID(), ""
+	return core.ReplicaID(id), ""
 }
 
 func (f *Front) setBroker(name string, c controller.AlterBroker, answer func(perr.Code, string)) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/broker"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/image"
 	"lockstep/clusterd/internal/connection"
@@ -18,8 +19,9 @@ type Client struct {
 	Host string // the address without its port, as ACLs name it
 	// Principal is who the client has shown to be; Anonymous where the listener asks nobody.
 	Principal access.Principal
-	at        *Listener   // by which it came; nil outside of a connection
-	conn      *clientConn // nil outside of a connection
+	at        *Listener     // by which it came; nil outside of a connection
+	conn      *clientConn   // nil outside of a connection
+	confirmed *broker.Stamp // set when the controller of a multi-node site serves a forwarded request
 }
 
 // Slot holds a response's place in its connection's order. A handler completes it once, from any goroutine.
@@ -48,10 +50,18 @@ func (c *clientConn) Handle(r *connection.Request, body kmsg.Request) {
 		return
 	}
 	from := Client{ID: r.ClientID, Addr: c.Addr, Host: c.Host, Principal: r.Principal, at: c.listener, conn: c}
-	if c.front.audit != nil {
-		r.Observer = c.front.audit(body, from)
+	if w := c.front.forwarder; w != nil && routeOf(body) != routeLocal {
+		w.forward(body, from, &Slot{&r.Slot})
+		return
 	}
-	apis[r.Key].handle(c.front, body, from, &Slot{&r.Slot})
+	c.front.handle(body, from, &Slot{&r.Slot})
+}
+
+func (f *Front) handle(req kmsg.Request, from Client, slot *Slot) {
+	if f.audit != nil {
+		slot.Observer = f.audit(req, from)
+	}
+	apis[req.Key()].handle(f, req, from, slot)
 }
 
 // BeforeWrite applies quotas. A sync mirror's connection is exempt, because acks wait for its reports (F51).

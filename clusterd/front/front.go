@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -63,6 +64,7 @@ type Front struct {
 	maxFetch int // fetch.max.bytes: the most that one answer carries beyond its first batch
 	asking   asking
 
+	forwarder *forwarder                         // nil in single-process mode
 	selectors atomic.Pointer[[]pattern.Selector] // see selectorsOf
 	overLimit *connection.ThrottledLog           // refusals whose response has no field for the reason
 }
@@ -96,6 +98,9 @@ func New(c Config) *Front {
 	if c.Traffic != nil {
 		c.Traffic.sessions.Store(c.Broker.ID(), f.sessions)
 	}
+	if c.Cluster != nil && c.Cluster.MultiNode() {
+		f.startForwarder()
+	}
 	return f
 }
 
@@ -109,6 +114,7 @@ func (f *Front) image() *image.Image {
 
 // Serve accepts connections until Close, as at says, and owns the listener from now on. It returns nil after Close.
 func (f *Front) Serve(l net.Listener, at Listener) error {
+	at.image = f.image
 	return f.server.Serve(l, &connection.Listener{Policy: at.Policy, Counts: &f.traffic.admitted(&at).AuthCounts,
 		NewHandler: func(c *connection.Conn) connection.Handler {
 			return &clientConn{Conn: c, front: f, listener: &at, stream: mirrorStream{env: f.env}}
@@ -116,4 +122,13 @@ func (f *Front) Serve(l net.Listener, at Listener) error {
 }
 
 // Close ends listeners and connections and returns when every goroutine of the front has ended.
-func (f *Front) Close() { f.server.Close() }
+func (f *Front) Close() {
+	f.forwarder.close()
+	f.server.Close()
+}
+
+// Drain is Close, but first allows the requests in flight up to timeout to complete.
+func (f *Front) Drain(timeout time.Duration) {
+	f.server.Drain(timeout)
+	f.Close()
+}

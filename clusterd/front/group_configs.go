@@ -12,7 +12,7 @@ import (
 	"lockstep/protocol/perr"
 )
 
-// Settings of single groups (resource type 32). Any broker may be asked: the shards of all groups are in this process.
+// Settings of single groups (resource type 32). Any broker may be asked.
 
 // groupSettings says what the settings of a group mean.
 var groupSettings = map[string]string{

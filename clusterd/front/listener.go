@@ -1,6 +1,10 @@
 package front
 
 import (
+	"net"
+	"strconv"
+	"strings"
+
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/clusterd/security"
@@ -13,6 +17,8 @@ type Listener struct {
 	// Addresses are those of all brokers for clients of this listener; nil: those of the image, which are the first
 	// listener's.
 	Addresses map[core.ReplicaID]Address
+
+	image func() *image.Image // has the addresses of other nodes
 }
 
 // Address is where clients find a broker.
@@ -27,6 +33,29 @@ func (l *Listener) told(b image.Broker) (host string, port int32) {
 		if a, known := l.Addresses[b.ID]; known {
 			return a.Host, a.Port
 		}
+		if a, known := l.onNode(b.ID); known {
+			return a.Host, a.Port
+		}
 	}
 	return b.Host, b.Port
+}
+
+// Endpoints returns a node's advertised addresses by listener name, for its registration.
+func Endpoints(listeners []Listener, node core.ReplicaID) map[string]string {
+	endpoints := map[string]string{}
+	for _, l := range listeners {
+		a := l.Addresses[node]
+		endpoints[strings.ToUpper(l.Name)] = net.JoinHostPort(a.Host, strconv.Itoa(int(a.Port)))
+	}
+	return endpoints
+}
+
+// onNode finds the listener of the same name in another node's registration.
+func (l *Listener) onNode(node core.ReplicaID) (Address, bool) {
+	if l.image == nil {
+		return Address{}, false
+	}
+	host, digits, _ := net.SplitHostPort(l.image().Nodes[node].Listeners[strings.ToUpper(l.Name)])
+	port, err := strconv.ParseUint(digits, 10, 16)
+	return Address{host, int32(port)}, err == nil
 }

@@ -190,11 +190,6 @@ func (s *saslSession) reject(r *Request, resp kmsg.Response, reason error) error
 	s.server.authLog.Warn("authentication failed", "client", s.Addr, "listener", s.listener.Name, "mechanism", s.mechanism, "user", user, "reason", reason.Error())
 	s.env.WaitFor(s.listener.Penalty, s.done)
 	r.Reply(resp)
-	last := s.newRequest(0)
-	last.HangUp()
-	s.inFlight.Add(1)
-	if s.enqueue(last) == nil {
-		s.env.Wait(s.done) // the writer closes the connection after the responses that it owes
-	}
+	s.closeAfterResponses()
 	return net.ErrClosed
 }

@@ -60,6 +60,7 @@ type Server struct {
 	listeners []net.Listener
 	conns     map[int64]*Conn
 	lastID    int64
+	draining  bool
 }
 
 // NewServer returns a server without listeners.
@@ -108,7 +109,7 @@ func (s *Server) acceptLoop(socket net.Listener, l *Listener) error {
 func (s *Server) start(c *Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if isClosed(s.done) {
+	if s.draining || isClosed(s.done) {
 		c.close()
 		return
 	}

@@ -37,6 +37,16 @@ type Slot struct {
 // NewSlot returns a slot that belongs to no connection. Wait returns its response.
 func NewSlot() *Slot { return &Slot{ready: make(chan struct{}, 1)} }
 
+// Respond runs a handler outside of a connection and returns its response. Closing stop acts as a disconnect.
+func Respond(env shell.Env, stop <-chan struct{}, handle func(*Slot)) (r kmsg.Response, ok bool) {
+	s := &Slot{env: env, ready: make(chan struct{}, 1)}
+	handle(s)
+	if r, ok = s.Wait(stop); !ok {
+		s.abandon()
+	}
+	return r, ok
+}
+
 // Reply completes the slot with a finished response.
 func (s *Slot) Reply(r kmsg.Response) {
 	s.observe(r)
