@@ -21,7 +21,7 @@ import (
 type program struct {
 	Version versionFlag `env:"-" help:"Print the version and exit."`
 
-	Serve serve        `cmd:"" default:"withargs" help:"Run a cluster (the default)."`
+	Serve serve        `cmd:"" default:"withargs" help:"Run a cluster, or with --etcd one node of it (the default)."`
 	Demo  demo.Command `cmd:"" help:"Start two clusters, kill one under load, fail over and back, and verify that no acknowledged record is lost."`
 }
 
@@ -62,7 +62,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 		return failed(err)
 	}
 	var p program
-	parser := kong.Must(&p, kong.Name("clusterd"), kong.Description("A Kafka cluster in one process, mirrored synchronously to others."),
+	parser := kong.Must(&p, kong.Name("clusterd"), kong.Description("A Kafka cluster in one process or on several machines, mirrored synchronously to others."),
 		kong.DefaultEnvars("LOCKSTEP"), kong.Writers(stdout, stderr), kong.Exit(func(code int) { ended = code }),
 		kong.BindTo(stdout, (*io.Writer)(nil)), kong.Resolvers(file), kong.Bind(file))
 	ctx, err := parser.Parse(args)

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"lockstep/protocol/properties"
 )
@@ -20,7 +21,7 @@ import (
 // Config is one struct for all sources. In order of precedence: flags, LOCKSTEP_* variables, the file, KAFKA_* variables.
 type Config struct {
 	ClusterID      string            `name:"cluster-id" help:"Cluster ID: 1 to 64 of A-Z a-z 0-9 _ -. Generated at the first start if omitted."`
-	DataDir        []string          `name:"data-dir" default:"./data" help:"Data directory (Kafka: log.dirs). Give one per broker, repeated or comma-separated, or a single directory that gets a subdirectory for each broker."`
+	DataDir        []string          `name:"data-dir" default:"./data" help:"Data directory (Kafka: log.dirs). Give one per broker, repeated or comma-separated, or a single directory that gets a subdirectory for each broker. With --etcd, the one directory of this node."`
 	Brokers        Count             `name:"brokers" help:"Number of logical brokers in a single --data-dir (default 3)."`
 	KafkaListen    []string          `name:"kafka-listen" default:"127.0.0.1:9092" placeholder:"[NAME://]HOST:PORT" help:"Kafka listener of broker 1 (Kafka: listeners; default 127.0.0.1:9092). The other brokers use the following ports; port 0 picks free ones. Repeat for more listeners. NAME is PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL or a name in listener.security.protocol.map."`
 	Advertise      []string          `name:"advertise" placeholder:"[NAME://]HOST[:PORT]" help:"Address advertised to clients for broker 1 (Kafka: advertised.listeners). The other brokers use the following ports. Repeat for more listeners, matched by name or by position."`
@@ -38,9 +39,20 @@ type Config struct {
 	File           string            `name:"config" help:"Properties file with broker settings and flag names as keys, such as Kafka's server.properties."`
 	Set            map[string]string `name:"set" mapsep:"none" placeholder:"KEY=VALUE" help:"Set a broker setting by its Kafka name. Repeatable."`
 	SegmentBytes   int64             `name:"segment-bytes" default:"67108864" help:"Size in bytes of each segment of a broker's commit log."`
-	InsecureListen bool              `name:"insecure-listen" help:"Allow unencrypted or unauthenticated listeners on non-loopback addresses."`
+	InsecureListen bool              `name:"insecure-listen" help:"Allow unencrypted or unauthenticated listeners, and unencrypted etcd endpoints, on non-loopback addresses."`
 	MirrorSecrets  []string          `name:"mirror-secrets" placeholder:"PATH[=HOST]" help:"File, directory or env:NAME from which mirrors may read passwords, keys and trust stores. With =HOST or =HOST:PORT, only mirrors of that server may. Repeatable; nothing is allowed by default."`
 	Debug          bool              `name:"debug" help:"Enable debug logging, including every data-plane event."`
+
+	EtcdFlags
+	NodeID          NodeID        `name:"node-id" group:"Multi-node" placeholder:"N" help:"Broker id of this node, from 1 and unique in the site (Kafka: node.id). Required with --etcd."`
+	Rack            string        `name:"rack" group:"Multi-node" placeholder:"NAME" help:"Rack or zone of this node (Kafka: broker.rack). Replicas are spread over racks."`
+	NodeLease       time.Duration `name:"node-lease" group:"Multi-node" placeholder:"DURATION" help:"How long a node may be silent before others take over from it: 2s to 1m (default 4s)."`
+	ShutdownTimeout time.Duration `name:"shutdown-timeout" group:"Multi-node" placeholder:"DURATION" help:"How long a node tries to hand over its leaderships after SIGTERM (default 25s)."`
+	PeerListen      string        `name:"peer-listen" group:"Multi-node" placeholder:"HOST:PORT" help:"Listen address for other nodes (default 127.0.0.1:9192). A non-loopback address needs --peer-cert."`
+	PeerAdvertise   string        `name:"peer-advertise" group:"Multi-node" placeholder:"HOST[:PORT]" help:"Address at which other nodes reach this one (default: --peer-listen)."`
+	PeerCA          string        `name:"peer-ca" group:"Multi-node" placeholder:"FILE" help:"PEM file with the CA of the nodes. Any certificate from it has full access, so use it for this site's nodes only."`
+	PeerCert        string        `name:"peer-cert" group:"Multi-node" placeholder:"FILE" help:"PEM certificate for the advertised peer host, for both server and client authentication. A renewed file is used without a restart."`
+	PeerKey         string        `name:"peer-key" group:"Multi-node" placeholder:"FILE" help:"PEM key of --peer-cert."`
 
 	report        report
 	natsDefaulted bool
@@ -72,6 +84,7 @@ func (c *Config) Check() error {
 	if dirs := trimItems(c.DataDir); len(dirs) == len(c.DataDir) {
 		c.DataDir = dirs
 	}
+	c.trimEtcd()
 	c.canonicalize()
 	c.applyKafkaFlags()
 	c.warnOfMissingSecrets()
@@ -90,7 +103,7 @@ func (c *Config) Check() error {
 	for _, dir := range c.DataDir {
 		errs = append(errs, c.checkNewDir(dir))
 	}
-	return combine(append(errs, c.validateDirs(), c.validateListeners(), c.validateNATS(), c.validateHTTP(), c.validateSettings())...)
+	return combine(append(errs, c.validateNode(), c.validateDirs(), c.validateListeners(), c.validateNATS(), c.validateHTTP(), c.validateSettings())...)
 }
 
 func (c *Config) validateDirs() error {
@@ -120,7 +133,7 @@ func (c *Config) validateDirs() error {
 // validateSingle refuses the volume of one broker where a directory for the volumes of all is meant. Whoever leaves out
 // all but one --data-dir of a cluster would get a second, empty cluster inside of it, which answers to the same clients.
 func (c *Config) validateSingle() error {
-	if len(c.DataDir) != 1 {
+	if len(c.DataDir) != 1 || c.MultiNode() || isNodeDir(c.DataDir[0]) {
 		return nil
 	}
 	dir := c.DataDir[0]
@@ -189,6 +202,8 @@ func legible(name, value string) string {
 // brokers is how many logical brokers there are.
 func (c *Config) brokers() int {
 	switch {
+	case c.MultiNode():
+		return 1
 	case len(c.DataDir) > 1:
 		return len(c.DataDir)
 	case c.Brokers != 0:
@@ -200,7 +215,7 @@ func (c *Config) brokers() int {
 
 // Dirs are the volume directories, one per logical broker, broker 1 first.
 func (c *Config) Dirs() []string {
-	if len(c.DataDir) > 1 {
+	if len(c.DataDir) > 1 || c.MultiNode() {
 		return c.DataDir
 	}
 	dirs := make([]string, c.brokers())

@@ -42,7 +42,7 @@ func ReadFile(args []string) (*File, error) {
 		f.report.warn("--config %s: %s", f.path, warning)
 	}
 	for _, e := range parsed.Entries {
-		if properties.Secret(e.Key) && e.Value != "" && !strings.HasPrefix(e.Value, "${") && security.Exposed(info.Mode()) {
+		if properties.Secret(e.Key) && e.Key != "etcd-password-file" && e.Value != "" && !strings.HasPrefix(e.Value, "${") && security.Exposed(info.Mode()) {
 			f.report.fail("%s: %s is a secret, and the file is accessible to other users: chmod 600 %s", f.origin(e), properties.DisplayKey(e.Key), f.path)
 		}
 		e.Key, e.Value = canonicalName(e.Key), f.value(e)
@@ -111,6 +111,7 @@ func (f *File) Validate(app *kong.Application) error {
 
 // Resolve implements kong.Resolver. Kong calls it only for flags that are not on the command line.
 func (f *File) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
+	f.report.parsed = true
 	for _, env := range flag.Envs {
 		if _, set := os.LookupEnv(env); set {
 			return nil, nil

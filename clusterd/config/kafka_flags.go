@@ -46,19 +46,27 @@ func (c *Config) applyKafkaFlags() {
 
 // adopt gives a flag the value of a Kafka setting, unless the flag was set with at least the same precedence.
 func (c *Config) adopt(setting, flag string, target *[]string) bool {
+	value, adopted := c.adoptOne(setting, flag, len(*target) > 0)
+	if adopted {
+		*target = properties.List(value)
+	}
+	return adopted
+}
+
+// adoptOne removes a Kafka setting, and returns its value if the flag is to take it.
+func (c *Config) adoptOne(setting, flag string, flagHasValue bool) (value string, adopted bool) {
 	value, set := c.Set[setting]
 	if !set {
-		return false
+		return "", false
 	}
 	delete(c.Set, setting)
 	from := c.report.origins[setting]
-	if len(*target) > 0 && c.report.origins[flag].source <= from.source {
+	if flagHasValue && c.report.origins[flag].source <= from.source {
 		c.report.warn("%s: %s is overridden by %s", from, setting, c.flag(flag, ""))
-		return false
+		return "", false
 	}
-	*target = properties.List(value)
 	c.report.setOrigin(flag, origin{from.source, from.String() + ": " + setting})
-	return true
+	return value, true
 }
 
 func splitListener(text string) (name, address string) {

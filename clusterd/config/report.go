@@ -37,6 +37,7 @@ func (o origin) String() string {
 // report collects what the operator should hear about the configuration.
 type report struct {
 	origins    map[string]origin // by setting name, "--flag", or "--flag item" for one item of a list
+	parsed     bool              // by kong, so a flag without an origin was given explicitly
 	errs       []error
 	warnings   []string
 	noEffect   []string

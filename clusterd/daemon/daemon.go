@@ -11,6 +11,7 @@ import (
 	"math"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockstep/actors/broker"
@@ -54,6 +55,9 @@ type Daemon struct {
 	traffic  front.Traffic
 	secrets  *properties.Places
 
+	site     *broker.Site // nil in single-process mode
+	rejoined atomic.Bool  // see Ready
+
 	listeners []front.Listener // in the order of --kafka-listen
 
 	changing sync.Mutex // one stop or start of a broker at a time: a start that is overtaken would serve a stopped one
@@ -72,8 +76,18 @@ func Run(ctx context.Context, c config.Config, log *slog.Logger, out io.Writer) 
 func RunOn(ctx context.Context, m Machine, c config.Config, log *slog.Logger, out io.Writer) error {
 	d := newDaemon(c, Hosting{Log: log, Exit: m.Exit, Listen: func(address string) (net.Listener, error) { return net.Listen("tcp", address) }})
 	d.machine = m
+	if c.MultiNode() {
+		etcd, err := c.OpenEtcd(c.InsecureListen, log)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = etcd.Close() }()
+		d.host.Coordinator = etcd
+	}
 	defer d.close()
-	if err := d.start(); err != nil {
+	if err := d.start(ctx); ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		return nil // stopped while it waited to join
+	} else if err != nil {
 		return err
 	}
 	line, err := d.announce()
@@ -86,13 +100,17 @@ func RunOn(ctx context.Context, m Machine, c config.Config, log *slog.Logger, ou
 	}
 	<-ctx.Done()
 	log.Info("closing", "cluster", string(d.cluster.ID()))
+	d.http.ready.Store(false)
+	handover, cancel := context.WithTimeout(context.Background(), c.ShutdownTimeout)
+	defer cancel()
+	d.Handover(handover)
 	return nil
 }
 
 // start is D6: volumes and control quorum, the cluster, bus and fetchers, and listeners last. The Kafka
 // ports are taken before, so that the cluster can be told what clients will be told; nobody is
 // accepted until the end.
-func (d *Daemon) start() error {
+func (d *Daemon) start(ctx context.Context) error {
 	lines, err := d.listen()
 	if err != nil {
 		return err
@@ -110,20 +128,17 @@ func (d *Daemon) start() error {
 	if err := errors.Join(portFree("--nats-listen", d.nats.Listen), portFree("--http-listen", d.httpAddress())); err != nil {
 		return err
 	}
-	if d.store, err = openStore(d.config, d.machine, d.log); err != nil {
-		return err
-	}
-	if d.budget, err = descriptors.Start(len(d.store.slots), d.log); err != nil {
-		return err
-	}
 	d.clock = shell.NewRealClock()
-	d.host.Clock, d.host.Cluster, d.host.Volumes = d.clock, d.store.cluster, d.store.slots
-	d.host.Control, d.host.Reopen = d.store.recorder, d.store.reopen
-	if err := d.startSite(); err != nil {
+	d.host.Clock = d.clock
+	open := d.openSingleProcess
+	if d.config.MultiNode() {
+		open = d.openNode
+	}
+	if err := open(ctx); err != nil {
 		return err
 	}
 	d.keepEvidence()
-	if d.http, err = serveHTTP(d); err != nil {
+	if d.http, err = serveHTTP(d, (*httpServer).addRoutes); err != nil {
 		return err
 	}
 	served = true
@@ -131,10 +146,22 @@ func (d *Daemon) start() error {
 	return nil
 }
 
+func (d *Daemon) openSingleProcess(ctx context.Context) (err error) {
+	if d.store, err = openStore(d.config, d.machine, d.log); err != nil {
+		return err
+	}
+	if d.budget, err = descriptors.Start(len(d.store.slots), d.log); err != nil {
+		return err
+	}
+	d.host.Cluster, d.host.Volumes = d.store.cluster, d.store.slots
+	d.host.Control, d.host.Reopen = d.store.recorder, d.store.reopen
+	return d.startSite(ctx)
+}
+
 // startSite starts the brokers, the bus, the fetchers and metadata sync.
-func (d *Daemon) startSite() (err error) {
+func (d *Daemon) startSite(ctx context.Context) (err error) {
 	d.metadata = metasync.New(d.host.Env)
-	if d.cluster, err = broker.Start(d.options()); err != nil {
+	if d.cluster, err = d.startCluster(ctx); err != nil {
 		return err
 	}
 	if d.store != nil {
@@ -167,7 +194,7 @@ func (d *Daemon) options() broker.Options {
 		PromiseRelease: c.Set["lockstep.release.after.lease"] == "true",
 		SwitchoverMs:   c.Int("lockstep.switchover.timeout.ms", 0),
 		Settings:       c.Shown(), RetentionCheckMs: c.Int("log.retention.check.interval.ms", 0),
-		Reopen: d.host.Reopen, Exit: d.host.Exit, MetadataSync: d.metadata,
+		Reopen: d.host.Reopen, Exit: d.host.Exit, MetadataSync: d.metadata, Site: d.site,
 	}
 	for _, v := range d.host.Volumes {
 		told := d.listeners[0].Addresses[v.ID]
@@ -230,8 +257,10 @@ func (d *Daemon) connect() (err error) {
 		return err
 	}
 	d.fetchers = fetcher.New(fetcher.Options{Env: d.host.Env, Destination: w, Links: d.bus, Log: d.log, ThrottledRate: d.throttledRate(), Secrets: d.secrets})
-	if err := d.startMetadataSync(); err != nil {
-		return err
+	if !d.config.MultiNode() {
+		if err := d.startMetadataSync(); err != nil {
+			return err
+		}
 	}
 	d.cluster.Attach(d.fetchers, d.bus)
 	return nil
@@ -269,6 +298,9 @@ var errStopped = errors.New("clusterd is shutting down")
 
 // StopBroker closes the broker's listener and then the broker.
 func (d *Daemon) StopBroker(ctx context.Context, id core.ReplicaID) error {
+	if d.config.MultiNode() {
+		return errNodeIsProcess
+	}
 	d.host.Env.Lock(&d.changing)
 	defer d.changing.Unlock()
 	d.mu.Lock()
@@ -283,6 +315,9 @@ func (d *Daemon) StopBroker(ctx context.Context, id core.ReplicaID) error {
 
 // StartBroker undoes it: the broker first, then its listener at the old address.
 func (d *Daemon) StartBroker(ctx context.Context, id core.ReplicaID) error {
+	if d.config.MultiNode() {
+		return errNodeIsProcess
+	}
 	d.host.Env.Lock(&d.changing)
 	defer d.changing.Unlock()
 	if err := d.await(ctx, func(reply func(any)) { d.cluster.StartBroker(id, reply) }); err != nil {

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"log/slog"
 	"net"
 
@@ -20,7 +21,7 @@ type Hosting struct {
 	Env   shell.Env
 	Clock shell.Clock
 	Log   *slog.Logger
-	// Listen opens a Kafka listener, whose Addr must be a *net.TCPAddr.
+	// Listen opens a Kafka or peer listener, whose Addr must be a *net.TCPAddr.
 	Listen func(address string) (net.Listener, error)
 
 	// These become the broker.Options of the same names. There is one volume for each configured broker.
@@ -30,6 +31,10 @@ type Hosting struct {
 	Reopen  func(core.ReplicaID) (volume journal.Volume, lossy bool, err error)
 	Exit    func(reason string)
 
+	// A node of a multi-node site has these in place of Control and Reopen.
+	Coordinator journal.Coordinator
+	VolumeID    core.Incarnation
+
 	// Configure and ConfigureBus, if set, adjust the options that were derived from the configuration.
 	Configure    func(*broker.Options)
 	ConfigureBus func(*bus.Options)
@@ -38,13 +43,14 @@ type Hosting struct {
 }
 
 // Host starts a site with the wiring of Run, but without HTTP and files. The caller keeps the clock and the volumes.
+// For a node of a multi-node site, it returns when the node has joined.
 func Host(c config.Config, h Hosting) (*Daemon, error) {
 	d := newDaemon(c, h)
 	lines, err := d.listen()
 	if err != nil {
 		return nil, err
 	}
-	if err := d.startSite(); err != nil {
+	if err := d.startSite(context.Background()); err != nil {
 		closeListeners(lines...)
 		d.Close()
 		return nil, err
@@ -81,5 +87,7 @@ func (d *Daemon) Close() {
 	}
 	if d.cluster != nil {
 		d.cluster.Close()
+	} else if d.site != nil {
+		_ = d.site.Listener.Close()
 	}
 }

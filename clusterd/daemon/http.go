@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"slices"
@@ -34,7 +35,8 @@ type httpServer struct {
 	ended    chan struct{}
 }
 
-func serveHTTP(d *Daemon) (*httpServer, error) {
+// serveHTTP starts a server with /livez, /readyz and the routes that addRoutes gives it.
+func serveHTTP(d *Daemon, addRoutes func(*httpServer)) (*httpServer, error) {
 	l, guard, err := d.listenHTTP()
 	if err != nil {
 		return nil, err
@@ -42,14 +44,7 @@ func serveHTTP(d *Daemon) (*httpServer, error) {
 	h := &httpServer{daemon: d, listener: l, guard: guard, ended: make(chan struct{})}
 	h.mux.Handle("GET /livez", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = fmt.Fprintln(w, "ok") }))
 	h.mux.Handle("GET /readyz", http.HandlerFunc(h.readyz))
-	h.mux.Handle("GET /health/mirrors", guard.SameOrigin(guard.Probe(http.HandlerFunc(h.mirrors))))
-	h.handleUnlessOpen("GET /metrics", access.Describe, promhttp.HandlerFor(metrics.Registry(d.exposed()), promhttp.HandlerOpts{}))
-	h.handleUnlessOpen("GET /v1/brokers", access.Describe, http.HandlerFunc(h.brokers))
-	h.handleUnlessOpen("POST /v1/brokers/{id}/stop", access.Alter, h.change(d.StopBroker))
-	h.handleUnlessOpen("POST /v1/brokers/{id}/start", access.Alter, h.change(d.StartBroker))
-	h.handle("GET /debug/pprof/{name...}", access.Alter, http.HandlerFunc(h.profile))
-	h.serveConsole()
-	h.serveAudits()
+	addRoutes(h)
 	h.server = &http.Server{Handler: &h.mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10}
 	h.server.ErrorLog = slog.NewLogLogger(d.log.Handler(), slog.LevelWarn)
 	go func() {
@@ -61,11 +56,27 @@ func serveHTTP(d *Daemon) (*httpServer, error) {
 	return h, nil
 }
 
+func (h *httpServer) addRoutes() {
+	d, guard := h.daemon, h.guard
+	h.mux.Handle("GET /health/mirrors", guard.SameOrigin(guard.Probe(http.HandlerFunc(h.mirrors))))
+	h.handleUnlessOpen("GET /metrics", access.Describe, promhttp.HandlerFor(metrics.Registry(d.exposed()), promhttp.HandlerOpts{}))
+	h.handleUnlessOpen("GET /v1/brokers", access.Describe, http.HandlerFunc(h.brokers))
+	h.handleUnlessOpen("POST /v1/brokers/{id}/stop", access.Alter, h.change(d.StopBroker))
+	h.handleUnlessOpen("POST /v1/brokers/{id}/start", access.Alter, h.change(d.StartBroker))
+	h.handle("GET /debug/pprof/{name...}", access.Alter, http.HandlerFunc(h.profile))
+	h.serveConsole()
+	h.serveAudits()
+}
+
 func (h *httpServer) address() string { return h.listener.Addr().String() }
 
 func (h *httpServer) readyz(w http.ResponseWriter, _ *http.Request) {
 	if !h.ready.Load() {
 		http.Error(w, "starting or shutting down", http.StatusServiceUnavailable)
+		return
+	}
+	if err := h.daemon.Ready(); err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
 	fmt.Fprintln(w, "ok")
@@ -83,13 +94,13 @@ type brokerStatus struct {
 func (h *httpServer) brokers(w http.ResponseWriter, _ *http.Request) {
 	img := h.daemon.cluster.Newest()
 	list := []brokerStatus{}
-	for _, b := range h.daemon.cluster.Brokers() {
-		known := img.Brokers[b.ID()]
-		if known.Text == "" && slices.Contains(h.daemon.cluster.FullVolumes(), b.ID()) {
+	for _, id := range slices.Sorted(maps.Keys(img.Brokers)) {
+		known := img.Brokers[id]
+		if known.Text == "" && slices.Contains(h.daemon.cluster.FullVolumes(), id) {
 			known.Text = "the volume is full; free space on it"
 		}
 		list = append(list, brokerStatus{
-			ID: int32(b.ID()), Live: known.Live, Lossy: known.Lossy, Text: known.Text,
+			ID: int32(id), Live: known.Live, Lossy: known.Lossy, Text: known.Text,
 			Address: net.JoinHostPort(known.Host, strconv.Itoa(int(known.Port))),
 		})
 	}
@@ -104,6 +115,10 @@ func (h *httpServer) change(do func(context.Context, core.ReplicaID) error) http
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !localOrNamed(r) || r.Header.Get("Origin") != "" {
 			http.Error(w, "without a login, brokers can be stopped and started only from the clusterd host: run clusterctl there", http.StatusForbidden)
+			return
+		}
+		if h.daemon.config.MultiNode() {
+			http.Error(w, errNodeIsProcess.Error(), http.StatusConflict)
 			return
 		}
 		id, err := strconv.ParseInt(r.PathValue("id"), 10, 32)

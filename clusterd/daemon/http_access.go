@@ -7,7 +7,9 @@ import (
 	"net/http"
 	"os"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/access"
+	"lockstep/actors/core/image"
 	"lockstep/clusterd/internal/httpauth"
 )
 
@@ -22,7 +24,7 @@ func (d *Daemon) listenHTTP() (net.Listener, *httpauth.Guard, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("--http-listen %s: %w", d.config.HTTPListen, err)
 	}
-	o := httpauth.Options{Image: d.cluster.Newest, Hosts: d.httpHosts(), StrictHosts: at.Loopback() || len(d.config.HTTPHost) > 0, Log: d.log}
+	o := httpauth.Options{Image: func() *image.Image { return d.cluster.Newest() }, Hosts: d.httpHosts(), StrictHosts: at.Loopback() || len(d.config.HTTPHost) > 0, Log: d.log}
 	if o.Access, err = access.ReadSettings(d.config.Set); err != nil {
 		return nil, nil, err
 	}
@@ -50,7 +52,7 @@ func (d *Daemon) httpHosts() []string {
 	listen, _, _ := net.SplitHostPort(d.httpAddress())
 	hosts := append([]string{machine, listen}, d.config.HTTPHost...)
 	for _, l := range d.listeners {
-		hosts = append(hosts, l.Addresses[1].Host)
+		hosts = append(hosts, l.Addresses[core.ReplicaID(d.config.FirstBroker())].Host)
 	}
 	return hosts
 }

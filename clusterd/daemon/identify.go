@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,6 +18,14 @@ import (
 // identify finds the cluster's name: the flag, else what the directories say, else a fresh one. The
 // volumes check it again, each against its own.
 func identify(c config.Config) (core.ClusterID, error) {
+	if found, err := storedCluster(c); found != "" || err != nil {
+		return found, err
+	}
+	return core.ClusterID(cmp.Or(c.ClusterID, config.DrawClusterID())), makeDirs(c.Dirs())
+}
+
+// storedCluster returns the cluster that the data directories belong to, or "" if they are new.
+func storedCluster(c config.Config) (core.ClusterID, error) {
 	found := core.ClusterID("")
 	for i, dir := range c.Dirs() {
 		open, err := vfs.OpenReal(filepath.Join(dir, "log"))
@@ -38,7 +47,9 @@ func identify(c config.Config) (core.ClusterID, error) {
 		case err != nil: // the volume's own open says what to do about it
 		case c.ClusterID != "" && meta.Cluster != core.ClusterID(c.ClusterID):
 			return "", fmt.Errorf("--data-dir %s belongs to cluster %s, not to --cluster-id %s: correct one of the two flags", dir, meta.Cluster, c.ClusterID)
-		case meta.Broker != core.ReplicaID(i+1):
+		case c.MultiNode() && meta.Broker != core.ReplicaID(c.NodeID):
+			return "", fmt.Errorf("--data-dir %s belongs to node %d, not to --node-id %d: correct one of the two flags", dir, meta.Broker, c.NodeID)
+		case !c.MultiNode() && meta.Broker != core.ReplicaID(i+1):
 			return "", fmt.Errorf("--data-dir %s belongs to broker %d of cluster %s, not to broker %d: list the directories in broker id order", dir, meta.Broker, meta.Cluster, i+1)
 		case found != "" && meta.Cluster != found:
 			return "", fmt.Errorf("--data-dir %s belongs to cluster %s, another one to cluster %s: all directories must belong to one cluster", dir, meta.Cluster, found)
@@ -46,16 +57,7 @@ func identify(c config.Config) (core.ClusterID, error) {
 			found = meta.Cluster
 		}
 	}
-	if found != "" {
-		return found, nil
-	}
-	if err := makeDirs(c.Dirs()); err != nil {
-		return "", err
-	}
-	if c.ClusterID != "" {
-		return core.ClusterID(c.ClusterID), nil
-	}
-	return core.ClusterID(config.DrawClusterID()), nil
+	return found, nil
 }
 
 // makeDirs makes the directories of a new cluster. One that cannot be made is a mistake and not a lost volume: the

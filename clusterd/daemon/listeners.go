@@ -27,18 +27,23 @@ func (d *Daemon) listen() (lines [][]net.Listener, err error) {
 		d.listeners = append(d.listeners, front.Listener{Policy: policy, Addresses: map[core.ReplicaID]front.Address{}})
 	}
 	for i := range d.config.Dirs() {
+		id := core.ReplicaID(d.config.FirstBroker()) + core.ReplicaID(i)
 		var own []net.Listener
 		for j, at := range configured {
 			l, err := d.host.Listen(at.Address(i))
 			if err != nil {
 				closeListeners(append(lines, own)...)
-				return nil, fmt.Errorf("--kafka-listen %s, broker %d: %w; %s", d.config.KafkaListen[j], i+1, err, listenRemedy)
+				return nil, fmt.Errorf("--kafka-listen %s, broker %d: %w; %s", d.config.KafkaListen[j], id, err, listenRemedy)
 			}
 			host, port := at.Advertised(i, l.Addr().(*net.TCPAddr).Port)
-			d.listeners[j].Addresses[core.ReplicaID(i+1)] = front.Address{Host: host, Port: int32(port)}
+			d.listeners[j].Addresses[id] = front.Address{Host: host, Port: int32(port)}
 			own = append(own, l)
 		}
 		lines = append(lines, own)
+	}
+	if err := d.listenForPeers(); err != nil {
+		closeListeners(lines...)
+		return nil, err
 	}
 	return lines, nil
 }

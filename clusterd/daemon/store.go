@@ -38,6 +38,23 @@ type store struct {
 	volumes []*volume.Volume // by broker; nil: could not be opened
 }
 
+func newStore(c config.Config, cluster core.ClusterID, m Machine, logger *slog.Logger) *store {
+	s := &store{cluster: cluster, machine: m, log: logger, sealed: make(chan struct{}, 1), stopKeeper: func() {}}
+	durability := log.Fsync
+	if c.Durability == "os" {
+		durability = log.OS
+	}
+	for i, dir := range c.Dirs() {
+		id := core.ReplicaID(c.FirstBroker()) + core.ReplicaID(i)
+		s.options = append(s.options, volume.Options{
+			Dir: dir, Cluster: cluster, Broker: id, SegmentBytes: c.SegmentBytes, Durability: durability, Logger: logger,
+			OnSwitch: func(uint64) { s.snapshot(id) },
+		})
+		s.insert(id)
+	}
+	return s
+}
+
 // openStore opens every volume in parallel and the quorum over them. A volume that cannot be opened leaves
 // its broker lost; a directory of another cluster or broker refuses to start.
 func openStore(c config.Config, m Machine, logger *slog.Logger) (*store, error) {
@@ -45,19 +62,7 @@ func openStore(c config.Config, m Machine, logger *slog.Logger) (*store, error) 
 	if err != nil {
 		return nil, err
 	}
-	s := &store{cluster: cluster, machine: m, log: logger, sealed: make(chan struct{}, 1), stopKeeper: func() {}}
-	durability := log.Fsync
-	if c.Durability == "os" {
-		durability = log.OS
-	}
-	for i, dir := range c.Dirs() {
-		id := core.ReplicaID(i + 1)
-		s.options = append(s.options, volume.Options{
-			Dir: dir, Cluster: cluster, Broker: id, SegmentBytes: c.SegmentBytes, Durability: durability, Logger: logger,
-			OnSwitch: func(uint64) { s.snapshot(id) },
-		})
-		s.insert(id)
-	}
+	s := newStore(c, cluster, m, logger)
 	failures := make([]error, len(s.options))
 	s.volumes, err = volume.OpenAll(s.options, func(id core.ReplicaID, err error) { failures[id-1] = err })
 	if err != nil {
@@ -127,7 +132,7 @@ func (s *store) snapshot(id core.ReplicaID) {
 
 // insert takes the broker's disk as it is now.
 func (s *store) insert(id core.ReplicaID) {
-	if o := &s.options[id-1]; s.machine.Disk != nil {
+	if o := &s.options[id-s.options[0].Broker]; s.machine.Disk != nil {
 		o.LogDir, o.BootID = s.machine.Disk(id)
 	}
 }

@@ -67,21 +67,48 @@ type Spec struct {
 	// KafkaPort is broker 1's; the others take the next ones. Zero picks free ports for all three
 	// services; Start with the Process's own Spec starts the same data again on the same ports.
 	KafkaPort, NATSPort, HTTPPort int
+	// With Etcd endpoints the process is one node of a multi-node site, and Brokers is 1. A zero PeerPort picks a free one.
+	Etcd     []string
+	NodeID   int32
+	PeerPort int
 }
 
 // Process is a clusterd child. Methods may be called from any goroutine.
 type Process struct {
 	Spec
 	Addresses
-	cmd  *exec.Cmd
-	log  *tail
-	done chan struct{}
-	err  error
+	cmd   *exec.Cmd
+	log   *tail
+	home  string // holds run.json
+	ready chan struct{}
+	done  chan struct{}
+	err   error
 }
 
 // Start runs the child and waits for its ready line. An early exit or a missing ready line is an
 // error that carries the end of the child's log.
 func Start(ctx context.Context, s Spec) (*Process, error) {
+	p, err := Launch(s)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.AwaitReady(ctx); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// Launch is Start without the wait, for nodes that start together. Of the Addresses, only PID is set.
+func Launch(s Spec) (_ *Process, err error) {
+	args := []string{"serve", "--cluster-id", s.Cluster}
+	if len(s.Etcd) > 0 {
+		if s.Brokers = 1; s.PeerPort == 0 {
+			if s.PeerPort, err = FreePorts(1); err != nil {
+				return nil, err
+			}
+		}
+		args = append(args, "--etcd", strings.Join(s.Etcd, ","), "--node-id", fmt.Sprint(s.NodeID), "--peer-listen", fmt.Sprintf("127.0.0.1:%d", s.PeerPort))
+	}
 	if s.Brokers == 0 {
 		s.Brokers = 3
 	}
@@ -92,7 +119,6 @@ func Start(ctx context.Context, s Spec) (*Process, error) {
 		}
 		s.KafkaPort, s.NATSPort, s.HTTPPort = base, base+s.Brokers, base+s.Brokers+1
 	}
-	args := []string{"serve", "--cluster-id", s.Cluster}
 	home := filepath.Join(s.Dir, "broker-1") // where run.json lies
 	for i := 1; i <= s.Brokers && s.Brokers > 1; i++ {
 		args = append(args, "--data-dir", filepath.Join(s.Dir, fmt.Sprintf("broker-%d", i)))
@@ -117,7 +143,7 @@ func Start(ctx context.Context, s Spec) (*Process, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open log of %s: %w", s.Cluster, err)
 	}
-	p := &Process{Spec: s, cmd: exec.Command(s.Binary, args...), log: &tail{w: logFile}, done: make(chan struct{})}
+	p := &Process{Spec: s, cmd: exec.Command(s.Binary, args...), log: &tail{w: logFile}, home: home, ready: make(chan struct{}), done: make(chan struct{})}
 	stdout, err := p.cmd.StdoutPipe()
 	if err != nil {
 		return nil, fmt.Errorf("pipe stdout of %s: %w", s.Cluster, err)
@@ -129,28 +155,33 @@ func Start(ctx context.Context, s Spec) (*Process, error) {
 	// before the parent has said how it is to end.
 	p.cmd.SysProcAttr = ChildAttributes()
 	started := make(chan error, 1)
-	ready := make(chan struct{})
-	go p.run(stdout, started, ready)
+	go p.run(stdout, started, p.ready)
 	if err := <-started; err != nil {
 		return nil, fmt.Errorf("start %s: %w", s.Binary, err)
 	}
+	p.PID = p.cmd.Process.Pid
+	return p, nil
+}
+
+// AwaitReady waits for the ready line and fills in the Addresses. After an error the child has ended.
+func (p *Process) AwaitReady(ctx context.Context) error {
 	select {
-	case <-ready:
+	case <-p.ready:
 	case <-p.done:
-		return nil, fmt.Errorf("clusterd %s ended before it was ready: %w\n%s", s.Cluster, p.err, p.log.String())
+		return fmt.Errorf("clusterd %s ended before it was ready: %w\n%s", p.Cluster, p.err, p.log.String())
 	case <-ctx.Done():
 		p.Kill()
-		return nil, fmt.Errorf("clusterd %s not ready: %w\n%s", s.Cluster, ctx.Err(), p.log.String())
+		return fmt.Errorf("clusterd %s not ready: %w\n%s", p.Cluster, ctx.Err(), p.log.String())
 	}
-	raw, err := os.ReadFile(filepath.Join(home, "run.json"))
+	raw, err := os.ReadFile(filepath.Join(p.home, "run.json"))
 	if err == nil {
 		err = json.Unmarshal(raw, &p.Addresses)
 	}
 	if err != nil {
 		p.Kill()
-		return nil, fmt.Errorf("read run.json of %s: %w", s.Cluster, err)
+		return fmt.Errorf("read run.json of %s: %w", p.Cluster, err)
 	}
-	return p, nil
+	return nil
 }
 
 // run owns the child. The starting goroutine stays locked to its thread for the child's life, because

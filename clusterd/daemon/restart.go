@@ -1,0 +1,67 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+)
+
+const (
+	// redirectTime lets busy clients learn the new leaders from a response rather than from a closed connection.
+	redirectTime = 250 * time.Millisecond
+	drainTimeout = 2 * time.Second
+)
+
+// Ready returns nil once a node has caught up after its start, so that the next one can be restarted. It then stays
+// ready, because an outage of etcd must not take every node out of a load balancer.
+func (d *Daemon) Ready() error {
+	if !d.config.MultiNode() || d.rejoined.Load() {
+		return nil
+	}
+	if !d.cluster.LeaseValid() || !d.cluster.Connected() {
+		return errors.New("waiting for etcd and the controller")
+	}
+	if n := replicasBehind(d.cluster.Newest(), d.cluster.Self()); n > 0 {
+		return fmt.Errorf("catching up: %d replicas are not in sync yet", n)
+	}
+	d.rejoined.Store(true)
+	return nil
+}
+
+// replicasBehind leaves out offline partitions, which may be waiting for a node that starts only after this one is ready.
+func replicasBehind(img *image.Image, node core.ReplicaID) (n int) {
+	for _, t := range img.Topics {
+		for _, p := range t.Partitions {
+			if p.Leader != core.NoReplica && slices.Contains(p.Replicas, node) && !slices.Contains(p.ISR, node) {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// Handover prepares a node for Close. It moves its leaderships and the controller role to other nodes until ctx ends,
+// and then completes the requests in flight. In single-process mode it does nothing.
+func (d *Daemon) Handover(ctx context.Context) {
+	if !d.config.MultiNode() {
+		return
+	}
+	start := d.host.Env.Now()
+	if err := d.cluster.Leave(ctx); err != nil {
+		d.log.Warn("handover incomplete; other nodes take over when this node's lease ends", "err", err)
+	} else {
+		d.log.Info("handover complete", "took", d.host.Env.Since(start).Round(time.Millisecond))
+		d.host.Env.WaitFor(redirectTime, ctx.Done())
+	}
+	d.mu.Lock()
+	f := d.fronts[d.cluster.Self()]
+	d.mu.Unlock()
+	if f != nil {
+		f.Drain(drainTimeout)
+	}
+}
