@@ -31,6 +31,9 @@ func (a Answer) String() string {
 
 // real is the address behind a wire.
 func (d *Datacenter) real(address string) string {
+	if d.site != nil {
+		return d.site.real(address)
+	}
 	if real, behind := d.past[address]; behind {
 		return real
 	}

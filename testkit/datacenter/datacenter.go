@@ -25,13 +25,16 @@ import (
 // ever waits it out but a failing test.
 const Patience = 100 * time.Second
 
-// Datacenter is one clusterd process with its admin client.
+// Datacenter is a site with its admin client: one clusterd process, or several Nodes.
 type Datacenter struct {
 	*process.Process
 	Admin *admin.Client
 	Inner *broker.Cluster   // of one that runs inside this process, else nil
 	past  map[string]string // from an address it tells clients to the one that is really there
 	pid   atomic.Int64      // of the newest process
+
+	Nodes []*Node // by id, from 1; nil for a single-process site
+	site  *site
 }
 
 // Products are the binaries, built once per process. Under -short it skips the test.
@@ -91,6 +94,10 @@ func (d *Datacenter) run(t T, s process.Spec) {
 // Restart starts the same data again, on the same ports, after a Kill or a Stop.
 func (d *Datacenter) Restart(t T) {
 	t.Helper()
+	if d.Nodes != nil {
+		d.startNodes(t)
+		return
+	}
 	d.run(t, d.Spec)
 }
 

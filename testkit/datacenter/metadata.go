@@ -27,7 +27,12 @@ type PartitionView struct {
 func (d *Datacenter) Metadata(ctx context.Context, topic string) (map[int32]PartitionView, error) {
 	var failed error
 	for _, address := range d.Bootstrap() {
-		res, err := metadata(ctx, address, topic)
+		attempt, cancel := ctx, func() {}
+		if d.Nodes != nil { // one node may be frozen
+			attempt, cancel = context.WithTimeout(ctx, 2*time.Second)
+		}
+		res, err := metadata(attempt, address, topic)
+		cancel()
 		if err == nil {
 			return d.views(topic, res)
 		}

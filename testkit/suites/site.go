@@ -57,9 +57,32 @@ func sorted(settings ...map[string]string) []string {
 
 // startClusterd starts one for the suite. Addresses are those that it listens on, not those it tells.
 func startClusterd(ctx context.Context, n Needs, login int, dir string) (bootstrap []string, stop func() error, err error) {
-	bin, err := binaries.Build()
+	spec, err := n.spec(login, dir)
 	if err != nil {
 		return nil, nil, err
+	}
+	start, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	p, err := process.Start(start, spec)
+	if err != nil {
+		return nil, nil, err
+	}
+	return p.Bootstrap(), func() error { return stopClusterd(p) }, nil
+}
+
+func stopClusterd(p *process.Process) error {
+	select {
+	case <-p.Done():
+		return fmt.Errorf("clusterd ended under the suite:\n%s", p.Log())
+	default:
+		return p.Stop(30 * time.Second)
+	}
+}
+
+func (n Needs) spec(login int, dir string) (process.Spec, error) {
+	bin, err := binaries.Build()
+	if err != nil {
+		return process.Spec{}, err
 	}
 	spec := process.Spec{Binary: bin.Clusterd, Cluster: "suites", Dir: dir, Brokers: n.Brokers}
 	for _, s := range sorted(n.Settings, n.access()) {
@@ -71,7 +94,7 @@ func startClusterd(ctx context.Context, n Needs, login int, dir string) (bootstr
 	if n.Login {
 		file := filepath.Join(filepath.Dir(dir), "login.properties")
 		if err := os.WriteFile(file, []byte(strings.Join(sorted(loginSettings), "\n")+"\n"), 0o600); err != nil {
-			return nil, nil, err
+			return process.Spec{}, err
 		}
 		spec.Args = append(spec.Args, "--config", file, "--kafka-listen", fmt.Sprintf("SASL_PLAINTEXT://127.0.0.1:%d", login),
 			"--advertise", fmt.Sprintf("SASL_PLAINTEXT://localhost:%d", login))
@@ -79,24 +102,11 @@ func startClusterd(ctx context.Context, n Needs, login int, dir string) (bootstr
 	if n.Port != 0 {
 		base, err := process.FreePorts(2)
 		if err != nil {
-			return nil, nil, err
+			return process.Spec{}, err
 		}
 		spec.KafkaPort, spec.NATSPort, spec.HTTPPort = n.Port, base, base+1
 	}
-	start, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	p, err := process.Start(start, spec)
-	if err != nil {
-		return nil, nil, err
-	}
-	return p.Bootstrap(), func() error {
-		select {
-		case <-p.Done():
-			return fmt.Errorf("clusterd ended under the suite:\n%s", p.Log())
-		default:
-			return p.Stop(30 * time.Second)
-		}
-	}, nil
+	return spec, nil
 }
 
 // startSite starts what against names and returns where it is.
@@ -109,6 +119,8 @@ func startSite(ctx context.Context, s Suite, against, installed, log string) (si
 	start, brokers := startClusterd, s.Needs.Brokers
 	if site.Kafka {
 		start, brokers = startKafka, max(1, s.Needs.KafkaBrokers)
+	} else if against == multiNode {
+		start = startNodes
 	}
 	end := func() error { return nil }
 	login := s.Needs.LoginPort

@@ -25,7 +25,7 @@ const clusterd = "clusterd"
 type Command struct {
 	Suites  []string      `arg:"" optional:"" help:"Only these, by name."`
 	List    bool          `help:"List the suites and exit."`
-	Against string        `enum:"clusterd,kafka" default:"clusterd" help:"Run against clusterd, or against Apache Kafka to compare failures."`
+	Against string        `enum:"clusterd,multi-node,kafka" default:"clusterd" help:"Run against one clusterd, a multi-node site with a process for each broker, or Apache Kafka to compare failures."`
 	Timeout time.Duration `help:"Timeout for each suite. The default depends on the suite."`
 	JSON    bool          `name:"json" help:"Print the results as JSON at the end."`
 	Write   bool          `help:"Save results.json and RESULTS.md in testkit/suites. With --list, only regenerate RESULTS.md."`
@@ -70,7 +70,7 @@ func (c *Command) Run() error {
 		if known = known.with(r); r.Broken != "" {
 			wrong = append(wrong, fmt.Errorf("%s: %s", s.Name, r.Broken))
 		}
-		if u := known.unexplained(r); c.Against == clusterd && len(u) > 0 {
+		if u := known.unexplained(r); c.Against != apacheKafka && len(u) > 0 {
 			wrong = append(wrong, fmt.Errorf("%s: failed without a reason: %s", s.Name, strings.Join(u, ", ")))
 		}
 		results = append(results, r)

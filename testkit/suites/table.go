@@ -33,10 +33,22 @@ func markdown(all []Suite, rs Results) string {
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %.0f | %s | %s | `%s` |\n", s.Name, r.Release, numbers(rs, s.Name, clusterd),
 			numbers(rs, s.Name, apacheKafka), r.Seconds, r.Commit, r.Date, r.Command)
 	}
+	multiNodeTable(&b, all, rs)
 	for _, s := range all {
 		section(&b, s, rs)
 	}
 	return b.String()
+}
+
+func multiNodeTable(b *strings.Builder, all []Suite, rs Results) {
+	header := "\n## Multi-node mode\n\nOne process for each broker, and three members of etcd.\n\n" +
+		"| suite | passed / failed / n/a | s | commit | date | command |\n|---|---|---|---|---|---|\n"
+	for _, s := range all {
+		if r, ok := rs.of(s.Name, multiNode); ok {
+			fmt.Fprintf(b, "%s| %s | %s | %.0f | %s | %s | `%s` |\n", header, s.Name, numbers(rs, s.Name, multiNode), r.Seconds, r.Commit, r.Date, r.Command)
+			header = ""
+		}
+	}
 }
 
 func numbers(rs Results, suite, against string) string {

@@ -1,0 +1,93 @@
+package datacenter
+
+import (
+	"cmp"
+	"net"
+	"slices"
+	"strings"
+
+	"lockstep/testkit/wire"
+)
+
+// peerLink carries the connections that one node dials to another.
+type peerLink struct {
+	from, to *Node
+	wire     *wire.Wire
+}
+
+// proxy puts a new node behind wires. It advertises one peer address, so a fork sorts the callers by their process.
+func (s *site) proxy(t T, n *Node, others []*Node) {
+	t.Helper()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	open := func(to string, filter wire.Filter) *wire.Wire {
+		w, err := wire.NewFiltered(to, filter)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.owner.Cleanup(w.End)
+		s.past[w.Address()] = to
+		return w
+	}
+	n.KafkaWire, n.NATSWire = open(loopback(n.KafkaPort), s.Filters.Kafka), open(loopback(n.NATSPort), s.Filters.NATS)
+	n.Etcd = nil
+	for _, endpoint := range s.Etcd {
+		address := endpoint[strings.LastIndex(endpoint, "/")+1:]
+		w := open(address, nil)
+		n.EtcdWires, n.Etcd = append(n.EtcdWires, w), append(n.Etcd, strings.TrimSuffix(endpoint, address)+w.Address())
+	}
+	for _, other := range others {
+		s.links = append(s.links, peerLink{n, other, open(loopback(other.PeerPort), nil)}, peerLink{other, n, open(loopback(n.PeerPort), nil)})
+	}
+	fork, err := wire.NewFork(loopback(Ports(t, 1)), func(c net.Conn) (string, bool) {
+		if found := s.peerWires(func(l peerLink) bool { return l.to == n && opened(int(l.from.pid.Load()), c) }); len(found) > 0 {
+			return found[0].Address(), true
+		}
+		return "", false
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.owner.Cleanup(fork.End)
+	n.Args = append(n.Args, "--peer-advertise", fork.Address(), "--advertise", n.KafkaWire.Address())
+	if n.NATSURL == "" {
+		n.Args = append(n.Args, "--nats-advertise", "nats://"+n.NATSWire.Address())
+	}
+}
+
+func (s *site) peerWires(match func(peerLink) bool) (wires []*wire.Wire) {
+	s.mu.Lock()
+	links := slices.Clone(s.links)
+	s.mu.Unlock()
+	for _, l := range links {
+		if match(l) {
+			wires = append(wires, l.wire)
+		}
+	}
+	return wires
+}
+
+func (s *site) real(address string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(s.past[address], address)
+}
+
+// PeerWire carries the connections that one node dials to another. To separate two nodes, break both directions.
+func (d *Datacenter) PeerWire(from, to int32) *wire.Wire {
+	return d.site.peerWires(func(l peerLink) bool { return l.from.ID == from && l.to.ID == to })[0]
+}
+
+// PeerWires are all wires between a node and the others.
+func (d *Datacenter) PeerWires(id int32) []*wire.Wire {
+	return d.site.peerWires(func(l peerLink) bool { return l.from.ID == id || l.to.ID == id })
+}
+
+// Wires are all wires of a proxied multi-node site.
+func (d *Datacenter) Wires() []*wire.Wire {
+	wires := d.site.peerWires(func(peerLink) bool { return true })
+	for _, n := range d.Nodes {
+		wires = append(append(wires, n.KafkaWire, n.NATSWire), n.EtcdWires...)
+	}
+	return wires
+}
