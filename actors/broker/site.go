@@ -170,8 +170,8 @@ func (c *Cluster) OnImage(f func(now *image.Image, facts []image.Fact)) {
 	}
 }
 
-// LeaderStatus is the ReplicaStatus of a partition's leader. The controller's copy of a remote status lags by a
-// fraction of a second. Other nodes have a copy only as of their last RefreshStatuses.
+// LeaderStatus is the ReplicaStatus of a partition's leader. The controller's copy of a remote status lags by up
+// to about 2 s. Other nodes have a copy only as of their last RefreshStatuses.
 func (c *Cluster) LeaderStatus(id core.PartitionID) (Status, bool) {
 	return c.ReplicaStatus(c.Newest().Leader(id), id)
 }

@@ -40,9 +40,12 @@ var (
 
 func (s *Site) handleRequests() {
 	toController.handle(s, func(t *term, e envelope[controller.Command], reply func(any)) {
-		if register, ok := e.Command.(controller.RegisterNode); ok {
-			t.registerNode(e.Ref, register, reply)
-		} else {
+		switch cmd := e.Command.(type) {
+		case controller.RegisterNode:
+			t.registerNode(e.Ref, cmd, reply)
+		case controller.AcceptLoss:
+			s.Env().Go(func() { t.acceptLoss(cmd, reply) })
+		default:
 			t.plane.AskController(e.Ref, e.Command, reply)
 		}
 	})
@@ -66,6 +69,17 @@ func (s *Site) handleRequests() {
 	abortOpen.handleOnController(s, func(t *term, e envelope[transaction.AbortOpen]) { t.plane.AbortOpen(e.Command) })
 	barrier.Handle(s.Mesh, s.serveBarrier)
 	truncateOffsets.Serve(s.Mesh, s.serveTruncateOffsets)
+}
+
+// acceptLoss refreshes the log ends first, because a stale one could elect a shorter log and lose more than necessary.
+func (t *term) acceptLoss(cmd controller.AcceptLoss, reply func(any)) {
+	ctx, cancel := t.site.Env().WithTimeout(context.Background(), barrierTimeout)
+	defer cancel()
+	if err := t.site.RefreshStatuses(ctx); err != nil {
+		reply(toController.refused(err))
+		return
+	}
+	t.plane.AskController(cmd.Ref, cmd, reply)
 }
 
 // forward keeps the sender's reference, which is also inside the command.

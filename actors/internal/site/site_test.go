@@ -145,6 +145,27 @@ func TestLostReportsAreRepeated(t *testing.T) {
 	})
 }
 
+func TestControllerLearnsTheEndsOfOfflineReplicas(t *testing.T) {
+	r := newRig(t, longLease, 1, 2, 3)
+	id := r.create("orders", 3)[3]
+	r.produce(id, 0)
+	r.must(r.nodes[1].RefreshStatuses(r.ctx()))
+	if _, cached := r.nodes[1].ReplicaStatus(2, id); cached {
+		t.Error("a follower reports its status")
+	}
+	r.must(r.nodes[2].Leave(r.ctx()))
+	r.nodes[1].StopBroker(1, func(any) {})
+	r.awaitISR(id, 1)
+	r.depose()
+	r.eventually("the controller has the end of the remaining log", func() bool {
+		status, ok := r.nodes[1].ReplicaStatus(2, id)
+		return ok && status.View.LEO == 1
+	})
+	if done := call(r, r.nodes[2].ToController(), controller.AcceptLoss{ID: id}); done.Code != perr.EligibleLeadersNotAvailable {
+		t.Errorf("accepting a loss while node 3 may have everything: %+v", done)
+	}
+}
+
 func TestFullEtcdRefusesChangesAndKeepsAcks(t *testing.T) {
 	r := newRig(t, longLease, 1, 2, 3)
 	id := r.create("orders", 3)[2]

@@ -13,7 +13,12 @@ import (
 	"lockstep/actors/shell"
 )
 
-const statusInterval = 200 * time.Millisecond
+const (
+	statusInterval = 200 * time.Millisecond
+	// A large report postpones the next, because the controller decodes those of all nodes.
+	pausePerStatus = time.Millisecond
+	maxStatusPause = 2 * time.Second
+)
 
 var (
 	reportStatuses  = mesh.Message[statusReport]{Name: "status.report", Lane: mesh.Control}
@@ -28,7 +33,7 @@ type statusReport struct {
 	ProducerIDs map[int32]int64 // see seam.Control.SawProducerIDs
 }
 
-// replicaStatus has no view if the replica is gone.
+// replicaStatus has no view if the replica is gone or follows a leader.
 type replicaStatus struct {
 	ID     core.PartitionID
 	Status seam.Status
@@ -40,9 +45,11 @@ type reporter struct {
 	changed     map[core.PartitionID]struct{}
 	producerIDs map[int32]int64
 
-	sending sync.Mutex // held from reading statuses to queuing them, so that an older one never follows a newer one
-	session *session   // of the last report
-	full    bool       // in the last report
+	sending sync.Mutex                // held from reading statuses to queuing them, so that an older one never follows a newer one
+	session *session                  // of the last report
+	full    bool                      // in the last report
+	due     time.Time                 // of the next periodic report
+	listed  map[core.PartitionID]bool // in the controller's cache
 }
 
 func put[K comparable, V any](m *map[K]V, key K, value V) {
@@ -77,7 +84,13 @@ func (s *Site) SawProducerIDs(highest map[int32]int64) {
 
 func (s *Site) reportStatuses(ctx context.Context) {
 	for s.Env().WaitFor(statusInterval, ctx.Done()) == shell.TimedOut {
-		s.pushStatuses()
+		r := &s.reporter
+		r.sending.Lock()
+		due := s.Env().Until(r.due) <= 0 || s.Node.Full() != r.full
+		r.sending.Unlock()
+		if due {
+			s.pushStatuses()
+		}
 	}
 }
 
@@ -88,32 +101,45 @@ func (s *Site) pushStatuses() {
 	defer r.sending.Unlock()
 	changed, producerIDs := r.take()
 	current := s.session.Load()
-	report := statusReport{Whole: current != r.session, Full: s.Node.Full(), ProducerIDs: producerIDs}
-	if current != nil && (report.Whole || report.Full != r.full || len(changed) > 0) {
-		r.session, r.full = current, report.Full
-		s.sendStatuses(current.controller, report, changed)
+	if current == nil {
+		return
 	}
+	report := statusReport{Whole: current != r.session, Full: s.Node.Full(), ProducerIDs: producerIDs}
+	if report.Whole {
+		changed, r.listed = s.allPartitions(), map[core.PartitionID]bool{}
+	} else if len(changed) == 0 && report.Full == r.full {
+		return
+	}
+	if current.controller != s.id { // local replicas are read directly
+		report.Replicas = s.readStatuses(changed, r.listed)
+	}
+	r.session, r.full = current, report.Full
+	r.due = s.Env().Now().Add(min(time.Duration(len(report.Replicas))*pausePerStatus, maxStatusPause))
+	report.SentAt = s.Now().Mono
+	reportStatuses.Send(s.Mesh, current.controller, report)
 }
 
-// sendStatuses needs s.reporter.sending.
-func (s *Site) sendStatuses(to core.ReplicaID, report statusReport, ids map[core.PartitionID]struct{}) {
-	if to == s.id {
-		ids = nil // local replicas are read directly
-	} else if report.Whole {
-		for _, replica := range s.Node.Replicas() {
-			put(&ids, replica.ID(), struct{}{})
-		}
+func (s *Site) allPartitions() (ids map[core.PartitionID]struct{}) {
+	for _, replica := range s.Node.Replicas() {
+		put(&ids, replica.ID(), struct{}{})
 	}
+	return ids
+}
+
+// readStatuses leaves out followers, whose log ends matter only once their partition is offline. It withdraws those
+// that are listed, and updates that set.
+func (s *Site) readStatuses(ids map[core.PartitionID]struct{}, listed map[core.PartitionID]bool) (replicas []replicaStatus) {
 	for id := range shell.Entries(s.Env(), ids) {
-		status, running := s.Node.Status(id)
-		if running && len(status.View.Txns.Aborted) > 0 { // the list grows with the log, and only fetches need it
+		if status, running := s.Node.Status(id); running && (status.View.IsLeader || status.View.Leader == core.NoReplica) {
 			status.View = new(*status.View)
-			status.View.Txns.Aborted = nil
+			status.View.Txns.Aborted = nil // the list grows with the log, and only fetches need it
+			replicas, listed[id] = append(replicas, replicaStatus{id, status}), true
+		} else if listed[id] {
+			replicas = append(replicas, replicaStatus{ID: id})
+			delete(listed, id)
 		}
-		report.Replicas = append(report.Replicas, replicaStatus{id, status})
 	}
-	report.SentAt = s.Now().Mono
-	reportStatuses.Send(s.Mesh, to, report)
+	return replicas
 }
 
 func (s *Site) handleStatuses() {
@@ -129,7 +155,8 @@ func (s *Site) handleStatuses() {
 		} else {
 			s.reporter.sending.Lock()
 			defer s.reporter.sending.Unlock()
-			s.sendStatuses(from, statusReport{Whole: true, Full: s.Node.Full()}, nil)
+			replicas := s.readStatuses(s.allPartitions(), map[core.PartitionID]bool{})
+			reportStatuses.Send(s.Mesh, from, statusReport{Whole: true, SentAt: s.Now().Mono, Full: s.Node.Full(), Replicas: replicas})
 		}
 		return struct{}{}, nil
 	})
