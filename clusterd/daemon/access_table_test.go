@@ -79,6 +79,7 @@ func (s *securedSite) accessRows(orders [16]byte, source string) []accessRow {
 		s.route("monitor", "POST /v1/audit/evidence"),
 		s.route("admin", "POST /v1/brokers/{id}/stop"),
 		s.route("admin", "POST /v1/brokers/{id}/start"),
+		s.route("admin", "POST /v1/brokers/{id}/{action}"),
 		s.route("admin", "GET /debug/pprof/{name...}"),
 	)
 }

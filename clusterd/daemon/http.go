@@ -21,6 +21,7 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/clusterd/internal/httpauth"
 	"lockstep/clusterd/metrics"
+	"lockstep/protocol/admin"
 )
 
 // httpServer serves /livez, /readyz, /health/mirrors, /metrics and /v1/brokers (D27). Kafka and KIP APIs stay on the Kafka
@@ -63,6 +64,7 @@ func (h *httpServer) addRoutes() {
 	h.handleUnlessOpen("GET /v1/brokers", access.Describe, http.HandlerFunc(h.brokers))
 	h.handleUnlessOpen("POST /v1/brokers/{id}/stop", access.Alter, h.change(d.StopBroker))
 	h.handleUnlessOpen("POST /v1/brokers/{id}/start", access.Alter, h.change(d.StartBroker))
+	h.handleUnlessOpen("POST /v1/brokers/{id}/{action}", access.Alter, http.HandlerFunc(h.planNode))
 	h.handle("GET /debug/pprof/{name...}", access.Alter, http.HandlerFunc(h.profile))
 	h.serveConsole()
 	h.serveAudits()
@@ -89,18 +91,20 @@ type brokerStatus struct {
 	Lossy   bool   `json:"lossy"`
 	Address string `json:"address"`
 	Text    string `json:"text"`
+
+	Node *admin.NodeStatus `json:"node,omitempty"`
 }
 
 func (h *httpServer) brokers(w http.ResponseWriter, _ *http.Request) {
 	img := h.daemon.cluster.Newest()
-	list := []brokerStatus{}
+	list, nodes := []brokerStatus{}, nodeStatuses(img)
 	for _, id := range slices.Sorted(maps.Keys(img.Brokers)) {
 		known := img.Brokers[id]
 		if known.Text == "" && slices.Contains(h.daemon.cluster.FullVolumes(), id) {
 			known.Text = "the volume is full; free space on it"
 		}
 		list = append(list, brokerStatus{
-			ID: int32(id), Live: known.Live, Lossy: known.Lossy, Text: known.Text,
+			ID: int32(id), Live: known.Live, Lossy: known.Lossy, Text: known.Text, Node: nodes[id],
 			Address: net.JoinHostPort(known.Host, strconv.Itoa(int(known.Port))),
 		})
 	}

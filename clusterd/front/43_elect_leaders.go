@@ -3,6 +3,7 @@ package front
 import (
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -72,13 +73,36 @@ func (f *Front) electLeaders(r *kmsg.ElectLeadersRequest, from Client, slot *Slo
 				done()
 				continue
 			}
-			f.askController(elect(core.PartitionID{Topic: topic.ID, Index: index}), func(e controller.Done) {
+			answer := func(e controller.Done) {
 				defer done()
 				mu.Lock()
 				defer mu.Unlock()
 				at.ErrorCode, at.ErrorMessage = int16(e.Code), text(e.Text)
+			}
+			id := core.PartitionID{Topic: topic.ID, Index: index}
+			f.askController(elect(id), func(e controller.Done) {
+				if e.Code == perr.None && r.ElectionType != electUnclean && img.MultiNode() {
+					f.whenPreferredLeads(id, f.env.Now().Add(patience(r.TimeoutMillis)), answer)
+				} else {
+					answer(e)
+				}
 			})
 		}
+	}
+}
+
+// whenPreferredLeads waits for the old leader to hand over, which the controller can only ask it to do (N6).
+func (f *Front) whenPreferredLeads(id core.PartitionID, deadline time.Time, answer func(controller.Done)) {
+	const step = 20 * time.Millisecond
+	switch p, known := f.cluster.Newest().Partition(id); {
+	case known && p.Leader == p.Replicas[0]:
+		answer(controller.Done{})
+	case !p.Yield:
+		answer(controller.Done{Code: perr.PreferredLeaderNotAvailable, Text: "the preferred leader became unavailable during the handover"})
+	case f.env.Now().Before(deadline):
+		f.env.AfterFunc(step, func() { f.whenPreferredLeads(id, deadline, answer) })
+	default:
+		answer(controller.Done{Code: perr.RequestTimedOut, Text: fmt.Sprintf("node %d has not handed the partition over yet; the election continues", p.Leader)})
 	}
 }
 

@@ -6,12 +6,19 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+
+	"lockstep/protocol/admin"
 )
 
 type brokersCommand struct {
 	List  brokersList  `cmd:"" default:"withargs" help:"Show every logical broker and whether it is live."`
 	Stop  brokersStop  `cmd:"" help:"Stop a logical broker. It leaves every ISR and its partitions elect new leaders. Its data directory stays open until clusterd stops."`
 	Start brokersStart `cmd:"" help:"Start a stopped broker. It truncates its logs to match the leaders and rejoins. A failed or rejected data directory is reopened and checked."`
+
+	Add     brokersAdd     `cmd:"" help:"Multi-node: move a share of the replicas to a node that has joined. Also undoes a drain."`
+	Drain   brokersDrain   `cmd:"" help:"Multi-node: move all replicas off a node, running or not, and place no new ones on it."`
+	Remove  brokersRemove  `cmd:"" help:"Multi-node: forget a node that is drained and stopped."`
+	Replace brokersReplace `cmd:"" help:"Multi-node: give up the disk of a stopped node, and wait until a node with the same id has copied its replicas."`
 }
 
 type brokersList struct {
@@ -33,19 +40,32 @@ type brokerRow struct {
 	Lossy   bool   `json:"lossy"`
 	Address string `json:"address"`
 	Text    string `json:"text"`
+
+	Node *admin.NodeStatus `json:"node,omitempty"`
+}
+
+func (a httpAddress) brokers() (rows []brokerRow, err error) {
+	body, err := a.call(http.MethodGet, "/v1/brokers")
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(body, &rows); err != nil {
+		return nil, fmt.Errorf("the response from %s is not a broker list: %w", a.HTTP, err)
+	}
+	return rows, nil
 }
 
 func (c *brokersList) Run(w io.Writer) error {
-	body, err := c.call(http.MethodGet, "/v1/brokers")
+	rows, err := c.brokers()
 	if err != nil {
 		return err
 	}
-	var rows []brokerRow
-	if err := json.Unmarshal(body, &rows); err != nil {
-		return fmt.Errorf("the response from %s is not a broker list: %w", c.HTTP, err)
-	}
 	if c.JSON {
 		return printJSON(w, rows)
+	}
+	if len(rows) > 0 && rows[0].Node != nil {
+		printNodes(w, rows)
+		return nil
 	}
 	t := table{heads: []string{"BROKER", "ADDRESS", "STATE", "REASON"}, names: []int{1}}
 	for _, r := range rows {

@@ -36,7 +36,7 @@ type program struct {
 	Groups     groupsCommand     `cmd:"" help:"Show consumer groups and their lag."`
 	Users      usersCommand      `cmd:"" help:"List, set and delete SCRAM users."`
 	ACLs       aclsCommand       `cmd:"" name:"acls" help:"List, add and remove ACLs, including those on mirrors."`
-	Brokers    brokersCommand    `cmd:"" help:"List, stop and start the logical brokers of a clusterd."`
+	Brokers    brokersCommand    `cmd:"" help:"List, stop and start brokers, or add, drain, remove and replace nodes."`
 	Partitions partitionsCommand `cmd:"" help:"Recover offline partitions that have no eligible leader."`
 	Audit      auditCommand      `cmd:"" help:"Prove from the journals what was acknowledged, protected and decided. Exits with code 2 unless the verdict is good."`
 	Journal    journalCommand    `cmd:"" help:"Dump, verify and rebuild journals."`

@@ -92,7 +92,7 @@ func (r *Recorder) Kafka(req kmsg.Request, principal, address, clientID string) 
 
 // Broker starts the record of a request to stop or start a broker.
 func (r *Recorder) Broker(path, principal, address string) func(error) {
-	finish := r.begin(&request{Record: audit.Record{Action: "AlterBroker", Principal: principal, Client: address, Detail: clip(path)}, causes: []string{"BrokerChanged"}})
+	finish := r.begin(&request{Record: audit.Record{Action: "AlterBroker", Principal: principal, Client: address, Detail: clip(path)}, causes: []string{"BrokerChanged", "NodeChanged", "NodeRemoved", "ReassignmentChanged"}})
 	return func(err error) {
 		if err != nil {
 			finish("FAILED")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"lockstep/clusterd/process"
+	"lockstep/testkit/datacenter"
 )
 
 //go:embed testdata/prelude.sh
@@ -56,7 +57,10 @@ func TestFailingStepFailsThePage(t *testing.T) {
 func pageScript(t *testing.T, page, text string) string {
 	t.Helper()
 	var script, indent string
-	if strings.HasPrefix(page, "docs/runbooks/") || page == "docs/audit.md" {
+	if strings.Contains(text, "<!-- test: multi-node -->") {
+		script = "etcd=" + datacenter.StartEtcd(t, 1).Endpoints()[0] + "\nset_up_nodes\n"
+		script = strings.Replace(script, "127.0.0.1:", "'127.0.0.1':", 1) // this port is already free, so withFreePorts must skip it
+	} else if strings.HasPrefix(page, "docs/runbooks/") || page == "docs/audit.md" {
 		script = "set_up_sites\n"
 		if !strings.Contains(text, "<!-- test: no-mirror -->") {
 			script += "set_up_mirror\n"
@@ -79,7 +83,7 @@ func pageScript(t *testing.T, page, text string) string {
 			indent, inBlock = line[:strings.Index(line, "`")], true
 		case step == nil && strings.Contains(line, "<!-- test"), trimmed == "```bash", trimmed == "```shell":
 			t.Fatalf("%s:%d would not be run: use an sh block, or a directive on a line of its own", page, i+1)
-		case step == nil, step[1] == "no-mirror":
+		case step == nil, step[1] == "no-mirror", step[1] == "multi-node":
 		case strings.HasPrefix(step[1], "skip "):
 			skipNext = true
 		default:
@@ -96,7 +100,8 @@ func pageScript(t *testing.T, page, text string) string {
 // to a real service.
 func withFreePorts(t *testing.T, script string) string {
 	t.Helper()
-	documented := strings.Fields("9092 9093 9094 4222 8080  29092 29093 29094 24222 28080  39092 39093 39094 34222 38080")
+	documented := strings.Fields("9092 9093 9094 4222 8080  29092 29093 29094 24222 28080  39092 39093 39094 34222 38080" +
+		"  9095 4223 4224 4225 8081 8082 8083 9192 9193 9194 9195")
 	first, err := process.FreePorts(len(documented))
 	must(t, err)
 	free := map[string]string{}

@@ -89,3 +89,28 @@ set_up_mirror() {
   clusterctl mirrors --bootstrap-server 127.0.0.1:29092 --create --mirror dr --mirror-config dr.properties
   clusterctl mirrors --bootstrap-server 127.0.0.1:29092 --start --mirror dr --topics 'orders.*' --sync --wait
 }
+
+# start_nodes ID... runs east as a multi-node site.
+start_nodes() {
+  local id
+  local kafka=(127.0.0.1:9092 127.0.0.1:9093 127.0.0.1:9094 127.0.0.1:9095) nats=(127.0.0.1:4222 127.0.0.1:4223 127.0.0.1:4224 127.0.0.1:4225)
+  local http=(127.0.0.1:8080 127.0.0.1:8081 127.0.0.1:8082 127.0.0.1:8083) peer=(127.0.0.1:9192 127.0.0.1:9193 127.0.0.1:9194 127.0.0.1:9195)
+  for id; do
+    rm -f "east-$id/run.json"
+    clusterd serve --cluster-id east --etcd "$etcd" --node-id "$id" --data-dir "east-$id" --segment-bytes 4194304 --peer-listen "${peer[id - 1]}" \
+      --kafka-listen "${kafka[id - 1]}" --nats-listen "${nats[id - 1]}" --http-listen "${http[id - 1]}" >>"east-$id.log" 2>&1 &
+    echo $! >"east-$id.pid"
+  done
+  for id; do await_site "east-$id"; done
+}
+
+stop_node() {
+  kill_site "east-$1" TERM
+  eventually "^$1 .* down " clusterctl brokers list
+}
+
+set_up_nodes() {
+  start_nodes 1 2 3
+  clusterctl topics create orders --partitions 4 --bootstrap-server 127.0.0.1:9092
+  printf 'order-%s\n' 1 2 3 | clusterctl produce orders --bootstrap-server 127.0.0.1:9092
+}

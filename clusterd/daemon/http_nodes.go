@@ -1,0 +1,84 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/access"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/image"
+	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/httpauth"
+	"lockstep/protocol/admin"
+	"lockstep/protocol/perr"
+)
+
+const planTimeout = 20 * time.Second
+
+// planNode serves POST /v1/brokers/{id}/add, drain, remove and replace.
+func (h *httpServer) planNode(w http.ResponseWriter, r *http.Request) {
+	if !localOrNamed(r) || r.Header.Get("Origin") != "" {
+		http.Error(w, "without a login, nodes can be changed only from a clusterd host: run clusterctl there", http.StatusForbidden)
+		return
+	}
+	id, badID := strconv.ParseInt(r.PathValue("id"), 10, 32)
+	force, badForce := strconv.ParseBool(cmp.Or(r.URL.Query().Get("force"), "false"))
+	if badID != nil || badForce != nil {
+		http.Error(w, fmt.Sprintf("%.80q needs a numeric node id, and force must be true or false", r.URL.RequestURI()), http.StatusBadRequest)
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), planTimeout)
+	defer cancel()
+	cluster, status := h.daemon.cluster, http.StatusConflict
+	record := h.daemon.store.recorder.Broker(r.URL.RequestURI(), string(cmp.Or(httpauth.Asker(r).Principal, access.Anonymous)), r.RemoteAddr)
+	plan := controller.PlanNode{Broker: core.ReplicaID(id), Action: controller.NodeAction(r.PathValue("action")), Force: force}
+	done, err := shell.Call(ctx, cluster.Env(), cluster.ToController(), plan)
+	if err != nil {
+		status, err = http.StatusServiceUnavailable, fmt.Errorf("no response from the controller: %w; retry", err)
+	} else if done.Code != perr.None {
+		err = errors.New(done.Text)
+	}
+	if record(err); err != nil {
+		http.Error(w, err.Error(), status)
+		return
+	}
+	_, _ = fmt.Fprintln(w, "ok")
+}
+
+// nodeStatuses is empty for a single-process site.
+func nodeStatuses(img *image.Image) map[core.ReplicaID]*admin.NodeStatus {
+	nodes := map[core.ReplicaID]*admin.NodeStatus{}
+	for id, n := range img.Nodes {
+		nodes[id] = &admin.NodeStatus{Rack: n.Rack, Epoch: n.Epoch, Controller: id == img.Controller, Leaving: n.Leaving, Draining: n.Draining}
+	}
+	count := func(n *int, condition bool) {
+		if condition {
+			*n++
+		}
+	}
+	for _, name := range img.TopicNames() {
+		t, _ := img.TopicNamed(name)
+		for i, p := range t.Partitions {
+			for _, id := range p.Replicas {
+				if n := nodes[id]; n != nil {
+					n.Replicas++
+					count(&n.InSync, p.Leader != core.NoReplica && slices.Contains(p.ISR, id))
+					count(&n.Leaders, p.Leader == id)
+					count(&n.Moving, p.Yield || len(p.Adding)+len(p.Removing) > 0)
+					count(&n.Offline, p.Leader == core.NoReplica)
+					if n.OfflineReason == "" && p.Text != "" {
+						n.OfflineReason = fmt.Sprintf("%s/%d is %s", name, i, p.Text)
+					}
+				}
+			}
+		}
+	}
+	return nodes
+}

@@ -1,0 +1,19 @@
+package admin
+
+// NodeStatus is the "node" field of each broker in GET /v1/brokers of a multi-node site.
+type NodeStatus struct {
+	Rack       string `json:"rack"`
+	Epoch      int64  `json:"epoch"` // the broker epoch; 0 without a lease
+	Controller bool   `json:"controller"`
+	Leaving    bool   `json:"leaving"`
+	Draining   bool   `json:"draining"`
+
+	// The rest count the partitions that have a replica on the node.
+	Replicas int `json:"replicas"`
+	InSync   int `json:"in_sync"`
+	Leaders  int `json:"leaders"`
+	Moving   int `json:"moving"` // being reassigned or handed over
+	Offline  int `json:"offline"`
+	// OfflineReason names the first offline partition, why it has no leader, and the remedy.
+	OfflineReason string `json:"offline_reason,omitempty"`
+}
