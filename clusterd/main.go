@@ -23,6 +23,8 @@ type program struct {
 
 	Serve serve        `cmd:"" default:"withargs" help:"Run a cluster, or with --etcd one node of it (the default)."`
 	Demo  demo.Command `cmd:"" help:"Start two clusters, kill one under load, fail over and back, and verify that no acknowledged record is lost."`
+
+	RebuildEtcd rebuildEtcd `cmd:"" help:"Rebuild the emptied or restored etcd of a multi-node site from the journals of its running nodes."`
 }
 
 type serve struct{ config.Config }

@@ -1,0 +1,61 @@
+package pair
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/clusterd/process"
+	site "lockstep/testkit/datacenter"
+)
+
+func TestRestoredEtcdIsRebuiltUnderLoad(t *testing.T) {
+	t.Parallel()
+	etcd, backup := site.StartEtcd(t, 1), filepath.Join(t.TempDir(), "backup.db")
+	d := site.StartNodes(t, process.Spec{Cluster: "east"}, site.NodeOptions{Etcd: etcd.Endpoints()})
+	if err := etcd.Snapshot(backup); err != nil {
+		t.Fatal(err)
+	}
+	d.CreateTopic(t, "orders", 3)
+	load := d.ProduceAt(t, 100, "orders", kgo.MetadataMinAge(100*time.Millisecond))
+	load.AwaitMore(t, 20)
+	adm := kadm.NewClient(d.Admin.Kafka)
+	if err := adm.CommitAllOffsets(t.Context(), "billing", kadm.OffsetsList{{Topic: "orders", At: 7, LeaderEpoch: -1}}.Offsets()); err != nil {
+		t.Fatal(err)
+	}
+	rebuild := func(wantCode int, want string, flags ...string) {
+		t.Helper()
+		args := append([]string{"rebuild-etcd", "--etcd", etcd.Endpoints()[0], "--etcd-prefix", "/lockstep/east"}, flags...)
+		if out, code := site.Command(t, d.Binary, args...); code != wantCode || !strings.Contains(out, want) {
+			t.Fatalf("exit code %d, want %d and %q:\n%s", code, wantCode, want, out)
+		}
+	}
+
+	controller := d.Controller(t)
+	controller.Kill()
+	if err := etcd.Restore(backup, "--bump-revision=1000000", "--mark-compacted"); err != nil {
+		t.Fatal(err)
+	}
+	controller.Launch(t)
+	for _, n := range d.Nodes {
+		site.Eventually(t, "the node reports the restore", func() (string, bool) {
+			return n.Log(), strings.Contains(n.Log(), "etcd was restored from an old backup")
+		})
+	}
+	rebuild(1, "--without-node 9 is not a node of this site", "--without-node=9")
+	rebuild(0, `"nodes":[1,2,3]`, "--json")
+
+	d.AwaitReady(t)
+	load.AwaitMore(t, 20)
+	load.Finish(t)
+	load.Check(t, d)
+	site.Eventually(t, "the group has its offset", func() (string, bool) {
+		offsets, err := adm.FetchOffsets(t.Context(), "billing")
+		return fmt.Sprint(offsets, err), offsets["orders"][0].At == 7
+	})
+}
