@@ -51,7 +51,7 @@ var etcdPrefix = regexp.MustCompile(`^(/[A-Za-z0-9._-]+)+$`)
 
 // trimEtcd refuses a list that was given but is empty, as an unset variable in a script leaves it.
 func (c *Config) trimEtcd() {
-	given := len(c.Etcd) > 0 || c.report.parsed && c.report.origins["--etcd"].source != fromDefault
+	given := len(c.Etcd) > 0 || c.given("--etcd")
 	if c.Etcd = trimItems(c.Etcd); given && !c.MultiNode() {
 		c.report.fail("%s is empty: list the endpoints, or remove it to run a single-process site", c.flag("--etcd", ""))
 	}
@@ -59,8 +59,11 @@ func (c *Config) trimEtcd() {
 
 func (c *Config) validateEtcd() error {
 	var errs []error
+	if !c.given("--etcd-prefix") {
+		c.EtcdPrefix = cmp.Or(c.EtcdPrefix, defaultEtcdPrefix)
+	}
 	// Spellings that differ only in their outer slashes must not found separate clusters.
-	if prefix := "/" + strings.Trim(cmp.Or(c.EtcdPrefix, defaultEtcdPrefix), "/"); etcdPrefix.MatchString(prefix) {
+	if prefix := "/" + strings.Trim(c.EtcdPrefix, "/"); etcdPrefix.MatchString(prefix) {
 		c.EtcdPrefix = prefix
 	} else {
 		errs = append(errs, fmt.Errorf("%s %q: use a path of A-Z a-z 0-9 . _ -, such as /lockstep/east", c.flag("--etcd-prefix", ""), c.EtcdPrefix))

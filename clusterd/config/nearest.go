@@ -1,8 +1,11 @@
 package config
 
 import (
+	"fmt"
 	"maps"
+	"reflect"
 	"slices"
+	"strings"
 
 	"lockstep/actors/core/controller"
 	"lockstep/protocol/properties"
@@ -10,6 +13,11 @@ import (
 
 // nearest is the remedy for a misspelt setting: the known one that differs least, if it is close.
 func nearest(name string) string {
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[Config]()) {
+		if flag := field.Tag.Get("name"); flag != "" && flag == strings.ReplaceAll(name, ".", "-") {
+			return fmt.Sprintf("did you mean the flag --%s, which is %s in a file?", flag, flag)
+		}
+	}
 	if meant := properties.Nearest(name, settingNames(), 3); meant != "" {
 		return "did you mean " + meant + "?"
 	}

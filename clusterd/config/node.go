@@ -44,6 +44,11 @@ func (c *Config) MultiNode() bool { return len(c.Etcd) > 0 }
 // FirstBroker is the id of the broker in the first of Dirs. The others follow it.
 func (c *Config) FirstBroker() int32 { return int32(max(c.NodeID, 1)) }
 
+// given tells a flag that was set to zero, or to nothing, from one that was left out.
+func (c *Config) given(flag string) bool {
+	return c.report.parsed && c.report.origins[flag].source != fromDefault
+}
+
 var rackName = regexp.MustCompile(`^[A-Za-z0-9._:/-]{1,255}$`)
 
 // validateNode checks the multi-node flags and fills in their defaults.
@@ -58,10 +63,13 @@ func (c *Config) validateNode() error {
 	if c.Rack != "" && !rackName.MatchString(c.Rack) {
 		errs = append(errs, fmt.Errorf("%s %q: use 1 to 255 of A-Z a-z 0-9 . _ : / -", c.flag("--rack", ""), c.Rack))
 	}
-	if lease := c.NodeLease; lease != 0 && (lease < minLease || lease > maxLease || lease%time.Second != 0) {
+	if lease := c.NodeLease; (lease != 0 || c.given("--node-lease")) && (lease < minLease || lease > maxLease || lease%time.Second != 0) {
 		errs = append(errs, fmt.Errorf("%s %s: use whole seconds from %s to %s", c.flag("--node-lease", ""), lease, minLease, maxLease))
 	}
-	if c.ShutdownTimeout = cmp.Or(c.ShutdownTimeout, defaultShutdownTimeout); c.ShutdownTimeout < 0 {
+	if !c.given("--shutdown-timeout") {
+		c.ShutdownTimeout = cmp.Or(c.ShutdownTimeout, defaultShutdownTimeout)
+	}
+	if c.ShutdownTimeout <= 0 {
 		errs = append(errs, fmt.Errorf("%s %s: use a positive duration, such as 25s", c.flag("--shutdown-timeout", ""), c.ShutdownTimeout))
 	}
 	return errors.Join(append(errs, c.validateNodeDir(), c.validateEtcd(), c.validatePeer())...)

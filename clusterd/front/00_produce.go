@@ -221,7 +221,7 @@ func (p *produce) hintLeader(out *kmsg.ProduceResponseTopicPartition, topic *ima
 		}
 	}
 	n := kmsg.NewProduceResponseBroker()
-	n.NodeID = int32(b.ID)
+	n.NodeID, n.Rack = int32(b.ID), text(p.img.Nodes[b.ID].Rack)
 	n.Host, n.Port = p.at.told(b)
 	p.resp.Brokers = append(p.resp.Brokers, n)
 }

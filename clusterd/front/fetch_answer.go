@@ -133,7 +133,7 @@ func (a *answer) hintLeader(out *answeredPartition, topic *image.Topic, index in
 		}
 	}
 	n := messages.NewFetchResponseNodeEndpoint()
-	n.NodeId = int32(b.ID)
+	n.NodeId, n.Rack = int32(b.ID), text(a.img.Nodes[b.ID].Rack)
 	n.Host, n.Port = a.from.at.told(b)
 	a.resp.NodeEndpoints = append(a.resp.NodeEndpoints, n)
 }

@@ -86,7 +86,7 @@ func (w *forwarder) serve(ctx context.Context, e envelope) (_ envelopeReply, err
 	if !ok {
 		return envelopeReply{}, context.Canceled
 	}
-	if after, confirmed := w.confirm(ctx, controllerWait); !confirmed || after.Term != before.Term {
+	if after, confirmed := w.confirm(ctx, controllerWait); respondWithinTerm && (!confirmed || after.Term != before.Term) {
 		return envelopeReply{}, errTermEnded
 	}
 	if route := routeOf(req); route != routeRead && route != routeMirror && w.cluster.Newest() != img {

@@ -7,6 +7,6 @@ package site
 import "lockstep/actors/core/rules"
 
 var confirmTermBeforeReply = rules.Kept("N7 confirmTermBeforeReply")
-var versionsGrowAcrossTerms = rules.Kept("N8 versionsGrowAcrossTerms")
-var sendOnlyCompleteImages = rules.Kept("N8 sendOnlyCompleteImages")
 var repeatReportsPerSession = rules.Kept("N8 repeatReportsPerSession")
+var sendOnlyCompleteImages = rules.Kept("N8 sendOnlyCompleteImages")
+var versionsGrowAcrossTerms = rules.Kept("N8 versionsGrowAcrossTerms")
