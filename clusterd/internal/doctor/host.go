@@ -97,6 +97,9 @@ func freeSpace(v Volume) Finding {
 }
 
 func sharedDisks(dirs []string) Finding {
+	if len(dirs) == 1 {
+		return checkDisks.ok("this process has one broker; other nodes, if any, were not checked")
+	}
 	var shared []string
 	for _, group := range groupBy(dirs, diskOf) {
 		if len(group) > 1 {
