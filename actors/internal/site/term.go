@@ -100,7 +100,7 @@ func (t *term) serve(ctx context.Context) {
 	s.term.Store(nil)
 	s.poll(drainTimeout, t.log.Done(), func() bool { return t.inFlight.Load() == 0 })
 	if err := t.log.Err(); err != nil {
-		s.log.Warn("this node is no longer the controller", "term", t.number, "reason", err)
+		s.log.Warn("controller term ended", "term", t.number, "reason", err)
 	} else {
 		s.log.Info("handing over the controller role", "term", t.number)
 	}
