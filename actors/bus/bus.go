@@ -62,6 +62,9 @@ type Options struct {
 	// Secrets limits the files that the settings of mirrors may name.
 	Secrets *properties.Places
 
+	// Node is this process's id in a multi-node site, or 0. Each node gets its own credentials from a source.
+	Node core.ReplicaID
+
 	// Env runs the bus; the zero value is the real process.
 	Env shell.Env
 	// Transport, if set, replaces NATS. It needs URL instead of Listen.

@@ -43,7 +43,7 @@ func (b *Bus) resolve(ctx context.Context, name core.MirrorName, source facts.So
 	if advertised == "" && source.Grants {
 		ctx, cancel := b.env.WithTimeout(ctx, attemptTimeout)
 		defer cancel()
-		req := &messages.OpenMirrorLinkRequest{ClusterId: string(b.options.Cluster), MirrorName: string(name), LinkId: renew}
+		req := &messages.OpenMirrorLinkRequest{ClusterId: string(b.options.Cluster), MirrorName: string(name), LinkId: renew, NodeId: int32(b.options.Node)}
 		resp, err := ask[*messages.OpenMirrorLinkResponse](ctx, b.kafka, source.Config, req)
 		if err != nil {
 			return route{}, fmt.Errorf("%w: %w", ErrNoGrant, err)

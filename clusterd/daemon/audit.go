@@ -35,7 +35,7 @@ func (d *Daemon) keepEvidence() {
 		Retention: d.evidenceRetention(s.recorder.Upgraded),
 		Interval:  time.Duration(min(d.config.Int("log.retention.check.interval.ms", 300_000), 300_000)) * time.Millisecond,
 		Recorder:  s.recorder, Image: d.cluster.Newest, Sealed: s.sealed, Log: d.log,
-		Controls: func() bool { return true },
+		Controls: d.cluster.IsController,
 		Volumes: func() []*volume.Volume {
 			s.mu.Lock()
 			defer s.mu.Unlock()

@@ -27,6 +27,7 @@ import (
 	"lockstep/clusterd/front"
 	"lockstep/clusterd/internal/descriptors"
 	"lockstep/clusterd/internal/metasync"
+	"lockstep/clusterd/internal/relay"
 	"lockstep/clusterd/metrics"
 	"lockstep/protocol/properties"
 )
@@ -48,7 +49,8 @@ type Daemon struct {
 	nats     config.NATSPlan
 	network  network
 	fetchers *fetcher.Fetchers
-	metadata *metasync.Service
+	relay    *relay.Relay // nil in single-process mode
+	metadata *metasync.Node
 	http     *httpServer
 	memory   *front.Memory
 	budget   *descriptors.Budget
@@ -160,7 +162,7 @@ func (d *Daemon) openSingleProcess(ctx context.Context) (err error) {
 
 // startSite starts the brokers, the bus, the fetchers and metadata sync.
 func (d *Daemon) startSite(ctx context.Context) (err error) {
-	d.metadata = metasync.New(d.host.Env)
+	d.metadata = metasync.NewNode(d.host.Env)
 	if d.cluster, err = d.startCluster(ctx); err != nil {
 		return err
 	}
@@ -240,7 +242,11 @@ func groupSettings(c config.Config) group.Settings {
 
 // connect opens the bus and the fetchers, and lets mirrors resume.
 func (d *Daemon) connect() (err error) {
-	w := &wiring{cluster: d.cluster}
+	var node core.ReplicaID
+	if d.cluster.MultiNode() {
+		node, d.relay = d.cluster.Self(), relay.New(d.cluster)
+	}
+	w := &wiring{relay: d.relay, cluster: d.cluster}
 	ask := func(ctx context.Context, config map[string]string, req request) (response, error) {
 		return d.fetchers.Call(ctx, config, req) // the bus asks only for mirrors, and those resume below
 	}
@@ -249,20 +255,18 @@ func (d *Daemon) connect() (err error) {
 	}
 	d.network.daemon = d
 	d.bus, err = d.openBus(bus.Options{
-		Env: d.host.Env, Cluster: d.cluster.ID(), URL: d.config.NATSURL, Advertise: d.config.NATSAdvertise,
+		Env: d.host.Env, Cluster: d.cluster.ID(), Node: node, URL: d.config.NATSURL, Advertise: d.config.NATSAdvertise,
 		Unsynced: d.config.Durability == "os", Insecure: d.config.InsecureListen, Lease: time.Duration(d.config.Int("lockstep.claim.lease.ms", claimLeaseMs)) * time.Millisecond, Source: w, Home: w, Ask: ask, Log: d.log,
 		Authorized: d.config.Set["authorizer.class.name"] != "",
 	})
 	if err != nil {
 		return err
 	}
-	d.fetchers = fetcher.New(fetcher.Options{Env: d.host.Env, Destination: w, Links: d.bus, Log: d.log, ThrottledRate: d.throttledRate(), Secrets: d.secrets})
-	if !d.config.MultiNode() {
-		if err := d.startMetadataSync(); err != nil {
-			return err
-		}
+	d.fetchers = fetcher.New(fetcher.Options{Env: d.host.Env, Node: node, Destination: w, Links: d.bus, Log: d.log, ThrottledRate: d.throttledRate(), Secrets: d.secrets})
+	if err := d.startMetadataSync(); err != nil {
+		return err
 	}
-	d.cluster.Attach(d.fetchers, d.bus)
+	d.attachMirrors()
 	return nil
 }
 

@@ -79,6 +79,9 @@ func (d *Daemon) Close() {
 	if d.metadata != nil {
 		d.metadata.Close()
 	}
+	if d.relay != nil {
+		d.relay.Close()
+	}
 	if d.fetchers != nil {
 		d.fetchers.Close()
 	}

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"lockstep/actors/broker"
 	"lockstep/actors/bus"
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
@@ -59,6 +60,7 @@ func (d *Daemon) openBus(o bus.Options) (*bus.Bus, error) {
 type network struct {
 	daemon *Daemon
 	checks singleflight.Group
+	remote *broker.Service[checkRequest, []doctor.Finding] // nil in single-process mode
 }
 
 func (n *network) OpenLink(r *messages.OpenMirrorLinkRequest, from front.Client, host string) (*messages.OpenMirrorLinkResponse, error) {
@@ -68,6 +70,9 @@ func (n *network) OpenLink(r *messages.OpenMirrorLinkRequest, from front.Client,
 
 func (n *network) DescribeLink(out *messages.DescribeClusterMirrorsResponseMirror) {
 	link, known := n.daemon.bus.Status(core.MirrorName(out.MirrorName))
+	if relay := n.daemon.relay; relay != nil && link.Err == nil {
+		link.Err = relay.LinkError(core.MirrorName(out.MirrorName))
+	}
 	switch out.NatsUrl = link.URL; {
 	case !known:
 	case link.Err != nil:
@@ -80,26 +85,35 @@ func (n *network) DescribeLink(out *messages.DescribeClusterMirrorsResponseMirro
 }
 
 func (n *network) CheckHost(ctx context.Context) []doctor.Finding {
-	var volumes []doctor.Volume
-	for _, b := range n.daemon.cluster.Brokers() {
-		volumes = append(volumes, b)
-	}
-	return n.shared(ctx, "host", func(ctx context.Context) []doctor.Finding { return doctor.Host(ctx, volumes) })
+	return n.checkSite(ctx, checkRequest{})
 }
 
 func (n *network) CheckMirror(ctx context.Context, d mirror.Description, host bool) []doctor.Finding {
-	parsed, err := fetcher.ParseConfig(d.Config, n.daemon.secrets)
+	r := checkRequest{Mirror: d.Mirror, Settings: d.Config, Sync: len(d.Patterns.Patterns(pattern.Sync)) > 0, Gaps: d.Patterns.Gaps, SourceHost: host}
+	for _, t := range d.Topics {
+		if t.Phase != mirror.Stopped {
+			r.Topics, r.Sync = append(r.Topics, t.Name), r.Sync || t.Desired == mirror.TypeSync
+		}
+	}
+	return n.checkSite(ctx, r)
+}
+
+// check runs the checks in this process.
+func (n *network) check(ctx context.Context, r checkRequest) []doctor.Finding {
+	if r.Mirror == "" {
+		var volumes []doctor.Volume
+		for _, b := range n.daemon.cluster.Brokers() {
+			volumes = append(volumes, b)
+		}
+		return n.shared(ctx, "host", func(ctx context.Context) []doctor.Finding { return doctor.Host(ctx, volumes) })
+	}
+	parsed, err := fetcher.ParseConfig(r.Settings, n.daemon.secrets)
 	if err != nil {
 		return []doctor.Finding{doctor.InvalidSettings(err)}
 	}
-	m := doctor.Mirror{Cluster: n.daemon.cluster.ID(), Name: d.Mirror, Settings: d.Config, Config: parsed, Bus: n.daemon.bus,
-		Sync: len(d.Patterns.Patterns(pattern.Sync)) > 0, Gaps: d.Patterns.Gaps}
-	for _, t := range d.Topics {
-		if t.Phase != mirror.Stopped {
-			m.Topics, m.Sync = append(m.Topics, t.Name), m.Sync || t.Desired == mirror.TypeSync
-		}
-	}
-	return n.shared(ctx, fmt.Sprintf("%s/%t", d.Mirror, host), func(ctx context.Context) []doctor.Finding { return m.Check(ctx, host) })
+	m := doctor.Mirror{Cluster: n.daemon.cluster.ID(), Name: r.Mirror, Settings: r.Settings, Config: parsed, Bus: n.daemon.bus,
+		Topics: r.Topics, Sync: r.Sync, Gaps: r.Gaps}
+	return n.shared(ctx, fmt.Sprintf("%s/%t", r.Mirror, r.SourceHost), func(ctx context.Context) []doctor.Finding { return m.Check(ctx, r.SourceHost) })
 }
 
 // checkTimeout leaves time to respond before the request's own deadline.

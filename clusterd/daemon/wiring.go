@@ -20,6 +20,7 @@ import (
 	"lockstep/actors/fetcher"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/front"
+	"lockstep/clusterd/internal/relay"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/properties"
 )
@@ -30,12 +31,19 @@ type (
 )
 
 // wiring is the cluster as bus and fetchers see it.
-type wiring struct{ cluster *broker.Cluster }
+type wiring struct {
+	cluster *broker.Cluster
+	relay   *relay.Relay // nil in single-process mode
+}
 
 func (w *wiring) ID() core.ClusterID { return w.cluster.ID() }
 func (w *wiring) Now() core.Now      { return w.cluster.Now() }
 
 func (w *wiring) Tell(name core.MirrorName, cmd mirror.Command) {
+	if w.relay != nil {
+		w.relay.Tell(name, cmd)
+		return
+	}
 	w.cluster.Mirror(name, func(core.RequestID) mirror.Command { return cmd }, nil)
 }
 

@@ -99,14 +99,14 @@ func (f *Front) describeMirroredTopic(t mirror.TopicDescription) messages.Descri
 // ends, and the floor in that epoch. A floor of another epoch than the one beside it would be compared as if it
 // were of that one (C15).
 func (f *Front) addOwn(at *messages.DescribeClusterMirrorsResponsePartition, id core.PartitionID) {
-	leader, ok := f.cluster.Leader(id)
+	leader, ok := f.cluster.LeaderStatus(id)
 	if !ok {
 		return
 	}
-	view := leader.View()
+	view := leader.View
 	at.SourceEpoch = int32(view.Adopted)
 	at.DestinationOffset = max(at.DestinationOffset, int64(view.LEO))
-	if floor, published := leader.Floor(); published && floor.SourceEpoch == view.Adopted {
+	if floor := leader.Floor; floor != nil && floor.SourceEpoch == view.Adopted {
 		at.Floor = int64(floor.Floor)
 	}
 }

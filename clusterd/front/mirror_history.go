@@ -70,9 +70,7 @@ func (f *Front) addHistories(ctx context.Context, d mirror.Description, topics [
 func (f *Front) leaderViews(t *image.Topic) []partition.View {
 	views := make([]partition.View, len(t.Partitions))
 	for i := range views {
-		if leader, ok := f.cluster.Leader(core.PartitionID{Topic: t.ID, Index: int32(i)}); ok {
-			views[i] = leader.View()
-		}
+		views[i], _ = f.cluster.LeaderView(core.PartitionID{Topic: t.ID, Index: int32(i)})
 	}
 	return views
 }
@@ -101,8 +99,8 @@ func takeovers(mirrors []messages.DescribeClusterMirrorsResponseMirror) (map[cor
 
 // addRejoin reports where a partition that held data before its mirror started was truncated.
 func (f *Front) addRejoin(at *messages.DescribeClusterMirrorsResponsePartition, id core.PartitionID) {
-	if leader, ok := f.cluster.Leader(id); ok {
-		if mark := leader.View().Rejoined; mark.Session != 0 {
+	if leader, ok := f.cluster.LeaderStatus(id); ok {
+		if mark := leader.View.Rejoined; mark.Session != 0 {
 			at.RejoinedAt, at.QuarantinedFrom, at.QuarantinedTo = int64(mark.At), int64(mark.TailFrom), int64(mark.TailTo)
 		}
 	}

@@ -25,7 +25,7 @@ const (
 // Options connect the console to a running site.
 type Options struct {
 	Cluster  *broker.Cluster
-	Metadata *metasync.Service
+	Metadata *metasync.Node
 	// Bootstrap has each broker's advertised address, for the commands that remedies show.
 	Bootstrap map[core.ReplicaID]string
 	// Secured is set if clients of those addresses need TLS or SASL settings.

@@ -71,7 +71,7 @@ func (c *Console) gather(ctx context.Context) *facts {
 	}
 	for i := range f.mirrors {
 		m := &f.mirrors[i]
-		m.metadata, err = c.Metadata.Overview(ctx, m.Mirror)
+		m.metadata, err = c.Metadata.Service().Overview(ctx, m.Mirror)
 		responded("metadata sync of mirror "+string(m.Mirror), err)
 	}
 	var streams, transactions bool

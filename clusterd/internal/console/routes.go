@@ -122,7 +122,7 @@ func (c *Console) Failover(w http.ResponseWriter, r *http.Request) {
 // previewMetadata never fails, because the preview of the records is still needed without it.
 func (c *Console) previewMetadata(ctx context.Context, mirror core.MirrorName, asker access.Asker) *metadataReport {
 	report := &metadataReport{}
-	if err := c.Metadata.Describe(ctx, mirror, true, asker, report); err != nil {
+	if err := c.Metadata.Service().Describe(ctx, mirror, true, asker, report); err != nil {
 		report.Unknown = admin.UnknownApplications(err).Unknown
 	}
 	return report

@@ -14,6 +14,14 @@ import (
 // maxInFlight bounds the requests of one parallel call.
 const maxInFlight = 64
 
+// call sends nothing once ctx has ended. A request from an ended term would be routed to the next controller.
+func call[C, R any](ctx context.Context, env shell.Env, to shell.Target[C], request shell.Request[C, R]) (none R, _ error) {
+	if err := ctx.Err(); err != nil {
+		return none, err
+	}
+	return shell.Call(ctx, env, to, request)
+}
+
 // parallel makes calls concurrently, so that they share a disk sync, and returns the first error.
 func (s *Service) parallel(calls []func() error) error {
 	errs, inFlight := make([]error, len(calls)), make(chan struct{}, maxInFlight)
@@ -36,7 +44,7 @@ func askShards[R, T any, Q shell.Request[group.Command, R]](ctx context.Context,
 	for shard, list := range items {
 		if len(list) > 0 || all {
 			calls = append(calls, func() (err error) {
-				replies[shard], err = shell.Call(ctx, s.env, s.Cluster.ToGroups(int32(shard)), request(list))
+				replies[shard], err = call(ctx, s.env, s.Cluster.ToGroups(int32(shard)), request(list))
 				return err
 			})
 		}
@@ -60,10 +68,5 @@ func (s *Service) exportGroups(ctx context.Context, names []string) (groups []gr
 }
 
 func (s *Service) leaderView(id core.PartitionID) (partition.View, bool) {
-	leader, ok := s.Cluster.Leader(id)
-	if !ok {
-		return partition.View{}, false
-	}
-	view := leader.View()
-	return view, view.IsLeader
+	return s.Cluster.LeaderView(id)
 }

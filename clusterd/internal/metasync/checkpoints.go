@@ -57,7 +57,7 @@ type edits map[string]func(*checkpoint)
 func erase(c *checkpoint) { *c = checkpoint{} }
 
 func (c *checkpoints) load(ctx context.Context, cluster *broker.Cluster) error {
-	loaded, err := shell.Call(ctx, c.env, cluster.ToController(), controller.LoadCheckpoints{})
+	loaded, err := call(ctx, c.env, cluster.ToController(), controller.LoadCheckpoints{})
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (c *checkpoints) update(ctx context.Context, changes edits) error {
 			next[key], encoded[key] = value, string(text)
 		}
 	}
-	if _, err := shell.Call(ctx, c.env, c.cluster.ToController(), controller.SaveCheckpoints{Values: encoded}); err != nil {
+	if _, err := call(ctx, c.env, c.cluster.ToController(), controller.SaveCheckpoints{Values: encoded}); err != nil {
 		return err
 	}
 	c.mu.Lock()

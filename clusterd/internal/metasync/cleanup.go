@@ -1,6 +1,7 @@
 package metasync
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -97,6 +98,9 @@ func isCopy(img *image.Image, id core.TopicID) bool {
 
 // SuspendedTopics lists the writable topics whose retention and compaction wait for their settings to be confirmed.
 func (s *Service) SuspendedTopics() (names []string) {
+	if !s.store.loaded() {
+		return nil
+	}
 	for id, t := range s.Cluster.Newest().Topics {
 		if s.store.get(topicKey(id)).Suspended {
 			names = append(names, t.Name)
@@ -114,9 +118,15 @@ func (s *Service) TopicAltered(change controller.AlterTopic, done func(error)) {
 		return set || slices.Contains(change.Delete, name)
 	})
 	key := topicKey(change.ID)
-	if !states || !s.store.get(key).Suspended {
+	if !states || s.store.loaded() && !s.store.get(key).Suspended {
 		done(nil)
 		return
 	}
-	s.env.Go(func() { done(s.store.update(s.ctx, edits{key: func(c *checkpoint) { c.Suspended = false }})) })
+	s.env.Go(func() {
+		err := s.awaitStart(context.Background())
+		if err == nil {
+			err = s.store.update(s.ctx, edits{key: func(c *checkpoint) { c.Suspended = false }})
+		}
+		done(err)
+	})
 }

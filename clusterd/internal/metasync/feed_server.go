@@ -18,6 +18,9 @@ type feedResponse = messages.FetchMirrorMetadataResponse
 // ServeFeed fills resp with what changed since the request's cursor. The asker sees what Kafka's admin APIs would show
 // it, and SCRAM keys only if ExportCredentialsTo names it.
 func (s *Service) ServeFeed(ctx context.Context, req *messages.FetchMirrorMetadataRequest, asker access.Asker, resp *feedResponse) error {
+	if err := s.awaitStart(ctx); err != nil {
+		return err
+	}
 	changes, head, incremental := s.since(cursor{req.FeedId, req.Sequence})
 	resp.ClusterId, resp.FeedId, resp.Sequence = string(s.Cluster.ID()), head.feed, head.sequence
 	resp.Complete = !incremental || slices.ContainsFunc(changes, func(c change) bool { return c.affectsEverything(asker) })

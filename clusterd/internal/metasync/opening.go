@@ -119,8 +119,13 @@ func (r *runner) awaitsSource(t *mirroredTopic) bool {
 func (r *runner) hasLeaders(t *mirroredTopic) bool {
 	return !slices.ContainsFunc(t.Partitions, func(p mirror.PartitionDescription) bool {
 		view, led := r.leaderView(core.PartitionID{Topic: t.Topic, Index: p.Partition})
-		return !led || view.Role == partition.Mirroring
+		return !led || !endIsFinal(view)
 	})
+}
+
+// endIsFinal also waits for the followers. If one with a shorter log were elected, groups would skip its new records.
+func endIsFinal(view partition.View) bool {
+	return view.Role != partition.Mirroring && (view.Coming >= view.LEO || !finalOffsetsWithinCommittedLog)
 }
 
 func (r *runner) inTransaction(topic string) bool {

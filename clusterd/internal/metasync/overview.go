@@ -11,6 +11,9 @@ import (
 // Overview is the part of Describe that is cheap enough to poll: the tasks, suspended cleanups and unprotected topics.
 // It does not wait for the runner to catch up, and applies no ACLs.
 func (s *Service) Overview(ctx context.Context, name core.MirrorName) (report, error) {
+	if err := s.awaitStart(ctx); err != nil {
+		return report{}, err
+	}
 	var resp report
 	r, done := s.runner(name), make(chan struct{})
 	s.env.Go(func() { // a slow step can hold the lock past the caller's deadline

@@ -89,7 +89,7 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 		}
 		cmd.Policies = append(cmd.Policies, controller.SourcePolicy{Policy: policy, Excluded: reason != ""})
 	}
-	reply, err := shell.Call(ctx, r.env, r.Cluster.ToController(), cmd)
+	reply, err := call(ctx, r.env, r.Cluster.ToController(), cmd)
 	if err != nil {
 		return err
 	}

@@ -45,6 +45,7 @@ type reader struct {
 	pollInterval time.Duration
 
 	versions     *kversion.Versions // nil: ask again, the source may have been upgraded
+	feedBroker   kmsg.Requestor     // nil: find the source's controller again
 	cursor       cursor
 	knownGroups  []string  // had offsets at the last poll
 	principalsAt time.Time // of the last poll for the source's principals
@@ -100,7 +101,7 @@ func (r *reader) read(ctx context.Context, q query) *update {
 		u.err = r.poll(ctx, q, u)
 	}
 	if u.err != nil || !u.feed {
-		r.versions = nil
+		r.versions, r.feedBroker = nil, nil
 	}
 	return u
 }
@@ -112,10 +113,26 @@ func (r *reader) checkCluster(id string) error {
 	return nil
 }
 
+// findController returns the broker that serves the feed. Requests to any broker would keep meeting one that hangs,
+// and without metadata the client knows only the bootstrap servers.
+func (r *reader) findController(ctx context.Context) kmsg.Requestor {
+	if r.kafka == nil {
+		return r.client
+	}
+	md, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, r.kafka)
+	if err != nil || md.ControllerID < 0 {
+		return r.client
+	}
+	return r.kafka.Broker(int(md.ControllerID))
+}
+
 func (r *reader) readFeed(ctx context.Context, u *update) error {
 	req := messages.NewPtrFetchMirrorMetadataRequest()
 	req.FeedId, req.Sequence, req.IncludeCredentials = r.cursor.feed, r.cursor.sequence, r.config.enabled(taskUsers)
-	raw, err := r.client.Request(ctx, req)
+	if r.feedBroker == nil {
+		r.feedBroker = r.findController(ctx)
+	}
+	raw, err := r.feedBroker.Request(ctx, req)
 	if err != nil {
 		return err
 	}

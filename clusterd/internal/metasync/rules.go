@@ -3,8 +3,10 @@
 package metasync
 
 const (
-	limitOffsetsToCopy       = true // D22: a copied offset never points beyond the end of the copy
-	copyBeforeOpening        = true // D22: a topic becomes writable only after its final metadata is stored
-	followBrokerDefaults     = true // D22: settings that delete or refuse data follow the source even where it inherits them
-	noCleanupOnStaleSettings = true // D22: retention and compaction wait for settings that the source has confirmed
+	limitOffsetsToCopy             = true // D22: a copied offset never points beyond the end of the copy
+	copyBeforeOpening              = true // D22: a topic becomes writable only after its final metadata is stored
+	followBrokerDefaults           = true // D22: settings that delete or refuse data follow the source even where it inherits them
+	noCleanupOnStaleSettings       = true // D22: retention and compaction wait for settings that the source has confirmed
+	confirmedSettingsOnEveryNode   = true // D22: a node cleans only with the settings that the controller has confirmed
+	finalOffsetsWithinCommittedLog = true // D22: the final offsets are fitted to a log end that no election can lower
 )

@@ -6,7 +6,9 @@ package metasync
 
 import "lockstep/actors/core/rules"
 
+var confirmedSettingsOnEveryNode = rules.Kept("D22 confirmedSettingsOnEveryNode")
 var copyBeforeOpening = rules.Kept("D22 copyBeforeOpening")
+var finalOffsetsWithinCommittedLog = rules.Kept("D22 finalOffsetsWithinCommittedLog")
 var followBrokerDefaults = rules.Kept("D22 followBrokerDefaults")
 var limitOffsetsToCopy = rules.Kept("D22 limitOffsetsToCopy")
 var noCleanupOnStaleSettings = rules.Kept("D22 noCleanupOnStaleSettings")

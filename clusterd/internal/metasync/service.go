@@ -46,6 +46,7 @@ type Service struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	running shell.Group
+	started chan struct{} // closed once the checkpoints are loaded
 
 	mu      sync.Mutex
 	runners map[core.MirrorName]*runner
@@ -53,7 +54,7 @@ type Service struct {
 
 // New returns a service that can observe a starting cluster. It allows no retention or compaction until Start.
 func New(env shell.Env) *Service {
-	s := &Service{env: env, changeLog: newChangeLog(env.RandomID(), maxChanges), runners: map[core.MirrorName]*runner{}}
+	s := &Service{env: env, changeLog: newChangeLog(env.RandomID(), maxChanges), runners: map[core.MirrorName]*runner{}, started: make(chan struct{})}
 	s.store.env, s.store.feed = env, s.changeLog
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
@@ -62,9 +63,14 @@ func New(env shell.Env) *Service {
 // Start loads the checkpoints and begins to follow the cluster's mirrors. It must be called before they resume.
 func (s *Service) Start(o Options) error {
 	s.Options = o
-	if err := s.store.load(s.ctx, o.Cluster); err != nil {
+	return s.start()
+}
+
+func (s *Service) start() error {
+	if err := s.store.load(s.ctx, s.Cluster); err != nil {
 		return fmt.Errorf("load the state of metadata sync: %w", err)
 	}
+	close(s.started)
 	s.running.Go(s.env, s.supervise)
 	return nil
 }
@@ -116,6 +122,9 @@ func (s *Service) runner(name core.MirrorName) *runner {
 
 // BeforeOpen implements broker.MetadataSync.
 func (s *Service) BeforeOpen(id core.PartitionID, proceed func()) {
+	if !s.store.loaded() {
+		return // the mirror asks again
+	}
 	m, mirrored := s.Cluster.Newest().Mirrors[id.Topic]
 	if !mirrored || !copyBeforeOpening {
 		proceed()
@@ -124,8 +133,11 @@ func (s *Service) BeforeOpen(id core.PartitionID, proceed func()) {
 	s.runner(m.Mirror).openings.add(id, proceed)
 }
 
-// Of returns the service that a cluster was started with, or nil.
+// Of returns a cluster's current service, or nil if it has no metadata sync.
 func Of(c *broker.Cluster) *Service {
+	if n, ok := c.MetadataSync().(*Node); ok {
+		return n.Service()
+	}
 	s, _ := c.MetadataSync().(*Service)
 	return s
 }

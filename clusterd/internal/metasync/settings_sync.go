@@ -95,7 +95,7 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 }
 
 func (r *runner) alterTopic(ctx context.Context, change controller.AlterTopic) error {
-	done, err := shell.Call(ctx, r.env, r.Cluster.ToController(), change)
+	done, err := call(ctx, r.env, r.Cluster.ToController(), change)
 	return cmp.Or(err, responseError(int16(done.Code), &done.Text))
 }
 

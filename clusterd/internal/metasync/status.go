@@ -91,6 +91,9 @@ func (r *runner) status(t task) TaskStatus {
 
 // Describe fills resp for a mirror that exists. It names only the groups, settings and principals that asker may see.
 func (s *Service) Describe(ctx context.Context, name core.MirrorName, preview bool, asker access.Asker, resp *report) error {
+	if err := s.awaitStart(ctx); err != nil {
+		return err
+	}
 	r := s.runner(name)
 	if err := r.catchUp(ctx); err != nil {
 		return err

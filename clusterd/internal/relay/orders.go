@@ -1,0 +1,119 @@
+package relay
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/mirror"
+)
+
+// maxOrders bounds one response. Each order carries the settings of its mirror.
+const maxOrders = 512
+
+// termID names a term, and with it a controller's monotonic clock.
+type termID [16]byte
+
+type poll struct {
+	Term      termID
+	After     int64                      // the last order received in Term
+	LinksDown map[core.MirrorName]string // why the node's NATS links are down
+}
+
+type orders struct {
+	Term termID
+	Mono int64 // the controller's clock before it responded
+	List []order
+}
+
+// order has either Fetch or Watch.
+type order struct {
+	Sequence int64
+	Fetch    *mirror.FetchTopic
+	Watch    *mirror.WatchSource
+}
+
+type orderKey struct {
+	mirror core.MirrorName
+	topic  core.TopicID // zero for a Watch
+}
+
+// term holds the newest order for each topic and mirror. The mirrors issue all of them again when a term begins.
+type term struct {
+	ctx context.Context
+	id  termID
+
+	mu        sync.Mutex
+	sequence  int64
+	orders    map[orderKey]order
+	changed   chan struct{} // closed and replaced by each order
+	linksDown map[core.ReplicaID]map[core.MirrorName]string
+}
+
+func newTerm(ctx context.Context, id termID) *term {
+	return &term{ctx: ctx, id: id, orders: map[orderKey]order{}, changed: make(chan struct{}), linksDown: map[core.ReplicaID]map[core.MirrorName]string{}}
+}
+
+func (t *term) issue(key orderKey, o order) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.sequence++
+	o.Sequence = t.sequence
+	t.orders[key] = o
+	close(t.changed)
+	t.changed = make(chan struct{})
+}
+
+// missing returns the oldest orders that a node lacks, and a channel that the next order closes.
+func (t *term) missing(p poll) (list []order, changed <-chan struct{}) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p.Term == t.id && p.After == t.sequence {
+		return nil, t.changed
+	}
+	for _, o := range t.orders {
+		if p.Term != t.id || o.Sequence > p.After {
+			list = append(list, o)
+		}
+	}
+	slices.SortFunc(list, func(a, b order) int { return cmp.Compare(a.Sequence, b.Sequence) })
+	return list[:min(len(list), maxOrders)], t.changed
+}
+
+func (r *Relay) servePoll(from core.ReplicaID, p poll, reply func(orders, error)) {
+	t := r.currentTerm()
+	if t == nil {
+		reply(orders{}, errNotController)
+		return
+	}
+	t.mu.Lock()
+	t.linksDown[from] = p.LinksDown
+	t.mu.Unlock()
+	r.env.Go(func() {
+		list, changed := t.missing(p)
+		if len(list) == 0 && p.Term == t.id {
+			r.env.WaitFor(pollWait, changed, t.ctx.Done())
+			list, _ = t.missing(p)
+		}
+		reply(orders{Term: t.id, Mono: r.cluster.Now().Mono, List: list}, nil)
+	})
+}
+
+// LinkError names another live node that has no NATS link to a mirror's source. Only the controller knows.
+func (r *Relay) LinkError(name core.MirrorName) error {
+	t := r.currentTerm()
+	if t == nil {
+		return nil
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, node := range r.cluster.Newest().Live() {
+		if reason := t.linksDown[node][name]; reason != "" && node != r.cluster.Self() {
+			return fmt.Errorf("node %d: %s", node, reason)
+		}
+	}
+	return nil
+}
