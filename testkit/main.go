@@ -13,6 +13,7 @@ import (
 	"lockstep/testkit/frameworks"
 	"lockstep/testkit/fuzz"
 	"lockstep/testkit/internal/bench"
+	"lockstep/testkit/internal/chaos"
 	"lockstep/testkit/internal/compat"
 	"lockstep/testkit/internal/disasters"
 	"lockstep/testkit/internal/migration"
@@ -28,6 +29,7 @@ import (
 
 type program struct {
 	Authorizer  authorizer.Command     `cmd:"" help:"Compare decisions on random ACLs with Kafka's StandardAuthorizer."`
+	Available   chaos.Availability     `cmd:"" name:"availability" help:"Measure ack gaps while each node of two multi-node sites is restarted and killed."`
 	Bench       bench.Command          `cmd:"" help:"Measure ack latency, throughput, idle cost and failover time on real processes."`
 	Checker     checker.Command        `cmd:"" help:"Record client histories under kill -9 and broker stops, and check them against Kafka's guarantees."`
 	Clients     clients.Command        `cmd:"" help:"Stock clients in several languages write and read the same topic; digests must agree."`

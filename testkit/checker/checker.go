@@ -16,6 +16,7 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/testkit/binaries"
 	dc "lockstep/testkit/datacenter"
+	"lockstep/testkit/internal/chaos"
 )
 
 // Command is `testkit checker`.
@@ -26,6 +27,7 @@ type Command struct {
 	Faults  string        `help:"Only faults whose name contains this."`
 	Seed    uint64        `help:"Seed for clients and faults; 0 picks a random seed."`
 	Mirror  bool          `help:"Mirror both topics synchronously, kill the source at the end, and check the destination."`
+	Nodes   int           `help:"Run multi-node sites of this many processes, each site with a three-member etcd."`
 	History string        `type:"path" help:"Write the history to this file. A failing history is always written."`
 	Judge   string        `type:"path" help:"Check the history in this file instead of running a test."`
 	JSON    string        `name:"json" type:"path" help:"Write the verdict to this file; - is standard output."`
@@ -74,6 +76,8 @@ type run struct {
 	*Command
 	t          dc.T
 	d, mirror  *dc.Datacenter
+	sites      *chaos.Sites // with --nodes
+	schedule   *chaos.Schedule
 	rec        *recorder
 	seeds      []string
 	topics     []string
@@ -162,13 +166,19 @@ func (r *run) read(reading, grouped context.Context, all *sync.WaitGroup) {
 
 func (r *run) start() {
 	set := []string{"--set", "group.initial.rebalance.delay.ms=0"}
+	for _, topic := range r.topics {
+		for i := range int32(registers) {
+			r.partitions = append(r.partitions, spot{topic, i})
+		}
+	}
+	if r.Nodes != 0 {
+		r.startNodes(set)
+		return
+	}
 	r.d = dc.Start(r.t, process.Spec{Cluster: "checker", Args: set})
 	r.seeds = r.d.Bootstrap()
 	for _, topic := range r.topics {
 		r.d.CreateTopic(r.t, topic, registers)
-		for i := range int32(registers) {
-			r.partitions = append(r.partitions, spot{topic, i})
-		}
 	}
 	if r.Mirror {
 		r.mirrored()
@@ -185,7 +195,7 @@ func (r *run) mirrored() {
 	}
 }
 
-const mirrorName = "dr"
+const mirrorName = chaos.Mirror
 
 // end waits until all is written and read. If the cluster is dead, its mirror is opened.
 func (r *run) end() {

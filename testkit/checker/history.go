@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"lockstep/testkit/internal/chaos"
 )
 
 // History is what clients did and saw, and what the log was at the end. Instants are nanoseconds since the run began, on
@@ -28,6 +30,8 @@ type History struct {
 	// Mirrored: the cluster died, and what is there is what its synchronous mirror has. Consumers were cut off, and a
 	// transaction without an answer may be torn: its markers are written partition by partition.
 	Mirrored bool `json:"mirrored,omitempty"`
+	// Claims of a multi-node destination are checked while it runs.
+	Claims chaos.Claims `json:"claims,omitzero"`
 }
 
 // Value is one record's: its writer's number and a count of that writer, so no two records have the same.

@@ -169,11 +169,19 @@ func commitsGoBack(j *judging) {
 
 func registerLinearizes(j *judging) {
 	keys := map[int][]porcupine.Operation{}
+	read := map[int64]bool{}
+	for _, o := range j.Register {
+		if !o.Write && o.Outcome == Done {
+			read[o.Value] = true
+		}
+	}
 	for _, o := range j.Register {
 		op := porcupine.Operation{ClientId: o.Client, Input: offsetOp{o.Write, o.Value}, Call: o.Began, Output: o.Value, Return: o.Ended}
 		switch {
 		case o.Outcome == Failed, o.Outcome == Unknown && !o.Write:
 			continue
+		case o.Outcome == Unknown && !read[o.Value]:
+			continue // it can be ordered last, and each open write doubles the search
 		case o.Outcome == Unknown:
 			op.Return = math.MaxInt64
 		case !o.Write:

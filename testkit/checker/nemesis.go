@@ -64,6 +64,10 @@ func (r *run) wait(rng *rand.Rand, most time.Duration) {
 // disturb does one fault after the other until ctx ends, each once records are acknowledged again.
 func (r *run) disturb(ctx context.Context) {
 	rng := rand.New(rand.NewPCG(r.Seed, 3000))
+	if r.sites != nil {
+		r.disturbNodes(ctx, rng)
+		return
+	}
 	list := slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return !strings.Contains(f.name, r.Faults) })
 	if len(list) == 0 {
 		r.t.Fatalf("no fault is called %q", r.Faults)

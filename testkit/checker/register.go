@@ -95,7 +95,9 @@ func (r *run) operate(conn *client.Conn, op *RegisterOp) error {
 		op.Outcome = Done
 		return nil
 	case perr.NotCoordinator, perr.CoordinatorNotAvailable, perr.CoordinatorLoadInProgress:
-		op.Outcome = Failed // nothing was written by whoever says so
+		if r.Nodes == 0 { // as in Kafka, a deposed coordinator gives these errors for a write that may have committed
+			op.Outcome = Failed // nothing was written by whoever says so
+		}
 	default:
 		r.rec.add(func(h *History) {
 			h.Faults = append(h.Faults, Fault{r.rec.now(), "register: " + perr.Code(code).Name()})

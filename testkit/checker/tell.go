@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/testkit/internal/chaos"
 	"lockstep/testkit/outcome"
 )
 
@@ -23,12 +24,13 @@ type report struct {
 	Ends     int            `json:"ends"`
 	Faults   map[string]int `json:"faults"`
 	Verdict  Verdict        `json:"verdict"`
+	Claims   chaos.Claims   `json:"claims,omitzero"`
 	Failure  string         `json:"failure,omitempty"`
 }
 
 func summary(h *History, v Verdict) report {
 	out := report{Seed: h.Seed, Sent: len(h.Sends), Txns: map[Fate]int{}, Commits: len(h.Commits), Looks: len(h.Committed), Register: len(h.Register),
-		Ends: len(h.Ends), Faults: map[string]int{}, Verdict: v}
+		Ends: len(h.Ends), Faults: map[string]int{}, Verdict: v, Claims: h.Claims}
 	last := int64(0)
 	for _, s := range h.Sends {
 		if last = max(last, s.Began); s.Outcome == Done {
@@ -64,6 +66,9 @@ func (c *Command) tell(h *History, v Verdict, failed error) error {
 	for _, r := range Rules {
 		broken += v.Counts[r.Name]
 		row(v.Counts[r.Name], "%-10s %s", r.Name, r.Promise)
+	}
+	if broken += h.Claims.False; h.Claims.Checked > 0 {
+		row(h.Claims.False, "%-10s the destination has every record that its claim of SYNC covers (%d checks)", "claims", h.Claims.Checked)
 	}
 	for _, one := range v.Violations {
 		fmt.Printf("  %s: %s\n", one.Rule, one.Text)

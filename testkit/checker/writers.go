@@ -12,6 +12,9 @@ import (
 
 // client are options of every client: it looks again soon, because brokers come and go.
 func (r *run) client(more ...kgo.Opt) *kgo.Client {
+	if r.sites != nil {
+		more = append(more, kgo.Dialer(r.d.Dial), kgo.WithHooks(r.sites.Acks))
+	}
 	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(r.seeds...), kgo.DialTimeout(time.Second), kgo.MetadataMinAge(50 * time.Millisecond),
 		kgo.MetadataMaxAge(5 * time.Second), kgo.RequestTimeoutOverhead(3 * time.Second), kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond })}, more...)...)
 	if err != nil {

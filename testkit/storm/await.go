@@ -74,7 +74,7 @@ func sight(now messages.DescribeClusterMirrorsResponseTopic, err error) string {
 // dump makes both processes write their goroutines into their logs, which ends them.
 func (r *run) dump() {
 	for _, s := range []*site{r.sites.source, r.sites.destination} {
-		if s.Signal(syscall.SIGQUIT) == nil {
+		if s.Process != nil && s.Signal(syscall.SIGQUIT) == nil {
 			fmt.Printf("log of %s: %s/clusterd.log\n", s.Cluster, s.Dir)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"lockstep/clusterd/acked"
 	"lockstep/testkit/binaries"
+	"lockstep/testkit/internal/chaos"
 )
 
 // Command is `testkit storm`.
@@ -27,13 +28,24 @@ type Command struct {
 	Keep   bool          `help:"Also keep the data of passing runs."`
 
 	Switchover bool `help:"End each run with a switchover instead of a failover."`
+
+	Nodes   int     `help:"Run multi-node sites of this many processes, each site with a three-member etcd."`
+	Minutes float64 `help:"Run for this many minutes, ignoring --runs."`
+
+	deadline time.Time
 }
+
+func (c *Command) expired() bool { return c.Minutes > 0 && time.Now().After(c.deadline) }
 
 // Run plays one pair after the other. A stall or a wrong verdict ends it, with the goroutines of both
 // processes in their logs and the data kept.
 func (c *Command) Run() error {
 	if c.Seed == 0 {
 		c.Seed = rand.Uint64()
+	}
+	schedule, err := chaos.NewSchedule(c.Seed, true, c.Only)
+	if err != nil && c.Nodes != 0 {
+		return err
 	}
 	bin, err := binaries.Build()
 	if err != nil {
@@ -44,12 +56,20 @@ func (c *Command) Run() error {
 	if err != nil {
 		return fmt.Errorf("make data directory: %w", err)
 	}
-	fmt.Printf("storm: %d runs of %d faults, seed %d, data in %s\n", c.Runs, c.Faults, c.Seed, root)
+	fmt.Printf("storm: %d faults per run, seed %d, data in %s\n", c.Faults, c.Seed, root)
 	total := acked.Verdict{}
 	began := time.Now()
-	for i := range c.Runs {
+	c.deadline = began.Add(time.Duration(c.Minutes * float64(time.Minute)))
+	var claims chaos.Claims
+	i := 0
+	for ; (i < c.Runs || c.Minutes > 0) && !c.expired(); i++ {
 		r := &run{Command: c, dir: filepath.Join(root, fmt.Sprint(i)), rng: rand.New(rand.NewPCG(c.Seed, uint64(i))), clusterd: bin.Clusterd}
-		v, err := r.play()
+		var v acked.Verdict
+		if c.Nodes != 0 {
+			v, err = r.playNodes(schedule, &claims)
+		} else {
+			v, err = r.play()
+		}
 		if err != nil {
 			return fmt.Errorf("run %d (seed %d), data kept in %s: %w", i, c.Seed, r.dir, err)
 		}
@@ -65,7 +85,10 @@ func (c *Command) Run() error {
 	if !c.Keep {
 		os.RemoveAll(root)
 	}
-	fmt.Printf("storm: %d acked in %d runs, %d lost, %d twice, %s\n", total.Acked, c.Runs, total.Lost, total.Duplicated, time.Since(began).Round(time.Second))
+	fmt.Printf("storm: %d acked in %d runs, %d lost, %d twice, %s\n", total.Acked, i, total.Lost, total.Duplicated, time.Since(began).Round(time.Second))
+	if c.Nodes != 0 {
+		fmt.Println("storm:", claims)
+	}
 	return nil
 }
 
