@@ -37,7 +37,7 @@ func (c *rebuildEtcd) Run(app *kong.Context, stdout io.Writer) (err error) {
 	defer func() { err = errors.Join(err, store.Close()) }()
 	rebuilt, err := broker.RebuildEtcd(context.Background(), broker.RebuildOptions{
 		Store: store, Without: c.WithoutNode, Timeout: c.Wait,
-		Progress: func(status string) { fmt.Fprintln(app.Stderr, status) },
+		Progress: func(status string) { _, _ = fmt.Fprintln(app.Stderr, status) },
 	})
 	if err != nil {
 		return err
