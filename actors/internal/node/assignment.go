@@ -10,6 +10,7 @@ import (
 func (n *Node) assign(id core.PartitionID) {
 	if r := n.ensure(id); r != nil {
 		r.tellRole()
+		n.heldJoins.release(r)
 	}
 }
 

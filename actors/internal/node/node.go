@@ -67,6 +67,7 @@ type Node struct {
 	io          *shell.Inbox[func()] // blocking disk work: catch-up reads, quarantine, reopening
 	cleaner     *cleaner.Cleaner
 	tails       tails
+	heldJoins   heldJoins
 	producerIDs producerIDs
 	compacted   compactedTopics
 	snapshots   snapshotPacer

@@ -22,11 +22,8 @@ func (r *Replica) send(to core.ReplicaID, m seam.Message) {
 
 // Receive implements seam.Node.
 func (n *Node) Receive(m seam.Message) {
-	if join, ok := m.Command.(partition.JoinLeader); ok {
-		if r := n.ensure(m.Partition); r != nil { // the follower's image may be ahead of ours
-			r.observe(m)
-			r.join(join)
-		}
+	if _, ok := m.Command.(partition.JoinLeader); ok {
+		n.receiveJoin(m)
 		return
 	}
 	r, ok := n.Replica(m.Partition)
