@@ -96,7 +96,9 @@ func (names TopicNames) controllerDecision(event controller.DurableEvent, r *Rec
 		r.Action = "ClusterRestarted"
 		return describe(names, struct{ Brokers int }{len(e.Brokers)}, r)
 	case controller.NodeChanged:
-		r.Action = "NodeChanged"
+		if r.Action = "NodeChanged"; e.Loss != "" {
+			r.Action = VolumeLost
+		}
 		return describe(names, struct {
 			Broker                  int32
 			Live, Leaving, Draining bool

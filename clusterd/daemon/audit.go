@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/audit"
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/clusterd/front"
@@ -72,7 +73,13 @@ func (d *Daemon) mirrorsHeard() map[core.MirrorKey]int64 {
 
 func (h *httpServer) serveAudits() {
 	d := h.daemon
-	server := evidence.NewServer(d.store.cluster, d.config.Dirs(), d.store.recorder, d.mirrorsHeard)
+	site := audit.Site{Cluster: d.store.cluster, Dirs: d.config.Dirs(), Running: true, Heard: d.mirrorsHeard}
+	var server *evidence.Server
+	if d.cluster.MultiNode() {
+		server = evidence.NewNodeServer(d.cluster, site, d.store.recorder)
+	} else {
+		server = evidence.NewServer(site, d.store.recorder)
+	}
 	h.handle("GET /v1/audit/coverage", access.Describe, http.HandlerFunc(server.Coverage))
 	h.handle("POST /v1/audit/evidence", access.Describe, http.HandlerFunc(server.Evidence))
 }

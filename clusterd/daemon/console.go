@@ -13,7 +13,7 @@ import (
 	"lockstep/clusterd/security"
 )
 
-func (h *httpServer) serveConsole() {
+func (h *httpServer) serveConsole(onController *controllerRoutes) {
 	d := h.daemon
 	// Remedies name the Kafka listener on which the console's own login is most likely to work.
 	listener := d.listeners[max(0, slices.IndexFunc(d.listeners, func(l front.Listener) bool { return l.Protocol == h.guard.Policy.Protocol }))]
@@ -24,8 +24,9 @@ func (h *httpServer) serveConsole() {
 	c := console.Start(o, h.ended)
 	h.handle("GET /{$}", access.Describe, http.HandlerFunc(console.Page))
 	h.handle("GET /console/{file}", access.Describe, http.HandlerFunc(console.Page))
-	h.handle("GET /v1/status", access.Describe, http.HandlerFunc(c.Status))
-	h.handle("GET /v1/topics", access.Describe, http.HandlerFunc(c.Topics))
-	h.handle("GET /v1/topics/{name}", access.Describe, http.HandlerFunc(c.Topic))
-	h.handle("GET /v1/failover", access.Describe, http.HandlerFunc(c.Failover))
+	for pattern, handler := range map[string]http.HandlerFunc{
+		"GET /v1/status": c.Status, "GET /v1/topics": c.Topics, "GET /v1/topics/{name}": c.Topic, "GET /v1/failover": c.Failover,
+	} {
+		h.handle(pattern, access.Describe, onController.add(pattern, handler))
+	}
 }

@@ -59,14 +59,15 @@ func serveHTTP(d *Daemon, addRoutes func(*httpServer)) (*httpServer, error) {
 
 func (h *httpServer) addRoutes() {
 	d, guard := h.daemon, h.guard
-	h.mux.Handle("GET /health/mirrors", guard.SameOrigin(guard.Probe(http.HandlerFunc(h.mirrors))))
+	onController := newControllerRoutes(d.cluster, guard)
+	h.mux.Handle("GET /health/mirrors", guard.SameOrigin(guard.Probe(onController.add("GET /health/mirrors", h.mirrors))))
 	h.handleUnlessOpen("GET /metrics", access.Describe, promhttp.HandlerFor(metrics.Registry(d.exposed()), promhttp.HandlerOpts{}))
 	h.handleUnlessOpen("GET /v1/brokers", access.Describe, http.HandlerFunc(h.brokers))
 	h.handleUnlessOpen("POST /v1/brokers/{id}/stop", access.Alter, h.change(d.StopBroker))
 	h.handleUnlessOpen("POST /v1/brokers/{id}/start", access.Alter, h.change(d.StartBroker))
 	h.handleUnlessOpen("POST /v1/brokers/{id}/{action}", access.Alter, http.HandlerFunc(h.planNode))
 	h.handle("GET /debug/pprof/{name...}", access.Alter, http.HandlerFunc(h.profile))
-	h.serveConsole()
+	h.serveConsole(onController)
 	h.serveAudits()
 }
 

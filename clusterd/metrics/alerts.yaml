@@ -115,6 +115,12 @@ groups:
         labels: {severity: major}
         annotations:
           summary: "No scraped clusterd reports an active controller."
+      - alert: NodeCutOff
+        expr: lockstep_node_controller_connected * lockstep_node_lease_valid * lockstep_node_etcd_usable == 0
+        for: 30s
+        labels: {severity: major}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use etcd or reach the controller. Its log says why."
       - alert: OfflinePartitions
         expr: kafka_controller_kafkacontroller_offlinepartitionscount > 0
         for: 10s

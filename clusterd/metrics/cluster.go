@@ -30,32 +30,35 @@ const (
 )
 
 var (
-	live            = describe("kafka_server_broker_live", "1 while the broker is not fenced.", "broker")
-	lossy           = describe("kafka_server_broker_lossy", "1 while the broker's volume is missing durable data, or was replaced, and is being restored from its peers.", "broker")
-	offlineDirs     = describe("kafka_log_logmanager_offlinelogdirectorycount", "1 while the broker's volume is lost.", "broker")
-	partitionCount  = describe(replicaManager+"partitioncount", "Replicas on the broker.", "broker")
-	leaderCount     = describe(replicaManager+"leadercount", "Partitions that the broker leads.", "broker")
-	underReplicated = describe(replicaManager+"underreplicatedpartitions", "Partitions led by the broker whose ISR is smaller than their replica set.", "broker")
-	underMinISR     = describe(replicaManager+"underminisrpartitioncount", "Partitions led by the broker whose ISR is smaller than min.insync.replicas.", "broker")
-	atMinISR        = describe(replicaManager+"atminisrpartitioncount", "Partitions led by the broker whose ISR is exactly min.insync.replicas.", "broker")
-	offlineReplicas = describe(replicaManager+"offlinereplicacount", "Replicas that are offline because their broker is fenced.", "broker")
-	isrShrinks      = describe(replicaManager+"isrshrinks_total", "ISR shrinks.")
-	isrExpands      = describe(replicaManager+"isrexpands_total", "ISR expansions.")
-	leaderElections = describe("kafka_controller_controllerstats_leaderelections_total", "Partition leader changes.")
-	unclean         = describe("kafka_controller_controllerstats_uncleanleaderelections_total", "Partitions that may have lost records: unclean elections, LOSSY leaders and losses that an operator accepted.")
-	active          = describe(controllerName+"activecontrollercount", "Always 1: the controller runs inside clusterd, which exits if the control quorum is lost.")
-	offline         = describe(controllerName+"offlinepartitionscount", "Partitions without a leader.")
-	globalTopics    = describe(controllerName+"globaltopiccount", "Topics in the cluster.")
-	globalParts     = describe(controllerName+"globalpartitioncount", "Partitions in the cluster.")
-	fencedBrokers   = describe(controllerName+"fencedbrokercount", "Brokers that are fenced.")
-	logEnd          = describe("kafka_log_log_logendoffset", "Durable log end of a partition at its leader, exclusive.", "topic", "partition")
-	logStart        = describe("kafka_log_log_logstartoffset", "First offset of a partition at its leader.", "topic", "partition")
-	highWatermark   = describe("kafka_cluster_partition_highwatermark", "High watermark of a partition at its leader, exclusive.", "topic", "partition")
+	controllerConnected = describe("lockstep_node_controller_connected", "1 while the node has a session with the controller. Always 1 in a single-process site.")
+	leaseValid          = describe("lockstep_node_lease_valid", "1 while the node is registered under a valid etcd lease. Always 1 in a single-process site.")
+	etcdUsable          = describe("lockstep_node_etcd_usable", "0 while etcd is unreachable, full or in need of a rebuild. Always 1 in a single-process site.")
+	live                = describe("kafka_server_broker_live", "1 while the broker is not fenced.", "broker")
+	lossy               = describe("kafka_server_broker_lossy", "1 while the broker's volume is missing durable data, or was replaced, and is being restored from its peers.", "broker")
+	offlineDirs         = describe("kafka_log_logmanager_offlinelogdirectorycount", "1 while the broker's volume is lost.", "broker")
+	partitionCount      = describe(replicaManager+"partitioncount", "Replicas on the broker.", "broker")
+	leaderCount         = describe(replicaManager+"leadercount", "Partitions that the broker leads.", "broker")
+	underReplicated     = describe(replicaManager+"underreplicatedpartitions", "Partitions led by the broker whose ISR is smaller than their replica set.", "broker")
+	underMinISR         = describe(replicaManager+"underminisrpartitioncount", "Partitions led by the broker whose ISR is smaller than min.insync.replicas.", "broker")
+	atMinISR            = describe(replicaManager+"atminisrpartitioncount", "Partitions led by the broker whose ISR is exactly min.insync.replicas.", "broker")
+	offlineReplicas     = describe(replicaManager+"offlinereplicacount", "Replicas that are offline because their broker is fenced.", "broker")
+	isrShrinks          = describe(replicaManager+"isrshrinks_total", "ISR shrinks.")
+	isrExpands          = describe(replicaManager+"isrexpands_total", "ISR expansions.")
+	leaderElections     = describe("kafka_controller_controllerstats_leaderelections_total", "Partition leader changes.")
+	unclean             = describe("kafka_controller_controllerstats_uncleanleaderelections_total", "Partitions that may have lost records: unclean elections, LOSSY leaders and losses that an operator accepted.")
+	active              = describe(controllerName+"activecontrollercount", "Always 1: the controller runs inside clusterd, which exits if the control quorum is lost.")
+	offline             = describe(controllerName+"offlinepartitionscount", "Partitions without a leader.")
+	globalTopics        = describe(controllerName+"globaltopiccount", "Topics in the cluster.")
+	globalParts         = describe(controllerName+"globalpartitioncount", "Partitions in the cluster.")
+	fencedBrokers       = describe(controllerName+"fencedbrokercount", "Brokers that are fenced.")
+	logEnd              = describe("kafka_log_log_logendoffset", "Durable log end of a partition at its leader, exclusive.", "topic", "partition")
+	logStart            = describe("kafka_log_log_logstartoffset", "First offset of a partition at its leader.", "topic", "partition")
+	highWatermark       = describe("kafka_cluster_partition_highwatermark", "High watermark of a partition at its leader, exclusive.", "topic", "partition")
 )
 
 // Describe implements prometheus.Collector.
 func (cluster) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{live, lossy, offlineDirs, partitionCount, leaderCount, underReplicated, underMinISR, atMinISR, offlineReplicas, isrShrinks,
+	for _, d := range []*prometheus.Desc{controllerConnected, leaseValid, etcdUsable, live, lossy, offlineDirs, partitionCount, leaderCount, underReplicated, underMinISR, atMinISR, offlineReplicas, isrShrinks,
 		isrExpands, leaderElections, unclean, active, offline, globalTopics, globalParts, fencedBrokers, logEnd, logStart, highWatermark} {
 		to <- d
 	}
@@ -64,6 +67,24 @@ func (cluster) Describe(to chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c cluster) Collect(to chan<- prometheus.Metric) {
 	img := c.Cluster.Newest()
+	for _, b := range c.Cluster.Brokers() {
+		gauge(to, offlineDirs, one(b.Err() != nil), number(int32(b.ID())))
+	}
+	e := c.Cluster.Elections()
+	counter(to, isrShrinks, e.ISRShrinks)
+	counter(to, isrExpands, e.ISRExpands)
+	counter(to, leaderElections, e.NewLeaders)
+	counter(to, unclean, e.Unclean)
+	if c.single() {
+		c.logs(to, img)
+	}
+	gauge(to, controllerConnected, one(c.Cluster.Connected()))
+	gauge(to, leaseValid, one(c.Cluster.LeaseValid()))
+	gauge(to, etcdUsable, one(c.Cluster.CoordinatorErr() == nil))
+	gauge(to, active, one(c.Cluster.IsController()))
+	if !c.Cluster.IsController() { // sums over the nodes of a site must count the rest once
+		return
+	}
 	fenced := 0
 	for id, b := range img.Brokers {
 		gauge(to, live, one(b.Live), number(int32(id)))
@@ -72,20 +93,8 @@ func (c cluster) Collect(to chan<- prometheus.Metric) {
 			fenced++
 		}
 	}
-	for _, b := range c.Cluster.Brokers() {
-		gauge(to, offlineDirs, one(b.Err() != nil), number(int32(b.ID())))
-	}
-	c.partitions(to, img)
-	e := c.Cluster.Elections()
-	counter(to, isrShrinks, e.ISRShrinks)
-	counter(to, isrExpands, e.ISRExpands)
-	counter(to, leaderElections, e.NewLeaders)
-	counter(to, unclean, e.Unclean)
-	gauge(to, active, 1)
 	gauge(to, fencedBrokers, float64(fenced))
-	if c.single() {
-		c.logs(to, img)
-	}
+	c.partitions(to, img)
 }
 
 func (c *partitionCounts) count(img *image.Image) {

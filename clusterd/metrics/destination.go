@@ -55,6 +55,16 @@ func (d destination) Collect(to chan<- prometheus.Metric) {
 	if d.Fetchers != nil && single {
 		failed = d.failures()
 	}
+	if !d.Cluster.IsController() { // the controller reports the mirrors, and each node its own fetches
+		for key, reasons := range failed {
+			for reason, n := range reasons {
+				if topic, known := d.topic(key.id.Topic); known {
+					counter(to, failures, n, string(key.mirror), topic, number(key.id.Index), reason)
+				}
+			}
+		}
+		return
+	}
 	for _, name := range d.Cluster.Mirrors() {
 		m, ok := d.mirror(name)
 		if !ok {

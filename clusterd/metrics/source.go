@@ -63,6 +63,9 @@ func (s source) gates(to chan<- prometheus.Metric) {
 		for _, values := range counts {
 			values[name] += 0
 		}
+		if !s.Cluster.IsController() {
+			continue
+		}
 		if entry.Epoch != 0 {
 			counts[registered][name]++
 		}

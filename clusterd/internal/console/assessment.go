@@ -178,6 +178,8 @@ func (a *assessment) assessBrokers() {
 	for id, b := range a.image.Brokers {
 		key := findingKey{subject: fmt.Sprint(int32(id))}
 		switch {
+		case !b.Live && a.image.MultiNode():
+			key.condition = nodeDown
 		case !b.Live:
 			key.condition = brokerDown
 		case slices.Contains(a.fullVolumes, id):

@@ -185,6 +185,9 @@ var (
 	brokerDown = &condition{code: "broker-down", severity: warning, title: "Broker {subject} is stopped",
 		detail:   "Its partitions have one replica fewer.",
 		remedies: []step{{"Repair its disk if that failed, then start it. Without a login, run this on the host of {site}.", "clusterctl brokers start {subject} {http}"}}}
+	nodeDown = &condition{code: "broker-down", severity: warning, title: "Node {subject} is down",
+		detail:   "Its partitions have one replica fewer.",
+		remedies: []step{{"Start clusterd on its machine, and check that it reaches etcd. If the machine is lost, replace the node.", "clusterctl brokers list {http}"}}}
 	brokerLossy = &condition{code: "broker-lossy", severity: warning, title: "Broker {subject} has lost data",
 		detail: "It is being refilled from the other brokers.", remedies: []step{checkSite}}
 	volumeFull = &condition{code: "volume-full", severity: critical, title: "The volume of broker {subject} is full",

@@ -35,7 +35,8 @@ type Options struct {
 // Console serves the routes. It is safe for concurrent use.
 type Console struct {
 	Options
-	latencies latencyWindow
+	latencies     latencyWindow
+	nodeLatencies *broker.Service[struct{}, []stageLatency]
 
 	mu      sync.Mutex // held while gathering, so that concurrent requests share the work
 	cached  *assessment
@@ -45,6 +46,7 @@ type Console struct {
 // Start returns a console that samples latencies until done is closed.
 func Start(o Options, done <-chan struct{}) *Console {
 	c := &Console{Options: o}
+	c.nodeLatencies = broker.NewService(o.Cluster, "console/latencies", c.reportLatencies)
 	go c.latencies.run(o.Cluster, done)
 	return c
 }

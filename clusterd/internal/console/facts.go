@@ -50,15 +50,20 @@ type partitionFacts struct {
 }
 
 func (c *Console) gather(ctx context.Context) *facts {
+	nodes, cancel := context.WithTimeout(ctx, actorTimeout/2)
+	defer cancel()
+	unrefreshed := c.Cluster.RefreshStatuses(nodes)
+	latencies := c.siteLatencies(nodes)
 	f := &facts{now: c.Cluster.Now(), image: c.Cluster.Newest(), fullVolumes: c.Cluster.FullVolumes(),
 		lease: time.Duration(c.Cluster.Registrations().Lease) * time.Millisecond, partitions: map[core.TopicID][]partitionFacts{},
-		latencies: c.latencies.until(readHistograms(c.Cluster))}
+		latencies: latencies}
 	responded := func(part string, err error) bool {
 		if err != nil {
 			f.unreadable = append(f.unreadable, fmt.Sprintf("%s: %v", part, err))
 		}
 		return err == nil
 	}
+	responded("the other nodes", unrefreshed)
 	ledger, err := shell.Call(ctx, c.Cluster.Env(), c.Cluster.ToRegistration(), registration.Describe{})
 	if responded("mirror registrations", err) {
 		f.ledger = ledger.Ledger
@@ -101,16 +106,13 @@ func (c *Console) gather(ctx context.Context) *facts {
 }
 
 func (c *Console) readLeader(id core.PartitionID) partitionFacts {
-	leader, ok := c.Cluster.Leader(id)
-	if !ok {
-		return partitionFacts{}
-	}
-	view := leader.View()
-	if !view.IsLeader {
+	leader, ok := c.Cluster.LeaderStatus(id)
+	view := leader.View
+	if !ok || !view.IsLeader {
 		return partitionFacts{}
 	}
 	return partitionFacts{led: true, start: view.LogStart, hw: max(view.HW, view.Coming), end: view.LEO,
-		gates: leader.Gates(), txnProducers: view.Txns.RecentProducers()}
+		gates: *leader.Gates, txnProducers: view.Txns.RecentProducers()}
 }
 
 func (c *Console) readGroups(ctx context.Context) (groups []group.ExportedGroup, err error) {

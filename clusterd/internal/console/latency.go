@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -86,6 +87,44 @@ func (w *latencyWindow) until(now histograms) map[stageKey]*admin.Latency {
 		latencies[key] = latency
 	}
 	return latencies
+}
+
+// stageLatency is one node's figure for the partitions that it leads.
+type stageLatency struct {
+	Stage   broker.AckStage
+	Mirror  core.MirrorName
+	Latency admin.Latency
+}
+
+func (c *Console) reportLatencies(_ core.ReplicaID, _ struct{}, reply func([]stageLatency, error)) {
+	var list []stageLatency
+	for key, latency := range c.latencies.until(readHistograms(c.Cluster)) {
+		list = append(list, stageLatency{key.stage, key.mirror, *latency})
+	}
+	reply(list, nil)
+}
+
+// siteLatencies adds the figures of the other nodes that respond. The p99 is that of the slowest node.
+func (c *Console) siteLatencies(ctx context.Context) map[stageKey]*admin.Latency {
+	all := c.latencies.until(readHistograms(c.Cluster))
+	for _, member := range c.Cluster.Members() {
+		if member.ID == c.Cluster.Self() {
+			continue
+		}
+		list, _ := c.nodeLatencies.Call(ctx, member.ID, struct{}{})
+		for _, node := range list {
+			key, merged := stageKey{node.Stage, node.Mirror}, node.Latency
+			if sum := all[key]; sum != nil {
+				merged.Batches += sum.Batches
+				merged.MeanMs += (sum.MeanMs - merged.MeanMs) * float64(sum.Batches) / float64(merged.Batches)
+				if sum.P99Ms < 0 || merged.P99Ms >= 0 && sum.P99Ms > merged.P99Ms { // -1 is beyond the last bucket
+					merged.P99Ms = sum.P99Ms
+				}
+			}
+			all[key] = &merged
+		}
+	}
+	return all
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }

@@ -131,7 +131,9 @@ func (c *Console) previewMetadata(ctx context.Context, mirror core.MirrorName, a
 func (c *Console) view(r *http.Request) view {
 	v := view{assessment: c.current(), asker: httpauth.Asker(r), httpFlags: flag("--http", r.Host)}
 	broker := core.ReplicaID(1)
-	if live := v.image.Live(); len(live) > 0 {
+	if c.Cluster.MultiNode() {
+		broker = c.Cluster.Self()
+	} else if live := v.image.Live(); len(live) > 0 {
 		broker = live[0]
 	}
 	const login = " --command-config " + admin.ClientProperties

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"lockstep/actors/audit"
-	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/clusterd/internal/httpauth"
 )
@@ -27,20 +26,24 @@ var errForbidden = errors.New("not authorized")
 
 // Server answers audits from the site's own directories. At most two run at a time: a full check, and any other.
 type Server struct {
-	recorder     *Recorder
+	catchUp      func(context.Context) error // waits until the local volumes have the history so far
 	lookups      chan *audit.Site
 	verification chan *audit.Site
 	expiry       *time.Timer
 }
 
 // NewServer makes the handlers for a running site.
-func NewServer(cluster core.ClusterID, dirs []string, recorder *Recorder, heard func() map[core.MirrorKey]int64) *Server {
+func NewServer(site audit.Site, recorder *Recorder) *Server {
+	return newServer(site, func(ctx context.Context) error { recorder.Flush(ctx); return nil })
+}
+
+func newServer(site audit.Site, catchUp func(context.Context) error) *Server {
 	lane := func() chan *audit.Site {
 		c := make(chan *audit.Site, 1)
-		c <- &audit.Site{Cluster: cluster, Dirs: dirs, Running: true, Heard: heard}
+		c <- new(site)
 		return c
 	}
-	s := &Server{recorder: recorder, lookups: lane(), verification: lane()}
+	s := &Server{catchUp: catchUp, lookups: lane(), verification: lane()}
 	s.expiry = time.AfterFunc(viewLifetime, func() {
 		site := <-s.lookups
 		site.Close()
@@ -98,14 +101,19 @@ func (s *Server) ask(ctx context.Context, q audit.Query) (audit.Evidence, error)
 		return audit.Evidence{}, ctx.Err()
 	}
 	defer func() { lane <- site }()
-	if q.Kind == audit.KindLogs || q.Kind == audit.KindDigest || q.Kind == audit.KindRecords {
-		defer s.expiry.Reset(viewLifetime)
+	defer s.expiry.Reset(viewLifetime)
+	if q.Kind == audit.KindDigest || q.Kind == audit.KindRecords {
 		return site.Ask(ctx, q)
 	}
-	s.recorder.Flush(ctx)
-	site.Close()
-	defer site.Close()
-	return site.Ask(ctx, q)
+	stale := s.catchUp(ctx)
+	if site.Close(); q.Kind != audit.KindLogs {
+		defer site.Close()
+	}
+	e, err := site.Ask(ctx, q)
+	if stale != nil {
+		e.Problems = append(e.Problems, fmt.Sprintf("%s: this node may lack the newest decisions: %v", site.Cluster, stale))
+	}
+	return e, err
 }
 
 // Evidence answers the audit.Query in the request's body.

@@ -1,0 +1,97 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"time"
+
+	"lockstep/actors/broker"
+	"lockstep/actors/core"
+	"lockstep/actors/core/access"
+	"lockstep/clusterd/internal/httpauth"
+)
+
+const forwardTimeout = 9 * time.Second
+
+var errNoController = errors.New("this node has no connection to a controller")
+
+// forwardedGet is a request whose client another node has authenticated.
+type forwardedGet struct {
+	URI, Host string
+	Secured   bool // the client used TLS or logged in
+	Principal access.Principal
+	Client    string
+}
+
+type forwardedResponse struct {
+	Status int
+	Header http.Header
+	Body   []byte
+}
+
+// controllerRoutes are the GET routes that need the state of the whole site, which only the controller has.
+type controllerRoutes struct {
+	cluster *broker.Cluster
+	guard   *httpauth.Guard
+	mux     http.ServeMux
+	service *broker.Service[forwardedGet, forwardedResponse]
+}
+
+func newControllerRoutes(cluster *broker.Cluster, guard *httpauth.Guard) *controllerRoutes {
+	c := &controllerRoutes{cluster: cluster, guard: guard}
+	c.service = broker.NewBulkService(cluster, "http", func(_ core.ReplicaID, get forwardedGet, reply func(forwardedResponse, error)) {
+		go func() { reply(c.serve(get)) }()
+	})
+	return c
+}
+
+// add returns a handler that runs handler on the controller.
+func (c *controllerRoutes) add(pattern string, handler http.HandlerFunc) http.Handler {
+	if !c.cluster.MultiNode() {
+		return handler
+	}
+	c.mux.Handle(pattern, handler)
+	return http.HandlerFunc(c.forward)
+}
+
+func (c *controllerRoutes) forward(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), forwardTimeout)
+	defer cancel()
+	asker, response, err := httpauth.Asker(r), forwardedResponse{}, errNoController
+	if c.cluster.Connected() {
+		response, err = c.service.Call(ctx, c.cluster.Newest().Controller, forwardedGet{
+			URI: r.URL.RequestURI(), Host: r.Host, Secured: r.TLS != nil || r.Header.Get("Authorization") != "", Principal: asker.Principal, Client: asker.Host,
+		})
+	}
+	if err != nil {
+		http.Error(w, fmt.Sprintf("the state of site %s is unknown: %v. An election takes a few seconds; if this lasts, check etcd and the other nodes",
+			c.cluster.ID(), cmp.Or(c.cluster.CoordinatorErr(), err)), http.StatusServiceUnavailable)
+		return
+	}
+	maps.Copy(w.Header(), response.Header)
+	w.WriteHeader(response.Status)
+	_, _ = w.Write(response.Body) // fails only if the client has gone
+}
+
+func (c *controllerRoutes) serve(get forwardedGet) (forwardedResponse, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), forwardTimeout)
+	defer cancel()
+	r, err := http.NewRequestWithContext(c.guard.WithClient(ctx, get.Principal, get.Client), http.MethodGet, get.URI, nil)
+	if err != nil {
+		return forwardedResponse{}, err
+	}
+	if _, pattern := c.mux.Handler(r); pattern == "" || !c.cluster.IsController() {
+		return forwardedResponse{}, errNoController
+	}
+	if r.Host = get.Host; get.Secured {
+		r.Header.Set("Authorization", "Forwarded") // remedies then include the login flag
+	}
+	buffer := httptest.NewRecorder()
+	c.mux.ServeHTTP(buffer, r)
+	return forwardedResponse{buffer.Code, buffer.Header(), buffer.Body.Bytes()}, nil
+}
