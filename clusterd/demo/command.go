@@ -22,6 +22,7 @@ type Command struct {
 	Size       int           `default:"256" help:"Bytes of a record's value."`
 	Dir        string        `help:"Directory for both clusters; by default a temporary one."`
 	Rate       int           `default:"20000" help:"Records per second; 0 produces at full speed."`
+	Nodes      int           `default:"1" help:"Processes per site. With 3 or more, the demo starts the etcd on the PATH and also kills one node."`
 	Keep       bool          `help:"Kill nothing: keep a mirrored pair running with at most 200 records per second, and print its addresses. Ctrl-C ends it."`
 }
 
@@ -35,6 +36,9 @@ func (c *Command) Run(w io.Writer) error {
 	}
 	if c.Keep && (c.Rate < 0 || c.Size < 0) {
 		return fmt.Errorf("--rate %d and --size %d must not be negative", c.Rate, c.Size)
+	}
+	if err := c.checkNodes(); err != nil {
+		return err
 	}
 	if c.Seed == 0 {
 		c.Seed = rand.Uint64()

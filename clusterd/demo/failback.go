@@ -16,7 +16,7 @@ import (
 )
 
 // moveGroup starts the consumer at another site and waits until it receives new records there.
-func (r *run) moveGroup(ctx context.Context, site *process.Process, cl *admin.Client) error {
+func (r *run) moveGroup(ctx context.Context, site *site, cl *admin.Client) error {
 	r.group.Leave()
 	offsets, err := kadm.NewClient(cl.Kafka).FetchOffsets(ctx, group)
 	if err != nil {
@@ -47,7 +47,7 @@ func (r *run) awaitGroup(ctx context.Context, n int) error {
 
 // failBack restarts the source on its old data and moves the writes and the clients back to it.
 func (r *run) failBack(ctx context.Context) (err error) {
-	if r.source, err = process.Start(ctx, r.source.Spec); err != nil {
+	if r.source, err = r.source.restart(ctx); err != nil {
 		return err
 	}
 	r.say("dc1 returns with its old data")
@@ -84,11 +84,11 @@ func (r *run) failBack(ctx context.Context) (err error) {
 		kept += p.CopiedFrom
 		quarantined += p.QuarantinedTo - p.QuarantinedFrom
 	}
-	copied, err := counter(ctx, r.source, "lockstep_fetcher_bytes_total")
+	copied, err := r.source.counter(ctx, "lockstep_fetcher_bytes_total")
 	if err != nil {
 		return err
 	}
-	written, err := counter(ctx, r.destination, "kafka_server_brokertopicmetrics_bytesin_total")
+	written, err := r.destination.counter(ctx, "kafka_server_brokertopicmetrics_bytesin_total")
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (r *run) failBack(ctx context.Context) (err error) {
 	return r.moveGroup(ctx, r.source, r.sourceAdmin)
 }
 
-func (r *run) moveProducer(site *process.Process) {
+func (r *run) moveProducer(site *site) {
 	r.route.SwitchTo(site.Bootstrap())
 	r.producer.Client.ForceMetadataRefresh()
 }
@@ -118,6 +118,9 @@ func counter(ctx context.Context, site *process.Process, name string) (int64, er
 			n, err := strconv.ParseFloat(value, 64)
 			return int64(n), err
 		}
+	}
+	if site.NodeID != 0 { // it may have led no partition
+		return 0, nil
 	}
 	return 0, fmt.Errorf("%s does not report %s", site.Cluster, name)
 }

@@ -16,8 +16,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"lockstep/clusterd/process"
 )
 
 // keptRate is the most that --keep produces per second, so that the pair can run for days on a laptop.
@@ -45,7 +43,7 @@ func (c *Command) keep(w io.Writer, binary, parent string) error {
 		return err
 	}
 	// Each site has a client. Only the one at the writable site gets through, so the load follows a failover.
-	for _, site := range []*process.Process{r.source, r.destination} {
+	for _, site := range []*site{r.source, r.destination} {
 		clients.Go(func() {
 			for ctx.Err() == nil {
 				_ = r.loadWhileWritable(ctx, site) // errors are expected: the user breaks the sites on purpose
@@ -78,7 +76,7 @@ func (r *run) startKept(ctx context.Context) error {
 }
 
 // loadWhileWritable produces, and consumes as a group, until a write fails.
-func (r *run) loadWhileWritable(ctx context.Context, site *process.Process) error {
+func (r *run) loadWhileWritable(ctx context.Context, site *site) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	options := []kgo.Opt{kgo.SeedBrokers(site.Bootstrap()...), kgo.WithContext(ctx)}
@@ -120,8 +118,8 @@ func (r *run) loadWhileWritable(ctx context.Context, site *process.Process) erro
 
 func (r *run) instructions() string {
 	var text strings.Builder
-	for _, site := range []*process.Process{r.source, r.destination} {
-		fmt.Fprintf(&text, "\n%s  console http://%s/  Kafka %s  pid %d", site.Cluster, site.HTTP, site.Kafka[0].Address, site.PID)
+	for _, site := range []*site{r.source, r.destination} {
+		fmt.Fprintf(&text, "\n%s  console http://%s/  Kafka %s  pid %s", site.Cluster, site.HTTP, site.Kafka[0].Address, site.pids())
 	}
 	fmt.Fprintf(&text, `
 
@@ -129,10 +127,10 @@ dc2 mirrors %s from dc1. A producer and group %s run at the writable site.
 Open both consoles, and try these in another terminal:
 
   clusterctl status --http %s
-  kill -STOP %[4]d   # the destination hangs; undo with kill -CONT %[4]d
-  kill -STOP %[5]d   # the source hangs; undo with kill -CONT %[5]d
+  kill -STOP %[4]s   # the destination hangs; undo with kill -CONT %[4]s
+  kill -STOP %[5]s   # the source hangs; undo with kill -CONT %[5]s
 
 Press Ctrl-C to stop both sites and delete their data in %[6]s.
-`, strings.Join(keptTopics, ", "), group, r.source.HTTP, r.destination.PID, r.source.PID, r.dir)
+`, strings.Join(keptTopics, ", "), group, r.source.HTTP, r.destination.pids(), r.source.pids(), r.dir)
 	return text.String()
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/clusterd/acked"
-	"lockstep/clusterd/process"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
 )
@@ -31,7 +29,8 @@ type run struct {
 	binary, dir string
 	began       time.Time
 
-	source, destination *process.Process
+	source, destination *site
+	etcd                *etcd // nil for single-process sites
 	sourceAdmin         *admin.Client
 	destinationAdmin    *admin.Client
 	producer            *acked.Producer
@@ -68,6 +67,11 @@ func (r *run) do(ctx context.Context) (res result, err error) {
 	}
 	if err := r.awaitGroup(ctx, 0); err != nil {
 		return res, err
+	}
+	if r.Nodes > 1 {
+		if err := r.loseNode(ctx); err != nil {
+			return res, err
+		}
 	}
 	if err := pause(ctx, r.load); err != nil {
 		return res, err
@@ -110,14 +114,21 @@ func (r *run) do(ctx context.Context) (res result, err error) {
 }
 
 func (r *run) startBoth(ctx context.Context) (err error) {
-	args := []string{"--segment-bytes", "16777216"}
-	if r.source, err = process.Start(ctx, process.Spec{Binary: r.binary, Cluster: "dc1", Dir: filepath.Join(r.dir, "dc1"), Args: args}); err != nil {
+	brokers := "three brokers"
+	if r.Nodes > 1 {
+		if r.etcd, err = startEtcd(ctx, r.dir); err != nil {
+			return err
+		}
+		r.say("etcd at %s", r.etcd.url)
+		brokers = fmt.Sprint(r.Nodes, " nodes")
+	}
+	if r.source, err = r.startSite(ctx, "dc1"); err != nil {
 		return err
 	}
-	if r.destination, err = process.Start(ctx, process.Spec{Binary: r.binary, Cluster: "dc2", Dir: filepath.Join(r.dir, "dc2"), Args: args}); err != nil {
+	if r.destination, err = r.startSite(ctx, "dc2"); err != nil {
 		return err
 	}
-	r.say("dc1 (source) at %s, dc2 (destination) at %s; three brokers each, fsync before every ack", r.source.Kafka[0].Address, r.destination.Kafka[0].Address)
+	r.say("dc1 (source) at %s, dc2 (destination) at %s; %s each, fsync before every ack", r.source.Kafka[0].Address, r.destination.Kafka[0].Address, brokers)
 	if r.sourceAdmin, err = admin.New(r.source.Bootstrap()); err != nil {
 		return err
 	}
@@ -262,10 +273,13 @@ func (r *run) close() {
 			a.Close()
 		}
 	}
-	for _, p := range []*process.Process{r.source, r.destination} {
+	for _, p := range []*site{r.source, r.destination} {
 		if p != nil {
 			p.Kill()
 		}
+	}
+	if r.etcd != nil {
+		r.etcd.stop()
 	}
 }
 
