@@ -27,7 +27,10 @@ type program struct {
 	RebuildEtcd rebuildEtcd `cmd:"" help:"Rebuild the emptied or restored etcd of a multi-node site from the journals of its running nodes."`
 }
 
-type serve struct{ config.Config }
+type serve struct {
+	config.Config
+	CheckConfig bool `env:"-" help:"Check the flags, settings and files, and exit."`
+}
 
 // Run serves until SIGTERM or SIGINT.
 func (s *serve) Run(file *config.File) error {
@@ -41,6 +44,10 @@ func (s *serve) Run(file *config.File) error {
 	}
 	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
 	s.LogNotices(log)
+	if s.CheckConfig {
+		log.Info("the configuration is valid")
+		return nil
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
 	go limitHeapGrowth(ctx)
