@@ -116,7 +116,7 @@ groups:
         annotations:
           summary: "No scraped clusterd reports an active controller."
       - alert: NodeCutOff
-        expr: lockstep_node_controller_connected * lockstep_node_lease_valid * lockstep_node_etcd_usable == 0
+        expr: kafka_server_node_controller_connected * kafka_server_node_lease_valid * kafka_server_node_etcd_usable == 0
         for: 30s
         labels: {severity: major}
         annotations:

@@ -30,9 +30,9 @@ const (
 )
 
 var (
-	controllerConnected = describe("lockstep_node_controller_connected", "1 while the node has a session with the controller. Always 1 in a single-process site.")
-	leaseValid          = describe("lockstep_node_lease_valid", "1 while the node is registered under a valid etcd lease. Always 1 in a single-process site.")
-	etcdUsable          = describe("lockstep_node_etcd_usable", "0 while etcd is unreachable, full or in need of a rebuild. Always 1 in a single-process site.")
+	controllerConnected = describe("kafka_server_node_controller_connected", "1 while the node has a session with the controller. Always 1 in a single-process site.")
+	leaseValid          = describe("kafka_server_node_lease_valid", "1 while the node is registered under a valid etcd lease. Always 1 in a single-process site.")
+	etcdUsable          = describe("kafka_server_node_etcd_usable", "0 while etcd is unreachable, full or in need of a rebuild. Always 1 in a single-process site.")
 	live                = describe("kafka_server_broker_live", "1 while the broker is not fenced.", "broker")
 	lossy               = describe("kafka_server_broker_lossy", "1 while the broker's volume is missing durable data, or was replaced, and is being restored from its peers.", "broker")
 	offlineDirs         = describe("kafka_log_logmanager_offlinelogdirectorycount", "1 while the broker's volume is lost.", "broker")

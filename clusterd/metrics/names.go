@@ -99,6 +99,9 @@ var Names = []Name{
 	{"kafka.server:type=FetchSessionCache,name=NumIncrementalFetchSessions", "kafka_server_fetchsessioncache_numincrementalfetchsessions", "broker", always},
 	{"kafka.server:type=FetchSessionCache,name=NumIncrementalFetchPartitionsCached", "kafka_server_fetchsessioncache_numincrementalfetchpartitionscached", "broker", always},
 	{"kafka.server:type=FetchSessionCache,name=IncrementalFetchSessionEvictionsPerSec", "kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total", "broker", always},
+	{"", "kafka_server_node_controller_connected", "", always},
+	{"", "kafka_server_node_lease_valid", "", always},
+	{"", "kafka_server_node_etcd_usable", "", always},
 	{"", "kafka_server_broker_live", "broker", always},
 	{"", "kafka_server_broker_lossy", "broker", always},
 }

@@ -110,3 +110,16 @@ tests:
         exp_samples:
           - {labels: '{alertname="AbnormalControllerState"}', value: 1}
           - {labels: '{alertname="MirrorNotZeroRpo", topic="orders"}', value: 1}
+
+  # A full etcd leaves the node's lease and its session with the controller intact.
+  - interval: 1m
+    input_series:
+      - {series: kafka_server_node_controller_connected, values: 1+0x5}
+      - {series: kafka_server_node_lease_valid, values: 1+0x5}
+      - {series: kafka_server_node_etcd_usable, values: 1 1 0 0 0}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="NodeCutOff"}', eval_time: 1m, exp_samples: []}
+      - expr: ALERTS{alertname="NodeCutOff"}
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NodeCutOff", alertstate="firing", severity="major"}', value: 1}
