@@ -62,7 +62,7 @@ func (n *Node) saveMark(ctx context.Context, closed bool) (controller.Boot, erro
 // may take a mark back, so there are none.
 func (n *Node) markVolume() {
 	m := n.member
-	for !n.config.Unsynced && n.system.Env.WaitFor(markInterval, m.ctx.Done()) != 0 {
+	for !n.config.Unsynced && n.system.Env.WaitFor(m.markInterval, m.ctx.Done()) != 0 {
 		if !m.wrote.Swap(false) {
 			continue
 		}

@@ -3,6 +3,7 @@ package node
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
@@ -21,6 +22,7 @@ func (n *Node) Control() seam.Control               { return n.control }
 func (n *Node) Ensure(id core.PartitionID) *Replica { return n.ensure(id) }
 func (n *Node) AfterIO(f func())                    { n.io.Post(f) }
 func (n *Node) CompactNow(done func())              { n.cleaner.CompactNow(done) }
+func (n *Node) SetMarkInterval(d time.Duration)     { n.member.markInterval = d }
 
 // Quiet reports whether no stop, drop or handover is in flight.
 func (n *Node) Quiet() bool {

@@ -42,9 +42,10 @@ type member struct {
 	wake   chan struct{}
 	joined bool
 
-	boots []controller.Boot // before this one
-	mark  int64
-	wrote atomic.Bool // since the last mark
+	boots        []controller.Boot // before this one
+	mark         int64
+	markInterval time.Duration
+	wrote        atomic.Bool // since the last mark
 
 	sending sync.Mutex // keeps registrations in the order of the states that they describe
 	stopped atomic.Pointer[string]
@@ -58,7 +59,7 @@ func newMember(config *Member) *member {
 	if config == nil {
 		return nil
 	}
-	m := &member{Member: *config, wake: make(chan struct{}, 1), due: map[core.PartitionID]bool{}}
+	m := &member{Member: *config, markInterval: markInterval, wake: make(chan struct{}, 1), due: map[core.PartitionID]bool{}}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	return m
 }

@@ -34,6 +34,9 @@ type memberSite struct {
 	drop  atomic.Pointer[func(seam.Message) bool]
 	boots int64
 
+	markInterval time.Duration // of nodes started from now on
+	marks        atomic.Int64
+
 	mu    sync.Mutex
 	state *controller.State
 }
@@ -47,7 +50,7 @@ type memberNode struct {
 }
 
 func newMemberSite(t *testing.T) *memberSite {
-	s := &memberSite{t: t, state: controller.Machine().Init("")}
+	s := &memberSite{t: t, markInterval: time.Hour, state: controller.Machine().Init("")}
 	s.img.Store(image.Empty())
 	s.tell(controller.BeginTerm{Cluster: "east", Controller: 1})
 	for id := range core.ReplicaID(3) {
@@ -74,6 +77,9 @@ func (s *memberSite) AskController(_ core.RequestID, cmd controller.Command, rep
 	out := controller.Machine().Decide(s.state, core.Now{}, cmd)
 	for _, ev := range out.Events {
 		controller.Machine().Apply(s.state, ev)
+		if _, ok := ev.(controller.VolumeMarked); ok {
+			s.marks.Add(1)
+		}
 	}
 	for _, effect := range out.Late {
 		if p, ok := effect.(controller.Publish); ok {
@@ -118,6 +124,7 @@ func (s *memberSite) launch(id core.ReplicaID, store *memory.Journal) *memberNod
 		Member:     &node.Member{Boot: core.Incarnation{byte(s.boots)}, Lease: func() (int64, bool) { return n.epoch, !n.expired.Load() }},
 		FloorMoved: func(core.PartitionID, highwater.PublishFloor) {}, GatesChanged: func(core.PartitionID) {},
 	})
+	n.SetMarkInterval(s.markInterval)
 	n.close = sync.OnceFunc(n.Close)
 	s.t.Cleanup(n.close)
 	s.mu.Lock()

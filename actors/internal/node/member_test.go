@@ -63,6 +63,24 @@ func TestOnlyTheLastCleanShutdownIsTrusted(t *testing.T) {
 	}
 }
 
+func TestRollbackWithinOneProcessIsDetected(t *testing.T) {
+	s := newMemberSite(t)
+	store := s.node(3).store
+	s.stop(3)
+	s.markInterval = time.Millisecond
+	s.start(3, store)
+	old := s.backUp(s.node(3))
+	marks := s.marks.Load() + 1 // one may be in flight
+	s.eventually("a mark that the copy lacks", func() bool {
+		s.ack(1, -1)
+		return s.marks.Load() > marks
+	})
+	s.stop(1, 2, 3)
+	if s.start(3, old); !s.Newest().Brokers[3].Lossy {
+		t.Fatal("the older copy was accepted")
+	}
+}
+
 func TestUnregisteredProcessTakesNoRole(t *testing.T) {
 	s := newMemberSite(t)
 	s.node(1).close()
