@@ -232,6 +232,9 @@ func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Clien
 	shown := map[string]string{}
 	for {
 		mirrors, err := cl.Describe(ctx, c.Mirror)
+		if err != nil && time.Now().Before(deadline) {
+			mirrors, err = cl.Describe(ctx, c.Mirror) // the next node may respond where this one hangs or is cut off
+		}
 		if err != nil {
 			return err
 		}
