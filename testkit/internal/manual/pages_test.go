@@ -58,8 +58,7 @@ func pageScript(t *testing.T, page, text string) string {
 	t.Helper()
 	var script, indent string
 	if strings.Contains(text, "<!-- test: multi-node -->") {
-		script = "etcd=" + datacenter.StartEtcd(t, 1).Endpoints()[0] + "\nset_up_nodes\n"
-		script = strings.Replace(script, "127.0.0.1:", "'127.0.0.1':", 1) // this port is already free, so withFreePorts must skip it
+		script = startEtcd(t) + "set_up_nodes\n"
 	} else if strings.HasPrefix(page, "docs/runbooks/") || page == "docs/audit.md" {
 		script = "set_up_sites\n"
 		if !strings.Contains(text, "<!-- test: no-mirror -->") {
@@ -84,6 +83,8 @@ func pageScript(t *testing.T, page, text string) string {
 		case step == nil && strings.Contains(line, "<!-- test"), trimmed == "```bash", trimmed == "```shell":
 			t.Fatalf("%s:%d would not be run: use an sh block, or a directive on a line of its own", page, i+1)
 		case step == nil, step[1] == "no-mirror", step[1] == "multi-node":
+		case step[1] == "etcd":
+			script += startEtcd(t)
 		case strings.HasPrefix(step[1], "skip "):
 			skipNext = true
 		default:
@@ -96,12 +97,18 @@ func pageScript(t *testing.T, page, text string) string {
 	return script
 }
 
+// startEtcd returns the line that sets $etcd. The port is already free, and the quotes make withFreePorts skip it.
+func startEtcd(t *testing.T) string {
+	t.Helper()
+	return "etcd=" + strings.Replace(datacenter.StartEtcd(t, 1).Endpoints()[0], "127.0.0.1:", "'127.0.0.1':", 1) + "\n"
+}
+
 // withFreePorts replaces the ports of the sites east, west and north. It refuses any other port, which could belong
 // to a real service.
 func withFreePorts(t *testing.T, script string) string {
 	t.Helper()
 	documented := strings.Fields("9092 9093 9094 4222 8080  29092 29093 29094 24222 28080  39092 39093 39094 34222 38080" +
-		"  9095 4223 4224 4225 8081 8082 8083 9192 9193 9194 9195")
+		"  9095 4223 4224 4225 8081 8082 8083 9192 9193 9194 9195  24223 24224 28081 28082")
 	first, err := process.FreePorts(len(documented))
 	must(t, err)
 	free := map[string]string{}
