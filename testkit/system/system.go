@@ -20,6 +20,7 @@ type Command struct {
 	Failover failover `cmd:"" help:"Sync Failover and Failback: the source dies under load; every acknowledged record is at the destination."`
 	Release  release  `cmd:"" help:"Source-Side Release Under Load: producers resume immediately, and SYNC is restored automatically."`
 	Failback failback `cmd:"" help:"Failover and failback round trips under load, with random kills: identical logs and no full copy."`
+	HungNode hungNode `cmd:"" help:"One node of two multi-node sites freezes or is isolated: acks resume, and the topic stays SYNC."`
 	Mixed    mixed    `cmd:"" help:"Mixed-Mode Transaction Failover: the outcome of a transaction that spans a SYNC and an ASYNC topic."`
 }
 
