@@ -30,6 +30,13 @@ func (s *site) proxy(t T, n *Node, others []*Node) {
 		return w
 	}
 	n.KafkaWire, n.NATSWire = open(loopback(n.KafkaPort), s.Filters.Kafka), open(loopback(n.NATSPort), s.Filters.NATS)
+	n.Args = append(n.Args, "--advertise", n.KafkaWire.Address())
+	if n.NATSURL == "" {
+		n.Args = append(n.Args, "--nats-advertise", "nats://"+n.NATSWire.Address())
+	}
+	if !s.Proxied {
+		return
+	}
 	n.Etcd = nil
 	for _, endpoint := range s.Etcd {
 		address := endpoint[strings.LastIndex(endpoint, "/")+1:]
@@ -49,10 +56,7 @@ func (s *site) proxy(t T, n *Node, others []*Node) {
 		t.Fatal(err)
 	}
 	s.owner.Cleanup(fork.End)
-	n.Args = append(n.Args, "--peer-advertise", fork.Address(), "--advertise", n.KafkaWire.Address())
-	if n.NATSURL == "" {
-		n.Args = append(n.Args, "--nats-advertise", "nats://"+n.NATSWire.Address())
-	}
+	n.Args = append(n.Args, "--peer-advertise", fork.Address())
 }
 
 func (s *site) peerWires(match func(peerLink) bool) (wires []*wire.Wire) {

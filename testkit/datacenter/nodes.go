@@ -27,7 +27,9 @@ type NodeOptions struct {
 	Etcd []string
 	// Proxied puts a wire on every peer, etcd, Kafka and NATS link. It needs Linux.
 	Proxied bool
-	Filters Filters
+	// ProxiedClients puts wires only on the Kafka and NATS listeners, so that traffic within the site is not slowed down.
+	ProxiedClients bool
+	Filters        Filters
 	// Args returns more flags for one node.
 	Args func(id int32) []string
 }
@@ -112,7 +114,7 @@ func (d *Datacenter) launchNode(t T) *Node {
 		n.KafkaPort = d.KafkaPort + len(d.Nodes)
 	}
 	n.Args = []string{"--segment-bytes", "4194304", "--etcd-prefix", "/lockstep/" + d.Cluster}
-	if d.site.Proxied {
+	if d.site.Proxied || d.site.ProxiedClients {
 		d.site.proxy(t, n, d.Nodes)
 	}
 	n.Args = append(n.Args, d.Args...)

@@ -86,16 +86,16 @@ func TestWarmUpEndsOnlyWhenThroughputAndCompilersAreSteady(t *testing.T) {
 		gain, jit float64
 		want      bool
 	}{
-		"flat":             {9, 0, 2, true},
-		"too short":        {8, 0, 2, false},
+		"flat":             {12, 0, 2, true},
+		"too short":        {11, 0, 2, false},
 		"slowly improving": {30, 0.5, 2, false},
 		"still compiling":  {30, 0, 60, false},
 	} {
 		var w warmUp
 		for i := range c.steps {
-			w.Steps = append(w.Steps, warmUpStep{Throughput: 100 + c.gain*float64(i), JIT: c.jit})
+			w.Steps = append(w.Steps, warmUpStep{Seconds: 10 * float64(i+1), Throughput: 100 + c.gain*float64(i), JIT: c.jit})
 		}
-		if w.steady() != c.want {
+		if w.steady(2*time.Minute) != c.want {
 			t.Errorf("%s: steady is %v", name, !c.want)
 		}
 	}
@@ -114,5 +114,18 @@ func TestCompareBuildsKnowsWhichDirectionIsWorse(t *testing.T) {
 	}
 	if want := []string{"at least 0.95 x: **missed**", "", "at most 1.05 x: met", "", "", ""}; !slices.Equal(verdicts, want) {
 		t.Errorf("verdicts %q, want %q", verdicts, want)
+	}
+}
+
+func TestNetworkBytesCountOnlyTheProcessAndTheInterval(t *testing.T) {
+	before := counters{sockets: socketsOf(7, `State Recv-Q Send-Q Local Address:Port Peer Address:Port Process
+ESTAB 0 0 127.0.0.1:1 127.0.0.1:2 users:(("clusterd",pid=7,fd=3)) cubic bytes_acked:100 bytes_received:10 segs_out:1
+ESTAB 0 0 127.0.0.1:1 127.0.0.1:3 users:(("clusterd",pid=7,fd=4)) cubic bytes_acked:900 segs_out:1`)}
+	after := counters{sockets: socketsOf(7, `
+ESTAB 0 0 127.0.0.1:1 127.0.0.1:2 users:(("clusterd",pid=7,fd=3)) cubic bytes_acked:150 bytes_received:30 segs_out:2
+ESTAB 0 0 127.0.0.1:1 127.0.0.1:4 users:(("clusterd",pid=7,fd=4)) cubic bytes_received:5 segs_out:1
+ESTAB 0 0 127.0.0.1:2 127.0.0.1:1 users:(("testkit",pid=77,fd=3)) cubic bytes_acked:30 bytes_received:150 segs_out:2`)}
+	if got, want := after.since(before), (usage{sent: 50, received: 25}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

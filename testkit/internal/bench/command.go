@@ -17,7 +17,7 @@ import (
 
 // Command is `testkit bench`.
 type Command struct {
-	Cases      []string      `arg:"" optional:"" enum:"local,wan,throughput,mirrormaker,catchup,audit,ack,idle,failover" help:"Cases to run (default all): ${enum}."`
+	Cases      []string      `arg:"" optional:"" enum:"local,wan,throughput,mirrormaker,commits,nodes,catchup,audit,ack,idle,failover" help:"Cases to run (default all): ${enum}."`
 	Quick      bool          `help:"Use 1 s samples, barely warm Kafka up, and stop at 5,000 partitions."`
 	Partitions []int         `help:"SYNC partitions for ack, idle and failover, in multiples of 100 (default 500,5000,20000)."`
 	Rates      []int         `default:"5,100,1000" help:"Records per second for wan."`
@@ -29,7 +29,7 @@ type Command struct {
 	Page       string        `type:"existingfile" placeholder:"FILE" help:"Replace this Markdown page's results section instead of writing results.md."`
 	Update     bool          `help:"Keep the results in --out and replace only the rows that are measured again."`
 	Peers      bool          `default:"true" negatable:"" help:"Compare with Apache Kafka and MirrorMaker 2, which need Java 17 and Maven."`
-	WarmUp     time.Duration `help:"Longest warm-up of the three Kafka brokers (default 3m). The other peers get half as long in all."`
+	WarmUp     time.Duration `help:"Longest warm-up of the three Kafka brokers (default 3m). Each other peer gets half as long. The shortest is two thirds of the longest."`
 	Against    string        `type:"existingfile" placeholder:"CLUSTERD" help:"Compare with another clusterd binary instead of the peers."`
 	Profile    bool          `help:"Also save CPU and heap profiles of both clusters. This slows them down."`
 }
@@ -38,7 +38,7 @@ type Command struct {
 func (c *Command) Validate() error {
 	sample, warmUp, partitions := 5*time.Second, 3*time.Minute, []int{500, 5000, 20000}
 	if c.Quick {
-		sample, warmUp, partitions = time.Second, 8*time.Second, partitions[:2]
+		sample, warmUp, partitions = time.Second, 4*time.Second, partitions[:2]
 	}
 	c.Sample, c.WarmUp = cmp.Or(c.Sample, sample), cmp.Or(c.WarmUp, warmUp)
 	if len(c.Partitions) == 0 {
@@ -75,15 +75,24 @@ func (c *Command) selected(names ...string) bool {
 // run is one case on fresh clusterd processes.
 type run struct {
 	*Command
-	job    *dc.Job
-	report *report
-	peers  *peers // nil if clusterd is measured alone
-	binary string // of clusterd; empty for this checkout's
+	job       *dc.Job
+	report    *report
+	peers     *peers // nil if clusterd is measured alone
+	binary    string // of clusterd; empty for this checkout's
+	multiNode bool   // false if --against names a binary without that mode
 }
 
 // Run saves the results after each case, so an interrupted or failed run keeps what it has measured.
 func (c *Command) Run() (err error) {
-	r := run{Command: c, report: &report{}}
+	r := run{Command: c, report: &report{}, multiNode: true}
+	if c.Against != "" {
+		if r.multiNode, err = hasMultiNode(c.Against); err != nil {
+			return err
+		}
+		if !r.multiNode {
+			fmt.Println(c.Against, "has no multi-node mode, so those rows are left out.")
+		}
+	}
 	switch {
 	case c.Update:
 		err = r.report.load(c.Out)
@@ -116,6 +125,11 @@ func (c *Command) Run() (err error) {
 		measure("mirrormaker", run.mirrorMaker, "mirrormaker") // last, because it kills a peer
 		r.peers = nil
 	})
+	measure("commits", run.commits, "commits")
+	if r.multiNode {
+		measure("3 nodes", func(r run) { r.perNode(3) }, "nodes")
+		measure("6 nodes", func(r run) { r.perNode(6) }, "nodes")
+	}
 	measure("catchup", run.catchUp, "catchup")
 	measure("audit", run.audit, "audit")
 	for _, n := range c.Partitions {

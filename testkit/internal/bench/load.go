@@ -44,8 +44,8 @@ func (r run) producer(site cluster, topic string, partitions int, options ...kgo
 }
 
 func (r run) producerClient(site cluster, topic string, options ...kgo.Opt) *kgo.Client {
-	return r.client(site, append(options, kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
+	return r.client(site, append([]kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner())}, options...)...)
 }
 
 func (r run) sender(client *kgo.Client, partitions int) sender {

@@ -36,47 +36,57 @@ func (r run) local(replicas ...int32) {
 	spec.Brokers = rf
 	site := dc.Start(r.job, spec)
 	systems := []system{{cluster: site, name: "clusterd", pids: []int{site.PID}, replicas: replicas}}
+	sites := []*dc.Datacenter{site}
+	if rf > 1 && r.multiNode {
+		nodes, s := r.startNodeSystem(rf)
+		sites, systems = append(sites, nodes), append(systems, s)
+	}
+	ours := len(systems) // Kafka comes next
 	if r.peers != nil {
 		kafka := r.warmLocalKafka(replicas)
 		systems = append(systems, kafka, kafka.withFsync())
 	}
 	// A new volume starts with small segments.
-	r.fillAndRead(systems[0], largeBatches, r.Sample, 0, new(localSamples))
-	r.settle(systems[0])
+	for _, s := range systems[:ours] {
+		r.fillAndRead(s, largeBatches, r.Sample, 0, new(localSamples))
+		r.settle(s)
+	}
 	for _, batch := range []batchSize{smallBatches, largeBatches} {
 		results := make([]localSamples, len(systems))
 		backlog := min(int(r.Sample.Seconds()*float64(batch.backlog)), maxFloodRecords)
-		wait := r.profile(fmt.Sprintf("local-rf%d-%d", rf, batch.bytes), r.allRounds()/2, site)
+		wait := r.profile(fmt.Sprintf("local-rf%d-%d", rf, batch.bytes), r.allRounds()*time.Duration(len(systems))*2/3, sites...)
 		r.interleave(len(systems), func(i int) {
 			r.fillAndRead(systems[i], batch, r.Sample/2, backlog, &results[i])
 			r.settle(systems[i])
 		})
 		wait()
 		prefix := fmt.Sprintf("RF %d, %s batches: ", rf, batch.name)
-		compare := func(systems []system, group, what, unit string, target row, pick func(localSamples) samples) {
+		// The targets are those of one process and of three nodes.
+		compare := func(systems []system, group, what, unit string, targets [2]row, pick func(localSamples) samples) {
 			for i, s := range systems {
 				result := newRow(group, prefix+what, unit, pick(results[i]))
 				if i > 0 {
 					result = result.of(s.name)
-				} else if r.peers != nil {
-					result = result.over("Kafka", pick(results[1]).median())
+				}
+				if result.Peer = i >= ours; !result.Peer && r.peers != nil {
+					result = result.over("Kafka", pick(results[ours]).median())
 					if rf > 1 {
-						result = result.atLeast(target.AtLeast).atMost(target.AtMost)
+						result = result.atLeast(targets[i].AtLeast).atMost(targets[i].AtMost)
 					}
 				}
 				r.add(result)
 			}
 		}
-		compare(systems, "produce", "produce", "MB/s", row{AtLeast: batch.target}, func(s localSamples) samples { return s.produce })
+		compare(systems, "produce", "produce", "MB/s", [2]row{{AtLeast: batch.target}, {AtLeast: 1}}, func(s localSamples) samples { return s.produce })
 		if rf == 1 {
 			continue // only the leader serves reads, so they would repeat the RF 3 rows
 		}
-		defaults := systems[:min(2, len(systems))]
-		compare(defaults, "read", "catch-up read", "MB/s", row{AtLeast: 1}, func(s localSamples) samples { return s.read })
-		compare(defaults, "cpu", "CPU to produce", "ms/MB", row{}, func(s localSamples) samples { return s.produceCPU })
-		compare(defaults, "cpu", "CPU to read", "ms/MB", row{}, func(s localSamples) samples { return s.readCPU })
+		defaults := systems[:min(ours+1, len(systems))]
+		compare(defaults, "read", "catch-up read", "MB/s", [2]row{{AtLeast: 1}}, func(s localSamples) samples { return s.read })
+		compare(defaults, "cpu", "CPU to produce", "ms/MB", [2]row{}, func(s localSamples) samples { return s.produceCPU })
+		compare(defaults, "cpu", "CPU to read", "ms/MB", [2]row{}, func(s localSamples) samples { return s.readCPU })
 		r.interleave(len(systems), func(i int) { results[i].p99 = append(results[i].p99, r.localP99(systems[i], batch)) })
-		compare(systems, "p99", fmt.Sprintf("p99 at %d records/s", localRate), "ms", row{AtMost: 1}, func(s localSamples) samples { return s.p99 })
+		compare(systems, "p99", fmt.Sprintf("p99 at %d records/s", localRate), "ms", [2]row{{AtMost: 1}}, func(s localSamples) samples { return s.p99 })
 	}
 }
 
@@ -98,7 +108,7 @@ func (r run) localP99(s system, batch batchSize) float64 {
 func (r run) warmLocalKafka(replicas []int32) system {
 	kafka, limit := r.peers.replicated.system("Kafka", replicas...), r.WarmUp
 	if len(replicas) == 1 {
-		kafka, limit = r.peers.single.system("Kafka", replicas...), r.WarmUp/4
+		kafka, limit = r.peers.single.system("Kafka", replicas...), r.WarmUp/2
 	}
 	steps := 0
 	r.warm(fmt.Sprint("Kafka, RF ", len(replicas)), kafka.pids, limit, func() float64 {

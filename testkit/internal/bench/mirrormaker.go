@@ -162,10 +162,10 @@ func (r run) mirrorWithMirrorMaker() mirroredTopic {
 	t := r.track(m)
 	defer t.close()
 	pids := slices.Concat([]int{worker.PID()}, source.system("").pids, destination.system("").pids)
-	r.warm(mirrorMakerName, pids, r.WarmUp/8, func() float64 {
+	r.warm(mirrorMakerName, pids, r.WarmUp/2, func() float64 {
 		start, records := time.Now(), 0
-		for time.Since(start) < r.Sample/4 {
-			records += r.flood(dc.Patience, 100, t.send)
+		for time.Since(start) < r.Sample/2 {
+			records += r.flood(dc.Patience, 20, t.send) // few records per request, because the topic cannot be deleted yet
 		}
 		return megabytesPerSecond(records, start)
 	})

@@ -15,6 +15,8 @@ var sections = []struct {
 	{"Throughput across the delay", []string{"throughput"}},
 	{"Lag and lost records", []string{"lag", "loss"}},
 	{"Without a mirror", []string{"produce", "p99", "read", "cpu"}},
+	{"Offset commits", []string{"commits"}},
+	{"Load per node", []string{"nodes"}},
 	{"Many partitions", []string{"ack", "growth", "idle", "memory", "failover"}},
 	{"Other operations", nil},
 }

@@ -18,7 +18,7 @@ func (r run) pairwise(body func(run)) (err error) {
 	var rows [2][]row
 	r.interleave(len(rows), func(i int) {
 		fmt.Println([]string{"This build:", "The other build:"}[i])
-		side := run{Command: &once, report: &report{}, binary: []string{"", r.Against}[i]}
+		side := run{Command: &once, report: &report{}, binary: []string{"", r.Against}[i], multiNode: r.multiNode}
 		err = errors.Join(err, side.inJob(body))
 		rows[i] = append(rows[i], side.report.Rows...)
 	})

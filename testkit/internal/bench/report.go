@@ -21,6 +21,8 @@ type report struct {
 	Failed  []string     `json:"failed,omitempty"`
 	Rows    []row        `json:"rows"`
 	WarmUps []warmUp     `json:"warmUps,omitempty"`
+
+	lastPut string
 }
 
 type invocation struct {
@@ -39,7 +41,13 @@ func (r *report) load(dir string) error {
 	return nil
 }
 
+// put keeps a row that --update adds next to the row of its group that was measured before it.
 func (r *report) put(result row) {
+	index := func(name string) int { return slices.IndexFunc(r.Rows, func(old row) bool { return old.Name == name }) }
+	if previous := index(r.lastPut); previous >= 0 && r.Rows[previous].Group == result.Group && index(result.Name) < 0 {
+		r.Rows = slices.Insert(r.Rows, previous+1, result)
+	}
+	r.lastPut = result.Name
 	r.Rows = upsert(r.Rows, result, func(r row) string { return r.Name })
 }
 

@@ -1,7 +1,9 @@
 package bench
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -50,6 +52,10 @@ func (r run) scale(partitions int) {
 
 func (r run) countTopics(p pair, matches func(dc.Described) bool) (n int) {
 	mirrors, err := p.destination.Admin.Describe(r.job.Context(), mirrorName)
+	for deadline := time.Now().Add(dc.Patience); errors.Is(err, os.ErrDeadlineExceeded) && time.Now().Before(deadline); {
+		r.job.Log("describing the mirror timed out; retrying")
+		mirrors, err = p.destination.Admin.Describe(r.job.Context(), mirrorName)
+	}
 	r.check("describe the mirror", err)
 	for _, mirror := range mirrors {
 		for _, topic := range mirror.Topics {
@@ -62,13 +68,18 @@ func (r run) countTopics(p pair, matches func(dc.Described) bool) (n int) {
 }
 
 // awaitAll gives up only when progress stops. It polls less often when describing the mirror is slow, which would delay it.
-func (r run) awaitAll(p pair, topics int, state string, matches func(dc.Described) bool) {
+// It returns when it first saw a matching topic, and how long the slowest poll took.
+func (r run) awaitAll(p pair, topics int, state string, matches func(dc.Described) bool) (first time.Time, slowest time.Duration) {
 	best, progressed, logged := 0, time.Now(), time.Now()
 	for {
 		asked := time.Now()
 		n := r.countTopics(p, matches)
+		slowest = max(slowest, time.Since(asked))
+		if n > 0 && first.IsZero() {
+			first = time.Now()
+		}
 		if n == topics {
-			return
+			return first, slowest
 		}
 		if n > best {
 			best, progressed = n, time.Now()
@@ -80,7 +91,7 @@ func (r run) awaitAll(p pair, topics int, state string, matches func(dc.Describe
 			r.job.Logf("%d of %d topics are %s", n, topics, state)
 			logged = time.Now()
 		}
-		time.Sleep(min(4*time.Since(asked), time.Duration(10+5*topics)*time.Millisecond))
+		time.Sleep(min(4*time.Since(asked), time.Duration(10+2*topics)*time.Millisecond))
 	}
 }
 
@@ -134,8 +145,10 @@ func (r run) failover(p pair, topics []string, partitions int) {
 	start := time.Now()
 	r.checkTopics(p.destination.Admin.FailTopics(r.job.Context(), mirrorName, topics))
 	r.job.Logf("the failover has begun after %.2f s", time.Since(start).Seconds())
-	r.awaitAll(p, len(topics), "STOPPED", dc.Stopped)
+	first, slowest := r.awaitAll(p, len(topics), "STOPPED", dc.Stopped)
 	p.destination.MustProduce(r.job, topics[len(topics)-1], partitionsPerTopic-1, "after the failover")
 	targets := map[int]float64{5000: 1.5}
 	r.add(newRow("failover", fmt.Sprintf("%d partitions: failover", partitions), "s", samples{time.Since(start).Seconds()}).atMost(targets[partitions]))
+	r.add(newRow("failover", fmt.Sprintf("%d partitions: failover, first topic", partitions), "s", samples{first.Sub(start).Seconds()}))
+	r.add(newRow("failover", fmt.Sprintf("%d partitions: failover, slowest describe", partitions), "s", samples{slowest.Seconds()}))
 }

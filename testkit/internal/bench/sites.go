@@ -115,8 +115,17 @@ func (r run) profile(name string, length time.Duration, sites ...*dc.Datacenter)
 		return func() {}
 	}
 	var group errgroup.Group
+	addresses := map[string]string{}
 	for _, site := range sites {
-		url, file := "http://"+site.HTTP+"/debug/pprof/", filepath.Join(r.Out, name+"-"+site.Cluster)
+		if site.Nodes == nil {
+			addresses[site.Cluster] = site.HTTP
+		}
+		for _, node := range site.Nodes {
+			addresses[fmt.Sprint(site.Cluster, "-", node.ID)] = node.HTTP
+		}
+	}
+	for process, address := range addresses {
+		url, file := "http://"+address+"/debug/pprof/", filepath.Join(r.Out, name+"-"+process)
 		group.Go(func() error {
 			if err := download(r.job.Context(), fmt.Sprint(url, "profile?seconds=", max(1, int(length.Seconds()))), file+".cpu"); err != nil {
 				return err

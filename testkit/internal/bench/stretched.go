@@ -12,10 +12,11 @@ func (r run) warmStretched() {
 	s, proxy := r.peers.stretched(), r.peers.replicated.proxy
 	setRTT(proxy, 0)
 	defer setRTT(proxy, r.RTT)
-	topic := r.createTopic(s)
-	send := r.producer(s, topic, 1, smallBatches.options()...)
-	r.warm(s.name, s.pids, r.WarmUp/8, func() float64 { return r.floodRate(r.Sample/4, send) })
-	r.deleteTopic(s, topic)
+	r.warm(s.name, s.pids, r.WarmUp/2, func() float64 {
+		var step localSamples
+		r.fillAndRead(s, smallBatches, r.Sample, 0, &step)
+		return step.produce[0]
+	})
 	r.settle(s)
 }
 

@@ -19,12 +19,19 @@ func (r run) wan() {
 	p := r.startPair(r.RTT)
 	r.createSyncTopic(p, "orders")
 	send, rtt := r.producer(p.source, "orders", 1), milliseconds(r.RTT)
+	sites := []*dc.Datacenter{p.source, p.destination}
+	var toNodes sender
+	if r.multiNode {
+		nodes := r.startNodePair()
+		r.createSyncTopic(nodes, "orders")
+		toNodes, sites = r.producer(nodes.source, "orders", 1), append(sites, nodes.source, nodes.destination)
+	}
 	clientTargets := map[int]float64{100: 1.2, 1000: 1.4}
 	destinationSyncs := func() float64 { return r.metric(p.destination.Metrics(r.job), "kafka_log_fsync_time_ms_count") }
 	for _, rate := range r.Rates {
-		var p50, p99, broker, fsync, syncsPerRecord samples
+		var p50, p99, broker, fsync, syncsPerRecord, nodesP50, nodesP99 samples
 		kafka := r.stretchedLoads(rate)
-		wait := r.profile(fmt.Sprint("wan-", rate), r.allRounds(), p.source, p.destination)
+		wait := r.profile(fmt.Sprint("wan-", rate), 2*r.allRounds(), sites...)
 		for range r.Rounds {
 			before, syncsBefore := p.source.Metrics(r.job), destinationSyncs()
 			latencies := r.latencies(send, rate)
@@ -33,6 +40,10 @@ func (r run) wan() {
 			p50, p99 = append(p50, latencies.median()), append(p99, latencies.quantile(0.99))
 			broker = append(broker, r.mean(before, after, "kafka_network_requestmetrics_totaltimems", "request", "Produce"))
 			fsync = append(fsync, r.mean(before, after, "kafka_log_fsync_time_ms"))
+			if r.multiNode {
+				latencies = r.latencies(toNodes, rate)
+				nodesP50, nodesP99 = append(nodesP50, latencies.median()), append(nodesP99, latencies.quantile(0.99))
+			}
 			r.sampleStretched(kafka, rate)
 		}
 		wait()
@@ -40,6 +51,10 @@ func (r run) wan() {
 		r.add(newRow("wan", name+"broker mean", "ms", broker).over("RTT", rtt).atMost(1.05 + 2*fsync.median()/rtt))
 		r.add(newRow("wan", name+"client p50", "ms", p50).over("RTT", rtt).atMost(clientTargets[rate]))
 		r.add(newRow("wan", name+"client p99", "ms", p99).over("RTT", rtt).atMost(1.7))
+		if r.multiNode {
+			r.add(newRow("wan", name+"client p50, 3 + 3 nodes", "ms", nodesP50).over("one process", p50.median()).atMost(1.1))
+			r.add(newRow("wan", name+"client p99, 3 + 3 nodes", "ms", nodesP99).over("one process", p99.median()).atMost(1.1))
+		}
 		r.addStretched(kafka, name)
 		if rate == r.Rates[0] {
 			r.add(newRow("disk", name+"mean fsync", "ms", fsync))

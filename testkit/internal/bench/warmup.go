@@ -31,8 +31,9 @@ func (w warmUp) trend() (gainPercent, jit float64) {
 }
 
 // steady also requires quiet compilers, because throughput can stay flat for a while as they work through their queue.
-func (w warmUp) steady() bool {
-	if len(w.Steps) < 9 {
+// The minimum keeps a few slow steps from ending the warm-up.
+func (w warmUp) steady(minimum time.Duration) bool {
+	if len(w.Steps) < 9 || w.last().Seconds < minimum.Seconds() {
 		return false
 	}
 	gain, jit := w.trend()
@@ -43,15 +44,15 @@ func (w warmUp) last() warmUpStep { return w.Steps[len(w.Steps)-1] }
 
 // warm repeats load, which returns MB/s, until the JVMs stop improving or the limit has passed.
 func (r run) warm(name string, pids []int, limit time.Duration, load func() float64) {
-	w := warmUp{Name: name}
-	for start := time.Now(); !w.steady() && (len(w.Steps) < 2 || time.Since(start) < limit); {
+	w, minimum := warmUp{Name: name}, limit*2/3
+	for start := time.Now(); !w.steady(minimum) && (len(w.Steps) < 2 || time.Since(start) < limit); {
 		began, compiled := time.Now(), jitTime(pids)
 		throughput := load()
 		jit := 100 * max(0, jitTime(pids)-compiled).Seconds() / time.Since(began).Seconds()
 		w.Steps = append(w.Steps, warmUpStep{time.Since(start).Seconds(), throughput, jit})
 		r.job.Logf("warming up %s: %s MB/s, JIT at %.0f %% of a core", name, figure(throughput), jit)
 	}
-	w.Capped = !w.steady()
+	w.Capped = !w.steady(minimum)
 	r.report.WarmUps = upsert(r.report.WarmUps, w, func(w warmUp) string { return w.Name })
 }
 
