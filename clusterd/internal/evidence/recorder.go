@@ -221,6 +221,9 @@ func (r *Recorder) Flush(ctx context.Context) {
 func (r *Recorder) Expire(cutoff time.Time) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.stamped == nil { // only the controller writes the history
+		return nil
+	}
 	days, err := r.Streams(audit.HistoryStreams)
 	for i := 0; i < len(days)-1 && days[i] < dayOf(cutoff); i++ {
 		r.Drop(days[i], nil)
