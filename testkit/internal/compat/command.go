@@ -16,7 +16,7 @@ import (
 // Command is `testkit compat`.
 type Command struct {
 	Release string   `default:"e64aebd" help:"Git commit or tag of the release to compare with."`
-	Checks  []string `default:"flags,api,upgrade,mixed,nats" enum:"flags,api,upgrade,mixed,nats" help:"Checks to run: ${enum}."`
+	Checks  []string `default:"flags,api,upgrade,mixed,nats" enum:"flags,api,upgrade,mixed,nats,nodes" help:"Checks to run: ${enum}."`
 }
 
 // build is a source tree and the binaries built from it.
@@ -31,6 +31,7 @@ var checks = map[string]func(t dc.T, released, current build){
 	"upgrade": checkUpgrade,
 	"mixed":   checkMixedVersions,
 	"nats":    checkNATS,
+	"nodes":   checkMultiNodeSource,
 }
 
 // Run runs every selected check, even after one has failed.
