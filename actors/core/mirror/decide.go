@@ -79,6 +79,9 @@ func (s *State) decideReport(now core.Now, r report) outcome {
 		}
 	case ReportFailure:
 		if t, ok := s.partition(c.ID); ok && c.Session == t.Session {
+			if aboutRegistration(c.Code) && c.Asked > 0 && c.Asked < t.admittedAt && countAfterAnswer {
+				return outcome{} // the fetch preceded the registration, and its report was overtaken
+			}
 			return outcome{Events: []Event{FailureReported{ID: c.ID, Code: c.Code, Text: c.Text, Asked: c.Asked, At: now.Mono, AtWall: now.Wall}}}
 		}
 	case ReportEvidence:

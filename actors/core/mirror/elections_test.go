@@ -38,3 +38,13 @@ func TestOutageAfterOneRefusalDoesNotDemote(t *testing.T) {
 	d.tick(2e9)
 	d.phase(CatchingUp)
 }
+
+func TestLateReportOfARefusalBeforeAdmissionIsIgnored(t *testing.T) {
+	d := synced(t)
+	for _, early := range []int64{1, 0} {
+		d.do(ReportFailure{ID: core.PartitionID{Topic: topicA}, Session: d.topic().Session, Asked: d.topic().admittedAt - early, Code: perr.InvalidSyncRegistration})
+		if partial := d.describe().Partial; partial != (early == 0) {
+			t.Errorf("refusal of a fetch sent %d ns before the admission: partial %t", early, partial)
+		}
+	}
+}
