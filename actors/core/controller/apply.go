@@ -85,7 +85,7 @@ func apply(s *State, ev Event) {
 }
 
 func (s *State) addTopic(r TopicRecord) {
-	s.topics[r.Topic] = &topic{id: r.Topic, name: r.Name, settings: r.Settings, partitions: slices.Clone(r.Partitions)}
+	s.topics[r.Topic] = &topic{id: r.Topic, name: r.Name, generation: r.Generation, settings: r.Settings, partitions: slices.Clone(r.Partitions)}
 	s.names[r.Name] = r.Topic
 	delete(s.deleted, r.Topic) // a mirrored topic that is made again keeps its id
 }

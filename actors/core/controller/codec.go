@@ -66,5 +66,5 @@ func restore(_ string, b []byte) (*State, error) {
 }
 
 func (t *topic) record() TopicRecord {
-	return TopicRecord{Topic: t.id, Name: t.name, Settings: t.settings, Partitions: t.partitions}
+	return TopicRecord{Topic: t.id, Name: t.name, Generation: t.generation, Settings: t.settings, Partitions: t.partitions}
 }

@@ -63,7 +63,7 @@ func (s *State) whole(ids []core.ReplicaID, counts func(PartitionRecord) bool) [
 }
 
 func (s *State) told(t *topic) image.Topic {
-	out := image.Topic{ID: t.id, Name: t.name, Config: map[string]string{}, Partitions: make([]image.Partition, len(t.partitions))}
+	out := image.Topic{ID: t.id, Name: t.name, Generation: t.generation, Config: map[string]string{}, Partitions: make([]image.Partition, len(t.partitions))}
 	for _, r := range t.settings {
 		out.Config[r.Name] = r.Value
 	}

@@ -22,7 +22,7 @@ func (s *State) draft() *draft {
 	c.brokers, c.nodes, c.brokerSets = maps.Clone(s.brokers), maps.Clone(s.nodes), maps.Clone(s.brokerSets)
 	c.topics, c.deleted, c.moving = maps.Clone(s.topics), maps.Clone(s.deleted), maps.Clone(s.moving)
 	for id, t := range s.topics {
-		c.topics[id] = &topic{id: id, name: t.name, settings: t.settings, partitions: slices.Clone(t.partitions)}
+		c.topics[id] = &topic{id: id, name: t.name, generation: t.generation, settings: t.settings, partitions: slices.Clone(t.partitions)}
 	}
 	return &draft{State: &c, before: s}
 }

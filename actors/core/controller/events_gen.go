@@ -310,6 +310,8 @@ type TopicRecord struct {
 	Settings []SettingRecord
 	// By index.
 	Partitions []PartitionRecord
+	// Multi-node: above that of every deleted topic with this id; 0 if none has left logs behind.
+	Generation int64
 }
 
 // Default sets every field to its default.
@@ -329,7 +331,17 @@ func (m *TopicRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		b = m.Partitions[i].appendTo(b, version, flexible)
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.Generation != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Generation != 0 {
+			b = wire.AppendTag(b, 11820, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.Generation)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -351,7 +363,16 @@ func (m *TopicRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
 		}
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 11820:
+				func(r *wire.Reader) {
+					m.Generation = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

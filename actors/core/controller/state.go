@@ -43,6 +43,7 @@ type State struct {
 type topic struct {
 	id         core.TopicID
 	name       string
+	generation int64
 	settings   []SettingRecord // sorted by name
 	partitions []PartitionRecord
 }

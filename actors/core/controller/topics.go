@@ -21,7 +21,7 @@ func (s *State) createTopic(c CreateTopic) outcome {
 		}
 		return reply(outcome{}, answer)
 	}
-	topic := s.told(&topic{id: record.Topic, name: record.Name, settings: record.Settings, partitions: record.Partitions})
+	topic := s.told(&topic{id: record.Topic, name: record.Name, generation: record.Generation, settings: record.Settings, partitions: record.Partitions})
 	answer := CreatedTopic{Ref: c.Ref, Text: note, Topic: topic}
 	if c.ValidateOnly {
 		return reply(outcome{}, answer)
@@ -51,6 +51,9 @@ func (s *State) newTopic(c CreateTopic) (record TopicRecord, note string, bad pr
 		id = c.Fresh
 	}
 	record = TopicRecord{Topic: id, Name: c.Name, Settings: settings, Partitions: make([]PartitionRecord, len(placed))}
+	if _, recreated := s.deleted[id]; recreated && s.multiNode() {
+		record.Generation = s.placed // it rises with every topic
+	}
 	for i, replicas := range placed {
 		if record.Partitions[i], bad = s.newPartition(id, c.Name, int32(i), replicas); bad.Code != 0 {
 			return record, "", bad

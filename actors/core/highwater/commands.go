@@ -172,6 +172,9 @@ type StampDurable struct{ Number int64 }
 // ISRRefused says that the controller did not take a proposal; the next image tells the truth.
 type ISRRefused struct{ PartitionEpoch int32 }
 
+// RepeatProposal sends the pending ISR proposal again, because it may have been lost with a controller.
+type RepeatProposal struct{}
+
 // StepDown ends the term: all waiters of the epoch are the partition's to fail (R6).
 type StepDown struct{ Epoch core.LeaderEpoch }
 
@@ -189,5 +192,6 @@ func (ReportReplicas) isCommand() {}
 func (WeakAcked) isCommand()      {}
 func (StampDurable) isCommand()   {}
 func (ISRRefused) isCommand()     {}
+func (RepeatProposal) isCommand() {}
 func (StepDown) isCommand()       {}
 func (Tick) isCommand()           {}

@@ -82,6 +82,10 @@ func Decide(s *State, now core.Now, cmd Command) core.Outcome[Event, Effect] {
 		if s.leading {
 			d.emit(ISRProposalRefused{PartitionEpoch: c.PartitionEpoch, At: now.Mono})
 		}
+	case RepeatProposal:
+		if s.leading && s.pending.On {
+			d.propose(s.pending.ISR)
+		}
 	case StepDown:
 		if s.leading && c.Epoch >= s.epoch {
 			d.emit(SteppedDown{})

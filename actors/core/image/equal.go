@@ -24,7 +24,7 @@ func (i *Image) Equal(o *Image) bool {
 
 // Equal reports whether two topics are the same; nil and empty are.
 func (t *Topic) Equal(o *Topic) bool {
-	return t.ID == o.ID && t.Name == o.Name && maps.Equal(t.Config, o.Config) &&
+	return t.ID == o.ID && t.Name == o.Name && t.Generation == o.Generation && maps.Equal(t.Config, o.Config) &&
 		slices.EqualFunc(t.Partitions, o.Partitions, Partition.Equal)
 }
 

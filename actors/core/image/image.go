@@ -80,6 +80,8 @@ type Topic struct {
 	Name       string
 	Config     map[string]string // overrides only
 	Partitions []Partition
+	// Generation rises when a multi-node site creates a mirrored topic again under the id of a deleted one.
+	Generation int64
 }
 
 // Partition is what the controller committed for one partition.

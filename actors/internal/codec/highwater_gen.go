@@ -14,6 +14,7 @@ var highwaterTypes = []reflect.Type{
 	reflect.TypeFor[highwater.CutLedger](),
 	reflect.TypeFor[highwater.ISRRefused](),
 	reflect.TypeFor[highwater.LeaderStarted](),
+	reflect.TypeFor[highwater.RepeatProposal](),
 	reflect.TypeFor[highwater.ReportFloor](),
 	reflect.TypeFor[highwater.ReportReplica](),
 	reflect.TypeFor[highwater.ReportReplicas](),

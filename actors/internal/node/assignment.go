@@ -31,16 +31,21 @@ func (n *Node) mayCreate(id core.PartitionID) bool {
 
 // Drop implements seam.Node. The streams of a lost volume stay until Start reports them. Its actors end now, because
 // a mirrored topic can return under the same id and would need their names.
-func (n *Node) Drop(id core.PartitionID) {
+func (n *Node) Drop(id core.PartitionID) { n.drop(id, func() {}) }
+
+// drop calls queued once every later write to the volume will follow the deletion.
+func (n *Node) drop(id core.PartitionID, queued func()) {
 	n.mu.Lock()
 	r, store, lost := n.replicas[id], n.store, n.lost != nil
 	if store == nil || lost && r == nil {
 		n.mu.Unlock()
+		queued()
 		return
 	}
 	n.suspended[id]++
 	delete(n.minEpoch, id)
 	dropStreams := func() {
+		defer queued()
 		if lost {
 			n.Resume(id)
 			return

@@ -61,7 +61,6 @@ func (n *Node) apply(u seam.ImageUpdate) {
 	if n.feed.held {
 		return
 	}
-	n.feed.image.Store(now)
 	if before.Version+int64(len(facts)) != now.Version && reconcileAfterGap {
 		facts = nil // updates were missed, so any topic may have changed
 		for _, img := range []*image.Image{before, now} {
@@ -70,6 +69,10 @@ func (n *Node) apply(u seam.ImageUpdate) {
 			}
 		}
 	}
+	if !n.dropOlderGenerations(before, facts) {
+		return
+	}
+	n.feed.image.Store(now)
 	for _, id := range orders.Touched(facts, before, now) {
 		if orders.Assigned(now, id, n.id) {
 			n.assign(id)

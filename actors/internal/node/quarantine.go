@@ -13,6 +13,22 @@ import (
 // quarantine copies what a truncation will cut into a side file before anything is cut (R11, F43). When it
 // fails nothing is cut, and whoever asked for the truncation is told, so that it asks again.
 func (r *Replica) quarantine(e partition.QuarantineRange) {
+	var err error
+	if r.uncut != e { // without a controller, every retry would add another copy
+		err = r.saveRange(e)
+	}
+	if err == nil {
+		r.uncut, err = e, r.node.control.TruncateOffsets(r.id, e.From)
+	}
+	if err != nil {
+		r.partition.Tell(partition.QuarantineFailed{Session: e.Session, From: e.From, To: e.To, Text: err.Error()})
+		return
+	}
+	r.uncut = partition.QuarantineRange{}
+	r.partition.Tell(partition.Quarantined{Session: e.Session, From: e.From, To: e.To})
+}
+
+func (r *Replica) saveRange(e partition.QuarantineRange) error {
 	log := r.node.system.Logger.With("replica", string(r.stream), "mirror", string(e.Mirror), "from", int64(e.From), "to", int64(e.To))
 	name := ""
 	if t, known := r.node.Image().Topic(r.id.Topic); known {
@@ -25,15 +41,10 @@ func (r *Replica) quarantine(e partition.QuarantineRange) {
 	}, func(w io.Writer) error { return r.copyRange(w, e.From, e.To) })
 	if err != nil {
 		log.Error("quarantine failed, nothing was truncated: free space on the volume", "err", err)
-		r.partition.Tell(partition.QuarantineFailed{Session: e.Session, From: e.From, To: e.To, Text: err.Error()})
-		return
+		return err
 	}
 	log.Warn("range moved to quarantine; clusterctl journal quarantine lists it", "reason", e.Reason, "file", path)
-	if err := r.node.control.TruncateOffsets(r.id, e.From); err != nil {
-		r.partition.Tell(partition.QuarantineFailed{Session: e.Session, From: e.From, To: e.To, Text: err.Error()})
-		return
-	}
-	r.partition.Tell(partition.Quarantined{Session: e.Session, From: e.From, To: e.To})
+	return nil
 }
 
 func (r *Replica) copyRange(w io.Writer, from, to core.Offset) error {

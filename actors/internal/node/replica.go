@@ -39,8 +39,9 @@ type Replica struct {
 	watermarks *seam.Watermarks
 	cleaning   *cleaner.Log
 	parked     parkedReads
-	remote     *remote          // nil in a single-process site
-	acks       *stats.AckTiming // belongs to the HW actor
+	remote     *remote                   // nil in a single-process site
+	acks       *stats.AckTiming          // belongs to the HW actor
+	uncut      partition.QuarantineRange // saved, but its truncation must be retried; belongs to node.io
 
 	view     atomic.Pointer[partition.View]
 	acked    atomic.Pointer[orders.Acked]

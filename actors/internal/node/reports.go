@@ -1,11 +1,12 @@
 package node
 
 import (
+	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/registration"
 )
 
-// RepeatReports sends again what this node's leaders have told the registrations. A report is lost with its
+// RepeatReports sends again what this node's leaders have told the control plane. A report is lost with its
 // controller, and a fenced or idle partition has no occasion for another.
 func (n *Node) RepeatReports() {
 	img := n.control.Newest()
@@ -23,5 +24,6 @@ func (n *Node) RepeatReports() {
 			}
 		}
 		r.reportFence()
+		r.tellHW(highwater.RepeatProposal{})
 	}
 }

@@ -111,8 +111,9 @@ func (s *Site) handleOrders() {
 		}
 		s.Node.WhenCurrent(func() {
 			e.forward(s.Node.ToPartition(e.Partition), func(reply any) {
-				if _, fenced := reply.(partition.MirrorFenced); fenced {
-					s.pushStatuses() // the controller reads the leader's epoch next
+				switch reply.(type) {
+				case partition.MirrorFenced, partition.PidResetWritten:
+					s.pushStatuses() // the controller reads the leader's epochs next
 				}
 				respond(answer{reply}, nil)
 			})

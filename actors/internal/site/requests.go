@@ -2,7 +2,7 @@ package site
 
 import (
 	"context"
-	"sync"
+	"fmt"
 	"time"
 
 	"lockstep/actors/core"
@@ -155,10 +155,16 @@ func (s *Site) TruncateOffsets(id core.PartitionID, end core.Offset) error {
 	return err
 }
 
-func (s *Site) serveTruncateOffsets(_ context.Context, _ core.ReplicaID, e envelope[core.Offset]) (done struct{}, _ error) {
+func (s *Site) serveTruncateOffsets(_ context.Context, from core.ReplicaID, e envelope[core.Offset]) (done struct{}, _ error) {
 	t, err := s.serving(e.Term)
+	if err == nil {
+		err = s.etcdFull() // the caller serves no catch-up reads while it waits
+	}
 	if err != nil {
 		return done, err
+	}
+	if t.plane.Newest().Leader(e.Partition) != from && onlyLeadersLowerOffsets {
+		return done, fmt.Errorf("node %d no longer leads the partition", from)
 	}
 	if err := t.plane.TruncateOffsets(e.Partition, e.Command); err != nil {
 		return done, err
@@ -169,32 +175,8 @@ func (s *Site) serveTruncateOffsets(_ context.Context, _ core.ReplicaID, e envel
 	return done, err
 }
 
-// unsentProposals wait for the next session. A proposal that may have arrived is repeated only by its leader, which
-// has to know that a refusal may then concern the duplicate.
-type unsentProposals struct {
-	mu          sync.Mutex
-	byPartition map[core.PartitionID]controller.ChangeISR
-}
-
 func (s *Site) ProposeISR(change controller.ChangeISR) {
-	p := &s.proposals
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	delete(p.byPartition, change.ID)
-	if !proposeISR.toController(s, envelope[controller.ChangeISR]{Command: change}) {
-		put(&p.byPartition, change.ID, change)
-	}
-}
-
-func (s *Site) sendProposals() {
-	p := &s.proposals
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for id, change := range shell.Entries(s.Env(), p.byPartition) {
-		if proposeISR.toController(s, envelope[controller.ChangeISR]{Command: change}) {
-			delete(p.byPartition, id)
-		}
-	}
+	proposeISR.toController(s, envelope[controller.ChangeISR]{Command: change})
 }
 
 // Stamp is an instant on the controller, read before etcd confirmed its term.

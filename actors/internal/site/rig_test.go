@@ -76,6 +76,8 @@ type rig struct {
 	etcd  *memory.Coordinator
 	lease time.Duration
 	nodes map[core.ReplicaID]*testNode
+	// configure, if set, adjusts the options of the nodes that start later.
+	configure func(*broker.Options)
 }
 
 // newRig starts nodes one after another, which makes the first the controller.
@@ -105,12 +107,16 @@ func (r *rig) start(id core.ReplicaID, volume *memory.Journal) {
 	r.t.Cleanup(n.inbound.End)
 	clock := shell.NewRealClock()
 	r.t.Cleanup(clock.Close)
-	n.Cluster, err = broker.Join(r.ctx(), broker.Options{
+	options := broker.Options{
 		Cluster: "east", Clock: clock, Groups: group.DefaultSettings(), Logger: slog.New(slog.NewTextHandler(r.t.Output(), nil)).With("on", id),
 		Volumes: []broker.Volume{{ID: id, Store: volume, Dir: r.t.TempDir()}},
 		Exit:    func(reason string) { r.t.Errorf("node %d exits: %s", id, reason) },
 		Site:    &broker.Site{Coordinator: n.etcd, Listener: listener, Address: n.inbound.Address(), VolumeID: [16]byte{byte(id)}, LeaseTTL: r.lease},
-	})
+	}
+	if r.configure != nil {
+		r.configure(&options)
+	}
+	n.Cluster, err = broker.Join(r.ctx(), options)
 	r.must(err)
 	r.nodes[id] = n
 	r.t.Cleanup(func() {

@@ -129,7 +129,7 @@ func (r route[C]) handle(s *Site, deliver func(t *term, e envelope[C], reply fun
 			respond(answer{r.refused(err)}, nil)
 		case r.coordinator:
 			deliver(t, e, func(reply any) {
-				if !t.leased() {
+				if !t.leased() && coordinatorNeedsLease {
 					reply = r.refused(errDeposed)
 				}
 				respond(answer{reply}, nil)
@@ -153,14 +153,12 @@ func (n notice[C]) message() mesh.Message[envelope[C]] {
 	return mesh.Message[envelope[C]]{Name: string(n), Lane: mesh.Control}
 }
 
-// toController returns false if the command was certainly not sent.
-func (n notice[C]) toController(s *Site, e envelope[C]) bool {
-	current := s.session.Load()
-	if current == nil {
-		return false
+// toController drops the command if there is no session.
+func (n notice[C]) toController(s *Site, e envelope[C]) {
+	if current := s.session.Load(); current != nil {
+		e.Term = current.term
+		n.message().Send(s.Mesh, current.controller, e)
 	}
-	e.Term = current.term
-	return n.message().Send(s.Mesh, current.controller, e)
 }
 
 func (n notice[C]) handleOnController(s *Site, deliver func(*term, envelope[C])) {

@@ -66,7 +66,6 @@ func (s *Site) handleFeed() {
 	if repeatReportsPerSession {
 		s.OnConnected(s.Node.RepeatReports)
 	}
-	s.OnConnected(s.sendProposals)
 	s.OnConnected(s.pushStatuses)
 	openSession.Handle(s.Mesh, s.receiveSnapshot)
 	updateSession.Handle(s.Mesh, func(from core.ReplicaID, u update) {

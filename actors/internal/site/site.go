@@ -85,9 +85,8 @@ type Site struct {
 	term    atomic.Pointer[term] // while it accepts requests
 	hosting atomic.Bool          // from an election until the last service of that term has stopped
 
-	statuses  statusCache
-	reporter  reporter
-	proposals unsentProposals
+	statuses statusCache
+	reporter reporter
 
 	receiving   sync.Mutex // orders changes of the session and the View, and guards the fields below
 	endedTerm   int64      // the highest that is known to be over

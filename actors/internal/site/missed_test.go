@@ -1,0 +1,125 @@
+package site_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"lockstep/actors/broker"
+	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
+	"lockstep/actors/core/group"
+	"lockstep/actors/core/transaction"
+	"lockstep/actors/shell"
+	"lockstep/journal"
+	"lockstep/journal/memory"
+	"lockstep/protocol/perr"
+)
+
+func newConfiguredRig(t *testing.T, configure func(*broker.Options)) *rig {
+	r := newRig(t, longLease)
+	r.configure = configure
+	for id := range core.ReplicaID(3) {
+		r.start(id+1, memory.New(memory.Options{}))
+	}
+	return r
+}
+
+// stopClock keeps the actors from retrying anything on a timer.
+func stopClock(o *broker.Options) { o.Clock = shell.NewManualClock(o.Clock.Now()) }
+
+// disconnect cuts node 3 off from its peers and leaves it its lease.
+func (r *rig) disconnect() {
+	r.nodes[3].inbound.Close()
+	r.eventually("the session ends", func() bool { return !r.nodes[3].Connected() })
+}
+
+func (r *rig) restart() {
+	n := r.nodes[3]
+	delete(r.nodes, 3)
+	n.Close()
+	r.start(3, n.volume.Crash())
+}
+
+// createOnNode3 always uses the same topic id, as a mirror does.
+func (r *rig) createOnNode3() core.PartitionID {
+	r.t.Helper()
+	create := controller.CreateTopic{ID: core.TopicID{9}, Name: "orders", Partitions: -1, Replication: -1, Assignment: map[int32][]core.ReplicaID{0: {3}}}
+	if created := call(r, r.nodes[1].ToController(), create); created.Code != perr.None {
+		r.t.Fatalf("%+v", created)
+	}
+	return core.PartitionID{Topic: create.ID}
+}
+
+// leader waits until node 3 leads in the epoch that node 1 knows.
+func (r *rig) leader(id core.PartitionID) (leader *broker.Replica) {
+	r.t.Helper()
+	r.eventually("node 3 leads", func() (running bool) {
+		p, _ := r.nodes[1].Newest().Partition(id)
+		leader, running = r.nodes[3].Leader(id)
+		return running && leader.View().IsLeader && leader.View().Epoch == p.LeaderEpoch
+	})
+	return leader
+}
+
+func TestRecreatedTopicStartsEmptyOnANodeThatMissedTheDeletion(t *testing.T) {
+	r := newRig(t, longLease, 1, 3)
+	id := r.createOnNode3()
+	r.produce(id, 0)
+	for round, comeBack := range []func(){r.heal, r.restart} {
+		r.disconnect()
+		call(r, r.nodes[1].ToController(), controller.DeleteTopic{ID: id.Topic})
+		r.createOnNode3()
+		comeBack()
+		if end := r.leader(id).View().LEO; end != 0 {
+			t.Fatalf("round %d: the new topic has %d records of the deleted one", round, end)
+		}
+		r.produce(id, 0)
+		r.restart()
+		if end := r.leader(id).View().LEO; end != 1 {
+			t.Fatalf("round %d: after a restart the log ends at %d, want 1", round, end)
+		}
+	}
+}
+
+func TestLostISRProposalGoesToTheNextController(t *testing.T) {
+	r := newConfiguredRig(t, stopClock)
+	id, old, follower := r.createOnNode3(), r.nodes[1], r.nodes[2].Brokers()[0]
+	r.leader(id)
+	r.eventually("the replicas are connected", func() bool { return r.nodes[2].ReachesPeers() })
+	follower.HoldImage(true)
+	call(r, old.ToController(), controller.AlterReassignments{Entries: []controller.ReassignmentAlteration{{ID: id, Target: []core.ReplicaID{3, 2}}}})
+	r.must(r.nodes[3].Barrier(r.ctx()))
+	r.etcd.SetFull(true)
+	follower.HoldImage(false)
+	r.eventually("the proposal is stuck at the controller", func() bool { return old.CoordinatorErr() != nil })
+	old.etcd.cut.Store(true)
+	r.revoke(old)
+	r.etcd.SetFull(false)
+	r.eventually("the follower joins the ISR", func() bool {
+		p, _ := r.nodes[3].Newest().Partition(id)
+		return len(p.ISR) == 2
+	})
+}
+
+// The blocked hook stands for a pause that keeps the controller from discarding its actors.
+func TestCoordinatorWithoutALeaseDoesNotRespond(t *testing.T) {
+	r := newRig(t, time.Second, 1)
+	n := r.nodes[1]
+	var armed, paused atomic.Bool
+	n.BeforeTerm(func(context.Context) {
+		if armed.Load() {
+			paused.Store(true)
+			<-t.Context().Done()
+		}
+	})
+	armed.Store(true)
+	_ = r.etcd.Revoke(r.ctx(), journal.LeaseID(n.etcd.lease.Load())) // it may have expired by itself
+	r.eventually("the next term begins", paused.Load)
+	n.etcd.cut.Store(true)
+	refused := func(f *shell.Failed) bool { return f != nil && f.Code == perr.NotCoordinator }
+	r.eventually("groups and transactions are refused", func() bool {
+		return refused(<-failure(n.ToGroups(0), group.ListGroups{})) && refused(<-failure(n.ToTransactions(0), transaction.ListTransactions{}))
+	})
+}
