@@ -1,6 +1,8 @@
 package audit
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -111,5 +113,19 @@ func TestRoleComesFromTheMirrorsNotFromOneReplica(t *testing.T) {
 		if got := fmt.Sprint(c.replica.Mirroring, c.replica.TookOverAt); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
+	}
+}
+
+func TestAbsentNodeIsAProblem(t *testing.T) {
+	node := func(id core.ReplicaID, err error) Node {
+		return Node{id, func(context.Context, ExportRequest) (Export, error) { return Export{}, err }}
+	}
+	v := view{site: "east"}
+	absent := v.openPeers(t.Context(), []Node{node(1, nil), node(2, errors.New("not reachable"))})
+	for id := core.ReplicaID(1); id <= 3; id++ {
+		v.expect(id, absent[id])
+	}
+	if len(v.missing) != 2 || !strings.Contains(v.missing[0], "node 2: not reachable") || !strings.Contains(v.missing[1], "broker 3 is missing") {
+		t.Errorf("problems %q, want one each for nodes 2 and 3", v.missing)
 	}
 }

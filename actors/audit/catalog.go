@@ -41,13 +41,7 @@ func (v *view) readCatalog(absent map[core.ReplicaID]error) error {
 		return err
 	}
 	for _, b := range snapshot.Brokers {
-		switch {
-		case v.node(b.Broker) != nil || !missingNodeIsUnknown:
-		case absent[b.Broker] != nil:
-			v.missing = append(v.missing, fmt.Sprintf("%s: %v; start it, or audit the data directories of all nodes", v.site, absent[b.Broker]))
-		default:
-			v.missing = append(v.missing, fmt.Sprintf("%s: the data directory of broker %d is missing", v.site, b.Broker))
-		}
+		v.expect(b.Broker, absent[b.Broker])
 	}
 	v.partitions = map[string][]image.Partition{}
 	for _, fact := range state.Facts() {
@@ -58,6 +52,17 @@ func (v *view) readCatalog(absent map[core.ReplicaID]error) error {
 	}
 	slices.SortFunc(v.topics, func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) })
 	return nil
+}
+
+// expect notes a broker of the site that the view lacks. unreachable is set if it was asked for its export.
+func (v *view) expect(broker core.ReplicaID, unreachable error) {
+	switch {
+	case v.node(broker) != nil || !missingNodeIsUnknown:
+	case unreachable != nil:
+		v.missing = append(v.missing, fmt.Sprintf("%s: %v; start it, or audit the data directories of all nodes", v.site, unreachable))
+	default:
+		v.missing = append(v.missing, fmt.Sprintf("%s: the data directory of broker %d is missing", v.site, broker))
+	}
 }
 
 // selectTopics lists the deleted topics of the history, oldest first, and then the existing ones.

@@ -33,19 +33,21 @@ func TestAnyNodeServesAuditsAndTheConsole(t *testing.T) {
 	ack := func(where ...string) []string {
 		return append([]string{"audit", "ack", "--topic", "orders", "--partition", "0", "--offset", "0"}, where...)
 	}
-	var partitions float64
 	for _, n := range east.Nodes {
 		expect(0, "COMMITTED under SYNC", ack("--http", n.HTTP)...)
 		expect(0, `"PROTECTED"`, "status", "--json", "--http", n.HTTP)
 		if code, body := n.Get(t, "/v1/topics/missing"); code != http.StatusNotFound || !strings.Contains(body, "does not exist") {
 			t.Errorf("node %d, unknown topic: %d %s", n.ID, code, body)
 		}
-		count, _ := n.Metrics(t).Sum("kafka_controller_kafkacontroller_globalpartitioncount")
-		partitions += count
 	}
-	if partitions != 3 {
-		t.Errorf("the nodes' metrics add up to %v partitions, want 3", partitions)
-	}
+	site.Eventually(t, "the nodes' metrics count each partition once", func() (string, bool) {
+		var partitions float64
+		for _, n := range east.Nodes {
+			count, _ := n.Metrics(t).Sum("kafka_controller_kafkacontroller_globalpartitioncount")
+			partitions += count
+		}
+		return fmt.Sprint(partitions), partitions == 3
+	})
 
 	controller := east.Controller(t)
 	other, report := east.Node(controller.ID%3+1), filepath.Join(t.TempDir(), "report.html")

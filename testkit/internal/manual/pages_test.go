@@ -30,7 +30,7 @@ var (
 func TestPages(t *testing.T) {
 	runbooks, err := filepath.Glob("docs/runbooks/*.md")
 	must(t, err)
-	for _, page := range append([]string{"README.md", "docs/quick-start.md", "docs/audit.md"}, runbooks...) {
+	for _, page := range append([]string{"README.md", "docs/quick-start.md", "docs/audit.md", "docs/multi-node.md"}, runbooks...) {
 		t.Run(strings.TrimSuffix(filepath.Base(page), ".md"), func(t *testing.T) {
 			t.Parallel()
 			output, err := runScript(t, pageScript(t, page, read(t, page)))
