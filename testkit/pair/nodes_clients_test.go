@@ -19,10 +19,11 @@ import (
 
 	"lockstep/clusterd/process"
 	"lockstep/testkit/authority"
+	"lockstep/testkit/binaries"
 	site "lockstep/testkit/datacenter"
 )
 
-// nodeSite is three nodes with peer TLS, racks, an authorizer, and a second listener that needs a login.
+// nodeSite is three nodes with a secured etcd, peer TLS, racks, an authorizer, and a second listener that needs a login.
 type nodeSite struct {
 	*site.Datacenter
 	adm *kadm.Client
@@ -30,13 +31,28 @@ type nodeSite struct {
 
 func TestAnyNodeServesAnyClient(t *testing.T) {
 	t.Parallel()
-	etcd := site.StartEtcd(t, 1)
+	site.Products(t)
 	ca, logins := authority.New(t, "nodes"), site.Ports(t, 3)
 	issued := ca.Issue(pkix.Name{CommonName: "node"}, nil)
+	caFile, cert, key := ca.File("ca", ca.PEM), ca.File("cert", issued.Chain), ca.File("key", issued.Key)
+	etcd, err := binaries.StartEtcd(binaries.EtcdOptions{Dir: t.TempDir(), Members: 1, CA: caFile, Cert: cert, Key: key, Flags: []string{"--bcrypt-cost=4"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(etcd.Close)
+	for _, command := range []string{"user add root:root", "user add east:secret", "role add east",
+		"role grant-permission east --prefix readwrite /lockstep/east/", "user grant-role east east", "auth enable"} {
+		if _, err := etcd.Ctl(strings.Fields(command)...); err != nil {
+			t.Fatal(err)
+		}
+	}
 	d := site.StartNodes(t, process.Spec{Cluster: "east", Args: []string{
-		"--peer-ca", ca.File("ca", ca.PEM), "--peer-cert", ca.File("cert", issued.Chain), "--peer-key", ca.File("key", issued.Key),
+		"--peer-ca", caFile, "--peer-cert", cert, "--peer-key", key,
+		"--etcd-ca", caFile, "--etcd-cert", cert, "--etcd-key", key, "--etcd-user", "east", "--etcd-password-file", ca.File("password", "secret\n"),
 		"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS",
 		"--set", "sasl.enabled.mechanisms=SCRAM-SHA-256", "--set", "auto.create.topics.enable=true",
+		"--node-lease", "10s", // a busy test machine must not depose the controller
+		"--set", "log.retention.check.interval.ms=500", // periodic work must also run on nodes that are not the controller
 	}}, site.NodeOptions{Etcd: etcd.Endpoints(), Args: func(id int32) []string {
 		return []string{"--rack", fmt.Sprint("zone-", id), "--kafka-listen", fmt.Sprint("SASL_PLAINTEXT://127.0.0.1:", logins+int(id)-1)}
 	}})
@@ -125,7 +141,13 @@ func (s nodeSite) restarts(t *testing.T) {
 	controller.Kill()
 	load.Finish(t)
 	site.Eventually(t, "the next controller has the group's offset", func() (string, bool) {
-		offsets, err := s.adm.FetchOffsets(t.Context(), "billing")
+		// A franz-go client that only fetches offsets keeps dialling the coordinator that it has cached.
+		fresh, err := kadm.NewOptClient(kgo.SeedBrokers(s.Node(controller.ID%3 + 1).Bootstrap()...))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer fresh.Close()
+		offsets, err := fresh.FetchOffsets(t.Context(), "billing")
 		return fmt.Sprint(offsets, err), offsets["orders"][0].At == 7
 	})
 	controller.Restart(t)
