@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"runtime/debug"
 	"time"
 
 	"lockstep/actors/broker"
@@ -78,7 +79,13 @@ func (c *controllerRoutes) forward(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(response.Body) // fails only if the client has gone
 }
 
-func (c *controllerRoutes) serve(get forwardedGet) (forwardedResponse, error) {
+func (c *controllerRoutes) serve(get forwardedGet) (_ forwardedResponse, err error) {
+	defer func() { // net/http does this only on its own goroutines
+		if p := recover(); p != nil {
+			c.guard.Log.Error("a handler panicked", "uri", get.URI, "reason", fmt.Sprint(p), "stack", string(debug.Stack()))
+			err = fmt.Errorf("internal error on node %d; see its log", c.cluster.Self())
+		}
+	}()
 	ctx, cancel := context.WithTimeout(context.Background(), forwardTimeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(c.guard.WithClient(ctx, get.Principal, get.Client), http.MethodGet, get.URI, nil)
