@@ -76,6 +76,7 @@ func (f *Front) describeMirroredTopic(t mirror.TopicDescription) messages.Descri
 	out.Class, out.Paused = t.Class.String(), t.Paused
 	out.RetryAttempt, out.ErrorMessage = t.RetryAttempt, text(t.ErrorMessage)
 	out.Verb, out.Era, out.SwitchingOver, out.TellingSource, out.SourceObeys = t.Verb.String(), int64(t.Era), t.Moving, t.Telling, int8(t.Heard)
+	out.Partitions = slices.Grow(out.Partitions, len(t.Partitions))
 	for _, p := range t.Partitions {
 		at := messages.NewDescribeClusterMirrorsResponsePartition()
 		at.PartitionIndex, at.StateValue = p.Partition, p.State

@@ -372,6 +372,7 @@ func (t *topic) applyStop(ev Event) bool {
 		t.Partitions[ev.Partition].Reset = true
 	case TopicStopped:
 		t.Phase, t.Step = int8(Stopped), int8(StepNone)
+		t.stop = stopSlot{}
 	default:
 		return false
 	}

@@ -3,13 +3,15 @@ package mirror
 import "lockstep/actors/core"
 
 // DescribeBriefly is Describe for callers that poll. Only a STOPPING topic is described in full; the others have just
-// their identity and phase, so the cost does not depend on their partitions.
+// their identity and phase, so the cost does not depend on their partitions. So does a STOPPING topic that waits for its
+// turn and has no recorded error.
 type DescribeBriefly struct{ Ref core.RequestID }
 
 func (DescribeBriefly) isCommand() {}
 
 func (s *State) describeBriefly(t *topic, now core.Now) TopicDescription {
-	if t.phase() == Stopping {
+	waiting := t.stop.queued && t.step() == StepFence && t.every(func(p PartitionRecord) bool { return p.Text == "" })
+	if t.phase() == Stopping && !waiting {
 		return s.describeTopic(t, now)
 	}
 	return TopicDescription{Topic: t.Topic, Name: t.Name, Phase: t.phase(), Desired: t.wants(), Paused: t.Paused, Verb: t.verb(),

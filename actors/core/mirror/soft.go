@@ -44,6 +44,8 @@ func (t *topic) applySoft(ev softEvent) {
 			t.stepSince = ev.Since
 		}
 		t.driveDue = ev.Due
+	case stopPaced:
+		t.stop = ev.slot
 	case ClaimNoted:
 		t.claimedAt = ev.At
 	default:

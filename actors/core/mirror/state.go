@@ -42,6 +42,7 @@ type topic struct {
 	admittedAt int64 // when the newest Register was answered with OK
 	live       []live
 	discovered bool
+	stop       stopSlot
 
 	sourceEpochChanges int64
 }

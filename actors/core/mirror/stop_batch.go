@@ -27,13 +27,13 @@ func (RunStep) isEffect()       {}
 func (StepAnswered) isCommand() {}
 
 // BatchingMachine is Machine with its FencePartition, RaiseEpoch and WritePidReset effects grouped into RunStep.
-// It also creates the topics of a large mirror a few thousand partitions at a time.
+// It also creates and stops the topics of a large mirror a few thousand partitions at a time.
 func BatchingMachine() core.Machine[State, Command, Event, Effect] {
 	m := Machine()
 	m.Decide = func(s *State, now core.Now, cmd Command) outcome {
 		out := decide(s, now, cmd)
 		out.Late = groupSteps(s.paceCreations(now, out.Late))
-		return out
+		return s.paceStops(now, cmd, out)
 	}
 	return m
 }

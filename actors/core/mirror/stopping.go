@@ -134,7 +134,7 @@ func (w *turn) tickStop() {
 			w.send(t.attempt + 1)
 		}
 	default:
-		if w.now.Mono >= t.driveDue {
+		if w.now.Mono >= t.driveDue && !t.stop.queued {
 			w.drive()
 		}
 	}

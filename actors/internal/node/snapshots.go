@@ -11,6 +11,8 @@ import (
 const (
 	snapshotsPerStep = 128
 	snapshotStep     = 100 * time.Millisecond
+	// yieldingStep applies during a failover, which snapshots slow down. They do not stop, because it may need their space.
+	yieldingStep = time.Second
 )
 
 // snapshotPacer spreads a broker's snapshots over time. The log writer indexes snapshots itself, so thousands at once
@@ -29,7 +31,7 @@ func (n *Node) Snapshot() {
 			return !r.partition.SnapshotDue() && (hw == nil || !hw.SnapshotDue())
 		})
 	}
-	n.snapshots.request(n.system, due, func(r *Replica) {
+	n.snapshots.request(n.system, n.snapshotPause, due, func(r *Replica) {
 		r.partition.Snapshot()
 		if hw := r.highwater.Load(); hw != nil {
 			hw.Snapshot()
@@ -37,7 +39,16 @@ func (n *Node) Snapshot() {
 	})
 }
 
-func (p *snapshotPacer) request(system *shell.System, list func() []*Replica, snapshot func(*Replica)) {
+func (n *Node) snapshotPause() time.Duration {
+	for _, topic := range n.Image().Mirrors {
+		if topic.Opening {
+			return yieldingStep
+		}
+	}
+	return snapshotStep
+}
+
+func (p *snapshotPacer) request(system *shell.System, pause func() time.Duration, list func() []*Replica, snapshot func(*Replica)) {
 	var step func()
 	step = func() {
 		n := min(len(p.pending), snapshotsPerStep)
@@ -51,7 +62,7 @@ func (p *snapshotPacer) request(system *shell.System, list func() []*Replica, sn
 			p.pending = nil // lets deleted replicas be collected
 			return
 		}
-		system.After(snapshotStep, func() {
+		system.After(pause(), func() {
 			system.Env.Go(func() { // list takes the broker's lock, and the clock must not wait
 				p.mu.Lock()
 				defer p.mu.Unlock()
