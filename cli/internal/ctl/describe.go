@@ -2,8 +2,10 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"os"
 	"sort"
 	"strconv"
 	"strings"
@@ -231,13 +233,20 @@ func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Clien
 	deadline := time.Now().Add(c.Timeout)
 	shown := map[string]string{}
 	for {
+		asked := time.Now()
 		mirrors, err := cl.Describe(ctx, c.Mirror)
 		if err != nil && time.Now().Before(deadline) {
 			mirrors, err = cl.Describe(ctx, c.Mirror) // the next node may respond where this one hangs or is cut off
 		}
-		if err != nil {
-			return err
+		if errors.Is(err, os.ErrDeadlineExceeded) && time.Now().Before(deadline) {
+			_, _ = fmt.Fprintln(w, "The cluster is slow to respond; still waiting")
+			continue
 		}
+		if err != nil {
+			return fmt.Errorf("%w\n%s", err, next)
+		}
+		// Describing a large mirror takes CPU from the operation that is awaited.
+		pause := min(max(200*time.Millisecond, 2*time.Since(asked)), 2*time.Second)
 		left := map[string]bool{}
 		for _, name := range topics {
 			left[name] = true
@@ -268,7 +277,7 @@ func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Clien
 			return fmt.Errorf("%w: timed out after %s: %s\n%s", errUnwanted, c.Timeout, strings.Join(names, ", "), next)
 		}
 		select {
-		case <-time.After(200 * time.Millisecond):
+		case <-time.After(pause):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
