@@ -18,6 +18,8 @@ import (
 const (
 	bufferBytes     = 32 << 10
 	pingsPerTimeout = 5
+	// lazyDelay lets a new high watermark share a write with the next batch, which saves the follower a wake-up.
+	lazyDelay = 5 * time.Millisecond
 )
 
 // conn is an authenticated connection. Its reader runs all callbacks, so a sender may hold locks when it breaks one.
@@ -32,7 +34,8 @@ type conn struct {
 
 	mu       sync.Mutex
 	queue    net.Buffers
-	unsent   int // bytes in the queue or being written
+	unsent   int  // bytes in the queue or being written
+	flushDue bool // a timer will send the lazy frames
 	lastID   uint64
 	inFlight map[uint64]responseFunc
 }
@@ -157,8 +160,21 @@ func (c *conn) enqueue(f frame, payload [][]byte) bool {
 	}
 	c.queue = append(append(c.queue, header, f.body), payload...)
 	c.unsent += len(header) + len(f.body) + payloadBytes
-	shell.Signal(c.wake)
+	if !f.lazy {
+		shell.Signal(c.wake)
+	} else if !c.flushDue {
+		c.flushDue = true
+		c.mesh.env.AfterFunc(lazyDelay, c.flush)
+	}
 	return true
+}
+
+func (c *conn) flush() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.flushDue = false; len(c.queue) > 0 {
+		shell.Signal(c.wake)
+	}
 }
 
 // writeLoop sends together whatever was queued during the previous write.

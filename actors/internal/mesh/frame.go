@@ -30,7 +30,8 @@ const (
 //
 //	kind u8, name length u8, body length u32, payload length u32, id u64, timeout in ns i64, name, body, payload
 //
-// The body is CBOR. The payload holds record batches, which bypass the codec so that they are not copied.
+// The body is CBOR, except in pushes and reports.
+// The payload holds record batches, which bypass the codec so that they are not copied.
 type frame struct {
 	kind    kind
 	id      uint64 // pairs a response with its request
@@ -38,6 +39,8 @@ type frame struct {
 	name    string
 	body    []byte
 	payload []byte
+
+	lazy bool // the sender may wait up to lazyDelay for another frame
 }
 
 // header returns what precedes the body.

@@ -48,7 +48,7 @@ func NewPeers(m *Mesh, status func(core.ReplicaID, core.PartitionID) (seam.Statu
 // Attach sets the receiver. Call it before the mesh starts.
 func (p *Peers) Attach(node Replicas) {
 	codec.MustCarry[seam.Message]()
-	p.mesh.register(replicaMessage, handler{kind: kindMessage, remote: func(c *conn, f frame) error {
+	receive := handler{kind: kindMessage, remote: func(c *conn, f frame) error {
 		m, err := decodeReplicaMessage(f)
 		if err != nil {
 			return err
@@ -61,7 +61,10 @@ func (p *Peers) Attach(node Replicas) {
 		}
 		node.Receive(m)
 		return nil
-	}})
+	}}
+	for _, name := range []string{replicaMessage, pushMessage, reportMessage} {
+		p.mesh.register(name, receive)
+	}
 	if reportReconnect {
 		// A loss on the bulk lane needs no notice, because followers repeat their reads.
 		p.mesh.Watch(Reports, Watcher{Up: node.Reconnected})
@@ -80,11 +83,16 @@ func (p *Peers) Send(m seam.Message) {
 	var payload [][]byte
 	switch c := m.Command.(type) {
 	case nil:
+		if m.Report != nil {
+			p.enqueue(m.To, Reports, reportFrame(m), nil)
+			return
+		}
 	case partition.JoinLeader:
 		p.forgetRead(m.Partition)
 	case partition.Replicate:
-		lane, payload = Pushes, detachBatches(&c)
-		m.Command = c
+		f := pushFrame(m, c)
+		p.enqueue(m.To, Pushes, f, detachBatches(&c))
+		return
 	default:
 		lane = Pushes
 	}
@@ -100,6 +108,12 @@ func (p *Peers) Send(m seam.Message) {
 		lane, payload = Bulk, detachBatches(m.CatchUp)
 	}
 	Message[seam.Message]{Name: replicaMessage, Lane: lane}.send(p.mesh, m.To, m, payload)
+}
+
+func (p *Peers) enqueue(to core.ReplicaID, lane Lane, f frame, payload [][]byte) {
+	if c := p.mesh.conn(to, lane); c != nil {
+		c.enqueue(f, payload)
+	}
 }
 
 func (p *Peers) repeatsRead(m seam.Message, now time.Time) bool {
@@ -150,23 +164,23 @@ func detachBatches(push *partition.Replicate) [][]byte {
 
 // decodeReplicaMessage returns a message whose batches point into the frame.
 func decodeReplicaMessage(f frame) (seam.Message, error) {
-	m, err := codec.Decode[seam.Message](f.body)
-	if err != nil || len(f.payload) == 0 {
-		return m, err
+	if f.name != replicaMessage {
+		return decodeCompact(f)
 	}
-	var batches []batch.Batch
-	for rest := f.payload; len(rest) > 0; {
+	m, err := codec.Decode[seam.Message](f.body)
+	if err == nil && m.CatchUp != nil {
+		m.CatchUp.Batches, err = parseBatches(f.payload)
+	}
+	return m, err
+}
+
+func parseBatches(payload []byte) (batches []batch.Batch, err error) {
+	for len(payload) > 0 {
 		var b batch.Batch
-		if b, rest, err = batch.Parse(rest); err != nil {
-			return m, err
+		if b, payload, err = batch.Parse(payload); err != nil {
+			return nil, err
 		}
 		batches = append(batches, b)
 	}
-	if push, ok := m.Command.(partition.Replicate); ok {
-		push.Batches = batches
-		m.Command = push
-	} else if m.CatchUp != nil {
-		m.CatchUp.Batches = batches
-	}
-	return m, nil
+	return batches, nil
 }

@@ -90,6 +90,9 @@ func FuzzFrame(f *testing.F) {
 		}
 		f.Add(bytes.Join([][]byte{frame{kind: kindMessage, name: replicaMessage, body: body}.header(len(payload)), body, payload}, nil))
 	}
+	for _, compact := range []frame{pushFrame(seam.Message{}, partition.Replicate{}), reportFrame(seam.Message{Report: &partition.ReportDurable{}})} {
+		f.Add(append(compact.header(0), compact.body...))
+	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		got, err := readFrame(bytes.NewReader(data), maxHelloBytes)
 		if err != nil {
