@@ -15,6 +15,7 @@ import (
 func (c *Plane) spawnGroups(shard int) {
 	c.groups[shard] = spawn(c, shell.Spec[group.State, group.Command, group.Event, group.Effect]{
 		ID: "group-" + strconv.Itoa(shard), Machine: group.Machine(), Level: slog.LevelInfo, Tick: group.Tick{},
+		Routine: routineGroupEvent,
 		Timer:   func(f group.Effect) (int64, bool) { t, ok := f.(group.ArmTimer); return t.At, ok },
 		Perform: func(f group.Effect) { panic(fmt.Sprintf("control: unknown group effect %T", f)) },
 		Observe: c.MetadataSync().GroupEvent,

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"lockstep/actors/core/group"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/registration"
 )
@@ -13,6 +14,12 @@ func routineMirrorEvent(ev mirror.Event) bool {
 	default:
 		return false
 	}
+}
+
+// routineGroupEvent selects offset commits, of which there can be thousands a second.
+func routineGroupEvent(ev group.Event) bool {
+	_, commit := ev.(group.OffsetsStored)
+	return commit
 }
 
 func routineRegistrationEvent(ev registration.Event) bool {
