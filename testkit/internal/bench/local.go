@@ -54,12 +54,13 @@ func (r run) local(replicas ...int32) {
 	for _, batch := range []batchSize{smallBatches, largeBatches} {
 		results := make([]localSamples, len(systems))
 		backlog := min(int(r.Sample.Seconds()*float64(batch.backlog)), maxFloodRecords)
-		wait := r.profile(fmt.Sprintf("local-rf%d-%d", rf, batch.bytes), r.allRounds()*time.Duration(len(systems))*2/3, sites...)
 		r.interleave(len(systems), func(i int) {
+			if i < ours {
+				defer r.profile(fmt.Sprintf("local-rf%d-%d", rf, batch.bytes), r.Sample/2, sites[i])()
+			}
 			r.fillAndRead(systems[i], batch, r.Sample/2, backlog, &results[i])
 			r.settle(systems[i])
 		})
-		wait()
 		prefix := fmt.Sprintf("RF %d, %s batches: ", rf, batch.name)
 		// The targets are those of one process and of three nodes.
 		compare := func(systems []system, group, what, unit string, targets [2]row, pick func(localSamples) samples) {

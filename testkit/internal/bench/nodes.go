@@ -70,22 +70,30 @@ func (r run) startNodePair() pair {
 
 // commits compares the rate of offset commits in the two modes.
 func (r run) commits() {
-	const groups = 64
 	single := dc.Start(r.job, r.spec("east"))
 	sites, systems := []*dc.Datacenter{single}, []system{{cluster: single, name: "one process", pids: []int{single.PID}, replicas: []int32{1, 2, 3}}}
 	if r.multiNode {
 		site, s := r.startNodeSystem(3)
 		sites, systems = append(sites, site), append(systems, s)
 	}
+	for _, s := range systems {
+		r.createNamedTopic(s, "orders")
+	}
+	// Few clients are limited by the latency of a commit, and many by CPU.
+	for _, groups := range []int{64, 256} {
+		r.compareCommits(groups, sites, systems)
+	}
+}
+
+func (r run) compareCommits(groups int, sites []*dc.Datacenter, systems []system) {
 	clients := make([][]*kadm.Client, len(systems))
 	for i, s := range systems {
-		r.createNamedTopic(s, "orders")
 		for range groups {
 			clients[i] = append(clients[i], kadm.NewClient(r.client(s)))
 		}
 		r.commitFor(r.Sample/10, clients[i]) // connects and creates the groups
 	}
-	defer r.profile("commits", r.allRounds(), sites...)()
+	defer r.profile(fmt.Sprint("commits-", groups), r.allRounds(), sites...)()
 	rates, p99, cpu := make([]samples, len(systems)), make([]samples, len(systems)), make([]samples, len(systems))
 	r.interleave(len(systems), func(i int) {
 		before, start := r.cpuTime(systems[i]), time.Now()
@@ -97,7 +105,7 @@ func (r run) commits() {
 	for i, s := range systems {
 		name := fmt.Sprintf("%d groups, %s: ", groups, s.name)
 		rate := newRow("commits", name+"offset commits", "commits/s", rates[i])
-		if sites[i] != single {
+		if sites[i].Nodes != nil {
 			rate = rate.atLeast(5000)
 		}
 		r.add(rate)
