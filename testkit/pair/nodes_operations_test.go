@@ -104,6 +104,9 @@ func TestNodeOperationsLoseNothing(t *testing.T) {
 	d.Node(4).Restart(t)
 	await(balanced)
 	load.AwaitMore(t, 20)
+	if failed, err := load.Failed(); failed > 0 {
+		t.Errorf("%d produces failed: %v", failed, err)
+	}
 	load.Finish(t)
 	load.Check(t, d)
 }
