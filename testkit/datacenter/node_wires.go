@@ -1,10 +1,15 @@
 package datacenter
 
 import (
+	"bytes"
 	"cmp"
+	"errors"
 	"net"
 	"slices"
 	"strings"
+	"syscall"
+
+	"github.com/fxamacker/cbor/v2"
 
 	"lockstep/testkit/wire"
 )
@@ -47,7 +52,10 @@ func (s *site) proxy(t T, n *Node, others []*Node) {
 		s.links = append(s.links, peerLink{n, other, open(loopback(other.PeerPort), nil)}, peerLink{other, n, open(loopback(n.PeerPort), nil)})
 	}
 	fork, err := wire.NewFork(loopback(Ports(t, 1)), func(c net.Conn) (string, bool) {
-		if found := s.peerWires(func(l peerLink) bool { return l.to == n && opened(int(l.from.pid.Load()), c) }); len(found) > 0 {
+		id, named := dialerID(c)
+		if found := s.peerWires(func(l peerLink) bool {
+			return l.to == n && (l.from.ID == id || !named && opened(int(l.from.pid.Load()), c))
+		}); len(found) > 0 {
 			return found[0].Address(), true
 		}
 		return "", false
@@ -57,6 +65,24 @@ func (s *site) proxy(t T, n *Node, others []*Node) {
 	}
 	s.owner.Cleanup(fork.End)
 	n.Args = append(n.Args, "--peer-advertise", fork.Address())
+}
+
+// dialerID peeks at a plaintext handshake. Finding the caller in /proc also works with TLS, but is slow enough on a
+// busy machine to make handshakes time out.
+func dialerID(c net.Conn) (id int32, ok bool) {
+	raw, err := c.(*net.TCPConn).SyscallConn()
+	if err != nil {
+		return 0, false
+	}
+	first, n := make([]byte, 1024), 0
+	_ = raw.Read(func(fd uintptr) bool {
+		n, _, err = syscall.Recvfrom(int(fd), first, syscall.MSG_PEEK)
+		return !errors.Is(err, syscall.EAGAIN)
+	})
+	_, body, _ := bytes.Cut(first[:max(n, 0)], []byte("lockstep-peer/1"))
+	var hello struct{ From int32 }
+	err = cbor.Unmarshal(body, &hello)
+	return hello.From, err == nil
 }
 
 func (s *site) peerWires(match func(peerLink) bool) (wires []*wire.Wire) {

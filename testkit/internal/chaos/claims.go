@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/protocol/admin"
-	"lockstep/protocol/client"
 	dc "lockstep/testkit/datacenter"
 )
 
@@ -29,7 +28,7 @@ func (c Claims) String() string {
 // before the claimed time for an offset that the destination's log has not reached. All processes share one clock.
 type claimWatcher struct {
 	t      dc.T
-	nodes  []string
+	nodes  []kmsg.Requestor
 	acks   *Acks
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup
@@ -40,10 +39,13 @@ type claimWatcher struct {
 
 func watchClaims(t dc.T, nodes []string, acks *Acks) *claimWatcher {
 	ctx, cancel := context.WithCancel(t.Context())
-	w := &claimWatcher{t: t, nodes: nodes, acks: acks, cancel: cancel}
+	w := &claimWatcher{t: t, acks: acks, cancel: cancel}
 	t.Cleanup(func() { w.stop() })
 	for _, address := range nodes {
-		node := adminOf(t, address)
+		w.nodes = append(w.nodes, nodeClient(t, address))
+	}
+	for _, address := range nodes {
+		node := admin.Over(nodeClient(t, address), nil) // its own connection, because it may wait for a controller
 		w.tasks.Go(func() {
 			for ; ctx.Err() == nil; time.Sleep(claimInterval) {
 				w.sample(ctx, node)
@@ -53,14 +55,14 @@ func watchClaims(t dc.T, nodes []string, acks *Acks) *claimWatcher {
 	return w
 }
 
-// adminOf returns a client that asks only the node at address.
-func adminOf(t dc.T, address string) *admin.Client {
+// nodeClient returns a client that asks only the node at address.
+func nodeClient(t dc.T, address string) kmsg.Requestor {
 	cl, err := admin.New([]string{address})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(cl.Close)
-	return admin.Over(cl.Kafka.SeedBrokers()[0], nil)
+	return cl.Kafka.SeedBrokers()[0]
 }
 
 func (w *claimWatcher) stop() Claims {
@@ -123,8 +125,8 @@ func owedOffsets(topics []dc.Described, asked time.Time, acks *Acks) map[partiti
 // readEnds raises ends to those of the leaders' logs, uncommitted records included. It reports whether all nodes responded.
 func (w *claimWatcher) readEnds(ctx context.Context, ends map[partition]int64) (complete bool) {
 	complete = true
-	for _, address := range w.nodes {
-		response, err := askEnds(ctx, address)
+	for _, node := range w.nodes {
+		response, err := askEnds(ctx, node)
 		if err != nil {
 			complete = false
 			continue
@@ -140,17 +142,12 @@ func (w *claimWatcher) readEnds(ctx context.Context, ends map[partition]int64) (
 	return complete
 }
 
-func askEnds(ctx context.Context, address string) (*kmsg.OffsetForLeaderEpochResponse, error) {
-	conn, err := client.Dial(ctx, address, client.Options{ClientID: "claims"})
+func askEnds(ctx context.Context, node kmsg.Requestor) (*kmsg.OffsetForLeaderEpochResponse, error) {
+	metadata, err := new(kmsg.MetadataRequest).RequestWith(ctx, node)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = conn.Close() }()
-	metadata, err := client.Do[*kmsg.MetadataResponse](ctx, conn, &kmsg.MetadataRequest{Version: 9})
-	if err != nil {
-		return nil, err
-	}
-	request := &kmsg.OffsetForLeaderEpochRequest{Version: 3, ReplicaID: -1}
+	request := &kmsg.OffsetForLeaderEpochRequest{ReplicaID: -1}
 	for _, topic := range metadata.Topics {
 		asked := kmsg.OffsetForLeaderEpochRequestTopic{Topic: *topic.Topic}
 		for _, p := range topic.Partitions {
@@ -159,5 +156,5 @@ func askEnds(ctx context.Context, address string) (*kmsg.OffsetForLeaderEpochRes
 		}
 		request.Topics = append(request.Topics, asked)
 	}
-	return client.Do[*kmsg.OffsetForLeaderEpochResponse](ctx, conn, request)
+	return request.RequestWith(ctx, node)
 }

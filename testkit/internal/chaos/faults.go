@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/protocol/admin"
 	dc "lockstep/testkit/datacenter"
 	"lockstep/testkit/wire"
 )
@@ -195,7 +196,7 @@ func (i *injection) release(nodes []*dc.Node, more []*wire.Wire) {
 		w.Hold(wire.Up, true)
 		w.Hold(wire.Down, true)
 	}
-	operator := adminOf(i.t, nodes[0].Bootstrap()[0])
+	operator := admin.Over(nodeClient(i.t, nodes[0].Bootstrap()[0]), nil)
 	dc.Eventually(i.t, "the source releases the mirror", func() (string, bool) {
 		ctx, cancel := context.WithTimeout(i.t.Context(), 30*time.Second)
 		defer cancel()

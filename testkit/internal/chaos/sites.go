@@ -115,6 +115,9 @@ func (s *Sites) AwaitHealthy() {
 	for _, site := range s.all {
 		dc.Eventually(s.t, "all replicas of "+site.Cluster+" are in sync", func() (string, bool) {
 			err := s.checkReplicas(site)
+			if err != nil {
+				time.Sleep(200 * time.Millisecond) // each attempt opens many connections
+			}
 			return fmt.Sprint(err), err == nil
 		})
 	}
