@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
 	"lockstep/testkit/binaries"
@@ -71,13 +73,10 @@ func (r run) startNodePair() pair {
 // commits compares the rate of offset commits in the two modes.
 func (r run) commits() {
 	single := dc.Start(r.job, r.spec("east"))
-	sites, systems := []*dc.Datacenter{single}, []system{{cluster: single, name: "one process", pids: []int{single.PID}, replicas: []int32{1, 2, 3}}}
+	sites, systems := []*dc.Datacenter{single}, []system{{cluster: single, name: "one process", pids: []int{single.PID}}}
 	if r.multiNode {
 		site, s := r.startNodeSystem(3)
 		sites, systems = append(sites, site), append(systems, s)
-	}
-	for _, s := range systems {
-		r.createNamedTopic(s, "orders")
 	}
 	// Few clients are limited by the latency of a commit, and many by CPU.
 	for _, groups := range []int{64, 256} {
@@ -86,10 +85,12 @@ func (r run) commits() {
 }
 
 func (r run) compareCommits(groups int, sites []*dc.Datacenter, systems []system) {
-	clients := make([][]*kadm.Client, len(systems))
+	clients := make([][]committer, len(systems))
 	for i, s := range systems {
-		for range groups {
-			clients[i] = append(clients[i], kadm.NewClient(r.client(s)))
+		topic, err := kadm.NewClient(r.client(s)).CreateTopic(r.job.Context(), 1, 3, nil, fmt.Sprint("orders-", groups))
+		r.check("create a topic", err)
+		for group := range groups {
+			clients[i] = append(clients[i], committer{r.client(s), fmt.Sprint("group-", group), topic})
 		}
 		r.commitFor(r.Sample/10, clients[i]) // connects and creates the groups
 	}
@@ -114,20 +115,35 @@ func (r run) compareCommits(groups int, sites []*dc.Datacenter, systems []system
 	}
 }
 
+// committer builds its own requests, because kadm would look up the topic's id for each.
+type committer struct {
+	client *kgo.Client
+	group  string
+	topic  kadm.CreateTopicResponse
+}
+
+func (c committer) commit(ctx context.Context, offset int64) error {
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group, req.Topics = c.group, []kmsg.OffsetCommitRequestTopic{{Topic: c.topic.Topic, TopicID: c.topic.ID,
+		Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}}
+	resp, err := req.RequestWith(ctx, c.client)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+}
+
 // commitFor has each client commit one partition for its own group, one request at a time. It returns the latencies in ms.
-func (r run) commitFor(length time.Duration, clients []*kadm.Client) samples {
+func (r run) commitFor(length time.Duration, clients []committer) samples {
 	ctx, cancel := context.WithTimeout(r.job.Context(), length+dc.Patience)
 	defer cancel()
 	var committers errgroup.Group
 	latencies, deadline := make([]samples, len(clients)), time.Now().Add(length)
 	for i, client := range clients {
 		committers.Go(func() error {
-			group := fmt.Sprint("group-", i)
 			for offset := int64(0); offset == 0 || time.Now().Before(deadline); offset++ {
-				var offsets kadm.Offsets
-				offsets.AddOffset("orders", 0, offset, -1)
 				start := time.Now()
-				if err := client.CommitAllOffsets(ctx, group, offsets); err != nil {
+				if err := client.commit(ctx, offset); err != nil {
 					return err
 				}
 				latencies[i] = append(latencies[i], milliseconds(time.Since(start)))
@@ -147,7 +163,9 @@ func (r run) perNode(nodes int) {
 	r.check("create a topic", err)
 	// Without a linger, a site that responds sooner would get more and smaller batches.
 	send := r.producer(site, "orders", partitions, kgo.ProducerLinger(20*time.Millisecond))
-	r.latencies(send, rate) // a new volume starts with small segments
+	for range 2 { // a new volume starts with small segments
+		r.latencies(send, rate)
+	}
 	defer r.profile(fmt.Sprint("nodes-", nodes), r.allRounds(), site)()
 	var sent, received, written, cpu, busiest, etcd samples
 	for range r.Rounds {
