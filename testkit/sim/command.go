@@ -15,28 +15,32 @@ import (
 // Command is `testkit sim`.
 type Command struct {
 	One   oneCommand   `cmd:"" default:"withargs" help:"Run one seed or a replay file."`
-	Smoke smokeCommand `cmd:"" help:"Run the fixed seeds and one random seed (about 40 s of CPU)."`
+	Smoke smokeCommand `cmd:"" help:"Run the fixed seeds and the scenarios (about a minute of CPU)."`
 	Night nightCommand `cmd:"" help:"Run random seeds on all cores and print a summary."`
 }
 
 type oneCommand struct {
-	Seed   string `help:"Seed, decimal or 0x… By default a random seed is picked and printed."`
-	Ticks  int64  `default:"60000" help:"Simulated ms with faults; healing comes after."`
-	Replay string `help:"Play this file instead." type:"existingfile"`
-	Whole  bool   `help:"Print the full trace of a violation instead of its last 60 lines."`
-	Quiet  bool   `help:"Do not print the trace of a passing run."`
-	Off    string `help:"Switch this rule off first, as in requireMirrorTerm. Only in a build with -tags mutants."`
+	Seed      string `help:"Seed, decimal or 0x… By default a random seed is picked and printed."`
+	Ticks     int64  `default:"60000" help:"Simulated ms with faults; healing comes after."`
+	MultiNode bool   `help:"Make one or more of the sites multi-node."`
+	Scenario  string `help:"Play this scripted scenario instead of random faults."`
+	Replay    string `help:"Play this file instead." type:"existingfile"`
+	Whole     bool   `help:"Print the full trace of a violation instead of its last 60 lines."`
+	Quiet     bool   `help:"Do not print the trace of a passing run."`
+	Off       string `help:"Switch this rule off first, as in requireMirrorTerm. Only in a build with -tags mutants."`
 }
 
 type smokeCommand struct {
-	Off   string        `help:"Disable this rule and search for a failing seed. Requires a build with -tags mutants."`
-	Seeds int           `default:"0" help:"Number of seeds; 0 runs the fixed seeds, or 2000 with --off."`
-	For   time.Duration `default:"5m" help:"With --off: time limit for the search."`
+	Off      string        `help:"Disable this rule and search for a failing seed. Requires a build with -tags mutants."`
+	Scenario string        `help:"Play only this scenario, with many seeds."`
+	Seeds    int           `default:"0" help:"Number of seeds; 0 runs the fixed seeds, or 2000 with --off."`
+	For      time.Duration `default:"5m" help:"With --off: time limit for the search."`
 }
 
 type nightCommand struct {
 	Minutes int    `default:"60" help:"Duration in wall-clock minutes."`
 	Ticks   int64  `default:"60000" help:"Simulated ms with faults, per seed."`
+	Mode    string `default:"both" enum:"both,single-process,multi-node" help:"Kinds of site: ${enum}."`
 	Workers int    `default:"0" help:"Parallel runs; 0 for one per core."`
 	From    uint64 `help:"Base seed printed by an earlier run. Random by default."`
 }
@@ -61,7 +65,7 @@ func (c *oneCommand) Run() error {
 	if again, err := withRuleOff(c.Off); again || err != nil {
 		return err
 	}
-	r := Replay{Ticks: c.Ticks}
+	r := Replay{Ticks: c.Ticks, MultiNode: c.MultiNode, Scenario: c.Scenario}
 	switch {
 	case c.Replay != "":
 		var err error
@@ -74,6 +78,9 @@ func (c *oneCommand) Run() error {
 		if _, err := fmt.Sscan(c.Seed, &r.Seed); err != nil {
 			return fmt.Errorf("--seed=%q is not a number", c.Seed)
 		}
+	}
+	if err := checkScenario(r.Scenario); err != nil {
+		return err
 	}
 	fmt.Printf("seed %#x, %d ticks, %s %s/%s\n", r.Seed, r.Ticks, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	result := play(r)

@@ -27,6 +27,11 @@ const (
 	coverRejoin
 	coverSeamDelay
 	coverSeamDrop
+	coverNewTerm
+	coverShutdown
+	coverRollback
+	coverUnknownOutcome
+	coverZeroRPO
 )
 
 var coverageNames = [...]string{
@@ -48,6 +53,11 @@ var coverageNames = [...]string{
 	coverRejoin:         "control quorum: volumes reopened",
 	coverSeamDelay:      "seams: messages delayed",
 	coverSeamDrop:       "seams: messages dropped",
+	coverNewTerm:        "nodes: controllers replaced",
+	coverShutdown:       "nodes: clean shutdowns",
+	coverRollback:       "nodes: disks rolled back",
+	coverUnknownOutcome: "etcd: unknown outcomes",
+	coverZeroRPO:        "claims of RPO 0 checked",
 }
 
 func (w *world) cover(f feature) { w.coverage[f]++ }

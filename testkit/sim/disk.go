@@ -26,6 +26,11 @@ type disk struct {
 	slow    int64     // until then syncs take long
 	wiped   bool      // it was replaced by an empty one, and the controller does not know yet
 	life    int       // counts crashes, which cancel the sync under way
+
+	keepsHistory bool
+	history      []written // all that is synced, for rollbacks
+	rolledBack   bool
+	replacements byte
 }
 
 // written is one call of a journal, which becomes durable as a whole or not at all.
@@ -33,7 +38,8 @@ type written struct {
 	stream  *diskStream
 	entries []core.Entry
 	seq     journal.Seq
-	apply   func()
+	at      int64
+	apply   func(journal.Journal)
 	done    journal.Done
 }
 
@@ -135,14 +141,30 @@ func (d *disk) synced() {
 }
 
 func (d *disk) persist(group []written) {
+	if d.keepsHistory {
+		d.history = append(d.history, group...)
+	}
 	for _, one := range group {
-		one.apply()
+		one.apply(d.content)
 		one.stream.synced = one.seq
 		for _, e := range one.entries {
 			one.stream.disk = index(one.stream.disk, e)
 		}
 	}
 	d.content.Sync()
+}
+
+// rollBack undoes the writes since an instant.
+func (d *disk) rollBack(to int64) {
+	kept := slices.DeleteFunc(d.history, func(one written) bool { return one.at >= to })
+	d.content, d.history = memory.New(memory.Options{Manual: true}), nil
+	for _, s := range d.streams {
+		*s = diskStream{}
+	}
+	d.persist(kept)
+	for _, s := range d.streams {
+		s.batches = slices.Clip(s.disk)
+	}
 }
 
 // index applies one entry to a list of batches. Lists that were handed out keep what they had.

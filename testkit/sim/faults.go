@@ -19,6 +19,8 @@ type faults struct {
 	done     map[string]int // injected, by kind
 	armed    []planned      // faults that wait for their window
 	laggards []*laggard
+	// These, if set, take over the delivery of ISR proposals and of transactional batches.
+	holdsProposal, holdsVerifiedBatch func(deliver func())
 }
 
 // planned is one fault. What it hits is drawn from a stream of its name when it happens.
@@ -31,6 +33,9 @@ type planned struct {
 // newFaults draws the plan over the safety phase of a run, without what was dropped.
 func newFaults(w *world, until int64, dropped []string) *faults {
 	f := &faults{world: w, done: map[string]int{}}
+	if w.options.Scenario != "" {
+		return f
+	}
 	for _, kind := range Kinds {
 		rate, on := w.options.Rates[kind]
 		if !on || slices.Contains(dropped, kind) {
@@ -79,12 +84,18 @@ func (f *faults) inject(p planned) {
 	w := f.world
 	r := stream(w.seed, "fault/%s", p.Name)
 	s := pick(r, w.sites)
+	for slices.Contains(nodeKinds, p.Kind) && !s.multiNode() {
+		s = pick(r, w.sites)
+	}
 	if s.gone {
 		return
 	}
 	f.done[p.Kind]++
 	w.mix(hashName(p.Name))
 	w.say("FAULT %s at %s", p.Name, s.id)
+	if s.multiNode() && f.injectAtNode(r, s, p.Kind) {
+		return
+	}
 	switch p.Kind {
 	case "kill":
 		if chance(r, 0.5) {
@@ -115,19 +126,13 @@ func (f *faults) inject(p planned) {
 	case "hole-to", "hole-from":
 		f.hole(r, p.Kind)
 	case "pause":
-		if home := s.alive(); home != nil {
-			home.pausedUntil = max(home.pausedUntil, s.stall(logUniform(r, 50*ms, 15*sec)))
-		}
+		s.machines[0].pause(logUniform(r, 50*ms, 15*sec))
 	case "hold-image":
 		if home := s.serving(); home != nil {
 			pick(r, home.brokers).holdImage(logUniform(r, 10*ms, 10*sec))
 		}
 	case "starve":
-		if home := s.alive(); home != nil && len(home.boxes) > 0 {
-			for range 1 + len(home.boxes)/16 { // most actors are idle coordinator shards
-				pick(r, home.boxes).slow = s.stall(within(r, 100*ms, 5*sec))
-			}
-		}
+		f.starve(r, s.alive())
 	case "panic":
 		f.panics(r, s)
 	case "usurp":
@@ -137,7 +142,7 @@ func (f *faults) inject(p planned) {
 	case "isr-removal":
 		f.lag(r, s)
 	case "clock-step":
-		s.offset += within(r, 1, 30_000)
+		s.machines[0].offset += within(r, 1, 30_000)
 	case "release":
 		f.release(r)
 	case "alter":
@@ -171,6 +176,15 @@ func (f *faults) inject(p planned) {
 	}
 }
 
+func (f *faults) starve(r *rand.Rand, p *process) {
+	if p == nil || len(p.boxes) == 0 {
+		return
+	}
+	for range 1 + len(p.boxes)/16 { // most actors are idle coordinator shards
+		pick(r, p.boxes).slow = p.site.stall(within(r, 100*ms, 5*sec))
+	}
+}
+
 // link picks the way of one destination.
 func (f *faults) link(r *rand.Rand) *link {
 	w := f.world
@@ -178,6 +192,11 @@ func (f *faults) link(r *rand.Rand) *link {
 }
 
 func (f *faults) kill(r *rand.Rand, s *site) {
+	if s.multiNode() {
+		one := pick(r, s.machines)
+		f.killNodes(r, pick(r, [][]*machine{{one}, {one}, {s.proc.machine}, one.peers(), s.machines}))
+		return
+	}
 	if s.alive() == nil {
 		return
 	}

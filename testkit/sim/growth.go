@@ -47,6 +47,9 @@ func (w *world) usePartition(s *site, id core.PartitionID) {
 		w.load.addProducer(s, id)
 	}
 	w.load.addConsumer(s, id)
+	if topic, known := s.proc.newest.Topic(id.Topic); known && s.multiNode() {
+		w.load.watchLatestOffset(topic, id)
+	}
 }
 
 // consumePartition begins to read a partition of a mirror once it is there.

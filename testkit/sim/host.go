@@ -17,7 +17,8 @@ type host struct {
 	shell.Simulator // a process supplies the methods for actors; a client has no actors
 
 	world       *world
-	site        *site // nil for a client, which is next to whichever site it dials
+	site        *site    // nil for a client, which is next to whichever site it dials
+	machine     *machine // likewise nil
 	env         shell.Env
 	random      *rand.Rand
 	dead        bool
@@ -130,12 +131,12 @@ func (h *host) sleep(d int64) {
 
 func (h *host) Uint64() uint64 { return h.random.Uint64() }
 
-// Now drifts with the site's clock but never steps, like the monotonic reading of a real time.Time.
+// Now drifts with the machine's clock but never steps, like the monotonic reading of a real time.Time.
 func (h *host) Now() time.Time {
 	if h.site == nil {
 		return time.Unix(0, epoch*ms+h.world.now)
 	}
-	return time.Unix(0, epoch*ms+h.site.stretch(h.world.now))
+	return time.Unix(0, epoch*ms+h.machine.origin/1000+h.machine.stretch(h.world.now))
 }
 
 // trueDelay converts a duration on the host's clock to true time, rounding up.
@@ -144,7 +145,7 @@ func (h *host) trueDelay(d time.Duration) int64 {
 	if h.site == nil {
 		return int64(d)
 	}
-	return int64(float64(d)/(1+float64(h.site.drift)/1e6)) + us
+	return int64(float64(d)/(1+float64(h.machine.drift)/1e6)) + us
 }
 
 func (h *host) AfterFunc(d time.Duration, f func()) shell.Timer {

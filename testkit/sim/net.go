@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"lockstep/actors/core"
 	"lockstep/testkit/internal/simnats"
 )
 
@@ -77,7 +76,9 @@ func (l *link) cut(until int64) {
 	l.cutUntil = max(l.cutUntil, until)
 	l.natsDown = max(l.natsDown, until+within(l.random, 0, 2*sec))
 	n := l.world.net
-	n.nats.Disconnect(string(l.from.id))
+	for _, m := range l.from.machines {
+		n.nats.Disconnect(m.name)
+	}
 	for _, c := range n.conns {
 		if c.link == l {
 			l.world.after(l.delay(), func() { c.fail(syscall.ECONNRESET) })
@@ -87,7 +88,7 @@ func (l *link) cut(until int64) {
 
 // processDied closes the sockets of a process, as its kernel would.
 func (n *network) processDied(p *process) {
-	n.nats.Kill(string(p.site.id))
+	n.nats.Kill(p.machine.name)
 	for _, c := range slices.Clone(n.conns) {
 		if c.host == p.host {
 			_ = c.Close()
@@ -98,9 +99,9 @@ func (n *network) processDied(p *process) {
 // datagram carries one NATS message, which may be lost, repeated or late.
 func (n *network) datagram(from, to string, deliver func()) {
 	w := n.world
-	sender, receiver := w.siteNamed(core.ClusterID(from)), w.siteNamed(core.ClusterID(to))
-	l, p := n.link(sender, receiver), receiver.alive()
-	if p == nil || l.natsDown > w.now || l.swallows(sender) {
+	sender, receiver := w.machineNamed(from), w.machineNamed(to)
+	l, p := n.link(sender.site, receiver.site), receiver.alive()
+	if p == nil || l.natsDown > w.now || l.swallows(sender.site) || !sender.reaches(receiver) {
 		return
 	}
 	copies := 1
@@ -155,10 +156,10 @@ func (h *host) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if n.listeners[address] == nil {
 		return nil, refused
 	}
-	to := n.listeners[address].host.site
-	path := n.link(h.site, to)
+	to := n.listeners[address].host.machine
+	path := n.link(h.site, to.site)
 	h.env.WaitFor(time.Duration(path.delay()+path.delay()), ctx.Done())
-	for ctx.Err() == nil && (to.gone || path.blind()) {
+	for ctx.Err() == nil && (to.site.gone || path.blind() || !h.machine.reaches(to) || !to.reaches(h.machine)) {
 		h.env.WaitFor(time.Second, ctx.Done())
 	}
 	l := n.listeners[address]
@@ -224,7 +225,7 @@ func (c *conn) Write(p []byte) (int, error) {
 	if c.err != nil {
 		return 0, &net.OpError{Op: "write", Net: "tcp", Err: syscall.EPIPE}
 	}
-	if c.link.from != nil && c.address.Port >= firstClientPort && !c.streaming && opensStream(p) {
+	if c.link.from != nil && c.peer.address.Port < firstPeerPort && !c.streaming && opensStream(p) {
 		c.streaming = true
 		c.host.world.cover(coverStream)
 	}
@@ -240,9 +241,13 @@ func (c *conn) send(data []byte) {
 	}
 }
 
+func (c *conn) blocked() bool {
+	return c.link.swallows(c.host.site) || !c.host.machine.reaches(c.peer.host.machine)
+}
+
 func (c *conn) arrive() {
 	w := c.host.world
-	if c.link.swallows(c.host.site) {
+	if c.blocked() {
 		w.after(200*ms, c.arrive)
 		return
 	}
@@ -269,7 +274,7 @@ func (c *conn) Close() error {
 	if i := slices.Index(n.conns, c); i >= 0 {
 		n.conns, c.received = slices.Delete(n.conns, i, i+1), nil
 		c.fail(net.ErrClosed)
-		if c.abort && len(c.inFlight) > 0 && c.link.swallows(c.host.site) {
+		if c.abort && len(c.inFlight) > 0 && c.blocked() {
 			c.inFlight[0].data = nil
 		}
 		c.send(nil)

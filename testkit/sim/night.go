@@ -30,7 +30,7 @@ type tally struct {
 	faults     map[string]int
 	violations []Result
 	twice      int
-	mismatches []uint64
+	mismatches []Replay
 }
 
 func newTally(limit time.Duration) *tally {
@@ -45,11 +45,11 @@ func workers(n int) int {
 }
 
 // play runs seeds until there are no more, the time is over or a run fails. It returns the first that failed.
-func (t *tally) play(workers int, ticks int64, seed func(int) (uint64, bool)) *Result {
+func (t *tally) play(workers int, nth func(int) (Replay, bool)) *Result {
 	var all sync.WaitGroup
 	for range workers {
 		all.Go(func() {
-			for t.one(ticks, seed) {
+			for t.one(nth) {
 			}
 		})
 	}
@@ -61,17 +61,17 @@ func (t *tally) play(workers int, ticks int64, seed func(int) (uint64, bool)) *R
 	return &t.violations[0]
 }
 
-func (t *tally) one(ticks int64, seed func(int) (uint64, bool)) bool {
+func (t *tally) one(nth func(int) (Replay, bool)) bool {
 	t.mu.Lock()
 	i := t.next
 	t.next++
 	over := len(t.violations) >= t.most || time.Since(t.began) >= t.limit
 	t.mu.Unlock()
-	s, more := seed(i)
+	s, more := nth(i)
 	if over || !more {
 		return false
 	}
-	r := play(Replay{Seed: s, Ticks: ticks})
+	r := play(s)
 	same := true
 	again := i%determinismEvery == 0
 	if again {
@@ -98,7 +98,7 @@ func (t *tally) one(ticks int64, seed func(int) (uint64, bool)) bool {
 	if r.Violation != nil {
 		t.violations = append(t.violations, r)
 		if t.tell {
-			fmt.Fprintf(os.Stderr, "seed %#x: %s\n", r.Seed, r.Violation)
+			fmt.Fprintf(os.Stderr, "%s: %s\n", r.flags(), r.Violation)
 		}
 	}
 	return true
@@ -146,7 +146,7 @@ func (t *tally) print(out io.Writer) {
 
 func (t *tally) verdict() error {
 	if len(t.mismatches) > 0 {
-		return fmt.Errorf("seed %#x is not the same run twice: something depends on time, an address or the order of a map", t.mismatches[0])
+		return fmt.Errorf("%s is not the same run twice: something depends on time, an address or the order of a map", t.mismatches[0].flags())
 	}
 	return nil
 }
@@ -176,7 +176,9 @@ func (c *nightCommand) Run() error {
 			}
 		}
 	}()
-	failed := t.play(workers(c.Workers), c.Ticks, func(i int) (uint64, bool) { return splitmix(first + uint64(i)), true })
+	failed := t.play(workers(c.Workers), func(i int) (Replay, bool) {
+		return Replay{Seed: splitmix(first + uint64(i)), Ticks: c.Ticks, MultiNode: c.Mode == "multi-node" || c.Mode == "both" && i%3 == 0}, true
+	})
 	close(stop)
 	<-done
 	t.print(os.Stdout)
@@ -185,7 +187,7 @@ func (c *nightCommand) Run() error {
 	}
 	told := map[string]bool{}
 	for _, r := range t.violations {
-		fmt.Printf("seed %#x: %s\n", r.Seed, r.Violation)
+		fmt.Printf("%s: %s\n", r.flags(), r.Violation)
 		if told[r.Violation.ID] {
 			continue // one of a kind is explained
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 
 	"lockstep/actors/core/partition"
@@ -37,6 +38,12 @@ type Options struct {
 	Rates         map[string]float64 // faults per simulated minute, by kind; absent: off
 	Disaster      bool               // the source is lost for good, and a destination takes over
 	StopAlive     bool               // a destination is stopped while its source lives
+
+	MultiNode      []bool // by site; nil if none is
+	NodeLease      int64  // ns
+	Skew           int64  // ns by which the wall clocks of a site's nodes can differ at the start
+	PromiseRelease bool   // releases wait for the claim lease, so destinations can show "RPO 0"
+	Scenario       string // replaces the random faults
 }
 
 // TopicOptions is one topic of the source.
@@ -49,11 +56,11 @@ type TopicOptions struct {
 }
 
 // Kinds are the faults and the operator's actions, each drawn on or off per seed.
-var Kinds = []string{
+var Kinds = append([]string{
 	"kill", "stop-broker", "poison", "slow-disk", "cut", "hole-to", "hole-from", "pause", "hold-image", "starve", "panic", "usurp", "isr-window", "clock-step",
 	"release", "alter", "grow", "hold", "forget", "wipe", "isr-removal", reassignKind, "delete-records",
 	"seam-delay", "seam-drop", "reset", "quiet",
-}
+}, nodeKinds...)
 
 // moveKinds are what an operator does once in a run, if at all: each is on in one seed of five.
 var moveKinds = []string{"switchover", "failover", "replace"}
@@ -90,7 +97,7 @@ func draw(seed uint64) Options {
 		o.Late = logUniformFloat(r, 0.003, 0.4)
 	}
 	for _, kind := range Kinds {
-		if kind == reassignKind {
+		if kind == reassignKind || slices.Contains(nodeKinds, kind) {
 			continue
 		}
 		on, rate := chance(r, 0.5), logUniformFloat(r, 0.5, 12)
@@ -124,6 +131,33 @@ func draw(seed uint64) Options {
 	return o
 }
 
+// drawNodes makes one or more of the sites multi-node.
+func (o *Options) drawNodes(seed uint64) {
+	r := stream(seed, "options/nodes")
+	o.Destinations = min(o.Destinations, 2)
+	o.Brokers, o.RTT = o.Brokers[:o.Destinations+1], o.RTT[:o.Destinations]
+	o.MultiNode = pick(r, [][]bool{{true, true, false}, {true, false, true}, {false, true, false}})[:len(o.Brokers)]
+	o.NodeLease, o.Skew, o.PromiseRelease = within(r, 2, 4)*sec, logUniform(r, ms, 5*sec), chance(r, 0.6)
+	for i, multi := range o.MultiNode {
+		if multi {
+			o.Brokers[i] = max(o.Brokers[i], 3)
+		}
+	}
+	for i := range o.Topics {
+		if o.MultiNode[0] && chance(r, 0.6) {
+			o.Topics[i].Replication, o.Topics[i].MinISR = 3, 2
+		}
+	}
+	for kind := range o.Rates {
+		o.Rates[kind] /= 2 // each outage lasts a lease longer, and a site that is always down proves little
+	}
+	for _, kind := range nodeKinds {
+		if on, rate := chance(r, 0.5), logUniformFloat(r, 0.5, 6); on {
+			o.Rates[kind] = rate
+		}
+	}
+}
+
 func logUniform(r *rand.Rand, low, high int64) int64 {
 	return int64(logUniformFloat(r, float64(low), float64(high)))
 }
@@ -134,7 +168,10 @@ func logUniformFloat(r *rand.Rand, low, high float64) float64 {
 
 func (o Options) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s; fetch window %d, queued seams %v; ", cmp.Or(o.Story, "replication"), o.FetchWindow, o.QueuedSeams)
+	fmt.Fprintf(&b, "%s; fetch window %d, queued seams %v; ", cmp.Or(o.Scenario, o.Story, "replication"), o.FetchWindow, o.QueuedSeams)
+	if o.MultiNode != nil {
+		fmt.Fprintf(&b, "multi-node %v, node lease %ds, skew %dms, promised releases %v; ", o.MultiNode, o.NodeLease/sec, o.Skew/ms, o.PromiseRelease)
+	}
 	fmt.Fprintf(&b, "%d destinations, brokers %v, lease %ds, scheduler %d, rtt", o.Destinations, o.Brokers, o.Lease/sec, o.Scheduler)
 	for _, rtt := range o.RTT {
 		fmt.Fprintf(&b, " %.1fms", float64(rtt)/1e6)

@@ -20,6 +20,8 @@ type oracle struct {
 	keys       map[moveKey]*keyTruth
 	wholly     map[int]core.ReleaseNumber // newest release of a whole mirror, by site
 	counts     Counts
+
+	nextClaimCheck int64
 }
 
 // truth is what is known of one partition over all clusters that hold it.
@@ -176,6 +178,7 @@ func (o *oracle) acked(r *replica, one batch.Batch, acks int16, base core.Offset
 	}
 	t.acks = append(t.acks, a)
 	o.ackedAfterMove(t, &a)
+	o.checkUngatedAck(&a)
 	o.writesTooEarly(t, r.broker.home, base)
 	for s := range w.sites {
 		if a.owed&siteBit(s) != 0 {
@@ -203,7 +206,7 @@ func (o *oracle) electable(s *site, id core.PartitionID) (list []core.ReplicaID,
 		return nil, false
 	}
 	p, known := s.proc.newest.Partition(id)
-	return s.intact(p.ISR), known
+	return s.intact(p), known
 }
 
 // onDisk is what a broker of a site durably holds of a partition.
@@ -293,7 +296,11 @@ func (o *oracle) published(p *process, before *image.Image, facts []image.Fact) 
 			if len(now.ISR) < int(now.MinISR) {
 				t.under |= siteBit(p.site.index)
 			}
-			for _, broker := range now.ISR {
+			isr := now.ISR
+			if p.site.multiNode() {
+				isr = p.site.intact(now)
+			}
+			for _, broker := range isr {
 				if now.Leader != was.Leader || !slices.Contains(was.ISR, broker) {
 					o.checkMember(t, p.site, broker, "when it became electable")
 				}
@@ -327,7 +334,7 @@ func (o *oracle) highwaterEvent(r *replica, ev highwater.Event) {
 	switch e := ev.(type) {
 	case highwater.LeaderBegan:
 		r.truth = replicaTruth{stated: core.Unknown, checked: r.truth.checked}
-		if e.Started.Mode != highwater.Mirroring {
+		if e.Started.Mode != highwater.Mirroring && !r.superseded(e.Started.Epoch) {
 			o.leads(t, r)
 		}
 	case highwater.WeakAckCounted:

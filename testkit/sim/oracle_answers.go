@@ -6,6 +6,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/partition"
 	"lockstep/protocol/batch"
 	"lockstep/protocol/perr"
@@ -16,7 +17,8 @@ type attempt struct {
 	home    *process
 	leader  *broker
 	one     *sending
-	sent    int64 // true time
+	image   *image.Image // the newest when it was sent
+	sent    int64        // true time
 	timeout int64
 	acks    int16
 	weak    partition.WeakAcks
@@ -45,7 +47,7 @@ func (o *oracle) overdue(a *attempt, id core.PartitionID) {
 func (o *oracle) answers(a *attempt, id core.PartitionID, code perr.Code) {
 	switch code {
 	case perr.RequestTimedOut, perr.MirrorSyncReplicationTimeout:
-		if waited := a.home.site.stretch(o.world.now - a.sent); waited < a.timeout*9/10-ms {
+		if waited := a.home.machine.stretch(o.world.now - a.sent); waited < a.timeout*9/10-ms {
 			o.world.found("I09", "a produce to %s times out after %d ms of %d", id, waited/ms, a.timeout/ms)
 		}
 	case perr.NotEnoughReplicas, perr.InvalidRequiredAcks, perr.ReadOnlyTopic, perr.LeaderNotAvailable, perr.UnknownTopicOrPartition, perr.UnknownTopicId:

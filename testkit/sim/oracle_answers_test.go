@@ -15,7 +15,7 @@ import (
 
 // leads is a replica at the source whose machines do nothing.
 func (w *world) leads(id core.PartitionID) *replica {
-	p := newProcess(w.sites[0])
+	p := newProcess(w.sites[0].machines[0])
 	w.sites[0].proc, p.ready = p, true
 	p.newest = image.ApplyAll(image.Empty(), []image.Fact{image.TopicChanged{Topic: image.Topic{ID: id.Topic, Partitions: []image.Partition{{Leader: 1, ISR: []core.ReplicaID{1}}}}}})
 	r := p.replicaNamed(string(p.site.stream(1, id)))

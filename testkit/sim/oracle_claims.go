@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
@@ -50,6 +51,10 @@ func (o *oracle) claims() {
 				o.wants(s, t)
 				if t.Effective != mirror.TypeSync {
 					continue
+				}
+				if t.ZeroRPO {
+					t.T.Clock = math.MaxInt64
+					o.world.cover(coverZeroRPO)
 				}
 				for i := 0; ; i++ { // also partitions that the destination does not know of
 					id := core.PartitionID{Topic: t.Topic, Index: int32(i)}

@@ -17,7 +17,7 @@ func TestAWriteNobodyMirrorsIsNoticed(t *testing.T) {
 	one := image.ApplyAll(image.Empty(), []image.Fact{image.TopicChanged{Topic: topic},
 		image.RegistrationsChanged{ID: id.Topic, Registrations: image.Registrations{Gates: []image.Gate{gate}}}})
 	topic.Partitions = make([]image.Partition, 2)
-	p := &process{host: &host{site: w.sites[0]}, newest: image.ApplyAll(one, []image.Fact{image.TopicChanged{Topic: topic}})}
+	p := &process{host: &host{site: w.sites[0]}, siteView: &siteView{newest: image.ApplyAll(one, []image.Fact{image.TopicChanged{Topic: topic}})}}
 	w.oracle.grew(p, one, topic)
 	truth := w.oracle.truth(id)
 	w.oracle.writesTooEarly(truth, p, 0)
@@ -27,7 +27,7 @@ func TestAWriteNobodyMirrorsIsNoticed(t *testing.T) {
 	w.oracle.claimed(d, id, 6)
 	w.wants(t, "I35")
 
-	w.oracle.grew(&process{host: &host{site: d}, newest: p.newest}, one, topic)
+	w.oracle.grew(&process{host: &host{site: d}, siteView: p.siteView}, one, topic)
 	w.oracle.writesTooEarly(truth, p, 0)
 	w.wants(t, "")
 	truth.made = 0

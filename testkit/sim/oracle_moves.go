@@ -20,7 +20,7 @@ type moveTruth struct {
 
 	ends    map[int32][]core.Offset  // by partition: where the source said it ends, as often as it said so
 	decided []registration.EndRecord // decided by the source's process of that life, not on disk yet; a partition may be there twice
-	life    int
+	life    int64
 }
 
 type gateTruth struct {
@@ -84,8 +84,8 @@ func (o *oracle) ledgerMoves(p *process, ev registration.Event) {
 		if d := o.world.siteNamed(e.Cluster); d != nil && e.Planned {
 			m := o.move(d.index, e.Topic)
 			if len(m.ends) == 0 {
-				if m.life != p.life {
-					m.decided, m.life = nil, p.life
+				if m.life != p.number {
+					m.decided, m.life = nil, p.number
 				}
 				m.decided = append(m.decided, e.Ends...) // told one after the other, and each may be the one that is heard
 				break
@@ -124,7 +124,7 @@ func (o *oracle) handsOver(p *process, facts []image.Fact) {
 		}
 		for _, d := range o.world.sites[1:] {
 			m := o.moves[moveKey{d.index, changed.ID}]
-			if m == nil || m.decided == nil || m.life != p.life {
+			if m == nil || m.decided == nil || m.life != p.number {
 				continue
 			}
 			for _, end := range m.decided {

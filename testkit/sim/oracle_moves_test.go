@@ -35,7 +35,7 @@ func (w *world) wants(t *testing.T, id string) {
 func TestAnAckAfterAFailoverIsNoticed(t *testing.T) {
 	w := twoSites()
 	id := core.PartitionID{Topic: topicID(0)}
-	p := &process{host: &host{site: w.sites[0]}}
+	p := newProcess(w.sites[0].machines[0])
 	o, d := w.oracle, w.sites[1]
 	truth := o.truth(id)
 	o.mirrorMoves(d, mirror.CommandIssued{Topic: id.Topic})

@@ -15,7 +15,6 @@ import (
 	shipped "lockstep/actors/broker"
 	"lockstep/actors/bus"
 	"lockstep/actors/core"
-	"lockstep/actors/core/image"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/config"
 	"lockstep/clusterd/daemon"
@@ -27,23 +26,17 @@ import (
 // process is one life of clusterd, with the handles that faults and oracles need.
 type process struct {
 	*host
+	*siteView
+	hosted  *term // the newest that this process began
 	daemon  *daemon.Daemon
 	cluster *shipped.Cluster
-	control *quorum.Quorum
 	ready   bool
 	began   int64
-	life    int
 
 	boxes    []*mailbox
 	seams    map[shipped.Link]*seam
 	seamList []*seam // in order of first use
 	audits   []func()
-
-	controller   *controllerActor
-	registration *registrationActor
-	mirrors      map[core.MirrorName]*mirrorActor
-	brokers      []*broker
-	newest       *image.Image // the oracle's own fold of the published facts
 }
 
 // broker is what the simulator knows of a logical broker.
@@ -56,61 +49,86 @@ type broker struct {
 	lost     error
 }
 
-func newProcess(s *site) *process {
-	p := &process{host: s.world.newHost(fmt.Sprint(s.id, "/", s.lives)), began: s.world.now, life: s.lives, newest: image.Empty(),
-		mirrors: map[core.MirrorName]*mirrorActor{}, seams: map[shipped.Link]*seam{}}
-	p.site, p.env = s, shell.Simulated(p)
+func newProcess(m *machine) *process {
+	s := m.site
+	p := &process{host: s.world.newHost(fmt.Sprint(m.name, "/", m.lives)), siteView: s.shared, began: s.world.now, seams: map[shipped.Link]*seam{}}
+	p.site, p.machine, p.env = s, m, shell.Simulated(p)
+	if !s.multiNode() {
+		p.siteView = newSiteView(s)
+		p.number = int64(m.lives)
+	}
 	for i, d := range s.volumes {
-		p.brokers = append(p.brokers, &broker{id: core.ReplicaID(i + 1), home: p, disk: d, running: true, replicas: map[core.PartitionID]*replica{}})
+		if slices.Contains(m.disks, d) {
+			p.brokers[i] = &broker{id: core.ReplicaID(i + 1), home: p, disk: d, running: !s.multiNode(), replicas: map[core.PartitionID]*replica{}}
+		}
 	}
 	return p
 }
 
-// start opens the control quorum and runs the daemon's own wiring on it.
+// start runs the daemon's own wiring on the machine's disks.
 func (p *process) start() (err error) {
-	w, s := p.world, p.site
-	w.say("%s: process %d starts", s.id, p.life)
-	var members []quorum.Member
-	var volumes []shipped.Volume
-	for _, b := range p.brokers {
-		v := b.disk.open(p.host)
-		members = append(members, quorum.Member{ID: b.id, Journal: v})
-		volumes = append(volumes, shipped.Volume{ID: b.id, Store: v, Lossy: b.disk.wiped})
-	}
-	p.control, err = quorum.Open(members, quorum.Options{Scheduler: p})
-	if err != nil {
-		return err
-	}
-	p.daemon, err = daemon.Host(p.config(), daemon.Hosting{
-		Env: p.env, Clock: actorClock{p}, Log: p.logger(), Listen: p.listen, Exit: p.exit,
-		Cluster: s.id, Volumes: volumes, Control: p.control,
-		Reopen: func(id core.ReplicaID) (journal.Volume, bool, error) {
-			v := p.broker(id).disk.open(p.host)
-			w.cover(coverRejoin)
-			return v, false, p.control.Rejoin(id, v)
+	w, s, m := p.world, p.site, p.machine
+	w.say("%s: process %d starts", m.name, m.lives)
+	c, h := p.config(), daemon.Hosting{
+		Env: p.env, Clock: actorClock{p}, Log: p.logger(), Listen: p.listen, Exit: p.exit, Cluster: s.id,
+		Configure: func(o *shipped.Options) {
+			if o.Quarantine = s.quarantine; !s.multiNode() {
+				o.Intercept = p.intercept
+			}
 		},
-		Configure: func(o *shipped.Options) { o.Intercept, o.Quarantine = p.intercept, p.site.quarantine },
 		ConfigureBus: func(o *bus.Options) {
-			o.Listen, o.URL, o.Transport = "", simnats.URL(string(s.id)), w.net.nats.Transport(string(s.id), p.env)
+			o.Listen, o.URL, o.Transport = "", simnats.URL(m.name), w.net.nats.Transport(m.name, p.env)
 		},
 		Client: func(seeds []string) kmsg.Requestor { return newClient(p.host, w.net.listeners[seeds[0]].host.site) },
-	})
-	if err != nil {
+	}
+	if s.multiNode() {
+		h.Volumes = []shipped.Volume{{ID: m.node, Store: m.disks[0].open(p.host)}}
+		p.hostNode(&c, &h)
+	} else if err := p.openQuorum(&h); err != nil {
+		return err
+	}
+	if p.daemon, err = daemon.Host(c, h); err != nil {
 		return err
 	}
 	p.cluster, p.ready = p.daemon.Cluster(), true
-	for _, d := range s.volumes {
-		d.wiped = false // the controller has recorded which brokers are LOSSY
+	for _, b := range p.brokers {
+		if b.home == p {
+			b.running, b.disk.wiped = true, false // the controller has recorded which brokers are LOSSY
+		}
 	}
-	w.say("%s: ready", s.id)
+	w.say("%s: ready", m.name)
 	return nil
+}
+
+func (p *process) openQuorum(h *daemon.Hosting) error {
+	var members []quorum.Member
+	for _, b := range p.brokers {
+		v := b.disk.open(p.host)
+		members = append(members, quorum.Member{ID: b.id, Journal: v})
+		h.Volumes = append(h.Volumes, shipped.Volume{ID: b.id, Store: v, Lossy: b.disk.wiped})
+	}
+	control, err := quorum.Open(members, quorum.Options{Scheduler: p})
+	h.Control = control
+	h.Reopen = func(id core.ReplicaID) (journal.Volume, bool, error) {
+		v := p.broker(id).disk.open(p.host)
+		p.world.cover(coverRejoin)
+		return v, false, control.Rejoin(id, v)
+	}
+	return err
+}
+
+func (p *process) checkReplays() {
+	for _, audit := range p.audits {
+		audit()
+	}
 }
 
 func (p *process) config() config.Config {
 	return config.Config{
-		DataDir: []string{"simulated"}, Brokers: config.Count(len(p.brokers)), KafkaListen: []string{p.site.address(1)}, Durability: "fsync",
+		DataDir: []string{"simulated"}, Brokers: config.Count(len(p.machine.disks)), KafkaListen: []string{p.site.address(1)}, Durability: "fsync",
 		Set: map[string]string{
 			"lockstep.claim.lease.ms":           itoa(p.world.options.Lease / ms),
+			"lockstep.release.after.lease":      fmt.Sprint(p.world.options.PromiseRelease),
 			"log.retention.check.interval.ms":   "2000",
 			"log.cleaner.backoff.ms":            "2000",
 			"group.initial.rebalance.delay.ms":  "100",
@@ -130,15 +148,15 @@ func (p *process) logger() *slog.Logger {
 // Write adds a log line to the narrative. Request handlers recover from panics, so the log is where those show.
 func (p *process) Write(line []byte) (int, error) {
 	_, text, _ := strings.Cut(strings.TrimSpace(string(line)), "level=")
-	p.world.say("%s: %.400s", p.site.id, text)
+	p.world.say("%s: %.400s", p.machine.name, text)
 	if strings.HasPrefix(text, "ERROR") && strings.Contains(text, "panic") && !strings.Contains(text, "injectedPanic") {
-		p.world.found("I55", "%s: %s", p.site.id, text)
+		p.world.found("I55", "%s: %s", p.machine.name, text)
 	}
 	return len(line), nil
 }
 
 func (p *process) clock() core.Now {
-	return core.Now{Mono: p.site.stretch(p.world.now-p.began) + 1, Wall: p.site.wall()}
+	return core.Now{Mono: p.machine.origin + p.machine.stretch(p.world.now-p.began) + 1, Wall: p.machine.wall()}
 }
 
 type actorClock struct{ p *process }
@@ -148,11 +166,8 @@ func (c actorClock) Wake(at int64, f func()) { c.p.AfterFunc(time.Duration(at-c.
 
 // exit is os.Exit under a supervisor that restarts the process.
 func (p *process) exit(reason string) {
-	p.world.say("%s: exits: %s", p.site.id, reason)
-	p.after(0, func() {
-		p.site.kill()
-		p.world.after(within(p.random, 500*ms, 5*sec), p.site.boot)
-	})
+	p.world.say("%s: exits: %s", p.machine.name, reason)
+	p.after(0, func() { p.machine.restart(within(p.random, 500*ms, 5*sec)) })
 }
 
 func (p *process) broker(id core.ReplicaID) *broker {
@@ -172,10 +187,16 @@ func (p *process) leader(id core.PartitionID) *replica {
 
 func (b *broker) name() string { return fmt.Sprintf("broker-%d", b.id) }
 
-func (b *broker) shipped() *shipped.Broker { return b.home.cluster.Brokers()[b.id-1] }
+func (b *broker) shipped() *shipped.Broker {
+	found, _ := b.home.cluster.Broker(b.id)
+	return found
+}
 
 // holdImage keeps new facts from the broker for a while.
 func (b *broker) holdImage(d int64) {
+	if !b.home.ready {
+		return
+	}
 	b.home.site.stall(d)
 	b.shipped().HoldImage(true)
 	b.home.after(d, func() { b.shipped().HoldImage(false) })
@@ -185,6 +206,10 @@ func (b *broker) holdImage(d int64) {
 func (b *broker) stopFor(d int64) {
 	p := b.home
 	b.running = false
+	if p.site.multiNode() {
+		p.shutDown(d)
+		return
+	}
 	p.Go(func() {
 		p.world.say("%s: stopping %s", p.site.id, b.name())
 		if err := p.daemon.StopBroker(context.Background(), b.id); err != nil {
@@ -196,6 +221,10 @@ func (b *broker) stopFor(d int64) {
 
 func (b *broker) startAfter(d int64) {
 	p := b.home
+	if p.site.multiNode() {
+		p.after(d, func() { p.machine.restart(0) })
+		return
+	}
 	for p.sleep(d); ; p.sleep(sec) {
 		err := p.daemon.StartBroker(context.Background(), b.id)
 		p.world.say("%s: start of %s: error %v", p.site.id, b.name(), err)

@@ -5,6 +5,7 @@ import (
 	"runtime/debug"
 	"strconv"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/invariants"
 	"lockstep/actors/core/mirror"
 )
@@ -14,6 +15,31 @@ type Replay struct {
 	Seed    uint64
 	Ticks   int64    // ms of the phase with faults
 	Dropped []string // faults left out, by kind or by name
+
+	MultiNode bool   `json:",omitempty"`
+	Scenario  string `json:",omitempty"` // implies MultiNode, and decides how long the faults last
+}
+
+// flags are the arguments of `testkit sim` that select the run.
+func (r Replay) flags() string {
+	switch {
+	case r.Scenario != "":
+		return fmt.Sprintf("--seed %#x --scenario %s", r.Seed, r.Scenario)
+	case r.MultiNode:
+		return fmt.Sprintf("--seed %#x --ticks %d --multi-node", r.Seed, r.Ticks)
+	}
+	return fmt.Sprintf("--seed %#x --ticks %d", r.Seed, r.Ticks)
+}
+
+func (r Replay) options() Options {
+	if r.Scenario != "" {
+		return scenarioOptions(r.Scenario, r.Seed)
+	}
+	o := draw(r.Seed)
+	if r.MultiNode {
+		o.drawNodes(r.Seed)
+	}
+	return o
 }
 
 // Result is what a run came to.
@@ -35,14 +61,17 @@ func itoa(n int64) string { return strconv.FormatInt(n, 10) }
 
 // Run plays one seed: faults for Ticks ms, then none, and everything that should work must.
 func Run(r Replay, narrate bool) (result Result) {
-	w := &world{seed: r.Seed, options: draw(r.Seed), sched: stream(r.Seed, "scheduler"), tells: narrate, holds: map[int]bool{}}
+	w := &world{seed: r.Seed, options: r.options(), sched: stream(r.Seed, "scheduler"), tells: narrate, holds: map[int]bool{}}
 	result = Result{Replay: r, Options: w.options}
 	w.oracle = newOracle(w)
 	w.net = newNetwork(w)
 	w.load = &workload{world: w}
 	for i, n := range w.options.Brokers {
 		s := newSite(w, i, n)
-		s.drift, s.offset = w.options.Drift[i], w.options.Offset[i]
+		s.machines[0].drift, s.machines[0].offset = w.options.Drift[i], w.options.Offset[i]
+		if w.options.MultiNode != nil && w.options.MultiNode[i] {
+			s.splitIntoNodes()
+		}
 		w.sites = append(w.sites, s)
 		if i > 0 {
 			o := w.options
@@ -63,12 +92,16 @@ func Run(r Replay, narrate bool) (result Result) {
 	for _, s := range w.sites {
 		s.boot()
 	}
-	if w.options.Story != "" {
+	switch {
+	case r.Scenario != "":
+		w.playScenario()
+	case w.options.Story != "":
 		w.startStory(until)
-	} else {
+		w.run(until)
+	default:
 		w.setUp()
+		w.run(until)
 	}
-	w.run(until)
 	w.heal()
 	return result
 }
@@ -94,12 +127,11 @@ func (w *world) heal() {
 			d.slow = 0
 		}
 		s.boot()
-		p := s.alive()
-		if p == nil {
-			continue
-		}
-		for _, b := range p.boxes {
-			b.slow, b.stuck = 0, 0
+		s.reconnect()
+		for _, m := range s.machines {
+			for _, b := range m.proc.boxes {
+				b.slow, b.stuck = 0, 0
+			}
 		}
 	}
 	if w.story != nil {
@@ -149,7 +181,7 @@ func (w *world) unsettled() string {
 		for _, id := range sortedTopics(p.newest.Topics) {
 			t := p.newest.Topics[id]
 			for i, part := range t.Partitions {
-				if len(part.Adding)+len(part.Removing) > 0 || len(part.ISR) != len(part.Replicas) {
+				if len(part.Adding)+len(part.Removing) > 0 || len(part.ISR) != len(part.Replicas) || part.Leader == core.NoReplica {
 					return fmt.Sprintf("%s: ISR of %s/%d is %v of %v", s.id, id, i, part.ISR, part.Replicas)
 				}
 			}
@@ -200,9 +232,7 @@ func (w *world) drain() {
 			continue
 		}
 		w.oracle.checkSite(s, "the end of the run")
-		for _, audit := range s.proc.audits {
-			audit()
-		}
+		s.checkReplays()
 	}
 	w.oracle.orphans()
 	w.oracle.weaklyStamped()

@@ -73,7 +73,7 @@ func (f *faults) disturbSeams(r *rand.Rand, at *site, drop bool) {
 func (f *faults) loseLastMessage(r *rand.Rand) bool {
 	for _, i := range r.Perm(len(f.world.sites)) {
 		home, ids := f.world.sites[i].serving(), sortedPartitions(f.world.oracle.partitions)
-		if home == nil || len(ids) == 0 {
+		if home == nil || home.site.multiNode() || len(ids) == 0 {
 			continue
 		}
 		id := pick(r, ids)

@@ -14,6 +14,9 @@ const shrinkRuns = 120
 // shrink leaves out what a violation does not need: kinds of faults first, then single ones, then time. What
 // is left violates the same invariant.
 func shrink(failed Result) Result {
+	if failed.Scenario != "" {
+		return failed
+	}
 	runs := 0
 	best := failed
 	try := func(r Replay) bool {
@@ -62,7 +65,7 @@ func shrink(failed Result) Result {
 // explain prints a failing run and writes the file that replays it.
 func explain(out io.Writer, r Result, whole bool) error {
 	told := Run(r.Replay, true)
-	fmt.Fprintf(out, "seed %#x, %d ticks: %s\n", r.Seed, r.Ticks, r.Violation)
+	fmt.Fprintf(out, "%s: %s\n", r.flags(), r.Violation)
 	fmt.Fprintf(out, "  %s\n", r.Options)
 	lines := told.Narrative
 	if n := len(lines); n > 60 && !whole {

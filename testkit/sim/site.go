@@ -16,11 +16,11 @@ type site struct {
 	id    core.ClusterID
 
 	volumes      []*disk // one per broker, ids 1..N
-	proc         *process
-	lives        int   // processes so far
-	gone         bool  // lost for good, disks and all
-	offset       int64 // ms of its wall clock
-	drift        int64 // parts per million of both its clocks
+	machines     []*machine
+	proc         *process  // hosts the newest controller, or did
+	etcd         *etcd     // nil in a single-process site
+	shared       *siteView // likewise
+	gone         bool      // lost for good, disks and all
 	quarantined  []batch.Batch
 	stalledUntil int64 // until then a fault may make the process late
 
@@ -48,24 +48,18 @@ func newSite(w *world, index, brokers int) *site {
 	for b := range brokers {
 		s.volumes = append(s.volumes, newDisk(w, fmt.Sprintf("%s/%d", s.id, b+1)))
 	}
+	s.addMachine(string(s.id), 0, s.volumes...)
 	return s
 }
 
-// boot starts a process on the site's disks.
+// boot starts a process on every machine that has none.
 func (s *site) boot() {
-	if s.gone || s.proc != nil && !s.proc.dead {
-		return
+	for _, m := range s.machines {
+		m.boot()
 	}
-	s.lives++
-	s.proc = newProcess(s)
-	s.proc.Go(func() {
-		if err := s.proc.start(); err != nil {
-			s.world.found("I65", "%s does not start: %v", s.id, err)
-		}
-	})
 }
 
-// alive is the running process, nil if there is none.
+// alive is the running process of the controller, nil if there is none.
 func (s *site) alive() *process {
 	if s.proc == nil || s.proc.dead {
 		return nil
@@ -75,50 +69,51 @@ func (s *site) alive() *process {
 
 // serving is the running process once its listeners are open.
 func (s *site) serving() *process {
-	if p := s.alive(); p != nil && p.ready {
+	if p := s.alive(); p != nil && p.ready && (!s.multiNode() || p.cluster.IsController() && p.hosted == p.term) {
 		return p
 	}
 	return nil
 }
 
-// kill ends the process and with it every broker of the site: they share it (default!). Memory is gone, and
-// of what was being written a prefix is on disk.
 func (s *site) kill() {
-	p := s.alive()
-	if p == nil {
-		return
+	for _, m := range s.machines {
+		m.kill()
 	}
-	for _, audit := range p.audits {
-		audit()
+}
+
+func (s *site) checkReplays() {
+	for _, m := range s.machines {
+		if p := m.alive(); p != nil {
+			p.checkReplays()
+		}
 	}
-	p.dead = true
-	s.world.say("%s: the process dies", s.id)
-	s.world.net.processDied(p)
-	for _, d := range s.volumes {
-		d.crash()
-	}
-	s.world.oracle.checkSite(s, "a crash")
 }
 
 // lose is the end of a datacenter: nothing of it answers ever again.
 func (s *site) lose() {
-	if p := s.alive(); p != nil {
-		p.dead = true
+	for _, m := range s.machines {
+		m.proc.dead = true
 	}
 	s.gone = true
 	s.world.say("%s is lost for good", s.id)
 	s.world.oracle.siteLost(s)
 }
 
-// wall is the site's clock, Unix ms.
-func (s *site) wall() int64 { return epoch + s.stretch(s.world.now)/ms + s.offset }
-
-// stretch turns true time into what the site's clock counts.
-func (s *site) stretch(d int64) int64 { return d + d/1000*s.drift/1000 }
+// wall is the site's fastest clock, in Unix ms. Times of different nodes are comparable only up to their skew.
+func (s *site) wall() (latest int64) {
+	for _, m := range s.machines {
+		latest = max(latest, m.wall())
+	}
+	return latest
+}
 
 // stall excuses the site from deadlines while a fault lasts, and returns when the fault ends.
 func (s *site) stall(d int64) int64 {
-	s.stalledUntil = max(s.stalledUntil, s.world.now+d+sec)
+	recovery := sec
+	if s.multiNode() {
+		recovery += s.world.options.NodeLease
+	}
+	s.stalledUntil = max(s.stalledUntil, s.world.now+d+recovery)
 	return s.world.now + d
 }
 

@@ -1,17 +1,42 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
 	"time"
 )
 
-// The fixed seeds of a smoke run are 1 … fixedSeeds; a fresh one follows.
+// A smoke run plays the seeds from 1 up to these, so that it gives the same result every time.
 const (
-	fixedSeeds = 75
-	smokeTicks = 30_000
+	fixedSeeds     = 75
+	fixedNodeSeeds = 6
+	searchSeeds    = 2000
+	smokeTicks     = 30_000
 )
+
+func (c *smokeCommand) whole() bool { return c.Seeds == 0 && c.Off == "" && c.Scenario == "" }
+
+func (c *smokeCommand) runs() (list []Replay) {
+	add := func(seeds int, r Replay) {
+		for r.Seed, r.Ticks = 1, smokeTicks; int(r.Seed) <= seeds; r.Seed++ {
+			list = append(list, r)
+		}
+	}
+	if c.Off != "" {
+		add(cmp.Or(c.Seeds, searchSeeds), Replay{Scenario: c.Scenario})
+	} else {
+		add(cmp.Or(c.Seeds, fixedSeeds), Replay{Scenario: c.Scenario})
+	}
+	if c.whole() {
+		add(fixedNodeSeeds, Replay{MultiNode: true})
+		for _, name := range sortedKeys(scenarios) {
+			add(1, Replay{Scenario: name})
+		}
+	}
+	return list
+}
 
 // Run plays the fixed seeds; with a rule off it looks for the first seed that notices.
 func (c *smokeCommand) Run() error {
@@ -19,34 +44,24 @@ func (c *smokeCommand) Run() error {
 	if again, err := withRuleOff(c.Off); again || err != nil {
 		return err
 	}
-	n := c.Seeds
-	limit := 24 * time.Hour
-	fresh := freshSeed()
+	if err := checkScenario(c.Scenario); err != nil {
+		return err
+	}
+	t, runs := newTally(24*time.Hour), c.runs()
 	if c.Off != "" {
-		limit = c.For
-		if n == 0 {
-			n = 2000
-		}
-	} else if n == 0 {
-		n = fixedSeeds
+		t.limit = c.For
 	}
-	seed := func(i int) (uint64, bool) {
-		switch {
-		case i < n:
-			return uint64(i + 1), true
-		case i == n && c.Off == "":
-			return fresh, true
-		default:
-			return 0, false
+	failed := t.play(workers(0), func(i int) (Replay, bool) {
+		if i >= len(runs) {
+			return Replay{}, false
 		}
-	}
-	t := newTally(limit)
-	failed := t.play(workers(0), smokeTicks, seed)
+		return runs[i], true
+	})
 	if c.Off != "" {
 		if failed == nil {
 			return fmt.Errorf("%s is off and no one of %d seeds noticed in %.0f s", c.Off, t.runs, time.Since(t.began).Seconds())
 		}
-		fmt.Printf("%s: noticed by seed %#x after %d seeds, %.1f s: %s\n", c.Off, failed.Seed, t.runs, time.Since(t.began).Seconds(), failed.Violation)
+		fmt.Printf("%s: noticed by %s after %d seeds, %.1f s: %s\n", c.Off, failed.flags(), t.runs, time.Since(t.began).Seconds(), failed.Violation)
 		return nil
 	}
 	if failed != nil {
@@ -56,8 +71,7 @@ func (c *smokeCommand) Run() error {
 		return errViolated
 	}
 	t.print(os.Stdout)
-	fmt.Printf("seeds 1 to %d and %#x\n", n, fresh)
-	if i := slices.Index(t.coverage[:], 0); i >= 0 && c.Seeds == 0 {
+	if i := slices.Index(t.coverage[:], 0); i >= 0 && c.whole() {
 		return fmt.Errorf("no seed reached %q", coverageNames[i])
 	}
 	return t.verdict()

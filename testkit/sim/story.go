@@ -44,8 +44,6 @@ type story struct {
 	phase       int  // counts the operator's steps; in phase 0 every ack is gated
 	mayFailOver bool // a commit that east has not acknowledged may be torn
 	splitBrain  bool // east was released after west took over
-	fences      []mirror.PartitionsFenced
-	lostTails   []string // see noteLostTails
 	waitingFor  string
 	stopped     bool
 	done        bool
@@ -63,7 +61,7 @@ func (o *Options) tell(story string) {
 	}
 }
 
-func (w *world) startStory(faultsEnd int64) {
+func (w *world) newStory() *story {
 	s := &story{host: w.newHost("operator"), east: w.sites[0], west: w.sites[1], writer: w.sites[0]}
 	for i, at := range w.sites {
 		s.admins[i] = admin.Over(newClient(s.host, at), func(ctx context.Context, d time.Duration) error {
@@ -71,6 +69,11 @@ func (w *world) startStory(faultsEnd int64) {
 			return ctx.Err()
 		})
 	}
+	return s
+}
+
+func (w *world) startStory(faultsEnd int64) {
+	s := w.newStory()
 	w.story, s.mayFailOver = s, w.options.Story == storyFailover || w.options.Story == storyForcedRelease
 	s.Go(func() {
 		s.setUp()
@@ -84,15 +87,20 @@ func (w *world) startStory(faultsEnd int64) {
 			s.electUnclean()
 		}
 		s.sleep(max(faultsEnd-w.now, 0) + 3*sec)
-		s.stopped = true
-		s.until("the applications to stop", func() bool { return s.writing == 0 })
-		for _, check := range append([]func() string{w.unsettled}, s.checks...) {
-			for s.waitingFor = check(); s.waitingFor != ""; s.waitingFor = check() {
-				s.sleep(sec)
-			}
-		}
-		s.done = true
+		s.conclude()
 	})
+}
+
+// conclude stops the applications and waits for every check to pass.
+func (s *story) conclude() {
+	s.stopped = true
+	s.until("the applications to stop", func() bool { return s.writing == 0 })
+	for _, check := range append([]func() string{s.world.unsettled}, s.checks...) {
+		for s.waitingFor = check(); s.waitingFor != ""; s.waitingFor = check() {
+			s.sleep(sec)
+		}
+	}
+	s.done = true
 }
 
 // finish runs the rest of the story after the faults have ended.
@@ -103,9 +111,8 @@ func (s *story) finish() {
 			w.found("I65", "%d s after all faults ended, still waiting: %s; %s", 2*settleTime/sec, s.waitingFor, w.unsettled())
 		}
 	}
-	for _, audit := range slices.Concat(s.east.proc.audits, s.west.proc.audits) {
-		audit()
-	}
+	s.east.checkReplays()
+	s.west.checkReplays()
 }
 
 func (s *story) until(what string, done func() bool) {
@@ -140,7 +147,7 @@ func (s *story) setUp() {
 	})
 	events := s.createTopic("app-events", nil)
 	events.write()
-	if s.world.options.Story == storyUnclean {
+	if o := s.world.options; o.Story == storyUnclean || o.Scenario != "" {
 		return
 	}
 	applications := []func(){
@@ -217,7 +224,6 @@ func (s *story) moveAndReturn() {
 		return len(s.topicsIn(mirror.Stopped)) == len(s.topics)
 	})
 	checkOffsets()
-	s.noteLostTails()
 	s.writer = s.west
 	if s.splitBrain = w.options.Story == storyForcedRelease; s.splitBrain {
 		s.until("the forced release", func() bool {
@@ -233,22 +239,6 @@ func (s *story) moveAndReturn() {
 	s.failBack()
 }
 
-// noteLostTails finds the topics whose last mirrored batch only west's leader had, and an election during the takeover
-// removed. Such a batch was never acknowledged, but the failback reports it as DIVERGED and needs the operator.
-func (s *story) noteLostTails() {
-	s.until("west to serve", func() bool { return s.west.serving() != nil })
-	for _, e := range s.fences {
-		topic := s.west.proc.newest.Topics[e.Topic]
-		for _, f := range e.Fences {
-			log := s.west.onDisk(topic.Partitions[f.Partition].ISR[0], core.PartitionID{Topic: e.Topic, Index: f.Partition})
-			if i := find(log, f.End-1); f.End > 0 && (i == len(log) || core.LeaderEpoch(log[i].LeaderEpoch) != f.LME) {
-				s.lostTails = append(s.lostTails, topic.Name)
-				break
-			}
-		}
-	}
-}
-
 func (s *story) failBack() {
 	procedure := admin.Failback{Source: s.admins[0], Destination: s.admins[1], Mirror: storyMirror, ReverseConfig: s.west.mirrorConfig()}
 	procedure.Progress = func(step admin.FailbackStep, detail string) {
@@ -262,9 +252,7 @@ func (s *story) failBack() {
 	s.until("the failback", func() bool {
 		_, err := procedure.Run(context.Background())
 		s.note(nil, err)
-		if err != nil && s.lostTails != nil && strings.Contains(err.Error(), "which both clusters once had") {
-			s.note(s.admins[0].RecoverTopics(context.Background(), procedure.ReverseMirror(), s.lostTails, true))
-		} else if err != nil && strings.Contains(err.Error(), "--accept-source") {
+		if err != nil && strings.Contains(err.Error(), "--accept-source") {
 			procedure.AcceptSource = true
 		}
 		return err == nil

@@ -17,10 +17,14 @@ const (
 	beyondEndGroup  = "beyond-end"  // commits an offset that no copy has, like a group that is ahead of an ASYNC mirror
 )
 
+func (l *appLog) commitRequest(group string, offset int64) *kmsg.OffsetCommitRequest {
+	return &kmsg.OffsetCommitRequest{Version: 9, Group: group, Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
+		{Topic: l.name, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}}}
+}
+
 // commitAtEast commits an offset of partition 0.
 func (l *appLog) commitAtEast(group string, offset int64) {
-	c, request := newClient(l.host, l.east), kmsg.OffsetCommitRequest{Version: 9, Group: group, Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
-		{Topic: l.name, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}}}
+	c, request := newClient(l.host, l.east), l.commitRequest(group, offset)
 	l.until("a commit of "+group, func() bool {
 		coordinator, ok := c.coordinator(group, 0)
 		if !ok {
@@ -31,8 +35,8 @@ func (l *appLog) commitAtEast(group string, offset int64) {
 	})
 }
 
-func (l *appLog) offsetAtWest(group string) (offset int64) {
-	c := newClient(l.host, l.west)
+func (l *appLog) committedAt(at *site, group string) (offset int64) {
+	c := newClient(l.host, at)
 	l.until("the offset of "+group, func() bool {
 		coordinator, ok := c.coordinator(group, 0)
 		if ok {
@@ -55,12 +59,12 @@ func (s *story) commitBeforeTakeover() (check func()) {
 	}
 	exact.commitAtEast(lastMinuteGroup, want)
 	return func() {
-		if got := exact.offsetAtWest(lastMinuteGroup); got == want {
+		if got := exact.committedAt(s.west, lastMinuteGroup); got == want {
 			s.world.cover(coverFinalOffset)
 		} else if !exact.warnsOfOffsets() {
 			s.world.found("I67", "west took over %s with offset %d instead of %d, and shows no warning", exact.name, got, want)
 		}
-		got, end := clamped.offsetAtWest(beyondEndGroup), int64(0)
+		got, end := clamped.committedAt(s.west, beyondEndGroup), int64(0)
 		for i := range s.west.volumes {
 			end = max(end, int64(s.west.ends(core.ReplicaID(i+1), clamped.partition(0))))
 		}

@@ -10,7 +10,10 @@ import (
 	"lockstep/protocol/batch"
 )
 
-const transactionalID = "payments"
+const (
+	transactionalID = "payments"
+	transactional   = 0x10 // a batch attribute
+)
 
 // transactor writes the number of each transaction to every partition of a topic, and to a group's offsets.
 type transactor struct {
@@ -53,7 +56,6 @@ func (t *transactor) runOne(c *client) bool {
 		if err != nil || got.ErrorCode != 0 {
 			return false
 		}
-		const transactional = 0x10
 		t.at, t.header = c, batch.Batch{Attributes: transactional, ProducerID: got.ProducerID, ProducerEpoch: got.ProducerEpoch, LeaderEpoch: -1}
 	}
 	n := len(t.history)

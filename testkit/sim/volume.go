@@ -25,20 +25,20 @@ func (d *disk) open(h *host) *volume {
 }
 
 func (v *volume) Append(name journal.Stream, entries []core.Entry, done journal.Done) journal.Seq {
-	return v.write(name, len(entries), written{entries: entries, done: done, apply: func() { v.Journal.Append(name, entries, nil) }})
+	return v.write(name, len(entries), written{entries: entries, done: done, apply: func(j journal.Journal) { j.Append(name, entries, nil) }})
 }
 
 func (v *volume) Snapshot(name journal.Stream, state []byte, done journal.Done) {
-	v.write(name, 0, written{done: done, apply: func() { v.Journal.Snapshot(name, state, nil) }})
+	v.write(name, 0, written{done: done, apply: func(j journal.Journal) { j.Snapshot(name, state, nil) }})
 }
 
 func (v *volume) Drop(name journal.Stream, done journal.Done) {
-	v.write(name, 1, written{entries: []core.Entry{{Op: core.IndexTruncate}}, done: done, apply: func() { v.Journal.Drop(name, nil) }})
+	v.write(name, 1, written{entries: []core.Entry{{Op: core.IndexTruncate}}, done: done, apply: func(j journal.Journal) { j.Drop(name, nil) }})
 }
 
 func (v *volume) write(name journal.Stream, sequences int, one written) journal.Seq {
 	v.next[name] += journal.Seq(sequences)
-	one.stream, one.seq = v.disk.stream(name), v.next[name]
+	one.stream, one.seq, one.at = v.disk.stream(name), v.next[name], v.disk.world.now
 	if v.err != nil {
 		v.host.Go(func() { one.complete(0, v.err) })
 	} else {

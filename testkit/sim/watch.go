@@ -8,7 +8,6 @@ import (
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/highwater"
-	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/registration"
@@ -32,16 +31,20 @@ type actor[S, C, E, F any] struct {
 	home    *process
 	spec    *shell.Spec[S, C, E, F]
 	box     *mailbox
+	journal failable
 	state   *S // nil while it replays, and once it has stopped or lost its volume
 	issued  journal.Seq
 	appends int
 }
 
+type failable interface{ Err() error }
+
 // Spawning attaches the oracles to an actor.
 func (p *process) Spawning(spec, ref any) {
 	switch spec := spec.(type) {
 	case *shell.Spec[controller.State, controller.Command, controller.Event, controller.Effect]:
-		p.controller = watch(p, spec, ref)
+		p.beginTerm(spec.Journal)
+		p.hosted.controller = watch(p, spec, ref)
 		before(&spec.Perform, func(f controller.Effect) {
 			if e, ok := f.(controller.Publish); ok {
 				p.published(e.Facts)
@@ -63,7 +66,7 @@ func (p *process) Spawning(spec, ref any) {
 }
 
 func watch[S, C, E, F any](p *process, spec *shell.Spec[S, C, E, F], ref any) *actor[S, C, E, F] {
-	a := &actor[S, C, E, F]{Ref: ref.(*shell.Ref[C]), home: p, spec: spec, box: p.newMailbox(spec.ID)}
+	a := &actor[S, C, E, F]{Ref: ref.(*shell.Ref[C]), home: p, spec: spec, journal: spec.Journal.(failable), box: p.newMailbox(spec.ID)}
 	started := spec.Started
 	spec.Started = func(s *S, again bool) {
 		if a.state = s; started != nil {
@@ -116,7 +119,7 @@ func (a *actor[S, C, E, F]) appended(seq journal.Seq) {
 
 // checkReplay verifies that replaying the stream gives the live state, if all of it is durable (I49).
 func (a *actor[S, C, E, F]) checkReplay() {
-	if a.state == nil || a.Durable() < a.issued || a.home.control.Err() != nil {
+	if a.state == nil || a.Durable() < a.issued || a.journal.Err() != nil {
 		return
 	}
 	m := a.spec.Machine
@@ -139,24 +142,19 @@ func (a *actor[S, C, E, F]) checkReplay() {
 	}
 }
 
-// published runs before any broker hears of the facts.
-func (p *process) published(facts []image.Fact) {
-	old := p.newest
-	p.newest = image.ApplyAll(old, facts)
-	p.world.faults.window(p, old, facts)
-	p.world.oracle.published(p, old, facts)
-}
-
 func (p *process) watchMirror(a *mirrorActor) {
 	name := core.MirrorName(path.Base(string(a.spec.Stream)))
-	p.mirrors[name] = a
+	p.hosted.mirrors[name] = a
 	before(&a.spec.Observe, func(ev mirror.Event) {
-		p.world.oracle.mirrorEvent(p, ev)
-		if e, ok := ev.(mirror.PartitionsFenced); ok && p.world.story != nil {
-			p.world.story.fences = append(p.world.story.fences, e)
+		if p.deposed() {
+			return
 		}
+		p.world.oracle.mirrorEvent(p, ev)
 	})
 	before(&a.spec.Perform, func(f mirror.Effect) {
+		if p.deposed() {
+			return
+		}
 		if e, ok := f.(mirror.Publish); ok {
 			p.published(e.Facts)
 		} else if e, ok := f.(mirror.RunStep); ok {
@@ -169,8 +167,11 @@ func (p *process) watchMirror(a *mirrorActor) {
 
 func (p *process) watchRegistration(a *registrationActor) {
 	w, o := p.world, p.world.oracle
-	p.registration = a
+	p.hosted.registration = a
 	before(&a.spec.Perform, func(f registration.Effect) {
+		if p.deposed() {
+			return
+		}
 		if e, ok := f.(registration.Publish); ok {
 			o.handsOver(p, e.Facts)
 			o.letsGo(p, e.Facts)
@@ -182,7 +183,11 @@ func (p *process) watchRegistration(a *registrationActor) {
 	if w.story != nil {
 		return
 	}
-	before(&a.spec.Observe, func(ev registration.Event) { o.registrationEvent(p, ev) })
+	before(&a.spec.Observe, func(ev registration.Event) {
+		if !p.deposed() {
+			o.registrationEvent(p, ev)
+		}
+	})
 	answered := map[core.RequestID]func(){}
 	a.beforeDecide(func(cmd registration.Command) {
 		if c, ok := cmd.(registration.RegisterTopic); ok {

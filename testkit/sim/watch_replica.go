@@ -58,6 +58,14 @@ func (r *replica) watchPartition(a *partitionActor) {
 		}
 	})
 	if w.story != nil {
+		decide := a.spec.Machine.Decide
+		a.spec.Machine.Decide = func(s *partition.State, now core.Now, cmd partition.Command) (held core.Outcome[partition.Event, partition.Effect]) {
+			if c, ok := cmd.(partition.AppendBatch); ok && c.Batch.IsTransactional() && w.faults.holdsVerifiedBatch != nil {
+				w.faults.holdsVerifiedBatch(func() { a.Tell(cmd) })
+				return held
+			}
+			return decide(s, now, cmd)
+		}
 		return
 	}
 	before(&a.spec.Observe, func(ev partition.Event) { o.partitionEvent(r, ev) })
@@ -95,7 +103,7 @@ func (r *replica) watchPartition(a *partitionActor) {
 
 // viewPublished prefers the view that readers get, because the broker may raise the machine's high watermark.
 func (r *replica) viewPublished(v partition.View) {
-	if r.shipped == nil && r.broker.home.ready {
+	if r.shipped == nil && r.broker.home.cluster != nil {
 		r.shipped, _ = r.broker.shipped().Replica(r.id)
 	}
 	if r.shipped != nil {

@@ -82,8 +82,12 @@ func (f *faults) lag(r *rand.Rand, s *site) {
 // removing holds a proposal back that takes a laggard out of the ISR, until its leader has stopped: whoever counted the
 // laggard as gone has acknowledged what its successor lacks.
 func (f *faults) removing(leader *replica, change highwater.ProposeISR, propose func()) bool {
+	if f.holdsProposal != nil {
+		f.holdsProposal(propose)
+		return true
+	}
 	at := slices.IndexFunc(f.laggards, func(l *laggard) bool {
-		return l.follower.id == leader.id && l.follower.broker.home == leader.broker.home && !slices.Contains(change.ISR, l.follower.broker.id)
+		return l.follower.id == leader.id && l.follower.broker.home.siteView == leader.broker.home.siteView && !slices.Contains(change.ISR, l.follower.broker.id)
 	})
 	if at < 0 || f.world.healed {
 		return false

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 )
 
 // wipe is a power failure after which one broker finds an empty disk in the place of its own (R12, D13). It keeps the
@@ -40,10 +41,13 @@ func (s *site) spares(broker core.ReplicaID) bool {
 	return !slices.ContainsFunc(s.volumes, func(d *disk) bool { return d.wiped })
 }
 
-// intact leaves out the brokers whose disk is another one now. The controller drops them as soon as it runs.
-func (s *site) intact(isr []core.ReplicaID) []core.ReplicaID {
-	if !slices.ContainsFunc(s.volumes, func(d *disk) bool { return d.wiped }) {
-		return isr
+// intact is the ISR without the brokers whose disk has lost data, for as long as the controller cannot know that.
+func (s *site) intact(p image.Partition) []core.ReplicaID {
+	damaged := func(b core.ReplicaID) bool {
+		return s.volumes[b-1].wiped || s.volumes[b-1].rolledBack && p.Leader == core.NoReplica
 	}
-	return slices.DeleteFunc(slices.Clone(isr), func(b core.ReplicaID) bool { return s.volumes[b-1].wiped })
+	if !slices.ContainsFunc(p.ISR, damaged) {
+		return p.ISR
+	}
+	return slices.DeleteFunc(slices.Clone(p.ISR), damaged)
 }

@@ -128,17 +128,19 @@ func (p *producer) addBatch() {
 
 // believedLeader reads the image of a random broker, which may be stale. It saves a Metadata request.
 func (c *client) believedLeader(id core.PartitionID) *broker {
-	home := c.target.serving()
-	if home == nil {
-		return nil
+	serves := func(b *broker) bool { return b != nil && b.home.ready && !b.home.dead }
+	if asked := pick(c.random, c.target.proc.brokers); serves(asked) {
+		if leader := asked.home.broker(asked.shipped().Image().Leader(id)); serves(leader) {
+			return leader
+		}
 	}
-	return home.broker(pick(c.random, home.brokers).shipped().Image().Leader(id))
+	return nil
 }
 
 // send tries the batches in flight once, and reports whether to retry.
 func (p *producer) send() (retry bool) {
 	o, leader, batches := p.world.oracle, p.believedLeader(p.id), slices.Clone(p.inFlight)
-	if leader == nil || !leader.running {
+	if leader == nil || !leader.running && !p.target.multiNode() {
 		return true
 	}
 	var requests []kmsg.Request
@@ -146,7 +148,7 @@ func (p *producer) send() (retry bool) {
 		if s.attempt == nil || s.attempt.home.site != p.target {
 			s.sites++
 		}
-		s.attempt = &attempt{home: leader.home, leader: leader, one: s, timeout: p.timeout, acks: p.acks}
+		s.attempt = &attempt{home: leader.home, leader: leader, image: leader.home.newest, one: s, timeout: p.timeout, acks: p.acks}
 		o.begins(s.attempt, p.id)
 		requests = append(requests, produceRequest(p.id, p.acks, p.timeout, s.batch))
 	}
@@ -160,6 +162,7 @@ func (p *producer) send() (retry bool) {
 		o.answers(s.attempt, p.id, code)
 		switch {
 		case code == perr.None:
+			o.checkLeadership(s.attempt, p.id)
 			o.clientAcked(p, s, core.Offset(got.BaseOffset))
 			p.inFlight = slices.DeleteFunc(p.inFlight, func(one *sending) bool { return one == s })
 		case code == perr.InvalidProducerEpoch, code == perr.InvalidProducerIdMapping, code == perr.OutOfOrderSequenceNumber && s == p.inFlight[0]:

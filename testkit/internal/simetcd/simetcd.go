@@ -27,7 +27,7 @@ type Server struct {
 	watches []func() (done bool)
 }
 
-// Tick expires leases and serves waiting watches. It runs after every request, and the owner calls it periodically.
+// Tick expires leases and serves waiting watches. It runs after every change, and the owner calls it periodically.
 func (s *Server) Tick() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -53,8 +53,11 @@ func exchange[T any](ctx context.Context, c Client, serve func(respond func(T, e
 	outcomes := make(chan outcome, 3) // a response, and a failure in each direction
 	fail := func() { outcomes <- outcome{err: errBroken} }
 	c.Requests(func() {
+		changed := c.Server.Store.Changed()
 		serve(func(value T, err error) { c.Responses(func() { outcomes <- outcome{value, err} }, fail) })
-		c.Server.Tick()
+		if changed != c.Server.Store.Changed() {
+			c.Server.Tick()
+		}
 	}, fail)
 	if first, ok := shell.Recv(c.Env, outcomes, ctx.Done()); ok {
 		return first.value, first.err
@@ -105,7 +108,7 @@ type revision struct {
 // Watch implements journal.Coordinator by long polling.
 func (c Client) Watch(ctx context.Context, watch journal.Watch, visit func(int64, []journal.KeyValue) error) error {
 	for {
-		revisions, err := exchange(ctx, c, func(respond func([]revision, error)) { c.Server.park(watch, respond) })
+		revisions, err := exchange(ctx, c, func(respond func([]revision, error)) { c.Server.park(ctx, watch, respond) })
 		if err != nil {
 			return err
 		}
@@ -119,10 +122,14 @@ func (c Client) Watch(ctx context.Context, watch journal.Watch, visit func(int64
 }
 
 // park responds once the watch has changes.
-func (s *Server) park(watch journal.Watch, respond func([]revision, error)) {
+func (s *Server) park(ctx context.Context, watch journal.Watch, respond func([]revision, error)) {
+	defer s.Tick()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.watches = append(s.watches, func() bool {
+		if ctx.Err() != nil {
+			return true
+		}
 		var found []revision
 		number, changes, err := s.Store.Changes(watch)
 		for watch.After = number; len(changes) > 0; watch.After = number {

@@ -1,0 +1,90 @@
+package sim
+
+import (
+	"context"
+	"math/rand/v2"
+
+	"lockstep/journal"
+	"lockstep/journal/memory"
+	"lockstep/testkit/internal/simetcd"
+)
+
+const (
+	etcdExpiryInterval = 500 * ms
+	etcdRetransmit     = 200 * ms
+)
+
+// etcd is the etcd cluster of a multi-node site. Its clock shows true time.
+type etcd struct {
+	simetcd.Server
+	world  *world
+	random *rand.Rand
+
+	downUntil  int64 // 0 while it has a leader
+	slowUntil  int64
+	flakyUntil int64 // calls fail at random, whether or not they are applied
+}
+
+func newEtcd(s *site) *etcd {
+	h := s.world.newHost("etcd/" + string(s.id))
+	e := &etcd{world: s.world, random: h.random}
+	e.Store = memory.NewCoordinator(h.env)
+	e.tick()
+	return e
+}
+
+func (e *etcd) tick() {
+	if e.downUntil != 0 && (e.downUntil <= e.world.now || e.world.healed) {
+		e.downUntil = 0
+		e.Store.RenewLeases()
+	}
+	if e.downUntil == 0 {
+		e.Tick()
+	}
+	e.world.after(etcdExpiryInterval, e.tick)
+}
+
+type watchedEtcd struct {
+	simetcd.Client
+	machine *machine
+}
+
+func (c watchedEtcd) Txn(ctx context.Context, txn journal.Txn) (journal.TxnResult, error) {
+	if len(txn.Puts) > 0 {
+		runOnce(&c.machine.beforeEtcdWrite)
+	}
+	return c.Client.Txn(ctx, txn)
+}
+
+func (e *etcd) client(p *process) simetcd.Client {
+	w, m := e.world, p.machine
+	link := func(blocked func() bool) simetcd.Link {
+		return func(deliver, fail func()) {
+			delay := within(e.random, 200*us, 2*ms)
+			if e.slowUntil > w.now {
+				delay = logUniform(e.random, 5*ms, 500*ms)
+			}
+			if e.flakyUntil > w.now && chance(e.random, 0.15) {
+				w.cover(coverUnknownOutcome)
+				p.after(delay, func() { p.run(fail) })
+				if delay += logUniform(e.random, ms, 8*sec); chance(e.random, 0.5) {
+					return
+				}
+			}
+			var arrive func()
+			arrive = func() {
+				if blocked() {
+					w.after(etcdRetransmit, arrive)
+					return
+				}
+				deliver()
+				p.poll()
+			}
+			w.after(delay, arrive)
+		}
+	}
+	return simetcd.Client{Env: p.env, Server: &e.Server,
+		Requests:  link(func() bool { return e.downUntil != 0 || m.etcdHole[0] > w.now }),
+		Responses: link(func() bool { return m.etcdHole[1] > w.now }),
+	}
+}
