@@ -109,7 +109,9 @@ var bySeeds = []string{
 
 func (*simulated) Name() string { return "sim" }
 
-func (*simulated) Knows(r rules.Rule) bool { return slices.Contains(bySeeds, r.Switch) }
+func (*simulated) Knows(r rules.Rule) bool {
+	return slices.Contains(bySeeds, r.Switch) || byScenario[r.Switch] != ""
+}
 
 func (s *simulated) Kill(r rules.Rule) (string, time.Duration, error) {
 	hunt, err := s.get()
@@ -117,7 +119,7 @@ func (s *simulated) Kill(r rules.Rule) (string, time.Duration, error) {
 		return "", 0, err
 	}
 	began := time.Now()
-	out, err := hunt.Run("sim", "smoke", "--off", r.Switch, "--for", "2m")
+	out, err := hunt.Run("sim", "smoke", "--off", r.Switch, "--scenario="+byScenario[r.Switch], "--for", "2m")
 	by := strings.TrimSpace(string(out))
 	if _, noticed, ok := strings.Cut(by, "noticed by "); ok && err == nil {
 		return noticed, time.Since(began), nil
