@@ -139,7 +139,6 @@ func (s nodeSite) restarts(t *testing.T) {
 	s.RollingRestart(t)
 	controller := s.Controller(t)
 	controller.Kill()
-	load.Finish(t)
 	site.Eventually(t, "the next controller has the group's offset", func() (string, bool) {
 		// A franz-go client that only fetches offsets keeps dialling the coordinator that it has cached.
 		fresh, err := kadm.NewOptClient(kgo.SeedBrokers(s.Node(controller.ID%3 + 1).Bootstrap()...))
@@ -152,6 +151,11 @@ func (s nodeSite) restarts(t *testing.T) {
 	})
 	controller.Restart(t)
 	s.AwaitReady(t)
+	load.AwaitMore(t, 20)
+	if n, err := load.Failed(); n > 0 { // before Finish, which cancels the records in flight
+		t.Errorf("%d produces failed: %v", n, err)
+	}
+	load.Finish(t)
 	load.Check(t, s.Datacenter)
 }
 
