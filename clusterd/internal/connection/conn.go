@@ -61,6 +61,8 @@ type Conn struct {
 	memory   Budget
 	done     chan struct{}
 	closing  sync.Once
+	accepted time.Time
+	used     chan struct{} // closed once a request other than ApiVersions and SASL is queued
 
 	mutedUntil atomic.Int64 // Unix ns
 	readerBusy atomic.Int64 // ns not yet passed to BeforeWrite
@@ -74,7 +76,8 @@ type Conn struct {
 
 func newConn(s *Server, socket net.Conn, l *Listener) *Conn {
 	c := &Conn{Addr: socket.RemoteAddr().String(), env: s.Env, server: s, listener: l, socket: socket, principal: access.Anonymous,
-		queue: make(chan *Request, s.Limits.Requests), memory: Budget{limit: s.Limits.ConnBytes}, done: make(chan struct{})}
+		queue: make(chan *Request, s.Limits.Requests), memory: Budget{limit: s.Limits.ConnBytes}, done: make(chan struct{}),
+		accepted: s.Env.Now(), used: make(chan struct{})}
 	host, _, _ := net.SplitHostPort(c.Addr)
 	c.Host = cmp.Or(host, c.Addr) // a pipe has no port
 	if l.Certificates != nil {

@@ -3,6 +3,7 @@ package connection
 import (
 	"errors"
 	"io"
+	"net"
 	"runtime"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 
 func TestDrainSendsOwedResponsesAndCloses(t *testing.T) {
 	c, client := pipeline(t)
+	close(c.used)
 	owed := c.slot(7)
 	go func() {
 		c.server.Drain(time.Hour)
@@ -26,5 +28,45 @@ func TestDrainSendsOwedResponsesAndCloses(t *testing.T) {
 	}
 	if _, err := client.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("after the last response: %v", err)
+	}
+}
+
+type emptyResponder struct{ idleHandler }
+
+func (emptyResponder) Supports(int16, int16) bool           { return true }
+func (emptyResponder) Handle(r *Request, body kmsg.Request) { r.Reply(body.ResponseKind()) }
+
+func TestDrainClosesTheListenerAndServesAFirstRequest(t *testing.T) {
+	s := testServer()
+	s.Received, s.Limits.Frame, s.Limits.SmallFrame = func(int16) {}, 1<<10, 1<<10
+	defer s.Close()
+	port, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := &Listener{Counts: &AuthCounts{}, NewHandler: func(*Conn) Handler { return emptyResponder{} }}
+	go func() {
+		for s.accepting.Load() == 0 {
+			runtime.Gosched()
+		}
+		s.Drain(time.Hour)
+	}()
+	if err := s.Serve(port, l); err != nil {
+		t.Fatal(err)
+	}
+
+	socket, client := net.Pipe()
+	_ = client.SetDeadline(time.Now().Add(time.Minute))
+	c := newConn(s, socket, l)
+	c.accepted = time.Now().Add(time.Hour) // stays new on a slow machine
+	s.start(c)
+	for _, req := range []kmsg.Request{kmsg.NewPtrApiVersionsRequest(), kmsg.NewPtrInitProducerIDRequest()} {
+		if _, err := client.Write(kmsg.NewRequestFormatter().AppendRequest(nil, req, 7)); err != nil {
+			t.Fatal(err)
+		}
+		readCorrelation(t, client)
+	}
+	if _, err := client.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+		t.Errorf("after the first response: %v", err)
 	}
 }

@@ -119,6 +119,9 @@ func (c *Conn) dispatch(r *Request, frame []byte) error {
 			return c.sasl.authenticate(r, body)
 		}
 	}
+	if r.Key != messages.KeyApiVersions && !isClosed(c.used) {
+		close(c.used)
+	}
 	c.handler.Handle(r, body)
 	return nil
 }

@@ -55,12 +55,14 @@ type Server struct {
 	authLog   *ThrottledLog
 	done      chan struct{}
 	running   shell.Group
+	accepting atomic.Int32 // accept loops that have not ended
 
 	mu        sync.Mutex
 	listeners []net.Listener
 	conns     map[int64]*Conn
 	lastID    int64
-	draining  bool
+
+	drainDeadline time.Time // set once, by Drain
 }
 
 // NewServer returns a server without listeners.
@@ -68,7 +70,7 @@ func NewServer(c Config) *Server {
 	return &Server{Config: c, admission: newAdmission(c), authLog: NewThrottledLog(c.Env, c.Log), done: make(chan struct{}), conns: map[int64]*Conn{}}
 }
 
-// Serve takes over socket and accepts connections on it. It returns nil after Close.
+// Serve takes over socket and accepts connections on it. It returns nil after Drain or Close.
 func (s *Server) Serve(socket net.Listener, l *Listener) error {
 	s.mu.Lock()
 	if isClosed(s.done) {
@@ -77,7 +79,11 @@ func (s *Server) Serve(socket net.Listener, l *Listener) error {
 	}
 	s.listeners = append(s.listeners, socket)
 	ended := make(chan error, 1)
-	s.Go(func() { ended <- s.acceptLoop(socket, l) })
+	s.accepting.Add(1)
+	s.Go(func() {
+		defer s.accepting.Add(-1)
+		ended <- s.acceptLoop(socket, l)
+	})
 	s.mu.Unlock()
 	err, _ := shell.Recv(s.Env, ended, nil)
 	return err
@@ -95,7 +101,7 @@ func (s *Server) acceptLoop(socket net.Listener, l *Listener) error {
 			s.start(newConn(s, client, l))
 		case err == nil:
 			_ = client.Close()
-		case isClosed(s.done):
+		case isClosed(s.done) || s.draining():
 			return nil
 		case errors.As(err, &netErr) && netErr.Timeout() || errors.Is(err, net.ErrClosed):
 			return err
@@ -109,9 +115,12 @@ func (s *Server) acceptLoop(socket net.Listener, l *Listener) error {
 func (s *Server) start(c *Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.draining || isClosed(s.done) {
+	if isClosed(s.done) {
 		c.close()
 		return
+	}
+	if !s.drainDeadline.IsZero() {
+		s.Go(c.drain)
 	}
 	s.lastID++
 	id := s.lastID
