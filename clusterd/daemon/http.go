@@ -98,7 +98,7 @@ type brokerStatus struct {
 
 func (h *httpServer) brokers(w http.ResponseWriter, _ *http.Request) {
 	img := h.daemon.cluster.Newest()
-	list, nodes := []brokerStatus{}, nodeStatuses(img)
+	list, nodes := []brokerStatus{}, nodeStatuses(img, h.daemon.staleReason())
 	for _, id := range slices.Sorted(maps.Keys(img.Brokers)) {
 		known := img.Brokers[id]
 		if known.Text == "" && slices.Contains(h.daemon.cluster.FullVolumes(), id) {

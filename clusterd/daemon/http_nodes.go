@@ -53,10 +53,10 @@ func (h *httpServer) planNode(w http.ResponseWriter, r *http.Request) {
 }
 
 // nodeStatuses is empty for a single-process site.
-func nodeStatuses(img *image.Image) map[core.ReplicaID]*admin.NodeStatus {
+func nodeStatuses(img *image.Image, stale string) map[core.ReplicaID]*admin.NodeStatus {
 	nodes := map[core.ReplicaID]*admin.NodeStatus{}
 	for id, n := range img.Nodes {
-		nodes[id] = &admin.NodeStatus{Rack: n.Rack, Epoch: n.Epoch, Controller: id == img.Controller, Leaving: n.Leaving, Draining: n.Draining}
+		nodes[id] = &admin.NodeStatus{Rack: n.Rack, Epoch: n.Epoch, Controller: id == img.Controller, Leaving: n.Leaving, Draining: n.Draining, Stale: stale}
 	}
 	count := func(n *int, condition bool) {
 		if condition {
@@ -81,4 +81,15 @@ func nodeStatuses(img *image.Image) map[core.ReplicaID]*admin.NodeStatus {
 		}
 	}
 	return nodes
+}
+
+// staleReason is empty while this node receives the site's changes.
+func (d *Daemon) staleReason() string {
+	switch c := d.cluster; {
+	case !c.LeaseValid():
+		return fmt.Sprintf("node %d has no lease from etcd", c.Self())
+	case !c.Connected():
+		return fmt.Sprintf("node %d cannot reach a controller", c.Self())
+	}
+	return ""
 }

@@ -2,6 +2,8 @@ package daemon
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"lockstep/actors/broker"
@@ -53,5 +55,9 @@ func (n *network) checkSite(ctx context.Context, request checkRequest) []doctor.
 		})
 	}
 	running.Wait(c.Env())
-	return doctor.Merge(results, c.Self())
+	findings := doctor.Merge(results, c.Self())
+	if request.Mirror != "" {
+		return findings
+	}
+	return append(findings, doctor.Nodes(results, c.Self(), slices.Sorted(maps.Keys(c.Newest().Nodes)), n.daemon.staleReason()))
 }

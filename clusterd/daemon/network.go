@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/singleflight"
@@ -95,7 +96,7 @@ func (n *network) CheckMirror(ctx context.Context, d mirror.Description, host bo
 			r.Topics, r.Sync = append(r.Topics, t.Name), r.Sync || t.Desired == mirror.TypeSync
 		}
 	}
-	return n.checkSite(ctx, r)
+	return slices.Concat(n.checkSite(ctx, r), doctor.Unconfirmed(d.Topics))
 }
 
 // check runs the checks in this process.

@@ -7,6 +7,8 @@ type NodeStatus struct {
 	Controller bool   `json:"controller"`
 	Leaving    bool   `json:"leaving"`
 	Draining   bool   `json:"draining"`
+	// Stale says why the responding node's view of the site may be out of date.
+	Stale string `json:"stale,omitempty"`
 
 	// The rest count the partitions that have a replica on the node.
 	Replicas int `json:"replicas"`

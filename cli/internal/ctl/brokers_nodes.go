@@ -146,6 +146,9 @@ func printNodes(w io.Writer, rows []brokerRow) {
 		t.add(fmt.Sprint(r.ID), r.Address, n.Rack, state, fmt.Sprintf("%d/%d", n.InSync, n.Replicas), fmt.Sprint(n.Leaders), r.Text)
 	}
 	t.print(w)
+	if stale := rows[0].Node.Stale; stale != "" {
+		_, _ = fmt.Fprintf(w, "\n%s\n", indented("Warning: this list may be out of date: "+printable(stale)))
+	}
 	printed := map[string]bool{"": true}
 	for _, r := range rows {
 		if reason := r.Node.OfflineReason; !printed[reason] {

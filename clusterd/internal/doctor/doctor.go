@@ -29,6 +29,7 @@ const (
 	checkLogin       check = "login"
 	checkACLs        check = "acls"
 	checkPatterns    check = "patterns"
+	checkConfirmed   check = "confirmed"
 	checkNATS        check = "nats"
 	checkRoundTrip   check = "round-trip"
 	checkClock       check = "clock"

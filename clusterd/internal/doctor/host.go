@@ -98,7 +98,7 @@ func freeSpace(v Volume) Finding {
 
 func sharedDisks(dirs []string) Finding {
 	if len(dirs) == 1 {
-		return checkDisks.ok("this process has one broker; other nodes, if any, were not checked")
+		return checkDisks.ok("this process has one data directory")
 	}
 	var shared []string
 	for _, group := range groupBy(dirs, diskOf) {

@@ -14,6 +14,7 @@ import (
 	"lockstep/actors/bus"
 	"lockstep/actors/bus/facts"
 	"lockstep/actors/core"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/fetcher"
 	"lockstep/protocol/client"
 	"lockstep/protocol/messages"
@@ -41,6 +42,21 @@ type Mirror struct {
 // InvalidSettings is the finding for a mirror whose settings cannot be read.
 func InvalidSettings(err error) Finding {
 	return checkBootstrap.problem(Fail, err.Error(), "correct the settings with clusterctl mirrors --alter --mirror-config")
+}
+
+// Unconfirmed reports the SYNC topics whose protection the source has not confirmed within their lease.
+func Unconfirmed(topics []mirror.TopicDescription) []Finding {
+	var names []string
+	for _, t := range topics {
+		if t.Unconfirmed {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []Finding{checkConfirmed.problem(Fail, fmt.Sprintf("the source is not confirming %d SYNC topic(s): %.300s", len(names), strings.Join(names, ", ")),
+		"check the source, and its etcd if it is multi-node; clusterctl mirrors --describe shows until when each topic was protected")}
 }
 
 // Check tests the connection to the source, and with host also the source's disks and limits.
