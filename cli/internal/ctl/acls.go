@@ -161,14 +161,11 @@ type aclRow struct {
 
 // show prints the ACLs that a request listed, added or removed.
 func (c *aclsCommand) show(w io.Writer, request func(context.Context, *kgo.Client) ([]acl, error)) error {
-	client, err := c.newClient()
-	if err != nil {
+	var list []acl
+	err := c.withClient(func(ctx context.Context, client *kgo.Client) (err error) {
+		list, err = request(ctx, client)
 		return err
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), c.Timeout)
-	defer cancel()
-	list, err := request(ctx, client)
+	})
 	if err != nil {
 		return fmt.Errorf("ACLs of %s: %w", c.BootstrapServer, err)
 	}

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -42,15 +44,57 @@ func (f *clientFlags) newClient(extra ...kgo.Opt) (*kgo.Client, error) {
 
 // withAdmin runs requests on a short-lived admin client, within --timeout.
 func (f *clientFlags) withAdmin(requests func(context.Context, *kadm.Client) error) error {
-	client, err := f.newClient()
+	return f.withClient(func(ctx context.Context, client *kgo.Client) error { return requests(ctx, kadm.NewClient(client)) })
+}
+
+// withClient starts over while one broker of several, or the coordinator, is unavailable. Each attempt has a new client, because kgo keeps
+// the coordinator and the broker list that it has looked up.
+func (f *clientFlags) withClient(requests func(context.Context, *kgo.Client) error) error {
+	seeds, err := addresses(f.BootstrapServer)
 	if err != nil {
 		return err
 	}
-	defer client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), f.Timeout)
 	defer cancel()
-	err = requests(ctx, kadm.NewClient(client))
-	if _, network := errors.AsType[*net.OpError](err); network || errors.Is(err, context.DeadlineExceeded) {
+	var previous error
+	for brokers, attempt := 0, 0; ; attempt++ {
+		first := attempt % len(seeds)
+		client, err := f.newClient(kgo.SeedBrokers(slices.Concat(seeds[first:], seeds[:first])...))
+		if err != nil {
+			return err
+		}
+		err = requests(ctx, client)
+		brokers = max(brokers, len(client.DiscoveredBrokers()))
+		client.Close()
+		if previous != nil && errors.Is(err, context.DeadlineExceeded) {
+			err = previous // names the cause
+		}
+		_, network := errors.AsType[*net.OpError](err)
+		_, closed := errors.AsType[*kgo.ErrFirstReadEOF](err)
+		electing := errors.Is(err, kerr.CoordinatorNotAvailable) || errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorLoadInProgress)
+		retry := electing || (network || closed) && brokers > 1 || closed && attempt < len(seeds)-1
+		if !retry || ctx.Err() != nil {
+			return f.advise(err, brokers > 0)
+		}
+		if previous == nil {
+			fmt.Fprintf(os.Stderr, "Retrying for up to %s: %s\n", f.Timeout, printable(err.Error()))
+		}
+		previous = err
+		time.Sleep(250 * time.Millisecond)
+	}
+}
+
+// advise adds what to check, which depends on whether any broker has responded.
+func (f *clientFlags) advise(err error, responded bool) error {
+	_, network := errors.AsType[*net.OpError](err)
+	timedOut := errors.Is(err, context.DeadlineExceeded)
+	switch {
+	case responded && network:
+		return fmt.Errorf("%w; check that this broker runs, the firewall and the cluster's --advertise", err)
+	case responded && timedOut, errors.Is(err, kerr.CoordinatorNotAvailable):
+		return fmt.Errorf("%w; the cluster is reachable but did not complete the request (--timeout %s). "+
+			"A multi-node site may have no controller: check etcd and `clusterctl brokers list`", err, f.Timeout)
+	case network || timedOut:
 		return fmt.Errorf("%w; check that the cluster is running and that %s is its Kafka listener", err, f.BootstrapServer)
 	}
 	return err

@@ -21,6 +21,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// signalGrace is how long the last commit and leaving the group may take after a signal.
+const signalGrace = 3 * time.Second
+
 type consumeCommand struct {
 	topicArgument
 	clientFlags
@@ -42,14 +45,23 @@ func (c *consumeCommand) Run(w io.Writer) error {
 	if err := c.withAdmin(c.findUnread); err != nil || c.finished() {
 		return err
 	}
-	client, err := c.newClient(c.options()...)
+	clientCtx, abort := context.WithCancel(context.Background())
+	defer abort()
+	// The lookup has shown that the TLS and SASL settings are right, so a closed connection is worth a retry.
+	client, err := c.newClient(append(c.options(), kgo.WithContext(clientCtx), kgo.AlwaysRetryEOF())...)
 	if err != nil {
 		return err
 	}
-	defer client.CloseAllowingRebalance()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second signal ends the process even if output is blocked
+	context.AfterFunc(ctx, func() {
+		stop() // a second signal ends the process even if output is blocked
+		time.AfterFunc(signalGrace, abort)
+	})
+	defer func() {
+		defer time.AfterFunc(c.Timeout, abort).Stop()
+		client.CloseAllowingRebalance()
+	}()
 	out := bufio.NewWriter(w)
 	for !c.finished() {
 		fetches, err := c.poll(ctx, client)
@@ -88,8 +100,19 @@ func (c *consumeCommand) options() []kgo.Opt {
 }
 
 func (c *consumeCommand) findUnread(ctx context.Context, adm *kadm.Client) error {
-	if _, err := c.lookUp(ctx, adm); err != nil || !c.ToEnd {
+	if _, err := c.lookUp(ctx, adm); err != nil {
 		return err
+	}
+	// This also shows that the group has a coordinator, for which the consumer would wait silently.
+	var commits kadm.OffsetResponses
+	if c.Group != "" {
+		var err error
+		if commits, err = adm.FetchOffsets(ctx, c.Group); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			return fmt.Errorf("fetch offsets of group %q: %w", c.Group, err)
+		}
+	}
+	if !c.ToEnd {
+		return nil
 	}
 	listEnds := adm.ListEndOffsets
 	if c.ReadCommitted {
@@ -99,13 +122,6 @@ func (c *consumeCommand) findUnread(ctx context.Context, adm *kadm.Client) error
 	ends, endErr := listEnds(ctx, c.Topic)
 	if err := errors.Join(startErr, endErr, starts.Error(), ends.Error()); err != nil {
 		return fmt.Errorf("list offsets of topic %q: %w", c.Topic, err)
-	}
-	var commits kadm.OffsetResponses
-	if c.Group != "" {
-		var err error
-		if commits, err = adm.FetchOffsets(ctx, c.Group); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-			return fmt.Errorf("fetch offsets of group %q: %w", c.Group, err)
-		}
 	}
 	c.unread = map[int32]int64{}
 	for partition, end := range ends[c.Topic] {

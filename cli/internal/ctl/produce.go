@@ -39,7 +39,8 @@ func (c *produceCommand) produce(input io.Reader, w io.Writer) error {
 	var dials dialFailures
 	// Without cancellation an idempotent producer retries for as long as a SYNC destination is down.
 	client, err := c.newClient(kgo.DefaultProduceTopic(c.Topic), kgo.MaxBufferedBytes(32<<20), kgo.RecordDeliveryTimeout(c.Timeout),
-		kgo.ProduceRequestTimeout(c.Timeout/3), kgo.AllowIdempotentProduceCancellation(), kgo.WithHooks(&dials))
+		kgo.ProduceRequestTimeout(c.Timeout/3), kgo.AllowIdempotentProduceCancellation(), kgo.WithHooks(&dials),
+		kgo.AlwaysRetryEOF()) // the lookup has shown that the TLS and SASL settings are right
 	if err != nil {
 		return err
 	}

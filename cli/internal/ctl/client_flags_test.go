@@ -1,0 +1,57 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"lockstep/protocol/admin"
+	"lockstep/testkit/datacenter"
+)
+
+func TestRetryAndAdviceDependOnWhetherTheClusterResponded(t *testing.T) {
+	flags := clientFlags{BootstrapServer: datacenter.Inside(t, "east", 3, nil).Bootstrap()[0], Timeout: time.Minute}
+	refused := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	for _, c := range []struct {
+		responded bool
+		first     error
+		want      string
+	}{
+		{true, refused, "<nil>"},
+		{true, kerr.CoordinatorNotAvailable, "<nil>"},
+		{false, refused, "cluster is running"},
+		{true, context.DeadlineExceeded, "check etcd"},
+		{false, context.DeadlineExceeded, "cluster is running"},
+	} {
+		next := c.first
+		err := flags.withAdmin(func(ctx context.Context, adm *kadm.Client) (err error) {
+			if c.responded {
+				if _, err := adm.ListTopics(ctx); err != nil {
+					t.Fatal(err)
+				}
+			}
+			err, next = next, nil
+			return err
+		})
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}
+
+func TestBrokerListWarnsOnlyWhenStale(t *testing.T) {
+	for _, stale := range []string{"", "node 1 cannot reach a controller"} {
+		var out strings.Builder
+		printNodes(&out, []brokerRow{{ID: 1, Live: true, Node: &admin.NodeStatus{Stale: stale}}})
+		if strings.Contains(out.String(), "out of date") != (stale != "") {
+			t.Errorf("stale %q:\n%s", stale, &out)
+		}
+	}
+}
