@@ -40,7 +40,7 @@ func (f *follower) start(ctx context.Context) error {
 
 func (f *follower) join(ctx context.Context) error {
 	if f.local.summary().Site.ID == "" {
-		if _, err := f.readOrFound(ctx, f.options.Cluster); err != nil {
+		if _, err := f.readOrFound(ctx, f.options.Cluster, func() {}); err != nil {
 			return err
 		}
 	}

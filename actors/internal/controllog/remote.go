@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
 	"time"
 
 	"lockstep/actors/core"
@@ -101,8 +102,8 @@ func (c client) read(ctx context.Context, gets ...journal.Get) (Reading, error) 
 	return r, err
 }
 
-// readOrFound creates a site if the prefix is unused.
-func (c client) readOrFound(ctx context.Context, cluster core.ClusterID) (Reading, error) {
+// readOrFound creates a site if the prefix is unused, and calls founding before each attempt.
+func (c client) readOrFound(ctx context.Context, cluster core.ClusterID, founding func()) (Reading, error) {
 	anyKey := func(prefix string) journal.Get {
 		return journal.Get{Range: journal.KeysUnder(prefix), Limit: 1, KeysOnly: true}
 	}
@@ -114,6 +115,7 @@ func (c client) readOrFound(ctx context.Context, cluster core.ClusterID) (Readin
 		if len(r.Gets[0])+len(r.Gets[1]) > 0 {
 			return r, needsRebuild("the prefix was used by a site whose keys are gone")
 		}
+		founding()
 		founded := site{Version: layoutVersion, identity: identity{cluster, c.env.RandomText(), 1}}
 		if err := c.replace(ctx, r.Guard, toJSON(founded)); err != nil {
 			return r, err
@@ -131,8 +133,12 @@ func (c client) replace(ctx context.Context, unchanged journal.Condition, value 
 // It waits while etcd is unavailable. Only a node with an empty data directory may call it.
 func Identify(ctx context.Context, env shell.Env, store journal.Coordinator, logger *slog.Logger, proposed core.ClusterID) (core.ClusterID, error) {
 	health := NewHealth(env, logger, "read the cluster id from etcd")
+	warn := sync.OnceFunc(func() {
+		logger.Warn("creating a new site, because etcd has none under this prefix; if this node should join an existing site, "+
+			"stop it, correct --etcd and --etcd-prefix, and start it on an empty data directory", "cluster", string(proposed))
+	})
 	for {
-		r, err := client{env, store}.readOrFound(ctx, proposed)
+		r, err := client{env, store}.readOrFound(ctx, proposed, warn)
 		if err == nil || Misconfigured(err) {
 			return r.site.Cluster, err
 		}

@@ -3,6 +3,7 @@ package membership_test
 import (
 	"errors"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -155,5 +156,17 @@ func TestFailedVolumeIsFatal(t *testing.T) {
 		a.volume.Poison(errors.New("input/output error"))
 		refused(t, <-propose(term, "one"), "input/output error")
 		refused(t, <-a.fatal, "repair or replace the disk")
+	})
+}
+
+func TestOnlyTheFirstNodeWarnsOfANewSite(t *testing.T) {
+	modelled(t, func(t *testing.T, s *site) {
+		for _, first := range []bool{true, false} {
+			var log strings.Builder
+			_, err := controllog.Identify(t.Context(), shell.Env{}, s.store, slog.New(slog.NewTextHandler(&log, nil)), "east")
+			if must(t, err); strings.Contains(log.String(), "creating a new site") != first {
+				t.Errorf("first %t, log %q", first, &log)
+			}
+		}
 	})
 }

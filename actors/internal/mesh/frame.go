@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -61,6 +62,9 @@ func readFrame(r io.Reader, limit int64) (frame, error) {
 	}
 	f := frame{kind: kind(h[0]), id: binary.BigEndian.Uint64(h[10:]), timeout: time.Duration(binary.BigEndian.Uint64(h[18:]))}
 	name, body, payload := int64(h[1]), int64(binary.BigEndian.Uint32(h[2:])), int64(binary.BigEndian.Uint32(h[6:]))
+	if h[0] == 22 && h[1] == 3 { // a TLS handshake record
+		return frame{}, errors.New("the other end uses TLS and this node does not")
+	}
 	if f.kind < kindHello || f.kind > kindUnsupported {
 		return frame{}, fmt.Errorf("unknown frame type %d", f.kind)
 	}

@@ -144,5 +144,5 @@ func explainHandshake(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("handshake failed: %w; both ends must be peer ports of running nodes with matching TLS settings", err)
+	return fmt.Errorf("handshake failed: %w; both ends must be peer ports of running nodes with matching TLS settings (--peer-ca, --peer-cert and --peer-key)", err)
 }

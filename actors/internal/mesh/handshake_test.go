@@ -34,7 +34,7 @@ func TestHandshakeRefusesTheWrongPeer(t *testing.T) {
 		"other node":      {nil, func(c *Config) { c.Node = 3 }, "address of node 2 leads to node 3"},
 		"old dialer":      {nil, upgraded, "feature levels"},
 		"old listener":    {upgraded, nil, "feature levels"},
-		"plain dialer":    {nil, valid, "matching TLS settings"},
+		"plain dialer":    {nil, valid, "--peer-cert"},
 		"plain listener":  {valid, nil, "matching TLS settings"},
 		"no certificate":  {withCertificate(t, ca, nil, nil), valid, "didn't provide a certificate"},
 		"other authority": {withCertificate(t, ca, authority.New(t, "peers"), nil), valid, "unknown authority"},
