@@ -13,8 +13,11 @@ import (
 	"lockstep/testkit/internal/chaos"
 )
 
-// nodeRate leaves a small machine enough CPU for twelve servers to keep their leases.
-const nodeRate = 1000
+// This load leaves a small machine enough CPU for twelve servers to keep their leases.
+const (
+	nodeRate   = 1000
+	nodeLinger = 25 * time.Millisecond
+)
 
 // playNodes is play for two multi-node sites. It adds the claims that it checked to total.
 func (r *run) playNodes(schedule *chaos.Schedule, total *chaos.Claims) (verdict acked.Verdict, err error) {
@@ -26,7 +29,7 @@ func (r *run) playNodes(schedule *chaos.Schedule, total *chaos.Claims) (verdict 
 		}
 		s := chaos.Start(j, chaos.Options{Dir: r.dir, Nodes: r.Nodes, Mirrored: true, Topics: []string{topic}, Partitions: int32(r.Nodes),
 			Args: []string{"--set", "lockstep.superseded.rebootstrap=true"}})
-		load := s.Source.ProduceAt(j, nodeRate, topic, kgo.WithHooks(s.Acks),
+		load := s.Source.ProduceAt(j, nodeRate, topic, kgo.ProducerLinger(nodeLinger), kgo.WithHooks(s.Acks),
 			kgo.OnRebootstrapRequired(func() ([]string, error) { return s.Destination.Bootstrap(), nil }))
 		r.load, r.sites = load.Producer, &sites{source: &site{admin: s.Source.Admin}, destination: &site{admin: s.Destination.Admin}}
 		s.AwaitHealthy()

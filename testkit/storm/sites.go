@@ -158,8 +158,12 @@ func (s *sites) look(ctx context.Context) (messages.DescribeClusterMirrorsRespon
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	mirrors, err := s.destination.admin.Describe(ctx, mirror)
-	if err == nil && len(mirrors) == 1 && len(mirrors[0].Topics) == 1 {
-		return mirrors[0].Topics[0], nil
+	if err == nil && len(mirrors) == 1 {
+		for _, described := range mirrors[0].Topics {
+			if described.TopicName == topic {
+				return described, nil
+			}
+		}
 	}
 	return messages.DescribeClusterMirrorsResponseTopic{}, errors.Join(err, errors.New("the mirror is not described"))
 }
