@@ -72,7 +72,7 @@ func (w *claimWatcher) stop() Claims {
 }
 
 func (w *claimWatcher) sample(ctx context.Context, node *admin.Client) {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	asked := time.Now()
 	mirrors, err := node.Describe(ctx, Mirror)
@@ -143,6 +143,8 @@ func (w *claimWatcher) readEnds(ctx context.Context, ends map[partition]int64) (
 }
 
 func askEnds(ctx context.Context, node kmsg.Requestor) (*kmsg.OffsetForLeaderEpochResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second) // a paused node must not hide the others
+	defer cancel()
 	metadata, err := new(kmsg.MetadataRequest).RequestWith(ctx, node)
 	if err != nil {
 		return nil, err
