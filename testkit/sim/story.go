@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/admin"
 )
@@ -281,8 +282,8 @@ func (s *story) electUnclean() {
 		s.configure(log.name, "unclean.leader.election.enable", "true")
 		s.configure(log.name, "unclean.leader.election.enable", "false")
 		s.until("east to serve", func() bool { return s.east.serving() != nil })
-		now, _ := s.east.proc.newest.Partition(log.partition(0))
-		return now.LastUnclean != core.NoEpoch
+		// One partition is enough. A second round would lose records that the DIVERGED mirror never gated.
+		return slices.ContainsFunc(s.east.proc.newest.Topics[log.id].Partitions, func(p image.Partition) bool { return p.LastUnclean != core.NoEpoch })
 	})
 	w.cover(coverUnclean)
 	for _, r := range log.sent {
