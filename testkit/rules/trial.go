@@ -59,7 +59,7 @@ func (t *Trial) Close() { _ = os.RemoveAll(t.dir) }
 
 // note keeps what is known of the tree's rules for the next run.
 func (t *Trial) note(tree []Rule) error {
-	maps.DeleteFunc(t.noticed, func(r Rule, _ string) bool { return !slices.Contains(tree, r) })
+	maps.DeleteFunc(t.noticed, func(r Rule, _ string) bool { return !slices.ContainsFunc(tree, r.sameSwitch) })
 	return t.noticed.write(t.root)
 }
 
@@ -67,10 +67,11 @@ func (t *Trial) note(tree []Rule) error {
 // none does. The test that noticed before is asked first, the others only if it does not notice. took is the run of
 // the tests alone. The error is a *BrokenError if the tests fail with every rule on, or do not build.
 func (t *Trial) Try(r Rule) (by string, took time.Duration, err error) {
-	s := t.suite(r.Package)
 	t.mu.Lock()
+	r = t.noticed.testedIn(r)
 	hint := t.noticed[r]
 	t.mu.Unlock()
+	s := t.suite(r.Package)
 	if broken := s.checkHinted(); broken != nil {
 		once := *broken
 		if s.reported.Swap(true) {
@@ -95,6 +96,20 @@ func (t *Trial) Try(r Rule) (by string, took time.Duration, err error) {
 		t.noticed[r] = test
 	}
 	return by, time.Since(began), err
+}
+
+func (r Rule) sameSwitch(other Rule) bool {
+	return r.Ruling == other.Ruling && r.Switch == other.Switch
+}
+
+// testedIn follows a hint that names another package, because some rules show only in the package that drives them.
+func (h hints) testedIn(r Rule) Rule {
+	for other := range h {
+		if h[r] == "" && r.sameSwitch(other) {
+			return other
+		}
+	}
+	return r
 }
 
 // suite builds the tests of a package on first use.
