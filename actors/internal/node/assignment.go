@@ -51,7 +51,10 @@ func (n *Node) drop(id core.PartitionID, queued func()) {
 			return
 		}
 		store.Drop(ledgerStream(id), nil)
-		store.Drop(n.partitionStream(id), func(journal.Seq, error) { n.Resume(id) })
+		store.Drop(n.partitionStream(id), func(journal.Seq, error) {
+			n.noteDeletion()
+			n.Resume(id)
+		})
 	}
 	if r != nil {
 		n.remove(r, func() {})

@@ -21,6 +21,7 @@ const mirrorConfirmTimeout = 5 * time.Second
 // remote is the state that a replica needs only when its peers are other processes.
 type remote struct {
 	copies   copies
+	reports  reportGate
 	handover atomic.Pointer[handover]
 	elected  atomic.Pointer[election]
 }

@@ -62,16 +62,21 @@ func (n *Node) saveMark(ctx context.Context, closed bool) (controller.Boot, erro
 // may take a mark back, so there are none.
 func (n *Node) markVolume() {
 	m := n.member
-	for !n.config.Unsynced && n.system.Env.WaitFor(m.markInterval, m.ctx.Done()) != 0 {
-		if !m.wrote.Swap(false) {
+	for wait := m.markInterval; !n.config.Unsynced && n.system.Env.WaitFor(wait, m.ctx.Done(), m.truncations.wake) != 0; {
+		wait = m.markInterval
+		truncation := m.truncations.last.Load()
+		urgent := truncation > m.truncations.marked.Load()
+		if !m.wrote.Swap(false) && !urgent {
 			continue
 		}
 		boot, err := n.saveMark(m.ctx, false)
 		if err == nil {
 			_, err = n.call(m.ctx, controller.NoteVolumeMark{Broker: n.id, Boot: boot})
 		}
-		if err != nil {
-			m.wrote.Store(true)
+		if err == nil {
+			n.releaseReports(truncation)
+		} else if m.wrote.Store(true); urgent {
+			wait = retryInterval
 		}
 	}
 }

@@ -20,16 +20,10 @@ func (r *Replica) performPartition(f partition.Effect) {
 	case partition.TellReplica:
 		r.send(e.To, seam.Message{Command: e.Command})
 	case partition.ReportDurable:
-		r.reported.Store(&e)
-		var boot core.Incarnation
-		if m := r.node.member; m != nil {
-			boot = m.Boot
-			m.wrote.Store(true)
-		}
-		if e.Leader == r.node.id {
-			r.tellHW(highwater.ReportReplica{Replica: e.Leader, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
+		if r.remote == nil {
+			r.sendReport(&e, core.Incarnation{})
 		} else {
-			r.send(e.Leader, seam.Message{Report: &e, Boot: boot})
+			r.reportWhenMarked(&e)
 		}
 	case partition.ReadLeaderLog:
 		r.requestRead(e)
@@ -39,8 +33,9 @@ func (r *Replica) performPartition(f partition.Effect) {
 		r.publishView(e.View)
 	case partition.CacheBatch:
 		r.tail.add(e.Batch)
-	case partition.DropCache:
+	case partition.DropCache: // follows every truncation
 		r.tail.dropFrom(e.From)
+		r.holdReports()
 	case partition.DropCacheHead:
 		r.tail.dropBelow(e.Below)
 	case partition.AckProduce, partition.ArmTimer, partition.MarkerWritten, partition.MirrorAnswered, partition.MirrorFenced, partition.PidResetWritten,
@@ -48,6 +43,15 @@ func (r *Replica) performPartition(f partition.Effect) {
 		panic(fmt.Sprintf("node: %T is routed by the shell", f))
 	default:
 		panic(fmt.Sprintf("node: unknown partition effect %T", f))
+	}
+}
+
+func (r *Replica) sendReport(e *partition.ReportDurable, boot core.Incarnation) {
+	r.reported.Store(e)
+	if e.Leader == r.node.id {
+		r.tellHW(highwater.ReportReplica{Replica: e.Leader, Epoch: e.Epoch, Term: e.Term, LEO: e.LEO})
+	} else {
+		r.send(e.Leader, seam.Message{Report: e, Boot: boot})
 	}
 }
 

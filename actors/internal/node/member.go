@@ -46,6 +46,7 @@ type member struct {
 	mark         int64
 	markInterval time.Duration
 	wrote        atomic.Bool // since the last mark
+	truncations  truncations
 
 	sending sync.Mutex // keeps registrations in the order of the states that they describe
 	stopped atomic.Pointer[string]
@@ -60,6 +61,7 @@ func newMember(config *Member) *member {
 		return nil
 	}
 	m := &member{Member: *config, markInterval: markInterval, wake: make(chan struct{}, 1), due: map[core.PartitionID]bool{}}
+	m.truncations.wake = make(chan struct{}, 1)
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	return m
 }

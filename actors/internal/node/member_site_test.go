@@ -36,6 +36,7 @@ type memberSite struct {
 
 	markInterval time.Duration // of nodes started from now on
 	marks        atomic.Int64
+	marksToLose  atomic.Int64
 
 	mu    sync.Mutex
 	state *controller.State
@@ -72,6 +73,10 @@ func (s *memberSite) CleanLimit(*image.Image, core.PartitionID, core.Offset) cor
 }
 
 func (s *memberSite) AskController(_ core.RequestID, cmd controller.Command, reply func(any)) {
+	if _, mark := cmd.(controller.NoteVolumeMark); mark && s.marksToLose.Add(-1) >= 0 {
+		reply(shell.Failed{Text: "no controller"})
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := controller.Machine().Decide(s.state, core.Now{}, cmd)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/internal/seam"
@@ -78,6 +79,43 @@ func TestRollbackWithinOneProcessIsDetected(t *testing.T) {
 	s.stop(1, 2, 3)
 	if s.start(3, old); !s.Newest().Brokers[3].Lossy {
 		t.Fatal("the older copy was accepted")
+	}
+}
+
+func TestRestoredTailDoesNotReplaceCommittedRecords(t *testing.T) {
+	s := newMemberSite(t)
+	s.lose(func(m seam.Message) bool { return m.To == 2 || m.From == 2 })
+	s.ack(1, 1)
+	s.eventually("node 3 to store offset 1 of epoch 0", func() bool { return s.replica(3).View().LEO == 2 })
+	s.stop(1)
+	s.awaitLeader(2, 2, 3)
+	s.ack(2, 1) // offset 1 of epoch 1
+	withTail := s.backUp(s.node(2))
+
+	s.marksToLose.Store(1)
+	s.tell(controller.FenceNodes{Members: map[core.ReplicaID]int64{3: s.node(3).epoch}})
+	s.awaitLeader(3, 3)
+	s.eventually("node 2 to register again", s.node(2).LeaseValid)
+	s.heal()
+	s.awaitLeader(3, 2, 3)
+	s.eventually("the record of epoch 0 to be committed", func() bool { return s.replica(3).View().HW == 2 })
+
+	crashed := s.backUp(s.node(3))
+	s.stop(2, 3)
+	s.start(2, withTail)
+	s.start(3, crashed)
+	s.eventually("an election", func() bool { return s.Newest().Leader(memberPartition) != core.NoReplica })
+	if end := s.node(s.Newest().Leader(memberPartition)).LogEnds()[0]; end.LastEpoch != 0 || end.LEO != 2 {
+		t.Fatalf("the leader lacks the committed record: %+v", end)
+	}
+}
+
+func TestReplicaInPlaceOfADeletedLogWaitsForAMark(t *testing.T) {
+	s := newMemberSite(t)
+	s.marksToLose.Store(1)
+	s.node(3).Drop(memberPartition)
+	if s.ack(1, -1); s.marks.Load() == 0 {
+		t.Fatal("node 3 confirmed a record while a rollback could restore its old log unnoticed")
 	}
 }
 

@@ -93,7 +93,7 @@ func newReplica(n *Node, id core.PartitionID, replayed func()) *Replica {
 	if n.member == nil {
 		r.watermarks = n.control.Watermarks(id)
 	} else {
-		r.watermarks, r.remote = &seam.Watermarks{}, &remote{}
+		r.watermarks, r.remote = &seam.Watermarks{}, &remote{reports: reportGate{after: n.member.truncations.lastDeletion.Load()}}
 	}
 	r.cleaning = n.cleaner.Add(r, r.store, r.stream)
 	r.minEpoch.Store(max(0, int32(n.minEpoch[id])))
