@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/protocol/perr"
 )
 
@@ -90,6 +91,10 @@ func TestAddDrainAndRemoveANode(t *testing.T) {
 	s.plan(PlanNode{Broker: 1, Action: RemoveNode}, "still running")
 	s.shutDown(1)
 	s.plan(PlanNode{Broker: 1, Action: RemoveNode}, "")
+	withOldLogs := RegisterNode{Broker: image.Broker{ID: 1, Live: true}, Node: image.Node{Epoch: 99}, Logs: []ReplicaLog{log(1, 0, 5, false)}}
+	if done := find[Done](t, s.do(withOldLogs)); !strings.Contains(done.Text, "empty --data-dir") {
+		t.Fatalf("the removed node returned with its old logs: %+v", done)
+	}
 	if s.replay(); len(s.img.Brokers) != 3 || len(s.img.Nodes) != 3 {
 		t.Fatalf("%+v", s.img)
 	}

@@ -167,6 +167,10 @@ func (s *State) refusesNode(c RegisterNode) string {
 	if !s.multiNode() || id < 0 || c.Node.Epoch == 0 {
 		return fmt.Sprintf("node %d cannot register with broker epoch %d in term %d", id, c.Node.Epoch, s.term)
 	}
+	// Deletions are not remembered for a removed node, so its logs could pass for those of newer topics with the same ids.
+	if _, known := s.nodes[id]; !known && len(c.Logs) > 0 {
+		return fmt.Sprintf("node %d was removed from the site, and its data directory still holds %d old partition log(s); start it with an empty --data-dir", id, len(c.Logs))
+	}
 	if s.nodes[id].Volume == c.Node.Volume {
 		return ""
 	}

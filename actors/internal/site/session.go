@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/internal/control"
 	"lockstep/actors/internal/mesh"
 	"lockstep/actors/internal/seam"
+	"lockstep/actors/shell"
 )
 
 var errDeposed = errors.New("the node is no longer the controller")
@@ -130,9 +131,9 @@ func (s *Site) forgetRemoved(before, now *image.Image, facts []image.Fact) {
 			}
 		}
 	}
-	for _, fact := range facts {
-		if removed, ok := fact.(image.NodeRemoved); ok && !slices.ContainsFunc(s.Members(), func(m Member) bool { return m.ID == removed.ID }) {
-			s.Mesh.RemovePeer(removed.ID)
+	for id := range shell.Entries(s.Env(), before.Nodes) {
+		if _, stays := now.Nodes[id]; !stays && !slices.ContainsFunc(s.Members(), func(m Member) bool { return m.ID == id }) {
+			s.Mesh.RemovePeer(id)
 		}
 	}
 }
