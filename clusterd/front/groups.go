@@ -1,6 +1,9 @@
 package front
 
 import (
+	"context"
+	"log/slog"
+
 	"lockstep/actors/core/group"
 	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
@@ -20,10 +23,18 @@ func askGroup[R any](f *Front, id string, request shell.Request[group.Command, R
 	}
 	shell.Ask(f.cluster.ToGroups(group.Shard(id)), request, func(reply R, failed *shell.Failed) {
 		if failed != nil {
-			f.log.Warn("a group coordinator failed", "group", id, "reason", failed.Text)
+			f.log.Log(context.Background(), failureLevel(failed), "a group coordinator failed", "group", id, "reason", failed.Text)
 			answer(none, perr.NotCoordinator)
 			return
 		}
 		answer(reply, perr.None)
 	})
+}
+
+// failureLevel keeps a node without a controller from warning once per request. It has already logged the cause.
+func failureLevel(failed *shell.Failed) slog.Level {
+	if failed.Code == perr.NotCoordinator {
+		return slog.LevelDebug
+	}
+	return slog.LevelWarn
 }

@@ -1,6 +1,8 @@
 package front
 
 import (
+	"context"
+
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/transaction"
 	"lockstep/actors/shell"
@@ -22,7 +24,7 @@ func askTransaction[R any](f *Front, id string, request shell.Request[transactio
 	}
 	shell.Ask(f.cluster.ToTransactions(transaction.Shard(id)), request, func(reply R, failed *shell.Failed) {
 		if failed != nil {
-			f.log.Warn("a transaction coordinator failed", "transactional_id", id, "reason", failed.Text)
+			f.log.Log(context.Background(), failureLevel(failed), "a transaction coordinator failed", "transactional_id", id, "reason", failed.Text)
 			answer(none, perr.NotCoordinator)
 			return
 		}
