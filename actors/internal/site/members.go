@@ -18,6 +18,7 @@ type Member struct {
 	Epoch     int64  // rises with every lease
 	Address   string // for other nodes
 	Listeners map[string]string
+	Settings  map[string]string
 	Rack      string
 	BootID    core.Incarnation
 }
@@ -25,6 +26,7 @@ type Member struct {
 // memberDetails is stored as JSON with the node's lease.
 type memberDetails struct {
 	Listeners map[string]string `json:"listeners"`
+	Settings  map[string]string `json:"settings,omitempty"`
 }
 
 // Members lists the members by id. The list does not change while etcd is unreachable. Callers must not modify it.
@@ -48,7 +50,7 @@ func (s *Site) applyMembers(before, now membership.View) {
 		if err := json.Unmarshal(m.Details, &details); err != nil {
 			s.log.Warn("cannot read the listeners of a node", "node", int(m.ID), "err", err)
 		}
-		members[i] = Member{ID: m.ID, Epoch: m.Epoch, Address: m.PeerAddress, Listeners: details.Listeners, Rack: m.Rack, BootID: m.Boot}
+		members[i] = Member{ID: m.ID, Epoch: m.Epoch, Address: m.PeerAddress, Listeners: details.Listeners, Settings: details.Settings, Rack: m.Rack, BootID: m.Boot}
 		s.Mesh.SetPeer(m.ID, m.PeerAddress)
 	}
 	s.members.Store(&members)

@@ -43,9 +43,9 @@ func (r *rig) restart() {
 }
 
 // createOnNode3 always uses the same topic id, as a mirror does.
-func (r *rig) createOnNode3() core.PartitionID {
+func (r *rig) createOnNode3(followers ...core.ReplicaID) core.PartitionID {
 	r.t.Helper()
-	create := controller.CreateTopic{ID: core.TopicID{9}, Name: "orders", Partitions: -1, Replication: -1, Assignment: map[int32][]core.ReplicaID{0: {3}}}
+	create := controller.CreateTopic{ID: core.TopicID{9}, Name: "orders", Partitions: -1, Replication: -1, Assignment: map[int32][]core.ReplicaID{0: append([]core.ReplicaID{3}, followers...)}}
 	if created := call(r, r.nodes[1].ToController(), create); created.Code != perr.None {
 		r.t.Fatalf("%+v", created)
 	}

@@ -48,9 +48,11 @@ type Options struct {
 	TLS func() *tls.Config
 	// Listeners are the node's other advertised addresses, by name.
 	Listeners map[string]string
-	Rack      string
-	VolumeID  [16]byte
-	LeaseTTL  time.Duration // 0 selects the default
+	// Settings are published for comparison with those of other nodes. They must hold no secrets.
+	Settings map[string]string
+	Rack     string
+	VolumeID [16]byte
+	LeaseTTL time.Duration // 0 selects the default
 	// WrapLog may replace the control log of each term that this node hosts, before any actor reads it. Optional.
 	WrapLog func(journal.Journal) (journal.Journal, error)
 }
@@ -120,7 +122,7 @@ func (s *Site) register(ctx context.Context) error {
 	if c.Node.Store == nil {
 		return fmt.Errorf("node %d cannot join without its volume: %w", s.id, c.Node.Err)
 	}
-	details, err := json.Marshal(memberDetails{Listeners: c.Listeners})
+	details, err := json.Marshal(memberDetails{Listeners: c.Listeners, Settings: c.Settings})
 	if err != nil {
 		return err
 	}
@@ -156,7 +158,7 @@ func (s *Site) start() {
 	s.stop, s.stopCampaign = stop, stopCampaign
 	s.tasks.Go(env, func() { s.followMembers(running, view) })
 	s.tasks.Go(env, func() { s.reportStatuses(running) })
-	s.tasks.Go(env, func() { s.watchIsolation(running) })
+	s.tasks.Go(env, func() { s.watchHealth(running) })
 	s.campaign.Go(env, func() { s.runCampaign(campaigning) })
 }
 

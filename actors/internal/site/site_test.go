@@ -16,6 +16,7 @@ import (
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/registration"
+	"lockstep/journal"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/wire"
 )
@@ -276,6 +277,25 @@ func TestIsolatedNodeGivesUpItsLease(t *testing.T) {
 			r.eventually("node 3 is fenced", live(1, 2))
 			r.heal()
 			r.eventually("node 3 returns", live(1, 2, 3))
+		})
+	}
+}
+
+func TestNodeWithAHungDiskGivesUpItsLease(t *testing.T) {
+	t.Parallel()
+	for name, order := range map[string][]core.ReplicaID{"controller": {3, 1, 2}, "other": {1, 2, 3}} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, time.Second, order...)
+			id := r.createOnNode3(1, 2)
+			r.produce(id, 0)
+			hung, repair := context.WithCancel(t.Context())
+			defer repair()
+			r.nodes[3].volume.Append("node/boots", nil, func(journal.Seq, error) { <-hung.Done() }) // blocks the volume's writer
+			r.eventually("another node leads", func() bool { return slices.Contains([]core.ReplicaID{1, 2}, r.nodes[1].Newest().Leader(id)) })
+			r.produce(id, 1)
+			repair()
+			r.awaitISR(id, 3)
+			r.produce(id, 2)
 		})
 	}
 }

@@ -14,17 +14,28 @@ import (
 // peer's lease expires. The controller goes first, so that its isolation does not make all the others leave.
 const controllerPatience, nodePatience = 2, 3
 
-// watchIsolation gives up the lease of a node that reaches etcd but not its peers. With the lease it would keep its
-// leaderships, and could neither replicate nor shrink an ISR.
-func (s *Site) watchIsolation(ctx context.Context) {
+// volumePatience is how many lease periods a write may take.
+const volumePatience = 2
+
+// watchHealth gives up the lease of a node that reaches etcd but not its peers or its disk. With the lease it would keep
+// its leaderships, and could acknowledge nothing.
+func (s *Site) watchHealth(ctx context.Context) {
 	env, ttl := s.Env(), cmp.Or(s.config.LeaseTTL, membership.DefaultLeaseTTL)
 	since, term, suspended := env.Now(), int64(0), false
-	for env.WaitFor(ttl/8, ctx.Done()) == shell.TimedOut {
+	probe, interval := volumeProbe{volume: s.config.Node.Store}, ttl/8
+	for env.WaitFor(interval, ctx.Done()) == shell.TimedOut {
 		view, _ := s.Membership.View()
 		isolated, patience := s.isolated(view)
+		// A full volume makes writes wait too, but its node hands over by itself and still serves reads.
+		stalled := probe.poll(interval) >= volumePatience*ttl && !s.Node.Full()
 		switch {
-		case suspended && !isolated:
-			s.log.Info("node is no longer isolated and takes a new lease")
+		case stalled && !suspended:
+			s.log.Error("disk does not complete writes, and the node gives up its lease until it does; check or replace the disk",
+				"dir", s.config.Node.Dir, "waited", volumePatience*ttl)
+			s.Membership.Suspend(true)
+			suspended = true
+		case suspended && !isolated && !stalled:
+			s.log.Info("node has recovered and takes a new lease")
 			s.Membership.Suspend(false)
 			since, suspended = env.Now(), false
 		case !isolated || view.Term != term || !s.Membership.LeaseValid(env.Now()):
