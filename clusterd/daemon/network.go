@@ -86,7 +86,11 @@ func (n *network) DescribeLink(out *messages.DescribeClusterMirrorsResponseMirro
 }
 
 func (n *network) CheckHost(ctx context.Context) []doctor.Finding {
-	return n.checkSite(ctx, checkRequest{})
+	findings := n.checkSite(ctx, checkRequest{})
+	if cluster := n.daemon.cluster; cluster.MultiNode() {
+		findings = append(findings, compareSettings(cluster))
+	}
+	return findings
 }
 
 func (n *network) CheckMirror(ctx context.Context, d mirror.Description, host bool) []doctor.Finding {

@@ -10,13 +10,16 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
 	"lockstep/clusterd/config"
 	"lockstep/clusterd/front"
 	"lockstep/clusterd/internal/descriptors"
+	"lockstep/clusterd/internal/doctor"
 	"lockstep/clusterd/internal/evidence"
 	"lockstep/journal/volume"
 )
@@ -40,6 +43,7 @@ func (d *Daemon) listenForPeers() error {
 		Coordinator: d.host.Coordinator, Listener: l, Address: c.PeerAddress(l.Addr().(*net.TCPAddr).Port), TLS: certificates,
 		Listeners: front.Endpoints(d.listeners, core.ReplicaID(c.NodeID)), Rack: c.Rack, LeaseTTL: c.NodeLease,
 	}
+	d.site.Settings = siteSettings(c, d.site.Listeners)
 	return nil
 }
 
@@ -117,11 +121,28 @@ func (d *Daemon) startCluster(ctx context.Context) (*broker.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	own := slices.Sorted(maps.Keys(d.site.Listeners))
-	for _, m := range cluster.Members() {
-		if other := slices.Sorted(maps.Keys(m.Listeners)); !slices.Equal(own, other) {
-			d.log.Warn("nodes have different listener names; clients can use only those that every node has", "listeners", own, "other_node", int(m.ID), "other_listeners", other)
-		}
+	if f := compareSettings(cluster); f.Status != doctor.OK {
+		d.log.Warn("nodes have different settings", "detail", f.Detail, "remedy", f.Remedy)
 	}
 	return cluster, nil
+}
+
+// siteSettings are the settings on which all nodes should agree. Key and trust stores may be a node's own.
+func siteSettings(c *config.Config, listeners map[string]string) map[string]string {
+	settings := map[string]string{"--durability": c.Durability, "the list of listener names": strings.Join(slices.Sorted(maps.Keys(listeners)), ",")}
+	for name, value := range c.Shown() {
+		setting, _ := controller.FindSetting(name)
+		if !setting.HasNoEffect() && !strings.HasPrefix(name, "ssl.key") && !strings.HasPrefix(name, "ssl.truststore.") {
+			settings[name] = value
+		}
+	}
+	return settings
+}
+
+func compareSettings(cluster *broker.Cluster) doctor.Finding {
+	byNode := map[core.ReplicaID]map[string]string{}
+	for _, m := range cluster.Members() {
+		byNode[m.ID] = m.Settings
+	}
+	return doctor.Settings(byNode)
 }

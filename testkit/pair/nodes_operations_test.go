@@ -18,7 +18,9 @@ import (
 // TestNodeOperationsLoseNothing follows docs/runbooks/nodes.md while a producer runs.
 func TestNodeOperationsLoseNothing(t *testing.T) {
 	d := dc.StartNodes(t, process.Spec{Cluster: "east"}, dc.NodeOptions{
-		Args: func(id int32) []string { return []string{"--rack", string('a' + id%3)} },
+		Args: func(id int32) []string {
+			return []string{"--rack", string('a' + id%3), "--set", "num.partitions=" + string('1'+id/4)}
+		},
 	})
 	check := func(err error) {
 		t.Helper()
@@ -36,6 +38,12 @@ func TestNodeOperationsLoseNothing(t *testing.T) {
 			t.Fatalf("exit code %d; want %d and %q", got, code, pattern)
 		}
 		return out
+	}
+	doctor := func(want string) {
+		t.Helper()
+		if out, _ := dc.Clusterctl(t, "doctor", "--json", "--bootstrap-server", d.Bootstrap()[0]); !strings.Contains(out, want) {
+			t.Fatalf("doctor does not say %q:\n%s", want, out)
+		}
 	}
 	await := func(pattern string) {
 		t.Helper()
@@ -64,8 +72,10 @@ func TestNodeOperationsLoseNothing(t *testing.T) {
 
 	// Node 4 takes the place of node 1, which is in the same rack.
 	expect("drain 1", 1, "start another node first")
+	doctor("the running nodes have the same settings")
 	d.AddNode(t)
 	expect("add 4 --timeout 1m", 0, "3 of 3 replicas in sync")
+	doctor(`"num.partitions differs between node 1 and node(s) [4]"`)
 	expect("remove 1", 1, "still has replicas")
 	out := expect("drain 1 --json --timeout 1m", 0, "drained")
 	var drained struct {

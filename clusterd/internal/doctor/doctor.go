@@ -38,6 +38,7 @@ const (
 	checkSpace       check = "space"
 	checkDescriptors check = "descriptors"
 	checkDisks       check = "disks"
+	checkSettings    check = "settings"
 )
 
 func (c check) ok(format string, args ...any) Finding {
