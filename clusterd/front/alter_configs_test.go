@@ -97,8 +97,7 @@ func TestSettingsOfTopicsAreAltered(t *testing.T) {
 // stopped.
 func TestAListIsChangedAsItCounts(t *testing.T) {
 	h := newHouse(t, 1)
-	h.settings["log.cleanup.policy"] = "compact"
-	h.restart()
+	h.restartWith("log.cleanup.policy", "compact")
 	const topic = kmsg.ConfigResourceTypeTopic
 	change := func(name, items string, how kmsg.IncrementalAlterConfigOp) string {
 		t.Helper()

@@ -74,6 +74,14 @@ func testLogger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
 }
 
+// restartWith changes a static setting, which running brokers read without a lock.
+func (h *house) restartWith(name, value string) {
+	h.t.Helper()
+	h.stop()
+	h.settings[name] = value
+	h.start()
+}
+
 func (h *house) start() {
 	h.t.Helper()
 	var lines []net.Listener

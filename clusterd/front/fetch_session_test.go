@@ -226,9 +226,7 @@ func TestASessionContinuedElsewhere(t *testing.T) {
 // from one that continues its own, and none from whoever comes next.
 func TestLeakedSessionsHurtNobody(t *testing.T) {
 	h := newHouse(t, 1)
-	h.stop()
-	h.settings["max.incremental.fetch.session.cache.slots"] = "10"
-	h.start()
+	h.restartWith("max.incremental.fetch.session.cache.slots", "10")
 	id := h.fill("t", 1, 10)
 	s := h.inSession(fetchRequest(1<<20, ask{topic: id, offset: 1}), 0, 0, 13)
 	h.inSession(fetchRequest(1<<20), s.SessionId, 1, 13)

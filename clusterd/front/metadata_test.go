@@ -73,7 +73,7 @@ func TestUnknownTopics(t *testing.T) {
 	if got := code(asks, 4); got != perr.None {
 		t.Errorf("a request that allows creation: %s", got)
 	}
-	h.settings["auto.create.topics.enable"] = "false"
+	h.restartWith("auto.create.topics.enable", "false")
 	if got := code(metadataOf("other"), 1); got != perr.UnknownTopicOrPartition {
 		t.Errorf("a broker that allows nothing: %s", got)
 	}
@@ -219,7 +219,7 @@ func TestADeletedTopicIsGone(t *testing.T) {
 // TestSettingsSayWhereTheyComeFrom: compat-A08, A12; the broker shows where its NATS is (D19).
 func TestSettingsSayWhereTheyComeFrom(t *testing.T) {
 	h := newHouse(t, 3)
-	h.settings[natsURL] = "nats://127.0.0.1:4222"
+	h.restartWith(natsURL, "nats://127.0.0.1:4222")
 	compact := "compact"
 	h.create("t", 1, 3, map[string]*string{"cleanup.policy": &compact})
 	adm := kadm.NewClient(h.client())

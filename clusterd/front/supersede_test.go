@@ -91,7 +91,7 @@ func TestClientsAreSentOnAfterATakeover(t *testing.T) {
 	if got := ask(13, "t"); got != perr.None {
 		t.Errorf("by default: %s", got)
 	}
-	h.settings[rebootstrap] = "true"
+	h.restartWith(rebootstrap, "true")
 	for _, row := range []struct {
 		version int16
 		topics  []string
