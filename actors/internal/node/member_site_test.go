@@ -188,8 +188,12 @@ func (s *memberSite) awaitLeader(id core.ReplicaID, isr ...core.ReplicaID) {
 
 // produce reports whether one record was acknowledged.
 func (s *memberSite) produce(id core.ReplicaID, acks int16) chan bool {
+	return s.produceValue(id, acks, "x")
+}
+
+func (s *memberSite) produceValue(id core.ReplicaID, acks int16, value string) chan bool {
 	acked := make(chan bool, 1)
-	shell.Ask(s.replica(id), partition.AppendBatch{Batch: records("x"), Acks: acks}, func(reply partition.ProduceReply, _ *shell.Failed) {
+	shell.Ask(s.replica(id), partition.AppendBatch{Batch: records(value), Acks: acks}, func(reply partition.ProduceReply, _ *shell.Failed) {
 		_, ok := reply.(partition.AckProduce)
 		acked <- ok
 	})

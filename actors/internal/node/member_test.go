@@ -1,7 +1,10 @@
 package node_test
 
 import (
+	"context"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -229,4 +232,31 @@ func TestCleaningWaitsForAnUnreachableReplica(t *testing.T) {
 	s.heal()
 	s.eventually("node 3 to catch up", copied(2, 2))
 	s.eventually("all replicas to delete", func() bool { return s.replica(1).LowWatermark() == 1 })
+}
+
+func TestCatchUpWaitsForTheFollowersDisk(t *testing.T) {
+	const megabytes, limit = 100, 70
+	s := newMemberSite(t)
+	store := s.node(3).store
+	s.stop(3)
+	for range megabytes {
+		if !<-s.produceValue(1, -1, strings.Repeat("x", 1e6)) {
+			t.Fatal("a batch was refused")
+		}
+	}
+	s.lose(func(m seam.Message) bool { return m.Read != nil })
+	s.start(3, store)
+	hung, repair := context.WithTimeout(t.Context(), time.Second)
+	defer repair()
+	store.Append("node/boots", nil, func(journal.Seq, error) { <-hung.Done() }) // blocks the volume's writer
+	var reached atomic.Int64
+	s.lose(func(m seam.Message) bool {
+		if m.Read != nil && hung.Err() == nil {
+			reached.Store(int64(m.Read.From))
+		}
+		return false
+	})
+	if s.awaitLeader(1, 1, 2, 3); reached.Load() > limit {
+		t.Fatalf("the follower held %d MB in memory while its disk wrote nothing", reached.Load())
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
@@ -72,6 +73,7 @@ type Node struct {
 	compacted   compactedTopics
 	snapshots   snapshotPacer
 	syncTimes   histogram.Histogram
+	copyBacklog atomic.Int64 // bytes of catch-up responses that wait for the volume
 
 	leaderThrottle, followerThrottle catchUpThrottle
 

@@ -41,8 +41,7 @@ func (n *Node) Receive(m seam.Message) {
 	case m.Read != nil:
 		r.serveRead(m.From, *m.Read)
 	case m.CatchUp != nil:
-		n.followerThrottle.charge(transfer{r.id, n.id}, m.CatchUp.Batches)
-		r.partition.Tell(*m.CatchUp)
+		r.receiveCatchUp(*m.CatchUp)
 	}
 }
 
@@ -58,7 +57,7 @@ func (n *Node) Reconnected(peer core.ReplicaID) {
 
 // requestRead asks the leader for what this follower lacks. The partition machine retries if nothing comes.
 func (r *Replica) requestRead(e partition.ReadLeaderLog) {
-	if !r.copyingPaused() {
+	if !r.copyingPaused() && r.node.copyBacklog.Load() < pauseCopyingBytes {
 		r.node.followerThrottle.admit(transfer{r.id, r.node.id}, func(maxBytes int) {
 			r.send(e.Leader, seam.Message{Read: &seam.Read{ReadLeaderLog: e, MaxBytes: maxBytes}})
 		})

@@ -72,10 +72,7 @@ func (t *catchUpThrottle) charge(to transfer, batches []batch.Batch) {
 	if !t.applies(to) {
 		return
 	}
-	size := 0
-	for _, b := range batches {
-		size += len(b.Bytes)
-	}
+	size := sizeOf(batches)
 	t.node.io.Post(func() {
 		t.take(size)
 		t.cancel(to) // a retry would read the same batches again
