@@ -30,7 +30,7 @@ func (f *follower) assistRebuild(ctx context.Context, r Reading) error {
 		return err
 	}
 	if r.site.Uploader == offer.Node && r.site.Upload == offer.History.head() && r.Generation() > offer.Site.Generation {
-		return f.upload(ctx, r, offer.History)
+		return f.upload(ctx, r, offer)
 	}
 	return f.publish(ctx, r, offer)
 }
@@ -53,8 +53,16 @@ func (f *follower) publish(ctx context.Context, r Reading, offer summary) (err e
 }
 
 // upload writes the local copy to etcd. The site stays halted until the last transaction, and a retry writes the same keys.
-func (f *follower) upload(ctx context.Context, r Reading, local history) error {
+func (f *follower) upload(ctx context.Context, r Reading, offer summary) error {
+	local, offered := offer.History, f.env.Now()
 	write := func(txn journal.Txn) error {
+		// Without the offer, a repeated rebuild would report this node as absent and suggest leaving it out.
+		if f.env.Since(offered) > checkInterval {
+			offered = f.env.Now()
+			if err := f.publish(ctx, r, offer); err != nil {
+				return err
+			}
+		}
 		txn.If = []journal.Condition{r.Guard}
 		result, err := f.txn(ctx, bulkTimeout, txn)
 		if err == nil && !result.Succeeded {

@@ -1,6 +1,7 @@
 package membership_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -177,5 +178,24 @@ func TestInterruptedRebuildIsRepeatedWithoutARemovedNode(t *testing.T) {
 		_, err = s.rebuild(1)
 		must(t, err)
 		equal(t, dump(t, s.node(4).start().elect()), want...)
+	})
+}
+
+func TestRebuildIsRepeatedDuringASlowUpload(t *testing.T) {
+	modelled(t, func(t *testing.T, s *site) {
+		a := s.node(1).start()
+		term := a.elect()
+		writeEveryKind(t, term)
+		want := dump(t, term)
+		s.wipe()
+		a.link.writeDelay.Store(int64(2 * time.Second))
+		interrupted, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		_, err := controllog.Rebuild(interrupted, controllog.RebuildOptions{Store: s.store, Timeout: patience, Progress: func(string) {}})
+		refused(t, err, "deadline exceeded")
+		a.link.writeDelay.Store(0)
+		_, err = s.rebuild()
+		must(t, err)
+		equal(t, dump(t, a.elect()), want...)
 	})
 }

@@ -36,6 +36,7 @@ type link struct {
 	cut           atomic.Bool
 	lostResponses atomic.Int32 // the next writes are applied and then fail
 	readDelay     atomic.Int64 // holds back the responses to reads
+	writeDelay    atomic.Int64
 	cutAfter      atomic.Int32 // cuts the link after so many writes
 }
 
@@ -48,6 +49,7 @@ func (l *link) Txn(ctx context.Context, txn journal.Txn) (journal.TxnResult, err
 		<-time.After(time.Duration(l.readDelay.Load()))
 		return result, err
 	}
+	<-time.After(time.Duration(l.writeDelay.Load()))
 	if l.cutAfter.Add(-1) == 0 {
 		l.cut.Store(true)
 	}
