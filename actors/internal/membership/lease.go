@@ -15,10 +15,11 @@ import (
 )
 
 const (
-	nodesPrefix  = controllog.MembersPrefix + "nodes/"
-	probesPrefix = controllog.MembersPrefix + "probes/"
-	probeAsked   = "asked"
-	probeAlive   = "alive"
+	nodesPrefix     = controllog.MembersPrefix + "nodes/"
+	probesPrefix    = controllog.MembersPrefix + "probes/"
+	suspendedPrefix = controllog.MembersPrefix + "suspended/"
+	probeAsked      = "asked"
+	probeAlive      = "alive"
 
 	renewalsPerTTL = 8
 	attemptsPerTTL = 4
@@ -86,8 +87,9 @@ func (m *Membership) keepAlive() (err error) {
 func (m *Membership) renew() (revision int64, err error) {
 	sent, suspended := m.env.Now(), m.suspended.Load()
 	if suspended {
-		m.revoke()
-	} else if err := m.keepAlive(); err != nil {
+		m.invalidate()
+	}
+	if err := m.keepAlive(); err != nil {
 		return 0, err
 	}
 	// A keep-alive does not go through etcd's consensus, so it counts only once a linearizable read has found the key.
@@ -103,7 +105,7 @@ func (m *Membership) renew() (revision int64, err error) {
 	}
 	if suspended {
 		m.publish(view)
-		return r.Revision, nil
+		return r.Revision, m.withdraw(ctx, r)
 	}
 	if !leaseCountsFromSend {
 		sent = m.env.Now()
@@ -119,6 +121,19 @@ func (m *Membership) renew() (revision int64, err error) {
 	}
 	m.publish(view)
 	return r.Revision, errors.Join(m.reconcileTerm(ctx, r, view), m.answerProbes(ctx, r))
+}
+
+// withdraw ends the node's registration, and then lists it as suspended under its next lease.
+func (m *Membership) withdraw(ctx context.Context, r controllog.Reading) (err error) {
+	if find(r, m.nodeKey()).Lease == m.leaseID {
+		m.revoke()
+		return nil
+	}
+	put := journal.Put{Key: m.suspendedKey(), Lease: m.leaseID}
+	if put.Value, err = json.Marshal(m.options.Self); err == nil && find(r, put.Key).Key == "" {
+		_, err = m.options.Store.Txn(ctx, journal.Txn{If: []journal.Condition{r.Guard}, Puts: []journal.Put{put}})
+	}
+	return err
 }
 
 func (m *Membership) invalidate() {
@@ -149,6 +164,10 @@ func (m *Membership) revoke() {
 
 func (m *Membership) nodeKey() string { return fmt.Sprintf("%s%d", nodesPrefix, m.options.Self.ID) }
 
+func (m *Membership) suspendedKey() string {
+	return fmt.Sprintf("%s%d", suspendedPrefix, m.options.Self.ID)
+}
+
 func (m *Membership) probePrefix() string {
 	return fmt.Sprintf("%s%d/", probesPrefix, m.options.Self.ID)
 }
@@ -157,10 +176,10 @@ func (m *Membership) probePrefix() string {
 // nor a timeout tells a killed process from a duplicate: disks get cloned, and etcd extends leases when it elects a leader.
 func (m *Membership) register(ctx context.Context, r controllog.Reading, holder Member) (err error) {
 	put := journal.Put{Key: fmt.Sprintf("%s%x", m.probePrefix(), m.leaseID), Value: []byte(probeAsked), Lease: m.leaseID}
-	var answered []journal.KeyRange
+	var obsolete []journal.KeyRange
 	switch probe := string(find(r, put.Key).Value); {
 	case holder.Epoch == 0:
-		answered, put.Key = []journal.KeyRange{journal.SingleKey(put.Key)}, m.nodeKey()
+		obsolete, put.Key = []journal.KeyRange{journal.SingleKey(put.Key), journal.SingleKey(m.suspendedKey())}, m.nodeKey()
 		if put.Value, err = json.Marshal(m.options.Self); err != nil {
 			return err
 		}
@@ -172,7 +191,7 @@ func (m *Membership) register(ctx context.Context, r controllog.Reading, holder 
 	default:
 		m.options.Logger.Info("waiting for the etcd lease of this node's previous process to expire", "node", int(holder.ID), "peer", holder.PeerAddress)
 	}
-	_, err = m.options.Store.Txn(ctx, journal.Txn{If: []journal.Condition{r.Guard, {Key: put.Key}}, Deletes: answered, Puts: []journal.Put{put}})
+	_, err = m.options.Store.Txn(ctx, journal.Txn{If: []journal.Condition{r.Guard, {Key: put.Key}}, Deletes: obsolete, Puts: []journal.Put{put}})
 	return err
 }
 
@@ -211,6 +230,10 @@ func parseView(r controllog.Reading) (view View, err error) {
 			member := Member{Epoch: r.Epoch(kv.CreateRevision)}
 			err = json.Unmarshal(kv.Value, &member)
 			view.Members = append(view.Members, member)
+		case strings.HasPrefix(kv.Key, suspendedPrefix):
+			var member Member
+			err = json.Unmarshal(kv.Value, &member)
+			view.Suspended = append(view.Suspended, member)
 		}
 		if err != nil {
 			return View{}, fmt.Errorf("etcd key %q is damaged: %w; delete it", kv.Key, err)
@@ -223,7 +246,8 @@ func parseView(r controllog.Reading) (view View, err error) {
 func (m *Membership) publish(view View) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if view.Term == m.view.Term && slices.EqualFunc(view.Members, m.view.Members, func(a, b Member) bool { return a.Epoch == b.Epoch }) {
+	same := func(a, b Member) bool { return a.Epoch == b.Epoch && a.Boot == b.Boot }
+	if view.Term == m.view.Term && slices.EqualFunc(view.Members, m.view.Members, same) && slices.EqualFunc(view.Suspended, m.view.Suspended, same) {
 		return
 	}
 	close(m.changed)

@@ -1,6 +1,7 @@
 // Package membership registers a node in etcd, and tells it who else is alive and who is the controller.
 //
 //	members/nodes/ID           a Member, under the node's lease; its create revision gives the broker epoch
+//	members/suspended/ID       a Member that has withdrawn, so that its peers can still connect to it
 //	members/probes/ID/LEASE    a process that wants the id asks whether its holder is alive
 package membership
 
@@ -41,6 +42,7 @@ type Member struct {
 // View is the site as etcd last showed it. It must not be modified.
 type View struct {
 	Members    []Member       // sorted by id
+	Suspended  []Member       // running nodes that have withdrawn; they have no epoch
 	Controller core.ReplicaID // 0 if there is none
 	Term       int64          // of the controller
 }

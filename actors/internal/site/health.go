@@ -14,20 +14,22 @@ import (
 // peer's lease expires. The controller goes first, so that its isolation does not make all the others leave.
 const controllerPatience, nodePatience = 2, 3
 
-// volumePatience is how many lease periods a write may take.
-const volumePatience = 2
+const (
+	volumePatience = 2 // lease periods that a write may take
+	pollsPerLease  = 8
+)
 
 // watchHealth gives up the lease of a node that reaches etcd but not its peers or its disk. With the lease it would keep
 // its leaderships, and could acknowledge nothing.
 func (s *Site) watchHealth(ctx context.Context) {
 	env, ttl := s.Env(), cmp.Or(s.config.LeaseTTL, membership.DefaultLeaseTTL)
 	since, term, suspended := env.Now(), int64(0), false
-	probe, interval := volumeProbe{volume: s.config.Node.Store}, ttl/8
-	for env.WaitFor(interval, ctx.Done()) == shell.TimedOut {
+	probe := volumeProbe{volume: s.config.Node.Store}
+	for env.WaitFor(ttl/pollsPerLease, ctx.Done()) == shell.TimedOut {
 		view, _ := s.Membership.View()
 		isolated, patience := s.isolated(view)
 		// A full volume makes writes wait too, but its node hands over by itself and still serves reads.
-		stalled := probe.poll(interval) >= volumePatience*ttl && !s.Node.Full()
+		stalled := probe.poll() && !s.Node.Full()
 		switch {
 		case stalled && !suspended:
 			s.log.Error("disk does not complete writes, and the node gives up its lease until it does; check or replace the disk",

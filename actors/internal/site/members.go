@@ -53,6 +53,11 @@ func (s *Site) applyMembers(before, now membership.View) {
 		members[i] = Member{ID: m.ID, Epoch: m.Epoch, Address: m.PeerAddress, Listeners: details.Listeners, Settings: details.Settings, Rack: m.Rack, BootID: m.Boot}
 		s.Mesh.SetPeer(m.ID, m.PeerAddress)
 	}
+	for _, m := range now.Suspended {
+		if _, registered := now.Member(m.ID); !registered {
+			s.Mesh.SetPeer(m.ID, m.PeerAddress)
+		}
+	}
 	s.members.Store(&members)
 	if now.Term != before.Term {
 		s.termEnded(max(before.Term, now.Term-1))

@@ -35,11 +35,11 @@ func (r *rig) disconnect() {
 	r.eventually("the session ends", func() bool { return !r.nodes[3].Connected() })
 }
 
-func (r *rig) restart() {
-	n := r.nodes[3]
-	delete(r.nodes, 3)
+func (r *rig) restart(id core.ReplicaID) {
+	n := r.nodes[id]
+	delete(r.nodes, id)
 	n.Close()
-	r.start(3, n.volume.Crash())
+	r.start(id, n.volume.Crash())
 }
 
 // createOnNode3 always uses the same topic id, as a mirror does.
@@ -67,7 +67,7 @@ func TestRecreatedTopicStartsEmptyOnANodeThatMissedTheDeletion(t *testing.T) {
 	r := newRig(t, longLease, 1, 3)
 	id := r.createOnNode3()
 	r.produce(id, 0)
-	for round, comeBack := range []func(){r.heal, r.restart} {
+	for round, comeBack := range []func(){r.heal, func() { r.restart(3) }} {
 		r.disconnect()
 		call(r, r.nodes[1].ToController(), controller.DeleteTopic{ID: id.Topic})
 		r.createOnNode3()
@@ -76,7 +76,7 @@ func TestRecreatedTopicStartsEmptyOnANodeThatMissedTheDeletion(t *testing.T) {
 			t.Fatalf("round %d: the new topic has %d records of the deleted one", round, end)
 		}
 		r.produce(id, 0)
-		r.restart()
+		r.restart(3)
 		if end := r.leader(id).View().LEO; end != 1 {
 			t.Fatalf("round %d: after a restart the log ends at %d, want 1", round, end)
 		}

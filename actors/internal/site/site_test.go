@@ -275,6 +275,9 @@ func TestIsolatedNodeGivesUpItsLease(t *testing.T) {
 			r.eventually("all nodes are live", live(1, 2, 3))
 			r.nodes[3].inbound.Close()
 			r.eventually("node 3 is fenced", live(1, 2))
+			// The new processes have never seen node 3 with a lease.
+			r.restart(1)
+			r.restart(2)
 			r.heal()
 			r.eventually("node 3 returns", live(1, 2, 3))
 		})

@@ -2,25 +2,41 @@ package site
 
 import (
 	"sync/atomic"
-	"time"
 
 	"lockstep/journal"
-	"lockstep/journal/quorum"
+)
+
+const (
+	probeStream journal.Stream = "node/probe"
+
+	// The probe counts polls because, unlike a clock, they do not advance while the process is paused.
+	stalledAfterPolls   = volumePatience * pollsPerLease
+	slowAfterPolls      = pollsPerLease / 4
+	recoveredAfterPolls = pollsPerLease
 )
 
 // volumeProbe detects a disk that hangs without returning an error.
 type volumeProbe struct {
 	volume   journal.Journal
 	inFlight atomic.Bool
-	polls    int // since the probe was sent; unlike a clock, this does not advance while the process is paused
+	waited   int // polls since the probe was sent
+	penalty  int // polls without a slow write that must pass before the volume counts as recovered
 }
 
-// poll is called once per interval, and returns for how long the volume has not completed its queued writes.
-func (p *volumeProbe) poll(interval time.Duration) time.Duration {
-	if p.polls++; !p.inFlight.Swap(true) {
-		p.polls = 0
-		// An append without entries writes nothing, and completes after all earlier ones.
-		p.volume.Append(quorum.NodeStream, nil, func(journal.Seq, error) { p.inFlight.Store(false) })
+// poll reports whether the volume has stalled and not yet recovered.
+func (p *volumeProbe) poll() (stalled bool) {
+	done := func(journal.Seq, error) { p.inFlight.Store(false) }
+	switch {
+	case p.inFlight.Swap(true):
+		if p.waited++; p.waited >= stalledAfterPolls || p.penalty > 0 && p.waited >= slowAfterPolls {
+			p.penalty = recoveredAfterPolls
+		}
+	case p.penalty > 0:
+		p.waited, p.penalty = 0, p.penalty-1
+		p.volume.Snapshot(probeStream, []byte("{}"), done) // a node without a lease may have no other writes to wait for
+	default:
+		p.waited = 0
+		p.volume.Append(probeStream, nil, done) // writes nothing, and completes after all earlier writes
 	}
-	return time.Duration(p.polls) * interval
+	return p.penalty > 0
 }
