@@ -27,9 +27,12 @@ func (f *Front) offsetForLeaderEpoch(r *kmsg.OffsetForLeaderEpochRequest, from C
 			at.Partition, at.LeaderEpoch, at.EndOffset = rp.Partition, -1, -1
 			code := unknown
 			if code == perr.None {
-				_, view, notHere := f.leaderHere(topic, rp.Partition)
+				replica, view, notHere := f.leaderHere(topic, rp.Partition)
 				if code = notHere; code == perr.None {
 					code = fenceEpoch(view, rp.CurrentLeaderEpoch)
+				}
+				if code == perr.None && successorMayExtend(view, core.LeaderEpoch(rp.LeaderEpoch)) && replica.MayBeDeposed() && deposedLeaderEndsNoEpoch {
+					code = perr.NotLeaderOrFollower
 				}
 				if code == perr.None {
 					epoch, end := partition.EndOffsetForEpoch(view, core.LeaderEpoch(rp.LeaderEpoch))
@@ -42,4 +45,13 @@ func (f *Front) offsetForLeaderEpoch(r *kmsg.OffsetForLeaderEpochRequest, from C
 		resp.Topics = append(resp.Topics, out)
 	}
 	slot.Reply(resp)
+}
+
+// successorMayExtend reports whether a later leader could give a higher end offset for an epoch. The client would take
+// the lower one for lost records. A mirror's batches have the source's epochs, so its last one is always open.
+func successorMayExtend(view partition.View, epoch core.LeaderEpoch) bool {
+	if view.Role == partition.Mirroring {
+		return epoch >= partition.NewestEpoch(view.Epochs)
+	}
+	return epoch > view.Epoch
 }

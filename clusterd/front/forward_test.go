@@ -14,7 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/broker"
+	"lockstep/actors/core/controller"
 	"lockstep/actors/core/group"
+	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
 	"lockstep/journal"
 	"lockstep/journal/memory"
@@ -63,9 +65,10 @@ func (s *leaseSpy) Grant(ctx context.Context, ttl time.Duration) (journal.LeaseI
 	return id, err
 }
 
-func TestDeposedControllerGivesOnlyRetriableErrors(t *testing.T) {
+// joinAlone starts a site of one node. depose ends its lease for good.
+func joinAlone(t *testing.T) (_ *broker.Cluster, depose func()) {
 	etcd, clock := &leaseSpy{Coordinator: memory.NewCoordinator(shell.Env{})}, shell.NewRealClock()
-	defer clock.Close()
+	t.Cleanup(clock.Close)
 	peers, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -76,15 +79,49 @@ func TestDeposedControllerGivesOnlyRetriableErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer cluster.Close()
-	depose := func(kmsg.Request, Client) func(kmsg.Response) {
+	t.Cleanup(cluster.Close)
+	return cluster, func() {
 		etcd.refuse.Store(true)
 		if err := etcd.Revoke(t.Context(), journal.LeaseID(etcd.newest.Load())); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+func TestDeposedLeaderGivesNoEndOfALaterEpoch(t *testing.T) {
+	cluster, depose := joinAlone(t)
+	f := New(Config{Cluster: cluster, Broker: cluster.Brokers()[0], Limits: DefaultLimits(), Log: testLogger()})
+	defer f.Close()
+	if _, err := shell.Call(patient(t), shell.Env{}, cluster.ToController(), controller.CreateTopic{Name: "t", Partitions: 1, Replication: 1}); err != nil {
+		t.Fatal(err)
+	}
+	ask := func(epoch int32) perr.Code {
+		slot := NewSlot()
+		f.offsetForLeaderEpoch(&kmsg.OffsetForLeaderEpochRequest{Topics: []kmsg.OffsetForLeaderEpochRequestTopic{
+			{Topic: "t", Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{LeaderEpoch: epoch}}},
+		}}, Client{}, slot)
+		resp, _ := slot.Wait(nil)
+		return perr.Code(resp.(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0].ErrorCode)
+	}
+	waitFor(t, "the leader to respond", func() bool { return ask(1) == perr.None })
+	depose()
+	waitFor(t, "the lease to end", func() bool { return !cluster.LeaseValid() })
+	if own, later := ask(0), ask(1); own != perr.None || later != perr.NotLeaderOrFollower {
+		t.Errorf("its own epoch: %s; a later one: %s", own, later)
+	}
+	mirror := partition.View{Role: partition.Mirroring, Epoch: 14, Epochs: []partition.EpochStart{{Epoch: 3}, {Epoch: 4, Start: 9}}}
+	if successorMayExtend(mirror, 3) || !successorMayExtend(mirror, 4) {
+		t.Error("only the last source epoch of a mirror is open")
+	}
+}
+
+func TestDeposedControllerGivesOnlyRetriableErrors(t *testing.T) {
+	cluster, depose := joinAlone(t)
+	duringRequest := func(kmsg.Request, Client) func(kmsg.Response) {
+		depose()
 		return nil
 	}
-	f := New(Config{Cluster: cluster, Broker: cluster.Brokers()[0], Limits: DefaultLimits(), Log: testLogger(), Audit: depose})
+	f := New(Config{Cluster: cluster, Broker: cluster.Brokers()[0], Limits: DefaultLimits(), Log: testLogger(), Audit: duringRequest})
 	defer f.Close()
 
 	// A successor may have created the mirror, so "no such mirror" would be wrong.

@@ -19,4 +19,5 @@ const (
 	streamsReauthorize        = true // F47: a stream ends when its principal loses the right to act for the mirror
 	confirmOnlyUnchanged      = true // C4: evidence covers an idle partition only while its leader, log and gates are those of its last entry
 	respondWithinTerm         = true // N7: a forwarded request gets its response only if the term outlasted its handler
+	deposedLeaderEndsNoEpoch  = true // N6: the short log of a deposed leader does not make a mirror truncate or diverge
 )
