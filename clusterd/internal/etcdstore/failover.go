@@ -41,7 +41,9 @@ func (s *Store) currentRoute() route {
 // request makes a call that should return promptly.
 func (s *Store) request(ctx context.Context, call rpc) error {
 	defer time.AfterFunc(slowRequest, func() { shell.Signal(s.suspect) }).Stop()
-	return s.call(ctx, call)
+	err := s.call(ctx, call)
+	s.currentRoute().member.noteFailure(err)
+	return err
 }
 
 // call does not retry, because only the caller knows whether a write may be repeated.
@@ -102,6 +104,7 @@ func (s *Store) probe(ctx context.Context, current *member) *member {
 				return err
 			})
 			if err != nil && s.refusal(err) == nil {
+				m.noteFailure(err)
 				m = nil
 			}
 			responded <- m

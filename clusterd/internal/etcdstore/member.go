@@ -16,7 +16,9 @@ import (
 	"golang.org/x/sync/singleflight"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	"lockstep/journal"
 )
@@ -84,11 +86,23 @@ func (m *member) login(ctx context.Context) (*string, error) {
 		return token, nil
 	}
 	select {
-	case result := <-m.logins.DoChan("", func() (any, error) { return m.authenticate() }):
+	case result := <-m.startLogin():
 		token, _ := result.Val.(*string)
 		return token, result.Err
 	case <-ctx.Done():
 		return nil, ctx.Err()
+	}
+}
+
+func (m *member) startLogin() <-chan singleflight.Result {
+	return m.logins.DoChan("", func() (any, error) { return m.authenticate() })
+}
+
+// noteFailure gets a new token in the background after a timeout. A token names a Raft index, and an etcd that was
+// emptied or restored waits for that index instead of refusing the token.
+func (m *member) noteFailure(err error) {
+	if m.username != "" && (errors.Is(err, context.DeadlineExceeded) || status.Code(err) == codes.DeadlineExceeded) {
+		m.startLogin()
 	}
 }
 

@@ -130,8 +130,9 @@ func TestTLSAndLogin(t *testing.T) {
 		TLS: &tls.Config{RootCAs: ca.Pool(), Certificates: []tls.Certificate{ca.Issue(pkix.Name{CommonName: "node"}, nil).Pair(t)}}}
 	s := open(t, good)
 	settle(t, s, set("before etcd has users"))
-	ctl("user add root:root", "user add east:secret", "role add east",
-		"role grant-permission east --prefix readwrite /lockstep/east/", "user grant-role east east", "auth enable")
+	addUsers := []string{"user add root:root", "user add east:secret", "role add east",
+		"role grant-permission east --prefix readwrite /lockstep/east/", "user grant-role east east", "auth enable"}
+	ctl(addUsers...)
 	settle(t, s, set("logged in"))
 	ctl("auth disable", "auth enable") // invalidates all tokens
 
@@ -145,6 +146,10 @@ func TestTLSAndLogin(t *testing.T) {
 	if err := s.Compact(t.Context(), revision); !errors.Is(err, journal.ErrAccessDenied) {
 		t.Errorf("compaction without the root role: %v", err)
 	}
+
+	must(t, etcd.Wipe())
+	ctl(addUsers...)
+	settle(t, s, set("with a token from a longer Raft log"))
 
 	for want, change := range map[string]func(*Options){
 		"check --etcd-user":                          func(o *Options) { o.Password = "wrong" },
