@@ -2,6 +2,7 @@ package site_test
 
 import (
 	"context"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -81,6 +82,27 @@ func TestRecreatedTopicStartsEmptyOnANodeThatMissedTheDeletion(t *testing.T) {
 			t.Fatalf("round %d: after a restart the log ends at %d, want 1", round, end)
 		}
 	}
+}
+
+func TestRemovedNodeWithOldLogsIsRefusedAndForgotten(t *testing.T) {
+	r := newRig(t, longLease, 1, 3)
+	id, removed := r.createOnNode3(), r.nodes[3]
+	r.produce(id, 0)
+	delete(r.nodes, 3)
+	removed.Close()
+	call(r, r.nodes[1].ToController(), controller.DeleteTopic{ID: id.Topic})
+	r.eventually("node 3 is removed", func() bool {
+		return call(r, r.nodes[1].ToController(), controller.PlanNode{Broker: 3, Action: controller.RemoveNode}).Code == perr.None
+	})
+	forgotten := func() bool {
+		found, err := r.etcd.Txn(r.ctx(), journal.Txn{Gets: []journal.Get{{Range: journal.SingleKey("log/nodes")}}})
+		return err == nil && string(found.Gets[0][0].Value) == "[1]"
+	}
+	r.eventually("a rebuild would not wait for it", forgotten)
+	if err := r.join(3, removed.volume.Crash()); err == nil || !strings.Contains(err.Error(), "empty --data-dir") {
+		t.Fatalf("join with the log of a deleted topic: %v", err)
+	}
+	r.eventually("a rebuild would still not wait for it", forgotten)
 }
 
 func TestLostISRProposalGoesToTheNextController(t *testing.T) {

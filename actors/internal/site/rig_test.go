@@ -99,6 +99,11 @@ func (r *rig) must(err error) {
 
 func (r *rig) start(id core.ReplicaID, volume *memory.Journal) {
 	r.t.Helper()
+	r.must(r.join(id, volume))
+}
+
+func (r *rig) join(id core.ReplicaID, volume *memory.Journal) error {
+	r.t.Helper()
 	n := &testNode{etcd: &etcdClient{Coordinator: r.etcd}, volume: volume}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	r.must(err)
@@ -116,8 +121,9 @@ func (r *rig) start(id core.ReplicaID, volume *memory.Journal) {
 	if r.configure != nil {
 		r.configure(&options)
 	}
-	n.Cluster, err = broker.Join(r.ctx(), options)
-	r.must(err)
+	if n.Cluster, err = broker.Join(r.ctx(), options); err != nil {
+		return err
+	}
 	r.nodes[id] = n
 	r.t.Cleanup(func() {
 		if r.nodes[id] == n {
@@ -125,6 +131,7 @@ func (r *rig) start(id core.ReplicaID, volume *memory.Journal) {
 			n.Close()
 		}
 	})
+	return nil
 }
 
 func (r *rig) revoke(n *testNode) {

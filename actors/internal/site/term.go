@@ -158,11 +158,23 @@ func (t *term) registerNode(ref core.RequestID, cmd controller.RegisterNode, rep
 	t.fencing.Lock()
 	current := t.members[cmd.Broker.ID] == cmd.Node.Epoch
 	if current {
-		t.plane.AskController(ref, cmd, reply)
+		t.plane.AskController(ref, cmd, func(answer any) {
+			if done, ok := answer.(controller.Done); ok && done.Code != perr.None {
+				t.forgetRefused(cmd.Broker.ID)
+			}
+			reply(answer)
+		})
 	}
 	t.fencing.Unlock()
 	if !current {
 		reply(shell.Failed{Code: perr.BrokerNotAvailable, Text: fmt.Sprintf("the controller sees no lease of node %d with epoch %d", cmd.Broker.ID, cmd.Node.Epoch)})
+	}
+}
+
+// forgetRefused keeps a rebuild of etcd from waiting for a node that copied the control log but was not let in.
+func (t *term) forgetRefused(id core.ReplicaID) {
+	if _, known := t.plane.Newest().Nodes[id]; !known && id != t.site.id {
+		t.log.ForgetNode(id)
 	}
 }
 
