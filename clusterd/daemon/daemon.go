@@ -132,11 +132,12 @@ func (d *Daemon) start(ctx context.Context) error {
 	}
 	d.clock = shell.NewRealClock()
 	d.host.Clock = d.clock
-	open := d.openSingleProcess
 	if d.config.MultiNode() {
-		open = d.openNode
+		lines[0], err = d.openNodeRefusingClients(ctx, lines[0])
+	} else {
+		err = d.openSingleProcess(ctx)
 	}
-	if err := open(ctx); err != nil {
+	if err != nil {
 		return err
 	}
 	d.keepEvidence()

@@ -47,6 +47,26 @@ func (d *Daemon) listenForPeers() error {
 	return nil
 }
 
+// openNodeRefusingClients closes the Kafka ports while a start takes long, and returns them open. Clients move on at once
+// after a refused connection, but would wait for their timeout in the accept queue.
+func (d *Daemon) openNodeRefusingClients(ctx context.Context, listeners []net.Listener) ([]net.Listener, error) {
+	const longStart = time.Second
+	closed := make(chan struct{})
+	timer := time.AfterFunc(longStart, func() {
+		closeListeners(listeners)
+		close(closed)
+	})
+	if err := d.openNode(ctx); timer.Stop() || err != nil {
+		return listeners, err
+	}
+	<-closed
+	var addresses []string
+	for _, l := range listeners {
+		addresses = append(addresses, l.Addr().String())
+	}
+	return d.listenAgain(core.ReplicaID(d.config.NodeID), addresses)
+}
+
 // openNode opens the node's volume and joins the site. That takes as long as etcd is away, so it answers the probes
 // meanwhile: a restart by an orchestrator would not help.
 func (d *Daemon) openNode(ctx context.Context) (err error) {
