@@ -1,9 +1,14 @@
 package pair
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"net"
+	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -47,6 +52,16 @@ func TestRestoredEtcdIsRebuiltUnderLoad(t *testing.T) {
 			return n.Log(), strings.Contains(n.Log(), "etcd was restored from an old backup")
 		})
 	}
+	site.Eventually(t, "the waiting node refuses clients", func() (string, bool) {
+		conn, err := net.Dial("tcp", controller.Bootstrap()[0])
+		if err == nil {
+			err = conn.Close()
+		}
+		return fmt.Sprint(err), errors.Is(err, syscall.ECONNREFUSED)
+	})
+	if out, code := site.Clusterctl(t, "doctor", "--bootstrap-server", d.Node(controller.ID%3 + 1).Bootstrap()[0]); code != 2 || !strings.Contains(out, "the site has no controller") {
+		t.Errorf("doctor exits with %d:\n%s", code, out)
+	}
 	rebuild(1, "--without-node 9 is not a node of this site", "--without-node=9")
 	rebuild(0, `"nodes":[1,2,3]`, "--json")
 
@@ -58,4 +73,28 @@ func TestRestoredEtcdIsRebuiltUnderLoad(t *testing.T) {
 		offsets, err := adm.FetchOffsets(t.Context(), "billing")
 		return fmt.Sprint(offsets, err), offsets["orders"][0].At == 7
 	})
+}
+
+func TestGroupConsumerCommandOutlastsTheController(t *testing.T) {
+	t.Parallel()
+	d := site.StartNodes(t, process.Spec{Cluster: "east"}, site.NodeOptions{})
+	d.CreateTopic(t, "orders", 3)
+	load := d.ProduceAt(t, 50, "orders", kgo.MetadataMinAge(100*time.Millisecond))
+	ctx, cancel := context.WithTimeout(t.Context(), 2*site.Patience)
+	defer cancel()
+	consume := exec.CommandContext(ctx, site.Products(t).Clusterctl, "consume", "orders", "--group", "billing", "--max-messages", "600",
+		"--bootstrap-server", strings.Join(d.Bootstrap(), ","))
+	consume.Stderr = t.Output()
+	if err := consume.Start(); err != nil {
+		t.Fatal(err)
+	}
+	site.Eventually(t, "the consumer has committed", func() (string, bool) {
+		offsets, err := kadm.NewClient(d.Admin.Kafka).FetchOffsets(ctx, "billing")
+		return fmt.Sprint(err), len(offsets["orders"]) > 0
+	})
+	d.Controller(t).Kill()
+	if err := consume.Wait(); err != nil {
+		t.Errorf("clusterctl consume: %v", err)
+	}
+	load.Finish(t)
 }

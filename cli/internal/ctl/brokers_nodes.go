@@ -71,6 +71,8 @@ func fillProgress(r brokerRow) (text string, done bool) {
 
 func drainProgress(r brokerRow) (text string, done bool) {
 	switch n := r.Node; {
+	case n.Replicas == 0 && n.Epoch == 0:
+		return fmt.Sprintf("drained; run clusterctl brokers remove %d", r.ID), true
 	case n.Replicas == 0:
 		return fmt.Sprintf("drained; stop its process, then run clusterctl brokers remove %d", r.ID), true
 	case n.Moving == 0:

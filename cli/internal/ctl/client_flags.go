@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"slices"
 	"time"
 
@@ -71,16 +70,15 @@ func (f *clientFlags) withClient(requests func(context.Context, *kgo.Client) err
 		}
 		_, network := errors.AsType[*net.OpError](err)
 		_, closed := errors.AsType[*kgo.ErrFirstReadEOF](err)
-		electing := errors.Is(err, kerr.CoordinatorNotAvailable) || errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorLoadInProgress)
-		retry := electing || (network || closed) && brokers > 1 || closed && attempt < len(seeds)-1
+		retry := coordinatorMoves(err) || (network || closed) && brokers > 1 || closed && attempt < len(seeds)-1
 		if !retry || ctx.Err() != nil {
 			return f.advise(err, brokers > 0)
 		}
 		if previous == nil {
-			fmt.Fprintf(os.Stderr, "Retrying for up to %s: %s\n", f.Timeout, printable(err.Error()))
+			announceRetry(err, f.Timeout)
 		}
 		previous = err
-		time.Sleep(250 * time.Millisecond)
+		time.Sleep(retryPause)
 	}
 }
 

@@ -34,8 +34,9 @@ type consumeCommand struct {
 	ReadCommitted bool   `help:"Skip aborted transactions and wait for open ones."`
 	KeySeparator  string `placeholder:"TEXT" help:"Print the key and this text before each value."`
 
-	printed uint
-	unread  map[int32]int64 // with --to-end: the end offset of each partition that has records left
+	coordinator coordinatorWait
+	printed     uint
+	unread      map[int32]int64 // with --to-end: the end offset of each partition that has records left
 }
 
 func (c *consumeCommand) Run(w io.Writer) error {
@@ -94,7 +95,8 @@ func (c *consumeCommand) options() []kgo.Opt {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
 	if c.Group != "" {
-		opts = append(opts, kgo.ConsumerGroup(c.Group), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll())
+		opts = append(opts, kgo.ConsumerGroup(c.Group), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+			kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { c.coordinator.end() }))
 	}
 	return opts
 }
@@ -143,7 +145,13 @@ func (c *consumeCommand) poll(ctx context.Context, client *kgo.Client) (kgo.Fetc
 		return nil, fmt.Errorf("no records within --timeout %s from partitions %v: check that they have a leader and are not assigned to another group member",
 			c.Timeout, slices.Sorted(maps.Keys(c.unread)))
 	}
-	return fetches, fetches.Err()
+	for _, failed := range fetches.Errors() {
+		// The client joins the group again by itself.
+		if _, session := errors.AsType[*kgo.ErrGroupSession](failed.Err); !session || !c.coordinator.tolerates(failed.Err, c.Timeout) {
+			return nil, failed.Err
+		}
+	}
+	return fetches, nil
 }
 
 // printAndCommit commits only after the output is flushed, so the group never skips a record that was not printed.
@@ -169,15 +177,21 @@ func (c *consumeCommand) printAndCommit(out *bufio.Writer, client *kgo.Client, f
 		}
 		c.printed++
 	}
-	if err := out.Flush(); err != nil || c.Group == "" {
+	if err := out.Flush(); err != nil || c.Group == "" || len(consumed) == 0 {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), c.Timeout)
 	defer cancel()
-	if err := client.CommitRecords(ctx, consumed...); err != nil {
-		return fmt.Errorf("commit offsets of group %q: %w", c.Group, err)
+	for ; ; time.Sleep(retryPause) {
+		err := client.CommitRecords(ctx, consumed...)
+		if err == nil {
+			c.coordinator.end()
+			return nil
+		}
+		if !c.coordinator.tolerates(err, c.Timeout) {
+			return fmt.Errorf("commit offsets of group %q: %w", c.Group, err)
+		}
 	}
-	return nil
 }
 
 func (c *consumeCommand) print(w io.Writer, record *kgo.Record) (err error) {

@@ -33,7 +33,11 @@ func (c *doctorCommand) Run(w io.Writer) error {
 	}
 	defer cl.Close()
 	mirrors, err := c.mirrors(cl)
-	if err != nil {
+	var unlisted []finding
+	if refusedWith(err, perr.NotController) {
+		unlisted = []finding{{Check: "nodes", Status: "FAIL", Detail: "the site has no controller, so its mirrors were not checked",
+			Remedy: "clusterctl status and the nodes' logs name the cause"}}
+	} else if err != nil {
 		return err
 	}
 	text := w
@@ -51,7 +55,7 @@ func (c *doctorCommand) Run(w io.Writer) error {
 		ctx, cancel := context.WithTimeout(context.Background(), c.Timeout)
 		findings, err := diagnose(ctx, cl, mirror, host)
 		if mirror == "" && err == nil {
-			findings = append(findings, heldAcks(ctx, cl)...)
+			findings = slices.Concat(findings, unlisted, heldAcks(ctx, cl))
 		}
 		cancel()
 		if refusedWith(err, perr.ClusterAuthorizationFailed) && len(mirrors) > 0 {
@@ -62,7 +66,7 @@ func (c *doctorCommand) Run(w io.Writer) error {
 		printFindings(text, findings)
 		all = append(all, findings...)
 	}
-	if len(mirrors) == 0 {
+	if len(mirrors) == 0 && unlisted == nil {
 		fmt.Fprintln(text, "\nNo mirrors found. To check a pair of sites, run this against the destination.")
 	}
 	if c.JSON {
