@@ -144,6 +144,7 @@ func (k *keeper) readSource() {
 	if reconfigured || source.Cluster != k.source.Cluster || source.NATSURL != k.source.NATSURL || source.Grants != k.source.Grants {
 		k.replace(nil)
 		k.resolved = time.Time{}
+		k.report(errConnecting) // the last error was about the previous route
 	}
 	// The source has just responded on its Kafka port, perhaps after a restart.
 	k.source, k.backoff = source, minResolveWait

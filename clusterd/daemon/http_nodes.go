@@ -41,7 +41,7 @@ func (h *httpServer) planNode(w http.ResponseWriter, r *http.Request) {
 	plan := controller.PlanNode{Broker: core.ReplicaID(id), Action: controller.NodeAction(r.PathValue("action")), Force: force}
 	done, err := shell.Call(ctx, cluster.Env(), cluster.ToController(), plan)
 	if err != nil {
-		status, err = http.StatusServiceUnavailable, fmt.Errorf("no response from the controller: %w; retry", err)
+		status, err = http.StatusServiceUnavailable, fmt.Errorf("the controller did not respond, and the command can be repeated: %w", err)
 	} else if done.Code != perr.None {
 		err = errors.New(done.Text)
 	}

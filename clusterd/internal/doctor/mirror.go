@@ -56,7 +56,7 @@ func Unconfirmed(topics []mirror.TopicDescription) []Finding {
 		return nil
 	}
 	return []Finding{checkConfirmed.problem(Fail, fmt.Sprintf("the source is not confirming %d SYNC topic(s): %.300s", len(names), strings.Join(names, ", ")),
-		"check the source, and its etcd if it is multi-node; clusterctl mirrors --describe shows until when each topic was protected")}
+		"a restart at either site causes this briefly; if it lasts, check the source, and its etcd if it is multi-node; clusterctl mirrors --describe shows until when each topic was protected")}
 }
 
 // Check tests the connection to the source, and with host also the source's disks and limits.
