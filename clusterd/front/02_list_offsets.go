@@ -29,6 +29,9 @@ const (
 	askEarliestUpload = -6 // v11: likewise
 )
 
+// debuggingReplica is the replica id with which a client asks Kafka for the log end instead of the high watermark.
+const debuggingReplica = -2
+
 func (f *Front) listOffsets(r *kmsg.ListOffsetsRequest, from Client, slot *Slot) {
 	// A search reads batches, so it runs when it is this answer's turn, on the writer's goroutine.
 	f.whenShown(slot, func() []*broker.Replica { return f.asksEndsOf(r, from) }, func(w *showing) kmsg.Response {
@@ -55,6 +58,9 @@ func (f *Front) listOffsets(r *kmsg.ListOffsetsRequest, from Client, slot *Slot)
 					var view partition.View
 					if replica, view, code = f.leaderHere(topic, rp.Partition); code == perr.None {
 						view.Confirms = view.Confirms && !w.lacks(replica, view)
+						if r.ReplicaID == debuggingReplica && rp.Timestamp == askLatest {
+							view.HW, view.LSO, view.Confirms = view.LEO, view.LEO, !replica.MayBeDeposed()
+						}
 						code = listOffset(replica, view, rp, r.Version, r.IsolationLevel, &at)
 					}
 				}

@@ -26,7 +26,13 @@ func (f Failback) refuseAcknowledgedTail(ctx context.Context, state failbackStat
 			int(t.forward.ArmedPartitions) == len(t.forward.Partitions) && !released[t.name] {
 			continue
 		}
-		ends, err := f.Source.endOffsets(ctx, t.name)
+		finding := "only cluster %s has its last acknowledged records"
+		ends, err := f.Source.endOffsets(ctx, t.name, highWatermarks)
+		if errors.Is(err, kerr.OffsetNotAvailable) {
+			// A new leader confirms its high watermark only after a report from every SYNC mirror, which may never come.
+			finding = "only cluster %s has its last records, which may have been acknowledged"
+			ends, err = f.Source.endOffsets(ctx, t.name, logEnds)
+		}
 		if err != nil {
 			return fmt.Errorf("list the offsets of topic %q at the old source: %w", t.name, err)
 		}
@@ -40,7 +46,7 @@ func (f Failback) refuseAcknowledgedTail(ctx context.Context, state failbackStat
 		}
 		if tail > 0 {
 			refusals = append(refusals, &Error{Code: perr.InvalidClusterMirrorState, Text: fmt.Sprintf(
-				"topic %q was not SYNC at the failover, and only cluster %s has its last acknowledged records (%d offset(s) beyond the copy): "+
+				"topic %q was not SYNC at the failover, and "+finding+" (%d offset(s) beyond the copy): "+
 					"repeat with --accept-source to move them to quarantine, or leave the topic out with --topics", t.name, state.mirror.SourceClusterId, tail)})
 		}
 	}
@@ -61,14 +67,17 @@ func (f Failback) releasedTopics(ctx context.Context) (map[string]bool, error) {
 	return released, err
 }
 
-// endOffsets returns the high watermark of every partition of a topic.
-func (c *Client) endOffsets(ctx context.Context, topic string) (map[int32]int64, error) {
+// The replica id of a ListOffsets request selects which end it returns.
+const highWatermarks, logEnds = -1, -2
+
+// endOffsets returns the end of every partition of a topic.
+func (c *Client) endOffsets(ctx context.Context, topic string, replicaID int32) (map[int32]int64, error) {
 	metadata, err := ask[*kmsg.MetadataResponse](ctx, c, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}})
 	if err != nil {
 		return nil, err
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic}}
+	req.ReplicaID, req.Topics = replicaID, []kmsg.ListOffsetsRequestTopic{{Topic: topic}}
 	for _, t := range metadata.Topics {
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
 			return nil, err

@@ -89,3 +89,17 @@ func TestFailbackNamesEveryTopicThatWouldLoseRecords(t *testing.T) {
 	east.restart(t)
 	west.runMirrors(t, 1, "--failback --mirror dr", `"paused" was not SYNC`, `"released" was not SYNC`)
 }
+
+func TestFailbackDoesNotWaitForAHighWatermarkThatCannotMove(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	north := start(t, singleBroker("north"))
+	north.createMirror(t, "async", east)
+	north.runMirrors(t, 0, "--start --mirror async --topics orders --wait")
+	west.Kill() // its gate holds the high watermark of east from now on
+	east.writeOrders(t, 1, "only at east")
+	east.Kill()
+	north.runMirrors(t, 0, "--failover --mirror async --wait")
+	east.restart(t)
+	north.runMirrors(t, 1, "--failback --mirror async --timeout 30s", "may have been acknowledged (1 offset(s)", "--accept-source")
+}
