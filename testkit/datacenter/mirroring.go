@@ -78,6 +78,14 @@ func (d *Datacenter) StartSync(t T, mirror, topic string) {
 	one(t, "start "+topic, results, err)
 }
 
+// Protect creates a mirror of source with pairs of settings, starts one topic in it and waits until that is SYNC.
+func (d *Datacenter) Protect(t T, mirror string, source *Datacenter, topic string, settings ...string) Described {
+	t.Helper()
+	d.CreateMirror(t, mirror, source, settings...)
+	d.StartSync(t, mirror, topic)
+	return d.AwaitSync(t, mirror, topic)
+}
+
 // Alter is --alter of one topic; kind is admin.Sync or admin.Async.
 func (d *Datacenter) Alter(t T, mirror, topic string, kind int8) {
 	t.Helper()

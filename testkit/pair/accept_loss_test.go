@@ -24,11 +24,7 @@ func TestAcceptLossLowersGroupOffsets(t *testing.T) {
 	inBothModes(t, process.Spec{Cluster: "east"}, func(t *testing.T, east *datacenter) {
 		run := func(args ...string) string {
 			t.Helper()
-			out, code := clusterctl(t, append(args, "--bootstrap-server", strings.Join(east.Bootstrap(), ","))...)
-			if code != 0 {
-				t.Fatalf("%v: exit code %d:\n%s", args, code, out)
-			}
-			return strings.Join(strings.Fields(out), " ")
+			return wantExit(t, 0, append(args, "--bootstrap-server", strings.Join(east.Bootstrap(), ",")))
 		}
 		// Each broker has one partition of each topic.
 		for _, topic := range []string{"orders", "clicks"} {
@@ -50,10 +46,8 @@ func TestAcceptLossLowersGroupOffsets(t *testing.T) {
 		mustStop(t, east)
 		swap(t, east.volume(broker), backup)
 		east.restart(t)
-		eventually(t, "the partition is offline and its broker is back", func() (string, bool) {
-			out, _ := clusterctl(t, "partitions", "accept-loss", "--topic", "clicks", "--json", "--bootstrap-server", strings.Join(east.Bootstrap(), ","))
-			return out, strings.Contains(out, fmt.Sprintf(`"clicks/%d"`, clicks)) && strings.Contains(out, `"groups": []`)
-		})
+		awaitOutput(t, []string{"partitions", "accept-loss", "--topic", "clicks", "--json", "--bootstrap-server", strings.Join(east.Bootstrap(), ",")},
+			fmt.Sprintf(`"clicks/%d"`, clicks), `"groups": []`) // the partition is offline and its broker is back
 
 		out := run("partitions", "accept-loss", "--topic", "orders")
 		if wantText(t, out, `Lowered the offset of group "billing" in orders/0 from 5 to 3`); strings.Contains(out, "slow") {

@@ -14,7 +14,6 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/authority"
-	dc "lockstep/testkit/datacenter"
 	"lockstep/testkit/peer"
 	"lockstep/testkit/testenv"
 )
@@ -103,9 +102,7 @@ func TestDenyForAnAddressRangeAppliesAtBothSites(t *testing.T) {
 	}
 
 	const warning = `the DENY for host "app.example.org" denies nothing`
-	if out := east.acls(t, "add --deny"+acl+"app.example.org"); !strings.Contains(out, warning) {
-		t.Errorf("its creator gets no warning:\n%s", out)
-	}
+	wantText(t, east.acls(t, "add --deny"+acl+"app.example.org"), warning)
 	eventually(t, "the source logs it and the destination reports its copy", func() (string, bool) {
 		doctor, _ := clusterctl(t, "doctor", "--bootstrap-server", west.Bootstrap()[0])
 		list := west.acls(t, "list")
@@ -155,37 +152,30 @@ func TestTooManyACLsAreCopiedDenyFirst(t *testing.T) {
 
 func TestAllowIsWithdrawnWhileTheFilterLeavesOutItsDeny(t *testing.T) {
 	t.Parallel()
-	for name, startSite := range map[string]func(dc.T, process.Spec) *dc.Datacenter{
-		"one process": dc.Start,
-		"multi-node":  func(t dc.T, s process.Spec) *dc.Datacenter { return dc.StartNodes(t, s, dc.NodeOptions{}) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			east, destination := start(t, process.Spec{Cluster: "dc1", Args: withAuthorizer}), startSite(t, process.Spec{Cluster: "dc2", Args: withAuthorizer})
-			west := &datacenter{destination, destination.Admin}
-			east.createTopic(t, "orders", 1)
-			east.allowWriters(t, "User:other", "User:shop")
-			west.createMirror(t, "dr", east, "acls.include", "TOPIC;orders;*;ALLOW")
-			west.startSync(t, "dr", "orders")
-			west.awaitWriters(t, "User:other", "User:shop")
-			if destination.Nodes != nil {
-				destination.HTTP = destination.Controller(t).HTTP // only the controller has the metrics of mirror tasks
-			}
+	inBothModes(t, process.Spec{Cluster: "dc2", Args: withAuthorizer}, func(t *testing.T, west *datacenter) {
+		east := start(t, process.Spec{Cluster: "dc1", Args: withAuthorizer})
+		east.createTopic(t, "orders", 1)
+		east.allowWriters(t, "User:other", "User:shop")
+		west.createMirror(t, "dr", east, "acls.include", "TOPIC;orders;*;ALLOW")
+		west.startSync(t, "dr", "orders")
+		west.awaitWriters(t, "User:other", "User:shop")
+		if west.Nodes != nil {
+			west.HTTP = west.Controller(t).HTTP // only the controller has the metrics of mirror tasks
+		}
 
-			east.acls(t, "add User:shop --deny --topic orders --operation write --host 10.0.0.0/8")
-			west.awaitWriters(t, "User:other")
-			west.awaitACLTask(t, true)
-			west.awaitMetadata(t, "add the rule *;*;*;DENY")
+		east.acls(t, "add User:shop --deny --topic orders --operation write --host 10.0.0.0/8")
+		west.awaitWriters(t, "User:other")
+		west.awaitACLTask(t, true)
+		west.awaitMetadata(t, "add the rule *;*;*;DENY")
 
-			west.mustCLI(t, "--alter", "--mirror", "dr", "--mirror-config", authority.New(t, "files").File("dr.properties", "acls.include=TOPIC;orders;*;ALLOW,*;*;*;DENY\n"))
-			west.awaitWriters(t, "User:other", "User:shop")
-			// Another node may respond, and lag. What matters is that no response has the ALLOW alone.
-			if allows, denies := west.aclCounts(t); allows["User:shop"] > denies["User:shop"] {
-				t.Errorf("the ALLOW is back without its DENY: %v", denies)
-			}
-			west.awaitACLTask(t, false)
-		})
-	}
+		west.mustCLI(t, "--alter", "--mirror", "dr", "--mirror-config", authority.New(t, "files").File("dr.properties", "acls.include=TOPIC;orders;*;ALLOW,*;*;*;DENY\n"))
+		west.awaitWriters(t, "User:other", "User:shop")
+		// Another node may respond, and lag. What matters is that no response has the ALLOW alone.
+		if allows, denies := west.aclCounts(t); allows["User:shop"] > denies["User:shop"] {
+			t.Errorf("the ALLOW is back without its DENY: %v", denies)
+		}
+		west.awaitACLTask(t, false)
+	})
 }
 
 func TestFailbackToAnEmptySiteKeepsItsACLs(t *testing.T) {
@@ -194,9 +184,7 @@ func TestFailbackToAnEmptySiteKeepsItsACLs(t *testing.T) {
 	east.createTopic(t, "orders", 1)
 	east.acls(t, "add User:shop --deny --topic orders --operation write --host 10.0.0.0/8")
 	east.allowWriters(t, "User:shop")
-	west.createMirror(t, "dr", east, "acls.include", "*")
-	west.startSync(t, "dr", "orders")
-	west.awaitSync(t, "dr", "orders")
+	west.Protect(t, "dr", east.Datacenter, "orders", "acls.include", "*")
 	west.awaitWriters(t, "User:shop")
 	east.Kill()
 	west.mustCLI(t, "--failover", "--mirror", "dr", "--wait")

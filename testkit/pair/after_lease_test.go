@@ -17,40 +17,27 @@ func TestAReleaseAfterTheLeaseOutlastsTheClaimOfASilentDestination(t *testing.T)
 	source := start(t, process.Spec{Cluster: "dc1", Args: short})
 	destination := start(t, process.Spec{Cluster: "dc2", Args: short})
 	source.createTopic(t, "orders", 1)
-	destination.createMirror(t, "dr", source)
-	destination.startSync(t, "dr", "orders")
-	if now := destination.awaitSync(t, "dr", "orders"); now.ZeroRpo || strings.Contains(now.State, "RPO 0") {
+	if now := destination.Protect(t, "dr", source.Datacenter, "orders"); now.ZeroRpo || strings.Contains(now.State, "RPO 0") {
 		t.Errorf("nothing was promised, yet %s", sight(now))
 	}
 	source.mustProduce(t, "orders", 0, "on both")
 
 	destination.pause(t)
 	silent := time.Now()
-	if out := source.mustCLI(t, "--release-sync", "--after-lease", "--dry-run", "--mirror", "dr"); !strings.Contains(out, "would wait") || !strings.Contains(out, "at most 3.3s") {
-		t.Errorf("dry run:\n%s", out)
-	}
-	out := source.mustCLI(t, "--release-sync", "--after-lease", "--mirror", "dr")
-	if !strings.Contains(out, "at most 3.3s") {
-		t.Errorf("release:\n%s", out)
-	}
-	if out := source.mustCLI(t, "--describe", "--sources"); !strings.Contains(out, "), acks wait ") {
-		t.Errorf("while it leaves:\n%s", out)
-	}
+	source.runMirrors(t, 0, "--release-sync --after-lease --dry-run --mirror dr", "would wait", "at most 3.3s")
+	source.runMirrors(t, 0, "--release-sync --after-lease --mirror dr", "at most 3.3s")
+	source.runMirrors(t, 0, "--describe --sources", "), acks wait ")
 	if a := source.produce(t, "orders", 0, acksAll(time.Second, "waits")); a.code != perr.MirrorSyncReplicationTimeout && time.Since(silent) < 3*time.Second {
 		t.Errorf("inside the lease: %s", a)
 	}
-	if a := source.produce(t, "orders", 0, acksAll(20*time.Second, "after the lease")); a.code != perr.None {
-		t.Errorf("after the lease: %s", a)
-	}
+	source.wantAnswer(t, "orders", 0, acksAll(20*time.Second, "after the lease"), perr.None)
 	if d := time.Since(silent); d < 3*time.Second {
 		t.Errorf("acknowledged without the destination %s after it was last heard", d)
 	}
 	destination.resume(t)
 	destination.awaitTopic(t, "dr", "orders", "SYNC again", func(now described) bool { return inSync(now) && now.ReleaseNumber == 1 })
 	destination.failOver(t, "dr", "orders")
-	if seen := destination.consume(t, "orders", 0); !seen.has("after the lease") {
-		t.Error("the destination recovered without what was acknowledged meanwhile")
-	}
+	destination.wantRecords(t, "orders", "after the lease")
 }
 
 // A source that promises to release after the lease only lets a destination say RPO 0 of this moment; a destination that
@@ -64,13 +51,8 @@ func TestAPromiseLetsTheDestinationSayRPOZeroAndAReachableOneEndsTheWait(t *test
 	destination.createMirror(t, "dr", source)
 	destination.startSync(t, "dr", "orders")
 	destination.awaitTopic(t, "dr", "orders", "RPO 0", func(now described) bool { return inSync(now) && now.ZeroRpo && strings.Contains(now.State, "RPO 0") })
-	if out := destination.mustCLI(t, "--failover", "--preview", "--mirror", "dr"); !strings.Contains(out, "RPO 0") {
-		t.Errorf("preview:\n%s", out)
-	}
-	out := source.mustCLI(t, "--release-sync", "--hold", "--mirror", "dr", "--wait", "--timeout", "60s")
-	if !strings.Contains(out, "required by lockstep.release.after.lease") || !strings.Contains(out, "no longer wait for mirror dr") {
-		t.Errorf("release:\n%s", out)
-	}
+	destination.runMirrors(t, 0, "--failover --preview --mirror dr", "RPO 0")
+	source.runMirrors(t, 0, "--release-sync --hold --mirror dr --wait --timeout 60s", "required by lockstep.release.after.lease", "no longer wait for mirror dr")
 	source.mustProduce(t, "orders", 0, "without the destination")
 	destination.awaitTopic(t, "dr", "orders", "told", func(now described) bool { return now.Phase == "CATCHING_UP" && !now.ZeroRpo })
 }

@@ -40,9 +40,7 @@ func TestCertificatesAreWatchedAndRenewedWithoutARestart(t *testing.T) {
 		"--peer-ca", caFile, "--peer-cert", own, "--peer-key", own, "--etcd-ca", etcdCA, "--etcd-cert", own, "--etcd-key", own,
 	)}, site.NodeOptions{Etcd: etcd.Endpoints(), Args: func(id int32) []string { return listen(int(id)) }})
 	settings := ca.File("dr.properties", "bootstrap.servers=", east.BootstrapOf("SSL")[0], "\nsecurity.protocol=SSL\nssl.keystore.location=", own, "\nssl.truststore.location=", caFile)
-	if output, code := site.Clusterctl(t, "mirrors", "--bootstrap-server", west.Bootstrap()[0], "--create", "--mirror", "dr", "--mirror-config", settings); code != 0 {
-		t.Fatal(output)
-	}
+	west.Mirrors(t, "dr", "--create", "--mirror-config", settings)
 
 	uses := []string{"peer", "etcd", "listener SSL", "mirror dr"}
 	awaitMetric := func(least, most float64, name string, labels ...string) {

@@ -21,8 +21,7 @@ func awaitOutput(t *testing.T, args []string, want ...string) {
 	t.Helper()
 	eventually(t, fmt.Sprintf("%q prints %q", args, want), func() (string, bool) {
 		out, _ := clusterctl(t, args...)
-		words := strings.Join(strings.Fields(out), " ")
-		return out, !slices.ContainsFunc(want, func(s string) bool { return !strings.Contains(words, s) })
+		return out, hasAll(unwrapped(out), want)
 	})
 }
 
@@ -33,7 +32,7 @@ func (d *datacenter) awaitStatus(t *testing.T, want ...string) {
 
 func (d *datacenter) awaitMirrors(t *testing.T, args string, want ...string) {
 	t.Helper()
-	awaitOutput(t, append([]string{"mirrors", "--bootstrap-server", strings.Join(d.Bootstrap(), ",")}, strings.Fields(args)...), want...)
+	awaitOutput(t, d.mirrors(strings.Fields(args)...), want...)
 }
 
 // wantNoClaim checks every surface of a destination of topic orders.
@@ -71,9 +70,7 @@ func TestRestoredDestinationClaimsNothingUntilItHasCaughtUp(t *testing.T) {
 	west.awaitMirrors(t, "--describe", "ARMING 0 of 1", "had confirmed partition 0 up to offset 21, but its log ended at 1")
 	west.wantNoClaim(t, "dr")
 	east.awaitStatus(t, `"code": "arming"`)
-	if a := east.produce(t, "orders", 0, acksAll(500*time.Millisecond, "waits")); a.code != perr.MirrorSyncReplicationTimeout {
-		t.Errorf("nobody released the mirror, but a produce gets %s", a)
-	}
+	east.wantAnswer(t, "orders", 0, acksAll(500*time.Millisecond, "waits"), perr.MirrorSyncReplicationTimeout)
 
 	t.Log("the loss is remembered without the source")
 	east.Kill()
@@ -134,9 +131,7 @@ func TestThirdSiteClaimsNothingAfterASwitchover(t *testing.T) {
 	north.awaitMirrors(t, "--describe", "STALE, writes moved to cluster west", "--create a mirror of west")
 	north.awaitStatus(t, `"code": "stale-copy"`, "the writes moved to west")
 	north.wantNoClaim(t, "from-east")
-	if out, code := clusterctl(t, "targets", "--bootstrap-server", north.Bootstrap()[0]); code != 2 || !strings.Contains(out, "west has already taken over") {
-		t.Errorf("targets, exit code %d:\n%s", code, out)
-	}
+	wantExit(t, 2, []string{"targets", "--bootstrap-server", north.Bootstrap()[0]}, "west has already taken over")
 
 	t.Log("protection resumes after a failback")
 	west.runMirrors(t, 0, "--failback --mirror dr", "Failback complete")
@@ -162,9 +157,7 @@ func TestSuccessorRestoredFromBeforeItsSwitchoverClaimsNothing(t *testing.T) {
 	backup := west.backUp(t)
 	west.awaitSync(t, "dr", "orders")
 	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
-	west.Kill()
-	swap(t, west.Dir, backup)
-	west.restart(t)
+	west.restore(t, backup)
 
 	west.awaitStatus(t, `"code": "forgotten-takeover"`)
 	west.wantNoClaim(t, "dr")

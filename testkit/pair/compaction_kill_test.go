@@ -84,7 +84,5 @@ func TestKillsWhileCompactingLoseNoNewestValue(t *testing.T) {
 		n := len(strings.Fields(d.table(t, "table", end)))
 		return fmt.Sprintf("%d records of %d", n, total()), n <= 2*keys+2
 	})
-	if out, code := clusterctl(t, append([]string{"journal", "verify"}, d.dirs()...)...); code != 0 {
-		t.Errorf("verify: %d %s", code, out)
-	}
+	d.wantJournalsIntact(t)
 }

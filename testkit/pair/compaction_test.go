@@ -72,16 +72,13 @@ func offsets(table string) string {
 func TestCompactedTopicsAreMirrored(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	args := []string{"--set", "log.cleaner.backoff.ms=100", "--set", "segment.bytes=14", "--set", "min.cleanable.dirty.ratio=0"}
-	source := start(t, process.Spec{Cluster: "dc1", Brokers: 2, Args: args})
-	destination := start(t, process.Spec{Cluster: "dc2", Brokers: 2, Args: args})
+	source := start(t, process.Spec{Cluster: "dc1", Brokers: 2, Args: eagerCompaction})
+	destination := start(t, process.Spec{Cluster: "dc2", Brokers: 2, Args: eagerCompaction})
 	settings := map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "1000"}
 	for _, topic := range []string{"live", "late"} {
 		source.create(t, topic, 1, 2, settings)
 	}
-	destination.createMirror(t, "dr", source)
-	destination.startSync(t, "dr", "live")
-	destination.awaitSync(t, "dr", "live")
+	destination.Protect(t, "dr", source.Datacenter, "live")
 
 	rounds := func(topic string, n int) int64 {
 		for i := range n {

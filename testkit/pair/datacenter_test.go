@@ -37,9 +37,7 @@ func mirroredPair(t *testing.T, from, to process.Spec, partitions int32) (source
 	t.Helper()
 	source, destination = start(t, from), start(t, to)
 	source.createTopic(t, "orders", partitions)
-	destination.createMirror(t, "dr", source)
-	destination.startSync(t, "dr", "orders")
-	destination.awaitSync(t, "dr", "orders")
+	destination.Protect(t, "dr", source.Datacenter, "orders")
 	return source, destination
 }
 
@@ -53,6 +51,14 @@ func (d *datacenter) backUp(t *testing.T) string {
 	}
 	d.restart(t)
 	return backup
+}
+
+// restore kills a cluster and starts it from a backup, which gets the directories that it had.
+func (d *datacenter) restore(t *testing.T, backup string) {
+	t.Helper()
+	d.Kill()
+	swap(t, d.Dir, backup)
+	d.restart(t)
 }
 
 func products(t *testing.T) binaries.Paths { t.Helper(); return site.Products(t) }

@@ -41,10 +41,7 @@ func (d *datacenter) mustDeleteRecords(t *testing.T, topic string, before int64)
 // produceBatches writes batches of three records each, so that offsets lie inside of them.
 func (d *datacenter) produceBatches(t *testing.T, topic string, n int) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(d.Bootstrap()...), kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0))
-	if err != nil {
-		t.Fatal(err)
-	}
+	cl := d.Client(t, kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0))
 	defer cl.Close()
 	for i := range n {
 		var three []*kgo.Record
@@ -75,9 +72,7 @@ func TestDeletedRecordsAreDeletedAtMirrors(t *testing.T) {
 	far := start(t, process.Spec{Cluster: "dc3", Brokers: 1})
 	source.create(t, "orders", 1, 3, nil)
 	source.produceBatches(t, "orders", 10)
-	near.createMirror(t, "dr", source)
-	near.startSync(t, "dr", "orders")
-	near.awaitSync(t, "dr", "orders")
+	near.Protect(t, "dr", source.Datacenter, "orders")
 	source.mustDeleteRecords(t, "orders", 10)
 	near.awaitLogStart(t, "orders", 10)
 	near.sameLogAs(t, source, "orders", 1)
@@ -123,29 +118,19 @@ func TestDeletedRecordsAreDeletedAtMirrors(t *testing.T) {
 	if _, code := source.deleteRecords(t, "orders", -1); code == perr.None {
 		t.Error("records are deleted where the topic is not written any more")
 	}
-	if seen := near.consume(t, "orders", 0); !seen.has("after all was deleted") {
-		t.Error("the last record is lost")
-	}
+	near.wantRecords(t, "orders", "after all was deleted")
 	near.mustDeleteRecords(t, "orders", 61)
 	if out := source.explain(t, "orders", 4); !strings.Contains(out, "COMMITTED under") || !strings.Contains(out, "DELETED since") {
 		t.Errorf("the proof of a deleted record:\n%s", out)
 	}
-	for _, d := range []*datacenter{source, near} {
-		if out, code := clusterctl(t, append([]string{"journal", "verify"}, d.dirs()...)...); code != 0 {
-			t.Errorf("verify %s: exit code %d\n%s", d.Cluster, code, out)
-		}
-	}
+	source.wantJournalsIntact(t)
+	near.wantJournalsIntact(t)
 }
 
 // The destination fails over from a log whose head is gone, and the old source follows it back.
 func TestAFailoverOfALogWhoseHeadIsGone(t *testing.T) {
 	t.Parallel()
-	one := start(t, process.Spec{Cluster: "dc1", Brokers: 1})
-	two := start(t, process.Spec{Cluster: "dc2", Brokers: 1})
-	one.createTopic(t, "orders", 1)
-	two.createMirror(t, "dr", one)
-	two.startSync(t, "dr", "orders")
-	two.awaitSync(t, "dr", "orders")
+	one, two := mirroredPair(t, process.Spec{Cluster: "dc1", Brokers: 1}, process.Spec{Cluster: "dc2", Brokers: 1}, 1)
 	one.produceBatches(t, "orders", 4)
 	one.mustDeleteRecords(t, "orders", 7)
 	two.awaitLogStart(t, "orders", 7)
@@ -157,9 +142,7 @@ func TestAFailoverOfALogWhoseHeadIsGone(t *testing.T) {
 	one.restart(t)
 	one.awaitStanding(t, "orders", "SUPERSEDED")
 	one.deleteTopic(t, "orders")
-	one.createMirror(t, "back", two)
-	one.startSync(t, "back", "orders")
-	one.awaitSync(t, "back", "orders")
+	one.Protect(t, "back", two.Datacenter, "orders")
 	one.awaitLogStart(t, "orders", base)
 	one.sameLogAs(t, two, "orders", 1)
 }

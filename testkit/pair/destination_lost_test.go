@@ -58,9 +58,7 @@ func TestProducersAreToldWhoIsMissingAndAReleaseLetsThemGoOn(t *testing.T) {
 	})
 	// It gates again, or the record above proves nothing.
 	destination.pause(t)
-	if a := source.produce(t, "orders", 0, acksAll(time.Second, "not yet")); a.code != perr.MirrorSyncReplicationTimeout {
-		t.Errorf("acknowledged without the recovered destination: %s", a)
-	}
+	source.wantAnswer(t, "orders", 0, acksAll(time.Second, "not yet"), perr.MirrorSyncReplicationTimeout)
 }
 
 // A restart of the destination is no demotion: acks stall and go on under the same registration.
@@ -70,9 +68,7 @@ func TestADestinationThatRestartsKeepsItsRegistration(t *testing.T) {
 	source := start(t, process.Spec{Cluster: "dc1"})
 	destination := start(t, process.Spec{Cluster: "dc2"})
 	source.createTopic(t, "orders", 2)
-	destination.createMirror(t, "dr", source)
-	destination.startSync(t, "dr", "orders")
-	before := destination.awaitSync(t, "dr", "orders")
+	before := destination.Protect(t, "dr", source.Datacenter, "orders")
 	source.mustProduce(t, "orders", 0, "before")
 
 	for name, end := range map[string]func(){
@@ -81,9 +77,7 @@ func TestADestinationThatRestartsKeepsItsRegistration(t *testing.T) {
 	} {
 		end()
 		waiting := source.producing(t, "orders", 0, acksAll(patience, "during "+name))
-		if a := source.produce(t, "orders", 1, acksAll(time.Second, "probe")); a.code != perr.MirrorSyncReplicationTimeout {
-			t.Errorf("%s: acknowledged while the destination was down: %s", name, a)
-		}
+		source.wantAnswer(t, "orders", 1, acksAll(time.Second, "probe"), perr.MirrorSyncReplicationTimeout)
 		select {
 		case a := <-waiting:
 			t.Errorf("%s: answered while the destination was down: %s", name, a)

@@ -26,12 +26,8 @@ func TestADestinationThatLostItsDisksStartsAnew(t *testing.T) {
 	}
 	destination.restart(t)
 	waiting := source.producing(t, "orders", 0, acksAll(2*patience, "waits for the new disks"))
-	if a := source.produce(t, "orders", 0, acksAll(time.Second, "probe")); a.code != perr.MirrorSyncReplicationTimeout {
-		t.Errorf("with the destination empty: %s", a)
-	}
-	destination.createMirror(t, "dr", source)
-	destination.startSync(t, "dr", "orders")
-	destination.awaitSync(t, "dr", "orders")
+	source.wantAnswer(t, "orders", 0, acksAll(time.Second, "probe"), perr.MirrorSyncReplicationTimeout)
+	destination.Protect(t, "dr", source.Datacenter, "orders")
 	if a := await(t, "the waiting produce is answered", waiting); a.code != perr.None {
 		t.Errorf("with the destination back in SYNC: %s", a)
 	}
@@ -48,9 +44,7 @@ func TestASourceRestoredFromAnOldCopyDoesNotCutItsMirror(t *testing.T) { // R11,
 	last := source.mustProduce(t, "orders", 0, "after the backup")
 	destination.awaitTopic(t, "dr", "orders", "in possession of it", func(now described) bool { return now.Partitions[0].DestinationOffset == last+1 })
 
-	source.Kill()
-	swap(t, source.Dir, backup)
-	source.restart(t)
+	source.restore(t, backup)
 	destination.awaitTopic(t, "dr", "orders", "DIVERGED", func(now described) bool { return now.Phase == "DIVERGED" && now.EffectiveMirrorType == admin.Async })
 	destination.logged(t, "level=WARN", "DIVERGED", "mirror=dr", "topic=orders", "--stop")
 	source.mustProduce(t, "orders", 0, "of the restored source")
@@ -61,9 +55,7 @@ func TestASourceRestoredFromAnOldCopyDoesNotCutItsMirror(t *testing.T) { // R11,
 	destination.stopTopic(t, "dr", "orders")
 	destination.awaitStopped(t, "dr", "orders")
 	destination.mustProduce(t, "orders", 0, "opened")
-	if seen := destination.consume(t, "orders", 0); !seen.has("after the backup") {
-		t.Errorf("what only the mirror had is gone: %q", seen.bytes)
-	}
+	destination.wantRecords(t, "orders", "after the backup")
 }
 
 // Addresses are reused. Another cluster at the source's address gets no command, gives no data and ends no

@@ -3,8 +3,6 @@ package pair
 import (
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"lockstep/clusterd/process"
 	"lockstep/testkit/testenv"
 )
@@ -18,9 +16,7 @@ func TestAcceptSourceCutsAtTheDivergencePoint(t *testing.T) {
 	backup := east.backUp(t)
 	east.writeOrders(t, -1, "lost 1", "lost 2", "lost 3")
 	west.Kill()
-	east.Kill()
-	swap(t, east.Dir, backup)
-	east.restart(t)
+	east.restore(t, backup)
 	east.writeOrders(t, 1, "6", "7", "8", "9")
 	west.restart(t)
 	west.awaitTopic(t, "dr", "orders", "DIVERGED", func(d described) bool { return d.Phase == "DIVERGED" })
@@ -75,10 +71,7 @@ func TestFailbackAfterUncleanElectionsAtBothSites(t *testing.T) {
 		west.runMirrors(t, 0, "--failover --mirror dr --wait")
 	})
 	east.writeOrders(t, -1, "tail 1", "tail 2")
-	allow := []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: kadm.StringPtr("true")}}
-	if _, err := kadm.NewClient(west.admin.Kafka).AlterTopicConfigs(soon(t), allow, "orders"); err != nil {
-		t.Fatal(err)
-	}
+	west.alterSetting(t, "orders", "unclean.leader.election.enable", "true", nil)
 	west.loseInUncleanElection(t, func() { west.writeOrders(t, -1, "lost by west") })
 	west.writeOrders(t, -1, "3")
 	west.runMirrors(t, 0, "--failback --mirror dr --accept-source")

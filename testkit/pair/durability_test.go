@@ -15,9 +15,7 @@ func TestAClusterThatDoesNotSyncProvesNothing(t *testing.T) {
 	destination := start(t, process.Spec{Cluster: "dc2", Brokers: 1, Args: []string{"--durability", "os"}})
 	source.createTopic(t, "orders", 1)
 	source.createTopic(t, "proof", 1)
-	destination.createMirror(t, "dr", source)
-	destination.startSync(t, "dr", "orders")
-	now := destination.awaitSync(t, "dr", "orders")
+	now := destination.Protect(t, "dr", source.Datacenter, "orders")
 	if now.Class != "UNSYNCED" || !strings.Contains(now.State, "durability=os") || now.Partitions[0].ZeroRpoFrom >= 0 {
 		t.Errorf("described as %s, class %s, zero RPO from %d", sight(now), now.Class, now.Partitions[0].ZeroRpoFrom)
 	}
@@ -28,9 +26,7 @@ func TestAClusterThatDoesNotSyncProvesNothing(t *testing.T) {
 	destination.awaitTopic(t, "strict", "proof", "refused for want of proof", func(now described) bool {
 		return now.Phase == "CATCHING_UP" && now.ErrorMessage != nil && strings.Contains(*now.ErrorMessage, "durability=os")
 	})
-	if err := source.Stop(patience); err != nil {
-		t.Fatal(err)
-	}
+	mustStop(t, source)
 	if said := source.explain(t, "orders", at); !strings.Contains(said, "UNPROVEN") || !strings.Contains(said, "durability=os") {
 		t.Errorf("the audit:\n%s", said)
 	}

@@ -38,11 +38,21 @@ func onEachEtcd(t *testing.T, o binaries.EtcdOptions, test func(t *testing.T, et
 	}
 }
 
+// addEtcdUser turns logins on, and lets user east with the password "secret" use the prefix of site east.
+func addEtcdUser(t *testing.T, etcd *binaries.EtcdCluster) {
+	t.Helper()
+	for _, command := range []string{"user add root:root", "user add east:secret", "role add east",
+		"role grant-permission east --prefix readwrite /lockstep/east/", "user grant-role east east", "auth enable"} {
+		_, err := etcd.Ctl(strings.Fields(command)...)
+		noError(t, err)
+	}
+}
+
 func awaitPrinted(t *testing.T, pattern string, args ...string) {
 	t.Helper()
 	site.Eventually(t, fmt.Sprintf("clusterctl %s prints %q", args[0], pattern), func() (string, bool) {
 		out, _ := site.Clusterctl(t, args...)
-		return out, regexp.MustCompile(pattern).MatchString(strings.Join(strings.Fields(out), " "))
+		return out, regexp.MustCompile(pattern).MatchString(unwrapped(out))
 	})
 }
 
@@ -50,11 +60,7 @@ func TestLargeCommitsDoNotFillEtcd(t *testing.T) {
 	testenv.Long(t)
 	o := binaries.EtcdOptions{Members: 1, Flags: []string{"--quota-backend-bytes=33554432", "--auto-compaction-retention=2s", "--bcrypt-cost=4"}}
 	onEachEtcd(t, o, func(t *testing.T, etcd *binaries.EtcdCluster, oldest bool) {
-		for _, command := range []string{"user add root:root", "user add east:secret", "role add east",
-			"role grant-permission east --prefix readwrite /lockstep/east/", "user grant-role east east", "auth enable"} {
-			_, err := etcd.Ctl(strings.Fields(command)...)
-			noError(t, err)
-		}
+		addEtcdUser(t, etcd)
 		password := filepath.Join(t.TempDir(), "password")
 		noError(t, os.WriteFile(password, []byte("secret"), 0o600))
 		d := site.StartNodes(t, process.Spec{Cluster: "east", Brokers: 1, Args: []string{"--etcd-user", "east", "--etcd-password-file", password}},

@@ -33,6 +33,13 @@ type explanation struct {
 	}
 }
 
+func explained(t *testing.T, topic string, offset int64, dirs []string) (said explanation) {
+	t.Helper()
+	out := wantExit(t, 0, append([]string{"journal", "dump", "--json", "--topic", topic, "--partition", "0", "--offset", fmt.Sprint(offset)}, dirs...))
+	noError(t, json.Unmarshal([]byte(out), &said))
+	return said
+}
+
 // A copy of a dead source's directory says who had a record when it was acknowledged, and any change to
 // it shows.
 func TestADeadSourcesCopiedJournalSaysWhoHadTheRecord(t *testing.T) {
@@ -55,13 +62,9 @@ func TestADeadSourcesCopiedJournalSaysWhoHadTheRecord(t *testing.T) {
 	for i := 1; i <= source.Brokers; i++ {
 		dirs = append(dirs, "--data-dir", filepath.Join(root, fmt.Sprintf("broker-%d", i)))
 	}
-	out, code := clusterctl(t, append([]string{"journal", "dump", "--json", "--topic", "orders", "--partition", "0", "--offset", fmt.Sprint(chosen)}, dirs...)...)
-	var said explanation
-	if err := json.Unmarshal([]byte(out), &said); err != nil || code != 0 {
-		t.Fatalf("dump ends with %d, %v:\n%s", code, err, out)
-	}
+	said := explained(t, "orders", chosen, dirs)
 	if said.Entry == nil || said.Mode != "SYNC" || !strings.Contains(said.Verdict, "SYNC") {
-		t.Fatalf("the entry that released offset %d: %s", chosen, out)
+		t.Fatalf("the entry that released offset %d: %+v", chosen, said)
 	}
 	if e := said.Entry; e.From > chosen || e.To <= chosen {
 		t.Errorf("the entry moved HW from %d to %d, which does not release %d", e.From, e.To, chosen)
@@ -82,13 +85,9 @@ func TestADeadSourcesCopiedJournalSaysWhoHadTheRecord(t *testing.T) {
 		t.Errorf("the record is on %v", said.Holders)
 	}
 
-	if out, code = clusterctl(t, append([]string{"journal", "verify"}, dirs...)...); code != 0 {
-		t.Errorf("verify of the copy ends with %d:\n%s", code, out)
-	}
+	wantExit(t, 0, append([]string{"journal", "verify"}, dirs...))
 	place := flip(t, dirs[1], "the chosen one")
-	if out, code = clusterctl(t, append([]string{"journal", "verify"}, dirs...)...); code != 2 || !strings.Contains(out, place) {
-		t.Errorf("verify with a flipped byte in %s ends with %d:\n%s", place, code, out)
-	}
+	wantExit(t, 2, append([]string{"journal", "verify"}, dirs...), place)
 }
 
 // flip changes one bit of a record in the segments of a directory and returns the segment's name.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -98,7 +97,7 @@ func TestPreviewAndFailoverNameTransactions(t *testing.T) {
 			`committing \d+ commits copies`,
 			`may lose or repeat records.* uncovered \d+ it also writes to topic "local", which has no SYNC mirror; make that topic SYNC`,
 		} {
-			if !regexp.MustCompile(want).MatchString(strings.Join(strings.Fields(out), " ")) {
+			if !regexp.MustCompile(want).MatchString(unwrapped(out)) {
 				t.Errorf("the output of %s does not match %q:\n%s", flag, want, out)
 			}
 		}

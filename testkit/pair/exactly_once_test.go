@@ -145,7 +145,7 @@ func TestMoveLeavesIdlePartitionUnchanged(t *testing.T) {
 				t.Errorf("the last offset holds %v, want the schema", records)
 			}
 			out, _ := clusterctl(t, "groups", "list", "--bootstrap-server", writer.Bootstrap()[0])
-			wantText(t, strings.Join(strings.Fields(out), " "), "registry Empty 0 0")
+			wantText(t, unwrapped(out), "registry Empty 0 0")
 			writer.writeOrders(t, -1, "second schema")
 			writer.wantCommitted(t, "orders", []string{"schema", "second schema"})
 		}

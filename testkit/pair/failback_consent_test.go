@@ -13,11 +13,7 @@ import (
 // failBack runs --failback for mirror dr, checks its exit code, and returns its output unwrapped.
 func (d *datacenter) failBack(t *testing.T, exit int, args ...string) string {
 	t.Helper()
-	out, code := d.cli(t, append([]string{"--failback", "--mirror", "dr"}, args...)...)
-	if code != exit {
-		t.Fatalf("--failback %v: exit code %d, want %d:\n%s", args, code, exit, out)
-	}
-	return strings.Join(strings.Fields(out), " ")
+	return wantExit(t, exit, d.mirrors(append([]string{"--failback", "--mirror", "dr"}, args...)...))
 }
 
 // failOverInStep2 leaves east writable after a failover of dr-failback, and west back with acknowledged records
@@ -68,9 +64,7 @@ func TestResumedFailbackAsksAboutRecordsThatOnlyTheOldSourceRemoved(t *testing.T
 	killWestInStep2(t, east, west)
 	west.restart(t)
 	wantText(t, west.failBack(t, 1), "only cluster west has its last acknowledged records")
-	if !west.consume(t, "orders", 0).has("0") {
-		t.Error("west dropped a record that only the former writer had deleted")
-	}
+	west.wantRecords(t, "orders", "0")
 }
 
 func TestResumedFailbackAsksBeforeCuttingTheDestination(t *testing.T) {
@@ -83,9 +77,7 @@ func TestResumedFailbackAsksBeforeCuttingTheDestination(t *testing.T) {
 
 		wantText(t, west.failBack(t, 1), "only cluster west has its last acknowledged records", "to 7)", "--accept-source")
 		west.onMirror(t, 1, "they include records that were acknowledged", "--start", "--topics", "orders") // as an older clusterctl would
-		if !west.consume(t, "orders", 0).has("west 5") {
-			t.Fatal("a refused failback removed an acknowledged record")
-		}
+		west.wantRecords(t, "orders", "west 5")
 		out := west.failBack(t, 0, "--accept-source")
 		wantText(t, out, "Quarantining at west: topic orders", "they include acknowledged records", "QUARANTINED AT west", "-7 ", "data directories of west")
 		west.sameLogAs(t, east, "orders", 1)
@@ -99,12 +91,10 @@ func TestResumedFailbackCanKeepTheRecordsOfTheDestination(t *testing.T) {
 	const remedy = "--start --mirror dr-failback --topics orders --accept-source"
 	wantText(t, west.failBack(t, 1), remedy)
 	east.runMirrors(t, 0, "--alter --mirror dr-failback --delete-config replication.throttled.rate")
-	wantText(t, strings.Join(strings.Fields(east.mustCLI(t, strings.Fields(remedy)...)), " "), "they include records that were acknowledged")
+	east.runMirrors(t, 0, remedy, "they include records that were acknowledged")
 	wantText(t, west.failBack(t, 0), "Failback complete")
 	west.expectQuarantine(t)
-	if !east.consume(t, "orders", 0).has("west 5") {
-		t.Error("east lacks a record that west acknowledged")
-	}
+	east.wantRecords(t, "orders", "west 5")
 }
 
 func TestFailbackDoesNotTrustARestoredDestination(t *testing.T) {
@@ -114,9 +104,7 @@ func TestFailbackDoesNotTrustARestoredDestination(t *testing.T) {
 	backup := west.backUp(t)
 	east.writeOrders(t, -1, "after the backup")
 	mustStop(t, east)
-	west.Kill()
-	swap(t, west.Dir, backup)
-	west.restart(t)
+	west.restore(t, backup)
 	west.runMirrors(t, 0, "--failover --mirror dr --wait")
 	east.restart(t)
 
@@ -147,9 +135,7 @@ func TestFailbackAsksWhenTheDestinationHasLostItsWrites(t *testing.T) {
 	west.awaitSync(t, "dr", "orders")
 	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
 	west.writeOrders(t, -1, "lost with west")
-	west.Kill()
-	swap(t, west.Dir, backup)
-	west.restart(t)
+	west.restore(t, backup)
 
 	wantText(t, west.failBack(t, 2), "no longer has what was written", "--accept-source")
 	if standing := east.asSource(t, "orders").Standing; standing != "SUPERSEDED" {

@@ -64,9 +64,7 @@ func TestFailbackRefillsASourceThatLostItsDisks(t *testing.T) {
 	east.restart(t)
 	west.onMirror(t, 0, "Failback complete", "--failback")
 	east.mustProduce(t, "orders", 0, "home")
-	if got := east.consume(t, "orders", 0); !got.has("before the loss") || !got.has("after the loss") {
-		t.Error("the refilled source lacks an acknowledged record")
-	}
+	east.wantRecords(t, "orders", "before the loss", "after the loss")
 	west.sameLogAs(t, east, "orders", 1)
 }
 

@@ -154,9 +154,8 @@ func TestRemediesForTopicsThatAFailbackLeavesOut(t *testing.T) {
 		east.produceOnceOpen(t, topic, "at east")
 		west.sameLogAs(t, east, topic, 1)
 	}
-	if !east.consume(t, "orders-a", 0).has("at west") || !east.consume(t, "refunds", 0).has("at west") {
-		t.Error("east lacks a record that west acknowledged")
-	}
+	east.wantRecords(t, "orders-a", "at west")
+	east.wantRecords(t, "refunds", "at west")
 }
 
 func TestFailbackListsWhatDoesNotComeBack(t *testing.T) {
@@ -219,9 +218,7 @@ func TestDeletionsInStep2ComeBack(t *testing.T) {
 	west.createTopic(t, "orders", 1)
 	west.produceOnceOpen(t, "orders", "in the new topic")
 	west.failBack(t, 0)
-	if !east.consume(t, "orders", 0).has("in the new topic") {
-		t.Error("the topic that was created again did not come back")
-	}
+	east.wantRecords(t, "orders", "in the new topic")
 	east.createTopic(t, "orders-new", 1)
 	west.awaitSync(t, "dr", "orders-new") // so discovery has run
 	if topics, err := west.kadm().ListTopics(t.Context()); err != nil || topics.Has("orders-old") {

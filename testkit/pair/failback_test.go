@@ -36,10 +36,7 @@ func (d *datacenter) protect(t *testing.T, mirror string, source *datacenter, to
 // runMirrors runs clusterctl mirrors with space-separated arguments, and checks its exit code and output.
 func (d *datacenter) runMirrors(t *testing.T, wantCode int, args string, want ...string) {
 	t.Helper()
-	out, code := d.cli(t, strings.Fields(args)...)
-	if code != wantCode || slices.ContainsFunc(want, func(s string) bool { return !strings.Contains(out, s) }) {
-		t.Fatalf("%s at %s: exit code %d, want %d and %q:\n%s", args, d.Cluster, code, wantCode, want, out)
-	}
+	wantExit(t, wantCode, d.mirrors(strings.Fields(args)...), want...)
 }
 
 // expectQuarantine checks the offset ranges in a cluster's quarantine.
@@ -104,9 +101,7 @@ func TestFailbackQuarantinesDivergentTail(t *testing.T) {
 	west.runMirrors(t, 0, "--failback --mirror dr", "[4/4]", "6-7") // finishes what was begun by hand
 	east.sameLogAs(t, west, "orders", 1)
 	west.expectQuarantine(t)
-	if out, code := clusterctl(t, append([]string{"journal", "verify"}, east.dirs()...)...); code != 0 {
-		t.Errorf("journal verify: exit code %d:\n%s", code, out)
-	}
+	east.wantJournalsIntact(t)
 }
 
 func TestFailbackRestoresPatternsTopicsAndGroups(t *testing.T) {
@@ -204,9 +199,7 @@ func TestThirdSiteFollowsTheWinner(t *testing.T) {
 	north.runMirrors(t, 0, "--delete --mirror from-east")
 	west.writeOrders(t, -1, "7")
 	north.sameLogAs(t, west, "orders", 1)
-	if a := north.produce(t, "orders", 0, acksAll(time.Second, "refused")); a.code != perr.ReadOnlyTopic {
-		t.Errorf("the stopped mirror made the topic writable: %s", a)
-	}
+	north.wantAnswer(t, "orders", 0, acksAll(time.Second, "refused"), perr.ReadOnlyTopic)
 }
 
 func TestTransactionsAbortedByAFailoverStayAborted(t *testing.T) {

@@ -46,16 +46,12 @@ func TestASourceThatComesBackAfterAFailoverStops(t *testing.T) {
 	destination.awaitTopic(t, "dr", "orders", "obeyed by the old source", func(now described) bool { return now.SourceObeys == 1 && !now.TellingSource })
 	for _, partition := range []int32{0, 1, 2} {
 		for _, s := range []send{{14, -1, time.Second, "late"}, {14, 1, time.Second, "late"}} {
-			if a := source.produce(t, "orders", partition, s); a.code != perr.ReadOnlyTopic || !strings.Contains(a.text, "dc2") {
-				t.Errorf("acks=%d at the old source: %s", s.Acks, a)
-			}
+			source.wantAnswer(t, "orders", partition, s, perr.ReadOnlyTopic, "dc2")
 		}
 	}
 	source.Kill()
 	source.restart(t)
-	if a := source.produce(t, "orders", 0, send{11, -1, time.Second, "late"}); a.code != perr.PolicyViolation || !strings.Contains(a.text, "dc2") {
-		t.Errorf("after a restart, to an old client: %s", a)
-	}
+	source.wantAnswer(t, "orders", 0, send{11, -1, time.Second, "late"}, perr.PolicyViolation, "dc2")
 	moved.awaitMore(t, 300)
 	load.End()
 	select {
@@ -112,22 +108,13 @@ func TestTheToolNamesTheOtherVerb(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	source, destination := mirroredPair(t, process.Spec{Cluster: "dc1", Brokers: 1}, process.Spec{Cluster: "dc2", Brokers: 1}, 1)
-	mirrors := func(flags ...string) (string, int) {
-		return clusterctl(t, append([]string{"mirrors", "--bootstrap-server", strings.Join(destination.Bootstrap(), ","), "--mirror", "dr"}, flags...)...)
-	}
-	if out, code := mirrors("--failover", "--preview"); code != 0 || !strings.Contains(out, "ARMED") || !strings.Contains(out, "--switchover loses nothing") {
-		t.Errorf("a preview ends with %d:\n%s", code, out)
-	}
+	destination.runMirrors(t, 0, "--mirror dr --failover --preview", "ARMED", "--switchover loses nothing")
 	source.Kill()
 	destination.awaitTopic(t, "dr", "orders", "unconfirmed", func(now described) bool { return now.Unconfirmed })
-	if out, code := mirrors("--switchover", "--wait"); code != 1 || !strings.Contains(out, "use --failover") {
-		t.Errorf("a switchover from a dead source ends with %d:\n%s", code, out)
-	}
+	destination.runMirrors(t, 1, "--mirror dr --switchover --wait", "use --failover")
 	if now := destination.awaitTopic(t, "dr", "orders", "as it was", func(described) bool { return true }); now.Phase != "SYNC" {
 		t.Errorf("after a preview and a refusal: %s", sight(now))
 	}
-	if out, code := mirrors("--failover", "--wait", "--json"); code != 0 || !strings.Contains(out, `"era": 1`) || !strings.Contains(out, "has not answered yet") {
-		t.Errorf("a failover ends with %d:\n%s", code, out)
-	}
+	destination.runMirrors(t, 0, "--mirror dr --failover --wait --json", `"era": 1`, "has not answered yet")
 	destination.mustProduce(t, "orders", 0, "after")
 }

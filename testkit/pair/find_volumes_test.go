@@ -35,16 +35,10 @@ func TestEveryCommandFindsVolumesOfAnyName(t *testing.T) {
 		if strings.Contains(c.command, "forget-volume") {
 			noError(t, os.RemoveAll(last))
 		}
-		run := func(dir string) (string, int) {
-			return clusterctl(t, append(strings.Fields(c.command), "--data-dir", dir)...)
-		}
-		if out, code := run(parent); code != 0 || !strings.Contains(out, c.want) {
-			t.Errorf("%s: exit code %d, want 0 and %q:\n%s", c.command, code, c.want, out)
-		}
+		on := func(dir string) []string { return append(strings.Fields(c.command), "--data-dir", dir) }
+		wantExit(t, 0, on(parent), c.want)
 		for _, dir := range []string{t.TempDir(), west.Dir} {
-			if out, code := run(dir); code != 1 || !strings.Contains(out, "no readable journal") {
-				t.Errorf("%s without a volume: exit code %d:\n%s", c.command, code, out)
-			}
+			wantExit(t, 1, on(dir), "no readable journal")
 		}
 	}
 }

@@ -134,9 +134,7 @@ func TestForgedAndRepeatedFloorsAcknowledgeNothing(t *testing.T) {
 			}
 		}
 	}
-	if a := source.produce(t, "orders", 0, acksAll(time.Second, "still waits")); a.code != perr.MirrorSyncReplicationTimeout {
-		t.Errorf("after lists without end: %s", a)
-	}
+	source.wantAnswer(t, "orders", 0, acksAll(time.Second, "still waits"), perr.MirrorSyncReplicationTimeout)
 	destination.resume(t)
 	source.mustProduce(t, "orders", 0, "on both")
 	destination.awaitSync(t, "dr", "orders")

@@ -26,6 +26,7 @@ const (
 	// volumeReserve is the reserve of a volume with the harness's 4 MiB segments.
 	volumeReserve = 104 << 20
 	memoryCap     = 1 << 30
+	fullVolumes   = "kafka_log_volume_full"
 )
 
 // startCapped starts a cluster that dies if it allocates more than memoryCap, and fails the test if it exits.
@@ -62,14 +63,6 @@ func leaveFree(t *testing.T, disk string, bytes int64) (undo func()) {
 	path := filepath.Join(disk, "filler")
 	noError(t, os.Truncate(path, fill(t, path)-bytes))
 	return func() { noError(t, os.Remove(path)) }
-}
-
-func (d *datacenter) awaitFullVolumes(t *testing.T, want float64) {
-	t.Helper()
-	eventually(t, fmt.Sprint(want, " volumes are full"), func() (string, bool) {
-		got := d.Metric(t, "kafka_log_volume_full")
-		return fmt.Sprint(got), got == want
-	})
 }
 
 // writeInterleaved writes about 24 MiB to each of two topics, all with one key, so that they share every segment.
@@ -114,10 +107,7 @@ func TestFullVolumeFreesItsOwnSpace(t *testing.T) {
 	t.Parallel()
 	for name, remedy := range map[string]func(*testing.T, *datacenter, *kadm.Client){
 		"delete records": func(t *testing.T, dc *datacenter, _ *kadm.Client) { dc.mustDeleteRecords(t, "bulk", 100) },
-		"delete topic": func(t *testing.T, _ *datacenter, admin *kadm.Client) {
-			_, err := admin.DeleteTopic(t.Context(), "bulk")
-			noError(t, err)
-		},
+		"delete topic":   func(t *testing.T, dc *datacenter, _ *kadm.Client) { dc.deleteTopic(t, "bulk") },
 		"compact": func(t *testing.T, _ *datacenter, admin *kadm.Client) {
 			altered, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{
 				{Name: "cleanup.policy", Value: new("compact")}, {Name: "max.compaction.lag.ms", Value: new("100")}}, "bulk")
@@ -136,13 +126,10 @@ func TestFullVolumeFreesItsOwnSpace(t *testing.T) {
 			dc.createTopic(t, "orders", 1)
 			dc.writeInterleaved(t, "bulk", "orders")
 			leaveFree(t, disks[0], volumeReserve-12<<20)
-			dc.awaitFullVolumes(t, 1)
+			dc.awaitMetric(t, 1, fullVolumes)
 			remedy(t, dc, kadm.NewClient(dc.Admin.Kafka))
-			dc.awaitFullVolumes(t, 0)
-			eventually(t, "broker 1 is in sync", func() (string, bool) {
-				isr := dc.Partition(t, "orders", 0).ISR
-				return fmt.Sprint(isr), len(isr) == 2
-			})
+			dc.awaitMetric(t, 0, fullVolumes)
+			dc.awaitISR(t, "orders", 0, 2)
 			dc.stopBroker(t, 2)
 			dc.mustProduce(t, "orders", 0, "after")
 			if got := len(dc.Consume(t, "orders", 0).Bases); got != 101 {
@@ -164,7 +151,7 @@ func TestFullDestinationIsReportedAndFollowsDeletions(t *testing.T) {
 	}
 	source.writeInterleaved(t, "bulk", "orders")
 	leaveFree(t, destination.Dir, volumeReserve-12<<20)
-	destination.awaitFullVolumes(t, 1)
+	destination.awaitMetric(t, 1, fullVolumes)
 
 	// The unacknowledged record puts a batch that cannot be appended into every fetch response for bulk.
 	source.produce(t, "bulk", 0, send{14, 1, patience, "pending"})
@@ -174,16 +161,10 @@ func TestFullDestinationIsReportedAndFollowsDeletions(t *testing.T) {
 	if code, body := destination.Get(t, "/health/mirrors"); code != http.StatusServiceUnavailable || !strings.Contains(body, "almost full") {
 		t.Errorf("health: %d %s", code, body)
 	}
-	awaitBlocked := func(want float64) {
-		eventually(t, fmt.Sprint(want, " partitions are blocked"), func() (string, bool) {
-			got := source.Metric(t, "kafka_server_mirror_gate_disk_full", "mirror", "dr")
-			return fmt.Sprint(got), got == want
-		})
-	}
-	awaitBlocked(2)
+	source.awaitMetric(t, 2, "kafka_server_mirror_gate_disk_full", "mirror", "dr")
 
 	source.mustDeleteRecords(t, "bulk", 100)
-	awaitBlocked(0)
+	source.awaitMetric(t, 0, "kafka_server_mirror_gate_disk_full", "mirror", "dr")
 	source.mustProduce(t, "bulk", 0, "after")
 	source.mustProduce(t, "orders", 0, "after")
 	source.sameLogAs(t, destination, "orders", 1)
@@ -203,11 +184,10 @@ func TestProducerFillsSharedDisk(t *testing.T) {
 	value := strings.Repeat("x", 500<<10)
 	eventually(t, "writes are refused", func() (string, bool) {
 		a := dc.produce(t, "bulk", 0, acksAll(patience, value))
-		return a.String(), a.code == perr.KafkaStorageError && dc.Metric(t, "kafka_log_volume_full") >= 2
+		return a.String(), a.code == perr.KafkaStorageError && dc.Metric(t, fullVolumes) >= 2
 	})
-	_, err := kadm.NewClient(dc.Admin.Kafka).DeleteTopic(t.Context(), "bulk")
-	noError(t, err)
-	dc.awaitFullVolumes(t, 0)
+	dc.deleteTopic(t, "bulk")
+	dc.awaitMetric(t, 0, fullVolumes)
 	load.AwaitMore(t, 100)
 	load.Finish(t)
 	load.Check(t, dc.Datacenter)

@@ -13,12 +13,12 @@ import (
 // cli runs the KIP's tool against this datacenter.
 func (d *datacenter) cli(t *testing.T, args ...string) (string, int) {
 	t.Helper()
-	return clusterctl(t, append([]string{"mirrors", "--bootstrap-server", strings.Join(d.Bootstrap(), ",")}, args...)...)
+	return clusterctl(t, d.mirrors(args...)...)
 }
 
 func (d *datacenter) mustCLI(t *testing.T, args ...string) string {
 	t.Helper()
-	return site.MustClusterctl(t, append([]string{"mirrors", "--bootstrap-server", strings.Join(d.Bootstrap(), ",")}, args...)...)
+	return site.MustClusterctl(t, d.mirrors(args...)...)
 }
 
 // A held release stays in force however willing the destination is, and ends with the operator's word; a forgotten
@@ -29,19 +29,11 @@ func TestAHeldReleaseWaitsForTheOperatorAndAForgottenNameIsFree(t *testing.T) {
 	destination := start(t, process.Spec{Cluster: "dc2"})
 	source.createTopic(t, "orders", 1)
 	source.createTopic(t, "other", 1)
-	destination.createMirror(t, "dr", source)
-	destination.startSync(t, "dr", "orders")
-	destination.awaitSync(t, "dr", "orders")
+	destination.Protect(t, "dr", source.Datacenter, "orders")
 
-	if out := source.mustCLI(t, "--release-sync", "--mirror", "dr", "--dry-run"); !strings.Contains(out, "Would release 1 topic(s) of mirror dr of cluster dc2: [orders]") {
-		t.Errorf("dry run:\n%s", out)
-	}
-	if out, code := source.cli(t, "--release-sync", "--mirror", "dr", "--topics", "nothing.*"); code == 0 || !strings.Contains(out, "nothing was released") {
-		t.Errorf("a pattern that matches nothing ends with %d:\n%s", code, out)
-	}
-	if out := source.mustCLI(t, "--release-sync", "--mirror", "dr", "--topics", "ord.*", "--hold"); !strings.Contains(out, "--unhold") {
-		t.Errorf("hold:\n%s", out)
-	}
+	source.runMirrors(t, 0, "--release-sync --mirror dr --dry-run", "Would release 1 topic(s) of mirror dr of cluster dc2: [orders]")
+	source.runMirrors(t, 1, "--release-sync --mirror dr --topics nothing.*", "nothing was released")
+	source.runMirrors(t, 0, "--release-sync --mirror dr --topics ord.* --hold", "--unhold")
 	destination.awaitTopic(t, "dr", "orders", "held", func(now described) bool {
 		return now.Phase == "CATCHING_UP" && now.RecoveryPending && now.RetryAttempt > 1 && now.ErrorMessage != nil && strings.Contains(*now.ErrorMessage, "--unhold")
 	})
@@ -56,9 +48,7 @@ func TestAHeldReleaseWaitsForTheOperatorAndAForgottenNameIsFree(t *testing.T) {
 		return now.ErrorMessage != nil && strings.Contains(*now.ErrorMessage, perr.MirrorNameInUse.Name()) && strings.Contains(*now.ErrorMessage, "--forget")
 	})
 	destination.pause(t)
-	if a := source.produce(t, "orders", 0, acksAll(time.Second, "waits for dc2")); a.code != perr.MirrorSyncReplicationTimeout {
-		t.Errorf("dc2 gates again, yet: %s", a)
-	}
+	source.wantAnswer(t, "orders", 0, acksAll(time.Second, "waits for dc2"), perr.MirrorSyncReplicationTimeout)
 	source.mustCLI(t, "--release-sync", "--mirror", "dr", "--forget")
 	third.awaitSync(t, "dr", "other")
 	source.mustProduce(t, "other", 0, "on dc3")

@@ -64,9 +64,7 @@ func TestMirrorsOfOneselfOrUnderATakenNameAreRefused(t *testing.T) {
 	}
 
 	source.createTopic(t, "orders", 1)
-	near.createMirror(t, "dr", source)
-	near.startSync(t, "dr", "orders")
-	near.awaitSync(t, "dr", "orders")
+	near.Protect(t, "dr", source.Datacenter, "orders")
 	far.createMirror(t, "dr", source)
 	far.startSync(t, "dr", "orders")
 	far.awaitTopic(t, "dr", "orders", "told that the name is taken", func(now described) bool {
@@ -77,9 +75,7 @@ func TestMirrorsOfOneselfOrUnderATakenNameAreRefused(t *testing.T) {
 	far.pause(t)
 	source.mustProduce(t, "orders", 0, "nobody waits for the refused one")
 	near.pause(t)
-	if a := source.produce(t, "orders", 0, acksAll(time.Second, "held")); a.code != perr.MirrorSyncReplicationTimeout {
-		t.Errorf("without the holder of the name: %s", a)
-	}
+	source.wantAnswer(t, "orders", 0, acksAll(time.Second, "held"), perr.MirrorSyncReplicationTimeout)
 	near.resume(t)
 
 	source.createMirror(t, "back", near)

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"lockstep/clusterd/process"
 	"lockstep/protocol/batch"
 	sites "lockstep/testkit/datacenter"
@@ -46,18 +44,10 @@ ssl.truststore.location=%[1]s/trust.p12
 ssl.truststore.password=${file:%[2]s:store}
 `, stores, write("secrets.properties", "store: store-pass\n"), bootstrap)
 
-	out, code := sites.Clusterctl(t, "mirrors", "--list", "--bootstrap-server", bootstrap, "--command-config", write("app.properties", client+"session.timeout.ms=45000\n"))
-	if code != 0 || !strings.Contains(out, "does not use: session.timeout.ms") || !strings.Contains(out, "line 3: security.protocol overrides line 2") {
-		t.Fatalf("exit %d: %s", code, out)
-	}
-	out, code = sites.Clusterctl(t, "mirrors", "--create", "--mirror", "dr", "--bootstrap-server", destination.Bootstrap()[0],
-		"--mirror-config", write("dr.properties", client+"topic.properties.exclude=min.insync.replicas, compression.type\n"))
-	if code != 0 {
-		t.Fatalf("exit %d: %s", code, out)
-	}
-	if _, err := kadm.NewClient(source.Admin.Kafka).CreateTopic(t.Context(), 1, 3, map[string]*string{"compression.type": new("zstd")}, "orders"); err != nil {
-		t.Fatal(err)
-	}
+	wantExit(t, 0, []string{"mirrors", "--list", "--bootstrap-server", bootstrap, "--command-config", write("app.properties", client+"session.timeout.ms=45000\n")},
+		"does not use: session.timeout.ms", "line 3: security.protocol overrides line 2")
+	destination.Mirrors(t, "dr", "--create", "--mirror-config", write("dr.properties", client+"topic.properties.exclude=min.insync.replicas, compression.type\n"))
+	source.CreateTopicWith(t, "orders", 1, 3, map[string]string{"compression.type": "zstd"})
 	destination.StartSync(t, "dr", "orders")
 	destination.AwaitSync(t, "dr", "orders")
 	source.MustProduce(t, "orders", 0, "sent uncompressed")

@@ -28,9 +28,7 @@ func TestLagMetricsBeyondThePartitionLimit(t *testing.T) {
 		}
 		noError(t, kadm.NewClient(east.Admin.Kafka).CommitAllOffsets(t.Context(), group, offsets))
 	}
-	west.CreateMirror(t, "dr", east)
-	west.StartSync(t, "dr", "orders")
-	west.AwaitSync(t, "dr", "orders")
+	west.Protect(t, "dr", east, "orders")
 
 	const absent = -1
 	want := func(value float64, of []*site.Datacenter, name string, labels ...string) {

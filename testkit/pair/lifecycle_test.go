@@ -2,7 +2,6 @@ package pair
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,9 +26,7 @@ func TestPauseResumeAndDelete(t *testing.T) {
 	destination.Kill()
 	destination.restart(t)
 	destination.onMirror(t, 0, "PAUSED", "--describe")
-	if a := destination.produce(t, "orders", 0, acksAll(patience, "local")); a.code != perr.ReadOnlyTopic {
-		t.Fatalf("produce to a paused topic: %s", a)
-	}
+	destination.wantAnswer(t, "orders", 0, acksAll(patience, "local"), perr.ReadOnlyTopic)
 	if destination.consume(t, "orders", 0).has("while paused") {
 		t.Fatal("a paused topic was fetched")
 	}
@@ -100,10 +97,7 @@ func TestCopyAndItsConsumerSurviveRollingBothSites(t *testing.T) {
 			site.stopBroker(t, broker)
 			consumeThrough(source.mustProduce(t, "orders", 0, "rolling"))
 			site.startBroker(t, broker)
-			eventually(t, "the broker rejoins the ISR", func() (string, bool) {
-				isr := site.Partition(t, "orders", 0).ISR
-				return fmt.Sprint(isr), len(isr) == 3
-			})
+			site.awaitISR(t, "orders", 0, 3)
 		}
 	}
 	destination.sameLogAs(t, source, "orders", 1)

@@ -132,9 +132,7 @@ func TestLimitsRefuseOnlyWhatIsNew(t *testing.T) {
 	dc.startSync(t, "dr", "orders")
 	dc.awaitTopic(t, "dr", "orders", "held up by the limit", func(now described) bool { return strings.Contains(sight(now), "lockstep.max.topics") })
 	setLimits("10")
-	if out, code := clusterctl(t, "mirrors", "--bootstrap-server", dc.Bootstrap()[0], "--recover", "--mirror", "dr", "--topics", "orders"); code != 0 {
-		t.Fatal(out)
-	}
+	dc.runMirrors(t, 0, "--recover --mirror dr --topics orders")
 	dc.awaitSync(t, "dr", "orders")
 
 	dc.mustProduce(t, "b", 1, "kept")

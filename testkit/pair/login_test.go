@@ -17,6 +17,7 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/admin"
 	"lockstep/testkit/authority"
+	site "lockstep/testkit/datacenter"
 )
 
 const (
@@ -27,10 +28,7 @@ const (
 // guarded is a source that lets in who logs in by SCRAM and may do what ACLs say. Operators are on the plaintext listener.
 func guarded(t *testing.T) (source *datacenter, bootstrap string) {
 	t.Helper()
-	port, err := process.FreePorts(3)
-	if err != nil {
-		t.Fatal(err)
-	}
+	port := site.Ports(t, 3)
 	source = start(t, process.Spec{Cluster: "dc1", Args: []string{
 		"--kafka-listen", fmt.Sprintf("SASL_PLAINTEXT://127.0.0.1:%d", port), "--set", "sasl.enabled.mechanisms=SCRAM-SHA-512",
 		"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS",
@@ -134,10 +132,7 @@ func TestAMirrorLogsInWithTheRightsItNeeds(t *testing.T) {
 		return now.EffectiveMirrorType == admin.Async && len(now.Partitions) == 1 && now.Partitions[0].Lag == 0 && now.Partitions[0].DestinationOffset == 1
 	})
 	destination.alter(t, "dr", "orders", admin.Sync)
-	eventually(t, "the right to gate is named", func() (string, bool) {
-		out, _ := destination.cli(t, "--describe", "--mirror", "dr", "--json")
-		return out, strings.Contains(out, "CLUSTER_ACTION")
-	})
+	destination.awaitMirrors(t, "--describe --mirror dr --json", "CLUSTER_ACTION")
 	source.grant(t, nil, kadm.OpClusterAction, kadm.OpDescribeConfigs)
 	destination.awaitSync(t, "dr", "orders")
 	source.mustProduce(t, "orders", 0, "gated")
@@ -145,10 +140,7 @@ func TestAMirrorLogsInWithTheRightsItNeeds(t *testing.T) {
 	source.setPassword(t, "dr", newPassword)
 	mustStop(t, source)
 	source.restart(t)
-	eventually(t, "the setting of the old password is named", func() (string, bool) {
-		out, _ := destination.cli(t, "--describe", "--mirror", "dr", "--failed", "--json")
-		return out, strings.Contains(out, "SASL_AUTHENTICATION_FAILED") && strings.Contains(out, "see sasl.jaas.config")
-	})
+	destination.awaitMirrors(t, "--describe --mirror dr --failed --json", "SASL_AUTHENTICATION_FAILED", "see sasl.jaas.config")
 	remember(newPassword)
 	destination.awaitSync(t, "dr", "orders")
 	source.mustProduce(t, "orders", 0, "gated again")
@@ -166,17 +158,7 @@ func TestAMirrorLogsInWithTheRightsItNeeds(t *testing.T) {
 		t.Errorf("what names the secret is not in the dump:\n%s", dump)
 	}
 	for _, d := range []*datacenter{destination, source} {
-		err := filepath.WalkDir(d.Dir, func(path string, e fs.DirEntry, err error) error {
-			if err != nil || e.IsDir() {
-				return err
-			}
-			text, err := os.ReadFile(path)
-			holdsNoSecret(t, path, text)
-			return err
-		})
-		if err != nil {
-			t.Error(err)
-		}
+		d.eachFile(t, func(path string, content []byte) { holdsNoSecret(t, path, content) })
 	}
 }
 
@@ -187,10 +169,7 @@ func TestAMirrorReadsOverTLS(t *testing.T) {
 	a := authority.New(t, "ours")
 	broker, reader := a.Issue(pkix.Name{CommonName: "broker"}, nil), a.Issue(pkix.Name{CommonName: "dr"}, nil)
 	trust := a.File("ca.pem", a.PEM)
-	port, err := process.FreePorts(3)
-	if err != nil {
-		t.Fatal(err)
-	}
+	port := site.Ports(t, 3)
 	source := start(t, process.Spec{Cluster: "dc1", Args: []string{
 		"--kafka-listen", fmt.Sprintf("SSL://127.0.0.1:%d", port), "--set", "ssl.client.auth=required",
 		"--set", "ssl.keystore.type=PEM", "--set", "ssl.keystore.location=" + a.File("broker.pem", broker.Chain, broker.Key),
@@ -240,4 +219,17 @@ func holdsNoSecret(t *testing.T, what string, text []byte) {
 			t.Errorf("%s holds a password", what)
 		}
 	}
+}
+
+// eachFile reads every file in the site's directory.
+func (d *datacenter) eachFile(t *testing.T, visit func(path string, content []byte)) {
+	t.Helper()
+	noError(t, filepath.WalkDir(d.Dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		visit(path, content)
+		return err
+	}))
 }

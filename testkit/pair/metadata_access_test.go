@@ -14,6 +14,7 @@ import (
 
 	"lockstep/clusterd/process"
 	"lockstep/testkit/authority"
+	site "lockstep/testkit/datacenter"
 	"lockstep/testkit/testenv"
 )
 
@@ -55,8 +56,7 @@ func (d *datacenter) awaitWriters(t *testing.T, want ...string) {
 // scramListener returns the arguments of a SCRAM listener and the address of its first broker.
 func scramListener(t *testing.T, protocol string) (args []string, address string) {
 	t.Helper()
-	port, err := process.FreePorts(3)
-	noError(t, err)
+	port := site.Ports(t, 3)
 	address = fmt.Sprint("127.0.0.1:", port)
 	return []string{"--kafka-listen", protocol + "://" + address, "--set", "sasl.enabled.mechanisms=SCRAM-SHA-512"}, address
 }
@@ -127,9 +127,7 @@ func TestSCRAMUsersFollowAfterTheSourceGrantsIt(t *testing.T) {
 	source.setPassword(t, "admin", "admin-password")
 	destination.mustCLI(t, "--alter", "--mirror", "dr", "--mirror-config", authority.New(t, "files").File("dr.properties", "lockstep.scram.users.include=shop\n"))
 	destination.awaitMetadata(t, "lockstep.scram.export.principals", "User:shop no listener")
-	if _, err := source.kadm().AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "lockstep.scram.export.principals", Value: new("User:ANONYMOUS")}}); err != nil {
-		t.Fatal(err)
-	}
+	source.alterBrokers(t, "lockstep.scram.export.principals", "User:ANONYMOUS")
 	awaitLogin := func(password string) {
 		client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.SASL(scram.Auth{User: "shop", Pass: password}.AsSha512Mechanism()))
 		noError(t, err)

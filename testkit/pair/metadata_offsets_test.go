@@ -154,9 +154,7 @@ func TestSwitchoverCopiesTheFinalOffsets(t *testing.T) {
 	source, destination := mirroredPair(t, process.Spec{Cluster: "dc1"}, process.Spec{Cluster: "dc2"}, 1)
 	source.appendRecords(t, "orders", 10)
 	source.commitOffset(t, "billing", "orders", 10)
-	if _, err := destination.admin.SwitchTopics(t.Context(), "dr", []string{"orders"}); err != nil {
-		t.Fatal(err)
-	}
+	destination.switchOver(t, "dr", "orders")
 	destination.awaitStopped(t, "dr", "orders")
 	destination.wantGroupOffset(t, "billing", "orders", 10)
 	if report, err := destination.admin.DescribeMetadata(t.Context(), "dr", false); err != nil || len(report.Warnings) > 0 || report.Method != "feed" {
@@ -214,9 +212,7 @@ func TestConsumerProtocolGroupResumesAfterAFailover(t *testing.T) {
 func BenchmarkOffsetSync(b *testing.B) {
 	source, destination := site.Start(b, process.Spec{Cluster: "dc1"}), site.Start(b, process.Spec{Cluster: "dc2"})
 	source.CreateTopic(b, "orders", 1)
-	destination.CreateMirror(b, "dr", source)
-	destination.StartSync(b, "dr", "orders")
-	destination.AwaitSync(b, "dr", "orders")
+	destination.Protect(b, "dr", source, "orders")
 	var slowest time.Duration
 	for b.Loop() {
 		began := time.Now()

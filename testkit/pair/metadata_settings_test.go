@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -78,12 +77,7 @@ func (d *datacenter) awaitRetentionPass(t *testing.T) {
 
 func wantText(t *testing.T, output string, texts ...string) {
 	t.Helper()
-	flat := strings.Join(strings.Fields(output), " ")
-	for _, text := range texts {
-		if !strings.Contains(flat, text) {
-			t.Errorf("missing %q in:\n%s", text, output)
-		}
-	}
+	testenv.Contains(t, unwrapped(output), texts...)
 }
 
 func TestEffectiveSettingsFollowTheSource(t *testing.T) {

@@ -43,9 +43,7 @@ func TestWhatAnOperatorSees(t *testing.T) {
 	}
 	source.createTopic(t, "orders", 2)
 	source.mustProduce(t, "orders", 0, "before the mirror")
-	destination.createMirror(t, "dr", source)
-	destination.startSync(t, "dr", "orders")
-	destination.awaitSync(t, "dr", "orders")
+	destination.Protect(t, "dr", source.Datacenter, "orders")
 	eventually(t, "healthy", func() (string, bool) {
 		code, h := destination.mirrorsHealth(t)
 		return fmt.Sprint(code, h), code == http.StatusOK && h.Healthy && h.Sync == 1
@@ -54,7 +52,7 @@ func TestWhatAnOperatorSees(t *testing.T) {
 		source.mustProduce(t, "orders", int32(i%2), "gated")
 	}
 	source.produce(t, "orders", 0, send{14, 1, time.Second, "unprotected"})
-	refusesWrites(t, destination)
+	destination.wantAnswer(t, "orders", 0, acksAll(time.Second, "intruder"), perr.ReadOnlyTopic) // the error is counted, and nothing else is
 	source.consume(t, "orders", 0)
 
 	t.Run("every promised metric, with help, on both sides together", func(t *testing.T) {
@@ -165,9 +163,7 @@ func TestWhatAnOperatorSees(t *testing.T) {
 	t.Run("a release is seen on both sides", func(t *testing.T) {
 		destination.pause(t)
 		source.restart(t)
-		if a := source.produce(t, "orders", 0, acksAll(time.Second, "held")); a.code != perr.MirrorSyncReplicationTimeout {
-			t.Fatalf("with the destination frozen: %s", a)
-		}
+		source.wantAnswer(t, "orders", 0, acksAll(time.Second, "held"), perr.MirrorSyncReplicationTimeout)
 		p := source.Metrics(t)
 		if unheard, ok := p.Sum("kafka_server_mirror_gate_unknown", "mirror", "dr"); !ok || unheard != 2 {
 			t.Errorf("partitions that never heard of the mirror: %v", unheard)
@@ -191,12 +187,4 @@ func TestWhatAnOperatorSees(t *testing.T) {
 			return fmt.Sprint(n, marked), n >= 1 && marked == 0
 		})
 	})
-}
-
-// refusesWrites writes to a mirrored topic: the error is counted, and nothing else is.
-func refusesWrites(t *testing.T, destination *datacenter) {
-	t.Helper()
-	if a := destination.produce(t, "orders", 0, acksAll(time.Second, "intruder")); a.code != perr.ReadOnlyTopic {
-		t.Fatalf("a write to the copy: %s", a)
-	}
 }

@@ -1,7 +1,6 @@
 package pair
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -16,9 +15,7 @@ func TestADestinationUnderItsMinISRFreezesTheSource(t *testing.T) {
 	source := start(t, process.Spec{Cluster: "dc1", Brokers: 1})
 	destination := start(t, process.Spec{Cluster: "dc2"}) // three replicas, min ISR two
 	source.createTopic(t, "orders", 1)
-	destination.createMirror(t, "dr", source)
-	destination.startSync(t, "dr", "orders")
-	destination.awaitSync(t, "dr", "orders")
+	destination.Protect(t, "dr", source.Datacenter, "orders")
 	base := source.mustProduce(t, "orders", 0, "healthy")
 
 	destination.stopBroker(t, 3)
@@ -26,24 +23,16 @@ func TestADestinationUnderItsMinISRFreezesTheSource(t *testing.T) {
 		t.Errorf("offset %d after %d", second, base)
 	}
 	destination.stopBroker(t, 2)
-	a := source.produce(t, "orders", 0, acksAll(patience, "waiting"))
-	if a.code != perr.NotEnoughRemoteReplicasAfterAppend || !strings.Contains(a.text, "dr") {
-		t.Errorf("a batch appended before the mirror was known to be ill: %s; want 951 naming dr", a)
-	}
-	a = source.produce(t, "orders", 0, acksAll(patience, "refused"))
-	if a.code != perr.NotEnoughReplicas || !strings.Contains(a.text, "dr") {
-		t.Errorf("a batch after that: %s; want NOT_ENOUGH_REPLICAS naming dr", a)
-	}
-	if a = source.produce(t, "orders", 0, send{11, -1, time.Second, "refused too"}); a.code != perr.NotEnoughReplicas {
-		t.Errorf("a batch of an older client: %s; want NOT_ENOUGH_REPLICAS", a)
-	}
+	source.wantAnswer(t, "orders", 0, acksAll(patience, "waiting"), perr.NotEnoughRemoteReplicasAfterAppend, "dr") // appended before the mirror was known to be ill
+	source.wantAnswer(t, "orders", 0, acksAll(patience, "refused"), perr.NotEnoughReplicas, "dr")
+	source.wantAnswer(t, "orders", 0, send{11, -1, time.Second, "refused too"}, perr.NotEnoughReplicas)
 	if seen := source.consume(t, "orders", 0); seen.hw != base+2 || seen.has("waiting") || seen.has("refused") {
 		t.Errorf("frozen at %d, yet consumers see up to %d", base+2, seen.hw)
 	}
 
 	destination.startBroker(t, 2)
 	eventually(t, "acks=all goes on", func() (string, bool) {
-		a = source.produce(t, "orders", 0, acksAll(2*time.Second, "healthy again"))
+		a := source.produce(t, "orders", 0, acksAll(2*time.Second, "healthy again"))
 		return a.String(), a.code == perr.None && a.err == nil
 	})
 	seen := source.consume(t, "orders", 0)

@@ -40,9 +40,7 @@ func TestWithoutNATSEverythingStillWorks(t *testing.T) {
 	source.mustProduce(t, "stopped", 0, "promoted")
 
 	destination.Kill()
-	if a := source.produce(t, "kept", 0, acksAll(time.Second, "held")); a.code != perr.MirrorSyncReplicationTimeout {
-		t.Errorf("with the destination dead: %s", a)
-	}
+	source.wantAnswer(t, "kept", 0, acksAll(time.Second, "held"), perr.MirrorSyncReplicationTimeout)
 	released := source.release(t, "dr", "kept")
 	source.mustProduce(t, "kept", 0, "released")
 	destination.restart(t)
@@ -65,9 +63,7 @@ func TestNATSMayDieWhileInUse(t *testing.T) {
 	noError(t, err)
 	t.Cleanup(line.End)
 	source.createTopic(t, "orders", 2)
-	destination.createMirror(t, "dr", source, "lockstep.nats.url", "nats://"+line.Address())
-	destination.startSync(t, "dr", "orders")
-	destination.awaitSync(t, "dr", "orders")
+	destination.Protect(t, "dr", source.Datacenter, "orders", "lockstep.nats.url", "nats://"+line.Address())
 	if line.Taken() == 0 {
 		t.Fatal("the destination does not use the NATS of its mirror's configuration: there is nothing to cut")
 	}

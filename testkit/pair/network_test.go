@@ -55,10 +55,7 @@ func (d *datacenter) awaitFinding(t *testing.T, check, status, detail string) {
 
 func (d *datacenter) awaitLink(t *testing.T, state string) {
 	t.Helper()
-	eventually(t, "the link is "+state, func() (string, bool) {
-		out := d.runOK(t, "mirrors", "--describe", "--json")
-		return out, strings.Contains(out, `"link": "`+state+`"`)
-	})
+	d.awaitMirrors(t, "--describe --json", `"link": "`+state+`"`)
 }
 
 func TestLinkToTheWrongNATSGoesInBand(t *testing.T) {
@@ -101,18 +98,14 @@ func TestSilentNATSLinkGoesInBandAndRecovers(t *testing.T) {
 	}
 	defer proxy.End()
 	source.createTopic(t, "orders", 1)
-	destination.createMirror(t, "dr", source, "lockstep.nats.url", proxy.Address())
-	destination.startSync(t, "dr", "orders")
-	destination.awaitSync(t, "dr", "orders")
+	destination.Protect(t, "dr", source.Datacenter, "orders", "lockstep.nats.url", proxy.Address())
 	longWait := authority.New(t, "files").File("dr", "fetch.wait.max.ms=600000\nrequest.timeout.ms=700000")
 	destination.runOK(t, "mirrors", "--alter", "--mirror", "dr", "--mirror-config", longWait)
 	source.mustProduce(t, "orders", 0, "with the new settings")
 	destination.awaitLink(t, "NATS_OPEN")
 	proxy.Hold(link.Up, true)
 	for range 20 {
-		if a := source.produce(t, "orders", 0, acksAll(20*time.Second, "in band")); a.err != nil || a.code != perr.None {
-			t.Fatal(a)
-		}
+		source.wantAnswer(t, "orders", 0, acksAll(20*time.Second, "in band"), perr.None)
 	}
 	destination.awaitLink(t, "IN_BAND")
 	proxy.Hold(link.Up, false)

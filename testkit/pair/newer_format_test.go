@@ -67,11 +67,7 @@ func editVolumes(t *testing.T, dir string, edit func([]quorum.Member)) {
 	for id := core.ReplicaID(1); id <= 3; id++ {
 		v, err := volume.Open(volume.Options{Dir: filepath.Join(dir, fmt.Sprintf("broker-%d", id)), Cluster: "east", Broker: id})
 		noError(t, err)
-		defer func() {
-			if err := v.Close(); err != nil {
-				t.Error(err)
-			}
-		}()
+		defer func() { noError(t, v.Close()) }()
 		members = append(members, quorum.Member{ID: id, Journal: v})
 	}
 	edit(members)

@@ -18,9 +18,7 @@ func TestAnyNodeServesAuditsAndTheConsole(t *testing.T) {
 	east := site.StartNodes(t, process.Spec{Cluster: "east"}, site.NodeOptions{})
 	west := site.Start(t, process.Spec{Cluster: "west"})
 	east.CreateTopic(t, "orders", 3)
-	west.CreateMirror(t, "dr", east)
-	west.StartSync(t, "dr", "orders")
-	west.AwaitSync(t, "dr", "orders")
+	west.Protect(t, "dr", east, "orders")
 	for partition := range int32(3) {
 		east.MustProduce(t, "orders", partition, "first")
 	}

@@ -48,9 +48,7 @@ func awaitUnready(t *testing.T, n *dc.Node, reason string) {
 func healWires(t *testing.T, wires ...*proxy.Wire) {
 	t.Helper()
 	for _, w := range wires {
-		if err := w.Heal(); err != nil {
-			t.Fatal(err)
-		}
+		noError(t, w.Heal())
 	}
 }
 

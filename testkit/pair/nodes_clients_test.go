@@ -40,12 +40,7 @@ func TestAnyNodeServesAnyClient(t *testing.T) {
 	etcd, err := binaries.StartEtcd(binaries.EtcdOptions{Dir: t.TempDir(), Members: 1, CA: caFile, Cert: cert, Key: key, Flags: []string{"--bcrypt-cost=4"}})
 	noError(t, err)
 	t.Cleanup(etcd.Close)
-	for _, command := range []string{"user add root:root", "user add east:secret", "role add east",
-		"role grant-permission east --prefix readwrite /lockstep/east/", "user grant-role east east", "auth enable"} {
-		if _, err := etcd.Ctl(strings.Fields(command)...); err != nil {
-			t.Fatal(err)
-		}
-	}
+	addEtcdUser(t, etcd)
 	d := site.StartNodes(t, process.Spec{Cluster: "east", Args: []string{
 		"--peer-ca", caFile, "--peer-cert", cert, "--peer-key", key,
 		"--etcd-ca", caFile, "--etcd-cert", cert, "--etcd-key", key, "--etcd-user", "east", "--etcd-password-file", ca.File("password", "secret\n"),
@@ -161,11 +156,6 @@ func (s nodeSite) wrongFlags(t *testing.T) {
 	} {
 		spec := n.Spec
 		change(&spec)
-		if p, err := process.Start(t.Context(), spec); err == nil {
-			p.Kill()
-			t.Errorf("started, want %q", want)
-		} else if !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
-		}
+		refused(t, "wrong flags", spec, want)
 	}
 }

@@ -55,9 +55,7 @@ func TestRestoredEtcdIsRebuiltUnderLoad(t *testing.T) {
 		}
 		return fmt.Sprint(err), errors.Is(err, syscall.ECONNREFUSED)
 	})
-	if out, code := site.Clusterctl(t, "doctor", "--bootstrap-server", d.Node(controller.ID%3 + 1).Bootstrap()[0]); code != 2 || !strings.Contains(out, "the site has no controller") {
-		t.Errorf("doctor exits with %d:\n%s", code, out)
-	}
+	wantExit(t, 2, []string{"doctor", "--bootstrap-server", d.Node(controller.ID%3 + 1).Bootstrap()[0]}, "the site has no controller")
 	rebuild(1, "--without-node 9 is not a node of this site", "--without-node=9")
 	rebuild(0, `"nodes":[1,2,3]`, "--json")
 

@@ -24,16 +24,9 @@ func TestNodeOperationsLoseNothing(t *testing.T) {
 			return []string{"--rack", string('a' + id%3), "--set", "num.partitions=" + string('1'+id/4)}
 		},
 	})
-	check := func(err error) {
-		t.Helper()
-		noError(t, err)
-	}
-	brokers := func(args string) (string, int) {
-		return dc.Clusterctl(t, strings.Fields("brokers "+args+" --http "+d.Node(3).HTTP)...)
-	}
 	expect := func(args string, code int, pattern string) string {
 		t.Helper()
-		out, got := brokers(args)
+		out, got := dc.Clusterctl(t, strings.Fields("brokers "+args+" --http "+d.Node(3).HTTP)...)
 		if t.Logf("brokers %s\n%s", args, out); got != code || !regexp.MustCompile(pattern).MatchString(out) {
 			t.Fatalf("exit code %d; want %d and %q", got, code, pattern)
 		}
@@ -41,20 +34,13 @@ func TestNodeOperationsLoseNothing(t *testing.T) {
 	}
 	doctor := func(want string) {
 		t.Helper()
-		if out, _ := dc.Clusterctl(t, "doctor", "--json", "--bootstrap-server", d.Bootstrap()[0]); !strings.Contains(out, want) {
-			t.Fatalf("doctor does not say %q:\n%s", want, out)
-		}
+		out, _ := dc.Clusterctl(t, "doctor", "--json", "--bootstrap-server", d.Bootstrap()[0])
+		wantText(t, out, want)
 	}
-	await := func(pattern string) {
-		t.Helper()
-		dc.Eventually(t, "the list matches "+pattern, func() (string, bool) {
-			out, _ := brokers("list")
-			return out, regexp.MustCompile(pattern).MatchString(out)
-		})
-	}
+	await := func(pattern string) { t.Helper(); awaitBrokerList(t, d.Node(3), pattern) }
 	stop := func(n *dc.Node) {
 		t.Helper()
-		check(n.Stop(dc.Patience))
+		noError(t, n.Stop(dc.Patience))
 		await(`down +0/`)
 	}
 	d.CreateTopic(t, "orders", 6)
@@ -65,9 +51,9 @@ func TestNodeOperationsLoseNothing(t *testing.T) {
 	adm, first := kadm.NewClient(d.Admin.Kafka), d.Partition(t, "orders", 0).Leader
 	for _, leader := range []int32{first%3 + 1, first} {
 		_, err := adm.AlterPartitionAssignments(t.Context(), kadm.AlterPartitionAssignmentsReq{"orders": {0: {leader, leader%3 + 1, (leader+1)%3 + 1}}})
-		check(err)
+		noError(t, err)
 		elected, err := adm.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{"orders": {0: {}}})
-		check(errors.Join(err, elected["orders"][0].Err))
+		noError(t, errors.Join(err, elected["orders"][0].Err))
 	}
 
 	// Node 4 takes the place of node 1, which is in the same rack.
@@ -82,7 +68,7 @@ func TestNodeOperationsLoseNothing(t *testing.T) {
 		Done   bool
 		Broker struct{ Node admin.NodeStatus }
 	}
-	check(json.Unmarshal([]byte(out[strings.Index(out, "{"):]), &drained))
+	noError(t, json.Unmarshal([]byte(out[strings.Index(out, "{"):]), &drained))
 	if n := drained.Broker.Node; !drained.Done || !n.Draining || n.Replicas != 0 {
 		t.Fatalf("%+v", drained)
 	}
@@ -90,29 +76,28 @@ func TestNodeOperationsLoseNothing(t *testing.T) {
 	expect("remove 1", 0, "removed")
 
 	// Node 2 gets an empty disk, and then its leaderships again.
-	const balanced = `(?s)(live\S* +6/6 +2\b.*){3}`
 	two := d.Node(2)
 	stop(two)
-	check(os.RemoveAll(two.Dir))
+	noError(t, os.RemoveAll(two.Dir))
 	expect("replace 2 --no-wait", 0, "start clusterd serve")
 	two.Restart(t)
-	await(balanced)
+	await(threeBalancedNodes)
 
 	// After an outage, it is the first to return, with an old copy that was closed cleanly.
 	stop(two)
-	check(os.CopyFS(two.Dir+".old", os.DirFS(two.Dir)))
+	noError(t, os.CopyFS(two.Dir+".old", os.DirFS(two.Dir)))
 	two.Restart(t)
-	await(balanced)
+	await(threeBalancedNodes)
 	load.AwaitMore(t, 20)
 	d.Kill()
-	check(os.RemoveAll(two.Dir))
-	check(os.Rename(two.Dir+".old", two.Dir))
+	noError(t, os.RemoveAll(two.Dir))
+	noError(t, os.Rename(two.Dir+".old", two.Dir))
 	two.Restart(t)
 	d.Node(3).Restart(t)
 	await(`(?s)lossy.*offline.*start node 4`)
 	expect("list", 0, "Offline partitions on node 2: 6")
 	d.Node(4).Restart(t)
-	await(balanced)
+	await(threeBalancedNodes)
 	load.AwaitMore(t, 20)
 	if failed, err := load.Failed(); failed > 0 {
 		t.Errorf("%d produces failed: %v", failed, err)

@@ -46,18 +46,14 @@ func TestAnOperatorTakesTheSourcesLog(t *testing.T) {
 	backup := source.backUp(t)
 	last := source.mustProduce(t, "orders", 0, "only the mirror has it")
 	destination.awaitTopic(t, "dr", "orders", "in possession of it", func(now described) bool { return now.Partitions[0].DestinationOffset == last+1 })
-	source.Kill()
-	swap(t, source.Dir, backup)
-	source.restart(t)
+	source.restore(t, backup)
 	destination.awaitTopic(t, "dr", "orders", "DIVERGED", func(now described) bool { return now.Phase == "DIVERGED" })
 	// By the numbers of offsets and epochs nothing is missing any more.
 	if a := source.produce(t, "orders", 0, send{14, 1, patience, "of the restored source"}); a.code != perr.None || a.base != last {
 		t.Fatalf("acks=1 at the restored source, where the mirror has record %d: %s", last, a)
 	}
 
-	if out, code := destination.cli(t, "--recover", "--mirror", "dr", "--topics", "orders"); code == 0 || !strings.Contains(out, "--accept-source") {
-		t.Errorf("--recover alone ends with %d:\n%s", code, out)
-	}
+	destination.runMirrors(t, 1, "--recover --mirror dr --topics orders", "--accept-source")
 	if now, err := destination.describe(t.Context(), "dr", "orders"); err != nil || now.Partitions[0].DestinationOffset != last+1 {
 		t.Fatalf("without a word of the operator: %v, %s", err, sight(now))
 	}
@@ -94,38 +90,24 @@ func TestAnOperatorAcceptsALoss(t *testing.T) {
 	source := start(t, process.Spec{Cluster: "dc1"})
 	destination := start(t, process.Spec{Cluster: "dc2", Brokers: 1})
 	source.create(t, "orders", 1, 1, map[string]string{"min.insync.replicas": "1"})
-	destination.createMirror(t, "dr", source)
-	destination.startSync(t, "dr", "orders")
-	destination.awaitSync(t, "dr", "orders")
+	destination.Protect(t, "dr", source.Datacenter, "orders")
 	for range 5 {
 		source.mustProduce(t, "orders", 0, "acknowledged and lost")
 	}
-	acceptLoss := func(flags ...string) (string, int) {
-		return clusterctl(t, append([]string{"partitions", "accept-loss", "--bootstrap-server", strings.Join(source.Bootstrap(), ",")}, flags...)...)
+	acceptLoss := func(flags ...string) []string {
+		return append([]string{"partitions", "accept-loss", "--bootstrap-server", strings.Join(source.Bootstrap(), ",")}, flags...)
 	}
-	if out, code := acceptLoss("--topic", "orders"); code != 0 || !strings.Contains(out, "nothing is lost") {
-		t.Errorf("accept-loss with a leader ends with %d:\n%s", code, out)
-	}
+	wantExit(t, 0, acceptLoss("--topic", "orders"), "nothing is lost")
 	on := source.partition(t, "orders", 0).leader
 	source.Kill()
 	if err := os.RemoveAll(filepath.Join(source.Dir, fmt.Sprintf("broker-%d", on))); err != nil {
 		t.Fatal(err)
 	}
 	source.restart(t)
-	eventually(t, "the partition is offline", func() (string, bool) {
-		n := source.metric(t, "kafka_controller_kafkacontroller_offlinepartitionscount")
-		return fmt.Sprint(n), n == 1
-	})
-	if out, code := acceptLoss("--topic", "nothing"); code == 0 {
-		t.Errorf("accept-loss of a topic that is not there ends with 0:\n%s", out)
-	}
-	out, code := acceptLoss("--topic", "orders", "--partition", "0")
-	if code != 0 || !strings.Contains(out, "Accepted the loss") {
-		t.Fatalf("accept-loss ends with %d:\n%s", code, out)
-	}
-	if a := source.produce(t, "orders", 0, send{14, 1, patience, "written after the loss"}); a.code != perr.None {
-		t.Errorf("acks=1 after the loss: %s", a)
-	}
+	source.awaitMetric(t, 1, "kafka_controller_kafkacontroller_offlinepartitionscount")
+	wantExit(t, 1, acceptLoss("--topic", "nothing"))
+	wantExit(t, 0, acceptLoss("--topic", "orders", "--partition", "0"), "Accepted the loss")
+	source.wantAnswer(t, "orders", 0, send{14, 1, patience, "written after the loss"}, perr.None)
 	if n := source.metric(t, "kafka_controller_controllerstats_uncleanleaderelections_total"); n != 1 {
 		t.Errorf("%v unclean elections are counted", n)
 	}
@@ -145,15 +127,9 @@ func TestAStrictLedgerKnowsEveryAck(t *testing.T) {
 	source := start(t, process.Spec{Cluster: "dc1"})
 	destination := start(t, process.Spec{Cluster: "dc2", Brokers: 1})
 	source.create(t, "strict", 1, 3, map[string]string{"lockstep.ledger": "strict"})
-	destination.createMirror(t, "dr", source)
-	destination.startSync(t, "dr", "strict")
-	destination.awaitSync(t, "dr", "strict")
+	destination.Protect(t, "dr", source.Datacenter, "strict")
 	for round := range 3 {
-		cl, err := kgo.NewClient(kgo.SeedBrokers(source.Bootstrap()...), kgo.DefaultProduceTopic("strict"), kgo.ProducerLinger(0),
-			kgo.MaxBufferedRecords(64), kgo.RecordRetries(0), kgo.Dialer(source.Dial))
-		if err != nil {
-			t.Fatal(err)
-		}
+		cl := source.Client(t, kgo.DefaultProduceTopic("strict"), kgo.ProducerLinger(0), kgo.MaxBufferedRecords(64), kgo.RecordRetries(0), kgo.Dialer(source.Dial))
 		var mu sync.Mutex
 		var acked []int64
 		enough, died := make(chan struct{}), make(chan struct{})
@@ -187,11 +163,7 @@ func TestAStrictLedgerKnowsEveryAck(t *testing.T) {
 		last := acked[max(0, len(acked)-12):]
 		mu.Unlock()
 		for _, offset := range last {
-			out, code := clusterctl(t, append([]string{"journal", "dump", "--json", "--topic", "strict", "--partition", "0", "--offset", fmt.Sprint(offset)}, source.dirs()...)...)
-			var said explanation
-			if err := json.Unmarshal([]byte(out), &said); err != nil || code != 0 {
-				t.Fatalf("dump ends with %d, %v:\n%s", code, err, out)
-			}
+			said := explained(t, "strict", offset, source.dirs())
 			if said.Entry == nil || said.Mode != "SYNC" || said.Entry.From > offset || said.Entry.To <= offset {
 				t.Errorf("round %d: the audit of offset %d, which was acknowledged: %s", round, offset, said.Verdict)
 			}

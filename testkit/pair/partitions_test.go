@@ -23,9 +23,7 @@ func TestAddedPartitionsWaitForTheDestination(t *testing.T) {
 		t.Fatalf("add partitions: %v, %v", err, grown["orders"].Err)
 	}
 	for _, acks := range []int16{-1, 1} {
-		if a := source.produce(t, "orders", 2, send{14, acks, time.Second, "too early"}); a.code != perr.LeaderNotAvailable {
-			t.Errorf("acks=%d to a partition that the destination does not have: %s", acks, a)
-		}
+		source.wantAnswer(t, "orders", 2, send{14, acks, time.Second, "too early"}, perr.LeaderNotAvailable)
 	}
 	destination.resume(t)
 	destination.awaitTopic(t, "dr", "orders", "SYNC with three partitions", func(now described) bool { return inSync(now) && len(now.Partitions) == 3 })

@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
 )
@@ -22,10 +20,7 @@ func smallPair(t *testing.T) (source, destination *datacenter) {
 // onMirror runs a command on mirror dr and checks its exit code and that its output, unwrapped, contains want.
 func (d *datacenter) onMirror(t *testing.T, exit int, want string, args ...string) {
 	t.Helper()
-	out, code := d.cli(t, append(args, "--mirror", "dr")...)
-	if code != exit || !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
-		t.Fatalf("%v: exit %d, want %d and %q:\n%s", args, code, exit, want, out)
-	}
+	wantExit(t, exit, d.mirrors(append(args, "--mirror", "dr")...), want)
 }
 
 // produceOnceOpen retries as a client does while a new topic is closed.
@@ -60,9 +55,7 @@ func TestLateTopicSurvivesFailoverAndNamesAreFreed(t *testing.T) {
 	source.Kill()
 	t.Logf("first acknowledgement %s after the topic was created", time.Since(created))
 	destination.onMirror(t, 0, "", "--failover", "--wait")
-	if !destination.consume(t, "orders-late", 0).has("first") {
-		t.Fatal("the acknowledged record is missing")
-	}
+	destination.wantRecords(t, "orders-late", "first")
 	destination.createTopic(t, "orders-dlq", 1)
 	destination.mustProduce(t, "orders-dlq", 0, "local")
 	destination.onMirror(t, 0, "Nothing to do", "--switchover")
@@ -127,9 +120,7 @@ func TestTwoSitesProtectEachOtherWithOnePattern(t *testing.T) {
 	a.onMirror(t, 1, "loop", "--start", "--topics", "t")
 	a.onMirror(t, 0, "", "--start", "--topics", ".*", "--sync", "--wait")
 	a.mustProduce(t, "t", 0, "still writable")
-	if _, err := kadm.NewClient(a.admin.Kafka).DeleteTopic(t.Context(), "t"); err != nil {
-		t.Fatal(err)
-	}
+	a.deleteTopic(t, "t")
 	for topic, sites := range map[string][2]*datacenter{"from-a": {a, b}, "from-b": {b, a}} {
 		sites[0].createTopic(t, topic, 1)
 		sites[0].produceOnceOpen(t, topic, "first")
@@ -152,9 +143,7 @@ func TestStoppedAndExcludedTopicsAreNotRediscovered(t *testing.T) {
 	destination.onMirror(t, 0, "", "--start", "--topics", "logs.*")
 	destination.onMirror(t, 0, `"typo" matches no topic`, "--stop", "--topics", "orders-a,typo", "--wait")
 	destination.onMirror(t, 0, "[orders-b]", "--alter", "--exclude", "orders-b.*", "--wait")
-	if _, err := kadm.NewClient(destination.admin.Kafka).DeleteTopic(t.Context(), "orders-a"); err != nil {
-		t.Fatal(err)
-	}
+	destination.deleteTopic(t, "orders-a")
 	for _, topic := range []string{"orders-b2", "orders-c", "logs"} {
 		source.createTopic(t, topic, 1)
 	}

@@ -3,8 +3,6 @@ package pair
 import (
 	"context"
 	"fmt"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +10,7 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	site "lockstep/testkit/datacenter"
 	"lockstep/testkit/peer"
 	"lockstep/testkit/testenv"
 )
@@ -59,15 +58,12 @@ func TestADestinationThatSpeaksOnlyTheKIP(t *testing.T) {
 	}
 
 	d.Hold(1, true) // in its ISR, and behind
-	a := source.produce(t, "orders", 0, acksAll(time.Second, "one follower lacks it"))
-	if a.code != perr.MirrorSyncReplicationTimeout || !strings.Contains(a.text, "not yet durable on kip") {
-		t.Errorf("with a follower behind: %s", a)
-	}
+	source.wantAnswer(t, "orders", 0, acksAll(time.Second, "one follower lacks it"), perr.MirrorSyncReplicationTimeout, "not yet durable on kip")
 	d.Hold(1, false)
 	source.awaitCommitted(t, "orders", "one follower lacks it")
 
 	d.SetISR(1)
-	a = source.produce(t, "orders", 0, acksAll(10*time.Second, "too few there"))
+	a := source.produce(t, "orders", 0, acksAll(10*time.Second, "too few there"))
 	if a.code != perr.NotEnoughRemoteReplicasAfterAppend && a.code != perr.NotEnoughReplicas || !strings.Contains(a.text, "mirror kip") {
 		t.Errorf("with one of two in sync: %s", a)
 	}
@@ -79,9 +75,7 @@ func TestADestinationThatSpeaksOnlyTheKIP(t *testing.T) {
 
 	d.Stop()
 	for version, want := range map[int16]perr.Code{11: perr.NotEnoughReplicasAfterAppend, 14: perr.MirrorSyncReplicationTimeout} {
-		if a := source.produce(t, "orders", 0, send{version, -1, time.Second, "nobody there"}); a.code != want || !strings.Contains(a.text, "kip") {
-			t.Errorf("Produce v%d with the destination dead: %s", version, a)
-		}
+		source.wantAnswer(t, "orders", 0, send{version, -1, time.Second, "nobody there"}, want, "kip")
 	}
 	if released := source.release(t, "kip"); released.Number != 1 || len(released.Topics) != 1 {
 		t.Errorf("released %+v", released)
@@ -99,14 +93,10 @@ func TestADestinationThatSpeaksOnlyTheKIP(t *testing.T) {
 		t.Fatalf("acknowledged without the recovered destination: %+v", d.Seen())
 	}
 	d.Stop()
-	if a := source.produce(t, "orders", 0, acksAll(time.Second, "not yet")); a.code != perr.MirrorSyncReplicationTimeout {
-		t.Errorf("acknowledged without it: %s", a)
-	}
+	source.wantAnswer(t, "orders", 0, acksAll(time.Second, "not yet"), perr.MirrorSyncReplicationTimeout)
 	d.Run()
 
-	if err := source.Stop(patience); err != nil {
-		t.Fatal(err)
-	}
+	mustStop(t, source)
 	for _, at := range []int64{first, last} {
 		said := source.explain(t, "orders", at)
 		if !strings.Contains(said, "UNPROVEN") || !strings.Contains(said, "as reported by the peer") || strings.Contains(said, "every in-sync replica of cluster") {
@@ -118,19 +108,7 @@ func TestADestinationThatSpeaksOnlyTheKIP(t *testing.T) {
 // explain is clusterctl journal dump --offset over all directories.
 func (d *datacenter) explain(t *testing.T, topic string, offset int64) string {
 	t.Helper()
-	args := []string{"journal", "dump", "--topic", topic, "--partition", "0", "--offset", fmt.Sprint(offset)}
-	dirs, err := filepath.Glob(filepath.Join(d.Spec.Dir, "*", "log"))
-	if err != nil || len(dirs) == 0 {
-		t.Fatalf("no journals in %s: %v", d.Spec.Dir, err)
-	}
-	for _, dir := range dirs {
-		args = append(args, "--data-dir", filepath.Dir(dir))
-	}
-	out, err := exec.CommandContext(t.Context(), products(t).Clusterctl, args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v: %v\n%s", args, err, out)
-	}
-	return string(out)
+	return site.MustClusterctl(t, append([]string{"journal", "dump", "--topic", topic, "--partition", "0", "--offset", fmt.Sprint(offset)}, d.dirs()...)...)
 }
 
 // Whatever a plain destination says, an acknowledged record is in the log of its leader: that one copy is all its

@@ -123,12 +123,7 @@ func TestASourceThatSpeaksOnlyTheKIP(t *testing.T) {
 	}
 	destination.stopTopic(t, "dr", "orders")
 	destination.awaitStopped(t, "dr", "orders")
-	seen := destination.consume(t, "orders", 0)
-	for _, value := range []string{"before the mirror", "gated", "and on", "released", "recovered", "by the next leader", "the last"} {
-		if !seen.has(value) {
-			t.Errorf("%q was acknowledged before T and is not here", value)
-		}
-	}
+	destination.wantRecords(t, "orders", "before the mirror", "gated", "and on", "released", "recovered", "by the next leader", "the last")
 	destination.mustProduce(t, "orders", 0, "open")
 }
 
@@ -232,9 +227,7 @@ func TestAPlainSourceThatLostItsTailDoesNotTakeOursWithIt(t *testing.T) {
 	}
 	destination.stopTopic(t, "dr", "orders")
 	destination.awaitStopped(t, "dr", "orders")
-	if seen := destination.consume(t, "orders", 0); !seen.has("acknowledged 4") {
-		t.Error("what was acknowledged was cut")
-	}
+	destination.wantRecords(t, "orders", "acknowledged 4")
 }
 
 func TestASourceOfAnOlderKafkaIsMirroredAsync(t *testing.T) {
@@ -250,10 +243,7 @@ func TestASourceOfAnOlderKafkaIsMirroredAsync(t *testing.T) {
 		t.Errorf("claimed: %s", sight(now))
 	}
 	ackedBy(t, source, "second")
-	eventually(t, "its data is here", func() (string, bool) {
-		seen := destination.consume(t, "orders", 0)
-		return fmt.Sprint(seen.hw), seen.has("second")
-	})
+	destination.awaitCommitted(t, "orders", "second")
 }
 
 func TestAMirrorThatAsksForProofTakesNoPeersWord(t *testing.T) {

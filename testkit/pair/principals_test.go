@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"crypto/x509/pkix"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -17,6 +15,7 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/authority"
+	site "lockstep/testkit/datacenter"
 	"lockstep/testkit/testenv"
 )
 
@@ -34,8 +33,7 @@ func newOAuthSites(t *testing.T) oauthSites {
 }
 
 func (o oauthSites) start(cluster string, args ...string) *datacenter {
-	port, err := process.FreePorts(1)
-	noError(o.t, err)
+	port := site.Ports(o.t, 1)
 	server := o.ca.Issue(pkix.Name{CommonName: cluster}, nil)
 	config := o.ca.File(cluster+".properties", "ssl.keystore.location=", o.ca.File(cluster+".pem", server.Chain, server.Key), `
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
@@ -84,13 +82,8 @@ func TestBindingSurvivesRestartRebindAndFailback(t *testing.T) {
 	source.onMirror(t, 0, "(before: User:dr)", "--rebind", "--principal", "User:root", "--dry-run")
 	source.onMirror(t, 1, "User:NAME", "--rebind", "--principal", "root")
 	source.onMirror(t, 0, "dc2/dr (User:dr) gated", "--describe", "--sources")
-	eventually(t, "describe names the remedy", func() (string, bool) {
-		out, _ := destination.cli(t, "--describe", "--mirror", "dr", "--failed")
-		return out, strings.Contains(out, "--rebind")
-	})
-	if a := source.produce(t, "orders", 0, acksAll(500*time.Millisecond, "held")); a.code != perr.MirrorSyncReplicationTimeout {
-		t.Fatalf("while the wrong principal mirrors: %s", a)
-	}
+	destination.awaitMirrors(t, "--describe --mirror dr --failed", "--rebind")
+	source.wantAnswer(t, "orders", 0, acksAll(500*time.Millisecond, "held"), perr.MirrorSyncReplicationTimeout)
 	source.onMirror(t, 0, "Bound mirror dr", "--rebind", "--principal", "User:root")
 	source.mustProduce(t, "orders", 0, "rebound")
 	destination.awaitSync(t, "dr", "orders")
@@ -101,11 +94,7 @@ func TestBindingSurvivesRestartRebindAndFailback(t *testing.T) {
 	source.restart(t)
 	destination.onMirror(t, 0, "Failback complete", "--failback", "--source-config", o.login(source, "root"), "--mirror-config", o.login(destination, "root"))
 	source.mustProduce(t, "orders", 0, "home")
-	for _, value := range []string{"first", "rebound", "failed over", "home"} {
-		if !source.consume(t, "orders", 0).has(value) {
-			t.Errorf("record %q is lost", value)
-		}
-	}
+	source.wantRecords(t, "orders", "first", "rebound", "failed over", "home")
 	source.wantNoCredentials(t)
 	destination.wantNoCredentials(t)
 }
@@ -120,19 +109,11 @@ func (d *datacenter) wantNoCredentials(t *testing.T) {
 		t.Errorf("describe or metrics of %s show %q", d.Cluster, found)
 	}
 	mustStop(t, d)
-	err := filepath.WalkDir(d.Dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		content, err := os.ReadFile(path)
+	d.eachFile(t, func(path string, content []byte) {
 		if found := credential.Find(bytes.TrimRight(content, "\x00")); found != nil {
 			t.Errorf("%s contains %q", path, found)
 		}
-		return err
 	})
-	if err != nil {
-		t.Error(err)
-	}
 }
 
 func TestSyncPatternLeavesHiddenTopicOpenUntilGranted(t *testing.T) {
@@ -147,7 +128,7 @@ func TestSyncPatternLeavesHiddenTopicOpenUntilGranted(t *testing.T) {
 			if want && strings.Contains(out, "orders-hidden") {
 				t.Fatalf("the destination knows the hidden name:\n%s", out)
 			}
-			return out, strings.Contains(strings.Join(strings.Fields(out), " "), "ACLs hide 1 matching topic") == want
+			return out, strings.Contains(unwrapped(out), "ACLs hide 1 matching topic") == want
 		})
 	}
 	source.createTopic(t, "orders-hidden", 1)
@@ -161,9 +142,7 @@ func TestSyncPatternLeavesHiddenTopicOpenUntilGranted(t *testing.T) {
 	source.mustProduce(t, "orders-hidden", 0, "after the grant")
 	source.Kill()
 	destination.onMirror(t, 0, "", "--failover", "--wait")
-	if got := destination.consume(t, "orders-hidden", 0); !got.has("before the grant") || !got.has("after the grant") {
-		t.Error("the copy lacks an acknowledged record")
-	}
+	destination.wantRecords(t, "orders-hidden", "before the grant", "after the grant")
 }
 
 func TestRepeatedStartGatesNewTopicsOnceTheRightIsGranted(t *testing.T) {
@@ -212,9 +191,7 @@ func TestClusterctlLogsIn(t *testing.T) {
 		{"stop 1 --command-config " + o.login(d, "root"), 0, "Stopped broker 1"},
 		{"start 1 --command-config " + o.login(d, "root"), 0, "Started broker 1"},
 	} {
-		if out, exit := clusterctl(t, strings.Fields("brokers "+c.args+" --http "+d.HTTP)...); exit != c.exit || !strings.Contains(out, c.want) {
-			t.Errorf("brokers %s: exit %d: %s", c.args, exit, out)
-		}
+		wantExit(t, c.exit, strings.Fields("brokers "+c.args+" --http "+d.HTTP), c.want)
 	}
 }
 
@@ -222,12 +199,7 @@ func TestCreateWarnsWhenACLsTurnOffsetSyncOff(t *testing.T) {
 	t.Parallel()
 	o := newOAuthSites(t)
 	source, destination := o.start("dc1"), o.start("dc2")
-	if out, exit := clusterctl(t, "acls", "add", "User:team", "--operation", "all", "--mirror", "dr", "--bootstrap-server", destination.Bootstrap()[0]); exit != 0 {
-		t.Fatal(out)
-	}
-	out, exit := clusterctl(t, "mirrors", "--bootstrap-server", destination.BootstrapOf("SASL_SSL")[0], "--command-config", o.login(destination, "team"),
-		"--create", "--mirror", "dr", "--mirror-config", o.ca.File("plain", "bootstrap.servers=", source.Bootstrap()[0]))
-	if exit != 0 || !strings.Contains(out, "group offsets are not copied") {
-		t.Errorf("exit %d: %s", exit, out)
-	}
+	destination.acls(t, "add User:team --operation all --mirror dr")
+	wantExit(t, 0, []string{"mirrors", "--bootstrap-server", destination.BootstrapOf("SASL_SSL")[0], "--command-config", o.login(destination, "team"),
+		"--create", "--mirror", "dr", "--mirror-config", o.ca.File("plain", "bootstrap.servers=", source.Bootstrap()[0])}, "group offsets are not copied")
 }

@@ -29,19 +29,14 @@ func TestTheToolProbesTheSource(t *testing.T) {
 		return now.DesiredMirrorType
 	}
 
-	out, code := destination.cli(t, "--alter", "--mirror", "dr", "--topics", "orders", "--sync")
-	if code != 1 || !strings.Contains(out, "mirror.sync.version") {
-		t.Errorf("an incompatible source: exit %d\n%s", code, out)
-	}
-	if out, code = destination.cli(t, "--start", "--mirror", "dr", "--topics", "other", "--sync"); code != 1 || !strings.Contains(out, "mirror.sync.version") {
-		t.Errorf("--start with an incompatible source: exit %d\n%s", code, out)
-	}
+	destination.runMirrors(t, 1, "--alter --mirror dr --topics orders --sync", "mirror.sync.version")
+	destination.runMirrors(t, 1, "--start --mirror dr --topics other --sync", "mirror.sync.version")
 	if asked() != admin.Async {
 		t.Error("SYNC was asked for although the source cannot gate")
 	}
 
 	source.Kill()
-	out = destination.mustCLI(t, "--alter", "--mirror", "dr", "--topics", "orders", "--sync")
+	out := destination.mustCLI(t, "--alter", "--mirror", "dr", "--topics", "orders", "--sync")
 	if !strings.Contains(out, "Warning: source") || asked() != admin.Sync {
 		t.Errorf("an unreachable source: desired type %d\n%s", asked(), out)
 	}

@@ -114,18 +114,10 @@ func TestMirrorOfARestoredSourceCopiesItsHeadAgain(t *testing.T) {
 		})
 		west.awaitFirstOffset(t, topic, 2)
 	}
-	east.Kill()
-	swap(t, east.Dir, backup)
-	east.restart(t)
+	east.restore(t, backup)
 	west.awaitTopic(t, "dr", "orders", "DIVERGED", func(d described) bool { return d.Phase == "DIVERGED" })
-	compare := func(wantCode int, want ...string) {
-		t.Helper()
-		out, code := clusterctl(t, "audit", "compare", "--data-dir", east.Dir, "--data-dir", west.Dir)
-		if wantText(t, out, want...); code != wantCode {
-			t.Errorf("audit compare: exit code %d, want %d:\n%s", code, wantCode, out)
-		}
-	}
-	compare(2, "DIVERGED", "MISSING", "2 removed at west only")
+	compare := []string{"audit", "compare", "--data-dir", east.Dir, "--data-dir", west.Dir}
+	wantExit(t, 2, compare, "DIVERGED", "MISSING", "2 removed at west only")
 
 	west.runMirrors(t, 0, "--recover --accept-source --mirror dr --topics orders")
 	west.runMirrors(t, 0, "--stop --mirror dr --topics idle --wait")
@@ -135,5 +127,5 @@ func TestMirrorOfARestoredSourceCopiesItsHeadAgain(t *testing.T) {
 		west.awaitFirstOffset(t, topic, 0)
 		west.sameLogAs(t, east, topic, 1)
 	}
-	compare(0, "OK")
+	wantExit(t, 0, compare, "OK")
 }

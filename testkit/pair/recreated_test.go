@@ -66,12 +66,9 @@ func TestRecreatedTopicIsGatedFromItsFirstRecord(t *testing.T) {
 		d.onMirror(t, 0, "", "--start", "--topics", ".*")
 		d.onMirror(t, 0, "", "--alter", "--topics", "orders", "--sync")
 	}
-	single := func(t *testing.T, cluster string) *datacenter {
-		return start(t, process.Spec{Cluster: cluster, Brokers: 1})
-	}
+	single := func(t *testing.T, cluster string) *datacenter { return start(t, singleBroker(cluster)) }
 	nodes := func(t *testing.T, cluster string) *datacenter {
-		d := site.StartNodes(t, process.Spec{Cluster: cluster}, site.NodeOptions{})
-		return &datacenter{d, d.Admin}
+		return startNodes(t, process.Spec{Cluster: cluster}, site.NodeOptions{})
 	}
 	for name, test := range map[string]struct {
 		site  func(*testing.T, string) *datacenter
@@ -105,9 +102,7 @@ func TestRecreatedTopicIsGatedFromItsFirstRecord(t *testing.T) {
 			destination.awaitCommitted(t, first, "first life")
 			destination.awaitCommitted(t, second, "second life")
 			destination.onMirror(t, 0, second, "--describe")
-			if a := destination.produce(t, first, 0, acksAll(patience, "refused")); a.code != perr.ReadOnlyTopic {
-				t.Errorf("a write to the old copy: %s", a)
-			}
+			destination.wantAnswer(t, first, 0, acksAll(patience, "refused"), perr.ReadOnlyTopic)
 		})
 	}
 }
@@ -151,11 +146,9 @@ func TestTopicRecreatedWhileTheDestinationIsDown(t *testing.T) {
 	mustStop(t, source)
 	onJournal := func(want string, args ...string) {
 		t.Helper()
-		if out, code := clusterctl(t, append(args, destination.dirs()...)...); code != 0 || !strings.Contains(out, want) {
-			t.Errorf("%v: exit code %d, want %q:\n%s", args, code, want, out)
-		}
+		wantExit(t, 0, append(args, destination.dirs()...), want)
 	}
-	onJournal("", "journal", "verify")
+	destination.wantJournalsIntact(t)
 	onJournal("partition/"+old["orders"][len("__old.orders."):], "journal", "dump", "--json", "--topic", old["orders"])
 	onJournal("TopicRenamed", "audit", "history", "--topic", "orders")
 	onJournal(`"logEnd": 1,`, "audit", "replay", "--json", "--topic", old["orders"], "--partition", "0")
@@ -207,9 +200,7 @@ func TestRestoredSourceConfirmsNoDeletion(t *testing.T) {
 	old := destination.oldCopyOf(t, "orders", "only the mirror has it")
 	source.deleteTopic(t, "undeleted")
 	destination.awaitDeletedCopies(t, 1)
-	source.Kill()
-	swap(t, source.Dir, backup)
-	source.restart(t)
+	source.restore(t, backup)
 
 	destination.awaitTopic(t, "dr", "orders", "ORPHANED", func(now described) bool { return now.Phase == "ORPHANED" })
 	destination.awaitDeletedCopies(t, 0)

@@ -1,10 +1,7 @@
 package pair
 
 import (
-	"context"
 	"testing"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"lockstep/clusterd/process"
 )
@@ -25,12 +22,7 @@ func TestRetentionIsTheSources(t *testing.T) {
 	if at := destination.LogStart(t, "orders", 0); at != 0 {
 		t.Errorf("the copy begins at %d", at)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	altered, err := kadm.NewClient(source.admin.Kafka).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: kadm.StringPtr("1")}}, "orders")
-	if err != nil || altered[0].Err != nil {
-		t.Fatal(altered, err)
-	}
+	source.alterSetting(t, "orders", "retention.ms", "1", nil)
 	source.awaitLogStart(t, "orders", 15)
 	destination.awaitLogStart(t, "orders", 15)
 	destination.awaitSync(t, "dr", "orders")

@@ -21,8 +21,7 @@ import (
 func TestSiteWithOneNodeNamesTheOthers(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	nodes := site.StartNodes(t, process.Spec{Cluster: "west"}, site.NodeOptions{})
-	east, west := start(t, singleBroker("east")), &datacenter{nodes, nodes.Admin}
+	west, east := startNodes(t, process.Spec{Cluster: "west"}, site.NodeOptions{}), start(t, singleBroker("east"))
 	east.createTopic(t, "orders", 3)
 	west.protect(t, "dr", east, "orders")
 	east.writeOrders(t, -1, "1", "2", "3")

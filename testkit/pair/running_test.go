@@ -32,9 +32,7 @@ func TestWhileBothLive(t *testing.T) {
 			version, acks int16
 			code          perr.Code
 		}{{14, -1, perr.ReadOnlyTopic}, {14, 1, perr.ReadOnlyTopic}, {11, -1, perr.PolicyViolation}, {3, 1, perr.PolicyViolation}} {
-			if a := destination.produce(t, "copied", 0, send{refused.version, refused.acks, time.Second, "intruder"}); a.code != refused.code {
-				t.Errorf("Produce v%d acks=%d to a mirrored topic: %s; want code %d", refused.version, refused.acks, a, refused.code)
-			}
+			destination.wantAnswer(t, "copied", 0, send{refused.version, refused.acks, time.Second, "intruder"}, refused.code)
 		}
 		load.drain(t)
 		source.sameLogAs(t, destination, "copied", 2)

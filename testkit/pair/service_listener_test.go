@@ -100,9 +100,7 @@ func TestClientsFollowAFailoverAndAFailback(t *testing.T) {
 	east, west := startServing(t, "east", 2), startServing(t, "west", 1)
 	east.createTopic(t, "orders", 2)
 	east.awaitService(t, false, "this site has no topic of the mirror")
-	west.createMirror(t, "dr", east)
-	west.startSync(t, "dr", "orders")
-	west.awaitSync(t, "dr", "orders")
+	west.Protect(t, "dr", east.Datacenter, "orders")
 	east.awaitService(t, true, takesWrites)
 	west.awaitService(t, false, isStandby)
 	app := newApplication(t, east, west)
@@ -135,9 +133,7 @@ func TestSwitchoverClosesTheConnectionsOfTheServiceListener(t *testing.T) {
 	east.startBroker(t, 2)
 	east.awaitService(t, true, takesWrites)
 	address := east.serviceAddresses()[1]
-	if out, code := clusterctl(t, "mirrors", "--bootstrap-server", address, "--describe", "--sources"); code == 0 || !strings.Contains(out, "use another listener") {
-		t.Errorf("clusterctl at the service listener: exit code %d\n%s", code, out)
-	}
+	wantExit(t, 1, []string{"mirrors", "--bootstrap-server", address, "--describe", "--sources"}, "use another listener")
 	conn, err := net.Dial("tcp", address)
 	noError(t, err)
 	defer func() { _ = conn.Close() }()
@@ -162,9 +158,7 @@ func TestIsolatedNodesCloseTheServiceListener(t *testing.T) {
 	nodes := site.StartNodes(t, process.Spec{Cluster: "east"}, site.NodeOptions{Args: func(int32) []string { return withServiceListener(site.Ports(t, 1)) }})
 	east, west := &datacenter{nodes, nodes.Admin}, startServing(t, "west", 1)
 	east.createTopic(t, "orders", 3)
-	west.createMirror(t, "dr", east)
-	west.startSync(t, "dr", "orders")
-	west.awaitSync(t, "dr", "orders")
+	west.Protect(t, "dr", east.Datacenter, "orders")
 	east.awaitService(t, true, takesWrites)
 	east.awaitStatus(t, `"broker": 1`, `"broker": 2`, `"broker": 3`)
 

@@ -1,11 +1,8 @@
 package pair
 
 import (
-	"strings"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
@@ -20,29 +17,16 @@ func TestWeakAcksAndTheLeaseFollowTheirSettings(t *testing.T) {
 	destination.createMirror(t, "dr", source)
 	topics := map[string]string{"refusing": "refuse", "upgrading": "upgrade", "allowing": "allow"}
 	for topic, weak := range topics {
-		created, err := kadm.NewClient(source.admin.Kafka).CreateTopic(t.Context(), 1, 3, map[string]*string{"lockstep.weak.acks": &weak}, topic)
-		if err != nil || created.Err != nil {
-			t.Fatalf("create %s: %v, %v", topic, err, created.Err)
-		}
-		if a := source.produce(t, topic, 0, send{14, 1, time.Second, "not gated yet"}); a.code != perr.None {
-			t.Errorf("acks=1 to %s before it is gated: %s", topic, a)
-		}
+		source.create(t, topic, 1, 3, map[string]string{"lockstep.weak.acks": weak})
+		source.wantAnswer(t, topic, 0, send{14, 1, time.Second, "not gated yet"}, perr.None)
 		destination.startSync(t, "dr", topic)
 		destination.awaitSync(t, "dr", topic)
 	}
-	if a := source.produce(t, "refusing", 0, send{11, 1, time.Second, "weak"}); a.code != perr.InvalidRequiredAcks || !strings.Contains(a.text, "lockstep.weak.acks") {
-		t.Errorf("acks=1 where they are refused: %s", a)
-	}
-	if a := source.produce(t, "upgrading", 0, send{14, 1, patience, "strong"}); a.code != perr.None {
-		t.Errorf("acks=1 where they wait: %s", a)
-	}
+	source.wantAnswer(t, "refusing", 0, send{11, 1, time.Second, "weak"}, perr.InvalidRequiredAcks, "lockstep.weak.acks")
+	source.wantAnswer(t, "upgrading", 0, send{14, 1, patience, "strong"}, perr.None)
 	destination.pause(t)
-	if a := source.produce(t, "upgrading", 0, send{14, 1, time.Second, "strong"}); a.code != perr.MirrorSyncReplicationTimeout {
-		t.Errorf("acks=1 where they wait, with the destination gone: %s", a)
-	}
-	if a := source.produce(t, "allowing", 0, send{14, 1, time.Second, "weak"}); a.code != perr.None {
-		t.Errorf("acks=1 where they are allowed: %s", a)
-	}
+	source.wantAnswer(t, "upgrading", 0, send{14, 1, time.Second, "strong"}, perr.MirrorSyncReplicationTimeout)
+	source.wantAnswer(t, "allowing", 0, send{14, 1, time.Second, "weak"}, perr.None)
 	destination.resume(t)
 	destination.awaitSync(t, "dr", "allowing")
 	died := time.Now()

@@ -14,13 +14,6 @@ import (
 	link "lockstep/testkit/wire"
 )
 
-func outageTest(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts real processes")
-	}
-	t.Parallel()
-}
-
 func (d *datacenter) runOnOrders(t *testing.T, action ...string) {
 	t.Helper()
 	d.Mirrors(t, "dr", append([]string{"--topics", "orders"}, action...)...)
@@ -38,7 +31,7 @@ func firstPartitionError(d site.Described) string {
 }
 
 func TestDestinationServesItsCopyAfterRestartWithoutSource(t *testing.T) {
-	outageTest(t)
+	t.Parallel()
 	east, west := mirroredPair(t, process.Spec{Cluster: "east", Brokers: 1}, process.Spec{Cluster: "west"}, 1)
 	last := east.put(t, "orders", "a=1", "b=2", "c=3")
 	exposed := west.table(t, "orders", last)
@@ -56,7 +49,7 @@ func TestDestinationServesItsCopyAfterRestartWithoutSource(t *testing.T) {
 
 func TestSilentLinkStallsAsyncMirrorUntilItHeals(t *testing.T) {
 	testenv.Long(t)
-	outageTest(t)
+	t.Parallel()
 	east, road := site.StartBehind(t, process.Spec{Cluster: "east", Brokers: 1}, site.Filters{})
 	west := start(t, process.Spec{Cluster: "west", Brokers: 1})
 	east.CreateTopic(t, "orders", 1)
@@ -73,9 +66,8 @@ func TestSilentLinkStallsAsyncMirrorUntilItHeals(t *testing.T) {
 }
 
 func TestMissedTombstoneIsReportedAndFixedByCopyingAgain(t *testing.T) {
-	outageTest(t)
-	eager := []string{"--set", "log.cleaner.backoff.ms=100", "--set", "segment.bytes=14", "--set", "min.cleanable.dirty.ratio=0"}
-	east, west := start(t, process.Spec{Cluster: "east", Brokers: 1, Args: eager}), start(t, process.Spec{Cluster: "west", Brokers: 1})
+	t.Parallel()
+	east, west := start(t, process.Spec{Cluster: "east", Brokers: 1, Args: eagerCompaction}), start(t, process.Spec{Cluster: "west", Brokers: 1})
 	east.create(t, "orders", 1, 1, map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "1000"})
 	east.put(t, "orders", "deleted=1")
 	west.createMirror(t, "dr", east)
@@ -90,9 +82,7 @@ func TestMissedTombstoneIsReportedAndFixedByCopyingAgain(t *testing.T) {
 	})
 
 	west.runOnOrders(t, "--stop", "--wait")
-	if _, err := kadm.NewClient(west.admin.Kafka).DeleteTopic(soon(t), "orders"); err != nil {
-		t.Fatal(err)
-	}
+	west.deleteTopic(t, "orders")
 	west.runOnOrders(t, "--start")
 	west.AwaitTopic(t, "dr", "orders", "a clean copy", healthyWithoutLag)
 	west.becomes(t, "orders", last, "2:a 3:b")

@@ -23,9 +23,7 @@ func TestASourceThatRestartsAcksNothingUngated(t *testing.T) {
 			source := start(t, process.Spec{Cluster: "dc1"})
 			destination := start(t, process.Spec{Cluster: "dc2", Brokers: 1})
 			source.createTopic(t, "orders", 2)
-			destination.createMirror(t, "dr", source)
-			destination.startSync(t, "dr", "orders")
-			before := destination.awaitSync(t, "dr", "orders")
+			before := destination.Protect(t, "dr", source.Datacenter, "orders")
 			last := source.mustProduce(t, "orders", 0, "before")
 
 			destination.pause(t)
@@ -34,10 +32,7 @@ func TestASourceThatRestartsAcksNothingUngated(t *testing.T) {
 			waiting := source.producing(t, "orders", 0, acksAll(2*patience, "waiting"))
 			// A second batch that is told of its time-out shows that the first has waited, too.
 			for _, partition := range []int32{0, 1} {
-				a := source.produce(t, "orders", partition, acksAll(1500*time.Millisecond, "probe"))
-				if a.code != perr.MirrorSyncReplicationTimeout {
-					t.Errorf("partition %d right after the restart: %s; want 950", partition, a)
-				}
+				source.wantAnswer(t, "orders", partition, acksAll(1500*time.Millisecond, "probe"), perr.MirrorSyncReplicationTimeout)
 			}
 			select {
 			case a := <-waiting:
@@ -72,9 +67,7 @@ func TestABrokerOfTheSourceStopsAndStartsUnderLoad(t *testing.T) {
 	source := start(t, process.Spec{Cluster: "dc1"})
 	destination := start(t, process.Spec{Cluster: "dc2"})
 	source.createTopic(t, "orders", 3)
-	destination.createMirror(t, "dr", source)
-	destination.startSync(t, "dr", "orders")
-	before := destination.awaitSync(t, "dr", "orders")
+	before := destination.Protect(t, "dr", source.Datacenter, "orders")
 	load := source.produceUnderLoad(t, "orders")
 	load.awaitMore(t, 500)
 
@@ -89,10 +82,7 @@ func TestABrokerOfTheSourceStopsAndStartsUnderLoad(t *testing.T) {
 	load.awaitMore(t, 500)
 	source.startBroker(t, led.leader)
 	for _, partition := range []int32{0, 1, 2} {
-		eventually(t, "the broker is in the ISR again", func() (string, bool) {
-			view := source.partition(t, "orders", partition)
-			return fmt.Sprint(view.isr), len(view.isr) == 3
-		})
+		source.awaitISR(t, "orders", partition, 3)
 	}
 	await(t, "new records are acknowledged", load.NextNew())
 	load.awaitMore(t, 500)

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"time"
 
 	"lockstep/clusterd/process"
@@ -28,16 +27,12 @@ func TestAFloorOfBeforeTheRestoreAcksNothing(t *testing.T) { // R3, R11
 	})
 
 	destination.pause(t)
-	source.Kill()
-	swap(t, source.Dir, backup)
-	source.restart(t)
+	source.restore(t, backup)
 	if led := source.partition(t, "orders", 0); led.epoch != before.Partitions[0].SourceEpoch {
 		t.Fatalf("the restored source leads in epoch %d, the mirror stands under %d: nothing is counted again", led.epoch, before.Partitions[0].SourceEpoch)
 	}
 	waiting := source.producing(t, "orders", 0, acksAll(3*patience, "of the restored source"))
-	if a := source.produce(t, "orders", 0, acksAll(1500*time.Millisecond, "of the restored source")); a.code != perr.MirrorSyncReplicationTimeout {
-		t.Fatalf("with the mirror paused: %s", a)
-	}
+	source.wantAnswer(t, "orders", 0, acksAll(1500*time.Millisecond, "of the restored source"), perr.MirrorSyncReplicationTimeout)
 	for {
 		a := source.produce(t, "orders", 0, send{14, 1, patience, "of the restored source"})
 		if a.code != perr.None {
@@ -71,14 +66,7 @@ func TestRestoredSourceRepeatsNoProducerID(t *testing.T) {
 	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
 	var want []string
 	writeIdempotently := func(value string) {
-		client, err := kgo.NewClient(kgo.SeedBrokers(east.Bootstrap()...))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer client.Close()
-		if err := client.ProduceSync(soon(t), &kgo.Record{Topic: "orders", Value: []byte(value)}).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
+		east.produceOnce(t, "orders", value)
 		want = append(want, value)
 	}
 	backup := east.backUp(t)

@@ -12,9 +12,7 @@ func TestFetchResponsesLeaveOutIdlePartitions(t *testing.T) {
 	const partitions, records = 40, 50
 	source, destination := dc.Inside(t, "east", 1, nil), dc.Inside(t, "west", 1, nil)
 	source.CreateTopic(t, "orders", partitions)
-	destination.CreateMirror(t, "dr", source, "fetch.wait.max.ms", "3000")
-	destination.StartSync(t, "dr", "orders")
-	destination.AwaitSync(t, "dr", "orders")
+	destination.Protect(t, "dr", source, "orders", "fetch.wait.max.ms", "3000")
 
 	start := time.Now()
 	before := destination.Metric(t, "lockstep_fetcher_answers_total")
@@ -33,9 +31,7 @@ func TestIdlePartitionsRenewTheirClaimInBulk(t *testing.T) {
 	const partitions = 60
 	source, destination := dc.Inside(t, "east", 1, nil), dc.Inside(t, "west", 1, nil)
 	source.CreateTopic(t, "orders", partitions)
-	destination.CreateMirror(t, "dr", source, "fetch.wait.max.ms", "200")
-	destination.StartSync(t, "dr", "orders")
-	destination.AwaitSync(t, "dr", "orders")
+	destination.Protect(t, "dr", source, "orders", "fetch.wait.max.ms", "200")
 
 	var claimed int64
 	var entries float64

@@ -74,9 +74,7 @@ func TestASourceThatHandedOverKeepsToIt(t *testing.T) {
 		t.Errorf("the source says %+v", was)
 	}
 	for _, acks := range []int16{-1, 1} {
-		if a := source.produce(t, "orders", 0, send{14, acks, time.Second, "late"}); a.code != perr.NotLeaderOrFollower || !strings.Contains(a.text, "dc2") {
-			t.Errorf("acks=%d at the source after the move: %s", acks, a)
-		}
+		source.wantAnswer(t, "orders", 0, send{14, acks, time.Second, "late"}, perr.NotLeaderOrFollower, "dc2")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -88,9 +86,7 @@ func TestASourceThatHandedOverKeepsToIt(t *testing.T) {
 	// The source remembers over a restart, and takes the writes back only by force.
 	source.Kill()
 	source.restart(t)
-	if a := source.produce(t, "orders", 0, send{14, 1, time.Second, "late"}); a.code != perr.NotLeaderOrFollower {
-		t.Errorf("after a restart: %s", a)
-	}
+	source.wantAnswer(t, "orders", 0, send{14, 1, time.Second, "late"}, perr.NotLeaderOrFollower)
 	forced, err := source.admin.Release(ctx, "dr", []string{"orders"}, admin.ReleaseOptions{Force: true})
 	if err != nil || forced.Topics[0].Err != nil {
 		t.Fatalf("a forced release: %+v, %v", forced, err)
@@ -110,15 +106,7 @@ func TestASwitchoverThatCannotEndIsGivenUpAtTheSource(t *testing.T) {
 	source.createTopic(t, "orders", 1)
 	destination.createMirror(t, "dr", source)
 
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
-	defer cancel()
-	startAsync := func() {
-		results, err := destination.admin.StartTopics(ctx, "dr", []string{"orders"}, nil, admin.Async)
-		if err != nil || len(results) != 1 || results[0].Err != nil {
-			t.Fatalf("start orders: %+v, %v", results, err)
-		}
-	}
-	startAsync()
+	destination.runMirrors(t, 0, "--start --mirror dr --topics orders --async")
 	if r := destination.take(t, destination.admin.SwitchTopics, "dr", "orders"); r.Err == nil || !strings.Contains(r.Err.Error(), "requires SYNC") {
 		t.Errorf("a switchover of an ASYNC topic: %v", r.Err)
 	}
@@ -136,16 +124,12 @@ func TestASwitchoverThatCannotEndIsGivenUpAtTheSource(t *testing.T) {
 	}
 	destination.switchOver(t, "dr", "orders")
 	fenced := source.awaitStanding(t, "orders", "FENCED")
-	if a := source.produce(t, "orders", 0, send{14, 1, time.Second, "refused"}); a.code != perr.NotLeaderOrFollower {
-		t.Errorf("acks=1 while the source is fenced: %s", a)
-	}
+	source.wantAnswer(t, "orders", 0, send{14, 1, time.Second, "refused"}, perr.NotLeaderOrFollower)
 	now := destination.awaitTopic(t, "dr", "orders", "not being switched over any more", func(now described) bool { return !now.SwitchingOver })
 	if now.Phase == "STOPPED" || now.ErrorMessage == nil || !strings.Contains(*now.ErrorMessage, "timed out") {
 		t.Errorf("after the time-out: %s (the fence said %q)", sight(now), fenced.Text)
 	}
-	if a := source.produce(t, "orders", 0, send{14, 1, time.Second, "again"}); a.code != perr.None {
-		t.Errorf("the source does not go on: %s", a)
-	}
+	source.wantAnswer(t, "orders", 0, send{14, 1, time.Second, "again"}, perr.None)
 	destination.startBroker(t, 2)
 	destination.startBroker(t, 3)
 	destination.awaitSync(t, "dr", "orders")

@@ -34,9 +34,5 @@ func TestATopicMovesThereAndBack(t *testing.T) {
 		move.from.awaitStanding(t, "orders", "SUPERSEDED")
 		move.to.mustProduce(t, "orders", 0, move.value)
 	}
-	for _, value := range []string{"written at dc1", "written in era 1", "written in era 2", "written in era 3"} {
-		if seen := two.consume(t, "orders", 0); !seen.has(value) {
-			t.Errorf("%q is lost", value)
-		}
-	}
+	two.wantRecords(t, "orders", "written at dc1", "written in era 1", "written in era 2", "written in era 3")
 }

@@ -28,16 +28,12 @@ func TestAThrottledMirrorIsLateAndKeepsItsClaim(t *testing.T) {
 			source := start(t, process.Spec{Cluster: "dc1", Brokers: 1, NATSURL: "nats://" + nobody(t)})
 			destination := start(t, process.Spec{Cluster: "dc2", Brokers: 1, Args: append([]string{"--set", "lockstep.claim.lease.ms=3000"}, level.args...)})
 			source.createTopic(t, "orders", 1)
-			destination.createMirror(t, "dr", source, level.mirror...)
-			destination.startSync(t, "dr", "orders")
-			before := destination.awaitSync(t, "dr", "orders")
+			before := destination.Protect(t, "dr", source.Datacenter, "orders", level.mirror...)
 
 			const batches, size = 24, 50_000
 			begin := time.Now()
 			for range batches {
-				if a := source.produce(t, "orders", 0, send{11, 1, 10 * time.Second, strings.Repeat("x", size)}); a.code != perr.None {
-					t.Fatalf("acks=1: %s", a)
-				}
+				source.wantAnswer(t, "orders", 0, send{11, 1, 10 * time.Second, strings.Repeat("x", size)}, perr.None)
 			}
 			late, claimed := 0, before.ClaimTimeMs
 			eventually(t, "the copy is complete", func() (string, bool) {
@@ -63,9 +59,7 @@ func TestAThrottledMirrorIsLateAndKeepsItsClaim(t *testing.T) {
 			if n := destination.metric(t, "lockstep_fetcher_throttled_total"); n == 0 {
 				t.Error("no metric says that reads are held back")
 			}
-			if a := source.produce(t, "orders", 0, acksAll(20*time.Second, "last")); a.code != perr.None {
-				t.Errorf("acks=all behind a throttle: %s", a)
-			}
+			source.wantAnswer(t, "orders", 0, acksAll(20*time.Second, "last"), perr.None)
 		})
 	}
 }

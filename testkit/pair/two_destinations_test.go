@@ -2,37 +2,33 @@ package pair
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
-	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/testenv"
 )
+
+// twoDestinations starts a source whose topic orders has a record that the SYNC mirrors near and far both hold.
+func twoDestinations(t *testing.T) (source, near, far *datacenter) {
+	t.Helper()
+	source, near, far = start(t, singleBroker("dc1")), start(t, singleBroker("dc2")), start(t, singleBroker("dc3"))
+	source.createTopic(t, "orders", 1)
+	near.Protect(t, "near", source.Datacenter, "orders")
+	far.Protect(t, "far", source.Datacenter, "orders")
+	source.mustProduce(t, "orders", 0, "both")
+	return source, near, far
+}
 
 // Each registered destination has its own vote, and releasing one takes only that one's away.
 func TestTwoDestinationsGateAndReleasingOneLeavesTheOther(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	source := start(t, process.Spec{Cluster: "dc1", Brokers: 1})
-	near := start(t, process.Spec{Cluster: "dc2", Brokers: 1})
-	far := start(t, process.Spec{Cluster: "dc3", Brokers: 1})
-	source.createTopic(t, "orders", 1)
-	for d, mirror := range map[*datacenter]string{near: "near", far: "far"} {
-		d.createMirror(t, mirror, source)
-		d.startSync(t, mirror, "orders")
-	}
-	near.awaitSync(t, "near", "orders")
-	far.awaitSync(t, "far", "orders")
-	source.mustProduce(t, "orders", 0, "both")
+	source, near, far := twoDestinations(t)
 
 	held := func(by string) {
 		t.Helper()
-		a := source.produce(t, "orders", 0, acksAll(time.Second, "held by "+by))
-		if a.code != perr.MirrorSyncReplicationTimeout || !strings.Contains(a.text, by) {
-			t.Errorf("with %s not answering: %s; want 950 naming it", by, a)
-		}
+		source.wantAnswer(t, "orders", 0, acksAll(time.Second, "held by "+by), perr.MirrorSyncReplicationTimeout, by)
 	}
 	near.pause(t)
 	held("near")

@@ -17,20 +17,13 @@ func TestAStopThatItsSourceDidNotHearSaysSo(t *testing.T) {
 	source.mustProduce(t, "orders", 0, "before")
 	source.Kill()
 	const remedy = "until you run --release-sync --mirror dr on that cluster"
-	if out := destination.mustCLI(t, "--stop", "--mirror", "dr", "--topics", "orders", "--wait"); !strings.Contains(out, remedy) {
-		t.Errorf("the stop said %s", out)
-	}
+	destination.runMirrors(t, 0, "--stop --mirror dr --topics orders --wait", remedy)
 	if now := destination.awaitStopped(t, "dr", "orders"); now.ErrorMessage == nil || !strings.Contains(*now.ErrorMessage, remedy) {
 		t.Errorf("the stopped topic is described as %s", sight(now))
 	}
 	source.restart(t)
-	if a := source.produce(t, "orders", 0, acksAll(time.Second, "held")); a.code != perr.MirrorSyncReplicationTimeout {
-		t.Errorf("the source answered %s", a)
-	}
-	eventually(t, "the source to name the mirror that it waits for", func() (string, bool) {
-		out, _ := source.cli(t, "--describe", "--sources")
-		return out, strings.Contains(strings.Join(strings.Fields(out), " "), "dc2/dr gated, holds acks for")
-	})
+	source.wantAnswer(t, "orders", 0, acksAll(time.Second, "held"), perr.MirrorSyncReplicationTimeout)
+	source.awaitMirrors(t, "--describe --sources", "dc2/dr gated, holds acks for")
 	source.mustCLI(t, "--release-sync", "--mirror", "dr")
 	source.mustProduce(t, "orders", 0, "after the release")
 }

@@ -1,4 +1,5 @@
-// Package testenv decides which tests run on this machine. CI sets both of its variables, so that every test runs there.
+// Package testenv holds what the tests of every layer share: checks of errors and texts, and the choice of the tests that
+// run on this machine. CI sets both of its variables, so that every test runs there.
 package testenv
 
 import (
