@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"lockstep/actors/core"
-	"lockstep/actors/core/partition"
 	"lockstep/journal"
 	"lockstep/journal/memory"
 )
@@ -31,8 +30,7 @@ func TestAckDoesNotWaitForTheSyncOfNewerBatches(t *testing.T) {
 	r.start()
 	id := r.create("orders")
 	leader := r.leader(id)
-	registration := r.register(id, 1)
-	r.eventually("the leader gates", func() bool { return r.vouched(id) })
+	registration := r.gate(id)
 	first := r.send(leader, -1, "synced")
 	r.eventually("the first batch is synced", func() bool { return leader.View().LEO == 1 })
 	volume.holdNext.Store(true)
@@ -42,9 +40,7 @@ func TestAckDoesNotWaitForTheSyncOfNewerBatches(t *testing.T) {
 
 	r.floor(id, registration, 1, 1)
 	r.eventually("the first batch is answered", func() bool { return len(first) == 1 })
-	if _, ok := (<-first).(partition.AckProduce); !ok {
-		t.Fatal("the first batch was refused")
-	}
+	r.wantAck(first)
 	if v := leader.View(); v.Coming != 1 || v.LEO != 1 || len(second) != 0 {
 		t.Fatalf("Coming %d, LEO %d, %d responses to the unsynced batch; want 1, 1, 0", v.Coming, v.LEO, len(second))
 	}

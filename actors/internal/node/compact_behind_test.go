@@ -14,17 +14,17 @@ func TestTombstonesWaitForAReplicaThatWasNotCompared(t *testing.T) {
 	id, first := leader.ID(), leader.Broker()
 	second := 3 - first
 	r.put(leader, "a=1")
-	r.change(func(reply func(any)) { r.StopBroker(second, reply) })
+	answerTo(r.StopBroker, second)
 	leader = r.leader(id)
 	r.put(leader, "x=1", "x=2", "x=3", "x=4", "x=5")
-	r.change(func(reply func(any)) { r.StopBroker(first, reply) })
-	r.change(func(reply func(any)) { r.StartBroker(second, reply) })
+	answerTo(r.StopBroker, first)
+	answerTo(r.StartBroker, second)
 	leader = r.leader(id)
 	r.put(leader, "a", "b=1", "end=1")
 	r.becomes(leader, "1:a 2:b=1 3:end=1")
 
 	leader.RoleLock().Lock() // it does not hear that the other one is back
-	r.change(func(reply func(any)) { r.StartBroker(first, reply) })
+	answerTo(r.StartBroker, first)
 	var back *node.Replica
 	r.eventually("the longer log is there", func() bool {
 		var ok bool

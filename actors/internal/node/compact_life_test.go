@@ -44,9 +44,9 @@ func TestAnyLifeKeepsTheTable(t *testing.T) {
 				case 2:
 					if down == core.NoReplica {
 						down = core.ReplicaID(1 + rng.IntN(3))
-						r.change(func(reply func(any)) { r.StopBroker(down, reply) })
+						answerTo(r.StopBroker, down)
 					} else {
-						r.change(func(reply func(any)) { r.StartBroker(down, reply) })
+						answerTo(r.StartBroker, down)
 						down = core.NoReplica
 					}
 				case 3:
@@ -74,7 +74,7 @@ func TestAnyLifeKeepsTheTable(t *testing.T) {
 				}
 			}
 			if down != core.NoReplica {
-				r.change(func(reply func(any)) { r.StartBroker(down, reply) })
+				answerTo(r.StartBroker, down)
 			}
 			r.put(r.leader(id), "end=1") // HW comes to followers with the next batch
 			want["end"] = "1"

@@ -2,11 +2,7 @@ package node_test
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,27 +13,20 @@ import (
 	"lockstep/actors/core/partition"
 	"lockstep/actors/internal/node"
 	"lockstep/journal"
-	"lockstep/journal/quorum"
-	"lockstep/journal/volume"
 	"lockstep/protocol/batch"
+	"lockstep/testkit/testenv"
 )
 
 // compacts makes a topic in which every batch is a segment and tombstones stay no time at all, with more settings.
 func (r *rig) compacts(name string, more ...string) *node.Replica {
 	r.t.Helper()
-	answer := make(chan any, 1)
 	config := map[string]string{
 		"cleanup.policy": "compact", "segment.bytes": "14", "min.cleanable.dirty.ratio": "0", "delete.retention.ms": "0",
 	}
 	for i := 0; i < len(more); i += 2 {
 		config[more[i]] = more[i+1]
 	}
-	r.CreateTopic(controller.CreateTopic{Name: name, Partitions: 1, Replication: int16(len(r.stores)), Config: config}, func(a any) { answer <- a })
-	created, ok := (<-answer).(controller.CreatedTopic)
-	if !ok || created.Code != 0 {
-		r.t.Fatalf("create %s: %+v", name, created)
-	}
-	return r.leader(core.PartitionID{Topic: created.Topic.ID})
+	return r.leader(r.createTopic(controller.CreateTopic{Name: name, Partitions: 1, Replication: int16(len(r.stores)), Config: config}))
 }
 
 // put appends one batch of "key=value" for each; "key" alone is a tombstone.
@@ -51,20 +40,24 @@ func (r *rig) put(leader *node.Replica, records ...string) {
 
 // putOnce returns nil if the record was not acknowledged.
 func (r *rig) putOnce(leader *node.Replica, text string) *partition.AckProduce {
+	if ack, ok := r.appendRecord(leader, batch.Batch{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}, text, false); ok {
+		return &ack
+	}
+	return nil
+}
+
+// appendRecord sends one batch with the record "key=value" and acks=all; "key" alone is a tombstone.
+func (r *rig) appendRecord(leader *node.Replica, header batch.Batch, text string, inTxn bool) (ack partition.AckProduce, acked bool) {
 	key, value, alive := strings.Cut(text, "=")
 	one := batch.Record{Timestamp: r.Now().Wall, Key: []byte(key)}
 	if alive {
 		one.Value = []byte(value)
 	}
-	b := batch.Build(batch.Batch{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}, []batch.Record{one})
-	answer := make(chan any, 1)
-	leader.Ask(func(ref core.RequestID) partition.Command {
-		return partition.AppendBatch{Ref: ref, Batch: b, Acks: -1, Deadline: r.Now().Mono + int64(5*time.Second), Client: "test"}
-	}, func(a any) { answer <- a })
-	if ack, ok := (<-answer).(partition.AckProduce); ok {
-		return &ack
-	}
-	return nil
+	b := batch.Build(header, []batch.Record{one})
+	ack, acked = ask(leader, func(ref core.RequestID) partition.Command {
+		return partition.AppendBatch{Ref: ref, Batch: b, Acks: -1, Deadline: r.Now().Mono + int64(5*time.Second), Client: "test", InTxn: inTxn}
+	}).(partition.AckProduce)
+	return ack, acked
 }
 
 // look has every broker look at its logs once, and waits for it.
@@ -79,30 +72,13 @@ func (r *rig) shown(replica *node.Replica) string {
 	r.t.Helper()
 	var out []string
 	v := replica.View()
-	for at := v.LogStart; at < v.HW; {
-		stored, err := replica.Read(at, v.HW, 1<<20)
-		if err != nil || len(stored) == 0 {
-			r.t.Fatalf("read %d of %d: %v", at, v.HW, err)
-		}
-		for _, s := range stored {
-			if s.Base != at {
-				r.t.Fatalf("a batch begins at %d, want %d", s.Base, at)
+	for _, b := range r.batches(replica, v.LogStart, v.HW) {
+		for _, rec := range r.recordsOf(b) {
+			text := fmt.Sprintf("%d:%s", rec.Offset, rec.Key)
+			if rec.Value != nil {
+				text += "=" + string(rec.Value)
 			}
-			b, _, err := batch.Parse(s.Bytes)
-			if err != nil {
-				r.t.Fatal(err)
-			}
-			if err := b.Each(0, func(rec batch.Record) bool {
-				text := fmt.Sprintf("%d:%s", rec.Offset, rec.Key)
-				if rec.Value != nil {
-					text += "=" + string(rec.Value)
-				}
-				out = append(out, text)
-				return true
-			}); err != nil {
-				r.t.Fatal(err)
-			}
-			at = s.Last + 1
+			out = append(out, text)
 		}
 	}
 	return strings.Join(out, " ")
@@ -116,12 +92,6 @@ func (r *rig) becomes(replica *node.Replica, want string) {
 	})
 }
 
-func (r *rig) change(what func(func(any))) {
-	answer := make(chan any, 1)
-	what(func(a any) { answer <- a })
-	<-answer
-}
-
 // R04: a replica that was away when a key was deleted hears of it when it is back, and not that there was no such key.
 func TestTombstonesWaitForAReplicaThatIsDown(t *testing.T) {
 	r := memoryRig(t, 3)
@@ -130,7 +100,7 @@ func TestTombstonesWaitForAReplicaThatIsDown(t *testing.T) {
 	id := leader.ID()
 	p, _ := r.Newest().Partition(id)
 	away := p.Replicas[2]
-	r.change(func(reply func(any)) { r.StopBroker(away, reply) })
+	answerTo(r.StopBroker, away)
 	leader = r.leader(id)
 	r.put(leader, "a", "c=1", "end=1")
 	r.becomes(leader, "1:b=1 2:a 3:c=1 4:end=1")
@@ -140,7 +110,7 @@ func TestTombstonesWaitForAReplicaThatIsDown(t *testing.T) {
 	if got := r.shown(leader); got != "1:b=1 2:a 3:c=1 4:end=1" {
 		t.Fatalf("a replica is away, and the log is %s", got)
 	}
-	r.change(func(reply func(any)) { r.StartBroker(away, reply) })
+	answerTo(r.StartBroker, away)
 	r.becomes(leader, "1:b=1 3:c=1 4:end=1")
 	back, ok := r.replica(away, id)
 	if !ok {
@@ -211,28 +181,8 @@ func TestACrashInAPassLosesNothing(t *testing.T) {
 func TestTheSpaceOfCompactedRecordsComesBack(t *testing.T) {
 	t.Parallel()
 	r := &rig{t: t}
-	var cluster atomic.Pointer[broker.Cluster]
-	o := volume.Options{Dir: t.TempDir(), Cluster: "dc1", Broker: 1, SegmentBytes: 1 << 20, MemTableBytes: 1 << 20, Retention: -1, Reserve: 1, Spares: 1,
-		OnSwitch: func(uint64) {
-			if c := cluster.Load(); c != nil {
-				c.Snapshot(1)
-			}
-		}}
-	open := func() *volume.Volume {
-		v, err := volume.Open(o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		q, err := quorum.Open([]quorum.Member{{ID: 1, Journal: v}}, quorum.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.stores, r.control = []journal.Volume{v}, q
-		r.start()
-		cluster.Store(r.Cluster)
-		return v
-	}
-	v := open()
+	dir := t.TempDir()
+	v := r.startOnDisk(dir, false)
 	leader := r.compacts("t")
 	id, value := leader.ID(), strings.Repeat("x", 64<<10)
 	for i := range 16 * 8 {
@@ -241,9 +191,7 @@ func TestTheSpaceOfCompactedRecordsComesBack(t *testing.T) {
 	r.put(leader, "end=1")
 	size := func() int64 {
 		sizes, err := v.Sizes([]journal.Stream{leader.Stream()})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, err)
 		return sizes[0]
 	}
 	if n := size(); n < 8<<20 {
@@ -257,16 +205,9 @@ func TestTheSpaceOfCompactedRecordsComesBack(t *testing.T) {
 	for range 20 { // into the next segment
 		r.put(leader, "more="+value)
 	}
-	if err := v.Clean(); err != nil {
-		t.Fatal(err)
-	}
-	numbers, err := os.ReadDir(filepath.Join(o.Dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	segments := slices.DeleteFunc(numbers, func(e os.DirEntry) bool { return !strings.HasSuffix(e.Name(), ".seg") })
-	if len(segments) > 5 {
-		t.Errorf("%d segments of 1 MiB are left", len(segments))
+	testenv.Must(t, v.Clean())
+	if n := segments(t, dir); n > 5 {
+		t.Errorf("%d segments of 1 MiB are left", n)
 	}
 	end := func() {
 		c := r.Cluster
@@ -275,11 +216,8 @@ func TestTheSpaceOfCompactedRecordsComesBack(t *testing.T) {
 	}
 	for _, rebuild := range []bool{false, true} {
 		end()
-		if err := v.Close(); err != nil {
-			t.Fatal(err)
-		}
-		o.Rebuild = rebuild
-		v = open()
+		testenv.Must(t, v.Close())
+		v = r.startOnDisk(dir, rebuild)
 		leader = r.leader(id)
 		if got := r.shown(leader); !strings.HasPrefix(got, want) || leader.View().LEO != 149 {
 			t.Fatalf("opened again, with its index made anew: %v: %.200s", rebuild, got)

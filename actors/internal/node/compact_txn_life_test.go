@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/internal/node"
 	"lockstep/protocol/batch"
+	"lockstep/testkit/testenv"
 )
 
 // written is one record, where it was acknowledged.
@@ -38,23 +38,13 @@ const transactional = 0x10
 
 func (r *rig) write(id core.PartitionID, a *author, text string) written {
 	r.t.Helper()
-	key, value, alive := strings.Cut(text, "=")
-	one := batch.Record{Timestamp: r.Now().Wall, Key: []byte(key)}
-	if alive {
-		one.Value = []byte(value)
-	}
 	header := batch.Batch{ProducerID: a.id, BaseSequence: a.sequence}
 	if a.in != nil {
 		header.Attributes = transactional
 	}
 	w := written{text: text, in: a.in}
 	r.eventually("an ack of "+text, func() bool {
-		b, answer := batch.Build(header, []batch.Record{one}), make(chan any, 1)
-		r.leader(id).Ask(func(ref core.RequestID) partition.Command {
-			return partition.AppendBatch{Ref: ref, Batch: b, Acks: -1, Deadline: r.Now().Mono + int64(5*time.Second), Client: "test", InTxn: true}
-		}, func(a any) { answer <- a })
-		ack, ok := (<-answer).(partition.AckProduce)
-		w.at = ack.Base
+		ack, ok := r.appendRecord(r.leader(id), header, text, true)
 		w.at = ack.Base
 		return ok
 	})
@@ -66,11 +56,10 @@ func (r *rig) write(id core.PartitionID, a *author, text string) written {
 func (r *rig) end(id core.PartitionID, a *author, commit bool) {
 	r.t.Helper()
 	r.eventually("a marker", func() bool {
-		leader, answer := r.leader(id), make(chan any, 1)
-		leader.Ask(func(ref core.RequestID) partition.Command {
+		leader := r.leader(id)
+		m, ok := ask(leader, func(ref core.RequestID) partition.Command {
 			return partition.WriteMarker{Ref: ref, Epoch: leader.View().Epoch, ProducerID: a.id, Commit: commit}
-		}, func(a any) { answer <- a })
-		m, ok := (<-answer).(partition.MarkerWritten)
+		}).(partition.MarkerWritten)
 		return ok && m.Code == 0
 	})
 	*a.in = outcome{ended: true, committed: commit}
@@ -97,9 +86,7 @@ func (r *rig) copied(replica *node.Replica) (partition.View, map[int64]int32) {
 		push := partition.Replicate{From: 1, Epoch: v.Epoch, Term: 1, HW: v.HW, LogStart: v.LogStart}
 		for _, one := range stored {
 			b, _, err := batch.Parse(one.Bytes)
-			if err != nil {
-				r.t.Fatal(err)
-			}
+			testenv.Must(r.t, err)
 			push.Batches, at = append(push.Batches, b), one.Last+1
 		}
 		do(push)
@@ -129,22 +116,17 @@ func (r *rig) committed(replica *node.Replica, v partition.View) (table map[stri
 		}
 		for _, s := range stored {
 			b, _, err := batch.Parse(s.Bytes)
-			if err != nil {
-				r.t.Fatal(err)
-			}
+			testenv.Must(r.t, err)
 			at = s.Last + 1
 			if b.IsControl() || b.IsTransactional() && slices.ContainsFunc(aborted, func(a partition.AbortedTxn) bool {
 				return a.ProducerID == b.ProducerID && s.Base >= a.First && s.Base < a.Marker
 			}) {
 				continue
 			}
-			if err := b.Each(0, func(rec batch.Record) bool {
+			for _, rec := range r.recordsOf(b) {
 				if delete(table, string(rec.Key)); rec.Value != nil {
 					table[string(rec.Key)] = string(rec.Value)
 				}
-				return true
-			}); err != nil {
-				r.t.Fatal(err)
 			}
 		}
 	}
@@ -214,9 +196,9 @@ func TestAnyLifeOfTransactionsKeepsTheTable(t *testing.T) {
 				case 3:
 					if down == core.NoReplica {
 						down = core.ReplicaID(1 + rng.IntN(3))
-						r.change(func(reply func(any)) { r.StopBroker(down, reply) })
+						answerTo(r.StopBroker, down)
 					} else {
-						r.change(func(reply func(any)) { r.StartBroker(down, reply) })
+						answerTo(r.StartBroker, down)
 						down = core.NoReplica
 					}
 				case 4:
@@ -224,7 +206,7 @@ func TestAnyLifeOfTransactionsKeepsTheTable(t *testing.T) {
 						r.crash()
 					}
 				case 5:
-					r.change(func(reply func(any)) { r.ElectPreferred(id, reply) })
+					answerTo(r.ElectPreferred, id)
 				case 6:
 					leader, before := r.leader(id), core.Offset(0)
 					if v := leader.View(); rng.IntN(2) == 0 {
@@ -235,9 +217,7 @@ func TestAnyLifeOfTransactionsKeepsTheTable(t *testing.T) {
 							before = min(before, a.at)
 						}
 					}
-					r.change(func(reply func(any)) {
-						leader.Ask(func(ref core.RequestID) partition.Command { return partition.DeleteRecords{Ref: ref, Before: before} }, reply)
-					})
+					ask(leader, func(ref core.RequestID) partition.Command { return partition.DeleteRecords{Ref: ref, Before: before} })
 				default:
 					a := authors[rng.IntN(len(authors))]
 					if a.in != nil && rng.IntN(2) == 0 {
@@ -264,7 +244,7 @@ func TestAnyLifeOfTransactionsKeepsTheTable(t *testing.T) {
 				}
 			}
 			if down != core.NoReplica {
-				r.change(func(reply func(any)) { r.StartBroker(down, reply) })
+				answerTo(r.StartBroker, down)
 			}
 			all = append(all, r.write(id, authors[0], "end=1"))
 			end := r.leader(id).View().LEO

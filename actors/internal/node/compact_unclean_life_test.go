@@ -67,20 +67,20 @@ func TestAnyLifeWithUncleanElectionsKeepsTheTable(t *testing.T) {
 				case 3:
 					if at := core.ReplicaID(1 + rng.IntN(3)); !down[at] && len(down) < 2 {
 						down[at] = true
-						r.change(func(reply func(any)) { r.StopBroker(at, reply) })
+						answerTo(r.StopBroker, at)
 					}
 				case 4:
 					if at := core.ReplicaID(1 + rng.IntN(3)); down[at] {
 						delete(down, at)
-						r.change(func(reply func(any)) { r.StartBroker(at, reply) })
+						answerTo(r.StartBroker, at)
 					}
 				case 5: // one goes, another comes that has less
 					for at := range down {
 						if next := core.ReplicaID(1 + rng.IntN(3)); !down[next] {
-							r.change(func(reply func(any)) { r.StopBroker(next, reply) })
+							answerTo(r.StopBroker, next)
 							down[next] = true
 							delete(down, at)
-							r.change(func(reply func(any)) { r.StartBroker(at, reply) })
+							answerTo(r.StartBroker, at)
 						}
 						break
 					}
@@ -97,7 +97,7 @@ func TestAnyLifeWithUncleanElectionsKeepsTheTable(t *testing.T) {
 				}
 			}
 			for at := range down {
-				r.change(func(reply func(any)) { r.StartBroker(at, reply) })
+				answerTo(r.StartBroker, at)
 			}
 			for round := range 2 {
 				for _, b := range r.Brokers() {

@@ -2,8 +2,8 @@ package node_test
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
-	"sync"
 	"testing"
 
 	"lockstep/actors/core"
@@ -32,13 +32,7 @@ func TestAnEpochThatWasActedUnderIsNeverUsedAgain(t *testing.T) {
 			for range 3 {
 				d.RaiseEpoch(controller.RaiseEpoch{ID: id, Bump: true}, func(a any) { answered <- a })
 			}
-			var clients sync.WaitGroup
-			clients.Go(func() {
-				for at, v := range d.loadAt(serving, fmt.Sprint("during ", n), 400) {
-					acked[at] = v
-				}
-			})
-			clients.Wait()
+			maps.Copy(acked, d.loadAt(serving, fmt.Sprint("during ", n), 400))
 			for done := false; !done; {
 				select {
 				case a := <-answered:

@@ -14,11 +14,8 @@ import (
 // A forged higher floor would be an ack without a copy. Whatever reaches ReportFloor, over NATS or in a Fetch,
 // counts only if every field is that of the one registration that gates, in exactly this epoch.
 func TestForgedFloorsMoveNothing(t *testing.T) { // attack-A04, A08, R3
-	r := memoryRig(t, 3)
-	id := r.create("orders")
-	leader := r.leader(id)
-	re := r.register(id, 1)
-	r.eventually("the leader gates", func() bool { return r.vouched(id) })
+	r, id, leader := ordersRig(t, 3)
+	re := r.gate(id)
 	waiting := r.send(leader, -1, "nobody has a copy")
 	r.eventually("the record waits", func() bool { return leader.View().LEO == 1 && leader.Gates().HasWaiters })
 	p, _ := r.Newest().Partition(id)
@@ -67,9 +64,7 @@ func TestForgedFloorsMoveNothing(t *testing.T) { // attack-A04, A08, R3
 		}
 	}
 	r.ReportFloor(id, genuine)
-	if _, ok := (<-waiting).(partition.AckProduce); !ok {
-		t.Fatal("the genuine floor does not count after the forged ones")
-	}
+	r.wantAck(waiting)
 }
 
 // asked returns when HW actor and partition have decided everything they were told before: a report without a floor
@@ -80,11 +75,9 @@ func (r *rig) asked(leader *node.Replica, empty highwater.ReportFloor) {
 	empty.Floor = core.Unknown
 	r.ReportFloor(leader.ID(), empty)
 	r.eventually("the HW actor has heard of it", func() bool { return leader.PublishedGates().Load() != before })
-	answer := make(chan any, 1)
-	leader.Ask(func(ref core.RequestID) partition.Command {
+	ask(leader, func(ref core.RequestID) partition.Command {
 		return partition.ParkFetch{Ref: ref, Until: partition.PositionLEO, Beyond: leader.View().LEO - 1}
-	}, func(a any) { answer <- a })
-	<-answer
+	})
 }
 
 // Whoever names a registration of somebody else cannot end it, nor can an older command of its owner.
@@ -93,11 +86,6 @@ func TestForgedCommandsLeaveTheGateAlone(t *testing.T) { // attack-A04, A06, C3,
 	id := r.create("orders")
 	r.register(id, 5)
 	r.eventually("the leader gates", func() bool { return r.vouched(id) })
-	send := func(build func(core.RequestID) registration.Command) any {
-		answer := make(chan any, 1)
-		r.Registration(build, func(a any) { answer <- a })
-		return <-answer
-	}
 	for name, forged := range map[string]registration.UnregisterTopic{
 		"another cluster":       {Key: core.MirrorKey{Cluster: "dc3", Mirror: dr.Mirror}, Topic: id.Topic, Name: "orders", Generation: 9},
 		"another mirror":        {Key: core.MirrorKey{Cluster: dr.Cluster, Mirror: "dr2"}, Topic: id.Topic, Name: "orders", Generation: 9},
@@ -108,7 +96,7 @@ func TestForgedCommandsLeaveTheGateAlone(t *testing.T) { // attack-A04, A06, C3,
 		"another topic id":      {Key: dr, Topic: core.TopicID{0xff}, Name: "orders", Generation: 9},
 		"another name":          {Key: dr, Topic: id.Topic, Name: "payments", Generation: 9},
 	} {
-		send(func(ref core.RequestID) registration.Command { forged.Ref = ref; return forged })
+		answerTo(r.Registration, func(ref core.RequestID) registration.Command { forged.Ref = ref; return forged })
 		r.settled()
 		if !r.vouched(id) {
 			t.Fatalf("%s un-gated the topic", name)
@@ -120,7 +108,7 @@ func TestForgedCommandsLeaveTheGateAlone(t *testing.T) { // attack-A04, A06, C3,
 		"a cycle":                         {Key: core.MirrorKey{Cluster: "dc3", Mirror: "ring"}, Generation: 9, Path: []core.ClusterID{"dc3", "dc4", "dc1"}},
 	} {
 		forged.Topic, forged.Name, forged.MinISR, forged.Incarnation, forged.CanGate = id.Topic, "orders", 1, core.Incarnation{3}, true
-		a, ok := send(func(ref core.RequestID) registration.Command { forged.Ref = ref; return forged }).(registration.RegisterAnswered)
+		a, ok := answerTo(r.Registration, func(ref core.RequestID) registration.Command { forged.Ref = ref; return forged }).(registration.RegisterAnswered)
 		r.settled()
 		if !ok || a.Code == 0 || a.Text == "" || len(r.leader(id).Gates().Gates) != 1 {
 			t.Errorf("%s: %+v, gates %+v", name, a, r.leader(id).Gates().Gates)

@@ -10,9 +10,7 @@ import (
 )
 
 func TestFullFollowerStopsCopyingAndCatchesUp(t *testing.T) {
-	r := memoryRig(t, 3)
-	id := r.create("orders")
-	leader := r.leader(id)
+	r, id, leader := ordersRig(t, 3)
 	r.mustAck(leader, "before")
 	full := leader.Broker()%3 + 1
 	follower, _ := r.replica(full, id)
@@ -30,9 +28,7 @@ func TestFullFollowerStopsCopyingAndCatchesUp(t *testing.T) {
 }
 
 func TestWritesAreRefusedWhileTheISRNeedsAFullVolume(t *testing.T) {
-	r := memoryRig(t, 3)
-	id := r.create("orders")
-	leader := r.leader(id)
+	r, id, leader := ordersRig(t, 3)
 	r.mustAck(leader, "before")
 	first := leader.Broker()%3 + 1
 	r.memory(first).SetFull(true)

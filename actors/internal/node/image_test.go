@@ -7,7 +7,6 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/highwater"
-	"lockstep/actors/core/partition"
 	"lockstep/actors/core/registration"
 )
 
@@ -16,25 +15,30 @@ var dr = core.MirrorKey{Cluster: "dc2", Mirror: "dr"}
 // register lets a destination register a topic and returns its registration epoch.
 func (r *rig) register(id core.PartitionID, generation core.Generation) core.RegistrationEpoch {
 	r.t.Helper()
-	answer := make(chan any, 1)
-	r.Registration(func(ref core.RequestID) registration.Command {
+	a, ok := answerTo(r.Registration, func(ref core.RequestID) registration.Command {
 		return registration.RegisterTopic{Ref: ref, Key: dr, Topic: id.Topic, Name: "orders", Generation: generation,
 			Incarnation: core.Incarnation{1}, MinISR: 1, Path: []core.ClusterID{dr.Cluster}, CanGate: true}
-	}, func(a any) { answer <- a })
-	a, ok := (<-answer).(registration.RegisterAnswered)
+	}).(registration.RegisterAnswered)
 	if !ok || a.Code != 0 {
 		r.t.Fatalf("register: %+v", a)
 	}
 	return a.Epoch
 }
 
+// gate registers the first generation of a topic, and waits until its leader vouches for the gate.
+func (r *rig) gate(id core.PartitionID) core.RegistrationEpoch {
+	r.t.Helper()
+	epoch := r.register(id, 1)
+	r.eventually("the leader gates", func() bool { return r.vouched(id) })
+	return epoch
+}
+
 func (r *rig) release() {
 	r.t.Helper()
-	answer := make(chan any, 1)
-	r.Registration(func(ref core.RequestID) registration.Command {
+	answer := answerTo(r.Registration, func(ref core.RequestID) registration.Command {
 		return registration.ReleaseMirror{Ref: ref, Mirror: dr.Mirror}
-	}, func(a any) { answer <- a })
-	if a, ok := (<-answer).(registration.ReleaseAnswered); !ok || a.Code != 0 {
+	})
+	if a, ok := answer.(registration.ReleaseAnswered); !ok || a.Code != 0 {
 		r.t.Fatalf("release: %+v", a)
 	}
 }
@@ -59,9 +63,7 @@ func (r *rig) settled() {
 }
 
 func TestALeaderThatHasNotAppliedARegistrationGivesNoEvidence(t *testing.T) {
-	r := memoryRig(t, 3)
-	id := r.create("orders")
-	leader := r.leader(id)
+	r, id, leader := ordersRig(t, 3)
 	leader.Node().HoldImage(true)
 	re := r.register(id, 1)
 	r.settled()
@@ -76,17 +78,12 @@ func TestALeaderThatHasNotAppliedARegistrationGivesNoEvidence(t *testing.T) {
 	waiting := r.send(leader, -1, "gated")
 	r.eventually("the record waits for the mirror", func() bool { return leader.View().LEO == 1 && leader.Gates().HasWaiters })
 	r.floor(id, re, 1, 1)
-	if ack, ok := (<-waiting).(partition.AckProduce); !ok {
-		t.Fatalf("after the floor: %+v", ack)
-	}
+	r.wantAck(waiting)
 }
 
 func TestAReleaseEndsEvidenceBeforeTheLeaderHearsOfIt(t *testing.T) {
-	r := memoryRig(t, 3)
-	id := r.create("orders")
-	leader := r.leader(id)
-	r.register(id, 1)
-	r.eventually("the leader gates", func() bool { return r.vouched(id) })
+	r, id, leader := ordersRig(t, 3)
+	r.gate(id)
 	waiting := r.send(leader, -1, "gated")
 	r.eventually("the record waits for the mirror", func() bool { return leader.Gates().HasWaiters })
 	leader.Node().HoldImage(true)
@@ -98,23 +95,14 @@ func TestAReleaseEndsEvidenceBeforeTheLeaderHearsOfIt(t *testing.T) {
 		t.Fatalf("the held leader un-gated: %+v", leader.Gates())
 	}
 	leader.Node().HoldImage(false)
-	if ack, ok := (<-waiting).(partition.AckProduce); !ok {
-		t.Fatalf("after the release: %+v", ack)
-	}
+	r.wantAck(waiting)
 }
 
 func TestALeaderOfAnOlderEpochGivesNoEvidence(t *testing.T) {
-	r := memoryRig(t, 3)
-	id := r.create("orders")
-	leader := r.leader(id)
-	r.register(id, 1)
-	r.eventually("the leader gates", func() bool { return r.vouched(id) })
+	r, id, leader := ordersRig(t, 3)
+	r.gate(id)
 	leader.Node().HoldImage(true)
-	raised := make(chan any, 1)
-	r.RaiseEpoch(controller.RaiseEpoch{ID: id, Bump: true}, func(a any) { raised <- a })
-	if a, ok := (<-raised).(controller.EpochRaised); !ok || a.Code != 0 {
-		t.Fatalf("%+v", a)
-	}
+	r.raiseEpoch(id)
 	if r.vouched(id) {
 		t.Fatalf("evidence of epoch %d, which is over", leader.Gates().Epoch)
 	}
@@ -123,16 +111,13 @@ func TestALeaderOfAnOlderEpochGivesNoEvidence(t *testing.T) {
 }
 
 func TestAnElectionCarriesEveryRegistrationBeforeIt(t *testing.T) {
-	r := memoryRig(t, 3)
-	id := r.create("orders")
-	old := r.leader(id)
+	r, id, old := ordersRig(t, 3)
 	for _, b := range r.Brokers() {
 		if b.ID() != old.Broker() {
 			b.HoldImage(true)
 		}
 	}
-	re := r.register(id, 1)
-	r.eventually("the old leader gates", func() bool { return r.vouched(id) })
+	re := r.gate(id)
 	r.command(r.StopBroker, old.Broker())
 	next, ok := r.Leader(id)
 	if !ok || next.Broker() == old.Broker() || next.View().IsLeader || r.vouched(id) {
@@ -148,9 +133,7 @@ func TestAnElectionCarriesEveryRegistrationBeforeIt(t *testing.T) {
 		t.Fatalf("the new leader acknowledged outside the gate: %+v", next.Gates())
 	}
 	r.floor(id, re, 1, 2)
-	if ack, ok := (<-waiting).(partition.AckProduce); !ok {
-		t.Fatalf("after the floor: %+v", ack)
-	}
+	r.wantAck(waiting)
 }
 
 func TestFollowersThatHearOfAnElectionFirstNeedNoTick(t *testing.T) {
@@ -158,9 +141,7 @@ func TestFollowersThatHearOfAnElectionFirstNeedNoTick(t *testing.T) {
 	id := r.create("orders")
 	leader := r.leader(id)
 	leader.Node().HoldImage(true)
-	raised := make(chan any, 1)
-	r.RaiseEpoch(controller.RaiseEpoch{ID: id, Bump: true}, func(a any) { raised <- a })
-	<-raised
+	r.raiseEpoch(id)
 	for _, b := range r.Brokers() {
 		if follower, _ := b.Replica(id); follower != leader {
 			r.eventually("the follower asks to join the new epoch", func() bool { return follower.View().Epoch == 1 })
@@ -169,9 +150,7 @@ func TestFollowersThatHearOfAnElectionFirstNeedNoTick(t *testing.T) {
 	leader.Node().HoldImage(false)
 	answer := r.send(r.leader(id), -1, "x")
 	r.eventually("an ack, though the clock stands still", func() bool { return len(answer) == 1 })
-	if ack, ok := (<-answer).(partition.AckProduce); !ok {
-		t.Fatalf("%+v", ack)
-	}
+	r.wantAck(answer)
 }
 
 func TestANewTopicTakesWritesWithoutATick(t *testing.T) {
@@ -179,17 +158,14 @@ func TestANewTopicTakesWritesWithoutATick(t *testing.T) {
 	for i := range 40 {
 		answer := r.send(r.leader(r.create(fmt.Sprint("topic", i))), -1, "x")
 		r.eventually("an ack, though the clock stands still", func() bool { return len(answer) == 1 })
-		if ack, ok := (<-answer).(partition.AckProduce); !ok {
-			t.Fatalf("%+v", ack)
-		}
+		r.wantAck(answer)
 	}
 }
 
 func TestRegistrationsAndLedgersSurviveARestart(t *testing.T) {
 	r := memoryRig(t, 3)
 	id := r.create("orders")
-	re := r.register(id, 1)
-	r.eventually("the leader gates", func() bool { return r.vouched(id) })
+	re := r.gate(id)
 	r.crash()
 	leader := r.leader(id)
 	waiting := r.send(leader, -1, "gated")
@@ -198,9 +174,7 @@ func TestRegistrationsAndLedgersSurviveARestart(t *testing.T) {
 		t.Fatalf("acknowledged outside the gate: %+v", <-waiting)
 	}
 	r.floor(id, re, leader.View().LEO, 1)
-	if ack, ok := (<-waiting).(partition.AckProduce); !ok {
-		t.Fatalf("after the floor: %+v", ack)
-	}
+	r.wantAck(waiting)
 }
 
 func TestATopicMadeAgainUnderItsIDStartsEmpty(t *testing.T) {
@@ -208,35 +182,22 @@ func TestATopicMadeAgainUnderItsIDStartsEmpty(t *testing.T) {
 	topic := core.TopicID{7}
 	id := core.PartitionID{Topic: topic}
 	for range 3 {
-		answer := make(chan any, 1)
-		r.CreateTopic(controller.CreateTopic{ID: topic, Name: "orders", Partitions: 1, Replication: -1, Mirrored: true}, func(a any) { answer <- a })
-		if created := (<-answer).(controller.CreatedTopic); created.Code != 0 {
-			t.Fatalf("%+v", created)
-		}
+		r.createTopic(controller.CreateTopic{ID: topic, Name: "orders", Partitions: 1, Replication: -1, Mirrored: true})
 		leader := r.leader(id)
 		if v := leader.View(); v.LEO != 0 {
 			t.Fatalf("the new log begins with %d records", v.LEO)
 		}
 		r.mustAck(leader, "x")
-		r.DeleteTopic(controller.DeleteTopic{ID: topic}, func(a any) { answer <- a })
-		if done := (<-answer).(controller.Done); done.Code != 0 {
-			t.Fatalf("%+v", done)
-		}
+		mustDo(t, r.DeleteTopic, controller.DeleteTopic{ID: topic})
 	}
 }
 
 // I41: the order to drop a replica may overtake the image, and what is gone must not come back without its log.
 func TestADeletedPartitionDoesNotComeBackEmpty(t *testing.T) {
-	r := memoryRig(t, 3)
-	id := r.create("orders")
-	leader := r.leader(id)
+	r, id, leader := ordersRig(t, 3)
 	b := leader.Node()
 	b.HoldImage(true)
-	answer := make(chan any, 1)
-	r.DeleteTopic(controller.DeleteTopic{ID: id.Topic}, func(a any) { answer <- a })
-	if a, ok := (<-answer).(controller.Done); !ok || a.Code != 0 {
-		t.Fatalf("delete: %+v", a)
-	}
+	mustDo(t, r.DeleteTopic, controller.DeleteTopic{ID: id.Topic})
 	r.eventually("the streams are dropped", func() bool {
 		current, _ := b.Replica(id)
 		return current != leader && b.Quiet()

@@ -21,6 +21,7 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/journal/memory"
 	"lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
 )
 
 var memberPartition = core.PartitionID{Topic: core.TopicID{1}}
@@ -143,9 +144,7 @@ func (s *memberSite) launch(id core.ReplicaID, store *memory.Journal) *memberNod
 
 func (s *memberSite) start(id core.ReplicaID, store *memory.Journal) {
 	s.t.Helper()
-	if err := s.launch(id, store).Join(s.t.Context()); err != nil {
-		s.t.Fatal(err)
-	}
+	testenv.Must(s.t, s.launch(id, store).Join(s.t.Context()))
 }
 
 // stop closes nodes and then ends their leases together.

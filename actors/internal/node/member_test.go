@@ -16,6 +16,7 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/journal"
 	"lockstep/journal/memory"
+	"lockstep/testkit/testenv"
 )
 
 // backUp copies a node's boot record and log. The copy of a running node looks like a crashed disk.
@@ -35,9 +36,7 @@ func (s *memberSite) backUp(n *memberNode) *memory.Journal {
 			})
 		}
 	}
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	testenv.Must(s.t, err)
 	return backup
 }
 
@@ -197,9 +196,7 @@ func TestHandoverStoresNoRefusedBatch(t *testing.T) {
 	for <-s.produce(1, -1) {
 		acked++
 	}
-	if err := <-left; err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, <-left)
 	if s.awaitLeader(2, 2, 3); s.replica(2).View().LEO != acked {
 		t.Fatalf("%d records were acknowledged and %d stored", acked, s.replica(2).View().LEO)
 	}
@@ -273,9 +270,7 @@ func TestLastLeaderIsWaitedForOnlyIfItHasUnreplicatedAcks(t *testing.T) {
 			if s.awaitLeader(1, 1); weakAck {
 				s.ack(1, 1)
 			}
-			if err := s.node(1).Leave(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			testenv.Must(t, s.node(1).Leave(t.Context()))
 			s.stop(1)
 			s.start(2, store)
 			if leader := s.Newest().Leader(memberPartition); (leader == core.NoReplica) != weakAck {

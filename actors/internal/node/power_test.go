@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"lockstep/journal/vfs"
 	"lockstep/journal/volume"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/testenv"
 )
 
 // disks are three volumes whose commit logs forget, at a power loss, what was not synced.
@@ -56,9 +58,7 @@ func (d *disks) open() {
 			SegmentBytes: 1 << 20, MemTableBytes: 1 << 20, LogDir: log, BootID: fmt.Sprint(d.boot), Retention: -1})
 	}
 	volumes, err := volume.OpenAll(options, nil)
-	if err != nil {
-		d.t.Fatal(err)
-	}
+	testenv.Must(d.t, err)
 	d.volumes, d.stores = volumes, nil
 	var members []quorum.Member
 	for i, v := range volumes {
@@ -136,9 +136,7 @@ func TestNothingAcknowledgedIsLostWhenAllVolumesLosePower(t *testing.T) {
 	acked := map[core.Offset]string{}
 	for round := range 6 {
 		d.powers[0].CutAtSync(20 + random.IntN(150))
-		for at, value := range d.load(id, fmt.Sprint(round), 400) {
-			acked[at] = value
-		}
+		maps.Copy(acked, d.load(id, fmt.Sprint(round), 400))
 		d.lose(random, true)
 		d.verify(id, acked)
 	}
@@ -156,14 +154,10 @@ func TestOneVolumeLosesPowerAcksGoOnAndNothingIsLost(t *testing.T) {
 		id := d.create("orders")
 		acked := d.load(id, "before", 5)
 		d.powers[victim].CutAtSync(10 + random.IntN(50))
-		for at, value := range d.load(id, "during", 200) {
-			acked[at] = value
-		}
+		maps.Copy(acked, d.load(id, "during", 200))
 		broker := core.ReplicaID(victim + 1)
 		d.eventually("the broker is fenced", func() bool { return !d.Newest().Brokers[broker].Live && !slices.Contains(d.isr(id), broker) })
-		for at, value := range d.load(id, "after", 5) {
-			acked[at] = value
-		}
+		maps.Copy(acked, d.load(id, "after", 5))
 		d.verify(id, acked)
 		d.lose(random, false)
 		d.verify(id, acked)

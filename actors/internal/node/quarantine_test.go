@@ -14,6 +14,7 @@ import (
 	"lockstep/actors/internal/node"
 	"lockstep/journal/quarantine"
 	"lockstep/protocol/batch"
+	"lockstep/testkit/testenv"
 )
 
 // mirrored makes a topic that follows a source of epoch 5 in session 1, under a leader epoch above the source's.
@@ -21,13 +22,8 @@ func (r *rig) mirrored(name string) *node.Replica {
 	r.t.Helper()
 	id := core.PartitionID{Topic: core.TopicID{9}}
 	r.Brokers()[0].Control().(control.Server).Publish([]image.Fact{image.MirrorTopicChanged{ID: id.Topic, Topic: image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring, Session: 1}}})
-	answer := make(chan any, 1)
-	r.CreateTopic(controller.CreateTopic{ID: id.Topic, Name: name, Partitions: 1, Replication: int16(len(r.stores)), Mirrored: true}, func(a any) { answer <- a })
-	if created := (<-answer).(controller.CreatedTopic); created.Code != 0 {
-		r.t.Fatalf("%+v", created)
-	}
-	r.RaiseEpoch(controller.RaiseEpoch{ID: id, Min: 50}, func(a any) { answer <- a })
-	<-answer
+	r.createTopic(controller.CreateTopic{ID: id.Topic, Name: name, Partitions: 1, Replication: int16(len(r.stores)), Mirrored: true})
+	answerTo(r.RaiseEpoch, controller.RaiseEpoch{ID: id, Min: 50})
 	leader := r.leader(id)
 	r.adopt(leader, partition.AdoptSource{SourceEpoch: 5, EndEpoch: core.NoEpoch}, partition.MirrorOK)
 	return leader
@@ -44,9 +40,7 @@ func (r *rig) adopt(leader *node.Replica, cmd partition.AdoptSource, want partit
 
 func (r *rig) mirrorAsk(leader *node.Replica, build func(core.RequestID) partition.Command) partition.MirrorAnswered {
 	r.t.Helper()
-	answer := make(chan any, 1)
-	leader.Ask(build, func(a any) { answer <- a })
-	a, ok := (<-answer).(partition.MirrorAnswered)
+	a, ok := ask(leader, build).(partition.MirrorAnswered)
 	if !ok {
 		r.t.Fatalf("%+v", a)
 	}
@@ -130,9 +124,7 @@ func TestADirectoryThatTakesNoCopyCutsNothing(t *testing.T) { // R11, F43
 	if v := leader.View(); v.LEO != 2 || v.Adopted != 5 {
 		t.Fatalf("cut without a copy: %+v", v)
 	}
-	if err := os.Remove(blocker); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, os.Remove(blocker))
 	r.adopt(leader, divergence, partition.MirrorOK)
 	if v := leader.View(); v.LEO != 1 || v.Adopted != 8 {
 		t.Fatalf("%+v", v)

@@ -19,9 +19,7 @@ import (
 )
 
 func TestAckedRecordsAreReadableAtOnceAndEverywhereSoon(t *testing.T) {
-	r := memoryRig(t, 3)
-	id := r.create("orders")
-	leader := r.leader(id)
+	r, id, leader := ordersRig(t, 3)
 	for i := range 20 {
 		at := r.mustAck(leader, fmt.Sprint(i))
 		if at != core.Offset(i) {
@@ -42,9 +40,7 @@ func TestAckedRecordsAreReadableAtOnceAndEverywhereSoon(t *testing.T) {
 }
 
 func TestStoppedLeaderGivesWayTruncatesAndRejoins(t *testing.T) {
-	r := memoryRig(t, 3)
-	id := r.create("orders")
-	old := r.leader(id)
+	r, id, old := ordersRig(t, 3)
 	epoch := old.View().Epoch
 	r.mustAck(old, "before")
 	r.command(r.StopBroker, old.Broker())
@@ -70,9 +66,7 @@ func TestStoppedLeaderGivesWayTruncatesAndRejoins(t *testing.T) {
 }
 
 func TestRestartKeepsWhatWasAckedAndRaisesTheEpoch(t *testing.T) {
-	r := memoryRig(t, 3)
-	id := r.create("orders")
-	leader := r.leader(id)
+	r, id, leader := ordersRig(t, 3)
 	epoch := leader.View().Epoch
 	for i := range 50 {
 		r.mustAck(leader, fmt.Sprint(i))
@@ -92,9 +86,7 @@ func TestRestartKeepsWhatWasAckedAndRaisesTheEpoch(t *testing.T) {
 func TestPoisonedVolumeLeavesTheISRAndAcksGoOn(t *testing.T) {
 	for _, who := range []string{"leader", "follower"} {
 		t.Run(who, func(t *testing.T) {
-			r := memoryRig(t, 3)
-			id := r.create("orders")
-			leader := r.leader(id)
+			r, id, leader := ordersRig(t, 3)
 			r.mustAck(leader, "before")
 			victim := leader.Broker()
 			if who == "follower" {
@@ -197,9 +189,7 @@ func TestADropWaitsForTheReplicaThatIsBeingClosed(t *testing.T) {
 		"its broker stopped": func(r *rig, b *node.Node, _ core.PartitionID) { r.StopBroker(b.ID(), func(any) {}) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := memoryRig(t, 3)
-			id := r.create("orders")
-			leader := r.leader(id)
+			r, id, leader := ordersRig(t, 3)
 			r.mustAck(leader, "before")
 			b, _ := r.Broker(leader.Broker())
 			store, stream := r.memory(b.ID()), leader.Stream()
@@ -253,9 +243,7 @@ func TestABrokerThatStartsHasHeardWhoLeads(t *testing.T) {
 type alien struct{ partition.Command }
 
 func TestPanickedLeaderComesBackInANewEpoch(t *testing.T) {
-	r := memoryRig(t, 3)
-	id := r.create("orders")
-	leader := r.leader(id)
+	r, id, leader := ordersRig(t, 3)
 	epoch := leader.View().Epoch
 	r.mustAck(leader, "before")
 	leader.Tell(alien{})
@@ -271,11 +259,7 @@ func TestDeletedTopicTakesItsStreamsAlong(t *testing.T) {
 	r := memoryRig(t, 2)
 	id := r.create("orders")
 	r.mustAck(r.leader(id), "x")
-	answer := make(chan any, 1)
-	r.DeleteTopic(controller.DeleteTopic{ID: id.Topic}, func(a any) { answer <- a })
-	if done := (<-answer).(controller.Done); done.Code != 0 {
-		t.Fatalf("%+v", done)
-	}
+	mustDo(t, r.DeleteTopic, controller.DeleteTopic{ID: id.Topic})
 	for i := range r.stores {
 		r.eventually("no stream is left", func() bool {
 			partitions, _ := r.stores[i].Streams("partition/")

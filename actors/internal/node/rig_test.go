@@ -3,8 +3,12 @@ package node_test
 import (
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,8 +21,11 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/journal"
 	"lockstep/journal/memory"
+	"lockstep/journal/quorum"
+	"lockstep/journal/volume"
 	"lockstep/protocol/batch"
 	"lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
 )
 
 // rig is one cluster of a test, over whatever journals it is given.
@@ -78,9 +85,7 @@ func (r *rig) start() {
 		o.Volumes = append(o.Volumes, broker.Volume{ID: core.ReplicaID(i + 1), Store: store, Dir: r.t.TempDir(), Host: "127.0.0.1", Port: int32(9092 + i)})
 	}
 	c, err := broker.Start(o)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	testenv.Must(r.t, err)
 	r.Cluster = c
 	r.t.Cleanup(func() {
 		if r.Cluster == c {
@@ -114,18 +119,52 @@ func (r *rig) describe() string {
 	return text
 }
 
+// answerTo calls an asynchronous method and waits for its reply.
+func answerTo[C any](method func(C, func(any)), command C) any {
+	answer := make(chan any, 1)
+	method(command, func(a any) { answer <- a })
+	return <-answer
+}
+
+// ask sends a command to a replica and waits for its reply.
+func ask(replica *node.Replica, build func(core.RequestID) partition.Command) any {
+	answer := make(chan any, 1)
+	replica.Ask(build, func(a any) { answer <- a })
+	return <-answer
+}
+
+// mustDo runs a command of the controller to its end.
+func mustDo[C any](t *testing.T, method func(C, func(any)), command C) {
+	t.Helper()
+	if done, ok := answerTo(method, command).(controller.Done); !ok || done.Code != 0 {
+		t.Fatalf("%+v: %+v", command, done)
+	}
+}
+
+// createTopic makes a topic and returns its first partition.
+func (r *rig) createTopic(c controller.CreateTopic) core.PartitionID {
+	r.t.Helper()
+	created, ok := answerTo(r.CreateTopic, c).(controller.CreatedTopic)
+	if !ok || created.Code != 0 {
+		r.t.Fatalf("create %s: %+v", c.Name, created)
+	}
+	return core.PartitionID{Topic: created.Topic.ID}
+}
+
 // create makes a topic of one partition on all brokers, led by one of them in a settled ISR.
 func (r *rig) create(name string) core.PartitionID {
 	r.t.Helper()
-	answer := make(chan any, 1)
-	r.CreateTopic(controller.CreateTopic{Name: name, Partitions: 1, Replication: int16(len(r.stores))}, func(a any) { answer <- a })
-	created, ok := (<-answer).(controller.CreatedTopic)
-	if !ok || created.Code != 0 {
-		r.t.Fatalf("create %s: %+v", name, created)
-	}
-	id := core.PartitionID{Topic: created.Topic.ID}
+	id := r.createTopic(controller.CreateTopic{Name: name, Partitions: 1, Replication: int16(len(r.stores))})
 	r.leader(id)
 	return id
+}
+
+// ordersRig starts brokers in memory with the topic orders, and returns its partition and leader.
+func ordersRig(t *testing.T, brokers int) (*rig, core.PartitionID, *node.Replica) {
+	t.Helper()
+	r := memoryRig(t, brokers)
+	id := r.create("orders")
+	return r, id, r.leader(id)
 }
 
 // leader waits until the newest leader serves.
@@ -195,6 +234,15 @@ func (r *rig) mustAck(replica *node.Replica, value string) core.Offset {
 	return ack.Base
 }
 
+// wantAck waits for the answer to a produce, which must be an ack.
+func (r *rig) wantAck(answer <-chan any) {
+	r.t.Helper()
+	a := <-answer
+	if _, ok := a.(partition.AckProduce); !ok {
+		r.t.Fatalf("got %+v, want an ack", a)
+	}
+}
+
 func records(value string) batch.Batch {
 	return batch.Build(batch.Batch{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}, []batch.Record{{Value: []byte(value)}})
 }
@@ -204,30 +252,67 @@ func (r *rig) values(replica *node.Replica) []string {
 	r.t.Helper()
 	var list []string
 	v := replica.View()
-	for at := v.LogStart; at < v.LEO; {
-		stored, err := replica.Read(at, v.LEO, 1<<20)
-		if err != nil || len(stored) == 0 {
-			r.t.Fatalf("read %d of %d: %v", at, v.LEO, err)
-		}
-		for _, s := range stored {
-			list = append(list, valuesOf(r.t, s.Bytes)...)
-			at = s.Last + 1
+	for _, b := range r.batches(replica, v.LogStart, v.LEO) {
+		for _, rec := range r.recordsOf(b) {
+			list = append(list, string(rec.Value))
 		}
 	}
 	return list
 }
 
-func valuesOf(t *testing.T, bytes []byte) (list []string) {
-	t.Helper()
-	b, _, err := batch.Parse(bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := b.Each(0, func(rec batch.Record) bool {
-		list = append(list, string(rec.Value))
-		return true
-	}); err != nil {
-		t.Fatal(err)
+// batches reads a range of a replica's log, in which no offset may be missing or repeated.
+func (r *rig) batches(replica *node.Replica, from, below core.Offset) (list []batch.Batch) {
+	r.t.Helper()
+	for at := from; at < below; {
+		stored, err := replica.Read(at, below, 1<<20)
+		if err != nil || len(stored) == 0 {
+			r.t.Fatalf("read %d of %d: %v", at, below, err)
+		}
+		for _, s := range stored {
+			if s.Base != at {
+				r.t.Fatalf("a batch begins at %d, want %d", s.Base, at)
+			}
+			b, _, err := batch.Parse(s.Bytes)
+			testenv.Must(r.t, err)
+			list, at = append(list, b), s.Last+1
+		}
 	}
 	return list
+}
+
+func (r *rig) recordsOf(b batch.Batch) (list []batch.Record) {
+	r.t.Helper()
+	testenv.Must(r.t, b.Each(0, func(rec batch.Record) bool {
+		list = append(list, rec)
+		return true
+	}))
+	return list
+}
+
+// startOnDisk starts one broker on a real volume in dir, with segments of 1 MiB.
+func (r *rig) startOnDisk(dir string, rebuild bool) *volume.Volume {
+	r.t.Helper()
+	var cluster atomic.Pointer[broker.Cluster]
+	v, err := volume.Open(volume.Options{Dir: dir, Cluster: "dc1", Broker: 1, SegmentBytes: 1 << 20, MemTableBytes: 1 << 20, Retention: -1, Reserve: 1, Spares: 1,
+		Rebuild: rebuild, OnSwitch: func(uint64) {
+			if c := cluster.Load(); c != nil {
+				c.Snapshot(1)
+			}
+		}})
+	testenv.Must(r.t, err)
+	r.t.Cleanup(v.Abandon)
+	q, err := quorum.Open([]quorum.Member{{ID: 1, Journal: v}}, quorum.Options{})
+	testenv.Must(r.t, err)
+	r.stores, r.control = []journal.Volume{v}, q
+	r.start()
+	cluster.Store(r.Cluster)
+	return v
+}
+
+// segments counts the segment files of the volume in dir.
+func segments(t *testing.T, dir string) int {
+	t.Helper()
+	names, err := fs.Glob(os.DirFS(filepath.Join(dir, "log")), "*.seg")
+	testenv.Must(t, err)
+	return len(names)
 }

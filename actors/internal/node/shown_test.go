@@ -42,16 +42,13 @@ func TestWhatConsumersSawSurvivesACrashOfEverything(t *testing.T) { // I14
 	r.start()
 	id := r.create("orders")
 	leader := r.leader(id)
-	re := r.register(id, 1)
-	r.eventually("the leader gates", func() bool { return r.vouched(id) })
+	re := r.gate(id)
 	acked := func(value string, at core.Offset) {
 		t.Helper()
 		waiting := r.send(leader, -1, value)
 		r.eventually("the record waits", func() bool { return leader.View().LEO == at+1 })
 		r.floor(id, re, at+1, int64(at)+1)
-		if _, ok := (<-waiting).(partition.AckProduce); !ok {
-			t.Fatalf("%s was not acknowledged", value)
-		}
+		r.wantAck(waiting)
 	}
 	acked("on disk in the ledger", 0)
 	r.eventually("it is shown", func() bool { return leader.View().HW == 1 })
@@ -77,9 +74,7 @@ func TestHWDoesNotGoBackWhenLeadersMove(t *testing.T) { // I14
 		leader := r.leader(id)
 		r.mustAck(leader, "x")
 		r.eventually("it is shown", func() bool { return leader.View().HW == core.Offset(i+1) })
-		raised := make(chan any, 1)
-		r.RaiseEpoch(controller.RaiseEpoch{ID: id, Bump: true}, func(a any) { raised <- a })
-		<-raised
+		r.raiseEpoch(id)
 		for {
 			v := leader.View()
 			if seen = max(seen, core.Offset(i+1)); v.IsLeader && v.HW < seen {
@@ -115,17 +110,12 @@ func TestATopicMadeAgainUnderItsIDHasCommittedNothing(t *testing.T) { // F34
 	r := memoryRig(t, 1)
 	id := core.PartitionID{Topic: core.TopicID{7}}
 	create := controller.CreateTopic{ID: id.Topic, Name: "orders", Partitions: 1, Replication: -1, Mirrored: true}
-	answer := make(chan any, 1)
-	r.CreateTopic(create, func(a any) { answer <- a })
-	<-answer
+	r.createTopic(create)
 	r.mustAck(r.leader(id), "of the first life")
-	r.DeleteTopic(controller.DeleteTopic{ID: id.Topic}, func(a any) { answer <- a })
-	<-answer
-	r.CreateTopic(create, func(a any) { answer <- a })
-	<-answer
+	mustDo(t, r.DeleteTopic, controller.DeleteTopic{ID: id.Topic})
+	r.createTopic(create)
 	leader := r.leader(id)
-	r.register(id, 1)
-	r.eventually("the leader gates", func() bool { return r.vouched(id) })
+	r.gate(id)
 	if _, ok := r.produce(leader, 1, "waits for a mirror").(partition.AckProduce); !ok {
 		t.Fatal("acks=1 was refused")
 	}
@@ -137,13 +127,10 @@ func TestATopicMadeAgainUnderItsIDHasCommittedNothing(t *testing.T) { // F34
 
 // Where the loss of committed records was accepted, others come to stand at their offsets.
 func TestAfterAnAcceptedLossTheOldHWCommitsNothing(t *testing.T) { // R12
-	r := memoryRig(t, 1)
-	id := r.create("orders")
-	leader := r.leader(id)
+	r, id, leader := ordersRig(t, 1)
 	r.mustAck(leader, "left")
 	r.Brokers()[0].Control().Watermarks(id).Acked.Raise(9) // by a leader whose log is gone
-	r.register(id, 1)
-	r.eventually("the leader gates", func() bool { return r.vouched(id) })
+	r.gate(id)
 	for range 3 {
 		r.raised(id)
 		if _, ok := r.produce(r.leader(id), 1, "waits for a mirror").(partition.AckProduce); !ok {
@@ -155,12 +142,16 @@ func TestAfterAnAcceptedLossTheOldHWCommitsNothing(t *testing.T) { // R12
 	}
 }
 
-func (r *rig) raised(id core.PartitionID) {
+func (r *rig) raiseEpoch(id core.PartitionID) {
 	r.t.Helper()
-	answer := make(chan any, 1)
-	r.RaiseEpoch(controller.RaiseEpoch{ID: id, Bump: true}, func(a any) { answer <- a })
-	if a, ok := (<-answer).(controller.EpochRaised); !ok || a.Code != 0 {
+	if a, ok := answerTo(r.RaiseEpoch, controller.RaiseEpoch{ID: id, Bump: true}).(controller.EpochRaised); !ok || a.Code != 0 {
 		r.t.Fatalf("%+v", a)
 	}
+}
+
+// raised also waits until the leader serves in the new epoch.
+func (r *rig) raised(id core.PartitionID) {
+	r.t.Helper()
+	r.raiseEpoch(id)
 	r.leader(id)
 }

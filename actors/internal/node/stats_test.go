@@ -32,9 +32,7 @@ func TestAnAckIsTimedFromItsAppendToEachThingItWaitsFor(t *testing.T) {
 }
 
 func TestISRChangesAndElectionsAreCounted(t *testing.T) {
-	r := memoryRig(t, 3)
-	id := r.create("orders")
-	leader := r.leader(id)
+	r, id, leader := ordersRig(t, 3)
 	before := r.Elections()
 	r.command(r.StopBroker, leader.Broker())
 	r.eventually("a shrink and a new leader", func() bool {

@@ -28,9 +28,7 @@ func TestFollowersCatchUpWithinTheThrottle(t *testing.T) {
 		{"the follower's", "follower.replication.throttled.rate", "follower.replication.throttled.replicas", func(leader core.ReplicaID) core.ReplicaID { return 3 - leader }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := memoryRig(t, 2)
-			id := r.create("orders")
-			leader := r.leader(id)
+			r, id, leader := ordersRig(t, 2)
 			other := 3 - leader.Broker()
 			r.command(r.StopBroker, other)
 			const each, many = 10_000, 60
@@ -42,8 +40,8 @@ func TestFollowersCatchUpWithinTheThrottle(t *testing.T) {
 				}
 			}
 			const rate = 100_000
-			r.alterBroker(controller.AlterBroker{Broker: c.of(leader.Broker()), Set: map[string]string{c.rate: fmt.Sprint(rate)}})
-			r.alterTopic(controller.AlterTopic{ID: id.Topic, Set: map[string]string{c.replicas: fmt.Sprintf("7:1,0:%d", c.of(leader.Broker()))}})
+			mustDo(t, r.AlterBroker, controller.AlterBroker{Broker: c.of(leader.Broker()), Set: map[string]string{c.rate: fmt.Sprint(rate)}})
+			mustDo(t, r.AlterTopic, controller.AlterTopic{ID: id.Topic, Set: map[string]string{c.replicas: fmt.Sprintf("7:1,0:%d", c.of(leader.Broker()))}})
 			begun := time.Now()
 			r.command(r.StartBroker, other)
 			var back *node.Replica
@@ -60,30 +58,12 @@ func TestFollowersCatchUpWithinTheThrottle(t *testing.T) {
 			if slices.Contains(r.isr(id), other) {
 				t.Error("a throttled follower is in sync at once")
 			}
-			r.alterBroker(controller.AlterBroker{Broker: c.of(leader.Broker()), Delete: []string{c.rate}})
+			mustDo(t, r.AlterBroker, controller.AlterBroker{Broker: c.of(leader.Broker()), Delete: []string{c.rate}})
 			r.eventually("the follower has everything", func() bool { return back.View().LEO == many })
 			r.eventually("and is in sync", func() bool { return slices.Contains(r.isr(id), other) })
-			r.alterBroker(controller.AlterBroker{Broker: c.of(leader.Broker()), Set: map[string]string{c.rate: "0"}})
+			mustDo(t, r.AlterBroker, controller.AlterBroker{Broker: c.of(leader.Broker()), Set: map[string]string{c.rate: "0"}})
 			r.mustAck(leader, "in sync")
 		})
-	}
-}
-
-func (r *rig) alterBroker(c controller.AlterBroker) {
-	r.t.Helper()
-	answer := make(chan any, 1)
-	r.AlterBroker(c, func(a any) { answer <- a })
-	if d, ok := (<-answer).(controller.Done); !ok || d.Code != 0 {
-		r.t.Fatalf("%+v: %+v", c, d)
-	}
-}
-
-func (r *rig) alterTopic(c controller.AlterTopic) {
-	r.t.Helper()
-	answer := make(chan any, 1)
-	r.AlterTopic(c, func(a any) { answer <- a })
-	if d, ok := (<-answer).(controller.Done); !ok || d.Code != 0 {
-		r.t.Fatalf("%+v: %+v", c, d)
 	}
 }
 
@@ -101,10 +81,10 @@ func TestThrottledPartitionsShareOneBudget(t *testing.T) {
 			r.command(r.StopBroker, 2)
 			for _, id := range ids {
 				r.mustAck(r.leader(id), strings.Repeat("x", size))
-				r.alterTopic(controller.AlterTopic{ID: id.Topic, Set: map[string]string{side + ".replication.throttled.replicas": "*"}})
+				mustDo(t, r.AlterTopic, controller.AlterTopic{ID: id.Topic, Set: map[string]string{side + ".replication.throttled.replicas": "*"}})
 			}
 			const rate = 3 * size
-			r.alterBroker(controller.AlterBroker{Broker: core.NoReplica, Set: map[string]string{side + ".replication.throttled.rate": fmt.Sprint(rate)}})
+			mustDo(t, r.AlterBroker, controller.AlterBroker{Broker: core.NoReplica, Set: map[string]string{side + ".replication.throttled.rate": fmt.Sprint(rate)}})
 			r.settled()
 			start := time.Now()
 			r.command(r.StartBroker, 2)
