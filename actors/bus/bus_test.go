@@ -112,11 +112,7 @@ func TestABigSetOfFloorsTravelsInSmallMessages(t *testing.T) {
 	const partitions = 3*floorsPerMessage + 100
 	w := newWorld(t)
 	src, dst := w.pair(time.Hour)
-	watcher, err := nats.Connect(src.URL())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer watcher.Close()
+	watcher := outsider(t, src)
 	var mu sync.Mutex
 	largest := 0
 	if _, err := watcher.Subscribe(">", func(m *nats.Msg) { mu.Lock(); largest = max(largest, len(m.Data)); mu.Unlock() }); err != nil {
@@ -150,11 +146,7 @@ func TestGarbageIsCountedAndDropped(t *testing.T) {
 	src, dst := w.pair(time.Hour)
 	dst.PublishFloor(id(1), floorAt(1, 1))
 	w.await("the floor", func() bool { return len(w.floors) >= 1 })
-	liar, err := nats.Connect(src.URL())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer liar.Close()
+	liar := outsider(t, src)
 	nameless := messages.EncodeBus(&messages.ReplicaFloors{DestinationCluster: "a.b.*", MirrorName: "dr", Topics: []messages.ReplicaFloorsTopic{{Partitions: []messages.ReplicaFloorsPartition{{Floor: 1 << 60}}}}})
 	whole := messages.EncodeBus(&messages.ReplicaFloors{DestinationCluster: "dst", MirrorName: "dr", Topics: []messages.ReplicaFloorsTopic{{Partitions: []messages.ReplicaFloorsPartition{{Floor: 1 << 60}}}}})
 	rubbish := [][]byte{nil, {1}, []byte("hello"), {0x7f, 0xff, 0, 0}, {1, 44, 0, 9}, whole[:len(whole)/2], append(whole[:4:4], 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff), nameless}
@@ -187,11 +179,7 @@ func TestASlowConsumerCatchesUp(t *testing.T) {
 	src, dst := w.pair(300 * time.Millisecond)
 	block := make(chan struct{})
 	w.change(func() { w.block = block })
-	flood, err := nats.Connect(src.URL())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer flood.Close()
+	flood := outsider(t, src)
 	noise := messages.EncodeBus(&messages.ReplicaFloors{DestinationCluster: "other", MirrorName: "x",
 		Topics: []messages.ReplicaFloorsTopic{{TopicId: core.TopicID{1}, Partitions: []messages.ReplicaFloorsPartition{{Partition: 1}}}}})
 	for range 3 * pendingMessages {

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core"
@@ -148,11 +147,7 @@ func TestWithAnAuthorizerCommandsAreForTheKafkaPort(t *testing.T) {
 func TestOnlyRegistrationsAreServedOverTheBus(t *testing.T) {
 	w := newWorld(t)
 	src, _ := w.pair(time.Hour)
-	nc, err := nats.Connect(src.URL())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer nc.Close()
+	nc := outsider(t, src)
 	m, err := nc.Request(controlSubject("src"), messages.EncodeBus(&messages.ControlRequest{SourceCluster: "src", DestinationCluster: "dst", ApiKey: messages.KeyCreateTopics, ApiVersion: 5}), 5*time.Second)
 	if err != nil {
 		t.Fatal(err)

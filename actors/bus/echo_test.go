@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/testkit/testenv"
 )
 
 // slowSource pauses after composing evidence, as a round over many partitions does.
@@ -29,7 +30,7 @@ func TestEvidenceNeverEchoesAFloorSentAfterIt(t *testing.T) {
 	w := newWorld(t)
 	source := slowSource{w, make(chan int64, 1), make(chan struct{})}
 	src, err := Open(Options{Cluster: "src", Listen: "127.0.0.1:0", Lease: time.Hour, Source: source, Home: w, Ask: w.ask, Log: slog.New(slog.DiscardHandler)})
-	must(t, err)
+	testenv.Must(t, err)
 	t.Cleanup(src.Close)
 	dst := w.open("dst", "127.0.0.1:0", time.Hour)
 	t.Cleanup(dst.Close)

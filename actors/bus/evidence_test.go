@@ -4,8 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/messages"
@@ -47,11 +45,7 @@ func TestAnEchoOfAnotherProcessProvesNoContact(t *testing.T) {
 	src, dst := w.pair(time.Hour)
 	dst.PublishFloor(id(1), floorAt(1, 100))
 	w.await("the floor", func() bool { return len(w.floors) >= 1 })
-	nc, err := nats.Connect(src.URL())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer nc.Close()
+	nc := outsider(t, src)
 	say := func(sender [16]byte, mono int64, from, to string) {
 		m := &messages.GateEvidence{SourceCluster: from, DestinationCluster: to, MirrorName: "dr", Sender: sender, SentMono: mono,
 			Topics: []messages.GateEvidenceTopic{{TopicId: id(1).Topic, Partitions: []messages.GateEvidencePartition{{Partition: 1, Evidence: gating(90, 100, false)[0].Body}, {Partition: 2, Evidence: gating(90, 100, false)[0].Body}}}}}

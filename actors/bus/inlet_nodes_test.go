@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
 )
 
 // sourceNode leads the partition with its own number. Node 1 is the controller.
@@ -28,7 +29,7 @@ func openSourceNode(t *testing.T, number int32, o Options) *sourceNode {
 	o.Cluster, o.Lease, o.Source, o.Home, o.Log = "src", time.Hour, n, n.world, slog.New(slog.DiscardHandler)
 	var err error
 	n.bus, err = Open(o)
-	must(t, err)
+	testenv.Must(t, err)
 	t.Cleanup(n.bus.Close)
 	return n
 }
@@ -41,7 +42,7 @@ func TestNodesOnOneServerHandleEachMessageOnce(t *testing.T) {
 	dst.Register(register(0))
 	w.awaitRegistered()
 	_, err := dst.exchange(t.Context(), dst.outlet("dr").awaitLink(t.Context()), registerRequest("dr")) // as an older destination
-	must(t, err)
+	testenv.Must(t, err)
 	for i, n := range nodes {
 		dst.Placed("dr", id(i), 1, true)
 		dst.PublishFloor(id(i), floorAt(1, 100))
@@ -96,7 +97,7 @@ func TestEachDestinationNodeKeepsItsGrant(t *testing.T) {
 	var issued []grant
 	for _, peer.Node = range []core.ReplicaID{1, 2, 1} {
 		g, err := table.issue("src", peer, "", now)
-		must(t, err)
+		testenv.Must(t, err)
 		issued = append(issued, g)
 	}
 	for i, want := range []bool{false, true, true} {

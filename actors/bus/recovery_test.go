@@ -18,6 +18,7 @@ import (
 	"lockstep/protocol/properties"
 	"lockstep/testkit/authority"
 	"lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
 )
 
 func externalServer(t *testing.T, configure func(*server.Options)) *server.Server {
@@ -26,7 +27,7 @@ func externalServer(t *testing.T, configure func(*server.Options)) *server.Serve
 		configure(o)
 	}
 	s, err := server.NewServer(o)
-	must(t, err)
+	testenv.Must(t, err)
 	s.Start()
 	t.Cleanup(s.Shutdown)
 	if !s.ReadyForConnections(10 * time.Second) {
@@ -86,7 +87,7 @@ func TestLinkRecoversFromErrorsThatStopTheClient(t *testing.T) {
 
 	// The server answers an overlong subject with an error, and the client closes for good.
 	nc := p.src.Load().inlet.link.conn.(*natsConn).conn.Load()
-	must(t, nc.Publish(strings.Repeat("x", 8192), nil))
+	testenv.Must(t, nc.Publish(strings.Repeat("x", 8192), nil))
 	eventually.True(t, "the client has given up", nc.IsClosed)
 	p.carries(2)
 }
@@ -94,31 +95,31 @@ func TestLinkRecoversFromErrorsThatStopTheClient(t *testing.T) {
 func TestExternalServerWithClientCertificatesAndACredsFile(t *testing.T) {
 	t.Parallel()
 	key := func(pair nkeys.KeyPair, err error) (nkeys.KeyPair, string) {
-		must(t, err)
+		testenv.Must(t, err)
 		public, err := pair.PublicKey()
-		must(t, err)
+		testenv.Must(t, err)
 		return pair, public
 	}
 	operator, operatorID := key(nkeys.CreateOperator())
 	account, accountID := key(nkeys.CreateAccount())
 	user, userID := key(nkeys.CreateUser())
 	accountJWT, err := jwt.NewAccountClaims(accountID).Encode(operator)
-	must(t, err)
+	testenv.Must(t, err)
 	claims := jwt.NewUserClaims(userID)
 	claims.Pub.Allow.Add("lockstep.v1.>") // as docs/network.md states
 	claims.Sub.Allow.Add("lockstep.v1.>")
 	userJWT, err := claims.Encode(account)
-	must(t, err)
+	testenv.Must(t, err)
 	seed, err := user.Seed()
-	must(t, err)
+	testenv.Must(t, err)
 	creds, err := jwt.FormatUserConfig(userJWT, seed)
-	must(t, err)
+	testenv.Must(t, err)
 
 	ca := authority.New(t, "nats")
 	issued := ca.Issue(pkix.Name{CommonName: "site"}, nil)
 	shared := externalServer(t, func(o *server.Options) {
 		o.TrustedKeys, o.AccountResolver = []string{operatorID}, &server.MemAccResolver{}
-		must(t, o.AccountResolver.Store(accountID, accountJWT))
+		testenv.Must(t, o.AccountResolver.Store(accountID, accountJWT))
 		o.TLSConfig = &tls.Config{Certificates: []tls.Certificate{issued.Pair(t)}, ClientCAs: ca.Pool(), ClientAuth: tls.RequireAndVerifyClientCert}
 	})
 	login := properties.NATS{CAFile: ca.File("ca", ca.PEM), CertFile: ca.File("cert", issued.Chain), KeyFile: ca.File("key", issued.Key), CredsFile: ca.File("creds", string(creds))}

@@ -13,6 +13,7 @@ import (
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
 )
 
 func registerRequest(mirror string) *messages.ControlRequest {
@@ -92,10 +93,10 @@ func TestReplayedStaleAndForeignCommandsAreRefused(t *testing.T) {
 		c.Nonce, c.Process, c.DeadlineNs = [16]byte{byte(i)}, src.sender, int64(src.clock()+nonceLifetime)
 		step.change(c)
 		raw, err := l.conn.Request(t.Context(), l.route.upSubject(), l.route.sign(kindRequest, messages.EncodeBus(c)))
-		must(t, err)
+		testenv.Must(t, err)
 		raw, _ = l.route.verify(kindResponse, raw)
 		msg, err := messages.DecodeBus(raw)
-		must(t, err)
+		testenv.Must(t, err)
 		p.change(func() {
 			if got := text(msg.(*messages.ControlAnswer).ErrorMessage); !strings.Contains(got, step.refusal) || len(p.requests) != 1 {
 				t.Errorf("%s: %d commands ran, refused with %q", step.name, len(p.requests), got)
@@ -106,12 +107,12 @@ func TestReplayedStaleAndForeignCommandsAreRefused(t *testing.T) {
 
 func TestNoncesOutliveTheirDeadlines(t *testing.T) {
 	var s nonces
-	must(t, s.add([16]byte{1}, 0))
-	must(t, s.add([16]byte{2}, nonceLifetime-1))
+	testenv.Must(t, s.add([16]byte{1}, 0))
+	testenv.Must(t, s.add([16]byte{2}, nonceLifetime-1))
 	if s.add([16]byte{2}, 2*nonceLifetime-2) == nil {
 		t.Error("a nonce was forgotten within its lifetime")
 	}
-	must(t, s.add([16]byte{2}, 4*nonceLifetime))
+	testenv.Must(t, s.add([16]byte{2}, 4*nonceLifetime))
 }
 
 // cannedConn responds to every request by itself.

@@ -17,16 +17,10 @@ import (
 	"lockstep/actors/core"
 	"lockstep/protocol/messages"
 	"lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
 )
 
 var rightPeer = Peer{Key: core.MirrorKey{Cluster: "dst", Mirror: "dr"}, Principal: "User:mirror"}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // securedPair is a source that requires grants and a destination that asks for them.
 type securedPair struct {
@@ -53,7 +47,7 @@ func newSecuredPair(t *testing.T, source Options, config map[string]string) *sec
 func (w *world) openWith(o Options) *Bus {
 	o.Lease, o.Source, o.Home, o.Log = time.Hour, w, w, slog.New(slog.DiscardHandler)
 	b, err := Open(o)
-	must(w.t, err)
+	testenv.Must(w.t, err)
 	w.t.Cleanup(b.Close)
 	return b
 }
@@ -95,7 +89,7 @@ func TestAFloorCountsOnlyForTheMirrorThatSignedIt(t *testing.T) {
 	src := p.src.Load()
 	issue := func(peer Peer) grant {
 		g, err := src.grants.issue("src", peer, "", time.Now())
-		must(t, err)
+		testenv.Must(t, err)
 		return g
 	}
 	right := src.grants.ofMirror(rightPeer.Key, time.Now())[0]
@@ -108,7 +102,7 @@ func TestAFloorCountsOnlyForTheMirrorThatSignedIt(t *testing.T) {
 	notice := messages.EncodeBus(&messages.ReleasedNotice{SourceCluster: "src", DestinationCluster: "dst", MirrorName: "dr", ReleaseNumber: 9})
 
 	nc, err := nats.Connect(shared.ClientURL())
-	must(t, err)
+	testenv.Must(t, err)
 	defer nc.Close()
 	denied := func() int64 { return src.Counts().Denied + p.dst.Counts().Denied }
 	for name, message := range map[string]*nats.Msg{
@@ -125,7 +119,7 @@ func TestAFloorCountsOnlyForTheMirrorThatSignedIt(t *testing.T) {
 		"a wrongly signed notice":  {Subject: right.downSubject(), Data: otherMirror.sign(kindEvidence, notice)},
 	} {
 		before := denied()
-		must(t, nc.PublishMsg(message))
+		testenv.Must(t, nc.PublishMsg(message))
 		eventually.True(t, name+" is denied", func() bool { return denied() > before })
 	}
 	p.change(func() {
@@ -133,7 +127,7 @@ func TestAFloorCountsOnlyForTheMirrorThatSignedIt(t *testing.T) {
 			t.Errorf("denied messages had an effect: floors %v, commands %v", p.newest, p.told)
 		}
 	})
-	must(t, nc.Publish(right.upSubject(), right.sign(kindFloors, floors)))
+	testenv.Must(t, nc.Publish(right.upSubject(), right.sign(kindFloors, floors)))
 	p.await("the same floor, properly signed", func() bool { return p.newest[id(2)].Floor == 99 })
 }
 
@@ -158,7 +152,7 @@ func TestGrantsAreRenewedReplacedAndBounded(t *testing.T) {
 	now := time.Now()
 	issue := func(peer Peer, renew string) grant {
 		g, err := table.issue("src", peer, renew, now)
-		must(t, err)
+		testenv.Must(t, err)
 		return g
 	}
 	valid := func(g grant) bool { _, ok := table.find(g.id, now); return ok }
@@ -191,7 +185,7 @@ func TestAdvertisedCredentialsGoOnlyIntoGrants(t *testing.T) {
 	const url = "nats://mirror:hunter2@127.0.0.1:4222"
 	b := newWorld(t).openWith(Options{Cluster: "src", Listen: "127.0.0.1:0", Advertise: url})
 	granted, err := b.Grant(rightPeer, "", "")
-	must(t, err)
+	testenv.Must(t, err)
 	malformed := b.CheckLink(t.Context(), facts.Source{Cluster: "src", NATSURL: "nats://mirror:hunter2@[bad"})
 	if shown := fmt.Sprint(b.URL(), b.AnonymousURL(), malformed); strings.Contains(shown, "hunter2") || malformed.Err == nil || granted.Url != url {
 		t.Errorf("shown %s, granted %s", shown, granted.Url)

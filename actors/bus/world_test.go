@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core"
@@ -17,6 +18,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/messages"
 	"lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
 )
 
 // world stands for both clusters beside the bus: what reached the source, what reached the destination.
@@ -68,16 +70,10 @@ func (w *world) change(f func()) {
 
 func (w *world) await(what string, ok func() bool) {
 	w.t.Helper()
-	deadline := time.Now().Add(8 * time.Second)
-	timer := time.AfterFunc(8*time.Second, func() { w.change(func() {}) })
-	defer timer.Stop()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for !ok() {
-		if !time.Now().Before(deadline) {
-			w.t.Fatalf("timed out: %s; %d floors, %d requests, told %v", what, len(w.floors), len(w.requests), w.told)
-		}
-		w.news.Wait()
+	if !eventually.Signalled(w.news, 8*time.Second, ok) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.t.Fatalf("timed out: %s; %d floors, %d requests, told %v", what, len(w.floors), len(w.requests), w.told)
 	}
 }
 
@@ -176,6 +172,15 @@ func (w *world) link(src, dst *Bus) {
 	if err := l.conn.(*natsConn).conn.Load().FlushTimeout(8 * time.Second); err != nil {
 		w.t.Fatal("the subscription does not reach the server: ", err)
 	}
+}
+
+// outsider connects to the NATS of a bus as a third party.
+func outsider(t *testing.T, b *Bus) *nats.Conn {
+	t.Helper()
+	conn, err := nats.Connect(b.URL())
+	testenv.Must(t, err)
+	t.Cleanup(conn.Close)
+	return conn
 }
 
 func id(i int) core.PartitionID { return core.PartitionID{Topic: core.TopicID{9}, Index: int32(i)} }

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"lockstep/testkit/testenv"
 )
 
 func TestEveryMirrorSettingIsDocumented(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/mirror-settings.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	for _, name := range slices.Concat(ofFetching, ofMirror) {
 		if !strings.Contains(string(page), "`"+name+"`") {
 			t.Errorf("add %s to docs/reference/mirror-settings.md", name)

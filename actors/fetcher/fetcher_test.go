@@ -62,9 +62,7 @@ func TestAFailureAtHomeIsReportedAndPassesBy(t *testing.T) {
 	r.home.change(func() { l.broken = shell.Failed{Code: perr.KafkaStorageError, Text: "volume full"} })
 	r.peer.produce(0, 2, true)
 	r.mirror(1, mirror.FetchAsync)
-	r.home.await(t, "the failure", func() bool {
-		return toldOf(r.home, func(c mirror.ReportFailure) bool { return c.Code == perr.KafkaStorageError && c.Text != "" })
-	})
+	awaitTold(r, "the failure", func(c mirror.ReportFailure) bool { return c.Code == perr.KafkaStorageError && c.Text != "" })
 	r.home.change(func() { l.broken = nil })
 	r.upTo(0, 2)
 }
@@ -93,39 +91,25 @@ func TestEverySourceEpochBeginsWithADivergenceCheck(t *testing.T) {
 // R2, F52: the source deleted further than we had read. Data goes on behind the gap, and the mirror hears that
 // what was promised of the old data is void.
 func TestBehindTheSourcesLogStartTheMirrorHearsOfAReset(t *testing.T) {
-	r := newRig(t, 1, nil)
-	r.home.add(r.id(0), 1)
-	r.peer.produce(0, 3, true)
-	r.mirror(1, mirror.FetchAsync)
-	r.upTo(0, 3)
+	r, _ := mirroring(t, 3, mirror.FetchAsync)
 	r.peer.change(func() {
 		l := r.peer.logs[0]
 		l.batches, l.start, l.hw = nil, 10, 10
 	})
 	r.peer.produce(0, 2, true)
 	r.upTo(0, 12)
-	r.home.await(t, "a reset", func() bool {
-		return toldOf(r.home, func(c mirror.ReportReset) bool { return c.ID == r.id(0) && c.Session == 1 && c.Text == "a gap" })
-	})
+	awaitTold(r, "a reset", func(c mirror.ReportReset) bool { return c.ID == r.id(0) && c.Session == 1 && c.Text == "a gap" })
 }
 
 // An election that loses nothing must be noticed as well: floors of the old epoch count for nothing there.
 func TestACleanElectionWithoutDivergenceIsAdopted(t *testing.T) {
-	r := newRig(t, 1, nil)
-	l := r.home.add(r.id(0), 1)
-	r.peer.produce(0, 3, true)
-	r.mirror(1, mirror.FetchSync)
-	r.upTo(0, 3)
+	r, l := mirroring(t, 3, mirror.FetchSync)
 	r.peer.change(func() { r.peer.logs[0].epoch = 2 })
 	r.home.await(t, "adoption of epoch 2", func() bool { return l.adopted == 2 })
 }
 
 func TestALateAnswerOfAnOldSessionIsNotHandedOn(t *testing.T) {
-	r := newRig(t, 1, nil)
-	l := r.home.add(r.id(0), 1)
-	r.peer.produce(0, 1, true)
-	r.mirror(1, mirror.FetchAsync)
-	r.upTo(0, 1)
+	r, l := mirroring(t, 1, mirror.FetchAsync)
 	// The source answers, and while the answer is on its way a new session begins.
 	r.peer.change(func() {
 		fired := false
@@ -161,15 +145,11 @@ func TestARefusedSyncFetchKeepsDataFlowing(t *testing.T) {
 			r.peer.produce(0, 2, true)
 			r.mirror(1, mirror.FetchSync)
 			r.upTo(0, 2)
-			r.home.await(t, "the refusal is reported", func() bool {
-				return toldOf(r.home, func(c mirror.ReportFailure) bool {
-					return c.Code == code && c.Session == 1 && c.Asked > 0 && c.Text == "the source returned: "+code.Message()
-				})
+			awaitTold(r, "the refusal is reported", func(c mirror.ReportFailure) bool {
+				return c.Code == code && c.Session == 1 && c.Asked > 0 && c.Text == "the source returned: "+code.Message()
 			})
 			if code == perr.InvalidSyncRegistration {
-				r.home.await(t, "the release number is reported", func() bool {
-					return toldOf(r.home, func(c mirror.ReportReleased) bool { return c.Number == 4 && c.Topics[0] == r.peer.topic })
-				})
+				awaitTold(r, "the release number is reported", func(c mirror.ReportReleased) bool { return c.Number == 4 && c.Topics[0] == r.peer.topic })
 			}
 			r.peer.produce(0, 2, true)
 			r.upTo(0, 4)
@@ -181,9 +161,7 @@ func TestARefusedSyncFetchKeepsDataFlowing(t *testing.T) {
 			r.peer.change(func() { r.peer.logs[0].refuse = 0 })
 			r.peer.produce(0, 2, false) // above HW: only a sync fetch sees it
 			r.upTo(0, 6)
-			r.home.await(t, "an answered sync fetch ends the refusal", func() bool {
-				return toldOf(r.home, func(c mirror.ReportProgress) bool { return c.Sync && c.LEO == 6 })
-			})
+			awaitTold(r, "an answered sync fetch ends the refusal", func(c mirror.ReportProgress) bool { return c.Sync && c.LEO == 6 })
 		})
 	}
 }
@@ -242,9 +220,7 @@ func TestADivergedPartitionWaitsForANewSession(t *testing.T) {
 	r.upTo(0, 5)
 	r.home.change(func() { l.diverge = true })
 	r.peer.change(func() { r.peer.logs[0].cut(0, 2) })
-	r.home.await(t, "DIVERGED is reported", func() bool {
-		return toldOf(r.home, func(c mirror.ReportDiverged) bool { return c.ID == r.id(0) && c.Text != "" })
-	})
+	awaitTold(r, "DIVERGED is reported", func(c mirror.ReportDiverged) bool { return c.ID == r.id(0) && c.Text != "" })
 	r.peer.produce(1, 1, false)
 	r.upTo(1, 1)
 	r.home.change(func() { l.diverge, l.session = false, 2 })
@@ -255,11 +231,7 @@ func TestADivergedPartitionWaitsForANewSession(t *testing.T) {
 }
 
 func TestANewLeaderAtHomeIsAlignedWithoutData(t *testing.T) {
-	r := newRig(t, 1, nil)
-	l := r.home.add(r.id(0), 1)
-	r.peer.produce(0, 2, true)
-	r.mirror(1, mirror.FetchSync)
-	r.upTo(0, 2)
+	r, l := mirroring(t, 2, mirror.FetchSync)
 	r.home.change(func() { l.epoch, l.adopted = l.epoch+1, core.NoEpoch })
 	r.home.await(t, "the new leader adopts", func() bool { return l.adopted == 1 })
 }
@@ -273,10 +245,8 @@ func TestProgressCountsFreshnessFromSending(t *testing.T) {
 	parked := 60 * time.Millisecond
 	time.AfterFunc(parked, func() { r.peer.produce(0, 2, true) })
 	r.upTo(0, 2)
-	r.home.await(t, "progress", func() bool {
-		return toldOf(r.home, func(c mirror.ReportProgress) bool {
-			return c.LEO == 2 && c.SourceHW == 2 && c.Adopted == 1 && c.SourceEpoch == 1 && c.MinISR == 2 && c.ISRSize == 2 && c.Asked <= before
-		})
+	awaitTold(r, "progress", func(c mirror.ReportProgress) bool {
+		return c.LEO == 2 && c.SourceHW == 2 && c.Adopted == 1 && c.SourceEpoch == 1 && c.MinISR == 2 && c.ISRSize == 2 && c.Asked <= before
 	})
 }
 

@@ -7,23 +7,18 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/eventually"
 )
 
 func TestASourceTopicThatIsGoneIsReported(t *testing.T) {
-	r := newRig(t, 1, nil)
-	r.home.add(r.id(0), 1)
-	r.peer.produce(0, 1, true)
-	r.mirror(1, mirror.FetchAsync)
-	r.upTo(0, 1)
+	r, _ := mirroring(t, 1, mirror.FetchAsync)
 	r.peer.change(func() {
 		r.peer.gone = true
 		r.peer.script = func(_ peerFetch, p *messages.FetchResponsePartition) {
 			p.ErrorCode, p.Records = int16(perr.UnknownTopicId), nil
 		}
 	})
-	r.home.await(t, "gone is reported", func() bool {
-		return toldOf(r.home, func(c mirror.ReportSourceTopicGone) bool { return c.Topic == r.peer.topic })
-	})
+	awaitTold(r, "gone is reported", func(c mirror.ReportSourceTopicGone) bool { return c.Topic == r.peer.topic })
 }
 
 // TestOneBrokerThatLagsOrphansNothing: a broker that does not know the topic (yet, or still) was believed, and the copy
@@ -73,14 +68,9 @@ func TestOneBrokerThatLagsOrphansNothing(t *testing.T) {
 // awaitAsked waits until metadata of the topic has been asked for n more times.
 func (p *peer) awaitAsked(n int) {
 	p.t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
-	timer := time.AfterFunc(10*time.Second, func() { p.change(func() {}) })
-	defer timer.Stop()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for want := p.asked + n; p.asked < want; p.moved.Wait() {
-		if !time.Now().Before(deadline) {
-			p.t.Fatalf("asked for the topic %d times, want %d", p.asked, want)
-		}
+	var want int
+	p.change(func() { want = p.asked + n })
+	if !eventually.Signalled(p.moved, 10*time.Second, func() bool { return p.asked >= want }) {
+		p.t.Fatalf("the topic was not asked for %d more times", n)
 	}
 }

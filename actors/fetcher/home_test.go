@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/partition"
 	"lockstep/protocol/batch"
+	"lockstep/testkit/eventually"
 )
 
 // home is a destination cluster without brokers: each partition is a log that keeps the rules the fetcher
@@ -275,16 +276,10 @@ func (h *home) change(f func()) {
 // await waits until ok holds, looking again whenever something happens.
 func (h *home) await(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(5 * time.Second)
-	timer := time.AfterFunc(5*time.Second, func() { h.change(func() {}) })
-	defer timer.Stop()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for !ok() {
-		if !time.Now().Before(deadline) {
-			t.Fatalf("timed out: %s; told %d commands, last %+v", what, len(h.told), lastOf(h.told))
-		}
-		h.news.Wait()
+	if !eventually.Signalled(h.news, 5*time.Second, ok) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		t.Fatalf("timed out: %s; told %d commands, last %+v", what, len(h.told), lastOf(h.told))
 	}
 }
 
@@ -305,6 +300,12 @@ func toldOf[C mirror.Command](h *home, ok func(C) bool) bool {
 	return false
 }
 
+// awaitTold waits until a command of type C for which ok holds has come.
+func awaitTold[C mirror.Command](r *rig, what string, ok func(C) bool) {
+	r.Helper()
+	r.home.await(r.T, what, func() bool { return toldOf(r.home, ok) })
+}
+
 // rig is a peer, a home and the fetchers between them.
 type rig struct {
 	*testing.T
@@ -323,6 +324,17 @@ func newRig(t *testing.T, partitions int, links Links) *rig {
 		"bootstrap.servers": p.addr(), "fetch.wait.max.ms": "300", "fetch.backoff.ms": "20", "request.timeout.ms": "2000",
 		"metadata.refresh.interval.ms": "1000",
 	}}
+}
+
+// mirroring starts a rig whose only partition has copied n committed records in session 1, and returns its log at home.
+func mirroring(t *testing.T, n int, mode mirror.FetchMode) (*rig, *homeLog) {
+	t.Helper()
+	r := newRig(t, 1, nil)
+	l := r.home.add(r.id(0), 1)
+	r.peer.produce(0, n, true)
+	r.mirror(1, mode)
+	r.upTo(0, core.Offset(n))
+	return r, l
 }
 
 func (r *rig) id(i int) core.PartitionID {

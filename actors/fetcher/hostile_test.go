@@ -85,10 +85,8 @@ func TestBatchesThatDoNotFitAreDropped(t *testing.T) {
 					}
 				}
 			})
-			r.home.await(t, "the corruption is reported", func() bool {
-				return toldOf(r.home, func(c mirror.ReportFailure) bool {
-					return c.ID == r.id(0) && c.Code == perr.CorruptMessage && c.Text != ""
-				})
+			awaitTold(r, "the corruption is reported", func(c mirror.ReportFailure) bool {
+				return c.ID == r.id(0) && c.Code == perr.CorruptMessage && c.Text != ""
 			})
 			r.peer.produce(1, 3, true) // the other partition goes on
 			r.upTo(1, 3)
@@ -177,9 +175,7 @@ func TestAnotherClusterBehindTheAddressIsRefused(t *testing.T) {
 	r.config["source.cluster.id"] = "elsewhere"
 	r.peer.produce(0, 2, true)
 	r.mirror(1, mirror.FetchAsync)
-	r.home.await(t, "the refusal is reported", func() bool {
-		return toldOf(r.home, func(c mirror.ReportFailure) bool { return c.Code != 0 })
-	})
+	awaitTold(r, "the refusal is reported", func(c mirror.ReportFailure) bool { return c.Code != 0 })
 	r.home.mu.Lock()
 	defer r.home.mu.Unlock()
 	if l.appends != 0 {
@@ -191,11 +187,7 @@ func TestAnotherClusterBehindTheAddressIsRefused(t *testing.T) {
 // busy.
 func TestEndlessDivergenceIsPaced(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 1, nil)
-	r.home.add(r.id(0), 1)
-	r.peer.produce(0, 2, true)
-	r.mirror(1, mirror.FetchAsync)
-	r.upTo(0, 2)
+	r, _ := mirroring(t, 2, mirror.FetchAsync)
 	r.peer.change(func() {
 		r.peer.script = func(q peerFetch, p *messages.FetchResponsePartition) {
 			p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset = 1, 2

@@ -37,9 +37,7 @@ func TestNoDataIsTakenFromAnotherClusterAtABrokersAddress(t *testing.T) { // F34
 	r.peer.change(func() { r.peer.cluster = "impostor" })
 	r.peer.dropConnections()
 	r.peer.produce(0, 2, true)
-	r.home.await(t, "the refusal is reported", func() bool {
-		return toldOf(r.home, func(c mirror.ReportFailure) bool { return strings.Contains(c.Text, "impostor") })
-	})
+	awaitTold(r, "the refusal is reported", func(c mirror.ReportFailure) bool { return strings.Contains(c.Text, "impostor") })
 	end := core.Offset(0)
 	r.home.change(func() { end = l.end() })
 	if end != 2 {

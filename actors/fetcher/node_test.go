@@ -14,6 +14,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/partition"
 	"lockstep/protocol/messages"
+	"lockstep/testkit/testenv"
 )
 
 // nodeRig is the mirror of node 1, without its goroutine. Source broker 1 has led all four partitions for an hour.
@@ -86,17 +87,13 @@ func TestNewLeaderDoesNotAlignWithADeposedSourceLeader(t *testing.T) {
 
 func TestMetadataComesFromEachBrokerInTurnPastOneThatHangs(t *testing.T) {
 	hung, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	defer func() { _ = hung.Close() }()
 	m, first, last := newNodeRig(t).run, startPeer(t, 1).addr(), startPeer(t, 1).addr()
 	m.brokers, m.config = nil, Config{Bootstrap: first + "," + hung.Addr().String() + "," + last, ClientID: clientID, RequestTimeout: time.Minute}
 	asked := map[string]bool{}
 	for i := 0; i < 10 && len(asked) < 2; i++ {
-		if err := m.tryBrokers(func(_ context.Context, c *Conn) error { asked[c.addr] = true; return nil }); err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, m.tryBrokers(func(_ context.Context, c *Conn) error { asked[c.addr] = true; return nil }))
 	}
 	if !asked[first] || !asked[last] {
 		t.Errorf("asked only %v", asked)

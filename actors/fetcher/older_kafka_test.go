@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/messages"
+	"lockstep/testkit/testenv"
 )
 
 // The newest versions of Fetch, ListOffsets, Metadata, OffsetForLeaderEpoch and DescribeConfigs.
@@ -24,9 +25,7 @@ func mirrorKafka(t *testing.T, versions map[int16]int16) (r *rig, awaitEnd func(
 	r.config["source.cluster.id"] = r.peer.cluster
 	r.peer.change(func() { r.peer.versions, r.peer.logs[0].plain = versions, true })
 	config, err := ParseConfig(r.config, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	source, err := Discover(t.Context(), config, func(string) bool { return true })
 	if err != nil || len(source.Topics) != 1 {
 		t.Fatalf("discovered %+v, %v", source, err)

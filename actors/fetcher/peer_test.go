@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"lockstep/protocol/batch"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/eventually"
 )
 
 // peer is a Kafka broker made of a few lines: one topic, logs written by the test, and a script that may
@@ -346,20 +348,12 @@ func (l *peerLog) fence(epoch int32) perr.Code {
 // awaitFetch waits until some fetch, past ones included, is as ok wants it.
 func (p *peer) awaitFetch(ok func(peerFetch) bool) {
 	p.t.Helper()
-	deadline := time.Now().Add(5 * time.Second)
-	timer := time.AfterFunc(5*time.Second, func() { p.change(func() {}) })
-	defer timer.Stop()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for seen := 0; ; {
-		for ; seen < len(p.fetches); seen++ {
-			if ok(p.fetches[seen]) {
-				return
-			}
-		}
-		if !time.Now().Before(deadline) {
-			p.t.Fatalf("timed out waiting for a fetch; last of %d: %+v", len(p.fetches), p.fetches[max(0, len(p.fetches)-3):])
-		}
-		p.moved.Wait()
+	var fetches []peerFetch // those that ok has seen
+	if !eventually.Signalled(p.moved, 5*time.Second, func() bool {
+		seen := len(fetches)
+		fetches = p.fetches
+		return slices.ContainsFunc(fetches[seen:], ok)
+	}) {
+		p.t.Fatalf("timed out waiting for a fetch; last of %d: %+v", len(fetches), fetches[max(0, len(fetches)-3):])
 	}
 }

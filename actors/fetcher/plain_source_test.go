@@ -41,10 +41,8 @@ func TestAPlainSourceIsToldAndReportedAsTheDraftSays(t *testing.T) {
 	r.peer.awaitFetch(func(q peerFetch) bool {
 		return q.Sync && maps.Equal(q.Positions, map[int32]int64{1: 6, 2: 6}) && slices.Equal(q.ISR, []int32{1, 2}) && len(q.Floors) == 0
 	})
-	r.home.await(t, "progress with the floor and the epoch's start", func() bool {
-		return toldOf(r.home, func(c mirror.ReportProgress) bool {
-			return c.Sync && !c.Stated && c.Floor == 6 && c.EpochStart == 7 && c.SourceHW == 7 && c.SourceEpoch == 3
-		})
+	awaitTold(r, "progress with the floor and the epoch's start", func(c mirror.ReportProgress) bool {
+		return c.Sync && !c.Stated && c.Floor == 6 && c.EpochStart == 7 && c.SourceHW == 7 && c.SourceEpoch == 3
 	})
 }
 
@@ -56,9 +54,7 @@ func TestASourceBelowFetch20IsReadAsync(t *testing.T) {
 	r.peer.produce(0, 3, true)
 	r.plainly()
 	r.upTo(0, 3)
-	r.home.await(t, "progress", func() bool {
-		return toldOf(r.home, func(c mirror.ReportProgress) bool { return c.LEO == 3 })
-	})
+	awaitTold(r, "progress", func(c mirror.ReportProgress) bool { return c.LEO == 3 })
 	r.home.mu.Lock()
 	defer r.home.mu.Unlock()
 	if toldOf(r.home, func(c mirror.ReportProgress) bool { return c.Sync || c.Stated || c.EpochStart != core.Unknown }) {
@@ -71,10 +67,8 @@ func TestASourceOfOursIsRecognised(t *testing.T) {
 	r.home.add(r.id(0), 1)
 	r.peer.produce(0, 3, true)
 	r.mirror(1, mirror.FetchAsync)
-	r.home.await(t, "progress", func() bool {
-		return toldOf(r.home, func(c mirror.ReportProgress) bool {
-			return c.Stated && c.Floor == core.Unknown && c.EpochStart == core.Unknown
-		})
+	awaitTold(r, "progress", func(c mirror.ReportProgress) bool {
+		return c.Stated && c.Floor == core.Unknown && c.EpochStart == core.Unknown
 	})
 }
 

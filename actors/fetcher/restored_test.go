@@ -1,7 +1,6 @@
 package fetcher
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,11 +16,7 @@ import (
 // A source that was restored from an older copy counts its epochs again: under the same numbers, and as long as before, it
 // has other records. The record where the common history ends says so.
 func TestARestoredSourceIsKnownByItsRecords(t *testing.T) { // R11
-	r := newRig(t, 1, nil)
-	l := r.home.add(r.id(0), 1)
-	r.peer.produce(0, 5, true)
-	r.mirror(1, mirror.FetchSync)
-	r.upTo(0, 5)
+	r, l := mirroring(t, 5, mirror.FetchSync)
 	adopted := func(session core.MirrorSession, differs bool) {
 		t.Helper()
 		r.home.change(func() { l.session = session })
@@ -48,11 +43,7 @@ func TestARestoredSourceIsKnownByItsRecords(t *testing.T) { // R11
 
 // Another topic may have the name by the time of a divergence check. What it answers under the name says nothing of ours.
 func TestAnswersOfATopicMadeAgainUnderTheNameAreNotAdopted(t *testing.T) { // F34
-	r := newRig(t, 1, nil)
-	l := r.home.add(r.id(0), 1)
-	r.peer.produce(0, 5, true)
-	r.mirror(1, mirror.FetchSync)
-	r.upTo(0, 5)
+	r, l := mirroring(t, 5, mirror.FetchSync)
 	r.peer.change(func() {
 		log := r.peer.logs[0]
 		log.cut(0, log.epoch)
@@ -84,11 +75,8 @@ func TestMetadataThatLagsAfterARestartIsWaitedOut(t *testing.T) { // R3
 	r.home.change(func() { l.adopted = 4 })
 	r.peer.change(func() { r.peer.logs[0].epoch = 3 })
 	r.mirror(1, mirror.FetchSync)
-	r.home.await(t, "a report that an older epoch is stated", func() bool {
-		return slices.ContainsFunc(r.home.told, func(c mirror.Command) bool {
-			f, ok := c.(mirror.ReportFailure)
-			return ok && f.Code == perr.FencedLeaderEpoch && strings.Contains(f.Text, "epoch 3") && strings.Contains(f.Text, "epoch 4")
-		})
+	awaitTold(r, "a report that an older epoch is stated", func(f mirror.ReportFailure) bool {
+		return f.Code == perr.FencedLeaderEpoch && strings.Contains(f.Text, "epoch 3") && strings.Contains(f.Text, "epoch 4")
 	})
 	r.home.change(func() {
 		for _, a := range l.adopts {

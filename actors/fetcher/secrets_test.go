@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"lockstep/protocol/properties"
+	"lockstep/testkit/testenv"
 )
 
 // secretTree returns a directory whose subdirectories open and pinned are allowed, the latter for two servers.
@@ -24,9 +25,7 @@ func secretTree(t *testing.T) (string, *properties.Places) {
 	for link, target := range map[string]string{"key": "..data/key", "file-out": at("outside/key"), "dir-out": "../outside", "to-pinned": "../pinned/key"} {
 		err = errors.Join(err, os.Symlink(target, at("open/"+link)))
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	return root, places
 }
 
@@ -86,7 +85,5 @@ func TestStoredTrustStoreOutsideThePlacesIsStillRead(t *testing.T) {
 		conn, _ := net.Pipe()
 		_, err = config.Security.Secure(t.Context(), conn, "127.0.0.1:1")
 	}
-	if err == nil || !strings.Contains(err.Error(), "found no certificate") {
-		t.Errorf("want an error about the file's content, got %v", err)
-	}
+	testenv.ErrorContains(t, err, "found no certificate")
 }

@@ -112,13 +112,11 @@ func TestAMirrorShowsWhoItIs(t *testing.T) {
 	write(t, file, "password=wrong")
 	r.peer.produce(0, 2, true)
 	r.mirror(1, mirror.FetchAsync)
-	r.home.await(t, "the refusal is reported", func() bool {
-		return toldOf(r.home, func(c mirror.ReportFailure) bool {
-			if strings.Contains(c.Text, secret) || strings.Contains(c.Text, "wrong") {
-				t.Errorf("the report shows a secret: %s", c.Text)
-			}
-			return c.Code == perr.SaslAuthenticationFailed && strings.Contains(c.Text, `user "dr"`) && strings.Contains(c.Text, "see sasl.jaas.config")
-		})
+	awaitTold(r, "the refusal is reported", func(c mirror.ReportFailure) bool {
+		if strings.Contains(c.Text, secret) || strings.Contains(c.Text, "wrong") {
+			t.Errorf("the report shows a secret: %s", c.Text)
+		}
+		return c.Code == perr.SaslAuthenticationFailed && strings.Contains(c.Text, `user "dr"`) && strings.Contains(c.Text, "see sasl.jaas.config")
 	})
 	write(t, file, "password="+secret)
 	r.upTo(0, 2)

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -22,6 +23,13 @@ import (
 // Inside runs a whole clusterd in this process, whose brokers can be held back: Inner.Brokers()[i].HoldImage. It
 // cannot be killed or frozen; the rest of the harness works on it.
 func Inside(t T, cluster string, brokers int, set map[string]string) *Datacenter {
+	t.Helper()
+	d, _ := StoppableInside(t, cluster, brokers, set)
+	return d
+}
+
+// StoppableInside is Inside with a function that shuts the site down and returns the error with which it ended.
+func StoppableInside(t T, cluster string, brokers int, set map[string]string) (*Datacenter, func() error) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), cluster)
 	conf := config.Config{ClusterID: cluster, DataDir: []string{dir}, Brokers: config.Count(brokers), KafkaListen: []string{loopback(0)}, NATSListen: loopback(0),
@@ -37,13 +45,14 @@ func Inside(t T, cluster string, brokers int, set map[string]string) *Datacenter
 		w.CloseWithError(fmt.Errorf("%s ended: %w", cluster, err))
 		ended <- err
 	}()
-	t.Cleanup(func() {
+	shutDown := sync.OnceValue(func() error {
 		if d.Admin != nil {
 			d.Admin.Close()
 		}
 		stop()
-		<-ended
+		return <-ended
 	})
+	t.Cleanup(func() { _ = shutDown() })
 	if _, err := bufio.NewReader(r).ReadString('\n'); err != nil {
 		t.Fatal(err)
 	}
@@ -58,5 +67,5 @@ func Inside(t T, cluster string, brokers int, set map[string]string) *Datacenter
 	if d.Admin, err = admin.New(d.Bootstrap(), kgo.Dialer(d.Dial)); err != nil {
 		t.Fatal(err)
 	}
-	return d
+	return d, shutDown
 }

@@ -1,8 +1,11 @@
-// Package eventually lets tests wait for a condition that no event announces. It imports only the standard library, so
+// Package eventually lets tests wait for a condition, mostly one that no event announces. It imports only the standard library, so
 // the tests of every layer can use it.
 package eventually
 
-import "time"
+import (
+	"sync"
+	"time"
+)
 
 // T is the part of *testing.T that a wait needs.
 type T interface {
@@ -33,6 +36,26 @@ func Within(t T, limit, interval time.Duration, what string, look func() (seen s
 	if !poll(limit, interval, func() (ok bool) { seen, ok = look(); return ok }) {
 		t.Fatalf("%s: not within %s; last seen: %s", what, limit, seen)
 	}
+}
+
+// Signalled evaluates holds under the lock of changed, at first and after each broadcast. It reports whether the
+// condition came to hold within the limit.
+func Signalled(changed *sync.Cond, limit time.Duration, holds func() bool) bool {
+	changed.L.Lock()
+	defer changed.L.Unlock()
+	expired := false
+	defer time.AfterFunc(limit, func() {
+		changed.L.Lock()
+		defer changed.L.Unlock()
+		expired = true
+		changed.Broadcast()
+	}).Stop()
+	for ; !holds(); changed.Wait() {
+		if expired {
+			return false
+		}
+	}
+	return true
 }
 
 func poll(limit, interval time.Duration, holds func() bool) bool {
