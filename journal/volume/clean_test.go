@@ -40,10 +40,7 @@ func TestDeletingGivesSpaceBack(t *testing.T) {
 		keep    = journal.Stream("partition/BBBBBBBBBBBBBBBBBBBBBB/0/1")
 	)
 	o := Options{Dir: t.TempDir(), Cluster: "here", Broker: 1, SegmentBytes: segment, MemTableBytes: 1 << 20, Retention: -1, Reserve: 1}
-	v, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := mustOpen(t, o)
 	dir := filepath.Join(o.Dir, "log")
 	kept := 0
 	for i := range 400 {
@@ -95,14 +92,9 @@ func TestDeletingGivesSpaceBack(t *testing.T) {
 		}
 	}
 	verify(v)
-	if err := v.Close(); err != nil {
-		t.Fatal(err)
-	}
 	// A rebuild sees copies, guards and what is left of dead entries, and must come to the same.
 	o.Rebuild = true
-	if v, err = Open(o); err != nil {
-		t.Fatal(err)
-	}
+	v = reopen(t, v, o)
 	if v.Report().Rebuilt == "" {
 		t.Fatal("not rebuilt")
 	}
@@ -112,13 +104,8 @@ func TestDeletingGivesSpaceBack(t *testing.T) {
 	for _, n := range numbers {
 		usage[n] = v.index.Usage(n).Live
 	}
-	if err := v.Close(); err != nil {
-		t.Fatal(err)
-	}
 	o.Rebuild = false
-	if v, err = Open(o); err != nil {
-		t.Fatal(err)
-	}
+	v = reopen(t, v, o)
 	for n, live := range usage {
 		if got := v.index.Usage(n).Live; got != live || live < 0 {
 			t.Errorf("segment %d: %d live bytes after a reopen, %d after the rebuild", n, got, live)
@@ -132,10 +119,7 @@ func TestDeletingGivesSpaceBack(t *testing.T) {
 // stays because of others, and a rebuild would bring them back.
 func TestARebuildDoesNotRaiseTheDead(t *testing.T) {
 	o := Options{Dir: t.TempDir(), Cluster: "here", Broker: 1, SegmentBytes: 16 << 10, MemTableBytes: 1 << 20, Retention: -1, Reserve: 1}
-	v, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := mustOpen(t, o)
 	const other = journal.Stream("partition/BBBBBBBBBBBBBBBBBBBBBB/0/1")
 	const gone = journal.Stream("partition/CCCCCCCCCCCCCCCCCCCCCC/0/1")
 	// The oldest segment keeps living because of other.
@@ -174,13 +158,8 @@ func TestARebuildDoesNotRaiseTheDead(t *testing.T) {
 		if got := journaltest.Replayed(t, v, gone); len(got) != 0 {
 			t.Fatalf("a dropped stream replays %q", got)
 		}
-		if err := v.Close(); err != nil {
-			t.Fatal(err)
-		}
 		o.Rebuild = true
-		if v, err = Open(o); err != nil {
-			t.Fatal(err)
-		}
+		v = reopen(t, v, o)
 	}
 	v.Abandon()
 }

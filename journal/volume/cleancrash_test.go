@@ -41,10 +41,7 @@ const scriptSteps = 60 // a round: several segments, each cleaned while the next
 // until the power goes at the n-th change.
 func (g *rig) round(t *testing.T, all []*told, seed, round uint64, n int) {
 	t.Helper()
-	vs, err := OpenAll(g.options(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	vs := g.openAll(t)
 	var running sync.WaitGroup
 	for i, v := range vs {
 		if r := v.Report(); r.Lossy != "" || strings.Contains(r.Rebuilt, "points") {
@@ -62,9 +59,7 @@ func (g *rig) round(t *testing.T, all []*told, seed, round uint64, n int) {
 		})
 	}
 	running.Wait()
-	for _, v := range vs {
-		v.Abandon()
-	}
+	abandon(vs)
 }
 
 // tryOpen opens and lets go, with the power gone at the n-th change of that.
@@ -75,9 +70,7 @@ func (g *rig) tryOpen(t *testing.T, n int) {
 	if err != nil && !errors.Is(err, vfs.ErrPowerLost) {
 		t.Fatal(err)
 	}
-	for _, v := range vs {
-		v.Abandon()
-	}
+	abandon(vs)
 }
 
 // TestACrashAtEveryStepOfCleaningLosesNothing ends the process at every write, sync, creation, rename and

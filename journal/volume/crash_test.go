@@ -14,6 +14,7 @@ import (
 	"lockstep/journal/journaltest"
 	"lockstep/journal/log"
 	"lockstep/journal/vfs"
+	"lockstep/testkit/testenv"
 )
 
 const part = journal.Stream("partition/AAAAAAAAAAAAAAAAAAAAAA/0/1")
@@ -45,6 +46,13 @@ func (g *rig) options() (os []Options) {
 		})
 	}
 	return os
+}
+
+func (g *rig) openAll(t *testing.T) []*Volume {
+	t.Helper()
+	vs, err := OpenAll(g.options(), nil)
+	testenv.Must(t, err)
+	return vs
 }
 
 // crash loses the power. The index lies on the real disk and keeps everything: worse than what a power
@@ -199,11 +207,7 @@ func powerLoss(t *testing.T, n, at int, keep vfs.Keep, total *int) {
 	if vs, err := OpenAll(g.options(), nil); err == nil {
 		var writers sync.WaitGroup
 		for i, v := range vs {
-			writers.Add(1)
-			go func() {
-				defer writers.Done()
-				workload(v, models[i])
-			}()
+			writers.Go(func() { workload(v, models[i]) })
 		}
 		writers.Wait()
 		cut := false
@@ -247,36 +251,25 @@ func TestAVolumeBelowItsWitnessIsLossy(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			g := newRig(t, 2)
 			g.dur = c.dur
-			vs, err := OpenAll(g.options(), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			vs := g.openAll(t)
 			lie := g.dirs[0].Crash(&vfs.Power{}, func() bool { return true }) // an old state of volume 1
 			g.power = &vfs.Power{}
-			for _, v := range vs {
-				v.Abandon()
-			}
+			abandon(vs)
 			for i, d := range g.dirs {
 				g.dirs[i] = d.Crash(g.power, func() bool { return true })
 			}
-			if vs, err = OpenAll(g.options(), nil); err != nil {
-				t.Fatal(err)
-			}
+			vs = g.openAll(t)
 			for range 3 {
 				for _, v := range vs {
 					journaltest.Append(t, v, part, journaltest.Event("x"))
 				}
 			}
-			for _, v := range vs {
-				v.Abandon()
-			}
+			abandon(vs)
 			g.crash(func() bool { return true }, c.machine)
 			g.power = &vfs.Power{}
 			g.dirs[0] = lie.Crash(g.power, func() bool { return true })
 			g.dirs[1] = g.dirs[1].Crash(g.power, func() bool { return true })
-			if vs, err = OpenAll(g.options(), nil); err != nil {
-				t.Fatal(err)
-			}
+			vs = g.openAll(t)
 			got := vs[0].Report().Lossy
 			if (c.want == "") != (got == "") || !strings.Contains(got, c.want) {
 				t.Fatalf("volume 1 is LOSSY: %q, want %q", got, c.want)
@@ -294,25 +287,18 @@ func TestAVolumeBelowItsWitnessIsLossy(t *testing.T) {
 
 func TestAnIndexAheadOfItsLogIsLossyAndRebuilt(t *testing.T) {
 	g := newRig(t, 1)
-	v, err := Open(g.options()[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := mustOpen(t, g.options()[0])
 	journaltest.Append(t, v, part, journaltest.Event("kept"))
 	old := g.dirs[0].Crash(&vfs.Power{}, func() bool { return true })
 	v.Abandon()
 	g.power = &vfs.Power{}
 	g.dirs[0] = old.Crash(g.power, func() bool { return true })
-	if v, err = Open(g.options()[0]); err != nil {
-		t.Fatal(err)
-	}
+	v = mustOpen(t, g.options()[0])
 	journaltest.Append(t, v, part, journaltest.Event("lost"))
 	v.Abandon()
 	g.power = &vfs.Power{}
 	g.dirs[0] = old.Crash(g.power, func() bool { return true })
-	if v, err = Open(g.options()[0]); err != nil {
-		t.Fatal(err)
-	}
+	v = mustOpen(t, g.options()[0])
 	if r := v.Report(); r.Lossy == "" || r.Rebuilt == "" {
 		t.Fatalf("LOSSY: %q, rebuilt: %q", r.Lossy, r.Rebuilt)
 	}
@@ -324,10 +310,7 @@ func TestAnIndexAheadOfItsLogIsLossyAndRebuilt(t *testing.T) {
 
 func TestAReplacedVolumeIsLossy(t *testing.T) {
 	g := newRig(t, 2)
-	vs, err := OpenAll(g.options(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	vs := g.openAll(t)
 	for _, v := range vs {
 		journaltest.Append(t, v, part, journaltest.Event("x"))
 	}
@@ -338,23 +321,16 @@ func TestAReplacedVolumeIsLossy(t *testing.T) {
 		}
 	}
 	g.dirs[0] = vfs.NewBarrier("new disk", g.power)
-	if vs, err = OpenAll(g.options(), nil); err != nil {
-		t.Fatal(err)
-	}
+	vs = g.openAll(t)
 	if got := vs[0].Report().Lossy; !strings.Contains(got, "expected volume") {
 		t.Fatalf("LOSSY: %q", got)
 	}
-	for _, v := range vs {
-		v.Abandon()
-	}
+	abandon(vs)
 }
 
 func TestAVolumeReopenedBesideItsSiblingsIsComparedWithThem(t *testing.T) {
 	g := newRig(t, 2)
-	vs, err := OpenAll(g.options(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	vs := g.openAll(t)
 	for range 3 {
 		for _, v := range vs {
 			journaltest.Append(t, v, part, journaltest.Event("x"))

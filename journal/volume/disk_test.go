@@ -41,10 +41,7 @@ func TestASmallFileSystemFillsUpAndEmpties(t *testing.T) {
 		Dir: filepath.Join(mnt, "1"), Cluster: "here", Broker: 1, SegmentBytes: 1 << 20, MemTableBytes: 1 << 20, Retention: -1,
 		Reserve: 6 << 20,
 	}
-	v, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := mustOpen(t, o)
 	off := core.Offset(0)
 	for ; v.Admit() == nil; off++ {
 		if err := appended(v, journaltest.Batch(off, off, 64<<10)); err != nil {
@@ -78,10 +75,7 @@ func TestASmallFileSystemFillsUpAndEmpties(t *testing.T) {
 func TestADiskFilledBySomebodyElseIsWaitedFor(t *testing.T) {
 	mnt := smallDisk(t, "40m")
 	o := Options{Dir: filepath.Join(mnt, "1"), Cluster: "here", Broker: 1, SegmentBytes: 1 << 20, MemTableBytes: 1 << 20, Retention: -1, Reserve: 6 << 20}
-	v, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := mustOpen(t, o)
 	fill := func(name string) string {
 		path := filepath.Join(mnt, name)
 		f, err := os.Create(path)
@@ -159,9 +153,7 @@ func TestADiskFilledBySomebodyElseIsWaitedFor(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if v, err = Open(o); err != nil {
-		t.Fatal(err)
-	}
+	v = mustOpen(t, o)
 	if got := len(journaltest.Replayed(t, v, part)); got < kept {
 		t.Errorf("%d of %d acknowledged batches are there", got, kept)
 	}
@@ -174,10 +166,7 @@ func TestADiskFilledBySomebodyElseIsWaitedFor(t *testing.T) {
 func TestAnIndexThatCannotBeRemovedIsNotBelieved(t *testing.T) {
 	g := newRig(t, 1)
 	o := g.options()[0]
-	v, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := mustOpen(t, o)
 	v.Abandon()
 	g.boot++
 	o = g.options()[0]
@@ -204,7 +193,7 @@ func TestAnIndexThatCannotBeRemovedIsNotBelieved(t *testing.T) {
 		t.Fatal(err)
 	}
 	mounted = false
-	if v, err = Open(o); err != nil || v.Report().Rebuilt == "" {
+	if v, err := Open(o); err != nil || v.Report().Rebuilt == "" {
 		t.Fatalf("opened with %v", err)
 	}
 	v.Abandon()

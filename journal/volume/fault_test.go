@@ -29,10 +29,7 @@ func faulty(t *testing.T) (*Volume, *vfs.Faulty, Options) {
 	}
 	f := vfs.NewFaulty(real)
 	o.LogDir = f
-	v, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := mustOpen(t, o)
 	t.Cleanup(v.Abandon)
 	return v, f, o
 }
@@ -81,10 +78,7 @@ func TestAnyWriteOrSyncErrorPoisonsForGood(t *testing.T) {
 				t.Fatalf("closing a poisoned volume says %v", err)
 			}
 			disk.Set(vfs.Faults{})
-			again, err := Open(o)
-			if err != nil {
-				t.Fatal(err)
-			}
+			again := mustOpen(t, o)
 			// What was not acknowledged may be there or not; nothing else may be.
 			if got := len(journaltest.Replayed(t, again, part)); got < acked || got > acked+1 {
 				t.Fatalf("%d entries after the restart, %d were acknowledged", got, acked)
@@ -103,10 +97,7 @@ func TestAFullDiskRefusesBatchesAndRecoversByItself(t *testing.T) {
 	v.Abandon()
 	o := v.o
 	o.Reserve = 1 << 20
-	v, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v = mustOpen(t, o)
 	v.log.CheckSpace()
 	if _, err := os.Stat(filepath.Join(o.Dir, "log", "ballast")); err != nil {
 		t.Fatalf("no ballast while there is room: %v", err)
@@ -149,10 +140,7 @@ func TestAFullDiskRefusesBatchesAndRecoversByItself(t *testing.T) {
 
 func TestADirectoryOfSomebodyElseIsRefused(t *testing.T) {
 	o := Options{Dir: t.TempDir(), Cluster: "here", Broker: 1, SegmentBytes: 16 << 10, MemTableBytes: 1 << 20, Retention: -1, Reserve: 1}
-	v, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := mustOpen(t, o)
 	if _, err := Open(o); !errors.Is(err, vfs.ErrLocked) {
 		t.Fatalf("opened twice: %v", err)
 	}
@@ -191,10 +179,7 @@ func TestDamageToAcknowledgedDataRefusesToOpen(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			g := newRig(t, 1)
 			o := g.options()[0]
-			v, err := Open(o)
-			if err != nil {
-				t.Fatal(err)
-			}
+			v := mustOpen(t, o)
 			for i := range 5 {
 				journaltest.Append(t, v, part, journaltest.Event(fmt.Sprint(i)))
 			}
@@ -211,7 +196,7 @@ func TestDamageToAcknowledgedDataRefusesToOpen(t *testing.T) {
 				off = 512 + 4*512 + 150
 			}
 			g.dirs[0].Flip("0000000000000001.seg", off, 1)
-			_, err = Open(g.options()[0])
+			_, err := Open(g.options()[0])
 			if err == nil {
 				t.Fatal("opened")
 			}
@@ -233,10 +218,7 @@ func TestATornTailIsCutAndReported(t *testing.T) {
 	}
 	v.Abandon()
 	disk.Set(vfs.Faults{})
-	v, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v = mustOpen(t, o)
 	if cut := v.Report().Cut; cut == nil || cut.Offset != 1024 {
 		t.Fatalf("cut: %v", cut)
 	}
@@ -247,7 +229,8 @@ func TestATornTailIsCutAndReported(t *testing.T) {
 	if err := v.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if v, err = Open(o); err != nil || v.Report().Cut != nil {
+	v, err := Open(o)
+	if err != nil || v.Report().Cut != nil {
 		t.Fatalf("%v, cut: %v", err, v.Report().Cut)
 	}
 	v.Abandon()

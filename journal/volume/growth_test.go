@@ -7,14 +7,12 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/journal/journaltest"
+	"lockstep/testkit/testenv"
 )
 
 func TestNewClusterTakesLessThan100MB(t *testing.T) {
 	dir := t.TempDir()
-	v, err := Open(Options{Dir: dir, Cluster: "east", Broker: 1, Foreground: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := mustOpen(t, Options{Dir: dir, Cluster: "east", Broker: 1, Foreground: true})
 	defer v.Abandon()
 	for offset := range core.Offset(64) {
 		journaltest.Append(t, v, part, journaltest.Batch(offset, offset, 64<<10))
@@ -29,10 +27,7 @@ func TestSegmentsAndBallastGrowToTheConfiguredSize(t *testing.T) {
 	options := Options{Dir: t.TempDir(), Cluster: "east", Broker: 1, SegmentBytes: 5 << 20, Retention: -1}
 	offset := core.Offset(0)
 	for _, want := range []int64{2 << 20, 4 << 20, 5 << 20} {
-		v, err := Open(options)
-		if err != nil {
-			t.Fatal(err)
-		}
+		v := mustOpen(t, options)
 		if got := len(journaltest.Replayed(t, v, part)); got != int(offset) {
 			t.Fatalf("replayed %d of %d batches", got, offset)
 		}
@@ -48,8 +43,6 @@ func TestSegmentsAndBallastGrowToTheConfiguredSize(t *testing.T) {
 		if info, err := os.Stat(filepath.Join(options.Dir, "log", "ballast")); err != nil || info.Size() != want {
 			t.Errorf("ballast is %+v (%v), want %d bytes", info, err, want)
 		}
-		if err := v.Close(); err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, v.Close())
 	}
 }

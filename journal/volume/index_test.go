@@ -23,10 +23,7 @@ func TestAnIndexThatPointsNowhereIsMadeAgain(t *testing.T) {
 			g := newRig(t, 1)
 			o := g.options()[0]
 			m := newTold()
-			v, err := Open(o)
-			if err != nil {
-				t.Fatal(err)
-			}
+			v := mustOpen(t, o)
 			journaltest.Append(t, v, part, journaltest.Batch(0, 0, 100))
 			m.run(v, rand.New(rand.NewPCG(1, 1)), 80, func(int) {})
 			if lost {
@@ -46,9 +43,7 @@ func TestAnIndexThatPointsNowhereIsMadeAgain(t *testing.T) {
 			if err := v.Close(); err != nil { // a clean close does not make it believable
 				t.Fatal(err)
 			}
-			if v, err = Open(o); err != nil {
-				t.Fatal(err)
-			}
+			v = mustOpen(t, o)
 			if r := v.Report(); r.Rebuilt == "" || (r.Lossy != "") != lost {
 				t.Fatalf("rebuilt %q, LOSSY %q", r.Rebuilt, r.Lossy)
 			}
@@ -68,10 +63,7 @@ func TestAnIndexHalfRemovedIsMadeAgain(t *testing.T) {
 	g := newRig(t, 1)
 	o := g.options()[0]
 	m := newTold()
-	v, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := mustOpen(t, o)
 	m.run(v, rand.New(rand.NewPCG(1, 1)), 80, func(int) {})
 	if err := v.Close(); err != nil {
 		t.Fatal(err)
@@ -88,9 +80,7 @@ func TestAnIndexHalfRemovedIsMadeAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if v, err = Open(o); err != nil {
-		t.Fatal(err)
-	}
+	v = mustOpen(t, o)
 	defer v.Abandon()
 	if r := v.Report(); !strings.Contains(r.Rebuilt, "during an index rebuild") || r.Lossy != "" {
 		t.Fatalf("rebuilt %q, LOSSY %q", r.Rebuilt, r.Lossy)

@@ -16,10 +16,7 @@ import (
 func dirtyBuffer(length int) []byte { return bytes.Repeat([]byte{0xee}, length)[:length:length] }
 
 func TestReadPackedEqualsReadBatches(t *testing.T) {
-	v, err := Open(newRig(t, 1).options()[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := mustOpen(t, newRig(t, 1).options()[0])
 	defer v.Abandon()
 	const batches = 200
 	random := rand.New(rand.NewPCG(1, 2))
@@ -49,10 +46,7 @@ func TestReadPackedEqualsReadBatches(t *testing.T) {
 
 func TestReadPackedVerifiesEveryBatch(t *testing.T) {
 	g := newRig(t, 1)
-	v, err := Open(g.options()[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := mustOpen(t, g.options()[0])
 	defer v.Abandon()
 	journaltest.Append(t, v, part, journaltest.Batch(0, 0, 900), journaltest.Batch(1, 1, 900), journaltest.Batch(2, 2, 900))
 	segment := log.SegmentName(1)

@@ -12,6 +12,7 @@ import (
 	"lockstep/journal"
 	"lockstep/journal/journaltest"
 	"lockstep/journal/vfs"
+	"lockstep/testkit/testenv"
 )
 
 const neighbour = journal.Stream("partition/neighbour/0/broker-1")
@@ -28,9 +29,7 @@ func interleave(t *testing.T, v *Volume, batches core.Offset) {
 
 func flush(t *testing.T, v *Volume) {
 	t.Helper()
-	if err := errors.Join(appended(v, journaltest.Event("flush")), v.behind.drain()); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, errors.Join(appended(v, journaltest.Event("flush")), v.behind.drain()))
 }
 
 func expectBatches(t *testing.T, v *Volume, want int) {
@@ -43,9 +42,7 @@ func expectBatches(t *testing.T, v *Volume, want int) {
 func bytesAfterClean(t *testing.T, v *Volume) (total int64) {
 	t.Helper()
 	flush(t, v)
-	if err := v.Clean(); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, v.Clean())
 	numbers, _ := v.log.Segments()
 	for _, n := range numbers {
 		total += v.log.SegmentBytes(n)
@@ -55,13 +52,7 @@ func bytesAfterClean(t *testing.T, v *Volume) (total int64) {
 
 func reopenWith(t *testing.T, v *Volume, o Options) *Volume {
 	t.Helper()
-	if err := v.Close(); err != nil {
-		t.Fatal(err)
-	}
-	v, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v = reopen(t, v, o)
 	t.Cleanup(v.Abandon)
 	return v
 }
@@ -169,9 +160,7 @@ func TestDescriptorShortageDoesNotPoisonVolume(t *testing.T) {
 	}
 	disk.Set(vfs.Faults{})
 	for range cap(written) {
-		if err := <-written; err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, <-written)
 	}
 	expectBatches(t, v, cap(written))
 }

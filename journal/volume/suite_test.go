@@ -4,7 +4,29 @@ import (
 	"testing"
 
 	"lockstep/journal/journaltest"
+	"lockstep/testkit/testenv"
 )
+
+// mustOpen opens a volume that the test closes or abandons itself.
+func mustOpen(t *testing.T, o Options) *Volume {
+	t.Helper()
+	v, err := Open(o)
+	testenv.Must(t, err)
+	return v
+}
+
+// reopen closes a volume and opens it with the options.
+func reopen(t *testing.T, v *Volume, o Options) *Volume {
+	t.Helper()
+	testenv.Must(t, v.Close())
+	return mustOpen(t, o)
+}
+
+func abandon(volumes []*Volume) {
+	for _, v := range volumes {
+		v.Abandon()
+	}
+}
 
 type dir struct {
 	path    string

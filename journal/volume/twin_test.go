@@ -22,10 +22,7 @@ func TestAVolumeEqualsItsDumbTwin(t *testing.T) {
 
 func twins(t *testing.T, r *rand.Rand) {
 	o := Options{Dir: t.TempDir(), Cluster: "here", Broker: 1, SegmentBytes: 16 << 10, MemTableBytes: 1 << 20, Retention: -1, Reserve: 1}
-	v, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := mustOpen(t, o)
 	twin := memory.New(memory.Options{})
 	streams := []journal.Stream{"partition/a/0/1", "partition/b/0/1", "partition/bb/0/1"}
 	next := map[journal.Stream]core.Offset{}
@@ -97,9 +94,7 @@ func twins(t *testing.T, r *rand.Rand) {
 				t.Fatal(err)
 			}
 			o.Rebuild = r.IntN(2) == 0
-			if v, err = Open(o); err != nil {
-				t.Fatal(err)
-			}
+			v = mustOpen(t, o)
 			compare(step)
 			numbers, _ := v.log.Segments()
 			for _, n := range numbers {
