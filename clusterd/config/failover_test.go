@@ -3,19 +3,17 @@ package config
 import (
 	"strings"
 	"testing"
+
+	"lockstep/testkit/testenv"
 )
 
 var twoListeners = []string{"--kafka-listen", "APPS://127.0.0.1:9092,127.0.0.1:9192", "--set", "listener.security.protocol.map=APPS:PLAINTEXT"}
 
 func TestServiceListenerIsNeverTheFirst(t *testing.T) {
 	c, err := load(t, append([]string{"--failover-mirror", "dr", "--service-listener", "apps", "--advertise", "shared,east"}, twoListeners...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	list, err := c.Listeners()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	if list[0].Service || list[0].told != "east" || !list[1].Service || list[1].told != "shared" {
 		t.Errorf("got %#v", list)
 	}

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"lockstep/testkit/testenv"
 )
 
 // kraftSettings has every key of the server.properties that Kafka 4 ships.
@@ -63,9 +65,7 @@ func TestStockKRaftSettings(t *testing.T) {
 	wantInOrder(t, log, "overridden by --kafka-listen", "sends clients to localhost:9092")
 
 	hostname, err := os.Hostname()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	c, _ = mustLoad(t, "listeners=PLAINTEXT://:9092", "--insecure-listen")
 	wantListener(t, c, ":9092 as "+hostname+":9092")
 }
@@ -140,9 +140,7 @@ func TestListenerReadsInlineEncryptedPEM(t *testing.T) {
 	text := "listeners=SSL://127.0.0.1:0\nssl.client.auth=required\n"
 	for setting, name := range map[string]string{"keystore.key": "key-aes", "keystore.certificate.chain": "cert", "truststore.certificates": "ca"} {
 		data, err := os.ReadFile("../../protocol/properties/testdata/stores/" + name + ".pem")
-		if err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, err)
 		text += "ssl." + setting + "=" + strings.ReplaceAll(string(data), "\n", "\\\n") + "\n"
 	}
 	mustLoad(t, "listener.name.ssl.ssl.key.password=key-pass\n"+text)

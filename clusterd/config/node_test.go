@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"lockstep/testkit/authority"
+	"lockstep/testkit/testenv"
 )
 
 const asNode = "--etcd 127.0.0.1 --node-id 7 "
@@ -94,9 +95,7 @@ func TestPeerCertificateIsCheckedAndRenewed(t *testing.T) {
 	c, _ := mustLoad(t, "", strings.Fields(args)...)
 	var log strings.Builder
 	config, err := c.PeerTLS(slog.New(slog.NewTextHandler(&log, nil)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	wantInUse := func(name string, wantFailures int) {
 		t.Helper()
 		if pair, failures := config().Certificates[0], strings.Count(log.String(), "reload failed"); pair.Leaf.Subject.CommonName != name || failures != wantFailures {
@@ -110,8 +109,6 @@ func TestPeerCertificateIsCheckedAndRenewed(t *testing.T) {
 	wantRefusal(t, args, "key usage")
 	install(ca, "renewed", nil)
 	wantInUse("renewed", 1)
-	if err := os.Chmod(key, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, os.Chmod(key, 0o644))
 	wantRefusal(t, args, "chmod 600")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"lockstep/protocol/messages"
+	"lockstep/testkit/testenv"
 )
 
 // natsRows must be called before mirror dr is registered, while the wrong principal can still get credentials for it.
@@ -20,14 +21,14 @@ func (s *securedSite) natsRows() []accessRow {
 	links := map[string]*messages.OpenMirrorLinkResponse{anonymous: {LinkId: "none"}}
 	for _, user := range []string{"dr", "wrong"} {
 		resp, err := s.as(user).Kafka.Request(s.t.Context(), &messages.OpenMirrorLinkRequest{ClusterId: "west", MirrorName: "dr"})
-		check(s.t, err)
+		testenv.Must(s.t, err)
 		links[user] = resp.(*messages.OpenMirrorLinkResponse)
 	}
 	metadata, err := kadm.NewClient(s.as("root").Kafka).BrokerMetadata(s.t.Context())
-	check(s.t, err)
+	testenv.Must(s.t, err)
 	right, root := links["dr"], "lockstep.v1."+metadata.Cluster
 	certificate, err := x509.ParseCertificate(right.Certificate)
-	check(s.t, err)
+	testenv.Must(s.t, err)
 	trust := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: certificate.DNSNames[0]}
 	trust.RootCAs.AddCert(certificate)
 	links["wrong password"] = &messages.OpenMirrorLinkResponse{LinkId: right.LinkId, Password: links["wrong"].Password}

@@ -17,6 +17,7 @@ import (
 	"lockstep/clusterd/config"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/testenv"
 )
 
 // accessRow is one way into a site. Only the user named by right may use it, or everybody if that is anonymous.
@@ -86,11 +87,9 @@ func (s *securedSite) accessRows(orders [16]byte, source string) []accessRow {
 
 func TestAccessTable(t *testing.T) {
 	t.Parallel()
-	other := testConfig(t)
-	other.ClusterID, other.Brokers = "north", 1
-	source, s := start(t, other), startSecured(t, func(*config.Config) {})
+	source, s := startNorth(t), startSecured(t, func(*config.Config) {})
 	topics, err := kadm.NewClient(s.as("root").Kafka).CreateTopics(t.Context(), 1, 1, nil, "orders", "payments")
-	check(t, err)
+	testenv.Must(t, err)
 	s.grant("dr", "CLUSTER_ACTION CLUSTER", "READ TOPIC *")
 	s.grant("operator", "ALL MIRROR local", "ALTER MIRROR dr", "CREATE TOPIC events", "WRITE TOPIC events")
 	s.grant("admin", "ALTER CLUSTER")
@@ -129,11 +128,11 @@ func entryPoints(t *testing.T) (names []string) {
 		}
 	}
 	files, err := filepath.Glob("*.go")
-	check(t, err)
+	testenv.Must(t, err)
 	route := regexp.MustCompile(`[hH]andle\w*\("([A-Z]* ?/[^"]*)"`)
 	for _, file := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
 		text, err := os.ReadFile(file)
-		check(t, err)
+		testenv.Must(t, err)
 		for _, match := range route.FindAllSubmatch(text, -1) {
 			names = append(names, string(match[1]))
 		}
@@ -151,9 +150,9 @@ func (s *securedSite) listing(right string, req kmsg.Request, item string) acces
 	api, _ := messages.APIOf(req.Key())
 	return accessRow{api.Name, right, func(user string) (bool, string) {
 		resp, err := s.as(user).Kafka.SeedBrokers()[0].Request(s.t.Context(), req)
-		check(s.t, err)
+		testenv.Must(s.t, err)
 		text, err := json.Marshal(resp)
-		check(s.t, err)
+		testenv.Must(s.t, err)
 		return !authorizationError.Match(text) && strings.Contains(string(text), item), string(text)
 	}}
 }

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"io"
 	"log/slog"
 	"net/http"
 	"regexp"
@@ -11,18 +10,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"lockstep/clusterd/config"
-	"lockstep/protocol/properties"
+	"lockstep/testkit/testenv"
 )
 
 func TestAuditsNamePrincipalsAndFollowACLs(t *testing.T) {
-	other := testConfig(t)
-	other.ClusterID, other.Brokers = "north", 1
-	source, s := start(t, other), startSecured(t, func(*config.Config) {})
+	source, s := startNorth(t), startSecured(t, func(*config.Config) {})
 	s.grant("owner", "CREATE TOPIC *")
 	s.grant("auditor", "DESCRIBE CLUSTER", "DESCRIBE_CONFIGS CLUSTER")
 	s.grant("monitor", "DESCRIBE CLUSTER", "DESCRIBE TOPIC orders")
 	_, err := kadm.NewClient(s.as("owner").Kafka).CreateTopics(t.Context(), 1, 1, nil, "orders", "payments")
-	check(t, err)
+	testenv.Must(t, err)
 	if _, err := kadm.NewClient(s.as("monitor").Kafka).DeleteTopic(t.Context(), "orders"); err == nil {
 		t.Fatal("monitor deleted a topic")
 	}
@@ -30,7 +27,7 @@ func TestAuditsNamePrincipalsAndFollowACLs(t *testing.T) {
 		t.Fatal("a mirror with a literal password was accepted")
 	}
 	_, err = s.as("root").CreateMirror(t.Context(), "dr", map[string]string{"bootstrap.servers": source.ready["kafka"]})
-	check(t, err)
+	testenv.Must(t, err)
 
 	for _, c := range []struct{ user, query, want, never string }{
 		{"auditor", `{"kind":"history"}`, `"TopicCreated","principal":"User:owner".*"DeleteTopics","principal":"User:monitor"[^}]*"TOPIC_AUTHORIZATION_FAILED".*"MirrorCreated","principal":"User:root"`, "-secret"},
@@ -45,16 +42,10 @@ func TestAuditsNamePrincipalsAndFollowACLs(t *testing.T) {
 		{"monitor", `{"kind":"replay","mirror":"dr"}`, "needs DESCRIBE", "north"},
 		{"monitor", `{"kind":"ack","topic":"orders","partition":-1}`, "no partition -1", "holders"},
 	} {
-		security, err := properties.ReadSecurity(s.login(c.user), nil)
-		check(t, err)
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+s.ready["http"]+"/v1/audit/evidence", strings.NewReader(c.query))
-		check(t, err)
-		resp, err := security.Do(req)
-		check(t, err)
-		body, err := io.ReadAll(resp.Body)
-		check(t, err)
-		check(t, resp.Body.Close())
-		if !regexp.MustCompile(c.want).Match(body) || strings.Contains(string(body), c.never) {
+		testenv.Must(t, err)
+		_, body := s.send(s.login(c.user), req)
+		if !regexp.MustCompile(c.want).MatchString(body) || strings.Contains(body, c.never) {
 			t.Errorf("%s as %s: want %s and no %s in %s", c.query, c.user, c.want, c.never, body)
 		}
 	}

@@ -9,26 +9,25 @@ import (
 
 	"lockstep/clusterd/config"
 	"lockstep/protocol/admin"
+	"lockstep/testkit/testenv"
 )
 
 func TestConsoleHidesNamesButNotProblems(t *testing.T) {
 	t.Parallel()
-	other := testConfig(t)
-	other.ClusterID, other.Brokers = "north", 1
-	source, s := start(t, other), startSecured(t, func(*config.Config) {})
+	source, s := startNorth(t), startSecured(t, func(*config.Config) {})
 	atSource := kadm.NewClient(s.connect(map[string]string{"bootstrap.servers": source.ready["kafka"]}).Kafka)
 	_, err := atSource.CreateTopics(t.Context(), 1, 1, nil, "orders", "private-paused", "private-absent")
-	check(t, err)
+	testenv.Must(t, err)
 	var offsets kadm.Offsets
 	offsets.AddOffset("orders", 0, 0, -1)
-	check(t, atSource.CommitAllOffsets(t.Context(), "private-group", offsets))
+	testenv.Must(t, atSource.CommitAllOffsets(t.Context(), "private-group", offsets))
 	root := s.as("root")
 	_, err = root.CreateMirror(t.Context(), "dr", map[string]string{"bootstrap.servers": source.ready["kafka"]})
-	check(t, err)
+	testenv.Must(t, err)
 	_, err = root.StartTopics(t.Context(), "dr", []string{"orders", "private-paused"}, nil, admin.Sync)
-	check(t, err)
+	testenv.Must(t, err)
 	_, err = root.PauseTopics(t.Context(), "dr", []string{"private-paused"})
-	check(t, err)
+	testenv.Must(t, err)
 	s.grant("team", "DESCRIBE CLUSTER", "DESCRIBE TOPIC orders")
 	s.grant("operator", "DESCRIBE CLUSTER", "DESCRIBE MIRROR dr")
 

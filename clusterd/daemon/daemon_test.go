@@ -101,20 +101,27 @@ func (p *process) produce(topic string, from, to int) {
 	}
 }
 
+// read polls a client until it has n different values, and counts each.
+func (p *process) read(ctx context.Context, c *kgo.Client, n int) map[string]int {
+	p.t.Helper()
+	seen := map[string]int{}
+	for len(seen) < n {
+		fetches := c.PollFetches(ctx)
+		if ctx.Err() != nil {
+			p.t.Fatalf("%d of %d records: %v", len(seen), n, fetches.Err())
+		}
+		fetches.EachRecord(func(r *kgo.Record) { seen[string(r.Value)]++ })
+	}
+	return seen
+}
+
 func (p *process) consume(topic string, n int) map[string]int {
 	p.t.Helper()
 	c := p.client(kgo.ConsumeTopics(topic), kgo.ConsumerGroup("g"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	seen := map[string]int{}
-	for len(seen) < n {
-		fetches := c.PollFetches(ctx)
-		if err := ctx.Err(); err != nil {
-			p.t.Fatalf("%d of %d records: %v", len(seen), n, fetches.Err())
-		}
-		fetches.EachRecord(func(r *kgo.Record) { seen[string(r.Value)]++ })
-	}
+	seen := p.read(ctx, c, n)
 	if err := c.CommitUncommittedOffsets(ctx); err != nil {
 		p.t.Fatal("commit:", err)
 	}
@@ -137,6 +144,13 @@ func (p *process) http(method, path string) (int, string) {
 		p.t.Fatal(err)
 	}
 	return resp.StatusCode, string(body)
+}
+
+func (p *process) mustPost(path string) {
+	p.t.Helper()
+	if code, body := p.http("POST", path); code != 200 {
+		p.t.Fatal(path, code, body)
+	}
 }
 
 func TestAStockClientProducesAndConsumesAcrossARestart(t *testing.T) {
@@ -163,16 +177,12 @@ func TestAStockClientProducesAndConsumesAcrossARestart(t *testing.T) {
 func TestABrokerStopsAndStartsOverHTTP(t *testing.T) {
 	p := start(t, testConfig(t))
 	p.produce("orders", 0, 10)
-	if code, body := p.http("POST", "/v1/brokers/1/stop"); code != 200 {
-		t.Fatal(code, body)
-	}
+	p.mustPost("/v1/brokers/1/stop")
 	if _, body := p.http("GET", "/v1/brokers"); !strings.Contains(body, `"id":1,"live":false`) {
 		t.Fatal(body)
 	}
 	p.produce("orders", 10, 20)
-	if code, body := p.http("POST", "/v1/brokers/1/start"); code != 200 {
-		t.Fatal(code, body)
-	}
+	p.mustPost("/v1/brokers/1/start")
 	if _, body := p.http("GET", "/v1/brokers"); !strings.Contains(body, `"id":1,"live":true`) {
 		t.Fatal(body)
 	}
@@ -289,9 +299,7 @@ func TestAnEmptiedVolumeIsRefilledFromItsPeers(t *testing.T) {
 		return underReplicated.MatchString(body) && !someUnderReplicated.MatchString(body)
 	})
 	for _, id := range []string{"2", "3"} {
-		if code, body := again.http("POST", "/v1/brokers/"+id+"/stop"); code != 200 {
-			t.Fatal(code, body)
-		}
+		again.mustPost("/v1/brokers/" + id + "/stop")
 	}
 	again.readAll("orders", 520)
 }
@@ -321,9 +329,7 @@ func TestAVolumeThatCannotBeOpenedLeavesTheOthersServing(t *testing.T) {
 	if err := os.WriteFile(meta, whole, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, body := again.http("POST", "/v1/brokers/2/start"); code != 200 {
-		t.Fatal(code, body)
-	}
+	again.mustPost("/v1/brokers/2/start")
 	eventually.True(again.t, "broker 2 is in every ISR again", func() bool {
 		_, body := again.http("GET", "/metrics")
 		return underReplicated.MatchString(body) && !someUnderReplicated.MatchString(body)
@@ -342,12 +348,5 @@ func (p *process) readAll(topic string, n int) {
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	seen := map[string]int{}
-	for len(seen) < n {
-		fetches := c.PollFetches(ctx)
-		if ctx.Err() != nil {
-			p.t.Fatalf("%d of %d records: %v", len(seen), n, fetches.Err())
-		}
-		fetches.EachRecord(func(r *kgo.Record) { seen[string(r.Value)]++ })
-	}
+	p.read(ctx, c, n)
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"lockstep/clusterd/config"
+	"lockstep/testkit/testenv"
 )
 
 func TestHTTPPasswordLogin(t *testing.T) {
@@ -61,11 +62,11 @@ func TestPlaintextHTTPStaysOpenExceptToRebinding(t *testing.T) {
 		for _, route := range []string{"GET /metrics", "GET /v1/brokers", "GET /health/mirrors", "POST /v1/brokers/1/start"} {
 			method, path, _ := strings.Cut(route, " ")
 			req, err := http.NewRequestWithContext(t.Context(), method, "http://"+s.ready["http"]+path, nil)
-			check(t, err)
+			testenv.Must(t, err)
 			req.Host = host
 			resp, err := http.DefaultClient.Do(req)
-			check(t, err)
-			check(t, resp.Body.Close())
+			testenv.Must(t, err)
+			testenv.Must(t, resp.Body.Close())
 			if resp.StatusCode != want {
 				t.Errorf("%s with Host %q: %d, want %d", route, host, resp.StatusCode, want)
 			}

@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/httpauth"
 	"lockstep/journal/memory"
+	"lockstep/testkit/testenv"
 )
 
 func smallCluster(t *testing.T) *broker.Cluster {
@@ -18,9 +19,7 @@ func smallCluster(t *testing.T) *broker.Cluster {
 	t.Cleanup(clock.Close)
 	cluster, err := broker.Start(broker.Options{Cluster: "east", Control: memory.New(memory.Options{}), Clock: clock, Logger: slog.New(slog.DiscardHandler),
 		Groups: group.DefaultSettings(), Volumes: []broker.Volume{{ID: 1, Store: memory.New(memory.Options{}), Dir: t.TempDir()}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	t.Cleanup(cluster.Close)
 	return cluster
 }

@@ -35,9 +35,7 @@ func TestEveryBrokerHasEveryListener(t *testing.T) {
 	for _, again := range []bool{false, true} {
 		if again {
 			for _, action := range []string{"stop", "start"} {
-				if code, body := p.http("POST", "/v1/brokers/2/"+action); code != 200 {
-					t.Fatal(action, code, body)
-				}
+				p.mustPost("/v1/brokers/2/" + action)
 			}
 		}
 		for i, address := range inside {

@@ -15,6 +15,7 @@ import (
 	"lockstep/protocol/admin"
 	"lockstep/protocol/properties"
 	"lockstep/testkit/authority"
+	"lockstep/testkit/testenv"
 )
 
 const anonymous = "ANONYMOUS"
@@ -24,13 +25,6 @@ type securedSite struct {
 	*process
 	ca      *authority.Authority
 	clients map[string]*admin.Client
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func startSecured(t *testing.T, change func(*config.Config)) *securedSite {
@@ -45,6 +39,13 @@ func startSecured(t *testing.T, change func(*config.Config)) *securedSite {
 	}
 	change(&c)
 	return &securedSite{process: start(t, c), ca: ca, clients: map[string]*admin.Client{}}
+}
+
+// startNorth starts an open site of one broker, which a secured one can mirror.
+func startNorth(t *testing.T) *process {
+	c := testConfig(t)
+	c.ClusterID, c.Brokers = "north", 1
+	return start(t, c)
 }
 
 // login returns the client properties of a user.
@@ -62,9 +63,9 @@ func (s *securedSite) login(user string) map[string]string {
 
 func (s *securedSite) connect(kv map[string]string) *admin.Client {
 	options, err := properties.Kgo(kv)
-	check(s.t, err)
+	testenv.Must(s.t, err)
 	client, err := admin.New([]string{kv["bootstrap.servers"]}, options...)
-	check(s.t, err)
+	testenv.Must(s.t, err)
 	s.t.Cleanup(client.Close)
 	return client
 }
@@ -81,19 +82,19 @@ func (s *securedSite) grant(user string, rights ...string) {
 	s.t.Helper()
 	root := s.as("root").Kafka
 	altered, err := kadm.NewClient(root).AlterUserSCRAMs(s.t.Context(), nil, []kadm.UpsertSCRAM{{User: user, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: user + "-secret"}})
-	check(s.t, err)
-	check(s.t, altered.Error())
+	testenv.Must(s.t, err)
+	testenv.Must(s.t, altered.Error())
 	kinds := map[string]access.ResourceType{"TOPIC": access.Topic, "GROUP": access.Group, "CLUSTER": access.Cluster, "MIRROR": access.ClusterMirror}
 	req := kmsg.NewPtrCreateACLsRequest()
 	for _, right := range rights {
 		words := append(strings.Fields(right), access.ClusterName)
 		op, err := kmsg.ParseACLOperation(words[0])
-		check(s.t, err)
+		testenv.Must(s.t, err)
 		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{ResourceType: kmsg.ACLResourceType(kinds[words[1]]), ResourceName: words[2],
 			ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, Principal: "User:" + user, Host: "*", Operation: op, PermissionType: kmsg.ACLPermissionTypeAllow})
 	}
 	resp, err := req.RequestWith(s.t.Context(), root)
-	check(s.t, err)
+	testenv.Must(s.t, err)
 	for i, result := range resp.Results {
 		if result.ErrorCode != 0 {
 			s.t.Fatalf("grant %s: error %d", rights[i], result.ErrorCode)
@@ -104,18 +105,23 @@ func (s *securedSite) grant(user string, rights ...string) {
 // https requests a route such as "GET /livez".
 func (s *securedSite) https(login map[string]string, route, origin string) (int, string) {
 	s.t.Helper()
-	security, err := properties.ReadSecurity(login, nil)
-	check(s.t, err)
 	method, path, _ := strings.Cut(route, " ")
 	req, err := http.NewRequestWithContext(s.t.Context(), method, "https://"+s.ready["http"]+path, nil)
-	check(s.t, err)
+	testenv.Must(s.t, err)
 	if origin != "" {
 		req.Header.Set("Origin", origin)
 	}
+	return s.send(login, req)
+}
+
+func (s *securedSite) send(login map[string]string, req *http.Request) (int, string) {
+	s.t.Helper()
+	security, err := properties.ReadSecurity(login, nil)
+	testenv.Must(s.t, err)
 	resp, err := security.Do(req)
-	check(s.t, err)
+	testenv.Must(s.t, err)
 	body, err := io.ReadAll(resp.Body)
-	check(s.t, err)
-	check(s.t, resp.Body.Close())
+	testenv.Must(s.t, err)
+	testenv.Must(s.t, resp.Body.Close())
 	return resp.StatusCode, string(body)
 }

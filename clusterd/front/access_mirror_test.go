@@ -2,7 +2,6 @@ package front
 
 import (
 	"testing"
-	"time"
 
 	"lockstep/actors/core/access"
 	"lockstep/protocol/messages"
@@ -16,10 +15,7 @@ func TestAReaderMayNotReportForAMirror(t *testing.T) {
 	id := h.fill("t", 1, 10)
 	m := &farMirror{h: h, data: [16]byte{1}}
 	reg := m.register("t", id, 0)
-	waitFor(t, "evidence of a gate", func() bool {
-		p := m.fetch(1, id, reg.RegistrationEpoch, 1, 1, 0)
-		return p.Evidence != nil && p.Evidence.Gating
-	})
+	m.awaitGate(1, id, reg.RegistrationEpoch)
 	reader, destination := access.UserNamed("reader"), access.UserNamed("destination")
 	h.allow(right(reader, "READ TOPIC:t"), right(destination, "READ TOPIC:t"), right(destination, "CLUSTER_ACTION CLUSTER"))
 	acked := h.waiting("gated")
@@ -33,11 +29,7 @@ func TestAReaderMayNotReportForAMirror(t *testing.T) {
 	if got := h.as(reader, fetchRequest(1<<20, ask{topic: id, offset: 1}), 20).(*messages.FetchResponse).Responses[0].Partitions[0]; len(got.Records) > 0 || got.HighWatermark != 1 {
 		t.Errorf("a reader above HW: %+v", got)
 	}
-	select {
-	case a := <-acked:
-		t.Fatalf("acknowledged on a reader's word: %+v", a)
-	case <-time.After(50 * time.Millisecond):
-	}
+	wantNoAck(t, acked, "acknowledged on a reader's word")
 	h.rebind(destination)
 	if got := h.as(destination, m.request(id, reg.RegistrationEpoch, 2, 2, 0), 20).(*messages.FetchResponse); got.ErrorCode != 0 {
 		t.Errorf("the report of a destination: %s", perr.Code(got.ErrorCode))

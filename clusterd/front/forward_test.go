@@ -24,6 +24,7 @@ import (
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/decoding"
+	"lockstep/testkit/testenv"
 )
 
 // An API without a case in controlapi.ErrorResponse would report success for a request that never ran.
@@ -71,15 +72,11 @@ func joinAlone(t *testing.T) (_ *broker.Cluster, depose func()) {
 	etcd, clock := &leaseSpy{Coordinator: memory.NewCoordinator(shell.Env{})}, shell.NewRealClock()
 	t.Cleanup(clock.Close)
 	peers, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	cluster, err := broker.Join(patient(t), broker.Options{Cluster: "east", Clock: clock, Logger: testLogger(), Groups: group.DefaultSettings(),
 		Volumes: []broker.Volume{{ID: 1, Store: memory.New(memory.Options{}), Dir: t.TempDir(), Host: "127.0.0.1", Port: 1}},
 		Site:    &broker.Site{Coordinator: etcd, Listener: peers, Address: peers.Addr().String(), VolumeID: [16]byte{1}, LeaseTTL: time.Minute}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	t.Cleanup(cluster.Close)
 	return cluster, func() {
 		etcd.refuse.Store(true)

@@ -96,8 +96,13 @@ func bareHouse(t *testing.T) (*house, *bareMirror, int32) {
 // waiting sends a record that waits for the mirror; its answer comes over the channel.
 func (h *house) waiting(value string) <-chan kmsg.ProduceResponseTopicPartition {
 	h.t.Helper()
+	return h.waitingAt(1, value)
+}
+
+func (h *house) waitingAt(broker core.ReplicaID, value string) <-chan kmsg.ProduceResponseTopicPartition {
+	h.t.Helper()
 	acked := make(chan kmsg.ProduceResponseTopicPartition, 1)
-	c := dial(h.t, h.addrs[0])
+	c := dial(h.t, h.addrs[broker-1])
 	sendRequest(h.t, c, 5, produceRequest("t", -1, oneRecord(plain, value)), 9)
 	go func() {
 		_, body := readResponse(h.t, c)
@@ -236,11 +241,7 @@ func TestAListLeftBehindIsNotBelieved(t *testing.T) {
 	if n, err := io.Copy(io.Discard, c); err != nil { // the source has read to the end
 		t.Fatalf("after %d bytes: %v", n, err)
 	}
-	select {
-	case a := <-acked:
-		t.Fatalf("acknowledged by a list that was left behind: %+v", a)
-	case <-time.After(50 * time.Millisecond):
-	}
+	wantNoAck(t, acked, "acknowledged by a list that was left behind")
 	m.fetch(list{offset: 2, epoch: epoch, last: epoch, leos: []int64{2, 2}, minISR: 1})
 	if a := <-acked; a.ErrorCode != 0 {
 		t.Fatalf("then: %+v", a)

@@ -56,6 +56,26 @@ func (m *farMirror) request(id core.TopicID, epoch, offset, floor int64, sourceE
 	return r
 }
 
+// awaitGate reports a floor of 1 until the broker says that it gates, and returns that response.
+func (m *farMirror) awaitGate(broker core.ReplicaID, id core.TopicID, epoch int64) (p messages.FetchResponsePartition) {
+	m.h.t.Helper()
+	waitFor(m.h.t, "evidence of a gate", func() bool {
+		p = m.fetch(broker, id, epoch, 1, 1, 0)
+		return p.ErrorCode == 0 && p.Evidence != nil && p.Evidence.Gating
+	})
+	return p
+}
+
+// wantNoAck checks that a produce stays unanswered for a moment.
+func wantNoAck(t *testing.T, acked <-chan kmsg.ProduceResponseTopicPartition, why string) {
+	t.Helper()
+	select {
+	case a := <-acked:
+		t.Fatalf("%s: %+v", why, a)
+	case <-time.After(50 * time.Millisecond):
+	}
+}
+
 // TestAMirrorGatesAcksAndReadsAboveHW walks one registration through its life over the Kafka port alone:
 // register, gate, read above HW, release an ack by a floor, be released, return (C1 to C4, D21).
 func TestAMirrorGatesAcksAndReadsAboveHW(t *testing.T) {
@@ -68,21 +88,11 @@ func TestAMirrorGatesAcksAndReadsAboveHW(t *testing.T) {
 	if reg.ErrorCode != 0 || reg.RegistrationEpoch == 0 {
 		t.Fatalf("register: %+v", reg)
 	}
-	var p messages.FetchResponsePartition
-	waitFor(t, "evidence of a gate", func() bool {
-		p = m.fetch(leader, id, reg.RegistrationEpoch, 1, 1, 0)
-		return p.Evidence != nil && p.Evidence.Gating
-	})
+	p := m.awaitGate(leader, id, reg.RegistrationEpoch)
 	if p.ErrorCode != 0 || p.Evidence.GateStart != 1 || p.Evidence.RegistrationEpoch != reg.RegistrationEpoch || p.Evidence.TimeMs <= 0 {
 		t.Fatalf("evidence %+v beside %s", p.Evidence, perr.Code(p.ErrorCode))
 	}
-	acked := make(chan kmsg.ProduceResponseTopicPartition, 1)
-	c := dial(t, h.addrs[leader-1])
-	sendRequest(t, c, 5, produceRequest("t", -1, oneRecord(plain, "gated")), 9)
-	go func() {
-		_, body := readResponse(t, c)
-		acked <- decodeStrictly(t, produceAt(9), body).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
-	}()
+	acked := h.waitingAt(leader, "gated")
 	waitFor(t, "the record above HW, and word of the floor", func() bool {
 		p = m.fetch(leader, id, reg.RegistrationEpoch, 1, 1, 0)
 		return len(p.Records) > 0 && p.Evidence.FloorAccepted == 1
@@ -93,11 +103,7 @@ func TestAMirrorGatesAcksAndReadsAboveHW(t *testing.T) {
 	if r := fetchRequest(1<<20, ask{topic: id, offset: 1}); len(h.rawAt(leader, r, 20)[0].Records) > 0 {
 		t.Error("a consumer reads above HW")
 	}
-	select {
-	case a := <-acked:
-		t.Fatalf("acknowledged before the mirror has it: %+v", a)
-	case <-time.After(50 * time.Millisecond):
-	}
+	wantNoAck(t, acked, "acknowledged before the mirror has it")
 	m.fetch(leader, id, reg.RegistrationEpoch, 2, 2, 0)
 	if a := <-acked; a.ErrorCode != 0 || a.BaseOffset != 1 {
 		t.Fatalf("after the floor: %+v", a)
@@ -165,10 +171,7 @@ func TestARegistrationOnItsWayIsPropagating(t *testing.T) {
 		t.Errorf("an epoch that was never given: %s", perr.Code(p.ErrorCode))
 	}
 	b.HoldImage(false)
-	waitFor(t, "the registration to arrive", func() bool {
-		p = m.fetch(1, id, reg.RegistrationEpoch, 1, 1, 0)
-		return p.ErrorCode == 0 && p.Evidence != nil && p.Evidence.Gating
-	})
+	m.awaitGate(1, id, reg.RegistrationEpoch)
 }
 
 // TestAProduceIsAnsweredBeforeItsClientGivesUp: R10, D29. At 90 % of timeoutMs, with the mirror's name,
@@ -182,10 +185,7 @@ func TestAProduceIsAnsweredBeforeItsClientGivesUp(t *testing.T) {
 	id := h.fill("t", 1, 10)
 	m := &farMirror{h: h, data: [16]byte{1}}
 	reg := m.register("t", id, 0)
-	waitFor(t, "the gate", func() bool {
-		p := m.fetch(1, id, reg.RegistrationEpoch, 1, 1, 0)
-		return p.Evidence != nil && p.Evidence.Gating
-	})
+	m.awaitGate(1, id, reg.RegistrationEpoch)
 	for version, want := range map[int16]perr.Code{9: perr.NotEnoughReplicasAfterAppend, 14: perr.MirrorSyncReplicationTimeout} {
 		r := produceRequest("t", -1, oneRecord(plain, "v"))
 		r.Topics[0].TopicID, r.TimeoutMillis = id, 3000
@@ -242,10 +242,7 @@ func gatedHouse(t *testing.T, brokers int) (h *house, m *farMirror, id core.Topi
 	m = &farMirror{h: h, data: [16]byte{1}}
 	epoch = m.register("t", id, 0).RegistrationEpoch
 	leader := h.leader("t", 0)
-	waitFor(t, "the gate", func() bool {
-		p := m.fetch(leader, id, epoch, 1, 1, 0)
-		return p.Evidence != nil && p.Evidence.Gating
-	})
+	m.awaitGate(leader, id, epoch)
 	return h, m, id, epoch
 }
 

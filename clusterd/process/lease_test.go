@@ -1,12 +1,14 @@
 package process
 
-import "testing"
+import (
+	"testing"
+
+	"lockstep/testkit/testenv"
+)
 
 func TestFreePortsAreLeased(t *testing.T) {
 	first, err := FreePorts(3)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	if leasePorts(first+2, 3) {
 		t.Errorf("port %d could be handed out twice", first+2)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"lockstep/protocol/properties"
 	"lockstep/testkit/authority"
+	"lockstep/testkit/testenv"
 )
 
 func TestKeysThatKafkaAcceptsAreUsedAndOthersLogged(t *testing.T) {
@@ -23,9 +24,7 @@ func TestKeysThatKafkaAcceptsAreUsedAndOthersLogged(t *testing.T) {
 	leaf := ca.Issue(pkix.Name{CommonName: "idp"}, func(c *x509.Certificate) { c.SerialNumber.SetInt64(0x7abbccdd) }).Pair(t).Leaf
 	negative := strings.Replace(string(leaf.Raw), "\x7a\xbb\xcc\xdd", "\xfa\xbb\xcc\xdd", 1)
 	public, err := jose.JSONWebKey{Key: leaf.PublicKey}.MarshalJSON()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	key := func(id, more string) string { return fmt.Sprintf(`{"kid":%q,%s,%s`, id, more, public[1:]) }
 	path := ca.File("jwks.json", "\ufeff", `{"keys":[`, strings.Join([]string{
 		key("serial", `"x5c":["`+base64.StdEncoding.EncodeToString([]byte(negative))+`"]`),

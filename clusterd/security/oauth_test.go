@@ -11,14 +11,13 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"lockstep/testkit/authority"
+	"lockstep/testkit/testenv"
 )
 
 func verifierOf(t *testing.T, p *authority.Provider) *TokenVerifier {
 	source, _ := url.Parse(p.URL + "/jwks")
 	keys, err := NewKeySet(source, time.Hour)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	return &TokenVerifier{Keys: keys, Issuer: p.URL, Audiences: []string{"kafka"}, UserClaim: "sub"}
 }
 

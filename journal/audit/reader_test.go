@@ -12,28 +12,22 @@ import (
 	"lockstep/journal"
 	"lockstep/journal/log"
 	"lockstep/journal/volume"
+	"lockstep/testkit/testenv"
 )
-
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // The volume's own index is the reference: both must see the same after truncation, compaction, trims and recycling.
 func TestReaderAgreesWithTheVolume(t *testing.T) {
 	const batches, ledger = journal.Stream("partition/t/0/1"), journal.Stream("ledger/t/0")
 	options := volume.Options{Dir: t.TempDir(), Cluster: "east", Broker: 1, SegmentBytes: 128 << 10, Durability: log.OS, Retention: -1}
 	v, err := volume.Open(options)
-	noError(t, err)
-	defer func() { noError(t, v.Close()) }()
+	testenv.Must(t, err)
+	defer func() { testenv.Must(t, v.Close()) }()
 	random := rand.New(rand.NewPCG(1, 2))
 	write := func(s journal.Stream, op core.IndexOp, base core.Offset, size int) {
 		done := make(chan error, 1)
 		payload := bytes.Repeat([]byte{byte(random.Uint32())}, size)
 		v.Append(s, []core.Entry{{Kind: core.EntryBatch, Op: op, Base: base, Last: base + 1, Payload: payload}}, func(_ journal.Seq, err error) { done <- err })
-		noError(t, <-done)
+		testenv.Must(t, <-done)
 	}
 	var end core.Offset
 	for round := range 8 {
@@ -55,21 +49,21 @@ func TestReaderAgreesWithTheVolume(t *testing.T) {
 			}
 		}
 		_, err = v.Trim(ledger, math.MaxInt64)
-		noError(t, err)
-		noError(t, v.Clean())
+		testenv.Must(t, err)
+		testenv.Must(t, v.Clean())
 		if round%2 == 1 {
 			_, err = WriteIndexes(t.Context(), options.Dir, 0)
-			noError(t, err)
+			testenv.Must(t, err)
 		}
 		if round == 6 {
-			noError(t, v.Close())
+			testenv.Must(t, v.Close())
 			options.Rebuild = true
 			v, err = volume.Open(options)
-			noError(t, err)
+			testenv.Must(t, err)
 		}
 
 		r, err := Open(t.Context(), options.Dir, ReadOptions{})
-		noError(t, err)
+		testenv.Must(t, err)
 		defer r.Close()
 		if len(r.Problems) > 0 || round%2 == 1 && r.segments[0].built != nil {
 			t.Fatalf("round %d: problems %q, or a stored index was not used", round, r.Problems)
@@ -78,11 +72,11 @@ func TestReaderAgreesWithTheVolume(t *testing.T) {
 			r.Preload("partition/t/", "ledger/")
 		}
 		s, err := r.Stream(batches)
-		noError(t, err)
+		testenv.Must(t, err)
 		got, err := s.Batches(end/3, end+10)
-		noError(t, err)
+		testenv.Must(t, err)
 		want, err := v.ReadBatches(batches, end/3, math.MaxInt32)
-		noError(t, err)
+		testenv.Must(t, err)
 		if !slices.EqualFunc(got, want, func(f Frame, b journal.StoredBatch) bool {
 			entry, err := s.Read(f)
 			return err == nil && f.Base == b.Base && bytes.Equal(entry.Payload, b.Bytes)
@@ -92,10 +86,10 @@ func TestReaderAgreesWithTheVolume(t *testing.T) {
 
 		var read, replayed []journal.Seq
 		s, err = r.Stream(ledger)
-		noError(t, err)
-		noError(t, s.Entries(s.Dropped+1, s.Last, func(seq journal.Seq, _ core.Entry) error { read = append(read, seq); return nil }))
+		testenv.Must(t, err)
+		testenv.Must(t, s.Entries(s.Dropped+1, s.Last, func(seq journal.Seq, _ core.Entry) error { read = append(read, seq); return nil }))
 		restored := false
-		noError(t, v.Replay(ledger, func([]byte) error { restored = true; return nil },
+		testenv.Must(t, v.Replay(ledger, func([]byte) error { restored = true; return nil },
 			func(seq journal.Seq, _ core.Entry) error { replayed = append(replayed, seq); return nil }))
 		if len(read) != 49 || !slices.Equal(read, replayed) || !restored {
 			t.Fatalf("round %d: a trim must leave the snapshot (%v) and the 49 entries after it: read %v, replayed %v", round, restored, read, replayed)

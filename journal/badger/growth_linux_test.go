@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/journal"
 	"lockstep/journal/log"
+	"lockstep/testkit/testenv"
 )
 
 func TestBlocksAreReservedBeforeBadgerNeedsThem(t *testing.T) {
@@ -15,9 +16,7 @@ func TestBlocksAreReservedBeforeBadgerNeedsThem(t *testing.T) {
 		t.Skip("uses a large input")
 	}
 	index, err := Open(Options{Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	t.Cleanup(func() { _ = index.Close() })
 	stat := func(path string) (size, allocated int64) {
 		info, err := os.Stat(path)
@@ -41,9 +40,7 @@ func TestBlocksAreReservedBeforeBadgerNeedsThem(t *testing.T) {
 			group.Records = append(group.Records, frame(1, seq, added(core.Offset(seq), core.Offset(seq))))
 			seq++
 		}
-		if err := index.Apply(group); err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, index.Apply(group))
 		if size, _ := stat(second); size > 0 {
 			if reserved < index.room.bytes {
 				t.Fatalf("the second memtable began while a file had %d of %d bytes reserved", reserved, index.room.bytes)

@@ -7,13 +7,12 @@ import (
 	"testing"
 
 	"lockstep/journal/vfs"
+	"lockstep/testkit/testenv"
 )
 
 func TestOpenUpgradesOlderFormatsAndRefusesNewerOnes(t *testing.T) {
 	dir, err := vfs.NewReal(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	reopen := func() error {
 		l, _, err := Open(Options{Dir: dir, Cluster: "east", Broker: 1})
 		if err != nil {
@@ -21,26 +20,18 @@ func TestOpenUpgradesOlderFormatsAndRefusesNewerOnes(t *testing.T) {
 		}
 		return l.Close()
 	}
-	if err := reopen(); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, reopen())
 	original, err := ReadMeta(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	setVersion := func(version int) {
 		file := metaFile{FormatVersion: version, Cluster: "east", Broker: 1, Volume: original.Volume.String()}
 		file.CRC = file.checksum()
 		text, err := file.render()
-		if err := errors.Join(err, os.WriteFile(filepath.Join(dir.String(), metaName), text, 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, errors.Join(err, os.WriteFile(filepath.Join(dir.String(), metaName), text, 0o600)))
 	}
 
 	setVersion(1)
-	if err := reopen(); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, reopen())
 	if meta, version, err := readMeta(dir); err != nil || meta != original || version != dataVersion {
 		t.Errorf("after the upgrade: %+v, version %d, error %v", meta, version, err)
 	}

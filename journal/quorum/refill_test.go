@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/journal"
 	"lockstep/journal/journaltest"
+	"lockstep/testkit/testenv"
 )
 
 // crashingJournal calls crash when a refill copies its first entries.
@@ -27,9 +28,7 @@ func TestTwoInterruptedRefillsLeaveAReadableQuorum(t *testing.T) {
 	members := d.members()
 	members[0].Journal = nil // volume 1 falls behind
 	q, err := Open(members, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	journaltest.Append(t, q, "control/a", journaltest.Event("one"))
 	journaltest.Append(t, d.of[2], Stream, core.Entry{Kind: kindBegin}) // a refill of volume 3 was interrupted
 

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/testkit/testenv"
 )
 
 // encodeLegacy encodes a message whose timestamp is 1000 plus its offset.
@@ -32,9 +34,7 @@ func legacySet(version int8, offsets ...int64) (set []byte) {
 
 func wrapLegacy(t testing.TB, version int8, attributes Codec, offset int64, set []byte) []byte {
 	value, err := compress(attributes&codecMask, set)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	if version == 0 && attributes == LZ4 {
 		value[6]++ // Kafka wrote a wrong frame checksum in this format
 	}
@@ -46,9 +46,7 @@ func summarizeBatches(t *testing.T, p []byte) string {
 	var words []string
 	for len(p) > 0 {
 		b, rest, err := Parse(p)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, err)
 		p, words = rest, append(words, fmt.Sprint("e", b.LeaderEpoch))
 		err = b.Each(0, func(r Record) bool {
 			words = append(words, fmt.Sprintf("%d@%d", r.Offset, r.Timestamp))

@@ -80,14 +80,10 @@ func loadWithJava(t *testing.T, files []string) (loaded []map[string]string) {
 	java := exec.CommandContext(t.Context(), "java", "-Xmx128m", "testdata/Load.java")
 	java.Stdin, java.Stderr = strings.NewReader(input.String()), t.Output()
 	output, err := java.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	decode := func(text string) string {
 		data, err := base64.StdEncoding.DecodeString(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, err)
 		return string(data)
 	}
 	for line := range strings.Lines(string(output)) {

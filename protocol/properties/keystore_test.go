@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"lockstep/testkit/authority"
+	"lockstep/testkit/testenv"
 )
 
 const storeDir = "testdata/stores/"
@@ -14,9 +15,7 @@ const storeDir = "testdata/stores/"
 func storeFile(t *testing.T, name string) string {
 	t.Helper()
 	data, err := os.ReadFile(storeDir + name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	return string(data)
 }
 
@@ -71,9 +70,7 @@ func TestIssuersOfAKeyEntryAreNotTrusted(t *testing.T) {
 	leaf, ca := storeFile(t, "cert.pem"), storeFile(t, "ca.pem")
 	for name, trusted := range map[string]string{"key.jks": leaf, "openssl.p12": leaf, "key-and-trust.p12": leaf + ca, "key-then-ca.p12": leaf + ca} {
 		want, err := ParseTrustStore([]byte(trusted), "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, err)
 		if got, err := ParseTrustStore([]byte(storeFile(t, name)), "store-pass"); err != nil || !got.Equal(want) {
 			t.Errorf("%s trusts other certificates: %v", name, err)
 		}

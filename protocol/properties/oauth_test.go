@@ -8,21 +8,18 @@ import (
 	"time"
 
 	"lockstep/testkit/authority"
+	"lockstep/testkit/testenv"
 )
 
 func oauthClient(t *testing.T, endpoint, lines string) (Security, error) {
 	kv, err := Parse("security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\n" + tokenEndpoint + "=" + endpoint + "\n" + lines)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	return ReadSecurity(kv, nil)
 }
 
 func TestOAuthSettings(t *testing.T) {
 	endpoint, file := authority.NewProvider(t, time.Hour).URL+"/token", filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(file, []byte("eyJ.file\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, os.WriteFile(file, []byte("eyJ.file\n"), 0o600))
 	const jaas = "sasl.jaas.config=" + oauthModule + " required"
 	for _, c := range []struct{ endpoint, lines, want string }{
 		{endpoint, jaas + ` clientId="a" clientSecret="a-secret" extension_pool="p";` + "\n" + loginHandler + "=" + oauthPackage + "secured.OAuthBearerLoginCallbackHandler", "\x01pool=p"},

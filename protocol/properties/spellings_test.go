@@ -13,15 +13,14 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"lockstep/protocol/perr"
+	"lockstep/testkit/testenv"
 )
 
 func TestSpellingsOfClientAndSecretFiles(t *testing.T) {
 	const text = "# café\nclient.id=é\\\n  x\nretries=3\n"
 	want := map[string]string{"client.id": "éx", "retries": "3"}
 	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	for name, spelling := range map[string]string{
 		"BOM":              "\ufeff" + text,
 		"concatenated BOM": "\n\ufeff" + text,
@@ -37,9 +36,7 @@ func TestSpellingsOfClientAndSecretFiles(t *testing.T) {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 		path := filepath.Join(t.TempDir(), "secrets")
-		if err := os.WriteFile(path, []byte(spelling), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, os.WriteFile(path, []byte(spelling), 0o600))
 		if got, err := (*Places)(nil).Resolve("${file:" + path + ":client.id}"); err != nil || got != "éx" {
 			t.Errorf("%s as a secrets file: %q, %v", name, got, err)
 		}
@@ -59,9 +56,7 @@ session.timeout.ms=45000
 acks=all
 schema.registry.ssl.truststore.location=/x
 `)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	if _, err := Kgo(kv); err != nil {
 		t.Error(err)
 	}

@@ -148,7 +148,5 @@ func (j *journey) feedUntil(what string, look func() (string, bool)) {
 		return look()
 	})
 	stop()
-	if err := <-done; err != nil {
-		j.job.Fatal(err)
-	}
+	dc.Must(j.job, <-done)
 }

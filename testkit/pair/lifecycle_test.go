@@ -53,9 +53,7 @@ func TestMirrorIsChangedWhileSourceIsDown(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "dr.properties")
 	alter := func(exit int, want, properties string) {
 		t.Helper()
-		if err := os.WriteFile(file, []byte(properties), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		noError(t, os.WriteFile(file, []byte(properties), 0o600))
 		destination.onMirror(t, exit, want, "--alter", "--mirror-config", file)
 	}
 	alter(1, "no.such.key", "no.such.key=1")
@@ -117,9 +115,7 @@ func TestPrecreatedTopicIsMirroredOnlyWithTheSourcesID(t *testing.T) {
 		MirrorInfo: &messages.CreateTopicsRequestMirrorInfo{TopicId: source.Partition(t, "orders", 0).Topic},
 	}}}
 	conn, err := client.Dial(t.Context(), destination.Bootstrap()[0], client.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	noError(t, err)
 	defer func() { _ = conn.Close() }()
 	if resp, err := conn.Do(t.Context(), req); err != nil || resp.(*messages.CreateTopicsResponse).Topics[0].ErrorCode != 0 {
 		t.Fatalf("create the topic with the source's id: %+v, %v", resp, err)

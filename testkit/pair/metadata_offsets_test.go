@@ -13,6 +13,7 @@ import (
 
 	"lockstep/clusterd/process"
 	site "lockstep/testkit/datacenter"
+	"lockstep/testkit/testenv"
 )
 
 // withoutFeed makes a source offer only Kafka's APIs, so that its mirrors poll it.
@@ -38,9 +39,7 @@ func (d *datacenter) appendRecords(t *testing.T, topic string, n int) {
 	client := d.eagerClient(t)
 	defer client.Close()
 	for i := range n {
-		if err := client.ProduceSync(soon(t), &kgo.Record{Topic: topic, Value: fmt.Append(nil, i)}).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
+		noError(t, client.ProduceSync(soon(t), &kgo.Record{Topic: topic, Value: fmt.Append(nil, i)}).FirstErr())
 	}
 }
 
@@ -48,9 +47,7 @@ func (d *datacenter) commitOffset(t *testing.T, group, topic string, offset int6
 	t.Helper()
 	var offsets kadm.Offsets
 	offsets.Add(kadm.Offset{Topic: topic, At: offset, LeaderEpoch: -1})
-	if err := d.kadm().CommitAllOffsets(t.Context(), group, offsets); err != nil {
-		t.Fatal(err)
-	}
+	noError(t, d.kadm().CommitAllOffsets(t.Context(), group, offsets))
 }
 
 // groupOffset is -1 for a group without an offset.
@@ -60,9 +57,7 @@ func (d *datacenter) groupOffset(t *testing.T, group, topic string) int64 {
 	if errors.Is(err, io.EOF) { // the connection was from before a restart
 		fetched, err = d.kadm().FetchOffsets(t.Context(), group)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	noError(t, err)
 	if o, ok := fetched.Lookup(topic, 0); ok {
 		return o.At
 	}
@@ -218,9 +213,7 @@ func BenchmarkOffsetSync(b *testing.B) {
 		began := time.Now()
 		var offsets kadm.Offsets
 		offsets.Add(kadm.Offset{Topic: "orders", Metadata: began.String()})
-		if err := kadm.NewClient(source.Admin.Kafka).CommitAllOffsets(b.Context(), "billing", offsets); err != nil {
-			b.Fatal(err)
-		}
+		testenv.Must(b, kadm.NewClient(source.Admin.Kafka).CommitAllOffsets(b.Context(), "billing", offsets))
 		site.Eventually(b, "the commit arrives", func() (string, bool) {
 			fetched, err := kadm.NewClient(destination.Admin.Kafka).FetchOffsets(b.Context(), "billing")
 			return fmt.Sprint(fetched, err), fetched["orders"][0].Metadata == began.String()

@@ -115,9 +115,7 @@ func (s nodeSource) etcdOutage(t *testing.T) {
 	s.east.mustProduce(t, "orders", 0, "without etcd")
 	open := kgo.KeyStringRecord("0", "needs no coordinator")
 	open.Topic, want = "orders-txn", append(want, string(open.Value))
-	if err := current.ProduceSync(soon(t), open).FirstErr(); err != nil {
-		t.Fatal(err)
-	}
+	noError(t, current.ProduceSync(soon(t), open).FirstErr())
 	if code := s.fetchUnderUnknownRegistration(t); code != perr.UnknownLeaderEpoch {
 		t.Errorf("a leader that may lag responds with %s", code)
 	}
@@ -166,9 +164,7 @@ func (s nodeSource) releasePastCutOffLeader(t *testing.T) {
 	})
 	elected := time.Now()
 	operator, err := admin.New(other.Bootstrap(), kgo.Dialer(s.east.Dial))
-	if err != nil {
-		t.Fatal(err)
-	}
+	noError(t, err)
 	defer operator.Close()
 	(&site.Datacenter{Admin: operator}).Release(t, "dr", "orders")
 	other.MustProduce(t, "orders", 0, "without the mirror")
@@ -225,13 +221,9 @@ func produceWeakAt(t *testing.T, n *site.Node, topic string, index int32) perr.C
 func askNode[R kmsg.Response](t *testing.T, n *site.Node, req kmsg.Request) R {
 	t.Helper()
 	conn, err := client.Dial(soon(t), n.KafkaWire.Address(), client.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	noError(t, err)
 	defer func() { _ = conn.Close() }()
 	resp, err := client.Do[R](soon(t), conn, req)
-	if err != nil {
-		t.Fatal(err)
-	}
+	noError(t, err)
 	return resp
 }

@@ -93,9 +93,7 @@ func TestSilentNATSLinkGoesInBandAndRecovers(t *testing.T) {
 	t.Parallel()
 	source, destination := start(t, process.Spec{Cluster: "dc1", Brokers: 1}), start(t, process.Spec{Cluster: "dc2"})
 	proxy, err := link.Listen(nobody(t), strings.TrimPrefix(source.NATS, "nats://"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	noError(t, err)
 	defer proxy.End()
 	source.createTopic(t, "orders", 1)
 	destination.Protect(t, "dr", source.Datacenter, "orders", "lockstep.nats.url", proxy.Address())
@@ -117,9 +115,7 @@ func TestDoctorFindsAnAdvertisedAddressOfAnotherCluster(t *testing.T) {
 	destination := start(t, process.Spec{Cluster: "dc2", Brokers: 1})
 	source, err := process.Start(t.Context(), process.Spec{Binary: products(t).Clusterd, Dir: t.TempDir(), Cluster: "dc1", Brokers: 1,
 		Args: []string{"--advertise", destination.Bootstrap()[0]}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	noError(t, err)
 	defer source.Kill()
 	if _, err := destination.admin.CreateMirror(t.Context(), "dr", map[string]string{"bootstrap.servers": source.Bootstrap()[0]}); err != nil {
 		t.Fatal(err)
@@ -144,9 +140,7 @@ func TestCertificatesAndPasswordRotateUnderLoad(t *testing.T) {
 	secrets := t.TempDir()
 	replace := func(name, content string) string {
 		path := filepath.Join(secrets, name)
-		if err := errors.Join(os.WriteFile(path+".new", []byte(content), 0o600), os.Rename(path+".new", path)); err != nil {
-			t.Fatal(err)
-		}
+		noError(t, errors.Join(os.WriteFile(path+".new", []byte(content), 0o600), os.Rename(path+".new", path)))
 		return path
 	}
 	certify := func(ca *authority.Authority) string {

@@ -59,9 +59,7 @@ func TestTwoNodesSufficeAfterSIGTERMOfAll(t *testing.T) {
 	d.CreateTopic(t, "orders", 6)
 	load := d.ProduceAt(t, 200, "orders", kgo.MetadataMinAge(100*time.Millisecond))
 	load.AwaitMore(t, 20)
-	if err := d.Stop(dc.Patience); err != nil {
-		t.Fatal(err)
-	}
+	noError(t, d.Stop(dc.Patience))
 	d.Node(1).Restart(t)
 	d.Node(2).Restart(t)
 	awaitBrokerList(t, d.Node(1), `(?s)(live\S* +6/6 .*){2}`)
@@ -71,9 +69,7 @@ func TestTwoNodesSufficeAfterSIGTERMOfAll(t *testing.T) {
 	d.Node(3).Restart(t)
 	awaitBrokerList(t, d.Node(1), threeBalancedNodes)
 	for _, n := range d.Nodes {
-		if err := n.Stop(dc.Patience); err != nil {
-			t.Fatal(err)
-		}
+		noError(t, n.Stop(dc.Patience))
 	}
 	d.Node(1).Restart(t)
 	d.Node(2).Restart(t)
@@ -117,9 +113,7 @@ func TestLeadershipWaitsForAPeerWithAStaleAddress(t *testing.T) {
 	restarted := d.Node(controller.ID%3 + 1)
 	peer := d.Node(restarted.ID%3 + 1)
 	d.CreateTopic(t, "orders", 6)
-	if err := restarted.Stop(dc.Patience); err != nil {
-		t.Fatal(err)
-	}
+	noError(t, restarted.Stop(dc.Patience))
 	stale := d.PeerWire(min(restarted.ID, peer.ID), max(restarted.ID, peer.ID))
 	stale.Close()
 	restarted.Restart(t)
@@ -143,9 +137,7 @@ func TestSiteEndsBalancedAfterAnAbsenceAndAnUndoneDrain(t *testing.T) {
 	// The drain below must begin within the lease of the killed node.
 	d := dc.StartNodes(t, process.Spec{Cluster: "east", Args: []string{"--node-lease", "8s"}}, dc.NodeOptions{})
 	one := d.Node(1)
-	if err := d.Node(3).Stop(dc.Patience); err != nil {
-		t.Fatal(err)
-	}
+	noError(t, d.Node(3).Stop(dc.Patience))
 	awaitBrokerList(t, one, `(?m)^3 .*down`)
 	d.CreateTopic(t, "orders", 6)
 	d.Node(3).Restart(t)

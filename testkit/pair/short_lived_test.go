@@ -120,9 +120,7 @@ func TestDeletedCopiesCanBeOpenedOrExpireAtAMultiNodeSite(t *testing.T) {
 	destination.onMirror(t, 0, "job-0000", "--stop", "--topics", "job-0000", "--wait")
 	destination.produceOnceOpen(t, "job-0000", "deleted by mistake")
 	const setting = "lockstep.deleted.topic.retention.ms"
-	if err := destination.admin.ConfigureMirror(t.Context(), "dr", map[string]string{setting: "7d"}); err == nil || !strings.Contains(err.Error(), "milliseconds") {
-		t.Errorf("an invalid retention: %v", err)
-	}
+	testenv.ErrorContains(t, destination.admin.ConfigureMirror(t.Context(), "dr", map[string]string{setting: "7d"}), "milliseconds")
 	noError(t, destination.admin.ConfigureMirror(t.Context(), "dr", map[string]string{setting: "1"}))
 	destination.awaitDeletedCopies(t, 0)
 	eventually(t, "only the live and the opened topic are left", func() (string, bool) {

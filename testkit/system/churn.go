@@ -82,9 +82,7 @@ func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseco
 
 func startChurnSite(j *dc.Job, name string) *churnSite {
 	etcd, err := binaries.StartEtcd(binaries.EtcdOptions{Dir: j.TempDir(), Members: 1, Flags: []string{"--auto-compaction-retention", churnRetention.String()}})
-	if err != nil {
-		j.Fatal(err)
-	}
+	dc.Must(j, err)
 	j.Cleanup(etcd.Close)
 	// The long lease keeps a starved node from being fenced.
 	args := []string{"--pprof", "--node-lease", "30s", "--segment-bytes", "1048576",

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"lockstep/testkit/binaries"
+	"lockstep/testkit/testenv"
 )
 
 // module type-checks this module's packages from source. It leaves other imports unresolved, which takes no build.
@@ -34,15 +35,11 @@ func (m *module) Import(path string) (*types.Package, error) {
 		return m.packages[path], nil
 	}
 	dir, err := build.ImportDir(filepath.Join(m.root, strings.TrimPrefix(path, "lockstep")), 0)
-	if err != nil {
-		m.t.Fatal(err)
-	}
+	testenv.Must(m.t, err)
 	var files []*ast.File
 	for _, name := range dir.GoFiles {
 		file, err := parser.ParseFile(m.files, filepath.Join(dir.Dir, name), nil, parser.ParseComments|parser.SkipObjectResolution)
-		if err != nil {
-			m.t.Fatal(err)
-		}
+		testenv.Must(m.t, err)
 		files = append(files, file)
 		// Forwarders may call each other, so their bodies are left out.
 		for _, decl := range file.Decls {
@@ -59,9 +56,7 @@ func (m *module) Import(path string) (*types.Package, error) {
 // staticcheck cannot hold this: it takes an import path without a dot for the standard library, and skips it.
 func TestProductCallsNoDeprecatedFunction(t *testing.T) {
 	root, err := binaries.Root()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	m := &module{t: t, root: root, files: token.NewFileSet(), packages: map[string]*types.Package{},
 		info: types.Info{Uses: map[*ast.Ident]types.Object{}}, deprecated: map[token.Pos]bool{}}
 	for _, p := range list(t) {

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"lockstep/testkit/testenv"
 )
 
 func TestValuesBeyondTheLibraryDefaultsSurvive(t *testing.T) {
@@ -14,9 +16,7 @@ func TestValuesBeyondTheLibraryDefaultsSurvive(t *testing.T) {
 	}
 	want := message{"\xff", make([]int32, 200_000), time.Unix(1, 1).UTC()}
 	data, err := Encoder.Marshal(want)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	var got message
 	if err := Decoder.Unmarshal(data, &got); err != nil || !reflect.DeepEqual(got, want) {
 		t.Fatalf("got %q, %d elements, %s, %v", got.Text, len(got.List), got.Time, err)

@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 
 	"lockstep/actors/core"
@@ -14,6 +13,7 @@ import (
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/internal/seam"
+	"lockstep/testkit/testenv"
 )
 
 // filler sets every field of a value, unexported ones too. With sparse it mixes in zero, nil and empty values.
@@ -149,9 +149,7 @@ func TestLossyTypesAreRejected(t *testing.T) {
 		"Wall is hidden":      reflect.TypeFor[shadowing](),
 		"Skipped is hidden":   reflect.TypeFor[tagged](),
 	} {
-		if err := shapeOf(lossy).loss; err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", lossy, err, want)
-		}
+		testenv.ErrorContains(t, shapeOf(lossy).loss, want)
 	}
 }
 

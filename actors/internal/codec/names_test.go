@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"lockstep/testkit/testenv"
 )
 
 var update = flag.Bool("update", false, "add the current names to testdata/names.txt")
@@ -48,9 +50,7 @@ func TestWireNamesAreKept(t *testing.T) {
 		addFields(names, name, concrete, nil)
 	}
 	known, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	for name := range strings.FieldsSeq(string(known)) {
 		if !names[name] {
 			t.Errorf("%s is gone, but nodes of an older release send and expect it. If you renamed a type, list it under `renamed` "+
@@ -68,7 +68,5 @@ func TestWireNamesAreKept(t *testing.T) {
 			text, root = text+"\n"+name, name // one line for each type
 		}
 	}
-	if err := os.WriteFile(golden, []byte(text[1:]+"\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, os.WriteFile(golden, []byte(text[1:]+"\n"), 0o644))
 }

@@ -13,16 +13,10 @@ import (
 	"lockstep/journal"
 	"lockstep/journal/journaltest"
 	"lockstep/journal/memory"
+	"lockstep/testkit/testenv"
 )
 
 // The tests of package membership run whole sites, with elections, faults and rebuilds.
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // takeover elects a node with an empty volume each time, so whatever it replays has come through the store.
 type takeover struct{ store *memory.Coordinator }
@@ -32,19 +26,19 @@ func newTakeover() takeover { return takeover{memory.NewCoordinator(shell.Env{})
 func (d takeover) Open(t *testing.T) *Term {
 	volume := memory.New(memory.Options{})
 	l, err := Open(t.Context(), Options{Store: d.store, Volume: volume, Cluster: "east", Node: 1, Logger: slog.New(slog.DiscardHandler)})
-	must(t, err)
+	testenv.Must(t, err)
 	t.Cleanup(func() {
 		l.Close()
-		must(t, volume.Close())
+		testenv.Must(t, volume.Close())
 	})
 	term, err := l.Elect(t.Context(), 0, l.local.history().term().Number)
-	must(t, err)
+	testenv.Must(t, err)
 	return term
 }
 
 // Crash deletes the controller key without telling the term.
 func (d takeover) Crash(t *testing.T, term *Term) {
-	must(t, term.log.Resign(t.Context(), term.elected.Value))
+	testenv.Must(t, term.log.Resign(t.Context(), term.elected.Value))
 }
 
 func TestJournalContract(t *testing.T) {
@@ -140,20 +134,20 @@ func TestCrashDuringCatchUpResumes(t *testing.T) {
 	for kept := range writes + 1 {
 		volume := memory.New(memory.Options{Manual: true})
 		c, err := openCopy(shell.Env{}, volume)
-		must(t, errors.Join(err, c.apply(first())))
+		testenv.Must(t, errors.Join(err, c.apply(first())))
 		volume.Sync()
 		c.volume = &dying{volume, kept}
-		must(t, c.apply(rest()))
+		testenv.Must(t, c.apply(rest()))
 		volume.Sync()
 		c, err = openCopy(shell.Env{}, volume)
-		if must(t, err); c.summary().Complete != (kept == 0 || kept == writes) {
+		if testenv.Must(t, err); c.summary().Complete != (kept == 0 || kept == writes) {
 			t.Errorf("after %d writes the copy is %+v", kept, c.summary())
 		}
-		must(t, c.apply(rest()))
+		testenv.Must(t, c.apply(rest()))
 		volume.Sync()
 		a, errA := c.export("control/a")
 		b, errB := c.export("control/b")
-		if must(t, errors.Join(errA, errB)); len(a) != 2 || a[1].index != 6 || len(b) != 1 || !c.summary().Complete {
+		if testenv.Must(t, errors.Join(errA, errB)); len(a) != 2 || a[1].index != 6 || len(b) != 1 || !c.summary().Complete {
 			t.Errorf("resumed after %d writes: %+v, %+v", kept, a, b)
 		}
 	}
@@ -182,7 +176,7 @@ func FuzzRecords(f *testing.F) {
 			return
 		}
 		again, err := parseRecords("control/a", appendRecords(nil, records))
-		if must(t, err); !reflect.DeepEqual(again, records) {
+		if testenv.Must(t, err); !reflect.DeepEqual(again, records) {
 			t.Fatalf("got %+v, want %+v", again, records)
 		}
 	})

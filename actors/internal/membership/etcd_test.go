@@ -23,11 +23,11 @@ func realSite(t *testing.T, o binaries.EtcdOptions) (*site, *binaries.EtcdCluste
 	t.Parallel()
 	o.Dir = t.TempDir()
 	etcd, err := binaries.StartEtcd(o)
-	must(t, err)
+	testenv.Must(t, err)
 	t.Cleanup(etcd.Close)
 	store, err := config.EtcdFlags{Etcd: etcd.Endpoints()}.OpenEtcd(false, slog.Default())
-	must(t, err)
-	t.Cleanup(func() { must(t, store.Close()) })
+	testenv.Must(t, err)
+	t.Cleanup(func() { testenv.Must(t, store.Close()) })
 	// A long lease keeps a busy machine from ending terms.
 	return &site{t: t, store: store, ttl: 20 * time.Second}, etcd
 }
@@ -39,24 +39,24 @@ func TestRealEtcdLosesItsLeaderAndThenItsData(t *testing.T) {
 	term := a.elect()
 	refused(t, s.node(2).join(), "duplicate node id")
 	backup := filepath.Join(t.TempDir(), "backup.db")
-	must(t, etcd.Snapshot(backup))
+	testenv.Must(t, etcd.Snapshot(backup))
 
 	leader, err := etcd.Leader()
-	must(t, err)
+	testenv.Must(t, err)
 	var want []string
 	for i := range 20 {
 		result := propose(term, "event")
 		if i == 10 {
 			etcd.Kill(leader)
 		}
-		must(t, <-result)
+		testenv.Must(t, <-result)
 		want = append(want, fmt.Sprint(i+1, " event"))
 	}
 	equal(t, journaltest.Replayed(t, term, stream), want...)
 
 	nodes := []*node{a, b, c}
-	term = loseAndRebuild(t, s, nodes, term, func() { must(t, etcd.Restore(backup)) })
-	term = loseAndRebuild(t, s, nodes, term, func() { must(t, etcd.Wipe()) })
+	term = loseAndRebuild(t, s, nodes, term, func() { testenv.Must(t, etcd.Restore(backup)) })
+	term = loseAndRebuild(t, s, nodes, term, func() { testenv.Must(t, etcd.Wipe()) })
 	s.node(4).start().awaitCopy(term)
 }
 
@@ -71,12 +71,12 @@ func TestRealEtcdFillsUp(t *testing.T) {
 		if await(t, "the snapshot is stored or refused", func() bool { return len(result) > 0 || full() }); full() {
 			break
 		}
-		must(t, <-result)
+		testenv.Must(t, <-result)
 	}
 	for _, command := range []string{fmt.Sprint("compact --physical ", s.keys("site").Revision), "defrag --cluster", "alarm disarm"} {
 		_, err := etcd.Ctl(strings.Fields(command)...)
-		must(t, err)
+		testenv.Must(t, err)
 	}
-	must(t, errors.Join(<-result, <-propose(term, "after")))
+	testenv.Must(t, errors.Join(<-result, <-propose(term, "after")))
 	b.awaitCopy(term)
 }

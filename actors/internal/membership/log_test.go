@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/journal"
 	"lockstep/journal/journaltest"
+	"lockstep/testkit/testenv"
 )
 
 func TestUnknownOutcomeAppendsOnce(t *testing.T) {
@@ -18,7 +19,7 @@ func TestUnknownOutcomeAppendsOnce(t *testing.T) {
 		a, b, _ := s.three()
 		term := a.elect()
 		a.link.lostResponses.Store(3)
-		must(t, errors.Join(<-propose(term, "one"), <-propose(term, "two"), term.Close()))
+		testenv.Must(t, errors.Join(<-propose(term, "one"), <-propose(term, "two"), term.Close()))
 		equal(t, journaltest.Replayed(t, b.elect(), stream), "1 one", "2 two")
 	})
 }
@@ -35,7 +36,7 @@ func TestNodesCatchUpPastSnapshotsAndCompaction(t *testing.T) {
 		writeEveryKind(t, term)
 		revision := s.keys("site").Revision
 		for i := range 1100 { // more than two pages
-			must(t, <-propose(term, fmt.Sprint(i)))
+			testenv.Must(t, <-propose(term, fmt.Sprint(i)))
 		}
 		<-time.After(61 * time.Second)
 		if err := s.store.Compact(t.Context(), revision); !errors.Is(err, journal.ErrCompacted) {
@@ -60,7 +61,7 @@ func TestHalfWrittenChunksAreIgnored(t *testing.T) {
 		refused(t, <-propose(old, strings.Repeat("a", 2<<20)), "no longer the controller")
 		term := b.elect()
 		equal(t, dump(t, term))
-		must(t, <-propose(term, strings.Repeat("b", 1<<20)))
+		testenv.Must(t, <-propose(term, strings.Repeat("b", 1<<20)))
 		c.awaitCopy(term)
 	})
 }
@@ -68,7 +69,7 @@ func TestHalfWrittenChunksAreIgnored(t *testing.T) {
 func TestDeletedRecordIsReported(t *testing.T) {
 	modelled(t, func(t *testing.T, s *site) {
 		term := s.node(1).start().elect()
-		must(t, errors.Join(<-propose(term, "one"), <-propose(term, "two")))
+		testenv.Must(t, errors.Join(<-propose(term, "one"), <-propose(term, "two")))
 		s.delete(journal.SingleKey(s.keys("log/streams/").Gets[0][0].Key))
 		refused(t, s.node(2).join(), `entry 1 of "control/a" is missing`)
 	})
@@ -85,7 +86,7 @@ func TestFullEtcdHoldsAppendsBack(t *testing.T) {
 			t.Fatal("the append completed or the lease lapsed")
 		}
 		s.model.SetFull(false)
-		must(t, <-result)
+		testenv.Must(t, <-result)
 		await(t, "the node reports no error", func() bool { return a.Err() == nil })
 	})
 }
@@ -123,10 +124,10 @@ func runRandomFaults(t *testing.T, s *site, random *rand.Rand) {
 			}
 			if random.IntN(3) == 0 {
 				controller.link.lostResponses.Store(random.Int32N(2))
-				must(t, barrier(term))
+				testenv.Must(t, barrier(term))
 			}
 		}
-		must(t, barrier(term))
+		testenv.Must(t, barrier(term))
 		journaltest.Append(t, reference, "flush")
 		term.End(errCut)
 		victim.kill()

@@ -12,6 +12,7 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/journal"
 	"lockstep/journal/quorum"
+	"lockstep/testkit/testenv"
 )
 
 func TestCutOffControllerIsReplacedAndRegistersAgain(t *testing.T) {
@@ -28,7 +29,7 @@ func TestCutOffControllerIsReplacedAndRegistersAgain(t *testing.T) {
 		}
 		a.link.cut.Store(false)
 		await(t, "node 1 has a new epoch", func() bool { return a.Epoch() > epoch && a.LeaseValid(time.Now()) })
-		must(t, term.Err())
+		testenv.Must(t, term.Err())
 	})
 }
 
@@ -101,7 +102,7 @@ func TestDuplicateID(t *testing.T) {
 		a, twin := s.node(1).start(), s.node(1)
 		term := a.elect()
 		refused(t, twin.join(), `node 1 is already running with peer address "node-1:9192"`)
-		must(t, barrier(term))
+		testenv.Must(t, barrier(term))
 
 		a.link.cut.Store(true)
 		twin.start()
@@ -115,7 +116,7 @@ func TestDuplicateID(t *testing.T) {
 func TestAnotherSitesPrefixIsLeftAlone(t *testing.T) {
 	modelled(t, func(t *testing.T, s *site) {
 		namesake, west := s.node(2).start(), s.node(3)
-		must(t, <-propose(namesake.elect(), "one"))
+		testenv.Must(t, <-propose(namesake.elect(), "one"))
 		namesake.Close()
 		s.wipe()
 		s.node(1).start()
@@ -125,12 +126,12 @@ func TestAnotherSitesPrefixIsLeftAlone(t *testing.T) {
 		refused(t, west.join(), `it holds cluster "east", and this node belongs to cluster "west"`)
 		refused(t, namesake.join(), `another site that also has the cluster id "east"`)
 		id, err := controllog.Identify(t.Context(), shell.Env{}, s.store, slog.Default(), "west")
-		if must(t, err); id != "east" || s.keys("site").Revision != before {
+		if testenv.Must(t, err); id != "east" || s.keys("site").Revision != before {
 			t.Fatalf("etcd was changed, and holds cluster %q", id)
 		}
 
 		_, err = s.store.Txn(t.Context(), journal.Txn{Puts: []journal.Put{{Key: "site", Value: []byte("<html>")}}})
-		must(t, err)
+		testenv.Must(t, err)
 		refused(t, west.join(), "another program or a newer clusterd")
 	})
 }
@@ -139,7 +140,7 @@ func TestVolumesOfTheOtherModeAreRefused(t *testing.T) {
 	modelled(t, func(t *testing.T, s *site) {
 		single, multi := s.node(1), s.node(2).start()
 		_, err := quorum.Open([]quorum.Member{{ID: 1, Journal: single.volume}}, quorum.Options{})
-		must(t, err)
+		testenv.Must(t, err)
 		refused(t, single.join(), "belongs to a single-process site")
 
 		multi.Close()
@@ -164,7 +165,7 @@ func TestOnlyTheFirstNodeWarnsOfANewSite(t *testing.T) {
 		for _, first := range []bool{true, false} {
 			var log strings.Builder
 			_, err := controllog.Identify(t.Context(), shell.Env{}, s.store, slog.New(slog.NewTextHandler(&log, nil)), "east")
-			if must(t, err); strings.Contains(log.String(), "creating a new site") != first {
+			if testenv.Must(t, err); strings.Contains(log.String(), "creating a new site") != first {
 				t.Errorf("first %t, log %q", first, &log)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/internal/controllog"
 	"lockstep/journal"
 	"lockstep/journal/journaltest"
+	"lockstep/testkit/testenv"
 )
 
 func rebuildWhileStarting(t *testing.T, s *site, stopped *node) {
@@ -16,7 +17,7 @@ func rebuildWhileStarting(t *testing.T, s *site, stopped *node) {
 	joined := make(chan error, 1)
 	go func() { joined <- stopped.join() }()
 	_, err := s.rebuild()
-	must(t, errors.Join(err, <-joined))
+	testenv.Must(t, errors.Join(err, <-joined))
 }
 
 // loseAndRebuild returns the controller's term after the rebuild.
@@ -35,11 +36,11 @@ func loseAndRebuild(t *testing.T, s *site, nodes []*node, old *controllog.Term, 
 		}
 	}
 	_, err := s.rebuild()
-	must(t, err)
+	testenv.Must(t, err)
 
 	term := nodes[1].elect()
 	equal(t, dump(t, term), want...)
-	must(t, <-propose(term, "after the rebuild"))
+	testenv.Must(t, <-propose(term, "after the rebuild"))
 	for _, n := range nodes {
 		n.awaitCopy(term)
 		await(t, "the node has registered", func() bool { return n.LeaseValid(time.Now()) })
@@ -85,10 +86,10 @@ func TestEpochsRiseAcrossARebuild(t *testing.T) {
 func onlyNodeOneHasTheEnd(t *testing.T, s *site, lose func()) (a, b *node) {
 	a, b = s.node(1).start(), s.node(2).start()
 	term := a.elect()
-	must(t, <-propose(term, "one"))
+	testenv.Must(t, <-propose(term, "one"))
 	b.awaitCopy(term)
 	b.link.cut.Store(true)
-	must(t, <-propose(term, "two"))
+	testenv.Must(t, <-propose(term, "two"))
 	a.kill()
 	<-time.After(time.Second)
 	lose()
@@ -113,9 +114,9 @@ func TestNodeLeftOutOfARebuildCannotBringOtherEventsBack(t *testing.T) {
 	modelled(t, func(t *testing.T, s *site) {
 		a, b := onlyNodeOneHasTheEnd(t, s, s.wipe)
 		_, err := s.rebuild(1)
-		must(t, err)
+		testenv.Must(t, err)
 		term := b.elect()
-		must(t, errors.Join(<-propose(term, "other"), <-propose(term, "more")))
+		testenv.Must(t, errors.Join(<-propose(term, "other"), <-propose(term, "more")))
 		refused(t, a.join(), "etcd was rebuilt without control events that this node holds")
 		s.node(1).start().awaitCopy(term)
 	})
@@ -126,16 +127,16 @@ func TestRebuildKeepsABackupThatIsNewerThanTheRemainingNodes(t *testing.T) {
 		a, b := s.node(1).start(), s.node(2).start()
 		b.link.cut.Store(true)
 		term := a.elect()
-		must(t, <-propose(term, "one"))
+		testenv.Must(t, <-propose(term, "one"))
 		restore := s.model.Backup()
-		must(t, <-propose(term, "two"))
+		testenv.Must(t, <-propose(term, "two"))
 		restore()
 		<-time.After(3 * time.Second)
 		a.kill()
 		b.link.cut.Store(false)
 		b.awaitErr(controllog.ErrNeedsRebuild) // node 1 has halted the site
 		_, err := s.rebuild(1)
-		must(t, err)
+		testenv.Must(t, err)
 		equal(t, journaltest.Replayed(t, b.elect(), stream), "1 one")
 	})
 }
@@ -145,17 +146,17 @@ func TestForkAfterAnUnnoticedRestoreIsReported(t *testing.T) {
 		a, stale := s.node(1).start(), s.node(2).start()
 		stale.Close()
 		restore := s.model.Backup()
-		must(t, <-propose(a.elect(), "real"))
+		testenv.Must(t, <-propose(a.elect(), "real"))
 		a.link.cut.Store(true)
 		restore()
 		fork := stale.start().elect()
-		must(t, errors.Join(<-propose(fork, "forked"), <-propose(fork, "longer")))
+		testenv.Must(t, errors.Join(<-propose(fork, "forked"), <-propose(fork, "longer")))
 		a.link.cut.Store(false)
 
 		_, err := s.rebuild()
 		refused(t, err, `node 1 of cluster "east" has term 1, index 1; node 2 of cluster "east" has term 1, index 2`)
 		_, err = s.rebuild(2)
-		must(t, err)
+		testenv.Must(t, err)
 		equal(t, journaltest.Replayed(t, a.elect(), stream), "1 real")
 		refused(t, <-stale.fatal, "start the node with an empty one")
 	})
@@ -176,7 +177,7 @@ func TestInterruptedRebuildIsRepeatedWithoutARemovedNode(t *testing.T) {
 		refused(t, err, "node 1 is uploading")
 		b.awaitErr(controllog.ErrNeedsRebuild)
 		_, err = s.rebuild(1)
-		must(t, err)
+		testenv.Must(t, err)
 		equal(t, dump(t, s.node(4).start().elect()), want...)
 	})
 }
@@ -195,7 +196,7 @@ func TestRebuildIsRepeatedDuringASlowUpload(t *testing.T) {
 		refused(t, err, "deadline exceeded")
 		a.link.writeDelay.Store(0)
 		_, err = s.rebuild()
-		must(t, err)
+		testenv.Must(t, err)
 		equal(t, dump(t, a.elect()), want...)
 	})
 }

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"lockstep/actors/internal/membership"
+	"lockstep/testkit/testenv"
 )
 
 // revoke ends a node's lease early, and keeps the node from hearing of it.
 func (n *node) revoke() {
 	n.link.cut.Store(true)
-	must(n.site.t, n.site.store.Revoke(n.site.t.Context(), n.site.keys(fmt.Sprint("members/nodes/", n.id)).Gets[0][0].Lease))
+	testenv.Must(n.site.t, n.site.store.Revoke(n.site.t.Context(), n.site.keys(fmt.Sprint("members/nodes/", n.id)).Gets[0][0].Lease))
 }
 
 func TestRevokedLeaseIsWaitedOut(t *testing.T) {
@@ -27,7 +28,7 @@ func TestRevokedLeaseIsWaitedOut(t *testing.T) {
 					term := a.elect()
 					s.model.SetFull(wasFull)
 					<-time.After(10 * time.Second)
-					must(t, term.Err())
+					testenv.Must(t, term.Err())
 					a.revoke()
 					s.model.SetFull(false)
 					if succeed(s, b); a.LeaseValid(time.Now()) || term.Err() == nil {

@@ -22,6 +22,7 @@ import (
 	"lockstep/journal/memory"
 	"lockstep/journal/quorum"
 	"lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
 )
 
 const (
@@ -141,13 +142,13 @@ func (s *site) rebuild(without ...core.ReplicaID) (controllog.Rebuilt, error) {
 
 func (s *site) keys(prefix string) journal.TxnResult {
 	result, err := s.store.Txn(s.t.Context(), journal.Txn{Gets: []journal.Get{{Range: journal.KeysUnder(prefix)}}})
-	must(s.t, err)
+	testenv.Must(s.t, err)
 	return result
 }
 
 func (s *site) delete(keys journal.KeyRange) {
 	_, err := s.store.Txn(s.t.Context(), journal.Txn{Deletes: []journal.KeyRange{keys}})
-	must(s.t, err)
+	testenv.Must(s.t, err)
 }
 
 func (n *node) join() (err error) {
@@ -169,7 +170,7 @@ func (n *node) join() (err error) {
 
 func (n *node) start() *node {
 	n.site.t.Helper()
-	must(n.site.t, n.join())
+	testenv.Must(n.site.t, n.join())
 	return n
 }
 
@@ -185,7 +186,7 @@ func (n *node) elect() *controllog.Term {
 	ctx, cancel := context.WithTimeout(n.site.t.Context(), patience)
 	defer cancel()
 	term, err := n.Campaign(ctx)
-	must(n.site.t, err)
+	testenv.Must(n.site.t, err)
 	return term
 }
 
@@ -218,7 +219,7 @@ func (v stored) Replay(s journal.Stream, snapshot func([]byte) error, entry func
 
 func dump(t *testing.T, j journal.Journal) (lines []string) {
 	streams, err := j.Streams("control/")
-	must(t, err)
+	testenv.Must(t, err)
 	for _, s := range slices.DeleteFunc(streams, func(s journal.Stream) bool { return s == quorum.NodeStream }) {
 		for _, line := range journaltest.Replayed(t, j, s) {
 			lines = append(lines, fmt.Sprintf("%s %.20s %x", s, line, crc32.ChecksumIEEE([]byte(line))))
@@ -256,17 +257,10 @@ func writeEveryKind(t *testing.T, term *controllog.Term) {
 		}
 		term.Append(s, events[:i%3], nil)
 	}
-	must(t, barrier(term))
+	testenv.Must(t, barrier(term))
 }
 
 var await = eventually.True
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func refused(t *testing.T, err error, text string) {
 	t.Helper()

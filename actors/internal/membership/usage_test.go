@@ -12,6 +12,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/journal"
 	"lockstep/journal/journaltest"
+	"lockstep/testkit/testenv"
 )
 
 // measured is an etcd with a quota of 8 MiB that does not let its user compact.
@@ -33,7 +34,7 @@ func TestWritesAreRefusedBeforeEtcdIsFull(t *testing.T) {
 		s.wrap = func(l *link) journal.Coordinator { return measured{l, &inUse} }
 		a := s.node(1).start()
 		term := a.elect()
-		must(t, errors.Join(a.CheckSpace(), <-propose(term, strings.Repeat("x", 2<<20))))
+		testenv.Must(t, errors.Join(a.CheckSpace(), <-propose(term, strings.Repeat("x", 2<<20))))
 		refused(t, a.CheckSpace(), "nearly full")
 		inUse.Store(1 << 20)
 		await(t, "writes are accepted after a compaction", func() bool { return a.CheckSpace() == nil })
@@ -53,7 +54,7 @@ func TestAgeOfTheOldestRevisionSurvivesARestart(t *testing.T) {
 		a.Close()
 		a.start()
 		awaitAge(7 * time.Minute)
-		must(t, s.store.Compact(t.Context(), revision))
+		testenv.Must(t, s.store.Compact(t.Context(), revision))
 		awaitAge(2 * time.Minute)
 	})
 }
@@ -78,13 +79,13 @@ func TestCatchUpOutlastsCompactions(t *testing.T) {
 		for tick := time.Tick(3 * time.Second); ; {
 			select {
 			case err := <-joined:
-				must(t, errors.Join(err, barrier(term)))
+				testenv.Must(t, errors.Join(err, barrier(term)))
 				late.awaitCopy(term)
 				return
 			case <-tick:
 				term.Append("control/many-1", []core.Entry{journaltest.Event("more")}, nil)
 				journaltest.Settle(t, func(done journal.Done) { term.Snapshot("control/many-99", []byte("newer"), done) })
-				must(t, s.store.Compact(t.Context(), s.keys("site").Revision))
+				testenv.Must(t, s.store.Compact(t.Context(), s.keys("site").Revision))
 			}
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/testkit/testenv"
 	"lockstep/testkit/wire"
 )
 
@@ -109,9 +110,7 @@ func TestSilentConnectionIsReplaced(t *testing.T) {
 	proxy.Hold(wire.Down, true)
 	await(t, one.down[Control])
 	await(t, two.down[Control])
-	if err := proxy.Heal(); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, proxy.Heal())
 	await(t, one.up[Control])
 	await(t, two.up[Control])
 }

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/internal/seam"
+	"lockstep/testkit/testenv"
 	"lockstep/testkit/wire"
 )
 
@@ -34,9 +35,7 @@ func (n *testNode) Write(line []byte) (int, error) {
 func startNode(t *testing.T, id core.ReplicaID, change func(*Config)) *testNode {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	const room = 1000
 	n := &testNode{log: make(chan string, room), messages: make(chan seam.Message, room), reconnected: make(chan core.ReplicaID, room)}
 	config := Config{Cluster: "east", Node: id, Listener: listener, IdleTimeout: time.Hour, Logger: slog.New(slog.NewTextHandler(n, nil))}
@@ -60,9 +59,7 @@ func connect(t *testing.T, change func(*Config)) (one, two *testNode, proxy *wir
 	t.Helper()
 	one, two = startNode(t, 1, change), startNode(t, 2, change)
 	proxy, err := wire.Listen("127.0.0.1:0", two.address(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	t.Cleanup(proxy.End)
 	two.SetPeer(1, one.address())
 	one.SetPeer(2, proxy.Address())

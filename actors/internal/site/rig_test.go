@@ -20,6 +20,7 @@ import (
 	"lockstep/journal/memory"
 	"lockstep/protocol/batch"
 	"lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
 	"lockstep/testkit/wire"
 )
 
@@ -93,9 +94,7 @@ func newRig(t *testing.T, lease time.Duration, ids ...core.ReplicaID) *rig {
 
 func (r *rig) must(err error) {
 	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	testenv.Must(r.t, err)
 }
 
 func (r *rig) start(id core.ReplicaID, volume *memory.Journal) {

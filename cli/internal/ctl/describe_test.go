@@ -8,6 +8,7 @@ import (
 
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
+	"lockstep/testkit/testenv"
 )
 
 func described() (messages.DescribeClusterMirrorsResponseTopic, messages.DescribeClusterMirrorsResponsePartition) {
@@ -24,9 +25,7 @@ func described() (messages.DescribeClusterMirrorsResponseTopic, messages.Describ
 func TestDescribeAsJSONKeepsItsFields(t *testing.T) {
 	topic, p := described()
 	var out bytes.Buffer
-	if err := printJSON(&out, []describeRow{describeOne("dr", topic, p)}); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, printJSON(&out, []describeRow{describeOne("dr", topic, p)}))
 	const want = `[
   {
     "mirror": "dr",

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"lockstep/testkit/testenv"
 )
 
 // ran is one call of the tool, as a script sees it.
@@ -46,11 +48,7 @@ func TestWrongFlagsEndWithOne(t *testing.T) {
 		if got.code != exitError || got.out != "" {
 			t.Errorf("%s: exit code %d, output %q", name, got.code, got.out)
 		}
-		for _, part := range c.want {
-			if !strings.Contains(got.err, part) {
-				t.Errorf("%s: %q does not say %q", name, got.err, part)
-			}
-		}
+		testenv.Contains(t, got.err, c.want...)
 		if text := strings.TrimSpace(got.err); strings.HasSuffix(text, ":") {
 			t.Errorf("%s: nothing behind the colon of %q", name, text)
 		}

@@ -18,6 +18,7 @@ import (
 	"lockstep/journal/quorum"
 	"lockstep/journal/volume"
 	"lockstep/protocol/batch"
+	"lockstep/testkit/testenv"
 )
 
 var orders = core.TopicID{1, 2, 3}
@@ -27,13 +28,9 @@ func written(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	v, err := volume.Open(volume.Options{Dir: dir, Cluster: "dc1", Broker: 1, SegmentBytes: 1 << 20, MemTableBytes: 1 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	q, err := quorum.Open([]quorum.Member{{ID: 1, Journal: v}}, quorum.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	event := func(payload []byte) core.Entry { return core.Entry{Kind: core.EntryEvent, Payload: payload} }
 	journaltest.Append(t, q, "control/controller", event(controller.EncodeEvent(controller.TopicCreated{Topic: controller.TopicRecord{Topic: orders, Name: "orders", Partitions: []controller.PartitionRecord{{Topic: orders, Replicas: []core.ReplicaID{1}, ISR: []core.ReplicaID{1}}}}})))
 	records := make([]batch.Record, 5)
@@ -41,12 +38,8 @@ func written(t *testing.T) string {
 	journaltest.Append(t, v, journal.Stream("partition/"+orders.String()+"/0/broker-1"), core.Entry{Kind: core.EntryBatch, Op: core.IndexAdd, Base: 0, Last: 4, Epoch: 2, Payload: b.Bytes})
 	journaltest.Append(t, v, journal.Stream("ledger/"+orders.String()+"/0"), event(highwater.EncodeEvent(highwater.HighWatermarkAdvanced{Stamp: 1, LeaderEpoch: 2, From: 0, To: 3,
 		Replicas: []highwater.LedgerReplica{{Replica: 1, LEO: 5}}, WallMs: time.Now().UnixMilli()})))
-	if err := q.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := v.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, q.Close())
+	testenv.Must(t, v.Close())
 	return dir
 }
 
@@ -59,14 +52,10 @@ func damage(t *testing.T, dir string) {
 	}
 	for _, path := range segments {
 		raw, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, err)
 		if i := strings.Index(string(raw), "partition/"+orders.String()); i >= 0 {
 			raw[i+100] ^= 1
-			if err := os.WriteFile(path, raw, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testenv.Must(t, os.WriteFile(path, raw, 0o600))
 			return
 		}
 	}
@@ -136,9 +125,7 @@ func TestDumpOfOneOffset(t *testing.T) {
 func TestDumpOfADeletedOffset(t *testing.T) {
 	dir := written(t)
 	v, err := volume.Open(volume.Options{Dir: dir, Cluster: "dc1", Broker: 1, SegmentBytes: 1 << 20, MemTableBytes: 1 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	moved := partition.LogStartAdvanced{From: 0, To: 2, Reason: partition.ReasonClient, WallMs: time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC).UnixMilli()}
 	stream := journal.Stream("partition/" + orders.String() + "/0/broker-1")
 	journaltest.Append(t, v, stream, core.Entry{Kind: core.EntryEvent, Op: core.IndexTrim, Base: 2, Payload: partition.EncodeEvent(moved)})
@@ -158,9 +145,7 @@ func TestDumpOfADeletedOffset(t *testing.T) {
 	// A snapshot knows it too, after the event is gone.
 	snapshot := partition.Snapshot{LogStart: 5, LEO: 5}
 	v.Snapshot(stream, snapshot.AppendTo(nil), nil)
-	if err := v.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, v.Close())
 	for offset, want := range map[string]string{"2": "DELETED since", "4": "DELETED: the offset is below the log start offset"} {
 		if got := of(offset); !strings.Contains(got.out, want) || !strings.Contains(got.out, "begins at 5") || (got.code == 0) != (offset == "2") {
 			t.Errorf("offset %s: %+v", offset, got)
@@ -172,26 +157,18 @@ func TestDumpOfADeletedOffset(t *testing.T) {
 func TestDumpOfACompactedOffset(t *testing.T) {
 	dir := written(t)
 	v, err := volume.Open(volume.Options{Dir: dir, Cluster: "dc1", Broker: 1, SegmentBytes: 1 << 20, MemTableBytes: 1 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	stream := journal.Stream("partition/" + orders.String() + "/0/broker-1")
 	stored, err := v.ReadBatches(stream, 0, 1)
 	if err != nil || len(stored) != 1 {
 		t.Fatal(stored, err)
 	}
 	b, _, err := batch.Parse(stored[0].Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	some, err := b.Keeping(func(r batch.Record) bool { return r.Offset != 2 }, -1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	journaltest.Append(t, v, stream, core.Entry{Kind: core.EntryBatch, Op: core.IndexReplace, Base: 0, Last: 4, Payload: some.Bytes})
-	if err := v.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, v.Close())
 	for offset, parts := range map[string][]string{
 		"2": {"COMMITTED under LOCAL; COMPACTED since", "HW 0 -> 3", "COMPACTED-AT", "dc1/1"},
 		"1": {"orders/0 offset 1: COMMITTED under LOCAL\n", "0-4"},

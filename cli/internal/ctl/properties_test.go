@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"lockstep/testkit/testenv"
 )
 
 // What cannot be followed is refused with the file it stands in, and without what it says.
@@ -18,9 +20,7 @@ func TestClientSettingsThatAreNotServedAreRefused(t *testing.T) {
 		"[section]":                                                                                                  "line 1",
 	} {
 		file := filepath.Join(t.TempDir(), "client.properties")
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, os.WriteFile(file, []byte(text), 0o600))
 		_, err := clientOptions("--command-config", file)
 		if (err == nil) != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "--command-config "+file) || strings.Contains(err.Error(), "secret")) {
 			t.Errorf("%q: %v, want %q", text, err, want)

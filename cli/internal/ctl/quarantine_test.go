@@ -11,13 +11,12 @@ import (
 	"time"
 
 	"lockstep/journal/quarantine"
+	"lockstep/testkit/testenv"
 )
 
 func TestQuarantineIsListedAndAChangedFileIsNoticed(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.Mkdir(filepath.Join(dir, quarantine.Directory), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, os.Mkdir(filepath.Join(dir, quarantine.Directory), 0o700))
 	var none bytes.Buffer
 	if got := run([]string{"clusterctl", "journal", "quarantine", "--data-dir", dir}, &none, io.Discard); got != 0 || !strings.Contains(none.String(), "No quarantined records") {
 		t.Errorf("of nothing: exit code %d, %q", got, none.String())
@@ -25,9 +24,7 @@ func TestQuarantineIsListedAndAChangedFileIsNoticed(t *testing.T) {
 	path, err := quarantine.Write(dir, quarantine.Note{Topic: "AAECAwQFBgcICQoLDA0ODw", Partition: 2, From: 40, To: 44, Mirror: "dr",
 		SourceEpoch: 7, LeaderEpoch: 1024, Reason: "source epoch 7", Time: time.Unix(1e9, 0).UTC()},
 		func(w io.Writer) error { _, err := io.WriteString(w, "batches"); return err })
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	list := func(want int, flags ...string) string {
 		t.Helper()
 		var out, errs bytes.Buffer
@@ -37,18 +34,12 @@ func TestQuarantineIsListedAndAChangedFileIsNoticed(t *testing.T) {
 		return out.String()
 	}
 	text := list(0)
-	for _, cell := range []string{"AAECAwQFBgcICQoLDA0ODw 2", " 40   44 dr ", "intact", "source epoch 7", path} {
-		if !strings.Contains(text, cell) {
-			t.Errorf("the table lacks %q:\n%s", cell, text)
-		}
-	}
+	testenv.Contains(t, text, "AAECAwQFBgcICQoLDA0ODw 2", " 40   44 dr ", "intact", "source epoch 7", path)
 	var rows []quarantine.Range
 	if err := json.Unmarshal([]byte(list(0, "--json")), &rows); err != nil || len(rows) != 1 || rows[0].From != 40 || rows[0].LeaderEpoch != 1024 || rows[0].Path != path {
 		t.Errorf("%+v, %v", rows, err)
 	}
-	if err := os.WriteFile(path, []byte("other"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, os.WriteFile(path, []byte("other"), 0o600))
 	if text := list(exitUnwanted); !strings.Contains(text, "changed since") {
 		t.Error(text)
 	}

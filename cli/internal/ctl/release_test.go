@@ -10,6 +10,7 @@ import (
 
 	"lockstep/protocol/admin"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/testenv"
 )
 
 func TestAReleaseIsOneJSONValue(t *testing.T) {
@@ -21,9 +22,7 @@ func TestAReleaseIsOneJSONValue(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got releaseRow
-	if err := json.Unmarshal(w.Bytes(), &got); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, json.Unmarshal(w.Bytes(), &got))
 	if got.Mirror != "dr" || got.Cluster != "dc2" || got.Release != 3 || !got.DryRun || got.WaitMs != 11_000 || len(got.Topics) != 2 ||
 		got.Topics[0].Error != "" || got.Topics[1].Error != "taken over" {
 		t.Errorf("%s", w.String())

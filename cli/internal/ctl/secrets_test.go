@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/controller"
 	"lockstep/journal/audit"
 	"lockstep/journal/log"
+	"lockstep/testkit/testenv"
 )
 
 // TestADumpShowsNoKeys, for people or for programs.
@@ -21,14 +22,10 @@ func TestADumpShowsNoKeys(t *testing.T) {
 	event := controller.CredentialAltered{Credential: controller.CredentialRecord{User: "alice", Mechanism: int8(access.ScramSHA256),
 		Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations}}
 	row, err := render(audit.Entry{Record: log.Record{Type: log.RecordEntry, Stream: "control/controller", Entry: core.Entry{Kind: core.EntryEvent, Payload: controller.EncodeEvent(event)}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	for _, asJSON := range []bool{false, true} {
 		var out bytes.Buffer
-		if err := row.print(&out, asJSON); err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, row.print(&out, asJSON))
 		if !strings.Contains(out.String(), "alice") || !strings.Contains(out.String(), "hidden") {
 			t.Errorf("the dump is %s", &out)
 		}

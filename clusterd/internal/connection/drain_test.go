@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/testkit/testenv"
 )
 
 func TestDrainSendsOwedResponsesAndCloses(t *testing.T) {
@@ -41,9 +43,7 @@ func TestDrainClosesTheListenerAndServesAFirstRequest(t *testing.T) {
 	s.Received, s.Limits.Frame, s.Limits.SmallFrame = func(int16) {}, 1<<10, 1<<10
 	defer s.Close()
 	port, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	l := &Listener{Counts: &AuthCounts{}, NewHandler: func(*Conn) Handler { return emptyResponder{} }}
 	go func() {
 		for s.accepting.Load() == 0 {
@@ -51,9 +51,7 @@ func TestDrainClosesTheListenerAndServesAFirstRequest(t *testing.T) {
 		}
 		s.Drain(time.Hour)
 	}()
-	if err := s.Serve(port, l); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, s.Serve(port, l))
 
 	socket, client := net.Pipe()
 	_ = client.SetDeadline(time.Now().Add(time.Minute))

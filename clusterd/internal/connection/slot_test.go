@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/testkit/testenv"
 )
 
 // idleHandler gets no requests, because the tests queue their own.
@@ -42,9 +44,7 @@ func (c *Conn) slot(correlation int32) *Request {
 func readCorrelation(t *testing.T, client net.Conn) int32 {
 	t.Helper()
 	frame, err := readUntrusted(client, 1<<10)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	return int32(binary.BigEndian.Uint32(frame))
 }
 

@@ -6,6 +6,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"lockstep/testkit/testenv"
 )
 
 // connect offers the pool a loopback connection. It returns the server's end, or nil if it was refused.
@@ -13,9 +15,7 @@ func connect(t *testing.T, p *Pool, speaks bool) *conn {
 	t.Helper()
 	check := func(err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, err)
 	}
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	check(err)

@@ -15,14 +15,8 @@ import (
 	"lockstep/journal/journaltest"
 	"lockstep/testkit/authority"
 	"lockstep/testkit/binaries"
+	"lockstep/testkit/testenv"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func startEtcd(t *testing.T, o binaries.EtcdOptions) *binaries.EtcdCluster {
 	if testing.Short() {
@@ -31,15 +25,15 @@ func startEtcd(t *testing.T, o binaries.EtcdOptions) *binaries.EtcdCluster {
 	t.Parallel()
 	o.Dir = t.TempDir()
 	etcd, err := binaries.StartEtcd(o)
-	must(t, err)
+	testenv.Must(t, err)
 	t.Cleanup(etcd.Close)
 	return etcd
 }
 
 func open(t *testing.T, o Options) *Store {
 	s, err := Open(o)
-	must(t, err)
-	t.Cleanup(func() { must(t, s.Close()) })
+	testenv.Must(t, err)
+	t.Cleanup(func() { testenv.Must(t, s.Close()) })
 	return s
 }
 
@@ -55,7 +49,7 @@ func settle(t *testing.T, s *Store, txn journal.Txn) journal.TxnResult {
 		result, err := s.Txn(ctx, txn)
 		cancel()
 		if err == nil || time.Now().After(deadline) {
-			must(t, err)
+			testenv.Must(t, err)
 			return result
 		}
 	}
@@ -81,11 +75,11 @@ func TestFailover(t *testing.T) {
 		{"paused follower", 1, etcd.Pause, etcd.Resume},
 		{"isolated follower", 1, etcd.Isolate, func(int) { etcd.Heal() }},
 		{"paused leader", 0, etcd.Pause, etcd.Resume},
-		{"killed follower", 1, etcd.Kill, func(member int) { must(t, etcd.Restart(member)) }},
+		{"killed follower", 1, etcd.Kill, func(member int) { testenv.Must(t, etcd.Restart(member)) }},
 	} {
 		t.Run(fault.name, func(t *testing.T) {
 			leader, err := etcd.Leader()
-			must(t, err)
+			testenv.Must(t, err)
 			victim, endpoints := (leader+fault.afterLeader)%3, etcd.Endpoints()
 			s := open(t, Options{Endpoints: slices.Concat(endpoints[victim:], endpoints[:victim])})
 			pinned := open(t, Options{Endpoints: endpoints[victim : victim+1]})
@@ -123,7 +117,7 @@ func TestTLSAndLogin(t *testing.T) {
 	ctl := func(commands ...string) {
 		for _, command := range commands {
 			_, err := etcd.Ctl(strings.Fields(command)...)
-			must(t, err)
+			testenv.Must(t, err)
 		}
 	}
 	good := Options{Endpoints: etcd.Endpoints(), Prefix: "/lockstep/east", Username: "east", Password: "secret",
@@ -137,7 +131,7 @@ func TestTLSAndLogin(t *testing.T) {
 	ctl("auth disable", "auth enable") // invalidates all tokens
 
 	lease, err := s.Grant(t.Context(), time.Minute)
-	must(t, errors.Join(err, s.KeepAlive(t.Context(), lease), s.Revoke(t.Context(), lease)))
+	testenv.Must(t, errors.Join(err, s.KeepAlive(t.Context(), lease), s.Revoke(t.Context(), lease)))
 	revision, seen := settle(t, s, set("logged in again")).Revision, errors.New("seen")
 	watch := journal.Watch{Range: journal.SingleKey("key"), After: revision - 1}
 	if err := s.Watch(t.Context(), watch, func(int64, []journal.KeyValue) error { return seen }); !errors.Is(err, seen) {
@@ -147,7 +141,7 @@ func TestTLSAndLogin(t *testing.T) {
 		t.Errorf("compaction without the root role: %v", err)
 	}
 
-	must(t, etcd.Wipe())
+	testenv.Must(t, etcd.Wipe())
 	ctl(addUsers...)
 	settle(t, s, set("with a token from a longer Raft log"))
 

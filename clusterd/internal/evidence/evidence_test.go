@@ -19,39 +19,33 @@ import (
 	"lockstep/journal/quorum"
 	"lockstep/journal/volume"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/testenv"
 )
 
 const day = 24 * time.Hour
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func wait(t *testing.T, start func(journal.Done)) {
 	t.Helper()
 	durable := make(chan error, 1)
 	start(func(_ journal.Seq, err error) { durable <- err })
-	check(t, <-durable)
+	testenv.Must(t, <-durable)
 }
 
 func openVolume(t *testing.T) *volume.Volume {
 	v, err := volume.Open(volume.Options{Dir: t.TempDir(), Cluster: "east", Broker: 1, SegmentBytes: 1 << 20, Durability: log.OS, Retention: -1})
-	check(t, err)
-	t.Cleanup(func() { check(t, v.Close()) })
+	testenv.Must(t, err)
+	t.Cleanup(func() { testenv.Must(t, v.Close()) })
 	return v
 }
 
 func TestHistoryAcrossUpgradeCrashFloodAndExpiry(t *testing.T) {
 	q, err := quorum.Open([]quorum.Member{{ID: 1, Journal: openVolume(t)}}, quorum.Options{})
-	check(t, err)
+	testenv.Must(t, err)
 	now := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 	var r *Recorder
 	restart := func() {
 		r, err = NewRecorder(q, func() time.Time { return now })
-		check(t, err)
+		testenv.Must(t, err)
 		r.Flush(t.Context())
 	}
 	deleteTopic := func(j journal.Journal, stampMs int64) {
@@ -62,10 +56,10 @@ func TestHistoryAcrossUpgradeCrashFloodAndExpiry(t *testing.T) {
 		t.Helper()
 		r.Flush(t.Context())
 		days, err := q.Streams(audit.HistoryStreams)
-		check(t, err)
+		testenv.Must(t, err)
 		var got []string
 		for _, s := range days {
-			check(t, q.Replay(s, nil, func(_ journal.Seq, e core.Entry) error {
+			testenv.Must(t, q.Replay(s, nil, func(_ journal.Seq, e core.Entry) error {
 				var record audit.Record
 				err := json.Unmarshal(e.Payload, &record)
 				got = append(got, fmt.Sprint(record.Number, ":", record.Action, ":", record.Principal, ":", record.Omitted))
@@ -98,7 +92,7 @@ func TestHistoryAcrossUpgradeCrashFloodAndExpiry(t *testing.T) {
 		r.Kafka(&kmsg.DeleteTopicsRequest{}, "User:guest", "", "")(denied)
 	}
 	r.Flush(t.Context())
-	check(t, r.Expire(now.Add(day)))
+	testenv.Must(t, r.Expire(now.Add(day)))
 	r.Flush(t.Context())
 	restart()
 	expect("105:DeleteTopics:User:guest:7")
@@ -106,20 +100,20 @@ func TestHistoryAcrossUpgradeCrashFloodAndExpiry(t *testing.T) {
 
 func TestHistoryFollowsRetentionOfLessThanADay(t *testing.T) {
 	q, err := quorum.Open([]quorum.Member{{ID: 1, Journal: openVolume(t)}}, quorum.Options{})
-	check(t, err)
+	testenv.Must(t, err)
 	now := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 	r, err := NewRecorder(q, func() time.Time { return now })
-	check(t, err)
+	testenv.Must(t, err)
 	r.SetRetention(time.Hour.Milliseconds())
 	for range 6 {
 		now = now.Add(30 * time.Minute)
 		r.Kafka(&kmsg.DeleteTopicsRequest{}, "User:admin", "", "")(&kmsg.DeleteTopicsResponse{})
 		r.Flush(t.Context())
 	}
-	check(t, r.Expire(now.Add(-90*time.Minute)))
+	testenv.Must(t, r.Expire(now.Add(-90*time.Minute)))
 	r.Flush(t.Context())
 	streams, err := q.Streams(audit.HistoryStreams)
-	check(t, err)
+	testenv.Must(t, err)
 	if len(streams) != 3 || streams[0] != audit.HistoryStreams+"2026-01-01T1300" {
 		t.Errorf("the history has %v, want the three hours from 13:00", streams)
 	}
@@ -141,11 +135,11 @@ func TestLedgerRetention(t *testing.T) {
 	expect := func(r Retention, exists bool, want ...int) {
 		t.Helper()
 		l.Retention, l.visited = r, map[journal.Stream]visit{}
-		check(t, l.pass(t.Context(), start.Add(2*day+2*time.Hour).UnixMilli(), func(string) bool { return exists }))
+		testenv.Must(t, l.pass(t.Context(), start.Add(2*day+2*time.Hour).UnixMilli(), func(string) bool { return exists }))
 		entries, err := l.Entries(name, 1, 3*perDay)
-		check(t, err)
+		testenv.Must(t, err)
 		ranges, err := l.Entries(audit.FoldedStream(name), 1, perDay)
-		check(t, err)
+		testenv.Must(t, err)
 		if got := []int{len(entries), len(ranges)}; !slices.Equal(got, want) {
 			t.Fatalf("%+v leaves %v entries and ranges, want %v", r, got, want)
 		}
@@ -155,7 +149,7 @@ func TestLedgerRetention(t *testing.T) {
 	}
 	restored := func() core.Offset {
 		var s highwater.Snapshot
-		check(t, l.Replay(name, s.ReadFrom, nil))
+		testenv.Must(t, l.Replay(name, s.ReadFrom, nil))
 		return s.To
 	}
 	expect(Retention{LedgerMs: -1}, true, 3*perDay, 3)
@@ -178,7 +172,7 @@ func TestLedgerRetention(t *testing.T) {
 	wait(t, func(done journal.Done) { l.Snapshot(replica, []byte("state"), done) })
 	expectStreams := func(after time.Duration, want int) {
 		t.Helper()
-		check(t, l.pass(t.Context(), start.Add(after).UnixMilli(), func(string) bool { return false }))
+		testenv.Must(t, l.pass(t.Context(), start.Add(after).UnixMilli(), func(string) bool { return false }))
 		streams, err := l.Streams("")
 		if err != nil || len(streams) != want {
 			t.Fatalf("after %s the volume has %v, want %d streams; %v", after, streams, want, err)

@@ -6,14 +6,13 @@ import (
 
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
+	"lockstep/testkit/testenv"
 )
 
 func mustParse(t *testing.T, settings map[string]string) Config {
 	t.Helper()
 	c, err := ParseConfig(settings)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/mirror"
+	"lockstep/testkit/testenv"
 )
 
 // A source that no longer has an offset removes its copy, but not an offset that has become this cluster's own.
@@ -19,9 +20,7 @@ func TestOffsetsOfADeletedTopicAreNoLongerHeldByTheMirror(t *testing.T) {
 	offer(group.SourceOffset{OffsetToCommit: group.OffsetToCommit{Topic: "job", Offset: 1}}, group.SourceOffset{OffsetToCommit: group.OffsetToCommit{Topic: "live", Offset: 1}})
 	r := &runner{Service: f.Service}
 	deleted := mirror.Description{Deleted: []mirror.DeletedCopy{{Topic: core.TopicID{1}, SourceName: "job"}, {Topic: core.TopicID{2}, SourceName: "live"}}}
-	if err := r.releaseOffsets(t.Context(), deleted, map[string]*mirroredTopic{"live": {}}); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, r.releaseOffsets(t.Context(), deleted, map[string]*mirroredTopic{"live": {}}))
 	offer()
 	groups, err := f.exportGroups(t.Context(), []string{"billing"})
 	if err != nil || len(groups) != 1 || len(groups[0].Offsets) != 1 || groups[0].Offsets[0].Topic != "job" {

@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/journal/memory"
 	"lockstep/protocol/messages"
+	"lockstep/testkit/testenv"
 )
 
 // feedSource is a one-broker cluster with topics orders and payroll, and one reader of its feed.
@@ -27,13 +28,9 @@ func newFeedSource(t *testing.T) *feedSource {
 	s, clock, log := New(shell.Env{}), shell.NewRealClock(), slog.New(slog.DiscardHandler)
 	cluster, err := broker.Start(broker.Options{Cluster: "east", Control: memory.New(memory.Options{}), Clock: clock, Logger: log, MetadataSync: s,
 		Groups: group.DefaultSettings(), Volumes: []broker.Volume{{ID: 1, Store: memory.New(memory.Options{}), Dir: t.TempDir()}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	t.Cleanup(func() { s.Close(); cluster.Close(); clock.Close() })
-	if err := s.Start(Options{Cluster: cluster, Log: log}); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, s.Start(Options{Cluster: cluster, Log: log}))
 	f := &feedSource{Service: s, t: t, asker: access.Asker{Principal: "User:dr"}}
 	for _, name := range []string{"orders", "payroll"} {
 		apply(f, cluster.CreateTopic, controller.CreateTopic{Name: name, Partitions: 1, Replication: 1})
@@ -67,9 +64,7 @@ func (f *feedSource) commit(name, topic string, offset core.Offset) {
 func (f *feedSource) next() *feedResponse {
 	f.t.Helper()
 	resp := &feedResponse{}
-	if err := f.ServeFeed(f.t.Context(), &f.request, f.asker, resp); err != nil {
-		f.t.Fatal(err)
-	}
+	testenv.Must(f.t, f.ServeFeed(f.t.Context(), &f.request, f.asker, resp))
 	f.request.FeedId, f.request.Sequence = resp.FeedId, resp.Sequence
 	return resp
 }

@@ -9,13 +9,12 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/testkit/testenv"
 )
 
 func TestFailoverFromASilentSourceSuspendsCleanupBeforeOpening(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Must(t, err)
 	defer func() { _ = silent.Close() }()
 	f, id := newFeedSource(t), core.TopicID{7}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -25,9 +24,7 @@ func TestFailoverFromASilentSourceSuspendsCleanupBeforeOpening(t *testing.T) {
 	}
 	until := func(reached func() bool) {
 		for !reached() {
-			if err := f.runner("dr").catchUp(ctx); err != nil {
-				t.Fatal(err)
-			}
+			testenv.Must(t, f.runner("dr").catchUp(ctx))
 		}
 	}
 	f.await(func(reply func(any)) {

@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/shell"
+	"lockstep/testkit/testenv"
 )
 
 // interruptedContext runs a function at the n-th time that its user is about to wait.
@@ -45,9 +46,7 @@ func TestFeedNeverSendsAnAllowAheadOfItsDeny(t *testing.T) {
 		f.commit("billing", "orders", 1) // makes the feed wait for a group before it reads the ACLs
 
 		resp := &feedResponse{}
-		if err := f.ServeFeed(&interruptedContext{Context: t.Context(), n: n, interrupt: func() { create(deny, allow) }}, &f.request, f.asker, resp); err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, f.ServeFeed(&interruptedContext{Context: t.Context(), n: n, interrupt: func() { create(deny, allow) }}, &f.request, f.asker, resp))
 		sent := map[access.Permission]bool{}
 		for _, a := range resp.Acls {
 			sent[access.Permission(a.PermissionType)] = a.Exists

@@ -33,7 +33,7 @@ func TestTwoSites(t *testing.T) {
 			t.Parallel()
 			output, err := runScript(t, hosts+setUp+pageScript(t, page, read(t, page)), "unshare", "--net", "--mount")
 			t.Log(output)
-			must(t, err)
+			testenv.Must(t, err)
 		})
 	}
 }

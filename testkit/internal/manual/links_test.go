@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"lockstep/testkit/testenv"
 )
 
 var (
@@ -24,10 +26,10 @@ func repositoryFiles(t *testing.T, extensions ...string) map[string]string {
 	t.Helper()
 	// go test does not see the directory change in TestMain. Without this one it would watch the wrong paths, and
 	// keep a cached result after a page has changed.
-	must(t, os.Chdir("."))
+	testenv.Must(t, os.Chdir("."))
 	files := map[string]string{}
 	for _, top := range []string{"README.md", ".ci", "actors", "cli", "clusterd", "docs", "journal", "protocol", "testkit"} {
-		must(t, filepath.WalkDir(top, func(path string, entry fs.DirEntry, err error) error {
+		testenv.Must(t, filepath.WalkDir(top, func(path string, entry fs.DirEntry, err error) error {
 			if path == "testkit/internal/manual" {
 				return filepath.SkipDir
 			}

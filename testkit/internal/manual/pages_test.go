@@ -31,7 +31,7 @@ var (
 // TestPages runs the sh blocks of each page against real processes. docs/internals/contributing.md describes the directives.
 func TestPages(t *testing.T) {
 	runbooks, err := filepath.Glob("docs/runbooks/*.md")
-	must(t, err)
+	testenv.Must(t, err)
 	for _, page := range append([]string{"README.md", "docs/quick-start.md", "docs/audit.md", "docs/multi-node.md", "docs/automatic-failover.md"}, runbooks...) {
 		t.Run(strings.TrimSuffix(filepath.Base(page), ".md"), func(t *testing.T) {
 			t.Parallel()
@@ -41,7 +41,7 @@ func TestPages(t *testing.T) {
 			}
 			output, err := runScript(t, pageScript(t, page, text))
 			t.Log(output)
-			must(t, err)
+			testenv.Must(t, err)
 		})
 	}
 }
@@ -116,7 +116,7 @@ func withFreePorts(t *testing.T, script string) string {
 	documented := strings.Fields("9092 9093 9094 4222 8080  29092 29093 29094 24222 28080  39092 39093 39094 34222 38080" +
 		"  9095 4223 4224 4225 8081 8082 8083 9192 9193 9194 9195  24223 24224 28081 28082  9292 9293 9294 29292 29293 29294")
 	first, err := process.FreePorts(len(documented))
-	must(t, err)
+	testenv.Must(t, err)
 	free := map[string]string{}
 	for i, port := range documented {
 		free[port] = strconv.Itoa(first + i)
@@ -136,7 +136,7 @@ func runScript(t *testing.T, script string, wrapper ...string) (string, error) {
 	testenv.Tool(t, "bash")
 	programs, dir := products(t), t.TempDir()
 	root, err := os.Getwd()
-	must(t, err)
+	testenv.Must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	command := append(wrapper, "bash", "-c", withFreePorts(t, prelude+script))
@@ -151,11 +151,11 @@ func runScript(t *testing.T, script string, wrapper ...string) (string, error) {
 	// The prelude kills this process group when the pipe closes, which happens even if the test binary is killed.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	_, err = cmd.StdinPipe()
-	must(t, err)
+	testenv.Must(t, err)
 	transcript, err := os.Create(filepath.Join(dir, "transcript"))
-	must(t, err)
+	testenv.Must(t, err)
 	cmd.Stdout, cmd.Stderr = transcript, transcript
 	err = cmd.Run()
-	must(t, transcript.Close())
+	testenv.Must(t, transcript.Close())
 	return read(t, transcript.Name()), err
 }

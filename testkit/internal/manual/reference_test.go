@@ -23,17 +23,10 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func read(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
-	must(t, err)
+	testenv.Must(t, err)
 	return string(text)
 }
 
@@ -45,7 +38,7 @@ func products(t *testing.T) binaries.Paths {
 	}
 	repositoryFiles(t, ".go", ".md")
 	programs, err := binaries.Build()
-	must(t, err)
+	testenv.Must(t, err)
 	return programs
 }
 
@@ -53,7 +46,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 	products(t)
 	for page, generate := range generators {
 		text, err := generate()
-		must(t, err)
+		testenv.Must(t, err)
 		if read(t, page) != banner+text {
 			t.Errorf("%s is out of date: run %s", page, regenerate)
 		}

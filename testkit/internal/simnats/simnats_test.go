@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/bus"
 	"lockstep/actors/shell"
+	"lockstep/testkit/testenv"
 )
 
 // noTasks leaves reconnecting to the test.
@@ -22,9 +23,7 @@ func TestMessagesNeedALiveServerAndAMatchingSubject(t *testing.T) {
 		if err == nil && site == server {
 			err = c.Subscribe("floors.*", func(m bus.Message) { got = append(got, site+" "+m.Subject) })
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		testenv.Must(t, err)
 		return c.(*conn)
 	}
 	connect("east", "east")
