@@ -85,13 +85,17 @@ func TestFencedNodeIsUnreadyUnlessOnlyEtcdIsDown(t *testing.T) {
 	d := startWithShortLease(t, dc.NodeOptions{Proxied: true})
 	d.CreateTopic(t, "orders", 6)
 	d.AwaitReady(t)
-	n := d.Node(d.Controller(t).ID%3 + 1)
+	other := d.Controller(t)
+	n := d.Node(other.ID%3 + 1)
 	for _, cut := range [][]*proxy.Wire{n.EtcdWires, append(d.PeerWires(n.ID), n.EtcdWires...)} {
 		for _, w := range cut {
 			w.Close()
 		}
+		// A node stops trusting its lease before etcd ends it, so only another node can tell when it has left and returned.
 		awaitUnready(t, n, "fenced")
+		awaitBrokerList(t, other, fmt.Sprintf(`(?m)^%d .*down`, n.ID))
 		healWires(t, cut...)
+		awaitBrokerList(t, other, `(?s)(live\S* +6/6 .*){3}`)
 		d.AwaitReady(t)
 	}
 
