@@ -122,15 +122,7 @@ func (c *Client) AddTopics(ctx context.Context, mirror string, types map[string]
 		t.TopicName, t.MirrorType = name, types[name]
 		req.Topics = append(req.Topics, t)
 	}
-	res, err := ask[*messages.AddTopicsToMirrorResponse](ctx, c, req)
-	if err != nil {
-		return nil, err
-	}
-	var out []TopicResult
-	for _, t := range res.Topics {
-		out = append(out, TopicResult{t.TopicName, refusal(t.ErrorCode, t.ErrorMessage), text(t.Warning)})
-	}
-	return out, refusal(res.ErrorCode, res.ErrorMessage)
+	return c.start(ctx, req)
 }
 
 // mirrorResource is the KIP's type of a mirror among resources that have settings.
