@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"lockstep/testkit/testenv"
 )
 
 // load does what main does, without the process's own arguments.
@@ -28,6 +30,18 @@ func load(t *testing.T, args ...string) (Config, error) {
 	}
 	file.Into(&c)
 	return c, c.Check()
+}
+
+// wantRefused checks that arguments give an error with all the parts, and returns its text.
+func wantRefused(t *testing.T, args []string, parts ...string) string {
+	t.Helper()
+	_, err := load(t, args...)
+	if err == nil {
+		t.Errorf("%v: no error", args)
+		return ""
+	}
+	testenv.Contains(t, err.Error(), parts...)
+	return err.Error()
 }
 
 func TestBareStartIsThreeBrokersUnderData(t *testing.T) {
@@ -53,11 +67,8 @@ func TestNATSIsEmbeddedUnlessAnotherIsNamed(t *testing.T) {
 }
 
 func TestFlagBeatsEnvironmentBeatsFile(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "c.properties")
 	text := "# a comment\ncluster-id=file\nhttp-listen=127.0.0.1:1\nnats-listen=127.0.0.1:3\ndata-dir=a\ndata-dir=b\nnum.partitions=7\nmin.insync.replicas=1\n"
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	path := writeFile(t, filepath.Join(t.TempDir(), "c.properties"), text)
 	t.Setenv("LOCKSTEP_CLUSTER_ID", "env")
 	t.Setenv("LOCKSTEP_HTTP_LISTEN", "127.0.0.1:2")
 	c, err := load(t, "--config", path, "--cluster-id=flag", "--set", "num.partitions=9")
@@ -73,13 +84,7 @@ func TestFlagBeatsEnvironmentBeatsFile(t *testing.T) {
 }
 
 func TestErrorsNameFlagValueAndRemedy(t *testing.T) {
-	written := func(text string) string {
-		path := filepath.Join(t.TempDir(), "broken.properties")
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return path
-	}
+	written := func(text string) string { return writeFile(t, filepath.Join(t.TempDir(), "broken.properties"), text) }
 	broken := written("cluster-idd=x\n")
 	volume := t.TempDir()
 	if err := os.MkdirAll(filepath.Join(volume, "log", "meta"), 0o700); err != nil {
@@ -133,16 +138,7 @@ func TestErrorsNameFlagValueAndRemedy(t *testing.T) {
 		{[]string{"--config", written("\n\n" + strings.Repeat("x", 16<<20))}, []string{"--config", "limit of 16 MiB"}},
 		{[]string{"--config", written("brokers=1\nbrokers=two\n")}, []string{"--config", "line 2", `"two"`}},
 	} {
-		_, err := load(t, c.args...)
-		if err == nil {
-			t.Errorf("%v: no error", c.args)
-			continue
-		}
-		for _, part := range c.want {
-			if !strings.Contains(err.Error(), part) {
-				t.Errorf("%v: %q does not say %q", c.args, err, part)
-			}
-		}
+		wantRefused(t, c.args, c.want...)
 	}
 }
 
@@ -169,15 +165,7 @@ func TestErrorsOfTheEnvironmentNameItsVariable(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv(name, c.value)
-			_, err := load(t)
-			if err == nil {
-				t.Fatal("no error")
-			}
-			for _, part := range c.want {
-				if !strings.Contains(err.Error(), part) {
-					t.Errorf("%q does not say %q", err, part)
-				}
-			}
+			wantRefused(t, nil, c.want...)
 		})
 	}
 }

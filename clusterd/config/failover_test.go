@@ -1,7 +1,6 @@
 package config
 
 import (
-	"strings"
 	"testing"
 
 	"lockstep/testkit/testenv"
@@ -26,8 +25,6 @@ func TestFailoverFlagsAreChecked(t *testing.T) {
 		"use one of APPS, PLAINTEXT":           append([]string{"--failover-mirror", "dr", "--service-listener", "APP"}, twoListeners...),
 		"is the only listener, and it closes ": {"--failover-mirror", "dr", "--service-listener", "PLAINTEXT"},
 	} {
-		if _, err := load(t, args...); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: got %v, want %q", args, err, want)
-		}
+		wantRefused(t, args, want)
 	}
 }

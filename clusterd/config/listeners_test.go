@@ -99,18 +99,8 @@ func TestWhatIsWrongWithListenersIsNamed(t *testing.T) {
 		{[]string{"--set", "sasl.jaas.confg=hush"}, []string{"sasl.jaas.confg;", "did you mean sasl.jaas.config"}},
 		{[]string{"--set", "connection.failed.authentication.delay.ms=600000"}, []string{"connections.max.idle.ms=600000", "lower"}},
 	} {
-		_, err := load(t, c.args...)
-		if err == nil {
-			t.Errorf("%v: no error", c.args)
-			continue
-		}
-		for _, part := range c.want {
-			if !strings.Contains(err.Error(), part) {
-				t.Errorf("%v: %q does not say %q", c.args, err, part)
-			}
-		}
-		if strings.Contains(strings.ReplaceAll(err.Error(), "exist:hush", ""), "hush") {
-			t.Errorf("%v: %q tells a secret", c.args, err)
+		if text := wantRefused(t, c.args, c.want...); strings.Contains(strings.ReplaceAll(text, "exist:hush", ""), "hush") {
+			t.Errorf("%v: %q tells a secret", c.args, text)
 		}
 	}
 }

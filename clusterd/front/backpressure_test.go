@@ -89,9 +89,7 @@ func TestAFullWindowStopsReading(t *testing.T) {
 	// One is with the writer, 64 wait in the window, and one was read and waits to enter it.
 	most := int64(h.limits.Requests) + 2
 	waitFor(t, "a full window", func() bool { return h.fronts[0].inFlight() == most })
-	if got := h.produceOnce("t", 9, -1, oneRecord(plain, "v")); got.ErrorCode != 0 {
-		t.Fatal(perr.Code(got.ErrorCode))
-	}
+	h.mustProduce("t", oneRecord(plain, "v"))
 	for i := range int32(100) {
 		if got, _ := readResponse(t, c); got != i {
 			t.Fatalf("answer %d came in the place of %d", got, i)

@@ -83,9 +83,7 @@ func TestWhatDeleteRecordsRefuses(t *testing.T) {
 	h.create("compacted", 1, 1, policy("compact"))
 	h.create("both", 1, 2, policy("compact,delete"))
 	id := h.fill("t", 2, 10)
-	if got := h.produceOnce("t", 9, -1, batch.Build(plain, []batch.Record{{}, {}, {}}).Bytes); got.ErrorCode != 0 {
-		t.Fatal(perr.Code(got.ErrorCode))
-	}
+	h.mustProduce("t", batch.Build(plain, []batch.Record{{}, {}, {}}).Bytes)
 	for version := int16(0); version <= 2; version++ {
 		for _, c := range []struct {
 			topic  string

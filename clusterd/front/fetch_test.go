@@ -60,9 +60,7 @@ func (h *house) fill(topic string, n, size int) core.TopicID {
 	h.t.Helper()
 	id := core.TopicID(h.create(topic, 1, 1, nil).ID)
 	for range n {
-		if got := h.produceOnce(topic, 9, -1, oneRecord(plain, strings.Repeat("x", size))); got.ErrorCode != 0 {
-			h.t.Fatal(perr.Code(got.ErrorCode))
-		}
+		h.mustProduce(topic, oneRecord(plain, strings.Repeat("x", size)))
 	}
 	// Readers see what is acknowledged once its ledger entry is on disk.
 	waitFor(h.t, "all of "+topic+" below HW", func() bool { return h.listOffset(topic, askLatest).Offset == int64(n) })

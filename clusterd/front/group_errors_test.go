@@ -15,13 +15,22 @@ import (
 // commitRaw commits one offset of a simple consumer and returns what the partition was told.
 func (h *house) commitRaw(group, topic string) perr.Code {
 	h.t.Helper()
+	return h.commitCode(commitRequest(group, topic, nil), 8)
+}
+
+// commitRequest commits offset 1 of partition 0 as a consumer that is no member.
+func commitRequest(group, topic string, metadata *string) *kmsg.OffsetCommitRequest {
 	r := kmsg.NewPtrOffsetCommitRequest()
 	r.Group, r.Generation = group, -1
-	rt := kmsg.NewOffsetCommitRequestTopic()
-	rt.Topic = topic
-	rt.Partitions = append(rt.Partitions, kmsg.NewOffsetCommitRequestTopicPartition())
-	r.Topics = append(r.Topics, rt)
-	return perr.Code(h.raw(1, r, 8).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
+	p := kmsg.NewOffsetCommitRequestTopicPartition()
+	p.Offset, p.Metadata = 1, metadata
+	r.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}}}
+	return r
+}
+
+func (h *house) commitCode(r *kmsg.OffsetCommitRequest, version int16) perr.Code {
+	h.t.Helper()
+	return perr.Code(h.raw(1, r, version).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
 }
 
 // TestWhereAnErrorOfOffsetFetchStands: compat-G06. Before v2 in each partition, then for the answer, from v8 for each group.
@@ -122,15 +131,7 @@ func TestTooMuchMetadataOfAnOffset(t *testing.T) {
 	h := newHouse(t, 1)
 	h.create("t", 1, 1, nil)
 	for size, want := range map[int]perr.Code{4096: perr.None, 4097: perr.OffsetMetadataTooLarge} {
-		r := kmsg.NewPtrOffsetCommitRequest()
-		r.Group, r.Generation = "g", -1
-		rt := kmsg.NewOffsetCommitRequestTopic()
-		rt.Topic = "t"
-		rp := kmsg.NewOffsetCommitRequestTopicPartition()
-		rp.Metadata = ptr(string(make([]byte, size)))
-		rt.Partitions = append(rt.Partitions, rp)
-		r.Topics = append(r.Topics, rt)
-		if code := perr.Code(h.raw(1, r, 8).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode); code != want {
+		if code := h.commitCode(commitRequest("g", "t", ptr(string(make([]byte, size)))), 8); code != want {
 			t.Errorf("%d bytes: %s", size, code)
 		}
 	}
@@ -141,14 +142,8 @@ func TestTooMuchMetadataOfAnOffset(t *testing.T) {
 func TestALongNameSpoilsNobodysAnswer(t *testing.T) {
 	h := newHouse(t, 1)
 	h.create("t", 1, 1, nil)
-	r := kmsg.NewPtrOffsetCommitRequest()
-	r.Group, r.Generation = strings.Repeat("g", math.MaxInt16+1), -1
-	rt := kmsg.NewOffsetCommitRequestTopic()
-	rt.Topic = "t"
-	rt.Partitions = append(rt.Partitions, kmsg.NewOffsetCommitRequestTopicPartition())
-	r.Topics = append(r.Topics, rt)
 	c := dial(t, h.addrs[0])
-	sendRequest(t, c, 1, r, 8)
+	sendRequest(t, c, 1, commitRequest(strings.Repeat("g", math.MaxInt16+1), "t", nil), 8)
 	if n, err := c.Read(make([]byte, 1)); n > 0 || !errors.Is(err, io.EOF) {
 		t.Fatalf("a long group id: %d bytes, %v", n, err)
 	}

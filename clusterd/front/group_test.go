@@ -169,15 +169,9 @@ func TestCommitsOfStrangers(t *testing.T) {
 	h := newHouse(t, 1)
 	h.create("t", 1, 1, nil)
 	commit := func(version int16, group string, generation int32, topic string, partition int32) perr.Code {
-		r := kmsg.NewPtrOffsetCommitRequest()
-		r.Group, r.Generation = group, generation
-		rt := kmsg.NewOffsetCommitRequestTopic()
-		rt.Topic = topic
-		rp := kmsg.NewOffsetCommitRequestTopicPartition()
-		rp.Partition, rp.Offset = partition, 7
-		rt.Partitions = append(rt.Partitions, rp)
-		r.Topics = append(r.Topics, rt)
-		return perr.Code(h.raw(1, r, version).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
+		r := commitRequest(group, topic, nil)
+		r.Generation, r.Topics[0].Partitions[0].Partition = generation, partition
+		return h.commitCode(r, version)
 	}
 	for _, c := range []struct {
 		version    int16

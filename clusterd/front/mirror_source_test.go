@@ -280,14 +280,7 @@ func TestTheEndDoesNotGoBackAfterAnElection(t *testing.T) {
 	var next core.ReplicaID
 	waitFor(t, "another leader", func() bool { next = h.leader("t", 0); return next != leader })
 	ended := func(version int16) perr.Code {
-		r := kmsg.NewPtrListOffsetsRequest()
-		rt := kmsg.NewListOffsetsRequestTopic()
-		rt.Topic = "t"
-		rp := kmsg.NewListOffsetsRequestTopicPartition()
-		rp.Timestamp = -1
-		rt.Partitions = append(rt.Partitions, rp)
-		r.Topics = append(r.Topics, rt)
-		return perr.Code(h.raw(int(next), r, version).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].ErrorCode)
+		return perr.Code(h.askOffset(int(next), offsetsRequest("t", askLatest), version).ErrorCode)
 	}
 	end := func() perr.Code { return ended(7) }
 	waitFor(t, "the new leader to serve", func() bool { return end() != perr.NotLeaderOrFollower })

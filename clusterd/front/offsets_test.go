@@ -9,21 +9,40 @@ import (
 	"lockstep/protocol/perr"
 )
 
-func (h *house) listOffsetAt(topic string, version int16, isolation int8, timestamps ...int64) []kmsg.ListOffsetsResponseTopicPartition {
+// offsetsRequest asks for the offset of a timestamp in partition 0.
+func offsetsRequest(topic string, timestamp int64) *kmsg.ListOffsetsRequest {
+	r := kmsg.NewPtrListOffsetsRequest()
+	p := kmsg.NewListOffsetsRequestTopicPartition()
+	p.Timestamp = timestamp
+	r.ReplicaID, r.Topics = -1, []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
+	return r
+}
+
+func (h *house) askOffset(broker int, r *kmsg.ListOffsetsRequest, version int16) kmsg.ListOffsetsResponseTopicPartition {
 	h.t.Helper()
-	var answers []kmsg.ListOffsetsResponseTopicPartition
+	return h.raw(broker, r, version).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
+}
+
+func (h *house) listOffsetAt(topic string, version int16, isolation int8, timestamps ...int64) (answers []kmsg.ListOffsetsResponseTopicPartition) {
+	h.t.Helper()
 	for _, ts := range timestamps {
-		r := kmsg.NewPtrListOffsetsRequest()
-		r.ReplicaID, r.IsolationLevel = -1, isolation
-		rt := kmsg.NewListOffsetsRequestTopic()
-		rt.Topic = topic
-		rp := kmsg.NewListOffsetsRequestTopicPartition()
-		rp.Timestamp = ts
-		rt.Partitions = append(rt.Partitions, rp)
-		r.Topics = append(r.Topics, rt)
-		answers = append(answers, h.raw(1, r, version).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0])
+		r := offsetsRequest(topic, ts)
+		r.IsolationLevel = isolation
+		answers = append(answers, h.askOffset(1, r, version))
 	}
 	return answers
+}
+
+// produceTimed writes one batch to topic t for each list of timestamps.
+func (h *house) produceTimed(batches [][]int64) {
+	h.t.Helper()
+	for _, times := range batches {
+		var records []batch.Record
+		for _, at := range times {
+			records = append(records, batch.Record{Timestamp: at})
+		}
+		h.mustProduce("t", batch.Build(plain, records).Bytes)
+	}
 }
 
 func (h *house) listOffset(topic string, ts int64) kmsg.ListOffsetsResponseTopicPartition {
@@ -37,15 +56,7 @@ func TestOffsetsByTime(t *testing.T) {
 	h := newHouse(t, 1)
 	h.create("t", 1, 1, nil)
 	const day = 1_700_000_000_000
-	for _, times := range [][]int64{{day + 10, day + 30, day + 20}, {day + 5}, {day + 40, day + 40, day + 35}, {day + 1}} {
-		var records []batch.Record
-		for _, at := range times {
-			records = append(records, batch.Record{Timestamp: at})
-		}
-		if got := h.produceOnce("t", 9, -1, batch.Build(plain, records).Bytes); got.ErrorCode != 0 {
-			t.Fatal(perr.Code(got.ErrorCode))
-		}
-	}
+	h.produceTimed([][]int64{{day + 10, day + 30, day + 20}, {day + 5}, {day + 40, day + 40, day + 35}, {day + 1}})
 	epoch := h.listOffset("t", -1).LeaderEpoch
 	if epoch < 0 {
 		t.Errorf("leader epoch %d beside the latest offset", epoch)
@@ -72,15 +83,7 @@ func TestTheNewestTimeIsOfWhatIsThere(t *testing.T) {
 	h := newHouse(t, 1)
 	h.create("t", 1, 1, nil)
 	const day = 1_700_000_000_000
-	for _, times := range [][]int64{{day + 90, day + 10, day + 20}, {day + 50, day + 60}, {day + 30}} {
-		var records []batch.Record
-		for _, at := range times {
-			records = append(records, batch.Record{Timestamp: at})
-		}
-		if got := h.produceOnce("t", 9, -1, batch.Build(plain, records).Bytes); got.ErrorCode != 0 {
-			t.Fatal(perr.Code(got.ErrorCode))
-		}
-	}
+	h.produceTimed([][]int64{{day + 90, day + 10, day + 20}, {day + 50, day + 60}, {day + 30}})
 	for _, c := range []struct{ start, offset, time int64 }{{0, 0, day + 90}, {1, 4, day + 60}, {2, 4, day + 60}, {4, 4, day + 60}, {5, 5, day + 30}, {6, -1, -1}} {
 		if c.start > 0 {
 			if got := h.deleteRecords(1, "t", c.start, 2); got.ErrorCode != 0 {

@@ -54,6 +54,14 @@ func (h *house) produceOnce(topic string, version, acks int16, records []byte) k
 	return resp.Topics[0].Partitions[0]
 }
 
+// mustProduce sends one batch with acks=all, which must be acknowledged.
+func (h *house) mustProduce(topic string, records []byte) {
+	h.t.Helper()
+	if got := h.produceOnce(topic, 9, -1, records); got.ErrorCode != 0 {
+		h.t.Fatal(perr.Code(got.ErrorCode))
+	}
+}
+
 // TestAnIdempotentRetryIsAnsweredWithTheOriginalOffset: compat-T02, R7.
 func TestAnIdempotentRetryIsAnsweredWithTheOriginalOffset(t *testing.T) {
 	h := newHouse(t, 1)

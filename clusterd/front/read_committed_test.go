@@ -72,15 +72,7 @@ func TestWhatReadersSeeOfTransactions(t *testing.T) {
 		t.Errorf("LSO %d, HW %d, aborted %+v", p.LastStableOffset, p.HighWatermark, p.AbortedTransactions)
 	}
 	for isolation, want := range map[int8]int64{0: 6, 1: 4} {
-		q := kmsg.NewPtrListOffsetsRequest()
-		q.IsolationLevel = isolation
-		qt := kmsg.NewListOffsetsRequestTopic()
-		qt.Topic = "t"
-		qp := kmsg.NewListOffsetsRequestTopicPartition()
-		qp.Timestamp, qp.CurrentLeaderEpoch = askLatest, -1
-		qt.Partitions = append(qt.Partitions, qp)
-		q.Topics = append(q.Topics, qt)
-		if got := h.raw(1, q, 7).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset; got != want {
+		if got := h.listOffsetAt("t", 7, isolation, askLatest)[0].Offset; got != want {
 			t.Errorf("isolation %d: the end is %d, want %d", isolation, got, want)
 		}
 	}

@@ -2,6 +2,7 @@ package front
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -42,22 +43,10 @@ func TestWhatIsAskedAgainIsAnsweredOnce(t *testing.T) {
 			return r, 4
 		},
 		"Metadata": func(n int) (kmsg.Request, int16) {
-			r := kmsg.NewPtrMetadataRequest()
-			for range n {
-				rt := kmsg.NewMetadataRequestTopic()
-				rt.Topic = &topic
-				r.Topics = append(r.Topics, rt)
-			}
-			return r, 9
+			return metadataOf(slices.Repeat([]string{topic}, n)...), 9
 		},
 		"Metadata of a topic that is not there": func(n int) (kmsg.Request, int16) {
-			r := kmsg.NewPtrMetadataRequest()
-			for range n {
-				rt := kmsg.NewMetadataRequestTopic()
-				rt.Topic = &gone
-				r.Topics = append(r.Topics, rt)
-			}
-			return r, 9
+			return metadataOf(slices.Repeat([]string{gone}, n)...), 9
 		},
 		"DescribeGroups": func(n int) (kmsg.Request, int16) {
 			r := kmsg.NewPtrDescribeGroupsRequest()
@@ -151,16 +140,10 @@ func TestWhatIsAskedAgainIsAnsweredOnce(t *testing.T) {
 // commitAs stores one offset as a consumer without a group's members.
 func (h *house) commitAs(group, topic string, partition int32, metadata string) {
 	h.t.Helper()
-	r := kmsg.NewPtrOffsetCommitRequest()
-	r.Group, r.Generation = group, -1
-	rt := kmsg.NewOffsetCommitRequestTopic()
-	rt.Topic = topic
-	rp := kmsg.NewOffsetCommitRequestTopicPartition()
-	rp.Partition, rp.Offset, rp.Metadata = partition, 1, &metadata
-	rt.Partitions = append(rt.Partitions, rp)
-	r.Topics = append(r.Topics, rt)
-	if code := h.raw(1, r, 8).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
-		h.t.Fatalf("commit to %s: %s", group, perr.Code(code))
+	r := commitRequest(group, topic, &metadata)
+	r.Topics[0].Partitions[0].Partition = partition
+	if code := h.commitCode(r, 8); code != perr.None {
+		h.t.Fatalf("commit to %s: %s", group, code)
 	}
 }
 

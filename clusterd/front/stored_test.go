@@ -124,14 +124,9 @@ func TestAnOldEpochAsksForNoOffsets(t *testing.T) {
 	waitFor(t, "a leader", func() bool { return h.listOffset("t", askLatest).ErrorCode == 0 })
 	now := h.listOffset("t", askLatest).LeaderEpoch
 	for epoch, want := range map[int32]perr.Code{now: perr.None, -1: perr.None, now + 1: perr.UnknownLeaderEpoch, now - 1: perr.FencedLeaderEpoch} {
-		r := kmsg.NewPtrListOffsetsRequest()
-		rt := kmsg.NewListOffsetsRequestTopic()
-		rt.Topic = "t"
-		rp := kmsg.NewListOffsetsRequestTopicPartition()
-		rp.Timestamp, rp.CurrentLeaderEpoch = askLatest, epoch
-		rt.Partitions = append(rt.Partitions, rp)
-		r.Topics = append(r.Topics, rt)
-		if got := perr.Code(h.raw(1, r, 4).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].ErrorCode); got != want {
+		r := offsetsRequest("t", askLatest)
+		r.Topics[0].Partitions[0].CurrentLeaderEpoch = epoch
+		if got := perr.Code(h.askOffset(1, r, 4).ErrorCode); got != want {
 			t.Errorf("epoch %d of %d: %s, want %s", epoch, now, got, want)
 		}
 	}

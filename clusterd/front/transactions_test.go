@@ -16,6 +16,7 @@ import (
 
 	"lockstep/protocol/batch"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/testenv"
 )
 
 // bothVersions runs a test with clients of transaction version 2 and of those before.
@@ -29,17 +30,21 @@ func (h *house) transactional(id string, opts ...kgo.Opt) *kgo.Client {
 	return h.client(append(opts, kgo.TransactionalID(id), kgo.TransactionTimeout(time.Minute))...)
 }
 
-// transact produces values in one transaction.
-func (h *house) transact(c *kgo.Client, commit bool, topic string, values ...string) {
+// begin produces values in a transaction, which it leaves open.
+func (h *house) begin(c *kgo.Client, topic string, values ...string) {
 	h.t.Helper()
-	if err := c.BeginTransaction(); err != nil {
-		h.t.Fatal(err)
-	}
+	testenv.Must(h.t, c.BeginTransaction())
 	for _, v := range values {
 		if err := c.ProduceSync(patient(h.t), &kgo.Record{Topic: topic, Value: []byte(v)}).FirstErr(); err != nil {
 			h.t.Fatalf("produce %s: %v", v, err)
 		}
 	}
+}
+
+// transact produces values in one transaction.
+func (h *house) transact(c *kgo.Client, commit bool, topic string, values ...string) {
+	h.t.Helper()
+	h.begin(c, topic, values...)
 	if err := c.EndTransaction(patient(h.t), kgo.TransactionEndTry(commit)); err != nil {
 		h.t.Fatalf("end with commit %v: %v", commit, err)
 	}
@@ -78,12 +83,7 @@ func TestOpenRecordsAreReadOnceTheyAreCommitted(t *testing.T) {
 		h := newHouse(t, 1)
 		h.create("t", 1, 1, nil)
 		c := h.transactional("id", opts...)
-		if err := c.BeginTransaction(); err != nil {
-			t.Fatal(err)
-		}
-		if err := c.ProduceSync(patient(t), &kgo.Record{Topic: "t", Value: []byte("open")}).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
+		h.begin(c, "t", "open")
 		reader := h.client(kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), committedOnly, kgo.FetchMaxWait(50*time.Millisecond))
 		ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 		defer cancel()
@@ -103,12 +103,7 @@ func TestASuccessorFencesItsPredecessor(t *testing.T) {
 		h := newHouse(t, 1)
 		h.create("t", 1, 1, nil)
 		old := h.transactional("id", opts...)
-		if err := old.BeginTransaction(); err != nil {
-			t.Fatal(err)
-		}
-		if err := old.ProduceSync(patient(t), &kgo.Record{Topic: "t", Value: []byte("of the old one")}).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
+		h.begin(old, "t", "of the old one")
 		h.transact(h.transactional("id", opts...), true, "t", "of the new one")
 		err := old.ProduceSync(patient(t), &kgo.Record{Topic: "t", Value: []byte("late")}).FirstErr()
 		if !errors.Is(err, kerr.InvalidProducerEpoch) && !errors.Is(err, kerr.ProducerFenced) {
@@ -191,17 +186,11 @@ func TestTransactionalBatchesAreVerified(t *testing.T) {
 		t.Fatal(perr.Code(p.ErrorCode))
 	}
 	produce := func(version int16, id string, pid int64, epoch int16, sequence int32) perr.Code {
-		r := kmsg.NewPtrProduceRequest()
-		r.Acks, r.TimeoutMillis, r.TransactionID = -1, 5000, &id
-		if id == "" {
-			r.TransactionID = nil
+		r := produceRequest("t", -1, batchOf(pid, epoch, sequence))
+		r.Topics[0].TopicID = topic
+		if id != "" {
+			r.TransactionID = &id
 		}
-		rt := kmsg.NewProduceRequestTopic()
-		rt.Topic, rt.TopicID = "t", topic
-		rp := kmsg.NewProduceRequestTopicPartition()
-		rp.Records = batchOf(pid, epoch, sequence)
-		rt.Partitions = append(rt.Partitions, rp)
-		r.Topics = append(r.Topics, rt)
 		return perr.Code(h.raw(1, r, version).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode)
 	}
 	end := func(epoch int16) *kmsg.EndTxnResponse {
@@ -257,12 +246,7 @@ func TestToolsSeeAndEndTransactions(t *testing.T) {
 	h := newHouse(t, 2)
 	h.create("t", 1, 2, nil)
 	c := h.transactional("id")
-	if err := c.BeginTransaction(); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.ProduceSync(patient(t), &kgo.Record{Topic: "t", Value: []byte("open")}).FirstErr(); err != nil {
-		t.Fatal(err)
-	}
+	h.begin(c, "t", "open")
 	admin := kadm.NewClient(h.client())
 	listed, err := admin.ListTransactions(patient(t), nil, nil)
 	if err != nil || len(listed) != 1 || listed["id"].State != "Ongoing" {

@@ -15,6 +15,7 @@ import (
 	"lockstep/journal/quarantine"
 	"lockstep/protocol/batch"
 	"lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
 )
 
 // mirrored returns node 3's leader of a mirrored topic with two records, and the command that cuts the second.
@@ -73,7 +74,7 @@ func TestDeposedLeaderDoesNotRewindGroups(t *testing.T) {
 	old.Brokers()[0].HoldImage(true) // so that the reply follows the request to the controller
 	r.depose()
 	call(r, groups, group.OffsetCommit{Group: "billing", Generation: -1, Offsets: []group.OffsetToCommit{{Topic: "orders", Partition: id.Index, Offset: 2}}})
-	r.must(old.inbound.Heal())
+	testenv.Must(r.t, old.inbound.Heal())
 	eventually.True(r.t, "the old leader has a session", func() bool { return old.Barrier(r.ctx()) == nil })
 	finish()
 	<-ended

@@ -17,6 +17,7 @@ import (
 	"lockstep/journal/memory"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
 )
 
 func newConfiguredRig(t *testing.T, configure func(*broker.Options)) *rig {
@@ -113,7 +114,7 @@ func TestLostISRProposalGoesToTheNextController(t *testing.T) {
 	eventually.True(r.t, "the replicas are connected", func() bool { return r.nodes[2].ReachesPeers() })
 	follower.HoldImage(true)
 	call(r, old.ToController(), controller.AlterReassignments{Entries: []controller.ReassignmentAlteration{{ID: id, Target: []core.ReplicaID{3, 2}}}})
-	r.must(r.nodes[3].Barrier(r.ctx()))
+	testenv.Must(r.t, r.nodes[3].Barrier(r.ctx()))
 	r.etcd.SetFull(true)
 	follower.HoldImage(false)
 	eventually.True(r.t, "the proposal is stuck at the controller", func() bool { return old.CoordinatorErr() != nil })

@@ -92,23 +92,18 @@ func newRig(t *testing.T, lease time.Duration, ids ...core.ReplicaID) *rig {
 	return r
 }
 
-func (r *rig) must(err error) {
-	r.t.Helper()
-	testenv.Must(r.t, err)
-}
-
 func (r *rig) start(id core.ReplicaID, volume *memory.Journal) {
 	r.t.Helper()
-	r.must(r.join(id, volume))
+	testenv.Must(r.t, r.join(id, volume))
 }
 
 func (r *rig) join(id core.ReplicaID, volume *memory.Journal) error {
 	r.t.Helper()
 	n := &testNode{etcd: &etcdClient{Coordinator: r.etcd}, volume: volume}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	r.must(err)
+	testenv.Must(r.t, err)
 	n.inbound, err = wire.New(listener.Addr().String())
-	r.must(err)
+	testenv.Must(r.t, err)
 	r.t.Cleanup(n.inbound.End)
 	clock := shell.NewRealClock()
 	r.t.Cleanup(clock.Close)
@@ -137,8 +132,8 @@ func (r *rig) join(id core.ReplicaID, volume *memory.Journal) error {
 // revoke also deletes the node's renewals, for which the others would wait.
 func (r *rig) revoke(n *testNode) {
 	_, err := r.etcd.Txn(r.ctx(), journal.Txn{Deletes: []journal.KeyRange{journal.KeysUnder(fmt.Sprintf("renewals/%d/", n.Self()))}})
-	r.must(err)
-	r.must(r.etcd.Revoke(r.ctx(), journal.LeaseID(n.etcd.lease.Load())))
+	testenv.Must(r.t, err)
+	testenv.Must(r.t, r.etcd.Revoke(r.ctx(), journal.LeaseID(n.etcd.lease.Load())))
 }
 
 // depose cuts node 3 off from everything and ends its lease, which it still believes to be valid.
@@ -154,7 +149,7 @@ func (r *rig) depose() {
 
 func (r *rig) heal() {
 	r.nodes[3].etcd.cut.Store(false)
-	r.must(r.nodes[3].inbound.Heal())
+	testenv.Must(r.t, r.nodes[3].inbound.Heal())
 }
 
 func (r *rig) ctx() context.Context {
@@ -166,7 +161,7 @@ func (r *rig) ctx() context.Context {
 func call[C, R any](r *rig, to shell.Target[C], request shell.Request[C, R]) R {
 	r.t.Helper()
 	reply, err := shell.Call(r.ctx(), shell.Env{}, to, request)
-	r.must(err)
+	testenv.Must(r.t, err)
 	return reply
 }
 

@@ -19,6 +19,7 @@ import (
 	"lockstep/journal"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
 	"lockstep/testkit/wire"
 )
 
@@ -46,7 +47,7 @@ func TestNewControllerContinuesTheImageSequence(t *testing.T) {
 		r.produce(id, 0)
 	}
 	for _, n := range []*testNode{r.nodes[1], r.nodes[2]} {
-		r.must(n.Barrier(r.ctx()))
+		testenv.Must(r.t, n.Barrier(r.ctx()))
 		version := n.Newest().Version
 		n.OnImage(func(now *image.Image, _ []image.Fact) {
 			if now.Version < version || len(now.Topics) != 2 || len(now.Sync[gated.Topic].Gates) != 1 {
@@ -104,7 +105,7 @@ func TestNodeCatchesUpAfterLosingItsConnection(t *testing.T) {
 	r := newRig(t, longLease, 1, 2, 3)
 	n, orders, doomed := r.nodes[3], r.create("orders", 3), r.create("doomed", 3)[3]
 	r.register(doomed.Topic, "doomed")
-	r.must(n.Barrier(r.ctx()))
+	testenv.Must(r.t, n.Barrier(r.ctx()))
 
 	n.inbound.Hold(wire.Up, true) // a node that reads nothing must not stall the controller
 	inFlight := failure(n.ToRegistration(), registration.Describe{})
@@ -154,11 +155,11 @@ func TestControllerLearnsTheEndsOfOfflineReplicas(t *testing.T) {
 	r := newRig(t, longLease, 1, 2, 3)
 	id := r.create("orders", 3)[3]
 	r.produce(id, 0)
-	r.must(r.nodes[1].RefreshStatuses(r.ctx()))
+	testenv.Must(r.t, r.nodes[1].RefreshStatuses(r.ctx()))
 	if _, cached := r.nodes[1].ReplicaStatus(2, id); cached {
 		t.Error("a follower reports its status")
 	}
-	r.must(r.nodes[2].Leave(r.ctx()))
+	testenv.Must(r.t, r.nodes[2].Leave(r.ctx()))
 	r.nodes[1].StopBroker(1, func(any) {})
 	r.awaitISR(id, 1)
 	r.depose()
@@ -194,7 +195,7 @@ func TestRollingRestartHandsEverythingOver(t *testing.T) {
 	for round := range core.Offset(3) {
 		id := core.ReplicaID(round + 1)
 		n := r.nodes[id]
-		r.must(n.Leave(r.ctx()))
+		testenv.Must(r.t, n.Leave(r.ctx()))
 		for _, p := range orders {
 			if leader := n.Newest().Leader(p); leader == id || leader == core.NoReplica || n.IsController() {
 				t.Fatalf("node %d has left; leader %d, still controller: %t", id, leader, n.IsController())
@@ -236,7 +237,7 @@ func TestFullVolumeLeavesTheISR(t *testing.T) {
 	r.nodes[3].volume.SetFull(true)
 	r.awaitISR(id, 2)
 	r.produce(id, 1)
-	r.must(r.nodes[2].Barrier(r.ctx()))
+	testenv.Must(r.t, r.nodes[2].Barrier(r.ctx()))
 	if full := r.nodes[2].FullVolumes(); !slices.Equal(full, []core.ReplicaID{3}) {
 		t.Errorf("node 2 sees the full volumes %v", full)
 	}
@@ -250,7 +251,7 @@ func TestStatusesAndServicesCrossNodes(t *testing.T) {
 	r.produce(id, 0)
 	for _, n := range r.nodes {
 		eventually.True(r.t, "the leader's status arrives", func() bool {
-			r.must(n.RefreshStatuses(r.ctx()))
+			testenv.Must(r.t, n.RefreshStatuses(r.ctx()))
 			status, ok := n.LeaderStatus(id)
 			return ok && status.View.LEO == 1
 		})

@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 
 	"lockstep/protocol/admin"
 	"lockstep/testkit/datacenter"
+	"lockstep/testkit/testenv"
 )
 
 // clientSession runs clusterctl against one in-process cluster.
@@ -47,21 +47,11 @@ func (s clientSession) producer(topic, separator string) *produceCommand {
 func (s clientSession) fill(topic, separator, lines string) {
 	s.Helper()
 	s.run(0, "topics create "+topic, "Created topic "+topic)
-	s.must(s.producer(topic, separator).produce(strings.NewReader(lines), io.Discard))
+	testenv.Must(s, s.producer(topic, separator).produce(strings.NewReader(lines), io.Discard))
 }
 
 func (s clientSession) client(opts ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(s.site.Bootstrap()...))...)
-	s.must(err)
-	s.Cleanup(client.Close)
-	return client
-}
-
-func (s clientSession) must(err error) {
-	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
+	return s.site.Client(s, opts...)
 }
 
 func TestClientCommands(t *testing.T) {
@@ -118,10 +108,10 @@ func (s clientSession) liveMembers() {
 	for protocol, opts := range map[string][]kgo.Opt{"classic": nil, "consumer": {kgo.ServerSideBalancer()}} {
 		member := s.client(append(opts, kgo.ConsumerGroup(protocol), kgo.ConsumeTopics("live"), kgo.DisableAutoCommit())...)
 		ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
-		s.must(member.PollFetches(ctx).Err())
+		testenv.Must(s, member.PollFetches(ctx).Err())
 		cancel()
 		var got groupLag
-		s.must(json.Unmarshal([]byte(s.run(0, "groups describe --json "+protocol, "")), &got))
+		testenv.Must(s, json.Unmarshal([]byte(s.run(0, "groups describe --json "+protocol, "")), &got))
 		id, _ := member.GroupMetadata()
 		if want := (partitionLag{"live", 0, -1, 2, 2, id, false}); got.Members != 1 || len(got.Partitions) != 1 || got.Partitions[0] != want {
 			s.Errorf("%s group: %+v, want one member with %+v", protocol, got, want)
@@ -132,10 +122,10 @@ func (s clientSession) liveMembers() {
 func (s clientSession) endsAtTransactionMarker() {
 	s.fill("txn", "", "kept\n")
 	client := s.client(kgo.TransactionalID("txn"), kgo.DefaultProduceTopic("txn"))
-	s.must(client.BeginTransaction())
-	s.must(client.ProduceSync(s.Context(), kgo.StringRecord("aborted")).FirstErr())
+	testenv.Must(s, client.BeginTransaction())
+	testenv.Must(s, client.ProduceSync(s.Context(), kgo.StringRecord("aborted")).FirstErr())
 	s.consume("txn --to-end --read-committed", "kept\n")
-	s.must(client.EndTransaction(s.Context(), kgo.TryAbort))
+	testenv.Must(s, client.EndTransaction(s.Context(), kgo.TryAbort))
 	s.consume("txn --to-end --read-committed", "kept\n")
 	s.consume("txn --to-end", "kept\naborted\n")
 }
@@ -146,9 +136,7 @@ func (s clientSession) badInput() {
 		"k:v\nno key\nk:w\n":                        "(1 acknowledged): line 2 has no key separator",
 		"k:v\n" + strings.Repeat("x", maxLineBytes): "(1 acknowledged): line 2 reaches the limit",
 	} {
-		if err := s.producer("bad", ":").produce(strings.NewReader(input), io.Discard); !strings.Contains(fmt.Sprint(err), want) {
-			s.Errorf("got %v, want %q", err, want)
-		}
+		testenv.ErrorContains(s, s.producer("bad", ":").produce(strings.NewReader(input), io.Discard), want)
 	}
 	s.consume("bad --to-end", "v\nv\n")
 	s.run(1, "produce missing", `topic "missing" does not exist`)
@@ -156,21 +144,19 @@ func (s clientSession) badInput() {
 	s.run(1, "groups describe missing", `group "missing" does not exist`)
 	s.run(1, "topics --timeout 0s", "--timeout 0s is too short")
 	file := filepath.Join(s.TempDir(), "client.properties")
-	s.must(os.WriteFile(file, []byte("security.protocol=TELNET\n"), 0o600))
+	testenv.Must(s, os.WriteFile(file, []byte("security.protocol=TELNET\n"), 0o600))
 	s.run(1, "topics --command-config "+file, "security.protocol")
 }
 
 func (s clientSession) destinationDown() {
 	s.fill("gated", "", "")
 	_, err := s.site.Admin.RegisterSyncTopics(s.Context(), "dr", []string{"gated"}, admin.RegisterOptions{})
-	s.must(err)
+	testenv.Must(s, err)
 	command := s.producer("gated", "")
 	command.Timeout = 2 * time.Second
 	err = command.produce(strings.NewReader("1\n"), io.Discard)
 	s.Log(err)
-	if want := "(0 acknowledged): line 1 was not acknowledged"; !strings.Contains(fmt.Sprint(err), want) {
-		s.Errorf("got %v, want %q", err, want)
-	}
+	testenv.ErrorContains(s, err, "(0 acknowledged): line 1 was not acknowledged")
 }
 
 func TestOfflinePartitionMakesGroupLagUnknown(t *testing.T) {

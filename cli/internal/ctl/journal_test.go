@@ -27,8 +27,7 @@ var orders = core.TopicID{1, 2, 3}
 func written(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	v, err := volume.Open(volume.Options{Dir: dir, Cluster: "dc1", Broker: 1, SegmentBytes: 1 << 20, MemTableBytes: 1 << 20})
-	testenv.Must(t, err)
+	v := openVolume(t, dir)
 	q, err := quorum.Open([]quorum.Member{{ID: 1, Journal: v}}, quorum.Options{})
 	testenv.Must(t, err)
 	event := func(payload []byte) core.Entry { return core.Entry{Kind: core.EntryEvent, Payload: payload} }
@@ -41,6 +40,26 @@ func written(t *testing.T) string {
 	testenv.Must(t, q.Close())
 	testenv.Must(t, v.Close())
 	return dir
+}
+
+func openVolume(t *testing.T, dir string) *volume.Volume {
+	t.Helper()
+	v, err := volume.Open(volume.Options{Dir: dir, Cluster: "dc1", Broker: 1, SegmentBytes: 1 << 20, MemTableBytes: 1 << 20})
+	testenv.Must(t, err)
+	return v
+}
+
+func dumpOffset(dir, offset string, more ...string) ran {
+	return call(append([]string{"clusterctl", "journal", "dump", "--data-dir", dir, "--topic", "orders", "--partition", "0", "--offset", offset}, more...)...)
+}
+
+// wantOutput checks that a call succeeded and printed all the parts.
+func (r ran) wantOutput(t *testing.T, parts ...string) {
+	t.Helper()
+	if r.code != 0 {
+		t.Errorf("exit code %d: %s", r.code, r.err)
+	}
+	testenv.Contains(t, r.out, parts...)
 }
 
 // damage flips a byte of the record batch in the volume's segment.
@@ -92,25 +111,17 @@ func TestVerifySaysWhatItFoundByItsExitCode(t *testing.T) {
 // With an offset, dump says who has the record and what released its ack; a record that nothing proves is exit code 2.
 func TestDumpOfOneOffset(t *testing.T) {
 	dir := written(t)
-	of := func(offset string, more ...string) ran {
-		return call(append([]string{"clusterctl", "journal", "dump", "--data-dir", dir, "--topic", "orders", "--partition", "0", "--offset", offset}, more...)...)
-	}
-	got := of("2")
-	for _, part := range []string{"orders/0 offset 2: COMMITTED under LOCAL", "HW 0 -> 3 in leader epoch 2", "local broker 1", "dc1/1", "0-4", "77/0/0"} {
-		if got.code != 0 || !strings.Contains(got.out, part) {
-			t.Errorf("a committed record: exit code %d (%s), %q does not say %q", got.code, got.err, got.out, part)
-		}
-	}
+	dumpOffset(dir, "2").wantOutput(t, "orders/0 offset 2: COMMITTED under LOCAL", "HW 0 -> 3 in leader epoch 2", "local broker 1", "dc1/1", "0-4", "77/0/0")
 	var e explanation
-	if err := json.Unmarshal([]byte(of("2", "--json").out), &e); err != nil || e.Mode != "LOCAL" || len(e.Holders) != 1 || e.Holders[0].Batch.Last != 4 {
+	if err := json.Unmarshal([]byte(dumpOffset(dir, "2", "--json").out), &e); err != nil || e.Mode != "LOCAL" || len(e.Holders) != 1 || e.Holders[0].Batch.Last != 4 {
 		t.Errorf("as JSON: %+v, %v", e, err)
 	}
 	for offset, want := range map[string]string{"3": "UNKNOWN: no durable ledger entry covers the record", "9": "UNKNOWN: no replica here holds the record"} {
-		if got := of(offset); got.code != exitUnwanted || !strings.Contains(got.out, want) || !strings.Contains(got.err, "check failed") || !strings.Contains(got.err, "--data-dir of every broker") {
+		if got := dumpOffset(dir, offset); got.code != exitUnwanted || !strings.Contains(got.out, want) || !strings.Contains(got.err, "check failed") || !strings.Contains(got.err, "--data-dir of every broker") {
 			t.Errorf("offset %s: %+v", offset, got)
 		}
 	}
-	if got := of("3"); !strings.Contains(got.err, "in the journals of the source") {
+	if got := dumpOffset(dir, "3"); !strings.Contains(got.err, "in the journals of the source") {
 		t.Errorf("held, and not proven here: %q", got.err)
 	}
 	if got := call("clusterctl", "journal", "dump", "--data-dir", dir, "--topic", "order", "--partition", "0", "--offset", "2"); got.code != exitError || !strings.Contains(got.err, "no topic order") || !strings.Contains(got.err, "orders") {
@@ -124,30 +135,22 @@ func TestDumpOfOneOffset(t *testing.T) {
 // A record below the log start was deleted, although its batch may still be there: what released its ack is told all the same.
 func TestDumpOfADeletedOffset(t *testing.T) {
 	dir := written(t)
-	v, err := volume.Open(volume.Options{Dir: dir, Cluster: "dc1", Broker: 1, SegmentBytes: 1 << 20, MemTableBytes: 1 << 20})
-	testenv.Must(t, err)
+	v := openVolume(t, dir)
 	moved := partition.LogStartAdvanced{From: 0, To: 2, Reason: partition.ReasonClient, WallMs: time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC).UnixMilli()}
 	stream := journal.Stream("partition/" + orders.String() + "/0/broker-1")
 	journaltest.Append(t, v, stream, core.Entry{Kind: core.EntryEvent, Op: core.IndexTrim, Base: 2, Payload: partition.EncodeEvent(moved)})
-	of := func(offset string) ran {
-		return call("clusterctl", "journal", "dump", "--data-dir", dir, "--topic", "orders", "--partition", "0", "--offset", offset)
-	}
 	for offset, parts := range map[string][]string{
 		"1": {"COMMITTED under LOCAL; DELETED since", "HW 0 -> 3", "begins at 2", "a client deleted records", "2026-11-30"},
 		"2": {"orders/0 offset 2: COMMITTED under LOCAL\n", "0-4"},
 	} {
-		for _, part := range parts {
-			if got := of(offset); got.code != 0 || !strings.Contains(got.out, part) {
-				t.Errorf("offset %s: exit code %d (%s), %q does not say %q", offset, got.code, got.err, got.out, part)
-			}
-		}
+		dumpOffset(dir, offset).wantOutput(t, parts...)
 	}
 	// A snapshot knows it too, after the event is gone.
 	snapshot := partition.Snapshot{LogStart: 5, LEO: 5}
 	v.Snapshot(stream, snapshot.AppendTo(nil), nil)
 	testenv.Must(t, v.Close())
 	for offset, want := range map[string]string{"2": "DELETED since", "4": "DELETED: the offset is below the log start offset"} {
-		if got := of(offset); !strings.Contains(got.out, want) || !strings.Contains(got.out, "begins at 5") || (got.code == 0) != (offset == "2") {
+		if got := dumpOffset(dir, offset); !strings.Contains(got.out, want) || !strings.Contains(got.out, "begins at 5") || (got.code == 0) != (offset == "2") {
 			t.Errorf("offset %s: %+v", offset, got)
 		}
 	}
@@ -156,8 +159,7 @@ func TestDumpOfADeletedOffset(t *testing.T) {
 // A record that compaction has left out was acknowledged all the same; the others of its batch are still held.
 func TestDumpOfACompactedOffset(t *testing.T) {
 	dir := written(t)
-	v, err := volume.Open(volume.Options{Dir: dir, Cluster: "dc1", Broker: 1, SegmentBytes: 1 << 20, MemTableBytes: 1 << 20})
-	testenv.Must(t, err)
+	v := openVolume(t, dir)
 	stream := journal.Stream("partition/" + orders.String() + "/0/broker-1")
 	stored, err := v.ReadBatches(stream, 0, 1)
 	if err != nil || len(stored) != 1 {
@@ -173,11 +175,6 @@ func TestDumpOfACompactedOffset(t *testing.T) {
 		"2": {"COMMITTED under LOCAL; COMPACTED since", "HW 0 -> 3", "COMPACTED-AT", "dc1/1"},
 		"1": {"orders/0 offset 1: COMMITTED under LOCAL\n", "0-4"},
 	} {
-		got := call("clusterctl", "journal", "dump", "--data-dir", dir, "--topic", "orders", "--partition", "0", "--offset", offset)
-		for _, part := range parts {
-			if got.code != 0 || !strings.Contains(got.out, part) {
-				t.Errorf("offset %s: exit code %d (%s), %q does not say %q", offset, got.code, got.err, got.out, part)
-			}
-		}
+		dumpOffset(dir, offset).wantOutput(t, parts...)
 	}
 }
