@@ -69,10 +69,11 @@ func (p Pair) observeSite(ctx context.Context, site PairSite) (*pairState, error
 			}
 		}
 	}
-	superseded, gated := map[[16]byte]bool{}, map[[16]byte]bool{}
+	superseded, gated, awaited := map[[16]byte]bool{}, map[[16]byte]bool{}, map[string]bool{}
 	for _, t := range res.Sources {
 		superseded[t.TopicId] = t.Standing == standingSuperseded
 		gated[t.TopicId] = slices.ContainsFunc(t.Registrations, func(r sourceRegistration) bool { return r.Registered && r.MirrorName == s.failover.Mirror })
+		awaited[t.TopicName] = awaited[t.TopicName] || slices.ContainsFunc(t.Registrations, func(r sourceRegistration) bool { return r.Awaited })
 	}
 	for _, name := range sorted(ids) {
 		switch {
@@ -85,6 +86,9 @@ func (p Pair) observeSite(ctx context.Context, site PairSite) (*pairState, error
 				s.gated = append(s.gated, name)
 			}
 		}
+	}
+	if len(s.superseded) > 0 { // a topic that was created in the outage has never accepted a write
+		s.writable = slices.DeleteFunc(s.writable, func(name string) bool { return awaited[name] })
 	}
 	return s, errors.Join(errs...)
 }

@@ -205,7 +205,7 @@ func (o *operatorRun) remedyInReason(at *site, p admin.Problem) func() error {
 	switch named := quotedTopic.FindStringSubmatch(p.Reason); {
 	case p.Code == "unavailable" && strings.Contains(p.Reason, "accept-loss"):
 		return func() error { return o.acceptLoss(at, p.Topics[0]) }
-	case p.Code == "standby-topic", p.Code == "left-behind" && o.deletedElsewhere(at, p):
+	case p.Code == "standby-topic", p.Code == "stranded", p.Code == "left-behind" && o.deletedElsewhere(at, p):
 		return func() error { return o.deleteTopic(at, p.Topics[0]) }
 	case p.Code == notReady && o.world.healed:
 		return func() error { return o.pair(at) }

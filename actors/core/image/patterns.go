@@ -17,7 +17,9 @@ type MirrorPatterns struct {
 	Released bool
 	// Exempt topics predate the patterns, or the mirror has declined them.
 	Exempt map[core.TopicID]bool
-	Reader Reader
+	// Stranded topics were waiting for the mirror when it took over and ended its patterns. They go on waiting.
+	Stranded map[core.TopicID]bool
+	Reader   Reader
 	// Witnessed is set if the mirror may fail over automatically.
 	Witnessed bool
 }
@@ -37,7 +39,12 @@ func (PatternsChanged) isFact() {}
 
 func (p MirrorPatterns) equal(o MirrorPatterns) bool {
 	return p.Key == o.Key && p.Selector.Equal(o.Selector.Selection) && p.Released == o.Released &&
-		maps.Equal(p.Exempt, o.Exempt) && p.Reader == o.Reader && p.Witnessed == o.Witnessed
+		maps.Equal(p.Exempt, o.Exempt) && maps.Equal(p.Stranded, o.Stranded) && p.Reader == o.Reader && p.Witnessed == o.Witnessed
+}
+
+// Closes reports whether the patterns, unless they are released, keep a topic closed until the mirror has registered it.
+func (p MirrorPatterns) Closes(id core.TopicID, name string) bool {
+	return p.Stranded[id] || !p.Exempt[id] && p.Selector.Select(name) == pattern.Sync
 }
 
 // MayMirror reports whether the ACLs let the reader copy a topic.
@@ -55,10 +62,7 @@ func (i *Image) Awaited(id core.TopicID) (mirrors []core.MirrorKey) {
 		return nil
 	}
 	for _, p := range i.Patterns {
-		if p.Released || p.Exempt[id] || slices.Contains(i.Sync[id].Settled, p.Key) {
-			continue
-		}
-		if p.Selector.Select(topic.Name) == pattern.Sync && i.MayMirror(p.Reader, topic.Name) {
+		if !p.Released && !slices.Contains(i.Sync[id].Settled, p.Key) && p.Closes(id, topic.Name) && i.MayMirror(p.Reader, topic.Name) {
 			mirrors = append(mirrors, p.Key)
 		}
 	}

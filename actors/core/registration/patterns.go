@@ -63,21 +63,20 @@ func (s *State) decidePatterns(c RegisterPatterns) (out outcome) {
 	}
 	next := PatternsRecord{
 		Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Revision: old.Revision, Session: c.Session,
-		Exclude: c.Selection.Exclude, Exempt: old.Exempt, Released: answer.Code != perr.None,
+		Exclude: c.Selection.Exclude, Exempt: old.Exempt, Stranded: old.Stranded, Released: answer.Code != perr.None,
 		Principal: string(c.Reader.Principal), Host: c.Reader.Host, Restricted: c.Reader.Restricted, OpenUnlessNamed: c.Reader.OpenUnlessNamed,
 	}
 	for _, r := range c.Selection.Rules {
 		next.Rules = append(next.Rules, RuleRecord{Pattern: r.Pattern, Action: int8(r.Action)})
 	}
 	if len(c.Declined) > 0 || !reflect.DeepEqual(next, old) {
-		next.Exempt = s.exempt(old, c)
+		next.Exempt, next.Stranded = s.sortTopics(old, c)
 	}
 	if reflect.DeepEqual(next, old) {
 		return reply(out, answer)
 	}
 	next.Revision++
 	answer.Revision = next.Revision
-	out = s.keepAwaitedClosed(old, c)
 	out.Events = append(out.Events, PatternsRegistered{Patterns: next})
 	return reply(s.publishPatterns(out), answer)
 }
@@ -93,21 +92,24 @@ func (s *State) refusePatterns(c RegisterPatterns) (perr.Code, string) {
 	return perr.None, ""
 }
 
-// exempt lists the matching topics that stay open. An existing topic may hold a backlog, and closing it would block
-// its producers for the whole catch-up. A topic that the previous patterns closed stays closed.
-func (s *State) exempt(old PatternsRecord, c RegisterPatterns) (list []core.TopicID) {
-	before, selector, declined := old.compile(), c.Selection.Compile(), setOf(c.Declined)
+// sortTopics lists the matching topics that stay open, and the others that stay closed. An existing topic may hold a
+// backlog, and closing it would block its producers for the whole catch-up. A topic that the previous patterns closed
+// stays closed, also if they end with a takeover: it would open at a site that is no longer active (V12).
+func (s *State) sortTopics(old PatternsRecord, c RegisterPatterns) (exempt, stranded []core.TopicID) {
+	before, selector, declined, takenOver := old.compile(), c.Selection.Compile(), setOf(c.Declined), s.takenOver(c)
 	for _, t := range c.Topics {
-		if selector.Select(t.Name) != pattern.Sync {
-			continue
-		}
-		closed := !before.Released && !before.Exempt[t.ID] && before.Selector.Select(t.Name) == pattern.Sync
-		if !closed || declined[t.ID] || !closedTopicsStayClosed {
-			list = append(list, t.ID)
+		closed := !before.Released && !declined[t.ID] && before.Closes(t.ID, t.Name)
+		switch {
+		case selector.Select(t.Name) == pattern.Sync && (!closed || !closedTopicsStayClosed):
+			exempt = append(exempt, t.ID)
+		case takenOver && closed && !s.settled(LedgerKey{c.Key, t.ID}):
+			stranded = append(stranded, t.ID)
 		}
 	}
-	slices.SortFunc(list, func(a, b core.TopicID) int { return slices.Compare(a[:], b[:]) })
-	return list
+	byID := func(a, b core.TopicID) int { return slices.Compare(a[:], b[:]) }
+	slices.SortFunc(exempt, byID)
+	slices.SortFunc(stranded, byID)
+	return exempt, stranded
 }
 
 func (s *State) applyPatterns(r PatternsRecord) {
@@ -187,7 +189,7 @@ func (r PatternsRecord) selection() pattern.Selection {
 
 func (r PatternsRecord) compile() image.MirrorPatterns {
 	return image.MirrorPatterns{
-		Key: r.key(), Selector: r.selection().Compile(), Released: r.Released, Exempt: setOf(r.Exempt),
+		Key: r.key(), Selector: r.selection().Compile(), Released: r.Released, Exempt: setOf(r.Exempt), Stranded: setOf(r.Stranded),
 		Reader: image.Reader{Principal: access.Principal(r.Principal), Host: r.Host, Restricted: r.Restricted, OpenUnlessNamed: r.OpenUnlessNamed},
 	}
 }

@@ -62,27 +62,13 @@ func (s *State) refuseUnwitnessed(key core.MirrorKey, c ReleaseMirror) string {
 	return ""
 }
 
-// keepAwaitedClosed handles the end of the patterns of a mirror that has left without unregistering, as a takeover does.
-// The topics that were waiting for it would open at a site that is no longer active, so they are superseded too (V12).
-func (s *State) keepAwaitedClosed(old PatternsRecord, c RegisterPatterns) (out outcome) {
-	if !s.mirrors[c.Key].witnessed || old.Released || len(c.Selection.Patterns(pattern.Sync)) > 0 || !awaitedTopicsStayClosed {
-		return out
+// takenOver reports whether a mirror with a witness has no SYNC patterns any more and has left a topic without
+// unregistering it, as a takeover does.
+func (s *State) takenOver(c RegisterPatterns) bool {
+	if !s.mirrors[c.Key].witnessed || len(c.Selection.Patterns(pattern.Sync)) > 0 || !awaitedTopicsStayClosed {
+		return false
 	}
-	left := slices.ContainsFunc(s.keys(), func(k LedgerKey) bool {
+	return len(s.patterns[c.Key].Stranded) > 0 || slices.ContainsFunc(s.keys(), func(k LedgerKey) bool {
 		return k.Mirror == c.Key && s.entries[k].epoch != 0 && !s.entries[k].content.Unregister
 	})
-	before, declined := old.compile(), setOf(c.Declined)
-	var closed []core.TopicID
-	for _, t := range c.Topics {
-		awaited := before.Selector.Select(t.Name) == pattern.Sync && !before.Exempt[t.ID] && !declined[t.ID] && !s.settled(LedgerKey{c.Key, t.ID})
-		if left && awaited && s.successions[t.ID].standing() == TakesWrites {
-			closed = append(closed, t.ID)
-			out.Events = append(out.Events, TopicAwaited{Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Topic: t.ID, Name: t.Name},
-				TopicSuperseded{Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Topic: t.ID, Name: t.Name, Number: s.fences + int64(len(closed)), Era: 1})
-		}
-	}
-	if len(closed) == 0 {
-		return out
-	}
-	return s.publish(out, closed...)
 }

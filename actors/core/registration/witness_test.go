@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/pattern"
 	"lockstep/protocol/perr"
 )
@@ -52,16 +53,26 @@ func TestReleaseNeedsTheTicketOfTheNewestBeat(t *testing.T) {
 
 func TestTopicCreatedInTheOutageStaysClosedAfterTheTakeover(t *testing.T) {
 	for _, stopped := range []bool{false, true} {
-		l := witnessed(t)
-		selection := pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}}
-		l.do(RegisterPatterns{Key: dst, Selection: selection, CanGate: true})
+		p := &patternSource{ledger: witnessed(t), img: image.Empty()}
+		p.create(NamedTopic{topicA, "a"})
+		p.run(p.request())
+		p.create(NamedTopic{topicB, "b"})
 		if stopped {
-			l.unregister(unregister(2))
+			p.unregister(unregister(2))
 		}
-		l.do(RegisterPatterns{Key: dst, Revision: 1, CanGate: true, Topics: []NamedTopic{{topicA, "a"}, {topicB, "b"}}})
-		l.restart()
-		if closed := l.s.registrationsOf([]core.TopicID{topicB})[topicB].Fence.Moved; closed == stopped {
-			t.Errorf("the mirror unregistered: %v; the new topic is closed: %v", stopped, closed)
+		for session := range int64(2) {
+			ended := p.request()
+			ended.Selection, ended.Session = pattern.Selection{}, session
+			p.run(ended)
+			p.crash()
+			if p.closed(topicB) == stopped || p.img.Sync[topicB].Fence.Moved {
+				t.Fatalf("the mirror unregistered: %v; the new topic is closed: %v, with %+v", stopped, p.closed(topicB), p.img.Sync[topicB])
+			}
+		}
+		// The writes have come back, so the mirror can register the topic like any new one.
+		p.run(p.request())
+		if p.closed(topicB) == stopped || len(p.img.PatternsOf(dst).Stranded) > 0 {
+			t.Errorf("the mirror unregistered: %v; its restored patterns are %+v", stopped, p.img.PatternsOf(dst))
 		}
 	}
 }

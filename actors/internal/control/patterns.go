@@ -5,7 +5,6 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
-	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
 )
@@ -19,7 +18,7 @@ func (c *Plane) withTopics(r registration.RegisterPatterns) registration.Registe
 	registered := img.PatternsOf(r.Key)
 	for id, t := range shell.Entries(c.Env(), img.Topics) {
 		r.Topics = append(r.Topics, registration.NamedTopic{ID: id, Name: t.Name})
-		if registered.Exempt[id] || registered.Selector.Select(t.Name) != pattern.Sync {
+		if !registered.Closes(id, t.Name) {
 			continue
 		}
 		if _, copied := img.Mirrors[id]; copied || !img.MayMirror(r.Reader, t.Name) && c.hasRecords(t) {

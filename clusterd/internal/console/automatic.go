@@ -17,6 +17,11 @@ var standbyTopic = &condition{code: "standby-topic", severity: warning, title: "
 	detail:   "They match the patterns of mirror {mirror}, but were created here, so nothing protects them and the clients at {source} do not see them.",
 	remedies: []step{{"Save their records, delete them here, and create them at {source}.", "clusterctl topics delete {connect} -- {each-topic}"}}}
 
+var stranded = &condition{"stranded", warning, admin.ProtectionMoved, "Created during the outage",
+	"{destination} took over without {topics}",
+	"They were created at {site} after mirror {mirror} had lost contact. They are empty, and stay closed until {destination} mirrors {site} again.",
+	[]step{{"To use them now, delete them here and create them at the site that takes the writes.", standbyTopic.remedies[0].command}}}
+
 // The advice for a mirror with a witness.
 var (
 	releasesItself  = step{text: "Nothing to do: after {timeout}, {site} releases the mirror by itself, and writes continue without protection."}

@@ -148,7 +148,11 @@ func (a *assessment) assessWritable(t *topic, registrations []registration.Regis
 	}
 	takenOver := t.copied != nil && t.copied.Verb != mirror.VerbStop
 	for _, key := range a.image.Awaited(t.id) {
-		add(key, awaited)
+		if a.image.PatternsOf(key).Stranded[t.id] {
+			add(key, stranded)
+		} else {
+			add(key, awaited)
+		}
 	}
 	for _, r := range registrations {
 		switch {

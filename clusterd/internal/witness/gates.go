@@ -151,12 +151,15 @@ func (w *gateWatch) scanTopic(scan *gateScan, topic *image.Topic, gate image.Gat
 	}
 }
 
-// awaitsTopic reports whether a new topic is closed until the mirror registers it.
+// awaitsTopic reports whether a new topic is closed until the mirror registers it. A stranded topic does not count: the
+// other site takes the writes, so no release is due.
 func (w *gateWatch) awaitsTopic(img *image.Image) bool {
 	if img != w.awaitedIn {
 		w.awaitedIn, w.awaited = img, false
 		for id := range img.Topics {
-			w.awaited = w.awaited || slices.ContainsFunc(img.Awaited(id), func(k core.MirrorKey) bool { return k.Mirror == w.Mirror })
+			w.awaited = w.awaited || slices.ContainsFunc(img.Awaited(id), func(k core.MirrorKey) bool {
+				return k.Mirror == w.Mirror && !img.PatternsOf(k).Stranded[id]
+			})
 		}
 	}
 	return w.awaited
