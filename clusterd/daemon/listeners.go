@@ -99,7 +99,7 @@ func (d *Daemon) serve(b *broker.Broker, lines []net.Listener) {
 		panic(err) // Check has seen it
 	}
 	f := front.New(front.Config{
-		Cluster: d.cluster, Broker: b, Memory: d.memory, Traffic: &d.traffic, Limits: d.limits(), Settings: settings, Access: may, Source: sources{d.secrets, d.host.Env}, Network: &d.network, Log: d.log,
+		Cluster: d.cluster, Broker: b, Memory: d.memory, Traffic: &d.traffic, Limits: d.limits(), Settings: settings, Access: may, Source: d.sources(), Network: &d.network, Log: d.log,
 		Env: d.host.Env, Audit: d.recordRequest, Witness: d.witness, Routing: &d.routing,
 	})
 	d.mu.Lock()

@@ -4,15 +4,19 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"lockstep/actors/core"
 	"lockstep/actors/fetcher"
 	"lockstep/clusterd/front"
+	"lockstep/clusterd/internal/controlapi"
 	"lockstep/protocol/messages"
 )
 
 var (
 	_ fetcher.BatchLocator  = (*wiring)(nil)
 	_ front.MirrorDescriber = sources{}
+	_ controlapi.SourceAsker = sources{}
 )
 
 func (w *wiring) BatchAt(id core.PartitionID, offset core.Offset) (base, last core.Offset, err error) {
@@ -37,4 +41,10 @@ func (s sources) DescribeMirrors(ctx context.Context, config map[string]string) 
 	}
 	c.Env = s.env
 	return fetcher.DescribeMirrors(ctx, c)
+}
+
+func (d *Daemon) sources() sources { return sources{d.secrets, d.host.Env, d.fetchers} }
+
+func (s sources) Ask(ctx context.Context, config map[string]string, request kmsg.Request) (kmsg.Response, error) {
+	return s.fetchers.Call(ctx, config, request)
 }

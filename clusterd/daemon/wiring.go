@@ -134,6 +134,7 @@ func (w *wiring) Topic(id core.TopicID, name string) mirror.LocalTopic {
 type sources struct {
 	secrets *properties.Places
 	env     shell.Env
+	fetchers *fetcher.Fetchers
 }
 
 func (s sources) Identify(ctx context.Context, config map[string]string) (core.ClusterID, error) {

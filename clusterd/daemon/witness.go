@@ -15,7 +15,7 @@ func (d *Daemon) startWitness() {
 	if d.config.FailoverMirror == "" {
 		return
 	}
-	source := sources{d.secrets, d.host.Env}
+	source := d.sources()
 	handlers := &controlapi.Handlers{Env: d.host.Env, Log: d.log, Cluster: d.cluster, Source: source, Go: d.host.Env.Go}
 	start := func(ctx context.Context, r *messages.AddTopicsToMirrorRequest) (*messages.AddTopicsToMirrorResponse, error) {
 		record := d.recordRequest(r, front.Client{Principal: core.AutomaticPrincipal})
@@ -29,7 +29,7 @@ func (d *Daemon) startWitness() {
 	}
 	d.witness = witness.New(witness.Options{
 		Site: d.cluster, Mirror: d.config.FailoverMirror, Store: d.host.Witness, Log: d.log,
-		Admin: witness.Admin{DescribePeer: source.DescribeMirrors, AskPeer: d.fetchers.Call, StartTopics: start},
+		Admin: witness.Admin{DescribePeer: source.DescribeMirrors, AskPeer: source.Ask, StartTopics: start},
 	})
 	d.cluster.OnTerm(d.witness.Run)
 }

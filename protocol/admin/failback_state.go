@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -246,6 +247,12 @@ func (f Failback) observeReverse(ctx context.Context, state *failbackState, dest
 			if old := reverse[t.TopicName].reverse; old == nil || mirroring(&t) || !mirroring(old) && t.Era > old.Era {
 				reverse[t.TopicName] = failbackTopic{reverse: &t, reverseMirror: m.MirrorName}
 			}
+		}
+	}
+	if !state.hasReverse { // a list leaves out what ACLs hide, and a request by name does not
+		_, err := f.Source.Describe(ctx, f.ReverseMirror())
+		if refused, ok := errors.AsType[*Error](err); ok && refused.Code == perr.ClusterMirrorAuthorizationFailed {
+			return nil, fmt.Errorf("cluster %s responded: %w", source, err)
 		}
 	}
 	return reverse, nil

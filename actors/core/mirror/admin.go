@@ -161,6 +161,9 @@ func (w *turn) alter(want Type) TopicResult {
 		} else {
 			w.tell()
 		}
+	case t.unregisterDenied(): // the operator may have just granted the right
+		w.happen(unregisterDenied{id: t.Topic})
+		w.send(0)
 	}
 	if want == TypeSync && t.phase() != Sync {
 		result.Warning = fmt.Sprintf("topic %q becomes SYNC once its lag is zero", t.Name)
@@ -195,8 +198,7 @@ func (w *turn) recoverOnRequest(c RecoverTopics) TopicResult {
 			break
 		}
 		result.Code = perr.InvalidClusterMirrorState
-		result.Text = fmt.Sprintf("topic %q diverged from its source and recovery would truncate records: --stop keeps this copy and "+
-			"makes it writable; --recover --accept-source follows the source and moves the truncated records to quarantine", t.Name)
+		result.Text = fmt.Sprintf("topic %q diverged from its source and recovery would truncate records: %s", t.Name, w.s.divergedRemedy(t))
 	default:
 		result.Code, result.Text = perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q is %s: only a FAILED, ORPHANED or DIVERGED topic needs to be recovered", t.Name, t.phase())
 	}

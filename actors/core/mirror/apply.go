@@ -168,18 +168,19 @@ func (t *topic) desire(want Type) {
 
 func (t *topic) issue(ev CommandIssued) {
 	t.Pending, t.Generation = ev.Kind, ev.Generation
-	t.attempt, t.sendDue = 0, 0
+	t.attempt, t.sendDue, t.denial = 0, 0, ""
 	if ev.Kind == pendingSwitchover {
 		t.Text = ""
 	}
 	if ev.Kind == pendingRegister {
+		t.Unadmitted = t.Unadmitted || !t.Standing
 		t.Phase, t.Standing = int8(Registering), true
 		t.Echo, t.Echoed, t.MinISR = ev.Echo, max(t.Echoed, ev.Echo), ev.MinISR
 	}
 }
 
 func (t *topic) admit(epoch core.RegistrationEpoch) {
-	t.Pending, t.Phase = pendingNone, int8(Arming)
+	t.Pending, t.Phase, t.Unadmitted = pendingNone, int8(Arming), false
 	if epoch != t.Epoch || epoch == 0 || !armedUnderOneEpoch {
 		if armedUnderOneEpoch {
 			t.disarm()

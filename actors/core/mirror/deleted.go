@@ -17,9 +17,6 @@ const DeletedRetentionSetting = "lockstep.deleted.topic.retention.ms"
 const (
 	removalsPerTick = 100
 	removalRetryNs  = int64(30e9)
-
-	orphanedRemedy = ", and has not confirmed that it was deleted; the local copy is kept: --stop makes it writable, after which it can be deleted; " +
-		"--recover resumes mirroring if the source topic is restored, unless the copy has been moved aside"
 )
 
 // DeletedCopy is the copy of a topic whose deletion the source has confirmed.
@@ -53,7 +50,7 @@ func (s *State) decideGone(now core.Now, t *topic, c ReportSourceTopicGone) outc
 	case confirmed:
 		w.happen(TopicOrphaned{Topic: t.Topic, DeletedMs: max(now.Wall, 1)})
 	case goneIsOrphaned:
-		w.happen(TopicOrphaned{Topic: t.Topic, Text: c.Text + orphanedRemedy})
+		w.happen(TopicOrphaned{Topic: t.Topic, Text: c.Text + s.orphanedRemedy()})
 	default:
 		w.happen(TopicFailed{Topic: t.Topic, Text: c.Text})
 	}

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -102,7 +103,7 @@ func (w *turn) demoteFailing() bool {
 	return true
 }
 
-// decideUnregisterAnswer ends the saga. Whatever the source says, short of "ask again", it does not gate any
+// decideUnregisterAnswer ends the saga. Unless the source says "ask again" or denies the request, it does not gate any
 // more: applied, or it does not know the topic. "Superseded" means that the journal was restored (C6, K5).
 func (s *State) decideUnregisterAnswer(now core.Now, c UnregisterAnswered) outcome {
 	t := s.topics[c.Topic]
@@ -118,6 +119,8 @@ func (s *State) decideUnregisterAnswer(now core.Now, c UnregisterAnswered) outco
 			w.overtaken(c.Newest, c.Fresh)
 		}
 	case !isAnswer(c.Code):
+	case t.gatedDespite(c):
+		w.happen(unregisterDenied{id: t.Topic, text: cmp.Or(c.Text, c.Code.Name())})
 	case c.Code != perr.None && !supersededIsAnAnswer:
 	default:
 		if !unclaimFirst && (t.phase() == Arming || t.phase() == Sync) {
@@ -127,6 +130,25 @@ func (s *State) decideUnregisterAnswer(now core.Now, c UnregisterAnswered) outco
 		w.tell()
 	}
 	return w.out
+}
+
+// unregisterDenied is the volatile event of a denial. The request is repeated, so it succeeds once the right is granted.
+type unregisterDenied struct {
+	id   core.TopicID
+	text string
+}
+
+func (unregisterDenied) isEvent()              {}
+func (unregisterDenied) isVolatile()           {}
+func (e unregisterDenied) topic() core.TopicID { return e.id }
+
+func (t *topic) unregisterDenied() bool { return t.Pending == pendingUnregister && t.denial != "" }
+
+// gatedDespite reports whether the source has denied an Unregister and so may go on waiting for this mirror. It does not
+// wait if it never admitted the mirror, has released it, or no longer has the topic.
+func (t *topic) gatedDespite(c UnregisterAnswered) bool {
+	denied := c.Code == perr.ClusterAuthorizationFailed || c.Code == perr.TopicAuthorizationFailed || c.Code == perr.ClusterMirrorAuthorizationFailed
+	return denied && !t.Unadmitted && t.Release <= t.Echoed && !t.deleted() && denialIsNoUnregister
 }
 
 // isAnswer tells what the source decided from what it could not decide now. That it does not know the topic is

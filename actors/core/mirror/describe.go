@@ -53,11 +53,7 @@ func (s *State) describeTopic(t *topic, now core.Now) TopicDescription {
 			d.ErrorMessage = unsyncedText
 		}
 	}
-	if s.keepsGate(t) {
-		d.ErrorMessage += keptGateRemedy
-	} else if t.phase() == Diverged {
-		d.ErrorMessage += divergedRemedy
-	}
+	s.describeRemedies(t, &d)
 	lease := s.leaseOf(t)
 	d.Partitions = slices.Grow(d.Partitions, len(t.Partitions))
 	for i := range t.Partitions {
@@ -71,8 +67,6 @@ func (s *State) describeTopic(t *topic, now core.Now) TopicDescription {
 	s.describeSuccessor(t, &d)
 	return d
 }
-
-const divergedRemedy = "; --stop makes the local copy writable; --recover --accept-source follows the source and moves the truncated records to quarantine"
 
 // state is the one word or sentence an operator reads first. SYNC always comes with T, and not at all while a
 // partition is not gated or the claim is older than the lease (C4, I44).

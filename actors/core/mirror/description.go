@@ -53,6 +53,9 @@ type TopicDescription struct {
 	// Successor is the cluster to which the source has handed the topic over, if any. The copy is then stale.
 	Successor core.ClusterID
 
+	// UnregisterDenied is set while the source refuses the mirror's user the request to stop waiting for the topic.
+	UnregisterDenied bool
+
 	// SourceEpochChanges grows whenever the SourceEpoch of a partition changes. It restarts with the process.
 	SourceEpochChanges int64
 }

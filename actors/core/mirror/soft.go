@@ -33,6 +33,8 @@ func (t *topic) applySoft(ev softEvent) {
 		}
 	case TopicDiscovered:
 		t.discovered = ev.Discovered
+	case unregisterDenied:
+		t.denial = ev.text
 	case AdmissionNoted:
 		t.admittedAt = ev.At
 	case CommandSent:

@@ -45,6 +45,7 @@ type topic struct {
 	claimedAt  int64 // when T was journaled
 	admittedAt int64 // when the newest Register was answered with OK
 	live       []live
+	denial     string // why the source has denied the pending Unregister
 	discovered bool
 	stop       stopSlot
 

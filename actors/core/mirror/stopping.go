@@ -110,15 +110,19 @@ func (w *turn) ungated(c UnregisterAnswered) {
 		w.tell()
 	case !isAnswer(c.Code): // it was not sent, or not decided
 		w.skipUnregister()
+	case w.t.gatedDespite(c):
+		w.stopWhileGated(fmt.Sprintf("denied the stop request (%s)", c.Text))
 	default:
 		w.enterStep()
 	}
 }
 
-// skipUnregister goes on although the source may still gate on this mirror. Only the source's operators can end that.
-func (w *turn) skipUnregister() {
-	w.happen(StopDrained{Topic: w.t.Topic, Text: fmt.Sprintf("cluster %s did not respond to the stop request: its producers may block on "+
-		"this mirror until you run --release-sync --mirror %s on that cluster", w.s.source, w.s.name)})
+func (w *turn) skipUnregister() { w.stopWhileGated("did not respond to the stop request") }
+
+// stopWhileGated goes on although the source may still gate on this mirror. Only the source's operators can end that.
+func (w *turn) stopWhileGated(cause string) {
+	w.happen(StopDrained{Topic: w.t.Topic, Text: fmt.Sprintf("cluster %s %s: its producers may block on "+
+		"this mirror until you run --release-sync --mirror %s on that cluster", w.s.source, cause, w.s.name)})
 	w.enterStep()
 }
 

@@ -113,9 +113,6 @@ func (s *State) alone() bool {
 	return !follows
 }
 
-const keptGateRemedy = "; producers wait until you decide: --failover --force continues from this copy; " +
-	"--recover --accept-source follows the source and moves the truncated records to quarantine"
-
 // keepsGate reports whether a topic stays registered although its source has lost records. With a witness nobody may be
 // watching, and the source would go on to acknowledge other records at the same offsets (V3).
 func (s *State) keepsGate(t *topic) bool {
@@ -136,7 +133,7 @@ func (s *State) unprotected(topics []*topic) string {
 		case t.wants() != TypeSync:
 			return fmt.Sprintf("topic %q is ASYNC: run --alter --sync, or move it to another mirror", t.Name)
 		case s.keepsGate(t):
-			return fmt.Sprintf("topic %q is DIVERGED, because the source has lost records%s", t.Name, keptGateRemedy)
+			return fmt.Sprintf("topic %q is DIVERGED, because the source has lost records; %s", t.Name, s.divergedRemedy(t))
 		case t.phase() != Sync:
 			return fmt.Sprintf("topic %q is %s: see --describe", t.Name, t.phase())
 		case s.classOf(t) != ClassProven:

@@ -274,6 +274,9 @@ func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Clien
 					shown[t.TopicName] = t.State
 					fmt.Fprintf(w, "%s: %s\n", printable(t.TopicName), printable(t.State))
 				}
+				if t.UnregisterDenied && causes[t.TopicName] != ofTopic(t) {
+					printWarnings(c.warnings, []string{fmt.Sprintf("topic %q: %s", t.TopicName, ofTopic(t))})
+				}
 				if causes[t.TopicName] = ofTopic(t); reached(t) {
 					delete(left, t.TopicName)
 				}

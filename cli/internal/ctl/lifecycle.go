@@ -49,6 +49,8 @@ func (c *mirrorsCommand) setPaused(ctx context.Context, w io.Writer, cl *admin.C
 	}
 	if err == nil && c.Wait {
 		err = c.until(ctx, progress, cl, active, goesOn, reached)
+	} else if err == nil && paused {
+		err = c.checkUnregistered(ctx, cl, done)
 	}
 	return c.ended(ctx, w, cl, verb, results, err)
 }

@@ -182,6 +182,8 @@ func (c *mirrorsCommand) alter(ctx context.Context, w io.Writer, cl *admin.Clien
 		err = c.until(ctx, progress, cl, done, goesOn, func(t messages.DescribeClusterMirrorsResponseTopic) bool { return settled(t, kind) })
 	} else if err == nil && c.Sync {
 		err = c.pending(ctx, progress, cl, done)
+	} else if err == nil {
+		err = c.checkUnregistered(ctx, cl, done)
 	}
 	if err == nil && c.Sync {
 		err = c.reportPatterns(ctx, cl)

@@ -154,6 +154,11 @@ var (
 		"{source} has handed {topics} over to {site}, which has no record of it",
 		"{site} was restored or replaced since, and has lost the records written to it. Neither site accepts writes.",
 		[]step{{"If there is no newer backup of {site}, make its copies writable again.", mirrorsHere + "--failover {--mirror} {--topics} --wait"}}}
+	unregisterDenied = &condition{"unregister-denied", critical, admin.ProtectionBlocked, "The source still waits",
+		"{source} refuses to stop waiting for {topics}",
+		"It denies the user of mirror {mirror} that request, so acks=all writes there may be blocked.",
+		[]step{{text: "At {source}, grant that user CLUSTER_ACTION or run --rebind, as the reason says. The mirror repeats the request by itself."},
+			{text: "To let producers continue at once, run --release-sync --mirror {mirror} at {source}."}}}
 	paused = &condition{"paused", critical, admin.ProtectionLost, "Paused",
 		"Mirror {mirror} is paused for {topics}",
 		"No records, offsets or settings are copied.",

@@ -65,9 +65,6 @@ func (a *assessment) copyLeg(r route, d *mirror.TopicDescription) leg {
 	if d.ContactWall != 0 && d.Phase == mirror.Sync {
 		l.contactAgeMs = max(0, a.now.Wall-d.ContactWall)
 	}
-	if a.witnessed(r) { // the mirror's own advice is --stop, which would bypass the witness
-		l.reason, _, _ = strings.Cut(l.reason, "; the local copy is kept")
-	}
 	if l.condition == staleCopy {
 		l.lag, l.reason = -1, fmt.Sprintf("the writes moved to %s", d.Successor)
 		if string(d.Successor) == a.site {
@@ -103,6 +100,8 @@ func copyCondition(d *mirror.TopicDescription) *condition {
 		return stopping
 	case d.Successor != "":
 		return staleCopy
+	case d.UnregisterDenied:
+		return unregisterDenied
 	case d.Paused:
 		return paused
 	case d.Desired != mirror.TypeSync && failing:

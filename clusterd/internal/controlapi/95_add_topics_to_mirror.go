@@ -54,6 +54,10 @@ func (h *Handlers) startTopics(ctx context.Context, call *Call, r *messages.AddT
 	if err == nil {
 		remote, err = h.addHistories(ctx, d, cmd.Topics, r.AcceptSource)
 	}
+	if hidden, ok := errors.AsType[hiddenMirror](err); ok {
+		call.Fail(perr.ClusterMirrorAuthorizationFailed, string(hidden))
+		return
+	}
 	if err != nil {
 		call.Fail(perr.RequestTimedOut, fmt.Sprintf("cannot list the topics of the source at %s: %v", d.Config[bootstrapServers], err))
 		return

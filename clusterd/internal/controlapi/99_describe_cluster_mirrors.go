@@ -111,7 +111,7 @@ func (h *Handlers) describeMirroredTopic(t mirror.TopicDescription) messages.Des
 	out.ContactTimeMs = known(t.ContactWall)
 	out.RegistrationEpoch, out.Generation, out.ReleaseNumber = int64(t.Epoch), int64(t.Generation), int64(t.Release)
 	out.Class, out.Paused, out.Successor = t.Class.String(), t.Paused, string(t.Successor)
-	out.RetryAttempt, out.ErrorMessage = t.RetryAttempt, text(t.ErrorMessage)
+	out.RetryAttempt, out.ErrorMessage, out.UnregisterDenied = t.RetryAttempt, text(t.ErrorMessage), t.UnregisterDenied
 	out.Verb, out.Era, out.SwitchingOver, out.TellingSource, out.SourceObeys = t.Verb.String(), int64(t.Era), t.Moving, t.Telling, int8(t.Heard)
 	h.addLocalFault(&out, t)
 	out.Partitions = slices.Grow(out.Partitions, len(t.Partitions))

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
@@ -22,6 +25,53 @@ type MirrorDescriber interface {
 	DescribeMirrors(ctx context.Context, config map[string]string) (*messages.DescribeClusterMirrorsResponse, error)
 }
 
+// SourceAsker is a Source that can send the source cluster any request.
+type SourceAsker interface {
+	Ask(ctx context.Context, config map[string]string, request kmsg.Request) (kmsg.Response, error)
+}
+
+// hiddenMirror is the error of a comparison that lacks the source's record of its takeover.
+type hiddenMirror string
+
+func (e hiddenMirror) Error() string { return string(e) }
+
+// findHiddenMirror fails if ACLs hide a mirror of the source that has taken over one of the topics, or was registered for
+// it. Without that mirror's record, the comparison would report records as missing there that it has copied.
+func (h *Handlers) findHiddenMirror(ctx context.Context, d mirror.Description, topics []mirror.StartTopic, visible []describedMirror) error {
+	img, unseen := h.Cluster.Newest(), map[string]bool{}
+	for _, t := range topics {
+		sync := img.Sync[t.Source.ID]
+		keys := []core.MirrorKey{sync.Fence.By}
+		for _, g := range sync.Gates {
+			keys = append(keys, g.Key)
+		}
+		for _, key := range keys {
+			if key.Cluster == d.SourceCluster {
+				unseen[string(key.Mirror)] = true
+			}
+		}
+	}
+	for _, m := range visible {
+		delete(unseen, m.MirrorName)
+	}
+	asker, ok := h.Source.(SourceAsker)
+	if !ok || len(unseen) == 0 {
+		return nil
+	}
+	response, err := asker.Ask(ctx, d.Config, &messages.DescribeClusterMirrorsRequest{MirrorNames: slices.Sorted(maps.Keys(unseen))})
+	named, ok := response.(*messages.DescribeClusterMirrorsResponse)
+	if err != nil || !ok {
+		return err
+	}
+	for _, m := range named.Mirrors {
+		if perr.Code(m.ErrorCode) == perr.ClusterMirrorAuthorizationFailed {
+			return hiddenMirror(fmt.Sprintf("the user of mirror %s cannot see what mirror %s at cluster %s has copied: give it DESCRIBE on mirror %[2]s there, and repeat the command",
+				d.Mirror, m.MirrorName, d.SourceCluster))
+		}
+	}
+	return nil
+}
+
 // addHistories fills in the history of every topic that is writable here under the source's topic id. It returns
 // the source's mirrors if it had to ask for them.
 func (h *Handlers) addHistories(ctx context.Context, d mirror.Description, topics []mirror.StartTopic, acceptSource bool) ([]describedMirror, error) {
@@ -36,6 +86,9 @@ func (h *Handlers) addHistories(ctx context.Context, d mirror.Description, topic
 		return nil, nil
 	}
 	remote, err := describer.DescribeMirrors(ctx, d.Config)
+	if err == nil && !acceptSource {
+		err = h.findHiddenMirror(ctx, d, slices.DeleteFunc(slices.Clone(topics), func(t mirror.StartTopic) bool { return !hasCopy(t) }), remote.Mirrors)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,43 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/protocol/admin"
+)
+
+// unregisterPatience is how long a command without --wait looks for a denial by the source.
+const unregisterPatience = time.Second
+
+// checkUnregistered fails if the source denies the request to stop waiting for a topic. It does not wait for a slow source.
+func (c *mirrorsCommand) checkUnregistered(ctx context.Context, cl *admin.Client, topics []string) error {
+	for deadline := time.Now().Add(unregisterPatience); ; {
+		mirrors, err := cl.Describe(ctx, c.Mirror)
+		if err != nil {
+			return err
+		}
+		pending := false
+		for _, m := range mirrors {
+			for _, t := range m.Topics {
+				if !t.Reporting || !slices.Contains(topics, t.TopicName) {
+					continue
+				}
+				if t.UnregisterDenied {
+					return fmt.Errorf("%w: topic %q: %s", errUnwanted, t.TopicName, printable(ofTopic(t)))
+				}
+				pending = true
+			}
+		}
+		if !pending || time.Now().After(deadline) {
+			return nil
+		}
+		select {
+		case <-time.After(unregisterPatience / 20):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,33 @@
+package pair
+
+import (
+	"testing"
+
+	site "lockstep/testkit/datacenter"
+	"lockstep/testkit/testenv"
+)
+
+func TestTopicCreatedInAnOutageOpensWhenTheWritesReturn(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	witness := site.StartEtcd(t, 1)
+	east, west := startPairSite(t, "east", witness.Endpoints()), startPairSite(t, "west", witness.Endpoints())
+	east.createTopic(t, "orders", 1)
+	west.pairWith(t, east, 0, "--mirror-config", shortTimeout(t))
+	// Without the witness, east cannot release the mirror.
+	witness.Kill(0)
+	west.Kill()
+	east.createTopic(t, "orders-late", 1)
+	east.Kill()
+	west.restart(t)
+	west.runMirrors(t, 0, "--failover --mirror dr --wait --force")
+	noError(t, witness.Restart(0))
+	east.restart(t)
+	east.awaitStatus(t, `"stranded"`, `"ready": true`)
+	east.wantClosed(t, "orders-late")
+
+	east.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	east.produceOnceOpen(t, "orders-late", "first")
+	awaitReadyPair(t, east, west)
+	west.sameLogAs(t, east, "orders-late", 1)
+}
