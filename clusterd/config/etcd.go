@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"lockstep/clusterd/internal/certs"
 	"lockstep/clusterd/internal/etcdstore"
@@ -67,12 +68,30 @@ func (e etcdClient) open(log *slog.Logger, loaded func(*certs.Reloader)) (*etcds
 	if err := errors.Join(tlsErr, loginErr); err != nil {
 		return nil, err
 	}
-	o := etcdstore.Options{Endpoints: e.Etcd, Prefix: e.EtcdPrefix, Username: e.EtcdUser, Password: password, Flag: e.name}
+	o := etcdstore.Options{Endpoints: e.Etcd, Prefix: e.EtcdPrefix, Username: e.EtcdUser, CurrentPassword: e.reloadPassword(password, log), Flag: e.name}
 	if reloader != nil {
 		o.TLS, o.CurrentTLS = reloader.ClientConfig(), reloader.ClientConfig
 		loaded(reloader)
 	}
 	return etcdstore.Open(o)
+}
+
+// reloadPassword returns a function that reads the password file again, and keeps the last good password if that fails.
+func (e etcdClient) reloadPassword(current string, log *slog.Logger) func() string {
+	var mu sync.Mutex
+	var failing bool
+	return func() string {
+		mu.Lock()
+		defer mu.Unlock()
+		password, err := e.password()
+		if err == nil {
+			current = password
+		} else if !failing {
+			log.Warn("etcd password reload failed; keeping the previous password", "err", err)
+		}
+		failing = err != nil
+		return current
+	}
 }
 
 var etcdPrefix = regexp.MustCompile(`^(/[A-Za-z0-9._-]+)+$`)

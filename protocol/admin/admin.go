@@ -95,6 +95,9 @@ func (e *Error) Error() string {
 	return e.Code.Name() + ": " + e.Text
 }
 
+// Refusal returns the *Error for the error code and message of a response, or nil for code 0.
+func Refusal(code int16, message *string) error { return refusal(code, message) }
+
 // refusal is nil for code 0.
 func refusal(code int16, text *string) error {
 	if code == 0 {

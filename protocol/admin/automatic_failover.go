@@ -45,11 +45,12 @@ func automaticFailoverOf(res *messages.DescribeClusterMirrorsResponse) Automatic
 // does. Afterwards the old source has those of the new one, and only an operator could end the suspension of cleanup.
 type settingsWait struct{ waited time.Duration }
 
-const maxSettingsWait = 40 * time.Second
+// MaxSettingsWait is how long a rejoin waits while AwaitsSettings holds. It outlasts a read that hangs on a dead connection.
+const MaxSettingsWait = 40 * time.Second
 
 // pending is called once per poll, with the client of the new source.
 func (w *settingsWait) pending(ctx context.Context, c *Client, mirror string) (bool, error) {
-	if w.waited > maxSettingsWait {
+	if w.waited > MaxSettingsWait {
 		return false, nil
 	}
 	w.waited += failbackPoll
@@ -64,4 +65,13 @@ func AwaitsSettings(sync *messages.DescribeMirrorMetadataResponse, within time.D
 		!slices.ContainsFunc(sync.Tasks, func(task messages.DescribeMirrorMetadataResponseTask) bool {
 			return task.Name == "topic_settings" && task.LastSuccessAgeMs >= 0 && task.LastSuccessAgeMs < within.Milliseconds()
 		})
+}
+
+// SyncStart returns the request that starts topics as SYNC by name. Patterns that the caller adds become SYNC too.
+func SyncStart(mirror string, topics []string) *messages.AddTopicsToMirrorRequest {
+	req := &messages.AddTopicsToMirrorRequest{Version: 1, MirrorName: mirror, MirrorType: Sync, TimeoutMs: 30000}
+	for _, name := range topics {
+		req.Topics = append(req.Topics, messages.AddTopicsToMirrorRequestTopicState{TopicName: name, MirrorType: Sync})
+	}
+	return req
 }

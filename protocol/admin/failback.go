@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
 
@@ -287,15 +286,17 @@ func (f Failback) switchBack(ctx context.Context, topics []failbackTopic) error 
 // startSync starts topics by name, which leaves the mirror's patterns unchanged.
 func (r *failbackRun) startSync(ctx context.Context, at failbackSide, topics []failbackTopic) error {
 	for _, accept := range []bool{false, true} {
-		req := &messages.AddTopicsToMirrorRequest{Version: 1, MirrorName: at.mirror, TimeoutMs: 30000, AcceptSource: accept}
+		var names []string
 		for _, t := range topics {
 			if r.accepts(t) == accept {
-				req.Topics = append(req.Topics, messages.AddTopicsToMirrorRequestTopicState{TopicName: t.name, MirrorType: Sync})
+				names = append(names, t.name)
 			}
 		}
-		if len(req.Topics) == 0 {
+		if len(names) == 0 {
 			continue
 		}
+		req := SyncStart(at.mirror, names)
+		req.AcceptSource = accept
 		results, err := at.client.start(ctx, req)
 		if err := errors.Join(err, topicErrors(results, perr.MirrorTopicNotStopped)); err != nil {
 			return fmt.Errorf("cluster %s responded: %w", at.cluster, err)

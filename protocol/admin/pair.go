@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
 
@@ -217,28 +216,29 @@ func (r *pairRun) start(ctx context.Context, standby, active *pairState) (sent b
 		r.configured = false
 		return true, nil
 	}
-	req := &messages.AddTopicsToMirrorRequest{Version: 1, MirrorName: m.MirrorName, MirrorType: Sync, TimeoutMs: 30000, AcceptSource: r.AcceptSource}
 	include, exclude := r.Topics, r.Exclude
 	if len(m.IncludePatterns) == 0 && active.mirror != nil { // as an automatic rejoin does
 		include, exclude = union(include, active.mirror.RetiredPatterns), union(exclude, active.mirror.ExcludePatterns)
-	}
-	if len(union(m.SyncPatterns, include)) > len(m.SyncPatterns) || len(union(m.ExcludePatterns, exclude)) > len(m.ExcludePatterns) {
-		req.IncludePatterns, req.ExcludePatterns = include, exclude
 	}
 	copies := map[string]*describedTopic{}
 	for _, t := range m.Topics {
 		copies[t.TopicName] = &t
 	}
 	leftOut := matcher(slices.Concat(m.StoppedPatterns, m.ExcludePatterns, exclude))
-	var async []string
+	var missing, async []string
 	for _, name := range active.writable {
 		switch t := copies[name]; {
 		case leftOut(name):
 		case !mirroring(t):
-			req.Topics = append(req.Topics, messages.AddTopicsToMirrorRequestTopicState{TopicName: name, MirrorType: Sync})
+			missing = append(missing, name)
 		case t.DesiredMirrorType != Sync:
 			async = append(async, name)
 		}
+	}
+	req := SyncStart(m.MirrorName, missing)
+	req.AcceptSource = r.AcceptSource
+	if len(union(m.SyncPatterns, include)) > len(m.SyncPatterns) || len(union(m.ExcludePatterns, exclude)) > len(m.ExcludePatterns) {
+		req.IncludePatterns, req.ExcludePatterns = include, exclude
 	}
 	var results []TopicResult
 	var err error

@@ -23,7 +23,7 @@ type witness struct {
 	*etcd
 	cutUntil    [2]int64 // by site
 	silent      bool     // a cut link holds requests and responses back, instead of refusing them
-	without     [2]bool  // the site starts without the --witness flags
+	without     [2]bool  // the site starts without --witness-etcd
 	confirmedAt [2]int64 // when the site sent its newest write that succeeded
 
 	backupAt int64

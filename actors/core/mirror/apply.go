@@ -22,7 +22,7 @@ func apply(s *State, ev Event) {
 	case MirrorWitnessed:
 		s.witnessed = ev.Witnessed
 	case ticketIssued:
-		s.ticket = ev.ticket
+		s.ticket, s.compiled = ev.ticket, ev.patterns
 	case MirrorDeleted:
 		*s = *newState(string(s.name))
 	case TopicAdded:

@@ -25,6 +25,7 @@ type State struct {
 
 	// Soft.
 	ticket         string // of the newest BeginBeat
+	compiled compiledPatterns // as of the newest BeginBeat
 	defaults       Defaults
 	nextTick       int64 // mono ns
 	resumedAt      int64

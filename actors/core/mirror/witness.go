@@ -25,7 +25,7 @@ const (
 const stableSyncNs = int64(10 * time.Minute)
 
 // BeginBeat asks for what the site will write to the witness. From then on only a failover with this Ticket is accepted.
-// Without a Ticket it only reads. Answered with BeatBegun.
+// Without a Ticket the reply has only Exists, Source and Timeout. Answered with BeatBegun.
 type BeginBeat struct {
 	Ref    core.RequestID
 	Ticket string
@@ -41,6 +41,8 @@ type BeatBegun struct {
 	Alone bool
 	// Diverged is set if it is alone because the source has lost records.
 	Diverged bool
+	// Ahead is set if a topic is DIVERGED or ORPHANED.
+	Ahead bool
 	// Patterns is the digest of the selection that the source should have.
 	Patterns string
 	// Unprotected says why a failover may lose acknowledged records, and Unready why it must not be automatic (V8).
@@ -53,7 +55,24 @@ type BeatBegun struct {
 }
 
 // ticketIssued is the volatile event of a BeginBeat.
-type ticketIssued struct{ ticket string }
+type ticketIssued struct {
+	ticket   string
+	patterns compiledPatterns
+}
+
+// compiledPatterns saves each beat from compiling and hashing patterns that have not changed.
+type compiledPatterns struct {
+	pattern.Selector
+	digest string
+}
+
+func (s *State) compiledPatterns() compiledPatterns {
+	selection := s.currentPatterns().registered()
+	if s.compiled.digest != "" && s.compiled.Equal(selection) {
+		return s.compiled
+	}
+	return compiledPatterns{selection.Compile(), selection.Digest()}
+}
 
 func (BeginBeat) isCommand()     {}
 func (BeatBegun) isEffect()      {}
@@ -64,20 +83,20 @@ func (ticketIssued) isVolatile() {}
 func (e BeatBegun) ReplyTo() core.RequestID { return e.Ref }
 
 func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
-	if s.exists && c.Ticket != "" {
-		if !s.witnessed {
-			out.Events = append(out.Events, MirrorWitnessed{Witnessed: true})
-		}
-		out.Events = append(out.Events, ticketIssued{c.Ticket})
+	answer := BeatBegun{Ref: c.Ref, Exists: s.exists, Source: s.source, Timeout: time.Duration(s.failoverTimeoutNs())}
+	if !s.exists || c.Ticket == "" {
+		return reply(out, answer)
 	}
-	topics := s.activeTopics()
-	answer := BeatBegun{
-		Ref: c.Ref, Exists: s.exists, Source: s.source, Timeout: time.Duration(s.failoverTimeoutNs()),
-		Alone: s.alone(), Patterns: s.currentPatterns().registered().Digest(), Unprotected: s.unprotected(topics),
+	if !s.witnessed {
+		out.Events = append(out.Events, MirrorWitnessed{Witnessed: true})
 	}
-	answer.Unready = cmp.Or(answer.Unprotected, unheard(topics))
+	topics, patterns := s.activeTopics(), s.compiledPatterns()
+	out.Events = append(out.Events, ticketIssued{c.Ticket, patterns})
+	unconfirmed := unheard(topics)
+	answer.Alone, answer.Patterns, answer.Unprotected = s.alone(), patterns.digest, s.unprotected(topics, patterns.Selector)
+	answer.Unready, answer.Heard = cmp.Or(answer.Unprotected, unconfirmed), len(topics) > 0 && unconfirmed == ""
 	answer.Diverged = slices.ContainsFunc(topics, s.keepsGate)
-	answer.Heard = len(topics) > 0 && unheard(topics) == ""
+	answer.Ahead = slices.ContainsFunc(topics, func(t *topic) bool { return t.phase() == Diverged || t.phase() == Orphaned })
 	for _, t := range s.topics {
 		answer.ClaimedMs = max(answer.ClaimedMs, t.Clock)
 	}
@@ -120,12 +139,10 @@ func (s *State) keepsGate(t *topic) bool {
 }
 
 // unprotected says why this cluster may lack acknowledged records although the source has not released the mirror.
-func (s *State) unprotected(topics []*topic) string {
+func (s *State) unprotected(topics []*topic, selector pattern.Selector) string {
 	if len(topics) == 0 {
 		return fmt.Sprintf("mirror %s has no topics", s.name)
 	}
-	patterns := s.currentPatterns()
-	selector := patterns.registered().Compile()
 	for _, t := range topics {
 		switch {
 		case t.Paused:
@@ -150,7 +167,7 @@ func (s *State) unprotected(topics []*topic) string {
 	if gaps := s.describePatterns().Gaps; len(gaps) > 0 {
 		return gaps[0]
 	}
-	if patterns.Unconfirmed {
+	if s.patterns.Unconfirmed {
 		return "the source has not confirmed the latest change of the patterns"
 	}
 	return ""
@@ -203,22 +220,24 @@ func (s *State) decideWitnessedStop(now core.Now, c StopTopics) outcome {
 
 // refuseMove judges a move that leaves out topics[left], or none if left is negative.
 func (s *State) refuseMove(c StopTopics, topics []*topic, left int) (text string, needsWitness bool) {
-	unprotected := s.unprotected(topics)
+	if left >= 0 && witnessedMovesWhole {
+		return fmt.Sprintf("mirror %s has a witness and moves as a whole, but the command leaves out topic %q: remove --topics", s.name, topics[left].Name), false
+	}
+	if c.Verb == VerbSwitchover {
+		return "", false
+	}
+	unprotected := s.unprotected(topics, s.compiledPatterns().Selector)
 	if c.Consent.Automatic {
 		unprotected = cmp.Or(unprotected, unheard(topics))
 	}
 	switch {
-	case left >= 0 && witnessedMovesWhole:
-		return fmt.Sprintf("mirror %s has a witness and moves as a whole, but the command leaves out topic %q: remove --topics", s.name, topics[left].Name), false
-	case c.Verb == VerbSwitchover:
-		return "", false
 	case unprotected != "" && failoverChecksAgain:
 		return fmt.Sprintf("a failover may lose acknowledged records (%s): check --failover --preview, and use --force to accept that", unprotected), false
 	case c.Consent.Ticket == "":
 		return fmt.Sprintf("mirror %s has a witness, but this cluster runs without it and cannot tell whether cluster %s has released the mirror: "+
-			"restart it with its --witness flags, or check that yourself and use --force", s.name, s.source), true
+			"restart it with --witness-etcd, or check that yourself and use --force", s.name, s.source), true
 	case c.Consent.Ticket != s.ticket && failoverNeedsNewestTicket:
-		return "the consent of the witness was overtaken by a later beat: repeat the command", true
+		return "the witness's permission expired before this cluster could act on it: repeat the command", true
 	}
 	return "", false
 }

@@ -38,6 +38,8 @@ type WitnessClaim struct {
 	Alone bool `json:"alone"`
 	// Diverged is set if a destination is alone only because its source has lost records.
 	Diverged bool `json:"diverged,omitempty"`
+	// Ahead is set if a destination has a topic, or records of one, that its source has lost. Only status reads it.
+	Ahead bool `json:"ahead,omitempty"`
 	// Patterns is the digest of the mirror's patterns as the site knows them.
 	Patterns string `json:"patterns"`
 	// Problem says why a source is alone, or why a destination is not ready to fail over.

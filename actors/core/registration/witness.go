@@ -55,9 +55,9 @@ func (s *State) refuseUnwitnessed(key core.MirrorKey, c ReleaseMirror) string {
 		return ""
 	case c.Consent.Ticket == "":
 		return fmt.Sprintf("mirror %s has a witness, but cluster %s runs without it and cannot tell whether cluster %s has taken over: "+
-			"restart it with its --witness flags, or check that yourself and use --force", key.Mirror, s.cluster, key.Cluster)
+			"restart it with --witness-etcd, or check that yourself and use --force", key.Mirror, s.cluster, key.Cluster)
 	case c.Consent.Ticket != s.ticket && releaseNeedsNewestTicket:
-		return "the consent of the witness was overtaken by a later beat: repeat the command"
+		return "the witness's permission expired before this cluster could act on it: repeat the command"
 	}
 	return ""
 }

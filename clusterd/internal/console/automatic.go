@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
@@ -28,7 +27,7 @@ var (
 	askToRelease    = step{"{site} cannot release the mirror by itself now. To let producers continue without protection, ask the witness.", mirrorsHere + "--release-sync {--mirror}"}
 	forceRelease    = step{"If the witness is lost too, and you are sure that {destination} has not taken over and will not:", askToRelease.command + " --force"}
 	decidesItself   = step{text: "Nothing to do: after {timeout}, {site} takes over by itself if {source} is lost. If only the link is down, {source} releases the mirror."}
-	askToFailOver   = step{"If {source} is lost and {site} does not take over by itself, fail over. The witness refuses if that could lose records.", failOver.command}
+	askToFailOver   = step{"If {source} is lost and {site} does not take over by itself, fail over. The witness refuses if that could lose records, unless it was restored from a backup.", failOver.command}
 	forceFailOver   = step{"If it refuses or is lost, and you are sure that {source} is down, accept the possible loss:", failOver.command + " --force"}
 	sourceRejoins   = step{text: "Start {source} if it is down. It rejoins as the standby and becomes SYNC by itself. If it has lost its disks, run clusterctl mirrors --pair."}
 	siteRejoins     = step{text: "{site} rejoins as the standby by itself. If it cannot, the reason for \"automatic failover: not ready\" says why."}
@@ -52,13 +51,6 @@ func (a *assessment) witnessed(r route) bool {
 // standby reports whether this site mirrors the other site of its pair.
 func (a *assessment) standby() bool {
 	return a.failover != nil && a.failover.Source != "" && a.failover.Source == a.failover.Peer
-}
-
-// standbyIsAhead reports whether the standby has told the witness of records that this site has lost.
-func (a *assessment) standbyIsAhead() bool {
-	return string(a.failover.Source) == a.site && slices.ContainsFunc([]mirror.Phase{mirror.Diverged, mirror.Orphaned}, func(p mirror.Phase) bool {
-		return strings.Contains(a.failover.Reason, `" is `+p.String())
-	})
 }
 
 // idle reports whether a mirror is the half of a pair that waits for the roles to change.
@@ -98,7 +90,7 @@ func (a *assessment) advice(f *finding) []step {
 	}
 	switch decides := a.failover.Decides; f.condition {
 	case failoverNotReady:
-		if a.standbyIsAhead() {
+		if a.failover.StandbyAhead {
 			return []step{decideAtStandby}
 		}
 	case diverged:
@@ -106,7 +98,7 @@ func (a *assessment) advice(f *finding) []step {
 	case orphaned:
 		return []step{continueHere, pruneOrphans}
 	case destinationSilent, holdsAcks, awaited:
-		if a.standbyIsAhead() {
+		if a.failover.StandbyAhead {
 			return []step{decideAtStandby}
 		}
 		if decides {

@@ -32,7 +32,8 @@ const (
 type member struct {
 	endpoint           string
 	client             *clientv3.Client
-	username, password string
+	username string
+	password func() string
 	token              atomic.Pointer[string] // nil until logged in
 	quota              atomic.Int64           // from its metrics page
 	logins             singleflight.Group
@@ -53,7 +54,11 @@ func newMember(endpoint string, o Options) (*member, error) {
 			}),
 		),
 	})
-	return &member{endpoint: endpoint, client: client, username: o.Username, password: o.Password}, err
+	m := &member{endpoint: endpoint, client: client, username: o.Username, password: o.CurrentPassword}
+	if m.password == nil {
+		m.password = func() string { return o.Password }
+	}
+	return m, err
 }
 
 // invoke logs in again and repeats the call if etcd has refused its token.
@@ -110,7 +115,7 @@ func (m *member) noteFailure(err error) {
 func (m *member) authenticate() (*string, error) {
 	ctx, cancel := context.WithTimeout(clientv3.WithRequireLeader(m.client.Ctx()), connectTimeout)
 	defer cancel()
-	response, err := pb.NewAuthClient(m.client.ActiveConnection()).Authenticate(ctx, &pb.AuthenticateRequest{Name: m.username, Password: m.password})
+	response, err := pb.NewAuthClient(m.client.ActiveConnection()).Authenticate(ctx, &pb.AuthenticateRequest{Name: m.username, Password: m.password()})
 	// A replacement etcd starts without users, and running nodes must be able to reach it.
 	if err != nil && !isAny(err, rpctypes.ErrAuthNotEnabled) {
 		return nil, err

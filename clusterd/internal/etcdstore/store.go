@@ -34,6 +34,8 @@ type Options struct {
 	Flag               string // the flag with the endpoints, for errors; the default is --etcd
 	// CurrentTLS, if set, replaces TLS at every connection, so that renewed certificates and CAs are used.
 	CurrentTLS func() *tls.Config
+	// CurrentPassword, if set, replaces Password at every login.
+	CurrentPassword func() string
 }
 
 // Store is safe for concurrent use.

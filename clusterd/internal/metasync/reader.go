@@ -1,6 +1,7 @@
 package metasync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/fetcher"
 	"lockstep/actors/shell"
+	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -223,13 +225,7 @@ func userKey(name string, mechanism int8) controller.PolicyKey {
 	return controller.PolicyKey{Kind: controller.PolicyCredential, User: access.UserMechanism{User: name, Mechanism: access.Mechanism(mechanism)}}
 }
 
+// responseError bounds the message, which comes from another cluster.
 func responseError(code int16, message *string) error {
-	switch c := perr.Code(code); {
-	case c == perr.None:
-		return nil
-	case message != nil && *message != "":
-		return fmt.Errorf("%s: %.300s", c.Name(), *message)
-	default:
-		return fmt.Errorf("%s: %s", c.Name(), c.Message())
-	}
+	return admin.Refusal(code, new(fmt.Sprintf("%.300s", *cmp.Or(message, new("")))))
 }

@@ -13,7 +13,7 @@ import (
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
-	"lockstep/protocol/perr"
+	"lockstep/protocol/admin"
 )
 
 const (
@@ -167,7 +167,7 @@ func (l *loop) observe() (b observation, _ error) {
 	}
 	b.next = orders.WitnessEntry{
 		WitnessBeat: l.series.Sent, Source: l.sourceClaim(key), Trusts: l.series.Trusts(b.peer.WitnessEntry), TimeoutMs: b.mirror.Timeout.Milliseconds(),
-		Destination: orders.WitnessClaim{Alone: b.mirror.Alone, Diverged: b.mirror.Diverged, Patterns: b.mirror.Patterns, Problem: b.mirror.Unready},
+		Destination: orders.WitnessClaim{Alone: b.mirror.Alone, Diverged: b.mirror.Diverged, Ahead: b.mirror.Ahead, Patterns: b.mirror.Patterns, Problem: b.mirror.Unready},
 		ClaimedMs:   b.mirror.ClaimedMs, Restored: l.view(b).Restored(b.mirror.ClaimedMs, b.mirror.Heard),
 	}
 	if b.next.Restored && b.mirror.Unprotected == "" {
@@ -286,17 +286,10 @@ func (l *loop) due(b observation, timeout time.Duration) (*request, string) {
 func (l *loop) release(ctx context.Context, consent core.Consent) error {
 	answer, err := shell.Call(ctx, l.env, l.Site.ToRegistration(), registration.ReleaseMirror{Mirror: l.Mirror, Consent: consent})
 	l.locked(func() { l.overdue = "" })
-	return cmp.Or(err, asError(answer.Code, answer.Text))
+	return cmp.Or(err, admin.Refusal(int16(answer.Code), &answer.Text))
 }
 
 func (l *loop) failOver(ctx context.Context, consent core.Consent) error {
 	answer, err := shell.Call(ctx, l.env, l.Site.ToMirror(l.Mirror), mirror.StopTopics{Verb: mirror.VerbFailover, Consent: consent})
-	return cmp.Or(err, asError(answer.Code, answer.Text))
-}
-
-func asError(code perr.Code, text string) error {
-	if code == perr.None {
-		return nil
-	}
-	return errors.New(cmp.Or(text, code.Name()))
+	return cmp.Or(err, admin.Refusal(int16(answer.Code), &answer.Text))
 }

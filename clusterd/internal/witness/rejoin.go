@@ -24,8 +24,6 @@ import (
 const (
 	rejoinTimeout  = 30 * time.Second
 	maxRejoinDelay = 30 * time.Second
-	// settingsWait outlasts a read of the settings that hangs on a dead connection.
-	settingsWait = 40 * time.Second
 )
 
 // Admin has the requests that a rejoin makes.
@@ -113,10 +111,10 @@ func (t *term) rejoin(topics []string, since time.Time) error {
 	if startErr != nil {
 		return startErr
 	}
-	err = cmp.Or(responseError(response.ErrorCode, response.ErrorMessage), err)
+	err = cmp.Or(admin.Refusal(response.ErrorCode, response.ErrorMessage), err)
 	for _, topic := range response.Topics {
 		if perr.Code(topic.ErrorCode) != perr.MirrorTopicNotStopped { // an operator or a pattern was quicker
-			err = cmp.Or(err, responseError(topic.ErrorCode, topic.ErrorMessage))
+			err = cmp.Or(err, admin.Refusal(topic.ErrorCode, topic.ErrorMessage))
 		}
 	}
 	return err
@@ -126,15 +124,11 @@ func (t *term) rejoin(topics []string, since time.Time) error {
 // A mirror takes its settings from its source, so after the rejoin only an operator could confirm them.
 func (t *term) peerAwaitsSettings(ctx context.Context, config map[string]string, since time.Time) bool {
 	waited := t.env.Since(since)
-	if waited > settingsWait {
+	if waited > admin.MaxSettingsWait {
 		return false
 	}
 	response, err := t.Admin.AskPeer(ctx, config, &messages.DescribeMirrorMetadataRequest{MirrorName: string(t.Mirror)})
 	return err != nil || admin.AwaitsSettings(response.(*messages.DescribeMirrorMetadataResponse), waited)
-}
-
-func responseError(code int16, text *string) error {
-	return asError(perr.Code(code), *cmp.Or(text, new(string)))
 }
 
 // planRejoin returns the start for the topics that can rejoin without an operator, or nil. The error is about the others.
@@ -146,7 +140,6 @@ func planRejoin(self core.ClusterID, own mirror.Description, remote []messages.D
 		return nil, fmt.Errorf("cluster %s reports no mirror %s of this cluster: give this site's mirror user DESCRIBE on it, or see docs/runbooks/failback.md", own.SourceCluster, own.Mirror)
 	}
 	theirs := remote[at]
-	request := &messages.AddTopicsToMirrorRequest{Version: 1, MirrorName: string(own.Mirror), MirrorType: int8(mirror.TypeSync), TimeoutMs: int32(rejoinTimeout.Milliseconds())}
 	exclude := slices.Clone(theirs.ExcludePatterns)
 	moved := map[string]bool{}
 	for _, topic := range theirs.Topics {
@@ -163,13 +156,15 @@ func planRejoin(self core.ClusterID, own mirror.Description, remote []messages.D
 		}
 	}
 	var err error
+	var rejoining []string
 	for _, name := range topics {
 		if moved[name] {
-			request.Topics = append(request.Topics, messages.AddTopicsToMirrorRequestTopicState{TopicName: name, MirrorType: request.MirrorType})
+			rejoining = append(rejoining, name)
 		} else {
 			err = cmp.Or(err, fmt.Errorf("mirror %[2]s at cluster %[3]s has no record of a failover or switchover of topic %[1]q: if it was deleted there, delete it here too; otherwise run --failback --prepare there", name, own.Mirror, own.SourceCluster))
 		}
 	}
+	request := admin.SyncStart(string(own.Mirror), rejoining)
 	// Once the mirror runs, its patterns are the operator's to change.
 	if len(own.Include) == 0 && len(theirs.RetiredPatterns) > 0 && !slices.ContainsFunc(own.Topics, func(t mirror.TopicDescription) bool { return t.Phase != mirror.Stopped }) {
 		request.IncludePatterns, request.ExcludePatterns = theirs.RetiredPatterns, exclude

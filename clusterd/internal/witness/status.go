@@ -20,6 +20,8 @@ type Status struct {
 	Reason string
 	// Decides is set if the site would release the mirror, or take over, by itself should the other stay silent.
 	Decides bool
+	// StandbyAhead is set at a source whose standby has records that the source has lost.
+	StandbyAhead bool
 	Timeout time.Duration
 	// At is when this site last wrote to the witness, or failed to.
 	At time.Time
@@ -70,6 +72,7 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 	}
 	takesOver := status.Source == l.peerID && !peer.Source.Alone && own.Destination.Problem == "" && peer.Source.Patterns == own.Destination.Patterns
 	status.Decides = own.Trusts && (status.Source == self && !peer.Destination.Alone || takesOver)
+	status.StandbyAhead = status.Source == self && peer.Destination.Ahead && !own.Source.Alone
 	var rejoin string
 	l.locked(func() { rejoin = l.rejoined })
 	quiet := l.env.Since(l.peerSeen) > staleAfter(timeout)
