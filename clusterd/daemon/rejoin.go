@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	_ fetcher.BatchLocator  = (*wiring)(nil)
-	_ front.MirrorDescriber = sources{}
+	_ fetcher.BatchLocator   = (*wiring)(nil)
+	_ front.MirrorDescriber  = sources{}
 	_ controlapi.SourceAsker = sources{}
 )
 

@@ -132,8 +132,8 @@ func (w *wiring) Topic(id core.TopicID, name string) mirror.LocalTopic {
 
 // sources asks source clusters for the front.
 type sources struct {
-	secrets *properties.Places
-	env     shell.Env
+	secrets  *properties.Places
+	env      shell.Env
 	fetchers *fetcher.Fetchers
 }
 

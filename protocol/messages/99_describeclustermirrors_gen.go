@@ -627,6 +627,9 @@ type DescribeClusterMirrorsResponseTopic struct {
 	SourceObeys int8
 	// The cluster to which the source has handed the topic over; empty if it has not.
 	Successor string
+	// The source refuses the mirror's user the request to stop waiting, so its producers may be
+	// blocked.
+	UnregisterDenied bool
 	// An operator has suspended mirroring.
 	Paused bool
 	// What ClaimTimeMs rests on: PROVEN, or REPORTED by a peer that speaks only the KIP.
@@ -730,6 +733,9 @@ func (m *DescribeClusterMirrorsResponseTopic) appendTo(b []byte, version int16, 
 			tags++
 		}
 		if m.Successor != "" {
+			tags++
+		}
+		if m.UnregisterDenied {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -877,6 +883,12 @@ func (m *DescribeClusterMirrorsResponseTopic) appendTo(b []byte, version int16, 
 				return b
 			})
 		}
+		if m.UnregisterDenied {
+			b = wire.AppendTag(b, 12510, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.UnregisterDenied)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -1015,6 +1027,11 @@ func (m *DescribeClusterMirrorsResponseTopic) readFrom(r *wire.Reader, version i
 			case tag == 10850:
 				func(r *wire.Reader) {
 					m.Successor = r.String(flexible)
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 12510:
+				func(r *wire.Reader) {
+					m.UnregisterDenied = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

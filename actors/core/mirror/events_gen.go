@@ -377,6 +377,9 @@ type TopicRecord struct {
 	DeletedMs int64
 	// Its name before it was moved aside; empty if it was not.
 	FormerName string
+	// While Standing: the source has admitted no Register since it last stopped waiting for this
+	// topic.
+	Unadmitted bool
 }
 
 // Default sets every field to its default.
@@ -454,6 +457,9 @@ func (m *TopicRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.FormerName != "" {
 			tags++
 		}
+		if m.Unadmitted {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Successor != "" {
 			b = wire.AppendTag(b, 10450, func(b []byte) []byte {
@@ -476,6 +482,12 @@ func (m *TopicRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.FormerName != "" {
 			b = wire.AppendTag(b, 11831, func(b []byte) []byte {
 				b = wire.AppendString(b, m.FormerName, flexible)
+				return b
+			})
+		}
+		if m.Unadmitted {
+			b = wire.AppendTag(b, 12510, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Unadmitted)
 				return b
 			})
 		}
@@ -568,6 +580,11 @@ func (m *TopicRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 11831:
 				func(r *wire.Reader) {
 					m.FormerName = r.String(flexible)
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 12510:
+				func(r *wire.Reader) {
+					m.Unadmitted = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

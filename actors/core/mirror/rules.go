@@ -60,7 +60,7 @@ const (
 	plainArmsAtBase          = true // R14: armed once the floor reaches what may have been acknowledged ungated
 	baseCoversEpoch          = true // R14: a new leader's HW may be older than its predecessor's acks
 	releasedWithoutNumber    = true // C3: 954 of a plain source is a release like any other
-	denialIsNoUnregister = true // C6: a source that denies an Unregister still waits for the mirror
+	denialIsNoUnregister     = true // C6: a source that denies an Unregister still waits for the mirror
 	partialIsNotSync         = true // C4, I44
 	switchoverOnlyFromSync   = true // C8: nothing else is there without loss
 	switchoverOnlyConfirmed  = true // C8: the source is needed, and gates every partition

@@ -24,8 +24,8 @@ type State struct {
 	witnessed bool
 
 	// Soft.
-	ticket         string // of the newest BeginBeat
-	compiled compiledPatterns // as of the newest BeginBeat
+	ticket         string           // of the newest BeginBeat
+	compiled       compiledPatterns // as of the newest BeginBeat
 	defaults       Defaults
 	nextTick       int64 // mono ns
 	resumedAt      int64

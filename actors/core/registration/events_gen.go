@@ -1223,6 +1223,8 @@ type PatternsRecord struct {
 	Restricted bool
 	// allow.everyone.if.no.acl.found.
 	OpenUnlessNamed bool
+	// Topics that were waiting for the mirror when it took over, sorted. They go on waiting.
+	Stranded []core.TopicID
 }
 
 // Default sets every field to its default.
@@ -1253,7 +1255,20 @@ func (m *PatternsRecord) appendTo(b []byte, version int16, flexible bool) []byte
 	b = wire.AppendBool(b, m.Restricted)
 	b = wire.AppendBool(b, m.OpenUnlessNamed)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if len(m.Stranded) > 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if len(m.Stranded) > 0 {
+			b = wire.AppendTag(b, 12510, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Stranded), flexible)
+				for i := range m.Stranded {
+					b = wire.AppendUUID(b, [16]byte(m.Stranded[i]))
+				}
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -1288,7 +1303,21 @@ func (m *PatternsRecord) readFrom(r *wire.Reader, version int16, flexible bool) 
 	m.Restricted = r.Bool()
 	m.OpenUnlessNamed = r.Bool()
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 12510:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 16); n > 0 {
+						m.Stranded = make([]core.TopicID, n)
+						for i := range m.Stranded {
+							m.Stranded[i] = core.TopicID(r.UUID())
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -81,10 +81,14 @@ func (s *Site) reaches(id core.ReplicaID) bool {
 func (s *Site) Fenced() error {
 	view, _ := s.Membership.View()
 	_, member := view.Member(s.id)
-	switch self := s.Newest().Brokers[s.id]; {
+	img := s.Newest()
+	epoch, leased := s.Membership.Lease(s.Env().Now())
+	switch self := img.Brokers[s.id]; {
 	case !self.Live:
 		return fmt.Errorf("fenced: %s", self.Text)
-	case s.Membership.LeaseValid(s.Env().Now()):
+	case leased && img.Nodes[s.id].Epoch < epoch: // the image predates the end of the previous lease
+		return errors.New("fenced: this node has a new lease, and the controller has not admitted it yet")
+	case leased:
 		return nil
 	case !member:
 		return errors.New("fenced: this node has lost or given up its lease in etcd; see its log")

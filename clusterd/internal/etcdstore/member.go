@@ -30,13 +30,13 @@ const (
 
 // member is the connection to one etcd server.
 type member struct {
-	endpoint           string
-	client             *clientv3.Client
+	endpoint string
+	client   *clientv3.Client
 	username string
 	password func() string
-	token              atomic.Pointer[string] // nil until logged in
-	quota              atomic.Int64           // from its metrics page
-	logins             singleflight.Group
+	token    atomic.Pointer[string] // nil until logged in
+	quota    atomic.Int64           // from its metrics page
+	logins   singleflight.Group
 }
 
 type rpc func(context.Context, *grpc.ClientConn) error

@@ -22,7 +22,6 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
-	"lockstep/protocol/perr"
 )
 
 const defaultPollInterval = 5 * time.Second

@@ -228,6 +228,10 @@ func (l *loop) beat(b observation, operator *request) error {
 	if wanted == nil || refusal != "" {
 		return l.refused(wanted, consent, refusal)
 	}
+	if wanted.kind == release {
+		// The site is no longer isolated. If the mirror registered again before watchGates said so, the listener would close.
+		l.Site.ReportContact(image.InContact)
+	}
 	ctx, cancel = l.env.WithTimeout(l.ctx, actTimeout)
 	defer cancel()
 	if err := wanted.act(ctx, consent); err != nil {

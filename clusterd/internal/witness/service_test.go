@@ -45,6 +45,7 @@ type site struct {
 	alone      bool
 	actedAt    time.Time
 	contact    image.Contact
+	releasedAs image.Contact
 }
 
 func run(t *testing.T, test func(*testing.T, *pair)) {
@@ -132,7 +133,7 @@ func (s *site) ToRegistration() shell.Target[registration.Command] {
 			reply(registration.BeatBegun{})
 			return
 		}
-		s.alone, s.actedAt = true, time.Now()
+		s.alone, s.actedAt, s.releasedAs = true, time.Now(), s.contact
 		reply(registration.ReleaseAnswered{})
 	}}
 }
@@ -209,6 +210,21 @@ func TestIsolatedSourceClosesBeforeTheDestinationTakesOver(t *testing.T) {
 		p.after(time.Minute, func() {
 			if p.east.alone || p.east.contact != image.Isolated {
 				t.Errorf("back at the witness, east released: %v; its contact is %v", p.east.alone, p.east.contact)
+			}
+		})
+	})
+}
+
+func TestIsolationEndsBeforeTheRelease(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.linkDown, p.east.cutOff, p.west.cutOff = time.Now(), true, true })
+		p.after(2*timeout+100*time.Millisecond, func() { p.east.cutOff = false })
+		if _, err := p.east.Release(t.Context(), registration.ReleaseMirror{}); err != nil {
+			t.Fatal(err)
+		}
+		p.after(0, func() {
+			if p.east.releasedAs != image.InContact {
+				t.Errorf("east released with the contact %v", p.east.releasedAs)
 			}
 		})
 	})

@@ -22,7 +22,7 @@ type Status struct {
 	Decides bool
 	// StandbyAhead is set at a source whose standby has records that the source has lost.
 	StandbyAhead bool
-	Timeout time.Duration
+	Timeout      time.Duration
 	// At is when this site last wrote to the witness, or failed to.
 	At time.Time
 }
