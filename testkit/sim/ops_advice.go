@@ -27,7 +27,8 @@ var (
 	quotedTopic   = regexp.MustCompile(`topic "([^"]+)"`)
 	includeFirst  = regexp.MustCompile(`run (--alter .*) there, then --failback`)
 	growFirst     = regexp.MustCompile(`add partitions at the source, cluster (\S+), first`)
-	runThereFirst = regexp.MustCompile(`cluster (\S+) has taken it over .*: run (.*) there first`)
+	runThereFirst = regexp.MustCompile(`cluster (\S+) (?:has taken it over .*:|responded: .* to give that copy up,) run (.*) there first`)
+	freeFirst     = regexp.MustCompile(`cluster (\S+) responded: TOPIC_ALREADY_IN_CLUSTER_MIRROR: .* run (.*) there first`)
 )
 
 // recoverProtection ends all faults, and follows the product's advice until every site shows PROTECTED.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/actors/core"
 	"lockstep/protocol/admin"
 )
 
@@ -55,13 +56,17 @@ func (o *operatorRun) pair(at *site) error {
 		return admin.PairSite{Client: o.admins[s.index], Config: o.mirrorConfig(s, s.partner())}
 	}
 	o.model.endPromises()
-	return o.command(at, "mirrors --pair --topics "+syncPattern, failbackTimeout, func(ctx context.Context) error {
+	err := o.command(at, "mirrors --pair --topics "+syncPattern, failbackTimeout, func(ctx context.Context) error {
 		_, err := admin.Pair{Destination: side(at), Source: side(at.partner()), Topics: []string{syncPattern}}.Run(ctx)
 		if err != nil && (strings.Contains(err.Error(), "both copy topics") || strings.Contains(err.Error(), "both sites accept writes")) {
 			o.model.tangle("a pair whose direction the operator must choose")
 		}
 		return err
 	})
+	if advice := freeFirst.FindStringSubmatch(fmt.Sprint(err)); advice != nil {
+		return o.mirrors(o.world.siteNamed(core.ClusterID(advice[1])), advice[2])
+	}
+	return err
 }
 
 // awaitReady waits until both sites show "automatic failover: ready", or says why one does not.

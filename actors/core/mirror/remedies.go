@@ -46,3 +46,11 @@ func (s *State) describeRemedies(t *topic, d *TopicDescription) {
 			"correct that there, or run --release-sync there", d.ErrorMessage, s.source, t.denial), "; ")
 	}
 }
+
+// inAnotherMirror says how to free a topic that another mirror of this cluster holds.
+func inAnotherMirror(name string, local LocalTopic) string {
+	if local.Deleted {
+		return fmt.Sprintf("topic %q was deleted at the source of mirror %s, which keeps a copy: to give that copy up, run --prune --mirror %[2]s --topics %[1]s there first", name, local.Mirror)
+	}
+	return fmt.Sprintf("topic %q belongs to mirror %s: to move it, keep producers away from it and run --stop --wait --mirror %[2]s --topics %[1]s there first", name, local.Mirror)
+}

@@ -109,7 +109,7 @@ func (s *State) refuseStart(st StartTopic) (perr.Code, string) {
 	case local.Exists && local.ID != src.ID:
 		return perr.InconsistentTopicId, fmt.Sprintf("topic %q has id %s on this cluster and %s on the source: they are different topics; save the records you need, then delete the local topic (--stop it first if it is mirrored)", src.Name, local.ID, src.ID)
 	case local.Exists && local.Mirror != "" && local.Mirror != s.name && local.State != image.MirrorStopped:
-		return perr.TopicAlreadyInClusterMirror, fmt.Sprintf("topic %q belongs to mirror %q: stop it there first", src.Name, local.Mirror)
+		return perr.TopicAlreadyInClusterMirror, inAnotherMirror(src.Name, local)
 	case local.Exists && local.Name != "" && local.Name != src.Name:
 		return perr.InconsistentTopicId, fmt.Sprintf("the id of source topic %q belongs to a topic of another name on this cluster: check the mirror's source", src.Name)
 	case local.Offline && st.History == nil:

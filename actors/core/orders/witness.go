@@ -68,7 +68,7 @@ func SourceClaim(img *image.Image, ledger registration.Ledger, key core.MirrorKe
 		}
 	}
 	if first != "" {
-		claim.Alone, claim.Problem = true, fmt.Sprintf("topic %q accepts writes without waiting for the mirror: if it does not become SYNC, see --describe at the destination", first)
+		claim.Alone, claim.Problem = true, fmt.Sprintf("topic %q accepts writes without waiting for the mirror: if it does not become SYNC, see --describe at the destination, or run clusterctl mirrors --pair", first)
 	}
 	return claim
 }

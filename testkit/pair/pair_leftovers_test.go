@@ -31,3 +31,18 @@ func TestTopicCreatedInAnOutageOpensWhenTheWritesReturn(t *testing.T) {
 	awaitReadyPair(t, east, west)
 	west.sameLogAs(t, east, "orders-late", 1)
 }
+
+func TestPairSaysHowToFreeATopicOfAnotherMirror(t *testing.T) {
+	t.Parallel()
+	witness := site.StartEtcd(t, 1).Endpoints()
+	east, west := startPairSite(t, "east", witness), startPairSite(t, "west", witness)
+	east.createTopic(t, "orders", 1)
+	east.writeOrders(t, -1, "first")
+	west.CreateMirror(t, "old", east.Datacenter)
+	west.runMirrors(t, 0, "--start --mirror old --topics orders --sync --wait")
+	const remedy = "--stop --wait --mirror old --topics orders"
+	wantText(t, west.pairWith(t, east, 1, "--mirror-config", shortTimeout(t)), "cluster west responded", "run "+remedy+" there first")
+	west.runMirrors(t, 0, remedy)
+	wantText(t, west.pairWith(t, east, 0), "east takes the writes")
+	west.sameLogAs(t, east, "orders", 1)
+}
