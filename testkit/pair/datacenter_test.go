@@ -41,6 +41,17 @@ func mirroredPair(t *testing.T, from, to process.Spec, partitions int32) (source
 	return source, destination
 }
 
+// loadedPair is a mirroredPair of three partitions that became SYNC while a producer was already writing.
+func loadedPair(t *testing.T) (source, destination *datacenter, l *load) {
+	t.Helper()
+	source, destination = start(t, process.Spec{Cluster: "dc1"}), start(t, process.Spec{Cluster: "dc2"})
+	source.createTopic(t, "orders", 3)
+	l = source.produceUnderLoad(t, "orders")
+	l.awaitMore(t, 1) // the mirror has something to catch up with
+	destination.Protect(t, "dr", source.Datacenter, "orders")
+	return source, destination, l
+}
+
 // backUp copies the directories of a cluster that is stopped for it, and says where to.
 func (d *datacenter) backUp(t *testing.T) string {
 	t.Helper()

@@ -54,14 +54,6 @@ func (d *datacenter) produceBatches(t *testing.T, topic string, n int) {
 	}
 }
 
-func (d *datacenter) awaitLogStart(t *testing.T, topic string, want int64) {
-	t.Helper()
-	eventually(t, fmt.Sprintf("%s of %s begins at %d", topic, d.Cluster, want), func() (string, bool) {
-		at := d.LogStart(t, topic, 0)
-		return fmt.Sprint("it begins at ", at), at == want
-	})
-}
-
 // F52: what is deleted at the source goes at its mirrors, those that gate and those that come later; it is theirs to delete
 // once the writes have moved. A mirror that had not read it begins anew, and says so.
 func TestDeletedRecordsAreDeletedAtMirrors(t *testing.T) {
@@ -74,7 +66,7 @@ func TestDeletedRecordsAreDeletedAtMirrors(t *testing.T) {
 	source.produceBatches(t, "orders", 10)
 	near.Protect(t, "dr", source.Datacenter, "orders")
 	source.mustDeleteRecords(t, "orders", 10)
-	near.awaitLogStart(t, "orders", 10)
+	near.awaitFirstOffset(t, "orders", 10)
 	near.sameLogAs(t, source, "orders", 1)
 	if _, code := near.deleteRecords(t, "orders", 20); code != perr.PolicyViolation {
 		t.Errorf("records are deleted at the mirror: %s", code)
@@ -90,14 +82,14 @@ func TestDeletedRecordsAreDeletedAtMirrors(t *testing.T) {
 	far.awaitTopic(t, "far", "orders", "up to date", func(now described) bool {
 		return len(now.Partitions) == 1 && now.Partitions[0].DestinationOffset == 30
 	})
-	far.awaitLogStart(t, "orders", 10)
+	far.awaitFirstOffset(t, "orders", 10)
 	far.sameLogAs(t, source, "orders", 1)
 	far.Kill() // a paused process would still find the records in its socket
 	source.produceBatches(t, "orders", 10)
 	source.mustDeleteRecords(t, "orders", 50)
-	near.awaitLogStart(t, "orders", 50)
+	near.awaitFirstOffset(t, "orders", 50)
 	far.restart(t)
-	far.awaitLogStart(t, "orders", 50)
+	far.awaitFirstOffset(t, "orders", 50)
 	far.sameLogAs(t, source, "orders", 1)
 	far.logged(t, "level=WARN", "were deleted at the source before they were mirrored", "begins at 50")
 
@@ -111,7 +103,7 @@ func TestDeletedRecordsAreDeletedAtMirrors(t *testing.T) {
 		t.Errorf("after a crash the logs begin at %d and %d", a, b)
 	}
 	source.mustDeleteRecords(t, "orders", -1)
-	near.awaitLogStart(t, "orders", 60)
+	near.awaitFirstOffset(t, "orders", 60)
 	source.mustProduce(t, "orders", 0, "after all was deleted")
 	near.switchOver(t, "dr", "orders")
 	near.awaitStopped(t, "dr", "orders")
@@ -133,7 +125,7 @@ func TestAFailoverOfALogWhoseHeadIsGone(t *testing.T) {
 	one, two := mirroredPair(t, process.Spec{Cluster: "dc1", Brokers: 1}, process.Spec{Cluster: "dc2", Brokers: 1}, 1)
 	one.produceBatches(t, "orders", 4)
 	one.mustDeleteRecords(t, "orders", 7)
-	two.awaitLogStart(t, "orders", 7)
+	two.awaitFirstOffset(t, "orders", 7)
 	one.Kill()
 	two.failOver(t, "dr", "orders")
 	two.awaitStopped(t, "dr", "orders")
@@ -143,6 +135,6 @@ func TestAFailoverOfALogWhoseHeadIsGone(t *testing.T) {
 	one.awaitStanding(t, "orders", "SUPERSEDED")
 	one.deleteTopic(t, "orders")
 	one.Protect(t, "back", two.Datacenter, "orders")
-	one.awaitLogStart(t, "orders", base)
+	one.awaitFirstOffset(t, "orders", base)
 	one.sameLogAs(t, two, "orders", 1)
 }

@@ -9,11 +9,7 @@ import (
 
 func TestFailbackAsksBeforeRemovingAcknowledgedRecords(t *testing.T) {
 	t.Parallel()
-	east, west := smallPair(t)
-	for _, topic := range []string{"orders", "orders-clash", "orders-deleted"} {
-		east.createTopic(t, topic, 1)
-	}
-	west.onMirror(t, 0, "", "--start", "--topics", "orders.*", "--sync", "--wait")
+	east, west := patternPair(t, "orders.*", "orders", "orders-clash", "orders-deleted")
 	west.onMirror(t, 0, "", "--pause", "--topics", "orders", "--wait")
 	east.mustProduce(t, "orders", 0, "only at east")
 	east.Kill()
@@ -41,9 +37,7 @@ func TestFailbackAsksBeforeRemovingAcknowledgedRecords(t *testing.T) {
 
 func TestFailbackLiftsThePartialStopOfAPattern(t *testing.T) {
 	t.Parallel()
-	east, west := smallPair(t)
-	east.createTopic(t, "orders", 1)
-	west.onMirror(t, 0, "", "--start", "--topics", ".*", "--sync", "--wait")
+	east, west := patternPair(t, ".*", "orders")
 	west.onMirror(t, 0, "", "--switchover", "--topics", "orders.*", "--wait")
 	west.onMirror(t, 0, "Failback complete", "--failback")
 	west.Kill()
@@ -53,9 +47,7 @@ func TestFailbackLiftsThePartialStopOfAPattern(t *testing.T) {
 
 func TestFailbackRefillsASourceThatLostItsDisks(t *testing.T) {
 	t.Parallel()
-	east, west := smallPair(t)
-	east.createTopic(t, "orders", 1)
-	west.onMirror(t, 0, "", "--start", "--topics", "orders.*", "--sync", "--wait")
+	east, west := patternPair(t, "orders.*", "orders")
 	east.mustProduce(t, "orders", 0, "before the loss")
 	east.Kill()
 	west.onMirror(t, 0, "", "--failover", "--wait")
@@ -70,10 +62,7 @@ func TestFailbackRefillsASourceThatLostItsDisks(t *testing.T) {
 
 func TestFailbackNamesEveryTopicThatWouldLoseRecords(t *testing.T) {
 	t.Parallel()
-	east, west := smallPair(t)
-	east.createTopic(t, "paused", 1)
-	east.createTopic(t, "released", 1)
-	west.onMirror(t, 0, "", "--start", "--topics", ".*", "--sync", "--wait")
+	east, west := patternPair(t, ".*", "paused", "released")
 	west.onMirror(t, 0, "", "--pause", "--topics", "paused", "--wait")
 	west.Kill()
 	east.release(t, "dr")

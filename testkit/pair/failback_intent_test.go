@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/clusterd/process"
@@ -127,11 +126,7 @@ func TestTopicDeletedAtTheDestinationIsUsableAfterAFailback(t *testing.T) {
 
 func TestRemediesForTopicsThatAFailbackLeavesOut(t *testing.T) {
 	t.Parallel()
-	east, west := smallPair(t)
-	for _, topic := range []string{"orders", "orders-a", "orders-b"} {
-		east.createTopic(t, topic, 1)
-	}
-	west.onMirror(t, 0, "", "--start", "--topics", "orders.*", "--sync", "--wait")
+	east, west := patternPair(t, "orders.*", "orders", "orders-a", "orders-b")
 	west.onMirror(t, 0, "", "--switchover", "--wait")
 	for _, topic := range []string{"orders-a", "orders-b"} {
 		west.deleteTopic(t, topic)
@@ -170,11 +165,8 @@ func TestFailbackListsWhatDoesNotComeBack(t *testing.T) {
 	west.revokeWriters(t, "User:revoked")
 	west.allowWriters(t, "User:added")
 	west.setPassword(t, "alice", "secret")
+	west.alterQuota(t, false)
 	_, err := west.kadm().DeleteGroup(t.Context(), "retired")
-	if err == nil {
-		_, err = west.kadm().AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("shop")}},
-			Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 4321}}}})
-	}
 	noError(t, err)
 	out := west.failBack(t, 0)
 	wantBeforeTheMove(t, out, "group retired: only cluster east has its offset 2", "ACL ALLOW User:revoked WRITE on TOPIC:LITERAL:orders from *: only cluster east has it",
@@ -207,10 +199,7 @@ func TestHandMadeReverseMirrorInheritsTheGroupFilter(t *testing.T) {
 
 func TestDeletionsInStep2ComeBack(t *testing.T) {
 	t.Parallel()
-	east, west := smallPair(t)
-	east.createTopic(t, "orders", 1)
-	east.createTopic(t, "orders-old", 1)
-	west.onMirror(t, 0, "", "--start", "--topics", "orders.*", "--sync", "--wait")
+	east, west := patternPair(t, "orders.*", "orders", "orders-old")
 	west.onMirror(t, 0, "", "--switchover", "--wait")
 	west.failBack(t, 0, "--prepare")
 	west.deleteTopic(t, "orders-old")
@@ -228,9 +217,7 @@ func TestDeletionsInStep2ComeBack(t *testing.T) {
 
 func TestRemediesOfAFailbackThatIsRefused(t *testing.T) {
 	t.Parallel()
-	east, west := smallPair(t)
-	east.createTopic(t, "orders", 1)
-	west.onMirror(t, 0, "", "--start", "--topics", "orders.*", "--sync", "--wait")
+	east, west := patternPair(t, "orders.*", "orders")
 	west.onMirror(t, 0, "", "--switchover", "--wait")
 	grow := func(d *datacenter) {
 		if grown, err := d.kadm().CreatePartitions(t.Context(), 1, "orders"); err != nil || grown.Error() != nil {

@@ -15,14 +15,7 @@ import (
 // era; and it says who has taken over.
 func TestASourceThatComesBackAfterAFailoverStops(t *testing.T) {
 	t.Parallel()
-	source := start(t, process.Spec{Cluster: "dc1"})
-	destination := start(t, process.Spec{Cluster: "dc2"})
-	source.createTopic(t, "orders", 3)
-	destination.createMirror(t, "dr", source)
-	load := source.produceUnderLoad(t, "orders")
-	load.awaitMore(t, 1)
-	destination.startSync(t, "dr", "orders")
-	destination.awaitSync(t, "dr", "orders")
+	source, destination, load := loadedPair(t)
 	load.awaitMore(t, 1000)
 
 	source.pause(t)

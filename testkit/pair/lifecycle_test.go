@@ -18,9 +18,7 @@ import (
 
 func TestPauseResumeAndDelete(t *testing.T) {
 	t.Parallel()
-	source, destination := smallPair(t)
-	source.createTopic(t, "orders", 1)
-	destination.onMirror(t, 0, "", "--start", "--topics", "orders.*", "--sync", "--wait")
+	source, destination := patternPair(t, "orders.*", "orders")
 	destination.onMirror(t, 0, "not protected", "--pause", "--wait")
 	source.mustProduce(t, "orders", 0, "while paused")
 	destination.Kill()
@@ -45,10 +43,7 @@ func TestPauseResumeAndDelete(t *testing.T) {
 
 func TestMirrorIsChangedWhileSourceIsDown(t *testing.T) {
 	t.Parallel()
-	source, destination := smallPair(t)
-	source.createTopic(t, "orders", 1)
-	source.createTopic(t, "payments", 1)
-	destination.onMirror(t, 0, "", "--start", "--topics", "orders", "--sync", "--wait")
+	source, destination := patternPair(t, "orders", "orders", "payments")
 	source.Kill()
 	file := filepath.Join(t.TempDir(), "dr.properties")
 	alter := func(exit int, want, properties string) {

@@ -28,12 +28,9 @@ const (
 // guarded is a source that lets in who logs in by SCRAM and may do what ACLs say. Operators are on the plaintext listener.
 func guarded(t *testing.T) (source *datacenter, bootstrap string) {
 	t.Helper()
-	port := site.Ports(t, 3)
-	source = start(t, process.Spec{Cluster: "dc1", Args: []string{
-		"--kafka-listen", fmt.Sprintf("SASL_PLAINTEXT://127.0.0.1:%d", port), "--set", "sasl.enabled.mechanisms=SCRAM-SHA-512",
-		"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS",
-	}})
-	return source, fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d", port, port+1, port+2)
+	listener, _ := scramListener(t, "SASL_PLAINTEXT")
+	source = start(t, process.Spec{Cluster: "dc1", Args: append(listener, withAuthorizer...)})
+	return source, strings.Join(source.BootstrapOf("SASL_PLAINTEXT"), ",")
 }
 
 func (d *datacenter) setPassword(t *testing.T, user, password string) {

@@ -26,16 +26,22 @@ func mayWriteOrders(users ...string) *kadm.ACLBuilder {
 
 func (d *datacenter) allowWriters(t *testing.T, users ...string) {
 	t.Helper()
-	if _, err := d.kadm().CreateACLs(t.Context(), mayWriteOrders(users...)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := d.kadm().CreateACLs(t.Context(), mayWriteOrders(users...))
+	noError(t, err)
 }
 
 func (d *datacenter) revokeWriters(t *testing.T, users ...string) {
 	t.Helper()
-	if _, err := d.kadm().DeleteACLs(t.Context(), mayWriteOrders(users...)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := d.kadm().DeleteACLs(t.Context(), mayWriteOrders(users...))
+	noError(t, err)
+}
+
+// alterQuota sets or removes a produce quota of 4321 bytes/s for user shop.
+func (d *datacenter) alterQuota(t *testing.T, remove bool) {
+	t.Helper()
+	_, err := d.kadm().AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("shop")}},
+		Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 4321, Remove: remove}}}})
+	noError(t, err)
 }
 
 func (d *datacenter) awaitWriters(t *testing.T, want ...string) {
@@ -90,10 +96,7 @@ func TestACLsAndQuotasSyncOverSASLSSL(t *testing.T) {
 		destination.awaitWriters(t, "User:both", "User:local")
 
 		for _, remove := range []bool{false, true} {
-			if _, err := source.kadm().AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("shop")}},
-				Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 4321, Remove: remove}}}}); err != nil {
-				t.Fatal(err)
-			}
+			source.alterQuota(t, remove)
 			eventually(t, "the quota follows", func() (string, bool) {
 				quotas, err := destination.kadm().DescribeClientQuotas(t.Context(), false, nil)
 				seen := fmt.Sprint(quotas, err)

@@ -17,6 +17,17 @@ func smallPair(t *testing.T) (source, destination *datacenter) {
 	return source, destination
 }
 
+// patternPair is a smallPair whose source has the topics, and whose mirror has a SYNC pattern.
+func patternPair(t *testing.T, pattern string, topics ...string) (source, destination *datacenter) {
+	t.Helper()
+	source, destination = smallPair(t)
+	for _, topic := range topics {
+		source.createTopic(t, topic, 1)
+	}
+	destination.onMirror(t, 0, "", "--start", "--topics", pattern, "--sync", "--wait")
+	return source, destination
+}
+
 // onMirror runs a command on mirror dr and checks its exit code and that its output, unwrapped, contains want.
 func (d *datacenter) onMirror(t *testing.T, exit int, want string, args ...string) {
 	t.Helper()

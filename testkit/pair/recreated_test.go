@@ -175,9 +175,7 @@ func TestChainOfMirrorsFollowsARecreatedTopic(t *testing.T) {
 
 func TestTopicThatWasTakenOverKeepsItsName(t *testing.T) {
 	t.Parallel()
-	source, destination := smallPair(t)
-	source.createTopic(t, "orders", 1)
-	destination.onMirror(t, 0, "", "--start", "--topics", "orders", "--sync", "--wait")
+	source, destination := patternPair(t, "orders", "orders")
 	destination.onMirror(t, 0, "", "--failover", "--wait")
 	destination.mustProduce(t, "orders", 0, "written here")
 	destination.onMirror(t, 0, "", "--alter", "--include", ".*", "--sync", "--wait")

@@ -18,16 +18,16 @@ func TestRetentionIsTheSources(t *testing.T) {
 	// A topic of its own goes at once, so the destination has looked: the copy stays.
 	destination.createTopic(t, "own", 1)
 	destination.produceBatches(t, "own", 1)
-	destination.awaitLogStart(t, "own", 3)
+	destination.awaitFirstOffset(t, "own", 3)
 	if at := destination.LogStart(t, "orders", 0); at != 0 {
 		t.Errorf("the copy begins at %d", at)
 	}
 	source.alterSetting(t, "orders", "retention.ms", "1", nil)
-	source.awaitLogStart(t, "orders", 15)
-	destination.awaitLogStart(t, "orders", 15)
+	source.awaitFirstOffset(t, "orders", 15)
+	destination.awaitFirstOffset(t, "orders", 15)
 	destination.awaitSync(t, "dr", "orders")
 	destination.switchOver(t, "dr", "orders")
 	destination.awaitStopped(t, "dr", "orders")
 	base := destination.mustProduce(t, "orders", 0, "written at the destination")
-	destination.awaitLogStart(t, "orders", base+1)
+	destination.awaitFirstOffset(t, "orders", base+1)
 }

@@ -59,8 +59,8 @@ func TestFailoverBelowMinISRNamesTheStoppedBrokers(t *testing.T) {
 func TestSourceWithOneNodeOffersNoRelease(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	nodes := site.StartNodes(t, process.Spec{Cluster: "east", Args: []string{"--set", "lockstep.claim.lease.ms=2000"}}, site.NodeOptions{})
-	east, west := &datacenter{nodes, nodes.Admin}, start(t, singleBroker("west"))
+	east := startNodes(t, process.Spec{Cluster: "east", Args: []string{"--set", "lockstep.claim.lease.ms=2000"}}, site.NodeOptions{})
+	west := start(t, singleBroker("west"))
 	east.createTopic(t, "orders", 3)
 	west.protect(t, "dr", east, "orders")
 	west.Kill() // even a destination that really is silent is not what blocks the writes

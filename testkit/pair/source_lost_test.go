@@ -1,22 +1,11 @@
 package pair
 
-import (
-	"testing"
-
-	"lockstep/clusterd/process"
-)
+import "testing"
 
 // The promise itself, as clusterd demo shows it at length.
 func TestNothingIsLostWhenTheSourceDiesUnderLoad(t *testing.T) {
 	t.Parallel()
-	source := start(t, process.Spec{Cluster: "dc1"})
-	destination := start(t, process.Spec{Cluster: "dc2"})
-	source.createTopic(t, "orders", 3)
-	destination.createMirror(t, "dr", source)
-	load := source.produceUnderLoad(t, "orders")
-	load.awaitMore(t, 1) // the mirror has something to catch up with
-	destination.startSync(t, "dr", "orders")
-	destination.awaitSync(t, "dr", "orders")
+	source, destination, load := loadedPair(t)
 	load.awaitMore(t, 2000)
 
 	source.Kill()
