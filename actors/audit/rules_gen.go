@@ -7,6 +7,7 @@ package audit
 import "lockstep/actors/core/rules"
 
 var lostCopyIsUnprotected = rules.Kept("R2 lostCopyIsUnprotected")
+var takeoverEndsTerms = rules.Kept("C9 takeoverEndsTerms")
 var droppedIsMissing = rules.Kept("C14 droppedIsMissing")
 var missingNodeIsUnknown = rules.Kept("N14 missingNodeIsUnknown")
 var olderCopyIsUnknown = rules.Kept("N14 olderCopyIsUnknown")

@@ -139,6 +139,7 @@ func (b *timelineBuilder) addPartition(index int32, ranges []Range, epoch core.L
 	ranges = slices.DeleteFunc(ranges, func(r Range) bool { return !r.hasTerms() })
 	b.noteContacts(ranges)
 	b.addLostCopies(ranges)
+	b.addIdleTakeovers(ranges)
 	unknown := noEvidence(0, forever, fmt.Sprintf("%s has no ledger of partition %d for this time.", b.site, index))
 	if len(ranges) > 0 {
 		unknown.ToMs = ranges[0].FirstMs
@@ -168,6 +169,27 @@ func (b *timelineBuilder) addPartition(index int32, ranges []Range, epoch core.L
 			b.Exposed = append(b.Exposed, Exposure{r.FirstMs, r.LastMs, r.To - r.From})
 		}
 		b.activeMs = append(b.activeMs, r.LastMs+1)
+	}
+}
+
+// addIdleTakeovers covers the time from a takeover to a partition's next terms. An idle partition writes none until it is
+// used or gated, and its earlier ones no longer hold.
+func (b *timelineBuilder) addIdleTakeovers(ranges []Range) {
+	untilMs := int64(forever)
+	for _, d := range slices.Backward(b.decisions) {
+		if d.Action != topicStopped || d.TimeMs < b.lostMs || !takeoverEndsTerms {
+			continue
+		}
+		beganMs := b.latest(d.TimeMs, topicStopping, failingOver, switchedOver).TimeMs
+		in := Interval{FromMs: d.TimeMs, ToMs: untilMs, State: Unprotected}
+		if i := slices.IndexFunc(ranges, func(r Range) bool { return r.FirstMs >= beganMs }); i >= 0 {
+			in.ToMs = min(in.ToMs, ranges[i].FirstMs)
+		}
+		if in.ToMs > in.FromMs {
+			b.explain(&in, modeLocal)
+			b.add(rankUnprotected, in)
+		}
+		untilMs = beganMs
 	}
 }
 

@@ -156,6 +156,14 @@ func (p *process) watchMirror(a *mirrorActor) {
 		}
 		return
 	}
+	a.beforeDecide(func(cmd mirror.Command) {
+		step, _ := cmd.(mirror.StepAnswered)
+		for _, fence := range step.Fences {
+			if fence.OK && !p.deposed() {
+				p.world.oracle.fenced(p.site, fence.ID, fence.LEO)
+			}
+		}
+	})
 	before(&a.spec.Observe, func(ev mirror.Event) {
 		if p.deposed() {
 			return

@@ -88,10 +88,6 @@ func (r *replica) watchPartition(a *partitionActor) {
 			try := appends[e.Ref]
 			try.one.acked = append(try.one.acked, e.Base)
 			o.acked(r, try.one.batch, o.granted(try, r, try.one.batch, e.Base), e.Base)
-		case partition.MirrorFenced:
-			if e.OK {
-				o.fenced(a.home.site, r.id, e.LEO)
-			}
 		case partition.MirrorAnswered:
 			if e.Outcome == partition.MirrorDiverged {
 				o.divergedAt(a.home, r.id, e.Text)

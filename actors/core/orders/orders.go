@@ -79,21 +79,23 @@ func Applied(img *image.Image, id core.PartitionID, p image.Partition) highwater
 // within a fact about a whole broker by topic id.
 func Touched(facts []image.Fact, before, now *image.Image) []core.PartitionID {
 	var list []core.PartitionID
-	seen := map[core.PartitionID]bool{}
+	seen, wholeCount := map[core.PartitionID]bool{}, map[core.TopicID]int32{}
 	add := func(id core.PartitionID) {
-		if !seen[id] {
+		if id.Index >= wholeCount[id.Topic] && !seen[id] {
 			seen[id] = true
 			list = append(list, id)
 		}
 	}
 	whole := func(topic core.TopicID) {
+		count := wholeCount[topic]
 		for _, img := range []*image.Image{before, now} {
-			if t, ok := img.Topic(topic); ok {
-				for i := range t.Partitions {
-					add(core.PartitionID{Topic: topic, Index: int32(i)})
+			for t, ok := img.Topic(topic); ok && int(count) < len(t.Partitions); count++ {
+				if id := (core.PartitionID{Topic: topic, Index: count}); !seen[id] {
+					list = append(list, id)
 				}
 			}
 		}
+		wholeCount[topic] = count
 	}
 	for _, fact := range facts {
 		switch f := fact.(type) {

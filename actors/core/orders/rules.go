@@ -16,6 +16,11 @@ const (
 	cleanedIsNotCompared      = true // R11: compaction on one side is not divergence
 	viewsIncludeAcks          = true // I14: a read that follows an ack waits for the acknowledged record
 
+	postponeOnlyCommitted = true // C9: a topic opens only when every record of its logs is committed
+	postponeNoTransaction = true // C9: the stop ends the transactions that are open
+	postponeOnlyWholeLogs = true // R12: group offsets beyond a lost tail are lowered at the takeover
+	gatesEndPostponement  = true // C2: a registration waits until every leader applies its gate
+
 	loneMirrorStatesNoFloor = true // N4: below its minimum ISR a lone destination leader states no floor, whatever was pinned
 	incarnationOfLeader     = true // N12: the incarnation in the control log is restored with it
 

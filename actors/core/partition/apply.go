@@ -170,6 +170,7 @@ func (s *State) take(c Lead) {
 	s.hw = max(hw, min(s.note, s.leo))
 	s.shown = max(shown, min(s.note, s.leo))
 	s.floorMark = s.leo
+	s.admission.known = c.Ungated
 	s.updateLead(c)
 	s.followers = nil
 	for _, r := range c.Replicas {

@@ -34,6 +34,8 @@ type Lead struct {
 	// Unclean is one above the newest epoch whose leader may have lacked committed records; 0: there was none.
 	Unclean  core.LeaderEpoch
 	Takeover Takeover
+	// Ungated says that no mirror gates the log, so a new leader accepts acks=0 and acks=1 before its HW actor has spoken.
+	Ungated bool
 }
 
 // Fence refuses every client batch, whatever its acks: the topic's writes move to another cluster (C8). What waits

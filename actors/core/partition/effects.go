@@ -225,6 +225,8 @@ type View struct {
 	// HasNotes says that the log may name transactions. Blocking are the producers whose open ones hold up a switchover.
 	HasNotes bool
 	Blocking []int64
+	// Recopying says that the log is shorter than it was before a truncation.
+	Recopying bool
 
 	resets []pidReset // never mutated
 }

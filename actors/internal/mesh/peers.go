@@ -142,6 +142,8 @@ func sentBy(m seam.Message, sender core.ReplicaID) bool {
 		return m.CatchUp == nil || m.CatchUp.From == sender
 	case partition.JoinLeader:
 		return c.From == sender
+	case partition.Follow:
+		return c.Leader == sender
 	case partition.AlignTo:
 		return c.From == sender
 	case partition.Aligned:

@@ -15,7 +15,10 @@ import (
 )
 
 // Tell hands over a command without a reply.
-func (r *Replica) Tell(cmd partition.Command) { r.partition.Tell(cmd) }
+func (r *Replica) Tell(cmd partition.Command) {
+	r.wake()
+	r.partition.Tell(cmd)
+}
 
 // Ask implements shell.Target. Appends get shell.Failed while a volume is full.
 func (r *Replica) Ask(build func(core.RequestID) partition.Command, reply func(any)) core.RequestID {
@@ -30,6 +33,20 @@ func (r *Replica) Unpark(ref core.RequestID) {
 }
 
 func (r *Replica) ask(ref core.RequestID, cmd partition.Command, reply func(any)) {
+	switch cmd.(type) {
+	case partition.ExportTransactions: // reads what no role changes
+		r.partition.AskAs(ref, cmd, reply)
+		return
+	case partition.FenceMirror, partition.WritePidReset:
+		if answer := r.answerIdle(cmd); answer != nil {
+			reply(answer)
+			return
+		}
+	case partition.AppendMirrored, partition.AdoptSource:
+		reply = r.countCopying(reply)
+	default:
+	}
+	r.wake()
 	if produce, ok := cmd.(partition.AppendBatch); ok {
 		if reply, ok = r.mode.guardProduce(produce, reply); !ok {
 			return

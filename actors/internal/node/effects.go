@@ -14,6 +14,7 @@ import (
 )
 
 func (r *Replica) performPartition(f partition.Effect) {
+	defer r.wake() // after a new view is stored
 	switch e := f.(type) {
 	case partition.TellHighWatermark:
 		r.tellHighWatermark(e.Command)
@@ -56,13 +57,17 @@ func (r *Replica) sendReport(e *partition.ReportDurable, boot core.Incarnation) 
 	}
 }
 
-func (r *Replica) publishView(v partition.View) {
+func (r *Replica) storeView(v partition.View) {
 	if v.IsLeader && v.Role != partition.Mirroring {
 		v = v.Shown(min(r.watermarks.Shown.Load(), v.LEO))
 		r.watermarks.Shown.Raise(v.HW)
 	}
 	r.view.Store(&v)
 	r.statusChanged()
+}
+
+func (r *Replica) publishView(v partition.View) {
+	r.storeView(v)
 	r.releaseReads()
 	r.cleaning.Changed()
 	r.reportFence()
@@ -81,6 +86,7 @@ func (r *Replica) tellHighWatermark(cmd highwater.Command) {
 		}
 		r.tellHW(c)
 		r.tellImage()
+		r.callFollowers(c.Replicas...)
 		return
 	case highwater.CutLedger:
 		r.mode.cutWatermarks(c.To)
@@ -93,6 +99,7 @@ func (r *Replica) tellHighWatermark(cmd highwater.Command) {
 
 func (r *Replica) performHighWatermark(f highwater.Effect) {
 	n := r.node
+	r.wake()
 	switch e := f.(type) {
 	case highwater.Advance:
 		if orders.Inheritable(r.view.Load().Role == partition.Mirroring) {

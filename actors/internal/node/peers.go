@@ -27,8 +27,13 @@ func (n *Node) Receive(m seam.Message) {
 		return
 	}
 	r, ok := n.Replica(m.Partition)
-	switch {
-	case !ok:
+	if !ok {
+		return
+	}
+	r.wake()
+	switch call, called := m.Command.(partition.Follow); {
+	case called:
+		r.called(call.Epoch)
 	case m.Command != nil:
 		r.partition.Tell(m.Command)
 	case m.Report != nil:

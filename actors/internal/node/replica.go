@@ -55,6 +55,7 @@ type Replica struct {
 	ledEpoch   core.LeaderEpoch       // the newest in which it was told to lead
 	earlyJoins []partition.JoinLeader // of later epochs, one per follower
 	minEpoch   atomic.Int32           // see orders.EpochAfterRestart
+	postponed  postponement
 }
 
 // ID names the partition.
@@ -193,37 +194,58 @@ func (r *Replica) requestEpoch(epoch core.LeaderEpoch) {
 	})
 }
 
-// tellRole sends the actors their role in the broker's image.
+// tellRole sends the actors their role in the broker's image, unless that can wait until the partition is used.
 func (r *Replica) tellRole() {
 	r.roleMu.Lock()
 	defer r.roleMu.Unlock()
 	r.cleaning.Changed() // the topic's settings may be new
-	img := r.node.Image()
+	r.sendRole(r.node.Image(), true)
+}
+
+// sendRole needs roleMu.
+func (r *Replica) sendRole(img *image.Image, leaderMayPostpone bool) {
 	p, known := img.Partition(r.id)
 	if !known || r.closed || !r.node.mode.ownsRoles(img) {
+		r.endPostponing()
 		return
 	}
 	r.mode.noteDuties(p)
 	switch {
 	case p.Leader != r.node.id:
 		// Most changes of a topic concern only its leaders. A restarted actor has reset its view.
-		if v := r.view.Load(); v.Epoch != p.LeaderEpoch || v.Leader != p.Leader {
+		v := r.view.Load()
+		postponed := r.postponed.calledIn < p.LeaderEpoch && orders.FollowerMayPostpone(r.node.id, p, v)
+		if !postponed && (v.Epoch != p.LeaderEpoch || v.Leader != p.Leader) {
 			r.partition.Tell(partition.Follow{Epoch: p.LeaderEpoch, Leader: p.Leader})
 		}
+	case leaderMayPostpone && r.postpone(img, p):
+		return
 	case r.mayLead(p.LeaderEpoch):
-		if r.highwater.Load() == nil {
-			r.spawnHW(func() {})
-		}
-		r.ledEpoch = max(r.ledEpoch, p.LeaderEpoch)
-		r.partition.Tell(orders.Lead(img, r.id, p))
-		r.tellHW(r.applied(img, p))
-		r.releaseJoins()
+		r.lead(img, p)
 	}
+	r.endPostponing()
+}
+
+func (r *Replica) lead(img *image.Image, p image.Partition) {
+	if r.highwater.Load() == nil {
+		r.spawnHW(func() {})
+	}
+	lead := orders.Lead(img, r.id, p)
+	// The write that wakes a partition is right behind this role, and with acks=0 nobody would repeat it.
+	lead.Ungated = r.postponed.idle.Load() != nil && orders.Ungated(img, r.id.Topic)
+	r.ledEpoch = max(r.ledEpoch, p.LeaderEpoch)
+	r.partition.Tell(lead)
+	r.tellHW(r.applied(img, p))
+	r.releaseJoins()
 }
 
 // join hands over a follower's request. One that arrives before the leader has heard of its election waits here,
 // because the follower would retry only after half a second.
 func (r *Replica) join(cmd partition.JoinLeader) {
+	r.wake()
+	if cmd.Epoch < r.view.Load().Epoch { // the first call may have been lost
+		r.callFollowers(cmd.From)
+	}
 	r.roleMu.Lock()
 	defer r.roleMu.Unlock()
 	r.earlyJoins = append(slices.DeleteFunc(r.earlyJoins, func(old partition.JoinLeader) bool { return old.From == cmd.From }), cmd)

@@ -8,6 +8,10 @@ const (
 	reconcileAfterGap     = true // D9: after a missed image update, every replica is told its role again
 	startWithCurrentImage = true // I14: with a stale image a restarted broker would lead partitions that have moved
 
+	postponeAfterCopying  = true // C9: the end that a fence reports includes the batches in flight
+	journalPostponedFence = true // C9: a fetch response that arrives after the fence is refused
+	leaderCallsFollowers  = true // C9: the first write after a takeover is confirmed by followers that postponed it
+
 	rolesNeedRegistration  = true // N4: a new process neither leads nor follows until the controller has checked its volume
 	markAfterTruncation    = true // N4: a rollback that restores a truncated tail is always detected
 	fenceWithoutLease      = true // N6: without a lease, a leader gives no acks=0 or acks=1 and no latest offset

@@ -7,6 +7,9 @@ package node
 import "lockstep/actors/core/rules"
 
 var poisonWholeVolume = rules.Kept("R12 poisonWholeVolume")
+var journalPostponedFence = rules.Kept("C9 journalPostponedFence")
+var leaderCallsFollowers = rules.Kept("C9 leaderCallsFollowers")
+var postponeAfterCopying = rules.Kept("C9 postponeAfterCopying")
 var rejoinAfterReconnect = rules.Kept("D7 rejoinAfterReconnect")
 var reconcileAfterGap = rules.Kept("D9 reconcileAfterGap")
 var startWithCurrentImage = rules.Kept("I14 startWithCurrentImage")

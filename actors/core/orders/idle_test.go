@@ -1,0 +1,54 @@
+package orders
+
+import (
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/partition"
+)
+
+func TestOnlyIdleLeadersPostponeATakeover(t *testing.T) {
+	type leader struct {
+		view      partition.View
+		partition image.Partition
+		mirror    image.MirrorTopic
+		gates     []image.Gate
+	}
+	id := core.PartitionID{Topic: core.TopicID{7}}
+	mayPostpone := func(change func(*leader)) bool {
+		l := leader{
+			view: partition.View{IsLeader: true, Leader: 1, Epoch: 15, Role: partition.Mirroring, Mirroring: true, HW: 9, LEO: 9, Epochs: []partition.EpochStart{{Epoch: 5}}},
+			partition: image.Partition{Replicas: []core.ReplicaID{1, 2, 3}, ISR: []core.ReplicaID{1, 2}, Leader: 1, LeaderEpoch: 1024, TakeoverEpoch: 1024,
+				LastUnclean: core.NoEpoch},
+			mirror: image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped, Session: 1},
+		}
+		change(&l)
+		img := image.ApplyAll(image.Empty(), []image.Fact{
+			image.BrokerChanged{Broker: image.Broker{ID: 2, Live: true}},
+			image.MirrorTopicChanged{ID: id.Topic, Topic: l.mirror},
+			image.RegistrationsChanged{ID: id.Topic, Registrations: image.Registrations{Gates: l.gates}},
+		})
+		return LeaderMayPostpone(img, id, l.partition, &l.view, 1)
+	}
+	if !mayPostpone(func(*leader) {}) {
+		t.Error("an idle leader does not postpone")
+	}
+	for name, change := range map[string]func(*leader){
+		"an uncommitted tail":          func(l *leader) { l.view.LEO++ },
+		"an open transaction":          func(l *leader) { l.view.Txns.Open = []partition.OpenTxn{{ProducerID: 1}} },
+		"a log that is copied again":   func(l *leader) { l.view.Recopying = true },
+		"an unclean election":          func(l *leader) { l.partition.LastUnclean = 15 },
+		"no adopted source epoch":      func(l *leader) { l.view.Mirroring = false },
+		"a gate":                       func(l *leader) { l.gates = []image.Gate{{}} },
+		"a later election":             func(l *leader) { l.partition.LeaderEpoch++ },
+		"a handover":                   func(l *leader) { l.partition.Yield = true },
+		"a live replica that is away":  func(l *leader) { l.partition.ISR = []core.ReplicaID{1} },
+		"a mirror that started again":  func(l *leader) { l.mirror.State, l.mirror.Session = image.MirrorMirroring, 2 },
+		"a site without takeover data": func(l *leader) { l.partition.TakeoverEpoch = 0 },
+	} {
+		if mayPostpone(change) {
+			t.Errorf("a leader with %s postpones", name)
+		}
+	}
+}
