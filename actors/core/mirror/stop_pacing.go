@@ -76,13 +76,15 @@ func (s *State) paceStops(now core.Now, cmd Command, out outcome) outcome {
 // stopsInFlight counts the partitions in the window and lists the queue, oldest first. It leaves out the topics that
 // the decided events end, and the queued ones that they move to another step.
 func (s *State) stopsInFlight(now core.Now, decided []Event) (partitions int, queue []*topic) {
-	stopped, advanced := map[core.TopicID]bool{}, map[core.TopicID]bool{}
+	stopped, advanced, resetting := map[core.TopicID]bool{}, map[core.TopicID]bool{}, map[core.TopicID]bool{}
 	for _, ev := range decided {
 		switch ev := ev.(type) {
 		case TopicStopped:
 			stopped[ev.Topic] = true
-		case PartitionsFenced, StopOpenedHW:
-			advanced[topicOf(ev)] = true
+		case PartitionsFenced:
+			advanced[ev.Topic] = true
+		case StopOpenedHW:
+			advanced[ev.Topic], resetting[ev.Topic] = true, true
 		default:
 		}
 	}
@@ -91,7 +93,7 @@ func (s *State) stopsInFlight(now core.Now, decided []Event) (partitions int, qu
 		case t.phase() != Stopping || stopped[id]:
 		case t.stop.queued && !advanced[id]:
 			queue = append(queue, t)
-		case t.step() == StepReset && now.Mono-t.stepSince >= tickNs: // it may be waiting to open together with the queued topics (X9)
+		case t.step() == StepReset || resetting[id]: // it may be waiting to open together with the queued topics (X9)
 		case t.stop.admitted && now.Mono-t.stop.since < stopPatienceNs:
 			partitions += len(t.Partitions)
 		}

@@ -45,11 +45,15 @@ func TestALargeFailoverRunsInWindows(t *testing.T) {
 		}
 	}
 	var next []byte
-	for r := rand.New(rand.NewPCG(1, 1)); d.s.topics[core.TopicID{3}].phase() != Stopped; {
+	for r := rand.New(rand.NewPCG(1, 1)); d.s.topics[core.TopicID{3}].step() != StepReset; {
 		answer, _ := answerStep(r, newest[3])
 		next = run(answer)
 	}
-	expect("when a topic opens", next, 5)
+	expect("when a topic begins its last step", next, 3, 5)
+	for r := rand.New(rand.NewPCG(1, 1)); d.s.topics[core.TopicID{3}].phase() != Stopped; {
+		answer, _ := answerStep(r, newest[3])
+		run(answer)
+	}
 	d.pass(stopPatienceNs)
 	expect("when the window is stuck", run(Tick{}), 4, 5, 6, 7)
 	d.pass(stopPatienceNs)

@@ -67,6 +67,7 @@ func (o *openings) take(id core.TopicID) map[int32]func() {
 // openTopics makes the final copy for the topics that wait for it, and lets them proceed.
 func (r *runner) openTopics(ctx context.Context) error {
 	var due []*mirroredTopic
+	held := r.stillAwaits()
 	for _, t := range shell.Entries(r.env, r.topics) {
 		if t.Phase != mirror.Stopping || t.Step != mirror.StepReset || t.opened || !r.openings.has(t.Topic) {
 			continue
@@ -75,7 +76,7 @@ func (r *runner) openTopics(ctx context.Context) error {
 			t.openingAt = r.env.Now()
 		}
 		switch {
-		case r.awaitsSource(t):
+		case held || r.awaitsSource(t):
 		case r.hasLeaders(t):
 			due = append(due, t)
 		case r.env.Since(t.openingAt) < tick:

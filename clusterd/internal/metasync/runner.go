@@ -40,6 +40,7 @@ type runner struct {
 	lastSuccess  map[task]time.Time
 	errs         map[task]error
 	repairedAt   time.Time
+	awaited      []core.TopicID // those for which other topics were last held back (X9)
 	session
 }
 

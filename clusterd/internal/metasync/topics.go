@@ -60,7 +60,7 @@ func (r *runner) followMirror(ctx context.Context) error {
 		r.policies.repair()
 	}
 	img := r.Cluster.Newest()
-	if img.Version == r.imageVersion && r.env.Since(r.describedAt) < describeInterval {
+	if (img.Version == r.imageVersion || r.stillAwaits()) && r.env.Since(r.describedAt) < describeInterval {
 		return nil
 	}
 	reply, err := shell.Call(ctx, r.env, r.Cluster.ToMirror(r.name), mirror.DescribeBriefly{})
@@ -90,7 +90,7 @@ func (r *runner) followMirror(ctx context.Context) error {
 	if err := r.store.update(ctx, changes); err != nil {
 		return err
 	}
-	r.imageVersion, r.describedAt = img.Version, r.env.Now()
+	r.imageVersion, r.describedAt, r.awaited = img.Version, r.env.Now(), nil
 	return nil
 }
 

@@ -78,15 +78,17 @@ func (r *runner) awaitsOtherTopics(due []*mirroredTopic, hasNotes func() bool) b
 		}
 	}
 	var late []string
+	var awaited []core.TopicID
 	for name, t := range r.topics {
 		if (t.Phase == mirror.Stopping || t.Moving) && !t.opened && !isDue[t.Topic] && !r.store.get(topicKey(t.Topic)).Opened {
-			late = append(late, name)
+			late, awaited = append(late, name), append(awaited, t.Topic)
 		}
 	}
 	if len(late) == 0 || !topicsOpenTogether || !hasNotes() {
 		return false
 	}
 	if r.env.Since(oldest) < leaderPatience {
+		r.awaited = awaited
 		r.env.AfterFunc(tick/20, r.openings.signal)
 		return true
 	}
@@ -94,6 +96,13 @@ func (r *runner) awaitsOtherTopics(due []*mirroredTopic, hasNotes func() bool) b
 	r.Log.Warn("opening topics without others that are not ready; a transaction that spans both may end differently in them",
 		"mirror", string(r.name), "topics", late[:min(len(late), 20)])
 	return false
+}
+
+// stillAwaits reports whether a topic that holds others back has not even asked to open. Until all have, looking at the
+// mirror and its leaders after every change would cost a large failover more than its steps.
+func (r *runner) stillAwaits() bool {
+	r.awaited = slices.DeleteFunc(r.awaited, r.openings.has)
+	return len(r.awaited) > 0
 }
 
 // eachLeader visits the partitions that have a leader here, until visit returns false. It covers the topics of all mirrors,
