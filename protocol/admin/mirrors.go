@@ -223,7 +223,16 @@ func (c *Client) List(ctx context.Context) ([]messages.ListClusterMirrorsRespons
 // Describe returns the named mirrors of the destination, all of them when none is named. Topics and
 // partitions are in order.
 func (c *Client) Describe(ctx context.Context, mirrors ...string) ([]messages.DescribeClusterMirrorsResponseMirror, error) {
-	res, err := ask[*messages.DescribeClusterMirrorsResponse](ctx, c, &messages.DescribeClusterMirrorsRequest{MirrorNames: mirrors})
+	return c.describe(ctx, &messages.DescribeClusterMirrorsRequest{MirrorNames: mirrors})
+}
+
+// DescribeTopics is Describe for callers that poll a large mirror. A cluster of this release leaves the partitions out.
+func (c *Client) DescribeTopics(ctx context.Context, mirrors ...string) ([]messages.DescribeClusterMirrorsResponseMirror, error) {
+	return c.describe(ctx, &messages.DescribeClusterMirrorsRequest{MirrorNames: mirrors, OmitPartitions: true})
+}
+
+func (c *Client) describe(ctx context.Context, request *messages.DescribeClusterMirrorsRequest) ([]messages.DescribeClusterMirrorsResponseMirror, error) {
+	res, err := ask[*messages.DescribeClusterMirrorsResponse](ctx, c, request)
 	if err != nil {
 		return nil, err
 	}

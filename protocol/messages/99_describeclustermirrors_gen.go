@@ -70,6 +70,8 @@ type DescribeClusterMirrorsRequest struct {
 	DeletionLookups [][16]byte
 	// The response has Failover and nothing else.
 	FailoverOnly bool
+	// The mirrors' topics may come without their partitions.
+	OmitPartitions bool
 }
 
 // Default sets every field to its default.
@@ -107,6 +109,9 @@ func (m *DescribeClusterMirrorsRequest) appendTo(b []byte, version int16, flexib
 		if m.FailoverOnly {
 			tags++
 		}
+		if m.OmitPartitions {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.ClusterId != nil {
 			b = wire.AppendTag(b, 0, func(b []byte) []byte {
@@ -135,6 +140,12 @@ func (m *DescribeClusterMirrorsRequest) appendTo(b []byte, version int16, flexib
 		if m.FailoverOnly {
 			b = wire.AppendTag(b, 12500, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.FailoverOnly)
+				return b
+			})
+		}
+		if m.OmitPartitions {
+			b = wire.AppendTag(b, 12600, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.OmitPartitions)
 				return b
 			})
 		}
@@ -183,6 +194,11 @@ func (m *DescribeClusterMirrorsRequest) readFrom(r *wire.Reader, version int16, 
 			case tag == 12500:
 				func(r *wire.Reader) {
 					m.FailoverOnly = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 12600:
+				func(r *wire.Reader) {
+					m.OmitPartitions = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

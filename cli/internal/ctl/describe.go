@@ -247,9 +247,9 @@ func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Clien
 	shown, causes := map[string]string{}, map[string]string{}
 	for {
 		asked := time.Now()
-		mirrors, err := cl.Describe(ctx, c.Mirror)
+		mirrors, err := cl.DescribeTopics(ctx, c.Mirror)
 		if err != nil && time.Now().Before(deadline) {
-			mirrors, err = cl.Describe(ctx, c.Mirror) // the next node may respond where this one hangs or is cut off
+			mirrors, err = cl.DescribeTopics(ctx, c.Mirror) // the next node may respond where this one hangs or is cut off
 		}
 		if errors.Is(err, os.ErrDeadlineExceeded) && time.Now().Before(deadline) {
 			_, _ = fmt.Fprintln(w, "The cluster is slow to respond; still waiting")
@@ -319,7 +319,7 @@ func stopped(t messages.DescribeClusterMirrorsResponseTopic) bool {
 			return false
 		}
 	}
-	return len(t.Partitions) > 0
+	return len(t.Partitions) > 0 || t.Phase == "STOPPED"
 }
 
 func number(n int64) string {

@@ -59,6 +59,9 @@ func (h *Handlers) DescribeClusterMirrors(r *messages.DescribeClusterMirrorsRequ
 		}
 		for _, d := range all {
 			if len(r.MirrorNames) == 0 || slices.Contains(r.MirrorNames, string(d.Mirror)) {
+				if r.OmitPartitions {
+					d.Topics = withoutPartitions(d.Topics)
+				}
 				out := h.describeMirror(d)
 				out.AuthorizedOperations = call.Operations(access.ClusterMirror, out.MirrorName, r.IncludeAuthorizedOperations)
 				resp.Mirrors = append(resp.Mirrors, out)
@@ -75,6 +78,14 @@ func (h *Handlers) DescribeClusterMirrors(r *messages.DescribeClusterMirrorsRequ
 			call.Reply(resp)
 		})
 	})
+}
+
+func withoutPartitions(topics []mirror.TopicDescription) []mirror.TopicDescription {
+	topics = slices.Clone(topics)
+	for i := range topics {
+		topics[i].Partitions = nil
+	}
+	return topics
 }
 
 func (h *Handlers) describeFailover(call *Call) *messages.DescribeClusterMirrorsResponseFailover {
