@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/protocol/admin"
 	dc "lockstep/testkit/datacenter"
@@ -32,7 +33,7 @@ func (r run) scale(partitions int) {
 	wait := r.profile(fmt.Sprint("start-", partitions), max(r.Sample, time.Duration(partitions)*time.Millisecond), p.source, p.destination)
 	start := time.Now()
 	r.startMirroring(p, "t-.*", admin.Sync)
-	r.awaitAll(p, len(topics), "SYNC", dc.InSync)
+	r.awaitAll(p, len(topics), "SYNC", inSync)
 	r.job.Logf("all partitions are SYNC after %.1f s", time.Since(start).Seconds())
 	wait()
 	if r.selected("ack") {
@@ -42,7 +43,7 @@ func (r run) scale(partitions int) {
 		r.idle(p, partitions)
 	}
 	// A cluster that has dropped out of SYNC would look both fast and cheap.
-	if n := r.countTopics(p, dc.InSync); n != len(topics) {
+	if n := r.countTopics(p, inSync); n != len(topics) {
 		r.job.Errorf("only %d of %d topics are still SYNC: disregard the rows for %d partitions", n, len(topics), partitions)
 	}
 	if r.selected("failover") {
@@ -50,11 +51,13 @@ func (r run) scale(partitions int) {
 	}
 }
 
+func inSync(t dc.Described) bool { return t.Phase == "SYNC" && !t.Partial && !t.Unconfirmed }
+
 func (r run) countTopics(p pair, matches func(dc.Described) bool) (n int) {
-	mirrors, err := p.destination.Admin.Describe(r.job.Context(), mirrorName)
+	mirrors, err := p.destination.Admin.DescribeTopics(r.job.Context(), mirrorName)
 	for deadline := time.Now().Add(dc.Patience); errors.Is(err, os.ErrDeadlineExceeded) && time.Now().Before(deadline); {
 		r.job.Log("describing the mirror timed out; retrying")
-		mirrors, err = p.destination.Admin.Describe(r.job.Context(), mirrorName)
+		mirrors, err = p.destination.Admin.DescribeTopics(r.job.Context(), mirrorName)
 	}
 	r.check("describe the mirror", err)
 	for _, mirror := range mirrors {
@@ -109,7 +112,7 @@ func (r run) ack(p pair, topic string, partitions int) {
 		p50, p99 = append(p50, latencies.median()), append(p99, latencies.quantile(0.99))
 	}
 	r.add(newRow("ack", fmt.Sprintf("%d partitions: ack p50", partitions), "ms", p50).over("unmirrored", baseline.median()).atMost(3))
-	r.add(newRow("ack", fmt.Sprintf("%d partitions: ack p99", partitions), "ms", p99))
+	r.add(newRow("ack", fmt.Sprintf("%d partitions: ack p99", partitions), "ms", p99).over("p50", p50.median()).atMost(5))
 	if rows := r.report.group("ack"); len(rows) > 2 {
 		size, _, _ := strings.Cut(rows[0].Name, ":")
 		r.add(newRow("growth", fmt.Sprintf("%d partitions: growth of ack p50", partitions), "ms", p50).over(size, rows[0].Median).atMost(1.5))
@@ -130,7 +133,7 @@ func (r run) idle(p pair, partitions int) {
 		r.check("read CPU time", err)
 		cpu, memory = append(cpu, 100*(after-before).Seconds()/time.Since(start).Seconds()), append(memory, resident/(1<<20))
 	}
-	cpuTargets, memoryTargets := map[int]float64{5000: 10, 100_000: 40}, map[int]float64{100_000: 10 << 10}
+	cpuTargets, memoryTargets := map[int]float64{5000: 10, 100_000: 40}, map[int]float64{100_000: 4 << 10}
 	r.add(newRow("idle", fmt.Sprintf("%d partitions: idle CPU, both sites", partitions), "% of a core", cpu).atMost(cpuTargets[partitions]))
 	r.add(newRow("memory", fmt.Sprintf("%d partitions: memory, both sites", partitions), "MiB", memory).atMost(memoryTargets[partitions]))
 	start := time.Now()
@@ -140,15 +143,47 @@ func (r run) idle(p pair, partitions int) {
 }
 
 func (r run) failover(p pair, topics []string, partitions int) {
+	r.leaveTransactions(p.source, topics[0])
 	p.source.Kill()
-	defer r.profile(fmt.Sprint("failover-", partitions), r.allRounds(), p.destination)()
+	name := fmt.Sprintf("%d partitions: failover", partitions)
+	wait := r.profile(fmt.Sprint("failover-", partitions), r.Sample, p.destination)
 	start := time.Now()
 	r.checkTopics(p.destination.Admin.FailTopics(r.job.Context(), mirrorName, topics))
 	r.job.Logf("the failover has begun after %.2f s", time.Since(start).Seconds())
-	first, slowest := r.awaitAll(p, len(topics), "STOPPED", dc.Stopped)
+	first, slowest := r.awaitAll(p, len(topics), "STOPPED", func(t dc.Described) bool { return t.Phase == "STOPPED" })
 	p.destination.MustProduce(r.job, topics[len(topics)-1], partitionsPerTopic-1, "after the failover")
-	targets := map[int]float64{5000: 1.5}
-	r.add(newRow("failover", fmt.Sprintf("%d partitions: failover", partitions), "s", samples{time.Since(start).Seconds()}).atMost(targets[partitions]))
-	r.add(newRow("failover", fmt.Sprintf("%d partitions: failover, first topic", partitions), "s", samples{first.Sub(start).Seconds()}))
-	r.add(newRow("failover", fmt.Sprintf("%d partitions: failover, slowest describe", partitions), "s", samples{slowest.Seconds()}))
+	targets := map[int]float64{5000: 0.5, 100_000: 5}
+	r.add(newRow("failover", name, "s", samples{time.Since(start).Seconds()}).atMost(targets[partitions]))
+	r.add(newRow("failover", name+", first topic", "s", samples{first.Sub(start).Seconds()}))
+	r.add(newRow("failover", name+", slowest describe", "s", samples{slowest.Seconds()}))
+	wait()
+	defer r.profile(fmt.Sprint("first-writes-", partitions), r.Sample, p.destination)()
+	start = time.Now()
+	client := r.client(p.destination, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
+	for chunk := range slices.Chunk(topics, 20) {
+		r.check("write to every partition", client.ProduceSync(r.job.Context(), recordForEachPartition(chunk...)...).FirstErr())
+	}
+	r.add(newRow("failover", name+", then a write to each", "s", samples{time.Since(start).Seconds()}))
+}
+
+// leaveTransactions commits one transaction across a topic and leaves another open, so that a failover has to resolve both.
+func (r run) leaveTransactions(site *dc.Datacenter, topic string) {
+	ctx := r.job.Context()
+	for _, id := range []string{"committed", "open"} {
+		client := r.client(site, kgo.TransactionalID(id), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		r.check("begin a transaction", client.BeginTransaction())
+		r.check("produce in a transaction", client.ProduceSync(ctx, recordForEachPartition(topic)...).FirstErr())
+		if id == "committed" {
+			r.check("commit a transaction", client.EndTransaction(ctx, kgo.TryCommit))
+		}
+	}
+}
+
+func recordForEachPartition(topics ...string) (records []*kgo.Record) {
+	for _, topic := range topics {
+		for partition := range int32(partitionsPerTopic) {
+			records = append(records, &kgo.Record{Topic: topic, Partition: partition, Value: []byte("record")})
+		}
+	}
+	return records
 }
