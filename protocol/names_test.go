@@ -9,6 +9,7 @@ import (
 
 	"lockstep/protocol/messages"
 	"lockstep/testkit/decoding"
+	"lockstep/testkit/testenv"
 )
 
 // produceOf names so many empty topics, and one whose partitions have records of so many bytes.
@@ -28,9 +29,7 @@ func produceOf(version int16, topics, partitions, records int, tag bool) []byte 
 
 // A Produce frame of 100 MiB may hold twelve million partitions without a record, and each takes fifty times its bytes.
 func TestAProduceOfManyNamesIsRefusedCheaply(t *testing.T) {
-	if testing.Short() {
-		t.Skip("uses a large input")
-	}
+	testenv.Long(t)
 	a, _ := messages.APIOf(messages.KeyProduce)
 	for version := a.Min; version <= a.Max; version++ {
 		for _, frame := range [][]byte{produceOf(version, 0, 200_000, 0, version >= produceFlexible), produceOf(version, 400_000, 1, 0, false)} {
@@ -47,9 +46,7 @@ func TestAProduceOfManyNamesIsRefusedCheaply(t *testing.T) {
 
 // So may a SyncGroup of 16 MiB name three million members, and a JoinGroup protocols, that have no data.
 func TestGroupRequestsOfManyNamesAreRefusedCheaply(t *testing.T) {
-	if testing.Short() {
-		t.Skip("uses a large input")
-	}
+	testenv.Long(t)
 	for _, key := range []int16{messages.KeyJoinGroup, messages.KeySyncGroup} {
 		a, _ := messages.APIOf(key)
 		for version := a.Min; version <= a.Max; version++ {

@@ -13,14 +13,13 @@ import (
 	"lockstep/clusterd/internal/connection"
 	"lockstep/clusterd/internal/fetchsession"
 	"lockstep/protocol/messages"
+	"lockstep/testkit/testenv"
 )
 
 // What clients ask for and do not take is held for each of them: consumers far behind, on slow lines, took a gigabyte for
 // each twenty. Answers are smaller while others hold much, and none is refused.
 func TestAnswersThatAreNotTakenAreBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for real timeouts")
-	}
+	testenv.Long(t)
 	const clients, records = 40, 40
 	h := newHouse(t, 1)
 	id := h.fill("t", records, 1<<20-200)

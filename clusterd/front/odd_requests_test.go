@@ -12,6 +12,7 @@ import (
 
 	"lockstep/actors/core/access"
 	"lockstep/protocol/messages"
+	"lockstep/testkit/testenv"
 )
 
 // odd fills requests of every kind with what no client should send: numbers at the ends of their ranges, nulls, names that
@@ -116,7 +117,7 @@ func waits(field string) bool {
 // Every request, in every version, is answered in the form of its version whatever it says, and the cluster goes on.
 func TestOddRequestsAreAnswered(t *testing.T) {
 	t.Parallel()
-	const rounds = 12
+	rounds := testenv.QuickOr(3, 12)
 	h := newHouse(t, 2)
 	h.withSettings(map[string]string{access.AuthorizerClass: access.StandardAuthorizer, access.SuperUsers: string(access.Anonymous)})
 	o := &odd{batch: oneRecord(plain, "v")}

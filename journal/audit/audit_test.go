@@ -15,6 +15,7 @@ import (
 	"lockstep/journal/log"
 	"lockstep/journal/vfs"
 	"lockstep/journal/volume"
+	"lockstep/testkit/testenv"
 )
 
 const part = journal.Stream("partition/AAAAAAAAAAAAAAAAAAAAAA/0/1")
@@ -92,9 +93,7 @@ func TestHealthyVolumesVerify(t *testing.T) {
 // Every class of bytes that was ever written: a flip anywhere is found, in the middle of the log, in its
 // newest group, and in the files beside it.
 func TestEveryFlippedByteIsDetected(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs many generated cases")
-	}
+	testenv.Long(t)
 	b := loaded(t, written(t)[0])
 	meta, err := log.ReadMeta(b)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/journal"
 	"lockstep/journal/memory"
+	"lockstep/testkit/testenv"
 )
 
 // TestWhatAMajorityHasIsNeverLostAndNothingComesBack runs many lives of a process over volumes that
@@ -21,7 +22,7 @@ func TestWhatAMajorityHasIsNeverLostAndNothingComesBack(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs many generated cases")
 	}
-	for seed := range uint64(300) {
+	for seed := range testenv.QuickOr[uint64](30, 300) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { lives(t, rand.New(rand.NewPCG(seed, 7)), 1+int(seed%3)) })
 	}
 }

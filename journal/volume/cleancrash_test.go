@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"lockstep/journal/vfs"
+	"lockstep/testkit/testenv"
 )
 
 // cleanBeside cleans v again and again until the returned function is called.
@@ -87,7 +88,7 @@ func TestACrashAtEveryStepOfCleaningLosesNothing(t *testing.T) {
 	}{{1, 11}, {3, 97}} {
 		t.Run(fmt.Sprint(c.volumes, " volumes"), func(t *testing.T) {
 			points := 0
-			for at, most := 1, 1<<30; at < most; at += c.stride {
+			for at, most := 1, 1<<30; at < most; at += c.stride * testenv.QuickOr(7, 1) {
 				seed := uint64(at)
 				r := rand.New(rand.NewPCG(seed, 5))
 				g := newRig(t, c.volumes)
@@ -208,7 +209,7 @@ func TestAProcessKilledWhileCleaningLosesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	kills := 0
-	for seed := range uint64(6) {
+	for seed := range testenv.QuickOr[uint64](1, 6) {
 		root := t.TempDir()
 		r := rand.New(rand.NewPCG(seed, 17))
 		all := []*told{newTold(), newTold(), newTold()}

@@ -188,7 +188,7 @@ func TestPowerLossAtEverySyncLosesNothingAcknowledged(t *testing.T) {
 					step += 1
 				}
 				total := 1 << 30
-				for at := 1; at < total; at += step {
+				for at := 1; at < total; at += step * testenv.QuickOr(7, 1) {
 					points++
 					powerLoss(t, n, at, keep(rand.New(rand.NewPCG(uint64(at), 3))), &total)
 				}

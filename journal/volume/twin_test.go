@@ -10,12 +10,13 @@ import (
 	"lockstep/journal"
 	"lockstep/journal/journaltest"
 	"lockstep/journal/memory"
+	"lockstep/testkit/testenv"
 )
 
 // TestAVolumeEqualsItsDumbTwin runs random programs on a volume and on memory: whatever was appended,
 // truncated, trimmed, snapshotted, dropped, cleaned, reopened and rebuilt, both hand out the same.
 func TestAVolumeEqualsItsDumbTwin(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range testenv.QuickOr[uint64](1, 4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { twins(t, rand.New(rand.NewPCG(seed, 11))) })
 	}
 }

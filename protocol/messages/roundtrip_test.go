@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/testkit/decoding"
+	"lockstep/testkit/testenv"
 )
 
 // message is what requests and responses have in common.
@@ -57,7 +58,7 @@ func TestEveryMessageComesBackAtEveryVersion(t *testing.T) {
 	for _, make := range ownMessages(t) {
 		a, _ := APIOf(make().Key())
 		for version := a.Min; version <= a.Max; version++ {
-			for seed := range uint64(100) {
+			for seed := range testenv.QuickOr[uint64](10, 100) {
 				m := make()
 				if seed > 0 {
 					decoding.Fill(rand.New(rand.NewPCG(seed, uint64(version))), m)

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/testkit/binaries"
 	"lockstep/testkit/internal/chaos"
+	"lockstep/testkit/testenv"
 )
 
 func TestMain(m *testing.M) {
@@ -15,6 +16,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestAShortHistoryOfAClusterKeepsEveryPromise(t *testing.T) {
+	testenv.Long(t)
 	c := &Command{Rate: 20, Every: 500 * time.Millisecond, Minutes: 4.0 / 60}
 	h := c.play(t, chaos.Start(t, rand.New(rand.NewPCG(1, 0)), c.topology()), newRecorder())
 	v := Judge(h)

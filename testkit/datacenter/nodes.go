@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,6 +19,7 @@ import (
 	"lockstep/protocol/admin"
 	"lockstep/protocol/client"
 	"lockstep/testkit/binaries"
+	"lockstep/testkit/testenv"
 	"lockstep/testkit/wire"
 )
 
@@ -57,10 +59,12 @@ type site struct {
 	past  map[string]string
 }
 
-// StartEtcd runs an etcd cluster until the end of the test.
+// StartEtcd runs an etcd cluster until the end of the test. That makes the test a long one, because Go must compile etcd.
 func StartEtcd(t T, members int) *binaries.EtcdCluster {
 	t.Helper()
-	Products(t)
+	if test, ok := t.(*testing.T); ok {
+		testenv.Long(test)
+	}
 	etcd, err := binaries.StartEtcd(binaries.EtcdOptions{Dir: t.TempDir(), Members: members})
 	Must(t, err)
 	t.Cleanup(etcd.Close)

@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/registration"
 	"lockstep/testkit/binaries"
 	"lockstep/testkit/rules"
+	"lockstep/testkit/testenv"
 )
 
 // Within the bounds of the cheap scenarios every schedule keeps every promise. Switch a rule off (build
@@ -21,7 +22,7 @@ func TestNoScheduleWithinSmallBoundsBreaksAPromise(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs many generated cases")
 	}
-	for _, s := range Scenarios()[:3] {
+	for _, s := range Scenarios()[:testenv.QuickOr(1, 3)] {
 		r := Search(s.Bounds, Limits{Deadline: time.Now().Add(time.Minute)})
 		switch {
 		case r.Violation != nil:
@@ -104,9 +105,7 @@ func TestRulesAreInsideOrOutside(t *testing.T) {
 
 // The same for the control plane: no schedule claims what is not so, undoes a release or leaves a gate behind.
 func TestNoScheduleOfTheControlPlaneBreaksAPromise(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs many generated cases")
-	}
+	testenv.Long(t)
 	claimed := 0
 	for _, s := range Scenarios() {
 		if b := s.Pact; b == nil || !s.Quick || b.Records > 1 || b.SrcRestarts+b.DstRestarts+b.Restores > 0 {

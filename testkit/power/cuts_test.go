@@ -3,6 +3,8 @@ package power
 import (
 	"fmt"
 	"testing"
+
+	"lockstep/testkit/testenv"
 )
 
 // cut is where power is lost, and whether some of what was not synced survives.
@@ -31,10 +33,11 @@ var lives = []struct {
 }
 
 func TestNothingAcknowledgedDependsOnUnsyncedBytes(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("runs many generated cases")
 	}
-	for _, life := range lives {
+	for _, life := range testenv.QuickOr(lives[2:3], lives) {
 		t.Run(fmt.Sprint("seed ", life.seed), func(t *testing.T) {
 			t.Parallel()
 			p := newPair(t, life.seed)

@@ -12,6 +12,7 @@ import (
 // R12, D13: a disk that lost what it had said was synced, or another disk in its place, is LOSSY. Its siblings
 // witnessed what it held, so that its short log neither leads nor counts before it is refilled.
 func TestADiskThatLostSyncedBytesIsLossyUntilItIsRefilled(t *testing.T) {
+	t.Parallel()
 	damages := []struct {
 		name string
 		do   func(*disk)

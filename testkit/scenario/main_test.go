@@ -12,7 +12,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testenv.Parallel(4)
+	testenv.Parallel(8)
+	testenv.Sample(TestCLIWorkflow, TestSyncReplication, TestSyncReplicationTimeout, TestSourceMinISRViolation, TestSourceULEHandling, TestTopicRemoval)
 	code := m.Run()
 	binaries.Remove()
 	os.Exit(code)

@@ -7,20 +7,21 @@ import (
 	"lockstep/actors/core"
 	"lockstep/protocol/admin"
 	dc "lockstep/testkit/datacenter"
+	"lockstep/testkit/inside"
 )
 
 // within is a source of three brokers in this process, which can be held back one by one, and its destination.
-func within(t *testing.T) (source, destination *dc.Datacenter) {
+func within(t *testing.T) (source *inside.Site, destination *dc.Datacenter) {
 	t.Helper()
-	source = dc.Inside(t, "dc1", 3, nil)
-	destination = dc.Inside(t, "dc2", 1, nil)
+	source = inside.Start(t, "dc1", 3, nil)
+	destination = inside.Start(t, "dc2", 1, nil).Datacenter
 	source.CreateTopic(t, "orders", 3)
-	destination.CreateMirror(t, "dr", source)
+	destination.CreateMirror(t, "dr", source.Datacenter)
 	return source, destination
 }
 
 // holdLeader keeps metadata from the leader of partition 0 until it is called with false.
-func holdLeader(t *testing.T, source *dc.Datacenter) (hold func(bool)) {
+func holdLeader(t *testing.T, source *inside.Site) (hold func(bool)) {
 	t.Helper()
 	b, known := source.Inner.Broker(core.ReplicaID(source.Partition(t, "orders", 0).Leader))
 	if !known {

@@ -11,14 +11,6 @@ import (
 	"testing"
 )
 
-// Long skips a test that takes too long for a plain `go test ./...`, unless TESTKIT_LONG is set.
-func Long(t testing.TB) {
-	t.Helper()
-	if os.Getenv("TESTKIT_LONG") == "" || testing.Short() {
-		t.Skip("a long test: run it with TESTKIT_LONG=1 and without -short, as .ci/run does")
-	}
-}
-
 // Tool returns the path of a program. If it is not on the PATH, Tool calls Missing.
 func Tool(t testing.TB, name string) string {
 	t.Helper()

@@ -25,9 +25,7 @@ func TestTransactionsSurviveFaults(t *testing.T) {
 
 // C12: what was answered is at the mirror, whenever the source dies.
 func TestAnsweredTransactionsSurviveTheirSource(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts real processes")
-	}
+	testenv.Long(t)
 	c := Command{Runs: 1, Load: 2 * time.Second, Producers: 4, Flags: chaos.Flags{Seed: 7}, Failover: true}
 	if err := c.Run(); err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/image"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/testenv"
 )
 
 func topicACL(name string, who access.Principal) access.Binding {
@@ -129,6 +130,7 @@ func TestEachFilterIsToldWhatItRemoves(t *testing.T) {
 }
 
 func TestACLsAreBounded(t *testing.T) {
+	testenv.Long(t)
 	w := newWorld(t)
 	var list []access.Binding
 	for i := range maxACLs + 2 {

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
+	"lockstep/testkit/testenv"
 )
 
 func denyOf(allow access.Binding, host string) access.Binding {
@@ -79,6 +80,7 @@ func TestNoAllowIsCopiedWhileADenyIsMissing(t *testing.T) {
 }
 
 func TestDenyReplacesACopiedAllowAtTheLimit(t *testing.T) {
+	testenv.Long(t)
 	west := site(t, "west")
 	var all []access.Binding
 	for i := range maxACLs {

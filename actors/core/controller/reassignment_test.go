@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/testenv"
 )
 
 // five is a cluster of five brokers with topic "t" on 1, 2, 3.
@@ -192,7 +193,7 @@ func TestAClosedLeaderLeadsNoMoreInItsEpoch(t *testing.T) {
 // TestOnlyWhoWasInSyncStays: in random histories no step makes anybody in sync whom no leader proposed, and what was
 // acknowledged, which is on every member of the ISR, is on every later leader.
 func TestOnlyWhoWasInSyncStays(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range testenv.QuickOr[uint64](50, 300) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		w := five(t)
 		ends := map[core.ReplicaID]core.Offset{1: 0, 2: 0, 3: 0, 4: 0, 5: 0}

@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/assignor"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/testenv"
 )
 
 func (w *world) hear(group, member string, change func(*ConsumerBeat)) ConsumerBeaten {
@@ -142,9 +143,7 @@ func TestAPatternOfAMemberIsBounded(t *testing.T) {
 
 // A filter is compared with every group of a shard, and may have any length.
 func TestALongFilterIsASet(t *testing.T) {
-	if testing.Short() {
-		t.Skip("uses a large input")
-	}
+	testenv.Long(t)
 	w := newWorld(t)
 	w.do(Resume{Settings: w.settings})
 	w.topics("t:2")

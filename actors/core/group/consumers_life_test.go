@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/assignor"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/testenv"
 )
 
 // processor is a client of the consumer protocol: what it has is what it works on, whatever the coordinator thinks.
@@ -113,7 +114,7 @@ func TestARandomLifeOfConsumersSharesNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs many generated cases")
 	}
-	for seed := range uint64(120) {
+	for seed := range testenv.QuickOr[uint64](15, 120) {
 		r := rand.New(rand.NewPCG(seed, 6))
 		l := &processors{world: newWorld(t), r: r, offsets: map[string]core.Offset{}}
 		l.do(Resume{Settings: l.settings})

@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/assignor"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/testenv"
 )
 
 // veteran is a client of the classic protocol: eager, or one that keeps what it has through a round.
@@ -242,7 +243,7 @@ func TestARandomLifeOfBothProtocolsSharesNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs many generated cases")
 	}
-	for seed := range uint64(30) {
+	for seed := range testenv.QuickOr[uint64](5, 30) {
 		r := rand.New(rand.NewPCG(seed, 7))
 		l := &migrants{processors: processors{world: newWorld(t), r: r, offsets: map[string]core.Offset{}}}
 		l.settings.InitialDelayMs = 0

@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/decoding"
+	"lockstep/testkit/testenv"
 )
 
 type txnWorld struct{ *world }
@@ -151,9 +152,7 @@ func TestOffsetsOfTransactionsAreBounded(t *testing.T) {
 // A request may name as many positions as transactions hold: 30,000 of each
 // took longer than 90 s, for every group of the shard, when each was compared with each.
 func TestManyPositionsOfManyTransactions(t *testing.T) {
-	if testing.Short() {
-		t.Skip("uses a large input")
-	}
+	testenv.Long(t)
 	const n = 30_000
 	w := newWorld(t)
 	w.settings.MaxShardBytes = 1 << 30

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
+	"lockstep/testkit/testenv"
 )
 
 // twin is the dumb image: it forgets nothing it was told and computes every answer from the list.
@@ -112,7 +113,7 @@ func randomFact(r *rand.Rand) Fact {
 }
 
 func TestAnImageSaysWhatTheListOfItsFactsSays(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range testenv.QuickOr[uint64](30, 200) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var facts twin
 		img, version := Empty(), int64(0)

@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/registration"
+	"lockstep/testkit/testenv"
 )
 
 // checkAdmission: a release is undone only by a Register that echoes the newest one that covers the topic (I37).
@@ -122,9 +123,7 @@ func (w *world) checkRest() {
 }
 
 func runWorld(t *testing.T, first, seeds int64, steps int, profile func(*world)) (worlds []*world) {
-	if testing.Short() {
-		seeds /= 4
-	}
+	seeds /= testenv.QuickOr[int64](4, 1)
 	for seed := first; seed < first+seeds; seed++ {
 		w := newWorld(t, seed)
 		profile(w)
@@ -152,7 +151,7 @@ func TestWorldKeepsEveryClaimUnderFaults(t *testing.T) {
 			}
 		}
 	}
-	if !testing.Short() && (promoted < 50 || released < 50) {
+	if least := testenv.QuickOr(1, 50); promoted < least || released < least {
 		t.Fatalf("%d promotions and %d releases: the world does not exercise what it checks", promoted, released)
 	}
 }
@@ -183,7 +182,7 @@ func TestWorldStops(t *testing.T) {
 			}
 		}
 	}
-	if !testing.Short() && answered < 20 {
+	if answered < testenv.QuickOr(1, 20) {
 		t.Fatalf("only %d acknowledged records of answered stops", answered)
 	}
 }

@@ -3,6 +3,8 @@ package partition
 import (
 	"strings"
 	"testing"
+
+	"lockstep/testkit/testenv"
 )
 
 // A thousand short lives of a mirrored partition, with elections, crashes and lost, doubled and late
@@ -10,7 +12,7 @@ import (
 func TestNoScheduleLosesAnAcknowledgedRecord(t *testing.T) {
 	acks := 0
 	var seeds []int64
-	for seed := int64(1); seed <= 900; seed++ {
+	for seed := int64(1); seed <= testenv.QuickOr[int64](250, 900); seed++ {
 		seeds = append(seeds, seed)
 	}
 	// The rare schedule in which a caught-up replica below the floor asks to join (R5, F06) is among these.
@@ -27,7 +29,7 @@ func TestNoScheduleLosesAnAcknowledgedRecord(t *testing.T) {
 		}
 		acks += len(w.acked)
 	}
-	if acks < 500 {
+	if acks < testenv.QuickOr(100, 500) {
 		t.Fatalf("the worlds acknowledged only %d records: they prove nothing", acks)
 	}
 }

@@ -17,9 +17,7 @@ import (
 )
 
 func realSite(t *testing.T, o binaries.EtcdOptions) (*site, *binaries.EtcdCluster) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.Long(t) // Go must compile etcd
 	t.Parallel()
 	o.Dir = t.TempDir()
 	etcd, err := binaries.StartEtcd(o)

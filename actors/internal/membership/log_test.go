@@ -92,7 +92,7 @@ func TestFullEtcdHoldsAppendsBack(t *testing.T) {
 }
 
 func TestRandomFaultsLoseNoAcknowledgedRecord(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range testenv.QuickOr[uint64](4, 20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			modelled(t, func(t *testing.T, s *site) { runRandomFaults(t, s, rand.New(rand.NewPCG(seed, 0))) })
 		})

@@ -8,15 +8,14 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
+	"lockstep/testkit/testenv"
 )
 
 // R12: the power goes between the decision to raise a leader epoch and its durability, at every sync around it. A
 // number under which a replica led, appended or was seen by a client never comes back for another instance.
 func TestAnEpochThatWasActedUnderIsNeverUsedAgain(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("runs many generated cases")
-	}
+	testenv.Long(t)
 	for _, survive := range []bool{false, true} {
 		random := rand.New(rand.NewPCG(22, 1))
 		d := newDisks(t, true)

@@ -134,7 +134,7 @@ func TestNothingAcknowledgedIsLostWhenAllVolumesLosePower(t *testing.T) {
 	d := newDisks(t, true)
 	id := d.create("orders")
 	acked := map[core.Offset]string{}
-	for round := range 6 {
+	for round := range testenv.QuickOr(2, 6) {
 		d.powers[0].CutAtSync(20 + random.IntN(150))
 		maps.Copy(acked, d.load(id, fmt.Sprint(round), 400))
 		d.lose(random, true)

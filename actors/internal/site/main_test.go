@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testenv.Parallel(4)
+	testenv.Parallel(8)
 	m.Run()
 }

@@ -14,6 +14,7 @@ import (
 
 	"lockstep/protocol/admin"
 	"lockstep/testkit/datacenter"
+	"lockstep/testkit/inside"
 	"lockstep/testkit/testenv"
 )
 
@@ -55,7 +56,8 @@ func (s clientSession) client(opts ...kgo.Opt) *kgo.Client {
 }
 
 func TestClientCommands(t *testing.T) {
-	site := datacenter.Inside(t, "east", 1, map[string]string{"group.initial.rebalance.delay.ms": "0"})
+	t.Parallel()
+	site := inside.Start(t, "east", 1, map[string]string{"group.initial.rebalance.delay.ms": "0"}).Datacenter
 	clientSession{t, site}.run(0, "groups --json", "[]")
 	for name, test := range map[string]func(clientSession){
 		"topic life cycle":   clientSession.topicLifeCycle,

@@ -13,11 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/protocol/admin"
-	"lockstep/testkit/datacenter"
+	"lockstep/testkit/inside"
 )
 
 func TestRetryAndAdviceDependOnWhetherTheClusterResponded(t *testing.T) {
-	flags := clientFlags{BootstrapServer: datacenter.Inside(t, "east", 3, nil).Bootstrap()[0], Timeout: time.Minute}
+	t.Parallel()
+	flags := clientFlags{BootstrapServer: inside.Start(t, "east", 3, nil).Bootstrap()[0], Timeout: time.Minute}
 	refused := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	for _, c := range []struct {
 		responded bool

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/testkit/testenv"
 )
 
 type op = kmsg.IncrementalAlterConfigsRequestResourceConfig
@@ -14,9 +16,7 @@ func set(name, value string) op { return op{Name: name, Value: &value} }
 
 // Each setting was compared with all before it, and each item of a list: megabytes of short names took minutes.
 func TestManySettingsAreReadInOnePass(t *testing.T) {
-	if testing.Short() {
-		t.Skip("uses a large input")
-	}
+	testenv.Long(t)
 	const many = 500_000
 	names := make([]string, many)
 	ops := make([]op, many)

@@ -19,9 +19,7 @@ import (
 )
 
 func startEtcd(t *testing.T, o binaries.EtcdOptions) *binaries.EtcdCluster {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.Long(t) // Go must compile etcd
 	t.Parallel()
 	o.Dir = t.TempDir()
 	etcd, err := binaries.StartEtcd(o)

@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"lockstep/testkit/binaries"
+	"lockstep/testkit/testenv"
 )
 
 func TestMain(m *testing.M) {
+	testenv.Sample() // every disaster is long
 	defer binaries.Remove()
 	m.Run()
 }

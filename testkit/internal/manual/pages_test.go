@@ -24,7 +24,7 @@ var prelude string
 
 var (
 	directive       = regexp.MustCompile(`^<!-- test: (.*) -->$`)
-	needsEtcd       = regexp.MustCompile(`<!-- test: (multi-node|etcd) -->`)
+	quickPages      = regexp.MustCompile(`/(quick-start|audit|failover|failback|switchover)\.md$`)
 	loopbackAddress = regexp.MustCompile(`\b(127\.0\.0\.1|localhost):(\d+)`)
 )
 
@@ -35,11 +35,10 @@ func TestPages(t *testing.T) {
 	for _, page := range append([]string{"README.md", "docs/quick-start.md", "docs/audit.md", "docs/multi-node.md", "docs/automatic-failover.md"}, runbooks...) {
 		t.Run(strings.TrimSuffix(filepath.Base(page), ".md"), func(t *testing.T) {
 			t.Parallel()
-			text := read(t, page)
-			if page == "README.md" || needsEtcd.MatchString(text) { // the README builds the programs and runs the demo
+			if !quickPages.MatchString(page) {
 				testenv.Long(t)
 			}
-			output, err := runScript(t, pageScript(t, page, text))
+			output, err := runScript(t, pageScript(t, page, read(t, page)))
 			t.Log(output)
 			testenv.Must(t, err)
 		})

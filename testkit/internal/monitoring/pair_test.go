@@ -23,6 +23,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testenv.Parallel(4)
+	testenv.Sample(TestVerdictsThroughFailoverAndFailback)
 	code := m.Run()
 	binaries.Remove()
 	os.Exit(code)

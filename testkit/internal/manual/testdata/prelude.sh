@@ -28,12 +28,13 @@ finish() {
 }
 trap finish EXIT
 
-# Go commands run in the checkout. `go test` is what is running now.
+# Go commands run in the checkout. `go test` is what is running now, and only a long run really installs.
 go() {
   if [ "$1" = install ]; then # go install skips the slow link step when it finds current binaries
     mkdir -p "$GOBIN" && cp "$(type -P clusterd)" "$(type -P clusterctl)" "$GOBIN"
+    [ -n "$TESTKIT_LONG" ] || return 0
   fi
-  if [ "$1" != test ]; then (cd "$CHECKOUT" && CGO_ENABLED=0 command go "$@"); fi
+  if [ "$1" != test ]; then (cd "$CHECKOUT" && command go "$@"); fi
 }
 
 expect() {

@@ -1,4 +1,4 @@
-package admin_test
+package inside
 
 import (
 	"context"
@@ -23,7 +23,7 @@ type site struct {
 
 func started(t *testing.T, cluster string, topics ...string) site {
 	t.Helper()
-	d := dc.Inside(t, cluster, 1, nil)
+	d := Start(t, cluster, 1, nil).Datacenter
 	for _, name := range topics {
 		d.CreateTopic(t, name, 1)
 	}

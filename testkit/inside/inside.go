@@ -1,4 +1,6 @@
-package datacenter
+// Package inside runs a whole clusterd in the test's process. It is apart from datacenter, so that the tests that start
+// real processes do not link the daemon.
+package inside
 
 import (
 	"bufio"
@@ -18,24 +20,26 @@ import (
 	"lockstep/clusterd/daemon"
 	"lockstep/clusterd/process"
 	"lockstep/protocol/admin"
+	"lockstep/testkit/datacenter"
 )
 
-// Inside runs a whole clusterd in this process, whose brokers can be held back: Inner.Brokers()[i].HoldImage. It
-// cannot be killed or frozen; the rest of the harness works on it.
-func Inside(t T, cluster string, brokers int, set map[string]string) *Datacenter {
-	t.Helper()
-	d, _ := StoppableInside(t, cluster, brokers, set)
-	return d
+const anyPort = "127.0.0.1:0"
+
+// Site is a clusterd in this process. It cannot be killed or frozen; the rest of the harness works on it.
+type Site struct {
+	*datacenter.Datacenter
+	Inner    *broker.Cluster // lets a test hold a broker back, with HoldImage
+	ShutDown func() error    // returns the error with which the site ended
 }
 
-// StoppableInside is Inside with a function that shuts the site down and returns the error with which it ended.
-func StoppableInside(t T, cluster string, brokers int, set map[string]string) (*Datacenter, func() error) {
+// Start runs a site until the end of the test.
+func Start(t datacenter.T, cluster string, brokers int, set map[string]string) *Site {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), cluster)
-	conf := config.Config{ClusterID: cluster, DataDir: []string{dir}, Brokers: config.Count(brokers), KafkaListen: []string{loopback(0)}, NATSListen: loopback(0),
-		HTTPListen: loopback(0), Durability: "fsync", SegmentBytes: 4 << 20, Set: set}
-	Must(t, conf.Check())
-	d := &Datacenter{}
+	conf := config.Config{ClusterID: cluster, DataDir: []string{dir}, Brokers: config.Count(brokers), KafkaListen: []string{anyPort}, NATSListen: anyPort,
+		HTTPListen: anyPort, Durability: "fsync", SegmentBytes: 4 << 20, Set: set}
+	datacenter.Must(t, conf.Check())
+	d := &Site{Datacenter: &datacenter.Datacenter{}}
 	machine := daemon.Machine{Opened: func(c *broker.Cluster) { d.Inner = c }}
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
@@ -45,14 +49,14 @@ func StoppableInside(t T, cluster string, brokers int, set map[string]string) (*
 		w.CloseWithError(fmt.Errorf("%s ended: %w", cluster, err))
 		ended <- err
 	}()
-	shutDown := sync.OnceValue(func() error {
+	d.ShutDown = sync.OnceValue(func() error {
 		if d.Admin != nil {
 			d.Admin.Close()
 		}
 		stop()
 		return <-ended
 	})
-	t.Cleanup(func() { _ = shutDown() })
+	t.Cleanup(func() { _ = d.ShutDown() })
 	if _, err := bufio.NewReader(r).ReadString('\n'); err != nil {
 		t.Fatal(err)
 	}
@@ -62,10 +66,10 @@ func StoppableInside(t T, cluster string, brokers int, set map[string]string) (*
 	if err == nil {
 		err = json.Unmarshal(raw, &at)
 	}
-	Must(t, err)
+	datacenter.Must(t, err)
 	d.Process = &process.Process{Spec: process.Spec{Cluster: cluster, Dir: dir, Brokers: brokers}, Addresses: at}
 	if d.Admin, err = admin.New(d.Bootstrap(), kgo.Dialer(d.Dial)); err != nil {
 		t.Fatal(err)
 	}
-	return d, shutDown
+	return d
 }

@@ -1,4 +1,4 @@
-package pair
+package inside
 
 import (
 	"testing"
@@ -10,9 +10,9 @@ import (
 func TestFetchResponsesLeaveOutIdlePartitions(t *testing.T) {
 	t.Parallel()
 	const partitions, records = 40, 50
-	source, destination := dc.Inside(t, "east", 1, nil), dc.Inside(t, "west", 1, nil)
+	source, destination := Start(t, "east", 1, nil), Start(t, "west", 1, nil)
 	source.CreateTopic(t, "orders", partitions)
-	destination.Protect(t, "dr", source, "orders", "fetch.wait.max.ms", "3000")
+	destination.Protect(t, "dr", source.Datacenter, "orders", "fetch.wait.max.ms", "3000")
 
 	start := time.Now()
 	before := destination.Metric(t, "lockstep_fetcher_answers_total")
@@ -29,9 +29,9 @@ func TestFetchResponsesLeaveOutIdlePartitions(t *testing.T) {
 func TestIdlePartitionsRenewTheirClaimInBulk(t *testing.T) {
 	t.Parallel()
 	const partitions = 60
-	source, destination := dc.Inside(t, "east", 1, nil), dc.Inside(t, "west", 1, nil)
+	source, destination := Start(t, "east", 1, nil), Start(t, "west", 1, nil)
 	source.CreateTopic(t, "orders", partitions)
-	destination.Protect(t, "dr", source, "orders", "fetch.wait.max.ms", "200")
+	destination.Protect(t, "dr", source.Datacenter, "orders", "fetch.wait.max.ms", "200")
 
 	var claimed int64
 	var entries float64

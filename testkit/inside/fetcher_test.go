@@ -1,4 +1,4 @@
-package fetcher_test
+package inside
 
 import (
 	"context"
@@ -16,8 +16,7 @@ import (
 // pair is two clusters with a mirrored topic of three partitions that has become SYNC.
 type pair struct {
 	*testing.T
-	src, dst *datacenter.Datacenter
-	stopSrc  func() error
+	src, dst *Site
 	producer *kgo.Client
 	ctx      context.Context
 	acked    map[string]bool
@@ -27,14 +26,13 @@ func startPair(t *testing.T, settings ...string) *pair {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	t.Cleanup(cancel)
-	src, stopSrc := datacenter.StoppableInside(t, "src", 3, nil)
-	dst, stopDst := datacenter.StoppableInside(t, "dst", 3, nil)
-	t.Cleanup(func() { testenv.Must(t, stopDst()) })
-	p := &pair{T: t, src: src, dst: dst, stopSrc: stopSrc, ctx: ctx, acked: map[string]bool{}}
+	src, dst := Start(t, "src", 3, nil), Start(t, "dst", 3, nil)
+	t.Cleanup(func() { testenv.Must(t, dst.ShutDown()) })
+	p := &pair{T: t, src: src, dst: dst, ctx: ctx, acked: map[string]bool{}}
 	p.src.CreateTopic(t, "orders", 3)
 	p.producer = p.src.Client(t, kgo.DefaultProduceTopic("orders"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MetadataMinAge(50*time.Millisecond))
 	p.produce(20)
-	p.dst.Protect(t, "dr", p.src, "orders", settings...)
+	p.dst.Protect(t, "dr", p.src.Datacenter, "orders", settings...)
 	return p
 }
 
@@ -54,7 +52,7 @@ func (p *pair) produce(n int) {
 // loseSource stops the source, makes the mirrored topic writable, and compares it with what was acknowledged.
 func (p *pair) loseSource() {
 	p.Helper()
-	testenv.Must(p, p.stopSrc())
+	testenv.Must(p, p.src.ShutDown())
 	p.dst.StopTopic(p, "dr", "orders")
 	p.dst.AwaitStopped(p, "dr", "orders")
 	found := map[string]int{}
