@@ -17,9 +17,16 @@ import (
 	"time"
 )
 
+// T is what an Authority needs of a test.
+type T interface {
+	Helper()
+	TempDir() string
+	Fatal(...any)
+}
+
 // Authority signs certificates.
 type Authority struct {
-	t    *testing.T
+	t    T
 	dir  string
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
@@ -27,7 +34,10 @@ type Authority struct {
 }
 
 // New makes one that signs itself, for an hour.
-func New(t *testing.T, name string) *Authority {
+func New(t *testing.T, name string) *Authority { t.Helper(); return For(t, name) }
+
+// For is New for a command that is not a Go test.
+func For(t T, name string) *Authority {
 	t.Helper()
 	a := &Authority{t: t, dir: t.TempDir(), key: newKey(t)}
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
@@ -41,7 +51,7 @@ func New(t *testing.T, name string) *Authority {
 	return a
 }
 
-func newKey(t *testing.T) *ecdsa.PrivateKey {
+func newKey(t T) *ecdsa.PrivateKey {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -54,9 +54,14 @@ func StartBehind(t T, s process.Spec, f Filters) (*Datacenter, Road) {
 
 func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
 
+var dialer = net.Dialer{Timeout: 3 * time.Second}
+
 // Dial connects a client of the harness, past the wires of a road.
 func (d *Datacenter) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	return (&net.Dialer{Timeout: 3 * time.Second}).DialContext(ctx, network, d.real(address))
+	if d.distance != nil {
+		return d.distance.Dial(ctx, network, address)
+	}
+	return dialer.DialContext(ctx, network, d.real(address))
 }
 
 // Ports finds n free ones in a row and returns the first.

@@ -35,6 +35,8 @@ type Datacenter struct {
 	Nodes []*Node // by id, from 1; nil for a single-process site
 	Lanes []*Lane // of a site behind wires
 	site  *site
+
+	distance *Distance // of a site that runs at one of its places
 }
 
 // Products are the binaries, built once per process. Under -short it skips the test.
@@ -49,7 +51,7 @@ func Products(t T) binaries.Paths {
 }
 
 // Start runs a new cluster in its own directory until the end of the test.
-func Start(t T, s process.Spec) *Datacenter { t.Helper(); return startPast(t, s, nil) }
+func Start(t T, s process.Spec) *Datacenter { t.Helper(); return new(Datacenter).start(t, s) }
 
 func withDefaults(t T, s process.Spec) process.Spec {
 	t.Helper()
@@ -62,11 +64,10 @@ func withDefaults(t T, s process.Spec) process.Spec {
 	return s
 }
 
-func startPast(t T, s process.Spec, past map[string]string) *Datacenter {
+func (d *Datacenter) start(t T, s process.Spec) *Datacenter {
 	t.Helper()
 	s = withDefaults(t, s)
 	s.Args = append([]string{"--segment-bytes", "4194304"}, s.Args...)
-	d := &Datacenter{past: past}
 	d.run(t, s)
 	cl, err := admin.New(d.Bootstrap(), kgo.Dialer(d.Dial))
 	Must(t, err)

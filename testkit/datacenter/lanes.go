@@ -44,9 +44,7 @@ func StartForked(t T, s process.Spec, filters ...Filters) (*Datacenter, []*Lane)
 	s.KafkaPort, s.NATSPort, s.HTTPPort = base, base+s.Brokers, base+s.Brokers+1
 	lanes, past := newLanes(filters), map[string]string{}
 	s.Args = append(intercept(t, s, s.Brokers, lanes, past), s.Args...)
-	d := startPast(t, s, past)
-	d.Lanes = lanes
-	return d, lanes
+	return (&Datacenter{past: past, Lanes: lanes}).start(t, s), lanes
 }
 
 // intercept puts the Kafka and NATS listeners of one process behind a wire of each lane, and returns the flags that

@@ -99,13 +99,21 @@ func (d *Datacenter) Get(t T, path string) (code int, body string) {
 	return d.request(t, http.MethodGet, path)
 }
 
+// HTTPClient reaches the site's HTTP listeners.
+func (d *Datacenter) HTTPClient() *http.Client {
+	if d.distance == nil {
+		return http.DefaultClient
+	}
+	return &http.Client{Transport: &http.Transport{DialContext: d.distance.Dial, DisableKeepAlives: true}}
+}
+
 func (d *Datacenter) request(t T, method, path string) (code int, body string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), Patience)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+d.HTTP+path, nil)
 	Must(t, err)
-	res, err := http.DefaultClient.Do(req)
+	res, err := d.HTTPClient().Do(req)
 	if err != nil {
 		t.Fatalf("%s of %s: %v", path, d.Cluster, err)
 	}

@@ -26,8 +26,13 @@ func (h Home) Start(log, class string, args ...string) (*Program, error) {
 
 // StartWith is Start with JVM options, which override the default ones.
 func (h Home) StartWith(options []string, log, class string, args ...string) (*Program, error) {
+	return StartCommand(log, h.ArgsWith(options, class, args...)...)
+}
+
+// ArgsWith is the command line of StartWith.
+func (h Home) ArgsWith(options []string, class string, args ...string) []string {
 	line := h.Args(class, args...)
-	return StartCommand(log, slices.Insert(line, len(line)-len(args)-1, options...)...)
+	return slices.Insert(line, len(line)-len(args)-1, options...)
 }
 
 // StartCommand is Start for any command line.

@@ -11,24 +11,26 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"lockstep/testkit/binaries"
 	dc "lockstep/testkit/datacenter"
 )
 
 // Command is `testkit bench`.
 type Command struct {
-	Cases      []string      `arg:"" optional:"" enum:"local,wan,throughput,mirrormaker,transactions,commits,nodes,catchup,audit,ack,idle,failover" help:"Cases to run (default all): ${enum}."`
+	Cases      []string      `arg:"" optional:"" enum:"local,wan,throughput,mirrormaker,network,java,transactions,commits,nodes,catchup,audit,ack,idle,failover" help:"Cases to run (default all): ${enum}."`
 	Quick      bool          `help:"Use 1 s samples, barely warm Kafka up, and stop at 5,000 partitions."`
 	Partitions []int         `help:"SYNC partitions for ack, idle and failover, in multiples of 100 (default 500,5000,20000)."`
 	Rates      []int         `default:"5,100,1000" help:"Records per second for wan."`
-	RTT        time.Duration `default:"50ms" help:"Round-trip time for wan, throughput, mirrormaker, transactions and catchup."`
+	RTT        time.Duration `default:"50ms" help:"Round-trip time for wan, throughput, mirrormaker, network, java, transactions and catchup."`
 	Sample     time.Duration `help:"Length of one sample (default 5s)."`
 	Rounds     int           `default:"3" help:"Samples per row."`
 	MaxMemory  float64       `default:"14" placeholder:"GIB" help:"Abandon a case when its two clusters use more memory than this (default 14)."`
 	Out        string        `type:"path" placeholder:"DIR" help:"Directory for results.json, results.md and the SVG plots (default: a new temporary one)."`
 	Page       string        `type:"existingfile" placeholder:"FILE" help:"Also put a summary into this Markdown page's results section."`
 	Update     bool          `help:"Keep the results in --out and replace only the rows that are measured again."`
-	Peers      bool          `default:"true" negatable:"" help:"Compare with Apache Kafka and MirrorMaker 2, which need Java 17 and Maven."`
+	Peers      bool          `default:"true" negatable:"" help:"Use Apache Kafka, its Java producer and MirrorMaker 2, which need Java 17 and Maven."`
 	WarmUp     time.Duration `help:"Longest warm-up of the three Kafka brokers (default 3m). Each other peer gets half as long. The shortest is two thirds of the longest."`
 	Against    string        `type:"existingfile" placeholder:"CLUSTERD" help:"Compare with another clusterd binary instead of the peers."`
 	Profile    bool          `help:"Also save CPU and heap profiles of both clusters. This slows them down."`
@@ -51,6 +53,9 @@ func (c *Command) Validate() error {
 	}
 	if c.Sample < 0 || c.WarmUp < 0 || c.Rounds <= 0 || c.RTT <= 0 || c.MaxMemory <= 0 || len(c.Rates) == 0 || slices.Min(c.Rates) <= 0 {
 		return errors.New("--sample, --warm-up, --rounds, --rtt, --max-memory and --rates must be positive")
+	}
+	if !c.Peers && slices.Contains(c.Cases, "java") {
+		return errors.New("the case java runs Kafka's Java producer: leave out --no-peers")
 	}
 	if c.Update && c.Out == "" {
 		return errors.New("--update changes earlier results: name their directory with --out")
@@ -77,9 +82,10 @@ type run struct {
 	*Command
 	job       *dc.Job
 	report    *report
-	peers     *peers // nil if clusterd is measured alone
-	binary    string // of clusterd; empty for this checkout's
-	multiNode bool   // false if --against names a binary without that mode
+	peers     *peers    // nil if clusterd is measured alone
+	binary    string    // of clusterd; empty for this checkout's
+	multiNode bool      // false if --against names a binary without that mode
+	login     []kgo.Opt // of every client
 }
 
 // Run saves the results after each case, so an interrupted or failed run keeps what it has measured.
@@ -118,13 +124,17 @@ func (c *Command) Run() (err error) {
 		measure("local, RF 3", func(r run) { r.local(1, 2, 3) }, "local")
 		measure("local, RF 1", func(r run) { r.local(1) }, "local")
 		if p != nil {
-			measure("warm-up of stretched Kafka", run.warmStretched, "wan", "throughput")
+			measure("warm-up of stretched Kafka", func(r run) { r.warmStretched("stretched Kafka") }, "wan", "throughput")
 		}
 		measure("wan", run.wan, "wan")
 		measure("throughput", run.throughput, "throughput")
 		measure("mirrormaker", run.mirrorMaker, "mirrormaker") // last, because it kills a peer
 		r.peers = nil
 	})
+	measure("network", run.network, "network")
+	if c.Peers {
+		measure("java", run.java, "java")
+	}
 	measure("transactions", run.transactions, "transactions")
 	measure("commits", run.commits, "commits")
 	if r.multiNode {

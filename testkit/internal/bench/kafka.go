@@ -4,8 +4,10 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"maps"
 	"net"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -37,17 +39,33 @@ type peers struct {
 type kafkaCluster struct {
 	home      jvm.Home
 	bootstrap []string
-	configs   []string // server.properties of each broker
+	dial      func(ctx context.Context, network, address string) (net.Conn, error) // bypasses the delay
+	setRTT    func(time.Duration)
+	delayed   string           // the address that is advertised behind a proxy
+	under     map[int][]string // by index, the command that runs a broker in its network namespace
+	configs   []string         // server.properties of each broker
 	brokers   []*jvm.Program
-	proxy     *wire.Wire
-	proxied   string // the address behind proxy
 }
 
-func (r run) startPeers() *peers {
-	r.job.Log("starting Apache Kafka")
+// kafkaSettings apply to every broker.
+var kafkaSettings = map[string]string{
+	// Kafka's default buffer and fetch sizes would limit its throughput, most of all across the delay.
+	"socket.send.buffer.bytes": "-1", "socket.receive.buffer.bytes": "-1", "replica.socket.receive.buffer.bytes": "-1",
+	"replica.fetch.max.bytes": "10485760",
+	// These shorten the pauses between samples.
+	"log.segment.delete.delay.ms": "100", "log.initial.task.delay.ms": "0", "replica.fetch.backoff.ms": "50",
+	"group.initial.rebalance.delay.ms": "0",
+}
+
+func (r run) installKafka() jvm.Home {
 	home, err := jvm.At("bench-peers")
 	r.check("find the download cache", err)
 	r.check("download Kafka (install Java 17 and Maven, or pass --no-peers)", home.Install(r.job.Context(), peersPOM))
+	return home
+}
+
+func (r run) startPeers() *peers {
+	home := r.installKafka()
 	p := &peers{replicated: r.startKafka(home, 3)}
 	if r.selected("local", "mirrormaker") {
 		p.single = r.startKafka(home, 1)
@@ -57,47 +75,58 @@ func (r run) startPeers() *peers {
 	return p
 }
 
-func (r run) startKafka(home jvm.Home, brokers int) *kafkaCluster {
-	k := &kafkaCluster{home: home, configs: make([]string, brokers)}
-	r.job.Cleanup(k.kill)
-	basePort := dc.Ports(r.job, 2*brokers+1)
-	var formatting errgroup.Group
-	for i := range brokers {
-		broker := suites.KafkaBroker{ID: i + 1, Brokers: brokers, BasePort: basePort, Dir: r.job.TempDir()}
+func (r run) startKafka(home jvm.Home, n int) *kafkaCluster {
+	k := &kafkaCluster{home: home}
+	basePort := dc.Ports(r.job, 2*n+1)
+	var brokers []suites.KafkaBroker
+	for i := range n {
+		broker := suites.KafkaBroker{ID: i + 1, Brokers: n, BasePort: basePort, Dir: r.job.TempDir()}
 		client, internal := broker.Addresses()
 		k.bootstrap = append(k.bootstrap, client)
-		if brokers == 1 {
+		if n == 1 {
 			client = r.delay(k, client)
-		} else if broker.ID == brokers {
+		} else if broker.ID == n {
 			internal = r.delay(k, internal)
 		}
-		broker.Settings = map[string]string{
-			"advertised.listeners": "PLAINTEXT://" + client + ",INTERNAL://" + internal,
-			// Kafka's default buffer and fetch sizes would limit its throughput, most of all across the delay.
-			"socket.send.buffer.bytes": "-1", "socket.receive.buffer.bytes": "-1", "replica.socket.receive.buffer.bytes": "-1",
-			"replica.fetch.max.bytes": "10485760",
-			// These shorten the pauses between samples.
-			"log.segment.delete.delay.ms": "100", "log.initial.task.delay.ms": "0", "replica.fetch.backoff.ms": "50",
-			"group.initial.rebalance.delay.ms": "0",
-		}
+		broker.Settings = map[string]string{"advertised.listeners": "PLAINTEXT://" + client + ",INTERNAL://" + internal}
+		brokers = append(brokers, broker)
+	}
+	r.launchKafka(k, brokers)
+	return k
+}
+
+// launchKafka formats and starts the brokers, and does not wait for them.
+func (r run) launchKafka(k *kafkaCluster, brokers []suites.KafkaBroker) {
+	r.job.Log("starting Apache Kafka")
+	r.job.Cleanup(k.kill)
+	k.configs = make([]string, len(brokers))
+	var formatting errgroup.Group
+	for i, broker := range brokers {
+		maps.Copy(broker.Settings, kafkaSettings)
 		formatting.Go(func() (err error) {
-			k.configs[i], err = broker.Format(r.job.Context(), home)
+			k.configs[i], err = broker.Format(r.job.Context(), k.home)
 			return err
 		})
 	}
 	r.check("format Kafka's storage", formatting.Wait())
 	r.check("start Kafka", k.start())
-	return k
 }
 
-// delay puts the cluster's proxy in front of an address and returns the address to advertise.
-func (r run) delay(k *kafkaCluster, address string) string {
-	proxy, err := wire.New(address)
+// delay puts a proxy in front of one of the cluster's addresses and returns the address to advertise.
+func (r run) delay(k *kafkaCluster, direct string) string {
+	proxy, err := wire.New(direct)
 	r.check("start a proxy", err)
 	r.job.Cleanup(proxy.End)
-	setRTT(proxy, r.RTT)
-	k.proxy, k.proxied = proxy, address
-	return proxy.Address()
+	k.delayed = proxy.Address()
+	k.setRTT = func(rtt time.Duration) { setRTT(proxy, rtt) }
+	k.setRTT(r.RTT)
+	k.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		if address == k.delayed {
+			address = direct
+		}
+		return (&net.Dialer{Timeout: 3 * time.Second}).DialContext(ctx, network, address)
+	}
+	return k.delayed
 }
 
 func (r run) awaitKafka(k *kafkaCluster) {
@@ -106,7 +135,7 @@ func (r run) awaitKafka(k *kafkaCluster) {
 			if err, ended := k.brokers[i].Ended(); ended {
 				r.job.Fatalf("Kafka exited (%v): see kafka.log in %s", err, filepath.Dir(k.configs[i]))
 			}
-			client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.Dialer(k.Dial), kgo.RequestRetries(0))
+			client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(address), kgo.Dialer(k.Dial), kgo.RequestRetries(0)}, r.login...)...)
 			r.check("create a client", err)
 			defer client.Close()
 			metadata, err := kadm.NewClient(client).BrokerMetadata(r.job.Context())
@@ -116,8 +145,9 @@ func (r run) awaitKafka(k *kafkaCluster) {
 }
 
 func (k *kafkaCluster) start() error {
-	for _, config := range k.configs {
-		broker, err := k.home.StartWith(jvmOptions, filepath.Join(filepath.Dir(config), "kafka.log"), "kafka.Kafka", config)
+	for i, config := range k.configs {
+		line := slices.Concat(k.under[i], k.home.ArgsWith(jvmOptions, "kafka.Kafka", config))
+		broker, err := jvm.StartCommand(filepath.Join(filepath.Dir(config), "kafka.log"), line...)
 		if err != nil {
 			return err
 		}
@@ -135,12 +165,8 @@ func (k *kafkaCluster) kill() {
 
 func (k *kafkaCluster) Bootstrap() []string { return k.bootstrap }
 
-// Dial bypasses the proxy.
 func (k *kafkaCluster) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if address == k.proxy.Address() {
-		address = k.proxied
-	}
-	return (&net.Dialer{Timeout: 3 * time.Second}).DialContext(ctx, network, address)
+	return k.dial(ctx, network, address)
 }
 
 func (k *kafkaCluster) system(name string, replicas ...int32) system {

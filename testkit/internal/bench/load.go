@@ -31,8 +31,8 @@ var payload = func() []byte {
 type sender func(done func(error))
 
 func (r run) client(site cluster, options ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(site.Bootstrap()...), kgo.Dialer(site.Dial),
-		kgo.MetadataMinAge(50*time.Millisecond), kgo.DisableClientMetrics())...)
+	client, err := kgo.NewClient(slices.Concat(options, r.login, []kgo.Opt{kgo.SeedBrokers(site.Bootstrap()...), kgo.Dialer(site.Dial),
+		kgo.MetadataMinAge(50 * time.Millisecond), kgo.DisableClientMetrics()})...)
 	r.check("create a client", err)
 	r.job.Cleanup(client.Close)
 	return client
@@ -126,7 +126,11 @@ func during(length time.Duration, perSecond int) func(sent int) bool {
 }
 
 func (r run) latencies(send sender, perSecond int) samples {
-	latencies, err := atRate(send, perSecond, during(r.Sample, perSecond))
+	return r.latenciesFor(r.Sample, send, perSecond)
+}
+
+func (r run) latenciesFor(length time.Duration, send sender, perSecond int) samples {
+	latencies, err := atRate(send, perSecond, during(length, perSecond))
 	r.check("produce", err)
 	return latencies
 }
@@ -154,6 +158,18 @@ func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Mi
 
 func megabytesPerSecond(records int, start time.Time) float64 {
 	return megabytes(records) / time.Since(start).Seconds()
+}
+
+// ackSamples has the quantiles of each sample of ack latencies.
+type ackSamples struct{ p50, p99 samples }
+
+func (a *ackSamples) add(latencies samples) {
+	a.p50, a.p99 = append(a.p50, latencies.median()), append(a.p99, latencies.quantile(0.99))
+}
+
+func (a *ackSamples) rows(group, prefix string, rtt time.Duration) (p50, p99 row) {
+	return newRow(group, prefix+"client p50", "ms", a.p50).over("RTT", milliseconds(rtt)),
+		newRow(group, prefix+"client p99", "ms", a.p99).over("RTT", milliseconds(rtt))
 }
 
 type samples []float64

@@ -139,13 +139,13 @@ func (r run) mirrorWithMirrorMaker() mirroredTopic {
 	source, destination := r.peers.single, r.peers.replicated
 	topic := r.createTopic(source.system("Kafka", 1))
 	r.createNamedTopic(destination.system("Kafka", 1, 2, 3), topic)
-	setRTT(destination.proxy, 0) // broker 3 may lead MirrorMaker's internal topics
-	defer setRTT(destination.proxy, r.RTT)
-	setRTT(source.proxy, 0)
-	defer setRTT(source.proxy, r.RTT)
+	destination.setRTT(0) // broker 3 may lead MirrorMaker's internal topics
+	defer destination.setRTT(r.RTT)
+	source.setRTT(0)
+	defer source.setRTT(r.RTT)
 	dir := r.job.TempDir()
 	config := filepath.Join(dir, "mm2.properties")
-	text := fmt.Sprintf(mirrorMakerConfig, source.proxy.Address(), strings.Join(destination.bootstrap, ","), topic)
+	text := fmt.Sprintf(mirrorMakerConfig, source.delayed, strings.Join(destination.bootstrap, ","), topic)
 	r.check("configure MirrorMaker", os.WriteFile(config, []byte(text), 0o644))
 	worker, err := source.home.StartWith(jvmOptions, filepath.Join(dir, "mm2.log"), "org.apache.kafka.connect.mirror.MirrorMaker", config, "--clusters", "west")
 	r.check("start MirrorMaker", err)

@@ -12,6 +12,7 @@ var sections = []struct {
 	groups []string
 }{
 	{"Acks across the delay", []string{"wan", "disk", "catchup"}},
+	{"Acks across a network with TLS and packet loss", []string{"network"}},
 	{"Throughput across the delay", []string{"throughput"}},
 	{"Lag and lost records", []string{"lag", "loss"}},
 	{"Without a mirror", []string{"produce", "p99", "read", "cpu"}},
@@ -25,6 +26,7 @@ var sections = []struct {
 // plots has the title of each group that is drawn. The rows of such a group share a unit.
 var plots = map[string]string{
 	"wan":     "Ack latency between distant sites (lower is better)",
+	"network": "Ack latency with TLS and delayed packets (lower is better)",
 	"lag":     "Time until the destination serves a record (lower is better)",
 	"produce": "Unmirrored produce, one partition (higher is better)",
 	"read":    "Catch-up read, one partition (higher is better)",

@@ -21,23 +21,23 @@ const mirrorName = "dr"
 
 type pair struct{ source, destination *dc.Datacenter }
 
-func (r run) spec(name string) process.Spec {
+func (r run) spec(name string, more ...string) process.Spec {
 	args := []string{"--segment-bytes", "67108864"} // the harness would use smaller segments than the product's default
 	if r.Profile {
 		args = append(args, "--pprof")
 	}
-	return process.Spec{Binary: r.binary, Cluster: name, Args: args}
+	return process.Spec{Binary: r.binary, Cluster: name, Args: append(args, more...)}
 }
 
 // startPair connects two sites through a delaying proxy, or directly if rtt is 0. Clients always bypass the proxy.
-func (r run) startPair(rtt time.Duration) pair {
+func (r run) startPair(rtt time.Duration, sourceArgs ...string) pair {
 	p := pair{destination: dc.Start(r.job, r.spec("west"))}
 	if rtt == 0 {
-		p.source = dc.Start(r.job, r.spec("east"))
+		p.source = dc.Start(r.job, r.spec("east", sourceArgs...))
 		p.destination.CreateMirror(r.job, mirrorName, p.source)
 	} else {
 		var road dc.Road
-		p.source, road = dc.StartBehind(r.job, r.spec("east"), dc.Filters{})
+		p.source, road = dc.StartBehind(r.job, r.spec("east", sourceArgs...), dc.Filters{})
 		road.Each(func(w *wire.Wire) { setRTT(w, rtt) })
 		p.destination.CreateMirror(r.job, mirrorName, p.source, "bootstrap.servers", road.Bootstrap())
 	}
@@ -115,33 +115,32 @@ func (r run) profile(name string, length time.Duration, sites ...*dc.Datacenter)
 		return func() {}
 	}
 	var group errgroup.Group
-	addresses := map[string]string{}
-	for _, site := range sites {
-		if site.Nodes == nil {
-			addresses[site.Cluster] = site.HTTP
-		}
-		for _, node := range site.Nodes {
-			addresses[fmt.Sprint(site.Cluster, "-", node.ID)] = node.HTTP
-		}
-	}
-	for process, address := range addresses {
+	save := func(client *http.Client, process, address string) {
 		url, file := "http://"+address+"/debug/pprof/", filepath.Join(r.Out, name+"-"+process)
 		group.Go(func() error {
-			if err := download(r.job.Context(), fmt.Sprint(url, "profile?seconds=", max(1, int(length.Seconds()))), file+".cpu"); err != nil {
+			if err := download(r.job.Context(), client, fmt.Sprint(url, "profile?seconds=", max(1, int(length.Seconds()))), file+".cpu"); err != nil {
 				return err
 			}
-			return download(r.job.Context(), url+"heap", file+".heap")
+			return download(r.job.Context(), client, url+"heap", file+".heap")
 		})
+	}
+	for _, site := range sites {
+		if site.Nodes == nil {
+			save(site.HTTPClient(), site.Cluster, site.HTTP)
+		}
+		for _, node := range site.Nodes {
+			save(site.HTTPClient(), fmt.Sprint(site.Cluster, "-", node.ID), node.HTTP)
+		}
 	}
 	return func() { r.check("profile "+name, group.Wait()) }
 }
 
-func download(ctx context.Context, url, file string) error {
+func download(ctx context.Context, client *http.Client, url, file string) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := client.Do(req)
 	if err != nil {
 		return err
 	}

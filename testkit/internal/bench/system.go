@@ -24,10 +24,11 @@ type cluster interface {
 // system is one side of a comparison: a cluster and how topics are set up on it.
 type system struct {
 	cluster
-	name     string
-	pids     []int
-	replicas []int32 // the leader first
-	flush    bool    // make Kafka fsync every append
+	name       string
+	pids       []int
+	replicas   []int32 // the leader first
+	partitions int     // 0 means one
+	flush      bool    // make Kafka fsync every append
 }
 
 func (s system) withFsync() system {
@@ -43,12 +44,14 @@ func (r run) createTopic(s system) string {
 	return name
 }
 
-// createNamedTopic creates one partition. It requires every replica to be in sync, because a smaller ISR would look fast.
+// createNamedTopic requires every replica to be in sync, because a smaller ISR would look fast.
 func (r run) createNamedTopic(s system, name string) {
 	topic := kmsg.CreateTopicsRequestTopic{
 		Topic: name, NumPartitions: -1, ReplicationFactor: -1,
-		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: s.replicas}},
-		Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new(fmt.Sprint(len(s.replicas)))}},
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new(fmt.Sprint(len(s.replicas)))}},
+	}
+	for i := range int32(max(1, s.partitions)) {
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: i, Replicas: s.replicas})
 	}
 	if s.flush {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: "flush.messages", Value: new("1")})

@@ -30,7 +30,8 @@ func (r run) wan() {
 	destinationSyncs := func() float64 { return r.metric(p.destination.Metrics(r.job), "kafka_log_fsync_time_ms_count") }
 	for _, rate := range r.Rates {
 		var p50, p99, broker, fsync, syncsPerRecord, nodesP50, nodesP99 samples
-		kafka := r.stretchedLoads(rate)
+		kafka := r.stretchedLoads(rate, 1)
+		kafkaAcks := make([]ackSamples, len(kafka))
 		wait := r.profile(fmt.Sprint("wan-", rate), 2*r.allRounds(), sites...)
 		for range r.Rounds {
 			before, syncsBefore := p.source.Metrics(r.job), destinationSyncs()
@@ -44,18 +45,18 @@ func (r run) wan() {
 				latencies = r.latencies(toNodes, rate)
 				nodesP50, nodesP99 = append(nodesP50, latencies.median()), append(nodesP99, latencies.quantile(0.99))
 			}
-			r.sampleStretched(kafka, rate)
+			r.sampleStretched(kafka, r.Sample/2, rate, kafkaAcks)
 		}
 		wait()
 		name := fmt.Sprintf("RTT %s, %d records/s: ", r.RTT, rate)
 		r.add(newRow("wan", name+"broker mean", "ms", broker).over("RTT", rtt).atMost(1.05 + 2*fsync.median()/rtt))
 		r.add(newRow("wan", name+"client p50", "ms", p50).over("RTT", rtt).atMost(clientTargets[rate]))
-		r.add(newRow("wan", name+"client p99", "ms", p99).over("RTT", rtt).atMost(1.7))
+		r.add(newRow("wan", name+"client p99", "ms", p99).over("RTT", rtt).atMost(1.5))
 		if r.multiNode {
 			r.add(newRow("wan", name+"client p50, 3 + 3 nodes", "ms", nodesP50).over("one process", p50.median()).atMost(1.1))
 			r.add(newRow("wan", name+"client p99, 3 + 3 nodes", "ms", nodesP99).over("one process", p99.median()).atMost(1.1))
 		}
-		r.addStretched(kafka, name)
+		r.addStretched("wan", name, kafka, kafkaAcks)
 		if rate == r.Rates[0] {
 			r.add(newRow("disk", name+"mean fsync", "ms", fsync))
 			r.add(newRow("disk", name+"destination fsyncs", "per record", syncsPerRecord))
@@ -76,7 +77,7 @@ func (r run) throughput() {
 		toAsync = append(toAsync, r.producer(p.source, "async", 1, kgo.MaxBufferedRecords(6000)))
 	}
 	defer r.profile("throughput", r.allRounds(), p.source, p.destination)()
-	toKafka := r.stretchedProducers(producers, kgo.MaxBufferedRecords(6000))
+	toKafka := r.stretchedProducers(producers, 1, kgo.MaxBufferedRecords(6000))
 	var syncRates, asyncRates, kafkaRates samples
 	total := producers
 	for range r.Rounds {
