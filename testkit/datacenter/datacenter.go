@@ -14,10 +14,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/actors/broker"
 	"lockstep/clusterd/process"
 	"lockstep/protocol/admin"
 	"lockstep/testkit/binaries"
+	"lockstep/testkit/testenv"
 )
 
 // Patience bounds every wait. It is long because the machine that runs the tests may be busy; nothing
@@ -28,7 +28,6 @@ const Patience = 100 * time.Second
 type Datacenter struct {
 	*process.Process
 	Admin *admin.Client
-	Inner *broker.Cluster   // of one that runs inside this process, else nil
 	past  map[string]string // from an address it tells clients to the one that is really there
 	pid   atomic.Int64      // of the newest process
 
@@ -39,11 +38,11 @@ type Datacenter struct {
 	distance *Distance // of a site that runs at one of its places
 }
 
-// Products are the binaries, built once per process. Under -short it skips the test.
+// Products are the binaries, built once per process. It skips a test that testenv.Processes leaves out.
 func Products(t T) binaries.Paths {
 	t.Helper()
-	if test, ok := t.(*testing.T); ok && testing.Short() {
-		test.Skip("starts real processes")
+	if test, ok := t.(*testing.T); ok {
+		testenv.Processes(test)
 	}
 	bin, err := binaries.Build()
 	Must(t, err)
