@@ -15,7 +15,7 @@ const unregisterPatience = time.Second
 // checkUnregistered fails if the source denies the request to stop waiting for a topic. It does not wait for a slow source.
 func (c *mirrorsCommand) checkUnregistered(ctx context.Context, cl *admin.Client, topics []string) error {
 	for deadline := time.Now().Add(unregisterPatience); ; {
-		mirrors, err := cl.Describe(ctx, c.Mirror)
+		mirrors, err := cl.DescribeTopics(ctx, c.Mirror)
 		if err != nil {
 			return err
 		}
