@@ -34,10 +34,7 @@ type Authority struct {
 }
 
 // New makes one that signs itself, for an hour.
-func New(t *testing.T, name string) *Authority { t.Helper(); return For(t, name) }
-
-// For is New for a command that is not a Go test.
-func For(t T, name string) *Authority {
+func New(t T, name string) *Authority {
 	t.Helper()
 	a := &Authority{t: t, dir: t.TempDir(), key: newKey(t)}
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),

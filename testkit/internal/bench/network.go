@@ -107,7 +107,7 @@ func (r run) addNetworkRows(prefix string, ours ackSamples, kafka []stretchedLoa
 func (r run) startLink() securedLink {
 	distance, err := dc.NewDistance(r.job)
 	r.check("this case needs network namespaces and measures nothing without them (run it as root on Linux, with nsenter and ip)", err)
-	ca := authority.For(r.job, "bench")
+	ca := authority.New(r.job, "bench")
 	issued := ca.Issue(pkix.Name{CommonName: "broker"}, func(c *x509.Certificate) {
 		c.IPAddresses = []net.IP{net.ParseIP(distance.Near.Host), net.ParseIP(distance.Far.Host)}
 	})
