@@ -144,7 +144,7 @@ func (f *fetcher) receive(m any, now time.Time) {
 	case streamResponse:
 		f.receiveStream(m, now)
 	case floorMoved:
-		f.sendFloor(m.id)
+		f.floorMoved(m.id, now)
 	case checked:
 		f.receiveCheck(m, now)
 	case answered:
@@ -330,6 +330,7 @@ func (f *fetcher) nap(now time.Time) time.Duration {
 	if s := f.stream; s != nil {
 		sooner(s.schedule.nextTick())
 		sooner(s.renewAt)
+		sooner(s.floorsDue)
 		if _, pace := s.window(f.mirror.config); s.urgent {
 			sooner(s.lastSent.Add(pace))
 		}

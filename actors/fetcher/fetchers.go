@@ -38,14 +38,14 @@ type Options struct {
 // Fetchers runs the fetchers of every mirror of one destination cluster. Its methods never block, except
 // Close.
 type Fetchers struct {
-	options Options
-	share   share
-	sender  [16]byte // of this process: tells its reports from those of an earlier one
-	count   counters
-	health  health
-	inBand  atomic.Pointer[[]*fetcher] // those whose streams have to carry floors; replaced under mu
-	ctx     context.Context
-	stop    context.CancelFunc
+	options  Options
+	share    share
+	sender   [16]byte // of this process: tells its reports from those of an earlier one
+	count    counters
+	health   health
+	carriers atomic.Pointer[[]*fetcher] // those whose streams have to carry floors; replaced under mu
+	ctx      context.Context
+	stop     context.CancelFunc
 
 	syncActiveUntil atomic.Int64 // mono ns until which backlogs yield to sync records
 	reportsLostAt   atomic.Int64 // mono ns
@@ -68,7 +68,7 @@ func New(o Options) *Fetchers {
 	ctx, stop := context.WithCancel(context.Background())
 	f := &Fetchers{options: o, share: shareOf(o.Node), ctx: ctx, stop: stop, mirrors: map[core.MirrorName]*mirrorRun{},
 		connect: connectPace, throttles: map[core.ReplicaID]*throttle.Bucket{}, addresses: newAddressBook(), sender: o.Env.RandomID()}
-	f.inBand.Store(new([]*fetcher))
+	f.carriers.Store(new([]*fetcher))
 	return f
 }
 

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"lockstep/actors/core"
-	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -25,7 +23,9 @@ type stream struct {
 	baseRTT     recentMin // outlasts the queues that a backlog causes
 	renewAt     time.Time // when the SASL session must be renewed; zero: never
 	renewing    bool
-	inBand      bool // NATS is down, so only requests carry floors
+
+	inBand        bool // NATS is down, so only requests carry floors
+	carriesFloors bool // the fetcher gets floorMoved messages
 
 	subscriptions int64 // made so far
 	schedule      refreshSchedule
@@ -35,7 +35,8 @@ type stream struct {
 	// Changes that the source has not been sent yet.
 	updates   []*subscription
 	forgotten []core.PartitionID
-	urgent    bool // they justify a request beyond the window
+	urgent    bool      // they justify a request beyond the window
+	floorsDue time.Time // when they become urgent because of a floor; zero: never
 }
 
 const (
@@ -92,13 +93,13 @@ func (s *stream) window(c Config) (size int, pace time.Duration) {
 // feedStream refills the window, and exceeds it for changes that cannot wait.
 func (f *fetcher) feedStream(now time.Time) {
 	s := f.stream
-	f.watchLink()
+	f.watchLink(now)
 	f.subscribeReady(now)
 	f.refreshDue(now)
 	s.credit.expire(s.baseRTT.value(), now)
 	f.limitBacklog()
 	renew := !s.renewAt.IsZero() && !now.Before(s.renewAt)
-	s.urgent = s.urgent || renew || s.credit.owed()
+	s.urgent = s.urgent || renew || s.credit.owed() || !s.floorsDue.IsZero() && !now.Before(s.floorsDue)
 	window, pace := s.window(f.mirror.config)
 	for !s.renewing && s.inFlight < s.maxInFlight && (s.inFlight < window || s.urgent && now.Sub(s.lastSent) >= pace) {
 		req := f.buildStreamFetch()
@@ -129,7 +130,7 @@ func (f *fetcher) buildStreamFetch() *messages.FetchRequest {
 			f.addUpdate(req, sub)
 		}
 	}
-	s.updates, s.forgotten, s.urgent = nil, nil, false
+	s.updates, s.forgotten, s.urgent, s.floorsDue = nil, nil, false, time.Time{}
 	return req
 }
 
@@ -191,53 +192,4 @@ func (f *fetcher) subscribedFlight(sent int64) *flight {
 		}
 	}
 	return fl
-}
-
-// floorMoved is an inbox message.
-type floorMoved struct{ id core.PartitionID }
-
-// FloorMoved lets a stream whose mirror has no NATS link send a partition's new floor at once.
-func (f *Fetchers) FloorMoved(name core.MirrorName, id core.PartitionID) {
-	for _, reader := range *f.inBand.Load() {
-		if reader.mirror.name == name {
-			reader.inbox.put(floorMoved{id})
-		}
-	}
-}
-
-// watchFloors starts or stops floorMoved messages.
-func (f *fetcher) watchFloors(on bool) {
-	all := f.mirror.all
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	readers := slices.DeleteFunc(slices.Clone(*all.inBand.Load()), func(other *fetcher) bool { return other == f })
-	if on {
-		readers = append(readers, f)
-	}
-	all.inBand.Store(&readers)
-}
-
-// watchLink follows the state of the NATS link. When it goes down, the floors that it may have lost are sent again.
-func (f *fetcher) watchLink() {
-	s := f.stream
-	inBand := !f.mirror.links().Connected(f.mirror.name)
-	if inBand == s.inBand {
-		return
-	}
-	s.inBand = inBand
-	if f.watchFloors(inBand); !inBand {
-		return
-	}
-	if s.subscriptions > 0 {
-		f.mirror.refresh() // another node of the source may offer a link
-	}
-	for id := range shell.Entries(f.env, f.cursors) {
-		f.sendFloor(id)
-	}
-}
-
-func (f *fetcher) sendFloor(id core.PartitionID) {
-	if c := f.cursors[id]; c != nil && c.sub != nil && c.sub.asked.sync {
-		f.stream.update(c.sub, true)
-	}
 }

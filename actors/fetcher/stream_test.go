@@ -93,7 +93,7 @@ func TestStreamReportsOnlyDurableProgress(t *testing.T) {
 	if len(sent) != 3 || r.first.received != 3 || r.first.next != 0 {
 		t.Fatalf("before any sync: %d new requests, received %d, durable %d; want 3, 3, 0", len(sent), r.first.received, r.first.next)
 	}
-	r.f.sendFloor(r.first.ID)
+	r.f.floorMoved(r.first.ID, r.now)
 	if floor := r.f.buildStreamFetch().MirrorReplicaInfo.Floors.Topics[0].Partitions[0].Floor; floor > 0 {
 		t.Errorf("floor %d was reported before any sync", floor)
 	}
