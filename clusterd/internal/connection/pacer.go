@@ -5,10 +5,12 @@ import "time"
 const (
 	// producerWindow is how many requests an idempotent producer may have in flight.
 	producerWindow = 5
-	// gapsPerLatency is above producerWindow, so that pacing never limits the request rate.
-	gapsPerLatency = 7
-	// Below minGap, timers are too coarse and a shared fsync saves more than pacing.
-	minGap, maxGap = 2 * time.Millisecond, 50 * time.Millisecond
+	// gapsPerLatency is above producerWindow, so that pacing never limits the request rate. It is not much above,
+	// because all the time that the gaps leave over can collect in one of them.
+	gapsPerLatency = 5.2
+	maxGap         = 50 * time.Millisecond
+	// Below minLatency, timers are too coarse and a shared fsync saves more than pacing.
+	minLatency = 14 * time.Millisecond
 
 	// These count responses to a full window.
 	minPause, maxPause = 4, 1024
@@ -50,8 +52,11 @@ func (p *pacer) sent(inFlight int, held bool, now time.Time) {
 		p.wide = true
 	case inFlight == producerWindow:
 		p.full++
-		if gap := p.latency / gapsPerLatency; p.full > p.pause && gap >= minGap {
-			p.next = now.Add(min(gap, maxGap))
+		if held {
+			now = p.next // a late timer must not widen the gaps
+		}
+		if p.full > p.pause && p.latency >= minLatency {
+			p.next = now.Add(min(time.Duration(float64(p.latency)/gapsPerLatency), maxGap))
 		}
 	case held || p.delayed && inFlight == 1:
 		if p.full >= p.pause+steadyRun {

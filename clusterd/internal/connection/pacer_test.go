@@ -43,7 +43,7 @@ func pacedProducer(window, burst int) (meanDelay, lastLongestGap time.Duration) 
 
 func TestPacingSpreadsASteadyProducersRequests(t *testing.T) {
 	// Unpaced, five requests leave within 5 ms and none for the next 52.
-	if delay, gap := pacedProducer(producerWindow, 1<<30); gap > 25*time.Millisecond || delay > 100*time.Microsecond {
+	if delay, gap := pacedProducer(producerWindow, 1<<30); gap > 14*time.Millisecond || delay > 100*time.Microsecond {
 		t.Errorf("requests are up to %s apart, and acks were delayed by %s on average", gap, delay)
 	}
 }
