@@ -6,6 +6,7 @@ import (
 
 	shipped "lockstep/actors/broker"
 	"lockstep/actors/core/controller"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
 )
 
@@ -136,7 +137,8 @@ func (o *oracle) recovers(p *process) {
 			}
 			want, _ := img.Partition(id)
 			for _, b := range want.ISR {
-				if r := p.broker(b).replicas[id]; r != nil && (r.view.Epoch < want.LeaderEpoch || r.view.LEO < min(end, leader.view.LEO)) {
+				// An idle replica enters the epoch of a takeover only when it is used.
+				if r := p.broker(b).replicas[id]; r != nil && (r.view.Epoch < want.LeaderEpoch && !orders.InTakeoverEpoch(want) || r.view.LEO < min(end, leader.view.LEO)) {
 					w.found("I65", "4 s after its seams returned, %s/broker-%d has %s up to %d in epoch %d, not %d in epoch %d",
 						p.site.id, b, id, r.view.LEO, r.view.Epoch, end, want.LeaderEpoch)
 				}
