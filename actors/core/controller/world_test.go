@@ -8,6 +8,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/testkit/laws"
 )
 
 // world drives the machine as the shell does, keeps what a journal would keep, and feeds an image
@@ -139,13 +140,7 @@ func (w *world) replay() {
 			}
 			from = w.covered
 		}
-		for _, e := range w.entries[from:] {
-			ev, err := Machine().Decode(e)
-			if err != nil {
-				w.t.Fatal(err)
-			}
-			Machine().Apply(s, ev)
-		}
+		laws.Replay(w.t, Machine(), s, w.entries[from:])
 		if !slices.Equal(s.snapshot(), w.s.snapshot()) {
 			w.t.Fatalf("replay (snapshot %v) differs from what was lived", snapshot)
 		}

@@ -12,6 +12,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/assignor"
 	"lockstep/actors/core/image"
+	"lockstep/testkit/laws"
 )
 
 // world drives a shard as the shell does, with a clock of its own, keeps what a journal would keep, and
@@ -212,13 +213,7 @@ func (w *world) restart() []Effect {
 			}
 			from = w.covered
 		}
-		for _, e := range w.entries[from:] {
-			ev, err := Machine().Decode(e)
-			if err != nil {
-				w.t.Fatal(err)
-			}
-			Machine().Apply(s, ev)
-		}
+		laws.Replay(w.t, Machine(), s, w.entries[from:])
 		if !slices.Equal(s.snapshot(), lived) || s.kept != kept {
 			w.t.Fatalf("replay (snapshot %v) differs from what was lived, with %d bytes after %d", snapshot, s.kept, kept)
 		}
