@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"lockstep/clusterd/process"
-	"lockstep/testkit/testenv"
 )
 
 func (d *datacenter) volume(id int32) string {
@@ -19,7 +18,6 @@ func (d *datacenter) volume(id int32) string {
 }
 
 func TestAcceptLossLowersGroupOffsets(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	inBothModes(t, process.Spec{Cluster: "east"}, func(t *testing.T, east *datacenter) {
 		run := func(args ...string) string {

@@ -14,7 +14,6 @@ import (
 
 	"lockstep/clusterd/process"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 var rounds = flag.Int("stops", 1, "how often TestClientsGoOnWhileBrokersStopAndStart stops each broker")
@@ -74,7 +73,6 @@ func (r *readers) count() (distinct, again int, failed error) {
 // Brokers are stopped and started one after the other while an idempotent producer and a consumer
 // group go on. The producer gives up nothing, the log has each record once, and the group is given every one of them.
 func TestClientsGoOnWhileBrokersStopAndStart(t *testing.T) {
-	testenv.Long(t)
 	dc := start(t, process.Spec{Cluster: "dc1"})
 	dc.createTopic(t, "orders", 6)
 	load := dc.produceUnderLoad(t, "orders")

@@ -22,7 +22,6 @@ import (
 	"lockstep/protocol"
 	"lockstep/protocol/messages"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 var fuzzFor = flag.Duration("fuzz.for", 5*time.Second, "how long TestAHostileNetwork attacks")
@@ -31,7 +30,6 @@ var fuzzFor = flag.Duration("fuzz.for", 5*time.Second, "how long TestAHostileNet
 // their length, requests of every kind with other bytes, batches that lie about what is in them, bombs, peers that send a
 // byte a second, and connections that say nothing. No panic, no lost record, and memory stays where it was.
 func TestAHostileNetwork(t *testing.T) {
-	testenv.Long(t)
 	const memoryMiB = 1500 // of a process whose bounds are 512 MiB of produces and 128 MiB of questions
 	dc := start(t, process.Spec{Cluster: "dc1"})
 	dc.createTopic(t, "orders", 3)

@@ -16,11 +16,9 @@ import (
 	"lockstep/testkit/authority"
 	"lockstep/testkit/binaries"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 func TestCertificatesAreWatchedAndRenewedWithoutARestart(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	site.Products(t)
 	ca, ports := authority.New(t, "first-ca"), site.Ports(t, 4)

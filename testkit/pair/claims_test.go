@@ -13,7 +13,6 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 // awaitOutput repeats a clusterctl command until it prints every wanted text.
@@ -54,7 +53,6 @@ func (d *datacenter) wantNoClaim(t *testing.T, mirror string) {
 }
 
 func TestRestoredDestinationClaimsNothingUntilItHasCaughtUp(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
 	east.writeOrders(t, -1, "in the backup")
@@ -89,7 +87,6 @@ func TestRestoredDestinationClaimsNothingUntilItHasCaughtUp(t *testing.T) {
 
 // The disks go back to a backup and etcd does not, so the mirror's journal is newer than its records.
 func TestMultiNodeDestinationWithOldDisksClaimsNothingWithoutTheSource(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	east, west := start(t, singleBroker("east")), startNodes(t, process.Spec{Cluster: "west"}, site.NodeOptions{})
 	east.createTopic(t, "orders", 1)
@@ -119,7 +116,6 @@ func TestMultiNodeDestinationWithOldDisksClaimsNothingWithoutTheSource(t *testin
 }
 
 func TestThirdSiteClaimsNothingAfterASwitchover(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	north := startNodes(t, process.Spec{Cluster: "north"}, site.NodeOptions{})
 	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)

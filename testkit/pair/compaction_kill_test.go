@@ -11,13 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/clusterd/process"
-	"lockstep/testkit/testenv"
 )
 
 // A process that is killed again and again while it compacts what is being written loses no newest value that it acknowledged,
 // and its journal is whole.
 func TestKillsWhileCompactingLoseNoNewestValue(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	args := []string{"--set", "log.cleaner.backoff.ms=10", "--set", "segment.bytes=14", "--set", "min.cleanable.dirty.ratio=0"}
 	d := start(t, process.Spec{Cluster: "dc1", Brokers: 3, Args: args})

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/clusterd/process"
-	"lockstep/testkit/testenv"
 )
 
 // put writes batches of one "key=value" record each, with acks=all; "key" alone is a tombstone. It returns the offset of the last.
@@ -70,7 +69,6 @@ func offsets(table string) string {
 // M20, F52: both sides compact, each its own log. A mirror that gates, one that begins when much is gone, and one that was away:
 // each has what its source has, and a source that comes back is no other source.
 func TestCompactedTopicsAreMirrored(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source := start(t, process.Spec{Cluster: "dc1", Brokers: 2, Args: eagerCompaction})
 	destination := start(t, process.Spec{Cluster: "dc2", Brokers: 2, Args: eagerCompaction})

@@ -12,7 +12,6 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/perr"
-	"lockstep/testkit/testenv"
 )
 
 // deleteRecords gives up what lies below an offset of partition 0.
@@ -57,7 +56,6 @@ func (d *datacenter) produceBatches(t *testing.T, topic string, n int) {
 // F52: what is deleted at the source goes at its mirrors, those that gate and those that come later; it is theirs to delete
 // once the writes have moved. A mirror that had not read it begins anew, and says so.
 func TestDeletedRecordsAreDeletedAtMirrors(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source := start(t, process.Spec{Cluster: "dc1"})
 	near := start(t, process.Spec{Cluster: "dc2"})

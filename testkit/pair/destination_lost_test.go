@@ -8,7 +8,6 @@ import (
 
 	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
-	"lockstep/testkit/testenv"
 )
 
 // A dead destination stops acks=all and nothing else: the producer is told who is missing, the operator
@@ -63,7 +62,6 @@ func TestProducersAreToldWhoIsMissingAndAReleaseLetsThemGoOn(t *testing.T) {
 
 // A restart of the destination is no demotion: acks stall and go on under the same registration.
 func TestADestinationThatRestartsKeepsItsRegistration(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source := start(t, process.Spec{Cluster: "dc1"})
 	destination := start(t, process.Spec{Cluster: "dc2"})

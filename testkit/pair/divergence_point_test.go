@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"lockstep/clusterd/process"
-	"lockstep/testkit/testenv"
 )
 
 var eagerCompaction = []string{"--set", "log.cleaner.backoff.ms=100", "--set", "segment.bytes=14", "--set", "min.cleanable.dirty.ratio=0"}
@@ -50,7 +49,6 @@ func (d *datacenter) loseInUncleanElection(t *testing.T, write func()) {
 }
 
 func TestUncleanElectionOnACompactedTopicQuarantinesOnlyTheTail(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	east, west := uncleanPair(t, "compact")
 	east.put(t, "orders", "a=1", "b=1", "c=1")

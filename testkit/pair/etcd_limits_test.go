@@ -18,7 +18,6 @@ import (
 	"lockstep/journal"
 	"lockstep/testkit/binaries"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 // onEachEtcd runs a test on the oldest and the newest supported version.
@@ -57,7 +56,6 @@ func awaitPrinted(t *testing.T, pattern string, args ...string) {
 }
 
 func TestLargeCommitsDoNotFillEtcd(t *testing.T) {
-	testenv.Long(t)
 	o := binaries.EtcdOptions{Members: 1, Flags: []string{"--quota-backend-bytes=33554432", "--auto-compaction-retention=2s", "--bcrypt-cost=4"}}
 	onEachEtcd(t, o, func(t *testing.T, etcd *binaries.EtcdCluster, oldest bool) {
 		addEtcdUser(t, etcd)
@@ -89,7 +87,6 @@ func TestLargeCommitsDoNotFillEtcd(t *testing.T) {
 }
 
 func TestFullEtcdHasAWayOut(t *testing.T) {
-	testenv.Long(t)
 	onEachEtcd(t, binaries.EtcdOptions{Members: 1, Flags: []string{"--quota-backend-bytes=2097152"}}, func(t *testing.T, etcd *binaries.EtcdCluster, _ bool) {
 		d := site.StartNodes(t, process.Spec{Cluster: "east", Brokers: 2}, site.NodeOptions{Etcd: etcd.Endpoints()})
 		controller := d.Controller(t)
@@ -141,7 +138,6 @@ func freeEtcd(t *testing.T, etcd *binaries.EtcdCluster) {
 }
 
 func TestNodeIsFencedOnlyAfterItDistrustsARevokedLease(t *testing.T) {
-	testenv.Long(t)
 	onEachEtcd(t, binaries.EtcdOptions{}, func(t *testing.T, etcd *binaries.EtcdCluster, _ bool) {
 		d := site.StartNodes(t, process.Spec{Cluster: "east"}, site.NodeOptions{Etcd: etcd.Endpoints(), Proxied: true})
 		d.CreateTopic(t, "orders", 3)

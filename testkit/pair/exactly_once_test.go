@@ -17,7 +17,6 @@ import (
 
 	"lockstep/clusterd/process"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 	link "lockstep/testkit/wire"
 )
 
@@ -80,7 +79,6 @@ func (d *datacenter) wantCommitted(t *testing.T, topic string, want []string) {
 // A two-phase sink such as Flink's keeps the id, producer id and epoch in its checkpoint, and commits from there.
 // It cannot know whether its first attempt succeeded.
 func TestTwoPhaseCommitFinishesAfterMove(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	protocols := map[string]*kversion.Versions{"old": kversion.V3_3_0(), "new": kversion.Stable()}
 	for _, state := range []string{"prepared", "committed"} {
@@ -197,7 +195,6 @@ func (c copier) commit(ctx context.Context) error {
 }
 
 func TestCopierIsExactWhenOneMarkerIsNotMirrored(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	large := strings.Repeat("m", 2000)
 	for name, c := range map[string]struct {

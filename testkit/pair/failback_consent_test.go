@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"lockstep/protocol/admin"
-	"lockstep/testkit/testenv"
 )
 
 // failBack runs --failback for mirror dr, checks its exit code, and returns its output unwrapped.
@@ -68,7 +67,6 @@ func TestResumedFailbackAsksAboutRecordsThatOnlyTheOldSourceRemoved(t *testing.T
 }
 
 func TestResumedFailbackAsksBeforeCuttingTheDestination(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	inBothModes(t, singleBroker("west"), func(t *testing.T, west *datacenter) {
 		east := start(t, singleBroker("east"))

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/clusterd/process"
-	"lockstep/testkit/testenv"
 )
 
 // wantBeforeTheMove checks that a failback printed the texts before it began to move the writes.
@@ -72,7 +71,6 @@ func (d *datacenter) joinAndHang(t *testing.T, group, topic string, offset int64
 }
 
 func TestRewindSurvivesAFailbackPastADeadMember(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	inBothModes(t, singleBroker("east"), func(t *testing.T, east *datacenter) {
 		west := start(t, singleBroker("west"))
@@ -97,7 +95,6 @@ func TestRewindSurvivesAFailbackPastADeadMember(t *testing.T) {
 }
 
 func TestTopicDeletedAtTheDestinationIsUsableAfterAFailback(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	inBothModes(t, singleBroker("east"), func(t *testing.T, east *datacenter) {
 		west := start(t, singleBroker("west"))

@@ -15,7 +15,6 @@ import (
 	"lockstep/journal/quarantine"
 	"lockstep/protocol/perr"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 func singleBroker(cluster string) process.Spec { return process.Spec{Cluster: cluster, Brokers: 1} }
@@ -105,7 +104,6 @@ func TestFailbackQuarantinesDivergentTail(t *testing.T) {
 }
 
 func TestFailbackRestoresPatternsTopicsAndGroups(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	east, west := start(t, singleBroker("east")), start(t, singleBroker("west"))
 	east.createTopic(t, "orders", 1)
@@ -178,7 +176,6 @@ func TestFailbackWithoutTheOldMirrorComparesBatches(t *testing.T) {
 }
 
 func TestThirdSiteFollowsTheWinner(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
 	north := start(t, singleBroker("north"))

@@ -7,7 +7,6 @@ import (
 
 	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
-	"lockstep/testkit/testenv"
 )
 
 // F18, I46: the source stands still, the destination takes over, the source goes on. From then on it acknowledges
@@ -98,7 +97,6 @@ func TestAFailoverFromALivingSourceWarns(t *testing.T) {
 // The tool as an operator meets it: a switchover needs the source and says which verb does not; a preview changes nothing;
 // a failover that is waited for ends writable.
 func TestTheToolNamesTheOtherVerb(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source, destination := mirroredPair(t, process.Spec{Cluster: "dc1", Brokers: 1}, process.Spec{Cluster: "dc2", Brokers: 1}, 1)
 	destination.runMirrors(t, 0, "--mirror dr --failover --preview", "ARMED", "--switchover loses nothing")

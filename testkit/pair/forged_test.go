@@ -13,7 +13,6 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
-	"lockstep/testkit/testenv"
 )
 
 // tapped is every message of the bus that carried floors, as it was seen by a third party.
@@ -42,7 +41,6 @@ func (s *tapped) floors() (list []*nats.Msg) {
 // frozen nothing of that acknowledges a record: not floors of another cluster, mirror, source epoch, registration,
 // incarnation or topic, nor ones from the future, nor ones above the log.
 func TestForgedAndRepeatedFloorsAcknowledgeNothing(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source := start(t, process.Spec{Cluster: "dc1", Brokers: 1})
 	destination := start(t, process.Spec{Cluster: "dc2", Brokers: 1})

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/clusterd/process"
-	"lockstep/testkit/testenv"
 )
 
 // killUnderLoad kills a site while several producers write to it, and returns the values that it acknowledged.
@@ -56,7 +55,6 @@ func (d *datacenter) awaitSaved(t *testing.T, topic string, values ...string) {
 }
 
 func TestDivergedCopyShowsEveryAcknowledgedRecord(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	inBothModes(t, process.Spec{Cluster: "west"}, func(t *testing.T, west *datacenter) {
 		east := start(t, singleBroker("east"))

@@ -15,7 +15,6 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/testkit/authority"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 var withAuthorizer = []string{"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS"}
@@ -68,7 +67,6 @@ func scramListener(t *testing.T, protocol string) (args []string, address string
 }
 
 func TestACLsAndQuotasSyncOverSASLSSL(t *testing.T) {
-	testenv.Long(t)
 	eachSyncMethod(t, func(t *testing.T, sourceArgs []string) {
 		ca := authority.New(t, "ours")
 		broker := ca.Issue(pkix.Name{CommonName: "broker"}, nil)

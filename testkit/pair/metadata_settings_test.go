@@ -81,7 +81,6 @@ func wantText(t *testing.T, output string, texts ...string) {
 }
 
 func TestEffectiveSettingsFollowTheSource(t *testing.T) {
-	testenv.Long(t)
 	eachSyncMethod(t, func(t *testing.T, sourceArgs []string) {
 		const year = "31536000000"
 		source := start(t, process.Spec{Cluster: "dc1", Args: slices.Concat(sourceArgs, []string{"--set", "log.retention.hours=8760"})})

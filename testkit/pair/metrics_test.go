@@ -13,7 +13,6 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 // health is what GET /health/mirrors says.
@@ -34,7 +33,6 @@ func (d *datacenter) mirrorsHealth(t *testing.T) (code int, h health) {
 
 // What an operator sees of a healthy pair, of one that lost its source, and of a release.
 func TestWhatAnOperatorSees(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source := start(t, process.Spec{Cluster: "dc1", Brokers: 1})
 	destination := start(t, process.Spec{Cluster: "dc2", Brokers: 1})

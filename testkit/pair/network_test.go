@@ -18,7 +18,6 @@ import (
 	"lockstep/protocol/perr"
 	"lockstep/testkit/authority"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 	link "lockstep/testkit/wire"
 )
 
@@ -126,7 +125,6 @@ func TestDoctorFindsAnAdvertisedAddressOfAnotherCluster(t *testing.T) {
 }
 
 func TestDoctorAtTheSourceNamesTheMirrorThatHoldsAcks(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source, destination := mirroredPair(t, process.Spec{Cluster: "dc1", Brokers: 1}, process.Spec{Cluster: "dc2", Brokers: 1}, 1)
 	destination.Kill()

@@ -9,11 +9,9 @@ import (
 
 	"lockstep/clusterd/process"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 func TestAnyNodeServesAuditsAndTheConsole(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	east := site.StartNodes(t, process.Spec{Cluster: "east"}, site.NodeOptions{})
 	west := site.Start(t, process.Spec{Cluster: "west"})

@@ -12,7 +12,6 @@ import (
 
 	"lockstep/clusterd/process"
 	dc "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 	proxy "lockstep/testkit/wire"
 )
 
@@ -53,7 +52,6 @@ func healWires(t *testing.T, wires ...*proxy.Wire) {
 }
 
 func TestTwoNodesSufficeAfterSIGTERMOfAll(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	d := startWithShortLease(t, dc.NodeOptions{})
 	d.CreateTopic(t, "orders", 6)
@@ -80,7 +78,6 @@ func TestTwoNodesSufficeAfterSIGTERMOfAll(t *testing.T) {
 }
 
 func TestFencedNodeIsUnreadyUnlessOnlyEtcdIsDown(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	d := startWithShortLease(t, dc.NodeOptions{Proxied: true})
 	d.CreateTopic(t, "orders", 6)
@@ -136,7 +133,6 @@ func TestLeadershipWaitsForAPeerWithAStaleAddress(t *testing.T) {
 }
 
 func TestSiteEndsBalancedAfterAnAbsenceAndAnUndoneDrain(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	// The drain below must begin within the lease of the killed node.
 	d := dc.StartNodes(t, process.Spec{Cluster: "east", Args: []string{"--node-lease", "8s"}}, dc.NodeOptions{})

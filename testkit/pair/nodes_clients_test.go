@@ -21,7 +21,6 @@ import (
 	"lockstep/testkit/authority"
 	"lockstep/testkit/binaries"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 // nodeSite is three nodes with a secured etcd, peer TLS, racks, an authorizer, and a second listener that needs a login.
@@ -31,7 +30,6 @@ type nodeSite struct {
 }
 
 func TestAnyNodeServesAnyClient(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	site.Products(t)
 	ca, logins := authority.New(t, "nodes"), site.Ports(t, 3)

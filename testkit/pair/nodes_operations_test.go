@@ -13,12 +13,10 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/admin"
 	dc "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 // TestNodeOperationsLoseNothing follows docs/runbooks/nodes.md while a producer runs.
 func TestNodeOperationsLoseNothing(t *testing.T) {
-	testenv.Long(t)
 	d := dc.StartNodes(t, process.Spec{Cluster: "east"}, dc.NodeOptions{
 		Args: func(id int32) []string {
 			return []string{"--rack", string('a' + id%3), "--set", "num.partitions=" + string('1'+id/4)}

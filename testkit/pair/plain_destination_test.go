@@ -12,7 +12,6 @@ import (
 	"lockstep/protocol/perr"
 	site "lockstep/testkit/datacenter"
 	"lockstep/testkit/peer"
-	"lockstep/testkit/testenv"
 )
 
 // plainDestination is registered with d and mirrors its topic, with three replicas of which two must be in sync.
@@ -47,7 +46,6 @@ func (d *datacenter) awaitCommitted(t *testing.T, topic, value string) {
 // One life of a destination that speaks only the draft: it gates, is slow, is too small, dies, is released, is
 // told so, and returns.
 func TestADestinationThatSpeaksOnlyTheKIP(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source := start(t, process.Spec{Cluster: "dc1"})
 	source.createTopic(t, "orders", 1)
@@ -114,7 +112,6 @@ func (d *datacenter) explain(t *testing.T, topic string, offset int64) string {
 // Whatever a plain destination says, an acknowledged record is in the log of its leader: that one copy is all its
 // class claims (R14). What it says wrongly may only hold acknowledgements back.
 func TestADestinationThatMisbehavesLosesNothingThatWasAcknowledged(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source := start(t, process.Spec{Cluster: "dc1"})
 	source.createTopic(t, "orders", 1)

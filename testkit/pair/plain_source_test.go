@@ -12,7 +12,6 @@ import (
 	"lockstep/protocol/admin"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/peer"
-	"lockstep/testkit/testenv"
 )
 
 // plainSource is a cluster that speaks only the draft, and a mirror of it on d.
@@ -64,7 +63,6 @@ func asReported(now described) bool {
 // One life under a source that speaks only the draft: SYNC by its word, gating, release, recovery, a new leader,
 // and the source's end.
 func TestASourceThatSpeaksOnlyTheKIP(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	destination := start(t, process.Spec{Cluster: "dc2"})
 	source := destination.plainSource(t, 20)
@@ -131,7 +129,6 @@ func TestASourceThatSpeaksOnlyTheKIP(t *testing.T) {
 // source acknowledges without us for a while (F01, F11). T stands still until we have caught up with that: what
 // was acknowledged before T is here, whenever the source ends.
 func TestWhatAPlainSourceAcknowledgedBeforeTIsHere(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	destination := start(t, process.Spec{Cluster: "dc2"})
 	source := destination.plainSource(t, 20)

@@ -7,13 +7,11 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/perr"
-	"lockstep/testkit/testenv"
 )
 
 // The tool asks the source before it asks for SYNC: a source that can gate is taken, one that cannot is refused and
 // nothing is set, one that cannot be reached is a warning, and what is wrong with it then shows at the destination.
 func TestTheToolProbesTheSource(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source := start(t, process.Spec{Cluster: "dc1", Args: []string{"--set", "mirror.sync.version=0"}})
 	destination := start(t, process.Spec{Cluster: "dc2"})

@@ -6,7 +6,6 @@ import (
 
 	"lockstep/clusterd/process"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 var eagerCleanup = strings.Fields("--set log.retention.check.interval.ms=100 --set log.cleaner.backoff.ms=100 --set segment.bytes=14 --set min.cleanable.dirty.ratio=0")
@@ -26,7 +25,6 @@ func inBothModes(t *testing.T, s process.Spec, test func(*testing.T, *datacenter
 }
 
 func TestFailbackCopiesAgainWhatTheOldSourceRemoved(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	inBothModes(t, process.Spec{Cluster: "east", Args: eagerCleanup}, func(t *testing.T, east *datacenter) {
 		west := start(t, process.Spec{Cluster: "west", Brokers: 1, Args: eagerCleanup})

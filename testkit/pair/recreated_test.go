@@ -15,7 +15,6 @@ import (
 	"lockstep/protocol/admin"
 	"lockstep/protocol/perr"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 // oldCopyOf waits until the value is in the copy of a topic, and returns the name that the copy would be moved to.
@@ -54,7 +53,6 @@ func (d *datacenter) awaitReplaced(t *testing.T, topic, oldCopy string) {
 }
 
 func TestRecreatedTopicIsGatedFromItsFirstRecord(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	byName := func(t *testing.T, d *datacenter) {
 		if results, err := d.admin.AddTopics(t.Context(), "dr", map[string]int8{"orders": admin.Sync}); err != nil || results[0].Err != nil {

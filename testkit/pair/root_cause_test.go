@@ -15,11 +15,9 @@ import (
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 func TestSiteWithOneNodeNamesTheOthers(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	west, east := startNodes(t, process.Spec{Cluster: "west"}, site.NodeOptions{}), start(t, singleBroker("east"))
 	east.createTopic(t, "orders", 3)
@@ -47,7 +45,6 @@ func TestSiteWithOneNodeNamesTheOthers(t *testing.T) {
 }
 
 func TestFailoverBelowMinISRNamesTheStoppedBrokers(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	east, west := mirroredPair(t, singleBroker("east"), process.Spec{Cluster: "west"}, 1)
 	west.stopBroker(t, 2)
@@ -57,7 +54,6 @@ func TestFailoverBelowMinISRNamesTheStoppedBrokers(t *testing.T) {
 }
 
 func TestSourceWithOneNodeOffersNoRelease(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	east := startNodes(t, process.Spec{Cluster: "east", Args: []string{"--set", "lockstep.claim.lease.ms=2000"}}, site.NodeOptions{})
 	west := start(t, singleBroker("west"))

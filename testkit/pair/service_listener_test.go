@@ -16,7 +16,6 @@ import (
 
 	"lockstep/clusterd/process"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 )
 
 // withServiceListener are the flags of a site whose listener APPS starts at a port and follows mirror dr.
@@ -153,7 +152,6 @@ func TestSwitchoverClosesTheConnectionsOfTheServiceListener(t *testing.T) {
 }
 
 func TestIsolatedNodesCloseTheServiceListener(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	nodes := site.StartNodes(t, process.Spec{Cluster: "east"}, site.NodeOptions{Args: func(int32) []string { return withServiceListener(site.Ports(t, 1)) }})
 	east, west := &datacenter{nodes, nodes.Admin}, startServing(t, "west", 1)

@@ -65,7 +65,6 @@ func (d *datacenter) awaitAllWell(t *testing.T, deletedCopies int) {
 }
 
 func TestShortLivedTopicsRaiseNoAlarm(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	limits := []string{"--set", "lockstep.max.topics=301", "--set", "lockstep.max.partitions=301"}
 	source, destination := start(t, process.Spec{Cluster: "dc1", Brokers: 1}), start(t, process.Spec{Cluster: "dc2", Brokers: 1, Args: limits})

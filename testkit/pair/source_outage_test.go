@@ -10,7 +10,6 @@ import (
 
 	"lockstep/clusterd/process"
 	site "lockstep/testkit/datacenter"
-	"lockstep/testkit/testenv"
 	link "lockstep/testkit/wire"
 )
 
@@ -48,7 +47,6 @@ func TestDestinationServesItsCopyAfterRestartWithoutSource(t *testing.T) {
 }
 
 func TestSilentLinkStallsAsyncMirrorUntilItHeals(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	east, road := site.StartBehind(t, process.Spec{Cluster: "east", Brokers: 1}, site.Filters{})
 	west := start(t, process.Spec{Cluster: "west", Brokers: 1})

@@ -7,13 +7,11 @@ import (
 
 	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
-	"lockstep/testkit/testenv"
 )
 
 // R2, F41: a source that comes back knows what it promised before it acknowledges anything. The
 // destination is paused, so every acknowledgement of the new process would be one without it.
 func TestASourceThatRestartsAcksNothingUngated(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	for name, end := range map[string]func(*datacenter){
 		"kill -9":    func(d *datacenter) { d.Kill() },

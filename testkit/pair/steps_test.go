@@ -17,7 +17,6 @@ import (
 	"lockstep/journal/audit"
 	"lockstep/journal/quorum"
 	"lockstep/protocol/perr"
-	"lockstep/testkit/testenv"
 )
 
 // standings is where a destination's own journal says that each topic of mirror dr stands: the phase, or the step of
@@ -158,7 +157,6 @@ func killAtSteps(t *testing.T, source, destination *datacenter, victim func() *d
 // I47, C9: a switchover with the destination, then the source, killed at steps of STOPPING. Every topic ends with one
 // writer, and each acknowledged record is there once.
 func TestASwitchoverSurvivesKillsAtItsSteps(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	for _, who := range []string{"destination", "source"} {
 		t.Run(who, func(t *testing.T) {
@@ -225,7 +223,6 @@ func (g group) oneWriter(t *testing.T, source, destination *datacenter, topic st
 
 // C9: a failover with the destination killed at steps of it; the source comes back afterwards and is told.
 func TestAFailoverSurvivesKillsAtItsSteps(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source := start(t, process.Spec{Cluster: "dc1"})
 	destination := start(t, process.Spec{Cluster: "dc2"})

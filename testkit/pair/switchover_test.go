@@ -9,7 +9,6 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/perr"
-	"lockstep/testkit/testenv"
 )
 
 // sendOn lets a source send clients on to where their topic has moved.
@@ -99,7 +98,6 @@ func TestASourceThatHandedOverKeepsToIt(t *testing.T) {
 
 // C8: a destination that does not follow ends the switchover at the source's time-out, with the topic as it was.
 func TestASwitchoverThatCannotEndIsGivenUpAtTheSource(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source := start(t, process.Spec{Cluster: "dc1", Args: []string{"--set", "lockstep.switchover.timeout.ms=8000"}})
 	destination := start(t, process.Spec{Cluster: "dc2"})
@@ -143,7 +141,6 @@ func TestASwitchoverThatCannotEndIsGivenUpAtTheSource(t *testing.T) {
 
 // The commit point and every step after it survive the loss of either process.
 func TestASwitchoverGoesOnOverRestarts(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	for name, crash := range map[string]func(t *testing.T, source, destination *datacenter){
 		"destination after the commit": func(t *testing.T, source, destination *datacenter) {

@@ -8,13 +8,11 @@ import (
 
 	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
-	"lockstep/testkit/testenv"
 )
 
 // F51: a throttle holds back records and nothing else. While a mirror is behind for it, over the Kafka port alone, its
 // claim is confirmed all the time, its floors are heard, and producers wait for what is held back and no longer.
 func TestAThrottledMirrorIsLateAndKeepsItsClaim(t *testing.T) {
-	testenv.Long(t)
 	for _, level := range []struct {
 		name   string
 		args   []string

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"lockstep/protocol/perr"
-	"lockstep/testkit/testenv"
 )
 
 // twoDestinations starts a source whose topic orders has a record that the SYNC mirrors near and far both hold.
@@ -22,7 +21,6 @@ func twoDestinations(t *testing.T) (source, near, far *datacenter) {
 
 // Each registered destination has its own vote, and releasing one takes only that one's away.
 func TestTwoDestinationsGateAndReleasingOneLeavesTheOther(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source, near, far := twoDestinations(t)
 
