@@ -31,7 +31,7 @@ func started(t *testing.T, cluster string, topics ...string) site {
 }
 
 func (s site) ctx() context.Context {
-	ctx, cancel := context.WithTimeout(s.T.Context(), dc.Patience)
+	ctx, cancel := context.WithTimeout(s.Context(), dc.Patience)
 	s.Cleanup(cancel)
 	return ctx
 }
