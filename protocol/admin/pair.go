@@ -252,6 +252,13 @@ func (r *pairRun) start(ctx context.Context, standby, active *pairState) (sent b
 	default:
 		return false, nil
 	}
+	// The start has stored the patterns, so the direction is known when the stop makes a copy writable.
+	for _, name := range missing {
+		if holder := standby.copiedBy[name]; err == nil && holder != nil && holder.SourceClusterId == active.cluster {
+			return true, pairRefusal("topic %q is copied by mirror %s, which has no witness: keep producers away from cluster %s, "+
+				"run --stop --wait --mirror %[2]s --topics %[1]s there, and repeat this command", name, holder.MirrorName, standby.cluster)
+		}
+	}
 	// A pattern or the automatic rejoin may have been quicker.
 	if err := errors.Join(err, topicErrors(results, perr.MirrorTopicNotStopped)); err != nil {
 		return true, fmt.Errorf("cluster %s responded: %w", standby.cluster, err)

@@ -18,8 +18,9 @@ type pairState struct {
 	mirror   *messages.DescribeClusterMirrorsResponseMirror // nil if the site lacks it
 	// writable and superseded are the matching topics that are no copies, by whether another site has taken them over.
 	writable, superseded []string
-	topics               []string // all, whatever their role
-	gated                []string // the writable topics that wait for the other site's mirror
+	topics               []string                                                  // all, whatever their role
+	copiedBy             map[string]*messages.DescribeClusterMirrorsResponseMirror // by topic
+	gated                []string                                                  // the writable topics that wait for the other site's mirror
 }
 
 func pairRefusal(format string, args ...any) error {
@@ -54,7 +55,8 @@ func (p Pair) observeSite(ctx context.Context, site PairSite) (*pairState, error
 	if err != nil {
 		return nil, err
 	}
-	s := &pairState{PairSite: site, cluster: cluster, failover: automaticFailoverOf(res), topics: sorted(ids)}
+	s := &pairState{PairSite: site, cluster: cluster, failover: automaticFailoverOf(res), topics: sorted(ids),
+		copiedBy: map[string]*messages.DescribeClusterMirrorsResponseMirror{}}
 	errs := []error{refusal(res.ErrorCode, res.ErrorMessage)}
 	dropOldCopies(ids, res.Mirrors)
 	included, excluded := matcher(p.Topics), matcher(p.Exclude)
@@ -65,6 +67,7 @@ func (p Pair) observeSite(ctx context.Context, site PairSite) (*pairState, error
 		}
 		for _, t := range m.Topics {
 			if mirroring(&t) {
+				s.copiedBy[t.TopicName] = &m
 				delete(ids, t.TopicName)
 			}
 		}

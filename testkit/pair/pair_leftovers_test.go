@@ -41,7 +41,7 @@ func TestPairSaysHowToFreeATopicOfAnotherMirror(t *testing.T) {
 	west.CreateMirror(t, "old", east.Datacenter)
 	west.runMirrors(t, 0, "--start --mirror old --topics orders --sync --wait")
 	const remedy = "--stop --wait --mirror old --topics orders"
-	wantText(t, west.pairWith(t, east, 1, "--mirror-config", shortTimeout(t)), "cluster west responded", "run "+remedy+" there first")
+	wantText(t, west.pairWith(t, east, 1, "--mirror-config", shortTimeout(t)), "cluster west, run "+remedy+" there")
 	west.runMirrors(t, 0, remedy)
 	wantText(t, west.pairWith(t, east, 0), "east takes the writes")
 	west.sameLogAs(t, east, "orders", 1)

@@ -28,7 +28,7 @@ var (
 	includeFirst  = regexp.MustCompile(`run (--alter .*) there, then --failback`)
 	growFirst     = regexp.MustCompile(`add partitions at the source, cluster (\S+), first`)
 	runThereFirst = regexp.MustCompile(`cluster (\S+) (?:has taken it over .*:|responded: .* to give that copy up,) run (.*) there first`)
-	freeFirst     = regexp.MustCompile(`cluster (\S+) responded: TOPIC_ALREADY_IN_CLUSTER_MIRROR: .* run (.*) there first`)
+	freeFirst     = regexp.MustCompile(`keep producers away from cluster (\S+), run (.*) there, and repeat`)
 )
 
 // recoverProtection ends all faults, and follows the product's advice until every site shows PROTECTED.

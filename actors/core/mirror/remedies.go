@@ -52,5 +52,5 @@ func inAnotherMirror(name string, local LocalTopic) string {
 	if local.Deleted {
 		return fmt.Sprintf("topic %q was deleted at the source of mirror %s, which keeps a copy: to give that copy up, run --prune --mirror %[2]s --topics %[1]s there first", name, local.Mirror)
 	}
-	return fmt.Sprintf("topic %q belongs to mirror %s: to move it, keep producers away from it and run --stop --wait --mirror %[2]s --topics %[1]s there first", name, local.Mirror)
+	return fmt.Sprintf("topic %q belongs to mirror %q: stop it there first", name, local.Mirror)
 }
