@@ -62,6 +62,7 @@ func TestNodesOnOneServerHandleEachMessageOnce(t *testing.T) {
 }
 
 func TestLinkToACutOffNodeGoesDown(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	n := openSourceNode(t, 1, Options{Listen: "127.0.0.1:0"})
 	dst := n.openWith(Options{Cluster: "dst", Listen: "127.0.0.1:0"})

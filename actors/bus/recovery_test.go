@@ -63,6 +63,7 @@ type authFunc func(server.ClientAuthentication) bool
 func (f authFunc) Check(c server.ClientAuthentication) bool { return f(c) }
 
 func TestLinkRecoversFromErrorsThatStopTheClient(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	var logins atomic.Int32
 	var mayLogIn atomic.Bool

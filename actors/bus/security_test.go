@@ -132,6 +132,7 @@ func TestAFloorCountsOnlyForTheMirrorThatSignedIt(t *testing.T) {
 }
 
 func TestSecuredLinkFollowsRestartsAndRevocation(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	p := newSecuredPair(t, Options{Listen: "127.0.0.1:0"}, nil)
 	p.carries(1)

@@ -23,6 +23,7 @@ import (
 	"lockstep/protocol"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/testenv"
 )
 
 // asking makes the brokers of a house ask who their clients are. alice has the password alice-secret, by every mechanism.
@@ -277,6 +278,7 @@ func TestAPlaintextListenerKnowsNobody(t *testing.T) {
 
 // TestStrangersTakeLittle: what a client claims before it is known costs nothing, and it has only so much time (A09, A11).
 func TestStrangersTakeLittle(t *testing.T) {
+	testenv.Waits(t)
 	h := newHouse(t, 1)
 	h.limits.Login = 200 * time.Millisecond
 	h.traffic = &Traffic{}

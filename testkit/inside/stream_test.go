@@ -5,6 +5,7 @@ import (
 	"time"
 
 	dc "lockstep/testkit/datacenter"
+	"lockstep/testkit/testenv"
 )
 
 func TestFetchResponsesLeaveOutIdlePartitions(t *testing.T) {
@@ -27,6 +28,7 @@ func TestFetchResponsesLeaveOutIdlePartitions(t *testing.T) {
 }
 
 func TestIdlePartitionsRenewTheirClaimInBulk(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	const partitions = 60
 	source, destination := Start(t, "east", 1, nil), Start(t, "west", 1, nil)

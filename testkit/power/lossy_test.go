@@ -7,11 +7,13 @@ import (
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/journal/vfs"
+	"lockstep/testkit/testenv"
 )
 
 // R12, D13: a disk that lost what it had said was synced, or another disk in its place, is LOSSY. Its siblings
 // witnessed what it held, so that its short log neither leads nor counts before it is refilled.
 func TestADiskThatLostSyncedBytesIsLossyUntilItIsRefilled(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	damages := []struct {
 		name string

@@ -24,6 +24,14 @@ func Long(t testing.TB) {
 	}
 }
 
+// Waits skips a test that waits for real timeouts under -short. The race detector's run in CI sets TESTKIT_LONG, and keeps it.
+func Waits(t testing.TB) {
+	t.Helper()
+	if testing.Short() && !inFull() {
+		t.Skip("waits for real timeouts")
+	}
+}
+
 // QuickOr chooses the size of a test, such as its number of seeds: quick for a plain `go test ./...`, and full otherwise.
 func QuickOr[T any](quick, full T) T {
 	if inFull() {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"lockstep/testkit/authority"
+	"lockstep/testkit/testenv"
 )
 
 func withCertificate(t *testing.T, trusted, issuer *authority.Authority, change func(*x509.Certificate)) func(*Config) {
@@ -50,6 +51,7 @@ func TestHandshakeRefusesTheWrongPeer(t *testing.T) {
 }
 
 func TestDialerVerifiesTheListener(t *testing.T) {
+	testenv.Waits(t)
 	ca := authority.New(t, "peers")
 	one, two := startNode(t, 1, withCertificate(t, ca, ca, nil)), startNode(t, 2, withCertificate(t, ca, authority.New(t, "other"), nil))
 	two.SetPeer(1, one.address())

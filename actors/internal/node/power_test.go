@@ -128,6 +128,7 @@ func (d *disks) verify(id core.PartitionID, acked map[core.Offset]string) {
 }
 
 func TestNothingAcknowledgedIsLostWhenAllVolumesLosePower(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	const seed = 20
 	random := rand.New(rand.NewPCG(seed, 1))

@@ -270,6 +270,7 @@ func TestStatusesAndServicesCrossNodes(t *testing.T) {
 }
 
 func TestIsolatedNodeGivesUpItsLease(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	for name, order := range map[string][]core.ReplicaID{"controller": {3, 1, 2}, "other": {1, 2, 3}} {
 		t.Run(name, func(t *testing.T) {
@@ -290,6 +291,7 @@ func TestIsolatedNodeGivesUpItsLease(t *testing.T) {
 }
 
 func TestNodeWithAHungDiskGivesUpItsLease(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	for name, order := range map[string][]core.ReplicaID{"controller": {3, 1, 2}, "other": {1, 2, 3}} {
 		t.Run(name, func(t *testing.T) {

@@ -56,6 +56,7 @@ func (s clientSession) client(opts ...kgo.Opt) *kgo.Client {
 }
 
 func TestClientCommands(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	site := inside.Start(t, "east", 1, map[string]string{"group.initial.rebalance.delay.ms": "0"}).Datacenter
 	clientSession{t, site}.run(0, "groups --json", "[]")
