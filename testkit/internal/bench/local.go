@@ -15,11 +15,15 @@ import (
 type batchSize struct {
 	name    string
 	bytes   int32
-	target  float64 // produce throughput at RF 3, relative to Kafka without fsync
-	backlog int     // records that a catch-up read covers, per second of --sample
+	backlog int // records that a catch-up read covers, per second of --sample
+	// The targets for produce throughput at RF 3, relative to Kafka without fsync.
+	oneProcess, threeNodes float64
 }
 
-var smallBatches, largeBatches = batchSize{"16 KiB", 16 << 10, 3, 6000}, batchSize{"1 MB", 1e6, 1.5, 40_000}
+var (
+	smallBatches = batchSize{name: "16 KiB", bytes: 16 << 10, backlog: 6000, oneProcess: 3, threeNodes: 1.5}
+	largeBatches = batchSize{name: "1 MB", bytes: 1e6, backlog: 40_000, oneProcess: 1.5, threeNodes: 1.1}
+)
 
 // options buffers enough to keep five full batches in flight, and little enough for a slow system to finish its sample on time.
 func (b batchSize) options() []kgo.Opt {
@@ -70,22 +74,23 @@ func (r run) local(replicas ...int32) {
 					result = result.of(s.name)
 				}
 				if result.Peer = i >= ours; !result.Peer && r.peers != nil {
-					result = result.over("Kafka", pick(results[ours]).median())
-					if rf > 1 {
-						result = result.atLeast(targets[i].AtLeast).atMost(targets[i].AtMost)
-					}
+					result = result.over("Kafka", pick(results[ours]).median()).atLeast(targets[i].AtLeast).atMost(targets[i].AtMost)
 				}
 				r.add(result)
 			}
 		}
-		compare(systems, "produce", "produce", "MB/s", [2]row{{AtLeast: batch.target}, {AtLeast: 1}}, func(s localSamples) samples { return s.produce })
+		produceTargets := [2]row{{AtLeast: batch.oneProcess}, {AtLeast: batch.threeNodes}}
+		if rf == 1 {
+			produceTargets = [2]row{{AtLeast: 1}}
+		}
+		compare(systems, "produce", "produce", "MB/s", produceTargets, func(s localSamples) samples { return s.produce })
 		if rf == 1 {
 			continue // only the leader serves reads, so they would repeat the RF 3 rows
 		}
 		defaults := systems[:min(ours+1, len(systems))]
 		compare(defaults, "read", "catch-up read", "MB/s", [2]row{{AtLeast: 1}}, func(s localSamples) samples { return s.read })
 		compare(defaults, "cpu", "CPU to produce", "ms/MB", [2]row{}, func(s localSamples) samples { return s.produceCPU })
-		compare(defaults, "cpu", "CPU to read", "ms/MB", [2]row{}, func(s localSamples) samples { return s.readCPU })
+		compare(defaults, "cpu", "CPU to read", "ms/MB", [2]row{{AtMost: 1}}, func(s localSamples) samples { return s.readCPU })
 		r.interleave(len(systems), func(i int) { results[i].p99 = append(results[i].p99, r.localP99(systems[i], batch)) })
 		compare(systems, "p99", fmt.Sprintf("p99 at %d records/s", localRate), "ms", [2]row{{AtMost: 1}}, func(s localSamples) samples { return s.p99 })
 	}

@@ -103,7 +103,7 @@ func (r run) compareCommits(groups int, sites []*dc.Datacenter, systems []system
 		name := fmt.Sprintf("%d groups, %s: ", groups, s.name)
 		rate := newRow("commits", name+"offset commits", "commits/s", rates[i])
 		if sites[i].Nodes != nil {
-			rate = rate.atLeast(5000)
+			rate = rate.atLeast(8000)
 		}
 		r.add(rate)
 		r.add(newRow("commits", name+"commit p99", "ms", p99[i]))
@@ -153,9 +153,9 @@ func (r run) commitFor(length time.Duration, clients []committer) samples {
 
 // perNode puts the same load on a site of any size and measures what each node does for it.
 func (r run) perNode(nodes int) {
-	const partitions, rate = 12, 10_000
+	const partitions, replicas, rate = 12, 3, 10_000
 	site, s := r.startNodeSystem(nodes)
-	_, err := kadm.NewClient(site.Admin.Kafka).CreateTopic(r.job.Context(), partitions, 3, map[string]*string{"min.insync.replicas": new("3")}, "orders")
+	_, err := kadm.NewClient(site.Admin.Kafka).CreateTopic(r.job.Context(), partitions, replicas, map[string]*string{"min.insync.replicas": new("3")}, "orders")
 	r.check("create a topic", err)
 	// Without a linger, a site that responds sooner would get more and smaller batches.
 	send := r.producer(site, "orders", partitions, kgo.ProducerLinger(20*time.Millisecond))
@@ -163,10 +163,10 @@ func (r run) perNode(nodes int) {
 		r.latencies(send, rate)
 	}
 	defer r.profile(fmt.Sprint("nodes-", nodes), r.allRounds(), site)()
-	var sent, received, written, cpu, busiest, etcd samples
+	var sent, received, written, amplification, cpu, busiest, etcd samples
 	for range r.Rounds {
 		before, start := r.readCounters(s.pids), time.Now()
-		r.latencies(send, rate)
+		records := len(r.latencies(send, rate))
 		seconds, after := time.Since(start).Seconds(), r.readCounters(s.pids)
 		var total usage
 		var most, all time.Duration
@@ -180,6 +180,7 @@ func (r run) perNode(nodes int) {
 		meanRate := func(bytes int64) float64 { return float64(bytes) / 1e6 / seconds / float64(nodes) }
 		percent := func(cpu time.Duration) float64 { return 100 * cpu.Seconds() / seconds }
 		sent, received, written = append(sent, meanRate(total.sent)), append(received, meanRate(total.received)), append(written, meanRate(total.written))
+		amplification = append(amplification, float64(total.written)/float64(records*recordBytes*replicas))
 		cpu, busiest = append(cpu, percent(total.cpu)/float64(nodes)), append(busiest, percent(most))
 		etcd = append(etcd, percent(all-total.cpu)/etcdMembers)
 	}
@@ -187,6 +188,7 @@ func (r run) perNode(nodes int) {
 	r.add(newRow("nodes", name+"network in", "MB/s per node", received))
 	r.add(newRow("nodes", name+"network out", "MB/s per node", sent))
 	r.add(newRow("nodes", name+"disk writes", "MB/s per node", written))
+	r.add(newRow("nodes", name+"disk writes per byte stored", "bytes", amplification).atMost(1.5))
 	r.add(newRow("nodes", name+"CPU per node", "% of a core", cpu))
 	r.add(newRow("nodes", name+"CPU of the busiest node", "% of a core", busiest))
 	r.add(newRow("nodes", name+"CPU per etcd member", "% of a core", etcd))
