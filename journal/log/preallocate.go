@@ -6,10 +6,14 @@ import (
 	"lockstep/journal/vfs"
 )
 
-// The first sync of a block also writes file system metadata. Zeroing a segment in advance saves small groups that
-// delay, but writes every block twice. Large groups need the bandwidth more, so their segments are only preallocated.
+// The first sync of a block also writes file system metadata, which about doubles the time of a small sync. Zeroing a
+// segment in advance avoids that, but writes every block twice. Segments for bulk groups are only preallocated.
 const (
-	bulkGroupBytes = 256 << 10
+	// From this size on, the zeros would outweigh the metadata.
+	bulkGroupBytes = 16 << 10
+	// While syncs limit the throughput, only groups that need the bandwidth more than a short sync count as bulk.
+	busyBulkGroupBytes = 256 << 10
+
 	zeroAheadBytes = 256 << 10
 )
 
@@ -29,7 +33,7 @@ func preallocate(f vfs.File, from, size int64) (zeroed bool, err error) {
 // a preallocated segment, this makes one sync write the metadata for many.
 func (w *writer) zeroAhead(length int) []byte {
 	end := w.off + int64(length)
-	if length >= bulkGroupBytes {
+	if length >= busyBulkGroupBytes || length >= bulkGroupBytes && w.load.light() {
 		w.bulkBytes += int64(length)
 		w.smallGroups = 0
 		return nil

@@ -36,6 +36,7 @@ type writer struct {
 	bulkBytes   int64 // written to the active segment in large groups
 	smallGroups int   // since the last large group
 	zeroedTo    int64 // where zeroAhead stopped in the active segment
+	load        syncLoad
 
 	observeSync atomic.Pointer[func(time.Duration)]
 }

@@ -48,7 +48,7 @@ func TestBulkLoadThenSmallWritesSurviveAPowerLoss(t *testing.T) {
 		for _, phase := range []struct {
 			batches, bytes int
 			preallocates   bool
-		}{{12, 100 << 10, false}, {10, 300 << 10, true}, {30, 70 << 10, false}} {
+		}{{140, 8 << 10, false}, {10, 300 << 10, true}, {250, 8 << 10, false}} {
 			dir.calls = 0
 			for range phase.batches {
 				offset := core.Offset(len(written))
