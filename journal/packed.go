@@ -9,6 +9,12 @@ type PackedReader interface {
 	ReadPacked(s Stream, from core.Offset, max int, buffer func(length int) []byte) ([]StoredBatch, error)
 }
 
+// Prefetcher is implemented by Volumes that can read batches before they are needed.
+type Prefetcher interface {
+	// Prefetch is ReadPacked. Later, without reading, current reports whether the same call would return the same batches.
+	Prefetch(s Stream, from core.Offset, max int, buffer func(length int) []byte) (batches []StoredBatch, current func() bool, err error)
+}
+
 // Concat returns the bytes of the batches as one read-only slice. It copies them into a new buffer unless they already
 // lie back to back.
 func Concat(batches []StoredBatch, buffer func(length int) []byte) []byte {

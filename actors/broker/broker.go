@@ -83,6 +83,11 @@ func (r *Replica) ReadInto(from, below core.Offset, max int, buffer func(length 
 	return r.node().ReadInto(from, below, max, buffer)
 }
 
+// Prefetch does the disk read of a later ReadInto. take is nil, or returns nothing, if ReadInto has to be called after all.
+func (r *Replica) Prefetch(from core.Offset, max int, buffer func(length int) []byte) (take func(below core.Offset) []journal.StoredBatch) {
+	return r.node().Prefetch(from, max, buffer)
+}
+
 func (r *Replica) FindTimestamp(from core.Offset, ts int64) (journal.StoredBatch, bool, error) {
 	return r.node().FindTimestamp(from, ts)
 }

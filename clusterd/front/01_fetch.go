@@ -119,6 +119,7 @@ func (q *fetch) attempt() (kmsg.Response, bool) {
 	if !q.slot.Unthrottled {
 		a.budget = q.from.limitFetch(a.img, a.budget)
 	}
+	a.claimReadAhead()
 	q.takeRoom(&a)
 	limit := a.budget
 	a.compose()
@@ -135,6 +136,7 @@ func (q *fetch) attempt() (kmsg.Response, bool) {
 		q.end()
 		a.resp.SessionId = q.session.Commit()
 		q.hold(a.bytes)
+		a.planReadAhead()
 		q.front.traffic.fetched(a.resp, a.topicID, q.mirror != nil)
 		return a.resp, true
 	}

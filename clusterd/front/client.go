@@ -1,6 +1,7 @@
 package front
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -42,6 +43,7 @@ type clientConn struct {
 	listener    *Listener
 	stream      mirrorStream
 	produces    produceRouter
+	readAhead   atomic.Pointer[readAhead]
 	unthrottled bool // owned by the writer
 }
 

@@ -33,6 +33,7 @@ type house struct {
 	volumes  []*memory.Journal
 	control  *memory.Journal
 	quorum   journal.Journal // takes the place of control; nil: it does not
+	disk     journal.Volume  // takes the place of the first volume, unless it is nil
 	settings map[string]string
 	limits   Limits
 	source   Source
@@ -113,6 +114,9 @@ func (h *house) start() {
 		h.addrs = append(h.addrs, l.Addr().String())
 		options.Volumes = append(options.Volumes, broker.Volume{ID: core.ReplicaID(i + 1), Store: v, Dir: h.t.TempDir(),
 			Host: "127.0.0.1", Port: int32(l.Addr().(*net.TCPAddr).Port)})
+	}
+	if h.disk != nil {
+		options.Volumes[0].Store = h.disk
 	}
 	sync := metasync.New(shell.Env{})
 	if h.source == (stillSource{}) { // the access tests cover every API

@@ -27,6 +27,9 @@ type answer struct {
 	urgent  bool
 	coming  bool // records this reader asked for are acknowledged, and shown in a moment
 	watches []watch
+
+	prefetched map[logRange]prefetch
+	next       []logRange // what the next fetch will read if the consumer goes on
 }
 
 // compose lists every partition that is read, with data as long as the budget lasts (compat-F02); in a session that is
@@ -205,6 +208,9 @@ func (a *answer) read(at place, replica *broker.Replica, view partition.View, un
 	out.Records = journal.Concat(batches[:taken], a.slot.Scratch)
 	if end < below {
 		a.kept += max(room, 0)
+		if taken > 0 {
+			a.next = append(a.next, logRange{replica, end, int(asked.PartitionMaxBytes)})
+		}
 	}
 	if until == partition.PositionLSO {
 		for _, t := range view.Txns.AbortedIn(from, end) {
@@ -224,7 +230,7 @@ const emptyReads = 64
 // answer without records. Where nothing follows it is given all the same, for there is no other way to the end.
 func (a *answer) batches(replica *broker.Replica, from, below core.Offset, room int) (list []journal.StoredBatch, deleted bool, err error) {
 	for n := 0; ; n++ {
-		list, err = replica.ReadInto(from, below, room, a.slot.Scratch)
+		list, err = a.readOrTake(logRange{replica, from, room}, below)
 		if err != nil || len(list) == 0 {
 			return list, false, err
 		}

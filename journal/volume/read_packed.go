@@ -1,6 +1,8 @@
 package volume
 
 import (
+	"slices"
+
 	"lockstep/actors/core"
 	"lockstep/journal"
 	"lockstep/journal/badger"
@@ -9,13 +11,24 @@ import (
 
 // ReadPacked implements journal.PackedReader.
 func (v *Volume) ReadPacked(s journal.Stream, from core.Offset, max int, buffer func(int) []byte) ([]journal.StoredBatch, error) {
-	return v.lookTwice(func() ([]journal.StoredBatch, error) {
-		found, err := v.locate(s, from, max)
+	batches, _, err := v.Prefetch(s, from, max, buffer)
+	return batches, err
+}
+
+// Prefetch implements journal.Prefetcher. A frame never changes, so the batches are current while the index names the same frames.
+func (v *Volume) Prefetch(s journal.Stream, from core.Offset, max int, buffer func(int) []byte) (batches []journal.StoredBatch, current func() bool, err error) {
+	var found []badger.Batch
+	batches, err = v.lookTwice(func() (_ []journal.StoredBatch, err error) {
+		found, err = v.locate(s, from, max)
 		if err != nil || len(found) == 0 {
 			return nil, err
 		}
 		return v.fetchPacked(s, found, buffer)
 	})
+	return batches, func() bool {
+		again, err := v.locate(s, from, max)
+		return err == nil && slices.Equal(again, found)
+	}, err
 }
 
 func (v *Volume) fetchPacked(s journal.Stream, found []badger.Batch, buffer func(int) []byte) ([]journal.StoredBatch, error) {

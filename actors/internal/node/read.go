@@ -58,7 +58,30 @@ func (r *Replica) ReadInto(from, below core.Offset, max int, buffer func(length 
 	if err != nil {
 		return nil, err
 	}
-	return list[:sort.Search(len(list), func(i int) bool { return list[i].Last >= below })], nil
+	return endingBelow(list, below), nil
+}
+
+func endingBelow(list []journal.StoredBatch, below core.Offset) []journal.StoredBatch {
+	return list[:sort.Search(len(list), func(i int) bool { return list[i].Last >= below })]
+}
+
+// Prefetch does the disk read of a later ReadInto, and returns nil if there is none to do or it fails.
+// take may be called once. It returns what ReadInto would return then, or nothing if that has to read again.
+func (r *Replica) Prefetch(from core.Offset, max int, buffer func(length int) []byte) (take func(below core.Offset) []journal.StoredBatch) {
+	store, ok := r.store.(journal.Prefetcher)
+	if !ok || r.tail.reaches(from) {
+		return nil
+	}
+	list, current, err := store.Prefetch(r.stream, from, max, buffer)
+	if err != nil {
+		return nil // the later read meets the error again and reports it
+	}
+	return func(below core.Offset) []journal.StoredBatch {
+		if r.tail.reaches(from) || !current() {
+			return nil
+		}
+		return endingBelow(list, below)
+	}
 }
 
 // Results of Tail that are not a checksum.

@@ -109,6 +109,13 @@ func (t *tail) dropBelow(below core.Offset) {
 	t.shared.account(t, -freed)
 }
 
+// reaches reports whether the cache begins at or before an offset.
+func (t *tail) reaches(offset core.Offset) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return len(t.batches) > 0 && t.batches[0].Base <= offset
+}
+
 // read returns cached batches from the one that holds from, up to max bytes but always the first, that
 // end below below. ok is false when from lies before the cache or behind it.
 func (t *tail) read(from, below core.Offset, max int) (list []journal.StoredBatch, ok bool) {

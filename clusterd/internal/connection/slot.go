@@ -21,11 +21,13 @@ type Slot struct {
 	Paced bool
 	// ResponseBytes is what rendering took from Memory.Responses. The writer gives it back.
 	ResponseBytes int64
+	// WhenIdle, if set by the render function, runs on the writer once the response is sent, unless another request is waiting.
+	WhenIdle func()
 
 	env        shell.Env
 	ready      chan struct{}
 	renderTime time.Duration // owned by the writer
-	scratch    scratch
+	scratch    Scratch
 
 	mu        sync.Mutex
 	render    func() (kmsg.Response, bool)

@@ -29,8 +29,15 @@ func (c *Conn) writeLoop() {
 	defer c.close()
 	w := writer{Conn: c}
 	for len(c.queue) > 0 || w.flush() {
-		if r, ok := shell.Recv(c.env, c.queue, c.done); !ok || !w.respond(r) {
+		r, ok := shell.Recv(c.env, c.queue, c.done)
+		if !ok || !w.respond(r) {
 			return
+		}
+		if r.WhenIdle != nil && len(c.queue) == 0 {
+			if !w.flush() {
+				return
+			}
+			r.WhenIdle()
 		}
 	}
 }
@@ -60,6 +67,12 @@ func (w *writer) respond(r *Request) bool {
 	if response == nil {
 		return true
 	}
+	defer r.scratch.release()
+	if sets := largeRecords(response); len(sets) > 0 && w.gathers() {
+		pieces := gather(r.correlation, response, sets)
+		w.server.Responded(r.Key, w.env.Since(r.arrived))
+		return w.flush() && w.writePieces(pieces)
+	}
 	if w.buf == nil {
 		w.buf = buffers.Get().(*[]byte)
 	}
@@ -68,7 +81,6 @@ func (w *writer) respond(r *Request) bool {
 	} else {
 		*w.buf = protocol.AppendResponse(slices.Grow(*w.buf, sizeHint(response)), r.correlation, response)
 	}
-	r.scratch.release()
 	w.server.Responded(r.Key, w.env.Since(r.arrived))
 	return len(*w.buf) < writeChunk || w.flush()
 }
