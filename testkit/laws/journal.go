@@ -8,6 +8,15 @@ import (
 	"lockstep/actors/core"
 )
 
+// Do decides cmd and applies its events to s. It checks nothing, so it adds no cost to what a test measures.
+func Do[S, C, E, F any](m core.Machine[S, C, E, F], s *S, now core.Now, cmd C) core.Outcome[E, F] {
+	out := m.Decide(s, now, cmd)
+	for _, ev := range out.Events {
+		m.Apply(s, ev)
+	}
+	return out
+}
+
 // Apply applies events to s and returns the entries of the durable ones. Each must survive its encoding.
 func Apply[S, C, E, F any](t testing.TB, m core.Machine[S, C, E, F], s *S, events []E) (entries []core.Entry) {
 	t.Helper()

@@ -48,9 +48,7 @@ func TestAProcessStartElectsTheLongestIntactLog(t *testing.T) {
 			w := cluster(t, c.config)
 			w.replay()
 			w.do(RestartCluster{Cluster: "dc1", Brokers: c.brokers, Logs: c.logs})
-			if got := w.state(); got != c.want {
-				t.Errorf("\n got %s\nwant %s", got, c.want)
-			}
+			w.wantState(c.want)
 			if text := w.p().Text; !strings.Contains(text, c.text) || (text == "") != (c.text == "") {
 				t.Errorf("text %q does not say %q", text, c.text)
 			}
@@ -64,25 +62,18 @@ func TestALOSSYReplicaIsOutUntilALeaderTakesItBack(t *testing.T) {
 	lossy := brokersUpTo(3)
 	lossy[0].Lossy = true
 	w.do(RestartCluster{Brokers: lossy})
-	if got, want := w.state(), "leader 2 epoch 1 isr [2 3] lossy [1] unclean -1"; got != want {
-		t.Fatalf("got %s", got)
-	}
+	w.wantState("leader 2 epoch 1 isr [2 3] lossy [1] unclean -1")
 	// The next start finds no witness against the same torn log: the mark must come from the journal.
 	w.do(RestartCluster{Brokers: brokersUpTo(3), Logs: []ReplicaLog{log(1, 5, 99, false), log(2, 0, 3, false)}})
-	if got, want := w.state(), "leader 2 epoch 6 isr [2 3] lossy [1] unclean -1"; got != want {
-		t.Fatalf("got %s", got)
-	}
+	w.wantState("leader 2 epoch 6 isr [2 3] lossy [1] unclean -1")
 	w.do(StopBroker{Broker: 2})
 	w.do(StopBroker{Broker: 3})
 	if got, want := w.state(), "leader -1 epoch 8 isr [3] lossy [1] unclean -1"; got != want {
 		t.Fatalf("the LOSSY replica must not lead: %s", got)
 	}
 	w.do(StartBroker{Broker: image.Broker{ID: 3}})
-	p := w.p()
-	w.do(ChangeISR{ID: part, Leader: 3, Epoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, ISR: []core.ReplicaID{3, 1}})
-	if got, want := w.state(), "leader 3 epoch 9 isr [1 3] lossy [] unclean -1"; got != want {
-		t.Fatalf("got %s", got)
-	}
+	w.inSync(3, 1)
+	w.wantState("leader 3 epoch 9 isr [1 3] lossy [] unclean -1")
 	w.replay()
 }
 
@@ -105,25 +96,19 @@ func TestABrokersLossyMarkGoesWithItsLastLossyReplica(t *testing.T) {
 func TestTheLastMemberStaysInTheISRAndLeadsWhenItReturns(t *testing.T) {
 	w := cluster(t, nil)
 	w.do(StopBroker{Broker: 1, Text: "stopped by the operator", Logs: []ReplicaLog{log(2, 0, 5, false), log(3, 0, 7, false)}})
-	if got, want := w.state(), "leader 3 epoch 1 isr [2 3] lossy [] unclean -1"; got != want {
-		t.Fatalf("got %s", got)
-	}
+	w.wantState("leader 3 epoch 1 isr [2 3] lossy [] unclean -1")
 	if b := w.img.Brokers[1]; b.Live || b.Text != "stopped by the operator" {
 		t.Fatalf("broker 1 is %+v", b)
 	}
 	w.do(StopBroker{Broker: 2})
 	w.do(StopBroker{Broker: 3})
-	if got, want := w.state(), "leader -1 epoch 2 isr [3] lossy [] unclean -1"; got != want {
-		t.Fatalf("got %s", got)
-	}
+	w.wantState("leader -1 epoch 2 isr [3] lossy [] unclean -1")
 	w.do(StartBroker{Broker: image.Broker{ID: 1}})
 	if got := w.p().Leader; got != core.NoReplica {
 		t.Fatalf("broker 1 left the ISR and must not lead, leader %d", got)
 	}
 	w.do(StartBroker{Broker: image.Broker{ID: 3}})
-	if got, want := w.state(), "leader 3 epoch 3 isr [3] lossy [] unclean -1"; got != want {
-		t.Fatalf("got %s", got)
-	}
+	w.wantState("leader 3 epoch 3 isr [3] lossy [] unclean -1")
 	if d := find[Done](t, w.do(StopBroker{Broker: 9})); d.Code == 0 || !strings.Contains(d.Text, "broker 9") {
 		t.Fatalf("stopping a broker that is not there answered %+v", d)
 	}
@@ -132,8 +117,7 @@ func TestTheLastMemberStaysInTheISRAndLeadsWhenItReturns(t *testing.T) {
 func TestAnUncleanElectionHappensOnlyWhereTheTopicAllowsItAndIsStated(t *testing.T) {
 	for _, allowed := range []string{"false", "true"} {
 		w := cluster(t, map[string]string{"unclean.leader.election.enable": allowed})
-		p := w.p()
-		w.do(ChangeISR{ID: part, Leader: 1, Epoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, ISR: []core.ReplicaID{1}})
+		w.inSync(1)
 		w.do(StopBroker{Broker: 1, Logs: []ReplicaLog{log(2, 0, 5, false), log(3, 0, 7, false)}})
 		want := map[string]string{
 			"false": "leader -1 epoch 1 isr [1] lossy [] unclean -1",

@@ -4,36 +4,25 @@ import (
 	"reflect"
 	"testing"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/protocol/perr"
 )
 
 // updated sends one UpdateFeatures and returns its codes, and the levels that brokers were told, nil for none.
-func updated(t *testing.T, s *State, dry bool, updates ...FeatureUpdate) (codes []perr.Code, told map[string]int16) {
-	t.Helper()
-	out := decide(s, core.Now{}, UpdateFeatures{Updates: updates, DryRun: dry})
-	for _, f := range out.Late {
-		switch f := f.(type) {
-		case Publish:
-			told = f.Facts[0].(image.FeaturesChanged).Levels
-		case FeaturesAnswered:
-			for _, r := range f.Results {
-				if (r.Code == perr.None) != (r.Text == "") {
-					t.Errorf("code %d says %q", r.Code, r.Text)
-				}
-				codes = append(codes, r.Code)
-			}
-		}
+func (w *world) updated(dry bool, updates ...FeatureUpdate) (codes []perr.Code, told map[string]int16) {
+	w.t.Helper()
+	effects := w.do(UpdateFeatures{Updates: updates, DryRun: dry})
+	for _, p := range ofType[Publish](effects) {
+		told = p.Facts[0].(image.FeaturesChanged).Levels
 	}
-	for _, ev := range out.Events {
-		apply(s, ev)
+	for _, r := range find[FeaturesAnswered](w.t, effects).Results {
+		codes = append(codes, w.explained(r.Code, r.Text))
 	}
 	return codes, told
 }
 
 func TestFeaturesAreFinalizedAllOrNone(t *testing.T) {
-	s := newState()
+	w := newWorld(t)
 	sync, base := "mirror.sync.version", "mirror.version"
 	for _, c := range []struct {
 		what    string
@@ -52,15 +41,15 @@ func TestFeaturesAreFinalizedAllOrNone(t *testing.T) {
 		{"on without the base", []FeatureUpdate{{sync, 1, false}}, []perr.Code{perr.InvalidUpdateVersion}, nil},
 		{"both on", []FeatureUpdate{{sync, 1, false}, {base, 1, false}}, []perr.Code{0, 0}, map[string]int16{sync: 1, base: 1}},
 	} {
-		if codes, told := updated(t, s, true, c.updates...); !reflect.DeepEqual(codes, c.codes) || told != nil {
+		if codes, told := w.updated(true, c.updates...); !reflect.DeepEqual(codes, c.codes) || told != nil {
 			t.Errorf("%s, dry run: %v, told %v", c.what, codes, told)
 		}
-		if codes, told := updated(t, s, false, c.updates...); !reflect.DeepEqual(codes, c.codes) || !reflect.DeepEqual(told, c.told) {
+		if codes, told := w.updated(false, c.updates...); !reflect.DeepEqual(codes, c.codes) || !reflect.DeepEqual(told, c.told) {
 			t.Errorf("%s: %v, told %v", c.what, codes, told)
 		}
-		back, err := restore("", s.snapshot())
-		if err != nil || !reflect.DeepEqual(back.features, s.features) {
-			t.Fatalf("%s: a snapshot gives back %v of %v, %v", c.what, back.features, s.features, err)
+		back, err := restore("", w.s.snapshot())
+		if err != nil || !reflect.DeepEqual(back.features, w.s.features) {
+			t.Fatalf("%s: a snapshot gives back %v of %v, %v", c.what, back.features, w.s.features, err)
 		}
 	}
 }

@@ -22,8 +22,7 @@ func TestThePreferredLeaderIsElectedWhenItIsInSync(t *testing.T) {
 	elect(perr.PreferredLeaderNotAvailable)
 	w.do(StartBroker{Broker: brokersUpTo(3)[first-1]})
 	elect(perr.PreferredLeaderNotAvailable) // up, and not in the ISR
-	p := w.p()
-	w.do(ChangeISR{ID: part, Leader: p.Leader, Epoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, ISR: p.Replicas})
+	w.inSync(w.p().Replicas...)
 	before := w.p()
 	elect(perr.None)
 	after := w.p()

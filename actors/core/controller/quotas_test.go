@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"testing"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/protocol/perr"
 )
@@ -18,15 +17,8 @@ func client(name string) image.QuotaEntity {
 // alterQuotas sends one AlterQuotas and returns its codes.
 func (w *world) alterQuotas(dry bool, entries ...QuotaAlteration) (codes []perr.Code) {
 	w.t.Helper()
-	for _, e := range w.do(AlterQuotas{Entries: entries, DryRun: dry}) {
-		if a, ok := e.(QuotasAnswered); ok {
-			for _, r := range a.Results {
-				if (r.Code == perr.None) != (r.Text == "") {
-					w.t.Errorf("code %d says %q", r.Code, r.Text)
-				}
-				codes = append(codes, r.Code)
-			}
-		}
+	for _, r := range find[QuotasAnswered](w.t, w.do(AlterQuotas{Entries: entries, DryRun: dry})).Results {
+		codes = append(codes, w.explained(r.Code, r.Text))
 	}
 	return codes
 }
@@ -84,10 +76,7 @@ func TestQuotasAreBounded(t *testing.T) {
 	for i := range maxQuotas + 1 {
 		entries = append(entries, QuotaAlteration{client(fmt.Sprint(i)), []QuotaLimit{{Key: ProducerByteRate, Value: 1}}})
 	}
-	out := decide(w.s, core.Now{}, AlterQuotas{Entries: entries})
-	for _, ev := range out.Events {
-		apply(w.s, ev)
-	}
+	w.alterQuotas(false, entries...)
 	if n := len(w.s.quotas); n != maxQuotas {
 		t.Errorf("%d quotas", n)
 	}

@@ -144,12 +144,9 @@ func TestReplicasSpreadAndLeadersStartOnLiveBrokers(t *testing.T) {
 
 func TestADeletedTopicTakesItsReplicasAlong(t *testing.T) {
 	w := cluster(t, nil)
-	effects := w.do(DeleteTopic{Name: "t"})
 	var dropped []core.ReplicaID
-	for _, e := range effects {
-		if d, ok := e.(DropReplica); ok {
-			dropped = append(dropped, d.Replica)
-		}
+	for _, d := range ofType[DropReplica](w.do(DeleteTopic{Name: "t"})) {
+		dropped = append(dropped, d.Replica)
 	}
 	if _, known := w.img.TopicNamed("t"); known || !slices.Equal(dropped, []core.ReplicaID{1, 2, 3}) {
 		t.Fatalf("known %v, dropped %v", known, dropped)
@@ -170,23 +167,13 @@ func TestLogsOfADeletedTopicAreDroppedWhenTheyAreSeenAgain(t *testing.T) {
 	w.do(DeleteTopic{ID: core.TopicID{1}})
 	w.replay()
 	stranger := ReplicaLog{ID: core.PartitionID{Topic: core.TopicID{77}}, Replica: 2, LEO: 5}
-	count := func(effects []Effect) (dropped int) {
-		for _, e := range effects {
-			if d, ok := e.(DropReplica); ok {
-				if d != (DropReplica{ID: part, Replica: 2}) {
-					t.Errorf("dropped %+v", d)
-				}
-				dropped++
-			}
-		}
-		return dropped
-	}
+	onlyOurs := []DropReplica{{ID: part, Replica: 2}}
 	left := []ReplicaLog{log(2, 0, 9, false), stranger}
-	if n := count(w.do(StartBroker{Broker: image.Broker{ID: 2}, Logs: left})); n != 1 {
-		t.Errorf("%d dropped at the start of the broker", n)
+	if got := ofType[DropReplica](w.do(StartBroker{Broker: image.Broker{ID: 2}, Logs: left})); !slices.Equal(got, onlyOurs) {
+		t.Errorf("%+v dropped at the start of the broker", got)
 	}
-	if n := count(w.do(RestartCluster{Brokers: brokersUpTo(3), Logs: left})); n != 1 {
-		t.Errorf("%d dropped at the next start, after a crash before the drop", n)
+	if got := ofType[DropReplica](w.do(RestartCluster{Brokers: brokersUpTo(3), Logs: left})); !slices.Equal(got, onlyOurs) {
+		t.Errorf("%+v dropped at the next start, after a crash before the drop", got)
 	}
 	if w.do(RestartCluster{Brokers: brokersUpTo(1)}); len(w.s.deleted) != 1 {
 		t.Error("forgotten while brokers that held it are away")

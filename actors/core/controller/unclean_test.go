@@ -12,12 +12,7 @@ import (
 func TestAllowedUncleanElectionsAreHeld(t *testing.T) {
 	w := cluster(t, nil)
 	first := w.p().Leader
-	var others []core.ReplicaID
-	for _, id := range w.p().Replicas {
-		if id != first {
-			others = append(others, id)
-		}
-	}
+	others := without(w.p().Replicas, first)
 	for _, id := range others {
 		w.do(StopBroker{Broker: id})
 	}

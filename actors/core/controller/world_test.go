@@ -8,6 +8,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/protocol/perr"
 	"lockstep/testkit/laws"
 )
 
@@ -38,16 +39,7 @@ func (w *world) do(cmd Command) []Effect {
 	}
 	partitions := w.partitions()
 	for _, ev := range out.Events {
-		entry, durable := Machine().Encode(ev)
-		if !durable {
-			w.t.Fatalf("%T is not durable", ev)
-		}
-		back, err := Machine().Decode(entry)
-		if err != nil || !reflect.DeepEqual(back, ev) {
-			w.t.Fatalf("decoding the encoded event gave (%v)\n got %#v\nwant %#v", err, back, ev)
-		}
 		w.apply(ev)
-		w.entries = append(w.entries, entry)
 	}
 	if w.s.multiNode() { // a fence and its elections are several events of one append
 		w.checkSteps(partitions, nil)
@@ -55,18 +47,21 @@ func (w *world) do(cmd Command) []Effect {
 	if len(out.Early) > 0 {
 		w.t.Fatalf("%#v leaves before its event is durable: %#v", cmd, out.Early)
 	}
-	for _, e := range out.Late {
-		if p, ok := e.(Publish); ok {
-			w.img = image.ApplyAll(w.img, p.Facts)
-			w.checkImage()
-		}
+	for _, p := range ofType[Publish](out.Late) {
+		w.img = image.ApplyAll(w.img, p.Facts)
+		w.checkImage()
 	}
 	return out.Late
 }
 
 func (w *world) apply(ev Event) {
+	w.t.Helper()
 	before := w.partitions()
-	Machine().Apply(w.s, ev)
+	entries := laws.Apply(w.t, Machine(), w.s, []Event{ev})
+	if len(entries) == 0 {
+		w.t.Fatalf("%T is not durable", ev)
+	}
+	w.entries = append(w.entries, entries...)
 	if !w.s.multiNode() {
 		w.checkSteps(before, ev)
 	}
@@ -167,16 +162,20 @@ func cluster(t *testing.T, config map[string]string) *world {
 
 func (w *world) create(c CreateTopic, code int16) CreatedTopic {
 	w.t.Helper()
-	for _, e := range w.do(c) {
-		if a, ok := e.(CreatedTopic); ok {
-			if int16(a.Code) != code {
-				w.t.Fatalf("creating %q: code %d (%s), want %d", c.Name, a.Code, a.Text, code)
-			}
-			return a
-		}
+	a := find[CreatedTopic](w.t, w.do(c))
+	if int16(a.Code) != code {
+		w.t.Fatalf("creating %q: code %d (%s), want %d", c.Name, a.Code, a.Text, code)
 	}
-	w.t.Fatal("no answer")
-	return CreatedTopic{}
+	return a
+}
+
+// explained returns the code of a result, which must have a text exactly if it is an error.
+func (w *world) explained(code perr.Code, text string) perr.Code {
+	w.t.Helper()
+	if (code == perr.None) != (text == "") {
+		w.t.Errorf("code %d says %q", code, text)
+	}
+	return code
 }
 
 func (w *world) p() PartitionRecord { return w.s.topics[core.TopicID{1}].partitions[0] }
@@ -186,20 +185,33 @@ func (w *world) state() string {
 	return fmt.Sprintf("leader %d epoch %d isr %v lossy %v unclean %d", p.Leader, p.LeaderEpoch, p.ISR, p.Lossy, p.LastUnclean)
 }
 
+func (w *world) wantState(want string) {
+	w.t.Helper()
+	if got := w.state(); got != want {
+		w.t.Fatalf("\n got %s\nwant %s", got, want)
+	}
+}
+
 var part = core.PartitionID{Topic: core.TopicID{1}}
 
 func log(replica core.ReplicaID, epoch core.LeaderEpoch, leo core.Offset, lossy bool) ReplicaLog {
 	return ReplicaLog{ID: part, Replica: replica, LastEpoch: epoch, LEO: leo, Lossy: lossy}
 }
 
-func find[E Effect](t *testing.T, effects []Effect) E {
-	t.Helper()
+func ofType[E Effect](effects []Effect) (list []E) {
 	for _, e := range effects {
-		if found, ok := e.(E); ok {
-			return found
+		if e, ok := e.(E); ok {
+			list = append(list, e)
 		}
 	}
-	var none E
-	t.Fatalf("no %T among %#v", none, effects)
-	return none
+	return list
+}
+
+func find[E Effect](t *testing.T, effects []Effect) E {
+	t.Helper()
+	list := ofType[E](effects)
+	if len(list) == 0 {
+		t.Fatalf("no %v among %#v", reflect.TypeFor[E](), effects)
+	}
+	return list[0]
 }

@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/assignor"
 	"lockstep/actors/core/image"
+	"lockstep/testkit/laws"
 )
 
 func TestAJoinJournalsOnlyTheTargetsThatChange(t *testing.T) {
@@ -15,8 +16,7 @@ func TestAJoinJournalsOnlyTheTargetsThatChange(t *testing.T) {
 	var newest TargetAssigned
 	for i := range 51 {
 		join := ConsumerBeat{Group: "g", MemberID: fmt.Sprint("m", i), RebalanceMs: 1000, Topics: []string{"t"}, Owned: assignor.Partitions{}, Image: img}
-		for _, ev := range Machine().Decide(s, core.Now{Mono: 1}, join).Events {
-			Machine().Apply(s, ev)
+		for _, ev := range laws.Do(Machine(), s, core.Now{Mono: 1}, Command(join)).Events {
 			if assigned, ok := ev.(TargetAssigned); ok {
 				newest = assigned
 			}
@@ -34,11 +34,7 @@ func BenchmarkConsumers(b *testing.B) {
 	img := &image.Image{Version: 1, Topics: map[core.TopicID]*image.Topic{id: {ID: id, Name: "t", Partitions: make([]image.Partition, 1000)}}, Names: map[string]core.TopicID{"t": id}}
 	do := func(c ConsumerBeat) ConsumerBeaten {
 		c.Ref, c.Group, c.RebalanceMs, c.Topics, c.Image = 1, "g", 1000, []string{"t"}, img
-		out := Machine().Decide(s, core.Now{Mono: 1}, c)
-		for _, ev := range out.Events {
-			Machine().Apply(s, ev)
-		}
-		return out.Late[0].(ConsumerBeaten)
+		return laws.Do(Machine(), s, core.Now{Mono: 1}, Command(c)).Late[0].(ConsumerBeaten)
 	}
 	for i := range 500 {
 		do(ConsumerBeat{MemberID: fmt.Sprint("m", i), Owned: assignor.Partitions{}})

@@ -174,9 +174,7 @@ func TestAnEpochRaisedInPlaceKeepsTheHWOnItsWay(t *testing.T) {
 	if a, ok := newest[Advance](b); !ok || a.Epoch != epoch+1 || a.HW != 20 || !a.Shown {
 		t.Errorf("the partition, which knows 10, is told %+v", a)
 	}
-	for _, f := range b.early {
-		if a, ok := f.(Advance); ok {
-			t.Errorf("told before the entries of the old epoch are on disk: %+v", a)
-		}
+	if early := ofType[Advance](b.early); len(early) > 0 {
+		t.Errorf("told before the entries of the old epoch are on disk: %+v", early)
 	}
 }

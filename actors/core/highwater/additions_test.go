@@ -24,10 +24,8 @@ func TestAnAddedPartitionIsClosedUntilTheMirrorHasIt(t *testing.T) {
 	if c, ok := in[ConfirmAddition](b); !ok || c.Key != mirrorA || c.Epoch != 1 {
 		t.Fatalf("the ledger hears %+v, %v", c, ok)
 	}
-	if b.floor(mirrorA, 0); len(b.effects) > 0 {
-		if _, again := in[ConfirmAddition](b); again {
-			t.Fatal("the ledger hears of it again")
-		}
+	if b.floor(mirrorA, 0); len(ofType[ConfirmAddition](b.effects)) > 0 {
+		t.Fatal("the ledger hears of it again")
 	}
 	b.do(LeaderStarted{Epoch: epoch + 1, Self: self, Replicas: []core.ReplicaID{1, 2, 3}})
 	b.image(func(img *AppliedImage) { img.Gates = []Gate{added} })

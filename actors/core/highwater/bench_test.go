@@ -1,10 +1,12 @@
 package highwater
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/testkit/laws"
 )
 
 // bench drives one high watermark the way a shell does and keeps what it was told to do.
@@ -35,21 +37,11 @@ func newBench(t *testing.T) *bench {
 
 func (b *bench) do(cmd Command) *bench {
 	b.t.Helper()
-	out := Decide(b.s, b.now, cmd)
-	b.events = out.Events
-	b.effects = append(append([]Effect(nil), out.Early...), out.Late...)
-	b.early = out.Early
+	out := laws.Do(Machine(), b.s, b.now, cmd)
+	b.events, b.early, b.effects = out.Events, out.Early, slices.Concat(out.Early, out.Late)
 	b.all = append(b.all, b.effects...)
-	for _, ev := range out.Events {
-		Apply(b.s, ev)
-	}
-	for _, f := range out.Late {
-		if n, ok := f.(NoteStamp); ok {
-			stamp := Decide(b.s, b.now, StampDurable(n))
-			for _, ev := range stamp.Events {
-				Apply(b.s, ev)
-			}
-		}
+	for _, n := range ofType[NoteStamp](out.Late) {
+		laws.Do(Machine(), b.s, b.now, Command(StampDurable(n)))
 	}
 	return b
 }
@@ -131,32 +123,36 @@ func (b *bench) wantHW(want core.Offset) *bench {
 // confirmed lists who has been confirmed since the start.
 func (b *bench) confirmed() map[core.RequestID]bool {
 	refs := map[core.RequestID]bool{}
-	for _, f := range b.all {
-		if a, ok := f.(Advance); ok {
-			for _, ref := range a.Confirmed {
-				refs[ref] = true
-			}
+	for _, a := range ofType[Advance](b.all) {
+		for _, ref := range a.Confirmed {
+			refs[ref] = true
 		}
 	}
 	return refs
 }
 
+// ofType selects the effects or events of a kind.
+func ofType[T, E any](list []E) (found []T) {
+	for _, e := range list {
+		if x, ok := any(e).(T); ok {
+			found = append(found, x)
+		}
+	}
+	return found
+}
+
 // newest is the last effect of a kind since the start.
 func newest[T Effect](b *bench) (found T, ok bool) {
-	for _, f := range b.all {
-		if x, is := f.(T); is {
-			found, ok = x, true
-		}
+	for _, x := range ofType[T](b.all) {
+		found, ok = x, true
 	}
 	return found, ok
 }
 
 // in is the effect of a kind that the newest command led to.
 func in[T Effect](b *bench) (found T, ok bool) {
-	for _, f := range b.effects {
-		if x, is := f.(T); is {
-			return x, true
-		}
+	if list := ofType[T](b.effects); len(list) > 0 {
+		return list[0], true
 	}
 	return found, false
 }

@@ -43,10 +43,8 @@ func TestNoNewFloorUnderMinISRButReportsGoOn(t *testing.T) { // R5, F32
 
 func TestFloorsAreRepeated(t *testing.T) { // D19
 	b := mirror(t, 100)
-	if b.after(200 * time.Millisecond); len(b.effects) > 0 {
-		if _, ok := in[PublishFloor](b); ok {
-			t.Fatal("repeated although nobody waits")
-		}
+	if b.after(200 * time.Millisecond); len(ofType[PublishFloor](b.effects)) > 0 {
+		t.Fatal("repeated although nobody waits")
 	}
 	b.do(TrackSourceHW{SourceEpoch: 9, HW: 0, Waits: true})
 	for range 3 {

@@ -6,42 +6,24 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/testkit/laws"
 )
 
-func durable[T Event](b *bench) (found []T) {
-	for _, ev := range b.events {
-		if x, ok := ev.(T); ok {
-			found = append(found, x)
-		}
-	}
-	return found
-}
+func durable[T Event](b *bench) []T { return ofType[T](b.events) }
 
 // The entry that opens a stamp is on disk before the first ack under it; later acks do not wait (D3).
 func TestTheFirstAckOfAStampIsLate(t *testing.T) {
 	s := New("ledger/t/0")
-	now := core.Now{Mono: 1}
-	do := func(cmd Command) core.Outcome[Event, Effect] {
-		out := Decide(s, now, cmd)
-		for _, ev := range out.Events {
-			Apply(s, ev)
-		}
-		return out
-	}
-	early := func(out core.Outcome[Event, Effect]) bool {
-		return slices.ContainsFunc(out.Early, func(f Effect) bool { _, ok := f.(Advance); return ok })
-	}
-	late := func(out core.Outcome[Event, Effect]) bool {
-		return slices.ContainsFunc(out.Late, func(f Effect) bool { _, ok := f.(Advance); return ok })
-	}
+	do := func(cmd Command) core.Outcome[Event, Effect] { return laws.Do(Machine(), s, core.Now{Mono: 1}, cmd) }
+	advances := func(effects []Effect) bool { return len(ofType[Advance](effects)) > 0 }
 	do(LeaderStarted{Epoch: 1, Self: 1, Replicas: []core.ReplicaID{1}})
 	do(AppliedImage{Epoch: 1, ISR: []core.ReplicaID{1}, MinISR: 1, Version: 1})
-	if out := do(ReportReplica{Replica: 1, Epoch: 1, LEO: 5}); !late(out) || early(out) {
+	if out := do(ReportReplica{Replica: 1, Epoch: 1, LEO: 5}); !advances(out.Late) || advances(out.Early) {
 		t.Fatalf("before the stamp is on disk: %+v", out)
 	}
 	do(StampDurable{Number: 1})
 	out := do(ReportReplica{Replica: 1, Epoch: 1, LEO: 6})
-	if !early(out) || late(out) {
+	if !advances(out.Early) || advances(out.Late) {
 		t.Fatalf("with the stamp on disk: %+v", out)
 	}
 	// Readers wait for what the ack does not wait for: a crash of everything may take the entry (I14).
@@ -51,7 +33,7 @@ func TestTheFirstAckOfAStampIsLate(t *testing.T) {
 	}
 	do(AppliedImage{Epoch: 1, ISR: []core.ReplicaID{1}, MinISR: 1, Version: 2, Released: []core.MirrorKey{mirrorA}})
 	do(StampDurable{Number: 1}) // of the older stamp
-	if out := do(ReportReplica{Replica: 1, Epoch: 1, LEO: 7}); !late(out) {
+	if out := do(ReportReplica{Replica: 1, Epoch: 1, LEO: 7}); !advances(out.Late) {
 		t.Fatalf("a new stamp: %+v", out)
 	}
 }

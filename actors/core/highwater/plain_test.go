@@ -1,6 +1,7 @@
 package highwater
 
 import (
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -145,24 +146,17 @@ func TestAPlainMirrorTakesNoFloors(t *testing.T) { // R14
 
 func TestTheLedgerSaysWhoseWordAnAckRestsOn(t *testing.T) { // R14, D3
 	b := source(t, 10, plainGate, gateOf(mirrorA)).floor(mirrorA, 10)
-	classes := func(gates []LedgerGate) map[core.MirrorName]int8 {
-		m := map[core.MirrorName]int8{}
-		for _, g := range gates {
-			m[g.Mirror] = g.Class
-		}
-		return m
+	moved := durable[HighWatermarkAdvanced](b.do(listed(10, 10)))
+	if len(moved) == 0 {
+		t.Fatalf("HW did not move: %+v", b.events)
 	}
-	want := map[core.MirrorName]int8{"p": classReported, "a": classProven}
-	b.do(listed(10, 10))
-	for _, ev := range b.events {
-		if moved, ok := ev.(HighWatermarkAdvanced); ok {
-			if got := classes(moved.Gates); got["p"] != want["p"] || got["a"] != want["a"] || len(got) != 2 {
-				t.Fatalf("classes %v, want %v", got, want)
-			}
-			return
-		}
+	got := map[core.MirrorName]int8{}
+	for _, g := range moved[0].Gates {
+		got[g.Mirror] = g.Class
 	}
-	t.Fatalf("HW did not move: %+v", b.events)
+	if want := (map[core.MirrorName]int8{"p": classReported, "a": classProven}); !maps.Equal(got, want) {
+		t.Fatalf("classes %v, want %v", got, want)
+	}
 }
 
 // Unknown again, as for every mirror, with each leader epoch and registration (R2).

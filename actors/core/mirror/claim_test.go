@@ -12,6 +12,13 @@ func evidenceAt(p int32, epoch core.RegistrationEpoch, sent, clock int64) Report
 	return ReportEvidence{ID: id(p), Sent: sent, Epoch: epoch, SourceEpoch: 5, GateStart: 10, Floor: 10, T: ClaimTime{Clock: clock, Index: clock / 10}}
 }
 
+// confirmAll answers a request for evidence that left at sent, for every partition.
+func (d *site) confirmAll(sent int64) {
+	for p := range int32(partitions) {
+		d.do(evidenceAt(p, 1, sent, d.now.Wall))
+	}
+}
+
 // C4, model G4: T is the source's clock when the evidence was composed, the smallest over all partitions.
 func TestG4TIsTheSourcesClockOfTheOldestPartition(t *testing.T) {
 	d := synced(t)
@@ -51,9 +58,7 @@ func TestTIsJournaledOnceASecond(t *testing.T) {
 	before := len(d.journal)
 	for range 50 {
 		d.pass(100e6)
-		for p := int32(0); p < partitions; p++ {
-			d.do(evidenceAt(p, 1, d.now.Mono, d.now.Wall))
-		}
+		d.confirmAll(d.now.Mono)
 		d.do(Tick{})
 	}
 	if n := len(d.journal) - before; n < 4 || n > 6 {
@@ -70,9 +75,7 @@ func TestTIsJournaledOnceASecond(t *testing.T) {
 func TestClaimOlderThanTheLeaseIsUnconfirmed(t *testing.T) {
 	d := synced(t)
 	sent := d.now.Mono
-	for p := int32(0); p < partitions; p++ {
-		d.do(evidenceAt(p, 1, sent, d.now.Wall))
-	}
+	d.confirmAll(sent)
 	d.tick(10e9)
 	if got := d.describe(); got.Unconfirmed || !strings.HasPrefix(got.State, "SYNC, complete until 2023") {
 		t.Fatalf("inside the lease: %+v", got)
@@ -81,16 +84,11 @@ func TestClaimOlderThanTheLeaseIsUnconfirmed(t *testing.T) {
 	if got := d.describe(); !got.Unconfirmed || !strings.Contains(got.State, "unconfirmed since 2023") || !strings.HasPrefix(got.State, "SYNC until 2023") {
 		t.Fatalf("after the lease: %q", got.State)
 	}
-	for p := int32(0); p < partitions; p++ {
-		e := evidenceAt(p, 1, sent, d.now.Wall) // an answer that was under way for 10 s
-		d.do(e)
-	}
+	d.confirmAll(sent) // an answer that was under way for 10 s
 	if got := d.describe(); !got.Unconfirmed {
 		t.Fatal("a late answer to an old request renewed the lease")
 	}
-	for p := int32(0); p < partitions; p++ {
-		d.do(evidenceAt(p, 1, d.now.Mono, d.now.Wall))
-	}
+	d.confirmAll(d.now.Mono)
 	if got := d.describe(); got.Unconfirmed {
 		t.Fatalf("after contact: %+v", got)
 	}

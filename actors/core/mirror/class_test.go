@@ -78,9 +78,7 @@ func TestTIsRoundedDown(t *testing.T) { // R14, C4
 	at := d.now.Wall
 	d.now.Mono += 5_500_000
 	d.now.Wall += 5
-	for p := range int32(partitions) {
-		d.report(p, func(r *ReportProgress) { r.Sync, r.Floor, r.Asked = true, 10, d.now.Mono-1 })
-	}
+	d.reportOfAll(func(r *ReportProgress) { r.Sync, r.Floor, r.Asked = true, 10, d.now.Mono-1 })
 	d.phase(Sync)
 	if got := d.describe().T.Clock; got != at+4 {
 		t.Fatalf("T %d ms after the start, want 4", got-at)
@@ -181,9 +179,7 @@ func TestARefusalOfAPlainSourceSetsTheRecoveryFlag(t *testing.T) {
 // 952 on every partition is how a plain source's release is heard of: claims end, and the way back is marked.
 func TestAPlainSourceThatRefusesEveryPartition(t *testing.T) { // C5, F25
 	d := reported(t)
-	for p := range int32(partitions) {
-		refuse(d, p, perr.InvalidSyncRegistration)
-	}
+	d.refuseAll(perr.InvalidSyncRegistration)
 	if got := d.describe(); !strings.HasPrefix(got.State, "PARTIAL") {
 		t.Errorf("refused, and %q", got.State)
 	}
@@ -212,17 +208,12 @@ func TestMinClassProven(t *testing.T) { // R14
 		d.do(LocalTopicAnswered{Topic: topicA})
 		return d
 	}
-	plain := func(d *site) {
-		for p := range int32(partitions) {
-			d.report(p, func(r *ReportProgress) { r.Stated = false })
-		}
-	}
 	for _, row := range []struct {
 		mirror, topic string
 		admitted      bool
 	}{{"", "", true}, {"reported", "", true}, {"proven", "", false}, {"", "proven", false}, {"proven", "reported", true}, {"reported", "proven", false}} {
 		d := with(row.mirror, row.topic)
-		plain(d)
+		d.reportOfAll(func(r *ReportProgress) { r.Stated = false })
 		d.tick(tickNs)
 		if sent := d.topic().phase() == Registering; sent != row.admitted {
 			t.Errorf("mirror %q, topic %q: %s", row.mirror, row.topic, d.topic().phase())
@@ -233,9 +224,7 @@ func TestMinClassProven(t *testing.T) { // R14
 	}
 	// A source of ours is registered with; one that turned plain meanwhile is told to let go.
 	d := with("proven", "")
-	for p := range int32(partitions) {
-		d.report(p, func(r *ReportProgress) { r.Stated = true })
-	}
+	d.reportOfAll(func(r *ReportProgress) { r.Stated = true })
 	d.tick(tickNs)
 	d.phase(Registering)
 	send := last[SendUnregister](t, d.admit(0))

@@ -93,17 +93,13 @@ func TestAllPartitionsRefusedDemotes(t *testing.T) {
 // C5: between sending Register and its answer sync fetches are refused legitimately; that time does not count.
 func TestRefusalsCountOnlyAfterRegisterWasAnswered(t *testing.T) {
 	d := registering(t)
-	for p := int32(0); p < partitions; p++ {
-		refuse(d, p, perr.InvalidSyncRegistration)
-	}
+	d.refuseAll(perr.InvalidSyncRegistration)
 	d.tick(40e9)
 	d.phase(Registering)
 	d.admit(1)
 	d.tick(tickNs)
 	d.phase(Arming)
-	for p := int32(0); p < partitions; p++ {
-		refuse(d, p, perr.InvalidSyncRegistration)
-	}
+	d.refuseAll(perr.InvalidSyncRegistration)
 	d.tick(31e9)
 	d.phase(CatchingUp)
 }
@@ -133,15 +129,11 @@ func TestDemotionIsASaga(t *testing.T) {
 
 // C6: "unknown topic" ends the saga, "superseded" goes on above the number named (model K5).
 func TestEveryAnswerEndsTheSaga(t *testing.T) {
-	demoting := func() *site {
-		d := synced(t)
-		d.do(AlterType{Topics: []core.TopicID{topicA}, Type: TypeAsync})
-		return d
-	}
-	d := demoting()
+	demoting := syncedThen(makeAsync)
+	d := demoting(t)
 	d.do(UnregisterAnswered{Topic: topicA, Generation: 2, Code: perr.UnknownTopicId})
 	d.phase(Async)
-	d = demoting()
+	d = demoting(t)
 	d.do(UnregisterAnswered{Topic: topicA, Generation: 2, Code: perr.InvalidSyncRegistration, Newest: 8, Fresh: core.Incarnation{9}})
 	if sent := last[SendUnregister](t, d.effects); sent.Generation != 9 {
 		t.Fatalf("sent %+v", sent)

@@ -25,15 +25,12 @@ func TestElectionAfterTheFenceCorrectsTheMirroredEnd(t *testing.T) {
 
 func TestOutageAfterOneRefusalDoesNotDemote(t *testing.T) {
 	d := synced(t)
-	failAll := func(code perr.Code, duration int64) {
-		for p := range int32(partitions) {
-			refuse(d, p, code)
-		}
-		d.tick(duration)
-	}
-	failAll(perr.MirrorRegistrationPropagating, 1e9)
-	failAll(perr.NetworkException, 60e9)
-	failAll(perr.MirrorRegistrationPropagating, 28e9)
+	d.refuseAll(perr.MirrorRegistrationPropagating)
+	d.tick(1e9)
+	d.refuseAll(perr.NetworkException)
+	d.tick(60e9)
+	d.refuseAll(perr.MirrorRegistrationPropagating)
+	d.tick(28e9)
 	d.phase(Sync)
 	d.tick(2e9)
 	d.phase(CatchingUp)

@@ -130,8 +130,13 @@ func (d *site) progress(p int32, leo, hw core.Offset) {
 
 func (d *site) progressOfAll(leo, hw core.Offset) {
 	d.t.Helper()
+	d.reportOfAll(func(r *ReportProgress) { r.LEO, r.SourceHW = leo, hw })
+}
+
+func (d *site) reportOfAll(change func(*ReportProgress)) {
+	d.t.Helper()
 	for p := range int32(partitions) {
-		d.progress(p, leo, hw)
+		d.report(p, change)
 	}
 }
 
@@ -192,6 +197,15 @@ func synced(t *testing.T) *site {
 	return d
 }
 
+// syncedThen makes sites whose SYNC topic has met cmd.
+func syncedThen(cmd Command) func(*testing.T) *site {
+	return func(t *testing.T) *site {
+		d := synced(t)
+		d.do(cmd)
+		return d
+	}
+}
+
 func (d *site) unregistered() []Effect {
 	d.t.Helper()
 	return d.do(UnregisterAnswered{Topic: topicA, Generation: d.topic().Generation})
@@ -227,25 +241,24 @@ func last[E any](t *testing.T, effects []Effect) E {
 	t.Helper()
 	list := all[E](effects)
 	if len(list) == 0 {
-		var none E
-		t.Fatalf("no %T in %#v", none, effects)
-		return none
+		t.Fatalf("no %v in %#v", reflect.TypeFor[E](), effects)
 	}
 	return list[len(list)-1]
 }
 
 func first[E any](effects []Effect) int {
-	for i, e := range effects {
-		if _, ok := e.(E); ok {
-			return i
-		}
-	}
-	return -1
+	return slices.IndexFunc(effects, func(e Effect) bool { _, ok := e.(E); return ok })
 }
 
 func refuse(d *site, p int32, code perr.Code) {
 	d.t.Helper()
 	d.do(ReportFailure{ID: id(p), Session: d.topic().Session, Asked: d.now.Mono, Code: code, Text: "refused"})
+}
+
+func (d *site) refuseAll(code perr.Code) {
+	for p := range int32(partitions) {
+		refuse(d, p, code)
+	}
 }
 
 func (d *site) phase(want Phase) {

@@ -56,9 +56,7 @@ func TestAnyPrefixOfTheJournalResumes(t *testing.T) {
 		case p == Registering && topic.Pending == pendingNone:
 			t.Fatalf("after %d entries: REGISTERING and nothing is sent", n+1)
 		case p == Arming && topic.allArmed():
-			for i := int32(0); i < partitions; i++ {
-				d.evidence(i, topic.Epoch, 10, 10)
-			}
+			d.evidenceOfAll(topic.Epoch, 10, 10)
 			if got := d.describe(); got.Phase != Sync || got.T.Clock == 0 {
 				t.Fatalf("after %d entries, all armed and all confirmed: %+v", n+1, got)
 			}

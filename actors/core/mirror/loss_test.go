@@ -66,8 +66,7 @@ func TestLocalLossEndsTheClaimOnceWithoutTheSource(t *testing.T) {
 	loss := ReportLocalLoss{ID: id(1), Epoch: 16, Fresh: data2}
 	d.wantRearmed(d.do(loss))
 	d.admit(2)
-	d.evidence(0, 2, 10, 10)
-	d.evidence(1, 2, 10, 10)
+	d.evidenceOfAll(2, 10, 10)
 	d.restart()
 	d.do(loss)
 	d.phase(Sync)
@@ -91,16 +90,12 @@ func TestClaimEndsWhenTheSourceHandsOver(t *testing.T) {
 	d.unregistered()
 	d.report(1, func(r *ReportProgress) { r.Stated, r.Asked = true, d.now.Mono-1 })
 	d.restart()
-	for p := range int32(partitions) {
-		d.report(p, func(r *ReportProgress) { r.Stated, r.Successor = true, "west" })
-	}
+	d.reportOfAll(func(r *ReportProgress) { r.Stated, r.Successor = true, "west" })
 	d.tick(backOffNs + tickNs)
 	if got := d.describe(); got.Phase != CatchingUp || got.Armed != 0 || got.State != "STALE, writes moved to cluster west" {
 		t.Fatalf("after the handover: %+v", got)
 	}
-	for p := range int32(partitions) {
-		d.report(p, func(r *ReportProgress) { r.Stated = true })
-	}
+	d.reportOfAll(func(r *ReportProgress) { r.Stated = true })
 	d.tick(tickNs)
 	d.phase(Registering)
 }

@@ -5,18 +5,13 @@ import (
 	"testing"
 
 	"lockstep/actors/core"
+	"lockstep/testkit/laws"
 )
 
 func TestALargeMirrorStartsInWindows(t *testing.T) {
 	d, m := newSite(t), BatchingMachine()
 	d.do(CreateMirror{Mirror: "m", SourceCluster: "src", Config: map[string]string{"bootstrap.servers": "x:1"}})
-	run := func(cmd Command) []Effect {
-		out := m.Decide(d.s, d.now, cmd)
-		for _, ev := range out.Events {
-			m.Apply(d.s, ev)
-		}
-		return out.Late
-	}
+	run := func(cmd Command) []Effect { return laws.Do(m, d.s, d.now, cmd).Late }
 	expect := func(when string, cmd Command, want int) {
 		created := all[CreateLocalTopic](run(cmd))
 		if len(created) != want {

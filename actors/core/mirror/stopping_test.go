@@ -53,9 +53,7 @@ func (d *site) local(n int) (order []string) {
 // C9: the order of a stop, with the Unregister answered and its ends mirrored first (C8, model W5).
 func TestStopRunsInOrder(t *testing.T) {
 	d := synced(t)
-	for p := int32(0); p < partitions; p++ {
-		d.progress(p, 10, 10)
-	}
+	d.progressOfAll(10, 10)
 	warning := d.stop().Warning
 	if !strings.Contains(warning, "may still acknowledge") {
 		t.Fatalf("warning %q", warning)
@@ -63,11 +61,7 @@ func TestStopRunsInOrder(t *testing.T) {
 	if got := d.describe(); got.Effective != TypeAsync || got.Phase != Stopping {
 		t.Fatalf("still claimed: %+v", got)
 	}
-	sent := all[SendUnregister](d.effects)
-	if len(sent) != 0 { // describe replaced the effects
-		t.Fatal("unexpected")
-	}
-	sent = all[SendUnregister](d.all)
+	sent := all[SendUnregister](d.all)
 	if len(sent) != 1 || !sent[0].Stop || sent[0].Deadline != d.now.Mono+stopTellNs {
 		t.Fatalf("sent %+v", sent)
 	}
@@ -207,26 +201,10 @@ func TestStopIsLegalFromEveryState(t *testing.T) {
 		{"REGISTERING", registering},
 		{"ARMING", func(t *testing.T) *site { d := registering(t); d.admit(1); return d }},
 		{"SYNC", synced},
-		{"DEMOTING", func(t *testing.T) *site {
-			d := synced(t)
-			d.do(AlterType{Topics: []core.TopicID{topicA}, Type: TypeAsync})
-			return d
-		}},
-		{"DIVERGED", func(t *testing.T) *site {
-			d := synced(t)
-			d.do(ReportDiverged{ID: id(0), Session: 1, Text: "x"})
-			return d
-		}},
-		{"FAILED", func(t *testing.T) *site {
-			d := synced(t)
-			d.do(ReportRejected{ID: id(0), Session: 1, Text: "x"})
-			return d
-		}},
-		{"ORPHANED", func(t *testing.T) *site {
-			d := synced(t)
-			d.do(ReportSourceTopicGone{Topic: topicA, Text: "x"})
-			return d
-		}},
+		{"DEMOTING", syncedThen(makeAsync)},
+		{"DIVERGED", syncedThen(ReportDiverged{ID: id(0), Session: 1, Text: "x"})},
+		{"FAILED", syncedThen(ReportRejected{ID: id(0), Session: 1, Text: "x"})},
+		{"ORPHANED", syncedThen(ReportSourceTopicGone{Topic: topicA, Text: "x"})},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			d := row.make(t)

@@ -173,8 +173,7 @@ func TestASwitchoverAsksUntilItHasAnOutcome(t *testing.T) {
 		t.Fatalf("after a restart: %+v", sent)
 	}
 	d.superseded(10, 10)
-	d.progress(0, 10, 10)
-	d.progress(1, 10, 10)
+	d.progressOfAll(10, 10)
 	d.tick(tickNs)
 	d.local(100)
 	d.phase(Stopped)
@@ -247,16 +246,8 @@ func TestAFailoverTellsTheOldSource(t *testing.T) {
 		"SYNC":                synced,
 		"being switched over": switching,
 		"ARMING":              func(t *testing.T) *site { d := registering(t); d.admit(1); return d },
-		"DEMOTING": func(t *testing.T) *site {
-			d := synced(t)
-			d.do(AlterType{Topics: []core.TopicID{topicA}, Type: TypeAsync})
-			return d
-		},
-		"DIVERGED": func(t *testing.T) *site {
-			d := synced(t)
-			d.do(ReportDiverged{ID: id(0), Session: 1, Text: "x"})
-			return d
-		},
+		"DEMOTING":            syncedThen(makeAsync),
+		"DIVERGED":            syncedThen(ReportDiverged{ID: id(0), Session: 1, Text: "x"}),
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := make(t)

@@ -42,9 +42,7 @@ func TestProvenRefusesAPageCache(t *testing.T) {
 		t.Fatalf("still claimed: %+v", got)
 	}
 	d.do(UnregisterAnswered{Topic: topicA, Generation: sent.Generation, Code: perr.None})
-	for p := int32(0); p < partitions; p++ {
-		d.report(p, func(r *ReportProgress) { r.Stated, r.Unsynced = true, true })
-	}
+	d.reportOfAll(func(r *ReportProgress) { r.Stated, r.Unsynced = true, true })
 	d.tick(60e9)
 	if got := d.describe(); got.Phase != CatchingUp || !strings.Contains(got.ErrorMessage, "durability=os") || !strings.Contains(got.ErrorMessage, "--durability fsync") {
 		t.Fatalf("%s: %q", got.Phase, got.ErrorMessage)

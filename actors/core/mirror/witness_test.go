@@ -127,17 +127,13 @@ func TestBackOffOfAWitnessedMirrorOutlastsThePromotion(t *testing.T) {
 	d.do(ReportReleased{Number: 1})
 	d.unregistered()
 	for range 100 {
-		for p := range int32(partitions) {
-			d.progress(p, 10, 10)
-		}
+		d.progressOfAll(10, 10)
 		if d.tick(tickNs); d.topic().phase() == Registering {
 			break
 		}
 	}
 	d.admit(2)
-	for p := range int32(partitions) {
-		d.evidence(p, 2, 10, 10)
-	}
+	d.evidenceOfAll(2, 10, 10)
 	if d.phase(Sync); d.topic().RetryAttempt != 1 {
 		t.Fatalf("%d retries after the promotion", d.topic().RetryAttempt)
 	}

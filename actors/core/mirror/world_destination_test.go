@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/registration"
+	"lockstep/testkit/laws"
 )
 
 // destination is the mirror, its journal, and what its partitions hold.
@@ -102,14 +103,7 @@ func (d *destination) noteStop(ev mirror.Event) {
 func (d *destination) restart() {
 	d.w.note("destination restarts")
 	m := mirror.Machine()
-	d.s = m.Init("m")
-	for _, e := range d.journal {
-		ev, err := m.Decode(e)
-		if err != nil {
-			d.w.fail("%v", err)
-		}
-		m.Apply(d.s, ev)
-	}
+	d.s = laws.Replay(d.w.t, m, m.Init("m"), d.journal)
 	d.forget()
 	d.do(mirror.Republish{})
 	d.do(mirror.Resume{})

@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/registration"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/laws"
 )
 
 var worldKey = core.MirrorKey{Cluster: "dst", Mirror: "m"}
@@ -100,9 +101,9 @@ func (s *source) do(cmd registration.Command) {
 func (s *source) perform(e registration.Effect) {
 	switch e := e.(type) {
 	case registration.Publish:
-		for _, f := range registrationsOf(e.Facts) {
+		for _, f := range e.Facts {
 			for _, p := range s.sorted() {
-				if p.id.Topic == f.ID {
+				if f, ok := f.(image.RegistrationsChanged); ok && p.id.Topic == f.ID {
 					p.queue = append(p.queue, f.Registrations)
 				}
 			}
@@ -134,14 +135,7 @@ func (s *source) ask(build func(core.RequestID) registration.Command, reply func
 func (s *source) restart() {
 	s.w.note("source restarts")
 	m := registration.Machine()
-	s.s = m.Init("src")
-	for _, e := range s.journal {
-		ev, err := m.Decode(e)
-		if err != nil {
-			s.w.fail("%v", err)
-		}
-		m.Apply(s.s, ev)
-	}
+	s.s = laws.Replay(s.w.t, m, m.Init("src"), s.journal)
 	s.replies = map[core.RequestID]func(registration.Effect){}
 	s.ledger = registration.Ledger{}
 	for _, p := range s.sorted() {

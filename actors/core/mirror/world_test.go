@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"lockstep/actors/core"
-	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/registration"
 )
@@ -188,13 +187,4 @@ func (w *world) settle() {
 		w.src.do(registration.Tick{})
 		w.check()
 	}
-}
-
-func registrationsOf(facts []image.Fact) (list []image.RegistrationsChanged) {
-	for _, f := range facts {
-		if f, ok := f.(image.RegistrationsChanged); ok {
-			list = append(list, f)
-		}
-	}
-	return list
 }

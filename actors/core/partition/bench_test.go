@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core/highwater"
 	"lockstep/protocol/batch"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/laws"
 )
 
 // bench drives one replica the way a shell does and keeps what it was told to do.
@@ -41,14 +42,7 @@ func (b *bench) do(cmd Command) *bench {
 
 // restarted is the replica after its memory was lost and its whole stream replayed.
 func (b *bench) restarted() *bench {
-	b.s = New(b.s.ID)
-	for _, entry := range b.entries {
-		ev, err := decode(entry)
-		if err != nil {
-			b.t.Fatal(err)
-		}
-		Apply(b.s, ev)
-	}
+	b.s = laws.Replay(b.t, Machine(), New(b.s.ID), b.entries)
 	return b
 }
 

@@ -78,11 +78,7 @@ func TestWhoseSequencesSurviveAFailover(t *testing.T) { // C13, F49
 			return b.restarted().do(Lead{Epoch: 1025, Role: Writable, Replicas: []core.ReplicaID{1, 2}})
 		},
 		"from a snapshot": func(b *bench) *bench {
-			s, err := restore(b.s.ID, snapshot(b.s))
-			if err != nil {
-				t.Fatal(err)
-			}
-			b.s = s
+			b.s = restored(t, b.s)
 			return b.do(Lead{Epoch: 1025, Role: Writable, Replicas: []core.ReplicaID{1, 2}})
 		},
 	} {

@@ -76,9 +76,7 @@ func script(rng *rand.Rand, n int) []laws.Step[Command] {
 			cmd = []Command{Tick{}, DeleteRecords{Ref: ref, Before: start(rng, s)}, ExpireRecords{Epoch: e, Before: start(rng, s)}, ForgetProducers{Epoch: e, Before: start(rng, s)}}[rng.Intn(4)]
 		}
 		steps = append(steps, laws.Step[Command]{Now: now, Cmd: cmd})
-		for _, ev := range Decide(s, now, cmd).Events {
-			Apply(s, ev)
-		}
+		laws.Do(Machine(), s, now, cmd)
 	}
 	return steps
 }

@@ -68,7 +68,6 @@ type broker struct {
 	disk    []batch.Batch    // the log as synced
 	label   string
 	view    View
-	admit   highwater.PublishGates
 	hwSeen  core.Offset
 	epochHW core.LeaderEpoch
 }
@@ -261,9 +260,7 @@ func (b *broker) performHW(f highwater.Effect) {
 		c.post(hw+"-self", hw, func() { b.tellHW(highwater.StampDurable(e)) })
 	case highwater.PublishFloor:
 		b.w.floorLeaves(e)
-	case highwater.PublishGates:
-		b.admit = e
-	case highwater.GateApplied, highwater.ArmTimer:
+	case highwater.PublishGates, highwater.GateApplied, highwater.ArmTimer:
 	default:
 		panic(fmt.Sprintf("world: %T", f))
 	}

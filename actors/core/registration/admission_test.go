@@ -75,8 +75,7 @@ func TestAlreadyRegisteredKeepsTheEpochAndListsKnownGates(t *testing.T) {
 // Model K1: "already registered" writes nothing, the source restarts, and an Unregister of before that Register
 // ends the live registration.
 func TestK1GenerationIsJournaledWhenNothingElseChanges(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.register(register(3, 0)) // an Unregister(2) is still in flight
 	l.restart()
 	if got := l.unregister(unregister(2)); got.Newest != 3 {
@@ -89,8 +88,7 @@ func TestK1GenerationIsJournaledWhenNothingElseChanges(t *testing.T) {
 
 // Model K2: the same answer as before would be OK although an operator has released since.
 func TestK2EqualCommandIsJudgedAgain(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.release(topicA)
 	if got := l.register(register(1, 0)); got.Code != perr.MirrorSyncReleasedRequiresFreshPromotion || got.Number != 1 {
 		t.Fatalf("repeated Register after a release answered %+v", got)
@@ -99,8 +97,7 @@ func TestK2EqualCommandIsJudgedAgain(t *testing.T) {
 
 // Model K4: leaving and coming back must not undo a release.
 func TestK4UnregisterNeverClearsAMarker(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.release(topicA)
 	l.unregister(unregister(2))
 	if got := l.register(register(3, 0)); got.Code != perr.MirrorSyncReleasedRequiresFreshPromotion {
@@ -110,8 +107,7 @@ func TestK4UnregisterNeverClearsAMarker(t *testing.T) {
 
 // Model K5: a destination restored from an older journal reuses a number for another command.
 func TestK5ReusedNumberIsSupersededAndNamed(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.unregister(unregister(2))
 	got := l.register(register(2, 0))
 	if got.Newest != 2 || got.Code != perr.InvalidSyncRegistration {
@@ -124,8 +120,7 @@ func TestK5ReusedNumberIsSupersededAndNamed(t *testing.T) {
 
 // Model C2: Unregister(2) is delayed, the topic is registered again, then it arrives.
 func TestC2LateUnregisterHasNoEffect(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.register(register(3, 0))
 	l.unregister(unregister(2))
 	if l.gates(topicA) != 1 {
@@ -145,8 +140,7 @@ func TestC4UnregisterOfAnUnknownKeyKeepsTheLateRegisterOut(t *testing.T) {
 
 // Model C1 (F15): a recovery hint without any release seen must not clear a marker set meanwhile.
 func TestC1HintWithoutNumberDoesNotUndoARelease(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.release(topicA)
 	cmd := register(2, 0)
 	cmd.Recovery = true
@@ -157,8 +151,7 @@ func TestC1HintWithoutNumberDoesNotUndoARelease(t *testing.T) {
 
 // Model C1b (F14): a recovery Register of release 1 is still in flight when release 2 is made.
 func TestC1bStaleRecoveryDoesNotUndoTheSecondRelease(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.release(topicA)
 	l.register(register(2, 1)) // admitted; a copy stays in flight
 	l.release(topicA)
@@ -203,8 +196,7 @@ func TestOtherDataIsAnotherRegistration(t *testing.T) {
 
 // C3: once numbered, always numbered; a release forgets that, for a destination that was downgraded.
 func TestNumberedKeyRefusesCommandsWithoutNumber(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	if got := l.unregister(unregister(0)); got.Newest != 1 || l.gates(topicA) != 1 {
 		t.Fatalf("answered %+v with %d gates", got, l.gates(topicA))
 	}

@@ -64,8 +64,7 @@ func TestAReleaseAfterTheLeaseWithholdsAcksUntilItIsOver(t *testing.T) {
 
 // The lease runs from when evidence has ended, which is not when the release was decided: a slow disk may lie between.
 func TestTheLeaseRunsFromWhenEvidenceHasEnded(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	effects := l.do(ReleaseMirror{Mirror: "m", AfterLease: true, Lease: lease})
 	l.pass(2 * lease) // the release is not on disk yet
 	if l.gates(topicA) != 1 {
@@ -110,8 +109,7 @@ func TestARecoveryDuringTheWaitGatesAnew(t *testing.T) {
 }
 
 func TestARestartGivesTheWholeLeaseAgain(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.releaseAfterLease()
 	l.pass(lease)
 	l.restart()
@@ -176,8 +174,7 @@ func TestWhatEvidencePromisedOutlivesTheSetting(t *testing.T) {
 // A mirror that fails over while it leaves is obeyed: it could not know, and nothing was acknowledged without it. What
 // waits for it is never acknowledged here.
 func TestAMirrorThatLeavesMayStillTakeOver(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.releaseAfterLease(topicA)
 	got := last[SupersedeAnswered](t, l.do(SupersedeTopic{Key: dst, Topic: topicA, Name: "a", Generation: 2, Mode: ModeFailover, Era: 5, Source: source("a")}))
 	if got.Outcome != OutcomeSuperseded {
@@ -193,8 +190,7 @@ func TestAMirrorThatLeavesMayStillTakeOver(t *testing.T) {
 }
 
 func TestAReleaseOfWhatIsNotGatedDoesNotWait(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.unregister(unregister(2))
 	if got := l.releaseAfterLease(); got.Wait != 0 || l.gates(topicA) != 0 {
 		t.Fatalf("answered %+v", got)

@@ -71,8 +71,7 @@ func TestASwitchoverIsCommittedWhenEveryPartitionIsThere(t *testing.T) {
 			t.Fatalf("asked again: %+v", again)
 		}
 	}
-	l.now.Mono += 2 * patience
-	l.do(Tick{})
+	l.pass(2 * patience)
 	if l.standing() != Superseded {
 		t.Fatalf("standing %s after the time-out of the fence", l.standing())
 	}
@@ -81,32 +80,21 @@ func TestASwitchoverIsCommittedWhenEveryPartitionIsThere(t *testing.T) {
 // What does not prove that the mirror has everything does not commit.
 func TestASwitchoverIsNotCommittedWithout(t *testing.T) {
 	other := core.MirrorKey{Cluster: "third", Mirror: "n"}
-	id := func(p int32) core.PartitionID { return core.PartitionID{Topic: topicA, Index: p} }
-	for name, report := range map[string]func(l *ledger, re core.RegistrationEpoch) ReportFenced{
-		"the floor of its last record": func(l *ledger, re core.RegistrationEpoch) ReportFenced {
-			return ReportFenced{ID: id(1), Number: l.fence().Number, LeaderEpoch: 5, LEO: 100, Floors: []GateFloor{{dst, re, 99}}}
-		},
-		"a floor": func(l *ledger, re core.RegistrationEpoch) ReportFenced {
-			return ReportFenced{ID: id(1), Number: l.fence().Number, LeaderEpoch: 5, LEO: 100}
-		},
-		"a floor of this mirror": func(l *ledger, re core.RegistrationEpoch) ReportFenced {
-			return ReportFenced{ID: id(1), Number: l.fence().Number, LeaderEpoch: 5, LEO: 100, Floors: []GateFloor{{other, re, 100}}}
-		},
-		"a floor of this registration": func(l *ledger, re core.RegistrationEpoch) ReportFenced {
-			return ReportFenced{ID: id(1), Number: l.fence().Number, LeaderEpoch: 5, LEO: 100, Floors: []GateFloor{{dst, re - 1, 100}}}
-		},
-		"this fence": func(l *ledger, re core.RegistrationEpoch) ReportFenced {
-			return ReportFenced{ID: id(1), Number: l.fence().Number - 1, LeaderEpoch: 5, LEO: 100, Floors: []GateFloor{{dst, re, 100}}}
-		},
-		"this partition": func(l *ledger, re core.RegistrationEpoch) ReportFenced {
-			return ReportFenced{ID: id(2), Number: l.fence().Number, LeaderEpoch: 5, LEO: 100, Floors: []GateFloor{{dst, re, 100}}}
-		},
+	for name, spoil := range map[string]func(*ReportFenced){
+		"the floor of its last record": func(r *ReportFenced) { r.Floors[0].Floor-- },
+		"a floor":                      func(r *ReportFenced) { r.Floors = nil },
+		"a floor of this mirror":       func(r *ReportFenced) { r.Floors[0].Key = other },
+		"a floor of this registration": func(r *ReportFenced) { r.Floors[0].Epoch-- },
+		"this fence":                   func(r *ReportFenced) { r.Number-- },
+		"this partition":               func(r *ReportFenced) { r.ID.Index++ },
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLedger(t)
 			re := fencedBy(t, l)
 			l.reports(0, 5, 100, 100, re)
-			l.do(report(l, re))
+			report := ReportFenced{ID: core.PartitionID{Topic: topicA, Index: 1}, Number: l.fence().Number, LeaderEpoch: 5, LEO: 100, Floors: []GateFloor{{dst, re, 100}}}
+			spoil(&report)
+			l.do(report)
 			if l.standing() != Fenced {
 				t.Fatalf("%s without it", l.standing())
 			}
@@ -214,8 +202,7 @@ func TestEverybodyWhoWaitsHearsOfTheEnd(t *testing.T) {
 // An era that leaves no room above it would never be released, and one below zero is none.
 func TestAnEraThatCannotBeOneIsRefused(t *testing.T) {
 	for _, era := range []core.Era{-1, math.MinInt64, 1<<62 + 1, math.MaxInt64} {
-		l := newLedger(t)
-		l.register(register(1, 0))
+		l := registered(t)
 		if got := last[SupersedeAnswered](t, l.do(failover(2, era))); got.Code != perr.InvalidRequest || l.fence() != (image.Fence{}) {
 			t.Errorf("era %d: %+v, fence %+v", era, got, l.fence())
 		}
@@ -226,8 +213,7 @@ func TestANewGenerationFencesAgain(t *testing.T) {
 	l := newLedger(t)
 	re := fencedBy(t, l)
 	first := l.fence().Number
-	l.now.Mono += patience
-	l.do(Tick{})
+	l.pass(patience)
 	l.do(switchover(3))
 	if f := l.fence(); f.Number <= first {
 		t.Fatalf("fence %d after %d", f.Number, first)

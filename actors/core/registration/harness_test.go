@@ -3,6 +3,7 @@ package registration
 import (
 	"bytes"
 	"reflect"
+	"slices"
 	"testing"
 
 	"lockstep/actors/core"
@@ -23,6 +24,13 @@ type ledger struct {
 
 func newLedger(t *testing.T) *ledger {
 	return &ledger{t: t, s: Machine().Init("src"), now: core.Now{Mono: 1e9, Wall: 1e12}}
+}
+
+// registered is a ledger with which dst has registered topic a, in generation 1.
+func registered(t *testing.T) *ledger {
+	l := newLedger(t)
+	l.register(register(1, 0))
+	return l
 }
 
 func (l *ledger) do(cmd Command) []Effect {
@@ -106,12 +114,7 @@ func last[E any](t *testing.T, effects []Effect) E {
 func has[E any](effects []Effect) bool { return position[E](effects) >= 0 }
 
 func position[E any](effects []Effect) int {
-	for i, e := range effects {
-		if _, ok := e.(E); ok {
-			return i
-		}
-	}
-	return -1
+	return slices.IndexFunc(effects, func(e Effect) bool { _, ok := e.(E); return ok })
 }
 
 func (s *State) registrations() map[core.TopicID]image.Registrations {

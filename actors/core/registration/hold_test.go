@@ -22,8 +22,7 @@ func (l *ledger) unhold(topics ...core.TopicID) ReleaseAnswered {
 // lifting it tells the destination, which may be waiting out a minute of back-off (C4).
 func TestAHeldReleaseIsNotRecoveredFrom(t *testing.T) {
 	for _, topics := range [][]core.TopicID{nil, {topicA}} {
-		l := newLedger(t)
-		l.register(register(1, 0))
+		l := registered(t)
 		n := l.hold(topics...).Number
 		for range 2 {
 			got := l.register(register(2, n))
@@ -46,8 +45,7 @@ func TestAHeldReleaseIsNotRecoveredFrom(t *testing.T) {
 }
 
 func TestLiftingAHoldForOneTopicLeavesItOnTheOthers(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.register(onTopic(register(1, 0), topicB, "b"))
 	n := l.hold().Number
 	l.unhold(topicA)
@@ -67,8 +65,7 @@ func TestLiftingAHoldForOneTopicLeavesItOnTheOthers(t *testing.T) {
 }
 
 func TestLiftingWhatIsNotHeldSaysSo(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.release()
 	if got := l.unhold(); got.Code != perr.InvalidRequest || !strings.Contains(got.Text, "held") {
 		t.Fatalf("answered %+v", got)
@@ -81,8 +78,7 @@ func TestLiftingWhatIsNotHeldSaysSo(t *testing.T) {
 // A mirror that is released, held and forgotten in one breath comes back when the hold is lifted, also after another
 // cluster has taken the name (C4, F33).
 func TestAHeldMirrorThatWasForgottenCanBeUnheld(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	n := last[ReleaseAnswered](t, l.do(ReleaseMirror{Mirror: "m", Hold: true, Forget: true})).Number
 	if got := l.register(register(2, n)); !got.Held {
 		t.Fatalf("a held mirror was answered %+v", got)

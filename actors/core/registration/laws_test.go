@@ -23,8 +23,7 @@ func TestLaws(t *testing.T) {
 	stop := unregister(5)
 	stop.Mode = ModeStop
 	l.do(stop)
-	l.now.Mono += ungatingWaitNs
-	l.do(Tick{})
+	l.pass(ungatingWaitNs)
 	l.do(DropTopic{topicA})
 	laws.Check(t, Machine(), "src", l.script)
 }

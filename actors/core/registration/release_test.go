@@ -50,8 +50,7 @@ func TestReleaseOnTheWrongClusterSaysWhereToRunIt(t *testing.T) {
 }
 
 func TestDryRunChangesNothing(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	got := last[ReleaseAnswered](t, l.do(ReleaseMirror{Mirror: "m", DryRun: true}))
 	if len(got.Topics) != 1 || !got.Topics[0].Gated || got.Number != 0 || l.gates(topicA) != 1 {
 		t.Fatalf("answered %+v, %d gates", got, l.gates(topicA))
@@ -60,8 +59,7 @@ func TestDryRunChangesNothing(t *testing.T) {
 
 // F35: a release of the whole mirror covers topics that register one second later.
 func TestWholeReleaseCoversTopicsToCome(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.release()
 	got := l.register(onTopic(register(1, 0), topicB, "b"))
 	if got.Code != perr.MirrorSyncReleasedRequiresFreshPromotion || got.Number != 1 {
@@ -71,8 +69,7 @@ func TestWholeReleaseCoversTopicsToCome(t *testing.T) {
 
 // Model M1: with a counter per key, release 1 of the topic and release 1 of the mirror look alike.
 func TestM1OneCounterForTopicAndMirror(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	if n := l.release(topicA).Number; n != 1 {
 		t.Fatalf("first release is number %d", n)
 	}
@@ -85,8 +82,7 @@ func TestM1OneCounterForTopicAndMirror(t *testing.T) {
 
 // Model M2: the first topic that recovers must not clear the mirror's marker for the others.
 func TestM2MirrorMarkerStays(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	l.register(onTopic(register(1, 0), topicB, "b"))
 	l.release()
 	if got := l.register(register(2, 1)); got.Code != perr.None {
@@ -159,8 +155,7 @@ func TestM0NoReleaseIsSilentlyUndone(t *testing.T) {
 
 // F33: the name is free once the old cluster is forgotten; its markers meet it if it returns.
 func TestForgetGivesTheNameFree(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	last[ReleaseAnswered](t, l.do(ReleaseMirror{Mirror: "m", Forget: true}))
 	other := register(1, 0)
 	other.Key.Cluster = "other"
@@ -174,8 +169,7 @@ func TestForgetGivesTheNameFree(t *testing.T) {
 
 // I43: releasing one mirror changes nothing in another's gate.
 func TestReleaseLeavesOtherMirrorsAlone(t *testing.T) {
-	l := newLedger(t)
-	l.register(register(1, 0))
+	l := registered(t)
 	other := register(1, 0)
 	other.Key = core.MirrorKey{Cluster: "third", Mirror: "n"}
 	l.register(other)
@@ -205,8 +199,7 @@ func TestRestartKeepsAndPublishesEveryRegistration(t *testing.T) {
 // that passes it on still says.
 func TestDeletedTopicClosesItsGates(t *testing.T) {
 	for _, how := range []Command{DropTopic{topicA}, Resume{Topics: []core.TopicID{topicB}}} {
-		l := newLedger(t)
-		l.register(register(1, 0))
+		l := registered(t)
 		l.do(how)
 		if l.gates(topicA) != 0 {
 			t.Fatalf("%T left a gate", how)
@@ -256,8 +249,7 @@ func TestUnregisterForAStopNamesTheEndAtUngating(t *testing.T) {
 				l.do(ReportUngated{Key: dst, ID: core.PartitionID{Topic: topicA, Index: p}, Epoch: re, LEO: 100 + core.Offset(p)})
 			}
 			if row.tick {
-				l.now.Mono += ungatingWaitNs
-				l.do(Tick{})
+				l.pass(ungatingWaitNs)
 			}
 			if got := last[UnregisterAnswered](t, l.effects); fmt.Sprint(got.LEO) != row.want || got.Ref != 9 {
 				t.Fatalf("answered %+v", got)

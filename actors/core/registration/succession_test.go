@@ -95,8 +95,7 @@ func TestWhoseFailoverIsObeyed(t *testing.T) {
 		{"a topic that follows a mirror", nil, func(c *SupersedeTopic) { c.Source.Mirrored = true }, false},
 	} {
 		t.Run(row.name, func(t *testing.T) {
-			l := newLedger(t)
-			l.register(register(1, 0))
+			l := registered(t)
 			if row.setup != nil {
 				row.setup(l)
 			}
@@ -167,8 +166,7 @@ func TestATopicThatReturnsGatesAgain(t *testing.T) {
 func moved(t *testing.T) *ledger {
 	l := newLedger(t)
 	re := fencedBy(t, l)
-	l.now.Mono += patience
-	l.do(Tick{})
+	l.pass(patience)
 	l.do(switchover(3))
 	l.reports(0, 5, 10, 10, re)
 	l.reports(1, 5, 10, 10, re)

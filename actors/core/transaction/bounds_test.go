@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/decoding"
+	"lockstep/testkit/laws"
 )
 
 // Every turn of an id looks at all that its transaction has and at all who wait: groups cost a client their names, and
@@ -59,11 +60,7 @@ func TestEachOfManyPartitionsTakesOneStep(t *testing.T) {
 	const n, each = 2_000, 4 << 10
 	s := Machine().Init("")
 	do := func(cmd Command) []Effect {
-		out := Machine().Decide(s, core.Now{Mono: ms, Wall: 1}, cmd)
-		for _, ev := range out.Events {
-			Machine().Apply(s, ev)
-		}
-		return out.Late
+		return laws.Do(Machine(), s, core.Now{Mono: ms, Wall: 1}, cmd).Late
 	}
 	do(Resume{Settings: DefaultSettings()})
 	do(InitProducerID{ID: "a", Fresh: 1, TimeoutMs: 60_000, ExpectedID: -1, ExpectedEpoch: -1})

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/laws"
 )
 
 // rival is one of several processes that use one transactional id: it sends, hears late or never, asks again, and goes on
@@ -41,9 +42,7 @@ func TestRivalsNeverShareAnEpoch(t *testing.T) {
 		}
 		if seed%3 == 0 { // not far from the end of the epochs
 			ev := ProducerInitialized{ID: "a", ProducerID: 99, PreviousID: -1, Epoch: lastUsed - int16(w.r.IntN(8)), LastEpoch: -1, TimeoutMs: 5_000}
-			entry, _ := Machine().Encode(ev)
-			Machine().Apply(w.s, ev)
-			w.entries = append(w.entries, entry)
+			w.entries = append(w.entries, laws.Apply(t, Machine(), w.s, []Event{ev})...)
 			w.do(Resume{Settings: w.settings})
 		}
 		for range 400 {
