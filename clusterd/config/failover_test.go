@@ -2,17 +2,12 @@ package config
 
 import (
 	"testing"
-
-	"lockstep/testkit/testenv"
 )
 
 var twoListeners = []string{"--kafka-listen", "APPS://127.0.0.1:9092,127.0.0.1:9192", "--set", "listener.security.protocol.map=APPS:PLAINTEXT"}
 
 func TestServiceListenerIsNeverTheFirst(t *testing.T) {
-	c, err := load(t, append([]string{"--failover-mirror", "dr", "--service-listener", "apps", "--advertise", "shared,east"}, twoListeners...)...)
-	testenv.Must(t, err)
-	list, err := c.Listeners()
-	testenv.Must(t, err)
+	_, list := loadListeners(t, append([]string{"--failover-mirror", "dr", "--service-listener", "apps", "--advertise", "shared,east"}, twoListeners...)...)
 	if list[0].Service || list[0].told != "east" || !list[1].Service || list[1].told != "shared" {
 		t.Errorf("got %#v", list)
 	}

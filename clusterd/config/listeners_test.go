@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/clusterd/security"
+	"lockstep/testkit/testenv"
 )
 
 func TestAdvertisedAddressFollowsTheBroker(t *testing.T) {
@@ -38,17 +39,19 @@ func TestAdvertisedAddressFollowsTheBroker(t *testing.T) {
 // users are settings that make a listener with PLAIN.
 var users = []string{"--set", "sasl.enabled.mechanisms=PLAIN", "--set", `sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="a secret";`}
 
+func loadListeners(t *testing.T, args ...string) (Config, []Listener) {
+	t.Helper()
+	c, err := load(t, args...)
+	testenv.Must(t, err)
+	list, err := c.Listeners()
+	testenv.Must(t, err)
+	return c, list
+}
+
 func TestListenersHaveNamesAndProtocols(t *testing.T) {
 	args := append([]string{"--brokers", "2", "--kafka-listen", "PLAIN://127.0.0.1:9092", "--kafka-listen", "127.0.0.1:9094,sasl_plaintext://127.0.0.1:0",
 		"--advertise", "here:1000", "--advertise", "Sasl_Plaintext://there", "--set", "listener.security.protocol.map=plain:PLAINTEXT, OTHER:SSL"}, users...)
-	c, err := load(t, args...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	list, err := c.Listeners()
-	if err != nil {
-		t.Fatal(err)
-	}
+	_, list := loadListeners(t, args...)
 	var got []string
 	for _, l := range list {
 		host, port := l.Advertised(1, 5)
@@ -108,9 +111,7 @@ func TestWhatIsWrongWithListenersIsNamed(t *testing.T) {
 func TestAPolicyHasWhatIsSetForItsListener(t *testing.T) {
 	dir := t.TempDir()
 	secrets := filepath.Join(dir, "secrets")
-	if err := os.WriteFile(secrets, []byte("jaas=org.apache.kafka.common.security.plain.PlainLoginModule required user_bob=\"b\" username=x password=y;\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, secrets, "jaas=org.apache.kafka.common.security.plain.PlainLoginModule required user_bob=\"b\" username=x password=y;\n")
 	path := filepath.Join(dir, "c.properties")
 	text := `kafka-listen=SASL_PLAINTEXT://127.0.0.1:0
 kafka-listen=B://127.0.0.1:0
@@ -127,17 +128,8 @@ listener.name.b.connections.max.reauth.ms=3000
 connection.failed.authentication.delay.ms=7
 listener.name.b.sasl.server.max.receive.size=2048
 `
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	c, err := load(t, "--config", path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	list, err := c.Listeners()
-	if err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, path, text)
+	c, list := loadListeners(t, "--config", path)
 	for i, want := range []string{
 		"SASL_PLAINTEXT SASL_PLAINTEXT [PLAIN] map[bob:b] map[PLAIN:1s] 7ms 65536",
 		"B SASL_PLAINTEXT [SCRAM-SHA-512 PLAIN] map[alice:a carol:c;\"] map[PLAIN:3s SCRAM-SHA-512:2s] 7ms 2048",
@@ -163,14 +155,7 @@ listener.name.b.sasl.server.max.receive.size=2048
 
 // A default penalty and receive size are the table's.
 func TestPoliciesDefaultToTheTable(t *testing.T) {
-	c, err := load(t, append([]string{"--kafka-listen", "SASL_PLAINTEXT://127.0.0.1:0"}, users...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	list, err := c.Listeners()
-	if err != nil {
-		t.Fatal(err)
-	}
+	c, list := loadListeners(t, append([]string{"--kafka-listen", "SASL_PLAINTEXT://127.0.0.1:0"}, users...)...)
 	p, err := c.Policy(list[0], nil)
 	if err != nil || p.Penalty != security.DefaultPenalty || p.Receive != security.DefaultReceive || p.Sessions[security.Plain] != time.Duration(0) || p.Plain["alice"] != "a secret" {
 		t.Errorf("%+v %v", p, err)

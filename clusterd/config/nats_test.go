@@ -44,9 +44,7 @@ func TestUnusableNetworkSettingsAreRefused(t *testing.T) {
 		"--nats-url a --nats-creds missing":       "no such file",
 		"--nats-url a --nats-cert nats_test.go":   "together",
 	} {
-		if _, err := load(t, strings.Fields(args)...); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("%s: got %v, want %q", args, err, want)
-		}
+		wantRefusal(t, args, want)
 	}
 	for _, host := range []string{"kafka_1", "123456789012", "east.example.org.", "2001:db8::1", "[fe80::1%eth0]:9092", "localhost:19092"} {
 		if _, err := load(t, "--advertise", host); err != nil {

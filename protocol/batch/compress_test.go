@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"reflect"
-	"runtime"
 	"testing"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 
 	"lockstep/protocol/perr"
+	"lockstep/testkit/decoding"
 )
 
 // compressed repacks a batch; as one xerial stream when blocks is true.
@@ -102,11 +102,8 @@ func TestASmallBatchCannotGrowWithoutBound(t *testing.T) {
 	lie := resealed(append(bytes.Clone(b.Bytes[:HeaderLen]), 0x80, 0x80, 0x80, 0x80, 0x04, 0, 0))
 	lie.Bytes[posAttributes+1] = byte(Snappy)
 	lie = resealed(lie.Bytes)
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	_, bad := Produced(lie.Bytes, Rules{Version: 9, MaxDecompressed: 2 << 30})
-	runtime.ReadMemStats(&after)
-	if n := after.TotalAlloc - before.TotalAlloc; bad == nil || bad.Code != perr.CorruptMessage || n > 1<<20 {
+	var bad *Invalid
+	if n := decoding.Allocated(func() { _, bad = Produced(lie.Bytes, Rules{Version: 9, MaxDecompressed: 2 << 30}) }); bad == nil || bad.Code != perr.CorruptMessage || n > 1<<20 {
 		t.Errorf("a lying snappy block: told %v, %d bytes allocated", bad, n)
 	}
 }

@@ -2,11 +2,11 @@ package batch
 
 import (
 	"bytes"
-	"runtime"
 	"slices"
 	"testing"
 
 	"lockstep/protocol/perr"
+	"lockstep/testkit/decoding"
 )
 
 func TestRecompressChangesOnlyTheCodec(t *testing.T) {
@@ -53,11 +53,8 @@ func TestStreamedZstdOfTheHighestLevels(t *testing.T) {
 	want := Build(plain, someRecords(10, 100))
 	for level, windowLog := range map[int]byte{21: 26, 22: 27} {
 		b := streamedZstd(want, windowLog)
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		_, bad := Produced(b.Bytes, Rules{Version: 9})
-		runtime.ReadMemStats(&after)
-		if allocated := after.TotalAlloc - before.TotalAlloc; bad != nil || allocated > 8<<20 {
+		var bad *Invalid
+		if allocated := decoding.Allocated(func() { _, bad = Produced(b.Bytes, Rules{Version: 9}) }); bad != nil || allocated > 8<<20 {
 			t.Fatalf("level %d: %v, %d bytes allocated", level, bad, allocated)
 		}
 		if got, bad := b.Recompress(Compression{}, Rules{}); bad != nil || !bytes.Equal(got.Bytes, want.Bytes) {

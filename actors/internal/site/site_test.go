@@ -143,8 +143,7 @@ func TestLostReportsAreRepeated(t *testing.T) {
 		status, ok := n.LeaderStatus(id)
 		return ok && len(status.Gates.Gates) == 1
 	})
-	n.inbound.Close()
-	eventually.True(r.t, "the session ends", func() bool { return !n.Connected() })
+	r.disconnect()
 	r.heal()
 	eventually.True(r.t, "the controller has heard from all leaders", func() bool {
 		return len(call(r, r.nodes[1].ToRegistration(), registration.Describe{}).Ledger.Registrations[0].Gates) == 3
@@ -201,9 +200,7 @@ func TestRollingRestartHandsEverythingOver(t *testing.T) {
 				t.Fatalf("node %d has left; leader %d, still controller: %t", id, leader, n.IsController())
 			}
 		}
-		delete(r.nodes, id)
-		n.Close()
-		r.start(id, n.volume.Crash())
+		r.restart(id)
 		for _, p := range orders {
 			r.awaitISR(p, 3)
 			r.produce(p, round)

@@ -13,23 +13,19 @@ import (
 // connect offers the pool a loopback connection. It returns the server's end, or nil if it was refused.
 func connect(t *testing.T, p *Pool, speaks bool) *conn {
 	t.Helper()
-	check := func(err error) {
-		t.Helper()
-		testenv.Must(t, err)
-	}
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	check(err)
+	testenv.Must(t, err)
 	client, err := net.Dial("tcp", l.Addr().String())
-	check(err)
+	testenv.Must(t, err)
 	server, err := l.AcceptTCP()
-	check(errors.Join(err, l.Close()))
+	testenv.Must(t, errors.Join(err, l.Close()))
 	t.Cleanup(func() { _, _ = client.Close(), server.Close() })
 	c := p.admit(server)
 	if c != nil && speaks {
 		_, err = client.Write([]byte{0})
-		check(err)
+		testenv.Must(t, err)
 		_, err = c.Read([]byte{0})
-		check(err)
+		testenv.Must(t, err)
 	}
 	return c
 }

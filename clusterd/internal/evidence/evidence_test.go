@@ -15,6 +15,7 @@ import (
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/highwater"
 	"lockstep/journal"
+	"lockstep/journal/journaltest"
 	"lockstep/journal/log"
 	"lockstep/journal/quorum"
 	"lockstep/journal/volume"
@@ -23,13 +24,6 @@ import (
 )
 
 const day = 24 * time.Hour
-
-func wait(t *testing.T, start func(journal.Done)) {
-	t.Helper()
-	durable := make(chan error, 1)
-	start(func(_ journal.Seq, err error) { durable <- err })
-	testenv.Must(t, <-durable)
-}
 
 func openVolume(t *testing.T) *volume.Volume {
 	v, err := volume.Open(volume.Options{Dir: t.TempDir(), Cluster: "east", Broker: 1, SegmentBytes: 1 << 20, Durability: log.OS, Retention: -1})
@@ -50,7 +44,7 @@ func TestHistoryAcrossUpgradeCrashFloodAndExpiry(t *testing.T) {
 	}
 	deleteTopic := func(j journal.Journal, stampMs int64) {
 		entry := core.Entry{Kind: core.EntryEvent, Note: core.Offset(stampMs), Payload: controller.EncodeEvent(controller.TopicDeleted{})}
-		wait(t, func(done journal.Done) { j.Append("control/controller", []core.Entry{entry}, done) })
+		journaltest.Settle(t, func(done journal.Done) { j.Append("control/controller", []core.Entry{entry}, done) })
 	}
 	expect := func(want string) {
 		t.Helper()
@@ -131,7 +125,7 @@ func TestLedgerRetention(t *testing.T) {
 		entry, _ := machine.Encode(event)
 		l.Append(name, []core.Entry{entry}, nil)
 	}
-	wait(t, func(done journal.Done) { l.Snapshot(name, machine.Snapshot(state), done) })
+	journaltest.Settle(t, func(done journal.Done) { l.Snapshot(name, machine.Snapshot(state), done) })
 	expect := func(r Retention, exists bool, want ...int) {
 		t.Helper()
 		l.Retention, l.visited = r, map[journal.Stream]visit{}
@@ -157,19 +151,19 @@ func TestLedgerRetention(t *testing.T) {
 	if hw := restored(); hw != 1e9+3*perDay {
 		t.Errorf("after a trim the ledger restores the high watermark %d", hw)
 	}
-	wait(t, func(done journal.Done) { Volume{l.Volume}.Drop(name, done) })
+	journaltest.Settle(t, func(done journal.Done) { Volume{l.Volume}.Drop(name, done) })
 	if hw := restored(); hw != core.Unknown {
 		t.Errorf("a replica that comes back would start at the high watermark %d", hw)
 	}
 	expect(Retention{LedgerMs: -1, AuditMs: -1}, false, 0, 3)
 	expect(Retention{LedgerMs: -1, AuditMs: day.Milliseconds()}, false, 0, 2)
-	wait(t, func(done journal.Done) { Volume{l.Volume}.Drop(name, done) })
+	journaltest.Settle(t, func(done journal.Done) { Volume{l.Volume}.Drop(name, done) })
 	if _, last := l.Bounds(name); last != 3*perDay {
 		t.Errorf("dropping a fully folded ledger took sequence %d, which audits would report as a missing entry", last)
 	}
 
 	replica := journal.Stream("partition/" + core.PartitionID{}.String() + "/1")
-	wait(t, func(done journal.Done) { l.Snapshot(replica, []byte("state"), done) })
+	journaltest.Settle(t, func(done journal.Done) { l.Snapshot(replica, []byte("state"), done) })
 	expectStreams := func(after time.Duration, want int) {
 		t.Helper()
 		testenv.Must(t, l.pass(t.Context(), start.Add(after).UnixMilli(), func(string) bool { return false }))
@@ -179,7 +173,7 @@ func TestLedgerRetention(t *testing.T) {
 		}
 	}
 	expectStreams(4*day, 3)
-	wait(t, func(done journal.Done) { l.Drop(replica, done) })
+	journaltest.Settle(t, func(done journal.Done) { l.Drop(replica, done) })
 	l.AuditMs = (10 * day).Milliseconds()
 	expectStreams(5*day, 2)
 	expectStreams(13*day, 0)

@@ -7,7 +7,6 @@ import (
 
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
-	"lockstep/actors/shell"
 	"lockstep/testkit/testenv"
 )
 
@@ -27,22 +26,15 @@ func (c *interruptedContext) Done() <-chan struct{} {
 }
 
 func TestFeedNeverSendsAnAllowAheadOfItsDeny(t *testing.T) {
-	allow := access.Binding{Pattern: access.Pattern{Type: access.Topic, Name: "orders", Kind: access.Literal},
-		Principal: "User:app", Host: access.Wildcard, Operation: access.Read, Permission: access.Allow}
+	allow := readACL(access.Topic, "orders", "User:app")
 	deny := allow
 	deny.Host, deny.Permission = "10.0.0.1", access.Deny
 	for n := 1; n <= 3; n++ {
 		f := newFeedSource(t)
-		create := func(list ...access.Binding) {
-			if _, err := shell.Call(t.Context(), f.env, f.Cluster.ToController(), controller.CreateACLs{Bindings: list}); err != nil {
-				t.Fatal(err)
-			}
-		}
+		create := func(list ...access.Binding) { apply(f, f.Cluster.CreateACLs, controller.CreateACLs{Bindings: list}) }
 		f.next()
 		create(allow)
-		if _, err := shell.Call(t.Context(), f.env, f.Cluster.ToController(), controller.DeleteACLs{Filters: []access.Filter{access.Everything()}}); err != nil {
-			t.Fatal(err)
-		}
+		apply(f, f.Cluster.DeleteACLs, controller.DeleteACLs{Filters: []access.Filter{access.Everything()}})
 		f.commit("billing", "orders", 1) // makes the feed wait for a group before it reads the ACLs
 
 		resp := &feedResponse{}
