@@ -22,27 +22,15 @@ func topicACL(name string, who access.Principal) access.Binding {
 
 func (w *world) createACLs(list ...access.Binding) (codes []perr.Code) {
 	w.t.Helper()
-	for _, e := range w.do(CreateACLs{Bindings: list}) {
-		if a, ok := e.(ACLsCreated); ok {
-			for _, r := range a.Results {
-				if (r.Code == perr.None) != (r.Text == "") {
-					w.t.Errorf("code %d says %q", r.Code, r.Text)
-				}
-				codes = append(codes, r.Code)
-			}
-		}
+	for _, r := range find[ACLsCreated](w.t, w.do(CreateACLs{Bindings: list})).Results {
+		codes = append(codes, w.explained(r.Code, r.Text))
 	}
 	return codes
 }
 
-func (w *world) deleteACLs(filters ...access.Filter) (results []ACLsMatched) {
+func (w *world) deleteACLs(filters ...access.Filter) []ACLsMatched {
 	w.t.Helper()
-	for _, e := range w.do(DeleteACLs{Filters: filters}) {
-		if a, ok := e.(ACLsDeleted); ok {
-			results = a.Results
-		}
-	}
-	return results
+	return find[ACLsDeleted](w.t, w.do(DeleteACLs{Filters: filters})).Results
 }
 
 // told is what brokers know, also after a new start.
@@ -177,13 +165,9 @@ func credential(user string, m access.Mechanism, iterations int32) CredentialCha
 	return CredentialChange{Of: access.UserMechanism{User: user, Mechanism: m}, Credential: access.ScramSHA256.Salted([]byte("salted"), []byte("salt"), iterations)}
 }
 
-func (w *world) alterCredentials(changes ...CredentialChange) (results []CredentialResult) {
+func (w *world) alterCredentials(changes ...CredentialChange) []CredentialResult {
 	w.t.Helper()
-	for _, e := range w.do(AlterCredentials{Changes: changes}) {
-		if a, ok := e.(CredentialsAnswered); ok {
-			results = a.Results
-		}
-	}
+	results := find[CredentialsAnswered](w.t, w.do(AlterCredentials{Changes: changes})).Results
 	w.told()
 	return results
 }
@@ -224,10 +208,7 @@ func TestCredentialsAreAlteredUserByUser(t *testing.T) {
 		var users []string
 		var codes []perr.Code
 		for _, r := range got {
-			users, codes = append(users, r.User), append(codes, r.Code)
-			if (r.Code == perr.None) != (r.Text == "") {
-				t.Errorf("%s: code %d says %q", c.what, r.Code, r.Text)
-			}
+			users, codes = append(users, r.User), append(codes, w.explained(r.Code, r.Text))
 		}
 		if !slices.Equal(users, c.users) || !slices.Equal(codes, c.codes) {
 			t.Errorf("%s: %v %v", c.what, users, codes)

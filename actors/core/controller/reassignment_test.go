@@ -30,26 +30,15 @@ func (w *world) alterReassignment(c AlterReassignments) ([]HandOver, perr.Code) 
 	w.t.Helper()
 	effects := w.do(c)
 	r := find[ReassignmentsAnswered](w.t, effects).Results[0]
-	if (r.Code == perr.None) != (r.Text == "") {
-		w.t.Errorf("code %d says %q", r.Code, r.Text)
-	}
-	return handOvers(effects), r.Code
+	return handOvers(effects), w.explained(r.Code, r.Text)
 }
 
-func handOvers(effects []Effect) (list []HandOver) {
-	for _, e := range effects {
-		if h, ok := e.(HandOver); ok {
-			list = append(list, h)
-		}
-	}
-	return list
-}
+var handOvers = ofType[HandOver]
 
 // inSync is the leader's proposal of an ISR.
 func (w *world) inSync(isr ...core.ReplicaID) []HandOver {
 	w.t.Helper()
-	p := w.p()
-	return handOvers(w.do(ChangeISR{ID: part, Leader: p.Leader, Epoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, ISR: isr}))
+	return handOvers(w.do(proposal(w.p(), isr...)))
 }
 
 func (w *world) replicas() string {
@@ -92,18 +81,13 @@ func TestReplicasAreAddedThenTakenAway(t *testing.T) {
 		w.want("done: the longest log leads", "[4 5 2] adding [] removing [] isr [2 4 5] leader 5 epoch 3 min 2")
 	}
 	// Whoever finds the log of a replica that was taken away drops it, and nobody else's.
-	dropped := fmt.Sprint(slices.DeleteFunc(w.do(StartBroker{Broker: image.Broker{ID: 3}, Logs: []ReplicaLog{log(3, 0, 9, false)}}), func(e Effect) bool {
-		_, drop := e.(DropReplica)
-		return !drop
-	}))
-	if dropped != fmt.Sprint([]Effect{DropReplica{ID: part, Replica: 3}}) {
-		t.Errorf("dropped %s", dropped)
+	start := StartBroker{Broker: image.Broker{ID: 3}, Logs: []ReplicaLog{log(3, 0, 9, false)}}
+	if dropped := ofType[DropReplica](w.do(start)); !slices.Equal(dropped, []DropReplica{{ID: part, Replica: 3}}) {
+		t.Errorf("dropped %+v", dropped)
 	}
 	w.reassign(3, 4, 5)
-	for _, e := range w.do(StartBroker{Broker: image.Broker{ID: 3}, Logs: []ReplicaLog{log(3, 0, 9, false)}}) {
-		if d, drop := e.(DropReplica); drop {
-			t.Errorf("a replica that is to come back is dropped: %+v", d)
-		}
+	if dropped := ofType[DropReplica](w.do(start)); len(dropped) > 0 {
+		t.Errorf("a replica that is to come back is dropped: %+v", dropped)
 	}
 }
 

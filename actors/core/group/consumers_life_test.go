@@ -188,13 +188,5 @@ func (l *processors) settle(seed uint64, counts map[string]int) {
 		l.t.Fatalf("seed %d: %s of %v are worked on, %d to %d by one; the group is %s", seed, shown(all), counts, least, most, g.state())
 	}
 	l.restart()
-	f := l.do(OffsetFetch{Group: "g"})[0].(OffsetsFetched)
-	for _, o := range f.Offsets {
-		if want := l.offsets[fmt.Sprint(o.Topic, o.Partition)]; o.Offset != want {
-			l.t.Fatalf("seed %d: %s/%d is %d, want %d", seed, o.Topic, o.Partition, o.Offset, want)
-		}
-	}
-	if len(f.Offsets) != len(l.offsets) {
-		l.t.Fatalf("seed %d: %d offsets, want %d", seed, len(f.Offsets), len(l.offsets))
-	}
+	l.wantOffsets(seed, l.offsets)
 }

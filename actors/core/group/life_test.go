@@ -2,6 +2,7 @@ package group
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"testing"
 
@@ -202,13 +203,17 @@ func (l *life) settle(seed uint64) {
 		}
 	}
 	l.crash()
-	f := l.do(OffsetFetch{Group: "g"})[0].(OffsetsFetched)
-	if len(f.Offsets) != len(l.offsets) {
-		l.t.Fatalf("seed %d: %d offsets, want %d", seed, len(f.Offsets), len(l.offsets))
+	l.wantOffsets(seed, l.offsets)
+}
+
+// wantOffsets compares all offsets of group g with those confirmed to its clients, by topic and partition.
+func (w *world) wantOffsets(seed uint64, want map[string]core.Offset) {
+	w.t.Helper()
+	offsets, got := w.do(OffsetFetch{Group: "g"})[0].(OffsetsFetched).Offsets, map[string]core.Offset{}
+	for _, o := range offsets {
+		got[fmt.Sprint(o.Topic, o.Partition)] = o.Offset
 	}
-	for _, o := range f.Offsets {
-		if want := l.offsets[fmt.Sprint(o.Topic, o.Partition)]; o.Offset != want {
-			l.t.Fatalf("seed %d: %s/%d is %d, want %d", seed, o.Topic, o.Partition, o.Offset, want)
-		}
+	if len(offsets) != len(want) || !maps.Equal(got, want) {
+		w.t.Fatalf("seed %d: offsets %+v, want %v", seed, offsets, want)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/decoding"
+	"lockstep/testkit/laws"
 	"lockstep/testkit/testenv"
 )
 
@@ -187,12 +188,7 @@ func TestManyPositionsOfManyTransactions(t *testing.T) {
 func TestEachOfManyTransactionsTakesOneStep(t *testing.T) {
 	const n, each = 2_000, 4 << 10
 	s := Machine().Init("")
-	do := func(cmd Command) {
-		out := Machine().Decide(s, core.Now{Mono: ms}, cmd)
-		for _, ev := range out.Events {
-			Machine().Apply(s, ev)
-		}
-	}
+	do := func(cmd Command) { laws.Do(Machine(), s, core.Now{Mono: ms}, cmd) }
 	do(Resume{Settings: DefaultSettings()})
 	commit := func(pid, partition int) {
 		do(TxnOffsetCommit{Group: "g", ProducerID: int64(pid), Generation: -1, Offsets: []OffsetToCommit{{Topic: "t", Partition: int32(partition)}}})

@@ -1,10 +1,10 @@
 package mirror_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/registration"
 	"lockstep/testkit/testenv"
@@ -16,7 +16,7 @@ func (w *world) checkAdmission(ev registration.Event) {
 	case registration.MirrorReleased:
 		w.note("S: released %d, whole %v, %v", ev.Number, ev.Whole, ev.Topics)
 		for _, t := range worldTopics {
-			if covers(ev, t) {
+			if ev.Whole || slices.Contains(ev.Topics, t) {
 				w.releases[t] = ev.Number
 			}
 		}
@@ -35,15 +35,6 @@ func (w *world) checkAdmission(ev registration.Event) {
 		}
 		w.src.stops[ev.Topic] = ev.Content.Mode == int8(registration.ModeStop)
 	}
-}
-
-func covers(ev registration.MirrorReleased, t core.TopicID) bool {
-	for _, id := range ev.Topics {
-		if id == t {
-			return true
-		}
-	}
-	return ev.Whole
 }
 
 // check holds at every instant.
