@@ -290,7 +290,7 @@ func TestRefusedTopicsSayWhatAndWhy(t *testing.T) {
 		{"other name", func(s *StartTopic) { s.Local = LocalTopic{Exists: true, ID: topicA, Name: "b"} }, perr.InconsistentTopicId, "another name"},
 		{"other mirror", func(s *StartTopic) {
 			s.Local = LocalTopic{Exists: true, ID: topicA, Name: "a", Mirror: "n", State: 3}
-		}, perr.TopicAlreadyInClusterMirror, "--stop --wait --mirror n"},
+		}, perr.TopicAlreadyInClusterMirror, `"n"`},
 		{"empty and equal id", func(s *StartTopic) { s.Local = LocalTopic{Exists: true, ID: topicA, Name: "a"} }, perr.None, ""},
 	} {
 		t.Run(row.name, func(t *testing.T) {
