@@ -48,7 +48,7 @@ func (c *Command) Run() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Minute)
 	defer cancel()
-	home, err := install(ctx)
+	home, err := jvm.Prepare(ctx, "authorizer", programs, "programs/Judge.java")
 	if err != nil {
 		return err
 	}
@@ -88,25 +88,6 @@ func (c *Command) Run() error {
 		return fmt.Errorf("%d of %d answers differ; again with --seed %d", r.Different, r.Asks, c.Seed)
 	}
 	return nil
-}
-
-func install(ctx context.Context) (jvm.Home, error) {
-	home, err := jvm.At("authorizer")
-	if err != nil {
-		return "", err
-	}
-	pom, err := programs.ReadFile("programs/pom.xml")
-	if err != nil {
-		return "", err
-	}
-	if err := home.Install(ctx, pom); err != nil {
-		return "", err
-	}
-	source, err := programs.ReadFile("programs/Judge.java")
-	if err != nil {
-		return "", err
-	}
-	return home, home.Compile(ctx, "Judge.java", source)
 }
 
 // play is what both are asked.

@@ -97,7 +97,7 @@ func (j *journey) lose(silent bool) {
 	}
 	if !j.Witness {
 		time.Sleep(time.Until(began.Add(operatorDelay)))
-		j.mirrors(j.standby, "--failover", "--wait")
+		j.standby.Mirrors(j.job, "dr", "--failover", "--wait")
 	}
 	j.moved(name, began)
 	if silent {
@@ -106,7 +106,7 @@ func (j *journey) lose(silent bool) {
 		lost.Restart(j.job)
 	}
 	if !j.Witness {
-		j.mirrors(j.active, "--failback", "--prepare", "--timeout", "1m")
+		j.active.Mirrors(j.job, "dr", "--failback", "--prepare", "--timeout", "1m")
 	}
 	j.settle()
 }
@@ -116,14 +116,14 @@ const operatorDelay = 12 * time.Second
 
 func (j *journey) failBack() {
 	began := time.Now()
-	j.mirrors(j.active, "--failback", "--timeout", "1m")
+	j.active.Mirrors(j.job, "dr", "--failback", "--timeout", "1m")
 	j.moved("failback", began)
 	j.settle()
 }
 
 func (j *journey) switchOver() {
 	began := time.Now()
-	j.mirrors(j.standby, "--switchover", "--wait")
+	j.standby.Mirrors(j.job, "dr", "--switchover", "--wait")
 	j.moved("switchover", began)
 	j.settle()
 }

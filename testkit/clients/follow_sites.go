@@ -8,12 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/clusterd/process"
 	"lockstep/protocol/admin"
@@ -60,7 +58,7 @@ func startPair(job *datacenter.Job, o FollowOptions, topics []string) *sitePair 
 	for _, topic := range topics {
 		p.active.CreateTopic(job, topic, siteBrokers)
 	}
-	p.mirrors(p.standby, "--start", "--topics", "app.*", "--sync", "--wait")
+	p.standby.Mirrors(job, "dr", "--start", "--topics", "app.*", "--sync", "--wait")
 	p.settle()
 	return p
 }
@@ -71,18 +69,9 @@ func (p *sitePair) resolveSharedName(addresses ...string) {
 	for _, address := range addresses {
 		text += address + " " + sharedName + "\n"
 	}
-	if err := os.WriteFile(hosts, []byte(text), 0o600); err != nil {
-		p.job.Fatal(err)
-	}
+	datacenter.Must(p.job, os.WriteFile(hosts, []byte(text), 0o600))
 	// Without RESOLV_MULTI, glibc returns only the first address of a name in that file.
 	p.clientPrefix = []string{"unshare", "--map-root-user", "--mount", "sh", "-c", `mount --bind "$0" /etc/hosts && RESOLV_MULTI=on exec "$@"`, hosts}
-}
-
-func (p *sitePair) mirrors(at *datacenter.Datacenter, args ...string) {
-	line := append([]string{"mirrors", "--bootstrap-server", strings.Join(at.Bootstrap(), ","), "--mirror", "dr"}, args...)
-	if out, code := datacenter.Clusterctl(p.job, line...); code != 0 {
-		p.job.Fatalf("clusterctl %s: exit code %d\n%s", strings.Join(line, " "), code, out)
-	}
 }
 
 // silence freezes a site. The kernel would still complete new connections for it, so this also fills the accept queues of
@@ -133,10 +122,7 @@ func (p *sitePair) awaitSwap() time.Time {
 // settle waits until the pair is ready for the next move, and the sessions of the members that left the standby have
 // expired. No group may have live members at both sites meanwhile.
 func (p *sitePair) settle() {
-	client, err := kgo.NewClient(kgo.SeedBrokers(p.standby.Bootstrap()...))
-	if err != nil {
-		p.job.Fatal(err)
-	}
+	client := p.standby.Client(p.job)
 	defer client.Close()
 	datacenter.Eventually(p.job, p.standby.Cluster+" is a SYNC standby without group members", func() (string, bool) {
 		time.Sleep(time.Second)

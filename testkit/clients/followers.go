@@ -54,23 +54,9 @@ func followers(sharedNames bool) []follower {
 
 func installJava(version string) func(context.Context) ([]string, error) {
 	return func(ctx context.Context) ([]string, error) {
-		home, err := jvm.At("follow-java-" + version)
-		if err != nil {
-			return nil, err
-		}
-		pom, err := programs.ReadFile("programs/pom.xml")
-		if err != nil {
-			return nil, err
-		}
-		source, err := programs.ReadFile("programs/Follow.java")
-		if err != nil {
-			return nil, err
-		}
-		pom = bytes.Replace(pom, []byte("kafka-tools</artifactId><version>4.1.0"), []byte("kafka-clients</artifactId><version>"+version), 1)
-		if err := home.Install(ctx, pom); err != nil {
-			return nil, err
-		}
-		return slices.Insert(home.Args("Follow"), 1, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"), home.Compile(ctx, "Follow.java", source)
+		home, err := jvm.Prepare(ctx, "follow-java-"+version, programs, "programs/Follow.java",
+			"kafka-tools</artifactId><version>4.1.0", "kafka-clients</artifactId><version>"+version)
+		return slices.Insert(home.Args("Follow"), 1, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"), err
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -167,10 +168,7 @@ func (m *migration) feed(ctx context.Context, cl *kgo.Client) {
 // counts are all lines that were read, and how often.
 func (m *migration) counts() (map[string]int, int, error) {
 	m.mu.Lock()
-	all, sent := map[string]int{}, m.sent
-	for line, n := range m.seen {
-		all[line] = n
-	}
+	all, sent := maps.Clone(m.seen), m.sent
 	m.mu.Unlock()
 	files, err := filepath.Glob(filepath.Join(m.work, "*.out"))
 	if err != nil {

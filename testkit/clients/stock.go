@@ -154,18 +154,35 @@ func confluent(consume ...string) Stock {
 }
 
 func pythons(name, release, module, program string, consume ...string) Stock {
-	at := func(dir string) string { return filepath.Join(dir, "venv", "bin", "python") }
+	install := func(ctx context.Context, dir string) error {
+		_, err := fetched.Venv(ctx, dir, module, release)
+		return err
+	}
+	return scripted(name, program, func(dir string) string { return filepath.Join(dir, "venv", "bin", "python") }, install, consume...)
+}
+
+func kafkajs() Stock {
+	install := func(ctx context.Context, dir string) error {
+		if _, err := os.Stat(filepath.Join(dir, "node_modules", "kafkajs")); err == nil {
+			return nil
+		}
+		return fetched.Run(ctx, "", "", "npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", dir, "kafkajs@2.2.4")
+	}
+	return scripted("kafkajs (Node)", "client.js", func(string) string { return "node" }, install)
+}
+
+// scripted is a client that an embedded script drives. The script takes VERB BOOTSTRAP TOPIC FILE COUNT.
+func scripted(name, script string, interpreter func(dir string) string, install func(context.Context, string) error, consume ...string) Stock {
 	play := func(ctx context.Context, verb, dir, bootstrap, topic, file string, count int, more ...string) error {
-		return fetched.Run(ctx, "", "", append([]string{at(dir), filepath.Join(dir, program), verb, bootstrap, topic, file, strconv.Itoa(count)}, more...)...)
+		return fetched.Run(ctx, "", "", append([]string{interpreter(dir), filepath.Join(dir, script), verb, bootstrap, topic, file, strconv.Itoa(count)}, more...)...)
 	}
 	return Stock{
 		Name: name,
 		Install: func(ctx context.Context, dir string) error {
-			if err := unpack(dir, program); err != nil {
+			if err := unpack(dir, script); err != nil {
 				return err
 			}
-			_, err := fetched.Venv(ctx, dir, module, release)
-			return err
+			return install(ctx, dir)
 		},
 		Produce: func(ctx context.Context, dir, bootstrap, topic, file string) error {
 			return play(ctx, "produce", dir, bootstrap, topic, file, 0)
@@ -175,30 +192,6 @@ func pythons(name, release, module, program string, consume ...string) Stock {
 		},
 		Transact: func(ctx context.Context, dir, bootstrap, topic, file string) error {
 			return play(ctx, "transact", dir, bootstrap, topic, file, linesPerTransaction)
-		},
-	}
-}
-
-func kafkajs() Stock {
-	return Stock{
-		Name: "kafkajs (Node)",
-		Install: func(ctx context.Context, dir string) error {
-			if err := unpack(dir, "client.js"); err != nil {
-				return err
-			}
-			if _, err := os.Stat(filepath.Join(dir, "node_modules", "kafkajs")); err == nil {
-				return nil
-			}
-			return fetched.Run(ctx, "", "", "npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", dir, "kafkajs@2.2.4")
-		},
-		Produce: func(ctx context.Context, dir, bootstrap, topic, file string) error {
-			return fetched.Run(ctx, "", "", "node", filepath.Join(dir, "client.js"), "produce", bootstrap, topic, file, "0")
-		},
-		Consume: func(ctx context.Context, dir, bootstrap, topic, file string, count int) error {
-			return fetched.Run(ctx, "", "", "node", filepath.Join(dir, "client.js"), "consume", bootstrap, topic, file, strconv.Itoa(count))
-		},
-		Transact: func(ctx context.Context, dir, bootstrap, topic, file string) error {
-			return fetched.Run(ctx, "", "", "node", filepath.Join(dir, "client.js"), "transact", bootstrap, topic, file, strconv.Itoa(linesPerTransaction))
 		},
 	}
 }

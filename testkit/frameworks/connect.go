@@ -14,9 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"lockstep/clusterd/process"
+	dc "lockstep/testkit/datacenter"
 	"lockstep/testkit/jvm"
 )
 
@@ -54,9 +53,6 @@ func (c *copyThrough) start(r *run) {
 	if c.at, err = process.FreeAddress(); err != nil {
 		r.job.Fatal(err)
 	}
-	if err := os.WriteFile(c.config, []byte(c.worker(r)), 0o600); err != nil {
-		r.job.Fatal(err)
-	}
 	c.launch(r)
 	r.job.Cleanup(func() { c.program.Kill() })
 	source := map[string]string{"connector.class": connector + "SourceConnector", "file": c.source, "topic": copied, "tasks.max": "1"}
@@ -82,16 +78,13 @@ func (c *copyThrough) worker(r *run) string {
 	}, "\n")
 }
 
+// launch starts a worker for r.cluster.
 func (c *copyThrough) launch(r *run) {
+	dc.Must(r.job, os.WriteFile(c.config, []byte(c.worker(r)), 0o600))
 	p, err := r.home.StartWith(r.jvmOptions, c.log, "org.apache.kafka.connect.cli.ConnectDistributed", c.config)
-	if err != nil {
-		r.job.Fatal(err)
-	}
+	dc.Must(r.job, err)
 	c.program = p
-	r.await("the worker answers", func() (string, bool) {
-		if err, ended := p.Ended(); ended {
-			r.job.Fatalf("the worker ended: %v; its log is %s", err, c.log)
-		}
+	r.awaitFrom(p, c.log, "the worker answers", func() (string, bool) {
 		_, err := c.ask(http.MethodGet, "/connectors", nil)
 		return fmt.Sprint(err, fileSize(c.log)), err == nil
 	})
@@ -196,12 +189,7 @@ func (c *copyThrough) settle(r *run) result {
 	})
 	made.Retaken = c.retaken
 	made.Notes = append(made.Notes, fmt.Sprintf("the sink, at least once, has %d lines twice", made.Twice))
-	seen := map[string]int{}
-	topic := follow(r, copied, func(rec *kgo.Record) { seen[string(rec.Value)]++ })
-	topic.toTheEnd(r)
-	topic.mu.Lock()
-	in := judgeLines(seen, r.fed)
-	topic.mu.Unlock()
+	in := countLines(r).judge(r)
 	made.Records = in.Records
 	made.Missing += in.Missing
 	made.Wrong += in.Wrong + in.Twice

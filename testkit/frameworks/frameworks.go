@@ -99,33 +99,17 @@ func (c *Command) Run() error {
 }
 
 func (c *Command) install() (jvm.Home, error) {
-	return installJava("frameworks", "programs", "WordCount.java")
+	return installJava("frameworks", "programs/WordCount.java")
 }
 
-// installJava fetches what the pom.xml in an embedded directory names, and compiles one program of that directory.
-func installJava(name, dir, program string) (jvm.Home, error) {
+// installJava compiles an embedded program, and says how long that took.
+func installJava(name, program string) (jvm.Home, error) {
 	began := time.Now()
-	ctx := context.Background()
-	home, err := jvm.At(name)
-	if err != nil {
-		return "", err
+	home, err := jvm.Prepare(context.Background(), name, programs, program)
+	if err == nil {
+		fmt.Printf("installed %s in %.1f s\n", name, time.Since(began).Seconds())
 	}
-	pom, err := programs.ReadFile(dir + "/pom.xml")
-	if err != nil {
-		return "", fmt.Errorf("read pom.xml: %w", err)
-	}
-	if err := home.Install(ctx, pom); err != nil {
-		return "", err
-	}
-	source, err := programs.ReadFile(dir + "/" + program)
-	if err != nil {
-		return "", fmt.Errorf("read %s: %w", program, err)
-	}
-	if err := home.Compile(ctx, program, source); err != nil {
-		return "", err
-	}
-	fmt.Printf("installed %s in %.1f s\n", name, time.Since(began).Seconds())
-	return home, nil
+	return home, err
 }
 
 // do is one framework from its start to its verdict.
@@ -139,15 +123,7 @@ func (r *run) do() (made result, err error) {
 			r.under = &copyThrough{}
 		}
 		r.under.start(r)
-		ctx, stop := context.WithCancel(j.Context())
-		defer stop()
-		ended := make(chan error, 1)
-		go func() { ended <- r.eat(ctx, r.under.feed) }()
-		r.disturb(s)
-		stop()
-		if err := <-ended; err != nil {
-			j.Fatal(err)
-		}
+		r.feedDuring(r.under.feed, func() { r.disturb(s) })
 		made = r.under.settle(r)
 		if made.Missing+made.Wrong > 0 {
 			j.Errorf("%s: %d missing, %d wrong: %v", r.name, made.Missing, made.Wrong, made.Notes)
@@ -159,6 +135,17 @@ func (r *run) do() (made result, err error) {
 		made.Failures = []string{err.Error()}
 	}
 	return made, err
+}
+
+// feedDuring feeds lines until work returns.
+func (r *run) feedDuring(feed func(context.Context, int) error, work func()) {
+	ctx, stop := context.WithCancel(r.job.Context())
+	defer stop()
+	ended := make(chan error, 1)
+	go func() { ended <- r.eat(ctx, feed) }()
+	work()
+	stop()
+	dc.Must(r.job, <-ended)
 }
 
 // eat feeds lines at an even rate until ctx ends.

@@ -3,13 +3,13 @@ package frameworks
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	dc "lockstep/testkit/datacenter"
 	"lockstep/testkit/jvm"
 )
 
@@ -108,9 +108,6 @@ func (c *movingConnect) shutDown() {
 
 // relocate creates no connectors: the worker must find them in its mirrored config topic.
 func (c *movingConnect) relocate(r *run) {
-	if err := os.WriteFile(c.config, []byte(c.worker(r)), 0o600); err != nil {
-		r.job.Fatal(err)
-	}
 	c.launch(r)
 	c.output = countLines(r)
 }
@@ -122,9 +119,7 @@ func (c *movingConnect) account(r *run) accounting {
 	counted := c.output.account(r)
 	r.awaitConsumed("connect-sink", copied)
 	sink, err := judgeFile(c.sink, r.fed)
-	if err != nil {
-		r.job.Fatal(err)
-	}
+	dc.Must(r.job, err)
 	counted.Missing = max(counted.Missing, sink.Missing)
 	return counted
 }

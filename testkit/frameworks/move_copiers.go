@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	dc "lockstep/testkit/datacenter"
 	"lockstep/testkit/fetched"
 	"lockstep/testkit/jvm"
 )
@@ -23,10 +24,8 @@ type copier struct {
 
 // flinkCopier keeps its checkpoints in one directory, which stands for storage that survives a site.
 func flinkCopier(r *run, naming string) *copier {
-	home, err := installJava("flink", "programs/flink", "FlinkCopier.java")
-	if err != nil {
-		r.job.Fatal(err)
-	}
+	home, err := installJava("flink", "programs/flink/FlinkCopier.java")
+	dc.Must(r.job, err)
 	checkpoints := r.job.TempDir()
 	options := append([]string{"-Djava.io.tmpdir=" + r.job.TempDir()}, r.jvmOptions...) // a killed Flink leaves files behind
 	return &copier{group: "flink", exec: func(log, bootstrap string) (*jvm.Program, error) {
@@ -36,17 +35,11 @@ func flinkCopier(r *run, naming string) *copier {
 
 func librdkafkaCopier(r *run) *copier {
 	dir, err := fetched.Dir("confluent-kafka")
-	if err != nil {
-		r.job.Fatal(err)
-	}
+	dc.Must(r.job, err)
 	python, err := fetched.Venv(r.job.Context(), dir, "confluent_kafka", "confluent-kafka==2.12.1")
-	if err != nil {
-		r.job.Fatal(err)
-	}
+	dc.Must(r.job, err)
 	source, err := programs.ReadFile("programs/copier.py")
-	if err != nil {
-		r.job.Fatal(err)
-	}
+	dc.Must(r.job, err)
 	return &copier{group: "copier", exec: func(log, bootstrap string) (*jvm.Program, error) {
 		return jvm.StartCommand(log, python, "-c", string(source), bootstrap, linesIn, copied)
 	}}
@@ -64,9 +57,7 @@ func (c *copier) relocate(r *run) {
 	c.open(r)
 	c.output = countLines(r)
 	program, err := c.exec(c.log, strings.Join(r.cluster.Bootstrap(), ","))
-	if err != nil {
-		r.job.Fatal(err)
-	}
+	dc.Must(r.job, err)
 	c.program = program
 }
 
@@ -113,11 +104,16 @@ func (c *lineCount) has(line string) bool {
 	return c.seen[line] > 0
 }
 
-func (c *lineCount) account(r *run) accounting {
+// judge reads the topic to its end, and holds it against what was fed.
+func (c *lineCount) judge(r *run) result {
 	c.toTheEnd(r)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	judged := judgeLines(c.seen, r.fed)
+	return judgeLines(c.seen, r.fed)
+}
+
+func (c *lineCount) account(r *run) accounting {
+	judged := c.judge(r)
 	if judged.Wrong > 0 {
 		r.job.Errorf("%d lines in %s were never fed", judged.Wrong, c.topic)
 	}

@@ -1,7 +1,6 @@
 package frameworks
 
 import (
-	"context"
 	"fmt"
 
 	"lockstep/clusterd/process"
@@ -136,17 +135,6 @@ func (j *journey) work() {
 }
 
 func (j *journey) feedUntil(what string, look func() (string, bool)) {
-	ctx, stop := context.WithCancel(j.job.Context())
-	defer stop()
-	done := make(chan error, 1)
-	go func() { done <- j.eat(ctx, j.app.feed) }()
-	j.await(what, func() (string, bool) {
-		program, log := j.app.running()
-		if err, ended := program.Ended(); ended {
-			j.job.Fatalf("%s ended: %v; its log is %s", j.name, err, log)
-		}
-		return look()
-	})
-	stop()
-	dc.Must(j.job, <-done)
+	program, log := j.app.running()
+	j.feedDuring(j.app.feed, func() { j.awaitFrom(program, log, what, look) })
 }

@@ -6,6 +6,7 @@ import (
 
 	dc "lockstep/testkit/datacenter"
 	"lockstep/testkit/internal/chaos"
+	"lockstep/testkit/jvm"
 )
 
 // disturb injects faults until the time is over, each followed by proof that new lines come out.
@@ -48,4 +49,14 @@ func (r *run) await(what string, look func() (string, bool)) {
 		}
 		dc.Sleep(r.job.Context(), 50*time.Millisecond)
 	}
+}
+
+// awaitFrom is await for something that a program must do. It fails as soon as the program has ended.
+func (r *run) awaitFrom(program *jvm.Program, log, what string, look func() (string, bool)) {
+	r.await(what, func() (string, bool) {
+		if err, ended := program.Ended(); ended {
+			r.job.Fatalf("%s ended: %v; its log is %s", r.name, err, log)
+		}
+		return look()
+	})
 }

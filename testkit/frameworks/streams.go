@@ -86,10 +86,7 @@ func (w *wordCount) settle(r *run) result {
 	for _, n := range w.sent {
 		want += n
 	}
-	r.await("every word is counted", func() (string, bool) {
-		if err, ended := w.program.Ended(); ended {
-			r.job.Fatalf("the program ended: %v; its log is %s", err, w.log)
-		}
+	r.awaitFrom(w.program, w.log, "every word is counted", func() (string, bool) {
 		n := w.tally.records()
 		return fmt.Sprintf("%d of %d counts", n, want), n >= want
 	})
