@@ -83,7 +83,6 @@ type run struct {
 	died       chan struct{} // closed when the cluster is about to be killed for good
 	patience   time.Duration // for whatever ends a run
 	gaveUp     atomic.Int64  // records
-	unanswered atomic.Int64  // writers that never heard of their last records
 	written    atomic.Int64  // about the length of a partition
 }
 
@@ -192,10 +191,12 @@ func (r *run) rest() (context.Context, context.CancelFunc) {
 
 // progress prints a line now and then.
 func (r *run) progress() {
-	acked, sent, txns, polled, register, faults := r.rec.counts()
-	r.written.Store(int64(acked / len(r.partitions)))
-	r.t.Logf("%d faults, %d of %d records acknowledged, %d given up, %d transactions, %d records read, %d operations of the register",
-		faults, acked, sent, r.gaveUp.Load(), txns, polled, register)
+	r.rec.add(func(h *History) {
+		sum := summary(h, Verdict{})
+		r.written.Store(int64(sum.Acked / len(r.partitions)))
+		r.t.Logf("%d faults, %d of %d records acknowledged, %d given up, %d transactions, %d records read, %d operations of the register",
+			len(h.Faults), sum.Acked, sum.Sent, r.gaveUp.Load(), len(h.Txns), sum.Polled, sum.Register)
+	})
 }
 
 // keep saves the history of a run that did not come to its end: it cannot be judged, but read.

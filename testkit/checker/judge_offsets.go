@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -58,9 +59,7 @@ func (j *judging) linearize(m porcupine.Model, ops []porcupine.Operation, what s
 func firstWrong(m porcupine.Model, ops []porcupine.Operation) string {
 	ops = slices.Clone(ops)
 	slices.SortFunc(ops, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
-	low, high := 0, len(ops)
-	for low < high {
-		mid := (low + high) / 2
+	low := sort.Search(len(ops), func(mid int) bool {
 		// What had not returned may have happened.
 		cut := slices.Clone(ops[:mid+1])
 		for _, o := range ops[mid+1:] {
@@ -69,12 +68,8 @@ func firstWrong(m porcupine.Model, ops []porcupine.Operation) string {
 				cut = append(cut, o)
 			}
 		}
-		if porcupine.CheckOperationsTimeout(m, cut, patience) == porcupine.Illegal {
-			high = mid
-		} else {
-			low = mid + 1
-		}
-	}
+		return porcupine.CheckOperationsTimeout(m, cut, patience) == porcupine.Illegal
+	})
 	if low >= len(ops) {
 		return ""
 	}

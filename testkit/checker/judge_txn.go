@@ -85,53 +85,39 @@ func (j *judging) writeCycles() (n int) {
 
 // cycles are the strongly connected components of more than one node, or of one that points at itself (Tarjan 1972).
 func cycles(edges [][]int) (out [][]int) {
-	type frame struct{ node, next int }
 	index, low := make([]int, len(edges)), make([]int, len(edges))
 	on := make([]bool, len(edges))
 	var stack []int
 	counter := 0
-	for root := range edges {
-		if index[root] != 0 {
-			continue
+	var visit func(v int)
+	visit = func(v int) {
+		counter++
+		index[v], low[v], on[v] = counter, counter, true
+		first := len(stack)
+		stack = append(stack, v)
+		for _, w := range edges[v] {
+			if index[w] == 0 {
+				visit(w)
+				low[v] = min(low[v], low[w])
+			} else if on[w] {
+				low[v] = min(low[v], index[w])
+			}
 		}
-		frames := []frame{{root, 0}}
-		for len(frames) > 0 {
-			f := &frames[len(frames)-1]
-			v := f.node
-			if f.next == 0 {
-				counter++
-				index[v], low[v], on[v] = counter, counter, true
-				stack = append(stack, v)
-			}
-			if f.next < len(edges[v]) {
-				w := edges[v][f.next]
-				f.next++
-				switch {
-				case index[w] == 0:
-					frames = append(frames, frame{w, 0})
-				case on[w]:
-					low[v] = min(low[v], index[w])
-				}
-				continue
-			}
-			frames = frames[:len(frames)-1]
-			if len(frames) > 0 {
-				parent := frames[len(frames)-1].node
-				low[parent] = min(low[parent], low[v])
-			}
-			if low[v] != index[v] {
-				continue
-			}
-			var component []int
-			for last := -1; last != v; {
-				last = stack[len(stack)-1]
-				stack, on[last] = stack[:len(stack)-1], false
-				component = append(component, last)
-			}
-			if len(component) > 1 || slices.Contains(edges[v], v) {
-				slices.Sort(component)
-				out = append(out, component)
-			}
+		if low[v] != index[v] {
+			return
+		}
+		component := slices.Sorted(slices.Values(stack[first:]))
+		stack = stack[:first]
+		for _, w := range component {
+			on[w] = false
+		}
+		if len(component) > 1 || slices.Contains(edges[v], v) {
+			out = append(out, component)
+		}
+	}
+	for root := range edges {
+		if index[root] == 0 {
+			visit(root)
 		}
 	}
 	slices.SortFunc(out, func(a, b []int) int { return cmp.Compare(a[0], b[0]) })

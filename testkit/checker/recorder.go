@@ -37,18 +37,3 @@ func (r *recorder) begin(v Value, partition int) (ended func(o Outcome, offset i
 		})
 	}
 }
-
-// counts are for the progress line.
-func (r *recorder) counts() (acked, sent, txns, polled, register, faults int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for i := range r.h.Sends {
-		if r.h.Sends[i].Outcome == Done {
-			acked++
-		}
-	}
-	for i := range r.h.Polls {
-		polled += len(r.h.Polls[i].Offsets)
-	}
-	return acked, len(r.h.Sends), len(r.h.Txns), polled, len(r.h.Register), len(r.h.Faults)
-}

@@ -14,6 +14,7 @@ import (
 
 	"lockstep/protocol/client"
 	"lockstep/protocol/perr"
+	dc "lockstep/testkit/datacenter"
 )
 
 const registerGroup = "register"
@@ -28,10 +29,7 @@ func (r *run) set(ctx context.Context, id int) {
 	var conn *client.Conn
 	for n := int64(1); ctx.Err() == nil; n++ {
 		if conn == nil {
-			var err error
-			if conn, err = r.coordinator(ctx); err != nil {
-				conn = nil
-			}
+			conn, _ = r.coordinator(ctx) // nil while there is none
 		}
 		if conn != nil {
 			op := RegisterOp{Client: id, Key: rng.IntN(registers), Write: rng.IntN(2) == 0, Value: n*10 + int64(id), Began: r.rec.now()}
@@ -43,10 +41,7 @@ func (r *run) set(ctx context.Context, id int) {
 				conn = nil
 			}
 		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-		}
+		dc.Sleep(ctx, 100*time.Millisecond)
 	}
 	if conn != nil {
 		conn.Close()
@@ -170,9 +165,6 @@ func (r *run) measure(ctx context.Context, id int) {
 				})
 			})
 		}
-		select {
-		case <-time.After(400 * time.Millisecond):
-		case <-ctx.Done():
-		}
+		dc.Sleep(ctx, 400*time.Millisecond)
 	}
 }

@@ -61,9 +61,7 @@ func (r *run) write(ctx context.Context, writer int, kind WriterKind) {
 	}
 	flush, cancel := r.rest()
 	defer cancel()
-	if err := cl.Flush(flush); err != nil {
-		r.unanswered.Add(1)
-	}
+	_ = cl.Flush(flush) // a record without a response stays Unknown in the history
 }
 
 func (r *run) send(ctx context.Context, cl *kgo.Client, v Value, p int, also func(*kgo.Record, error)) {
