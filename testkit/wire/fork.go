@@ -1,10 +1,10 @@
 package wire
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net"
-	"sync"
 	"time"
 )
 
@@ -13,10 +13,8 @@ import (
 type Fork struct {
 	listener net.Listener
 	choose   func(c net.Conn) (to string, known bool)
-
-	mu    sync.Mutex
-	conns map[net.Conn]bool
-	ended bool
+	ctx      context.Context // ends with End
+	cancel   context.CancelFunc
 }
 
 // NewFork listens at an address. A caller that choose does not know is hung up on.
@@ -25,7 +23,8 @@ func NewFork(at string, choose func(c net.Conn) (to string, known bool)) (*Fork,
 	if err != nil {
 		return nil, fmt.Errorf("open the fork at %s: %w", at, err)
 	}
-	f := &Fork{listener: listener, choose: choose, conns: map[net.Conn]bool{}}
+	f := &Fork{listener: listener, choose: choose}
+	f.ctx, f.cancel = context.WithCancel(context.Background())
 	go f.serve()
 	return f, nil
 }
@@ -36,12 +35,7 @@ func (f *Fork) Address() string { return f.listener.Addr().String() }
 // End breaks every connection and takes no more.
 func (f *Fork) End() {
 	f.listener.Close()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.ended = true
-	for c := range f.conns {
-		c.Close()
-	}
+	f.cancel()
 }
 
 func (f *Fork) serve() {
@@ -65,34 +59,14 @@ func (f *Fork) carry(from net.Conn) {
 		return
 	}
 	defer to.Close()
-	if !f.keep(from, to) {
-		return
-	}
-	defer f.forget(from, to)
 	// Whichever direction ends first ends both, as it does on a Wire.
-	first := make(chan struct{}, 2)
+	ctx, end := context.WithCancel(f.ctx)
+	defer end()
 	for _, way := range [][2]net.Conn{{to, from}, {from, to}} {
 		go func() {
 			_, _ = io.Copy(way[0], way[1])
-			first <- struct{}{}
+			end()
 		}()
 	}
-	<-first
-}
-
-func (f *Fork) keep(conns ...net.Conn) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, c := range conns {
-		f.conns[c] = true
-	}
-	return !f.ended
-}
-
-func (f *Fork) forget(conns ...net.Conn) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, c := range conns {
-		delete(f.conns, c)
-	}
+	<-ctx.Done()
 }

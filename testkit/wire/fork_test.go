@@ -4,28 +4,11 @@ import (
 	"io"
 	"net"
 	"testing"
-	"time"
 )
 
 // greets answers every connection with a word.
 func greets(t *testing.T, word string) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
-	go func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			_, _ = io.WriteString(c, word)
-			c.Close()
-		}
-	}()
-	return l.Addr().String()
+	return serve(t, func(c net.Conn) { _, _ = io.WriteString(c, word) })
 }
 
 func TestCallersOfOneAddressGoWhereTheyAreSent(t *testing.T) {
@@ -40,17 +23,9 @@ func TestCallersOfOneAddressGoWhereTheyAreSent(t *testing.T) {
 	}
 	for _, c := range []struct{ to, word string }{{left, "left"}, {right, "right"}, {"", ""}} {
 		way <- c.to
-		conn, err := net.Dial("tcp", fork.Address())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
-			t.Fatal(err)
-		}
-		if got, _ := io.ReadAll(conn); string(got) != c.word {
+		if got, _ := io.ReadAll(dialled(t, fork)); string(got) != c.word {
 			t.Errorf("sent to %q: read %q", c.to, got)
 		}
-		conn.Close()
 	}
 	fork.End()
 	if c, err := net.Dial("tcp", fork.Address()); err == nil {

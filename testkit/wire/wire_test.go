@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// echo answers every connection with what it is sent.
-func echo(t *testing.T) string {
+// serve handles each connection to a new address, and then closes it.
+func serve(t *testing.T, handle func(net.Conn)) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -24,13 +24,13 @@ func echo(t *testing.T) string {
 			if err != nil {
 				return
 			}
-			go func() { _, _ = io.Copy(c, c); c.Close() }()
+			go func() { handle(c); c.Close() }()
 		}
 	}()
 	return l.Addr().String()
 }
 
-func dialled(t *testing.T, w *Wire) net.Conn {
+func dialled(t *testing.T, w interface{ Address() string }) net.Conn {
 	t.Helper()
 	c, err := net.Dial("tcp", w.Address())
 	if err != nil {
@@ -45,7 +45,8 @@ func dialled(t *testing.T, w *Wire) net.Conn {
 
 func newWire(t *testing.T, filter Filter) *Wire {
 	t.Helper()
-	w, err := NewFiltered(echo(t), filter)
+	echo := serve(t, func(c net.Conn) { _, _ = io.Copy(c, c) })
+	w, err := NewFiltered(echo, filter)
 	if err != nil {
 		t.Fatal(err)
 	}
