@@ -1,12 +1,13 @@
 package connections
 
 import (
+	"context"
 	"fmt"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"lockstep/protocol"
 	"lockstep/protocol/batch"
@@ -36,35 +37,32 @@ func shake(c net.Conn) error {
 	return err
 }
 
+// dial also returns a connection whose first request failed.
+func dial(broker string) (net.Conn, error) {
+	c, err := net.DialTimeout("tcp", broker, patience)
+	if err != nil {
+		return nil, err
+	}
+	return c, shake(c)
+}
+
 // idleConns are connections that say nothing.
 type idleConns []net.Conn
 
 // dialIdle opens n connections, spread over the brokers; with an error those that are open are returned too.
 func dialIdle(brokers []string, n int) (idleConns, error) {
 	conns := make(idleConns, n)
-	var all sync.WaitGroup
-	var mu sync.Mutex
-	var failure error
-	const lanes = 16
-	for lane := range lanes {
-		all.Go(func() {
-			for i := lane; i < n; i += lanes {
-				c, err := net.DialTimeout("tcp", brokers[i%len(brokers)], patience)
-				if err == nil {
-					conns[i] = c
-					err = shake(c)
-				}
-				if err != nil {
-					mu.Lock()
-					failure = fmt.Errorf("idle connection %d of %d: %w", i+1, n, err)
-					mu.Unlock()
-					return
-				}
+	lanes, ctx := errgroup.WithContext(context.Background())
+	lanes.SetLimit(16)
+	for i := 0; i < n && ctx.Err() == nil; i++ {
+		lanes.Go(func() (err error) {
+			if conns[i], err = dial(brokers[i%len(brokers)]); err != nil {
+				return fmt.Errorf("idle connection %d of %d: %w", i+1, n, err)
 			}
+			return nil
 		})
 	}
-	all.Wait()
-	return conns, failure
+	return conns, lanes.Wait()
 }
 
 // stillThere asks each for a sign of life.
@@ -96,10 +94,7 @@ type active struct {
 type beat struct{ ack, read time.Duration }
 
 func dialActive(broker string, partition int32) (*active, error) {
-	c, err := net.DialTimeout("tcp", broker, patience)
-	if err == nil {
-		err = shake(c)
-	}
+	c, err := dial(broker)
 	if err != nil {
 		return nil, fmt.Errorf("active connection: %w", err)
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"lockstep/clusterd/process"
 	dc "lockstep/testkit/datacenter"
 	"lockstep/testkit/outcome"
@@ -113,55 +115,44 @@ func naming(idle bool, n int) string {
 }
 
 // once is one load, with or without the idle connections.
-func (m *measurement) once(withIdle bool) (l load, err error) {
-	if withIdle {
-		before := residentOf(m.proc.PID)
-		idle, err := dialIdle(m.proc.Bootstrap(), m.Idle)
-		defer idle.close()
-		grew := residentOf(m.proc.PID) - before
-		if err != nil {
-			return l, err
-		}
-		defer func() {
-			if err == nil {
-				err = idle.stillThere()
-			}
-		}()
-		l, err = m.load(m.Length)
-		l.Grew = max(0, grew)
-		return l, err
+func (m *measurement) once(withIdle bool) (load, error) {
+	if !withIdle {
+		return m.load(m.Length)
 	}
-	return m.load(m.Length)
+	before := residentOf(m.proc.PID)
+	idle, err := dialIdle(m.proc.Bootstrap(), m.Idle)
+	defer idle.close()
+	grew := residentOf(m.proc.PID) - before
+	if err != nil {
+		return load{}, err
+	}
+	l, err := m.load(m.Length)
+	if err != nil {
+		return load{}, err
+	}
+	l.Grew = max(0, grew)
+	return l, idle.stillThere()
 }
 
 // load lets every active connection beat for a time.
-func (m *measurement) load(length time.Duration) (l load, err error) {
-	type outcome struct {
-		beats []beat
-		err   error
-	}
-	done := make(chan outcome, len(m.actives))
+func (m *measurement) load(length time.Duration) (load, error) {
+	beats := make([][]beat, len(m.actives))
+	var running errgroup.Group
 	began := time.Now()
 	for i, a := range m.actives {
 		// Spread over the pace, as clients that know nothing of each other are.
 		first := began.Add(m.Pace * time.Duration(i) / time.Duration(len(m.actives)))
-		go func() {
-			beats, err := a.run(first, began.Add(length), m.Pace)
-			done <- outcome{beats, err}
-		}()
+		running.Go(func() (err error) {
+			beats[i], err = a.run(first, began.Add(length), m.Pace)
+			return err
+		})
+	}
+	if err := running.Wait(); err != nil {
+		return load{}, err
 	}
 	var acks, reads []float64
-	for range m.actives {
-		o := <-done
-		if o.err != nil && err == nil {
-			err = o.err
-		}
-		for _, b := range o.beats {
-			acks, reads = append(acks, ms(b.ack)), append(reads, ms(b.read))
-		}
-	}
-	if err != nil {
-		return l, err
+	for _, b := range slices.Concat(beats...) {
+		acks, reads = append(acks, ms(b.ack)), append(reads, ms(b.read))
 	}
 	return load{Beats: len(acks), Ack: distributionOf(acks), Read: distributionOf(reads), Resident: residentOf(m.proc.PID)}, nil
 }
