@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -83,7 +85,7 @@ func readAll(ctx context.Context, seeds []string, topic string, run uint64, opts
 	for len(left) > 0 {
 		fetches := cl.PollFetches(ctx)
 		if err := ctx.Err(); err != nil {
-			return nil, fmt.Errorf("read %s back, partitions %v unfinished: %w", topic, keys(left), err)
+			return nil, fmt.Errorf("read %s back, partitions %v unfinished: %w", topic, slices.Collect(maps.Keys(left)), err)
 		}
 		fetches.EachPartition(func(f kgo.FetchTopicPartition) {
 			for _, r := range f.Records {
@@ -120,12 +122,4 @@ func endOffsets(ctx context.Context, adm *kadm.Client, topic string) (kadm.Liste
 			return nil, fmt.Errorf("list end offsets of %s: %w", topic, errors.Join(ctx.Err(), err))
 		}
 	}
-}
-
-func keys(m map[int32]int64) []int32 {
-	out := make([]int32, 0, len(m))
-	for k := range m {
-		out = append(out, k)
-	}
-	return out
 }

@@ -91,3 +91,6 @@ func TestLatencyQuantiles(t *testing.T) {
 		}
 	}
 }
+
+// PretendAcked lets the test against a cluster record an acknowledgement that never was.
+func (p *Producer) PretendAcked(n uint64) { p.answered(n, time.Now(), nil) }

@@ -2,9 +2,7 @@ package demo
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"net"
 	"strconv"
 	"strings"
@@ -12,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/protocol/batch"
 	"lockstep/protocol/client"
 	"lockstep/protocol/perr"
 )
@@ -105,14 +104,6 @@ func (r *run) leader(ctx context.Context) ([16]byte, string, error) {
 
 // oneRecord is a batch of one record without producer id, as a plain client sends it.
 func oneRecord(value []byte) []byte {
-	rec := kmsg.Record{TimestampDelta64: 0, Value: value}
-	body := rec.AppendTo(nil)
-	rec.Length = int32(len(body) - 1) // one byte held the length, zero so far
-	now := time.Now().UnixMilli()
-	b := kmsg.RecordBatch{PartitionLeaderEpoch: -1, Magic: 2, FirstTimestamp: now, MaxTimestamp: now,
-		ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: 1, Records: rec.AppendTo(nil)}
-	raw := b.AppendTo(nil)
-	binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-12))
-	binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
-	return raw
+	header := batch.Batch{LeaderEpoch: -1, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}
+	return batch.Build(header, []batch.Record{{Timestamp: time.Now().UnixMilli(), Value: value}}).Bytes
 }

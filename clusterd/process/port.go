@@ -8,8 +8,6 @@ import (
 	"syscall"
 )
 
-func lockThread() { runtime.LockOSThread() }
-
 // Ports that the kernel hands out neither to outgoing connections nor to listeners that ask for any: on Linux those
 // begin at 32768. Whoever closes one of these finds it free again; of the others, a connection may take it meanwhile.
 const (
@@ -35,7 +33,7 @@ func allFree(base, n int) bool {
 		defer syscall.ForkLock.RUnlock()
 	}
 	for p := base; p < base+n; p++ {
-		l, err := listen(p)
+		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", p))
 		if err != nil {
 			return false
 		}
@@ -48,8 +46,4 @@ func allFree(base, n int) bool {
 func FreeAddress() (string, error) {
 	port, err := FreePorts(1)
 	return fmt.Sprintf("127.0.0.1:%d", port), err
-}
-
-func listen(port int) (net.Listener, error) {
-	return net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 }

@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -200,7 +201,7 @@ func (p *Process) AwaitReady(ctx context.Context) error {
 // run owns the child. The starting goroutine stays locked to its thread for the child's life, because
 // Linux delivers Pdeathsig when the thread that forked ends.
 func (p *Process) run(stdout io.Reader, started chan<- error, ready chan<- struct{}) {
-	lockThread()
+	runtime.LockOSThread()
 	defer close(p.done)
 	if err := p.cmd.Start(); err != nil {
 		started <- err

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"lockstep/testkit/eventually"
 )
 
 // childMode makes this test binary a child that behaves as a clusterd would: well, or badly.
@@ -107,18 +109,7 @@ func attempt(t *testing.T, ctx context.Context, mode string, change func(*Spec))
 // logged waits until the child's log holds a text: the log is copied beside what the test does.
 func logged(t *testing.T, p *Process, text string) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !strings.Contains(p.Log(), text); {
-		if time.Now().After(deadline) {
-			t.Fatalf("the log never shows %q:\n%s", text, p.Log())
-		}
-		select {
-		case <-p.done: // nothing more is written
-			if !strings.Contains(p.Log(), text) {
-				t.Fatalf("the child ended and its log does not show %q:\n%s", text, p.Log())
-			}
-		case <-time.After(time.Millisecond):
-		}
-	}
+	eventually.True(t, fmt.Sprintf("the log shows %q", text), func() bool { return strings.Contains(p.Log(), text) }, p.Log)
 }
 
 func TestAReadyChildIsReachableAndRestartsOnItsPorts(t *testing.T) {

@@ -10,13 +10,8 @@ import (
 )
 
 func made(base int64, epoch int32, value string) batch.Batch {
-	b := batch.Build(batch.Batch{BaseOffset: base, LeaderEpoch: epoch, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1},
+	return batch.Build(batch.Batch{BaseOffset: base, LeaderEpoch: epoch, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1},
 		[]batch.Record{{Timestamp: 1, Value: []byte(value)}})
-	b, _, err := batch.Parse(b.Bytes)
-	if err != nil {
-		panic(err)
-	}
-	return b
 }
 
 func TestALogAnswersWhereEpochsEndAsKafkaDoes(t *testing.T) {

@@ -142,10 +142,7 @@ func (s *Source) Produce(ctx context.Context, value string) (at time.Time, err e
 	s.change(func() {
 		b := batch.Build(batch.Batch{BaseOffset: s.log.End(), LeaderEpoch: s.epoch, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1},
 			[]batch.Record{{Timestamp: time.Now().UnixMilli(), Value: []byte(value)}})
-		b, _, err = batch.Parse(b.Bytes)
-		if err == nil {
-			err = s.log.Append(b)
-		}
+		err = s.log.Append(b)
 		end = s.log.End()
 	})
 	if err != nil {

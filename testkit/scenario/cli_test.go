@@ -10,6 +10,7 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/admin"
 	dc "lockstep/testkit/datacenter"
+	"lockstep/testkit/testenv"
 	"lockstep/testkit/wire"
 )
 
@@ -25,17 +26,9 @@ func TestCLIWorkflow(t *testing.T) {
 	if err := os.WriteFile(config, []byte("bootstrap.servers="+source.Bootstrap()[0]+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	says := func(out string, words ...string) {
-		t.Helper()
-		for _, w := range words {
-			if !strings.Contains(out, w) {
-				t.Errorf("%q does not say %q", out, w)
-			}
-		}
-	}
-	says(must(t, destination, "--create", "--mirror", "dr", "--mirror-config", config), "dr", "dc1")
-	says(must(t, destination, "--list"), "dr")
-	says(must(t, destination, "--add", "--mirror", "dr", "--topics", "orders", "--sync", "--wait"), "orders", "SYNC")
+	testenv.Contains(t, must(t, destination, "--create", "--mirror", "dr", "--mirror-config", config), "dr", "dc1")
+	testenv.Contains(t, must(t, destination, "--list"), "dr")
+	testenv.Contains(t, must(t, destination, "--add", "--mirror", "dr", "--topics", "orders", "--sync", "--wait"), "orders", "SYNC")
 	source.MustProduce(t, "orders", 0, "gated")
 
 	var rows []struct {
@@ -50,12 +43,12 @@ func TestCLIWorkflow(t *testing.T) {
 	if len(rows) != 2 || rows[0].Mirror != "dr" || rows[0].Topic != "orders" || rows[0].DesiredType != "SYNC" || rows[0].EffectiveType != "SYNC" {
 		t.Errorf("--describe --json: %s", out)
 	}
-	says(must(t, destination, "--describe", "--mirror", "dr"), "orders", "SYNC, complete until")
+	testenv.Contains(t, must(t, destination, "--describe", "--mirror", "dr"), "orders", "SYNC, complete until")
 
 	must(t, destination, "--alter", "--mirror", "dr", "--topics", "orders", "--async", "--wait")
-	says(must(t, destination, "--describe", "--mirror", "dr"), "ASYNC")
+	testenv.Contains(t, must(t, destination, "--describe", "--mirror", "dr"), "ASYNC")
 	must(t, destination, "--alter", "--mirror", "dr", "--topics", "orders", "--sync", "--wait")
-	says(must(t, destination, "--remove", "--mirror", "dr", "--topics", "orders", "--wait"), "orders")
+	testenv.Contains(t, must(t, destination, "--remove", "--mirror", "dr", "--topics", "orders", "--wait"), "orders")
 	destination.MustProduce(t, "orders", 0, "writable here")
 }
 

@@ -8,27 +8,21 @@ import (
 	"testing"
 
 	"lockstep/testkit/binaries"
+	"lockstep/testkit/testenv"
 )
 
 // bullets are how many each part of the draft's Test Plan has; a nested list counts as its bullet.
 var bullets = map[Part]int{Unit: 14, Integration: 21, System: 6}
 
 func TestEveryBulletOfTheTestPlanIsCovered(t *testing.T) {
-	root, err := binaries.Root()
-	if err != nil {
-		t.Fatal(err)
-	}
 	seen := map[Part]int{}
 	for _, b := range Plan {
 		seen[b.Part]++
-		if len(b.By) == 0 && b.Waiting == "" {
+		if len(b.By) == 0 {
 			t.Errorf("nothing covers: %s", b.Text)
 		}
-		if b.Waiting != "" {
-			t.Logf("waiting for %s: %s", b.Waiting, b.Text)
-		}
 		for _, s := range b.By {
-			if !exists(t, root, s) {
+			if !exists(t, s) {
 				t.Errorf("%s is covered by %s.%s%s, which does not exist", b.Text, s.Package, s.Test, s.Command)
 			}
 		}
@@ -41,7 +35,7 @@ func TestEveryBulletOfTheTestPlanIsCovered(t *testing.T) {
 }
 
 // exists looks a script up in the source, so that a renamed test is noticed.
-func exists(t *testing.T, root string, s Script) bool {
+func exists(t *testing.T, s Script) bool {
 	t.Helper()
 	pattern, files := regexp.MustCompile(`(?m)^func `+regexp.QuoteMeta(s.Test)+`\(t \*testing\.T\)`), "*_test.go"
 	if s.Command != "" {
@@ -49,20 +43,24 @@ func exists(t *testing.T, root string, s Script) bool {
 		pattern, files = regexp.MustCompile(`(?m)^\s+`+regexp.QuoteMeta(words[1])+`\s+\w+\s+`+"`cmd:"), "*.go"
 		pattern = regexp.MustCompile("(?mi)" + strings.TrimPrefix(pattern.String(), "(?m)"))
 	}
-	names, err := filepath.Glob(filepath.Join(root, s.Package, files))
-	if err != nil {
-		t.Fatal(err)
-	}
+	return pattern.MatchString(source(t, s.Package, files))
+}
+
+// source joins the matching files of a package, except this one, whose tests cover no bullet.
+func source(t *testing.T, pkg, files string) (all string) {
+	t.Helper()
+	root, err := binaries.Root()
+	testenv.Must(t, err)
+	names, err := filepath.Glob(filepath.Join(root, pkg, files))
+	testenv.Must(t, err)
 	for _, name := range names {
 		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if pattern.Match(text) {
-			return true
+		testenv.Must(t, err)
+		if name != filepath.Join(root, "testkit/scenario/plan_test.go") {
+			all += string(text)
 		}
 	}
-	return false
+	return all
 }
 
 func TestEveryScriptOfThisPackageIsNamedByTheBulletItCovers(t *testing.T) {
@@ -74,27 +72,10 @@ func TestEveryScriptOfThisPackageIsNamedByTheBulletItCovers(t *testing.T) {
 			}
 		}
 	}
-	root, err := binaries.Root()
-	if err != nil {
-		t.Fatal(err)
-	}
-	names, err := filepath.Glob(filepath.Join(root, "testkit/scenario", "*_test.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	test := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
-	for _, name := range names {
-		if filepath.Base(name) == "plan_test.go" {
-			continue
-		}
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range test.FindAllStringSubmatch(string(text), -1) {
-			if !named[m[1]] {
-				t.Errorf("%s covers no bullet", m[1])
-			}
+	for _, m := range test.FindAllStringSubmatch(source(t, "testkit/scenario", "*_test.go"), -1) {
+		if !named[m[1]] {
+			t.Errorf("%s covers no bullet", m[1])
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -94,7 +95,7 @@ func (o *goOutput) add(line string, report func(Case)) {
 // end reports what never ended, and parents that failed though no part of them did.
 func (o *goOutput) end(report func(Case)) {
 	for name, t := range o.parents {
-		if !anyBelow(o.failed, name) {
+		if !slices.ContainsFunc(o.failed, func(part string) bool { return strings.HasPrefix(part, name+"/") }) {
 			report(Case{Name: name, Outcome: Failed, Text: goComplaint(t.said)})
 		}
 	}
@@ -103,15 +104,6 @@ func (o *goOutput) end(report func(Case)) {
 			report(Case{Name: name, Outcome: Failed, Text: "did not end: " + goComplaint(t.said)})
 		}
 	}
-}
-
-func anyBelow(names []string, parent string) bool {
-	for _, n := range names {
-		if strings.HasPrefix(n, parent+"/") {
-			return true
-		}
-	}
-	return false
 }
 
 // spoken matches what a test says itself, by file and line; what else is printed is its client's log.

@@ -106,12 +106,7 @@ func rdTests(file, scenario string) ([]string, error) {
 	}
 	table, _, _ = strings.Cut(table, "{NULL}};")
 	var numbers []string
-	for at := strings.Index(table, "_TEST("); at >= 0; at = strings.Index(table, "_TEST(") {
-		entry := table[at+len("_TEST("):]
-		if next := strings.Index(entry, "_TEST("); next >= 0 {
-			entry = entry[:next]
-		}
-		table = table[at+len("_TEST("):]
+	for _, entry := range strings.Split(table, "_TEST(")[1:] {
 		number := strings.TrimSpace(entry)[:4]
 		of := "default"
 		if _, after, ok := strings.Cut(entry, `.scenario = "`); ok {

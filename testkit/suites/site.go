@@ -34,7 +34,6 @@ type Needs struct {
 type Site struct {
 	Bootstrap []string // as clients are told to begin
 	Login     []string // the same of the listener that wants a login, if there is one
-	Kafka     bool     // it is Apache Kafka
 	Installed string   // the suite's directory
 	Work      string   // an empty directory
 	Log       string   // file of all output of the suite
@@ -115,9 +114,9 @@ func startSite(ctx context.Context, s Suite, against, installed, log string) (si
 	if err != nil {
 		return Site{}, nil, fmt.Errorf("make work directory: %w", err)
 	}
-	site = Site{Kafka: against == apacheKafka, Installed: installed, Work: filepath.Join(work, "suite"), Log: log}
+	site = Site{Installed: installed, Work: filepath.Join(work, "suite"), Log: log}
 	start, brokers := startClusterd, s.Needs.Brokers
-	if site.Kafka {
+	if against == apacheKafka {
 		start, brokers = startKafka, max(1, s.Needs.KafkaBrokers)
 	} else if against == multiNode {
 		start = startNodes

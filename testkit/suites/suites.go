@@ -2,6 +2,7 @@
 package suites
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -123,15 +124,8 @@ func (c *Command) one(ctx context.Context, root string, s Suite) Result {
 }
 
 func (c *Command) play(ctx context.Context, s Suite, r *Result) error {
-	patience := c.Timeout
-	if patience == 0 {
-		patience = time.Duration(s.Minutes) * time.Minute
-	}
-	folder := s.Folder
-	if folder == "" {
-		folder = s.Name
-	}
-	dir, err := fetched.Dir(filepath.Join("suites", folder))
+	patience := cmp.Or(c.Timeout, time.Duration(s.Minutes)*time.Minute)
+	dir, err := fetched.Dir(filepath.Join("suites", cmp.Or(s.Folder, s.Name)))
 	if err != nil {
 		return err
 	}

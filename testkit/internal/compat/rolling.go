@@ -57,8 +57,7 @@ func (s *nodeSites) work(t dc.T) {
 
 func createAndWrite(t dc.T, site *dc.Datacenter, topic string) {
 	site.CreateTopic(t, topic, 1)
-	client, err := kgo.NewClient(kgo.SeedBrokers(site.Bootstrap()...), kgo.MetadataMinAge(100*time.Millisecond), kgo.UnknownTopicRetries(-1))
-	require(t, "create client", err)
+	client := site.Client(t, kgo.MetadataMinAge(100*time.Millisecond), kgo.UnknownTopicRetries(-1))
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), dc.Patience)
 	defer cancel()

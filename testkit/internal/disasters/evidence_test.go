@@ -53,10 +53,7 @@ func moment(t *testing.T) string {
 }
 
 func (d *disaster) client(options ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(d.east.Bootstrap()...), kgo.DefaultProduceTopic(topic), kgo.MetadataMinAge(10*time.Millisecond))...)
-	d.check(err)
-	d.Cleanup(client.Close)
-	return client
+	return d.east.Client(d, append(options, kgo.DefaultProduceTopic(topic), kgo.MetadataMinAge(10*time.Millisecond))...)
 }
 
 func TestEvidenceOutlivesFoldingRecyclingAndTheTopic(t *testing.T) {
@@ -64,8 +61,7 @@ func TestEvidenceOutlivesFoldingRecyclingAndTheTopic(t *testing.T) {
 	d := &disaster{T: t, random: rand.New(rand.NewPCG(1, 0)), requests: map[string]int{}, west: smallSite(t, "west"),
 		east: smallSite(t, "east", "lockstep.ledger.retention.ms=0", "log.retention.check.interval.ms=50")}
 	d.east.CreateTopic(t, topic, partitions)
-	d.west.CreateMirror(t, mirror, d.east)
-	d.west.StartSync(t, mirror, topic)
+	d.west.Protect(t, mirror, d.east, topic)
 	d.resume()
 	d.west.Kill()
 	d.release()
@@ -127,9 +123,7 @@ func TestCompareAndReplayOfACompactedAndTrimmedTopic(t *testing.T) {
 	adm, sites := kadm.NewClient(d.client()), fmt.Sprintf("--http %s --http %s", d.west.HTTP, d.east.HTTP)
 	_, err := adm.CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": new("compact,delete"), "segment.ms": new("1"), "min.cleanable.dirty.ratio": new("0")}, topic)
 	d.check(err)
-	d.west.CreateMirror(t, mirror, d.east)
-	d.west.StartSync(t, mirror, topic)
-	d.west.AwaitSync(t, mirror, topic)
+	d.west.Protect(t, mirror, d.east, topic)
 	at := func(offset int64) kadm.Offsets { return kadm.OffsetsList{{Topic: topic, At: offset}}.Offsets() }
 	produce := func(client *kgo.Client, keys ...string) {
 		for _, key := range keys {

@@ -50,9 +50,7 @@ func TestRemediesRestoreProtection(t *testing.T) {
 	west.await(t, admin.ProtectionPartial, "async")
 	east.await(t, admin.ProtectionPartial) // the ASYNC topic does not stay released
 	east.commit(t, "-app.v1", "orders")
-	client, err := kgo.NewClient(kgo.SeedBrokers(east.Bootstrap()...), kgo.TransactionalID("checkout"))
-	datacenter.Must(t, err)
-	defer client.Close()
+	client := east.Client(t, kgo.TransactionalID("checkout"))
 	datacenter.Must(t, client.BeginTransaction())
 	datacenter.Must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}, &kgo.Record{Topic: odd}).FirstErr())
 	datacenter.Must(t, client.EndTransaction(t.Context(), kgo.TryCommit))
