@@ -255,7 +255,7 @@ func (w *world) do(a action) {
 	case actOpenStream, actSend, actReceive, actRefuse, actSeeRefusal, actCutStream:
 		w.stepStream(a.kind, i, id)
 	case actFloor:
-		w.tellHW(0, core.ReplicaID(a.b), w.floors[a.a].report)
+		w.tellHW(0, core.ReplicaID(a.b), w.floors[a.a])
 	case actTick:
 		w.tick()
 	case actCrash:

@@ -40,45 +40,43 @@ type Bounds struct {
 	Unregistered bool `help:"Registration is a step, not given at the start."`
 }
 
+// phrases describes bounds.
+type phrases []string
+
+func (p *phrases) when(on bool, what string) {
+	if on {
+		*p = append(*p, what)
+	}
+}
+
+func (p *phrases) count(n int, what string) { p.when(n > 0, fmt.Sprintf("%d %s", n, what)) }
+
 func (b Bounds) String() string {
-	var parts []string
-	say := func(n int, what string) {
-		if n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", n, what))
-		}
-	}
-	say(b.Destinations, "destinations")
-	say(b.Records, "records")
-	say(b.SrcElections, "source elections")
-	say(b.DstElections, "destination elections")
-	say(b.Unclean, "unclean")
-	say(b.SrcCrashes, "source crashes")
-	say(b.DstCrashes, "destination crashes")
-	say(b.Losses, "unnoticed losses of the source")
-	say(b.Wipes, "replaced follower disks")
-	say(b.Ticks, "clock steps")
-	say(b.Releases, "releases")
-	say(b.Retries, "retries of an idempotent producer")
-	if b.MinISR > 1 {
-		say(b.MinISR, "min ISR")
-	}
-	say(b.Floors, "floors in flight")
-	say(b.Answers, "answers in flight")
-	say(b.Window, "stream responses in flight")
-	say(b.StreamFaults, "stream faults")
-	for _, f := range []struct {
-		on   bool
-		what string
-	}{
-		{b.Graceful, "old leaders may stay in ISR"}, {b.SrcSync, "source syncs apart"}, {b.DstSync, "destination syncs apart"},
-		{b.Lag, "images lag"}, {b.Outside, "one destination broker outside the ISR"}, {b.Fenced, "which counts as dead at first"}, {b.Unregistered, "registration a step"},
-	} {
-		if f.on {
-			parts = append(parts, f.what)
-		}
-	}
-	if b.Start != quiet {
-		parts = append(parts, "starts with a "+b.Start+" at the destination")
-	}
-	return strings.Join(parts, ", ")
+	var p phrases
+	p.count(b.Destinations, "destinations")
+	p.count(b.Records, "records")
+	p.count(b.SrcElections, "source elections")
+	p.count(b.DstElections, "destination elections")
+	p.count(b.Unclean, "unclean")
+	p.count(b.SrcCrashes, "source crashes")
+	p.count(b.DstCrashes, "destination crashes")
+	p.count(b.Losses, "unnoticed losses of the source")
+	p.count(b.Wipes, "replaced follower disks")
+	p.count(b.Ticks, "clock steps")
+	p.count(b.Releases, "releases")
+	p.count(b.Retries, "retries of an idempotent producer")
+	p.when(b.MinISR > 1, fmt.Sprintf("%d min ISR", b.MinISR))
+	p.count(b.Floors, "floors in flight")
+	p.count(b.Answers, "answers in flight")
+	p.count(b.Window, "stream responses in flight")
+	p.count(b.StreamFaults, "stream faults")
+	p.when(b.Graceful, "old leaders may stay in ISR")
+	p.when(b.SrcSync, "source syncs apart")
+	p.when(b.DstSync, "destination syncs apart")
+	p.when(b.Lag, "images lag")
+	p.when(b.Outside, "one destination broker outside the ISR")
+	p.when(b.Fenced, "which counts as dead at first")
+	p.when(b.Unregistered, "registration a step")
+	p.when(b.Start != quiet, "starts with a "+b.Start+" at the destination")
+	return strings.Join(p, ", ")
 }

@@ -5,7 +5,6 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
-	"lockstep/actors/core/invariants"
 	"lockstep/actors/core/partition"
 	shipped "lockstep/actors/fetcher"
 	"lockstep/protocol/batch"
@@ -257,7 +256,7 @@ func (w *world) floorLeaves(i int, e highwater.PublishFloor) {
 		return
 	}
 	w.say("%s states floor %d of source epoch %d, ISR %v", w.cl[i].name, e.Floor, e.SourceEpoch, e.ISR)
-	if int(e.ISRSize) < w.bounds.MinISR && e.Floor > w.highestStated(i, e) {
+	if int(e.ISRSize) < w.bounds.MinISR && e.Floor > w.highestStated(int8(i-1), e.Epoch, e.SourceEpoch) {
 		w.foundIf("R5", "%s states floor %d on %d in-sync replicas; min ISR is %d", w.cl[i].name, e.Floor, e.ISRSize, w.bounds.MinISR)
 	}
 	w.state(statement{int8(i - 1), e.Epoch, e.SourceEpoch, e.Floor})
@@ -266,14 +265,14 @@ func (w *world) floorLeaves(i int, e highwater.PublishFloor) {
 	}
 	report := highwater.ReportFloor{Key: keys[i-1], Epoch: e.Epoch, SourceEpoch: e.SourceEpoch, SourceIncarnation: e.SourceIncarnation, Incarnation: e.Incarnation,
 		Floor: e.Floor, ISRSize: e.ISRSize, MinISR: e.MinISR, DestEpoch: e.DestEpoch, Seq: e.Seq}
-	all := append(w.floors[:len(w.floors):len(w.floors)], floorOnWay{report})
+	all := append(w.floors[:len(w.floors):len(w.floors)], report)
 	w.floors = all[max(0, len(all)-w.bounds.Floors):]
 }
 
 // highestStated is the floor stated before, in the same source epoch and registration.
-func (w *world) highestStated(i int, e highwater.PublishFloor) core.Offset {
+func (w *world) highestStated(dest int8, re core.RegistrationEpoch, epoch core.LeaderEpoch) core.Offset {
 	for _, s := range w.stated {
-		if int(s.dest) == i-1 && s.re == e.Epoch && s.epoch == e.SourceEpoch {
+		if s.dest == dest && s.re == re && s.epoch == epoch {
 			return s.floor
 		}
 	}
@@ -290,10 +289,4 @@ func (w *world) state(s statement) {
 		all = append(all, old)
 	}
 	w.stated = append(all, s)
-}
-
-func (w *world) found(id, format string, args ...any) {
-	if w.violation == nil {
-		w.violation = &invariants.Violation{ID: id, Text: fmt.Sprintf(format, args...)}
-	}
 }

@@ -2,7 +2,9 @@ package model
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"sync"
@@ -77,13 +79,10 @@ func newForms(b *Bounds) *forms {
 	f.view, f.fetcher = f.compile(reflect.TypeFor[partition.View]()), f.compile(reflect.TypeFor[fetcher]())
 	f.read, f.ints = f.compile(reflect.TypeFor[partition.ReadLeaderLog]()), f.compile(reflect.TypeFor[[]uint8]())
 	f.links, f.proposals = f.compile(reflect.TypeFor[[]letter]()), f.compile(reflect.TypeFor[[]proposal]())
-	f.floors, f.answer = f.compile(reflect.TypeFor[[]floorOnWay]()), f.compile(reflect.TypeFor[answer]())
+	f.floors, f.answer = f.compile(reflect.TypeFor[[]highwater.ReportFloor]()), f.compile(reflect.TypeFor[answer]())
 	f.acked, f.stated = f.compile(reflect.TypeFor[[]ack]()), f.compile(reflect.TypeFor[[]statement]())
 	f.stream = f.compile(reflect.TypeFor[stream]())
-	idle := &forms{without: map[string]bool{}}
-	for name := range f.without {
-		idle.without[name] = true
-	}
+	idle := &forms{without: maps.Clone(f.without)}
 	for _, name := range forgotten {
 		idle.without["highwater.soft."+name] = true
 	}
@@ -91,37 +90,29 @@ func newForms(b *Bounds) *forms {
 	return f
 }
 
-func appendInt(b []byte, n uint64) []byte {
-	for n >= 0x80 {
-		b = append(b, byte(n)|0x80)
-		n >>= 7
-	}
-	return append(b, byte(n))
-}
-
 func (f *forms) compile(t reflect.Type) renderer {
 	if t == reflect.TypeFor[batch.Batch]() {
 		// The bytes are a function of these: records are numbered and never built twice.
 		return func(b []byte, p unsafe.Pointer) []byte {
 			one := (*batch.Batch)(p)
-			b = appendInt(b, uint64(one.BaseOffset))
-			b = appendInt(b, uint64(one.LeaderEpoch))
-			return appendInt(b, uint64(one.CRC))
+			b = binary.AppendUvarint(b, uint64(one.BaseOffset))
+			b = binary.AppendUvarint(b, uint64(one.LeaderEpoch))
+			return binary.AppendUvarint(b, uint64(one.CRC))
 		}
 	}
 	switch t.Kind() {
 	case reflect.Bool, reflect.Uint8, reflect.Int8:
 		return func(b []byte, p unsafe.Pointer) []byte { return append(b, *(*byte)(p)) }
 	case reflect.Int16, reflect.Uint16:
-		return func(b []byte, p unsafe.Pointer) []byte { return appendInt(b, uint64(*(*uint16)(p))) }
+		return func(b []byte, p unsafe.Pointer) []byte { return binary.AppendUvarint(b, uint64(*(*uint16)(p))) }
 	case reflect.Int32, reflect.Uint32:
-		return func(b []byte, p unsafe.Pointer) []byte { return appendInt(b, uint64(*(*uint32)(p))) }
+		return func(b []byte, p unsafe.Pointer) []byte { return binary.AppendUvarint(b, uint64(*(*uint32)(p))) }
 	case reflect.Int64, reflect.Uint64, reflect.Int, reflect.Uint:
-		return func(b []byte, p unsafe.Pointer) []byte { return appendInt(b, *(*uint64)(p)) }
+		return func(b []byte, p unsafe.Pointer) []byte { return binary.AppendUvarint(b, *(*uint64)(p)) }
 	case reflect.String:
 		return func(b []byte, p unsafe.Pointer) []byte {
 			s := *(*string)(p)
-			return append(appendInt(b, uint64(len(s))), s...)
+			return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 		}
 	case reflect.Struct:
 		return f.compileStruct(t)
@@ -137,7 +128,7 @@ func (f *forms) compile(t reflect.Type) renderer {
 		elem, size := f.compile(t.Elem()), t.Elem().Size()
 		return func(b []byte, p unsafe.Pointer) []byte {
 			s := (*[3]uintptr)(p)
-			b = appendInt(b, uint64(s[1]))
+			b = binary.AppendUvarint(b, uint64(s[1]))
 			for i := range s[1] {
 				b = elem(b, unsafe.Add(*(*unsafe.Pointer)(p), i*size))
 			}
@@ -225,7 +216,7 @@ func renderMap(b []byte, m reflect.Value, key, value renderer) []byte {
 		entries = append(entries, renderBoxed(renderBoxed(nil, it.Key(), key), it.Value(), value))
 	}
 	slices.SortFunc(entries, bytes.Compare)
-	b = appendInt(b, uint64(len(entries)))
+	b = binary.AppendUvarint(b, uint64(len(entries)))
 	for _, e := range entries {
 		b = append(b, e...)
 	}

@@ -20,13 +20,7 @@ func (w *world) checkAdvance(b *broker, e highwater.HighWatermarkAdvanced) {
 			dest = 1
 		}
 		mask |= 1 << dest
-		floor := core.Unknown
-		for _, s := range w.stated {
-			if s.dest == dest && s.re == g.Epoch && s.epoch == e.LeaderEpoch {
-				floor = s.floor
-			}
-		}
-		switch {
+		switch floor := w.highestStated(dest, g.Epoch, e.LeaderEpoch); {
 		case floor == core.Unknown:
 			w.foundIf("I05", "HW moves %d -> %d in epoch %d, registration %d, in which %s has stated no floor", e.From, e.To, e.LeaderEpoch, g.Epoch, g.Cluster)
 		case e.To > floor:
@@ -57,13 +51,8 @@ func (w *world) foundIf(id, format string, args ...any) {
 
 // check is what must be true of every state.
 func (w *world) check() {
-	keep := func(v *invariants.Violation) {
-		if v != nil && w.violation == nil {
-			w.violation = v
-		}
-	}
 	if len(w.acked) > 0 && w.honest() {
-		keep(invariants.AckedEverywhere(w.acks(0xff), w.src().electable()))
+		w.keep(invariants.AckedEverywhere(w.acks(0xff), w.src().electable()))
 	}
 	leader := w.src().broker(w.src().leader)
 	led := leader.view.IsLeader && leader.view.Epoch == w.src().epoch
@@ -74,14 +63,14 @@ func (w *world) check() {
 	for d := range w.n - 1 {
 		copies := w.cl[d+1].electable()
 		if len(w.acked) > 0 {
-			keep(invariants.AckedEverywhere(w.acks(1<<d), copies))
+			w.keep(invariants.AckedEverywhere(w.acks(1<<d), copies))
 		}
 		if w.bounds.AcksOnly || !led {
 			continue
 		}
 		for _, s := range w.stated {
 			if int(s.dest) == d && s.epoch == w.src().epoch {
-				keep(invariants.FloorStable(s.floor, lineage, copies))
+				w.keep(invariants.FloorStable(s.floor, lineage, copies))
 			}
 		}
 	}
@@ -90,7 +79,7 @@ func (w *world) check() {
 	}
 	for i := range w.n {
 		if i > 0 || w.honest() {
-			w.checkBounded(&w.cl[i], keep)
+			w.checkBounded(&w.cl[i])
 		}
 	}
 	if w.honest() {
@@ -136,18 +125,15 @@ func (w *world) acks(mask uint8) map[core.Offset]invariants.Digest {
 
 // checkKept is I14: within a leader epoch no reader sees HW go back, but with an unclean election.
 func (w *world) checkKept(i int, id core.ReplicaID, was, is partition.View) {
-	if was.Epoch != is.Epoch || (i == 0 && !w.honest()) || w.violation != nil {
-		return
+	if was.Epoch == is.Epoch && (i > 0 || w.honest()) {
+		w.keep(invariants.HighWatermarkKept(w.cl[i].label(id), was.HW, is.HW))
 	}
-	w.violation = invariants.HighWatermarkKept(w.cl[i].label(id), was.HW, is.HW)
 }
 
-func (w *world) checkBounded(c *cluster, keep func(*invariants.Violation)) {
+func (w *world) checkBounded(c *cluster) {
 	if l := c.broker(c.leader); l.view.IsLeader && l.view.Epoch == c.epoch {
-		keep(invariants.HighWatermarkBounded(c.label(c.leader), l.view.HW, core.Offset(len(l.live)), c.electable()))
+		w.keep(invariants.HighWatermarkBounded(c.label(c.leader), l.view.HW, core.Offset(len(l.live)), c.electable()))
 	}
 }
-
-func (w *world) broken() *invariants.Violation { return w.violation }
 
 func (w *world) promised() bool { return len(w.acked) > 0 }

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"math"
 	"slices"
 
 	"lockstep/actors/core"
@@ -129,9 +130,7 @@ func (w *world) crash(i int, id core.ReplicaID, next int8) {
 	switch next {
 	case 0, sameEpoch:
 	case int8(id):
-		isr := c.isr
-		w.elect(i, id, electClean)
-		c.isr = isr // a restart in place is a new epoch and nothing else (R12)
+		w.elect(i, id, electGraceful) // a restart in place is a new epoch and nothing else (R12)
 	default:
 		w.elect(i, core.ReplicaID(next), electClean)
 	}
@@ -146,15 +145,10 @@ func (w *world) lose() {
 	c := w.src()
 	w.losses++
 	for id := core.ReplicaID(1); id <= 2; id++ {
-		r := w.edit(0, id)
-		*r = broker{part: partition.New(partitionID(id)), hw: highwater.New("ledger/t/0"), partOwned: true, hwOwned: true, unclean: r.unclean}
-		w.saved(r)
-		r.view = partition.Describe(r.part)
+		w.empty(0, id)
 	}
 	c.links, c.proposals = [2][2][]letter{}, nil
-	isr := c.isr
-	w.elect(0, c.leader, electClean)
-	c.isr = isr
+	w.elect(0, c.leader, electGraceful)
 	w.acked = slices.Clone(w.acked)
 	for n := range w.acked {
 		for d := range w.n - 1 {
@@ -169,11 +163,11 @@ func (w *world) lose() {
 func (w *world) adopt(i int, id, s core.ReplicaID) {
 	from, b := w.src().broker(s), w.edit(i, id)
 	own := partition.Describe(b.part)
-	asked := newestEpoch(own.Epochs)
+	asked := epochBelow(own.Epochs, math.MaxInt32)
 	epoch, end := core.NoEpoch, core.Offset(0)
 	for asked != core.NoEpoch {
 		epoch, end = partition.EndOffsetForEpoch(from.view, asked)
-		if epoch == core.NoEpoch || epoch >= asked || hasEpoch(own.Epochs, epoch) {
+		if epoch == core.NoEpoch || epoch >= asked || epochBelow(own.Epochs, epoch) == epoch {
 			break
 		}
 		asked = epochBelow(own.Epochs, epoch)
@@ -189,17 +183,7 @@ func (w *world) adopt(i int, id, s core.ReplicaID) {
 	})
 }
 
-func newestEpoch(epochs []partition.EpochStart) core.LeaderEpoch {
-	if len(epochs) == 0 {
-		return core.NoEpoch
-	}
-	return epochs[len(epochs)-1].Epoch
-}
-
-func hasEpoch(epochs []partition.EpochStart, epoch core.LeaderEpoch) bool {
-	return slices.ContainsFunc(epochs, func(e partition.EpochStart) bool { return e.Epoch == epoch })
-}
-
+// epochBelow is the newest epoch of a log that is not above the given one.
 func epochBelow(epochs []partition.EpochStart, epoch core.LeaderEpoch) core.LeaderEpoch {
 	found := core.NoEpoch
 	for _, e := range epochs {

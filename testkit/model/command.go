@@ -79,13 +79,11 @@ func (c *Command) chosen() ([]Scenario, error) {
 		}
 		return list, nil
 	}
+	var names []string
 	for _, s := range Scenarios() {
 		if s.Name == c.Scenario {
 			return []Scenario{s}, nil
 		}
-	}
-	var names []string
-	for _, s := range Scenarios() {
 		names = append(names, s.Name)
 	}
 	return nil, errors.New("no scenario " + c.Scenario + ": one of " + strings.Join(names, ", ") + ", all or flags")

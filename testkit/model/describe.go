@@ -46,7 +46,7 @@ func (w *world) describe(a action) string {
 	case actCutStream:
 		return "the stream of " + at + " loses its connection"
 	case actFloor:
-		r := w.floors[a.a].report
+		r := w.floors[a.a]
 		return fmt.Sprintf("floor %d of source epoch %d, registration %d, from %s reaches source broker-%d", r.Floor, r.SourceEpoch, r.Epoch, r.Key.Cluster, a.b)
 	case actTick:
 		return "11 s pass"

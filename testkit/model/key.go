@@ -2,12 +2,14 @@ package model
 
 import (
 	"bytes"
+	"cmp"
 	"hash/maphash"
 	"os"
 	"slices"
 	"unsafe"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/partition"
 )
 
@@ -96,81 +98,51 @@ func (w *world) canonical() {
 	for i := range w.n {
 		c := &w.cl[i]
 		for from := range 2 {
-			link := &c.links[from][1-from]
-			if len(*link) > 0 {
-				w.dropOld(link, c.brokers[1-from])
-			}
+			// Whatever rule is off, a reader heeds no letter of a leader epoch that it has left behind.
+			drop(&c.links[from][1-from], func(l letter) bool { return l.epoch() < partition.Describe(c.brokers[1-from].part).Epoch })
 		}
 	}
-	if len(w.acked) > 1 {
-		w.acked = slices.Clone(w.acked)
-		slices.SortFunc(w.acked, func(a, b ack) int {
-			return compare(int64(a.at), int64(b.at), int64(a.digest), int64(b.digest), int64(a.gated), int64(b.gated))
-		})
-	}
-	if len(w.stated) > 1 {
-		w.stated = slices.Clone(w.stated)
-		slices.SortFunc(w.stated, func(a, b statement) int {
-			return compare(int64(a.dest), int64(b.dest), int64(a.re), int64(b.re), int64(a.epoch), int64(b.epoch))
-		})
-	}
-	if len(w.answers) > 1 {
-		w.answers = slices.Clone(w.answers)
-		slices.SortFunc(w.answers, func(a, b answer) int {
-			return bytes.Compare(w.forms.answer(nil, unsafe.Pointer(&a)), w.forms.answer(nil, unsafe.Pointer(&b)))
-		})
-	}
+	order(&w.acked, func(a, b ack) int {
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.digest, b.digest), cmp.Compare(a.gated, b.gated))
+	})
+	order(&w.stated, func(a, b statement) int {
+		return cmp.Or(cmp.Compare(a.dest, b.dest), cmp.Compare(a.re, b.re), cmp.Compare(a.epoch, b.epoch))
+	})
+	order(&w.answers, func(a, b answer) int {
+		return bytes.Compare(w.forms.answer(nil, unsafe.Pointer(&a)), w.forms.answer(nil, unsafe.Pointer(&b)))
+	})
 	if rulesOn {
 		w.dropFenced()
 	}
 }
 
-// compare orders by pairs of numbers, the first that differ decide.
-func compare(pairs ...int64) int {
-	for i := 0; i < len(pairs); i += 2 {
-		if pairs[i] != pairs[i+1] {
-			if pairs[i] < pairs[i+1] {
-				return -1
-			}
-			return 1
-		}
+// order sorts a list that other states may share.
+func order[T any](list *[]T, compare func(a, b T) int) {
+	if len(*list) > 1 {
+		*list = slices.Clone(*list)
+		slices.SortFunc(*list, compare)
 	}
-	return 0
 }
 
-// dropOld removes letters of leader epochs that their reader has left behind: it heeds no such letter,
-// whatever rule is off.
-func (w *world) dropOld(link *[]letter, reader *broker) {
-	epoch := partition.Describe(reader.part).Epoch
-	old := func(l letter) bool { return l.epoch() < epoch }
-	if slices.ContainsFunc(*link, old) {
-		*link = slices.DeleteFunc(slices.Clone(*link), old)
+// drop removes elements from a list that other states may share.
+func drop[T any](list *[]T, unwanted func(T) bool) {
+	if slices.ContainsFunc(*list, unwanted) {
+		*list = slices.DeleteFunc(slices.Clone(*list), unwanted)
 	}
 }
 
 // dropFenced removes what the fences of R2, R3 and R6 will refuse for ever.
 func (w *world) dropFenced() {
-	lost := func(f floorOnWay) bool {
-		if f.report.SourceEpoch >= w.src().epoch {
-			return false
-		}
-		for _, r := range w.src().brokers {
-			if v := partition.Describe(r.part); v.IsLeader && v.Epoch <= f.report.SourceEpoch {
-				return false
-			}
-		}
-		return true
-	}
-	if slices.ContainsFunc(w.floors, lost) {
-		w.floors = slices.DeleteFunc(slices.Clone(w.floors), lost)
-	}
-	stale := func(a answer) bool {
+	drop(&w.floors, func(f highwater.ReportFloor) bool {
+		return f.SourceEpoch < w.src().epoch && !slices.ContainsFunc(w.src().brokers[:], func(r *broker) bool {
+			v := partition.Describe(r.part)
+			return v.IsLeader && v.Epoch <= f.SourceEpoch
+		})
+	})
+	drop(&w.answers, func(a answer) bool {
 		r := w.cl[a.cluster].broker(a.to)
 		return !partition.Describe(r.part).IsLeader || a.cmd.Session < r.session
-	}
-	if slices.ContainsFunc(w.answers, stale) {
-		w.answers = slices.DeleteFunc(slices.Clone(w.answers), stale)
-	}
+	})
 	for i := range w.n {
 		for id := core.ReplicaID(1); id <= 2; id++ {
 			r := w.cl[i].broker(id)

@@ -1,12 +1,10 @@
 package model
 
 import (
-	"fmt"
 	"strings"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
-	"lockstep/actors/core/invariants"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
@@ -36,40 +34,29 @@ type PactBounds struct {
 }
 
 func (b PactBounds) String() string {
-	var parts []string
-	for _, one := range []struct {
-		n    int
-		what string
-	}{
-		{b.Records, "records"}, {b.Messages, "messages in flight"}, {b.Evidence, "evidence in flight"}, {b.Releases, "releases"}, {b.Changes, "changes of mind"},
-		{b.Elections, "elections"}, {b.SrcRestarts, "source restarts"}, {b.DstRestarts, "destination restarts"}, {b.Restores, "returns of an older journal"}, {b.Ticks, "clock steps"}, {b.LongTicks, "long clock steps"}, {b.Commands, "commands"},
-	} {
-		if one.n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", one.n, one.what))
-		}
-	}
-	if b.Lag {
-		parts = append(parts, "the leader's image lags")
-	}
-	if b.Whole {
-		parts = append(parts, "releases of the whole mirror")
-	}
-	if b.AfterLease {
-		parts = append(parts, "releases after the lease")
-	}
-	if b.Torn {
-		parts = append(parts, "decisions are torn")
-	}
-	if b.Rest {
-		parts = append(parts, "comes to rest")
-	}
-	if b.StartsClaimed {
-		parts = append(parts, "starts with SYNC claimed")
-	}
+	var p phrases
+	p.count(b.Records, "records")
+	p.count(b.Messages, "messages in flight")
+	p.count(b.Evidence, "evidence in flight")
+	p.count(b.Releases, "releases")
+	p.count(b.Changes, "changes of mind")
+	p.count(b.Elections, "elections")
+	p.count(b.SrcRestarts, "source restarts")
+	p.count(b.DstRestarts, "destination restarts")
+	p.count(b.Restores, "returns of an older journal")
+	p.count(b.Ticks, "clock steps")
+	p.count(b.LongTicks, "long clock steps")
+	p.count(b.Commands, "commands")
+	p.when(b.Lag, "the leader's image lags")
+	p.when(b.Whole, "releases of the whole mirror")
+	p.when(b.AfterLease, "releases after the lease")
+	p.when(b.Torn, "decisions are torn")
+	p.when(b.Rest, "comes to rest")
+	p.when(b.StartsClaimed, "starts with SYNC claimed")
 	if b.Witness != nil {
-		parts = append(parts, b.Witness.String())
+		p = append(p, b.Witness.String())
 	}
-	return strings.Join(parts, ", ")
+	return strings.Join(p, ", ")
 }
 
 // pact is one state of the control plane: the shipped ledger, the shipped mirror of one topic with one
@@ -108,8 +95,7 @@ type pact struct {
 	dstNamed       *mirror.State
 	srcSum, dstSum sum
 
-	violation *invariants.Violation
-	log       func(string, ...any)
+	findings
 }
 
 // leader is the source's partition: it waits for its gate's floor, and its image may lag behind the ledger.
@@ -209,19 +195,5 @@ func (p *pact) fork() *pact {
 	return &n
 }
 
-func (p *pact) say(format string, args ...any) {
-	if p.log != nil {
-		p.log(format, args...)
-	}
-}
-
-func (p *pact) broken() *invariants.Violation { return p.violation }
-
 // promised reports whether SYNC is shown beside a record that was acknowledged before T, or the destination has taken over.
 func (p *pact) promised() bool { return p.claimed }
-
-func (p *pact) found(id, format string, args ...any) {
-	if p.violation == nil {
-		p.violation = &invariants.Violation{ID: id, Text: fmt.Sprintf(format, args...)}
-	}
-}

@@ -3,6 +3,7 @@ package model
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
@@ -26,20 +27,17 @@ type WitnessBounds struct {
 }
 
 func (b WitnessBounds) String() string {
-	text := fmt.Sprintf("a witness: %d beats of the source, %d of the destination", b.SrcBeats, b.DstBeats)
-	for _, one := range []struct {
-		on   bool
-		what string
-	}{
-		{b.Timeouts > 0, "late and lost writes"}, {b.Operators, "operators decide"}, {b.Deposed, "a deposed loop"}, {b.Wipes > 0, "it is emptied"},
-		{b.Restores > 0, "it is restored"}, {b.Unwitnessed, "commands that bypass it"}, {b.SecondTopic, "a second topic"},
-		{b.Widened, "a wider pattern"}, {b.Recoveries > 0, "SYNC returns"},
-	} {
-		if one.on {
-			text += ", " + one.what
-		}
-	}
-	return text
+	p := phrases{fmt.Sprintf("a witness: %d beats of the source, %d of the destination", b.SrcBeats, b.DstBeats)}
+	p.when(b.Timeouts > 0, "late and lost writes")
+	p.when(b.Operators, "operators decide")
+	p.when(b.Deposed, "a deposed loop")
+	p.when(b.Wipes > 0, "it is emptied")
+	p.when(b.Restores > 0, "it is restored")
+	p.when(b.Unwitnessed, "commands that bypass it")
+	p.when(b.SecondTopic, "a second topic")
+	p.when(b.Widened, "a wider pattern")
+	p.when(b.Recoveries > 0, "SYNC returns")
+	return strings.Join(p, ", ")
 }
 
 type side int8

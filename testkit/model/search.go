@@ -1,8 +1,10 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -69,6 +71,27 @@ type state[S any] interface {
 	key(scratch []byte) (sum, []byte)
 	broken() *invariants.Violation
 	promised() bool // something is acknowledged: a search without such states proves nothing
+}
+
+// findings is what a step has found, and where it is narrated. It is no part of a state's key.
+type findings struct {
+	violation *invariants.Violation
+	log       func(string, ...any) // nil except in a replay
+}
+
+func (f *findings) broken() *invariants.Violation { return f.violation }
+
+// keep notes a violation, which may be nil, unless there is an earlier one.
+func (f *findings) keep(v *invariants.Violation) { f.violation = cmp.Or(f.violation, v) }
+
+func (f *findings) found(id, format string, args ...any) {
+	f.keep(&invariants.Violation{ID: id, Text: fmt.Sprintf(format, args...)})
+}
+
+func (f *findings) say(format string, args ...any) {
+	if f.log != nil {
+		f.log(format, args...)
+	}
 }
 
 // search is one breadth-first exploration, level by level: the first violation is a nearest one.
@@ -158,11 +181,7 @@ func (s *search[S]) expand(level []S, firstID int32) []reached[S] {
 		})
 	}
 	all.Wait()
-	next := found[0]
-	for _, more := range found[1:] {
-		next = append(next, more...)
-	}
-	return next
+	return slices.Concat(found...)
 }
 
 func (s *search[S]) from(w S, id int32, found []reached[S], scratch []byte) ([]reached[S], []byte) {

@@ -17,11 +17,17 @@ func (w *world) boot(i int, id core.ReplicaID) core.Incarnation {
 // wipe replaces a follower by a new process with an empty disk. The messages of the old process stay in flight, and
 // the leader hears of the registration later (N5).
 func (w *world) wipe(i int, id core.ReplicaID) {
-	c, b := &w.cl[i], w.edit(i, id)
-	*b = broker{part: partition.New(partitionID(id)), hw: highwater.New("ledger/t/0"), partOwned: true, hwOwned: true, unclean: b.unclean}
-	w.saved(b)
-	b.view = partition.Describe(b.part)
+	c := &w.cl[i]
+	w.empty(i, id)
 	w.wipes++
 	c.restarts[id-1]++
 	c.isr, c.pe, c.version = []core.ReplicaID{c.leader}, c.pe+1, c.version+1
+}
+
+// empty gives a broker new machines and an empty disk.
+func (w *world) empty(i int, id core.ReplicaID) {
+	b := w.edit(i, id)
+	*b = broker{part: partition.New(partitionID(id)), hw: highwater.New("ledger/t/0"), partOwned: true, hwOwned: true, unclean: b.unclean}
+	w.saved(b)
+	b.view = partition.Describe(b.part)
 }

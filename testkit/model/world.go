@@ -27,7 +27,7 @@ type world struct {
 	cl     [3]cluster // the source, then destinations
 	n      int
 
-	floors  []floorOnWay
+	floors  []highwater.ReportFloor
 	answers []answer
 	acked   []ack
 	stated  []statement
@@ -41,10 +41,9 @@ type world struct {
 	elected                                             [3]int
 
 	// Not part of the state: what one step leaves for its own end, and what it found.
-	owned     uint8 // brokers that this step copied
-	local     []local
-	violation *invariants.Violation
-	log       func(string, ...any)
+	owned uint8 // brokers that this step copied
+	local []local
+	findings
 }
 
 type cluster struct {
@@ -117,21 +116,14 @@ func (l letter) epoch() core.LeaderEpoch {
 	case partition.Replicate:
 		return c.Epoch
 	default:
-		return l.stray()
+		panic(fmt.Sprintf("model: %T and %T between brokers", l.hw, l.cmd))
 	}
-}
-
-// stray: nothing else travels between brokers.
-func (l letter) stray() core.LeaderEpoch {
-	panic(fmt.Sprintf("model: %T and %T between brokers", l.hw, l.cmd))
 }
 
 type proposal struct {
 	from core.ReplicaID
 	isr  highwater.ProposeISR
 }
-
-type floorOnWay struct{ report highwater.ReportFloor }
 
 type answer struct {
 	cluster int8
@@ -187,10 +179,8 @@ func newWorld(b *Bounds) *world {
 			}
 		}
 		for id := core.ReplicaID(1); id <= 2; id++ {
-			c.brokers[id-1] = &broker{part: partition.New(partitionID(id)), hw: highwater.New("ledger/t/0"), unclean: core.NoEpoch}
-			r := w.edit(i, id)
-			w.saved(r)
-			r.view = partition.Describe(r.part)
+			c.brokers[id-1] = &broker{unclean: core.NoEpoch}
+			w.empty(i, id)
 		}
 	}
 	for w.settle() {
@@ -267,12 +257,6 @@ func (w *world) fork() *world {
 	n := *w
 	n.owned, n.local, n.log = 0, nil, nil
 	return &n
-}
-
-func (w *world) say(format string, args ...any) {
-	if w.log != nil {
-		w.log(format, args...)
-	}
 }
 
 // saved says that everything decided is on disk.
