@@ -152,9 +152,7 @@ func (r *run) try(name string) ([]kill, error) {
 		switch {
 		case r.every:
 			kills = append(kills, k)
-		case by != "":
-			kills = []kill{k}
-		case len(kills) == 0:
+		case by != "", len(kills) == 0:
 			kills = []kill{k}
 		}
 		if by != "" && !r.every {

@@ -9,6 +9,7 @@ import (
 	"lockstep/testkit/binaries"
 	"lockstep/testkit/model"
 	"lockstep/testkit/rules"
+	"lockstep/testkit/testenv"
 )
 
 // first are the losing model runs that were to be shown against the shipped machines before all others.
@@ -32,10 +33,7 @@ func TestEveryFindingHasARow(t *testing.T) {
 }
 
 func TestAMaskedRuleIsARule(t *testing.T) {
-	switches, err := Switches(root(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	switches := switchesOfTree(t)
 	known := map[string]bool{}
 	for _, r := range switches {
 		known[r.Switch] = true
@@ -53,10 +51,7 @@ func TestAMaskedRuleIsARule(t *testing.T) {
 }
 
 func TestEveryRowIsAnswered(t *testing.T) {
-	switches, err := Switches(root(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	switches := switchesOfTree(t)
 	seen := map[string]bool{}
 	for _, e := range slices.Concat(Findings, Variants, Wiring, Nodes, Witness) {
 		if seen[e.Name] {
@@ -83,10 +78,7 @@ func TestEveryRowIsAnswered(t *testing.T) {
 // Every rule that the model can miss stands in the table, or the model's counterexample would never be run.
 func TestRulesOfTheModelAreInTheTable(t *testing.T) {
 	listed := map[string]bool{}
-	switches, err := Switches(root(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	switches := switchesOfTree(t)
 	for _, e := range slices.Concat(Findings, Variants, Wiring, Nodes, Witness) {
 		for _, s := range e.Switches {
 			listed[switches[s].Switch] = true
@@ -152,11 +144,11 @@ func TestMedian(t *testing.T) {
 	}
 }
 
-func root(t *testing.T) string {
+func switchesOfTree(t *testing.T) map[string]rules.Rule {
 	t.Helper()
-	dir, err := binaries.Root()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return dir
+	root, err := binaries.Root()
+	testenv.Must(t, err)
+	switches, err := Switches(root)
+	testenv.Must(t, err)
+	return switches
 }

@@ -25,62 +25,49 @@ type Tier interface {
 
 // Tiers are the kinds of proof, the cheapest first. A new one is added here.
 func Tiers(root string) []Tier {
-	hunt := &lazyHunt{root: root}
-	return []Tier{&unit{root: root}, &explored{hunt}, &simulated{hunt}}
+	hunt := &lazy[*model.Hunt]{root: root, build: model.NewHunt}
+	return []Tier{&unit{lazy[*rules.Trial]{root: root, build: rules.NewTrial}}, &explored{hunt}, &simulated{hunt}}
 }
 
 // unit is the tests of the package that carries the rule.
-type unit struct {
-	root  string
-	trial *rules.Trial
-}
+type unit struct{ lazy[*rules.Trial] }
 
 func (*unit) Name() string { return "unit" }
 
 func (*unit) Knows(rules.Rule) bool { return true }
 
 func (u *unit) Kill(r rules.Rule) (string, time.Duration, error) {
-	if u.trial == nil {
-		trial, err := rules.NewTrial(u.root)
-		if err != nil {
-			return "", 0, err
-		}
-		u.trial = trial
+	trial, err := u.get()
+	if err != nil {
+		return "", 0, err
 	}
-	return u.trial.Try(r)
+	return trial.Try(r)
 }
 
-func (u *unit) Close() {
-	if u.trial != nil {
-		u.trial.Close()
+// lazy is built when a tier first needs it.
+type lazy[T interface{ Close() }] struct {
+	root  string
+	build func(root string) (T, error)
+	value T
+	built bool
+}
+
+func (l *lazy[T]) get() (_ T, err error) {
+	if !l.built {
+		l.value, err = l.build(l.root)
+		l.built = err == nil
 	}
+	return l.value, err
 }
 
-// lazyHunt is this program with switches, built when a tier first needs it.
-type lazyHunt struct {
-	root string
-	hunt *model.Hunt
-}
-
-func (l *lazyHunt) get() (*model.Hunt, error) {
-	if l.hunt == nil {
-		hunt, err := model.NewHunt(l.root)
-		if err != nil {
-			return nil, err
-		}
-		l.hunt = hunt
-	}
-	return l.hunt, nil
-}
-
-func (l *lazyHunt) Close() {
-	if l.hunt != nil {
-		l.hunt.Close()
+func (l *lazy[T]) Close() {
+	if l.built {
+		l.value.Close()
 	}
 }
 
 // explored is the search through every schedule of a small mirrored partition and of its registration.
-type explored struct{ *lazyHunt }
+type explored struct{ *lazy[*model.Hunt] }
 
 func (*explored) Name() string { return "model" }
 
@@ -97,7 +84,7 @@ func (e *explored) Kill(r rules.Rule) (string, time.Duration, error) {
 }
 
 // simulated is whole clusters under one seed.
-type simulated struct{ *lazyHunt }
+type simulated struct{ *lazy[*model.Hunt] }
 
 // bySeeds are rules that the first seeds of the simulation notice when they are off.
 var bySeeds = []string{

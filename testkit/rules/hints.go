@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -46,13 +47,8 @@ func parseHints(text string) (hints, error) {
 }
 
 func (h hints) write(root string) error {
-	var all []Rule
-	for r := range h {
-		all = append(all, r)
-	}
-	slices.SortFunc(all, before)
 	var b bytes.Buffer
-	for _, r := range all {
+	for _, r := range slices.SortedFunc(maps.Keys(h), before) {
 		fmt.Fprintln(&b, r.Ruling, r.Switch, r.Package, h[r])
 	}
 	return os.WriteFile(filepath.Join(root, hintFile), b.Bytes(), 0o644)
