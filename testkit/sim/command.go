@@ -1,15 +1,13 @@
 package sim
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"time"
-
-	"crypto/rand"
 )
 
 // Command is `testkit sim`.
@@ -56,12 +54,6 @@ func tune() {
 	runtime.MemProfileRate = 0
 }
 
-func freshSeed() uint64 {
-	var b [8]byte
-	_, _ = rand.Read(b[:])
-	return binary.BigEndian.Uint64(b[:])
-}
-
 // Run plays one seed and tells what happened.
 func (c *oneCommand) Run() error {
 	tune()
@@ -76,7 +68,7 @@ func (c *oneCommand) Run() error {
 			return err
 		}
 	case c.Seed == "":
-		r.Seed = freshSeed()
+		r.Seed = rand.Uint64()
 	default:
 		if _, err := fmt.Sscan(c.Seed, &r.Seed); err != nil {
 			return fmt.Errorf("--seed=%q is not a number", c.Seed)

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
@@ -28,8 +29,8 @@ func (f *faults) deleteRecords(r *rand.Rand, s *site) {
 	if chance(r, 0.7) {
 		before = core.Offset(r.Int64N(int64(leader.view.HW) + 2))
 	}
-	leader.partition.Ask(func(ref core.RequestID) partition.Command { return partition.DeleteRecords{Ref: ref, Before: before} }, func(answer any) {
-		if d, ok := answer.(partition.RecordsDeleted); ok && d.Code == perr.None {
+	shell.Ask(leader.partition.Ref, partition.DeleteRecords{Before: before}, func(d partition.RecordsDeleted, failed *shell.Failed) {
+		if failed == nil && d.Code == perr.None {
 			w.say("%s: %s begins at %d now, asked was %d", s.id, id, d.LogStart, before)
 			if v := partition.Describe(leader.partition.state); d.LogStart < before || v.LogStart < d.LogStart {
 				w.found("I11", "%s answers that %s begins at %d, asked was %d, and its leader begins at %d", s.id, id, d.LogStart, before, v.LogStart)
@@ -44,7 +45,6 @@ func (o *oracle) starts(r *replica, start core.Offset, client bool) {
 	t, site := o.truth(r.id), r.broker.home.site.index
 	switch below := t.goneBelow(site); {
 	case client:
-		o.counts.Deletions++
 		if hw := t.topHW[site]; start > hw {
 			o.world.found("I15", "%s of %s deletes %s below %d, and HW was never above %d", r.broker.name(), r.broker.home.site.id, r.id, start, hw)
 		}
@@ -75,8 +75,7 @@ func (o *oracle) truncated(r *replica, e partition.LogTruncated) {
 		if a.last < e.To || a.last < t.goneBelow(s.index) || a.owed&siteBit(s.index) == 0 {
 			continue
 		}
-		j := find(r.log.disk, a.base)
-		if j < len(r.log.disk) && digest(r.log.disk[j]) == a.digest {
+		if has(r.log.disk, a.commit) {
 			o.world.found("I28", "%s/%s, an in-sync replica, cuts %s to %d and with it the acknowledged batch %d..%d", s.id, r.broker.name(), r.id, e.To, a.base, a.last)
 			return
 		}

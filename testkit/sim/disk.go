@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"sort"
 
 	"lockstep/actors/core"
 	"lockstep/journal"
@@ -176,29 +177,13 @@ func (d *disk) restore(kept []written) {
 func index(list []batch.Batch, e core.Entry) []batch.Batch {
 	switch e.Op {
 	case core.IndexAdd:
-		b, _, err := batch.Parse(e.Payload)
-		if err != nil {
-			panic(err)
-		}
-		return append(list, b)
+		return append(list, parseBatches(e.Payload)...)
 	case core.IndexReplace:
-		b, _, err := batch.Parse(e.Payload)
-		if err != nil {
-			panic(err)
-		}
-		return slices.Concat(list[:find(list, e.Base)], []batch.Batch{b}, list[find(list, e.Last+1):])
+		return slices.Concat(list[:find(list, e.Base)], parseBatches(e.Payload), list[find(list, e.Last+1):])
 	case core.IndexTruncate:
-		n := len(list)
-		for n > 0 && core.Offset(list[n-1].LastOffset()) >= e.Base {
-			n--
-		}
-		return list[:n:n]
+		return slices.Clip(list[:find(list, e.Base)])
 	case core.IndexTrim:
-		n := 0
-		for n < len(list) && core.Offset(list[n].LastOffset()) < e.Base {
-			n++
-		}
-		return list[n:]
+		return list[find(list, e.Base):]
 	default:
 		return list
 	}
@@ -232,14 +217,13 @@ func (d *disk) fail() {
 
 // find is the index of the first batch that ends at or above an offset.
 func find(list []batch.Batch, from core.Offset) int {
-	low, high := 0, len(list)
-	for low < high {
-		mid := (low + high) / 2
-		if core.Offset(list[mid].LastOffset()) < from {
-			low = mid + 1
-		} else {
-			high = mid
-		}
+	return sort.Search(len(list), func(i int) bool { return core.Offset(list[i].LastOffset()) >= from })
+}
+
+// logEnd is the offset after the last batch, or 0.
+func logEnd(list []batch.Batch) core.Offset {
+	if len(list) == 0 {
+		return 0
 	}
-	return low
+	return core.Offset(list[len(list)-1].LastOffset()) + 1
 }

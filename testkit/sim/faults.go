@@ -36,6 +36,11 @@ func newFaults(w *world, until int64, dropped []string) *faults {
 	if w.options.Scenario != "" {
 		return f
 	}
+	add := func(on bool, p planned) {
+		if on && !slices.Contains(dropped, p.Name) {
+			f.plan = append(f.plan, p)
+		}
+	}
 	for _, kind := range Kinds {
 		rate, on := w.options.Rates[kind]
 		if !on || slices.Contains(dropped, kind) {
@@ -48,28 +53,22 @@ func newFaults(w *world, until int64, dropped []string) *faults {
 			if at >= until {
 				break
 			}
-			if p := (planned{fmt.Sprintf("%s#%d", kind, i), kind, at}); !slices.Contains(dropped, p.Name) {
-				f.plan = append(f.plan, p)
-			}
+			add(true, planned{fmt.Sprintf("%s#%d", kind, i), kind, at})
 		}
 	}
 	r := stream(w.seed, "faults/disaster")
-	at := within(r, until/4, until)
-	if w.options.Disaster && !slices.Contains(dropped, "disaster") {
-		f.plan = append(f.plan, planned{"disaster", "disaster", at})
-	}
-	at = within(r, until/4, until)
-	if w.options.StopAlive && !slices.Contains(dropped, "stop-alive") {
-		f.plan = append(f.plan, planned{"stop-alive", "stop-alive", at})
-	}
+	add(w.options.Disaster, planned{"disaster", "disaster", within(r, until/4, until)})
+	add(w.options.StopAlive, planned{"stop-alive", "stop-alive", within(r, until/4, until)})
 	for _, kind := range moveKinds {
 		r := stream(w.seed, "faults/%s", kind)
-		on, at := chance(r, 0.2), within(r, until/4, until)
-		if on && w.options.Story == "" && w.options.Operator == nil && !slices.Contains(dropped, kind) {
-			f.plan = append(f.plan, planned{kind, kind, at})
+		add(chance(r, 0.2) && w.options.Story == "" && w.options.Operator == nil, planned{kind, kind, within(r, until/4, until)})
+	}
+	// Operators ask for preferred leaders often enough that live leaders step down for replicas that end before them.
+	if r := stream(w.seed, "faults/prefer"); chance(r, 0.2) {
+		for i := range 1 + r.IntN(12) {
+			add(true, planned{fmt.Sprintf("prefer#%d", i), "prefer", within(r, until/8, until)})
 		}
 	}
-	f.planPreferred(until, dropped)
 	for _, p := range f.plan {
 		w.after(p.At, func() {
 			if !w.healed {
@@ -340,8 +339,7 @@ func (f *faults) release(r *rand.Rand) {
 	if chance(r, 0.5) {
 		cmd.Topics = []core.TopicID{topicID(r.IntN(len(w.options.Topics)))}
 	}
-	w.oracle.counts.Releases++
-	home.cluster.Registration(func(ref core.RequestID) registration.Command { cmd.Ref = ref; return cmd }, func(any) {})
+	order(home.cluster.ToRegistration(), cmd)
 }
 
 // alter changes what a destination wants of a topic, and back.
@@ -349,17 +347,10 @@ func (f *faults) alter(r *rand.Rand) {
 	w := f.world
 	d := pick(r, w.sites[1:])
 	topic := topicID(r.IntN(len(w.options.Topics)))
-	order := func(want mirror.Type) {
-		if home := d.serving(); home != nil && home.mirrors[mirrorName(d)] != nil {
-			home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command {
-				return mirror.AlterType{Ref: ref, Topics: []core.TopicID{topic}, Type: want}
-			}, func(any) {})
-		}
-	}
 	w.say("%s: topic %s is to be ASYNC", d.id, topic)
-	order(mirror.TypeAsync)
+	d.alterType(topic, mirror.TypeAsync)
 	w.after(logUniform(r, 50*ms, 20*sec), func() {
 		w.say("%s: topic %s is to be SYNC", d.id, topic)
-		order(mirror.TypeSync)
+		d.alterType(topic, mirror.TypeSync)
 	})
 }

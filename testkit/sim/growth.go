@@ -6,6 +6,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
@@ -26,10 +27,8 @@ func (f *faults) grow(r *rand.Rand) {
 	}
 	from, count := int32(len(t.Partitions)), int32(len(t.Partitions)+more)
 	w.say("%s: topic %s is to have %d partitions", w.sites[0].id, id, count)
-	home.controller.Ask(func(ref core.RequestID) controller.Command {
-		return controller.CreatePartitions{Ref: ref, ID: id, Count: count}
-	}, func(answer any) {
-		if done, ok := answer.(controller.Done); !ok || done.Code != perr.None {
+	shell.Ask(home.controller.Ref, controller.CreatePartitions{ID: id, Count: count}, func(done controller.Done, failed *shell.Failed) {
+		if failed != nil || done.Code != perr.None {
 			return
 		}
 		for i := from; i < count; i++ {
@@ -89,9 +88,7 @@ func (f *faults) replace(r *rand.Rand) {
 			p.leaves = true
 		}
 	}
-	home.controller.Ask(func(ref core.RequestID) controller.Command {
-		return controller.DeleteTopic{Ref: ref, ID: old}
-	}, func(any) {})
+	order(home.controller.Ref, controller.DeleteTopic{ID: old})
 	w.after(logUniform(r, 20*ms, 5*sec), func() { w.createTopic(i, again(old), w.options.Topics[i]) })
 	for _, d := range w.sites[1:] {
 		w.after(logUniform(r, 100*ms, 20*sec), func() { w.replaceCopy(d, old) })
@@ -99,29 +96,24 @@ func (f *faults) replace(r *rand.Rand) {
 }
 
 func (w *world) replaceCopy(d *site, old core.TopicID) {
-	home := d.serving()
+	home := d.mirroring()
 	if d.gone || w.sites[0].gone || w.load.stopped {
 		return
 	}
 	w.after(700*ms, func() { w.replaceCopy(d, old) })
-	if home == nil || home.mirrors[mirrorName(d)] == nil {
+	if home == nil {
 		return
 	}
-	m := home.mirrors[mirrorName(d)]
-	for _, t := range describe(m, home).Topics {
+	for _, t := range home.mirrored() {
 		switch {
 		case t.Topic == again(old):
 			return
 		case t.Topic != old:
 		case t.Phase == mirror.Stopped:
-			home.controller.Ask(func(ref core.RequestID) controller.Command {
-				return controller.DeleteTopic{Ref: ref, ID: old}
-			}, func(any) {})
+			order(home.controller.Ref, controller.DeleteTopic{ID: old})
 			return
 		case t.Phase != mirror.Stopping:
-			home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command {
-				return mirror.StopTopics{Ref: ref, Topics: []core.TopicID{old}, Verb: mirror.VerbStop}
-			}, func(any) {})
+			order(home.toMirror(), mirror.StopTopics{Topics: []core.TopicID{old}, Verb: mirror.VerbStop})
 			return
 		default:
 			return

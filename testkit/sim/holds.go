@@ -5,6 +5,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/registration"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
@@ -24,8 +25,7 @@ func (f *faults) hold(r *rand.Rand) {
 	w.holds[d.index] = true
 	w.held++
 	w.say("%s: the operator releases %s and holds it", w.sites[0].id, cmd.Mirror)
-	w.oracle.counts.Releases++
-	home.cluster.Registration(func(ref core.RequestID) registration.Command { cmd.Ref = ref; return cmd }, func(any) {})
+	order(home.cluster.ToRegistration(), cmd)
 	w.after(logUniform(r, 200*ms, 40*sec), func() { w.unhold(d) })
 }
 
@@ -40,11 +40,8 @@ func (w *world) unhold(d *site) {
 		return
 	}
 	asked := w.held
-	home.cluster.Registration(func(ref core.RequestID) registration.Command {
-		return registration.LiftHold{Ref: ref, Mirror: mirrorName(d)}
-	}, func(answer any) {
-		a, ok := answer.(registration.ReleaseAnswered)
-		if !ok {
+	shell.Ask(home.cluster.ToRegistration(), registration.LiftHold{Mirror: mirrorName(d)}, func(a registration.ReleaseAnswered, failed *shell.Failed) {
+		if failed != nil {
 			return
 		}
 		for _, row := range w.ledgerOf(home) {
@@ -63,13 +60,9 @@ func (w *world) unhold(d *site) {
 func (f *faults) forget(r *rand.Rand) {
 	w := f.world
 	home, d := w.sites[0].serving(), pick(r, w.sites[1:])
-	if home == nil {
-		return
+	if home != nil {
+		order(home.cluster.ToRegistration(), registration.ReleaseMirror{Mirror: mirrorName(d), Forget: true})
 	}
-	w.oracle.counts.Releases++
-	home.cluster.Registration(func(ref core.RequestID) registration.Command {
-		return registration.ReleaseMirror{Ref: ref, Mirror: mirrorName(d), Forget: true}
-	}, func(any) {})
 }
 
 func (w *world) ledgerOf(p *process) []registration.Registration {

@@ -55,33 +55,31 @@ func (w *world) someTopics(r *rand.Rand) (list []core.TopicID) {
 // moveTopic asks a destination to take one topic over; once it is open, a share of the source's producers follow. A
 // failover is asked for until it is heard, a switchover once: whether it is refused is the mirror's to say.
 func (w *world) moveTopic(d *site, topic core.TopicID, verb mirror.Verb, share float64) {
-	home := d.serving()
+	home := d.mirroring()
 	if d.gone || w.healed && w.sites[0].gone {
 		return
 	}
-	if home == nil || home.mirrors[mirrorName(d)] == nil {
+	if home == nil {
 		w.after(sec, func() { w.moveTopic(d, topic, verb, share) })
 		return
 	}
 	w.say("%s: the operator asks for the %s of topic %s", d.id, verb, topic)
-	home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command {
-		return mirror.StopTopics{Ref: ref, Topics: []core.TopicID{topic}, Verb: verb}
-	}, func(any) {})
+	order(home.toMirror(), mirror.StopTopics{Topics: []core.TopicID{topic}, Verb: verb})
 	w.after(300*ms, func() { w.watchMove(d, topic, verb, share, 5) })
 }
 
 // watchMove waits for the end of a move. One that is not under way is looked at asked more times: the order may be late.
 func (w *world) watchMove(d *site, topic core.TopicID, verb mirror.Verb, share float64, asked int) {
-	home := d.serving()
+	home := d.mirroring()
 	again := func() { w.after(300*ms, func() { w.watchMove(d, topic, verb, share, asked) }) }
 	if d.gone {
 		return
 	}
-	if home == nil || home.mirrors[mirrorName(d)] == nil {
+	if home == nil {
 		again()
 		return
 	}
-	for _, t := range describe(home.mirrors[mirrorName(d)], home).Topics {
+	for _, t := range home.mirrored() {
 		switch {
 		case t.Topic != topic:
 			continue

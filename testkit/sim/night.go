@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"runtime"
 	"slices"
@@ -178,7 +179,7 @@ func (c *nightCommand) Run() error {
 	tune()
 	first := c.From
 	if first == 0 {
-		first = freshSeed()
+		first = rand.Uint64()
 	}
 	fmt.Printf("seeds are those of --from %#x\n", first)
 	t := newTally(time.Duration(c.Minutes) * time.Minute)

@@ -7,10 +7,32 @@ import (
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
 )
 
 func mirrorName(d *site) core.MirrorName { return core.MirrorName("from-dc1-to-" + string(d.id)) }
+
+// mirroring is the serving process of a destination once it has its mirror, or nil.
+func (s *site) mirroring() *process {
+	if p := s.serving(); p != nil && p.mirrors[mirrorName(s)] != nil {
+		return p
+	}
+	return nil
+}
+
+func (p *process) mirrored() []mirror.TopicDescription {
+	return describe(p.mirrors[mirrorName(p.site)], p).Topics
+}
+
+func (p *process) toMirror() shell.Target[mirror.Command] {
+	return p.cluster.ToMirror(mirrorName(p.site))
+}
+
+// order sends a request and ignores the reply.
+func order[C, R any](to shell.Target[C], request shell.Request[C, R]) {
+	shell.Ask(to, request, func(R, *shell.Failed) {})
+}
 
 // setUp is what operators do before anything goes wrong: topics, their users, mirrors. Each step is repeated
 // until it is answered, as a person would.
@@ -39,22 +61,15 @@ func (w *world) createTopic(i int, id core.TopicID, t TopicOptions) {
 		again()
 		return
 	}
-	if _, made := home.newest.Topic(id); made {
-		w.useTopic(s, id)
+	if topic, made := home.newest.Topic(id); made {
+		for _, p := range partitionsOf(*topic) {
+			w.usePartition(s, p)
+		}
 		return
 	}
-	home.controller.Ask(func(ref core.RequestID) controller.Command {
-		return controller.CreateTopic{Ref: ref, Fresh: id, Name: string(rune('a' + i)), Partitions: t.Partitions, Replication: t.Replication,
-			Config: map[string]string{"min.insync.replicas": itoa(int64(t.MinISR)), "lockstep.weak.acks": []string{"allow", "refuse", "upgrade"}[t.Weak]}}
-	}, func(any) {})
+	order(home.controller.Ref, controller.CreateTopic{Fresh: id, Name: string(rune('a' + i)), Partitions: t.Partitions, Replication: t.Replication,
+		Config: map[string]string{"min.insync.replicas": itoa(int64(t.MinISR)), "lockstep.weak.acks": []string{"allow", "refuse", "upgrade"}[t.Weak]}})
 	again()
-}
-
-func (w *world) useTopic(s *site, id core.TopicID) {
-	t, _ := s.proc.newest.Topic(id)
-	for _, p := range partitionsOf(*t) {
-		w.usePartition(s, p)
-	}
 }
 
 func (w *world) createMirror(d *site) {
@@ -66,9 +81,7 @@ func (w *world) createMirror(d *site) {
 	}
 	if m := home.mirrors[mirrorName(d)]; m == nil || m.Durable() == 0 {
 		home.Go(func() {
-			home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command {
-				return mirror.CreateMirror{Ref: ref, Mirror: mirrorName(d), SourceCluster: w.sites[0].id, Config: w.sites[0].mirrorConfig()}
-			}, func(any) {})
+			order(home.toMirror(), mirror.CreateMirror{Mirror: mirrorName(d), SourceCluster: w.sites[0].id, Config: w.sites[0].mirrorConfig()})
 		})
 		again()
 		return
@@ -95,15 +108,14 @@ func (w *world) startTopics(d *site) {
 
 // startTopic reports whether the topic is in the mirror.
 func (w *world) startTopic(d *site, id core.TopicID, sync bool) bool {
-	home, source := d.serving(), w.sites[0].serving()
-	name := mirrorName(d)
+	home, source := d.mirroring(), w.sites[0].serving()
 	if d.gone || w.sites[0].gone {
 		return true
 	}
-	if home == nil || source == nil || home.mirrors[name] == nil {
+	if home == nil || source == nil {
 		return false
 	}
-	for _, t := range describe(home.mirrors[name], home).Topics {
+	for _, t := range home.mirrored() {
 		if t.Topic == id {
 			w.consumeMirror(d, id)
 			return true
@@ -117,8 +129,7 @@ func (w *world) startTopic(d *site, id core.TopicID, sync bool) bool {
 	if sync {
 		want = mirror.TypeSync
 	}
-	cmd := mirror.StartTopics{Topics: []mirror.StartTopic{{Type: want, Source: mirror.SourceTopic{ID: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions))}}}}
-	home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return cmd }, func(any) {})
+	order(home.toMirror(), mirror.StartTopics{Topics: []mirror.StartTopic{{Type: want, Source: mirror.SourceTopic{ID: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions))}}}})
 	return false
 }
 
@@ -140,17 +151,18 @@ func (w *world) consumeMirror(d *site, topic core.TopicID) {
 }
 
 func (w *world) wantSync(d *site, topic core.TopicID) {
-	home := d.serving()
-	if d.gone {
-		return
-	}
-	if home == nil || home.mirrors[mirrorName(d)] == nil {
+	if !d.gone && !d.alterType(topic, mirror.TypeSync) {
 		w.after(sec, func() { w.wantSync(d, topic) })
-		return
 	}
-	home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command {
-		return mirror.AlterType{Ref: ref, Topics: []core.TopicID{topic}, Type: mirror.TypeSync}
-	}, func(any) {})
+}
+
+// alterType reports whether the destination could be asked.
+func (s *site) alterType(topic core.TopicID, want mirror.Type) bool {
+	home := s.mirroring()
+	if home != nil {
+		order(home.toMirror(), mirror.AlterType{Topics: []core.TopicID{topic}, Type: want})
+	}
+	return home != nil
 }
 
 // recoverOrphans does what the text of an ORPHANED topic asks for: a source broker that stood behind when a topic was made says
@@ -160,18 +172,16 @@ func (w *world) recoverOrphans(d *site) {
 		return
 	}
 	w.after(5*sec, func() { w.recoverOrphans(d) })
-	home, source := d.serving(), w.sites[0].serving()
-	if home == nil || source == nil || home.mirrors[mirrorName(d)] == nil {
+	home, source := d.mirroring(), w.sites[0].serving()
+	if home == nil || source == nil {
 		return
 	}
-	m := home.mirrors[mirrorName(d)]
-	for _, t := range describe(m, home).Topics {
+	for _, t := range home.mirrored() {
 		if _, there := source.newest.Topic(t.Topic); !there || t.Phase != mirror.Orphaned {
 			continue
 		}
 		w.say("%s: the operator recovers topic %s", d.id, t.Topic)
-		cmd := mirror.RecoverTopics{Topics: []core.TopicID{t.Topic}}
-		home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command { cmd.Ref = ref; return cmd }, func(any) {})
+		order(home.toMirror(), mirror.RecoverTopics{Topics: []core.TopicID{t.Topic}})
 	}
 }
 
@@ -198,15 +208,14 @@ func (w *world) open(d *site, redirect bool, verb mirror.Verb) {
 		return
 	}
 	again := func() { w.after(sec, func() { w.open(d, redirect, verb) }) }
-	home := d.serving()
-	if home == nil || home.mirrors[mirrorName(d)] == nil {
+	home := d.mirroring()
+	if home == nil {
 		again()
 		return
 	}
-	m := home.mirrors[mirrorName(d)]
 	var list []core.TopicID
 	opened := 0
-	topics := describe(m, home).Topics
+	topics := home.mirrored()
 	for _, t := range topics {
 		if t.Phase == mirror.Stopped {
 			opened++
@@ -220,8 +229,8 @@ func (w *world) open(d *site, redirect bool, verb mirror.Verb) {
 	}
 	if len(list) > 0 {
 		w.say("%s: the operator asks for the %s of %d topics", d.id, verb, len(list))
-		home.cluster.Mirror(mirrorName(d), func(ref core.RequestID) mirror.Command { return mirror.StopTopics{Ref: ref, Topics: list, Verb: verb} }, func(answer any) {
-			if a, ok := answer.(mirror.TopicsAnswered); ok && a.Code != perr.None {
+		shell.Ask(home.toMirror(), mirror.StopTopics{Topics: list, Verb: verb}, func(a mirror.TopicsAnswered, failed *shell.Failed) {
+			if failed == nil && a.Code != perr.None {
 				w.found("I36", "%s: stop is refused: %s", d.id, a.Text)
 			}
 		})

@@ -44,21 +44,19 @@ type truth struct {
 
 // siteTruth is what one cluster owes of a partition.
 type siteTruth struct {
-	forked   core.Offset // where its own history begins after mirroring ended; Unknown while it follows
-	halted   core.Offset // below it a halted copy has shown records that its source may not have committed
-	claimed  int         // acks of the source below this index were covered by a claim
-	diverged bool
-	dup      bool // producer state was dropped here: a retry may be appended twice
+	forked  core.Offset // where its own history begins after mirroring ended; Unknown while it follows
+	halted  core.Offset // below it a halted copy has shown records that its source may not have committed
+	claimed int         // acks of the source below this index were covered by a claim
+	dup     bool        // producer state was dropped here: a retry may be appended twice
 }
 
 // ackTruth is one acknowledged batch.
 type ackTruth struct {
-	base, last core.Offset
-	digest     invariants.Digest
-	acks       int16
-	site       int
-	wall       int64
-	owed       uint8 // sites that must hold it: a bit each
+	commit
+	acks int16
+	site int
+	wall int64
+	owed uint8 // sites that must hold it: a bit each
 }
 
 // valueTruth is what happened to one record.
@@ -163,7 +161,7 @@ func (o *oracle) acked(r *replica, one batch.Batch, acks int16, base core.Offset
 		w.found("I07", "%s acked offset %d of %s, where another batch is", r.partition.spec.ID, base, r.id)
 		return
 	}
-	a := ackTruth{base: base, last: core.Offset(b.LastOffset()), digest: digest(b), acks: acks, site: site.index, wall: site.wall()}
+	a := ackTruth{commit: commitOf(b), acks: acks, site: site.index, wall: site.wall()}
 	w.mix(uint64(a.digest))
 	if acks == -1 {
 		a.owed = siteBit(site.index) | r.stampOf(a.last)
@@ -190,12 +188,9 @@ func (o *oracle) acked(r *replica, one batch.Batch, acks int16, base core.Offset
 
 // stampOf is which gates the HW had passed that covered an offset.
 func (r *replica) stampOf(at core.Offset) uint8 {
-	for i := len(r.truth.stamps) - 1; i >= 0; i-- {
-		if i == 0 || r.truth.stamps[i-1].to <= at {
-			if r.truth.stamps[i].to > at {
-				return r.truth.stamps[i].gates
-			}
-			return 0
+	for _, stamp := range r.truth.stamps {
+		if stamp.to > at {
+			return stamp.gates
 		}
 	}
 	return 0
@@ -220,34 +215,23 @@ func (s *site) onDisk(broker core.ReplicaID, id core.PartitionID) []batch.Batch 
 
 func (o *oracle) checkAck(t *truth, a *ackTruth, site int, when string) {
 	s := o.world.sites[site]
-	isr, ok := o.electable(s, t.id)
-	if !ok {
-		return
-	}
+	isr, _ := o.electable(s, t.id)
 	for _, broker := range isr {
 		o.holds(t, a, s, broker, when)
 	}
 }
 
 func (o *oracle) holds(t *truth, a *ackTruth, s *site, broker core.ReplicaID, when string) bool {
-	if a.last < t.goneBelow(s.index) {
-		return true
-	}
 	list := s.onDisk(broker, t.id)
-	i := find(list, a.base)
-	if i < len(list) && core.Offset(list[i].BaseOffset) == a.base && digest(list[i]) == a.digest {
+	if a.last < t.goneBelow(s.index) || has(list, a.commit) {
 		return true
-	}
-	end := core.Offset(0)
-	if n := len(list); n > 0 {
-		end = core.Offset(list[n-1].LastOffset()) + 1
 	}
 	what := "which ends at"
-	if i < len(list) {
+	if find(list, a.base) < len(list) {
 		what = "which holds other bytes there and ends at"
 	}
 	o.world.found("I01", "the batch %d..%d of %s, acknowledged by %s, is not on %s/broker-%d, %s %d (%s)",
-		a.base, a.last, t.id, o.world.sites[a.site].id, s.id, broker, what, end, when)
+		a.base, a.last, t.id, o.world.sites[a.site].id, s.id, broker, what, logEnd(list), when)
 	return false
 }
 
@@ -269,7 +253,9 @@ func (o *oracle) published(p *process, before *image.Image, facts []image.Fact) 
 			ids = []core.PartitionID{f.ID}
 		case image.TopicGone:
 			if t, known := before.Topic(f.ID); known {
-				o.deleted(p.site, *t)
+				for _, id := range partitionsOf(*t) {
+					o.truth(id).gone |= siteBit(p.site.index)
+				}
 			}
 			continue
 		case image.TopicChanged:
@@ -355,10 +341,8 @@ func (o *oracle) highwaterEvent(r *replica, ev highwater.Event) {
 			} else if g.Floor < e.To {
 				o.world.found("I16", "HW of %s moved to %d above the floor %d of %s/%s", r.highwater.spec.ID, e.To, g.Floor, g.Cluster, g.Mirror)
 			}
-			for _, s := range o.world.sites {
-				if s.id == g.Cluster {
-					gates |= siteBit(s.index)
-				}
+			if s := o.world.siteNamed(g.Cluster); s != nil {
+				gates |= siteBit(s.index)
 			}
 		}
 		if n := len(r.truth.stamps); n > 0 && r.truth.stamps[n-1].gates == gates {

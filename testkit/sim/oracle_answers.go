@@ -172,17 +172,3 @@ func (o *oracle) appeared(s *site, id core.PartitionID, b batch.Batch, v uint64)
 		o.world.found("I11", "%s: the value %x is at offset %d of %s, and every try to send it was refused before it was appended", s.id, v, b.BaseOffset, id)
 	}
 }
-
-func (o *oracle) weaklyStamped() {
-	for _, s := range o.world.sites {
-		p := s.alive()
-		if p == nil {
-			continue
-		}
-		for _, id := range sortedPartitions(o.partitions) {
-			if r := p.leader(id); r != nil {
-				o.weaklyCounted(r)
-			}
-		}
-	}
-}

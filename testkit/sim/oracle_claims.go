@@ -104,9 +104,6 @@ func (o *oracle) claimed(s *site, id core.PartitionID, until int64) {
 	}
 }
 
-// siteLost is the last word on what a source had promised: the claims as they stand are checked now, and stay.
-func (o *oracle) siteLost(*site) { o.claims() }
-
 // fenced says where a destination's own history begins.
 func (o *oracle) fenced(s *site, id core.PartitionID, leo core.Offset) {
 	t := o.truth(id)
@@ -126,7 +123,7 @@ func (o *oracle) fenced(s *site, id core.PartitionID, leo core.Offset) {
 // partition had just been added. Its history here begins at 0. The mirror is asked, because an image may be older.
 func (o *oracle) unmirrored(s *site, home *process) {
 	stopped := map[core.TopicID]bool{}
-	for _, t := range describe(home.mirrors[mirrorName(s)], home).Topics {
+	for _, t := range home.mirrored() {
 		stopped[t.Topic] = t.Phase == mirror.Stopped
 	}
 	for _, p := range sortedPartitions(o.partitions) {
@@ -153,7 +150,6 @@ func (o *oracle) reset(s *site, id core.PartitionID, keep partition.KeepProducer
 // divergedAt: with clean elections alone no mirror may refuse to follow its source.
 func (o *oracle) divergedAt(p *process, id core.PartitionID, text string) {
 	o.world.say("%s: %s is DIVERGED: %s", p.site.id, id, text)
-	o.truth(id).sites[p.site.index].diverged = true
 	o.world.found("I28", "%s: %s is DIVERGED, though no committed record was ever lost: %s", p.site.id, id, text)
 }
 
@@ -177,10 +173,7 @@ func (o *oracle) consumed(s *site, id core.PartitionID, b batch.Batch) {
 // checkSite compares all that a site owes with what its disks hold.
 func (o *oracle) checkSite(s *site, when string) {
 	for _, id := range sortedPartitions(o.partitions) {
-		isr, ok := o.electable(s, id)
-		if !ok {
-			continue
-		}
+		isr, _ := o.electable(s, id)
 		for _, broker := range isr {
 			o.checkMember(o.partitions[id], s, broker, "after "+when)
 		}
@@ -191,67 +184,54 @@ func (o *oracle) checkSite(s *site, when string) {
 func (o *oracle) audit() {
 	for _, id := range sortedPartitions(o.partitions) {
 		t := o.partitions[id]
-		type copyOf struct {
-			site   int
-			broker core.ReplicaID
-			list   []batch.Batch
-		}
-		var copies []copyOf
-		for _, s := range o.world.sites {
-			if s.gone {
-				continue
-			}
-			for b := range s.volumes {
-				if list := s.onDisk(core.ReplicaID(b+1), id); len(list) > 0 {
-					copies = append(copies, copyOf{s.index, core.ReplicaID(b + 1), list})
-				}
-			}
-		}
 		at := map[[3]int64]invariants.Digest{} // lineage, epoch, base
-		for _, c := range copies {
-			next := int64(-1)
-			for _, b := range c.list {
-				if next >= 0 && b.BaseOffset != next {
-					o.world.found("I22", "%s/broker-%d: %s has a hole between %d and %d", o.world.sites[c.site].id, c.broker, id, next, b.BaseOffset)
+		for _, s := range o.world.sites {
+			for broker := 1; broker <= len(s.volumes) && !s.gone; broker++ {
+				next := int64(-1)
+				for _, b := range s.onDisk(core.ReplicaID(broker), id) {
+					if next >= 0 && b.BaseOffset != next {
+						o.world.found("I22", "%s/broker-%d: %s has a hole between %d and %d", s.id, broker, id, next, b.BaseOffset)
+					}
+					next = b.LastOffset() + 1
+					o.counts.Compared++
+					key := [3]int64{int64(t.lineage(s.index, core.Offset(b.BaseOffset))), int64(b.LeaderEpoch), b.BaseOffset}
+					d := digest(b)
+					if old, known := at[key]; known && old != d {
+						o.world.found("I20", "%s/broker-%d holds other bytes at offset %d of %s, epoch %d, than another replica", s.id, broker, b.BaseOffset, id, b.LeaderEpoch)
+					}
+					at[key] = d
 				}
-				next = b.LastOffset() + 1
-				o.counts.Compared++
-				key := [3]int64{int64(t.lineage(c.site, core.Offset(b.BaseOffset))), int64(b.LeaderEpoch), b.BaseOffset}
-				d := digest(b)
-				if old, known := at[key]; known && old != d {
-					o.world.found("I20", "%s/broker-%d holds other bytes at offset %d of %s, epoch %d, than another replica", o.world.sites[c.site].id, c.broker, b.BaseOffset, id, b.LeaderEpoch)
-				}
-				at[key] = d
 			}
 		}
 	}
 }
 
+// leaders lists the leader of every partition at every site that runs.
+func (o *oracle) leaders() (list []*replica) {
+	for _, s := range o.world.sites {
+		for _, id := range sortedPartitions(o.partitions) {
+			if p := s.alive(); p != nil && p.leader(id) != nil {
+				list = append(list, p.leader(id))
+			}
+		}
+	}
+	return list
+}
+
 // duplicates looks for values that are twice in the committed log of a cluster though their producer numbered
 // them (I30).
-func (o *oracle) duplicates() {
-	for _, s := range o.world.sites {
-		p := s.alive()
-		if p == nil {
-			continue
-		}
-		for _, id := range sortedPartitions(o.partitions) {
-			leader := p.leader(id)
-			if leader == nil {
-				continue
-			}
-			seen := map[uint64]core.Offset{}
-			for _, b := range leader.log.disk {
-				for i, v := range values(b) {
-					o.appeared(s, id, b, v)
-					at := core.Offset(b.BaseOffset) + core.Offset(i)
-					first, again := seen[v]
-					seen[v] = at
-					known := o.values[v]
-					if again && known != nil && !known.duplicates && !(o.truth(id).sites[s.index].dup && known.sending.sites > 1) {
-						o.world.found("I30", "%s: the value %x of an idempotent producer is at offsets %d and %d of %s", s.id, v, first, at, id)
-					}
-				}
+func (o *oracle) duplicates(leader *replica) {
+	s, id := leader.broker.home.site, leader.id
+	seen := map[uint64]core.Offset{}
+	for _, b := range leader.log.disk {
+		for i, v := range values(b) {
+			o.appeared(s, id, b, v)
+			at := core.Offset(b.BaseOffset) + core.Offset(i)
+			first, again := seen[v]
+			seen[v] = at
+			known := o.values[v]
+			if again && known != nil && !known.duplicates && !(o.truth(id).sites[s.index].dup && known.sending.sites > 1) {
+				o.world.found("I30", "%s: the value %x of an idempotent producer is at offsets %d and %d of %s", s.id, v, first, at, id)
 			}
 		}
 	}

@@ -15,6 +15,10 @@ type commit struct {
 	digest     invariants.Digest
 }
 
+func commitOf(b batch.Batch) commit {
+	return commit{core.Offset(b.BaseOffset), core.Offset(b.LastOffset()), digest(b)}
+}
+
 func committedAt(list []commit, base core.Offset) (commit, bool) {
 	i := sort.Search(len(list), func(i int) bool { return list[i].last >= base })
 	if i < len(list) && list[i].base == base {
@@ -49,7 +53,7 @@ func (o *oracle) commits(t *truth, r *replica, site int, from, to core.Offset) {
 		if core.Offset(b.LastOffset()) >= to {
 			return
 		}
-		one := commit{core.Offset(b.BaseOffset), core.Offset(b.LastOffset()), digest(b)}
+		one := commitOf(b)
 		if of := t.follows(site); of != site {
 			if known, ok := committedAt(t.committed[of], one.base); !ok || known != one {
 				o.world.found("I21", "%s commits %d..%d of %s, which its source has not committed", r.partition.spec.ID, one.base, one.last, r.id)
@@ -121,11 +125,7 @@ func (o *oracle) viewsHold() {
 		if r.broker.home.dead || r.broker.lost != nil {
 			continue
 		}
-		end := core.Offset(0)
-		if n := len(r.log.disk); n > 0 {
-			end = core.Offset(r.log.disk[n-1].LastOffset()) + 1
-		}
-		if r.view.LEO > max(end, r.view.LogStart) {
+		if end := logEnd(r.log.disk); r.view.LEO > max(end, r.view.LogStart) {
 			o.world.found("I26", "%s shows LEO %d, its disk ends at %d", r.partition.spec.ID, r.view.LEO, end)
 		}
 	}

@@ -33,9 +33,3 @@ func (o *oracle) writesTooEarly(t *truth, p *process, base core.Offset) {
 		}
 	}
 }
-
-func (o *oracle) deleted(s *site, topic image.Topic) {
-	for _, id := range partitionsOf(topic) {
-		o.truth(id).gone |= siteBit(s.index)
-	}
-}

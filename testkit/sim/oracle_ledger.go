@@ -116,12 +116,10 @@ func (o *oracle) orphans() {
 		return
 	}
 	for _, d := range o.world.sites[1:] {
-		p := d.serving()
-		if p == nil || p.mirrors[mirrorName(d)] == nil {
-			continue
-		}
-		for _, t := range describe(p.mirrors[mirrorName(d)], p).Topics {
-			o.orphan(d, t, source.newest.Sync[t.Topic].Gates)
+		if p := d.mirroring(); p != nil {
+			for _, t := range p.mirrored() {
+				o.orphan(d, t, source.newest.Sync[t.Topic].Gates)
+			}
 		}
 	}
 }

@@ -152,7 +152,7 @@ func (o *oracle) handsOverPartition(p *process, d *site, id core.PartitionID, en
 		if a.site != 0 || a.owed&siteBit(d.index) != 0 {
 			continue
 		}
-		here := leader != nil && a.last < end && has(leader.log.disk, commit{a.base, a.last, a.digest})
+		here := leader != nil && a.last < end && has(leader.log.disk, a.commit)
 		if !here && a.acks != -1 {
 			continue // one broker confirmed it alone, and has lost it
 		}
@@ -198,23 +198,10 @@ func (w *world) siteNamed(id core.ClusterID) *site {
 	return nil
 }
 
-func (o *oracle) registrationEvent(p *process, ev registration.Event) {
-	if p.site.index == 0 {
-		o.ledgerMoves(p, ev)
-		o.ledgerEvent(ev)
-	}
-}
-
-func (o *oracle) mirrorEvent(p *process, ev mirror.Event) {
-	o.mirrorMoves(p.site, ev)
-	o.noted(p.site, ev)
-}
-
 // ends is where the disk of a broker ends.
 func (s *site) ends(broker core.ReplicaID, id core.PartitionID) core.Offset {
-	list := s.onDisk(broker, id)
-	if n := len(list); n > 0 {
-		return core.Offset(list[n-1].LastOffset()) + 1
+	if list := s.onDisk(broker, id); len(list) > 0 {
+		return logEnd(list)
 	}
 	return s.world.oracle.truth(id).goneBelow(s.index) // all of it was deleted, if there was anything
 }

@@ -40,7 +40,7 @@ func TestAnAckAfterAFailoverIsNoticed(t *testing.T) {
 	truth := o.truth(id)
 	o.mirrorMoves(d, mirror.CommandIssued{Topic: id.Topic})
 	o.mirrorMoves(d, mirror.TopicAdmitted{Topic: id.Topic, Epoch: 2})
-	ack := ackTruth{base: 7, last: 9, acks: -1}
+	ack := ackTruth{commit: commit{base: 7, last: 9}, acks: -1}
 	o.ackedAfterMove(truth, &ack)
 	w.wants(t, "")
 	o.mirrorMoves(d, mirror.TopicStopping{Topic: id.Topic, Verb: int8(mirror.VerbFailover)})
@@ -57,9 +57,9 @@ func TestAnAckAfterAFailoverIsNoticed(t *testing.T) {
 	o.ledgerMoves(p, gate)
 	o.ackedAfterMove(truth, &ack)
 	w.wants(t, "I46")
-	o.ackedAfterMove(truth, &ackTruth{base: 7, last: 8, acks: -1})
+	o.ackedAfterMove(truth, &ackTruth{commit: commit{base: 7, last: 8}, acks: -1})
 	w.wants(t, "") // it was there when the copy opened
-	o.ackedAfterMove(truth, &ackTruth{base: 7, last: 9, acks: 1})
+	o.ackedAfterMove(truth, &ackTruth{commit: commit{base: 7, last: 9}, acks: 1})
 	w.wants(t, "")
 	o.ledgerMoves(p, registration.MirrorReleased{Cluster: d.id, Whole: true})
 	o.ackedAfterMove(truth, &ack)

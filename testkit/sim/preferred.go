@@ -1,26 +1,6 @@
 package sim
 
-import (
-	"fmt"
-	"slices"
-
-	"lockstep/actors/core"
-)
-
-// planPreferred draws when operators ask for preferred leaders, in one seed of five: often enough that live leaders step
-// down for replicas that end before them, whatever else goes on.
-func (f *faults) planPreferred(until int64, dropped []string) {
-	r := stream(f.world.seed, "faults/prefer")
-	if !chance(r, 0.2) {
-		return
-	}
-	for i := range 1 + r.IntN(12) {
-		p := planned{fmt.Sprintf("prefer#%d", i), "prefer", within(r, until/8, until)}
-		if !slices.Contains(dropped, p.Name) {
-			f.plan = append(f.plan, p)
-		}
-	}
-}
+import "lockstep/actors/core"
 
 // prefer is kafka-leader-election.sh --election-type preferred, of all topics.
 func (f *faults) prefer(s *site) {

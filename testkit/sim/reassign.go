@@ -26,7 +26,5 @@ func (f *faults) reassign(r *rand.Rand, s *site) {
 		}
 	}
 	f.world.say("%s: %s is to be on %v", s.id, e.ID, e.Target)
-	home.controller.Ask(func(ref core.RequestID) controller.Command {
-		return controller.AlterReassignments{Ref: ref, Entries: []controller.ReassignmentAlteration{e}}
-	}, func(any) {})
+	order(home.controller.Ref, controller.AlterReassignments{Entries: []controller.ReassignmentAlteration{e}})
 }

@@ -265,9 +265,11 @@ func (w *world) drain() {
 		s.checkReplays()
 	}
 	w.oracle.orphans()
-	w.oracle.weaklyStamped()
 	w.oracle.audit()
-	w.oracle.duplicates()
+	for _, leader := range w.oracle.leaders() {
+		w.oracle.weaklyCounted(leader)
+		w.oracle.duplicates(leader)
+	}
 }
 
 // waiting says who has not got what is theirs, "" if everybody has.

@@ -104,7 +104,7 @@ func (s *script) prepare() {
 	w.watchClaims()
 	s.until("RPO 0", func() bool {
 		w.wantSync(s.west, s.id.Topic)
-		topics := describe(s.west.proc.mirrors[mirrorName(s.west)], s.west.proc).Topics
+		topics := s.west.proc.mirrored()
 		return len(topics) > 0 && topics[0].ZeroRPO
 	})
 	for i, p := range w.load.producers {
@@ -135,7 +135,5 @@ func (s script) awaitAck() {
 
 func (s script) release() {
 	s.until("a controller", func() bool { return s.east.serving() != nil })
-	s.east.proc.cluster.Registration(func(ref core.RequestID) registration.Command {
-		return registration.ReleaseMirror{Ref: ref, Mirror: mirrorName(s.west)}
-	}, func(any) {})
+	order(s.east.proc.cluster.ToRegistration(), registration.ReleaseMirror{Mirror: mirrorName(s.west)})
 }

@@ -67,11 +67,7 @@ func (s script) releaseSilently() {
 
 // rollBackAfterPowerLoss kills all nodes. The first to return has lost its newest writes.
 func (s script) rollBackAfterPowerLoss() {
-	victim, then := s.leader(), s.world.now
-	s.awaitAck()
-	s.east.kill()
-	s.sleep(2 * s.world.options.NodeLease)
-	s.startRolledBack(victim, then)
+	s.startRolledBack(s.leader(), s.world.now)
 }
 
 // restoreOneDisk kills all nodes. The first to return has a backup that was taken after a clean shutdown.
@@ -81,13 +77,14 @@ func (s script) restoreOneDisk() {
 	s.until("the shutdown", func() bool { return victim.alive() == nil })
 	backup := s.world.now
 	s.settle()
-	s.awaitAck()
-	s.east.kill()
-	s.sleep(2 * s.world.options.NodeLease)
 	s.startRolledBack(victim, backup)
 }
 
+// startRolledBack kills the source after the next ack, and starts one node with its disk as it was earlier.
 func (s script) startRolledBack(m *machine, to int64) {
+	s.awaitAck()
+	s.east.kill()
+	s.sleep(2 * s.world.options.NodeLease)
 	m.rollBack(to)
 	m.boot()
 	s.until("the node to start", m.running)

@@ -96,7 +96,7 @@ func (s *site) lose() {
 	}
 	s.gone = true
 	s.world.say("%s is lost for good", s.id)
-	s.world.oracle.siteLost(s)
+	s.world.oracle.claims() // the claims as they stand now must hold for good
 }
 
 // wall is the site's fastest clock, in Unix ms. Times of different nodes are comparable only up to their skew.

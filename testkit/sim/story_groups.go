@@ -169,10 +169,8 @@ func (g *appGroup) checkCopiedOffset(c *client) {
 
 // offsetAt is -1 if there is no offset or the site does not respond.
 func (g *appGroup) offsetAt(c *client, index int32) int64 {
-	if coordinator, ok := c.coordinator(storyGroup, 0); ok {
-		if offset, ok := coordinator.committedOffset(storyGroup, g.name, index); ok {
-			return offset
-		}
+	if offset, ok := c.committedOffset(storyGroup, g.name, index); ok {
+		return offset
 	}
 	return -1
 }
@@ -202,6 +200,15 @@ func (c *client) coordinator(key string, kind int8) (b brokerClient, ok bool) {
 		return b, false
 	}
 	return brokerClient{c, core.ReplicaID(got.NodeID)}, got.ErrorCode == 0
+}
+
+// committedOffset asks the group's coordinator. The offset is -1 if the group has none.
+func (c *client) committedOffset(group, topic string, index int32) (offset int64, ok bool) {
+	coordinator, ok := c.coordinator(group, 0)
+	if !ok {
+		return 0, false
+	}
+	return coordinator.committedOffset(group, topic, index)
 }
 
 func (b brokerClient) committedOffset(group, topic string, index int32) (offset int64, ok bool) {

@@ -37,11 +37,8 @@ func (l *appLog) commitAtEast(group string, offset int64) {
 
 func (l *appLog) committedAt(at *site, group string) (offset int64) {
 	c := newClient(l.host, at)
-	l.until("the offset of "+group, func() bool {
-		coordinator, ok := c.coordinator(group, 0)
-		if ok {
-			offset, ok = coordinator.committedOffset(group, l.name, 0)
-		}
+	l.until("the offset of "+group, func() (ok bool) {
+		offset, ok = c.committedOffset(group, l.name, 0)
 		return ok
 	})
 	return offset

@@ -165,10 +165,10 @@ func (p *process) watchMirror(a *mirrorActor) {
 		}
 	})
 	before(&a.spec.Observe, func(ev mirror.Event) {
-		if p.deposed() {
-			return
+		if !p.deposed() {
+			p.world.oracle.mirrorMoves(p.site, ev)
+			p.world.oracle.noted(p.site, ev)
 		}
-		p.world.oracle.mirrorEvent(p, ev)
 	})
 	before(&a.spec.Perform, func(f mirror.Effect) {
 		if p.deposed() {
@@ -214,8 +214,9 @@ func (p *process) watchRegistration(a *registrationActor) {
 		return
 	}
 	before(&a.spec.Observe, func(ev registration.Event) {
-		if !p.deposed() {
-			o.registrationEvent(p, ev)
+		if !p.deposed() && p.site.index == 0 {
+			o.ledgerMoves(p, ev)
+			o.ledgerEvent(ev)
 		}
 	})
 	answered := map[core.RequestID]func(){}
