@@ -62,7 +62,7 @@ func (o *operatorRun) checkGroups(s *site) {
 			if group == indexerGroup && !o.Indexer {
 				continue
 			}
-			offset, _ := o.offsetOf(s, group, t.name)
+			offset, _ := o.clients[s.index].committedOffset(group, t.name, 0)
 			for _, r := range t.records {
 				read := r.billed && group == billingGroup || r.indexed.has(s) && group == indexerGroup
 				if r.partition == 0 && r.held.has(s) && r.offset < offset && !read && !r.expired && o.model.topicAt(s, t.name) == t {
@@ -104,7 +104,7 @@ func (o *operatorRun) intentAt(acting, home *site, line commandLine) intent {
 		}
 		one := topicIntent{t, len(stored.Partitions), stored.Config, -1}
 		if t.consumed {
-			if offset, ok := o.offsetOf(acting, billingGroup, t.name); ok {
+			if offset, ok := o.clients[acting.index].committedOffset(billingGroup, t.name, 0); ok {
 				one.offset = offset
 			}
 		}
@@ -135,7 +135,7 @@ func (o *operatorRun) checkFailback(meant intent, result admin.FailbackResult, r
 			w.found(ruleIntent, "the failback of %s is complete, but %s does not take the writes of its %d partitions", t.name, home.id, t.partitions)
 			return
 		}
-		offset, ok := o.offsetOf(home, billingGroup, t.name)
+		offset, ok := o.clients[home.index].committedOffset(billingGroup, t.name, 0)
 		if o.warns(home, reverse, t.name) {
 			continue
 		}

@@ -141,12 +141,3 @@ func (o *operatorRun) rewind(at *site, s Step) error {
 		return o.commit(ctx, coordinator, s.Topic, key, from/2)
 	})
 }
-
-// offsetOf returns -1 if the group has no offset.
-func (o *operatorRun) offsetOf(at *site, group, topic string) (offset int64, ok bool) {
-	coordinator, ok := o.clients[at.index].coordinator(group, 0)
-	if !ok {
-		return 0, false
-	}
-	return coordinator.committedOffset(group, topic, 0)
-}

@@ -7,19 +7,22 @@ import (
 	"testing"
 
 	"lockstep/protocol/admin"
+	"lockstep/testkit/testenv"
 )
+
+// throughFile returns what a replay file gives back.
+func throughFile(t *testing.T, r Replay) (read Replay) {
+	t.Helper()
+	file, err := json.Marshal(r)
+	testenv.Must(t, err)
+	testenv.Must(t, json.Unmarshal(file, &read))
+	return read
+}
 
 func TestOperatorRunReplaysFromItsSteps(t *testing.T) {
 	for seed := uint64(1); seed <= 5; seed++ {
 		drawn := Run(Replay{Seed: seed, Operator: true}, false)
-		file, err := json.Marshal(Replay{Seed: seed, Operator: true, Steps: drawnSteps(drawn.Played)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		var replay Replay
-		if err := json.Unmarshal(file, &replay); err != nil {
-			t.Fatal(err)
-		}
+		replay := throughFile(t, Replay{Seed: seed, Operator: true, Steps: drawnSteps(drawn.Played)})
 		if again := Run(replay, true); again.Trace != drawn.Trace || len(replay.Steps) == 0 {
 			t.Errorf("seed %d: trace %016x, but %016x from its %d steps", seed, drawn.Trace, again.Trace, len(replay.Steps))
 		}
@@ -27,14 +30,7 @@ func TestOperatorRunReplaysFromItsSteps(t *testing.T) {
 }
 
 func TestReplayWithoutStepsDrawsNone(t *testing.T) {
-	file, err := json.Marshal(Replay{Seed: 1, Operator: true, Steps: []Step{}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var replay Replay
-	if err := json.Unmarshal(file, &replay); err != nil {
-		t.Fatal(err)
-	}
+	replay := throughFile(t, Replay{Seed: 1, Operator: true, Steps: []Step{}})
 	if steps := drawnSteps(Run(replay, false).Played); len(steps) > 0 {
 		t.Errorf("played %v", steps)
 	}

@@ -95,11 +95,7 @@ func (a *exactlyOnceApp) restart(c *client) error {
 		return err
 	}
 	if a.id == copierID {
-		coordinator, ok := c.coordinator(a.id, 0)
-		if !ok {
-			return errNoCoordinator
-		}
-		offset, ok := coordinator.committedOffset(a.id, outputTopics[0], 0)
+		offset, ok := c.committedOffset(a.id, outputTopics[0], 0)
 		if !ok {
 			return errNoCoordinator
 		}
