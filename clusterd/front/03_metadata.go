@@ -1,7 +1,9 @@
 package front
 
 import (
+	"cmp"
 	"maps"
+	"slices"
 	"sort"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -132,11 +134,7 @@ const rebootstrap = "lockstep.superseded.rebootstrap"
 // business here must stay: the error is about the whole cluster (KIP-1102).
 func (f *Front) allMoved(img *image.Image, from Client, topics []kmsg.MetadataRequestTopic) bool {
 	for _, asked := range topics {
-		name := ""
-		if asked.Topic != nil {
-			name = *asked.Topic
-		}
-		t, code := f.topicFor(from, access.Describe, img, name, asked.TopicID, asked.TopicID != [16]byte{})
+		t, code := f.topicFor(from, access.Describe, img, handler.Value(asked.Topic), asked.TopicID, asked.TopicID != [16]byte{})
 		if code != perr.None || !img.Sync[t.ID].Fence.Moved {
 			return false
 		}
@@ -154,11 +152,7 @@ func asksForAll(r *kmsg.MetadataRequest) bool {
 
 func (f *Front) describeAsked(img *image.Image, asked kmsg.MetadataRequestTopic, version int16, from Client, ops func(string) int32,
 	refused map[string]perr.Code) kmsg.MetadataResponseTopic {
-	byID := asked.TopicID != [16]byte{}
-	var name string
-	if asked.Topic != nil {
-		name = *asked.Topic
-	}
+	name, byID := handler.Value(asked.Topic), asked.TopicID != [16]byte{}
 	out := kmsg.NewMetadataResponseTopic()
 	out.Topic, out.TopicID, out.AuthorizedOperations = asked.Topic, asked.TopicID, handler.NoOperations
 	if out.Topic == nil && version < 12 {
@@ -211,22 +205,9 @@ func offlineReplicas(img *image.Image, p image.Partition) (list []int32) {
 }
 
 func liveBrokers(img *image.Image) []image.Broker {
-	list := allBrokers(img)
-	n := 0
-	for _, b := range list {
-		if b.Live {
-			list[n] = b
-			n++
-		}
-	}
-	return list[:n]
+	return slices.DeleteFunc(allBrokers(img), func(b image.Broker) bool { return !b.Live })
 }
 
 func allBrokers(img *image.Image) []image.Broker {
-	list := make([]image.Broker, 0, len(img.Brokers))
-	for _, b := range img.Brokers {
-		list = append(list, b)
-	}
-	sort.Slice(list, func(i, j int) bool { return list[i].ID < list[j].ID })
-	return list
+	return slices.SortedFunc(maps.Values(img.Brokers), func(a, b image.Broker) int { return cmp.Compare(a.ID, b.ID) })
 }

@@ -1,11 +1,14 @@
 package front
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
+	"lockstep/clusterd/internal/handler"
 	"lockstep/protocol/perr"
 )
 
@@ -34,24 +37,14 @@ func (f *Front) offsetCommit(r *kmsg.OffsetCommitRequest, from Client, slot *Slo
 			at := &out.Partitions[i]
 			at.Partition = rp.Partition
 			// What is unknown fails alone, the others are stored (compat-G16).
-			switch {
-			case denied != perr.None:
-				at.ErrorCode = int16(denied)
-				continue
-			case unknown != perr.None:
-				at.ErrorCode = int16(unknown)
-				continue
-			case rp.Partition < 0 || int(rp.Partition) >= len(topic.Partitions):
-				at.ErrorCode = int16(perr.UnknownTopicOrPartition)
+			if code := partitionCode(topic, cmp.Or(denied, unknown), rp.Partition); code != perr.None {
+				at.ErrorCode = int16(code)
 				continue
 			}
 			o := group.OffsetToCommit{Topic: topic.Name, TopicID: topic.ID, Partition: rp.Partition,
-				Offset: core.Offset(rp.Offset), LeaderEpoch: core.NoEpoch}
+				Offset: core.Offset(rp.Offset), LeaderEpoch: core.NoEpoch, Metadata: handler.Value(rp.Metadata)}
 			if r.Version >= 6 {
 				o.LeaderEpoch = core.LeaderEpoch(rp.LeaderEpoch)
-			}
-			if rp.Metadata != nil {
-				o.Metadata = *rp.Metadata
 			}
 			cmd.Offsets = append(cmd.Offsets, o)
 			places = append(places, at)

@@ -3,7 +3,6 @@ package front
 import (
 	"context"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/clusterd/internal/controlapi"
 	"lockstep/protocol/messages"
@@ -23,16 +22,13 @@ type Network interface {
 
 // OpenMirrorLink v0 gives a destination the credentials of its NATS link.
 func (f *Front) openMirrorLink(r *messages.OpenMirrorLinkRequest, from Client, slot *Slot) {
-	refuse := func(code perr.Code, why string) {
-		slot.Reply(&messages.OpenMirrorLinkResponse{Version: r.Version, ErrorCode: int16(code), ErrorMessage: text(why)})
-	}
-	key := core.MirrorKey{Cluster: core.ClusterID(r.ClusterId), Mirror: core.MirrorName(r.MirrorName)}
+	key := controlapi.MirrorKey(r.ClusterId, r.MirrorName)
 	if why := f.control.ActsFor(f.caller(from), key, controlapi.DeniedCredentials); why != "" {
-		refuse(perr.ClusterAuthorizationFailed, why)
+		slot.fail(r, perr.ClusterAuthorizationFailed, why)
 		return
 	}
 	if f.network == nil {
-		refuse(perr.UnsupportedVersion, controlapi.NoNetwork)
+		slot.fail(r, perr.UnsupportedVersion, controlapi.NoNetwork)
 		return
 	}
 	var host string
@@ -41,7 +37,7 @@ func (f *Front) openMirrorLink(r *messages.OpenMirrorLinkRequest, from Client, s
 	}
 	resp, err := f.network.OpenLink(r, from, host)
 	if err != nil {
-		refuse(perr.InvalidRequest, err.Error())
+		slot.fail(r, perr.InvalidRequest, err.Error())
 		return
 	}
 	slot.Reply(resp)

@@ -12,9 +12,7 @@ import (
 
 func (f *Front) heartbeat(r *kmsg.HeartbeatRequest, from Client, slot *Slot) {
 	if !f.may(from, access.Read, access.Group, r.Group) {
-		resp := r.ResponseKind().(*kmsg.HeartbeatResponse)
-		resp.ErrorCode = int16(perr.GroupAuthorizationFailed)
-		slot.Reply(resp)
+		slot.fail(r, perr.GroupAuthorizationFailed, "")
 		return
 	}
 	request := group.Heartbeat{Group: r.Group, Generation: r.Generation, MemberID: r.MemberID, InstanceID: r.InstanceID}

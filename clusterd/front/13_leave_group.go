@@ -13,9 +13,7 @@ import (
 
 func (f *Front) leaveGroup(r *kmsg.LeaveGroupRequest, from Client, slot *Slot) {
 	if !f.may(from, access.Read, access.Group, r.Group) {
-		resp := r.ResponseKind().(*kmsg.LeaveGroupResponse)
-		resp.ErrorCode = int16(perr.GroupAuthorizationFailed)
-		slot.Reply(resp)
+		slot.fail(r, perr.GroupAuthorizationFailed, "")
 		return
 	}
 	cmd := group.LeaveGroup{Group: r.Group}

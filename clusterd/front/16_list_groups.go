@@ -8,7 +8,6 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/actors/shell"
-	"lockstep/clusterd/internal/controlapi"
 	"lockstep/clusterd/internal/handler"
 	"lockstep/protocol/perr"
 )
@@ -20,7 +19,7 @@ func (f *Front) listGroups(r *kmsg.ListGroupsRequest, from Client, slot *Slot) {
 	resp := r.ResponseKind().(*kmsg.ListGroupsResponse)
 	all := f.caller(from).SeesCluster(access.Describe)
 	if f.coordinatorAway() {
-		slot.Reply(controlapi.ErrorResponse(r, perr.CoordinatorLoadInProgress, ""))
+		slot.fail(r, perr.CoordinatorLoadInProgress, "")
 		return
 	}
 	shards := f.cluster.GroupShards(f.broker.Image(), f.broker.ID())

@@ -10,7 +10,5 @@ import (
 // as in Kafka it goes on as who it is.
 
 func (f *Front) saslHandshake(r *kmsg.SASLHandshakeRequest, _ Client, slot *Slot) {
-	resp := r.ResponseKind().(*kmsg.SASLHandshakeResponse)
-	resp.ErrorCode = int16(perr.IllegalSaslState)
-	slot.Reply(resp)
+	slot.fail(r, perr.IllegalSaslState, "")
 }

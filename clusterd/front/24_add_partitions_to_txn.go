@@ -37,8 +37,7 @@ func (f *Front) addPartitionsToTxn(r *kmsg.AddPartitionsToTxnRequest, from Clien
 		return
 	}
 	if !f.caller(from).MayCluster(access.ClusterAction) { // who asks so is a broker
-		resp.ErrorCode = int16(perr.ClusterAuthorizationFailed)
-		slot.Reply(resp)
+		slot.fail(r, perr.ClusterAuthorizationFailed, "")
 		return
 	}
 	asked := handler.Once(r.Transactions, func(t kmsg.AddPartitionsToTxnRequestTransaction) string { return t.TransactionalID })

@@ -24,8 +24,7 @@ func (f *Front) addOffsetsToTxn(r *kmsg.AddOffsetsToTxnRequest, from Client, slo
 		code = perr.InvalidGroupId
 	}
 	if code != perr.None {
-		resp.ErrorCode = int16(code)
-		slot.Reply(resp)
+		slot.fail(r, code, "")
 		return
 	}
 	request := transaction.AddPartitions{ID: r.TransactionalID, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch, Groups: []string{r.Group}}

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -11,6 +12,7 @@ import (
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/transaction"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/handler"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -40,23 +42,13 @@ func (f *Front) txnOffsetCommit(r *kmsg.TxnOffsetCommitRequest, from Client, slo
 		for i, rp := range rt.Partitions {
 			at := &out.Partitions[i]
 			at.Partition = rp.Partition
-			switch {
-			case denied != perr.None:
-				at.ErrorCode = int16(denied)
-				continue
-			case unknown != perr.None:
-				at.ErrorCode = int16(unknown)
-				continue
-			case !hasPartition(topic, rp.Partition):
-				at.ErrorCode = int16(perr.UnknownTopicOrPartition)
+			if code := partitionCode(topic, cmp.Or(denied, unknown), rp.Partition); code != perr.None {
+				at.ErrorCode = int16(code)
 				continue
 			}
-			o := group.OffsetToCommit{Topic: topic.Name, TopicID: topic.ID, Partition: rp.Partition, Offset: core.Offset(rp.Offset), LeaderEpoch: core.NoEpoch}
+			o := group.OffsetToCommit{Topic: topic.Name, TopicID: topic.ID, Partition: rp.Partition, Offset: core.Offset(rp.Offset), LeaderEpoch: core.NoEpoch, Metadata: handler.Value(rp.Metadata)}
 			if r.Version >= 2 {
 				o.LeaderEpoch = core.LeaderEpoch(rp.LeaderEpoch)
-			}
-			if rp.Metadata != nil {
-				o.Metadata = *rp.Metadata
 			}
 			cmd.Offsets = append(cmd.Offsets, o)
 			places = append(places, &at.ErrorCode)

@@ -21,9 +21,7 @@ import (
 
 func (f *Front) describeLogDirs(r *kmsg.DescribeLogDirsRequest, from Client, slot *Slot) {
 	if !f.caller(from).MayCluster(access.Describe) {
-		resp := r.ResponseKind().(*kmsg.DescribeLogDirsResponse)
-		resp.ErrorCode = int16(perr.ClusterAuthorizationFailed) // which v3 brings; before it the answer is empty
-		slot.Reply(resp)
+		slot.fail(r, perr.ClusterAuthorizationFailed, "") // which v3 brings; before it the answer is empty
 		return
 	}
 	// Sizes come from the index, which may have to catch up: that is for the connection to wait for.

@@ -10,7 +10,5 @@ import (
 // answers.
 
 func (f *Front) saslAuthenticate(r *kmsg.SASLAuthenticateRequest, _ Client, slot *Slot) {
-	resp := r.ResponseKind().(*kmsg.SASLAuthenticateResponse)
-	resp.ErrorCode, resp.ErrorMessage = int16(perr.IllegalSaslState), text("SASL is not enabled on this listener")
-	slot.Reply(resp)
+	slot.fail(r, perr.IllegalSaslState, "SASL is not enabled on this listener")
 }

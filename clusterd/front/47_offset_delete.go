@@ -14,8 +14,7 @@ func (f *Front) offsetDelete(r *kmsg.OffsetDeleteRequest, from Client, slot *Slo
 	img := f.broker.Image()
 	resp := r.ResponseKind().(*kmsg.OffsetDeleteResponse)
 	if !f.may(from, access.Delete, access.Group, r.Group) {
-		resp.ErrorCode = int16(perr.GroupAuthorizationFailed)
-		slot.Reply(resp)
+		slot.fail(r, perr.GroupAuthorizationFailed, "")
 		return
 	}
 	cmd := group.DeleteOffsets{Group: r.Group}
@@ -26,12 +25,8 @@ func (f *Front) offsetDelete(r *kmsg.OffsetDeleteRequest, from Client, slot *Slo
 		for i, rp := range rt.Partitions {
 			at := &out.Partitions[i]
 			at.Partition = rp.Partition
-			if unknown == perr.TopicAuthorizationFailed {
-				at.ErrorCode = int16(unknown)
-				continue
-			}
-			if unknown != perr.None || rp.Partition < 0 || int(rp.Partition) >= len(topic.Partitions) {
-				at.ErrorCode = int16(perr.UnknownTopicOrPartition)
+			if code := partitionCode(topic, unknown, rp.Partition); code != perr.None {
+				at.ErrorCode = int16(code)
 				continue
 			}
 			cmd.Positions = append(cmd.Positions, group.PositionRecord{Topic: rt.Topic, Partition: rp.Partition})

@@ -10,7 +10,6 @@ import (
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/transaction"
 	"lockstep/actors/shell"
-	"lockstep/clusterd/internal/controlapi"
 	"lockstep/clusterd/internal/handler"
 	"lockstep/protocol/perr"
 )
@@ -46,7 +45,7 @@ func (f *Front) listTransactions(r *kmsg.ListTransactionsRequest, from Client, s
 		return
 	}
 	if f.coordinatorAway() {
-		slot.Reply(controlapi.ErrorResponse(r, perr.CoordinatorLoadInProgress, ""))
+		slot.fail(r, perr.CoordinatorLoadInProgress, "")
 		return
 	}
 	shards := f.cluster.TransactionShards(f.broker.Image(), f.broker.ID())

@@ -15,9 +15,7 @@ import (
 // patterns and wants ids that clients made.
 func (f *Front) consumerGroupHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, from Client, slot *Slot) {
 	if code, why := f.judgeBeat(r, from); code != perr.None {
-		resp := r.ResponseKind().(*kmsg.ConsumerGroupHeartbeatResponse)
-		resp.ErrorCode, resp.ErrorMessage = int16(code), text(why)
-		slot.Reply(resp)
+		slot.fail(r, code, why)
 		return
 	}
 	cmd := group.ConsumerBeat{
@@ -40,8 +38,7 @@ func (f *Front) consumerGroupHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, fr
 	askGroup(f, r.Group, cmd, func(b group.ConsumerBeaten, code perr.Code) {
 		resp := r.ResponseKind().(*kmsg.ConsumerGroupHeartbeatResponse)
 		if code != perr.None {
-			resp.ErrorCode, resp.ErrorMessage = int16(code), text(code.Message())
-			slot.Reply(resp)
+			slot.fail(r, code, code.Message())
 			return
 		}
 		if r.MemberEpoch != 0 { // a member that joins gets GROUP_ID_NOT_FOUND for a classic group that cannot be upgraded

@@ -1,11 +1,14 @@
 package front
 
 import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"lockstep/actors/broker"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/registration"
 	"lockstep/clusterd/internal/controlapi"
 	"lockstep/protocol/messages"
+	"lockstep/protocol/perr"
 )
 
 // Source asks the source cluster of a mirror. Its methods block.
@@ -33,4 +36,9 @@ func Unregister(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest,
 // Deprecated: Use Front.CallController, which authorizes and audits the request.
 func Supersede(c *broker.Cluster, r *messages.SupersedeMirrorTopicsRequest, reply func(*messages.SupersedeMirrorTopicsResponse)) {
 	controlapi.Supersede(c, registration.Sender{}, r, reply)
+}
+
+// fail completes the slot with an error for the whole request.
+func (s *Slot) fail(req kmsg.Request, code perr.Code, why string) {
+	s.Reply(controlapi.ErrorResponse(req, code, why))
 }

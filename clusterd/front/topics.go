@@ -49,3 +49,11 @@ func fenceEpoch(v partition.View, current int32) perr.Code {
 }
 
 func text(s string) *string { return handler.Text(s) }
+
+// partitionCode returns the error for one partition of a request. code is the error of its topic, and comes first.
+func partitionCode(t *image.Topic, code perr.Code, index int32) perr.Code {
+	if code == perr.None && !hasPartition(t, index) {
+		return perr.UnknownTopicOrPartition
+	}
+	return code
+}

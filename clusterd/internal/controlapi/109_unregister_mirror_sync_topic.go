@@ -29,8 +29,7 @@ const (
 // mirror (RELEASE, D21). The mode in the request decides which, not the sender (F53).
 func (h *Handlers) UnregisterMirrorSyncTopic(r *messages.UnregisterMirrorSyncTopicRequest, call *Call) {
 	if code, why := h.judgeUnregister(r, call); code != perr.None {
-		resp := r.ResponseKind().(*messages.UnregisterMirrorSyncTopicResponse)
-		resp.ErrorCode, resp.ErrorMessage = int16(code), text(why)
+		resp := unregisterResponse(r, code, why)
 		for i := range r.Topics {
 			out := messages.NewUnregisterMirrorSyncTopicResponseTopicResult()
 			out.TopicId, out.TopicName = r.Topics[i].TopicId, r.Topics[i].TopicName
@@ -48,6 +47,10 @@ func (h *Handlers) UnregisterMirrorSyncTopic(r *messages.UnregisterMirrorSyncTop
 	Unregister(h.Cluster, call.Sender(), r, reply)
 }
 
+func unregisterResponse(r *messages.UnregisterMirrorSyncTopicRequest, code perr.Code, why string) *messages.UnregisterMirrorSyncTopicResponse {
+	return ErrorResponse(r, code, why).(*messages.UnregisterMirrorSyncTopicResponse)
+}
+
 // judgeUnregister authorizes a release as an operator's request, and other modes as a destination's.
 func (h *Handlers) judgeUnregister(r *messages.UnregisterMirrorSyncTopicRequest, call *Call) (perr.Code, string) {
 	if r.Mode == ModeRelease {
@@ -61,11 +64,7 @@ func (h *Handlers) judgeUnregister(r *messages.UnregisterMirrorSyncTopicRequest,
 
 // Unregister asks the registration ledger. reply runs on the ledger's goroutine or on the caller's.
 func Unregister(c *broker.Cluster, sender registration.Sender, r *messages.UnregisterMirrorSyncTopicRequest, reply func(*messages.UnregisterMirrorSyncTopicResponse)) {
-	resp := r.ResponseKind().(*messages.UnregisterMirrorSyncTopicResponse)
-	refuse := func(why string) {
-		resp.ErrorCode, resp.ErrorMessage = int16(perr.InvalidRequest), text(why)
-		reply(resp)
-	}
+	refuse := func(why string) { reply(unregisterResponse(r, perr.InvalidRequest, why)) }
 	switch {
 	case r.Mode == ModeRelease:
 		release(c, r, nil, reply)
@@ -75,14 +74,14 @@ func Unregister(c *broker.Cluster, sender registration.Sender, r *messages.Unreg
 		// An empty list from a destination is a mistake that would remove every gate.
 		refuse("the request lists no topics; only mode RELEASE can apply to the whole mirror")
 	default:
-		withdraw(c, sender, r, resp, reply)
+		withdraw(c, sender, r, reply)
 	}
 }
 
 // withdraw ends a destination's registrations. The first error is also the top-level one, which is all that a KIP-only peer
 // reads.
-func withdraw(c *broker.Cluster, sender registration.Sender, r *messages.UnregisterMirrorSyncTopicRequest, resp *messages.UnregisterMirrorSyncTopicResponse,
-	reply func(*messages.UnregisterMirrorSyncTopicResponse)) {
+func withdraw(c *broker.Cluster, sender registration.Sender, r *messages.UnregisterMirrorSyncTopicRequest, reply func(*messages.UnregisterMirrorSyncTopicResponse)) {
+	resp := r.ResponseKind().(*messages.UnregisterMirrorSyncTopicResponse)
 	key := MirrorKey(r.ClusterId, r.MirrorName)
 	resp.Topics = make([]messages.UnregisterMirrorSyncTopicResponseTopicResult, len(r.Topics))
 	done := handler.Countdown(len(r.Topics), func() {
@@ -122,11 +121,7 @@ func withdraw(c *broker.Cluster, sender registration.Sender, r *messages.Unregis
 
 // release finds topics by id, or by name if the id is zero. No topics means the whole mirror.
 func release(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest, retry releaseRetry, reply func(*messages.UnregisterMirrorSyncTopicResponse)) {
-	resp := r.ResponseKind().(*messages.UnregisterMirrorSyncTopicResponse)
-	refuse := func(why string) {
-		resp.ErrorCode, resp.ErrorMessage = int16(perr.InvalidRequest), text(why)
-		reply(resp)
-	}
+	refuse := func(why string) { reply(unregisterResponse(r, perr.InvalidRequest, why)) }
 	switch {
 	case r.Hold < holdNone || r.Hold > holdLift:
 		refuse(fmt.Sprintf("invalid hold %d; 0 is none, 1 sets a hold, 2 lifts it", r.Hold))
@@ -146,9 +141,7 @@ func release(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest, re
 			topic, ok := img.TopicNamed(t.TopicName)
 			if !ok {
 				// A typo must not release less than was meant and look like success.
-				resp.ErrorCode = int16(perr.UnknownTopicOrPartition)
-				resp.ErrorMessage = text(fmt.Sprintf("cluster %s has no topic %s; nothing was released", c.ID(), t.TopicName))
-				reply(resp)
+				reply(unregisterResponse(r, perr.UnknownTopicOrPartition, fmt.Sprintf("cluster %s has no topic %s; nothing was released", c.ID(), t.TopicName)))
 				return
 			}
 			id = topic.ID
@@ -159,7 +152,7 @@ func release(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest, re
 		if failed != nil {
 			e.Code, e.Text = perr.CoordinatorNotAvailable, failed.Text
 		}
-		resp.ErrorCode, resp.ErrorMessage = int16(e.Code), text(e.Text)
+		resp := unregisterResponse(r, e.Code, e.Text)
 		resp.ClusterId, resp.ReleaseNumber = string(e.Cluster), int64(e.Number)
 		resp.WaitMs, resp.Promised = e.Wait/1e6, e.Promised
 		for _, t := range e.Topics {

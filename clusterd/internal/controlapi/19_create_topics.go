@@ -133,11 +133,7 @@ func topicToCreate(rt *messages.CreateTopicsRequestTopic, validateOnly bool) (co
 		if _, twice := cmd.Assignment[a.PartitionIndex]; twice {
 			return cmd, perr.InvalidReplicaAssignment, fmt.Sprintf("partition %d is assigned twice", a.PartitionIndex)
 		}
-		ids := []core.ReplicaID{}
-		for _, id := range a.BrokerIds {
-			ids = append(ids, core.ReplicaID(id))
-		}
-		cmd.Assignment[a.PartitionIndex] = ids
+		cmd.Assignment[a.PartitionIndex] = handler.BrokerIDs(a.BrokerIds)
 	}
 	return cmd, perr.None, ""
 }

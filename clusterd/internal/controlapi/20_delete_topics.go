@@ -26,10 +26,7 @@ func (h *Handlers) DeleteTopics(r *kmsg.DeleteTopicsRequest, call *Call) {
 	for i, rt := range asked {
 		out := &resp.Topics[i]
 		out.Topic, out.TopicID = rt.Topic, rt.TopicID
-		name, byID := "", rt.TopicID != [16]byte{}
-		if rt.Topic != nil {
-			name = *rt.Topic
-		}
+		name, byID := handler.Value(rt.Topic), rt.TopicID != [16]byte{}
 		topic, code := handler.FindTopic(img, name, rt.TopicID, byID)
 		why := code.Message()
 		switch {
@@ -90,12 +87,7 @@ func topicsToDelete(r *kmsg.DeleteTopicsRequest) []kmsg.DeleteTopicsRequestTopic
 		id   [16]byte
 		name string
 	}
-	return handler.Once(asked, func(t kmsg.DeleteTopicsRequestTopic) topic {
-		if t.Topic == nil {
-			return topic{id: t.TopicID}
-		}
-		return topic{t.TopicID, *t.Topic}
-	})
+	return handler.Once(asked, func(t kmsg.DeleteTopicsRequestTopic) topic { return topic{t.TopicID, handler.Value(t.Topic)} })
 }
 
 // mirroredRefusal protects a topic that a mirror writes to. Without it the producers of a sync source would block (M14).

@@ -1,6 +1,8 @@
 package controlapi
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core/access"
@@ -46,11 +48,6 @@ func (h *Handlers) CreateACLs(r *kmsg.CreateACLsRequest, call *Call) {
 func (h *Handlers) whenACLs(list []access.Binding, done func()) {
 	newest := h.Cluster.Newest().ACLs // the controller publishes before it replies
 	h.whenSeen(func(img *image.Image) bool {
-		for _, b := range list {
-			if img.ACLs.Has(b) != newest.Has(b) {
-				return false
-			}
-		}
-		return true
+		return !slices.ContainsFunc(list, func(b access.Binding) bool { return img.ACLs.Has(b) != newest.Has(b) })
 	}, done)
 }

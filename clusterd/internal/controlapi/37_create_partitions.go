@@ -48,11 +48,7 @@ func (h *Handlers) CreatePartitions(r *kmsg.CreatePartitionsRequest, call *Call)
 		}
 		cmd := controller.CreatePartitions{ID: topic.ID, Count: rt.Count, DryRun: r.ValidateOnly}
 		for _, a := range rt.Assignment {
-			ids := []core.ReplicaID{}
-			for _, id := range a.Replicas {
-				ids = append(ids, core.ReplicaID(id))
-			}
-			cmd.Assignment = append(cmd.Assignment, ids)
+			cmd.Assignment = append(cmd.Assignment, handler.BrokerIDs(a.Replicas))
 		}
 		if !r.ValidateOnly {
 			grown[topic.ID] = rt.Count

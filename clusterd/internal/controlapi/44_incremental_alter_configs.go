@@ -14,6 +14,7 @@ import (
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/handler"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/properties"
@@ -92,6 +93,17 @@ func altered(now map[string]string, ops []kmsg.IncrementalAlterConfigsRequestRes
 	return set, deleted, ""
 }
 
+// effectiveLists returns the values that appends extend, so that adding "compact" to the default gives both policies.
+func effectiveLists(layers controller.Layers, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig) map[string]string {
+	lists := map[string]string{}
+	for _, op := range ops {
+		if s, known := controller.FindSetting(op.Name); known && s.Type == controller.List {
+			lists[op.Name] = layers.Effective(op.Name)
+		}
+	}
+	return lists
+}
+
 // listed adds items to a list or removes them. As in Kafka, it drops duplicates and empty items.
 func listed(list, items string, add bool) string {
 	now, named := properties.List(list), properties.List(items)
@@ -111,14 +123,7 @@ func (h *Handlers) alterTopic(rr *kmsg.IncrementalAlterConfigsRequestResource, d
 		answer(code, code.Message())
 		return
 	}
-	// An append extends the effective value, so adding "compact" to the default gives both policies.
-	now, counts := map[string]string{}, h.Layers(topic)
-	for _, op := range rr.Configs {
-		if s, known := controller.FindSetting(op.Name); known && s.Type == controller.List {
-			now[op.Name] = counts.Effective(op.Name)
-		}
-	}
-	set, deleted, why := altered(now, rr.Configs)
+	set, deleted, why := altered(effectiveLists(h.Layers(topic), rr.Configs), rr.Configs)
 	if why != "" {
 		answer(perr.InvalidConfig, "topic "+rr.ResourceName+": "+why)
 		return
@@ -141,39 +146,38 @@ func (h *Handlers) setTopic(c controller.AlterTopic, answer func(perr.Code, stri
 			return
 		}
 	}
-	h.askController(c, func(e controller.Done) {
-		if e.Code != perr.None || c.DryRun {
+	h.configure(c, c.DryRun, func(img *image.Image) bool {
+		t, known := img.Topic(c.ID)
+		return !known || hasChange(t.Config, c.Set, c.Delete, c.Whole)
+	}, answer)
+}
+
+// configure sends a change of settings to the controller. It answers once the change is seen in this broker's image, or
+// after a second.
+func (h *Handlers) configure(change shell.Request[controller.Command, controller.Done], dryRun bool, seen func(*image.Image) bool, answer func(perr.Code, string)) {
+	h.askController(change, func(e controller.Done) {
+		if e.Code != perr.None || dryRun {
 			answer(e.Code, e.Text)
 			return
 		}
-		// The client's next request to this broker must see the change.
-		h.whenConfigured(c, func() { answer(perr.None, "") })
+		h.whenSeen(seen, func() { answer(perr.None, "") })
 	})
 }
 
-// whenConfigured calls done when this broker's image has the change, or after a second.
-func (h *Handlers) whenConfigured(c controller.AlterTopic, done func()) {
-	h.whenSeen(func(img *image.Image) bool {
-		t, known := img.Topic(c.ID)
-		if !known {
-			return true
+// hasChange reports whether settings have the values of set and none of deleted. With whole they may have no others.
+func hasChange(settings, set map[string]string, deleted []string, whole bool) bool {
+	for name, value := range set {
+		if settings[name] != value {
+			return false
 		}
-		for name, value := range c.Set {
-			if t.Config[name] != value {
-				return false
-			}
+	}
+	for _, name := range deleted {
+		if _, left := settings[name]; left {
+			return false
 		}
-		for _, name := range c.Delete {
-			if _, left := t.Config[name]; left {
-				return false
-			}
-		}
-		return !c.Whole || len(t.Config) == len(c.Set)
-	}, done)
+	}
+	return !whole || len(settings) == len(set)
 }
-
-// fixedMirrorSettings identify a mirror's source and cannot change.
-var fixedMirrorSettings = []string{sourceClusterID}
 
 func (h *Handlers) alterMirror(rr *kmsg.IncrementalAlterConfigsRequestResource, call *Call, dryRun bool, answer func(perr.Code, string)) {
 	name := core.MirrorName(rr.ResourceName)
@@ -184,10 +188,8 @@ func (h *Handlers) alterMirror(rr *kmsg.IncrementalAlterConfigsRequestResource, 
 		for _, key := range deleted {
 			delete(config, key)
 		}
-		for _, key := range fixedMirrorSettings {
-			if config[key] != d.Config[key] {
-				why = fmt.Sprintf("%s cannot be changed: stop the mirror's topics and create another one", key)
-			}
+		if config[sourceClusterID] != d.Config[sourceClusterID] {
+			why = sourceClusterID + " cannot be changed: stop the mirror's topics and create another one"
 		}
 		if class, given := config[mirror.MinClassSetting]; given && why == "" {
 			why = controller.CheckTopicSetting(mirror.MinClassSetting, class)
@@ -195,18 +197,15 @@ func (h *Handlers) alterMirror(rr *kmsg.IncrementalAlterConfigsRequestResource, 
 		if why == "" {
 			why = h.Source.Check(config)
 		}
-		if code, problem := call.authorizeMirrorConfig(d, config); why == "" && code != perr.None {
+		switch code, problem := call.authorizeMirrorConfig(d, config); {
+		case why != "":
+			answer(perr.InvalidConfig, why)
+		case code != perr.None:
 			answer(code, problem)
-			return
+		case dryRun:
+			answer(perr.None, "")
+		default:
+			h.askMirror(name, mirror.ConfigureMirror{Config: config}, answer)
 		}
-		if why != "" || dryRun {
-			code := perr.InvalidConfig
-			if why == "" {
-				code = perr.None
-			}
-			answer(code, why)
-			return
-		}
-		h.askMirror(name, mirror.ConfigureMirror{Config: config}, answer)
 	})
 }

@@ -37,10 +37,7 @@ func (h *Handlers) AlterPartitionReassignments(r *kmsg.AlterPartitionAssignments
 			} else {
 				e := controller.ReassignmentAlteration{ID: core.PartitionID{Topic: topic.ID, Index: rp.Partition}}
 				if rp.Replicas != nil {
-					e.Target = []core.ReplicaID{}
-				}
-				for _, id := range rp.Replicas {
-					e.Target = append(e.Target, core.ReplicaID(id))
+					e.Target = handler.BrokerIDs(rp.Replicas)
 				}
 				cmd.Entries, at = append(cmd.Entries, e), append(at, reassigned{i, j})
 			}

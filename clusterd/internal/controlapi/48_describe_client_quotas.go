@@ -43,6 +43,7 @@ func (h *Handlers) describeQuotas(r *kmsg.DescribeClientQuotasRequest) kmsg.Resp
 		}
 		wanted[c.EntityType] = c
 	}
+	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // null is for errors
 	img := h.Broker.Image()
 	for _, e := range slices.SortedFunc(maps.Keys(img.Quotas), compareEntities) {
 		if !quotaMatches(wanted, r.Strict, quotaUser, e.User) || !quotaMatches(wanted, r.Strict, quotaClient, e.Client) {
@@ -60,9 +61,6 @@ func (h *Handlers) describeQuotas(r *kmsg.DescribeClientQuotasRequest) kmsg.Resp
 			entry.Values = append(entry.Values, kmsg.DescribeClientQuotasResponseEntryValue{Key: key, Value: limits[key]})
 		}
 		resp.Entries = append(resp.Entries, entry)
-	}
-	if resp.Entries == nil {
-		resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // null is for errors
 	}
 	return resp
 }

@@ -1,6 +1,8 @@
 package controlapi
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core/access"
@@ -14,21 +16,20 @@ import (
 // handler.
 func (h *Handlers) AlterUserScramCredentials(r *kmsg.AlterUserSCRAMCredentialsRequest, call *Call) {
 	resp := r.ResponseKind().(*kmsg.AlterUserSCRAMCredentialsResponse)
+	if !call.MayCluster(access.Alter) {
+		call.Fail(perr.ClusterAuthorizationFailed, perr.ClusterAuthorizationFailed.Message())
+		return
+	}
 	cmd := controller.AlterCredentials{}
 	for _, d := range r.Deletions {
 		cmd.Changes = append(cmd.Changes, controller.CredentialChange{Of: access.UserMechanism{User: d.Name, Mechanism: access.Mechanism(d.Mechanism)}, Remove: true})
 	}
 	for _, u := range r.Upsertions {
-		cmd.Changes = append(cmd.Changes, controller.CredentialChange{Of: access.UserMechanism{User: u.Name, Mechanism: access.Mechanism(u.Mechanism)}})
-	}
-	if !call.MayCluster(access.Alter) {
-		call.Fail(perr.ClusterAuthorizationFailed, perr.ClusterAuthorizationFailed.Message())
-		return
-	}
-	for i, u := range r.Upsertions {
-		if c := &cmd.Changes[len(r.Deletions)+i]; c.Of.Mechanism.Known() {
-			c.Credential = c.Of.Mechanism.Salted(u.SaltedPassword, u.Salt, u.Iterations)
+		change := controller.CredentialChange{Of: access.UserMechanism{User: u.Name, Mechanism: access.Mechanism(u.Mechanism)}}
+		if change.Of.Mechanism.Known() {
+			change.Credential = change.Of.Mechanism.Salted(u.SaltedPassword, u.Salt, u.Iterations)
 		}
+		cmd.Changes = append(cmd.Changes, change)
 	}
 	shell.Ask(h.Cluster.ToController(), cmd, func(e controller.CredentialsAnswered, failed *shell.Failed) {
 		if failed != nil {
@@ -46,11 +47,8 @@ func (h *Handlers) AlterUserScramCredentials(r *kmsg.AlterUserSCRAMCredentialsRe
 func (h *Handlers) whenCredentials(changes []controller.CredentialChange, done func()) {
 	newest := h.Cluster.Newest() // the controller publishes before it replies
 	h.whenSeen(func(img *image.Image) bool {
-		for _, c := range changes {
-			if !img.Credentials[c.Of].Equal(newest.Credentials[c.Of]) {
-				return false
-			}
-		}
-		return true
+		return !slices.ContainsFunc(changes, func(c controller.CredentialChange) bool {
+			return !img.Credentials[c.Of].Equal(newest.Credentials[c.Of])
+		})
 	}, done)
 }

@@ -51,25 +51,18 @@ func (h *Handlers) UpdateFeatures(r *kmsg.UpdateFeaturesRequest, call *Call) {
 	}
 	shell.Ask(h.Cluster.ToController(), cmd, func(e controller.FeaturesAnswered, failed *shell.Failed) {
 		if failed != nil {
-			resp.ErrorCode, resp.ErrorMessage = int16(perr.RequestTimedOut), text(failed.Text)
-		} else {
-			for _, result := range e.Results {
-				out := kmsg.NewUpdateFeaturesResponseResult()
-				out.Feature, out.ErrorCode, out.ErrorMessage = result.Feature, int16(result.Code), text(result.Text)
-				if result.Code != perr.None {
-					// As in Kafka, one error fails all features and the response lists none.
-					resp.ErrorCode, resp.Results = int16(result.Code), nil
-					resp.ErrorMessage = text("The update failed for all features since the following feature had an error: " + result.Text)
-					break
-				}
-				if r.Version < 2 {
-					resp.Results = append(resp.Results, out)
-				}
-			}
-		}
-		if resp.ErrorCode != 0 {
-			call.Reply(resp)
+			call.Fail(perr.RequestTimedOut, failed.Text)
 			return
+		}
+		for _, result := range e.Results {
+			if result.Code != perr.None {
+				// As in Kafka, one error fails all features and the response lists none.
+				call.Fail(result.Code, "The update failed for all features since the following feature had an error: "+result.Text)
+				return
+			}
+			if r.Version < 2 {
+				resp.Results = append(resp.Results, kmsg.UpdateFeaturesResponseResult{Feature: result.Feature, ErrorMessage: text(result.Text)})
+			}
 		}
 		// Clients look at another broker's ApiVersions at once.
 		h.whenFeatures(cmd, func() { call.Reply(resp) })
@@ -79,11 +72,6 @@ func (h *Handlers) UpdateFeatures(r *kmsg.UpdateFeaturesRequest, call *Call) {
 // whenFeatures calls done when this broker's image has the levels of cmd, or after a second.
 func (h *Handlers) whenFeatures(cmd controller.UpdateFeatures, done func()) {
 	h.whenSeen(func(img *image.Image) bool {
-		for _, u := range cmd.Updates {
-			if img.Feature(u.Feature) != u.Level {
-				return cmd.DryRun
-			}
-		}
-		return true
+		return cmd.DryRun || !slices.ContainsFunc(cmd.Updates, func(u controller.FeatureUpdate) bool { return img.Feature(u.Feature) != u.Level })
 	}, done)
 }

@@ -2,7 +2,6 @@ package controlapi
 
 import (
 	"fmt"
-	"maps"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,17 +22,12 @@ func (h *Handlers) alterBroker(rr *kmsg.IncrementalAlterConfigsRequestResource, 
 		return
 	}
 	// An append extends the effective value of the named broker.
-	now := map[string]string{}
-	for _, op := range rr.Configs {
-		if s, known := controller.FindSetting(op.Name); known && s.Type == controller.List {
-			l := h.Layers(nil)
-			if l.Broker = nil; id != core.NoReplica {
-				l.Broker = h.Broker.Image().Settings[id]
-			}
-			now[op.Name] = l.Effective(op.Name)
-		}
+	layers := h.Layers(nil)
+	layers.Broker = nil
+	if id != core.NoReplica {
+		layers.Broker = h.Broker.Image().Settings[id]
 	}
-	set, deleted, why := altered(now, rr.Configs)
+	set, deleted, why := altered(effectiveLists(layers, rr.Configs), rr.Configs)
 	if why != "" {
 		answer(perr.InvalidConfig, "broker "+rr.ResourceName+": "+why)
 		return
@@ -72,24 +66,5 @@ func (h *Handlers) setBroker(name string, c controller.AlterBroker, answer func(
 		answer(perr.InvalidRequest, why)
 		return
 	}
-	h.askController(c, func(e controller.Done) {
-		if e.Code != perr.None || c.DryRun {
-			answer(e.Code, e.Text)
-			return
-		}
-		h.whenSeen(func(img *image.Image) bool {
-			now := maps.Clone(img.Settings[c.Broker])
-			for _, name := range c.Delete {
-				if _, left := now[name]; left {
-					return false
-				}
-			}
-			for key, value := range c.Set {
-				if now[key] != value {
-					return false
-				}
-			}
-			return !c.Whole || len(now) == len(c.Set)
-		}, func() { answer(perr.None, "") })
-	})
+	h.configure(c, c.DryRun, func(img *image.Image) bool { return hasChange(img.Settings[c.Broker], c.Set, c.Delete, c.Whole) }, answer)
 }

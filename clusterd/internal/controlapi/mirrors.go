@@ -58,13 +58,8 @@ func (h *Handlers) mirrorsNamed(names ...string) []core.MirrorName {
 }
 
 // describable returns the mirrors that the caller may describe.
-func (call *Call) describable(all []mirror.Description) (seen []mirror.Description) {
-	for _, d := range all {
-		if call.seesMirror(string(d.Mirror)) {
-			seen = append(seen, d)
-		}
-	}
-	return seen
+func (call *Call) describable(all []mirror.Description) []mirror.Description {
+	return slices.DeleteFunc(slices.Clone(all), func(d mirror.Description) bool { return !call.seesMirror(string(d.Mirror)) })
 }
 
 func (call *Call) seesMirror(name string) bool {

@@ -43,12 +43,29 @@ func ReplicaIDs(ids []core.ReplicaID) []int32 {
 	return list
 }
 
+// BrokerIDs converts the broker ids of a request. The result is never nil.
+func BrokerIDs(ids []int32) []core.ReplicaID {
+	list := make([]core.ReplicaID, len(ids))
+	for i, id := range ids {
+		list[i] = core.ReplicaID(id)
+	}
+	return list
+}
+
 // Text returns a nullable string, which is null for "".
 func Text(s string) *string {
 	if s == "" {
 		return nil
 	}
 	return &s
+}
+
+// Value is the reverse of Text.
+func Value(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
 }
 
 // Once keeps the first item of each key. Otherwise a small request that repeats a name could get a huge response.
