@@ -18,8 +18,7 @@ type Certificates func() []certs.Use
 
 // Describe implements prometheus.Collector.
 func (Certificates) Describe(to chan<- *prometheus.Desc) {
-	to <- certificateExpiry
-	to <- certificateFailed
+	declare(to, certificateExpiry, certificateFailed)
 }
 
 // Collect implements prometheus.Collector.

@@ -59,10 +59,8 @@ var (
 
 // Describe implements prometheus.Collector.
 func (cluster) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{siteInfo, controllerConnected, leaseValid, etcdUsable, live, lossy, offlineDirs, partitionCount, leaderCount, underReplicated, underMinISR, atMinISR, offlineReplicas, isrShrinks,
-		isrExpands, leaderElections, unclean, active, offline, globalTopics, globalParts, fencedBrokers, logEnd, logStart, highWatermark} {
-		to <- d
-	}
+	declare(to, siteInfo, controllerConnected, leaseValid, etcdUsable, live, lossy, offlineDirs, partitionCount, leaderCount, underReplicated, underMinISR, atMinISR, offlineReplicas, isrShrinks,
+		isrExpands, leaderElections, unclean, active, offline, globalTopics, globalParts, fencedBrokers, logEnd, logStart, highWatermark)
 }
 
 // Collect implements prometheus.Collector.

@@ -44,9 +44,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (destination) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{lagOffsets, lagBytes, lagSeconds, topicLagOffsets, topicLagSeconds, desired, effective, rpo, topics, partitions, failing, rejected, failures, lastDone, unanswered, skippedItems, taskFailing, suspendedTopics} {
-		to <- d
-	}
+	declare(to, lagOffsets, lagBytes, lagSeconds, topicLagOffsets, topicLagSeconds, desired, effective, rpo, topics, partitions, failing, rejected, failures, lastDone, unanswered, skippedItems, taskFailing, suspendedTopics)
 }
 
 // Collect implements prometheus.Collector.

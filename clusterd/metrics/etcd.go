@@ -14,9 +14,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (etcd) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{etcdSize, etcdInUse, etcdQuota, etcdHistoryAge} {
-		to <- d
-	}
+	declare(to, etcdSize, etcdInUse, etcdQuota, etcdHistoryAge)
 }
 
 // Collect implements prometheus.Collector.

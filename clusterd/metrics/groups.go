@@ -36,9 +36,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (groups) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{groupOffset, groupLag, groupOffsetSum, groupLagSum, groupsOmitted, groupsUnread} {
-		to <- d
-	}
+	declare(to, groupOffset, groupLag, groupOffsetSum, groupLagSum, groupsOmitted, groupsUnread)
 }
 
 // groupTopic is the progress of one group in one topic.

@@ -31,11 +31,7 @@ func (d destination) collectMetadataSync(to chan<- prometheus.Metric) {
 			age = time.Since(t.LastSuccess).Seconds()
 		}
 		gauge(to, lastDone, age, string(t.Mirror), t.Task)
-		failing := 0.0
-		if t.Failing() {
-			failing = 1
-		}
-		gauge(to, taskFailing, failing, string(t.Mirror), t.Task)
+		gauge(to, taskFailing, one(t.Failing()), string(t.Mirror), t.Task)
 		gauge(to, skippedItems, float64(t.Skipped), string(t.Mirror), t.Task)
 	}
 }

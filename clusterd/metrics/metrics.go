@@ -76,6 +76,12 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc(name, help, labels, nil)
 }
 
+func declare(to chan<- *prometheus.Desc, all ...*prometheus.Desc) {
+	for _, d := range all {
+		to <- d
+	}
+}
+
 func gauge(to chan<- prometheus.Metric, d *prometheus.Desc, value float64, labels ...string) {
 	to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 }

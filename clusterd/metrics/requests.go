@@ -40,9 +40,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (requests) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{recordsIn, bytesIn, bytesOut, mirrorsOut, requestCount, requestTime, requestError, failedWrites, failedReads, connections, authenticated, notAuthentic, reauthenticated, notRenewed, expired, certificateEnds, mirrorDenials, fetchSessions, sessionParts, sessionsEvicted} {
-		to <- d
-	}
+	declare(to, recordsIn, bytesIn, bytesOut, mirrorsOut, requestCount, requestTime, requestError, failedWrites, failedReads, connections, authenticated, notAuthentic, reauthenticated, notRenewed, expired, certificateEnds, mirrorDenials, fetchSessions, sessionParts, sessionsEvicted)
 }
 
 // Collect implements prometheus.Collector.

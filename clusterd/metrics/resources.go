@@ -23,9 +23,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (resources) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{volumeFull, volumeFree, volumeSize, fsyncTime, connectionCapacity, connectionsOpen, connectionsDropped} {
-		to <- d
-	}
+	declare(to, volumeFull, volumeFree, volumeSize, fsyncTime, connectionCapacity, connectionsOpen, connectionsDropped)
 }
 
 // Collect implements prometheus.Collector.

@@ -31,9 +31,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (source) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{acks, wait, stages, registered, released, leaving, heldBy, stalled, underMin, diskFull, unheard, weakAcks} {
-		to <- d
-	}
+	declare(to, acks, wait, stages, registered, released, leaving, heldBy, stalled, underMin, diskFull, unheard, weakAcks)
 }
 
 // Collect implements prometheus.Collector.

@@ -26,11 +26,7 @@ func (t traffic) Collect(to chan<- prometheus.Metric) {
 	collectCounts(to, "lockstep_fetcher_", t.fetchers.Counts())
 	collectCounts(to, "lockstep_bus_", t.bus.Counts())
 	for name, link := range t.bus.Links() {
-		up := 0.0
-		if link.Err == nil {
-			up = 1
-		}
-		gauge(to, natsUp, up, string(name))
+		gauge(to, natsUp, one(link.Err == nil), string(name))
 	}
 }
 
