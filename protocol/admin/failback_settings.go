@@ -157,26 +157,19 @@ func (c *Client) mirrorSettings(ctx context.Context, mirror string) (mirrorSetti
 
 // replaceMirrorSettings differs from ConfigureMirror in that an empty value is set, which turns a filter off.
 func (c *Client) replaceMirrorSettings(ctx context.Context, mirror string, current, next mirrorSettings) error {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: mirrorResource, ResourceName: mirror}
+	var changes []settingChange
 	for _, name := range sorted(current) {
 		if _, kept := next[name]; !kept {
-			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete})
+			changes = append(changes, settingChange{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete})
 		}
 	}
 	for _, name := range sorted(next) {
 		if old, had := current[name]; !had || old != next[name] {
-			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(next[name])})
+			changes = append(changes, settingChange{Name: name, Value: new(next[name])})
 		}
 	}
-	if len(resource.Configs) == 0 {
+	if len(changes) == 0 {
 		return nil
 	}
-	res, err := ask[*kmsg.IncrementalAlterConfigsResponse](ctx, c, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}})
-	if err != nil {
-		return err
-	}
-	for _, answer := range res.Resources {
-		err = errors.Join(err, refusal(answer.ErrorCode, answer.ErrorMessage))
-	}
-	return err
+	return c.alterMirror(ctx, mirror, changes)
 }

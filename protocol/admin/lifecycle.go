@@ -113,8 +113,15 @@ func topicNames(names []string) (list []messages.MirrorTopicName) {
 	return list
 }
 
-func topicResults(topics []messages.MirrorTopicResult) (list []TopicResult) {
-	for _, t := range topics {
+// mirrorTopicResult are the results of the mirror APIs, which all have the same fields.
+type mirrorTopicResult interface {
+	messages.MirrorTopicResult | messages.AddTopicsToMirrorResponseTopicResult | messages.StopMirrorTopicsResponseTopicResult |
+		messages.AlterMirrorTopicTypeResponseTopicResult | messages.RecoverMirrorTopicsResponseTopicResult
+}
+
+func topicResults[T mirrorTopicResult](topics []T) (list []TopicResult) {
+	for _, topic := range topics {
+		t := messages.MirrorTopicResult(topic)
 		list = append(list, TopicResult{Topic: t.TopicName, Err: refusal(t.ErrorCode, t.ErrorMessage), Warning: text(t.Warning)})
 	}
 	return list

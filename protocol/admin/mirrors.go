@@ -23,10 +23,9 @@ const modeRelease int8 = 2
 // CreateMirror defines a mirror on the destination and returns the source's cluster id.
 func (c *Client) CreateMirror(ctx context.Context, mirror string, config map[string]string) (string, error) {
 	req := &messages.CreateClusterMirrorRequest{MirrorName: mirror}
-	for name, value := range config {
-		req.Configs = append(req.Configs, messages.CreateClusterMirrorRequestConfig{Name: name, Value: &value})
+	for _, name := range sorted(config) {
+		req.Configs = append(req.Configs, messages.CreateClusterMirrorRequestConfig{Name: name, Value: new(config[name])})
 	}
-	sort.Slice(req.Configs, func(i, j int) bool { return req.Configs[i].Name < req.Configs[j].Name })
 	res, err := ask[*messages.CreateClusterMirrorResponse](ctx, c, req)
 	if err != nil {
 		return "", err
@@ -54,11 +53,7 @@ func (c *Client) start(ctx context.Context, req *messages.AddTopicsToMirrorReque
 	if err != nil {
 		return nil, err
 	}
-	var out []TopicResult
-	for _, t := range res.Topics {
-		out = append(out, TopicResult{t.TopicName, refusal(t.ErrorCode, t.ErrorMessage), text(t.Warning)})
-	}
-	return out, refusal(res.ErrorCode, res.ErrorMessage)
+	return topicResults(res.Topics), refusal(res.ErrorCode, res.ErrorMessage)
 }
 
 // The verbs that end mirroring (C8), as they travel.
@@ -120,11 +115,7 @@ func (c *Client) stop(ctx context.Context, req *messages.StopMirrorTopicsRequest
 	if err != nil {
 		return nil, err
 	}
-	var out []TopicResult
-	for _, t := range res.Topics {
-		out = append(out, TopicResult{t.TopicName, refusal(t.ErrorCode, t.ErrorMessage), text(t.Warning)})
-	}
-	return out, refusal(res.ErrorCode, res.ErrorMessage)
+	return topicResults(res.Topics), refusal(res.ErrorCode, res.ErrorMessage)
 }
 
 // AlterType sets the desired mirror type of topics. A promotion waits for lag zero; the warning says so.
@@ -141,11 +132,7 @@ func (c *Client) alterTypes(ctx context.Context, req *messages.AlterMirrorTopicT
 	if err != nil {
 		return nil, err
 	}
-	var out []TopicResult
-	for _, t := range res.Topics {
-		out = append(out, TopicResult{t.TopicName, refusal(t.ErrorCode, t.ErrorMessage), text(t.Warning)})
-	}
-	return out, nil
+	return topicResults(res.Topics), nil
 }
 
 // RecoverTopics takes FAILED topics of the destination back to mirroring. With acceptSource, DIVERGED ones follow
@@ -159,11 +146,7 @@ func (c *Client) RecoverTopics(ctx context.Context, mirror string, topics []stri
 	if err != nil {
 		return nil, err
 	}
-	var out []TopicResult
-	for _, t := range res.Topics {
-		out = append(out, TopicResult{t.TopicName, refusal(t.ErrorCode, t.ErrorMessage), text(t.Warning)})
-	}
-	return out, refusal(res.ErrorCode, res.ErrorMessage)
+	return topicResults(res.Topics), refusal(res.ErrorCode, res.ErrorMessage)
 }
 
 // AcceptLoss lets the best LOSSY replica of each offline partition lead, all of a topic's when none is named.

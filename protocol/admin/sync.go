@@ -3,7 +3,8 @@ package admin
 import (
 	"context"
 	"fmt"
-	"sort"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -131,19 +132,22 @@ const mirrorResource = kmsg.ConfigResourceType(64)
 // ConfigureMirror changes settings of a mirror of the destination: an empty value takes one back. All are changed or none;
 // which cluster a mirror follows never changes. Errors name the setting and the value.
 func (c *Client) ConfigureMirror(ctx context.Context, mirror string, settings map[string]string) error {
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	rr := kmsg.NewIncrementalAlterConfigsRequestResource()
-	rr.ResourceType, rr.ResourceName = mirrorResource, mirror
+	var changes []settingChange
 	for _, name := range sorted(settings) {
-		value := settings[name]
-		op := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-		op.Name, op.Op, op.Value = name, kmsg.IncrementalAlterConfigOpSet, &value
-		if value == "" {
-			op.Op, op.Value = kmsg.IncrementalAlterConfigOpDelete, nil
+		change := settingChange{Name: name, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(settings[name])}
+		if settings[name] == "" {
+			change.Op, change.Value = kmsg.IncrementalAlterConfigOpDelete, nil
 		}
-		rr.Configs = append(rr.Configs, op)
+		changes = append(changes, change)
 	}
-	req.Resources = append(req.Resources, rr)
+	return c.alterMirror(ctx, mirror, changes)
+}
+
+type settingChange = kmsg.IncrementalAlterConfigsRequestResourceConfig
+
+func (c *Client) alterMirror(ctx context.Context, mirror string, changes []settingChange) error {
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: mirrorResource, ResourceName: mirror, Configs: changes}}
 	res, err := ask[*kmsg.IncrementalAlterConfigsResponse](ctx, c, req)
 	if err != nil {
 		return err
@@ -183,10 +187,5 @@ func (c *Client) topicIDs(ctx context.Context, topics []string) (ids map[string]
 }
 
 func sorted[V any](m map[string]V) []string {
-	list := make([]string, 0, len(m))
-	for name := range m {
-		list = append(list, name)
-	}
-	sort.Strings(list)
-	return list
+	return slices.Sorted(maps.Keys(m))
 }

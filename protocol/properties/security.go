@@ -96,10 +96,7 @@ func about(name string) bool {
 }
 
 func (s *Security) readProviders(kv map[string]string) error {
-	for name := range strings.SplitSeq(kv["config.providers"], ",") {
-		if name = strings.TrimSpace(name); name == "" {
-			continue
-		}
+	for _, name := range List(kv["config.providers"]) {
 		class, known := providerClasses[name]
 		if given := kv["config.providers."+name+".class"]; !known || given != "" && given != class {
 			return fmt.Errorf("config.providers=%s: unsupported provider %q; use the names file, env and directory with Kafka's own classes", kv["config.providers"], name)
