@@ -1,6 +1,10 @@
 package main
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
 
 // appendTo writes the method that appends the structure's bytes.
 func (w *printer) appendTo(s *goStruct) {
@@ -38,17 +42,8 @@ func (w *printer) appendTags(s *goStruct) {
 
 // tags are the tagged fields in ascending order, as the wire wants them.
 func (s *goStruct) tags() []*goField {
-	var out []*goField
-	for _, f := range s.fields {
-		if f.tagged.meet(s.context).empty() {
-			continue
-		}
-		at := len(out)
-		for at > 0 && *out[at-1].Tag > *f.Tag {
-			at--
-		}
-		out = append(out[:at], append([]*goField{f}, out[at:]...)...)
-	}
+	out := slices.DeleteFunc(slices.Clone(s.fields), func(f *goField) bool { return f.tagged.meet(s.context).empty() })
+	slices.SortFunc(out, func(a, b *goField) int { return cmp.Compare(*a.Tag, *b.Tag) })
 	return out
 }
 

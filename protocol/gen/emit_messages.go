@@ -43,8 +43,7 @@ func messageFiles(root string) error {
 func apiFile(root, path string, list []*schema, shared *pkg) error {
 	w := &printer{}
 	w.header(root, path, "messages", "messages")
-	usesKmsg := false
-	body := &printer{}
+	w.p("import (\n\"fmt\"\n\n\"github.com/twmb/franz-go/pkg/kmsg\"\n\n\"lockstep/protocol/wire\"\n)\n")
 	for _, s := range list {
 		p := newPkg(false, shared.structs...)
 		top, err := p.add(s)
@@ -53,20 +52,15 @@ func apiFile(root, path string, list []*schema, shared *pkg) error {
 		}
 		top.top = true
 		for _, made := range p.structs {
-			body.structure(made)
+			w.structure(made)
 		}
 		switch s.Type {
 		case "request", "response":
-			body.kafka(s)
-			usesKmsg = true
+			w.kafka(s)
 		default:
 			return fmt.Errorf("%s: %s has type %q; messages are requests and responses", path, s.Name, s.Type)
 		}
 	}
-	if usesKmsg {
-		w.p("import (\n\"fmt\"\n\n\"github.com/twmb/franz-go/pkg/kmsg\"\n\n\"lockstep/protocol/wire\"\n)\n")
-	}
-	w.Write(body.Bytes())
 	name := strings.ToLower(strings.TrimSuffix(filepath.Base(path), ".json"))
 	return w.write(filepath.Join(root, "protocol/messages", name+"_gen.go"))
 }

@@ -25,7 +25,6 @@ type schema struct {
 	Fields                []*field `json:"fields"`
 	CommonStructs         []*group `json:"commonStructs"`
 
-	file            string
 	valid, flexible span
 }
 
@@ -77,7 +76,6 @@ func load(path string) ([]*schema, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	for _, s := range list {
-		s.file = path
 		if err := s.check(); err != nil {
 			return nil, fmt.Errorf("%s: %s %q: %w", path, s.Type, s.Name, err)
 		}
