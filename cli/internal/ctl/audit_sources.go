@@ -108,7 +108,7 @@ func (a httpAddress) evidence(ctx context.Context, q audit.Query) (e audit.Evide
 	if err != nil {
 		return e, err
 	}
-	resp, err := a.sendBody(ctx, http.MethodPost, "/v1/audit/evidence", bytes.NewReader(query))
+	resp, err := a.send(ctx, http.MethodPost, "/v1/audit/evidence", bytes.NewReader(query))
 	if err != nil {
 		return e, err
 	}

@@ -82,18 +82,13 @@ func (c *brokersList) Run(w io.Writer) error {
 	return nil
 }
 
-func (c *brokersStop) Run(w io.Writer) error {
-	if _, err := c.call(http.MethodPost, fmt.Sprintf("/v1/brokers/%d/stop", c.ID)); err != nil {
-		return err
-	}
-	fmt.Fprintf(w, "Stopped broker %d\n", c.ID)
-	return nil
-}
+func (c *brokersStop) Run(w io.Writer) error  { return c.change(w, "stop", "Stopped") }
+func (c *brokersStart) Run(w io.Writer) error { return (*brokersStop)(c).change(w, "start", "Started") }
 
-func (c *brokersStart) Run(w io.Writer) error {
-	if _, err := c.call(http.MethodPost, fmt.Sprintf("/v1/brokers/%d/start", c.ID)); err != nil {
+func (c *brokersStop) change(w io.Writer, action, done string) error {
+	if _, err := c.call(http.MethodPost, fmt.Sprintf("/v1/brokers/%d/%s", c.ID, action)); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "Started broker %d\n", c.ID)
+	fmt.Fprintf(w, "%s broker %d\n", done, c.ID)
 	return nil
 }

@@ -137,12 +137,8 @@ func decode(s journal.Stream, payload []byte) (any, error) {
 // readable prints a struct's fields with ids as people know them. Byte slices show their length.
 func readable(v any) string {
 	switch x := v.(type) {
-	case core.TopicID:
-		return x.String()
-	case core.Incarnation:
-		return x.String()
-	case core.Secret:
-		return x.String()
+	case core.TopicID, core.Incarnation, core.Secret:
+		return x.(fmt.Stringer).String()
 	case []byte:
 		return fmt.Sprintf("%d bytes", len(x))
 	}

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
-	"sort"
 	"strings"
 
 	evidence "lockstep/actors/audit"
@@ -69,11 +69,7 @@ func (c *journalDump) topicID() (string, error) {
 	if named {
 		return id, nil
 	}
-	names := make([]string, 0, len(ids))
-	for name := range ids {
-		names = append(names, name)
-	}
-	sort.Strings(names)
+	names := slices.Sorted(maps.Keys(ids))
 	if len(names) == 0 {
 		return "", fmt.Errorf("no topic %s in these journals, which contain no topics: add the --data-dir of another broker", c.Topic)
 	}

@@ -16,21 +16,18 @@ import (
 
 // failback runs against the cluster that has the mirror, and finds the old source through the mirror's settings.
 func (c *mirrorsCommand) failback(ctx context.Context, w io.Writer, cl *admin.Client) error {
-	mirrors, err := cl.Describe(ctx, c.Mirror)
+	m, err := c.info(ctx, cl)
 	if err != nil {
 		return err
 	}
-	if len(mirrors) == 0 {
-		return fmt.Errorf("the cluster did not describe mirror %s", c.Mirror)
-	}
-	if err := c.awaitMoves(ctx, c.progress(w), cl, mirrors[0]); err != nil {
+	if err := c.awaitMoves(ctx, c.progress(w), cl, m); err != nil {
 		return err
 	}
 	opts, err := clientOptions("--source-config", c.SourceConfig)
 	if err != nil {
 		return err
 	}
-	source, err := admin.New(strings.Fields(strings.ReplaceAll(mirrors[0].SourceBootstrap, ",", " ")), opts...)
+	source, err := admin.New(strings.Fields(strings.ReplaceAll(m.SourceBootstrap, ",", " ")), opts...)
 	if err != nil {
 		return err
 	}
@@ -39,7 +36,7 @@ func (c *mirrorsCommand) failback(ctx context.Context, w io.Writer, cl *admin.Cl
 	if err != nil {
 		return err
 	}
-	home := printable(mirrors[0].SourceClusterId)
+	home := printable(m.SourceClusterId)
 	run := admin.Failback{
 		Source: source, Destination: cl, Mirror: c.Mirror, AcceptSource: c.AcceptSource, Prepare: c.Prepare,
 		ReverseConfig: map[string]string{"bootstrap.servers": c.BootstrapServer},
@@ -112,12 +109,11 @@ func movedAny(result admin.FailbackResult) bool {
 // printNotice shows the first differences of each kind. JSON has them all.
 func printNotice(w io.Writer, n admin.FailbackNotice, run admin.Failback) {
 	const most = 20
-	say := func(text string) { fmt.Fprintln(w, indented(printable(text))) }
 	for _, s := range n.Inherited {
 		if s.Removed {
-			say(fmt.Sprintf("Mirror %s drops %s, which mirror %s does not set", run.ReverseMirror(), s.Name, run.Mirror))
+			printNote(w, "Mirror %s drops %s, which mirror %s does not set", run.ReverseMirror(), s.Name, run.Mirror)
 		} else {
-			say(fmt.Sprintf("Mirror %s inherits %s=%s", run.ReverseMirror(), s.Name, s.Value))
+			printNote(w, "Mirror %s inherits %s=%s", run.ReverseMirror(), s.Name, s.Value)
 		}
 	}
 	for _, t := range n.Tails {
@@ -127,7 +123,7 @@ func printNotice(w io.Writer, n admin.FailbackNotice, run admin.Failback) {
 		} else if t.Contested {
 			verdict = "they may have been acknowledged"
 		}
-		say(fmt.Sprintf("Quarantining at %s: topic %s partition %d offsets %d to %d; %s", t.Cluster, t.Topic, t.Partition, t.From, t.To-1, verdict))
+		printNote(w, "Quarantining at %s: topic %s partition %d offsets %d to %d; %s", t.Cluster, t.Topic, t.Partition, t.From, t.To-1, verdict)
 	}
 	nouns := map[admin.DifferenceKind]string{
 		admin.DifferentTopic: "topic", admin.DifferentSettings: "topic", admin.DifferentOffsets: "group", admin.DifferentMembers: "group",
@@ -140,12 +136,12 @@ func printNotice(w io.Writer, n admin.FailbackNotice, run admin.Failback) {
 			subject = cmp.Or(nouns[d.Kind], subject) + " " + d.Name
 		}
 		if count[d.Kind]++; count[d.Kind] <= most {
-			say("Warning: " + subject + ": " + d.Text)
+			printNote(w, "Warning: %s: %s", subject, d.Text)
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(count)) {
 		if count[kind] > most {
-			say(fmt.Sprintf("Warning: %d more differences in %s; --json lists them", count[kind]-most, kind))
+			printNote(w, "Warning: %d more differences in %s; --json lists them", count[kind]-most, kind)
 		}
 	}
 }

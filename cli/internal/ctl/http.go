@@ -32,11 +32,7 @@ func (a httpAddress) security() (s properties.Security, err error) {
 }
 
 // send logs in and returns the response, whatever its status.
-func (a httpAddress) send(ctx context.Context, method, path string) (*http.Response, error) {
-	return a.sendBody(ctx, method, path, nil)
-}
-
-func (a httpAddress) sendBody(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
+func (a httpAddress) send(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
 	security, err := a.security()
 	if err != nil {
 		return nil, err
@@ -63,7 +59,7 @@ func (a httpAddress) sendBody(ctx context.Context, method, path string, body io.
 func (a httpAddress) call(method, path string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	res, err := a.send(ctx, method, path)
+	res, err := a.send(ctx, method, path, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"time"
 
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
@@ -47,8 +46,6 @@ type openingWarning struct {
 	Offsets          string `json:"offsets"`
 }
 
-func (c *mirrorsCommand) selects(topic string) bool { return len(c.Topics) == 0 || c.matches(topic) }
-
 func (c *mirrorsCommand) metadataSyncOf(mirror string, report *metadataReport) *metadataSync {
 	m := &metadataSync{mirror: mirror, Method: report.Method, SettingsDrift: []admin.SettingDrift{}, Warnings: []openingWarning{}}
 	for _, t := range report.Tasks {
@@ -59,12 +56,12 @@ func (c *mirrorsCommand) metadataSyncOf(mirror string, report *metadataReport) *
 		m.Tasks = append(m.Tasks, task)
 	}
 	for _, s := range report.Settings {
-		if c.selects(s.Topic) {
+		if c.matches(s.Topic) {
 			m.SettingsDrift = append(m.SettingsDrift, admin.SettingDrift(s))
 		}
 	}
 	for _, w := range report.Warnings {
-		if c.selects(w.Topic) {
+		if c.matches(w.Topic) {
 			m.Warnings = append(m.Warnings, openingWarning(w))
 		}
 	}
@@ -117,7 +114,7 @@ func (m *metadataSync) printTasks(w io.Writer) {
 	for _, task := range m.Tasks {
 		age := "never"
 		if task.LastSuccessAgeMs >= 0 {
-			age = (time.Duration(task.LastSuccessAgeMs) * time.Millisecond).Round(100*time.Millisecond).String() + " ago"
+			age = ago(task.LastSuccessAgeMs) + " ago"
 		}
 		t.add(m.mirror, task.Name, task.State, age, strconv.Itoa(int(task.SkippedCount)), task.Error)
 	}

@@ -25,7 +25,7 @@ func (c *mirrorsCommand) warnAfterOpening(ctx context.Context, w io.Writer, cl *
 	case err != nil:
 		printNote(w, "Warning: cannot tell whether group offsets and settings were copied: %s", err)
 	case c.Wait:
-		printMovedTransactions(w, admin.Resolutions(report, c.selects), report.UnlistedResolutions)
+		printMovedTransactions(w, admin.Resolutions(report, c.matches), report.UnlistedResolutions)
 		c.printOpeningWarnings(w, c.metadataSyncOf(c.Mirror, report))
 	case verb == "failover":
 		printNote(w, "Retention and compaction stay suspended until the source returns or you run --confirm-settings.")

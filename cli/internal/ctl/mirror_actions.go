@@ -5,7 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sort"
+	"maps"
+	"slices"
 	"strings"
 
 	"lockstep/protocol/admin"
@@ -31,11 +32,7 @@ func (c *mirrorsCommand) action() (action, error) {
 			chosen[a.name] = a.do
 		}
 	}
-	names := make([]string, 0, len(chosen))
-	for name := range chosen {
-		names = append(names, name)
-	}
-	sort.Strings(names)
+	names := slices.Sorted(maps.Keys(chosen))
 	const actions = "--create, --start (--add), --stop (--remove), --switchover, --failover, --failback, --pause, --resume, --delete, --alter, --describe, --list, --recover, --release-sync, --rebind, --confirm-settings, --prune, --pair"
 	switch len(names) {
 	case 0:
@@ -63,70 +60,47 @@ func (c *mirrorsCommand) action() (action, error) {
 	if c.Sources && name != "--describe" {
 		return nil, fmt.Errorf("--sources applies to --describe, not to %s", name)
 	}
-	needs := func(flag string, given bool) error {
-		if given {
-			return nil
+	var errs []error
+	refuse := func(wrong bool, format string, args ...any) {
+		if wrong {
+			errs = append(errs, fmt.Errorf(format, args...))
 		}
-		return fmt.Errorf("%s needs %s", name, flag)
 	}
-	var err error
-	switch name {
-	case "--create":
-		err = errors.Join(needs("--mirror", c.Mirror != ""), needs("--mirror-config", c.MirrorConfig != ""))
-	case "--pause", "--resume", "--delete", "--switchover", "--failover", "--failback", "--confirm-settings", "--prune":
-		err = needs("--mirror", c.Mirror != "")
-	case "--start", "--stop", "--recover":
-		err = errors.Join(needs("--mirror", c.Mirror != ""), needs("--topics", len(c.Topics) > 0))
-	case "--pair":
-		err = errors.Join(needs("--source-server", c.SourceServer != ""), needs("--topics", len(c.Topics) > 0))
-	case "--rebind":
-		err = errors.Join(needs("--mirror", c.Mirror != ""), needs("--principal", c.Principal != ""))
-	case "--alter":
-		err = errors.Join(needs("--mirror", c.Mirror != ""), c.checkAlter())
-	case "--release-sync":
-		err = needs("--mirror", c.Mirror != "")
+	refuse(c.Mirror == "" && !c.Describe && !c.List && !c.Pair, "%s needs --mirror", name)
+	refuse(c.Create && c.MirrorConfig == "", "%s needs --mirror-config", name)
+	refuse(c.Pair && c.SourceServer == "", "%s needs --source-server", name)
+	refuse((c.Start || c.Stop || c.Recover || c.Pair) && len(c.Topics) == 0, "%s needs --topics", name)
+	refuse(c.Rebind && c.Principal == "", "%s needs --principal", name)
+	if c.Alter {
+		errs = append(errs, c.checkAlter())
 	}
-	if name != "--release-sync" && (c.Hold || c.Unhold || c.Forget || c.DryRun && !c.Rebind && !c.Prune || c.AfterLease) {
-		err = errors.Join(err, fmt.Errorf("--hold, --unhold, --forget, --after-lease and --dry-run apply to --release-sync, not to %s", name))
-	}
-	if name != "--alter" && len(c.Include)+len(c.DropPatterns)+len(c.DeleteConfig) > 0 {
-		err = errors.Join(err, fmt.Errorf("--include, --drop-patterns and --delete-config apply to --alter, not to %s", name))
-	}
-	if name != "--alter" && name != "--start" && !c.Pair && len(c.Exclude) > 0 {
-		err = errors.Join(err, fmt.Errorf("--exclude applies to --start, --pair and --alter, not to %s: select the topics with --topics", name))
-	}
-	if c.Principal != "" && !c.Rebind {
-		err = errors.Join(err, fmt.Errorf("--principal applies to --rebind, not to %s", name))
-	}
-	if c.Prune && c.Force && len(c.Topics) == 0 {
-		err = errors.Join(err, errors.New("--prune --force needs --topics: an ORPHANED copy may hold the only copy of acknowledged records"))
-	}
-	if c.Rebind && len(c.Topics) > 0 {
-		err = errors.Join(err, errors.New("--rebind applies to the whole mirror: remove --topics"))
-	}
-	if c.Delete && len(c.Topics) > 0 {
-		err = errors.Join(err, errors.New("--delete removes the whole mirror: remove --topics, or use --stop for single topics"))
-	}
-	if c.AcceptSource && !c.Recover && !c.Start && !c.Pair && !c.Failback {
-		err = errors.Join(err, fmt.Errorf("--accept-source applies to --recover, --start, --pair and --failback, not to %s", name))
-	}
-	if c.Failback && c.Async {
-		err = errors.Join(err, errors.New("--failback always ends SYNC: remove --async, and use --alter --async afterwards"))
-	}
-	if c.Pair && c.Async {
-		err = errors.Join(err, errors.New("automatic failover needs SYNC topics: remove --async"))
-	}
-	if !c.Pair && c.SourceServer+c.ReverseConfig != "" {
-		err = errors.Join(err, fmt.Errorf("--source-server and --reverse-config apply to --pair, not to %s", name))
-	}
-	if c.SourceConfig != "" && !c.Sync && !c.Pair && !c.Failback {
-		err = errors.Join(err, errors.New("--source-config requires --sync, --pair or --failback: this tool does not contact the source otherwise"))
-	}
-	if c.Forget && (c.Hold || c.Unhold || len(c.Topics) > 0) {
-		err = errors.Join(err, errors.New("--forget applies to the whole mirror: remove --topics, --hold and --unhold"))
-	}
-	if c.AfterLease && (c.Unhold || c.Force) {
-		err = errors.Join(err, errors.New("--after-lease cannot be combined with --unhold or --force"))
-	}
-	return chosen[name], err
+	refuse(name != "--release-sync" && (c.Hold || c.Unhold || c.Forget || c.DryRun && !c.Rebind && !c.Prune || c.AfterLease),
+		"--hold, --unhold, --forget, --after-lease and --dry-run apply to --release-sync, not to %s", name)
+	refuse(name != "--alter" && len(c.Include)+len(c.DropPatterns)+len(c.DeleteConfig) > 0,
+		"--include, --drop-patterns and --delete-config apply to --alter, not to %s", name)
+	refuse(name != "--alter" && name != "--start" && !c.Pair && len(c.Exclude) > 0,
+		"--exclude applies to --start, --pair and --alter, not to %s: select the topics with --topics", name)
+	refuse(c.Principal != "" && !c.Rebind,
+		"--principal applies to --rebind, not to %s", name)
+	refuse(c.Prune && c.Force && len(c.Topics) == 0,
+		"--prune --force needs --topics: an ORPHANED copy may hold the only copy of acknowledged records")
+	refuse(c.Rebind && len(c.Topics) > 0,
+		"--rebind applies to the whole mirror: remove --topics")
+	refuse(c.Delete && len(c.Topics) > 0,
+		"--delete removes the whole mirror: remove --topics, or use --stop for single topics")
+	refuse(c.AcceptSource && !c.Recover && !c.Start && !c.Pair && !c.Failback,
+		"--accept-source applies to --recover, --start, --pair and --failback, not to %s", name)
+	refuse(c.Failback && c.Async,
+		"--failback always ends SYNC: remove --async, and use --alter --async afterwards")
+	refuse(c.Pair && c.Async,
+		"automatic failover needs SYNC topics: remove --async")
+	refuse(!c.Pair && c.SourceServer+c.ReverseConfig != "",
+		"--source-server and --reverse-config apply to --pair, not to %s", name)
+	refuse(c.SourceConfig != "" && !c.Sync && !c.Pair && !c.Failback,
+		"--source-config requires --sync, --pair or --failback: this tool does not contact the source otherwise")
+	refuse(c.Forget && (c.Hold || c.Unhold || len(c.Topics) > 0),
+		"--forget applies to the whole mirror: remove --topics, --hold and --unhold")
+	refuse(c.AfterLease && (c.Unhold || c.Force),
+		"--after-lease cannot be combined with --unhold or --force")
+	return chosen[name], errors.Join(errs...)
 }

@@ -13,18 +13,16 @@ import (
 // pending warns of topics that were set to SYNC and have to catch up first: a deferred promotion is a success, and
 // must not look like one that is done (KIP, AlterMirrorTopicType).
 func (c *mirrorsCommand) pending(ctx context.Context, w io.Writer, cl *admin.Client, topics []string) error {
-	mirrors, err := cl.Describe(ctx, c.Mirror)
+	m, err := c.info(ctx, cl)
 	if err != nil {
 		return err
 	}
-	for _, m := range mirrors {
-		for _, t := range m.Topics {
-			if !slices.Contains(topics, printable(t.TopicName)) || t.EffectiveMirrorType == admin.Sync {
-				continue
-			}
-			fmt.Fprintf(w, "Warning: topic %s: pending lag drain (%s): it stays ASYNC until its lag is zero and the source has registered the "+
-				"mirror, then becomes SYNC automatically\n", printable(t.TopicName), behind(t.Partitions, "lag not known yet"))
+	for _, t := range m.Topics {
+		if !slices.Contains(topics, printable(t.TopicName)) || t.EffectiveMirrorType == admin.Sync {
+			continue
 		}
+		fmt.Fprintf(w, "Warning: topic %s: pending lag drain (%s): it stays ASYNC until its lag is zero and the source has registered the "+
+			"mirror, then becomes SYNC automatically\n", printable(t.TopicName), behind(t.Partitions, "lag not known yet"))
 	}
 	return nil
 }

@@ -33,24 +33,22 @@ type previewRow struct {
 
 // preview says what a verb would keep, from what this cluster knows now, and does nothing.
 func (c *mirrorsCommand) preview(ctx context.Context, w io.Writer, cl *admin.Client) error {
-	mirrors, err := cl.Describe(ctx, c.Mirror)
+	m, err := c.info(ctx, cl)
 	if err != nil {
 		return err
 	}
 	rows := []previewRow{}
 	notes := map[string]string{}
-	for _, m := range mirrors {
-		printWarnings(c.warnings, m.PatternGaps)
-		for _, t := range m.Topics {
-			if !c.matches(t.TopicName) || t.Phase == "STOPPED" {
-				continue
-			}
-			if text := c.objection(t); text != "" {
-				notes[t.TopicName] = text
-			}
-			for _, p := range t.Partitions {
-				rows = append(rows, previewOne(m.MirrorName, t, p))
-			}
+	printWarnings(c.warnings, m.PatternGaps)
+	for _, t := range m.Topics {
+		if !c.matches(t.TopicName) || t.Phase == "STOPPED" {
+			continue
+		}
+		if text := c.objection(t); text != "" {
+			notes[t.TopicName] = text
+		}
+		for _, p := range t.Partitions {
+			rows = append(rows, previewOne(m.MirrorName, t, p))
 		}
 	}
 	if len(rows) > 0 {

@@ -21,7 +21,7 @@ func (c *mirrorsCommand) previewApplications(ctx context.Context, cl *admin.Clie
 	if err != nil {
 		return &applicationPreview{ApplicationPreview: admin.UnknownApplications(err)}
 	}
-	return &applicationPreview{admin.PreviewApplications(report, c.selects), c.metadataSyncOf(c.Mirror, report)}
+	return &applicationPreview{admin.PreviewApplications(report, c.matches), c.metadataSyncOf(c.Mirror, report)}
 }
 
 func (p *applicationPreview) print(w io.Writer, failover bool) {

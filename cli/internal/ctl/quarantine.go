@@ -35,21 +35,19 @@ func (c *journalQuarantine) Run(w io.Writer) error {
 				fmt.Sprint(r.SourceEpoch), fmt.Sprint(r.LeaderEpoch), fmt.Sprint(r.Bytes), result, r.Reason, r.Path)
 		}
 	}
-	if c.Records {
-		if err := printQuarantined(w, rows); err != nil {
-			return err
-		}
-	} else if c.JSON {
-		if err := printJSON(w, rows); err != nil {
-			return err
-		}
-	} else if len(rows) == 0 {
+	var err error
+	switch {
+	case c.Records:
+		err = printQuarantined(w, rows)
+	case c.JSON:
+		err = printJSON(w, rows)
+	case len(rows) == 0:
 		fmt.Fprintf(w, "No quarantined records found in %d volume(s)\n", len(c.DataDir))
-	} else {
+	default:
 		t.print(w)
 	}
-	if bad > 0 {
+	if err == nil && bad > 0 {
 		return fmt.Errorf("%d of %d quarantined ranges: %w", bad, len(rows), errUnwanted)
 	}
-	return nil
+	return err
 }

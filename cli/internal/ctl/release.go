@@ -53,8 +53,7 @@ func (c *mirrorsCommand) outcome(w io.Writer, r admin.Release) ([]string, error)
 // here, and an error would make whoever has a dead destination --force them. Where nothing else was released, it is the error.
 func exceptTaken(topics []admin.TopicResult) (rest []admin.TopicResult, taken []string) {
 	for _, t := range topics {
-		var refused *admin.Error
-		if errors.As(t.Err, &refused) && refused.Code == perr.InvalidClusterMirrorState {
+		if refusedWith(t.Err, perr.InvalidClusterMirrorState) {
 			taken = append(taken, printable(t.Topic))
 			continue
 		}

@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -22,7 +21,7 @@ func joinUnderWay(results []admin.TopicResult, topics []topicInfo, verb string) 
 		underWay[t.TopicName] = t.SwitchingOver || t.Phase == "STOPPING" && strength(t.Verb) >= strength(verb)
 	}
 	for i, r := range results {
-		if refused, ok := errors.AsType[*admin.Error](r.Err); ok && refused.Code == perr.MirrorTopicBeingStopped && underWay[r.Topic] {
+		if refusedWith(r.Err, perr.MirrorTopicBeingStopped) && underWay[r.Topic] {
 			results[i].Err, joined[r.Topic] = nil, true
 		}
 	}

@@ -179,7 +179,7 @@ func ofTopic(t messages.DescribeClusterMirrorsResponseTopic) string {
 }
 
 func (c *mirrorsCommand) printVerb(ctx context.Context, w io.Writer, cl *admin.Client, verb string, results []admin.TopicResult) error {
-	mirrors, err := cl.Describe(ctx, c.Mirror)
+	m, err := c.info(ctx, cl)
 	if err != nil {
 		return err
 	}
@@ -196,11 +196,9 @@ func (c *mirrorsCommand) printVerb(ctx context.Context, w io.Writer, cl *admin.C
 	rows := []verbRow{}
 	for _, r := range results {
 		row := verbRow{Mirror: c.Mirror, Topic: r.Topic, Verb: verb, Warning: r.Warning}
-		for _, m := range mirrors {
-			for _, t := range m.Topics {
-				if t.TopicName == r.Topic {
-					row.State, row.Era, row.Error = t.State, t.Era, ofTopic(t)
-				}
+		for _, t := range m.Topics {
+			if t.TopicName == r.Topic {
+				row.State, row.Era, row.Error = t.State, t.Era, ofTopic(t)
 			}
 		}
 		row.Transactions = admin.Resolutions(report, func(topic string) bool { return topic == r.Topic })
