@@ -98,6 +98,9 @@ func (a *Acked) judge() {
 	if slices.ContainsFunc(current, func(h Holder) bool { return h.Record != current[0].Record && min(h.Record, current[0].Record) != "" }) {
 		note(Diverged, "Replicas hold different records at this offset. Audit each site alone, or run clusterctl audit compare.")
 	}
+	if slices.ContainsFunc(a.Weak, func(w WeakAcks) bool { return w.Truncated }) {
+		note(Truncated, "A record that may have been acknowledged with acks=0 or acks=1 was truncated, and another record has its offset. See clusterctl journal quarantine.")
+	}
 	if len(a.Commits) == 0 {
 		note(Unknown, "No ledger entry covers this offset. It was not committed, or was committed just before a crash, or at a site that was not given.")
 		return
@@ -155,10 +158,10 @@ func exportAck(r *disk.Reader, q ExportRequest, e *Evidence) error {
 		}
 		e.Holders = []Holder{h}
 	}
-	return addCommits(r, q.Of, q.Query, log.Rejoined, e)
+	return addCommits(r, q.Of, q.Query, log, e)
 }
 
-func addCommits(r *disk.Reader, t Topic, q Query, rejoined partition.RejoinMark, e *Evidence) error {
+func addCommits(r *disk.Reader, t Topic, q Query, log partition.Snapshot, e *Evidence) error {
 	l, err := openLedger(r, ledgerStream(t, q.Partition))
 	if err != nil {
 		return err
@@ -166,6 +169,7 @@ func addCommits(r *disk.Reader, t Topic, q Query, rejoined partition.RejoinMark,
 	return l.mentions(q.Offset, func(at Range) {
 		for _, w := range at.Weak {
 			if w.From <= q.Offset && q.Offset < w.To {
+				w.Truncated = q.Offset < log.LEO && epochAt(log.Epochs, q.Offset) > at.Epoch
 				e.Weak = append(e.Weak, w)
 			}
 		}
@@ -177,7 +181,7 @@ func addCommits(r *disk.Reader, t Topic, q Query, rejoined partition.RejoinMark,
 				c.Folded = &at
 			}
 			e.Commits = append(e.Commits, c)
-		case at.From != rejoined.At || q.Offset >= rejoined.TailFrom: // below the divergent tail, the failback copied the record again
+		case at.From != log.Rejoined.At || q.Offset >= log.Rejoined.TailFrom: // below the divergent tail, the failback copied the record again
 			for i := range e.Commits {
 				e.Commits[i].Truncated = true
 			}

@@ -50,6 +50,8 @@ type WeakAcks struct {
 	To      core.Offset `json:"to"`
 	FirstMs int64       `json:"firstMs"`
 	LastMs  int64       `json:"lastMs"`
+	// Truncated is set only in the result of Ack: the leader's log now has a later epoch's record at the offset.
+	Truncated bool `json:"truncated,omitempty"`
 }
 
 // Terms are the conditions under which a leader committed.
@@ -127,7 +129,7 @@ func rangeOf(seq journal.Seq, payload []byte) (Range, error) {
 			r.Replicas = append(r.Replicas, replica.Replica)
 		}
 	case highwater.WeakAcksGranted:
-		r = Range{Terms: Terms{Epoch: e.LeaderEpoch}, Weak: []WeakAcks{{clip(e.Client), e.Acks, e.From, e.To, e.WallMs, e.WallMs}}, FirstMs: e.WallMs}
+		r = Range{Terms: Terms{Epoch: e.LeaderEpoch}, Weak: []WeakAcks{{Client: clip(e.Client), Acks: e.Acks, From: e.From, To: e.To, FirstMs: e.WallMs, LastMs: e.WallMs}}, FirstMs: e.WallMs}
 	case highwater.LedgerGap:
 		r = Range{Terms: Terms{Epoch: e.LeaderEpoch}, FirstMs: e.WallMs}
 	case highwater.LedgerCut:

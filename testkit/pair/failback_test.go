@@ -87,6 +87,7 @@ func TestFailbackQuarantinesDivergentTail(t *testing.T) {
 	east.runMirrors(t, 0, "--start --mirror back --topics orders --sync --wait", "partition 0 offsets 6 to 7")
 	east.sameLogAs(t, west, "orders", 1)
 	east.expectQuarantine(t, "6-7")
+	wantExit(t, 2, []string{"audit", "ack", "--http", east.HTTP, "--http", west.HTTP, "--topic", "orders", "--partition", "0", "--offset", "6"}, "TRUNCATED")
 	west.runMirrors(t, 1, "--start --mirror dr --topics orders", "loop")
 	east.runMirrors(t, 0, "--switchover --mirror back --wait")
 	if got := east.stable(t, "orders"); len(got) != 7 || slices.Contains(got, "lost 1") {
