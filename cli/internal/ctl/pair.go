@@ -120,6 +120,6 @@ func (c *mirrorsCommand) printWitnessNote(ctx context.Context, cl *admin.Client)
 		printWrapped(c.warnings, "", "Automatic failover: ready. The standby takes over by itself if the source is lost.")
 	default:
 		printWrapped(c.warnings, "", "Automatic failover: not ready: "+state.Reason+
-			". The witness refuses a failover that could lose acknowledged records, unless it was restored from a backup; --force skips it.")
+			". The witness refuses a failover that could lose acknowledged records, unless the witness itself was restored from a backup; --force skips it.")
 	}
 }

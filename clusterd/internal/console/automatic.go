@@ -27,7 +27,7 @@ var (
 	askToRelease    = step{"{site} cannot release the mirror by itself now. To let producers continue without protection, ask the witness.", mirrorsHere + "--release-sync {--mirror}"}
 	forceRelease    = step{"If the witness is lost too, and you are sure that {destination} has not taken over and will not:", askToRelease.command + " --force"}
 	decidesItself   = step{text: "Nothing to do: after {timeout}, {site} takes over by itself if {source} is lost. If only the link is down, {source} releases the mirror."}
-	askToFailOver   = step{"If {source} is lost and {site} does not take over by itself, fail over. The witness refuses if that could lose records, unless it was restored from a backup.", failOver.command}
+	askToFailOver   = step{"If {source} is lost and {site} does not take over by itself, fail over. The witness refuses if that could lose records, unless the witness itself was restored from a backup.", failOver.command}
 	forceFailOver   = step{"If it refuses or is lost, and you are sure that {source} is down, accept the possible loss:", failOver.command + " --force"}
 	sourceRejoins   = step{text: "Start {source} if it is down. It rejoins as the standby and becomes SYNC by itself. If it has lost its disks, run clusterctl mirrors --pair."}
 	siteRejoins     = step{text: "{site} rejoins as the standby by itself. If it cannot, the reason for \"automatic failover: not ready\" says why."}
