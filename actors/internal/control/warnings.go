@@ -16,7 +16,7 @@ func (c *Plane) warnOfMirror(name core.MirrorName, ev mirror.Event) {
 	warn := func(what string, topic core.TopicID, why, next string, more ...any) {
 		c.warn(what, append([]any{"mirror", string(name), "topic", c.topicName(topic), "why", why, "next", next}, more...)...)
 	}
-	const showsHow = "clusterctl status shows the commands" // they depend on whether the mirror has a witness
+	const keepCopy = "make this copy writable with --stop (--failover --force if the mirror has a witness)"
 	switch e := ev.(type) {
 	case mirror.TopicUnclaimed:
 		describe := fmt.Sprintf("clusterctl mirrors --describe --mirror %s", name)
@@ -37,7 +37,7 @@ func (c *Plane) warnOfMirror(name core.MirrorName, ev mirror.Event) {
 	case mirror.PartitionBroken:
 		if e.Diverged {
 			warn("partition is DIVERGED and no longer mirrored; its data is kept", e.Topic, e.Text,
-				"find out what the source lost; then keep this copy, or follow the source with --recover --accept-source; "+showsHow, "partition", int(e.Partition))
+				"find out what the source lost; then "+keepCopy+", or follow the source with --recover --accept-source", "partition", int(e.Partition))
 			return
 		}
 		warn("partition FAILED and is no longer mirrored; its data is kept", e.Topic, e.Text,
@@ -48,7 +48,7 @@ func (c *Plane) warnOfMirror(name core.MirrorName, ev mirror.Event) {
 			return
 		}
 		warn("topic is ORPHANED: its source no longer has it; mirroring has stopped and the local copy is kept", e.Topic, e.Text,
-			"keep this copy, or run --recover if the source topic is restored; "+showsHow)
+			keepCopy+", or run --recover if the source topic is restored")
 	case mirror.TopicFailed:
 		warn("topic FAILED and is no longer mirrored; its data is kept", e.Topic, e.Text,
 			"fix the cause and run --recover, or make this copy writable with --stop")
