@@ -115,9 +115,9 @@ func (l letter) epoch() core.LeaderEpoch {
 		return c.Epoch
 	case partition.Replicate:
 		return c.Epoch
-	default:
-		panic(fmt.Sprintf("model: %T and %T between brokers", l.hw, l.cmd))
+	default: // no other command travels between brokers
 	}
+	panic(fmt.Sprintf("model: %T and %T between brokers", l.hw, l.cmd))
 }
 
 type proposal struct {
