@@ -111,11 +111,16 @@ func (m *model) checkAlone(r *record) {
 	}
 }
 
+// deletedAllTopics is a documented limit: without a gate, a site cannot tell that it is isolated.
+func (m *model) deletedAllTopics(s *site) bool {
+	return len(m.topics) > 0 && !slices.ContainsFunc(m.topics, func(t *modelTopic) bool { return !t.copies[s.index].dropped })
+}
+
 // watchService verifies that the service listener is never open at both sites for longer than the timeout.
 func (m *model) watchService(since int64) {
 	w := m.world
 	a, b := w.sites[0], w.sites[1]
-	if !a.serviceOpen() || !b.serviceOpen() || max(a.stalledUntil, b.stalledUntil) > w.now {
+	if !a.serviceOpen() || !b.serviceOpen() || max(a.stalledUntil, b.stalledUntil) > w.now || m.deletedAllTopics(a) || m.deletedAllTopics(b) {
 		since = w.now
 	}
 	limit := w.ops.Witness.Timeout + sec
