@@ -183,8 +183,10 @@ func TestFullEtcdRefusesChangesAndKeepsAcks(t *testing.T) {
 	}
 	r.produce(id, 0)
 	r.etcd.SetFull(false)
-	if failed := <-stuck; failed != nil {
-		t.Errorf("the request in flight ended with %v", failed)
+	// A write of a node's own can meet the full etcd earlier. The first request is then refused like the second.
+	failed := <-stuck
+	if _, created := r.nodes[1].Newest().TopicNamed("first"); created != (failed == nil) || failed != nil && refused != nil && *failed != *refused {
+		t.Errorf("the request in flight ended with %v; topic created: %t", failed, created)
 	}
 }
 
