@@ -8,6 +8,7 @@ import (
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 	"lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
 )
 
 func TestASourceTopicThatIsGoneIsReported(t *testing.T) {
@@ -24,6 +25,7 @@ func TestASourceTopicThatIsGoneIsReported(t *testing.T) {
 // TestOneBrokerThatLagsOrphansNothing: a broker that does not know the topic (yet, or still) was believed, and the copy
 // was ORPHANED until somebody came. Half of the brokers say nothing for the whole either.
 func TestOneBrokerThatLagsOrphansNothing(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	r := newRig(t, 1, nil)
 	other, dead := startPeer(t, 1), startPeer(t, 1)

@@ -12,6 +12,7 @@ import (
 	"lockstep/protocol/batch"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/testkit/testenv"
 )
 
 // Fault row 17: the connection ends after n bytes of an answer, for every n of a short one.
@@ -186,6 +187,7 @@ func TestAnotherClusterBehindTheAddressIsRefused(t *testing.T) {
 // A source that answers every check with "ask again" or every fetch with a divergence must not keep a core
 // busy.
 func TestEndlessDivergenceIsPaced(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	r, _ := mirroring(t, 2, mirror.FetchAsync)
 	r.peer.change(func() {

@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/messages"
+	"lockstep/testkit/testenv"
 )
 
 // Addresses are reused: a rebuilt cluster, or a test one, answers where the source was. It would take an
@@ -49,6 +50,7 @@ func TestNoDataIsTakenFromAnotherClusterAtABrokersAddress(t *testing.T) { // F34
 
 // A host that takes connections and says nothing is the first of the bootstrap addresses.
 func TestABrokerThatSaysNothingDoesNotHideTheNext(t *testing.T) { // C8
+	testenv.Waits(t)
 	r := newRig(t, 1, nil)
 	silent := listenBefore(t, r.peer.addr())
 	defer silent.Close()

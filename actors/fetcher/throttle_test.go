@@ -6,10 +6,12 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/testkit/testenv"
 )
 
 // F51: a partition that may not read goes on reporting its floor and hears of its gate.
 func TestAThrottledMirrorReportsAndIsAnswered(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	r := newRig(t, 1, nil)
 	r.config["replication.throttled.rate"] = "800"
@@ -44,6 +46,7 @@ func TestAThrottledMirrorReportsAndIsAnswered(t *testing.T) {
 
 // A source that speaks only the KIP would answer with records whatever it is asked: it is not asked, and nothing starves.
 func TestAThrottledMirrorOfAPlainSourceWaits(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	r := newRig(t, 1, nil)
 	r.config["replication.throttled.rate"] = "800"

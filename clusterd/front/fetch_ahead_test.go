@@ -10,6 +10,7 @@ import (
 	"lockstep/journal/journaltest"
 	"lockstep/journal/volume"
 	"lockstep/protocol/messages"
+	"lockstep/testkit/testenv"
 )
 
 // countingVolume counts the disk reads that a fetch has to wait for.
@@ -24,6 +25,7 @@ func (v *countingVolume) ReadPacked(s journal.Stream, from core.Offset, max int,
 }
 
 func TestCatchUpFetchesAreReadAhead(t *testing.T) {
+	testenv.Waits(t)
 	v, err := volume.Open(volume.Options{Dir: t.TempDir(), Cluster: "dc1", Broker: 1, SegmentBytes: 4 << 20})
 	if err != nil {
 		t.Fatal(err)

@@ -179,6 +179,7 @@ func TestACrashInAPassLosesNothing(t *testing.T) {
 
 // The space of what was compacted comes back, and what is left is read from a volume that was opened again.
 func TestTheSpaceOfCompactedRecordsComesBack(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	r := &rig{t: t}
 	dir := t.TempDir()

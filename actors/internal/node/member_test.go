@@ -232,6 +232,7 @@ func TestCleaningWaitsForAnUnreachableReplica(t *testing.T) {
 }
 
 func TestCatchUpWaitsForTheFollowersDisk(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	const megabytes, limit = 100, 70
 	s := newMemberSite(t)

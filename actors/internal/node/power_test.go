@@ -147,6 +147,7 @@ func TestNothingAcknowledgedIsLostWhenAllVolumesLosePower(t *testing.T) {
 }
 
 func TestOneVolumeLosesPowerAcksGoOnAndNothingIsLost(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	const seed = 21
 	random := rand.New(rand.NewPCG(seed, 1))

@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/internal/node"
+	"lockstep/testkit/testenv"
 )
 
 // A follower that lacks much reads it no faster than the throttle of either side, and at once when that is taken away;
@@ -69,6 +70,7 @@ func TestFollowersCatchUpWithinTheThrottle(t *testing.T) {
 
 // Bytes are charged when the response arrives, so concurrent reads could each spend the whole budget.
 func TestThrottledPartitionsShareOneBudget(t *testing.T) {
+	testenv.Waits(t)
 	t.Parallel()
 	const partitions, size = 6, 10_000
 	for _, side := range []string{"leader", "follower"} {
