@@ -55,10 +55,16 @@ type check struct {
 	wroteTail  bool                 // see partition.AdoptSource.SourceWroteTail
 }
 
+// maxChecks keeps the requests of a check below maxRequestBytes, even if each partition has a topic of the longest name.
+const maxChecks = 2000
+
 // dueChecks moves every cursor that needs a check, and may have one now, to aligning.
 func (f *fetcher) dueChecks(now time.Time) []question {
 	var list []question
 	for id, c := range shell.Entries(f.env, f.pending) {
+		if len(list) == maxChecks {
+			break
+		}
 		if c.phase != unaligned || now.Before(c.until) {
 			continue
 		}

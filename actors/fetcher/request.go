@@ -24,6 +24,18 @@ const (
 	idFetchVersion = 13
 )
 
+// A clusterd source closes the connection if a request exceeds 1 MiB, so a fetcher with thousands of partitions spreads
+// them over several. A request ends with the partition that takes it past maxRequestBytes, counted by these upper bounds.
+const (
+	maxRequestBytes = 900 << 10
+
+	partitionBytes = 48
+	topicBytes     = 64 // and the name
+	floorBytes     = 112
+	replicaBytes   = 24 // for each member of the ISR
+	updateBytes    = 32 // and 8 for each subscription that it covers
+)
+
 // buildFetch makes the next fetch of everything that may be read now; nil flight when there is nothing.
 func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 	ready := f.ready(now)
@@ -44,7 +56,12 @@ func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 		wait = min(wait, shortWait)
 	}
 	inBand := !m.links().Connected(m.name)
-	for _, c := range ready {
+	size := 0
+	for i, c := range ready {
+		if size > maxRequestBytes {
+			wait, f.turn = min(wait, shortWait), f.turn+i-1 // the next fetch begins with c
+			break
+		}
 		sync := c.readsSync(now)
 		if c.newMode {
 			// Only a response clears a refusal from before the change, and the demotion timeout is running.
@@ -74,9 +91,9 @@ func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 		fl.asked[c.ID] = q
 		c.flying++
 		c.flight = fl
-		addPartition(req, c, int32(min(int64(m.config.PartitionBytes), room)), room == 0)
+		size += addPartition(req, c, int32(min(int64(m.config.PartitionBytes), room)), room == 0)
 		if sync {
-			addReplicas(req, m, c)
+			size += addReplicas(req, m, c)
 			fl.needsNATS = !inBand
 			// Evidence over NATS cannot renew the claim if the link goes to another node than the partition's leader.
 			wait = min(wait, f.refreshInterval(c, nil))
@@ -145,11 +162,12 @@ func (f *fetcher) tightest(list []*cursor) int64 {
 }
 
 // addPartition asks for one partition; noRecords asks for everything else that an answer has (F51).
-func addPartition(req *messages.FetchRequest, c *cursor, max int32, noRecords bool) {
+// It returns an upper bound of the bytes that it adds, as do addReplicas and addUpdate.
+func addPartition(req *messages.FetchRequest, c *cursor, max int32, noRecords bool) (size int) {
 	n := len(req.Topics)
 	if n == 0 || req.Topics[n-1].TopicId != c.ID.Topic {
 		req.Topics = append(req.Topics, messages.FetchRequestTopic{Topic: c.Topic, TopicId: c.ID.Topic})
-		n++
+		n, size = n+1, topicBytes+len(c.Topic)
 	}
 	p := messages.NewFetchRequestPartition()
 	p.Partition, p.CurrentLeaderEpoch = c.ID.Index, int32(c.adopted)
@@ -163,10 +181,11 @@ func addPartition(req *messages.FetchRequest, c *cursor, max int32, noRecords bo
 	}
 	t := &req.Topics[n-1]
 	t.Partitions = append(t.Partitions, p)
+	return size + partitionBytes
 }
 
 // addReplicas reports where our replicas stand, in the KIP's form and as a floor.
-func addReplicas(req *messages.FetchRequest, m *mirrorRun, c *cursor) {
+func addReplicas(req *messages.FetchRequest, m *mirrorRun, c *cursor) (size int) {
 	info := &req.MirrorReplicaInfo
 	info.MirrorName = string(m.name)
 	n := len(info.Topics)
@@ -180,6 +199,7 @@ func addReplicas(req *messages.FetchRequest, m *mirrorRun, c *cursor) {
 		facts.AddFloor(ensureFloors(m, info), c.ID, floor)
 	}
 	ensureFloors(m, info)
+	return floorBytes + replicaBytes*len(floor.ISR)
 }
 
 // listed is a floor as the KIP says it: a position for each member of the ISR, none above the floor. A source

@@ -113,7 +113,7 @@ func (f *fetcher) feedStream(now time.Time) {
 	}
 }
 
-// buildStreamFetch makes a request out of the changes since the previous one.
+// buildStreamFetch makes a request out of the changes that the source has not been sent. Those that do not fit stay urgent.
 func (f *fetcher) buildStreamFetch() *messages.FetchRequest {
 	s, m := f.stream, f.mirror
 	req := messages.NewPtrFetchRequest()
@@ -122,15 +122,20 @@ func (f *fetcher) buildStreamFetch() *messages.FetchRequest {
 	req.MaxWaitMs = int32(min(max(m.config.FetchWait, refreshTick), cmp.Or(s.maxWait, time.Second), time.Second).Milliseconds())
 	req.Stream = &messages.FetchRequestStream{SyncLimit: s.credit.lanes[syncLane].grant(), AsyncLimit: s.credit.lanes[asyncLane].grant()}
 	ensureFloors(m, &req.MirrorReplicaInfo)
-	for _, id := range s.forgotten {
+	// The forgotten partitions go first, because a later request would end their new subscriptions too.
+	size := 0
+	for ; len(s.forgotten) > 0 && size <= maxRequestBytes; s.forgotten, size = s.forgotten[1:], size+partitionBytes {
+		id := s.forgotten[0]
 		req.ForgottenTopicsData = append(req.ForgottenTopicsData, messages.FetchRequestForgottenTopic{TopicId: id.Topic, Partitions: []int32{id.Index}})
 	}
-	for _, sub := range s.updates {
-		if sub.active() {
-			f.addUpdate(req, sub)
+	for ; len(s.updates) > 0 && size <= maxRequestBytes; s.updates = s.updates[1:] {
+		if sub := s.updates[0]; sub.active() {
+			size += f.addUpdate(req, sub)
 		}
 	}
-	s.updates, s.forgotten, s.urgent, s.floorsDue = nil, nil, false, time.Time{}
+	if s.urgent, s.floorsDue = len(s.forgotten)+len(s.updates) > 0, (time.Time{}); !s.urgent {
+		s.updates, s.forgotten = nil, nil
+	}
 	return req
 }
 
@@ -185,7 +190,7 @@ func (f *fetcher) failStream(m streamResponse, err error, now time.Time) {
 
 // subscribedFlight describes the whole stream as one ordinary fetch.
 func (f *fetcher) subscribedFlight(sent int64) *flight {
-	fl := &flight{asked: map[core.PartitionID]asked{}, sent: sent}
+	fl := &flight{asked: make(map[core.PartitionID]asked, len(f.cursors)), sent: sent}
 	for id, c := range f.cursors {
 		if c.sub != nil {
 			fl.asked[id] = c.sub.question(sent)

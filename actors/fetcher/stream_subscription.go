@@ -101,14 +101,14 @@ func (s *stream) update(sub *subscription, urgent bool) {
 	s.urgent = s.urgent || urgent
 }
 
-func (f *fetcher) addUpdate(req *messages.FetchRequest, sub *subscription) {
+func (f *fetcher) addUpdate(req *messages.FetchRequest, sub *subscription) (size int) {
 	c, m := sub.cursor, f.mirror
 	switch {
 	case sub.asked.sent == 0:
 		sub.asked.sent = f.mono()
-		addPartition(req, c, m.config.PartitionBytes, false)
+		size = addPartition(req, c, m.config.PartitionBytes, false)
 		if sub.asked.sync {
-			addReplicas(req, m, c)
+			size += addReplicas(req, m, c)
 		}
 	case sub.asked.sync && (f.stream.inBand || !sub.settled || sub.refresh):
 		// Floors that acks may wait for go this way even while NATS seems to be up.
@@ -117,11 +117,13 @@ func (f *fetcher) addUpdate(req *messages.FetchRequest, sub *subscription) {
 				floor.Floor = c.received
 			}
 			facts.AddFloor(req.MirrorReplicaInfo.Floors, c.ID, floor)
+			size = floorBytes
 		}
 	}
 	req.Stream.Updates = append(req.Stream.Updates, messages.FetchRequestStreamUpdate{
 		Subscription: sub.number, Limit: sub.released + partitionCredit*int64(m.config.PartitionBytes), Refresh: sub.refresh, Idle: sub.coveredNumbers()})
 	sub.queued, sub.refresh, sub.granted = false, false, sub.released
+	return size + updateBytes + 8*len(sub.covers)
 }
 
 // receiveSubscribed handles one partition of a response. c is nil if this fetcher does not read that partition.

@@ -35,14 +35,19 @@ func newStreamRig(t *testing.T, partitions int32) *streamRig {
 		stream: &stream{maxInFlight: 64, schedule: newRefreshSchedule(r.now), credit: newCredit(m.config),
 			pipe: &pipeline{requests: make(chan streamRequest, 64), cancel: func() {}}}}
 	for i := range partitions {
-		c := newCursor(assignment{ID: core.PartitionID{Index: i}, Session: 1, Sync: true, Epoch: 9})
-		c.phase, c.adopted, c.next, c.tracked, c.trimmed = fetching, 0, 0, 0, 0
-		r.home.add(c.ID, 1).adopted = 0
-		r.f.cursors[c.ID], r.f.pending[c.ID] = c, c
+		r.addCursor(core.PartitionID{Index: i})
 	}
 	r.first = r.f.cursors[core.PartitionID{}]
 	r.requests()
 	return r
+}
+
+func (r *streamRig) addCursor(id core.PartitionID) *cursor {
+	c := newCursor(assignment{ID: id, Session: 1, Sync: true, Epoch: 9})
+	c.phase, c.adopted, c.next, c.tracked, c.trimmed = fetching, 0, 0, 0, 0
+	r.home.add(id, 1).adopted = 0
+	r.f.cursors[id], r.f.pending[id] = c, c
+	return c
 }
 
 // requests returns what the fetcher sends now.
