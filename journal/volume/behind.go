@@ -15,8 +15,8 @@ import (
 // memory maps, and a page of one may have to wait for the file system's journal. What the index has
 // not taken yet is kept here, so that a batch is readable before its done runs all the same.
 //
-// Only groups that merely add go this way. A truncation, trim, snapshot, drop or copy is applied on the
-// writer's goroutine with nothing behind, under the lock that look-ups share: they never see half of it.
+// Only groups that leave every batch in its place go this way. A truncation, trim, drop or copy is applied on the
+// writer's goroutine with nothing behind. Those and snapshots take the lock that look-ups share, which never see half of one.
 type behind struct {
 	index *badger.Index
 
@@ -54,13 +54,11 @@ func newBehind(index *badger.Index) *behind {
 
 // take is the log's Sink.
 func (b *behind) take(g log.Group) error {
-	if !merelyAdds(g) {
+	if !keepsBatches(g) {
 		if err := b.drain(); err != nil {
 			return err
 		}
-		b.looking.Lock()
-		defer b.looking.Unlock()
-		return b.index.Apply(g)
+		return b.applyAlone(g)
 	}
 	// The payloads stay with their owners: the index does not need them.
 	copies := make([]log.Record, len(g.Records))
@@ -93,11 +91,19 @@ func (b *behind) take(g log.Group) error {
 	return b.err
 }
 
-func merelyAdds(g log.Group) bool {
+func (b *behind) applyAlone(g log.Group) error {
+	b.looking.Lock()
+	defer b.looking.Unlock()
+	return b.index.Apply(g)
+}
+
+func keepsBatches(g log.Group) bool {
 	return !slices.ContainsFunc(g.Records, func(r *log.Record) bool {
 		switch r.Type {
 		case log.RecordEntry:
 			return r.Copy || (r.Entry.Op != core.IndexNone && r.Entry.Op != core.IndexAdd)
+		case log.RecordSnapshot:
+			return r.Copy
 		case log.RecordSegments:
 			return false
 		default:
@@ -127,7 +133,11 @@ func (b *behind) run() {
 		}
 		b.queue = slices.Delete(b.queue, 0, n)
 		b.mu.Unlock()
-		err := b.index.Apply(group)
+		apply := b.index.Apply
+		if slices.ContainsFunc(group.Records, func(r *log.Record) bool { return r.Type == log.RecordSnapshot }) {
+			apply = b.applyAlone
+		}
+		err := apply(group)
 		b.mu.Lock()
 		if err != nil {
 			b.err = err

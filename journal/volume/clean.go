@@ -11,6 +11,9 @@ import (
 // cleanBelow is the live share of a segment, in percent, at which copying the rest is worth it.
 const cleanBelow = 25
 
+// copiesPerStep is small because the log writer looks up and indexes each copy itself, and acks wait meanwhile.
+const copiesPerStep = 100
+
 // Clean gives back the space of segments that hold nothing any more, and of those that hold little,
 // whose live entries it copies to the head of the log first. Streams keep their order; the place of an
 // entry is the only thing that changes. One at a time; safe beside everything else.
@@ -81,7 +84,7 @@ func (v *Volume) copyLive(n uint64, oldest bool) error {
 			r.Stream = journal.Stream(append([]byte(nil), r.Stream...))
 			r.Entry.Payload = slices.Clone(r.Entry.Payload)
 			records = append(records, r)
-			if bytes += int(r.Pos.Length); bytes >= step || len(records) >= 1000 {
+			if bytes += int(r.Pos.Length); bytes >= step || len(records) >= copiesPerStep {
 				flush()
 				if err := settle(0); err != nil {
 					return err

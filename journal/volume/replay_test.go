@@ -81,3 +81,15 @@ func TestReplaysBesideSnapshotsAreWhole(t *testing.T) {
 		}
 	}
 }
+
+func TestAppendsDoNotWaitForTheIndexOfASnapshot(t *testing.T) {
+	v := (&dir{t.TempDir(), 1 << 20}).Open(t)
+	appendCount(t, v, 1, 10)
+	v.behind.looking.RLock() // a slow look-up, which keeps the snapshot out of the index
+	v.Snapshot(countStream, count(10), nil)
+	appendCount(t, v, 11, 20)
+	v.behind.looking.RUnlock()
+	if n := replayed(t, v, func(uint64) {}); n != 20 {
+		t.Fatalf("replayed up to %d, want 20", n)
+	}
+}
