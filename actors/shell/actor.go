@@ -31,6 +31,7 @@ const (
 type machineActor[S, C, E, F any] struct {
 	spec *Spec[S, C, E, F]
 	ref  *Ref[C]
+	self *actor.PID // the pid of ref, which may not be set yet
 
 	state   *S          // nil until replayed
 	durable journal.Seq // what this instance has been told; late effects are released by it
@@ -99,7 +100,6 @@ func (a *machineActor[S, C, E, F]) Receive(c actor.Context) {
 		a.tryFinish(c)
 	case *actor.Stopping:
 	case *actor.Stopped: // the name is free again
-		a.ref.system.forget(a.ref.pid)
 		for _, done := range a.ref.tickets.finishing {
 			done()
 		}
@@ -134,7 +134,7 @@ func storageFailed(id string, err error) Failed {
 
 // replay rebuilds the state, unless the writer still holds entries of the instance before.
 func (a *machineActor[S, C, E, F]) replay() {
-	t := a.ref.tickets
+	t := &a.ref.tickets
 	if _, err := t.read(); err != nil {
 		a.lost(err)
 		return
@@ -219,7 +219,7 @@ func (a *machineActor[S, C, E, F]) isControl() bool {
 // done runs on the writer's goroutine.
 func (a *machineActor[S, C, E, F]) done(seq journal.Seq, err error) {
 	if a.ref.tickets.settle(seq, err) {
-		a.ref.system.actors.Root.Send(a.ref.pid, durable{})
+		a.ref.system.actors.Root.Send(a.self, durable{})
 	}
 }
 
@@ -288,13 +288,13 @@ func (a *machineActor[S, C, E, F]) arm(at int64) {
 		a.armed = map[int64]bool{}
 	}
 	a.armed[at] = true
-	a.ref.system.Clock.Wake(at, func() { a.ref.system.actors.Root.Send(a.ref.pid, tick{at}) })
+	a.ref.system.Clock.Wake(at, func() { a.ref.system.actors.Root.Send(a.self, tick{at}) })
 }
 
 // lost fails everybody and tells the owner, once over all restarts.
 func (a *machineActor[S, C, E, F]) lost(err error) {
 	a.abandon(storageFailed(a.ref.id, err))
-	if t := a.ref.tickets; !t.reported {
+	if t := &a.ref.tickets; !t.reported {
 		t.reported = true
 		if errors.Is(err, wire.ErrNewerFormat) {
 			// The volume is intact. Reporting it as lost would invite the operator to replace it.
@@ -335,7 +335,7 @@ func (a *machineActor[S, C, E, F]) count(entry core.Entry) {
 
 // tryFinish completes a Close once everything accepted before it is on disk and answered.
 func (a *machineActor[S, C, E, F]) tryFinish(c actor.Context) {
-	t := a.ref.tickets
+	t := &a.ref.tickets
 	_, err := t.read()
 	if len(t.finishing) == 0 || err == nil && a.durable < t.issued {
 		return

@@ -18,9 +18,7 @@ type Inbox[M any] struct {
 
 // SpawnInbox starts it. handle runs on the inbox's goroutine and must not block.
 func SpawnInbox[M any](system *System, id string, handle func(M)) *Inbox[M] {
-	i := &Inbox[M]{system: system, pid: system.actors.NewLocalPID(id)}
-	system.spawn(id, func() actor.Actor { return &inboxActor[M]{handle: handle} })
-	return i
+	return &Inbox[M]{system: system, pid: system.spawn(id, func(*actor.PID) actor.Actor { return &inboxActor[M]{handle: handle} })}
 }
 
 // Post hands over one message; a closed inbox forgets it.

@@ -42,12 +42,12 @@ type Spec[S, C, E, F any] struct {
 
 // Spawn starts the actor; its first act is the replay of its stream.
 func Spawn[S, C, E, F any](system *System, spec Spec[S, C, E, F]) *Ref[C] {
-	r := &Ref[C]{id: spec.ID, system: system, tickets: &tickets{}, pid: system.actors.NewLocalPID(spec.ID)}
+	r := &Ref[C]{id: spec.ID, system: system}
 	if sim := system.Env.sim; sim != nil {
 		sim.Spawning(&spec, r)
 	}
-	system.spawn(spec.ID, func() actor.Actor {
-		return &machineActor[S, C, E, F]{spec: &spec, ref: r}
+	r.pid = system.spawn(spec.ID, func(self *actor.PID) actor.Actor {
+		return &machineActor[S, C, E, F]{spec: &spec, ref: r, self: self}
 	})
 	return r
 }

@@ -29,7 +29,7 @@ type System struct {
 	Logger *slog.Logger
 	// Exit ends the process after a panic too many. Default: log and os.Exit(3).
 	Exit func(reason string)
-	// Mailbox makes the mailbox of every actor; nil is protoactor's unbounded one. A simulated Env overrides it.
+	// Mailbox makes the mailbox of every actor; nil is protoactor's lock-free one, its smallest. A simulated Env overrides it.
 	Mailbox actor.MailboxProducer
 	// Dispatcher runs mailboxes; nil is a goroutine per activation.
 	Dispatcher actor.Dispatcher
@@ -38,13 +38,42 @@ type System struct {
 	request atomic.Uint64
 
 	mu     sync.Mutex
-	pairs  map[string][]*actor.PID // pid id -> all that restart together, itself included
+	props  *actor.Props      // shared by all actors
+	hosted map[string]hosted // by pid id
 	panics []int64
+}
+
+// hosted is what a system needs to start an actor, and to start it again.
+type hosted struct {
+	produce func(self *actor.PID) actor.Actor
+	pair    *[2]*actor.PID // this actor and the one that restarts with it; optional
+}
+
+// host stands in for an actor until its first message shows which one it is. All actors can therefore share one Props,
+// of which a large site would otherwise have hundreds of thousands.
+type host struct {
+	system *System
+	guest  actor.Actor
+}
+
+func (h *host) Receive(c actor.Context) {
+	s := h.system
+	if h.guest == nil {
+		s.mu.Lock()
+		h.guest = s.hosted[c.Self().Id].produce(c.Self())
+		s.mu.Unlock()
+	}
+	if _, stopped := c.Message().(*actor.Stopped); stopped { // before the guest reports that its name is free
+		s.mu.Lock()
+		delete(s.hosted, c.Self().Id)
+		s.mu.Unlock()
+	}
+	h.guest.Receive(c)
 }
 
 // NewSystem makes an empty system. Its fields may be changed until the first Spawn.
 func NewSystem(clock Clock, logger *slog.Logger) *System {
-	s := &System{Clock: clock, Logger: logger, Dispatcher: &dispatcher{}, pairs: map[string][]*actor.PID{}}
+	s := &System{Clock: clock, Logger: logger, Dispatcher: &dispatcher{}, hosted: map[string]hosted{}}
 	s.Exit = func(reason string) {
 		s.Logger.Error("fatal error; exiting", "reason", reason)
 		os.Exit(3)
@@ -58,20 +87,30 @@ func NewSystem(clock Clock, logger *slog.Logger) *System {
 // NextRequest is an id that no other request of this process has.
 func (s *System) NextRequest() core.RequestID { return core.RequestID(s.request.Add(1)) }
 
-func (s *System) spawn(id string, produce func() actor.Actor) {
-	options := []actor.PropsOption{actor.WithGuardian(s)}
-	if sim := s.Env.sim; sim != nil {
-		options = append(options, actor.WithMailbox(func() actor.Mailbox { return sim.Mailbox(id) }))
-	} else if s.Mailbox != nil {
-		options = append(options, actor.WithMailbox(s.Mailbox))
+func (s *System) spawn(id string, produce func(self *actor.PID) actor.Actor) *actor.PID {
+	s.mu.Lock()
+	if s.props == nil || s.Env.sim != nil { // a simulated mailbox knows its actor's id
+		s.props = s.newProps(id)
 	}
-	if s.Dispatcher != nil {
-		options = append(options, actor.WithDispatcher(s.Dispatcher))
-	}
-	_, err := s.actors.Root.SpawnNamed(actor.PropsFromProducer(produce, options...), id)
+	props := s.props
+	s.hosted[id] = hosted{produce: produce}
+	s.mu.Unlock()
+	pid, err := s.actors.Root.SpawnNamed(props, id)
 	if err != nil {
 		panic(fmt.Sprintf("shell: actor %s: %v", id, err))
 	}
+	return pid
+}
+
+func (s *System) newProps(id string) *actor.Props {
+	mailbox := s.Mailbox
+	if sim := s.Env.sim; sim != nil {
+		mailbox = func() actor.Mailbox { return sim.Mailbox(id) }
+	} else if mailbox == nil {
+		mailbox = actor.UnboundedLockfree()
+	}
+	return actor.PropsFromProducer(func() actor.Actor { return &host{system: s} },
+		actor.WithGuardian(s), actor.WithMailbox(mailbox), actor.WithDispatcher(s.Dispatcher))
 }
 
 // Pair makes two actors restart together: after a panic neither may go on with what the other forgot.
@@ -79,8 +118,10 @@ func Pair[A, B any](a *Ref[A], b *Ref[B]) {
 	s := a.system
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	both := []*actor.PID{a.pid, b.pid}
-	s.pairs[a.pid.Id], s.pairs[b.pid.Id] = both, both
+	both := &[2]*actor.PID{a.pid, b.pid}
+	for _, pid := range both {
+		s.hosted[pid.Id] = hosted{produce: s.hosted[pid.Id].produce, pair: both}
+	}
 }
 
 // HandleFailure is the supervision of every actor: restart it and its pair, or end the process.
@@ -95,7 +136,7 @@ func (s *System) HandleFailure(_ *actor.ActorSystem, supervisor actor.Supervisor
 	}
 	s.panics = append(recent, now)
 	count := len(s.panics)
-	pair := s.pairs[child.Id]
+	pair := s.hosted[child.Id].pair
 	s.mu.Unlock()
 	s.Logger.Error("actor panicked", "actor", child.Id, "reason", reason, "panics_in_a_minute", count)
 	if count >= panicsToExit {
@@ -103,13 +144,8 @@ func (s *System) HandleFailure(_ *actor.ActorSystem, supervisor actor.Supervisor
 		return
 	}
 	if pair == nil {
-		pair = []*actor.PID{child}
+		supervisor.RestartChildren(child)
+	} else {
+		supervisor.RestartChildren(pair[:]...)
 	}
-	supervisor.RestartChildren(pair...)
-}
-
-func (s *System) forget(pid *actor.PID) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.pairs, pid.Id)
 }

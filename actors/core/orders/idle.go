@@ -35,7 +35,7 @@ func isIdle(v *partition.View, p image.Partition) bool {
 	committed := v.HW >= v.LEO || !postponeOnlyCommitted
 	noTransaction := len(v.Txns.Open) == 0 || !postponeNoTransaction
 	// A log that has lost records lowers the offsets of its groups when it becomes writable (R12).
-	whole := !v.Recopying && partition.NewestEpoch(v.Epochs) >= p.LastUnclean || !postponeOnlyWholeLogs
+	whole := !partition.MayLackRecords(partition.NewestEpoch(v.Epochs), p.LastUnclean, v.Recopying) || !postponeOnlyWholeLogs
 	return v.IsLeader && v.Role == partition.Mirroring && v.Mirroring && v.Text == "" && committed && noTransaction && whole
 }
 

@@ -208,7 +208,7 @@ func (s *State) refusesCut(c AdoptSource, to core.Offset) string {
 // quarantined goes on when what will be cut is safe (F43).
 func (d *decision) quarantined(c Quarantined) {
 	s := &d.s
-	if !s.leading() || !s.adopting.on || s.adopting.adopt.Session != c.Session ||
+	if !s.leading() || s.adopting == nil || s.adopting.adopt.Session != c.Session ||
 		s.adopting.tail != c.From || s.leo != c.To {
 		return
 	}
@@ -217,7 +217,7 @@ func (d *decision) quarantined(c Quarantined) {
 
 // unsaved gives a cut up: the disk would not take the copy. Whoever asked asks again.
 func (d *decision) unsaved(c QuarantineFailed) {
-	if a := d.s.adopting; a.on && a.adopt.Session == c.Session && a.tail == c.From && d.s.leo == c.To {
+	if a := d.s.adopting; a != nil && a.adopt.Session == c.Session && a.tail == c.From && d.s.leo == c.To {
 		d.emit(AdoptionEnded{})
 		d.answerMirror(a.adopt.Ref, MirrorUnsaved, fmt.Sprintf("records %d to %d must be truncated but could not be quarantined: %s", c.From, c.To-1, c.Text))
 	}
@@ -226,7 +226,7 @@ func (d *decision) unsaved(c QuarantineFailed) {
 // endAdoption answers whoever asked for a cut that a change of seat or session forgets: unanswered, the
 // fetcher would wait for ever.
 func (d *decision) endAdoption() {
-	if a := d.s.adopting; a.on && answerForgottenCuts {
+	if a := d.s.adopting; a != nil && answerForgottenCuts {
 		d.emit(AdoptionEnded{})
 		d.answerMirror(a.adopt.Ref, MirrorStale, "")
 	}
@@ -240,11 +240,11 @@ func (s *State) voidsFloor(c AdoptSource, to core.Offset) bool {
 
 func (d *decision) cutAndAdopt() {
 	s := &d.s
-	c, to := s.adopting.adopt, s.adopting.to
+	c, to, tail := s.adopting.adopt, s.adopting.to, s.adopting.tail
 	below, rearm := to < s.highestFloor(), s.voidsFloor(c, to)
 	end, over := s.leo, c.SourceStart > s.leo && followSourceStart
 	d.truncate(LogTruncated{From: s.leo, To: to, SourceEpoch: c.SourceEpoch, BelowFloor: below, WallMs: d.now.Wall})
-	d.finishRejoin(c, s.adopting.tail, end)
+	d.finishRejoin(c, tail, end)
 	if over {
 		d.beginAt(c, end)
 		return
@@ -256,7 +256,7 @@ func (d *decision) cutAndAdopt() {
 // records we have just cut (R4, F05).
 func (d *decision) adoptNow(c AdoptSource, leo core.Offset, rearm bool, reset string) {
 	s := &d.s
-	cut := s.adopting.on
+	cut := s.adopting != nil
 	d.finishRejoin(c, leo, leo)
 	same := c.SourceEpoch == s.adopted && c.SourceIncarnation == s.adoptedOf
 	if s.current && same && c.Session == s.session && !cut {

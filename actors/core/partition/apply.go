@@ -34,7 +34,7 @@ func Apply(s *State, ev Event) {
 	case MirroringFenced:
 		s.fenced, s.mirroring, s.wasFenced = max(s.fenced, e.Session), false, true
 		s.lme, s.fencedLEO = e.LME, e.LEO
-		s.current, s.adopting = false, adoption{}
+		s.current, s.adopting = false, nil
 	case LogRejoined:
 		s.applyRejoined(e)
 	case LogStartedAt:
@@ -73,8 +73,8 @@ func Apply(s *State, ev Event) {
 	case HighWatermarkShown:
 		s.shown = max(s.shown, min(e.HW, s.leo))
 	case ProduceParked:
-		if s.waits != nil {
-			s.waits[e.Ref] = e.Wait
+		if !s.draft {
+			put(&s.waits, e.Ref, e.Wait)
 		}
 	case WaitsEnded:
 		for _, ref := range e.Refs {
@@ -94,17 +94,17 @@ func Apply(s *State, ev Event) {
 		a := e.Admission
 		s.admission = admission{known: true, code: a.Code, text: a.Text, gated: a.Gated, closed: a.Closed, r: a.R, h: a.H}
 	case FetchParked:
-		if s.parked != nil {
-			s.parked[e.Fetch.Ref] = e.Fetch
+		if !s.draft {
+			put(&s.parked, e.Fetch.Ref, e.Fetch)
 		}
 	case FetchesWoken:
 		for _, ref := range e.Refs {
 			delete(s.parked, ref)
 		}
 	case AdoptionBegan:
-		s.adopting, s.current = adoption{on: true, adopt: e.Adopt, to: e.To, tail: max(e.To, e.Tail)}, false
+		s.adopting, s.current = &adoption{adopt: e.Adopt, to: e.To, tail: max(e.To, e.Tail)}, false
 	case AdoptionEnded:
-		s.adopting = adoption{}
+		s.adopting = nil
 	case TermBegan:
 		s.beginTerm(e)
 	case SourceHeard:
@@ -182,7 +182,7 @@ func (s *State) take(c Lead) {
 
 func (s *State) updateLead(c Lead) {
 	if c.Session > s.session || c.Role != Mirroring {
-		s.current, s.adopting = false, adoption{}
+		s.current, s.adopting = false, nil
 	}
 	if s.leading() {
 		s.shown = s.readable()
@@ -205,7 +205,7 @@ func (s *State) follow(c Follow) {
 }
 
 func (s *State) beginTerm(e TermBegan) {
-	s.term, s.session, s.current, s.adopting = e.Term, e.Session, true, adoption{}
+	s.term, s.session, s.current, s.adopting = e.Term, e.Session, true, nil
 	s.trouble, s.heardStart, s.heardForgotten = "", 0, 0
 	if !realignFollowersEachTerm {
 		return

@@ -12,7 +12,7 @@ import (
 // any cut: what it was about to write would then stand for other records.
 func (d *decision) prepareCleaning(c PrepareCleaning) {
 	s := &d.s
-	if s.seat == seatNone || s.adopting.on || c.Rejoined != s.rejoined.Session && rejoinEndsCleaning {
+	if s.seat == seatNone || s.adopting != nil || c.Rejoined != s.rejoined.Session && rejoinEndsCleaning {
 		d.late(CleaningPrepared{Ref: c.Ref})
 		return
 	}

@@ -141,7 +141,7 @@ func restore(id string, data []byte) (*State, error) {
 				Marker: b.Marker, Coordinator: b.CoordinatorEpoch, At: b.Timestamp,
 			})
 		}
-		s.producers[p.ID] = of
+		put(&s.producers, p.ID, of)
 	}
 	if err := s.restoreNotes(snap.Notes); err != nil {
 		return nil, fmt.Errorf("partition %s: snapshot: transaction notes: %w", id, err)

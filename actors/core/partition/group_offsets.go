@@ -47,11 +47,16 @@ const (
 // missing records again under the same offsets.
 func (d *decision) checkGroupOffsets(c Lead) {
 	s := &d.s
-	unwrittenSinceLoss := s.lastEpoch()+1 < c.Unclean
 	recopying := c.Role == Stopping && s.leo < s.truncatedFrom
-	if c.Role != Mirroring && (unwrittenSinceLoss || recopying) && lowerOffsetsAfterLoss {
+	if c.Role != Mirroring && MayLackRecords(s.lastEpoch(), c.Unclean-1, recopying) && lowerOffsetsAfterLoss {
 		d.lowerOffsets()
 	}
+}
+
+// MayLackRecords reports whether groups may have committed offsets beyond the end of a log whose newest batch is of the
+// given epoch: nothing has been written since an unclean election, or a truncated mirror has not caught up again (R12).
+func MayLackRecords(newest, lastUnclean core.LeaderEpoch, recopying bool) bool {
+	return newest < lastUnclean || recopying
 }
 
 func (d *decision) lowerOffsets() {

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"math/rand"
 	"testing"
 	"time"
@@ -51,7 +52,7 @@ func script(rng *rand.Rand, n int) []laws.Step[Command] {
 			cmd = AdoptSource{Ref: ref, Session: s.session, SourceEpoch: core.LeaderEpoch(rng.Intn(9)), EndEpoch: core.LeaderEpoch(rng.Intn(9) - 1),
 				EndOffset: core.Offset(rng.Intn(int(s.leo) + 1)), LastUnclean: core.NoEpoch, Stated: rng.Intn(2) == 0, FollowUnclean: rng.Intn(2) == 0}
 		case 10:
-			cmd = Quarantined{Session: s.session, From: s.adopting.to, To: s.leo}
+			cmd = Quarantined{Session: s.session, From: cmp.Or(s.adopting, &adoption{}).to, To: s.leo}
 		case 11:
 			cmd = []Command{FenceMirror{Ref: ref, Session: s.session}, WritePidReset{Ref: ref, Keep: KeepProducers(rng.Intn(2))}}[rng.Intn(2)]
 		case 12:

@@ -119,7 +119,7 @@ func (s *State) startedAt(start core.Offset) {
 	s.note, s.hw, s.shown = min(s.note, start), min(s.hw, start), min(s.shown, start)
 	s.epochs, s.resets, s.txns = nil, nil, Transactions{}
 	s.cutCleaned(start)
-	if s.producers != nil {
+	if !s.draft {
 		clear(s.producers)
 		clear(s.notes)
 	}
@@ -134,7 +134,7 @@ func (s *State) startAdvanced(to core.Offset) {
 	}
 	s.dropEpochs(to)
 	s.txns = s.txns.from(to)
-	if s.producers != nil && !producersOutliveTheirLog {
+	if !producersOutliveTheirLog {
 		for id, p := range s.producers {
 			if p[len(p)-1].End < to {
 				delete(s.producers, id)

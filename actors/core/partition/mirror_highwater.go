@@ -23,7 +23,7 @@ func (s *State) mirrorHW() core.Offset {
 // previous leader, whose last checkpoint had not reached this replica when the process stopped.
 func (d *decision) recoverMirrorHW(c JoinLeader) {
 	s := &d.s
-	if s.role == Mirroring && !s.current && !s.adopting.on && c.MirrorHW > s.hw {
+	if s.role == Mirroring && !s.current && s.adopting == nil && c.MirrorHW > s.hw {
 		d.advanced(Advanced{Epoch: s.epoch, HW: c.MirrorHW, Shown: true})
 	}
 }

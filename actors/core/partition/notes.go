@@ -176,7 +176,7 @@ func (s *State) addNote(note TxnNote) {
 	for len(notes) > 1 && notes[1].At < s.note {
 		notes = notes[1:]
 	}
-	s.notes[note.ProducerId] = notes
+	put(&s.notes, note.ProducerId, notes)
 }
 
 func (s *State) cutNotes(to core.Offset) {
@@ -229,7 +229,7 @@ func (s *State) restoreNotes(list []SnapshotNote) error {
 		if err := note.ReadFrom(stored.Note, 0); err != nil {
 			return err
 		}
-		s.notes[note.ProducerId] = append(s.notes[note.ProducerId], note)
+		put(&s.notes, note.ProducerId, append(s.notes[note.ProducerId], note))
 	}
 	return nil
 }

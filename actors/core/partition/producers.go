@@ -106,7 +106,7 @@ func addSequence(sequence, delta int32) int32 {
 // noteProducer takes a batch of the log into producer state, on leader, follower and replay alike. The
 // map is absent in the copy Decide works on.
 func (s *State) noteProducer(b batch.Batch) {
-	if s.producers == nil {
+	if s.draft {
 		return
 	}
 	if b.ProducerID < 0 {
@@ -124,7 +124,7 @@ func (s *State) noteProducer(b batch.Batch) {
 		}
 		one.First, one.Last, one.Transactional, one.Marker, one.Coordinator = -1, -1, true, true, m.CoordinatorEpoch
 	}
-	s.producers[b.ProducerID] = s.forget(append(s.producers[b.ProducerID], one))
+	put(&s.producers, b.ProducerID, s.forget(append(s.producers[b.ProducerID], one)))
 }
 
 // forget drops what no truncation can bring back and no retry can name.

@@ -107,8 +107,8 @@ type soft struct {
 
 	// As leader.
 	term      core.MirrorTerm
-	current   bool // this leader adopted the source epoch itself, in this session (R3)
-	adopting  adoption
+	current   bool        // this leader adopted the source epoch itself, in this session (R3)
+	adopting  *adoption   // nil unless a cut waits for its quarantine; never mutated
 	floorMark core.Offset // R as far as known here: own LEO at the start, then what the HW actor says
 	heardHW   core.Offset // source HW of answers without batches
 	// heardStart is where the source's log begins, as stated in this term: ours follows as far as our HW.
@@ -143,7 +143,6 @@ type admission struct {
 }
 
 type adoption struct {
-	on    bool
 	adopt AdoptSource
 	to    core.Offset
 	tail  core.Offset // first offset to quarantine; records from to up to it are copied again
@@ -181,8 +180,7 @@ func New(id string) *State {
 	return &State{
 		ID: id, self: core.ReplicaID(self),
 		hard: hard{
-			led: core.NoEpoch, adopted: core.NoEpoch, lme: core.NoEpoch, sourceHW: core.Unknown,
-			producers: map[int64]producer{}, notes: map[int64][]TxnNote{}, horizon: -1,
+			led: core.NoEpoch, adopted: core.NoEpoch, lme: core.NoEpoch, sourceHW: core.Unknown, horizon: -1,
 		},
 		soft: emptySeat(),
 	}
@@ -192,8 +190,15 @@ func emptySeat() soft {
 	return soft{
 		leader: core.NoReplica, epoch: core.NoEpoch, floorMark: core.Unknown, heardHW: core.Unknown,
 		admission: admission{r: core.Unknown, h: core.Unknown},
-		waits:     map[core.RequestID]Wait{}, parked: map[core.RequestID]ParkFetch{},
 	}
+}
+
+// put makes the map on first use, because most replicas of a large site never need theirs.
+func put[K comparable, V any](m *map[K]V, key K, value V) {
+	if *m == nil {
+		*m = map[K]V{}
+	}
+	(*m)[key] = value
 }
 
 // asDraft makes a copy of a state what Decide draws its conclusions on: Apply skips the maps, which Decide

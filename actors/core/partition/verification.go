@@ -56,13 +56,9 @@ type verifications struct {
 }
 
 func (s *State) addGuard(e VerificationBegan) {
-	if s.draft {
-		return
+	if !s.draft {
+		put(&s.guards, e.Guard, e.Producer)
 	}
-	if s.guards == nil {
-		s.guards = map[Guard]int64{}
-	}
-	s.guards[e.Guard] = e.Producer
 }
 
 func (s *State) markerReceived(e MarkerReceived) {

@@ -74,14 +74,22 @@ type AckTiming struct {
 	leading bool
 	epoch   core.LeaderEpoch
 	self    core.ReplicaID
-	image   highwater.AppliedImage
-	ahead   highwater.AppliedImage // of an epoch that has not begun here
+	image   timedImage
+	ahead   timedImage // of an epoch that has not begun here
 	leos    map[core.ReplicaID]core.Offset
 
 	waiting []timedAck // by offset
 	stages  [3]reached // StageLeader, StageISR, StageMirrors
 	gates   []timedGate
 	written []timedEnd // at a destination: our own disk is there, the floor is not
+}
+
+// timedImage is the part of a highwater.AppliedImage that timing needs. The whole would double an AckTiming.
+type timedImage struct {
+	epoch                       core.LeaderEpoch
+	known, mirroring, reporting bool
+	isr                         []core.ReplicaID
+	gates                       []highwater.Gate
 }
 
 type timedAck struct {
@@ -132,7 +140,9 @@ func (t *AckTiming) Observe(ev highwater.Event) {
 		*t = AckTiming{totals: t.totals, topic: t.topic, mode: t.mode, leading: true, epoch: e.Started.Epoch, self: e.Started.Self, leos: map[core.ReplicaID]core.Offset{}}
 		t.arrived(ahead)
 	case highwater.ImageArrived:
-		t.arrived(e.Image)
+		img := &e.Image
+		t.arrived(timedImage{epoch: img.Epoch, known: img.Version != 0, mirroring: img.Mode == highwater.Mirroring,
+			reporting: img.MirrorOf.Reporting, isr: img.ISR, gates: img.Gates})
 	case highwater.AckParked:
 		t.park(e.Waiter)
 	case highwater.ReplicaProgressed:
@@ -160,14 +170,14 @@ func (t *AckTiming) stage(s AckStage) *histogram.Histogram {
 }
 
 // arrived takes the newest image of our epoch, as the machine does.
-func (t *AckTiming) arrived(img highwater.AppliedImage) {
-	if !t.leading || img.Epoch != t.epoch || img.Version == 0 {
+func (t *AckTiming) arrived(img timedImage) {
+	if !t.leading || img.epoch != t.epoch || !img.known {
 		t.ahead = img
 		return
 	}
 	t.image = img
-	gates := make([]timedGate, 0, len(img.Gates))
-	for _, g := range img.Gates {
+	gates := make([]timedGate, 0, len(img.gates))
+	for _, g := range img.gates {
 		i := slices.IndexFunc(t.gates, func(old timedGate) bool { return old.key == g.Key })
 		if i >= 0 {
 			gates = append(gates, t.gates[i])
@@ -195,8 +205,8 @@ func (t *AckTiming) count(r *reached, offset core.Offset, h *histogram.Histogram
 }
 
 func (t *AckTiming) progressed(e highwater.ReplicaProgressed) {
-	if t.image.Mode == highwater.Mirroring {
-		if e.Replica == t.self && t.image.MirrorOf.Reporting {
+	if t.image.mirroring {
+		if e.Replica == t.self && t.image.reporting {
 			t.written = append(t.written, timedEnd{e.LEO, e.At})
 			t.written = t.written[max(0, len(t.written)-writtenMost):]
 		}
@@ -213,7 +223,7 @@ func (t *AckTiming) progressed(e highwater.ReplicaProgressed) {
 		t.count(&t.stages[StageLeader], e.LEO, t.stage(StageLeader), e.At)
 	}
 	lowest := t.leos[t.self]
-	for _, id := range t.image.ISR {
+	for _, id := range t.image.isr {
 		lowest = min(lowest, t.leos[id])
 	}
 	t.count(&t.stages[StageISR], lowest, t.stage(StageISR), e.At)

@@ -74,7 +74,7 @@ func TestAckTimingFollowsWhatTheMachineSays(t *testing.T) {
 	w.Observe(highwater.ImageArrived{Image: highwater.AppliedImage{Epoch: 4, Version: 2, ISR: []core.ReplicaID{1}}})
 	park(w, 1, 7)
 	w.Observe(highwater.LeaderBegan{Started: highwater.LeaderStarted{Epoch: 4, Self: 1}})
-	if len(w.gates) != 0 || len(w.waiting) != 0 || w.image.Epoch != 4 {
+	if len(w.gates) != 0 || len(w.waiting) != 0 || w.image.epoch != 4 {
 		t.Errorf("in the next epoch: %+v", w)
 	}
 	park(w, 2, 8)
