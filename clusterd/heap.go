@@ -13,30 +13,64 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
+// headroom is how far the heap may grow beyond its live data before it is collected: the larger of two amounts.
+type headroom struct{ bytes, percent uint64 }
+
+// A large heap is mostly idle partitions, which make no garbage and so need no headroom of their own size. But its
+// collection takes seconds, so a process that is busy, as in a failover, gets more.
+var idleHeadroom, busyHeadroom = headroom{512 << 20, 40}, headroom{2 << 30, 40}
+
 const (
-	heapHeadroom = 1 << 30
-	minGCPercent = 40
+	// A process is busy if it has lately allocated fast enough to fill its idle headroom within busyTime.
+	busyTime   = 10 * time.Second
+	heapSample = 250 * time.Millisecond
 )
 
-// gcPercent lets a small heap double, as Go does by default. A large one is mostly idle partitions, which make no
-// garbage and so need no headroom of their own size.
-func gcPercent(liveBytes uint64) int {
-	return int(max(100*heapHeadroom/max(liveBytes, heapHeadroom), minGCPercent))
+// gcPercent lets a small heap double, as Go does by default.
+func (h headroom) gcPercent(liveBytes uint64) uint64 {
+	return max(100*h.bytes/max(liveBytes, h.bytes), h.percent)
 }
 
-// limitHeapGrowth applies gcPercent until ctx ends, unless the operator has set GOGC.
+// heapPacer chooses the headroom from samples of the heap.
+type heapPacer struct {
+	sampled, busyAt time.Time
+	allocated       uint64
+	rate            float64 // bytes a second, averaged over about a second
+}
+
+func (p *heapPacer) choose(now time.Time, liveBytes, allocated uint64) headroom {
+	elapsed := now.Sub(p.sampled).Seconds()
+	p.rate += (float64(allocated-p.allocated)/elapsed - p.rate) * min(elapsed, 1)
+	p.sampled, p.allocated = now, allocated
+	if p.rate*busyTime.Seconds() > float64(liveBytes*idleHeadroom.gcPercent(liveBytes)/100) {
+		p.busyAt = now
+	}
+	if now.Sub(p.busyAt) < busyTime {
+		return busyHeadroom
+	}
+	return idleHeadroom
+}
+
+// limitHeapGrowth applies the pacer's choice until ctx ends, unless the operator has set GOGC.
 func limitHeapGrowth(ctx context.Context) {
-	live, current := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}, gcPercent(0)
+	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	pacer, room, percent := heapPacer{sampled: time.Now()}, idleHeadroom, uint64(100)
 	for os.Getenv("GOGC") == "" {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(2 * time.Second):
+		case <-time.After(heapSample):
 		}
-		metrics.Read(live)
-		if next := gcPercent(live[0].Value.Uint64()); next != current {
-			current = next
-			debug.SetGCPercent(next)
+		metrics.Read(heap)
+		live, before := heap[0].Value.Uint64(), room
+		room = pacer.choose(time.Now(), live, heap[1].Value.Uint64())
+		switch next := room.gcPercent(live); {
+		case next < before.gcPercent(live):
+			// A collection that starts beyond its goal stalls every goroutine that allocates, so this one runs under the old goal.
+			debug.FreeOSMemory()
+		case next != percent:
+			percent = next
+			debug.SetGCPercent(int(next))
 		}
 	}
 }
