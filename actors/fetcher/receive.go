@@ -25,9 +25,10 @@ func (f *fetcher) receiveFetch(m fetched, now time.Time) {
 		}
 		f.mirror.count.requestFailures.Add(1)
 		f.unreachable(now, m.err)
+		text := m.err.Error()
 		for id := range m.flight.asked {
 			if c, ok := f.cursors[id]; ok {
-				c.fail(now, perr.NetworkException, m.err.Error())
+				c.fail(now, perr.NetworkException, text)
 				f.mirror.reports.failing(c, m.flight.sent)
 				if c.byName && c.phase == fetching {
 					c.restart() // the topic may be recreated before the source is reachable again

@@ -45,7 +45,7 @@ func (f *fetcher) refreshDue(now time.Time) {
 	for len(due) > 0 {
 		topic := due[0].id.Topic
 		local, failedAt := f.localTopic(topic), max(f.mirror.reports.lastFailed(topic), f.mirror.all.reportsLostAt.Load())
-		var idle []*subscription
+		idle := due[:0] // overwrites only what has been read
 		for ; len(due) > 0 && due[0].id.Topic == topic; due = due[1:] {
 			if sub := due[0]; sub.idle.ok && sub.idle.local == local && sub.idle.asked > failedAt {
 				idle = append(idle, sub)

@@ -65,7 +65,11 @@ func (r *refreshSchedule) set(sub *subscription, tick int64) {
 func (r *refreshSchedule) due(now time.Time) (subs []*subscription) {
 	for r.done < r.tick(now) {
 		r.done++
-		for _, sub := range r.ticks[r.done] {
+		list := r.ticks[r.done]
+		if subs == nil {
+			subs = list[:0] // filtered in place, as a large stream has thousands in every tick
+		}
+		for _, sub := range list {
 			if sub.due == r.done && sub.active() {
 				sub.due, subs = 0, append(subs, sub)
 			}

@@ -111,3 +111,13 @@ const MetadataVersion = "metadata.version"
 
 // TopicNames lists the names of all topics, sorted.
 func (i *Image) TopicNames() []string { return slices.Sorted(maps.Keys(i.Names)) }
+
+// TakingOver reports whether a mirrored topic is about to become writable. Background work yields to that.
+func (i *Image) TakingOver() bool {
+	for _, topic := range i.Mirrors {
+		if topic.Opening {
+			return true
+		}
+	}
+	return false
+}

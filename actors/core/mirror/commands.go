@@ -335,7 +335,11 @@ type Republish struct{ Defaults Defaults }
 type Resume struct{ Defaults Defaults }
 
 // Describe is answered with Described.
-type Describe struct{ Ref core.RequestID }
+type Describe struct {
+	Ref core.RequestID
+	// OmitPartitions leaves out the list of each topic's partitions, which is most of the work for a large mirror.
+	OmitPartitions bool
+}
 
 // Tick is the clock.
 type Tick struct{}

@@ -70,6 +70,9 @@ func (s *State) decideCommand(now core.Now, cmd Command) outcome {
 	case Resume:
 		return s.decideResume(now, c)
 	case Describe:
+		if c.OmitPartitions {
+			return outcome{Late: []Effect{Described{Ref: c.Ref, Mirror: s.describeWith(now, s.summarizeTopic)}}}
+		}
 		return outcome{Late: []Effect{Described{Ref: c.Ref, Mirror: describe(s, now)}}}
 	case DescribeBriefly:
 		return outcome{Late: []Effect{Described{Ref: c.Ref, Mirror: s.describeWith(now, s.describeBriefly)}}}
@@ -230,9 +233,9 @@ func (s *State) decideTick(now core.Now) (out outcome) {
 	if now.Mono >= s.nextTick {
 		s.startClock(now, &out)
 	}
-	topics := s.sorted()
+	topics, w := s.sorted(), s.turn(now, &topic{})
 	for _, t := range topics {
-		w := s.turn(now, t)
+		w.restart(t)
 		w.tick()
 		w.into(&out)
 	}

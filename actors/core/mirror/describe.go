@@ -31,6 +31,14 @@ func (s *State) describeWith(now core.Now, describeTopic func(*topic, core.Now) 
 }
 
 func (s *State) describeTopic(t *topic, now core.Now) TopicDescription {
+	return s.describeTopicWith(t, now, true)
+}
+
+func (s *State) summarizeTopic(t *topic, now core.Now) TopicDescription {
+	return s.describeTopicWith(t, now, false)
+}
+
+func (s *State) describeTopicWith(t *topic, now core.Now, partitions bool) TopicDescription {
 	d := TopicDescription{
 		Topic: t.Topic, Name: t.Name, Phase: t.phase(), Desired: t.wants(), Recovery: t.Recovery, Reporting: t.Standing,
 		Epoch: t.Epoch, Generation: t.Generation, Release: t.Release, Incarnation: t.Incarnation, Session: t.Session,
@@ -55,13 +63,17 @@ func (s *State) describeTopic(t *topic, now core.Now) TopicDescription {
 	}
 	s.describeRemedies(t, &d)
 	lease := s.leaseOf(t)
-	d.Partitions = slices.Grow(d.Partitions, len(t.Partitions))
-	for i := range t.Partitions {
+	if partitions {
+		d.Partitions = slices.Grow(d.Partitions, len(t.Partitions))
+	}
+	for i := 0; i < len(t.Partitions) && (partitions || d.ErrorMessage == ""); i++ {
 		p := s.describePartition(t, i, now, lease)
 		if d.ErrorMessage == "" && p.ErrorMessage != "" {
 			d.ErrorMessage = fmt.Sprintf("partition %d: %s", i, p.ErrorMessage)
 		}
-		d.Partitions = append(d.Partitions, p)
+		if partitions {
+			d.Partitions = append(d.Partitions, p)
+		}
 	}
 	t.describePause(&d)
 	s.describeSuccessor(t, &d)

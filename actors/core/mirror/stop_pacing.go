@@ -34,14 +34,8 @@ func (e stopPaced) topic() core.TopicID { return e.id }
 
 // paceStops admits queued topics while the window has room, and queues the topics whose steps do not fit.
 func (s *State) paceStops(now core.Now, cmd Command, out outcome) outcome {
-	switch cmd.(type) {
-	case RequestEpoch: // its step belongs to a fetcher
+	if !s.changesWindow(cmd, out) {
 		return out
-	case Tick, StepAnswered: // these can make room
-	default:
-		if !slices.ContainsFunc(out.Late, func(e Effect) bool { _, ok := e.(RunStep); return ok }) {
-			return out
-		}
 	}
 	inFlight, queue := s.stopsInFlight(now, out.Events)
 	admit := func(t *topic) {
@@ -71,6 +65,20 @@ func (s *State) paceStops(now core.Now, cmd Command, out outcome) outcome {
 	})
 	out.Late = append(out.Late, groupSteps(admitted)...)
 	return out
+}
+
+// changesWindow reports whether a decision may make room in the window or needs some. Most do neither, and
+// stopsInFlight visits every topic.
+func (s *State) changesWindow(cmd Command, out outcome) bool {
+	switch cmd.(type) {
+	case RequestEpoch: // its step belongs to a fetcher
+		return false
+	case Tick:
+		return true
+	default:
+	}
+	return slices.ContainsFunc(out.Events, func(ev Event) bool { _, leaves := ev.(StopOpenedHW); return leaves }) ||
+		slices.ContainsFunc(out.Late, func(e Effect) bool { step, ok := e.(RunStep); return ok && !s.topics[step.Topic].stop.admitted })
 }
 
 // stopsInFlight counts the partitions in the window and lists the queue, oldest first. It leaves out the topics that

@@ -3,10 +3,12 @@ package mirror
 import (
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 )
 
 func TestALargeFailoverRunsInWindows(t *testing.T) {
@@ -44,6 +46,13 @@ func TestALargeFailoverRunsInWindows(t *testing.T) {
 			t.Errorf("topic %d is described with %d partitions", i, len(got.Partitions))
 		}
 	}
+	want := m.Decide(d.s, d.now, Describe{}).Late[0].(Described)
+	for i := range want.Mirror.Topics {
+		want.Mirror.Topics[i].Partitions = nil
+	}
+	if got := m.Decide(d.s, d.now, Describe{OmitPartitions: true}).Late[0]; !reflect.DeepEqual(got, want) {
+		t.Errorf("without partitions the mirror is described as %+v, want %+v", got, want)
+	}
 	var next []byte
 	for r := rand.New(rand.NewPCG(1, 1)); d.s.topics[core.TopicID{3}].step() != StepReset; {
 		answer, _ := answerStep(r, newest[3])
@@ -58,4 +67,24 @@ func TestALargeFailoverRunsInWindows(t *testing.T) {
 	expect("when the window is stuck", run(Tick{}), 4, 5, 6, 7)
 	d.pass(stopPatienceNs)
 	expect("at last", run(Tick{}), 4, 5, 6, 7, 2)
+}
+
+func TestPublicationsMergeOnlyPastOtherTopics(t *testing.T) {
+	publish := func(topics ...byte) (p Publish) {
+		for _, topic := range topics {
+			p.Facts = append(p.Facts, image.MirrorTopicChanged{ID: core.TopicID{topic}})
+		}
+		return p
+	}
+	fetch := func(topic byte) FetchTopic { return FetchTopic{Topic: core.TopicID{topic}} }
+	for name, c := range map[string]struct{ effects, want []Effect }{
+		"other topics":    {[]Effect{publish(1), fetch(1), publish(2), fetch(2), publish(3)}, []Effect{publish(1, 2, 3), fetch(1), fetch(2)}},
+		"a repeat":        {[]Effect{publish(1), publish(2), publish(1), publish(3)}, []Effect{publish(1, 2), publish(1, 3)}},
+		"its own effect":  {[]Effect{publish(1), fetch(2), publish(2)}, []Effect{publish(1), fetch(2), publish(2)}},
+		"a reply between": {[]Effect{publish(1), Answered{}, publish(2)}, []Effect{publish(1), Answered{}, publish(2)}},
+	} {
+		if got := MergePublications(c.effects); !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
 }

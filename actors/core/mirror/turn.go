@@ -34,6 +34,12 @@ func (s *State) turn(now core.Now, t *topic) *turn {
 	return &turn{s: s, now: now, t: &draft}
 }
 
+// restart reuses the turn for another topic. A turn for each would be most of the garbage of an idle mirror.
+func (w *turn) restart(t *topic) {
+	*w.t = *t
+	*w = turn{s: w.s, now: w.now, t: w.t}
+}
+
 // happen applies events to the copy and adds them to the outcome.
 func (w *turn) happen(events ...Event) {
 	for _, ev := range events {

@@ -96,6 +96,7 @@ func (c *Plane) spawnMirror(name core.MirrorName) *shell.Ref[mirror.Command] {
 		ID: "mirror/" + string(name), Machine: namedAs(mirror.BatchingMachine(), string(name)), Level: slog.LevelDebug, Tick: mirror.Tick{},
 		Timer:   func(f mirror.Effect) (int64, bool) { t, ok := f.(mirror.ArmTimer); return t.At, ok },
 		Perform: func(f mirror.Effect) { c.performMirror(c.mirror(name), f) },
+		Compact: mirror.MergePublications,
 		Observe: func(ev mirror.Event) {
 			c.logMirror(name, ev)
 			c.warnOfMirror(name, ev)

@@ -18,10 +18,12 @@ func (n *Node) assign(id core.PartitionID) {
 func (n *Node) ensure(id core.PartitionID) *Replica {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.mayCreate(id) && orders.MayCreate(n.control.Newest(), id, n.id) {
-		n.replicas[id] = newReplica(n, id, nil)
+	r := n.replicas[id]
+	if r == nil && n.mayCreate(id) && orders.MayCreate(n.control.Newest(), id, n.id) {
+		r = newReplica(n, id, nil)
+		n.replicas[id] = r
 	}
-	return n.replicas[id]
+	return r
 }
 
 // mayCreate needs n.mu.

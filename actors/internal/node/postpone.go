@@ -12,7 +12,8 @@ import (
 )
 
 // postponement lets an idle partition sit out the stop of its mirror (C9). Its leader answers the steps from its last
-// view, and its actors hear nothing until wake. Every command for them, and every effect from them, must call wake.
+// view, and its actors hear nothing until wake. That must be called for every command whose outcome depends on the
+// role, and for every effect of the actors.
 type postponement struct {
 	// idle is the leader's last view as a mirror, or nil if its actors have their role. It changes under roleMu.
 	idle    atomic.Pointer[partition.View]

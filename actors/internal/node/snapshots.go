@@ -15,8 +15,8 @@ const (
 	yieldingStep = time.Second
 )
 
-// snapshotPacer spreads a broker's snapshots over time. The log writer indexes snapshots itself, so thousands at once
-// would hold up every ack on the volume. A late snapshot only delays the recycling of old segments.
+// snapshotPacer spreads a broker's snapshots over time. Thousands at once would fill the queue of the index, and so
+// hold up every ack on the volume. A late snapshot only delays the recycling of old segments.
 type snapshotPacer struct {
 	mu      sync.Mutex
 	pending []*Replica
@@ -40,10 +40,8 @@ func (n *Node) Snapshot() {
 }
 
 func (n *Node) snapshotPause() time.Duration {
-	for _, topic := range n.Image().Mirrors {
-		if topic.Opening {
-			return yieldingStep
-		}
+	if n.Image().TakingOver() {
+		return yieldingStep
 	}
 	return snapshotStep
 }

@@ -24,11 +24,11 @@ const mirrorFailed = perr.CoordinatorNotAvailable
 
 // withMirrors is describeMirrors for all mirrors of this cluster.
 func (h *Handlers) withMirrors(use func([]mirror.Description, []mirrorFailure)) {
-	h.describeMirrors(h.Cluster.Mirrors(), use)
+	h.describeMirrors(h.Cluster.Mirrors(), mirror.Describe{}, use)
 }
 
 // describeMirrors calls use with those of the named mirrors that exist, by name. Without names that happens before it returns.
-func (h *Handlers) describeMirrors(names []core.MirrorName, use func([]mirror.Description, []mirrorFailure)) {
+func (h *Handlers) describeMirrors(names []core.MirrorName, query mirror.Describe, use func([]mirror.Description, []mirrorFailure)) {
 	list, errs := make([]mirror.Description, len(names)), make([]*shell.Failed, len(names))
 	done := handler.Countdown(len(names), func() {
 		var there []mirror.Description
@@ -45,7 +45,7 @@ func (h *Handlers) describeMirrors(names []core.MirrorName, use func([]mirror.De
 		use(there, failures)
 	})
 	for i, name := range names {
-		shell.Ask(h.Cluster.ToMirror(name), mirror.Describe{}, func(d mirror.Described, failed *shell.Failed) {
+		shell.Ask(h.Cluster.ToMirror(name), query, func(d mirror.Described, failed *shell.Failed) {
 			list[i], errs[i] = d.Mirror, failed
 			done()
 		})
@@ -68,7 +68,7 @@ func (call *Call) seesMirror(name string) bool {
 
 // withMirror asks only the named mirror. It calls use with its description, or refuse if it does not exist or has failed.
 func (h *Handlers) withMirror(name core.MirrorName, refuse func(perr.Code, string), use func(mirror.Description)) {
-	h.describeMirrors(h.mirrorsNamed(string(name)), func(found []mirror.Description, failures []mirrorFailure) {
+	h.describeMirrors(h.mirrorsNamed(string(name)), mirror.Describe{}, func(found []mirror.Description, failures []mirrorFailure) {
 		switch {
 		case len(failures) > 0:
 			refuse(mirrorFailed, failures[0].why)

@@ -12,6 +12,9 @@ import (
 	"lockstep/journal/volume"
 )
 
+// failoverPause delays the index of a segment that a failover has filled. With small entries it takes a second of CPU.
+const failoverPause = 10 * time.Second
+
 // Keeper indexes sealed segments, folds ledgers and applies retention, in the background.
 type Keeper struct {
 	Retention
@@ -50,6 +53,12 @@ func (k Keeper) index(ctx context.Context) {
 		select {
 		case <-k.Sealed:
 		case <-ctx.Done():
+		}
+		if k.Image().TakingOver() {
+			select {
+			case <-time.After(failoverPause):
+			case <-ctx.Done():
+			}
 		}
 	}
 }

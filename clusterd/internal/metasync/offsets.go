@@ -50,7 +50,7 @@ func (o *offsetSync) forget(topic string) {
 }
 
 func (r *runner) syncOffsets(ctx context.Context) error {
-	o, topics, rejoined := &r.offsets, map[string]bool{}, edits{}
+	o, topics, rejoined := &r.offsets, make(map[string]bool, len(r.topics)), edits{}
 	for name, t := range r.topics {
 		if _, known := r.sourceOf(t); known && t.follows() {
 			topics[name] = true

@@ -20,6 +20,8 @@ const (
 	// repairInterval is how often everything known is stored again, which restores a group that was deleted here.
 	repairInterval = time.Minute
 	retryInterval  = 500 * time.Millisecond
+	// manyAwaited is the number of topics that others wait for from which the runner steps only at its ticks.
+	manyAwaited = 50
 )
 
 // runner is the metadata sync of one mirror. Reads of the source run beside its loop, so that a source that hangs
@@ -40,7 +42,7 @@ type runner struct {
 	lastSuccess  map[task]time.Time
 	errs         map[task]error
 	repairedAt   time.Time
-	awaited      []core.TopicID // those for which other topics were last held back (X9)
+	awaited      []*mirroredTopic // those for which other topics were last held back (X9)
 	session
 }
 
@@ -96,7 +98,11 @@ func (r *runner) run(ctx context.Context) {
 			readDone = r.inFlight.done
 		}
 		u = nil
-		if r.env.WaitFor(r.env.Until(nextTick), readDone, ctx.Done(), r.stepNow, r.openings.wake) == 0 {
+		wake := r.openings.wake
+		if len(r.awaited) > manyAwaited { // a step for each topic that asks to open would slow a large failover
+			wake = nil
+		}
+		if r.env.WaitFor(r.env.Until(nextTick), readDone, ctx.Done(), r.stepNow, wake) == 0 {
 			u = r.inFlight.result
 		}
 	}
@@ -156,7 +162,7 @@ func (r *runner) receive(u *update) {
 }
 
 func (r *runner) startRead(ctx context.Context) {
-	q, urgent := query{topics: map[string]bool{}}, false
+	q, urgent := query{topics: make(map[string]bool, len(r.topics))}, false
 	for name, t := range r.topics {
 		if t.follows() || t.suspended {
 			q.topics[name] = true

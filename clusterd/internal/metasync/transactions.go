@@ -77,31 +77,34 @@ func (r *runner) awaitsOtherTopics(due []*mirroredTopic, hasNotes func() bool) b
 			oldest = t.openingAt
 		}
 	}
-	var late []string
-	var awaited []core.TopicID
-	for name, t := range r.topics {
+	var late []*mirroredTopic
+	for _, t := range r.topics {
 		if (t.Phase == mirror.Stopping || t.Moving) && !t.opened && !isDue[t.Topic] && !r.store.get(topicKey(t.Topic)).Opened {
-			late, awaited = append(late, name), append(awaited, t.Topic)
+			late = append(late, t)
 		}
 	}
 	if len(late) == 0 || !topicsOpenTogether || !hasNotes() {
 		return false
 	}
 	if r.env.Since(oldest) < leaderPatience {
-		r.awaited = awaited
+		r.awaited = late
 		r.env.AfterFunc(tick/20, r.openings.signal)
 		return true
 	}
-	slices.Sort(late)
+	var names []string
+	for _, t := range late {
+		names = append(names, t.Name)
+	}
+	slices.Sort(names)
 	r.Log.Warn("opening topics without others that are not ready; a transaction that spans both may end differently in them",
-		"mirror", string(r.name), "topics", late[:min(len(late), 20)])
+		"mirror", string(r.name), "topics", names[:min(len(names), 20)])
 	return false
 }
 
 // stillAwaits reports whether a topic that holds others back has not even asked to open. Until all have, looking at the
 // mirror and its leaders after every change would cost a large failover more than its steps.
 func (r *runner) stillAwaits() bool {
-	r.awaited = slices.DeleteFunc(r.awaited, r.openings.has)
+	r.awaited = slices.DeleteFunc(r.awaited, func(t *mirroredTopic) bool { return r.openings.has(t.Topic) })
 	return len(r.awaited) > 0
 }
 
