@@ -100,6 +100,9 @@ func DecodeRequest(h Header, rest []byte) (kmsg.Request, error) {
 	return req, nil
 }
 
+// TopicsPerRequest is how many topics of the longest name any request may ask about, with room to spare.
+const TopicsPerRequest = 2000
+
 // bodyLimit is the largest body that a request of an API may have.
 func bodyLimit(key int16) int {
 	switch key {
@@ -109,6 +112,9 @@ func bodyLimit(key int16) int {
 		return 4 << 20 // one member's subscription
 	case messages.KeySyncGroup:
 		return 16 << 20 // assignments of Kafka Streams run to megabytes
+	case messages.KeyAddTopicsToMirror, messages.KeyStopMirrorTopics, messages.KeyPauseMirrorTopics, messages.KeyResumeMirrorTopics,
+		messages.KeyAlterMirrorTopicType, messages.KeyRecoverMirrorTopics, messages.KeyUnregisterMirrorSyncTopic, messages.KeyDescribeMirrorMetadata:
+		return 6 << 20 // a command for a whole mirror is one decision, and may name 20,000 topics of the longest name
 	default:
 		return 1 << 20 // a Fetch of 10,000 topics takes half of it
 	}

@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
+	"lockstep/protocol"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -55,8 +56,8 @@ type check struct {
 	wroteTail  bool                 // see partition.AdoptSource.SourceWroteTail
 }
 
-// maxChecks keeps the requests of a check below maxRequestBytes, even if each partition has a topic of the longest name.
-const maxChecks = 2000
+// maxChecks bounds the requests of a check, in which each partition may be of another topic.
+const maxChecks = protocol.TopicsPerRequest
 
 // dueChecks moves every cursor that needs a check, and may have one now, to aligning.
 func (f *fetcher) dueChecks(now time.Time) []question {

@@ -16,6 +16,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
+	"lockstep/protocol"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -196,15 +197,15 @@ func copySettings(ctx context.Context, conn *Conn, c Config, topics []mirror.Sou
 	if err != nil {
 		return nil, err
 	}
-	exclude := excludedSettings(c)
-	for i := range topics {
-		for _, v := range values {
-			if v.ResourceName != topics[i].Name || v.ErrorCode != 0 {
-				if perr.Code(v.ErrorCode) == perr.TopicAuthorizationFailed && v.ResourceName == topics[i].Name {
-					denied = append(denied, v.ResourceName)
-				}
-				continue
-			}
+	exclude, byName := excludedSettings(c), map[string]kmsg.DescribeConfigsResponseResource{}
+	for _, v := range values {
+		byName[v.ResourceName] = v
+	}
+	for i, t := range topics {
+		switch v, described := byName[t.Name]; {
+		case perr.Code(v.ErrorCode) == perr.TopicAuthorizationFailed:
+			denied = append(denied, t.Name)
+		case described && v.ErrorCode == 0:
 			topics[i].Config = map[string]string{}
 			for _, kv := range v.Configs {
 				if kv.Source == kmsg.ConfigSourceDynamicTopicConfig && kv.Value != nil && !exclude(kv.Name) {
@@ -234,12 +235,15 @@ func describeConfigs(ctx context.Context, conn *Conn, resources []kmsg.DescribeC
 	if req.Version < 1 {
 		return nil, nil // too old to tell own settings from defaults
 	}
-	req.Resources = resources
-	resp, err := do[*kmsg.DescribeConfigsResponse](ctx, conn, req)
-	if err != nil {
-		return nil, err
+	var described []kmsg.DescribeConfigsResponseResource
+	for req.Resources = range slices.Chunk(resources, protocol.TopicsPerRequest) {
+		resp, err := do[*kmsg.DescribeConfigsResponse](ctx, conn, req)
+		if err != nil {
+			return nil, err
+		}
+		described = append(described, resp.Resources...)
 	}
-	return resp.Resources, nil
+	return described, nil
 }
 
 // readMetadata is one refresh: who leads what, where NATS is, what has appeared and what has gone.

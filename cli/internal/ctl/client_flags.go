@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"time"
@@ -11,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/protocol"
 )
 
 // clientFlags are shared by the commands that act as an ordinary Kafka client.
@@ -113,15 +116,17 @@ func listedOffset(offsets kadm.ListedOffsets, topic string, partition int32) int
 
 // offsetRanges lists log start and end offsets. Offline partitions are left out, so that the others can still be shown.
 func offsetRanges(ctx context.Context, adm *kadm.Client, topics ...string) (starts, ends kadm.ListedOffsets, err error) {
-	if len(topics) == 0 {
-		return nil, nil, nil // kadm would list every topic
-	}
-	starts, startErr := adm.ListStartOffsets(ctx, topics...)
-	ends, endErr := adm.ListEndOffsets(ctx, topics...)
-	for _, err := range []error{startErr, endErr} {
-		if _, partial := errors.AsType[*kadm.ShardErrors](err); err != nil && !partial {
-			return nil, nil, fmt.Errorf("list offsets: %w", err)
+	starts, ends = kadm.ListedOffsets{}, kadm.ListedOffsets{}
+	for page := range slices.Chunk(topics, protocol.TopicsPerRequest) {
+		first, startErr := adm.ListStartOffsets(ctx, page...)
+		last, endErr := adm.ListEndOffsets(ctx, page...)
+		for _, err := range []error{startErr, endErr} {
+			if _, partial := errors.AsType[*kadm.ShardErrors](err); err != nil && !partial {
+				return nil, nil, fmt.Errorf("list offsets: %w", err)
+			}
 		}
+		maps.Copy(starts, first)
+		maps.Copy(ends, last)
 	}
 	return starts, ends, nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"lockstep/protocol"
 	"lockstep/protocol/client"
 	"lockstep/protocol/properties"
 )
@@ -100,13 +101,23 @@ func orConnectionLimit(err error, remedy string) string {
 
 func describe(ctx context.Context, conn *client.Conn, topics []string) (_ *kmsg.MetadataResponse, err error) {
 	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}, IncludeClusterAuthorizedOperations: true, IncludeTopicAuthorizedOperations: true}
-	for _, topic := range topics {
+	page := topics[:min(len(topics), protocol.TopicsPerRequest)]
+	for _, topic := range page {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
 	}
 	if req.Version, err = conn.Pick(req.Key(), metadataVersion); err != nil {
 		return nil, err
 	}
-	return ask[*kmsg.MetadataResponse](ctx, conn, req)
+	resp, err := ask[*kmsg.MetadataResponse](ctx, conn, req)
+	if err != nil || len(topics) == len(page) {
+		return resp, err
+	}
+	rest, err := describe(ctx, conn, topics[len(page):])
+	if err != nil {
+		return nil, err
+	}
+	resp.Topics = append(resp.Topics, rest.Topics...)
+	return resp, nil
 }
 
 func ask[R kmsg.Response](ctx context.Context, conn *client.Conn, req kmsg.Request) (none R, err error) {
