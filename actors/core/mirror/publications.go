@@ -10,6 +10,9 @@ import (
 // MergePublications joins the Publish effects of different topics, because each one copies the image's map of all
 // mirrored topics. A publication moves forward only past effects that are known to be about other topics.
 func MergePublications(effects []Effect) []Effect {
+	if len(effects) < 2 {
+		return effects
+	}
 	merged := make([]Effect, 0, len(effects))
 	var facts []image.Fact
 	at, seen := -1, map[core.TopicID]bool{} // the open publication, and the topics of the effects since then
@@ -32,7 +35,7 @@ func MergePublications(effects []Effect) []Effect {
 	return merged
 }
 
-// onlyTopic returns the topic of an effect of a stop.
+// onlyTopic returns the topic of an effect that cannot affect another.
 func onlyTopic(effect Effect) (topic core.TopicID, known bool) {
 	switch e := effect.(type) {
 	case Publish:
@@ -41,6 +44,10 @@ func onlyTopic(effect Effect) (topic core.TopicID, known bool) {
 			return changed.ID, ok
 		}
 	case FetchTopic:
+		return e.Topic, true
+	case SendRegister:
+		return e.Topic, true
+	case SendUnregister:
 		return e.Topic, true
 	case SendSupersede:
 		return e.Topic, true

@@ -27,10 +27,7 @@ func BatchingMachine() core.Machine[State, Command, Event, Effect] {
 	m := Machine()
 	m.Decide = func(s *State, now core.Now, cmd Command) outcome {
 		out := decide(s, now, cmd)
-		out.Late = groupSteps(s.paceCreations(now, out.Late))
-		if _, stop := cmd.(StopTopics); stop {
-			out.Late = MergePublications(out.Late)
-		}
+		out.Late = MergePublications(groupSteps(s.paceCreations(now, out.Late)))
 		return s.paceStops(now, cmd, out)
 	}
 	return m

@@ -47,7 +47,9 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 	case DropTopic:
 		return s.decideDrop(c)
 	case YieldTopic:
-		return s.decideYield(c)
+		return s.decideYield(c.Topic)
+	case YieldTopics:
+		return s.decideYield(c.Topics...)
 	case ReturnTopic:
 		if s.dropped[c.Topic] && returnedTopicGates {
 			return outcome{Events: []Event{TopicReturned(c)}}

@@ -240,6 +240,9 @@ func (s *State) outcomeOf(answer SupersedeAnswered, by core.MirrorKey) Supersede
 
 // answerAsking answers everybody who waits for the outcome of a topic's fence.
 func (s *State) answerAsking(out outcome, topics ...core.TopicID) outcome {
+	if len(s.asking) == 0 {
+		return out // saves a copy of the whole state
+	}
 	next := s.after(out.Events)
 	for _, w := range s.asking {
 		if slices.Contains(topics, w.Answer.Topic) {

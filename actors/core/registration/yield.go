@@ -1,28 +1,52 @@
 package registration
 
-import "lockstep/actors/core"
+import (
+	"slices"
+
+	"lockstep/actors/core"
+)
 
 // YieldTopic says that a topic is now a read-only mirror in this cluster. It may be repeated.
 type YieldTopic struct{ Topic core.TopicID }
+
+// YieldTopics is YieldTopic for several different topics. Every decision that changes the ledger copies all of it.
+type YieldTopics struct{ Topics []core.TopicID }
+
+func (YieldTopics) isCommand() {}
 
 func (YieldTopic) isCommand() {}
 
 // decideYield ends the registrations and the fence from the time when the topic was writable here. Left in place, they
 // would block its producers after a failback. Command generations and release markers stay, so that delayed requests
 // are still rejected.
-func (s *State) decideYield(c YieldTopic) (out outcome) {
-	for _, k := range s.keys() {
-		if e := s.entries[k]; k.Topic == c.Topic && e.gating() {
-			out.Events = append(out.Events, TopicUnregistered{Cluster: k.Mirror.Cluster, Mirror: k.Mirror.Mirror, Topic: c.Topic, Epoch: e.epoch})
+func (s *State) decideYield(topics ...core.TopicID) (out outcome) {
+	gating := make(map[core.TopicID][]LedgerKey, len(topics))
+	for _, topic := range topics {
+		gating[topic] = nil
+	}
+	for k := range s.entries {
+		if keys, yields := gating[k.Topic]; yields && s.entries[k].gating() {
+			gating[k.Topic] = append(keys, k)
 		}
 	}
-	if r := s.successions[c.Topic]; r.standing() == Superseded {
-		out.Events = append(out.Events, SuccessionEnded{Topic: c.Topic, Era: r.Next})
+	var changed []core.TopicID
+	for _, topic := range topics {
+		before := len(out.Events)
+		slices.SortFunc(gating[topic], compareKeys)
+		for _, k := range gating[topic] {
+			out.Events = append(out.Events, TopicUnregistered{Cluster: k.Mirror.Cluster, Mirror: k.Mirror.Mirror, Topic: topic, Epoch: s.entries[k].epoch})
+		}
+		if r := s.successions[topic]; r.standing() == Superseded {
+			out.Events = append(out.Events, SuccessionEnded{Topic: topic, Era: r.Next})
+		}
+		if len(out.Events) > before {
+			changed = append(changed, topic)
+		}
 	}
-	if len(out.Events) == 0 {
+	if len(changed) == 0 {
 		return out
 	}
-	return s.answerAsking(s.publish(out, c.Topic), c.Topic)
+	return s.answerAsking(s.publish(out, changed...), changed...)
 }
 
 // yielded reports whether a former mirror's failover notice arrives after the topic has already become read-only here.

@@ -38,4 +38,5 @@ var registrationTypes = []wireType{
 	{"registration.UnregisterAnswered", reflect.TypeFor[registration.UnregisterAnswered]()},
 	{"registration.UnregisterTopic", reflect.TypeFor[registration.UnregisterTopic]()},
 	{"registration.YieldTopic", reflect.TypeFor[registration.YieldTopic]()},
+	{"registration.YieldTopics", reflect.TypeFor[registration.YieldTopics]()},
 }

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/core/transaction"
@@ -11,6 +12,7 @@ import (
 // completes an interrupted yield.
 func (c *Plane) yieldMirrored(before *image.Image, facts []image.Fact) {
 	img := c.Newest()
+	var gated []core.TopicID
 	for _, fact := range facts {
 		m, ok := fact.(image.MirrorTopicChanged)
 		if !ok || m.Topic.State != image.MirrorMirroring {
@@ -22,9 +24,12 @@ func (c *Plane) yieldMirrored(before *image.Image, facts []image.Fact) {
 		if _, exists := img.Topic(m.ID); exists && (was.State != image.MirrorMirroring || m.Topic.Opening) {
 			Server{c}.AbortOpen(transaction.AbortOpen{Topic: m.ID, AnyProducer: true})
 		}
-		// This comes second, because a commit that waits for a gate must be interrupted before the gate goes.
 		if sync := img.Sync[m.ID]; len(sync.Gates) > 0 || sync.Fence.Number != 0 {
-			c.registration.Tell(registration.YieldTopic{Topic: m.ID})
+			gated = append(gated, m.ID)
 		}
+	}
+	// This comes second, because a commit that waits for a gate must be interrupted before the gate goes.
+	if len(gated) > 0 {
+		c.registration.Tell(registration.YieldTopics{Topics: gated})
 	}
 }

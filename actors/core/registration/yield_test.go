@@ -1,0 +1,24 @@
+package registration
+
+import (
+	"testing"
+
+	"lockstep/actors/core"
+)
+
+func TestTopicsYieldInOneDecision(t *testing.T) {
+	l := registered(t)
+	kept, other := core.TopicID{0xc}, core.TopicID{0xd}
+	for name, topic := range map[string]core.TopicID{"kept": kept, "other": other} {
+		c := register(1, 0)
+		c.Topic, c.Name, c.Source = topic, name, source(name)
+		l.register(c)
+	}
+	yield := YieldTopics{Topics: []core.TopicID{topicA, {0xe}, other}}
+	if facts := last[Publish](t, l.do(yield)).Facts; len(facts) != 2 || l.gates(topicA)+l.gates(other) != 0 || l.gates(kept) != 1 {
+		t.Fatalf("published %+v, and %+v is left", facts, l.s.registrations())
+	}
+	if effects := l.do(yield); len(effects) != 0 {
+		t.Errorf("a repeated yield has the effects %+v", effects)
+	}
+}
