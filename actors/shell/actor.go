@@ -134,7 +134,7 @@ func storageFailed(id string, err error) Failed {
 
 // replay rebuilds the state, unless the writer still holds entries of the instance before.
 func (a *machineActor[S, C, E, F]) replay() {
-	t := &a.ref.tickets
+	t := a.ref.tickets
 	if _, err := t.read(); err != nil {
 		a.lost(err)
 		return
@@ -294,7 +294,7 @@ func (a *machineActor[S, C, E, F]) arm(at int64) {
 // lost fails everybody and tells the owner, once over all restarts.
 func (a *machineActor[S, C, E, F]) lost(err error) {
 	a.abandon(storageFailed(a.ref.id, err))
-	if t := &a.ref.tickets; !t.reported {
+	if t := a.ref.tickets; !t.reported {
 		t.reported = true
 		if errors.Is(err, wire.ErrNewerFormat) {
 			// The volume is intact. Reporting it as lost would invite the operator to replace it.
@@ -335,7 +335,7 @@ func (a *machineActor[S, C, E, F]) count(entry core.Entry) {
 
 // tryFinish completes a Close once everything accepted before it is on disk and answered.
 func (a *machineActor[S, C, E, F]) tryFinish(c actor.Context) {
-	t := &a.ref.tickets
+	t := a.ref.tickets
 	_, err := t.read()
 	if len(t.finishing) == 0 || err == nil && a.durable < t.issued {
 		return

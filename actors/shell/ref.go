@@ -26,7 +26,7 @@ type Ref[C any] struct {
 	id      string
 	system  *System
 	pid     *actor.PID
-	tickets tickets
+	tickets *tickets
 
 	mu     sync.RWMutex
 	closed bool

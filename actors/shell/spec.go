@@ -42,7 +42,7 @@ type Spec[S, C, E, F any] struct {
 
 // Spawn starts the actor; its first act is the replay of its stream.
 func Spawn[S, C, E, F any](system *System, spec Spec[S, C, E, F]) *Ref[C] {
-	r := &Ref[C]{id: spec.ID, system: system}
+	r := &Ref[C]{id: spec.ID, system: system, tickets: &tickets{}}
 	if sim := system.Env.sim; sim != nil {
 		sim.Spawning(&spec, r)
 	}
