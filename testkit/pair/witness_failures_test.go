@@ -271,6 +271,8 @@ func TestRestoredSitesWithAWitness(t *testing.T) {
 		restoreSource = backUp(p.source)
 		p.awaitWrites(t)
 		restoreSource()
+		// The restored source rejects the producer's sequence numbers, so it sends its batch in flight again under new ones.
+		p.mayRepeat = true
 		p.source.awaitUnready(t, "the source has lost records")
 		p.source.staysBlocked(t)
 		p.standby.must(t, "--failover --force --wait")

@@ -31,6 +31,7 @@ type witnessedPair struct {
 	source, standby *witnessedSite
 	witness         *binaries.EtcdCluster
 	strong, weak    *site.Load
+	mayRepeat       bool // the acks=all producer has met a site that had forgotten it
 }
 
 type witnessedSite struct {
@@ -69,7 +70,11 @@ func withWitness(t *testing.T, nodes int, test func(*witnessedPair)) {
 	test(p)
 	p.strong.Finish(t)
 	p.weak.End()
-	p.strong.Check(t, p.source.Datacenter)
+	if p.mayRepeat {
+		p.strong.CheckLost(t, p.source.Datacenter)
+	} else {
+		p.strong.Check(t, p.source.Datacenter)
+	}
 	p.weak.CheckLost(t, p.source.Datacenter)
 }
 
