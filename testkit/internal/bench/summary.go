@@ -15,6 +15,11 @@ var headlines = []string{
 	"RTT 50ms, 1000 records/s: client p50, Kafka, 150 producers",
 	"RTT 50ms, 1000 records/s: client p50, 3 + 3 nodes",
 	"RTT 50ms, 1000 records/s: client p99",
+	"RTT 50ms, 1000 records/s: Java client p99",
+	"RTT 50ms, TLS, 0 % loss: client p50",
+	"RTT 50ms, TLS, 0 % loss: client p99",
+	"RTT 50ms, TLS, 0.1 % loss: client p50",
+	"RTT 50ms, TLS, 0.1 % loss: client p99",
 	"RTT 50ms, one partition: SYNC",
 	"RTT 50ms, 1000 records/s: lost on a kill, SYNC",
 	"RTT 50ms, 1000 records/s: lost on a kill, MirrorMaker 2",
@@ -25,10 +30,12 @@ var headlines = []string{
 	"RF 3, 1 MB batches: catch-up read",
 	"64 groups, 3 nodes: offset commits",
 	"100000 partitions: growth of ack p50",
+	"100000 partitions: ack p99",
 	"100000 partitions: idle CPU, both sites",
 	"100000 partitions: memory, both sites",
 	"5000 partitions: failover",
 	"100000 partitions: failover",
+	"100000 partitions: failover, then a write to each",
 }
 
 // summary is the results section of a page. dir leads from the page to the full results.
