@@ -31,6 +31,7 @@ func openSourceNode(t *testing.T, number int32, o Options) *sourceNode {
 	n.bus, err = Open(o)
 	testenv.Must(t, err)
 	t.Cleanup(n.bus.Close)
+	awaitSubscriptions(t, n.bus.inlet.link) // a destination's link is up as soon as one of the nodes responds
 	return n
 }
 

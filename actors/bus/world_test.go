@@ -169,8 +169,14 @@ func (w *world) link(src, dst *Bus) {
 	o.mu.Lock()
 	l := o.link
 	o.mu.Unlock()
+	awaitSubscriptions(w.t, l)
+}
+
+// awaitSubscriptions returns when the server knows them. It drops the messages that it gets earlier.
+func awaitSubscriptions(t *testing.T, l *link) {
+	t.Helper()
 	if err := l.conn.(*natsConn).conn.Load().FlushTimeout(8 * time.Second); err != nil {
-		w.t.Fatal("the subscription does not reach the server: ", err)
+		t.Fatal("the subscription does not reach the server: ", err)
 	}
 }
 
