@@ -31,6 +31,14 @@ func (h headroom) gcPercent(liveBytes uint64) uint64 {
 	return max(100*h.bytes/max(liveBytes, h.bytes), h.percent)
 }
 
+// needsCollection reports whether the heap has used room that it loses with the change to h. A short burst, such as a
+// scrape, usually has not, and must not cost a collection every time.
+func (h headroom) needsCollection(before headroom, liveBytes, heldBytes uint64) bool {
+	return h.size(liveBytes) < before.size(liveBytes) && heldBytes > liveBytes+h.size(liveBytes)
+}
+
+func (h headroom) size(liveBytes uint64) uint64 { return liveBytes * h.gcPercent(liveBytes) / 100 }
+
 // heapPacer chooses the headroom from samples of the heap.
 type heapPacer struct {
 	sampled, busyAt time.Time
@@ -42,7 +50,7 @@ func (p *heapPacer) choose(now time.Time, liveBytes, allocated uint64) headroom 
 	elapsed := now.Sub(p.sampled).Seconds()
 	p.rate += (float64(allocated-p.allocated)/elapsed - p.rate) * min(elapsed, 1)
 	p.sampled, p.allocated = now, allocated
-	if p.rate*busyTime.Seconds() > float64(liveBytes*idleHeadroom.gcPercent(liveBytes)/100) {
+	if p.rate*busyTime.Seconds() > float64(idleHeadroom.size(liveBytes)) {
 		p.busyAt = now
 	}
 	if now.Sub(p.busyAt) < busyTime {
@@ -53,7 +61,8 @@ func (p *heapPacer) choose(now time.Time, liveBytes, allocated uint64) headroom 
 
 // limitHeapGrowth applies the pacer's choice until ctx ends, unless the operator has set GOGC.
 func limitHeapGrowth(ctx context.Context) {
-	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"},
+		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
 	pacer, room, percent := heapPacer{sampled: time.Now()}, idleHeadroom, uint64(100)
 	for os.Getenv("GOGC") == "" {
 		select {
@@ -62,10 +71,10 @@ func limitHeapGrowth(ctx context.Context) {
 		case <-time.After(heapSample):
 		}
 		metrics.Read(heap)
-		live, before := heap[0].Value.Uint64(), room
+		live, held, before := heap[0].Value.Uint64(), heap[2].Value.Uint64()+heap[3].Value.Uint64(), room
 		room = pacer.choose(time.Now(), live, heap[1].Value.Uint64())
 		switch next := room.gcPercent(live); {
-		case next < before.gcPercent(live):
+		case room.needsCollection(before, live, held):
 			// A collection that starts beyond its goal stalls every goroutine that allocates, so this one runs under the old goal.
 			debug.FreeOSMemory()
 		case next != percent:

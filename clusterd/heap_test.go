@@ -33,3 +33,20 @@ func TestHeadroomFollowsTheAllocationRate(t *testing.T) {
 		t.Errorf("GOGC is %d for a small idle heap and %d for a huge busy one, want 100 and 40", small, huge)
 	}
 }
+
+func TestGoingIdleCollectsOnlyAHeapThatHasGrown(t *testing.T) {
+	for name, c := range map[string]struct {
+		before           headroom
+		liveMiB, heldMiB uint64
+		want             bool
+	}{
+		"after a failover": {busyHeadroom, 1700, 3400, true},
+		"after a scrape":   {busyHeadroom, 1700, 1900, false},
+		"already idle":     {idleHeadroom, 1700, 3400, false},
+		"a small heap":     {busyHeadroom, 200, 900, false},
+	} {
+		if got := idleHeadroom.needsCollection(c.before, c.liveMiB<<20, c.heldMiB<<20); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}
