@@ -272,7 +272,7 @@ func TestRestoredSitesWithAWitness(t *testing.T) {
 		p.awaitWrites(t)
 		restoreSource()
 		// The restored source rejects the producer's sequence numbers, so it sends its batch in flight again under new ones.
-		p.mayRepeat = true
+		p.mayRepeat = int(p.strong.Client.BufferedProduceRecords())
 		p.source.awaitUnready(t, "the source has lost records")
 		p.source.staysBlocked(t)
 		p.standby.must(t, "--failover --force --wait")

@@ -31,7 +31,7 @@ type witnessedPair struct {
 	source, standby *witnessedSite
 	witness         *binaries.EtcdCluster
 	strong, weak    *site.Load
-	mayRepeat       bool // the acks=all producer has met a site that had forgotten it
+	mayRepeat       int // records that the acks=all producer had in flight when a site forgot it
 }
 
 type witnessedSite struct {
@@ -70,10 +70,8 @@ func withWitness(t *testing.T, nodes int, test func(*witnessedPair)) {
 	test(p)
 	p.strong.Finish(t)
 	p.weak.End()
-	if p.mayRepeat {
-		p.strong.CheckLost(t, p.source.Datacenter)
-	} else {
-		p.strong.Check(t, p.source.Datacenter)
+	if twice := p.strong.CheckLost(t, p.source.Datacenter).Duplicated; twice > p.mayRepeat {
+		t.Errorf("%d acknowledged records are there twice, want at most %d", twice, p.mayRepeat)
 	}
 	p.weak.CheckLost(t, p.source.Datacenter)
 }
