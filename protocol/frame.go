@@ -113,7 +113,7 @@ func bodyLimit(key int16) int {
 	case messages.KeySyncGroup:
 		return 16 << 20 // assignments of Kafka Streams run to megabytes
 	case messages.KeyAddTopicsToMirror, messages.KeyStopMirrorTopics, messages.KeyPauseMirrorTopics, messages.KeyResumeMirrorTopics,
-		messages.KeyAlterMirrorTopicType, messages.KeyRecoverMirrorTopics, messages.KeyUnregisterMirrorSyncTopic, messages.KeyDescribeMirrorMetadata:
+		messages.KeyAlterMirrorTopicType, messages.KeyRecoverMirrorTopics, messages.KeyUnregisterMirrorSyncTopic:
 		return 6 << 20 // a command for a whole mirror is one decision, and may name 20,000 topics of the longest name
 	default:
 		return 1 << 20 // a Fetch of 10,000 topics takes half of it

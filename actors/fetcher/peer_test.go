@@ -204,6 +204,10 @@ func (p *peer) serve(c net.Conn) {
 		if _, err := io.ReadFull(c, frame); err != nil {
 			return
 		}
+		if len(frame) > 1<<20 {
+			p.t.Errorf("fetcher sent a request of %d bytes, which a source would refuse", len(frame))
+			return
+		}
 		key, version := int16(binary.BigEndian.Uint16(frame)), int16(binary.BigEndian.Uint16(frame[2:]))
 		corr := frame[4:8]
 		body := frame[10+int(binary.BigEndian.Uint16(frame[8:])):]

@@ -5,8 +5,10 @@ import (
 	"testing"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/mirror"
 	"lockstep/protocol"
 	"lockstep/protocol/messages"
+	"lockstep/testkit/testenv"
 )
 
 // accepted returns the partitions that a request asks for, after checking that a source would decode it.
@@ -73,6 +75,26 @@ func TestLargeFetcherKeepsItsRequestsWithinTheSourcesLimit(t *testing.T) {
 		}
 		if first, second := len(r.f.dueChecks(r.now)), len(r.f.dueChecks(r.now)); first != maxChecks || second != maxChecks {
 			t.Fatalf("checks of %d and %d partitions, want %d each", first, second, maxChecks)
+		}
+	}
+}
+
+func TestSettingsOfManyTopicsAreReadInPages(t *testing.T) {
+	source := startPeer(t, 1)
+	config, err := ParseConfig(map[string]string{"bootstrap.servers": source.addr()}, nil)
+	testenv.Must(t, err)
+	conn, err := Dial(t.Context(), config, source.addr())
+	testenv.Must(t, err)
+	defer conn.Close()
+	topics := make([]mirror.SourceTopic, 5000)
+	for i := range topics {
+		topics[i].Name = fmt.Sprintf("%0249d", i)
+	}
+	_, err = copySettings(t.Context(), conn, config, topics)
+	testenv.Must(t, err)
+	for i, topic := range topics {
+		if topic.Config["retention.ms"] != "1000" {
+			t.Fatalf("topic %d has the settings %v", i, topic.Config)
 		}
 	}
 }

@@ -133,7 +133,8 @@ func (f *fetcher) buildStreamFetch() *messages.FetchRequest {
 			size += f.addUpdate(req, sub)
 		}
 	}
-	if s.urgent, s.floorsDue = len(s.forgotten)+len(s.updates) > 0, (time.Time{}); !s.urgent {
+	s.urgent, s.floorsDue = len(s.forgotten)+len(s.updates) > 0, time.Time{}
+	if !s.urgent {
 		s.updates, s.forgotten = nil, nil
 	}
 	return req

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -99,25 +100,30 @@ func orConnectionLimit(err error, remedy string) string {
 	return remedy
 }
 
-func describe(ctx context.Context, conn *client.Conn, topics []string) (_ *kmsg.MetadataResponse, err error) {
+func describe(ctx context.Context, conn *client.Conn, topics []string) (md *kmsg.MetadataResponse, err error) {
+	if len(topics) == 0 {
+		return describePage(ctx, conn, nil)
+	}
+	var all []kmsg.MetadataResponseTopic
+	for page := range slices.Chunk(topics, protocol.TopicsPerRequest) {
+		if md, err = describePage(ctx, conn, page); err != nil {
+			return nil, err
+		}
+		all = append(all, md.Topics...)
+	}
+	md.Topics = all
+	return md, nil
+}
+
+func describePage(ctx context.Context, conn *client.Conn, topics []string) (_ *kmsg.MetadataResponse, err error) {
 	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}, IncludeClusterAuthorizedOperations: true, IncludeTopicAuthorizedOperations: true}
-	page := topics[:min(len(topics), protocol.TopicsPerRequest)]
-	for _, topic := range page {
+	for _, topic := range topics {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
 	}
 	if req.Version, err = conn.Pick(req.Key(), metadataVersion); err != nil {
 		return nil, err
 	}
-	resp, err := ask[*kmsg.MetadataResponse](ctx, conn, req)
-	if err != nil || len(topics) == len(page) {
-		return resp, err
-	}
-	rest, err := describe(ctx, conn, topics[len(page):])
-	if err != nil {
-		return nil, err
-	}
-	resp.Topics = append(resp.Topics, rest.Topics...)
-	return resp, nil
+	return ask[*kmsg.MetadataResponse](ctx, conn, req)
 }
 
 func ask[R kmsg.Response](ctx context.Context, conn *client.Conn, req kmsg.Request) (none R, err error) {
