@@ -20,7 +20,7 @@ const (
 	// repairInterval is how often everything known is stored again, which restores a group that was deleted here.
 	repairInterval = time.Minute
 	retryInterval  = 500 * time.Millisecond
-	// manyAwaited is the number of topics that others wait for from which the runner steps only at its ticks.
+	// While a failover waits for more than manyAwaited topics, the runner steps at its ticks instead of for each topic.
 	manyAwaited = 50
 )
 
