@@ -240,12 +240,13 @@ func (s *State) outcomeOf(answer SupersedeAnswered, by core.MirrorKey) Supersede
 
 // answerAsking answers everybody who waits for the outcome of a topic's fence.
 func (s *State) answerAsking(out outcome, topics ...core.TopicID) outcome {
-	if len(s.asking) == 0 {
+	concerned := func(w FenceAwaited) bool { return slices.Contains(topics, w.Answer.Topic) }
+	if !slices.ContainsFunc(s.asking, concerned) {
 		return out // saves a copy of the whole state
 	}
 	next := s.after(out.Events)
 	for _, w := range s.asking {
-		if slices.Contains(topics, w.Answer.Topic) {
+		if concerned(w) {
 			out.Events = append(out.Events, FenceAnswered{w.Answer.Ref})
 			out.Late = append(out.Late, next.outcomeOf(w.Answer, w.By))
 		}

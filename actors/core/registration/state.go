@@ -113,6 +113,9 @@ func (s *State) owner(name core.MirrorName) (core.MirrorKey, bool) {
 
 // after is the state once events are applied; s stays as it is.
 func (s *State) after(events []Event) *State {
+	if len(events) == 0 {
+		return s // most ticks decide nothing, and a copy takes time in proportion to the topics
+	}
 	next := &State{
 		cluster: s.cluster, lastEpoch: s.lastEpoch, version: s.version, ticket: s.ticket,
 		mirrors: maps.Clone(s.mirrors), entries: maps.Clone(s.entries), dropped: maps.Clone(s.dropped),
