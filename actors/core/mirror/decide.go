@@ -70,10 +70,7 @@ func (s *State) decideCommand(now core.Now, cmd Command) outcome {
 	case Resume:
 		return s.decideResume(now, c)
 	case Describe:
-		if c.OmitPartitions {
-			return outcome{Late: []Effect{Described{Ref: c.Ref, Mirror: s.describeWith(now, s.summarizeTopic)}}}
-		}
-		return outcome{Late: []Effect{Described{Ref: c.Ref, Mirror: describe(s, now)}}}
+		return outcome{Late: []Effect{Described{Ref: c.Ref, Mirror: describe(s, now, c)}}}
 	case DescribeBriefly:
 		return outcome{Late: []Effect{Described{Ref: c.Ref, Mirror: s.describeWith(now, s.describeBriefly)}}}
 	case Tick:

@@ -12,7 +12,9 @@ import (
 )
 
 // describe renders the mirror at an instant. It is sent as a late effect, so it says only what is on disk.
-func describe(s *State, now core.Now) Description { return s.describeWith(now, s.describeTopic) }
+func describe(s *State, now core.Now, c Describe) Description {
+	return s.describeWith(now, func(t *topic, now core.Now) TopicDescription { return s.describeTopic(t, now, c) })
+}
 
 func (s *State) describeWith(now core.Now, describeTopic func(*topic, core.Now) TopicDescription) Description {
 	d := Description{
@@ -30,15 +32,7 @@ func (s *State) describeWith(now core.Now, describeTopic func(*topic, core.Now) 
 	return d
 }
 
-func (s *State) describeTopic(t *topic, now core.Now) TopicDescription {
-	return s.describeTopicWith(t, now, true)
-}
-
-func (s *State) summarizeTopic(t *topic, now core.Now) TopicDescription {
-	return s.describeTopicWith(t, now, false)
-}
-
-func (s *State) describeTopicWith(t *topic, now core.Now, partitions bool) TopicDescription {
+func (s *State) describeTopic(t *topic, now core.Now, c Describe) TopicDescription {
 	d := TopicDescription{
 		Topic: t.Topic, Name: t.Name, Phase: t.phase(), Desired: t.wants(), Recovery: t.Recovery, Reporting: t.Standing,
 		Epoch: t.Epoch, Generation: t.Generation, Release: t.Release, Incarnation: t.Incarnation, Session: t.Session,
@@ -62,7 +56,7 @@ func (s *State) describeTopicWith(t *topic, now core.Now, partitions bool) Topic
 		}
 	}
 	s.describeRemedies(t, &d)
-	lease := s.leaseOf(t)
+	lease, partitions := s.leaseOf(t), !c.OmitPartitions
 	if partitions {
 		d.Partitions = slices.Grow(d.Partitions, len(t.Partitions))
 	}

@@ -12,7 +12,7 @@ func (DescribeBriefly) isCommand() {}
 func (s *State) describeBriefly(t *topic, now core.Now) TopicDescription {
 	waiting := t.stop.queued && t.step() == StepFence && t.every(func(p PartitionRecord) bool { return p.Text == "" })
 	if t.phase() == Stopping && !waiting {
-		return s.describeTopic(t, now)
+		return s.describeTopic(t, now, Describe{})
 	}
 	return TopicDescription{Topic: t.Topic, Name: t.Name, Phase: t.phase(), Desired: t.wants(), Paused: t.Paused, Verb: t.verb(),
 		Moving:  t.Pending == pendingSwitchover && t.phase() != Stopping,
