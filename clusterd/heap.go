@@ -24,6 +24,8 @@ const (
 	// A process is busy if it has lately allocated fast enough to fill its idle headroom within busyTime.
 	busyTime   = 10 * time.Second
 	heapSample = 250 * time.Millisecond
+	// Both headrooms are the same for a small heap, so it need not wake an idle process that often.
+	smallHeapSample = 2 * time.Second
 )
 
 // gcPercent lets a small heap double, as Go does by default.
@@ -64,14 +66,18 @@ func limitHeapGrowth(ctx context.Context) {
 	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"},
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
 	pacer, room, percent := heapPacer{sampled: time.Now()}, idleHeadroom, uint64(100)
-	for os.Getenv("GOGC") == "" {
+	for wait := smallHeapSample; os.Getenv("GOGC") == ""; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(heapSample):
+		case <-time.After(wait):
 		}
 		metrics.Read(heap)
 		live, held, before := heap[0].Value.Uint64(), heap[2].Value.Uint64()+heap[3].Value.Uint64(), room
+		wait = smallHeapSample
+		if live > idleHeadroom.bytes {
+			wait = heapSample
+		}
 		room = pacer.choose(time.Now(), live, heap[1].Value.Uint64())
 		switch next := room.gcPercent(live); {
 		case room.needsCollection(before, live, held):
