@@ -119,6 +119,10 @@ func TestCompareBuildsKnowsWhichDirectionIsWorse(t *testing.T) {
 	if want := []string{"at least 0.95 x: **missed**", "", "at most 1.05 x: met", "", "", ""}; !slices.Equal(verdicts, want) {
 		t.Errorf("verdicts %q, want %q", verdicts, want)
 	}
+	// The host slows down in the middle of the second round.
+	if ratio := compareBuilds(rows(10, 30, 40), rows(10, 10, 40))[0].Ratio; ratio != 1 {
+		t.Errorf("ratio %v, want that of the median round, 1", ratio)
+	}
 }
 
 func TestNetworkBytesCountOnlyTheProcessAndTheInterval(t *testing.T) {

@@ -30,7 +30,18 @@ func (r run) pairwise(body func(run)) (err error) {
 	return err
 }
 
-// compareBuilds pools the samples of equally named rows, and gives each of ours the other build's as its baseline.
+// dividedBy pairs the samples by round, and leaves out those without a finite ratio.
+func (s samples) dividedBy(baseline samples) (ratios samples) {
+	for i := range min(len(s), len(baseline)) {
+		if baseline[i] != 0 {
+			ratios = append(ratios, s[i]/baseline[i])
+		}
+	}
+	return ratios
+}
+
+// compareBuilds pools the samples of equally named rows. A row's ratio is the median of those of its rounds, because a
+// shared host is slow for minutes at a time, and the two samples of a round are taken within seconds.
 func compareBuilds(ours, others []row) (compared []row) {
 	pool := func(rows []row, name string) (all samples) {
 		for _, r := range rows {
@@ -45,7 +56,10 @@ func compareBuilds(ours, others []row) (compared []row) {
 		if len(baseline) == 0 || slices.ContainsFunc(compared, func(c row) bool { return c.Name == r.Name }) {
 			continue
 		}
-		result := newRow(r.Group, r.Name, r.Unit, pool(ours, r.Name)).over("other build", baseline.median())
+		result := newRow(r.Group, r.Name, r.Unit, pool(ours, r.Name))
+		if ratios := result.Samples.dividedBy(baseline); len(ratios) > 0 {
+			result.Baseline, result.Ratio = "other build", ratios.median()
+		}
 		switch {
 		case result.Baseline == "":
 		case strings.HasSuffix(r.Unit, "/s"):
