@@ -28,10 +28,11 @@ func (w *turn) failover(reason string) TopicResult {
 		ev.Era++
 	}
 	w.happen(ev)
+	w.tell() // first, so that MergePublications can join it with those of the other topics
 	if w.t.Pending == pendingFailover {
 		w.send(0)
 	}
-	w.enterStep()
+	w.runStep()
 	return result
 }
 

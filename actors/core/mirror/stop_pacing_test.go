@@ -69,6 +69,21 @@ func TestALargeFailoverRunsInWindows(t *testing.T) {
 	expect("at last", run(Tick{}), 4, 5, 6, 7, 2)
 }
 
+func TestAFailoverPublishesOnceAndSendsItsNoticesBeforeAnyStep(t *testing.T) {
+	d, topics := newSite(t), []core.TopicID{{1}, {2}, {3}}
+	d.do(CreateMirror{Mirror: "m", SourceCluster: "src", Config: map[string]string{"bootstrap.servers": "x:1"}})
+	for _, id := range topics {
+		d.do(StartTopics{Topics: []StartTopic{{Source: SourceTopic{ID: id, Name: fmt.Sprint("t", id[0]), Partitions: 1}, Fresh: data1}}})
+		d.do(LocalTopicAnswered{Topic: id})
+		d.s.topics[id].Standing = true
+	}
+	effects := BatchingMachine().Decide(d.s, d.now, StopTopics{Topics: topics, Verb: VerbFailover}).Late
+	beforeSteps := effects[:slices.IndexFunc(effects, func(e Effect) bool { _, is := e.(RunStep); return is })]
+	if published, notices := all[Publish](effects), all[SendSupersede](beforeSteps); len(published) != 1 || len(notices) != len(topics) {
+		t.Errorf("%d publications and %d notices before the first step, want 1 and %d", len(published), len(notices), len(topics))
+	}
+}
+
 func TestPublicationsMergeOnlyPastOtherTopics(t *testing.T) {
 	publish := func(topics ...byte) (p Publish) {
 		for _, topic := range topics {
