@@ -34,10 +34,11 @@ func (e EpochsRaised) ReplyTo() core.RequestID { return e.Ref }
 
 func (s *State) raiseEpochs(c RaiseEpochs) (out outcome) {
 	var (
-		ev      PartitionsChanged
-		facts   []image.Fact
-		results []EpochRaised
-		raised  = map[core.PartitionID]PartitionRecord{}
+		n       = len(c.Partitions)
+		ev      = PartitionsChanged{Partitions: make([]PartitionRecord, 0, n)}
+		facts   = make([]image.Fact, 0, n)
+		results = make([]EpochRaised, 0, n)
+		raised  = make(map[core.PartitionID]int, n) // indexes of ev.Partitions
 	)
 	for _, want := range c.Partitions {
 		_, p, known := s.partition(want.ID)
@@ -45,8 +46,8 @@ func (s *State) raiseEpochs(c RaiseEpochs) (out outcome) {
 			results = append(results, EpochRaised{Code: perr.UnknownTopicOrPartition, Epoch: core.NoEpoch})
 			continue
 		}
-		if newer, repeated := raised[want.ID]; repeated {
-			p = newer
+		if i, repeated := raised[want.ID]; repeated {
+			p = ev.Partitions[i]
 		}
 		// An older node would lead without writing the reset that it defers.
 		takeover := want.Takeover && want.Min > p.TakeoverEpoch && s.featureLevel() >= image.FeatureLevel2
@@ -56,7 +57,7 @@ func (s *State) raiseEpochs(c RaiseEpochs) (out outcome) {
 		if want.Min > p.LeaderEpoch || takeover {
 			p.LeaderEpoch = max(p.LeaderEpoch, want.Min)
 			p.PartitionEpoch++
-			raised[want.ID], ev.Partitions = p, append(ev.Partitions, p)
+			raised[want.ID], ev.Partitions = len(ev.Partitions), append(ev.Partitions, p)
 		}
 		facts, results = append(facts, s.fact(p)), append(results, EpochRaised{Epoch: p.LeaderEpoch})
 	}

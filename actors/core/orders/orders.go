@@ -78,8 +78,8 @@ func Applied(img *image.Image, id core.PartitionID, p image.Partition) highwater
 // Touched lists the partitions that facts say something about, each once: in the order of the facts, and
 // within a fact about a whole broker by topic id.
 func Touched(facts []image.Fact, before, now *image.Image) []core.PartitionID {
-	var list []core.PartitionID
-	seen, wholeCount := map[core.PartitionID]bool{}, map[core.TopicID]int32{}
+	list := slices.Grow([]core.PartitionID(nil), len(facts))
+	seen, wholeCount := make(map[core.PartitionID]bool, len(facts)), map[core.TopicID]int32{}
 	add := func(id core.PartitionID) {
 		if id.Index >= wholeCount[id.Topic] && !seen[id] {
 			seen[id] = true
