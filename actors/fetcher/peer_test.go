@@ -3,7 +3,6 @@ package fetcher
 import (
 	"cmp"
 	"encoding/binary"
-	"io"
 	"net"
 	"slices"
 	"sync"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core"
+	"lockstep/protocol"
 	"lockstep/protocol/batch"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
@@ -196,33 +196,21 @@ func (p *peer) accept() {
 
 func (p *peer) serve(c net.Conn) {
 	for {
-		var head [4]byte
-		if _, err := io.ReadFull(c, head[:]); err != nil {
-			return
-		}
-		frame := make([]byte, binary.BigEndian.Uint32(head[:]))
-		if _, err := io.ReadFull(c, frame); err != nil {
-			return
-		}
-		if len(frame) > 1<<20 {
-			p.t.Errorf("fetcher sent a request of %d bytes, which a source would refuse", len(frame))
-			return
-		}
-		key, version := int16(binary.BigEndian.Uint16(frame)), int16(binary.BigEndian.Uint16(frame[2:]))
-		corr := frame[4:8]
-		body := frame[10+int(binary.BigEndian.Uint16(frame[8:])):]
-		req, err := messages.NewRequest(key, version)
+		frame, err := protocol.ReadFrame(c, 1<<30)
 		if err != nil {
-			req = kmsg.RequestForKey(key)
-			req.SetVersion(version)
-		}
-		if req.IsFlexible() {
-			body = body[1:]
-		}
-		if err := req.ReadFrom(body); err != nil {
-			p.t.Errorf("fetcher sent an unreadable request of key %d: %v", key, err)
 			return
 		}
+		// The server's own decoder, so that the peer refuses what a source would.
+		var req kmsg.Request
+		head, body, err := protocol.ParseHeader(frame)
+		if err == nil {
+			req, err = protocol.DecodeRequest(head, body)
+		}
+		if err != nil {
+			p.t.Errorf("fetcher sent a request that a source would refuse: %v", err)
+			return
+		}
+		key, version, corr := head.Key, head.Version, frame[4:8]
 		resp := p.reply(c, req)
 		if resp == nil {
 			return
