@@ -61,10 +61,14 @@ func (p *heapPacer) choose(now time.Time, liveBytes, allocated uint64) headroom 
 	return idleHeadroom
 }
 
+func readBytes(metric string) uint64 {
+	sample := []metrics.Sample{{Name: metric}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
+}
+
 // limitHeapGrowth applies the pacer's choice until ctx ends, unless the operator has set GOGC.
 func limitHeapGrowth(ctx context.Context) {
-	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"},
-		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
 	pacer, room, percent := heapPacer{sampled: time.Now()}, idleHeadroom, uint64(100)
 	for wait := smallHeapSample; os.Getenv("GOGC") == ""; {
 		select {
@@ -72,13 +76,13 @@ func limitHeapGrowth(ctx context.Context) {
 			return
 		case <-time.After(wait):
 		}
-		metrics.Read(heap)
-		live, held, before := heap[0].Value.Uint64(), heap[2].Value.Uint64()+heap[3].Value.Uint64(), room
+		live, before := readBytes("/gc/heap/live:bytes"), room
+		held := readBytes("/memory/classes/heap/objects:bytes") + readBytes("/memory/classes/heap/free:bytes")
 		wait = smallHeapSample
 		if live > idleHeadroom.bytes {
 			wait = heapSample
 		}
-		room = pacer.choose(time.Now(), live, heap[1].Value.Uint64())
+		room = pacer.choose(time.Now(), live, readBytes("/gc/heap/allocs:bytes"))
 		switch next := room.gcPercent(live); {
 		case room.needsCollection(before, live, held):
 			// A collection that starts beyond its goal stalls every goroutine that allocates, so this one runs under the old goal.
