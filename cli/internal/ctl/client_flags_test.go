@@ -56,3 +56,20 @@ func TestBrokerListWarnsOnlyWhenStale(t *testing.T) {
 		}
 	}
 }
+
+func TestOffsetsOfMoreTopicsThanOneRequestMayName(t *testing.T) {
+	t.Parallel()
+	site := inside.Start(t, "east", 1, nil)
+	site.CreateTopic(t, "first", 1)
+	site.CreateTopic(t, "last", 1)
+	topics := []string{"first"}
+	for i := range 5000 {
+		topics = append(topics, fmt.Sprintf("%0249d", i))
+	}
+	starts, ends, err := offsetRanges(t.Context(), kadm.NewClient(site.Client(t)), append(topics, "last")...)
+	for _, topic := range []string{"first", "last"} {
+		if start, end := listedOffset(starts, topic, 0), listedOffset(ends, topic, 0); err != nil || start != 0 || end != 0 {
+			t.Errorf("%s has offsets %d to %d, error %v; want 0 to 0", topic, start, end, err)
+		}
+	}
+}
