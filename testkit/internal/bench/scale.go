@@ -15,7 +15,11 @@ import (
 	dc "lockstep/testkit/datacenter"
 )
 
-const partitionsPerTopic = 100
+const (
+	partitionsPerTopic = 100
+	// Creating partitions leaves garbage and snapshots behind, which would be measured as the cost of an idle pair.
+	setupPausePerPartition = 500 * time.Microsecond
+)
 
 // scale runs the cases that depend on the number of SYNC partitions. They share one pair, which the failover ends.
 func (r run) scale(partitions int) {
@@ -36,6 +40,9 @@ func (r run) scale(partitions int) {
 	r.awaitAll(p, len(topics), "SYNC", inSync)
 	r.job.Logf("all partitions are SYNC after %.1f s", time.Since(start).Seconds())
 	wait()
+	pause := time.Duration(partitions) * setupPausePerPartition
+	r.job.Logf("waiting %s for the work left over from the setup", pause)
+	time.Sleep(pause)
 	if r.selected("ack") {
 		r.ack(p, topics[0], partitions)
 	}
