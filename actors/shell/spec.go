@@ -31,7 +31,7 @@ type Spec[S, C, E, F any] struct {
 	Observe func(E)
 	// Replying sees every reply just before it is delivered. Optional.
 	Replying func(F)
-	// Compact may drop effects that later ones of the same release make pointless. Optional.
+	// Compact may merge the effects of one release, or drop those that later ones make pointless. Optional.
 	Compact func(released []F) []F
 	// Started is called after each replay, before the first command; again says that a panic led to it.
 	Started func(s *S, again bool)
