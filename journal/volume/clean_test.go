@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -26,6 +27,9 @@ func used(t *testing.T, dir string) (bytes int64) {
 		bytes += info.Sys().(*syscall.Stat_t).Blocks * 512
 		return nil
 	})
+	if gone, ok := errors.AsType[*os.PathError](err); ok && os.IsNotExist(gone) && gone.Path != dir {
+		return used(t, dir) // the log renames spare segments in the background, and skipping one would count too little
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
