@@ -173,7 +173,7 @@ func TestRegistrationsAndLedgersSurviveARestart(t *testing.T) {
 	if len(waiting) != 0 {
 		t.Fatalf("acknowledged outside the gate: %+v", <-waiting)
 	}
-	r.floor(id, re, leader.View().LEO, 1)
+	r.floor(id, re, 1, 1) // the view may not show the record yet
 	r.wantAck(waiting)
 }
 
