@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/protocol/admin"
 	"lockstep/testkit/datacenter"
 	"lockstep/testkit/testenv"
 )
@@ -125,14 +124,18 @@ func TestAReleasedTopicKeepsItsDataFlowingAndReturns(t *testing.T) {
 	}
 	p := startPair(t)
 	p.produce(10)
+	before, err := p.dst.Describe(p.ctx, "dr", "orders")
+	testenv.Must(t, err)
 	released := p.src.Release(t, "dr")
 	if released.Number == 0 || released.Cluster != "dst" {
 		t.Errorf("released as %+v", released)
 	}
 	begin := time.Now()
 	p.produce(10)
-	p.dst.AwaitTopic(t, "dr", "orders", "demoted", func(now datacenter.Described) bool { return now.EffectiveMirrorType == admin.Async })
-	t.Logf("demoted after %v", time.Since(begin))
+	// The demotion is too brief to poll for, but only it leads to a new registration.
+	p.dst.AwaitTopic(t, "dr", "orders", "registered again", func(now datacenter.Described) bool {
+		return now.RegistrationEpoch > before.RegistrationEpoch && now.ReleaseNumber > before.ReleaseNumber
+	})
 	p.dst.AwaitSync(t, "dr", "orders")
 	t.Logf("SYNC again after %v", time.Since(begin))
 	p.produce(10)
