@@ -169,11 +169,11 @@ func TestRegistrationsAndLedgersSurviveARestart(t *testing.T) {
 	r.crash()
 	leader := r.leader(id)
 	waiting := r.send(leader, -1, "gated")
-	r.eventually("the record waits for the mirror again", func() bool { return leader.Gates().HasWaiters })
+	r.eventually("the record waits for the mirror again", func() bool { return leader.View().LEO == 1 && leader.Gates().HasWaiters })
 	if len(waiting) != 0 {
 		t.Fatalf("acknowledged outside the gate: %+v", <-waiting)
 	}
-	r.floor(id, re, 1, 1) // the view may not show the record yet
+	r.floor(id, re, 1, 1)
 	r.wantAck(waiting)
 }
 
