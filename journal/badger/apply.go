@@ -173,7 +173,7 @@ func (c *change) entry(r *log.Record) error {
 			}
 		}
 	}
-	inEvents := r.Seq > st.snap || r.Stream.IsLedger()
+	inEvents := !st.covers(r.Stream, r.Seq)
 	if inEvents {
 		ev := event{pos: r.Pos, batch: r.Entry.Op.Holds(), last: r.Entry.Last}
 		if err := c.set(key('e', r.Stream, uint64(r.Seq)), ev.encode()); err != nil {

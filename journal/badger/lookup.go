@@ -77,6 +77,9 @@ func (x *Index) Live(r *log.Record, oldest bool) (bool, error) {
 	// What a drop killed needs no other guard. A copy of one would stand behind the drop in the log, and a
 	// rebuild would take it for an entry of a new life once the drop itself is not needed any more.
 	live := (r.Entry.Op == core.IndexTruncate || r.Entry.Op == core.IndexTrim) && !oldest && r.Seq > st.drop
+	if st.covers(r.Stream, r.Seq) && !r.Entry.Op.Holds() {
+		return live, nil // no key refers to it, so the costly look-up would find nothing
+	}
 	err := x.db.View(func(txn *bdg.Txn) error {
 		c := change{txn: txn}
 		v, err := c.get(key('e', r.Stream, uint64(r.Seq)))
@@ -104,6 +107,11 @@ func (x *Index) Live(r *log.Record, oldest bool) (bool, error) {
 		return err
 	})
 	return live, err
+}
+
+// covers reports whether a snapshot or a drop has removed an entry from the replay of its stream. A ledger keeps its entries.
+func (st *state) covers(s journal.Stream, seq journal.Seq) bool {
+	return seq <= st.snap && !s.IsLedger()
 }
 
 // Forget drops the usage of a segment that was recycled.
@@ -164,7 +172,7 @@ func (x *Index) Holds(r Reference) (held bool, err error) {
 	case 's':
 		return st.hasSnap && st.snap >= r.Seq, nil
 	case 'e':
-		if r.Seq <= st.snap && !r.Stream.IsLedger() {
+		if st.covers(r.Stream, r.Seq) {
 			return true, nil
 		}
 	}
