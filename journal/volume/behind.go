@@ -28,6 +28,7 @@ type behind struct {
 	records int    // in queue and under way
 	taken   uint64 // groups ever queued, and how many of them the index has
 	applied uint64
+	awaited uint64 // the highest count of groups that a drain has asked for
 	recent  map[journal.Stream][]badger.Batch
 	err     error
 	closing bool
@@ -132,14 +133,7 @@ func (b *behind) run() {
 			n++
 		}
 		b.queue = slices.Delete(b.queue, 0, n)
-		b.mu.Unlock()
-		apply := b.index.Apply
-		if slices.ContainsFunc(group.Records, func(r *log.Record) bool { return r.Type == log.RecordSnapshot }) {
-			apply = b.applyAlone
-		}
-		err := apply(group)
-		b.mu.Lock()
-		if err != nil {
+		if err := b.apply(group); err != nil {
 			b.err = err
 		} else {
 			b.settle(group.Records)
@@ -151,6 +145,31 @@ func (b *behind) run() {
 			b.pause()
 		}
 	}
+}
+
+// apply releases b.mu while it works. A snapshot needs a turn, because it deletes a key for each event that it covers.
+func (b *behind) apply(g log.Group) error {
+	apply := b.index.Apply
+	if slices.ContainsFunc(g.Records, func(r *log.Record) bool { return r.Type == log.RecordSnapshot }) {
+		apply = b.applyAlone
+		if b.awaitTurn() {
+			defer snapshotTurns.end()
+		}
+	}
+	b.mu.Unlock()
+	defer b.mu.Lock()
+	return apply(g)
+}
+
+// awaitTurn gives up as soon as a caller waits for the index, and well before the writer would have to.
+func (b *behind) awaitTurn() bool {
+	for !snapshotTurns.try() {
+		if b.closing || b.applied < b.awaited || b.records >= behindMerge {
+			return false
+		}
+		b.pause()
+	}
+	return true
 }
 
 // pause releases b.mu while it waits.
@@ -195,6 +214,7 @@ func (b *behind) settle(records []*log.Record) {
 func (b *behind) drain() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.awaited = b.taken
 	for target := b.taken; b.applied < target && b.err == nil && !b.closing; {
 		b.endPause()
 		b.changed.Wait()

@@ -274,11 +274,8 @@ func (v *Volume) tend(ctx context.Context) {
 				sinceSaid = time.Now()
 				v.o.Logger.Error("the disk is full: writes are blocked until there is room for a segment; free space on it", "volume", v.o.Broker, "dir", v.o.Dir, "bytes_needed", n)
 			}
-			if v.o.Retention > 0 && time.Since(sinceClean) >= v.cleanInterval() {
-				sinceClean = time.Now()
-				if err := v.Clean(); err != nil && v.o.Logger != nil && ctx.Err() == nil {
-					v.o.Logger.Warn("segment cleaning failed", "volume", v.o.Broker, "error", err)
-				}
+			if err := v.cleanIfDue(&sinceClean); err != nil && v.o.Logger != nil && ctx.Err() == nil {
+				v.o.Logger.Warn("segment cleaning failed", "volume", v.o.Broker, "error", err)
 			}
 		}
 	}

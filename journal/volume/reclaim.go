@@ -30,6 +30,21 @@ func (v *Volume) cleanInterval() time.Duration {
 	return v.o.Retention
 }
 
+// cleanIfDue waits at most one more interval for a turn. It sets last when it starts a pass.
+func (v *Volume) cleanIfDue(last *time.Time) error {
+	elapsed, interval := time.Since(*last), v.cleanInterval()
+	if v.o.Retention <= 0 || elapsed < interval {
+		return nil
+	}
+	if cleaningTurns.try() {
+		defer cleaningTurns.end()
+	} else if elapsed < 2*interval {
+		return nil
+	}
+	*last = time.Now()
+	return v.Clean()
+}
+
 // MakeRoom reports whether compaction may write this many bytes. Compaction may use the reserve of a full volume,
 // so the space of what it has replaced so far is reclaimed first.
 func (v *Volume) MakeRoom(bytes int64) error {
