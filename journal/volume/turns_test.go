@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"runtime"
 	"testing"
 	"time"
 
@@ -40,9 +41,16 @@ func TestOnlyAnUrgentSnapshotIsIndexedWithoutATurn(t *testing.T) {
 			testenv.Must(t, v.behind.drain())
 			before, _ := v.index.Covered()
 			journaltest.Settle(t, func(done journal.Done) { v.Snapshot(countStream, count(10), done) })
-			time.Sleep(10 * indexPause)
-			if covered, _ := v.index.Covered(); covered != before {
-				t.Error("the snapshot was indexed without a turn")
+			// Only an indexer that waits for a turn pauses again and again without new groups.
+			for pauses := 0; pauses < 10; runtime.Gosched() {
+				select {
+				case v.behind.hurry <- struct{}{}:
+					pauses++
+				default:
+				}
+				if covered, _ := v.index.Covered(); covered != before {
+					t.Fatal("the snapshot was indexed without a turn")
+				}
 			}
 			urgency(t, v)
 			if covered, _ := v.index.Covered(); covered == before {
