@@ -65,6 +65,11 @@ func Over(r kmsg.Requestor, sleep func(context.Context, time.Duration) error) *C
 
 func (c *Client) requestor() kmsg.Requestor { return cmp.Or[kmsg.Requestor](c.over, c.Kafka) }
 
+// Request implements kmsg.Requestor, for requests that have no method of their own.
+func (c *Client) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return c.requestor().Request(ctx, req)
+}
+
 func (c *Client) pause(ctx context.Context, d time.Duration) error {
 	if c.sleep != nil {
 		return c.sleep(ctx, d)

@@ -49,7 +49,7 @@ type groupBeyond struct {
 func (c *acceptLoss) Run(w io.Writer) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	cl, err := connect(c.BootstrapServer, c.CommandConfig)
+	cl, err := Host{}.connect(c.BootstrapServer, c.CommandConfig)
 	if err != nil {
 		return err
 	}

@@ -9,14 +9,22 @@ import (
 
 // connect is a client of the cluster at host:port[,host:port], with the properties of --command-config if there are
 // any. It connects lazily.
-func connect(servers, config string) (*admin.Client, error) {
+func (h Host) connect(servers, config string) (*admin.Client, error) {
 	seeds, err := addresses(servers)
 	if err != nil {
 		return nil, err
 	}
-	opts, err := clientOptions("--command-config", config)
-	if err != nil {
+	return h.dial(seeds, "--command-config", config)
+}
+
+// dial returns a client with the properties in the file of a flag.
+func (h Host) dial(seeds []string, flag, config string) (*admin.Client, error) {
+	opts, err := clientOptions(flag, config)
+	switch {
+	case err != nil:
 		return nil, err
+	case h.Connect != nil:
+		return h.Connect(seeds), nil
 	}
 	return admin.New(seeds, opts...)
 }

@@ -243,15 +243,15 @@ func (c *mirrorsCommand) list(ctx context.Context, w io.Writer, cl *admin.Client
 
 // until polls the destination and shows one line per change of state.
 func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Client, topics []string, next string, reached func(messages.DescribeClusterMirrorsResponseTopic) bool) error {
-	deadline := time.Now().Add(c.Timeout)
+	deadline := c.host.Env.Now().Add(c.Timeout)
 	shown, causes := map[string]string{}, map[string]string{}
 	for {
-		asked := time.Now()
+		asked := c.host.Env.Now()
 		mirrors, err := cl.DescribeTopics(ctx, c.Mirror)
-		if err != nil && time.Now().Before(deadline) {
+		if err != nil && c.host.Env.Now().Before(deadline) {
 			mirrors, err = cl.DescribeTopics(ctx, c.Mirror) // the next node may respond where this one hangs or is cut off
 		}
-		if errors.Is(err, os.ErrDeadlineExceeded) && time.Now().Before(deadline) {
+		if errors.Is(err, os.ErrDeadlineExceeded) && c.host.Env.Now().Before(deadline) {
 			_, _ = fmt.Fprintln(w, "The cluster is slow to respond; still waiting")
 			continue
 		}
@@ -259,7 +259,7 @@ func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Clien
 			return fmt.Errorf("%w\n%s", err, next)
 		}
 		// Describing a large mirror takes CPU from the operation that is awaited.
-		pause := min(max(200*time.Millisecond, 2*time.Since(asked)), 2*time.Second)
+		pause := min(max(200*time.Millisecond, 2*c.host.Env.Since(asked)), 2*time.Second)
 		left := map[string]bool{}
 		for _, name := range topics {
 			left[name] = true
@@ -285,7 +285,7 @@ func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Clien
 		if len(left) == 0 {
 			return nil
 		}
-		if time.Now().After(deadline) {
+		if c.host.Env.Now().After(deadline) {
 			var names []string
 			for name := range left {
 				names = append(names, name+" ("+printable(strings.TrimSuffix(shown[name]+"; "+causes[name], "; "))+")")
@@ -293,10 +293,8 @@ func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Clien
 			sort.Strings(names)
 			return fmt.Errorf("%w: timed out after %s: %s\n%s", errUnwanted, c.Timeout, strings.Join(names, ", "), next)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := c.host.sleep(ctx, pause); err != nil {
+			return err
 		}
 	}
 }

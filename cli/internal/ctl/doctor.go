@@ -28,7 +28,7 @@ type finding struct {
 }
 
 func (c *doctorCommand) Run(w io.Writer) error {
-	cl, err := connect(c.BootstrapServer, c.CommandConfig)
+	cl, err := Host{}.connect(c.BootstrapServer, c.CommandConfig)
 	if err != nil {
 		return err
 	}

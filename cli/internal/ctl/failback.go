@@ -23,11 +23,7 @@ func (c *mirrorsCommand) failback(ctx context.Context, w io.Writer, cl *admin.Cl
 	if err := c.awaitMoves(ctx, c.progress(w), cl, m); err != nil {
 		return err
 	}
-	opts, err := clientOptions("--source-config", c.SourceConfig)
-	if err != nil {
-		return err
-	}
-	source, err := admin.New(strings.Fields(strings.ReplaceAll(m.SourceBootstrap, ",", " ")), opts...)
+	source, err := c.host.dial(strings.Fields(strings.ReplaceAll(m.SourceBootstrap, ",", " ")), "--source-config", c.SourceConfig)
 	if err != nil {
 		return err
 	}
@@ -40,7 +36,7 @@ func (c *mirrorsCommand) failback(ctx context.Context, w io.Writer, cl *admin.Cl
 	run := admin.Failback{
 		Source: source, Destination: cl, Mirror: c.Mirror, AcceptSource: c.AcceptSource, Prepare: c.Prepare,
 		ReverseConfig: map[string]string{"bootstrap.servers": c.BootstrapServer},
-		Progress:      failbackProgress(c.progress(w), home, c.Mirror),
+		Progress:      c.failbackProgress(c.progress(w), home, c.Mirror),
 	}
 	if err := run.FindReverse(ctx); err != nil {
 		return err
@@ -60,7 +56,7 @@ func (c *mirrorsCommand) failback(ctx context.Context, w io.Writer, cl *admin.Cl
 	if len(c.Topics) > 0 {
 		run.Select = c.matches
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	ctx, cancel := c.host.Env.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	result, err := run.Run(ctx)
 	switch {
@@ -85,7 +81,7 @@ func (c *mirrorsCommand) failback(ctx context.Context, w io.Writer, cl *admin.Cl
 }
 
 // failbackProgress prints every new step, and what a long step is waiting for every few seconds.
-func failbackProgress(w io.Writer, home, mirror string) func(admin.FailbackStep, string) {
+func (c *mirrorsCommand) failbackProgress(w io.Writer, home, mirror string) func(admin.FailbackStep, string) {
 	titles := map[admin.FailbackStep]string{
 		admin.FailbackRejoin:  "Making " + home + " a mirror of this cluster",
 		admin.FailbackCatchUp: "Waiting for " + home + " to catch up and become SYNC",
@@ -95,9 +91,9 @@ func failbackProgress(w io.Writer, home, mirror string) func(admin.FailbackStep,
 	var last admin.FailbackStep
 	var printed time.Time
 	return func(step admin.FailbackStep, detail string) {
-		if step != admin.FailbackDone && (step != last || time.Since(printed) >= 2*time.Second) {
+		if step != admin.FailbackDone && (step != last || c.host.Env.Since(printed) >= 2*time.Second) {
 			fmt.Fprintf(w, "[%d/%d] %s: %s\n", step, len(titles), titles[step], printable(detail))
-			last, printed = step, time.Now()
+			last, printed = step, c.host.Env.Now()
 		}
 	}
 }

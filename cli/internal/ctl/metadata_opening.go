@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/protocol/admin"
@@ -74,7 +72,7 @@ func (c *mirrorsCommand) confirmSettings(ctx context.Context, w io.Writer, cl *a
 	var results []admin.TopicResult
 	for _, warning := range c.metadataSyncOf(c.Mirror, report).Warnings {
 		if warning.CleanupSuspended {
-			results = append(results, admin.TopicResult{Topic: warning.Topic, Err: restateCleanupPolicy(ctx, kadm.NewClient(cl.Kafka), warning.Topic)})
+			results = append(results, admin.TopicResult{Topic: warning.Topic, Err: restateCleanupPolicy(ctx, cl, warning.Topic)})
 		}
 	}
 	for _, r := range results {
@@ -92,25 +90,33 @@ func (c *mirrorsCommand) confirmSettings(ctx context.Context, w io.Writer, cl *a
 
 // restateCleanupPolicy changes nothing. The cluster takes any request that names a cleanup setting as the confirmation,
 // so that Kafka's own tools can give it too.
-func restateCleanupPolicy(ctx context.Context, client *kadm.Client, topic string) error {
-	described, err := client.DescribeTopicConfigs(ctx, topic)
+func restateCleanupPolicy(ctx context.Context, cl *admin.Client, topic string) error {
+	change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: "cleanup.policy", Op: kmsg.IncrementalAlterConfigOpDelete}
+	describe := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}}}
+	described, err := describe.RequestWith(ctx, cl)
 	if err != nil {
 		return err
 	}
-	current, err := described.On(topic, nil)
-	if err := cmp.Or(err, current.Err); err != nil {
+	if len(described.Resources) != 1 {
+		return fmt.Errorf("the cluster described %d topics of that name, expected 1", len(described.Resources))
+	}
+	current := described.Resources[0]
+	if err := admin.Refusal(current.ErrorCode, current.ErrorMessage); err != nil {
 		return err
 	}
-	change := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: "cleanup.policy"}
 	for _, setting := range current.Configs {
-		if setting.Key == change.Name && setting.Source == kmsg.ConfigSourceDynamicTopicConfig {
-			change.Op, change.Value = kadm.SetConfig, setting.Value
+		if setting.Name == change.Name && setting.Source == kmsg.ConfigSourceDynamicTopicConfig {
+			change.Op, change.Value = kmsg.IncrementalAlterConfigOpSet, setting.Value
 		}
 	}
-	altered, err := client.AlterTopicConfigs(ctx, []kadm.AlterConfig{change}, topic)
+	alter := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change}}}}
+	altered, err := alter.RequestWith(ctx, cl)
 	if err != nil {
 		return err
 	}
-	result, err := altered.On(topic, nil)
-	return cmp.Or(err, result.Err)
+	if len(altered.Resources) != 1 {
+		return fmt.Errorf("the cluster changed %d topics of that name, expected 1", len(altered.Resources))
+	}
+	return admin.Refusal(altered.Resources[0].ErrorCode, altered.Resources[0].ErrorMessage)
 }

@@ -51,9 +51,9 @@ func (c *mirrorsCommand) info(ctx context.Context, cl *admin.Client) (mirrorInfo
 
 // awaitPatterns describes the mirror once the source has responded to its patterns, or after the timeout.
 func (c *mirrorsCommand) awaitPatterns(ctx context.Context, cl *admin.Client, timeout time.Duration) (mirrorInfo, error) {
-	for deadline := time.Now().Add(timeout); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := c.host.Env.Now().Add(timeout); ; c.host.Env.WaitFor(50 * time.Millisecond) {
 		m, err := c.info(ctx, cl)
-		if err != nil || !m.PatternsUnconfirmed || time.Now().After(deadline) {
+		if err != nil || !m.PatternsUnconfirmed || c.host.Env.Now().After(deadline) {
 			return m, err
 		}
 	}

@@ -67,6 +67,7 @@ type mirrorsCommand struct {
 	JSON          bool          `name:"json" help:"Print JSON. Errors are still printed as text."`
 	Failed        bool          `help:"With --describe: only partitions that are failing."`
 
+	hosted
 	warnings    io.Writer               // standard error, so that --json prints one value
 	selector    func(topic string) bool // Topics, compiled on first use
 	quarantined []admin.Tail            // what --accept-source gave up
@@ -78,9 +79,9 @@ func (c *mirrorsCommand) Run(w io.Writer, app *kong.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), c.Timeout+30*time.Second)
+	ctx, cancel := c.host.Env.WithTimeout(context.Background(), c.Timeout+30*time.Second)
 	defer cancel()
-	cl, err := connect(c.BootstrapServer, c.CommandConfig)
+	cl, err := c.host.connect(c.BootstrapServer, c.CommandConfig)
 	if err != nil {
 		return err
 	}

@@ -19,18 +19,14 @@ func (c *mirrorsCommand) pair(ctx context.Context, w io.Writer, cl *admin.Client
 	if err != nil {
 		return fmt.Errorf("--source-server %s: %w", c.SourceServer, err)
 	}
-	opts, err := clientOptions("--source-config", c.SourceConfig)
-	if err != nil {
-		return err
-	}
-	source, err := admin.New(seeds, opts...)
+	source, err := c.host.dial(seeds, "--source-config", c.SourceConfig)
 	if err != nil {
 		return err
 	}
 	defer source.Close()
 	run := admin.Pair{
 		Destination: admin.PairSite{Client: cl, Address: c.BootstrapServer}, Source: admin.PairSite{Client: source, Address: c.SourceServer},
-		Mirror: c.Mirror, Topics: c.Topics, Exclude: c.Exclude, AcceptSource: c.AcceptSource, Progress: pairProgress(c.progress(w)),
+		Mirror: c.Mirror, Topics: c.Topics, Exclude: c.Exclude, AcceptSource: c.AcceptSource, Progress: c.pairProgress(c.progress(w)),
 	}
 	if c.MirrorConfig != "" {
 		if run.Destination.Config, err = propertiesOf("--mirror-config", c.MirrorConfig); err != nil {
@@ -42,7 +38,7 @@ func (c *mirrorsCommand) pair(ctx context.Context, w io.Writer, cl *admin.Client
 			return err
 		}
 	}
-	waiting, cancel := context.WithTimeout(ctx, c.Timeout)
+	waiting, cancel := c.host.Env.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	result, err := run.Run(waiting)
 	if err == nil || errors.Is(err, context.DeadlineExceeded) && result.Reason != "" {
@@ -69,15 +65,15 @@ func (c *mirrorsCommand) pair(ctx context.Context, w io.Writer, cl *admin.Client
 }
 
 // pairProgress prints every change, and every few seconds what the pair is waiting for.
-func pairProgress(w io.Writer) func(string, bool) {
-	printed := time.Now()
+func (c *mirrorsCommand) pairProgress(w io.Writer) func(string, bool) {
+	printed := c.host.Env.Now()
 	return func(text string, waiting bool) {
 		switch {
 		case !waiting:
 			fmt.Fprintln(w, indented(printable(text)))
-		case time.Since(printed) >= 2*time.Second:
+		case c.host.Env.Since(printed) >= 2*time.Second:
 			fmt.Fprintln(w, indented("Waiting: "+printable(text)))
-			printed = time.Now()
+			printed = c.host.Env.Now()
 		}
 	}
 }

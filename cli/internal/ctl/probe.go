@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,26 +26,22 @@ func (c *mirrorsCommand) probe(ctx context.Context, cl *admin.Client) error {
 		return fmt.Errorf("mirror %s has no bootstrap.servers: create it first", c.Mirror)
 	}
 	bootstrap := mirrors[0].SourceBootstrap
-	opts, err := clientOptions("--source-config", c.SourceConfig)
-	if err != nil {
-		return err
-	}
 	seeds, err := properties.BootstrapServers(bootstrap)
 	if err != nil {
 		return fmt.Errorf("bootstrap.servers of mirror %s: %w", c.Mirror, err)
 	}
-	source, err := admin.New(seeds, opts...)
+	source, err := c.host.dial(seeds, "--source-config", c.SourceConfig)
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := c.host.Env.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "lockstep", "1"
-	res, err := req.RequestWith(ctx, source.Kafka)
+	res, err := req.RequestWith(ctx, source)
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "Warning: source %s cannot be reached (%v); topics become SYNC once the destination can reach it; check with --describe\n", bootstrap, err)
+		fmt.Fprintf(c.warnings, "Warning: source %s cannot be reached (%v); topics become SYNC once the destination can reach it; check with --describe\n", bootstrap, err)
 		return nil
 	}
 	return compatible(bootstrap, res)

@@ -54,6 +54,12 @@ type mirrorsProgram struct {
 func Main() { os.Exit(run(os.Args, os.Stdout, os.Stderr)) }
 
 func run(args []string, stdout, stderr io.Writer) int {
+	code, _ := Host{}.Run(args, stdout, stderr) // the error has been printed
+	return code
+}
+
+// Run runs a command line. It returns the exit code, and the error that it has printed.
+func (h Host) Run(args []string, stdout, stderr io.Writer) (int, error) {
 	name := filepath.Base(args[0])
 	var grammar any = &program{}
 	if strings.TrimSuffix(name, ".sh") == "kafka-cluster-mirrors" {
@@ -61,12 +67,12 @@ func run(args []string, stdout, stderr io.Writer) int {
 	}
 	ended := -1
 	parser, err := kong.New(grammar, kong.Name(name), kong.UsageOnError(), kong.Writers(stdout, stderr),
-		kong.Exit(func(code int) { ended = code }), kong.BindTo(stdout, (*io.Writer)(nil)))
+		kong.Exit(func(code int) { ended = code }), kong.BindTo(stdout, (*io.Writer)(nil)), kong.Bind(h))
 	if err != nil {
 		panic(err) // the grammar is ours
 	}
 	if kongplete.Complete(parser); ended >= 0 {
-		return ended // the shell asked for completions
+		return ended, nil // the shell asked for completions
 	}
 	if len(args) == 1 && len(parser.Model.Children) > 0 {
 		// kong's own error names only the first five commands.
@@ -75,23 +81,23 @@ func run(args []string, stdout, stderr io.Writer) int {
 			commands = append(commands, command.Name)
 		}
 		fmt.Fprintf(stderr, "%s: expected a command: %s; see %[1]s --help\n", name, strings.Join(commands, ", "))
-		return exitError
+		return exitError, nil
 	}
 	ctx, err := parser.Parse(args[1:])
 	if ended >= 0 {
-		return ended // --help
+		return ended, nil // --help
 	}
 	if err == nil {
 		err = ctx.Run()
 	}
 	switch {
 	case err == nil:
-		return 0
+		return 0, nil
 	case errors.Is(err, errUnwanted):
 		fmt.Fprintln(stderr, err)
-		return exitUnwanted
+		return exitUnwanted, err
 	default:
 		fmt.Fprintf(stderr, "%s: %v\n", name, err)
-		return exitError
+		return exitError, err
 	}
 }

@@ -46,7 +46,7 @@ func (c *mirrorsCommand) reportQuarantine(ctx context.Context, w io.Writer, cl *
 	if !c.Wait {
 		limit = min(limit, quarantineWait)
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := c.host.Env.WithTimeout(ctx, limit)
 	defer cancel()
 	var err error
 	c.quarantined, err = cl.AwaitQuarantine(ctx, c.Mirror, topics)

@@ -138,7 +138,7 @@ func waits(r admin.Release, dryRun bool) string {
 
 // untilLeft polls the source until no ack waits for the mirror any more.
 func (c *mirrorsCommand) untilLeft(ctx context.Context, w io.Writer, cl *admin.Client, topics []string) error {
-	deadline := time.Now().Add(c.Timeout)
+	deadline := c.host.Env.Now().Add(c.Timeout)
 	for {
 		sources, err := cl.Sources(ctx)
 		if err != nil {
@@ -156,13 +156,11 @@ func (c *mirrorsCommand) untilLeft(ctx context.Context, w io.Writer, cl *admin.C
 		case len(left) == 0:
 			fmt.Fprintf(w, "Acknowledgements no longer wait for mirror %s\n", c.Mirror)
 			return nil
-		case time.Now().After(deadline):
+		case c.host.Env.Now().After(deadline):
 			return fmt.Errorf("%w: timed out after %s: producers of %s are still waiting; %s", errUnwanted, c.Timeout, strings.Join(left, ", "), goesOn)
 		}
-		select {
-		case <-time.After(200 * time.Millisecond):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := c.host.sleep(ctx, 200*time.Millisecond); err != nil {
+			return err
 		}
 	}
 }

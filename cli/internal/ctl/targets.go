@@ -21,6 +21,8 @@ type targetsCommand struct {
 	Topics           topicList     `aliases:"topic" help:"Names or regular expressions, comma separated; each must match a whole name."`
 	Timeout          time.Duration `default:"30s" help:"Timeout for each destination."`
 	JSON             bool          `name:"json" help:"Print JSON."`
+
+	hosted
 }
 
 // targetRow is one partition at one destination, as JSON. -1 means unknown.
@@ -145,12 +147,12 @@ func withSuccessors(rows []targetRow) []targetRow {
 
 // ask is what one destination says of the partitions that it mirrors or has taken over.
 func (c *targetsCommand) ask(servers string) (cluster string, rows []targetRow, err error) {
-	cl, err := connect(servers, c.CommandConfig)
+	cl, err := c.host.connect(servers, c.CommandConfig)
 	if err != nil {
 		return "", nil, err
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), c.Timeout)
+	ctx, cancel := c.host.Env.WithTimeout(context.Background(), c.Timeout)
 	defer cancel()
 	if cluster, err = cl.ClusterID(ctx); err != nil {
 		return "", nil, err

@@ -14,7 +14,7 @@ const unregisterPatience = time.Second
 
 // checkUnregistered fails if the source denies the request to stop waiting for a topic. It does not wait for a slow source.
 func (c *mirrorsCommand) checkUnregistered(ctx context.Context, cl *admin.Client, topics []string) error {
-	for deadline := time.Now().Add(unregisterPatience); ; {
+	for deadline := c.host.Env.Now().Add(unregisterPatience); ; {
 		mirrors, err := cl.DescribeTopics(ctx, c.Mirror)
 		if err != nil {
 			return err
@@ -31,13 +31,11 @@ func (c *mirrorsCommand) checkUnregistered(ctx context.Context, cl *admin.Client
 				pending = true
 			}
 		}
-		if !pending || time.Now().After(deadline) {
+		if !pending || c.host.Env.Now().After(deadline) {
 			return nil
 		}
-		select {
-		case <-time.After(unregisterPatience / 20):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := c.host.sleep(ctx, unregisterPatience/20); err != nil {
+			return err
 		}
 	}
 }

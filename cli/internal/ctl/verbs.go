@@ -82,7 +82,7 @@ func (c *mirrorsCommand) take(ctx context.Context, w io.Writer, cl *admin.Client
 			warnings[t.TopicName] = warn(t)
 		}
 	}
-	started := time.Now()
+	started := c.host.Env.Now()
 	end := cl.EndTopics
 	if c.Force {
 		end = cl.ForceTopics
@@ -113,7 +113,7 @@ func (c *mirrorsCommand) take(ctx context.Context, w io.Writer, cl *admin.Client
 	if c.Wait && len(done) > 0 {
 		ended := c.untilTaken(ctx, progress, cl, done, stuck[verb])
 		if ended == nil {
-			fmt.Fprintf(progress, "Writable here after %s: point the producers at this cluster\n", time.Since(started).Round(time.Millisecond))
+			fmt.Fprintf(progress, "Writable here after %s: point the producers at this cluster\n", c.host.Env.Since(started).Round(time.Millisecond))
 		}
 		err = errors.Join(err, ended)
 	}
