@@ -43,6 +43,17 @@ type unprotected struct {
 // mirrors answers 200 while every topic that an operator wants SYNC is SYNC and confirmed, else 503. It
 // is about protection, not about this process: orchestrators restart on /livez, never on this.
 func (h *httpServer) mirrors(w http.ResponseWriter, _ *http.Request) {
+	all := h.health()
+	w.Header().Set("Content-Type", "application/json")
+	if !all.Healthy {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}
+	if err := json.NewEncoder(w).Encode(all); err != nil {
+		h.daemon.log.Debug("cannot write the HTTP response", "err", err)
+	}
+}
+
+func (h *httpServer) health() mirrorsHealth {
 	all := mirrorsHealth{Topics: []unprotected{}, FullVolumes: h.daemon.cluster.FullVolumes(), FailingTasks: h.daemon.failingTasks()}
 	for _, name := range h.daemon.cluster.Mirrors() {
 		m, reason := h.describe(name)
@@ -71,13 +82,7 @@ func (h *httpServer) mirrors(w http.ResponseWriter, _ *http.Request) {
 		}
 	}
 	all.Healthy = len(all.Topics) == 0
-	w.Header().Set("Content-Type", "application/json")
-	if !all.Healthy {
-		w.WriteHeader(http.StatusServiceUnavailable)
-	}
-	if err := json.NewEncoder(w).Encode(all); err != nil {
-		h.daemon.log.Debug("cannot write the HTTP response", "err", err)
-	}
+	return all
 }
 
 // missing says why a topic that should be SYNC is not known to be so, "" if it is. Topics that nobody
@@ -106,7 +111,7 @@ func missing(t mirror.TopicDescription) (reason string, wanted bool) {
 }
 
 func (h *httpServer) describe(name core.MirrorName) (m mirror.Description, reason string) {
-	ctx, cancel := context.WithTimeout(context.Background(), describeWait)
+	ctx, cancel := h.daemon.cluster.Env().WithTimeout(context.Background(), describeWait)
 	defer cancel()
 	c := h.daemon.cluster
 	described, err := shell.Call(ctx, c.Env(), c.ToMirror(name), mirror.Describe{})

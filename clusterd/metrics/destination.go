@@ -261,7 +261,7 @@ func (d destination) unfailed(to chan<- prometheus.Metric, name core.MirrorName,
 
 // mirror asks one mirror; a busy one is left out of this scrape.
 func (d destination) mirror(name core.MirrorName) (mirror.Description, bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := d.Cluster.Env().WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	described, err := shell.Call(ctx, d.Cluster.Env(), d.Cluster.ToMirror(name), mirror.Describe{})
 	return described.Mirror, err == nil
