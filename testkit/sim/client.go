@@ -22,6 +22,7 @@ const requestTimeout = 35 * time.Second
 type client struct {
 	*host
 	target *site
+	ports  core.ReplicaID // added to a broker's id for another listener than the first
 	idle   map[core.ReplicaID][]net.Conn
 	seed   core.ReplicaID // gets the requests that any broker serves
 }
@@ -60,6 +61,9 @@ func (c *client) pipeline(ctx context.Context, to core.ReplicaID, timeout time.D
 		return nil, err
 	}
 	for i, request := range requests {
+		if produce, ok := request.(*kmsg.ProduceRequest); ok && produce.Acks == 0 {
+			continue
+		}
 		frame, err := protocol.ReadFrame(conn, 64<<20)
 		if err != nil {
 			return responses, err
@@ -82,7 +86,15 @@ func (c *client) connect(ctx context.Context, to core.ReplicaID) (net.Conn, erro
 		}
 		_ = next.Close()
 	}
-	return c.env.Dial(ctx, &net.Dialer{Timeout: 3 * time.Second}, c.target.address(to))
+	return c.env.Dial(ctx, &net.Dialer{Timeout: 3 * time.Second}, c.target.address(c.ports+to))
+}
+
+func (c *client) close() {
+	for _, to := range sortedKeys(c.idle) {
+		for _, conn := range c.idle[to] {
+			_ = conn.Close()
+		}
+	}
 }
 
 // brokerClient is a kmsg.Requestor for one broker.
@@ -180,4 +192,32 @@ func parseBatches(data []byte) (list []batch.Batch) {
 		list, data = append(list, b), rest
 	}
 	return list
+}
+
+// coordinator finds the broker of a group (kind 0) or a transactional id (kind 1).
+func (c *client) coordinator(key string, kind int8) (b brokerClient, ok bool) {
+	got, err := (&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: key, CoordinatorType: kind}).RequestWith(context.Background(), c)
+	if err != nil {
+		return b, false
+	}
+	return brokerClient{c, core.ReplicaID(got.NodeID)}, got.ErrorCode == 0
+}
+
+// committedOffset asks the group's coordinator. The offset is -1 if the group has none.
+func (c *client) committedOffset(group, topic string, index int32) (offset int64, ok bool) {
+	coordinator, ok := c.coordinator(group, 0)
+	if !ok {
+		return 0, false
+	}
+	return coordinator.committedOffset(group, topic, index)
+}
+
+func (b brokerClient) committedOffset(group, topic string, index int32) (offset int64, ok bool) {
+	request := kmsg.OffsetFetchRequest{Version: 7, Group: group, RequireStable: true, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: topic, Partitions: []int32{index}}}}
+	got, err := request.RequestWith(context.Background(), b)
+	if err != nil || got.ErrorCode != 0 {
+		return 0, false
+	}
+	p := got.Topics[0].Partitions[0]
+	return p.Offset, p.ErrorCode == 0
 }

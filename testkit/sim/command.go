@@ -14,7 +14,7 @@ import (
 type Command struct {
 	One      oneCommand      `cmd:"" default:"withargs" help:"Run one seed or a replay file."`
 	Smoke    smokeCommand    `cmd:"" help:"Run the fixed seeds and the scenarios (about a minute of CPU)."`
-	Operator operatorCommand `cmd:"" help:"Run consecutive seeds of the operator simulation and print which pairs of actions they covered."`
+	Operator operatorCommand `cmd:"" help:"Run operator seeds derived from the current commit, and print the failure rate and which checks were in force."`
 	Night    nightCommand    `cmd:"" help:"Run random seeds on all cores and print a summary."`
 }
 
@@ -23,9 +23,10 @@ type oneCommand struct {
 	Ticks     int64  `default:"60000" help:"Simulated ms with faults; healing comes after."`
 	MultiNode bool   `help:"Make one or more of the sites multi-node."`
 	Operator  bool   `help:"Play a random sequence of operator actions. The seed decides its length and the kinds of site."`
-	Focus     string `placeholder:"FIRST,SECOND" help:"With --operator, prefer these two actions in turn."`
+	Failure   string `placeholder:"KIND" help:"With --operator, look for this kind of failure, even if it is an open one."`
 	Scenario  string `help:"Play this scripted scenario instead of random faults."`
 	Replay    string `help:"Play this file instead." type:"existingfile"`
+	Shrink    bool   `help:"With --replay, shrink its failure further."`
 	Whole     bool   `help:"Print the full trace of a violation instead of its last 60 lines."`
 	Quiet     bool   `help:"Do not print the trace of a passing run."`
 	Off       string `help:"Switch this rule off first, as in requireMirrorTerm. Only in a build with -tags mutants."`
@@ -50,7 +51,7 @@ var errViolated = errors.New("an invariant does not hold")
 
 // tune trades memory for time: a run keeps little, and throws away much.
 func tune() {
-	debug.SetGCPercent(400)
+	debug.SetGCPercent(800)
 	runtime.MemProfileRate = 0
 }
 
@@ -60,7 +61,7 @@ func (c *oneCommand) Run() error {
 	if again, err := withRuleOff(c.Off); again || err != nil {
 		return err
 	}
-	r := Replay{Ticks: c.Ticks, MultiNode: c.MultiNode, Scenario: c.Scenario, Operator: c.Operator, Focus: c.Focus}
+	r := Replay{Ticks: c.Ticks, MultiNode: c.MultiNode, Scenario: c.Scenario, Operator: c.Operator, Failure: c.Failure}
 	switch {
 	case c.Replay != "":
 		var err error
@@ -74,11 +75,8 @@ func (c *oneCommand) Run() error {
 			return fmt.Errorf("--seed=%q is not a number", c.Seed)
 		}
 	}
-	if c.Focus != "" && !c.Operator {
-		return errors.New("--focus needs --operator")
-	}
-	if err := checkFocus(c.Focus); err != nil {
-		return err
+	if c.Failure != "" && !c.Operator {
+		return errors.New("--failure needs --operator")
 	}
 	if c.Operator && (c.MultiNode || c.Scenario != "") {
 		return errors.New("--operator draws its own sites and actions: leave out --multi-node and --scenario")
@@ -87,10 +85,10 @@ func (c *oneCommand) Run() error {
 		return err
 	}
 	fmt.Printf("seed %#x, %d ticks, %s %s/%s\n", r.Seed, r.Ticks, runtime.Version(), runtime.GOOS, runtime.GOARCH)
-	result := play(r)
+	result := reproduce(r)
 	fmt.Printf("%s\n", result.Options)
 	if result.Violation != nil {
-		if c.Replay == "" {
+		if c.Replay == "" || c.Shrink {
 			result = shrink(result)
 		}
 		if err := explain(os.Stdout, result, c.Whole); err != nil {
@@ -102,6 +100,9 @@ func (c *oneCommand) Run() error {
 		for _, line := range Run(r, true).Narrative {
 			fmt.Println(line)
 		}
+	}
+	for _, f := range result.Failures {
+		fmt.Printf("open failure at %.2fs: %s\n", float64(f.at)/1e9, &f.Violation)
 	}
 	fmt.Printf("no violation in %s simulated, %d acked batches, trace %016x\n", time.Duration(result.At), result.Counts.Acked, result.Trace)
 	return nil

@@ -12,11 +12,8 @@ const (
 	coverStream feature = iota
 	coverClassicCommit
 	coverConsumerCommit
-	coverOffsetSync
-	coverFinalOffset
 	coverCommit
 	coverAbort
-	coverCompaction
 	coverTables
 	coverRetention
 	coverUnclean
@@ -33,7 +30,6 @@ const (
 	coverRollback
 	coverUnknownOutcome
 	coverZeroRPO
-	coverRebuild
 	coverInherited
 	coverAcceptedLoss
 	coverEarlyRevocation
@@ -41,19 +37,32 @@ const (
 	coverWitnessedRelease
 	coverWitnessedFailover
 	coverDrill
-	coverWaived
 	coverUnattended
+	coverClaims
+	coverRead
+	coverSeek
+	coverLeader
+	coverGated
+	coverIdempotent
+	coverTransactions
+	coverFenced
+	coverOffsets
+	coverSettings
+	coverPartitions
+	coverPurges
+	coverPasswords
+	coverACLs
+	coverQuotas
+	coverSurfaces
+	coverAdvice
 )
 
 var coverageNames = [...]string{
 	coverStream:          "fetch streams: opened",
 	coverClassicCommit:   "groups: commits, classic protocol",
 	coverConsumerCommit:  "groups: commits, consumer protocol",
-	coverOffsetSync:      "offset sync: copied offsets checked",
-	coverFinalOffset:     "offset sync: exact after a takeover",
 	coverCommit:          "transactions: committed",
 	coverAbort:           "transactions: aborted",
-	coverCompaction:      "compaction: records removed",
 	coverTables:          "compaction: tables of replicas compared",
 	coverRetention:       "cleanup: removals checked",
 	coverUnclean:         "unclean election: leaders elected",
@@ -70,7 +79,6 @@ var coverageNames = [...]string{
 	coverRollback:        "nodes: disks rolled back",
 	coverUnknownOutcome:  "etcd: unknown outcomes",
 	coverEarlyRevocation: "etcd: leases revoked early",
-	coverRebuild:         "advice ran out: mirrors set up again",
 	coverAcceptedLoss:    "losses accepted",
 	coverInherited:       "transactions: committed after a move",
 	coverZeroRPO:         "claims of RPO 0 checked",
@@ -78,10 +86,30 @@ var coverageNames = [...]string{
 	coverWitnessedRelease:  "witness: releases",
 	coverWitnessedFailover: "witness: failovers of a topic checked",
 	coverDrill:             "witness: writes demanded after ready",
-	coverWaived:            "witness: runs that bypassed it",
-	coverUnattended:        "witness: recoveries without an operator",
+	coverUnattended:        "witness: ready demanded again",
 	coverWitness:           "witness: runs",
+
+	coverClaims:       "claims: compared with the disks",
+	coverRead:         "records: read by offset",
+	coverSeek:         "records: found by time",
+	coverLeader:       "records: checked at a new leader",
+	coverGated:        "records: at each gate when committed",
+	coverIdempotent:   "records: idempotent acks checked",
+	coverTransactions: "transactions: read back",
+	coverFenced:       "transactions: producers still fenced",
+	coverOffsets:      "changes: group offsets read back",
+	coverSettings:     "changes: topic settings read back",
+	coverPartitions:   "changes: partition counts read back",
+	coverPurges:       "changes: purges read back",
+	coverPasswords:    "changes: logins checked",
+	coverACLs:         "changes: permissions checked",
+	coverQuotas:       "changes: quotas read back",
+	coverSurfaces:     "surfaces: compared",
+	coverAdvice:       "advice: followed to the end",
 }
+
+var coverFacts = map[string]feature{offsetFact: coverOffsets, settingFact: coverSettings, partitionsFact: coverPartitions,
+	purgeFact: coverPurges, passwordFact: coverPasswords, aclFact: coverACLs, quotaFact: coverQuotas}
 
 func (w *world) cover(f feature) { w.coverage[f]++ }
 

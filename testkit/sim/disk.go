@@ -17,16 +17,17 @@ import (
 
 // disk models one commit log. One sync is under way at a time, and takes what was queued during the one before.
 type disk struct {
-	world   *world
-	random  *rand.Rand
-	content *memory.Journal // what is synced
-	streams map[journal.Stream]*diskStream
-	volume  *volume
-	order   []written // what is not synced yet, oldest first
-	flying  int       // how many of those are being written
-	slow    int64     // until then syncs take long
-	wiped   bool      // it was replaced by an empty one, and the controller does not know yet
-	life    int       // counts crashes, which cancel the sync under way
+	world      *world
+	random     *rand.Rand
+	content    *memory.Journal // what is synced
+	streams    map[journal.Stream]*diskStream
+	volume     *volume
+	order      []written // what is not synced yet, oldest first
+	flying     int       // how many of those are being written
+	slow       int64     // until then syncs take long
+	wiped      bool      // it was replaced by an empty one, and the controller does not know yet
+	hung, full bool
+	life       int // counts crashes, which cancel the sync under way
 
 	keepsHistory bool
 	history      []written // all that is synced, for rollbacks
@@ -54,6 +55,7 @@ func (one written) complete(seq journal.Seq, err error) {
 // diskStream is the oracles' index of one stream.
 type diskStream struct {
 	synced  journal.Seq
+	start   core.Offset   // of the log on disk
 	batches []batch.Batch // including those that are not synced
 	disk    []batch.Batch // those that survive a crash
 }
@@ -109,11 +111,15 @@ func (d *disk) sync() {
 	}
 	d.flying = len(d.order)
 	life := d.life
-	d.world.after(d.latency(), func() {
-		if d.life == life {
+	var end func()
+	end = func() {
+		if d.life == life && d.hung {
+			d.world.after(200*ms, end)
+		} else if d.life == life {
 			d.synced()
 		}
-	})
+	}
+	d.world.after(d.latency(), end)
 }
 
 // latency of one sync has a heavy tail: one in a hundred takes a hundred times the median.
@@ -150,7 +156,9 @@ func (d *disk) persist(group []written) {
 		one.apply(d.content)
 		one.stream.synced = one.seq
 		for _, e := range one.entries {
-			one.stream.disk = index(one.stream.disk, e)
+			if one.stream.disk = index(one.stream.disk, e); e.Op == core.IndexTrim || e.Op == core.IndexTruncate && len(one.stream.disk) == 0 {
+				one.stream.start = e.Base
+			}
 		}
 	}
 	d.content.Sync()

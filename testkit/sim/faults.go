@@ -14,11 +14,12 @@ import (
 // faults is the plan of a run: every fault has a name of its own, so that a failing run can be tried again
 // without it.
 type faults struct {
-	world    *world
-	plan     []planned
-	done     map[string]int // injected, by kind
-	armed    []planned      // faults that wait for their window
-	laggards []*laggard
+	world     *world
+	plan      []planned
+	done      map[string]int // injected, by kind
+	armed     []planned      // faults that wait for their window
+	laggards  []*laggard
+	suspended int
 	// These, if set, take over the delivery of ISR proposals and of transactional batches.
 	holdsProposal, holdsVerifiedBatch func(deliver func())
 }
@@ -70,13 +71,26 @@ func newFaults(w *world, until int64, dropped []string) *faults {
 		}
 	}
 	for _, p := range f.plan {
-		w.after(p.At, func() {
-			if !w.healed {
-				f.inject(p)
-			}
-		})
+		w.after(p.At, func() { f.strike(p) })
 	}
 	return f
+}
+
+func (f *faults) strike(p planned) {
+	switch w := f.world; {
+	case w.healed:
+	case f.suspended > 0:
+		w.after(sec, func() { f.strike(p) })
+	default:
+		w.troubleAt = w.now
+		f.inject(p)
+	}
+}
+
+// suspend delays the planned faults until resume is called.
+func (f *faults) suspend() (resume func()) {
+	f.suspended++
+	return func() { f.suspended-- }
 }
 
 func (f *faults) inject(p planned) {

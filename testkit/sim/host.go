@@ -37,7 +37,7 @@ type task struct {
 }
 
 func (w *world) newHost(name string) *host {
-	h := &host{world: w, random: stream(w.seed, "host/%s", name)}
+	h := &host{world: w, random: stream(w.seed+w.timing, "host/%s", name)}
 	h.env = shell.Simulated(h)
 	return h
 }

@@ -16,15 +16,20 @@ import (
 
 // The statements that the model checks. docs/internals/protocol-rules.md defines the codes.
 const (
-	ruleClaim     = "I35"
-	ruleNewTopic  = "I01"
-	ruleRetention = "I71"
-	ruleIntent    = "I72"
-	ruleAccess    = "I73"
-	ruleNoSkip    = "I74"
-	ruleAdvice    = "I75"
-	ruleTable     = "I78"
-	ruleOneCopy   = "I79"
+	ruleClaim       = "I35"
+	ruleNewTopic    = "I01"
+	ruleRetention   = "I71"
+	ruleIntent      = "I72"
+	ruleAccess      = "I73"
+	ruleNoSkip      = "I74"
+	ruleAdvice      = "I75"
+	ruleTable       = "I78"
+	ruleOneCopy     = "I79"
+	ruleRecords     = "I80"
+	ruleChange      = "I81"
+	ruleSurfaces    = "I82"
+	ruleExactlyOnce = "I66"
+	ruleGroups      = "I67"
 )
 
 // model holds what clients and operators were told, and compares it with the disks. It follows docs/guarantees.md,
@@ -36,25 +41,30 @@ type model struct {
 	grants  []*grant
 	sites   []siteHistory
 
-	tangled         string // why the product may have no advice; see tangle
-	expiresCopies   bool   // the operator has set a retention for the copies of deleted topics
-	uncovered       string // why transactions may be torn or repeated
-	offsetsExposed  bool   // the copier's newest transaction began while the output topics were not SYNC
-	moves           int    // of output topics
-	waived          string // why the witness promises nothing any more
-	witnessRestored bool
+	facts        []*fact
+	transactions []*txn
+	movedAt      []int64 // when an output topic was opened
+
+	exempt, excused [len(exemptions)]bool // which exemptions are in force, and which the run has used
+	mishaps         []mishap              // since protection last returned
+	mishapAt        int64
+	expiresCopies   bool // the operator has set a retention for the copies of deleted topics
+	staleWitness    bool
 	rolesChangedAt  int64
 	commandAt       int64 // when the operator last did something that can end a protection
 }
 
 // siteHistory is what the operator has done to a site. Instants are 0 if it never happened.
 type siteHistory struct {
-	damagedAt     int64 // restored or wiped as a whole
-	wipedAt       int64
-	releasedAt    int64            // as a source, it released a mirror
-	takenOverAt   int64            // its partner failed over
-	takenPatterns pattern.Selector // of the mirror that took over
-	promisedAt    [3]int64         // since when each other site has gated its new topics
+	damagedAt       int64 // restored or wiped as a whole
+	wipedAt         int64
+	briefRollbackAt int64
+	switchedTo      *site            // in its last handover, if that was a switchover
+	automatic       bool             // its last failover was
+	releasedAt      int64            // as a source, it released a mirror
+	takenOverAt     int64            // its partner failed over
+	takenPatterns   pattern.Selector // of the mirror that took over
+	promisedAt      [3]int64         // since when each other site has gated its new topics
 }
 
 type role int8
@@ -68,25 +78,33 @@ const (
 
 // modelTopic is one topic id. A topic that is created again is another one.
 type modelTopic struct {
-	id        core.TopicID
-	name      string
-	origin    int
-	createdAt int64
-	copies    []topicCopy // by site
-	records   []*record
-	consumed  bool
-	deleted   bool // at a current writer
+	id          core.TopicID
+	name        string
+	origin      int
+	createdAt   int64
+	copies      []topicCopy // by site
+	records     []*record
+	consumed    bool
+	deleted     bool  // at a current writer
+	deletedAt   int64 // when that was acknowledged
+	created     bool  // that was acknowledged
+	purgedBelow int64
+	lossyAt     int64 // when a site last lost records of it, or took over without being SYNC
 }
 
 // topicCopy is a topic at one site.
 type topicCopy struct {
-	role     role
-	upstream *site // what a copy follows, or who took over from a former writer
-	since    int64 // when its role last changed
-	knewAt   int64 // since when the site has known that it is not the writer; 0 if it does not
-	dropped  bool  // the operator has deleted the topic here
+	role        role
+	upstream    *site // what a copy follows, or who took over from a former writer
+	since       int64 // when its role last changed
+	knewAt      int64 // since when the site has known that it is not the writer; 0 if it does not
+	protectedAt int64 // since when the site has shown it as PROTECTED
+	covered     bool  // it was SYNC when it was last a copy
+	tookOver    bool
+	dropped     bool // the operator has deleted the topic here
 
 	policies []policy // the newest last
+	replaced []policy // by a restore; a successor may have copied them
 	adopts   bool     // the operator has chosen the settings that the site shows
 	changing bool     // the operator changed them in a switchover, whose final copy may or may not carry that
 }
@@ -106,15 +124,16 @@ func (s *siteSet) add(at *site)     { *s |= 1 << at.index }
 func (s *siteSet) remove(at *site)  { *s &^= 1 << at.index }
 
 type record struct {
-	number    int
-	topic     *modelTopic
-	partition int32
-	key       string
-	tombstone bool
-	timestamp int64
-	site      *site // where it was sent
-	sentAt    int64
-	weak      bool // sent with acks=1, which only a witness protects
+	number              int
+	topic               *modelTopic
+	partition           int32
+	key                 string
+	tombstone           bool
+	timestamp           int64
+	site                *site // where it was sent
+	sentAt, firstSentAt int64
+	acks1               bool // which only a witness protects
+	weak                bool // it has not been acknowledged with acks=all
 
 	offset  int64 // -1 until it is acknowledged
 	ackedAt int64
@@ -146,6 +165,13 @@ func (m *model) topic(id core.TopicID) *modelTopic {
 // topicAt is nil if the site has no topic of that name.
 func (m *model) topicAt(s *site, name string) *modelTopic { return m.topic(s.proc.newest.Names[name]) }
 
+func (m *model) roleOf(s *site, name string) role {
+	if t := m.topicAt(s, name); t != nil {
+		return t.copies[s.index].role
+	}
+	return roleAbsent
+}
+
 func (t *modelTopic) isOutput() bool { return slices.Contains(outputTopics, t.name) }
 
 func (c topicCopy) cleansUp() bool {
@@ -157,7 +183,7 @@ func (c topicCopy) compacts() bool {
 }
 
 func (m *model) newRecord(t *modelTopic, partition int32, key string, at *site) *record {
-	r := &record{number: len(m.records), topic: t, partition: partition, key: key, timestamp: at.wall(), site: at, sentAt: m.world.now, offset: -1}
+	r := &record{number: len(m.records), topic: t, partition: partition, key: key, timestamp: at.wall(), site: at, sentAt: m.world.now, firstSentAt: m.world.now, offset: -1}
 	m.records, t.records = append(m.records, r), append(t.records, r)
 	return r
 }
@@ -172,7 +198,7 @@ func (m *model) recordIn(b batch.Batch) *record {
 
 func (m *model) acknowledged(r *record, offset int64) {
 	m.world.oracle.counts.Acked++
-	r.offset, r.ackedAt = offset, m.world.now
+	r.offset, r.ackedAt, r.weak = offset, m.world.now, r.weak && r.acks1
 	m.world.say("%s", r)
 	if r.topic.copies[r.site.index].role == roleFormer {
 		m.world.cover(coverSplitBrain)
@@ -193,7 +219,7 @@ func (m *model) followRoles(p *process) {
 	}
 	s, img := p.site, p.newest
 	for _, id := range sortedTopics(img.Topics) {
-		if m.topic(id) == nil {
+		if m.topic(id) == nil && img.Topics[id].Name != localTopic {
 			t := &modelTopic{id: id, name: img.Topics[id].Name, origin: s.index, createdAt: m.world.now, copies: make([]topicCopy, len(m.sites))}
 			m.topics = append(m.topics, t)
 		}
@@ -224,6 +250,8 @@ func (m *model) followRoles(p *process) {
 			m.adopt(s, c, img.Topics[t.id].Config)
 		}
 	}
+	m.followCoverage()
+	m.followFacts()
 }
 
 func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
@@ -231,7 +259,10 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 	if c.role != r {
 		m.applyPolicies(s, t)
 		m.world.say("model: %s is the %s of %s", s.id, [...]string{roleAbsent: "former holder", roleWriter: "writer", roleFormer: "former writer", roleCopy: "copy"}[r], t.name)
-		c.adopts, c.changing, c.since, m.rolesChangedAt = false, false, m.world.now, m.world.now
+		c.adopts, c.changing, c.tookOver, c.since, m.rolesChangedAt = false, false, false, m.world.now, m.world.now
+		if r == roleCopy && c.role != roleAbsent && upstream != nil {
+			m.givesWay(t, s, upstream)
+		}
 	}
 	if c.role = r; upstream != nil || r == roleWriter {
 		c.upstream = upstream
@@ -241,9 +272,15 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 // opened notes that a copy has become writable. It inherits the cleanup that the operator chose for its source.
 func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 	c, source := &t.copies[s.index], t.copies[s.index].upstream
-	if m.setRole(t, s, roleWriter, nil); t.isOutput() {
-		m.moves++
+	var took mirror.TopicDescription
+	if i := slices.IndexFunc(d.Topics, func(d mirror.TopicDescription) bool { return d.Topic == t.id }); i >= 0 {
+		took = d.Topics[i]
 	}
+	if source != nil {
+		m.moved(t, source, s, took.Verb)
+	}
+	m.setRole(t, s, roleWriter, nil)
+	c.tookOver = took.Verb != mirror.VerbStop
 	if c.policies = nil; source == nil {
 		return
 	}
@@ -252,13 +289,12 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 	} else if root != nil {
 		c.policies = slices.Clone(t.copies[root.index].policies)
 	}
-	if len(c.policies) == 0 || m.sites[source.index].damagedAt != 0 || t.copies[source.index].changing {
-		c.adopts = true // the writer that chose the settings is gone, or either of its settings may have arrived
+	if c.policies = append(slices.Clone(t.copies[source.index].replaced), c.policies...); len(c.policies) == 0 || t.copies[source.index].changing {
+		c.adopts = true // no writer has chosen settings, or either of its settings may have arrived
 	}
-	i := slices.IndexFunc(d.Topics, func(d mirror.TopicDescription) bool { return d.Topic == t.id })
 	// A site that was restored can repeat an old takeover, which does not outrank what the source has done since.
-	if i >= 0 && d.Topics[i].Verb != mirror.VerbStop && t.copies[source.index].role == roleWriter && d.Topics[i].Era > source.proc.newest.Mirrors[t.id].Era {
-		if d.Topics[i].Verb == mirror.VerbSwitchover {
+	if c.tookOver && t.copies[source.index].role == roleWriter && took.Era > source.proc.newest.Mirrors[t.id].Era {
+		if took.Verb == mirror.VerbSwitchover {
 			m.checkHandover(t, source, s)
 		}
 		m.setRole(t, source, roleFormer, s)
@@ -274,7 +310,7 @@ func (m *model) reappeared(t *modelTopic, s *site) {
 		}
 	}
 	m.setRole(t, s, roleWriter, nil)
-	t.copies[s.index].adopts = true
+	t.copies[s.index].adopts = t.copies[s.index].policies == nil // a backup has brought its own back
 }
 
 // root is the current writer whose records reach a site, or nil.
@@ -294,107 +330,12 @@ func (m *model) adopt(s *site, c *topicCopy, config map[string]string) {
 	if limit, err := strconv.ParseInt(config["retention.ms"], 10, 64); err == nil && !next.compact {
 		next.retentionMs = limit
 	}
-	if n := len(c.policies); n > 0 {
-		if c.policies[n-1] == next {
-			return
-		}
-		c.policies[n-1].until = max(m.world.now+100*ms, s.stalledUntil)
-	}
-	c.policies = append(c.policies, next)
-}
-
-// settingsChange is called before the operator changes or confirms settings. Without the answer, the change may come at any time.
-func (m *model) settingsChange(s *site, name string) (answered func()) {
-	m.checkLogs()
-	t := m.topicAt(s, name)
-	if t == nil || t.copies[s.index].role == roleCopy {
-		return func() {}
-	}
-	c := &t.copies[s.index]
-	c.adopts = true
-	m.followRoles(s.proc)
-	return func() { c.adopts = false }
-}
-
-func (m *model) topicDeleted(s *site, name string) (undo func()) {
-	t := m.topicAt(s, name)
-	if t == nil {
-		return func() {}
-	}
-	c := &t.copies[s.index]
-	dropped, deleted := c.dropped, t.deleted
-	c.dropped, t.deleted = true, deleted || c.role == roleWriter
-	if c.role != roleWriter {
-		m.endPromises()
-	}
-	return func() { c.dropped, t.deleted = dropped, deleted }
-}
-
-// pruned notes that the operator removes a copy because the site has listed its topic as deleted.
-func (m *model) pruned(s *site, id core.TopicID) {
-	t := m.topic(id)
-	if t.copies[s.index].dropped = true; !t.deleted {
-		m.world.found(ruleRetention, "%s offers to prune %s, which was deleted at no current writer", s.id, t.name)
-	}
-}
-
-func (m *model) recordsDeleted(s *site, id core.PartitionID, below int64) {
-	t := m.topic(id.Topic)
-	for _, b := range m.logOf(s, id) {
-		if r := m.recordIn(b); r != nil && b.BaseOffset < below {
-			r.allowRemoval(t.copies[s.index].role)
+	for i, p := range c.policies {
+		if p.until == 0 && p != next {
+			c.policies[i].until = max(m.world.now+100*ms, s.stalledUntil)
 		}
 	}
-}
-
-func (r *record) allowRemoval(by role) {
-	r.expired, r.stale = r.expired || by == roleWriter, r.stale || by == roleFormer
-}
-
-// lostRecords notes that the operator has put back older logs at a site. It owes only what it still has.
-func (m *model) lostRecords(s *site) {
-	m.sites[s.index].damagedAt = m.world.now
-	m.uncover("a site has lost records")
-	m.endPromises()
-	for _, r := range m.records {
-		r.held.remove(s)
-	}
-}
-
-// damaged notes that its metadata has gone back too.
-func (m *model) damaged(s *site) {
-	m.lostRecords(s)
-	for _, t := range m.topics {
-		c := &t.copies[s.index]
-		c.role, c.knewAt, c.dropped = roleAbsent, 0, false
-	}
-}
-
-func (m *model) mirrorCommandBegins(at *site, line commandLine) {
-	m.checkLogs()
-	if !line.has("--set") && !line.has("--confirm-settings") {
-		m.endPromises()
-	}
-	m.noteCoverage(at, line)
-	m.noteWaivers(at, line)
-	if strings.HasPrefix(line["--set"], expiringCopies) {
-		m.expiresCopies = true
-	}
-	for _, flag := range []string{"--stop", "--delete", "--forget", "--exclude", "--drop-patterns"} {
-		if line.has(flag) {
-			m.tangle(flag)
-		}
-	}
-	m.mirrorCommandEnds(at, line)
-}
-
-func (m *model) mirrorCommandEnds(at *site, line commandLine) {
-	if line.has("--release-sync") {
-		m.sites[at.index].releasedAt = m.world.now
-	}
-	for _, r := range m.records {
-		if line.has("--accept-source") && !line.has("--failback") && line.selects(r.topic.name) {
-			r.accepted.add(at)
-		}
+	if !slices.Contains(c.policies, next) {
+		c.policies = append(c.policies, next)
 	}
 }

@@ -15,19 +15,25 @@ type (
 	describedTopic  = messages.DescribeClusterMirrorsResponseTopic
 )
 
-// inspect is `clusterctl status`.
-func (o *operatorRun) inspect(s *site) (report daemon.Report, ok bool) {
+// inside runs a function in the process of a site's controller, and reports whether it ended in time.
+func (o *operatorRun) inside(s *site, do func(*daemon.Daemon)) bool {
 	p := s.serving()
-	if p == nil {
-		return report, false
+	if p == nil || p.pausedUntil > o.world.now {
+		return false
 	}
 	done := make(chan struct{})
 	p.Go(func() {
-		report, ok = p.daemon.Inspect(context.Background()), true
+		do(p.daemon)
 		close(done)
 		o.poll()
 	})
-	if o.env.WaitFor(commandTimeout, done); !ok {
+	return o.env.WaitFor(commandTimeout, done) == 0
+}
+
+// inspect is `clusterctl status`.
+func (o *operatorRun) inspect(s *site) (daemon.Report, bool) {
+	var report daemon.Report
+	if !o.inside(s, func(d *daemon.Daemon) { report = d.Inspect(context.Background()) }) {
 		return daemon.Report{}, false
 	}
 	return report, true
@@ -53,14 +59,46 @@ func (o *operatorRun) check() []daemon.Report {
 		reports[i], _ = o.inspect(s)
 		m.checkLogs()
 		m.checkClaims(s, asked, described[i], reports[i])
-		o.checkGroups(s)
+		m.noteStates(s, reports[i].States)
+		o.checkVerdict(s, reports[i])
 	}
+	m.syncFacts()
+	o.noteProtection(reports)
 	for i, mirrors := range described {
 		for _, d := range mirrors {
 			m.notePromise(w.sites[i], d, reports)
 		}
 	}
 	return reports
+}
+
+// checkClients compares what each site tells clients with what they were told before.
+func (o *operatorRun) checkClients() {
+	for _, s := range o.world.sites {
+		if p := s.serving(); p != nil && p.pausedUntil <= o.world.now && !o.broken[s.index] {
+			o.checkGroups(s)
+			o.checkFacts(s)
+			o.checkTransactions(s)
+			o.checkSurfaces(s)
+		}
+	}
+}
+
+// noteProtection ends the exemptions once every site shows all its topics as PROTECTED, and a pair is ready.
+func (o *operatorRun) noteProtection(reports []daemon.Report) {
+	m := o.model
+	for i, report := range reports {
+		exposed := slices.ContainsFunc(m.topics, func(t *modelTopic) bool {
+			return !t.deleted && t.copies[i].role != roleAbsent && report.States[t.id] != admin.ProtectionFull && (i < 2 || o.ThirdType == admin.Sync)
+		})
+		if report.Verdict == "" || exposed || o.world.sites[i].paired() && (report.AutomaticFailover == nil || !report.AutomaticFailover.Ready) {
+			return
+		}
+	}
+	if m.home() != nil && max(m.commandAt, m.rolesChangedAt, o.world.troubleAt)+m.grace() < o.world.now {
+		o.attended = false
+		m.protectionReturned()
+	}
 }
 
 func (m *model) checkClaims(s *site, asked int64, mirrors []describedMirror, report daemon.Report) {
@@ -79,15 +117,15 @@ func (m *model) checkClaims(s *site, asked int64, mirrors []describedMirror, rep
 	}
 }
 
-// grace is how long a site may go on showing what it last heard from another.
-func (m *model) grace() int64 { return m.world.options.Lease + 500*ms }
-
 // checkCopy judges the claims of a destination: the time T, RPO 0, ARMED in the preview, and PROTECTED.
 func (m *model) checkCopy(s, source *site, t *modelTopic, claim describedTopic, asked int64, state admin.Protection) {
 	var until int64
 	if claim.ClaimTimeMs > 0 {
 		age := (source.wall() - claim.ClaimTimeMs) * ms
 		until = m.world.now - age - age/100 - 5*ms // the clock of the source drifts
+	}
+	if m.missedRollback(s, until) {
+		return
 	}
 	if claim.Phase == "SYNC" {
 		m.demand(s, source, t, until, true, "is "+claim.State)
@@ -96,16 +134,16 @@ func (m *model) checkCopy(s, source *site, t *modelTopic, claim describedTopic, 
 		m.demand(s, source, t, asked-m.grace(), true, "shows PROTECTED")
 	}
 	// A site that was restored, or whose source was, can learn that only from the other.
-	if max(m.sites[s.index].damagedAt, m.sites[source.index].damagedAt) >= until {
+	if m.cannotKnow(max(m.sites[s.index].damagedAt, m.sites[source.index].damagedAt), until) {
 		return
 	}
 	released := m.sites[source.index].releasedAt
-	if claim.ZeroRpo && released == 0 {
+	if claim.ZeroRpo && (released == 0 || !m.cannotKnow(released+m.grace(), until)) {
 		m.demand(s, source, t, asked, false, "claims RPO 0")
 	}
 	armed := !slices.ContainsFunc(claim.Partitions, func(p messages.DescribeClusterMirrorsResponsePartition) bool { return !p.Armed })
 	// A source that has been a copy since T has dropped its registrations, as a release does.
-	if armed && t.copies[source.index].since < until && claim.Phase == "SYNC" && !claim.Partial && (released == 0 || released+m.grace() < until) {
+	if armed && claim.Phase == "SYNC" && !claim.Partial && !m.cannotKnow(t.copies[source.index].since, until) && (released == 0 || !m.cannotKnow(released+m.grace(), until)) {
 		m.demand(s, source, t, asked, false, "previews a failover as ARMED")
 	}
 }
@@ -123,10 +161,11 @@ func (m *model) demand(s, source *site, t *modelTopic, until int64, upstream boo
 		own := r.held.has(source) && (r.site == source || upstream && sourceWrites) && (!r.stale || sourceWrites)
 		inherited := upstream && writer != nil && writer != s && r.held.has(writer) && from.knewAt != 0 && from.knewAt+100*ms < until && !r.stale
 		if own || inherited {
-			m.world.found(ruleClaim, "%s at %s %s, but lacks %s", t.name, s.id, claim, r)
+			m.world.found(ruleClaim+" a copy lacks what it claims"+m.cause(""), "%s at %s %s, but lacks %s", t.name, s.id, claim, r)
 		}
 	}
 	m.world.oracle.counts.ClaimsChecked++
+	m.world.cover(coverClaims)
 }
 
 // checkWriter judges PROTECTED at a source: another site has each of its records.
@@ -136,11 +175,7 @@ func (m *model) checkWriter(s *site, t *modelTopic, asked int64) {
 		if other == s {
 			continue
 		}
-		grace := m.grace()
-		if m.world.options.Late > 0 { // a report from before the damage can still arrive
-			grace += latestDatagram
-		}
-		if damaged := m.sites[other.index].damagedAt; damaged != 0 && damaged+grace > asked || t.copies[other.index].dropped {
+		if m.unheardLoss(other, asked) || t.copies[other.index].dropped {
 			return
 		}
 		has, _ := m.stored(other, t)
@@ -148,7 +183,7 @@ func (m *model) checkWriter(s *site, t *modelTopic, asked int64) {
 	}
 	for _, r := range t.records {
 		if r.held.has(s) && !r.weak && r.ackedAt < asked && !r.expired && !r.stale && !slices.ContainsFunc(elsewhere, func(has map[*record]bool) bool { return has[r] }) {
-			m.world.found(ruleClaim, "%s at %s shows PROTECTED, but no other site has %s", t.name, s.id, r)
+			m.world.found(ruleClaim+" PROTECTED without a copy"+m.cause(""), "%s at %s shows PROTECTED, but no other site has %s", t.name, s.id, r)
 		}
 	}
 }

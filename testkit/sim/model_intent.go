@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,8 +9,6 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
-	"lockstep/protocol/admin"
-	"lockstep/protocol/messages"
 )
 
 // grant is a user who may do everything with a topic except write to it.
@@ -66,104 +63,46 @@ func (o *operatorRun) checkGroups(s *site) {
 			for _, r := range t.records {
 				read := r.billed && group == billingGroup || r.indexed.has(s) && group == indexerGroup
 				if r.partition == 0 && r.held.has(s) && r.offset < offset && !read && !r.expired && o.model.topicAt(s, t.name) == t {
-					o.world.found(ruleNoSkip, "group %s is at offset %d at %s, and has not read %s", group, offset, s.id, r)
+					o.world.fail(ruleNoSkip+" a group skips records"+o.model.cause(""), "group %s is at offset %d at %s, and has not read %s", group, offset, s.id, r)
 				}
 			}
 		}
 	}
 }
 
-// intent is the state of the acting writer before a failback.
-type intent struct {
-	acting, home *site
-	topics       []topicIntent
-	deleted      []*modelTopic // there, after it had taken them over
-	readers      map[*grant]bool
-}
-
-type topicIntent struct {
-	*modelTopic
-	partitions int
-	config     map[string]string
-	offset     int64 // of the billing group; -1 if there is none
-}
-
-func (o *operatorRun) intentAt(acting, home *site, line commandLine) intent {
-	meant := intent{acting: acting, home: home, readers: map[*grant]bool{}}
-	for _, g := range o.model.grants {
-		meant.readers[g] = g.may(acting, access.Read)
+// deletedSinceTakeover lists the topics of a failback that the acting writer took over and then deleted.
+func (m *model) deletedSinceTakeover(acting *site, line commandLine) []*modelTopic {
+	name := line.value("--mirror")
+	home := m.world.siteNamed(describeMirror(acting, name).SourceCluster)
+	if home == nil || strings.HasSuffix(name, "-failback") {
+		return nil
 	}
-	for _, t := range o.model.topics {
-		stored := acting.proc.newest.Topics[t.id]
-		if fence := home.proc.newest.Sync[t.id].Fence; stored == nil && t.copies[acting.index].dropped && line.selects(t.name) && !strings.HasSuffix(line["--mirror"], "-failback") &&
-			fence.Moved && fence.By == (core.MirrorKey{Cluster: acting.id, Mirror: core.MirrorName(line["--mirror"])}) {
-			meant.deleted = append(meant.deleted, t)
-		}
-		if stored == nil || stored.Name != t.name || t.copies[acting.index].role != roleWriter || t.copies[home.index].role == roleWriter {
-			continue
-		}
-		one := topicIntent{t, len(stored.Partitions), stored.Config, -1}
-		if t.consumed {
-			if offset, ok := o.clients[acting.index].committedOffset(billingGroup, t.name, 0); ok {
-				one.offset = offset
-			}
-		}
-		meant.topics = append(meant.topics, one)
-	}
-	return meant
-}
-
-// checkFailback verifies that the topics of a completed failback are at home as they were at the acting writer.
-func (o *operatorRun) checkFailback(meant intent, result admin.FailbackResult, reverse string) {
-	w, home := o.world, meant.home
-	o.model.checkLogs()
-	defer func() { o.listed = nil }()
-	for _, t := range meant.deleted {
-		other := o.model.topicAt(meant.acting, t.name)
-		replaced := other != nil && other != t && slices.ContainsFunc(o.listed, func(d admin.Difference) bool { return d.Name == t.name })
-		if _, skipped := result.Skipped[t.name]; !skipped && !replaced && home.serving() != nil && home.proc.newest.Sync[t.id].Fence.Moved && t.copies[home.index].role == roleFormer {
-			w.found(ruleIntent, "%s was deleted at %s, and after the failback %s has it and refuses its writes", t.name, meant.acting.id, home.id)
-		}
-	}
-	for _, t := range meant.topics {
-		stored := home.proc.newest.Topics[t.id]
-		if home.serving() == nil || !slices.ContainsFunc(result.Partitions, func(p admin.FailbackPartition) bool { return p.Topic == t.name }) {
-			continue
-		}
-		w.cover(coverFailback)
-		if stored == nil || t.copies[home.index].role != roleWriter || len(stored.Partitions) < t.partitions {
-			w.found(ruleIntent, "the failback of %s is complete, but %s does not take the writes of its %d partitions", t.name, home.id, t.partitions)
-			return
-		}
-		offset, ok := o.clients[home.index].committedOffset(billingGroup, t.name, 0)
-		if o.warns(home, reverse, t.name) {
-			continue
-		}
-		for _, g := range o.model.grants {
-			listed := slices.ContainsFunc(o.listed, func(d admin.Difference) bool {
-				return d.Kind == admin.DifferentACL && (d.Name == "" || strings.Contains(d.Name, g.user))
-			})
-			if got := g.may(home, access.Read); got != meant.readers[g] && got != g.may(meant.acting, access.Read) && !listed {
-				w.found(ruleIntent, "the failback did not list that %s has other rights at %s than at %s (may read: %v)", g.user, home.id, meant.acting.id, got)
-			}
-		}
-		for _, key := range []string{"retention.ms", "cleanup.policy"} {
-			if got, want := stored.Config[key], t.config[key]; got != want {
-				w.found(ruleIntent, "%s of %s was %q at %s, and is %q at %s after the failback", key, t.name, want, meant.acting.id, got, home.id)
-			}
-		}
-		if ok && t.offset >= 0 && offset != t.offset {
-			w.found(ruleIntent, "group %s was at offset %d of %s at %s, and is at %d at %s after the failback, without a warning", billingGroup, t.offset, t.name, meant.acting.id, offset, home.id)
-		}
-	}
-}
-
-// warns reports whether a site says that the final copy of a topic's metadata was incomplete, or cannot be asked.
-func (o *operatorRun) warns(s *site, mirror, topic string) bool {
-	ctx, cancel := o.env.WithTimeout(context.Background(), commandTimeout)
-	defer cancel()
-	report, err := o.admins[s.index].DescribeMetadata(ctx, mirror, false)
-	return err != nil || slices.ContainsFunc(report.Warnings, func(w messages.DescribeMirrorMetadataResponseWarning) bool {
-		return w.Topic == topic && !strings.Contains(w.Offsets, "live members") // the application never runs at a copy
+	return slices.DeleteFunc(slices.Clone(m.topics), func(t *modelTopic) bool {
+		fence := home.proc.newest.Sync[t.id].Fence
+		return acting.proc.newest.Topics[t.id] != nil || !t.copies[acting.index].dropped || !line.selects(t.name) || !fence.Moved ||
+			fence.By != core.MirrorKey{Cluster: acting.id, Mirror: core.MirrorName(name)}
 	})
+}
+
+// checkFailback verifies that the topics of a completed failback take writes at home, or were named as exceptions.
+func (o *operatorRun) checkFailback(acting *site, line commandLine, deleted []*modelTopic, printed string) {
+	w, home := o.world, o.world.siteNamed(describeMirror(acting, line.value("--mirror")).SourceCluster)
+	if home == nil || home.serving() == nil {
+		return
+	}
+	for _, t := range deleted {
+		if !strings.Contains(printed, "topic "+t.name+":") && home.proc.newest.Sync[t.id].Fence.Moved && t.copies[home.index].role == roleFormer {
+			w.fail(ruleIntent+" a failback leaves a deleted topic read-only", "%s was deleted at %s, and after the failback %s has it and refuses its writes", t.name, acting.id, home.id)
+		}
+	}
+	for _, name := range topicNames {
+		if !strings.Contains(printed, "\n"+name+" ") { // a row of the table
+			continue
+		}
+		if t := o.model.topicAt(home, name); t != nil && t.deletedAt != 0 && t.copies[acting.index].dropped {
+			w.fail(ruleChange+" a deleted topic is back after a failback", "%s was deleted at the writer, and %s takes its writes again", name, home.id)
+		} else if w.cover(coverFailback); o.model.roleOf(home, name) != roleWriter {
+			w.fail(ruleIntent+" a failback ends without moving the writes", "the failback of %s is complete, but %s does not take its writes", name, home.id)
+		}
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/highwater"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/batch"
 )
@@ -54,27 +55,31 @@ func (m *model) checkLogs() {
 			m.followRoles(p)
 		}
 	}
-	m.noteTopology()
+	m.noteWriters()
 	for _, t := range m.topics {
-		var has []map[*record]bool
-		var sure siteSet
-		for _, s := range m.world.sites {
-			m.applyPolicies(s, t)
-			stored, ok := m.stored(s, t)
-			if has = append(has, stored); ok {
-				sure.add(s)
-			}
+		m.checkLogsOf(t)
+	}
+}
+
+func (m *model) checkLogsOf(t *modelTopic) {
+	var has []map[*record]bool
+	var sure siteSet
+	for _, s := range m.world.sites {
+		m.applyPolicies(s, t)
+		stored, ok := m.stored(s, t)
+		if has = append(has, stored); ok {
+			sure.add(s)
 		}
-		for _, s := range m.world.sites {
-			if !sure.has(s) {
-				continue
-			}
-			for _, r := range t.records {
-				if has[s.index][r] {
-					r.held.add(s)
-				} else if r.held.has(s) {
-					m.left(r, s, has)
-				}
+	}
+	for _, s := range m.world.sites {
+		if !sure.has(s) {
+			continue
+		}
+		for _, r := range t.records {
+			if has[s.index][r] {
+				r.held.add(s)
+			} else if r.held.has(s) {
+				m.left(r, s, has)
 			}
 		}
 	}
@@ -155,41 +160,75 @@ func (m *model) checkHandover(t *modelTopic, from, to *site) {
 func (m *model) left(r *record, s *site, has []map[*record]bool) {
 	t, c := r.topic, r.topic.copies[s.index]
 	r.held.remove(s)
-	writer := t.root(s)
-	inQuarantine := func(at *site) bool {
-		return slices.ContainsFunc(at.quarantined, func(b batch.Batch) bool { return m.recordIn(b) == r })
-	}
+	inQuarantine := func(at *site) bool { return m.inQuarantine(at, r) }
 	accepted := r.accepted.has(s) || c.role == roleCopy && c.upstream != nil && r.accepted.has(c.upstream)
 	switch {
 	case c.dropped, t.deleted && m.expiresCopies && c.role == roleAbsent:
 	case r.expired:
 		m.world.cover(coverRetention)
-	case r.stale && (c.role == roleFormer || c.role == roleCopy && c.upstream != writer):
-	case c.role == roleCopy && writer != nil && has[writer.index][r]: // it copies the partition again, and claims nothing meanwhile
-	case c.role == roleCopy && c.upstream != nil && has[c.upstream.index][r]:
+	case m.fetchesAgain(r, s, has):
 	case accepted && slices.ContainsFunc(m.world.sites, inQuarantine):
 	case inQuarantine(s):
-		m.world.found(ruleRetention, "%s moved %s to quarantine, and the operator had not accepted that", s.id, r)
+		m.world.found(ruleRetention+" a quarantine without consent"+m.cause(""), "%s moved %s to quarantine, and the operator had not accepted that", s.id, r)
 	default:
-		m.world.found(ruleRetention, "%s dropped %s, which no retention, compaction or deletion at the current writer allows", s.id, r)
+		m.world.found(ruleRetention+" a record is dropped"+m.cause(""), "%s dropped %s, which no retention, compaction or deletion at the current writer allows", s.id, r)
 	}
 }
 
-// accept notes a list of records that a failback with --accept-source has printed. If the operator was shown a list
-// for that cluster before, the consent covers no more than that.
-func (m *model) accept(tails, shown []admin.Tail) {
-	for _, tail := range tails {
-		sameCluster := func(l admin.Tail) bool { return l.Cluster == tail.Cluster }
-		covers := func(l admin.Tail) bool {
-			return sameCluster(l) && l.Topic == tail.Topic && l.Partition == tail.Partition && l.From <= tail.From && tail.To <= l.To
+func (m *model) inQuarantine(at *site, r *record) bool {
+	return slices.ContainsFunc(at.quarantined, func(b batch.Batch) bool { return m.recordIn(b) == r })
+}
+
+func (r *record) within(tail admin.Tail) bool {
+	return r.topic.name == tail.Topic && r.partition == tail.Partition && r.offset >= tail.From && r.offset < tail.To
+}
+
+// accept notes records that a command with --accept-source has printed. If the operator was shown a list for that
+// cluster before, the consent covers no more than that.
+func (m *model) accept(tail admin.Tail, shown []admin.Tail) {
+	sameCluster := func(l admin.Tail) bool { return l.Cluster == tail.Cluster }
+	covers := func(l admin.Tail) bool {
+		return sameCluster(l) && l.Topic == tail.Topic && l.Partition == tail.Partition && l.From <= tail.From && tail.To <= l.To
+	}
+	if tail.Contested && slices.ContainsFunc(shown, sameCluster) && !slices.ContainsFunc(shown, covers) {
+		m.world.found(ruleRetention+" a failback exceeds its list", "a failback gives up %+v, and the operator had accepted only %+v", tail, shown)
+	}
+	for _, r := range m.records {
+		if r.within(tail) {
+			r.accepted.add(m.world.siteNamed(core.ClusterID(tail.Cluster)))
 		}
-		if tail.Contested && slices.ContainsFunc(shown, sameCluster) && !slices.ContainsFunc(shown, covers) {
-			m.world.found(ruleRetention, "a failback gives up %+v, and the operator had accepted only %+v", tail, shown)
+	}
+}
+
+// highwaterEvent compares each new leader and each step of a high watermark with the disks at that instant.
+func (m *model) highwaterEvent(r *replica, ev highwater.Event) {
+	w, s, t := m.world, r.broker.home.site, m.topic(r.id.Topic)
+	switch e := ev.(type) {
+	case highwater.LeaderBegan:
+		r.truth = replicaTruth{stated: core.Unknown}
+		if t == nil || t.deleted || t.copies[s.index].role != roleWriter || r.superseded(e.Started.Epoch) {
+			return
 		}
-		for _, r := range m.records {
-			if r.topic.name == tail.Topic && r.partition == tail.Partition && r.offset >= tail.From && r.offset < tail.To {
-				r.accepted.add(m.world.siteNamed(core.ClusterID(tail.Cluster)))
+		for _, one := range m.owedRecords(s, t, r.id.Index, w.now) {
+			if i := find(r.log.batches, core.Offset(one.offset)); i == len(r.log.batches) || m.recordIn(r.log.batches[i]) != one {
+				w.found("I04", "%s of %s begins to lead without %s", r.broker.name(), s.id, one)
+			}
+			w.cover(coverLeader)
+		}
+	case highwater.HighWatermarkAdvanced:
+		gates := siteSet(w.oracle.advances(r, e))
+		for _, d := range w.sites {
+			if !gates.has(d) || t == nil || t.deleted || t.copies[d.index].role != roleCopy || m.unheardLoss(d, w.now) {
+				continue
+			}
+			isr, _ := w.oracle.electable(d, r.id)
+			for _, broker := range isr {
+				if end := d.ends(broker, r.id); end < e.To {
+					w.fail("I01 a gate passes records that its site lacks"+m.cause(""), "%s commits %s-%d up to %d, and broker %d of %s ends at %d", s.id, t.name, r.id.Index, e.To, broker, d.id, end)
+				}
+				w.cover(coverGated)
 			}
 		}
+	default: // nothing that a client could see
 	}
 }

@@ -16,39 +16,12 @@ const (
 	ruleOneActive = "I77"
 )
 
-// waive ends the promises of the witness for this run, for a reason that the guarantees name.
-func (m *model) waive(why string) {
-	if m.world.witness != nil && m.waived == "" {
-		m.world.say("model: the witness promises nothing after %s", why)
-		m.waived = why
-		m.world.cover(coverWaived)
-	}
-}
-
-func (m *model) witnessed(s *site) bool { return s.paired() && m.waived == "" }
-
-// noteWaivers finds the commands that bypass the witness.
-func (m *model) noteWaivers(at *site, line commandLine) {
-	decides := line.has("--failover") || line.has("--release-sync")
-	switch {
-	case line.has("--force"):
-		m.waive("--force")
-	case line.has("--stop"), line.has("--exclude"):
-		m.waive("--stop")
-	case line["--mirror"] != pairMirror && (line.has("--failover") || line.has("--switchover")):
-		m.waive("a takeover by a mirror without a witness")
-	case decides && m.witnessRestored && (at.multiNode() || at.proc.began > m.world.witness.backupAt):
-		m.waive("an operator's decision with a restored witness, at a site that may have restarted since its backup")
-	}
-}
-
 // noteRelease hears of the releases that no operator has asked for, too.
 func (m *model) noteRelease(s *site, ev registration.Event) {
 	if released, ok := ev.(registration.MirrorReleased); ok && released.Mirror == pairMirror {
 		m.world.say("model: %s releases the mirror: %s", s.id, released.Reason)
 		m.sites[s.index].releasedAt = m.world.now
 		m.endPromises()
-		m.uncover("a release")
 		m.world.cover(coverWitnessedRelease)
 	}
 }
@@ -64,9 +37,8 @@ func (m *model) watchFailovers(a *mirrorActor) {
 // checkFailover verifies that a site has every acknowledged record of the topic, and of those that it has not begun to copy.
 func (m *model) checkFailover(s *site, patterns mirror.PatternsDescription, stopping mirror.TopicStopping) {
 	m.world.say("model: %s fails over: %s", s.id, stopping.Reason)
-	if m.endPromises(); m.offsetsExposed {
-		m.uncover("a failover after the copier began a transaction without SYNC")
-	}
+	m.endPromises()
+	m.sites[s.index].automatic = !m.world.ops.commanding
 	if !m.witnessed(s) {
 		return
 	}
@@ -77,12 +49,15 @@ func (m *model) checkFailover(s *site, patterns mirror.PatternsDescription, stop
 		if t.id != stopping.Topic && !missing || t.deleted {
 			continue
 		}
+		if missing && t.created && t.createdAt > m.sites[s.index].damagedAt {
+			m.world.fail(ruleChange+" a created topic is missing after a failover", "%s fails over without %s, which %s has created", s.id, t.name, source.id)
+		}
 		m.applyPolicies(source, t)
 		has, _ := m.stored(s, t)
 		atSource, _ := m.stored(source, t)
 		for _, r := range t.records {
-			if (r.held.has(source) || r.weak && atSource[r]) && !r.expired && !r.stale && !has[r] {
-				m.world.found(ruleLossless, "%s fails over without %s", s.id, r)
+			if (r.held.has(source) || r.acks1 && atSource[r]) && !r.expired && !r.stale && !has[r] {
+				m.world.found(ruleLossless+" a failover loses a record"+m.cause(""), "%s fails over without %s", s.id, r)
 			}
 		}
 	}
@@ -103,32 +78,32 @@ func (m *model) checkAlone(r *record) {
 		c := moved.copies[s.index]
 		return c.role == roleFormer && c.knewAt == 0 && moved.copies[other.index].role == roleWriter
 	})
-	if !taken && !unaware && t.copies[s.index].role != roleFormer || m.sites[other.index].damagedAt > m.sites[s.index].takenOverAt && !taken {
+	if !taken && !unaware && (t.copies[s.index].role != roleFormer || t.copies[s.index].upstream != other) || m.sites[other.index].damagedAt > m.sites[s.index].takenOverAt && !taken {
 		return
 	}
 	if has, _ := m.stored(other, t); !has[r] {
-		m.world.found(ruleOneWriter, "%s has taken over, and lacks %s", other.id, r)
+		m.world.found(ruleOneWriter+" both sites acknowledge"+m.cause(""), "%s has taken over, and lacks %s", other.id, r)
 	}
-}
-
-// deletedAllTopics is a documented limit: without a gate, a site cannot tell that it is isolated.
-func (m *model) deletedAllTopics(s *site) bool {
-	return len(m.topics) > 0 && !slices.ContainsFunc(m.topics, func(t *modelTopic) bool { return !t.copies[s.index].dropped })
 }
 
 // watchService verifies that the service listener is never open at both sites for longer than the timeout.
 func (m *model) watchService(since int64) {
 	w := m.world
-	a, b := w.sites[0], w.sites[1]
-	if !a.serviceOpen() || !b.serviceOpen() || max(a.stalledUntil, b.stalledUntil) > w.now || m.deletedAllTopics(a) || m.deletedAllTopics(b) {
+	if !w.sites[0].serviceOpen() || !w.sites[1].serviceOpen() || !m.oneListener() {
 		since = w.now
 	}
-	limit := w.ops.Witness.Timeout + sec
-	if w.options.Late > 0 { // a delayed report counts as contact when it arrives
-		limit += latestDatagram
-	}
-	if m.waived == "" && m.tangled == "" && w.now-since > limit {
-		w.found(ruleOneActive, "the service listener has been open at both sites since %.2fs", float64(since)/1e9)
+	if w.now-since > w.ops.Witness.Timeout+sec {
+		situation := ""
+		switch {
+		case slices.ContainsFunc(w.sites[:2], func(s *site) bool { return !m.writes(s) }):
+			situation = " while one has no topic"
+		case slices.ContainsFunc(w.sites[:2], func(s *site) bool { return s.multiNode() && s.serving() == nil || w.ops.broken[s.index] }):
+			situation = " while one has failed halfway"
+		case w.options.Late > 0:
+			situation = " with delayed reports"
+		}
+		w.fail(ruleOneActive+" two service listeners"+m.cause(situation), "the service listener has been open at both sites since %.2fs", float64(since)/1e9)
+		since = w.now + recoveryTime
 	}
 	w.after(100*ms, func() { m.watchService(since) })
 }

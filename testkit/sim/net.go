@@ -49,6 +49,9 @@ func (n *network) link(a, b *site) *link {
 	if a == nil || b == nil || a == b {
 		return n.local
 	}
+	if a.index+b.index == 3 && n.world.ops != nil { // the third site has a link to each of the others
+		return n.links[2]
+	}
 	return n.links[max(a.index, b.index)-1]
 }
 

@@ -32,11 +32,11 @@ type tally struct {
 	violations []Result
 	twice      int
 	mismatches []Replay
-	pairs      pairTable
+	operators  operatorTally
 }
 
 func newTally(limit time.Duration) *tally {
-	return &tally{began: time.Now(), limit: limit, most: 1, faults: map[string]int{}, pairs: pairTable{}}
+	return &tally{began: time.Now(), limit: limit, most: 1, faults: map[string]int{}}
 }
 
 func workers(n int) int {
@@ -82,8 +82,8 @@ func (t *tally) one(nth func(int) (Replay, bool)) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.runs++
-	t.pairs.add(r.Played)
-	t.simulated += r.At
+	t.operators.add(r)
+	t.simulated += r.Simulated
 	t.steps += r.Steps
 	t.counts.add(r.Counts)
 	for i, n := range r.Coverage {
@@ -100,7 +100,7 @@ func (t *tally) one(nth func(int) (Replay, bool)) bool {
 	}
 	if r.Violation != nil {
 		t.violations = append(t.violations, r)
-		if t.tell {
+		if t.tell && !r.Operator {
 			fmt.Fprintf(os.Stderr, "%s: %s\n", r.flags(), r.Violation)
 		}
 	}
@@ -187,7 +187,7 @@ func (c *nightCommand) Run() error {
 	stop := t.showProgress(time.Minute)
 	failed := t.play(workers(c.Workers), func(i int) (Replay, bool) {
 		seed := splitmix(first + uint64(i))
-		// Operator runs are short, so most runs are of that kind. Their seed decides the kinds of site.
+		// Most runs are operator runs, whose seed decides the kinds of site.
 		if i%4 != 0 && (c.Mode == "both" || (c.Mode == "multi-node") == (drawOperatorRun(seed).MultiNode != nil)) {
 			return Replay{Seed: seed, Operator: true}, true
 		}
@@ -195,7 +195,7 @@ func (c *nightCommand) Run() error {
 	})
 	stop()
 	t.print(os.Stdout)
-	fmt.Println(t.pairs)
+	t.operators.print(os.Stdout)
 	if failed == nil {
 		return t.verdict()
 	}

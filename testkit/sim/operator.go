@@ -165,26 +165,6 @@ func (s *site) alterType(topic core.TopicID, want mirror.Type) bool {
 	return home != nil
 }
 
-// recoverOrphans does what the text of an ORPHANED topic asks for: a source broker that stood behind when a topic was made says
-// that there is none, and the copy is kept as it is until an operator sees that the source has the topic.
-func (w *world) recoverOrphans(d *site) {
-	if d.gone || w.sites[0].gone {
-		return
-	}
-	w.after(5*sec, func() { w.recoverOrphans(d) })
-	home, source := d.mirroring(), w.sites[0].serving()
-	if home == nil || source == nil {
-		return
-	}
-	for _, t := range home.mirrored() {
-		if _, there := source.newest.Topic(t.Topic); !there || t.Phase != mirror.Orphaned {
-			continue
-		}
-		w.say("%s: the operator recovers topic %s", d.id, t.Topic)
-		order(home.toMirror(), mirror.RecoverTopics{Topics: []core.TopicID{t.Topic}})
-	}
-}
-
 // disaster loses the source for good at one instant and opens one destination, perhaps all.
 func (f *faults) disaster(r *rand.Rand) {
 	w := f.world

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -12,8 +13,8 @@ import (
 )
 
 const (
-	operatorFaultsEnd = 60 * sec // or with the last step, if that is earlier
-	operatorDeadline  = 900 * sec
+	operatorFaultsEnd = 180 * sec // or with the last step, if that is earlier
+	operatorDeadline  = 2400 * sec
 	commandTimeout    = 4 * time.Second
 	syncPattern       = "app-.*"
 )
@@ -26,73 +27,9 @@ var operatorRunSettings = map[string]string{
 	"mirror.sync.topic.demote.timeout.ms": "5000",
 	"lockstep.switchover.timeout.ms":      "5000",
 	"group.consumer.session.timeout.ms":   "15000",
-}
-
-// OperatorOptions are what a seed decides about its operator and applications.
-type OperatorOptions struct {
-	Steps       int
-	Weights     map[string]float64 // by action
-	Focus       []string           // two actions that the run prefers in turn, or none
-	Topics      int                // at the start
-	Settings    []string           // of those topics; an empty one keeps the defaults
-	Load        int64              // ns between the writes of a producer that runs throughout; 0 if there is none
-	Indexer     bool               // the mirrors exclude the group that runs at every site
-	Consumer    bool               // the billing application is running from the start
-	ExactlyOnce bool               // a copier and a two-phase sink run throughout
-	ThirdType   int8               // of the third site's mirror
-	Witness     *WitnessOptions    // nil if the sites have none
-}
-
-// drawOperatorRun keeps the sites small, because the number of sequences matters more than the size of each.
-func drawOperatorRun(seed uint64) Options {
-	r := stream(seed, "options/operator")
-	o := Options{
-		Destinations: pick(r, []int{1, 1, 1, 2}), Scheduler: pick(r, []int{schedulerEven, schedulerEven, schedulerBurst, schedulerBurst, schedulerSlow}),
-		SnapshotEvery: pick(r, []int{7, 50, 10_000}), FetchWindow: pick(r, []int64{1, 4, 32}), Rates: map[string]float64{},
-		Lease: 2 * sec, NodeLease: 2 * sec, DialTimeout: sec, Skew: 100 * ms, PromiseRelease: chance(r, 0.4),
-	}
-	for i := range o.Destinations + 1 {
-		o.Brokers, o.Drift, o.Offset = append(o.Brokers, pick(r, []int{1, 1, 1, 3})), append(o.Drift, within(r, -200, 200)), append(o.Offset, within(r, -500, 500))
-		if i > 0 {
-			o.RTT = append(o.RTT, logUniform(r, 500*us, 60*ms))
-		}
-	}
-	if chance(r, 0.1) {
-		o.MultiNode = make([]bool, len(o.Brokers))
-		for range 1 + r.IntN(4)/3 {
-			i := r.IntN(len(o.Brokers))
-			o.MultiNode[i], o.Brokers[i] = true, 3
-		}
-	}
-	if chance(r, 0.5) {
-		o.Loss, o.Twice, o.Late = logUniformFloat(r, 0.001, 0.2), logUniformFloat(r, 0.001, 0.2), logUniformFloat(r, 0.001, 0.2)
-		kinds := []string{"kill", "stop-broker", "poison", "slow-disk", "cut", "hole-to", "hole-from", "pause", "hold-image", "starve", "panic", "seam-delay", "seam-drop", "reset"}
-		if o.MultiNode != nil {
-			kinds = append(kinds, "partition", "isolate", "etcd-cut", "etcd-down", "etcd-slow", "etcd-errors", "rolling-restart")
-		}
-		for range 3 {
-			o.Rates[pick(r, kinds)] = logUniformFloat(r, 1, 6)
-		}
-	}
-	o.Operator = &OperatorOptions{Steps: int(within(r, 6, 18)), Topics: pick(r, []int{1, 1, 2}), Indexer: chance(r, 0.5), Weights: map[string]float64{},
-		ThirdType: pick(r, []int8{admin.Sync, admin.Sync, admin.Async}), Load: pick(r, []int64{0, 300 * ms, sec})}
-	for range o.Operator.Topics {
-		o.Operator.Settings = append(o.Operator.Settings, pick(r, []string{"", "", "", shortRetention, shortRetention, compaction}))
-	}
-	for _, a := range actions {
-		o.Operator.Weights[a.name] = a.weight * pick(r, []float64{0.1, 0.1, 1, 1, 3})
-	}
-	o.Operator.Consumer, o.Operator.ExactlyOnce = chance(r, 0.5), o.Destinations == 1 && chance(r, 0.25)
-	if o.Operator.ExactlyOnce {
-		for _, a := range actions {
-			// Most other actions end the promise to transactions, or do not touch them.
-			if slices.Contains([]string{"switchover", "failover", "failback", "failback-cut-short", "kill-site", "start-site", "cut-link"}, a.name) {
-				o.Operator.Weights[a.name] = 8 * a.weight
-			}
-		}
-	}
-	o.drawWitness(seed)
-	return o
+	"listener.security.protocol.map":      "PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT",
+	"sasl.enabled.mechanisms":             "SCRAM-SHA-256",
+	"lockstep.scram.export.principals":    "User:ANONYMOUS",
 }
 
 // Step is one action with its arguments. It is complete, so that it means the same after other steps were left out.
@@ -103,44 +40,51 @@ type Step struct {
 	Mirror  string `json:",omitempty"`
 	Topic   string `json:",omitempty"`
 	Variant string `json:",omitempty"`
+	Drill   bool   `json:",omitempty"` // after this fault, the operator waits for the writes that "ready" promises
 	PauseMs int64  `json:",omitempty"` // before the next step
 }
 
 // playedStep is a step or a remedy with what the operator saw.
 type playedStep struct {
 	Step
-	at       int64
-	lines    []string
-	accepted bool
-	drawn    bool // false for the set-up and the remedies at the end
+	at    int64
+	lines []string
+	drawn bool // false for the set-up and the remedies at the end
 }
 
 // operatorRun plays a sequence of operator actions, and has the model check every site after each.
 type operatorRun struct {
 	*host
 	*OperatorOptions
-	model    *model
-	clients  []*client // by site
-	admins   []*admin.Client
-	backups  []*backup
-	down     []bool // the operator has killed the site and not started it
-	members  map[memberKey]*groupMember
-	apps     []*exactlyOnceApp
-	played   []playedStep
-	finished bool
-	quiet    bool // the background producer has stopped
+	model      *model
+	clients    []*client // by site
+	admins     []*admin.Client
+	backups    []*backup
+	down       []bool // the operator has killed the site and not started it
+	members    map[memberKey]*groupMember
+	broken     []bool // it has failed halfway
+	prober     *app   // writes in drills
+	running    int    // applications
+	played     []playedStep
+	finished   bool
+	quiet      bool // the applications stop
+	paused     bool // they wait
+	setUpAt    int64
+	attended   bool // since the pair was last ready, something has happened that it need not undo by itself
+	recovering bool // the operator only follows advice
 
-	lastCommand  func() error
-	unfinished   func() error       // repeats a failback that was interrupted or only prepared
-	resumesFirst bool               // the operator does that before looking at the status
-	retries      int                // refusals in a row whose advice the operator has followed
-	shown        []admin.Tail       // the list that the running command consents to
-	listed       []admin.Difference // by the failback that is under way, in any of its attempts
+	dir         string // of the properties files
+	lastCommand func() error
+	commanding  bool         // a command is running
+	interrupted bool         // by Ctrl-C
+	printed     string       // by the last command
+	retries     int          // refusals in a row whose advice the operator has followed
+	shown       []admin.Tail // the list that the running command consents to
 }
 
 func newOperatorRun(w *world) *operatorRun {
 	o := &operatorRun{host: w.newHost("operator"), OperatorOptions: w.options.Operator, model: newModel(w),
-		backups: make([]*backup, len(w.sites)), down: make([]bool, len(w.sites)), members: map[memberKey]*groupMember{}}
+		backups: make([]*backup, len(w.sites)), down: make([]bool, len(w.sites)), broken: make([]bool, len(w.sites)), members: map[memberKey]*groupMember{}}
 	if o.Witness != nil {
 		w.witness = &witness{etcd: newEtcd(w, "witness")}
 		w.cover(coverWitness)
@@ -148,10 +92,7 @@ func newOperatorRun(w *world) *operatorRun {
 	for _, s := range w.sites {
 		c := newClient(o.host, s)
 		o.clients = append(o.clients, c)
-		o.admins = append(o.admins, admin.Over(c, func(ctx context.Context, d time.Duration) error {
-			o.sleep(2 * int64(d))
-			return ctx.Err()
-		}))
+		o.admins = append(o.admins, admin.Over(terminal{o, c}, terminal{o, c}.sleep))
 		for _, d := range s.volumes {
 			d.keepsHistory = true
 		}
@@ -160,8 +101,9 @@ func newOperatorRun(w *world) *operatorRun {
 }
 
 // play runs the given steps, or draws them if steps is nil.
-func (o *operatorRun) play(steps []Step) {
+func (o *operatorRun) play(steps []Step, until int64) {
 	w := o.world
+	w.watchTrouble()
 	o.Go(func() {
 		o.setUp()
 		r := stream(w.seed, "steps")
@@ -172,10 +114,10 @@ func (o *operatorRun) play(steps []Step) {
 				o.perform(steps[i])
 			}
 		}
-		o.recoverProtection()
+		o.conclude()
 		o.finished = true
 	})
-	for ; !o.finished && w.violation == nil; w.run(w.now + 200*ms) {
+	for ; !o.finished && w.violation == nil && (until == 0 || w.now < until); w.run(w.now + 200*ms) {
 		if w.now > operatorDeadline {
 			w.found("I65", "the operator's commands did not end within %d s", operatorDeadline/sec)
 		}
@@ -191,21 +133,25 @@ func (o *operatorRun) setUp() {
 			o.sleep(300 * ms)
 		}
 	}
+	defer w.faults.suspend()()
 	o.sleep(100 * ms)
 	for _, d := range w.sites[1:] {
 		kind := "--sync"
 		if d.index == 2 && o.ThirdType == admin.Async {
-			kind = "--async"
+			kind = ""
 		}
 		retry(func() error { return o.follow(d, w.sites[0], kind) })
 	}
 	if o.Witness != nil {
-		retry(func() error { return o.createMirror(w.sites[0], w.sites[1], pairMirror) })
+		retry(func() error { return o.createMirror(w.sites[0], w.sites[1]) })
 	}
 	for i, setting := range o.Settings {
 		retry(func() error { return o.createTopic(w.sites[0], topicNames[i], setting) })
 	}
-	if o.ExactlyOnce {
+	if o.Local {
+		retry(func() error { return o.createTopic(w.sites[0], localTopic, "") })
+	}
+	if o.transacts() {
 		for _, name := range outputTopics {
 			retry(func() error { return o.createTopic(w.sites[0], name, "") })
 		}
@@ -222,26 +168,29 @@ func (o *operatorRun) setUp() {
 	for _, name := range topicNames[:o.Topics] {
 		_ = o.write(w.sites[0], name, 3) // a fault may refuse it
 	}
+	o.prober = o.newApp("prober")
+	o.prober.host = o.host
+	for _, c := range o.prober.clients {
+		c.host = o.host
+	}
+	_ = errors.Join(changePassword(o, w.sites[0], Step{Variant: "first"}), changeACL(o, w.sites[0], Step{Variant: "WRITE"})) // the model allows for an unknown outcome
 	if o.Consumer {
 		_ = o.consume(w.sites[0], billingGroup, topicNames[0], true)
 	}
+	o.setUpAt, o.attended, o.lastCommand = w.now, false, nil
 	o.model.commandAt = -o.model.grace() // nothing has weakened the protection yet
 	o.check()
 	o.played[0].lines = []string{fmt.Sprintf("the other sites mirror %s of dc1, which has %q with the settings %q", syncPattern, topicNames[:o.Topics], o.Settings)}
 	if o.Consumer {
 		o.log("group %s is consuming %s at dc1", billingGroup, topicNames[0])
 	}
-	if o.ExactlyOnce && o.protected(w.sites[1]) {
-		o.log("a copier and a two-phase sink write to %q", outputTopics)
-		o.startExactlyOnceApps()
+	if o.Apps != nil {
+		o.log("applications: %s", strings.Join(o.Apps, ", "))
 	}
-	if o.Load > 0 {
-		o.startProducer("producer", roleWriter)
-		o.startUpdater()
+	for _, name := range o.Apps {
+		o.startApp(name)
 	}
-	if o.Witness != nil {
-		o.startProducer("stray producer", roleFormer)
-	}
+	o.wait(600 * ms) // for the first changes to be copied
 }
 
 func (o *operatorRun) protected(s *site) bool {
@@ -261,10 +210,17 @@ func (o *operatorRun) perform(s Step) {
 		return
 	}
 	o.begin(s, true)
-	err := actions[i].do(o, o.world.sites[s.Site], s)
-	o.played[len(o.played)-1].accepted = err == nil
+	do := actions[i].do
+	if s.Drill && o.Witness != nil {
+		do = func(o *operatorRun, at *site, s Step) error { return o.drill(actions[i], at, s) }
+	}
+	err := do(o, o.world.sites[s.Site], s)
+	if err != nil && o.played[len(o.played)-1].lines == nil {
+		o.world.say("OPERATOR skips %s: %v", s.Action, err)
+	}
 	if s.PauseMs > 0 {
 		o.wait(s.PauseMs * ms)
+		o.checkClients()
 	}
 }
 
@@ -293,7 +249,9 @@ func (o *operatorRun) command(at *site, text string, timeout time.Duration, do f
 	o.log("%s: %s", at.id, text)
 	ctx, cancel := o.env.WithTimeout(context.Background(), timeout)
 	defer cancel()
+	o.commanding = true
 	err := do(ctx)
+	o.commanding = false
 	if err != nil {
 		o.log("    error: %.400s", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
@@ -309,33 +267,40 @@ func (o *operatorRun) drawStep(r *rand.Rand) Step {
 		if len(a.variants) > 0 {
 			s.Variant = pick(r, a.variants)
 		}
-		weight := o.weightOf(a.name) * a.aim(o, r, &s)
+		weight := o.Weights[a.name] * a.aim(o, r, &s)
+		if o.world.troubleAt > o.world.now-100*ms && slices.Contains(changes, a.name) {
+			weight *= 2
+		}
 		if total += weight; r.Float64()*total < weight {
 			chosen = s
 		}
 	}
-	chosen.PauseMs = pick(r, []int64{0, 20, 150, 150, 600, 600, 1500})
+	chosen.PauseMs = pick(r, []int64{0, 20, 150, 150, 600, 600, 1500, 4000})
+	chosen.Drill = chance(r, 0.7) && o.Witness != nil && slices.Contains(singleFaults, chosen.Action)
 	return chosen
 }
 
-func drawnSteps(played []playedStep) []Step {
+func drawnSteps(played []playedStep, until int64) []Step {
 	steps := []Step{}
 	for _, p := range played {
-		if p.drawn {
+		if p.drawn && p.at <= until {
 			steps = append(steps, p.Step)
 		}
 	}
 	return steps
 }
 
-// shrinkSteps leaves out steps, the last first, until every remaining one is needed. try updates best.
+// shrinkSteps leaves out ever shorter runs of steps, until every remaining one is needed. try updates best.
 func shrinkSteps(best *Result, try func(Replay) bool) {
-	for before := -1; before != len(best.Replay.Steps); {
-		before = len(best.Replay.Steps)
-		for i := before - 1; i >= 0; i-- {
+	for size := max(len(best.Replay.Steps)/2, 1); size > 0; {
+		before := len(best.Replay.Steps)
+		for end := before; end > 0; end -= size {
 			r := best.Replay
-			r.Steps = slices.Delete(slices.Clone(r.Steps), i, i+1)
+			r.Steps = slices.Delete(slices.Clone(r.Steps), max(end-size, 0), end)
 			try(r)
+		}
+		if size > 1 || len(best.Replay.Steps) == before {
+			size /= 2
 		}
 	}
 }
@@ -344,6 +309,9 @@ func shrinkSteps(best *Result, try func(Replay) bool) {
 func transcript(r Result) (lines []string) {
 	faults := slices.SortedFunc(slices.Values(r.Plan), func(a, b planned) int { return int(a.At - b.At) })
 	for i, p := range r.Played {
+		if p.at > r.At {
+			break
+		}
 		if !p.drawn && slices.ContainsFunc(r.Played[:i], func(earlier playedStep) bool { return slices.Equal(earlier.lines, p.lines) }) {
 			continue // the same advice with the same result
 		}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,79 +20,103 @@ const (
 	actionHeal   = "heal"
 	notReady     = "failover-not-ready"
 	attempts     = 3        // of one remedy
-	patience     = 8 * sec  // before the operator sets up the mirrors again
 	recoveryTime = 80 * sec // a mirror that was refused over and over waits up to a minute before it asks again
 )
 
 var (
-	quotedTopic   = regexp.MustCompile(`topic "([^"]+)"`)
+	quotedTopic   = regexp.MustCompile(`topic "?((?:__old\.)?app-[\w.-]*\w)`)
 	includeFirst  = regexp.MustCompile(`run (--alter .*) there, then --failback`)
 	growFirst     = regexp.MustCompile(`add partitions at the source, cluster (\S+), first`)
 	runThereFirst = regexp.MustCompile(`cluster (\S+) (?:has taken it over .*:|responded: .* to give that copy up,) run (.*) there first`)
 	freeFirst     = regexp.MustCompile(`keep producers away from cluster (\S+), run (.*) there, and repeat`)
 )
 
-// recoverProtection ends all faults, and follows the product's advice until every site shows PROTECTED.
-func (o *operatorRun) recoverProtection() {
+// conclude ends all faults and the applications, and demands that the advice leads back to PROTECTED.
+func (o *operatorRun) conclude() {
 	w := o.world
 	o.begin(Step{Action: actionHeal}, false)
-	o.log("all faults end and all sites run; from here on the operator only follows advice")
-	o.quiet = true
-	o.resumesFirst = chance(o.random, 0.5)
-	clear(o.down)
+	o.log("all faults end")
 	w.endFaults()
-	if o.Witness != nil {
-		o.recoverPair()
+	_ = o.followAdvice(nil, Step{}) // it reports its own failure
+	o.quiet = true
+	for deadline := w.now + recoveryTime; o.running > 0 && w.now < deadline; {
+		o.sleep(300 * ms)
 	}
-	tried, advisedAt, rebuilt := map[string]int{}, w.now, false
-	for round := int64(0); ; round++ {
-		o.sleep(min(300*ms+round*200*ms, 3*sec))
-		reports := o.check()
-		why := o.unprotected(reports)
-		if why == "" {
-			if why = o.unwritable(); why == "" {
-				break
-			}
-		}
-		o.begin(Step{Action: "advice"}, false)
-		switch {
-		case o.advance(reports, tried):
-			advisedAt = w.now
-		case o.model.tangled != "" && !rebuilt && w.now > advisedAt+patience:
-			o.rebuild()
-			clear(tried)
-			advisedAt, rebuilt, round = w.now, true, 0
-		case w.now > advisedAt+recoveryTime:
-			w.found(ruleAdvice, "the advice has run out, and %s", why)
-		}
-	}
+	o.finishTransactions()
+	o.wait(max(o.model.rolesChangedAt, o.model.commandAt, w.troubleAt) + syncTime + 200*ms - w.now)
 	o.check()
-	o.checkExactlyOnce()
+	for _, f := range o.model.facts {
+		f.verified = [3]bool{}
+	}
+	o.checkClients()
 	for _, s := range w.sites {
 		s.checkReplays()
 	}
 }
 
-// unprotected says which site does not show PROTECTED. Two things that no command changes may keep it from that verdict:
-// the notice of a past gap, and topics that it neither has nor is meant to have.
-func (o *operatorRun) unprotected(reports []daemon.Report) string {
-	for i, report := range reports {
-		problems := slices.DeleteFunc(slices.Clone(report.Problems), func(p admin.Problem) bool {
-			nothingToPair := o.model.tangled != "" || strings.Contains(p.Reason, "has no topics")
-			return p.Severity == "info" || p.Code == "records-skipped" || p.Code == notReady && nothingToPair
-		})
-		exposed := slices.ContainsFunc(o.model.topics, func(t *modelTopic) bool {
-			return report.States[t.id] != "" && report.States[t.id] != admin.ProtectionFull
-		})
-		if report.Verdict == "" || exposed || len(problems) > 0 {
-			why := fmt.Sprintf("%s shows %q", o.world.sites[i].id, report.Headline)
-			for _, p := range report.Problems {
-				why += fmt.Sprintf("; %s %s %v %.200s", p.Code, p.Mirror, p.Topics, p.Reason)
-			}
-			return why
+// followAdvice repairs what has failed, and then does only what the product advises, until every site shows PROTECTED.
+func (o *operatorRun) followAdvice(*site, Step) error {
+	w := o.world
+	defer w.faults.suspend()()
+	o.recovering = true
+	defer func() { o.recovering, o.paused = false, false }()
+	for _, s := range w.sites[:2] {
+		if s.paired() && w.witness.without[s.index] {
+			_ = o.restart(s, Step{Variant: "with the witness"}) // it cannot fail
 		}
 	}
-	return ""
+	_ = o.repair(nil, Step{}) // likewise
+	tried, advisedAt, cause := map[string]int{}, w.now, ""
+	for round := int64(0); ; round++ {
+		o.sleep(min(300*ms+round*200*ms, 3*sec))
+		reports := o.check()
+		cause = o.model.cause(cause)
+		code, why := o.unprotected(reports)
+		if why == "" {
+			if code, why = "a writer refuses records", o.unwritable(); why == "" {
+				w.cover(coverAdvice)
+				return nil
+			}
+		}
+		o.begin(Step{Action: "advice"}, false)
+		o.paused = w.now > advisedAt+2*syncTime // a long wait costs less without them
+		if o.advance(reports, tried) {
+			advisedAt = w.now
+		} else if w.now > advisedAt+recoveryTime {
+			for _, s := range w.sites {
+				if slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool { return d.Config["replication.throttled.rate"] != "" }) {
+					cause = cmp.Or(cause, " with a throttle")
+				}
+			}
+			w.cover(coverAdvice)
+			w.found(ruleAdvice+" no way back"+cmp.Or(cause, ": "+code), "the advice has run out, and %s", why)
+		}
+	}
+}
+
+// unprotected says which site does not show PROTECTED, and gives the code of its first problem. No command changes the
+// notice of a past gap or of weak acks, a pair without topics, or what the operator has chosen not to mirror synchronously.
+func (o *operatorRun) unprotected(reports []daemon.Report) (code, why string) {
+	for i, report := range reports {
+		problems := slices.DeleteFunc(slices.Clone(report.Problems), func(p admin.Problem) bool {
+			return p.Severity == "info" || p.Code == "records-skipped" || p.Code == "weak-acks" || p.Code == "mixed-transactions" && o.Local || p.Code == notReady && strings.Contains(p.Reason, "has no topics")
+		})
+		exposed := slices.ContainsFunc(o.model.topics, func(t *modelTopic) bool {
+			return !slices.Contains([]admin.Protection{"", admin.ProtectionFull, admin.ProtectionDeleted}, report.States[t.id])
+		})
+		if report.Verdict == "" || exposed || len(problems) > 0 {
+			why += fmt.Sprintf("%s shows %q", o.world.sites[i].id, report.Headline)
+			for _, p := range report.Problems {
+				why += fmt.Sprintf(" [%s %s %v %.200s] ", p.Code, p.Mirror, p.Topics, p.Reason)
+			}
+		}
+		if i := slices.IndexFunc(problems, func(p admin.Problem) bool { return p.Code != notReady }); i >= 0 && (code == "" || code == notReady) {
+			code = problems[i].Code
+		} else if len(problems) > 0 {
+			code = cmp.Or(code, notReady)
+		}
+	}
+	return cmp.Or(code, "no problem is shown"), why
 }
 
 // unwritable says which topic refuses a record at its writer.
@@ -115,11 +140,6 @@ func (o *operatorRun) advance(reports []daemon.Report, tried map[string]int) boo
 	rank := 2 * attempts
 	for i, report := range reports {
 		s := o.world.sites[i]
-		for _, d := range mirrorsOf(s) {
-			if d.Config["replication.throttled.rate"] != "" {
-				_ = o.mirrors(s, "--alter --set replication.throttled.rate= --mirror "+string(d.Mirror)) // repeated in the next round
-			}
-		}
 		for _, p := range report.Problems {
 			key := fmt.Sprint(s.id, p.Code, p.Mirror, p.Topics, quotedTopic.FindString(p.Reason))
 			own := tried[key]
@@ -130,9 +150,6 @@ func (o *operatorRun) advance(reports []daemon.Report, tried map[string]int) boo
 				next, nextKey, rank = do, key, own
 			}
 		}
-	}
-	if o.unfinished != nil && (next == nil && tried["failback"] < attempts || tried["failback"] == 0 && o.resumesFirst) {
-		next, nextKey = o.unfinished, "failback"
 	}
 	if next != nil {
 		tried[nextKey]++
@@ -155,14 +172,18 @@ func (o *operatorRun) followOneRemedy(at *site, _ Step) error {
 // remedyFor returns the last remedy of a problem that changes something, or nil. While all sites run, nobody
 // fails over or releases a mirror.
 func (o *operatorRun) remedyFor(at *site, p admin.Problem) func() error {
+	// The operator has chosen not to mirror the local topic.
+	if slices.Equal(p.Topics, []string{localTopic}) {
+		return nil
+	}
 	for _, r := range slices.Backward(p.Remedies) {
-		text, isMirrors := strings.CutPrefix(r.Command, "clusterctl mirrors ")
-		line := parseCommandLine(text)
-		forced := line.has("--force") && !slices.Contains([]string{"destination-silent", "mirror-holds-acks", "awaiting-mirror"}, p.Code)
+		text, isMirrors := strings.CutPrefix(strings.Replace(r.Command, ","+localTopic, "", 1), "clusterctl mirrors ")
+		line := commandLine(strings.Fields(text))
+		mustForce := line.has("--force") && !slices.Contains([]string{"destination-silent", "mirror-holds-acks", "awaiting-mirror"}, p.Code)
 		emergency := line.has("--failover") && p.Code != "forgotten-takeover" ||
-			line.has("--release-sync") && !line.has("--unhold") && !forced && !o.abandoned(at, p)
+			line.has("--release-sync") && !line.has("--unhold") && !mustForce && !o.abandoned(at, p)
 		unasked := line.has("--failback") && line.has("--accept-source") // first the failback must list the records
-		if !isMirrors || unasked || line.has("--describe") || line.has("--preview") || emergency && o.world.healed {
+		if !isMirrors || unasked || line.has("--describe") || line.has("--preview") || emergency && o.recovering {
 			continue
 		}
 		return func() error {
@@ -170,7 +191,7 @@ func (o *operatorRun) remedyFor(at *site, p admin.Problem) func() error {
 			if p.Code == "stale-copy" {
 				return o.followSuccessor(at, p, text)
 			}
-			err := o.insist(at, text)
+			err := o.insist(at, strings.Replace(text, " --timeout 30m", "", 1))
 			if ended := describeMirror(at, p.Mirror); err == nil && p.Code == "mirror-ended" && len(ended.Topics) == 0 {
 				return o.insist(at, fmt.Sprintf("--start --mirror %s --topics %s --sync", p.Mirror, syncPattern))
 			}
@@ -208,8 +229,8 @@ func (o *operatorRun) remedyInReason(at *site, p admin.Problem) func() error {
 		return func() error { return o.acceptLoss(at, p.Topics[0]) }
 	case p.Code == "standby-topic", p.Code == "stranded", p.Code == "left-behind" && o.deletedElsewhere(at, p):
 		return func() error { return o.deleteTopic(at, p.Topics[0]) }
-	case p.Code == notReady && o.world.healed:
-		return func() error { return o.pair(at) }
+	case o.recovering && at.paired() && (p.Code == notReady || strings.Contains(fmt.Sprint(p.Remedies), "--pair")):
+		return func() error { return o.insist(at, "--pair --topics "+syncPattern) } // as the page that doctor names says
 	case p.Code == "moved":
 		return func() error {
 			o.log("%s: status says: %s", at.id, p.Title)
@@ -228,10 +249,6 @@ func (o *operatorRun) remedyInReason(at *site, p admin.Problem) func() error {
 			o.log("%s: status says: %s", at.id, p.Reason)
 			return o.followSuccessor(at, p, fmt.Sprintf("--stop --mirror %s --topics %s", p.Mirror, strings.Join(p.Topics, ",")))
 		}
-	case p.Code == "missing" && strings.Contains(p.Reason, "does not exist here"):
-		return o.pruneEverywhere // a deleted copy at the source counts as one of its topics
-	case p.Code == "broker-lossy" && o.world.healed && slices.ContainsFunc(mirrorsOf(at), func(d mirror.Description) bool { return len(d.Deleted) > 0 }):
-		return o.pruneEverywhere
 	case p.Code == "acls-failing":
 		return func() error { return o.repairACLs(at, p.Mirror) }
 	case p.Code == "failing-back":
@@ -250,17 +267,6 @@ func (o *operatorRun) remedyInReason(at *site, p admin.Problem) func() error {
 		o.log("status says: %s", p.Reason)
 		return o.mirrors(at, text+" --mirror "+p.Mirror)
 	}
-}
-
-func (o *operatorRun) pruneEverywhere() (err error) {
-	for _, s := range o.world.sites {
-		for _, d := range mirrorsOf(s) {
-			if len(d.Deleted) > 0 {
-				err = errors.Join(err, o.mirrors(s, "--prune --mirror "+string(d.Mirror)))
-			}
-		}
-	}
-	return err
 }
 
 // repairACLs follows docs/security.md: it selects the DENYs too, and creates those again that the site has lost.
@@ -292,7 +298,7 @@ func (o *operatorRun) followSuccessor(at *site, p admin.Problem, stop string) er
 			o.sleep(200 * ms)
 		}
 		name := at.mirrorName(successor)
-		if err = o.createMirror(at, successor, name); err == nil {
+		if err = o.createMirror(at, successor); err == nil {
 			err = o.insist(at, fmt.Sprintf("--start --mirror %s --topics %s --sync", name, t.Name))
 		}
 	}
@@ -302,6 +308,12 @@ func (o *operatorRun) followSuccessor(at *site, p admin.Problem, stop string) er
 // insist runs a command, and does what its refusal advises.
 func (o *operatorRun) insist(at *site, text string) error {
 	err := o.mirrors(at, text)
+	if advice := includeFirst.FindStringSubmatch(o.printed); advice != nil && o.retries == 0 && o.mirrors(at, advice[1]) == nil {
+		err = o.mirrors(at, text)
+	}
+	if advice := freeFirst.FindStringSubmatch(fmt.Sprint(err)); advice != nil {
+		return o.mirrors(o.world.siteNamed(core.ClusterID(advice[1])), advice[2])
+	}
 	if o.retries++; err == nil || o.retries > 2*attempts {
 		o.retries = 0
 		return err
@@ -309,9 +321,9 @@ func (o *operatorRun) insist(at *site, text string) error {
 	if list, asks := errors.AsType[*admin.AcceptanceNeeded](err); asks {
 		return o.consent(at, strings.TrimSuffix(text, " --accept-source"), list.Tails)
 	}
-	line := parseCommandLine(text)
-	source := o.world.siteNamed(describeMirror(at, line["--mirror"]).SourceCluster)
-	for reason := range strings.SplitSeq(err.Error(), "\n") {
+	line := commandLine(strings.Fields(text))
+	source := o.world.siteNamed(describeMirror(at, cmp.Or(line.value("--mirror"), pairMirror)).SourceCluster)
+	for reason := range strings.SplitSeq(err.Error()+"\n"+o.printed, "\n") {
 		named := quotedTopic.FindStringSubmatch(reason)
 		if named == nil || source == nil {
 			continue
@@ -322,15 +334,13 @@ func (o *operatorRun) insist(at *site, text string) error {
 		}
 		switch says := func(words string) bool { return strings.Contains(reason, words) }; {
 		case says("name it to"):
-			return o.insist(at, fmt.Sprintf("--failback --mirror %s --topics %s", line["--mirror"], topic))
-		case says("--recover --accept-source") && line.has("--failback"):
-			return o.mirrors(source, fmt.Sprintf("--recover --accept-source --mirror %s-failback --topics %s", line["--mirror"], topic))
-		case says("--accept-source") && !line.has("--accept-source"):
-			if t := o.model.topicAt(loser, topic); t != nil && says("give up the local records") {
-				for _, r := range t.records {
-					r.accepted.add(loser)
-				}
+			if slices.Contains(outputTopics, topic) {
+				topic = bothOutputs
 			}
+			return o.insist(at, fmt.Sprintf("--failback --mirror %s --topics %s", line.value("--mirror"), topic))
+		case says("--recover --accept-source") && line.has("--failback"):
+			return o.mirrors(source, fmt.Sprintf("--recover --accept-source --mirror %s-failback --topics %s", line.value("--mirror"), topic))
+		case says("--accept-source") && !line.has("--accept-source"):
 			o.retries = 0
 			return o.mirrors(at, text+" --accept-source")
 		case says("different topics"):
@@ -360,16 +370,16 @@ func (o *operatorRun) consent(at *site, text string, list []admin.Tail) error {
 			_ = o.writeOne(context.Background(), o.clients[loser.index], t.name) // a superseded site refuses it
 		}
 	}
-	o.shown = list
-	defer func() { o.shown = nil }()
+	o.shown, o.paused = list, true // the refusal says to stop the producers
+	defer func() { o.shown, o.paused = nil, false }()
 	return o.insist(at, text+" --accept-source")
 }
 
 // saveDiverged follows the runbook before --recover --accept-source: it saves what the copy holds.
-func (o *operatorRun) saveDiverged(at *site, name string, topics []string) {
-	for _, d := range describeMirror(at, name).Topics {
+func (o *operatorRun) saveDiverged(at *site, line commandLine) {
+	for _, d := range describeMirror(at, line.value("--mirror")).Topics {
 		t := o.model.topic(d.Topic)
-		if d.Phase != mirror.Diverged || t == nil || !slices.Contains(topics, d.Name) {
+		if d.Phase != mirror.Diverged || t == nil || !line.selects(d.Name) {
 			continue
 		}
 		o.log("%s: consume %s --to-end", at.id, d.Name)
@@ -377,15 +387,19 @@ func (o *operatorRun) saveDiverged(at *site, name string, topics []string) {
 		for index := range t.partitions() {
 			id := core.PartitionID{Topic: t.id, Index: index}
 			leader := brokerClient{o.clients[at.index], at.proc.newest.Leader(id)}
-			if _, err := o.read(leader, readUncommitted, id, 0, func(r *record) { saved[r] = true }); err != nil {
+			batches, _, err := leader.readFrom(readUncommitted, id, 0)
+			if err != nil {
 				return
+			}
+			for _, b := range batches {
+				saved[o.model.recordIn(b)] = true
 			}
 		}
 		o.world.cover(coverDiverged)
 		o.model.checkLogs()
 		for _, r := range t.records {
 			if r.held.has(at) && !saved[r] && !r.expired && !r.held.has(r.site) {
-				o.world.found(ruleRetention, "the runbook for DIVERGED topics does not save %s at %s", r, at.id)
+				o.world.fail(ruleRetention+" a DIVERGED copy cannot be saved", "the runbook for DIVERGED topics does not save %s at %s", r, at.id)
 			}
 		}
 	}

@@ -3,20 +3,22 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"time"
 )
 
 type operatorCommand struct {
-	Runs      int    `default:"5000" help:"Number of seeds."`
-	From      uint64 `default:"1" help:"First seed."`
-	Off       string `help:"Disable this rule and count the seeds until one fails. Requires a build with -tags mutants."`
-	KeepGoing bool   `help:"List every failing seed instead of shrinking the first."`
-	AllPairs  bool   `help:"Then play further seeds that aim at the pairs of actions that are still missing."`
-	Witness   bool   `help:"Play only seeds that have a witness, which are those divisible by three."`
-	Workers   int    `default:"0" help:"Parallel runs; 0 for one per core."`
+	Runs    int           `default:"1000" help:"Number of seeds."`
+	From    uint64        `help:"First seed. By default it is derived from the hash of the current commit."`
+	For     time.Duration `default:"24h" help:"Stop after this long."`
+	Off     string        `help:"Disable this rule. Requires a build with -tags mutants."`
+	Shrink  bool          `help:"Shrink the run that is shown for each kind of failure that is not listed."`
+	Witness bool          `help:"Play only seeds that have a witness, which are the even ones."`
+	Workers int           `default:"0" help:"Parallel runs; 0 for one per core."`
 }
 
 // Run plays consecutive seeds.
@@ -25,40 +27,35 @@ func (c *operatorCommand) Run() error {
 	if again, err := withRuleOff(c.Off); again || err != nil {
 		return err
 	}
-	t := newTally(24 * time.Hour)
-	if c.KeepGoing {
-		t.most, t.tell = c.Runs, true
+	if c.From == 0 {
+		commit, err := exec.Command("git", "rev-parse", "HEAD").Output()
+		if err != nil {
+			return fmt.Errorf("read the current commit: %w; run this in a checkout, or pass --from", err)
+		}
+		c.From = splitmix(hashName(strings.TrimSpace(string(commit)))) >> 20
+		fmt.Printf("commit %.8s: --from %d\n", commit, c.From)
 	}
+	t := newTally(c.For)
+	t.most = c.Runs
 	stop := t.showProgress(15 * time.Second)
 	t.play(workers(c.Workers), func(i int) (Replay, bool) { return Replay{Seed: c.seed(i), Operator: true}, i < c.Runs })
-	if c.AllPairs {
-		fmt.Printf("%s; %d pairs are missing\n", t.line(), len(t.pairs.missing()))
-		t.playMissingPairs(workers(c.Workers), c.seed(c.Runs))
-	}
 	stop()
-	fmt.Printf("%s; %.1f runs a second\n", t.line(), float64(t.runs)/time.Since(t.began).Seconds())
-	if len(t.violations) == 0 || c.KeepGoing {
-		fmt.Printf("%d runs needed the runbook for setting up the mirrors again\n", t.coverage[coverRebuild])
-		for f := coverWitness; f <= coverUnattended; f++ {
-			fmt.Printf("%-40s %d\n", coverageNames[f], t.coverage[f])
+	fmt.Println(t.line())
+	for _, kind := range sortedKeys(t.operators.kinds) {
+		if first := t.operators.kinds[kind].first; !isOpen(kind) {
+			first.Failure = kind
+			if first.judge(); c.Shrink {
+				first = shrink(first)
+			}
+			if err := explain(os.Stdout, first, false); err != nil {
+				return err
+			}
 		}
-		fmt.Println(t.pairs)
 	}
-	if len(t.violations) == 0 {
-		if c.Off != "" {
-			return fmt.Errorf("%s is off, and none of %d seeds noticed", c.Off, t.runs)
-		}
-		return t.verdict()
-	}
-	first := slices.MinFunc(t.violations, func(a, b Result) int { return cmp.Compare(a.Seed, b.Seed) })
-	fmt.Printf("seeds needed until the first failure: %d\n", (first.Seed-c.seed(0))/(c.seed(1)-c.seed(0))+1)
-	if c.KeepGoing {
+	if t.operators.print(os.Stdout); len(t.violations) > 0 {
 		return errViolated
 	}
-	if err := explain(os.Stdout, shrink(first), false); err != nil || c.Off != "" {
-		return err
-	}
-	return errViolated
+	return t.verdict()
 }
 
 func (c *operatorCommand) seed(i int) uint64 {
@@ -68,44 +65,78 @@ func (c *operatorCommand) seed(i int) uint64 {
 	return c.From + uint64(i)
 }
 
-// pairTable counts the runs in which one action was accepted, and later another.
-type pairTable map[[2]string]int
+// operatorTally counts runs: those that failed, and those in which each check and each exemption applied.
+type operatorTally struct {
+	runs, failed, unlisted int
+	steps, records         []int
+	checked                [len(coverageNames)]int
+	excused                [len(exemptions)]int
+	kinds                  map[string]*kindTally
+}
 
-func (p pairTable) add(played []playedStep) {
-	seen := map[[2]string]bool{}
-	for i, first := range played {
-		for _, second := range played[i+1:] {
-			if first.accepted && second.accepted {
-				seen[[2]string{first.Action, second.Action}] = true
-			}
+type kindTally struct {
+	runs  int
+	first Result // the run that showed it soonest
+	at    int64
+}
+
+func (t *operatorTally) add(r Result) {
+	if !r.Operator {
+		return
+	}
+	t.runs, t.failed = t.runs+1, t.failed+min(len(r.Failures), 1)
+	t.steps, t.records = append(t.steps, len(drawnSteps(r.Played, operatorDeadline))), append(t.records, r.Counts.Acked)
+	if r.Violation != nil {
+		t.unlisted++
+	}
+	for i, n := range r.Coverage {
+		t.checked[i] += min(n, 1)
+	}
+	for i, used := range r.Excused {
+		if used {
+			t.excused[i]++
 		}
 	}
-	for pair := range seen {
-		p[pair]++
+	if t.kinds == nil {
+		t.kinds = map[string]*kindTally{}
+	}
+	for _, f := range r.Failures {
+		k := cmp.Or(t.kinds[f.ID], &kindTally{first: r, at: f.at})
+		if t.kinds[f.ID], k.runs = k, k.runs+1; f.at < k.at {
+			k.first, k.at = r, f.at
+		}
 	}
 }
 
-func (p pairTable) String() string {
-	const indent, mostListed = 22, 20
-	tens, ones := strings.Repeat(" ", indent), strings.Repeat(" ", indent)
-	var rows, missing []string
-	for i, first := range actions {
-		tens, ones = tens+fmt.Sprint((i+1)/10), ones+fmt.Sprint((i+1)%10)
-		row := fmt.Sprintf("%02d %-*s", i+1, indent-3, first.name)
-		for _, second := range actions {
-			if n := p[[2]string{first.name, second.name}]; n > 0 {
-				row += fmt.Sprint(len(fmt.Sprint(n)))
-			} else {
-				row, missing = row+".", append(missing, "never seen: "+first.name+", then "+second.name)
-			}
+func (t *operatorTally) print(out io.Writer) {
+	if t.runs == 0 {
+		return
+	}
+	var b strings.Builder
+	row := func(n int, text string) {
+		fmt.Fprintf(&b, "%6d %5.1f%%  %s\n", n, 100*float64(n)/float64(t.runs), text)
+	}
+	median := func(list []int) int { return slices.Sorted(slices.Values(list))[len(list)/2] }
+	b.WriteString("\nRuns in which a check was in force\n")
+	for i, n := range t.checked {
+		if n > 0 || feature(i) >= coverWitness {
+			row(n, coverageNames[i])
 		}
-		rows = append(rows, row)
 	}
-	all := len(actions) * len(actions)
-	total := fmt.Sprintf("%d of %d ordered pairs seen", all-len(missing), all)
-	if len(missing) > mostListed {
-		missing = append(missing[:mostListed], fmt.Sprintf("and %d more, shown as dots", len(missing)-mostListed))
+	b.WriteString("\nRuns that used an exemption\n")
+	for i, n := range t.excused {
+		row(n, exemptions[i].name)
 	}
-	head := []string{"Runs in which the row's action was accepted, and later the column's.", "Each cell is the number of digits of that count; a dot is none.", tens, ones}
-	return strings.Join(slices.Concat(head, rows, []string{total}, missing), "\n")
+	b.WriteString("\nRuns that failed, by kind\n")
+	for _, kind := range sortedKeys(t.kinds) {
+		if k := t.kinds[kind]; isOpen(kind) {
+			row(k.runs, kind)
+		} else {
+			row(k.runs, fmt.Sprintf("%s (NOT LISTED; seed %d)", kind, k.first.Seed))
+		}
+	}
+	fmt.Fprintf(&b, "\n%d operator runs; the median has %d steps and %d acknowledged records\n", t.runs, median(t.steps), median(t.records))
+	row(t.failed, "failed")
+	row(t.unlisted, "failed in a way that is not listed")
+	_, _ = io.WriteString(out, b.String())
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core"
@@ -59,7 +58,7 @@ func (o *operatorRun) consume(at *site, group, topic string, stay bool) error {
 	}
 	return o.command(at, text, commandTimeout, func(ctx context.Context) error {
 		c, key := o.clients[at.index], memberKey{at.index, group}
-		id, leader, err := c.locate(ctx, topic, 0)
+		id, _, err := c.locate(ctx, topic, 0)
 		if err != nil {
 			return err
 		}
@@ -73,51 +72,95 @@ func (o *operatorRun) consume(at *site, group, topic string, stay bool) error {
 		if !stay {
 			defer func() { _ = o.heartbeat(ctx, coordinator, key, topic, -1) }() // otherwise its session expires
 		}
-		from, ok := coordinator.committedOffset(group, topic, 0)
-		if !ok {
-			return errNoCoordinator
+		t := o.model.topic(id.Topic)
+		if t == nil {
+			return errNoTopic
 		}
-		next, err := o.read(leader, readCommitted, id, max(from, 0), func(r *record) { r.readBy(group, at) })
-		if err != nil {
-			return err
-		}
-		return o.commit(ctx, coordinator, topic, key, next)
+		return o.advanceGroup(ctx, coordinator, t, group, o.commitAs(key))
 	})
 }
 
-// read passes the records from an offset up to the high watermark to see. Out of range, it starts at the beginning.
-func (o *operatorRun) read(leader brokerClient, isolation int8, id core.PartitionID, from int64, see func(*record)) (next int64, err error) {
-	got, err := leader.fetchAt(isolation, id, from, 0)
-	if errors.Is(err, kerr.OffsetOutOfRange) {
-		from = 0
-		if stored := leader.client.target.onDisk(leader.id, id); len(stored) > 0 {
-			from = stored[0].BaseOffset
-		}
-		got, err = leader.fetchAt(isolation, id, from, 0)
+// advanceGroup reads the first partition from a group's offset to the end, and commits.
+func (o *operatorRun) advanceGroup(ctx context.Context, coordinator brokerClient, t *modelTopic, group string, as kmsg.OffsetCommitRequest) error {
+	at, id := coordinator.client.target, core.PartitionID{Topic: t.id}
+	from, ok := coordinator.committedOffset(group, t.name, 0)
+	if !ok {
+		return errNoCoordinator
 	}
-	for _, b := range parseBatches(got.RecordBatches) {
-		if r := o.model.recordIn(b); r != nil {
-			see(r)
-		}
-		from = b.LastOffset() + 1
+	batches, next, err := brokerClient{coordinator.client, at.proc.newest.Leader(id)}.readFrom(readCommitted, id, max(from, 0))
+	if err != nil {
+		return err
 	}
-	return from, err
+	for _, b := range batches {
+		if r := o.model.recordIn(b); r != nil && group != shippingGroup {
+			r.readBy(group, at)
+		}
+		next = b.LastOffset() + 1
+	}
+	return o.commit(ctx, coordinator, t, group, as, next)
 }
 
-func (o *operatorRun) commit(ctx context.Context, coordinator brokerClient, topic string, key memberKey, offset int64) error {
-	request := kmsg.OffsetCommitRequest{Version: 9, Group: key.group, Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
-		{Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}}}
+func (o *operatorRun) commitAs(key memberKey) kmsg.OffsetCommitRequest {
 	if m := o.members[key]; m != nil {
-		request.MemberID, request.Generation = fmt.Sprint("consumer-", key.site), m.epoch
+		return kmsg.OffsetCommitRequest{MemberID: fmt.Sprint("consumer-", key.site), Generation: m.epoch}
 	}
-	got, err := request.RequestWith(ctx, coordinator)
-	if err == nil {
-		err = refusal(got.Topics[0].Partitions[0].ErrorCode, nil)
+	return kmsg.OffsetCommitRequest{Generation: -1}
+}
+
+func (o *operatorRun) commit(ctx context.Context, coordinator brokerClient, t *modelTopic, group string, request kmsg.OffsetCommitRequest, offset int64) error {
+	request.Version, request.Group = 9, group
+	request.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: t.name, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}}
+	send := func() error {
+		got, err := request.RequestWith(ctx, coordinator)
+		if err != nil {
+			return err
+		}
+		o.world.say("%s: %s commits offset %d of %s: error code %d", coordinator.client.target.id, group, offset, t.name, got.Topics[0].Partitions[0].ErrorCode)
+		return refusal(got.Topics[0].Partitions[0].ErrorCode, nil)
 	}
-	if err == nil {
-		o.log("    committed offset %d", offset)
+	if group == indexerGroup {
+		return send()
 	}
-	return err
+	return o.model.change(o.model.offsetFact(group, t), coordinator.client.target, version{value: itoa(offset)}, send)
+}
+
+func (m *model) offsetFact(group string, t *modelTopic) *fact {
+	return m.fact(offsetFact, group, t, func(_ context.Context, c *client) (string, error) {
+		switch offset, ok := c.committedOffset(group, t.name, 0); {
+		case !ok:
+			return "", errNoCoordinator
+		case offset >= 0:
+			return itoa(offset), nil
+		}
+		return "", nil
+	})
+}
+
+// deleteGroup deletes a group with its offsets of all topics.
+func (o *operatorRun) deleteGroup(ctx context.Context, c *client, group string) error {
+	send := func() error {
+		coordinator, ok := c.coordinator(group, 0)
+		if !ok {
+			return errNoCoordinator
+		}
+		got, err := (&kmsg.DeleteGroupsRequest{Groups: []string{group}}).RequestWith(ctx, coordinator)
+		if err != nil {
+			return err
+		}
+		return refusal(got.Groups[0].ErrorCode, nil)
+	}
+	for _, f := range o.model.facts {
+		if inner := send; f.kind == offsetFact && f.name == group {
+			send = func() error { return o.model.change(f, c.target, version{admin: true}, inner) }
+		}
+	}
+	return send()
+}
+
+func (o *operatorRun) deleteBilling(at *site, _ Step) error {
+	return o.command(at, "groups delete "+billingGroup, commandTimeout, func(ctx context.Context) error {
+		return o.deleteGroup(ctx, o.clients[at.index], billingGroup)
+	})
 }
 
 // rewind stops the application at a site and halves its offset.
@@ -138,6 +181,6 @@ func (o *operatorRun) rewind(at *site, s Step) error {
 		if from <= 0 {
 			return errors.New("the group has no offset")
 		}
-		return o.commit(ctx, coordinator, s.Topic, key, from/2)
+		return o.commit(ctx, coordinator, t, billingGroup, o.commitAs(key), from/2)
 	})
 }

@@ -1,11 +1,15 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -13,8 +17,9 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/cli/hosted"
 	"lockstep/protocol/admin"
-	"lockstep/protocol/perr"
+	"lockstep/protocol/messages"
 )
 
 const failbackTimeout = 12 * time.Second
@@ -30,53 +35,160 @@ func (s *site) mirrorName(source *site) string {
 	return mirrorNames[s.index][source.index]
 }
 
-// commandLine is the arguments of `clusterctl mirrors`, each flag with its value.
-type commandLine map[string]string
+// commandLine is the words of a command, from which the model learns what the operator has asked for.
+type commandLine []string
 
-func parseCommandLine(text string) commandLine {
-	line, flag := commandLine{}, ""
-	for word := range strings.FieldsSeq(text) {
-		if strings.HasPrefix(word, "--") {
-			flag, line[word] = word, ""
-		} else {
-			line[flag] = strings.Trim(word, "'")
-		}
+func (l commandLine) has(flag string) bool { return slices.Contains(l, flag) }
+
+func (l commandLine) value(flag string) string {
+	if i := slices.Index(l, flag); i >= 0 && i+1 < len(l) {
+		return l[i+1]
 	}
-	return line
-}
-
-func (l commandLine) has(flag string) bool {
-	_, given := l[flag]
-	return given
-}
-
-func (l commandLine) list(flag string) []string {
-	return strings.FieldsFunc(l[flag], func(r rune) bool { return r == ',' })
+	return ""
 }
 
 func (l commandLine) selects(topic string) bool {
-	return !l.has("--topics") || slices.ContainsFunc(l.list("--topics"), func(pattern string) bool { return matches(pattern, topic) })
+	return !l.has("--topics") || regexp.MustCompile(`\A(?:`+strings.ReplaceAll(l.value("--topics"), ",", "|")+`)\z`).MatchString(topic)
 }
 
-func matches(pattern, name string) bool {
-	if pattern == regexp.QuoteMeta(pattern) {
-		return pattern == name
-	}
-	return regexp.MustCompile(`\A(?:` + pattern + `)\z`).MatchString(name)
+var errInterrupted = errors.New("interrupted")
+
+// terminal is the operator's connection to one site, which Ctrl-C ends.
+type terminal struct {
+	run    *operatorRun
+	client *client
 }
 
-func (l commandLine) mirrorType() int8 {
-	if l.has("--sync") {
-		return admin.Sync
+func (t terminal) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
+	if t.run.interrupted {
+		return nil, errInterrupted
 	}
-	return admin.Async
+	if _, ok := request.(*messages.DiagnoseMirrorRequest); ok {
+		return nil, errors.New("the checks of doctor would use the real network")
+	}
+	ctx, cancel := t.run.env.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	return t.client.Request(ctx, request)
+}
+
+func (t terminal) sleep(ctx context.Context, d time.Duration) error {
+	if t.run.interrupted {
+		return errInterrupted
+	}
+	t.run.sleep(2 * int64(d))
+	return ctx.Err()
+}
+
+// screen passes each message of a command to see, on one line.
+type screen struct {
+	bytes.Buffer
+	see func(message string)
+}
+
+func (s *screen) Write(p []byte) (int, error) {
+	message := strings.ReplaceAll(string(p), "\n    ", " ")
+	if s.WriteString(message); s.see != nil {
+		s.see(message)
+	}
+	return len(p), nil
+}
+
+// clusterctl runs the shipped command tree.
+func (o *operatorRun) clusterctl(out, warnings *screen, words ...string) error {
+	connect := func(seeds []string) *admin.Client {
+		return o.admins[slices.IndexFunc(o.world.sites, func(s *site) bool { return strings.HasPrefix(seeds[0], s.ip()+":") })]
+	}
+	_, err := hosted.Host{Env: o.env, Connect: connect}.Run(append([]string{"clusterctl"}, words...), out, warnings)
+	return err
+}
+
+// file writes a properties file, which lasts until the end of the run.
+func (o *operatorRun) file(settings map[string]string) string {
+	var text strings.Builder
+	for _, key := range sortedKeys(settings) {
+		text.WriteString(key + "=" + settings[key] + "\n")
+	}
+	var err error
+	if o.dir == "" {
+		o.dir, err = os.MkdirTemp("", "lockstep-sim")
+	}
+	name := filepath.Join(o.dir, itoa(int64(hashName(text.String())>>1)))
+	if err = errors.Join(err, os.WriteFile(name, []byte(text.String()), 0o600)); err != nil {
+		panic(err)
+	}
+	return name
+}
+
+// mirrors runs `clusterctl mirrors` at a site. --set KEY=VALUE stands for --mirror-config with a file of that line.
+func (o *operatorRun) mirrors(at *site, text string) error { return o.watchMirrors(at, text, nil) }
+
+var (
+	quarantined = regexp.MustCompile(`(?:Quarantining|Moved to quarantine) at (\S+): topic (\S+) partition (\d+) offsets (\d+) to (\d+)(; they)?`)
+	tookEffect  = regexp.MustCompile(`(?m)^(Began|Released|Started|Stopped|Recovering|Paused|Set|\[\d/4\]) `)
+)
+
+// watchMirrors calls watch, if set, with each message that the command prints.
+func (o *operatorRun) watchMirrors(at *site, text string, watch func(string)) error {
+	o.lastCommand = func() error { return o.mirrors(at, text) }
+	line := commandLine(strings.Fields(strings.ReplaceAll(text, "'", "")))
+	words := o.arguments(at, line)
+	if line.has("--recover") && line.has("--accept-source") {
+		o.saveDiverged(at, line)
+	}
+	var listed []admin.Tail
+	out := &screen{see: func(message string) {
+		if found := quarantined.FindStringSubmatch(message); found != nil {
+			number := func(i int) int64 { n, _ := strconv.ParseInt(found[i], 10, 64); return n } // they are digits
+			listed = append(listed, admin.Tail{Cluster: found[1], Topic: found[2], Partition: int32(number(3)), From: number(4), To: number(5) + 1, Contested: found[6] != ""})
+			if line.has("--accept-source") {
+				o.model.accept(listed[len(listed)-1], o.shown)
+			}
+		}
+		if o.world.say("clusterctl: %s", strings.TrimSpace(message)); watch != nil {
+			watch(message)
+		}
+	}}
+	ended, deleted := o.model.mirrorCommand(at, line), o.model.deletedSinceTakeover(at, line)
+	err := o.command(at, "mirrors "+strings.Join(line, " "), commandTimeout, func(context.Context) error { return o.clusterctl(out, out, words...) })
+	// Without a response, the command may have taken effect.
+	accepted := err == nil || tookEffect.Match(out.Bytes()) || strings.Contains(err.Error(), "request to the cluster") || errors.Is(err, os.ErrDeadlineExceeded)
+	ended(accepted, listed, err == nil && !strings.Contains(out.String(), "more records may move"))
+	if line.has("--failback") && err == nil && !line.has("--prepare") {
+		o.checkFailback(at, line, deleted, out.String())
+	}
+	if o.printed = out.String(); accepted && !line.has("--confirm-settings") && (!line.has("--switchover") || !at.paired()) {
+		o.attended = true
+	}
+	return err
+}
+
+// arguments adds the address, the files and a short timeout to a command.
+func (o *operatorRun) arguments(at *site, line commandLine) []string {
+	words, timeout := append([]string{"mirrors", "--bootstrap-server", at.bootstrap()}, line...), commandTimeout
+	switch key, value, _ := strings.Cut(line.value("--set"), "="); {
+	case key != "":
+		i := slices.Index(words, "--set")
+		words[i], words[i+1] = "--mirror-config", o.file(map[string]string{key: value})
+	case line.has("--create"):
+		i := slices.Index(words, "--of")
+		words[i], words[i+1] = "--mirror-config", o.file(o.mirrorConfig(at, o.world.siteNamed(core.ClusterID(words[i+1]))))
+	case line.has("--failback"):
+		words, timeout = append(words, "--mirror-config", o.file(at.mirrorConfig())), failbackTimeout
+	case line.has("--pair"):
+		other := at.partner()
+		words, timeout = append(words, "--source-server", other.bootstrap(), "--mirror-config", o.file(o.mirrorConfig(at, other)), "--reverse-config", o.file(o.mirrorConfig(other, at))), failbackTimeout
+	}
+	return append(words, "--timeout", timeout.String())
 }
 
 func mirrorCommand(verb string) func(*operatorRun, *site, Step) error {
 	return func(o *operatorRun, at *site, s Step) error {
 		text := fmt.Sprintf("%s --mirror %s %s", verb, s.Mirror, s.Variant)
-		if s.Topic != "" && verb != "--delete" && s.Variant != "--forget" {
+		switch {
+		case s.Topic != "" && verb != "--delete" && s.Variant != "--forget":
 			text += " --topics " + s.Topic
+		case verb == "--stop", verb == "--recover", verb == "--alter":
+			text += " --topics .*"
 		}
 		return o.mirrors(at, text)
 	}
@@ -89,8 +201,7 @@ func (o *operatorRun) failOver(at *site, s Step) error {
 		o.cut(at, o.world.sites[s.Peer])
 		o.sleep(100 * ms)
 	case "after a kill":
-		o.log("%s: kill -9", o.world.sites[s.Peer].id)
-		o.kill(o.world.sites[s.Peer])
+		_ = o.killSite(o.world.sites[s.Peer], s) // it cannot fail
 	}
 	s.Variant = ""
 	return mirrorCommand("--failover")(o, at, s)
@@ -102,22 +213,22 @@ func (o *operatorRun) alterMirror(at *site, s Step) error {
 
 func (o *operatorRun) startMirror(at *site, s Step) error {
 	if name := at.mirrorName(o.world.sites[s.Peer]); !describeMirror(at, name).Exists {
-		o.model.tangle("a further mirror")
+		o.model.mishap(furtherMirror)
 	}
 	return o.follow(at, o.world.sites[s.Peer], s.Variant)
 }
 
-// follow makes one site a mirror of another.
+// follow makes one site a mirror of another. Without --sync it is ASYNC.
 func (o *operatorRun) follow(d, source *site, kind string) error {
-	name := d.mirrorName(source)
-	if err := o.createMirror(d, source, name); err != nil {
+	if err := o.createMirror(d, source); err != nil {
 		return err
 	}
-	return o.mirrors(d, fmt.Sprintf("--start --mirror %s --topics %s %s", name, syncPattern, kind))
+	return o.mirrors(d, fmt.Sprintf("--start --mirror %s --topics %s %s", d.mirrorName(source), syncPattern, kind))
 }
 
 func (o *operatorRun) mirrorConfig(d, source *site) map[string]string {
 	config := source.mirrorConfig()
+	config["lockstep.scram.users.include"], config["lockstep.quotas.sync"] = ".*", "true"
 	if config["acls.include"] = "*"; o.Indexer {
 		config["groups.exclude"] = indexerGroup
 	}
@@ -127,21 +238,11 @@ func (o *operatorRun) mirrorConfig(d, source *site) map[string]string {
 	return config
 }
 
-func (o *operatorRun) createMirror(d, source *site, name string) error {
-	if d.serving() != nil && describeMirror(d, name).Exists {
+func (o *operatorRun) createMirror(d, source *site) error {
+	if d.serving() != nil && describeMirror(d, d.mirrorName(source)).Exists {
 		return nil
 	}
-	return o.command(d, fmt.Sprintf("mirrors --create --mirror %s (of %s)", name, source.id), commandTimeout, func(ctx context.Context) error {
-		_, err := o.admins[d.index].CreateMirror(ctx, name, o.mirrorConfig(d, source))
-		return unless(err, perr.ClusterMirrorAlreadyExists)
-	})
-}
-
-func unless(err error, expected perr.Code) error {
-	if refused, ok := errors.AsType[*admin.Error](err); ok && refused.Code == expected {
-		return nil
-	}
-	return err
+	return o.mirrors(d, fmt.Sprintf("--create --mirror %s --of %s", d.mirrorName(source), source.id))
 }
 
 // repeat runs the last mirror command again.
@@ -152,189 +253,6 @@ func (o *operatorRun) repeat(*site, Step) error {
 	return o.lastCommand()
 }
 
-// mirrors does what `clusterctl mirrors` does with these arguments, without waiting. --set stands for --mirror-config.
-func (o *operatorRun) mirrors(at *site, text string) error {
-	o.lastCommand = func() error { return o.mirrors(at, text) }
-	line, timeout := parseCommandLine(text), commandTimeout
-	if line.has("--failback") {
-		timeout = failbackTimeout
-	}
-	o.model.mirrorCommandBegins(at, line)
-	defer o.model.mirrorCommandEnds(at, line)
-	return o.command(at, "mirrors "+strings.Join(strings.Fields(text), " "), timeout, func(ctx context.Context) error {
-		results, err := o.send(ctx, at, line)
-		return errors.Join(err, topicErrors(results))
-	})
-}
-
-func topicErrors(results []admin.TopicResult) (err error) {
-	for _, r := range results {
-		if r.Err != nil {
-			err = errors.Join(err, fmt.Errorf("topic %q: %w", r.Topic, r.Err))
-		}
-	}
-	return err
-}
-
-func (o *operatorRun) send(ctx context.Context, at *site, line commandLine) ([]admin.TopicResult, error) {
-	c, name := o.admins[at.index], line["--mirror"]
-	switch {
-	case line.has("--release-sync"):
-		release, err := c.Release(ctx, name, line.list("--topics"), admin.ReleaseOptions{Hold: line.has("--hold"), Unhold: line.has("--unhold"),
-			Forget: line.has("--forget"), Force: line.has("--force"), AfterLease: line.has("--after-lease")})
-		return release.Topics, err
-	case line.has("--start") && line.has("--accept-source"):
-		return c.StartTopicsAcceptingSource(ctx, name, line.list("--topics"), nil, line.mirrorType())
-	case line.has("--start"):
-		return c.StartTopics(ctx, name, line.list("--topics"), nil, line.mirrorType())
-	case line.has("--delete"):
-		return nil, c.DeleteMirror(ctx, name)
-	case line.has("--failback"):
-		return nil, o.failBack(ctx, at, line, nil)
-	case line.has("--confirm-settings"):
-		return nil, o.confirmSettings(ctx, at, line)
-	case line.has("--set"):
-		key, value, _ := strings.Cut(line["--set"], "=")
-		return nil, c.ConfigureMirror(ctx, name, map[string]string{key: value})
-	case line.has("--include"), line.has("--exclude"), line.has("--drop-patterns"):
-		return c.AlterPatterns(ctx, name, admin.PatternChange{Include: line.list("--include"), Exclude: line.list("--exclude"), Drop: line.list("--drop-patterns"), Type: line.mirrorType()})
-	}
-	return o.sendForTopics(ctx, at, line)
-}
-
-// sendForTopics handles the commands that resolve --topics against the mirror first.
-func (o *operatorRun) sendForTopics(ctx context.Context, at *site, line commandLine) ([]admin.TopicResult, error) {
-	c, name := o.admins[at.index], line["--mirror"]
-	described, err := c.Describe(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	if line.has("--prune") {
-		copies := slices.DeleteFunc(described[0].DeletedTopics, func(kept admin.DeletedCopy) bool { return !line.selects(kept.TopicName) })
-		if len(copies) == 0 {
-			return nil, errors.New("no copy of a deleted topic matches")
-		}
-		for _, kept := range copies {
-			o.model.pruned(at, kept.TopicId)
-		}
-		return c.PruneDeleted(ctx, copies)
-	}
-	var topics []string
-	for _, t := range described[0].Topics {
-		if line.selects(t.TopicName) {
-			topics = append(topics, t.TopicName)
-		}
-	}
-	patterns := line.list("--topics")
-	if len(patterns) == 0 {
-		patterns = []string{".*"}
-	}
-	switch {
-	case len(topics) == 0 && len(described[0].IncludePatterns) == 0:
-		return nil, errors.New("no topic matches")
-	case line.has("--stop"):
-		return c.EndTopics(ctx, name, topics, patterns, admin.Stop)
-	case line.has("--switchover"):
-		return c.EndTopics(ctx, name, topics, patterns, admin.Switchover)
-	case line.has("--failover") && line.has("--force"):
-		return c.ForceTopics(ctx, name, topics, patterns, admin.Failover)
-	case line.has("--failover"):
-		return c.EndTopics(ctx, name, topics, patterns, admin.Failover)
-	case line.has("--pause"):
-		return c.PauseTopics(ctx, name, topics)
-	case line.has("--resume"):
-		return c.ResumeTopics(ctx, name, topics)
-	case line.has("--recover"):
-		if line.has("--accept-source") {
-			o.saveDiverged(at, name, topics)
-		}
-		return c.RecoverTopics(ctx, name, topics, line.has("--accept-source"))
-	case line.has("--alter"):
-		if _, err := c.AlterPatterns(ctx, name, admin.PatternChange{Retype: patterns, Type: line.mirrorType()}); err != nil {
-			return nil, err
-		}
-		return c.AlterType(ctx, name, topics, line.mirrorType())
-	}
-	o.world.found(ruleAdvice, "the simulated operator does not know the command %v", line)
-	return nil, nil
-}
-
-func (o *operatorRun) confirmSettings(ctx context.Context, at *site, line commandLine) error {
-	report, err := o.admins[at.index].DescribeMetadata(ctx, line["--mirror"], false)
-	if err != nil {
-		return err
-	}
-	for _, warning := range report.Warnings {
-		if t := o.model.topicAt(at, warning.Topic); t != nil && warning.CleanupSuspended && line.selects(warning.Topic) {
-			change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: "cleanup.policy", Op: kmsg.IncrementalAlterConfigOpDelete}
-			if value, set := at.proc.newest.Topics[t.id].Config[change.Name]; set {
-				change.Op, change.Value = kmsg.IncrementalAlterConfigOpSet, &value
-			}
-			o.model.confirmed(at, t)
-			err = errors.Join(err, o.alterTopic(ctx, at, warning.Topic, change))
-		}
-	}
-	return err
-}
-
-// failBack calls interrupt, if set, whenever the procedure reports a step.
-func (o *operatorRun) failBack(ctx context.Context, at *site, line commandLine, interrupt func(admin.FailbackStep)) error {
-	described, err := o.admins[at.index].Describe(ctx, line["--mirror"])
-	if err != nil {
-		return err
-	}
-	home := o.world.siteNamed(core.ClusterID(described[0].SourceClusterId))
-	if home == nil {
-		return errors.New("the mirror has not reached its source")
-	}
-	procedure := admin.Failback{Source: o.admins[home.index], Destination: o.admins[at.index], Mirror: line["--mirror"],
-		ReverseConfig: at.mirrorConfig(), AcceptSource: line.has("--accept-source"), Prepare: line.has("--prepare")}
-	if line.has("--topics") {
-		procedure.Select = line.selects
-	}
-	procedure.Progress = func(step admin.FailbackStep, detail string) {
-		o.world.say("failback step %d: %s", step, detail)
-		if o.model.checkLogs(); interrupt != nil {
-			interrupt(step)
-		}
-	}
-	procedure.Notify = func(notice admin.FailbackNotice) {
-		if procedure.AcceptSource {
-			o.model.accept(notice.Tails, o.shown)
-		}
-		for _, d := range notice.Differences {
-			o.world.say("failback: %s %s: %s", d.Kind, d.Name, d.Text)
-			o.listed = append(o.listed, d)
-		}
-	}
-	if at.paired() {
-		if err := procedure.FindReverse(ctx); err != nil {
-			return err
-		}
-	}
-	meant := o.intentAt(at, home, line)
-	o.unfinished = func() error { return o.insist(at, "--failback --mirror "+procedure.Mirror) }
-	result, err := procedure.Run(ctx)
-	if err != nil || procedure.Prepare {
-		return err
-	}
-	if procedure.Select == nil && len(result.Conflicts) == 0 { // conflicts end it with exit code 2
-		o.unfinished = nil
-	}
-	o.checkFailback(meant, result, procedure.ReverseMirror())
-	for _, d := range result.Differences {
-		if advice := includeFirst.FindStringSubmatch(d.Text); advice != nil && o.world.healed {
-			o.log("    warning: topic %s: %s", d.Name, d.Text)
-			err = errors.Join(err, o.mirrors(at, advice[1]))
-			o.unfinished = func() error { return o.insist(at, "--failback --mirror "+procedure.Mirror) }
-		}
-	}
-	for _, name := range sortedKeys(result.Skipped) {
-		err = errors.Join(err, fmt.Errorf("skipped topic %q: %s", name, result.Skipped[name]))
-	}
-	return err
-}
-
 func interruptions() (list []string) {
 	for _, step := range []string{"2", "2", "3", "4"} {
 		list = append(list, "Ctrl-C in step "+step, "this site dies in step "+step, "this site dies in step "+step, "the other site dies in step "+step)
@@ -343,30 +261,20 @@ func interruptions() (list []string) {
 }
 
 func (o *operatorRun) interruptFailback(at *site, s Step) error {
-	text := "--failback --mirror " + s.Mirror
-	line, when := parseCommandLine(text), admin.FailbackStep(s.Variant[len(s.Variant)-1]-'0')
-	o.lastCommand = func() error { return o.mirrors(at, text) }
-	o.model.mirrorCommandBegins(at, line)
-	defer o.model.mirrorCommandEnds(at, line)
-	return o.command(at, "mirrors "+text, failbackTimeout, func(ctx context.Context) error {
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		interrupted := false
-		err := o.failBack(ctx, at, line, func(step admin.FailbackStep) {
-			if step < when || interrupted {
-				return
-			}
-			interrupted = true
-			o.log("    %s", s.Variant)
-			if cancel(); strings.HasPrefix(s.Variant, "this") {
-				o.kill(at)
-			} else if strings.HasPrefix(s.Variant, "the other") {
-				o.kill(o.world.sites[s.Peer])
-			}
-		})
-		if interrupted {
-			return nil
+	defer func() { o.interrupted = false }()
+	err := o.watchMirrors(at, "--failback --mirror "+s.Mirror, func(message string) {
+		if o.interrupted || !strings.HasPrefix(message, "[") || message[1] < s.Variant[len(s.Variant)-1] {
+			return
 		}
-		return err
+		o.interrupted = true
+		if o.log("    %s", s.Variant); strings.HasPrefix(s.Variant, "this") {
+			o.kill(at)
+		} else if strings.HasPrefix(s.Variant, "the other") {
+			o.kill(o.world.sites[s.Peer])
+		}
 	})
+	if o.interrupted {
+		return nil
+	}
+	return err
 }

@@ -2,84 +2,124 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
-
-	"lockstep/actors/core"
-	"lockstep/protocol/admin"
 )
 
 const (
-	// statusDelay is how long "automatic failover: ready" may outlive its cause.
+	// statusDelay is how long "automatic failover: ready" may outlive a fault.
 	statusDelay = 1500 * ms
 	// takeoverTime is how long after the timeout the surviving site may take to accept writes.
 	takeoverTime = 6 * sec
+	// rejoinTime is how long a pair without trouble may take to become ready.
+	rejoinTime = 15 * sec
 )
 
-// recoverPair gives the sites their flags back, and waits for the pair to recover by itself.
-func (o *operatorRun) recoverPair() {
-	for i, without := range o.world.witness.without {
-		if without {
-			_ = o.restart(o.world.sites[i], Step{Variant: "with the witness"})
+// The ways in which a site fails halfway. Each lasts until it is repaired, but after a power failure the other site returns.
+const (
+	hungDisks  = "hung disks"
+	fullDisks  = "full disks"
+	mostNodes  = "the loss of most nodes"
+	ownEtcd    = "the loss of the site's etcd"
+	crashLoop  = "a crash loop"
+	powerLoss  = "a power failure of both sites"
+	untilFixed = 10 * operatorDeadline
+)
+
+var downReason = regexp.MustCompile(`it is down \(says \w+\)`)
+
+// breakSite causes a fault that leaves the site partly alive.
+func (o *operatorRun) breakSite(at *site, s Step) error {
+	w := o.world
+	if !at.multiNode() && (s.Variant == mostNodes || s.Variant == ownEtcd) {
+		return errors.New("the site has only one process")
+	}
+	o.log("%s: %s", at.id, s.Variant)
+	o.broken[at.index] = true
+	switch s.Variant {
+	case hungDisks, fullDisks:
+		for _, d := range at.volumes {
+			d.hung, d.full = s.Variant == hungDisks, s.Variant == fullDisks
+		}
+	case mostNodes:
+		for _, m := range pick(o.random, at.machines).peers() {
+			m.kill()
+		}
+	case ownEtcd:
+		at.etcd.downUntil = w.now + untilFixed
+	case crashLoop:
+		o.crashAgain(at)
+	case powerLoss:
+		o.kill(at)
+		if other := w.sites[(at.index+1)%2]; !o.down[other.index] {
+			o.kill(other)
+			o.sleep(within(o.random, 0, sec))
+			return o.startSite(other, s)
 		}
 	}
-	unattended, deadline := o.Witness.Unattended && o.model.waived == "", o.world.now+patience
-	if unattended {
-		o.world.cover(coverUnattended)
-		deadline = o.world.now + recoveryTime
-	}
-	why := "-"
-	for why != "" && o.world.now < deadline {
-		why = o.awaitReady(2 * sec)
-		o.deleteStandbyTopics()
-	}
-	if why != "" && unattended {
-		o.world.found(ruleAutomatic, "the pair has not recovered without an operator: %s", why)
-	}
+	return nil
 }
 
-// deleteStandbyTopics removes the topics that were created at a site after it had lost the writes, which is a known limit.
-func (o *operatorRun) deleteStandbyTopics() {
-	for _, s := range o.world.sites[:2] {
-		for _, t := range o.model.topics {
-			if t.copies[s.index].role == roleWriter && t.copies[s.partner().index].role == roleAbsent && slices.ContainsFunc(describeMirror(s, pairMirror).Topics, copying) {
-				_ = o.deleteTopic(s, t.name)
-			}
-		}
+// crashAgain kills a site soon after each start.
+func (o *operatorRun) crashAgain(at *site) {
+	if !o.broken[at.index] || o.down[at.index] {
+		return
 	}
-}
-
-// pair is `clusterctl mirrors --pair`.
-func (o *operatorRun) pair(at *site) error {
-	side := func(s *site) admin.PairSite {
-		return admin.PairSite{Client: o.admins[s.index], Config: o.mirrorConfig(s, s.partner())}
-	}
-	o.model.endPromises()
-	err := o.command(at, "mirrors --pair --topics "+syncPattern, failbackTimeout, func(ctx context.Context) error {
-		_, err := admin.Pair{Destination: side(at), Source: side(at.partner()), Topics: []string{syncPattern}}.Run(ctx)
-		if err != nil && (strings.Contains(err.Error(), "both copy topics") || strings.Contains(err.Error(), "both sites accept writes")) {
-			o.model.tangle("a pair whose direction the operator must choose")
+	at.kill()
+	o.world.after(sec, func() {
+		if !o.down[at.index] {
+			at.boot()
+			o.world.after(within(at.proc.random, 30*ms, 100*ms), func() { o.crashAgain(at) })
 		}
-		return err
 	})
-	if advice := freeFirst.FindStringSubmatch(fmt.Sprint(err)); advice != nil {
-		return o.mirrors(o.world.siteNamed(core.ClusterID(advice[1])), advice[2])
+}
+
+// endOutages repairs every link, disk and site.
+func (o *operatorRun) endOutages() {
+	o.log("all links, disks and sites are repaired")
+	clear(o.down)
+	clear(o.broken)
+	o.world.endOutages()
+}
+
+// repair gives the sites time to recover. If nothing has happened that only an operator can undo, a pair must be ready again.
+func (o *operatorRun) repair(*site, Step) error {
+	w := o.world
+	defer w.faults.suspend()()
+	if o.endOutages(); o.Witness == nil {
+		o.wait(sec)
+		return nil
 	}
-	return err
+	if o.attended {
+		o.awaitReady(8 * sec)
+		return nil
+	}
+	why := o.awaitReady(0)
+	for began := w.now; why != "" && w.now < min(max(began, w.troubleAt)+rejoinTime, began+recoveryTime); {
+		why = o.awaitReady(sec)
+	}
+	if w.cover(coverUnattended); why != "" {
+		o.attended = true
+		w.fail(ruleAutomatic+" not ready again: "+gist(why), "the pair has not recovered without an operator: %s", why)
+	}
+	return nil
 }
 
 // awaitReady waits until both sites show "automatic failover: ready", or says why one does not.
 func (o *operatorRun) awaitReady(limit int64) (why string) {
 	for deadline := o.world.now + limit; ; o.sleep(250 * ms) {
-		why = ""
+		var reasons []string
 		for _, s := range o.world.sites[:2] {
 			if source, reason := s.automaticFailover(); source == nil {
-				why = fmt.Sprintf("%s%s says: %s. ", why, s.id, reason)
+				reasons = append(reasons, fmt.Sprintf("%s (says %s)", reason, s.id))
 			}
 		}
-		if o.model.checkLogs(); why == "" || o.world.now >= deadline {
-			return why
+		slices.SortFunc(reasons, func(a, b string) int { return strings.Compare(gist(a), gist(b)) })
+		if o.model.checkLogs(); reasons == nil || o.world.now >= deadline {
+			return strings.Join(reasons, "; ")
 		}
 	}
 }
@@ -97,45 +137,98 @@ func (s *site) automaticFailover() (source *site, reason string) {
 	return s.world.siteNamed(status.Source), ""
 }
 
-// shownReady returns the source if a site shows "ready", and no other failure is under way or can follow.
-func (o *operatorRun) shownReady(at *site) *site {
+// drill causes one fault. If the pair has said that it is ready, writes must resume through a service listener.
+func (o *operatorRun) drill(a action, at *site, s Step) error {
 	w := o.world
-	calm := len(w.options.Rates) == 0 && o.connected() && max(w.witness.slowUntil, w.witness.flakyUntil) < w.now
-	for i, s := range w.sites {
-		// A third site has no witness, so producers wait for it.
-		calm = calm && s.stalledUntil < w.now && (i < 2 || !o.unreachable(w.sites[0], s))
+	defer w.faults.suspend()()
+	if s.Variant == oldBackup {
+		o.backupFor(at, s)
 	}
-	if !calm {
-		return nil
+	// The promise is about a single fault, so the previous one gets a moment to end.
+	for deadline := w.now + 4*sec; w.troubleAt > w.now-statusDelay && w.now < deadline && !slices.Contains(o.down, true); {
+		o.sleep(200 * ms)
 	}
-	o.wait(statusDelay)
-	if source, _ := at.automaticFailover(); source != nil {
-		o.log("%s shows automatic failover: ready", at.id)
-		return source
+	source, _ := w.sites[(at.index+1)%2].automaticFailover()
+	if source == nil || w.troubleAt > w.now-statusDelay || s.Variant == powerLoss && at.index > 1 {
+		return a.do(o, at, s)
 	}
+	o.log("automatic failover: ready")
+	recent, attended := o.model.commandAt > w.now-statusDelay, o.attended
+	topics := slices.DeleteFunc(slices.Clone(o.model.topics), func(t *modelTopic) bool {
+		return t.deleted || t.isOutput() || t.copies[source.index].role != roleWriter || t.copies[source.partner().index].role != roleCopy
+	})
+	if err := a.do(o, at, s); err != nil || strings.HasPrefix(s.Variant, allLinks) {
+		return err
+	}
+	limit, fault := o.Witness.Timeout+takeoverTime, ""
+	switch {
+	case recent && !attended:
+		fault = "a fault during a move"
+	case recent:
+		fault = "a command and a fault"
+	case at.index > 1 || s.Action == "cut-link" && s.Peer > 1:
+		fault = "a fault of a third site"
+	case s.Variant == powerLoss:
+		limit, fault = limit+o.Witness.Timeout, powerLoss+map[bool]string{true: " that the source does not survive", false: " that the standby does not survive"}[at == source]
+	case s.Action == "break-site":
+		limit, fault = limit+o.Witness.Timeout, s.Variant+map[bool]string{true: " at the source", false: " at the standby"}[at == source]
+	case strings.HasSuffix(s.Action, "-site") && o.model.sites[at.index].damagedAt > w.now-10*sec || s.Action == "restore-nodes":
+		fault = "a restore or wipe" + map[bool]string{true: " of the source", false: " of the standby"}[at == source]
+	}
+	o.demandWrites(topics, w.now+limit, fault)
 	return nil
 }
 
-// demandWrites verifies that a site soon accepts writes to every topic that the source was mirroring to its partner.
-func (o *operatorRun) demandWrites(source, survivor *site) {
+// demandWrites verifies that each topic accepts a record by the deadline. Without a name, the sites' own reason stands for the fault.
+func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault string) {
 	w := o.world
-	deadline := w.now + o.Witness.Timeout + takeoverTime
-	for _, t := range slices.Clone(o.model.topics) {
-		if t.deleted || t.isOutput() || t.copies[source.index].role != roleWriter || t.copies[source.partner().index].role != roleCopy {
-			continue
-		}
-		for {
-			err := o.writeOne(context.Background(), o.clients[survivor.index], t.name)
-			if err == nil {
-				break
+	for _, t := range topics {
+		for err := errNoSite; err != nil; {
+			ctx, cancel := o.env.WithTimeout(context.Background(), commandTimeout/4)
+			if o.prober.at = nil; o.prober.connect(t.name) != nil {
+				err = o.writeOne(ctx, o.prober.at, t.name)
 			}
-			if w.now > deadline {
-				_, reason := survivor.automaticFailover()
-				w.found(ruleAutomatic, "automatic failover was ready, but %s still refuses writes to %s (%v) and says: %s", survivor.id, t.name, err, reason)
+			if cancel(); err != nil && w.now > deadline {
+				why := strings.Trim(downReason.ReplaceAllString(o.awaitReady(0), ""), "; ")
+				if len(w.sites) > 2 && fault == "" && o.model.mishaps == nil && o.waitsForThirdSite(t) {
+					fault = "a fault of a third site"
+				}
+				if fault == "" {
+					fault = "one fault: " + gist(why)
+				}
+				w.fail(ruleAutomatic+" no writes after "+fault, "automatic failover was ready, but no service listener accepts a record of %s (%v): %s", t.name, err, why)
+				return
+			} else if err != nil {
+				o.sleep(200 * ms)
 			}
-			o.sleep(200 * ms)
 		}
 		w.cover(coverDrill)
 	}
-	o.check()
+}
+
+// waitsForThirdSite reports whether the writer of a topic has a SYNC destination that it cannot reach.
+func (o *operatorRun) waitsForThirdSite(t *modelTopic) bool {
+	third := o.world.sites[2]
+	writer := t.root(third)
+	return writer != nil && !o.model.gateless(t, writer, third) && (o.unreachable(writer, third) || o.world.net.link(writer, third).blind())
+}
+
+// watchTrouble keeps noting when a fault was last in effect.
+func (w *world) watchTrouble() {
+	until := int64(0)
+	for _, l := range w.net.links {
+		until = max(until, l.hole[0], l.hole[1], l.cutUntil, l.natsDown)
+	}
+	for _, s := range w.sites {
+		if until = max(until, s.stalledUntil); s.serving() == nil || w.faults.running(s.proc) < len(s.volumes) || w.ops.broken[s.index] {
+			until = w.now
+		}
+	}
+	if e := w.witness; e != nil {
+		until = max(until, e.cutUntil[0], e.cutUntil[1], e.downUntil, e.slowUntil, e.flakyUntil)
+	}
+	if until >= w.now {
+		w.troubleAt = w.now
+	}
+	w.after(50*ms, w.watchTrouble)
 }

@@ -14,8 +14,8 @@ import (
 
 const (
 	linkOutage = 8 * sec
-	// noticeableRollback is above the interval at which a node records its disk's position in etcd.
-	noticeableRollback = 6 * sec
+	// noticeableRollback is the interval at which a node records its disk's position in etcd.
+	noticeableRollback = 5 * sec
 )
 
 var errNoBackup = errors.New("the site has no backup")
@@ -26,10 +26,16 @@ type backup struct {
 	volumes      [][]written
 	replacements []byte
 	restoreEtcd  func()
+
+	// What the model held of the site.
+	wrote    bool
+	owed     []int      // by fact
+	policies [][]policy // by topic
 }
 
 func (o *operatorRun) cut(a, b *site) {
 	o.log("the link between %s and %s is cut for %s", a.id, b.id, time.Duration(linkOutage))
+	o.world.troubleAt = o.world.now
 	o.world.net.link(a, b).cut(o.world.now + linkOutage)
 }
 
@@ -40,7 +46,7 @@ func (o *operatorRun) cutLink(at *site, s Step) error {
 
 func (o *operatorRun) kill(at *site) {
 	o.model.checkLogs()
-	o.down[at.index] = true
+	o.down[at.index], o.world.troubleAt = true, o.world.now
 	at.kill()
 }
 
@@ -65,7 +71,13 @@ func (o *operatorRun) backUp(at *site, _ Step) error {
 		return errors.New("a volume is being refilled")
 	}
 	o.log("%s: back up all volumes", at.id)
-	b := &backup{takenAt: o.world.now}
+	b := &backup{takenAt: o.world.now, wrote: o.model.writes(at)}
+	for _, f := range o.model.facts {
+		b.owed = append(b.owed, f.owed[at.index])
+	}
+	for _, t := range o.model.topics {
+		b.policies = append(b.policies, slices.Clone(t.copies[at.index].policies))
+	}
 	for _, d := range at.volumes {
 		b.volumes, b.replacements = append(b.volumes, slices.Clone(d.history)), append(b.replacements, d.replacements)
 	}
@@ -89,11 +101,9 @@ func (o *operatorRun) backupFor(at *site, s Step) *backup {
 
 // startSecondCopy sends the first request of a backup that is started beside a destination (C16).
 func (o *operatorRun) startSecondCopy(at *site, s Step) error {
-	w, source := o.world, o.world.sites[s.Peer]
+	w, source, began := o.world, o.world.sites[s.Peer], o.world.now
 	attached := func() bool {
-		l := w.net.link(at, source)
-		return len(w.options.Rates) == 0 && !o.down[at.index] && !o.down[source.index] && !l.blind() && l.cutUntil <= w.now &&
-			max(at.stalledUntil, source.stalledUntil) < w.now && slices.ContainsFunc(describeMirror(at, s.Mirror).Topics, inSync)
+		return w.troubleAt < began && slices.ContainsFunc(describeMirror(at, s.Mirror).Topics, inSync)
 	}
 	wasAttached := attached()
 	o.wait(4 * sec) // for the destination to be admitted after whatever came before
@@ -113,14 +123,12 @@ func (o *operatorRun) restoreSite(at *site, s Step) error {
 		return errNoBackup
 	}
 	for _, t := range o.model.topics {
-		if s.Variant == "under load" && t.copies[at.index].role == roleWriter {
+		if s.Variant == "under load" && t.copies[at.index].role == roleWriter && !t.isOutput() {
 			_ = o.write(at, t.name, 2) // the site dies right after the last response
 		}
 	}
 	o.log("%s: kill -9, restore the whole site from its backup", at.id)
-	if b.takenAt < o.model.rolesChangedAt {
-		o.model.tangle("a backup from before a topic was created, grown, deleted or moved")
-	}
+	o.model.mishap(restore)
 	if s.Variant != "and throttle" {
 		return o.replaceSite(at, b)
 	}
@@ -144,29 +152,36 @@ func (o *operatorRun) restoreNodes(at *site, _ Step) error {
 	if b == nil || !at.multiNode() || o.predatesWipe(at) || o.down[at.index] {
 		return errNoBackup
 	}
-	o.wait(b.takenAt + noticeableRollback - o.world.now)
+	if o.world.now < b.takenAt+noticeableRollback {
+		o.model.sites[at.index].briefRollbackAt = o.world.now
+	}
 	o.log("%s: kill -9, restore the disks of all nodes from the backup, but not etcd", at.id)
 	o.kill(at)
 	for i, d := range at.volumes {
 		d.restore(b.volumes[i])
 		d.rolledBack, d.replacements = true, b.replacements[i]
 	}
-	o.model.lostRecords(at)
+	o.attended = true
+	o.model.mishap(restore)
+	o.model.goesBack(at, b)
 	return o.startSite(at, Step{})
 }
 
 func (o *operatorRun) acceptLoss(at *site, topic string) error {
 	return o.command(at, "partitions accept-loss --topic "+topic, commandTimeout, func(ctx context.Context) error {
+		o.model.acceptsLoss(at, topic)
 		results, err := o.admins[at.index].AcceptLoss(ctx, topic)
 		o.world.cover(coverAcceptedLoss)
-		return errors.Join(err, topicErrors(results))
+		for _, r := range results {
+			err = errors.Join(err, r.Err)
+		}
+		return err
 	})
 }
 
 func (o *operatorRun) wipeSite(at *site, _ Step) error {
 	o.log("%s: kill -9, wipe the whole site", at.id)
-	o.model.tangle("a wiped site")
-	o.model.waive("a wiped site")
+	o.model.mishap(wipe)
 	o.model.sites[at.index].wipedAt = o.world.now
 	empty := &backup{volumes: make([][]written, len(at.volumes))}
 	for _, d := range at.volumes {
@@ -190,7 +205,8 @@ func (o *operatorRun) replaceSite(at *site, b *backup) error {
 		d.restore(b.volumes[i])
 		d.wiped, d.rolledBack, d.replacements = false, false, b.replacements[i]
 	}
-	o.model.damaged(at)
+	o.attended = true
+	o.model.damaged(at, b)
 	return o.startSite(at, Step{})
 }
 

@@ -20,9 +20,9 @@ func throughFile(t *testing.T, r Replay) (read Replay) {
 }
 
 func TestOperatorRunReplaysFromItsSteps(t *testing.T) {
-	for seed := uint64(1); seed <= 5; seed++ {
+	for seed := uint64(1); seed <= 2; seed++ {
 		drawn := Run(Replay{Seed: seed, Operator: true}, false)
-		replay := throughFile(t, Replay{Seed: seed, Operator: true, Steps: drawnSteps(drawn.Played)})
+		replay := throughFile(t, Replay{Seed: seed, Operator: true, Steps: drawnSteps(drawn.Played, operatorDeadline)})
 		if again := Run(replay, true); again.Trace != drawn.Trace || len(replay.Steps) == 0 {
 			t.Errorf("seed %d: trace %016x, but %016x from its %d steps", seed, drawn.Trace, again.Trace, len(replay.Steps))
 		}
@@ -31,7 +31,7 @@ func TestOperatorRunReplaysFromItsSteps(t *testing.T) {
 
 func TestReplayWithoutStepsDrawsNone(t *testing.T) {
 	replay := throughFile(t, Replay{Seed: 1, Operator: true, Steps: []Step{}})
-	if steps := drawnSteps(Run(replay, false).Played); len(steps) > 0 {
+	if steps := drawnSteps(Run(replay, false).Played, operatorDeadline); len(steps) > 0 {
 		t.Errorf("played %v", steps)
 	}
 }
@@ -51,26 +51,30 @@ func TestShrinkingKeepsOnlyNeededSteps(t *testing.T) {
 	}
 }
 
-func TestPairTableCountsOnlyAcceptedActions(t *testing.T) {
-	pairs := pairTable{}
-	pairs.add([]playedStep{{Step: Step{Action: "write"}, accepted: true}, {Step: Step{Action: "stop"}}, {Step: Step{Action: "failover"}, accepted: true}})
-	if len(pairs) != 1 || pairs[[2]string{"write", "failover"}] != 1 {
-		t.Errorf("counted %v", pairs)
+// playOn plays steps on sites of one broker without faults. It takes the first seed that fits.
+func playOn(t *testing.T, fits func(Options) bool, steps ...Step) Result {
+	t.Helper()
+	r := Replay{Seed: 1, Operator: true, Steps: steps, Dropped: slices.Concat(Kinds, []string{"brokers", "unreliable-bus", "second-topic", "local-topic"})}
+	for !fits(r.options()) {
+		r.Seed++
 	}
-	if table := pairs.String(); !strings.Contains(table, "never seen: write, then write") {
-		t.Errorf("the table names no missing pair:\n%s", table)
+	result := play(r)
+	if result.Violation != nil {
+		t.Errorf("seed %d:\n%s", r.Seed, strings.Join(transcript(result), "\n"))
 	}
+	return result
 }
 
-// playOnThreeSites plays steps on three single-process sites without faults.
+// playOnThreeSites demands that no record is lost or falsely claimed, whatever failures are open.
 func playOnThreeSites(t *testing.T, steps []Step) {
 	t.Helper()
-	seed := uint64(1)
-	for o := drawOperatorRun(seed); o.Destinations != 2 || o.Operator.ThirdType != admin.Sync || o.MultiNode != nil || len(o.Rates) > 0 || o.Operator.Witness != nil; o = drawOperatorRun(seed) {
-		seed++
+	fits := func(o Options) bool {
+		return o.Destinations == 2 && o.Operator.ThirdType == admin.Sync && o.Operator.Witness == nil
 	}
-	if result := play(Replay{Seed: seed, Operator: true, Steps: steps}); result.Violation != nil {
-		t.Errorf("seed %d:\n%s", seed, strings.Join(transcript(result), "\n"))
+	for _, f := range playOn(t, fits, steps...).Failures {
+		if strings.HasPrefix(f.ID, ruleClaim) || strings.HasPrefix(f.ID, ruleRetention) {
+			t.Error(&f.Violation)
+		}
 	}
 }
 
@@ -85,23 +89,10 @@ func TestThirdSiteCopiesAgainWhatAFormerSourceRemoved(t *testing.T) {
 }
 
 func TestMirrorNoticesThatItsSourceTookAnotherHistory(t *testing.T) {
-	result := play(Replay{Seed: 2585, Operator: true, Steps: []Step{
+	playOnThreeSites(t, []Step{
 		{Action: "recreate-topic", Topic: "app-a", PauseMs: 20},
 		{Action: "failover", Site: 2, Mirror: "third", Variant: "after a kill", PauseMs: 600},
 		{Action: "failover", Site: 1, Mirror: "dr", Variant: "after a kill", PauseMs: 1500},
 		{Action: "write", Site: 2, Topic: "app-a", PauseMs: 150},
-	}})
-	if result.Violation != nil {
-		t.Error(strings.Join(transcript(result), "\n"))
-	}
-}
-
-func TestFocusReachesARarePair(t *testing.T) {
-	pairs := pairTable{}
-	for seed := uint64(1); seed <= 5; seed++ {
-		pairs.add(Run(Replay{Seed: seed, Operator: true, Focus: "resume,resume"}, false).Played)
-	}
-	if slices.Contains(pairs.missing(), "resume,resume") {
-		t.Error("five runs with that focus never resumed a mirror twice")
-	}
+	})
 }

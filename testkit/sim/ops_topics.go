@@ -6,18 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core/access"
-	"lockstep/protocol/batch"
 )
 
-const produceTimeout = 700 * ms
-
 var errNoTopic = errors.New("the site has no such topic")
+
+// defaultSettings are what a topic shows once its own value is deleted.
+var defaultSettings = map[string]string{"retention.ms": "604800000", "cleanup.policy": "delete"}
 
 func refusal(code int16, text *string) error {
 	if code != 0 && text != nil {
@@ -28,7 +29,10 @@ func refusal(code int16, text *string) error {
 
 func (o *operatorRun) createTopic(at *site, name, setting string) error {
 	brokers := len(at.volumes)
-	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 1, ReplicationFactor: int16(brokers)}
+	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: o.Partitions, ReplicationFactor: int16(brokers)}
+	if !slices.Contains(topicNames, name) {
+		topic.NumPartitions = 1
+	}
 	for _, pair := range strings.Fields("segment.ms=1000 min.cleanable.dirty.ratio=0.01 delete.retention.ms=500 " + setting) {
 		key, value, _ := strings.Cut(pair, "=")
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
@@ -39,6 +43,13 @@ func (o *operatorRun) createTopic(at *site, name, setting string) error {
 		if err != nil || got.Topics[0].ErrorCode == kerr.TopicAlreadyExists.Code && !o.played[len(o.played)-1].drawn {
 			return err
 		}
+		if t := o.model.topic(got.Topics[0].TopicID); t != nil && got.Topics[0].ErrorCode == 0 {
+			// Clients create topics where the service listener is open. Anywhere else, an operator has to clear up.
+			t.created, o.attended = at.serviceOpen(), o.attended || !at.serviceOpen()
+			if key, value, given := strings.Cut(setting, "="); given {
+				_ = o.model.change(o.model.settingFact(t, key), at, version{value: value, admin: true}, func() error { return nil })
+			}
+		}
 		return refusal(got.Topics[0].ErrorCode, got.Topics[0].ErrorMessage)
 	})
 }
@@ -47,7 +58,9 @@ func (o *operatorRun) createAndWrite(at *site, s Step) error {
 	if err := o.createTopic(at, s.Topic, s.Variant); err != nil {
 		return err
 	}
-	_ = o.write(at, s.Topic, 2) // the topic may wait for a mirror
+	if s.PauseMs > 150 { // otherwise the next step meets an empty topic
+		_ = o.write(at, s.Topic, 2) // it may wait for a mirror
+	}
 	return nil
 }
 
@@ -60,13 +73,16 @@ func (o *operatorRun) recreateTopic(at *site, s Step) error {
 
 func (o *operatorRun) deleteTopic(at *site, name string) error {
 	return o.command(at, "topics delete "+name, commandTimeout, func(ctx context.Context) error {
-		undo := o.model.topicDeleted(at, name)
+		t, undo := o.model.topicAt(at, name), o.model.topicDeleted(at, name)
+		o.attended = o.attended || !at.serviceOpen()
 		got, err := (&kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 1000, TopicNames: []string{name}}).RequestWith(ctx, o.clients[at.index])
 		if err != nil {
 			return err
 		}
-		if err = refusal(got.Topics[0].ErrorCode, got.Topics[0].ErrorMessage); err != nil && !kerr.IsRetriable(err) {
+		if err = refusal(got.Topics[0].ErrorCode, got.Topics[0].ErrorMessage); refused(err) {
 			undo()
+		} else if err == nil && t != nil && t.deleted {
+			t.deletedAt = o.world.now
 		}
 		return err
 	})
@@ -80,18 +96,47 @@ func (o *operatorRun) growTopic(at *site, s Step) error {
 		}
 		o.model.rolesChangedAt = o.world.now
 		grown := kmsg.CreatePartitionsRequestTopic{Topic: s.Topic, Count: int32(len(at.proc.newest.Topics[t.id].Partitions) + 1)}
-		got, err := (&kmsg.CreatePartitionsRequest{TimeoutMillis: 1000, Topics: []kmsg.CreatePartitionsRequestTopic{grown}}).RequestWith(ctx, o.clients[at.index])
-		if err != nil {
-			return err
+		o.attended = o.attended || !at.serviceOpen()
+		f := o.model.fact(partitionsFact, "", t, func(ctx context.Context, c *client) (string, error) {
+			got, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &t.name}}}).RequestWith(ctx, c)
+			if err != nil {
+				return "", err
+			}
+			return strconv.Itoa(len(got.Topics[0].Partitions)), kerr.ErrorForCode(got.Topics[0].ErrorCode)
+		})
+		return o.model.change(f, at, version{value: itoa(int64(grown.Count)), admin: true}, func() error {
+			got, err := (&kmsg.CreatePartitionsRequest{TimeoutMillis: 1000, Topics: []kmsg.CreatePartitionsRequestTopic{grown}}).RequestWith(ctx, o.clients[at.index])
+			if err != nil {
+				return err
+			}
+			return refusal(got.Topics[0].ErrorCode, got.Topics[0].ErrorMessage)
+		})
+	})
+}
+
+func (m *model) settingFact(t *modelTopic, key string) *fact {
+	return m.fact(settingFact, key, t, func(ctx context.Context, c *client) (string, error) {
+		request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.name, ConfigNames: []string{key}}}}
+		got, err := request.RequestWith(ctx, c)
+		if err != nil || len(got.Resources[0].Configs) == 0 {
+			return "", errors.Join(err, errNoTopic)
 		}
-		return refusal(got.Topics[0].ErrorCode, got.Topics[0].ErrorMessage)
+		return *got.Resources[0].Configs[0].Value, nil
 	})
 }
 
 func (o *operatorRun) configureTopic(at *site, s Step) error {
 	return o.command(at, fmt.Sprintf("topics alter %s --config %s", s.Topic, s.Variant), commandTimeout, func(ctx context.Context) error {
 		key, value, _ := strings.Cut(s.Variant, "=")
-		return o.alterTopic(ctx, at, s.Topic, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: &value})
+		t := o.model.topicAt(at, s.Topic)
+		if t == nil {
+			return errNoTopic
+		}
+		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: &value}
+		if value == "" {
+			change.Op, change.Value, value = kmsg.IncrementalAlterConfigOpDelete, nil, defaultSettings[key]
+		}
+		return o.model.change(o.model.settingFact(t, key), at, version{value: value, admin: true}, func() error { return o.alterTopic(ctx, at, s.Topic, change) })
 	})
 }
 
@@ -109,22 +154,47 @@ func (o *operatorRun) alterTopic(ctx context.Context, at *site, name string, cha
 	return err
 }
 
-// deleteRecords deletes the older half of the first partition.
+// deleteRecords deletes the older half of the first partition, or all of an output topic that consumers can have read.
 func (o *operatorRun) deleteRecords(at *site, s Step) error {
-	return o.command(at, "delete the older half of the records of "+s.Topic, commandTimeout, func(ctx context.Context) error {
+	return o.command(at, "delete old records of "+s.Topic, commandTimeout, func(ctx context.Context) error {
 		id, leader, err := o.clients[at.index].locate(ctx, s.Topic, 0)
 		if err != nil {
 			return err
 		}
 		below := int64(at.ends(leader.id, id)) / 2
+		t := o.model.topic(id.Topic)
+		if t.isOutput() {
+			got, err := leader.fetch(id, t.purgedBelow, 0)
+			if err != nil {
+				return err
+			}
+			below, t.purgedBelow = got.LastStableOffset, max(t.purgedBelow, got.LastStableOffset)
+			for _, x := range o.model.transactions {
+				x.purged = x.purged || x.endedAt == 0
+			}
+		}
 		o.model.recordsDeleted(at, id, below)
 		request := kmsg.DeleteRecordsRequest{TimeoutMillis: 1000, Topics: []kmsg.DeleteRecordsRequestTopic{
 			{Topic: s.Topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: below}}}}}
-		got, err := request.RequestWith(ctx, leader)
+		return o.model.change(o.model.startFact(t), at, version{value: itoa(below), admin: true}, func() error {
+			got, err := request.RequestWith(ctx, leader)
+			if err != nil {
+				return err
+			}
+			return refusal(got.Topics[0].Partitions[0].ErrorCode, nil)
+		})
+	})
+}
+
+// startFact is the log start of a topic's first partition. Retention can move it further than a purge.
+func (m *model) startFact(t *modelTopic) *fact {
+	return m.fact(purgeFact, "", t, func(ctx context.Context, c *client) (string, error) {
+		got, err := (&kmsg.ListOffsetsRequest{ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{
+			{Topic: t.name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: -2}}}}}).RequestWith(ctx, c)
 		if err != nil {
-			return err
+			return "", err
 		}
-		return refusal(got.Topics[0].Partitions[0].ErrorCode, nil)
+		return itoa(got.Topics[0].Partitions[0].Offset), kerr.ErrorForCode(got.Topics[0].Partitions[0].ErrorCode)
 	})
 }
 
@@ -146,64 +216,11 @@ func (o *operatorRun) write(at *site, name string, count int) error {
 	})
 }
 
-// writeOne sends a new record once, with acks=all. Where a witness protects acks=1, some have that: at a pair without
-// a third site, and with one broker, because an election may lose such a record while the mirror is released.
-func (o *operatorRun) writeOne(ctx context.Context, c *client, name string) error {
-	t := o.model.topicAt(c.target, name)
-	if t == nil {
-		return errNoTopic
-	}
-	id := pick(c.random, partitionsOf(*c.target.proc.newest.Topics[t.id]))
-	leader := c.target.proc.newest.Leader(id)
-	if leader < 1 {
-		return kerr.LeaderNotAvailable
-	}
-	// The keys in use change over time, so that some stay deleted.
-	r := o.model.newRecord(t, id.Index, itoa(int64(len(t.records)/4)+c.random.Int64N(3)), c.target)
-	sent := batch.Record{Timestamp: r.timestamp, Value: r.value()}
-	if t.copies[c.target.index].compacts() && chance(c.random, 0.4) {
-		r.key, r.tombstone = pick(c.random, t.records).key, true
-		sent.Value, sent.Headers = nil, []batch.Header{{Key: "number", Value: r.value()}}
-	}
-	sent.Key = []byte(r.key)
-	acks := int16(-1)
-	if c.target.paired() && len(o.world.sites) == 2 && len(c.target.volumes) == 1 && chance(c.random, 0.3) {
-		acks, r.weak = 1, true
-	}
-	request := produceRequest(id, acks, produceTimeout, batch.Build(noProducer, []batch.Record{sent}))
-	got, err := request.RequestWith(ctx, brokerClient{c, leader})
-	if err != nil {
-		return err
-	}
-	p := got.Topics[0].Partitions[0]
-	if p.ErrorCode == 0 {
-		o.model.acknowledged(r, p.BaseOffset)
-	}
-	return refusal(p.ErrorCode, p.ErrorMessage)
-}
-
-// startProducer writes throughout the run, at the sites that have the given role.
-func (o *operatorRun) startProducer(name string, at role) {
-	h := o.world.newHost(name)
-	var clients []*client
-	for _, s := range o.world.sites {
-		clients = append(clients, newClient(h, s))
-	}
-	h.Go(func() {
-		// After a split brain, the runbook stops the producers at the former writer before a failback lists its records.
-		for ; !o.quiet && (at == roleWriter || o.model.waived == ""); h.sleep(within(h.random, 0, 2*o.Load)) {
-			t := pick(h.random, o.model.topics)
-			if i := slices.IndexFunc(t.copies, func(c topicCopy) bool { return c.role == at }); i >= 0 && !t.isOutput() {
-				ctx, cancel := h.env.WithTimeout(context.Background(), commandTimeout)
-				_ = o.writeOne(ctx, clients[i], t.name) // only acknowledged records count
-				cancel()
-			}
-		}
-	})
-}
-
 // grant gives a new user everything on a topic except WRITE. The DENY comes first, so the user never may write.
 func (o *operatorRun) grant(at *site, s Step) error {
+	if o.model.home() != at {
+		return errNotHome
+	}
 	g := o.model.newGrant(s.Topic)
 	return o.createACLs(at, fmt.Sprintf("acls: deny %s WRITE on %s, then allow ALL", g.user, g.topic), g.acls())
 }
@@ -211,11 +228,7 @@ func (o *operatorRun) grant(at *site, s Step) error {
 func (o *operatorRun) createACLs(at *site, text string, acls []kmsg.CreateACLsRequestCreation) error {
 	return o.command(at, text, commandTimeout, func(ctx context.Context) error {
 		for _, acl := range acls {
-			got, err := (&kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{acl}}).RequestWith(ctx, o.clients[at.index])
-			if err != nil {
-				return err
-			}
-			if err := refusal(got.Results[0].ErrorCode, got.Results[0].ErrorMessage); err != nil {
+			if err := createACL(ctx, o.clients[at.index], acl); err != nil {
 				return err
 			}
 		}
@@ -231,18 +244,12 @@ func (o *operatorRun) revoke(at *site, _ Step) error {
 			g = cmp.Or(g, candidate)
 		}
 	}
-	if g == nil {
+	if g == nil || o.model.home() != at {
 		return errors.New("nothing to revoke")
 	}
 	return o.command(at, "acls: remove those of "+g.user, commandTimeout, func(ctx context.Context) error {
 		for _, acl := range slices.Backward(g.acls()) {
-			filter := kmsg.DeleteACLsRequestFilter{ResourceType: acl.ResourceType, ResourceName: &acl.ResourceName, ResourcePatternType: acl.ResourcePatternType,
-				Principal: &acl.Principal, Operation: acl.Operation, PermissionType: acl.PermissionType}
-			got, err := (&kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{filter}}).RequestWith(ctx, o.clients[at.index])
-			if err != nil {
-				return err
-			}
-			if err := refusal(got.Results[0].ErrorCode, got.Results[0].ErrorMessage); err != nil {
+			if err := deleteACL(ctx, o.clients[at.index], acl); err != nil {
 				return err
 			}
 		}

@@ -17,21 +17,19 @@ import (
 
 const (
 	// witnessShare divides the seeds that have a witness.
-	witnessShare = 3
+	witnessShare = 2
 	drillOutage  = 15 * sec
+	allLinks     = "sites,dc1,dc2"
 )
 
 // WitnessOptions are those of an operator run in which the first two sites have a witness.
 type WitnessOptions struct {
 	Timeout int64 // ns
-	// Unattended limits the run to failures and to everyday actions. The pair must then recover without an operator.
-	Unattended bool
 }
 
 var witnessActions = []action{
 	{"links", 6, linkStates(), aimAtReadyPair, (*operatorRun).setLinks},
 	{"lose-site", 6, []string{"kill", "kill", "silence"}, aimAtReadyPair, (*operatorRun).loseSite},
-	{"repair", 12, nil, aimAtOutage, (*operatorRun).repairPair},
 	{"pause-site", 2, []string{"1s", "2500ms", "6s"}, aimAtPairSite, (*operatorRun).pauseController},
 	{"depose", 4, nil, aimAtController, (*operatorRun).deposeController},
 	{"clock-jump", 0.5, nil, aimAtPairSite, (*operatorRun).jumpClock},
@@ -44,24 +42,15 @@ var witnessActions = []action{
 	{"restart", 1, []string{"without the witness", "with the witness"}, aimAtPairSite, (*operatorRun).restart},
 }
 
-// unattendedActions leave nothing that only an operator can undo.
-var unattendedActions = []string{"write", "create-topic", "retention", "consume", "grant", "switchover", "failover", "wait", "cut-link", "kill-site", "start-site",
-	"links", "lose-site", "repair", "pause-site", "depose", "clock-jump", "upset-witness", "back-up-witness", "restore-witness", "restart"}
-
 func (o *Options) drawWitness(seed uint64) {
 	if seed%witnessShare != 0 {
 		return
 	}
 	r, op := stream(seed, "options/witness"), o.Operator
-	op.Witness, op.Load = &WitnessOptions{Timeout: pick(r, []int64{2 * sec, 3 * sec}), Unattended: chance(r, 0.5)}, 300*ms
-	op.Steps = min(op.Steps, 12) // these steps take longer
+	op.Witness = &WitnessOptions{Timeout: pick(r, []int64{2 * sec, 3 * sec})}
+	op.Weights["repair"], op.Weights["break-site"] = 15, 4*op.Weights["break-site"]
 	for _, a := range witnessActions {
 		op.Weights[a.name] = a.weight * pick(r, []float64{0.3, 1, 1, 3})
-	}
-	for name := range op.Weights {
-		if op.Witness.Unattended && !slices.Contains(unattendedActions, name) {
-			op.Weights[name] = 0
-		}
 	}
 }
 
@@ -75,8 +64,8 @@ func (o *operatorRun) repertoire() []action {
 
 // linkStates are the eight combinations of the three links, each as the list of those that are down.
 func linkStates() (list []string) {
-	for _, down := range []string{"none", "sites", "dc1", "dc2", "sites,dc1", "sites,dc2", "dc1,dc2", "sites,dc1,dc2"} {
-		for _, how := range []string{"silent 0s", "silent 2s", "silent drill", "reset 0s", "reset 2s", "reset drill"} {
+	for _, down := range []string{"none", "sites", "dc1", "dc2", "sites,dc1", "sites,dc2", "dc1,dc2", allLinks} {
+		for _, how := range []string{"silent", "reset"} {
 			list = append(list, down+" "+how)
 		}
 	}
@@ -86,10 +75,6 @@ func linkStates() (list []string) {
 func aimAtPairSite(o *operatorRun, r *rand.Rand, s *Step) float64 {
 	s.Site = r.IntN(2)
 	return fitIf(!o.down[s.Site])
-}
-
-func aimAtOutage(o *operatorRun, _ *rand.Rand, _ *Step) float64 {
-	return fitIf(!o.connected() || slices.Contains(o.down, true) || slices.Max(o.world.witness.cutUntil[:]) > o.world.now)
 }
 
 // aimAtReadyPair prefers a pair that can still fail over.
@@ -136,6 +121,7 @@ func (o *operatorRun) connected() bool {
 func (o *operatorRun) cutLinks(down []string, silent bool) {
 	w, l := o.world, o.world.net.links[0]
 	until := w.now + drillOutage
+	w.troubleAt = w.now
 	l.hole, l.cutUntil, l.natsDown = [2]int64{}, 0, min(l.natsDown, w.now+500*ms)
 	w.witness.cutUntil, w.witness.silent = [2]int64{}, silent
 	for _, s := range w.sites[:2] {
@@ -152,60 +138,20 @@ func (o *operatorRun) cutLinks(down []string, silent bool) {
 	}
 }
 
-// setLinks cuts some links and repairs the others. A drill then demands the outcome that the manual's table gives.
-func (o *operatorRun) setLinks(at *site, s Step) error {
-	words := strings.Fields(s.Variant)
-	down, drill := strings.Split(words[0], ","), words[2] == "drill"
-	var source *site
-	if drill {
-		source = o.shownReady(at)
-	}
-	o.log("links that are down (%s): %s", words[1], words[0])
-	o.cutLinks(down, words[1] == "silent")
-	isDown := func(s *site) bool { return slices.Contains(down, string(s.id)) }
-	switch d, _ := time.ParseDuration(words[2]); {
-	case !drill:
-		o.wait(int64(d))
-	case source == nil || slices.Contains(down, "sites") && isDown(source) && isDown(source.partner()):
-		o.wait(o.Witness.Timeout + 2*sec)
-	case !slices.Contains(down, "sites"):
-		o.wait(o.Witness.Timeout + 2*sec)
-		o.demandWrites(source, source)
-	case isDown(source):
-		o.demandWrites(source, source.partner())
-	default:
-		o.demandWrites(source, source)
-	}
+// setLinks cuts some links and repairs the others.
+func (o *operatorRun) setLinks(_ *site, s Step) error {
+	down, how, _ := strings.Cut(s.Variant, " ")
+	o.log("links that are down (%s): %s", how, down)
+	o.cutLinks(strings.Split(down, ","), how == "silent")
 	return nil
 }
 
 func (o *operatorRun) loseSite(at *site, s Step) error {
-	source := o.shownReady(o.world.sites[o.random.IntN(2)])
 	if s.Variant == "kill" {
-		o.log("%s: kill -9", at.id)
-		o.kill(at)
-	} else {
-		o.log("%s: all its links go silent", at.id)
-		o.cutLinks([]string{"sites", string(at.id)}, true)
+		return o.killSite(at, s)
 	}
-	if source == nil {
-		o.wait(o.Witness.Timeout + 2*sec)
-	} else {
-		o.demandWrites(source, at.partner())
-	}
-	return nil
-}
-
-// repairPair ends the outages of links and sites, and gives the pair some time to recover.
-func (o *operatorRun) repairPair(*site, Step) error {
-	o.log("all links are up")
-	o.cutLinks(nil, false)
-	for i, down := range o.down {
-		if down {
-			_ = o.startSite(o.world.sites[i], Step{})
-		}
-	}
-	o.awaitReady(8 * sec)
+	o.log("%s: all its links go silent", at.id)
+	o.cutLinks([]string{"sites", string(at.id)}, true)
 	return nil
 }
 
@@ -238,6 +184,7 @@ func (o *operatorRun) jumpClock(at *site, _ Step) error {
 func (o *operatorRun) upsetWitness(_ *site, s Step) error {
 	w, until := o.world.witness, o.world.now+linkOutage
 	o.log("the witness is %s", s.Variant)
+	o.world.troubleAt = o.world.now
 	switch s.Variant {
 	case "down":
 		w.downUntil = until
@@ -259,6 +206,7 @@ func (o *operatorRun) shareWitness(at *site, s Step) error {
 		_ = o.killSite(at, s)
 	}
 	o.log("%s of another pair writes to the witness", at.id)
+	o.attended, o.world.troubleAt = true, o.world.now
 	store, key := o.world.witness.Store, fmt.Sprintf("%s/%s/%s", pairMirror, at.id, at.partner().id)
 	found, err := store.Txn(context.Background(), journal.Txn{Gets: []journal.Get{{Range: journal.SingleKey(key)}}})
 	var entry orders.WitnessEntry
@@ -290,11 +238,9 @@ func (o *operatorRun) restoreWitness(*site, Step) error {
 		return errNoBackup
 	}
 	o.log("restore the witness from its backup")
-	if min(w.confirmedAt[0], w.confirmedAt[1]) <= w.backupAt {
-		o.model.waive("a backup of the witness that has the last beat of a site")
-	}
+	o.model.restoresWitness()
 	w.restore()
-	o.model.witnessRestored = true
+	o.attended, o.world.troubleAt = true, o.world.now
 	o.wait(2 * sec)
 	return nil
 }
@@ -328,5 +274,6 @@ func (o *operatorRun) restart(at *site, s Step) error {
 	o.log("%s: kill -9, restart %s", at.id, s.Variant)
 	o.kill(at)
 	o.world.witness.without[at.index] = s.Variant == "without the witness"
+	o.attended = o.attended || o.world.witness.without[at.index]
 	return o.startSite(at, Step{})
 }

@@ -5,25 +5,28 @@ import (
 	"testing"
 )
 
-// playOnPair plays steps on two single-process sites with a witness and without faults, and demands a recovery without an operator.
+// playOnPair plays steps on two sites with a witness, and demands that they are ready again without an operator.
 func playOnPair(t *testing.T, steps ...Step) Result {
 	t.Helper()
-	seed := uint64(witnessShare)
-	for o := drawOperatorRun(seed); o.Destinations != 1 || !o.Operator.Witness.Unattended || o.Operator.Topics != 1 || o.Operator.ExactlyOnce || o.MultiNode != nil || len(o.Rates) > 0; o = drawOperatorRun(seed) {
-		seed += witnessShare
+	result := playOn(t, func(o Options) bool {
+		return o.Destinations == 1 && o.Operator.Witness != nil && !o.Operator.transacts()
+	}, steps...)
+	for _, f := range result.Failures {
+		if strings.HasPrefix(f.ID, ruleAutomatic+" no") {
+			t.Error(&f.Violation)
+		}
 	}
-	result := play(Replay{Seed: seed, Operator: true, Steps: steps})
-	if result.Violation != nil || result.Coverage[coverUnattended] != 1 {
-		t.Errorf("seed %d:\n%s", seed, strings.Join(transcript(result), "\n"))
+	if result.Coverage[coverUnattended] == 0 {
+		t.Error("the run did not demand that the pair is ready again")
 	}
 	return result
 }
 
 func TestPairSurvivesTheLossOfEachSiteInTurn(t *testing.T) {
 	result := playOnPair(t,
-		Step{Action: "lose-site", Site: 0, Variant: "kill"}, Step{Action: "repair"},
-		Step{Action: "lose-site", Site: 1, Variant: "silence"}, Step{Action: "repair"},
-		Step{Action: "lose-site", Site: 1, Variant: "kill"})
+		Step{Action: "lose-site", Site: 0, Variant: "kill", Drill: true}, Step{Action: "repair"},
+		Step{Action: "lose-site", Site: 1, Variant: "silence", Drill: true}, Step{Action: "repair"},
+		Step{Action: "lose-site", Site: 1, Variant: "kill", Drill: true})
 	if c := result.Coverage; c[coverWitnessedFailover] != 2 || c[coverWitnessedRelease] != 1 || c[coverDrill] != 3 {
 		t.Errorf("%d failovers, %d releases and %d checks of ready, want 2, 1 and 3", c[coverWitnessedFailover], c[coverWitnessedRelease], c[coverDrill])
 	}

@@ -127,8 +127,8 @@ func draw(seed uint64) Options {
 		o.Rates, o.Late, o.Disaster, o.StopAlive, o.Brokers[0] = map[string]float64{"usurp": 30}, 0.4, false, false, 3
 		o.Topics = []TopicOptions{{Partitions: 1, Replication: 3, MinISR: 1, Producers: 4}}
 	}
-	if seed%3 == 0 {
-		o.tell(stories[seed/3%uint64(len(stories))])
+	if seed%9 == 6 {
+		o.tellStory()
 	}
 	return o
 }

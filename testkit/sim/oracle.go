@@ -327,24 +327,7 @@ func (o *oracle) highwaterEvent(r *replica, ev highwater.Event) {
 	case highwater.WeakAckCounted:
 		r.truth.weak--
 	case highwater.HighWatermarkAdvanced:
-		if v := invariants.HighWatermarkKept(r.highwater.spec.ID, e.From, e.To); v != nil {
-			o.world.found(v.ID, "%s", v.Text)
-		}
-		// A destination that opens counts what all its electable replicas hold, however few they are (R8).
-		if p, known := r.broker.home.newest.Partition(r.id); known && site == 0 && len(e.Replicas) < int(p.MinISR) {
-			o.world.found("I06", "HW of %s moved to %d on %d replicas, below min.insync.replicas %d", r.highwater.spec.ID, e.To, len(e.Replicas), p.MinISR)
-		}
-		gates := uint8(0)
-		for _, g := range e.Gates {
-			if g.Floor == core.Unknown {
-				o.world.found("I05", "HW of %s moved to %d while mirror %s/%s has not reported", r.highwater.spec.ID, e.To, g.Cluster, g.Mirror)
-			} else if g.Floor < e.To {
-				o.world.found("I16", "HW of %s moved to %d above the floor %d of %s/%s", r.highwater.spec.ID, e.To, g.Floor, g.Cluster, g.Mirror)
-			}
-			if s := o.world.siteNamed(g.Cluster); s != nil {
-				gates |= siteBit(s.index)
-			}
-		}
+		gates := o.advances(r, e)
 		if n := len(r.truth.stamps); n > 0 && r.truth.stamps[n-1].gates == gates {
 			r.truth.stamps[n-1].to = e.To
 		} else {

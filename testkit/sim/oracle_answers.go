@@ -126,6 +126,9 @@ func (o *oracle) blames(r *replica, e highwater.Refuse) {
 		}
 		o.world.found("I09", "%s answers %q, and all its replicas are past that: %v", r.id, e.Text, now.Replicas)
 	case perr.NotEnoughRemoteReplicasAfterAppend:
+		if !o.world.replicationRun() {
+			return // only those record which sites had too few replicas
+		}
 		for _, d := range o.world.sites[1:] {
 			if strings.Contains(e.Text, "mirror "+string(mirrorName(d))+" ") && o.truth(r.id).under&siteBit(d.index) != 0 {
 				return

@@ -31,7 +31,8 @@ func (o *oracle) floorStated(r *replica, e highwater.PublishFloor) {
 	}
 	// A source that moves answers without its incarnation for a moment, and the epoch is adopted again without it.
 	same := r.truth.statedE == e.SourceEpoch && r.truth.statedI == e.SourceIncarnation
-	if r.truth.stated != core.Unknown && same && e.Floor < r.truth.stated {
+	// In an operator run, a copy can be fetched again from the start.
+	if o.world.replicationRun() && r.truth.stated != core.Unknown && same && e.Floor < r.truth.stated {
 		o.world.found("I24", "%s states floor %d of %s after %d, in one source epoch", s.id, e.Floor, r.id, r.truth.stated)
 	}
 	r.truth.stated, r.truth.statedE, r.truth.statedI = e.Floor, e.SourceEpoch, e.SourceIncarnation

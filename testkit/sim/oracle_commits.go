@@ -4,6 +4,7 @@ import (
 	"sort"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/invariants"
 	"lockstep/actors/core/partition"
 	"lockstep/protocol/batch"
@@ -140,8 +141,12 @@ func (o *oracle) view(r *replica, before, now partition.View) {
 	if now.HW > now.LEO {
 		o.world.found("I15", "%s shows HW %d above its end %d", r.partition.spec.ID, now.HW, now.LEO)
 	}
-	o.shows(r, now.HW)
-	if before.IsLeader && now.IsLeader && before.Epoch == now.Epoch && before.Adopted == now.Adopted {
+	if o.world.replicationRun() {
+		o.shows(r, now.HW)
+	}
+	// A former writer cuts its log when it begins to follow.
+	follows := o.world.ops != nil && now.LEO < before.LEO
+	if !follows && before.IsLeader && now.IsLeader && before.Epoch == now.Epoch && before.Adopted == now.Adopted {
 		if v := invariants.HighWatermarkKept(r.partition.spec.ID, before.HW, now.HW); v != nil {
 			o.world.found(v.ID, "%s", v.Text)
 		}
@@ -150,4 +155,27 @@ func (o *oracle) view(r *replica, before, now partition.View) {
 		r.viewed = true
 		o.world.viewed = append(o.world.viewed, r)
 	}
+}
+
+// advances checks a step of the high watermark by itself, and returns the sites that gated it.
+func (o *oracle) advances(r *replica, e highwater.HighWatermarkAdvanced) uint8 {
+	if v := invariants.HighWatermarkKept(r.highwater.spec.ID, e.From, e.To); v != nil {
+		o.world.found(v.ID, "%s", v.Text)
+	}
+	// A destination that opens counts what all its electable replicas hold, however few they are (R8).
+	if p, known := r.broker.home.newest.Partition(r.id); known && len(r.broker.home.newest.Mirrors) == 0 && len(e.Replicas) < int(p.MinISR) {
+		o.world.found("I06", "HW of %s moved to %d on %d replicas, below min.insync.replicas %d", r.highwater.spec.ID, e.To, len(e.Replicas), p.MinISR)
+	}
+	gates := uint8(0)
+	for _, g := range e.Gates {
+		if g.Floor == core.Unknown {
+			o.world.found("I05", "HW of %s moved to %d while mirror %s/%s has not reported", r.highwater.spec.ID, e.To, g.Cluster, g.Mirror)
+		} else if g.Floor < e.To {
+			o.world.found("I16", "HW of %s moved to %d above the floor %d of %s/%s", r.highwater.spec.ID, e.To, g.Floor, g.Cluster, g.Mirror)
+		}
+		if s := o.world.siteNamed(g.Cluster); s != nil {
+			gates |= siteBit(s.index)
+		}
+	}
+	return gates
 }

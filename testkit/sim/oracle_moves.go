@@ -203,5 +203,8 @@ func (s *site) ends(broker core.ReplicaID, id core.PartitionID) core.Offset {
 	if list := s.onDisk(broker, id); len(list) > 0 {
 		return logEnd(list)
 	}
+	if log := s.volumes[broker-1].streams[s.stream(broker, id)]; log != nil && s.world.ops != nil {
+		return log.start
+	}
 	return s.world.oracle.truth(id).goneBelow(s.index) // all of it was deleted, if there was anything
 }

@@ -88,6 +88,9 @@ func (p *process) start() (err error) {
 	} else if err := p.openQuorum(&h); err != nil {
 		return err
 	}
+	if w.ops != nil {
+		c.KafkaListen = append(c.KafkaListen, "LOGIN://"+s.address(loginPorts+max(m.node, 1)))
+	}
 	if s.paired() {
 		p.hostWitness(&c, &h)
 	}

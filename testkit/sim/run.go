@@ -2,8 +2,10 @@ package sim
 
 import (
 	"fmt"
+	"os"
 	"runtime/debug"
 	"strconv"
+	"strings"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/invariants"
@@ -13,15 +15,18 @@ import (
 // Replay is all that a run is a function of, beside the code.
 type Replay struct {
 	Seed    uint64
-	Ticks   int64    // ms of the phase with faults
-	Dropped []string // faults left out, by kind or by name
+	Ticks   int64    `json:",omitempty"` // ms of the phase with faults
+	Dropped []string `json:",omitempty"` // faults left out, by kind or by name, and the parts of an operator run
 
 	MultiNode bool   `json:",omitempty"`
 	Scenario  string `json:",omitempty"` // implies MultiNode, and decides how long the faults last
 
 	Operator bool   `json:",omitempty"` // an operator run, whose seed also decides the kinds of site
-	Focus    string `json:",omitempty"` // the pair of actions that it prefers
+	Failure  string `json:",omitempty"` // the kind of failure that it must show, open or not
+	Timing   uint64 `json:",omitempty"` // another schedule for the same sites and steps
 	Steps    []Step `json:",omitzero"`  // what its operator does; nil draws them from the seed
+
+	until int64 // shrinking gives up on the failure after this instant
 }
 
 // flags are the arguments of `testkit sim` that select the run.
@@ -29,8 +34,6 @@ func (r Replay) flags() string {
 	switch {
 	case r.Scenario != "":
 		return fmt.Sprintf("--seed %#x --scenario %s", r.Seed, r.Scenario)
-	case r.Focus != "":
-		return fmt.Sprintf("--operator --seed %d --focus %s", r.Seed, r.Focus)
 	case r.Operator:
 		return fmt.Sprintf("--operator --seed %d", r.Seed)
 	case r.MultiNode:
@@ -45,7 +48,7 @@ func (r Replay) options() Options {
 	}
 	if r.Operator {
 		o := drawOperatorRun(r.Seed)
-		o.focusOn(r.Focus)
+		o.leaveOut(r.Dropped)
 		return o
 	}
 	o := draw(r.Seed)
@@ -61,6 +64,7 @@ type Result struct {
 	Options   Options
 	Violation *invariants.Violation
 	At        int64 // ns when it ended
+	Simulated int64 // ns; an operator run can go on after its violation
 	Trace     uint64
 	Steps     int64
 	Counts    Counts
@@ -68,6 +72,8 @@ type Result struct {
 	Faults    map[string]int
 	Plan      []planned
 	Narrative []string
+	Failures  []failure // of an operator run, including the open ones
+	Excused   [len(exemptions)]bool
 	Played    []playedStep // of an operator run, with the remedies at its end
 }
 
@@ -75,7 +81,7 @@ func itoa(n int64) string { return strconv.FormatInt(n, 10) }
 
 // Run plays one seed: faults for Ticks ms, then none, and everything that should work must.
 func Run(r Replay, narrate bool) (result Result) {
-	w := &world{seed: r.Seed, options: r.options(), sched: stream(r.Seed, "scheduler"), tells: narrate, holds: map[int]bool{}}
+	w := &world{seed: r.Seed, timing: r.Timing, options: r.options(), sched: stream(r.Seed+r.Timing, "scheduler"), tells: narrate, holds: map[int]bool{}, wanted: r.Failure}
 	result = Result{Replay: r, Options: w.options}
 	w.oracle = newOracle(w)
 	w.net = newNetwork(w)
@@ -87,9 +93,11 @@ func Run(r Replay, narrate bool) (result Result) {
 			s.splitIntoNodes()
 		}
 		w.sites = append(w.sites, s)
-		if i > 0 {
-			o := w.options
-			w.net.links = append(w.net.links, &link{world: w, from: s, random: stream(w.seed, "net/%s", s.id), rtt: o.RTT[i-1], loss: o.Loss, twice: o.Twice, late: o.Late})
+		for peer := range i {
+			if o := w.options; peer == 0 || r.Operator {
+				name := string(s.id) + strings.Repeat("+", peer)
+				w.net.links = append(w.net.links, &link{world: w, from: s, random: stream(w.seed, "net/%s", name), rtt: o.RTT[i-1], loss: o.Loss, twice: o.Twice, late: o.Late})
+			}
 		}
 	}
 	until := r.Ticks * ms
@@ -103,9 +111,11 @@ func Run(r Replay, narrate bool) (result Result) {
 		}
 		result.Violation, result.At, result.Trace, result.Steps = w.violation, w.now, w.trace, w.steps
 		result.Counts, result.Faults, result.Plan, result.Narrative = w.oracle.counts, w.faults.done, w.faults.plan, w.narrative
-		result.Coverage, w.tells = w.coverage, false
+		result.Coverage, result.Simulated, w.tells = w.coverage, w.now, false
 		if w.ops != nil {
-			result.Played = w.ops.played
+			result.Played, result.Failures, result.Excused = w.ops.played, w.failures, w.ops.model.excused
+			result.judge()
+			_ = os.RemoveAll(w.ops.dir) // a leftover file does no harm
 		}
 		w.endTasks()
 	}()
@@ -114,7 +124,7 @@ func Run(r Replay, narrate bool) (result Result) {
 	}
 	switch {
 	case r.Operator:
-		w.ops.play(r.Steps)
+		w.ops.play(r.Steps, r.until)
 		return result
 	case r.Scenario != "":
 		w.playScenario()
@@ -138,15 +148,24 @@ func (w *world) endFaults() {
 	w.say("all faults end")
 	w.healed = true
 	for _, l := range w.net.links {
-		l.hole, l.cutUntil, l.loss, l.late, l.twice = [2]int64{}, 0, 0, 0, 0
-		l.natsDown = min(l.natsDown, w.now+2*sec)
+		l.loss, l.late, l.twice = 0, 0, 0
+	}
+	w.endOutages()
+}
+
+func (w *world) endOutages() {
+	for _, l := range w.net.links {
+		l.hole, l.cutUntil, l.natsDown = [2]int64{}, 0, min(l.natsDown, w.now+2*sec)
 	}
 	if e := w.witness; e != nil {
-		e.cutUntil, e.slowUntil, e.flakyUntil = [2]int64{}, 0, 0
+		e.cutUntil, e.slowUntil, e.flakyUntil, e.downUntil = [2]int64{}, 0, 0, min(e.downUntil, w.now)
 	}
 	for _, s := range w.sites {
 		for _, d := range s.volumes {
-			d.slow = 0
+			d.slow, d.hung, d.full = 0, false, false
+		}
+		if s.multiNode() {
+			s.etcd.downUntil = min(s.etcd.downUntil, w.now)
 		}
 		s.boot()
 		s.reconnect()
@@ -170,7 +189,6 @@ func (w *world) heal() {
 	}
 	for _, d := range w.sites[1:] {
 		w.unhold(d)
-		w.recoverOrphans(d)
 	}
 	if w.sites[0].gone { // whatever was promised is shown by opening every copy
 		for _, d := range w.sites[1:] {

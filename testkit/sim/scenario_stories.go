@@ -87,7 +87,6 @@ func (s script) restoreSource() {
 	}
 	s.east.boot()
 	s.until("a leader", func() bool { return s.east.serving() != nil && s.east.proc.leader(s.id) != nil })
-	s.phase++
 	noticed := func() bool { return s.topicsIn(mirror.Diverged) != nil } // the mirror then withdraws its gate
 	for range 30 {
 		s.Go(func() {

@@ -5,15 +5,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
+	"reflect"
 	"slices"
-	"strings"
-
-	"lockstep/actors/core/invariants"
 )
 
 // shrinkRuns bounds how often a failing run is tried again.
-const shrinkRuns = 120
+const shrinkRuns = 150
 
 // shrink leaves out what a violation does not need: kinds of faults first, then single ones, then time. What
 // is left violates the same invariant.
@@ -24,15 +21,17 @@ func shrink(failed Result) Result {
 	runs := 0
 	best := failed
 	if failed.Operator {
-		best.Replay.Steps = drawnSteps(failed.Played)
+		best.Replay.Steps, best.Failure = drawnSteps(failed.Played, failed.At), failed.Violation.ID
 	}
 	try := func(r Replay) bool {
 		if runs >= shrinkRuns {
 			return false
 		}
 		runs++
+		r.until = best.At + 3*sec
 		again := play(r)
-		if again.Violation == nil || symptom(again.Violation) != symptom(failed.Violation) {
+		again.until = 0
+		if again.Violation == nil || again.Violation.ID != failed.Violation.ID {
 			return false
 		}
 		best = again
@@ -49,7 +48,14 @@ func shrink(failed Result) Result {
 		}
 	}
 	if failed.Operator {
-		shrinkSteps(&best, try)
+		for _, some := range [][]string{{"third-site", "nodes"}, slices.Concat(parts, failed.Options.Operator.Apps)} { // the dearest first
+			for _, part := range some {
+				if smaller := without(part); !reflect.DeepEqual(smaller.options(), best.Replay.options()) {
+					try(smaller)
+				}
+			}
+			shrinkSteps(&best, try)
+		}
 		return best
 	}
 	shorten := func() {
@@ -73,26 +79,15 @@ func shrink(failed Result) Result {
 	return best
 }
 
-// symptom is what shrinking preserves. Advice can run out in many ways, which the headline of the status tells apart.
-func symptom(v *invariants.Violation) string {
-	if v.ID != ruleAdvice {
-		return v.ID
-	}
-	headline, _, _ := strings.Cut(v.Text, ";")
-	return digits.ReplaceAllString(headline, "")
-}
-
-var digits = regexp.MustCompile(`\d+( topics?)?`)
-
 // explain prints a failing run and writes the file that replays it.
 func explain(out io.Writer, r Result, whole bool) error {
-	told := Run(r.Replay, true)
 	fmt.Fprintf(out, "%s: %s\n", r.flags(), r.Violation)
 	fmt.Fprintf(out, "  %s\n", r.Options)
-	lines := told.Narrative
+	var lines []string
 	if r.Operator && !whole {
 		lines = transcript(r)
-	} else if n := len(lines); n > 60 && !whole {
+	} else if lines = Run(r.Replay, true).Narrative; len(lines) > 60 && !whole {
+		n := len(lines)
 		fmt.Fprintf(out, "  … %d lines before\n", n-60)
 		lines = lines[n-60:]
 	}
@@ -100,6 +95,10 @@ func explain(out io.Writer, r Result, whole bool) error {
 		fmt.Fprintln(out, line)
 	}
 	name := fmt.Sprintf("sim-%x.json", r.Seed)
+	if r.Operator { // one seed can fail in several ways
+		r.Replay.Steps, r.Failure = drawnSteps(r.Played, r.At), r.Violation.ID
+		name = fmt.Sprintf("sim-%x-%04x.json", r.Seed, uint16(hashName(r.Violation.ID)))
+	}
 	data, err := json.MarshalIndent(r.Replay, "", "  ")
 	if err != nil {
 		return err

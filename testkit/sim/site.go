@@ -120,23 +120,21 @@ func (s *site) stall(d int64) int64 {
 // slowDisk also allows for the last slow sync, which can take ten seconds.
 func (s *site) slowDisk(d *disk, duration int64) { d.slow = s.stall(duration+10*sec) - 10*sec }
 
-// address is where a broker listens on the simulated network.
-func (s *site) address(broker core.ReplicaID) string {
-	return fmt.Sprintf("127.0.9.%d:%d", s.index+1, broker)
-}
+func (s *site) ip() string { return fmt.Sprint("127.0.9.", s.index+1) }
 
-// mirrorConfig configures a mirror that copies from this site.
-func (s *site) mirrorConfig() map[string]string {
+// address is where a broker listens on the simulated network.
+func (s *site) address(broker core.ReplicaID) string { return fmt.Sprintf("%s:%d", s.ip(), broker) }
+
+func (s *site) bootstrap() string {
 	var servers []string
 	for i := range s.volumes {
 		servers = append(servers, s.address(core.ReplicaID(i+1)))
 	}
+	return strings.Join(servers, ",")
+}
+
+// mirrorConfig configures a mirror that copies from this site.
+func (s *site) mirrorConfig() map[string]string {
 	o := s.world.options
-	config := map[string]string{"bootstrap.servers": strings.Join(servers, ","), "lockstep.fetch.window": itoa(o.FetchWindow),
-		"socket.connection.setup.timeout.ms": itoa(o.DialTimeout / ms)}
-	if o.Story != "" {
-		// Stories expect unbroken protection, but one refused fetch followed by a long outage demotes a topic (C5).
-		config["mirror.sync.topic.demote.timeout.ms"] = "600000"
-	}
-	return config
+	return map[string]string{"bootstrap.servers": s.bootstrap(), "lockstep.fetch.window": itoa(o.FetchWindow), "socket.connection.setup.timeout.ms": itoa(o.DialTimeout / ms)}
 }

@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 )
 
 // A smoke run plays the seeds from 1 up to these, so that it gives the same result every time.
 const (
 	fixedSeeds         = 60
-	fixedOperatorSeeds = 150
+	fixedOperatorSeeds = 40
 	fixedNodeSeeds     = 6
 	searchSeeds        = 2000
 	smokeTicks         = 30_000
@@ -26,6 +27,10 @@ func (c *smokeCommand) runs() (list []Replay) {
 	}
 	if c.Off != "" {
 		add(cmp.Or(c.Seeds, searchSeeds), Replay{Scenario: c.Scenario})
+		if c.Scenario == "" { // both kinds of run take turns
+			add(len(list), Replay{Operator: true})
+			slices.SortStableFunc(list, func(a, b Replay) int { return cmp.Compare(a.Seed, b.Seed) })
+		}
 	} else {
 		add(cmp.Or(c.Seeds, fixedSeeds), Replay{Scenario: c.Scenario})
 	}

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,50 +16,43 @@ import (
 )
 
 const (
-	storySteady     = "steady" // the background of a scenario
-	storySwitchover = "switchover and failback"
-	storyFailover   = "failover and failback"
-	storyUnclean    = "unclean election"
+	storySteady  = "steady" // the background of a scenario
+	storyUnclean = "unclean election"
 
 	storyMirror     = "dr"
+	storyGroup      = "billing"
 	storyPartitions = 2
+	transactionalID = "payments"
 )
-
-var stories = []string{storySwitchover, storyFailover, storyUnclean}
 
 // story is a run in which an operator follows a runbook on two sites while applications run. All of them use the
 // Kafka protocol, and the checks compare what they were told with what the sites hold.
 type story struct {
 	*host      // the operator
 	east, west *site
-	writer     *site // where the applications connect
 	admins     [2]*admin.Client
 	topics     []string
 	logs       []*appLog
 	checks     []func() string // each says what has not settled yet, or ""
 	writing    int             // applications that have not stopped yet
 
-	phase       int  // counts the operator's steps; in phase 0 every ack is gated
-	mayFailOver bool // a producer may stay behind at east
-	waitingFor  string
-	stopped     bool
-	done        bool
+	waitingFor string
+	stopped    bool
+	done       bool
 }
 
-// tell turns the options of a replication run into those of a story, whose operator is the only one.
-func (o *Options) tell(story string) {
-	o.Story, o.Destinations, o.Brokers, o.RTT = story, 1, o.Brokers[:2], o.RTT[:1]
+// tellStory turns the options of a replication run into those of a story, whose operator is the only one.
+func (o *Options) tellStory() {
+	o.Story, o.Destinations, o.Brokers, o.RTT = storyUnclean, 1, o.Brokers[:2], o.RTT[:1]
 	o.Topics, o.Disaster, o.StopAlive = nil, false, false
 	for _, kind := range []string{"release", "alter", "grow", "hold", "forget", "delete-records"} {
 		delete(o.Rates, kind)
 	}
-	if story == storyUnclean {
-		o.Brokers[0] = 3
-	}
+	o.Brokers[0] = 3
 }
 
 func (w *world) newStory() *story {
-	s := &story{host: w.newHost("operator"), east: w.sites[0], west: w.sites[1], writer: w.sites[0]}
+	s := &story{host: w.newHost("operator"), east: w.sites[0], west: w.sites[1]}
 	for i, at := range w.sites {
 		s.admins[i] = admin.Over(newClient(s.host, at), func(ctx context.Context, d time.Duration) error {
 			s.sleep(3 * int64(d))
@@ -73,18 +64,13 @@ func (w *world) newStory() *story {
 
 func (w *world) startStory(faultsEnd int64) {
 	s := w.newStory()
-	w.story, s.mayFailOver = s, w.options.Story == storyFailover
+	w.story = s
 	s.Go(func() {
 		s.setUp()
 		s.sleep(within(s.random, faultsEnd/10, faultsEnd/2))
-		s.createTopic("app-late", nil).write()
+		s.createTopic("app-late").write()
 		s.awaitPhase(mirror.Sync)
-		switch w.options.Story {
-		case storySwitchover, storyFailover:
-			s.moveAndReturn()
-		case storyUnclean:
-			s.electUnclean()
-		}
+		s.electUnclean()
 		s.sleep(max(faultsEnd-w.now, 0) + 3*sec)
 		s.conclude()
 	})
@@ -144,29 +130,12 @@ func (s *story) setUp() {
 		s.note(s.admins[1].StartTopics(ctx, storyMirror, []string{"app-.*"}, nil, admin.Sync))
 		return false
 	})
-	events := s.createTopic("app-events", nil)
-	events.write()
-	if o := s.world.options; o.Story == storyUnclean || o.Scenario != "" {
-		return
-	}
-	applications := []func(){
-		func() { s.consumeInGroup(events) },
-		func() { s.transact(s.createTopic("app-payments", nil)) },
-		func() {
-			s.createTopic(compactedTopic, map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": pick(s.random, []string{"0.1", "0.5"}), "delete.retention.ms": "4000"}).write()
-		},
-	}
-	for _, start := range applications {
-		if chance(s.random, 0.6) {
-			start()
-		}
-	}
+	s.createTopic("app-events").write()
 }
 
-func (s *story) createTopic(name string, settings map[string]string) *appLog {
+func (s *story) createTopic(name string) *appLog {
 	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: storyPartitions, ReplicationFactor: int16(min(3, len(s.east.volumes)))}
 	all := map[string]string{"min.insync.replicas": "1", "segment.ms": "1000"}
-	maps.Copy(all, settings)
 	for _, key := range sortedKeys(all) {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new(all[key])})
 	}
@@ -204,48 +173,6 @@ func (s *story) awaitPhase(phase mirror.Phase) {
 	s.until(fmt.Sprintf("all topics to be %s", phase), func() bool { return len(s.topicsIn(phase)) == len(s.topics) })
 }
 
-// moveAndReturn moves the writes to west and fails back.
-func (s *story) moveAndReturn() {
-	w, ctx, move := s.world, context.Background(), s.admins[1].SwitchTopics
-	checkOffsets := s.commitBeforeTakeover()
-	if s.mayFailOver {
-		move = s.admins[1].FailTopics
-		if chance(s.random, 0.5) {
-			w.faults.kill(s.random, s.east)
-		} else {
-			w.net.link(s.east, s.west).cut(w.now + within(s.random, 0, 15*sec))
-		}
-	}
-	s.phase++
-	s.until("west to take over", func() bool {
-		s.note(move(ctx, storyMirror, s.topics))
-		return len(s.topicsIn(mirror.Stopped)) == len(s.topics)
-	})
-	checkOffsets()
-	s.writer = s.west
-	s.sleep(within(s.random, sec, 10*sec))
-	s.failBack()
-}
-
-func (s *story) failBack() {
-	procedure := admin.Failback{Source: s.admins[0], Destination: s.admins[1], Mirror: storyMirror, ReverseConfig: s.west.mirrorConfig()}
-	procedure.Progress = func(step admin.FailbackStep, detail string) {
-		s.waitingFor = fmt.Sprintf("failback step %d: %s", step, detail)
-		if step >= admin.FailbackProtect {
-			s.writer, s.mayFailOver = s.east, false
-		}
-	}
-	s.until("the failback", func() bool {
-		_, err := procedure.Run(context.Background())
-		s.note(nil, err)
-		if err != nil && strings.Contains(err.Error(), "--accept-source") {
-			procedure.AcceptSource = true
-		}
-		return err == nil
-	})
-	s.world.cover(coverFailback)
-}
-
 // electUnclean lets one broker fall behind, stops the others, and elects it.
 func (s *story) electUnclean() {
 	w, ctx, log := s.world, context.Background(), s.logs[0]
@@ -263,7 +190,6 @@ func (s *story) electUnclean() {
 			}
 		}
 		s.sleep(2 * sec)
-		s.phase++
 		s.configure(log.name, "unclean.leader.election.enable", "true")
 		s.configure(log.name, "unclean.leader.election.enable", "false")
 		s.until("east to serve", func() bool { return s.east.serving() != nil })
@@ -285,26 +211,4 @@ func (s *story) electUnclean() {
 		}
 		return acked(0) && acked(1) && len(s.topicsIn(mirror.Sync)) == len(s.topics)
 	})
-}
-
-// application calls step over and over with a client of the site that takes the writes, while more is true.
-func (s *story) application(name string, more func() bool, step func(*client)) {
-	h := s.world.newHost(name)
-	clients, pause := []*client{newClient(h, s.east), newClient(h, s.west)}, logUniform(h.random, 100*ms, sec)
-	h.Go(func() {
-		for ; more(); h.sleep(within(h.random, ms, pause)) {
-			step(clients[s.writer.index])
-		}
-	})
-}
-
-// producer is an application that ends before the final checks.
-func (s *story) producer(name string, step func(*client)) {
-	s.writing++
-	s.application(name, func() bool {
-		if s.stopped {
-			s.writing--
-		}
-		return !s.stopped
-	}, step)
 }

@@ -47,5 +47,11 @@ func (v *volume) write(name journal.Stream, sequences int, one written) journal.
 	return one.seq
 }
 
-func (v *volume) Err() error   { return v.err }
-func (v *volume) Admit() error { return v.err }
+func (v *volume) Err() error { return v.err }
+
+func (v *volume) Admit() error {
+	if v.err == nil && v.disk.full {
+		return journal.ErrFull
+	}
+	return v.err
+}

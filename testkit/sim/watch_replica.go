@@ -57,6 +57,13 @@ func (r *replica) watchPartition(a *partitionActor) {
 			delete(r.broker.replicas, r.id)
 		}
 	})
+	perform := a.spec.Perform
+	a.spec.Perform = func(f partition.Effect) {
+		perform(f)
+		if e, ok := f.(partition.PublishView); ok && w.story == nil {
+			r.viewPublished(e.View)
+		}
+	}
 	if !w.replicationRun() {
 		decide := a.spec.Machine.Decide
 		a.spec.Machine.Decide = func(s *partition.State, now core.Now, cmd partition.Command) (held core.Outcome[partition.Event, partition.Effect]) {
@@ -69,13 +76,6 @@ func (r *replica) watchPartition(a *partitionActor) {
 		return
 	}
 	before(&a.spec.Observe, func(ev partition.Event) { o.partitionEvent(r, ev) })
-	perform := a.spec.Perform
-	a.spec.Perform = func(f partition.Effect) {
-		perform(f)
-		if e, ok := f.(partition.PublishView); ok {
-			r.viewPublished(e.View)
-		}
-	}
 	appends := map[core.RequestID]*attempt{}
 	a.beforeDecide(func(cmd partition.Command) {
 		if c, ok := cmd.(partition.AppendBatch); ok {
@@ -118,10 +118,14 @@ func (r *replica) watchHighWatermark(a *highwaterActor) {
 			perform(f)
 		}
 	}
-	if !w.replicationRun() {
+	switch {
+	case w.story != nil:
 		return
+	case w.ops != nil:
+		before(&a.spec.Observe, func(ev highwater.Event) { w.ops.model.highwaterEvent(r, ev) })
+	default:
+		before(&a.spec.Observe, func(ev highwater.Event) { o.highwaterEvent(r, ev) })
 	}
-	before(&a.spec.Observe, func(ev highwater.Event) { o.highwaterEvent(r, ev) })
 	before(&a.spec.Perform, func(f highwater.Effect) {
 		switch e := f.(type) {
 		case highwater.Refuse:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"lockstep/actors/core"
 	"lockstep/clusterd/config"
 	"lockstep/clusterd/daemon"
 	"lockstep/journal"
@@ -40,7 +41,7 @@ func (p *process) hostWitness(c *config.Config, h *daemon.Hosting) {
 	s, w := p.site, p.world.witness
 	c.FailoverMirror, c.ServiceListener = pairMirror, "SERVICE"
 	c.KafkaListen = append(c.KafkaListen, "SERVICE://"+s.address(servicePorts+max(p.machine.node, 1)))
-	c.Set["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,SERVICE:PLAINTEXT"
+	c.Set["listener.security.protocol.map"] += ",SERVICE:PLAINTEXT"
 	if !w.without[s.index] {
 		cut := func(int) bool { return w.cutUntil[s.index] > p.world.now }
 		c.WitnessEtcd, h.Witness = []string{"127.0.0.2"}, witnessClient{w.connect(p, cut), s}
@@ -66,9 +67,9 @@ func (c witnessClient) Txn(ctx context.Context, txn journal.Txn) (journal.TxnRes
 
 // serviceOpen reports whether a running process of the site accepts connections on the service listener.
 func (s *site) serviceOpen() bool {
-	for _, m := range s.machines {
-		l := s.world.net.listeners[s.address(servicePorts+max(m.node, 1))]
-		if l != nil && !l.closed && !l.host.dead {
+	for i := range s.volumes {
+		l := s.world.net.listeners[s.address(servicePorts+core.ReplicaID(i+1))]
+		if l != nil && !l.closed && !l.host.dead && l.host.pausedUntil <= s.world.now {
 			return true
 		}
 	}

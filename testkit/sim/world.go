@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"lockstep/actors/core/invariants"
@@ -21,14 +22,14 @@ const epoch = int64(1_700_000_000_000)
 // world is one run: one clock, one scheduler, all sites. Nothing in it may depend on the order of a map, on
 // real time or on an address.
 type world struct {
-	seed    uint64
-	options Options
-	now     int64 // ns since the run began
-	events  eventHeap
-	seq     uint64
-	sched   *rand.Rand
-	trace   uint64 // running hash of everything that happened
-	steps   int64
+	seed, timing uint64
+	options      Options
+	now          int64 // ns since the run began
+	events       eventHeap
+	seq          uint64
+	sched        *rand.Rand
+	trace        uint64 // running hash of everything that happened
+	steps        int64
 
 	tasks, idle []*task
 	running     *task
@@ -48,6 +49,9 @@ type world struct {
 	held      int          // how often any was
 	healed    bool         // no fault any more; liveness is demanded
 	violation *invariants.Violation
+	failures  []failure // of an operator run, which goes on after most
+	wanted    string    // the kind of failure that ends it
+	troubleAt int64     // when a fault was last in effect
 	narrative []string
 	tells     bool // keep the narrative
 }
@@ -154,6 +158,9 @@ func (w *world) mix(x uint64) { w.trace = (w.trace ^ x) * 0x9e3779b97f4a7c15 >> 
 func (w *world) found(id, format string, args ...any) {
 	if w.violation == nil {
 		w.violation = &invariants.Violation{ID: id, Text: fmt.Sprintf(format, args...)}
+		if !slices.ContainsFunc(w.failures, func(f failure) bool { return f.ID == id }) {
+			w.failures = append(w.failures, failure{*w.violation, w.now})
+		}
 		w.say("VIOLATION %s", w.violation)
 	}
 }

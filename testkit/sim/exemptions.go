@@ -1,0 +1,198 @@
+package sim
+
+import (
+	"slices"
+
+	"lockstep/actors/core/mirror"
+)
+
+// This file has everything that the model of an operator run does not demand. Each exemption quotes the sentence of
+// docs/guarantees.md that makes it inherent. It starts with an accepted command or a restore, and ends when protection
+// returns. What only makes the product fail belongs in open_failures.json instead.
+type exemption int
+
+const (
+	forced exemption = iota
+	stopped
+	witnessRestored
+	aclsFiltered
+	unsyncedChange
+	unsyncedTransaction
+	unsyncedRetry
+	restoredSite
+	notHeardYet
+	restoredUnseen
+	briefRollback
+	copiedAgain
+	loweredOffset
+)
+
+var exemptions = [...]struct{ name, sentence string }{
+	forced:              {"two writers after --force", "This holds for operators' commands too, except `--force` and `--stop`."},
+	stopped:             {"acks at two sites after --stop", "This holds for operators' commands too, except `--force` and `--stop`."},
+	witnessRestored:     {"two writers with a restored witness", "A backup from between one site's last write and the other's decision can let both win."},
+	aclsFiltered:        {"ACLs that a filter withholds", "A copy never allows more than its source: no ALLOW is copied while a DENY is missing"},
+	unsyncedChange:      {"offsets and changes since the last sync", "| Final offsets | As of the last sync | As of the last sync |"},
+	unsyncedTransaction: {"transactions of topics that are not SYNC", "| Transactions | Whole or not at all | Whole or not at all | May be partial |"},
+	unsyncedRetry:       {"retries at topics that are not SYNC", "| Deduplicated | Deduplicated | May be duplicated |"},
+	restoredSite:        {"what a site lost in a restore or wipe", "It lacks records that it once confirmed or that the source has committed"},
+	notHeardYet:         {"PROTECTED within the claim lease", "until it hears otherwise, or for the claim lease after the last report that arrived"},
+	restoredUnseen:      {"ARMED after a restore or release", "A destination that is cut off cannot know whether the source has released it."},
+	briefRollback:       {"claims after a rollback of under 5 s", "it notices only at its next contact with the source"},
+	copiedAgain:         {"records that a copy fetches again", "A site that starts to follow another first copies again whatever it has removed by itself"},
+	loweredOffset:       {"offsets beyond an accepted loss", "When a log loses its end, groups that had committed beyond it are moved back"},
+}
+
+// excuse counts an exemption if it applies.
+func (m *model) excuse(e exemption, applies bool) bool {
+	m.excused[e] = m.excused[e] || applies
+	return applies
+}
+
+// exemptCommand starts the exemptions of a command. Its effects can precede its response, so they are undone if it is refused.
+func (m *model) exemptCommand(at *site, line commandLine) (undo func()) {
+	before := m.exempt
+	decides := line.has("--failover") || line.has("--release-sync")
+	if at.paired() && line.value("--mirror") != "" {
+		restarted := at.multiNode() || at.proc.began > m.world.witness.backupAt
+		m.exempt[forced] = before[forced] || line.has("--force")
+		m.exempt[stopped] = before[stopped] || line.has("--stop") || line.has("--exclude")
+		// "An older one can mislead an operator's command at a site that has restarted since."
+		m.exempt[witnessRestored] = before[witnessRestored] || decides && m.staleWitness && restarted
+	}
+	return func() { m.exempt = before }
+}
+
+// restoresWitness is called before the witness goes back to its backup.
+func (m *model) restoresWitness() {
+	w := m.world.witness
+	m.staleWitness, m.commandAt = true, m.world.now
+	m.exempt[witnessRestored] = m.exempt[witnessRestored] || min(w.confirmedAt[0], w.confirmedAt[1]) <= w.backupAt
+}
+
+// protectionReturned ends the exemptions.
+func (m *model) protectionReturned() {
+	m.exempt, m.staleWitness, m.mishaps = [len(exemptions)]bool{}, false, nil
+}
+
+// oneListener reports whether the witness promises that one site at most serves the clients.
+func (m *model) oneListener() bool {
+	return !m.excuse(forced, m.exempt[forced]) && !m.excuse(witnessRestored, m.exempt[witnessRestored])
+}
+
+// witnessed reports whether it promises that no acknowledged record is lost.
+func (m *model) witnessed(s *site) bool {
+	return s.paired() && m.oneListener() && !m.excuse(stopped, m.exempt[stopped])
+}
+
+// filtersACLs reports whether a site's mirrors copy only some ACLs.
+func (m *model) filtersACLs(s *site) bool {
+	return m.excuse(aclsFiltered, slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool { return d.Config["acls.include"] != "*" }))
+}
+
+// syncTime is how long a pair without trouble may take to copy a change.
+const syncTime = 3 * sec
+
+// owedAfterMove returns the oldest version of a fact that a site may show when it has taken the writes from another.
+func (m *model) owedAfterMove(f *fact, from, to *site, verb mirror.Verb) int {
+	owed, last := f.owed[to.index], f.owed[from.index]
+	switch {
+	case f.kind == aclFact && m.filtersACLs(to):
+		return anyVersion
+	case verb == mirror.VerbSwitchover:
+		return last
+	case (f.kind == offsetFact || f.kind == purgeFact) && m.excuse(unsyncedChange, !m.wasCovered(f.topic, to)):
+		return anyVersion // the offset is held at the end of the copy
+	}
+	for i := last; i > owed; i-- {
+		v := f.versions[i]
+		if v.ackedAt > m.sites[to.index].damagedAt && (v.synced.has(to) || v.admin && verb == mirror.VerbFailover && from.paired() && m.witnessed(to)) {
+			return i
+		}
+	}
+	m.excuse(unsyncedChange, owed < last)
+	return min(owed, last)
+}
+
+// abandonHistory is called when a site's history of the output topics replaces another's, except in a switchover.
+func (m *model) abandonHistory(to *site, verb mirror.Verb) {
+	for _, x := range m.transactions {
+		if m.excuse(unsyncedTransaction, x.exposed.has(to) || verb == mirror.VerbStop && (x.endedAt == 0 || x.outcome == commitUnknown)) {
+			x.exempt = true
+		}
+	}
+}
+
+// staysOpen reports whether a transaction is covered: it began while all its topics were SYNC wherever they have moved since.
+func (m *model) staysOpen(x *txn) bool {
+	return !x.exempt && !m.excuse(unsyncedTransaction, x.uncovered&x.movedTo != 0 || x.movedTo != 0 && len(x.offsets) > len(outputTopics))
+}
+
+// mayRepeat reports whether the producers of a topic may have lost their sequence numbers since an instant.
+func (m *model) mayRepeat(t *modelTopic, since int64) bool {
+	return m.excuse(unsyncedRetry, t.lossyAt >= since || m.exempt[forced] || m.exempt[stopped])
+}
+
+// goesBack notes that a site's logs go back to a backup. It owes only what it had then.
+func (m *model) goesBack(s *site, b *backup) {
+	m.excuse(restoredSite, true)
+	m.sites[s.index].damagedAt = m.world.now
+	m.endPromises()
+	for _, r := range m.records {
+		r.held.remove(s)
+	}
+	for _, t := range m.topics {
+		t.lossyAt = m.world.now
+	}
+	for _, x := range m.transactions {
+		if x.endedAt == 0 || x.outcome == commitUnknown || x.endedAt+syncTime > b.takenAt || x.exposedUntil > b.takenAt {
+			x.exposed.add(s)
+			x.exempt = x.exempt || b.wrote || m.writes(s)
+		}
+	}
+	for i, f := range m.facts {
+		if f.owed[s.index] = anyVersion; i < len(b.owed) && f.kind != offsetFact && f.kind != purgeFact {
+			f.owed[s.index] = b.owed[i]
+		}
+	}
+	m.followFacts()
+}
+
+// grace is how long a site may go on showing what it last heard from another.
+func (m *model) grace() int64 { return m.world.options.Lease + 500*ms }
+
+// unheardLoss reports whether a source may not have heard yet that a destination has lost records.
+func (m *model) unheardLoss(d *site, asked int64) bool {
+	grace, damaged := m.grace(), m.sites[d.index].damagedAt
+	if m.world.options.Late > 0 { // a report from before the damage can still arrive
+		grace += latestDatagram
+	}
+	return m.excuse(notHeardYet, damaged != 0 && damaged+grace > asked)
+}
+
+// cannotKnow reports whether something happened after a claim's time T that only the other site can tell.
+func (m *model) cannotKnow(eventAt, until int64) bool {
+	return m.excuse(restoredUnseen, eventAt != 0 && eventAt >= until)
+}
+
+// missedRollback reports whether a site's disks went back too little for its etcd to notice, after a claim's time T.
+func (m *model) missedRollback(s *site, until int64) bool {
+	return m.excuse(briefRollback, m.sites[s.index].briefRollbackAt != 0 && m.sites[s.index].briefRollbackAt > until)
+}
+
+// fetchesAgain reports whether a site may drop a record, because it follows one that has it or soon will.
+func (m *model) fetchesAgain(r *record, s *site, has []map[*record]bool) bool {
+	c, writer := r.topic.copies[s.index], r.topic.root(s)
+	return m.excuse(copiedAgain, r.stale && (c.role == roleFormer || c.role == roleCopy && c.upstream != writer) ||
+		c.role == roleCopy && (writer != nil && has[writer.index][r] || c.upstream != nil && has[c.upstream.index][r]))
+}
+
+// acceptsLoss notes that the operator lets a site go on without the end of a topic.
+func (m *model) acceptsLoss(s *site, topic string) {
+	for _, f := range m.facts {
+		if m.excuse(loweredOffset, f.kind == offsetFact && f.topic.name == topic) {
+			f.owe(s, anyVersion, "")
+		}
+	}
+	m.followFacts()
+}

@@ -1,0 +1,84 @@
+package sim
+
+import (
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"lockstep/actors/core/invariants"
+)
+
+// failure is a broken promise in an operator run. Its ID is its kind: the invariant, and words that tell its causes apart.
+type failure struct {
+	invariants.Violation
+	at int64
+}
+
+// openFailure is a fault of the product that is known and not yet fixed.
+type openFailure struct {
+	Sees   string // what a user sees
+	Replay Replay
+}
+
+//go:embed open_failures.json
+var openFailuresFile []byte
+
+var openFailures = func() (list []openFailure) {
+	if err := json.Unmarshal(openFailuresFile, &list); err != nil {
+		panic(fmt.Sprint("open_failures.json: ", err))
+	}
+	return list
+}()
+
+func isOpen(kind string) bool {
+	return slices.ContainsFunc(openFailures, func(f openFailure) bool { return f.Replay.Failure == kind })
+}
+
+// fail notes a failure and lets the run go on, so that an open failure does not hide the others.
+func (w *world) fail(kind, format string, args ...any) {
+	if w.violation != nil || slices.ContainsFunc(w.failures, func(f failure) bool { return f.ID == kind }) {
+		return
+	}
+	f := failure{invariants.Violation{ID: kind, Text: fmt.Sprintf(format, args...)}, w.now}
+	w.failures = append(w.failures, f)
+	if w.say("FAILURE %s", &f.Violation); kind == w.wanted {
+		w.violation = &f.Violation
+	}
+}
+
+// judge sets the violation of an operator run: the failure that its replay asks for, or else the first that is not open.
+func (r *Result) judge() {
+	r.Violation = nil
+	for _, f := range r.Failures {
+		if f.ID == r.Failure || r.Failure == "" && !isOpen(f.ID) {
+			r.Violation, r.At = &f.Violation, f.at
+			return
+		}
+	}
+}
+
+var particulars = regexp.MustCompile(`(cluster )?dc\d|topics? "?\S*app-\S*|\S*app-\S*|\S*\d\S*|\b(dr|back|third)\b\S*`)
+
+// gist reduces a message of the product to its first words without names and numbers, for use in a kind.
+func gist(message string) string {
+	const most = 7
+	words := strings.Fields(strings.NewReplacer(":", "", ",", "", ";", "").Replace(particulars.ReplaceAllString(message, "")))
+	return strings.Join(words[:min(len(words), most)], " ")
+}
+
+// timings is how many schedules a replay gets to show its failure. Any change to the product changes the schedule.
+const timings = 12
+
+// reproduce plays a replay until it shows its failure.
+func reproduce(r Replay) (result Result) {
+	for range timings {
+		if result = play(r); result.Violation != nil || r.Failure == "" || r.Steps == nil {
+			break
+		}
+		r.Timing++
+	}
+	return result
+}

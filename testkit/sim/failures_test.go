@@ -1,0 +1,55 @@
+package sim
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"lockstep/testkit/testenv"
+)
+
+// A fix must remove its failure from the list, or the list would hide its return.
+func TestOpenFailuresStillFail(t *testing.T) {
+	testenv.Long(t)
+	for _, f := range openFailures {
+		t.Run(f.Replay.Failure, func(t *testing.T) {
+			t.Parallel()
+			if reproduce(f.Replay).Violation == nil || f.Sees == "" {
+				t.Errorf("the replay passes: %q. Remove it from open_failures.json if that is fixed. "+
+					"If only the timing has changed, remove it too, and get a new replay from `testkit sim operator --shrink`", f.Sees)
+			}
+		})
+	}
+}
+
+func TestEveryExemptionQuotesTheGuarantees(t *testing.T) {
+	page, err := os.ReadFile("../../docs/guarantees.md")
+	testenv.Must(t, err)
+	text := strings.Join(strings.Fields(string(page)), " ")
+	for _, e := range exemptions {
+		if e.sentence == "" || !strings.Contains(text, e.sentence) {
+			t.Errorf("the exemption %q quotes %q, which docs/guarantees.md does not say", e.name, e.sentence)
+		}
+	}
+}
+
+func TestOnlyAnUnlistedFailureFailsARun(t *testing.T) {
+	var w world
+	w.fail(openFailures[0].Replay.Failure, "listed")
+	r := Result{Failures: w.failures}
+	if r.judge(); r.Violation != nil {
+		t.Errorf("an open failure gives %s", r.Violation)
+	}
+	w.fail("I00 new", "not listed")
+	r.Failures = w.failures
+	if r.judge(); r.Violation == nil || r.Violation.ID != "I00 new" {
+		t.Errorf("a failure that is not listed gives %v", r.Violation)
+	}
+}
+
+func BenchmarkOperatorRuns(b *testing.B) {
+	tune()
+	for seed := uint64(1); b.Loop(); seed++ {
+		play(Replay{Seed: seed, Operator: true})
+	}
+}

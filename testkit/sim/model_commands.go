@@ -1,0 +1,234 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/mirror"
+	"lockstep/protocol/admin"
+)
+
+// settingsChange is called before the operator changes or confirms settings. Without the answer, the change may come at any time.
+func (m *model) settingsChange(s *site, name string) (answered func()) {
+	m.checkLogs()
+	t := m.topicAt(s, name)
+	if t == nil || t.copies[s.index].role == roleCopy {
+		return func() {}
+	}
+	c := &t.copies[s.index]
+	c.adopts = true
+	m.followRoles(s.proc)
+	return func() { c.adopts = false }
+}
+
+func (m *model) topicDeleted(s *site, name string) (undo func()) {
+	t := m.topicAt(s, name)
+	if t == nil {
+		return func() {}
+	}
+	c := &t.copies[s.index]
+	dropped, deleted := c.dropped, t.deleted
+	c.dropped, t.deleted = true, deleted || c.role == roleWriter
+	if c.role != roleWriter {
+		m.endPromises()
+	}
+	return func() { c.dropped, t.deleted = dropped, deleted }
+}
+
+// pruned notes that the operator removes a copy because the site has listed its topic as deleted.
+func (m *model) pruned(s *site, id core.TopicID) {
+	t := m.topic(id)
+	if t.copies[s.index].dropped = true; !t.deleted {
+		m.world.found(ruleRetention, "%s offers to prune %s, which was deleted at no current writer", s.id, t.name)
+	}
+}
+
+func (m *model) recordsDeleted(s *site, id core.PartitionID, below int64) {
+	t := m.topic(id.Topic)
+	for _, b := range m.logOf(s, id) {
+		if r := m.recordIn(b); r != nil && b.BaseOffset < below {
+			r.allowRemoval(t.copies[s.index].role)
+		}
+	}
+}
+
+func (r *record) allowRemoval(by role) {
+	r.expired, r.stale = r.expired || by == roleWriter, r.stale || by == roleFormer
+}
+
+// damaged notes that a site's logs and metadata have gone back to a backup.
+func (m *model) damaged(s *site, b *backup) {
+	m.goesBack(s, b)
+	for i, t := range m.topics {
+		c := &t.copies[s.index]
+		if c.role == roleWriter {
+			c.replaced = append(c.replaced, c.policies...)
+		}
+		if c.role, c.knewAt, c.dropped, c.policies = roleAbsent, 0, false, nil; i < len(b.policies) {
+			c.policies = slices.Clone(b.policies[i])
+		}
+	}
+}
+
+// mishap is something that has made the situation unusual. It excuses nothing, and only names the kind of a failure.
+type mishap string
+
+// The mishaps, the gravest first.
+const (
+	wipe          mishap = "a wipe"
+	restore       mishap = "a restore"
+	endedByHand   mishap = "a mirror was ended by hand"
+	furtherMirror mishap = "a mirror was added by hand"
+	twoWriters    mishap = "two writers"
+)
+
+func (m *model) mishap(what mishap) {
+	m.mishapAt = m.world.now
+	if !slices.Contains(m.mishaps, what) {
+		m.mishaps = append(m.mishaps, what)
+	}
+}
+
+// cause names the gravest mishap, or else returns the fallback.
+func (m *model) cause(fallback string) string {
+	for _, what := range []mishap{wipe, restore, endedByHand, furtherMirror, twoWriters} {
+		if slices.Contains(m.mishaps, what) {
+			return " after " + string(what)
+		}
+	}
+	return fallback
+}
+
+// noteWriters finds topics that have ended up with several writers.
+func (m *model) noteWriters() {
+	writers := map[string]int{}
+	for _, t := range m.topics {
+		for _, c := range t.copies {
+			if c.role == roleWriter && !c.dropped {
+				writers[t.name]++
+			}
+		}
+		if writers[t.name] > 1 {
+			m.mishap(twoWriters)
+		}
+	}
+}
+
+// mirrorCommand notes what the operator asks for. The function that it returns takes the outcome: whether the command
+// was accepted, the records that it printed as given up, and whether that list is complete.
+func (m *model) mirrorCommand(at *site, line commandLine) func(accepted bool, listed []admin.Tail, complete bool) {
+	m.checkLogs()
+	if !line.has("--set") && !line.has("--confirm-settings") {
+		m.endPromises()
+	}
+	undo, mishaps, released := m.exemptCommand(at, line), m.mishaps, m.sites[at.index].releasedAt
+	m.expiresCopies = m.expiresCopies || strings.HasPrefix(line.value("--set"), expiringCopies)
+	if slices.ContainsFunc([]string{"--stop", "--delete", "--forget", "--exclude", "--drop-patterns"}, line.has) {
+		m.mishap(endedByHand)
+	}
+	if line.has("--release-sync") {
+		m.sites[at.index].releasedAt = m.world.now
+	}
+	confirmed := m.noteSelected(at, line)
+	// Only a failback lists the records beforehand.
+	var consented []*record
+	for _, r := range m.records {
+		if line.has("--accept-source") && !line.has("--failback") && line.selects(r.topic.name) && !r.accepted.has(at) {
+			r.accepted.add(at)
+			consented = append(consented, r)
+		}
+	}
+	held := slices.DeleteFunc(slices.Clone(consented), func(r *record) bool { return !r.held.has(at) })
+	return func(accepted bool, listed []admin.Tail, complete bool) {
+		m.checkLogs()
+		switch {
+		case !accepted:
+			undo()
+			m.mishaps, m.sites[at.index].releasedAt = mishaps, released
+		case line.has("--release-sync"):
+			m.sites[at.index].releasedAt = m.world.now
+		}
+		if !line.has("--set") && !line.has("--confirm-settings") {
+			m.commandAt = m.world.now
+		}
+		for _, answered := range confirmed {
+			if complete || !accepted {
+				answered()
+			}
+		}
+		for _, r := range consented {
+			if accepted && !complete || slices.ContainsFunc(listed, r.within) {
+				continue
+			}
+			if r.accepted.remove(at); slices.Contains(held, r) && m.inQuarantine(at, r) && !r.held.has(at) && !r.expired && r.held&^(1<<at.index) == 0 {
+				m.world.fail(ruleRetention+" records are given up without being printed", "%s has moved %s to quarantine, and the command listed %+v", at.id, r, listed)
+			}
+		}
+	}
+}
+
+// noteSelected notes the topics that --prune removes, and those whose settings the operator confirms.
+func (m *model) noteSelected(at *site, line commandLine) (confirmed []func()) {
+	d := describeMirror(at, line.value("--mirror"))
+	for _, kept := range d.Deleted {
+		if line.has("--prune") && (line.selects(kept.Name) || line.selects(m.topic(kept.Topic).name)) {
+			m.pruned(at, kept.Topic)
+		}
+	}
+	for _, copied := range d.Topics {
+		t := m.topic(copied.Topic)
+		switch {
+		case t == nil || !line.selects(copied.Name):
+		case line.has("--prune") && line.has("--force") && copied.Phase == mirror.Orphaned:
+			t.copies[at.index].dropped = true
+		case line.has("--confirm-settings") && m.topicAt(at, t.name) == t:
+			m.confirmed(at, t)
+			confirmed = append(confirmed, m.settingsChange(at, t.name))
+		}
+	}
+	return confirmed
+}
+
+// moved is called just before a copy becomes writable.
+func (m *model) moved(t *modelTopic, from, to *site, verb mirror.Verb) {
+	m.checkLogsOf(t)
+	m.moveFacts(t, from, to, verb)
+	if m.sites[from.index].switchedTo = nil; verb == mirror.VerbSwitchover {
+		m.sites[from.index].switchedTo = to
+	} else if !m.wasCovered(t, to) || verb == mirror.VerbStop {
+		t.lossyAt = m.world.now
+	}
+	if t.isOutput() {
+		for _, x := range m.transactions {
+			if x.movedTo.add(to); verb == mirror.VerbSwitchover && x.endedAt != 0 && !x.exposed.has(from) {
+				x.exposed.remove(to)
+			}
+		}
+		if m.movedAt = append(m.movedAt, m.world.now); verb != mirror.VerbSwitchover {
+			m.abandonHistory(to, verb)
+		}
+		for _, x := range m.transactions {
+			if x.endedAt == 0 && slices.ContainsFunc(outputTopics, func(name string) bool { return m.roleOf(to, name) == roleWriter }) { // the other topic has moved already
+				x.site = to
+			}
+		}
+	}
+	if t.deletedAt != 0 && t.deletedAt > m.sites[to.index].damagedAt && t.copies[from.index].dropped && (verb == mirror.VerbSwitchover || verb == mirror.VerbFailover && from.paired() && m.witnessed(to)) {
+		m.world.fail(fmt.Sprintf("%s a deleted topic is back after a %s", ruleChange, verb), "%s was deleted at %s, and is writable at %s", t.name, from.id, to.id)
+	}
+}
+
+// givesWay is called when a site that has taken writes begins to follow another.
+func (m *model) givesWay(t *modelTopic, s, upstream *site) {
+	if m.sites[s.index].switchedTo == upstream && t.copies[s.index].role == roleFormer && m.sites[s.index].releasedAt < t.copies[s.index].since {
+		return
+	}
+	if t.isOutput() {
+		m.abandonHistory(upstream, mirror.VerbFailover)
+	}
+	if slices.ContainsFunc(t.records, func(r *record) bool { return r.held.has(s) && !r.held.has(upstream) && !r.expired }) {
+		t.lossyAt = m.world.now
+	}
+}

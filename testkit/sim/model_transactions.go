@@ -1,0 +1,224 @@
+package sim
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/protocol/batch"
+)
+
+// outcome is what a producer knows of its transaction.
+type outcome string
+
+const (
+	notCommitted  outcome = "not committed"
+	commitUnknown outcome = "commit not acknowledged"
+	committed     outcome = "committed"
+)
+
+type txn struct {
+	number      int
+	began, site *site            // where it began, and where it is decided
+	offsets     map[string]int64 // of its acknowledged record, by topic
+	position    int64            // the group offset that it commits
+	outcome     outcome
+	abandoned   bool
+	purged      bool // the log was purged while it was open
+
+	beganAt, endedAt int64
+	exposed          siteSet // the sites whose copy was not SYNC at some time while it ran, until it is again
+	uncovered        siteSet // the same when it began
+	movedTo          siteSet // since it began
+	exposedUntil     int64
+	exempt           bool
+}
+
+func (m *model) begins(at *site) *txn {
+	x := &txn{number: len(m.transactions), began: at, site: at, offsets: map[string]int64{}, outcome: notCommitted, beganAt: m.world.now}
+	m.transactions = append(m.transactions, x)
+	m.expose(x)
+	x.uncovered = x.exposed
+	return x
+}
+
+func (m *model) ends(x *txn) {
+	m.expose(x)
+	x.endedAt = m.world.now
+}
+
+func (m *model) expose(x *txn) {
+	for _, s := range m.world.sites {
+		if s != x.site && slices.ContainsFunc(outputTopics, func(name string) bool {
+			t := m.topicAt(x.site, name)
+			return t == nil || !m.covers(t, s) && (t.copies[s.index].role != roleWriter || t.copies[x.site.index].role == roleWriter || m.gateless(t, x.site, s))
+		}) {
+			x.exposed.add(s)
+		}
+	}
+}
+
+// gateless reports whether a former writer still acknowledges, and does so without the other site.
+func (m *model) gateless(t *modelTopic, source, d *site) bool {
+	registered := source.proc.newest.Sync[t.id]
+	return !registered.Fence.Moved && !slices.ContainsFunc(registered.Gates, func(g image.Gate) bool { return g.Key.Cluster == d.id })
+}
+
+// covers reports whether a site's copy of a topic is SYNC, by its own account and by that of the site that it follows.
+func (m *model) covers(t *modelTopic, s *site) bool {
+	c := t.copies[s.index]
+	if c.role != roleCopy || c.upstream == nil || t.copies[c.upstream.index].role != roleWriter || m.gateless(t, c.upstream, s) {
+		return false
+	}
+	for _, d := range mirrorsOf(s) {
+		for _, copied := range d.Topics {
+			if copied.Topic == t.id && copying(copied) {
+				return inSync(copied) && !copied.Partial || copied.Phase == mirror.Stopping && c.covered
+			}
+		}
+	}
+	return false
+}
+
+func (m *model) wasCovered(t *modelTopic, s *site) bool { return t.copies[s.index].covered }
+
+// followCoverage notes which copies are SYNC, and what that means for the transactions.
+func (m *model) followCoverage() {
+	for _, t := range m.topics {
+		for _, s := range m.world.sites {
+			if t.copies[s.index].role == roleCopy {
+				t.copies[s.index].covered = m.covers(t, s)
+			}
+		}
+	}
+	for _, x := range m.transactions {
+		if x.exempt {
+			continue
+		}
+		if x.endedAt == 0 {
+			m.expose(x)
+		}
+		for _, s := range m.world.sites {
+			caughtUp := func(name string) bool { t := m.topicAt(s, name); return t != nil && m.steady(t, s) }
+			if x.exposed.has(s) && x.endedAt != 0 && x.endedAt < m.world.now-syncTime && caughtUp(outputTopics[0]) && caughtUp(outputTopics[1]) {
+				x.exposed.remove(s)
+				x.exposedUntil = m.world.now
+			}
+		}
+	}
+}
+
+func (m *model) writesOutput(s *site) bool {
+	return m.roleOf(s, outputTopics[0]) == roleWriter && m.roleOf(s, outputTopics[1]) == roleWriter
+}
+
+func (m *model) unusualSince(at int64) string {
+	if m.mishapAt > at || m.mishaps != nil {
+		return " after a restore, two writers or a change by hand"
+	}
+	return ""
+}
+
+// movedSince says what has happened since a transaction began, for use in a kind of failure.
+func (m *model) movedSince(x *txn) string {
+	switch moves := len(slices.DeleteFunc(slices.Clone(m.movedAt), func(at int64) bool { return at < x.beganAt })); {
+	case m.unusualSince(x.beganAt) != "":
+		return m.unusualSince(x.beganAt)
+	case moves == 0:
+		return ""
+	case x.purged:
+		return " after a purge and a move"
+	case len(x.offsets) > len(outputTopics):
+		return " after a move, with an unmirrored topic"
+	case moves > len(outputTopics):
+		return " after two moves"
+	}
+	return " after a move"
+}
+
+// checkTransactions reads the output topics at their writer, as a read_committed consumer. It reports whether all
+// transactions have ended.
+func (o *operatorRun) checkTransactions(s *site) (ended bool) {
+	m, asked := o.model, o.world.now
+	visible, stable := map[string]map[int]int{}, map[string]int64{}
+	ended = true
+	for _, name := range outputTopics {
+		t := m.topicAt(s, name)
+		if !m.writesOutput(s) {
+			return false
+		}
+		id := core.PartitionID{Topic: t.id}
+		got, err := brokerClient{o.clients[s.index], s.proc.newest.Leader(id)}.fetch(id, t.purgedBelow, 0)
+		if err != nil || m.changedSince(t, s, asked) {
+			return false
+		}
+		visible[name], stable[name], ended = map[int]int{}, got.LastStableOffset, ended && got.LastStableOffset >= int64(s.ends(s.proc.newest.Leader(id), id))
+		for _, r := range committedRecords(got) {
+			visible[name][int(binary.BigEndian.Uint64(r.Value)&^transactionTag)]++
+		}
+		for _, b := range parseBatches(got.RecordBatches) {
+			m.checkControl(s, t, b)
+		}
+	}
+	for _, x := range m.transactions {
+		shown, missing := 0, 0
+		for _, name := range outputTopics {
+			offset, wrote := x.offsets[name]
+			if shown += visible[name][x.number]; wrote && visible[name][x.number] == 0 && offset >= m.topicAt(s, name).purgedBelow && (offset < stable[name] || ended && o.quiet) {
+				missing++
+			}
+			if x.abandoned && wrote && offset == stable[name] && m.steady(m.topicAt(s, name), s) && max(x.beganAt, m.world.troubleAt, m.commandAt, m.rolesChangedAt) < asked-3*quitterTimeout {
+				o.world.fail(ruleExactlyOnce+" a transaction does not time out"+m.unusualSince(x.beganAt), "%s is stable only up to offset %d at %s", name, offset, s.id)
+			}
+		}
+		if x.abandoned && x.endedAt == 0 && x.offsets[outputTopics[1]] < stable[outputTopics[1]] && x.beganAt < asked-quitterTimeout {
+			m.ends(x)
+		}
+		if x.exempt || x.exposed.has(s) && x.began != s || x.endedAt >= asked || len(x.offsets) == 0 {
+			continue
+		}
+		if o.world.cover(coverTransactions); shown > len(outputTopics) || shown > 0 && (missing > 0 || x.outcome == notCommitted) || missing > 0 && x.outcome == committed {
+			o.world.fail(ruleExactlyOnce+" a transaction is not whole"+m.movedSince(x), "%s shows %d records of transaction %d (%s), and lacks %d", s.id, shown, x.number, x.outcome, missing)
+			x.exempt = true // it is reported once
+		}
+	}
+	return ended
+}
+
+// committedRecords drops aborted transactions the way Kafka's consumer does.
+func committedRecords(got kmsg.FetchResponseTopicPartition) (list []batch.Record) {
+	aborting, pending := map[int64]bool{}, slices.Clone(got.AbortedTransactions)
+	for _, b := range parseBatches(got.RecordBatches) {
+		pending = slices.DeleteFunc(pending, func(aborted kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
+			aborting[aborted.ProducerID] = aborting[aborted.ProducerID] || aborted.FirstOffset <= b.LastOffset()
+			return aborted.FirstOffset <= b.LastOffset()
+		})
+		if marker, ok := b.EndOfTxn(); ok && !marker.Commit {
+			delete(aborting, b.ProducerID)
+		} else if !aborting[b.ProducerID] {
+			list = append(list, records(b)...)
+		}
+	}
+	return list
+}
+
+// finishTransactions ends what the applications have left open, and waits for the rest to time out.
+func (o *operatorRun) finishTransactions() {
+	s := o.model.home()
+	if s == nil || !o.model.writesOutput(s) {
+		return
+	}
+	for deadline := o.world.now + 5*quitterTimeout; !o.checkTransactions(s); o.sleep(sec) {
+		for _, id := range []string{copierID, sinkID} {
+			_ = newTransactor(&app{host: o.host, model: o.model}, id).restart(o.clients[s.index]) // repeated in the next round
+		}
+		if o.world.now > deadline {
+			o.world.fail(ruleExactlyOnce+" a transaction does not time out"+o.model.unusualSince(0), "the output topics do not become stable at %s", s.id)
+			return
+		}
+	}
+}
