@@ -16,4 +16,4 @@ VOLUME /var/lib/lockstep
 EXPOSE 9092-9094 4222 8080
 HEALTHCHECK --interval=5s --start-period=60s CMD ["wget", "-q", "-O", "/dev/null", "http://127.0.0.1:8080/readyz"]
 ENTRYPOINT ["clusterd"]
-CMD ["serve"]
+CMD ["serve", "--refuse-loopback"]

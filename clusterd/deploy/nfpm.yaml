@@ -22,6 +22,7 @@ contents:
   - {src: completion/clusterctl.bash, dst: /usr/share/bash-completion/completions/clusterctl}
   - {src: completion/clusterctl.zsh, dst: /usr/share/zsh/vendor-completions/_clusterctl}
   - {src: completion/clusterctl.fish, dst: /usr/share/fish/vendor_completions.d/clusterctl.fish}
+  - {src: monitoring, dst: /usr/share/lockstep/monitoring, type: tree}
   - {src: README.md, dst: /usr/share/doc/lockstep/README.md}
   - {src: docs, dst: /usr/share/doc/lockstep/docs, type: tree}
 scripts:

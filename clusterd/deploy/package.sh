@@ -35,11 +35,12 @@ for target; do
   name=lockstep_${version}_${os}_$arch
   stage=$scratch/$name
   echo "building $name"
-  mkdir -p "$stage/completion"
+  mkdir -p "$stage"/{completion,monitoring}
   programs=(./cli/clusterctl)
   [ "$os" = windows ] || programs+=(./clusterd)
   GOOS=$os GOARCH=$arch build "$stage" "${programs[@]}"
   cp -R README.md docs "$stage"
+  cp clusterd/metrics/{alerts.yaml,dashboard.json} "$stage/monitoring"
   for shell in bash zsh fish; do
     "$scratch/clusterctl" completion $shell >"$stage/completion/clusterctl.$shell"
   done

@@ -65,6 +65,7 @@ const cliIntroduction = `# Command line reference
 | 1 | Error | Invalid arguments, or failure to start or serve |
 | 2 | A check failed, or a wait timed out | |
 | 3 | | Control quorum lost, or repeated panics |
+| 78 | | An invalid configuration, in place of 1, under a systemd unit of Type=notify |
 
 ` + "A link to `clusterctl` named `kafka-cluster-mirrors.sh` behaves as `clusterctl mirrors`.\n"
 
