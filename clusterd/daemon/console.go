@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"encoding/json"
 	"net"
 	"net/http"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"lockstep/clusterd/front"
 	"lockstep/clusterd/internal/console"
 	"lockstep/clusterd/security"
+	"lockstep/protocol/admin"
 )
 
 func (h *httpServer) serveConsole(onController *controllerRoutes) {
@@ -29,4 +31,11 @@ func (h *httpServer) serveConsole(onController *controllerRoutes) {
 	} {
 		h.handle(pattern, access.Describe, onController.add(pattern, handler))
 	}
+}
+
+// status is the response to /v1/status, so that the metrics cannot disagree with it. Only the controller has one.
+func (c *controllerRoutes) status() (status admin.Status, known bool) {
+	response, err := c.serve(forwardedGet{URI: "/v1/status", Principal: access.Anonymous})
+	known = err == nil && json.Unmarshal(response.Body, &status) == nil
+	return status, known
 }

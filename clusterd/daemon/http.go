@@ -61,7 +61,8 @@ func (h *httpServer) addRoutes() {
 	d, guard := h.daemon, h.guard
 	onController := newControllerRoutes(d.cluster, guard)
 	h.mux.Handle("GET /health/mirrors", guard.SameOrigin(guard.Probe(onController.add("GET /health/mirrors", h.mirrors))))
-	h.handleUnlessOpen("GET /metrics", access.Describe, promhttp.HandlerFor(metrics.Registry(d.exposed()),
+	registry := metrics.Registry(d.exposed())
+	h.handleUnlessOpen("GET /metrics", access.Describe, promhttp.HandlerFor(registry,
 		promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError, ErrorLog: scrapeErrors{connection.NewThrottledLog(d.host.Env, d.log)}}))
 	h.handleUnlessOpen("GET /v1/brokers", access.Describe, http.HandlerFunc(h.brokers))
 	h.handleUnlessOpen("POST /v1/brokers/{id}/stop", access.Alter, h.change(d.StopBroker))
@@ -69,6 +70,7 @@ func (h *httpServer) addRoutes() {
 	h.handleUnlessOpen("POST /v1/brokers/{id}/{action}", access.Alter, http.HandlerFunc(h.planNode))
 	h.handle("GET /debug/pprof/{name...}", access.Alter, http.HandlerFunc(h.profile))
 	h.serveConsole(onController)
+	registry.MustRegister(metrics.Standing(onController.status))
 	h.serveAudits()
 }
 

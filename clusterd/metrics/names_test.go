@@ -15,7 +15,7 @@ import (
 func described(t *testing.T) map[string][3]string {
 	t.Helper()
 	descs := make(chan *prometheus.Desc, 1000)
-	for _, c := range []prometheus.Collector{source{}, etcd{}, destination{}, cluster{}, resources{}, requests{}, groups{}, failover{}, Certificates(nil)} {
+	for _, c := range []prometheus.Collector{source{}, etcd{}, destination{}, cluster{}, resources{}, requests{}, groups{}, failover{}, Certificates(nil), Standing(nil)} {
 		c.Describe(descs)
 	}
 	close(descs)
@@ -111,7 +111,7 @@ func TestAlertsAskOnlyForMetricsThatExist(t *testing.T) {
 		t.Errorf("%d alerts with %d expressions over %d metrics", alerts, exprs, len(used))
 	}
 	for _, label := range regexp.MustCompile(`\$labels\.(\w+)`).FindAllStringSubmatch(string(text), -1) {
-		ok := label[1] == "instance"
+		ok := label[1] == "instance" || label[1] == "job"
 		for name := range used {
 			ok = ok || slices.Contains(strings.Split(known[name], ","), label[1])
 		}

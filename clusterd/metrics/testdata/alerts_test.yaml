@@ -141,7 +141,7 @@ tests:
       - expr: ALERTS{alertname="NodeCutOff"}
         eval_time: 4m
         exp_samples:
-          - {labels: 'ALERTS{alertname="NodeCutOff", alertstate="firing", severity="major"}', value: 1}
+          - {labels: 'ALERTS{alertname="NodeCutOff", alertstate="firing", cluster_id="unknown", severity="major"}', value: 1}
 
   # Two large sites whose targets have the same instance label. The healthy east must not hide west's faults.
   - interval: 1m
@@ -167,9 +167,9 @@ tests:
         exp_samples:
           - {labels: '{alertname="AbnormalControllerState", cluster_id="west"}', value: 1}
           - {labels: '{alertname="AbnormalControllerState", cluster_id="vanished"}', value: 1}
-          - {labels: '{alertname="MirrorNotZeroRpo", site="west"}', value: 1}
-          - {labels: '{alertname="MirrorNoProgress", site="west"}', value: 1}
-          - {labels: '{alertname="CertificateExpires", site="west"}', value: 1}
+          - {labels: '{alertname="MirrorNotZeroRpo", cluster_id="unknown", site="west"}', value: 1}
+          - {labels: '{alertname="MirrorNoProgress", cluster_id="unknown", site="west"}', value: 1}
+          - {labels: '{alertname="CertificateExpires", cluster_id="unknown", site="west"}', value: 1}
 
   # During an upgrade, the controller may be of a release without kafka_server_site_info.
   - interval: 1m
@@ -191,3 +191,22 @@ tests:
         eval_time: 4m
         exp_samples:
           - {labels: '{cluster_id="west"}', value: 1}
+
+  # An alert names its site, also when the process is gone, and rounds its number.
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_server_site_info{cluster_id="east", job="clusterd", instance="a"}', values: 1+0x2 stale}
+      - {series: 'up{job="clusterd", instance="a"}', values: 1+0x2 0+0x10}
+      - {series: 'kafka_server_site_info{cluster_id="west", job="clusterd", instance="b"}', values: 1+0x12}
+      - {series: 'kafka_server_mirror_task_last_success_age_seconds{job="clusterd", instance="b", mirror="dr", task="fetch"}', values: 61.2345+0x12}
+    alert_rule_test:
+      - alertname: ScrapeProblem
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: major, cluster_id: east, job: clusterd, instance: a}
+            exp_annotations: {summary: a cannot be scraped.}
+      - alertname: MirrorTaskStuck
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: major, cluster_id: west, job: clusterd, instance: b, mirror: dr, task: fetch}
+            exp_annotations: {summary: Task fetch of mirror dr has not succeeded for 61 s.}

@@ -54,14 +54,14 @@ func TestEveryDashboardQueryReturnsData(t *testing.T) {
 		}
 	}
 	datacenter.Must(t, json.Unmarshal(read(t, "dashboard.json"), &dashboard))
-	variables := strings.NewReplacer("$instance", ".*", "$__rate_interval", "1m")
-	await := func(title, wantValue string) {
+	variables := strings.NewReplacer("$cluster_id", ".*", "$__rate_interval", "1m")
+	await := func(title, wantValue string, wantLabels ...string) {
 		for _, panel := range dashboard.Panels {
 			if panel.Title != title {
 				continue
 			}
 			for _, target := range panel.Targets {
-				sample := regexp.MustCompile(`"value":\[[\d.]+,"` + wantValue + `"\]`)
+				sample := regexp.MustCompile(strings.Join(wantLabels, ",") + `},"value":\[[\d.]+,"` + wantValue + `"\]`)
 				datacenter.Eventually(t, fmt.Sprintf("panel %q shows %s", title, wantValue), func() (string, bool) {
 					body, err := query(address, variables.Replace(target.Expr))
 					return fmt.Sprint(body, err), sample.MatchString(body)
@@ -79,9 +79,15 @@ func TestEveryDashboardQueryReturnsData(t *testing.T) {
 	}
 	await("SYNC topics confirmed", "1")
 	await("SYNC topics not confirmed", "0")
+	await("Site that writes", "1", `\[{"metric":{"cluster_id":"east"`)
+	await("Protection", "1", `{"cluster_id":"east"`, `"verdict":"PROTECTED"`)
+	await("Automatic failover", "1", `"state":"no witness"`)
+	await("Sites down", "0")
 	west.Kill()
+	await("Protection", "1", `"cluster_id":"west"`, `"verdict":"NO ANSWER"`)
 	await("Sites down", "1")
 	await("Partitions blocked by a mirror", "[12]")
+	await("Protection", "1", `"cause":"(destination-silent|mirror-holds-acks)"`, `"cluster_id":"east"`, `"verdict":"BLOCKED"`)
 }
 
 func startPrometheus(t *testing.T, binary string, east, west site) (address string) {

@@ -1,6 +1,8 @@
 package monitoring
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +19,16 @@ func (s site) wantStatus(t *testing.T, exitCode int, text string, flags ...strin
 	datacenter.Eventually(t, "clusterctl status prints "+text, func() (string, bool) {
 		output, code := datacenter.Clusterctl(t, append([]string{"status", "--http", s.HTTP}, flags...)...)
 		return output, code == exitCode && strings.Contains(output, text)
+	})
+}
+
+func (s site) wantStanding(t *testing.T, role string, verdict admin.Protection, cause string) {
+	t.Helper()
+	datacenter.Eventually(t, "the metrics of "+s.Cluster+" agree with its status", func() (string, bool) {
+		page := s.Metrics(t)
+		_, hasRole := page.Sum("kafka_server_site_role", "role", role)
+		_, hasVerdict := page.Sum("kafka_server_site_verdict", "verdict", string(verdict), "cause", cause)
+		return fmt.Sprint(slices.DeleteFunc(page.All, func(s datacenter.Series) bool { return s.Labels["cluster_id"] == "" })), hasRole && hasVerdict
 	})
 }
 
@@ -69,12 +81,16 @@ func TestVerdictsThroughFailoverAndFailback(t *testing.T) {
 	// The second round meets the stopped mirror and the registrations that the first one leaves behind.
 	for range 2 {
 		east.MustProduce(t, "orders", 0, "at east")
+		east.wantStanding(t, "writer", admin.ProtectionFull, "")
+		west.wantStanding(t, "standby", admin.ProtectionFull, "")
 		east.Kill()
 		east.wantStatus(t, 1, "cannot reach clusterd")
 		west.fix(t, admin.ProtectionUnknown, "unconfirmed")
 		west.fix(t, admin.ProtectionLost, "cleanup-suspended")
 		east.Restart(t)
 		east.await(t, admin.ProtectionMoved, "moved")
+		east.wantStanding(t, "moved", admin.ProtectionMoved, "moved")
+		west.wantStanding(t, "writer", admin.ProtectionLost, "failed-over")
 		west.fix(t, admin.ProtectionLost, "failed-over")
 		for _, s := range []site{east, west} {
 			if status := s.await(t, admin.ProtectionFull); len(status.Links) != 1 || status.Links[0].Source != "east" || len(status.Problems) > 0 {
