@@ -121,17 +121,18 @@ func TestEveryPackageHasATest(t *testing.T) {
 
 // testedElsewhere lists packages whose whole content another package's tests or long runs exercise.
 var testedElsewhere = map[string]bool{
-	"actors/broker":        true, // the tests of actors/internal/node run whole sites through it
-	"actors/internal/seam": true, // likewise
-	"actors/core":          true, // vocabulary only
-	"actors/core/rules":    true, // compiled only with the switches on
-	"cli":                  true, // calls cli/internal/ctl
-	"cli/clusterctl":       true, // calls cli/internal/ctl
-	"testkit":              true, // flags only
-	"testkit/binaries":     true, // every real-process test builds through it
-	"testkit/clients":      true, // is itself a test
-	"testkit/crash":        true, // is itself a test
-	"testkit/jvm":          true, // clients and frameworks run through it
+	"actors/broker":                true, // the tests of actors/internal/node run whole sites through it
+	"actors/internal/seam":         true, // likewise
+	"actors/core":                  true, // vocabulary only
+	"actors/core/rules":            true, // compiled only with the switches on
+	"cli":                          true, // calls cli/internal/ctl
+	"cli/clusterctl":               true, // calls cli/internal/ctl
+	"testkit":                      true, // flags only
+	"testkit/binaries":             true, // every real-process test builds through it
+	"testkit/clients":              true, // is itself a test
+	"testkit/crash":                true, // is itself a test
+	"testkit/internal/deploy/load": true, // is part of .ci/deploy
+	"testkit/jvm":                  true, // clients and frameworks run through it
 }
 
 func TestSourceMapAndFoldersAgree(t *testing.T) {

@@ -17,6 +17,7 @@ func TestFilesNameThisRelease(t *testing.T) {
 	testenv.Must(t, err)
 	for path, want := range map[string]string{
 		"clusterd/deploy/helm/lockstep/Chart.yaml": "\nversion: " + protocol.Release + ".",
+		"clusterd/deploy/helm/trial/Chart.yaml":    "\nversion: " + protocol.Release + ".",
 		"docs/install.md":                          "`v" + protocol.Release + ".",
 		"docs/upgrades.md":                         "| " + protocol.Release + " | This one |",
 	} {

@@ -199,7 +199,8 @@ func (s *State) refusesNode(c RegisterNode) string {
 	}
 	if last := s.lastCopies(id); last != "" {
 		return fmt.Sprintf("node %d was registered with another data directory, which holds the only complete copy of %s; "+
-			"check --node-id and --data-dir, or give that copy up with clusterctl brokers replace %[1]d --force", id, last)
+			"check --node-id and --data-dir, or give that copy up with clusterctl brokers replace %[1]d --force. "+
+			"If you deleted all volumes to start an empty site, stop every node, delete the keys under --etcd-prefix, and empty the volumes again", id, last)
 	}
 	return ""
 }

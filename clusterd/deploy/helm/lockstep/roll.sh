@@ -1,46 +1,25 @@
 #!/usr/bin/env bash
-# Replaces the outdated pods of a site after helm upgrade or helm rollback. It evicts them, so the disruption budget lets
-# a pod go only while all others are ready. It can be interrupted and repeated.
+# Runs the chart's roll outside an upgrade, such as after a change to a Secret, and shows its progress.
+# It replaces the outdated pods, each while the site can spare it. The roll goes on if this script is interrupted.
 set -euo pipefail
 if [ $# -ne 2 ]; then
   echo "usage: [ROLL_TIMEOUT=SECONDS] [ROLL_INTERVAL=SECONDS] $0 NAMESPACE RELEASE" >&2
   exit 2
 fi
-namespace=$1 release=$2 timeout=${ROLL_TIMEOUT:-3600} shown=
+kubectl=(kubectl -n "$1") job=$2-roll-$RANDOM
 
-# The uid keeps a pod from being evicted if it has just been replaced.
-evict() {
-  kubectl create --raw "/api/v1/namespaces/$namespace/pods/$1/eviction" -f - 2>&1 <<END
-{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "$1"}, "deleteOptions": {"preconditions": {"uid": "$2"}}}
-END
-}
+template=$("${kubectl[@]}" create job "$job" --from "cronjob/$2-roll" --dry-run=client -o yaml) ||
+  { echo "check the namespace and the release, and that helm upgrade has installed this version of the chart" >&2; exit 1; }
+"${kubectl[@]}" set env --local -f - -o yaml "ROLL_TIMEOUT=${ROLL_TIMEOUT:-3600}" "ROLL_INTERVAL=${ROLL_INTERVAL:-2}" <<<"$template" | "${kubectl[@]}" create -f -
 
-while true; do
-  set=$(kubectl -n "$namespace" get statefulset "$release" \
-    -o 'jsonpath={.metadata.generation} {.status.observedGeneration} {.spec.replicas} {.status.updateRevision}')
-  read -r generation observed nodes revision <<<"$set"
-  pods=$(kubectl -n "$namespace" get pods -l "app.kubernetes.io/name=lockstep,app.kubernetes.io/instance=$release" -o \
-    'jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} {.metadata.labels.controller-revision-hash} {.status.conditions[?(@.type=="Ready")].status}{"\n"}{end}')
-  finished=0 unready=
-  while read -r pod uid current ready; do
-    # Until Kubernetes has seen the upgrade, the revision is the previous one.
-    [ -n "$pod" ] && [ "$generation" = "$observed" ] || continue
-    [ "$ready" = True ] || unready+=" $pod"
-    if [ "$current" = "$revision" ]; then
-      [ "$ready" != True ] || finished=$((finished + 1))
-    elif ! response=$(evict "$pod" "$uid") && ! grep -qE 'TooManyRequests|Conflict|NotFound' <<<"$response"; then
-      echo "cannot evict $pod: $response" >&2
-      exit 1
-    fi
-  done <<<"$pods"
-
-  progress="$finished of $nodes pods are updated and ready${unready:+; not ready:$unready}"
-  [ "$progress" = "$shown" ] || echo "$progress"
-  shown=$progress
-  [ "$finished" != "$nodes" ] || exit 0
-  if [ "$SECONDS" -ge "$timeout" ]; then
-    echo "gave up after ${timeout}s; repair the pods that are not ready, and run this again" >&2
-    exit 1
-  fi
-  sleep "${ROLL_INTERVAL:-2}"
+followed=
+while [ "$SECONDS" -lt $((${ROLL_TIMEOUT:-3600} + 60)) ]; do
+  [ -n "$followed" ] || ! "${kubectl[@]}" logs --follow "job/$job" 2>/dev/null || followed=yes
+  case $("${kubectl[@]}" get job "$job" -o 'jsonpath={.status.conditions[?(@.status=="True")].type}') in
+    *Complete*) exit 0 ;;
+    *Failed*) exit 1 ;;
+  esac
+  sleep 1
 done
+echo "the roll has not ended; see: ${kubectl[*]} describe job $job" >&2
+exit 1

@@ -1,7 +1,8 @@
+{{- $name := include "lockstep.name" . }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name | quote }}
+  name: {{ $name | quote }}
   labels: {{ include "lockstep.labels" . }}
 spec:
   maxUnavailable: 1
