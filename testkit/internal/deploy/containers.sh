@@ -1,6 +1,7 @@
 # The image and the Compose file, on podman's Docker API.
 . "$parts/images.sh"
 export DOCKER_HOST=unix:///run/podman.sock DOCKER_CONFIG=$PWD/docker
+mkdir docker && echo {} >docker/config.json
 podman system service -t 0 $DOCKER_HOST &
 # podman leaves health checks to timers of systemd.
 while sleep 3; do for id in $(podman ps -q); do podman healthcheck run "$id" || true; done; done >/dev/null 2>&1 &

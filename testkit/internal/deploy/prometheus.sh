@@ -25,12 +25,15 @@ panels() {
         | "\($title) = \(if . == [] then "NO VALUE" else sort | join(", ") end)"'
     done
 }
+tiles() { panels stat | sed 's/.* = //' | paste -sd';'; }
 
 # state NAME ALERTS TILES waits until exactly those alerts are active, and the tiles show exactly those values.
 state() {
   step "monitoring: $1"
+  eventually 120 "^$3\$" tiles
+  sleep 10 # two evaluations of the rules
   eventually 400 "^$2\$" alerts
-  eventually 60 "^$3\$" eval "panels stat | sed 's/.* = //' | paste -sd';'"
+  expect "^$3\$" tiles
   panels stat
   echo "Alerts = $(alerts)"
 }
