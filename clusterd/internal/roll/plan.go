@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
+
+const podIndex = "apps.kubernetes.io/pod-index"
 
 // plan is the next step of a roll.
 type plan struct {
@@ -26,8 +29,8 @@ func decide(set statefulSet, pods []pod) (p plan) {
 		if !pod.ready() {
 			reasons = append(reasons, fmt.Sprintf("; %s is %s", pod.Metadata.Name, pod.trouble()))
 		}
-		switch {
-		case pod.Metadata.DeletionTimestamp != nil:
+		switch id, _ := strconv.Atoi(pod.Metadata.Labels[podIndex]); {
+		case pod.Metadata.DeletionTimestamp != nil, id > set.Spec.Replicas: // Kubernetes removes it
 		case pod.current(set) && pod.ready():
 			finished++
 		case pod.current(set):

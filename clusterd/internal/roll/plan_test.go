@@ -14,7 +14,7 @@ func site(descriptions string) (set statefulSet, pods []pod) {
 	started := time.Unix(100, 0)
 	for i, description := range strings.Split(descriptions, ", ") {
 		revision, state, _ := strings.Cut(description, " ")
-		p := pod{Metadata: metadata{Name: fmt.Sprint(i + 1), UID: fmt.Sprint(i), Labels: map[string]string{"controller-revision-hash": revision}}}
+		p := pod{Metadata: metadata{Name: fmt.Sprint(i + 1), UID: fmt.Sprint(i), Labels: map[string]string{"controller-revision-hash": revision, podIndex: fmt.Sprint(i + 1)}}}
 		ready := condition{Type: "Ready", Status: "False", LastTransitionTime: started}
 		c := container{Name: "clusterd", State: containerState{Running: &stateDetail{StartedAt: started}}}
 		switch state {
@@ -59,7 +59,7 @@ func TestOnlyPodsThatServeNobodyBypassTheBudget(t *testing.T) {
 		"old ready, old ready, new just ready":       "",
 		"old ready, old ready, new ready":            "evict 2",
 		"new ready, new ready, new ready":            "done",
-		"new ready, new ready, new ready, old ready": "evict 4",
+		"new ready, new ready, new ready, old ready": "",
 		"old crashing, old crashing, old crashing":   "delete 1 delete 2 delete 3",
 		"old joining, old joining, new ready":        "delete 1 delete 2",
 		"old joining, old joining, old ready":        "evict 1 evict 2",
