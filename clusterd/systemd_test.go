@@ -33,7 +33,7 @@ func TestJournalLinesStartWithTheirPriority(t *testing.T) {
 	log.Info("b level=ERROR")
 	log.Warn("c\nd")
 	log.Error("e")
-	fmt.Fprint(w, "clusterd: first\nsecond\n")
+	_, _ = fmt.Fprint(w, "clusterd: first\nsecond\n")
 	if got := strings.Join(regexp.MustCompile(`(?m)^<\d>`).FindAllString(out.String(), -1), ""); got != "<7><6><4><3><3><3>" {
 		t.Errorf("priorities %s in:\n%s", got, &out)
 	}

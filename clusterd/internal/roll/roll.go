@@ -59,7 +59,7 @@ func Run(ctx context.Context, api *API, name string, interval time.Duration, out
 }
 
 func (r *roller) say(format string, args ...any) {
-	fmt.Fprintln(r.out, time.Now().Format(time.TimeOnly), fmt.Sprintf(format, args...))
+	_, _ = fmt.Fprintln(r.out, time.Now().Format(time.TimeOnly), fmt.Sprintf(format, args...))
 }
 
 func (r *roller) step(ctx context.Context) (plan, error) {
@@ -124,7 +124,7 @@ func (r *roller) noteSettings(ctx context.Context, set statefulSet) (statefulSet
 			return set, err
 		}
 		// The uid is a salt, so that the checksum does not help to guess a password.
-		fmt.Fprintf(hash, "%s %s %q\n", source, found.Metadata.UID, found.Data)
+		_, _ = fmt.Fprintf(hash, "%s %s %q\n", source, found.Metadata.UID, found.Data)
 	}
 	sum, known := fmt.Sprintf("%x", hash.Sum(nil)), set.Metadata.Annotations[checksumKey]
 	if sum == known {
