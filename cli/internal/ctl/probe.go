@@ -3,6 +3,7 @@ package ctl
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,16 +36,26 @@ func (c *mirrorsCommand) probe(ctx context.Context, cl *admin.Client) error {
 		return err
 	}
 	defer source.Close()
-	ctx, cancel := c.host.Env.WithTimeout(ctx, 5*time.Second)
+	probing, cancel := c.host.Env.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "lockstep", "1"
-	res, err := req.RequestWith(ctx, source)
+	res, err := req.RequestWith(probing, source)
+	if err != nil && c.destinationReachesSource(ctx, cl) {
+		return nil // the address is for the destination's network, as in Compose
+	}
 	if err != nil {
 		fmt.Fprintf(c.warnings, "Warning: source %s cannot be reached (%v); topics become SYNC once the destination can reach it; check with --describe\n", bootstrap, err)
 		return nil
 	}
 	return compatible(bootstrap, res)
+}
+
+func (c *mirrorsCommand) destinationReachesSource(ctx context.Context, cl *admin.Client) bool {
+	ctx, cancel := c.host.Env.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	findings, _ := diagnose(ctx, cl, c.Mirror, false) // without findings the warning stays
+	return slices.ContainsFunc(findings, func(f finding) bool { return f.Check == "bootstrap" && f.Status == "OK" })
 }
 
 func compatible(bootstrap string, res *kmsg.ApiVersionsResponse) error {

@@ -23,7 +23,8 @@ refused 'published port' timeout 20 podman run --rm -p 127.0.0.1:9092:9092 locks
 
 step "the quick start on Compose"
 manual install 'compose.yaml up'
-eval "$(block quick-start 'topics create orders' | sed 's/servers=127.0.0.1:9092/servers=east:19092/')"
+eval "$(block quick-start 'topics create orders' | sed 's/servers=127.0.0.1:9092/servers=east:19092/')" >mirror.log 2>&1
+refused '^$' grep 'cannot be reached' mirror.log
 manual quick-start '--max-messages 2'
 eventually 30 'orders +0 +2 +3 +1' manual quick-start 'groups describe billing'
 manual install 'compose.yaml kill'
