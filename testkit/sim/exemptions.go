@@ -51,38 +51,47 @@ func (m *model) excuse(e exemption, applies bool) bool {
 
 // exemptCommand starts the exemptions of a command. Its effects can precede its response, so they are undone if it is refused.
 func (m *model) exemptCommand(at *site, line commandLine) (undo func()) {
-	before := m.exempt
-	decides := line.has("--failover") || line.has("--release-sync")
-	if at.paired() && line.value("--mirror") != "" {
-		restarted := at.multiNode() || at.proc.began > m.world.witness.backupAt
-		m.exempt[forced] = before[forced] || line.has("--force")
-		m.exempt[stopped] = before[stopped] || line.has("--stop") || line.has("--exclude")
-		// "An older one can mislead an operator's command at a site that has restarted since."
-		m.exempt[witnessRestored] = before[witnessRestored] || decides && m.staleWitness && restarted
+	if !at.paired() {
+		return func() {}
 	}
-	return func() { m.exempt = before }
+	decides := line.has("--failover") || line.has("--release-sync")
+	restarted := at.multiNode() || at.proc.began > m.world.witness.backupAt
+	starts := [...]bool{forced: line.has("--force") && !line.has("--prune"), stopped: line.has("--stop") || line.has("--exclude"),
+		// "An older one can mislead an operator's command at a site that has restarted since."
+		witnessRestored: decides && m.staleWitness && restarted}
+	count := func(by int) {
+		for e, started := range starts {
+			if started {
+				m.exempt[e] = max(m.exempt[e]+by, 0)
+			}
+		}
+	}
+	count(1)
+	return func() { count(-1) }
 }
 
 // restoresWitness is called before the witness goes back to its backup.
 func (m *model) restoresWitness() {
 	w := m.world.witness
 	m.staleWitness, m.commandAt = true, m.world.now
-	m.exempt[witnessRestored] = m.exempt[witnessRestored] || min(w.confirmedAt[0], w.confirmedAt[1]) <= w.backupAt
+	if min(w.confirmedAt[0], w.confirmedAt[1]) <= w.backupAt {
+		m.exempt[witnessRestored]++
+	}
 }
 
 // protectionReturned ends the exemptions.
 func (m *model) protectionReturned() {
-	m.exempt, m.staleWitness, m.mishaps = [len(exemptions)]bool{}, false, nil
+	m.exempt, m.staleWitness, m.mishaps = [len(exemptions)]int{}, false, nil
 }
 
 // oneListener reports whether the witness promises that one site at most serves the clients.
 func (m *model) oneListener() bool {
-	return !m.excuse(forced, m.exempt[forced]) && !m.excuse(witnessRestored, m.exempt[witnessRestored])
+	return !m.excuse(forced, m.exempt[forced] > 0) && !m.excuse(witnessRestored, m.exempt[witnessRestored] > 0)
 }
 
 // witnessed reports whether it promises that no acknowledged record is lost.
 func (m *model) witnessed(s *site) bool {
-	return s.paired() && m.oneListener() && !m.excuse(stopped, m.exempt[stopped])
+	return s.paired() && m.oneListener() && !m.excuse(stopped, m.exempt[stopped] > 0)
 }
 
 // filtersACLs reports whether a site's mirrors copy only some ACLs.
@@ -130,7 +139,7 @@ func (m *model) staysOpen(x *txn) bool {
 
 // mayRepeat reports whether the producers of a topic may have lost their sequence numbers since an instant.
 func (m *model) mayRepeat(t *modelTopic, since int64) bool {
-	return m.excuse(unsyncedRetry, t.lossyAt >= since || m.exempt[forced] || m.exempt[stopped])
+	return m.excuse(unsyncedRetry, t.lossyAt >= since || m.exempt[forced] > 0 || m.exempt[stopped] > 0)
 }
 
 // goesBack notes that a site's logs go back to a backup. It owes only what it had then.

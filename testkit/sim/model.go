@@ -45,13 +45,14 @@ type model struct {
 	transactions []*txn
 	movedAt      []int64 // when an output topic was opened
 
-	exempt, excused [len(exemptions)]bool // which exemptions are in force, and which the run has used
-	mishaps         []mishap              // since protection last returned
-	mishapAt        int64
-	expiresCopies   bool // the operator has set a retention for the copies of deleted topics
-	staleWitness    bool
-	rolesChangedAt  int64
-	commandAt       int64 // when the operator last did something that can end a protection
+	exempt         [len(exemptions)]int  // how many commands have started each since protection last returned
+	excused        [len(exemptions)]bool // the run has used it
+	mishaps        []mishap              // since protection last returned
+	mishapAt       int64
+	expiresCopies  bool // the operator has set a retention for the copies of deleted topics
+	staleWitness   bool
+	rolesChangedAt int64
+	commandAt      int64 // when the operator last did something that can end a protection
 }
 
 // siteHistory is what the operator has done to a site. Instants are 0 if it never happened.

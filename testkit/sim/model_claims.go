@@ -192,7 +192,7 @@ func (m *model) checkWriter(s *site, t *modelTopic, asked int64) {
 // and until the operator changes a mirror, every matching topic of the source is protected from its first record.
 func (m *model) notePromise(s *site, d describedMirror, reports []daemon.Report) {
 	source := m.world.siteNamed(core.ClusterID(d.SourceClusterId))
-	if source == nil || reports[s.index].Verdict != admin.ProtectionFull || reports[source.index].Verdict != admin.ProtectionFull {
+	if source == nil || !protectsAll(reports[s.index]) || !protectsAll(reports[source.index]) {
 		return
 	}
 	h := &m.sites[source.index]
@@ -200,6 +200,13 @@ func (m *model) notePromise(s *site, d describedMirror, reports []daemon.Report)
 		m.world.now > m.commandAt+m.grace() && h.promisedAt[s.index] == 0 {
 		h.promisedAt[s.index] = m.world.now
 	}
+}
+
+// protectsAll reports whether a site shows PROTECTED, or would but for warnings about applications and the local topic.
+func protectsAll(report daemon.Report) bool {
+	return report.Topics[admin.ProtectionFull] > 0 && !slices.ContainsFunc(report.Problems, func(p admin.Problem) bool {
+		return p.Severity != "info" && !slices.Contains([]string{"offsets-skipped", "weak-acks", "mixed-transactions"}, p.Code)
+	})
 }
 
 func (m *model) endPromises() {

@@ -37,7 +37,7 @@ func (c *smokeCommand) runs() (list []Replay) {
 	if c.whole() {
 		add(fixedNodeSeeds, Replay{MultiNode: true})
 		add(fixedOperatorSeeds, Replay{Operator: true})
-		list = append(list, acceptedLossRun())
+		list = append(list, acceptedLossRun(), newTopicRun())
 		for _, name := range sortedKeys(scenarios) {
 			add(1, Replay{Scenario: name})
 		}
@@ -53,6 +53,11 @@ func acceptedLossRun() Replay {
 			return r
 		}
 	}
+}
+
+// newTopicRun creates a topic while nothing has weakened the pattern, which is rare for the same reason.
+func newTopicRun() Replay {
+	return Replay{Seed: 1, Operator: true, Dropped: Kinds, Steps: []Step{{Action: "wait"}, {Action: "create-topic", Topic: topicNames[2], PauseMs: 1500}, {Action: "write", Topic: topicNames[2]}}}
 }
 
 // Run plays the fixed seeds; with a rule off it looks for the first seed that notices.
