@@ -146,7 +146,7 @@ func (t *transactor) end(c *client, commit bool) error {
 	if t.legacy {
 		request.Version = 3
 	}
-	if commit {
+	if commit && x.outcome != committed {
 		x.outcome = commitUnknown
 	}
 	got, err := send(t, c, 1, request, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode })
@@ -210,8 +210,11 @@ func (t *transactor) copy(ctx context.Context) error {
 	if err := t.sendOffset(c, x.position); err != nil || chance(t.random, 0.1) {
 		return errors.Join(err, t.end(c, false))
 	}
-	i := len(f.versions)
-	return m.change(f, c.target, version{value: itoa(x.position)}, func() error {
+	i, what := len(f.versions), "offset of a transaction"
+	if topics == nil {
+		what += " without records"
+	}
+	return m.change(f, c.target, version{value: itoa(x.position), what: what}, func() error {
 		err := t.end(c, true)
 		if err == nil && i < len(f.versions) {
 			f.versions[i].synced, t.position = ^x.exposed, x.position
@@ -300,14 +303,20 @@ func (t *transactor) sink(context.Context) error {
 			}
 			continue
 		}
+		header, repeated := t.header, x.outcome == committed
 		switch err := t.end(c, true); {
+		case err == nil && !repeated && x.number%3 == 0: // as if the response had been lost
+			t.header, t.started = header, nil
+			t.dawdle(2 * sec)
 		case err == nil && x.began != c.target:
 			t.world.cover(coverInherited)
 			return nil
 		case err == nil:
 			return nil
 		case refused(err) && writes && m.rolesChangedAt < asked:
-			if m.staysOpen(x) {
+			if repeated && m.staysOpen(x) {
+				t.world.fail(ruleExactlyOnce+" a repeated commit fails"+m.movedSince(x), "%s responds to the second commit of transaction %d with %v", c.target.id, x.number, err)
+			} else if m.staysOpen(x) {
 				t.world.fail(ruleExactlyOnce+" an open transaction cannot commit"+m.movedSince(x), "%s responds to the commit of transaction %d with %v", c.target.id, x.number, err)
 			}
 			return err

@@ -42,6 +42,7 @@ type fact struct {
 
 type version struct {
 	value   string // empty if it was deleted
+	what    string // for the kind of a failure, if that of the fact is too wide
 	ackedAt int64  // 0 if the outcome is unknown
 	admin   bool   // it is no plain offset commit
 	synced  siteSet
@@ -226,14 +227,9 @@ func (m *model) readFact(f *fact, c *client, report bool) (string, error) {
 		return value, nil
 	}
 	if f.verified[s.index] = false; report {
-		what, since := f.kind, f.since[s.index]
+		what, since := cmp.Or(f.versions[owed].what, f.kind), f.since[s.index]
 		if f.topic == nil && slices.ContainsFunc(f.versions[:owed], func(v version) bool { return v.site == s && v.value == value }) {
 			since = "at a former writer, which keeps its own"
-		}
-		if f.kind == offsetFact && f.versions[owed].admin {
-			what = "deletion of a group"
-		} else if f.name == copierID {
-			what = "offset of a transaction"
 		}
 		m.world.fail(fmt.Sprintf("%s lost %s %s", ruleChange, what, since), "%s shows %q as the %s, and %q was acknowledged at %.2fs",
 			s.id, value, f, f.versions[owed].value, float64(f.versions[owed].ackedAt)/1e9)

@@ -151,7 +151,9 @@ func (o *operatorRun) deleteGroup(ctx context.Context, c *client, group string) 
 	}
 	for _, f := range o.model.facts {
 		if inner := send; f.kind == offsetFact && f.name == group {
-			send = func() error { return o.model.change(f, c.target, version{admin: true}, inner) }
+			send = func() error {
+				return o.model.change(f, c.target, version{admin: true, what: "deletion of the group " + group}, inner)
+			}
 		}
 	}
 	return send()

@@ -1,0 +1,114 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/mirror"
+	"lockstep/protocol/admin"
+)
+
+// insist runs a command, and does what its refusal advises.
+func (o *operatorRun) insist(at *site, text string) error {
+	err := o.mirrors(at, text)
+	if advice := includeFirst.FindStringSubmatch(o.printed); advice != nil && o.retries == 0 && o.mirrors(at, advice[1]) == nil {
+		err = o.mirrors(at, text)
+	}
+	if advice := freeFirst.FindStringSubmatch(fmt.Sprint(err)); advice != nil {
+		return o.mirrors(o.world.siteNamed(core.ClusterID(advice[1])), advice[2])
+	}
+	if o.retries++; err == nil || o.retries > 2*attempts {
+		o.retries = 0
+		return err
+	}
+	if list, asks := errors.AsType[*admin.AcceptanceNeeded](err); asks {
+		return o.consent(at, strings.TrimSuffix(text, " --accept-source"), list.Tails)
+	}
+	line := commandLine(strings.Fields(text))
+	source := o.world.siteNamed(describeMirror(at, cmp.Or(line.value("--mirror"), pairMirror)).SourceCluster)
+	for reason := range strings.SplitSeq(err.Error()+"\n"+o.printed, "\n") {
+		named := quotedTopic.FindStringSubmatch(reason)
+		if named == nil || source == nil {
+			continue
+		}
+		topic, loser := named[1], at
+		if line.has("--failback") {
+			loser = source
+		}
+		switch says := func(words string) bool { return strings.Contains(reason, words) }; {
+		case says("name it to"):
+			if slices.Contains(outputTopics, topic) {
+				topic = bothOutputs
+			}
+			return o.insist(at, fmt.Sprintf("--failback --mirror %s --topics %s", line.value("--mirror"), topic))
+		case says("--recover --accept-source") && line.has("--failback"):
+			return o.mirrors(source, fmt.Sprintf("--recover --accept-source --mirror %s-failback --topics %s", line.value("--mirror"), topic))
+		case says("--accept-source") && !line.has("--accept-source"):
+			o.retries = 0
+			return o.mirrors(at, text+" --accept-source")
+		case says("different topics"):
+			if err := o.deleteTopic(loser, topic); err != nil {
+				return err
+			}
+			return o.mirrors(at, text)
+		case says("has since deleted or lost it"):
+			return errors.Join(o.deleteTopic(at, topic), o.mirrors(at, text))
+		case runThereFirst.MatchString(reason):
+			advice := runThereFirst.FindStringSubmatch(reason)
+			return o.mirrors(o.world.siteNamed(core.ClusterID(advice[1])), advice[2])
+		case growFirst.MatchString(reason):
+			if err := o.growTopic(o.world.siteNamed(core.ClusterID(growFirst.FindStringSubmatch(reason)[1])), Step{Topic: topic}); err != nil {
+				return err
+			}
+			return o.insist(at, text)
+		}
+	}
+	return err
+}
+
+// consent repeats a failback with --accept-source. Sometimes a producer writes to a listed topic while the operator reads.
+func (o *operatorRun) consent(at *site, text string, list []admin.Tail) error {
+	if loser := o.world.siteNamed(core.ClusterID(list[0].Cluster)); o.retries == 1 && chance(o.random, 0.5) {
+		if t := o.model.topicAt(loser, list[0].Topic); t != nil && !t.isOutput() {
+			_ = o.writeOne(context.Background(), o.clients[loser.index], t.name) // a superseded site refuses it
+		}
+	}
+	o.shown, o.paused = list, true // the refusal says to stop the producers
+	defer func() { o.shown, o.paused = nil, false }()
+	return o.insist(at, text+" --accept-source")
+}
+
+// saveDiverged follows the runbook before --recover --accept-source: it saves what the copy holds.
+func (o *operatorRun) saveDiverged(at *site, line commandLine) {
+	for _, d := range describeMirror(at, line.value("--mirror")).Topics {
+		t := o.model.topic(d.Topic)
+		if d.Phase != mirror.Diverged || t == nil || !line.selects(d.Name) {
+			continue
+		}
+		o.log("%s: consume %s --to-end", at.id, d.Name)
+		saved := map[*record]bool{}
+		for index := range t.partitions() {
+			id := core.PartitionID{Topic: t.id, Index: index}
+			leader := brokerClient{o.clients[at.index], at.proc.newest.Leader(id)}
+			batches, _, err := leader.readFrom(readUncommitted, id, 0)
+			if err != nil {
+				return
+			}
+			for _, b := range batches {
+				saved[o.model.recordIn(b)] = true
+			}
+		}
+		o.world.cover(coverDiverged)
+		o.model.checkLogs()
+		for _, r := range t.records {
+			if r.held.has(at) && !saved[r] && !r.expired && !r.held.has(r.site) {
+				o.world.fail(ruleRetention+" a DIVERGED copy cannot be saved", "the runbook for DIVERGED topics does not save %s at %s", r, at.id)
+			}
+		}
+	}
+}
