@@ -101,6 +101,7 @@ type topicCopy struct {
 	knewAt      int64 // since when the site has known that it is not the writer; 0 if it does not
 	protectedAt int64 // since when the site has shown it as PROTECTED
 	covered     bool  // it was SYNC when it was last a copy
+	fencedAt    int64 // since when it has been handing the topic over
 	tookOver    bool
 	dropped     bool // the operator has deleted the topic here
 
@@ -244,6 +245,9 @@ func (m *model) followRoles(p *process) {
 			}
 		} else {
 			c.knewAt = 0
+		}
+		if fenced := img.Sync[t.id].Fence != (image.Fence{}); !fenced || c.fencedAt == 0 {
+			c.fencedAt = map[bool]int64{true: m.world.now}[fenced]
 		}
 		c.changing = c.changing || c.adopts && c.role == roleWriter && img.Sync[t.id].Fence.Moved
 		// Once it has handed the topic over, the settings of a site no longer bind its successor.

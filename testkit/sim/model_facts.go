@@ -26,6 +26,8 @@ const (
 	quotaFact      = "quota"
 )
 
+const duringSwitchover = "that was made during a switchover"
+
 // anyVersion means that a site may show any value.
 const anyVersion = -1
 
@@ -119,7 +121,7 @@ func (m *model) acknowledge(f *fact, i int, at *site) {
 	f.versions[i].ackedAt = m.world.now
 	f.owe(at, i, "at the site that acknowledged it")
 	if h := m.sites[at.index]; !m.owns(at, f) && h.switchedTo != nil && m.owns(h.switchedTo, f) && f.owed[h.switchedTo.index] < i {
-		f.owe(h.switchedTo, i, "after a switchover")
+		f.owe(h.switchedTo, i, duringSwitchover)
 	}
 }
 
@@ -132,6 +134,8 @@ func (m *model) moveFacts(t *modelTopic, from, to *site, verb mirror.Verb) {
 		owed, since := m.owedAfterMove(f, from, to, verb), "after a "+verb.String()
 		if owed > f.owed[to.index] && verb != mirror.VerbSwitchover {
 			since = "that was made just before a failover"
+		} else if fenced := t.copies[from.index].fencedAt; verb == mirror.VerbSwitchover && owed >= 0 && fenced != 0 && f.versions[owed].ackedAt >= fenced {
+			since = duringSwitchover
 		}
 		f.owe(to, owed, since)
 		f.verified[to.index] = false

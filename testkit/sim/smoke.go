@@ -47,7 +47,7 @@ func (c *smokeCommand) runs() (list []Replay) {
 
 // acceptedLossRun restores the disks of a multi-node source, which too few of the fixed seeds would draw.
 func acceptedLossRun() Replay {
-	r := Replay{Operator: true, Steps: []Step{{Action: "back-up"}, {Action: "write", Topic: topicNames[0]}, {Action: "restore-nodes"}}}
+	r := Replay{Operator: true, Steps: []Step{{Action: "back-up"}, {Action: "write", Topic: topicNames[0]}, {Action: "wait"}, {Action: "restore-nodes"}}}
 	for r.Seed = 1; ; r.Seed++ {
 		if o := drawOperatorRun(r.Seed); o.MultiNode != nil && o.MultiNode[0] && len(o.Rates) == 0 && o.Operator.Witness == nil {
 			return r
