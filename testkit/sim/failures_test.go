@@ -40,9 +40,9 @@ func TestOnlyAnUnlistedFailureFailsARun(t *testing.T) {
 	if r.judge(); r.Violation != nil {
 		t.Errorf("an open failure gives %s", r.Violation)
 	}
-	w.fail("I00 new", "not listed")
+	w.fail("a new kind", "not listed")
 	r.Failures = w.failures
-	if r.judge(); r.Violation == nil || r.Violation.ID != "I00 new" {
+	if r.judge(); r.Violation == nil || r.Violation.ID != "a new kind" {
 		t.Errorf("a failure that is not listed gives %v", r.Violation)
 	}
 }
