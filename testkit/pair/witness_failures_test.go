@@ -280,8 +280,11 @@ func TestRestoredSitesWithAWitness(t *testing.T) {
 		// A blocked write has an offset at which the other site has an acknowledged record, so its topic is DIVERGED again.
 		for _, topic := range []string{"orders", "orders-weak"} {
 			settled := func(d site.Described) bool { return d.Phase == "DIVERGED" || d.Phase == "SYNC" }
-			if p.standby.AwaitTopic(t, "dr", topic, "DIVERGED or SYNC", settled).Phase == "DIVERGED" {
-				p.standby.must(t, "--recover --accept-source --topics "+topic)
+			// A cut can uncover an earlier record that differs. The command then lists that one, and must be repeated.
+			for attempt := 0; p.standby.AwaitTopic(t, "dr", topic, "DIVERGED or SYNC", settled).Phase == "DIVERGED"; attempt++ {
+				if output, code := p.standby.command(t, "--recover --accept-source --topics "+topic); code != 0 && (attempt == 3 || !strings.Contains(output, "is DIVERGED")) {
+					t.Fatalf("attempt %d to recover %s: exit code %d\n%s", attempt, topic, code, output)
+				}
 			}
 		}
 		p.heal(t)
