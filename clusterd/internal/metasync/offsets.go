@@ -21,6 +21,10 @@ const (
 	copyNotReady  = "a partition has no leader here or has not been compared with the source yet"
 )
 
+// copyPatience is how long an offset may wait for the copy before its group counts as skipped. Offsets and records
+// travel separately, so in a healthy pair an offset is often first.
+const copyPatience = 5 * time.Second
+
 var skipReasons = map[group.SkipReason]string{
 	group.SkippedLiveMembers: "the group has live members at this cluster",
 	group.SkippedLocalCommit: "the group has committed a later offset at this cluster",
@@ -36,10 +40,18 @@ type offsetSync struct {
 	topics    map[string]bool                           // covered by the last pass
 	stored    map[string]map[topicPartition]core.Offset // source offsets that the coordinator has accepted, by group
 	skipped   map[string]string                         // reasons by group
+	waiting   map[string]waitingOffsets                 // by group
+}
+
+// waitingOffsets are what a group had at the source when it got ahead of the copy.
+type waitingOffsets struct {
+	since time.Time
+	group sourceGroup
 }
 
 func newOffsetSync() offsetSync {
-	return offsetSync{dirty: map[string]bool{}, retry: map[string]bool{}, stored: map[string]map[topicPartition]core.Offset{}, skipped: map[string]string{}}
+	return offsetSync{dirty: map[string]bool{}, retry: map[string]bool{}, stored: map[string]map[topicPartition]core.Offset{}, skipped: map[string]string{},
+		waiting: map[string]waitingOffsets{}}
 }
 
 // forget makes the source's offsets of a topic replace those that were committed here before it became a copy.
@@ -66,6 +78,7 @@ func (r *runner) syncOffsets(ctx context.Context) error {
 		clear(o.skipped)
 		clear(o.retry)
 		maps.DeleteFunc(o.stored, func(name string, _ map[topicPartition]core.Offset) bool { return r.source.groups[name].offsets == nil })
+		maps.DeleteFunc(o.waiting, func(name string, _ waitingOffsets) bool { return r.source.groups[name].offsets == nil })
 		for name := range r.source.groups {
 			o.dirty[name] = true
 		}
@@ -78,11 +91,15 @@ func (r *runner) syncOffsets(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for name := range o.dirty {
+	for name := range shell.Entries(r.env, o.dirty) {
 		delete(o.skipped, name)
 		delete(o.retry, name)
 		g, reason := r.source.groups[name], skipped[name]
-		if reason != "" {
+		waits := reason == copyBehind || reason == copyNotReady
+		if !waits {
+			delete(o.waiting, name)
+		}
+		if reason != "" && (!waits || r.waitedTooLong(name, cmd)) {
 			o.skipped[name] = reason
 		}
 		if reason != "" && reason != groupExcluded && g.problem == "" {
@@ -95,6 +112,17 @@ func (r *runner) syncOffsets(ctx context.Context) error {
 	o.all, o.topics = false, topics
 	clear(o.dirty)
 	return nil
+}
+
+// waitedTooLong times the oldest offsets of a group that the copy has not reached. A busy group may be ahead at every read,
+// each time with newer offsets.
+func (r *runner) waitedTooLong(name string, cmd group.MirrorOffsets) bool {
+	oldest := r.offsets.waiting[name]
+	if _, reason := r.translate(name, oldest.group, cmd); reason != "" {
+		return r.env.Since(oldest.since) > copyPatience
+	}
+	r.offsets.waiting[name] = waitingOffsets{r.env.Now(), r.source.groups[name]}
+	return false
 }
 
 // storeOffsets sends the named groups to their coordinators, and returns the reason for each that is not stored as the
