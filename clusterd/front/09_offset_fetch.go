@@ -54,7 +54,7 @@ func (f *Front) offsetFetch(r *kmsg.OffsetFetchRequest, from Client, slot *Slot)
 			}
 			asked := byName(img, rt.Topic, rt.Partitions)
 			if r.Version >= 10 {
-				asked.Topic, asked.ID = topic.Name, topic.ID
+				asked = byName(img, topic.Name, rt.Partitions)
 			}
 			cmd.Topics = append(cmd.Topics, asked)
 		}
@@ -104,7 +104,8 @@ func onceFetched(topics []kmsg.OffsetFetchRequestGroupTopic) []kmsg.OffsetFetchR
 func byName(img *image.Image, name string, partitions []int32) group.TopicPartitions {
 	asked := group.TopicPartitions{Topic: name, Partitions: partitions}
 	if topic, ok := img.TopicNamed(name); ok {
-		asked.ID = topic.ID
+		m, mirrored := img.Mirrors[topic.ID]
+		asked.ID, asked.Superseded = topic.ID, img.Sync[topic.ID].Fence.Moved && (!mirrored || m.State == image.MirrorStopped)
 	}
 	return asked
 }

@@ -173,7 +173,9 @@ func (c copier) copyUntil(t *testing.T, values []string) {
 	var read []string
 	for slices.ContainsFunc(values, func(value string) bool { return !slices.Contains(read, value) }) {
 		fetches := c.PollFetches(soon(t))
-		noError(t, fetches.Err())
+		if _, rejoins := errors.AsType[*kgo.ErrGroupSession](fetches.Err()); !rejoins { // a move drops the group's members
+			noError(t, fetches.Err())
+		}
 		fetches.EachRecord(func(r *kgo.Record) { read = append(read, string(r.Value)) })
 	}
 	spread(t, c.Client(), "copies", read)

@@ -84,7 +84,7 @@ func TestRewindSurvivesAFailbackPastADeadMember(t *testing.T) {
 		west.commitOffset(t, "billing", "orders", 5)
 		east.restart(t)
 
-		wantText(t, west.failBack(t, 0, "--prepare"), "group billing: it has members at cluster east", "Failback prepared")
+		wantText(t, west.failBack(t, 0, "--prepare"), "Failback prepared")
 		east.wantGroupOffset(t, "billing", "orders", 5)
 		west.writeOrders(t, -1, "west still takes the writes")
 		west.commitOffset(t, "billing", "orders", 2)
@@ -154,7 +154,6 @@ func TestFailbackListsWhatDoesNotComeBack(t *testing.T) {
 	t.Parallel()
 	east, west := mirroredPair(t, process.Spec{Cluster: "east", Brokers: 1, Args: withAuthorizer}, process.Spec{Cluster: "west", Brokers: 1, Args: withAuthorizer}, 1)
 	east.appendRecords(t, "orders", 3)
-	east.commitOffset(t, "retired", "orders", 2)
 	east.allowWriters(t, "User:kept", "User:revoked")
 	west.awaitWriters(t, "User:kept", "User:revoked")
 	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
@@ -163,10 +162,8 @@ func TestFailbackListsWhatDoesNotComeBack(t *testing.T) {
 	west.allowWriters(t, "User:added")
 	west.setPassword(t, "alice", "secret")
 	west.alterQuota(t, false)
-	_, err := west.kadm().DeleteGroup(t.Context(), "retired")
-	noError(t, err)
 	out := west.failBack(t, 0)
-	wantBeforeTheMove(t, out, "group retired: only cluster east has its offset 2", "ACL ALLOW User:revoked WRITE on TOPIC:LITERAL:orders from *: only cluster east has it",
+	wantBeforeTheMove(t, out, "ACL ALLOW User:revoked WRITE on TOPIC:LITERAL:orders from *: only cluster east has it",
 		"user alice (SCRAM-SHA-512): only cluster west has it", "quota user=shop: only cluster west has it")
 	if strings.Contains(out, "User:kept") || strings.Contains(out, "User:added") {
 		t.Errorf("an ACL that both sites have is listed: %s", out)

@@ -1,7 +1,15 @@
 package pair
 
 import (
+	"errors"
+	"fmt"
+	"slices"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/clusterd/process"
 )
 
 func TestOffsetThatIsBrieflyAheadOfTheCopyIsNotSkipped(t *testing.T) {
@@ -21,4 +29,96 @@ func TestOffsetThatIsBrieflyAheadOfTheCopyIsNotSkipped(t *testing.T) {
 		}
 	}
 	west.awaitMetadata(t, "billing the source's offset is beyond the end of the copy")
+}
+
+func pairForGroups(t *testing.T) (east, west *datacenter) {
+	t.Helper()
+	return mirroredPair(t, process.Spec{Cluster: "east", Brokers: 1, Args: noRebalanceDelay}, process.Spec{Cluster: "west", Brokers: 1, Args: noRebalanceDelay}, 3)
+}
+
+// joinAsStaticMember does what a classic consumer does at a new coordinator: it tries its member id, and drops it only
+// if that is unknown.
+func (d *datacenter) joinAsStaticMember(t *testing.T, memberID string) string {
+	t.Helper()
+	client, instance := d.eagerClient(t), new("shipping-0")
+	defer client.Close()
+	join := kmsg.JoinGroupRequest{Group: "shipping", MemberID: memberID, InstanceID: instance, SessionTimeoutMillis: 600_000, RebalanceTimeoutMillis: 600_000,
+		ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: (&kmsg.ConsumerMemberMetadata{Topics: []string{"orders"}}).AppendTo(nil)}}}
+	joined, err := join.RequestWith(soon(t), client)
+	noError(t, err)
+	if memberID != "" && joined.ErrorCode == kerr.UnknownMemberID.Code {
+		return d.joinAsStaticMember(t, "")
+	}
+	noError(t, kerr.ErrorForCode(joined.ErrorCode))
+	sync := kmsg.SyncGroupRequest{Group: join.Group, MemberID: joined.MemberID, InstanceID: instance, Generation: joined.Generation,
+		ProtocolType: joined.ProtocolType, Protocol: joined.Protocol}
+	synced, err := sync.RequestWith(soon(t), client)
+	noError(t, err)
+	noError(t, kerr.ErrorForCode(synced.ErrorCode))
+	return joined.MemberID
+}
+
+func TestStaticMemberFollowsAFailoverAndAQuickFailback(t *testing.T) {
+	t.Parallel()
+	east, west := pairForGroups(t)
+	west.joinAsStaticMember(t, "") // an earlier run, which read the copy
+	id := east.joinAsStaticMember(t, "")
+	east.Kill()
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+	id = west.joinAsStaticMember(t, id)
+	east.restart(t)
+	west.runMirrors(t, 0, "--failback --mirror dr")
+	east.joinAsStaticMember(t, id)
+}
+
+func TestCopierThatRestartsWithTheFormerWriterRepeatsNothing(t *testing.T) {
+	t.Parallel()
+	east, west := pairForGroups(t)
+	east.createTopic(t, "copies", 3)
+	west.runMirrors(t, 0, "--start --mirror dr --topics copies --sync --wait")
+	first, second, third := numbered("first", 9), numbered("second", 9), numbered("third", 9)
+	copyAt := func(d *datacenter, values []string) {
+		spread(t, d.manualClient(t), "orders", values)
+		app := d.startCopier(t, "")
+		defer app.Close()
+		app.copyUntil(t, values)
+		noError(t, app.commit(soon(t)))
+	}
+	copyAt(east, first)
+	east.Kill()
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+	copyAt(west, second)
+
+	east.restart(t)
+	eventually(t, "east withholds its stale offset", func() (string, bool) {
+		request := kmsg.OffsetFetchRequest{Group: "copier", RequireStable: true, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "orders", Partitions: []int32{0}}}}
+		fetched, err := request.RequestWith(soon(t), east.admin.Kafka)
+		if err == nil && len(fetched.Topics) == 1 {
+			err = kerr.ErrorForCode(fetched.Topics[0].Partitions[0].ErrorCode)
+		}
+		return fmt.Sprint(fetched, err), errors.Is(err, kerr.UnstableOffsetCommit)
+	})
+	app := east.startCopier(t, "")
+	west.runMirrors(t, 0, "--failback --mirror dr")
+	spread(t, east.manualClient(t), "orders", third)
+	eventually(t, "the copier commits", func() (string, bool) { // it aborts once if it hears of its removal while it copies
+		app.copyUntil(t, third)
+		err := app.commit(soon(t))
+		return fmt.Sprint(err), err == nil
+	})
+	east.wantCommitted(t, "copies", slices.Concat(first, second, third))
+}
+
+func TestGroupDeletedAtTheActingWriterStaysDeleted(t *testing.T) {
+	t.Parallel()
+	east, west := pairForGroups(t)
+	east.commitOffset(t, "billing", "orders", 0)
+	west.awaitGroupOffset(t, "billing", "orders", 0)
+	east.Kill()
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+	_, err := west.kadm().DeleteGroup(soon(t), "billing")
+	noError(t, err)
+	east.restart(t)
+	west.runMirrors(t, 0, "--failback --mirror dr")
+	east.wantGroupOffset(t, "billing", "orders", -1)
 }

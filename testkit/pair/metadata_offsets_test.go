@@ -173,7 +173,7 @@ func TestFailbackReplacesTheFormerSourcesOffsets(t *testing.T) {
 	west.commitOffset(t, "billing", "orders", 3)
 
 	east.restart(t)
-	east.createMirror(t, "dr", west)
+	east.createMirror(t, "dr", west, "groups.exclude", "east-only")
 	east.mustCLI(t, "--start", "--mirror", "dr", "--topics", "orders", "--sync", "--accept-source", "--wait")
 	east.mustCLI(t, "--switchover", "--mirror", "dr", "--wait")
 	east.wantGroupOffset(t, "billing", "orders", 3)

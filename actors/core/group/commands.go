@@ -164,6 +164,8 @@ type TopicPartitions struct {
 	Topic      string
 	ID         core.TopicID
 	Partitions []int32
+	// Superseded says that another site has taken the topic over, and that this one does not follow it yet.
+	Superseded bool
 }
 
 // DescribeGroup asks for one group. Answered by Described.

@@ -25,6 +25,7 @@ type MirrorOffsets struct {
 	Final bool
 	// Logged are the offsets that commit markers carried. The list is partial, so it removes nothing. It needs Final.
 	Logged []SourceGroup
+	Move   Move
 }
 
 // SourceGroup holds all offsets that one group has at the source for the topics of the command.
@@ -125,6 +126,11 @@ type offsetCopy struct {
 
 func (s *State) mirrorOffsets(cmd MirrorOffsets, now core.Now) outcome {
 	c := offsetCopy{state: s, cmd: cmd, now: now, room: s.settings.MaxShardBytes - s.kept, skipped: map[string]SkipReason{}}
+	if cmd.Move.Away && offsetsMoveWithTopics {
+		for _, name := range cmd.Move.Groups {
+			c.handOver(name)
+		}
+	}
 	listed := map[string]bool{}
 	for _, g := range cmd.Groups {
 		listed[g.Group] = true
@@ -138,7 +144,8 @@ func (s *State) mirrorOffsets(cmd MirrorOffsets, now core.Now) outcome {
 		}
 	}
 	c.copyLogged()
-	out := outcome{Events: c.events}
+	out := s.move(cmd.Move, now)
+	out.Events = append(out.Events, c.events...)
 	answer(&out, OffsetsMirrored{Ref: cmd.Ref, Skipped: c.skipped})
 	return out
 }

@@ -128,7 +128,7 @@ func (s *State) fetch(c OffsetFetch) outcome {
 	for _, t := range c.Topics {
 		for _, p := range t.Partitions {
 			o, found := stored.offsets[position{t.Topic, p}]
-			if c.RequireStable && (open(position{t.Topic, p}) || o.awaitsFinalCopy() && sameTopic(o.ID, t.ID)) {
+			if c.RequireStable && (open(position{t.Topic, p}) || t.mayBeStale(o)) {
 				out.Offsets = append(out.Offsets, unstable(t.Topic, p))
 				continue
 			}

@@ -41,6 +41,7 @@ type offsetSync struct {
 	stored    map[string]map[topicPartition]core.Offset // source offsets that the coordinator has accepted, by group
 	skipped   map[string]string                         // reasons by group
 	waiting   map[string]waitingOffsets                 // by group
+	visible   []string                                  // groups of this cluster that the source does not hide, as of the last rejoin
 }
 
 // waitingOffsets are what a group had at the source when it got ahead of the copy.
@@ -62,17 +63,14 @@ func (o *offsetSync) forget(topic string) {
 }
 
 func (r *runner) syncOffsets(ctx context.Context) error {
-	o, topics, rejoined := &r.offsets, make(map[string]bool, len(r.topics)), edits{}
+	if err := r.handOverGroups(ctx); err != nil {
+		return err
+	}
+	o, topics := &r.offsets, make(map[string]bool, len(r.topics))
 	for name, t := range r.topics {
 		if _, known := r.sourceOf(t); known && t.follows() {
 			topics[name] = true
 		}
-		if t.follows() && t.Rejoined() && r.store.get(topicKey(t.Topic)).RejoinedAt == 0 {
-			rejoined[topicKey(t.Topic)] = func(c *checkpoint) { c.RejoinedAt = t.since.UnixMilli() }
-		}
-	}
-	if err := r.store.update(ctx, rejoined); err != nil {
-		return err
 	}
 	if o.all = o.all || !maps.Equal(topics, o.topics); o.all {
 		clear(o.skipped)
@@ -149,10 +147,11 @@ func (r *runner) storeOffsets(ctx context.Context, cmd group.MirrorOffsets, name
 			byShard[group.Shard(name)] = append(byShard[group.Shard(name)], g)
 		}
 	}
-	replies, err := askShards[group.OffsetsMirrored](ctx, r.Service, &byShard, cmd.Complete || cmd.Final, func(shard int32, groups []group.SourceGroup) group.MirrorOffsets {
+	replies, err := askShards[group.OffsetsMirrored](ctx, r.Service, &byShard, cmd.Complete || cmd.Final || cmd.Move.Away, func(shard int32, groups []group.SourceGroup) group.MirrorOffsets {
 		forShard := cmd
 		forShard.Groups = groups
 		forShard.Logged = slices.DeleteFunc(slices.Clone(cmd.Logged), func(g group.SourceGroup) bool { return group.Shard(g.Group) != shard })
+		forShard.Move.Groups = slices.DeleteFunc(slices.Clone(cmd.Move.Groups), func(name string) bool { return group.Shard(name) != shard })
 		return forShard
 	})
 	if err != nil {

@@ -151,11 +151,16 @@ func (r *runner) finalCopy(ctx context.Context, due []*mirroredTopic) error {
 	if err != nil {
 		return err
 	}
-	skipped, err := r.storeOffsets(ctx, group.MirrorOffsets{Topics: known, Final: true, Logged: inherited.offsets}, slices.Sorted(maps.Keys(r.source.groups)))
-	if err != nil {
+	if _, err := r.storeOffsets(ctx, group.MirrorOffsets{Topics: unknown, Final: true, Logged: inherited.offsets}, nil); err != nil {
 		return err
 	}
-	if _, err := r.storeOffsets(ctx, group.MirrorOffsets{Topics: unknown, Final: true, Logged: inherited.offsets}, nil); err != nil {
+	// The members go with the last offsets, so that none fetches an older one when it joins again.
+	final := group.MirrorOffsets{Topics: known, Final: true, Logged: inherited.offsets}
+	if final.Move, err = r.moveHere(ctx, due); err != nil {
+		return err
+	}
+	skipped, err := r.storeOffsets(ctx, final, slices.Sorted(maps.Keys(r.source.groups)))
+	if err != nil {
 		return err
 	}
 	if err := r.storeSettings(ctx, due); err != nil {

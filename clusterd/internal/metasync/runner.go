@@ -66,6 +66,7 @@ type read struct {
 	started time.Time
 	done    chan struct{}
 	result  *update
+	visible []string // of the groups that were looked up; nil if none was
 }
 
 func newRunner(s *Service, name core.MirrorName) *runner {
@@ -137,11 +138,16 @@ func (r *runner) step(ctx context.Context, u *update) error {
 }
 
 func (r *runner) receive(u *update) {
+	if r.inFlight.visible != nil {
+		r.offsets.visible = r.inFlight.visible
+	}
+	started := r.inFlight.started
 	r.inFlight = nil
 	if u.err != nil {
 		r.readErr, r.nextRead = fmt.Errorf("cannot read the source: %w", u.err), r.env.Now().Add(retryInterval)
 		return
 	}
+	u.started = started // the look-up of groups was planned then, and knew of no later topic
 	r.readErr, r.last, r.readTime = nil, u, r.env.Since(u.started)
 	if r.nextRead = u.started.Add(tick / 2); !u.feed {
 		r.nextRead = r.env.Now().Add(r.reader.pollInterval)
@@ -183,12 +189,21 @@ func (r *runner) startRead(ctx context.Context) {
 			return
 		}
 	}
+	own, err := r.groupsToLookUp(ctx)
+	if err != nil {
+		r.readErr, r.nextRead = err, r.env.Now().Add(retryInterval)
+		return
+	}
 	q.live = r.liveMirroredGroups(ctx)
 	reader, next := r.reader, &read{started: r.env.Now(), done: make(chan struct{})}
 	r.inFlight = next
 	r.running.Go(r.env, func() {
+		defer close(next.done)
+		if next.visible, err = reader.visibleGroups(ctx, own); err != nil {
+			next.result = &update{err: err}
+			return
+		}
 		next.result = reader.read(ctx, q)
-		close(next.done)
 	})
 }
 

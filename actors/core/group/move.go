@@ -1,0 +1,62 @@
+package group
+
+import (
+	"maps"
+	"slices"
+
+	"lockstep/actors/core"
+)
+
+// Move says that the writes of topics have moved to or from this cluster, and the groups that read them too.
+type Move struct {
+	Topics map[string]bool
+	Groups []string // those that the mirror follows
+	// Away says that the topics have become copies. Their offsets are then the new writer's to change or delete (X20).
+	Away bool
+}
+
+// move removes the members from before the move. They may hold positions that the other site has passed, and the
+// member id of a static one would fence the id that it got there (X19).
+func (s *State) move(m Move, now core.Now) (out outcome) {
+	topics := slices.Collect(maps.Keys(m.Topics))
+	for _, name := range m.Groups {
+		switch {
+		case !dropMembersOnMove || !slices.ContainsFunc(topics, s.subscribed(name, s.current(name, now.Mono))):
+		case s.hasConsumers(name):
+			events, _ := s.removeConsumers(name, slices.Sorted(maps.Keys(s.groups[name].consumers.members)), now)
+			out.Events = append(out.Events, events...)
+		default:
+			t := s.begin(name, now)
+			clear(t.pending)
+			for _, member := range t.inOrder() {
+				t.forget(member)
+			}
+			t.prepare()
+			t.end()
+			out.Events, out.Early, out.Late = append(out.Events, t.out.Events...), append(out.Early, t.out.Early...), append(out.Late, t.out.Late...)
+		}
+	}
+	return out
+}
+
+// handOver turns a group's own offsets into copies, as if the new writer had sent them.
+func (c *offsetCopy) handOver(group string) {
+	local := c.state.groups[group]
+	if local == nil {
+		return
+	}
+	stored, inTransaction := OffsetsStored{Group: group}, c.state.unstable(group)
+	for _, o := range local.sorted() {
+		if c.cmd.Move.Topics[o.Topic] && !o.mirrored() && !inTransaction(position{o.Topic, o.Partition}) {
+			stored.Offsets = append(stored.Offsets, c.stamp(o, true))
+		}
+	}
+	if len(stored.Offsets) > 0 {
+		c.events = append(c.events, stored)
+	}
+}
+
+// mayBeStale reports whether a transaction at another site may have moved an offset on.
+func (t TopicPartitions) mayBeStale(o OffsetRecord) bool {
+	return sameTopic(o.ID, t.ID) && (o.awaitsFinalCopy() || t.Superseded && o.Transactional && noStartAtFormerWriter)
+}

@@ -1,0 +1,70 @@
+package group
+
+import (
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/protocol/perr"
+)
+
+func moveOf(topic string, away bool) MirrorOffsets {
+	return MirrorOffsets{Move: Move{Topics: map[string]bool{topic: true}, Groups: []string{"g"}, Away: away}}
+}
+
+func TestMoveDropsTheMembersThatReadItsTopics(t *testing.T) {
+	for protocol, join := range map[string]func(*world, string){
+		"classic": func(w *world, group string) {
+			c := joinOf(group, "a", 0)
+			c.InstanceID, c.Protocols[0].Metadata = new("static"), []byte{0, 0, 0, 0, 0, 1, 0, 1, 't'}
+			w.do(c)
+		},
+		"consumer": func(w *world, group string) { w.hear(group, "a", nil) },
+	} {
+		t.Run(protocol, func(t *testing.T) {
+			w := small(t)
+			w.topics("t:1")
+			join(w, "g")
+			join(w, "excluded")
+			hasMembers := func(group string) bool {
+				return w.do(ExportOffsets{Groups: []string{group}})[0].(OffsetsExported).Groups[0].HasMembers
+			}
+			if w.do(moveOf("other", false)); !hasMembers("g") {
+				t.Fatal("the move of another topic dropped the members")
+			}
+			if w.do(moveOf("t", false)); hasMembers("g") || !hasMembers("excluded") {
+				t.Fatalf("members of the group that moved: %v, of the excluded one: %v", hasMembers("g"), hasMembers("excluded"))
+			}
+			if w.restart(); hasMembers("g") {
+				t.Fatal("the members are back after a restart")
+			}
+		})
+	}
+}
+
+func TestNewWriterDeletesTheOffsetsOfAFormerWriter(t *testing.T) {
+	w := small(t)
+	deleted := MirrorOffsets{Topics: map[string]bool{"t": true}, Groups: []SourceGroup{{Group: "g"}}}
+	w.commitLocally(7)
+	w.mirror(moveOf("other", true), 7, 0)
+	w.mirror(deleted, 7, 0)
+	w.mirror(moveOf("t", true), 7, 0)
+	w.restart()
+	w.mirror(deleted, core.Unknown, 0)
+}
+
+func TestOffsetOfATransactionIsUnstableAtASupersededSite(t *testing.T) {
+	w := small(t)
+	want := func(superseded bool, code perr.Code) {
+		t.Helper()
+		c := OffsetFetch{Group: "g", RequireStable: true, Topics: []TopicPartitions{{Topic: "t", Partitions: []int32{0}, Superseded: superseded}}}
+		if got := w.do(c)[0].(OffsetsFetched).Offsets[0]; got.Code != code {
+			t.Fatalf("%+v, want %v", got, code)
+		}
+	}
+	w.commitLocally(7)
+	want(true, perr.None)
+	w.do(TxnOffsetCommit{Group: "g", ProducerID: 7, Generation: -1, Offsets: []OffsetToCommit{{Topic: "t", Offset: 9}}})
+	w.do(EndTxnOffsets{Group: "g", ProducerID: 7, Commit: true})
+	want(false, perr.None)
+	want(true, perr.UnstableOffsetCommit)
+}

@@ -1,0 +1,118 @@
+package metasync
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/group"
+	"lockstep/actors/core/mirror"
+)
+
+// followedGroups lists the groups of this cluster that move with the mirror's topics.
+func (r *runner) followedGroups(ctx context.Context) (names []string, err error) {
+	if !r.config.enabled(taskOffsets) {
+		return nil, nil
+	}
+	local, err := r.exportGroups(ctx, nil)
+	for _, g := range local {
+		if r.config.followsGroup(g.Group) {
+			names = append(names, g.Group)
+		}
+	}
+	return names, err
+}
+
+// moveHere is the move of the topics that a failover or a switchover opens. --stop leaves the source as it is, so the
+// consumers that already read here go on.
+func (r *runner) moveHere(ctx context.Context, due []*mirroredTopic) (m group.Move, err error) {
+	m.Topics = map[string]bool{}
+	for _, t := range due {
+		if t.Verb != mirror.VerbStop {
+			m.Topics[t.Name] = true
+		}
+	}
+	if len(m.Topics) > 0 {
+		m.Groups, err = r.followedGroups(ctx)
+	}
+	return m, err
+}
+
+// keepsOwnGroups reports whether a topic has become a copy again, and its groups are still those of a writer.
+func (r *runner) keepsOwnGroups(t *mirroredTopic) bool {
+	return t.follows() && t.Rejoined() && r.store.get(topicKey(t.Topic)).RejoinedAt == 0
+}
+
+// handOverGroups makes the groups of a former writer follow the source (X19, X20). It waits until the logs have been
+// compared, because an operator may still choose this site if they have diverged.
+func (r *runner) handOverGroups(ctx context.Context) (err error) {
+	move, changes := group.Move{Topics: map[string]bool{}, Away: true}, edits{}
+	for name, t := range r.topics {
+		if _, known := r.sourceOf(t); known && r.keepsOwnGroups(t) && r.allAligned(t) {
+			move.Topics[name] = true
+			changes[topicKey(t.Topic)] = func(c *checkpoint) { c.RejoinedAt = r.env.Now().UnixMilli() }
+		}
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	if move.Groups, err = r.followedGroups(ctx); err != nil {
+		return err
+	}
+	if _, err := r.storeOffsets(ctx, group.MirrorOffsets{Move: move}, nil); err != nil {
+		return err
+	}
+	for _, name := range r.offsets.visible {
+		if _, exists := r.source.groups[name]; !exists && r.last.feed {
+			r.source.groups[name] = sourceGroup{offsets: map[topicPartition]commit{}}
+		}
+	}
+	r.offsets.all = true
+	return r.store.update(ctx, changes)
+}
+
+func (r *runner) allAligned(t *mirroredTopic) bool {
+	local, exists := r.Cluster.Newest().Topic(t.Topic)
+	if !exists {
+		return false
+	}
+	for index := range int32(len(local.Partitions)) {
+		if view, led := r.leaderView(core.PartitionID{Topic: t.Topic, Index: index}); !led || !t.aligned(index, view) {
+			return false
+		}
+	}
+	return true
+}
+
+// groupsToLookUp lists the groups that the next read must ask the source about before they can be handed over.
+func (r *runner) groupsToLookUp(ctx context.Context) ([]string, error) {
+	for _, t := range r.topics {
+		if !r.readSince(t.since) && r.keepsOwnGroups(t) {
+			return r.followedGroups(ctx)
+		}
+	}
+	return nil, nil
+}
+
+// visibleGroups returns the groups that the source would show if it had them. Its feed omits a group that its ACLs hide
+// just like one that was deleted.
+func (r *reader) visibleGroups(ctx context.Context, names []string) (visible []string, err error) {
+	visible = names[:0:0] // nil only if nothing is asked
+	for page := range slices.Chunk(names, pageSize) {
+		ctx, cancel := r.env.WithTimeout(ctx, r.timeout)
+		resp, err := (&kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: page}).RequestWith(ctx, r.client)
+		cancel()
+		if err != nil {
+			return nil, fmt.Errorf("look up its groups: %w", err)
+		}
+		for _, c := range resp.Coordinators {
+			if c.ErrorCode == 0 {
+				visible = append(visible, c.Key)
+			}
+		}
+	}
+	return visible, nil
+}
