@@ -55,7 +55,7 @@ func (w *settingsWait) pending(ctx context.Context, c *Client, mirror string) (b
 	if w.waited > MaxSettingsWait {
 		return false, nil
 	}
-	w.waited += failbackPoll
+	w.waited += planPoll
 	sync, err := c.DescribeMetadata(ctx, mirror, false)
 	return err == nil && AwaitsSettings(sync, w.waited), err
 }

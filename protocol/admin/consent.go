@@ -50,7 +50,7 @@ func (c *Client) AwaitQuarantine(ctx context.Context, mirror string, topics []st
 		if !waiting {
 			return tails, errors.Join(diverged...)
 		}
-		if err := c.pause(ctx, failbackPoll); err != nil {
+		if err := c.pause(ctx, planPoll); err != nil {
 			return tails, errors.Join(append(diverged, err)...)
 		}
 	}
@@ -70,4 +70,15 @@ func givenUp(cluster string, t *describedTopic) (tails []Tail, aligning bool) {
 // Quarantined says in one line that the range has been moved to quarantine.
 func (t Tail) Quarantined() string {
 	return fmt.Sprintf("Moved to quarantine at %s: topic %s partition %d offsets %d to %d", t.Cluster, t.Topic, t.Partition, t.From, t.To-1)
+}
+
+// Quarantining says in one line that the range is about to move to quarantine.
+func (t Tail) Quarantining() string {
+	verdict := "none was acknowledged with acks=all"
+	if t.Acknowledged {
+		verdict = "they include acknowledged records"
+	} else if t.Contested {
+		verdict = "they may have been acknowledged"
+	}
+	return fmt.Sprintf("Quarantining at %s: topic %s partition %d offsets %d to %d; %s", t.Cluster, t.Topic, t.Partition, t.From, t.To-1, verdict)
 }

@@ -5,11 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/protocol/perr"
 	"lockstep/protocol/wire"
@@ -100,21 +96,17 @@ type FailbackPartition struct {
 // ReverseMirror is the name of the mirror that a failback uses at the old source, and creates if need be.
 func (f Failback) ReverseMirror() string { return cmp.Or(f.Reverse, f.Mirror+"-failback") }
 
-const failbackPoll = 100 * time.Millisecond
-
 // failbackRun is what one call of Run remembers.
 type failbackRun struct {
 	Failback
-	commandID  int64
+	mover
 	step       FailbackStep
 	detail     string
-	accepted   map[string]FailbackStep // by topic, the step whose tail AcceptSource gives up
 	sourceOnly []string
 	patterns   []string
 	returned   []string // topics that this run made writable again at the old source
 	told       FailbackNotice
 	listed     map[Difference]bool
-	settings   settingsWait
 
 	transactions         []Resolution
 	unlistedTransactions int32
@@ -126,7 +118,9 @@ func (f Failback) Run(ctx context.Context) (FailbackResult, error) {
 	if err := f.FindReverse(ctx); err != nil {
 		return FailbackResult{}, err
 	}
-	r := &failbackRun{Failback: f, commandID: f.Destination.newCommandID(), accepted: map[string]FailbackStep{}, listed: map[Difference]bool{}}
+	r := &failbackRun{Failback: f, listed: map[Difference]bool{}}
+	r.mover = mover{commandID: f.Destination.newCommandID(), accepted: map[string]FailbackStep{}, keep: keepTheDestination,
+		announce: func(tails []Tail) { r.notify(FailbackNotice{Tails: tails}) }}
 	for {
 		state, err := f.observe(ctx)
 		if err == nil {
@@ -144,7 +138,7 @@ func (f Failback) Run(ctx context.Context) (FailbackResult, error) {
 		case err != nil && ctx.Err() == nil:
 			r.report(r.step, "retrying: "+err.Error())
 		}
-		if err := f.Destination.pause(ctx, failbackPoll); err != nil {
+		if err := f.Destination.pause(ctx, planPoll); err != nil {
 			return FailbackResult{FailbackNotice: r.told}, fmt.Errorf("failback of mirror %s is at step %d (%s): %w", f.Mirror, r.step, r.detail, err)
 		}
 	}
@@ -172,9 +166,9 @@ func (r *failbackRun) notify(n FailbackNotice) {
 	}
 }
 
-func permanent(err error) bool {
-	var refused *Error
-	return errors.As(err, &refused) && (!refused.Code.Retriable() || refused.Code == perr.InconsistentTopicId) || errors.Is(err, kerr.SaslAuthenticationFailed)
+func keepTheDestination(p plan, t plannedTopic) string {
+	return fmt.Sprintf("; to keep them and give up what cluster %s wrote instead, first run --start --mirror %s --topics %s --accept-source there",
+		p.home.cluster, wire.ShellQuote(cmp.Or(t.home.mirror, p.home.name)), wire.ShellQuote(t.name))
 }
 
 // advance sends the requests of the next step for the topics that still need them.
@@ -183,13 +177,7 @@ func (r *failbackRun) advance(ctx context.Context, state failbackState) (done bo
 	if first {
 		r.sourceOnly = state.sourceOnly
 	}
-	for _, t := range state.topics {
-		if first && r.AcceptSource {
-			r.accepted[t.name] = t.step()
-		} else if r.accepted[t.name] != t.step() {
-			delete(r.accepted, t.name)
-		}
-	}
+	r.consent(state.plan, first && r.AcceptSource)
 	if err := r.lendPatterns(ctx, state); err != nil {
 		return false, err
 	}
@@ -203,133 +191,37 @@ func (r *failbackRun) advance(ctx context.Context, state failbackState) (done bo
 			"mirror %s has no topic whose writes are waiting to move back: run --failback without --prepare to finish a failback", r.Mirror)}
 	case step == FailbackDone:
 		return r.finish(ctx, state)
-	case step == FailbackSwitch && slices.ContainsFunc(topics, func(t failbackTopic) bool { return !t.switching() }):
+	case step == FailbackSwitch && slices.ContainsFunc(topics, func(t plannedTopic) bool { return !t.switching() }):
 		if r.step != FailbackCatchUp {
 			r.report(FailbackCatchUp, summarize(FailbackCatchUp, topics))
 		}
-		if err := errors.Join(r.askAboutTails(ctx, state), r.listDifferences(ctx, state, topics)); err != nil || r.Prepare {
+		if err := errors.Join(r.askAboutTails(ctx, state.plan), r.listDifferences(ctx, state, topics)); err != nil || r.Prepare {
 			return true, err
 		}
 	}
 	r.report(step, summarize(step, topics))
-	switch step {
-	case FailbackRejoin:
-		return false, r.rejoin(ctx, state, topics)
-	case FailbackCatchUp:
-		return false, r.catchUp(ctx, state, topics, first)
-	case FailbackSwitch:
-		return false, r.switchBack(ctx, topics)
-	default:
-		return false, r.protect(ctx, state, topics)
+	if step == FailbackSwitch {
+		return false, state.switchOver(ctx, topics)
 	}
+	if step == FailbackRejoin || step == FailbackCatchUp && first && state.home.mirror != nil {
+		if err := r.configureReverse(ctx, state); err != nil {
+			return false, err
+		}
+	}
+	return false, r.protect(ctx, state, step, topics)
 }
 
-func (r *failbackRun) rejoin(ctx context.Context, state failbackState, topics []failbackTopic) error {
-	if err := r.configureReverse(ctx, state); err != nil {
-		return err
+func (r *failbackRun) protect(ctx context.Context, state failbackState, step FailbackStep, topics []plannedTopic) error {
+	if step != FailbackCatchUp {
+		if err := r.askAboutTails(ctx, state.plan); err != nil {
+			return err
+		}
 	}
-	if err := r.askAboutTails(ctx, state); err != nil {
-		return err
-	}
-	if r.paired() {
+	if step == FailbackRejoin && r.paired() {
 		if pending, err := r.settings.pending(ctx, r.Destination, r.Mirror); pending || err != nil {
 			return err
 		}
 	}
-	return r.startSync(ctx, r.reverseSide(state), topics)
-}
-
-func (r *failbackRun) catchUp(ctx context.Context, state failbackState, topics []failbackTopic, resumed bool) error {
-	if resumed && state.hasReverse {
-		if err := r.configureReverse(ctx, state); err != nil {
-			return err
-		}
-	}
-	for _, t := range topics {
-		if err := r.Source.promote(ctx, state.mirror.SourceClusterId, t.reverseMirror, t.reverse); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *failbackRun) protect(ctx context.Context, state failbackState, topics []failbackTopic) error {
-	var idle []failbackTopic
-	for _, t := range topics {
-		if !mirroring(t.forward) {
-			idle = append(idle, t)
-		} else if err := r.Destination.promote(ctx, state.destination, r.Mirror, t.forward); err != nil {
-			return err
-		}
-	}
-	if err := r.askAboutTails(ctx, state); err != nil {
-		return err
-	}
-	return r.startSync(ctx, r.forwardSide(state), idle)
-}
-
-func (f Failback) switchBack(ctx context.Context, topics []failbackTopic) error {
-	byMirror := map[string][]string{}
-	for _, t := range topics {
-		if !t.switching() {
-			byMirror[t.reverseMirror] = append(byMirror[t.reverseMirror], t.name)
-		}
-	}
-	for _, mirror := range slices.Sorted(maps.Keys(byMirror)) {
-		results, err := f.Source.SwitchTopics(ctx, mirror, byMirror[mirror])
-		// A topic that has just lost SYNC goes back to the previous step.
-		if err := errors.Join(err, topicErrors(results, perr.MirrorTopicBeingStopped, perr.InvalidClusterMirrorState)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// startSync starts topics by name, which leaves the mirror's patterns unchanged.
-func (r *failbackRun) startSync(ctx context.Context, at failbackSide, topics []failbackTopic) error {
-	for _, accept := range []bool{false, true} {
-		names := r.namesAccepted(topics, accept)
-		if len(names) == 0 {
-			continue
-		}
-		req := SyncStart(at.mirror, names)
-		req.AcceptSource, req.CommandId = accept, r.commandID
-		results, err := at.client.start(ctx, req)
-		if err := errors.Join(err, topicErrors(results, perr.MirrorTopicNotStopped)); err != nil {
-			return fmt.Errorf("cluster %s responded: %w", at.cluster, err)
-		}
-	}
-	return nil
-}
-
-// promote makes sure that a mirrored topic is on its way to SYNC.
-func (c *Client) promote(ctx context.Context, cluster, mirror string, t *describedTopic) error {
-	if t.Paused || t.State == "PAUSED" {
-		return &Error{Code: perr.InvalidClusterMirrorState, Text: fmt.Sprintf("topic %q is paused: run --resume --mirror %s at cluster %s, then repeat the failback", t.TopicName, wire.ShellQuote(mirror), cluster)}
-	}
-	if slices.Contains([]string{"DIVERGED", "FAILED", "ORPHANED"}, t.Phase) {
-		repair := "--recover"
-		if t.Phase == "DIVERGED" {
-			repair += " --accept-source"
-		}
-		return &Error{Code: perr.InvalidClusterMirrorState, Text: fmt.Sprintf("topic %q of mirror %s at cluster %s is %s: %s; repair it there (%s --mirror %[2]s --topics %[1]s), then repeat the failback",
-			wire.ShellQuote(t.TopicName), wire.ShellQuote(mirror), cluster, t.Phase, text(t.ErrorMessage), repair)}
-	}
-	if t.DesiredMirrorType == Sync {
-		return nil
-	}
-	results, err := c.AlterType(ctx, mirror, []string{t.TopicName}, Sync)
-	return errors.Join(err, topicErrors(results))
-}
-
-// topicErrors joins the errors of results, except those with an expected code.
-func topicErrors(results []TopicResult, expected ...perr.Code) error {
-	var errs []error
-	for _, r := range results {
-		var refused *Error
-		if errors.As(r.Err, &refused) && !slices.Contains(expected, refused.Code) {
-			errs = append(errs, r.Err)
-		}
-	}
-	return errors.Join(errs...)
+	_, err := r.follow(ctx, state.plan, step, topics)
+	return err
 }

@@ -38,25 +38,25 @@ func (s failbackState) topicDifferences() (list []Difference) {
 	if !listBeforeMoving {
 		return nil
 	}
-	home := s.mirror.SourceClusterId
+	home := s.home.cluster
 	for _, name := range sorted(s.skipped) {
 		list = append(list, Difference{DifferentTopic, name, "it does not move: " + s.skipped[name]})
 	}
 	for _, name := range s.sourceOnly {
 		list = append(list, Difference{DifferentTopic, name, fmt.Sprintf(
-			"only cluster %s has it, and it will be writable there and mirrored again: if it was deleted at cluster %s, delete it at cluster %[1]s too", home, s.destination)})
+			"only cluster %s has it, and it will be writable there and mirrored again: if it was deleted at cluster %s, delete it at cluster %[1]s too", home, s.away.cluster)})
 	}
 	for _, name := range s.lost {
 		list = append(list, Difference{DifferentTopic, name, fmt.Sprintf(
-			"cluster %s no longer has what was written to it after its takeover: cluster %s continues from its own log, and reuses those offsets", s.destination, home)})
+			"cluster %s no longer has what was written to it after its takeover: cluster %s continues from its own log, and reuses those offsets", s.away.cluster, home)})
 	}
 	for _, t := range s.leftovers {
 		list = append(list, Difference{DifferentTopic, t.name, fmt.Sprintf(
-			"cluster %s no longer has it, and cluster %s keeps a read-only copy: if it was not meant to go, run --stop --mirror %s --topics %s there", s.destination, home, wire.ShellQuote(t.reverseMirror), wire.ShellQuote(t.name))})
+			"cluster %s no longer has it, and cluster %s keeps a read-only copy: if it was not meant to go, run --stop --mirror %s --topics %s there", s.away.cluster, home, wire.ShellQuote(t.home.mirror), wire.ShellQuote(t.name))})
 	}
 	for _, name := range s.unmatched {
 		list = append(list, Difference{DifferentTopic, name, fmt.Sprintf(
-			"only cluster %s has it, and it matches no pattern of the mirror: to move it, run --alter --mirror %s --include %s --sync there, then --failback", s.destination, wire.ShellQuote(s.mirror.MirrorName), wire.ShellQuote(name))})
+			"only cluster %s has it, and it matches no pattern of the mirror: to move it, run --alter --mirror %s --include %s --sync there, then --failback", s.away.cluster, wire.ShellQuote(s.mirror.MirrorName), wire.ShellQuote(name))})
 	}
 	return append(list, s.endedGates()...)
 }
@@ -67,13 +67,13 @@ func (s failbackState) endedGates() (list []Difference) {
 	for _, t := range s.topics {
 		rejoining[t.name] = t.step() == FailbackRejoin
 	}
-	for _, t := range s.registrations {
+	for _, t := range s.home.Sources {
 		for _, r := range t.Registrations {
-			if !rejoining[t.TopicName] || !r.Registered || r.ClusterId == s.destination {
+			if !rejoining[t.TopicName] || !r.Registered || r.ClusterId == s.away.cluster {
 				continue
 			}
 			d := Difference{DifferentMirror, r.MirrorName, fmt.Sprintf(
-				"cluster %s stops waiting for it, so it protects nothing until cluster %s has made it SYNC again after the failback", s.mirror.SourceClusterId, r.ClusterId)}
+				"cluster %s stops waiting for it, so it protects nothing until cluster %s has made it SYNC again after the failback", s.home.cluster, r.ClusterId)}
 			if !slices.Contains(list, d) {
 				list = append(list, d)
 			}
@@ -83,10 +83,10 @@ func (s failbackState) endedGates() (list []Difference) {
 }
 
 // listDifferences has the old source compare its metadata with the destination's, just before the writes move.
-func (r *failbackRun) listDifferences(ctx context.Context, state failbackState, topics []failbackTopic) error {
+func (r *failbackRun) listDifferences(ctx context.Context, state failbackState, topics []plannedTopic) error {
 	mirrors := map[string]bool{}
 	for _, t := range topics {
-		mirrors[t.reverseMirror] = true
+		mirrors[t.home.mirror] = true
 	}
 	if mirrors[r.ReverseMirror()] {
 		if err := r.configureReverse(ctx, state); err != nil {
@@ -104,7 +104,7 @@ func (r *failbackRun) listDifferences(ctx context.Context, state failbackState, 
 		}
 		if !res.Compared {
 			list = append(list, Difference{Kind: NotCompared, Text: fmt.Sprintf(
-				"cluster %s runs a release that cannot compare groups, ACLs, users and quotas: repeat there what you changed or deleted at cluster %s", state.mirror.SourceClusterId, state.destination)})
+				"cluster %s runs a release that cannot compare groups, ACLs, users and quotas: repeat there what you changed or deleted at cluster %s", state.home.cluster, state.away.cluster)})
 		}
 		for _, d := range res.Differences {
 			list = append(list, Difference{DifferenceKind(d.Kind), d.Name, d.Text})

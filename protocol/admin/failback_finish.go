@@ -5,26 +5,24 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-)
 
-const standingSuperseded = "SUPERSEDED"
+	"lockstep/protocol/standing"
+)
 
 // findReturning returns the topics that the old source has handed over or still expects the mirror for, and that the
 // destination has since deleted, or of whose takeover it has lost the record.
 //
 // They are not deleted at the old source: a destination that was restored from a backup lacks topics too.
-func (f Failback) findReturning(s failbackState, atDestination map[string][16]byte) (topics []sourceTopic) {
-	for _, t := range s.registrations {
-		if !reopenDeletedTopics || s.atSource[t.TopicName] != t.TopicId || f.Select != nil && !f.Select(t.TopicName) {
+func (f Failback) findReturning(s failbackState) (topics []sourceTopic) {
+	for _, t := range s.home.Sources {
+		if !reopenDeletedTopics || s.home.ids[t.TopicName] != t.TopicId || f.Select != nil && !f.Select(t.TopicName) {
 			continue
 		}
-		forward := s.forward[t.TopicName]
-		_, exists := atDestination[t.TopicName]
-		gone := !exists && forward == nil
-		copied := mirroring(forward) && forward.TopicId == t.TopicId && !forward.SwitchingOver && forward.Phase != phaseStopping
-		handedOver := t.Standing == standingSuperseded && t.SuccessorCluster == s.destination && t.SuccessorMirror == f.Mirror
+		there := s.away.held[t.TopicName]
+		gone, copied := there.Holds == standing.HoldsNothing, there.Holds == standing.HoldsCopy && there.mirror == f.Mirror && there.id == t.TopicId
+		handedOver := t.Standing == standingSuperseded && t.SuccessorCluster == s.away.cluster && t.SuccessorMirror == f.Mirror
 		mirrored := t.Standing == "PRIMARY" && slices.ContainsFunc(t.Registrations, func(r sourceRegistration) bool {
-			return (r.Registered || r.ReleaseNumber != 0) && r.ClusterId == s.destination && r.MirrorName == f.Mirror
+			return (r.Registered || r.ReleaseNumber != 0) && r.ClusterId == s.away.cluster && r.MirrorName == f.Mirror
 		})
 		if handedOver && (gone || copied) || mirrored && gone {
 			topics = append(topics, t)
@@ -58,7 +56,7 @@ func (r *failbackRun) askAboutLostTopics(ctx context.Context, state *failbackSta
 	for _, name := range state.lost {
 		state.conflicts = append(state.conflicts, name)
 		state.skipped[name] = fmt.Sprintf("cluster %s took it over and no longer has what was written to it since: if a newer backup or a third site has "+
-			"those records, restore them; if not, or if the topic was deleted, repeat with --accept-source to continue from the log of cluster %s", state.destination, state.mirror.SourceClusterId)
+			"those records, restore them; if not, or if the topic was deleted, repeat with --accept-source to continue from the log of cluster %s", state.away.cluster, state.home.cluster)
 	}
 	state.returning = slices.DeleteFunc(state.returning, func(t sourceTopic) bool { return slices.Contains(state.lost, t.TopicName) })
 	state.lost = nil
@@ -70,31 +68,31 @@ func (r *failbackRun) finish(ctx context.Context, state failbackState) (done boo
 	if r.patterns == nil && state.patternsDue() {
 		r.patterns = state.mirror.RetiredPatterns
 	}
-	var waiting []failbackTopic
+	var waiting []plannedTopic
 	for _, t := range state.returning {
 		if !slices.Contains(r.returned, t.TopicName) {
 			r.returned = append(r.returned, t.TopicName)
 		}
 	}
 	for _, name := range r.returned {
-		t := failbackTopic{name: name, forward: state.forward[name]}
-		if _, exists := state.atSource[name]; exists && (t.forward == nil || mirroring(t.forward) && !inSync(t.forward)) {
+		t := planTopic(name, state.home, state.away)
+		if t.home.Holds != standing.HoldsNothing && (t.away.record == nil || mirroring(t.away.record) && !inSync(t.away.record)) {
 			waiting = append(waiting, t)
 		}
 	}
 	if len(waiting)+len(state.returning) > 0 {
 		r.report(FailbackProtect, summarize(FailbackProtect, waiting))
 		// The patterns go first: once a topic is reopened, a repeated run cannot tell that they are due.
-		if err := errors.Join(r.restorePatterns(ctx, state), r.reopen(ctx, state)); err != nil {
+		if err := errors.Join(r.restorePatterns(ctx, state), state.reopen(ctx, state.returning)); err != nil {
 			return false, err
 		}
-		return false, r.protect(ctx, state, waiting)
+		return false, r.protect(ctx, state, FailbackProtect, waiting)
 	}
 	r.report(FailbackDone, summarize(FailbackDone, state.topics))
 	if !state.patternsRestored() {
 		return false, r.restorePatterns(ctx, state)
 	}
-	if !slices.ContainsFunc(state.topics, func(t failbackTopic) bool { return t.reverseMirror == r.ReverseMirror() }) {
+	if !slices.ContainsFunc(state.topics, func(t plannedTopic) bool { return t.home.mirror == r.ReverseMirror() }) {
 		return true, nil
 	}
 	err := r.returnTuning(ctx)
@@ -103,22 +101,4 @@ func (r *failbackRun) finish(ctx context.Context, state failbackState) (done boo
 		err = nil
 	}
 	return true, errors.Join(err, r.readMove(ctx, state))
-}
-
-// reopen lets the old source accept writes again for the returning topics that it had handed over.
-func (f Failback) reopen(ctx context.Context, state failbackState) error {
-	var names []string
-	for _, t := range state.returning {
-		if t.Standing == standingSuperseded {
-			names = append(names, t.TopicName)
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	release, err := f.Source.Release(ctx, f.Mirror, names, ReleaseOptions{Force: true})
-	if err := errors.Join(err, topicErrors(release.Topics)); err != nil {
-		return fmt.Errorf("make topics %q writable at cluster %s: %w", names, state.mirror.SourceClusterId, err)
-	}
-	return nil
 }

@@ -84,15 +84,15 @@ func inherit(forward, current, chosen mirrorSettings, starting bool) (next mirro
 func (r *failbackRun) configureReverse(ctx context.Context, state failbackState) error {
 	forward, err := r.Destination.mirrorSettings(ctx, r.Mirror)
 	current := mirrorSettings(r.ReverseConfig)
-	if err == nil && state.hasReverse {
+	if err == nil && state.home.mirror != nil {
 		current, err = r.Source.mirrorSettings(ctx, r.ReverseMirror())
 	}
 	if err != nil {
 		return err
 	}
-	starting := !slices.ContainsFunc(state.topics, func(t failbackTopic) bool { return mirroring(t.reverse) })
+	starting := !slices.ContainsFunc(state.topics, func(t plannedTopic) bool { return mirroring(t.home.record) })
 	next, changes := inherit(forward, current, r.ReverseConfig, starting)
-	if state.hasReverse {
+	if state.home.mirror != nil {
 		err = r.Source.replaceMirrorSettings(ctx, r.ReverseMirror(), current, next)
 	} else {
 		_, err = r.Source.CreateMirror(ctx, r.ReverseMirror(), next)

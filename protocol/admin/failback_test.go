@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"testing"
-
-	"lockstep/protocol/messages"
 )
 
 func TestReverseMirrorInheritsSettings(t *testing.T) {
@@ -26,31 +24,32 @@ func TestReverseMirrorInheritsSettings(t *testing.T) {
 }
 
 func TestOnlyTopicsWithoutAWriterAreReopened(t *testing.T) {
-	id := [16]byte{1}
-	handedOver := sourceTopic{TopicName: "orders", TopicId: id, Standing: standingSuperseded, SuccessorCluster: "west", SuccessorMirror: "dr"}
+	handedOver := sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west", SuccessorMirror: "dr"}
 	toNorth := handedOver
 	toNorth.SuccessorCluster = "north"
+	winning := ordersIn("SYNC", "")
+	winning[0].SwitchingOver = true
 	for name, c := range map[string]struct {
 		source  sourceTopic
-		forward *describedTopic
+		forward []describedTopic
 		want    bool
 	}{
 		"west deleted it":                  {source: handedOver, want: true},
-		"west is a copy of it again":       {source: handedOver, forward: &describedTopic{TopicId: id, Phase: "CATCHING_UP"}, want: true},
-		"west takes its writes":            {source: handedOver, forward: &describedTopic{TopicId: id, Phase: phaseStopped}},
-		"west has yet to hear that it won": {source: handedOver, forward: &describedTopic{TopicId: id, Phase: "SYNC", SwitchingOver: true}},
+		"west is a copy of it again":       {source: handedOver, forward: ordersIn("CATCHING_UP", ""), want: true},
+		"west takes its writes":            {source: handedOver, forward: ordersIn(phaseStopped, "failover")},
+		"west has yet to hear that it won": {source: handedOver, forward: winning},
 		"north takes its writes":           {source: toNorth},
 	} {
-		state := failbackState{destination: "west", atSource: map[string][16]byte{"orders": id}, registrations: []sourceTopic{c.source},
-			forward: map[string]*describedTopic{"orders": c.forward}}
-		if got := len(Failback{Mirror: "dr"}.findReturning(state, nil)) == 1; got != c.want {
+		east, west := testSite{orders: true, source: c.source}, testSite{orders: c.forward != nil, mirror: &describedMirror{Topics: c.forward}}
+		state := failbackState{plan: plan{home: east.state("east", "west"), away: west.state("west", "east")}}
+		if got := len(Failback{Mirror: "dr"}.findReturning(state)) == 1; got != c.want {
 			t.Errorf("%s: reopened: %t", name, got)
 		}
 	}
 }
 
 func TestTopicsThatDoNotComeBackAreListedOnce(t *testing.T) {
-	state := failbackState{mirror: messages.DescribeClusterMirrorsResponseMirror{MirrorName: "dr", SourceClusterId: "east"}, destination: "west",
+	state := failbackState{plan: plan{home: testSite{}.state("east", "west"), away: testSite{}.state("west", "east")},
 		skipped: map[string]string{"skipped": "it was not selected"}, sourceOnly: []string{"deleted"}, unmatched: []string{"created"}}
 	var names []string
 	r := failbackRun{listed: map[Difference]bool{}}

@@ -27,8 +27,8 @@ func (f Failback) paired() bool { return f.Reverse == f.Mirror }
 // lendPatterns gives the old source's mirror the patterns that an automatic rejoin would have given it. Without them
 // the pair is not ready while the writes wait to move back.
 func (f Failback) lendPatterns(ctx context.Context, state failbackState) error {
-	if !f.paired() || state.reverseHasPatterns || len(state.mirror.RetiredPatterns) == 0 || len(state.topics) == 0 ||
-		slices.ContainsFunc(state.topics, func(t failbackTopic) bool { return !mirroring(t.reverse) || t.switching() }) {
+	if !f.paired() || state.home.follows() || len(state.mirror.RetiredPatterns) == 0 || len(state.topics) == 0 ||
+		slices.ContainsFunc(state.topics, func(t plannedTopic) bool { return !mirroring(t.home.record) || t.switching() }) {
 		return nil
 	}
 	_, err := f.Source.AlterPatterns(ctx, f.Reverse, PatternChange{Include: state.mirror.RetiredPatterns, Exclude: state.mirror.ExcludePatterns, Type: Sync})

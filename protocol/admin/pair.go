@@ -1,26 +1,32 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"lockstep/protocol/perr"
+	"lockstep/protocol/standing"
 	"lockstep/protocol/wire"
 )
 
-// Pair sets two sites up for automatic failover. It keeps no state of its own: each step follows from what the sites
-// report, so it can be repeated, also after the sites have changed roles or one has lost its disks.
+// Pair protects topics by making one site the SYNC standby of the other, from whatever state they are in. If the sites
+// have a witness, it also sets up automatic failover. It keeps no state of its own: each step follows from what the
+// sites report, so it can be repeated.
 type Pair struct {
 	// Destination and Source are the roles of a new pair. Where topics or mirrors exist, they decide the roles.
 	Destination, Source PairSite
-	// Mirror may be empty. It must otherwise be the --failover-mirror of both sites.
-	Mirror          string
-	Topics, Exclude []string // patterns
-	// AcceptSource lets the standby quarantine acknowledged records that the other site lacks.
+	// Mirror may be empty. With a witness, it must otherwise be the --failover-mirror of both sites.
+	Mirror string
+	// Topics and Exclude are patterns. Without Topics, the pair keeps those that it had.
+	Topics, Exclude []string
+	// Writer is the id of the cluster whose records count, after a WriterNeeded error. It ends up with all writes.
+	Writer string
+	// AcceptSource lets the standby quarantine acknowledged records that the other site lacks. It does not cover
+	// records beyond the last list that an AcceptanceNeeded error has shown.
 	AcceptSource bool
 	// Progress, if set, is called with each change, and several times a second with what Run is waiting for.
 	Progress func(text string, waiting bool)
@@ -40,8 +46,10 @@ type PairResult struct {
 	Mirror      string   `json:"mirror"`
 	Source      string   `json:"source"`
 	Destination string   `json:"destination"`
-	Ready       bool     `json:"ready"`
-	Reason      string   `json:"reason"`  // why it is not ready
+	Protected   bool     `json:"protected"` // every topic is SYNC
+	Witness     bool     `json:"witness"`
+	Ready       bool     `json:"ready"`   // for an automatic failover, which needs a witness
+	Reason      string   `json:"reason"`  // why it is not protected, or has a witness and is not ready
 	Changes     []string `json:"changes"` // what this run did
 	TimeoutMs   int64    `json:"timeoutMs"`
 }
@@ -50,25 +58,36 @@ type PairResult struct {
 type pairRun struct {
 	Pair
 	PairResult
-	commandID  int64
-	accepted   []string // topics that were started with AcceptSource, until it is known what they gave up
-	configured bool
-	settings   settingsWait
-	doubts     int // consecutive observations that showed no direction
+	mover
+	selection   *selection
+	doubts      int             // consecutive observations that showed a conflict
+	directed    bool            // the direction has been accepted
+	consented   bool            // AcceptSource has been applied
+	diverged    map[string]bool // the topics whose recovery it covers
+	configured  map[string]bool // by cluster
+	retried     map[string]bool // by cluster: its holds were lifted and its failed topics restarted
+	quarantines *quarantines
+}
+
+// quarantines are topics that were started or recovered with consent, until it is known what they gave up.
+type quarantines struct {
+	at     *siteState
+	topics []string
 }
 
 // maxDoubts allows for a move of the writes between the reads of the two sites.
 const maxDoubts = 5
 
-// Run returns when both sites are ready, when no topic matches yet, when a site refuses a step, or when ctx ends.
-// Once it has reached both sites, it waits for one that restarts.
+// Run returns when the topics are protected and a pair with a witness is ready, when no topic matches yet, when a site
+// refuses a step, or when ctx ends. Once it has reached both sites, it waits for one that restarts.
 func (p Pair) Run(ctx context.Context) (PairResult, error) {
-	r := &pairRun{Pair: p, commandID: p.Destination.Client.newCommandID(), PairResult: PairResult{Changes: []string{}}}
+	r := &pairRun{Pair: p, PairResult: PairResult{Changes: []string{}}, diverged: map[string]bool{}, configured: map[string]bool{}, retried: map[string]bool{}}
+	r.mover = mover{commandID: p.Destination.Client.newCommandID(), accepted: map[string]FailbackStep{}, announce: r.announceTails}
 	for reached := false; ; {
-		sites, err := p.observe(ctx)
+		sites, err := r.observe(ctx)
 		done := false
 		if err == nil {
-			reached, r.PairResult.Mirror = true, sites[0].failover.Mirror
+			reached = true
 			done, err = r.advance(ctx, sites)
 		}
 		switch {
@@ -77,7 +96,7 @@ func (p Pair) Run(ctx context.Context) (PairResult, error) {
 		case err != nil && ctx.Err() == nil:
 			r.wait("retrying: " + err.Error())
 		}
-		if err := p.Destination.Client.pause(ctx, failbackPoll); err != nil {
+		if err := p.Destination.Client.pause(ctx, planPoll); err != nil {
 			return r.PairResult, err
 		}
 	}
@@ -98,95 +117,184 @@ func (r *pairRun) changed(format string, args ...any) {
 	}
 }
 
-func (r *pairRun) advance(ctx context.Context, sites [2]*pairState) (done bool, _ error) {
-	for _, site := range sites {
-		if site.failover.Clash {
-			return false, pairRefusal("cluster %s reports: %s", site.cluster, site.failover.Reason)
+func (r *pairRun) announceTails(tails []Tail) {
+	for _, t := range tails {
+		if !slices.Contains(r.Changes, t.Quarantining()) {
+			r.changed("%s", t.Quarantining())
 		}
 	}
-	standby, active, doubt := direction(sites)
-	if doubt != "" {
-		r.doubts++
-		switch move := moveUnderWay(sites); {
-		case move != "":
-			r.doubts = 0
-			r.wait(move)
-		case r.doubts > maxDoubts:
-			return false, pairRefusal("%s", doubt)
-		}
-		return false, nil
-	}
-	r.doubts, r.PairResult.Source, r.PairResult.Destination = 0, active.cluster, standby.cluster
-	if !r.configured {
-		err := r.configure(ctx, standby, active)
-		r.configured = err == nil
+}
+
+func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
+	r.PairResult.Mirror = cmp.Or(r.PairResult.Mirror, p.away.name)
+	if err := cmp.Or(r.reportQuarantine(ctx), r.selectTopics(ctx, &p)); err != nil {
 		return false, err
 	}
-	if len(standby.superseded) > 0 {
-		if pending, err := r.settings.pending(ctx, active.Client, r.PairResult.Mirror); pending || err != nil {
-			r.wait(fmt.Sprintf("cluster %s has yet to read the cleanup settings of cluster %s", active.cluster, standby.cluster))
+	if len(p.topics)+len(r.selection.include) == 0 {
+		return false, stateRefusal("clusters %s and %s have no record of what mirror %s protected: name the topics with --topics", p.home.cluster, p.away.cluster, wire.ShellQuote(p.away.name))
+	}
+	p, settled, err := r.settle(ctx, p)
+	if !settled || err != nil {
+		return false, err
+	}
+	r.PairResult.Mirror, r.PairResult.Source, r.PairResult.Destination = p.away.name, p.home.cluster, p.away.cluster
+	step, topics := p.next()
+	if changed, err := r.configure(ctx, p, step); changed || err != nil {
+		return false, err
+	}
+	grant := r.AcceptSource && !r.consented
+	r.consent(p, grant)
+	for _, t := range p.topics {
+		r.diverged[t.name] = t.away.Ahead && (grant || r.diverged[t.name])
+	}
+	r.consented = true
+	if acted, err := r.askAboutLosses(ctx, p); acted || err != nil {
+		return false, err
+	}
+	formerWriter := func(t plannedTopic) bool { return t.home.id == t.away.id && !mirroring(t.follower(step).record) }
+	if at, leader := p.sides(step); leader.mirror != nil && slices.ContainsFunc(topics, formerWriter) {
+		if pending, err := r.settings.pending(ctx, leader.client, leader.name); pending || err != nil {
+			r.wait(fmt.Sprintf("cluster %s has yet to read the cleanup settings of cluster %s", leader.cluster, at.cluster))
 			return false, err
 		}
 	}
-	if started, err := r.start(ctx, standby, active); started || err != nil {
-		return false, err
-	}
-	if err := r.reportQuarantine(ctx, standby); err != nil {
-		return false, err
-	}
-	var topics []failbackTopic
-	for _, t := range standby.mirror.Topics {
-		if mirroring(&t) {
-			topics = append(topics, failbackTopic{name: t.TopicName, forward: &t})
+	if step >= FailbackProtect {
+		if changed, err := r.setPatterns(ctx, p); changed || err != nil {
+			return false, err
 		}
 	}
-	// Readiness is as old as the last write to the witness, which may predate a change of this run.
-	behind := slices.DeleteFunc(slices.Clone(topics), func(t failbackTopic) bool { return inSync(t.forward) || t.forward.DesiredMirrorType != Sync })
+	for _, t := range p.topics {
+		// The standby has the patterns by now, so the direction is known when the stop makes the copy writable.
+		if r.Witness && step >= FailbackProtect && mirroring(t.away.record) && t.away.mirror != p.away.name {
+			return false, stateRefusal("topic %q is copied by mirror %s, which has no witness: keep producers away from cluster %s, "+
+				"run --stop --wait --mirror %[2]s --topics %[1]s there, and repeat this command", wire.ShellQuote(t.name), wire.ShellQuote(t.away.mirror), p.away.cluster)
+		}
+	}
+	switch step {
+	case FailbackDone:
+		return r.conclude(p), nil
+	case FailbackSwitch:
+		r.wait(fmt.Sprintf("switching %d topic(s) over to cluster %s", len(topics), p.home.cluster))
+		return false, p.switchOver(ctx, topics)
+	}
+	return false, r.protect(ctx, p, step, topics)
+}
+
+// settle makes the writer home. It is not settled while writes move, or while a conflict is being confirmed or resolved.
+func (r *pairRun) settle(ctx context.Context, p plan) (_ plan, settled bool, _ error) {
+	if i := slices.IndexFunc(p.topics, func(t plannedTopic) bool { return t.order() == standing.Wait }); i >= 0 {
+		r.doubts = 0
+		r.wait(fmt.Sprintf("the writes of topic %q are moving", p.topics[i].name))
+		return p, false, nil
+	}
+	p, doubt := p.direct()
+	if doubt == "" {
+		r.doubts = 0
+	} else if r.doubts++; r.doubts <= maxDoubts {
+		return p, false, nil
+	}
+	switch contrary := r.Writer == p.away.cluster; {
+	case doubt != "" && r.Writer == "":
+		return p, false, &WriterNeeded{fmt.Sprintf("%s. Choose the site whose records count, keep the producers away from the other, and repeat the command with "+
+			"--writer %s or --writer %s. It lists any records that this would give up", doubt, wire.ShellQuote(p.home.cluster), wire.ShellQuote(p.away.cluster))}
+	case contrary && doubt == "" && !r.directed && p.led(true) != "":
+		return p, false, stateRefusal("cluster %s takes the writes, and nothing is in conflict: repeat the command without --writer, and then run --switchover at cluster %s", p.home.cluster, r.Writer)
+	case contrary:
+		p = p.reversed()
+	}
+	r.directed = true
+	// A topic that only the standby has moves to a chosen writer, unless it was deleted there or has never accepted a write.
+	p.topics = slices.DeleteFunc(p.topics, func(t plannedTopic) bool {
+		return t.home.Holds == standing.HoldsNothing && (t.away.Holds == standing.HoldsHandedOver ||
+			t.away.Holds == standing.HoldsWritable && (r.Writer == "" || t.away.deleted || t.away.awaited()))
+	})
+	for i, t := range p.topics {
+		p.topics[i].homeLeads = t.order() != standing.Follow
+	}
+	resolving, err := r.resolve(ctx, p)
+	return p, !resolving, err
+}
+
+// conclude reports whether there is nothing left to wait for, once every topic is SYNC.
+func (r *pairRun) conclude(p plan) bool {
+	m, standby, writer := p.away.patterns(), p.away.failover(), p.home.failover()
+	unproven := slices.IndexFunc(p.topics, func(t plannedTopic) bool { return t.away.record.Class != "PROVEN" })
+	r.Protected = false
 	switch {
-	case standby.mirror.PatternsUnconfirmed:
-		r.wait(fmt.Sprintf("cluster %s has not confirmed the patterns", active.cluster))
-	case len(topics) == 0:
-		r.Reason = fmt.Sprintf("no topic matches %q yet: create one at cluster %s, and the pair becomes ready by itself", r.Topics, active.cluster)
-		return true, nil
-	case len(behind) > 0:
-		r.wait(fmt.Sprintf("cluster %s is not SYNC for %s", standby.cluster, summarize(FailbackProtect, behind)))
-	case !standby.failover.Ready:
-		r.wait(fmt.Sprintf("cluster %s reports: %s", standby.cluster, standby.failover.Reason))
-	case !active.failover.Ready:
-		r.wait(fmt.Sprintf("cluster %s reports: %s", active.cluster, active.failover.Reason))
+	case m.PatternsUnconfirmed:
+		r.wait(fmt.Sprintf("cluster %s has not confirmed the patterns", p.home.cluster))
+	case len(p.topics) == 0:
+		r.Reason = fmt.Sprintf("no topic matches %q yet: create one at cluster %s, and the pair becomes ready by itself", r.selection.include, p.home.cluster)
+		return true
+	case unproven >= 0:
+		r.Reason = fmt.Sprintf("topic %q is only %s: both sites need --durability fsync", p.topics[unproven].name, p.topics[unproven].away.record.Class)
+		return true
+	case len(m.PatternGaps) > 0:
+		r.wait(m.PatternGaps[0])
+	case slices.ContainsFunc(p.topics, func(t plannedTopic) bool { return !t.home.Gated }):
+		r.wait(fmt.Sprintf("cluster %s does not wait for cluster %s yet", p.home.cluster, p.away.cluster))
 	default:
-		r.Ready, r.Reason, r.TimeoutMs = true, "", standby.failover.TimeoutMs
+		r.Protected, r.Reason = true, ""
 	}
-	return r.Ready, nil
+	switch {
+	case !r.Protected || !r.Witness:
+		return r.Protected
+	case !standby.Ready:
+		r.wait(fmt.Sprintf("cluster %s reports: %s", p.away.cluster, standby.Reason))
+	case !writer.Ready:
+		r.wait(fmt.Sprintf("cluster %s reports: %s", p.home.cluster, writer.Reason))
+	default:
+		r.Ready, r.TimeoutMs = true, standby.TimeoutMs
+	}
+	return r.Ready
 }
 
-// configure gives both sites the mirror, with the policy of the one that is in force.
-func (r *pairRun) configure(ctx context.Context, standby, active *pairState) error {
-	first, second := standby, active
-	if standby.mirror == nil && active.mirror != nil {
-		first, second = active, standby
+// configure gives both sites the mirror, with the policy of the one that was in force last. The writer's is idle, and
+// keeps the settings for a move of the writes or the loss of the standby.
+func (r *pairRun) configure(ctx context.Context, p plan, step FailbackStep) (changed bool, _ error) {
+	follower, _ := p.sides(step)
+	if r.configured[p.home.cluster] && follower.mirror != nil {
+		return false, nil
 	}
-	if err := r.configureSite(ctx, first, second, nil); err != nil {
-		return err
+	first, second := p.away, p.home
+	if p.home.mirror != nil && (p.away.mirror == nil || !p.away.follows() && p.home.era() > p.away.era()) {
+		first, second = second, first
 	}
-	policy, err := first.Client.mirrorSettings(ctx, r.PairResult.Mirror)
-	if err != nil {
-		return err
+	before, optional := len(r.Changes), !r.Witness && second != follower && len(r.given(second).Config) == 0
+	err := r.configureSite(ctx, first, second, nil)
+	if err == nil && (!optional || len(r.Changes) > before) {
+		var policy mirrorSettings
+		if policy, err = first.client.mirrorSettings(ctx, first.name); err == nil {
+			err = r.configureSite(ctx, second, first, policy)
+		}
+		if err != nil && optional {
+			r.changed("Warning: only cluster %s has the settings of the pair, so give --reverse-config or --mirror-config for the other: %v", first.cluster, err)
+			err = nil
+		}
 	}
-	return r.configureSite(ctx, second, first, policy)
+	r.configured[p.home.cluster] = err == nil
+	return len(r.Changes) > before, err
 }
 
-func (r *pairRun) configureSite(ctx context.Context, at, other *pairState, policy mirrorSettings) (err error) {
-	name, chosen := r.PairResult.Mirror, mirrorSettings{}
+// given returns what the caller has said about a site.
+func (r *pairRun) given(s *siteState) PairSite {
+	if s.client == r.Pair.Source.Client {
+		return r.Pair.Source
+	}
+	return r.Pair.Destination
+}
+
+func (r *pairRun) configureSite(ctx context.Context, at, other *siteState, policy mirrorSettings) (err error) {
+	name, chosen := at.name, mirrorSettings{}
 	for _, setting := range policySettings {
-		if value, given := mirrorSettings(other.Config).lookup(setting); given {
+		if value, given := mirrorSettings(r.given(other).Config).lookup(setting); given {
 			chosen[setting] = value
 		}
 	}
-	maps.Copy(chosen, at.Config)
-	current := mirrorSettings{"bootstrap.servers": other.Address}
+	maps.Copy(chosen, r.given(at).Config)
+	current := mirrorSettings{"bootstrap.servers": r.given(other).Address}
 	if at.mirror != nil {
-		if current, err = at.Client.mirrorSettings(ctx, name); err != nil {
+		if current, err = at.client.mirrorSettings(ctx, name); err != nil {
 			return err
 		}
 	}
@@ -203,11 +311,11 @@ func (r *pairRun) configureSite(ctx context.Context, at, other *pairState, polic
 	switch {
 	case at.mirror == nil:
 		next["source.cluster.id"] = other.cluster
-		if _, err = at.Client.CreateMirror(ctx, name, next); err == nil {
+		if _, err = at.client.CreateMirror(ctx, name, next); err == nil {
 			r.changed("Created mirror %s at cluster %s", name, at.cluster)
 		}
 	case !maps.Equal(current, next):
-		if err = at.Client.replaceMirrorSettings(ctx, name, current, next); err == nil {
+		if err = at.client.replaceMirrorSettings(ctx, name, current, next); err == nil {
 			r.changed("Updated %q of mirror %s at cluster %s", differingKeys(current, next), name, at.cluster)
 		}
 	}
@@ -218,93 +326,6 @@ func (r *pairRun) configureSite(ctx context.Context, at, other *pairState, polic
 		return fmt.Errorf("set up mirror %s at cluster %s: %w", name, at.cluster, err)
 	}
 	return nil
-}
-
-// start sends the one request that the standby's mirror still needs, if any.
-func (r *pairRun) start(ctx context.Context, standby, active *pairState) (sent bool, _ error) {
-	m := standby.mirror
-	if m == nil {
-		r.configured = false
-		return true, nil
-	}
-	include, exclude := r.Topics, r.Exclude
-	if len(m.IncludePatterns) == 0 && active.mirror != nil { // as an automatic rejoin does
-		include, exclude = union(include, active.mirror.RetiredPatterns), union(exclude, active.mirror.ExcludePatterns)
-	}
-	copies := map[string]*describedTopic{}
-	for _, t := range m.Topics {
-		copies[t.TopicName] = &t
-	}
-	leftOut := matcher(slices.Concat(m.StoppedPatterns, m.ExcludePatterns, exclude))
-	var missing, async []string
-	for _, name := range active.writable {
-		switch t := copies[name]; {
-		case leftOut(name):
-		case !mirroring(t):
-			missing = append(missing, name)
-		case t.DesiredMirrorType != Sync:
-			async = append(async, name)
-		}
-	}
-	req := SyncStart(m.MirrorName, missing)
-	req.AcceptSource, req.CommandId = r.AcceptSource, r.commandID
-	if len(union(m.SyncPatterns, include)) > len(m.SyncPatterns) || len(union(m.ExcludePatterns, exclude)) > len(m.ExcludePatterns) {
-		req.IncludePatterns, req.ExcludePatterns = include, exclude
-	}
-	var results []TopicResult
-	var err error
-	change := fmt.Sprintf("Started mirror %s at cluster %s: %d topic(s) of cluster %s", m.MirrorName, standby.cluster, len(req.Topics), active.cluster)
-	switch {
-	case len(req.Topics)+len(req.IncludePatterns) > 0:
-		results, err = standby.Client.start(ctx, req)
-		for _, t := range results {
-			if t.Err == nil && r.AcceptSource {
-				r.accepted = append(r.accepted, t.Topic)
-			}
-		}
-	case len(async) > 0:
-		change = fmt.Sprintf("Made %d topic(s) SYNC at cluster %s", len(async), standby.cluster)
-		results, err = standby.Client.AlterType(ctx, m.MirrorName, async, Sync)
-	default:
-		return false, nil
-	}
-	// The start has stored the patterns, so the direction is known when the stop makes a copy writable.
-	for _, name := range missing {
-		if holder := standby.copiedBy[name]; err == nil && holder != nil && holder.SourceClusterId == active.cluster {
-			return true, pairRefusal("topic %q is copied by mirror %s, which has no witness: keep producers away from cluster %s, "+
-				"run --stop --wait --mirror %[2]s --topics %[1]s there, and repeat this command", wire.ShellQuote(name), wire.ShellQuote(holder.MirrorName), standby.cluster)
-		}
-	}
-	// A pattern or the automatic rejoin may have been quicker.
-	if err := errors.Join(err, topicErrors(results, perr.MirrorTopicNotStopped)); err != nil {
-		return true, errors.Join(fmt.Errorf("cluster %s responded: %w", standby.cluster, err), r.reportQuarantine(ctx, standby))
-	}
-	if len(req.IncludePatterns) == 0 && !slices.ContainsFunc(results, func(t TopicResult) bool { return t.Err == nil }) {
-		return true, errors.New(fmt.Sprint("cluster ", standby.cluster, " responded: ", topicErrors(results))) // not wrapped, so it is retried
-	}
-	r.changed("%s", change)
-	for _, t := range results {
-		if t.Err == nil && strings.Contains(t.Warning, "quarantine") {
-			r.changed("Warning: %s", t.Warning)
-		}
-	}
-	return true, nil
-}
-
-// reportQuarantine says what the starts with AcceptSource have given up.
-func (r *pairRun) reportQuarantine(ctx context.Context, standby *pairState) error {
-	if len(r.accepted) == 0 {
-		return nil
-	}
-	r.wait(fmt.Sprintf("cluster %s is comparing its logs with those of cluster %s", standby.cluster, r.PairResult.Source))
-	tails, err := standby.Client.AwaitQuarantine(ctx, r.PairResult.Mirror, r.accepted)
-	if err == nil || permanent(err) || ctx.Err() != nil {
-		for _, t := range tails {
-			r.changed("%s", t.Quarantined())
-		}
-		r.accepted = nil
-	}
-	return err
 }
 
 func union(a, b []string) []string {

@@ -7,31 +7,69 @@ import (
 	"lockstep/protocol/messages"
 )
 
+var ordersID = [16]byte{1}
+
+// testSite describes a site that may have the topic orders and the mirror dr.
+type testSite struct {
+	orders bool
+	source sourceTopic
+	mirror *describedMirror
+}
+
+func (s testSite) state(cluster, peer string) *siteState {
+	state := &siteState{DescribeClusterMirrorsResponse: &messages.DescribeClusterMirrorsResponse{}, cluster: cluster, ids: map[string][16]byte{}}
+	if s.orders {
+		s.source.TopicName, s.source.TopicId = "orders", ordersID
+		state.ids["orders"], state.Sources = ordersID, []sourceTopic{s.source}
+	}
+	if s.mirror != nil {
+		m := *s.mirror
+		m.MirrorName, m.SourceClusterId = "dr", peer
+		state.Mirrors = []describedMirror{m}
+	}
+	state.relateTo(peer)
+	state.useMirror("dr")
+	return state
+}
+
+func ordersIn(phase, verb string) []describedTopic {
+	return []describedTopic{{TopicName: "orders", TopicId: ordersID, Phase: phase, Verb: verb, Era: 1}}
+}
+
 func TestPairStartsTowardsTheSiteThatDoesNotWrite(t *testing.T) {
-	type mirror = messages.DescribeClusterMirrorsResponseMirror
 	orders := []string{"orders"}
-	tookOver := &mirror{RetiredPatterns: orders, Topics: []describedTopic{{TopicName: "orders", Phase: phaseStopped}}}
-	telling := &mirror{RetiredPatterns: orders, Topics: []describedTopic{{TopicName: "orders", Phase: phaseStopped, TellingSource: true}}}
-	following := &mirror{IncludePatterns: orders}
+	writer := testSite{orders: true}
+	superseded := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west"}}
+	gated := testSite{orders: true, source: sourceTopic{Registrations: []sourceRegistration{{ClusterId: "west", Registered: true}}}}
+	tookOver := testSite{orders: true, mirror: &describedMirror{RetiredPatterns: orders, Topics: ordersIn(phaseStopped, "failover")}}
+	selects := &describedMirror{IncludePatterns: orders}
+	in := func(phase string) testSite {
+		return testSite{orders: true, mirror: &describedMirror{IncludePatterns: orders, Topics: ordersIn(phase, "")}}
+	}
 	for name, c := range map[string]struct {
-		east, west     pairState
+		east, west     testSite
 		standby, doubt string
 	}{
-		"a new pair":                    {east: pairState{writable: orders}, standby: "west"},
-		"a running mirror":              {west: pairState{mirror: following, writable: orders}, standby: "west"},
-		"after a failover":              {east: pairState{superseded: orders}, west: pairState{mirror: tookOver, writable: orders}, standby: "east"},
-		"the old source was wiped":      {west: pairState{mirror: tookOver, writable: orders}, standby: "east"},
-		"the new source has no topics":  {west: pairState{mirror: tookOver}, standby: "east"},
-		"the old source has not heard":  {east: pairState{writable: orders}, west: pairState{mirror: telling, writable: orders}, doubt: "moving"},
-		"the old source was restored":   {east: pairState{writable: orders}, west: pairState{mirror: tookOver, writable: orders}, doubt: "both sites accept writes"},
-		"the new source was wiped":      {east: pairState{superseded: orders}, doubt: "was taken over"},
-		"each site mirrors the other's": {east: pairState{mirror: following}, west: pairState{mirror: following}, doubt: "one direction"},
+		"a new pair":                   {east: writer, standby: "west"},
+		"a standby's own topic":        {west: testSite{orders: true, mirror: selects}, standby: "west"},
+		"both sites have the patterns": {east: testSite{orders: true, mirror: selects}, west: in("SYNC"), standby: "west"},
+		"after a failover":             {east: superseded, west: tookOver, standby: "east"},
+		"the old source was wiped":     {west: tookOver, standby: "east"},
+		"the new source has no topics": {west: testSite{mirror: &describedMirror{RetiredPatterns: orders}}, standby: "east"},
+		"the old source has not heard": {east: gated, west: tookOver, standby: "east"},
+		"the old source had released":  {east: writer, west: tookOver, doubt: "both sites accept writes"},
+		"the new source was wiped":     {east: superseded, doubt: "was taken over"},
+		"the source was restored":      {east: gated, west: in(phaseDiverged), doubt: "is DIVERGED"},
 	} {
-		c.east.cluster, c.west.cluster = "east", "west"
-		for _, sites := range [][2]*pairState{{&c.west, &c.east}, {&c.east, &c.west}} {
-			standby, _, doubt := direction(sites)
-			if (doubt == "") != (c.doubt == "") || !strings.Contains(doubt, c.doubt) || doubt == "" && standby.cluster != c.standby {
-				t.Errorf("%s, with %s first: standby %s and doubt %q, want %q and %q", name, sites[0].cluster, standby.cluster, doubt, c.standby, c.doubt)
+		east, west := c.east.state("east", "west"), c.west.state("west", "east")
+		p := plan{home: east, away: west}
+		if c.east.orders || c.west.orders {
+			p.topics = []plannedTopic{planTopic("orders", east, west)}
+		}
+		for _, start := range []plan{p, p.reversed()} {
+			got, doubt := start.direct()
+			if (doubt == "") != (c.doubt == "") || !strings.Contains(doubt, c.doubt) || doubt == "" && got.away.cluster != c.standby {
+				t.Errorf("%s, with %s first: standby %s and doubt %q, want %q and %q", name, start.home.cluster, got.away.cluster, doubt, c.standby, c.doubt)
 			}
 		}
 	}

@@ -1890,6 +1890,64 @@ func (m *DescribeClusterMirrorsResponseFailover) readFrom(r *wire.Reader, versio
 	}
 }
 
+// DescribeClusterMirrorsResponseRegisteredPattern the patterns that mirrors of other clusters have
+// last registered here, released or not.
+type DescribeClusterMirrorsResponseRegisteredPattern struct {
+	ClusterId       string
+	MirrorName      string
+	IncludePatterns []string
+	ExcludePatterns []string
+}
+
+// Default sets every field to its default.
+func (m *DescribeClusterMirrorsResponseRegisteredPattern) Default() {
+	*m = DescribeClusterMirrorsResponseRegisteredPattern{}
+}
+
+// NewDescribeClusterMirrorsResponseRegisteredPattern makes one with every field at its default.
+func NewDescribeClusterMirrorsResponseRegisteredPattern() (m DescribeClusterMirrorsResponseRegisteredPattern) {
+	m.Default()
+	return m
+}
+
+func (m *DescribeClusterMirrorsResponseRegisteredPattern) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.ClusterId, flexible)
+	b = wire.AppendString(b, m.MirrorName, flexible)
+	b = wire.AppendArrayLen(b, len(m.IncludePatterns), flexible)
+	for i := range m.IncludePatterns {
+		b = wire.AppendString(b, m.IncludePatterns[i], flexible)
+	}
+	b = wire.AppendArrayLen(b, len(m.ExcludePatterns), flexible)
+	for i := range m.ExcludePatterns {
+		b = wire.AppendString(b, m.ExcludePatterns[i], flexible)
+	}
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *DescribeClusterMirrorsResponseRegisteredPattern) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.ClusterId = r.String(flexible)
+	m.MirrorName = r.String(flexible)
+	if n := r.ArrayLen(flexible, 1); n > 0 {
+		m.IncludePatterns = make([]string, n)
+		for i := range m.IncludePatterns {
+			m.IncludePatterns[i] = r.String(flexible)
+		}
+	}
+	if n := r.ArrayLen(flexible, 1); n > 0 {
+		m.ExcludePatterns = make([]string, n)
+		for i := range m.ExcludePatterns {
+			m.ExcludePatterns[i] = r.String(flexible)
+		}
+	}
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // DescribeClusterMirrorsResponseLookupPartition is a part of the message that contains it.
 type DescribeClusterMirrorsResponseLookupPartition struct {
 	PartitionIndex  int32
@@ -1984,6 +2042,8 @@ type DescribeClusterMirrorsResponse struct {
 	// The state of automatic failover. Null without --failover-mirror, or without DESCRIBE on that
 	// mirror.
 	Failover *DescribeClusterMirrorsResponseFailover
+	// The patterns that mirrors of other clusters have last registered here, released or not.
+	RegisteredPatterns []DescribeClusterMirrorsResponseRegisteredPattern
 	// The DeletionLookups that were deleted at the cluster that took their writes.
 	ConfirmedDeletions [][16]byte
 	LookupResults      []DescribeClusterMirrorsResponseLookupResult
@@ -2022,6 +2082,9 @@ func (m *DescribeClusterMirrorsResponse) appendTo(b []byte, version int16, flexi
 		if m.Failover != nil {
 			tags++
 		}
+		if len(m.RegisteredPatterns) > 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.LookupResults) > 0 {
 			b = wire.AppendTag(b, 0, func(b []byte) []byte {
@@ -2056,6 +2119,15 @@ func (m *DescribeClusterMirrorsResponse) appendTo(b []byte, version int16, flexi
 					b = wire.AppendInt8(b, -1)
 				} else {
 					b = m.Failover.appendTo(wire.AppendInt8(b, 1), version, flexible)
+				}
+				return b
+			})
+		}
+		if len(m.RegisteredPatterns) > 0 {
+			b = wire.AppendTag(b, 13600, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.RegisteredPatterns), flexible)
+				for i := range m.RegisteredPatterns {
+					b = m.RegisteredPatterns[i].appendTo(b, version, flexible)
 				}
 				return b
 			})
@@ -2114,6 +2186,16 @@ func (m *DescribeClusterMirrorsResponse) readFrom(r *wire.Reader, version int16,
 					if m.Failover = nil; r.Int8() >= 0 {
 						m.Failover = new(DescribeClusterMirrorsResponseFailover)
 						m.Failover.readFrom(r, version, flexible)
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13600:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 5); n > 0 {
+						m.RegisteredPatterns = make([]DescribeClusterMirrorsResponseRegisteredPattern, n)
+						for i := range m.RegisteredPatterns {
+							m.RegisteredPatterns[i].readFrom(r, version, flexible)
+						}
 					}
 				}(&body)
 				r.EndTag(tag, &body)

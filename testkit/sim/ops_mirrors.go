@@ -124,7 +124,7 @@ func (o *operatorRun) mirrors(at *site, text string) error { return o.watchMirro
 
 var (
 	quarantined = regexp.MustCompile(`(?:Quarantining|Moved to quarantine) at (\S+): topic (\S+) partition (\d+) offsets (\d+) to (\d+)(; they)?`)
-	tookEffect  = regexp.MustCompile(`(?m)^(Began|Released|Started|Stopped|Recovering|Paused|Set|\[\d/4\]) `)
+	tookEffect  = regexp.MustCompile(`(?m)^(Began|Released|Started|Reopened|Took|Stopped|Recovering|Paused|Set|\[\d/4\]) `)
 )
 
 // watchMirrors calls watch, if set, with each message that the command prints.
@@ -175,10 +175,23 @@ func (o *operatorRun) arguments(at *site, line commandLine) []string {
 	case line.has("--failback"):
 		words, timeout = append(words, "--mirror-config", o.file(at.mirrorConfig())), failbackTimeout
 	case line.has("--pair"):
-		other := at.partner()
+		other := o.otherSite(at, line.value("--mirror"))
+		if i := slices.Index(words, "--source-server"); i >= 0 {
+			words = slices.Delete(words, i, i+2)
+		}
 		words, timeout = append(words, "--source-server", other.bootstrap(), "--mirror-config", o.file(o.mirrorConfig(at, other)), "--reverse-config", o.file(o.mirrorConfig(other, at))), failbackTimeout
 	}
 	return append(words, "--timeout", timeout.String())
+}
+
+// otherSite is the site that a mirror connects with this one, in either direction.
+func (o *operatorRun) otherSite(at *site, name string) *site {
+	for _, s := range o.world.sites {
+		if s != at && name != "" && (describeMirror(at, name).SourceCluster == s.id || describeMirror(s, name).SourceCluster == at.id || s.mirrorName(at) == name || at.mirrorName(s) == name) {
+			return s
+		}
+	}
+	return o.world.sites[1-min(at.index, 1)]
 }
 
 func mirrorCommand(verb string) func(*operatorRun, *site, Step) error {

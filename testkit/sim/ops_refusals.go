@@ -31,6 +31,12 @@ func (o *operatorRun) insist(at *site, text string) error {
 	}
 	line := commandLine(strings.Fields(text))
 	source := o.world.siteNamed(describeMirror(at, cmp.Or(line.value("--mirror"), pairMirror)).SourceCluster)
+	if _, asks := errors.AsType[*admin.WriterNeeded](err); asks {
+		return o.insist(at, text+" --writer "+string(o.chooseWriter(at, o.otherSite(at, line.value("--mirror"))).id))
+	}
+	if strings.Contains(err.Error(), "name the topics with --topics") {
+		return o.insist(at, text+" --topics "+syncPattern)
+	}
 	for reason := range strings.SplitSeq(err.Error()+"\n"+o.printed, "\n") {
 		named := quotedTopic.FindStringSubmatch(reason)
 		if named == nil || source == nil {
@@ -71,9 +77,19 @@ func (o *operatorRun) insist(at *site, text string) error {
 	return err
 }
 
-// consent repeats a failback with --accept-source. Sometimes a producer writes to a listed topic while the operator reads.
+// chooseWriter prefers the site that has not lost data, or that lost it longer ago.
+func (o *operatorRun) chooseWriter(a, b *site) *site {
+	if x, y := o.model.sites[a.index].damagedAt, o.model.sites[b.index].damagedAt; x < y || x == y && chance(o.random, 0.5) {
+		return a
+	}
+	return b
+}
+
+// consent repeats a command with --accept-source. Sometimes a producer writes to a listed topic while the operator reads.
+// The ranges of DIVERGED topics are not in the list.
 func (o *operatorRun) consent(at *site, text string, list []admin.Tail) error {
-	if loser := o.world.siteNamed(core.ClusterID(list[0].Cluster)); o.retries == 1 && chance(o.random, 0.5) {
+	if len(list) > 0 && o.retries == 1 && chance(o.random, 0.5) {
+		loser := o.world.siteNamed(core.ClusterID(list[0].Cluster))
 		if t := o.model.topicAt(loser, list[0].Topic); t != nil && !t.isOutput() {
 			_ = o.writeOne(context.Background(), o.clients[loser.index], t.name) // a superseded site refuses it
 		}

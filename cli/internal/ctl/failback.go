@@ -113,13 +113,7 @@ func printNotice(w io.Writer, n admin.FailbackNotice, run admin.Failback) {
 		}
 	}
 	for _, t := range n.Tails {
-		verdict := "none was acknowledged with acks=all"
-		if t.Acknowledged {
-			verdict = "they include acknowledged records"
-		} else if t.Contested {
-			verdict = "they may have been acknowledged"
-		}
-		printNote(w, "Quarantining at %s: topic %s partition %d offsets %d to %d; %s", t.Cluster, t.Topic, t.Partition, t.From, t.To-1, verdict)
+		printNote(w, "%s", t.Quarantining())
 	}
 	nouns := map[admin.DifferenceKind]string{
 		admin.DifferentTopic: "topic", admin.DifferentSettings: "topic", admin.DifferentOffsets: "group", admin.DifferentMembers: "group",

@@ -68,8 +68,7 @@ func (c *mirrorsCommand) action() (action, error) {
 	}
 	refuse(c.Mirror == "" && !c.Describe && !c.List && !c.Pair, "%s needs --mirror", name)
 	refuse(c.Create && c.MirrorConfig == "", "%s needs --mirror-config", name)
-	refuse(c.Pair && c.SourceServer == "", "%s needs --source-server", name)
-	refuse((c.Start || c.Stop || c.Recover || c.Pair) && len(c.Topics) == 0, "%s needs --topics", name)
+	refuse((c.Start || c.Stop || c.Recover) && len(c.Topics) == 0, "%s needs --topics", name)
 	refuse(c.Rebind && c.Principal == "", "%s needs --principal", name)
 	if c.Alter {
 		errs = append(errs, c.checkAlter())
@@ -93,9 +92,11 @@ func (c *mirrorsCommand) action() (action, error) {
 	refuse(c.Failback && c.Async,
 		"--failback always ends SYNC: remove --async, and use --alter --async afterwards")
 	refuse(c.Pair && c.Async,
-		"automatic failover needs SYNC topics: remove --async")
+		"--pair makes topics SYNC: remove --async")
 	refuse(!c.Pair && c.SourceServer+c.ReverseConfig != "",
 		"--source-server and --reverse-config apply to --pair, not to %s", name)
+	refuse(!c.Pair && c.Writer != "",
+		"--writer applies to --pair, not to %s", name)
 	refuse(c.SourceConfig != "" && !c.Sync && !c.Pair && !c.Failback,
 		"--source-config requires --sync, --pair or --failback: this tool does not contact the source otherwise")
 	refuse(c.Forget && (c.Hold || c.Unhold || len(c.Topics) > 0),

@@ -19,7 +19,7 @@ type mirrorsCommand struct {
 	BootstrapServer string `name:"bootstrap-server" required:"" help:"Cluster to connect to, as host:port[,host:port]. Use the destination, or the source for --release-sync, --rebind and --describe --sources."`
 	CommandConfig   string `name:"command-config" type:"existingfile" help:"Client properties for this tool."`
 
-	Pair        bool `help:"Set up automatic failover of --topics between this cluster and --source-server, and wait until it is ready. It can be repeated; the site that has the topics becomes the source."`
+	Pair        bool `help:"Protect topics between this cluster and --source-server, from any state, and wait until they are SYNC. With a witness, also set up automatic failover. It finds the direction, keeps the patterns unless --topics adds some, and can be repeated."`
 	Create      bool `help:"Create a mirror from --mirror-config."`
 	Start       bool `aliases:"add" help:"Mirror the source's topics that match --topics (also: --add)."`
 	Stop        bool `aliases:"remove" help:"Stop mirroring and make the topics writable, even if the source is unreachable (also: --remove)."`
@@ -42,7 +42,8 @@ type mirrorsCommand struct {
 	Mirror        string        `help:"Name of the mirror."`
 	MirrorConfig  string        `name:"mirror-config" type:"existingfile" help:"Mirror properties file. With --create it must set the source's bootstrap.servers; with --alter it holds the settings to change. Write secrets as ${file:PATH:KEY} or ${env:NAME}, resolved on the destination host. With --pair: the settings of this cluster's mirror. With --failback: how the old source connects to this cluster, and settings that it should not inherit."`
 	SourceConfig  string        `name:"source-config" type:"existingfile" help:"With --sync, --pair and --failback: client properties for this tool's connection to the source."`
-	SourceServer  string        `name:"source-server" help:"With --pair: the other site, as host:port[,host:port]."`
+	SourceServer  string        `name:"source-server" help:"With --pair: the other site, as host:port[,host:port]. By default the source of this cluster's mirror."`
+	Writer        string        `placeholder:"SITE" help:"With --pair, if it asks: the id of the cluster whose records count, and which takes the writes."`
 	ReverseConfig string        `name:"reverse-config" type:"existingfile" help:"With --pair: mirror properties that say how --source-server connects to this cluster."`
 	Topics        topicList     `aliases:"topic" help:"Names or regular expressions, comma separated; each must match a whole name."`
 	Exclude       topicList     `help:"With --start, --pair and --alter: names or regular expressions that no pattern selects. --alter also stops the topics that match."`

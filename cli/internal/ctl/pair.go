@@ -13,8 +13,11 @@ import (
 	"lockstep/protocol/properties"
 )
 
-// pair sets up automatic failover between --bootstrap-server and --source-server.
+// pair protects topics between --bootstrap-server and --source-server.
 func (c *mirrorsCommand) pair(ctx context.Context, w io.Writer, cl *admin.Client) error {
+	if err := c.findOtherSite(ctx, cl); err != nil {
+		return err
+	}
 	seeds, err := properties.BootstrapServers(c.SourceServer)
 	if err != nil {
 		return fmt.Errorf("--source-server %s: %w", c.SourceServer, err)
@@ -26,7 +29,7 @@ func (c *mirrorsCommand) pair(ctx context.Context, w io.Writer, cl *admin.Client
 	defer source.Close()
 	run := admin.Pair{
 		Destination: admin.PairSite{Client: cl, Address: c.BootstrapServer}, Source: admin.PairSite{Client: source, Address: c.SourceServer},
-		Mirror: c.Mirror, Topics: c.Topics, Exclude: c.Exclude, AcceptSource: c.AcceptSource, Progress: c.pairProgress(c.progress(w)),
+		Mirror: c.Mirror, Topics: c.Topics, Exclude: c.Exclude, Writer: c.Writer, AcceptSource: c.AcceptSource, Progress: c.pairProgress(c.progress(w)),
 	}
 	if c.MirrorConfig != "" {
 		if run.Destination.Config, err = propertiesOf("--mirror-config", c.MirrorConfig); err != nil {
@@ -41,19 +44,31 @@ func (c *mirrorsCommand) pair(ctx context.Context, w io.Writer, cl *admin.Client
 	waiting, cancel := c.host.Env.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	result, err := run.Run(waiting)
-	if err == nil || errors.Is(err, context.DeadlineExceeded) && result.Reason != "" {
+	timedOut, state := errors.Is(err, context.DeadlineExceeded) && result.Reason != "", "the pair is not protected"
+	if result.Witness {
+		state = "automatic failover is not ready"
+	}
+	if result.Witness && (err == nil || timedOut) {
 		failure := cmp.Or(checkSite(ctx, c.warnings, result.Mirror, cl, "--mirror-config"), checkSite(ctx, c.warnings, result.Mirror, source, "--reverse-config"))
 		if result.Ready && failure != "" {
 			result.Ready, result.Reason = false, failure
 		}
 	}
+	if err == nil {
+		c.warnOfSuspendedCleanup(ctx, result, cl, source)
+	}
 	switch {
-	case errors.Is(err, context.DeadlineExceeded) && result.Reason != "":
-		err = fmt.Errorf("%w after --timeout %s: automatic failover is not ready: %s; run the same command again to continue", errUnwanted, c.Timeout, printable(result.Reason))
+	case timedOut && c.AcceptSource:
+		err = fmt.Errorf("%w after --timeout %s: %s: %s; to continue, run the command again without --accept-source, so that it asks about any other records", errUnwanted, c.Timeout, state, printable(result.Reason))
+	case timedOut:
+		err = fmt.Errorf("%w after --timeout %s: %s: %s; run the same command again to continue", errUnwanted, c.Timeout, state, printable(result.Reason))
 	case err != nil:
 		return err
-	case !result.Ready:
-		err = fmt.Errorf("%w: automatic failover is not ready: %s", errUnwanted, printable(result.Reason))
+	case result.Reason != "":
+		err = fmt.Errorf("%w: %s: %s", errUnwanted, state, printable(result.Reason))
+	case !result.Witness:
+		printWrapped(c.progress(w), "", fmt.Sprintf("Protected. %s takes the writes, and %s is the standby with mirror %s. Without a witness, a failover needs an operator.",
+			result.Source, result.Destination, result.Mirror))
 	default:
 		printWrapped(c.progress(w), "", fmt.Sprintf("Automatic failover: ready. %s takes the writes, %s is the standby, and the timeout is %s.",
 			result.Source, result.Destination, time.Duration(result.TimeoutMs)*time.Millisecond))
@@ -62,6 +77,34 @@ func (c *mirrorsCommand) pair(ctx context.Context, w io.Writer, cl *admin.Client
 		return errors.Join(err, printJSON(w, result))
 	}
 	return err
+}
+
+// warnOfSuspendedCleanup names the one decision that a pair leaves to the operator, because it can delete records.
+func (c *mirrorsCommand) warnOfSuspendedCleanup(ctx context.Context, result admin.PairResult, sites ...*admin.Client) {
+	for _, site := range sites {
+		if sync, err := site.DescribeMetadata(ctx, result.Mirror, false); err == nil && admin.AwaitsSettings(sync, 0) {
+			printWarnings(c.warnings, []string{fmt.Sprintf("retention and compaction are suspended since a failover: check the settings of the topics, and run --confirm-settings --mirror %s at cluster %s",
+				admin.ShellQuote(result.Mirror), printable(result.Source))})
+			return
+		}
+	}
+}
+
+// findOtherSite takes a missing --source-server from this cluster's mirror.
+func (c *mirrorsCommand) findOtherSite(ctx context.Context, cl *admin.Client) error {
+	if c.SourceServer != "" {
+		return nil
+	}
+	mirrors, err := cl.DescribeTopics(ctx)
+	if err != nil {
+		return err
+	}
+	mirrors = slices.DeleteFunc(mirrors, func(m mirrorInfo) bool { return c.Mirror != "" && m.MirrorName != c.Mirror })
+	if len(mirrors) == 0 || slices.ContainsFunc(mirrors, func(m mirrorInfo) bool { return m.SourceClusterId != mirrors[0].SourceClusterId }) {
+		return errors.New("--pair needs --source-server, because the mirrors of this cluster do not say which the other site is")
+	}
+	c.SourceServer = mirrors[0].SourceBootstrap
+	return nil
 }
 
 // pairProgress prints every change, and every few seconds what the pair is waiting for.

@@ -7,12 +7,14 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/handler"
 	"lockstep/clusterd/internal/outage"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/wire"
 )
 
 // DescribeClusterMirrors v0 describes this cluster's mirrors and the registrations of other clusters. An unknown value is
@@ -76,9 +78,21 @@ func (h *Handlers) DescribeClusterMirrors(r *messages.DescribeClusterMirrorsRequ
 				resp.ErrorCode, resp.ErrorMessage = int16(mirrorFailed), text("cannot read the registrations of this cluster: "+failed.Text)
 			}
 			resp.Sources, resp.Failover = call.sourcesFor(h.describeSources(d.Ledger)), h.describeFailover(call)
+			resp.RegisteredPatterns = h.describeRegisteredPatterns(call)
 			call.Reply(resp)
 		})
 	})
+}
+
+// describeRegisteredPatterns lets an operator set a mirror up again after its cluster has lost it.
+func (h *Handlers) describeRegisteredPatterns(call *Call) (list []messages.DescribeClusterMirrorsResponseRegisteredPattern) {
+	for _, p := range h.Cluster.Newest().Patterns {
+		if call.seesMirror(string(p.Key.Mirror)) {
+			list = append(list, messages.DescribeClusterMirrorsResponseRegisteredPattern{ClusterId: wire.Escape(p.Key.Cluster), MirrorName: wire.Escape(p.Key.Mirror),
+				IncludePatterns: p.Selector.Patterns(pattern.Async, pattern.Sync), ExcludePatterns: p.Selector.Exclude})
+		}
+	}
+	return list
 }
 
 func withoutPartitions(topics []mirror.TopicDescription) []mirror.TopicDescription {

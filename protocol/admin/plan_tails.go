@@ -12,7 +12,6 @@ import (
 
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
-	"lockstep/protocol/wire"
 )
 
 // Tail is a range of records, from From up to but not including To, that only one cluster has.
@@ -27,8 +26,8 @@ type Tail struct {
 	Acknowledged bool `json:"acknowledged"`
 }
 
-// AcceptanceNeeded is the error of a failback that would quarantine acknowledged records. Running it again with
-// AcceptSource gives them up. It wraps an *Error.
+// AcceptanceNeeded is the error of a Pair or Failback that would quarantine acknowledged records. Running it again with
+// AcceptSource gives them up. It wraps an *Error. The ranges of DIVERGED topics are only in its text.
 type AcceptanceNeeded struct {
 	Tails []Tail
 	text  string
@@ -40,17 +39,17 @@ func (e *AcceptanceNeeded) Unwrap() error {
 	return &Error{Code: perr.InvalidClusterMirrorState, Text: e.text}
 }
 
-func (r *failbackRun) accepts(t failbackTopic) bool { return r.accepted[t.name] == t.step() }
+const acceptRemedy = "Repeat with --accept-source to move these records to quarantine, or leave their topics out with --topics"
 
 // askAboutTails lists what the starts that are still due would quarantine at either cluster, and refuses if the
-// operator has not accepted it. The destination has a tail if the reverse mirror was failed over.
-func (r *failbackRun) askAboutTails(ctx context.Context, state failbackState) error {
+// operator has not accepted it.
+func (m *mover) askAboutTails(ctx context.Context, p plan) error {
 	var all, refused []Tail
 	var findings []string
 	asks, grown := false, false
 	for _, step := range []FailbackStep{FailbackRejoin, FailbackProtect} {
-		topics := slices.DeleteFunc(slices.Clone(state.topics), func(t failbackTopic) bool { return t.step() != step || mirroring(t.forward) })
-		tails, unlisted, err := r.findTails(ctx, state, step, topics)
+		topics := slices.DeleteFunc(slices.Clone(p.topics), func(t plannedTopic) bool { return t.step() != step || mirroring(t.away.record) })
+		tails, unlisted, err := m.findTails(ctx, p, step, topics)
 		if err != nil {
 			return err
 		}
@@ -58,8 +57,8 @@ func (r *failbackRun) askAboutTails(ctx context.Context, state failbackState) er
 		for _, t := range topics {
 			all = append(all, tails[t.name]...)
 			if slices.ContainsFunc(tails[t.name], func(tail Tail) bool { return tail.Contested }) {
-				asks = asks || !r.accepts(t)
-				refused, findings = append(refused, tails[t.name]...), append(findings, t.finding(state, tails[t.name]))
+				asks = asks || !m.accepts(t)
+				refused, findings = append(refused, tails[t.name]...), append(findings, m.finding(p, t, tails[t.name]))
 			}
 		}
 	}
@@ -67,22 +66,21 @@ func (r *failbackRun) askAboutTails(ctx context.Context, state failbackState) er
 		findings = append(findings, "This is more than the last list showed, so --accept-source does not apply. If producers still write there, stop them first")
 	}
 	if asks || grown {
-		const remedy = "Repeat with --accept-source to move these records to quarantine, or leave their topics out with --topics"
-		return &AcceptanceNeeded{Tails: refused, text: strings.Join(append(findings, remedy), "\n")}
+		return &AcceptanceNeeded{Tails: refused, text: strings.Join(append(findings, acceptRemedy), "\n")}
 	}
-	r.notify(FailbackNotice{Tails: all})
+	m.announce(all)
 	return nil
 }
 
 // takeover is the stopped mirror that made the topic writable last, or nil if that is not known.
-func (t failbackTopic) takeover() *describedTopic {
+func (t plannedTopic) takeover() *describedTopic {
 	if t.step() == FailbackRejoin {
-		return t.forward
+		return t.away.record
 	}
-	return t.reverse
+	return t.home.record
 }
 
-func (t failbackTopic) finding(state failbackState, tails []Tail) string {
+func (m *mover) finding(p plan, t plannedTopic, tails []Tail) string {
 	cause, records := "was not handed over", "records, which may have been acknowledged"
 	if takeover := t.takeover(); takeover != nil && takeover.Verb == "failover" {
 		cause = "was not SYNC at the failover"
@@ -97,24 +95,20 @@ func (t failbackTopic) finding(state failbackState, tails []Tail) string {
 		ranges = append(ranges, fmt.Sprintf("partition %d offsets %d to %d", tail.Partition, tail.From, tail.To-1))
 	}
 	finding := fmt.Sprintf("topic %q %s, and only cluster %s has its last %s (%d offset(s): %s)", t.name, cause, tails[0].Cluster, records, count, strings.Join(ranges, ", "))
-	if t.step() == FailbackProtect {
-		finding += fmt.Sprintf("; to keep them and give up what cluster %s wrote instead, first run --start --mirror %s --topics %s --accept-source there",
-			state.mirror.SourceClusterId, wire.ShellQuote(t.reverseMirror), wire.ShellQuote(t.name))
+	if t.step() == FailbackProtect && m.keep != nil {
+		finding += m.keep(p, t)
 	}
 	return finding
 }
 
 // findTails asks the cluster that is about to become a mirror what it would cut, by topic. unlisted says that
 // this is more than the operator was shown before accepting.
-func (r *failbackRun) findTails(ctx context.Context, state failbackState, step FailbackStep, topics []failbackTopic) (tails map[string][]Tail, unlisted bool, _ error) {
-	at := r.forwardSide(state)
-	if step == FailbackRejoin {
-		at = r.reverseSide(state)
-	}
+func (m *mover) findTails(ctx context.Context, p plan, step FailbackStep, topics []plannedTopic) (tails map[string][]Tail, unlisted bool, _ error) {
+	at, _ := p.sides(step)
 	tails = map[string][]Tail{}
 	for _, accept := range []bool{true, false} {
-		req := &messages.AddTopicsToMirrorRequest{Version: 1, MirrorName: at.mirror, TimeoutMs: 30000,
-			CompareTopics: r.namesAccepted(topics, accept), AcceptSource: accept, CommandId: r.commandID}
+		req := &messages.AddTopicsToMirrorRequest{Version: 1, MirrorName: at.name, TimeoutMs: 30000,
+			CompareTopics: m.namesAccepted(topics, accept), AcceptSource: accept, CommandId: m.commandID}
 		if len(req.CompareTopics) == 0 {
 			continue
 		}
@@ -124,7 +118,7 @@ func (r *failbackRun) findTails(ctx context.Context, state failbackState, step F
 		}
 		errs := []error{refusal(res.ErrorCode, res.ErrorMessage)}
 		if errs[0] == nil && len(res.Topics) == 0 {
-			tails, err = estimateTails(ctx, at, state, topics)
+			tails, err = estimateTails(ctx, at, topics)
 			return tails, false, err
 		}
 		for _, t := range res.Topics {
@@ -142,9 +136,9 @@ func (r *failbackRun) findTails(ctx context.Context, state failbackState, step F
 }
 
 // namesAccepted names the topics whose tails the operator has accepted, or the others.
-func (r *failbackRun) namesAccepted(topics []failbackTopic, accepted bool) (names []string) {
+func (m *mover) namesAccepted(topics []plannedTopic, accepted bool) (names []string) {
 	for _, t := range topics {
-		if r.accepts(t) == accepted {
+		if m.accepts(t) == accepted {
 			names = append(names, t.name)
 		}
 	}
@@ -152,20 +146,11 @@ func (r *failbackRun) namesAccepted(topics []failbackTopic, accepted bool) (name
 }
 
 // estimateTails stands in for a cluster of an older release, which cuts its log after any failover without asking.
-func estimateTails(ctx context.Context, at failbackSide, state failbackState, topics []failbackTopic) (map[string][]Tail, error) {
-	sources, err := at.client.Sources(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("list the registrations of cluster %s: %w", at.cluster, err)
-	}
-	gated, tails := map[string]bool{}, map[string][]Tail{}
-	for _, t := range sources {
-		for _, r := range t.Registrations {
-			gated[t.TopicName] = gated[t.TopicName] || r.Registered && (r.ClusterId == state.destination || r.ClusterId == state.mirror.SourceClusterId)
-		}
-	}
+func estimateTails(ctx context.Context, at *siteState, topics []plannedTopic) (map[string][]Tail, error) {
+	tails := map[string][]Tail{}
 	for _, t := range topics {
 		takeover := t.takeover()
-		if _, exists := state.atSource[t.name]; !exists || takeover == nil || takeover.Verb != "failover" {
+		if _, exists := at.ids[t.name]; !exists || takeover == nil || takeover.Verb != "failover" {
 			continue
 		}
 		ends, err := at.client.endOffsets(ctx, t.name, logEnds)
@@ -183,7 +168,7 @@ func estimateTails(ctx context.Context, at failbackSide, state failbackState, to
 				tail.From, armed = max(takeover.Partitions[index].DestinationOffset, 0), takeover.Partitions[index].Armed
 			}
 			tail.Acknowledged = committed[index] > tail.From
-			tail.Contested = tail.Acknowledged || !armed || !gated[t.name]
+			tail.Contested = tail.Acknowledged || !armed || !at.held[t.name].Gated
 			if tail.From < tail.To {
 				tails[t.name] = append(tails[t.name], tail)
 			}

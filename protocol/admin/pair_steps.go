@@ -1,0 +1,196 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockstep/protocol/perr"
+	"lockstep/protocol/standing"
+)
+
+func (h holding) awaited() bool {
+	return slices.ContainsFunc(h.source.Registrations, func(r sourceRegistration) bool { return r.Awaited })
+}
+
+// resolve gives the topics that no site accepts writes for, or that home must take from a source that has lost records,
+// a writer. It removes no record: a copy that only away has becomes writable there, and then moves home like any other.
+func (r *pairRun) resolve(ctx context.Context, p plan) (acted bool, _ error) {
+	conflicts := slices.DeleteFunc(slices.Clone(p.topics), func(t plannedTopic) bool { return t.order() != standing.Conflict })
+	var closed []sourceTopic
+	for _, t := range conflicts {
+		if t.home.Holds == standing.HoldsHandedOver {
+			closed = append(closed, t.home.source)
+		}
+	}
+	if len(closed) > 0 {
+		err := p.reopen(ctx, closed)
+		if err == nil {
+			r.changed("Reopened %d topic(s) at cluster %s, which continues from its own log", len(closed), p.home.cluster)
+		}
+		return true, err
+	}
+	var err error
+	for _, step := range []FailbackStep{FailbackRejoin, FailbackProtect} {
+		at, _ := p.sides(step)
+		takes := func(t plannedTopic) bool { return at == p.home || t.home.Holds == standing.HoldsNothing }
+		err = errors.Join(err, byMirror(conflicts, step, takes, func(mirror string, names []string) error {
+			acted = true
+			results, err := at.client.ForceTopics(ctx, mirror, names, nil, Failover)
+			return r.did(errors.Join(err, topicErrors(results, perr.MirrorTopicBeingStopped)), "Took %d topic(s) over at cluster %s", len(names), at.cluster)
+		}))
+	}
+	return acted, err
+}
+
+// did records a change unless its request failed.
+func (r *pairRun) did(err error, format string, args ...any) error {
+	if err == nil {
+		r.changed(format, args...)
+	}
+	return err
+}
+
+// askAboutLosses lists all that is at stake at once: the tails of topics that are to start, and those of DIVERGED copies,
+// which it recovers if the operator has accepted that.
+func (r *pairRun) askAboutLosses(ctx context.Context, p plan) (acted bool, _ error) {
+	err := r.askAboutTails(ctx, p)
+	asked, asks := errors.AsType[*AcceptanceNeeded](err)
+	if err != nil && !asks {
+		return false, err
+	}
+	asked = cmp.Or(asked, &AcceptanceNeeded{})
+	diverged := func(t plannedTopic) bool { return t.away.record.Phase == phaseDiverged }
+	err = byMirror(p.topics, FailbackProtect, diverged, func(mirror string, names []string) error {
+		acted = true
+		accept := !asks && !slices.ContainsFunc(names, func(name string) bool { return !r.diverged[name] })
+		results, err := p.away.client.RecoverTopics(ctx, mirror, names, accept)
+		var recovered []string
+		for _, t := range results {
+			if refused, ok := errors.AsType[*Error](t.Err); ok && refused.Code == perr.InvalidClusterMirrorState {
+				asked.text = strings.TrimSpace(refused.Text + "\n" + cmp.Or(asked.text, acceptRemedy))
+			} else if t.Err == nil {
+				recovered, r.diverged[t.Topic] = append(recovered, t.Topic), false
+			}
+		}
+		if len(recovered) > 0 {
+			r.changed("Recovering %d topic(s) at cluster %s", len(recovered), p.away.cluster)
+			r.quarantines = &quarantines{p.away, recovered}
+		}
+		return errors.Join(err, topicErrors(results, perr.InvalidClusterMirrorState), r.reportQuarantine(ctx))
+	})
+	if asked.text != "" {
+		return acted, errors.Join(asked, err)
+	}
+	return acted, err
+}
+
+// setPatterns gives the standby the pair's patterns, and then takes them from the writer.
+func (r *pairRun) setPatterns(ctx context.Context, p plan) (changed bool, _ error) {
+	m, at := p.away.patterns(), p.away
+	change := PatternChange{Type: Sync, Include: lacking(m.SyncPatterns, r.selection.include), Exclude: lacking(m.ExcludePatterns, r.selection.exclude)}
+	for _, stop := range m.StoppedPatterns {
+		if matches := matcher([]string{stop}); slices.ContainsFunc(p.topics, func(t plannedTopic) bool { return matches(t.name) }) {
+			change.Drop = append(change.Drop, stop)
+		}
+	}
+	text := fmt.Sprintf("Mirror %s at cluster %s selects %q", at.name, at.cluster, union(m.SyncPatterns, change.Include))
+	if !at.follows() {
+		text = fmt.Sprintf("Started mirror %s at cluster %s with the patterns %q", at.name, at.cluster, change.Include)
+	}
+	if len(change.Include)+len(change.Exclude)+len(change.Drop) == 0 {
+		at, change = p.home, PatternChange{Drop: p.home.patterns().IncludePatterns}
+		// Without a witness, the writer may follow the other site for other topics.
+		change.Drop = slices.DeleteFunc(slices.Clone(change.Drop), func(d string) bool { return !r.Witness && !slices.Contains(r.selection.include, d) })
+		if text = fmt.Sprintf("Dropped the patterns %q of mirror %s at cluster %s", change.Drop, at.name, at.cluster); len(change.Drop) == 0 {
+			return false, nil
+		}
+	}
+	_, err := at.client.AlterPatterns(ctx, at.name, change)
+	return true, r.did(err, "%s", text)
+}
+
+func lacking(have, want []string) []string { return union(have, want)[len(have):] }
+
+// protect removes what keeps the follower of a step from becoming SYNC.
+func (r *pairRun) protect(ctx context.Context, p plan, step FailbackStep, topics []plannedTopic) error {
+	at, leader := p.sides(step)
+	r.wait(fmt.Sprintf("cluster %s is not SYNC for %s", at.cluster, summarize(step, topics)))
+	if repaired, err := r.repair(ctx, p, step, topics); repaired || err != nil {
+		return err
+	}
+	// A copy that its source has replaced moves aside when the new topic starts.
+	for i, t := range topics {
+		if step == FailbackProtect && t.home.id != t.away.id && t.away.Holds == standing.HoldsCopy {
+			topics[i].away = holding{}
+		}
+	}
+	async := 0
+	for _, t := range topics {
+		if h := t.follower(step); mirroring(h.record) && h.record.DesiredMirrorType != Sync {
+			async++
+		}
+	}
+	started, err := r.follow(ctx, p, step, topics)
+	if len(started) > 0 {
+		r.changed("Started mirror %s at cluster %s: %d topic(s) of cluster %s", at.name, at.cluster, len(started), leader.cluster)
+		if r.AcceptSource {
+			r.quarantines = &quarantines{at, started}
+		}
+	}
+	if async > 0 && err == nil {
+		r.changed("Made %d topic(s) SYNC at cluster %s", async, at.cluster)
+	}
+	return errors.Join(err, r.reportQuarantine(ctx))
+}
+
+// repair resumes paused topics. Once in a run, it also restarts failed ones and lifts a hold at their source.
+func (r *pairRun) repair(ctx context.Context, p plan, step FailbackStep, topics []plannedTopic) (acted bool, _ error) {
+	at, leader := p.sides(step)
+	paused := func(t plannedTopic) bool { return t.follower(step).record.Paused }
+	err := byMirror(topics, step, paused, func(mirror string, names []string) error {
+		acted = true
+		results, err := at.client.ResumeTopics(ctx, mirror, names)
+		return r.did(errors.Join(err, topicErrors(results, perr.MirrorTopicNotPaused)), "Resumed %d topic(s) at cluster %s", len(names), at.cluster)
+	})
+	if acted || r.retried[at.cluster] {
+		return acted, err
+	}
+	// The source refuses this if nothing is held. Any other refusal shows in what the topics then wait for.
+	if _, err := leader.client.Release(ctx, at.name, nil, ReleaseOptions{Unhold: true}); err == nil {
+		r.changed("Lifted the hold of mirror %s at cluster %s", at.name, leader.cluster)
+	} else if !permanent(err) {
+		return false, err
+	}
+	failed := func(t plannedTopic) bool {
+		h := t.follower(step)
+		return h.record.Phase == phaseFailed || h.record.Phase == phaseOrphaned && t.home.id == t.away.id
+	}
+	err = byMirror(topics, step, failed, func(mirror string, names []string) error {
+		acted = true
+		results, err := at.client.RecoverTopics(ctx, mirror, names, false)
+		return r.did(errors.Join(err, topicErrors(results, perr.InvalidClusterMirrorState)), "Recovering %d topic(s) at cluster %s", len(names), at.cluster)
+	})
+	r.retried[at.cluster] = err == nil
+	return acted, err
+}
+
+// reportQuarantine says what the starts and recoveries with AcceptSource have given up.
+func (r *pairRun) reportQuarantine(ctx context.Context) error {
+	q := r.quarantines
+	if q == nil {
+		return nil
+	}
+	r.wait(fmt.Sprintf("cluster %s is comparing its logs with those of the other site", q.at.cluster))
+	tails, err := q.at.client.AwaitQuarantine(ctx, q.at.name, q.topics)
+	if err == nil || permanent(err) || ctx.Err() != nil {
+		for _, t := range tails {
+			r.changed("%s", t.Quarantined())
+		}
+		r.quarantines = nil
+	}
+	return err
+}
