@@ -445,11 +445,50 @@ func (m *FetchMirrorMetadataResponseGroup) readFrom(r *wire.Reader, version int1
 	}
 }
 
+// FetchMirrorMetadataResponseAclChange the last change by each cluster. A complete response also
+// lists the deleted entries that have a version.
+type FetchMirrorMetadataResponseAclChange struct {
+	Cluster string
+	Number  int64
+}
+
+// Default sets every field to its default.
+func (m *FetchMirrorMetadataResponseAclChange) Default() {
+	*m = FetchMirrorMetadataResponseAclChange{}
+}
+
+// NewFetchMirrorMetadataResponseAclChange makes one with every field at its default.
+func NewFetchMirrorMetadataResponseAclChange() (m FetchMirrorMetadataResponseAclChange) {
+	m.Default()
+	return m
+}
+
+func (m *FetchMirrorMetadataResponseAclChange) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.Cluster, flexible)
+	b = wire.AppendInt64(b, m.Number)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FetchMirrorMetadataResponseAclChange) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Cluster = r.String(flexible)
+	m.Number = r.Int64()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // FetchMirrorMetadataResponseAcl is a part of the message that contains it.
 type FetchMirrorMetadataResponseAcl struct {
 	Exists bool
 	// Clusters it was copied through, starting where it was created.
-	Path           []string
+	Path []string
+	// The last change by each cluster. A complete response also lists the deleted entries that have a
+	// version.
+	Version        []FetchMirrorMetadataResponseAclChange
 	ResourceType   int8
 	ResourceName   string
 	PatternType    int8
@@ -484,7 +523,20 @@ func (m *FetchMirrorMetadataResponseAcl) appendTo(b []byte, version int16, flexi
 	b = wire.AppendInt8(b, m.Operation)
 	b = wire.AppendInt8(b, m.PermissionType)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if len(m.Version) > 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if len(m.Version) > 0 {
+			b = wire.AppendTag(b, 13600, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Version), flexible)
+				for i := range m.Version {
+					b = m.Version[i].appendTo(b, version, flexible)
+				}
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -505,6 +557,55 @@ func (m *FetchMirrorMetadataResponseAcl) readFrom(r *wire.Reader, version int16,
 	m.Host = r.String(flexible)
 	m.Operation = r.Int8()
 	m.PermissionType = r.Int8()
+	if flexible {
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 13600:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 10); n > 0 {
+						m.Version = make([]FetchMirrorMetadataResponseAclChange, n)
+						for i := range m.Version {
+							m.Version[i].readFrom(r, version, flexible)
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
+	}
+}
+
+// FetchMirrorMetadataResponseQuotaChange As for an ACL.
+type FetchMirrorMetadataResponseQuotaChange struct {
+	Cluster string
+	Number  int64
+}
+
+// Default sets every field to its default.
+func (m *FetchMirrorMetadataResponseQuotaChange) Default() {
+	*m = FetchMirrorMetadataResponseQuotaChange{}
+}
+
+// NewFetchMirrorMetadataResponseQuotaChange makes one with every field at its default.
+func NewFetchMirrorMetadataResponseQuotaChange() (m FetchMirrorMetadataResponseQuotaChange) {
+	m.Default()
+	return m
+}
+
+func (m *FetchMirrorMetadataResponseQuotaChange) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.Cluster, flexible)
+	b = wire.AppendInt64(b, m.Number)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FetchMirrorMetadataResponseQuotaChange) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Cluster = r.String(flexible)
+	m.Number = r.Int64()
 	if flexible {
 		r.SkipTags()
 	}
@@ -548,6 +649,8 @@ func (m *FetchMirrorMetadataResponseLimit) readFrom(r *wire.Reader, version int1
 // FetchMirrorMetadataResponseQuota a deleted quota has no limits.
 type FetchMirrorMetadataResponseQuota struct {
 	Path []string
+	// As for an ACL.
+	Version []FetchMirrorMetadataResponseQuotaChange
 	// 0 absent, 1 named, 2 the default.
 	UserKind   int8
 	User       string
@@ -581,7 +684,20 @@ func (m *FetchMirrorMetadataResponseQuota) appendTo(b []byte, version int16, fle
 		b = m.Limits[i].appendTo(b, version, flexible)
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if len(m.Version) > 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if len(m.Version) > 0 {
+			b = wire.AppendTag(b, 13600, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Version), flexible)
+				for i := range m.Version {
+					b = m.Version[i].appendTo(b, version, flexible)
+				}
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -605,14 +721,65 @@ func (m *FetchMirrorMetadataResponseQuota) readFrom(r *wire.Reader, version int1
 		}
 	}
 	if flexible {
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 13600:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 10); n > 0 {
+						m.Version = make([]FetchMirrorMetadataResponseQuotaChange, n)
+						for i := range m.Version {
+							m.Version[i].readFrom(r, version, flexible)
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
+	}
+}
+
+// FetchMirrorMetadataResponseUserChange As for an ACL.
+type FetchMirrorMetadataResponseUserChange struct {
+	Cluster string
+	Number  int64
+}
+
+// Default sets every field to its default.
+func (m *FetchMirrorMetadataResponseUserChange) Default() {
+	*m = FetchMirrorMetadataResponseUserChange{}
+}
+
+// NewFetchMirrorMetadataResponseUserChange makes one with every field at its default.
+func NewFetchMirrorMetadataResponseUserChange() (m FetchMirrorMetadataResponseUserChange) {
+	m.Default()
+	return m
+}
+
+func (m *FetchMirrorMetadataResponseUserChange) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.Cluster, flexible)
+	b = wire.AppendInt64(b, m.Number)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FetchMirrorMetadataResponseUserChange) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Cluster = r.String(flexible)
+	m.Number = r.Int64()
+	if flexible {
 		r.SkipTags()
 	}
 }
 
 // FetchMirrorMetadataResponseUser is a part of the message that contains it.
 type FetchMirrorMetadataResponseUser struct {
-	Exists    bool
-	Path      []string
+	Exists bool
+	Path   []string
+	// As for an ACL.
+	Version   []FetchMirrorMetadataResponseUserChange
 	Name      string
 	Mechanism int8
 	// This field and the following are empty without CredentialsAllowed.
@@ -646,7 +813,20 @@ func (m *FetchMirrorMetadataResponseUser) appendTo(b []byte, version int16, flex
 	b = wire.AppendBytes(b, m.StoredKey, flexible)
 	b = wire.AppendBytes(b, m.ServerKey, flexible)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if len(m.Version) > 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if len(m.Version) > 0 {
+			b = wire.AppendTag(b, 13600, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Version), flexible)
+				for i := range m.Version {
+					b = m.Version[i].appendTo(b, version, flexible)
+				}
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -667,7 +847,21 @@ func (m *FetchMirrorMetadataResponseUser) readFrom(r *wire.Reader, version int16
 	m.StoredKey = r.Bytes(flexible)
 	m.ServerKey = r.Bytes(flexible)
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 13600:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 10); n > 0 {
+						m.Version = make([]FetchMirrorMetadataResponseUserChange, n)
+						for i := range m.Version {
+							m.Version[i].readFrom(r, version, flexible)
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

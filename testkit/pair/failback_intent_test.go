@@ -163,12 +163,11 @@ func TestFailbackListsWhatDoesNotComeBack(t *testing.T) {
 	west.setPassword(t, "alice", "secret")
 	west.alterQuota(t, false)
 	out := west.failBack(t, 0)
-	wantBeforeTheMove(t, out, "ACL ALLOW User:revoked WRITE on TOPIC:LITERAL:orders from *: only cluster east has it",
-		"user alice (SCRAM-SHA-512): only cluster west has it", "quota user=shop: only cluster west has it")
-	if strings.Contains(out, "User:kept") || strings.Contains(out, "User:added") {
+	wantBeforeTheMove(t, out, "user alice (SCRAM-SHA-512): only cluster west has it", "quota user=shop: only cluster west has it")
+	if strings.Contains(out, "User:kept") || strings.Contains(out, "User:added") || strings.Contains(out, "User:revoked") {
 		t.Errorf("an ACL that both sites have is listed: %s", out)
 	}
-	east.awaitWriters(t, "User:added", "User:kept", "User:revoked")
+	east.awaitWriters(t, "User:added", "User:kept")
 }
 
 func TestHandMadeReverseMirrorInheritsTheGroupFilter(t *testing.T) {

@@ -84,7 +84,7 @@ func (s *State) deleteACLs(c DeleteACLs) outcome {
 			}
 		}
 	}
-	return reply(s.madeLocally(alteredACLs(nil, removed), nil), answer)
+	return reply(alteredACLs(nil, removed), answer)
 }
 
 func alteredACLs(added, removed []access.Binding) (out outcome) {

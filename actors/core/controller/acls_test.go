@@ -125,7 +125,7 @@ func TestACLsAreBounded(t *testing.T) {
 		list = append(list, topicACL(fmt.Sprint("t", i), "User:x"))
 	}
 	codes := w.createACLs(list[1:]...)
-	if codes[maxACLs-1] != perr.None || codes[maxACLs] != perr.PolicyViolation || len(w.entries) != maxACLs/aclsPerEvent {
+	if codes[maxACLs-1] != perr.None || codes[maxACLs] != perr.PolicyViolation || len(w.entries) != 2*maxACLs/aclsPerEvent { // the ACLs and their versions
 		t.Errorf("%s, %s, %d entries", codes[maxACLs-1], codes[maxACLs], len(w.entries))
 	}
 	if codes := w.createACLs(list[0], list[1]); codes[0] != perr.PolicyViolation || codes[1] != perr.None {

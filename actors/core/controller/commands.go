@@ -152,6 +152,7 @@ type AlterQuotas struct {
 	Ref     core.RequestID
 	Entries []QuotaAlteration
 	DryRun  bool
+	Role    SiteRole
 }
 
 // QuotaAlteration is what changes for one entity.
@@ -171,18 +172,21 @@ type QuotaLimit struct {
 type CreateACLs struct {
 	Ref      core.RequestID
 	Bindings []access.Binding
+	Role     SiteRole
 }
 
 // DeleteACLs removes the bindings that filters select. Answered with ACLsDeleted.
 type DeleteACLs struct {
 	Ref     core.RequestID
 	Filters []access.Filter
+	Role    SiteRole
 }
 
 // AlterCredentials changes SCRAM credentials of users, one of each and each by itself. Answered with CredentialsAnswered.
 type AlterCredentials struct {
 	Ref     core.RequestID
 	Changes []CredentialChange
+	Role    SiteRole
 }
 
 // CredentialChange sets a credential, or removes it.

@@ -7,7 +7,7 @@ import (
 
 type outcome = core.Outcome[Event, Effect]
 
-func decide(s *State, _ core.Now, cmd Command) outcome {
+func decide(s *State, now core.Now, cmd Command) outcome {
 	switch c := cmd.(type) {
 	case RestartCluster:
 		return s.restart(c)
@@ -66,13 +66,13 @@ func decide(s *State, _ core.Now, cmd Command) outcome {
 	case FinishReassignment:
 		return s.finishReassignment(c)
 	case AlterQuotas:
-		return s.madeLocally(s.alterQuotas(c), nil)
+		return s.madeLocally(s.alterQuotas(c), c.Role, now, s.confirmedQuotas(c))
 	case CreateACLs:
-		return s.madeLocally(s.createACLs(c), c.Bindings)
+		return s.madeLocally(s.createACLs(c), c.Role, now, s.confirmedACLs(c))
 	case DeleteACLs:
-		return s.deleteACLs(c)
+		return s.madeLocally(s.deleteACLs(c), c.Role, now, s.confirmedAbsent(c))
 	case AlterCredentials:
-		return s.madeLocally(s.alterCredentials(c), nil)
+		return s.madeLocally(s.alterCredentials(c), c.Role, now, nil)
 	case MirrorPolicies:
 		return s.mirrorPolicies(c)
 	case ExportPolicies:

@@ -1469,6 +1469,37 @@ func (m *CredentialAltered) readFrom(r *wire.Reader, version int16, flexible boo
 	}
 }
 
+// ChangeRecord is the last change that one cluster made to an ACL, a quota or a SCRAM credential.
+type ChangeRecord struct {
+	// Empty for the mark of an entry that the writer of a pair created.
+	Cluster core.ClusterID
+	// Rises with each change; 0 if the cluster only had the entry.
+	Number int64
+}
+
+// Default sets every field to its default.
+func (m *ChangeRecord) Default() {
+	*m = ChangeRecord{}
+}
+
+func (m *ChangeRecord) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, string(m.Cluster), flexible)
+	b = wire.AppendInt64(b, m.Number)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *ChangeRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Cluster = core.ClusterID(r.String(flexible))
+	m.Number = r.Int64()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // OriginRecord says where a mirror copied an ACL, a quota or a SCRAM credential from.
 type OriginRecord struct {
 	// 1 ACL, 2 quota, 3 SCRAM credential.
@@ -1483,6 +1514,10 @@ type OriginRecord struct {
 	Mechanism int8
 	// From the cluster where it was created to the mirror's source; empty if it is not a copy.
 	Path []core.ClusterID
+	// The changes that the entry or its deletion includes, by cluster.
+	Version []ChangeRecord
+	// The last change was made here while this cluster followed another.
+	AtStandby bool
 }
 
 // Default sets every field to its default.
@@ -1503,7 +1538,29 @@ func (m *OriginRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		b = wire.AppendString(b, string(m.Path[i]), flexible)
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if len(m.Version) > 0 {
+			tags++
+		}
+		if m.AtStandby {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if len(m.Version) > 0 {
+			b = wire.AppendTag(b, 13600, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Version), flexible)
+				for i := range m.Version {
+					b = m.Version[i].appendTo(b, version, flexible)
+				}
+				return b
+			})
+		}
+		if m.AtStandby {
+			b = wire.AppendTag(b, 13601, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.AtStandby)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -1522,7 +1579,26 @@ func (m *OriginRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
 		}
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 13600:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 10); n > 0 {
+						m.Version = make([]ChangeRecord, n)
+						for i := range m.Version {
+							m.Version[i].readFrom(r, version, flexible)
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13601:
+				func(r *wire.Reader) {
+					m.AtStandby = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -36,13 +36,14 @@ type Policy struct {
 	Credential access.Credential
 	// Path lists the clusters it was copied through, starting where it was created. Empty: it was created here.
 	// Only this cluster: it was created and deleted here.
-	Path []core.ClusterID
+	Path    []core.ClusterID
+	Version PolicyVersion // nil if no cluster that records versions has changed it
 }
 
 // ExportPolicies is answered with PoliciesExported.
 type ExportPolicies struct {
 	Ref  core.RequestID
-	Keys []PolicyKey // nil: all that exist
+	Keys []PolicyKey // nil: all that exist, and the deleted ones that have a version
 }
 
 // PoliciesExported answers ExportPolicies.
@@ -67,6 +68,7 @@ func (s *State) exportPolicies(c ExportPolicies) outcome {
 		for _, r := range s.credentialsInOrder() {
 			keys = append(keys, r.key())
 		}
+		keys = append(keys, s.deletedKeys()...)
 	}
 	answer := PoliciesExported{Ref: c.Ref}
 	for _, key := range keys {
@@ -76,7 +78,7 @@ func (s *State) exportPolicies(c ExportPolicies) outcome {
 }
 
 func (s *State) policy(key PolicyKey) Policy {
-	p := Policy{Key: key, Path: s.origins[key]}
+	p := Policy{Key: key, Path: s.origins[key], Version: s.stamps[key].version}
 	switch key.Kind {
 	case PolicyACL:
 		p.Exists = s.acls.Has(key.ACL)
@@ -132,9 +134,9 @@ func (k PolicyKey) quotaRecord() QuotaRecord {
 	return QuotaAlteration{Entity: k.Quota}.changed(QuotaRecord{})
 }
 
-func originRecord(key PolicyKey, path []core.ClusterID) OriginRecord {
+func originRecord(key PolicyKey, path []core.ClusterID, st stamp) OriginRecord {
 	return OriginRecord{Kind: int8(key.Kind), ACL: aclRecords([]access.Binding{key.ACL})[0], Quota: key.quotaRecord(),
-		User: key.User.User, Mechanism: int8(key.User.Mechanism), Path: path}
+		User: key.User.User, Mechanism: int8(key.User.Mechanism), Path: path, Version: st.version.Records(), AtStandby: st.atStandby}
 }
 
 func (s *State) setOrigins(records []OriginRecord) {
@@ -144,19 +146,41 @@ func (s *State) setOrigins(records []OriginRecord) {
 		} else {
 			s.origins[r.key()] = r.Path
 		}
+		if version := VersionOf(r.Version); version == nil {
+			delete(s.stamps, r.key())
+		} else {
+			s.stamps[r.key()] = stamp{version: version, atStandby: r.AtStandby}
+		}
 	}
 }
 
-func (s *State) copiedKeys() []PolicyKey {
-	return slices.SortedFunc(maps.Keys(s.origins), func(a, b PolicyKey) int {
-		return cmp.Or(cmp.Compare(a.Kind, b.Kind), access.Compare(a.ACL, b.ACL), compareQuotas(a.quotaRecord(), b.quotaRecord()),
-			cmp.Compare(a.User.User, b.User.User), cmp.Compare(a.User.Mechanism, b.User.Mechanism))
-	})
+func comparePolicyKeys(a, b PolicyKey) int {
+	switch {
+	case a.Kind != b.Kind:
+		return cmp.Compare(a.Kind, b.Kind)
+	case a.Kind == PolicyACL:
+		return access.Compare(a.ACL, b.ACL)
+	case a.Kind == PolicyQuota:
+		return compareQuotas(a.quotaRecord(), b.quotaRecord())
+	}
+	return cmp.Or(cmp.Compare(a.User.User, b.User.User), cmp.Compare(a.User.Mechanism, b.User.Mechanism))
+}
+
+// recordedKeys lists the policies that have a path or a version.
+func (s *State) recordedKeys() []PolicyKey {
+	keys := slices.Collect(maps.Keys(s.origins))
+	for key := range s.stamps {
+		if s.origins[key] == nil {
+			keys = append(keys, key)
+		}
+	}
+	slices.SortFunc(keys, comparePolicyKeys)
+	return keys
 }
 
 func (s *State) originsInOrder() (records []OriginRecord) {
-	for _, key := range s.copiedKeys() {
-		records = append(records, originRecord(key, s.origins[key]))
+	for _, key := range s.recordedKeys() {
+		records = append(records, originRecord(key, s.origins[key], s.stamps[key]))
 	}
 	return records
 }

@@ -41,7 +41,7 @@ func (p *policyPlan) copyACLs(present, echoed []SourcePolicy) {
 			p.copy(allow, "")
 			continue
 		}
-		p.remove(p.state.policy(allow.Key))
+		p.remove(p.state.policy(allow.Key), nil)
 		p.fail(allow.Key, reason)
 	}
 	for _, allow := range others {

@@ -1,7 +1,5 @@
 package controller
 
-import "lockstep/actors/core"
-
 // A cluster that was restored or wiped lacks policies that it created, and its mirrors have their only copies. To tell
 // those from revoked ones, deleting an own policy leaves an origin that names this cluster.
 
@@ -24,34 +22,4 @@ func (s *State) deletionsRecorded() (count int) {
 		}
 	}
 	return count
-}
-
-// deletionRecords returns the origins for the own policies that an operator's events delete.
-func (s *State) deletionRecords(events []Event) (origins []OriginRecord) {
-	var deleted []PolicyKey
-	for _, ev := range events {
-		switch ev := ev.(type) {
-		case ACLsAltered:
-			deleted = append(deleted, aclKeys(bindings(ev.Removed))...)
-		case QuotaAltered:
-			if len(ev.Quota.Limits) == 0 {
-				deleted = append(deleted, ev.Quota.key())
-			}
-		case CredentialAltered:
-			if ev.Credential.Iterations == 0 {
-				deleted = append(deleted, ev.Credential.key())
-			}
-		default: // deletes no policy
-		}
-	}
-	if len(deleted) == 0 {
-		return nil
-	}
-	room := maxDeletionsRecorded - s.deletionsRecorded()
-	for _, key := range deleted {
-		if s.origins[key] == nil && len(origins) < room {
-			origins = append(origins, originRecord(key, []core.ClusterID{s.cluster}))
-		}
-	}
-	return origins
 }

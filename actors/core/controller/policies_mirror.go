@@ -23,6 +23,8 @@ type MirrorPolicies struct {
 	Followed []core.ClusterID
 	// OpenUnlessNamed is this cluster's allow.everyone.if.no.acl.found, under which removing an ALLOW can open a resource.
 	OpenUnlessNamed bool
+	// Standby says that the source mirrors no topic of this cluster, so its changes to shared policies apply here.
+	Standby bool
 }
 
 // SourcePolicy is a policy as the source has it.
@@ -38,6 +40,8 @@ type PoliciesMirrored struct {
 	Skipped map[PolicyKey]string
 	// Failed has those of Skipped that no operator chose to leave out.
 	Failed map[PolicyKey]bool
+	// Differs has the reason for each shared policy in which a standby stays different from its source.
+	Differs map[PolicyKey]string
 }
 
 // ReplyTo names the request.
@@ -56,26 +60,38 @@ type policyPlan struct {
 	room    int // for more policies of the kind
 	writes  []Policy
 	origins []OriginRecord
+	yielded map[PolicyKey]bool // the source's state replaces the local one, whoever made that
 }
 
 func (s *State) mirrorPolicies(c MirrorPolicies) outcome {
-	p := policyPlan{state: s, command: c, answer: PoliciesMirrored{Ref: c.Ref, Skipped: map[PolicyKey]string{}, Failed: map[PolicyKey]bool{}}}
+	p := policyPlan{state: s, command: c, yielded: map[PolicyKey]bool{},
+		answer: PoliciesMirrored{Ref: c.Ref, Skipped: map[PolicyKey]string{}, Failed: map[PolicyKey]bool{}, Differs: map[PolicyKey]string{}}}
 	p.room = map[PolicyKind]int{PolicyACL: maxACLs - s.acls.Len(), PolicyQuota: maxQuotas - len(s.quotas), PolicyCredential: maxCredentials - len(s.credentials)}[c.Kind]
 	var present, echoed []SourcePolicy
 	knowsDeletions := s.deletionsRecorded() < maxDeletionsRecorded
-	for _, offered := range s.withRemovals(c) {
+	all := s.withRemovals(c)
+	for _, offered := range all {
+		local := s.policy(offered.Key)
+		switch p.precedence(offered, local) {
+		case localNewer:
+			continue
+		case sourceNewer:
+			p.yielded[offered.Key] = true
+		case byOrigin:
+		}
 		// A policy that has passed through this cluster must not come back, or two sites that mirror each other
 		// would keep each other's copies alive after a revocation.
 		echo := ignoreEchoedPolicies && slices.Contains(offered.Path, s.cluster)
-		if offered.Exists && (!echo || knowsDeletions && s.hasLost(offered.Policy)) {
+		if offered.Exists && (!echo || p.yielded[offered.Key] || knowsDeletions && s.hasLost(offered.Policy)) {
 			present = append(present, offered)
 			continue
 		}
-		if local := s.policy(offered.Key); local.copiedFrom() == c.Source || !keepLocalPolicies {
-			p.remove(local)
-		}
+		deletion := offered.Version
 		if offered.Exists {
-			echoed = append(echoed, offered)
+			echoed, deletion = append(echoed, offered), nil
+		}
+		if local.copiedFrom() == c.Source || p.yielded[offered.Key] || !keepLocalPolicies {
+			p.remove(local, deletion)
 		}
 	}
 	if c.Kind == PolicyACL && denyBeforeAllow {
@@ -85,7 +101,14 @@ func (s *State) mirrorPolicies(c MirrorPolicies) outcome {
 			p.copy(offered, "")
 		}
 	}
-	return reply(withOrigins(writePolicies(p.writes), p.origins), p.answer)
+	if c.Standby {
+		p.reportDifferences(all)
+	}
+	changing := map[PolicyKey]bool{}
+	for _, r := range p.origins {
+		changing[r.key()] = true
+	}
+	return reply(withOrigins(writePolicies(p.writes), slices.Concat(s.forgetOldDeletions(changing), p.origins)), p.answer)
 }
 
 // copiedFrom is empty for a policy that was created in this cluster.
@@ -99,12 +122,22 @@ func (p Policy) copiedFrom() core.ClusterID {
 // foreign reports whether a local policy belongs to an operator or to the mirror of another source.
 func (p *policyPlan) foreign(local Policy) bool {
 	from := local.copiedFrom()
-	return from == "" || from != p.command.Source && slices.Contains(p.command.Followed, from)
+	return !p.yielded[local.Key] && (from == "" || from != p.command.Source && slices.Contains(p.command.Followed, from))
 }
 
-// remove drops the origin too, so the policy can be copied again.
-func (p *policyPlan) remove(local Policy) {
-	p.origins = append(p.origins, originRecord(local.Key, nil))
+// record stores the path and the version of a policy, unless it has them.
+func (p *policyPlan) record(local Policy, path []core.ClusterID, version PolicyVersion) {
+	if !p.state.storesVersions() {
+		version = nil
+	}
+	if !slices.Equal(path, local.Path) || !maps.Equal(version, local.Version) {
+		p.origins = append(p.origins, originRecord(local.Key, path, stamp{version: version}))
+	}
+}
+
+// remove drops the path too, so the policy can be copied again. deletion is nil unless the source has deleted it.
+func (p *policyPlan) remove(local Policy, deletion PolicyVersion) {
+	p.record(local, nil, deletion)
 	if local.Exists {
 		p.writes = append(p.writes, Policy{Key: local.Key})
 		p.room++
@@ -118,16 +151,16 @@ func (p *policyPlan) fail(key PolicyKey, reason string) {
 // copy creates or updates one policy. If withheld gives a reason, it creates nothing.
 func (p *policyPlan) copy(offered SourcePolicy, withheld string) {
 	key, local := offered.Key, p.state.policy(offered.Key)
-	same := local.Exists && maps.Equal(local.Limits, offered.Limits) && local.Credential.Equal(offered.Credential)
+	same := local.sameValue(offered.Policy)
 	switch problem := p.state.policyProblem(offered.Policy); {
 	case offered.Excluded, same && p.foreign(local):
 	case local.Exists && p.foreign(local):
 		p.answer.Skipped[key] = "this cluster has its own, different value"
-	case !local.Exists && local.copiedFrom() != "" && local.copiedFrom() != p.state.cluster:
+	case !local.Exists && local.copiedFrom() != "" && local.copiedFrom() != p.state.cluster && !p.yielded[key]:
 		p.answer.Skipped[key] = deletedHere
 	case problem != "":
 		if key.Kind == PolicyCredential && local.Exists {
-			p.remove(local) // the previous password must not outlive its replacement
+			p.remove(local, nil) // the previous password must not outlive its replacement
 		}
 		p.fail(key, problem)
 	case !local.Exists && withheld != "":
@@ -141,18 +174,17 @@ func (p *policyPlan) copy(offered SourcePolicy, withheld string) {
 		if !same {
 			p.writes = append(p.writes, offered.Policy)
 		}
-		if p.state.hasLost(offered.Policy) {
-			return // it is this cluster's own again
+		path := append(slices.Clone(offered.Path), p.command.Source)
+		if at := slices.Index(path, p.state.cluster); at >= 0 && (p.yielded[key] || p.state.hasLost(offered.Policy)) {
+			path = append([]core.ClusterID(nil), path[:at]...) // this cluster had it before, and was restored or wiped
 		}
-		if path := append(slices.Clone(offered.Path), p.command.Source); !slices.Equal(path, local.Path) {
-			p.origins = append(p.origins, originRecord(key, path))
-		}
+		p.record(local, path, offered.Version)
 	}
 }
 
 const deletedHere = "deleted at this cluster but not at the source; delete it there, or create it here again"
 
-// withRemovals adds the copies that a complete listing no longer has.
+// withRemovals adds the recorded policies that a complete listing does not have.
 func (s *State) withRemovals(c MirrorPolicies) []SourcePolicy {
 	if !c.Complete {
 		return c.Policies
@@ -161,7 +193,7 @@ func (s *State) withRemovals(c MirrorPolicies) []SourcePolicy {
 	for _, p := range all {
 		listed[p.Key] = true
 	}
-	for _, key := range s.copiedKeys() {
+	for _, key := range s.recordedKeys() {
 		if key.Kind == c.Kind && !listed[key] {
 			all = append(all, SourcePolicy{Policy: Policy{Key: key}})
 		}
@@ -229,26 +261,4 @@ func withOrigins(out outcome, origins []OriginRecord) outcome {
 		out.Events = append(out.Events, OriginsChanged{Origins: part})
 	}
 	return out
-}
-
-// madeLocally extends an operator's change: what it creates or updates is no longer a copy, so no mirror removes it. An
-// ACL that exists already causes no event and is passed in created. A deleted copy keeps its origin, which is what stops
-// the mirror from bringing it back.
-func (s *State) madeLocally(out outcome, created []access.Binding) outcome {
-	keys := aclKeys(created[:min(len(created), maxACLs)])
-	for _, ev := range out.Events {
-		if e, ok := ev.(QuotaAltered); ok && len(e.Quota.Limits) > 0 {
-			keys = append(keys, e.Quota.key())
-		}
-		if e, ok := ev.(CredentialAltered); ok && e.Credential.Iterations > 0 {
-			keys = append(keys, e.Credential.key())
-		}
-	}
-	var origins []OriginRecord
-	for _, key := range keys {
-		if s.origins[key] != nil {
-			origins = append(origins, originRecord(key, nil))
-		}
-	}
-	return withOrigins(out, append(origins, s.deletionRecords(out.Events)...))
 }

@@ -19,15 +19,20 @@ func site(t *testing.T, id core.ClusterID) *world {
 // pull is one complete sync from a source, followed by a restart from a snapshot.
 func (w *world) pull(source *world, kind PolicyKind, followed ...core.ClusterID) map[PolicyKey]string {
 	w.t.Helper()
+	skipped := find[PoliciesMirrored](w.t, w.do(w.listingOf(source, kind, followed...))).Skipped
+	w.reopen()
+	return skipped
+}
+
+func (w *world) listingOf(source *world, kind PolicyKind, followed ...core.ClusterID) MirrorPolicies {
+	w.t.Helper()
 	cmd := MirrorPolicies{Source: source.s.cluster, Kind: kind, Complete: true, Followed: followed}
 	for _, p := range find[PoliciesExported](w.t, source.do(ExportPolicies{})).Policies {
 		if p.Key.Kind == kind {
 			cmd.Policies = append(cmd.Policies, SourcePolicy{Policy: p})
 		}
 	}
-	skipped := find[PoliciesMirrored](w.t, w.do(cmd)).Skipped
-	w.reopen()
-	return skipped
+	return cmd
 }
 
 func (w *world) reopen() {

@@ -34,6 +34,7 @@ type State struct {
 	nextID      int64                                     // next producer id counter
 
 	origins     map[PolicyKey][]core.ClusterID // the path of every policy that a mirror copied
+	stamps      map[PolicyKey]stamp            // also of deleted policies
 	checkpoints map[string]string              // of metadata sync
 
 	term        int32 // 0 in a single-process site
@@ -64,6 +65,7 @@ func newState() *State {
 		credentials: map[access.UserMechanism]CredentialRecord{},
 		brokerSets:  map[core.ReplicaID]BrokerSettingsRecord{},
 		origins:     map[PolicyKey][]core.ClusterID{},
+		stamps:      map[PolicyKey]stamp{},
 		checkpoints: map[string]string{},
 	}
 }

@@ -20,7 +20,7 @@ func (h *Handlers) CreateACLs(r *kmsg.CreateACLsRequest, call *Call) {
 		call.Fail(code, why)
 		return
 	}
-	cmd := controller.CreateACLs{Bindings: make([]access.Binding, len(r.Creations))}
+	cmd := controller.CreateACLs{Bindings: make([]access.Binding, len(r.Creations)), Role: h.siteRole()}
 	for i, c := range r.Creations {
 		cmd.Bindings[i] = access.Binding{Pattern: access.Pattern{Type: access.ResourceType(c.ResourceType), Name: c.ResourceName, Kind: access.PatternType(c.ResourcePatternType)},
 			Principal: access.Principal(c.Principal), Host: c.Host, Operation: access.Operation(c.Operation), Permission: access.Permission(c.PermissionType)}

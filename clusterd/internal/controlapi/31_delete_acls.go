@@ -17,7 +17,7 @@ func (h *Handlers) DeleteACLs(r *kmsg.DeleteACLsRequest, call *Call) {
 		call.Fail(code, why)
 		return
 	}
-	cmd := controller.DeleteACLs{Filters: make([]access.Filter, len(r.Filters))}
+	cmd := controller.DeleteACLs{Filters: make([]access.Filter, len(r.Filters)), Role: h.siteRole()}
 	for i, filter := range r.Filters {
 		cmd.Filters[i] = filterOf(filter)
 	}

@@ -20,7 +20,7 @@ func (h *Handlers) AlterClientQuotas(r *kmsg.AlterClientQuotasRequest, call *Cal
 		return
 	}
 	resp := r.ResponseKind().(*kmsg.AlterClientQuotasResponse)
-	cmd := controller.AlterQuotas{DryRun: r.ValidateOnly}
+	cmd := controller.AlterQuotas{DryRun: r.ValidateOnly, Role: h.siteRole()}
 	var at []int // the position of each of cmd's entries in the response
 	for i, e := range r.Entries {
 		out := kmsg.NewAlterClientQuotasResponseEntry()

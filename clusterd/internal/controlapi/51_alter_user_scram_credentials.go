@@ -20,7 +20,7 @@ func (h *Handlers) AlterUserScramCredentials(r *kmsg.AlterUserSCRAMCredentialsRe
 		call.Fail(perr.ClusterAuthorizationFailed, perr.ClusterAuthorizationFailed.Message())
 		return
 	}
-	cmd := controller.AlterCredentials{}
+	cmd := controller.AlterCredentials{Role: h.siteRole()}
 	for _, d := range r.Deletions {
 		cmd.Changes = append(cmd.Changes, controller.CredentialChange{Of: access.UserMechanism{User: d.Name, Mechanism: access.Mechanism(d.Mechanism)}, Remove: true})
 	}

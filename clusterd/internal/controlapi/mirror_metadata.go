@@ -17,6 +17,21 @@ const noMetadataSync = "this cluster runs without metadata sync"
 // metadataSync is nil in a program that embeds the brokers without the daemon.
 func (h *Handlers) metadataSync() *metasync.Service { return metasync.Of(h.Cluster) }
 
+// siteRole tells the controller whether a change of an ACL, a quota or a user is made for a pair or for this site.
+func (h *Handlers) siteRole() controller.SiteRole {
+	img, role := h.Cluster.Newest(), controller.SiteAlone
+	for id := range img.Topics {
+		m, mirrored := img.Mirrors[id]
+		switch sync := img.Sync[id]; {
+		case mirrored && m.State != image.MirrorStopped && !m.Opening && !m.Deleted:
+			return controller.SiteStandby
+		case !sync.Fence.Moved && (len(sync.Gates)+len(sync.Released) > 0 || m.Era > 0):
+			role = controller.SiteWriter
+		}
+	}
+	return role
+}
+
 // defaultACLSync turns ACL sync on in the settings of a new mirror. The default is written into them because its
 // absence marks the mirrors of older releases, which must not start to copy ACLs after an upgrade.
 func (call *Call) defaultACLSync(config map[string]string) {

@@ -179,7 +179,7 @@ func (c comparison) comparePolicies(t task, all []controller.Policy) {
 	}
 	source, local := c.source.policies[t], policySet{}
 	for _, p := range all {
-		if p.Key.Kind == policyKinds[t] {
+		if p.Key.Kind == policyKinds[t] && p.Exists {
 			local[p.Key] = p
 		}
 	}

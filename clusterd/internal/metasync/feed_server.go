@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/group"
@@ -146,22 +147,23 @@ func belongsToTopic(img *image.Image, o group.FetchedOffset) bool {
 }
 
 func addPolicy(resp *feedResponse, p controller.Policy) {
-	path := convert[string](p.Path)
+	path, version := convert[string](p.Path), p.Version
 	switch key := p.Key; {
 	case key.Kind == controller.PolicyACL && resp.AclsAllowed:
 		b := key.ACL
-		resp.Acls = append(resp.Acls, messages.FetchMirrorMetadataResponseAcl{Exists: p.Exists, Path: path,
+		resp.Acls = append(resp.Acls, messages.FetchMirrorMetadataResponseAcl{Exists: p.Exists, Path: path, Version: toFeed[messages.FetchMirrorMetadataResponseAclChange](version),
 			ResourceType: int8(b.Pattern.Type), ResourceName: b.Pattern.Name, PatternType: int8(b.Pattern.Kind),
 			Principal: string(b.Principal), Host: b.Host, Operation: int8(b.Operation), PermissionType: int8(b.Permission)})
 	case key.Kind == controller.PolicyQuota && resp.QuotasAllowed:
-		q := messages.FetchMirrorMetadataResponseQuota{Path: path,
+		q := messages.FetchMirrorMetadataResponseQuota{Path: path, Version: toFeed[messages.FetchMirrorMetadataResponseQuotaChange](version),
 			UserKind: int8(key.Quota.User.Kind), User: key.Quota.User.Name, ClientKind: int8(key.Quota.Client.Kind), Client: key.Quota.Client.Name}
 		for _, name := range slices.Sorted(maps.Keys(p.Limits)) {
 			q.Limits = append(q.Limits, messages.FetchMirrorMetadataResponseLimit{Name: name, Value: p.Limits[name]})
 		}
 		resp.Quotas = append(resp.Quotas, q)
 	case key.Kind == controller.PolicyCredential && (resp.AclsAllowed || resp.CredentialsAllowed):
-		u := messages.FetchMirrorMetadataResponseUser{Exists: p.Exists, Path: path, Name: key.User.User, Mechanism: int8(key.User.Mechanism)}
+		u := messages.FetchMirrorMetadataResponseUser{Exists: p.Exists, Path: path, Name: key.User.User, Mechanism: int8(key.User.Mechanism),
+			Version: toFeed[messages.FetchMirrorMetadataResponseUserChange](version)}
 		if c := p.Credential; resp.CredentialsAllowed {
 			u.Iterations, u.Salt, u.StoredKey, u.ServerKey = c.Iterations, c.Salt, c.StoredKey, c.ServerKey
 		}
@@ -174,4 +176,25 @@ func convert[To, From ~string](list []From) (out []To) {
 		out = append(out, To(item))
 	}
 	return out
+}
+
+// feedChange is an element of a policy's version. The schema has one such type for each kind of policy.
+type feedChange interface {
+	messages.FetchMirrorMetadataResponseAclChange | messages.FetchMirrorMetadataResponseQuotaChange | messages.FetchMirrorMetadataResponseUserChange
+}
+
+func toFeed[T feedChange](version controller.PolicyVersion) (list []T) {
+	for _, r := range version.Records() {
+		list = append(list, T(messages.FetchMirrorMetadataResponseAclChange{Cluster: string(r.Cluster), Number: r.Number}))
+	}
+	return list
+}
+
+func fromFeed[T feedChange](list []T) controller.PolicyVersion {
+	var records []controller.ChangeRecord
+	for _, item := range list {
+		c := messages.FetchMirrorMetadataResponseAclChange(item)
+		records = append(records, controller.ChangeRecord{Cluster: core.ClusterID(c.Cluster), Number: c.Number})
+	}
+	return controller.VersionOf(records)
 }

@@ -26,13 +26,15 @@ type policyTask struct {
 	all     bool
 	dirty   map[controller.PolicyKey]bool
 	skipped map[controller.PolicyKey]string
-	failure error // describes what the last attempt could not copy
+	differs map[controller.PolicyKey]string // the shared policies that stay different here, with the reason
+	standby bool                            // at the last attempt
+	failure error                           // describes what the last attempt could not copy
 }
 
 func newPolicySync() policySync {
 	p := policySync{byTask: map[task]*policyTask{}}
 	for t := range policyKinds {
-		p.byTask[t] = &policyTask{dirty: map[controller.PolicyKey]bool{}, skipped: map[controller.PolicyKey]string{}}
+		p.byTask[t] = &policyTask{dirty: map[controller.PolicyKey]bool{}, skipped: map[controller.PolicyKey]string{}, differs: map[controller.PolicyKey]string{}}
 	}
 	return p
 }
@@ -57,9 +59,8 @@ func (r *runner) noticeLocalPolicies() {
 		r.policies.repair()
 	}
 	for _, c := range changes {
-		for t, known := range r.source.policies {
-			// Any change here can make room for what has failed.
-			if known[c.policy].Exists || policyKinds[t] == c.policy.Kind && r.policies.byTask[t].failure != nil {
+		for t, kind := range policyKinds {
+			if kind == c.policy.Kind {
 				r.policies.byTask[t].dirty[c.policy] = true
 			}
 		}
@@ -77,7 +78,8 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 	if !justRead || !p.all && len(p.dirty) == 0 {
 		return p.failure
 	}
-	p.all = p.all || p.failure != nil
+	standby := r.isStandby()
+	p.all = p.all || p.failure != nil || standby != p.standby
 	for key := range p.dirty {
 		p.all = p.all || isDeny(key) // it can decide about any ALLOW
 	}
@@ -88,14 +90,20 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 	}
 	if p.all {
 		clear(p.skipped)
+		clear(p.differs)
 		r.policies.changed(t, source, true)
+		r.policies.changed(t, r.source.deleted[t], true)
 	}
 	cmd := controller.MirrorPolicies{Source: r.mirror.SourceCluster, Kind: policyKinds[t], Complete: p.all, Followed: r.followedClusters(t),
-		OpenUnlessNamed: r.Access.On && r.Access.OpenUnlessNamed}
+		OpenUnlessNamed: r.Access.On && r.Access.OpenUnlessNamed, Standby: standby}
 	for key := range shell.Entries(r.env, p.dirty) {
 		policy, reason := source[key], r.config.excludes(key)
+		if !policy.Exists {
+			policy = r.source.deleted[t][key]
+		}
 		policy.Key = key
 		delete(p.skipped, key)
+		delete(p.differs, key)
 		if reason != "" && policy.Exists {
 			p.skipped[key] = reason
 		}
@@ -106,6 +114,12 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 		return err
 	}
 	maps.Copy(p.skipped, reply.Skipped)
+	for key, reason := range reply.Differs {
+		if r.config.excludes(key) == "" {
+			p.differs[key] = reason
+		}
+	}
+	p.standby = standby
 	missing := 0
 	for key := range reply.Failed {
 		if isDeny(key) {
@@ -116,6 +130,17 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 	p.all, p.failure = false, copyFailure(len(reply.Failed), missing, cmd.OpenUnlessNamed && t == taskACLs)
 	clear(p.dirty)
 	return p.failure
+}
+
+// isStandby is false if the two sites each write topics that the other mirrors. Neither is then the writer of the policies.
+func (r *runner) isStandby() bool {
+	img := r.Cluster.Newest()
+	for _, t := range r.source.topics {
+		if t.isCopy && img.Topics[t.id] != nil && !isCopy(img, t.id) && !img.Sync[t.id].Fence.Moved {
+			return false
+		}
+	}
+	return true
 }
 
 func isDeny(key controller.PolicyKey) bool {

@@ -187,7 +187,7 @@ func (u *update) addFeedPolicies(resp *feedResponse) {
 		key := controller.PolicyKey{Kind: controller.PolicyACL, ACL: access.Binding{
 			Pattern:   access.Pattern{Type: access.ResourceType(a.ResourceType), Name: a.ResourceName, Kind: access.PatternType(a.PatternType)},
 			Principal: access.Principal(a.Principal), Host: a.Host, Operation: access.Operation(a.Operation), Permission: access.Permission(a.PermissionType)}}
-		acls[key] = controller.Policy{Key: key, Exists: a.Exists, Path: convert[core.ClusterID](a.Path)}
+		acls[key] = controller.Policy{Key: key, Exists: a.Exists, Path: convert[core.ClusterID](a.Path), Version: fromFeed(a.Version)}
 	}
 	for _, q := range resp.Quotas {
 		key := controller.PolicyKey{Kind: controller.PolicyQuota, Quota: image.QuotaEntity{
@@ -196,11 +196,11 @@ func (u *update) addFeedPolicies(resp *feedResponse) {
 		for _, l := range q.Limits {
 			limits[l.Name] = l.Value
 		}
-		quotas[key] = controller.Policy{Key: key, Exists: len(limits) > 0, Limits: limits, Path: convert[core.ClusterID](q.Path)}
+		quotas[key] = controller.Policy{Key: key, Exists: len(limits) > 0, Limits: limits, Path: convert[core.ClusterID](q.Path), Version: fromFeed(q.Version)}
 	}
 	for _, user := range resp.Users {
 		key := userKey(user.Name, user.Mechanism)
-		users[key] = controller.Policy{Key: key, Exists: user.Exists, Path: convert[core.ClusterID](user.Path),
+		users[key] = controller.Policy{Key: key, Exists: user.Exists, Path: convert[core.ClusterID](user.Path), Version: fromFeed(user.Version),
 			Credential: access.Credential{Salt: user.Salt, StoredKey: user.StoredKey, ServerKey: user.ServerKey, Iterations: user.Iterations}}
 	}
 	if resp.AclsAllowed {

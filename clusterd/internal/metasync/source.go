@@ -59,10 +59,11 @@ type metadata struct {
 	topics   map[string]sourceTopic
 	groups   map[string]sourceGroup
 	policies map[task]policySet // a task is absent if its policies were not read
+	deleted  map[task]policySet // the deleted policies that have a version; filled by merge
 }
 
 func newMetadata() metadata {
-	return metadata{topics: map[string]sourceTopic{}, groups: map[string]sourceGroup{}, policies: map[task]policySet{}}
+	return metadata{topics: map[string]sourceTopic{}, groups: map[string]sourceGroup{}, policies: map[task]policySet{}, deleted: map[task]policySet{}}
 }
 
 // update is the result of one read of the source.
@@ -113,13 +114,15 @@ func (m *metadata) merge(u *update) {
 	}
 	for t, changed := range u.policies {
 		if u.complete || m.policies[t] == nil {
-			m.policies[t] = policySet{}
+			m.policies[t], m.deleted[t] = policySet{}, policySet{}
 		}
 		for key, p := range changed {
+			delete(m.policies[t], key)
+			delete(m.deleted[t], key)
 			if p.Exists {
 				m.policies[t][key] = p
-			} else {
-				delete(m.policies[t], key)
+			} else if p.Version != nil {
+				m.deleted[t][key] = p
 			}
 		}
 	}

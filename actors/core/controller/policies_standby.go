@@ -1,0 +1,89 @@
+package controller
+
+import (
+	"maps"
+
+	"lockstep/actors/core/access"
+)
+
+// precedence says whose state of a policy applies at a standby.
+type precedence int8
+
+const (
+	byOrigin    precedence = iota // a copy follows, and what was made here stays
+	sourceNewer                   // also replaces or deletes what this cluster made while it was the writer
+	localNewer                    // the source was restored, or took over before it had the last change
+)
+
+// Why a standby differs from its writer in a policy that they share.
+const (
+	changedAtStandby = "changed at the standby"
+	missedByWriter   = "the writer lacks a change that the standby has"
+	orderUnknown     = "changed at one site only"
+)
+
+// precedence compares versions. If each site has a change that the other lacks, the source's applies: it is the writer now.
+func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
+	if !p.command.Standby || offered.Excluded || offered.Version == nil || !p.state.storesVersions() {
+		return byOrigin
+	}
+	ours := local.history(p.state.cluster)
+	switch {
+	case len(ours) == 0 && !offered.Exists:
+		return sourceNewer // a restored site may bring the policy back, so its deletion is recorded here too
+	case !p.shared(offered, local) && keepUnsharedPolicies, p.changedHere(offered, local) && keepStandbyChanges:
+		return byOrigin
+	case offered.Version.hasChangeBeyond(ours) && followWritersPolicies:
+		return sourceNewer
+	case !ours.hasChangeBeyond(offered.Version) || local.sameValue(offered.Policy) || !keepNewerPolicies:
+		return byOrigin
+	case offered.Exists && offered.Key.Kind == PolicyACL && offered.Key.ACL.Permission != access.Allow, !offered.Exists && !p.foreign(local):
+		return byOrigin // a copy never allows more than its source
+	}
+	return localNewer
+}
+
+// shared reports whether the policy was ever copied between the two sites, or was created for both.
+func (p *policyPlan) shared(offered SourcePolicy, local Policy) bool {
+	theirs := offered.history(p.command.Source)
+	for cluster := range local.history(p.state.cluster) {
+		if theirs.names(cluster) {
+			return true
+		}
+	}
+	return false
+}
+
+// changedHere reports whether an operator changed the policy at the standby, and the source has never had that change.
+func (p *policyPlan) changedHere(offered SourcePolicy, local Policy) bool {
+	if local.Version == nil {
+		return !local.Exists && local.copiedFrom() == p.command.Source
+	}
+	return p.state.stamps[local.Key].atStandby && local.Version[p.state.cluster] > offered.Version[p.state.cluster]
+}
+
+func (p Policy) sameValue(other Policy) bool {
+	return p.Exists == other.Exists && (!p.Exists || maps.Equal(p.Limits, other.Limits) && p.Credential.Equal(other.Credential))
+}
+
+// reportDifferences names the shared policies that the plan leaves different from the source's.
+func (p *policyPlan) reportDifferences(all []SourcePolicy) {
+	written := map[PolicyKey]bool{}
+	for _, w := range p.writes {
+		written[w.Key] = true
+	}
+	for _, offered := range all {
+		key, local := offered.Key, p.state.policy(offered.Key)
+		ours := local.history(p.state.cluster)
+		switch {
+		case offered.Excluded, written[key], p.answer.Failed[key], local.sameValue(offered.Policy):
+		case !p.shared(offered, local) && !ours.names(p.command.Source) && !ours.names(createdForPair):
+		case p.changedHere(offered, local):
+			p.answer.Differs[key] = changedAtStandby
+		case ours.hasChangeBeyond(offered.Version) && (offered.Version != nil || !offered.Exists):
+			p.answer.Differs[key] = missedByWriter
+		default:
+			p.answer.Differs[key] = orderUnknown
+		}
+	}
+}

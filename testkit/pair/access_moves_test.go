@@ -1,0 +1,86 @@
+package pair
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"lockstep/clusterd/process"
+)
+
+// loginSite is a site with an authorizer and a SCRAM listener for applications.
+type loginSite struct {
+	*datacenter
+	scram string
+}
+
+func startLoginSite(t *testing.T, cluster string, args ...string) loginSite {
+	t.Helper()
+	listener, address := scramListener(t, "SASL_PLAINTEXT")
+	return loginSite{start(t, process.Spec{Cluster: cluster, Brokers: 1, Args: slices.Concat(withAuthorizer, listener, args)}), address}
+}
+
+var exportsUsers = []string{"--set", "lockstep.scram.export.principals=User:ANONYMOUS"}
+
+// awaitPassword waits until user shop logs in with the password. A user has one, so every other is then refused.
+func (s loginSite) awaitPassword(t *testing.T, password string) {
+	t.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.scram), kgo.SASL(scram.Auth{User: "shop", Pass: password}.AsSha512Mechanism()))
+	noError(t, err)
+	defer client.Close()
+	eventually(t, fmt.Sprintf("shop logs in at %s with %s", s.Cluster, password), func() (string, bool) {
+		err := client.Ping(t.Context())
+		return fmt.Sprint(err), err == nil
+	})
+}
+
+// failedOverWithUsers returns a pair whose first writer, east, is down. Both have shop's password and two writers.
+func failedOverWithUsers(t *testing.T) (east, west loginSite) {
+	t.Helper()
+	east, west = startLoginSite(t, "east", exportsUsers...), startLoginSite(t, "west", exportsUsers...)
+	east.createTopic(t, "orders", 1)
+	east.setPassword(t, "shop", "first-password")
+	east.allowWriters(t, "User:revoked", "User:shop")
+	west.Protect(t, "dr", east.Datacenter, "orders", "lockstep.scram.users.include", ".*")
+	west.awaitWriters(t, "User:revoked", "User:shop")
+	west.awaitPassword(t, "first-password")
+	east.Kill()
+	west.mustCLI(t, "--failover", "--mirror", "dr", "--wait")
+	return east, west
+}
+
+func TestFormerWriterFollowsRevocationsAndPasswords(t *testing.T) {
+	t.Parallel()
+	east, west := failedOverWithUsers(t)
+	east.restart(t)
+	west.failBack(t, 0, "--prepare")
+	east.allowWriters(t, "User:local")
+	west.setPassword(t, "shop", "second-password")
+	west.revokeWriters(t, "User:revoked")
+	east.awaitWriters(t, "User:local", "User:shop")
+	east.awaitPassword(t, "second-password")
+
+	west.Kill()
+	east.mustCLI(t, "--failover", "--mirror", "dr-failback", "--wait")
+	east.awaitWriters(t, "User:local", "User:shop")
+	east.awaitPassword(t, "second-password")
+}
+
+func TestPasswordChangedInAnOutageFollowsAfterTheFailback(t *testing.T) {
+	t.Parallel()
+	east, west := failedOverWithUsers(t)
+	west.setPassword(t, "shop", "outage-password")
+	west.revokeWriters(t, "User:revoked")
+	east.restart(t)
+	west.failBack(t, 0)
+	east.awaitPassword(t, "outage-password")
+	east.awaitWriters(t, "User:shop")
+
+	east.setPassword(t, "shop", "rotated-password")
+	east.allowWriters(t, "User:revoked")
+	west.awaitPassword(t, "rotated-password")
+	west.awaitWriters(t, "User:revoked", "User:shop")
+}
