@@ -182,7 +182,7 @@ func (r *failbackRun) advance(ctx context.Context, state failbackState) (done bo
 		return false, err
 	}
 	step, topics := state.next()
-	if step < FailbackDone || len(state.returning) > 0 || state.patternsDue() && len(state.mirror.RetiredPatterns) > 0 {
+	if step < FailbackDone || len(state.returning) > 0 || state.patternsDue() && (len(state.mirror.RetiredPatterns) > 0 || len(state.topics) == 0) {
 		r.notify(FailbackNotice{Differences: state.topicDifferences()})
 	}
 	switch {

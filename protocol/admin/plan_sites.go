@@ -126,17 +126,26 @@ func (s *siteState) relateTo(peer string) {
 			case m.SourceClusterId != peer:
 				h.foreign = h.foreign || mirroring(&t)
 			case h.record == nil || mirroring(&t) || !mirroring(h.record) && t.Era > h.record.Era:
-				h.record, h.mirror, h.Era, h.TookOver = &t, m.MirrorName, max(h.Era, t.Era), !mirroring(&t) && t.Verb != "stop"
+				h.record, h.mirror, h.Side = &t, m.MirrorName, WithRecord(h.Side, &t)
 				if mirroring(&t) {
-					h.id, h.Holds, h.Rival, h.Ahead = t.TopicId, standing.HoldsCopy, false, t.Phase == phaseDiverged || t.Phase == phaseOrphaned
-				}
-				if t.SwitchingOver || t.Phase == phaseStopping {
-					h.Holds = standing.HoldsInTransit
+					h.id = t.TopicId
 				}
 			}
 			s.held[t.TopicName] = h
 		}
 	}
+}
+
+// WithRecord adds to a site's side of a comparison what its mirror of the other site says about the topic.
+func WithRecord(s standing.Side, t *messages.DescribeClusterMirrorsResponseTopic) standing.Side {
+	s.Era, s.TookOver = max(s.Era, t.Era), !mirroring(t) && t.Verb != "stop"
+	if mirroring(t) {
+		s.Holds, s.Rival, s.Ahead = standing.HoldsCopy, false, t.Phase == phaseDiverged || t.Phase == phaseOrphaned
+	}
+	if t.SwitchingOver || t.Phase == phaseStopping {
+		s.Holds = standing.HoldsInTransit
+	}
+	return s
 }
 
 // useMirror names the mirror by which the site follows the other one.

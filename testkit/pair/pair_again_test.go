@@ -139,3 +139,22 @@ func TestPairAfterARestoreAndAFailover(t *testing.T) {
 		wantPaired(t, west, east)
 	})
 }
+
+func TestAdviceForARecreatedTopicWithoutAPatternWorks(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	west.runMirrors(t, 0, "--alter --mirror dr --drop-patterns orders")
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+	east.awaitStatus(t, "MOVED")
+	deleteAt := func(d *datacenter) {
+		wantExit(t, 0, []string{"topics", "delete", "orders", "--bootstrap-server", d.Bootstrap()[0]})
+	}
+	deleteAt(west)
+	west.createTopic(t, "orders", 1)
+	west.runMirrors(t, 2, "--failback --mirror dr", "different topics")
+	deleteAt(east)
+	west.runMirrors(t, 0, "--failback --mirror dr", "--include orders --sync")
+	west.runMirrors(t, 0, "--alter --mirror dr --include orders --sync")
+	west.runMirrors(t, 0, "--failback --mirror dr", "Failback complete")
+	east.writeOrders(t, -1, "at east")
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/standing"
 )
 
 const (
@@ -38,13 +40,13 @@ type Admin struct {
 
 // keepRejoining makes the site a destination whenever the other one has taken its topics over (V12).
 func (t *term) keepRejoining() {
-	var previous []string
+	var previous map[string]standing.Side
 	var logged string
 	var since time.Time // when the first of the topics was found superseded
 	for delay := time.Duration(0); t.env.WaitFor(max(delay, period(t.currentTimeout())), t.ctx.Done()) == shell.TimedOut; {
 		topics := t.superseded(t.Site.Newest())
 		problem := ""
-		if len(topics) == 0 || !slices.Equal(topics, previous) {
+		if len(topics) == 0 || !maps.Equal(topics, previous) {
 			delay = 0
 		}
 		if len(previous) == 0 {
@@ -68,10 +70,11 @@ func (t *term) keepRejoining() {
 	}
 }
 
-// superseded names the topics that the other site has taken over and that this one does not mirror yet. A site that was
+// superseded returns the topics that the other site has taken over and that this one does not mirror yet. A site that was
 // restored from a backup is not told of a takeover again, so a gated topic counts too once the witness has long shown the
 // other site alone. The start compares the logs in either case, and gives up no acknowledged record.
-func (t *term) superseded(img *image.Image) (names []string) {
+func (t *term) superseded(img *image.Image) map[string]standing.Side {
+	sides := map[string]standing.Side{}
 	var abandoned bool
 	t.locked(func() { abandoned = !t.peerAloneSince.IsZero() && t.env.Since(t.peerAloneSince) > t.timeout })
 	for id, registrations := range img.Sync {
@@ -79,14 +82,17 @@ func (t *term) superseded(img *image.Image) (names []string) {
 		untold := abandoned && !registrations.Fence.Moved && slices.ContainsFunc(registrations.Gates, func(g image.Gate) bool { return g.Key.Mirror == t.Mirror })
 		topic, exists := img.Topic(id)
 		if exists && (moved || untold) && orders.Role(img, id) == partition.Writable {
-			names = append(names, topic.Name)
+			side := standing.Side{Holds: standing.HoldsHandedOver}
+			if untold {
+				side = standing.Side{Holds: standing.HoldsWritable, Gated: true, Era: int64(registrations.Era)}
+			}
+			sides[topic.Name] = side
 		}
 	}
-	slices.Sort(names)
-	return names
+	return sides
 }
 
-func (t *term) rejoin(topics []string, since time.Time) error {
+func (t *term) rejoin(topics map[string]standing.Side, since time.Time) error {
 	ctx, cancel := t.env.WithTimeout(t.ctx, rejoinTimeout)
 	defer cancel()
 	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.DescribeBriefly{})
@@ -133,7 +139,7 @@ func (t *term) peerAwaitsSettings(ctx context.Context, config map[string]string,
 }
 
 // planRejoin returns the start for the topics that can rejoin without an operator, or nil. The error is about the others.
-func planRejoin(self core.ClusterID, own mirror.Description, remote []messages.DescribeClusterMirrorsResponseMirror, topics []string) (*messages.AddTopicsToMirrorRequest, error) {
+func planRejoin(self core.ClusterID, own mirror.Description, remote []messages.DescribeClusterMirrorsResponseMirror, topics map[string]standing.Side) (*messages.AddTopicsToMirrorRequest, error) {
 	at := slices.IndexFunc(remote, func(m messages.DescribeClusterMirrorsResponseMirror) bool {
 		return m.MirrorName == string(own.Mirror) && m.SourceClusterId == string(self)
 	})
@@ -144,21 +150,22 @@ func planRejoin(self core.ClusterID, own mirror.Description, remote []messages.D
 	exclude := slices.Clone(theirs.ExcludePatterns)
 	moved := map[string]bool{}
 	for _, topic := range theirs.Topics {
-		switch {
-		case topic.Phase != mirror.Stopped.String():
+		ours, superseded := topics[topic.TopicName]
+		switch side := admin.WithRecord(standing.Side{Holds: standing.HoldsWritable}, &topic); {
+		case side.Holds != standing.HoldsWritable:
 			return nil, fmt.Errorf("topic %q is still %s at cluster %s: if it stays so, repeat the failover or switchover there", topic.TopicName, topic.Phase, own.SourceCluster)
-		case topic.Verb == mirror.VerbStop.String():
+		case !side.TookOver:
 			exclude = append(exclude, regexp.QuoteMeta(topic.TopicName)) // an operator left it writable at both sites
-		case topic.Verb == mirror.VerbFailover.String() && slices.Contains(topics, topic.TopicName) && rejoinOnlyIfArmed &&
+		case topic.Verb == mirror.VerbFailover.String() && superseded && rejoinOnlyIfArmed &&
 			slices.ContainsFunc(topic.Partitions, func(p messages.DescribeClusterMirrorsResponsePartition) bool { return !p.Armed }):
 			return nil, fmt.Errorf("topic %q was not SYNC at the failover: run --failback --prepare at cluster %s, which lists the records at stake", topic.TopicName, own.SourceCluster)
 		default:
-			moved[topic.TopicName] = true
+			moved[topic.TopicName] = standing.Compare(ours, side) == standing.Follow
 		}
 	}
 	var err error
 	var rejoining []string
-	for _, name := range topics {
+	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		if moved[name] {
 			rejoining = append(rejoining, name)
 		} else {
