@@ -3,6 +3,7 @@ package pair
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -83,4 +84,29 @@ func TestPasswordChangedInAnOutageFollowsAfterTheFailback(t *testing.T) {
 	east.allowWriters(t, "User:revoked")
 	west.awaitPassword(t, "rotated-password")
 	west.awaitWriters(t, "User:revoked", "User:shop")
+}
+
+func TestStatusNamesLockedOutUsersAndLocalChanges(t *testing.T) {
+	t.Parallel()
+	east, west := startLoginSite(t, "east"), startLoginSite(t, "west")
+	east.createTopic(t, "orders", 1)
+	east.setPassword(t, "shop", "first-password")
+	east.allowWriters(t, "User:shop")
+	west.Protect(t, "dr", east.Datacenter, "orders")
+	west.awaitWriters(t, "User:shop")
+	awaitNotice := func(text string, shown bool) {
+		t.Helper()
+		eventually(t, fmt.Sprintf("a protected standby shows %q: %t", text, shown), func() (string, bool) {
+			out, code := clusterctl(t, "status", "--json", "--http", west.HTTP)
+			return out, code == 0 && strings.Contains(out, `"PROTECTED"`) && strings.Contains(out, text) == shown
+		})
+	}
+	awaitNotice("User:shop: no listener here has a credential", true)
+	west.setPassword(t, "shop", "first-password")
+	awaitNotice("locked-out", false)
+
+	west.revokeWriters(t, "User:shop")
+	awaitNotice("User:shop WRITE on TOPIC:LITERAL:orders from *: changed at the standby", true)
+	west.allowWriters(t, "User:shop")
+	awaitNotice("access-differs", false)
 }

@@ -35,7 +35,7 @@ func (v view) status() admin.Status {
 		}
 	}
 	findings := v.sortedFindings(func(*finding) bool { return true })
-	s.Problems = v.problems(findings)
+	s.Problems = append(v.problems(findings), v.accessProblems()...)
 	s.Verdict, s.Headline = v.verdict(s.Topics, findings)
 	s.Detail, s.AutomaticFailover = v.explain(s), v.automaticFailover()
 	return s

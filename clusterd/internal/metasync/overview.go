@@ -1,14 +1,17 @@
 package metasync
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/protocol/messages"
 )
 
-// Overview is the part of Describe that is cheap enough to poll: the tasks, suspended cleanups and unprotected topics.
+// Overview is the part of Describe that is cheap enough to poll: the tasks, suspended cleanups, unprotected topics,
+// the principals that a failover would lock out, and the shared ACLs, quotas and users that differ.
 // It does not wait for the runner to catch up, and applies no ACLs.
 func (s *Service) Overview(ctx context.Context, name core.MirrorName) (report, error) {
 	if err := s.awaitStart(ctx); err != nil {
@@ -28,6 +31,10 @@ func (s *Service) Overview(ctx context.Context, name core.MirrorName) (report, e
 			}
 		}
 		r.previewUnprotected(access.Asker{}, &resp)
+		if r.active() {
+			r.findLockedOut(r.Access, &resp)
+			r.listDifferingPolicies(&resp)
+		}
 		close(done)
 	})
 	if s.env.Wait(done, ctx.Done()) != 0 {
@@ -35,3 +42,15 @@ func (s *Service) Overview(ctx context.Context, name core.MirrorName) (report, e
 	}
 	return resp, nil
 }
+
+func (r *runner) listDifferingPolicies(resp *report) {
+	for _, t := range []task{taskACLs, taskUsers, taskQuotas} {
+		first := len(resp.Differences)
+		for key, reason := range r.policies.byTask[t].differs {
+			resp.Differences = append(resp.Differences, policyDifference{Kind: string(t), Name: policyName(key), Text: reason})
+		}
+		slices.SortFunc(resp.Differences[first:], func(a, b policyDifference) int { return cmp.Compare(a.Name, b.Name) })
+	}
+}
+
+type policyDifference = messages.DescribeMirrorMetadataResponseDifference

@@ -73,6 +73,7 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 	if !r.config.enabled(t) || !r.active() || r.last.errs[t] != nil || r.last.policies[t] == nil {
 		p.all = true
 		clear(p.dirty)
+		clear(p.differs)
 		return nil
 	}
 	if !justRead || !p.all && len(p.dirty) == 0 {

@@ -2,7 +2,9 @@ package metasync
 
 import (
 	"crypto/tls"
+	"maps"
 	"slices"
+	"strings"
 
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/image"
@@ -19,11 +21,18 @@ func (r *runner) previewPrincipals(asker access.Asker, resp *report) {
 	if !inACLs.Listed || !scram.Listed {
 		resp.Unknown = append(resp.Unknown, "principals: the source did not list its ACLs or its SCRAM users; the mirror's principal may lack DESCRIBE on that cluster")
 	}
+	r.findLockedOut(asker.Settings, resp)
+}
+
+// findLockedOut lists the source's principals that could not log in here, or would lack access.
+func (r *runner) findLockedOut(settings access.Settings, resp *report) {
+	inACLs, scram := r.store.get(namesKey(r.name, taskACLs)), r.store.get(namesKey(r.name, taskUsers))
 	img, allowed := r.Cluster.Newest(), map[access.Principal]bool{}
 	img.ACLs.Each(func(b access.Binding) bool {
 		allowed[b.Principal] = allowed[b.Principal] || b.Permission == access.Allow
 		return true
 	})
+	refused := r.refusedTopics(img, settings)
 	names := slices.Concat(inACLs.Names, scram.Names)
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
@@ -32,18 +41,57 @@ func (r *runner) previewPrincipals(asker access.Asker, resp *report) {
 		_, hasACLs := slices.BinarySearch(inACLs.Names, name)
 		var reason string
 		switch known := slices.ContainsFunc(r.Listeners, func(l security.Policy) bool { return knowsUser(l, img, who) }); {
-		case !known && (usesSCRAM || !slices.ContainsFunc(r.Listeners, asksForCertificate)):
+		case r.logsInAs(who):
+		case !known && (usesSCRAM || !slices.ContainsFunc(r.Listeners, trustsAnIssuer)):
 			reason = "no listener here has a credential for it"
-		case hasACLs && asker.Settings.On && !asker.Settings.Super[who] && !allowed[who]:
+		case hasACLs && settings.On && !settings.Super[who] && !allowed[who]:
 			reason = "it has ACLs at the source and none here"
-		case !known:
+		case refused[who] != "":
+			reason = "it may write or read topic " + refused[who] + " at the source and not here"
+		case !known && slices.ContainsFunc(r.Listeners, asksForCertificate):
 			resp.Unknown = append(resp.Unknown, "whether "+name+" has a client certificate that this cluster trusts")
+		case !known:
+			resp.Unknown = append(resp.Unknown, "whether "+name+" has a token that this cluster accepts")
 		}
 		if reason != "" {
 			resp.Principals = append(resp.Principals, messages.DescribeMirrorMetadataResponsePrincipal{Principal: name, Reason: reason})
 		}
 	}
 }
+
+// logsInAs reports whether the principal is the mirror's own, which has no use for this cluster.
+func (r *runner) logsInAs(who access.Principal) bool {
+	user, _ := Lookup(r.mirror.Config, "sasl.username")
+	return user != "" && who == access.UserNamed(user)
+}
+
+// refusedTopics finds, for each principal, a mirrored topic that an ACL of the source opens to it and none here does.
+func (r *runner) refusedTopics(img *image.Image, settings access.Settings) map[access.Principal]string {
+	refused := map[access.Principal]string{}
+	var topics []string
+	for key := range r.source.policies[taskACLs] {
+		b := key.ACL
+		if b.Pattern.Type != access.Topic || b.Permission != access.Allow || b.Host != "*" || img.ACLs.Has(b) {
+			continue
+		}
+		if topics == nil {
+			topics = slices.Sorted(maps.Keys(r.topics))
+		}
+		first, _ := slices.BinarySearch(topics, strings.TrimSuffix(b.Pattern.Name, access.Wildcard))
+		if first == len(topics) || !b.Pattern.Matches(access.Topic, topics[first]) {
+			continue
+		}
+		for _, op := range []access.Operation{access.Write, access.Read} {
+			if topic := topics[first]; (b.Operation == op || b.Operation == access.All) && !img.ACLs.Allowed(settings, b.Principal, b.Host, op, access.Topic, topic) {
+				refused[b.Principal] = max(refused[b.Principal], topic)
+			}
+		}
+	}
+	return refused
+}
+
+// trustsAnIssuer reports whether a listener admits principals for which this cluster has no credential.
+func trustsAnIssuer(l security.Policy) bool { return l.Tokens != nil || asksForCertificate(l) }
 
 func knowsUser(l security.Policy, img *image.Image, who access.Principal) bool {
 	if !l.Protocol.SASL() {

@@ -1,0 +1,56 @@
+package console
+
+import (
+	"fmt"
+	"strings"
+
+	"lockstep/actors/core/access"
+	"lockstep/protocol/admin"
+)
+
+// entriesNamed bounds the principals and policies that one problem names.
+const entriesNamed = 8
+
+// These concern who may use the topics. Every record is as safe as without them, so they change no verdict.
+var (
+	lockedOut = &condition{code: "locked-out", severity: info, title: "After a failover, {subject} of {source} could not log in or write",
+		detail: "{site} lacks their users or ACLs.",
+		remedies: []step{{text: "Create them at {site}, or let the mirror copy them with its settings acls.include and lockstep.scram.users.include."},
+			{"List them all.", mirrorsHere + "--failover {--mirror} --preview"}}}
+	accessDiffers = &condition{code: "access-differs", severity: info, title: "{site} and {source} differ in {subject}",
+		detail: "The mirror does not overwrite these. A failover would change who may log in, what they may do, or their quotas.",
+		remedies: []step{{text: "If {site} is right, make the same change at {source}. Otherwise set or delete the entry at {site} as {source} has it."},
+			{text: "A password that was changed at {site} follows again once you delete the user there and set it at {source}."}}}
+)
+
+// accessProblems name principals and policies only to a client that may describe the cluster.
+func (v view) accessProblems() (list []admin.Problem) {
+	add := func(c *condition, m mirrorFacts, noun string, entries []string) {
+		if len(entries) == 0 {
+			return
+		}
+		p := v.problem(&finding{findingKey: findingKey{condition: c, route: v.routeOf(m), subject: count(len(entries), noun)}})
+		p.Reason = "you need DESCRIBE on the cluster to see the names"
+		if v.asker.May(access.Describe, access.Cluster, access.ClusterName) {
+			p.Reason = strings.Join(entries[:min(len(entries), entriesNamed)], "; ")
+			if more := len(entries) - entriesNamed; more > 0 {
+				p.Reason += fmt.Sprintf("; and %d more", more)
+			}
+		}
+		list = append(list, p)
+	}
+	for _, m := range v.mirrors {
+		var principals, policies []string
+		for _, p := range m.metadata.Principals {
+			principals = append(principals, p.Principal+": "+p.Reason)
+		}
+		for _, d := range m.metadata.Differences {
+			policies = append(policies, policyNouns[d.Kind]+" "+d.Name+": "+d.Text)
+		}
+		add(lockedOut, m, "principal", principals)
+		add(accessDiffers, m, "shared access rule", policies)
+	}
+	return list
+}
+
+var policyNouns = map[string]string{"acls": "ACL", "scram_users": "user", "quotas": "quota"}
