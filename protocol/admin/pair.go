@@ -176,8 +176,9 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 	case FailbackSwitch:
 		r.wait(fmt.Sprintf("switching %d topic(s) over to cluster %s", len(topics), p.home.cluster))
 		return false, p.switchOver(ctx, topics)
+	default:
+		return false, r.protect(ctx, p, step, topics)
 	}
-	return false, r.protect(ctx, p, step, topics)
 }
 
 // settle makes the writer home. It is not settled while writes move, or while a conflict is being confirmed or resolved.
