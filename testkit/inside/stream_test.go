@@ -43,6 +43,8 @@ func TestIdlePartitionsRenewTheirClaimInBulk(t *testing.T) {
 		}
 		before := entries
 		claimed, entries = now.ClaimTimeMs, destination.Metric(t, "lockstep_fetcher_answers_total")+destination.Metric(t, "lockstep_bus_evidence_received_total")
-		return dc.InSync(now) && entries-before < partitions/2
+		// T moves about once a second. In that time NATS repeats a third of the partitions, and the stream sends five entries.
+		// Without bulk renewal the stream alone would send five for each partition.
+		return dc.InSync(now) && entries-before < partitions
 	})
 }
