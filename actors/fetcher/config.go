@@ -156,7 +156,7 @@ func CheckConfig(kv map[string]string, places *properties.Places) error {
 var (
 	ofFetching = []string{"source.cluster.id", "lockstep.nats.url", "metadata.refresh.interval.ms", "fetch.wait.max.ms", "fetch.backoff.ms", "fetch.min.bytes",
 		"fetch.response.max.bytes", "fetch.max.bytes", "lockstep.fetch.window", "lockstep.fetch.backlog.min.bytes", "replication.throttled.rate", "topic.properties.exclude",
-		"groups.include", "groups.exclude", "acls.include", "lockstep.quotas.sync", "lockstep.scram.users.include"}
+		"groups.include", "groups.exclude", "acls.include", "lockstep.quotas.sync", "lockstep.scram.users.include", "lockstep.copy.if.allowed"}
 	ofMirror = []string{"lockstep.claim.lease.ms", "mirror.sync.topic.demote.timeout.ms", mirror.MinClassSetting, mirror.FollowUncleanSetting, mirror.DeletedRetentionSetting,
 		mirror.FailoverTimeoutSetting}
 )

@@ -314,6 +314,9 @@ func (r *pairRun) configureSite(ctx context.Context, at, other *siteState, polic
 		next["source.cluster.id"] = other.cluster
 		if _, err = at.client.CreateMirror(ctx, name, next); err == nil {
 			r.changed("Created mirror %s at cluster %s", name, at.cluster)
+			if _, inherited := policy.lookup(copyIfAllowedSetting); inherited || other.mirror == nil {
+				r.copyIfAllowed(ctx, at, next)
+			}
 		}
 	case !maps.Equal(current, next):
 		if err = at.client.replaceMirrorSettings(ctx, name, current, next); err == nil {

@@ -110,3 +110,16 @@ func TestStatusNamesLockedOutUsersAndLocalChanges(t *testing.T) {
 	west.allowWriters(t, "User:shop")
 	awaitNotice("access-differs", false)
 }
+
+func TestNewPairCopiesUsersOnceItIsAllowedTo(t *testing.T) {
+	t.Parallel()
+	east, west := startLoginSite(t, "east"), startLoginSite(t, "west")
+	east.createTopic(t, "orders", 1)
+	east.setPassword(t, "shop", "first-password")
+	east.alterQuota(t, false)
+	wantText(t, west.pairWith(t, east.datacenter, 0, "--mirror", "dr"), "User:shop could not log in or write at cluster west")
+	west.awaitMetadata(t, "quotas OK", "scram_users OFF")
+
+	east.alterBrokers(t, "lockstep.scram.export.principals", "User:ANONYMOUS")
+	west.awaitPassword(t, "first-password")
+}

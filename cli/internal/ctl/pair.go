@@ -44,6 +44,9 @@ func (c *mirrorsCommand) pair(ctx context.Context, w io.Writer, cl *admin.Client
 	waiting, cancel := c.host.Env.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	result, err := run.Run(waiting)
+	if err == nil && result.Protected {
+		warnOfLockedOut(waiting, c.warnings, result, cl, source)
+	}
 	timedOut, state := errors.Is(err, context.DeadlineExceeded) && result.Reason != "", "the pair is not protected"
 	if result.Witness {
 		state = "automatic failover is not ready"
@@ -87,6 +90,27 @@ func (c *mirrorsCommand) warnOfSuspendedCleanup(ctx context.Context, result admi
 				admin.ShellQuote(result.Mirror), printable(result.Source))})
 			return
 		}
+	}
+}
+
+// warnOfLockedOut names the principals of the writer that the standby would refuse.
+func warnOfLockedOut(ctx context.Context, w io.Writer, pair admin.PairResult, standby, other *admin.Client) {
+	cluster, err := standby.ClusterID(ctx)
+	if cluster != pair.Destination {
+		standby = other
+	}
+	var locked []admin.LockedPrincipal
+	if err == nil {
+		locked, err = standby.LockedOut(ctx, pair.Mirror)
+	}
+	if err != nil {
+		printWarnings(w, []string{"cannot tell who could log in after a failover: " + printable(err.Error())})
+	}
+	for _, p := range locked {
+		printWarnings(w, []string{printable(fmt.Sprintf("after a failover, %s could not log in or write at cluster %s: %s", p.Principal, pair.Destination, p.Reason))})
+	}
+	if len(locked) > 0 {
+		printWrapped(w, "", "Create their users and ACLs there, or let the mirror copy them. A source exports users only to the principals in lockstep.scram.export.principals.")
 	}
 }
 

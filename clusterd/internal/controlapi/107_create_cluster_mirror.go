@@ -70,7 +70,7 @@ func (h *Handlers) CreateClusterMirror(r *messages.CreateClusterMirrorRequest, c
 	}
 	call.defaultACLSync(config)
 	call.defaultGroupSync(config)
-	if code, why := call.authorizeMirrorConfig(mirror.Description{}, config); code != perr.None {
+	if code, why := call.authorizeMirrorConfig(h.Cluster.Newest(), mirror.Description{}, config); code != perr.None {
 		call.Fail(code, why)
 		return
 	}

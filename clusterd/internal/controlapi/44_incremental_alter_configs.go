@@ -197,7 +197,7 @@ func (h *Handlers) alterMirror(rr *kmsg.IncrementalAlterConfigsRequestResource, 
 		if why == "" {
 			why = h.Source.Check(config)
 		}
-		switch code, problem := call.authorizeMirrorConfig(d, config); {
+		switch code, problem := call.authorizeMirrorConfig(h.Cluster.Newest(), d, config); {
 		case why != "":
 			answer(perr.InvalidConfig, why)
 		case code != perr.None:

@@ -60,7 +60,7 @@ func (h *Handlers) inheritFilters(ctx context.Context, call *Call, d mirror.Desc
 		return "", perr.None, ""
 	}
 	note = fmt.Sprintf("mirror %s inherits %s from mirror %s of cluster %s", d.Mirror, strings.Join(inherited, " and "), remote[at].MirrorName, d.SourceCluster)
-	if code, why := call.authorizeMirrorConfig(d, config); code != perr.None {
+	if code, why := call.authorizeMirrorConfig(h.Cluster.Newest(), d, config); code != perr.None {
 		return "", code, fmt.Sprintf("%s unless it has its own (--alter --mirror-config): %s", note, why)
 	}
 	answer, err := shell.Call(ctx, h.Env, h.Cluster.ToMirror(d.Mirror), mirror.ConfigureMirror{Config: config})

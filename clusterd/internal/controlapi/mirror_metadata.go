@@ -42,11 +42,14 @@ func (call *Call) defaultACLSync(config map[string]string) {
 
 // checkMetadataSync validates the metadata settings of a mirror. Whoever chooses a mirror's source chooses the ACLs,
 // users and quotas it copies, so that takes the permission to change them directly.
-func (call *Call) checkMetadataSync(before, config map[string]string) (perr.Code, string) {
+func (call *Call) checkMetadataSync(img *image.Image, before, config map[string]string) (perr.Code, string) {
 	c, err := metasync.ParseConfig(config)
+	_, optional := metasync.Lookup(config, metasync.CopyIfAllowed)
 	switch {
 	case err != nil:
 		return perr.InvalidConfig, err.Error()
+	case optional && !img.Supports(image.FeatureLevel3):
+		return perr.InvalidConfig, metasync.CopyIfAllowed + " needs release 0.4 on every node: upgrade them first"
 	case maps.Equal(policySettings(before), policySettings(config)):
 	case c.CopiesAccess() && !call.MayCluster(access.Alter):
 		return perr.ClusterAuthorizationFailed, fmt.Sprintf("the mirror copies ACLs or users (%s, %s): %s",
@@ -60,7 +63,7 @@ func (call *Call) checkMetadataSync(before, config map[string]string) (perr.Code
 
 // policySettings picks the mirror settings that decide which policies are copied, and from whom.
 func policySettings(config map[string]string) map[string]string {
-	prefixes := []string{bootstrapServers, "security.", "ssl.", "sasl.", metasync.ACLsInclude, metasync.UsersInclude, metasync.SyncQuotas}
+	prefixes := []string{bootstrapServers, "security.", "ssl.", "sasl.", metasync.ACLsInclude, metasync.UsersInclude, metasync.SyncQuotas, metasync.CopyIfAllowed}
 	return settingsWithPrefix(config, prefixes)
 }
 

@@ -110,8 +110,8 @@ func (call *Call) defaultGroupSync(config map[string]string) {
 }
 
 // authorizeMirrorConfig checks the settings of a new mirror, for which d is zero, or a change to those of d.
-func (call *Call) authorizeMirrorConfig(d mirror.Description, config map[string]string) (perr.Code, string) {
-	if code, why := call.checkMetadataSync(d.Config, config); code != perr.None {
+func (call *Call) authorizeMirrorConfig(img *image.Image, d mirror.Description, config map[string]string) (perr.Code, string) {
+	if code, why := call.checkMetadataSync(img, d.Config, config); code != perr.None {
 		return code, why
 	}
 	changed := func(prefixes ...string) bool {

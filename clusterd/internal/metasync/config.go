@@ -15,6 +15,7 @@ const (
 	ACLsInclude     = "acls.include"
 	SyncQuotas      = "lockstep.quotas.sync"
 	UsersInclude    = "lockstep.scram.users.include"
+	CopyIfAllowed   = "lockstep.copy.if.allowed"
 	groupsInclude   = "groups.include"
 	groupsExclude   = "groups.exclude"
 	settingsExclude = "topic.properties.exclude"
@@ -33,6 +34,8 @@ type Config struct {
 	users                        patterns
 	acls                         []aclRule
 	quotas                       bool
+	// optional tasks are on only by CopyIfAllowed. They are declined, and count as off, while the source refuses them.
+	optional, declined map[task]bool
 }
 
 // ParseConfig reads the metadata settings of a mirror and ignores its others. With an error it returns what could be
@@ -59,8 +62,30 @@ func ParseConfig(settings map[string]string) (c Config, err error) {
 	value, _ := Lookup(settings, ACLsInclude)
 	rules, problem := parseACLRules(value)
 	c.acls = rules
-	return c, cmp.Or(err, problem)
+	optionalProblem := c.readOptional(settings)
+	return c, cmp.Or(err, problem, optionalProblem)
 }
+
+// readOptional turns on the tasks that CopyIfAllowed names, unless their own setting is given.
+func (c *Config) readOptional(settings map[string]string) (err error) {
+	value, _ := Lookup(settings, CopyIfAllowed)
+	_, quotasGiven := Lookup(settings, SyncQuotas)
+	_, usersGiven := Lookup(settings, UsersInclude)
+	c.optional, c.declined = map[task]bool{}, map[task]bool{}
+	for _, kind := range pattern.SplitAtCommas(value) {
+		switch {
+		case kind != "quotas" && kind != "users":
+			err = fmt.Errorf("%s: unknown kind %.80q; list quotas, users or both", CopyIfAllowed, kind)
+		case kind == "quotas" && !quotasGiven:
+			c.quotas, c.optional[taskQuotas] = true, true
+		case kind == "users" && !usersGiven:
+			c.users, c.optional[taskUsers] = patterns{everyName}, true
+		}
+	}
+	return err
+}
+
+var everyName = regexp.MustCompile("")
 
 // Lookup finds a mirror setting under its current name or its older, prefixed one.
 func Lookup(settings map[string]string, key string) (value string, given bool) {
@@ -77,6 +102,9 @@ func (c Config) CopiesAccess() bool { return c.enabled(taskACLs) || c.enabled(ta
 func (c Config) CopiesQuotas() bool { return c.quotas }
 
 func (c Config) enabled(t task) bool {
+	if c.declined[t] {
+		return false
+	}
 	switch t {
 	case taskOffsets:
 		return len(c.groupsInclude) > 0

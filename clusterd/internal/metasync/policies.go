@@ -70,6 +70,9 @@ func (r *runner) noticeLocalPolicies() {
 // syncPolicies acts only right after a read: an older listing could undo what a second mirror of the same source stored.
 func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error {
 	p, source := r.policies.byTask[t], r.source.policies[t]
+	if r.config.optional[t] {
+		r.config.declined[t] = r.last.errs[t] != nil
+	}
 	if !r.config.enabled(t) || !r.active() || r.last.errs[t] != nil || r.last.policies[t] == nil {
 		p.all = true
 		clear(p.dirty)
@@ -77,7 +80,7 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 		return nil
 	}
 	if !justRead || !p.all && len(p.dirty) == 0 {
-		return p.failure
+		return r.policyFailure(t)
 	}
 	standby := r.isStandby()
 	p.all = p.all || p.failure != nil || standby != p.standby
@@ -130,7 +133,15 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 	}
 	p.all, p.failure = false, copyFailure(len(reply.Failed), missing, cmd.OpenUnlessNamed && t == taskACLs)
 	clear(p.dirty)
-	return p.failure
+	return r.policyFailure(t)
+}
+
+// policyFailure is nil for an optional task, whose entries that cannot be copied are only listed as skipped.
+func (r *runner) policyFailure(t task) error {
+	if r.config.optional[t] {
+		return nil
+	}
+	return r.policies.byTask[t].failure
 }
 
 // isStandby is false if the two sites each write topics that the other mirrors. Neither is then the writer of the policies.

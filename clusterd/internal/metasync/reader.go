@@ -66,6 +66,7 @@ func (s *Service) newReader(d mirror.Description, config Config) (*reader, error
 	if err != nil {
 		return nil, err
 	}
+	config.declined = nil // it keeps asking, and so notices when the source allows a task
 	r := &reader{env: s.env, cluster: d.SourceCluster, config: config, timeout: c.RequestTimeout, pollInterval: defaultPollInterval}
 	if _, given := Lookup(d.Config, "metadata.refresh.interval.ms"); given {
 		r.pollInterval = c.MetadataRefresh
