@@ -24,6 +24,7 @@ func (h *httpServer) serveConsole(onController *controllerRoutes) {
 		o.Bootstrap[id] = net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port)))
 	}
 	c := console.Start(o, h.ended)
+	h.console = c
 	h.handle("GET /{$}", access.Describe, http.HandlerFunc(console.Page))
 	h.handle("GET /console/{file}", access.Describe, http.HandlerFunc(console.Page))
 	for pattern, handler := range map[string]http.HandlerFunc{

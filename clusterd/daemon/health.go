@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/outage"
+	"lockstep/protocol/admin"
 )
 
 // describeWait bounds how long /health/mirrors waits for one mirror.
@@ -20,6 +21,10 @@ const describeWait = time.Second
 
 // mirrorsHealth is the body of GET /health/mirrors. Topics that are as wanted are not listed.
 type mirrorsHealth struct {
+	// Verdict and Standing are those of /v1/status. They cover the whole site, and Healthy only its copies.
+	Verdict admin.Protection `json:"verdict"`
+	admin.Standing
+
 	Healthy bool          `json:"healthy"`
 	Sync    int           `json:"sync"` // topics that are SYNC, complete and confirmed now
 	Topics  []unprotected `json:"topics"`
@@ -44,6 +49,7 @@ type unprotected struct {
 // is about protection, not about this process: orchestrators restart on /livez, never on this.
 func (h *httpServer) mirrors(w http.ResponseWriter, _ *http.Request) {
 	all := h.health()
+	all.Verdict, all.Standing = h.console.Standing()
 	w.Header().Set("Content-Type", "application/json")
 	if !all.Healthy {
 		w.WriteHeader(http.StatusServiceUnavailable)

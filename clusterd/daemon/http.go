@@ -19,6 +19,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/clusterd/internal/connection"
+	"lockstep/clusterd/internal/console"
 	"lockstep/clusterd/internal/httpauth"
 	"lockstep/clusterd/metrics"
 	"lockstep/protocol/admin"
@@ -27,6 +28,7 @@ import (
 // httpServer serves /livez, /readyz, /health/mirrors, /metrics and /v1/brokers (D27). Kafka and KIP APIs stay on the Kafka
 // port.
 type httpServer struct {
+	console  *console.Console
 	daemon   *Daemon
 	server   *http.Server
 	listener net.Listener
@@ -60,6 +62,7 @@ func serveHTTP(d *Daemon, addRoutes func(*httpServer)) (*httpServer, error) {
 func (h *httpServer) addRoutes() {
 	d, guard := h.daemon, h.guard
 	onController := newControllerRoutes(d.cluster, guard)
+	h.serveConsole(onController) // first, because /health/mirrors asks it
 	h.mux.Handle("GET /health/mirrors", guard.SameOrigin(guard.Probe(onController.add("GET /health/mirrors", h.mirrors))))
 	registry := metrics.Registry(d.exposed())
 	h.handleUnlessOpen("GET /metrics", access.Describe, promhttp.HandlerFor(registry,
@@ -69,7 +72,6 @@ func (h *httpServer) addRoutes() {
 	h.handleUnlessOpen("POST /v1/brokers/{id}/start", access.Alter, h.change(d.StartBroker))
 	h.handleUnlessOpen("POST /v1/brokers/{id}/{action}", access.Alter, http.HandlerFunc(h.planNode))
 	h.handle("GET /debug/pprof/{name...}", access.Alter, http.HandlerFunc(h.profile))
-	h.serveConsole(onController)
 	registry.MustRegister(metrics.Standing(onController.status))
 	h.serveAudits()
 }

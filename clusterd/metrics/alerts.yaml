@@ -37,6 +37,19 @@ groups:
         annotations:
           summary: "Automatic failover of mirror {{ $labels.mirror }} is not ready at site {{ $labels.cluster_id }}: writes might not resume by themselves if a site were lost."
           remedy: "Run clusterctl status at that site to see the reason."
+      - alert: TopicsUnprotected
+        expr: max by (cluster_id) (kafka_server_site_unprotected_topics) > 0
+        for: 1m
+        labels: {severity: major}
+        annotations:
+          summary: "{{ $value }} topics at site {{ $labels.cluster_id }} should be protected and are not."
+          remedy: "Run clusterctl status at that site to see the cause and its remedy."
+      - alert: WritesMoved
+        expr: max by (cluster_id) (kafka_server_site_role{role="writer"}) and max by (cluster_id) (max_over_time(kafka_server_site_role{role="standby"}[1h]))
+        labels: {severity: warning}
+        annotations:
+          summary: "Site {{ $labels.cluster_id }} was a standby within the last hour, and now takes the writes: a failover, switchover or stop has happened."
+          remedy: "Run clusterctl audit history at that site to see who decided."
       - alert: MirrorUnderMinIsr
         expr: kafka_server_mirror_gate_under_min_isr > 0
         for: 10s

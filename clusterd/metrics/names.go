@@ -122,6 +122,7 @@ var Names = []Name{
 	{"", "kafka_server_site_info", "cluster_id", always},
 	{"", "kafka_server_site_role", "cluster_id,role", always},
 	{"", "kafka_server_site_verdict", "cluster_id,verdict,cause", always},
+	{"", "kafka_server_site_unprotected_topics", "cluster_id", always},
 	{"", "kafka_server_certificate_expires_seconds", "use,kind,subject,serial", AnyTLS},
 	{"", "kafka_server_certificate_reload_failed", "use", AnyTLS},
 	{"", "kafka_consumergroup_current_offset", "consumergroup,topic,partition", CommittedOffset},

@@ -24,6 +24,7 @@ const ProtectionDeleted Protection = "DELETED"
 
 // Status is the response to GET /v1/status. -1 means unknown.
 type Status struct {
+	Standing
 	Site          string             `json:"site"`
 	TimeMs        int64              `json:"timeMs"`
 	AgeMs         int64              `json:"ageMs"`
@@ -43,6 +44,24 @@ type Status struct {
 	// ServicePorts has the service listener of each running broker. It is empty without --service-listener.
 	ServicePorts []ServicePort `json:"servicePorts,omitempty"`
 }
+
+// Standing sums up a site beside its verdict.
+type Standing struct {
+	Role        Role   `json:"role,omitempty"`  // empty from a site that runs 0.3
+	Cause       string `json:"cause,omitempty"` // the code of the first problem, unless the verdict is PROTECTED
+	Unprotected int    `json:"unprotected"`     // topics that are meant to be SYNC, or were until a move or stop, and are not PROTECTED
+}
+
+// Role says what a site does for the topics that it shares with others.
+type Role string
+
+// The roles of a site.
+const (
+	RoleWriter  Role = "writer"
+	RoleStandby Role = "standby" // it copies another site
+	RoleMixed   Role = "mixed"   // it copies another site, and is a source too
+	RoleMoved   Role = "moved"   // another site has taken over from it
+)
 
 // ServicePort is the state of the service listener at one broker.
 type ServicePort struct {
@@ -91,6 +110,7 @@ type Problem struct {
 	Code       string   `json:"code"`
 	Severity   string   `json:"severity"` // critical, warning or info
 	Mirror     string   `json:"mirror,omitempty"`
+	Source     string   `json:"source,omitempty"` // the site that the mirror copies
 	Title      string   `json:"title"`
 	Detail     string   `json:"detail"`
 	Reason     string   `json:"reason,omitempty"` // what one of the topics reports

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -15,35 +16,54 @@ import (
 
 type statusCommand struct {
 	httpAddress
-	AllowPartial bool `name:"allow-partial" help:"Exit with code 0 also if some topics are ASYNC or not mirrored, and nothing else is wrong."`
-	JSON         bool `name:"json" help:"Print JSON."`
+	OtherHTTP    string `name:"other-http" placeholder:"ADDRESS" help:"HTTP address of the other site. Shows both sites in one table, with one verdict."`
+	OtherConfig  string `name:"other-config" type:"existingfile" placeholder:"FILE" help:"Client properties file for --other-http, if it differs from --command-config."`
+	AllowPartial bool   `name:"allow-partial" help:"Exit with code 0 also if some topics are ASYNC or not mirrored, and nothing else is wrong."`
+	JSON         bool   `name:"json" help:"Print JSON."`
 }
 
 func (c *statusCommand) Run(w io.Writer) error {
-	body, err := c.call(http.MethodGet, "/v1/status")
+	if c.OtherHTTP != "" {
+		return c.runForPair(w)
+	}
+	if c.OtherConfig != "" {
+		return errors.New("--other-config needs --other-http: give the other site's HTTP address too")
+	}
+	status, err := c.status()
 	if err != nil {
 		return err
-	}
-	var status admin.Status
-	if err := json.Unmarshal(body, &status); err != nil || status.Verdict == "" {
-		return fmt.Errorf("the response from --http %s is not a status: use the --http-listen address of a clusterd", c.HTTP)
-	}
-	if c.CommandConfig != "" {
-		for _, p := range status.Problems {
-			for i, r := range p.Remedies {
-				p.Remedies[i].Command = strings.ReplaceAll(r.Command, admin.ClientProperties, admin.ShellQuote(c.CommandConfig))
-			}
-		}
 	}
 	if !c.JSON {
 		printStatus(w, status)
 	} else if err := printJSON(w, status); err != nil {
 		return err
 	}
-	if status.Verdict == admin.ProtectionFull || status.Verdict == admin.ProtectionPartial && c.AllowPartial {
+	return c.judge(status.Verdict)
+}
+
+func (c *statusCommand) judge(verdict admin.Protection) error {
+	if verdict == admin.ProtectionFull || verdict == admin.ProtectionPartial && c.AllowPartial {
 		return nil
 	}
-	return fmt.Errorf("%w: the verdict is %s", errUnwanted, printable(string(status.Verdict)))
+	return fmt.Errorf("%w: the verdict is %s", errUnwanted, printable(string(verdict)))
+}
+
+func (a httpAddress) status() (status admin.Status, err error) {
+	body, err := a.call(http.MethodGet, "/v1/status")
+	if err != nil {
+		return status, err
+	}
+	if err := json.Unmarshal(body, &status); err != nil || status.Verdict == "" {
+		return admin.Status{}, fmt.Errorf("the response from --http %s is not a status: use the --http-listen address of a clusterd", a.HTTP)
+	}
+	if a.CommandConfig != "" {
+		for _, p := range status.Problems {
+			for i, r := range p.Remedies {
+				p.Remedies[i].Command = strings.ReplaceAll(r.Command, admin.ClientProperties, admin.ShellQuote(a.CommandConfig))
+			}
+		}
+	}
+	return status, nil
 }
 
 func printStatus(w io.Writer, s admin.Status) {

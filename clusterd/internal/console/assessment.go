@@ -10,10 +10,6 @@ import (
 	"lockstep/protocol/admin"
 )
 
-// topicStates are ordered from worst to best.
-var topicStates = []admin.Protection{admin.ProtectionBlocked, admin.ProtectionLost, admin.ProtectionUnknown, admin.ProtectionMoved,
-	admin.ProtectionUnproven, admin.ProtectionNotSync, admin.ProtectionAsync, admin.ProtectionFull, admin.ProtectionDeleted}
-
 // route identifies a mirror between two sites.
 type route struct{ source, destination, mirror string }
 
@@ -28,10 +24,6 @@ type leg struct {
 }
 
 func newLeg(r route, c *condition) leg { return leg{route: r, condition: c, lag: -1, contactAgeMs: -1} }
-
-func worseLeg(a, b leg) int {
-	return cmp.Compare(slices.Index(topicStates, a.state), slices.Index(topicStates, b.state))
-}
 
 // rpo is "0" only where that is guaranteed. A copy that happens to have caught up gets other words.
 func (l leg) rpo() string {
@@ -131,32 +123,6 @@ func (a *assessment) report(key findingKey, t *topic, reason string) {
 		found.topics = append(found.topics, t)
 	}
 	found.reasons[t] = reason
-}
-
-// decide picks the state of a topic. One SYNC destination protects a writable topic, and any one can block it.
-func (a *assessment) decide(t *topic) {
-	if len(t.legs) == 0 {
-		t.legs = []leg{newLeg(route{}, localOnly)}
-	}
-	a.addLocalFault(t)
-	worst, best := slices.MinFunc(t.legs, worseLeg), slices.MaxFunc(t.legs, worseLeg)
-	switch last := t.legs[len(t.legs)-1]; {
-	case last.rootCause():
-		t.decisive = last
-	case worst.state == admin.ProtectionBlocked:
-		t.decisive = worst
-	case t.readOnly:
-		t.decisive = t.legs[0] // a further copy of this copy cannot have more than it
-	case best.state == admin.ProtectionFull:
-		t.decisive = best
-	default:
-		t.decisive = worst
-	}
-	for _, l := range t.legs {
-		if l.severity != none {
-			a.report(findingKey{condition: l.condition, route: l.route, subject: l.subject}, t, l.reason)
-		}
-	}
 }
 
 func (a *assessment) assessBrokers() {

@@ -146,7 +146,7 @@ func TestVerdictAtTheDestination(t *testing.T) {
 		{"UNPROTECTED orphaned", "LOSS_POSSIBLE", func() { d.Phase = mirror.Orphaned }},
 		{"UNPROTECTED failed", "LOSS_POSSIBLE", func() { d.Phase = mirror.Failed }},
 		{"UNPROTECTED async", "LOSS_POSSIBLE", func() { d.Desired, d.Partitions[0].Armed = mirror.TypeAsync, false }},
-		{"UNPROTECTED", "", func() { d.Phase = mirror.Stopped }},
+		{"UNPROTECTED stopped", "", func() { d.Phase = mirror.Stopped }},
 		{"UNPROTECTED split-brain", "", func() { d.Phase, d.Verb, d.Heard = mirror.Stopped, mirror.VerbFailover, mirror.HeardRefused }},
 		{"DEGRADED unproven", "CHECK", func() { d.Class = mirror.ClassUnsynced }},
 		{"DEGRADED pattern-gap", "CHECK", func() { m.Patterns.Gaps = []string{"not confirmed"} }},
@@ -154,7 +154,7 @@ func TestVerdictAtTheDestination(t *testing.T) {
 		{"DEGRADED metadata-stale", "CHECK", func() { m.metadata.Tasks[0].State = "FAILING" }},
 		{"DEGRADED offsets-skipped", "CHECK", func() { m.metadata.Tasks[0].SkippedCount = 1 }},
 		{"PARTIAL not-mirrored", "LOSS_POSSIBLE", func() { m.metadata.UnprotectedTopics = missing }},
-		{"PARTIAL not-mirrored", "LOSS_POSSIBLE", func() {
+		{"PARTIAL not-mirrored stopped", "LOSS_POSSIBLE", func() {
 			stopped := mirror.TopicDescription{Topic: core.TopicID{2}, Name: "logs", Phase: mirror.Stopped, Verb: mirror.VerbStop}
 			f.addTopic(stopped.Topic, stopped.Name)
 			f.image = image.Apply(f.image, image.MirrorTopicChanged{ID: stopped.Topic, Topic: image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped}})

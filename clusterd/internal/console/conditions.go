@@ -98,7 +98,8 @@ var (
 	released = &condition{"released", critical, admin.ProtectionLost, "Released",
 		"Mirror {mirror} was released",
 		"Acks no longer wait for {destination}. Losing {source} now can lose every record written since the release, unless another mirror is still SYNC.",
-		[]step{{"Bring {destination} back. It catches up and returns to SYNC by itself. This shows when it has.", mirrorsHere + "--describe --sources"}}}
+		[]step{{"Bring {destination} back. It catches up and returns to SYNC by itself. This shows when it has.", mirrorsHere + "--describe --sources"},
+			{text: "If it has lost its disks or its mirror, run clusterctl mirrors --pair here, with its address as --source-server."}}}
 	held = &condition{"held", critical, admin.ProtectionLost, "Released and held",
 		"Mirror {mirror} was released with --hold", released.detail,
 		[]step{{"Let {destination} return to SYNC.", mirrorsHere + "--release-sync --unhold {--mirror}"}}}

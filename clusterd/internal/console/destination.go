@@ -85,40 +85,6 @@ func (a *assessment) assessGaps(t *topic, d *mirror.TopicDescription) {
 	}
 }
 
-func copyCondition(d *mirror.TopicDescription) *condition {
-	failing := slices.ContainsFunc(d.Partitions, func(p mirror.PartitionDescription) bool { return p.Failing })
-	refused := slices.ContainsFunc(d.Partitions, func(p mirror.PartitionDescription) bool { return p.Refused })
-	switch {
-	case d.Phase == mirror.Diverged:
-		return diverged
-	case d.Phase == mirror.Orphaned:
-		return orphaned
-	case d.Phase == mirror.Failed:
-		return failed
-	case d.Phase == mirror.Stopping:
-		return stopping
-	case d.Successor != "":
-		return staleCopy
-	case d.UnregisterDenied:
-		return unregisterDenied
-	case d.Paused:
-		return paused
-	case d.Desired != mirror.TypeSync && failing:
-		return asyncStalled
-	case d.Desired != mirror.TypeSync:
-		return asyncCopy
-	case d.Phase != mirror.Sync || refused:
-		return catchingUp
-	// The claim outlives a broken link by its lease, but the source may release the mirror in that time.
-	case d.Unconfirmed || d.Partial || failing:
-		return unconfirmed
-	case d.Class != mirror.ClassProven:
-		return unproven
-	default:
-		return protected
-	}
-}
-
 // assessMirror reports what a mirror leaves out: topics, future topics and metadata.
 func (a *assessment) assessMirror(m mirrorFacts) {
 	r := a.routeOf(m)

@@ -1,6 +1,12 @@
 package console
 
-import "lockstep/actors/core/pattern"
+import (
+	"slices"
+
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
+	"lockstep/protocol/admin"
+)
 
 var mirrorEnded = &condition{code: "mirror-ended", severity: info, title: "Mirror {mirror} has ended",
 	detail: "A stop, switchover or failover ended its patterns. Nothing protects the matching topics that were created since.",
@@ -23,5 +29,31 @@ func (a *assessment) assessEndedMirrors() {
 				a.report(key, t, "")
 			}
 		}
+	}
+}
+
+var (
+	pairAgain = step{"To protect them again, pair the sites. The command asks whose records count, and lists what it would give up.", mirrorsHere + "--pair {--mirror}"}
+	stopped   = &condition{code: "stopped", severity: info, title: "Mirror {mirror} was stopped for {topics}",
+		detail: "{site} accepts their writes, and {source} may too.", remedies: []step{{text: "If {source} is retired, --delete the mirror."}, pairAgain}}
+	twoWriters = &condition{"two-writers", critical, admin.ProtectionLost, "Writable at two sites",
+		"Both sites may accept writes to {topics}",
+		"Mirror {mirror} was stopped at {site}, which does not make {source} give up its writes.", []step{pairAgain}}
+)
+
+// stoppedHere reports whether --stop made a former copy writable, and no site has mirrored it since.
+func (t *topic) stoppedHere() bool {
+	return !t.readOnly && t.copied != nil && t.copied.Verb == mirror.VerbStop &&
+		!slices.ContainsFunc(t.legs, func(l leg) bool { return l.route != route{} && l.condition != twoWriters })
+}
+
+// assessStopped treats a stop as a fault only in a pair with a witness. Elsewhere it also ends a migration.
+func (a *assessment) assessStopped(t *topic) {
+	switch {
+	case !t.stoppedHere():
+	case a.witnessed(t.inbound):
+		t.legs, t.sync = append(t.legs, newLeg(t.inbound, twoWriters)), true
+	default:
+		a.report(findingKey{condition: stopped, route: t.inbound}, t, "")
 	}
 }

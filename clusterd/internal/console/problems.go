@@ -42,7 +42,7 @@ func (v view) problems(findings []*finding) []admin.Problem {
 
 func (v view) problem(f *finding) admin.Problem {
 	words := v.words(f)
-	p := admin.Problem{Code: f.code, Severity: f.severity.String(), Mirror: f.mirror, Title: words.Replace(f.title),
+	p := admin.Problem{Code: f.code, Severity: f.severity.String(), Mirror: f.mirror, Source: f.source, Title: words.Replace(f.title),
 		Detail: words.Replace(f.detail), TopicCount: len(f.topics)}
 	if f.mirror == "" || v.seesMirror(f.mirror) {
 		p.Reason = f.reasons[nil]

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"lockstep/actors/core"
@@ -84,53 +83,6 @@ func (a *assessment) assessReleasedPatterns() {
 	}
 }
 
-// gatedLeg judges a registered mirror by what the leaders have heard. Registration alone proves no copy.
-func (a *assessment) gatedLeg(t *topic, r registration.Registration, mirrorSilentMs int64) leg {
-	l := leg{route: a.routeTo(r.Key), condition: protected}
-	worsen := func(c *condition, reason string) {
-		if worseLeg(leg{condition: c}, l) < 0 {
-			l.condition, l.reason = c, reason
-		}
-	}
-	var lastReport int64
-	waiting := false
-	for i, p := range a.partitions[t.id] {
-		at := slices.IndexFunc(p.gates.Gates, func(g highwater.GateState) bool { return g.Key == r.Key && g.Epoch == r.Epoch })
-		if at < 0 {
-			l.lag = -1
-			worsen(arming, fmt.Sprintf("the leader of partition %d does not wait for the mirror yet", i))
-			continue
-		}
-		g := p.gates.Gates[at]
-		waiting = waiting || p.waitsFor(g)
-		lastReport, l.lag = max(lastReport, g.LastReport), addLag(l.lag, gateLag(p.gates.HW, g))
-		switch {
-		case g.DiskFull:
-			worsen(holdsAcks, "the destination has a full disk")
-		case g.UnderMin:
-			worsen(holdsAcks, fmt.Sprintf("the destination has %s of partition %d and needs %d", count(int(g.ISRSize), "in-sync replica"), i, g.MinISR))
-		case g.Stalled(a.now):
-			worsen(holdsAcks, fmt.Sprintf("partition %d has waited for %d s", i, a.ageMs(g.HoldsSince)/1000))
-		case g.Floor == core.Unknown:
-			worsen(unreported, fmt.Sprintf("no report for partition %d", i))
-		case !g.Armed || g.Floor < p.gates.HW:
-			worsen(arming, fmt.Sprintf("partition %d lacks older records", i))
-		case g.Plain || g.Unsynced:
-			worsen(unproven, "")
-		}
-	}
-	l.contactAgeMs = a.ageMs(lastReport)
-	switch lease := a.lease.Milliseconds(); {
-	case mirrorSilentMs < 0:
-		l.condition, l.reason = destinationSilent, "no contact yet"
-	case mirrorSilentMs > lease || waiting && mirrorSilentMs > lease*2/5: // an idle mirror reports three times per lease
-		l.condition, l.reason = destinationSilent, fmt.Sprintf("no contact for %d s", mirrorSilentMs/1000)
-	case l.contactAgeMs > lease:
-		worsen(unreported, fmt.Sprintf("no report for %d s", l.contactAgeMs/1000))
-	}
-	return l
-}
-
 func gateLag(hw core.Offset, g highwater.GateState) int64 {
 	if g.Floor == core.Unknown {
 		return -1
@@ -183,6 +135,7 @@ func (a *assessment) assessWritable(t *topic, registrations []registration.Regis
 			add(p.Key, notGated)
 		}
 	}
+	a.assessStopped(t)
 	if succession.Ignored > 0 && !gated {
 		// A released mirror that has failed over does not return to SYNC by itself.
 		if i := slices.IndexFunc(t.legs, func(l leg) bool { return l.condition == released }); i >= 0 {
@@ -195,18 +148,5 @@ func (a *assessment) assessWritable(t *topic, registrations []registration.Regis
 		if age := a.ageMs(p.gates.LastWeakAck); gated && age >= 0 && age < weakAckMemory.Milliseconds() {
 			a.report(findingKey{condition: weakAcks}, t, fmt.Sprintf("client %.100q, %d s ago", p.gates.WeakClient, age/1000))
 		}
-	}
-}
-
-func takeoverCondition(t *topic) *condition {
-	switch {
-	case t.copied.Heard == mirror.HeardRefused:
-		return splitBrain
-	case t.copied.Verb == mirror.VerbFailover:
-		return failedOver
-	case strings.HasSuffix(t.inbound.mirror, "-failback"):
-		return failingBack
-	default:
-		return switchedOver
 	}
 }

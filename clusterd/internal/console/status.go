@@ -2,7 +2,6 @@ package console
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"lockstep/actors/core/access"
@@ -38,37 +37,8 @@ func (v view) status() admin.Status {
 	s.Problems = append(v.problems(findings), v.accessProblems()...)
 	s.Verdict, s.Headline = v.verdict(s.Topics, findings)
 	s.Detail, s.AutomaticFailover = v.explain(s), v.automaticFailover()
+	s.Standing = v.standing(s)
 	return s
-}
-
-func (v view) verdict(topics map[admin.Protection]int, findings []*finding) (admin.Protection, string) {
-	for _, bad := range []struct {
-		state admin.Protection
-		words string
-	}{
-		{admin.ProtectionBlocked, "Writes are blocked"}, {admin.ProtectionLost, "Not protected"},
-		{admin.ProtectionUnknown, "Protection is not confirmed"}, {admin.ProtectionMoved, "Writes have moved"},
-	} {
-		if topics[bad.state] == 0 && (bad.state != admin.ProtectionUnknown || len(v.unreadable) == 0) {
-			continue
-		}
-		if i := slices.IndexFunc(findings, func(f *finding) bool { return f.state == bad.state }); i >= 0 {
-			return bad.state, bad.words + ": " + v.clause(findings[i])
-		}
-		return bad.state, bad.words
-	}
-	switch safe := topics[admin.ProtectionFull]; {
-	case len(v.topics) == 0:
-		return admin.ProtectionLost, "Not protected: this site has no topics yet"
-	case safe+topics[admin.ProtectionUnproven] == 0:
-		return admin.ProtectionLost, "Not protected: no topic is mirrored synchronously"
-	case len(findings) > 0 && findings[0].severity >= warning:
-		return admin.ProtectionDegraded, "Needs attention: " + v.clause(findings[0])
-	case safe < len(v.topics):
-		return admin.ProtectionPartial, fmt.Sprintf("Partly protected: %d of %d topics would survive the loss of a site", safe, len(v.topics))
-	default:
-		return admin.ProtectionFull, "Protected: every topic would survive the loss of a site"
-	}
 }
 
 // clause is a finding's title for use inside a sentence.
@@ -111,4 +81,10 @@ func (v view) explain(s admin.Status) string {
 		text += " Only the destination can tell whether group offsets are current."
 	}
 	return text
+}
+
+// Standing returns the verdict and its summary, which name no topic. In a multi-node site, call it on the controller.
+func (c *Console) Standing() (admin.Protection, admin.Standing) {
+	s := view{assessment: c.current()}.status()
+	return s.Verdict, s.Standing
 }

@@ -210,3 +210,21 @@ tests:
         exp_alerts:
           - exp_labels: {severity: major, cluster_id: west, job: clusterd, instance: b, mirror: dr, task: fetch}
             exp_annotations: {summary: Task fetch of mirror dr has not succeeded for 61 s.}
+
+  # West takes over after 10 minutes, and is protected again after 20. North stays a writer.
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_server_site_role{cluster_id="north", role="writer"}', values: 1+0x80}
+      - {series: 'kafka_server_site_role{cluster_id="west", role="standby"}', values: 1+0x9 stale}
+      - {series: 'kafka_server_site_role{cluster_id="west", role="writer"}', values: _x10 1+0x70}
+      - {series: 'kafka_server_site_unprotected_topics{cluster_id="north"}', values: 0+0x80}
+      - {series: 'kafka_server_site_unprotected_topics{cluster_id="west"}', values: 0+0x9 3+0x9 0+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, cluster_id) (ALERTS{alertname="WritesMoved", alertstate="firing"} or ALERTS{alertname="TopicsUnprotected", alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="TopicsUnprotected", cluster_id="west"}', value: 1}
+          - {labels: '{alertname="WritesMoved", cluster_id="west"}', value: 1}
+      - expr: ALERTS{alertname=~"WritesMoved|TopicsUnprotected"}
+        eval_time: 75m
+        exp_samples: []

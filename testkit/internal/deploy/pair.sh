@@ -67,16 +67,16 @@ slowest 2 delete_pods east-1 west-1 east-1 east-2 east-1
 step "the standby is lost"
 ready
 slowest 60 lose west
-state released 'AbnormalControllerState/west/firing AutomaticFailoverNotReady/east/firing MirrorReleasedMarkerPresent/east/firing' \
+state released 'AbnormalControllerState/west/firing AutomaticFailoverNotReady/east/firing MirrorReleasedMarkerPresent/east/firing TopicsUnprotected/east/firing' \
   'east;east: UNPROTECTED released, west: NO ANSWER;east: not ready;1;0;0;1;0;0'
 slowest 2 restore west
 
 step "the source is lost"
 slowest 60 lose east
-state "failed over" 'AbnormalControllerState/east/firing AutomaticFailoverNotReady/west/firing CleanupSuspended/west/pending' \
+state "failed over" 'AbnormalControllerState/east/firing AutomaticFailoverNotReady/west/firing CleanupSuspended/west/pending TopicsUnprotected/west/firing WritesMoved/west/firing' \
   'west;east: NO ANSWER, west: UNPROTECTED failed-over;west: not ready;1;0;0;0;0;0'
 slowest 2 restore east
-slowest 2 state rejoined '' "west;$protected"
+slowest 2 state rejoined WritesMoved/west/firing "west;$protected"
 
 kill $load
 wait $load

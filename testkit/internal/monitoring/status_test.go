@@ -24,11 +24,15 @@ func (s site) wantStatus(t *testing.T, exitCode int, text string, flags ...strin
 
 func (s site) wantStanding(t *testing.T, role string, verdict admin.Protection, cause string) {
 	t.Helper()
-	datacenter.Eventually(t, "the metrics of "+s.Cluster+" agree with its status", func() (string, bool) {
+	datacenter.Eventually(t, "the metrics and health of "+s.Cluster+" agree with its status", func() (string, bool) {
 		page := s.Metrics(t)
 		_, hasRole := page.Sum("kafka_server_site_role", "role", role)
 		_, hasVerdict := page.Sum("kafka_server_site_verdict", "verdict", string(verdict), "cause", cause)
-		return fmt.Sprint(slices.DeleteFunc(page.All, func(s datacenter.Series) bool { return s.Labels["cluster_id"] == "" })), hasRole && hasVerdict
+		unprotected, counted := page.Sum("kafka_server_site_unprotected_topics")
+		_, health := s.Get(t, "/health/mirrors")
+		healthAgrees := strings.Contains(health, fmt.Sprintf(`"verdict":%q,"role":%q`, verdict, role))
+		return fmt.Sprint(health, slices.DeleteFunc(page.All, func(s datacenter.Series) bool { return s.Labels["cluster_id"] == "" })),
+			hasRole && hasVerdict && healthAgrees && counted && (unprotected == 0) == (verdict == admin.ProtectionFull)
 	})
 }
 
@@ -85,6 +89,7 @@ func TestVerdictsThroughFailoverAndFailback(t *testing.T) {
 		west.wantStanding(t, "standby", admin.ProtectionFull, "")
 		east.Kill()
 		east.wantStatus(t, 1, "cannot reach clusterd")
+		east.wantStatus(t, 2, "NO ANSWER", "--other-http", west.HTTP)
 		west.fix(t, admin.ProtectionUnknown, "unconfirmed")
 		west.fix(t, admin.ProtectionLost, "cleanup-suspended")
 		east.Restart(t)
@@ -131,4 +136,20 @@ func TestRemediesAfterUnprotectedWrites(t *testing.T) {
 	east.await(t, admin.ProtectionLost, "ignored-failover")
 	west.fix(t, admin.ProtectionLost, "split-brain")
 	bothProtected(t, east, west)
+}
+
+func TestStatusOfBothSitesNamesTwoWriters(t *testing.T) {
+	t.Parallel()
+	east, west := startPair(t, 1, "orders")
+	east.MustProduce(t, "orders", 0, "at both")
+	east.wantStatus(t, 0, "Protected: every topic", "--other-http", west.HTTP)
+	east.wantStatus(t, 1, `are both site "east"`, "--other-http", east.HTTP)
+
+	west.mirrors(t, "--stop --mirror dr --topics orders --wait")
+	west.wantStanding(t, "writer", admin.ProtectionLost, "stopped")
+	east.wantStatus(t, 2, "both east and west accept writes", "--other-http", west.HTTP)
+
+	remedies := problem(west.await(t, admin.ProtectionLost, "stopped"), "stopped").Remedies
+	paste(t, remedies[len(remedies)-1].Command+" --writer east")
+	west.wantStatus(t, 0, `"role": "standby"`, "--other-http", east.HTTP, "--json")
 }

@@ -1,0 +1,213 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/highwater"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/registration"
+	"lockstep/protocol/admin"
+)
+
+// The verdict of a site is derived in three steps. Status, the console, /health/mirrors and the site metrics all show it.
+//
+//  1. Each mirror of a topic is a leg, and gets a condition: from copyCondition at the destination, from gatedLeg at a source
+//     that waits for the mirror, and from takeoverCondition where a mirror has ended. assessWritable adds the mirrors that a
+//     source does not wait for. conditions.go has the state, the code and the remedies of each condition.
+//  2. decide picks the leg that gives the topic its state.
+//  3. verdict turns the states of all topics, and the warnings beside them, into one word.
+
+// topicStates are ordered from worst to best.
+var topicStates = []admin.Protection{admin.ProtectionBlocked, admin.ProtectionLost, admin.ProtectionUnknown, admin.ProtectionMoved,
+	admin.ProtectionUnproven, admin.ProtectionNotSync, admin.ProtectionAsync, admin.ProtectionFull, admin.ProtectionDeleted}
+
+func worseLeg(a, b leg) int {
+	return cmp.Compare(slices.Index(topicStates, a.state), slices.Index(topicStates, b.state))
+}
+
+// copyCondition judges a copy. The first case that applies is the cause.
+func copyCondition(d *mirror.TopicDescription) *condition {
+	failing := slices.ContainsFunc(d.Partitions, func(p mirror.PartitionDescription) bool { return p.Failing })
+	refused := slices.ContainsFunc(d.Partitions, func(p mirror.PartitionDescription) bool { return p.Refused })
+	switch {
+	case d.Phase == mirror.Diverged:
+		return diverged
+	case d.Phase == mirror.Orphaned:
+		return orphaned
+	case d.Phase == mirror.Failed:
+		return failed
+	case d.Phase == mirror.Stopping:
+		return stopping
+	case d.Successor != "":
+		return staleCopy
+	case d.UnregisterDenied:
+		return unregisterDenied
+	case d.Paused:
+		return paused
+	case d.Desired != mirror.TypeSync && failing:
+		return asyncStalled
+	case d.Desired != mirror.TypeSync:
+		return asyncCopy
+	case d.Phase != mirror.Sync || refused:
+		return catchingUp
+	// The claim outlives a broken link by its lease, but the source may release the mirror in that time.
+	case d.Unconfirmed || d.Partial || failing:
+		return unconfirmed
+	case d.Class != mirror.ClassProven:
+		return unproven
+	default:
+		return protected
+	}
+}
+
+// gatedLeg judges a registered mirror by what the leaders have heard. Registration alone proves no copy.
+func (a *assessment) gatedLeg(t *topic, r registration.Registration, mirrorSilentMs int64) leg {
+	l := leg{route: a.routeTo(r.Key), condition: protected}
+	worsen := func(c *condition, reason string) {
+		if worseLeg(leg{condition: c}, l) < 0 {
+			l.condition, l.reason = c, reason
+		}
+	}
+	var lastReport int64
+	waiting := false
+	for i, p := range a.partitions[t.id] {
+		at := slices.IndexFunc(p.gates.Gates, func(g highwater.GateState) bool { return g.Key == r.Key && g.Epoch == r.Epoch })
+		if at < 0 {
+			l.lag = -1
+			worsen(arming, fmt.Sprintf("the leader of partition %d does not wait for the mirror yet", i))
+			continue
+		}
+		g := p.gates.Gates[at]
+		waiting = waiting || p.waitsFor(g)
+		lastReport, l.lag = max(lastReport, g.LastReport), addLag(l.lag, gateLag(p.gates.HW, g))
+		switch {
+		case g.DiskFull:
+			worsen(holdsAcks, "the destination has a full disk")
+		case g.UnderMin:
+			worsen(holdsAcks, fmt.Sprintf("the destination has %s of partition %d and needs %d", count(int(g.ISRSize), "in-sync replica"), i, g.MinISR))
+		case g.Stalled(a.now):
+			worsen(holdsAcks, fmt.Sprintf("partition %d has waited for %d s", i, a.ageMs(g.HoldsSince)/1000))
+		case g.Floor == core.Unknown:
+			worsen(unreported, fmt.Sprintf("no report for partition %d", i))
+		case !g.Armed || g.Floor < p.gates.HW:
+			worsen(arming, fmt.Sprintf("partition %d lacks older records", i))
+		case g.Plain || g.Unsynced:
+			worsen(unproven, "")
+		}
+	}
+	l.contactAgeMs = a.ageMs(lastReport)
+	switch lease := a.lease.Milliseconds(); {
+	case mirrorSilentMs < 0:
+		l.condition, l.reason = destinationSilent, "no contact yet"
+	case mirrorSilentMs > lease || waiting && mirrorSilentMs > lease*2/5: // an idle mirror reports three times per lease
+		l.condition, l.reason = destinationSilent, fmt.Sprintf("no contact for %d s", mirrorSilentMs/1000)
+	case l.contactAgeMs > lease:
+		worsen(unreported, fmt.Sprintf("no report for %d s", l.contactAgeMs/1000))
+	}
+	return l
+}
+
+// takeoverCondition says why no site mirrors a topic that this site has made writable.
+func takeoverCondition(t *topic) *condition {
+	switch {
+	case t.copied.Heard == mirror.HeardRefused:
+		return splitBrain
+	case t.copied.Verb == mirror.VerbFailover:
+		return failedOver
+	case strings.HasSuffix(t.inbound.mirror, "-failback"):
+		return failingBack
+	default:
+		return switchedOver
+	}
+}
+
+// decide picks the state of a topic. One SYNC destination protects a writable topic, and any one can block it.
+func (a *assessment) decide(t *topic) {
+	if len(t.legs) == 0 {
+		t.legs = []leg{newLeg(route{}, localOnly)}
+	}
+	a.addLocalFault(t)
+	worst, best := slices.MinFunc(t.legs, worseLeg), slices.MaxFunc(t.legs, worseLeg)
+	switch last := t.legs[len(t.legs)-1]; {
+	case last.rootCause():
+		t.decisive = last
+	case worst.state == admin.ProtectionBlocked:
+		t.decisive = worst
+	case t.readOnly:
+		t.decisive = t.legs[0] // a further copy of this copy cannot have more than it
+	case best.state == admin.ProtectionFull:
+		t.decisive = best
+	default:
+		t.decisive = worst
+	}
+	for _, l := range t.legs {
+		if l.severity != none {
+			a.report(findingKey{condition: l.condition, route: l.route, subject: l.subject}, t, l.reason)
+		}
+	}
+}
+
+// verdict gives the worst state that a topic is in. Without a bad one, a warning makes the site DEGRADED.
+func (v view) verdict(topics map[admin.Protection]int, findings []*finding) (admin.Protection, string) {
+	for _, bad := range []struct {
+		state admin.Protection
+		words string
+	}{
+		{admin.ProtectionBlocked, "Writes are blocked"}, {admin.ProtectionLost, "Not protected"},
+		{admin.ProtectionUnknown, "Protection is not confirmed"}, {admin.ProtectionMoved, "Writes have moved"},
+	} {
+		if topics[bad.state] == 0 && (bad.state != admin.ProtectionUnknown || len(v.unreadable) == 0) {
+			continue
+		}
+		if i := slices.IndexFunc(findings, func(f *finding) bool { return f.state == bad.state }); i >= 0 {
+			return bad.state, bad.words + ": " + v.clause(findings[i])
+		}
+		return bad.state, bad.words
+	}
+	switch safe := topics[admin.ProtectionFull]; {
+	case len(v.topics) == 0:
+		return admin.ProtectionLost, "Not protected: this site has no topics yet"
+	case safe+topics[admin.ProtectionUnproven] == 0:
+		return admin.ProtectionLost, "Not protected: no topic is mirrored synchronously"
+	case len(findings) > 0 && findings[0].severity >= warning:
+		return admin.ProtectionDegraded, "Needs attention: " + v.clause(findings[0])
+	case safe < len(v.topics):
+		return admin.ProtectionPartial, fmt.Sprintf("Partly protected: %d of %d topics would survive the loss of a site", safe, len(v.topics))
+	default:
+		return admin.ProtectionFull, "Protected: every topic would survive the loss of a site"
+	}
+}
+
+// standing sums a status up for programs.
+func (a *assessment) standing(s admin.Status) admin.Standing {
+	standing := admin.Standing{Role: roleOf(s)}
+	if len(s.Problems) > 0 && s.Verdict != admin.ProtectionFull {
+		standing.Cause = s.Problems[0].Code
+	}
+	for _, t := range a.topics {
+		if t.decisive.state != admin.ProtectionFull && (t.sync || t.stoppedHere() && t.copied.T.Clock != 0) {
+			standing.Unprotected++
+		}
+	}
+	return standing
+}
+
+func roleOf(s admin.Status) admin.Role {
+	inUse := func(l admin.Link) bool { return !l.Ended && len(l.Topics) > 0 }
+	copies := slices.ContainsFunc(s.Links, func(l admin.Link) bool { return inUse(l) && l.Destination == s.Site })
+	copied := slices.ContainsFunc(s.Links, func(l admin.Link) bool { return inUse(l) && l.Source == s.Site })
+	switch {
+	case copies && copied:
+		return admin.RoleMixed
+	case copies:
+		return admin.RoleStandby
+	case s.Topics[admin.ProtectionMoved] > 0:
+		return admin.RoleMoved
+	default:
+		return admin.RoleWriter
+	}
+}
