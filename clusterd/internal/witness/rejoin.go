@@ -144,7 +144,7 @@ func planRejoin(self core.ClusterID, own mirror.Description, remote []messages.D
 		return m.MirrorName == string(own.Mirror) && m.SourceClusterId == string(self)
 	})
 	if at < 0 {
-		return nil, fmt.Errorf("cluster %s reports no mirror %s of this cluster: give this site's mirror user DESCRIBE on it, or see docs/runbooks/failback.md", own.SourceCluster, own.Mirror)
+		return nil, fmt.Errorf("cluster %s reports no mirror %s of this cluster: give this site's mirror user DESCRIBE on it, or see docs/reference/failback.md", own.SourceCluster, own.Mirror)
 	}
 	theirs := remote[at]
 	exclude := slices.Clone(theirs.ExcludePatterns)
