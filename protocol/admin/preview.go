@@ -19,11 +19,15 @@ type PartitionCopy struct {
 	Unconfirmed bool   // the source has not confirmed the copy since this process started
 	Successor   string // the cluster that has taken over the topic from the source
 	Skipped     int64  // offsets that the source deleted before they were copied
+	Unproven    bool   // a site confirms records before they are on disk, or does not say
 }
 
 // Preview returns ARMED or UNARMED, and a sentence on what a failover would keep. T stands for the claim time.
 func (p PartitionCopy) Preview() (class, kept string) {
 	class, kept = p.preview()
+	if p.Unproven && class == "ARMED" {
+		kept = "UNPROVEN, a power loss can lose records; otherwise " + kept
+	}
 	if p.Skipped > 0 {
 		kept += fmt.Sprintf("; %d offsets expired at the source before they were copied", p.Skipped)
 	}

@@ -105,7 +105,8 @@ func previewOne(mirror string, t messages.DescribeClusterMirrorsResponseTopic, p
 		LogEnd: p.DestinationOffset, SourceOffset: p.SourceOffset, ZeroRPOFrom: p.ZeroRpoFrom, ClaimTime: instant(t.ClaimTimeMs), State: t.State, Era: t.Era}
 	row.Class, row.Kept = admin.PartitionCopy{Armed: p.Armed, ZeroRPO: t.ZeroRpo, ClaimTimeMs: t.ClaimTimeMs,
 		Lag: p.Lag, SourceOffset: p.SourceOffset, LogEnd: p.DestinationOffset,
-		Refused: p.Refused, Unconfirmed: t.Unconfirmed && t.ContactTimeMs <= 0, Successor: t.Successor, Skipped: p.SkippedTotal}.Preview()
+		Refused: p.Refused, Unconfirmed: t.Unconfirmed && t.ContactTimeMs <= 0, Successor: t.Successor, Skipped: p.SkippedTotal,
+		Unproven: t.Class != "PROVEN"}.Preview()
 	row.Skipped = skippedOf(p)
 	return row
 }

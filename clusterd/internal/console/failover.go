@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/actors/core/mirror"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
 )
@@ -104,7 +105,7 @@ func (v view) previewTopic(t *topic) topicPreview {
 		return row
 	}
 	whole := admin.PartitionCopy{Armed: len(t.copied.Partitions) > 0, ZeroRPO: t.copied.ZeroRPO, ClaimTimeMs: t.copied.T.Clock, SourceOffset: -1,
-		Unconfirmed: t.copied.Unconfirmed && t.copied.ContactWall == 0, Successor: string(t.copied.Successor)}
+		Unconfirmed: t.copied.Unconfirmed && t.copied.ContactWall == 0, Successor: string(t.copied.Successor), Unproven: t.copied.Class != mirror.ClassProven}
 	for _, p := range t.copied.Partitions {
 		part := admin.PartitionCopy{Lag: p.Lag, SourceOffset: int64(p.SourceOffset), LogEnd: int64(p.DestinationOffset)}
 		whole.Armed, whole.Lag = whole.Armed && p.Armed, addLag(whole.Lag, part.LastKnownLag())

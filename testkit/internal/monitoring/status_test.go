@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"lockstep/clusterd/process"
 	"lockstep/protocol/admin"
 	"lockstep/testkit/datacenter"
 )
@@ -152,4 +153,16 @@ func TestStatusOfBothSitesNamesTwoWriters(t *testing.T) {
 	remedies := problem(west.await(t, admin.ProtectionLost, "stopped"), "stopped").Remedies
 	paste(t, remedies[len(remedies)-1].Command+" --writer east")
 	west.wantStatus(t, 0, `"role": "standby"`, "--other-http", east.HTTP, "--json")
+}
+
+func TestEverySurfaceSaysThatACopyIsUnproven(t *testing.T) {
+	t.Parallel()
+	east := site{datacenter.Start(t, process.Spec{Cluster: "east", Brokers: 1})}
+	west := site{datacenter.Start(t, process.Spec{Cluster: "west", Brokers: 1, Args: []string{"--durability", "os"}})}
+	east.CreateTopic(t, "orders", 1)
+	west.Protect(t, "dr", east.Datacenter, "orders")
+	west.wantStanding(t, "standby", admin.ProtectionDegraded, "unproven")
+	if output, _ := datacenter.Clusterctl(t, "mirrors", "--failover", "--preview", "--mirror", "dr", "--bootstrap-server", west.Bootstrap()[0]); !strings.Contains(output, "UNPROVEN") {
+		t.Errorf("the preview promises every record:\n%s", output)
+	}
 }
