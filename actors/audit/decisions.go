@@ -94,6 +94,10 @@ func (names TopicNames) controllerDecision(event controller.DurableEvent, r *Rec
 			Partitions int
 			Settings   []controller.SettingRecord
 		}{len(e.Topic.Partitions), e.Topic.Settings}, r)
+	case controller.PartitionsAdded:
+		if len(e.Partitions) > 0 {
+			r.FirstPartition = e.Partitions[0].Index
+		}
 	case controller.TopicRenamed:
 		defer func() { names[e.Topic.String()] = e.To }() // the record goes under the name that is looked for
 	case controller.ClusterRestarted:

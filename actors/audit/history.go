@@ -42,6 +42,8 @@ type Record struct {
 	Seq       journal.Seq    `json:"seq,omitempty"`
 	// Incarnation identifies the destination's copy in a TopicRegistered.
 	Incarnation string `json:"incarnation,omitempty"`
+	// FirstPartition is the lowest index of the partitions that this site made in a PartitionsAdded.
+	FirstPartition int32 `json:"firstPartition,omitempty"`
 
 	hash string
 }

@@ -144,9 +144,10 @@ func (b *timelineBuilder) addPartition(index int32, ranges []Range, epoch core.L
 	if len(ranges) > 0 {
 		unknown.ToMs = ranges[0].FirstMs
 	}
+	unknown.FromMs = b.addedMs(index)
 	if len(ranges) == 0 || !ranges[0].Opens || ranges[0].From > 0 || ranges[0].Epoch > 0 {
 		// Without the start of the topic's history, the site may have been a mirror then.
-		unknown.Indirect, b.incomplete = b.latest(forever, topicCreated).TimeMs == 0, true
+		unknown.Indirect, b.incomplete = b.latest(forever, topicCreated).TimeMs == 0, b.incomplete || unknown.FromMs == 0
 		b.add(rankUnknown, unknown)
 	} else if b.bornMs == 0 || ranges[0].FirstMs < b.bornMs {
 		b.bornMs = ranges[0].FirstMs
@@ -170,6 +171,19 @@ func (b *timelineBuilder) addPartition(index int32, ranges []Range, epoch core.L
 		}
 		b.activeMs = append(b.activeMs, r.LastMs+1)
 	}
+}
+
+// addedMs returns a time before which a partition did not exist here, or 0 if it may be as old as its topic.
+func (b *timelineBuilder) addedMs(index int32) (ms int64) {
+	for _, d := range b.decisions {
+		if d.Action == topicDeleted {
+			break // a mirror can bring the topic back, and the partition may have existed before
+		}
+		if d.FirstPartition > 0 && d.FirstPartition <= index {
+			ms = d.TimeMs
+		}
+	}
+	return ms
 }
 
 // addIdleTakeovers covers the time from a takeover to a partition's next terms. An idle partition writes none until it is

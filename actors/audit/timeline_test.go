@@ -20,3 +20,13 @@ func TestIdleTakeoverIsUnprotectedUntilItIsGated(t *testing.T) {
 		t.Errorf("want UNPROTECTED from the failover to the new gate: %+v", intervals)
 	}
 }
+
+func TestAddedPartitionLeavesEarlierCoverageAlone(t *testing.T) {
+	b := timelineBuilder{Timeline: Timeline{EndMs: 900}, decisions: []Record{{TimeMs: 90, Action: topicCreated}, {TimeMs: 500, FirstPartition: 1}}}
+	b.addPartition(0, []Range{{Terms: Terms{Mode: modeSync}, Opens: true, FirstMs: 100, LastMs: 900}}, 0)
+	b.addPartition(1, nil, 0)
+	intervals := b.finish(false).Intervals
+	if len(intervals) != 2 || intervals[0].Cause == intervals[1].Cause || intervals[1].FromMs != 500 || intervals[1].Cause != "NO_EVIDENCE" {
+		t.Errorf("want NO_EVIDENCE only from the addition on: %+v", intervals)
+	}
+}

@@ -1,11 +1,16 @@
 package pair
 
 import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"lockstep/actors/audit"
 	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
 )
@@ -38,4 +43,30 @@ func TestAddedPartitionsWaitForTheDestination(t *testing.T) {
 		t.Errorf("the new partition holds %d bytes below %d here", len(seen.bytes), seen.hw)
 	}
 	destination.mustProduce(t, "orders", 1, "writable")
+}
+
+func TestPartitionsAddedInAnOutageLeaveEarlierCoverageAlone(t *testing.T) {
+	t.Parallel()
+	source, destination := mirroredPair(t, process.Spec{Cluster: "dc1"}, process.Spec{Cluster: "dc2"}, 1)
+	source.mustProduce(t, "orders", 0, "before")
+	protectedMs := time.Now().UnixMilli()
+	source.mustProduce(t, "orders", 0, "later")
+	earlier := func() (states []audit.Verdict) {
+		out, _ := clusterctl(t, "audit", "coverage", "--json", "--http", source.HTTP)
+		var coverage audit.Coverage
+		noError(t, json.NewDecoder(strings.NewReader(out)).Decode(&coverage))
+		for _, in := range coverage.Topics[0].Intervals {
+			if in.FromMs < protectedMs {
+				states = append(states, in.State)
+			}
+		}
+		return states
+	}
+	destination.Kill()
+	before := earlier()
+	grown, err := kadm.NewClient(source.admin.Kafka).UpdatePartitions(t.Context(), 3, "orders")
+	noError(t, errors.Join(err, grown["orders"].Err))
+	if after := earlier(); !slices.Equal(after, before) || !slices.Contains(after, audit.Protected) {
+		t.Errorf("the earlier coverage was %v, and is now %v", before, after)
+	}
 }
