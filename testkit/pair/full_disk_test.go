@@ -139,10 +139,10 @@ func TestFullVolumeFreesItsOwnSpace(t *testing.T) {
 	}
 }
 
-func TestFullDestinationIsReportedAndFollowsDeletions(t *testing.T) {
-	t.Parallel()
-	destination := startCapped(t, process.Spec{Cluster: "dc2", Brokers: 1, Dir: smallDisk(t, "200m")})
-	source := startCapped(t, process.Spec{Cluster: "dc1", Brokers: 1, Dir: smallDisk(t, "200m")})
+// fullDestination mirrors the SYNC topics bulk and orders to a site whose disk is full.
+func fullDestination(t *testing.T) (source, destination *datacenter) {
+	destination = startCapped(t, process.Spec{Cluster: "dc2", Brokers: 1, Dir: smallDisk(t, "200m")})
+	source = startCapped(t, process.Spec{Cluster: "dc1", Brokers: 1, Dir: smallDisk(t, "200m")})
 	destination.createMirror(t, "dr", source)
 	for _, topic := range []string{"bulk", "orders"} {
 		source.createTopic(t, topic, 1)
@@ -152,6 +152,25 @@ func TestFullDestinationIsReportedAndFollowsDeletions(t *testing.T) {
 	source.writeInterleaved(t, "bulk", "orders")
 	leaveFree(t, destination.Dir, volumeReserve-12<<20)
 	destination.awaitMetric(t, 1, fullVolumes)
+	return source, destination
+}
+
+func TestPruningADeletedCopyFreesAFullDestination(t *testing.T) {
+	t.Parallel()
+	source, destination := fullDestination(t)
+	source.produce(t, "bulk", 0, send{14, 1, patience, "pending"})
+	source.deleteTopic(t, "bulk")
+	destination.awaitDeletedCopies(t, 1)
+	destination.awaitStatus(t, "--prune removes")
+	destination.runMirrors(t, 0, "--prune --mirror dr")
+	destination.awaitMetric(t, 0, fullVolumes)
+	source.produceOnceOpen(t, "orders", "after")
+	source.sameLogAs(t, destination, "orders", 1)
+}
+
+func TestFullDestinationIsReportedAndFollowsDeletions(t *testing.T) {
+	t.Parallel()
+	source, destination := fullDestination(t)
 
 	// The unacknowledged record puts a batch that cannot be appended into every fetch response for bulk.
 	source.produce(t, "bulk", 0, send{14, 1, patience, "pending"})

@@ -231,7 +231,7 @@ var (
 		detail: "It is being refilled from the other brokers.", remedies: []step{checkSite,
 			{text: "If this lasts, no broker may have the copy of a deleted topic whole. Remove that copy with --prune."}}}
 	volumeFull = &condition{code: "volume-full", severity: critical, title: "The volume of broker {subject} is full",
-		detail: "Grow the file system, lower retention or delete topics.", remedies: []step{checkSite}}
+		detail: "Grow the file system, lower retention or delete topics. A mirror keeps the copy of a topic that is deleted at its source, until clusterctl mirrors --prune removes it.", remedies: []step{checkSite}}
 	unreadable = &condition{code: "unreadable", severity: critical, state: admin.ProtectionUnknown, title: "Part of {site} did not respond",
 		detail: "Could not read {subject}.", remedies: []step{checkSite}}
 )
