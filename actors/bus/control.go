@@ -150,7 +150,7 @@ func superseded(b *Bus, cmd mirror.SendSupersede, resp *messages.SupersedeMirror
 		a.Code, a.Text, a.Outcome = perr.Code(r.ErrorCode), text(r.ErrorMessage), mirror.Outcome(r.Outcome)
 		a.Era, a.Newest = core.Era(r.Era), core.Generation(r.NewestGeneration)
 		for _, e := range r.Ends {
-			a.Ends = append(a.Ends, mirror.End{Partition: e.Partition, LEO: core.Offset(e.LogEndOffset)})
+			a.Ends = append(a.Ends, mirror.End{Partition: e.Partition, LEO: core.Offset(e.LogEndOffset), LogStart: core.Offset(e.LogStartOffset)})
 		}
 		b.options.Home.Tell(cmd.Mirror, a)
 		return nil

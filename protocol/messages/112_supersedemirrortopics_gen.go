@@ -164,6 +164,8 @@ type SupersedeMirrorTopicsResponseEnd struct {
 	LeaderEpoch int32
 	// Exclusive.
 	LogEndOffset int64
+	// The records below it were deleted.
+	LogStartOffset int64
 }
 
 // Default sets every field to its default.
@@ -182,7 +184,17 @@ func (m *SupersedeMirrorTopicsResponseEnd) appendTo(b []byte, version int16, fle
 	b = wire.AppendInt32(b, m.LeaderEpoch)
 	b = wire.AppendInt64(b, m.LogEndOffset)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.LogStartOffset != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.LogStartOffset != 0 {
+			b = wire.AppendTag(b, 11901, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.LogStartOffset)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -193,7 +205,16 @@ func (m *SupersedeMirrorTopicsResponseEnd) readFrom(r *wire.Reader, version int1
 	m.LeaderEpoch = r.Int32()
 	m.LogEndOffset = r.Int64()
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 11901:
+				func(r *wire.Reader) {
+					m.LogStartOffset = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -136,3 +136,15 @@ func TestAFailoverOfALogWhoseHeadIsGone(t *testing.T) {
 	one.awaitFirstOffset(t, "orders", base)
 	one.sameLogAs(t, two, "orders", 1)
 }
+
+// The source holds an idle fetch, so the destination has not heard of the purge when the switchover begins.
+func TestRecordsPurgedJustBeforeASwitchoverStayPurged(t *testing.T) {
+	t.Parallel()
+	source, destination := mirroredPair(t, process.Spec{Cluster: "dc1"}, process.Spec{Cluster: "dc2"}, 1)
+	source.produceBatches(t, "orders", 4)
+	source.mustDeleteRecords(t, "orders", 7)
+	_, err := destination.admin.EndTopics(t.Context(), "dr", []string{"orders"}, nil, admin.Switchover)
+	noError(t, err)
+	destination.awaitStopped(t, "dr", "orders")
+	destination.awaitFirstOffset(t, "orders", 7)
+}

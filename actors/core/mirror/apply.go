@@ -284,7 +284,8 @@ func (t *topic) applyStop(ev Event) bool {
 		t.Phase, t.Desired, t.Recovery, t.Text = int8(Stopping), int8(TypeAsync), false, ""
 		t.Step, t.Verb, t.Era = int8(StepDrain), int8(VerbSwitchover), max(t.Era, ev.Era)
 		for _, e := range ev.Ends {
-			t.Partitions[e.Partition].StopAt = e.LEO
+			p := &t.Partitions[e.Partition]
+			p.StopAt, p.StartAt = e.LEO, e.LogStart
 		}
 	case SwitchoverEnded:
 		t.Pending, t.Text = pendingNone, ev.Text

@@ -303,6 +303,7 @@ type SupersedeAnswered struct {
 type End struct {
 	Partition int32
 	LEO       core.Offset
+	LogStart  core.Offset
 }
 
 // FenceAnswered reports what became of FencePartition. Not OK: asked again.

@@ -170,9 +170,10 @@ type SendSupersede struct {
 // FencePartition ends mirroring at our leader (partition.FenceMirror); answered with FenceAnswered. The
 // fetchers of the topic were told FetchOff before.
 type FencePartition struct {
-	ID      core.PartitionID
-	Session core.MirrorSession
-	Keep    partition.KeepProducers
+	ID       core.PartitionID
+	Session  core.MirrorSession
+	Keep     partition.KeepProducers
+	LogStart core.Offset
 }
 
 // RaiseEpoch asks the controller for a leader epoch of at least Min; answered with EpochAnswered.

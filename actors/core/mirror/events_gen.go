@@ -86,6 +86,8 @@ type PartitionRecord struct {
 	CaughtUpMs int64
 	// Keys deleted at the source may remain in the copy.
 	TombstonesMissed bool
+	// The source's log start at a switchover; 0 if not stated.
+	StartAt core.Offset
 	// See TombstonesChecked.
 	CheckedTo core.Offset
 	// See TombstonesChecked.
@@ -142,6 +144,9 @@ func (m *PartitionRecord) appendTo(b []byte, version int16, flexible bool) []byt
 		if m.SkippedAtMs != 0 {
 			tags++
 		}
+		if m.StartAt != 0 {
+			tags++
+		}
 		if m.CheckedTo != 0 {
 			tags++
 		}
@@ -191,6 +196,12 @@ func (m *PartitionRecord) appendTo(b []byte, version int16, flexible bool) []byt
 		if m.SkippedAtMs != 0 {
 			b = wire.AppendTag(b, 10454, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.SkippedAtMs)
+				return b
+			})
+		}
+		if m.StartAt != 0 {
+			b = wire.AppendTag(b, 11901, func(b []byte) []byte {
+				b = wire.AppendInt64(b, int64(m.StartAt))
 				return b
 			})
 		}
@@ -273,6 +284,11 @@ func (m *PartitionRecord) readFrom(r *wire.Reader, version int16, flexible bool)
 			case tag == 10454:
 				func(r *wire.Reader) {
 					m.SkippedAtMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 11901:
+				func(r *wire.Reader) {
+					m.StartAt = core.Offset(r.Int64())
 				}(&body)
 				r.EndTag(tag, &body)
 			case tag == 13000:
@@ -2274,6 +2290,8 @@ type UngatedEnd struct {
 	Partition int32
 	// Its LEO.
 	LEO core.Offset
+	// Where its log begins, in a switchover; 0 if not stated.
+	LogStart core.Offset
 }
 
 // Default sets every field to its default.
@@ -2285,7 +2303,17 @@ func (m *UngatedEnd) appendTo(b []byte, version int16, flexible bool) []byte {
 	b = wire.AppendInt32(b, m.Partition)
 	b = wire.AppendInt64(b, int64(m.LEO))
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.LogStart != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.LogStart != 0 {
+			b = wire.AppendTag(b, 11901, func(b []byte) []byte {
+				b = wire.AppendInt64(b, int64(m.LogStart))
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -2295,7 +2323,16 @@ func (m *UngatedEnd) readFrom(r *wire.Reader, version int16, flexible bool) {
 	m.Partition = r.Int32()
 	m.LEO = core.Offset(r.Int64())
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 11901:
+				func(r *wire.Reader) {
+					m.LogStart = core.Offset(r.Int64())
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

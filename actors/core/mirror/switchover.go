@@ -121,7 +121,7 @@ func (w *turn) committed(c SupersedeAnswered) {
 	ev := SwitchoverCommitted{Topic: t.Topic, Era: c.Era}
 	for _, e := range c.Ends {
 		if e.Partition >= 0 && int(e.Partition) < len(t.Partitions) && verifyEnds {
-			ev.Ends = append(ev.Ends, UngatedEnd{Partition: e.Partition, LEO: e.LEO})
+			ev.Ends = append(ev.Ends, UngatedEnd{Partition: e.Partition, LEO: e.LEO, LogStart: e.LogStart})
 		}
 	}
 	first := t.phase() != Stopping
@@ -140,7 +140,7 @@ func (w *turn) committed(c SupersedeAnswered) {
 func (t *topic) ends() (list []UngatedEnd) {
 	for i, p := range t.Partitions {
 		if p.StopAt != core.Unknown {
-			list = append(list, UngatedEnd{Partition: int32(i), LEO: p.StopAt})
+			list = append(list, UngatedEnd{Partition: int32(i), LEO: p.StopAt, LogStart: p.StartAt})
 		}
 	}
 	return list

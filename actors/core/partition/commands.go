@@ -174,6 +174,8 @@ type FenceMirror struct {
 	Ref     core.RequestID
 	Session core.MirrorSession // the session that is being ended
 	Keep    KeepProducers
+	// LogStart is the source's at a switchover. No further fetch would bring it.
+	LogStart core.Offset
 }
 
 // KeepProducers says whose producer state a MIRROR_PID_RESET leaves standing (C13).

@@ -17,6 +17,9 @@ func (d *decision) fence(c FenceMirror) {
 		d.late(MirrorFenced{Ref: c.Ref})
 		return
 	}
+	if start := min(c.LogStart, s.hw); start > s.logStart && s.role == Mirroring {
+		d.shorten(start, ReasonReplicated)
+	}
 	lme, leo := s.lastEpoch(), s.leo
 	if s.wasFenced && !s.mirroring && lastMirrorEpochOnce {
 		lme, leo = s.lme, s.fencedLEO

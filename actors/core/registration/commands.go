@@ -87,6 +87,7 @@ type ReportFenced struct {
 	Number      int64 // of the fence
 	LeaderEpoch core.LeaderEpoch
 	LEO         core.Offset // durable, and final in LeaderEpoch
+	LogStart    core.Offset
 	Floors      []GateFloor
 }
 

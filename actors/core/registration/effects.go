@@ -79,6 +79,7 @@ type End struct {
 	Partition   int32
 	LeaderEpoch core.LeaderEpoch
 	LEO         core.Offset
+	LogStart    core.Offset
 }
 
 // ReleaseAnswered answers ReleaseMirror.

@@ -593,6 +593,8 @@ type EndRecord struct {
 	LeaderEpoch core.LeaderEpoch
 	// Its LEO, exclusive; on the successor's whole maximal ISR, too.
 	LEO core.Offset
+	// Where its log begins; 0 if not stated.
+	LogStart core.Offset
 }
 
 // Default sets every field to its default.
@@ -605,7 +607,17 @@ func (m *EndRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 	b = wire.AppendInt32(b, int32(m.LeaderEpoch))
 	b = wire.AppendInt64(b, int64(m.LEO))
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.LogStart != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.LogStart != 0 {
+			b = wire.AppendTag(b, 11901, func(b []byte) []byte {
+				b = wire.AppendInt64(b, int64(m.LogStart))
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -616,7 +628,16 @@ func (m *EndRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
 	m.LeaderEpoch = core.LeaderEpoch(r.Int32())
 	m.LEO = core.Offset(r.Int64())
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 11901:
+				func(r *wire.Reader) {
+					m.LogStart = core.Offset(r.Int64())
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -154,7 +154,7 @@ func (s *State) decideFenced(c ReportFenced) (out outcome) {
 	if r.standing() == TakesWrites || !r.Planned || c.Number != r.Number && thisFenceOnly || c.ID.Index < 0 || c.ID.Index >= e.partitions {
 		return out
 	}
-	report := FenceReport{Partition: c.ID.Index, LeaderEpoch: c.LeaderEpoch, LEO: c.LEO, Floor: core.Unknown}
+	report := FenceReport{Partition: c.ID.Index, LeaderEpoch: c.LeaderEpoch, LEO: c.LEO, LogStart: c.LogStart, Floor: core.Unknown}
 	for _, f := range c.Floors {
 		if f.Key == r.by() && f.Epoch == e.epoch {
 			report.Floor = f.Floor
@@ -182,7 +182,7 @@ func (s *State) supersede(out outcome, r SuccessionRecord, d draining) outcome {
 		Generation: r.Generation, Content: CommandRecord{Mode: int8(ModeSwitchover)},
 	}
 	for _, report := range d.reports {
-		ev.Ends = append(ev.Ends, EndRecord{Partition: report.Partition, LeaderEpoch: report.LeaderEpoch, LEO: report.LEO})
+		ev.Ends = append(ev.Ends, EndRecord{Partition: report.Partition, LeaderEpoch: report.LeaderEpoch, LEO: report.LEO, LogStart: report.LogStart})
 	}
 	out.Events = append(out.Events, ev)
 	out = s.publish(out, r.Topic)
@@ -195,7 +195,7 @@ func (s *State) moveEnd(out outcome, r SuccessionRecord, report FenceReport) out
 	ends := slices.Clone(r.Ends)
 	for i, end := range ends {
 		if end.Partition == report.Partition && report.LeaderEpoch > end.LeaderEpoch && report.LEO != end.LEO {
-			ends[i] = EndRecord{Partition: end.Partition, LeaderEpoch: report.LeaderEpoch, LEO: report.LEO}
+			ends[i] = EndRecord{Partition: end.Partition, LeaderEpoch: report.LeaderEpoch, LEO: report.LEO, LogStart: max(end.LogStart, report.LogStart)}
 			out.Events = append(out.Events, TopicSuperseded{
 				Cluster: r.Cluster, Mirror: r.Mirror, Topic: r.Topic, Name: r.Name, Number: r.Number, Era: r.Next, Planned: true,
 				Generation: r.Generation, Content: CommandRecord{Mode: int8(ModeSwitchover)}, Ends: ends,

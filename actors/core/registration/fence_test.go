@@ -55,7 +55,7 @@ func TestASwitchoverIsCommittedWhenEveryPartitionIsThere(t *testing.T) {
 	}
 	effects := l.reports(1, 7, 50, 50, re)
 	got := last[SupersedeAnswered](t, effects)
-	if got.Outcome != OutcomeSuperseded || got.Era != 1 || fmt.Sprint(got.Ends) != "[{0 5 100} {1 7 50}]" || got.Ref != 102 {
+	if got.Outcome != OutcomeSuperseded || got.Era != 1 || fmt.Sprint(got.Ends) != "[{0 5 100 0} {1 7 50 0}]" || got.Ref != 102 {
 		t.Fatalf("answered %+v", got)
 	}
 	if len(l.early) != 0 || position[Publish](effects) > position[SupersedeAnswered](effects) {
@@ -131,7 +131,7 @@ func TestAnEndThatMovesAfterTheCommitIsTold(t *testing.T) {
 	l.reports(0, 6, 98, core.Unknown, re)
 	l.reports(0, 5, 100, 100, re)
 	l.restart()
-	if got := last[SupersedeAnswered](t, l.do(switchover(2))); fmt.Sprint(got.Ends) != "[{0 6 98} {1 5 1}]" {
+	if got := last[SupersedeAnswered](t, l.do(switchover(2))); fmt.Sprint(got.Ends) != "[{0 6 98 0} {1 5 1 0}]" {
 		t.Fatalf("answered %+v", got)
 	}
 }

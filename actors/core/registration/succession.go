@@ -77,6 +77,7 @@ type FenceReport struct {
 	Partition   int32
 	LeaderEpoch core.LeaderEpoch
 	LEO         core.Offset // final in LeaderEpoch
+	LogStart    core.Offset
 	Floor       core.Offset // of the mirror that takes over, in LeaderEpoch; Unknown: none
 }
 

@@ -76,7 +76,7 @@ func (c *Plane) fencePartition(e mirror.FencePartition, reply func(mirror.FenceA
 		reply(mirror.FenceAnswered{ID: e.ID, Text: noLeader(e.ID)})
 		return
 	}
-	shell.Ask(leader.ToPartition(e.ID), partition.FenceMirror{Session: e.Session, Keep: e.Keep}, func(a partition.MirrorFenced, failed *shell.Failed) {
+	shell.Ask(leader.ToPartition(e.ID), partition.FenceMirror{Session: e.Session, Keep: e.Keep, LogStart: e.LogStart}, func(a partition.MirrorFenced, failed *shell.Failed) {
 		switch status, running := leader.Status(e.ID); {
 		case failed != nil:
 			reply(mirror.FenceAnswered{ID: e.ID, Text: failed.Text})

@@ -170,7 +170,7 @@ func (r *Replica) reportFence() {
 			return
 		}
 	}
-	report := registration.ReportFenced{ID: r.id, Number: v.Fence, LeaderEpoch: v.Epoch, LEO: v.LEO}
+	report := registration.ReportFenced{ID: r.id, Number: v.Fence, LeaderEpoch: v.Epoch, LEO: v.LEO, LogStart: v.LogStart}
 	if g.Epoch == v.Epoch {
 		for _, gate := range g.Gates {
 			report.Floors = append(report.Floors, registration.GateFloor{Key: gate.Key, Epoch: gate.Epoch, Floor: gate.Floor})

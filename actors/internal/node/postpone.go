@@ -81,6 +81,9 @@ func (r *Replica) answerIdle(cmd partition.Command) partition.Effect {
 	}
 	switch c := cmd.(type) {
 	case partition.FenceMirror:
+		if c.LogStart > r.view.Load().LogStart {
+			return nil
+		}
 		before := state.fenced
 		state.fenced = max(before, c.Session)
 		if r.postpone(img, p) {

@@ -52,6 +52,7 @@ func Supersede(c *broker.Cluster, sender registration.Sender, r *messages.Supers
 			for _, end := range e.Ends {
 				at := messages.NewSupersedeMirrorTopicsResponseEnd()
 				at.Partition, at.LeaderEpoch, at.LogEndOffset = end.Partition, int32(end.LeaderEpoch), int64(end.LEO)
+				at.LogStartOffset = int64(end.LogStart)
 				out.Ends = append(out.Ends, at)
 			}
 		})
