@@ -244,26 +244,3 @@ func TestPairRefusesASourceThatCameBackEmpty(t *testing.T) {
 	noError(t, os.WriteFile(unreachable, fmt.Appendf(nil, "bootstrap.servers=127.0.0.1:%d\n", site.Ports(t, 1)), 0o600))
 	wantText(t, east.pairWith(t, west, 2, "--reverse-config", unreachable), "the mirror at cluster west fails the check", "--reverse-config")
 }
-
-func TestStandbyAdvisesDeletingWhatTheNewSourceDeleted(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
-	witness := site.StartEtcd(t, 1).Endpoints()
-	east, west := startPairSite(t, "east", witness), startPairSite(t, "west", witness)
-	east.createTopic(t, "orders", 1)
-	east.createTopic(t, "orders-old", 1)
-	west.pairWith(t, east, 0, "--mirror-config", shortTimeout(t))
-	east.Kill()
-	west.writeOrders(t, -1, "at west")
-	west.awaitStopped(t, "dr", "orders-old")
-	deleteAt := func(d *datacenter) {
-		if out, code := clusterctl(t, "topics", "delete", "orders-old", "--bootstrap-server", d.Bootstrap()[0]); code != 0 {
-			t.Fatal(out)
-		}
-	}
-	deleteAt(west)
-	east.restart(t)
-	east.awaitStatus(t, "for topic in orders-old; do clusterctl topics delete")
-	deleteAt(east)
-	east.awaitStatus(t, `"verdict": "PROTECTED"`, `"ready": true`)
-}

@@ -137,6 +137,8 @@ type MirrorTopic struct {
 	// Halted: the source may never confirm the end of the copy, so all of it is readable without that (R8).
 	Halted  bool
 	Deleted bool // the source has confirmed that the topic was deleted
+	// Standby is set if the topic was stopped while the other site of a pair went on serving the clients (V19).
+	Standby bool
 	// FollowUnclean is mirror.support.unclean.leader.election.
 	FollowUnclean bool
 	// Era is the one of the source that is followed; of this cluster's own reign once it has taken over (C8).

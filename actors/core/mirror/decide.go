@@ -39,6 +39,8 @@ func (s *State) decideCommand(now core.Now, cmd Command) outcome {
 		return s.decideRecover(now, c)
 	case LocalTopicDeleted:
 		return s.decideDeleted(c)
+	case MoveLeftovers:
+		return s.decideLeftovers(now, c)
 	case FreeName:
 		return s.decideFreeName(c)
 	case LocalTopicGrown:

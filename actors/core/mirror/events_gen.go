@@ -919,6 +919,9 @@ type PatternState struct {
 	// Of the SYNC topics that no SYNC rule selects, sorted. The source gates a new topic of such a
 	// name too.
 	Names []string
+	// The last stop was made with a witness and without force, so its topics do not open the service
+	// listener.
+	StaysStandby bool
 }
 
 // Default sets every field to its default.
@@ -954,6 +957,9 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if len(m.Names) > 0 {
 			tags++
 		}
+		if m.StaysStandby {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.Names) > 0 {
 			b = wire.AppendTag(b, 11830, func(b []byte) []byte {
@@ -961,6 +967,12 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 				for i := range m.Names {
 					b = wire.AppendString(b, m.Names[i], flexible)
 				}
+				return b
+			})
+		}
+		if m.StaysStandby {
+			b = wire.AppendTag(b, 11900, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.StaysStandby)
 				return b
 			})
 		}
@@ -1014,6 +1026,11 @@ func (m *PatternState) readFrom(r *wire.Reader, version int16, flexible bool) {
 							m.Names[i] = r.String(flexible)
 						}
 					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 11900:
+				func(r *wire.Reader) {
+					m.StaysStandby = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

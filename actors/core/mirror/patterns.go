@@ -60,7 +60,7 @@ func (s *State) decideAlterPatterns(now core.Now, c AlterPatterns) (out outcome)
 		}
 	}
 	s.freeNames(now, c.Exclude, nil, &out)
-	s.setPatterns(next, &out)
+	s.setPatterns(s.afterStop(next, false, &out), &out)
 	return reply(out, answer)
 }
 
@@ -105,6 +105,9 @@ func (s *State) stopPatterns(now core.Now, c StopTopics, out *outcome) {
 		next.Leaving = merged(next.Leaving, ended)
 	} else {
 		next = next.stopped(ended)
+	}
+	if c.Verb == VerbStop {
+		next = s.afterStop(next, c.Force, out)
 	}
 	s.setPatterns(next, out)
 }

@@ -221,8 +221,10 @@ func (h *History) plan(name string, source core.ClusterID) rejoinPlan {
 const sessionsPerEpoch = 1 << 24
 
 // session is above every session of an earlier mirror of the topic, even a deleted one: each stop raises leader epochs.
-func (h *History) session() core.MirrorSession {
-	return (core.MirrorSession(h.Logs[0].Epoch) + 1) * sessionsPerEpoch
+func (h *History) session() core.MirrorSession { return sessionAbove(h.Logs[0].Epoch) }
+
+func sessionAbove(epoch core.LeaderEpoch) core.MirrorSession {
+	return (core.MirrorSession(epoch) + 1) * sessionsPerEpoch
 }
 
 // Rejoined reports whether the topic was writable in this cluster before the mirror started it.

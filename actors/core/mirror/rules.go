@@ -94,16 +94,19 @@ const (
 	onlyConfirmedDeletions   = true // C10, F34: a source that merely lacks a topic may have lost it
 	endOfCommittedLog        = true // C9: the recorded end of the mirrored records is that of the committed log, whoever led at the fence
 
-	failoverNeedsWitness      = true // V11: a destination that once wrote to the witness fails over only with its consent
-	failoverNeedsNewestTicket = true // V5: a later beat may have withdrawn the write that gave the consent
-	failoverChecksAgain       = true // V8: a topic may have lost SYNC since the witness was asked
-	failoverNeedsEvidence     = true // V8: a restored journal may claim more than the source's
-	witnessedMovesWhole       = true // V10: the witness has one bit for the whole mirror
-	aloneUntilSourceYields    = true // V3: the source must not release a topic that was taken over
-	newPatternsVoidTicket     = true // V2: a consent covers only the patterns of its beat
-	witnessedMoveEndsPatterns = true // V10: --topics that names every topic moves the patterns too
-	divergedKeepsGate         = true // V3: a source that lost records acknowledges nothing until an operator decides
-	flappingBacksOff          = true // V13: a promotion does not reset the back-off
-	recopyKeepsGate           = true // R15, R2: only an operator lets producers continue without a mirror that copies a log again
-	missedTombstonesBlockSync = true // R15: a copy that may keep deleted keys does not count
+	failoverNeedsWitness       = true // V11: a destination that once wrote to the witness fails over only with its consent
+	failoverNeedsNewestTicket  = true // V5: a later beat may have withdrawn the write that gave the consent
+	failoverChecksAgain        = true // V8: a topic may have lost SYNC since the witness was asked
+	failoverNeedsEvidence      = true // V8: a restored journal may claim more than the source's
+	witnessedMovesWhole        = true // V10: the witness has one bit for the whole mirror
+	aloneUntilSourceYields     = true // V3: the source must not release a topic that was taken over
+	newPatternsVoidTicket      = true // V2: a consent covers only the patterns of its beat
+	witnessedMoveEndsPatterns  = true // V10: --topics that names every topic moves the patterns too
+	divergedKeepsGate          = true // V3: a source that lost records acknowledges nothing until an operator decides
+	flappingBacksOff           = true // V13: a promotion does not reset the back-off
+	onlyFollowersMoveLeftovers = true // C17: a site that has taken the writes back keeps its topics
+	witnessedSwitchoverIsWhole = true // V10: one topic that cannot move would leave patterns at both sites
+	unforcedStopStaysStandby   = true // V19: the source goes on serving the clients
+	recopyKeepsGate            = true // R15, R2: only an operator lets producers continue without a mirror that copies a log again
+	missedTombstonesBlockSync  = true // R15: a copy that may keep deleted keys does not count
 )

@@ -24,8 +24,12 @@ func (s *State) decideStop(now core.Now, c StopTopics) (out outcome) {
 			continue
 		}
 		if unready != nil && s.readyForSwitchover(t, now) {
-			answer.Topics = append(answer.Topics, TopicResult{Topic: id, Name: t.Name, Code: perr.InvalidClusterMirrorState, Text: fmt.Sprintf(
-				"topic %q was not switched over, because topic %q is not ready and a transaction may span both: repeat the command, or leave that topic out with --topics", t.Name, unready.Name)})
+			why := "a transaction may span both: repeat the command, or leave that topic out with --topics"
+			if s.witnessed {
+				why = "a mirror with a witness moves as a whole: repeat the command when that topic is SYNC"
+			}
+			answer.Topics = append(answer.Topics, TopicResult{Topic: id, Name: t.Name, Code: perr.InvalidClusterMirrorState,
+				Text: fmt.Sprintf("topic %q was not switched over, because topic %q is not ready and %s", t.Name, unready.Name, why)})
 			continue
 		}
 		w := s.turn(now, t)

@@ -48,12 +48,17 @@ func (s *State) readyForSwitchover(t *topic, now core.Now) bool {
 
 // unreadyForSwitchover returns a SYNC topic of a switchover that the source has not confirmed lately, or nil. The
 // others wait for it, because a transaction that is open in several topics survives only if they move together.
+// With a witness they wait for a topic in any phase, because the mirror moves as a whole.
 func (s *State) unreadyForSwitchover(now core.Now, c StopTopics) *topic {
 	if c.Verb != VerbSwitchover || !switchoverOnlyConfirmed || !switchoverKeepsTogether {
 		return nil
 	}
 	for _, id := range c.Topics {
-		if t := s.topics[id]; t != nil && !t.Gone && t.phase() == Sync && t.Pending != pendingSwitchover && !s.readyForSwitchover(t, now) {
+		t := s.topics[id]
+		if t == nil || t.Pending == pendingSwitchover || s.readyForSwitchover(t, now) {
+			continue
+		}
+		if !t.Gone && t.phase() == Sync || t.active() && s.witnessed && !c.Force && witnessedSwitchoverIsWhole {
 			return t
 		}
 	}

@@ -133,14 +133,40 @@ func (s *State) activeTopics() []*topic {
 // alone holds until the mirror is started again, and not merely until the old source has heard of the failover, because
 // that may be restored from a backup. A mirror that was deleted and created again is alone for the same reason.
 func (s *State) alone() bool {
-	follows := slices.ContainsFunc(s.currentPatterns().Rules, RuleRecord.mirrors)
 	for _, t := range s.topics {
 		if s.keepsGate(t) || aloneUntilSourceYields && (t.Pending == pendingFailover || !t.active() && Heard(t.Heard) == HeardRefused) {
 			return true
 		}
-		follows = follows || t.active()
 	}
-	return !follows
+	return !s.follows()
+}
+
+// follows reports whether the mirror copies a topic, or would copy a new one.
+func (s *State) follows() bool {
+	for _, t := range s.topics {
+		if t.active() {
+			return true
+		}
+	}
+	return slices.ContainsFunc(s.currentPatterns().Rules, RuleRecord.mirrors)
+}
+
+// afterStop records whether the topics that the decision stops may open the service listener. A stop leaves the source
+// serving its clients, so with a witness that needs force, which can also follow later (V19).
+func (s *State) afterStop(next PatternState, force bool, out *outcome) PatternState {
+	stops := slices.ContainsFunc(out.Events, func(ev Event) bool { _, begins := ev.(TopicStopping); return begins })
+	if force || stops && s.follows() {
+		next.StaysStandby = s.witnessed && !force && unforcedStopStaysStandby
+	}
+	if next.StaysStandby != s.patterns.StaysStandby {
+		changed := *s
+		changed.patterns = next
+		stopped := slices.DeleteFunc(s.sorted(), func(t *topic) bool { return t.phase() != Stopped })
+		if len(stopped) > 0 {
+			out.Late = append(out.Late, Publish{Facts: changed.facts(stopped...)})
+		}
+	}
+	return next
 }
 
 // keepsGate reports whether a topic stays registered although its source has lost records. With a witness nobody may be

@@ -51,8 +51,8 @@ func (c *mirrorsCommand) action() (action, error) {
 	if c.DryRun && (c.Failover || c.Switchover || c.Stop) {
 		return nil, fmt.Errorf("--dry-run applies to --release-sync: use --preview with %s", name)
 	}
-	if c.Force && !c.ReleaseSync && !c.Prune && !c.Failover && !c.Switchover {
-		return nil, fmt.Errorf("--force applies to --release-sync, --failover, --switchover and --prune, not to %s", name)
+	if c.Force && !c.ReleaseSync && !c.Prune && !c.Failover && !c.Switchover && !c.Stop {
+		return nil, fmt.Errorf("--force applies to --release-sync, --failover, --switchover, --stop and --prune, not to %s", name)
 	}
 	if c.Prepare && name != "--failback" {
 		return nil, fmt.Errorf("--prepare applies to --failback, not to %s", name)

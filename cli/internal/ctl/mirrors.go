@@ -59,7 +59,7 @@ type mirrorsCommand struct {
 	Unhold        bool          `xor:"hold" help:"With --release-sync: remove a hold so that the destination can return to SYNC. Releases nothing."`
 	Forget        bool          `help:"With --release-sync, without --topics: free the mirror name for use by another cluster."`
 	AfterLease    bool          `name:"after-lease" help:"With --release-sync: block producers until the destination confirms the release or its claim lease expires, so that it never reports SYNC while missing records."`
-	Force         bool          `help:"With --release-sync: also release topics that the destination has taken over (both clusters then accept writes), and skip the witness and the wait for lockstep.release.after.lease. With --failover and --switchover: skip the witness and its checks; a failover can then lose acknowledged records. With --prune and --topics: also remove ORPHANED copies, whose deletion the source has not confirmed."`
+	Force         bool          `help:"With --release-sync: also release topics that the destination has taken over (both clusters then accept writes), and skip the witness and the wait for lockstep.release.after.lease. With --failover and --switchover: skip the witness and its checks; a failover can then lose acknowledged records. With --stop: open the service listener although the mirror has a witness. With --prune and --topics: also remove ORPHANED copies, whose deletion the source has not confirmed."`
 	Preview       bool          `help:"With --switchover, --failover and --stop: show what each partition would keep and what applications would meet, without making changes."`
 	Prepare       bool          `help:"With --failback: stop when the old source is SYNC, before the writes move, and list what will not come back."`
 	Sources       bool          `help:"With --describe: show only source topics that other clusters mirror synchronously or have taken over."`
@@ -203,7 +203,7 @@ func (c *mirrorsCommand) stop(ctx context.Context, w io.Writer, cl *admin.Client
 	if err != nil {
 		return err
 	}
-	results, err := cl.EndTopics(ctx, c.Mirror, namesOf(topics), c.endedPatterns(), admin.Stop)
+	results, err := c.endTopics(ctx, cl, topics, admin.Stop)
 	if err != nil {
 		return err
 	}

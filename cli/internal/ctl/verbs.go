@@ -83,11 +83,7 @@ func (c *mirrorsCommand) take(ctx context.Context, w io.Writer, cl *admin.Client
 		}
 	}
 	started := c.host.Env.Now()
-	end := cl.EndTopics
-	if c.Force {
-		end = cl.ForceTopics
-	}
-	results, err := end(ctx, c.Mirror, namesOf(topics), c.endedPatterns(), kind)
+	results, err := c.endTopics(ctx, cl, topics, kind)
 	if err != nil {
 		return err
 	}
@@ -210,4 +206,12 @@ func (c *mirrorsCommand) printVerb(ctx context.Context, w io.Writer, cl *admin.C
 		rows = append(rows, row)
 	}
 	return printJSON(w, rows)
+}
+
+func (c *mirrorsCommand) endTopics(ctx context.Context, cl *admin.Client, topics []topicInfo, verb int8) ([]admin.TopicResult, error) {
+	end := cl.EndTopics
+	if c.Force {
+		end = cl.ForceTopics
+	}
+	return end(ctx, c.Mirror, namesOf(topics), c.endedPatterns(), verb)
 }

@@ -31,9 +31,10 @@ type topics struct {
 	writable string
 	held     string // writable, and registered or released, so the other site still has it as a copy
 	gated    string
+	stopped  string // writable after a stop that left the clients at the other site
 }
 
-// judge decides whether this site is the active one for a mirror (V14, V15).
+// judge decides whether this site is the active one for a mirror (V14, V15, V19).
 func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) verdict {
 	switch t := sortTopics(mirror, img, ledger); {
 	case t.copied != "" && (closedWhileAnyCopy || t.writable == ""):
@@ -46,6 +47,8 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 		return verdict{keepPort, "the controller has not heard from the other site since it started; it needs --failover-mirror too", ""}
 	case t.writable != "" || hasPatterns(mirror, img):
 		return verdict{openPort, "this site takes the writes", ""}
+	case t.stopped != "":
+		return verdict{closePort, "the mirror was stopped here, and the other site may still serve the clients; if it does not, repeat --stop with --force", t.stopped}
 	default:
 		return verdict{closePort, "this site has no topic of the mirror; mirror one as SYNC, or fail over if this site has lost its data", ""}
 	}
@@ -64,18 +67,22 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 		_, registered := held[id]
 		// Deleting the mirror after a failover must not send the clients away.
 		takenOver := !mirrored && len(t.Partitions) > 0 && t.Partitions[0].TakeoverEpoch > 0
-		switch sync := img.Sync[id]; {
+		sync := img.Sync[id]
+		gated := slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return mirror.Covers(g.Key.Mirror) })
+		switch {
 		case !registered && !takenOver && !mirror.Covers(own.Mirror), own.Deleted:
 		case mirrored && own.State != image.MirrorStopped:
 			keepFirst(&found.copied, t.Name)
 		case sync.Fence.Moved:
 			keepFirst(&found.moved, t.Name)
+		case own.Standby && !gated:
+			keepFirst(&found.stopped, t.Name)
 		default:
 			keepFirst(&found.writable, t.Name)
 			if held[id] {
 				keepFirst(&found.held, t.Name)
 			}
-			if slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return mirror.Covers(g.Key.Mirror) }) {
+			if gated {
 				keepFirst(&found.gated, t.Name)
 			}
 		}

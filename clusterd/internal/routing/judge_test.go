@@ -77,6 +77,7 @@ func TestWhichSiteIsActive(t *testing.T) {
 	everything := pattern.Rule{Pattern: ".*", Action: pattern.Sync}
 	unwitnessed := image.PatternsChanged{Mirrors: []image.MirrorPatterns{{Key: dr, Selector: pattern.Selection{Rules: []pattern.Rule{everything}}.Compile()}}}
 	deleted := image.MirrorTopicChanged{ID: logs, Topic: image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring, Deleted: true}}
+	stopped := image.MirrorTopicChanged{ID: orders, Topic: image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped, Standby: true}}
 	takenOver := image.PartitionChanged{ID: core.PartitionID{Topic: orders}, Partition: image.Partition{TakeoverEpoch: 1024}}
 	for _, test := range []struct {
 		name string
@@ -103,6 +104,9 @@ func TestWhichSiteIsActive(t *testing.T) {
 		{"half-moved destination", newSite().mirrored("dr", orders, image.MirrorStopped).mirrored("dr", logs, image.MirrorStopping), closePort},
 		{"failed over", newSite().mirrored("dr", orders, image.MirrorStopped).contact(image.ContactUnknown), openPort},
 		{"failed over with the copy of a deleted topic", newSite().mirrored("dr", orders, image.MirrorStopped).apply(deleted), openPort},
+		{"stopped without force", newSite().apply(stopped), closePort},
+		{"stopped without force, and then followed", newSite().apply(stopped).gated(dr, orders), openPort},
+		{"stopped without force, followed and released", newSite().apply(stopped).entry(dr, orders, released).patterns(everything), openPort},
 		{"failed over, mirror deleted", newSite().apply(takenOver), openPort},
 		{"isolated during a failback", newSite().mirrored("dr", orders, image.MirrorStopped).gated(failback, orders).contact(image.Isolated), closePort},
 		{"catching up in a failback", newSite().mirrored("dr-failback", orders, image.MirrorMirroring).patterns(everything), closePort},

@@ -60,6 +60,7 @@ type loop struct {
 	peerSeen   time.Time // when peerBeat last changed
 
 	source      orders.WitnessClaim // computed from sourceImage and sourceLedger
+	leftBehind  string              // computed from sourceImage
 	sourceImage *image.Image
 	// sourceLedger is the version of the ledger.
 	sourceLedger int64
@@ -199,6 +200,8 @@ func (l *loop) observe() (b observation, _ error) {
 		b.next.Destination.Problem = restoredText
 	case b.displaced:
 		b.next.Destination.Problem = displacedText
+	case !b.mirror.Alone && !b.peer.Destination.Follows():
+		b.next.Destination.Problem = cmp.Or(b.next.Destination.Problem, l.leftBehind)
 	}
 	return b, nil
 }
@@ -210,6 +213,7 @@ func (l *loop) view(b observation) orders.WitnessView {
 func (l *loop) sourceClaim(key core.MirrorKey) orders.WitnessClaim {
 	if img, ledger := l.Site.Newest(), l.Site.Registrations(); img != l.sourceImage || ledger.Version != l.sourceLedger {
 		l.source, l.sourceImage, l.sourceLedger = orders.SourceClaim(img, ledger, key), img, ledger.Version
+		l.leftBehind = leftBehind(img, key)
 	}
 	return l.source
 }

@@ -90,6 +90,7 @@ func (s *Service) Run(ctx context.Context) {
 	if s.Store != nil {
 		running.Go(s.env, newLoop(t).run)
 		running.Go(s.env, t.keepRejoining)
+		running.Go(s.env, t.keepMovingLeftovers)
 		running.Go(s.env, t.keepAskingPeer)
 	}
 	t.watchGates()

@@ -1,0 +1,80 @@
+package mirror
+
+import (
+	"strings"
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+)
+
+var leftover = Leftover{Topic: core.TopicID{7}, Name: "left", Partitions: 2, Deleted: true}
+
+func (d *site) moves(l Leftover) bool {
+	d.t.Helper()
+	return len(last[TopicsAnswered](d.t, d.do(MoveLeftovers{Topics: []Leftover{l}})).Topics) == 1
+}
+
+func TestLeftoverBecomesADeletedCopyUnderAnotherName(t *testing.T) {
+	d := witnessed(t)
+	if !d.moves(leftover) || d.moves(leftover) {
+		t.Fatal("the leftover was not moved exactly once")
+	}
+	if got := d.beat("2"); got.Unready != "" {
+		t.Errorf("the leftover blocks a takeover: %s", got.Unready)
+	}
+	renamed := last[RenameCopies](t, d.restart())
+	if kept := d.s.describeDeleted(); len(kept) != 1 || kept[0].SourceName != "left" || !core.IsOldCopy(kept[0].Name) || len(renamed.Topics) != 1 {
+		t.Errorf("after a restart the mirror keeps %+v and renames %v", kept, renamed.Topics)
+	}
+}
+
+func TestWriterKeepsItsLeftovers(t *testing.T) {
+	d := witnessed(t)
+	if d.moves(Leftover{Topic: topicA, Name: d.topic().Name, Partitions: 2, Deleted: true}) {
+		t.Error("a mirrored topic was moved aside")
+	}
+	if d.failOverWith(automatic("1"), false); d.moves(leftover) {
+		t.Error("a site that has taken over moved a topic aside")
+	}
+}
+
+func TestUnopenedTopicMovesOnlyIfTheSourceNeedsItsName(t *testing.T) {
+	d, unopened := witnessed(t), leftover
+	if unopened.Deleted = false; d.moves(unopened) {
+		t.Error("a topic that is in nobody's way was moved aside")
+	}
+	d.do(AlterPatterns{Include: []string{"left"}, Type: TypeSync})
+	d.do(ObserveSource{Topics: []StartTopic{{Source: SourceTopic{ID: core.TopicID{8}, Name: "left", Partitions: 1}, Local: LocalTopic{Exists: true, ID: unopened.Topic}}}})
+	if !d.moves(unopened) {
+		t.Error("the topic keeps a name that the source uses")
+	}
+}
+
+func TestWitnessedSwitchoverWaitsForEveryTopic(t *testing.T) {
+	d := witnessed(t)
+	d.startSecondTopic()
+	got := last[TopicsAnswered](t, d.do(StopTopics{Topics: []core.TopicID{topicA, {2}}, Verb: VerbSwitchover}))
+	if d.topic().Pending == pendingSwitchover || !strings.Contains(got.Topics[0].Text, "moves as a whole") {
+		t.Fatalf("got %+v", got)
+	}
+}
+
+func TestOnlyAForcedStopMakesAWitnessedStandbyActive(t *testing.T) {
+	for name, stop := range map[string]Command{
+		"--stop":    StopTopics{Topics: []core.TopicID{topicA}},
+		"--exclude": AlterPatterns{Exclude: []string{".*"}},
+	} {
+		d := witnessed(t)
+		d.do(stop)
+		d.s = d.replay()
+		d.topic().Phase = int8(Stopped)
+		if !d.s.fact(d.topic()).(image.MirrorTopicChanged).Topic.Standby {
+			t.Errorf("%s lets the service listener open", name)
+		}
+		out := decide(d.s, core.Now{}, StopTopics{Topics: []core.TopicID{topicA}, Force: true})
+		if last[Publish](t, out.Late).Facts[0].(image.MirrorTopicChanged).Topic.Standby {
+			t.Errorf("a forced stop after %s keeps the service listener closed", name)
+		}
+	}
+}

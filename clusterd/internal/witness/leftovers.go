@@ -1,0 +1,118 @@
+package witness
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/shell"
+	"lockstep/protocol/admin"
+	"lockstep/protocol/messages"
+)
+
+// keepMovingLeftovers has the mirror move aside what this site kept from its time as the writer (C17).
+func (t *term) keepMovingLeftovers() {
+	var scanned *image.Image
+	var found leftovers
+	for t.env.WaitFor(period(t.currentTimeout()), t.ctx.Done()) == shell.TimedOut {
+		var status Status
+		var peerWrites bool
+		t.locked(func() { status, peerWrites = t.status, !t.peerAloneSince.IsZero() })
+		if !peerWrites || status.Source == "" || status.Source != status.Peer {
+			continue
+		}
+		if img := t.Site.Newest(); img != scanned {
+			scanned, found = img, findLeftovers(img, core.MirrorKey{Cluster: status.Peer, Mirror: t.Mirror})
+		}
+		if len(found.handedOver)+len(found.unopened) == 0 {
+			continue
+		}
+		if err := t.moveLeftovers(found); err != nil {
+			t.Log.Debug("leftover topics were not moved aside, which is retried", "mirror", string(t.Mirror), "error", err)
+		}
+	}
+}
+
+// leftovers are the topics of a standby that are not copies, although they belong to the pair. Each list is sorted by name.
+type leftovers struct {
+	// handedOver topics were taken over by the other site, or still wait for it, so it has had all their acknowledged records.
+	handedOver []mirror.Leftover
+	// unopened topics have been waiting for the other site since they were created.
+	unopened []mirror.Leftover
+}
+
+func findLeftovers(img *image.Image, peer core.MirrorKey) (found leftovers) {
+	for id, topic := range img.Topics {
+		if orders.Role(img, id) != partition.Writable || len(topic.Partitions) == 0 {
+			continue
+		}
+		l := mirror.Leftover{Topic: id, Name: topic.Name, Partitions: int32(len(topic.Partitions)), Epoch: topic.Partitions[0].LeaderEpoch}
+		switch sync := img.Sync[id]; {
+		case sync.Fence.Moved && sync.Fence.By == peer, slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return g.Key == peer }):
+			found.handedOver = append(found.handedOver, l)
+		case slices.Contains(img.Awaited(id), peer):
+			found.unopened = append(found.unopened, l)
+		}
+	}
+	byName := func(a, b mirror.Leftover) int { return strings.Compare(a.Name, b.Name) }
+	slices.SortFunc(found.handedOver, byName)
+	slices.SortFunc(found.unopened, byName)
+	return found
+}
+
+func (t *term) moveLeftovers(found leftovers) error {
+	ctx, cancel := t.env.WithTimeout(t.ctx, actTimeout)
+	defer cancel()
+	deleted, err := t.deletedAtPeer(ctx, found.handedOver)
+	if err != nil || len(deleted)+len(found.unopened) == 0 {
+		return err
+	}
+	moved, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.MoveLeftovers{Topics: slices.Concat(deleted, found.unopened)})
+	for _, topic := range moved.Topics {
+		t.Log.Info("a topic that the other site no longer has, or has created anew, was moved aside", "mirror", string(t.Mirror),
+			"topic", topic.Name, "copy", core.OldCopyName(topic.Name, topic.Topic))
+	}
+	return err
+}
+
+// deletedAtPeer returns the topics whose deletion the other site confirms. One that it merely lacks may have been lost there.
+func (t *term) deletedAtPeer(ctx context.Context, topics []mirror.Leftover) (deleted []mirror.Leftover, _ error) {
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.DescribeBriefly{})
+	if err != nil {
+		return nil, err
+	}
+	request := messages.NewPtrDescribeClusterMirrorsRequest()
+	for _, l := range topics {
+		request.DeletionLookups = append(request.DeletionLookups, l.Topic)
+	}
+	response, err := t.Admin.AskPeer(ctx, own.Mirror.Config, request)
+	if err != nil {
+		return nil, err
+	}
+	answer := response.(*messages.DescribeClusterMirrorsResponse)
+	for _, l := range topics {
+		if l.Deleted = slices.Contains(answer.ConfirmedDeletions, [16]byte(l.Topic)); l.Deleted {
+			deleted = append(deleted, l)
+		}
+	}
+	return deleted, admin.Refusal(answer.ErrorCode, answer.ErrorMessage)
+}
+
+// leftBehind says why a takeover would not bring the writes back: such a topic refuses them, or closes the service listener.
+func leftBehind(img *image.Image, peer core.MirrorKey) string {
+	found := findLeftovers(img, peer).handedOver
+	if len(found) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("topic %q is left from the time when it took the writes, and cluster %s has not confirmed its deletion: "+
+		"if this lasts, run clusterctl mirrors --pair, or save its records and delete it", found[0].Name, peer.Cluster)
+}

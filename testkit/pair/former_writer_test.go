@@ -1,0 +1,63 @@
+package pair
+
+import (
+	"slices"
+	"testing"
+
+	"lockstep/clusterd/process"
+	site "lockstep/testkit/datacenter"
+	"lockstep/testkit/testenv"
+)
+
+// servingPair is a ready pair with a witness and service listeners, in which east takes the writes.
+func servingPair(t *testing.T, topics ...string) (east, west *datacenter) {
+	t.Helper()
+	witness := site.StartEtcd(t, 1).Endpoints()
+	serve := func(cluster string) *datacenter {
+		return start(t, process.Spec{Cluster: cluster, Brokers: 1, Args: slices.Concat(pairFlags(witness), withServiceListener(site.Ports(t, 1)))})
+	}
+	east, west = serve("east"), serve("west")
+	for _, topic := range topics {
+		east.createTopic(t, topic, 1)
+	}
+	west.pairWith(t, east, 0, "--mirror-config", shortTimeout(t))
+	return east, west
+}
+
+func TestTopicsDeletedInAnOutageDoNotBlockTheNextTakeover(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	east, west := servingPair(t, "orders", "orders-gone", "orders-anew")
+	east.produceOnceOpen(t, "orders-anew", "old")
+	east.Kill()
+	west.AwaitServiceListener(t, true)
+	west.deleteTopic(t, "orders-gone")
+	west.recreate(t, "orders-anew")
+	west.produceOnceOpen(t, "orders-anew", "new")
+
+	east.restart(t)
+	site.AwaitPairReady(t, west.Datacenter, east.Datacenter)
+	east.awaitCommitted(t, east.awaitDeletedCopies(t, 2)[0].TopicName, "old")
+	east.awaitStatus(t, `"verdict": "PROTECTED"`)
+
+	west.Kill()
+	east.AwaitServiceListener(t, true)
+	east.writeOrders(t, -1, "at east again")
+	east.awaitCommitted(t, "orders-anew", "new")
+	east.createTopic(t, "orders-gone", 1)
+	east.produceOnceOpen(t, "orders-gone", "first")
+}
+
+func TestStopOpensASecondServiceListenerOnlyByForce(t *testing.T) {
+	t.Parallel()
+	east, west := servingPair(t, "orders")
+	west.runMirrors(t, 0, "--stop --mirror dr --topics .* --wait")
+	west.writeOrders(t, -1, "at west")
+	west.Kill()
+	west.restart(t)
+	west.awaitService(t, false, "repeat --stop with --force")
+	east.awaitService(t, true, takesWrites)
+
+	west.runMirrors(t, 0, "--stop --mirror dr --topics .* --force")
+	west.awaitService(t, true, takesWrites)
+}
