@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,6 +41,7 @@ func newThinDisk(t *testing.T) thinDisk {
 // failWrites makes the device lose one block of a file and refuse to write it until the returned function is called.
 func (d thinDisk) failWrites(t *testing.T, path string, off int64) (repair func()) {
 	t.Helper()
+	d.writeSingleBlocks(t)
 	image, err := os.OpenFile(d.image, os.O_RDWR, 0)
 	testenv.Must(t, err)
 	defer func() { testenv.Must(t, image.Close()) }()
@@ -48,6 +50,23 @@ func (d thinDisk) failWrites(t *testing.T, path string, off int64) (repair func(
 	filler := d.image + ".filler"
 	testenv.ErrorContains(t, os.WriteFile(filler, make([]byte, 4<<20), 0o600), "no space left")
 	return func() { testenv.Must(t, os.Remove(filler)) }
+}
+
+// writeSingleBlocks splits the requests to the test's loop device. Newer kernels report no error for one that was written in part.
+func (d thinDisk) writeSingleBlocks(t *testing.T) {
+	t.Helper()
+	var stat unix.Stat_t
+	testenv.Must(t, unix.Stat(d.mount, &stat))
+	limit := fmt.Sprintf("/sys/dev/block/%d:%d/queue/max_sectors_kb", unix.Major(stat.Dev), unix.Minor(stat.Dev))
+	before, err := os.ReadFile(limit)
+	if err == nil {
+		err = os.WriteFile(limit, fmt.Append(nil, blockBytes>>10), 0)
+	}
+	if err != nil {
+		t.Logf("the loop device keeps its request size: %v", err)
+		return
+	}
+	t.Cleanup(func() { _ = os.WriteFile(limit, before, 0) }) // a remount may have released the device
 }
 
 func deviceOffset(t *testing.T, path string, off int64) int64 {
