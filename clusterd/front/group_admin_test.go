@@ -100,7 +100,7 @@ func TestOffsetsInUseAreNotDeleted(t *testing.T) {
 func TestOffsetsExpireWhileNobodyUsesThem(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t, 1)
-	h.retention = 300 * time.Millisecond
+	h.retention = 3 * time.Second // "used" must get its member within this time
 	h.restart()
 	h.create("t", 1, 1, nil)
 	h.commit("used", kadm.OffsetsList{{Topic: "t", At: 5, LeaderEpoch: -1}})
