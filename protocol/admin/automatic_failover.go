@@ -45,7 +45,10 @@ func automaticFailoverOf(res *messages.DescribeClusterMirrorsResponse) Automatic
 
 // settingsWait delays a rejoin until the new source has read the old one's cleanup settings, as the automatic rejoin
 // does. Afterwards the old source has those of the new one, and only an operator could end the suspension of cleanup.
-type settingsWait struct{ waited time.Duration }
+type settingsWait struct {
+	waited time.Duration
+	began  time.Time
+}
 
 // MaxSettingsWait is how long a rejoin waits while AwaitsSettings holds. It outlasts a read that hangs on a dead connection.
 const MaxSettingsWait = 40 * time.Second
@@ -55,7 +58,13 @@ func (w *settingsWait) pending(ctx context.Context, c *Client, mirror string) (b
 	if w.waited > MaxSettingsWait {
 		return false, nil
 	}
-	w.waited += planPoll
+	if w.waited == 0 {
+		w.began = time.Now()
+	}
+	// On a busy machine a poll takes longer than its pause. A simulation has its own clock, and only the pauses count.
+	if w.waited += planPoll; c.sleep == nil {
+		w.waited = max(w.waited, time.Since(w.began))
+	}
 	sync, err := c.DescribeMetadata(ctx, mirror, false)
 	return err == nil && AwaitsSettings(sync, w.waited), err
 }
