@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -147,4 +148,20 @@ func TestRecordsPurgedJustBeforeASwitchoverStayPurged(t *testing.T) {
 	noError(t, err)
 	destination.awaitStopped(t, "dr", "orders")
 	destination.awaitFirstOffset(t, "orders", 7)
+}
+
+func TestFailbackAfterRetentionEmptiedATopic(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	east.writeOrders(t, -1, "1", "2")
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	west.writeOrders(t, -1, "3")
+	var all kadm.Offsets
+	all.AddOffset("orders", 0, -1, -1)
+	deleted, err := kadm.NewClient(west.admin.Kafka).DeleteRecords(soon(t), all)
+	noError(t, err)
+	noError(t, deleted.Error())
+	west.runMirrors(t, 0, "--failback --mirror dr", "Failback complete")
+	east.writeOrders(t, -1, "4")
+	west.awaitStatus(t, `"verdict": "PROTECTED"`)
 }

@@ -90,7 +90,9 @@ func (h *History) sourceTookOver() bool {
 			return true // it mirrored batches that this cluster wrote after its own takeover
 		}
 		neverTookOver = neverTookOver && began == core.NoEpoch
-		localIsNewer = localIsNewer || h.Local.end(i).Epoch > mirrored
+		// An empty log shows no epoch. While acks here wait for the source, it has missed nothing, and the eras decide.
+		emptied := mirrored == core.NoEpoch && h.Gated
+		localIsNewer = localIsNewer || h.Local.end(i).Epoch > mirrored && !emptied
 	}
 	return neverTookOver || h.Local.From != "" && !localIsNewer && h.Source.Era > h.Era
 }
