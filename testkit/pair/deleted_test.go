@@ -3,6 +3,7 @@ package pair
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -162,6 +163,10 @@ func TestFailbackAfterRetentionEmptiedATopic(t *testing.T) {
 	noError(t, err)
 	noError(t, deleted.Error())
 	west.runMirrors(t, 0, "--failback --mirror dr", "Failback complete")
+	west.awaitStatus(t, `"state": "PROTECTED"`)
 	east.writeOrders(t, -1, "4")
-	west.awaitStatus(t, `"verdict": "PROTECTED"`)
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	if got := west.stable(t, "orders"); !slices.Contains(got, "4") || slices.Contains(got, "3") {
+		t.Errorf("west has %q, want the record written after the failback and none that was deleted", got)
+	}
 }
