@@ -57,7 +57,11 @@ func (m *model) checkFailover(s *site, patterns mirror.PatternsDescription, stop
 		atSource, _ := m.stored(source, t)
 		for _, r := range t.records {
 			if (r.held.has(source) || r.acks1 && atSource[r]) && !r.expired && !r.stale && !has[r] {
-				m.world.found(ruleLossless+" a failover loses a record"+m.cause(""), "%s fails over without %s", s.id, r)
+				cause := ""
+				if r.site.index == 2 || len(t.copies) > 2 && t.copies[2].tookOver {
+					cause = " after a third site took over"
+				}
+				m.world.found(ruleLossless+" a failover loses a record"+m.cause(cause), "%s fails over without %s", s.id, r)
 			}
 		}
 	}
