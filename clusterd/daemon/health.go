@@ -14,6 +14,7 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/outage"
 	"lockstep/protocol/admin"
+	"lockstep/protocol/standing"
 )
 
 // describeWait bounds how long /health/mirrors waits for one mirror.
@@ -48,8 +49,12 @@ type unprotected struct {
 // mirrors answers 200 while every topic that an operator wants SYNC is SYNC and confirmed, else 503. It
 // is about protection, not about this process: orchestrators restart on /livez, never on this.
 func (h *httpServer) mirrors(w http.ResponseWriter, _ *http.Request) {
-	all := h.health()
-	all.Verdict, all.Standing = h.console.Standing()
+	// Both wait for the same actors, so one that hangs delays the response only once.
+	described := make(chan mirrorsHealth, 1)
+	go func() { described <- h.health() }()
+	verdict, summary := h.console.Standing()
+	all := <-described
+	all.Verdict, all.Standing = verdict, summary
 	w.Header().Set("Content-Type", "application/json")
 	if !all.Healthy {
 		w.WriteHeader(http.StatusServiceUnavailable)
@@ -94,25 +99,21 @@ func (h *httpServer) health() mirrorsHealth {
 // missing says why a topic that should be SYNC is not known to be so, "" if it is. Topics that nobody
 // wants SYNC, and those that were stopped, are not wanted.
 func missing(t mirror.TopicDescription) (reason string, wanted bool) {
-	switch {
-	case t.Desired != mirror.TypeSync || t.Phase == mirror.Stopped || t.Phase == mirror.Stopping:
+	switch cause := standing.Of(t.Copy()); {
+	case t.Desired != mirror.TypeSync || cause == standing.Stopping:
 		return "", false
-	case t.Paused:
-		return "mirroring is paused: run --resume", true
-	case t.Phase != mirror.Sync && t.ErrorMessage != "":
-		return t.ErrorMessage, true
-	case t.Phase != mirror.Sync && t.Recovery:
-		return "released or demoted, returning to SYNC", true
-	case t.Phase != mirror.Sync:
-		return "not yet registered and armed at the source", true
-	case t.Partial && t.ErrorMessage != "":
-		return t.ErrorMessage, true
-	case t.Partial:
-		return "a partition is not gated by the source", true
-	case t.Unconfirmed:
-		return "the source has not confirmed every partition within the claim lease", true
-	default:
+	case cause == standing.Protected:
 		return "", true
+	case cause == standing.Paused:
+		return "mirroring is paused: run --resume", true
+	case cause == standing.Unproven:
+		return "UNPROVEN: a site runs with --durability os, or implements only the draft KIP", true
+	case t.Phase == mirror.Sync:
+		return cmp.Or(t.ErrorMessage, "the source has not confirmed every partition within the claim lease"), true
+	case t.Recovery:
+		return cmp.Or(t.ErrorMessage, "released or demoted, returning to SYNC"), true
+	default:
+		return cmp.Or(t.ErrorMessage, "not yet registered and armed at the source"), true
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"lockstep/clusterd/acked"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
+	"lockstep/protocol/standing"
 )
 
 const (
@@ -234,7 +235,7 @@ func (r *run) waitForSync(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 40*time.Second)
 	defer cancel()
 	return r.until(ctx, func(t messages.DescribeClusterMirrorsResponseTopic) bool {
-		return t.EffectiveMirrorType == admin.Sync && !t.Partial && !t.Unconfirmed
+		return standing.Of(standing.Described(&t)).Confirmed()
 	})
 }
 

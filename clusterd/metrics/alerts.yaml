@@ -106,20 +106,20 @@ groups:
         labels: {severity: warning, cluster_id: *site}
         annotations:
           summary: "The disk of broker {{ $labels.broker }} has less than 15% free."
-          remedy: "Grow the file system, lower retention or delete topics."
+          remedy: "Grow the file system, lower retention or delete topics. At a standby, clusterctl mirrors --prune then removes the copies of deleted topics."
       - alert: VolumeFull
         expr: max_over_time(kafka_log_volume_full[1m]) == 1
         labels: {severity: major, cluster_id: *site}
         annotations:
           summary: "The volume of broker {{ $labels.broker }} is full and accepts no new records."
-          remedy: "Grow the file system, lower retention or delete topics."
+          remedy: "Grow the file system, lower retention or delete topics. At a standby, clusterctl mirrors --prune then removes the copies of deleted topics."
       - alert: MirrorDestinationFull
         expr: kafka_server_mirror_gate_disk_full > 0
         for: 10s
         labels: {severity: major, cluster_id: *site}
         annotations:
           summary: "The destination of mirror {{ $labels.mirror }} has a full disk; acks=all writes to {{ $value }} partitions are rejected."
-          remedy: "Free space at the destination, or run clusterctl mirrors --release-sync on the source, which suspends zero RPO. With a witness the release is automatic."
+          remedy: "Free space at the destination (clusterctl mirrors --prune there removes the copies of deleted topics), or run clusterctl mirrors --release-sync on the source, which suspends zero RPO. With a witness the release is automatic."
       - alert: ConnectionBudgetLow
         expr: kafka_server_connection_budget_used / kafka_server_connection_budget > 0.8
         for: 5m

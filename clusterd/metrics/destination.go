@@ -12,6 +12,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/standing"
 )
 
 // fresh is how old the newest answer of a source may be for what it says to be called known: the claim lease.
@@ -29,8 +30,8 @@ var (
 	topicLagSeconds = describe(prefix+"topic_lag_seconds", "Highest known lag_seconds in a topic, at any number of partitions. 0 only if every partition is caught up.", "mirror", "topic")
 	desired         = describe(prefix+"topic_desired_sync", "1 if the topic is configured as SYNC, 0 for ASYNC.", "mirror", "topic")
 	effective       = describe(prefix+"topic_effective_sync", "1 while the source's acks wait for this mirror, 0 for ASYNC.", "mirror", "topic")
-	rpo             = describe(prefix+"rpo_seconds", "Seconds since this cluster was last known to hold every acks=all record; 0 while SYNC is "+
-		"confirmed. Absent if the topic was never SYNC.", "mirror", "topic")
+	rpo             = describe(prefix+"rpo_seconds", "Seconds since this cluster was last known to hold every acks=all record; 0 while the copy "+
+		"is PROTECTED. Absent if the topic was never SYNC.", "mirror", "topic")
 	topics     = describe(prefix+"topics", "Topics of a mirror by phase.", "mirror", "phase")
 	partitions = describe(prefix+"partitions", "Partitions of a mirror by state.", "mirror", "state")
 	failing    = describe(prefix+"sync_partitions_failing", "Partitions whose fetches are failing. Absent while the status of any other partition is unknown.", "mirror", "topic")
@@ -167,12 +168,13 @@ func (d destination) fetchAge(name core.MirrorName, t mirror.TopicDescription) t
 // exposure is how old the newest instant is up to which nothing that was acknowledged can be missing.
 func exposure(t mirror.TopicDescription, now core.Now) (time.Duration, bool) {
 	switch {
-	case t.Phase == mirror.Sync && !t.Partial && !t.Unconfirmed:
+	case standing.Of(t.Copy()) == standing.Protected:
 		return 0, true
 	case t.T.Clock == 0 || !fetched(t):
 		return 0, false
 	default:
-		return time.Duration(max(0, now.Wall-t.T.Clock)) * time.Millisecond, true
+		// T is read from the source's clock, which may be ahead. Only a protected copy may show 0.
+		return time.Duration(max(1, now.Wall-t.T.Clock)) * time.Millisecond, true
 	}
 }
 

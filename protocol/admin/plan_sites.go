@@ -59,7 +59,7 @@ type holding struct {
 
 func mirroring(t *describedTopic) bool { return t != nil && t.Phase != phaseStopped }
 
-func inSync(t *describedTopic) bool { return t.Phase == "SYNC" && !t.Partial && !t.Unconfirmed }
+func inSync(t *describedTopic) bool { return standing.Of(standing.Described(t)).Confirmed() }
 
 // observeSites reads first before second.
 func observeSites(ctx context.Context, first, second *Client) (a, b *siteState, _ error) {

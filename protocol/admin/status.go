@@ -1,6 +1,10 @@
 package admin
 
-import "lockstep/protocol/wire"
+import (
+	"slices"
+
+	"lockstep/protocol/wire"
+)
 
 // Protection says what losing a site would mean for a topic, a link or a whole site. docs/console.md defines the values.
 type Protection string
@@ -21,6 +25,14 @@ const (
 
 // ProtectionDeleted is the state of a copy whose topic was deleted at the source. There is nothing left to protect.
 const ProtectionDeleted Protection = "DELETED"
+
+var protections = []Protection{ProtectionBlocked, ProtectionLost, ProtectionUnknown, ProtectionMoved, ProtectionDegraded,
+	ProtectionUnproven, ProtectionPartial, ProtectionNotSync, ProtectionAsync, ProtectionFull, ProtectionDeleted}
+
+// Compare is negative if p is worse than other. A value from a later release counts as the worst.
+func (p Protection) Compare(other Protection) int {
+	return slices.Index(protections, p) - slices.Index(protections, other)
+}
 
 // Status is the response to GET /v1/status. -1 means unknown.
 type Status struct {
@@ -43,6 +55,16 @@ type Status struct {
 	AutomaticFailover *AutomaticFailover `json:"automaticFailover,omitempty"`
 	// ServicePorts has the service listener of each running broker. It is empty without --service-listener.
 	ServicePorts []ServicePort `json:"servicePorts,omitempty"`
+	// LastMove is the newest move to this site of topics that it still writes. It is nil for one made by release 0.3 or older.
+	LastMove *Move `json:"lastMove,omitempty"`
+}
+
+// Move is a switchover or failover.
+type Move struct {
+	TimeMs    int64  `json:"timeMs"`
+	From      string `json:"from"`
+	Verb      string `json:"verb"`      // switchover or failover
+	Automatic bool   `json:"automatic"` // no operator asked for it
 }
 
 // Standing sums up a site beside its verdict.

@@ -65,12 +65,12 @@ func (o *operatorRun) compareSurfaces(s *site, command string) (kind, text strin
 			return "ready with a topic that is not SYNC", text
 		case protected && sick:
 			return "PROTECTED but unhealthy", text
-		case c.role != roleCopy && c.tookOver && state == admin.ProtectionLost && !sick:
-			return "UNPROTECTED but healthy after a move", text
+		case c.role != roleCopy && c.tookOver && state == admin.ProtectionLost && report.Unprotected == 0:
+			return "UNPROTECTED after a move, but not counted for the alert", text
 		case c.role != roleCopy:
 		case protected != (measured && rpo == 0):
 			return fmt.Sprintf("%s and the RPO gauge", state), text
-		case state == admin.ProtectionLost && !sick:
+		case state == admin.ProtectionLost && !sick && wantsSync(s, t.name):
 			return "UNPROTECTED but healthy at a copy", text
 		case protected && listed && (rows[t.name] == nil || slices.ContainsFunc(rows[t.name], func(p shownPartition) bool { return p.Class != "ARMED" && p.EffectiveType != "SYNC" })):
 			return "PROTECTED but not in " + command, text
@@ -79,6 +79,13 @@ func (o *operatorRun) compareSurfaces(s *site, command string) (kind, text strin
 		}
 	}
 	return "", ""
+}
+
+// wantsSync reports whether the status code of /health/mirrors covers a topic.
+func wantsSync(s *site, topic string) bool {
+	return slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool {
+		return slices.ContainsFunc(d.Topics, func(t mirror.TopicDescription) bool { return t.Name == topic && t.Desired == mirror.TypeSync })
+	})
 }
 
 // shownPartitions runs a command for the mirrors that are copying, and returns its rows by topic.

@@ -53,8 +53,9 @@ func (m *module) Import(path string) (*types.Package, error) {
 	return m.packages[path], nil
 }
 
-// staticcheck cannot hold this: it takes an import path without a dot for the standard library, and skips it.
-func TestProductCallsNoDeprecatedFunction(t *testing.T) {
+// typedProduct type-checks every package outside testkit.
+func typedProduct(t *testing.T) *module {
+	t.Helper()
 	root, err := binaries.Root()
 	testenv.Must(t, err)
 	m := &module{t: t, root: root, files: token.NewFileSet(), packages: map[string]*types.Package{},
@@ -68,6 +69,12 @@ func TestProductCallsNoDeprecatedFunction(t *testing.T) {
 		}
 		_, _ = m.Import(p.ImportPath) // fails only outside the module
 	}
+	return m
+}
+
+// staticcheck cannot hold this: it takes an import path without a dot for the standard library, and skips it.
+func TestProductCallsNoDeprecatedFunction(t *testing.T) {
+	m := typedProduct(t)
 	if len(m.deprecated) == 0 {
 		t.Fatal("found no deprecated function")
 	}

@@ -276,6 +276,7 @@ func (t *topic) applyStop(ev Event) bool {
 		}
 		t.Paused = false
 		t.Verb, t.Era = ev.Verb, max(t.Era, ev.Era)
+		t.MovedAtMs, t.MovedAutomatically = ev.AtMs, core.IsAutomatic(ev.Reason)
 		if ev.Tell {
 			t.Pending, t.Generation = pendingFailover, t.Generation+1
 			t.attempt, t.sendDue = 0, 0
@@ -283,6 +284,7 @@ func (t *topic) applyStop(ev Event) bool {
 	case SwitchoverCommitted:
 		t.Phase, t.Desired, t.Recovery, t.Text = int8(Stopping), int8(TypeAsync), false, ""
 		t.Step, t.Verb, t.Era = int8(StepDrain), int8(VerbSwitchover), max(t.Era, ev.Era)
+		t.MovedAtMs, t.MovedAutomatically = ev.AtMs, false
 		for _, e := range ev.Ends {
 			p := &t.Partitions[e.Partition]
 			p.StopAt, p.StartAt = e.LEO, e.LogStart

@@ -38,7 +38,7 @@ func (s *State) describeTopic(t *topic, now core.Now, c Describe) TopicDescripti
 		Epoch: t.Epoch, Generation: t.Generation, Release: t.Release, Incarnation: t.Incarnation, Session: t.Session,
 		Armed: t.armed(), T: ClaimTime{t.Clock, t.Index}, RetryAttempt: t.RetryAttempt, ErrorMessage: t.Text, Step: t.step(),
 		Verb: t.verb(), Era: t.Era, Moving: t.Pending == pendingSwitchover && t.phase() != Stopping, Telling: t.Pending == pendingFailover, Heard: Heard(t.Heard),
-		SourceEpochChanges: t.sourceEpochChanges,
+		SourceEpochChanges: t.sourceEpochChanges, MovedAtMs: t.MovedAtMs, MovedAutomatically: t.MovedAutomatically,
 	}
 	_, d.ContactWall = t.contact()
 	if t.phase() == Sync {

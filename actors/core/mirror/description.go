@@ -51,6 +51,10 @@ type TopicDescription struct {
 	Heard        Heard // what it answered
 	Partitions   []PartitionDescription
 
+	// MovedAtMs is when the switchover or failover in Verb took place, in Unix ms, or 0 if that is unknown.
+	MovedAtMs          int64
+	MovedAutomatically bool
+
 	// Successor is the cluster to which the source has handed the topic over, if any. The copy is then stale.
 	Successor core.ClusterID
 

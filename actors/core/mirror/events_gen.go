@@ -600,6 +600,10 @@ type TopicRecord struct {
 	// While Standing: the source has admitted no Register since it last stopped waiting for this
 	// topic.
 	Unadmitted bool
+	// When the switchover or failover in Verb took place, in Unix ms; 0 if unknown.
+	MovedAtMs int64
+	// No operator asked for it.
+	MovedAutomatically bool
 }
 
 // Default sets every field to its default.
@@ -680,6 +684,12 @@ func (m *TopicRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.Unadmitted {
 			tags++
 		}
+		if m.MovedAtMs != 0 {
+			tags++
+		}
+		if m.MovedAutomatically {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Successor != "" {
 			b = wire.AppendTag(b, 10450, func(b []byte) []byte {
@@ -708,6 +718,18 @@ func (m *TopicRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.Unadmitted {
 			b = wire.AppendTag(b, 12510, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.Unadmitted)
+				return b
+			})
+		}
+		if m.MovedAtMs != 0 {
+			b = wire.AppendTag(b, 13650, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.MovedAtMs)
+				return b
+			})
+		}
+		if m.MovedAutomatically {
+			b = wire.AppendTag(b, 13651, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.MovedAutomatically)
 				return b
 			})
 		}
@@ -805,6 +827,16 @@ func (m *TopicRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 12510:
 				func(r *wire.Reader) {
 					m.Unadmitted = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13650:
+				func(r *wire.Reader) {
+					m.MovedAtMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13651:
+				func(r *wire.Reader) {
+					m.MovedAutomatically = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}
@@ -2239,6 +2271,8 @@ type TopicStopping struct {
 	Tell bool
 	// Why the witness was asked for the failover; empty if it was not.
 	Reason string
+	// When a failover began, in Unix ms; 0 if not stated.
+	AtMs int64
 }
 
 // Default sets every field to its default.
@@ -2263,10 +2297,19 @@ func (m *TopicStopping) appendTo(b []byte, version int16, flexible bool) []byte 
 		if m.Reason != "" {
 			tags++
 		}
+		if m.AtMs != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Reason != "" {
 			b = wire.AppendTag(b, 10500, func(b []byte) []byte {
 				b = wire.AppendString(b, m.Reason, flexible)
+				return b
+			})
+		}
+		if m.AtMs != 0 {
+			b = wire.AppendTag(b, 13650, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.AtMs)
 				return b
 			})
 		}
@@ -2294,6 +2337,11 @@ func (m *TopicStopping) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 10500:
 				func(r *wire.Reader) {
 					m.Reason = r.String(flexible)
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13650:
+				func(r *wire.Reader) {
+					m.AtMs = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}
@@ -2712,6 +2760,8 @@ type SwitchoverCommitted struct {
 	Era core.Era
 	// Where the source ends; all of it is to be here before this copy opens.
 	Ends []UngatedEnd
+	// Unix ms; 0 if not stated.
+	AtMs int64
 }
 
 // Default sets every field to its default.
@@ -2727,7 +2777,17 @@ func (m *SwitchoverCommitted) appendTo(b []byte, version int16, flexible bool) [
 		b = m.Ends[i].appendTo(b, version, flexible)
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.AtMs != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.AtMs != 0 {
+			b = wire.AppendTag(b, 13650, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.AtMs)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -2743,7 +2803,16 @@ func (m *SwitchoverCommitted) readFrom(r *wire.Reader, version int16, flexible b
 		}
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 13650:
+				func(r *wire.Reader) {
+					m.AtMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

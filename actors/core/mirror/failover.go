@@ -23,7 +23,7 @@ func (w *turn) failover(reason string) TopicResult {
 	if w.inContact() && warnAliveSource {
 		result.Warning = w.aliveSource()
 	}
-	ev := TopicStopping{Topic: t.Topic, Verb: int8(VerbFailover), Era: t.Era, Reason: reason, Tell: (t.Standing || t.Epoch != 0) && !t.deleted()}
+	ev := TopicStopping{Topic: t.Topic, Verb: int8(VerbFailover), Era: t.Era, Reason: reason, AtMs: w.now.Wall, Tell: (t.Standing || t.Epoch != 0) && !t.deleted()}
 	if raiseEraAtFailover {
 		ev.Era++
 	}

@@ -123,7 +123,7 @@ func (w *turn) committed(c SupersedeAnswered) {
 		return // it is asked again
 	}
 	t := w.t
-	ev := SwitchoverCommitted{Topic: t.Topic, Era: c.Era}
+	ev := SwitchoverCommitted{Topic: t.Topic, Era: c.Era, AtMs: w.now.Wall}
 	for _, e := range c.Ends {
 		if e.Partition >= 0 && int(e.Partition) < len(t.Partitions) && verifyEnds {
 			ev.Ends = append(ev.Ends, UngatedEnd{Partition: e.Partition, LEO: e.LEO, LogStart: e.LogStart})

@@ -13,6 +13,7 @@ import (
 
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
+	"lockstep/protocol/standing"
 )
 
 // describeRow is one partition as JSON. Users pipe it to jq: fields may be added, never renamed.
@@ -306,7 +307,7 @@ const goesOn = "the operation continues in the background; --describe shows what
 // DEMOTING topic is of type ASYNC, and producers at the source may still wait for it.
 func settled(t messages.DescribeClusterMirrorsResponseTopic, kind int8) bool {
 	if kind == admin.Sync {
-		return t.EffectiveMirrorType == kind && t.Phase == "SYNC" && !t.Partial && !t.Unconfirmed
+		return standing.Of(standing.Described(&t)).Confirmed()
 	}
 	return t.EffectiveMirrorType == kind && t.Phase != "" && t.Phase != "DEMOTING"
 }

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
+	"lockstep/protocol/standing"
 )
 
 // previewRow is what would be kept of one partition, as JSON. -1 means unknown.
@@ -83,7 +84,7 @@ func (c *mirrorsCommand) preview(ctx context.Context, w io.Writer, cl *admin.Cli
 
 // objection is what would be refused or should be thought over.
 func (c *mirrorsCommand) objection(t messages.DescribeClusterMirrorsResponseTopic) string {
-	switch {
+	switch confirmed := standing.Of(standing.Described(&t)).Confirmed(); {
 	case t.Phase == "STOPPING":
 		return "is already being stopped: " + t.State
 	case t.Successor != "":
@@ -92,9 +93,9 @@ func (c *mirrorsCommand) objection(t messages.DescribeClusterMirrorsResponseTopi
 		return ofTopic(t)
 	case c.Switchover && t.Phase != "SYNC":
 		return "a switchover would be refused: it is " + t.State + ", not SYNC"
-	case c.Switchover && (t.Unconfirmed || t.Partial):
+	case c.Switchover && !confirmed:
 		return "a switchover would be refused: " + t.State
-	case c.Failover && t.Phase == "SYNC" && !t.Unconfirmed:
+	case c.Failover && confirmed:
 		return "the source was reachable a moment ago: if it still is, --switchover loses nothing"
 	}
 	return ""
@@ -103,10 +104,14 @@ func (c *mirrorsCommand) objection(t messages.DescribeClusterMirrorsResponseTopi
 func previewOne(mirror string, t messages.DescribeClusterMirrorsResponseTopic, p messages.DescribeClusterMirrorsResponsePartition) previewRow {
 	row := previewRow{Mirror: mirror, Topic: t.TopicName, Partition: p.PartitionIndex, SourceEpoch: p.SourceEpoch, Floor: p.Floor,
 		LogEnd: p.DestinationOffset, SourceOffset: p.SourceOffset, ZeroRPOFrom: p.ZeroRpoFrom, ClaimTime: instant(t.ClaimTimeMs), State: t.State, Era: t.Era}
-	row.Class, row.Kept = admin.PartitionCopy{Armed: p.Armed, ZeroRPO: t.ZeroRpo, ClaimTimeMs: t.ClaimTimeMs,
-		Lag: p.Lag, SourceOffset: p.SourceOffset, LogEnd: p.DestinationOffset,
-		Refused: p.Refused, Unconfirmed: t.Unconfirmed && t.ContactTimeMs <= 0, Successor: t.Successor, Skipped: p.SkippedTotal,
-		Unproven: t.Class != "PROVEN"}.Preview()
+	row.Class, row.Kept = partitionCopy(t, p).Preview()
 	row.Skipped = skippedOf(p)
 	return row
+}
+
+func partitionCopy(t messages.DescribeClusterMirrorsResponseTopic, p messages.DescribeClusterMirrorsResponsePartition) admin.PartitionCopy {
+	t.Partitions = nil // reading them all for each one would be quadratic
+	facts := standing.Described(&t)
+	return admin.PartitionCopy{Armed: p.Armed, ZeroRPO: t.ZeroRpo, ClaimTimeMs: t.ClaimTimeMs, Lag: p.Lag, SourceOffset: p.SourceOffset, LogEnd: p.DestinationOffset,
+		Refused: p.Refused, Unconfirmed: facts.Unheard(), Successor: t.Successor, Skipped: p.SkippedTotal, Unproven: !facts.Proven}
 }

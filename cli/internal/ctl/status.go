@@ -82,6 +82,7 @@ func printStatus(w io.Writer, s admin.Status) {
 	} else if f != nil {
 		printWrapped(w, "", "Automatic failover: not ready: "+f.Reason)
 	}
+	printLastMove(w, &s)
 	printServicePorts(w, s.ServicePorts)
 	if s.DeletedCopies > 0 {
 		printWrapped(w, "", fmt.Sprintf("%d copies of topics that were deleted at their source are kept; mirrors --describe lists them.", s.DeletedCopies))
@@ -170,4 +171,16 @@ func knownDuration(ms int64, suffix string) string {
 		return "-"
 	}
 	return ago(ms) + suffix
+}
+
+func printLastMove(w io.Writer, s *admin.Status) {
+	move := s.LastMove
+	if move == nil {
+		return
+	}
+	how := "by an operator's " + move.Verb + "; clusterctl audit history names the user"
+	if move.Automatic {
+		how = "by an automatic failover"
+	}
+	printWrapped(w, "", fmt.Sprintf("The writes moved from %s to %s at %s, %s.", move.From, s.Site, instant(move.TimeMs), how))
 }

@@ -26,14 +26,6 @@ type siteStatus struct {
 	Error   string        `json:"error,omitempty"`
 }
 
-// siteVerdicts are ordered from worst to best. One from a later release counts as the worst.
-var siteVerdicts = []admin.Protection{admin.ProtectionBlocked, admin.ProtectionLost, admin.ProtectionUnknown, admin.ProtectionMoved,
-	admin.ProtectionDegraded, admin.ProtectionPartial, admin.ProtectionFull}
-
-func worseVerdict(a, b admin.Protection) int {
-	return cmp.Compare(slices.Index(siteVerdicts, a), slices.Index(siteVerdicts, b))
-}
-
 func (c *statusCommand) runForPair(w io.Writer) error {
 	var sites [2]siteStatus
 	var errs [2]error
@@ -68,14 +60,14 @@ func (c *statusCommand) runForPair(w io.Writer) error {
 func judgePair(sites [2]siteStatus) pairStatus {
 	a, b := sites[0].Status, sites[1].Status
 	worst := cmp.Or(a, b)
-	if a != nil && b != nil && worseVerdict(b.Verdict, a.Verdict) < 0 {
+	if a != nil && b != nil && b.Verdict.Compare(a.Verdict) < 0 {
 		worst = b
 	}
 	pair := pairStatus{worst.Verdict, worst.Cause, worst.Headline, sites}
 	switch {
 	case a == nil || b == nil:
 		// A site notices the loss of the other only after the claim lease.
-		if worseVerdict(worst.Verdict, admin.ProtectionUnknown) > 0 {
+		if worst.Verdict.Compare(admin.ProtectionUnknown) > 0 {
 			pair = pairStatus{admin.ProtectionUnknown, "no-answer", "Protection is not confirmed: one site did not respond", sites}
 		}
 	case bothWrite(a, b):
@@ -123,6 +115,11 @@ func printPairStatus(w io.Writer, pair pairStatus) {
 		rows.add(s.Site, cmp.Or(string(s.Role), "-"), string(s.Verdict), cmp.Or(s.Cause, "-"), fmt.Sprintf("%d of %d", s.LiveBrokers, s.Brokers), failover)
 	}
 	rows.print(w)
+	for _, site := range pair.Sites {
+		if site.Status != nil {
+			printLastMove(w, site.Status)
+		}
+	}
 	for _, site := range pair.Sites {
 		if site.Status == nil {
 			fmt.Fprintln(w)

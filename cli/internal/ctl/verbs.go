@@ -11,6 +11,7 @@ import (
 
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
+	"lockstep/protocol/standing"
 )
 
 // verbRow is what became of one topic, as JSON.
@@ -46,11 +47,11 @@ func ungated(t messages.DescribeClusterMirrorsResponseTopic) string {
 	}
 	var open []messages.DescribeClusterMirrorsResponsePartition
 	for _, p := range t.Partitions {
-		if !p.Armed || p.Refused {
+		if class, _ := partitionCopy(t, p).Preview(); class != "ARMED" {
 			open = append(open, p)
 		}
 	}
-	if len(open) == 0 && t.Unconfirmed && t.ContactTimeMs <= 0 {
+	if len(open) == 0 && standing.Described(&t).Unheard() {
 		return fmt.Sprintf("has not reached its source since this cluster started: if the cluster was restored from a backup, records acknowledged after %s are missing", instant(t.ClaimTimeMs))
 	}
 	if len(open) == 0 {

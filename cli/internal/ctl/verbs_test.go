@@ -11,6 +11,9 @@ import (
 func mirrored(phase, state string, partitions ...messages.DescribeClusterMirrorsResponsePartition) messages.DescribeClusterMirrorsResponseTopic {
 	t := messages.NewDescribeClusterMirrorsResponseTopic()
 	t.TopicName, t.Phase, t.State, t.Partitions = "orders", phase, state, partitions
+	if phase == "SYNC" {
+		t.DesiredMirrorType = admin.Sync
+	}
 	return t
 }
 

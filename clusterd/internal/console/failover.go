@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"lockstep/actors/core/mirror"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
 )
@@ -104,12 +103,13 @@ func (v view) previewTopic(t *topic) topicPreview {
 	if t.copied == nil {
 		return row
 	}
+	facts := t.copied.Copy()
 	whole := admin.PartitionCopy{Armed: len(t.copied.Partitions) > 0, ZeroRPO: t.copied.ZeroRPO, ClaimTimeMs: t.copied.T.Clock, SourceOffset: -1,
-		Unconfirmed: t.copied.Unconfirmed && t.copied.ContactWall == 0, Successor: string(t.copied.Successor), Unproven: t.copied.Class != mirror.ClassProven}
+		Unconfirmed: facts.Unheard(), Refused: facts.Refused, Successor: string(t.copied.Successor), Unproven: !facts.Proven}
 	for _, p := range t.copied.Partitions {
 		part := admin.PartitionCopy{Lag: p.Lag, SourceOffset: int64(p.SourceOffset), LogEnd: int64(p.DestinationOffset)}
 		whole.Armed, whole.Lag = whole.Armed && p.Armed, addLag(whole.Lag, part.LastKnownLag())
-		whole.Refused, whole.Skipped = whole.Refused || p.Refused, whole.Skipped+p.Skipped.Total
+		whole.Skipped += p.Skipped.Total
 	}
 	if row.Class, row.Kept = whole.Preview(); whole.ClaimTimeMs > 0 {
 		row.ClaimTimeMs = whole.ClaimTimeMs

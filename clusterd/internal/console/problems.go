@@ -24,9 +24,9 @@ func (a *assessment) sortedFindings(keep func(*finding) bool) (list []*finding) 
 			list = append(list, f)
 		}
 	}
-	rank := func(f *finding) int { return slices.Index(topicStates, cmp.Or(f.state, admin.ProtectionFull)) }
+	state := func(f *finding) admin.Protection { return cmp.Or(f.state, admin.ProtectionFull) }
 	slices.SortFunc(list, func(x, y *finding) int {
-		return cmp.Or(causesFirst(x.condition, y.condition), cmp.Compare(y.severity, x.severity), cmp.Compare(rank(x), rank(y)), cmp.Compare(len(y.topics), len(x.topics)),
+		return cmp.Or(causesFirst(x.condition, y.condition), cmp.Compare(y.severity, x.severity), state(x).Compare(state(y)), cmp.Compare(len(y.topics), len(x.topics)),
 			cmp.Compare(x.code, y.code), cmp.Compare(x.mirror, y.mirror), cmp.Compare(x.subject, y.subject))
 	})
 	return list

@@ -146,3 +146,7 @@ func respond[T admin.Status | topicPage | topicDetail | readiness](w http.Respon
 	w.Header().Set("Cache-Control", "no-store")
 	_ = json.NewEncoder(w).Encode(body) // fails only if the client has gone
 }
+
+// topicStates are the values of the state filter.
+var topicStates = []admin.Protection{admin.ProtectionBlocked, admin.ProtectionLost, admin.ProtectionUnknown, admin.ProtectionMoved,
+	admin.ProtectionUnproven, admin.ProtectionNotSync, admin.ProtectionAsync, admin.ProtectionFull, admin.ProtectionDeleted}

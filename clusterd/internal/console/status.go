@@ -37,8 +37,17 @@ func (v view) status() admin.Status {
 	s.Problems = append(v.problems(findings), v.accessProblems()...)
 	s.Verdict, s.Headline = v.verdict(s.Topics, findings)
 	s.Detail, s.AutomaticFailover = v.explain(s), v.automaticFailover()
-	s.Standing = v.standing(s)
+	s.Standing, s.LastMove = v.standing(s), v.lastMove()
 	return s
+}
+
+func (a *assessment) lastMove() (last *admin.Move) {
+	for _, t := range a.topics {
+		if d := t.copied; d != nil && !t.readOnly && d.MovedAtMs != 0 && (last == nil || d.MovedAtMs > last.TimeMs) {
+			last = &admin.Move{TimeMs: d.MovedAtMs, From: t.inbound.source, Verb: d.Verb.String(), Automatic: d.MovedAutomatically}
+		}
+	}
+	return last
 }
 
 // clause is a finding's title for use inside a sentence.

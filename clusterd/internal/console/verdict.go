@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/registration"
 	"lockstep/protocol/admin"
+	"lockstep/protocol/standing"
 )
 
 // The verdict of a site is derived in three steps. Status, the console, /health/mirrors and the site metrics all show it.
@@ -21,47 +21,28 @@ import (
 //  2. decide picks the leg that gives the topic its state.
 //  3. verdict turns the states of all topics, and the warnings beside them, into one word.
 
-// topicStates are ordered from worst to best.
-var topicStates = []admin.Protection{admin.ProtectionBlocked, admin.ProtectionLost, admin.ProtectionUnknown, admin.ProtectionMoved,
-	admin.ProtectionUnproven, admin.ProtectionNotSync, admin.ProtectionAsync, admin.ProtectionFull, admin.ProtectionDeleted}
+func worseLeg(a, b leg) int { return a.state.Compare(b.state) }
 
-func worseLeg(a, b leg) int {
-	return cmp.Compare(slices.Index(topicStates, a.state), slices.Index(topicStates, b.state))
+// copyConditions has the condition for each result of standing.Of. The first line that applies to a copy is its cause.
+var copyConditions = [...]*condition{
+	standing.Diverged:         diverged,
+	standing.Orphaned:         orphaned,
+	standing.Failed:           failed,
+	standing.Stopping:         stopping,
+	standing.Superseded:       staleCopy,        // the source has handed the topic over
+	standing.UnregisterDenied: unregisterDenied, // the source refuses to stop waiting for the copy
+	standing.Paused:           paused,
+	standing.AsyncFailing:     asyncStalled,
+	standing.Async:            asyncCopy,
+	standing.CatchingUp:       catchingUp,  // not SYNC yet, or the source does not wait for some partition
+	standing.Unconfirmed:      unconfirmed, // no confirmation within the claim lease
+	standing.Failing:          unconfirmed, // the lease still runs, but fetches fail
+	standing.Unproven:         unproven,    // a site runs with --durability os
+	standing.Protected:        protected,
 }
 
-// copyCondition judges a copy. The first case that applies is the cause.
 func copyCondition(d *mirror.TopicDescription) *condition {
-	failing := slices.ContainsFunc(d.Partitions, func(p mirror.PartitionDescription) bool { return p.Failing })
-	refused := slices.ContainsFunc(d.Partitions, func(p mirror.PartitionDescription) bool { return p.Refused })
-	switch {
-	case d.Phase == mirror.Diverged:
-		return diverged
-	case d.Phase == mirror.Orphaned:
-		return orphaned
-	case d.Phase == mirror.Failed:
-		return failed
-	case d.Phase == mirror.Stopping:
-		return stopping
-	case d.Successor != "":
-		return staleCopy
-	case d.UnregisterDenied:
-		return unregisterDenied
-	case d.Paused:
-		return paused
-	case d.Desired != mirror.TypeSync && failing:
-		return asyncStalled
-	case d.Desired != mirror.TypeSync:
-		return asyncCopy
-	case d.Phase != mirror.Sync || refused:
-		return catchingUp
-	// The claim outlives a broken link by its lease, but the source may release the mirror in that time.
-	case d.Unconfirmed || d.Partial || failing:
-		return unconfirmed
-	case d.Class != mirror.ClassProven:
-		return unproven
-	default:
-		return protected
-	}
+	return copyConditions[standing.Of(d.Copy())]
 }
 
 // gatedLeg judges a registered mirror by what the leaders have heard. Registration alone proves no copy.
@@ -184,16 +165,16 @@ func (v view) verdict(topics map[admin.Protection]int, findings []*finding) (adm
 
 // standing sums a status up for programs.
 func (a *assessment) standing(s admin.Status) admin.Standing {
-	standing := admin.Standing{Role: roleOf(s)}
+	summary := admin.Standing{Role: roleOf(s)}
 	if len(s.Problems) > 0 && s.Verdict != admin.ProtectionFull {
-		standing.Cause = s.Problems[0].Code
+		summary.Cause = s.Problems[0].Code
 	}
 	for _, t := range a.topics {
 		if t.decisive.state != admin.ProtectionFull && (t.sync || t.stoppedHere() && t.copied.T.Clock != 0) {
-			standing.Unprotected++
+			summary.Unprotected++
 		}
 	}
-	return standing
+	return summary
 }
 
 func roleOf(s admin.Status) admin.Role {

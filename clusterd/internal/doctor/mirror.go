@@ -19,6 +19,7 @@ import (
 	"lockstep/protocol/client"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/standing"
 )
 
 const (
@@ -49,7 +50,7 @@ func InvalidSettings(err error) Finding {
 func Unconfirmed(topics []mirror.TopicDescription) []Finding {
 	var names []string
 	for _, t := range topics {
-		if t.Unconfirmed {
+		if t.Phase == mirror.Sync && !standing.Of(t.Copy()).Confirmed() {
 			names = append(names, t.Name)
 		}
 	}

@@ -40,7 +40,7 @@ func TestNodesWarnsOfADeadNodeOrAStaleView(t *testing.T) {
 }
 
 func TestOnlyUnconfirmedTopicsFail(t *testing.T) {
-	topics := []mirror.TopicDescription{{Name: "logs"}, {Name: "orders", Unconfirmed: true}}
+	topics := []mirror.TopicDescription{{Name: "logs"}, {Name: "orders", Phase: mirror.Sync, Desired: mirror.TypeSync, Unconfirmed: true}}
 	if got := Unconfirmed(topics[:1]); got != nil {
 		t.Errorf("confirmed: %+v", got)
 	}

@@ -2,6 +2,7 @@ package monitoring
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -93,6 +94,7 @@ func TestVerdictsThroughFailoverAndFailback(t *testing.T) {
 		east.wantStatus(t, 2, "NO ANSWER", "--other-http", west.HTTP)
 		west.fix(t, admin.ProtectionUnknown, "unconfirmed")
 		west.fix(t, admin.ProtectionLost, "cleanup-suspended")
+		west.wantStatus(t, 2, "The writes moved from east to west at ")
 		east.Restart(t)
 		east.await(t, admin.ProtectionMoved, "moved")
 		east.wantStanding(t, "moved", admin.ProtectionMoved, "moved")
@@ -106,8 +108,13 @@ func TestVerdictsThroughFailoverAndFailback(t *testing.T) {
 	}
 
 	// The steps of a failback, one at a time.
+	began := time.Now()
 	west.mirrors(t, "--switchover --mirror dr --wait")
-	west.await(t, admin.ProtectionLost, "switched-over")
+	west.Kill()
+	west.Restart(t)
+	if move := west.await(t, admin.ProtectionLost, "switched-over").LastMove; move == nil || move.Verb != "switchover" || move.Automatic || move.TimeMs < began.UnixMilli() {
+		t.Errorf("the last move is %+v after a switchover at %s", move, began)
+	}
 	east.mirrors(t, "--start --mirror dr-failback --topics orders --sync --wait")
 	bothProtected(t, east, west)
 	east.mirrors(t, "--switchover --mirror dr-failback --wait")
@@ -162,6 +169,12 @@ func TestEverySurfaceSaysThatACopyIsUnproven(t *testing.T) {
 	east.CreateTopic(t, "orders", 1)
 	west.Protect(t, "dr", east.Datacenter, "orders")
 	west.wantStanding(t, "standby", admin.ProtectionDegraded, "unproven")
+	if code, body := west.Get(t, "/health/mirrors"); code != http.StatusServiceUnavailable || !strings.Contains(body, "UNPROVEN") {
+		t.Errorf("health responds %d: %s", code, body)
+	}
+	if rpo, _ := west.Metrics(t).Sum("kafka_server_mirror_rpo_seconds"); rpo == 0 {
+		t.Error("the RPO gauge is 0 or absent")
+	}
 	if output, _ := datacenter.Clusterctl(t, "mirrors", "--failover", "--preview", "--mirror", "dr", "--bootstrap-server", west.Bootstrap()[0]); !strings.Contains(output, "UNPROVEN") {
 		t.Errorf("the preview promises every record:\n%s", output)
 	}

@@ -1,5 +1,5 @@
 import { h } from "./dom.js";
-import { badge, banner, card, count, duration, figures, hiddenNote, label, note, number, p99, problems, states, table, tone } from "./parts.js";
+import { badge, banner, card, count, duration, figures, hiddenNote, instant, label, note, number, p99, problems, states, table, tone } from "./parts.js";
 
 export const load = async () => null;
 
@@ -8,7 +8,7 @@ export function render({ status }) {
   return [
     banner(status.verdict, h("h1", status.headline), h("p", status.detail),
       h("p.row", present.map((state) => h("a.chip", { href: `#/topics?state=${state}` }, badge(state, `${label(state)}: ${count(status.topics[state], "topic")}`)))),
-      hiddenNote(status)),
+      status.lastMove && lastMove(status), hiddenNote(status)),
     status.automaticFailover && automaticFailover(status.automaticFailover),
     status.servicePorts && card("Service listener", table("Service listener", status.servicePorts, {
       Broker: (p) => p.broker,
@@ -20,6 +20,11 @@ export function render({ status }) {
     problems("What to do", status.problems),
     status.stages.length > 0 && card("What acks wait for", stages(status.stages)),
   ];
+}
+
+function lastMove({ site, lastMove: move }) {
+  const how = move.automatic ? "by an automatic failover" : `by an operator's ${move.verb}; clusterctl audit history names the user`;
+  return note(`The writes moved from ${move.from} to ${site} at ${instant(move.timeMs)}, ${how}.`);
 }
 
 function automaticFailover(f) {
