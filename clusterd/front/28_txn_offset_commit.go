@@ -95,7 +95,7 @@ func (f *Front) txnOffsetCommit(r *kmsg.TxnOffsetCommitRequest, from Client, slo
 			for i, p := range places {
 				*p = int16(e.Codes[i])
 			}
-			f.announceOffsets(a, func(announced bool) {
+			f.announce(a, func(announced bool) {
 				if announced {
 					slot.Reply(resp)
 				} else {
@@ -106,9 +106,9 @@ func (f *Front) txnOffsetCommit(r *kmsg.TxnOffsetCommitRequest, from Client, slo
 	})
 }
 
-// announceOffsets tells the SYNC mirrors through one partition that an id's transactions have offsets. Only the first such
-// transaction needs it: the begin records of later ones say so themselves (X3).
-func (f *Front) announceOffsets(a transaction.PartitionsAnswered, done func(announced bool)) {
+// announce tells the SYNC mirrors through one partition what the begin records of a transaction do not say: that the id has
+// begun to use offsets (X3), or that the transaction has a topic without a SYNC mirror (X22).
+func (f *Front) announce(a transaction.PartitionsAnswered, done func(announced bool)) {
 	img := f.cluster.Newest()
 	i := slices.IndexFunc(a.Unannounced, func(p transaction.PartitionRecord) bool { return img.CarriesTransactions(p.Topic) })
 	if i < 0 {

@@ -75,12 +75,12 @@ func (f *Front) inTxn(checked *checkedBatch, ask func(partition.Guard, *records.
 		}
 		replica.Tell(end)
 		refuse(code, why)
+		f.asking.end(at)
 	}
 	request := transaction.AddPartitions{ID: id, ProducerID: b.ProducerID, Epoch: b.ProducerEpoch,
 		Partitions: []transaction.PartitionRecord{inTransaction(topic, at.id.Index)}, Verify: version < implicitProduce,
 		WantNote: f.cluster.Newest().CarriesTransactions(topic.ID)}
 	shell.Ask(f.cluster.ToTransactions(transaction.Shard(id)), request, func(a transaction.PartitionsAnswered, failed *shell.Failed) {
-		defer f.asking.end(at)
 		if failed != nil {
 			fail(perr.NotEnoughReplicas, failed.Text)
 			return
@@ -90,6 +90,16 @@ func (f *Front) inTxn(checked *checkedBatch, ask func(partition.Guard, *records.
 			fail(code, a.Text)
 			return
 		}
-		ask(guard, a.Note)
+		f.announce(a, func(announced bool) {
+			if !announced {
+				fail(perr.NotEnoughReplicas, "the SYNC mirrors of the transaction's other topics cannot be told yet that it includes this one: retry")
+				return
+			}
+			if !request.WantNote {
+				a.Note = nil
+			}
+			ask(guard, a.Note)
+			f.asking.end(at)
+		})
 	})
 }

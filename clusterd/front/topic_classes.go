@@ -14,7 +14,10 @@ type topicClasses struct {
 	image  *image.Image
 }
 
-func (c topicClasses) Gated(id core.TopicID) bool { return len(c.image.Sync[id].Gates) > 0 }
+// Gated is also true of a deleted topic, of which a move can lose nothing, and of one that waits for its first mirror.
+func (c topicClasses) Gated(id core.TopicID) bool {
+	return len(c.image.Sync[id].Gates) > 0 || c.image.Topics[id] == nil || len(c.image.Awaited(id)) > 0
+}
 
 func (c topicClasses) Compacted(id core.TopicID) bool {
 	topic, known := c.image.Topic(id)

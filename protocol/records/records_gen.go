@@ -501,6 +501,8 @@ type TransactionNote struct {
 	UnprotectedTopic string
 	// The group offsets that a commit stores.
 	Offsets []TransactionNoteOffset
+	// This transaction has written UnprotectedTopic, so a destination cannot commit all of it.
+	Partial bool
 }
 
 // Default sets every field to its default.
@@ -529,7 +531,17 @@ func (m *TransactionNote) appendTo(b []byte, version int16, flexible bool) []byt
 		b = m.Offsets[i].appendTo(b, version, flexible)
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.Partial {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Partial {
+			b = wire.AppendTag(b, 10000, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Partial)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -552,7 +564,16 @@ func (m *TransactionNote) readFrom(r *wire.Reader, version int16, flexible bool)
 		}
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 10000:
+				func(r *wire.Reader) {
+					m.Partial = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

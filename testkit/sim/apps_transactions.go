@@ -286,7 +286,7 @@ func (t *transactor) sink(context.Context) error {
 		if c = t.connect(outputTopics[0]); t.world.witness == nil && x.outcome == notCommitted && chance(t.random, 0.5) {
 			c = t.clients[x.began.index]
 		}
-		if c == nil || len(topics) > len(outputTopics) && c.target != x.began && !t.run.quiet {
+		if c == nil {
 			continue
 		}
 		asked, writes := t.world.now, m.writesOutput(c.target)

@@ -39,6 +39,7 @@ func (d *decision) deleteRecords(c DeleteRecords) {
 		return
 	}
 	if before > s.logStart {
+		d.repeatBegins(before)
 		d.shorten(before, ReasonClient)
 	}
 	d.late(RecordsDeleted{Ref: c.Ref, LogStart: s.logStart})
@@ -51,6 +52,7 @@ func (d *decision) expireRecords(c ExpireRecords) {
 		return
 	}
 	if before := min(c.Before, s.hw); before > s.logStart {
+		d.repeatBegins(before)
 		d.shorten(before, c.Reason)
 	}
 }

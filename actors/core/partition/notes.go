@@ -33,8 +33,9 @@ type TxnNote struct {
 	Begin   core.Offset // of the producer's newest begin record
 }
 
-// AnnounceOffsets appends another begin record for an open transaction that has added its first group. It is answered with
-// MarkerWritten once that record is committed, because a mirror must not let the producer commit without the offsets (X3).
+// AnnounceOffsets appends another begin record for an open transaction that has added its first group, or a topic without a
+// SYNC mirror. It is answered with MarkerWritten once that record is committed, because a mirror must not let the producer
+// commit without those (X3, X22).
 type AnnounceOffsets struct {
 	Ref  core.RequestID
 	Note records.TransactionNote
@@ -72,8 +73,12 @@ func (d *decision) announceOffsets(c AnnounceOffsets) {
 		d.late(MarkerWritten{Ref: c.Ref, Code: code, Text: text})
 		return
 	}
-	d.writeBegin(&c.Note)
-	offset := s.leo - 1
+	last, _ := s.newestNote(c.Note.ProducerId)
+	offset := last.At
+	if last.Number != c.Note.Number || !last.Partial {
+		d.writeBegin(&c.Note)
+		offset = s.leo - 1
+	}
 	d.emit(ProduceParked{Ref: c.Ref, Wait: Wait{Base: offset, Marker: true}})
 	d.tell(highwater.AwaitCommit{Ref: c.Ref, Epoch: s.epoch, Offset: offset + 1, Base: offset})
 }
@@ -84,6 +89,17 @@ func (d *decision) nameTransaction(c NameTransaction) {
 		d.writeBegin(&c.Note)
 	}
 	d.late(MarkerWritten{Ref: c.Ref})
+}
+
+// repeatBegins names the open transactions again whose begin records are about to be deleted. A copy that starts later
+// would otherwise have to abort them (X2).
+func (d *decision) repeatBegins(before core.Offset) {
+	for _, txn := range d.s.txns.Open {
+		if note, _ := d.s.newestNote(txn.ProducerID); d.s.named(txn.ProducerID) && note.Begin < before && beginOutlivesPurge {
+			note.Offsets = nil
+			d.writeBegin(&note.TransactionNote)
+		}
+	}
 }
 
 func (d *decision) writeBegin(note *records.TransactionNote) {
@@ -149,7 +165,9 @@ func (s *State) noteTransaction(b batch.Batch) {
 		return
 	case !hasNote: // a plain marker ends the transaction that the last begin record named
 		next.TransactionNote = last.TransactionNote
-		next.Offsets, next.UnprotectedTopic = nil, ""
+		if next.Offsets = nil; !last.Partial {
+			next.UnprotectedTopic = ""
+		}
 		next.ProducerEpoch, next.LastEpoch = b.ProducerEpoch, -1
 		if b.ProducerEpoch != last.ProducerEpoch {
 			next.LastEpoch = last.ProducerEpoch
@@ -164,6 +182,7 @@ func (s *State) noteTransaction(b batch.Batch) {
 		}
 	} else {
 		next.UnprotectedTopic = cmp.Or(next.UnprotectedTopic, last.UnprotectedTopic)
+		next.Partial = next.Partial || last.Partial && last.Number == next.Number
 	}
 	next.UsesOffsets = next.UsesOffsets || last.UsesOffsets
 	next.Offsets = NewestOffsets(last.Offsets, next.Offsets)

@@ -128,3 +128,13 @@ func TestCompactionKeepsOnlyTheNewestBeginRecord(t *testing.T) {
 		t.Fatalf("want the begin record at offset 3: %+v", prepared.Newest)
 	}
 }
+
+func TestPurgeRepeatsTheBeginRecordOfAnOpenTransaction(t *testing.T) {
+	b := leader(t).begunNamed(1, 0).commit()
+	first := b.s.txns.Open[0].First
+	b.do(DeleteRecords{Before: first})
+	if note, _ := b.s.newestNote(9); b.s.logStart != first || note.Begin < first {
+		t.Fatalf("the log starts at %d, and its begin record is at %d", b.s.logStart, note.Begin)
+	}
+	b.wantNote(1, Undecided)
+}

@@ -5,6 +5,7 @@ package partition
 // Each constant is one rule of the data plane; rules_gen.go can switch one off for a test.
 const (
 	beginNamesTransaction = true // X2: a mirror learns from the log whose transaction is open
+	beginOutlivesPurge    = true // X2: also if the log was purged up to that transaction
 	markerRepeatsByNumber = true // X4: the marker of an earlier transaction does not stand for one that carries offsets
 	notesFollowTheLog     = true // X8: a truncated marker no longer decides its transaction
 	inheritedOnlyEnds     = true // X13: a transaction from before a takeover takes no batches, and only its heir's marker

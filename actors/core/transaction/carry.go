@@ -49,6 +49,13 @@ type carried struct {
 	unprotected string
 }
 
+// reach is what an open transaction has written beyond the SYNC topics (X22).
+type reach struct {
+	classified  int    // of its partitions, so that each is looked at once
+	unprotected string // the first topic without a SYNC mirror
+	begun       bool   // a begin record may have been written that does not name that topic
+}
+
 func (r *TransactionRecord) note() *records.TransactionNote {
 	id := r.ID
 	if r.InheritedID != "" {
@@ -76,12 +83,23 @@ func (r *TransactionRecord) canStayOpen(classes TopicClasses) bool {
 // noted completes a successful answer for the writer of begin records.
 func (t *turn) noted(c AddPartitions, a PartitionsAnswered) PartitionsAnswered {
 	r := t.record
-	if !c.WantNote || r.phase() != Ongoing {
+	if r.phase() != Ongoing {
 		return a
 	}
-	a.Note = r.note()
-	if len(c.Groups) > 0 && !r.OffsetsAnnounced && announceOffsets {
+	if t.reach.unprotected == "" && c.Topics != nil {
+		added := TransactionRecord{Partitions: r.Partitions[t.reach.classified:]}
+		t.reach.classified, t.reach.unprotected = len(r.Partitions), added.unprotectedTopic(c.Topics)
+	}
+	partial := t.reach.unprotected != ""
+	switch {
+	case r.OffsetsAnnounced: // a destination aborts it in any case
+	case c.WantNote && len(c.Groups) > 0 && announceOffsets, !c.WantNote && partial && t.reach.begun && announcePartial:
 		a.Unannounced = r.Partitions
+	}
+	if c.WantNote || a.Unannounced != nil {
+		a.Note = r.note()
+		a.Note.UnprotectedTopic, a.Note.Partial = t.reach.unprotected, partial
+		t.reach.begun = t.reach.begun || !partial
 	}
 	return a
 }

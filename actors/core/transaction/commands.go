@@ -48,7 +48,8 @@ type AddPartitions struct {
 	Partitions []PartitionRecord
 	Groups     []string
 	Verify     bool
-	WantNote   bool // fill in PartitionsAnswered.Note and Unannounced
+	WantNote   bool         // the partition has a SYNC mirror, or the request is for offsets
+	Topics     TopicClasses // filled in by the control plane
 }
 
 // EndTxn commits or aborts. Answered by Ended, when the transaction has ended everywhere.
@@ -82,6 +83,7 @@ const (
 	MarkerCommitted MarkerOutcome = iota // below HW, or durable in the group
 	MarkerAgain                          // ask again
 	MarkerNowhere                        // the topic is gone, or the producer has gone on there: there is nothing to end
+	MarkerMoved                          // ask again, but another cluster has the topic's writes and may end the transaction first
 )
 
 // AbortOpen aborts the open transactions of these producers that have partitions of a topic: its writes move to another

@@ -30,7 +30,7 @@ type PartitionsAnswered struct {
 	NoGroup bool
 	// Note names the open transaction for its begin records (X2).
 	Note *records.TransactionNote
-	// Unannounced are its partitions while their begin records may not say that it has offsets (X3).
+	// Unannounced are its partitions while their begin records may not say that it has offsets or an unprotected topic (X3, X22).
 	Unannounced []PartitionRecord
 }
 

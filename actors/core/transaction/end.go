@@ -34,6 +34,9 @@ func (t *turn) endTxn(c EndTxn) {
 	case r.ProducerID != c.ProducerID && !overflowed:
 		refuse(perr.InvalidProducerIdMapping, "")
 		return
+	case t.moved: // the epoch may have been raised only to abort this site's part
+		refuse(perr.NotCoordinator, movedText)
+		return
 	case !fenceOlderEpochs:
 	case !c.Bump && !current,
 		c.Bump && (phase == Ongoing || phase == Empty) && !current,
@@ -117,7 +120,7 @@ func (t *turn) prepare(commit bool, epoch, last int16, next int64) {
 // complete ends the transaction and answers everybody who waited for that.
 func (t *turn) complete() {
 	t.happen(TransactionCompleted{ID: t.id, At: t.now.Wall})
-	t.due, t.carried = nil, carried{}
+	t.due, t.carried, t.moved = nil, carried{}, false
 	t.used()
 	waiters := t.waiters
 	t.waiters = nil

@@ -60,7 +60,7 @@ func (s *State) indexInherited(key string, r *TransactionRecord) {
 }
 
 func (s *State) inherit(c Inherit, now core.Now) (out outcome) {
-	first, added := int64(0), int64(0)
+	first, added := s.retireReplaced(c.Transactions, now, &out), int64(0)
 	for _, found := range c.Transactions {
 		key := inheritedKey(found.Record.ID, found.Record.ProducerID)
 		next, changed := found.merge(s.txns[key])
@@ -168,9 +168,12 @@ func (s *State) initAfterInherited(c InitProducerID, now core.Now) (out outcome)
 	if ownKey(c.ID) != c.ID {
 		refusal.Code, refusal.Text = perr.InvalidRequest, fmt.Sprintf("transactional ids that begin with %q are reserved", inheritedPrefix)
 	}
+	if s.replacedInMove(c) {
+		refusal.Code = perr.ProducerFenced
+	}
 	first := int64(0)
 	for _, key := range s.inherited[c.ID] {
-		if s.txns[key].ended() || !successorEndsInherited {
+		if s.txns[key].ended() || refusal.Code == perr.ProducerFenced || !successorEndsInherited {
 			continue
 		}
 		refusal.Code = perr.ConcurrentTransactions

@@ -33,6 +33,8 @@ func withOffsets(log *Log) {
 	}
 }
 
+func partial(log *Log) { log.Notes[0].Partial, log.Notes[0].UnprotectedTopic = true, "local" }
+
 func TestResolve(t *testing.T) {
 	open, committed := logOf(1, partition.Undecided), logOf(2, partition.Committed, withOffsets)
 	for name, c := range map[string]struct {
@@ -48,6 +50,9 @@ func TestResolve(t *testing.T) {
 		"marker of the former": {[]Log{open, logOf(2, partition.Committed, func(l *Log) { l.Notes[0].Number-- })}, Ongoing, 0, ""},
 		"not armed":            {[]Log{logOf(1, partition.Undecided, func(l *Log) { l.Armed = false }), committed}, PrepareAbort, 0, "is not SYNC"},
 		"no begin record":      {[]Log{open, logOf(3, partition.Undecided, func(l *Log) { l.Notes = nil }), committed}, PrepareAbort, 0, "does not name"},
+		"unprotected topic":    {[]Log{open, logOf(2, partition.Undecided, partial)}, PrepareAbort, 0, "has no SYNC mirror"},
+		"the former had one":   {[]Log{open, logOf(2, partition.Aborted, partial, numbered(9))}, Ongoing, 0, "has no SYNC mirror"},
+		"deleted topic":        {[]Log{open, logOf(2, partition.Undecided, func(l *Log) { l.Deleted, l.Armed = true, false })}, Ongoing, 0, ""},
 		"a topic stays":        {[]Log{open, logOf(2, partition.Undecided, func(l *Log) { l.Opening = false })}, Ongoing, 0, "does not move"},
 	} {
 		found, offsets := Resolve(c.logs)

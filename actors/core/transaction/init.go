@@ -63,6 +63,7 @@ func (t *turn) init(c InitProducerID) {
 
 func (t *turn) initialize(c InitProducerID, producer, previous int64, epoch, last int16) {
 	t.happen(ProducerInitialized{ID: c.ID, ProducerID: producer, PreviousID: previous, Epoch: epoch, LastEpoch: last, TimeoutMs: c.TimeoutMs, At: t.now.Wall})
+	t.followInherited()
 	t.used()
 	t.reply(Initialized{Ref: c.Ref, ProducerID: producer, Epoch: epoch})
 }

@@ -5,7 +5,10 @@ import (
 	"slices"
 
 	"lockstep/actors/core"
+	"lockstep/protocol/perr"
 )
+
+const movedText = "a topic of the transaction has moved to another cluster: end the transaction there"
 
 // send asks for every marker that is due and not on its way, in a fixed order. The orders are late: the decision that
 // they carry out is durable first.
@@ -53,6 +56,8 @@ func (s *State) markerAnswered(c MarkerAnswered, now core.Now) outcome {
 	d, owed := l.due[c.Target]
 	switch {
 	case !owed:
+	case c.Outcome == MarkerMoved:
+		return s.turn(c.ID, now, func(t *turn) { t.answered(c) })
 	case c.Outcome == MarkerAgain:
 		again := d.again(now.Mono)
 		out.Events = append(out.Events, MarkerNoted{ID: c.ID, Target: c.Target, due: again})
@@ -76,6 +81,12 @@ func (t *turn) answered(c MarkerAnswered) {
 	case !owed:
 	case c.Outcome == MarkerAgain:
 		t.due[c.Target] = d.again(t.now.Mono)
+	case c.Outcome == MarkerMoved:
+		t.due[c.Target] = d.again(t.now.Mono)
+		for _, w := range t.waiters {
+			t.tell(w, perr.NotCoordinator, movedText)
+		}
+		t.moved, t.waiters = true, nil
 	default:
 		delete(t.due, c.Target)
 		if len(t.due) == 0 && !t.nextStage(t.now.Mono) {

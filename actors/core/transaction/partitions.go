@@ -54,7 +54,7 @@ func (t *turn) add(c AddPartitions) {
 		return
 	}
 	if r.phase() != Ongoing {
-		t.deadline = t.now.Mono + int64(r.TimeoutMs)*ms
+		t.deadline, t.reach = t.now.Mono+int64(r.TimeoutMs)*ms, reach{}
 	}
 	t.happen(ev)
 	t.used()

@@ -16,6 +16,7 @@ type Log struct {
 	Partition PartitionRecord
 	Opening   bool // it is about to become writable; other logs only give evidence
 	Armed     bool // it has every record that the source acknowledged
+	Deleted   bool // the source has deleted the topic, so no transaction depends on this copy
 	Open      []partition.OpenTxn
 	Notes     []partition.TxnNote
 }
@@ -41,6 +42,7 @@ type producerEvidence struct {
 	unarmed string // a topic in which it is open, and that may lack records
 
 	decided     map[int64]loggedMarker // by transaction number
+	partial     map[int64]bool         // by transaction number: it has also written a topic without a SYNC mirror
 	usesOffsets bool
 	unprotected string
 	staying     string // a topic in which it is open, and that is not opening
@@ -58,7 +60,7 @@ func Resolve(logs []Log) (resolutions []Resolution, offsets []records.Transactio
 	producers := map[int64]*producerEvidence{}
 	of := func(id int64) *producerEvidence {
 		if producers[id] == nil {
-			producers[id] = &producerEvidence{decided: map[int64]loggedMarker{}}
+			producers[id] = &producerEvidence{decided: map[int64]loggedMarker{}, partial: map[int64]bool{}}
 		}
 		return producers[id]
 	}
@@ -89,7 +91,7 @@ func (p *producerEvidence) addNote(log Log, note partition.TxnNote) {
 		p.decided[note.Number] = loggedMarker{note, log.Partition}
 	}
 	p.usesOffsets, p.unprotected = p.usesOffsets || note.UsesOffsets, cmp.Or(p.unprotected, note.UnprotectedTopic)
-	p.offsets = append(p.offsets, note.Offsets...)
+	p.offsets, p.partial[note.Number] = append(p.offsets, note.Offsets...), p.partial[note.Number] || note.Partial
 	if log.Opening {
 		p.topics = append(p.topics, log.Partition.Name)
 		if !p.named || note.Number > p.newest.Number {
@@ -100,13 +102,14 @@ func (p *producerEvidence) addNote(log Log, note partition.TxnNote) {
 
 func (p *producerEvidence) addOpen(log Log, named bool) {
 	switch topic := log.Partition.Name; {
+	case log.Deleted && (!log.Opening || !named):
 	case !log.Opening:
 		p.staying = topic
 	case !named:
 		p.unnamed, p.topics = topic, append(p.topics, topic)
 	default:
 		p.open = append(p.open, log.Partition)
-		if !log.Armed {
+		if !log.Armed && !log.Deleted {
 			p.unarmed = topic
 		}
 	}
@@ -131,7 +134,7 @@ func (p *producerEvidence) resolve(producer int64) Resolution {
 		r.Phase = int8(PrepareCommit)
 	case decided:
 		r.Phase = int8(PrepareAbort)
-	case p.incomplete(), p.usesOffsets && openWithOffsetsAborts, len(p.open) == 0:
+	case p.incomplete(), p.usesOffsets && openWithOffsetsAborts, p.partial[note.Number] && partialCopyAborts, len(p.open) == 0:
 		r.abort()
 	}
 	slices.Sort(p.topics)

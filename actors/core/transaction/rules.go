@@ -3,16 +3,21 @@
 package transaction
 
 const (
-	announceOffsets        = true // X3: a mirror knows that an open transaction has offsets before the producer does
-	markersCarryOffsets    = true // X5: a commit that reaches a mirror brings its group offsets
-	largeOffsetsGoFirst    = true // X6: no marker decides a commit at a mirror before its offsets are there
-	markerDecidesAll       = true // X10: a marker in one partition ends the transaction in the others
-	openWithOffsetsAborts  = true // X10: an undecided transaction has left its offsets at the source
-	incompleteCopyAborts   = true // X11: a transaction is not committed where records or its name may be missing
-	inheritedKeepsOutcome  = true // X12: partitions that move later get the outcome of those that moved first
-	successorEndsInherited = true // X14: a new producer of the id ends what the old one left open
-	namedAtHandover        = true // X18: a switchover does not abort a transaction only because it began before the topic was SYNC
-	heirSkipsFirstEpoch    = true // X14: Flink stops looking for leftover transactions at the first id with epoch 0
+	announceOffsets          = true // X3: a mirror knows that an open transaction has offsets before the producer does
+	markersCarryOffsets      = true // X5: a commit that reaches a mirror brings its group offsets
+	largeOffsetsGoFirst      = true // X6: no marker decides a commit at a mirror before its offsets are there
+	markerDecidesAll         = true // X10: a marker in one partition ends the transaction in the others
+	openWithOffsetsAborts    = true // X10: an undecided transaction has left its offsets at the source
+	incompleteCopyAborts     = true // X11: a transaction is not committed where records or its name may be missing
+	inheritedKeepsOutcome    = true // X12: partitions that move later get the outcome of those that moved first
+	successorEndsInherited   = true // X14: a new producer of the id ends what the old one left open
+	namedAtHandover          = true // X18: a switchover does not abort a transaction only because it began before the topic was SYNC
+	announcePartial          = true // X22: a mirror knows that a transaction has an unprotected topic before a record is written there
+	partialCopyAborts        = true // X22: a destination does not commit the part of a transaction that it has
+	fenceSurvivesMove        = true // X23: a producer that was replaced at another site gets no new epoch here
+	newerProducerReplacesOwn = true // X23: nor does one of this site that was replaced while the topics were away
+	numbersFollowInherited   = true // X23: the order of an id's producers does not depend on the clocks of two sites
+	heirSkipsFirstEpoch      = true // X14: Flink stops looking for leftover transactions at the first id with epoch 0
 
 	answerOnlyDurable     = true // D25: what a client or a partition is told of a transaction is on the control majority
 	answerWhenEnded       = true // C12, F30: EndTxn succeeds when every marker is committed, behind every gate

@@ -79,6 +79,8 @@ type live struct {
 	stages   [][]Target // markers that become due, one stage at a time, when due is empty
 	waiters  []waiter
 	carried  carried
+	reach    reach // Ongoing
+	moved    bool  // prepared: a marker waits for a topic whose writes are at another cluster
 }
 
 // Target is where a transaction must be ended: a partition, or a consumer group.
@@ -169,7 +171,7 @@ func (s *State) current(id string, now int64) *live {
 	switch {
 	case r == nil:
 	case r.phase() == Ongoing:
-		l.deadline = now + int64(r.TimeoutMs)*ms
+		l.deadline, l.reach.begun = now+int64(r.TimeoutMs)*ms, true
 	case r.phase().prepared() && resumePrepared:
 		l.owe(r.targets(), now)
 		if r.phase() == PrepareCommit {

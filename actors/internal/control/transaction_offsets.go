@@ -40,8 +40,12 @@ func (c *Plane) readOffsets(self *shell.Ref[transaction.Command], e transaction.
 // gatedTopics implements transaction.TopicClasses where the order of markers does not matter.
 type gatedTopics struct{ image *image.Image }
 
-func (t gatedTopics) Gated(id core.TopicID) bool { return t.image.CarriesTransactions(id) }
-func (gatedTopics) Compacted(core.TopicID) bool  { return false }
+// Gated is true of a deleted topic, because a move can lose nothing of it.
+func (t gatedTopics) Gated(id core.TopicID) bool {
+	return t.image.Topics[id] == nil || t.image.CarriesTransactions(id)
+}
+
+func (gatedTopics) Compacted(core.TopicID) bool { return false }
 
 // ToLeader addresses the leader of a partition. In a multi-node site, other nodes accept that only from the controller.
 func (c *View) ToLeader(id core.PartitionID) shell.Target[partition.Command] {

@@ -64,7 +64,9 @@ func (c *Plane) writeMarker(self *shell.Ref[transaction.Command], e transaction.
 			c.system.Logger.Warn("cannot write a transaction marker to a partition yet", "transactional_id", e.ID,
 				"producer_id", e.ProducerID, "commit", e.Commit, "partition", e.Partition.String(), "reason", reason)
 		}
-		result.Outcome = transaction.MarkerAgain
+		if result.Outcome = transaction.MarkerAgain; writtenElsewhere(c.Newest(), e.Partition.Topic) {
+			result.Outcome = transaction.MarkerMoved
+		}
 		self.Tell(result)
 	}
 	leader, ok := c.hosts.Host(p.Leader)
@@ -93,6 +95,14 @@ func (c *Plane) writeMarker(self *shell.Ref[transaction.Command], e transaction.
 	})
 }
 
+// writtenElsewhere reports whether another cluster has a topic's writes, and is not about to hand them over.
+func writtenElsewhere(img *image.Image, topic core.TopicID) bool {
+	if m, mirrored := img.Mirrors[topic]; mirrored && m.State != image.MirrorStopped {
+		return m.State == image.MirrorMirroring && !m.Opening
+	}
+	return img.Sync[topic].Fence.Moved
+}
+
 // AbortOpen implements seam.Control.
 func (c Server) AbortOpen(abort transaction.AbortOpen) {
 	abort.Topics = gatedTopics{c.Newest()}
@@ -104,7 +114,25 @@ func (c Server) AbortOpen(abort transaction.AbortOpen) {
 // ToTransactions addresses a shard of the transaction coordinator; see transaction.Shard. The caller checks
 // TransactionOwner. What a reply function on the controller hands to a group is ahead of every marker decided later.
 func (c *Plane) ToTransactions(shard int32) shell.Target[transaction.Command] {
-	return c.transactions[shard]
+	return classifying{c.transactions[shard], c}
+}
+
+// classifying tells the coordinator which topics of a transaction have a SYNC mirror. The image of the node that asks may
+// lack some of them.
+type classifying struct {
+	shard *shell.Ref[transaction.Command]
+	plane *Plane
+}
+
+func (c classifying) Ask(build func(core.RequestID) transaction.Command, reply func(any)) core.RequestID {
+	return c.shard.Ask(func(ref core.RequestID) transaction.Command {
+		cmd := build(ref)
+		if add, ok := cmd.(transaction.AddPartitions); ok {
+			add.Topics = gatedTopics{c.plane.Newest()}
+			return add
+		}
+		return cmd
+	}, reply)
 }
 
 // TransactionOwner is the broker that serves a transactional id, as img sees it; NoReplica while none is live.

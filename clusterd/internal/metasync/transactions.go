@@ -138,14 +138,15 @@ func (r *runner) hasNotes() (found bool) {
 func (r *runner) readLogs(ctx context.Context, opening func(*mirroredTopic) bool, armed func(core.PartitionID) bool) ([]transaction.Log, error) {
 	var logs []transaction.Log
 	var calls []func() error
-	exports := r.Cluster.Newest().Supports(image.FeatureLevel2)
+	img := r.Cluster.Newest()
+	exports := img.Supports(image.FeatureLevel2)
 	r.eachLeader(func(name string, id core.PartitionID, view partition.View) bool {
 		if !view.HasNotes && len(view.Txns.Open) == 0 {
 			return true
 		}
 		at, t := len(logs), r.topics[name]
 		logs = append(logs, transaction.Log{Partition: transaction.PartitionRecord{Topic: id.Topic, Name: name, Partition: id.Index},
-			Opening: t != nil && t.Topic == id.Topic && opening(t), Armed: armed(id), Open: view.Txns.Open})
+			Opening: t != nil && t.Topic == id.Topic && opening(t), Armed: armed(id), Deleted: img.Mirrors[id.Topic].Deleted || core.IsOldCopy(name), Open: view.Txns.Open})
 		if view.HasNotes && exports && resolveBeforeOpening {
 			calls = append(calls, func() error {
 				exported, err := call(ctx, r.env, r.Cluster.ToLeader(id), partition.ExportTransactions{})

@@ -1,0 +1,73 @@
+package transaction
+
+import "lockstep/actors/core"
+
+// Each site gives a transactional id its own producer id, so epochs cannot tell which producer is the latest. The site's own
+// record stands for it if there is one, and otherwise the inherited record with the highest number (X23).
+
+func (s *State) newestInherited(id string) (newest *TransactionRecord) {
+	for _, key := range s.inherited[id] {
+		if r := s.txns[key]; newest == nil || r.Number > newest.Number {
+			newest = r
+		}
+	}
+	return newest
+}
+
+// replacedInMove reports whether a producer that asks for a new epoch has a successor. It must be refused before it
+// aborts the successor's inherited transaction.
+func (s *State) replacedInMove(c InitProducerID) bool {
+	latest := s.newestInherited(c.ID)
+	if c.ExpectedID < 0 || latest == nil || !fenceSurvivesMove {
+		return false
+	}
+	if own := s.txns[c.ID]; own != nil {
+		latest = own
+	}
+	if c.ExpectedID != latest.ProducerID {
+		return c.ExpectedID != latest.PreviousID || !exhausted(c.ExpectedEpoch)
+	}
+	// A higher epoch is one that was issued after the last record of the logs.
+	return c.ExpectedEpoch < latest.Epoch && (c.ExpectedEpoch != latest.LastEpoch || latest.phase() == Ongoing)
+}
+
+// retireReplaced forgets this site's producer of each id that has had a later transaction at another site. It returns when
+// the first of them is due.
+func (s *State) retireReplaced(found []Resolution, now core.Now, out *outcome) (first int64) {
+	retired := map[string]bool{}
+	for _, f := range found {
+		own := s.txns[ownKey(f.Record.ID)]
+		if own == nil || retired[own.ID] || !own.precedes(&f.Record) || !newerProducerReplacesOwn {
+			continue
+		}
+		retired[own.ID] = true
+		t := s.begin(own.ID, now)
+		switch {
+		case own.ended():
+			t.happen(TransactionalIDExpired{ID: own.ID})
+		case own.phase() == PrepareAbort && own.ProducerID != f.Record.ProducerID:
+			// The record still owes markers, so it only loses the epoch with which its producer could return.
+			fenced := *own
+			fenced.LastEpoch = -1
+			t.happen(TransactionInherited{Record: fenced})
+		}
+		t.finish()
+		first = t.join(out, first)
+	}
+	return first
+}
+
+// precedes reports whether this site's producer was last active before an inherited transaction began. One that has just
+// started, ahead of the move, has no number yet.
+func (r *TransactionRecord) precedes(inherited *TransactionRecord) bool {
+	return r.Number < inherited.Number && (r.phase() != Empty || r.UpdatedMs*1000 < inherited.Number)
+}
+
+// followInherited numbers the transactions of a new producer above the inherited ones, whatever the clocks say.
+func (t *turn) followInherited() {
+	if newest := t.s.newestInherited(t.id); newest != nil && newest.Number > t.record.Number && numbersFollowInherited {
+		next := *t.record
+		next.Number = newest.Number
+		t.happen(TransactionInherited{Record: next})
+	}
+}

@@ -1,0 +1,104 @@
+package transaction
+
+import (
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/partition"
+	"lockstep/protocol/perr"
+)
+
+func numbered(number int64) func(*Log) { return func(l *Log) { l.Notes[0].Number = number } }
+
+func TestProducerThatWasReplacedAtTheSourceStaysFenced(t *testing.T) {
+	w := newWorld(t)
+	w.inherit(logOf(1, partition.Undecided))
+	for _, replaced := range []producer{{sink.id, sink.pid, sink.epoch - 1}, {sink.id, sink.pid + 1, sink.epoch}} {
+		if _, code := w.reinit(replaced); code != perr.ProducerFenced || len(w.markers) > 0 {
+			t.Fatalf("%+v got %v, markers %+v", replaced, code, w.markers)
+		}
+	}
+	if _, code := w.reinit(sink); code != perr.ConcurrentTransactions {
+		t.Fatalf("the latest producer got %v", code)
+	}
+	w.settle(MarkerCommitted)
+	if _, code := w.reinit(sink); code != perr.None {
+		t.Fatalf("after its abort, the latest producer got %v", code)
+	}
+}
+
+func TestOwnProducerThatWasReplacedElsewhereStaysFenced(t *testing.T) {
+	for _, owesMarkers := range []bool{false, true} {
+		w := newWorld(t)
+		own := w.init(sink.id)
+		w.add(own, part(1, 0))
+		if w.do(AbortOpen{Topic: part(1, 0).Topic, AnyProducer: true}); !owesMarkers {
+			w.settle(MarkerCommitted)
+		}
+		w.inherit(logOf(1, partition.Committed, numbered(1<<60)))
+		w.restart()
+		w.settle(MarkerCommitted)
+		if _, code := w.reinit(own); code != perr.ProducerFenced || w.add(own, part(1, 0)) == perr.None {
+			t.Errorf("the replaced producer got %v", code)
+		}
+		if _, code := w.reinit(sink); code != perr.None && !owesMarkers {
+			t.Errorf("its successor got %v", code)
+		}
+	}
+}
+
+// The source's clock is far ahead, and a second move finds its transaction in the logs again.
+func TestInheritedTransactionDoesNotReplaceItsSuccessor(t *testing.T) {
+	w := newWorld(t)
+	old := logOf(1, partition.Committed, numbered(1<<60))
+	w.inherit(old)
+	successor := w.init(sink.id)
+	w.inherit(old)
+	if code := w.add(successor, part(1, 0)); code != perr.None {
+		t.Fatalf("the successor got %v", code)
+	}
+}
+
+func TestEndIsSentElsewhereWhenTheTopicHasMoved(t *testing.T) {
+	w := newWorld(t)
+	p := w.init("a")
+	w.add(p, part(1, 0))
+	first := w.end(p, true, true)
+	w.settle(MarkerMoved)
+	if waiting, again := w.code(first), w.code(w.end(p, true, true)); waiting != perr.NotCoordinator || again != perr.NotCoordinator {
+		t.Fatalf("the commit got %v and its repeat %v", waiting, again)
+	}
+}
+
+// allBut has a SYNC mirror for every topic but one.
+type allBut core.TopicID
+
+func (c allBut) Gated(id core.TopicID) bool { return id != core.TopicID(c) }
+func (allBut) Compacted(core.TopicID) bool  { return false }
+
+func TestUnprotectedTopicIsAnnouncedUnlessItCameFirst(t *testing.T) {
+	w, protected, local := newWorld(t), part(1, 0), part(2, 0)
+	p := w.init("a")
+	produce := func(to PartitionRecord) PartitionsAnswered {
+		ref := w.next()
+		w.do(AddPartitions{Ref: ref, ID: p.id, ProducerID: p.pid, Epoch: p.epoch, Partitions: []PartitionRecord{to}, WantNote: to != local, Topics: allBut(local.Topic)})
+		a, _ := reply[PartitionsAnswered](w, ref)
+		return a
+	}
+	if a, b := produce(local), produce(protected); a.Unannounced != nil || b.Unannounced != nil || !b.Note.Partial {
+		t.Fatalf("with the unprotected topic first: %+v, %+v", a, b)
+	}
+	for _, restart := range []bool{false, true} {
+		w.end(p, true, false)
+		w.settle(MarkerCommitted)
+		if a := produce(protected); a.Note.Partial {
+			t.Fatalf("the next transaction begins with %+v", a.Note)
+		}
+		if restart {
+			w.restart()
+		}
+		if a := produce(local); a.Unannounced == nil || !a.Note.Partial || a.Note.UnprotectedTopic != local.Name {
+			t.Fatalf("with the unprotected topic last: %+v", a)
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package pair
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// openTransaction writes three records to each topic, and returns the request that would commit them.
+func (d *datacenter) openTransaction(t *testing.T, id string, topics ...string) kmsg.EndTxnRequest {
+	t.Helper()
+	client := d.manualClient(t, kgo.TransactionalID(id))
+	noError(t, client.BeginTransaction())
+	for _, topic := range topics {
+		spread(t, client, topic, numbered(id, 3))
+	}
+	producerID, epoch, err := client.ProducerID(soon(t))
+	noError(t, err)
+	return kmsg.EndTxnRequest{TransactionalID: id, ProducerID: producerID, ProducerEpoch: epoch, Commit: true}
+}
+
+// askCoordinator sends a request to the only broker, so that the client does not retry it elsewhere.
+func (d *datacenter) askCoordinator(t *testing.T, request kmsg.Request) (err error) {
+	t.Helper()
+	broker := d.manualClient(t).Broker(1)
+	eventually(t, "the coordinator gives a final response", func() (string, bool) {
+		var response kmsg.Response
+		switch response, err = broker.Request(soon(t), request); r := response.(type) {
+		case *kmsg.EndTxnResponse:
+			err = kerr.ErrorForCode(r.ErrorCode)
+		case *kmsg.InitProducerIDResponse:
+			err = kerr.ErrorForCode(r.ErrorCode)
+		}
+		return fmt.Sprint(err), !errors.Is(err, kerr.ConcurrentTransactions)
+	})
+	return err
+}
+
+func (d *datacenter) wantFenced(t *testing.T, p kmsg.EndTxnRequest) {
+	t.Helper()
+	request := &kmsg.InitProducerIDRequest{TransactionalID: &p.TransactionalID, TransactionTimeoutMillis: 60_000, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch}
+	if err := d.askCoordinator(t, request); !errors.Is(err, kerr.ProducerFenced) {
+		t.Errorf("%s responds to the replaced producer of %q with %v", d.Cluster, p.TransactionalID, err)
+	}
+}
+
+func wantMatch(t *testing.T, out, pattern string) {
+	t.Helper()
+	if !regexp.MustCompile(pattern).MatchString(unwrapped(out)) {
+		t.Errorf("the output does not match %q:\n%s", pattern, out)
+	}
+}
+
+func TestFencedProducerStaysFencedAfterMoves(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 3)
+	first := east.openTransaction(t, "app", "orders")
+	second := east.openTransaction(t, "app", "orders")
+	east.Kill()
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+	west.wantFenced(t, first)
+	noError(t, west.askCoordinator(t, &second))
+
+	third := west.openTransaction(t, "app", "orders")
+	east.restart(t)
+	west.runMirrors(t, 0, "--failback --mirror dr")
+	east.wantFenced(t, first)
+	east.wantFenced(t, second)
+	noError(t, east.askCoordinator(t, &third))
+}
+
+func TestTransactionWithAnUnmirroredTopicIsNeverCommittedInPart(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 3)
+	east.createTopic(t, "local", 3)
+	commits := []kmsg.EndTxnRequest{east.openTransaction(t, "first", "local", "orders"), east.openTransaction(t, "last", "orders", "local")}
+	east.Kill()
+	for _, flag := range []string{"--preview", "--wait"} {
+		out := west.mustCLI(t, "--failover", "--mirror", "dr", flag)
+		for _, commit := range commits {
+			wantMatch(t, out, commit.TransactionalID+` \d+ aborts orders`)
+			wantMatch(t, out, commit.TransactionalID+` \d+ it also writes to topic "local"`)
+		}
+	}
+	east.restart(t)
+	west.runMirrors(t, 0, "--failback --mirror dr")
+	for _, commit := range commits {
+		if err := east.askCoordinator(t, &commit); err == nil {
+			t.Errorf("the commit of %q succeeds", commit.TransactionalID)
+		}
+	}
+	east.wantCommitted(t, "orders", nil)
+}
+
+func TestCommitAtTheOldSiteSendsTheClientElsewhere(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 3)
+	commit := east.openTransaction(t, "app", "orders")
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	if err := east.askCoordinator(t, &commit); !errors.Is(err, kerr.NotCoordinator) {
+		t.Errorf("east responds with %v", err)
+	}
+	noError(t, west.askCoordinator(t, &commit))
+	west.wantCommitted(t, "orders", numbered("app", 3))
+}
+
+// East copies the log from its new start, so it never gets the first begin record.
+func TestTransactionStaysOpenAfterAPurge(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 3)
+	east.Kill()
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+	commit := west.openTransaction(t, "app", "orders")
+	west.mustDeleteRecords(t, "orders", west.consume(t, "orders", 0).hw-1)
+	east.restart(t)
+	west.runMirrors(t, 0, "--failback --mirror dr")
+	noError(t, east.askCoordinator(t, &commit))
+	east.wantCommitted(t, "orders", numbered("app", 3))
+}
