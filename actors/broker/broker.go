@@ -90,6 +90,11 @@ func (r *Replica) Prefetch(from core.Offset, max int, buffer func(length int) []
 	return r.node().Prefetch(from, max, buffer)
 }
 
+// ConsumerEnd is bound, the HW or LSO of view, without the batches right below it that only mirrors are given.
+func (r *Replica) ConsumerEnd(view *partition.View, bound core.Offset) core.Offset {
+	return r.node().ConsumerEnd(view, bound)
+}
+
 func (r *Replica) FindTimestamp(from core.Offset, ts int64) (journal.StoredBatch, bool, error) {
 	return r.node().FindTimestamp(from, ts)
 }

@@ -60,6 +60,8 @@ func (f *Front) listOffsets(r *kmsg.ListOffsetsRequest, from Client, slot *Slot)
 						view.Confirms = view.Confirms && !w.lacks(replica, view)
 						if r.ReplicaID == debuggingReplica && rp.Timestamp == askLatest {
 							view.HW, view.LSO, view.Confirms = view.LEO, view.LEO, !replica.MayBeDeposed()
+						} else if rp.Timestamp == askLatest {
+							view.HW, view.LSO = replica.ConsumerEnd(&view, view.HW), replica.ConsumerEnd(&view, view.LSO)
 						}
 						code = listOffset(replica, view, rp, r.Version, r.IsolationLevel, &at)
 					}
@@ -130,11 +132,11 @@ type found func(at core.Offset, ts int64, epoch core.LeaderEpoch) perr.Code
 // without an error (compat-L01, L02, L03, L05).
 func findTimestamp(r *broker.Replica, start, bound core.Offset, ts int64, answer found) perr.Code {
 	for from := start; ; {
-		stored, ok, err := r.FindTimestamp(from, ts)
+		stored, ok, err := findVisible(r, from, bound, ts)
 		switch {
 		case err != nil:
 			return perr.KafkaStorageError
-		case !ok || stored.Base >= bound:
+		case !ok:
 			return perr.None
 		}
 		code := perr.None
@@ -166,9 +168,9 @@ func findMaxTimestamp(r *broker.Replica, start, bound core.Offset, answer found)
 	var best journal.StoredBatch
 	var failed error
 	there := func(t int64) bool {
-		stored, ok, err := r.FindTimestamp(start, t)
+		stored, ok, err := findVisible(r, start, bound, t)
 		failed = errors.Join(failed, err)
-		if err != nil || !ok || stored.Base >= bound {
+		if err != nil || !ok {
 			return false
 		}
 		best = stored

@@ -167,7 +167,7 @@ func TestAFetchThatADeletionOvertakesIsOutOfRange(t *testing.T) {
 		out := messages.NewFetchResponsePartition()
 		a := &answer{fetch: &fetch{front: h.fronts[0], req: r, slot: NewSlot()}, budget: 1 << 20}
 		var at place
-		a.read(at, replica, before, partition.PositionHW, &r.Topics[0].Partitions[0], &out)
+		a.read(at, replica, before, partition.PositionHW, before.HW, &r.Topics[0].Partitions[0], &out)
 		if perr.Code(out.ErrorCode) != want || (len(out.Records) > 0) != (want == perr.None) {
 			t.Errorf("offset %d: %s with %d bytes", offset, perr.Code(out.ErrorCode), len(out.Records))
 		}

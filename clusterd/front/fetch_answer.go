@@ -1,7 +1,6 @@
 package front
 
 import (
-	"slices"
 	"sort"
 
 	"lockstep/actors/broker"
@@ -113,14 +112,15 @@ func (a *answer) partition(at place, topic *image.Topic, asked *askedPartition, 
 		a.refuse(out, perr.OffsetOutOfRange)
 		return
 	}
-	out.HighWatermark, out.LastStableOffset, out.LogStartOffset = int64(view.HW), int64(view.LSO), int64(view.LogStart)
+	shown := a.shownView(replica, &view, from)
+	out.HighWatermark, out.LastStableOffset, out.LogStartOffset = int64(shown.HW), int64(shown.LSO), int64(view.LogStart)
 	if a.req.IsolationLevel == 1 {
 		out.AbortedTransactions = []messages.FetchResponseAbortedTransaction{}
 	}
 	if a.diverges(view, asked, out) {
 		return
 	}
-	a.read(at, replica, view, until, asked, out)
+	a.read(at, replica, view, until, position(shown, until), asked, out)
 }
 
 // hintLeader tells v12 clients who leads, and v16 clients where.
@@ -162,15 +162,15 @@ func (a *answer) diverges(view partition.View, asked *askedPartition, out *answe
 
 // read takes whole batches. The first batch of the answer is taken whatever its size, else a reader
 // whose limits are below it would ask for the same offset for ever; it is the only one (compat-F01, F03).
-func (a *answer) read(at place, replica *broker.Replica, view partition.View, until partition.Position,
+func (a *answer) read(at place, replica *broker.Replica, view partition.View, until partition.Position, below core.Offset,
 	asked *askedPartition, out *answeredPartition) {
 	if asked.NoRecords {
 		return // a throttled mirror waits for its time, not for records
 	}
-	below := position(view, until)
 	from := core.Offset(asked.FetchOffset)
-	a.watches = append(a.watches, watch{place: at, replica: replica, until: until, beyond: max(below, from)})
-	a.coming = a.coming || waitForShown && from >= below && coming(view, until) > from
+	seen := max(position(view, until), from)
+	a.watches = append(a.watches, watch{place: at, replica: replica, until: until, beyond: seen})
+	a.coming = a.coming || waitForShown && from >= below && coming(view, until) > seen
 	if from >= below || a.budget <= 0 && a.bytes > 0 {
 		return
 	}
@@ -222,36 +222,6 @@ func (a *answer) read(at place, replica *broker.Replica, view partition.View, un
 	}
 }
 
-// emptyReads is how often one fetch looks behind what compaction has emptied.
-const emptyReads = 64
-
-// batches reads from an offset on; deleted says that the log begins above it by now. Mirrors are given all there is.
-// Consumers are not given what compaction has emptied, which Kafka's logs do not have either: some make no step from an
-// answer without records. Where nothing follows it is given all the same, for there is no other way to the end.
-func (a *answer) batches(replica *broker.Replica, from, below core.Offset, room int) (list []journal.StoredBatch, deleted bool, err error) {
-	for n := 0; ; n++ {
-		list, err = a.readOrTake(logRange{replica, from, room}, below)
-		if err != nil || len(list) == 0 {
-			return list, false, err
-		}
-		if list[0].Base > from && n == 0 {
-			return nil, true, nil
-		}
-		list[0] = fromOn(list[0], from)
-		if a.mirror != nil {
-			return list, false, nil
-		}
-		last := list[len(list)-1]
-		if kept := slices.DeleteFunc(list, isNothing); len(kept) > 0 {
-			return kept, false, nil
-		}
-		if last.Last+1 >= below || n == emptyReads {
-			return []journal.StoredBatch{last}, false, nil
-		}
-		from = last.Last + 1
-	}
-}
-
 // fromOn is a stored batch for who asks for an offset inside of it: of what is empty only the rest. A reader that appends what it
 // is given was in the middle of it when it was put together, and a batch that begins below its end is none it can append.
 func fromOn(s journal.StoredBatch, from core.Offset) journal.StoredBatch {
@@ -260,8 +230,6 @@ func fromOn(s journal.StoredBatch, from core.Offset) journal.StoredBatch {
 	}
 	return s
 }
-
-func isNothing(s journal.StoredBatch) bool { return headerOf(s).IsNothing() }
 
 // headerOf reads the header of a stored batch; that of one without is zero, which is an ordinary batch to whoever asks.
 func headerOf(s journal.StoredBatch) batch.Batch {

@@ -157,6 +157,18 @@ type Consumed struct {
 // Consume reads a whole partition with plain Fetches of an ordinary consumer.
 func (d *Datacenter) Consume(t T, topic string, index int32) Consumed {
 	t.Helper()
+	return d.fetchAll(t, topic, index, 17)
+}
+
+// Stored is Consume with the Fetches of a mirror, which also gets begin records, notes and the markers of moves.
+func (d *Datacenter) Stored(t T, topic string, index int32) Consumed {
+	t.Helper()
+	return d.fetchAll(t, topic, index, 20)
+}
+
+// fetchAll leaves out the ranges that compaction has emptied, which each replica joins in its own way.
+func (d *Datacenter) fetchAll(t T, topic string, index int32, version int16) Consumed {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), Patience)
 	defer cancel()
 	view := d.Partition(t, topic, index)
@@ -166,7 +178,7 @@ func (d *Datacenter) Consume(t T, topic string, index int32) Consumed {
 	var seen Consumed
 	for at := int64(0); ; {
 		req := messages.NewPtrFetchRequest()
-		req.SetVersion(17)
+		req.SetVersion(version)
 		req.MaxWaitMs, req.MaxBytes = 0, 50<<20
 		p := messages.NewFetchRequestPartition()
 		p.Partition, p.FetchOffset, p.PartitionMaxBytes = index, at, 1<<20
@@ -188,7 +200,6 @@ func (d *Datacenter) Consume(t T, topic string, index int32) Consumed {
 			t.Fatalf("fetch %s/%d of %s at %d: %s", topic, index, d.Cluster, at, perr.Code(got.ErrorCode).Name())
 		}
 		seen.HW = got.HighWatermark
-		seen.Bytes = append(seen.Bytes, got.Records...)
 		if len(got.Records) == 0 {
 			return seen
 		}
@@ -197,7 +208,9 @@ func (d *Datacenter) Consume(t T, topic string, index int32) Consumed {
 			if b, rest, err = batch.Parse(rest); err != nil {
 				t.Fatalf("batch in %s/%d of %s at %d: %v", topic, index, d.Cluster, at, err)
 			}
-			seen.Bases = append(seen.Bases, b.BaseOffset)
+			if !b.IsNothing() {
+				seen.Bytes, seen.Bases = append(seen.Bytes, b.Bytes...), append(seen.Bases, b.BaseOffset)
+			}
 			at = b.LastOffset() + 1
 		}
 	}

@@ -13,7 +13,7 @@ func (d *Datacenter) SameLogAs(t T, other *Datacenter, topic string, partitions 
 	for p := range partitions {
 		var here, there Consumed
 		Eventually(t, fmt.Sprintf("%s/%d is as long here as there", topic, p), func() (string, bool) {
-			here, there = d.Consume(t, topic, p), other.Consume(t, topic, p)
+			here, there = d.Stored(t, topic, p), other.Stored(t, topic, p)
 			return fmt.Sprintf("%d and %d", here.HW, there.HW), here.HW == there.HW
 		})
 		if !bytes.Equal(here.Bytes, there.Bytes) || !slices.Equal(here.Bases, there.Bases) {

@@ -52,8 +52,9 @@ func topicFacts(ctx context.Context, client *kadm.Client, site *dc.Datacenter) (
 			if err != nil {
 				return nil, err
 			}
-			facts = append(facts, fmt.Sprintf("partition %s/%d id=%s offsets=%d-%d records=%d digest=%x",
-				name, partition, topic.ID, start, end, len(records), digest(records)))
+			// The digest covers the offsets. The end is left out, because up to 0.3 it counts a trailing marker of a move.
+			facts = append(facts, fmt.Sprintf("partition %s/%d id=%s start=%d records=%d digest=%x",
+				name, partition, topic.ID, start, len(records), digest(records)))
 		}
 	}
 	for _, topic := range configs {

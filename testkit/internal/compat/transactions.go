@@ -188,7 +188,7 @@ func copyWithOffsets(t dc.T, site *dc.Datacenter, value string) {
 // before 0.3 does not know.
 func checkNotesAreCopied(t dc.T, site *dc.Datacenter) {
 	var begins, markers int
-	for rest := site.Consume(t, "output", 0).Bytes; len(rest) > 0; {
+	for rest := site.Stored(t, "output", 0).Bytes; len(rest) > 0; {
 		b, next, err := batch.Parse(rest)
 		require(t, "parse a batch", err)
 		rest = next

@@ -49,10 +49,9 @@ func (m *migration) startProducer(bootstrap string) (stop func()) {
 	}
 }
 
-// consume joins the group, processes count records, commits and leaves. It keeps control records, because the one
-// that ends mirroring takes up an offset.
+// consume joins the group, processes count records, commits and leaves.
 func (m *migration) consume(bootstrap string, count int) {
-	client := m.client(bootstrap, kgo.ConsumerGroup(group), kgo.ConsumeTopics(liveTopic), kgo.DisableAutoCommit(), kgo.KeepControlRecords())
+	client := m.client(bootstrap, kgo.ConsumerGroup(group), kgo.ConsumeTopics(liveTopic), kgo.DisableAutoCommit())
 	defer client.Close()
 	for count > 0 {
 		fetches := client.PollRecords(m.ctx, count)

@@ -10,13 +10,23 @@ import (
 type deliveries struct {
 	times map[string]int  // by value
 	next  map[int32]int64 // the offset that must come next, by partition
+	moved map[int32]bool  // partitions that have given a record written after the cutover
 }
 
-func newDeliveries() deliveries { return deliveries{map[string]int{}, map[int32]int64{}} }
+// takeoverEpoch is the first leader epoch after the cutover.
+const takeoverEpoch = 1024
+
+func newDeliveries() deliveries {
+	return deliveries{map[string]int{}, map[int32]int64{}, map[int32]bool{}}
+}
 
 // add counts a record, and fails unless it directly follows the previous one of its partition.
 func (d deliveries) add(r *kgo.Record) error {
 	want := d.next[r.Partition]
+	if r.LeaderEpoch >= takeoverEpoch && !d.moved[r.Partition] {
+		d.moved[r.Partition] = true
+		want++ // the marker that ends mirroring takes an offset
+	}
 	d.next[r.Partition] = r.Offset + 1
 	d.times[string(r.Value)]++
 	if r.Offset != want {

@@ -133,7 +133,7 @@ func (m *migration) resumeApplication() {
 	stopProducer := m.startProducer(west)
 	m.consume(west, 500)
 	stopProducer()
-	m.consume(west, m.backlog(kadm.NewClient(m.west.Admin.Kafka)))
+	m.consume(west, m.result.Produced-len(m.received.times))
 	m.result.Lost, m.result.Reread = m.received.audit(m.result.Produced)
 	if m.result.Lost+m.result.Reread > 0 {
 		m.job.Errorf("the group lost %d records and re-read %d", m.result.Lost, m.result.Reread)
