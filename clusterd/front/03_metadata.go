@@ -111,7 +111,8 @@ func (f *Front) describeMetadata(r *kmsg.MetadataRequest, from Client, refused m
 	}
 	if asksForAll(r) {
 		for _, t := range img.Topics {
-			if f.caller(from).Sees(access.Describe, access.Topic, t.Name) {
+			// Clients match their patterns against this list, and not all of them skip topics that are marked internal.
+			if !core.IsOldCopy(t.Name) && f.caller(from).Sees(access.Describe, access.Topic, t.Name) {
 				resp.Topics = append(resp.Topics, describeTopic(img, t, ops(t.Name)))
 			}
 		}

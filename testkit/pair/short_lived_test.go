@@ -26,6 +26,11 @@ func (d *datacenter) topicNames(t *testing.T) (names []string) {
 	for _, topic := range resp.Topics {
 		names = append(names, *topic.Topic)
 	}
+	copies, err := admin.OldCopies(t.Context(), d.admin.Kafka)
+	noError(t, err)
+	for name := range copies {
+		names = append(names, name)
+	}
 	slices.Sort(names)
 	return names
 }

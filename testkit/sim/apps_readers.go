@@ -109,7 +109,7 @@ func (r *reader) seek(ctx context.Context, leader brokerClient, one *record) err
 		}
 	}
 	all, err := (&kmsg.MetadataRequest{}).RequestWith(ctx, leader)
-	if err == nil && slices.ContainsFunc(all.Topics, func(t kmsg.MetadataResponseTopic) bool { return !t.IsInternal && core.IsOldCopy(*t.Topic) }) {
+	if err == nil && slices.ContainsFunc(all.Topics, func(t kmsg.MetadataResponseTopic) bool { return core.IsOldCopy(*t.Topic) }) {
 		r.world.fail(ruleRecords+" patterns select the copy of a deleted topic", "%s takes the writes, and lists a topic that no client has created", s.id)
 	}
 	return err

@@ -33,9 +33,14 @@ func subscriptionsOf(members []*consumer) subscriptions {
 	return s
 }
 
+// selects leaves out the kept copy of a deleted topic, whose records a group would read again.
+func selects(re *regexp.Regexp, name string) bool {
+	return !core.IsOldCopy(name) && re.MatchString(name)
+}
+
 func (s subscriptions) match(name string) bool {
 	for _, re := range s.patterns {
-		if re.MatchString(name) {
+		if selects(re, name) {
 			return true
 		}
 	}
@@ -108,7 +113,7 @@ func (s subscriptions) matched(text string, topics map[string]subscribedTopic) m
 	if !asked {
 		known = map[core.TopicID]bool{}
 		for name, t := range topics {
-			if re.MatchString(name) {
+			if selects(re, name) {
 				known[t.id] = true
 			}
 		}

@@ -12,7 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/protocol/admin"
 )
 
 type topicsCommand struct {
@@ -60,15 +63,26 @@ type topicSummary struct {
 }
 
 func (*topicsList) Run(parent *topicsCommand, w io.Writer) error {
-	return parent.withAdmin(func(ctx context.Context, adm *kadm.Client) error {
-		topics, err := adm.ListTopics(ctx)
+	return parent.withClient(func(ctx context.Context, client *kgo.Client) error {
+		topics, err := kadm.NewClient(client).ListTopics(ctx)
 		if err != nil {
 			return fmt.Errorf("list topics: %w", err)
 		}
+		copies, err := admin.OldCopies(ctx, client)
+		if err != nil {
+			return fmt.Errorf("list the copies of deleted topics: %w", err)
+		}
+		all := map[string]topicSummary{}
+		for name, topic := range topics {
+			all[name] = topicSummary{name, len(topic.Partitions), topic.Partitions.NumReplicas()}
+		}
+		for name, kept := range copies {
+			all[name] = topicSummary{name, kept.Partitions, kept.ReplicationFactor}
+		}
 		rows := []topicSummary{}
 		t := table{heads: []string{"TOPIC", "PARTITIONS", "REPLICAS", ""}, names: []int{0}}
-		for _, topic := range topics.Sorted() {
-			row := topicSummary{topic.Topic, len(topic.Partitions), topic.Partitions.NumReplicas()}
+		for _, name := range slices.Sorted(maps.Keys(all)) {
+			row := all[name]
 			rows = append(rows, row)
 			t.add(row.Topic, strconv.Itoa(row.Partitions), strconv.Itoa(row.ReplicationFactor), "")
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/core"
 	dc "lockstep/testkit/datacenter"
 )
 
@@ -37,7 +38,7 @@ func inventory(ctx context.Context, site *dc.Datacenter) ([]string, error) {
 func topicFacts(ctx context.Context, client *kadm.Client, site *dc.Datacenter) (facts []string, err error) {
 	topics, err := client.ListTopics(ctx)
 	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool {
-		return strings.HasPrefix(name, "load") || strings.HasPrefix(name, "scratch-")
+		return strings.HasPrefix(name, "load") || strings.HasPrefix(name, "scratch-") || core.IsOldCopy(name) // only 0.3 lists those
 	})
 	starts, startsErr := client.ListStartOffsets(ctx, topics.Names()...)
 	ends, endsErr := client.ListEndOffsets(ctx, topics.Names()...)

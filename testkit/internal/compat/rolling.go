@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/actors/core"
+	"lockstep/protocol/admin"
 	dc "lockstep/testkit/datacenter"
 )
 
@@ -161,9 +162,9 @@ func checkRollingUpgrade(t dc.T, released, current build) {
 
 // hasOldCopy reports whether the copy of a recreated topic was renamed, which takes a control event of feature level 2.
 func hasOldCopy(t dc.T, site *dc.Datacenter) bool {
-	topics, err := kadm.NewClient(site.Admin.Kafka).ListTopicsWithInternal(t.Context())
-	require(t, "list topics", err)
-	return slices.ContainsFunc(topics.Names(), core.IsOldCopy)
+	copies, err := admin.OldCopies(t.Context(), site.Admin.Kafka)
+	require(t, "list old copies", err)
+	return len(copies) > 0
 }
 
 // checkCoverage requires the journals to prove that every ack of the period waited for the destination.
