@@ -13,6 +13,7 @@ import (
 
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
+	"lockstep/protocol/admin"
 	"lockstep/protocol/properties"
 )
 
@@ -130,8 +131,13 @@ func CheckConfig(kv map[string]string, places *properties.Places) error {
 	if err := properties.CheckNATS(kv, places); err != nil {
 		return err
 	}
-	if value := kv[mirror.FollowUncleanSetting]; value != "" && value != "true" && value != "false" {
-		return fmt.Errorf("%s=%q: use true or false", mirror.FollowUncleanSetting, value)
+	for _, name := range []string{mirror.FollowUncleanSetting, mirror.ReplaceUnfitSetting} {
+		if value := kv[name]; value != "" && value != "true" && value != "false" {
+			return fmt.Errorf("%s=%q: use true or false", name, value)
+		}
+	}
+	if _, err := admin.ParseSuspension(kv[admin.SuspensionSetting]); err != nil {
+		return err
 	}
 	if value := kv[mirror.DeletedRetentionSetting]; value != "" {
 		if ms, err := strconv.ParseInt(value, 10, 64); err != nil || ms < 1 && ms != -1 {
@@ -158,7 +164,7 @@ var (
 		"fetch.response.max.bytes", "fetch.max.bytes", "lockstep.fetch.window", "lockstep.fetch.backlog.min.bytes", "replication.throttled.rate", "topic.properties.exclude",
 		"groups.include", "groups.exclude", "acls.include", "lockstep.quotas.sync", "lockstep.scram.users.include", "lockstep.copy.if.allowed"}
 	ofMirror = []string{"lockstep.claim.lease.ms", "mirror.sync.topic.demote.timeout.ms", mirror.MinClassSetting, mirror.FollowUncleanSetting, mirror.DeletedRetentionSetting,
-		mirror.FailoverTimeoutSetting}
+		mirror.FailoverTimeoutSetting, mirror.ReplaceUnfitSetting, admin.SuspensionSetting}
 )
 
 // Addresses are the brokers to begin with.

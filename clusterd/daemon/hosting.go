@@ -78,6 +78,7 @@ func (d *Daemon) Cluster() *broker.Cluster { return d.cluster }
 
 // Close stops what Host started.
 func (d *Daemon) Close() {
+	d.witness.Close()
 	d.mu.Lock()
 	fronts := d.fronts
 	d.fronts = map[core.ReplicaID]*front.Front{}

@@ -1,8 +1,11 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
+	"time"
 
+	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/clusterd/front"
 	"lockstep/clusterd/internal/controlapi"
@@ -29,9 +32,19 @@ func (d *Daemon) startWitness() {
 	}
 	d.witness = witness.New(witness.Options{
 		Site: d.cluster, Mirror: d.config.FailoverMirror, Store: d.host.Witness, Heartbeats: d.heartbeats, Refusal: d.fetchers.Refusal, Log: d.log,
-		Admin: witness.Admin{DescribePeer: source.DescribeMirrors, AskPeer: source.Ask, StartTopics: start},
+		Admin:     witness.Admin{DescribePeer: source.DescribeMirrors, AskPeer: source.Ask, StartTopics: start},
+		NodeLease: d.nodeLease(), CloseListener: d.routing.KeepClosed,
 	})
+	d.witness.Start()
 	d.cluster.OnTerm(d.witness.Run)
+}
+
+// nodeLease is 0 in a single process.
+func (d *Daemon) nodeLease() time.Duration {
+	if !d.config.MultiNode() {
+		return 0
+	}
+	return cmp.Or(d.config.NodeLease, broker.DefaultNodeLease)
 }
 
 // AutomaticFailover says whether the site would survive the loss of the other, or be taken over, without an operator.

@@ -50,3 +50,11 @@ func (l *syncLoad) light() bool { return l.calm == calmWindows }
 
 // ObserveSyncs reports the fsync latency of every later group, on the writer's goroutine.
 func (l *Log) ObserveSyncs(observe func(time.Duration)) { l.w.observeSync.Store(&observe) }
+
+// WriteWait is how long the disk has been busy with the current group, or 0. A wait for free space does not count.
+func (l *Log) WriteWait() time.Duration {
+	if since := l.w.busySince.Load(); since != nil && l.Waiting() == 0 {
+		return time.Since(*since)
+	}
+	return 0
+}

@@ -41,6 +41,7 @@ type writer struct {
 	load        syncLoad
 
 	observeSync atomic.Pointer[func(time.Duration)]
+	busySince   atomic.Pointer[time.Time] // nil between groups
 }
 
 func (w *writer) run() {
@@ -54,9 +55,11 @@ func (w *writer) run() {
 		group = items
 		err := w.log.Err()
 		if err == nil {
+			w.busySince.Store(new(time.Now()))
 			if err = w.commit(items); err != nil {
 				err = w.log.fail(err)
 			}
+			w.busySince.Store(nil)
 		}
 		for i, it := range items {
 			it.answer(err)

@@ -276,3 +276,6 @@ func bootID() string {
 
 // ObserveSyncs reports the latency of every later fsync of the commit log.
 func (v *Volume) ObserveSyncs(observe func(time.Duration)) { v.log.ObserveSyncs(observe) }
+
+// WriteWait is how long the current write to the commit log has taken so far, or 0.
+func (v *Volume) WriteWait() time.Duration { return v.log.WriteWait() }

@@ -25,7 +25,7 @@ var (
 	// policySettings say what is copied and what SYNC means. The reverse mirror has exactly those of the original.
 	policySettings = []string{"groups.include", "groups.exclude", "topic.properties.exclude", "acls.include", "lockstep.quotas.sync",
 		"lockstep.scram.users.include", "lockstep.sync.min.class", "mirror.support.unclean.leader.election", "lockstep.deleted.topic.retention.ms",
-		"lockstep.failover.timeout.ms"}
+		"lockstep.failover.timeout.ms", "lockstep.failover.replace.unfit.source"}
 	// tuningSettings describe the link. The reverse mirror borrows those that it does not set itself.
 	tuningSettings = []string{"replication.throttled.rate", "fetch.wait.max.ms", "fetch.backoff.ms", "fetch.min.bytes", "fetch.max.bytes",
 		"fetch.response.max.bytes", "lockstep.fetch.window", "lockstep.fetch.backlog.min.bytes", "metadata.refresh.interval.ms",

@@ -24,8 +24,9 @@ type disk struct {
 	volume     *volume
 	order      []written // what is not synced yet, oldest first
 	flying     int       // how many of those are being written
-	slow       int64     // until then syncs take long
-	wiped      bool      // it was replaced by an empty one, and the controller does not know yet
+	flyingFrom int64
+	slow       int64 // until then syncs take long
+	wiped      bool  // it was replaced by an empty one, and the controller does not know yet
 	hung, full bool
 	life       int // counts crashes, which cancel the sync under way
 
@@ -109,7 +110,7 @@ func (d *disk) sync() {
 	if d.flying > 0 || len(d.order) == 0 {
 		return
 	}
-	d.flying = len(d.order)
+	d.flying, d.flyingFrom = len(d.order), d.world.now
 	life := d.life
 	var end func()
 	end = func() {

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"time"
+
 	"lockstep/actors/core"
 	"lockstep/journal"
 	"lockstep/journal/memory"
@@ -54,4 +56,11 @@ func (v *volume) Admit() error {
 		return journal.ErrFull
 	}
 	return v.err
+}
+
+func (v *volume) WriteWait() time.Duration {
+	if v.disk.flying == 0 {
+		return 0
+	}
+	return time.Duration(v.disk.world.now - v.disk.flyingFrom)
 }

@@ -14,6 +14,9 @@ import (
 // FailoverTimeoutSetting is how long a site goes without the other before it asks the witness for a decision.
 const FailoverTimeoutSetting = "lockstep.failover.timeout.ms"
 
+// ReplaceUnfitSetting, if false at either site, keeps a standby from taking over from a source that still responds.
+const ReplaceUnfitSetting = "lockstep.failover.replace.unfit.source"
+
 // The limits and the default of FailoverTimeoutSetting.
 const (
 	MinFailoverTimeoutMs     = 1000
@@ -62,6 +65,8 @@ type BeatBegun struct {
 	Contacted bool
 	// Silence is the time since any partition last had a response from the source.
 	Silence time.Duration
+	// SinceEvidence is the time since the source last confirmed any partition, which it can do only with a controller.
+	SinceEvidence time.Duration
 }
 
 // ticketIssued is the volatile event of a BeginBeat.
@@ -111,12 +116,14 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	for _, t := range s.topics {
 		answer.ClaimedMs = max(answer.ClaimedMs, t.Clock)
 	}
-	newest := s.resumedAt
+	newest, confirmed := s.resumedAt, s.resumedAt
 	for _, t := range topics {
 		for i := range t.live {
 			newest = max(newest, t.live[i].contactAt, t.live[i].at)
+			confirmed = max(confirmed, t.live[i].sent)
 		}
 	}
+	answer.SinceEvidence = time.Duration(now.Mono - confirmed)
 	answer.Silence, answer.Contacted = time.Duration(now.Mono-newest), newest > s.resumedAt || len(topics) == 0
 	return reply(out, answer)
 }

@@ -32,6 +32,8 @@ type WitnessEntry struct {
 	// Trusts is set if the site may decide automatically. Only status reads it.
 	Trusts    bool  `json:"trusts"`
 	TimeoutMs int64 `json:"timeoutMs"`
+	// Fitness is zero in the entry of an older release.
+	Fitness WitnessFitness `json:"fitness,omitzero"`
 }
 
 // WitnessBeat identifies one write.

@@ -66,3 +66,13 @@ func (n *Node) observeSyncs() {
 		store.ObserveSyncs(n.syncTimes.Observe)
 	}
 }
+
+// WriteWait is how long the volume's current write has taken so far, or 0. It reveals a disk that hangs without an error.
+func (n *Node) WriteWait() time.Duration {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	if store, ok := n.store.(interface{ WriteWait() time.Duration }); ok && n.lost == nil {
+		return store.WriteWait()
+	}
+	return 0
+}

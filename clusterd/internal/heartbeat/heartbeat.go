@@ -81,6 +81,20 @@ func (r *Registry) Admitted(key core.MirrorKey) (run core.Incarnation) {
 	return run
 }
 
+// HeardUntil is the time until which the newest request for a mirror vouches for its sender, or zero if there was none.
+// The registry may be nil.
+func (r *Registry) HeardUntil(key core.MirrorKey) (until time.Time) {
+	if r == nil {
+		return until
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if h := r.holders[key]; h != nil {
+		until = h.heardAt.Add(holdTime)
+	}
+	return until
+}
+
 // Handle answers a request. It blocks for a few seconds at most. ctx ends when the request's connection does.
 func (r *Registry) Handle(ctx context.Context, key core.MirrorKey, b Beat) (Answer, error) {
 	r.mu.Lock()

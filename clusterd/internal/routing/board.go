@@ -18,6 +18,7 @@ type Board struct {
 	mu       sync.Mutex
 	ports    map[core.ReplicaID]admin.ServicePort
 	refusals map[core.TopicID]refusals
+	closed   string // see KeepClosed
 }
 
 // Report is a copy of a Board. It travels between nodes.
@@ -97,4 +98,22 @@ func (b *Board) removePort(id core.ReplicaID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.ports, id)
+}
+
+// KeepClosed closes the ports of this process whatever its image says, until it is called without a reason. An image
+// goes stale when the process has no controller, or the controller cannot write (V32).
+func (b *Board) KeepClosed(reason string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.closed = reason
+}
+
+// overrule applies KeepClosed to a verdict.
+func (b *Board) overrule(v verdict) verdict {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.closed != "" && v.action != closePort {
+		return verdict{action: closePort, reason: b.closed}
+	}
+	return v
 }

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 )
 
@@ -36,14 +37,17 @@ type topics struct {
 
 // judge decides whether this site is the active one for a mirror (V14, V15, V19).
 func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) verdict {
-	switch t := sortTopics(mirror, img, ledger); {
+	t := sortTopics(mirror, img, ledger)
+	// Without a topic, the site may still be taken over by a standby that has missed the last deletion.
+	gated := t.gated != "" || t.writable == "" && GatesNewTopics(mirror, img) && closedWithoutTopics
+	switch {
 	case t.copied != "" && (closedWhileAnyCopy || t.writable == ""):
 		return verdict{closePort, "this site is the standby: it has a topic that is still a copy", t.copied}
 	case t.moved != "" && (t.held == "" && closedAfterTakeover || t.writable == ""):
 		return verdict{closePort, "the other site has taken over", t.moved}
-	case t.gated != "" && img.Contact == image.Isolated && closedWhenIsolated:
-		return verdict{closePort, "this site is isolated, and the other may have taken over; restore the link, or release the mirror here", ""}
-	case t.gated != "" && img.Contact == image.ContactUnknown && closedUntilContact:
+	case gated && img.Contact == image.Isolated && closedWhenIsolated:
+		return verdict{closePort, "this site is isolated or cannot commit records, and the other may have taken over; restore the link, or release the mirror here", ""}
+	case gated && img.Contact == image.ContactUnknown && closedUntilContact:
 		return verdict{keepPort, "the controller has not heard from the other site since it started; it needs --failover-mirror too", ""}
 	case t.writable != "" || hasPatterns(mirror, img):
 		return verdict{openPort, "this site takes the writes", ""}
@@ -102,5 +106,12 @@ func keepFirst(first *string, name string) {
 func hasPatterns(mirror core.MirrorName, img *image.Image) bool {
 	return slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
 		return mirror.Covers(p.Key.Mirror) && len(p.Selector.Rules) > 0 && (p.Witnessed || !closedWhenEmptied)
+	})
+}
+
+// GatesNewTopics reports whether a mirror with a witness has SYNC patterns here that are not released.
+func GatesNewTopics(mirror core.MirrorName, img *image.Image) bool {
+	return slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
+		return p.Key.Mirror == mirror && p.Witnessed && !p.Released && len(p.Selector.Patterns(pattern.Sync)) > 0
 	})
 }

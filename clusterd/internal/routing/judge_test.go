@@ -88,6 +88,7 @@ func TestWhichSiteIsActive(t *testing.T) {
 		{"only another mirror", newSite().gated(north, orders), closePort},
 		{"patterns but no topic", newSite().patterns(everything), openPort},
 		{"patterns at a source that has lost its data", newSite().apply(unwitnessed), closePort},
+		{"isolated source without a topic", newSite().patterns(everything).contact(image.Isolated), closePort},
 		{"retired patterns", newSite().patterns(), closePort},
 		{"source", newSite().gated(dr, orders), openPort},
 		{"source that copies other topics", newSite().gated(dr, orders).mirrored("other", logs, image.MirrorMirroring), openPort},

@@ -8,5 +8,6 @@ const (
 	closedWhenEmptied   = true // V14: patterns alone do not open a source that may have lost its data
 	closeConnections    = true // V14: clients that are connected when the listener closes must move too
 	closedWhenIsolated  = true // V15: a gated site that hears nothing may have been taken over
+	closedWithoutTopics = true // V15: so may one whose last topic was deleted meanwhile
 	closedUntilContact  = true // V15: a site that restarts may have been taken over while it was down
 )

@@ -1,6 +1,7 @@
 package witness
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/routing"
 )
 
 // gateWatch times the mirror's reports. It has its own goroutine, so that a silent witness cannot keep the service
@@ -25,6 +27,8 @@ type gateWatch struct {
 
 	awaitedIn *image.Image // the image for which awaited was computed
 	awaited   bool
+
+	began time.Time
 }
 
 // gateScan is the state of the mirror's gates at one moment.
@@ -37,11 +41,11 @@ type gateScan struct {
 }
 
 func (t *term) watchGates() {
-	w := gateWatch{term: t}
+	w := gateWatch{term: t, began: t.env.Now()}
 	for {
 		timeout := t.currentTimeout()
 		if t.Store == nil {
-			timeout = w.readTimeout()
+			timeout, _, _ = t.readMirror(t.ctx)
 		}
 		w.check(timeout)
 		if t.env.WaitFor(period(timeout)/2, t.ctx.Done()) != shell.TimedOut {
@@ -50,15 +54,19 @@ func (t *term) watchGates() {
 	}
 }
 
-// readTimeout serves a site without a witness, which may have no mirror of that name either.
-func (w *gateWatch) readTimeout() time.Duration {
-	ctx, cancel := w.env.WithTimeout(w.ctx, time.Second)
+// readMirror serves where no loop runs. The site may have no mirror of that name, and the timeout is then the default.
+func (s *Service) readMirror(ctx context.Context) (timeout time.Duration, peer core.ClusterID, _ error) {
+	ctx, cancel := s.env.WithTimeout(ctx, time.Second)
 	defer cancel()
-	own, _ := shell.Call(ctx, w.env, w.Site.ToMirror(w.Mirror), mirror.BeginBeat{})
+	own, err := shell.Call(ctx, s.env, s.Site.ToMirror(s.Mirror), mirror.BeginBeat{})
 	if own.Exists {
-		return own.Timeout
+		return own.Timeout, own.Source, nil
 	}
-	return max(w.currentTimeout(), time.Duration(w.Site.Registrations().Lease)*time.Millisecond)
+	return max(mirror.DefaultFailoverTimeoutMs*time.Millisecond, s.claimLease()), "", err
+}
+
+func (s *Service) claimLease() time.Duration {
+	return time.Duration(s.Site.Registrations().Lease) * time.Millisecond
 }
 
 func (w *gateWatch) check(timeout time.Duration) {
@@ -92,19 +100,44 @@ func (w *gateWatch) check(timeout time.Duration) {
 	case scan.refusing != "" && since(w.refusingSince) >= timeout:
 		overdue = fmt.Sprintf("the destination has had too few replicas or a full disk for %s for %s", scan.refusing, timeout)
 	}
-	var vouched time.Time
 	w.locked(func() {
 		if overdue != "" && w.overdue == "" {
 			shell.Signal(w.wake)
 		}
-		w.overdue, w.mirrorReported, vouched = overdue, !scan.gated || w.heard != 0, w.vouched
+		w.overdue, w.mirrorReported = overdue, !scan.gated || w.heard != 0
 	})
-	switch {
-	case !scan.gated, w.heard != 0 && since(w.heard) < timeout, !vouched.IsZero() && w.env.Since(vouched) < timeout:
-		w.Site.ReportContact(image.InContact)
-	case silence >= timeout:
-		w.Site.ReportContact(image.Isolated)
+	if contact := w.contact(scan.gated, silence, timeout); contact != image.ContactUnknown {
+		w.locked(func() { w.isolated = contact == image.Isolated })
+		w.Site.ReportContact(contact)
 	}
+}
+
+// contact says whether the site can rule out a takeover (V15). silence is the time without a report from the mirror.
+func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Contact {
+	var vouched time.Time
+	var key core.MirrorKey
+	var yields bool
+	w.locked(func() { vouched, key, yields = w.vouched, w.peerKey, w.health.yields })
+	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }
+	heartbeat := w.Heartbeats.HeardUntil(key)
+	switch {
+	case yields:
+		return image.Isolated
+	case recent(vouched):
+		return image.InContact
+	case !gated && (w.Store == nil || !routing.GatesNewTopics(w.Mirror, w.Site.Newest()) || recent(heartbeat)):
+		return image.InContact
+	case !gated && recent(w.began):
+		return image.ContactUnknown
+	case !gated, silence >= timeout:
+		return image.Isolated
+	case heartbeat.After(w.began) && !recent(heartbeat) && lateReportsDoNotCount:
+		// A report over NATS can be arbitrarily old, whereas each heartbeat follows a response.
+		return image.Isolated
+	case w.heard != 0 && time.Duration(w.Site.Now().Mono-w.heard) < timeout:
+		return image.InContact
+	}
+	return image.ContactUnknown
 }
 
 func (w *gateWatch) scan() (scan gateScan) {

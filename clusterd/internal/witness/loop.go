@@ -65,6 +65,7 @@ type loop struct {
 	// sourceLedger is the version of the ledger.
 	sourceLedger int64
 	refusal      string // why the automatic decision that is due was refused
+	fitness      fitnessWatch
 }
 
 func newLoop(t *term) *loop {
@@ -149,7 +150,10 @@ func (l *loop) observe() (b observation, _ error) {
 	var readErr error
 	if l.peerID != "" {
 		reading, cancel := l.env.WithTimeout(ctx, storeTimeout)
-		b.own, b.peer, readErr = l.read(reading, l.peerID)
+		began := l.env.Now()
+		if b.own, b.peer, readErr = l.read(reading, l.peerID); readErr == nil {
+			l.locked(func() { l.latency = l.env.Since(began) })
+		}
 		cancel()
 	}
 	if l.peerID != "" && readErr == nil {
@@ -166,7 +170,7 @@ func (l *loop) observe() (b observation, _ error) {
 	}
 	if err == nil {
 		l.pairing = *cmp.Or(b.mirror.Pairing, &mirror.Pairing{})
-		l.locked(func() { l.siteID = l.pairing.Site })
+		l.locked(func() { l.siteID, l.peerKey, l.term.run = l.pairing.Site, key, l.series.Sent.Run })
 	}
 	switch {
 	case err != nil:
@@ -203,6 +207,7 @@ func (l *loop) observe() (b observation, _ error) {
 	case !b.mirror.Alone && !b.peer.Destination.Follows():
 		b.next.Destination.Problem = cmp.Or(b.next.Destination.Problem, l.leftBehind)
 	}
+	b.next.Fitness = l.ownFitness(b)
 	return b, nil
 }
 
@@ -218,11 +223,17 @@ func (l *loop) sourceClaim(key core.MirrorKey) orders.WitnessClaim {
 	return l.source
 }
 
+// sharedTimeout is the longer of the two settings. Otherwise the site that closes its listener could be slower than the
+// one that takes over.
+func sharedTimeout(own time.Duration, peer orders.WitnessEntry) time.Duration {
+	return max(own, time.Duration(min(peer.TimeoutMs, mirror.MaxFailoverTimeoutMs))*time.Millisecond)
+}
+
 // beat writes the site's entry, with the bit of a decision if one is wanted and allowed, and then acts (V5).
 func (l *loop) beat(b observation, operator *request) error {
 	sent := l.env.Now()
-	// With two different settings, the site that closes its listener could be slower than the one that takes over.
-	timeout := max(b.mirror.Timeout, time.Duration(min(b.peer.TimeoutMs, mirror.MaxFailoverTimeoutMs))*time.Millisecond)
+	timeout := sharedTimeout(b.mirror.Timeout, b.peer.WitnessEntry)
+	l.watchFitness(b, sent, timeout)
 	if b.peer.WitnessBeat != l.peerBeat {
 		l.peerBeat, l.peerSeen, l.quietSince = b.peer.WitnessBeat, sent, sent
 	} else if l.quietSince.IsZero() {
@@ -258,7 +269,7 @@ func (l *loop) beat(b observation, operator *request) error {
 	if b.stranger != nil {
 		l.publish(l.notReady(b.stranger))
 	} else {
-		l.publish(l.assess(entry, b.peer.WitnessEntry, timeout))
+		l.publish(l.qualify(l.assess(entry, b.peer.WitnessEntry, timeout), entry.Fitness, b.peer.Fitness))
 	}
 	if wanted == nil || refusal != "" {
 		return l.refused(wanted, consent, refusal)
@@ -293,6 +304,9 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 			refusal = cmp.Or(refusal, entry.Destination.Problem)
 		}
 		entry.Destination.Alone = entry.Destination.Alone || refusal == ""
+		if wanted.replacesUnfit && refusal == "" {
+			entry.Fitness.TakeoversMs = [2]int64{l.env.Now().UnixMilli(), entry.Fitness.TakeoversMs[0]}
+		}
 	}
 	return entry, refusal
 }
@@ -311,15 +325,21 @@ func (l *loop) refused(wanted *request, consent core.Consent, refusal string) er
 
 // due returns the automatic decision whose timeout has passed, if any, and the reason.
 func (l *loop) due(b observation, timeout time.Duration) (*request, string) {
+	if !l.suspendedUntil(b.next.Fitness, b.peer.Fitness).IsZero() && suspensionStopsDecisions {
+		return nil, ""
+	}
 	var overdue string
 	l.locked(func() { overdue = l.overdue })
-	if overdue != "" {
+	if overdue != "" && !l.awaitsTakeover(b, timeout) {
 		return &request{kind: release, act: l.release}, overdue
 	}
 	// The margin lets an isolated source close its service listener first (V7, V15).
 	wait := timeout + 2*period(timeout)
 	if !b.mirror.Alone && b.mirror.Silence >= wait && (l.env.Since(l.quietSince) >= wait || !failoverNeedsQuiet) {
 		return &request{kind: failover, act: l.failOver}, fmt.Sprintf("cluster %s has neither responded nor written to the witness for %s", l.peerID, wait)
+	}
+	if reason := l.unfitSource(b, timeout); reason != "" {
+		return &request{kind: failover, replacesUnfit: true, act: l.failOver}, reason
 	}
 	return nil, ""
 }

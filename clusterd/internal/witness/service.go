@@ -32,6 +32,7 @@ type Site interface {
 	ToMirror(core.MirrorName) shell.Target[mirror.Command]
 	ReportContact(image.Contact)
 	RunID() (run core.Incarnation, supported bool)
+	process
 }
 
 // Options are what the service needs from its process.
@@ -46,15 +47,23 @@ type Options struct {
 	// Refusal, if set, says why the source refuses this copy of the site, or returns "".
 	Refusal func(core.MirrorName) string
 	Log     *slog.Logger
+	// NodeLease is how long the site takes to notice a lost node. It is 0 in a single process.
+	NodeLease time.Duration
+	// CloseListener keeps this process's service listener closed, until it is called without a reason. Start needs it.
+	CloseListener func(reason string)
 }
 
 // Service follows one mirror. Its methods may be called from any goroutine.
 type Service struct {
 	Options
-	env shell.Env
+	env        shell.Env
+	started    time.Time
+	stopSentry context.CancelFunc
+	sentry     shell.Group
 
-	mu   sync.Mutex
-	term *term // nil unless this process is the controller
+	mu     sync.Mutex
+	term   *term // nil unless this process is the controller
+	health health
 }
 
 // term is the state of one controller. Each of its goroutines keeps the rest to itself.
@@ -74,13 +83,19 @@ type term struct {
 	rejoined       string // why the last rejoin failed
 	mirrorReported bool   // in this run, or producers do not wait for it
 	siteID         string
+	latency        time.Duration  // of the newest read from the witness
+	isolated       bool           // as reported to the nodes
+	peerKey        core.MirrorKey // the other site's mirror, once the loop knows it
+	run            string         // of the loop's beats
 	question       *peerQuestion
 	answer         peerAnswer
 	answerIsNew    bool // the mirror has not been told
 }
 
 // New returns a service that does nothing until Run.
-func New(o Options) *Service { return &Service{Options: o, env: o.Site.Env()} }
+func New(o Options) *Service {
+	return &Service{Options: o, env: o.Site.Env(), started: o.Site.Env().Now()}
+}
 
 // Run serves for one term of the controller, and returns when ctx ends.
 func (s *Service) Run(ctx context.Context) {
@@ -133,6 +148,8 @@ const maxRequests = 16
 type request struct {
 	ctx  context.Context
 	kind decision
+	// replacesUnfit marks a failover from a source that still responds.
+	replacesUnfit bool
 	// act journals the decision. It is called at most once, on the loop's goroutine.
 	act  func(context.Context, core.Consent) error
 	done chan struct{} // closed once err is set

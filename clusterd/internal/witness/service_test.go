@@ -47,6 +47,8 @@ type site struct {
 	actedAt    time.Time
 	contact    image.Contact
 	releasedAs image.Contact
+	readOnly   bool // its writes to the witness fail
+	trouble
 }
 
 func run(t *testing.T, test func(*testing.T, *pair)) {
@@ -86,7 +88,7 @@ func (s *site) key() core.MirrorKey             { return core.MirrorKey{Cluster:
 
 func (s *site) Txn(ctx context.Context, txn journal.Txn) (journal.TxnResult, error) {
 	defer s.locked()()
-	if s.cutOff {
+	if s.cutOff || s.readOnly && len(txn.Puts) > 0 {
 		return journal.TxnResult{}, errors.New("no route")
 	}
 	return s.Coordinator.Txn(ctx, txn)
@@ -149,7 +151,8 @@ func (s *site) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
 		}
 		if _, beat := cmd.(mirror.BeginBeat); beat {
 			reply(mirror.BeatBegun{Exists: true, Source: s.peer, Timeout: timeout, Pairing: &mirror.Pairing{PeerUnnamed: true}, Alone: s.alone || s.id == "east",
-				Patterns: pattern.Selection{}.Digest(), Silence: time.Since(s.pair.lastContact())})
+				Patterns: pattern.Selection{}.Digest(), Silence: time.Since(s.pair.lastContact()),
+				SinceEvidence: s.pair.unconfirmed(), Config: &mirror.SourceConfig{Settings: s.settings}})
 			return
 		}
 		s.alone, s.actedAt = true, time.Now()

@@ -26,6 +26,10 @@ type Status struct {
 	// StandbyAhead is set at a source whose standby has records that the source has lost.
 	StandbyAhead bool
 	Timeout      time.Duration
+	// SuspendedUntil is zero unless an operator has suspended automatic decisions.
+	SuspendedUntil time.Time
+	// Latency is that of the newest read from the witness, or 0 if none has succeeded.
+	Latency time.Duration
 	// At is when this site last wrote to the witness, or failed to.
 	At time.Time
 }
@@ -37,12 +41,16 @@ func (s *Service) Status() (Status, bool) {
 	}
 	status := Status{Mirror: s.Mirror, Reason: "this node is not the controller"}
 	if t := s.current(); t != nil {
-		s.locked(func() { status, status.Timeout = t.status, t.timeout })
+		s.locked(func() { status, status.Timeout, status.Latency = t.status, t.timeout, t.latency })
 		switch status.Mirror = s.Mirror; {
 		case status.At.IsZero():
 			status.Reason = "this site has not reached the witness yet"
 		case (status.Ready || status.Decides) && s.env.Since(status.At) > staleAfter(status.Timeout):
 			status.Ready, status.Decides, status.Reason = false, false, "this site's last write to the witness is overdue"
+		}
+		if limit := maxLatency(status.Timeout); !status.Ready && !status.Clash && status.Latency > limit {
+			status.Reason = fmt.Sprintf("the witness takes %s to respond, and the limit is %s, so move it closer or give it a faster disk; %s",
+				status.Latency.Round(10*time.Millisecond), limit, status.Reason)
 		}
 	}
 	return status, true
@@ -63,6 +71,11 @@ func (s *Service) SiteID() (id string) {
 func (l *loop) notReady(err error) Status {
 	_, clashes := errors.AsType[clash](err)
 	return Status{Peer: l.peerID, Reason: err.Error(), Clash: clashes}
+}
+
+// maxLatency is the round trip to the witness above which the writes of the two sites keep voiding each other.
+func maxLatency(timeout time.Duration) time.Duration {
+	return max(period(timeout)/2, 250*time.Millisecond)
 }
 
 // staleAfter is the age at which a beat no longer shows that its site is alive.

@@ -1,0 +1,218 @@
+package witness
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/actors/broker"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/clusterd/internal/heartbeat"
+	"lockstep/protocol/admin"
+)
+
+// trouble is what a scripted site suffers short of being lost.
+type trouble struct {
+	hungSince, headlessSince time.Time
+	full                     bool
+	settings                 map[string]string
+	closed                   string // why its sentry keeps the listener closed
+}
+
+func (s *site) Fenced() error { return nil }
+
+func (s *site) Confirm(reply func(broker.Stamp, error)) {
+	unlock := s.locked()
+	headless := !s.headlessSince.IsZero()
+	unlock()
+	if headless {
+		reply(broker.Stamp{}, errors.New("no controller"))
+	} else {
+		reply(broker.Stamp{}, nil)
+	}
+}
+
+func (s *site) HungVolume(limit time.Duration) error {
+	defer s.locked()()
+	if !s.hungSince.IsZero() && time.Since(s.hungSince) >= limit {
+		return errors.New("the disk hangs")
+	}
+	return nil
+}
+
+func (s *site) BlockedByFullVolume(image.Partition) error {
+	defer s.locked()()
+	if s.full {
+		return errors.New("full")
+	}
+	return nil
+}
+
+// unconfirmed is how long east has given no evidence.
+func (p *pair) unconfirmed() time.Duration {
+	if since := p.east.headlessSince; !since.IsZero() {
+		return time.Since(since)
+	}
+	return time.Since(p.lastContact())
+}
+
+// runWithSentries starts the test once both processes count as steady.
+func runWithSentries(t *testing.T, test func(*testing.T, *pair)) {
+	run(t, func(t *testing.T, p *pair) {
+		for _, s := range []*site{p.east, p.west} {
+			s.CloseListener = func(reason string) { defer s.locked()(); s.closed = reason }
+			s.Start()
+			defer s.Close()
+		}
+		p.after(timeout, func() {})
+		test(t, p)
+	})
+}
+
+func (p *pair) wantNoDecision(t *testing.T, after time.Duration) {
+	t.Helper()
+	p.after(after, func() {
+		if p.east.alone || p.west.alone {
+			t.Errorf("east released: %v; west took over: %v", p.east.alone, p.west.alone)
+		}
+	})
+}
+
+func wantReason(t *testing.T, s *site, reason string) {
+	t.Helper()
+	if status, _ := s.Status(); status.Ready || !strings.Contains(status.Reason, reason) {
+		t.Errorf("%s shows %+v, want the reason %q", s.id, status, reason)
+	}
+}
+
+func TestUnfitSourceClosesAndIsReplaced(t *testing.T) {
+	for name, fail := range map[string]func(*pair){
+		"hung disk":     func(p *pair) { p.east.hungSince, p.stalled = time.Now(), time.Now() },
+		"full disk":     func(p *pair) { p.east.full = true },
+		"no controller": func(p *pair) { p.east.headlessSince, p.east.readOnly = time.Now(), true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			runWithSentries(t, func(t *testing.T, p *pair) {
+				p.after(0, func() { fail(p) })
+				p.wantNoDecision(t, timeout+2*time.Second)
+				wantReason(t, p.west, "cluster east ")
+				for done, began := false, time.Now(); !done; {
+					p.after(100*time.Millisecond, func() {
+						if done = p.west.alone; done && p.east.closed == "" || p.east.alone || time.Since(began) > 13*time.Second {
+							t.Fatalf("after %s, east released: %v, and is closed for %q; west took over: %v", time.Since(began), p.east.alone, p.east.closed, done)
+						}
+					})
+				}
+			})
+		})
+	}
+}
+
+func TestPassingTroubleMovesNothing(t *testing.T) {
+	runWithSentries(t, func(t *testing.T, p *pair) {
+		for range 5 {
+			p.after(3*time.Second, func() { p.east.hungSince = time.Now() })
+			p.after(17*time.Second, func() { p.east.hungSince = time.Time{} })
+		}
+		p.after(3*time.Second, func() { p.east.cutOff = true })
+		p.wantNoDecision(t, time.Hour)
+	})
+}
+
+func TestUnfitSourceStaysIfThatIsTurnedOffAtEitherSite(t *testing.T) {
+	for i := range 2 {
+		runWithSentries(t, func(t *testing.T, p *pair) {
+			p.after(0, func() {
+				[]*site{p.east, p.west}[i].settings, p.east.full = map[string]string{mirror.ReplaceUnfitSetting: "false"}, true
+			})
+			p.wantNoDecision(t, time.Minute)
+			wantReason(t, p.west, "run --failover at cluster west")
+			if p.east.closed != "" {
+				t.Errorf("east is closed: %s", p.east.closed)
+			}
+		})
+	}
+}
+
+func TestSourceThatKeepsRestartingIsReplaced(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.east.cutOff = true })
+		for range 9 {
+			again := &site{id: "east", peer: "west", pair: p, Coordinator: p.east.Coordinator}
+			again.Service = New(Options{Site: again, Mirror: "dr", Store: again, Log: p.east.Log})
+			go again.Run(t.Context())
+			p.after(2500*time.Millisecond, func() { again.cutOff = true })
+		}
+		if p.after(0, func() {}); !p.west.alone {
+			t.Error("west has not taken over")
+		}
+	})
+}
+
+func TestUnfitSourceIsReplacedOnlyTwiceInARow(t *testing.T) {
+	runWithSentries(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.east.full = true })
+		for range 2 {
+			p.after(25*time.Second, func() {
+				if !p.west.alone {
+					t.Fatal("west has not taken over")
+				}
+				p.west.alone = false // the writes have moved back
+			})
+		}
+		p.after(0, func() { p.east.full = false })
+		p.after(3*time.Second, func() {})
+		wantReason(t, p.east, "twice within 10m0s")
+		p.after(0, func() { p.east.full = true })
+		p.wantNoDecision(t, 8*time.Minute)
+		p.after(2*time.Minute, func() {
+			if !p.west.alone {
+				t.Error("west has not taken over after its rest")
+			}
+		})
+	})
+}
+
+func TestLateReportsDoNotKeepTheListenerOpen(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		late := &site{id: "east", peer: "west", pair: p, Coordinator: p.east.Coordinator, cutOff: true}
+		late.Service = New(Options{Site: late, Mirror: "dr", Store: late, Log: p.east.Log, Heartbeats: heartbeat.NewRegistry(late.Env())})
+		go late.Run(t.Context())
+		if _, err := late.Heartbeats.Handle(t.Context(), late.key(), heartbeat.Beat{Run: [16]byte{1}}); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range []image.Contact{image.InContact, image.Isolated} {
+			p.after(7*time.Second, func() {
+				if late.contact != want {
+					t.Errorf("the contact is %v, want %v", late.contact, want)
+				}
+			})
+		}
+	})
+}
+
+func TestSuspensionHoldsAtBothSitesAndEnds(t *testing.T) {
+	suspend := func(s *site, d time.Duration) {
+		s.settings = map[string]string{admin.SuspensionSetting: admin.Suspension{From: time.Now(), Until: time.Now().Add(d)}.String()}
+	}
+	for _, resumed := range []bool{false, true} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { suspend(p.east, time.Hour) })
+			p.after(3*time.Second, func() { p.linkDown, p.east.cutOff = time.Now(), true })
+			p.wantNoDecision(t, 59*time.Minute)
+			wantReason(t, p.west, "suspended it until")
+			wait := time.Minute
+			if resumed {
+				wait = 2 * time.Second
+				p.after(0, func() { suspend(p.west, 0) })
+			}
+			p.after(wait, func() {
+				if !p.west.alone {
+					t.Errorf("west has not taken over (resumed: %v)", resumed)
+				}
+			})
+		})
+	}
+}
