@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"syscall"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/protocol"
 	"lockstep/protocol/client"
+	"lockstep/protocol/messages"
 	"lockstep/protocol/properties"
 )
 
@@ -25,13 +27,14 @@ type Conn struct {
 	cluster  core.ClusterID // the source that the mirror was created for
 	security properties.Security
 	accepted bool // the broker has responded to more than ApiVersions, which needs no login
+	// mutedUntil is when the source reads from the connection again, after it throttled a fetch.
+	mutedUntil time.Time
 }
 
 const (
 	clientID = "lockstep-mirror"
-	// answerSlack is what an answer may hold beyond the records that were asked for. A first batch comes
-	// whole however large it is, and no broker takes one above 1 GiB by default settings.
-	answerSlack = 96 << 20
+	// A first batch comes whole however large it is, so only the protocol bounds a response. Memory is taken as bytes arrive.
+	maxResponse = math.MaxInt32
 )
 
 // Dial connects to a broker, logs in, and checks that it belongs to c.SourceCluster.
@@ -57,7 +60,7 @@ func (c *Conn) login(ctx context.Context, config Config) error {
 		return err
 	}
 	defer c.tcp.env.OnDone(ctx, c.Close)()
-	options := client.Options{ClientID: config.ClientID, MaxAnswer: int(config.FetchMaxBytes) + answerSlack, Security: c.security}
+	options := client.Options{ClientID: config.ClientID, MaxAnswer: maxResponse, Security: c.security}
 	if c.socket, err = client.Open(ctx, secured, c.addr, options); err != nil {
 		return c.explain(ctx, err)
 	}
@@ -79,6 +82,9 @@ func (c *Conn) Do(ctx context.Context, req kmsg.Request) (resp kmsg.Response, er
 		return nil, c.explain(ctx, err)
 	}
 	c.accepted = true
+	if fetch, ok := resp.(*messages.FetchResponse); ok && fetch.ThrottleTimeMs > 0 {
+		c.mutedUntil = c.tcp.env.Now().Add(time.Duration(fetch.ThrottleTimeMs) * time.Millisecond)
+	}
 	return resp, nil
 }
 

@@ -33,7 +33,8 @@ type fetcher struct {
 	laggards      time.Time // until when the next fetch waits for appends of the last answer
 	watched       time.Time // when home was looked at last
 	pause         backoff
-	until         time.Time   // the broker did not answer: not before
+	until         time.Time // the broker did not answer: not before
+	quota         quotaPause
 	running       shell.Group // the loop and its requests
 	stop          context.CancelFunc
 	leader        leaderWatch
@@ -254,12 +255,15 @@ func (f *fetcher) work(ctx context.Context, now time.Time) {
 	if f.stream != nil {
 		f.feedStream(now)
 	}
-	if now.Before(f.until) {
+	if now.Before(f.until) || now.Before(f.quota.until) && !f.hasSync() {
 		return
 	}
 	if !f.checking {
 		if list := f.dueChecks(now); len(list) > 0 {
 			f.checking = true
+			if f.hasSync() {
+				f.control.leaveMuted(now)
+			}
 			m, addr := f.mirror, f.addr
 			f.running.Go(f.env, func() {
 				results, err := f.control.check(ctx, m, addr, list)
@@ -274,7 +278,7 @@ func (f *fetcher) work(ctx context.Context, now time.Time) {
 		}
 		return
 	}
-	if f.stream != nil || f.waitsForAppends(now) {
+	if f.stream != nil || f.waitsForAppends(now) || f.waitsForQuota(now) {
 		return
 	}
 	req, fl := f.buildFetch(now)
@@ -326,6 +330,7 @@ func (f *fetcher) nap(now time.Time) time.Duration {
 		}
 	}
 	sooner(f.until)
+	sooner(f.quota.until)
 	sooner(f.laggards)
 	if s := f.stream; s != nil {
 		sooner(s.schedule.nextTick())

@@ -12,12 +12,8 @@ import (
 	"lockstep/protocol/perr"
 )
 
-const (
-	// silenceLimit is how long a source may send nothing, beyond the fetch wait, before its connection is replaced.
-	silenceLimit = 5 * time.Second
-	// maxThrottle bounds the pause that one response can ask for.
-	maxThrottle = 5 * time.Minute
-)
+// silenceLimit is how long a source may send nothing, beyond the fetch wait, before its connection is replaced.
+const silenceLimit = 5 * time.Second
 
 // silenceError is the cause of a request that was cancelled because the source sent nothing.
 type silenceError struct{ limit time.Duration }
@@ -54,24 +50,6 @@ func (c *watchedConn) Read(p []byte) (int, error) {
 		err = silenceError{limit}
 	}
 	return n, err
-}
-
-// obeyThrottle pauses the fetcher for as long as the source's quota demands (KIP-219). It runs after the response has
-// been processed, so that a long pause is reported with its reason.
-func (f *fetcher) obeyThrottle(m fetched, now time.Time) {
-	pause := min(time.Duration(m.resp.ThrottleTimeMs)*time.Millisecond, maxThrottle)
-	if pause <= 0 {
-		return
-	}
-	f.until, f.noStreamUntil = now.Add(pause), now.Add(pause+streamRetry)
-	f.mirror.count.throttled.Add(1)
-	if pause < silenceLimit {
-		return
-	}
-	text := fmt.Sprintf("the source throttles this mirror for %s: raise its consumer_byte_rate quota there", pause)
-	for id, q := range m.flight.asked {
-		f.mirror.reports.failed(id, q.session, q.sent, perr.ThrottlingQuotaExceeded, text)
-	}
 }
 
 // retryLeaderless reports the partitions that have no live leader at the source. No fetcher reads them, so nothing

@@ -1,6 +1,8 @@
 package front
 
 import (
+	"slices"
+
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
@@ -130,6 +132,16 @@ func (m *mirrorFetch) gates() bool {
 		}
 	}
 	return false
+}
+
+// checksSyncTopic recognizes a SYNC mirror's divergence check, for which acks wait after every change of leader.
+func (f *Front) checksSyncTopic(r *messages.FetchRequest, from Client) bool {
+	if r.Version < 20 || r.MaxBytes != 1 {
+		return false
+	}
+	img := f.broker.Image()
+	gated := slices.ContainsFunc(r.Topics, func(t messages.FetchRequestTopic) bool { return len(img.Sync[t.TopicId].Gates) > 0 })
+	return gated && f.caller(from).SeesCluster(access.ClusterAction)
 }
 
 // unnamed stands for the registration of a peer that speaks only the KIP, which names none.

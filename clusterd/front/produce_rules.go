@@ -52,7 +52,7 @@ func (f *Front) rulesOf(t *image.Topic) topicRules {
 		topic:      t,
 		settings:   settings,
 		upgraded:   upgraded,
-		maxBytes:   found.Number("max.message.bytes"),
+		maxBytes:   min(found.Number("max.message.bytes"), largestBatch),
 		compacted:  strings.Contains(policy, "compact"),
 		deletes:    strings.Contains(policy, "delete"),
 		appendTime: found.Effective("message.timestamp.type") == "LogAppendTime",
@@ -67,6 +67,9 @@ func (f *Front) rulesOf(t *image.Topic) topicRules {
 	f.rules.rules[t.ID] = r
 	return r
 }
+
+// largestBatch leaves room below the 1 GiB of a frame in the commit log, of a message between nodes and of a Fetch response.
+const largestBatch = 900 << 20
 
 // at makes the rules of one produce: wall is Unix ms. A bound that leaves the range of time is none.
 func (r topicRules) at(wall int64, version int16) batch.Rules {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -25,18 +26,21 @@ type Socket struct {
 	renewAt  time.Time
 }
 
+// defaultLimit also bounds the handshake, where the first bytes of a TLS or HTTP server would pass for the size of a larger response.
+const defaultLimit = 128 << 20
+
 // Open reads the broker's API versions and logs in. Any TLS handshake on nc must be complete.
 func Open(ctx context.Context, nc net.Conn, addr string, o Options) (*Socket, error) {
-	s := &Socket{apiVersions: apiVersions{addr: addr}, net: nc, limit: o.MaxAnswer, security: o.Security}
-	if s.limit <= 0 {
-		s.limit = 128 << 20
-	}
+	s := &Socket{apiVersions: apiVersions{addr: addr}, net: nc, security: o.Security}
+	limit := cmp.Or(max(o.MaxAnswer, 0), defaultLimit)
+	s.limit = min(limit, defaultLimit)
 	if o.ClientID != "" {
 		s.clientID = &o.ClientID
 	}
 	if err := s.handshake(); err != nil {
 		return nil, fmt.Errorf("ApiVersions of %s: %w", addr, properties.TLSError(addr, err))
 	}
+	s.limit = limit
 	return s, s.Authenticate(ctx)
 }
 

@@ -35,6 +35,7 @@ type conn struct {
 	mu       sync.Mutex
 	queue    net.Buffers
 	unsent   int  // bytes in the queue or being written
+	largest  int  // payload so far; one batch may exceed QueueBytes without the peer being slow
 	flushDue bool // a timer will send the lazy frames
 	lastID   uint64
 	inFlight map[uint64]responseFunc
@@ -156,7 +157,7 @@ func (c *conn) enqueue(f frame, payload [][]byte) bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.unsent > c.mesh.config.QueueBytes && f.kind != kindPing {
+	if c.unsent-c.largest > c.mesh.config.QueueBytes && f.kind != kindPing {
 		c.fail(fmt.Errorf("slow peer: %d bytes are waiting to be sent", c.unsent))
 	}
 	if c.ctx.Err() != nil {
@@ -167,6 +168,7 @@ func (c *conn) enqueue(f frame, payload [][]byte) bool {
 		c.queue = append(c.queue, end)
 	}
 	c.unsent += len(header) + len(f.body) + payloadBytes + len(end)
+	c.largest = max(c.largest, payloadBytes)
 	if !f.lazy {
 		shell.Signal(c.wake)
 	} else if !c.flushDue {

@@ -90,7 +90,8 @@ func (c *consumeCommand) options() []kgo.Opt {
 		start = kgo.NewOffset().AtStart()
 	}
 	// A log can end in a transaction or failover marker, and --to-end has to see it to know that it is done.
-	opts := []kgo.Opt{kgo.ConsumeTopics(c.Topic), kgo.ConsumeResetOffset(start), kgo.KeepControlRecords(), kgo.FetchMaxWait(500 * time.Millisecond)}
+	opts := []kgo.Opt{kgo.ConsumeTopics(c.Topic), kgo.ConsumeResetOffset(start), kgo.KeepControlRecords(), kgo.FetchMaxWait(500 * time.Millisecond),
+		kgo.BrokerMaxReadBytes(1 << 30)}
 	if c.ReadCommitted {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
