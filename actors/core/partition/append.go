@@ -128,7 +128,7 @@ func (d *decision) confirm(c AppendBatch, base, last core.Offset, at int64, dupl
 
 // append puts one stamped batch at the end of the log and offers it to the tail cache.
 func (d *decision) append(b batch.Batch) {
-	d.emit(BatchAppended{Batch: b, Note: d.s.hw})
+	d.emit(BatchAppended{Batch: b, Note: d.s.hw, WrittenMs: d.writtenMs(b)})
 	d.early(CacheBatch{Batch: b})
 	d.noteTakeover(b)
 }

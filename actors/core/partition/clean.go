@@ -73,7 +73,7 @@ func (d *decision) cleanBatches(c CleanBatches) {
 	for _, b := range c.Batches {
 		below = core.Offset(b.LastOffset()) + 1
 		if below > s.logStart {
-			d.emit(BatchCleaned{Batch: b, Limit: s.cleaning.limit})
+			d.emit(BatchCleaned{Batch: b, Limit: s.cleaning.limit, WrittenMs: d.writtenMs(b)})
 		}
 	}
 	if c.Done {

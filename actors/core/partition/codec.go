@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/retention"
 	"lockstep/protocol/batch"
 )
 
@@ -16,14 +17,14 @@ func encode(ev Event) (core.Entry, bool) {
 		return core.Entry{
 			Kind: core.EntryBatch, Op: core.IndexAdd,
 			Base: core.Offset(e.Batch.BaseOffset), Last: core.Offset(e.Batch.LastOffset()),
-			Epoch: core.LeaderEpoch(e.Batch.LeaderEpoch), MaxTimestamp: e.Batch.MaxTimestamp,
+			Epoch: core.LeaderEpoch(e.Batch.LeaderEpoch), MaxTimestamp: retention.IndexTime(e.Batch.MaxTimestamp, e.WrittenMs),
 			Note: e.Note, Payload: e.Batch.Bytes,
 		}, true
 	case BatchCleaned:
 		return core.Entry{
 			Kind: core.EntryBatch, Op: core.IndexReplace,
 			Base: core.Offset(e.Batch.BaseOffset), Last: core.Offset(e.Batch.LastOffset()),
-			Epoch: core.LeaderEpoch(e.Batch.LeaderEpoch), MaxTimestamp: e.Batch.MaxTimestamp,
+			Epoch: core.LeaderEpoch(e.Batch.LeaderEpoch), MaxTimestamp: retention.IndexTime(e.Batch.MaxTimestamp, e.WrittenMs),
 			Note: e.Limit, Payload: e.Batch.Bytes,
 		}, true
 	case LogTruncated:
@@ -37,6 +38,14 @@ func encode(ev Event) (core.Entry, bool) {
 	}
 }
 
+// writtenMs is the time from which retention counts for records without timestamps.
+func (d *decision) writtenMs(b batch.Batch) int64 {
+	if b.MaxTimestamp >= 0 || b.Records == 0 {
+		return 0
+	}
+	return d.now.Wall
+}
+
 func decode(entry core.Entry) (Event, error) {
 	switch entry.Kind {
 	case core.EntryBatch:
@@ -48,9 +57,9 @@ func decode(entry core.Entry) (Event, error) {
 			return nil, fmt.Errorf("partition: batch at offset %d is followed by %d bytes", entry.Base, len(rest))
 		}
 		if entry.Op == core.IndexReplace {
-			return BatchCleaned{Batch: b, Limit: entry.Note}, nil
+			return BatchCleaned{Batch: b, Limit: entry.Note, WrittenMs: retention.WrittenMs(entry.MaxTimestamp)}, nil
 		}
-		return BatchAppended{Batch: b, Note: entry.Note}, nil
+		return BatchAppended{Batch: b, Note: entry.Note, WrittenMs: retention.WrittenMs(entry.MaxTimestamp)}, nil
 	case core.EntryEvent:
 		ev, err := DecodeEvent(entry.Payload)
 		if err != nil {

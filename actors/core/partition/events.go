@@ -30,13 +30,16 @@ type BatchAppended struct {
 	Batch batch.Batch
 	// Note is the HW known when it was appended: after a restart HW is at least this.
 	Note core.Offset
+	// WrittenMs is the wall clock if the batch has records without timestamps, and otherwise 0.
+	WrittenMs int64
 }
 
 // BatchCleaned is one batch in the place of those inside of it, which compaction has written again. What makes up for what it
 // misses lies below Limit, which was committed.
 type BatchCleaned struct {
-	Batch batch.Batch
-	Limit core.Offset
+	Batch     batch.Batch
+	Limit     core.Offset
+	WrittenMs int64 // see BatchAppended
 }
 
 type (

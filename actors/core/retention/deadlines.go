@@ -19,12 +19,18 @@ func (l *Log) UntilExpired(r Rules, now int64) int64 {
 	if _, _, expired := l.Expired(r, now, l.next); expired {
 		return 0
 	}
+	wait := Never
 	for _, s := range l.segments {
-		if r.Ms >= 0 && s.max >= 0 {
-			return untilAge(s.max, r.Ms, now)
+		switch {
+		case r.Ms < 0:
+			return Never
+		case s.newest() >= 0:
+			return min(wait, untilAge(s.newest(), r.Ms, now))
+		case l.opened > 0:
+			wait = untilAge(l.opened, r.Ms, now)
 		}
 	}
-	return Never
+	return wait
 }
 
 // UntilDirty returns for how many ms the result of Dirty will stay the same for an unchanged log and limit.

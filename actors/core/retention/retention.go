@@ -3,7 +3,11 @@
 // segment goes as a whole, by its largest timestamp, as in Kafka.
 package retention
 
-import "lockstep/actors/core"
+import (
+	"cmp"
+
+	"lockstep/actors/core"
+)
 
 // Rules are the settings of a topic. Negative: no limit.
 type Rules struct {
@@ -19,7 +23,7 @@ func (r Rules) Deletes() bool { return r.Ms >= 0 || r.Bytes >= 0 }
 // Batch is what is known of a batch without reading it.
 type Batch struct {
 	Base, Last   core.Offset
-	MaxTimestamp int64 // Unix ms; negative: none
+	MaxTimestamp int64 // Unix ms; negative: none, see IndexTime
 	Bytes        int64
 }
 
@@ -37,6 +41,7 @@ type Log struct {
 	bytes    int64
 	next     core.Offset
 	roll     core.Offset
+	opened   int64
 }
 
 type segment struct {
@@ -45,6 +50,8 @@ type segment struct {
 	first int64       // largest timestamp of its first batch that has one
 	max   int64
 	bytes int64
+	// created and written are when its first and its last batch without timestamps were written, or 0.
+	created, written int64
 }
 
 // mostSegments bounds the list, whatever segment.bytes and segment.ms say.
@@ -68,11 +75,13 @@ func (l *Log) Add(b Batch, r Rules) {
 	if s.first < 0 {
 		s.first = b.MaxTimestamp
 	}
+	written := WrittenMs(b.MaxTimestamp)
+	s.created, s.written = cmp.Or(s.created, written), max(s.written, written)
 	s.next, s.max, s.bytes = b.Last+1, max(s.max, b.MaxTimestamp), s.bytes+b.Bytes
 	l.next, l.bytes = b.Last+1, l.bytes+b.Bytes
 }
 
-// rolls reports whether a batch begins a segment: as in Kafka, time is counted by timestamps.
+// rolls reports whether a batch begins a segment: as in Kafka, time is counted by timestamps, or without them by the clock.
 func (l *Log) rolls(s segment, b Batch, r Rules) bool {
 	if s.begin < l.roll && b.Base >= l.roll {
 		return true
@@ -80,8 +89,14 @@ func (l *Log) rolls(s segment, b Batch, r Rules) bool {
 	if s.bytes < l.bytes/mostSegments {
 		return false
 	}
-	return r.SegmentBytes >= 0 && s.bytes+b.Bytes > r.SegmentBytes ||
-		r.SegmentMs >= 0 && s.first >= 0 && b.MaxTimestamp-s.first > r.SegmentMs
+	var age int64
+	switch {
+	case s.first >= 0:
+		age = max(b.MaxTimestamp, 0) - s.first
+	case s.created > 0:
+		age = max(b.MaxTimestamp, WrittenMs(b.MaxTimestamp)) - s.created
+	}
+	return r.SegmentBytes >= 0 && s.bytes+b.Bytes > r.SegmentBytes || r.SegmentMs >= 0 && age > r.SegmentMs
 }
 
 // Trim forgets segments that end at or below start. One that start lies in stays whole.
@@ -96,14 +111,18 @@ func (l *Log) Trim(start core.Offset) {
 }
 
 // Expired is where the log should begin at now, Unix ms: the end of the last segment that goes, at or below limit. ok is
-// false when none goes. A segment without timestamps, as compaction leaves one, goes by time with one behind it that is old.
+// false when none goes. A segment without any time, as compaction leaves one, also goes with one behind it that is old.
 // The newest segment goes by time like any other, and by size only when nothing may be kept.
 func (l *Log) Expired(r Rules, now int64, limit core.Offset) (start core.Offset, why Why, ok bool) {
 	excess := l.bytes - r.Bytes
 	for _, s := range l.segments {
-		old := r.Ms >= 0 && s.max >= 0 && now-s.max > r.Ms
+		newest := s.newest()
+		timeless := r.Ms >= 0 && newest < 0
+		if timeless && l.opened > 0 {
+			newest = l.opened
+		}
+		old := r.Ms >= 0 && newest >= 0 && now-newest > r.Ms
 		large := r.Bytes >= 0 && excess >= s.bytes
-		timeless := r.Ms >= 0 && s.max < 0
 		if s.next > limit || !old && !large && !timeless {
 			break
 		}

@@ -27,6 +27,7 @@ func (l *Log) scan(s *segments, v partition.View, rules retention.Rules) (_ *seg
 	if passes := l.passes.Load(); s == nil || s.epoch != v.Epoch || s.rejoined != v.Rejoined.Session || s.passes != passes || s.Next() > v.HW {
 		s = &segments{epoch: v.Epoch, rejoined: v.Rejoined.Session, passes: passes}
 		s.RollAt(v.Cleaned)
+		s.OpenedAt(l.cleaner.system.Clock.Now().Wall)
 	}
 	s.Trim(v.LogStart)
 	for n := extentsAtOnce; n == extentsAtOnce && s.Next() < v.HW && err == nil; {
