@@ -90,7 +90,7 @@ func (d *Daemon) serveAll(lines [][]net.Listener) {
 
 // serve begins to accept the clients of one broker, on all its listeners.
 func (d *Daemon) serve(b *broker.Broker, lines []net.Listener) {
-	settings := map[string]string{"lockstep.nats.url": d.bus.AnonymousURL()}
+	settings := d.flagSettings(b, lines)
 	for name, value := range d.config.Shown() {
 		settings[name] = value
 	}

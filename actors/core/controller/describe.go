@@ -107,7 +107,7 @@ func (s *State) fact(p PartitionRecord) image.Fact {
 // minISR is min(setting, RF): a topic that asks for more copies than it has would refuse every write
 // for ever (D26).
 func (s *State) minISR(t *topic, rf int) int32 {
-	want := max(1, rf-1)
+	want := DefaultMinISR(rf)
 	if s.defaults.MinISR > 0 {
 		want = int(s.defaults.MinISR)
 	}

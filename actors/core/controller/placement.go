@@ -18,6 +18,17 @@ type problem struct {
 // Limits on one topic: a request that names more would make one journal entry of unbounded size.
 const maxPartitions = 10_000
 
+// DefaultReplication is default.replication.factor where it is not set.
+func DefaultReplication(brokers int, multiNode bool) int {
+	if multiNode {
+		return multiNodeReplication
+	}
+	return min(3, brokers)
+}
+
+// DefaultMinISR is min.insync.replicas where it is not set.
+func DefaultMinISR(replication int) int { return max(1, replication-1) }
+
 // place chooses replicas for a new topic: as asked, or spread.
 func (s *State) place(c CreateTopic) ([][]core.ReplicaID, problem) {
 	if c.Assignment != nil {
@@ -29,15 +40,12 @@ func (s *State) place(c CreateTopic) ([][]core.ReplicaID, problem) {
 		partitions = max(1, s.defaults.Partitions)
 	}
 	if rf == -1 || c.Mirrored {
-		rf = min(3, n)
-		if d := int32(s.defaults.Replication); d > 0 && !c.Mirrored {
-			rf = d
-		}
-		if s.multiNode() {
-			rf = int32(cmp.Or(s.defaults.Replication, multiNodeReplication))
-			if c.Mirrored {
-				rf = min(max(rf, int32(len(s.placeable()))), multiNodeReplication)
-			}
+		rf = int32(cmp.Or(int(s.defaults.Replication), DefaultReplication(len(s.brokers), s.multiNode())))
+		switch {
+		case c.Mirrored && s.multiNode():
+			rf = min(max(rf, int32(len(s.placeable()))), multiNodeReplication)
+		case c.Mirrored:
+			rf = min(3, n)
 		}
 	}
 	switch {

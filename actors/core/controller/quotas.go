@@ -19,6 +19,9 @@ const (
 	RequestPercentage = "request_percentage"
 )
 
+// controllerMutationRate is not enforced, so it cannot be set. Tools remove every limit of Kafka that they do not set.
+const controllerMutationRate = "controller_mutation_rate"
+
 const (
 	maxQuotas    = 10_000 // entities
 	maxQuotaName = 249    // bytes of a user or client id
@@ -78,7 +81,7 @@ func judgeQuota(e QuotaAlteration) (perr.Code, string) {
 	for i, l := range e.Limits {
 		whole := l.Key == ProducerByteRate || l.Key == ConsumerByteRate
 		switch {
-		case !whole && l.Key != RequestPercentage:
+		case !whole && l.Key != RequestPercentage && (l.Key != controllerMutationRate || !l.Remove):
 			return refuse("unknown quota %q; use one of %s", l.Key, strings.Join([]string{ProducerByteRate, ConsumerByteRate, RequestPercentage}, ", "))
 		case slices.ContainsFunc(e.Limits[:i], func(o QuotaLimit) bool { return o.Key == l.Key }):
 			return refuse("%s is named twice", l.Key)

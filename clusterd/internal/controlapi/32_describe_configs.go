@@ -133,6 +133,9 @@ func (h *Handlers) settingsOf(img *image.Image, rr kmsg.DescribeConfigsRequestRe
 				list = append(list, h.brokerSetting(s))
 			}
 		}
+		for _, s := range flagSettings {
+			list = append(list, h.brokerSetting(s))
+		}
 		nats := h.brokerSetting(controller.Setting{Name: natsURL, Type: controller.String,
 			Meaning: "NATS URL advertised to mirrors on other clusters. Empty if they need credentials, which come with the URL."})
 		return append(list, nats), perr.None, ""

@@ -37,8 +37,7 @@ var sourceOf = map[controller.Place]kmsg.ConfigSource{
 func (h *Handlers) topicSetting(s controller.Setting, t *image.Topic) setting {
 	out := resolve(s, h.Layers(t))
 	if s.Name == "min.insync.replicas" && len(out.synonyms) == 0 && len(t.Partitions) > 0 {
-		out.value = strconv.Itoa(int(t.Partitions[0].MinISR))
-		out.synonyms = append(out.synonyms, synonym{value: out.value, source: kmsg.ConfigSourceDefaultConfig})
+		out.setDefault(int(t.Partitions[0].MinISR))
 	}
 	return out
 }
@@ -47,7 +46,38 @@ func (h *Handlers) topicSetting(s controller.Setting, t *image.Topic) setting {
 func (h *Handlers) brokerSetting(s controller.Setting) setting {
 	out := resolve(s, h.Layers(nil))
 	out.readOnly = s.Scope&(controller.DynamicScope|controller.ClusterScope) == 0
+	switch {
+	case len(out.synonyms) > 0:
+	case s.Name == "default.replication.factor":
+		out.setDefault(h.defaultReplication())
+	case s.Name == "min.insync.replicas":
+		out.setDefault(controller.DefaultMinISR(h.defaultReplication()))
+	}
 	return out
+}
+
+// defaultReplication is the replication factor of a topic that is created without one.
+func (h *Handlers) defaultReplication() int {
+	if n, err := strconv.Atoi(h.Settings["default.replication.factor"]); err == nil {
+		return n
+	}
+	img := h.Broker.Image()
+	return controller.DefaultReplication(len(img.Brokers), img.Term > 0)
+}
+
+// setDefault gives a setting a default that the table cannot state.
+func (s *setting) setDefault(n int) {
+	s.value = strconv.Itoa(n)
+	s.synonyms = append(s.synonyms, synonym{value: s.value, source: kmsg.ConfigSourceDefaultConfig})
+}
+
+// flagSettings are set by flags. The daemon gives each broker its own values, under Kafka's names.
+var flagSettings = []controller.Setting{
+	{Name: "advertised.listeners", Type: controller.String, Meaning: "Addresses that clients are given for this broker."},
+	{Name: "broker.id", Type: controller.Int, Meaning: "Same as node.id."},
+	{Name: "listeners", Type: controller.String, Meaning: "Addresses on which this broker listens."},
+	{Name: "log.dirs", Type: controller.String, Meaning: "Data directory of this broker."},
+	{Name: "node.id", Type: controller.Int, Meaning: "Id of this broker."},
 }
 
 func resolve(s controller.Setting, l controller.Layers) setting {
