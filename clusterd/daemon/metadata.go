@@ -12,6 +12,9 @@ func (d *Daemon) startMetadataSync() error {
 		return err
 	}
 	o := metasync.Options{Access: authorizer, Cluster: d.cluster, Secrets: d.secrets, Log: d.log, Client: d.host.Client}
+	if d.host.Witness != nil {
+		o.WitnessedMirror = d.config.FailoverMirror
+	}
 	for _, l := range d.listeners {
 		o.Listeners = append(o.Listeners, l.Policy)
 	}

@@ -15,7 +15,7 @@ func (f *Front) deleteGroups(r *kmsg.DeleteGroupsRequest, from Client, slot *Slo
 	r.Groups = handler.Unique(r.Groups)
 	resp := r.ResponseKind().(*kmsg.DeleteGroupsResponse)
 	resp.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(r.Groups))
-	done := handler.Countdown(len(r.Groups), func() { slot.Reply(resp) })
+	done := handler.Countdown(len(r.Groups), func() { f.replyAfterStandby(r, resp, slot) })
 	for i, id := range r.Groups {
 		out := &resp.Groups[i]
 		*out = kmsg.NewDeleteGroupsResponseGroup()

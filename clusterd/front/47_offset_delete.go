@@ -44,6 +44,6 @@ func (f *Front) offsetDelete(r *kmsg.OffsetDeleteRequest, from Client, slot *Slo
 		if resp.ErrorCode = int16(code); code != perr.None {
 			resp.Topics = nil // as Kafka: an error of the group speaks for all of it
 		}
-		slot.Reply(resp)
+		f.replyAfterStandby(r, resp, slot)
 	})
 }

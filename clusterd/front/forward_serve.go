@@ -103,6 +103,7 @@ func (w *forwarder) serve(ctx context.Context, e envelope, req kmsg.Request, cli
 	if !ok {
 		return nil, context.Canceled
 	}
+	w.awaitStandby(ctx, req, resp)
 	if after, confirmed := w.confirm(ctx, controllerWait); respondWithinTerm && (!confirmed || after.Term != before.Term) {
 		return nil, errTermEnded
 	}

@@ -53,6 +53,109 @@ func (m *FetchMirrorMetadataRequestLive) readFrom(r *wire.Reader, version int16,
 	}
 }
 
+// FetchMirrorMetadataRequestTopicProgress the HeldTopics of that response.
+type FetchMirrorMetadataRequestTopicProgress struct {
+	Name string
+	// The topic is SYNC with all its partitions, or its deletion is known.
+	Stored bool
+	// Why the destination cannot copy the topic, if it has given up.
+	Problem string
+}
+
+// Default sets every field to its default.
+func (m *FetchMirrorMetadataRequestTopicProgress) Default() {
+	*m = FetchMirrorMetadataRequestTopicProgress{}
+}
+
+// NewFetchMirrorMetadataRequestTopicProgress makes one with every field at its default.
+func NewFetchMirrorMetadataRequestTopicProgress() (m FetchMirrorMetadataRequestTopicProgress) {
+	m.Default()
+	return m
+}
+
+func (m *FetchMirrorMetadataRequestTopicProgress) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.Name, flexible)
+	b = wire.AppendBool(b, m.Stored)
+	b = wire.AppendString(b, m.Problem, flexible)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FetchMirrorMetadataRequestTopicProgress) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Name = r.String(flexible)
+	m.Stored = r.Bool()
+	m.Problem = r.String(flexible)
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// FetchMirrorMetadataRequestStandby what the destination has stored. A source with a witness holds
+// its responses to admin changes for that.
+type FetchMirrorMetadataRequestStandby struct {
+	ClusterId  string
+	MirrorName string
+	// As in MirrorHeartbeat.
+	Run [16]byte
+	// How long a source that holds responses may wait for an admin change.
+	MaxWaitMs int32
+	// With Sequence, the newest response that is stored.
+	FeedId   [16]byte
+	Sequence int64
+	// The HeldTopics of that response.
+	Topics []FetchMirrorMetadataRequestTopicProgress
+}
+
+// Default sets every field to its default.
+func (m *FetchMirrorMetadataRequestStandby) Default() {
+	*m = FetchMirrorMetadataRequestStandby{}
+}
+
+// NewFetchMirrorMetadataRequestStandby makes one with every field at its default.
+func NewFetchMirrorMetadataRequestStandby() (m FetchMirrorMetadataRequestStandby) {
+	m.Default()
+	return m
+}
+
+func (m *FetchMirrorMetadataRequestStandby) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.ClusterId, flexible)
+	b = wire.AppendString(b, m.MirrorName, flexible)
+	b = wire.AppendUUID(b, m.Run)
+	b = wire.AppendInt32(b, m.MaxWaitMs)
+	b = wire.AppendUUID(b, m.FeedId)
+	b = wire.AppendInt64(b, m.Sequence)
+	b = wire.AppendArrayLen(b, len(m.Topics), flexible)
+	for i := range m.Topics {
+		b = m.Topics[i].appendTo(b, version, flexible)
+	}
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FetchMirrorMetadataRequestStandby) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.ClusterId = r.String(flexible)
+	m.MirrorName = r.String(flexible)
+	m.Run = r.UUID()
+	m.MaxWaitMs = r.Int32()
+	m.FeedId = r.UUID()
+	m.Sequence = r.Int64()
+	if n := r.ArrayLen(flexible, 4); n > 0 {
+		m.Topics = make([]FetchMirrorMetadataRequestTopicProgress, n)
+		for i := range m.Topics {
+			m.Topics[i].readFrom(r, version, flexible)
+		}
+	}
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // FetchMirrorMetadataRequest asks a source for the metadata that changed since an earlier response.
 type FetchMirrorMetadataRequest struct {
 	// Version is the version it is written and read in.
@@ -66,6 +169,9 @@ type FetchMirrorMetadataRequest struct {
 	IncludeCredentials bool
 	// A structure, so that the request stays comparable in Go.
 	Live *FetchMirrorMetadataRequestLive
+	// What the destination has stored. A source with a witness holds its responses to admin changes
+	// for that.
+	Standby *FetchMirrorMetadataRequestStandby
 }
 
 // Default sets every field to its default.
@@ -88,6 +194,9 @@ func (m *FetchMirrorMetadataRequest) appendTo(b []byte, version int16, flexible 
 		if m.Live != nil {
 			tags++
 		}
+		if m.Standby != nil {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Live != nil {
 			b = wire.AppendTag(b, 10460, func(b []byte) []byte {
@@ -95,6 +204,16 @@ func (m *FetchMirrorMetadataRequest) appendTo(b []byte, version int16, flexible 
 					b = wire.AppendInt8(b, -1)
 				} else {
 					b = m.Live.appendTo(wire.AppendInt8(b, 1), version, flexible)
+				}
+				return b
+			})
+		}
+		if m.Standby != nil {
+			b = wire.AppendTag(b, 13700, func(b []byte) []byte {
+				if m.Standby == nil {
+					b = wire.AppendInt8(b, -1)
+				} else {
+					b = m.Standby.appendTo(wire.AppendInt8(b, 1), version, flexible)
 				}
 				return b
 			})
@@ -117,6 +236,14 @@ func (m *FetchMirrorMetadataRequest) readFrom(r *wire.Reader, version int16, fle
 					if m.Live = nil; r.Int8() >= 0 {
 						m.Live = new(FetchMirrorMetadataRequestLive)
 						m.Live.readFrom(r, version, flexible)
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13700:
+				func(r *wire.Reader) {
+					if m.Standby = nil; r.Int8() >= 0 {
+						m.Standby = new(FetchMirrorMetadataRequestStandby)
+						m.Standby.readFrom(r, version, flexible)
 					}
 				}(&body)
 				r.EndTag(tag, &body)
@@ -440,6 +567,42 @@ func (m *FetchMirrorMetadataResponseGroup) readFrom(r *wire.Reader, version int1
 			m.Topics[i].readFrom(r, version, flexible)
 		}
 	}
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// FetchMirrorMetadataResponseHeldTopic Topics whose changes wait for the destination.
+type FetchMirrorMetadataResponseHeldTopic struct {
+	Name string
+	// 0 if the topic was deleted.
+	Partitions int32
+}
+
+// Default sets every field to its default.
+func (m *FetchMirrorMetadataResponseHeldTopic) Default() {
+	*m = FetchMirrorMetadataResponseHeldTopic{}
+}
+
+// NewFetchMirrorMetadataResponseHeldTopic makes one with every field at its default.
+func NewFetchMirrorMetadataResponseHeldTopic() (m FetchMirrorMetadataResponseHeldTopic) {
+	m.Default()
+	return m
+}
+
+func (m *FetchMirrorMetadataResponseHeldTopic) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.Name, flexible)
+	b = wire.AppendInt32(b, m.Partitions)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FetchMirrorMetadataResponseHeldTopic) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Name = r.String(flexible)
+	m.Partitions = r.Int32()
 	if flexible {
 		r.SkipTags()
 	}
@@ -892,6 +1055,10 @@ type FetchMirrorMetadataResponse struct {
 	Groups []FetchMirrorMetadataResponseGroup
 	// Those of the request that have live members at the source too.
 	LiveGroups []string
+	// The source acknowledges no admin change until this destination has stored it.
+	Holds bool
+	// Topics whose changes wait for the destination.
+	HeldTopics []FetchMirrorMetadataResponseHeldTopic
 	Acls       []FetchMirrorMetadataResponseAcl
 	// A deleted quota has no limits.
 	Quotas []FetchMirrorMetadataResponseQuota
@@ -950,12 +1117,33 @@ func (m *FetchMirrorMetadataResponse) appendTo(b []byte, version int16, flexible
 		if len(m.LiveGroups) > 0 {
 			tags++
 		}
+		if m.Holds {
+			tags++
+		}
+		if len(m.HeldTopics) > 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.LiveGroups) > 0 {
 			b = wire.AppendTag(b, 10460, func(b []byte) []byte {
 				b = wire.AppendArrayLen(b, len(m.LiveGroups), flexible)
 				for i := range m.LiveGroups {
 					b = wire.AppendString(b, m.LiveGroups[i], flexible)
+				}
+				return b
+			})
+		}
+		if m.Holds {
+			b = wire.AppendTag(b, 13700, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Holds)
+				return b
+			})
+		}
+		if len(m.HeldTopics) > 0 {
+			b = wire.AppendTag(b, 13701, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.HeldTopics), flexible)
+				for i := range m.HeldTopics {
+					b = m.HeldTopics[i].appendTo(b, version, flexible)
 				}
 				return b
 			})
@@ -1023,6 +1211,21 @@ func (m *FetchMirrorMetadataResponse) readFrom(r *wire.Reader, version int16, fl
 						m.LiveGroups = make([]string, n)
 						for i := range m.LiveGroups {
 							m.LiveGroups[i] = r.String(flexible)
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13700:
+				func(r *wire.Reader) {
+					m.Holds = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13701:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 6); n > 0 {
+						m.HeldTopics = make([]FetchMirrorMetadataResponseHeldTopic, n)
+						for i := range m.HeldTopics {
+							m.HeldTopics[i].readFrom(r, version, flexible)
 						}
 					}
 				}(&body)

@@ -17,7 +17,7 @@ func TestTopicCreatedInAnOutageOpensWhenTheWritesReturn(t *testing.T) {
 	// Without the witness, east cannot release the mirror.
 	witness.Kill(0)
 	west.Kill()
-	east.createTopic(t, "orders-late", 1)
+	east.wantUnconfirmed(t, "orders-late", "a failover may undo it")
 	east.Kill()
 	west.restart(t)
 	west.runMirrors(t, 0, "--failover --mirror dr --wait --force")

@@ -3,6 +3,8 @@ package controlapi
 import (
 	"context"
 
+	"lockstep/actors/core"
+	"lockstep/actors/core/access"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -18,10 +20,27 @@ func (h *Handlers) FetchMirrorMetadata(r *messages.FetchMirrorMetadataRequest, c
 	}
 	asker := call.Asker()
 	asker.Principal = call.Principal // the export of credentials is restricted even without an authorizer
+	key, fromStandby := h.standbyOf(r, call)
 	h.detached(call, func(ctx context.Context) {
-		if err := sync.ServeFeed(ctx, r, asker, resp); err != nil {
+		var err error
+		if fromStandby {
+			err = sync.ServeStandby(ctx, key, r, asker, resp)
+		} else {
+			err = sync.ServeFeed(ctx, r, asker, resp)
+		}
+		if err != nil {
 			resp.ErrorCode, resp.ErrorMessage = int16(perr.CoordinatorNotAvailable), text(err.Error())
 		}
 		call.Reply(resp)
 	})
+}
+
+// standbyOf returns the mirror whose confirmations a request carries. They count only from a principal that may act for
+// it, and only from its admitted copy: a backup that runs beside the standby would not take over (C16).
+func (h *Handlers) standbyOf(r *messages.FetchMirrorMetadataRequest, call *Call) (key core.MirrorKey, counts bool) {
+	if r.Standby == nil || r.Standby.Run == [16]byte{} {
+		return key, false
+	}
+	key = MirrorKey(r.Standby.ClusterId, r.Standby.MirrorName)
+	return key, h.Heartbeats.Admitted(key) == r.Standby.Run && call.SeesCluster(access.ClusterAction) && h.Cluster.Registrations().Admits(key, call.Principal)
 }

@@ -32,6 +32,8 @@ type checkpoint struct {
 	Listed bool     `json:"listed,omitempty"`
 	// Under successKey.
 	LastSuccess map[task]time.Time `json:"lastSuccess,omitempty"`
+	// Under standbyKey: the mirror of another site reports what it has stored.
+	Confirms bool `json:"confirms,omitempty"`
 }
 
 const topicKeyPrefix = "topic/"

@@ -23,12 +23,13 @@ type policySync struct {
 }
 
 type policyTask struct {
-	all     bool
-	dirty   map[controller.PolicyKey]bool
-	skipped map[controller.PolicyKey]string
-	differs map[controller.PolicyKey]string // the shared policies that stay different here, with the reason
-	standby bool                            // at the last attempt
-	failure error                           // describes what the last attempt could not copy
+	all      bool
+	dirty    map[controller.PolicyKey]bool
+	skipped  map[controller.PolicyKey]string
+	differs  map[controller.PolicyKey]string // the shared policies that stay different here, with the reason
+	standby  bool                            // at the last attempt
+	unstored bool                            // the last attempt did not reach the journal
+	failure  error                           // describes what the last attempt could not copy
 }
 
 func newPolicySync() policySync {
@@ -74,7 +75,7 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 		r.config.declined[t] = r.last.errs[t] != nil
 	}
 	if !r.config.enabled(t) || !r.active() || r.last.errs[t] != nil || r.last.policies[t] == nil {
-		p.all = true
+		p.all, p.unstored = true, false
 		clear(p.dirty)
 		clear(p.differs)
 		return nil
@@ -114,7 +115,7 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 		cmd.Policies = append(cmd.Policies, controller.SourcePolicy{Policy: policy, Excluded: reason != ""})
 	}
 	reply, err := call(ctx, r.env, r.Cluster.ToController(), cmd)
-	if err != nil {
+	if p.unstored = err != nil; p.unstored {
 		return err
 	}
 	maps.Copy(p.skipped, reply.Skipped)

@@ -59,6 +59,7 @@ type query struct {
 	topics map[string]bool
 	final  bool     // also find the offsets that unfinished transactions will change
 	live   []string // groups with live members here, which may have some at the source too
+	report *standbyReport
 }
 
 func (s *Service) newReader(d mirror.Description, config Config) (*reader, error) {
@@ -134,6 +135,7 @@ func (r *reader) findController(ctx context.Context) kmsg.Requestor {
 func (r *reader) readFeed(ctx context.Context, q query, u *update) error {
 	req := messages.NewPtrFetchMirrorMetadataRequest()
 	req.FeedId, req.Sequence, req.IncludeCredentials = r.cursor.feed, r.cursor.sequence, r.config.enabled(taskUsers)
+	req.Standby = q.report
 	if len(q.live) > 0 {
 		req.Live = &messages.FetchMirrorMetadataRequestLive{Groups: q.live}
 	}
@@ -152,6 +154,7 @@ func (r *reader) readFeed(ctx context.Context, q query, u *update) error {
 		return err
 	}
 	r.cursor = cursor{resp.FeedId, resp.Sequence}
+	u.cursor, u.holds, u.heldTopics = r.cursor, resp.Holds && q.report != nil, resp.HeldTopics
 	u.complete, u.deletedTopics = resp.Complete, resp.DeletedTopics
 	u.atTwoSites = slices.DeleteFunc(resp.LiveGroups, func(name string) bool { return !slices.Contains(q.live, name) })
 	for _, t := range resp.Topics {

@@ -13,4 +13,7 @@ const (
 	confirmedSettingsOnEveryNode   = true // D22: a node cleans only with the settings that the controller has confirmed
 	finalOffsetsWithinCommittedLog = true // D22: the final offsets are fitted to a log end that no election can lower
 	feedSendsConsistentACLs        = true // D22: the ACLs that a feed has sent are those that the source had at one moment
+
+	holdAdminResponses      = true // V40: with a witness, an admin change is acknowledged only once the standby has it
+	confirmOnlyWhatIsStored = true // V40: the standby confirms a change only when a failover would keep it
 )

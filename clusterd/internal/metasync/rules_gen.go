@@ -13,5 +13,7 @@ var finalOffsetsWithinCommittedLog = rules.Kept("D22 finalOffsetsWithinCommitted
 var followBrokerDefaults = rules.Kept("D22 followBrokerDefaults")
 var limitOffsetsToCopy = rules.Kept("D22 limitOffsetsToCopy")
 var noCleanupOnStaleSettings = rules.Kept("D22 noCleanupOnStaleSettings")
+var confirmOnlyWhatIsStored = rules.Kept("V40 confirmOnlyWhatIsStored")
+var holdAdminResponses = rules.Kept("V40 holdAdminResponses")
 var topicsOpenTogether = rules.Kept("X9 topicsOpenTogether")
 var resolveBeforeOpening = rules.Kept("X10 resolveBeforeOpening")

@@ -55,6 +55,7 @@ type session struct {
 	readErr  error         // of the last read
 	last     *update       // the last successful read
 	source   metadata
+	progress progress
 
 	offsets       offsetSync
 	policies      policySync
@@ -127,6 +128,11 @@ func (r *runner) step(ctx context.Context, u *update) error {
 		for t := range shell.Entries(r.env, policyKinds) {
 			r.report(t, r.syncPolicies(ctx, t, u == r.last))
 		}
+		if u == r.last {
+			if err := r.noteProgress(ctx); err != nil {
+				return err
+			}
+		}
 	} else if r.readErr != nil {
 		for _, t := range tasks {
 			r.report(t, nil)
@@ -151,6 +157,11 @@ func (r *runner) receive(u *update) {
 	r.readErr, r.last, r.readTime = nil, u, r.env.Since(u.started)
 	if r.nextRead = u.started.Add(tick / 2); !u.feed {
 		r.nextRead = r.env.Now().Add(r.reader.pollInterval)
+	} else if u.holds {
+		r.nextRead = u.started // the source sets the pace, and the next read carries the confirmation
+	}
+	if len(u.heldTopics) > 0 {
+		r.describedAt = time.Time{} // the phase of a topic does not show in the image
 	}
 	r.source.merge(u)
 	r.atTwoSites.note(r.env.Now(), u.atTwoSites...)
@@ -176,7 +187,7 @@ func (r *runner) startRead(ctx context.Context) {
 			urgent = urgent || r.readErr == nil && (!r.readSince(t.since) || t.opening() && (!r.readSince(t.openingAt) || r.env.Since(r.last.started) > tick/2))
 		}
 	}
-	if len(q.topics) == 0 {
+	if len(q.topics) == 0 && !r.awaitsTopics() {
 		r.disconnect()
 		return
 	}
@@ -194,7 +205,7 @@ func (r *runner) startRead(ctx context.Context) {
 		r.readErr, r.nextRead = err, r.env.Now().Add(retryInterval)
 		return
 	}
-	q.live = r.liveMirroredGroups(ctx)
+	q.live, q.report = r.liveMirroredGroups(ctx), r.standbyReport(urgent)
 	reader, next := r.reader, &read{started: r.env.Now(), done: make(chan struct{})}
 	r.inFlight = next
 	r.running.Go(r.env, func() {

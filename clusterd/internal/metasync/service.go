@@ -33,6 +33,8 @@ type Options struct {
 	Listeners []security.Policy // tell a preview who can log in here
 	Access    access.Settings
 	Log       *slog.Logger
+	// WitnessedMirror is the failover mirror if the process has a witness.
+	WitnessedMirror core.MirrorName
 	// Client replaces franz-go in a simulation. Sources must then offer the change feed.
 	Client func(seeds []string) kmsg.Requestor
 }
@@ -44,6 +46,7 @@ type Service struct {
 	env     shell.Env
 	store   checkpoints
 	cleanup cleanupGate
+	held    heldChanges
 
 	heard      sightings // groups whose members sent a heartbeat here
 	atTwoSites sightings // groups that had live members at a source and its destination

@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/group"
+	"lockstep/protocol/messages"
 )
 
 // task is one kind of metadata. The names appear in describe and as a metric label.
@@ -73,6 +74,9 @@ type update struct {
 	err           error // nothing was read
 	feed          bool
 	complete      bool // replaces what was known, except for the tasks in errs
+	cursor        cursor
+	holds         bool // the source waits for this site to confirm its changes
+	heldTopics    []messages.FetchMirrorMetadataResponseHeldTopic
 	deletedTopics []string
 	atTwoSites    []string // groups of query.live that have live members at the source
 	errs          map[task]error

@@ -20,6 +20,8 @@ type mirroredTopic struct {
 	openingAt time.Time // when the topic asked for its final copy
 	opened    bool      // the final copy is done
 	suspended bool
+	// partitions is the count here before the topic was last described.
+	partitions int32
 
 	planned       *image.Topic      // the local topic when its settings were last compared with the source's
 	plannedAt     int64             // image.SettingsAt then
@@ -44,7 +46,8 @@ func (r *runner) active() bool {
 			return true
 		}
 	}
-	return false
+	// A source that has lost its data does not hold, so its empty lists remove no ACL or user here.
+	return r.last != nil && r.last.holds && r.awaitsTopics()
 }
 
 // sourceOf returns the source's view of a topic, unless that is outdated or belongs to another topic of the same name.
@@ -81,6 +84,7 @@ func (r *runner) followMirror(ctx context.Context) error {
 		if saved.Opened && !t.stopping() {
 			changes[key] = erase
 		}
+		t.partitions = int32(len(img.Topics[t.Topic].Partitions))
 		topics[t.Name], t.suspended = t, saved.Suspended && t.stopping()
 	}
 	if err := r.releaseOffsets(ctx, d, topics); err != nil {

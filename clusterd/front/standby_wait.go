@@ -1,0 +1,145 @@
+package front
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/clusterd/internal/handler"
+	"lockstep/clusterd/internal/metasync"
+	"lockstep/protocol/messages"
+	"lockstep/protocol/perr"
+)
+
+// adminResults are the items of a response that tell the client that a change holds.
+type adminResults struct {
+	timeoutMs int32    // of the request; 0 if it has none
+	topics    []string // by item; empty for a change that belongs to no topic
+	fail      []func(why string)
+}
+
+// add notes an item that succeeded, or whose code says that the change had been made before. A client that repeats a
+// request after a timeout gets that code, and takes it for a success. message is nil if the item has none.
+func (a *adminResults) add(topic string, code *int16, message **string, repeated perr.Code) {
+	if c := perr.Code(*code); c != perr.None && c != repeated {
+		return
+	}
+	a.topics = append(a.topics, topic)
+	a.fail = append(a.fail, func(why string) {
+		if *code = int16(perr.RequestTimedOut); message != nil {
+			*message = &why
+		}
+	})
+}
+
+// addSettings includes brokers, whose defaults the mirror copies with each topic.
+func (a *adminResults) addSettings(kind kmsg.ConfigResourceType, name string, code *int16, message **string) {
+	if kind == kmsg.ConfigResourceTypeTopic {
+		a.add(name, code, message, perr.None)
+	} else if kind == kmsg.ConfigResourceTypeBroker {
+		a.add("", code, message, perr.None)
+	}
+}
+
+// resultsOf lists the items of a response whose changes a mirror copies.
+func resultsOf(req kmsg.Request, resp kmsg.Response) (a adminResults) {
+	dryRun := false
+	switch r := resp.(type) {
+	case *messages.CreateTopicsResponse:
+		asked := req.(*messages.CreateTopicsRequest)
+		a.timeoutMs, dryRun = asked.TimeoutMs, asked.ValidateOnly
+		each(r.Topics, func(t *messages.CreateTopicsResponseTopic) {
+			a.add(t.Name, &t.ErrorCode, &t.ErrorMessage, perr.TopicAlreadyExists)
+		})
+	case *kmsg.DeleteTopicsResponse:
+		a.timeoutMs = req.(*kmsg.DeleteTopicsRequest).TimeoutMillis
+		each(r.Topics, func(t *kmsg.DeleteTopicsResponseTopic) {
+			repeated := perr.UnknownTopicOrPartition
+			if t.Topic == nil {
+				repeated = perr.UnknownTopicId
+			}
+			a.add(handler.Value(t.Topic), &t.ErrorCode, &t.ErrorMessage, repeated)
+		})
+	case *kmsg.CreatePartitionsResponse:
+		asked := req.(*kmsg.CreatePartitionsRequest)
+		a.timeoutMs, dryRun = asked.TimeoutMillis, asked.ValidateOnly
+		each(r.Topics, func(t *kmsg.CreatePartitionsResponseTopic) {
+			a.add(t.Topic, &t.ErrorCode, &t.ErrorMessage, perr.InvalidPartitions)
+		})
+	case *kmsg.AlterConfigsResponse:
+		dryRun = req.(*kmsg.AlterConfigsRequest).ValidateOnly
+		each(r.Resources, func(c *kmsg.AlterConfigsResponseResource) {
+			a.addSettings(c.ResourceType, c.ResourceName, &c.ErrorCode, &c.ErrorMessage)
+		})
+	case *kmsg.IncrementalAlterConfigsResponse:
+		dryRun = req.(*kmsg.IncrementalAlterConfigsRequest).ValidateOnly
+		each(r.Resources, func(c *kmsg.IncrementalAlterConfigsResponseResource) {
+			a.addSettings(c.ResourceType, c.ResourceName, &c.ErrorCode, &c.ErrorMessage)
+		})
+	case *kmsg.CreateACLsResponse:
+		each(r.Results, func(c *kmsg.CreateACLsResponseResult) { a.add("", &c.ErrorCode, &c.ErrorMessage, perr.None) })
+	case *kmsg.DeleteACLsResponse:
+		each(r.Results, func(c *kmsg.DeleteACLsResponseResult) { a.add("", &c.ErrorCode, &c.ErrorMessage, perr.None) })
+	case *kmsg.AlterClientQuotasResponse:
+		dryRun = req.(*kmsg.AlterClientQuotasRequest).ValidateOnly
+		each(r.Entries, func(c *kmsg.AlterClientQuotasResponseEntry) { a.add("", &c.ErrorCode, &c.ErrorMessage, perr.None) })
+	case *kmsg.AlterUserSCRAMCredentialsResponse:
+		each(r.Results, func(c *kmsg.AlterUserSCRAMCredentialsResponseResult) {
+			a.add("", &c.ErrorCode, &c.ErrorMessage, perr.ResourceNotFound)
+		})
+	case *kmsg.DeleteGroupsResponse:
+		each(r.Groups, func(g *kmsg.DeleteGroupsResponseGroup) {
+			a.add("", &g.ErrorCode, &g.ErrorMessage, perr.GroupIdNotFound)
+		})
+	case *kmsg.OffsetDeleteResponse:
+		a.add("", &r.ErrorCode, nil, perr.GroupIdNotFound)
+	}
+	if dryRun {
+		return adminResults{}
+	}
+	return a
+}
+
+func each[T any](items []T, visit func(*T)) {
+	for i := range items {
+		visit(&items[i])
+	}
+}
+
+// awaitStandby holds the response to an admin change until the standby has that (V40). The items that it lacks when the
+// time is up get REQUEST_TIMED_OUT, which in Kafka too means that the change may have happened.
+func (f *Front) awaitStandby(ctx context.Context, req kmsg.Request, resp kmsg.Response) {
+	if !metasync.MayHold(f.cluster) {
+		return
+	}
+	results := resultsOf(req, resp)
+	if len(results.topics) == 0 {
+		return
+	}
+	if results.timeoutMs > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = f.env.WithTimeout(ctx, time.Duration(results.timeoutMs)*time.Millisecond*9/10) // so that the client hears the reason
+		defer cancel()
+	}
+	for i, err := range metasync.AwaitStandbyTopics(ctx, f.cluster, results.topics) {
+		if err != nil {
+			results.fail[i](err.Error())
+		}
+	}
+}
+
+// replyAfterStandby is awaitStandby for a handler, which must not block.
+func (f *Front) replyAfterStandby(req kmsg.Request, resp kmsg.Response, slot *Slot) {
+	if !metasync.MayHold(f.cluster) {
+		slot.Reply(resp)
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	slot.OnClose(cancel)
+	f.env.Go(func() {
+		defer cancel()
+		f.awaitStandby(ctx, req, resp)
+		slot.Reply(resp)
+	})
+}

@@ -1,0 +1,112 @@
+package metasync
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
+	"lockstep/protocol/messages"
+)
+
+// busyPoll is the longest wait at the source while a change there waits for a topic here.
+const busyPoll = tick / 10
+
+type topicProgress = messages.FetchMirrorMetadataRequestTopicProgress
+
+// progress is what the next read confirms to the source.
+type progress struct {
+	stored cursor
+	topics []topicProgress
+}
+
+// awaitsTopics reports whether this site is a standby with a witness whose mirror has patterns, but no topic just now.
+func (r *runner) awaitsTopics() bool {
+	return r.name == r.WitnessedMirror && len(r.mirror.Include) > 0 &&
+		!slices.ContainsFunc(r.mirror.Topics, func(t mirror.TopicDescription) bool { return t.Phase != mirror.Stopped })
+}
+
+// takesOver reports whether the final copy of a move has begun or may begin, after which nothing more is stored.
+func (r *runner) takesOver() bool {
+	return slices.ContainsFunc(r.mirror.Topics, func(t mirror.TopicDescription) bool {
+		return t.Phase == mirror.Stopping && t.Verb != mirror.VerbStop
+	})
+}
+
+// storedLastRead is true also if items were skipped. Waiting would not copy them, and status names them.
+func (r *runner) storedLastRead() bool {
+	if !r.active() || r.takesOver() || r.settingsDirty || r.offsets.all || len(r.offsets.dirty) > 0 {
+		return false
+	}
+	for _, p := range r.policies.byTask {
+		if p.unstored {
+			return false
+		}
+	}
+	for _, t := range r.topics {
+		if t.follows() && !r.readSince(t.since) {
+			return false
+		}
+	}
+	return true
+}
+
+// noteProgress runs in the step that has stored a read.
+func (r *runner) noteProgress(ctx context.Context) error {
+	if !r.storedLastRead() && confirmOnlyWhatIsStored {
+		return nil
+	}
+	problems, err := r.failedTopics(ctx)
+	r.progress = progress{stored: r.last.cursor}
+	for _, held := range r.last.heldTopics {
+		r.progress.topics = append(r.progress.topics, topicProgress{Name: held.Name, Stored: r.hasTopic(held) || !confirmOnlyWhatIsStored, Problem: problems[held.Name]})
+	}
+	return err
+}
+
+func (r *runner) hasTopic(held messages.FetchMirrorMetadataResponseHeldTopic) bool {
+	t := r.topics[held.Name]
+	if held.Partitions == 0 {
+		return t == nil || t.Phase == mirror.Stopped
+	}
+	if t == nil {
+		return false
+	}
+	_, same := r.sourceOf(t)
+	return same && t.Phase == mirror.Sync && t.partitions >= held.Partitions
+}
+
+// failedTopics returns the errors of the mirror's topics by name, if a change waits for one that has failed.
+func (r *runner) failedTopics(ctx context.Context) (map[string]string, error) {
+	failed := func(t mirror.TopicDescription) bool { return t.Phase == mirror.Failed }
+	if len(r.last.heldTopics) == 0 || !slices.ContainsFunc(r.mirror.Topics, failed) {
+		return nil, nil
+	}
+	reply, err := shell.Call(ctx, r.env, r.Cluster.ToMirror(r.name), mirror.Describe{OmitPartitions: true})
+	problems := map[string]string{}
+	for _, t := range reply.Mirror.Topics {
+		if failed(t) {
+			problems[t.Name] = t.ErrorMessage
+		}
+	}
+	return problems, err
+}
+
+// standbyReport is nil unless this site follows the source, and any node that becomes its controller would confirm too.
+func (r *runner) standbyReport(urgent bool) *standbyReport {
+	run, _ := r.Cluster.RunID()
+	if !r.active() && !r.awaitsTopics() || !r.Cluster.Newest().Supports(image.FeatureLevel3) {
+		return nil
+	}
+	wait := tick
+	switch {
+	case urgent:
+		wait = 0
+	case r.takesOver() || slices.ContainsFunc(r.progress.topics, func(t topicProgress) bool { return !t.Stored && t.Problem == "" }):
+		wait = busyPoll
+	}
+	return &standbyReport{ClusterId: string(r.Cluster.ID()), MirrorName: string(r.name), Run: run, MaxWaitMs: int32(wait / time.Millisecond),
+		FeedId: r.progress.stored.feed, Sequence: r.progress.stored.sequence, Topics: r.progress.topics}
+}

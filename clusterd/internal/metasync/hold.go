@@ -1,0 +1,150 @@
+package metasync
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/actors/broker"
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/pattern"
+)
+
+// In a pair with a witness, the source applies an admin change at once and acknowledges it only when the standby has
+// stored it or the mirror is released (V40). Otherwise an automatic failover could undo what a client was told.
+
+const (
+	// MaxStandbyWait outlasts the default time until a release, and ends before a Java client gives up on its request.
+	MaxStandbyWait = 25 * time.Second
+	// holdPoll is how often a held change looks for a release.
+	holdPoll = 50 * time.Millisecond
+	// handOverTime is how long after the standby's last read its final read of a switchover may still come.
+	handOverTime = 5*time.Second + switchoverPatience
+)
+
+// AwaitStandby blocks until the standby has stored every change of offsets, settings, ACLs, users and quotas that this site
+// has made so far, or the mirror is released. It returns at once if the site has no standby that may take over by itself.
+// An error means that a failover may or may not keep the changes. Call it on the controller, where all coordinators are.
+func AwaitStandby(ctx context.Context, c *broker.Cluster) error {
+	return AwaitStandbyTopics(ctx, c, []string{""})[0]
+}
+
+// MayHold is a cheap test that is false if AwaitStandby would return at once because the site has no witness.
+func MayHold(c *broker.Cluster) bool {
+	return holdAdminResponses && slices.ContainsFunc(c.Newest().Patterns, func(p image.MirrorPatterns) bool { return p.Witnessed && !p.Released })
+}
+
+// AwaitStandbyTopics is AwaitStandby for topics that were created, changed or deleted, with one result for each. A topic
+// that the mirror does not protect does not wait. The empty name stands for a change that belongs to no topic.
+func AwaitStandbyTopics(ctx context.Context, c *broker.Cluster, topics []string) []error {
+	s := Of(c)
+	if s == nil || !MayHold(c) {
+		return make([]error, len(topics))
+	}
+	if err := s.awaitStart(ctx); err != nil {
+		return slices.Repeat([]error{err}, len(topics))
+	}
+	key, holds := s.standbyOf(c.Newest())
+	if !holds {
+		return make([]error, len(topics))
+	}
+	ctx, cancel := s.env.WithTimeout(ctx, MaxStandbyWait)
+	defer cancel()
+	return s.awaitStandby(ctx, key, topics)
+}
+
+func (s *Service) awaitStandby(ctx context.Context, key core.MirrorKey, topics []string) []error {
+	errs := make([]error, len(topics))
+	img := s.Cluster.Newest()
+	held := &heldChange{wake: make(chan struct{}, 1), topics: map[string]string{}}
+	for _, name := range topics {
+		if protects(img, key, name) {
+			held.topics[name] = ""
+		}
+	}
+	if len(held.topics) == 0 {
+		return errs
+	}
+	s.held.add(held, s.changeLog)
+	defer s.held.remove(held)
+	// Patterns that end do not end the wait, because a takeover ends them too.
+	var missing map[string]string
+	for expired := false; ; expired = s.env.WaitFor(holdPoll, ctx.Done(), s.ctx.Done(), held.wake) == 0 || s.ctx.Err() != nil {
+		img := s.Cluster.Newest()
+		missing = s.held.missing(held, func(name string) bool { return img.PatternsOf(key).Released || acknowledgesAlone(img, key, name) })
+		if len(missing) == 0 || expired {
+			break
+		}
+	}
+	for i, name := range topics {
+		if problem, waits := missing[name]; waits {
+			errs[i] = unconfirmed(s.Cluster.ID(), key, problem)
+		}
+	}
+	return errs
+}
+
+func unconfirmed(self core.ClusterID, key core.MirrorKey, problem string) error {
+	text := fmt.Sprintf("cluster %s has made the change, but its standby %s has not confirmed it, so a failover may undo it", self, key.Cluster)
+	if problem != "" {
+		return errors.New(text + ": " + problem)
+	}
+	return errors.New(text + ": repeat it at the site that takes the writes, and see clusterctl status")
+}
+
+// standbyOf finds the mirror that may take this site's writes without an operator. A mirror of release 0.3 never confirms
+// a change, and is not waited for.
+func (s *Service) standbyOf(img *image.Image) (key core.MirrorKey, found bool) {
+	for _, p := range img.Patterns {
+		if !s.hasWitness(p) || p.Released || !s.store.get(standbyKey(p.Key)).Confirms {
+			continue
+		}
+		if slices.ContainsFunc(p.Selector.Rules, func(r pattern.Rule) bool { return r.Action == pattern.Sync }) || s.handsOver(img, p.Key) {
+			return p.Key, true
+		}
+	}
+	return key, false
+}
+
+// hasWitness needs the flags too, because without them nothing would release the mirror.
+func (s *Service) hasWitness(p image.MirrorPatterns) bool {
+	return p.Witnessed && p.Key.Mirror == s.WitnessedMirror
+}
+
+// handsOver reports whether a site whose standby has ended its patterns may still be taken for the writer.
+func (s *Service) handsOver(img *image.Image, key core.MirrorKey) (found bool) {
+	recent := s.env.Since(s.held.lastHeard()) < handOverTime
+	for id := range img.Topics {
+		if isCopy(img, id) && !img.Mirrors[id].Deleted && img.Mirrors[id].Mirror == key.Mirror {
+			return false
+		}
+		if fence := img.Sync[id].Fence; fence.Moved {
+			found = found || recent && fence.By == key
+		} else {
+			found = found || isGated(img, key, id)
+		}
+	}
+	return found
+}
+
+func isGated(img *image.Image, key core.MirrorKey, id core.TopicID) bool {
+	return slices.ContainsFunc(img.Sync[id].Gates, func(g image.Gate) bool { return g.Key == key })
+}
+
+// protects reports whether a change of a topic, which may have been deleted, must reach the standby.
+func protects(img *image.Image, key core.MirrorKey, name string) bool {
+	if _, exists := img.Names[name]; exists || name == "" {
+		return !acknowledgesAlone(img, key, name)
+	}
+	p := img.PatternsOf(key)
+	return p.Selector.Select(name) == pattern.Sync && img.MayMirror(p.Reader, name)
+}
+
+// acknowledgesAlone reports whether a topic exists and accepts records without the mirror.
+func acknowledgesAlone(img *image.Image, key core.MirrorKey, name string) bool {
+	id, exists := img.Names[name]
+	return exists && !isGated(img, key, id) && img.Sync[id].Fence.By != key && !slices.Contains(img.Awaited(id), key)
+}

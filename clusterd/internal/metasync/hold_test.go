@@ -1,0 +1,100 @@
+package metasync
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
+	"lockstep/actors/core/registration"
+	"lockstep/actors/shell"
+	"lockstep/protocol/messages"
+	"lockstep/testkit/testenv"
+)
+
+var west = core.MirrorKey{Cluster: "west", Mirror: "dr"}
+
+// newWitnessedSource has a standby whose patterns select no topic yet.
+func newWitnessedSource(t *testing.T) *feedSource {
+	f := newFeedSource(t)
+	f.WitnessedMirror = west.Mirror
+	_, err := shell.Call(t.Context(), f.env, f.Cluster.ToRegistration(), registration.RegisterPatterns{Key: west, CanGate: true,
+		Selection: pattern.Selection{Rules: []pattern.Rule{{Pattern: "jobs.*", Action: pattern.Sync}}}})
+	testenv.Must(t, err)
+	_, err = shell.Call(t.Context(), f.env, f.Cluster.ToRegistration(), registration.BeginBeat{Key: west, Ticket: "1"})
+	testenv.Must(t, err)
+	return f
+}
+
+// poll confirms the previous response.
+func (f *feedSource) poll(wait time.Duration, topics ...topicProgress) *feedResponse {
+	resp := &feedResponse{}
+	f.request.Standby = &standbyReport{FeedId: f.request.FeedId, Sequence: f.request.Sequence, MaxWaitMs: int32(wait.Milliseconds()), Topics: topics}
+	testenv.Must(f.t, f.ServeStandby(f.t.Context(), west, &f.request, f.asker, resp))
+	f.request.FeedId, f.request.Sequence = resp.FeedId, resp.Sequence
+	return resp
+}
+
+func TestChangeWaitsForAStandbyThatConfirms(t *testing.T) { // V40
+	f := newWitnessedSource(t)
+	expired, cancel := context.WithCancel(t.Context())
+	cancel()
+	if f.next(); AwaitStandby(expired, f.Cluster) != nil {
+		t.Fatal("a change waits for a standby of an older release")
+	}
+	if !f.poll(0).Holds {
+		t.Fatal("the source does not say that it holds responses")
+	}
+	if errs := AwaitStandbyTopics(expired, f.Cluster, []string{"", "jobs-deleted", "payroll"}); errs[0] == nil || errs[1] == nil || errs[2] != nil {
+		t.Fatalf("without a confirmation: %v; want errors except for the topic that is not mirrored", errs)
+	}
+
+	done := make(chan []error, 1)
+	go func() { done <- AwaitStandbyTopics(t.Context(), f.Cluster, []string{"", "jobs-deleted"}) }()
+	for len(f.poll(time.Second).HeldTopics) == 0 {
+	}
+	if len(f.poll(0, topicProgress{Name: "jobs-deleted"}).HeldTopics) != 1 {
+		t.Fatal("a topic that the standby still has no longer waits")
+	}
+	f.poll(0, topicProgress{Name: "jobs-deleted", Stored: true})
+	if errs := <-done; errs[0] != nil || errs[1] != nil {
+		t.Fatalf("after the confirmation: %v", errs)
+	}
+
+	go func() { done <- []error{AwaitStandby(t.Context(), f.Cluster)} }()
+	_, err := shell.Call(t.Context(), f.env, f.Cluster.ToRegistration(), registration.ReleaseMirror{Mirror: west.Mirror, Consent: core.Consent{Ticket: "1"}})
+	testenv.Must(t, err)
+	testenv.Must(t, (<-done)[0])
+}
+
+func TestStandbyConfirmsOnlyWhatAFailoverKeeps(t *testing.T) { // V40
+	f := newFeedSource(t)
+	for name, c := range map[string]struct {
+		change        func(*runner)
+		cursor, topic bool
+	}{
+		"all is stored":       {func(*runner) {}, true, true},
+		"a group is not":      {func(r *runner) { r.offsets.dirty["billing"] = true }, false, false},
+		"an ACL is not":       {func(r *runner) { r.policies.byTask[taskACLs].unstored = true }, false, false},
+		"a setting is not":    {func(r *runner) { r.settingsDirty = true }, false, false},
+		"the topic is arming": {func(r *runner) { r.topics["orders"].Phase = mirror.Arming }, true, false},
+		"it has grown":        {func(r *runner) { r.last.heldTopics[0].Partitions = 2 }, true, false},
+		"it was deleted":      {func(r *runner) { r.last.heldTopics[0].Partitions = 0 }, true, false},
+		"it was replaced":     {func(r *runner) { r.source.topics["orders"] = sourceTopic{id: core.TopicID{2}} }, true, false},
+		"a switchover ends": {func(r *runner) {
+			r.mirror.Topics = []mirror.TopicDescription{{Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}}
+		}, false, false},
+	} {
+		r := newRunner(f.Service, "dr")
+		r.topics["orders"] = &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{1}, Name: "orders", Phase: mirror.Sync}, partitions: 1}
+		r.source.topics["orders"] = sourceTopic{id: core.TopicID{1}}
+		r.last = &update{cursor: cursor{sequence: 7}, heldTopics: []messages.FetchMirrorMetadataResponseHeldTopic{{Name: "orders", Partitions: 1}}}
+		c.change(r)
+		testenv.Must(t, r.noteProgress(t.Context()))
+		if p := r.progress; (p.stored.sequence == 7) != c.cursor || (len(p.topics) == 1 && p.topics[0].Stored) != c.topic {
+			t.Errorf("%s: confirms %+v", name, p)
+		}
+	}
+}
