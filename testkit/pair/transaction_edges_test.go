@@ -122,3 +122,13 @@ func TestTransactionStaysOpenAfterAPurge(t *testing.T) {
 	noError(t, east.askCoordinator(t, &commit))
 	east.wantCommitted(t, "orders", numbered("app", 3))
 }
+
+func TestTransactionWhoseMarkerWasLostDoesNotBlockConsumers(t *testing.T) {
+	t.Parallel()
+	east, _ := uncleanPair(t, "delete")
+	app := east.transactional(t, "app")
+	write(t, app, "aborted", "orders")
+	east.loseInUncleanElection(t, func() { end(t, app, false) })
+	east.writeOrders(t, -1, "later")
+	east.wantCommitted(t, "orders", []string{"later"})
+}

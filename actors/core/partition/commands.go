@@ -86,6 +86,8 @@ type WriteMarker struct {
 	FromCoordinator  bool                     // false for an operator's marker, whose CoordinatorEpoch is not compared
 	Inherited        bool                     // the coordinator took the transaction over from another cluster
 	Note             *records.TransactionNote // nil unless the marker carries one (X5)
+	// UnlessWrittenFrom, if positive, makes the marker void if the producer has a batch from that offset on (X25).
+	UnlessWrittenFrom core.Offset
 }
 
 // DeleteRecords asks the leader to give up everything below Before, exclusive; Unknown stands for HW. Answered by

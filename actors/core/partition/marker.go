@@ -38,6 +38,9 @@ func (d *decision) writeMarker(c WriteMarker) {
 		case c.ProducerEpoch < newest.Epoch:
 			refuse(perr.InvalidProducerEpoch, fmt.Sprintf("producer %d has epoch %d, newer than the marker's epoch %d", c.ProducerID, newest.Epoch, c.ProducerEpoch))
 			return
+		case c.UnlessWrittenFrom > 0 && newest.End >= c.UnlessWrittenFrom && orphanMarkerSparesLaterBatches:
+			refuse(perr.InvalidTxnState, fmt.Sprintf("producer %d has written since its transaction was found to have no coordinator", c.ProducerID))
+			return
 		case newest.Marker && newest.Epoch == c.ProducerEpoch && s.hasNoteOf(c) && markersAreIdempotent:
 			offset = newest.Base // it has ended: this is the answer that was not heard
 		}

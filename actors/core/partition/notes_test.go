@@ -138,3 +138,15 @@ func TestPurgeRepeatsTheBeginRecordOfAnOpenTransaction(t *testing.T) {
 	}
 	b.wantNote(1, Undecided)
 }
+
+func TestAbortAfterALossSparesAProducerThatHasWrittenSince(t *testing.T) {
+	b := leader(t).begunNamed(1, 0).commit()
+	abort := WriteMarker{Epoch: b.s.epoch, ProducerID: 9, UnlessWrittenFrom: b.s.leo}
+	if b.begunNamed(2, 1).commit().do(abort); len(b.s.txns.Open) != 1 {
+		t.Fatal("the marker has ended the producer's next transaction")
+	}
+	abort.UnlessWrittenFrom = b.s.leo
+	if b.do(abort); len(b.s.txns.Open) != 0 {
+		t.Fatal("the transaction is still open")
+	}
+}

@@ -4,14 +4,15 @@ package partition
 
 // Each constant is one rule of the data plane; rules_gen.go can switch one off for a test.
 const (
-	beginNamesTransaction = true // X2: a mirror learns from the log whose transaction is open
-	beginOutlivesPurge    = true // X2: also if the log was purged up to that transaction
-	markerRepeatsByNumber = true // X4: the marker of an earlier transaction does not stand for one that carries offsets
-	notesFollowTheLog     = true // X8: a truncated marker no longer decides its transaction
-	inheritedOnlyEnds     = true // X13: a transaction from before a takeover takes no batches, and only its heir's marker
-	switchoverKeepsOpen   = true // X18: a planned move leaves open what a failover would leave open
-	idleLogStaysAsItIs    = true // C9: a move appends nothing unless a transaction has to end
-	deferredResetCounts   = true // C13: producers are reset from the takeover on, also before the marker is written
+	beginNamesTransaction          = true // X2: a mirror learns from the log whose transaction is open
+	beginOutlivesPurge             = true // X2: also if the log was purged up to that transaction
+	orphanMarkerSparesLaterBatches = true // X25: the abort of a transaction whose marker was lost does not hit the next one
+	markerRepeatsByNumber          = true // X4: the marker of an earlier transaction does not stand for one that carries offsets
+	notesFollowTheLog              = true // X8: a truncated marker no longer decides its transaction
+	inheritedOnlyEnds              = true // X13: a transaction from before a takeover takes no batches, and only its heir's marker
+	switchoverKeepsOpen            = true // X18: a planned move leaves open what a failover would leave open
+	idleLogStaysAsItIs             = true // C9: a move appends nothing unless a transaction has to end
+	deferredResetCounts            = true // C13: producers are reset from the takeover on, also before the marker is written
 
 	confirmPastLastOffset         = true // R1, F02: success needs HW >= last offset + 1
 	requireAdoptedEpoch           = true // R3, A1: an answer of another source epoch is not appended

@@ -1,6 +1,9 @@
 package transaction
 
-import "lockstep/actors/core"
+import (
+	"lockstep/actors/core"
+	"lockstep/actors/core/partition"
+)
 
 // Command is something a shard of the transaction coordinator is asked to do. Times in commands are milliseconds, as on
 // the wire.
@@ -99,6 +102,10 @@ type AbortOpen struct {
 	IfUnprotected []int64
 	Index         int32 // the partition of Topic that Producers and IfUnprotected are from
 	Topics        TopicClasses
+	// AfterLoss are the open transactions of a partition that has lost the records from End on. The control plane aborts
+	// those that no coordinator would end, because their markers may be among the lost records (X25).
+	AfterLoss []partition.OpenTxn
+	End       core.Offset
 }
 
 // DescribeTransaction asks for one transactional id. Answered by Described.
@@ -112,7 +119,8 @@ type ListTransactions struct {
 	Ref       core.RequestID
 	States    []string // as on the wire, without regard to case
 	Producers []int64
-	LongerMs  int64 // only transactions that are open longer; -1: all
+	LongerMs  int64             // only transactions that are open longer; -1: all
+	Partition *core.PartitionID // only transactions that have yet to end in it
 }
 
 // Tick is the clock: time-outs, markers to be written again, waiters.

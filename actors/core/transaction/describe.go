@@ -2,6 +2,7 @@ package transaction
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"lockstep/actors/core"
@@ -35,6 +36,7 @@ func (s *State) list(c ListTransactions, now core.Now) outcome {
 		case len(c.Producers) > 0 && !producers[r.ProducerID]:
 		case len(c.States) > 0 && !states[r.phase()]:
 		case c.LongerMs >= 0 && (r.StartMs < 0 || now.Wall-r.StartMs <= c.LongerMs):
+		case c.Partition != nil && !slices.Contains(r.targets(), Target{Partition: *c.Partition}):
 		default:
 			listed.Txns = append(listed.Txns, ListedTransaction{ID: cmp.Or(r.InheritedID, id), ProducerID: r.ProducerID, Phase: r.phase()})
 		}

@@ -105,6 +105,10 @@ func writtenElsewhere(img *image.Image, topic core.TopicID) bool {
 
 // AbortOpen implements seam.Control.
 func (c Server) AbortOpen(abort transaction.AbortOpen) {
+	if len(abort.AfterLoss) > 0 {
+		c.abortOrphans(abort)
+		return
+	}
 	abort.Topics = gatedTopics{c.Newest()}
 	for _, shard := range c.transactions {
 		shard.Tell(abort)

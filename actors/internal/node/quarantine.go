@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/core/transaction"
 	"lockstep/journal/quarantine"
 )
 
@@ -34,6 +35,10 @@ func (r *Replica) lowerOffsets(e partition.LowerOffsets) {
 		r.node.system.Logger.Warn("the partition takes no writes until its group offsets are lowered; retrying", "replica", string(r.stream), "end", int64(e.End), "err", err)
 	}
 	r.partition.Tell(partition.OffsetsLowered{Epoch: e.Epoch, Failed: err != nil})
+	// The transactions of a topic that is being taken over have no coordinator yet.
+	if v := r.view.Load(); err == nil && len(v.Txns.Open) > 0 && v.Role == partition.Writable {
+		r.node.control.AbortOpen(transaction.AbortOpen{Topic: r.id.Topic, Index: r.id.Index, AfterLoss: v.Txns.Open, End: e.End})
+	}
 }
 
 func (r *Replica) saveRange(e partition.QuarantineRange) error {
