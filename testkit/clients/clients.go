@@ -30,6 +30,7 @@ type Command struct {
 	Bootstrap    string   `help:"Use this cluster instead of starting one."`
 	Transactions bool     `help:"Write in transactions, every second one aborted, and read what is committed."`
 	Migration    bool     `help:"Migrate a live classic group to the consumer protocol (KIP-848) and back."`
+	Moved        bool     `help:"Read a topic that has moved to another site and back, also with older clients."`
 	FollowOptions
 }
 
@@ -42,7 +43,14 @@ func (c *Command) Run() error {
 		return errors.New("--witness, --defaults and --shared-names need --follow")
 	}
 	ctx := context.Background()
-	stocks := slices.DeleteFunc(All(), func(s Stock) bool {
+	stocks := All()
+	if c.Moved {
+		if c.Bootstrap != "" || c.Transactions || c.Migration {
+			return errors.New("--moved starts its own sites and writes plain records: leave out --bootstrap, --transactions and --migration")
+		}
+		stocks = append(stocks, older()...)
+	}
+	stocks = slices.DeleteFunc(stocks, func(s Stock) bool {
 		if c.Migration {
 			return s.Name != "Java"
 		}
@@ -66,6 +74,9 @@ func (c *Command) Run() error {
 		return fmt.Errorf("make work directory: %w", err)
 	}
 	defer os.RemoveAll(work)
+	if c.Moved {
+		return c.readMoved(stocks, dirs, work)
+	}
 	if c.Bootstrap == "" {
 		stop, err := c.startCluster(ctx, filepath.Join(work, "cluster"))
 		if err != nil {
@@ -77,7 +88,7 @@ func (c *Command) Run() error {
 		return c.migrate(ctx, work)
 	}
 	wrong, pairs := 0, 0
-	fmt.Printf("\n%-26s %-26s %9s %8s  %s\n", "WRITTEN BY", "READ BY", "RECORDS", "SECONDS", "DIGEST")
+	printHeading()
 	for _, writer := range stocks {
 		produce := writer.Produce
 		if c.Transactions {
@@ -103,29 +114,46 @@ func (c *Command) Run() error {
 			return err
 		}
 		fmt.Printf("%-26s %-26s %9d %8.1f  %.16s\n", writer.Name, "(the input)", n, time.Since(began).Seconds(), want)
-		for _, reader := range stocks {
-			out := filepath.Join(work, "read")
-			began := time.Now()
-			if err := reader.Consume(ctx, dirs[reader.Name], c.Bootstrap, topic, out, c.Records); err != nil {
-				return fmt.Errorf("%s reads %s: %w", reader.Name, topic, err)
-			}
-			got, n, err := digest(out)
-			if err != nil {
-				return err
-			}
-			pairs++
-			note := ""
-			if got != want || n != c.Records {
-				note, wrong = "  DIFFERS", wrong+1
-			}
-			fmt.Printf("%-26s %-26s %9d %8.1f  %.16s%s\n", writer.Name, reader.Name, n, time.Since(began).Seconds(), got, note)
+		differ, err := c.readWithEach(ctx, stocks, dirs, writer.Name, file)
+		if err != nil {
+			return err
 		}
+		wrong, pairs = wrong+differ, pairs+len(stocks)
 	}
 	if wrong > 0 {
 		return fmt.Errorf("%d of %d digests differ", wrong, pairs)
 	}
 	fmt.Printf("%d clients, %d pairs, all digests equal\n", len(stocks), pairs)
 	return nil
+}
+
+func printHeading() {
+	fmt.Printf("\n%-26s %-26s %9s %8s  %s\n", "WRITTEN BY", "READ BY", "RECORDS", "SECONDS", "DIGEST")
+}
+
+// readWithEach counts the clients that read something else than the lines of input from the topic of that file's name.
+func (c *Command) readWithEach(ctx context.Context, readers []Stock, dirs map[string]string, writer, input string) (wrong int, err error) {
+	want, _, err := digest(input)
+	if err != nil {
+		return 0, err
+	}
+	topic, out := filepath.Base(input), filepath.Join(filepath.Dir(input), "read")
+	for _, reader := range readers {
+		began := time.Now()
+		if err := reader.Consume(ctx, dirs[reader.Name], c.Bootstrap, topic, out, c.Records); err != nil {
+			return 0, fmt.Errorf("%s reads %s: %w", reader.Name, topic, err)
+		}
+		got, n, err := digest(out)
+		if err != nil {
+			return 0, err
+		}
+		note := ""
+		if got != want || n != c.Records {
+			note, wrong = "  DIFFERS", wrong+1
+		}
+		fmt.Printf("%-26s %-26s %9d %8.1f  %.16s%s\n", writer, reader.Name, n, time.Since(began).Seconds(), got, note)
+	}
+	return wrong, nil
 }
 
 func (c *Command) startCluster(ctx context.Context, dir string) (stop func(), err error) {

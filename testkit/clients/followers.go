@@ -89,17 +89,22 @@ func installGo(client string) func(context.Context) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := unpack(dir, "follow.go.txt"); err != nil {
-			return nil, err
-		}
-		if err := os.Rename(filepath.Join(dir, "follow.go.txt"), filepath.Join(dir, "follow.go")); err != nil {
-			return nil, err
-		}
-		if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte(followModule), 0o644); err != nil {
-			return nil, err
-		}
-		return []string{filepath.Join(dir, "follow"), client}, fetched.Run(ctx, "", "", "go", "-C", dir, "build", "-mod=mod", "-o", "follow", ".")
+		return []string{filepath.Join(dir, "follow"), client}, buildGo(ctx, dir, "follow", followModule)
 	}
+}
+
+// buildGo builds programs/NAME.go.txt into dir, in a module of its own.
+func buildGo(ctx context.Context, dir, name, module string) error {
+	if err := unpack(dir, name+".go.txt"); err != nil {
+		return err
+	}
+	if err := os.Rename(filepath.Join(dir, name+".go.txt"), filepath.Join(dir, name+".go")); err != nil {
+		return err
+	}
+	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte(module), 0o644); err != nil {
+		return err
+	}
+	return fetched.Run(ctx, "", "", "go", "-C", dir, "build", "-mod=mod", "-o", name, ".")
 }
 
 // runningFollower is a follower's process and what it has printed so far.

@@ -2,7 +2,7 @@
 import sys
 import time
 
-from kafka import KafkaConsumer, KafkaProducer
+from kafka import KafkaConsumer, KafkaProducer, __version__
 
 verb, bootstrap, topic, path, count = sys.argv[1:6]
 count = int(count)
@@ -29,9 +29,10 @@ elif verb == "transact":  # in transactions of COUNT lines, each after one that 
             producer.abort_transaction() if prefix else producer.commit_transaction()
     producer.close()
 else:
-    consumer = KafkaConsumer(topic, bootstrap_servers=bootstrap.split(","), group_id="python-" + topic,
-                             auto_offset_reset="earliest", enable_auto_commit=True,
-                             isolation_level="read_committed")
+    # Release 2.0 knows no transactions.
+    isolation = {"isolation_level": "read_committed"} if "isolation_level" in KafkaConsumer.DEFAULT_CONFIG else {}
+    consumer = KafkaConsumer(topic, bootstrap_servers=bootstrap.split(","), group_id="python-%s-%s" % (__version__, topic),
+                             auto_offset_reset="earliest", enable_auto_commit=True, **isolation)
     deadline = time.monotonic() + 120
     with open(path, "wb") as out:
         while count > 0 and time.monotonic() < deadline:
