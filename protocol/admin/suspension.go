@@ -13,6 +13,9 @@ const SuspensionSetting = "lockstep.failover.suspended"
 // MaxSuspension bounds a Suspension, so that none is forgotten for good.
 const MaxSuspension = 7 * 24 * time.Hour
 
+// SuspendedReason is part of AutomaticFailover.Reason while a suspension is in force and the site reaches the witness.
+const SuspendedReason = "an operator has suspended it"
+
 // Suspension is a period without automatic releases and failovers. Both sites obey the one that began last, so an empty
 // period at either site ends an earlier one.
 type Suspension struct{ From, Until time.Time }

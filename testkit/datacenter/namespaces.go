@@ -72,7 +72,7 @@ func runInside(t *testing.T) {
 	unshare := []string{testenv.Tool(t, "unshare"), "--net", "--mount"}
 	probe := "mount -t tmpfs tmpfs /run; ip netns add site; ip netns exec site true; ip link add type bridge; ip link add type veth"
 	if output, err := exec.Command(unshare[0], slices.Concat(unshare[1:], []string{"sh", "-ec", probe})...).CombinedOutput(); err != nil {
-		t.Skipf("needs the privilege to create network namespaces: %v: %s", err, output)
+		testenv.Lacks(t, "needs the privilege to create network namespaces: %v: %s", err, output)
 	}
 	args := append(unshare[1:], os.Args[0], "-test.v", "-test.run", "^"+strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^")+"$")
 	flag.Visit(func(f *flag.Flag) {

@@ -6,12 +6,14 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"lockstep/testkit/testenv"
 )
 
 func TestDistanceDelaysAndDropsPacketsThatTCPRecovers(t *testing.T) {
 	d, err := NewDistance(t)
 	if err != nil {
-		t.Skipf("needs the privilege to create network namespaces: %v", err)
+		testenv.Lacks(t, "needs the privilege to create network namespaces: %v", err)
 	}
 	const rtt = 10 * time.Millisecond
 	d.Shape(rtt, 0)

@@ -19,7 +19,7 @@ func smallDisk(t *testing.T, size string) string {
 	t.Helper()
 	dir := t.TempDir()
 	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
-		t.Skipf("cannot mount a tmpfs (%v): run as root to see a real full disk; journal/volume fills a faulty one everywhere", err)
+		testenv.Lacks(t, "cannot mount a tmpfs (%v): run as root to see a real full disk; journal/volume fills a faulty one everywhere", err)
 	}
 	t.Cleanup(func() {
 		if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {

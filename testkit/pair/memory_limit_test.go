@@ -24,7 +24,7 @@ func TestCgroupMemoryLimitIsRespected(t *testing.T) {
 		noError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700))
 	}
 	if output, err := exec.Command("sh", "-c", enter+dir+" true").CombinedOutput(); err != nil {
-		t.Skipf("no mount namespaces here: %v: %s", err, output)
+		testenv.Lacks(t, "no mount namespaces here: %v: %s", err, output)
 	}
 	d := site.Start(t, process.Spec{Cluster: "east", Brokers: 1, Binary: filepath.Join(dir, "clusterd")})
 	if limit := d.Metric(t, "go_gc_gomemlimit_bytes"); limit != 900e6 {

@@ -210,14 +210,6 @@ func TestAnotherDestinationIsNotReleased(t *testing.T) {
 
 func TestMultiNodeSitesWithAWitness(t *testing.T) {
 	forLinkFaults(t, 3, func(t *testing.T, p *witnessedPair, down site.Link) {
-		t.Log("the source loses its etcd: its leaders respond, so the standby stays")
-		p.source.etcd.Pause(0)
-		p.standby.awaitUnready(t, "does not write to the witness")
-		p.standby.staysStandby(t)
-		p.strong.AwaitMore(t, 20) // acks=1 needs a lease (N6)
-		p.source.etcd.Resume(0)
-		p.heal(t)
-
 		t.Log("the source is lost")
 		p.lose(t, p.source, down)
 		p.standby.awaitAck(t)

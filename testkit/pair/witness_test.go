@@ -46,13 +46,18 @@ func etcdAt(t *testing.T, place site.Place) *binaries.EtcdCluster {
 
 // withWitness runs test on a pair that is ready. nodes is 0 for single-process sites.
 func withWitness(t *testing.T, nodes int, test func(*witnessedPair)) {
+	withWitnessOn(t, nodes, func() string { return "" }, test)
+}
+
+// withWitnessOn takes the source's data directory from dir, which runs inside the namespaces.
+func withWitnessOn(t *testing.T, nodes int, dir func() string, test func(*witnessedPair)) {
 	t.Parallel()
 	network := site.InNamespaces(t, 3)
 	if network == nil {
 		return
 	}
 	p := &witnessedPair{Network: network, witness: etcdAt(t, network.Places[2])}
-	p.source, p.standby = p.startSite(t, "east", network.Places[0], nodes), p.startSite(t, "west", network.Places[1], nodes)
+	p.source, p.standby = p.startSite(t, "east", network.Places[0], nodes, dir()), p.startSite(t, "west", network.Places[1], nodes, "")
 	p.source.createTopic(t, "orders", 3)
 	p.source.createTopic(t, "orders-weak", 1)
 	timeout := fmt.Sprint(failoverTimeout.Milliseconds())
@@ -71,11 +76,11 @@ func withWitness(t *testing.T, nodes int, test func(*witnessedPair)) {
 	p.weak.CheckLost(t, p.source.Datacenter)
 }
 
-func (p *witnessedPair) startSite(t *testing.T, cluster string, place site.Place, nodes int) *witnessedSite {
+func (p *witnessedPair) startSite(t *testing.T, cluster string, place site.Place, nodes int, dir string) *witnessedSite {
 	service := func(id int32) []string {
 		return []string{"--kafka-listen", fmt.Sprintf("APPS://%s:%d", place.Host, 9091+id)}
 	}
-	spec := process.Spec{Cluster: cluster, Brokers: max(nodes, 1), Host: place.Host, Under: place.Under,
+	spec := process.Spec{Cluster: cluster, Brokers: max(nodes, 1), Host: place.Host, Under: place.Under, Dir: dir,
 		Args: slices.Concat([]string{"--insecure-listen"}, site.ServiceFlags(), site.WitnessFlags(p.witness.Endpoints()))}
 	if nodes == 0 {
 		spec.Args = append(spec.Args, service(1)...)

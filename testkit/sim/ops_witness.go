@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
 	"lockstep/journal"
+	"lockstep/protocol/admin"
 )
 
 const (
@@ -40,6 +41,7 @@ var witnessActions = []action{
 	{"duel", 2, []string{"", "", "after a cut", "after a cut", "--force"}, aimAtPairCopy, (*operatorRun).duel},
 	{"force-failover", 0.3, []string{"--force"}, aimAtFailover, mirrorCommand("--failover")},
 	{"restart", 1, []string{"without the witness", "with the witness"}, aimAtPairSite, (*operatorRun).restart},
+	{"suspend-failover", 1, []string{"", "--resume-failover"}, aimAtReadyPair, (*operatorRun).suspendFailover},
 }
 
 func (o *Options) drawWitness(seed uint64) {
@@ -276,4 +278,39 @@ func (o *operatorRun) restart(at *site, s Step) error {
 	o.world.witness.without[at.index] = s.Variant == "without the witness"
 	o.attended = o.attended || o.world.witness.without[at.index]
 	return o.startSite(at, Step{})
+}
+
+// suspendFailover takes a site of a ready pair away for maintenance. Nothing may be decided until the suspension ends,
+// by itself or at the other site.
+func (o *operatorRun) suspendFailover(at *site, s Step) error {
+	w, other := o.world, at.partner()
+	source, _ := other.automaticFailover()
+	length := 2*o.Witness.Timeout + 4*sec
+	if err := o.mirrors(at, fmt.Sprint("--suspend-failover ", time.Duration(length))); err != nil || source == nil {
+		return err
+	}
+	defer w.faults.suspend()()
+	o.sleep(sec)
+	if _, reason := other.automaticFailover(); !strings.Contains(reason, admin.SuspendedReason) || w.troubleAt > w.now-2*statusDelay {
+		return nil
+	}
+	began := w.now
+	_ = o.killSite(at, s) // it cannot fail
+	o.sleep(2 * o.Witness.Timeout)
+	decided := func() bool {
+		return max(o.model.sites[at.index].takenOverAt, o.model.sites[other.index].releasedAt) > began
+	}
+	if decided() {
+		w.fail(ruleAutomatic+" a decision during a suspension", "%s has decided although automatic failover is suspended", other.id)
+	}
+	if s.Variant == "" {
+		o.sleep(3 * sec)
+	} else if err := o.mirrors(other, s.Variant); err != nil {
+		return err
+	}
+	o.sleep(statusDelay)
+	if _, reason := other.automaticFailover(); strings.Contains(reason, admin.SuspendedReason) {
+		w.fail(ruleAutomatic+" a suspension does not end", "%s says: %s", other.id, reason)
+	}
+	return nil
 }

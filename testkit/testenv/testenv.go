@@ -24,11 +24,16 @@ func Tool(t testing.TB, name string) string {
 // Missing skips a test for lack of a tool, or fails it if TESTKIT_REQUIRE_TOOLS is set.
 func Missing(t testing.TB, tool string) {
 	t.Helper()
-	const text = "this test needs %s: install it, or run .ci/test-tools and add the directory that it prints to the PATH"
+	Lacks(t, "this test needs %s: install it, or run .ci/test-tools and add the directory that it prints to the PATH", tool)
+}
+
+// Lacks is Missing for a privilege, or anything else that the machine does not offer.
+func Lacks(t testing.TB, format string, args ...any) {
+	t.Helper()
 	if os.Getenv("TESTKIT_REQUIRE_TOOLS") != "" {
-		t.Fatalf(text, tool)
+		t.Fatalf(format, args...)
 	} else {
-		t.Skipf(text, tool)
+		t.Skipf(format, args...)
 	}
 }
 

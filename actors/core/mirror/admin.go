@@ -75,6 +75,12 @@ func (s *State) decideDelete(c DeleteMirror) (out outcome) {
 		answer.Text = fmt.Sprintf("mirror %q has SYNC patterns, so new topics at the source would wait for it: run --stop --topics '.*' first", s.name)
 		return reply(out, answer)
 	}
+	if s.keepsListenerClosed() {
+		answer.Code = perr.InvalidClusterMirrorState
+		answer.Text = fmt.Sprintf("mirror %q keeps the service listener closed here, because cluster %s may still serve its stopped topics: run --pair, or delete the topics; "+
+			"to serve them here too, run --stop --force --topics '.*' first", s.name, s.source)
+		return reply(out, answer)
+	}
 	s.renameAll(&out)
 	out.Events = append(out.Events, MirrorDeleted{Mirror: s.name})
 	gone := Publish{}

@@ -72,6 +72,9 @@ func TestOnlyAForcedStopMakesAWitnessedStandbyActive(t *testing.T) {
 		if !d.s.fact(d.topic()).(image.MirrorTopicChanged).Topic.Standby {
 			t.Errorf("%s lets the service listener open", name)
 		}
+		if !d.s.keepsListenerClosed() || len(decide(d.s, core.Now{}, DeleteMirror{}).Events) > 0 {
+			t.Errorf("after %s, the mirror can be deleted, which opens the service listener", name)
+		}
 		out := decide(d.s, core.Now{}, StopTopics{Topics: []core.TopicID{topicA}, Force: true})
 		if last[Publish](t, out.Late).Facts[0].(image.MirrorTopicChanged).Topic.Standby {
 			t.Errorf("a forced stop after %s keeps the service listener closed", name)

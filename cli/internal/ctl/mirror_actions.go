@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"lockstep/protocol/admin"
 )
@@ -26,14 +27,14 @@ func (c *mirrorsCommand) action() (action, error) {
 		{"--describe", c.Describe, c.describe}, {"--list", c.List, c.list}, {"--release-sync", c.ReleaseSync, c.release},
 		{"--recover", c.Recover, c.recoverTopics}, {"--pause", c.Pause, c.pause}, {"--resume", c.Resume, c.resume}, {"--delete", c.Delete, c.deleteMirror},
 		{"--failback", c.Failback, c.failback}, {"--confirm-settings", c.ConfirmSettings, c.confirmSettings}, {"--rebind", c.Rebind, c.rebind}, {"--prune", c.Prune, c.prune},
-		{"--pair", c.Pair, c.pair},
+		{"--pair", c.Pair, c.pair}, {"--suspend-failover", c.SuspendFailover != nil, c.suspendFailover}, {"--resume-failover", c.ResumeFailover, c.suspendFailover},
 	} {
 		if a.on {
 			chosen[a.name] = a.do
 		}
 	}
 	names := slices.Sorted(maps.Keys(chosen))
-	const actions = "--create, --start (--add), --stop (--remove), --switchover, --failover, --failback, --pause, --resume, --delete, --alter, --describe, --list, --recover, --release-sync, --rebind, --confirm-settings, --prune, --pair"
+	const actions = "--create, --start (--add), --stop (--remove), --switchover, --failover, --failback, --pause, --resume, --delete, --alter, --describe, --list, --recover, --release-sync, --rebind, --confirm-settings, --prune, --pair, --suspend-failover, --resume-failover"
 	switch len(names) {
 	case 0:
 		return nil, fmt.Errorf("no action given: specify one of %s", actions)
@@ -66,7 +67,12 @@ func (c *mirrorsCommand) action() (action, error) {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	refuse(c.Mirror == "" && !c.Describe && !c.List && !c.Pair, "%s needs --mirror", name)
+	suspends := c.SuspendFailover != nil || c.ResumeFailover
+	refuse(c.Mirror == "" && !c.Describe && !c.List && !c.Pair && !suspends, "%s needs --mirror", name)
+	refuse(suspends && len(c.Topics) > 0, "%s applies to the whole pair: remove --topics", name)
+	if d := c.SuspendFailover; d != nil {
+		refuse(*d < time.Second || *d > admin.MaxSuspension, "--suspend-failover %s is out of range: use 1s to 168h", *d)
+	}
 	refuse(c.Create && c.MirrorConfig == "", "%s needs --mirror-config", name)
 	refuse((c.Start || c.Stop || c.Recover) && len(c.Topics) == 0, "%s needs --topics", name)
 	refuse(c.Rebind && c.Principal == "", "%s needs --principal", name)

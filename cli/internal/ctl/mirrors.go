@@ -39,6 +39,9 @@ type mirrorsCommand struct {
 
 	ConfirmSettings bool `name:"confirm-settings" help:"After a failover: accept the topics' current settings and resume retention and compaction."`
 
+	SuspendFailover *time.Duration `name:"suspend-failover" placeholder:"DURATION" help:"At either site of a pair with a witness: make no automatic release or failover for this long, at most 168h."`
+	ResumeFailover  bool           `name:"resume-failover" help:"At either site: end --suspend-failover now."`
+
 	Mirror        string        `help:"Name of the mirror."`
 	MirrorConfig  string        `name:"mirror-config" type:"existingfile" help:"Mirror properties file. With --create it must set the source's bootstrap.servers; with --alter it holds the settings to change. Write secrets as ${file:PATH:KEY} or ${env:NAME}, resolved on the destination host. With --pair: the settings of this cluster's mirror. With --failback: how the old source connects to this cluster, and settings that it should not inherit."`
 	SourceConfig  string        `name:"source-config" type:"existingfile" help:"With --sync, --pair and --failback: client properties for this tool's connection to the source."`

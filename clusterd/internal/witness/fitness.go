@@ -118,7 +118,7 @@ func (l *loop) qualify(status Status, own, peer orders.WitnessFitness) Status {
 	switch status.SuspendedUntil = l.suspendedUntil(own, peer); {
 	case !status.SuspendedUntil.IsZero():
 		status.Decides = false
-		reason = fmt.Sprintf("an operator has suspended it until %s: clusterctl mirrors --resume-failover ends that sooner", status.SuspendedUntil.UTC().Format(time.RFC3339))
+		reason = fmt.Sprintf("%s until %s: clusterctl mirrors --resume-failover ends that sooner", admin.SuspendedReason, status.SuspendedUntil.UTC().Format(time.RFC3339))
 		if !peer.Reported {
 			reason += fmt.Sprintf("; cluster %s may still decide, because it runs an older release or has no entry", l.peerID)
 		}

@@ -192,6 +192,20 @@ tests:
         exp_samples:
           - {labels: '{cluster_id="west"}', value: 1}
 
+  # A suspension has its own alert, and so has a witness that fills up.
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_server_mirror_automatic_failover_ready{cluster_id="east", mirror="dr"}', values: 0+0x15}
+      - {series: 'kafka_server_mirror_automatic_failover_suspended{cluster_id="east", mirror="dr"}', values: 1+0x15}
+      - {series: 'kafka_server_mirror_witness_size_bytes{cluster_id="east", mirror="dr"}', values: 90+0x15}
+      - {series: 'kafka_server_mirror_witness_quota_bytes{cluster_id="east", mirror="dr"}', values: 100+0x15}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname=~"Automatic.*|Witness.*", alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="AutomaticFailoverSuspended"}', value: 1}
+          - {labels: '{alertname="WitnessNearQuota"}', value: 1}
+
   # An alert names its site, also when the process is gone, and rounds its number.
   - interval: 1m
     input_series:

@@ -23,7 +23,7 @@ func TestTwoSites(t *testing.T) {
 	const requirements = `test -d /srv; mount -t tmpfs tmpfs /run
 		ip netns add site; ip netns exec site true; ip link add type bridge; ip link add type veth; ip rule add ipproto tcp sport 1 blackhole`
 	if output, err := exec.Command("unshare", "--net", "--mount", "sh", "-ec", requirements).CombinedOutput(); err != nil {
-		t.Skipf("needs the privilege to create namespaces: %v: %s", err, output)
+		testenv.Lacks(t, "needs the privilege to create namespaces: %v: %s", err, output)
 	}
 	for name, setUp := range map[string]string{
 		"all_ports":   "NATS_FINDING=OK LINK='NATS at nats://192.0.2.1:4222, authenticated'\n",

@@ -31,12 +31,25 @@ groups:
           summary: "Mirror {{ $labels.mirror }} is blocking acks on {{ $value }} partitions; producers time out with MIRROR_SYNC_REPLICATION_TIMEOUT."
           remedy: "Repair the destination, or run clusterctl mirrors --release-sync on the source, which suspends zero RPO. With a witness the release is automatic, and clusterctl status says why it has not happened."
       - alert: AutomaticFailoverNotReady
-        expr: max by (cluster_id, mirror) (kafka_server_mirror_automatic_failover_ready) == 0
+        expr: max by (cluster_id, mirror) (kafka_server_mirror_automatic_failover_ready) == 0 unless max by (cluster_id, mirror) (kafka_server_mirror_automatic_failover_suspended) == 1
         for: 1m
         labels: {severity: major}
         annotations:
           summary: "Automatic failover of mirror {{ $labels.mirror }} is not ready at site {{ $labels.cluster_id }}: writes might not resume by themselves if a site were lost."
           remedy: "Run clusterctl status at that site to see the reason."
+      - alert: AutomaticFailoverSuspended
+        expr: max by (cluster_id, mirror) (kafka_server_mirror_automatic_failover_suspended) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "An operator has suspended automatic failover of mirror {{ $labels.mirror }}, so site {{ $labels.cluster_id }} decides nothing by itself."
+          remedy: "It ends by itself at the time that clusterctl status shows, or with clusterctl mirrors --resume-failover."
+      - alert: WitnessNearQuota
+        expr: kafka_server_mirror_witness_size_bytes / kafka_server_mirror_witness_quota_bytes > 0.8
+        for: 10m
+        labels: {severity: major}
+        annotations:
+          summary: "The witness of site {{ $labels.cluster_id }} is close to its quota. Once it is full, nothing is decided automatically."
+          remedy: "Start it with --auto-compaction-retention=1m. clusterctl doctor shows whether it compacts."
       - alert: TopicsUnprotected
         expr: max by (cluster_id) (kafka_server_site_unprotected_topics) > 0
         for: 1m
