@@ -41,3 +41,11 @@ func (r check) skipped() mirror.SkippedRange {
 	}
 	return mirror.SkippedRange{From: r.next, To: r.start}
 }
+
+// beyondShared leaves out what both sites had when they parted. A rejoin can cut the log below that, to copy it again.
+func beyondShared(gap mirror.SkippedRange, rejoin partition.Rejoin) mirror.SkippedRange {
+	if gap.From = max(gap.From, rejoin.End); gap.From >= gap.To {
+		return mirror.SkippedRange{}
+	}
+	return gap
+}

@@ -39,6 +39,7 @@ func (f *fetcher) receiveCheck(m checked, now time.Time) {
 			continue
 		}
 		c.cut, c.begins, c.source = r.cut(), r.begins, r.source
+		c.cut.skipped = beyondShared(c.cut.skipped, c.Rejoin)
 		c.noEpochs = r.noEpochs
 		recopy := c.Recopy && !c.recopied
 		f.ask(c, asked{offset: r.next, givesUp: r.rejoining && c.Rejoin.Force, recopy: recopy}, func(ref core.RequestID) partition.Command {

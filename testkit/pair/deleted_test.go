@@ -163,7 +163,8 @@ func TestFailbackAfterRetentionEmptiedATopic(t *testing.T) {
 	noError(t, err)
 	noError(t, deleted.Error())
 	west.runMirrors(t, 0, "--failback --mirror dr", "Failback complete")
-	west.awaitStatus(t, `"state": "PROTECTED"`)
+	west.awaitStatus(t, `"verdict": "PROTECTED"`)
+	west.expectQuarantine(t)
 	east.writeOrders(t, -1, "4")
 	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
 	if got := west.stable(t, "orders"); !slices.Contains(got, "4") || slices.Contains(got, "3") {
