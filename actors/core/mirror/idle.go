@@ -50,7 +50,9 @@ func (s *State) decideIdle(now core.Now, c ReportIdle) outcome {
 			continue
 		}
 		p, l := &t.Partitions[idle.Index], &t.live[idle.Index]
-		if l.at != 0 && l.failures == 0 && l.progress.Session == c.Session && l.progress.SourceEpoch == idle.SourceEpoch {
+		// Async reads leave a refused registration on record, and the topic needs them fresh to register again.
+		reading := l.failures == 0 || aboutRegistration(l.code) && !l.progress.Sync
+		if l.at != 0 && reading && l.progress.Session == c.Session && l.progress.SourceEpoch == idle.SourceEpoch {
 			w.checkTombstones(l.progress)
 			ev.Fetched = append(ev.Fetched, idle.Index)
 		}

@@ -61,3 +61,14 @@ func TestIdleReportNeitherArmsNorClearsAFailure(t *testing.T) {
 		t.Fatalf("%+v", p)
 	}
 }
+
+func TestIdleReportKeepsAsyncReadsFreshAfterARefusal(t *testing.T) {
+	d := registering(t)
+	refuse(d, 1, perr.InvalidSyncRegistration)
+	d.report(1, func(r *ReportProgress) { r.Sync = false })
+	d.pass(2 * freshNs)
+	d.do(d.idleReport())
+	if l := d.topic().live[1]; d.now.Mono-l.at >= freshNs {
+		t.Errorf("partition 1 was last read %d ns ago, so the topic cannot register again", d.now.Mono-l.at)
+	}
+}
