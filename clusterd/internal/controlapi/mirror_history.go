@@ -144,6 +144,13 @@ func (h *Handlers) listTails(call *Call, d mirror.Description, topics []mirror.S
 			return
 		}
 		compareTopics(d.SourceCluster, topics, listed.Topics, resp)
+		if sync := h.metadataSync(); sync != nil {
+			for _, tail := range resp.Tails {
+				if tail.Contested {
+					sync.KeepListed(tail.TopicName, d.SourceCluster)
+				}
+			}
+		}
 		call.Reply(resp)
 	}
 	if h.Cluster.Newest().Supports(image.FeatureLevel3) {

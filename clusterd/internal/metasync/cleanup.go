@@ -20,6 +20,49 @@ const suspendedMessage = "retention and compaction are suspended because the sou
 type cleanupGate struct {
 	mu     sync.Mutex
 	topics map[core.TopicID]*topicGate
+	listed map[core.TopicID]listing
+}
+
+// listingTime is how long an operator has to accept a list of records before retention may remove them.
+const listingTime = 10 * time.Minute
+
+// listing holds the cleanup of a writable topic, until its time is up or one of the two sites has begun to follow the other.
+type listing struct {
+	expires time.Time
+	other   core.ClusterID
+	session core.MirrorSession     // of this site's mirror
+	gate    core.RegistrationEpoch // of the other site's
+}
+
+func listingOf(img *image.Image, id core.TopicID, other core.ClusterID, expires time.Time) listing {
+	l := listing{expires: expires, other: other, session: img.Mirrors[id].Session}
+	for _, g := range img.Sync[id].Gates {
+		if g.Key.Cluster == other {
+			l.gate = g.Epoch
+		}
+	}
+	return l
+}
+
+// KeepListed holds the retention and compaction of a topic whose records an operator has been told would move to quarantine.
+// It is not stored, because a command lists the records again just before it moves them.
+func (s *Service) KeepListed(name string, other core.ClusterID) {
+	img, g := s.Cluster.Newest(), &s.cleanup
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.listed == nil {
+		g.listed = map[core.TopicID]listing{}
+	}
+	if t, exists := img.TopicNamed(name); exists {
+		g.listed[t.ID] = listingOf(img, t.ID, other, s.env.Now().Add(listingTime))
+	}
+}
+
+func (g *cleanupGate) keepsListed(img *image.Image, id core.TopicID, now time.Time) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	l, listed := g.listed[id]
+	return listed && now.Before(l.expires) && l == listingOf(img, id, l.other, l.expires)
 }
 
 type topicGate struct {
@@ -61,6 +104,7 @@ func (g *cleanupGate) forgetDeleted(img *image.Image) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	maps.DeleteFunc(g.topics, func(id core.TopicID, _ *topicGate) bool { return img.Topics[id] == nil })
+	maps.DeleteFunc(g.listed, func(id core.TopicID, _ listing) bool { return img.Topics[id] == nil })
 }
 
 func (g *cleanupGate) limit(id core.PartitionID, hw core.Offset, brokerSettings int64, now time.Time) core.Offset {
@@ -83,7 +127,7 @@ func (s *Service) CleanLimit(img *image.Image, id core.PartitionID, hw core.Offs
 	switch {
 	case !noCleanupOnStaleSettings:
 		return hw
-	case !s.store.loaded() || s.store.get(topicKey(id.Topic)).Suspended:
+	case !s.store.loaded() || s.store.get(topicKey(id.Topic)).Suspended || s.cleanup.keepsListed(img, id.Topic, s.env.Now()):
 		return core.Unknown
 	case isCopy(img, id.Topic):
 		return s.cleanup.limit(id, hw, img.SettingsAt, s.env.Now())

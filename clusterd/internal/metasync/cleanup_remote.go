@@ -40,7 +40,10 @@ type remoteLimits struct {
 
 func (l *remoteLimits) ask(img *image.Image, id core.PartitionID, hw core.Offset) core.Offset {
 	c, topic := l.Cluster, img.Topics[id.Topic]
-	if !isCopy(img, id.Topic) && topic.Partitions[0].LeaderEpoch < firstTakeoverEpoch {
+	// A topic that a mirror has left may be writable at two sites, and so have records that KeepListed holds.
+	mirrors := img.Sync[id.Topic]
+	left := len(mirrors.Released) > 0 || len(mirrors.Settled) > len(mirrors.Gates) || Of(c).cleanup.keepsListed(img, id.Topic, c.Env().Now())
+	if !isCopy(img, id.Topic) && topic.Partitions[0].LeaderEpoch < firstTakeoverEpoch && !left {
 		return hw // it was never mirrored
 	}
 	if c.Now().Mono < l.retryAt.Load() {
