@@ -46,8 +46,8 @@ func automaticFailoverOf(res *messages.DescribeClusterMirrorsResponse) Automatic
 // settingsWait delays a rejoin until the new source has read the old one's cleanup settings, as the automatic rejoin
 // does. Afterwards the old source has those of the new one, and only an operator could end the suspension of cleanup.
 type settingsWait struct {
-	waited time.Duration
-	began  time.Time
+	now   func() time.Time // nil: the real clock
+	began time.Time
 }
 
 // MaxSettingsWait is how long a rejoin waits while AwaitsSettings holds. It outlasts a read that hangs on a dead connection.
@@ -55,18 +55,18 @@ const MaxSettingsWait = 40 * time.Second
 
 // pending is called once per poll, with the client of the new source.
 func (w *settingsWait) pending(ctx context.Context, c *Client, mirror string) (bool, error) {
-	if w.waited > MaxSettingsWait {
+	if w.now == nil {
+		w.now = time.Now
+	}
+	if w.began.IsZero() {
+		w.began = w.now()
+	}
+	waited := w.now().Sub(w.began)
+	if waited > MaxSettingsWait {
 		return false, nil
 	}
-	if w.waited == 0 {
-		w.began = time.Now()
-	}
-	// On a busy machine a poll takes longer than its pause. A simulation has its own clock, and only the pauses count.
-	if w.waited += planPoll; c.sleep == nil {
-		w.waited = max(w.waited, time.Since(w.began))
-	}
 	sync, err := c.DescribeMetadata(ctx, mirror, false)
-	return err == nil && AwaitsSettings(sync, w.waited), err
+	return err == nil && AwaitsSettings(sync, waited), err
 }
 
 // AwaitsSettings reports whether a cluster has suspended its cleanup after a failover, and has not read the settings of

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"lockstep/protocol/perr"
 	"lockstep/protocol/wire"
@@ -34,6 +35,8 @@ type Failback struct {
 	Notify func(FailbackNotice)
 	// Progress, if set, is called several times a second with the current step and what it is waiting for.
 	Progress func(step FailbackStep, detail string)
+	// Now, if set, replaces the real clock.
+	Now func() time.Time
 }
 
 // FailbackStep is a stage of a failback. All topics pass through the stages together.
@@ -119,7 +122,7 @@ func (f Failback) Run(ctx context.Context) (FailbackResult, error) {
 		return FailbackResult{}, err
 	}
 	r := &failbackRun{Failback: f, listed: map[Difference]bool{}}
-	r.mover = mover{commandID: f.Destination.newCommandID(), accepted: map[string]FailbackStep{}, keep: keepTheDestination,
+	r.mover = mover{commandID: f.Destination.newCommandID(), accepted: map[string]FailbackStep{}, keep: keepTheDestination, settings: settingsWait{now: f.Now},
 		announce: func(tails []Tail) { r.notify(FailbackNotice{Tails: tails}) }}
 	for {
 		state, err := f.observe(ctx)
@@ -199,7 +202,7 @@ func (r *failbackRun) advance(ctx context.Context, state failbackState) (done bo
 			return true, err
 		}
 	}
-	r.report(step, summarize(step, topics))
+	r.report(step, summarize(step, topics)+state.throttle(ctx, step, topics))
 	if step == FailbackSwitch {
 		return false, state.switchOver(ctx, topics)
 	}

@@ -3,12 +3,11 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"maps"
+	"regexp"
 	"slices"
+	"time"
 
-	"lockstep/protocol/perr"
 	"lockstep/protocol/standing"
 	"lockstep/protocol/wire"
 )
@@ -30,6 +29,8 @@ type Pair struct {
 	AcceptSource bool
 	// Progress, if set, is called with each change, and several times a second with what Run is waiting for.
 	Progress func(text string, waiting bool)
+	// Now, if set, replaces the real clock.
+	Now func() time.Time
 }
 
 // PairSite is one site of a Pair.
@@ -60,12 +61,15 @@ type pairRun struct {
 	PairResult
 	mover
 	selection   *selection
-	doubts      int             // consecutive observations that showed a conflict
-	directed    bool            // the direction has been accepted
-	consented   bool            // AcceptSource has been applied
-	diverged    map[string]bool // the topics whose recovery it covers
-	configured  map[string]bool // by cluster
-	retried     map[string]bool // by cluster: its holds were lifted and its failed topics restarted
+	doubts      int                  // consecutive observations that showed a conflict
+	directed    bool                 // the direction has been accepted
+	consented   bool                 // AcceptSource has been applied
+	diverged    map[string]bool      // the topics whose recovery it covers
+	configured  map[string]bool      // by cluster
+	retried     map[string]bool      // by cluster: its holds were lifted and its failed topics restarted
+	leftovers   map[*Client][]string // topics that the other site took over and has deleted
+	tidied      bool                 // the sites were asked to move those aside
+	givenUp     []Tail               // what the operator accepted before a DIVERGED copy took over
 	quarantines *quarantines
 }
 
@@ -82,7 +86,7 @@ const maxDoubts = 5
 // refuses a step, or when ctx ends. Once it has reached both sites, it waits for one that restarts.
 func (p Pair) Run(ctx context.Context) (PairResult, error) {
 	r := &pairRun{Pair: p, PairResult: PairResult{Changes: []string{}}, diverged: map[string]bool{}, configured: map[string]bool{}, retried: map[string]bool{}}
-	r.mover = mover{commandID: p.Destination.Client.newCommandID(), accepted: map[string]FailbackStep{}, announce: r.announceTails}
+	r.mover = mover{commandID: p.Destination.Client.newCommandID(), accepted: map[string]FailbackStep{}, announce: r.announceTails, settings: settingsWait{now: p.Now}}
 	for reached := false; ; {
 		sites, err := r.observe(ctx)
 		done := false
@@ -130,7 +134,7 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 	if err := cmp.Or(r.reportQuarantine(ctx), r.selectTopics(ctx, &p)); err != nil {
 		return false, err
 	}
-	if len(p.topics)+len(r.selection.include) == 0 {
+	if len(p.topics)+len(r.selection.include)+len(r.leftovers) == 0 {
 		return false, stateRefusal("clusters %s and %s have no record of what mirror %s protected: name the topics with --topics", p.home.cluster, p.away.cluster, wire.ShellQuote(p.away.name))
 	}
 	p, settled, err := r.settle(ctx, p)
@@ -139,19 +143,31 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 	}
 	r.PairResult.Mirror, r.PairResult.Source, r.PairResult.Destination = p.away.name, p.home.cluster, p.away.cluster
 	step, topics := p.next()
+	// A second writer stops first. Otherwise its clients would be the only ones served while home copies another topic.
+	if rivals := slices.DeleteFunc(slices.Clone(p.topics), func(t plannedTopic) bool {
+		return t.step() != FailbackProtect || t.away.Holds != standing.HoldsWritable
+	}); len(rivals) > 0 && step < FailbackProtect {
+		step, topics = FailbackProtect, rivals
+	}
 	if changed, err := r.configure(ctx, p, step); changed || err != nil {
 		return false, err
 	}
 	grant := r.AcceptSource && !r.consented
 	r.consent(p, grant)
 	for _, t := range p.topics {
-		r.diverged[t.name] = t.away.Ahead && (grant || r.diverged[t.name])
+		r.diverged[t.name] = t.away.Ahead && (grant || r.diverged[t.name] || r.listedBeforeTakeover(t))
 	}
 	r.consented = true
 	if acted, err := r.askAboutLosses(ctx, p); acted || err != nil {
 		return false, err
 	}
-	formerWriter := func(t plannedTopic) bool { return t.home.id == t.away.id && !mirroring(t.follower(step).record) }
+	if moved, err := r.moveLeftovers(ctx, p); moved || err != nil {
+		return false, err
+	}
+	// Only a failover leaves a mirror reading the settings of its former source.
+	formerWriter := func(t plannedTopic) bool {
+		return t.home.id == t.away.id && !mirroring(t.follower(step).record) && t.takeover() != nil && t.takeover().Verb == "failover"
+	}
 	if at, leader := p.sides(step); leader.mirror != nil && slices.ContainsFunc(topics, formerWriter) {
 		if pending, err := r.settings.pending(ctx, leader.client, leader.name); pending || err != nil {
 			r.wait(fmt.Sprintf("cluster %s has yet to read the cleanup settings of cluster %s", leader.cluster, at.cluster))
@@ -194,14 +210,21 @@ func (r *pairRun) settle(ctx context.Context, p plan) (_ plan, settled bool, _ e
 	} else if r.doubts++; r.doubts <= maxDoubts {
 		return p, false, nil
 	}
+	_, leadsShared := p.led(true)
 	switch contrary := r.Writer == p.away.cluster; {
 	case doubt != "" && r.Writer == "":
 		return p, false, &WriterNeeded{fmt.Sprintf("%s. Choose the site whose records count, keep the producers away from the other, and repeat the command with "+
 			"--writer %s or --writer %s. It lists any records that this would give up", doubt, wire.ShellQuote(p.home.cluster), wire.ShellQuote(p.away.cluster))}
-	case contrary && doubt == "" && !r.directed && p.led(true) != "":
+	case contrary && doubt == "" && !r.directed && leadsShared:
 		return p, false, stateRefusal("cluster %s takes the writes, and nothing is in conflict: repeat the command without --writer, and then run --switchover at cluster %s", p.home.cluster, r.Writer)
 	case contrary:
 		p = p.reversed()
+	}
+	for _, t := range p.topics {
+		if r.Writer == "" && t.home.Holds == standing.HoldsNothing && t.away.Holds == standing.HoldsWritable && slices.Contains(r.Topics, regexp.QuoteMeta(t.name)) {
+			return p, false, &WriterNeeded{fmt.Sprintf("only the standby, cluster %s, has topic %q. To move its records and its writes to the other site, "+
+				"repeat the command with --writer %s", p.away.cluster, t.name, wire.ShellQuote(p.home.cluster))}
+		}
 	}
 	r.directed = true
 	// A topic that only the standby has moves to a chosen writer, unless it was deleted there or has never accepted a write.
@@ -248,120 +271,4 @@ func (r *pairRun) conclude(p plan) bool {
 		r.Ready, r.TimeoutMs = true, standby.TimeoutMs
 	}
 	return r.Ready
-}
-
-// configure gives both sites the mirror, with the policy of the one that was in force last. The writer's is idle, and
-// keeps the settings for a move of the writes or the loss of the standby.
-func (r *pairRun) configure(ctx context.Context, p plan, step FailbackStep) (changed bool, _ error) {
-	follower, _ := p.sides(step)
-	if r.configured[p.home.cluster] && follower.mirror != nil {
-		return false, nil
-	}
-	first, second := p.away, p.home
-	if p.home.mirror != nil && (p.away.mirror == nil || !p.away.follows() && p.home.era() > p.away.era()) {
-		first, second = second, first
-	}
-	before, optional := len(r.Changes), !r.Witness && second != follower && len(r.given(second).Config) == 0
-	err := r.configureSite(ctx, first, second, nil)
-	if err == nil && (!optional || len(r.Changes) > before) {
-		var policy mirrorSettings
-		if policy, err = first.client.mirrorSettings(ctx, first.name); err == nil {
-			err = r.configureSite(ctx, second, first, policy)
-		}
-		if err != nil && optional {
-			r.changed("Warning: only cluster %s has the settings of the pair, so give --reverse-config or --mirror-config for the other: %v", first.cluster, err)
-			err = nil
-		}
-	}
-	r.configured[p.home.cluster] = err == nil
-	return len(r.Changes) > before, err
-}
-
-// given returns what the caller has said about a site.
-func (r *pairRun) given(s *siteState) PairSite {
-	if s.client == r.Pair.Source.Client {
-		return r.Pair.Source
-	}
-	return r.Pair.Destination
-}
-
-func (r *pairRun) configureSite(ctx context.Context, at, other *siteState, policy mirrorSettings) (err error) {
-	name, chosen := at.name, mirrorSettings{}
-	for _, setting := range policySettings {
-		if value, given := mirrorSettings(r.given(other).Config).lookup(setting); given {
-			chosen[setting] = value
-		}
-	}
-	maps.Copy(chosen, r.given(at).Config)
-	current := mirrorSettings{"bootstrap.servers": r.given(other).Address}
-	if at.mirror != nil {
-		if current, err = at.client.mirrorSettings(ctx, name); err != nil {
-			return err
-		}
-	}
-	next := maps.Clone(current)
-	maps.Copy(next, chosen)
-	if policy != nil {
-		next, _ = inherit(policy, next, chosen, true)
-	}
-	for setting, implicit := range implicitSettings {
-		if _, given := current.lookup(setting); !given && at.mirror != nil && next[setting] == implicit {
-			delete(next, setting) // it would change nothing
-		}
-	}
-	switch {
-	case at.mirror == nil:
-		next["source.cluster.id"] = other.cluster
-		if _, err = at.client.CreateMirror(ctx, name, next); err == nil {
-			r.changed("Created mirror %s at cluster %s", name, at.cluster)
-			if _, inherited := policy.lookup(copyIfAllowedSetting); inherited || other.mirror == nil {
-				r.copyIfAllowed(ctx, at, next)
-			}
-		}
-	case !maps.Equal(current, next):
-		if err = at.client.replaceMirrorSettings(ctx, name, current, next); err == nil {
-			r.changed("Updated %q of mirror %s at cluster %s", differingKeys(current, next), name, at.cluster)
-		}
-	}
-	if refused, ok := errors.AsType[*Error](err); ok && refused.Code == perr.ClusterMirrorAlreadyExists {
-		return fmt.Errorf("mirror %s has just been created at cluster %s", name, at.cluster) // the next round adopts it
-	}
-	if err != nil {
-		return fmt.Errorf("set up mirror %s at cluster %s: %w", name, at.cluster, err)
-	}
-	return nil
-}
-
-func union(a, b []string) []string {
-	all := slices.Clone(a)
-	for _, item := range b {
-		if !slices.Contains(all, item) {
-			all = append(all, item)
-		}
-	}
-	return all
-}
-
-func differingKeys(a, b mirrorSettings) []string {
-	return slices.DeleteFunc(union(sorted(a), sorted(b)), func(name string) bool {
-		x, inA := a[name]
-		y, inB := b[name]
-		return inA == inB && x == y
-	})
-}
-
-// DifferingPolicy names the settings in which this cluster's mirror would protect topics differently from one with the
-// given settings.
-func (c *Client) DifferingPolicy(ctx context.Context, mirror string, settings map[string]string) ([]string, error) {
-	own, err := c.mirrorSettings(ctx, mirror)
-	if err != nil {
-		return nil, err
-	}
-	value := func(m mirrorSettings, name string) string {
-		if value, given := m.lookup(name); given {
-			return value
-		}
-		return implicitSettings[name]
-	}
-	return slices.DeleteFunc(slices.Clone(policySettings), func(name string) bool { return value(own, name) == value(settings, name) }), nil
 }

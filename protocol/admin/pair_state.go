@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 
 	"lockstep/protocol/standing"
@@ -181,7 +182,7 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 	// A topic that was started by name, or whose pattern was dropped, is known by its record or its registration.
 	belongs := func(s, other *siteState, name string) bool {
 		h := s.held[name]
-		return len(r.Topics) == 0 && (h.mirror == s.name || slices.ContainsFunc(h.source.Registrations, func(g sourceRegistration) bool {
+		return len(r.Topics) == 0 && (h.mirror == s.name || h.source.SuccessorCluster == other.cluster && h.source.SuccessorMirror == other.name || slices.ContainsFunc(h.source.Registrations, func(g sourceRegistration) bool {
 			return g.ClusterId == other.cluster && g.MirrorName == other.name
 		})) || r.Witness && h.mirror == s.name && mirroring(h.record)
 	}
@@ -192,13 +193,17 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 		switch {
 		case excluded(name), !included(name) && !belongs(p.home, p.away, name) && !belongs(p.away, p.home, name):
 		case t.home.foreign || t.away.foreign:
+			if err := cmp.Or(p.thirdSite(t.name), p.reversed().thirdSite(t.name)); err != nil {
+				return err
+			}
 		case stopped(name) && len(r.Topics) > 0 && r.Writer == "":
 		default:
 			p.topics = append(p.topics, t)
 		}
 	}
+	r.leftovers = map[*Client][]string{}
 	for range 2 {
-		if err := p.dropLeftovers(ctx); err != nil {
+		if err := p.dropLeftovers(ctx, r.leftovers); err != nil {
 			return err
 		}
 		*p = p.reversed()
@@ -206,9 +211,29 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 	return nil
 }
 
+// thirdSite refuses a topic that home has taken over from away, while away follows a third site. That one accepts writes
+// too, unless it follows home.
+func (p plan) thirdSite(topic string) error {
+	h := p.home.held[topic]
+	if h.Holds != standing.HoldsWritable || h.foreign || h.record == nil {
+		return nil
+	}
+	for _, m := range p.away.Mirrors {
+		third := &siteState{cluster: m.SourceClusterId}
+		if !slices.ContainsFunc(m.Topics, func(t describedTopic) bool { return t.TopicName == topic && mirroring(&t) }) ||
+			slices.ContainsFunc(h.source.Registrations, func(r sourceRegistration) bool { return r.Registered && r.ClusterId == third.cluster }) {
+			continue
+		}
+		name := append(p.home.mirrorsWith(third), min(p.home.cluster, third.cluster)+"-"+max(p.home.cluster, third.cluster))[0]
+		return stateRefusal("cluster %s copies topic %q from cluster %s, and cluster %s accepts writes to it too: run --pair --mirror %s --topics %s --source-server %s at cluster %[4]s first",
+			p.away.cluster, topic, third.cluster, p.home.cluster, wire.ShellQuote(name), wire.ShellQuote(regexp.QuoteMeta(topic)), wire.ShellQuote(m.SourceBootstrap))
+	}
+	return nil
+}
+
 // dropLeftovers looks at the topics of away that home lacks. If home has deleted one, it is a leftover, which says
 // nothing about the direction. If home has lost one that it took or gave the writes of, away is ahead.
-func (p *plan) dropLeftovers(ctx context.Context) error {
+func (p *plan) dropLeftovers(ctx context.Context, leftovers map[*Client][]string) error {
 	var ids [][16]byte
 	for _, t := range p.topics {
 		if t.away.Holds != standing.HoldsNothing && t.away.id != t.home.id {
@@ -222,6 +247,9 @@ func (p *plan) dropLeftovers(ctx context.Context) error {
 		case h.Holds == standing.HoldsWritable:
 			h.deleted = slices.Contains(deleted, h.id)
 		case slices.Contains(deleted, h.id):
+			if h.Holds == standing.HoldsHandedOver {
+				leftovers[p.away.client] = append(leftovers[p.away.client], t.name)
+			}
 			*h = holding{}
 		default:
 			h.Ahead = true
@@ -244,14 +272,14 @@ func (t plannedTopic) shared() bool {
 	return t.home.Holds != standing.HoldsNothing && t.away.Holds != standing.HoldsNothing
 }
 
-// led names a topic that home leads, and that both sites have or only home has. It returns "" if there is none.
-func (p plan) led(shared bool) string {
+// led names a topic that home leads, and that both sites have or only home has.
+func (p plan) led(shared bool) (topic string, ok bool) {
 	for _, t := range p.topics {
 		if t.order() == standing.Lead && t.shared() == shared {
-			return t.name
+			return t.name, true
 		}
 	}
-	return ""
+	return "", false
 }
 
 // direct makes the site that takes the writes home, or says why that is in doubt. The order of the addresses counts only
@@ -262,22 +290,23 @@ func (p plan) direct() (_ plan, doubt string) {
 		return p, ""
 	}
 	// The evidence, the strongest first. A standby can have topics of its own.
-	for _, leads := range []func(plan) string{
-		func(p plan) string { return p.led(true) },
-		func(p plan) string { return onlyIf(p.away.follows() && !p.home.follows()) },
-		func(p plan) string { return p.led(false) },
-		func(p plan) string {
-			return onlyIf(p.home.era() > p.away.era() || p.home.retired() && !p.away.retired())
+	for _, leads := range []func(plan) (topic string, ok bool){
+		func(p plan) (string, bool) { return p.led(true) },
+		func(p plan) (string, bool) { return "", p.away.follows() && !p.home.follows() },
+		func(p plan) (string, bool) { return p.led(false) },
+		func(p plan) (string, bool) {
+			return "", cmp.Or(cmp.Compare(p.home.era(), p.away.era()), cmp.Compare(p.home.retired(), p.away.retired())) > 0
 		},
 	} {
-		ours, theirs := leads(p), leads(back)
-		if ours != "" && theirs != "" {
+		ours, homeLeads := leads(p)
+		theirs, awayLeads := leads(back)
+		if homeLeads && awayLeads {
 			return p, fmt.Sprintf("both sites accept writes to matching topics, cluster %s to %q and cluster %s to %q; --exclude leaves those of one site out", p.home.cluster, ours, p.away.cluster, theirs)
 		}
-		if theirs != "" {
+		if awayLeads {
 			p = back
 		}
-		if ours+theirs != "" {
+		if homeLeads || awayLeads {
 			break
 		}
 	}
@@ -292,14 +321,8 @@ func (p plan) direct() (_ plan, doubt string) {
 	return p, ""
 }
 
-func (s *siteState) retired() bool { return len(s.patterns().RetiredPatterns) > 0 }
-
-func onlyIf(condition bool) string {
-	if condition {
-		return "yes"
-	}
-	return ""
-}
+// retired is 1 if a stop or a takeover has ended the patterns of the site's mirror, and otherwise 0.
+func (s *siteState) retired() int { return min(len(s.patterns().RetiredPatterns), 1) }
 
 // conflict says why neither site leads a topic.
 func (t plannedTopic) conflict(p plan) string {

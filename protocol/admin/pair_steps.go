@@ -33,6 +33,9 @@ func (r *pairRun) resolve(ctx context.Context, p plan) (acted bool, _ error) {
 		}
 		return true, err
 	}
+	if acted, err := r.askBeforeTakeover(ctx, p, conflicts); acted || err != nil {
+		return acted, err
+	}
 	var err error
 	for _, step := range []FailbackStep{FailbackRejoin, FailbackProtect} {
 		at, _ := p.sides(step)
@@ -44,6 +47,90 @@ func (r *pairRun) resolve(ctx context.Context, p plan) (acted bool, _ error) {
 		}))
 	}
 	return acted, err
+}
+
+// askBeforeTakeover lists what away would give up once home has taken its DIVERGED copies over, while nothing has changed yet.
+func (r *pairRun) askBeforeTakeover(ctx context.Context, p plan, conflicts []plannedTopic) (acted bool, _ error) {
+	topics := slices.DeleteFunc(slices.Clone(conflicts), func(t plannedTopic) bool {
+		return t.home.Holds != standing.HoldsCopy || t.away.Holds != standing.HoldsWritable || t.home.id != t.away.id
+	})
+	if len(topics) == 0 {
+		return false, nil
+	}
+	if changed, err := r.configure(ctx, p, FailbackProtect); changed || err != nil {
+		return true, err
+	}
+	r.consent(p, r.AcceptSource && !r.consented)
+	// Away knows of no takeover yet, so it lists its whole log. Home knows where the logs part.
+	whole, grown, err := r.findTails(ctx, p, FailbackProtect, topics)
+	if err != nil {
+		return false, err
+	}
+	asked := tailList{grown: grown}
+	for _, t := range topics {
+		var tails []Tail
+		for _, tail := range whole[t.name] {
+			if copied := t.home.record.Partitions; int(tail.Partition) < len(copied) {
+				parted := copied[tail.Partition].DivergedAt
+				if parted < 0 {
+					parted = copied[tail.Partition].DestinationOffset
+				}
+				tail.From = max(tail.From, parted)
+			}
+			if tail.From < tail.To {
+				tails = append(tails, tail)
+			}
+		}
+		asked.add(&r.mover, p, t, tails)
+	}
+	if err := asked.refusal(); err != nil {
+		return false, err
+	}
+	r.givenUp = append(r.givenUp, asked.contested...)
+	return false, nil
+}
+
+// listedBeforeTakeover reports whether the operator has accepted all that a DIVERGED copy would give up. A restored site
+// that reuses leader epochs finds its tail only after it has started to follow.
+func (r *pairRun) listedBeforeTakeover(t plannedTopic) bool {
+	if t.away.record == nil || t.away.record.Phase != phaseDiverged {
+		return false
+	}
+	parted := slices.DeleteFunc(slices.Clone(t.away.record.Partitions), func(p describedPartition) bool { return p.DivergedAt < 0 })
+	return len(parted) > 0 && !slices.ContainsFunc(parted, func(p describedPartition) bool {
+		return !slices.ContainsFunc(r.givenUp, func(tail Tail) bool {
+			return tail.Topic == t.name && tail.Partition == p.PartitionIndex && tail.From <= p.DivergedAt && p.DivergedAt <= p.DestinationOffset && p.DestinationOffset <= tail.To
+		})
+	})
+}
+
+// moveLeftovers has each site move aside the topics that the other one took over and has deleted. A start that names
+// such a topic does that, and also starts a new topic of the same name. Release 0.3 refuses, which later steps report.
+func (r *pairRun) moveLeftovers(ctx context.Context, p plan) (moved bool, _ error) {
+	if r.tidied || len(r.leftovers) == 0 {
+		return false, nil
+	}
+	for _, at := range []*siteState{p.away, p.home} {
+		names := r.leftovers[at.client]
+		if len(names) == 0 || at.mirror == nil {
+			continue
+		}
+		_, err := at.client.start(ctx, SyncStart(at.name, names))
+		if err != nil {
+			return false, err
+		}
+		after, err := at.client.observe(ctx)
+		if err != nil {
+			return false, err
+		}
+		for _, name := range names {
+			if after.ids[name] != at.ids[name] {
+				r.changed("Moved topic %s aside at cluster %s, because the other site has deleted it; --prune removes the copy", name, at.cluster)
+			}
+		}
+	}
+	r.tidied = true
+	return true, nil
 }
 
 // did records a change unless its request failed.
@@ -118,7 +205,7 @@ func lacking(have, want []string) []string { return union(have, want)[len(have):
 // protect removes what keeps the follower of a step from becoming SYNC.
 func (r *pairRun) protect(ctx context.Context, p plan, step FailbackStep, topics []plannedTopic) error {
 	at, leader := p.sides(step)
-	r.wait(fmt.Sprintf("cluster %s is not SYNC for %s", at.cluster, summarize(step, topics)))
+	r.wait(fmt.Sprintf("cluster %s is not SYNC for %s", at.cluster, summarize(step, topics)+p.throttle(ctx, step, topics)))
 	if repaired, err := r.repair(ctx, p, step, topics); repaired || err != nil {
 		return err
 	}
@@ -186,6 +273,9 @@ func (r *pairRun) reportQuarantine(ctx context.Context) error {
 	}
 	r.wait(fmt.Sprintf("cluster %s is comparing its logs with those of the other site", q.at.cluster))
 	tails, err := q.at.client.AwaitQuarantine(ctx, q.at.name, q.topics)
+	if permanent(err) && len(r.givenUp) > 0 {
+		err = nil // the next round recovers a DIVERGED topic, or asks
+	}
 	if err == nil || permanent(err) || ctx.Err() != nil {
 		for _, t := range tails {
 			r.changed("%s", t.Quarantined())

@@ -9,12 +9,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/standing"
 	"lockstep/protocol/wire"
 )
 
-const planPoll = 100 * time.Millisecond
+const (
+	planPoll        = 100 * time.Millisecond
+	throttleSetting = "replication.throttled.rate"
+)
+
+type describedPartition = messages.DescribeClusterMirrorsResponsePartition
 
 // plan leads to one state: home takes the writes of the topics, and away has SYNC copies. A topic that away leads
 // first makes home its follower, and then switches over. Pair and Failback differ in how they choose home and the topics.
@@ -223,6 +229,22 @@ func summarize(step FailbackStep, topics []plannedTopic) string {
 		return fmt.Sprintf("%d topic(s), %d records behind%s", len(topics), lag, problem)
 	}
 	return fmt.Sprintf("%d topic(s)%s", len(topics), problem)
+}
+
+// throttle names the limit of a follower that is behind, because it may be below the rate of the writes.
+func (p plan) throttle(ctx context.Context, step FailbackStep, topics []plannedTopic) string {
+	at, _ := p.sides(step)
+	for _, t := range topics {
+		h := t.follower(step)
+		if !mirroring(h.record) || !slices.ContainsFunc(h.record.Partitions, func(p describedPartition) bool { return p.Lag > 0 }) {
+			continue
+		}
+		if settings, err := at.client.mirrorSettings(ctx, h.mirror); err == nil && settings[throttleSetting] != "" {
+			return fmt.Sprintf("; mirror %s at cluster %s has %s=%s", h.mirror, at.cluster, throttleSetting, settings[throttleSetting])
+		}
+		break
+	}
+	return ""
 }
 
 func stateRefusal(format string, args ...any) error {

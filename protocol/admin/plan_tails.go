@@ -44,32 +44,50 @@ const acceptRemedy = "Repeat with --accept-source to move these records to quara
 // askAboutTails lists what the starts that are still due would quarantine at either cluster, and refuses if the
 // operator has not accepted it.
 func (m *mover) askAboutTails(ctx context.Context, p plan) error {
-	var all, refused []Tail
-	var findings []string
-	asks, grown := false, false
+	var list tailList
 	for _, step := range []FailbackStep{FailbackRejoin, FailbackProtect} {
 		topics := slices.DeleteFunc(slices.Clone(p.topics), func(t plannedTopic) bool { return t.step() != step || mirroring(t.away.record) })
 		tails, unlisted, err := m.findTails(ctx, p, step, topics)
 		if err != nil {
 			return err
 		}
-		grown = grown || unlisted
+		list.grown = list.grown || unlisted
 		for _, t := range topics {
-			all = append(all, tails[t.name]...)
-			if slices.ContainsFunc(tails[t.name], func(tail Tail) bool { return tail.Contested }) {
-				asks = asks || !m.accepts(t)
-				refused, findings = append(refused, tails[t.name]...), append(findings, m.finding(p, t, tails[t.name]))
-			}
+			list.add(m, p, t, tails[t.name])
 		}
 	}
-	if grown {
-		findings = append(findings, "This is more than the last list showed, so --accept-source does not apply. If producers still write there, stop them first")
+	if err := list.refusal(); err != nil {
+		return err
 	}
-	if asks || grown {
-		return &AcceptanceNeeded{Tails: refused, text: strings.Join(append(findings, acceptRemedy), "\n")}
-	}
-	m.announce(all)
+	m.announce(list.all)
 	return nil
+}
+
+// tailList collects the records that are at stake.
+type tailList struct {
+	all, contested []Tail
+	findings       []string
+	unaccepted     bool
+	grown          bool // it has more than the operator was shown before accepting
+}
+
+func (l *tailList) add(m *mover, p plan, t plannedTopic, tails []Tail) {
+	l.all = append(l.all, tails...)
+	if slices.ContainsFunc(tails, func(tail Tail) bool { return tail.Contested }) {
+		l.unaccepted = l.unaccepted || !m.accepts(t)
+		l.contested, l.findings = append(l.contested, tails...), append(l.findings, m.finding(p, t, tails))
+	}
+}
+
+// refusal is nil if the operator has accepted all that needs it.
+func (l *tailList) refusal() error {
+	lines := slices.Clone(l.findings)
+	if l.grown {
+		lines = append(lines, "This is more than the last list showed, so --accept-source does not apply. If producers still write there, stop them first")
+	} else if !l.unaccepted {
+		return nil
+	}
+	return &AcceptanceNeeded{Tails: l.contested, text: strings.Join(append(lines, acceptRemedy), "\n")}
 }
 
 // takeover is the stopped mirror that made the topic writable last, or nil if that is not known.

@@ -304,6 +304,8 @@ type DescribeClusterMirrorsResponsePartition struct {
 	GaveUpFrom int64
 	// End of that range, exclusive.
 	GaveUpTo int64
+	// Of a DIVERGED partition: the first offset that the two logs do not share.
+	DivergedAt int64
 }
 
 // Default sets every field to its default.
@@ -324,6 +326,7 @@ func (m *DescribeClusterMirrorsResponsePartition) Default() {
 	m.QuarantinedFrom = -1
 	m.QuarantinedTo = -1
 	m.KeptTo = -1
+	m.DivergedAt = -1
 }
 
 // NewDescribeClusterMirrorsResponsePartition makes one with every field at its default.
@@ -403,6 +406,9 @@ func (m *DescribeClusterMirrorsResponsePartition) appendTo(b []byte, version int
 			tags++
 		}
 		if m.GaveUpTo != 0 {
+			tags++
+		}
+		if m.DivergedAt != -1 {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -532,6 +538,12 @@ func (m *DescribeClusterMirrorsResponsePartition) appendTo(b []byte, version int
 				return b
 			})
 		}
+		if m.DivergedAt != -1 {
+			b = wire.AppendTag(b, 13050, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.DivergedAt)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -652,6 +664,11 @@ func (m *DescribeClusterMirrorsResponsePartition) readFrom(r *wire.Reader, versi
 			case tag == 13003:
 				func(r *wire.Reader) {
 					m.GaveUpTo = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13050:
+				func(r *wire.Reader) {
+					m.DivergedAt = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -140,21 +140,61 @@ func TestPairAfterARestoreAndAFailover(t *testing.T) {
 	})
 }
 
+func TestPairListsBeforeTheStandbyTakesOver(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	east.writeOrders(t, -1, "first")
+	backup := filepath.Join(t.TempDir(), "east")
+	east.Kill()
+	noError(t, os.CopyFS(backup, os.DirFS(east.Dir)))
+	east.restart(t)
+	east.writeOrders(t, -1, "after the backup")
+	east.Kill()
+	noError(t, os.RemoveAll(east.Dir))
+	noError(t, os.Rename(backup, east.Dir))
+	east.restart(t)
+	west.awaitStatus(t, "diverged")
+	east.runMirrors(t, 0, "--release-sync --force --mirror dr")
+	east.writeOrders(t, -1, "after the restore")
+
+	west.pairAgain(t, east, 1, "--writer west", "only cluster east has", "offsets 1 to 1", "--accept-source")
+	west.runMirrors(t, 0, "--describe --mirror dr", "DIVERGED")
+	west.pairAgain(t, east, 0, "--writer west --accept-source", "west takes the writes")
+	east.sameLogAs(t, west, "orders", 1)
+	east.expectQuarantine(t, "1-1")
+}
+
+func TestRetentionSparesTheRecordsThatPairHasListed(t *testing.T) {
+	t.Parallel()
+	spec := singleBroker("east")
+	spec.Args = append(spec.Args, "--set", "log.retention.check.interval.ms=100", "--set", "segment.bytes=14")
+	east := start(t, spec)
+	west := splitBrain(t, east, "orders")
+	east.writeOrders(t, -1, "at east")
+	west.pairAgain(t, east, 1, "--writer west", "offsets 1 to 1")
+
+	east.alterSetting(t, "orders", "retention.ms", "1", nil)
+	// Retention has had its turn once it has emptied a topic that got the setting later.
+	east.createTopic(t, "own", 1)
+	east.produceBatches(t, "own", 1)
+	east.alterSetting(t, "own", "retention.ms", "1", nil)
+	east.awaitFirstOffset(t, "own", 3)
+	west.pairAgain(t, east, 0, "--writer west --accept-source", "Moved to quarantine at east: topic orders partition 0 offsets 1 to 1")
+}
+
 func TestAdviceForARecreatedTopicWithoutAPatternWorks(t *testing.T) {
 	t.Parallel()
 	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
 	west.runMirrors(t, 0, "--alter --mirror dr --drop-patterns orders")
 	west.runMirrors(t, 0, "--failover --mirror dr --wait")
 	east.awaitStatus(t, "MOVED")
-	deleteAt := func(d *datacenter) {
-		wantExit(t, 0, []string{"topics", "delete", "orders", "--bootstrap-server", d.Bootstrap()[0]})
-	}
-	deleteAt(west)
+	wantExit(t, 0, []string{"topics", "delete", "orders", "--bootstrap-server", west.Bootstrap()[0]})
 	west.createTopic(t, "orders", 1)
-	west.runMirrors(t, 2, "--failback --mirror dr", "different topics")
-	deleteAt(east)
-	west.runMirrors(t, 0, "--failback --mirror dr", "--include orders --sync")
-	west.runMirrors(t, 0, "--alter --mirror dr --include orders --sync")
-	west.runMirrors(t, 0, "--failback --mirror dr", "Failback complete")
-	east.writeOrders(t, -1, "at east")
+	west.writeOrders(t, -1, "in the new topic")
+	east.awaitStatus(t, "--pair --mirror dr --source-server")
+	east.pairAgain(t, west, 0, "--mirror dr", "Moved topic orders aside at cluster east", "west takes the writes")
+	east.sameLogAs(t, west, "orders", 1)
+	for _, d := range []*datacenter{east, west} {
+		d.awaitStatus(t, `"verdict": "PROTECTED"`)
+	}
 }

@@ -27,6 +27,7 @@ var (
 	includeFirst  = regexp.MustCompile(`run (--alter .*) there, then --failback`)
 	growFirst     = regexp.MustCompile(`add partitions at the source, cluster (\S+), first`)
 	runThereFirst = regexp.MustCompile(`cluster (\S+) (?:has taken it over .*:|responded: .* to give that copy up,) run (.*) there first`)
+	pairFirst     = regexp.MustCompile(`run (--pair .*) at cluster (\S+) first`)
 	freeFirst     = regexp.MustCompile(`keep producers away from cluster (\S+), run (.*) there, and repeat`)
 )
 
@@ -142,8 +143,8 @@ func (o *operatorRun) advance(reports []daemon.Report, tried map[string]int) boo
 		for _, p := range report.Problems {
 			key := fmt.Sprint(s.id, p.Code, p.Mirror, p.Topics, quotedTopic.FindString(p.Reason))
 			own := tried[key]
-			if slices.Contains([]string{"stale-copy", "catching-up", "pattern-gap", "moved", "mirror-ended", "destination-silent", "left-behind", notReady}, p.Code) {
-				own += attempts // a failback that another problem advises may end these too
+			if slices.Contains([]string{"stale-copy", "catching-up", "pattern-gap", "moved", "mirror-ended", "destination-silent", "left-behind", "released", "mirror-holds-acks", "awaiting-mirror", "no-sync-mirror", notReady}, p.Code) {
+				own += attempts // the remedy of another problem may end these too
 			}
 			if do := o.remedyFor(s, p); do != nil && tried[key] < attempts && own < rank {
 				next, nextKey, rank = do, key, own
@@ -178,11 +179,8 @@ func (o *operatorRun) remedyFor(at *site, p admin.Problem) func() error {
 	for _, r := range slices.Backward(p.Remedies) {
 		text, isMirrors := strings.CutPrefix(strings.Replace(r.Command, ","+localTopic, "", 1), "clusterctl mirrors ")
 		line := commandLine(strings.Fields(text))
-		mustForce := line.has("--force") && !slices.Contains([]string{"destination-silent", "mirror-holds-acks", "awaiting-mirror"}, p.Code)
-		emergency := line.has("--failover") && p.Code != "forgotten-takeover" ||
-			line.has("--release-sync") && !line.has("--unhold") && !mustForce && !o.abandoned(at, p)
-		unasked := line.has("--failback") && line.has("--accept-source") // first the failback must list the records
-		if !isMirrors || unasked || line.has("--describe") || line.has("--preview") || emergency && o.recovering {
+		emergency := line.has("--failover") && p.Code != "forgotten-takeover" || line.has("--release-sync") && !line.has("--unhold")
+		if !isMirrors || line.has("--describe") || line.has("--preview") || emergency && o.recovering {
 			continue
 		}
 		return func() error {
@@ -190,27 +188,10 @@ func (o *operatorRun) remedyFor(at *site, p admin.Problem) func() error {
 			if p.Code == "stale-copy" {
 				return o.followSuccessor(at, p, text)
 			}
-			err := o.insist(at, strings.Replace(text, " --timeout 30m", "", 1))
-			if ended := describeMirror(at, p.Mirror); err == nil && p.Code == "mirror-ended" && len(ended.Topics) == 0 {
-				return o.insist(at, fmt.Sprintf("--start --mirror %s --topics %s --sync", p.Mirror, syncPattern))
-			}
-			return err
+			return o.insist(at, strings.Replace(text, " --timeout 30m", "", 1))
 		}
 	}
 	return o.remedyInReason(at, p)
-}
-
-// abandoned reports whether a source waits for a topic that, by --describe, no destination is copying.
-func (o *operatorRun) abandoned(source *site, p admin.Problem) bool {
-	for _, name := range p.Topics {
-		t := o.model.topicAt(source, name)
-		if t != nil && p.Code != "awaiting-mirror" && !slices.ContainsFunc(o.world.sites, func(d *site) bool {
-			return d.serving() == nil || slices.ContainsFunc(describeMirror(d, p.Mirror).Topics, func(c mirror.TopicDescription) bool { return c.Topic == t.id && copying(c) })
-		}) {
-			return true
-		}
-	}
-	return false
 }
 
 // deletedElsewhere reports whether a standby is advised to delete a topic if the other site has, and that is so.
@@ -228,21 +209,6 @@ func (o *operatorRun) remedyInReason(at *site, p admin.Problem) func() error {
 		return func() error { return o.acceptLoss(at, p.Topics[0]) }
 	case p.Code == "standby-topic", p.Code == "stranded", p.Code == "left-behind" && o.deletedElsewhere(at, p):
 		return func() error { return o.deleteTopic(at, p.Topics[0]) }
-	case o.recovering && at.paired() && (p.Code == notReady || strings.Contains(fmt.Sprint(p.Remedies), "--pair")):
-		return func() error { return o.insist(at, "--pair --topics "+syncPattern) } // as the page that doctor names says
-	case p.Code == "moved":
-		return func() error {
-			o.log("%s: status says: %s", at.id, p.Title)
-			if forward, reverse := strings.CutSuffix(p.Mirror, "-failback"); reverse {
-				return o.insist(at, "--failback --mirror "+forward)
-			}
-			t := o.model.topicAt(at, p.Topics[0])
-			successor := o.world.siteNamed(at.proc.newest.Sync[t.id].Fence.By.Cluster)
-			if successor == nil {
-				return errors.New("the writes have come back")
-			}
-			return o.insist(successor, "--failback --mirror "+p.Mirror)
-		}
 	case p.Code == "catching-up" && strings.Contains(p.Reason, "mirror it from the cluster that accepts"):
 		return func() error {
 			o.log("%s: status says: %s", at.id, p.Reason)
@@ -250,11 +216,6 @@ func (o *operatorRun) remedyInReason(at *site, p admin.Problem) func() error {
 		}
 	case p.Code == "acls-failing":
 		return func() error { return o.repairACLs(at, p.Mirror) }
-	case p.Code == "failing-back":
-		return func() error {
-			o.log("%s: status says: %s", at.id, p.Title)
-			return o.insist(o.world.siteNamed(describeMirror(at, p.Mirror).SourceCluster), "--failback --mirror "+strings.TrimSuffix(p.Mirror, "-failback"))
-		}
 	case p.Code == "pattern-gap" && named != nil && strings.Contains(p.Reason, "--alter --exclude"):
 		text = "--alter --exclude " + named[1]
 	case strings.Contains(p.Reason, "--release-sync --unhold"):

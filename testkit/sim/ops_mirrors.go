@@ -175,7 +175,7 @@ func (o *operatorRun) arguments(at *site, line commandLine) []string {
 	case line.has("--failback"):
 		words, timeout = append(words, "--mirror-config", o.file(at.mirrorConfig())), failbackTimeout
 	case line.has("--pair"):
-		other := o.otherSite(at, line.value("--mirror"))
+		other := o.otherSite(at, line)
 		if i := slices.Index(words, "--source-server"); i >= 0 {
 			words = slices.Delete(words, i, i+2)
 		}
@@ -184,8 +184,12 @@ func (o *operatorRun) arguments(at *site, line commandLine) []string {
 	return append(words, "--timeout", timeout.String())
 }
 
-// otherSite is the site that a mirror connects with this one, in either direction.
-func (o *operatorRun) otherSite(at *site, name string) *site {
+// otherSite is the site that a command names, or that its mirror connects with this one in either direction.
+func (o *operatorRun) otherSite(at *site, line commandLine) *site {
+	name := line.value("--mirror")
+	if i := slices.IndexFunc(o.world.sites, func(s *site) bool { return strings.HasPrefix(line.value("--source-server"), s.ip()+":") }); i >= 0 {
+		return o.world.sites[i]
+	}
 	for _, s := range o.world.sites {
 		if s != at && name != "" && (describeMirror(at, name).SourceCluster == s.id || describeMirror(s, name).SourceCluster == at.id || s.mirrorName(at) == name || at.mirrorName(s) == name) {
 			return s

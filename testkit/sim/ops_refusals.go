@@ -26,20 +26,24 @@ func (o *operatorRun) insist(at *site, text string) error {
 		o.retries = 0
 		return err
 	}
+	if advice := pairFirst.FindStringSubmatch(err.Error()); advice != nil {
+		return o.insist(o.world.siteNamed(core.ClusterID(advice[2])), advice[1])
+	}
 	if list, asks := errors.AsType[*admin.AcceptanceNeeded](err); asks {
 		return o.consent(at, strings.TrimSuffix(text, " --accept-source"), list.Tails)
 	}
 	line := commandLine(strings.Fields(text))
 	source := o.world.siteNamed(describeMirror(at, cmp.Or(line.value("--mirror"), pairMirror)).SourceCluster)
 	if _, asks := errors.AsType[*admin.WriterNeeded](err); asks {
-		return o.insist(at, text+" --writer "+string(o.chooseWriter(at, o.otherSite(at, line.value("--mirror"))).id))
+		offered := slices.DeleteFunc([]*site{at, o.otherSite(at, line)}, func(s *site) bool { return !strings.Contains(err.Error(), "--writer "+string(s.id)) })
+		return o.insist(at, text+" --writer "+string(o.chooseWriter(offered[0], offered[len(offered)-1]).id))
 	}
 	if strings.Contains(err.Error(), "name the topics with --topics") {
 		return o.insist(at, text+" --topics "+syncPattern)
 	}
 	for reason := range strings.SplitSeq(err.Error()+"\n"+o.printed, "\n") {
 		named := quotedTopic.FindStringSubmatch(reason)
-		if named == nil || source == nil {
+		if named == nil || source == nil && !line.has("--pair") {
 			continue
 		}
 		topic, loser := named[1], at

@@ -24,13 +24,15 @@ type Leftover struct {
 type MoveLeftovers struct {
 	Ref    core.RequestID
 	Topics []Leftover
+	// Starting is set if an operator is starting these topics, and so has said that the mirror is to follow its source.
+	Starting bool
 }
 
 func (MoveLeftovers) isCommand() {}
 
 func (s *State) decideLeftovers(now core.Now, c MoveLeftovers) (out outcome) {
 	answer := TopicsAnswered{Ref: c.Ref}
-	if !s.exists || s.alone() && onlyFollowersMoveLeftovers {
+	if !s.exists || s.alone() && !c.Starting && onlyFollowersMoveLeftovers {
 		return reply(out, answer)
 	}
 	var rename RenameCopies

@@ -34,7 +34,7 @@ func (c *mirrorsCommand) failback(ctx context.Context, w io.Writer, cl *admin.Cl
 	}
 	home := printable(m.SourceClusterId)
 	run := admin.Failback{
-		Source: source, Destination: cl, Mirror: c.Mirror, AcceptSource: c.AcceptSource, Prepare: c.Prepare,
+		Source: source, Destination: cl, Mirror: c.Mirror, AcceptSource: c.AcceptSource, Prepare: c.Prepare, Now: c.host.Env.Now,
 		ReverseConfig: map[string]string{"bootstrap.servers": c.BootstrapServer},
 		Progress:      c.failbackProgress(c.progress(w), home, c.Mirror),
 	}

@@ -30,6 +30,7 @@ func (c *mirrorsCommand) pair(ctx context.Context, w io.Writer, cl *admin.Client
 	run := admin.Pair{
 		Destination: admin.PairSite{Client: cl, Address: c.BootstrapServer}, Source: admin.PairSite{Client: source, Address: c.SourceServer},
 		Mirror: c.Mirror, Topics: c.Topics, Exclude: c.Exclude, Writer: c.Writer, AcceptSource: c.AcceptSource, Progress: c.pairProgress(c.progress(w)),
+		Now: c.host.Env.Now,
 	}
 	if c.MirrorConfig != "" {
 		if run.Destination.Config, err = propertiesOf("--mirror-config", c.MirrorConfig); err != nil {

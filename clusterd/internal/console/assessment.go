@@ -91,6 +91,7 @@ func assess(f *facts) *assessment {
 	slices.SortFunc(a.topics, func(x, y *topic) int { return cmp.Or(worseLeg(x.decisive, y.decisive), cmp.Compare(x.name, y.name)) })
 	a.assessReleasedPatterns()
 	a.assessFailover()
+	a.assessUnmirrored()
 	a.assessBrokers()
 	a.assessApplications()
 	a.assessClients()

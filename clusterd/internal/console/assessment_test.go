@@ -43,7 +43,7 @@ func wantVerdict(t *testing.T, f *facts, want string) {
 	got := []string{string(status.Verdict)}
 	for _, p := range status.Problems {
 		got = append(got, p.Code)
-		if text := fmt.Sprint(p.Title, p.Detail, p.Remedies[0].Text, p.Remedies[0].Command); strings.Contains(text, "{") {
+		if text := fmt.Sprint(p.Title, p.Detail, p.Remedies[0].Text, p.Remedies[0].Command); strings.Contains(strings.ReplaceAll(text, "${", ""), "{") {
 			t.Errorf("unfilled placeholder: %s", text)
 		}
 	}
@@ -88,7 +88,7 @@ func TestVerdictAtTheSource(t *testing.T) {
 		{"DEGRADED unproven", func() { gate.Plain = true }},
 		{"DEGRADED weak-acks", func() { f.partitions[orders][0].gates.LastWeakAck = now }},
 		{"PROTECTED", func() { f.partitions[orders][0].gates.LastWeakAck = 1 }},
-		{"PARTIAL", func() { f.addTopic(core.TopicID{2}, "logs") }},
+		{"PARTIAL no-sync-mirror", func() { f.addTopic(core.TopicID{2}, "logs") }},
 		{"MOVED moved", func() {
 			f.ledger.Successions = []registration.Succession{{Topic: orders, Standing: registration.Superseded, By: dr}}
 		}},

@@ -10,7 +10,7 @@ import (
 )
 
 var failoverNotReady = &condition{code: "failover-not-ready", severity: warning, title: "Automatic failover is not ready",
-	detail: "Writes might not resume by themselves if a site were lost now.", remedies: []step{{"If this lasts, check the set-up.", "clusterctl doctor {connect}"}}}
+	detail: "Writes might not resume by themselves if a site were lost now.", remedies: []step{{"If this lasts, check the set-up.", "clusterctl doctor {connect}"}, pairAgain}}
 
 var standbyTopic = &condition{code: "standby-topic", severity: warning, title: "Only the standby {site} has {topics}",
 	detail:   "They match the patterns of mirror {mirror}, but were created here, so nothing protects them and the clients at {source} do not see them.",
@@ -21,6 +21,11 @@ var stranded = &condition{"stranded", warning, admin.ProtectionMoved, "Created d
 	"They were created at {site} after mirror {mirror} had lost contact. They are empty, and stay closed until {destination} mirrors {site} again.",
 	[]step{{"To use them now, delete them here and create them at the site that takes the writes.", standbyTopic.remedies[0].command}}}
 
+const throttleSetting = "replication.throttled.rate"
+
+var liftThrottle = step{"The mirror is throttled, and never catches up if producers write faster. If its lag does not fall, raise or remove the limit.",
+	mirrorsHere + "--alter {--mirror} --delete-config " + throttleSetting}
+
 // The advice for a mirror with a witness.
 var (
 	releasesItself  = step{text: "Nothing to do: after {timeout}, {site} releases the mirror by itself, and writes continue without protection."}
@@ -29,7 +34,8 @@ var (
 	decidesItself   = step{text: "Nothing to do: after {timeout}, {site} takes over by itself if {source} is lost. If only the link is down, {source} releases the mirror."}
 	askToFailOver   = step{"If {source} is lost and {site} does not take over by itself, fail over. The witness refuses if that could lose records, unless the witness itself was restored from a backup.", failOver.command}
 	forceFailOver   = step{"If it refuses or is lost, and you are sure that {source} is down, accept the possible loss:", failOver.command + " --force"}
-	sourceRejoins   = step{text: "Start {source} if it is down. It rejoins as the standby and becomes SYNC by itself. If it has lost its disks, run clusterctl mirrors --pair."}
+	sourceRejoins   = step{text: "Start {source} if it is down. It rejoins as the standby and becomes SYNC by itself."}
+	pairIfStuck     = step{"If it does not, for example because it has lost its disks, pair the sites again.", pairHere}
 	siteRejoins     = step{text: "{site} rejoins as the standby by itself. If it cannot, the reason for \"automatic failover: not ready\" says why."}
 	continueHere    = step{"To continue from this copy, fail over, and then run clusterctl mirrors --pair.", forceFailOver.command}
 	pruneOrphans    = step{"If the topics were deleted on purpose, remove the copies instead.", mirrorsHere + "--prune --force {--mirror} {--topics}"}
@@ -83,8 +89,11 @@ func (a *assessment) assessFailover() {
 	}
 }
 
-// advice replaces the steps that a witness takes by itself, or would refuse.
+// advice fits the remedies to the site: it names a throttle, and replaces the steps that a witness takes by itself or would refuse.
 func (a *assessment) advice(f *finding) []step {
+	if m := a.mirrorNamed(f.mirror); f.condition == catchingUp && m != nil && m.Config[throttleSetting] != "" {
+		return append(slices.Clip(f.remedies), liftThrottle)
+	}
 	if !a.witnessed(f.route) {
 		return f.remedies
 	}
@@ -113,10 +122,10 @@ func (a *assessment) advice(f *finding) []step {
 	case failoverCommands:
 		return []step{previewFailover, switchOver, askToFailOver}
 	case failedOver, switchedOver, mirrorEnded:
-		if slices.ContainsFunc(f.topics, needsFailback) {
+		if slices.ContainsFunc(f.topics, needsConsent) {
 			return f.remedies
 		}
-		return []step{sourceRejoins}
+		return []step{sourceRejoins, pairIfStuck}
 	case moved, leftBehind:
 		if a.standby() {
 			return []step{deleteLeftovers}
@@ -132,8 +141,8 @@ func (a *assessment) advice(f *finding) []step {
 	return f.remedies
 }
 
-// needsFailback reports whether the old source may have acknowledged records that are not here, and so does not rejoin.
-func needsFailback(t *topic) bool {
+// needsConsent reports whether the old source may have acknowledged records that are not here, and so does not rejoin.
+func needsConsent(t *topic) bool {
 	return t.copied != nil && t.copied.Verb == mirror.VerbFailover &&
 		slices.ContainsFunc(t.copied.Partitions, func(p mirror.PartitionDescription) bool { return !p.Armed })
 }
@@ -156,4 +165,11 @@ func (a *assessment) failoverTimeout() string {
 		return ""
 	}
 	return a.failover.Timeout.String()
+}
+
+func (a *assessment) mirrorNamed(name string) *mirrorFacts {
+	if i := slices.IndexFunc(a.mirrors, func(m mirrorFacts) bool { return string(m.Mirror) == name }); i >= 0 {
+		return &a.mirrors[i]
+	}
+	return nil
 }

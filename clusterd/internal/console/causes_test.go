@@ -22,10 +22,10 @@ var allConditions = []*condition{
 	localOnly, undescribed, unproven, unavailable, replicasDown, obscuredBlocked, obscuredUnknown, asyncSource, destinationSilent,
 	leftBehind, holdsAcks, awaited, unreported, arming, released, held, notGated, switchingOver, moved, ignoredFailover, asyncCopy,
 	notMirrored, selectedButMissing, asyncStalled, unconfirmed, belowPinnedISR, catchingUp, staleCopy, forgottenTakeover,
-	unregisterDenied, paused, diverged, orphaned, failed, stopping, failedOver, switchedOver, failingBack, splitBrain, patternGap,
+	unregisterDenied, paused, diverged, orphaned, failed, stopping, failedOver, switchedOver, splitBrain, patternGap,
 	patternsReleased, recordsSkipped, metadataStale, aclsFailing, offsetsOff, offsetsSkipped, cleanupSuspended, weakAcks,
 	mixedTransactions, mixedStreams, brokerDown, nodeDown, brokerLossy, volumeFull, unreadable, deletedAtSource, mirrorEnded,
-	stopped, twoWriters, failoverCommands,
+	unmirrored, stopped, twoWriters, failoverCommands,
 }
 
 const causesIntro = `# Causes and remedies
@@ -34,6 +34,7 @@ const causesIntro = `# Causes and remedies
 
 Each problem in [status](../console.md) has one of these codes. The first is the site's *cause* in the metrics and in /health/mirrors.
 Status prints the same remedies with the names and addresses filled in. Run a command at the site that reports the problem, unless the text names another.
+Where the site has no such mirror itself, --pair also needs the other site's address as --source-server.
 Two more causes need [both sites](../console.md#in-a-terminal).
 
 | Cause | State or severity | Problem | Remedy |
@@ -66,7 +67,7 @@ func TestCausesPageListsEveryCondition(t *testing.T) {
 		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |\n", c.code, cmp.Or(string(c.state), c.severity.String()), c.title, remedy))
 	}
 	slices.Sort(rows)
-	want := causesIntro + strings.NewReplacer(" {connect}", "", " {http}", "", "{failback-configs}", "", "{--mirror}", "--mirror MIRROR", "{--topics}", "--topics TOPICS",
+	want := causesIntro + strings.NewReplacer(" {connect}", "", " {http}", "", "{other-site}", "", "{--mirror}", "--mirror MIRROR", "{--topics}", "--topics TOPICS",
 		"{each-topic}", "TOPIC", "{site}", "SITE", "{source}", "SOURCE", "{destination}", "DESTINATION", "{mirror}", "MIRROR", "{topics}", "TOPICS",
 		"{subject}", "NAME", "{timeout}", "the timeout").Replace(strings.Join(rows, ""))
 	const page = "../../../docs/reference/causes.md"

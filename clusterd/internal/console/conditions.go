@@ -27,6 +27,7 @@ type step struct{ text, command string }
 
 const (
 	mirrorsHere = "clusterctl mirrors {connect} "
+	pairHere    = mirrorsHere + "--pair {--mirror}{other-site} --timeout 30m"
 	releaseRisk = "Or let producers continue without protection. First make sure that nobody is failing over to {destination}."
 )
 
@@ -36,7 +37,9 @@ var (
 	checkLink         = step{"Check the connection to {source}.", "clusterctl doctor {connect} {--mirror}"}
 	checkSite         = step{"Check this site.", "clusterctl doctor {connect}"}
 	repairDestination = step{text: "Repair {destination} or the link to it. Writes then continue by themselves."}
-	failBack          = step{"When {source} is running and the settings here are confirmed, move the writes back and make the mirror SYNC again. This also resumes an interrupted failback.", mirrorsHere + "--failback {--mirror} --timeout 30m{failback-configs}"}
+	pairAgain         = step{"When both sites are running, pair them again. The command finds the direction or asks for it, and lists what it would give up.", pairHere}
+	pairAfterLoss     = step{"If {destination} is running, but has lost its disks or its mirror, pair the sites again.", pairHere}
+	release           = step{releaseRisk, mirrorsHere + "--release-sync {--mirror} {--topics}"}
 	makeAllSync       = step{text: "Make all of these topics SYNC. The console of the destination shows the commands."}
 	failOver          = step{"If {source} is lost, fail over. First make sure that nobody is releasing the mirror there.", mirrorsHere + "--failover {--mirror} --wait"}
 	previewFailover   = step{"See what a failover would keep.", mirrorsHere + "--failover {--mirror} --preview"}
@@ -77,15 +80,15 @@ var (
 	destinationSilent = &condition{"destination-silent", critical, admin.ProtectionBlocked, "Not responding",
 		"{destination} is not responding",
 		"acks=all writes wait for mirror {mirror} and time out. Consumers see no new records.",
-		[]step{repairDestination, {releaseRisk, mirrorsHere + "--release-sync {--mirror}"}}}
+		[]step{repairDestination, pairAfterLoss, {releaseRisk, mirrorsHere + "--release-sync {--mirror}"}}}
 	leftBehind = &condition{"left-behind", critical, admin.ProtectionBlocked, "No longer reporting",
 		"{destination} no longer confirms {topics}",
 		"It has taken over other topics of mirror {mirror}. It may have taken over these too and deleted them, or it may be down.",
-		[]step{{text: "Check {destination} first. If it has failed over, fail back from there."}, holdsAcks.remedies[1]}}
+		[]step{pairAgain, release}}
 	holdsAcks = &condition{"mirror-holds-acks", critical, admin.ProtectionBlocked, "Holding acks",
 		"Mirror {mirror} holds the acks of {topics}",
 		"{destination} does not confirm new records, so acks=all writes wait or are rejected.",
-		[]step{repairDestination, {releaseRisk, mirrorsHere + "--release-sync {--mirror} {--topics}"}}}
+		[]step{repairDestination, pairAfterLoss, release}}
 	awaited = &condition{"awaiting-mirror", critical, admin.ProtectionBlocked, "Waiting for registration",
 		"{destination} has yet to register {topics}",
 		"A new topic that matches a SYNC pattern accepts writes only after mirror {mirror} has registered it.", holdsAcks.remedies}
@@ -99,7 +102,7 @@ var (
 		"Mirror {mirror} was released",
 		"Acks no longer wait for {destination}. Losing {source} now can lose every record written since the release, unless another mirror is still SYNC.",
 		[]step{{"Bring {destination} back. It catches up and returns to SYNC by itself. This shows when it has.", mirrorsHere + "--describe --sources"},
-			{text: "If it has lost its disks or its mirror, run clusterctl mirrors --pair here, with its address as --source-server."}}}
+			{"If it is running and does not return, for example because it has lost its disks or its mirror, pair the sites again.", pairHere}}}
 	held = &condition{"held", critical, admin.ProtectionLost, "Released and held",
 		"Mirror {mirror} was released with --hold", released.detail,
 		[]step{{"Let {destination} return to SYNC.", mirrorsHere + "--release-sync --unhold {--mirror}"}}}
@@ -112,11 +115,11 @@ var (
 	moved = &condition{"moved", warning, admin.ProtectionMoved, "Taken over",
 		"{destination} has taken over {topics}",
 		"{source} refuses their writes and does not receive their new records.",
-		[]step{{text: "Point clients at {destination}. If a failback was interrupted here, run it again. Otherwise, to move the writes back, run --failback --mirror {mirror} there, also if it has deleted these topics."}}}
+		[]step{{text: "Point clients at {destination}."}, pairAgain}}
 	ignoredFailover = &condition{"ignored-failover", critical, admin.ProtectionLost, "Writable at two sites",
 		"Two sites may accept writes to {topics}",
 		"Another site failed over while they were not SYNC, so {site} still accepts writes.",
-		[]step{{text: "Keep producers away from {site}, and fail back from the other site."}}}
+		[]step{{text: "Keep producers away from one of the sites."}, pairAgain}}
 )
 
 // Conditions of a topic at its destination.
@@ -180,23 +183,22 @@ var (
 		"Mirror {mirror} is ending for {topics}", "They are about to become writable at {site}.", []step{describeMirror}}
 	failedOver = &condition{"failed-over", critical, admin.ProtectionLost, "Failed over",
 		"{topics} failed over to {site}",
-		"{site} takes the writes, and no other site mirrors them synchronously.", []step{failBack}}
+		"{site} takes the writes, and no other site mirrors them synchronously.", []step{pairAgain}}
 	switchedOver = &condition{"switched-over", critical, admin.ProtectionLost, "Switched over",
-		"{topics} switched over to {site}", failedOver.detail, []step{failBack}}
-	failingBack = &condition{"failing-back", critical, admin.ProtectionLost, "Failing back",
-		"The failback of {topics} is not complete", failedOver.detail,
-		[]step{{text: "Wait for --failback to finish. If it was interrupted, run it again at {source}."}}}
+		"{topics} switched over to {site}", failedOver.detail, []step{pairAgain}}
 	splitBrain = &condition{"split-brain", critical, admin.ProtectionLost, "Writable at two sites",
 		"Both sites accept writes to {topics}",
 		"They were not SYNC at the failover, so {source} did not give them up.",
-		[]step{{"Stop the producers at {source}, then fail back. The command lists the acknowledged records that only {source} has, and stops.", failBack.command},
-			{"To give up the listed records, repeat it with --accept-source. They move to quarantine.", failBack.command + " --accept-source"}}}
+		ignoredFailover.remedies}
 )
 
 // Conditions that leave the state of topics as it is.
 var (
 	patternGap = &condition{code: "pattern-gap", severity: warning, title: "The patterns of mirror {mirror} have gaps",
 		detail: "A matching topic can accept writes that are not mirrored.", remedies: []step{describeMirror}}
+	unmirrored = &condition{code: localOnly.code, severity: info, title: "No other site mirrors {topics}",
+		detail:   "Losing {site} would lose their records.",
+		remedies: []step{{"To protect them, pair this site with another one.", mirrorsHere + "--pair {--topics}{other-site} --timeout 30m"}}}
 	patternsReleased = &condition{code: "patterns-released", severity: warning, title: "New topics do not wait for mirror {mirror}",
 		detail: "The release suspended its SYNC patterns.", remedies: []step{{text: "They apply again when {destination} returns and no hold is set."}}}
 	recordsSkipped = &condition{code: "records-skipped", severity: warning, title: "Mirror {mirror} has skipped records of {topics}",

@@ -9,9 +9,8 @@ import (
 )
 
 var mirrorEnded = &condition{code: "mirror-ended", severity: info, title: "Mirror {mirror} has ended",
-	detail: "A stop, switchover or failover ended its patterns. Nothing protects the matching topics that were created since.",
-	remedies: []step{{text: "If it was stopped on purpose, --start it again or --delete it."},
-		{"After a switchover or failover, fail back when {source} is running.", failBack.command}}}
+	detail:   "A stop, switchover or failover ended its patterns. Nothing protects the matching topics that were created since.",
+	remedies: []step{{text: "If it is no longer needed, --delete it."}, pairAgain}}
 
 // assessEndedMirrors reports the ended mirrors that no taken-over topic points to: their topics were deleted or
 // created here after the takeover.
@@ -33,8 +32,7 @@ func (a *assessment) assessEndedMirrors() {
 }
 
 var (
-	pairAgain = step{"To protect them again, pair the sites. The command asks whose records count, and lists what it would give up.", mirrorsHere + "--pair {--mirror}"}
-	stopped   = &condition{code: "stopped", severity: info, title: "Mirror {mirror} was stopped for {topics}",
+	stopped = &condition{code: "stopped", severity: info, title: "Mirror {mirror} was stopped for {topics}",
 		detail: "{site} accepts their writes, and {source} may too.", remedies: []step{{text: "If {source} is retired, --delete the mirror."}, pairAgain}}
 	twoWriters = &condition{"two-writers", critical, admin.ProtectionLost, "Writable at two sites",
 		"Both sites may accept writes to {topics}",
@@ -55,5 +53,20 @@ func (a *assessment) assessStopped(t *topic) {
 		t.legs, t.sync = append(t.legs, newLeg(t.inbound, twoWriters)), true
 	default:
 		a.report(findingKey{condition: stopped, route: t.inbound}, t, "")
+	}
+}
+
+// assessUnmirrored reports the topics without a mirror that no other problem names.
+func (a *assessment) assessUnmirrored() {
+	named := map[*topic]bool{}
+	for _, f := range a.findings {
+		for _, t := range f.topics {
+			named[t] = named[t] || f.condition == stopped || f.condition == mirrorEnded || f.condition == standbyTopic
+		}
+	}
+	for _, t := range a.topics {
+		if t.decisive.condition == localOnly && !named[t] {
+			a.report(findingKey{condition: unmirrored}, t, "")
+		}
 	}
 }

@@ -62,7 +62,7 @@ func (a *assessment) summarizeLink(r route, legs []leg) admin.Link {
 	worst.lag, link.Ended = 0, true
 	for _, l := range judged {
 		worst.lag = addLag(worst.lag, l.lag)
-		link.Ended = link.Ended && slices.Contains([]*condition{moved, failedOver, switchedOver, failingBack, splitBrain, twoWriters}, l.condition)
+		link.Ended = link.Ended && slices.Contains([]*condition{moved, failedOver, switchedOver, splitBrain, twoWriters}, l.condition)
 	}
 	link.State, link.Summary, link.RPO = worst.state, worst.summary, worst.rpo()
 	if worst.state == admin.ProtectionFull && len(judged) < len(legs) {

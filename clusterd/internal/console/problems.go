@@ -109,9 +109,13 @@ func (v view) remedies(f *finding, topics []string) (list []admin.Remedy) {
 	for _, name := range topics {
 		patterns, quoted = append(patterns, regexp.QuoteMeta(name)), append(quoted, admin.ShellQuote(name))
 	}
+	mirror := ""
+	if f.mirror != "" {
+		mirror = " " + flag("--mirror", f.mirror)
+	}
 	arguments := strings.NewReplacer("{connect}", v.kafkaFlags, "{http}", v.httpFlags, "{subject}", admin.ShellQuote(f.subject),
-		"{--mirror}", flag("--mirror", f.mirror), "{--topics}", flag("--topics", strings.Join(patterns, ",")),
-		"{each-topic}", `"$topic"`, "{failback-configs}", v.failbackConfigs(f.mirror))
+		" {--mirror}", mirror, "{--topics}", flag("--topics", strings.Join(patterns, ",")),
+		"{each-topic}", `"$topic"`, "{other-site}", v.otherSite(f.mirror))
 	for _, s := range v.advice(f) {
 		remedy := admin.Remedy{Text: v.words(f).Replace(s.text), Command: arguments.Replace(s.command)}
 		loops := strings.Contains(s.command, "{each-topic}")
@@ -130,15 +134,24 @@ func (v view) remedies(f *finding, topics []string) (list []admin.Remedy) {
 	return list
 }
 
-// failbackConfigs names the files that a failback needs for each site that is secured.
-func (v view) failbackConfigs(mirror string) (flags string) {
-	for _, m := range v.mirrors {
-		if protocol := m.Config["security.protocol"]; string(m.Mirror) == mirror && protocol != "" && !strings.EqualFold(protocol, "PLAINTEXT") {
-			flags += ` --source-config "${SOURCE_PROPERTIES:?}"`
-		}
+// otherSite has what --pair needs to reach the other site: its address unless this site has the mirror, and the files
+// for a site that is secured.
+func (v view) otherSite(mirror string) (flags string) {
+	m, secured := v.mirrorNamed(mirror), strings.Contains(v.kafkaFlags, admin.ClientProperties)
+	otherSecured := secured
+	if m != nil {
+		otherSecured = !strings.EqualFold(cmp.Or(m.Config["security.protocol"], "PLAINTEXT"), "PLAINTEXT")
+	} else {
+		flags = ` --source-server "${OTHER_SITE:?}"`
 	}
-	if strings.Contains(v.kafkaFlags, admin.ClientProperties) {
-		flags += ` --mirror-config "${FAILBACK_MIRROR_PROPERTIES:?}"`
+	if otherSecured {
+		flags += ` --source-config "${SOURCE_PROPERTIES:?}"`
+	}
+	if otherSecured && m == nil {
+		flags += ` --mirror-config "${MIRROR_PROPERTIES:?}"`
+	}
+	if secured {
+		flags += ` --reverse-config "${FAILBACK_MIRROR_PROPERTIES:?}"`
 	}
 	return flags
 }

@@ -3,7 +3,6 @@ package console
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
@@ -99,8 +98,6 @@ func takeoverCondition(t *topic) *condition {
 		return splitBrain
 	case t.copied.Verb == mirror.VerbFailover:
 		return failedOver
-	case strings.HasSuffix(t.inbound.mirror, "-failback"):
-		return failingBack
 	default:
 		return switchedOver
 	}

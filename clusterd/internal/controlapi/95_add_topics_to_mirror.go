@@ -50,6 +50,7 @@ func (h *Handlers) startTopics(ctx context.Context, call *Call, r *messages.AddT
 		ctx, cancel = h.Env.WithTimeout(ctx, time.Duration(r.TimeoutMs)*time.Millisecond)
 		defer cancel()
 	}
+	h.moveLeftovers(ctx, call, r, d)
 	var remote []describedMirror
 	cmd, missing, err := h.topicsToStart(ctx, call, r, d)
 	if err == nil {

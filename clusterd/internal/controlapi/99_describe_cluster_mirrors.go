@@ -152,6 +152,9 @@ func (h *Handlers) describeMirroredTopic(t mirror.TopicDescription) messages.Des
 		at.SourceEpoch, at.LastMirrorEpoch = int32(p.SourceEpoch), int32(p.LastMirroredEpoch)
 		at.SourceEnd, at.GatedIn, at.Refused = int64(p.SourceEnd), int32(p.GatedIn), p.Refused
 		at.SkippedFrom, at.SkippedTo, at.SkippedTotal = int64(p.Skipped.Newest.From), int64(p.Skipped.Newest.To), p.Skipped.Total
+		if p.DivergedAt != nil {
+			at.DivergedAt = int64(*p.DivergedAt)
+		}
 		h.addRejoin(&at, &t)
 		if t.Phase != mirror.Stopped {
 			h.addOwn(&at, core.PartitionID{Topic: t.Topic, Index: p.Partition})

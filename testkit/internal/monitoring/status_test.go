@@ -100,6 +100,9 @@ func TestVerdictsThroughFailoverAndFailback(t *testing.T) {
 		east.wantStanding(t, "moved", admin.ProtectionMoved, "moved")
 		west.wantStanding(t, "writer", admin.ProtectionLost, "failed-over")
 		west.fix(t, admin.ProtectionLost, "failed-over")
+		east.wantStanding(t, "standby", admin.ProtectionFull, "")
+		east.mirrors(t, "--switchover --mirror dr --wait")
+		east.fix(t, admin.ProtectionLost, "switched-over")
 		for _, s := range []site{east, west} {
 			if status := s.await(t, admin.ProtectionFull); len(status.Links) != 1 || status.Links[0].Source != "east" || len(status.Problems) > 0 {
 				t.Fatalf("after the failback: %+v", status)
@@ -107,23 +110,12 @@ func TestVerdictsThroughFailoverAndFailback(t *testing.T) {
 		}
 	}
 
-	// The steps of a failback, one at a time.
-	began := time.Now()
 	west.mirrors(t, "--switchover --mirror dr --wait")
-	west.Kill()
-	west.Restart(t)
-	if move := west.await(t, admin.ProtectionLost, "switched-over").LastMove; move == nil || move.Verb != "switchover" || move.Automatic || move.TimeMs < began.UnixMilli() {
-		t.Errorf("the last move is %+v after a switchover at %s", move, began)
-	}
-	east.mirrors(t, "--start --mirror dr-failback --topics orders --sync --wait")
-	bothProtected(t, east, west)
-	east.mirrors(t, "--switchover --mirror dr-failback --wait")
-	east.await(t, admin.ProtectionLost, "failing-back")
-	west.await(t, admin.ProtectionMoved)
+	west.await(t, admin.ProtectionLost, "switched-over")
 	west.mirrors(t, "--failback --mirror dr")
 
 	west.mirrors(t, "--alter --mirror dr --topics orders --async --wait")
-	east.wantStatus(t, 2, "Topics: 1 ASYNC") // and no longer failing back
+	east.wantStatus(t, 2, "Topics: 1 ASYNC") // and no longer switched over
 }
 
 func TestRemediesAfterUnprotectedWrites(t *testing.T) {
@@ -142,7 +134,8 @@ func TestRemediesAfterUnprotectedWrites(t *testing.T) {
 	west.mirrors(t, "--failover --mirror dr --wait")
 	east.MustProduce(t, "orders", 0, "only at east")
 	east.await(t, admin.ProtectionLost, "ignored-failover")
-	west.fix(t, admin.ProtectionLost, "split-brain")
+	remedies := problem(west.await(t, admin.ProtectionLost, "split-brain"), "split-brain").Remedies
+	paste(t, remedies[len(remedies)-1].Command+" --writer west --accept-source")
 	bothProtected(t, east, west)
 }
 
