@@ -8,6 +8,8 @@ type Consent struct {
 	// Automatic is set if no operator asked for the decision.
 	Automatic bool
 	Reason    string
+	// Resumed is set if the witness shows that the site has only restarted, so that evidence from before still counts (V20).
+	Resumed bool
 }
 
 const (

@@ -19,6 +19,7 @@ func (d *Daemon) startWitness() {
 		return
 	}
 	source := d.sources()
+	d.routing.Witnessed = d.host.Witness != nil
 	handlers := &controlapi.Handlers{Env: d.host.Env, Log: d.log, Cluster: d.cluster, Source: source, Go: d.host.Env.Go}
 	start := func(ctx context.Context, r *messages.AddTopicsToMirrorRequest) (*messages.AddTopicsToMirrorResponse, error) {
 		record := d.recordRequest(r, front.Client{Principal: core.AutomaticPrincipal})

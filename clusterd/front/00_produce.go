@@ -125,6 +125,10 @@ func (f *Front) checkBatch(p *produce, r *kmsg.ProduceRequest, topic *image.Topi
 		p.refuse(out, code, "")
 		return
 	}
+	if why := f.control.Witness.Withholds(p.img, topic.ID); why != "" {
+		p.refuse(out, perr.NotLeaderOrFollower, why)
+		return
+	}
 	rules := f.rulesOf(topic)
 	b, bad := batch.Produced(rp.Records, rules.at(p.now.Wall, r.Version))
 	if bad == nil {

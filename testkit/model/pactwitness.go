@@ -18,6 +18,7 @@ type WitnessBounds struct {
 	Timeouts           int  // writes without a response; each is applied later or never
 	Operators          bool // decisions are an operator's, and so need no trust
 	Deposed            bool // after a restart the old loop goes on beside its successor
+	Resumes            bool // a loop that restarts inherits the trust of its entry
 	Wipes              int
 	Restores           int  // of the backup from the start, once every loop has written or started since
 	Unwitnessed        bool // releases and failovers are also tried without the witness
@@ -31,6 +32,7 @@ func (b WitnessBounds) String() string {
 	p.when(b.Timeouts > 0, "late and lost writes")
 	p.when(b.Operators, "operators decide")
 	p.when(b.Deposed, "a deposed loop")
+	p.when(b.Resumes, "trust outlasts a restart")
 	p.when(b.Wipes > 0, "it is emptied")
 	p.when(b.Restores > 0, "it is restored")
 	p.when(b.Unwitnessed, "commands that bypass it")
@@ -211,11 +213,14 @@ func (p *pact) beginBeat(i int, announce bool) {
 	if l.side == sourceSide {
 		p.tellLedger(registration.BeginBeat{Key: pactKey, Ticket: consent.Ticket})
 		entry.Source, claim = orders.SourceClaim(p.sourceImage(), p.ledger, pactKey), &entry.Source
+		p.resume(l, &view, &entry)
 		announce = announce && view.RefuseRelease(consent.Automatic) == ""
 	} else {
 		state := p.tellMirror(mirror.BeginBeat{Ticket: consent.Ticket})[0].(mirror.BeatBegun)
 		entry.Destination, claim = orders.WitnessClaim{Alone: state.Alone, Patterns: state.Patterns}, &entry.Destination
-		ready := state.Unprotected == "" && (state.Unready == "" || !consent.Automatic)
+		p.resume(l, &view, &entry)
+		consent.Resumed = l.series.Resumed
+		ready := state.Unprotected == "" && (state.Unready == "" || !consent.Automatic || consent.Resumed)
 		announce = announce && ready && view.RefuseFailover(consent.Automatic, state.Patterns) == ""
 	}
 	if announce {
@@ -223,6 +228,18 @@ func (p *pact) beginBeat(i int, announce bool) {
 	}
 	l.write = write{side: l.side, own: view.Own, peer: view.Peer, entry: entry}
 	p.say("loop %s reads the witness and prepares beat %d: alone %t, announces a decision %t", entry.Run, entry.Beat, claim.Alone, announce)
+}
+
+// resume compares the site's entry with the one that it is about to write.
+func (p *pact) resume(l *loop, view *orders.WitnessView, entry *orders.WitnessEntry) {
+	if !p.bounds.Witness.Resumes {
+		return
+	}
+	if l.side == sourceSide {
+		entry.History.Registered = p.ledger.LastEpoch
+	}
+	l.series = l.series.Resume(view.Own, *entry)
+	view.Series, entry.Trusts = l.series, l.series.Trusts(view.Peer)
 }
 
 func (p *pact) finishBeat(i int, responds bool) {

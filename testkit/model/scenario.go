@@ -97,6 +97,7 @@ func Scenarios() []Scenario {
 		witnessed("witness-linked", true, PactBounds{Records: 1, Changes: 1, Commands: 3}, WitnessBounds{SrcBeats: 1, DstBeats: 1}),
 		witnessed("witness-operators", true, PactBounds{Records: 1}, WitnessBounds{SrcBeats: 2, DstBeats: 2, Timeouts: 1, Wipes: 1, Operators: true}),
 		witnessed("witness-restarts", false, PactBounds{Records: 1, SrcRestarts: 1, DstRestarts: 1}, WitnessBounds{SrcBeats: 2, DstBeats: 2, Timeouts: 1, Operators: true}),
+		witnessed("witness-resumed", false, PactBounds{Records: 1, SrcRestarts: 1, DstRestarts: 1}, WitnessBounds{SrcBeats: 2, DstBeats: 1, Timeouts: 1, Wipes: 1, Resumes: true}),
 		witnessed("witness-deposed", true, PactBounds{Records: 1, SrcRestarts: 1}, WitnessBounds{SrcBeats: 2, DstBeats: 1, Timeouts: 1, Operators: true, Deposed: true}),
 		witnessed("witness-deposed-copy", false, PactBounds{Records: 1, DstRestarts: 1}, WitnessBounds{SrcBeats: 1, DstBeats: 3, Timeouts: 1, Operators: true, Deposed: true}),
 		witnessed("witness-restored", true, PactBounds{Records: 1}, WitnessBounds{SrcBeats: 2, DstBeats: 3, Restores: 1, Wipes: 1}),

@@ -1,9 +1,7 @@
 package pair
 
 import (
-	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -170,31 +168,6 @@ func TestWitnessThatLostDataDecidesNothing(t *testing.T) {
 	})
 }
 
-func TestRestartedSurvivorWaitsForAnOperator(t *testing.T) {
-	forLinkFaults(t, 0, func(t *testing.T, p *witnessedPair, down site.Link) {
-		p.standby.Kill()
-		p.lose(t, p.source, down)
-		p.standby.restart(t)
-		p.standby.staysStandby(t)
-		p.standby.must(t, "--failover --wait")
-		p.swap()
-		p.regain(t, p.standby)
-
-		p.source.Kill()
-		p.lose(t, p.standby, down)
-		flags := p.source.Args
-		p.source.Args = slices.Delete(slices.Clone(flags), slices.Index(flags, "--witness-etcd"), slices.Index(flags, "--witness-etcd")+2)
-		p.source.restart(t)
-		p.source.refuses(t, "--release-sync", "runs without it")
-		p.source.Kill()
-		p.source.Args = flags
-		p.source.restart(t)
-		p.source.staysBlocked(t)
-		p.source.must(t, "--release-sync")
-		p.regain(t, p.standby)
-	})
-}
-
 func TestAnotherDestinationIsNotReleased(t *testing.T) {
 	withWitness(t, 0, func(p *witnessedPair) {
 		north := start(t, process.Spec{Cluster: "north", Brokers: 1, Args: []string{"--insecure-listen"}})
@@ -221,68 +194,9 @@ func TestMultiNodeSitesWithAWitness(t *testing.T) {
 		p.lose(t, p.source, down)
 		controller.Kill()
 		controller.Restart(t)
-		p.standby.awaitUnready(t, "has not confirmed")
-		p.standby.staysStandby(t)
-		p.standby.must(t, "--failover --wait")
-		p.swap()
-		p.regain(t, p.standby)
-	})
-}
-
-func TestRestoredSitesWithAWitness(t *testing.T) {
-	withWitness(t, 0, func(p *witnessedPair) {
-		backUp := func(s *witnessedSite) (restore func()) {
-			backup := s.backUp(t)
-			p.heal(t)
-			return func() {
-				s.Kill()
-				noError(t, os.RemoveAll(s.Dir))
-				noError(t, os.CopyFS(s.Dir, os.DirFS(backup)))
-				s.restart(t)
-			}
-		}
-		restoreSource, restoreStandby := backUp(p.source), backUp(p.standby)
-
-		t.Log("a restored standby does not take over without --force")
-		p.standby.AwaitTopic(t, "dr", "orders", "a newer claim", newerThan(time.Now().Add(2*time.Second)))
-		p.source.Kill()
-		restoreStandby()
-		p.standby.awaitUnready(t, "restored from a backup")
-		p.standby.refuses(t, "--failover", "restored from a backup")
-		p.regain(t, p.source)
-
-		t.Log("a former source rejoins although its backup predates the news of the failover")
-		p.source.Kill()
 		p.standby.awaitAck(t)
 		p.swap()
 		p.regain(t, p.standby)
-		restoreSource()
-		p.heal(t)
-
-		t.Log("a restored source acknowledges nothing until an operator decides")
-		restoreSource = backUp(p.source)
-		p.awaitWrites(t)
-		restoreSource()
-		// The restored source rejects the producer's sequence numbers, so it sends its batch in flight again under new ones.
-		p.mayRepeat = int(p.strong.Client.BufferedProduceRecords())
-		p.source.awaitUnready(t, "the source has lost records")
-		p.source.staysBlocked(t)
-		p.standby.must(t, "--failover --force --wait")
-		p.swap()
-		// A blocked write has an offset at which the other site has an acknowledged record, so its topic is DIVERGED again.
-		for _, topic := range []string{"orders", "orders-weak"} {
-			settled := func(d site.Described) bool { return d.Phase == "DIVERGED" || d.Phase == "SYNC" }
-			// A cut can uncover an earlier record that differs. The command then lists that one, and must be repeated.
-			for attempt := 0; p.standby.AwaitTopic(t, "dr", topic, "DIVERGED or SYNC", settled).Phase == "DIVERGED"; attempt++ {
-				if output, code := p.standby.command(t, "--recover --accept-source --topics "+topic); code != 0 && (attempt == 3 || !strings.Contains(output, "is DIVERGED")) {
-					t.Fatalf("attempt %d to recover %s: exit code %d\n%s", attempt, topic, code, output)
-				}
-			}
-		}
-		p.heal(t)
 	})
 }
 
-func newerThan(at time.Time) func(site.Described) bool {
-	return func(d site.Described) bool { return d.ClaimTimeMs > at.UnixMilli() }
-}

@@ -171,7 +171,7 @@ func (s *State) decideBroken(now core.Now, t *topic, broken PartitionBroken) out
 
 // withdraw takes a standing registration back.
 func (w *turn) withdraw() {
-	if w.t.Standing && w.t.Pending == pendingNone && demotionUnregisters && !w.s.keepsGate(w.t) {
+	if w.t.Standing && w.t.Pending == pendingNone && demotionUnregisters && !w.s.keepsGate(w.t) && !w.s.keepsOrphan(w.t) {
 		w.issue(pendingUnregister)
 		return
 	}

@@ -102,6 +102,8 @@ const (
 	aloneUntilSourceYields     = true // V3: the source must not release a topic that was taken over
 	newPatternsVoidTicket      = true // V2: a consent covers only the patterns of its beat
 	witnessedMoveEndsPatterns  = true // V10: --topics that names every topic moves the patterns too
+	orphanKeepsGate            = true // V22: a source that returns with its disks would acknowledge alone while the copy takes over
+	onlyArmedOutlivesSource    = true // V22: a copy that was never complete may lack acknowledged records too
 	divergedKeepsGate          = true // V3: a source that lost records acknowledges nothing until an operator decides
 	flappingBacksOff           = true // V13: a promotion does not reset the back-off
 	onlyFollowersMoveLeftovers = true // C17: a site that has taken the writes back keeps its topics

@@ -54,6 +54,10 @@ type BeatBegun struct {
 	Diverged bool
 	// Ahead is set if a topic is DIVERGED or ORPHANED.
 	Ahead bool
+	// SourceLost is set if Unprotected is only about records that the source has lost and this cluster has.
+	SourceLost bool
+	// Handover is set if a switchover awaits its outcome.
+	Handover bool
 	// Patterns is the digest of the selection that the source should have.
 	Patterns string
 	// Unprotected says why a failover may lose acknowledged records, and Unready why it must not be automatic (V8).
@@ -109,9 +113,11 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	topics, patterns := s.activeTopics(), s.compiledPatterns()
 	out.Events = append(out.Events, ticketIssued{c.Ticket, patterns})
 	unconfirmed := unheard(topics)
-	answer.Alone, answer.Patterns, answer.Unprotected = s.alone(), patterns.digest, s.unprotected(topics, patterns.Selector)
+	answer.Alone, answer.Patterns, answer.Unprotected = s.alone(), patterns.digest, s.unprotected(topics, patterns.Selector, false)
 	answer.Unready, answer.Heard = cmp.Or(answer.Unprotected, unconfirmed), len(topics) > 0 && unconfirmed == ""
 	answer.Diverged = slices.ContainsFunc(topics, s.keepsGate)
+	answer.SourceLost = s.onlySourceLost(topics, patterns.Selector)
+	answer.Handover = slices.ContainsFunc(topics, func(t *topic) bool { return t.Pending == pendingSwitchover })
 	answer.Ahead = slices.ContainsFunc(topics, func(t *topic) bool { return t.phase() == Diverged || t.phase() == Orphaned })
 	for _, t := range s.topics {
 		answer.ClaimedMs = max(answer.ClaimedMs, t.Clock)
@@ -183,7 +189,8 @@ func (s *State) keepsGate(t *topic) bool {
 }
 
 // unprotected says why this cluster may lack acknowledged records although the source has not released the mirror.
-func (s *State) unprotected(topics []*topic, selector pattern.Selector) string {
+// With sourceLost it overlooks what follows from a restore of the source.
+func (s *State) unprotected(topics []*topic, selector pattern.Selector, sourceLost bool) string {
 	if len(topics) == 0 {
 		return fmt.Sprintf("mirror %s has no topics", s.name)
 	}
@@ -193,15 +200,15 @@ func (s *State) unprotected(topics []*topic, selector pattern.Selector) string {
 			return fmt.Sprintf("topic %q is paused: run --resume", t.Name)
 		case t.wants() != TypeSync:
 			return fmt.Sprintf("topic %q is ASYNC: run --alter --sync, or move it to another mirror", t.Name)
-		case s.keepsGate(t):
+		case s.keepsGate(t) && !(sourceLost && s.outlivedSource(t)):
 			return fmt.Sprintf("topic %q is DIVERGED, because the source has lost records; %s", t.Name, s.divergedRemedy(t))
-		case t.phase() != Sync:
+		case t.phase() != Sync && !(sourceLost && s.outlivedSource(t)):
 			return fmt.Sprintf("topic %q is %s: see --describe", t.Name, t.phase())
 		case s.classOf(t) != ClassProven:
 			return fmt.Sprintf("topic %q is only %s: both sites need --durability fsync", t.Name, s.classOf(t))
 		case t.Successor != "":
 			return fmt.Sprintf("topic %q has moved to cluster %s: see --describe", t.Name, t.Successor)
-		case !t.allArmed() || slices.ContainsFunc(t.live, func(l live) bool { return l.refusedAt != 0 }):
+		case t.phase() == Sync && !t.allArmed() || !sourceLost && slices.ContainsFunc(t.live, func(l live) bool { return l.refusedAt != 0 }):
 			return fmt.Sprintf("the source does not wait for every partition of topic %q: see --describe", t.Name)
 		case selector.Select(t.Name) != pattern.Sync:
 			// The source tells the witness only of the releases of selected topics.
@@ -270,8 +277,12 @@ func (s *State) refuseMove(c StopTopics, topics []*topic, left int) (text string
 	if c.Verb == VerbSwitchover {
 		return "", false
 	}
-	unprotected := s.unprotected(topics, s.compiledPatterns().Selector)
-	if c.Consent.Automatic {
+	selector := s.compiledPatterns().Selector
+	unprotected := s.unprotected(topics, selector, false)
+	if c.Consent.Automatic && s.onlySourceLost(topics, selector) {
+		unprotected = ""
+	}
+	if c.Consent.Automatic && !c.Consent.Resumed {
 		unprotected = cmp.Or(unprotected, unheard(topics))
 	}
 	switch {

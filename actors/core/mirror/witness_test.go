@@ -61,7 +61,6 @@ func TestFailoverChecksProtectionAgainWhenItDecides(t *testing.T) {
 		"CATCHING_UP":   ReportReleased{Number: 1},
 		"ASYNC":         AlterType{Topics: []core.TopicID{topicA}, Type: TypeAsync},
 		"paused":        PauseTopics{Topics: []core.TopicID{topicA}},
-		"DIVERGED":      ReportDiverged{ID: id(1), Session: session},
 		"partition":     ReportFailure{ID: id(1), Session: session, Code: perr.InvalidSyncRegistration},
 		"not confirmed": AlterPatterns{Include: []string{"b.*"}, Type: TypeSync},
 	} {

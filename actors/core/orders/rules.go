@@ -27,6 +27,9 @@ const (
 	witnessComparesBoth      = true // V1: a write fails if the other site has written since it was read
 	releasedPatternsAreAlone = true // V2: new topics of a released mirror accept writes at once
 	ungatedTopicsAreAlone    = true // V2: so do released topics and those that the mirror has not registered
+	thirdWriterIsAlone       = true // V2: a third cluster that has taken a topic over does not wait for the mirror
+	onlyTrustIsInherited     = true // V20: a restart must not forget that the witness has lost data
+	resumeNeedsSameHistory   = true // V20: an entry that does not fit the journal shows that one of them comes from a backup
 	sourceJudgedSamePatterns = true // V2: the source's bit covers only the patterns that it knew
 	lostBeatEndsTrust        = true // V4: a witness that lost a beat may have lost a decision
 	overwrittenBeatIsNotLost = true // C16: a copy that starts beside the standby must not end its automatic failover

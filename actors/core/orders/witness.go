@@ -29,11 +29,12 @@ type WitnessEntry struct {
 	// ClaimedMs is the newest T in the site's journal, and Restored is set while that is older than it once was.
 	ClaimedMs int64 `json:"claimedMs"`
 	Restored  bool  `json:"restored"`
-	// Trusts is set if the site may decide automatically. Only status reads it.
+	// Trusts is set if the site may decide automatically. Status and the site's next run read it.
 	Trusts    bool  `json:"trusts"`
 	TimeoutMs int64 `json:"timeoutMs"`
 	// Fitness is zero in the entry of an older release.
 	Fitness WitnessFitness `json:"fitness,omitzero"`
+	History WitnessHistory `json:"history,omitzero"`
 }
 
 // WitnessBeat identifies one write.
@@ -50,6 +51,8 @@ type WitnessClaim struct {
 	Diverged bool `json:"diverged,omitempty"`
 	// Ahead is set if a destination has a topic, or records of one, that its source has lost. Only status reads it.
 	Ahead bool `json:"ahead,omitempty"`
+	// Handover is set if a source has handed a topic over, or a destination awaits the outcome of a switchover.
+	Handover bool `json:"handover,omitempty"`
 	// Patterns is the digest of the mirror's patterns as the site knows them.
 	Patterns string `json:"patterns"`
 	// Problem says why a source is alone, or why a destination is not ready to fail over.
@@ -67,9 +70,16 @@ func SourceClaim(img *image.Image, ledger registration.Ledger, key core.MirrorKe
 		claim.Alone, claim.Problem = true, "the mirror was released, and has not become SYNC again"
 		return claim
 	}
-	var first string
+	var first, moved string
 	for id, t := range img.Topics {
-		if ledger.Entries[registration.LedgerKey{Mirror: key, Topic: id}].Epoch != 0 || patterns.Selector.Select(t.Name) != pattern.Sync {
+		entry, known := ledger.Look(key, id)
+		if fence := img.Sync[id].Fence; fence.Moved && fence.By == key {
+			claim.Handover = true
+		}
+		if known && writtenElsewhere(img, id, entry, key) && patterns.Selector.Select(t.Name) == pattern.Sync {
+			moved = min(cmp.Or(moved, t.Name), t.Name)
+		}
+		if entry.Epoch != 0 || patterns.Selector.Select(t.Name) != pattern.Sync {
 			continue
 		}
 		closed := Role(img, id) != partition.Writable || img.Sync[id].Fence.Moved || slices.Contains(img.Awaited(id), key)
@@ -80,7 +90,20 @@ func SourceClaim(img *image.Image, ledger registration.Ledger, key core.MirrorKe
 	if first != "" {
 		claim.Alone, claim.Problem = true, fmt.Sprintf("topic %q accepts writes without waiting for the mirror: if it does not become SYNC, see --describe at the destination, or run clusterctl mirrors --pair", first)
 	}
+	if moved != "" {
+		claim.Alone, claim.Problem = true, fmt.Sprintf("topic %q has moved to a third cluster, which does not wait for the mirror: move it back, or exclude it from the mirror", moved)
+	}
 	return claim
+}
+
+// writtenElsewhere reports whether a third cluster takes the writes of a topic. The mirror may not have heard of that,
+// nor of a release before it.
+func writtenElsewhere(img *image.Image, id core.TopicID, entry registration.LedgerEntry, key core.MirrorKey) bool {
+	if Role(img, id) != partition.Writable {
+		return entry.Epoch == 0 && !key.Mirror.Covers(img.Mirrors[id].Mirror) && thirdWriterIsAlone
+	}
+	fence := img.Sync[id].Fence
+	return fence.Moved && fence.By.Cluster != key.Cluster && thirdWriterIsAlone
 }
 
 // IsPeerOf reports whether the entry is known to come from the other site of a pair (V17).
@@ -114,6 +137,7 @@ type WitnessSeries struct {
 	Confirmed   int64       // the newest beat of the series that the witness confirmed; 0 if there is no series
 	PeerAtStart WitnessBeat // the other site's beat when the series began
 	Broken      bool        // the witness has lost a beat of this run
+	Resumed     bool        // it continues the series of the site's earlier run
 }
 
 // Read ends the series if the witness no longer has its newest confirmed beat, or a later one. A copy of the site that
@@ -121,7 +145,7 @@ type WitnessSeries struct {
 func (s WitnessSeries) Read(own WitnessEntry) WitnessSeries {
 	current := func(b WitnessBeat) bool { return b.Run == s.Sent.Run && b.Beat >= s.Confirmed }
 	if !current(own.WitnessBeat) && (!current(own.Replaced) || !overwrittenBeatIsNotLost) && lostBeatEndsTrust {
-		s.Broken, s.Confirmed = s.Broken || s.Confirmed != 0, 0
+		s.Broken, s.Confirmed, s.Resumed = s.Broken || s.Confirmed != 0, 0, false
 	}
 	return s
 }
@@ -141,8 +165,14 @@ func (s WitnessSeries) Confirm(peer WitnessEntry) WitnessSeries {
 	return s
 }
 
-// Trusts reports whether the other site wrote peer during this series, so that it cannot be a stale entry from a backup.
+// Trusts reports whether the other site wrote peer during this series or the one that it continues, so that it cannot be
+// a stale entry from a backup.
 func (s WitnessSeries) Trusts(peer WitnessEntry) bool {
+	return s.Resumed && peer.Run != "" || s.Saw(peer)
+}
+
+// Saw reports whether the other site wrote peer during this series.
+func (s WitnessSeries) Saw(peer WitnessEntry) bool {
 	return s.Confirmed != 0 && peer.Run != "" && (peer.WitnessBeat != s.PeerAtStart || !trustNeedsPeerBeat)
 }
 

@@ -12,23 +12,32 @@ import (
 func TestSourceIsAloneWhileASelectedTopicIsOpenWithoutARegistration(t *testing.T) {
 	key, id := core.MirrorKey{Cluster: "west", Mirror: "dr"}, core.TopicID{1}
 	registered := registration.LedgerEntry{Epoch: 1}
+	toThird := image.Fence{Moved: true, By: core.MirrorKey{Cluster: "north", Mirror: "third"}}
 	for name, row := range map[string]struct {
 		topic    string
 		entry    registration.LedgerEntry
 		sync     image.Registrations
+		copiedBy core.MirrorName
 		released bool
 		alone    bool
 	}{
 		"registered":        {topic: "orders", entry: registered},
 		"new and closed":    {topic: "orders"},
 		"not selected":      {topic: "scratch", sync: image.Registrations{Settled: []core.MirrorKey{key}}},
-		"handed over":       {topic: "orders", sync: image.Registrations{Settled: []core.MirrorKey{key}, Fence: image.Fence{Moved: true}}},
+		"handed over":       {topic: "orders", sync: image.Registrations{Settled: []core.MirrorKey{key}, Fence: image.Fence{Moved: true, By: key}}},
+		"moved to a third":  {topic: "orders", sync: image.Registrations{Fence: toThird}, alone: true},
+		"moved while SYNC":  {topic: "orders", entry: registered, sync: image.Registrations{Fence: toThird}, alone: true},
+		"copy of a third":   {topic: "orders", copiedBy: "third", alone: true},
+		"copy of the peer":  {topic: "orders", copiedBy: "dr"},
 		"released":          {topic: "orders", sync: image.Registrations{Settled: []core.MirrorKey{key}}, alone: true},
 		"leaving":           {topic: "orders", sync: image.Registrations{Settled: []core.MirrorKey{key}, Gates: []image.Gate{{Key: key}}}, alone: true},
 		"patterns released": {topic: "orders", entry: registered, released: true, alone: true},
 	} {
 		img := image.Empty()
 		img.Topics[id], img.Sync[id] = &image.Topic{ID: id, Name: row.topic}, row.sync
+		if row.copiedBy != "" {
+			img.Mirrors[id] = image.MirrorTopic{Mirror: row.copiedBy, State: image.MirrorMirroring}
+		}
 		selection := pattern.Selection{Rules: []pattern.Rule{{Pattern: "orders.*", Action: pattern.Sync}}}
 		img.Patterns = []image.MirrorPatterns{{Key: key, Selector: selection.Compile(), Released: row.released}}
 		ledger := registration.Ledger{Entries: map[registration.LedgerKey]registration.LedgerEntry{{Mirror: key, Topic: id}: row.entry}}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -108,12 +109,20 @@ func (r *runner) awaitsSource(t *mirroredTopic) bool {
 		return false
 	case r.readSince(t.openingAt) && cmp.Or(r.last.errs[taskOffsets], r.last.errs[taskSettings]) == nil:
 		return waited < transactionPatience && r.inTransaction(t.Name)
+	case t.Verb == mirror.VerbSwitchover && r.name == r.WitnessedMirror:
+		// A source that is silent for so long counts as lost, and a failover would not wait for it either.
+		return waited < r.failoverTimeout()+3*r.readTime
 	case t.Verb == mirror.VerbSwitchover:
 		return waited < r.readPatience()+switchoverPatience
 	case r.readErr != nil:
 		return waited < unreachablePatience
 	}
 	return waited < r.readPatience()
+}
+
+func (r *runner) failoverTimeout() time.Duration {
+	ms, _ := strconv.ParseInt(r.mirror.Config[mirror.FailoverTimeoutSetting], 10, 64) // 0 unless it is set
+	return time.Duration(cmp.Or(ms, mirror.DefaultFailoverTimeoutMs)) * time.Millisecond
 }
 
 // hasLeaders waits out the election that precedes opening: only a leader knows where the log ends.

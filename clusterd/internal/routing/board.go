@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/registration"
 	"lockstep/protocol/admin"
 )
 
@@ -19,6 +21,8 @@ type Board struct {
 	ports    map[core.ReplicaID]admin.ServicePort
 	refusals map[core.TopicID]refusals
 	closed   string // see KeepClosed
+	// Witnessed keeps the ports from opening before the controller has ruled out a restore (V21). Set it before any runs.
+	Witnessed bool
 }
 
 // Report is a copy of a Board. It travels between nodes.
@@ -108,12 +112,20 @@ func (b *Board) KeepClosed(reason string) {
 	b.closed = reason
 }
 
-// overrule applies KeepClosed to a verdict.
-func (b *Board) overrule(v verdict) verdict {
+// overrule applies KeepClosed and Witnessed to a verdict.
+func (b *Board) overrule(v verdict, img *image.Image) verdict {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed != "" && v.action != closePort {
 		return verdict{action: closePort, reason: b.closed}
 	}
+	if b.Witnessed && v.action == openPort && img.Contact != image.InContact && img.Supports(image.FeatureLevel2) && closedUntilCleared {
+		return verdict{action: keepPort, reason: "this site may have been restored from a backup, and the other may take the writes; its status says more"}
+	}
 	return v
+}
+
+// HasWritableTopic reports whether the site takes the writes of a topic of the mirror.
+func HasWritableTopic(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
+	return sortTopics(mirror, img, ledger).writable != ""
 }

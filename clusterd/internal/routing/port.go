@@ -57,7 +57,7 @@ func (p *Port) Run(server Server, done <-chan struct{}) {
 		if img, ledger := p.Site.Newest(), p.Site.Registrations(); img != judged || ledger.Version != version {
 			judged, version, v = img, ledger.Version, judge(p.Mirror, img, ledger)
 		}
-		p.follow(p.Board.overrule(v), server)
+		p.follow(p.Board.overrule(v, judged), server)
 		if p.Env.WaitFor(pollInterval, done) != shell.TimedOut {
 			return
 		}

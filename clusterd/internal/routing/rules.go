@@ -9,5 +9,6 @@ const (
 	closeConnections    = true // V14: clients that are connected when the listener closes must move too
 	closedWhenIsolated  = true // V15: a gated site that hears nothing may have been taken over
 	closedWithoutTopics = true // V15: so may one whose last topic was deleted meanwhile
+	closedUntilCleared  = true // V21: a site that starts alone may come from a backup
 	closedUntilContact  = true // V15: a site that restarts may have been taken over while it was down
 )

@@ -48,7 +48,7 @@ func (t *term) watchGates() {
 			timeout, _, _ = t.readMirror(t.ctx)
 		}
 		w.check(timeout)
-		if t.env.WaitFor(period(timeout)/2, t.ctx.Done()) != shell.TimedOut {
+		if t.env.WaitFor(period(timeout)/2, t.ctx.Done(), t.doubtChanged) == 0 {
 			return
 		}
 	}
@@ -100,13 +100,15 @@ func (w *gateWatch) check(timeout time.Duration) {
 	case scan.refusing != "" && since(w.refusingSince) >= timeout:
 		overdue = fmt.Sprintf("the destination has had too few replicas or a full disk for %s for %s", scan.refusing, timeout)
 	}
+	var doubts bool
 	w.locked(func() {
+		doubts = w.doubt != ""
 		if overdue != "" && w.overdue == "" {
 			shell.Signal(w.wake)
 		}
 		w.overdue, w.mirrorReported = overdue, !scan.gated || w.heard != 0
 	})
-	if contact := w.contact(scan.gated, silence, timeout); contact != image.ContactUnknown {
+	if contact := w.contact(scan.gated, silence, timeout); contact == image.Isolated || contact == image.InContact && !doubts {
 		w.locked(func() { w.isolated = contact == image.Isolated })
 		w.Site.ReportContact(contact)
 	}
@@ -125,7 +127,8 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 		return image.Isolated
 	case recent(vouched):
 		return image.InContact
-	case !gated && (w.Store == nil || !routing.GatesNewTopics(w.Mirror, w.Site.Newest()) || recent(heartbeat)):
+	case !gated && (w.Store == nil || !routing.GatesNewTopics(w.Mirror, w.Site.Newest()) || recent(heartbeat) ||
+		routing.HasWritableTopic(w.Mirror, w.Site.Newest(), w.Site.Registrations())):
 		return image.InContact
 	case !gated && recent(w.began):
 		return image.ContactUnknown

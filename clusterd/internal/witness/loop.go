@@ -66,6 +66,7 @@ type loop struct {
 	sourceLedger int64
 	refusal      string // why the automatic decision that is due was refused
 	fitness      fitnessWatch
+	history      history
 }
 
 func newLoop(t *term) *loop {
@@ -121,6 +122,7 @@ func (l *loop) step(operator *request) error {
 		if blindTimeDoesNotCount {
 			l.quietSince = time.Time{}
 		}
+		l.skipComparison(b)
 		l.publish(l.notReady(err))
 		if operator != nil {
 			return Refusal(fmt.Sprintf("no %s was made, because %v. If you are sure that cluster %s does not act alone, use --force", operator.kind, err, l.peerID))
@@ -137,6 +139,8 @@ type observation struct {
 	next      orders.WitnessEntry // what the site's journal says
 	stranger  error               // why the entry at the other site's key was left out
 	displaced bool                // the source has admitted another copy of this site
+	// read is set if the witness has responded, and noMirror if the site has nothing to ask it about.
+	read, noMirror bool
 }
 
 // observe reads the witness before it asks the machines. In the other order, a write could withdraw a bit that was set
@@ -172,6 +176,7 @@ func (l *loop) observe() (b observation, _ error) {
 		l.pairing = *cmp.Or(b.mirror.Pairing, &mirror.Pairing{})
 		l.locked(func() { l.siteID, l.peerKey, l.term.run = l.pairing.Site, key, l.series.Sent.Run })
 	}
+	b.read, b.noMirror = err == nil && readErr == nil && b.mirror.Source == l.peerID, err == nil && !b.mirror.Exists
 	switch {
 	case err != nil:
 		return b, fmt.Errorf("this site's controller cannot read its own state (%w)", err)
@@ -189,14 +194,15 @@ func (l *loop) observe() (b observation, _ error) {
 		return b, err
 	}
 	b.next = orders.WitnessEntry{
-		WitnessBeat: l.series.Sent, Source: l.sourceClaim(key), Trusts: l.series.Trusts(b.peer.WitnessEntry), TimeoutMs: b.mirror.Timeout.Milliseconds(),
-		Destination: orders.WitnessClaim{Alone: b.mirror.Alone, Diverged: b.mirror.Diverged, Ahead: b.mirror.Ahead, Patterns: b.mirror.Patterns, Problem: b.mirror.Unready},
+		WitnessBeat: l.series.Sent, Source: l.sourceClaim(key), TimeoutMs: b.mirror.Timeout.Milliseconds(),
+		Destination: orders.WitnessClaim{Alone: b.mirror.Alone, Diverged: b.mirror.Diverged, Ahead: b.mirror.Ahead, Handover: b.mirror.Handover, Patterns: b.mirror.Patterns, Problem: b.mirror.Unready},
 		Site:        l.pairing.Site, Peer: l.pairing.Peer, AdmittedRun: l.admittedRun(key, b.own.WitnessEntry),
 		ClaimedMs: b.mirror.ClaimedMs, Restored: l.view(b).Restored(b.mirror.ClaimedMs, b.mirror.Heard),
 	}
 	if b.next.Replaced = b.own.Replaced; b.own.Run != l.series.Sent.Run {
 		b.next.Replaced = b.own.WitnessBeat
 	}
+	l.compareHistory(&b, key)
 	l.inherit(&b)
 	switch b.displaced = b.peer.AdmitsAnotherCopy(l.pairing); {
 	case b.mirror.Unprotected != "":
@@ -207,6 +213,7 @@ func (l *loop) observe() (b observation, _ error) {
 	case !b.mirror.Alone && !b.peer.Destination.Follows():
 		b.next.Destination.Problem = cmp.Or(b.next.Destination.Problem, l.leftBehind)
 	}
+	b.next.History.TakesOver = l.takesOverAnyway(b)
 	b.next.Fitness = l.ownFitness(b)
 	return b, nil
 }
@@ -239,7 +246,7 @@ func (l *loop) beat(b observation, operator *request) error {
 	} else if l.quietSince.IsZero() {
 		l.quietSince = sent
 	}
-	wanted, consent := operator, core.Consent{Ticket: b.ticket, Reason: core.ByOperator}
+	wanted, consent := operator, core.Consent{Ticket: b.ticket, Reason: core.ByOperator, Resumed: l.resumed()}
 	if wanted == nil {
 		wanted, consent.Reason = l.due(b, timeout)
 		consent.Automatic = true
@@ -262,20 +269,21 @@ func (l *loop) beat(b observation, operator *request) error {
 		} else if l.peerAloneSince.IsZero() {
 			l.peerAloneSince = sent
 		}
-		if entry.Trusts && (!b.peer.Destination.Alone || !vouchOnlyIfFollowed) {
+		if entry.Trusts && !orders.HandoverStalls(entry, b.peer.WitnessEntry) && (!b.peer.Destination.Alone || !vouchOnlyIfFollowed) {
 			l.vouched = sent
 		}
 	})
 	if b.stranger != nil {
 		l.publish(l.notReady(b.stranger))
 	} else {
-		l.publish(l.qualify(l.assess(entry, b.peer.WitnessEntry, timeout), entry.Fitness, b.peer.Fitness))
+		l.publish(l.qualify(l.explainHistory(l.assess(entry, b.peer.WitnessEntry, timeout), entry, b.peer.WitnessEntry), entry.Fitness, b.peer.Fitness))
 	}
 	if wanted == nil || refusal != "" {
 		return l.refused(wanted, consent, refusal)
 	}
 	if wanted.kind == release {
 		// The site is no longer isolated. If the mirror registered again before watchGates said so, the listener would close.
+		l.history.served = true
 		l.Site.ReportContact(image.InContact)
 	}
 	ctx, cancel = l.env.WithTimeout(l.ctx, actTimeout)
@@ -295,12 +303,15 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 	case b.stranger != nil:
 		refusal = b.stranger.Error()
 	case wanted.kind == release:
-		if refusal = view.RefuseRelease(consent.Automatic); refusal == "" {
+		if refusal = view.RefuseRelease(consent.Automatic); consent.Automatic {
+			refusal = cmp.Or(refusal, l.history.refuseRelease())
+		}
+		if refusal == "" {
 			entry.Source.Alone, entry.Source.Problem = true, "the mirror was released: "+consent.Reason
 		}
 	default:
 		refusal = view.RefuseFailover(consent.Automatic, b.mirror.Patterns)
-		if consent.Automatic || entry.Restored || b.displaced {
+		if consent.Automatic && !entry.History.TakesOver || entry.Restored || b.displaced {
 			refusal = cmp.Or(refusal, entry.Destination.Problem)
 		}
 		entry.Destination.Alone = entry.Destination.Alone || refusal == ""
@@ -330,13 +341,20 @@ func (l *loop) due(b observation, timeout time.Duration) (*request, string) {
 	}
 	var overdue string
 	l.locked(func() { overdue = l.overdue })
-	if overdue != "" && !l.awaitsTakeover(b, timeout) {
+	handsOver := orders.HandoverStalls(b.next, b.peer.WitnessEntry) && l.env.Since(l.peerSeen) <= staleAfter(timeout) && handoverKeepsGate
+	if overdue != "" && !l.awaitsTakeover(b, timeout) && !handsOver {
 		return &request{kind: release, act: l.release}, overdue
 	}
 	// The margin lets an isolated source close its service listener first (V7, V15).
 	wait := timeout + 2*period(timeout)
 	if !b.mirror.Alone && b.mirror.Silence >= wait && (l.env.Since(l.quietSince) >= wait || !failoverNeedsQuiet) {
 		return &request{kind: failover, act: l.failOver}, fmt.Sprintf("cluster %s has neither responded nor written to the witness for %s", l.peerID, wait)
+	}
+	if b.mirror.Silence >= wait && orders.HandoverStalls(b.peer.WitnessEntry, b.next) {
+		return &request{kind: failover, act: l.failOver}, fmt.Sprintf("cluster %s has handed topics over, and has not responded for %s", l.peerID, wait)
+	}
+	if reason := l.lostSource(b, wait); reason != "" {
+		return &request{kind: failover, act: l.failOver}, reason
 	}
 	if reason := l.unfitSource(b, timeout); reason != "" {
 		return &request{kind: failover, replacesUnfit: true, act: l.failOver}, reason

@@ -75,13 +75,18 @@ func (t *term) keepRejoining() {
 // other site alone. The start compares the logs in either case, and gives up no acknowledged record.
 func (t *term) superseded(img *image.Image) map[string]standing.Side {
 	sides := map[string]standing.Side{}
-	var abandoned bool
-	t.locked(func() { abandoned = !t.peerAloneSince.IsZero() && t.env.Since(t.peerAloneSince) > t.timeout })
-	for id, registrations := range img.Sync {
+	var abandoned, behind bool
+	t.locked(func() {
+		behind = t.doubt == behindText
+		abandoned = !t.peerAloneSince.IsZero() && t.env.Since(t.peerAloneSince) > t.timeout
+	})
+	for id, topic := range img.Topics {
+		registrations := img.Sync[id]
 		moved := registrations.Fence.Moved && t.Mirror.Covers(registrations.Fence.By.Mirror)
 		untold := abandoned && !registrations.Fence.Moved && slices.ContainsFunc(registrations.Gates, func(g image.Gate) bool { return g.Key.Mirror == t.Mirror })
-		topic, exists := img.Topic(id)
-		if exists && (moved || untold) && orders.Role(img, id) == partition.Writable {
+		// A site that is behind acknowledges nothing, as if it were gated.
+		untold = untold || abandoned && behind && orders.WritesAlone(img, id, t.Mirror)
+		if (moved || untold) && orders.Role(img, id) == partition.Writable {
 			side := standing.Side{Holds: standing.HoldsHandedOver}
 			if untold {
 				side = standing.Side{Holds: standing.HoldsWritable, Gated: true, Era: int64(registrations.Era)}

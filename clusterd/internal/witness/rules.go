@@ -3,18 +3,24 @@
 package witness
 
 const (
-	releaseBlockedGates      = true // V6: a destination that reports but stores nothing is released too
-	failoverNeedsQuiet       = true // V7: a source that writes to the witness is alive, and wins when only the link is down
-	blindTimeDoesNotCount    = true // V7: a site that could not write may have missed the other's beats
-	rejoinOnlyIfArmed        = true // V12: after a failover that may have lost records, an operator decides
-	vouchOnlyIfFollowed      = true // V15: a write to the witness keeps the listener open only until the destination takes over
-	secondCopyDoesNotWrite   = true // C16: its beats would replace those of the site itself
-	aloneOutlastsARestart    = true // V18: a site that was restored would withdraw a release or a failover that it no longer knows of
-	lateReportsDoNotCount    = true // V15: a report that was delayed says nothing of the destination now
-	unfitSourceKeepsGate     = true // V30: a source whose own disk holds up the reports must not release the standby that would replace it
-	evidenceShowsFitness     = true // V30: a source that has only lost the witness is not replaced
-	restartLoopIsUnfit       = true // V30: the beats of a process that never stays up do not count
-	unfitTakeoversAreBounded = true // V31: trouble that follows the clients would move them back and forth for ever
-	closedWithoutController  = true // V32: nobody else would tell such a node of a takeover
-	suspensionStopsDecisions = true // V33: an operator relies on it during maintenance
+	releaseBlockedGates        = true // V6: a destination that reports but stores nothing is released too
+	failoverNeedsQuiet         = true // V7: a source that writes to the witness is alive, and wins when only the link is down
+	blindTimeDoesNotCount      = true // V7: a site that could not write may have missed the other's beats
+	rejoinOnlyIfArmed          = true // V12: after a failover that may have lost records, an operator decides
+	vouchOnlyIfFollowed        = true // V15: a write to the witness keeps the listener open only until the destination takes over
+	secondCopyDoesNotWrite     = true // C16: its beats would replace those of the site itself
+	resumeOnlyIfReady          = true // V20: a restart must not make up for evidence that the earlier run lacked
+	olderJournalIsBehind       = true // V21: the other site may have become SYNC since the backup, and taken over
+	shorterLogIsBehind         = true // V21: the standby has acknowledged records that this site has lost
+	behindSiteDoesNotRelease   = true // V21: it would acknowledge other records at their offsets
+	unclearedSiteRefusesWrites = true // V21: a backup from a time when the site was alone would be a second writer
+	handoverKeepsGate          = true // V23: a release would leave each site with some of the topics
+	aloneOutlastsARestart      = true // V18: a site that was restored would withdraw a release or a failover that it no longer knows of
+	lateReportsDoNotCount      = true // V15: a report that was delayed says nothing of the destination now
+	unfitSourceKeepsGate       = true // V30: a source whose own disk holds up the reports must not release the standby that would replace it
+	evidenceShowsFitness       = true // V30: a source that has only lost the witness is not replaced
+	restartLoopIsUnfit         = true // V30: the beats of a process that never stays up do not count
+	unfitTakeoversAreBounded   = true // V31: trouble that follows the clients would move them back and forth for ever
+	closedWithoutController    = true // V32: nobody else would tell such a node of a takeover
+	suspensionStopsDecisions   = true // V33: an operator relies on it during maintenance
 )

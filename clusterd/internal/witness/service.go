@@ -8,6 +8,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockstep/actors/broker"
@@ -60,6 +61,7 @@ type Service struct {
 	started    time.Time
 	stopSentry context.CancelFunc
 	sentry     shell.Group
+	cleared    atomic.Bool // a controller has ruled out that this process runs on a backup (V21)
 
 	mu     sync.Mutex
 	term   *term // nil unless this process is the controller
@@ -69,10 +71,11 @@ type Service struct {
 // term is the state of one controller. Each of its goroutines keeps the rest to itself.
 type term struct {
 	*Service
-	ctx      context.Context
-	wake     chan struct{}
-	requests chan *request
-	asking   chan struct{} // signals a new question
+	ctx          context.Context
+	wake         chan struct{}
+	requests     chan *request
+	asking       chan struct{} // signals a new question
+	doubtChanged chan struct{}
 
 	// The service's mutex guards these.
 	timeout        time.Duration
@@ -83,6 +86,7 @@ type term struct {
 	rejoined       string // why the last rejoin failed
 	mirrorReported bool   // in this run, or producers do not wait for it
 	siteID         string
+	doubt          string         // why the site must not report that it is in contact (V21)
 	latency        time.Duration  // of the newest read from the witness
 	isolated       bool           // as reported to the nodes
 	peerKey        core.MirrorKey // the other site's mirror, once the loop knows it
@@ -118,8 +122,12 @@ func (s *Service) Run(ctx context.Context) {
 }
 
 func (s *Service) newTerm(ctx context.Context) *term {
-	return &term{Service: s, ctx: ctx, wake: make(chan struct{}, 1), asking: make(chan struct{}, 1), requests: make(chan *request, maxRequests),
-		timeout: mirror.DefaultFailoverTimeoutMs * time.Millisecond}
+	t := &term{Service: s, ctx: ctx, wake: make(chan struct{}, 1), asking: make(chan struct{}, 1), requests: make(chan *request, maxRequests),
+		doubtChanged: make(chan struct{}, 1), timeout: mirror.DefaultFailoverTimeoutMs * time.Millisecond}
+	if s.Store != nil {
+		t.doubt = uncheckedText
+	}
+	return t
 }
 
 func (s *Service) locked(f func()) {

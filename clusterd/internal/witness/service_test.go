@@ -15,6 +15,7 @@ import (
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/partition"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
@@ -49,6 +50,8 @@ type site struct {
 	releasedAs image.Contact
 	readOnly   bool // its writes to the witness fail
 	trouble
+	disk
+	stop context.CancelFunc
 }
 
 func run(t *testing.T, test func(*testing.T, *pair)) {
@@ -57,8 +60,7 @@ func run(t *testing.T, test func(*testing.T, *pair)) {
 		p.east, p.west = &site{id: "east", peer: "west"}, &site{id: "west", peer: "east"}
 		for _, s := range []*site{p.east, p.west} {
 			s.pair, s.Coordinator = p, store
-			s.Service = New(Options{Site: s, Mirror: "dr", Store: s, Log: slog.New(slog.DiscardHandler)})
-			go s.Run(t.Context())
+			s.start(t)
 		}
 		p.after(5*time.Second, func() {})
 		for _, s := range []*site{p.east, p.west} {
@@ -102,7 +104,11 @@ func (s *site) Newest() *image.Image {
 	img.FeatureLevel = image.FeatureLevel2
 	if s.id == "east" {
 		img.Topics[orders1] = &image.Topic{ID: orders1, Name: "orders", Partitions: make([]image.Partition, 1)}
-		img.Patterns = []image.MirrorPatterns{{Key: s.key(), Released: s.alone}}
+		img.Patterns = []image.MirrorPatterns{{Key: s.key(), Released: s.alone, Witnessed: true, Selector: s.selector}}
+		if s.handedOver {
+			img.Topics[core.TopicID{2}] = &image.Topic{Name: "moved"}
+			img.Sync[core.TopicID{2}] = image.Registrations{Fence: image.Fence{Moved: true, By: s.key()}}
+		}
 		if !s.alone {
 			img.Sync[orders1] = image.Registrations{Gates: []image.Gate{{Key: s.key(), Epoch: 1}}}
 		}
@@ -111,7 +117,8 @@ func (s *site) Newest() *image.Image {
 }
 
 func (s *site) Registrations() registration.Ledger {
-	return registration.Ledger{Entries: map[registration.LedgerKey]registration.LedgerEntry{{Mirror: s.key(), Topic: orders1}: {Epoch: 1}}}
+	defer s.locked()()
+	return registration.Ledger{LastEpoch: s.lastEpoch, Entries: map[registration.LedgerKey]registration.LedgerEntry{{Mirror: s.key(), Topic: orders1}: {Epoch: 1}}}
 }
 
 func (p *pair) lastContact() time.Time {
@@ -123,11 +130,11 @@ func (p *pair) lastContact() time.Time {
 
 func (s *site) LeaderStatus(core.PartitionID) (broker.Status, bool) {
 	defer s.locked()()
-	gate := highwater.GateState{Key: s.key(), Epoch: 1, LastReport: s.pair.lastContact().UnixNano()}
+	gate := highwater.GateState{Key: s.key(), Epoch: 1, Armed: s.pair.linkDown.IsZero(), LastReport: s.pair.lastContact().UnixNano()}
 	if !s.pair.stalled.IsZero() {
 		gate.HoldsSince = s.pair.stalled.UnixNano()
 	}
-	return broker.Status{Gates: &highwater.PublishGates{Gates: []highwater.GateState{gate}}}, !s.leaderless
+	return broker.Status{View: &partition.View{IsLeader: true, HW: s.end, LEO: s.end}, Gates: &highwater.PublishGates{Gates: []highwater.GateState{gate}}}, !s.leaderless
 }
 
 func (s *site) ToRegistration() shell.Target[registration.Command] {
@@ -152,6 +159,7 @@ func (s *site) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
 		if _, beat := cmd.(mirror.BeginBeat); beat {
 			reply(mirror.BeatBegun{Exists: true, Source: s.peer, Timeout: timeout, Pairing: &mirror.Pairing{PeerUnnamed: true}, Alone: s.alone || s.id == "east",
 				Patterns: pattern.Selection{}.Digest(), Silence: time.Since(s.pair.lastContact()),
+				Heard: s.unready == "", Unready: s.unready, Handover: s.id == "west" && s.handedOver,
 				SinceEvidence: s.pair.unconfirmed(), Config: &mirror.SourceConfig{Settings: s.settings}})
 			return
 		}

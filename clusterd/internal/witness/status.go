@@ -10,6 +10,8 @@ import (
 	"lockstep/actors/core/orders"
 )
 
+const justStartedText = "a site or the witness has just started, and both sites must write to it once more"
+
 // Status says whether the pair would survive the loss of either site without an operator.
 type Status struct {
 	Mirror core.MirrorName
@@ -70,7 +72,13 @@ func (s *Service) SiteID() (id string) {
 // notReady is the status of a site whose beat failed, or found an entry that does not count.
 func (l *loop) notReady(err error) Status {
 	_, clashes := errors.AsType[clash](err)
-	return Status{Peer: l.peerID, Reason: err.Error(), Clash: clashes}
+	status := Status{Peer: l.peerID, Reason: err.Error(), Clash: clashes}
+	l.locked(func() {
+		if l.doubt != "" {
+			status.Reason += "; it " + l.doubt
+		}
+	})
+	return status
 }
 
 // maxLatency is the round trip to the witness above which the writes of the two sites keep voiding each other.
@@ -103,7 +111,7 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 	} else if peer.Run == "" || !peer.Destination.Follows() {
 		status.Source = ""
 	}
-	takesOver := status.Source == l.peerID && !peer.Source.Alone && own.Destination.Problem == "" && peer.Source.Patterns == own.Destination.Patterns
+	takesOver := status.Source == l.peerID && !peer.Source.Alone && (own.Destination.Problem == "" || own.History.TakesOver) && peer.Source.Patterns == own.Destination.Patterns
 	status.Decides = own.Trusts && (status.Source == self && !peer.Destination.Alone || takesOver)
 	status.StandbyAhead = status.Source == self && peer.Destination.Ahead && !own.Source.Alone
 	var rejoin string
@@ -134,7 +142,7 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 	case source.Source.Patterns != destination.Destination.Patterns:
 		status.Reason = fmt.Sprintf("cluster %s does not have the current patterns of the mirror yet", status.Source)
 	case !own.Trusts || !peer.Trusts:
-		status.Reason = "a site or the witness has just started, and both sites must write to it once more"
+		status.Reason = justStartedText
 	default:
 		status.Ready = true
 	}

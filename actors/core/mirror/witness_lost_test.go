@@ -1,0 +1,40 @@
+package mirror
+
+import (
+	"testing"
+
+	"lockstep/actors/core"
+)
+
+func TestCopyTakesOverFromASourceThatLostRecords(t *testing.T) {
+	session := synced(t).topic().Session
+	for _, loss := range []Command{ReportDiverged{ID: id(1), Session: session}, ReportSourceTopicGone{Topic: topicA}} {
+		d := witnessed(t)
+		d.do(loss)
+		if sent, got := all[SendUnregister](d.all), d.beat("2"); len(sent) != 0 || !got.SourceLost {
+			t.Fatalf("after %T it sent %+v, and the beat got %+v", loss, sent, got)
+		}
+		d.failOverWith(automatic("2"), false)
+		d.phase(Stopping)
+	}
+}
+
+func TestCopyThatWasNeverCompleteDoesNotOutliveItsSource(t *testing.T) {
+	d := witnessed(t)
+	d.do(ReportLocalLoss{ID: id(0), Epoch: 5, Fresh: core.Incarnation{2}})
+	d.admit(2)
+	d.do(ReportDiverged{ID: id(1), Session: d.topic().Session})
+	if got := d.beat("2"); got.SourceLost || !got.Diverged {
+		t.Errorf("the beat got %+v", got)
+	}
+	d.failOverWith(automatic("2"), false)
+	d.phase(Diverged)
+}
+
+func TestEvidenceFromBeforeARestartCountsOnTheWordOfTheWitness(t *testing.T) {
+	d := witnessed(t)
+	d.restart()
+	d.beat("2")
+	d.failOverWith(core.Consent{Ticket: "2", Automatic: true, Resumed: true}, false)
+	d.phase(Stopping)
+}

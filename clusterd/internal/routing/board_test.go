@@ -1,0 +1,18 @@
+package routing
+
+import (
+	"testing"
+
+	"lockstep/actors/core/image"
+)
+
+func TestPortOfASiteWithAWitnessOpensOnlyInContact(t *testing.T) {
+	board, img := Board{Witnessed: true}, image.Empty()
+	img.FeatureLevel = image.FeatureLevel2
+	for contact, want := range map[image.Contact]action{image.ContactUnknown: keepPort, image.Isolated: keepPort, image.InContact: openPort} {
+		img.Contact = contact
+		if got := board.overrule(verdict{action: openPort}, img); got.action != want {
+			t.Errorf("with the contact %d: %+v", contact, got)
+		}
+	}
+}

@@ -1,0 +1,308 @@
+package witness
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/highwater"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/shell"
+	"lockstep/protocol/messages"
+)
+
+// A site compares its journal and its logs with the entry of its earlier run. If they agree, it has only restarted, and
+// goes on deciding (V20). If it has less, it was restored, and leaves the writes to the other site (V21, V22).
+
+const (
+	uncheckedText = "has not read the witness since it started, and acknowledges nothing alone before it knows that it was not restored"
+	behindText    = "was restored from a backup or has lost records, and acknowledges nothing alone"
+	// followedBeats is how long the other site must follow a restored one without finding records missing.
+	followedBeats = 3
+	// armingPatience bounds how long a source that starts waits for the standby to confirm every log.
+	armingPatience = 2500 * time.Millisecond
+)
+
+// history is the loop's memory of the comparison.
+type history struct {
+	orders.WitnessHistory        // Registered is that of the earlier run while Rewound is set
+	site                  string // the id under which the comparison was made
+	compared              bool
+	began                 time.Time // of the comparison
+	pending               bool      // Committed is the earlier run's, and its partition has had no leader yet
+	// claim is the earlier run's as a source. It holds while this one has acknowledged nothing.
+	claim    orders.WitnessClaim
+	served   bool
+	released core.ReleaseNumber // the newest release when the site was found behind
+	wasReady bool               // the earlier run would have taken over
+	followed int                // beats
+	follows  bool               // the site has been the standby since it was found behind
+
+	lostSince  time.Time // since when the source has been known to lack records
+	watermarks map[core.PartitionID]core.Offset
+}
+
+// Withholds says why this process refuses writes to a topic for now, or returns "". The service may be nil.
+func (s *Service) Withholds(img *image.Image, topic core.TopicID) string {
+	if s == nil || s.Store == nil || s.cleared.Load() {
+		return ""
+	}
+	// A process that has once been cleared cannot have been restored since, whatever a new controller knows.
+	if img.Contact == image.InContact {
+		s.cleared.Store(true)
+	} else if img.Supports(image.FeatureLevel2) && orders.WritesAlone(img, topic, s.Mirror) && unclearedSiteRefusesWrites {
+		return fmt.Sprintf("cluster %s cannot rule out that the other site of its pair takes the writes: retry, or see clusterctl status", s.Site.ID())
+	}
+	return ""
+}
+
+// setDoubt keeps the site from reporting that it is in contact, or with "" lets it.
+func (l *loop) setDoubt(doubt string) {
+	l.history.served = l.history.served || doubt == ""
+	l.locked(func() {
+		if doubt != l.doubt {
+			shell.Signal(l.doubtChanged)
+		}
+		l.doubt = doubt
+	})
+}
+
+// compareHistory completes an observation with the outcome of the comparison.
+func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
+	h, own, img := &l.history, b.own.WitnessEntry, l.Site.Newest()
+	registered, wasBehind := l.Site.Registrations().LastEpoch, h.Behind
+	if !own.IsOf(l.pairing) {
+		own = orders.WitnessEntry{}
+	}
+	b.next.History.Registered = registered
+	if l.series = l.series.Resume(own, b.next); l.series.Confirmed == 0 {
+		h.wasReady = own.Destination.Problem == "" || own.History.TakesOver
+	}
+	b.next.Trusts = l.series.Trusts(b.peer.WitnessEntry)
+
+	if !h.compared || h.site != l.pairing.Site {
+		h.WitnessHistory, h.site, h.compared, h.claim = own.History, l.pairing.Site, true, own.Source
+		h.Rewound = h.Rewound || h.Registered > registered && olderJournalIsBehind
+		h.Behind, h.began, h.pending = h.Behind || h.Rewound, l.env.Now(), true
+	}
+	if h.pending {
+		l.compareLogs(img)
+	}
+	// Only the standby knows of a loss that is newer than the last beat.
+	h.Behind = h.Behind || b.peer.Destination.Diverged && b.peer.WitnessBeat != l.peerBeat && !b.next.Source.Alone
+	switch {
+	case !h.Behind:
+	case !wasBehind:
+		h.released = l.newestRelease(key)
+		l.Log.Warn("this site "+behindText+", until it is the standby or the standby has confirmed its logs", "mirror", string(l.Mirror))
+	case l.caughtUp(*b, img, key):
+		l.Log.Info("this site has recovered from its restore", "mirror", string(l.Mirror))
+		h.Behind, h.Rewound, h.follows, h.followed, h.pending = false, false, false, 0, false
+	}
+	if !h.Rewound {
+		h.Registered = registered
+	} else if !h.served {
+		b.next.Source = h.claim
+	}
+	switch {
+	case h.Behind:
+		l.setDoubt(behindText)
+	case h.served, l.env.Since(h.began) > min(b.mirror.Timeout/4, armingPatience), !h.pending && l.allArmed(img, key):
+		// Until then clients could fill offsets that the standby has, and the site could not rejoin without consent.
+		l.setDoubt("")
+	}
+	if !h.Behind && !h.pending {
+		l.sampleLogs(img)
+	}
+	b.next.History = h.WitnessHistory
+}
+
+// compareLogs finds a restore that is too recent to show in the journal.
+func (l *loop) compareLogs(img *image.Image) {
+	h, at := &l.history, l.history.Committed
+	if _, exists := img.Partition(at.ID); l.gates(img, at.ID.Topic) && at.End > 0 && shorterLogIsBehind {
+		status, led := l.Site.LeaderStatus(at.ID)
+		if exists && (!led || status.View == nil || !status.View.IsLeader) {
+			return
+		}
+		h.Behind = h.Behind || !exists || status.View.LEO < at.End
+	}
+	h.pending = false
+}
+
+// sampleLogs finds a high watermark that has moved since the last beat.
+func (l *loop) sampleLogs(img *image.Image) {
+	h := &l.history
+	if !l.gates(img, h.Committed.ID.Topic) {
+		h.Committed = orders.WitnessOffset{}
+	}
+	before := h.watermarks
+	h.watermarks = make(map[core.PartitionID]core.Offset, len(before))
+	l.eachGated(img, func(id core.PartitionID) {
+		end := before[id]
+		if status, led := l.Site.LeaderStatus(id); led && status.View != nil && status.View.IsLeader {
+			end = status.View.HW
+		}
+		if h.watermarks[id] = end; end != before[id] {
+			h.Committed = orders.WitnessOffset{ID: id, End: end}
+		}
+	})
+}
+
+func (l *loop) eachGated(img *image.Image, visit func(core.PartitionID)) {
+	for id, topic := range shell.Entries(l.env, img.Topics) {
+		if l.gates(img, id) {
+			for i := range topic.Partitions {
+				visit(core.PartitionID{Topic: id, Index: int32(i)})
+			}
+		}
+	}
+}
+
+// caughtUp reports whether a site that was behind may serve again: an operator has released the mirror, or it has become
+// the standby, or the standby follows it and misses nothing.
+func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) bool {
+	h := &l.history
+	tookOver := h.follows && b.mirror.Alone && !b.mirror.Diverged
+	h.follows = h.follows || !b.mirror.Alone
+	switch {
+	case tookOver, l.newestRelease(key) > h.released:
+		return true
+	case len(l.loneTopics(img)) > 0:
+		return false
+	case !b.mirror.Alone:
+		return !b.peer.Destination.Follows() // or the backup is from before this site became the source
+	}
+	followed := b.peer.Run != "" && !b.peer.Destination.Alone && !b.peer.Destination.Ahead && l.allArmed(img, key)
+	if !followed {
+		h.followed = 0
+	} else if b.peer.WitnessBeat != l.peerBeat {
+		h.followed++
+	}
+	return h.followed >= followedBeats
+}
+
+// allArmed reports whether the standby has compared every log with this site's, and confirmed it.
+func (l *loop) allArmed(img *image.Image, key core.MirrorKey) bool {
+	armed := true
+	l.eachGated(img, func(id core.PartitionID) {
+		status, led := l.Site.LeaderStatus(id)
+		armed = armed && led && status.Gates != nil &&
+			slices.ContainsFunc(status.Gates.Gates, func(g highwater.GateState) bool { return g.Key == key && g.Armed })
+	})
+	return armed
+}
+
+func (l *loop) newestRelease(key core.MirrorKey) (newest core.ReleaseNumber) {
+	for k, entry := range l.Site.Registrations().Entries {
+		if k.Mirror == key {
+			newest = max(newest, entry.Released)
+		}
+	}
+	return newest
+}
+
+// loneTopics names the topics that the site would acknowledge without the other.
+func (s *Service) loneTopics(img *image.Image) map[string]bool {
+	names := map[string]bool{}
+	for id, topic := range img.Topics {
+		if orders.WritesAlone(img, id, s.Mirror) {
+			names[topic.Name] = true
+		}
+	}
+	return names
+}
+
+// skipComparison ends the doubt of a site whose beat has failed, unless the comparison is both needed and possible.
+func (l *loop) skipComparison(b observation) {
+	if l.history.compared && !b.noMirror || l.history.served && !l.history.compared {
+		return
+	}
+	lone := l.loneTopics(l.Site.Newest())
+	if b.noMirror || b.read || b.mirror.Exists && (len(lone) == 0 || l.peerFollows(b, lone)) {
+		l.setDoubt("")
+	}
+}
+
+// peerFollows asks the other site whether it copies this one, and has neither taken over nor more records.
+func (l *loop) peerFollows(b observation, lone map[string]bool) bool {
+	ctx, cancel := l.env.WithTimeout(l.ctx, storeTimeout)
+	defer cancel()
+	remote, err := l.Admin.DescribePeer(ctx, cmp.Or(b.mirror.Config, &mirror.SourceConfig{}).Settings)
+	return err == nil && slices.ContainsFunc(remote.Mirrors, func(m messages.DescribeClusterMirrorsResponseMirror) bool {
+		copied := 0
+		for _, t := range m.Topics {
+			if !lone[t.TopicName] {
+				continue
+			}
+			if copied++; t.Phase != mirror.Async.String() && t.Phase != mirror.CatchingUp.String() {
+				return false
+			}
+		}
+		return m.MirrorName == string(l.Mirror) && m.SourceClusterId == string(l.Site.ID()) && copied > 0
+	})
+}
+
+// resumed reports whether the standby may rely on what its source confirmed before the restart.
+func (l *loop) resumed() bool { return l.series.Resumed && (l.history.wasReady || !resumeOnlyIfReady) }
+
+// takesOverAnyway reports whether a standby's only problems are its own restart and what the source has lost.
+func (l *loop) takesOverAnyway(b observation) bool {
+	return b.next.Destination.Problem != "" && (b.mirror.Unprotected == "" || b.mirror.SourceLost) && (b.mirror.Heard || l.resumed()) &&
+		!b.next.Restored && !b.displaced && l.leftBehind == ""
+}
+
+// lostSource says why this site should take over from a source that has lost records, or returns "". The wait leaves
+// time to start a source again that has only missed its disks.
+func (l *loop) lostSource(b observation, wait time.Duration) string {
+	h := &l.history
+	// A source without its disks has no mirror, and so writes no beats. One that does may just have deleted the topic.
+	lost := b.peer.History.Behind && !b.mirror.Alone || b.mirror.SourceLost && (b.mirror.Diverged || b.peer.History.Behind)
+	switch {
+	case b.mirror.SourceLost && l.env.Since(l.quietSince) >= wait:
+	case !lost, b.next.Destination.Problem != "" && !b.next.History.TakesOver:
+		h.lostSince = time.Time{}
+		return ""
+	case h.lostSince.IsZero():
+		h.lostSince = l.env.Now()
+		return ""
+	case l.env.Since(h.lostSince) < wait:
+		return ""
+	}
+	return fmt.Sprintf("cluster %s has lost records or was restored from a backup, and this site has them all", l.peerID)
+}
+
+// refuseRelease says why the site must not release by itself: it would use offsets again that the standby has.
+func (h *history) refuseRelease() string {
+	switch {
+	case !behindSiteDoesNotRelease:
+	case h.Behind:
+		return "this site " + behindText
+	case h.pending:
+		return "this site cannot tell yet whether it was restored, because a partition has no leader"
+	}
+	return ""
+}
+
+// explainHistory adds to a status what a restart or a restore changes.
+func (l *loop) explainHistory(status Status, own, peer orders.WitnessEntry) Status {
+	behind, other := l.Site.ID(), l.peerID
+	if !own.History.Behind {
+		behind, other = other, behind
+	}
+	switch {
+	case own.History.Behind || peer.History.Behind:
+		status.Decides = status.Decides && !own.History.Behind
+		if status.Ready || status.Source == behind && !own.Destination.Ahead && !peer.Destination.Ahead {
+			status.Reason = fmt.Sprintf("cluster %s %s: start cluster %s, which has the newer records; if that is lost for good, run --release-sync at cluster %[1]s", behind, behindText, other)
+		}
+		status.Ready = false
+	case status.Ready && !l.series.Saw(peer):
+		status.Ready, status.Reason = false, justStartedText
+	}
+	return status
+}

@@ -1,0 +1,113 @@
+package witness
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/pattern"
+)
+
+// disk is what a scripted site has stored.
+type disk struct {
+	lastEpoch  core.RegistrationEpoch
+	end        core.Offset
+	selector   pattern.Selector
+	handedOver bool
+	unready    string
+}
+
+func (s *site) start(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	s.stop, s.Service = stop, New(Options{Site: s, Mirror: "dr", Store: s, Log: slog.New(slog.DiscardHandler)})
+	go s.Run(ctx)
+}
+
+// restart calls change while the site is down.
+func (p *pair) restart(t *testing.T, s *site, change func()) {
+	s.stop()
+	p.after(0, func() { s.contact = image.ContactUnknown; change() })
+	s.start(t)
+}
+
+func TestRestartedSourceReleasesALostStandby(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.west.stop()
+		p.restart(t, p.east, func() { p.linkDown = time.Now() })
+		p.after(time.Second, func() {})
+		if status, _ := p.east.Status(); status.Ready || !status.Decides {
+			t.Errorf("after the restart: %+v", status)
+		}
+		p.after(timeout, func() {
+			if !p.east.alone {
+				t.Error("east has not released")
+			}
+		})
+	})
+}
+
+func TestRestartedStandbyTakesOverOnlyIfItWasReady(t *testing.T) {
+	for _, unready := range []string{"", "the source has not confirmed a topic"} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.west.unready = unready })
+			p.after(2*time.Second, p.east.stop)
+			for range 2 {
+				p.restart(t, p.west, func() { p.linkDown, p.west.unready = time.Now(), "it has restarted" })
+				p.after(time.Millisecond, func() {})
+			}
+			p.after(2*timeout, func() {
+				if p.west.alone != (unready == "") {
+					t.Errorf("with the problem %q, west took over: %v", unready, p.west.alone)
+				}
+			})
+		})
+	}
+}
+
+func TestRestoredSourceLeavesTheWritesToTheStandby(t *testing.T) {
+	for name, backup := range map[string]disk{"an older journal": {lastEpoch: 1, end: 9}, "a shorter log": {lastEpoch: 2, end: 8}} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.east.lastEpoch, p.east.end = 2, 9 })
+			p.after(2*time.Second, func() { p.linkDown, p.west.cutOff = time.Now(), true })
+			p.restart(t, p.east, func() { p.east.disk, p.east.leaderless = backup, true })
+			p.after(time.Second, func() { p.east.leaderless = false })
+			p.after(3*timeout, func() { p.west.cutOff = false })
+			p.after(2*timeout, func() {
+				if p.east.alone || p.east.contact == image.InContact || !p.west.alone {
+					t.Errorf("with %s, east released: %v; its contact is %v; west took over: %v", name, p.east.alone, p.east.contact, p.west.alone)
+				}
+			})
+		})
+	}
+}
+
+func TestSourceRestoredToAReleaseAcknowledgesNothing(t *testing.T) {
+	for epoch, restored := range map[core.RegistrationEpoch]bool{1: true, 2: false} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.east.lastEpoch = 2 })
+			p.after(2*time.Second, p.west.stop)
+			everything := pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}}
+			p.restart(t, p.east, func() { p.east.alone, p.east.lastEpoch, p.east.selector = true, epoch, everything.Compile() })
+			p.after(time.Millisecond, func() {})
+			img := p.east.Newest()
+			p.after(0, func() { img.Contact = p.east.contact })
+			if why := p.east.Withholds(img, orders1); (why != "") != restored {
+				t.Errorf("restored: %v; a write gets %q", restored, why)
+			}
+		})
+	}
+}
+
+func TestStandbyEndsASwitchoverThatLostItsLink(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.linkDown, p.east.handedOver, p.west.handedOver = time.Now(), true, true })
+		p.after(timeout+3*time.Second, func() {
+			if p.east.alone || p.east.contact != image.Isolated || !p.west.alone {
+				t.Errorf("east released: %v; its contact is %v; west took over: %v", p.east.alone, p.east.contact, p.west.alone)
+			}
+		})
+	})
+}

@@ -1,0 +1,149 @@
+package pair
+
+import (
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"lockstep/protocol/admin"
+	"lockstep/protocol/perr"
+	site "lockstep/testkit/datacenter"
+)
+
+func TestRestartedSurvivorDecides(t *testing.T) {
+	forLinkFaults(t, 0, func(t *testing.T, p *witnessedPair, down site.Link) {
+		t.Log("the power fails everywhere, and the standby and the witness return")
+		p.standby.Kill()
+		p.lose(t, p.source, down)
+		p.standby.restart(t)
+		p.awaitWrites(t)
+		p.standby.awaitAck(t)
+		p.swap()
+		p.regain(t, p.standby)
+
+		t.Log("this time the source returns, at first without its witness")
+		p.source.Kill()
+		p.lose(t, p.standby, down)
+		flags := p.source.Args
+		p.source.Args = slices.Delete(slices.Clone(flags), slices.Index(flags, "--witness-etcd"), slices.Index(flags, "--witness-etcd")+2)
+		p.source.restart(t)
+		p.source.refuses(t, "--release-sync", "runs without it")
+		p.source.Kill()
+		p.source.Args = flags
+		p.source.restart(t)
+		p.source.awaitAck(t)
+		p.awaitWrites(t)
+		p.regain(t, p.standby)
+	})
+}
+
+// restorable backs a site up. The function that it returns kills the site, and starts it from that backup.
+func (s *witnessedSite) restorable(t *testing.T) (restore func()) {
+	backup := s.backUp(t)
+	return func() {
+		s.Kill()
+		noError(t, os.RemoveAll(s.Dir))
+		noError(t, os.CopyFS(s.Dir, os.DirFS(backup)))
+		s.restart(t)
+	}
+}
+
+func TestPairOutlivesARestoreOfEitherSite(t *testing.T) {
+	withWitness(t, 0, func(p *witnessedPair) {
+		backUp := func(s *witnessedSite) (restore func()) {
+			defer p.heal(t)
+			return s.restorable(t)
+		}
+		ageBackup := func() {
+			later := time.Now().Add(2 * time.Second).UnixMilli()
+			p.standby.AwaitTopic(t, "dr", "orders", "a newer claim", func(d site.Described) bool { return d.ClaimTimeMs > later })
+		}
+		restoreSource, restoreStandby := backUp(p.source), backUp(p.standby)
+
+		t.Log("a restored standby does not take over without --force")
+		ageBackup()
+		p.source.Kill()
+		restoreStandby()
+		p.standby.awaitUnready(t, "restored from a backup")
+		p.standby.staysStandby(t)
+		p.standby.refuses(t, "--failover", "restored from a backup")
+		p.regain(t, p.source)
+
+		t.Log("a former source rejoins although its backup predates the news of the failover")
+		p.source.Kill()
+		p.standby.awaitAck(t)
+		p.swap()
+		p.regain(t, p.standby)
+		restoreSource()
+		p.heal(t)
+
+		t.Log("the standby takes over from a restored source, which follows it")
+		restoreSource = backUp(p.source)
+		ageBackup()
+		restoreSource()
+		p.standby.awaitAck(t)
+		p.swap()
+		p.heal(t)
+
+		t.Log("and from an empty one")
+		p.source.Kill()
+		noError(t, os.RemoveAll(p.source.Dir))
+		p.source.restart(t)
+		p.standby.awaitAck(t)
+		p.source.AwaitServiceListener(t, false)
+		p.swap()
+		p.awaitWrites(t)
+	})
+}
+
+func TestSourceRestoredToAReleaseFollowsTheWriter(t *testing.T) {
+	withWitness(t, 0, func(p *witnessedPair) {
+		p.standby.Kill()
+		p.source.awaitUnready(t, "acknowledges records alone")
+		p.source.awaitAck(t)
+		restore := p.source.restorable(t)
+		p.source.awaitAck(t)
+		p.regain(t, p.standby)
+
+		p.lose(t, p.source, site.LinkResets)
+		p.standby.awaitAck(t)
+		restore()
+		for _, toWitness := range []site.Link{site.LinkResets, up} {
+			p.links(t, site.LinkResets, toWitness, up)
+			p.source.awaitUnready(t, map[site.Link]string{site.LinkResets: "acknowledges nothing alone", up: "neither site mirrors the other"}[toWitness])
+			if answer := p.source.Produce(t, "orders", 0, site.AcksAll(time.Second, "probe")); answer.Code != perr.NotLeaderOrFollower {
+				t.Fatalf("the restored source responded %s", answer)
+			}
+			p.source.AwaitServiceListener(t, false)
+		}
+		p.swap()
+		p.heal(t)
+	})
+}
+
+// The fault lands at any step of the switchover. The simulation has a replay for each of the worst ones.
+func TestFaultDuringASwitchoverTakesNoLongerThanAFailover(t *testing.T) {
+	forLinkFaults(t, 0, func(t *testing.T, p *witnessedPair, down site.Link) {
+		during := func(fault func()) {
+			_, err := p.standby.admin.SwitchTopics(t.Context(), "dr", []string{".*"})
+			noError(t, err)
+			fault()
+			began := time.Now()
+			p.strong.AwaitMore(t, 200)
+			if took := time.Since(began); took > *failoverTimeout+22*time.Second {
+				t.Errorf("writes resumed after %s", took)
+			}
+		}
+		during(p.source.Kill)
+		p.swap()
+		p.regain(t, p.standby)
+
+		during(func() { p.links(t, down, up, up) })
+		p.links(t, up, up, up)
+		if p.source.AwaitFailover(t, "ready", func(a admin.AutomaticFailover) bool { return a.Ready }).Source != p.source.Cluster {
+			p.swap()
+		}
+		p.heal(t)
+	})
+}
