@@ -10,6 +10,9 @@ import (
 // DefaultNodeLease is how long a node may be silent before others take over from it, unless Site.LeaseTTL is set.
 const DefaultNodeLease = membership.DefaultLeaseTTL
 
+// HungWrite is how long one write may take before a site reports that its disk hangs.
+const HungWrite = 5 * time.Second
+
 // HungVolume returns an error if a volume of this process has been busy with one write for the limit or longer.
 func (c *Cluster) HungVolume(limit time.Duration) error {
 	for _, b := range c.brokers {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 )
@@ -15,15 +16,13 @@ const (
 	// redirectTime lets busy clients learn the new leaders from a response rather than from a closed connection.
 	redirectTime = 250 * time.Millisecond
 	drainTimeout = 2 * time.Second
-	// hungWrite is how long one write to a disk may take before the process stops being ready.
-	hungWrite = 5 * time.Second
 )
 
 // Ready returns nil while a node is in sync, so that another one can be stopped. Only a starting node needs etcd for
 // that, because an outage of etcd must not take every node out of a load balancer. A single process is ready unless a
 // disk hangs.
 func (d *Daemon) Ready() error {
-	if err := d.cluster.HungVolume(hungWrite); err != nil {
+	if err := d.cluster.HungVolume(broker.HungWrite); err != nil {
 		return err
 	}
 	img, self := d.cluster.Newest(), d.cluster.Self()

@@ -67,7 +67,7 @@ func TestSourceWithOneNodeOffersNoRelease(t *testing.T) {
 		}
 	}
 	left, down := &datacenter{controller.Datacenter, east.admin}, [...]string{"nodes 2 and 3", "nodes 1 and 3", "nodes 1 and 2"}[controller.ID-1]
-	left.awaitStatus(t, "Writes are blocked: east cannot commit records of 1 topic without "+down, `"local-fault"`)
+	left.awaitStatus(t, "Writes are blocked: east cannot commit records of 1 topic without "+down, `"local-fault"`, "west may be able to take over 1 topic")
 	out, _ := clusterctl(t, "status", "--http", left.HTTP)
 	if wantText(t, out, "Start "+down); strings.Contains(out, "--release-sync") || strings.Contains(out, "not responding") {
 		t.Errorf("status blames the destination:\n%s", out)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"lockstep/clusterd/process"
 	site "lockstep/testkit/datacenter"
 	"lockstep/testkit/testenv"
 )
@@ -167,4 +168,15 @@ func TestIsolatedSourceWithoutTopicsClosesItsListener(t *testing.T) {
 		p.source.awaitService(t, false, "this site is isolated")
 		p.swap()
 	})
+}
+
+func TestStatusAdvisesAMoveFromAHungDisk(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	east, west := mirroredPair(t, process.Spec{Cluster: "east", Brokers: 1}, process.Spec{Cluster: "west", Brokers: 1}, 1)
+	delayFlushes(t, east.Datacenter, 30*time.Minute)
+	east.ProduceAt(t, 20, "orders")
+	east.awaitStatus(t, `"disk-hangs"`, "west may be able to take over 1 topic")
+	west.failOver(t, "dr", "orders")
+	west.mustProduce(t, "orders", 0, "moved")
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/highwater"
@@ -30,6 +31,7 @@ type facts struct {
 	mirrors          []mirrorFacts
 	partitions       map[core.TopicID][]partitionFacts
 	fullVolumes      []core.ReplicaID
+	hungVolume       error // of a single process; a node gives up its lease instead
 	latencies        map[stageKey]*admin.Latency
 	routing          routing.Report
 	groupsAtTwoSites []string
@@ -65,6 +67,9 @@ func (c *Console) gather(ctx context.Context) *facts {
 	f := &facts{now: c.Cluster.Now(), image: c.Cluster.Newest(), fullVolumes: c.Cluster.FullVolumes(),
 		lease: time.Duration(c.Cluster.Registrations().Lease) * time.Millisecond, partitions: map[core.TopicID][]partitionFacts{},
 		latencies: latencies, routing: routed, groupsAtTwoSites: c.Metadata.Service().GroupsAtTwoSites()}
+	if !f.image.MultiNode() {
+		f.hungVolume = c.Cluster.HungVolume(broker.HungWrite)
+	}
 	responded := func(part string, err error) bool {
 		if err != nil {
 			f.unreadable = append(f.unreadable, fmt.Sprintf("%s: %v", part, err))

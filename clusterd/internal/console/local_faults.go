@@ -11,6 +11,17 @@ import (
 // symptoms blame the other site, and a fault of this site causes them too. Their remedies would give up protection.
 var symptoms = []*condition{destinationSilent, leftBehind, holdsAcks, awaited, unreported, arming, unconfirmed}
 
+var (
+	diskHangs = &condition{"disk-hangs", critical, admin.ProtectionBlocked, "A disk hangs",
+		"{site} cannot commit records of {topics}, because a disk hangs",
+		"A write to it has neither completed nor failed.",
+		[]step{{text: "Check the kernel's log and the storage. Writes continue by themselves when the disk responds."}}}
+	canMove = &condition{code: "can-move", severity: warning, title: "{destination} may be able to take over {topics}",
+		detail: "{site} cannot commit their records, and mirror {mirror} is registered for them.",
+		remedies: []step{{text: "If the repair takes long, move the writes. At {destination}, check clusterctl mirrors --failover --preview --mirror {mirror}, " +
+			"and then run it without --preview. With a witness, it normally takes over by itself."}}}
+)
+
 // addLocalFault gives a topic a leg for what is wrong with its replicas here, and withdraws the symptoms of that.
 func (a *assessment) addLocalFault(t *topic) {
 	fault, l := outage.Of(a.image, t.id), newLeg(route{}, nil)
@@ -25,10 +36,17 @@ func (a *assessment) addLocalFault(t *topic) {
 		l.condition = unavailable
 	case full >= 0:
 		l.condition, l.reason = unavailable, fmt.Sprintf("partition %d is on a full volume", full)
+	case a.hungVolume != nil:
+		l.condition, l.reason = diskHangs, a.hungVolume.Error()
 	case fault.Pinned:
 		l.condition = belowPinnedISR
 	}
-	blocked := l.condition == replicasDown || l.condition == unavailable
+	blocked := l.condition == replicasDown || l.condition == unavailable || l.condition == diskHangs
+	if registrations := a.image.Sync[t.id]; blocked && !t.readOnly && !registrations.Fence.Moved {
+		for _, gate := range registrations.Gates {
+			a.report(findingKey{condition: canMove, route: a.routeTo(gate.Key)}, t, "")
+		}
+	}
 	for i, symptom := range t.legs {
 		switch {
 		case !slices.Contains(symptoms, symptom.condition):
@@ -45,7 +63,7 @@ func (a *assessment) addLocalFault(t *topic) {
 
 // rootCause reports whether a condition is a fault of this site's replicas, which explains others and so comes first.
 func (c *condition) rootCause() bool {
-	return c == replicasDown || c == unavailable || c == belowPinnedISR
+	return c == replicasDown || c == unavailable || c == diskHangs || c == belowPinnedISR
 }
 
 func causesFirst(x, y *condition) int {
