@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/clusterd/internal/handler"
+	"lockstep/clusterd/internal/metasync"
 	"lockstep/protocol/perr"
 )
 
@@ -59,10 +60,14 @@ func (f *Front) offsetCommit(r *kmsg.OffsetCommitRequest, from Client, slot *Slo
 		if reply.Text != "" {
 			f.control.OverLimit.Warn("offset commit rejected", "group", r.Group, "reason", reply.Text)
 		}
+		now := f.cluster.Newest()
 		for i, at := range places {
-			if code != perr.None {
+			switch {
+			case code != perr.None:
 				at.ErrorCode = int16(code)
-			} else {
+			case reply.Codes[i] == perr.None && metasync.HandsOver(f.cluster, now, cmd.Offsets[i].TopicID):
+				at.ErrorCode = int16(perr.NotCoordinator)
+			default:
 				at.ErrorCode = int16(f.forMovedMember(reply.Codes[i]))
 			}
 		}

@@ -9,6 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"lockstep/clusterd/process"
 )
 
 // openTransaction writes three records to each topic, and returns the request that would commit them.
@@ -131,4 +134,67 @@ func TestTransactionWhoseMarkerWasLostDoesNotBlockConsumers(t *testing.T) {
 	east.loseInUncleanElection(t, func() { end(t, app, false) })
 	east.writeOrders(t, -1, "later")
 	east.wantCommitted(t, "orders", []string{"later"})
+}
+
+// copyOrders runs the copier until it has committed the input.
+func (d *datacenter) copyOrders(t *testing.T, input []string) copier {
+	t.Helper()
+	spread(t, d.manualClient(t), "orders", input)
+	app := d.startCopier(t, "")
+	app.copyUntil(t, input)
+	noError(t, app.commit(soon(t)))
+	return app
+}
+
+func copierPair(t *testing.T, syncTopics string) (east, west *datacenter) {
+	t.Helper()
+	east, west = start(t, process.Spec{Cluster: "east", Brokers: 1, Args: noRebalanceDelay}), start(t, singleBroker("west"))
+	east.createTopic(t, "orders", 3)
+	east.createTopic(t, "copies", 3)
+	west.protect(t, "dr", east, syncTopics)
+	return east, west
+}
+
+func TestCommitWithoutRecordsWaitsForTheStandby(t *testing.T) {
+	t.Parallel()
+	east, west := copierPair(t, "orders,copies")
+	input := east.manualClient(t)
+	app := east.copyOrders(t, numbered("copied", 1))
+	filter := func() {
+		spread(t, input, "orders", numbered("filtered", 1))
+		noError(t, app.Begin())
+		noError(t, app.PollFetches(soon(t)).Err())
+	}
+	filter()
+	noError(t, app.commit(soon(t)))
+
+	filter()
+	west.Kill()
+	committed := make(chan error, 1)
+	go func() { committed <- app.commit(soon(t)) }()
+	east.awaitGroupOffset(t, "copier", "orders", 3)
+	described, err := east.kadm().DescribeTransactions(soon(t), "copier")
+	if noError(t, err); described["copier"].State != "PrepareCommit" {
+		t.Fatalf("without the standby, the transaction is in state %s", described["copier"].State)
+	}
+	west.restart(t)
+	noError(t, <-committed)
+	east.Kill()
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+	west.wantGroupOffset(t, "copier", "orders", 3)
+}
+
+func TestOldSiteRefusesOffsetsWhileItHandsOver(t *testing.T) {
+	t.Parallel()
+	east, west := copierPair(t, "orders,copies")
+	east.commitOffset(t, "billing", "orders", 0)
+	west.awaitGroupOffset(t, "billing", "orders", 0)
+	west.runMirrors(t, 0, "--switchover --mirror dr --topics orders --wait")
+	request := kmsg.NewPtrOffsetCommitRequest()
+	request.Group, request.Topics = "billing", []kmsg.OffsetCommitRequestTopic{{Topic: "orders", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 1}}}}
+	response, err := request.RequestWith(soon(t), east.manualClient(t, kgo.MaxVersions(kversion.V3_3_0())).Broker(1))
+	noError(t, err)
+	if err := kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode); !errors.Is(err, kerr.NotCoordinator) {
+		t.Errorf("east responds with %v", err)
+	}
 }

@@ -103,5 +103,5 @@ func (o SourceOffset) record() OffsetRecord {
 // newVersion reports whether an unchanged offset must be stored again. An idle consumer repeats its commit every few
 // seconds, and that revision matters only against those of transactions.
 func (c *offsetCopy) newVersion(old, next OffsetRecord) bool {
-	return old.mirrored() && (old.Transactional != next.Transactional || c.cmd.Final && next.Revision > old.Revision)
+	return old.mirrored() && (old.Transactional != next.Transactional || (c.cmd.Final || next.Transactional) && next.Revision > old.Revision)
 }

@@ -29,10 +29,15 @@ type EndTxnOffsets struct {
 	Group      string
 	ProducerID int64
 	Commit     bool
+	WantTopics bool
 }
 
 // TxnOffsetsEnded answers EndTxnOffsets.
-type TxnOffsetsEnded struct{ Ref core.RequestID }
+type TxnOffsetsEnded struct {
+	Ref core.RequestID
+	// Topics are those of the transaction's offsets, if wanted. Once it has ended, they are those of all transactions of the group.
+	Topics []core.TopicID
+}
 
 // ReplyTo names the request.
 func (e TxnOffsetsEnded) ReplyTo() core.RequestID { return e.Ref }
@@ -119,10 +124,23 @@ func (s *State) checkTxnCommit(c TxnOffsetCommit, now int64) perr.Code {
 
 func (s *State) endTxn(c EndTxnOffsets) outcome {
 	var out outcome
+	ended := TxnOffsetsEnded{Ref: c.Ref}
+	name := func(o OffsetRecord) {
+		if c.WantTopics && o.Transactional && !slices.Contains(ended.Topics, o.ID) {
+			ended.Topics = append(ended.Topics, o.ID)
+		}
+	}
 	if h := s.pending[c.Group]; h != nil && len(h.by[c.ProducerID]) > 0 {
 		out.Events = append(out.Events, TxnOffsetsSettled{Group: c.Group, ProducerID: c.ProducerID, Commit: c.Commit})
+		for _, one := range h.by[c.ProducerID] {
+			name(one.Offset)
+		}
+	} else if g := s.groups[c.Group]; g != nil && c.WantTopics {
+		for _, o := range g.sorted() {
+			name(o)
+		}
 	}
-	answer(&out, TxnOffsetsEnded{Ref: c.Ref})
+	answer(&out, ended)
 	return out
 }
 

@@ -82,6 +82,8 @@ type EndOffsets struct {
 	Epoch      int16
 	Group      string
 	Commit     bool
+	// Alone is set for a commit without partitions. No marker carries its offsets, so it waits for metadata sync (X26).
+	Alone bool
 }
 
 // ArmTimer asks for a Tick at At (mono ns).

@@ -30,7 +30,8 @@ func (t *turn) send() {
 		if at.Offsets {
 			t.out.Late = append(t.out.Late, t.readOffsets())
 		} else if at.Group != "" {
-			t.out.Late = append(t.out.Late, EndOffsets{ID: t.id, ProducerID: t.record.ProducerID, Epoch: t.record.Epoch, Group: at.Group, Commit: commit && !t.record.Interrupted})
+			t.out.Late = append(t.out.Late, EndOffsets{ID: t.id, ProducerID: t.record.ProducerID, Epoch: t.record.Epoch, Group: at.Group, Commit: commit && !t.record.Interrupted,
+				Alone: commit && len(t.record.Partitions) == 0})
 		} else {
 			t.out.Late = append(t.out.Late, WriteMarker{ID: t.id, ProducerID: t.record.ProducerID, Epoch: t.record.Epoch, Partition: at.Partition, Commit: commit, Tries: d.tries,
 				Inherited: t.record.InheritedID != "", Note: t.markerNote(at)})
@@ -87,6 +88,9 @@ func (t *turn) answered(c MarkerAnswered) {
 			t.tell(w, perr.NotCoordinator, movedText)
 		}
 		t.moved, t.waiters = true, nil
+		if c.Target.Group != "" && !t.record.Interrupted && failInterruptedCommit { // the new writer may lack the offsets
+			t.happen(CommitInterrupted{ID: t.id})
+		}
 	default:
 		delete(t.due, c.Target)
 		if len(t.due) == 0 && !t.nextStage(t.now.Mono) {

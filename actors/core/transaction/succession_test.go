@@ -102,3 +102,19 @@ func TestUnprotectedTopicIsAnnouncedUnlessItCameFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestCommitWithoutRecordsFailsIfItsTopicMovesFirst(t *testing.T) {
+	w := newWorld(t)
+	p := w.init("a")
+	w.addGroup(p)
+	first := w.end(p, true, false)
+	if !w.markers[0].(EndOffsets).Alone {
+		t.Fatalf("%+v does not wait for metadata sync", w.markers[0])
+	}
+	w.settle(MarkerMoved)
+	w.restart()
+	w.settle(MarkerCommitted)
+	if waiting, again := w.code(first), w.code(w.end(p, true, false)); waiting != perr.NotCoordinator || again != perr.ProducerFenced {
+		t.Fatalf("the commit got %v and its repeat %v", waiting, again)
+	}
+}

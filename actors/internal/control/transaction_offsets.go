@@ -37,6 +37,31 @@ func (c *Plane) readOffsets(self *shell.Ref[transaction.Command], e transaction.
 	}
 }
 
+// offsetsConfirmer is an optional interface of a MetadataSync.
+type offsetsConfirmer interface {
+	// AwaitOffsets blocks until the SYNC mirrors of the topics have the offsets that were committed so far.
+	AwaitOffsets([]core.TopicID) transaction.MarkerOutcome
+}
+
+func (c *Plane) endOffsets(self *shell.Ref[transaction.Command], e transaction.EndOffsets) {
+	answer := func(outcome transaction.MarkerOutcome) {
+		self.Tell(transaction.MarkerAnswered{ID: e.ID, ProducerID: e.ProducerID, Epoch: e.Epoch, Target: transaction.Target{Group: e.Group}, Outcome: outcome})
+	}
+	end := group.EndTxnOffsets{Group: e.Group, ProducerID: e.ProducerID, Commit: e.Commit, WantTopics: e.Alone}
+	shell.Ask(c.groups[group.Shard(e.Group)], end, func(ended group.TxnOffsetsEnded, failed *shell.Failed) {
+		img := c.Newest()
+		mirrored := slices.DeleteFunc(ended.Topics, func(id core.TopicID) bool { return len(img.Sync[id].Gates) == 0 && !img.Sync[id].Fence.Moved })
+		switch sync, confirms := c.MetadataSync().(offsetsConfirmer); {
+		case failed != nil:
+			answer(transaction.MarkerAgain)
+		case confirms && len(mirrored) > 0:
+			c.Env().Go(func() { answer(sync.AwaitOffsets(mirrored)) })
+		default:
+			answer(transaction.MarkerCommitted)
+		}
+	})
+}
+
 // gatedTopics implements transaction.TopicClasses where the order of markers does not matter.
 type gatedTopics struct{ image *image.Image }
 

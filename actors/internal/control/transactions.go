@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"lockstep/actors/core"
-	"lockstep/actors/core/group"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/transaction"
@@ -28,14 +27,7 @@ func (c *Plane) performTransaction(self *shell.Ref[transaction.Command], f trans
 	case transaction.WriteMarker:
 		c.writeMarker(self, e)
 	case transaction.EndOffsets:
-		result := transaction.MarkerAnswered{ID: e.ID, ProducerID: e.ProducerID, Epoch: e.Epoch, Target: transaction.Target{Group: e.Group}}
-		end := group.EndTxnOffsets{Group: e.Group, ProducerID: e.ProducerID, Commit: e.Commit}
-		shell.Ask(c.groups[group.Shard(e.Group)], end, func(_ group.TxnOffsetsEnded, failed *shell.Failed) {
-			if failed != nil {
-				result.Outcome = transaction.MarkerAgain
-			}
-			self.Tell(result)
-		})
+		c.endOffsets(self, e)
 	case transaction.NameTransaction:
 		shell.Ask(c.ToLeader(e.Partition), partition.NameTransaction{Note: *e.Note}, func(partition.MarkerWritten, *shell.Failed) {})
 	case transaction.ReadOffsets:

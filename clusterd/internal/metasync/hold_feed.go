@@ -122,14 +122,14 @@ func (s *Service) ServeStandby(ctx context.Context, key core.MirrorKey, req *mes
 	if err := s.awaitStart(ctx); err != nil {
 		return err
 	}
-	if !s.hasWitness(s.Cluster.Newest().PatternsOf(key)) {
-		return s.ServeFeed(ctx, req, asker, resp)
-	}
 	// This is durable, so that a source that restarts in isolation holds its responses too.
 	if !s.store.get(standbyKey(key)).Confirms {
 		if err := s.store.update(ctx, edits{standbyKey(key): func(c *checkpoint) { c.Confirms = true }}); err != nil {
 			return err
 		}
+	}
+	if !s.hasWitness(s.Cluster.Newest().PatternsOf(key)) {
+		return s.serveWithoutWitness(ctx, key, req, asker, resp)
 	}
 	arrived := s.held.confirm(req.Standby, cursor{req.FeedId, req.Sequence}, s.env.Now())
 	standby, holds := s.standbyOf(s.Cluster.Newest())

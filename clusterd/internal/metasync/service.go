@@ -46,7 +46,9 @@ type Service struct {
 	env     shell.Env
 	store   checkpoints
 	cleanup cleanupGate
-	held    heldChanges
+
+	destinations destinations
+	held         heldChanges
 
 	heard      sightings // groups whose members sent a heartbeat here
 	atTwoSites sightings // groups that had live members at a source and its destination

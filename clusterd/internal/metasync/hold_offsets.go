@@ -1,0 +1,134 @@
+package metasync
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"lockstep/actors/broker"
+	"lockstep/actors/core"
+	"lockstep/actors/core/access"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/transaction"
+	"lockstep/protocol/messages"
+)
+
+// A transaction without records has no marker to carry its offsets. Its commit waits until the feed has brought them to the
+// SYNC mirrors of their topics, with or without a witness, as a marker would (X26).
+
+const (
+	// offsetsPatience ends a wait, which the coordinator then repeats.
+	offsetsPatience = 5 * time.Second
+	// longPollTime is how long after such a commit a mirror without a witness is still served by long polls.
+	longPollTime = time.Minute
+	// finalReadTime is how long after its last read a mirror may still be opening the topics that it has taken over.
+	finalReadTime = 5 * time.Second
+)
+
+// destinations has the state of each mirror that confirms its reads. The zero value is ready for concurrent use.
+type destinations struct {
+	mu    sync.Mutex
+	byKey map[core.MirrorKey]*destination
+}
+
+type destination struct {
+	held     heldChanges // unless the mirror has a witness
+	heldAt   time.Time
+	fence    int64 // the newest under which a commit was refused
+	fencedAt time.Time
+}
+
+func (d *destinations) with(key core.MirrorKey, use func(*destination)) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.byKey == nil {
+		d.byKey = map[core.MirrorKey]*destination{}
+	}
+	if d.byKey[key] == nil {
+		d.byKey[key] = &destination{}
+	}
+	use(d.byKey[key])
+}
+
+func (s *Service) heldFor(key core.MirrorKey) (held *heldChanges) {
+	if s.hasWitness(s.Cluster.Newest().PatternsOf(key)) {
+		return &s.held
+	}
+	s.destinations.with(key, func(d *destination) { held = &d.held })
+	return held
+}
+
+func (s *Service) serveWithoutWitness(ctx context.Context, key core.MirrorKey, req *messages.FetchMirrorMetadataRequest, asker access.Asker, resp *feedResponse) error {
+	arrived, holds := s.heldFor(key).confirm(req.Standby, cursor{req.FeedId, req.Sequence}, s.env.Now()), false
+	s.destinations.with(key, func(d *destination) { holds = s.env.Since(d.heldAt) < longPollTime })
+	if holds && arrived != nil {
+		s.awaitChange(ctx, arrived, min(time.Duration(req.Standby.MaxWaitMs)*time.Millisecond, time.Second))
+	}
+	resp.Holds = holds
+	return s.ServeFeed(ctx, req, asker, resp)
+}
+
+// AwaitOffsets is that of the current service.
+func (n *Node) AwaitOffsets(topics []core.TopicID) transaction.MarkerOutcome {
+	return n.Service().AwaitOffsets(topics)
+}
+
+// AwaitOffsets blocks until the SYNC mirrors of the topics have stored the offsets that were committed so far, or are released.
+// A mirror of release 0.3 never confirms them, and is not waited for.
+func (s *Service) AwaitOffsets(topics []core.TopicID) transaction.MarkerOutcome {
+	if s.awaitStart(context.Background()) != nil {
+		return transaction.MarkerAgain
+	}
+	type wait struct {
+		key    core.MirrorKey
+		in     *heldChanges
+		change *heldChange
+	}
+	var waits []wait
+	wake := make(chan struct{}, 1)
+	for _, id := range topics {
+		for _, gate := range s.Cluster.Newest().Sync[id].Gates {
+			if s.store.get(standbyKey(gate.Key)).Confirms && offsetsAloneWait && !slices.ContainsFunc(waits, func(w wait) bool { return w.key == gate.Key }) {
+				w := wait{gate.Key, s.heldFor(gate.Key), &heldChange{wake: wake, topics: map[string]string{"": ""}}}
+				s.destinations.with(w.key, func(d *destination) { d.heldAt = s.env.Now() })
+				w.in.add(w.change, s.changeLog)
+				defer w.in.remove(w.change)
+				waits = append(waits, w)
+			}
+		}
+	}
+	for deadline := s.env.Now().Add(offsetsPatience); s.ctx.Err() == nil && s.env.Until(deadline) > 0; s.env.WaitFor(holdPoll, s.ctx.Done(), wake) {
+		img := s.Cluster.Newest()
+		if slices.ContainsFunc(topics, func(id core.TopicID) bool { return img.Sync[id].Fence.Moved || isCopy(img, id) }) {
+			return transaction.MarkerMoved
+		}
+		if !slices.ContainsFunc(waits, func(w wait) bool {
+			released := !slices.ContainsFunc(topics, func(id core.TopicID) bool { return isGated(img, w.key, id) })
+			return len(w.in.missing(w.change, func(string) bool { return released })) > 0
+		}) {
+			return transaction.MarkerCommitted
+		}
+	}
+	return transaction.MarkerAgain
+}
+
+// HandsOver reports whether a mirror may be making its final copy of a topic's offsets. A commit that was acknowledged
+// now would be missing at the new writer (X27). Consumers that stay at this site can commit again soon after.
+func HandsOver(c *broker.Cluster, img *image.Image, topic core.TopicID) (refused bool) {
+	fence := img.Sync[topic].Fence
+	if !fence.Moved || !noCommitDuringHandOver {
+		return false
+	}
+	s := Of(c)
+	if s == nil || !s.store.loaded() || s.env.Since(s.heldFor(fence.By).lastHeard()) > finalReadTime {
+		return false
+	}
+	s.destinations.with(fence.By, func(d *destination) {
+		if fence.Number > d.fence {
+			d.fence, d.fencedAt = fence.Number, s.env.Now()
+		}
+		refused = s.env.Since(d.fencedAt) < handOverTime
+	})
+	return refused
+}

@@ -1,0 +1,49 @@
+package metasync
+
+import (
+	"testing"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/registration"
+	"lockstep/actors/core/transaction"
+	"lockstep/actors/shell"
+	"lockstep/testkit/testenv"
+)
+
+func TestOffsetsWithoutRecordsWaitForAMirrorWithoutAWitness(t *testing.T) {
+	f := newFeedSource(t)
+	orders := f.Cluster.Newest().Names["orders"]
+	_, err := shell.Call(t.Context(), f.env, f.Cluster.ToRegistration(), registration.RegisterTopic{Key: west, Topic: orders, Name: "orders",
+		Generation: 1, Incarnation: core.Incarnation{1}, MinISR: 1, Partitions: 1, CanGate: true})
+	testenv.Must(t, err)
+	if got := f.AwaitOffsets([]core.TopicID{orders}); got != transaction.MarkerCommitted {
+		t.Fatalf("with a mirror of an older release: %v", got)
+	}
+	f.poll(0)
+	done := make(chan transaction.MarkerOutcome, 1)
+	go func() { done <- f.AwaitOffsets([]core.TopicID{orders}) }()
+	for before := f.request.Sequence; f.poll(time.Second).Sequence == before; {
+		if len(done) > 0 {
+			t.Fatal("the commit has not waited for the mirror")
+		}
+	}
+	if len(done) > 0 {
+		t.Fatal("the commit has not waited for the confirmation")
+	}
+	if f.poll(0); <-done != transaction.MarkerCommitted {
+		t.Fatal("the confirmation does not end the wait")
+	}
+}
+
+func TestOffsetsAreRefusedWhileTheNewWriterReads(t *testing.T) {
+	f, id := newFeedSource(t), core.TopicID{1}
+	moved := &image.Image{Sync: map[core.TopicID]image.Registrations{id: {Fence: image.Fence{Number: 1, Moved: true, By: west}}}}
+	if HandsOver(f.Cluster, moved, id) {
+		t.Error("a commit is refused although the new writer reads nothing")
+	}
+	if f.poll(0); !HandsOver(f.Cluster, moved, id) || HandsOver(f.Cluster, moved, core.TopicID{2}) {
+		t.Error("the refusal does not cover exactly the topic that has moved")
+	}
+}
