@@ -198,3 +198,17 @@ func TestOldSiteRefusesOffsetsWhileItHandsOver(t *testing.T) {
 		t.Errorf("east responds with %v", err)
 	}
 }
+
+func TestTransactionalIDIsUsableAfterItsTopicWasDeletedElsewhere(t *testing.T) {
+	t.Parallel()
+	east, west := copierPair(t, "orders,copies")
+	east.openTransaction(t, "app", "copies")
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	west.pairAgain(t, east, 0, "--mirror dr --topics orders,copies")
+	west.deleteTopic(t, "copies")
+	east.awaitDeletedCopies(t, 1)
+	west.Kill()
+	east.runMirrors(t, 0, "--failover --mirror dr --wait")
+	commit := east.openTransaction(t, "app", "orders")
+	noError(t, east.askCoordinator(t, &commit))
+}

@@ -46,7 +46,7 @@ const triesPerWarning = 32
 func (c *Plane) writeMarker(self *shell.Ref[transaction.Command], e transaction.WriteMarker) {
 	result := transaction.MarkerAnswered{ID: e.ID, ProducerID: e.ProducerID, Epoch: e.Epoch, Target: transaction.Target{Partition: e.Partition}}
 	p, exists := c.Newest().Partition(e.Partition)
-	if !exists {
+	if !exists || keptReadOnly(c.Newest(), e.Partition.Topic) {
 		result.Outcome = transaction.MarkerNowhere
 		self.Tell(result)
 		return
@@ -87,6 +87,11 @@ func (c *Plane) writeMarker(self *shell.Ref[transaction.Command], e transaction.
 	})
 }
 
+// keptReadOnly reports whether a topic is only the remains of one that its writer has deleted. No marker will ever come.
+func keptReadOnly(img *image.Image, topic core.TopicID) bool {
+	return (img.Mirrors[topic].Deleted || core.IsOldCopy(img.Topics[topic].Name)) && writtenElsewhere(img, topic)
+}
+
 // writtenElsewhere reports whether another cluster has a topic's writes, and is not about to hand them over.
 func writtenElsewhere(img *image.Image, topic core.TopicID) bool {
 	if m, mirrored := img.Mirrors[topic]; mirrored && m.State != image.MirrorStopped {
@@ -110,25 +115,14 @@ func (c Server) AbortOpen(abort transaction.AbortOpen) {
 // ToTransactions addresses a shard of the transaction coordinator; see transaction.Shard. The caller checks
 // TransactionOwner. What a reply function on the controller hands to a group is ahead of every marker decided later.
 func (c *Plane) ToTransactions(shard int32) shell.Target[transaction.Command] {
-	return classifying{c.transactions[shard], c}
-}
-
-// classifying tells the coordinator which topics of a transaction have a SYNC mirror. The image of the node that asks may
-// lack some of them.
-type classifying struct {
-	shard *shell.Ref[transaction.Command]
-	plane *Plane
-}
-
-func (c classifying) Ask(build func(core.RequestID) transaction.Command, reply func(any)) core.RequestID {
-	return c.shard.Ask(func(ref core.RequestID) transaction.Command {
-		cmd := build(ref)
+	return shell.Route[transaction.Command]{System: c.system, Send: func(ref core.RequestID, cmd transaction.Command, reply func(any)) {
+		// The topics are classified here, because the image of the node that asks may lack some of them.
 		if add, ok := cmd.(transaction.AddPartitions); ok {
-			add.Topics = gatedTopics{c.plane.Newest()}
-			return add
+			add.Topics = gatedTopics{c.Newest()}
+			cmd = add
 		}
-		return cmd
-	}, reply)
+		c.transactions[shard].AskAs(ref, cmd, reply)
+	}}
 }
 
 // TransactionOwner is the broker that serves a transactional id, as img sees it; NoReplica while none is live.
