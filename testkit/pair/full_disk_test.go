@@ -161,7 +161,7 @@ func TestPruningADeletedCopyFreesAFullDestination(t *testing.T) {
 	source.produce(t, "bulk", 0, send{14, 1, patience, "pending"})
 	source.deleteTopic(t, "bulk")
 	destination.awaitDeletedCopies(t, 1)
-	destination.awaitStatus(t, "--prune removes")
+	destination.awaitStatus(t, `"kept-copies"`, "--prune --mirror dr")
 	destination.runMirrors(t, 0, "--prune --mirror dr")
 	destination.awaitMetric(t, 0, fullVolumes)
 	source.produceOnceOpen(t, "orders", "after")

@@ -10,12 +10,19 @@ import (
 
 var deletedAtSource = &condition{code: "deleted-at-source", state: admin.ProtectionDeleted, summary: "Deleted at the source; the copy is kept"}
 
+var keptCopiesFillDisk = &condition{code: "kept-copies", severity: critical, title: "{site} has a full disk and keeps the copies of deleted topics",
+	detail:   "Deleting a topic at {source} frees no space here, because mirror {mirror} keeps its copy.",
+	remedies: []step{{"Remove the copies, unless the topics were deleted by mistake.", mirrorsHere + "--prune {--mirror}"}}}
+
 // addLocalTopics keeps the copies of deleted topics apart, so that they count for no verdict and no problem.
 func (a *assessment) addLocalTopics() {
 	routes := map[core.TopicID]route{}
 	for _, m := range a.mirrors {
 		for _, kept := range m.Deleted {
 			routes[kept.Topic] = a.routeOf(m)
+		}
+		if len(m.Deleted) > 0 && len(a.fullVolumes) > 0 {
+			a.report(findingKey{condition: keptCopiesFillDisk, route: a.routeOf(m)}, nil, "")
 		}
 	}
 	for id, t := range a.image.Topics {
