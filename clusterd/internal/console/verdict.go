@@ -15,10 +15,25 @@ import (
 // The verdict of a site is derived in three steps. Status, the console, /health/mirrors and the site metrics all show it.
 //
 //  1. Each mirror of a topic is a leg, and gets a condition: from copyCondition at the destination, from gatedLeg at a source
-//     that waits for the mirror, and from takeoverCondition where a mirror has ended. assessWritable adds the mirrors that a
-//     source does not wait for. conditions.go has the state, the code and the remedies of each condition.
+//     that waits for the mirror, from assessWritable at a source that does not, and from takeoverCondition where a mirror has
+//     ended. addLocalFault appends a last leg if this site's own replicas cannot commit.
 //  2. decide picks the leg that gives the topic its state.
 //  3. verdict turns the states of all topics, and the warnings beside them, into one word.
+//
+// A condition has one of these states, listed from worst to best with the name of its constant:
+//
+//	BLOCKED      Blocked   acks=all writes wait or fail: destinationSilent, holdsAcks, unregisterDenied, a switchover, a local fault
+//	UNPROTECTED  Lost      meant to be SYNC, and is not: arming, catchingUp, paused, diverged, orphaned, failed, staleCopy, stopping,
+//	                       a released mirror, and every result of takeoverCondition
+//	UNKNOWN      Unknown   unconfirmed, unreported, or an actor or node of this site did not respond (view.unreadable)
+//	MOVED        Moved     another site has taken the topic over
+//	UNPROVEN     Unproven  unproven, which is also a warning
+//	NOT_SYNC     NotSync   localOnly, or left out by the mirror
+//	ASYNC        Async     asyncCopy, asyncStalled
+//	PROTECTED    Full      protected
+//
+// Other conditions leave the topics as they are. Most are warnings, such as a stopped broker, stale metadata or an automatic
+// failover that is not ready. Findings are sorted with local faults first, then by severity.
 
 func worseLeg(a, b leg) int { return a.state.Compare(b.state) }
 
@@ -111,7 +126,7 @@ func (a *assessment) decide(t *topic) {
 	a.addLocalFault(t)
 	worst, best := slices.MinFunc(t.legs, worseLeg), slices.MaxFunc(t.legs, worseLeg)
 	switch last := t.legs[len(t.legs)-1]; {
-	case last.rootCause():
+	case last.rootCause(): // a local fault explains whatever the other legs show
 		t.decisive = last
 	case worst.state == admin.ProtectionBlocked:
 		t.decisive = worst
