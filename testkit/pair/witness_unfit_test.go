@@ -48,9 +48,10 @@ func (p *witnessedPair) awaitReplacement(t *testing.T, cause string) {
 	p.standby.awaitAck(t)
 	t.Logf("%s accepted a write after %.1f s", p.standby.Cluster, time.Since(began).Seconds())
 	if cause != "" {
-		if !regexp.MustCompile("has been unable to serve .*" + cause).MatchString(p.standby.Log()) {
-			t.Errorf("the log does not give the cause %q:\n%s", cause, p.standby.Log())
-		}
+		eventually(t, "the log gives the cause "+cause, func() (string, bool) {
+			log := p.standby.Log()
+			return log, regexp.MustCompile("has been unable to serve .*" + cause).MatchString(log)
+		})
 		p.source.AwaitServiceListener(t, false)
 	}
 	p.awaitWrites(t)
