@@ -184,6 +184,11 @@ func (f *Front) offsetFetchOne(img *image.Image, r *kmsg.OffsetFetchRequest, fro
 // asker may not describe are left out as well.
 func (f *Front) existing(img *image.Image, from Client, asked group.OffsetFetch, offsets []group.FetchedOffset) []group.FetchedOffset {
 	if asked.Topics != nil {
+		for i, o := range offsets {
+			if _, ok := img.TopicNamed(o.Topic); !ok && !o.TopicID.IsZero() { // Kafka deletes a topic's offsets with it
+				offsets[i] = group.FetchedOffset{Topic: o.Topic, Partition: o.Partition, Offset: core.Unknown, LeaderEpoch: core.NoEpoch}
+			}
+		}
 		return offsets
 	}
 	return slices.DeleteFunc(offsets, func(o group.FetchedOffset) bool {

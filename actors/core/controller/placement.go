@@ -49,12 +49,12 @@ func (s *State) place(c CreateTopic) ([][]core.ReplicaID, problem) {
 		}
 	}
 	switch {
+	case rf <= 0:
+		return nil, problem{perr.InvalidReplicationFactor, fmt.Sprintf("topic %s: invalid replication factor %d; use 1 or more, or -1 for the default", c.Name, rf)}
 	case partitions <= 0:
 		return nil, problem{perr.InvalidPartitions, fmt.Sprintf("topic %s: cannot create %d partitions; use 1 or more, or -1 for the default", c.Name, partitions)}
 	case partitions > maxPartitions:
 		return nil, problem{perr.PolicyViolation, fmt.Sprintf("topic %s: %d partitions requested; the limit is %d per topic", c.Name, partitions, maxPartitions)}
-	case rf <= 0:
-		return nil, problem{perr.InvalidReplicationFactor, fmt.Sprintf("topic %s: invalid replication factor %d; use 1 or more, or -1 for the default", c.Name, rf)}
 	case s.lacksNodes(int(rf)):
 		return nil, s.tooFewNodes(c.Name, int(rf), c.Mirrored)
 	case rf > n:

@@ -101,8 +101,8 @@ func (s *State) closedForClients() (perr.Code, string) {
 // would be an ack for a record that a mirror may not have (R7). at is the newest time of the batch in the log.
 func (d *decision) confirm(c AppendBatch, base, last core.Offset, at int64, duplicate bool) {
 	s := &d.s
-	if !c.Batch.HasAppendTime() {
-		at = -1 // the producer's own times are no news to it
+	if !c.Batch.HasAppendTime() && !duplicate {
+		at = -1 // the producer's own times are no news to it, though Kafka repeats them for a duplicate
 	}
 	if c.Acks != -1 {
 		// Late: behind the leader's own fsync (D26).

@@ -119,13 +119,13 @@ func listed(list, items string, add bool) string {
 
 func (h *Handlers) alterTopic(rr *kmsg.IncrementalAlterConfigsRequestResource, dryRun bool, answer func(perr.Code, string)) {
 	topic, code := handler.FindTopic(h.Broker.Image(), rr.ResourceName, core.TopicID{}, false)
-	if code != perr.None {
-		answer(code, code.Message())
+	set, deleted, why := altered(effectiveLists(h.Layers(topic), rr.Configs), rr.Configs)
+	if why != "" { // as in Kafka, even if there is no such topic
+		answer(perr.InvalidConfig, "topic "+rr.ResourceName+": "+why)
 		return
 	}
-	set, deleted, why := altered(effectiveLists(h.Layers(topic), rr.Configs), rr.Configs)
-	if why != "" {
-		answer(perr.InvalidConfig, "topic "+rr.ResourceName+": "+why)
+	if code != perr.None {
+		answer(code, code.Message())
 		return
 	}
 	// As in Kafka, deleting an unknown setting succeeds.
