@@ -38,7 +38,7 @@ func (c *Command) follow() error {
 		return !slices.ContainsFunc(c.Only, func(o string) bool { return strings.Contains(f.name, o) })
 	})
 	if len(list) == 0 {
-		return fmt.Errorf("--only %q matches no client: use Java, librdkafka, franz-go, Sarama or kafka-python", c.Only)
+		return fmt.Errorf("--only %q matches no client: use Java, librdkafka, franz-go, Sarama, kafka-python or aiokafka", c.Only)
 	}
 	return datacenter.Do("follow", func(job *datacenter.Job) {
 		commands := make([][]string, len(list))

@@ -49,6 +49,8 @@ func followers(sharedNames bool) []follower {
 		{name: "Sarama", install: installGo("sarama"), tuned: []string{"Net." + dialTimeout, "Net.ReadTimeout=12s", "Consumer.Group.Rebalance.Timeout=10s", "Producer.Retry.Backoff=1s"}},
 		{name: "Java 3.7", install: installJava("3.7.2"), tuned: javaTimeouts, needsSharedNames: true},
 		{name: "kafka-python", install: installPython(python(), "follow_python.py"), needsSharedNames: true},
+		{name: "aiokafka", install: installPython(pythons("aiokafka", "aiokafka==0.15.0", "aiokafka", "follow_aiokafka.py"), "follow_aiokafka.py"),
+			tuned: []string{"request_timeout_ms=10000"}, needsSharedNames: true},
 	}
 }
 
