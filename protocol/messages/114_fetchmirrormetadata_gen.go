@@ -520,6 +520,8 @@ func (m *FetchMirrorMetadataResponseGroupTopic) readFrom(r *wire.Reader, version
 // FetchMirrorMetadataResponseGroup a deleted group has no topics.
 type FetchMirrorMetadataResponseGroup struct {
 	GroupId string
+	// Its protocol type is consumer.
+	HadConsumers bool
 	// Topics with offsets in a transaction that has not ended.
 	UnstableTopics []string
 	Topics         []FetchMirrorMetadataResponseGroupTopic
@@ -547,7 +549,17 @@ func (m *FetchMirrorMetadataResponseGroup) appendTo(b []byte, version int16, fle
 		b = m.Topics[i].appendTo(b, version, flexible)
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.HadConsumers {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.HadConsumers {
+			b = wire.AppendTag(b, 10870, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.HadConsumers)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -568,7 +580,16 @@ func (m *FetchMirrorMetadataResponseGroup) readFrom(r *wire.Reader, version int1
 		}
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 10870:
+				func(r *wire.Reader) {
+					m.HadConsumers = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -32,6 +32,8 @@ type MirrorOffsets struct {
 type SourceGroup struct {
 	Group   string
 	Offsets []SourceOffset
+	// HadConsumers says that its protocol type is consumer, by which tools tell it from offsets that were committed without members.
+	HadConsumers bool
 }
 
 // SourceOffset is one offset of the source, already limited to the end of the local copy.
@@ -94,10 +96,11 @@ type OffsetsExported struct {
 
 // ExportedGroup is the committed state of one group.
 type ExportedGroup struct {
-	Group      string
-	Offsets    []FetchedOffset // by topic and partition
-	Versions   []OffsetVersion // of Offsets
-	HasMembers bool
+	Group        string
+	Offsets      []FetchedOffset // by topic and partition
+	Versions     []OffsetVersion // of Offsets
+	HasMembers   bool
+	HadConsumers bool // see SourceGroup
 	// UnstableTopics have offsets in a transaction that has not ended.
 	UnstableTopics []string
 }
@@ -204,7 +207,18 @@ func (c *offsetCopy) copyGroup(g SourceGroup, atSource bool) {
 	if len(removed.Positions) > 0 {
 		c.events = append(c.events, removed)
 	}
+	idle := !s.hasMembers(g.Group, members) && len(members.pending) == 0 && s.pending[g.Group] == nil
+	switch remaining := len(stored.Offsets) > 0 || len(removed.Positions) < len(local.offsets); {
+	case !idle:
+	case remaining && g.HadConsumers && local.protocolType == "" && local.consumers == nil:
+		c.events = append(c.events, AssignmentCommitted{Group: g.Group, Generation: local.generation, ProtocolType: consumerType, Age: s.ageAt(c.now)})
+	case !remaining && len(removed.Positions) > 0:
+		// The source may have deleted the group, and would otherwise drop it at its next check of retention.
+		c.events = append(c.events, MembershipChanged{Group: g.Group}, GroupDeleted{Group: g.Group})
+	}
 }
+
+func (c *committed) hadConsumers() bool { return c.protocolType == consumerType || c.consumers != nil }
 
 // stamp restarts the retention of an offset.
 func (c *offsetCopy) stamp(o OffsetRecord, mirrored bool) OffsetRecord {
@@ -248,6 +262,7 @@ func (s *State) exportOffsets(c ExportOffsets, now core.Now) (out outcome) {
 	for _, name := range names {
 		g := ExportedGroup{Group: name, HasMembers: s.hasMembers(name, s.current(name, now.Mono))}
 		if local := s.groups[name]; local != nil {
+			g.HadConsumers = local.hadConsumers()
 			for _, o := range local.sorted() {
 				g.Offsets, g.Versions = append(g.Offsets, fetched(o)), append(g.Versions, OffsetVersion{o.Revision, o.Transactional})
 			}

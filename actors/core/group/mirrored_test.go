@@ -160,3 +160,17 @@ func TestOffsetsOfADeletedTopicGoBackToZero(t *testing.T) {
 	w.restart()
 	w.wantOffset(0)
 }
+
+func TestACopiedGroupHasTheSourcesTypeAndGoesWithItsOffsets(t *testing.T) {
+	w := small(t)
+	copied := fromSource(50, true)
+	copied.Groups[0].HadConsumers = true
+	w.mirror(copied, 50, 0)
+	if got := w.do(DescribeGroup{Group: "g"})[0].(Described); got.Description.ProtocolType != consumerType || got.Description.State != Empty {
+		t.Errorf("copied: %+v", got)
+	}
+	w.mirror(MirrorOffsets{Topics: copied.Topics, Groups: []SourceGroup{{Group: "g"}}}, core.Unknown, 0)
+	if got := w.do(DescribeGroup{Group: "g"})[0].(Described); got.Found {
+		t.Errorf("deleted at the source: %+v", got)
+	}
+}

@@ -22,9 +22,13 @@ func (s *Service) ServeFeed(ctx context.Context, req *messages.FetchMirrorMetada
 	if err := s.awaitStart(ctx); err != nil {
 		return err
 	}
+	return s.serveFeed(ctx, req, asker, false, resp)
+}
+
+func (s *Service) serveFeed(ctx context.Context, req *messages.FetchMirrorMetadataRequest, asker access.Asker, complete bool, resp *feedResponse) error {
 	changes, head, incremental := s.since(cursor{req.FeedId, req.Sequence})
 	resp.ClusterId, resp.FeedId, resp.Sequence = string(s.Cluster.ID()), head.feed, head.sequence
-	resp.Complete = !incremental || slices.ContainsFunc(changes, func(c change) bool { return c.affectsEverything(asker) })
+	resp.Complete = complete || !incremental || slices.ContainsFunc(changes, func(c change) bool { return c.affectsEverything(asker) })
 	topics, groups, policies := []string{}, []string{}, []controller.PolicyKey{}
 	for _, c := range changes {
 		switch c.kind {
@@ -37,6 +41,7 @@ func (s *Service) ServeFeed(ctx context.Context, req *messages.FetchMirrorMetada
 		case brokerSettingsChanged:
 		}
 	}
+	changedGroups := groups
 	if resp.Complete {
 		groups, policies = nil, nil
 	}
@@ -51,9 +56,7 @@ func (s *Service) ServeFeed(ctx context.Context, req *messages.FetchMirrorMetada
 	// The values are newer than head. If an ACL changed in between, an ALLOW among them may depend on a DENY that is
 	// not, so only a complete export is consistent.
 	if feedSendsConsistentACLs && !resp.Complete && len(policies) > 0 && s.aclsChangedSince(head) {
-		everything := *req
-		everything.Sequence = -1
-		return s.ServeFeed(ctx, &everything, asker, resp)
+		return s.serveFeed(ctx, req, asker, true, resp)
 	}
 	// The image is taken after the controller's reply, so it has every ACL change up to head.
 	img := s.Cluster.Newest()
@@ -71,13 +74,27 @@ func (s *Service) ServeFeed(ctx context.Context, req *messages.FetchMirrorMetada
 	for _, name := range topics {
 		s.addTopic(resp, img, asker, name)
 	}
-	for _, g := range exportedGroups {
+	for _, g := range withDeleted(exportedGroups, changedGroups) {
 		addGroup(resp, img, asker, g)
 	}
 	for _, p := range exported.Policies {
 		addPolicy(resp, p)
 	}
 	return nil
+}
+
+// withDeleted adds the changed groups that a complete export lacks. The mirror would take them for hidden, and keep their offsets.
+func withDeleted(exported []group.ExportedGroup, changed []string) []group.ExportedGroup {
+	listed := make(map[string]bool, len(exported))
+	for _, g := range exported {
+		listed[g.Group] = true
+	}
+	for _, name := range changed {
+		if !listed[name] {
+			exported = append(exported, group.ExportedGroup{Group: name})
+		}
+	}
+	return exported
 }
 
 func (l *changeLog) aclsChangedSince(from cursor) bool {
@@ -124,7 +141,7 @@ func addGroup(resp *feedResponse, img *image.Image, asker access.Asker, g group.
 		return
 	}
 	hidden := func(topic string) bool { return !asker.May(access.Describe, access.Topic, topic) }
-	out := messages.FetchMirrorMetadataResponseGroup{GroupId: g.Group, UnstableTopics: slices.DeleteFunc(g.UnstableTopics, hidden)}
+	out := messages.FetchMirrorMetadataResponseGroup{GroupId: g.Group, HadConsumers: g.HadConsumers, UnstableTopics: slices.DeleteFunc(g.UnstableTopics, hidden)}
 	for i, o := range g.Offsets {
 		if !belongsToTopic(img, o) || hidden(o.Topic) {
 			continue

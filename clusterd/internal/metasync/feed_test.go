@@ -103,6 +103,17 @@ func TestFeedShowsTransactionalOffsetsOnceCommitted(t *testing.T) {
 	}
 }
 
+func TestACompleteFeedNamesDeletedGroups(t *testing.T) {
+	f := newFeedSource(t)
+	f.commit("billing", "orders", 1)
+	f.next()
+	f.tellGroup("billing", func(ref core.RequestID) group.Command { return group.DeleteGroup{Ref: ref, Group: "billing"} })
+	apply(f, f.Cluster.AlterBroker, controller.AlterBroker{Broker: core.NoReplica, Set: map[string]string{"log.retention.ms": "5000"}})
+	if r := f.next(); !r.Complete || len(r.Groups) != 1 || len(r.Groups[0].Topics) != 0 {
+		t.Errorf("complete: %t, with the groups %+v", r.Complete, r.Groups)
+	}
+}
+
 func TestFeedObeysTheSourcesACLs(t *testing.T) {
 	f := newFeedSource(t)
 	f.asker.Settings.On = true

@@ -140,6 +140,7 @@ func (r *reader) pollGroups(ctx context.Context, q query, u *update) error {
 		}
 		for name, fetched := range admin.FetchManyOffsets(ctx, page...) {
 			g, err := polledGroup(fetched, stable[name])
+			g.hadConsumers = listed[name].ProtocolType == "consumer"
 			if u.groups[name] = g; len(g.offsets) > 0 || g.problem != "" {
 				r.knownGroups = append(r.knownGroups, name)
 			}

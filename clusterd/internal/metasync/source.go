@@ -39,9 +39,10 @@ type commit struct {
 }
 
 type sourceGroup struct {
-	offsets  map[topicPartition]commit
-	unstable []string // topics with offsets in an unfinished transaction
-	problem  string   // why the offsets could not be read
+	offsets      map[topicPartition]commit
+	unstable     []string // topics with offsets in an unfinished transaction
+	problem      string   // why the offsets could not be read
+	hadConsumers bool     // see group.SourceGroup
 }
 
 type sourceTopic struct {
