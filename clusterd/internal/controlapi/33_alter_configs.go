@@ -2,6 +2,8 @@ package controlapi
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -43,7 +45,7 @@ func (h *Handlers) AlterConfigs(r *kmsg.AlterConfigsRequest, call *Call) {
 		case rr.ResourceType == kmsg.ConfigResourceTypeTopic:
 			topic, code := handler.FindTopic(h.Broker.Image(), rr.ResourceName, core.TopicID{}, false)
 			if code != perr.None {
-				answer(code, code.Message())
+				answer(refuseMissingTopic(code, set))
 				break
 			}
 			h.setUnlessMirrored(controller.AlterTopic{ID: topic.ID, Set: set, Whole: true, DryRun: r.ValidateOnly}, answer)
@@ -64,6 +66,16 @@ func (h *Handlers) AlterConfigs(r *kmsg.AlterConfigsRequest, call *Call) {
 				"or IncrementalAlterConfigs for a mirror (64)", rr.ResourceType))
 		}
 	}
+}
+
+// refuseMissingTopic names an invalid value first, as Kafka does.
+func refuseMissingTopic(code perr.Code, set map[string]string) (perr.Code, string) {
+	for _, name := range slices.Sorted(maps.Keys(set)) {
+		if why := controller.CheckTopicSetting(name, set[name]); why != "" {
+			return perr.InvalidConfig, why
+		}
+	}
+	return code, code.Message()
 }
 
 func wholeSet(rr *kmsg.AlterConfigsRequestResource) (set map[string]string, why string) {

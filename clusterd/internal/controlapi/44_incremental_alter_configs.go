@@ -125,7 +125,7 @@ func (h *Handlers) alterTopic(rr *kmsg.IncrementalAlterConfigsRequestResource, d
 		return
 	}
 	if code != perr.None {
-		answer(code, code.Message())
+		answer(refuseMissingTopic(code, set))
 		return
 	}
 	// As in Kafka, deleting an unknown setting succeeds.
