@@ -18,6 +18,7 @@ import (
 	"lockstep/testkit/internal/compat"
 	"lockstep/testkit/internal/disasters"
 	"lockstep/testkit/internal/migration"
+	"lockstep/testkit/internal/parity"
 	"lockstep/testkit/model"
 	"lockstep/testkit/mutants"
 	"lockstep/testkit/rules"
@@ -45,6 +46,7 @@ type program struct {
 	Move        frameworks.MoveCommand `cmd:"" help:"Move Kafka Streams, Connect, Flink and a librdkafka copier between sites, and count missing, repeated and torn results."`
 	Model       model.Command          `cmd:"" help:"Model-check a small mirrored partition and its registration, using the production state machines."`
 	Mutants     mutants.Command        `cmd:"" help:"For each known protocol flaw, disable the rule that prevents it and show which test fails."`
+	Parity      parity.Command         `cmd:"" help:"Send random requests to Apache Kafka and to a pair that moves between them, and compare the responses."`
 	Rules       rules.Command          `cmd:"" help:"Disable each protocol rule in turn and check that a test fails."`
 	Sim         sim.Command            `cmd:"" help:"Simulate whole clusters deterministically with disk, network, clock and operator faults."`
 	Storm       storm.Command          `cmd:"" help:"Randomly kill, pause and partition both sides of a mirror, then fail over and check for lost or duplicate records."`
