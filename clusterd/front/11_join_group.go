@@ -2,6 +2,8 @@ package front
 
 import (
 	"bytes"
+	"encoding/binary"
+	"hash/crc32"
 	"math"
 	"net"
 	"strings"
@@ -88,5 +90,7 @@ func clientHost(from Client) string {
 
 func (f *Front) newMemberID() string {
 	random := f.env.RandomID()
+	// The last two bytes tell this cluster's ids from those that a consumer brings from another site.
+	binary.BigEndian.PutUint16(random[14:], uint16(crc32.ChecksumIEEE([]byte(f.cluster.ID()))))
 	return uuid.Must(uuid.NewRandomFromReader(bytes.NewReader(random[:]))).String()
 }

@@ -84,7 +84,7 @@ func (b *beat) classicMember(c JoinGroup) (m *consumer, old, id string, code per
 		case owner == nil && c.MemberID != "":
 			return nil, "", c.MemberID, perr.UnknownMemberId, ""
 		case owner != nil && owner.said.Member != c.MemberID:
-			return nil, "", c.MemberID, perr.FencedInstanceId, ""
+			return nil, "", c.MemberID, replaced(c.MemberID, owner.said.Member), ""
 		}
 	}
 	if m = b.g.members[c.MemberID]; m != nil {
@@ -109,7 +109,7 @@ func (g *consumers) classicOf(id string, instance *string, generation int32) (*c
 		case owner == "":
 			return nil, perr.UnknownMemberId
 		case owner != id:
-			return nil, perr.FencedInstanceId
+			return nil, replaced(id, owner)
 		}
 	}
 	switch {

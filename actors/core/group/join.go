@@ -80,13 +80,31 @@ func (l *live) fence(id string, instance *string) perr.Code {
 		case !known:
 			return perr.UnknownMemberId
 		case owner != id:
-			return perr.FencedInstanceId
+			return replaced(id, owner)
 		}
 	}
 	if l.members[id] == nil {
 		return perr.UnknownMemberId
 	}
 	return 0
+}
+
+// replaced is the error for a member id that does not own its instance id. An id that another cluster gave out was never
+// fenced here: its consumer has changed sites, and must join again instead of stopping for good.
+func replaced(id, owner string) perr.Code {
+	if a, b := clusterMark(id), clusterMark(owner); a != "" && b != "" && a != b {
+		return perr.UnknownMemberId
+	}
+	return perr.FencedInstanceId
+}
+
+// clusterMark is the end of the UUID in a member id, which is the same for all that a cluster gives out, or "".
+func clusterMark(id string) string {
+	const uuidLen, markLen = 36, 4
+	if at := len(id) - uuidLen; at < 1 || id[at-1] != '-' || id[at+8] != '-' || id[at+23] != '-' {
+		return ""
+	}
+	return id[len(id)-markLen:]
 }
 
 func (t *turn) joinNewcomer(c JoinGroup) {
