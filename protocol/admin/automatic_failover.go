@@ -53,8 +53,18 @@ type settingsWait struct {
 // MaxSettingsWait is how long a rejoin waits while AwaitsSettings holds. It outlasts a read that hangs on a dead connection.
 const MaxSettingsWait = 40 * time.Second
 
-// pending is called once per poll, with the client of the new source.
-func (w *settingsWait) pending(ctx context.Context, c *Client, mirror string) (bool, error) {
+// pending is called once per poll, with the topics that are to follow the new source in a step.
+func (w *settingsWait) pending(ctx context.Context, source *siteState, step FailbackStep, topics []plannedTopic) (bool, error) {
+	// Only a failover leaves a mirror reading the settings of its former source, and only of topics that are still there.
+	awaited := map[string]bool{}
+	for _, t := range topics {
+		if t.home.id == t.away.id && !mirroring(t.follower(step).record) && t.takeover() != nil && t.takeover().Verb == "failover" {
+			awaited[t.name] = true
+		}
+	}
+	if len(awaited) == 0 {
+		return false, nil
+	}
 	if w.now == nil {
 		w.now = time.Now
 	}
@@ -65,8 +75,12 @@ func (w *settingsWait) pending(ctx context.Context, c *Client, mirror string) (b
 	if waited > MaxSettingsWait {
 		return false, nil
 	}
-	sync, err := c.DescribeMetadata(ctx, mirror, false)
-	return err == nil && AwaitsSettings(sync, waited), err
+	sync, err := source.client.DescribeMetadata(ctx, source.name, false)
+	if err != nil {
+		return false, err
+	}
+	sync.Warnings = slices.DeleteFunc(sync.Warnings, func(w messages.DescribeMirrorMetadataResponseWarning) bool { return !awaited[w.Topic] })
+	return AwaitsSettings(sync, waited), nil
 }
 
 // AwaitsSettings reports whether a cluster has suspended its cleanup after a failover, and has not read the settings of

@@ -221,7 +221,7 @@ func (r *failbackRun) protect(ctx context.Context, state failbackState, step Fai
 		}
 	}
 	if step == FailbackRejoin && r.paired() {
-		if pending, err := r.settings.pending(ctx, r.Destination, r.Mirror); pending || err != nil {
+		if pending, err := r.settings.pending(ctx, state.away, step, topics); pending || err != nil {
 			return err
 		}
 	}

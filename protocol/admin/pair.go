@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
@@ -69,6 +68,7 @@ type pairRun struct {
 	retried     map[string]bool      // by cluster: its holds were lifted and its failed topics restarted
 	leftovers   map[*Client][]string // topics that the other site took over and has deleted
 	tidied      bool                 // the sites were asked to move those aside
+	forgotten   map[string]bool      // the standby's idle mirrors that the writer was asked to forget
 	givenUp     []Tail               // what the operator accepted before a DIVERGED copy took over
 	quarantines *quarantines
 }
@@ -85,7 +85,7 @@ const maxDoubts = 5
 // Run returns when the topics are protected and a pair with a witness is ready, when no topic matches yet, when a site
 // refuses a step, or when ctx ends. Once it has reached both sites, it waits for one that restarts.
 func (p Pair) Run(ctx context.Context) (PairResult, error) {
-	r := &pairRun{Pair: p, PairResult: PairResult{Changes: []string{}}, diverged: map[string]bool{}, configured: map[string]bool{}, retried: map[string]bool{}}
+	r := &pairRun{Pair: p, PairResult: PairResult{Changes: []string{}}, diverged: map[string]bool{}, configured: map[string]bool{}, retried: map[string]bool{}, forgotten: map[string]bool{}}
 	r.mover = mover{commandID: p.Destination.Client.newCommandID(), accepted: map[string]FailbackStep{}, announce: r.announceTails, settings: settingsWait{now: p.Now}}
 	for reached := false; ; {
 		sites, err := r.observe(ctx)
@@ -164,12 +164,8 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 	if moved, err := r.moveLeftovers(ctx, p); moved || err != nil {
 		return false, err
 	}
-	// Only a failover leaves a mirror reading the settings of its former source.
-	formerWriter := func(t plannedTopic) bool {
-		return t.home.id == t.away.id && !mirroring(t.follower(step).record) && t.takeover() != nil && t.takeover().Verb == "failover"
-	}
-	if at, leader := p.sides(step); leader.mirror != nil && slices.ContainsFunc(topics, formerWriter) {
-		if pending, err := r.settings.pending(ctx, leader.client, leader.name); pending || err != nil {
+	if at, leader := p.sides(step); leader.mirror != nil {
+		if pending, err := r.settings.pending(ctx, leader, step, topics); pending || err != nil {
 			r.wait(fmt.Sprintf("cluster %s has yet to read the cleanup settings of cluster %s", leader.cluster, at.cluster))
 			return false, err
 		}
@@ -188,6 +184,9 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 	}
 	switch step {
 	case FailbackDone:
+		if forgot, err := r.forgetIdleMirrors(ctx, p); forgot || err != nil {
+			return false, err
+		}
 		return r.conclude(p), nil
 	case FailbackSwitch:
 		r.wait(fmt.Sprintf("switching %d topic(s) over to cluster %s", len(topics), p.home.cluster))
@@ -221,12 +220,18 @@ func (r *pairRun) settle(ctx context.Context, p plan) (_ plan, settled bool, _ e
 		p = p.reversed()
 	}
 	for _, t := range p.topics {
-		if r.Writer == "" && t.home.Holds == standing.HoldsNothing && t.away.Holds == standing.HoldsWritable && slices.Contains(r.Topics, regexp.QuoteMeta(t.name)) {
+		if r.Writer == "" && t.home.Holds == standing.HoldsNothing && t.away.Holds == standing.HoldsWritable && r.names(t.name) && !t.away.deleted {
 			return p, false, &WriterNeeded{fmt.Sprintf("only the standby, cluster %s, has topic %q. To move its records and its writes to the other site, "+
 				"repeat the command with --writer %s", p.away.cluster, t.name, wire.ShellQuote(p.home.cluster))}
 		}
 	}
 	r.directed = true
+	// The standby has missed the takeover of a topic that the writer has since deleted, and still waits for it.
+	for _, t := range p.topics {
+		if t.home.Holds == standing.HoldsNothing && t.away.deleted && t.away.Gated {
+			r.leftovers[p.away.client] = append(r.leftovers[p.away.client], t.name)
+		}
+	}
 	// A topic that only the standby has moves to a chosen writer, unless it was deleted there or has never accepted a write.
 	p.topics = slices.DeleteFunc(p.topics, func(t plannedTopic) bool {
 		return t.home.Holds == standing.HoldsNothing && (t.away.Holds == standing.HoldsHandedOver ||

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -75,17 +74,34 @@ func (s *siteState) mirrorsWith(other *siteState) (names []string) {
 	return names
 }
 
-// counterpart names the site's half of the pair: the mirror of that name, or else one that has had the topics of the other
-// site's mirror of that name, such as the reverse mirror of a failback.
+// counterpart names the site's half of the pair. The mirror of that name may be idle or missing, while another one has
+// its topics, such as the reverse mirror of a failback.
 func (s *siteState) counterpart(name string, other *siteState) string {
-	if s.useMirror(name); s.mirror == nil {
-		for _, topic := range sorted(other.held) {
-			if other.held[topic].mirror == name && s.held[topic].mirror != "" {
-				return s.held[topic].mirror
-			}
+	if s.useMirror(name); copies(s.patterns()) {
+		return name
+	}
+	found, selects := name, matcher(s.patterns().IncludePatterns)
+	for _, topic := range sorted(s.held) {
+		ours, theirs := s.held[topic], other.held[topic]
+		switch related := selects(topic) || theirs.mirror == name || ours.registered(other, name) || theirs.registered(s, name); {
+		case !related || ours.mirror == "":
+		case mirroring(ours.record):
+			return ours.mirror
+		case s.mirror == nil:
+			found = ours.mirror
 		}
 	}
-	return name
+	return found
+}
+
+// registered reports whether the site that holds the topic knows of a mirror at another site that copies it, or once did.
+func (h holding) registered(by *siteState, mirror string) bool {
+	return h.source.SuccessorCluster == by.cluster && h.source.SuccessorMirror == mirror ||
+		slices.ContainsFunc(h.source.Registrations, func(r sourceRegistration) bool { return r.ClusterId == by.cluster && r.MirrorName == mirror })
+}
+
+func copies(m describedMirror) bool {
+	return slices.ContainsFunc(m.Topics, func(t describedTopic) bool { return mirroring(&t) })
 }
 
 // runsBeside reports whether the site follows the other one by a mirror of that name, which is not the pair's.
@@ -182,23 +198,29 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 	// A topic that was started by name, or whose pattern was dropped, is known by its record or its registration.
 	belongs := func(s, other *siteState, name string) bool {
 		h := s.held[name]
-		return len(r.Topics) == 0 && (h.mirror == s.name || h.source.SuccessorCluster == other.cluster && h.source.SuccessorMirror == other.name || slices.ContainsFunc(h.source.Registrations, func(g sourceRegistration) bool {
-			return g.ClusterId == other.cluster && g.MirrorName == other.name
-		})) || r.Witness && h.mirror == s.name && mirroring(h.record)
+		return len(r.Topics) == 0 && (h.mirror == s.name || h.registered(other, other.name)) || r.Witness && h.mirror == s.name && mirroring(h.record)
 	}
+	var chained []plannedTopic
 	names := maps.Clone(p.home.held)
 	maps.Copy(names, p.away.held)
 	for _, name := range sorted(names) {
 		t := planTopic(name, p.home, p.away)
 		switch {
-		case excluded(name), !included(name) && !belongs(p.home, p.away, name) && !belongs(p.away, p.home, name):
+		case excluded(name) && !r.names(name), !included(name) && !belongs(p.home, p.away, name) && !belongs(p.away, p.home, name):
 		case t.home.foreign || t.away.foreign:
-			if err := cmp.Or(p.thirdSite(t.name), p.reversed().thirdSite(t.name)); err != nil {
-				return err
-			}
-		case stopped(name) && len(r.Topics) > 0 && r.Writer == "":
+			chained = append(chained, t)
+		case stopped(name) && len(r.Topics) > 0 && r.Writer == "" && !r.names(name):
 		default:
 			p.topics = append(p.topics, t)
+		}
+	}
+	third := plan{p.home, p.away, chained}
+	for _, third := range []plan{third, third.reversed()} {
+		if err := r.leaveThirdSite(ctx, third); err != nil {
+			return err
+		}
+		if err := third.redirect(); err != nil {
+			return err
 		}
 	}
 	r.leftovers = map[*Client][]string{}
@@ -211,25 +233,8 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 	return nil
 }
 
-// thirdSite refuses a topic that home has taken over from away, while away follows a third site. That one accepts writes
-// too, unless it follows home.
-func (p plan) thirdSite(topic string) error {
-	h := p.home.held[topic]
-	if h.Holds != standing.HoldsWritable || h.foreign || h.record == nil {
-		return nil
-	}
-	for _, m := range p.away.Mirrors {
-		third := &siteState{cluster: m.SourceClusterId}
-		if !slices.ContainsFunc(m.Topics, func(t describedTopic) bool { return t.TopicName == topic && mirroring(&t) }) ||
-			slices.ContainsFunc(h.source.Registrations, func(r sourceRegistration) bool { return r.Registered && r.ClusterId == third.cluster }) {
-			continue
-		}
-		name := append(p.home.mirrorsWith(third), min(p.home.cluster, third.cluster)+"-"+max(p.home.cluster, third.cluster))[0]
-		return stateRefusal("cluster %s copies topic %q from cluster %s, and cluster %s accepts writes to it too: run --pair --mirror %s --topics %s --source-server %s at cluster %[4]s first",
-			p.away.cluster, topic, third.cluster, p.home.cluster, wire.ShellQuote(name), wire.ShellQuote(regexp.QuoteMeta(topic)), wire.ShellQuote(m.SourceBootstrap))
-	}
-	return nil
-}
+// names reports whether the operator has asked for a topic by its name, and not only by a pattern.
+func (r *pairRun) names(topic string) bool { return slices.Contains(r.Topics, regexp.QuoteMeta(topic)) }
 
 // dropLeftovers looks at the topics of away that home lacks. If home has deleted one, it is a leftover, which says
 // nothing about the direction. If home has lost one that it took or gave the writes of, away is ahead.
@@ -257,98 +262,4 @@ func (p *plan) dropLeftovers(ctx context.Context, leftovers map[*Client][]string
 	}
 	p.topics = slices.DeleteFunc(p.topics, func(t plannedTopic) bool { return t.home.Holds+t.away.Holds == standing.HoldsNothing })
 	return err
-}
-
-func (p plan) reversed() plan {
-	topics := make([]plannedTopic, len(p.topics))
-	for i, t := range p.topics {
-		topics[i] = plannedTopic{name: t.name, home: t.away, away: t.home}
-		topics[i].homeLeads = topics[i].order() == standing.Lead
-	}
-	return plan{p.away, p.home, topics}
-}
-
-func (t plannedTopic) shared() bool {
-	return t.home.Holds != standing.HoldsNothing && t.away.Holds != standing.HoldsNothing
-}
-
-// led names a topic that home leads, and that both sites have or only home has.
-func (p plan) led(shared bool) (topic string, ok bool) {
-	for _, t := range p.topics {
-		if t.order() == standing.Lead && t.shared() == shared {
-			return t.name, true
-		}
-	}
-	return "", false
-}
-
-// direct makes the site that takes the writes home, or says why that is in doubt. The order of the addresses counts only
-// if nothing else does.
-func (p plan) direct() (_ plan, doubt string) {
-	back := p.reversed()
-	if !pairFollowsTheWriter {
-		return p, ""
-	}
-	// The evidence, the strongest first. A standby can have topics of its own.
-	for _, leads := range []func(plan) (topic string, ok bool){
-		func(p plan) (string, bool) { return p.led(true) },
-		func(p plan) (string, bool) { return "", p.away.follows() && !p.home.follows() },
-		func(p plan) (string, bool) { return p.led(false) },
-		func(p plan) (string, bool) {
-			return "", cmp.Or(cmp.Compare(p.home.era(), p.away.era()), cmp.Compare(p.home.retired(), p.away.retired())) > 0
-		},
-	} {
-		ours, homeLeads := leads(p)
-		theirs, awayLeads := leads(back)
-		if homeLeads && awayLeads {
-			return p, fmt.Sprintf("both sites accept writes to matching topics, cluster %s to %q and cluster %s to %q; --exclude leaves those of one site out", p.home.cluster, ours, p.away.cluster, theirs)
-		}
-		if awayLeads {
-			p = back
-		}
-		if homeLeads || awayLeads {
-			break
-		}
-	}
-	stopped := matcher(p.away.patterns().StoppedPatterns)
-	for _, t := range p.topics {
-		// An operator who gave a site the patterns has chosen it as the standby.
-		chosen := t.home.Holds == standing.HoldsWritable && t.away.Holds == standing.HoldsWritable && p.away.follows() && !p.home.follows() && !stopped(t.name) && !t.away.TookOver
-		if t.order() == standing.Conflict && !chosen {
-			return p, t.conflict(p)
-		}
-	}
-	return p, ""
-}
-
-// retired is 1 if a stop or a takeover has ended the patterns of the site's mirror, and otherwise 0.
-func (s *siteState) retired() int { return min(len(s.patterns().RetiredPatterns), 1) }
-
-// conflict says why neither site leads a topic.
-func (t plannedTopic) conflict(p plan) string {
-	for _, s := range []struct {
-		holding
-		at, other string
-	}{{t.home, p.home.cluster, p.away.cluster}, {t.away, p.away.cluster, p.home.cluster}} {
-		switch {
-		case s.Rival:
-			return fmt.Sprintf("%s has taken topic %q over from cluster %s, and may hold acknowledged records that neither site has", s.rival(s.other), t.name, s.at)
-		case s.Holds == standing.HoldsCopy && s.Ahead:
-			return fmt.Sprintf("topic %q is %s: cluster %s has records that cluster %s has lost. --writer %[3]s keeps them, as --failover --force there does", t.name, s.record.Phase, s.at, s.other)
-		case s.Holds == standing.HoldsHandedOver:
-			return fmt.Sprintf("topic %q was taken over by cluster %s, which no longer has what was written to it since; a newer backup of that site may", t.name, s.other)
-		}
-	}
-	if t.home.Holds == standing.HoldsCopy {
-		return fmt.Sprintf("each site copies topic %q from the other", t.name)
-	}
-	return fmt.Sprintf("both sites accept writes to topic %q", t.name)
-}
-
-// rival names the third site that has taken a topic over.
-func (h holding) rival(peer string) string {
-	if by := h.source.SuccessorCluster; by != "" && by != peer {
-		return "cluster " + by
-	}
-	return "another cluster"
 }

@@ -133,6 +133,51 @@ func (r *pairRun) moveLeftovers(ctx context.Context, p plan) (moved bool, _ erro
 	return true, nil
 }
 
+// forgetIdleMirrors frees the writer from the standby's other mirrors that copy nothing. A restore, a wipe or a deletion
+// can leave their registrations behind, which hold acks or count as a release.
+func (r *pairRun) forgetIdleMirrors(ctx context.Context, p plan) (forgot bool, _ error) {
+	running := map[string]bool{p.away.name: true}
+	for _, m := range p.away.Mirrors {
+		running[m.MirrorName] = running[m.MirrorName] || copies(m) || len(m.IncludePatterns) > 0
+		// Its patterns can never apply while the pair's mirror has the same ones.
+		if m.MirrorName != p.away.name && m.SourceClusterId == p.home.cluster && !copies(m) && len(m.IncludePatterns) > 0 && len(lacking(r.selection.include, m.IncludePatterns)) == 0 {
+			_, err := p.away.client.AlterPatterns(ctx, m.MirrorName, PatternChange{Drop: m.IncludePatterns})
+			return true, r.did(err, "Dropped the patterns %q of mirror %s at cluster %s, because mirror %s has them", m.IncludePatterns, m.MirrorName, p.away.cluster, p.away.name)
+		}
+	}
+	var names []string
+	for _, t := range p.topics {
+		for _, g := range t.home.source.Registrations {
+			if g.ClusterId == p.away.cluster && (g.Registered || g.Awaited || g.ReleaseNumber != 0) {
+				names = union(names, []string{g.MirrorName})
+			}
+		}
+	}
+	for _, g := range p.home.RegisteredPatterns {
+		if g.ClusterId == p.away.cluster && len(g.IncludePatterns) > 0 {
+			names = union(names, []string{g.MirrorName})
+		}
+	}
+	for _, name := range names {
+		if running[name] || r.forgotten[name] {
+			continue
+		}
+		// A list leaves out what ACLs hide, and a request by name does not.
+		_, err := p.away.client.Describe(ctx, name)
+		if refused, ok := errors.AsType[*Error](err); err == nil || ok && refused.Code == perr.UnknownClusterMirror {
+			var release Release
+			if release, err = p.home.client.Release(ctx, name, nil, ReleaseOptions{Forget: true}); err == nil && topicErrors(release.Topics) == nil {
+				r.changed("Cluster %s no longer waits for mirror %s, which copies nothing at cluster %s", p.home.cluster, name, p.away.cluster)
+			}
+		}
+		if err != nil && !permanent(err) {
+			return false, err
+		}
+		r.forgotten[name], forgot = true, true
+	}
+	return forgot, nil
+}
+
 // did records a change unless its request failed.
 func (r *pairRun) did(err error, format string, args ...any) error {
 	if err == nil {
@@ -192,6 +237,11 @@ func (r *pairRun) setPatterns(ctx context.Context, p plan) (changed bool, _ erro
 		at, change = p.home, PatternChange{Drop: p.home.patterns().IncludePatterns}
 		// Without a witness, the writer may follow the other site for other topics.
 		change.Drop = slices.DeleteFunc(slices.Clone(change.Drop), func(d string) bool { return !r.Witness && !slices.Contains(r.selection.include, d) })
+		for _, e := range p.home.patterns().ExcludePatterns {
+			if slices.Contains(r.Topics, e) { // the next move would recall it
+				change.Drop = append(change.Drop, e)
+			}
+		}
 		if text = fmt.Sprintf("Dropped the patterns %q of mirror %s at cluster %s", change.Drop, at.name, at.cluster); len(change.Drop) == 0 {
 			return false, nil
 		}

@@ -198,3 +198,16 @@ func TestAdviceForARecreatedTopicWithoutAPatternWorks(t *testing.T) {
 		d.awaitStatus(t, `"verdict": "PROTECTED"`)
 	}
 }
+
+func TestPairForgetsAMirrorThatTheStandbyHasLost(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	west.wipe(t)
+	west.pairAgain(t, east, 0, "--mirror second --topics orders", "no longer waits for mirror dr")
+	east.writeOrders(t, -1, "acknowledged")
+
+	west.runMirrors(t, 0, "--alter --mirror second --exclude orders --wait")
+	west.awaitStatus(t, "--pair --mirror second --topics orders")
+	west.pairAgain(t, east, 0, "--mirror second --topics orders --writer east --accept-source")
+	west.awaitStatus(t, `"verdict": "PROTECTED"`)
+}

@@ -143,7 +143,7 @@ func (o *operatorRun) advance(reports []daemon.Report, tried map[string]int) boo
 		for _, p := range report.Problems {
 			key := fmt.Sprint(s.id, p.Code, p.Mirror, p.Topics, quotedTopic.FindString(p.Reason))
 			own := tried[key]
-			if slices.Contains([]string{"stale-copy", "catching-up", "pattern-gap", "moved", "mirror-ended", "destination-silent", "left-behind", "released", "mirror-holds-acks", "awaiting-mirror", "no-sync-mirror", notReady}, p.Code) {
+			if slices.Contains([]string{"stale-copy", "catching-up", "pattern-gap", "moved", "mirror-ended", "destination-silent", "left-behind", "released", "mirror-holds-acks", "awaiting-mirror", "no-sync-mirror", "not-gated", "missing", notReady}, p.Code) {
 				own += attempts // the remedy of another problem may end these too
 			}
 			if do := o.remedyFor(s, p); do != nil && tried[key] < attempts && own < rank {
@@ -209,17 +209,10 @@ func (o *operatorRun) remedyInReason(at *site, p admin.Problem) func() error {
 		return func() error { return o.acceptLoss(at, p.Topics[0]) }
 	case p.Code == "standby-topic", p.Code == "stranded", p.Code == "left-behind" && o.deletedElsewhere(at, p):
 		return func() error { return o.deleteTopic(at, p.Topics[0]) }
-	case p.Code == "catching-up" && strings.Contains(p.Reason, "mirror it from the cluster that accepts"):
-		return func() error {
-			o.log("%s: status says: %s", at.id, p.Reason)
-			return o.followSuccessor(at, p, fmt.Sprintf("--stop --mirror %s --topics %s", p.Mirror, strings.Join(p.Topics, ",")))
-		}
 	case p.Code == "acls-failing":
 		return func() error { return o.repairACLs(at, p.Mirror) }
 	case p.Code == "pattern-gap" && named != nil && strings.Contains(p.Reason, "--alter --exclude"):
 		text = "--alter --exclude " + named[1]
-	case strings.Contains(p.Reason, "--release-sync --unhold"):
-		text, at = "--release-sync --unhold", o.world.siteNamed(describeMirror(at, p.Mirror).SourceCluster)
 	default:
 		return nil
 	}
@@ -248,9 +241,6 @@ func (o *operatorRun) followSuccessor(at *site, p admin.Problem, stop string) er
 	err := o.mirrors(at, stop)
 	for _, t := range described.Topics {
 		successor := o.world.siteNamed(t.Successor)
-		if known := o.model.topic(t.Topic); successor == nil && known != nil {
-			successor = known.root(o.world.siteNamed(described.SourceCluster))
-		}
 		if err != nil || successor == nil || successor == at || !slices.Contains(p.Topics, t.Name) {
 			continue
 		}

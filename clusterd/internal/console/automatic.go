@@ -26,6 +26,8 @@ const throttleSetting = "replication.throttled.rate"
 var liftThrottle = step{"The mirror is throttled, and never catches up if producers write faster. If its lag does not fall, raise or remove the limit.",
 	mirrorsHere + "--alter {--mirror} --delete-config " + throttleSetting}
 
+var pairExcluded = step{"Mirror {mirror} excludes some of them. To protect them again, name them.", mirrorsHere + "--pair {--mirror} {--topics}{other-site} --timeout 30m"}
+
 // The advice for a mirror with a witness.
 var (
 	releasesItself  = step{text: "Nothing to do: after {timeout}, {site} releases the mirror by itself, and writes continue without protection."}
@@ -91,8 +93,14 @@ func (a *assessment) assessFailover() {
 
 // advice fits the remedies to the site: it names a throttle, and replaces the steps that a witness takes by itself or would refuse.
 func (a *assessment) advice(f *finding) []step {
-	if m := a.mirrorNamed(f.mirror); f.condition == catchingUp && m != nil && m.Config[throttleSetting] != "" {
+	switch m := a.mirrorNamed(f.mirror); {
+	case m == nil:
+	case f.condition == catchingUp && m.Config[throttleSetting] != "":
 		return append(slices.Clip(f.remedies), liftThrottle)
+	case f.condition == stopped || f.condition == twoWriters:
+		if selector := m.Patterns.Compile(); slices.ContainsFunc(f.topics, func(t *topic) bool { return selector.Excludes(t.name) }) {
+			return []step{pairExcluded}
+		}
 	}
 	if !a.witnessed(f.route) {
 		return f.remedies

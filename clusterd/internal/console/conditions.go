@@ -108,7 +108,7 @@ var (
 		[]step{{"Let {destination} return to SYNC.", mirrorsHere + "--release-sync --unhold {--mirror}"}}}
 	notGated = &condition{"not-gated", warning, admin.ProtectionNotSync, "Matches a SYNC pattern, but is not SYNC",
 		"The SYNC patterns of mirror {mirror} leave {topics} unprotected",
-		"{destination} is still copying them, may not read them, keeps them ASYNC or has other topics of the same names.", []step{describeSources}}
+		"{destination} is still copying them, may not read them, keeps them ASYNC or has other topics of the same names.", []step{describeSources, pairAgain}}
 	switchingOver = &condition{"switching-over", warning, admin.ProtectionBlocked, "Switching over",
 		"A switchover to {destination} is running",
 		"Producers wait until it completes or times out.", []step{describeSources}}
@@ -133,7 +133,7 @@ var (
 		"A failover would bring none of their records.",
 		[]step{{"To protect them, unless a pattern excludes them:", mirrorsHere + "--start {--mirror} {--topics} --sync --wait"}}}
 	selectedButMissing = &condition{"missing", critical, admin.ProtectionLost, "Matches a SYNC pattern, but is not mirrored",
-		"The SYNC patterns of mirror {mirror} miss {topics}", notMirrored.detail, []step{describeMirror}}
+		"The SYNC patterns of mirror {mirror} miss {topics}", notMirrored.detail, []step{describeMirror, pairAgain}}
 	asyncStalled = &condition{"async-stalled", warning, admin.ProtectionAsync, "ASYNC, not copying",
 		"Mirror {mirror} cannot fetch {topics}",
 		"These ASYNC copies fall further behind.", []step{checkLink}}
@@ -148,7 +148,7 @@ var (
 			{text: "To keep fewer replicas, run --alter --async --wait and then --alter --sync --wait for these topics. They are not protected in between."}}}
 	catchingUp = &condition{"catching-up", critical, admin.ProtectionLost, "Catching up",
 		"Mirror {mirror} is not yet SYNC for {topics}",
-		"Acknowledged records may be missing here. A topic becomes SYNC by itself once it has caught up.", []step{describeMirror, checkLink}}
+		"Acknowledged records may be missing here. A topic becomes SYNC by itself once it has caught up.", []step{describeMirror, checkLink, {"If it does not catch up, pair the sites again.", pairHere}}}
 	staleCopy = &condition{"stale-copy", critical, admin.ProtectionLost, "The writes moved to another site",
 		"{source} no longer takes the writes of {topics}",
 		"Another site has taken over, and mirror {mirror} receives none of its records. Do not fail over to {site}. After a failback to {source}, mirroring resumes by itself.",

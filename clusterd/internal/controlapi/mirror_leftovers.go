@@ -29,7 +29,11 @@ func (h *Handlers) moveLeftovers(ctx context.Context, call *Call, r *messages.Ad
 		if !exists || len(t.Partitions) == 0 || orders.Role(img, t.ID) != partition.Writable {
 			continue
 		}
-		if fence := img.Sync[t.ID].Fence; fence.Moved && fence.By.Cluster == d.SourceCluster && h.missingToStart(call, mirror.SourceTopic{ID: t.ID, Name: t.Name}) == "" {
+		// Either way the source has had every acknowledged record.
+		sync := img.Sync[t.ID]
+		handedOver := sync.Fence.Moved && sync.Fence.By.Cluster == d.SourceCluster ||
+			slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return g.Key.Cluster == d.SourceCluster })
+		if handedOver && h.missingToStart(call, mirror.SourceTopic{ID: t.ID, Name: t.Name}) == "" {
 			found = append(found, mirror.Leftover{Topic: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions)), Epoch: t.Partitions[0].LeaderEpoch, Deleted: true})
 			request.DeletionLookups = append(request.DeletionLookups, t.ID)
 		}

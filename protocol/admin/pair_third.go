@@ -1,0 +1,74 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"lockstep/protocol/perr"
+	"lockstep/protocol/standing"
+	"lockstep/protocol/wire"
+)
+
+// The topics of the plans in this file are copies of a third site's at home or away.
+
+// copiesIn returns the names of the topics that a mirror copies, among those that are selected.
+func copiesIn(m describedMirror, topics []plannedTopic, selected func(plannedTopic, *describedTopic) bool) (names []string) {
+	for _, t := range topics {
+		if slices.ContainsFunc(m.Topics, func(c describedTopic) bool { return c.TopicName == t.name && mirroring(&c) && selected(t, &c) }) {
+			names = append(names, t.name)
+		}
+	}
+	return names
+}
+
+// redirect refuses the topics that home has mirrored from away, which now follows a third site. Only that site can
+// protect them with home, unless it follows home already.
+func (p plan) redirect() error {
+	for _, m := range p.away.Mirrors {
+		third := &siteState{cluster: m.SourceClusterId}
+		names := copiesIn(m, p.topics, func(t plannedTopic, _ *describedTopic) bool {
+			follows := slices.ContainsFunc(t.home.source.Registrations, func(r sourceRegistration) bool { return r.Registered && r.ClusterId == third.cluster })
+			wanted := t.home.Holds == standing.HoldsWritable && !follows || t.home.Holds == standing.HoldsCopy && t.home.record.DesiredMirrorType == Sync
+			return third.cluster != p.home.cluster && !t.home.foreign && t.home.record != nil && wanted
+		})
+		if len(names) == 0 {
+			continue
+		}
+		mirror := append(p.home.mirrorsWith(third), min(p.home.cluster, third.cluster)+"-"+max(p.home.cluster, third.cluster))[0]
+		patterns := make([]string, len(names))
+		for i, name := range names {
+			patterns[i] = regexp.QuoteMeta(name)
+		}
+		return stateRefusal("cluster %s copies topics %q from cluster %s: run --pair --mirror %s --topics %s --source-server %s at cluster %s first",
+			p.away.cluster, names, third.cluster, wire.ShellQuote(mirror), wire.ShellQuote(strings.Join(patterns, ",")), wire.ShellQuote(m.SourceBootstrap), p.home.cluster)
+	}
+	return nil
+}
+
+// leaveThirdSite stops away's copies of the named topics that home takes the writes of, if their source does not
+// protect them. Away then follows home instead.
+func (r *pairRun) leaveThirdSite(ctx context.Context, p plan) error {
+	for _, m := range p.away.Mirrors {
+		names := copiesIn(m, p.topics, func(t plannedTopic, c *describedTopic) bool {
+			return m.SourceClusterId != p.home.cluster && r.names(t.name) && t.home.Holds == standing.HoldsWritable && !t.home.foreign &&
+				t.home.id == c.TopicId && !inSync(c) && r.Writer != p.away.cluster
+		})
+		if len(names) == 0 {
+			continue
+		}
+		if r.Writer != p.home.cluster {
+			return &WriterNeeded{fmt.Sprintf("cluster %s copies topics %q from cluster %s. To stop that and follow cluster %s instead, keep producers away from "+
+				"cluster %[1]s and repeat the command with --writer %[5]s", p.away.cluster, names, m.SourceClusterId, p.home.cluster, wire.ShellQuote(p.home.cluster))}
+		}
+		results, err := p.away.client.StopTopics(ctx, m.MirrorName, names)
+		if err := errors.Join(err, topicErrors(results, perr.MirrorTopicBeingStopped)); err != nil {
+			return err
+		}
+		return fmt.Errorf("mirror %s at cluster %s is stopping %d topic(s)", m.MirrorName, p.away.cluster, len(names)) // a later round finds them stopped
+	}
+	return nil
+}
