@@ -30,10 +30,11 @@ func (p plan) led(shared bool) (topic string, ok bool) {
 	return "", false
 }
 
-// lostStandby names a topic whose acks wait for away, which has neither the topic nor a record of its deletion.
+// lostStandby names a topic that waits for away, which has no record of the topic, of its deletion or of a takeover.
 func (p plan) lostStandby() (topic string, ok bool) {
 	for _, t := range p.topics {
-		if t.order() == standing.Lead && !t.shared() && t.home.Gated && !t.home.deleted {
+		waits := t.home.Gated || t.home.awaited() && p.away.era() == 0 && p.away.retired() == 0
+		if t.order() == standing.Lead && !t.shared() && waits && !t.home.deleted {
 			return t.name, true
 		}
 	}

@@ -259,6 +259,14 @@ func (r *pairRun) protect(ctx context.Context, p plan, step FailbackStep, topics
 	if repaired, err := r.repair(ctx, p, step, topics); repaired || err != nil {
 		return err
 	}
+	for _, t := range topics {
+		// A restored source can have fewer partitions. More of them change where keys go, so that is the operator's step.
+		copied, count := t.follower(step).record, leader.counts[t.name]
+		if mirroring(copied) && t.home.id == t.away.id && count < len(copied.Partitions) && text(copied.Partitions[count].ErrorMessage) != "" {
+			return stateRefusal("topic %q has %d partitions at cluster %s and %d at the source: add partitions at the source, cluster %s, first",
+				t.name, len(copied.Partitions), at.cluster, count, leader.cluster)
+		}
+	}
 	// A copy that its source has replaced moves aside when the new topic starts.
 	for i, t := range topics {
 		if step == FailbackProtect && t.home.id != t.away.id && t.away.Holds == standing.HoldsCopy {

@@ -39,6 +39,7 @@ type siteState struct {
 	client  *Client
 	cluster string
 	ids     map[string][16]byte // of its topics, by name
+	counts  map[string]int      // of their partitions
 	held    map[string]holding
 	// name is that of the mirror by which it follows the other site. mirror is nil if that does not exist yet.
 	name   string
@@ -82,10 +83,10 @@ func (c *Client) observe(ctx context.Context) (*siteState, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &siteState{DescribeClusterMirrorsResponse: res, client: c, cluster: text(topics.ClusterID), ids: map[string][16]byte{}}
+	s := &siteState{DescribeClusterMirrorsResponse: res, client: c, cluster: text(topics.ClusterID), ids: map[string][16]byte{}, counts: map[string]int{}}
 	for _, t := range topics.Topics {
 		if !t.IsInternal {
-			s.ids[text(t.Topic)] = t.TopicID
+			s.ids[text(t.Topic)], s.counts[text(t.Topic)] = t.TopicID, len(t.Partitions)
 		}
 	}
 	errs, deleted := []error{refusal(res.ErrorCode, res.ErrorMessage)}, map[[16]byte]bool{}

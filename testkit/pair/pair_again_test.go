@@ -211,3 +211,21 @@ func TestPairForgetsAMirrorThatTheStandbyHasLost(t *testing.T) {
 	west.pairAgain(t, east, 0, "--mirror second --topics orders --writer east --accept-source")
 	west.awaitStatus(t, `"verdict": "PROTECTED"`)
 }
+
+func TestPairLeadsAThirdSiteToTheNewWriter(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	north := start(t, singleBroker("north"))
+	north.protect(t, "third", east, "orders")
+	east.writeOrders(t, -1, "first")
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	west.runMirrors(t, 0, "--pair --mirror dr")
+
+	const args = "--mirror north-west --topics orders"
+	north.pairAgain(t, east, 1, "--mirror third", "cluster east copies", "run --pair "+args)
+	north.pairAgain(t, west, 1, args, "--writer west")
+	north.pairAgain(t, west, 0, args+" --writer west", "west takes the writes")
+	west.writeOrders(t, -1, "at west")
+	north.sameLogAs(t, west, "orders", 1)
+}

@@ -128,9 +128,9 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 			restored, current = current, restored
 		}
 		status.Reason = fmt.Sprintf("neither site mirrors the other, and cluster %s has lost data or was restored from a backup: "+
-			"keep clients away from it, and if it does not rejoin, run --failback --prepare at cluster %s", restored, current)
+			"keep clients away from it, and if it does not rejoin, run clusterctl mirrors --pair at cluster %s", restored, current)
 	case status.Source == "":
-		status.Reason = "neither site mirrors the other: " + cmp.Or(rejoin, "if the former source does not rejoin within a minute, its status says why, or run --failback --prepare at the site that took over last")
+		status.Reason = "neither site mirrors the other: " + cmp.Or(rejoin, "if the former source does not rejoin within a minute, its status says why, or run clusterctl mirrors --pair")
 	case own.Destination.Follows() && peer.Destination.Follows():
 		status.Reason = fmt.Sprintf("both sites have topics or patterns in mirror %s, and it protects one direction: at the site that takes the writes, remove them with --alter --drop-patterns or --stop", l.Mirror)
 	case source.Source.Alone:
