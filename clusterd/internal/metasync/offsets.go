@@ -184,7 +184,7 @@ func (r *runner) markStored(g group.SourceGroup) {
 
 // translate fits a group's offsets to the local copies. reason is set if any of them had to be lowered or deferred.
 func (r *runner) translate(name string, source sourceGroup, cmd group.MirrorOffsets) (g group.SourceGroup, reason string) {
-	g.Group = name
+	g.Group, g.HadConsumers = name, source.hadConsumers
 	for at, c := range shell.Entries(r.env, source.offsets) {
 		if !cmd.Topics[at.topic] || c.offset < 0 {
 			continue
