@@ -32,7 +32,7 @@ func (d *Daemon) startWitness() {
 		return resp, err
 	}
 	d.witness = witness.New(witness.Options{
-		Site: d.cluster, Mirror: d.config.FailoverMirror, Store: d.host.Witness, Heartbeats: d.heartbeats, Refusal: d.fetchers.Refusal, Log: d.log,
+		Site: d.cluster, Mirror: d.config.FailoverMirror, Store: d.host.Witness, Metadata: d.metadata, Heartbeats: d.heartbeats, Refusal: d.fetchers.Refusal, Log: d.log,
 		Admin:     witness.Admin{DescribePeer: source.DescribeMirrors, AskPeer: source.Ask, StartTopics: start},
 		NodeLease: d.nodeLease(), CloseListener: d.routing.KeepClosed,
 	})

@@ -2,6 +2,7 @@ package front
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,7 +17,7 @@ import (
 type adminResults struct {
 	timeoutMs int32    // of the request; 0 if it has none
 	topics    []string // by item; empty for a change that belongs to no topic
-	fail      []func(why string)
+	fail      []func(error)
 }
 
 // add notes an item that succeeded, or whose code says that the change had been made before. A client that repeats a
@@ -26,9 +27,12 @@ func (a *adminResults) add(topic string, code *int16, message **string, repeated
 		return
 	}
 	a.topics = append(a.topics, topic)
-	a.fail = append(a.fail, func(why string) {
-		if *code = int16(perr.RequestTimedOut); message != nil {
-			*message = &why
+	a.fail = append(a.fail, func(err error) {
+		if *code = int16(perr.RequestTimedOut); errors.Is(err, metasync.ErrNotCopied) {
+			*code = int16(perr.PolicyViolation) // clients would retry a timeout, and drop its message
+		}
+		if message != nil {
+			*message = new(err.Error())
 		}
 	})
 }
@@ -124,7 +128,7 @@ func (f *Front) awaitStandby(ctx context.Context, req kmsg.Request, resp kmsg.Re
 	}
 	for i, err := range metasync.AwaitStandbyTopics(ctx, f.cluster, results.topics) {
 		if err != nil {
-			results.fail[i](err.Error())
+			results.fail[i](err)
 		}
 	}
 }

@@ -1,12 +1,19 @@
 package pair
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/clusterd/process"
+	"lockstep/protocol/admin"
 	site "lockstep/testkit/datacenter"
 	"lockstep/testkit/testenv"
 )
@@ -70,4 +77,95 @@ func (d *datacenter) wantUnconfirmed(t *testing.T, topic, reason string) {
 		t.Fatalf("the creation of %s gives %v, want REQUEST_TIMED_OUT", topic, err)
 	}
 	wantText(t, created.ErrMessage, reason)
+}
+
+func TestRetentionAndTheRejoinDoNotWaitAfterAFailover(t *testing.T) { // V42
+	testenv.Long(t)
+	t.Parallel()
+	witness := site.StartEtcd(t, 1)
+	east, west := readyPair(t, witness.Endpoints())
+	east.createTopic(t, "orders-gone", 1)
+	east.Kill()
+	west.awaitStopped(t, "dr", "orders")
+	west.awaitStopped(t, "dr", "orders-gone")
+	if out := west.mustCLI(t, "--describe", "--mirror", "dr"); strings.Contains(out, "suspended") {
+		t.Errorf("cleanup is suspended:\n%s", out)
+	}
+	west.deleteTopic(t, "orders-gone")
+	east.restart(t)
+	began := time.Now()
+	site.AwaitPairReady(t, west.Datacenter, east.Datacenter)
+	if took := time.Since(began); took >= admin.MaxSettingsWait {
+		t.Errorf("the rejoin took %s", took)
+	}
+}
+
+func TestTopicOverTheStandbysLimitHoldsUpNoOther(t *testing.T) { // V43
+	testenv.Long(t)
+	t.Parallel()
+	witness := site.StartEtcd(t, 1).Endpoints()
+	east := startPairSite(t, "east", witness)
+	west := start(t, process.Spec{Cluster: "west", Brokers: 1, Args: append(pairFlags(witness), "--set", "lockstep.max.partitions=3")})
+	east.createTopic(t, "orders", 1)
+	west.pairWith(t, east, 0, "--mirror-config", shortTimeout(t))
+	created, err := east.kadm().CreateTopic(t.Context(), 5, 1, nil, "orders-wide")
+	if !errors.Is(err, kerr.PolicyViolation) {
+		t.Fatalf("the creation gives %v, want POLICY_VIOLATION", err)
+	}
+	wantText(t, created.ErrMessage, "lockstep.max.partitions")
+	east.wantClosed(t, "orders-wide")
+	east.createTopic(t, "orders-small", 1)
+	site.AwaitPairReady(t, east.Datacenter, west.Datacenter)
+	east.Kill()
+	west.produceOnceOpen(t, "orders-small", "first")
+	east.restart(t)
+	site.AwaitPairReady(t, west.Datacenter, east.Datacenter)
+}
+
+func TestTopicCreatedOnBothSidesOfAnOutageHeals(t *testing.T) {
+	testenv.Long(t)
+	withWitness(t, 0, func(p *witnessedPair) {
+		p.links(t, site.LinkSilent, site.LinkSilent, site.LinkUp)
+		p.source.wantUnconfirmed(t, "orders-late", "a failover may undo it")
+		p.swap()
+		p.source.awaitAck(t)
+		p.source.createTopic(t, "orders-late", 1)
+		p.source.produceOnceOpen(t, "orders-late", "first")
+		p.heal(t)
+		p.standby.awaitSync(t, "dr", "orders-late")
+		p.standby.sameLogAs(t, p.source.datacenter, "orders-late", 1)
+	})
+}
+
+// The source dies while the standby is in the middle of copying some of the topics.
+func TestSourceDiesWhileTopicsAreCreated(t *testing.T) { // V43
+	testenv.Long(t)
+	t.Parallel()
+	east, west := readyPair(t, site.StartEtcd(t, 1).Endpoints())
+	ctx, cancel := context.WithCancel(t.Context())
+	var creators sync.WaitGroup
+	acknowledged := make(chan string, 100)
+	for creator := range 4 {
+		client := kadm.NewClient(east.Client(t))
+		creators.Go(func() {
+			for i := 0; i < 25 && ctx.Err() == nil; i++ {
+				name := fmt.Sprintf("orders-%d-%d", creator, i)
+				if _, err := client.CreateTopic(ctx, 1, 1, nil, name); err == nil {
+					acknowledged <- name
+				}
+			}
+		})
+	}
+	names := []string{site.Await(t, "a topic is created", acknowledged), site.Await(t, "another is", acknowledged)}
+	east.Kill()
+	cancel()
+	creators.Wait()
+	for close(acknowledged); len(acknowledged) > 0; {
+		names = append(names, <-acknowledged)
+	}
+	for _, name := range names {
+		west.produceOnceOpen(t, name, "first")
+	}
+	east.restart(t)
+	site.AwaitPairReady(t, west.Datacenter, east.Datacenter)
 }

@@ -24,7 +24,7 @@ func apply(s *State, ev Event) {
 	case PairingChanged:
 		s.pairing = ev.Pairing
 	case ticketIssued:
-		s.ticket, s.compiled = ev.ticket, ev.patterns
+		s.ticket, s.compiled, s.sourceSettled = ev.ticket, ev.patterns, ev.sourceSettled
 	case MirrorDeleted:
 		*s = *newState(string(s.name))
 	case TopicAdded:
@@ -90,7 +90,7 @@ func (t *topic) apply(ev Event) {
 	case PartitionGated:
 		t.Partitions[ev.Partition].GatedIn = ev.SourceEpoch
 	case TopicPromoted:
-		t.Phase, t.Recovery, t.Text = int8(Sync), false, ""
+		t.Phase, t.Recovery, t.Text, t.addition = int8(Sync), false, "", addition{}
 		if !ev.KeepRetries {
 			t.RetryAttempt = 0
 		}
@@ -218,13 +218,13 @@ func (t *topic) disarm() {
 }
 
 func (t *topic) newData(i core.Incarnation) {
-	t.Incarnation, t.Epoch = i, 0
+	t.Incarnation, t.Epoch, t.addition = i, 0, addition{}
 	t.Clock, t.Index = 0, 0 // T spoke for the old data
 	t.disarm()
 }
 
 func (t *topic) unclaim(ev TopicUnclaimed) {
-	t.RetryAttempt, t.Text = ev.RetryAttempt, ev.Text
+	t.RetryAttempt, t.Text, t.addition = ev.RetryAttempt, ev.Text, addition{}
 	t.released(ev.Release)
 	if ev.Reason == reasonFailing || ev.Reason == reasonOther {
 		t.disarm()
@@ -244,7 +244,7 @@ func (t *topic) unclaim(ev TopicUnclaimed) {
 
 // end leaves the way to SYNC; a Register that is still out is answered by nobody here.
 func (t *topic) end(p Phase, text string) {
-	t.Phase, t.Text, t.Recovery = int8(p), text, false
+	t.Phase, t.Text, t.Recovery, t.addition = int8(p), text, false, addition{}
 	if t.Pending == pendingRegister {
 		t.Pending = pendingNone
 	}

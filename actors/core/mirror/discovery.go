@@ -69,7 +69,7 @@ func (s *State) decidePatternReport(c ReportPatterns) (out outcome) {
 	for _, st := range c.Awaited {
 		switch t := s.topics[st.Source.ID]; {
 		case core.IsOldCopy(st.Source.Name): // an older source does not know that patterns skip such names
-		case t == nil && (!st.Local.Exists || s.willYieldName(st.Local)), t != nil && (t.registers() || t.deleted() && !t.movedAside()):
+		case s.keepsClosed(st.Source.ID), t == nil && (!st.Local.Exists || s.willYieldName(st.Local)), t != nil && (t.registers() || t.deleted() && !t.movedAside()):
 			continue
 		case t == nil && !next.skips(st.Source.ID):
 			next.Skipped = append(slices.Clip(next.Skipped), SkippedTopic{Topic: st.Source.ID, Name: st.Source.Name})

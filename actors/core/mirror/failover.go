@@ -19,11 +19,13 @@ func (w *turn) failover(reason string) TopicResult {
 	case p == Stopped:
 		result.Warning = fmt.Sprintf("topic %q is already stopped and writable", t.Name)
 		return result
+	case w.dropUncopied():
+		return result
 	}
 	if w.inContact() && warnAliveSource {
 		result.Warning = w.aliveSource()
 	}
-	ev := TopicStopping{Topic: t.Topic, Verb: int8(VerbFailover), Era: t.Era, Reason: reason, AtMs: w.now.Wall, Tell: (t.Standing || t.Epoch != 0) && !t.deleted()}
+	ev := TopicStopping{Topic: t.Topic, Verb: int8(VerbFailover), Era: t.Era, Reason: reason, AtMs: w.now.Wall, Tell: (t.Standing || t.Epoch != 0 || w.takesAddition()) && !t.deleted()}
 	if raiseEraAtFailover {
 		ev.Era++
 	}

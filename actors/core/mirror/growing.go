@@ -73,6 +73,9 @@ func (s *State) decideUnknownPartition(c ReportUnknownPartition) (out outcome) {
 // add extends the topic. What is claimed of the others stands, but the topic is SYNC again only when the new ones are
 // armed, too: T covers all partitions or nothing (C2, C4).
 func (t *topic) add(count int32) {
+	if t.phase() == Sync {
+		t.addition = addition{pending: true, from: len(t.Partitions)}
+	}
 	for int32(len(t.Partitions)) < count {
 		t.Partitions = append(t.Partitions, unmirrored)
 		t.live = append(t.live, newLive(1)...)

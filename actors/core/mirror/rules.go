@@ -111,4 +111,5 @@ const (
 	unforcedStopStaysStandby   = true // V19: the source goes on serving the clients
 	recopyKeepsGate            = true // R15, R2: only an operator lets producers continue without a mirror that copies a log again
 	missedTombstonesBlockSync  = true // R15: a copy that may keep deleted keys does not count
+	additionsNeedSettledSource = true // V43: a topic that is not SYNC yet may lack records that the source acknowledged alone
 )

@@ -28,6 +28,7 @@ type State struct {
 
 	// Soft.
 	ticket         string           // of the newest BeginBeat
+	sourceSettled  bool             // as of the newest BeginBeat
 	compiled       compiledPatterns // as of the newest BeginBeat
 	defaults       Defaults
 	nextTick       int64 // mono ns
@@ -52,6 +53,7 @@ type topic struct {
 	live       []live
 	denial     string // why the source has denied the pending Unregister
 	discovered bool
+	addition   addition
 	stop       stopSlot
 
 	sourceEpochChanges int64

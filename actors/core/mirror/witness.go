@@ -34,6 +34,8 @@ type BeginBeat struct {
 	Ticket string
 	// News is nil while the site cannot journal a pairing.
 	News *PairingNews
+	// SourceSettled is set if the witness shows that the source has acknowledged nothing that is not here (V41).
+	SourceSettled bool
 }
 
 // SourceConfig says how to reach a mirror's source.
@@ -75,8 +77,9 @@ type BeatBegun struct {
 
 // ticketIssued is the volatile event of a BeginBeat.
 type ticketIssued struct {
-	ticket   string
-	patterns compiledPatterns
+	ticket        string
+	patterns      compiledPatterns
+	sourceSettled bool
 }
 
 // compiledPatterns saves each beat from compiling and hashing patterns that have not changed.
@@ -110,8 +113,8 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	if !s.witnessed {
 		out.Events = append(out.Events, MirrorWitnessed{Witnessed: true})
 	}
-	topics, patterns := s.activeTopics(), s.compiledPatterns()
-	out.Events = append(out.Events, ticketIssued{c.Ticket, patterns})
+	topics, patterns := established(s.activeTopics(), c.SourceSettled), s.compiledPatterns()
+	out.Events = append(out.Events, ticketIssued{c.Ticket, patterns, c.SourceSettled})
 	unconfirmed := unheard(topics)
 	answer.Alone, answer.Patterns, answer.Unprotected = s.alone(), patterns.digest, s.unprotected(topics, patterns.Selector, false)
 	answer.Unready, answer.Heard = cmp.Or(answer.Unprotected, unconfirmed), len(topics) > 0 && unconfirmed == ""
@@ -277,6 +280,7 @@ func (s *State) refuseMove(c StopTopics, topics []*topic, left int) (text string
 	if c.Verb == VerbSwitchover {
 		return "", false
 	}
+	topics = established(topics, s.sourceSettled)
 	selector := s.compiledPatterns().Selector
 	unprotected := s.unprotected(topics, selector, false)
 	if c.Consent.Automatic && s.onlySourceLost(topics, selector) {

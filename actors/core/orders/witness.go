@@ -53,11 +53,16 @@ type WitnessClaim struct {
 	Ahead bool `json:"ahead,omitempty"`
 	// Handover is set if a source has handed a topic over, or a destination awaits the outcome of a switchover.
 	Handover bool `json:"handover,omitempty"`
+	// Settled is set if a source's standby has confirmed all that the source acknowledged alone, and admin changes wait for it (V41).
+	Settled bool `json:"settled,omitempty"`
 	// Patterns is the digest of the mirror's patterns as the site knows them.
 	Patterns string `json:"patterns"`
 	// Problem says why a source is alone, or why a destination is not ready to fail over.
 	Problem string `json:"problem,omitempty"`
 }
+
+// IsSettled reports whether everything that a source has acknowledged, be it a record or an admin change, is at its standby.
+func (c WitnessClaim) IsSettled() bool { return c.Settled && !c.Alone }
 
 // Follows reports whether a destination mirrors the other site.
 func (c WitnessClaim) Follows() bool { return !c.Alone || c.Diverged }

@@ -72,3 +72,10 @@ func (s *State) takenOver(c RegisterPatterns) bool {
 		return k.Mirror == c.Key && s.entries[k].epoch != 0 && !s.entries[k].content.Unregister
 	})
 }
+
+// awaitsStandby reports whether a topic is closed until a mirror with a witness registers it. It has acknowledged nothing,
+// so that mirror may take it over (V43).
+func (s *State) awaitsStandby(k LedgerKey, name string) bool {
+	r, registered := s.patterns[k.Mirror]
+	return registered && s.mirrors[k.Mirror].witnessed && !r.Released && !s.settled(k) && r.compile().Closes(k.Topic, name)
+}

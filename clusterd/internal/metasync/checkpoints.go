@@ -20,6 +20,7 @@ import (
 type checkpoint struct {
 	// Under topicKey.
 	Settings       topicSettings `json:"settings,omitempty"` // as last read from the source
+	Matched        bool          `json:"matched,omitempty"`  // the source trusted those settings, and all of them apply here
 	Opened         bool          `json:"opened,omitempty"`
 	Suspended      bool          `json:"suspended,omitempty"` // retention and compaction wait for a confirmation
 	OffsetsWarning string        `json:"offsetsWarning,omitempty"`

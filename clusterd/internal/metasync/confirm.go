@@ -67,6 +67,9 @@ func (r *runner) noteProgress(ctx context.Context) error {
 }
 
 func (r *runner) hasTopic(held messages.FetchMirrorMetadataResponseHeldTopic) bool {
+	if held.Name == allTopics {
+		return r.allCaughtUp(held.Partitions)
+	}
 	t := r.topics[held.Name]
 	if held.Partitions == 0 {
 		return t == nil || t.Phase == mirror.Stopped
@@ -104,7 +107,7 @@ func (r *runner) standbyReport(urgent bool) *standbyReport {
 	switch {
 	case urgent:
 		wait = 0
-	case r.takesOver() || slices.ContainsFunc(r.progress.topics, func(t topicProgress) bool { return !t.Stored && t.Problem == "" }):
+	case r.takesOver() || slices.ContainsFunc(r.progress.topics, func(t topicProgress) bool { return !t.Stored && t.Problem == "" && t.Name != allTopics }):
 		wait = busyPoll
 	}
 	return &standbyReport{ClusterId: string(r.Cluster.ID()), MirrorName: string(r.name), Run: run, MaxWaitMs: int32(wait / time.Millisecond),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -75,7 +76,7 @@ func (s *Service) awaitStandby(ctx context.Context, key core.MirrorKey, topics [
 	for expired := false; ; expired = s.env.WaitFor(holdPoll, ctx.Done(), s.ctx.Done(), held.wake) == 0 || s.ctx.Err() != nil {
 		img := s.Cluster.Newest()
 		missing = s.held.missing(held, func(name string) bool { return img.PatternsOf(key).Released || acknowledgesAlone(img, key, name) })
-		if len(missing) == 0 || expired {
+		if expired || !slices.Contains(slices.Collect(maps.Values(missing)), "") {
 			break
 		}
 	}
@@ -87,12 +88,16 @@ func (s *Service) awaitStandby(ctx context.Context, key core.MirrorKey, topics [
 	return errs
 }
 
+// ErrNotCopied marks the error for a topic that the standby has failed to copy, so that a retry would not help.
+var ErrNotCopied = errors.New("cannot copy the topic")
+
 func unconfirmed(self core.ClusterID, key core.MirrorKey, problem string) error {
-	text := fmt.Sprintf("cluster %s has made the change, but its standby %s has not confirmed it, so a failover may undo it", self, key.Cluster)
 	if problem != "" {
-		return errors.New(text + ": " + problem)
+		return fmt.Errorf("cluster %s has made the change, but its standby %s %w: %s. Repair that there and run clusterctl mirrors --recover, or delete the topic",
+			self, key.Cluster, ErrNotCopied, problem)
 	}
-	return errors.New(text + ": repeat it at the site that takes the writes, and see clusterctl status")
+	return fmt.Errorf("cluster %s has made the change, but its standby %s has not confirmed it, so a failover may undo it: "+
+		"repeat it at the site that takes the writes, and see clusterctl status", self, key.Cluster)
 }
 
 // standbyOf finds the mirror that may take this site's writes without an operator. A mirror of release 0.3 never confirms
@@ -136,7 +141,7 @@ func isGated(img *image.Image, key core.MirrorKey, id core.TopicID) bool {
 
 // protects reports whether a change of a topic, which may have been deleted, must reach the standby.
 func protects(img *image.Image, key core.MirrorKey, name string) bool {
-	if _, exists := img.Names[name]; exists || name == "" {
+	if _, exists := img.Names[name]; exists || name == "" || name == allTopics {
 		return !acknowledgesAlone(img, key, name)
 	}
 	p := img.PatternsOf(key)

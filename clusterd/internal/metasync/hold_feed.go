@@ -145,6 +145,8 @@ func (s *Service) ServeStandby(ctx context.Context, key core.MirrorKey, req *mes
 		held := messages.FetchMirrorMetadataResponseHeldTopic{Name: name}
 		if t, exists := img.TopicNamed(name); exists {
 			held.Partitions = int32(len(t.Partitions))
+		} else if name == allTopics {
+			held.Partitions = countGated(img, key)
 		}
 		resp.HeldTopics = append(resp.HeldTopics, held)
 	}

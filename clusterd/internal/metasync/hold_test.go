@@ -98,3 +98,23 @@ func TestStandbyConfirmsOnlyWhatAFailoverKeeps(t *testing.T) { // V40
 		}
 	}
 }
+
+func TestOnlyATrustedFailoverKeepsCleaning(t *testing.T) { // V42
+	f := newWitnessedSource(t)
+	r := newRunner(f.Service, west.Mirror)
+	topic := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{1}, Phase: mirror.Stopping, Verb: mirror.VerbFailover}}
+	keepsCleaning := func(matched bool) bool {
+		testenv.Must(t, f.store.update(t.Context(), edits{topicKey(topic.Topic): func(c *checkpoint) {
+			c.Settings, c.Matched = topicSettings{"retention.ms": {Value: "1"}}, matched
+		}}))
+		topic.trusted = r.isTrustedFailover(topic)
+		return r.hasAcknowledgedSettings(topic)
+	}
+	if keepsCleaning(true) {
+		t.Error("cleanup goes on without the word of the witness")
+	}
+	f.trustedAt.Store(new(time.Now()))
+	if !keepsCleaning(true) || keepsCleaning(false) {
+		t.Error("cleanup must go on exactly if the stored settings were the source's")
+	}
+}

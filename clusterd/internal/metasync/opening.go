@@ -179,7 +179,7 @@ func (r *runner) finalCopy(ctx context.Context, due []*mirroredTopic) error {
 	for _, t := range due {
 		current := known[t.Name] && r.readSince(t.openingAt)
 		warning := r.offsetsWarning(t, current, skipped)
-		if t.suspended = !current || !t.settingsMatch; t.suspended {
+		if t.suspended = (!current || !t.settingsMatch) && !r.hasAcknowledgedSettings(t); t.suspended {
 			r.Log.Warn(suspendedMessage, "mirror", string(r.name), "topic", t.Name)
 		}
 		if warning != "" {

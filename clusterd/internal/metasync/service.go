@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -49,6 +50,8 @@ type Service struct {
 
 	destinations destinations
 	held         heldChanges
+
+	trustedAt atomic.Pointer[time.Time] // of the last TrustSettings
 
 	heard      sightings // groups whose members sent a heartbeat here
 	atTwoSites sightings // groups that had live members at a source and its destination

@@ -67,9 +67,8 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 		t.skipped, t.settingsMatch = map[string]string{}, known && source.settings != nil
 		if !t.settingsMatch {
 			t.skipped[""] = cmp.Or(source.problem, "the source does not show this topic to the mirror's principal")
-		} else if !maps.Equal(settings, source.settings) {
+		} else {
 			settings = source.settings
-			changes[key] = func(c *checkpoint) { c.Settings = settings }
 		}
 		t.settingsMatch = t.settingsMatch && !source.suspended
 		if local == nil || settings == nil {
@@ -79,6 +78,9 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 		for name, reason := range plan.invalid {
 			t.skipped[name] = fmt.Sprintf("%.80q at the source; %s", settings[name].Value, reason)
 			t.settingsMatch = t.settingsMatch && !slices.Contains(cleanupSettings, name)
+		}
+		if saved := r.store.get(key); known && (saved.Matched != t.settingsMatch || !maps.Equal(saved.Settings, settings)) {
+			changes[key] = func(c *checkpoint) { c.Settings, c.Matched = settings, t.settingsMatch }
 		}
 		for _, d := range differences(settings, r.localSettings(img, local)) {
 			if !r.config.followsSetting(d.name) {

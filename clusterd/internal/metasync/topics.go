@@ -20,6 +20,7 @@ type mirroredTopic struct {
 	openingAt time.Time // when the topic asked for its final copy
 	opened    bool      // the final copy is done
 	suspended bool
+	trusted   bool // it fails over from a source that has acknowledged no setting that is not here
 	// partitions is the count here before the topic was last described.
 	partitions int32
 
@@ -84,6 +85,7 @@ func (r *runner) followMirror(ctx context.Context) error {
 		if saved.Opened && !t.stopping() {
 			changes[key] = erase
 		}
+		t.trusted = t.stopping() && t.trusted || r.isTrustedFailover(t)
 		t.partitions = int32(len(img.Topics[t.Topic].Partitions))
 		topics[t.Name], t.suspended = t, saved.Suspended && t.stopping()
 	}

@@ -158,7 +158,7 @@ func (w *gateWatch) scan() (scan gateScan) {
 			}
 		}
 	}
-	if !scan.gated && w.awaitsTopic(img) {
+	if !scan.gated && (w.awaitsTopic(img) || w.Metadata != nil && w.Metadata.HasWaitingChange()) {
 		scan.gated, scan.releasable = true, true
 	}
 	return scan

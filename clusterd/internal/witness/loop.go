@@ -52,6 +52,7 @@ type loop struct {
 	peerID    core.ClusterID
 	pairing   mirror.Pairing
 	strangers strangers
+	settling  settling
 	// An earlier run left these bits set.
 	wasSourceAlone, wasDestinationAlone bool
 	// peerBeat has not changed since quietSince, and every beat of this site has succeeded since then.
@@ -167,7 +168,7 @@ func (l *loop) observe() (b observation, _ error) {
 	b.ticket = fmt.Sprintf("%s/%d", l.series.Sent.Run, l.series.Sent.Beat)
 	// The machines are asked even if the witness is down, because that is how they learn that the mirror has one.
 	var err error
-	b.mirror, err = shell.Call(ctx, l.env, l.Site.ToMirror(l.Mirror), mirror.BeginBeat{Ticket: b.ticket, News: l.news(b.peer.WitnessEntry)})
+	b.mirror, err = shell.Call(ctx, l.env, l.Site.ToMirror(l.Mirror), mirror.BeginBeat{Ticket: b.ticket, News: l.news(b.peer.WitnessEntry), SourceSettled: b.peer.Source.IsSettled()})
 	key := core.MirrorKey{Cluster: b.mirror.Source, Mirror: l.Mirror}
 	if err == nil && b.mirror.Exists {
 		_, err = shell.Call(ctx, l.env, l.Site.ToRegistration(), registration.BeginBeat{Key: key, Ticket: b.ticket})
@@ -204,6 +205,7 @@ func (l *loop) observe() (b observation, _ error) {
 	}
 	l.compareHistory(&b, key)
 	l.inherit(&b)
+	l.settle(&b, key)
 	switch b.displaced = b.peer.AdmitsAnotherCopy(l.pairing); {
 	case b.mirror.Unprotected != "":
 	case b.next.Restored:
@@ -281,6 +283,7 @@ func (l *loop) beat(b observation, operator *request) error {
 	if wanted == nil || refusal != "" {
 		return l.refused(wanted, consent, refusal)
 	}
+	l.beforeActing(wanted.kind, b.peer.WitnessEntry)
 	if wanted.kind == release {
 		// The site is no longer isolated. If the mirror registered again before watchGates said so, the listener would close.
 		l.history.served = true

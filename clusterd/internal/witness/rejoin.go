@@ -111,6 +111,7 @@ func (t *term) rejoin(topics map[string]standing.Side, since time.Time) error {
 	if err != nil {
 		return fmt.Errorf("cannot describe the mirrors of cluster %s: %w", own.Mirror.SourceCluster, err)
 	}
+	t.armEmptyPartitions(remote.Mirrors)
 	request, err := planRejoin(t.Site.ID(), own.Mirror, remote.Mirrors, topics)
 	if request == nil {
 		return err

@@ -23,4 +23,5 @@ const (
 	unfitTakeoversAreBounded   = true // V31: trouble that follows the clients would move them back and forth for ever
 	closedWithoutController    = true // V32: nobody else would tell such a node of a takeover
 	suspensionStopsDecisions   = true // V33: an operator relies on it during maintenance
+	aloneUntilConfirmed        = true // V41: a source stays alone until its standby has the changes that it acknowledged alone
 )

@@ -43,6 +43,8 @@ type Options struct {
 	// Store is the witness. Without one, the service only reports isolation.
 	Store journal.Coordinator
 	Admin Admin
+	// Metadata holds admin changes for the standby. It is optional.
+	Metadata Metadata
 	// Heartbeats knows which copy of the other site may act as this one's destination. It is optional.
 	Heartbeats *heartbeat.Registry
 	// Refusal, if set, says why the source refuses this copy of the site, or returns "".

@@ -1,0 +1,68 @@
+package mirror
+
+import (
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/pattern"
+	"lockstep/protocol/perr"
+)
+
+var topicNew = core.TopicID{2}
+
+// withNewTopic is a ready mirror whose pattern has found a topic, and has tried to create it.
+func withNewTopic(t *testing.T, created perr.Code) (*site, StartTopic) {
+	d := witnessed(t)
+	d.do(AlterPatterns{Include: []string{"b.*"}, Type: TypeSync})
+	d.do(ReportPatterns{Selection: d.s.patterns.registered()})
+	st := startOf(Type(pattern.Sync))
+	st.Source.ID, st.Source.Name = topicNew, "b"
+	d.do(ObserveSource{Topics: []StartTopic{st}})
+	d.do(LocalTopicAnswered{Topic: topicNew, Code: created})
+	return d, st
+}
+
+func (d *site) unready(sourceSettled bool) string {
+	d.t.Helper()
+	return last[BeatBegun](d.t, d.do(BeginBeat{Ticket: "2", SourceSettled: sourceSettled})).Unready
+}
+
+func TestAdditionsDoNotDelayAFailoverFromASettledSource(t *testing.T) { // V43
+	newTopic, _ := withNewTopic(t, perr.None)
+	overLimit, _ := withNewTopic(t, perr.PolicyViolation)
+	grown := witnessed(t)
+	grown.do(ReportPartitions{Topic: topicA, Count: 9})
+	for name, d := range map[string]*site{"a new topic": newTopic, "a topic over the limit": overLimit, "new partitions": grown} {
+		if d.unready(false) == "" {
+			t.Errorf("%s: ready, although the source may have acknowledged records there", name)
+		}
+		if why := d.unready(true); why != "" {
+			t.Errorf("%s: not ready: %s", name, why)
+		}
+		d.failOverWith(automatic("2"), false)
+		d.phase(Stopping)
+	}
+	if got := newTopic.s.topics[topicNew]; got.Pending != pendingFailover {
+		t.Errorf("the old source is not told of the new topic: %+v", got)
+	}
+	if got := overLimit.s.topics[topicNew]; !got.deleted() {
+		t.Errorf("the topic without a copy is %s", got.phase())
+	}
+}
+
+func TestTopicThatWasSyncIsNoAddition(t *testing.T) { // V43
+	d := witnessed(t)
+	d.do(ReportPartitions{Topic: topicA, Count: 9})
+	if d.do(ReportReleased{Number: 1}); d.unready(true) == "" {
+		t.Error("ready after a release")
+	}
+}
+
+func TestTopicOverTheLimitStaysClosedAtTheSource(t *testing.T) {
+	d, st := withNewTopic(t, perr.PolicyViolation)
+	for _, effect := range d.do(ReportPatterns{Selection: d.s.patterns.registered(), Awaited: []StartTopic{st}}) {
+		if watch, ok := effect.(WatchSource); ok && len(watch.Declined) > 0 {
+			t.Errorf("declined: %+v", watch)
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package metasync
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+)
+
+const (
+	// allTopics is no legal name. Among the held topics it asks whether every topic of the mirror has caught up,
+	// and its count of partitions is that of the gated topics.
+	allTopics = "*"
+	// trustLifetime is how soon after the witness's consent a failover must have begun for the consent to cover it.
+	trustLifetime = 10 * time.Second
+)
+
+var errAlone = errors.New("the site acknowledges changes without a standby")
+
+// HoldsChanges reports whether admin changes wait for a standby.
+func (n *Node) HoldsChanges() bool {
+	s := n.Service()
+	if !s.store.loaded() {
+		return false
+	}
+	_, holds := s.standbyOf(s.Cluster.Newest())
+	return holds
+}
+
+// HasWaitingChange reports whether a client's change is waiting for the standby.
+func (n *Node) HasWaitingChange() bool {
+	h := &n.Service().held
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.ContainsFunc(h.changes, func(c *heldChange) bool { _, own := c.topics[allTopics]; return !own && len(c.topics) > 0 })
+}
+
+// AwaitCompleteStandby returns nil once the standby has every change so far, and none of its topics is still catching up.
+func (n *Node) AwaitCompleteStandby(ctx context.Context) error {
+	s := n.Service()
+	if err := s.awaitStart(ctx); err != nil {
+		return err
+	}
+	key, holds := s.standbyOf(s.Cluster.Newest())
+	if !holds {
+		return errAlone
+	}
+	err := s.awaitStandby(ctx, key, []string{allTopics})[0]
+	if err == nil && s.Cluster.Newest().PatternsOf(key).Released {
+		return errAlone
+	}
+	return err
+}
+
+// TrustSettings says that a failover is about to begin, and that this site has every setting that its source acknowledged.
+func (n *Node) TrustSettings() {
+	s := n.Service()
+	s.trustedAt.Store(new(s.env.Now()))
+}
+
+func (r *runner) isTrustedFailover(t *mirroredTopic) bool {
+	at := r.trustedAt.Load()
+	return at != nil && r.env.Since(*at) < trustLifetime && r.name == r.WitnessedMirror && t.Phase == mirror.Stopping && t.Verb == mirror.VerbFailover
+}
+
+// hasAcknowledgedSettings reports whether a topic may be cleaned after a failover without a final read (V42). One whose
+// settings were never read is new, and its source has acknowledged none.
+func (r *runner) hasAcknowledgedSettings(t *mirroredTopic) bool {
+	saved := r.store.get(topicKey(t.Topic))
+	return (t.trusted || !suspendUnlessTrusted) && (saved.Matched || saved.Settings == nil)
+}
+
+// allCaughtUp is given the number of topics that wait for this mirror at the source, because some may not be known here yet.
+func (r *runner) allCaughtUp(gated int32) bool {
+	for _, t := range r.mirror.Topics {
+		if t.Phase == mirror.CatchingUp || t.Phase == mirror.Registering || t.Phase == mirror.Arming {
+			return false
+		} else if t.Phase == mirror.Sync {
+			gated--
+		}
+	}
+	return gated <= 0
+}
+
+func countGated(img *image.Image, key core.MirrorKey) (n int32) {
+	for id := range img.Topics {
+		if isGated(img, key, id) {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,115 @@
+package witness
+
+import (
+	"context"
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/core/pattern"
+	"lockstep/actors/shell"
+	"lockstep/protocol/messages"
+)
+
+// Metadata is the part of metasync.Node that the service uses.
+type Metadata interface {
+	HoldsChanges() bool
+	HasWaitingChange() bool
+	AwaitCompleteStandby(context.Context) error
+	TrustSettings()
+}
+
+// settling follows whether the standby has everything that this site acknowledged alone (V41). Registrations do not show
+// that: admin changes travel apart from the records, and a topic is registered before its backlog has been copied.
+type settling struct {
+	began   bool
+	subject subject
+	owed    bool // the site has acted alone, and the standby has not confirmed since
+	settled bool
+
+	confirmed chan error // of the question in flight, if any
+	cancel    context.CancelFunc
+}
+
+// subject is what a confirmation is about. A standby that runs anew may have lost its disks.
+type subject struct{ patterns, run string }
+
+func (s *settling) reset(owed bool) {
+	if s.cancel != nil {
+		s.cancel()
+	}
+	s.owed, s.settled, s.confirmed, s.cancel = s.owed || owed, false, nil, nil
+}
+
+// settle completes the site's claim as a source.
+func (l *loop) settle(b *observation, key core.MirrorKey) {
+	s, claim := &l.settling, &b.next.Source
+	if l.Metadata == nil {
+		return
+	}
+	if own := b.own.Source; !s.began && b.own.IsOf(l.pairing) {
+		s.subject, s.owed, s.settled = subject{own.Patterns, b.own.AdmittedRun}, own.Alone, own.Settled && !own.Alone
+	}
+	gates := slices.ContainsFunc(l.Site.Newest().PatternsOf(key).Selector.Rules, func(r pattern.Rule) bool { return r.Action == pattern.Sync })
+	alone, about := claim.Alone || !gates, subject{claim.Patterns, b.next.AdmittedRun}
+	if alone || about != s.subject {
+		s.reset(alone)
+	}
+	if s.began, s.subject = true, about; alone {
+		return
+	}
+	select {
+	case err := <-s.confirmed:
+		s.reset(false)
+		s.owed, s.settled = s.owed && err != nil, err == nil
+	default:
+	}
+	if claim.Settled = s.settled; s.settled || !l.Metadata.HoldsChanges() {
+		return
+	}
+	if s.owed && aloneUntilConfirmed {
+		claim.Alone, claim.Problem = true, "the standby has not confirmed that it has caught up with the topics and admin changes: if this lasts, see --describe there"
+	}
+	if s.confirmed == nil {
+		l.askStandby()
+	}
+}
+
+func (l *loop) askStandby() {
+	ctx, cancel := context.WithCancel(l.ctx)
+	confirmed := make(chan error, 1)
+	l.settling.confirmed, l.settling.cancel = confirmed, cancel
+	l.env.Go(func() {
+		err := l.Metadata.AwaitCompleteStandby(ctx)
+		if confirmed <- err; err == nil {
+			shell.Signal(l.wake)
+		}
+	})
+}
+
+// beforeActing runs once the witness has allowed a decision.
+func (l *loop) beforeActing(kind decision, peer orders.WitnessEntry) {
+	if kind == release {
+		l.settling.reset(true) // the mirror may be SYNC again before the next beat
+	} else if l.Metadata != nil && peer.Source.IsSettled() {
+		l.Metadata.TrustSettings()
+	}
+}
+
+// armEmptyPartitions counts as armed the partitions that have no record here. A failover takes over new topics and
+// partitions before they are armed (V43), and an empty log has nothing to give up.
+func (t *term) armEmptyPartitions(remote []messages.DescribeClusterMirrorsResponseMirror) {
+	for _, m := range remote {
+		for _, topic := range m.Topics {
+			for i, p := range topic.Partitions {
+				if !p.Armed {
+					status, led := t.Site.LeaderStatus(core.PartitionID{Topic: topic.TopicId, Index: p.PartitionIndex})
+					topic.Partitions[i].Armed = led && isEmpty(status.View)
+				}
+			}
+		}
+	}
+}
+
+func isEmpty(log *partition.View) bool { return log != nil && log.LEO == 0 }

@@ -1,0 +1,68 @@
+package witness
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/pattern"
+)
+
+// slowStandby is a source with SYNC patterns whose standby confirms when it is told to.
+type slowStandby struct {
+	*site
+	Metadata
+	confirm chan error
+}
+
+func (s slowStandby) HoldsChanges() bool { return true }
+
+func (s slowStandby) AwaitCompleteStandby(ctx context.Context) error {
+	select {
+	case err := <-s.confirm:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s slowStandby) Newest() *image.Image {
+	selection := pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}}
+	return &image.Image{Patterns: []image.MirrorPatterns{{Key: s.key(), Selector: selection.Compile()}}}
+}
+
+func TestSourceStaysAloneUntilTheStandbyHasConfirmed(t *testing.T) { // V41
+	synctest.Test(t, func(t *testing.T) {
+		s := slowStandby{site: &site{peer: "west"}, confirm: make(chan error)}
+		var written orders.WitnessClaim
+		var l *loop
+		var standbyRun string
+		restart := func() { l = newLoop(New(Options{Site: s, Metadata: s}).newTerm(t.Context())) }
+		beat := func(when string, alone bool, want orders.WitnessClaim) {
+			t.Helper()
+			synctest.Wait()
+			var b observation
+			b.own.Source, b.next.Source.Alone, b.next.AdmittedRun = written, alone, standbyRun
+			l.settle(&b, s.key())
+			if written = b.next.Source; written.Alone != want.Alone || written.Settled != want.Settled {
+				t.Fatalf("%s: %+v, want %+v", when, written, want)
+			}
+		}
+		restart()
+		beat("released", true, orders.WitnessClaim{Alone: true})
+		beat("registered again", false, orders.WitnessClaim{Alone: true})
+		l.settling.cancel()
+		restart()
+		beat("restarted", false, orders.WitnessClaim{Alone: true})
+		s.confirm <- nil
+		beat("confirmed", false, orders.WitnessClaim{Settled: true})
+		restart()
+		beat("restarted once more", false, orders.WitnessClaim{Settled: true})
+		standbyRun = "another"
+		beat("the standby runs anew", false, orders.WitnessClaim{})
+		l.beforeActing(release, orders.WitnessEntry{})
+		beat("released between two beats", false, orders.WitnessClaim{Alone: true})
+	})
+}
