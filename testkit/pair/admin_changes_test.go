@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -168,4 +169,27 @@ func TestSourceDiesWhileTopicsAreCreated(t *testing.T) { // V43
 	}
 	east.restart(t)
 	site.AwaitPairReady(t, west.Datacenter, east.Datacenter)
+}
+
+func TestPairWithoutTopicsStaysReady(t *testing.T) { // V44
+	testenv.Long(t)
+	t.Parallel()
+	witness := site.StartEtcd(t, 1).Endpoints()
+	startSite := func(cluster string) *datacenter {
+		return start(t, process.Spec{Cluster: cluster, Brokers: 1,
+			Args: slices.Concat(pairFlags(witness), site.ServiceFlags(), []string{"--kafka-listen", fmt.Sprintf("APPS://127.0.0.1:%d", site.Ports(t, 1))})})
+	}
+	east, west := startSite("east"), startSite("west")
+	east.createTopic(t, "orders", 1)
+	west.pairWith(t, east, 0, "--mirror-config", shortTimeout(t))
+	east.deleteTopic(t, "orders")
+	site.AwaitPairReady(t, east.Datacenter, west.Datacenter)
+	east.Kill()
+	west.AwaitServiceListener(t, true)
+	west.createTopic(t, "orders", 1)
+	west.produceOnceOpen(t, "orders", "first")
+	east.restart(t)
+	site.AwaitPairReady(t, west.Datacenter, east.Datacenter)
+	east.awaitSync(t, "dr", "orders")
+	east.AwaitServiceListener(t, false)
 }

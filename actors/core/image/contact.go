@@ -8,7 +8,12 @@ const (
 	ContactUnknown Contact = 0
 	InContact      Contact = 1 // it has heard from the mirror or the witness within the timeout, or it is not gated
 	Isolated       Contact = 2
+	// TookOverEmpty is InContact at a site that has taken over a mirror without topics, of which nothing else shows (V44).
+	TookOverEmpty Contact = 3
 )
+
+// RulesOutTakeover reports whether the site knows that the other has not taken over.
+func (c Contact) RulesOutTakeover() bool { return c == InContact || c == TookOverEmpty }
 
 // ContactChanged replaces Image.Contact. It needs FeatureLevel2.
 type ContactChanged struct{ Contact Contact }

@@ -67,6 +67,8 @@ type BeatBegun struct {
 	// ClaimedMs is the newest T in the journal. Heard is set if the source has confirmed every topic in this run.
 	ClaimedMs int64
 	Heard     bool
+	// Empty is set if the mirror has no topic apart from additions, so that Silence says nothing.
+	Empty bool
 	// Contacted is set if the source has responded in this run, or the mirror has no topic to ask it for.
 	Contacted bool
 	// Silence is the time since any partition last had a response from the source.
@@ -116,6 +118,7 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	topics, patterns := established(s.activeTopics(), c.SourceSettled), s.compiledPatterns()
 	out.Events = append(out.Events, ticketIssued{c.Ticket, patterns, c.SourceSettled})
 	unconfirmed := unheard(topics)
+	answer.Empty = len(topics) == 0
 	answer.Alone, answer.Patterns, answer.Unprotected = s.alone(), patterns.digest, s.unprotected(topics, patterns.Selector, false)
 	answer.Unready, answer.Heard = cmp.Or(answer.Unprotected, unconfirmed), len(topics) > 0 && unconfirmed == ""
 	answer.Diverged = slices.ContainsFunc(topics, s.keepsGate)
@@ -194,7 +197,7 @@ func (s *State) keepsGate(t *topic) bool {
 // unprotected says why this cluster may lack acknowledged records although the source has not released the mirror.
 // With sourceLost it overlooks what follows from a restore of the source.
 func (s *State) unprotected(topics []*topic, selector pattern.Selector, sourceLost bool) string {
-	if len(topics) == 0 {
+	if len(topics) == 0 && (!s.sourceSettled || !s.follows()) {
 		return fmt.Sprintf("mirror %s has no topics", s.name)
 	}
 	for _, t := range topics {

@@ -53,6 +53,8 @@ type WitnessClaim struct {
 	Ahead bool `json:"ahead,omitempty"`
 	// Handover is set if a source has handed a topic over, or a destination awaits the outcome of a switchover.
 	Handover bool `json:"handover,omitempty"`
+	// TookOverEmpty is set from a destination's failover without topics until the other site follows it (V44).
+	TookOverEmpty bool `json:"tookOverEmpty,omitempty"`
 	// Settled is set if a source's standby has confirmed all that the source acknowledged alone, and admin changes wait for it (V41).
 	Settled bool `json:"settled,omitempty"`
 	// Patterns is the digest of the mirror's patterns as the site knows them.

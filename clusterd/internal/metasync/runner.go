@@ -163,6 +163,9 @@ func (r *runner) receive(u *update) {
 	if len(u.heldTopics) > 0 {
 		r.describedAt = time.Time{} // the phase of a topic does not show in the image
 	}
+	if r.name == r.WitnessedMirror {
+		r.readAt.Store(new(r.env.Now()))
+	}
 	r.source.merge(u)
 	r.atTwoSites.note(r.env.Now(), u.atTwoSites...)
 	if u.complete || len(u.topics)+len(u.deletedTopics) > 0 {

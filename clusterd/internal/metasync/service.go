@@ -52,6 +52,7 @@ type Service struct {
 	held         heldChanges
 
 	trustedAt atomic.Pointer[time.Time] // of the last TrustSettings
+	readAt    atomic.Pointer[time.Time] // see SinceLastRead
 
 	heard      sightings // groups whose members sent a heartbeat here
 	atTwoSites sightings // groups that had live members at a source and its destination
@@ -68,6 +69,7 @@ type Service struct {
 // New returns a service that can observe a starting cluster. It allows no retention or compaction until Start.
 func New(env shell.Env) *Service {
 	s := &Service{env: env, changeLog: newChangeLog(env.RandomID(), maxChanges), runners: map[core.MirrorName]*runner{}, started: make(chan struct{})}
+	s.readAt.Store(new(env.Now()))
 	s.store.env, s.store.feed = env, s.changeLog
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
@@ -83,6 +85,7 @@ func (s *Service) start() error {
 	if err := s.store.load(s.ctx, s.Cluster); err != nil {
 		return fmt.Errorf("load the state of metadata sync: %w", err)
 	}
+	s.readAt.Store(new(s.env.Now()))
 	close(s.started)
 	// Close may already be waiting, because a term starts the service on its own goroutine.
 	s.mu.Lock()

@@ -62,6 +62,12 @@ func (n *Node) TrustSettings() {
 	s.trustedAt.Store(new(s.env.Now()))
 }
 
+// SinceLastRead is the time since the standby last read its source's feed, or else since its term began.
+func (n *Node) SinceLastRead() time.Duration {
+	s := n.Service()
+	return s.env.Since(*s.readAt.Load())
+}
+
 func (r *runner) isTrustedFailover(t *mirroredTopic) bool {
 	at := r.trustedAt.Load()
 	return at != nil && r.env.Since(*at) < trustLifetime && r.name == r.WitnessedMirror && t.Phase == mirror.Stopping && t.Verb == mirror.VerbFailover

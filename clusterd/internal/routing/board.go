@@ -119,7 +119,7 @@ func (b *Board) overrule(v verdict, img *image.Image) verdict {
 	if b.closed != "" && v.action != closePort {
 		return verdict{action: closePort, reason: b.closed}
 	}
-	if b.Witnessed && v.action == openPort && img.Contact != image.InContact && img.Supports(image.FeatureLevel2) && closedUntilCleared {
+	if b.Witnessed && v.action == openPort && !img.Contact.RulesOutTakeover() && img.Supports(image.FeatureLevel2) && closedUntilCleared {
 		return verdict{action: keepPort, reason: "this site may have been restored from a backup, and the other may take the writes; its status says more"}
 	}
 	return v

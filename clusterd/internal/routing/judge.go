@@ -49,7 +49,7 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 		return verdict{closePort, "this site is isolated or cannot commit records, and the other may have taken over; restore the link, or release the mirror here", ""}
 	case gated && img.Contact == image.ContactUnknown && closedUntilContact:
 		return verdict{keepPort, "the controller has not heard from the other site since it started; it needs --failover-mirror too", ""}
-	case t.writable != "" || hasPatterns(mirror, img):
+	case t.writable != "" || hasPatterns(mirror, img) || img.Contact == image.TookOverEmpty:
 		return verdict{openPort, "this site takes the writes", ""}
 	case t.stopped != "":
 		return verdict{closePort, "the mirror was stopped here, and the other site may still serve the clients; if it does not, repeat --stop with --force", t.stopped}

@@ -108,7 +108,7 @@ func (w *gateWatch) check(timeout time.Duration) {
 		}
 		w.overdue, w.mirrorReported = overdue, !scan.gated || w.heard != 0
 	})
-	if contact := w.contact(scan.gated, silence, timeout); contact == image.Isolated || contact == image.InContact && !doubts {
+	if contact := w.contact(scan.gated, silence, timeout); contact == image.Isolated || contact != image.ContactUnknown && !doubts {
 		w.locked(func() { w.isolated = contact == image.Isolated })
 		w.Site.ReportContact(contact)
 	}
@@ -118,13 +118,15 @@ func (w *gateWatch) check(timeout time.Duration) {
 func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Contact {
 	var vouched time.Time
 	var key core.MirrorKey
-	var yields bool
-	w.locked(func() { vouched, key, yields = w.vouched, w.peerKey, w.health.yields })
+	var yields, tookOverEmpty bool
+	w.locked(func() { vouched, key, yields, tookOverEmpty = w.vouched, w.peerKey, w.health.yields, w.tookOverEmpty })
 	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }
 	heartbeat := w.Heartbeats.HeardUntil(key)
 	switch {
 	case yields:
 		return image.Isolated
+	case tookOverEmpty && !gated:
+		return image.TookOverEmpty
 	case recent(vouched):
 		return image.InContact
 	case !gated && (w.Store == nil || !routing.GatesNewTopics(w.Mirror, w.Site.Newest()) || recent(heartbeat) ||

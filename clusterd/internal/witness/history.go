@@ -52,7 +52,7 @@ func (s *Service) Withholds(img *image.Image, topic core.TopicID) string {
 		return ""
 	}
 	// A process that has once been cleared cannot have been restored since, whatever a new controller knows.
-	if img.Contact == image.InContact {
+	if img.Contact.RulesOutTakeover() {
 		s.cleared.Store(true)
 	} else if img.Supports(image.FeatureLevel2) && orders.WritesAlone(img, topic, s.Mirror) && unclearedSiteRefusesWrites {
 		return fmt.Sprintf("cluster %s cannot rule out that the other site of its pair takes the writes: retry, or see clusterctl status", s.Site.ID())

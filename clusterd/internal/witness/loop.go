@@ -206,6 +206,7 @@ func (l *loop) observe() (b observation, _ error) {
 	l.compareHistory(&b, key)
 	l.inherit(&b)
 	l.settle(&b, key)
+	l.observeEmpty(&b, key)
 	switch b.displaced = b.peer.AdmitsAnotherCopy(l.pairing); {
 	case b.mirror.Unprotected != "":
 	case b.next.Restored:
@@ -318,6 +319,7 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 			refusal = cmp.Or(refusal, entry.Destination.Problem)
 		}
 		entry.Destination.Alone = entry.Destination.Alone || refusal == ""
+		entry.Destination.TookOverEmpty = entry.Destination.TookOverEmpty || refusal == "" && b.mirror.Empty
 		if wanted.replacesUnfit && refusal == "" {
 			entry.Fitness.TakeoversMs = [2]int64{l.env.Now().UnixMilli(), entry.Fitness.TakeoversMs[0]}
 		}

@@ -53,7 +53,7 @@ func (t *term) keepRejoining() {
 			since = t.env.Now()
 		}
 		previous = topics
-		if len(topics) > 0 {
+		if len(topics) > 0 || t.awaitsPatterns() {
 			if err := t.rejoin(topics, since); err != nil {
 				problem = fmt.Sprintf("cluster %s cannot rejoin: %v", t.Site.ID(), err)
 				delay = min(max(delay, period(t.currentTimeout()))*3/2, maxRejoinDelay)

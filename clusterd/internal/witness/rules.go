@@ -24,4 +24,5 @@ const (
 	closedWithoutController    = true // V32: nobody else would tell such a node of a takeover
 	suspensionStopsDecisions   = true // V33: an operator relies on it during maintenance
 	aloneUntilConfirmed        = true // V41: a source stays alone until its standby has the changes that it acknowledged alone
+	emptyMirrorHearsTheFeed    = true // V44: a source that responds is not replaced because the mirror has no partition to ask it for
 )

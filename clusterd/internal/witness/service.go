@@ -95,7 +95,9 @@ type term struct {
 	run            string         // of the loop's beats
 	question       *peerQuestion
 	answer         peerAnswer
-	answerIsNew    bool // the mirror has not been told
+	// This site, or the other, has taken over a mirror without topics, and is not followed yet (V44).
+	tookOverEmpty, peerTookOverEmpty bool
+	answerIsNew                      bool // the mirror has not been told
 }
 
 // New returns a service that does nothing until Run.

@@ -2,12 +2,11 @@ package witness
 
 import (
 	"context"
-	"slices"
+	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
-	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 )
@@ -18,6 +17,7 @@ type Metadata interface {
 	HasWaitingChange() bool
 	AwaitCompleteStandby(context.Context) error
 	TrustSettings()
+	SinceLastRead() time.Duration
 }
 
 // settling follows whether the standby has everything that this site acknowledged alone (V41). Registrations do not show
@@ -51,8 +51,7 @@ func (l *loop) settle(b *observation, key core.MirrorKey) {
 	if own := b.own.Source; !s.began && b.own.IsOf(l.pairing) {
 		s.subject, s.owed, s.settled = subject{own.Patterns, b.own.AdmittedRun}, own.Alone, own.Settled && !own.Alone
 	}
-	gates := slices.ContainsFunc(l.Site.Newest().PatternsOf(key).Selector.Rules, func(r pattern.Rule) bool { return r.Action == pattern.Sync })
-	alone, about := claim.Alone || !gates, subject{claim.Patterns, b.next.AdmittedRun}
+	alone, about := claim.Alone || !hasSyncPattern(l.Site.Newest(), key), subject{claim.Patterns, b.next.AdmittedRun}
 	if alone || about != s.subject {
 		s.reset(alone)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/orders"
@@ -17,7 +18,8 @@ type slowStandby struct {
 	confirm chan error
 }
 
-func (s slowStandby) HoldsChanges() bool { return true }
+func (s slowStandby) SinceLastRead() time.Duration { return time.Second }
+func (s slowStandby) HoldsChanges() bool           { return true }
 
 func (s slowStandby) AwaitCompleteStandby(ctx context.Context) error {
 	select {
@@ -65,4 +67,13 @@ func TestSourceStaysAloneUntilTheStandbyHasConfirmed(t *testing.T) { // V41
 		l.beforeActing(release, orders.WitnessEntry{})
 		beat("released between two beats", false, orders.WitnessClaim{Alone: true})
 	})
+}
+
+func TestEmptyMirrorTimesItsSourceByTheFeed(t *testing.T) { // V44
+	s := slowStandby{site: &site{peer: "east"}}
+	var b observation
+	b.mirror.Empty, b.mirror.Silence = true, time.Hour
+	if newLoop(New(Options{Site: s, Metadata: s}).newTerm(t.Context())).observeEmpty(&b, s.key()); b.mirror.Silence != time.Second {
+		t.Errorf("the source counts as silent for %s", b.mirror.Silence)
+	}
 }

@@ -1,0 +1,35 @@
+package witness
+
+import (
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/pattern"
+)
+
+// A pair without topics still has users, ACLs and applications that create the next topic. No topic records who takes
+// the writes after a failover, so the entry at the witness does, until the other site has registered its patterns (V44).
+
+// observeEmpty completes the observation of a site whose mirror has, or had, no topic.
+func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
+	if b.mirror.Empty && l.Metadata != nil && emptyMirrorHearsTheFeed {
+		b.mirror.Silence = min(b.mirror.Silence, l.Metadata.SinceLastRead())
+		b.mirror.SinceEvidence = b.mirror.Silence
+	}
+	tookOver := b.own.IsOf(l.pairing) && b.own.Destination.TookOverEmpty && b.mirror.Alone && !hasSyncPattern(l.Site.Newest(), key)
+	b.next.Destination.TookOverEmpty = tookOver
+	l.locked(func() {
+		l.tookOverEmpty, l.peerTookOverEmpty = tookOver, b.peer.Destination.TookOverEmpty && b.mirror.Alone && !tookOver
+	})
+}
+
+func hasSyncPattern(img *image.Image, key core.MirrorKey) bool {
+	return slices.ContainsFunc(img.PatternsOf(key).Selector.Rules, func(r pattern.Rule) bool { return r.Action == pattern.Sync })
+}
+
+// awaitsPatterns reports whether the site should follow the other although none of its topics was taken over.
+func (t *term) awaitsPatterns() (awaits bool) {
+	t.locked(func() { awaits = t.peerTookOverEmpty })
+	return awaits
+}
