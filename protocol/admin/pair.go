@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/protocol/standing"
@@ -268,6 +269,9 @@ func (r *pairRun) conclude(p plan) bool {
 	switch {
 	case !r.Protected || !r.Witness:
 		return r.Protected
+	case strings.Contains(standby.Reason, OtherMirrorReason):
+		r.Reason = standby.Reason
+		return true
 	case !standby.Ready:
 		r.wait(fmt.Sprintf("cluster %s reports: %s", p.away.cluster, standby.Reason))
 	case !writer.Ready:

@@ -174,6 +174,8 @@ func TestAnotherDestinationIsNotReleased(t *testing.T) {
 		north.createMirror(t, "archive", p.source.datacenter)
 		north.startSync(t, "archive", "orders")
 		north.awaitSync(t, "archive", "orders")
+		p.source.awaitUnready(t, "also waits for mirror archive of cluster north")
+		p.standby.awaitUnready(t, "also waits for mirror archive of cluster north")
 		north.Kill()
 		p.source.staysBlocked(t)
 		p.source.Release(t, "archive")
@@ -199,4 +201,3 @@ func TestMultiNodeSitesWithAWitness(t *testing.T) {
 		p.regain(t, p.standby)
 	})
 }
-

@@ -2,10 +2,12 @@ package pair
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
+	"lockstep/clusterd/process"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/perr"
 	site "lockstep/testkit/datacenter"
@@ -120,6 +122,27 @@ func TestSourceRestoredToAReleaseFollowsTheWriter(t *testing.T) {
 		p.swap()
 		p.heal(t)
 	})
+}
+
+func TestStandbyTakesOverFromALossySource(t *testing.T) {
+	t.Parallel()
+	witness := site.StartEtcd(t, 1).Endpoints()
+	east, west := start(t, process.Spec{Cluster: "east", Args: pairFlags(witness)}), startPairSite(t, "west", witness)
+	east.create(t, "orders", 1, 1, map[string]string{"min.insync.replicas": "1"})
+	volume, backup := east.volume(east.partition(t, "orders", 0).leader), filepath.Join(t.TempDir(), "backup")
+	mustStop(t, east)
+	noError(t, os.CopyFS(backup, os.DirFS(volume)))
+	east.restart(t)
+	west.pairWith(t, east, 0, "--mirror-config", shortTimeout(t))
+	east.writeOrders(t, -1, "acknowledged")
+	mustStop(t, east)
+	swap(t, volume, backup)
+	east.restart(t)
+	west.awaitNotReady(t, "known to be complete")
+	west.AwaitTopic(t, "dr", "orders", "STOPPED", func(d site.Described) bool { return d.Phase == "STOPPED" })
+	if got := west.stable(t, "orders"); !slices.Contains(got, "acknowledged") {
+		t.Errorf("west has %q", got)
+	}
 }
 
 // The fault lands at any step of the switchover. The simulation has a replay for each of the worst ones.

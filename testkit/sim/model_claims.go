@@ -91,7 +91,8 @@ func (o *operatorRun) noteProtection(reports []daemon.Report) {
 		exposed := slices.ContainsFunc(m.topics, func(t *modelTopic) bool {
 			return !t.deleted && t.copies[i].role != roleAbsent && report.States[t.id] != admin.ProtectionFull && (i < 2 || o.ThirdType == admin.Sync)
 		})
-		if report.Verdict == "" || exposed || o.world.sites[i].paired() && (report.AutomaticFailover == nil || !report.AutomaticFailover.Ready) {
+		source, _ := o.world.sites[i].automaticFailover()
+		if report.Verdict == "" || exposed || o.world.sites[i].paired() && source == nil {
 			return
 		}
 	}

@@ -99,7 +99,7 @@ func (o *operatorRun) followAdvice(*site, Step) error {
 func (o *operatorRun) unprotected(reports []daemon.Report) (code, why string) {
 	for i, report := range reports {
 		problems := slices.DeleteFunc(slices.Clone(report.Problems), func(p admin.Problem) bool {
-			return p.Severity == "info" || p.Code == "records-skipped" || p.Code == "weak-acks" || p.Code == "mixed-transactions" && o.Local || p.Code == notReady && strings.Contains(p.Reason, "has no topics")
+			return p.Severity == "info" || p.Code == "records-skipped" || p.Code == "weak-acks" || p.Code == "mixed-transactions" && o.Local || p.Code == notReady && (strings.Contains(p.Reason, "has no topics") || strings.Contains(p.Reason, admin.OtherMirrorReason))
 		})
 		exposed := slices.ContainsFunc(o.model.topics, func(t *modelTopic) bool {
 			return !slices.Contains([]admin.Protection{"", admin.ProtectionFull, admin.ProtectionDeleted}, report.States[t.id])

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"lockstep/protocol/admin"
 )
 
 const (
@@ -124,17 +126,18 @@ func (o *operatorRun) awaitReady(limit int64) (why string) {
 	}
 }
 
-// automaticFailover returns the source of the pair if the site shows that it is ready, or else the reason.
+// automaticFailover returns the source of the pair if the site shows that it is ready for the loss of either of the two,
+// and the reason unless it is ready for any loss.
 func (s *site) automaticFailover() (source *site, reason string) {
 	p := s.serving()
 	if p == nil {
 		return nil, "it is down"
 	}
 	status, _ := p.daemon.AutomaticFailover()
-	if !status.Ready {
+	if !status.Ready && !strings.Contains(status.Reason, admin.OtherMirrorReason) {
 		return nil, status.Reason
 	}
-	return s.world.siteNamed(status.Source), ""
+	return s.world.siteNamed(status.Source), status.Reason
 }
 
 // drill causes one fault. If the pair has said that it is ready, writes must resume through a service listener.
@@ -148,8 +151,9 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 	for deadline := w.now + 4*sec; w.troubleAt > w.now-statusDelay && w.now < deadline && !slices.Contains(o.down, true); {
 		o.sleep(200 * ms)
 	}
-	source, _ := w.sites[(at.index+1)%2].automaticFailover()
-	if source == nil || w.troubleAt > w.now-statusDelay || s.Variant == powerLoss && at.index > 1 {
+	source, awaitsThird := w.sites[(at.index+1)%2].automaticFailover()
+	hitsThird := at.index > 1 || s.Action == "cut-link" && s.Peer > 1
+	if source == nil || w.troubleAt > w.now-statusDelay || s.Variant == powerLoss && at.index > 1 || hitsThird && awaitsThird != "" {
 		return a.do(o, at, s)
 	}
 	o.log("automatic failover: ready")
@@ -166,7 +170,7 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 		fault = "a fault during a move"
 	case recent:
 		fault = "a command and a fault"
-	case at.index > 1 || s.Action == "cut-link" && s.Peer > 1:
+	case hitsThird:
 		fault = "a fault of a third site"
 	case s.Variant == powerLoss:
 		limit, fault = limit+o.Witness.Timeout, powerLoss+map[bool]string{true: " that the source does not survive", false: " that the standby does not survive"}[at == source]
@@ -175,12 +179,12 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 	case strings.HasSuffix(s.Action, "-site") && o.model.sites[at.index].damagedAt > w.now-10*sec || s.Action == "restore-nodes":
 		fault = "a restore or wipe" + map[bool]string{true: " of the source", false: " of the standby"}[at == source]
 	}
-	o.demandWrites(topics, w.now+limit, fault)
+	o.demandWrites(topics, w.now+limit, fault, awaitsThird != "")
 	return nil
 }
 
 // demandWrites verifies that each topic accepts a record by the deadline. Without a name, the sites' own reason stands for the fault.
-func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault string) {
+func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault string, awaitsThird bool) {
 	w := o.world
 	for _, t := range topics {
 		for err := errNoSite; err != nil; {
@@ -191,6 +195,9 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 			if cancel(); err != nil && w.now > deadline {
 				why := strings.Trim(downReason.ReplaceAllString(o.awaitReady(0), ""), "; ")
 				if len(w.sites) > 2 && fault == "" && o.model.mishaps == nil && o.waitsForThirdSite(t) {
+					if awaitsThird {
+						return // the status had said so
+					}
 					fault = "a fault of a third site"
 				}
 				if fault == "" {

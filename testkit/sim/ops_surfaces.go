@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"lockstep/actors/core/mirror"
 	"lockstep/clusterd/daemon"
@@ -122,6 +123,7 @@ func (o *operatorRun) checkVerdict(s *site, report daemon.Report) {
 		switch {
 		case p.Code == "cleanup-suspended" && m.sites[s.index].automatic && m.home() == s && m.rolesChangedAt < w.now-syncTime:
 			w.fail(ruleAutomatic+" retention stops after an automatic failover", "%s says: %s", s.id, p.Title)
+		case o.ThirdType == admin.Sync && strings.Contains(p.Reason, admin.OtherMirrorReason): // the loss of that site stops the writes
 		case o.lastCommand == nil && m.commandAt < 0 && w.troubleAt < o.setUpAt && m.rolesChangedAt < w.now-syncTime && report.Verdict == admin.ProtectionDegraded && p.Severity != "info" && !o.Local && p.Code != "weak-acks":
 			w.fail(ruleSurfaces+" a healthy pair is DEGRADED by "+p.Code, "%s says: %s. %s", s.id, p.Title, p.Reason)
 		}

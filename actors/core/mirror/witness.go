@@ -201,14 +201,14 @@ func (s *State) unprotected(topics []*topic, selector pattern.Selector, sourceLo
 		return fmt.Sprintf("mirror %s has no topics", s.name)
 	}
 	for _, t := range topics {
-		switch {
+		switch outlived := sourceLost && s.outlivedSource(t); {
 		case t.Paused:
 			return fmt.Sprintf("topic %q is paused: run --resume", t.Name)
 		case t.wants() != TypeSync:
 			return fmt.Sprintf("topic %q is ASYNC: run --alter --sync, or move it to another mirror", t.Name)
-		case s.keepsGate(t) && !(sourceLost && s.outlivedSource(t)):
+		case s.keepsGate(t) && !outlived:
 			return fmt.Sprintf("topic %q is DIVERGED, because the source has lost records; %s", t.Name, s.divergedRemedy(t))
-		case t.phase() != Sync && !(sourceLost && s.outlivedSource(t)):
+		case t.phase() != Sync && !outlived:
 			return fmt.Sprintf("topic %q is %s: see --describe", t.Name, t.phase())
 		case s.classOf(t) != ClassProven:
 			return fmt.Sprintf("topic %q is only %s: both sites need --durability fsync", t.Name, s.classOf(t))

@@ -5,6 +5,8 @@ package orders
 type WitnessFitness struct {
 	// Unfit says why the site cannot commit the mirror's records.
 	Unfit string `json:"unfit,omitempty"`
+	// AlsoAwaits names a topic of the mirror whose writes wait for a SYNC mirror at a third site too, and that mirror.
+	AlsoAwaits string `json:"alsoAwaits,omitempty"`
 	// Fresh is set while the process is too young to show that it stays up.
 	Fresh bool `json:"fresh,omitempty"`
 	// PatienceMs is how long the site may be unfit before it is replaced. It is 0 if that is turned off.

@@ -37,6 +37,7 @@ func (l *loop) ownFitness(b observation) orders.WitnessFitness {
 	settings, timeout := cmp.Or(b.mirror.Config, &mirror.SourceConfig{}).Settings, sharedTimeout(b.mirror.Timeout, b.peer.WitnessEntry)
 	f := orders.WitnessFitness{Reported: true, Fresh: l.env.Since(l.started) < timeout/2, TakeoversMs: b.own.Fitness.TakeoversMs}
 	l.locked(func() { f.Unfit = l.health.unfit })
+	f.AlsoAwaits = l.otherGate(l.Site.Newest())
 	if settings[mirror.ReplaceUnfitSetting] != "false" {
 		f.PatienceMs = l.patience(timeout).Milliseconds()
 	}
@@ -44,7 +45,7 @@ func (l *loop) ownFitness(b observation) orders.WitnessFitness {
 		f.SuspendedFromMs, f.SuspendedUntilMs = s.From.UnixMilli(), s.Until.UnixMilli()
 	}
 	f.Resting = l.env.Since(time.UnixMilli(f.TakeoversMs[1])).Abs() < restTimeouts*timeout && f.TakeoversMs[1] != 0 && unfitTakeoversAreBounded
-	ready := !b.next.Destination.Alone && b.next.Destination.Problem == "" && l.view(b).RefuseFailover(true, b.mirror.Patterns) == ""
+	ready := !b.next.Destination.Alone && (b.next.Destination.Problem == "" || b.next.History.TakesOver) && l.view(b).RefuseFailover(true, b.mirror.Patterns) == ""
 	f.Replaces = ready && f.Unfit == "" && !f.Resting && replacementIsOn(f, b.peer.Fitness) && l.suspendedUntil(f, b.peer.Fitness).IsZero()
 	return f
 }
@@ -133,11 +134,26 @@ func (l *loop) qualify(status Status, own, peer orders.WitnessFitness) Status {
 		reason = fmt.Sprintf("cluster %s cannot take over: %s", standbyID, printable(standby.Unfit))
 	case standby.Resting && replacementIsOn(own, peer):
 		reason = fmt.Sprintf("cluster %s has replaced an unfit source twice within %s, and until that has passed takes over only from a lost one", standbyID, restTimeouts*l.currentTimeout())
+	case source.AlsoAwaits != "":
+		reason = fmt.Sprintf("%s, %s, so the loss of that cluster stops the writes: run --alter --async there", printable(source.AlsoAwaits), admin.OtherMirrorReason)
 	}
 	if reason != "" {
 		status.Ready, status.Reason = false, reason
 	}
 	return status
+}
+
+// otherGate describes the first of the mirror's topics that waits for another mirror too, or returns "".
+func (s *Service) otherGate(img *image.Image) (first string) {
+	for id, registrations := range img.Sync {
+		for _, g := range registrations.Gates {
+			if topic, exists := img.Topic(id); exists && !s.Mirror.Covers(g.Key.Mirror) && s.gates(img, id) {
+				text := fmt.Sprintf("topic %q also waits for mirror %s of cluster %s", topic.Name, g.Key.Mirror, g.Key.Cluster)
+				first = min(cmp.Or(first, text), text)
+			}
+		}
+	}
+	return first
 }
 
 // blockedPartition says why the site cannot commit records to a topic that it writes or copies for the mirror, or returns "".
@@ -167,6 +183,8 @@ func (s *Service) fault(p image.Partition, brokersDown int) string {
 	switch {
 	case s.Site.BlockedByFullVolume(p) != nil:
 		return "is on a full disk"
+	case p.Leader == core.NoReplica && brokersDown == 0:
+		return "has no replica that is known to be complete"
 	case len(p.Replicas) <= int(p.MinISR) && brokersDown <= 1:
 		return "" // it has no replica to spare, so every rolling restart would move the site
 	case p.Leader == core.NoReplica:

@@ -1,0 +1,5 @@
+package admin
+
+// OtherMirrorReason is part of AutomaticFailover.Reason if the pair would survive the loss of either of its sites, but
+// its writes also wait for a SYNC mirror at a third one.
+const OtherMirrorReason = "which no witness can release"
