@@ -6,6 +6,7 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/clusterd/internal/handler"
+	"lockstep/clusterd/internal/metasync"
 	"lockstep/protocol/perr"
 )
 
@@ -16,6 +17,7 @@ func (f *Front) deleteGroups(r *kmsg.DeleteGroupsRequest, from Client, slot *Slo
 	resp := r.ResponseKind().(*kmsg.DeleteGroupsResponse)
 	resp.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(r.Groups))
 	done := handler.Countdown(len(r.Groups), func() { f.replyAfterStandby(r, resp, slot) })
+	handsOver := metasync.HandsOverGroups(f.cluster)
 	for i, id := range r.Groups {
 		out := &resp.Groups[i]
 		*out = kmsg.NewDeleteGroupsResponseGroup()
@@ -25,10 +27,18 @@ func (f *Front) deleteGroups(r *kmsg.DeleteGroupsRequest, from Client, slot *Slo
 			done()
 			continue
 		}
+		if handsOver {
+			out.ErrorCode, out.ErrorMessage = int16(perr.NotCoordinator), text("another cluster is taking the groups over: delete the group there")
+			done()
+			continue
+		}
 		askGroup(f, id, group.DeleteGroup{Group: id}, func(reply group.Deleted, code perr.Code) {
 			defer done()
 			if code == perr.None {
 				code = reply.Code
+			}
+			if code == perr.None && metasync.HandsOverGroups(f.cluster) {
+				code = perr.NotCoordinator
 			}
 			out.ErrorCode = int16(code)
 			switch code {

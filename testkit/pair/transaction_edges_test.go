@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -197,6 +198,10 @@ func TestOldSiteRefusesOffsetsWhileItHandsOver(t *testing.T) {
 	if err := kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode); !errors.Is(err, kerr.NotCoordinator) {
 		t.Errorf("east responds with %v", err)
 	}
+	deleted, err := (&kmsg.DeleteGroupsRequest{Groups: []string{"billing"}}).RequestWith(soon(t), east.manualClient(t).Broker(1))
+	if noError(t, err); deleted.Groups[0].ErrorCode != kerr.NotCoordinator.Code {
+		t.Errorf("east responds to a deletion with code %d", deleted.Groups[0].ErrorCode)
+	}
 }
 
 func TestTransactionalIDIsUsableAfterItsTopicWasDeletedElsewhere(t *testing.T) {
@@ -211,4 +216,73 @@ func TestTransactionalIDIsUsableAfterItsTopicWasDeletedElsewhere(t *testing.T) {
 	east.runMirrors(t, 0, "--failover --mirror dr --wait")
 	commit := east.openTransaction(t, "app", "orders")
 	noError(t, east.askCoordinator(t, &commit))
+}
+
+func TestDeletedOffsetOfATransactionStaysDeleted(t *testing.T) {
+	t.Parallel()
+	east, west := copierPair(t, "orders,copies")
+	east.copyOrders(t, numbered("order", 3)).Close()
+	west.awaitGroupOffset(t, "copier", "orders", 1)
+	_, err := east.kadm().DeleteGroup(soon(t), "copier")
+	noError(t, err)
+	west.awaitGroupOffset(t, "copier", "orders", -1)
+	north := start(t, singleBroker("north")) // it knows the group only from the log
+	north.protect(t, "north", east, "orders,copies")
+	for _, group := range numbered("read", 3) { // each takes another read of the feed
+		east.commitOffset(t, group, "orders", 1)
+		north.awaitGroupOffset(t, group, "orders", 1)
+	}
+	east.Kill()
+	for mirror, standby := range map[string]*datacenter{"dr": west, "north": north} {
+		standby.Kill()
+		standby.restart(t)
+		standby.runMirrors(t, 0, "--failover --wait --mirror "+mirror)
+		offsets, err := kadm.NewClient(standby.manualClient(t)).FetchOffsets(soon(t), "copier")
+		if noError(t, err); len(offsets) > 0 {
+			t.Errorf("%s has the offsets %v", standby.Cluster, offsets)
+		}
+	}
+}
+
+func TestMoveNamesAnApplicationWithAsyncInput(t *testing.T) {
+	t.Parallel()
+	east, west := copierPair(t, "copies")
+	west.runMirrors(t, 0, "--start --mirror dr --topics orders --wait")
+	east.copyOrders(t, numbered("order", 3))
+	east.Kill()
+	for _, flag := range []string{"--preview", "--wait"} {
+		out, _ := west.cli(t, "--failover", "--mirror", "dr", flag)
+		wantMatch(t, out, `copier \d+ it reads topic "orders", which is not SYNC`)
+	}
+}
+
+func TestTopicThatIsDeletedUnderATransactionCausesNoWarning(t *testing.T) {
+	t.Parallel()
+	east, west := copierPair(t, "orders,copies")
+	commit := east.openTransaction(t, "app", "orders", "copies")
+	east.deleteTopic(t, "copies")
+	east.createTopic(t, "copies", 3)
+	noError(t, east.askCoordinator(t, &commit))
+	out, _ := west.cli(t, "--failover", "--mirror", "dr", "--preview")
+	wantMatch(t, out, "may lose or repeat records: none known")
+}
+
+func TestTopicWithAnUndecidedTransactionOpensOnlyByForce(t *testing.T) {
+	t.Parallel()
+	east := start(t, singleBroker("east"))
+	west := start(t, process.Spec{Cluster: "west", Args: []string{"--set", "min.insync.replicas=1"}})
+	east.createTopic(t, "orders", 3)
+	east.createTopic(t, "late", 1)
+	east.createTopic(t, "plain", 1)
+	west.protect(t, "dr", east, "orders,late,plain")
+	const lateBroker = 2
+	west.moveReplicas(t, "late", lateBroker)
+	commit := east.openTransaction(t, "app", "orders")
+	east.Kill()
+	west.stopBroker(t, lateBroker)
+	west.runMirrors(t, 0, "--failover --mirror dr --topics orders,late")
+	west.runMirrors(t, 0, "--failover --mirror dr --topics plain --wait --timeout 60s")
+	west.runMirrors(t, 2, "--failover --mirror dr --topics orders --wait --timeout 1s", "add --force")
+	west.runMirrors(t, 0, "--failover --mirror dr --topics orders --wait --force")
+	wantCommitAccepted(t, west.manualClient(t), commit)
 }

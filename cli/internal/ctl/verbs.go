@@ -148,7 +148,8 @@ func (c *mirrorsCommand) ended(ctx context.Context, w io.Writer, cl *admin.Clien
 // stuck says what to do about a verb that --wait gave up on.
 var stuck = map[string]string{
 	"switchover": "the switchover continues in the background: repeat the command to wait for it. If the source is lost, use --failover",
-	"failover":   "the failover continues in the background: repeat the command to wait for it",
+	"failover": "the failover continues in the background: repeat the command to wait for it. Topics with an open transaction wait for " +
+		"any topic that has no leader here: add --force to open them without it, which may commit a transaction in part",
 }
 
 // untilTaken waits for the end of a switchover or failover. A switchover may end with the source keeping the writes.

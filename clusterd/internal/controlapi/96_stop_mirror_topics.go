@@ -55,6 +55,9 @@ func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Desc
 			cmd.Topics = append(cmd.Topics, t.Topic)
 		}
 	}
+	if sync := h.metadataSync(); sync != nil && r.Force {
+		sync.ForceOpen(d.Mirror) // first, so that it covers only the topics of an earlier command
+	}
 	h.askToStop(d.Mirror, cmd, call, func(answered mirror.TopicsAnswered) {
 		resp.ErrorCode, resp.ErrorMessage = int16(answered.Code), text(answered.Text)
 		for _, t := range answered.Topics {

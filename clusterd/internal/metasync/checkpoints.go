@@ -19,15 +19,16 @@ import (
 // uses one group of fields. The JSON names are stored on disk and must not change.
 type checkpoint struct {
 	// Under topicKey.
-	Settings       topicSettings `json:"settings,omitempty"` // as last read from the source
-	Matched        bool          `json:"matched,omitempty"`  // the source trusted those settings, and all of them apply here
-	Opened         bool          `json:"opened,omitempty"`
-	Suspended      bool          `json:"suspended,omitempty"` // retention and compaction wait for a confirmation
-	OffsetsWarning string        `json:"offsetsWarning,omitempty"`
-	RejoinedAt     int64         `json:"rejoinedAt,omitempty"`  // when it became a copy again, in Unix ms
-	Resolved       bool          `json:"resolved,omitempty"`    // the coordinators have inherited its transactions
-	Resolutions    []resolution  `json:"resolutions,omitempty"` // some of them, for the operator
-	Unlisted       int32         `json:"unlisted,omitempty"`    // how many more there were
+	Settings       topicSettings   `json:"settings,omitempty"` // as last read from the source
+	Matched        bool            `json:"matched,omitempty"`  // the source trusted those settings, and all of them apply here
+	Opened         bool            `json:"opened,omitempty"`
+	Suspended      bool            `json:"suspended,omitempty"` // retention and compaction wait for a confirmation
+	OffsetsWarning string          `json:"offsetsWarning,omitempty"`
+	RejoinedAt     int64           `json:"rejoinedAt,omitempty"`     // when it became a copy again, in Unix ms
+	Resolved       bool            `json:"resolved,omitempty"`       // the coordinators have inherited its transactions
+	Resolutions    []resolution    `json:"resolutions,omitempty"`    // some of them, for the operator
+	Unlisted       int32           `json:"unlisted,omitempty"`       // how many more there were
+	DeletedOffsets []deletedOffset `json:"deletedOffsets,omitempty"` // that commit markers still carry
 	// Under namesKey: the source's topics or principals.
 	Names  []string `json:"names,omitempty"`
 	Listed bool     `json:"listed,omitempty"`

@@ -3,6 +3,7 @@ package metasync
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -87,14 +88,18 @@ func (r *runner) allAligned(t *mirroredTopic) bool {
 	return true
 }
 
-// groupsToLookUp lists the groups that the next read must ask the source about before they can be handed over.
+// groupsToLookUp lists the groups that the next read must ask the source about before they can be handed over, or
+// count as deleted.
 func (r *runner) groupsToLookUp(ctx context.Context) ([]string, error) {
 	for _, t := range r.topics {
 		if !r.readSince(t.since) && r.keepsOwnGroups(t) {
 			return r.followedGroups(ctx)
 		}
 	}
-	return nil, nil
+	if slices.ContainsFunc(slices.Collect(maps.Values(r.topics)), r.keepsOwnGroups) {
+		return nil, nil // the result of their look-up is still needed
+	}
+	return r.suspectGroups(), nil
 }
 
 // visibleGroups returns the groups that the source would show if it had them. Its feed omits a group that its ACLs hide

@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/transaction"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 )
 
@@ -131,4 +132,19 @@ func HandsOver(c *broker.Cluster, img *image.Image, topic core.TopicID) (refused
 		refused = s.env.Since(d.fencedAt) < handOverTime
 	})
 	return refused
+}
+
+// HandsOverGroups is HandsOver for the deletion of a group, which may have had offsets of any topic. With a witness the
+// response waits for the standby instead.
+func HandsOverGroups(c *broker.Cluster) bool {
+	if MayHold(c) {
+		return false
+	}
+	img := c.Newest()
+	for id := range shell.Entries(c.Env(), img.Sync) {
+		if HandsOver(c, img, id) {
+			return true
+		}
+	}
+	return false
 }

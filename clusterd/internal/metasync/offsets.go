@@ -41,7 +41,8 @@ type offsetSync struct {
 	stored    map[string]map[topicPartition]core.Offset // source offsets that the coordinator has accepted, by group
 	skipped   map[string]string                         // reasons by group
 	waiting   map[string]waitingOffsets                 // by group
-	visible   []string                                  // groups of this cluster that the source does not hide, as of the last rejoin
+	visible   []string                                  // groups of this cluster that the source does not hide, as of the last look-up
+	deletions deletionSearch
 }
 
 // waitingOffsets are what a group had at the source when it got ahead of the copy.
@@ -72,7 +73,11 @@ func (r *runner) syncOffsets(ctx context.Context) error {
 			topics[name] = true
 		}
 	}
-	if o.all = o.all || !maps.Equal(topics, o.topics); o.all {
+	o.all = o.all || !maps.Equal(topics, o.topics)
+	if err := r.noteDeletedOffsets(ctx); err != nil {
+		return err
+	}
+	if o.all {
 		clear(o.skipped)
 		clear(o.retry)
 		maps.DeleteFunc(o.stored, func(name string, _ map[topicPartition]core.Offset) bool { return r.source.groups[name].offsets == nil })

@@ -14,6 +14,7 @@ import (
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/core/transaction"
 	"lockstep/actors/shell"
 )
 
@@ -31,8 +32,9 @@ const (
 type openings struct {
 	wake chan struct{}
 
-	mu      sync.Mutex
-	waiting map[core.TopicID]map[int32]func()
+	mu                   sync.Mutex
+	waiting              map[core.TopicID]map[int32]func()
+	forcedAt, remindedAt time.Time
 }
 
 func newOpenings() openings {
@@ -50,6 +52,29 @@ func (o *openings) add(id core.PartitionID, proceed func()) {
 }
 
 func (o *openings) signal() { shell.Signal(o.wake) }
+
+func (o *openings) force(now time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.forcedAt = now
+	o.signal()
+}
+
+func (o *openings) forcedAfter(instant time.Time) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.forcedAt.After(instant)
+}
+
+func (o *openings) timeToRemind(now time.Time) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if now.Sub(o.remindedAt) < housekeepingInterval {
+		return false
+	}
+	o.remindedAt = now
+	return true
+}
 
 func (o *openings) has(id core.TopicID) bool {
 	o.mu.Lock()
@@ -84,8 +109,12 @@ func (r *runner) openTopics(ctx context.Context) error {
 			r.env.AfterFunc(tick/20, r.openings.signal)
 		}
 	}
-	if len(due) > 0 && !r.awaitsOtherTopics(due, r.hasNotes) {
-		if err := r.finalCopy(ctx, due); err != nil {
+	if len(due) > 0 {
+		free, err := r.mayOpen(due, r.hasNotes, func() ([]transaction.Log, error) { return r.dueLogs(ctx, due) })
+		if len(free) > 0 {
+			err = r.finalCopy(ctx, free)
+		}
+		if err != nil {
 			return err
 		}
 	}

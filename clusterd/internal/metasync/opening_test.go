@@ -9,6 +9,8 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/partition"
+	"lockstep/actors/core/transaction"
 	"lockstep/testkit/testenv"
 )
 
@@ -51,21 +53,37 @@ func TestFailoverFromASilentSourceSuspendsCleanupBeforeOpening(t *testing.T) {
 
 func TestTopicsWithTransactionsOpenTogether(t *testing.T) {
 	f := newFeedSource(t)
+	undecided := []transaction.Log{{Partition: transaction.PartitionRecord{Name: "due"}, Opening: true, Armed: true,
+		Open: []partition.OpenTxn{{}}, Notes: []partition.TxnNote{{}}}}
 	for name, c := range map[string]struct {
-		other           mirror.Phase
-		hasNotes, waits bool
-		waited          time.Duration
+		other                   mirror.Phase
+		hasNotes, forced, waits bool
+		waited                  time.Duration
+		logs                    []transaction.Log
 	}{
-		"another is stopping":  {mirror.Stopping, true, true, 0},
-		"no transactions":      {mirror.Stopping, false, false, 0},
-		"the other stays":      {mirror.Sync, true, false, 0},
-		"it has waited enough": {mirror.Stopping, true, false, leaderPatience},
+		"another is stopping":      {other: mirror.Stopping, hasNotes: true, waits: true},
+		"no transactions":          {other: mirror.Stopping},
+		"the other stays":          {other: mirror.Sync, hasNotes: true},
+		"it has waited enough":     {other: mirror.Stopping, hasNotes: true, waited: leaderPatience},
+		"an undecided transaction": {other: mirror.Stopping, hasNotes: true, waited: leaderPatience, logs: undecided, waits: true},
+		"forced":                   {other: mirror.Stopping, hasNotes: true, waited: leaderPatience, logs: undecided, forced: true},
 	} {
-		due := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{1}, Phase: mirror.Stopping}, openingAt: time.Now().Add(-c.waited)}
+		due := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{1}, Name: "due", Phase: mirror.Stopping}, openingAt: time.Now().Add(-c.waited)}
 		other := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{2}, Phase: c.other}}
 		r := &runner{Service: f.Service, topics: map[string]*mirroredTopic{"due": due, "other": other}}
-		if waits := r.awaitsOtherTopics([]*mirroredTopic{due}, func() bool { return c.hasNotes }); waits != c.waits {
-			t.Errorf("%s: waits is %t", name, waits)
+		if c.forced {
+			r.openings.force(time.Now())
 		}
+		free, err := r.mayOpen([]*mirroredTopic{due}, func() bool { return c.hasNotes }, func() ([]transaction.Log, error) { return c.logs, nil })
+		if waits := len(free) == 0; err != nil || waits != c.waits {
+			t.Errorf("%s: waits is %t (%v)", name, waits, err)
+		}
+	}
+}
+
+func TestDeletedOffsetHidesOnlyEarlierCommits(t *testing.T) {
+	saved := checkpoint{DeletedOffsets: []deletedOffset{{Group: "g", Revision: 5}}}
+	if !saved.hasDeleted(loggedOffset{Group: "g", Revision: 5}) || saved.hasDeleted(loggedOffset{Group: "g", Revision: 6}) {
+		t.Error("the deletion does not end at its revision")
 	}
 }

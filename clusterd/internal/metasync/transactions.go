@@ -1,12 +1,12 @@
 package metasync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
@@ -20,8 +20,6 @@ import (
 )
 
 const (
-	// leaderPatience is how long topics wait to open together with one that has no leader or no final log end.
-	leaderPatience = 30 * time.Second
 	// inheritBatch bounds the transactions of one journal write.
 	inheritBatch = 500
 	// maxSavedResolutions bounds what a topic's checkpoint keeps for the operator.
@@ -65,47 +63,6 @@ func (s *Service) ResolvedTransactions(topic core.TopicID) bool {
 // ResolvedTransactions is that of the current service.
 func (n *Node) ResolvedTransactions(topic core.TopicID) bool {
 	return n.Service().ResolvedTransactions(topic)
-}
-
-// awaitsOtherTopics holds the due topics back while others of the mirror are still on their way, because a marker or
-// an offset of theirs can be in any of those (X9).
-func (r *runner) awaitsOtherTopics(due []*mirroredTopic, hasNotes func() bool) bool {
-	isDue, oldest := map[core.TopicID]bool{}, due[0].openingAt
-	for _, t := range due {
-		isDue[t.Topic] = true
-		if t.openingAt.Before(oldest) {
-			oldest = t.openingAt
-		}
-	}
-	var late []*mirroredTopic
-	for _, t := range r.topics {
-		if (t.Phase == mirror.Stopping || t.Moving) && !t.opened && !isDue[t.Topic] && !r.store.get(topicKey(t.Topic)).Opened {
-			late = append(late, t)
-		}
-	}
-	if len(late) == 0 || !topicsOpenTogether || !hasNotes() {
-		return false
-	}
-	if r.env.Since(oldest) < leaderPatience {
-		r.awaited = late
-		r.env.AfterFunc(tick/20, r.openings.signal)
-		return true
-	}
-	var names []string
-	for _, t := range late {
-		names = append(names, t.Name)
-	}
-	slices.Sort(names)
-	r.Log.Warn("opening topics without others that are not ready; a transaction that spans both may end differently in them",
-		"mirror", string(r.name), "topics", names[:min(len(names), 20)])
-	return false
-}
-
-// stillAwaits reports whether a topic that holds others back has not even asked to open. Until all have, looking at the
-// mirror and its leaders after every change would cost a large failover more than its steps.
-func (r *runner) stillAwaits() bool {
-	r.awaited = slices.DeleteFunc(r.awaited, func(t *mirroredTopic) bool { return r.openings.has(t.Topic) })
-	return len(r.awaited) > 0
 }
 
 // eachLeader visits the partitions that have a leader here, until visit returns false. It covers the topics of all mirrors,
@@ -183,7 +140,7 @@ func (r *runner) inheritTransactions(ctx context.Context, due []*mirroredTopic) 
 	for i, t := range due {
 		opening[t.Topic], described[i] = t, t.TopicDescription
 	}
-	logs, err := r.readLogs(ctx, func(t *mirroredTopic) bool { return opening[t.Topic] != nil }, armedIn(described))
+	logs, err := r.dueLogs(ctx, due)
 	if err != nil {
 		return in, err
 	}
@@ -204,7 +161,7 @@ func (r *runner) inheritTransactions(ctx context.Context, due []*mirroredTopic) 
 		}
 	}
 	in.byTopic = map[string][]resolution{}
-	for _, shown := range r.noteworthy(resolutions, logs) {
+	for _, shown := range r.noteworthy(resolutions, logs, r.inputProblems(armedIn(described), func(t *mirroredTopic) bool { return opening[t.Topic] != nil })) {
 		if shown.Problem != "" {
 			r.Log.Warn("a transactional application may lose or repeat records in this move", "mirror", string(r.name),
 				"transactional_id", shown.ID, "producer_id", shown.ProducerID, "reason", shown.Problem)
@@ -219,7 +176,7 @@ func (r *runner) inheritTransactions(ctx context.Context, due []*mirroredTopic) 
 func (r *runner) loggedOffsets(offsets []records.TransactionNoteOffset, opening map[core.TopicID]*mirroredTopic) (groups []group.SourceGroup) {
 	for _, logged := range offsets {
 		t := opening[logged.TopicId]
-		if t == nil || t.foreign || !r.config.followsGroup(logged.Group) || r.feedIsFinal(t, logged.Group) {
+		if t == nil || t.foreign || !r.config.followsGroup(logged.Group) || r.feedIsFinal(t, logged.Group) || r.store.get(topicKey(t.Topic)).hasDeleted(logged) {
 			continue
 		}
 		view, led := r.leaderView(core.PartitionID{Topic: t.Topic, Index: logged.Partition})
@@ -249,24 +206,50 @@ func (r *runner) feedIsFinal(t *mirroredTopic, name string) bool {
 	return g.problem == "" && !slices.Contains(g.unstable, t.Name) && (g.offsets == nil || !g.mayUse(t.Name))
 }
 
+// inputProblems returns a function that says why a move may not keep a logged offset, or "" if it does.
+func (r *runner) inputProblems(armed func(core.PartitionID) bool, moves func(*mirroredTopic) bool) func(loggedOffset) string {
+	img, atSource := r.Cluster.Newest(), map[core.TopicID]string{}
+	for name, t := range r.source.topics {
+		atSource[t.id] = name
+	}
+	return func(o loggedOffset) string {
+		local, t := img.Topics[o.TopicId], (*mirroredTopic)(nil)
+		if local != nil && !img.Mirrors[local.ID].Deleted && !core.IsOldCopy(local.Name) {
+			t = r.topics[local.Name]
+		}
+		switch name, exists := atSource[o.TopicId]; {
+		case !r.config.followsGroup(o.Group):
+			return fmt.Sprintf("the mirror does not copy the offsets of its group %q; change %s or %s", o.Group, groupsInclude, groupsExclude)
+		case local == nil && exists:
+			return fmt.Sprintf("it reads topic %q, which is not mirrored; make that topic SYNC in the same mirror", name)
+		case t == nil || r.store.get(topicKey(t.Topic)).hasDeleted(o):
+		case moves(t) && !armed(core.PartitionID{Topic: t.Topic, Index: o.Partition}):
+			return fmt.Sprintf("it reads topic %q, which is not SYNC, so input may be missing or read again; make the topic SYNC before a move", t.Name)
+		case !moves(t) && !t.stopping() && !t.Moving:
+			return fmt.Sprintf("it reads topic %q, which does not move; move all of its topics in one command", t.Name)
+		}
+		return ""
+	}
+}
+
 // noteworthy selects the transactions that are open and the applications that are not covered.
-func (r *runner) noteworthy(resolutions []transaction.Resolution, logs []transaction.Log) (list []resolution) {
-	open, uncopied := map[int64]bool{}, map[int64]string{}
+func (r *runner) noteworthy(resolutions []transaction.Resolution, logs []transaction.Log, inputProblem func(loggedOffset) string) (list []resolution) {
+	open, problems := map[int64]bool{}, map[int64]string{}
 	for _, log := range logs {
 		for _, txn := range log.Open {
 			open[txn.ProducerID] = open[txn.ProducerID] || log.Opening
 		}
 		for _, note := range log.Notes {
-			if i := slices.IndexFunc(note.Offsets, func(o records.TransactionNoteOffset) bool { return !r.config.followsGroup(o.Group) }); i >= 0 {
-				uncopied[note.ProducerId] = note.Offsets[i].Group
+			for _, o := range note.Offsets {
+				if problems[note.ProducerId] == "" {
+					problems[note.ProducerId] = inputProblem(o)
+				}
 			}
 		}
 	}
 	for _, found := range resolutions {
-		shown := resolution{ID: found.Record.ID, ProducerID: found.Record.ProducerID, Outcome: "NONE", Topics: found.Topics, Problem: found.Problem}
-		if name, excluded := uncopied[shown.ProducerID]; excluded && shown.Problem == "" {
-			shown.Problem = fmt.Sprintf("the mirror does not copy the offsets of its group %q; change %s or %s", name, groupsInclude, groupsExclude)
-		}
+		shown := resolution{ID: found.Record.ID, ProducerID: found.Record.ProducerID, Outcome: "NONE", Topics: found.Topics,
+			Problem: cmp.Or(found.Problem, problems[found.Record.ProducerID])}
 		if open[shown.ProducerID] {
 			shown.Outcome = map[transaction.Phase]string{transaction.Ongoing: "OPEN", transaction.PrepareCommit: "COMMIT",
 				transaction.PrepareAbort: outcomeAbort}[transaction.Phase(found.Record.Phase)]
@@ -284,7 +267,8 @@ func (r *runner) previewTransactions(ctx context.Context, asker access.Asker, re
 	if err != nil {
 		return err
 	}
-	logs, err := r.readLogs(ctx, func(t *mirroredTopic) bool { return t.Phase != mirror.Stopped }, armedIn(described.Mirror.Topics))
+	moves, armed := func(t *mirroredTopic) bool { return t.Phase != mirror.Stopped }, armedIn(described.Mirror.Topics)
+	logs, err := r.readLogs(ctx, moves, armed)
 	if err != nil {
 		resp.Unknown = append(resp.Unknown, "what becomes of open transactions: "+err.Error())
 		return nil
@@ -292,7 +276,7 @@ func (r *runner) previewTransactions(ctx context.Context, asker access.Asker, re
 	resolutions, _ := transaction.Resolve(logs)
 	aborted := map[int64]bool{}
 	resp.Resolutions, resp.UnlistedResolutions = nil, 0 // those of an earlier move
-	for _, shown := range r.noteworthy(resolutions, logs) {
+	for _, shown := range r.noteworthy(resolutions, logs, r.inputProblems(armed, moves)) {
 		aborted[shown.ProducerID] = shown.Outcome == outcomeAbort
 		resp.Resolutions = append(resp.Resolutions, shown.row(asker))
 	}

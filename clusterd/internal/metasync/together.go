@@ -1,0 +1,109 @@
+package metasync
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/transaction"
+)
+
+// A marker or an offset of a transaction can be in any topic of the mirror, so its topics open together (X9).
+
+// leaderPatience is how long all topics wait for one that has no leader or no final log end.
+const leaderPatience = 30 * time.Second
+
+// ForceOpen lets the topics of a mirror that are waiting for others open without them.
+func (s *Service) ForceOpen(name core.MirrorName) {
+	if s.store.loaded() {
+		s.runner(name).openings.force(s.env.Now())
+	}
+}
+
+// mayOpen selects the due topics that need not wait for others of the mirror. logs is called only if some are late.
+func (r *runner) mayOpen(due []*mirroredTopic, hasNotes func() bool, logs func() ([]transaction.Log, error)) ([]*mirroredTopic, error) {
+	isDue, oldest := map[core.TopicID]bool{}, due[0].openingAt
+	for _, t := range due {
+		isDue[t.Topic] = true
+		if t.openingAt.Before(oldest) {
+			oldest = t.openingAt
+		}
+	}
+	var late []*mirroredTopic
+	for _, t := range r.topics {
+		if (t.Phase == mirror.Stopping || t.Moving) && !t.opened && !isDue[t.Topic] && !r.store.get(topicKey(t.Topic)).Opened {
+			late = append(late, t)
+		}
+	}
+	switch {
+	case len(late) == 0 || !topicsOpenTogether || !hasNotes():
+		return due, nil
+	case r.openings.forcedAfter(oldest):
+		r.Log.Warn("forced to open topics without others that are not ready; a transaction that spans both may end differently in them",
+			"mirror", string(r.name), "not_ready", someNames(late))
+		return due, nil
+	}
+	if r.awaited = late; r.env.Since(oldest) < leaderPatience {
+		r.env.AfterFunc(tick/20, r.openings.signal)
+		return nil, nil
+	}
+	read, err := logs()
+	if err != nil {
+		return nil, err
+	}
+	undecided := undecidedTopics(read)
+	var free, held []*mirroredTopic
+	for _, t := range due {
+		if (undecided[t.Name] || r.inTransaction(t.Name)) && undecidedTopicsWait {
+			held = append(held, t)
+		} else {
+			free = append(free, t)
+		}
+	}
+	if len(held) > 0 && r.openings.timeToRemind(r.env.Now()) {
+		r.Log.Warn("topics stay read-only, because a topic that is not ready may hold the outcome of their open transactions; "+
+			"bring its replicas back, or repeat the failover with --force and accept that a transaction may be committed in part",
+			"mirror", string(r.name), "topics", someNames(held), "not_ready", someNames(late))
+	}
+	return free, nil
+}
+
+// undecidedTopics names the topics of every producer that has an open transaction whose marker none of the logs has.
+func undecidedTopics(logs []transaction.Log) map[string]bool {
+	resolutions, _ := transaction.Resolve(logs)
+	undecided := map[string]bool{}
+	for _, found := range resolutions {
+		if !found.Logged && len(found.Record.Partitions) > 0 {
+			for _, name := range found.Topics {
+				undecided[name] = true
+			}
+		}
+	}
+	return undecided
+}
+
+func someNames(topics []*mirroredTopic) (names []string) {
+	for _, t := range topics {
+		names = append(names, t.Name)
+	}
+	slices.Sort(names)
+	return names[:min(len(names), 20)]
+}
+
+// dueLogs reads the logs as they are when the due topics open.
+func (r *runner) dueLogs(ctx context.Context, due []*mirroredTopic) ([]transaction.Log, error) {
+	opening, described := map[core.TopicID]bool{}, make([]mirror.TopicDescription, len(due))
+	for i, t := range due {
+		opening[t.Topic], described[i] = true, t.TopicDescription
+	}
+	return r.readLogs(ctx, func(t *mirroredTopic) bool { return opening[t.Topic] }, armedIn(described))
+}
+
+// stillAwaits reports whether a topic that holds others back has not even asked to open. Until all have, looking at the
+// mirror and its leaders after every change would cost a large failover more than its steps.
+func (r *runner) stillAwaits() bool {
+	r.awaited = slices.DeleteFunc(r.awaited, func(t *mirroredTopic) bool { return r.openings.has(t.Topic) })
+	return len(r.awaited) > 0
+}
