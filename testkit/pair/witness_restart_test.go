@@ -81,10 +81,17 @@ func TestPairOutlivesARestoreOfEitherSite(t *testing.T) {
 		p.heal(t)
 
 		t.Log("the standby takes over from a restored source, which follows it")
+		p.source.alterSetting(t, "orders", "retention.ms", "3600000", nil)
+		p.source.commitOffset(t, "billing", "orders", 1)
 		restoreSource = backUp(p.source)
+		p.source.alterSetting(t, "orders", "retention.ms", "-1", nil)
+		p.source.commitOffset(t, "billing", "orders", 2)
+		p.standby.awaitGroupOffset(t, "billing", "orders", 2)
 		ageBackup()
 		restoreSource()
 		p.standby.awaitAck(t)
+		p.standby.awaitSetting(t, "orders", "retention.ms", "-1")
+		p.standby.awaitGroupOffset(t, "billing", "orders", 2)
 		p.swap()
 		p.heal(t)
 

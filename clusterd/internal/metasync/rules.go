@@ -21,4 +21,5 @@ const (
 	holdAdminResponses      = true // V40: with a witness, an admin change is acknowledged only once the standby has it
 	confirmOnlyWhatIsStored = true // V40: the standby confirms a change only when a failover would keep it
 	suspendUnlessTrusted    = true // V42: cleanup goes on after a failover only if the witness shows that no acknowledged setting is missing
+	distrustRestoredSource  = true // V45: nothing is copied from a restarted source until its logs are confirmed
 )

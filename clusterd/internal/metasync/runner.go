@@ -43,6 +43,7 @@ type runner struct {
 	errs         map[task]error
 	repairedAt   time.Time
 	awaited      []*mirroredTopic // those for which other topics were last held back (X9)
+	sourceRun    sourceRun
 	session
 }
 
@@ -116,6 +117,7 @@ func (r *runner) run(ctx context.Context) {
 // step stores whatever is due. u is the result of the read that was in flight, if that has just ended.
 func (r *runner) step(ctx context.Context, u *update) error {
 	if u != nil {
+		r.rejectIfRestored(ctx, u)
 		r.receive(u)
 	}
 	if err := r.followMirror(ctx); err != nil {

@@ -1,0 +1,61 @@
+package metasync
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
+)
+
+// comparePatience bounds how long a partition that the source cannot serve holds up the metadata of all topics.
+const comparePatience = 10 * time.Second
+
+// sourceRun identifies a start of the source's controller by the id of its feed.
+type sourceRun struct {
+	feed    uuid.UUID
+	seenAt  time.Time
+	trusted bool
+}
+
+// rejectIfRestored turns a read into a failed one while the source may have been restored from a backup. Its old settings
+// and offsets would replace acknowledged ones just before this site takes over (V45).
+func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
+	if r.name != r.WitnessedMirror || u.err != nil || !u.feed {
+		return
+	}
+	if r.sourceRun.feed != u.cursor.feed {
+		r.sourceRun = sourceRun{feed: u.cursor.feed, seenAt: r.inFlight.started}
+	}
+	if r.sourceRun.trusted {
+		return
+	}
+	reply, err := shell.Call(ctx, r.env, r.Cluster.ToMirror(r.name), mirror.Describe{OmitPartitions: true})
+	if err == nil {
+		err = doubtAbout(reply.Mirror.Topics, r.sourceRun.seenAt, r.env.Now())
+	}
+	if u.err, r.sourceRun.trusted = err, err == nil; err != nil {
+		r.reader.cursor = cursor{} // the next read must be complete again
+	}
+}
+
+// doubtAbout says why the logs do not show yet that a source which was first seen at seenAt has kept its data.
+func doubtAbout(topics []mirror.TopicDescription, seenAt, now time.Time) error {
+	if !distrustRestoredSource {
+		return nil
+	}
+	for _, t := range topics {
+		switch {
+		case t.Phase == mirror.Diverged || t.Phase == mirror.Orphaned:
+			return fmt.Errorf("it has restarted and topic %q is %s, so its metadata may come from a backup; clusterctl status shows the remedy", t.Name, t.Phase)
+		case t.Phase == mirror.Stopping && t.Verb == mirror.VerbFailover:
+			return fmt.Errorf("it has restarted during the failover of topic %q", t.Name)
+		case t.Phase == mirror.Sync && t.ContactWall < seenAt.UnixMilli() && now.Sub(seenAt) < comparePatience:
+			return fmt.Errorf("it has not confirmed topic %q since it restarted", t.Name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,32 @@
+package metasync
+
+import (
+	"testing"
+	"time"
+
+	"lockstep/actors/core/mirror"
+)
+
+func TestRestartedSourceIsTrustedOnlyAfterItsLogsAre(t *testing.T) {
+	seenAt := time.UnixMilli(1_000_000)
+	confirmed := mirror.TopicDescription{Phase: mirror.Sync, ContactWall: seenAt.UnixMilli()}
+	unconfirmed := mirror.TopicDescription{Phase: mirror.Sync, ContactWall: seenAt.UnixMilli() - 1}
+	for name, row := range map[string]struct {
+		topic   mirror.TopicDescription
+		waited  time.Duration
+		trusted bool
+	}{
+		"confirmed since":         {confirmed, 0, true},
+		"confirmed before":        {unconfirmed, 0, false},
+		"unavailable":             {unconfirmed, comparePatience, true},
+		"released":                {mirror.TopicDescription{Phase: mirror.CatchingUp}, 0, true},
+		"diverged":                {mirror.TopicDescription{Phase: mirror.Diverged}, time.Hour, false},
+		"orphaned":                {mirror.TopicDescription{Phase: mirror.Orphaned}, time.Hour, false},
+		"failing over":            {mirror.TopicDescription{Phase: mirror.Stopping, Verb: mirror.VerbFailover}, time.Hour, false},
+		"handed over by a source": {mirror.TopicDescription{Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}, 0, true},
+	} {
+		if err := doubtAbout([]mirror.TopicDescription{confirmed, row.topic}, seenAt, seenAt.Add(row.waited)); (err == nil) != row.trusted {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
