@@ -29,6 +29,8 @@ type gateWatch struct {
 	awaited   bool
 
 	began time.Time
+	// heardAgain is the first report since the site became isolated, or 0.
+	heardAgain int64
 }
 
 // gateScan is the state of the mirror's gates at one moment.
@@ -118,10 +120,18 @@ func (w *gateWatch) check(timeout time.Duration) {
 func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Contact {
 	var vouched time.Time
 	var key core.MirrorKey
-	var yields, tookOverEmpty bool
-	w.locked(func() { vouched, key, yields, tookOverEmpty = w.vouched, w.peerKey, w.health.yields, w.tookOverEmpty })
+	var yields, tookOverEmpty, isolated bool
+	w.locked(func() {
+		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, w.tookOverEmpty, w.isolated
+	})
 	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }
 	heartbeat := w.Heartbeats.HeardUntil(key)
+	heartbeatsEnded := heartbeat.After(w.began) && !recent(heartbeat)
+	if !isolated || silence >= timeout || heartbeatsEnded {
+		w.heardAgain = 0
+	} else if w.heardAgain == 0 {
+		w.heardAgain = w.heard
+	}
 	switch {
 	case yields:
 		return image.Isolated
@@ -136,8 +146,11 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 		return image.ContactUnknown
 	case !gated, silence >= timeout:
 		return image.Isolated
-	case heartbeat.After(w.began) && !recent(heartbeat) && lateReportsDoNotCount:
+	case heartbeatsEnded && lateReportsDoNotCount:
 		// A report over NATS can be arbitrarily old, whereas each heartbeat follows a response.
+		return image.Isolated
+	case isolated && time.Duration(w.heard-w.heardAgain) < period(timeout) && heldReportsDoNotReopen:
+		// A link that returns first delivers what it has held, and only then the news of a takeover.
 		return image.Isolated
 	case w.heard != 0 && time.Duration(w.Site.Now().Mono-w.heard) < timeout:
 		return image.InContact

@@ -17,6 +17,7 @@ const (
 	handoverKeepsGate          = true // V23: a release would leave each site with some of the topics
 	aloneOutlastsARestart      = true // V18: a site that was restored would withdraw a release or a failover that it no longer knows of
 	lateReportsDoNotCount      = true // V15: a report that was delayed says nothing of the destination now
+	heldReportsDoNotReopen     = true // V15: a former writer would refuse the sequence numbers that its producers have reached elsewhere
 	unfitSourceKeepsGate       = true // V30: a source whose own disk holds up the reports must not release the standby that would replace it
 	evidenceShowsFitness       = true // V30: a source that has only lost the witness is not replaced
 	restartLoopIsUnfit         = true // V30: the beats of a process that never stays up do not count

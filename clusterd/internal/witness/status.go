@@ -50,9 +50,9 @@ func (s *Service) Status() (Status, bool) {
 		case (status.Ready || status.Decides) && s.env.Since(status.At) > staleAfter(status.Timeout):
 			status.Ready, status.Decides, status.Reason = false, false, "this site's last write to the witness is overdue"
 		}
-		if limit := maxLatency(status.Timeout); !status.Ready && !status.Clash && status.Latency > limit {
+		if !status.Ready && !status.Clash && status.Latency > maxLatency {
 			status.Reason = fmt.Sprintf("the witness takes %s to respond, and the limit is %s, so move it closer or give it a faster disk; %s",
-				status.Latency.Round(10*time.Millisecond), limit, status.Reason)
+				status.Latency.Round(10*time.Millisecond), maxLatency, status.Reason)
 		}
 	}
 	return status, true
@@ -81,10 +81,9 @@ func (l *loop) notReady(err error) Status {
 	return status
 }
 
-// maxLatency is the round trip to the witness above which the writes of the two sites keep voiding each other.
-func maxLatency(timeout time.Duration) time.Duration {
-	return max(period(timeout)/2, 250*time.Millisecond)
-}
+// maxLatency is the longest round trip to the witness. A beat takes two, and is repeated if the other site wrote between
+// them, so at twice this one site can keep the other from ever writing.
+const maxLatency = 250 * time.Millisecond
 
 // staleAfter is the age at which a beat no longer shows that its site is alive.
 func staleAfter(timeout time.Duration) time.Duration { return max(4*period(timeout), time.Second) }
