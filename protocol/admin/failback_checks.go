@@ -65,14 +65,14 @@ func (s failbackState) patternsRestored() bool {
 
 // patternsDue is also true for a mirror that has nothing left, because all its topics were deleted after it ended.
 func (s failbackState) patternsDue() bool {
-	return len(s.topics)+len(s.returning) > 0 || len(s.mirror.Topics)+len(s.skipped)+len(s.mirror.IncludePatterns) == 0
+	return len(s.topics)+len(s.returning)+len(s.setAside) > 0 || len(s.mirror.Topics)+len(s.skipped)+len(s.mirror.IncludePatterns) == 0
 }
 
 // obsoleteStops are the patterns that a partial failover took out of the mirror and whose topics have moved back.
 func (s failbackState) obsoleteStops() (patterns []string) {
 	for _, pattern := range s.mirror.StoppedPatterns {
 		matches := matcher([]string{pattern})
-		if slices.ContainsFunc(s.topics, func(t plannedTopic) bool { return matches(t.name) }) ||
+		if slices.ContainsFunc(s.topics, func(t plannedTopic) bool { return matches(t.name) }) || slices.ContainsFunc(s.setAside, matches) ||
 			slices.ContainsFunc(s.returning, func(t sourceTopic) bool { return matches(t.TopicName) }) {
 			patterns = append(patterns, pattern)
 		}

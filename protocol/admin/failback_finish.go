@@ -47,6 +47,8 @@ func (r *failbackRun) askAboutLostTopics(ctx context.Context, state *failbackSta
 	for _, t := range state.returning {
 		if slices.Contains(ids, t.TopicId) && !slices.Contains(deleted, t.TopicId) {
 			state.lost = append(state.lost, t.TopicName)
+		} else if slices.Contains(deleted, t.TopicId) {
+			state.deleted = append(state.deleted, t.TopicName)
 		}
 	}
 	state.sourceOnly = slices.DeleteFunc(state.sourceOnly, func(name string) bool { return slices.Contains(state.lost, name) })
@@ -61,6 +63,32 @@ func (r *failbackRun) askAboutLostTopics(ctx context.Context, state *failbackSta
 	state.returning = slices.DeleteFunc(state.returning, func(t sourceTopic) bool { return slices.Contains(state.lost, t.TopicName) })
 	state.lost = nil
 	return nil
+}
+
+// moveDeletedAside lets the deletions of the acting writer come back, and reports whether the sites must be observed again.
+// The old source moves such a topic aside when a start names it. One of an older release does not, and reopens it later.
+func (r *failbackRun) moveDeletedAside(ctx context.Context, state failbackState) (changed bool, _ error) {
+	for _, name := range r.deleted {
+		if _, exists := state.home.ids[name]; !exists {
+			r.notify(FailbackNotice{Differences: []Difference{{DifferentTopic, name, fmt.Sprintf(
+				"cluster %s has deleted it, and cluster %s keeps a read-only copy under the name %s%s.ID", state.away.cluster, state.home.cluster, oldCopyPrefix, name)}}})
+		}
+	}
+	names := slices.DeleteFunc(state.deleted, func(name string) bool { return slices.Contains(r.deleted, name) })
+	if len(names) == 0 {
+		return false, nil
+	}
+	if state.home.mirror == nil {
+		if err := r.configureReverse(ctx, state); err != nil {
+			return false, err
+		}
+	}
+	// The start itself fails for each topic, because the destination no longer has it.
+	if _, err := r.Source.start(ctx, SyncStart(r.ReverseMirror(), names)); err != nil {
+		return false, err
+	}
+	r.deleted = append(r.deleted, names...)
+	return true, nil
 }
 
 // finish restores the mirror's patterns and the returning topics, and reports whether all of that is in effect.

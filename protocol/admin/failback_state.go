@@ -20,6 +20,8 @@ type failbackState struct {
 	sourceOnly []string
 	returning  []sourceTopic  // see findReturning
 	lost       []string       // returning topics whose deletion the destination does not confirm
+	deleted    []string       // returning topics whose deletion it confirms
+	setAside   []string       // deleted topics that this run has moved aside
 	leftovers  []plannedTopic // the old source's read-only copies of topics that the destination no longer has
 	unmatched  []string       // topics of the destination that are in no mirror and match no pattern
 }

@@ -1,12 +1,14 @@
 package pair
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/clusterd/process"
+	"lockstep/protocol/admin"
 )
 
 // wantBeforeTheMove checks that a failback printed the texts before it began to move the writes.
@@ -94,30 +96,39 @@ func TestRewindSurvivesAFailbackPastADeadMember(t *testing.T) {
 	})
 }
 
-func TestTopicDeletedAtTheDestinationIsUsableAfterAFailback(t *testing.T) {
+func TestTopicDeletedAtTheDestinationStaysDeletedAfterAFailback(t *testing.T) {
 	t.Parallel()
 	inBothModes(t, singleBroker("east"), func(t *testing.T, east *datacenter) {
 		west := start(t, singleBroker("west"))
 		east.createTopic(t, "orders", 1)
 		east.createTopic(t, "orders-old", 1)
 		west.protect(t, "dr", east, "orders.*")
-		wantUsable := func(topic string) {
+		// The name is free, and the records are kept under another.
+		wantDeleted := func(topic string) {
 			t.Helper()
+			mirrors, err := east.admin.Describe(t.Context(), "dr-failback")
+			noError(t, err)
+			if !slices.ContainsFunc(mirrors[0].DeletedTopics, func(c admin.DeletedCopy) bool { return c.SourceName == topic }) {
+				t.Fatalf("east has no copy of %s among %+v", topic, mirrors[0].DeletedTopics)
+			}
+			east.createTopic(t, topic, 1)
 			east.produceOnceOpen(t, topic, "usable")
+			west.awaitSync(t, "dr", topic)
 			west.sameLogAs(t, east, topic, 1)
 		}
+		east.mustProduce(t, "orders", 0, "before")
+		east.mustProduce(t, "orders-old", 0, "before")
 		west.runMirrors(t, 0, "--failover --mirror dr --wait")
 		west.awaitTopic(t, "dr", "orders-old", "known to east", func(d described) bool { return !d.TellingSource })
 		west.deleteTopic(t, "orders-old")
-		wantBeforeTheMove(t, west.failBack(t, 0), "topic orders-old: only cluster east has it")
-		wantUsable("orders-old")
+		wantBeforeTheMove(t, west.failBack(t, 0), "topic orders-old: cluster west has deleted it")
+		wantDeleted("orders-old")
 
-		t.Log("the advised deletion lasts, and a failback needs no other topic")
-		east.deleteTopic(t, "orders-old")
+		t.Log("a failback needs no other topic")
 		west.runMirrors(t, 0, "--switchover --mirror dr --topics orders --wait")
 		west.deleteTopic(t, "orders")
-		wantText(t, west.failBack(t, 0), "topic orders: only cluster east has it", "Failback complete")
-		wantUsable("orders")
+		wantText(t, west.failBack(t, 0), "topic orders: cluster west has deleted it")
+		wantDeleted("orders")
 	})
 }
 
