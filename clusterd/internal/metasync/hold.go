@@ -75,7 +75,14 @@ func (s *Service) awaitStandby(ctx context.Context, key core.MirrorKey, topics [
 	var missing map[string]string
 	for expired := false; ; expired = s.env.WaitFor(holdPoll, ctx.Done(), s.ctx.Done(), held.wake) == 0 || s.ctx.Err() != nil {
 		img := s.Cluster.Newest()
-		missing = s.held.missing(held, func(name string) bool { return img.PatternsOf(key).Released || acknowledgesAlone(img, key, name) })
+		missing = s.held.missing(held, func(name string) bool {
+			// A topic that has become a copy waits for nobody either, but the new writer's state replaces the change.
+			if id, exists := img.Names[name]; exists && isCopy(img, id) {
+				expired = true
+				return false
+			}
+			return img.PatternsOf(key).Released || acknowledgesAlone(img, key, name)
+		})
 		if expired || !slices.Contains(slices.Collect(maps.Values(missing)), "") {
 			break
 		}
