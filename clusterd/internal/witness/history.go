@@ -44,6 +44,24 @@ type history struct {
 
 	lostSince  time.Time // since when the source has been known to lack records
 	watermarks map[core.PartitionID]core.Offset
+
+	found *core.RegistrationEpoch // the newest in the journal when this run first read it
+}
+
+// noteJournal runs before the witness has responded too.
+func (l *loop) noteJournal() {
+	if l.history.found == nil {
+		l.history.found = new(l.Site.Registrations().LastEpoch)
+	}
+}
+
+// beforeThisRun takes back the registrations that this run made while it could not reach the witness. An entry that
+// lacks only those is no sign of a restored witness (V20).
+func (h *history) beforeThisRun(journal, own orders.WitnessEntry) orders.WitnessEntry {
+	if h.found != nil && own.History.Registered == *h.found {
+		journal.History.Registered = *h.found
+	}
+	return journal
 }
 
 // Withholds says why this process refuses writes to a topic for now, or returns "". The service may be nil.
@@ -79,7 +97,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		own = orders.WitnessEntry{}
 	}
 	b.next.History.Registered = registered
-	if l.series = l.series.Resume(own, b.next); l.series.Confirmed == 0 {
+	if l.series = l.series.Resume(own, h.beforeThisRun(b.next, own)); l.series.Confirmed == 0 {
 		h.wasReady = own.Destination.Problem == "" || own.History.TakesOver
 	}
 	b.next.Trusts = l.series.Trusts(b.peer.WitnessEntry)

@@ -111,3 +111,20 @@ func TestStandbyEndsASwitchoverThatLostItsLink(t *testing.T) {
 		})
 	})
 }
+
+func TestSourceThatRestartedWithoutItsWitnessReleases(t *testing.T) {
+	// The witness knows of epoch 0. One that lacks an epoch of an earlier run may have been restored.
+	for found, releases := range map[core.RegistrationEpoch]bool{0: true, 1: false} {
+		run(t, func(t *testing.T, p *pair) {
+			p.west.stop()
+			p.restart(t, p.east, func() { p.east.cutOff, p.east.lastEpoch = true, found })
+			p.after(time.Second, func() { p.east.lastEpoch = 2 })
+			p.after(time.Second, func() { p.linkDown, p.east.cutOff = time.Now(), false })
+			p.after(2*timeout, func() {
+				if p.east.alone != releases {
+					t.Errorf("after a start at epoch %d, east released: %v", found, p.east.alone)
+				}
+			})
+		})
+	}
+}

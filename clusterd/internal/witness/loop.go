@@ -173,6 +173,9 @@ func (l *loop) observe() (b observation, _ error) {
 	if err == nil && b.mirror.Exists {
 		_, err = shell.Call(ctx, l.env, l.Site.ToRegistration(), registration.BeginBeat{Key: key, Ticket: b.ticket})
 	}
+	if err == nil && b.mirror.Exists {
+		l.noteJournal()
+	}
 	if err == nil {
 		l.pairing = *cmp.Or(b.mirror.Pairing, &mirror.Pairing{})
 		l.locked(func() { l.siteID, l.peerKey, l.term.run = l.pairing.Site, key, l.series.Sent.Run })
