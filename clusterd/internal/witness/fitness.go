@@ -25,6 +25,8 @@ type fitnessWatch struct {
 	// peerRestarted is set once the other site has restarted without a steady beat since.
 	peerRestarted bool
 	ownUnfitAt    time.Time // of the newest beat that said so
+	// suspension has only the period set.
+	suspension orders.WitnessFitness
 }
 
 // patience is how long this site may be unfit. It outlasts the replacement of a node, and an idle mirror's silence.
@@ -44,6 +46,7 @@ func (l *loop) ownFitness(b observation) orders.WitnessFitness {
 	if s, err := admin.ParseSuspension(settings[admin.SuspensionSetting]); err == nil && !s.From.IsZero() {
 		f.SuspendedFromMs, f.SuspendedUntilMs = s.From.UnixMilli(), s.Until.UnixMilli()
 	}
+	f = withNewerSuspension(f, l.rememberSuspension(b))
 	f.Resting = l.env.Since(time.UnixMilli(f.TakeoversMs[1])).Abs() < restTimeouts*timeout && f.TakeoversMs[1] != 0 && unfitTakeoversAreBounded
 	ready := !b.next.Destination.Alone && (b.next.Destination.Problem == "" || b.next.History.TakesOver) && l.view(b).RefuseFailover(true, b.mirror.Patterns) == ""
 	f.Replaces = ready && f.Unfit == "" && !f.Resting && replacementIsOn(f, b.peer.Fitness) && l.suspendedUntil(f, b.peer.Fitness).IsZero()
@@ -54,12 +57,32 @@ func replacementIsOn(own, peer orders.WitnessFitness) bool {
 	return own.PatienceMs > 0 && peer.PatienceMs > 0
 }
 
+// withNewerSuspension returns f with the suspension that began last.
+func withNewerSuspension(f, other orders.WitnessFitness) orders.WitnessFitness {
+	if cmp.Or(cmp.Compare(other.SuspendedFromMs, f.SuspendedFromMs), cmp.Compare(other.SuspendedUntilMs, f.SuspendedUntilMs)) > 0 {
+		f.SuspendedFromMs, f.SuspendedUntilMs = other.SuspendedFromMs, other.SuspendedUntilMs
+	}
+	return f
+}
+
+// rememberSuspension returns the newest suspension that the pair's entries have shown, so that it outlasts a restore of
+// the site that stores it. One from a clock that is ahead is left out, because no resumption could end it.
+func (l *loop) rememberSuspension(b observation) orders.WitnessFitness {
+	seen := []orders.WitnessFitness{b.peer.Fitness}
+	if b.own.IsOf(l.pairing) {
+		seen = append(seen, b.own.Fitness)
+	}
+	for _, f := range seen {
+		if f.SuspendedFromMs <= l.env.Now().UnixMilli() {
+			l.fitness.suspension = withNewerSuspension(l.fitness.suspension, f)
+		}
+	}
+	return l.fitness.suspension
+}
+
 // suspendedUntil returns the end of the suspension that is in force, or zero (V33).
 func (s *Service) suspendedUntil(own, peer orders.WitnessFitness) time.Time {
-	newest := own
-	if cmp.Or(cmp.Compare(peer.SuspendedFromMs, own.SuspendedFromMs), cmp.Compare(peer.SuspendedUntilMs, own.SuspendedUntilMs)) > 0 {
-		newest = peer
-	}
+	newest := withNewerSuspension(own, peer)
 	if until := time.UnixMilli(newest.SuspendedUntilMs); newest.SuspendedUntilMs > newest.SuspendedFromMs && until.After(s.env.Now()) {
 		return until
 	}

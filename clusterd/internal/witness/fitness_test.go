@@ -9,7 +9,9 @@ import (
 	"lockstep/actors/broker"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/heartbeat"
+	"lockstep/journal/memory"
 	"lockstep/protocol/admin"
 )
 
@@ -215,4 +217,29 @@ func TestSuspensionHoldsAtBothSitesAndEnds(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSuspensionOutlastsARestore(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		suspend := func(s *site, from time.Time, d time.Duration) {
+			s.settings = map[string]string{admin.SuspensionSetting: admin.Suspension{From: from, Until: from.Add(d)}.String()}
+		}
+		p.after(0, func() { suspend(p.west, time.Now(), time.Hour) })
+		p.after(3*time.Second, func() {})
+		p.restart(t, p.west, func() { p.west.settings, p.west.Coordinator = nil, memory.NewCoordinator(shell.Env{}) })
+		p.after(0, func() { p.east.Coordinator = p.west.Coordinator })
+		p.after(timeout, func() {})
+		wantReason(t, p.east, "suspended it until")
+		wantReason(t, p.west, "suspended it until")
+
+		t.Log("a resumption ends it, and also one that was dated in the future")
+		p.after(0, func() { suspend(p.west, time.Now().Add(time.Hour), time.Hour) })
+		p.after(3*time.Second, func() { suspend(p.west, time.Now(), 0) })
+		p.after(3*time.Second, func() {})
+		for _, s := range []*site{p.east, p.west} {
+			if status, _ := s.Status(); !status.Ready {
+				t.Errorf("%s shows %+v", s.id, status)
+			}
+		}
+	})
 }
