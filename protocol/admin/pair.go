@@ -153,6 +153,9 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 	if changed, err := r.configure(ctx, p, step); changed || err != nil {
 		return false, err
 	}
+	if grew, err := r.growWriter(ctx, p); grew || err != nil {
+		return false, err
+	}
 	grant := r.AcceptSource && !r.consented
 	r.consent(p, grant)
 	for _, t := range p.topics {
