@@ -119,6 +119,7 @@ func (t *term) rejoin(topics map[string]standing.Side, since time.Time) error {
 	if t.peerAwaitsSettings(ctx, own.Mirror.Config, since) {
 		return nil
 	}
+	growErr := t.growPeer(ctx, own.Mirror.Config, remote.Mirrors, request)
 	request.Unattended = true
 	response, startErr := t.Admin.StartTopics(ctx, request)
 	if startErr != nil {
@@ -129,6 +130,9 @@ func (t *term) rejoin(topics map[string]standing.Side, since time.Time) error {
 		if perr.Code(topic.ErrorCode) != perr.MirrorTopicNotStopped { // an operator or a pattern was quicker
 			err = cmp.Or(err, admin.Refusal(topic.ErrorCode, topic.ErrorMessage))
 		}
+	}
+	if err != nil && growErr != nil {
+		return fmt.Errorf("%w (%w)", err, growErr)
 	}
 	return err
 }

@@ -1,0 +1,68 @@
+package pair
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	site "lockstep/testkit/datacenter"
+	"lockstep/testkit/testenv"
+)
+
+func (d *datacenter) growTo(t *testing.T, topic string, partitions int) {
+	t.Helper()
+	grown, err := d.kadm().UpdatePartitions(t.Context(), partitions, topic)
+	noError(t, err)
+	noError(t, grown.Error())
+}
+
+func TestFormerWriterWithMorePartitionsRejoins(t *testing.T) {
+	withWitness(t, 0, func(p *witnessedPair) {
+		p.links(t, site.LinkSilent, site.LinkSilent, site.LinkUp)
+		hasty := p.source.kadm()
+		hasty.SetTimeoutMillis(500)
+		if grown, err := hasty.UpdatePartitions(t.Context(), 4, "orders-weak"); err != nil || grown.Error() == nil {
+			t.Fatalf("the isolated source responded %v, %v, want a timeout", grown, err)
+		}
+		p.standby.awaitAck(t)
+		p.swap()
+		p.heal(t)
+		topics, err := p.source.kadm().ListTopics(t.Context(), "orders-weak")
+		if got := len(topics["orders-weak"].Partitions); err != nil || got != 4 {
+			t.Errorf("the new writer has %d partitions (%v), want 4", got, err)
+		}
+	})
+}
+
+func TestPairGrowsTheWriterToMatch(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	east.writeOrders(t, -1, "first")
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	east.growTo(t, "orders", 3)
+	west.pairAgain(t, east, 0, "--mirror dr", "Grew topic orders to 3 partitions at cluster west")
+	west.writeOrders(t, -1, "at west")
+	east.sameLogAs(t, west, "orders", 3)
+}
+
+func TestRejoinDoesNotAcknowledgeAHeldDeletion(t *testing.T) {
+	withWitness(t, 0, func(p *witnessedPair) {
+		p.source.createTopic(t, "orders-kept", 1)
+		p.awaitReady(t)
+		p.links(t, site.LinkResets, site.LinkResets, site.LinkUp)
+		patient, deleted := p.source.kadm(), make(chan error, 1)
+		patient.SetTimeoutMillis(60000)
+		go func() {
+			_, err := patient.DeleteTopic(t.Context(), "orders-kept")
+			deleted <- err
+		}()
+		p.standby.awaitAck(t)
+		p.swap()
+		p.heal(t)
+		if err := <-deleted; !errors.Is(err, kerr.RequestTimedOut) {
+			t.Errorf("the deletion that the new writer never saw gave %v, want a timeout", err)
+		}
+	})
+}
