@@ -191,6 +191,14 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 		if len(r.Topics) > 0 && (p.home.follows() || p.away.follows()) {
 			had.include = nil
 		}
+		// A topic that has moved since was in the pair, whatever an older mirror excludes.
+		for _, s := range []*siteState{p.home, p.away} {
+			for name, h := range s.held {
+				if h.Holds == standing.HoldsHandedOver && !h.Rival {
+					had.exclude = slices.DeleteFunc(slices.Clone(had.exclude), func(e string) bool { return e == name || e == regexp.QuoteMeta(name) })
+				}
+			}
+		}
 		r.selection = &selection{union(r.Topics, had.include), union(r.Exclude, slices.DeleteFunc(had.exclude, func(e string) bool { return slices.Contains(r.Topics, e) }))}
 	}
 	included, excluded := matcher(r.selection.include), matcher(r.selection.exclude)
@@ -222,6 +230,9 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 		if err := third.redirect(); err != nil {
 			return err
 		}
+	}
+	if err := cmp.Or(third.movedAway(), third.reversed().movedAway()); err != nil && r.Witness {
+		return err
 	}
 	r.leftovers = map[*Client][]string{}
 	for range 2 {

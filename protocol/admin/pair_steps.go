@@ -223,7 +223,11 @@ func (r *pairRun) askAboutLosses(ctx context.Context, p plan) (acted bool, _ err
 // setPatterns gives the standby the pair's patterns, and then takes them from the writer.
 func (r *pairRun) setPatterns(ctx context.Context, p plan) (changed bool, _ error) {
 	m, at := p.away.patterns(), p.away
-	change := PatternChange{Type: Sync, Include: lacking(m.SyncPatterns, r.selection.include), Exclude: lacking(m.ExcludePatterns, r.selection.exclude)}
+	include := r.selection.include
+	if r.Witness { // the writer loses all its patterns below
+		include = union(include, p.home.patterns().SyncPatterns)
+	}
+	change := PatternChange{Type: Sync, Include: lacking(m.SyncPatterns, include), Exclude: lacking(m.ExcludePatterns, r.selection.exclude)}
 	for _, stop := range m.StoppedPatterns {
 		if matches := matcher([]string{stop}); slices.ContainsFunc(p.topics, func(t plannedTopic) bool { return matches(t.name) }) {
 			change.Drop = append(change.Drop, stop)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,14 +40,32 @@ func (p plan) redirect() error {
 			continue
 		}
 		mirror := append(p.home.mirrorsWith(third), min(p.home.cluster, third.cluster)+"-"+max(p.home.cluster, third.cluster))[0]
-		patterns := make([]string, len(names))
-		for i, name := range names {
-			patterns[i] = regexp.QuoteMeta(name)
-		}
 		return stateRefusal("cluster %s copies topics %q from cluster %s: run --pair --mirror %s --topics %s --source-server %s at cluster %s first",
-			p.away.cluster, names, third.cluster, wire.ShellQuote(mirror), wire.ShellQuote(strings.Join(patterns, ",")), wire.ShellQuote(m.SourceBootstrap), p.home.cluster)
+			p.away.cluster, names, third.cluster, wire.ShellQuote(mirror), wire.ShellQuote(topicsArgument(names)), wire.ShellQuote(m.SourceBootstrap), p.home.cluster)
 	}
 	return nil
+}
+
+// movedAway refuses topics of the pair whose writes are at a third site, where a witness cannot decide about them.
+func (p plan) movedAway() error {
+	for _, m := range p.away.Mirrors {
+		names := copiesIn(m, p.topics, func(t plannedTopic, c *describedTopic) bool {
+			return m.SourceClusterId != p.home.cluster && inSync(c) && cmp.Or(t.home.record, t.away.record) != nil && (t.home.foreign || t.home.Rival)
+		})
+		if len(names) > 0 {
+			return stateRefusal("cluster %s takes the writes of topics %q: to bring them back to the pair, run --switchover --mirror %s --topics %s --wait at cluster %s first",
+				m.SourceClusterId, names, wire.ShellQuote(m.MirrorName), wire.ShellQuote(topicsArgument(names)), p.away.cluster)
+		}
+	}
+	return nil
+}
+
+func topicsArgument(names []string) string {
+	patterns := make([]string, len(names))
+	for i, name := range names {
+		patterns[i] = regexp.QuoteMeta(name)
+	}
+	return strings.Join(patterns, ",")
 }
 
 // leaveThirdSite stops away's copies of the named topics that home takes the writes of, if their source does not
@@ -59,6 +78,10 @@ func (r *pairRun) leaveThirdSite(ctx context.Context, p plan) error {
 		})
 		if len(names) == 0 {
 			continue
+		}
+		if p.away.failover().Mirror != "" { // the stop opens its service listener, so that is the operator's step
+			return stateRefusal("topics %q are copied from cluster %s: keep producers away from cluster %s, run --stop --wait --mirror %s --topics %s there, and repeat this command",
+				names, m.SourceClusterId, p.away.cluster, wire.ShellQuote(m.MirrorName), wire.ShellQuote(topicsArgument(names)))
 		}
 		if r.Writer != p.home.cluster {
 			return &WriterNeeded{fmt.Sprintf("cluster %s copies topics %q from cluster %s. To stop that and follow cluster %s instead, keep producers away from "+

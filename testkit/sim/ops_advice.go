@@ -27,7 +27,7 @@ var (
 	includeFirst  = regexp.MustCompile(`run (--alter .*) there, then --failback`)
 	growFirst     = regexp.MustCompile(`add partitions at the source, cluster (\S+), first`)
 	runThereFirst = regexp.MustCompile(`cluster (\S+) (?:has taken it over .*:|responded: .* to give that copy up,) run (.*) there first`)
-	pairFirst     = regexp.MustCompile(`run (--pair .*) at cluster (\S+) first`)
+	pairFirst     = regexp.MustCompile(`run (--(?:pair|switchover) .*) at cluster (\S+) first`)
 	freeFirst     = regexp.MustCompile(`keep producers away from cluster (\S+), run (.*) there, and repeat`)
 )
 
@@ -207,7 +207,7 @@ func (o *operatorRun) remedyInReason(at *site, p admin.Problem) func() error {
 	switch named := quotedTopic.FindStringSubmatch(p.Reason); {
 	case p.Code == "unavailable" && strings.Contains(p.Reason, "accept-loss"):
 		return func() error { return o.acceptLoss(at, p.Topics[0]) }
-	case p.Code == "standby-topic", p.Code == "stranded", p.Code == "left-behind" && o.deletedElsewhere(at, p):
+	case p.Code == "standby-topic", p.Code == "kept-copy", p.Code == "stranded", p.Code == "left-behind" && o.deletedElsewhere(at, p):
 		return func() error { return o.deleteTopic(at, p.Topics[0]) }
 	case p.Code == "acls-failing":
 		return func() error { return o.repairACLs(at, p.Mirror) }

@@ -3,6 +3,7 @@ package console
 import (
 	"slices"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/protocol/admin"
@@ -34,6 +35,9 @@ func (a *assessment) assessEndedMirrors() {
 var (
 	stopped = &condition{code: "stopped", severity: info, title: "Mirror {mirror} was stopped for {topics}",
 		detail: "{site} accepts their writes, and {source} may too.", remedies: []step{{text: "If {source} is retired, --delete the mirror."}, pairAgain}}
+	keptCopy = &condition{code: "kept-copy", severity: info, title: "Only {site} has the kept copies of {topics}",
+		detail:   "They were moved aside and then stopped. No mirror can copy them under these names.",
+		remedies: []step{{"Save the records that you need, and delete them.", standbyTopic.remedies[0].command}}}
 	twoWriters = &condition{"two-writers", critical, admin.ProtectionLost, "Writable at two sites",
 		"Both sites may accept writes to {topics}",
 		"Mirror {mirror} was stopped at {site}, which does not make {source} give up its writes.", []step{pairAgain}}
@@ -48,7 +52,7 @@ func (t *topic) stoppedHere() bool {
 // assessStopped treats a stop as a fault only in a pair with a witness. Elsewhere it also ends a migration.
 func (a *assessment) assessStopped(t *topic) {
 	switch {
-	case !t.stoppedHere():
+	case !t.stoppedHere() || core.IsOldCopy(t.name):
 	case a.witnessed(t.inbound):
 		t.legs, t.sync = append(t.legs, newLeg(t.inbound, twoWriters)), true
 	default:
@@ -65,7 +69,11 @@ func (a *assessment) assessUnmirrored() {
 		}
 	}
 	for _, t := range a.topics {
-		if t.decisive.condition == localOnly && !named[t] {
+		switch {
+		case t.decisive.condition != localOnly || named[t]:
+		case core.IsOldCopy(t.name):
+			a.report(findingKey{condition: keptCopy}, t, "")
+		default:
 			a.report(findingKey{condition: unmirrored}, t, "")
 		}
 	}

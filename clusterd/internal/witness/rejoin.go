@@ -168,7 +168,7 @@ func planRejoin(self core.ClusterID, own mirror.Description, remote []messages.D
 			exclude = append(exclude, regexp.QuoteMeta(topic.TopicName)) // an operator left it writable at both sites
 		case topic.Verb == mirror.VerbFailover.String() && superseded && rejoinOnlyIfArmed &&
 			slices.ContainsFunc(topic.Partitions, func(p messages.DescribeClusterMirrorsResponsePartition) bool { return !p.Armed }):
-			return nil, fmt.Errorf("topic %q was not SYNC at the failover: run --failback --prepare at cluster %s, which lists the records at stake", topic.TopicName, own.SourceCluster)
+			return nil, fmt.Errorf("topic %q was not SYNC at the failover: run clusterctl mirrors --pair at cluster %s, which lists the records at stake", topic.TopicName, own.SourceCluster)
 		default:
 			moved[topic.TopicName] = standing.Compare(ours, side) == standing.Follow
 		}
@@ -179,7 +179,7 @@ func planRejoin(self core.ClusterID, own mirror.Description, remote []messages.D
 		if moved[name] {
 			rejoining = append(rejoining, name)
 		} else {
-			err = cmp.Or(err, fmt.Errorf("mirror %[2]s at cluster %[3]s has no record of a failover or switchover of topic %[1]q: if it was deleted there, delete it here too; otherwise run --failback --prepare there", name, own.Mirror, own.SourceCluster))
+			err = cmp.Or(err, fmt.Errorf("mirror %[2]s at cluster %[3]s has no record of a failover or switchover of topic %[1]q: if it was deleted there, delete it here too; otherwise run clusterctl mirrors --pair there", name, own.Mirror, own.SourceCluster))
 		}
 	}
 	request := admin.SyncStart(string(own.Mirror), rejoining)
