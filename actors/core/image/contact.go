@@ -10,6 +10,8 @@ const (
 	Isolated       Contact = 2
 	// TookOverEmpty is InContact at a site that has taken over a mirror without topics, of which nothing else shows (V44).
 	TookOverEmpty Contact = 3
+	// Overruled is a site that acknowledges alone, while the other serves the clients after a forced failover (V25).
+	Overruled Contact = 4
 )
 
 // RulesOutTakeover reports whether the site knows that the other has not taken over.

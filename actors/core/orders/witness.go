@@ -53,6 +53,12 @@ type WitnessClaim struct {
 	Ahead bool `json:"ahead,omitempty"`
 	// Handover is set if a source has handed a topic over, or a destination awaits the outcome of a switchover.
 	Handover bool `json:"handover,omitempty"`
+	// SwitchedOver names a topic that a destination has taken over in a switchover that has left others at the source (V24).
+	SwitchedOver string `json:"switchedOver,omitempty"`
+	// AloneFirst is set if a source was alone when its destination last followed it. FailedOver is set if
+	// that destination has failed over nevertheless, which takes force, and serves the clients (V25).
+	AloneFirst bool `json:"aloneFirst,omitempty"`
+	FailedOver bool `json:"failedOver,omitempty"`
 	// TookOverEmpty is set from a destination's failover without topics until the other site follows it (V44).
 	TookOverEmpty bool `json:"tookOverEmpty,omitempty"`
 	// Settled is set if a source's standby has confirmed all that the source acknowledged alone, and admin changes wait for it (V41).

@@ -92,9 +92,10 @@ func (r *runner) allCaughtUp(gated int32) bool {
 	return gated <= 0
 }
 
+// countGated leaves out the topics that the mirror has taken over. They keep their gate, and never become SYNC again.
 func countGated(img *image.Image, key core.MirrorKey) (n int32) {
 	for id := range img.Topics {
-		if isGated(img, key, id) {
+		if fence := img.Sync[id].Fence; isGated(img, key, id) && (!fence.Moved || fence.By != key) {
 			n++
 		}
 	}

@@ -35,7 +35,7 @@ type topics struct {
 	stopped  string // writable after a stop that left the clients at the other site
 }
 
-// judge decides whether this site is the active one for a mirror (V14, V15, V19).
+// judge decides whether this site is the active one for a mirror (V14, V15, V19, V25).
 func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) verdict {
 	t := sortTopics(mirror, img, ledger)
 	// Without a topic, the site may still be taken over by a standby that has missed the last deletion.
@@ -45,6 +45,8 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 		return verdict{closePort, "this site is the standby: it has a topic that is still a copy", t.copied}
 	case t.moved != "" && (t.held == "" && closedAfterTakeover || t.writable == ""):
 		return verdict{closePort, "the other site has taken over", t.moved}
+	case img.Contact == image.Overruled:
+		return verdict{closePort, "the other site has taken over by force; run clusterctl mirrors --pair to choose whose records count", ""}
 	case gated && img.Contact == image.Isolated && closedWhenIsolated:
 		return verdict{closePort, "this site is isolated or cannot commit records, and the other may have taken over; restore the link, or release the mirror here", ""}
 	case gated && img.Contact == image.ContactUnknown && closedUntilContact:

@@ -135,6 +135,8 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 	switch {
 	case yields:
 		return image.Isolated
+	case w.isOverruled(timeout):
+		return image.Overruled
 	case tookOverEmpty && !gated:
 		return image.TookOverEmpty
 	case recent(vouched):

@@ -68,6 +68,7 @@ type loop struct {
 	refusal      string // why the automatic decision that is due was refused
 	fitness      fitnessWatch
 	history      history
+	finishing    finishing
 }
 
 func newLoop(t *term) *loop {
@@ -221,7 +222,8 @@ func (l *loop) observe() (b observation, _ error) {
 	}
 	b.next.History.TakesOver = l.takesOverAnyway(b)
 	b.next.Fitness = l.ownFitness(b)
-	return b, nil
+	err = l.observeSplit(ctx, &b, key)
+	return b, err
 }
 
 func (l *loop) view(b observation) orders.WitnessView {
@@ -285,6 +287,7 @@ func (l *loop) beat(b observation, operator *request) error {
 		l.publish(l.qualify(l.explainHistory(l.assess(entry, b.peer.WitnessEntry, timeout), entry, b.peer.WitnessEntry), entry.Fitness, b.peer.Fitness))
 	}
 	if wanted == nil || refusal != "" {
+		l.resolveSplit(entry, b.peer.WitnessEntry, timeout)
 		return l.refused(wanted, consent, refusal)
 	}
 	l.beforeActing(wanted.kind, b.peer.WitnessEntry)
@@ -315,6 +318,7 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 		}
 		if refusal == "" {
 			entry.Source.Alone, entry.Source.Problem = true, "the mirror was released: "+consent.Reason
+			entry.Source.AloneFirst = true
 		}
 	default:
 		refusal = view.RefuseFailover(consent.Automatic, b.mirror.Patterns)

@@ -15,6 +15,8 @@ const (
 	behindSiteDoesNotRelease   = true // V21: it would acknowledge other records at their offsets
 	unclearedSiteRefusesWrites = true // V21: a backup from a time when the site was alone would be a second writer
 	handoverKeepsGate          = true // V23: a release would leave each site with some of the topics
+	standbyFinishesSwitchover  = true // V24: one service listener is open, so the topics at the other site would get no writes
+	forcedFailoverClosesSource = true // V25: clients would write to both sites
 	aloneOutlastsARestart      = true // V18: a site that was restored would withdraw a release or a failover that it no longer knows of
 	lateReportsDoNotCount      = true // V15: a report that was delayed says nothing of the destination now
 	heldReportsDoNotReopen     = true // V15: a former writer would refuse the sequence numbers that its producers have reached elsewhere

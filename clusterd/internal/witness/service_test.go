@@ -40,15 +40,17 @@ type pair struct {
 type site struct {
 	*Service
 	journal.Coordinator
-	pair       *pair
-	id, peer   core.ClusterID
-	cutOff     bool // from the witness
-	leaderless bool
-	alone      bool
-	actedAt    time.Time
-	contact    image.Contact
-	releasedAs image.Contact
-	readOnly   bool // its writes to the witness fail
+	pair        *pair
+	id, peer    core.ClusterID
+	cutOff      bool // from the witness
+	leaderless  bool
+	alone       bool
+	actedAt     time.Time
+	contact     image.Contact
+	releasedAs  image.Contact
+	readOnly    bool // its writes to the witness fail
+	described   mirror.Description
+	switchovers int
 	trouble
 	disk
 	stop context.CancelFunc
@@ -102,6 +104,9 @@ func (s *site) Newest() *image.Image {
 	defer s.locked()()
 	img := image.Empty()
 	img.FeatureLevel = image.FeatureLevel2
+	for _, t := range s.described.Topics {
+		img.Topics[t.Topic] = &image.Topic{ID: t.Topic, Name: t.Name}
+	}
 	if s.id == "east" {
 		img.Topics[orders1] = &image.Topic{ID: orders1, Name: "orders", Partitions: make([]image.Partition, 1)}
 		img.Patterns = []image.MirrorPatterns{{Key: s.key(), Released: s.alone, Witnessed: true, Selector: s.selector}}
@@ -153,7 +158,7 @@ func (s *site) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
 	return shell.Route[mirror.Command]{System: &shell.System{}, Send: func(_ core.RequestID, cmd mirror.Command, reply func(any)) {
 		defer s.locked()()
 		if _, rejoin := cmd.(mirror.DescribeBriefly); rejoin {
-			reply(mirror.Described{})
+			reply(mirror.Described{Mirror: s.described})
 			return
 		}
 		if _, beat := cmd.(mirror.BeginBeat); beat {
@@ -163,7 +168,11 @@ func (s *site) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
 				SinceEvidence: s.pair.unconfirmed(), Config: &mirror.SourceConfig{Settings: s.settings}})
 			return
 		}
-		s.alone, s.actedAt = true, time.Now()
+		if stop, _ := cmd.(mirror.StopTopics); stop.Verb == mirror.VerbSwitchover {
+			s.switchovers++ // and the source aborts it
+		} else {
+			s.alone, s.actedAt = true, time.Now()
+		}
 		reply(mirror.TopicsAnswered{})
 	}}
 }

@@ -138,6 +138,11 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 		status.Reason = fmt.Sprintf("cluster %s cannot take over: %s", destinationID, destination.Destination.Problem)
 	case quiet:
 		status.Reason = fmt.Sprintf("cluster %s does not write to the witness: start it, or repair its connection", l.peerID)
+	case source.Source.Handover && destination.Destination.SwitchedOver != "":
+		status.Reason = fmt.Sprintf("a switchover has moved topic %q to cluster %s and left others behind: if they do not follow within a minute, run clusterctl mirrors --switchover there",
+			printable(destination.Destination.SwitchedOver), destinationID)
+	case source.Source.Handover && destination.Destination.Handover:
+		status.Reason = fmt.Sprintf("a switchover to cluster %s is under way", destinationID)
 	case source.Source.Patterns != destination.Destination.Patterns:
 		status.Reason = fmt.Sprintf("cluster %s does not have the current patterns of the mirror yet", status.Source)
 	case !own.Trusts || !peer.Trusts:

@@ -1,0 +1,133 @@
+package witness
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/pattern"
+	"lockstep/actors/shell"
+	"lockstep/protocol/admin"
+)
+
+// Both sites can come to take writes. Topics are handed over one by one, so a switchover that is interrupted leaves some
+// at each site, and the standby finishes it (V24). A forced failover from a released source leaves all of them at both,
+// and the source closes its service listener (V25).
+
+// maxFinishTimeouts bounds the delay between two attempts to finish a switchover, in timeouts.
+const maxFinishTimeouts = 32
+
+// finishing paces those attempts, because the producers wait during each.
+type finishing struct {
+	triedAt time.Time
+	delay   time.Duration
+}
+
+// observeSplit completes an observation with the topics that this site has taken over while the other still writes.
+func (l *loop) observeSplit(ctx context.Context, b *observation, key core.MirrorKey) error {
+	source, destination := &b.next.Source, &b.next.Destination
+	// A failover ends the patterns, possibly before its site writes to the witness. The source then no longer counts as alone.
+	if b.peer.Run != "" && b.peer.Destination.Follows() && (source.Alone || hasSyncPattern(l.Site.Newest(), key)) {
+		source.AloneFirst = source.Alone
+	} else {
+		source.AloneFirst = b.own.IsOf(l.pairing) && b.own.Source.AloneFirst && !destination.Follows()
+	}
+	halfway, contested := b.peer.Source.Handover && !b.mirror.Alone, b.peer.Source.AloneFirst && b.mirror.Alone
+	if !halfway && !contested {
+		return nil
+	}
+	own, err := shell.Call(ctx, l.env, l.Site.ToMirror(l.Mirror), mirror.DescribeBriefly{})
+	if err != nil {
+		return fmt.Errorf("this site's controller cannot read its own state (%w)", err)
+	}
+	if halfway {
+		destination.SwitchedOver = switchedOver(own.Mirror, l.Site.Newest())
+	} else {
+		destination.FailedOver = failedOver(own.Mirror, l.Site.Newest())
+	}
+	return nil
+}
+
+// switchedOver names a topic that a switchover has brought here although the mirror still selects it, or returns "".
+// A switchover that was meant for some topics only ends their patterns.
+func switchedOver(own mirror.Description, img *image.Image) string {
+	selector := own.Patterns.Compile()
+	for _, t := range own.Topics {
+		moved := t.Verb == mirror.VerbSwitchover && (t.Phase == mirror.Stopping || t.Phase == mirror.Stopped)
+		if moved && stillHere(t, img) && selector.Select(t.Name) == pattern.Sync {
+			return t.Name
+		}
+	}
+	return ""
+}
+
+// failedOver reports whether the site serves the clients because of a failover. With a copy left, it serves none.
+func failedOver(own mirror.Description, img *image.Image) (serves bool) {
+	for _, t := range own.Topics {
+		if t.Phase != mirror.Stopped {
+			return false
+		}
+		serves = serves || t.Verb == mirror.VerbFailover && stillHere(t, img)
+	}
+	return serves
+}
+
+// stillHere is false for a topic that has since been deleted or handed back.
+func stillHere(t mirror.TopicDescription, img *image.Image) bool {
+	_, exists := img.Topic(t.Topic)
+	return exists && !img.Sync[t.Topic].Fence.Moved
+}
+
+// resolveSplit acts on a beat that the witness has confirmed.
+func (l *loop) resolveSplit(own, peer orders.WitnessEntry, timeout time.Duration) {
+	var overruledAt time.Time
+	if own.Source.AloneFirst && !peer.Source.AloneFirst && peer.Destination.FailedOver && forcedFailoverClosesSource {
+		overruledAt = l.peerSeen
+	}
+	l.locked(func() { l.overruledAt = overruledAt })
+	if own.Destination.SwitchedOver == "" {
+		l.finishing = finishing{}
+	} else if l.mayFinishSwitchover(own, peer, timeout) && standbyFinishesSwitchover {
+		l.finishSwitchover(own.Destination.SwitchedOver, timeout)
+	}
+}
+
+// mayFinishSwitchover waits until the source has no topic that is not SYNC here, because that one would stay behind.
+func (l *loop) mayFinishSwitchover(own, peer orders.WitnessEntry, timeout time.Duration) bool {
+	inSync := own.Destination.Problem == "" && !peer.Source.Alone && peer.Source.Patterns == own.Destination.Patterns
+	alive := l.series.Saw(peer) && l.env.Since(l.peerSeen) <= staleAfter(timeout) && own.Fitness.Unfit == ""
+	// If the source has begun to mirror this site, an operator is bringing the topics back there.
+	undisturbed := !own.Destination.Handover && !peer.Destination.Follows() && l.suspendedUntil(own.Fitness, peer.Fitness).IsZero()
+	return inSync && alive && undisturbed && l.env.Since(l.finishing.triedAt) >= l.finishing.delay
+}
+
+// finishSwitchover needs no consent of the witness: like an operator's switchover, it is the source that hands over.
+func (l *loop) finishSwitchover(moved string, timeout time.Duration) {
+	l.finishing = finishing{l.env.Now(), min(max(2*l.finishing.delay, timeout), maxFinishTimeouts*timeout)}
+	ctx, cancel := l.env.WithTimeout(l.ctx, actTimeout)
+	defer cancel()
+	command := mirror.StopTopics{Verb: mirror.VerbSwitchover}
+	command.Consent.Automatic = true
+	answer, err := shell.Call(ctx, l.env, l.Site.ToMirror(l.Mirror), command)
+	err = cmp.Or(err, admin.Refusal(int16(answer.Code), &answer.Text))
+	for _, t := range answer.Topics {
+		err = cmp.Or(err, admin.Refusal(int16(t.Code), &t.Text))
+	}
+	if err != nil {
+		l.Log.Warn("an interrupted switchover could not be finished, which is retried", "mirror", string(l.Mirror), "moved", moved, "error", err)
+		return
+	}
+	l.Log.Info("finishing an interrupted switchover", "mirror", string(l.Mirror), "moved", moved)
+}
+
+// isOverruled reports whether the other site has lately written that it serves the clients after a forced failover.
+// One that has gone silent may be lost for good, and this site then has the only copy.
+func (t *term) isOverruled(timeout time.Duration) (overruled bool) {
+	t.locked(func() { overruled = !t.overruledAt.IsZero() && t.env.Since(t.overruledAt) < timeout })
+	return overruled
+}

@@ -1,0 +1,70 @@
+package witness
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
+)
+
+// stoppedBy describes a mirror with one SYNC pattern and the stopped topic "moved".
+func stoppedBy(verb mirror.Verb, selected string) (d mirror.Description) {
+	d.Patterns.Rules = []pattern.Rule{{Pattern: selected, Action: pattern.Sync}}
+	d.Topics = []mirror.TopicDescription{{Topic: core.TopicID{2}, Name: "moved", Phase: mirror.Stopped, Verb: verb}}
+	return d
+}
+
+func TestStandbyRepeatsAnInterruptedSwitchover(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.east.handedOver, p.west.described = true, stoppedBy(mirror.VerbSwitchover, "orders") })
+		p.after(timeout, func() {
+			if p.west.switchovers != 0 {
+				t.Error("west went on with a switchover that was meant for one topic")
+			}
+			p.west.described, p.west.unready = stoppedBy(mirror.VerbSwitchover, ".*"), "a topic is catching up"
+		})
+		p.after(timeout, func() {
+			if p.west.switchovers != 0 {
+				t.Error("west switched over before it was SYNC")
+			}
+			p.west.unready = ""
+		})
+		p.after(4*timeout, func() {
+			if p.west.switchovers != 3 {
+				t.Errorf("west tried %d times, want at once, after one timeout and after two more", p.west.switchovers)
+			}
+		})
+		for _, s := range []*site{p.east, p.west} {
+			if status, _ := s.Status(); status.Ready || !strings.Contains(status.Reason, `has moved topic "moved" to cluster west`) {
+				t.Errorf("%s shows %+v", s.id, status)
+			}
+		}
+	})
+}
+
+func TestOnlyAFailoverAfterTheReleaseOverrulesTheSource(t *testing.T) {
+	for name, row := range map[string]struct {
+		verb         mirror.Verb
+		releaseFirst bool
+		want         image.Contact
+	}{
+		"forced failover": {mirror.VerbFailover, true, image.Overruled},
+		"stop":            {mirror.VerbStop, true, image.InContact},
+		"forced release":  {mirror.VerbFailover, false, image.InContact},
+	} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.east.alone = row.releaseFirst })
+			p.after(3*time.Second, func() { p.west.alone, p.west.described = true, stoppedBy(row.verb, "") })
+			p.after(3*time.Second, func() { p.east.alone = true })
+			p.after(3*time.Second, func() {
+				if p.east.contact != row.want || p.west.contact != image.InContact {
+					t.Errorf("%s: east's contact is %v and west's %v, want %v at east", name, p.east.contact, p.west.contact, row.want)
+				}
+			})
+		})
+	}
+}
