@@ -39,10 +39,12 @@ func (a *adminResults) add(topic string, code *int16, message **string, repeated
 
 // addSettings includes brokers, whose defaults the mirror copies with each topic.
 func (a *adminResults) addSettings(kind kmsg.ConfigResourceType, name string, code *int16, message **string) {
-	if kind == kmsg.ConfigResourceTypeTopic {
+	switch kind {
+	case kmsg.ConfigResourceTypeTopic:
 		a.add(name, code, message, perr.None)
-	} else if kind == kmsg.ConfigResourceTypeBroker {
+	case kmsg.ConfigResourceTypeBroker:
 		a.add("", code, message, perr.None)
+	default: // mirrors copy no other settings
 	}
 }
 

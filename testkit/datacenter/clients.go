@@ -163,6 +163,13 @@ func (d *Datacenter) Consume(t T, topic string, index int32) Consumed {
 // Stored is Consume with the Fetches of a mirror, which also gets begin records, notes and the markers of moves.
 func (d *Datacenter) Stored(t T, topic string, index int32) Consumed {
 	t.Helper()
+	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(t.Context(), d.Admin.Kafka)
+	Must(t, err)
+	for _, api := range versions.ApiKeys {
+		if api.ApiKey == kmsg.Fetch.Int16() && api.MaxVersion < 20 { // the site poses as Apache Kafka
+			return d.Consume(t, topic, index)
+		}
+	}
 	return d.fetchAll(t, topic, index, 20)
 }
 

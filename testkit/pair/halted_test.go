@@ -74,7 +74,7 @@ func TestDivergedCopyShowsEveryAcknowledgedRecord(t *testing.T) {
 		west.restart(t)
 		west.awaitSaved(t, "orders", acked...)
 		out, _ := clusterctl(t, "consume", "orders", "--to-end", "--read-committed", "--bootstrap-server", strings.Join(west.Bootstrap(), ","))
-		wantText(t, out, "an open transaction holds back offsets 2 to")
+		wantText(t, out, "an open transaction holds back offsets 1 to") // offset 1 is its begin record, a gap to consumers
 	})
 }
 

@@ -108,7 +108,7 @@ func TestPairAfterTwoWriters(t *testing.T) {
 		west.pairAgain(t, east, 0, "--writer west --accept-source", "Moved to quarantine at east: topic orders partition 0 offsets 1 to 2")
 		wantPaired(t, west, east)
 
-		east.runMirrors(t, 0, "--stop --mirror dr --topics .* --wait")
+		east.runMirrors(t, 0, "--stop --force --mirror dr --topics .* --wait")
 		east.runMirrors(t, 0, "--delete --mirror dr")
 		east.pairAgain(t, west, 0, "--writer west --accept-source", "Created mirror dr at cluster east")
 		wantPaired(t, west, east)

@@ -36,7 +36,8 @@ type EndTxnOffsets struct {
 type TxnOffsetsEnded struct {
 	Ref core.RequestID
 	// Topics are those of the transaction's offsets, if wanted. Once it has ended, they are those of all transactions of the group.
-	Topics []core.TopicID
+	// It is a pointer because the released type is comparable.
+	Topics *[]core.TopicID
 }
 
 // ReplyTo names the request.
@@ -124,10 +125,10 @@ func (s *State) checkTxnCommit(c TxnOffsetCommit, now int64) perr.Code {
 
 func (s *State) endTxn(c EndTxnOffsets) outcome {
 	var out outcome
-	ended := TxnOffsetsEnded{Ref: c.Ref}
+	var topics []core.TopicID
 	name := func(o OffsetRecord) {
-		if c.WantTopics && o.Transactional && !slices.Contains(ended.Topics, o.ID) {
-			ended.Topics = append(ended.Topics, o.ID)
+		if c.WantTopics && o.Transactional && !slices.Contains(topics, o.ID) {
+			topics = append(topics, o.ID)
 		}
 	}
 	if h := s.pending[c.Group]; h != nil && len(h.by[c.ProducerID]) > 0 {
@@ -139,6 +140,10 @@ func (s *State) endTxn(c EndTxnOffsets) outcome {
 		for _, o := range g.sorted() {
 			name(o)
 		}
+	}
+	ended := TxnOffsetsEnded{Ref: c.Ref}
+	if topics != nil {
+		ended.Topics = &topics
 	}
 	answer(&out, ended)
 	return out

@@ -50,7 +50,10 @@ func (c *Plane) endOffsets(self *shell.Ref[transaction.Command], e transaction.E
 	end := group.EndTxnOffsets{Group: e.Group, ProducerID: e.ProducerID, Commit: e.Commit, WantTopics: e.Alone}
 	shell.Ask(c.groups[group.Shard(e.Group)], end, func(ended group.TxnOffsetsEnded, failed *shell.Failed) {
 		img := c.Newest()
-		mirrored := slices.DeleteFunc(ended.Topics, func(id core.TopicID) bool { return len(img.Sync[id].Gates) == 0 && !img.Sync[id].Fence.Moved })
+		var mirrored []core.TopicID
+		if ended.Topics != nil {
+			mirrored = slices.DeleteFunc(*ended.Topics, func(id core.TopicID) bool { return len(img.Sync[id].Gates) == 0 && !img.Sync[id].Fence.Moved })
+		}
 		switch sync, confirms := c.MetadataSync().(offsetsConfirmer); {
 		case failed != nil:
 			answer(transaction.MarkerAgain)

@@ -83,10 +83,12 @@ func (r *runner) hasAcknowledgedSettings(t *mirroredTopic) bool {
 // allCaughtUp is given the number of topics that wait for this mirror at the source, because some may not be known here yet.
 func (r *runner) allCaughtUp(gated int32) bool {
 	for _, t := range r.mirror.Topics {
-		if t.Phase == mirror.CatchingUp || t.Phase == mirror.Registering || t.Phase == mirror.Arming {
+		switch t.Phase {
+		case mirror.CatchingUp, mirror.Registering, mirror.Arming:
 			return false
-		} else if t.Phase == mirror.Sync {
+		case mirror.Sync:
 			gated--
+		default: // the source does not wait for it
 		}
 	}
 	return gated <= 0

@@ -57,21 +57,19 @@ func (p *witnessedPair) returnAlone(t dc.T, b build, verb, reason string) {
 
 // In the remaining cases the working tree starts while the other site is down, so both entries at the witness are the release's.
 
-// checkFailoverOnReleasedKeys starts the standby. Like any restarted site it waits for an operator, who needs no --force.
+// checkFailoverOnReleasedKeys starts the standby. Its entry shows that it was ready, so it takes over by itself (V20).
 func checkFailoverOnReleasedKeys(t dc.T, released, current build) {
 	p := startWitnessedPair(t, released)
 	p.standby.Kill()
 	p.source.Kill()
 	p.standby.start(t, current)
-	p.standby.StaysStandby(t, "dr", "orders", undecidedFor)
-	p.standby.mustDecide(t, "--failover")
 	p.swap()
 	p.awaitWrites(t)
 	p.regain(t, p.standby, released)
 	p.finish(t)
 }
 
-// checkReleaseOnReleasedKeys does the same at the source.
+// checkReleaseOnReleasedKeys starts the source. It waits for an operator, who needs no --force.
 func checkReleaseOnReleasedKeys(t dc.T, released, current build) {
 	p := startWitnessedPair(t, released)
 	p.source.Kill()

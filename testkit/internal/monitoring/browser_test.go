@@ -133,6 +133,16 @@ func (b *browser) await(selector string, parts ...string) (text string) {
 	return text
 }
 
+// awaitAny returns the text of the first matching element that contains part.
+func (b *browser) awaitAny(selector, part string) (text string) {
+	b.t.Helper()
+	datacenter.Eventually(b.t, fmt.Sprintf("some %s shows %q", selector, part), func() (string, bool) {
+		text = b.eval(fmt.Sprintf("[...document.querySelectorAll(%q)].map(e => e.innerText).find(s => s.includes(%q)) ?? ''", selector, part))
+		return text, text != ""
+	})
+	return text
+}
+
 func (b *browser) emulate(width int, scheme string) {
 	b.call("Emulation.setDeviceMetricsOverride", fmt.Sprintf(`{"width": %d, "height": 600, "deviceScaleFactor": 1, "mobile": false}`, width))
 	b.call("Emulation.setEmulatedMedia", fmt.Sprintf(`{"features": [{"name": "prefers-color-scheme", "value": %q}]}`, scheme))

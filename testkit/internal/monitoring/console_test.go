@@ -55,7 +55,7 @@ func TestConsoleInChromium(t *testing.T) {
 	b.inspect("destination-down")
 
 	t.Log("released")
-	paste(t, b.await("[data-code=destination-silent] code", "--release-sync"))
+	paste(t, b.awaitAny("[data-code=destination-silent] code", "--release-sync"))
 	if response := datacenter.Await(t, "the held write", waiting); response.Code != 0 || response.Err != nil {
 		t.Fatalf("the held write after the release: %s", response)
 	}
