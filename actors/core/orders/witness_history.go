@@ -22,6 +22,9 @@ type WitnessHistory struct {
 	TakesOver bool `json:"takesOver,omitempty"`
 }
 
+// CopyIsReady reports whether nothing about a standby's own copy speaks against a takeover.
+func (e WitnessEntry) CopyIsReady() bool { return e.Destination.Problem == "" || e.History.TakesOver }
+
 // WitnessOffset is a position in a partition. The zero value stands for none.
 type WitnessOffset struct {
 	ID  core.PartitionID `json:"id"`
@@ -65,6 +68,6 @@ func WritesAlone(img *image.Image, id core.TopicID, mirror core.MirrorName) bool
 // HandoverStalls reports whether a standby will end by a failover the switchover that its source has committed, should
 // the link stay down. The source must then not release the topics that it still has (V23).
 func HandoverStalls(source, standby WitnessEntry) bool {
-	ready := standby.Trusts && !standby.Destination.Alone && (standby.Destination.Problem == "" || standby.History.TakesOver)
+	ready := standby.Trusts && !standby.Destination.Alone && standby.CopyIsReady()
 	return source.Source.Handover && standby.Destination.Handover && ready && !source.Source.Alone && source.Source.Patterns == standby.Destination.Patterns
 }

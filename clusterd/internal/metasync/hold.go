@@ -26,20 +26,15 @@ const (
 	handOverTime = 5*time.Second + switchoverPatience
 )
 
-// AwaitStandby blocks until the standby has stored every change of offsets, settings, ACLs, users and quotas that this site
-// has made so far, or the mirror is released. It returns at once if the site has no standby that may take over by itself.
-// An error means that a failover may or may not keep the changes. Call it on the controller, where all coordinators are.
-func AwaitStandby(ctx context.Context, c *broker.Cluster) error {
-	return AwaitStandbyTopics(ctx, c, []string{""})[0]
-}
-
-// MayHold is a cheap test that is false if AwaitStandby would return at once because the site has no witness.
+// MayHold is a cheap test that is false if AwaitStandbyTopics would return at once because the site has no witness.
 func MayHold(c *broker.Cluster) bool {
 	return holdAdminResponses && slices.ContainsFunc(c.Newest().Patterns, func(p image.MirrorPatterns) bool { return p.Witnessed && !p.Released })
 }
 
-// AwaitStandbyTopics is AwaitStandby for topics that were created, changed or deleted, with one result for each. A topic
-// that the mirror does not protect does not wait. The empty name stands for a change that belongs to no topic.
+// AwaitStandbyTopics blocks until the standby has stored the changes that this site has made so far, or the mirror is released.
+// It has one result for each topic that was created, changed or deleted; the empty name stands for a change of offsets,
+// ACLs, users or quotas. A topic that the mirror does not protect does not wait, nor does a site whose standby cannot take
+// over by itself. An error means that a failover may or may not keep the change. Call it on the controller.
 func AwaitStandbyTopics(ctx context.Context, c *broker.Cluster, topics []string) []error {
 	s := Of(c)
 	if s == nil || !MayHold(c) {
@@ -114,7 +109,7 @@ func (s *Service) standbyOf(img *image.Image) (key core.MirrorKey, found bool) {
 		if !s.hasWitness(p) || p.Released || !s.store.get(standbyKey(p.Key)).Confirms {
 			continue
 		}
-		if slices.ContainsFunc(p.Selector.Rules, func(r pattern.Rule) bool { return r.Action == pattern.Sync }) || s.handsOver(img, p.Key) {
+		if len(p.Selector.Patterns(pattern.Sync)) > 0 || s.handsOver(img, p.Key) {
 			return p.Key, true
 		}
 	}

@@ -134,7 +134,7 @@ func (s *Service) ServeStandby(ctx context.Context, key core.MirrorKey, req *mes
 	arrived := s.held.confirm(req.Standby, cursor{req.FeedId, req.Sequence}, s.env.Now())
 	standby, holds := s.standbyOf(s.Cluster.Newest())
 	if holds = holds && standby == key; holds && arrived != nil {
-		s.awaitChange(ctx, arrived, min(time.Duration(req.Standby.MaxWaitMs)*time.Millisecond, time.Second))
+		s.awaitChange(ctx, arrived, req.Standby)
 	}
 	if err := s.ServeFeed(ctx, req, asker, resp); err != nil {
 		return err
@@ -154,7 +154,8 @@ func (s *Service) ServeStandby(ctx context.Context, key core.MirrorKey, req *mes
 }
 
 // awaitChange also ends when a registration changes, because the final read of a switchover must not queue behind it.
-func (s *Service) awaitChange(ctx context.Context, arrived <-chan struct{}, limit time.Duration) {
+func (s *Service) awaitChange(ctx context.Context, arrived <-chan struct{}, report *standbyReport) {
+	limit := min(time.Duration(report.MaxWaitMs)*time.Millisecond, time.Second)
 	deadline, ledger := s.env.Now().Add(limit), s.Cluster.Registrations().Version
 	for s.env.Until(deadline) > 0 && s.Cluster.Registrations().Version == ledger {
 		if s.env.WaitFor(min(s.env.Until(deadline), holdPoll), arrived, ctx.Done(), s.ctx.Done()) != shell.TimedOut {

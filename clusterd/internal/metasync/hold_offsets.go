@@ -64,7 +64,7 @@ func (s *Service) serveWithoutWitness(ctx context.Context, key core.MirrorKey, r
 	arrived, holds := s.heldFor(key).confirm(req.Standby, cursor{req.FeedId, req.Sequence}, s.env.Now()), false
 	s.destinations.with(key, func(d *destination) { holds = s.env.Since(d.heldAt) < longPollTime })
 	if holds && arrived != nil {
-		s.awaitChange(ctx, arrived, min(time.Duration(req.Standby.MaxWaitMs)*time.Millisecond, time.Second))
+		s.awaitChange(ctx, arrived, req.Standby)
 	}
 	resp.Holds = holds
 	return s.ServeFeed(ctx, req, asker, resp)

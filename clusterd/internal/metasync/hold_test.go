@@ -41,7 +41,7 @@ func TestChangeWaitsForAStandbyThatConfirms(t *testing.T) { // V40
 	f := newWitnessedSource(t)
 	expired, cancel := context.WithCancel(t.Context())
 	cancel()
-	if f.next(); AwaitStandby(expired, f.Cluster) != nil {
+	if f.next(); AwaitStandbyTopics(expired, f.Cluster, []string{""})[0] != nil {
 		t.Fatal("a change waits for a standby of an older release")
 	}
 	if !f.poll(0).Holds {
@@ -63,7 +63,7 @@ func TestChangeWaitsForAStandbyThatConfirms(t *testing.T) { // V40
 		t.Fatalf("after the confirmation: %v", errs)
 	}
 
-	go func() { done <- []error{AwaitStandby(t.Context(), f.Cluster)} }()
+	go func() { done <- AwaitStandbyTopics(t.Context(), f.Cluster, []string{""}) }()
 	_, err := shell.Call(t.Context(), f.env, f.Cluster.ToRegistration(), registration.ReleaseMirror{Mirror: west.Mirror, Consent: core.Consent{Ticket: "1"}})
 	testenv.Must(t, err)
 	testenv.Must(t, (<-done)[0])

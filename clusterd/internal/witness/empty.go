@@ -1,8 +1,6 @@
 package witness
 
 import (
-	"slices"
-
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/pattern"
@@ -25,7 +23,7 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 }
 
 func hasSyncPattern(img *image.Image, key core.MirrorKey) bool {
-	return slices.ContainsFunc(img.PatternsOf(key).Selector.Rules, func(r pattern.Rule) bool { return r.Action == pattern.Sync })
+	return len(img.PatternsOf(key).Selector.Patterns(pattern.Sync)) > 0
 }
 
 // awaitsPatterns reports whether the site should follow the other although none of its topics was taken over.

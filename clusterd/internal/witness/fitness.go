@@ -48,7 +48,7 @@ func (l *loop) ownFitness(b observation) orders.WitnessFitness {
 	}
 	f = withNewerSuspension(f, l.rememberSuspension(b))
 	f.Resting = l.env.Since(time.UnixMilli(f.TakeoversMs[1])).Abs() < restTimeouts*timeout && f.TakeoversMs[1] != 0 && unfitTakeoversAreBounded
-	ready := !b.next.Destination.Alone && (b.next.Destination.Problem == "" || b.next.History.TakesOver) && l.view(b).RefuseFailover(true, b.mirror.Patterns) == ""
+	ready := !b.next.Destination.Alone && b.next.CopyIsReady() && l.view(b).RefuseFailover(true, b.mirror.Patterns) == ""
 	f.Replaces = ready && f.Unfit == "" && !f.Resting && replacementIsOn(f, b.peer.Fitness) && l.suspendedUntil(f, b.peer.Fitness).IsZero()
 	return f
 }

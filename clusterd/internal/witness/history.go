@@ -98,7 +98,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	}
 	b.next.History.Registered = registered
 	if l.series = l.series.Resume(own, h.beforeThisRun(b.next, own)); l.series.Confirmed == 0 {
-		h.wasReady = own.Destination.Problem == "" || own.History.TakesOver
+		h.wasReady = own.CopyIsReady()
 	}
 	b.next.Trusts = l.series.Trusts(b.peer.WitnessEntry)
 
@@ -282,7 +282,7 @@ func (l *loop) lostSource(b observation, wait time.Duration) string {
 	lost := b.peer.History.Behind && !b.mirror.Alone || b.mirror.SourceLost && (b.mirror.Diverged || b.peer.History.Behind)
 	switch {
 	case b.mirror.SourceLost && l.env.Since(l.quietSince) >= wait:
-	case !lost, b.next.Destination.Problem != "" && !b.next.History.TakesOver:
+	case !lost, !b.next.CopyIsReady():
 		h.lostSince = time.Time{}
 		return ""
 	case h.lostSince.IsZero():

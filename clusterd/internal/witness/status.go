@@ -110,7 +110,7 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 	} else if peer.Run == "" || !peer.Destination.Follows() {
 		status.Source = ""
 	}
-	takesOver := status.Source == l.peerID && !peer.Source.Alone && (own.Destination.Problem == "" || own.History.TakesOver) && peer.Source.Patterns == own.Destination.Patterns
+	takesOver := status.Source == l.peerID && !peer.Source.Alone && own.CopyIsReady() && peer.Source.Patterns == own.Destination.Patterns
 	status.Decides = own.Trusts && (status.Source == self && !peer.Destination.Alone || takesOver)
 	status.StandbyAhead = status.Source == self && peer.Destination.Ahead && !own.Source.Alone
 	var rejoin string
