@@ -37,8 +37,11 @@ type TxnOffsetsEnded struct {
 	Ref core.RequestID
 	// Topics are those of the transaction's offsets, if wanted. Once it has ended, they are those of all transactions of the group.
 	// It is a pointer because the released type is comparable.
-	Topics *[]core.TopicID
+	Topics *OffsetTopics
 }
+
+// OffsetTopics lists the topics of some offsets.
+type OffsetTopics struct{ IDs []core.TopicID }
 
 // ReplyTo names the request.
 func (e TxnOffsetsEnded) ReplyTo() core.RequestID { return e.Ref }
@@ -143,7 +146,7 @@ func (s *State) endTxn(c EndTxnOffsets) outcome {
 	}
 	ended := TxnOffsetsEnded{Ref: c.Ref}
 	if topics != nil {
-		ended.Topics = &topics
+		ended.Topics = &OffsetTopics{topics}
 	}
 	answer(&out, ended)
 	return out

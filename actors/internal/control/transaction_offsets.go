@@ -52,7 +52,7 @@ func (c *Plane) endOffsets(self *shell.Ref[transaction.Command], e transaction.E
 		img := c.Newest()
 		var mirrored []core.TopicID
 		if ended.Topics != nil {
-			mirrored = slices.DeleteFunc(*ended.Topics, func(id core.TopicID) bool { return len(img.Sync[id].Gates) == 0 && !img.Sync[id].Fence.Moved })
+			mirrored = slices.DeleteFunc(ended.Topics.IDs, func(id core.TopicID) bool { return len(img.Sync[id].Gates) == 0 && !img.Sync[id].Fence.Moved })
 		}
 		switch sync, confirms := c.MetadataSync().(offsetsConfirmer); {
 		case failed != nil:

@@ -334,7 +334,7 @@ func TestRejoinTakesTheRetiredPatternsUnlessRecordsMayBeLost(t *testing.T) {
 		t.Errorf("a takeover of an older era starts %+v", got)
 	}
 	partitions[0].Armed = false
-	if got, err := planRejoin("east", own, remote, map[string]standing.Side{"orders": handedOver}); got != nil || !strings.Contains(err.Error(), "--failback") {
+	if got, err := planRejoin("east", own, remote, map[string]standing.Side{"orders": handedOver}); got != nil || !strings.Contains(err.Error(), "--pair") {
 		t.Errorf("after the failover of an unarmed partition: %+v, %v", got, err)
 	}
 }

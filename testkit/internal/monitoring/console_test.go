@@ -81,7 +81,7 @@ func TestConsoleInChromium(t *testing.T) {
 	b.await("h1", "Protection is not confirmed")
 	b.inspect("source-down")
 	paste(t, b.await("[data-code=unconfirmed] .remedy:last-child code", "--failover"))
-	b.await("main", "Not protected: 3 topics failed over to west", "Takes the writes", "--failback")
+	b.await("main", "Not protected: 3 topics failed over to west", "Takes the writes", "--pair")
 	b.inspect("failed-over")
 
 	west.StopBroker(t, 1)
