@@ -74,3 +74,13 @@ func TestPairStartsTowardsTheSiteThatDoesNotWrite(t *testing.T) {
 		}
 	}
 }
+
+func TestPairPointsAtTheThirdSiteThatASuccessorFollows(t *testing.T) {
+	east := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west"}}.state("east", "west")
+	west := testSite{orders: true, mirror: &describedMirror{SourceBootstrap: "north:9092", Topics: ordersIn("SYNC", "")}}.state("west", "north")
+	west.relateTo("east")
+	err := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}.redirect()
+	if err == nil || !strings.Contains(err.Error(), "--source-server north:9092 at cluster east") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -26,15 +26,16 @@ func copiesIn(m describedMirror, topics []plannedTopic, selected func(plannedTop
 	return names
 }
 
-// redirect refuses the topics that home has mirrored from away, which now follows a third site. Only that site can
-// protect them with home, unless it follows home already.
+// redirect refuses the topics that home has mirrored from away or handed over to it, if away now follows a third site.
+// Only that site can protect them with home, unless it follows home already.
 func (p plan) redirect() error {
 	for _, m := range p.away.Mirrors {
 		third := &siteState{cluster: m.SourceClusterId}
 		names := copiesIn(m, p.topics, func(t plannedTopic, _ *describedTopic) bool {
 			follows := slices.ContainsFunc(t.home.source.Registrations, func(r sourceRegistration) bool { return r.Registered && r.ClusterId == third.cluster })
 			wanted := t.home.Holds == standing.HoldsWritable && !follows || t.home.Holds == standing.HoldsCopy && t.home.record.DesiredMirrorType == Sync
-			return third.cluster != p.home.cluster && !t.home.foreign && t.home.record != nil && wanted
+			handedOn := t.home.Holds == standing.HoldsHandedOver && !t.home.Rival
+			return third.cluster != p.home.cluster && !t.home.foreign && (t.home.record != nil && wanted || handedOn)
 		})
 		if len(names) == 0 {
 			continue
