@@ -167,6 +167,25 @@ func (b brokerClient) fetch(id core.PartitionID, from, wait int64) (kmsg.FetchRe
 	return b.fetchAt(readCommitted, id, from, wait)
 }
 
+// logStart asks for the first offset of a topic's first partition.
+func logStart(ctx context.Context, to kmsg.Requestor, topic string) (int64, error) {
+	got, err := (&kmsg.ListOffsetsRequest{ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{
+		{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: -2}}}}}).RequestWith(ctx, to)
+	if err != nil {
+		return 0, err
+	}
+	return got.Topics[0].Partitions[0].Offset, kerr.ErrorForCode(got.Topics[0].Partitions[0].ErrorCode)
+}
+
+// fetchAll reads a topic's first partition from its log start, which differs between sites that have both taken writes.
+func (b brokerClient) fetchAll(topic string, id core.PartitionID) (none kmsg.FetchResponseTopicPartition, err error) {
+	start, err := logStart(context.Background(), b, topic)
+	if err != nil {
+		return none, err
+	}
+	return b.fetch(id, start, 0)
+}
+
 // The isolation levels of a fetch.
 const readUncommitted, readCommitted int8 = 0, 1
 

@@ -79,18 +79,17 @@ const (
 
 // modelTopic is one topic id. A topic that is created again is another one.
 type modelTopic struct {
-	id          core.TopicID
-	name        string
-	origin      int
-	createdAt   int64
-	copies      []topicCopy // by site
-	records     []*record
-	consumed    bool
-	deleted     bool  // at a current writer
-	deletedAt   int64 // when that was acknowledged
-	created     bool  // that was acknowledged
-	purgedBelow int64
-	lossyAt     int64 // when a site last lost records of it, or took over without being SYNC
+	id        core.TopicID
+	name      string
+	origin    int
+	createdAt int64
+	copies    []topicCopy // by site
+	records   []*record
+	consumed  bool
+	deleted   bool  // at a current writer
+	deletedAt int64 // when that was acknowledged
+	created   bool  // that was acknowledged
+	lossyAt   int64 // when a site last lost records of it, or took over without being SYNC
 }
 
 // topicCopy is a topic at one site.
@@ -248,6 +247,9 @@ func (m *model) followRoles(p *process) {
 		}
 		if fenced := img.Sync[t.id].Fence != (image.Fence{}); !fenced || c.fencedAt == 0 {
 			c.fencedAt = map[bool]int64{true: m.world.now}[fenced]
+		}
+		if c.fencedAt == m.world.now && t.isOutput() {
+			m.handsOver(s)
 		}
 		c.changing = c.changing || c.adopts && c.role == roleWriter && img.Sync[t.id].Fence.Moved
 		// Once it has handed the topic over, the settings of a site no longer bind its successor.

@@ -123,11 +123,12 @@ func (m *model) confirmed(s *site, t *modelTopic) {
 // markSuperseded marks the tombstones, and the records whose key has a later record in a site's log or a later tombstone.
 func (m *model) markSuperseded(s *site, t *modelTopic) {
 	for index := range t.partitions() {
-		newest := map[string]int64{}
+		// A record can be compacted before its acknowledgement tells the model its offset.
+		newest, storedAt := map[string]int64{}, map[*record]int64{}
 		for broker := range s.volumes {
 			for _, b := range s.onDisk(core.ReplicaID(broker+1), core.PartitionID{Topic: t.id, Index: index}) {
 				if r := m.recordIn(b); r != nil {
-					newest[r.key] = max(newest[r.key], b.BaseOffset)
+					newest[r.key], storedAt[r] = max(newest[r.key], b.BaseOffset), b.BaseOffset
 				}
 			}
 		}
@@ -138,7 +139,11 @@ func (m *model) markSuperseded(s *site, t *modelTopic) {
 			}
 		}
 		for _, r := range t.records {
-			if r.partition == index && r.offset >= 0 && (r.offset < newest[r.key] || r.tombstone) {
+			offset, stored := storedAt[r]
+			if r.offset >= 0 || !stored {
+				offset = r.offset
+			}
+			if r.partition == index && offset >= 0 && (offset < newest[r.key] || r.tombstone) {
 				r.allowRemoval(t.copies[s.index].role)
 			}
 		}

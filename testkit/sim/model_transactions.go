@@ -29,6 +29,7 @@ type txn struct {
 	outcome     outcome
 	abandoned   bool
 	purged      bool // the log was purged while it was open
+	handedOver  bool // its site began a switchover while it was open
 
 	beganAt, endedAt int64
 	exposed          siteSet // the sites whose copy was not SYNC at some time while it ran, until it is again
@@ -49,6 +50,13 @@ func (m *model) begins(at *site) *txn {
 func (m *model) ends(x *txn) {
 	m.expose(x)
 	x.endedAt = m.world.now
+}
+
+// handsOver notes the start of a switchover, at which the source aborts the transactions that cannot move (X18).
+func (m *model) handsOver(s *site) {
+	for _, x := range m.transactions {
+		x.handedOver = x.handedOver || x.site == s && x.endedAt == 0
+	}
 }
 
 func (m *model) expose(x *txn) {
@@ -144,7 +152,7 @@ func (m *model) movedSince(x *txn) string {
 // transactions have ended.
 func (o *operatorRun) checkTransactions(s *site) (ended bool) {
 	m, asked := o.model, o.world.now
-	visible, stable := map[string]map[int]int{}, map[string]int64{}
+	visible, start, stable := map[string]map[int]int{}, map[string]int64{}, map[string]int64{}
 	ended = true
 	for _, name := range outputTopics {
 		t := m.topicAt(s, name)
@@ -152,10 +160,11 @@ func (o *operatorRun) checkTransactions(s *site) (ended bool) {
 			return false
 		}
 		id := core.PartitionID{Topic: t.id}
-		got, err := brokerClient{o.clients[s.index], s.proc.newest.Leader(id)}.fetch(id, t.purgedBelow, 0)
+		got, err := brokerClient{o.clients[s.index], s.proc.newest.Leader(id)}.fetchAll(t.name, id)
 		if err != nil || m.changedSince(t, s, asked) {
 			return false
 		}
+		start[name] = got.LogStartOffset
 		visible[name], stable[name], ended = map[int]int{}, got.LastStableOffset, ended && got.LastStableOffset >= int64(s.ends(s.proc.newest.Leader(id), id))
 		for _, r := range committedRecords(got) {
 			visible[name][int(binary.BigEndian.Uint64(r.Value)&^transactionTag)]++
@@ -168,7 +177,7 @@ func (o *operatorRun) checkTransactions(s *site) (ended bool) {
 		shown, missing := 0, 0
 		for _, name := range outputTopics {
 			offset, wrote := x.offsets[name]
-			if shown += visible[name][x.number]; wrote && visible[name][x.number] == 0 && offset >= m.topicAt(s, name).purgedBelow && (offset < stable[name] || ended && o.quiet) {
+			if shown += visible[name][x.number]; wrote && visible[name][x.number] == 0 && offset >= start[name] && (offset < stable[name] || ended && o.quiet) {
 				missing++
 			}
 			if x.abandoned && wrote && offset == stable[name] && m.steady(m.topicAt(s, name), s) && max(x.beganAt, m.world.troubleAt, m.commandAt, m.rolesChangedAt) < asked-3*quitterTimeout {

@@ -164,11 +164,11 @@ func (o *operatorRun) deleteRecords(at *site, s Step) error {
 		below := int64(at.ends(leader.id, id)) / 2
 		t := o.model.topic(id.Topic)
 		if t.isOutput() {
-			got, err := leader.fetch(id, t.purgedBelow, 0)
+			got, err := leader.fetchAll(t.name, id)
 			if err != nil {
 				return err
 			}
-			below, t.purgedBelow = got.LastStableOffset, max(t.purgedBelow, got.LastStableOffset)
+			below = got.LastStableOffset
 			for _, x := range o.model.transactions {
 				x.purged = x.purged || x.endedAt == 0
 			}
@@ -189,12 +189,8 @@ func (o *operatorRun) deleteRecords(at *site, s Step) error {
 // startFact is the log start of a topic's first partition. Retention can move it further than a purge.
 func (m *model) startFact(t *modelTopic) *fact {
 	return m.fact(purgeFact, "", t, func(ctx context.Context, c *client) (string, error) {
-		got, err := (&kmsg.ListOffsetsRequest{ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{
-			{Topic: t.name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: -2}}}}}).RequestWith(ctx, c)
-		if err != nil {
-			return "", err
-		}
-		return itoa(got.Topics[0].Partitions[0].Offset), kerr.ErrorForCode(got.Topics[0].Partitions[0].ErrorCode)
+		start, err := logStart(ctx, c, t.name)
+		return itoa(start), err
 	})
 }
 
