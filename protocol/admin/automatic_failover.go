@@ -43,8 +43,8 @@ func automaticFailoverOf(res *messages.DescribeClusterMirrorsResponse) Automatic
 		Source: f.SourceClusterId, TimeoutMs: f.TimeoutMs, Clash: f.Clash}
 }
 
-// settingsWait delays a rejoin until the new source has read the old one's cleanup settings, as the automatic rejoin
-// does. Afterwards the old source has those of the new one, and only an operator could end the suspension of cleanup.
+// settingsWait delays a rejoin until the new source has read the old one's cleanup settings.
+// Afterwards the old source has those of the new one, and only an operator could end the suspension of cleanup.
 type settingsWait struct {
 	now   func() time.Time // nil: the real clock
 	began time.Time
@@ -75,7 +75,10 @@ func (w *settingsWait) pending(ctx context.Context, source *siteState, step Fail
 	if waited > MaxSettingsWait {
 		return false, nil
 	}
-	sync, err := source.client.DescribeMetadata(ctx, source.name, false)
+	sync, err := ask[*messages.DescribeMirrorMetadataResponse](ctx, source.client, &messages.DescribeMirrorMetadataRequest{MirrorName: source.name})
+	if err == nil {
+		err = refusal(sync.ErrorCode, sync.ErrorMessage)
+	}
 	if err != nil {
 		return false, err
 	}

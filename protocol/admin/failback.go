@@ -108,7 +108,6 @@ type failbackRun struct {
 	sourceOnly []string
 	patterns   []string
 	returned   []string // topics that this run made writable again at the old source
-	deleted    []string // topics that this run has asked the old source to move aside
 	told       FailbackNotice
 	listed     map[Difference]bool
 
@@ -177,10 +176,12 @@ func keepTheDestination(p plan, t plannedTopic) string {
 
 // advance sends the requests of the next step for the topics that still need them.
 func (r *failbackRun) advance(ctx context.Context, state failbackState) (done bool, _ error) {
-	if changed, err := r.moveDeletedAside(ctx, state); changed || err != nil {
+	if changed, err := r.returnDeletions(ctx, state); changed || err != nil {
 		return false, err
 	}
-	state.setAside = r.deleted
+	for _, l := range r.aside {
+		state.setAside = append(state.setAside, l.name)
+	}
 	first := r.step == 0
 	if first {
 		r.sourceOnly = state.sourceOnly

@@ -65,30 +65,19 @@ func (r *failbackRun) askAboutLostTopics(ctx context.Context, state *failbackSta
 	return nil
 }
 
-// moveDeletedAside lets the deletions of the acting writer come back, and reports whether the sites must be observed again.
-// The old source moves such a topic aside when a start names it. One of an older release does not, and reopens it later.
-func (r *failbackRun) moveDeletedAside(ctx context.Context, state failbackState) (changed bool, _ error) {
-	for _, name := range r.deleted {
-		if _, exists := state.home.ids[name]; !exists {
-			r.notify(FailbackNotice{Differences: []Difference{{DifferentTopic, name, fmt.Sprintf(
-				"cluster %s has deleted it, and cluster %s keeps a read-only copy under the name %s%s.ID", state.away.cluster, state.home.cluster, oldCopyPrefix, name)}}})
-		}
+// returnDeletions lets the deletions of the acting writer come back, and reports whether the sites must be observed again.
+// An old source of an older release keeps such a topic, and reopens it later.
+func (r *failbackRun) returnDeletions(ctx context.Context, state failbackState) (changed bool, _ error) {
+	for _, name := range r.movedAside(state.home) {
+		r.notify(FailbackNotice{Differences: []Difference{{DifferentTopic, name, fmt.Sprintf(
+			"cluster %s has deleted it, and cluster %s keeps a read-only copy under the name %s%s.ID", state.away.cluster, state.home.cluster, oldCopyPrefix, name)}}})
 	}
-	names := slices.DeleteFunc(state.deleted, func(name string) bool { return slices.Contains(r.deleted, name) })
-	if len(names) == 0 {
-		return false, nil
-	}
-	if state.home.mirror == nil {
+	if len(state.deleted) > 0 && state.home.mirror == nil {
 		if err := r.configureReverse(ctx, state); err != nil {
 			return false, err
 		}
 	}
-	// The start itself fails for each topic, because the destination no longer has it.
-	if _, err := r.Source.start(ctx, SyncStart(r.ReverseMirror(), names)); err != nil {
-		return false, err
-	}
-	r.deleted = append(r.deleted, names...)
-	return true, nil
+	return r.moveAside(ctx, state.home, state.deleted)
 }
 
 // finish restores the mirror's patterns and the returning topics, and reports whether all of that is in effect.

@@ -68,7 +68,6 @@ type pairRun struct {
 	configured  map[string]bool      // by cluster
 	retried     map[string]bool      // by cluster: its holds were lifted and its failed topics restarted
 	leftovers   map[*Client][]string // topics that the other site took over and has deleted
-	tidied      bool                 // the sites were asked to move those aside
 	forgotten   map[string]bool      // the standby's idle mirrors that the writer was asked to forget
 	givenUp     []Tail               // what the operator accepted before a DIVERGED copy took over
 	quarantines *quarantines
@@ -122,11 +121,16 @@ func (r *pairRun) changed(format string, args ...any) {
 	}
 }
 
+// changedOnce is for what each round may find again.
+func (r *pairRun) changedOnce(text string) {
+	if !slices.Contains(r.Changes, text) {
+		r.changed("%s", text)
+	}
+}
+
 func (r *pairRun) announceTails(tails []Tail) {
 	for _, t := range tails {
-		if !slices.Contains(r.Changes, t.Quarantining()) {
-			r.changed("%s", t.Quarantining())
-		}
+		r.changedOnce(t.Quarantining())
 	}
 }
 
@@ -153,7 +157,7 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 	if changed, err := r.configure(ctx, p, step); changed || err != nil {
 		return false, err
 	}
-	if grew, err := r.growWriter(ctx, p); grew || err != nil {
+	if grew, _, err := p.growWriter(ctx, r.changed); grew || err != nil {
 		return false, err
 	}
 	grant := r.AcceptSource && !r.consented

@@ -104,33 +104,17 @@ func (r *pairRun) listedBeforeTakeover(t plannedTopic) bool {
 	})
 }
 
-// moveLeftovers has each site move aside the topics that the other one took over and has deleted. A start that names
-// such a topic does that, and also starts a new topic of the same name. Release 0.3 refuses, which later steps report.
-func (r *pairRun) moveLeftovers(ctx context.Context, p plan) (moved bool, _ error) {
-	if r.tidied || len(r.leftovers) == 0 {
-		return false, nil
-	}
+// moveLeftovers has each site move aside the topics that the other one took over and has deleted.
+func (r *pairRun) moveLeftovers(ctx context.Context, p plan) (asked bool, err error) {
 	for _, at := range []*siteState{p.away, p.home} {
-		names := r.leftovers[at.client]
-		if len(names) == 0 || at.mirror == nil {
-			continue
+		for _, name := range r.movedAside(at) {
+			r.changedOnce(fmt.Sprintf("Moved topic %s aside at cluster %s, because the other site has deleted it; --prune removes the copy", name, at.cluster))
 		}
-		_, err := at.client.start(ctx, SyncStart(at.name, names))
-		if err != nil {
-			return false, err
-		}
-		after, err := at.client.observe(ctx)
-		if err != nil {
-			return false, err
-		}
-		for _, name := range names {
-			if after.ids[name] != at.ids[name] {
-				r.changed("Moved topic %s aside at cluster %s, because the other site has deleted it; --prune removes the copy", name, at.cluster)
-			}
+		if at.mirror != nil && !asked && err == nil {
+			asked, err = r.moveAside(ctx, at, r.leftovers[at.client])
 		}
 	}
-	r.tidied = true
-	return true, nil
+	return asked, err
 }
 
 // forgetIdleMirrors frees the writer from the standby's other mirrors that copy nothing. A restore, a wipe or a deletion

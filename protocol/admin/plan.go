@@ -23,7 +23,7 @@ const (
 type describedPartition = messages.DescribeClusterMirrorsResponsePartition
 
 // plan leads to one state: home takes the writes of the topics, and away has SYNC copies. A topic that away leads
-// first makes home its follower, and then switches over. Pair and Failback differ in how they choose home and the topics.
+// first makes home its follower, and then switches over. Pair, Failback and Rejoin differ in how they choose home and the topics.
 type plan struct {
 	home, away *siteState
 	topics     []plannedTopic
@@ -97,6 +97,7 @@ type mover struct {
 	commandID int64
 	accepted  map[string]FailbackStep // by topic, the step whose tail the operator gives up
 	settings  settingsWait
+	aside     []leftover // those that a site was asked to move aside
 	// announce is called with the records that are about to move to quarantine, and may be called with them again.
 	announce func([]Tail)
 	// keep says how to keep the records that away would give up.

@@ -127,7 +127,7 @@ func (s *siteState) relateTo(peer string) {
 			case m.SourceClusterId != peer:
 				h.foreign = h.foreign || mirroring(&t)
 			case h.record == nil || mirroring(&t) || !mirroring(h.record) && t.Era > h.record.Era:
-				h.record, h.mirror, h.Side = &t, m.MirrorName, WithRecord(h.Side, &t)
+				h.record, h.mirror, h.Side = &t, m.MirrorName, withRecord(h.Side, &t)
 				if mirroring(&t) {
 					h.id = t.TopicId
 				}
@@ -137,8 +137,8 @@ func (s *siteState) relateTo(peer string) {
 	}
 }
 
-// WithRecord adds to a site's side of a comparison what its mirror of the other site says about the topic.
-func WithRecord(s standing.Side, t *messages.DescribeClusterMirrorsResponseTopic) standing.Side {
+// withRecord adds to a site's side of a comparison what its mirror of the other site says about the topic.
+func withRecord(s standing.Side, t *describedTopic) standing.Side {
 	s.Era, s.TookOver = max(s.Era, t.Era), !mirroring(t) && t.Verb != "stop"
 	if mirroring(t) {
 		s.Holds, s.Rival, s.Ahead = standing.HoldsCopy, false, t.Phase == phaseDiverged || t.Phase == phaseOrphaned

@@ -7,9 +7,8 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
-	"lockstep/actors/core/orders"
-	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/witness"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -23,31 +22,18 @@ func (h *Handlers) moveLeftovers(ctx context.Context, call *Call, r *messages.Ad
 		return
 	}
 	var found []mirror.Leftover
-	request := messages.NewPtrDescribeClusterMirrorsRequest()
 	for _, named := range r.Topics {
 		t, exists := img.TopicNamed(named.TopicName)
-		if !exists || len(t.Partitions) == 0 || orders.Role(img, t.ID) != partition.Writable {
+		if !exists {
 			continue
 		}
-		// Either way the source has had every acknowledged record.
-		sync := img.Sync[t.ID]
-		handedOver := sync.Fence.Moved && sync.Fence.By.Cluster == d.SourceCluster ||
-			slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return g.Key.Cluster == d.SourceCluster })
+		l, _, handedOver := witness.LeftoverOf(img, t.ID, func(key core.MirrorKey) bool { return key.Cluster == d.SourceCluster })
 		if handedOver && h.missingToStart(call, mirror.SourceTopic{ID: t.ID, Name: t.Name}) == "" {
-			found = append(found, mirror.Leftover{Topic: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions)), Epoch: t.Partitions[0].LeaderEpoch, Deleted: true})
-			request.DeletionLookups = append(request.DeletionLookups, t.ID)
+			found = append(found, l)
 		}
 	}
-	if len(found) == 0 {
-		return
-	}
-	response, err := asker.Ask(ctx, d.Config, request)
-	described, ok := response.(*messages.DescribeClusterMirrorsResponse)
-	if err != nil || !ok {
-		return
-	}
-	found = slices.DeleteFunc(found, func(l mirror.Leftover) bool { return !slices.Contains(described.ConfirmedDeletions, [16]byte(l.Topic)) })
-	if len(found) == 0 {
+	found, err := witness.Asker(asker.Ask).Deleted(ctx, d.Config, found)
+	if err != nil || len(found) == 0 {
 		return
 	}
 	moved, err := shell.Call(ctx, h.Env, h.Cluster.ToMirror(d.Mirror), mirror.MoveLeftovers{Topics: found, Starting: true})

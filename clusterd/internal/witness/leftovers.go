@@ -12,8 +12,6 @@ import (
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
-	"lockstep/protocol/admin"
-	"lockstep/protocol/messages"
 )
 
 // keepMovingLeftovers has the mirror move aside what this site kept from its time as the writer (C17).
@@ -47,16 +45,23 @@ type leftovers struct {
 	unopened []mirror.Leftover
 }
 
+// LeftoverOf returns a writable topic as a leftover, and whether a mirror that isPeer accepts has taken it over or still gates it.
+func LeftoverOf(img *image.Image, id core.TopicID, isPeer func(core.MirrorKey) bool) (_ mirror.Leftover, writable, handedOver bool) {
+	topic, exists := img.Topic(id)
+	if !exists || len(topic.Partitions) == 0 || orders.Role(img, id) != partition.Writable {
+		return mirror.Leftover{}, false, false
+	}
+	sync := img.Sync[id]
+	handedOver = sync.Fence.Moved && isPeer(sync.Fence.By) || slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return isPeer(g.Key) })
+	return mirror.Leftover{Topic: id, Name: topic.Name, Partitions: int32(len(topic.Partitions)), Epoch: topic.Partitions[0].LeaderEpoch}, true, handedOver
+}
+
 func findLeftovers(img *image.Image, peer core.MirrorKey) (found leftovers) {
-	for id, topic := range img.Topics {
-		if orders.Role(img, id) != partition.Writable || len(topic.Partitions) == 0 {
-			continue
-		}
-		l := mirror.Leftover{Topic: id, Name: topic.Name, Partitions: int32(len(topic.Partitions)), Epoch: topic.Partitions[0].LeaderEpoch}
-		switch sync := img.Sync[id]; {
-		case sync.Fence.Moved && sync.Fence.By == peer, slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return g.Key == peer }):
+	for id := range img.Topics {
+		switch l, writable, handedOver := LeftoverOf(img, id, func(key core.MirrorKey) bool { return key == peer }); {
+		case handedOver:
 			found.handedOver = append(found.handedOver, l)
-		case slices.Contains(img.Awaited(id), peer):
+		case writable && slices.Contains(img.Awaited(id), peer):
 			found.unopened = append(found.unopened, l)
 		}
 	}
@@ -69,7 +74,11 @@ func findLeftovers(img *image.Image, peer core.MirrorKey) (found leftovers) {
 func (t *term) moveLeftovers(found leftovers) error {
 	ctx, cancel := t.env.WithTimeout(t.ctx, actTimeout)
 	defer cancel()
-	deleted, err := t.deletedAtPeer(ctx, found.handedOver)
+	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.DescribeBriefly{})
+	if err != nil {
+		return err
+	}
+	deleted, err := t.Admin.AskPeer.Deleted(ctx, own.Mirror.Config, found.handedOver)
 	if err != nil || len(deleted)+len(found.unopened) == 0 {
 		return err
 	}
@@ -81,30 +90,19 @@ func (t *term) moveLeftovers(found leftovers) error {
 	return err
 }
 
-// deletedAtPeer returns the topics whose deletion the other site confirms. One that it merely lacks may have been lost there.
-func (t *term) deletedAtPeer(ctx context.Context, topics []mirror.Leftover) (deleted []mirror.Leftover, _ error) {
-	if len(topics) == 0 {
-		return nil, nil
-	}
-	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.DescribeBriefly{})
-	if err != nil {
-		return nil, err
-	}
-	request := messages.NewPtrDescribeClusterMirrorsRequest()
+// Deleted returns the topics whose deletion the other site confirms. One that it merely lacks may have been lost there.
+func (ask Asker) Deleted(ctx context.Context, config map[string]string, topics []mirror.Leftover) (deleted []mirror.Leftover, _ error) {
+	var ids [][16]byte
 	for _, l := range topics {
-		request.DeletionLookups = append(request.DeletionLookups, l.Topic)
+		ids = append(ids, l.Topic)
 	}
-	response, err := t.Admin.AskPeer(ctx, own.Mirror.Config, request)
-	if err != nil {
-		return nil, err
-	}
-	answer := response.(*messages.DescribeClusterMirrorsResponse)
+	confirmed, err := ask.client(config).ConfirmDeletions(ctx, ids)
 	for _, l := range topics {
-		if l.Deleted = slices.Contains(answer.ConfirmedDeletions, [16]byte(l.Topic)); l.Deleted {
+		if l.Deleted = slices.Contains(confirmed, [16]byte(l.Topic)); l.Deleted {
 			deleted = append(deleted, l)
 		}
 	}
-	return deleted, admin.Refusal(answer.ErrorCode, answer.ErrorMessage)
+	return deleted, err
 }
 
 // leftBehind says why a takeover would not bring the writes back: such a topic refuses them, or closes the service listener.

@@ -21,8 +21,6 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/journal"
 	"lockstep/journal/memory"
-	"lockstep/protocol/messages"
-	"lockstep/protocol/standing"
 )
 
 const timeout = mirror.DefaultFailoverTimeoutMs * time.Millisecond
@@ -309,32 +307,4 @@ func TestNobodyDecidesWithoutTheWitness(t *testing.T) {
 			}
 		})
 	})
-}
-
-func TestRejoinTakesTheRetiredPatternsUnlessRecordsMayBeLost(t *testing.T) {
-	type topic = messages.DescribeClusterMirrorsResponseTopic
-	partitions := []messages.DescribeClusterMirrorsResponsePartition{{Armed: true}}
-	remote := []messages.DescribeClusterMirrorsResponseMirror{{MirrorName: "dr", SourceClusterId: "east", RetiredPatterns: []string{"o.*"}, Topics: []topic{
-		{TopicName: "orders", Phase: "STOPPED", Verb: "failover", Partitions: partitions},
-		{TopicName: "o.left", Phase: "STOPPED", Verb: "stop"},
-	}}}
-	own := mirror.Description{Mirror: "dr", SourceCluster: "west"}
-	handedOver := standing.Side{Holds: standing.HoldsHandedOver}
-	got, err := planRejoin("east", own, remote, map[string]standing.Side{"deleted": handedOver, "orders": handedOver})
-	if got == nil || got.AcceptSource || len(got.Topics) != 1 || got.IncludePatterns[0] != "o.*" || got.ExcludePatterns[0] != `o\.left` {
-		t.Errorf("the start is %+v", got)
-	}
-	if err == nil || !strings.Contains(err.Error(), `"deleted"`) {
-		t.Errorf("the topic that west lacks got %v", err)
-	}
-	if got, _ := planRejoin("east", own, remote, map[string]standing.Side{"deleted": handedOver}); got != nil {
-		t.Errorf("a leftover topic starts %+v", got)
-	}
-	if got, _ := planRejoin("east", own, remote, map[string]standing.Side{"orders": {Holds: standing.HoldsWritable, Gated: true, Era: 2}}); got != nil {
-		t.Errorf("a takeover of an older era starts %+v", got)
-	}
-	partitions[0].Armed = false
-	if got, err := planRejoin("east", own, remote, map[string]standing.Side{"orders": handedOver}); got != nil || !strings.Contains(err.Error(), "--pair") {
-		t.Errorf("after the failover of an unarmed partition: %+v, %v", got, err)
-	}
 }
