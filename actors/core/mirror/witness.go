@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/pattern"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/standing"
 )
 
 // FailoverTimeoutSetting is how long a site goes without the other before it asks the witness for a decision.
@@ -201,22 +202,10 @@ func (s *State) unprotected(topics []*topic, selector pattern.Selector, sourceLo
 		return fmt.Sprintf("mirror %s has no topics", s.name)
 	}
 	for _, t := range topics {
-		switch outlived := sourceLost && s.outlivedSource(t); {
-		case t.Paused:
-			return fmt.Sprintf("topic %q is paused: run --resume", t.Name)
-		case t.wants() != TypeSync:
-			return fmt.Sprintf("topic %q is ASYNC: run --alter --sync, or move it to another mirror", t.Name)
-		case s.keepsGate(t) && !outlived:
-			return fmt.Sprintf("topic %q is DIVERGED, because the source has lost records; %s", t.Name, s.divergedRemedy(t))
-		case t.phase() != Sync && !outlived:
-			return fmt.Sprintf("topic %q is %s: see --describe", t.Name, t.phase())
-		case s.classOf(t) != ClassProven:
-			return fmt.Sprintf("topic %q is only %s: both sites need --durability fsync", t.Name, s.classOf(t))
-		case t.Successor != "":
-			return fmt.Sprintf("topic %q has moved to cluster %s: see --describe", t.Name, t.Successor)
-		case t.phase() == Sync && !t.allArmed() || !sourceLost && slices.ContainsFunc(t.live, func(l live) bool { return l.refusedAt != 0 }):
-			return fmt.Sprintf("the source does not wait for every partition of topic %q: see --describe", t.Name)
-		case selector.Select(t.Name) != pattern.Sync:
+		if cause := standing.Of(s.armedCopy(t, sourceLost)); cause != standing.Protected {
+			return s.explainCause(t, cause)
+		}
+		if selector.Select(t.Name) != pattern.Sync {
 			// The source tells the witness only of the releases of selected topics.
 			return fmt.Sprintf("no SYNC pattern selects topic %q: add one, or drop the pattern that excludes it", t.Name)
 		}
