@@ -17,6 +17,7 @@ const (
 	witnessRestored
 	aclsFiltered
 	unsyncedChange
+	changeAfterHandover
 	unsyncedTransaction
 	unsyncedRetry
 	restoredSite
@@ -33,6 +34,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	witnessRestored:     {"two writers with a restored witness", "A backup from between one site's last write and the other's decision can let both win."},
 	aclsFiltered:        {"ACLs that a filter withholds", "A copy never allows more than its source: no ALLOW is copied while a DENY is missing"},
 	unsyncedChange:      {"offsets and changes since the last sync", "| Final offsets | As of the last sync | As of the last sync |"},
+	changeAfterHandover: {"users changed at a source that has handed over", "Without a witness, a user, ACL or quota that you change at the old source after it has handed over changes only there."},
 	unsyncedTransaction: {"transactions of topics that are not SYNC", "| Transactions | Whole or not at all | Whole or not at all | May be partial |"},
 	unsyncedRetry:       {"retries at topics that are not SYNC", "| Deduplicated | Deduplicated | May be duplicated |"},
 	restoredSite:        {"what a site lost in a restore or wipe", "It lacks records that it once confirmed or that the source has committed"},
@@ -121,6 +123,15 @@ func (m *model) owedAfterMove(f *fact, from, to *site, verb mirror.Verb) int {
 	}
 	m.excuse(unsyncedChange, owed < last)
 	return min(owed, last)
+}
+
+// staysAtOldSource reports whether a site without a witness has handed over. It goes on as a cluster with its own users,
+// and cannot tell a change that is meant for its successor from one that keeps clients away from itself.
+func (m *model) staysAtOldSource(s *site) bool {
+	handedOver := m.home() != s || slices.ContainsFunc(m.topics, func(t *modelTopic) bool {
+		return t.copies[s.index].role == roleWriter && s.proc.newest.Sync[t.id].Fence.Moved
+	})
+	return m.excuse(changeAfterHandover, handedOver && !s.paired())
 }
 
 // abandonHistory is called when a site's history of the output topics replaces another's, except in a switchover.

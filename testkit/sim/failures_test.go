@@ -34,8 +34,11 @@ func TestEveryExemptionQuotesTheGuarantees(t *testing.T) {
 }
 
 func TestOnlyAnUnlistedFailureFailsARun(t *testing.T) {
+	listed := openFailures
+	t.Cleanup(func() { openFailures = listed })
+	openFailures = []openFailure{{Replay: Replay{Failure: "a listed kind"}}}
 	var w world
-	w.fail(openFailures[0].Replay.Failure, "listed")
+	w.fail("a listed kind", "listed")
 	r := Result{Failures: w.failures}
 	if r.judge(); r.Violation != nil {
 		t.Errorf("an open failure gives %s", r.Violation)

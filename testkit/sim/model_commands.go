@@ -128,8 +128,9 @@ func (m *model) mirrorCommand(at *site, line commandLine) func(accepted bool, li
 	if slices.ContainsFunc([]string{"--stop", "--delete", "--forget", "--exclude", "--drop-patterns"}, line.has) {
 		m.mishap(endedByHand)
 	}
+	began := m.world.now
 	if line.has("--release-sync") {
-		m.sites[at.index].releasedAt = m.world.now
+		m.sites[at.index].releasedAt = began
 	}
 	confirmed := m.noteSelected(at, line)
 	// Only a failback lists the records beforehand.
@@ -146,7 +147,9 @@ func (m *model) mirrorCommand(at *site, line commandLine) func(accepted bool, li
 		switch {
 		case !accepted:
 			undo()
-			m.mishaps, m.sites[at.index].releasedAt = mishaps, released
+			if m.mishaps = mishaps; m.sites[at.index].releasedAt == began { // or the site has released by itself meanwhile
+				m.sites[at.index].releasedAt = released
+			}
 		case line.has("--release-sync"):
 			m.sites[at.index].releasedAt = m.world.now
 		}

@@ -118,7 +118,9 @@ func (m *model) change(f *fact, at *site, next version, send func() error) error
 
 // acknowledge notes that a site has acknowledged a version, which may have moved on meanwhile.
 func (m *model) acknowledge(f *fact, i int, at *site) {
-	f.versions[i].ackedAt = m.world.now
+	if f.versions[i].ackedAt = m.world.now; f.topic == nil && m.staysAtOldSource(at) {
+		return
+	}
 	f.owe(at, i, "at the site that acknowledged it")
 	if h := m.sites[at.index]; !m.owns(at, f) && h.switchedTo != nil && m.owns(h.switchedTo, f) && f.owed[h.switchedTo.index] < i {
 		f.owe(h.switchedTo, i, duringSwitchover)

@@ -101,6 +101,7 @@ func (o *operatorRun) repair(*site, Step) error {
 	}
 	why := o.awaitReady(0)
 	for began := w.now; why != "" && w.now < min(max(began, w.troubleAt)+rejoinTime, began+recoveryTime); {
+		o.liftThrottles()
 		why = o.awaitReady(sec)
 	}
 	if w.cover(coverUnattended); why != "" {
@@ -108,6 +109,16 @@ func (o *operatorRun) repair(*site, Step) error {
 		w.fail(ruleAutomatic+" not ready again: "+gist(why), "the pair has not recovered without an operator: %s", why)
 	}
 	return nil
+}
+
+// liftThrottles treats a throttle as a slow link that is repaired: no standby catches up at a lower rate than its producers write.
+func (o *operatorRun) liftThrottles() {
+	for _, s := range o.world.sites[:2] {
+		if describeMirror(s, pairMirror).Config["replication.throttled.rate"] != "" {
+			_ = o.mirrors(s, "--alter --set replication.throttled.rate= --mirror "+pairMirror) // if it stays, the pair must get by with it
+			o.attended = false
+		}
+	}
 }
 
 // awaitReady waits until both sites show "automatic failover: ready", or says why one does not.

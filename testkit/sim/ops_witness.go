@@ -286,6 +286,9 @@ func (o *operatorRun) suspendFailover(at *site, s Step) error {
 	w, other := o.world, at.partner()
 	source, _ := other.automaticFailover()
 	length := 2*o.Witness.Timeout + 4*sec
+	// The command names an instant by the operator's clock, and each site compares that with its own.
+	until := o.env.Now().UnixMilli() + length/ms
+	left := func() int64 { return (until - other.proc.Now().UnixMilli()) * ms }
 	if err := o.mirrors(at, fmt.Sprint("--suspend-failover ", time.Duration(length))); err != nil || source == nil {
 		return err
 	}
@@ -296,15 +299,12 @@ func (o *operatorRun) suspendFailover(at *site, s Step) error {
 	}
 	began := w.now
 	_ = o.killSite(at, s) // it cannot fail
-	o.sleep(2 * o.Witness.Timeout)
-	decided := func() bool {
-		return max(o.model.sites[at.index].takenOverAt, o.model.sites[other.index].releasedAt) > began
-	}
-	if decided() {
+	o.sleep(max(min(2*o.Witness.Timeout, left()-100*ms), 0))
+	if max(o.model.sites[at.index].takenOverAt, o.model.sites[other.index].releasedAt) > began {
 		w.fail(ruleAutomatic+" a decision during a suspension", "%s has decided although automatic failover is suspended", other.id)
 	}
 	if s.Variant == "" {
-		o.sleep(3 * sec)
+		o.sleep(max(left(), 0))
 	} else if err := o.mirrors(other, s.Variant); err != nil {
 		return err
 	}
