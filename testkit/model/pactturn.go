@@ -58,6 +58,8 @@ func (p *pact) performLedger(e registration.Effect) {
 		}
 	case registration.PublishLedger:
 		p.ledger = e.Ledger
+	case registration.ChangeLedger:
+		p.ledger = p.ledger.With(e)
 	case registration.NoteRelease:
 		p.tellLedger(registration.ReleasePublished{Key: e.Key, Number: e.Number, Lease: pactLease})
 	case registration.NotifyReleased:

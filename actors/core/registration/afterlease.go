@@ -50,9 +50,10 @@ func (s *State) promise(now core.Now, c Resume) []Event {
 
 // noteLeaving lets the lease of every mirror that leaves begin anew: a restart forgot how much of it was over.
 func (s *State) noteLeaving(out outcome) outcome {
+	noted := map[NoteRelease]bool{}
 	for _, k := range s.keys() {
-		if s.entries[k].leaving {
-			out.Late = append(out.Late, NoteRelease{Key: k.Mirror, Number: s.entries[k].marker})
+		if note := (NoteRelease{Key: k.Mirror, Number: s.entries[k].marker}); s.entries[k].leaving && !noted[note] {
+			out.Late, noted[note] = append(out.Late, note), true
 		}
 	}
 	return out
@@ -81,10 +82,16 @@ func (s *State) decidePublished(now core.Now, c ReleasePublished) (out outcome) 
 func (s *State) tickReleases(now core.Now, out outcome) outcome {
 	ended := map[core.MirrorKey][]core.TopicID{}
 	var topics []core.TopicID
-	for _, k := range s.keys() {
-		by := s.leaveBy[k]
+	var over []LedgerKey
+	for k, by := range s.leaveBy {
+		if by != 0 && by <= now.Mono {
+			over = append(over, k)
+		}
+	}
+	slices.SortFunc(over, compareKeys)
+	for _, k := range over {
 		// Whoever has opened a mirror that was leaving holds what waits: it is never acknowledged here (I46).
-		if s.entries[k].leaving && by != 0 && by <= now.Mono && !s.successions[k.Topic].is(Superseded, k.Mirror) {
+		if s.entries[k].leaving && !s.successions[k.Topic].is(Superseded, k.Mirror) {
 			ended[k.Mirror] = append(ended[k.Mirror], k.Topic)
 			topics = append(topics, k.Topic)
 		}
@@ -124,7 +131,7 @@ func (s *State) endRelease(ev ReleaseEnded) {
 			continue
 		}
 		e.leaving = false
-		s.entries[k] = e
+		s.put(k, e)
 		delete(s.leaveBy, k)
 	}
 }

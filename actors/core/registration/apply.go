@@ -2,7 +2,6 @@ package registration
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"lockstep/actors/core"
@@ -18,14 +17,14 @@ func apply(s *State, ev Event) {
 		e := s.entries[k]
 		e.name = ev.Name
 		e.number(ev.Generation, ev.Content)
-		s.entries[k] = s.markersAfter(k, e, ev.Content)
+		s.put(k, s.markersAfter(k, e, ev.Content))
 	case TopicUnregistered:
 		k := key(ev.Cluster, ev.Mirror, ev.Topic)
 		e := s.entries[k]
 		e.registered, e.leaving, e.gates = false, false, nil
 		delete(s.leaveBy, k)
 		e.number(ev.Generation, ev.Content)
-		s.entries[k] = s.markersAfter(k, e, ev.Content)
+		s.put(k, s.markersAfter(k, e, ev.Content))
 		s.endFence(ev.Topic, k.Mirror, "the mirror unregistered during the switchover")
 	case PatternsRegistered:
 		s.applyPatterns(ev.Patterns)
@@ -39,7 +38,7 @@ func apply(s *State, ev Event) {
 		k := key(ev.Cluster, ev.Mirror, ev.Topic)
 		e := s.entries[k]
 		e.name = ev.Name
-		s.entries[k] = e
+		s.put(k, e)
 	case MirrorReleased:
 		s.release(ev)
 	case ReleaseEnded:
@@ -60,10 +59,9 @@ func apply(s *State, ev Event) {
 		e := s.entries[k]
 		if e.registered && e.epoch == ev.Epoch {
 			e.partitions = max(e.partitions, ev.Partitions)
-			s.entries[k] = e
+			s.put(k, e)
 		}
 	case AdditionReported:
-		s.additions = maps.Clone(s.additions)
 		if s.additions == nil {
 			s.additions = map[addition]bool{}
 		}
@@ -74,23 +72,21 @@ func apply(s *State, ev Event) {
 		s.dropped[ev.Topic] = true
 		delete(s.successions, ev.Topic)
 		delete(s.draining, ev.Topic)
-		for k := range s.entries {
-			if k.Topic == ev.Topic {
-				delete(s.entries, k)
-				delete(s.told, k)
-				delete(s.leaveBy, k)
-			}
+		for _, k := range s.keysOf(ev.Topic) {
+			s.remove(k)
+			delete(s.told, k)
+			delete(s.leaveBy, k)
 		}
 	case TopicReturned:
 		delete(s.dropped, ev.Topic)
 	case DestinationTold:
 		s.told[ev.Key] = max(s.told[ev.Key], ev.Number)
 	case UngatingAwaited:
-		s.waiting = append(s.waiting, ev)
+		s.waiting.add(ev)
 	case UngatedReported:
 		s.noteUngated(ev)
 	case UngatingAnswered:
-		s.waiting = slices.DeleteFunc(s.waiting, func(w UngatingAwaited) bool { return w.Answer.Ref == ev.Ref })
+		s.waiting.remove(ev.Ref)
 	default:
 		if !s.applySuccession(ev) {
 			panic("registration: unknown event")
@@ -129,7 +125,7 @@ func (s *State) register(ev TopicRegistered) {
 	e.incarnation, e.minISR = ev.Content.Incarnation, ev.Content.MinISR
 	e.admitted = max(e.admitted, ev.Admitted)
 	e.number(ev.Generation, ev.Content)
-	s.entries[k] = e
+	s.put(k, e)
 	s.lastEpoch = max(s.lastEpoch, ev.Epoch)
 	m := s.mirrors[k.Mirror]
 	m.owner = true
@@ -166,7 +162,7 @@ func (s *State) release(ev MirrorReleased) {
 		if ev.Hold {
 			e.hold = ev.Number
 		}
-		s.entries[k] = e
+		s.put(k, e)
 		s.endFence(topic, at, fmt.Sprintf("an operator released the mirror during the switchover (release %d)", ev.Number))
 	}
 }
@@ -187,16 +183,16 @@ func (s *State) applyGate(k LedgerKey, epoch core.RegistrationEpoch, gate GateRe
 		gates[i] = gate
 	}
 	e.gates = gates
-	s.entries[k] = e
+	s.put(k, e)
 }
 
 func (s *State) noteUngated(ev UngatedReported) {
-	s.waiting = slices.Clone(s.waiting)
-	for i, w := range s.waiting {
+	waiting := s.waiting.byTopic[ev.Key.Topic]
+	for i, w := range waiting {
 		if w.Key == ev.Key && w.Epoch == ev.Epoch && int(ev.Partition) < len(w.Answer.LEO) {
 			w.Answer.LEO = slices.Clone(w.Answer.LEO)
 			w.Answer.LEO[ev.Partition] = max(w.Answer.LEO[ev.Partition], ev.LEO)
-			s.waiting[i] = w
+			waiting[i] = w
 		}
 	}
 }

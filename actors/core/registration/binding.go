@@ -2,6 +2,7 @@ package registration
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"lockstep/actors/core"
@@ -62,12 +63,7 @@ func (s *State) bindable(key core.MirrorKey) bool {
 	if m, known := s.mirrors[key]; !known || m.owner {
 		return m.owner
 	}
-	for k, e := range s.entries {
-		if k.Mirror == key && e.gating() {
-			return true
-		}
-	}
-	return false
+	return s.tallies[key].gating > 0
 }
 
 func (s *State) principals() map[core.MirrorKey]access.Principal {
@@ -96,13 +92,15 @@ func (s *State) decideFrom(key core.MirrorKey, from Sender, cmd Command, decide 
 	} else if current == "" {
 		return decide(s)
 	}
-	out := decide(s.after([]Event{bound}))
+	draft := *s
+	draft.mirrors = maps.Clone(s.mirrors)
+	draft.applyBound(bound)
+	out := decide(&draft)
 	out.Events = slices.Insert(out.Events, 0, Event(bound))
-	next := s.after(out.Events)
-	if !next.bindable(key) {
+	if !s.after(out.Events).bindable(key) {
 		return decide(s)
 	}
-	out.Late = slices.Insert(out.Late, 0, Effect(PublishLedger{next.ledger()}))
+	out.Late = slices.Insert(out.Late, 0, Effect(PublishLedger{}))
 	return out
 }
 
@@ -131,7 +129,7 @@ func (s *State) decideRebind(c RebindMirror) (out outcome) {
 	previous := s.mirrors[key].principal
 	if !c.DryRun && previous != c.Principal {
 		out.Events = []Event{MirrorBound{Cluster: key.Cluster, Mirror: key.Mirror, Principal: string(c.Principal)}}
-		out.Late = []Effect{PublishLedger{s.after(out.Events).ledger()}}
+		out.Late = []Effect{PublishLedger{}}
 	}
 	return reply(out, RebindAnswered{Ref: c.Ref, Cluster: key.Cluster, Previous: previous})
 }

@@ -42,12 +42,12 @@ func restore(cluster string, b []byte) (*State, error) {
 		s.mirrors[core.MirrorKey{Cluster: m.Cluster, Mirror: m.Mirror}] = mirror{number: m.Number, marker: m.Marker, owner: m.Owner, hold: m.Hold, lifted: m.Lifted, principal: access.Principal(m.Principal), witnessed: m.Witnessed}
 	}
 	for _, e := range in.Entries {
-		s.entries[key(e.Cluster, e.Mirror, e.Topic)] = entry{
+		s.put(key(e.Cluster, e.Mirror, e.Topic), entry{
 			name: e.Name, partitions: e.Partitions,
 			registered: e.Registered, epoch: e.Epoch, incarnation: e.Incarnation, minISR: e.MinISR,
 			generation: e.Generation, numbered: e.Numbered, content: e.Content,
 			marker: e.Marker, admitted: e.Admitted, gates: e.Gates, plain: e.Plain, hold: e.Hold, lifted: e.Lifted, leaving: e.Leaving,
-		}
+		})
 	}
 	s.fences, s.promised = in.Fences, in.Promised
 	for _, r := range in.Successions {

@@ -1,8 +1,6 @@
 package registration
 
 import (
-	"slices"
-
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 )
@@ -71,13 +69,12 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 // fact: the ledger that vouches for them is replaced first, or evidence stamped after a release could still
 // find it confirmed (C4, model G5).
 func (s *State) publish(out outcome, topics ...core.TopicID) outcome {
-	next := s.after(out.Events)
-	all := next.registrationsOf(topics)
+	all := s.after(out.Events, topics...).registrationsOf(topics)
 	facts := make([]image.Fact, 0, len(topics))
 	for _, t := range topics {
 		facts = append(facts, image.RegistrationsChanged{ID: t, Registrations: all[t]})
 	}
-	effects := []Effect{PublishLedger{next.ledger()}, Publish{facts}}
+	effects := []Effect{PublishLedger{}, Publish{facts}}
 	if !ledgerBeforeFacts {
 		effects[0], effects[1] = effects[1], effects[0]
 	}
@@ -93,20 +90,14 @@ func (s *State) publish(out outcome, topics ...core.TopicID) outcome {
 // registrationsOf is what the leaders of the given topics gate on.
 func (s *State) registrationsOf(topics []core.TopicID) map[core.TopicID]image.Registrations {
 	all := make(map[core.TopicID]image.Registrations, len(topics))
+	var keys []LedgerKey
 	for _, id := range topics {
 		var r image.Registrations
 		if moving, ok := s.successions[id]; ok {
 			r.Era, r.Fence = moving.Era, moving.refusal(id)
 		}
-		all[id] = r
+		all[id], keys = r, append(keys, s.keysOf(id)...)
 	}
-	var keys []LedgerKey
-	for k := range s.entries {
-		if _, wanted := all[k.Topic]; wanted {
-			keys = append(keys, k)
-		}
-	}
-	slices.SortFunc(keys, compareKeys)
 	for _, k := range keys {
 		e, r := s.entries[k], all[k.Topic]
 		if e.registered || e.leaving {
@@ -148,7 +139,7 @@ func (s *State) decideResume(now core.Now, c Resume) (out outcome) {
 		}
 	}
 	out.Events = append(out.Events, s.promise(now, c)...)
-	next := s.after(out.Events)
+	next := s.after(out.Events, topics...)
 	out = s.publish(out, topics...)
 	if patternsSurviveRestart {
 		out = s.publishPatterns(out)
@@ -168,7 +159,7 @@ func (s *State) decideResume(now core.Now, c Resume) (out outcome) {
 // decideDrop closes the gates of a deleted topic. A topic created later under the same name has another id
 // and starts without any of this (F34).
 func (s *State) decideDrop(c DropTopic) (out outcome) {
-	if !slices.Contains(s.known(), c.Topic) || !closeGatesOfDeleted {
+	if _, moving := s.successions[c.Topic]; !moving && len(s.keysOf(c.Topic)) == 0 || !closeGatesOfDeleted {
 		return out
 	}
 	out.Events = append(out.Events, TopicDropped(c))

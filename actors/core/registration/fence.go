@@ -137,7 +137,7 @@ func (s *State) decideClaim(c SupersedeTopic, answer SupersedeAnswered) (out out
 		}}
 		out = s.publish(out, c.Topic)
 		out = s.answerAsking(out, c.Topic)
-		return reply(out, s.after(out.Events).outcomeOf(answer, c.Key))
+		return reply(out, s.after(out.Events, c.Topic).outcomeOf(answer, c.Key))
 	}
 	out.Events = append(out.Events, EraIgnored{Topic: c.Topic})
 	return reply(out, answer)
@@ -240,16 +240,25 @@ func (s *State) outcomeOf(answer SupersedeAnswered, by core.MirrorKey) Supersede
 
 // answerAsking answers everybody who waits for the outcome of a topic's fence.
 func (s *State) answerAsking(out outcome, topics ...core.TopicID) outcome {
-	concerned := func(w FenceAwaited) bool { return slices.Contains(topics, w.Answer.Topic) }
-	if !slices.ContainsFunc(s.asking, concerned) {
-		return out // saves a copy of the whole state
+	var concerned []FenceAwaited
+	for _, topic := range topics {
+		concerned = append(concerned, s.asking.byTopic[topic]...)
 	}
-	next := s.after(out.Events)
-	for _, w := range s.asking {
-		if concerned(w) {
-			out.Events = append(out.Events, FenceAnswered{w.Answer.Ref})
-			out.Late = append(out.Late, next.outcomeOf(w.Answer, w.By))
-		}
+	return s.answerFences(out, concerned)
+}
+
+func (s *State) answerFences(out outcome, asking []FenceAwaited) outcome {
+	if len(asking) == 0 {
+		return out
+	}
+	var topics []core.TopicID
+	for _, w := range asking {
+		topics = append(topics, w.Answer.Topic)
+	}
+	next := s.after(out.Events, topics...)
+	for _, w := range asking {
+		out.Events = append(out.Events, FenceAnswered{w.Answer.Ref})
+		out.Late = append(out.Late, next.outcomeOf(w.Answer, w.By))
 	}
 	return out
 }
@@ -257,22 +266,21 @@ func (s *State) answerAsking(out outcome, topics ...core.TopicID) outcome {
 // tickFences lifts fences whose time is over, decided here and journaled: the destination may be gone (C8). Answers that
 // have waited long enough say how far it is.
 func (s *State) tickFences(now core.Now, out outcome) outcome {
-	for _, topic := range s.moving() {
-		r, d := s.successions[topic], s.draining[topic]
-		if r.standing() != Fenced || d.deadline == 0 || d.deadline > now.Mono || !fenceTimesOut {
-			continue
+	var overdue []core.TopicID
+	for topic, d := range s.draining {
+		if d.deadline != 0 && d.deadline <= now.Mono && s.successions[topic].standing() == Fenced && fenceTimesOut {
+			overdue = append(overdue, topic)
 		}
-		text := "timed out: " + missing(d, s.entries[LedgerKey{r.by(), topic}].partitions)
+	}
+	slices.SortFunc(overdue, compareTopics)
+	for _, topic := range overdue {
+		r := s.successions[topic]
+		text := "timed out: " + missing(s.draining[topic], s.entries[LedgerKey{r.by(), topic}].partitions)
 		out.Events = append(out.Events, FenceLifted{Topic: topic, Number: r.Number, Text: text})
-		out = s.publish(out, topic)
-		out = s.answerAsking(out, topic)
 	}
-	next := s.after(out.Events)
-	for _, w := range next.asking {
-		if w.Deadline <= now.Mono {
-			out.Events = append(out.Events, FenceAnswered{w.Answer.Ref})
-			out.Late = append(out.Late, next.outcomeOf(w.Answer, w.By))
-		}
+	if len(overdue) > 0 {
+		out = s.answerAsking(s.publish(out, overdue...), overdue...)
 	}
-	return out
+	answered := setOf(overdue)
+	return s.answerFences(out, slices.DeleteFunc(s.asking.due(now), func(w FenceAwaited) bool { return answered[w.Answer.Topic] }))
 }

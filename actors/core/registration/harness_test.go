@@ -2,6 +2,7 @@ package registration
 
 import (
 	"bytes"
+	"maps"
 	"reflect"
 	"slices"
 	"testing"
@@ -15,6 +16,8 @@ import (
 type ledger struct {
 	t       *testing.T
 	s       *State
+	shadow  *State // gets the same events, and decides nothing
+	changed Ledger // as IncrementalMachine has published it
 	now     core.Now
 	journal []core.Entry
 	script  []laws.Step[Command]
@@ -23,7 +26,7 @@ type ledger struct {
 }
 
 func newLedger(t *testing.T) *ledger {
-	return &ledger{t: t, s: Machine().Init("src"), now: core.Now{Mono: 1e9, Wall: 1e12}}
+	return &ledger{t: t, s: Machine().Init("src"), shadow: Machine().Init("src"), now: core.Now{Mono: 1e9, Wall: 1e12}}
 }
 
 // registered is a ledger with which dst has registered topic a, in generation 1.
@@ -37,12 +40,16 @@ func (l *ledger) do(cmd Command) []Effect {
 	l.t.Helper()
 	m := Machine()
 	l.script = append(l.script, laws.Step[Command]{Now: l.now, Cmd: cmd})
-	before := l.s.after(nil)
-	out := m.Decide(l.s, l.now, cmd)
-	if !reflect.DeepEqual(before, l.s) {
+	out, incremental := m.Decide(l.s, l.now, cmd), IncrementalMachine().Decide(l.s, l.now, cmd)
+	if !reflect.DeepEqual(l.shadow, l.s) {
 		l.t.Fatalf("Decide(%#v) changed the state", cmd)
 	}
 	l.journal = append(l.journal, laws.Apply(l.t, m, l.s, out.Events)...)
+	laws.Apply(l.t, m, l.shadow, out.Events)
+	l.changed = published(l.changed, incremental.Late)
+	if want := l.s.ledger(); !maps.Equal(l.changed.Entries, want.Entries) || has[PublishLedger](out.Late) && !reflect.DeepEqual(l.changed, want) {
+		l.t.Fatalf("after %#v the changes add up to\n%+v, want\n%+v", cmd, l.changed, want)
+	}
 	l.early = out.Early
 	l.effects = append(append([]Effect{}, out.Early...), out.Late...)
 	return l.effects
@@ -57,7 +64,19 @@ func (l *ledger) restart() {
 	if !bytes.Equal(m.Snapshot(full), m.Snapshot(l.s)) {
 		l.t.Fatal("replay and the live state differ")
 	}
-	l.s = full
+	l.s, l.shadow, l.changed = full, laws.Recover(l.t, m, "src", l.journal), full.ledger()
+}
+
+// published is the ledger after the effects.
+func published(l Ledger, effects []Effect) Ledger {
+	for _, effect := range effects {
+		if whole, ok := effect.(PublishLedger); ok {
+			l = whole.Ledger
+		} else if change, ok := effect.(ChangeLedger); ok {
+			l = l.With(change)
+		}
+	}
+	return l
 }
 
 var (

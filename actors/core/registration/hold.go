@@ -95,6 +95,6 @@ func (s *State) liftHold(ev HoldLifted) {
 		k := LedgerKey{at, topic}
 		e := s.entries[k]
 		e.lifted = ev.Number
-		s.entries[k] = e
+		s.put(k, e)
 	}
 }

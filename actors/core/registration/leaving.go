@@ -69,7 +69,7 @@ func (s *State) ungate(now core.Now, out outcome, k LedgerKey, c UnregisterTopic
 // decideUngated collects the ends of the leaders that no longer gate, and answers with the last of them.
 func (s *State) decideUngated(c ReportUngated) (out outcome) {
 	k := LedgerKey{c.Key, c.ID.Topic}
-	for _, w := range s.waiting {
+	for _, w := range s.waiting.byTopic[k.Topic] {
 		if w.Key != k || w.Epoch != c.Epoch || c.ID.Index < 0 || int(c.ID.Index) >= len(w.Answer.LEO) {
 			continue
 		}
@@ -89,11 +89,9 @@ func (s *State) decideUngated(c ReportUngated) (out outcome) {
 
 // decideTick answers with what is known: a partition without a leader has nobody to say where it ended.
 func (s *State) decideTick(now core.Now) (out outcome) {
-	for _, w := range s.waiting {
-		if w.Deadline <= now.Mono {
-			out.Events = append(out.Events, UngatingAnswered{w.Answer.Ref})
-			out.Late = append(out.Late, w.Answer)
-		}
+	for _, w := range s.waiting.due(now) {
+		out.Events = append(out.Events, UngatingAnswered{w.Answer.Ref})
+		out.Late = append(out.Late, w.Answer)
 	}
 	return s.tickFences(now, s.tickReleases(now, out))
 }
@@ -160,13 +158,12 @@ func (s *State) decideRelease(now core.Now, c ReleaseMirror) (out outcome) {
 // toRelease lists the topics of a release: those named, or every topic the mirror has an entry for. A topic that the
 // mirror has taken over is left out unless the operator forces it: from then on two clusters would take its writes (C8).
 func (s *State) toRelease(at core.MirrorKey, c ReleaseMirror) (rows []ReleasedTopic, released []core.TopicID) {
-	named, refused := c.Topics, []core.TopicID{}
+	named := setOf(c.Topics)
 	for _, k := range s.keys() {
-		if k.Mirror != at || len(named) > 0 && !slices.Contains(named, k.Topic) {
+		if k.Mirror != at || len(named) > 0 && !named[k.Topic] {
 			continue
 		}
 		if r := s.successions[k.Topic]; r.is(Superseded, at) && !c.Force && releaseEndsAtSuccession {
-			refused = append(refused, k.Topic)
 			rows = append(rows, ReleasedTopic{
 				Topic: k.Topic, Name: s.entries[k].name, Gated: true, Code: perr.InvalidClusterMirrorState,
 				Text: fmt.Sprintf("cluster %s has taken over topic %q (era %d): releasing it would let two clusters accept writes; use --force to release it anyway", at.Cluster, s.entries[k].name, r.Next),
@@ -176,8 +173,8 @@ func (s *State) toRelease(at core.MirrorKey, c ReleaseMirror) (rows []ReleasedTo
 		released = append(released, k.Topic)
 		rows = append(rows, ReleasedTopic{Topic: k.Topic, Name: s.entries[k].name, Gated: s.entries[k].gating(), Held: s.held(k)})
 	}
-	for _, t := range named {
-		if !slices.Contains(released, t) && !slices.Contains(refused, t) {
+	for _, t := range c.Topics {
+		if _, known := s.entries[LedgerKey{at, t}]; !known {
 			rows = append(rows, ReleasedTopic{
 				Topic: t, Code: perr.InvalidSyncRegistration,
 				Text: fmt.Sprintf("mirror %q never registered topic %s in cluster %s", at.Mirror, t, s.cluster),

@@ -107,9 +107,8 @@ func (s *State) sortTopics(old PatternsRecord, c RegisterPatterns) (exempt, stra
 			stranded = append(stranded, t.ID)
 		}
 	}
-	byID := func(a, b core.TopicID) int { return slices.Compare(a[:], b[:]) }
-	slices.SortFunc(exempt, byID)
-	slices.SortFunc(stranded, byID)
+	slices.SortFunc(exempt, compareTopics)
+	slices.SortFunc(stranded, compareTopics)
 	return exempt, stranded
 }
 
@@ -138,13 +137,19 @@ func (s *State) releasePatterns(key core.MirrorKey) {
 func (s *State) decideReleaseAwaited(now core.Now, c ReleaseMirror) outcome {
 	var entries []Event
 	if key, known := s.owner(c.Mirror); known {
+		named := setOf(c.Topics)
 		for _, t := range c.Awaited {
-			if len(c.Topics) == 0 || slices.Contains(c.Topics, t.ID) {
+			if len(named) == 0 || named[t.ID] {
 				entries = append(entries, TopicAwaited{Cluster: key.Cluster, Mirror: key.Mirror, Topic: t.ID, Name: t.Name})
 			}
 		}
 	}
-	out := s.after(entries).decideRelease(now, c)
+	draft := *s
+	draft.entries, draft.tallies = maps.Clone(s.entries), maps.Clone(s.tallies)
+	for _, ev := range entries {
+		apply(&draft, ev)
+	}
+	out := draft.decideRelease(now, c)
 	if len(out.Events) > 0 {
 		out.Events = append(entries, out.Events...)
 	}

@@ -16,6 +16,7 @@ type State struct {
 	lastEpoch core.RegistrationEpoch // newest given out, over all keys: never used twice
 	mirrors   map[core.MirrorKey]mirror
 	entries   map[LedgerKey]entry
+	tallies   map[core.MirrorKey]tally
 	patterns  map[core.MirrorKey]PatternsRecord
 	dropped   map[core.TopicID]bool // deleted topics that had entries
 	fences    int64                 // newest fence number given out: never used twice
@@ -26,7 +27,7 @@ type State struct {
 	// Soft: losing it costs a plain peer one refusal, and a stop its list of LEOs.
 	version int64
 	told    map[LedgerKey]core.ReleaseNumber
-	waiting []UngatingAwaited
+	waiting waiters[UngatingAwaited]
 	ticket  string // of the newest BeginBeat
 	// additions are added partitions that a mirror has, above a gap of others that it may not have.
 	additions map[addition]bool
@@ -39,7 +40,7 @@ type State struct {
 
 	// Soft: leaders report again, a destination asks again.
 	draining map[core.TopicID]draining
-	asking   []FenceAwaited
+	asking   waiters[FenceAwaited]
 	ignored  map[core.TopicID]int64 // claims of an era that were not obeyed
 }
 
@@ -78,6 +79,7 @@ func newState(cluster string) *State {
 		cluster:  core.ClusterID(cluster),
 		mirrors:  map[core.MirrorKey]mirror{},
 		entries:  map[LedgerKey]entry{},
+		tallies:  map[core.MirrorKey]tally{},
 		patterns: map[core.MirrorKey]PatternsRecord{},
 		dropped:  map[core.TopicID]bool{},
 		told:     map[LedgerKey]core.ReleaseNumber{},
@@ -111,25 +113,6 @@ func (s *State) owner(name core.MirrorName) (core.MirrorKey, bool) {
 	return core.MirrorKey{}, false
 }
 
-// after is the state once events are applied; s stays as it is.
-func (s *State) after(events []Event) *State {
-	if len(events) == 0 {
-		return s // most ticks decide nothing, and a copy takes time in proportion to the topics
-	}
-	next := &State{
-		cluster: s.cluster, lastEpoch: s.lastEpoch, version: s.version, ticket: s.ticket,
-		mirrors: maps.Clone(s.mirrors), entries: maps.Clone(s.entries), dropped: maps.Clone(s.dropped),
-		told: maps.Clone(s.told), waiting: slices.Clone(s.waiting), additions: maps.Clone(s.additions),
-		promised: s.promised, lease: s.lease, promises: s.promises, lowerAt: s.lowerAt, leaveBy: maps.Clone(s.leaveBy),
-		fences: s.fences, successions: maps.Clone(s.successions), draining: maps.Clone(s.draining),
-		asking: slices.Clone(s.asking), ignored: maps.Clone(s.ignored), patterns: maps.Clone(s.patterns),
-	}
-	for _, ev := range events {
-		apply(next, ev)
-	}
-	return next
-}
-
 // keys lists the entries in a fixed order: topic, cluster, mirror.
 func (s *State) keys() []LedgerKey {
 	return slices.SortedFunc(maps.Keys(s.entries), compareKeys)
@@ -137,13 +120,15 @@ func (s *State) keys() []LedgerKey {
 
 // known lists the topics that have entries or a succession, sorted.
 func (s *State) known() []core.TopicID {
-	list := s.moving()
-	for _, k := range s.keys() {
+	list := slices.Collect(maps.Keys(s.successions))
+	for k := range s.entries {
 		list = append(list, k.Topic)
 	}
-	slices.SortFunc(list, func(a, b core.TopicID) int { return slices.Compare(a[:], b[:]) })
+	slices.SortFunc(list, compareTopics)
 	return slices.Compact(list)
 }
+
+func compareTopics(a, b core.TopicID) int { return slices.Compare(a[:], b[:]) }
 
 func compareKeys(a, b LedgerKey) int {
 	if c := slices.Compare(a.Topic[:], b.Topic[:]); c != 0 {

@@ -135,9 +135,9 @@ func (s *State) applySuccession(ev Event) bool {
 	case FenceReported:
 		s.draining[ev.Topic] = s.draining[ev.Topic].with(ev.Report)
 	case FenceAwaited:
-		s.asking = append(slices.Clone(s.asking), ev)
+		s.asking.add(ev)
 	case FenceAnswered:
-		s.asking = slices.DeleteFunc(slices.Clone(s.asking), func(w FenceAwaited) bool { return w.Answer.Ref == ev.Ref })
+		s.asking.remove(ev.Ref)
 	case EraIgnored:
 		s.ignored[ev.Topic]++
 	default:
@@ -151,7 +151,7 @@ func (s *State) numberCommand(k LedgerKey, g core.Generation, content CommandRec
 	e := s.entries[k]
 	if g > e.generation {
 		e.number(g, content)
-		s.entries[k] = e
+		s.put(k, e)
 	}
 }
 

@@ -190,6 +190,7 @@ func TestAnyPrefixOfAMoveResumes(t *testing.T) {
 		l := newLedger(t)
 		l.journal = entries[:n+1]
 		laws.Replay(t, Machine(), l.s, l.journal)
+		l.restart()
 		l.do(Resume{Topics: []core.TopicID{topicA}, Patience: patience})
 		e, r := l.s.entries[LedgerKey{dst, topicA}], l.s.successions[topicA]
 		switch r.standing() {

@@ -1,15 +1,11 @@
 package registration
 
-import (
-	"slices"
-
-	"lockstep/actors/core"
-)
+import "lockstep/actors/core"
 
 // YieldTopic says that a topic is now a read-only mirror in this cluster. It may be repeated.
 type YieldTopic struct{ Topic core.TopicID }
 
-// YieldTopics is YieldTopic for several different topics. Every decision that changes the ledger copies all of it.
+// YieldTopics is YieldTopic for several different topics. They share one publication.
 type YieldTopics struct{ Topics []core.TopicID }
 
 func (YieldTopics) isCommand() {}
@@ -20,21 +16,13 @@ func (YieldTopic) isCommand() {}
 // would block its producers after a failback. Command generations and release markers stay, so that delayed requests
 // are still rejected.
 func (s *State) decideYield(topics ...core.TopicID) (out outcome) {
-	gating := make(map[core.TopicID][]LedgerKey, len(topics))
-	for _, topic := range topics {
-		gating[topic] = nil
-	}
-	for k := range s.entries {
-		if keys, yields := gating[k.Topic]; yields && s.entries[k].gating() {
-			gating[k.Topic] = append(keys, k)
-		}
-	}
 	var changed []core.TopicID
 	for _, topic := range topics {
 		before := len(out.Events)
-		slices.SortFunc(gating[topic], compareKeys)
-		for _, k := range gating[topic] {
-			out.Events = append(out.Events, TopicUnregistered{Cluster: k.Mirror.Cluster, Mirror: k.Mirror.Mirror, Topic: topic, Epoch: s.entries[k].epoch})
+		for _, k := range s.keysOf(topic) {
+			if e := s.entries[k]; e.gating() {
+				out.Events = append(out.Events, TopicUnregistered{Cluster: k.Mirror.Cluster, Mirror: k.Mirror.Mirror, Topic: topic, Epoch: e.epoch})
+			}
 		}
 		if r := s.successions[topic]; r.standing() == Superseded {
 			out.Events = append(out.Events, SuccessionEnded{Topic: topic, Era: r.Next})

@@ -16,9 +16,10 @@ import (
 
 func (c *Plane) spawnRegistration() {
 	c.registration = spawn(c, shell.Spec[registration.State, registration.Command, registration.Event, registration.Effect]{
-		ID: "registration", Machine: namedAs(registration.Machine(), string(c.ID())), Level: slog.LevelDebug, Tick: registration.Tick{},
+		ID: "registration", Machine: namedAs(registration.IncrementalMachine(), string(c.ID())), Level: slog.LevelDebug, Tick: registration.Tick{},
 		Timer:   func(f registration.Effect) (int64, bool) { t, ok := f.(registration.ArmTimer); return t.At, ok },
 		Perform: c.performRegistration,
+		Compact: registration.MergePublications,
 		Observe: func(ev registration.Event) {
 			c.logRegistration(ev)
 			c.warnOfRegistration(ev)
@@ -103,6 +104,8 @@ func (c *Plane) performRegistration(f registration.Effect) {
 		Server{c}.Publish(e.Facts)
 	case registration.PublishLedger:
 		c.share(nil, func(s *Shared) { s.Ledger = &e.Ledger })
+	case registration.ChangeLedger:
+		c.share(nil, func(s *Shared) { s.Ledger = new(s.Ledger.With(e)) })
 	case registration.NotifyReleased:
 		c.attached(func(o *outside) { o.Released(e.Key, e.Number, e.Topics) })
 	case registration.NoteRelease:
