@@ -28,11 +28,10 @@ func apply(s *State, ev Event) {
 	case MirrorDeleted:
 		*s = *newState(string(s.name))
 	case TopicAdded:
-		s.topics[ev.Topic] = added(ev)
-		delete(s.listings, ev.Topic)
+		s.forget(ev.Topic)
+		s.add(added(ev))
 	case TopicForgotten:
-		delete(s.topics, ev.Topic)
-		delete(s.listings, ev.Topic)
+		s.forget(ev.Topic)
 	case TailsListed:
 		s.listings[ev.Listing.Topic] = ev.Listing
 	case ClockArmed:
@@ -47,7 +46,9 @@ func apply(s *State, ev Event) {
 		s.resumedAt = ev.At
 	default:
 		if t := s.topics[topicOf(ev)]; t != nil {
+			before := t.place()
 			t.apply(ev)
+			s.stops.move(before, t.place())
 		}
 	}
 }

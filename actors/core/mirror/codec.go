@@ -29,7 +29,7 @@ func restore(name string, b []byte) (*State, error) {
 	}
 	for _, r := range in.Topics {
 		r.Partitions = slices.Clone(r.Partitions)
-		s.topics[r.Topic] = newTopic(r)
+		s.add(newTopic(r))
 	}
 	for _, l := range in.Listings {
 		s.listings[l.Topic] = l

@@ -3,7 +3,6 @@ package mirror
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"lockstep/actors/core"
 	"lockstep/protocol/perr"
@@ -45,10 +44,7 @@ func (w *turn) demote(reason int8, release core.ReleaseNumber, text string) {
 // decideReleased obeys an explicit RELEASED(n), unless it is older than what the newest Register has answered:
 // a late notice must not demote a registration that already recovered from it (C5, model K3).
 func (s *State) decideReleased(now core.Now, c ReportReleased) (out outcome) {
-	for _, t := range s.sorted() {
-		if len(c.Topics) > 0 && !slices.Contains(c.Topics, t.Topic) {
-			continue
-		}
+	for _, t := range s.among(c.Topics) {
 		if c.Number <= t.Echoed && ignoreStaleRelease || t.phase() == Stopped {
 			continue
 		}
@@ -67,8 +63,8 @@ func (s *State) decideReleased(now core.Now, c ReportReleased) (out outcome) {
 // decideLifted forgets the refusals of topics on their way back: a held recovery backs off up to a minute, for as
 // long as it takes, and must not sit that minute out once the source is willing (C4).
 func (s *State) decideLifted(c ReportLifted) (out outcome) {
-	for _, t := range s.sorted() {
-		if len(c.Topics) > 0 && !slices.Contains(c.Topics, t.Topic) || t.phase() != CatchingUp || t.RetryAttempt == 0 {
+	for _, t := range s.among(c.Topics) {
+		if t.phase() != CatchingUp || t.RetryAttempt == 0 {
 			continue
 		}
 		if noticeEndsBackOff {

@@ -23,7 +23,7 @@ func (p PatternState) registered() pattern.Selection {
 
 // updateNames extends a decision that changes the patterns or the set of SYNC topics.
 func (s *State) updateNames(out outcome) outcome {
-	if !slices.ContainsFunc(out.Events, changesNames) || !s.exists || !gateSyncNames {
+	if !slices.ContainsFunc(out.Events, s.changesNames) || !s.exists || !gateSyncNames {
 		return out
 	}
 	next, names := s.patterns, map[core.TopicID]string{}
@@ -60,10 +60,13 @@ func (s *State) updateNames(out outcome) outcome {
 	return out
 }
 
-func changesNames(ev Event) bool {
+func (s *State) changesNames(ev Event) bool {
 	switch ev.(type) {
-	case PatternStateChanged, TopicAdded, DesiredTypeChanged, TopicForgotten, TopicStopping, SwitchoverCommitted, CopyMovedAside, Resumed:
+	case PatternStateChanged, TopicAdded, DesiredTypeChanged, Resumed:
 		return true
+	case TopicForgotten, TopicStopping, SwitchoverCommitted, CopyMovedAside: // these only take the topic's name away
+		t := s.topics[topicOf(ev)]
+		return t == nil || slices.Contains(s.patterns.Names, t.Name)
 	default:
 		return false
 	}

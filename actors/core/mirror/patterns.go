@@ -113,12 +113,10 @@ func (s *State) stopPatterns(now core.Now, c StopTopics, out *outcome) {
 }
 
 func (s *State) coversActiveTopics(ids []core.TopicID) bool {
-	for _, t := range s.topics {
-		if t.active() && !slices.Contains(ids, t.Topic) {
-			return false
-		}
+	active := func(topics []*topic) int {
+		return len(slices.DeleteFunc(topics, func(t *topic) bool { return !t.active() }))
 	}
-	return len(ids) > 0
+	return len(ids) > 0 && active(s.among(ids)) == active(s.sorted())
 }
 
 // currentPatterns accounts for a switchover that has ended since the last tick. Its patterns end only if all their

@@ -3,7 +3,7 @@
 package mirror
 
 import (
-	"maps"
+	"bytes"
 	"slices"
 	"strconv"
 
@@ -20,6 +20,7 @@ type State struct {
 	config   map[string]string // never mutated in place
 	patterns PatternState      // its slices are never mutated in place
 	topics   map[core.TopicID]*topic
+	order    []core.TopicID // the keys of topics, ascending
 	// listings has what an operator was last shown of the topics that are waiting for consent.
 	listings map[core.TopicID]Listing
 	// witnessed is set while a failover needs the consent of the witness.
@@ -31,6 +32,7 @@ type State struct {
 	sourceSettled  bool             // as of the newest BeginBeat
 	compiled       compiledPatterns // as of the newest BeginBeat
 	defaults       Defaults
+	stops          stopPlaces
 	nextTick       int64 // mono ns
 	resumedAt      int64
 	renameDeadline int64 // 0: no rename is deferred
@@ -135,7 +137,42 @@ func (t *topic) every(done func(PartitionRecord) bool) bool {
 
 // sorted lists topics by id, so that every replay and every machine decides in the same order.
 func (s *State) sorted() []*topic {
-	return slices.SortedFunc(maps.Values(s.topics), func(a, b *topic) int { return slices.Compare(a.Topic[:], b.Topic[:]) })
+	list := make([]*topic, len(s.order))
+	for i, id := range s.order {
+		list[i] = s.topics[id]
+	}
+	return list
+}
+
+// among is sorted for the topics with the given ids, or for all if there are none.
+func (s *State) among(ids []core.TopicID) (list []*topic) {
+	if len(ids) == 0 {
+		return s.sorted()
+	}
+	for _, id := range slices.Compact(slices.SortedFunc(slices.Values(ids), compareIDs)) {
+		if t := s.topics[id]; t != nil {
+			list = append(list, t)
+		}
+	}
+	return list
+}
+
+func compareIDs(a, b core.TopicID) int { return bytes.Compare(a[:], b[:]) }
+
+func (s *State) add(t *topic) {
+	if i, known := slices.BinarySearchFunc(s.order, t.Topic, compareIDs); !known {
+		s.order = slices.Insert(s.order, i, t.Topic)
+	}
+	s.topics[t.Topic] = t
+}
+
+func (s *State) forget(id core.TopicID) {
+	if i, known := slices.BinarySearchFunc(s.order, id, compareIDs); known {
+		s.order = slices.Delete(s.order, i, i+1)
+	}
+	s.stops.move(s.topics[id].place(), stopPlace{})
+	delete(s.topics, id)
+	delete(s.listings, id)
 }
 
 // partition finds what a report is about; reports of ended sessions and of unknown partitions are dropped.

@@ -19,6 +19,7 @@ const (
 // stopSlot is a topic's place in the queue or in the window. It is zero before the first step and after a restart.
 type stopSlot struct {
 	queued, admitted bool
+	overdue          bool  // it is admitted, but has lost its place
 	since            int64 // mono ns
 }
 
@@ -32,20 +33,93 @@ func (stopPaced) isEvent()              {}
 func (stopPaced) isVolatile()           {}
 func (e stopPaced) topic() core.TopicID { return e.id }
 
+// stopPlaces sums up the slots of all topics, so that a decision about one need not visit the others.
+type stopPlaces struct {
+	inFlight int          // partitions in the window
+	queue    []queuedStop // in the order of admission
+}
+
+// stopPlace is what one topic adds to stopPlaces.
+type stopPlace struct {
+	inFlight int
+	queued   queuedStop // zero if it is not in the queue
+}
+
+type queuedStop struct {
+	gone  bool
+	since int64
+	name  string
+	id    core.TopicID
+}
+
+// compare puts the oldest first, and topics that are gone from the source last.
+func (a queuedStop) compare(b queuedStop) int {
+	switch {
+	case a.gone == b.gone:
+		return cmp.Or(cmp.Compare(a.since, b.since), cmp.Compare(a.name, b.name), slices.Compare(a.id[:], b.id[:]))
+	case a.gone:
+		return 1
+	}
+	return -1
+}
+
+func (t *topic) place() (p stopPlace) {
+	switch {
+	case t == nil || t.phase() != Stopping:
+	case t.stop.queued:
+		p.queued = queuedStop{t.Gone, t.stop.since, t.Name, t.Topic}
+	case t.step() == StepReset: // it may be waiting to open together with the queued topics (X9)
+	case t.stop.admitted && !t.stop.overdue:
+		p.inFlight = len(t.Partitions)
+	}
+	return p
+}
+
+func (all *stopPlaces) move(from, to stopPlace) {
+	if all.inFlight += to.inFlight - from.inFlight; from.queued == to.queued {
+		return
+	}
+	if i, found := slices.BinarySearchFunc(all.queue, from.queued, queuedStop.compare); found && i == 0 {
+		all.queue = all.queue[1:] // the usual case, and it shifts nothing
+	} else if found {
+		all.queue = slices.Delete(all.queue, i, i+1)
+	}
+	if to.queued != (queuedStop{}) {
+		i, _ := slices.BinarySearchFunc(all.queue, to.queued, queuedStop.compare)
+		all.queue = slices.Insert(all.queue, i, to.queued)
+	}
+}
+
 // paceStops admits queued topics while the window has room, and queues the topics whose steps do not fit.
 func (s *State) paceStops(now core.Now, cmd Command, out outcome) outcome {
-	if !s.changesWindow(cmd, out) {
+	if _, ofFetcher := cmd.(RequestEpoch); ofFetcher || !s.changesWindow(cmd, out) {
 		return out
 	}
-	inFlight, queue := s.stopsInFlight(now, out.Events)
+	left, advanced := stopsDecided(out.Events)
+	if _, ticks := cmd.(Tick); ticks {
+		for _, t := range s.overdueStops(now) {
+			if !left[t.Topic] {
+				left[t.Topic] = true
+				out.Events = append(out.Events, stopPaced{t.Topic, stopSlot{admitted: true, overdue: true}})
+			}
+		}
+	}
+	inFlight := s.stops.inFlight
+	for id := range left {
+		inFlight -= s.topics[id].place().inFlight
+	}
 	admit := func(t *topic) {
 		inFlight += len(t.Partitions)
 		out.Events = append(out.Events, stopPaced{t.Topic, stopSlot{admitted: true, since: now.Mono}})
 	}
 	var admitted []Effect
-	for ; len(queue) > 0 && inFlight < stopWindow; queue = queue[1:] {
-		admit(queue[0])
-		w := s.turn(now, queue[0])
+	for queue := s.stops.queue; len(queue) > 0 && inFlight < stopWindow; queue = queue[1:] {
+		t := s.topics[queue[0].id]
+		if left[t.Topic] || advanced[t.Topic] {
+			continue
+		}
+		admit(t)
+		w := s.turn(now, t)
 		w.runStep()
 		out.Events, admitted = append(out.Events, w.out.Events...), append(admitted, w.out.Late...)
 	}
@@ -67,57 +141,34 @@ func (s *State) paceStops(now core.Now, cmd Command, out outcome) outcome {
 	return out
 }
 
-// changesWindow reports whether a decision may make room in the window or needs some. Most do neither, and
-// stopsInFlight visits every topic.
+// changesWindow reports whether a decision may make room in the window or needs some. Most do neither.
 func (s *State) changesWindow(cmd Command, out outcome) bool {
-	switch cmd.(type) {
-	case RequestEpoch: // its step belongs to a fetcher
-		return false
-	case Tick:
+	if _, ticks := cmd.(Tick); ticks {
 		return true
-	default:
 	}
 	return slices.ContainsFunc(out.Events, func(ev Event) bool { _, leaves := ev.(StopOpenedHW); return leaves }) ||
 		slices.ContainsFunc(out.Late, func(e Effect) bool { step, ok := e.(RunStep); return ok && !s.topics[step.Topic].stop.admitted })
 }
 
-// stopsInFlight counts the partitions in the window and lists the queue, oldest first. It leaves out the topics that
-// the decided events end, and the queued ones that they move to another step.
-func (s *State) stopsInFlight(now core.Now, decided []Event) (partitions int, queue []*topic) {
-	stopped, advanced, resetting := map[core.TopicID]bool{}, map[core.TopicID]bool{}, map[core.TopicID]bool{}
-	for _, ev := range decided {
+// stopsDecided returns the topics that the events take out of the window, and those that they move to another step.
+func stopsDecided(events []Event) (left, advanced map[core.TopicID]bool) {
+	left, advanced = map[core.TopicID]bool{}, map[core.TopicID]bool{}
+	for _, ev := range events {
 		switch ev := ev.(type) {
-		case TopicStopped:
-			stopped[ev.Topic] = true
+		case TopicStopped, StopOpenedHW:
+			left[topicOf(ev)] = true
 		case PartitionsFenced:
 			advanced[ev.Topic] = true
-		case StopOpenedHW:
-			advanced[ev.Topic], resetting[ev.Topic] = true, true
 		default:
 		}
 	}
-	for id, t := range s.topics {
-		switch {
-		case t.phase() != Stopping || stopped[id]:
-		case t.stop.queued && !advanced[id]:
-			queue = append(queue, t)
-		case t.step() == StepReset || resetting[id]: // it may be waiting to open together with the queued topics (X9)
-		case t.stop.admitted && now.Mono-t.stop.since < stopPatienceNs:
-			partitions += len(t.Partitions)
-		}
+	return left, advanced
+}
+
+// overdueStops lists the topics that have held their place in the window for too long.
+func (s *State) overdueStops(now core.Now) (list []*topic) {
+	if s.stops.inFlight == 0 {
+		return nil
 	}
-	if partitions >= stopWindow {
-		return partitions, nil
-	}
-	slices.SortFunc(queue, func(a, b *topic) int {
-		switch {
-		case a.Gone == b.Gone:
-		case a.Gone:
-			return 1
-		default:
-			return -1
-		}
-		return cmp.Or(cmp.Compare(a.stop.since, b.stop.since), cmp.Compare(a.Name, b.Name), slices.Compare(a.Topic[:], b.Topic[:]))
-	})
-	return partitions, queue
+	return slices.DeleteFunc(s.sorted(), func(t *topic) bool { return t.place().inFlight == 0 || now.Mono-t.stop.since < stopPatienceNs })
 }

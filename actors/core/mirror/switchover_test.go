@@ -360,7 +360,7 @@ func TestSwitchoverWaitsForAllItsSyncTopics(t *testing.T) {
 	unconfirmed.Topic, unconfirmed.Name = core.TopicID{0xbb}, "payments"
 	unconfirmed.live[0].sent = 0
 	s := cloneState(d.s)
-	s.topics[unconfirmed.Topic] = unconfirmed
+	s.add(unconfirmed)
 	out := s.decideStop(d.now, StopTopics{Verb: VerbSwitchover, Topics: []core.TopicID{topicA, unconfirmed.Topic}})
 	effects := append(out.Early, out.Late...)
 	results := last[TopicsAnswered](t, effects).Topics
