@@ -242,10 +242,12 @@ func (c *mirrorsCommand) list(ctx context.Context, w io.Writer, cl *admin.Client
 	return nil
 }
 
-// until polls the destination and shows one line per change of state.
+// until polls the destination and shows one line per change of state, or a progress bar if the topics are many.
 func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Client, topics []string, next string, reached func(messages.DescribeClusterMirrorsResponseTopic) bool) error {
 	deadline := c.host.Env.Now().Add(c.Timeout)
-	shown, causes := map[string]string{}, map[string]string{}
+	shown, causes, phases := map[string]string{}, map[string]string{}, map[string]string{}
+	many := len(topics) > maxListed
+	var barAt time.Time
 	for {
 		asked := c.host.Env.Now()
 		mirrors, err := cl.DescribeTopics(ctx, c.Mirror)
@@ -261,20 +263,17 @@ func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Clien
 		}
 		// Describing a large mirror takes CPU from the operation that is awaited.
 		pause := min(max(200*time.Millisecond, 2*c.host.Env.Since(asked)), 2*time.Second)
-		left := map[string]bool{}
-		for _, name := range topics {
-			left[name] = true
-		}
+		left := setOf(topics)
 		for _, m := range mirrors {
 			forgetDeleted(w, m, left)
 			for _, t := range m.Topics {
 				if !left[t.TopicName] {
 					continue
 				}
-				if shown[t.TopicName] != t.State {
-					shown[t.TopicName] = t.State
+				if shown[t.TopicName] != t.State && !many {
 					fmt.Fprintf(w, "%s: %s\n", printable(t.TopicName), printable(t.State))
 				}
+				shown[t.TopicName], phases[t.TopicName] = t.State, t.Phase
 				if t.UnregisterDenied && causes[t.TopicName] != ofTopic(t) {
 					printWarnings(c.warnings, []string{fmt.Sprintf("topic %q: %s", t.TopicName, ofTopic(t))})
 				}
@@ -282,6 +281,10 @@ func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Clien
 					delete(left, t.TopicName)
 				}
 			}
+		}
+		if many && (len(left) == 0 || c.host.Env.Since(barAt) >= barInterval) {
+			barAt = c.host.Env.Now()
+			fmt.Fprintln(w, progressBar(len(topics), countPhases(left, phases)))
 		}
 		if len(left) == 0 {
 			return nil
@@ -292,7 +295,7 @@ func (c *mirrorsCommand) until(ctx context.Context, w io.Writer, cl *admin.Clien
 				names = append(names, name+" ("+printable(strings.TrimSuffix(shown[name]+"; "+causes[name], "; "))+")")
 			}
 			sort.Strings(names)
-			return fmt.Errorf("%w: timed out after %s: %s\n%s", errUnwanted, c.Timeout, strings.Join(names, ", "), next)
+			return fmt.Errorf("%w: timed out after %s: %s\n%s", errUnwanted, c.Timeout, abridged(names), next)
 		}
 		if err := c.host.sleep(ctx, pause); err != nil {
 			return err

@@ -165,13 +165,26 @@ func printFailbackRanges(w io.Writer, partitions []admin.FailbackPartition, home
 		return fmt.Sprintf("%d-%d", from, to-1)
 	}
 	t := table{heads: []string{"TOPIC", "PARTITION", "COPIED", "QUARANTINED AT " + home, "QUARANTINED AT " + here}, names: []int{0}}
+	topics := map[string]bool{}
 	for _, p := range partitions {
+		topics[p.Topic] = true
+	}
+	many := len(topics) > maxListed
+	for _, p := range partitions {
+		if many && p.QuarantinedFrom >= p.QuarantinedTo && p.DestinationQuarantinedFrom >= p.DestinationQuarantinedTo {
+			continue
+		}
 		t.add(p.Topic, fmt.Sprint(p.Partition), offsets(p.CopiedFrom, p.CopiedTo), offsets(p.QuarantinedFrom, p.QuarantinedTo),
 			offsets(p.DestinationQuarantinedFrom, p.DestinationQuarantinedTo))
 		quarantined[home] = quarantined[home] || p.QuarantinedFrom < p.QuarantinedTo
 		quarantined[here] = quarantined[here] || p.DestinationQuarantinedFrom < p.DestinationQuarantinedTo
 	}
-	t.print(w)
+	if len(t.rows) > 0 {
+		t.print(w)
+	}
+	if many {
+		fmt.Fprintf(w, "%d topics with %d partitions; %d partitions have quarantined records\n", len(topics), len(partitions), len(t.rows))
+	}
 	for _, cluster := range []string{home, here} {
 		if quarantined[cluster] {
 			fmt.Fprintf(w, "To find the quarantined records, run clusterctl journal quarantine on the data directories of %s\n", cluster)

@@ -44,7 +44,7 @@ func (c *mirrorsCommand) setPaused(ctx context.Context, w io.Writer, cl *admin.C
 	done, err := report(progress, results)
 	switch {
 	case len(done) > 0:
-		fmt.Fprintf(progress, "%s mirroring for topics %s in mirror %s\n", did, done, c.Mirror)
+		fmt.Fprintf(progress, "%s mirroring for topics %s in mirror %s\n", did, bracketed(done), c.Mirror)
 	case err == nil:
 		fmt.Fprintf(progress, "Nothing to do: mirror %s has no matching topic to %s\n", c.Mirror, verb)
 	}
@@ -143,7 +143,7 @@ func (c *mirrorsCommand) alterMirror(ctx context.Context, w io.Writer, cl *admin
 	}
 	names, err := report(progress, results)
 	if len(names) > 0 {
-		fmt.Fprintf(progress, "Stopped mirroring for excluded topics %s\n", names)
+		fmt.Fprintf(progress, "Stopped mirroring for excluded topics %s\n", bracketed(names))
 	}
 	if err == nil && c.Wait {
 		err = c.until(ctx, progress, cl, names, goesOn, stopped)

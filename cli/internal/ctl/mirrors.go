@@ -144,7 +144,7 @@ func (c *mirrorsCommand) start(ctx context.Context, w io.Writer, cl *admin.Clien
 	warnUnmatched(c.warnings, c.Topics, found, "to mirror yet; it is saved, and matching topics are mirrored when they appear at the source")
 	done, err := report(progress, results)
 	if len(done) > 0 {
-		fmt.Fprintf(progress, "Started %d mirror topic(s) in mirror %s: %s\n", len(done), c.Mirror, done)
+		fmt.Fprintf(progress, "Started %d mirror topic(s) in mirror %s: %s\n", len(done), c.Mirror, bracketed(done))
 	}
 	err = errors.Join(err, c.reportQuarantine(ctx, progress, cl, results))
 	if err == nil && c.Wait {
@@ -183,7 +183,7 @@ func (c *mirrorsCommand) alter(ctx context.Context, w io.Writer, cl *admin.Clien
 	progress := c.progress(w)
 	done, err := report(progress, results)
 	if len(done) > 0 {
-		fmt.Fprintf(progress, "Set %d topic(s) of mirror %s to %s: %s\n", len(done), c.Mirror, typeName(kind), done)
+		fmt.Fprintf(progress, "Set %d topic(s) of mirror %s to %s: %s\n", len(done), c.Mirror, typeName(kind), bracketed(done))
 	}
 	if err == nil && c.Wait {
 		err = c.until(ctx, progress, cl, done, goesOn, func(t messages.DescribeClusterMirrorsResponseTopic) bool { return settled(t, kind) })
@@ -214,17 +214,19 @@ func (c *mirrorsCommand) stop(ctx context.Context, w io.Writer, cl *admin.Client
 	progress := c.progress(w)
 	done, err := report(progress, results)
 	if len(done) > 0 {
-		fmt.Fprintf(progress, "Stopped mirroring for topics %s in mirror %s\n", done, c.Mirror)
+		fmt.Fprintf(progress, "Stopped mirroring for topics %s in mirror %s\n", bracketed(done), c.Mirror)
 	} else if err == nil {
 		fmt.Fprintf(progress, "Stopped patterns %q of mirror %s; they had no topics\n", c.Topics, c.Mirror)
 	}
 	if err == nil && c.Wait {
+		var warnings []topicNote
 		err = c.until(ctx, progress, cl, done, goesOn, func(t messages.DescribeClusterMirrorsResponseTopic) bool {
 			if stopped(t) && ofTopic(t) != "" {
-				fmt.Fprintf(progress, "Warning: topic %s: %s\n", printable(t.TopicName), printable(ofTopic(t)))
+				warnings = append(warnings, warningOf(t.TopicName, ofTopic(t)))
 			}
 			return stopped(t)
 		})
+		printFolded(progress, warnings)
 	}
 	return c.ended(ctx, w, cl, "stop", results, err)
 }
@@ -232,19 +234,20 @@ func (c *mirrorsCommand) stop(ctx context.Context, w io.Writer, cl *admin.Client
 // report prints refusals and warnings, and returns the names that went well.
 func report(w io.Writer, results []admin.TopicResult) ([]string, error) {
 	var done []string
-	var refused []error
+	var refused, warnings []topicNote
 	for _, r := range results {
 		if r.Err != nil {
-			refused = append(refused, fmt.Errorf("topic %s: %w", printable(r.Topic), r.Err))
+			refused = append(refused, topicNote{printable(r.Topic), fmt.Errorf("topic %s: %w", printable(r.Topic), r.Err)})
 			continue
 		}
 		done = append(done, printable(r.Topic))
 		if r.Warning != "" {
 			about := fmt.Sprintf("topic %q ", r.Topic) // most warnings name their topic themselves
-			fmt.Fprintf(w, "Warning: topic %s: %s\n", printable(r.Topic), printable(strings.TrimPrefix(r.Warning, about)))
+			warnings = append(warnings, warningOf(r.Topic, strings.TrimPrefix(r.Warning, about)))
 		}
 	}
-	return done, errors.Join(refused...)
+	printFolded(w, warnings)
+	return done, errors.Join(folded(refused)...)
 }
 
 // matching resolves --topics against the topics of the mirror.

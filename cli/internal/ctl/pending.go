@@ -17,12 +17,22 @@ func (c *mirrorsCommand) pending(ctx context.Context, w io.Writer, cl *admin.Cli
 	if err != nil {
 		return err
 	}
-	for _, t := range m.Topics {
-		if !slices.Contains(topics, printable(t.TopicName)) || t.EffectiveMirrorType == admin.Sync {
-			continue
+	named := setOf(topics)
+	waiting := slices.DeleteFunc(m.Topics, func(t topicInfo) bool { return !named[printable(t.TopicName)] || t.EffectiveMirrorType == admin.Sync })
+	warn := func(subject string, partitions []messages.DescribeClusterMirrorsResponsePartition, stays string) {
+		fmt.Fprintf(w, "Warning: %s: pending lag drain (%s): %s ASYNC until its lag is zero and the source has registered the "+
+			"mirror, then becomes SYNC automatically\n", subject, behind(partitions, "lag not known yet"), stays)
+	}
+	if len(waiting) > maxListed {
+		var partitions []messages.DescribeClusterMirrorsResponsePartition
+		for _, t := range waiting {
+			partitions = append(partitions, t.Partitions...)
 		}
-		fmt.Fprintf(w, "Warning: topic %s: pending lag drain (%s): it stays ASYNC until its lag is zero and the source has registered the "+
-			"mirror, then becomes SYNC automatically\n", printable(t.TopicName), behind(t.Partitions, "lag not known yet"))
+		warn(fmt.Sprintf("%d topics", len(waiting)), partitions, "each stays")
+		return nil
+	}
+	for _, t := range waiting {
+		warn("topic "+printable(t.TopicName), t.Partitions, "it stays")
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ func (c *mirrorsCommand) recoverTopics(ctx context.Context, w io.Writer, cl *adm
 	progress := c.progress(w)
 	done, err := report(progress, results)
 	if len(done) > 0 {
-		fmt.Fprintf(progress, "Recovering %d topic(s) of mirror %s: %s\n", len(done), c.Mirror, done)
+		fmt.Fprintf(progress, "Recovering %d topic(s) of mirror %s: %s\n", len(done), c.Mirror, bracketed(done))
 	}
 	return c.ended(ctx, w, cl, "recover", results, errors.Join(err, c.reportQuarantine(ctx, progress, cl, results)))
 }

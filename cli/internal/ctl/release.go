@@ -45,7 +45,7 @@ func (c *mirrorsCommand) outcome(w io.Writer, r admin.Release) ([]string, error)
 		c.released(w, r, done)
 	}
 	if len(taken) > 0 {
-		fmt.Fprintf(c.progress(w), "Skipped %d topic(s) that %s has taken over: %s\n", len(taken), printable(r.Cluster), taken)
+		fmt.Fprintf(c.progress(w), "Skipped %d topic(s) that %s has taken over: %s\n", len(taken), printable(r.Cluster), bracketed(taken))
 	}
 	return done, err
 }
@@ -76,7 +76,7 @@ func (c *mirrorsCommand) released(w io.Writer, r admin.Release, done []string) {
 	if c.DryRun {
 		verb = map[bool]string{false: "Would release", true: "Would lift the hold on"}[c.Unhold]
 	}
-	fmt.Fprintf(w, "%s %d topic(s) of mirror %s of cluster %s: %s\n", verb, len(done), c.Mirror, cluster, done)
+	fmt.Fprintf(w, "%s %d topic(s) of mirror %s of cluster %s: %s\n", verb, len(done), c.Mirror, cluster, bracketed(done))
 	if r.Wait > 0 {
 		fmt.Fprintln(w, waits(r, c.DryRun))
 	}
@@ -138,7 +138,7 @@ func waits(r admin.Release, dryRun bool) string {
 
 // untilLeft polls the source until no ack waits for the mirror any more.
 func (c *mirrorsCommand) untilLeft(ctx context.Context, w io.Writer, cl *admin.Client, topics []string) error {
-	deadline := c.host.Env.Now().Add(c.Timeout)
+	deadline, released := c.host.Env.Now().Add(c.Timeout), setOf(topics)
 	for {
 		sources, err := cl.Sources(ctx)
 		if err != nil {
@@ -147,7 +147,7 @@ func (c *mirrorsCommand) untilLeft(ctx context.Context, w io.Writer, cl *admin.C
 		var left []string
 		for _, s := range sources {
 			for _, r := range s.Registrations {
-				if slices.Contains(topics, s.TopicName) && r.MirrorName == c.Mirror && r.Leaving {
+				if released[s.TopicName] && r.MirrorName == c.Mirror && r.Leaving {
 					left = append(left, s.TopicName)
 				}
 			}
@@ -157,7 +157,7 @@ func (c *mirrorsCommand) untilLeft(ctx context.Context, w io.Writer, cl *admin.C
 			fmt.Fprintf(w, "Acknowledgements no longer wait for mirror %s\n", c.Mirror)
 			return nil
 		case c.host.Env.Now().After(deadline):
-			return fmt.Errorf("%w: timed out after %s: producers of %s are still waiting; %s", errUnwanted, c.Timeout, strings.Join(left, ", "), goesOn)
+			return fmt.Errorf("%w: timed out after %s: producers of %s are still waiting; %s", errUnwanted, c.Timeout, abridged(left), goesOn)
 		}
 		if err := c.host.sleep(ctx, 200*time.Millisecond); err != nil {
 			return err

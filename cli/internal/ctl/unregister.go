@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"lockstep/protocol/admin"
@@ -14,6 +13,7 @@ const unregisterPatience = time.Second
 
 // checkUnregistered fails if the source denies the request to stop waiting for a topic. It does not wait for a slow source.
 func (c *mirrorsCommand) checkUnregistered(ctx context.Context, cl *admin.Client, topics []string) error {
+	named := setOf(topics)
 	for deadline := c.host.Env.Now().Add(unregisterPatience); ; {
 		mirrors, err := cl.DescribeTopics(ctx, c.Mirror)
 		if err != nil {
@@ -22,7 +22,7 @@ func (c *mirrorsCommand) checkUnregistered(ctx context.Context, cl *admin.Client
 		pending := false
 		for _, m := range mirrors {
 			for _, t := range m.Topics {
-				if !t.Reporting || !slices.Contains(topics, t.TopicName) {
+				if !t.Reporting || !named[t.TopicName] {
 					continue
 				}
 				if t.UnregisterDenied {

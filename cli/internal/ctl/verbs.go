@@ -102,7 +102,7 @@ func (c *mirrorsCommand) take(ctx context.Context, w io.Writer, cl *admin.Client
 		fmt.Fprintf(progress, "Nothing to do: no matching topic of mirror %s is being mirrored\n", c.Mirror)
 	}
 	if begun := slices.DeleteFunc(slices.Clone(done), func(name string) bool { return joined[name] }); len(begun) > 0 {
-		fmt.Fprintf(progress, "Began a %s of %d topic(s) of mirror %s: %s\n", verb, len(begun), c.Mirror, begun)
+		fmt.Fprintf(progress, "Began a %s of %d topic(s) of mirror %s: %s\n", verb, len(begun), c.Mirror, bracketed(begun))
 	}
 	if len(joined) > 0 {
 		fmt.Fprintf(progress, "The move of %d topic(s) of mirror %s is already under way\n", len(joined), c.Mirror)
@@ -154,19 +154,19 @@ var stuck = map[string]string{
 
 // untilTaken waits for the end of a switchover or failover. A switchover may end with the source keeping the writes.
 func (c *mirrorsCommand) untilTaken(ctx context.Context, w io.Writer, cl *admin.Client, names []string, next string) error {
-	var kept []error
+	var kept []topicNote
 	err := c.until(ctx, w, cl, names, next, func(t messages.DescribeClusterMirrorsResponseTopic) bool {
 		if moving(t) {
 			return false
 		}
 		if t.Phase != "STOPPED" {
-			kept = append(kept, fmt.Errorf("topic %s was not switched over: %s", printable(t.TopicName), printable(value(t.ErrorMessage))))
+			kept = append(kept, topicNote{printable(t.TopicName), fmt.Errorf("topic %s was not switched over: %s", printable(t.TopicName), printable(value(t.ErrorMessage)))})
 		} else if text := ofTopic(t); text != "" {
 			printNote(w, "Warning: topic %s: %s", t.TopicName, text)
 		}
 		return true
 	})
-	return errors.Join(append(kept, err)...)
+	return errors.Join(append(folded(kept), err)...)
 }
 
 // ofTopic is the error of a whole topic. Without one the cluster tells that of a partition, which may pass by itself.
@@ -192,14 +192,18 @@ func (c *mirrorsCommand) printVerb(ctx context.Context, w io.Writer, cl *admin.C
 	case report.UnlistedResolutions > 0:
 		printNote(c.warnings, "Note: %s", unlistedText(report.UnlistedResolutions))
 	}
+	described, quarantined := map[string]*topicInfo{}, map[string][]admin.Tail{}
+	for i, t := range m.Topics {
+		described[t.TopicName] = &m.Topics[i]
+	}
+	for _, t := range c.quarantined {
+		quarantined[t.Topic] = append(quarantined[t.Topic], t)
+	}
 	rows := []verbRow{}
 	for _, r := range results {
-		row := verbRow{Mirror: c.Mirror, Topic: r.Topic, Verb: verb, Warning: r.Warning}
-		row.Quarantined = slices.DeleteFunc(slices.Clone(c.quarantined), func(t admin.Tail) bool { return t.Topic != r.Topic })
-		for _, t := range m.Topics {
-			if t.TopicName == r.Topic {
-				row.State, row.Era, row.Error = t.State, t.Era, ofTopic(t)
-			}
+		row := verbRow{Mirror: c.Mirror, Topic: r.Topic, Verb: verb, Warning: r.Warning, Quarantined: quarantined[r.Topic]}
+		if t := described[r.Topic]; t != nil {
+			row.State, row.Era, row.Error = t.State, t.Era, ofTopic(*t)
 		}
 		row.Transactions = admin.Resolutions(report, func(topic string) bool { return topic == r.Topic })
 		if r.Err != nil {
