@@ -38,6 +38,8 @@ func apply(s *State, ev Event) {
 		s.nextTick = ev.At
 	case roomMade:
 		s.recreateDue = ev.due
+	case namesDeferred:
+		s.namesDue = ev.due
 	case renamesDeferred:
 		s.renameDeadline = ev.deadline
 	case DefaultsRead:

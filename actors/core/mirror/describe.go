@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/actors/core"
@@ -23,12 +24,13 @@ func (s *State) describeWith(now core.Now, describeTopic func(*topic, core.Now) 
 	}
 	d.Include, d.Exclude = d.Patterns.Patterns(pattern.Async, pattern.Sync), d.Patterns.Exclude
 	d.Topics = slices.Grow(d.Topics, len(s.topics))
-	for _, t := range s.sorted() {
+	topics := s.sorted()
+	slices.SortFunc(topics, func(a, b *topic) int { return cmp.Or(strings.Compare(a.Name, b.Name), compareIDs(a.Topic, b.Topic)) })
+	for _, t := range topics {
 		if !t.deleted() {
 			d.Topics = append(d.Topics, describeTopic(t, now))
 		}
 	}
-	slices.SortStableFunc(d.Topics, func(a, b TopicDescription) int { return cmp.Compare(a.Name, b.Name) })
 	return d
 }
 

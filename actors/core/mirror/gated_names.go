@@ -21,6 +21,29 @@ func (p PatternState) registered() pattern.Selection {
 	return selection
 }
 
+// promptNames is how long the list of names may be for a switchover to rewrite it for each topic.
+const promptNames = 100
+
+// namesDeferred says whether the list has names that the next tick must remove.
+type namesDeferred struct{ due bool }
+
+func (namesDeferred) isEvent()    {}
+func (namesDeferred) isVolatile() {}
+
+// decidePacingNames is decide, except that the topics which a switchover takes off a long list leave it together. Each
+// change journals the whole list and sends it to the source. Resume makes up for a tick that a crash prevented.
+func (s *State) decidePacingNames(now core.Now, cmd Command) outcome {
+	out := s.decideCommand(now, cmd)
+	if _, moves := cmd.(SupersedeAnswered); moves && len(s.patterns.Names) > promptNames && slices.ContainsFunc(out.Events, s.changesNames) {
+		out.Events = append(out.Events, namesDeferred{due: true})
+		return out
+	}
+	if _, ticks := cmd.(Tick); ticks && s.namesDue {
+		out.Events = append(out.Events, namesDeferred{})
+	}
+	return s.updateNames(out)
+}
+
 // updateNames extends a decision that changes the patterns or the set of SYNC topics.
 func (s *State) updateNames(out outcome) outcome {
 	if !slices.ContainsFunc(out.Events, s.changesNames) || !s.exists || !gateSyncNames {
@@ -62,11 +85,15 @@ func (s *State) updateNames(out outcome) outcome {
 
 func (s *State) changesNames(ev Event) bool {
 	switch ev.(type) {
-	case PatternStateChanged, TopicAdded, DesiredTypeChanged, Resumed:
+	case PatternStateChanged, TopicAdded, DesiredTypeChanged, Resumed, namesDeferred:
 		return true
 	case TopicForgotten, TopicStopping, SwitchoverCommitted, CopyMovedAside: // these only take the topic's name away
 		t := s.topics[topicOf(ev)]
-		return t == nil || slices.Contains(s.patterns.Names, t.Name)
+		if t == nil {
+			return true
+		}
+		_, listed := slices.BinarySearch(s.patterns.Names, t.Name)
+		return listed
 	default:
 		return false
 	}

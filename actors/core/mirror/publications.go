@@ -43,6 +43,8 @@ func onlyTopic(effect Effect) (topic core.TopicID, known bool) {
 			changed, ok := e.Facts[0].(image.MirrorTopicChanged)
 			return changed.ID, ok
 		}
+	case CreateLocalTopic:
+		return e.Topic.ID, true
 	case FetchTopic:
 		return e.Topic, true
 	case SendRegister:

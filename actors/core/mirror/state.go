@@ -33,6 +33,7 @@ type State struct {
 	compiled       compiledPatterns // as of the newest BeginBeat
 	defaults       Defaults
 	stops          stopPlaces
+	namesDue       bool
 	nextTick       int64 // mono ns
 	resumedAt      int64
 	renameDeadline int64 // 0: no rename is deferred

@@ -26,7 +26,7 @@ func (StepAnswered) isCommand() {}
 func BatchingMachine() core.Machine[State, Command, Event, Effect] {
 	m := Machine()
 	m.Decide = func(s *State, now core.Now, cmd Command) outcome {
-		out := decide(s, now, cmd)
+		out := s.decidePacingNames(now, cmd)
 		out.Late = MergePublications(groupSteps(s.paceCreations(now, out.Late)))
 		return s.paceStops(now, cmd, out)
 	}

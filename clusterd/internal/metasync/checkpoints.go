@@ -2,6 +2,7 @@ package metasync
 
 import (
 	"context"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -40,7 +41,7 @@ type checkpoint struct {
 
 const topicKeyPrefix = "topic/"
 
-func topicKey(id core.TopicID) string { return fmt.Sprintf("%s%x", topicKeyPrefix, id[:]) }
+func topicKey(id core.TopicID) string { return topicKeyPrefix + hex.EncodeToString(id[:]) }
 
 func namesKey(mirror core.MirrorName, t task) string {
 	return "mirror/" + string(mirror) + "/" + string(t)
