@@ -66,8 +66,10 @@ type pairRun struct {
 	consented   bool                 // AcceptSource has been applied
 	diverged    map[string]bool      // the topics whose recovery it covers
 	configured  map[string]bool      // by cluster
-	retried     map[string]bool      // by cluster: its holds were lifted and its failed topics restarted
+	retried     map[string]bool      // by cluster: its failed topics were restarted
+	unheld      map[string]bool      // by cluster: it was asked to lift its hold
 	leftovers   map[*Client][]string // topics that the other site took over and has deleted
+	outlived    string               // a former copy that is writable at the standby, although the writer has deleted the topic
 	forgotten   map[string]bool      // the standby's idle mirrors that the writer was asked to forget
 	givenUp     []Tail               // what the operator accepted before a DIVERGED copy took over
 	quarantines *quarantines
@@ -85,7 +87,7 @@ const maxDoubts = 5
 // Run returns when the topics are protected and a pair with a witness is ready, when no topic matches yet, when a site
 // refuses a step, or when ctx ends. Once it has reached both sites, it waits for one that restarts.
 func (p Pair) Run(ctx context.Context) (PairResult, error) {
-	r := &pairRun{Pair: p, PairResult: PairResult{Changes: []string{}}, diverged: map[string]bool{}, configured: map[string]bool{}, retried: map[string]bool{}, forgotten: map[string]bool{}}
+	r := &pairRun{Pair: p, PairResult: PairResult{Changes: []string{}}, diverged: map[string]bool{}, configured: map[string]bool{}, retried: map[string]bool{}, unheld: map[string]bool{}, forgotten: map[string]bool{}}
 	r.mover = mover{commandID: p.Destination.Client.newCommandID(), accepted: map[string]FailbackStep{}, announce: r.announceTails, settings: settingsWait{now: p.Now}}
 	for reached := false; ; {
 		sites, err := r.observe(ctx)
@@ -195,7 +197,17 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 		if forgot, err := r.forgetIdleMirrors(ctx, p); forgot || err != nil {
 			return false, err
 		}
-		return r.conclude(p), nil
+		// A hold also suspends the patterns, which no topic may be left to show.
+		if len(p.topics) == 0 || len(p.away.patterns().PatternGaps) > 0 {
+			if lifted, err := r.liftHold(ctx, p.away, p.home); lifted || err != nil {
+				return false, err
+			}
+		}
+		if done = r.conclude(p); r.outlived != "" && (done || r.Protected) {
+			r.Protected, r.Ready = false, false
+			return false, mustDelete(fmt.Sprintf("cluster %s has deleted a topic that accepts writes at the standby", p.home.cluster), r.outlived, p.away)
+		}
+		return done, nil
 	case FailbackSwitch:
 		r.wait(fmt.Sprintf("switching %d topic(s) over to cluster %s", len(topics), p.home.cluster))
 		return false, p.switchOver(ctx, topics)
@@ -228,16 +240,25 @@ func (r *pairRun) settle(ctx context.Context, p plan) (_ plan, settled bool, _ e
 		p = p.reversed()
 	}
 	for _, t := range p.topics {
-		if r.Writer == "" && t.home.Holds == standing.HoldsNothing && t.away.Holds == standing.HoldsWritable && r.names(t.name) && !t.away.deleted {
+		// A standby can have topics of its own, but one that the pair has protected is not left behind without a word.
+		wanted := r.names(t.name) || t.away.Gated || t.away.released(p.home) || t.away.record != nil
+		if r.Writer == "" && t.home.Holds == standing.HoldsNothing && t.away.Holds == standing.HoldsWritable && wanted && !t.away.deleted {
+			stay := ""
+			if !leadsShared {
+				stay = fmt.Sprintf(", or to keep all writes at cluster %s, with --writer %s", p.away.cluster, wire.ShellQuote(p.away.cluster))
+			}
 			return p, false, &WriterNeeded{fmt.Sprintf("only the standby, cluster %s, has topic %q. To move its records and its writes to the other site, "+
-				"repeat the command with --writer %s", p.away.cluster, t.name, wire.ShellQuote(p.home.cluster))}
+				"repeat the command with --writer %s%s. Otherwise delete it, or leave it out with --exclude", p.away.cluster, t.name, wire.ShellQuote(p.home.cluster), stay)}
 		}
 	}
 	r.directed = true
+	r.outlived = ""
 	// The standby has missed the takeover of a topic that the writer has since deleted, and still waits for it.
 	for _, t := range p.topics {
 		if t.home.Holds == standing.HoldsNothing && t.away.deleted && t.away.Gated {
 			r.leftovers[p.away.client] = append(r.leftovers[p.away.client], t.name)
+		} else if t.home.Holds == standing.HoldsNothing && t.away.deleted && t.away.record != nil {
+			r.outlived = t.name
 		}
 	}
 	// A topic that only the standby has moves to a chosen writer, unless it was deleted there or has never accepted a write.
@@ -250,6 +271,11 @@ func (r *pairRun) settle(ctx context.Context, p plan) (_ plan, settled bool, _ e
 	}
 	resolving, err := r.resolve(ctx, p)
 	return p, !resolving, err
+}
+
+// mustDelete refuses a topic that the pair cannot protect, and whose records only the operator may give up.
+func mustDelete(why, topic string, at *siteState) error {
+	return stateRefusal("%s: save the records of topic %q and delete it at cluster %s, or leave it out with --exclude", why, topic, at.cluster)
 }
 
 // conclude reports whether there is nothing left to wait for, once every topic is SYNC.

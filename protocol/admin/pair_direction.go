@@ -30,10 +30,10 @@ func (p plan) led(shared bool) (topic string, ok bool) {
 	return "", false
 }
 
-// lostStandby names a topic that waits for away, which has no record of the topic, of its deletion or of a takeover.
+// lostStandby names a topic that waits for away or has released it. Away has no record of the topic, of its deletion or of a takeover.
 func (p plan) lostStandby() (topic string, ok bool) {
 	for _, t := range p.topics {
-		waits := t.home.Gated || t.home.awaited() && p.away.era() == 0 && p.away.retired() == 0
+		waits := t.home.Gated || (t.home.awaited() || t.home.released(p.away)) && p.away.era() == 0 && p.away.retired() == 0
 		if t.order() == standing.Lead && !t.shared() && waits && !t.home.deleted {
 			return t.name, true
 		}

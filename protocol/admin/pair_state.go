@@ -227,7 +227,7 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 		if err := r.leaveThirdSite(ctx, third); err != nil {
 			return err
 		}
-		if err := third.redirect(); err != nil {
+		if err := third.redirect(r.names); err != nil {
 			return err
 		}
 	}

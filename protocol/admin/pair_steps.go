@@ -16,6 +16,10 @@ func (h holding) awaited() bool {
 	return slices.ContainsFunc(h.source.Registrations, func(r sourceRegistration) bool { return r.Awaited })
 }
 
+func (h holding) released(by *siteState) bool {
+	return slices.ContainsFunc(h.source.Registrations, func(r sourceRegistration) bool { return r.ClusterId == by.cluster && r.ReleaseNumber != 0 })
+}
+
 // resolve gives the topics that no site accepts writes for, or that home must take from a source that has lost records,
 // a writer. It removes no record: a copy that only away has becomes writable there, and then moves home like any other.
 func (r *pairRun) resolve(ctx context.Context, p plan) (acted bool, _ error) {
@@ -292,10 +296,7 @@ func (r *pairRun) repair(ctx context.Context, p plan, step FailbackStep, topics 
 	if acted || r.retried[at.cluster] {
 		return acted, err
 	}
-	// The source refuses this if nothing is held. Any other refusal shows in what the topics then wait for.
-	if _, err := leader.client.Release(ctx, at.name, nil, ReleaseOptions{Unhold: true}); err == nil {
-		r.changed("Lifted the hold of mirror %s at cluster %s", at.name, leader.cluster)
-	} else if !permanent(err) {
+	if _, err := r.liftHold(ctx, at, leader); err != nil {
 		return false, err
 	}
 	failed := func(t plannedTopic) bool {
@@ -309,6 +310,19 @@ func (r *pairRun) repair(ctx context.Context, p plan, step FailbackStep, topics 
 	})
 	r.retried[at.cluster] = err == nil
 	return acted, err
+}
+
+// liftHold asks once in a run. The source refuses if nothing is held, and any other refusal shows in what the pair then waits for.
+func (r *pairRun) liftHold(ctx context.Context, at, leader *siteState) (lifted bool, _ error) {
+	if r.unheld[leader.cluster] {
+		return false, nil
+	}
+	_, err := leader.client.Release(ctx, at.name, nil, ReleaseOptions{Unhold: true})
+	if err != nil && !permanent(err) {
+		return false, err
+	}
+	r.unheld[leader.cluster] = true
+	return r.did(err, "Lifted the hold of mirror %s at cluster %s", at.name, leader.cluster) == nil, nil
 }
 
 // reportQuarantine says what the starts and recoveries with AcceptSource have given up.

@@ -56,6 +56,7 @@ func TestPairStartsTowardsTheSiteThatDoesNotWrite(t *testing.T) {
 		"after a failover":             {east: superseded, west: tookOver, standby: "east"},
 		"the old source was wiped":     {west: tookOver, standby: "east"},
 		"the new source has no topics": {west: testSite{mirror: &describedMirror{RetiredPatterns: orders}}, standby: "east"},
+		"the old standby was wiped":    {east: testSite{orders: true, mirror: selects, source: sourceTopic{Registrations: []sourceRegistration{{ClusterId: "west", ReleaseNumber: 1}}}}, standby: "west"},
 		"the old source has not heard": {east: gated, west: tookOver, standby: "east"},
 		"the old source had released":  {east: writer, west: tookOver, doubt: "both sites accept writes"},
 		"the new source was wiped":     {east: superseded, doubt: "was taken over"},
@@ -79,7 +80,7 @@ func TestPairPointsAtTheThirdSiteThatASuccessorFollows(t *testing.T) {
 	east := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west"}}.state("east", "west")
 	west := testSite{orders: true, mirror: &describedMirror{SourceBootstrap: "north:9092", Topics: ordersIn("SYNC", "")}}.state("west", "north")
 	west.relateTo("east")
-	err := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}.redirect()
+	err := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}.redirect(matcher(nil))
 	if err == nil || !strings.Contains(err.Error(), "--source-server north:9092 at cluster east") {
 		t.Errorf("got %v", err)
 	}

@@ -26,16 +26,21 @@ func copiesIn(m describedMirror, topics []plannedTopic, selected func(plannedTop
 	return names
 }
 
-// redirect refuses the topics that home has mirrored from away or handed over to it, if away now follows a third site.
-// Only that site can protect them with home, unless it follows home already.
-func (p plan) redirect() error {
+// redirect refuses the topics that the operator has named, or that home has mirrored from away or handed over to it, if
+// away now follows a third site. Only that site can protect them with home, unless it follows home already.
+func (p plan) redirect(named func(topic string) bool) error {
 	for _, m := range p.away.Mirrors {
 		third := &siteState{cluster: m.SourceClusterId}
+		if other := copiesIn(m, p.topics, func(t plannedTopic, c *describedTopic) bool {
+			return third.cluster != p.home.cluster && t.home.Holds == standing.HoldsWritable && !t.home.foreign && t.home.id != c.TopicId
+		}); len(other) > 0 {
+			return mustDelete(fmt.Sprintf("clusters %s and %s have different topics of one name, and cluster %[2]s copies its own from cluster %s", p.home.cluster, p.away.cluster, third.cluster), other[0], p.home)
+		}
 		names := copiesIn(m, p.topics, func(t plannedTopic, _ *describedTopic) bool {
 			follows := slices.ContainsFunc(t.home.source.Registrations, func(r sourceRegistration) bool { return r.Registered && r.ClusterId == third.cluster })
 			wanted := t.home.Holds == standing.HoldsWritable && !follows || t.home.Holds == standing.HoldsCopy && t.home.record.DesiredMirrorType == Sync
 			handedOn := t.home.Holds == standing.HoldsHandedOver && !t.home.Rival
-			return third.cluster != p.home.cluster && !t.home.foreign && (t.home.record != nil && wanted || handedOn)
+			return third.cluster != p.home.cluster && !t.home.foreign && ((t.home.record != nil || named(t.name)) && wanted || handedOn)
 		})
 		if len(names) == 0 {
 			continue

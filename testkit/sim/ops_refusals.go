@@ -29,6 +29,12 @@ func (o *operatorRun) insist(at *site, text string) error {
 	if advice := pairFirst.FindStringSubmatch(err.Error()); advice != nil {
 		return o.insist(o.world.siteNamed(core.ClusterID(advice[2])), advice[1])
 	}
+	if advice := deleteThere.FindStringSubmatch(err.Error()); advice != nil {
+		if err := o.deleteTopic(o.world.siteNamed(core.ClusterID(advice[2])), advice[1]); err != nil {
+			return err
+		}
+		return o.insist(at, text)
+	}
 	if list, asks := errors.AsType[*admin.AcceptanceNeeded](err); asks {
 		return o.consent(at, strings.TrimSuffix(text, " --accept-source"), list.Tails)
 	}

@@ -59,6 +59,10 @@ type WitnessClaim struct {
 	// that destination has failed over nevertheless, which takes force, and serves the clients (V25).
 	AloneFirst bool `json:"aloneFirst,omitempty"`
 	FailedOver bool `json:"failedOver,omitempty"`
+	// Empty is set if a source has no topic that the mirror selects or has registered.
+	Empty bool `json:"empty,omitempty"`
+	// Stopped names a topic that a stop has made writable at a destination. Only status reads it.
+	Stopped string `json:"stopped,omitempty"`
 	// TookOverEmpty is set from a destination's failover without topics until the other site follows it (V44).
 	TookOverEmpty bool `json:"tookOverEmpty,omitempty"`
 	// Settled is set if a source's standby has confirmed all that the source acknowledged alone, and admin changes wait for it (V41).
@@ -84,8 +88,10 @@ func SourceClaim(img *image.Image, ledger registration.Ledger, key core.MirrorKe
 		return claim
 	}
 	var first, moved string
+	claim.Empty = true
 	for id, t := range img.Topics {
 		entry, known := ledger.Look(key, id)
+		claim.Empty = claim.Empty && (img.Mirrors[id].Deleted || entry.Epoch == 0 && patterns.Selector.Select(t.Name) == pattern.Skip)
 		if fence := img.Sync[id].Fence; fence.Moved && fence.By == key {
 			claim.Handover = true
 		}
@@ -202,7 +208,7 @@ type WitnessView struct {
 }
 
 // Restored reports whether the site has started on a journal from before its last entry. Such a site may lack acknowledged
-// records until it has heard from its source (V8).
+// records until it has heard from its source (V8). If neither site has a topic, the source's next beat says as much.
 func (v WitnessView) Restored(claimedMs int64, heard bool) bool {
 	wentBack := v.Own.Run != v.Series.Sent.Run && v.Own.ClaimedMs > claimedMs
 	return (wentBack || v.Own.Restored) && !heard && witnessRemembersClaim

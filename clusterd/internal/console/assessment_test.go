@@ -83,7 +83,7 @@ func TestVerdictAtTheSource(t *testing.T) {
 		{"UNPROTECTED arming", func() { gate.Floor-- }},
 		{"UNPROTECTED arming", func() { entry.Epoch++ }},
 		{"UNPROTECTED released", func() { entry.Registered, entry.Released = false, 1 }},
-		{"UNPROTECTED", func() { entry.Registered = false }},
+		{"UNPROTECTED not-waiting", func() { entry.Registered = false }},
 		{"DEGRADED unproven", func() { gate.Unsynced = true }},
 		{"DEGRADED unproven", func() { gate.Plain = true }},
 		{"DEGRADED weak-acks", func() { f.partitions[orders][0].gates.LastWeakAck = now }},

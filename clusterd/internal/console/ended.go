@@ -6,6 +6,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
+	"lockstep/actors/core/registration"
 	"lockstep/protocol/admin"
 )
 
@@ -41,6 +42,8 @@ var (
 	twoWriters = &condition{"two-writers", critical, admin.ProtectionLost, "Writable at two sites",
 		"Both sites may accept writes to {topics}",
 		"Mirror {mirror} was stopped at {site}, which does not make {source} give up its writes.", []step{pairAgain}}
+	stoppedAtPeer = &condition{twoWriters.code, critical, admin.ProtectionLost, twoWriters.summary, twoWriters.title,
+		"Mirror {mirror} was stopped at {destination}, which made its copies writable.", []step{pairAgain}}
 )
 
 // stoppedHere reports whether --stop made a former copy writable, and no site has mirrored it since.
@@ -60,7 +63,26 @@ func (a *assessment) assessStopped(t *topic) {
 	}
 }
 
-// assessUnmirrored reports the topics without a mirror that no other problem names.
+// assessStoppedAtPeer shows at the writer what the other site has told the witness. The entry names one topic, which stands
+// for all that were registered if that site mirrors nothing any more.
+func (a *assessment) assessStoppedAtPeer(t *topic, registrations []registration.Registration) {
+	s := a.failover
+	if s == nil || s.StoppedAtPeer == "" {
+		return
+	}
+	key := core.MirrorKey{Cluster: s.Peer, Mirror: s.Mirror}
+	i := slices.IndexFunc(registrations, func(r registration.Registration) bool { return r.Key == key })
+	if i >= 0 && !registrations[i].Registered && (t.name == s.StoppedAtPeer || s.Source == "") {
+		r := a.routeTo(key)
+		t.legs, t.sync = append(slices.DeleteFunc(t.legs, func(l leg) bool { return l.route == r }), newLeg(r, stoppedAtPeer)), true
+	}
+}
+
+var onlyAsync = &condition{code: asyncSource.code, severity: info, title: "The acks of {topics} do not wait for mirror {mirror}",
+	detail:   "Losing {site} can lose their newest records, or all of them if {destination} no longer copies them.",
+	remedies: []step{{"To protect them, at the cost of a round trip per ack:", mirrorsHere + "--pair {--mirror} {--topics}{other-site} --timeout 30m"}}}
+
+// assessUnmirrored reports the topics without a SYNC mirror that no other problem names.
 func (a *assessment) assessUnmirrored() {
 	named := map[*topic]bool{}
 	for _, f := range a.findings {
@@ -70,6 +92,8 @@ func (a *assessment) assessUnmirrored() {
 	}
 	for _, t := range a.topics {
 		switch {
+		case t.decisive.condition == asyncSource:
+			a.report(findingKey{condition: onlyAsync, route: t.decisive.route}, t, "")
 		case t.decisive.condition != localOnly || named[t]:
 		case core.IsOldCopy(t.name):
 			a.report(findingKey{condition: keptCopy}, t, "")

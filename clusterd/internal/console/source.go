@@ -136,12 +136,13 @@ func (a *assessment) assessWritable(t *topic, registrations []registration.Regis
 		}
 	}
 	a.assessStopped(t)
+	a.assessStoppedAtPeer(t, registrations)
 	if succession.Ignored > 0 && !gated {
 		// A released mirror that has failed over does not return to SYNC by itself.
 		if i := slices.IndexFunc(t.legs, func(l leg) bool { return l.condition == released }); i >= 0 {
 			t.legs[i].condition = ignoredFailover
 		} else {
-			t.legs = append(t.legs, newLeg(route{}, ignoredFailover))
+			t.legs, t.sync = append(t.legs, newLeg(route{}, ignoredFailover)), true
 		}
 	}
 	for _, p := range a.partitions[t.id] {

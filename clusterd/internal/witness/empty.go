@@ -22,6 +22,11 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 	})
 }
 
+// bothEmpty reports whether a standby without topics has seen its source write that it has none either.
+func (l *loop) bothEmpty(b observation) bool {
+	return b.mirror.Empty && !b.mirror.Alone && b.peer.Source.Empty && b.peer.Source.IsSettled() && b.peer.Source.Patterns == b.mirror.Patterns && l.series.Saw(b.peer.WitnessEntry)
+}
+
 func hasSyncPattern(img *image.Image, key core.MirrorKey) bool {
 	return len(img.PatternsOf(key).Selector.Patterns(pattern.Sync)) > 0
 }

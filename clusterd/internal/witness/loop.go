@@ -69,6 +69,7 @@ type loop struct {
 	fitness      fitnessWatch
 	history      history
 	finishing    finishing
+	stop         stopWatch
 }
 
 func newLoop(t *term) *loop {
@@ -202,7 +203,7 @@ func (l *loop) observe() (b observation, _ error) {
 		WitnessBeat: l.series.Sent, Source: l.sourceClaim(key), TimeoutMs: b.mirror.Timeout.Milliseconds(),
 		Destination: orders.WitnessClaim{Alone: b.mirror.Alone, Diverged: b.mirror.Diverged, Ahead: b.mirror.Ahead, Handover: b.mirror.Handover, Patterns: b.mirror.Patterns, Problem: b.mirror.Unready},
 		Site:        l.pairing.Site, Peer: l.pairing.Peer, AdmittedRun: l.admittedRun(key, b.own.WitnessEntry),
-		ClaimedMs: b.mirror.ClaimedMs, Restored: l.view(b).Restored(b.mirror.ClaimedMs, b.mirror.Heard),
+		ClaimedMs: b.mirror.ClaimedMs, Restored: l.view(b).Restored(b.mirror.ClaimedMs, b.mirror.Heard || l.bothEmpty(b)),
 	}
 	if b.next.Replaced = b.own.Replaced; b.own.Run != l.series.Sent.Run {
 		b.next.Replaced = b.own.WitnessBeat
@@ -222,7 +223,7 @@ func (l *loop) observe() (b observation, _ error) {
 	}
 	b.next.History.TakesOver = l.takesOverAnyway(b)
 	b.next.Fitness = l.ownFitness(b)
-	err = l.observeSplit(ctx, &b, key)
+	err = cmp.Or(l.observeSplit(ctx, &b, key), l.observeStop(ctx, &b, key))
 	return b, err
 }
 

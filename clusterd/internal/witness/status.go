@@ -27,7 +27,9 @@ type Status struct {
 	Decides bool
 	// StandbyAhead is set at a source whose standby has records that the source has lost.
 	StandbyAhead bool
-	Timeout      time.Duration
+	// StoppedAtPeer names a topic that --stop has made writable at the other site.
+	StoppedAtPeer string
+	Timeout       time.Duration
 	// SuspendedUntil is zero unless an operator has suspended automatic decisions.
 	SuspendedUntil time.Time
 	// Latency is that of the newest read from the witness, or 0 if none has succeeded.
@@ -103,7 +105,7 @@ func (l *loop) publish(status Status) {
 // assess judges the pair by the entry that the site has just written and the one that it read from the other.
 func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Status {
 	self := l.Site.ID()
-	status := Status{Peer: l.peerID, Source: self}
+	status := Status{Peer: l.peerID, Source: self, StoppedAtPeer: peer.Destination.Stopped}
 	source, destination, destinationID := own, peer, l.peerID
 	if own.Destination.Follows() {
 		source, destination, destinationID, status.Source = peer, own, self, l.peerID

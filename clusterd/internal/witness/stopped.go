@@ -1,0 +1,48 @@
+package witness
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
+)
+
+// A --stop makes a copy writable and leaves its source writable too. The source only sees its mirror unregister, so the
+// site that stopped says so in its entry.
+
+// stopWatch is what was found in one image.
+type stopWatch struct {
+	image *image.Image
+	topic string
+}
+
+// observeStop completes an observation with a topic that a stop has made writable here, and that the other site does not mirror.
+func (l *loop) observeStop(ctx context.Context, b *observation, peer core.MirrorKey) error {
+	if img := l.Site.Newest(); img != l.stop.image {
+		found, alone := stopWatch{image: img}, map[core.TopicID]bool{}
+		for id, m := range img.Mirrors {
+			if m.Mirror != l.Mirror || m.State != image.MirrorStopped {
+				continue
+			}
+			if t, writable, followed := LeftoverOf(img, id, func(key core.MirrorKey) bool { return key == peer }); writable && !followed && !core.IsOldCopy(t.Name) {
+				alone[id] = true
+			}
+		}
+		if len(alone) > 0 {
+			own, err := shell.Call(ctx, l.env, l.Site.ToMirror(l.Mirror), mirror.DescribeBriefly{})
+			if err != nil {
+				return fmt.Errorf("this site's controller cannot read its own state (%w)", err)
+			}
+			if i := slices.IndexFunc(own.Mirror.Topics, func(t mirror.TopicDescription) bool { return alone[t.Topic] && t.Verb == mirror.VerbStop }); i >= 0 {
+				found.topic = own.Mirror.Topics[i].Name
+			}
+		}
+		l.stop = found
+	}
+	b.next.Destination.Stopped = l.stop.topic
+	return nil
+}

@@ -1,0 +1,54 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+)
+
+// Each case once left the operator without advice that works. A run ends by following the advice.
+func TestAdviceLeadsBackToProtected(t *testing.T) {
+	const a, b = "app-a", "app-b"
+	for name, c := range map[string]struct {
+		destinations int
+		witness      bool
+		steps        []Step
+		says         string
+	}{
+		"a restored standby took over without a topic": {1, false, []Step{
+			{Action: "back-up", Site: 1}, {Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "cut-link", Site: 1},
+			{Action: "restore-site", Site: 1, PauseMs: 1500}, {Action: "failover", Site: 1, Mirror: "dr"},
+		}, "only the standby"},
+		"the old source deleted a topic that was taken over": {1, false, []Step{
+			{Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "cut-link", Site: 1}, {Action: "delete-topic", Topic: a},
+			{Action: "failover", Site: 1, Mirror: "dr", Topic: a},
+		}, "has deleted a topic"},
+		"a released standby was wiped, and the writer selects its topics": {1, true, []Step{
+			{Action: "wipe-site", Site: 1, PauseMs: 8000}, {Action: "start", Peer: 1, Variant: "--sync"},
+		}, ""},
+		"a held mirror has no topics": {1, true, []Step{
+			{Action: "release", Mirror: pairMirror, Variant: "--hold", PauseMs: 600}, {Action: "delete-topic", Topic: a},
+		}, ""},
+		"only an ASYNC mirror of a wiped site is left": {1, false, []Step{
+			{Action: "start", Peer: 1, PauseMs: 1500}, {Action: "stop", Site: 1, Mirror: "dr", PauseMs: 1500}, {Action: "wipe-site"},
+		}, "do not wait for mirror"},
+		"a restored standby has no topic left": {1, true, []Step{
+			{Action: "back-up", Site: 1, PauseMs: 4000}, {Action: "restore-site", Site: 1, Variant: oldBackup}, {Action: "wipe-site"},
+			{Action: "wait"}, {Action: "prune", Site: 1, Mirror: pairMirror, Topic: a, Variant: "--force"},
+		}, ""},
+		"the standby was stopped": {1, true, []Step{{Action: "stop", Site: 1, Mirror: pairMirror, PauseMs: 1500}},
+			"dc1: status says: Both sites may accept writes"},
+		"a third site has another topic of the same name": {2, false, []Step{
+			{Action: "failover", Site: 2, Mirror: "third", Variant: "after a cut", PauseMs: 600}, {Action: "recreate-topic", Site: 2, Topic: a},
+			{Action: "failover", Site: 1, Mirror: "dr", Variant: "after a kill", PauseMs: 600},
+		}, "different topics"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			result := playOn(t, func(o Options) bool {
+				return o.Destinations == c.destinations && (o.Operator.Witness != nil) == c.witness && !o.Operator.transacts()
+			}, c.steps...)
+			if result.At = result.Simulated; !strings.Contains(strings.Join(transcript(result), "\n"), c.says) {
+				t.Errorf("the advice never said %q:\n%s", c.says, strings.Join(transcript(result), "\n"))
+			}
+		})
+	}
+}
