@@ -17,6 +17,10 @@ func TestAnAddedPartitionIsClosedUntilTheMirrorHasIt(t *testing.T) {
 	if a, ok := newest[ChangeAdmission](b); !ok || !a.Closed || a.Code != perr.LeaderNotAvailable || !a.Gated {
 		t.Fatalf("admission %+v", a)
 	}
+	// A node that gets a new controller confirms the additions whose gates have a report.
+	if p, _ := newest[PublishGates](b); p.Gates[0].LastReport != 0 {
+		t.Fatalf("before any report: %+v", p.Gates[0])
+	}
 	b.floor(mirrorA, 0)
 	if a, _ := newest[ChangeAdmission](b); a.Closed || a.Code != 0 {
 		t.Fatalf("with the mirror's report: %+v", a)

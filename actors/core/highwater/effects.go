@@ -105,7 +105,7 @@ type GateState struct {
 	DiskFull   bool
 	ISRSize    int32
 	MinISR     int32
-	LastReport int64 // mono ns of the newest accepted report
+	LastReport int64 // mono ns of the newest accepted report; 0: none
 	Plain      bool  // REPORTED: the peer speaks only the KIP
 	HoldsSince int64 // mono ns since when this gate has kept HW where it is, below the local ISR; 0 if it does not
 	Unsynced   bool  // one of the two clusters runs with durability=os

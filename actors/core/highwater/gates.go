@@ -116,11 +116,15 @@ func (s *State) gatesNow() PublishGates {
 		p.Gates = make([]GateState, 0, n)
 	}
 	for _, g := range s.gates {
+		var lastReport int64
+		if g.Heard {
+			lastReport = g.LastReport
+		}
 		p.Gates = append(p.Gates, GateState{
 			Key: g.Key, Epoch: g.Epoch, GateStart: g.Start, Floor: g.Floor,
 			Armed:    g.Floor != core.Unknown && g.Floor >= g.Start,
 			UnderMin: g.UnderSince != 0 && (!g.DiskFull || g.ISRSize < g.MinISR), DiskFull: g.DiskFull, ISRSize: g.ISRSize, MinISR: g.MinISR,
-			LastReport: g.LastReport, HoldsSince: g.HoldsSince, Plain: g.Plain, Unsynced: g.Unsynced || s.image.Unsynced,
+			LastReport: lastReport, HoldsSince: g.HoldsSince, Plain: g.Plain, Unsynced: g.Unsynced || s.image.Unsynced,
 		})
 	}
 	for _, t := range s.weak {
