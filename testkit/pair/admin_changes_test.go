@@ -44,6 +44,23 @@ func TestAcknowledgedAdminChangesSurviveAFailover(t *testing.T) { // V40
 	west.awaitDeletedCopies(t, 1)
 }
 
+func TestGroupDeletedWhileTheStandbyIsDownStaysDeleted(t *testing.T) { // V41
+	t.Parallel()
+	east, west := readyPair(t, site.StartEtcd(t, 1).Endpoints())
+	east.appendRecords(t, "orders", 1)
+	for _, group := range []string{"billing", "retired"} {
+		east.commitOffset(t, group, "orders", 1)
+		west.awaitGroupOffset(t, group, "orders", 1)
+	}
+	west.Kill()
+	_, err := east.kadm().DeleteGroup(t.Context(), "retired")
+	noError(t, err)
+	west.restart(t)
+	awaitReadyPair(t, east, west)
+	west.wantGroupOffset(t, "retired", "orders", -1)
+	west.wantGroupOffset(t, "billing", "orders", 1)
+}
+
 func TestAdminChangesWaitForTheStandbyOrARelease(t *testing.T) { // V40
 	testenv.Long(t)
 	t.Parallel()

@@ -102,6 +102,32 @@ func (r *runner) groupsToLookUp(ctx context.Context) ([]string, error) {
 	return r.suspectGroups(), nil
 }
 
+// addDeletedGroups adds to a complete read, without offsets, the groups of this cluster that the source neither has nor
+// hides. The feed forgets deletions when either site restarts. Only a pair with a witness does this, because other mirrors
+// may read a restored source before they notice the restore (V45).
+func (s *Service) addDeletedGroups(ctx context.Context, source *reader, u *update) {
+	if u.err != nil || !u.feed || !u.complete || !source.config.enabled(taskOffsets) {
+		return
+	}
+	local, err := s.exportGroups(ctx, nil)
+	var missing []string
+	for _, g := range local {
+		if _, listed := u.groups[g.Group]; !listed && len(g.Offsets) > 0 && source.config.followsGroup(g.Group) {
+			missing = append(missing, g.Group)
+		}
+	}
+	if err == nil {
+		missing, err = source.visibleGroups(ctx, missing)
+	}
+	if u.err = err; err != nil {
+		source.cursor = cursor{} // the next read must be complete again
+		return
+	}
+	for _, name := range missing {
+		u.groups[name] = sourceGroup{offsets: map[topicPartition]commit{}}
+	}
+}
+
 // visibleGroups returns the groups that the source would show if it had them. Its feed omits a group that its ACLs hide
 // just like one that was deleted.
 func (r *reader) visibleGroups(ctx context.Context, names []string) (visible []string, err error) {

@@ -219,7 +219,9 @@ func (r *runner) startRead(ctx context.Context) {
 			next.result = &update{err: err}
 			return
 		}
-		next.result = reader.read(ctx, q)
+		if next.result = reader.read(ctx, q); r.name == r.WitnessedMirror {
+			r.addDeletedGroups(ctx, reader, next.result)
+		}
 	})
 }
 
