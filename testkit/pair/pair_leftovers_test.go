@@ -7,7 +7,7 @@ import (
 	"lockstep/testkit/testenv"
 )
 
-func TestTopicCreatedInAnOutageOpensWhenTheWritesReturn(t *testing.T) {
+func TestTopicWhoseCreationTimedOutDoesNotOutliveTheRejoin(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	witness := site.StartEtcd(t, 1)
@@ -23,10 +23,11 @@ func TestTopicCreatedInAnOutageOpensWhenTheWritesReturn(t *testing.T) {
 	west.runMirrors(t, 0, "--failover --mirror dr --wait --force")
 	noError(t, witness.Restart(0))
 	east.restart(t)
-	east.awaitStatus(t, `"stranded"`, `"ready": true`)
-	east.wantClosed(t, "orders-late")
+	east.awaitDeletedCopies(t, 1)
+	east.awaitStatus(t, `"verdict": "PROTECTED"`, `"ready": true`)
 
 	east.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	east.createTopic(t, "orders-late", 1)
 	east.produceOnceOpen(t, "orders-late", "first")
 	awaitReadyPair(t, east, west)
 	west.sameLogAs(t, east, "orders-late", 1)

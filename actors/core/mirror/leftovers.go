@@ -1,22 +1,17 @@
 package mirror
 
-import (
-	"slices"
-
-	"lockstep/actors/core"
-)
+import "lockstep/actors/core"
 
 // A former writer can have topics that the new one does not. The mirror keeps them as it keeps the copies of deleted
 // topics: read-only, under another name, and without a say in any decision (C17).
 
-// Leftover is a topic that is writable here and has no acknowledged record that the source never had.
+// Leftover is a topic that is writable here and that the source lacks. Either the source took it over and has deleted it,
+// or it has never accepted a write.
 type Leftover struct {
 	Topic      core.TopicID
 	Name       string
 	Partitions int32
 	Epoch      core.LeaderEpoch // of its first partition
-	// Deleted is set if the source took the topic over and has deleted it. Otherwise the topic has never accepted a write.
-	Deleted bool
 }
 
 // MoveLeftovers moves topics aside if the mirror follows its source. It is answered with TopicsAnswered, which lists
@@ -42,9 +37,7 @@ func (s *State) decideLeftovers(now core.Now, c MoveLeftovers) (out outcome) {
 		if old != nil {
 			ev.Generation, ev.Era = old.Generation, old.Era
 		}
-		// An empty topic was created as a client asked, so it stays unless the source needs its name.
-		nameNeeded := slices.ContainsFunc(s.patterns.Skipped, func(t SkippedTopic) bool { return t.Name == l.Name && t.Topic != l.Topic })
-		if old != nil && old.phase() != Stopped || !l.Deleted && !nameNeeded {
+		if old != nil && old.phase() != Stopped {
 			continue
 		}
 		w := s.turn(now, added(ev))

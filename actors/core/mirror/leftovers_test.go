@@ -8,7 +8,7 @@ import (
 	"lockstep/actors/core/image"
 )
 
-var leftover = Leftover{Topic: core.TopicID{7}, Name: "left", Partitions: 2, Deleted: true}
+var leftover = Leftover{Topic: core.TopicID{7}, Name: "left", Partitions: 2}
 
 func (d *site) moves(l Leftover) bool {
 	d.t.Helper()
@@ -31,23 +31,11 @@ func TestLeftoverBecomesADeletedCopyUnderAnotherName(t *testing.T) {
 
 func TestWriterKeepsItsLeftovers(t *testing.T) {
 	d := witnessed(t)
-	if d.moves(Leftover{Topic: topicA, Name: d.topic().Name, Partitions: 2, Deleted: true}) {
+	if d.moves(Leftover{Topic: topicA, Name: d.topic().Name, Partitions: 2}) {
 		t.Error("a mirrored topic was moved aside")
 	}
 	if d.failOverWith(automatic("1"), false); d.moves(leftover) {
 		t.Error("a site that has taken over moved a topic aside")
-	}
-}
-
-func TestUnopenedTopicMovesOnlyIfTheSourceNeedsItsName(t *testing.T) {
-	d, unopened := witnessed(t), leftover
-	if unopened.Deleted = false; d.moves(unopened) {
-		t.Error("a topic that is in nobody's way was moved aside")
-	}
-	d.do(AlterPatterns{Include: []string{"left"}, Type: TypeSync})
-	d.do(ObserveSource{Topics: []StartTopic{{Source: SourceTopic{ID: core.TopicID{8}, Name: "left", Partitions: 1}, Local: LocalTopic{Exists: true, ID: unopened.Topic}}}})
-	if !d.moves(unopened) {
-		t.Error("the topic keeps a name that the source uses")
 	}
 }
 

@@ -6,12 +6,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
+	"lockstep/protocol/perr"
 )
 
 // keepMovingLeftovers has the mirror move aside what this site kept from its time as the writer (C17).
@@ -78,13 +81,17 @@ func (t *term) moveLeftovers(found leftovers) error {
 	if err != nil {
 		return err
 	}
-	deleted, err := t.Admin.AskPeer.Deleted(ctx, own.Mirror.Config, found.handedOver)
-	if err != nil || len(deleted)+len(found.unopened) == 0 {
+	deleted, err := t.Admin.AskPeer.Deleted(ctx, own.Mirror.Config, slices.Concat(found.handedOver, found.unopened))
+	if err != nil {
 		return err
 	}
-	moved, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.MoveLeftovers{Topics: slices.Concat(deleted, found.unopened)})
+	unknown, err := t.Admin.AskPeer.unknown(ctx, own.Mirror.Config, slices.DeleteFunc(slices.Clone(found.unopened), func(l mirror.Leftover) bool { return slices.Contains(deleted, l) }))
+	if err != nil || len(deleted)+len(unknown) == 0 {
+		return err
+	}
+	moved, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.MoveLeftovers{Topics: slices.Concat(deleted, unknown)})
 	for _, topic := range moved.Topics {
-		t.Log.Info("a topic that the other site no longer has, or has created anew, was moved aside", "mirror", string(t.Mirror),
+		t.Log.Info("a topic that the other site lacks, or has created anew, was moved aside", "mirror", string(t.Mirror),
 			"topic", topic.Name, "copy", core.OldCopyName(topic.Name, topic.Topic))
 	}
 	return err
@@ -98,11 +105,35 @@ func (ask Asker) Deleted(ctx context.Context, config map[string]string, topics [
 	}
 	confirmed, err := ask.client(config).ConfirmDeletions(ctx, ids)
 	for _, l := range topics {
-		if l.Deleted = slices.Contains(confirmed, [16]byte(l.Topic)); l.Deleted {
+		if slices.Contains(confirmed, [16]byte(l.Topic)) {
 			deleted = append(deleted, l)
 		}
 	}
 	return deleted, err
+}
+
+// unknown returns the topics whose ids the other site does not know. It can have a topic that is still unopened here: one
+// that it took over as an addition (V43), or that opened after the backup from which this site was restored.
+func (ask Asker) unknown(ctx context.Context, config map[string]string, topics []mirror.Leftover) (unknown []mirror.Leftover, _ error) {
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	request := &kmsg.MetadataRequest{Version: 12} // the first that takes ids
+	for _, l := range topics {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{TopicID: l.Topic})
+	}
+	response, err := request.RequestWith(ctx, peerRequestor{ask, config})
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range topics {
+		if slices.ContainsFunc(response.Topics, func(t kmsg.MetadataResponseTopic) bool {
+			return t.TopicID == l.Topic && perr.Code(t.ErrorCode) == perr.UnknownTopicId
+		}) {
+			unknown = append(unknown, l)
+		}
+	}
+	return unknown, nil
 }
 
 // leftBehind says why a takeover would not bring the writes back: such a topic refuses them, or closes the service listener.
