@@ -15,6 +15,8 @@ type WitnessHistory struct {
 	Registered core.RegistrationEpoch `json:"registered,omitempty"`
 	// Committed is the high watermark that moved last.
 	Committed WitnessOffset `json:"committed,omitzero"`
+	// Deleted is the protected topic that was deleted last.
+	Deleted core.TopicID `json:"deleted,omitzero"`
 	// Behind is set while the site has less than an earlier run had. Rewound is set too if its journal is that old.
 	Behind  bool `json:"behind,omitempty"`
 	Rewound bool `json:"rewound,omitempty"`

@@ -105,7 +105,8 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	if !h.compared || h.site != l.pairing.Site {
 		h.WitnessHistory, h.site, h.compared, h.claim = own.History, l.pairing.Site, true, own.Source
 		h.Rewound = h.Rewound || h.Registered > registered && olderJournalIsBehind
-		h.Behind, h.began, h.pending = h.Behind || h.Rewound, l.env.Now(), true
+		undeleted := !h.Deleted.IsZero() && l.gates(img, h.Deleted) && undeletedTopicIsBehind
+		h.Behind, h.began, h.pending = h.Behind || h.Rewound || undeleted, l.env.Now(), true
 	}
 	if h.pending {
 		l.compareLogs(img)
@@ -152,13 +153,23 @@ func (l *loop) compareLogs(img *image.Image) {
 	h.pending = false
 }
 
-// sampleLogs finds a high watermark that has moved since the last beat.
+// sampleLogs finds a high watermark that has moved since the last beat, and a topic that was deleted.
 func (l *loop) sampleLogs(img *image.Image) {
 	h := &l.history
 	if !l.gates(img, h.Committed.ID.Topic) {
 		h.Committed = orders.WitnessOffset{}
 	}
+	if img.Topics[h.Deleted] != nil {
+		h.Deleted = core.TopicID{}
+	}
 	before := h.watermarks
+	var deleted core.TopicID
+	for id := range before {
+		if img.Topics[id.Topic] == nil && slices.Compare(id.Topic[:], deleted[:]) > 0 { // the same one in any order
+			deleted = id.Topic
+		}
+	}
+	h.Deleted = cmp.Or(deleted, h.Deleted)
 	h.watermarks = make(map[core.PartitionID]core.Offset, len(before))
 	l.eachGated(img, func(id core.PartitionID) {
 		end := before[id]

@@ -18,6 +18,7 @@ type disk struct {
 	selector   pattern.Selector
 	handedOver bool
 	unready    string
+	deleted    bool // topic orders
 }
 
 func (s *site) start(t *testing.T) {
@@ -78,6 +79,21 @@ func TestRestoredSourceLeavesTheWritesToTheStandby(t *testing.T) {
 			p.after(2*timeout, func() {
 				if p.east.alone || p.east.contact == image.InContact || !p.west.alone {
 					t.Errorf("with %s, east released: %v; its contact is %v; west took over: %v", name, p.east.alone, p.east.contact, p.west.alone)
+				}
+			})
+		})
+	}
+}
+
+func TestSourceThatHasADeletedTopicAgainWasRestored(t *testing.T) {
+	for _, restored := range []bool{false, true} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.east.deleted = true })
+			p.after(2*time.Second, func() { p.linkDown = time.Now() })
+			p.restart(t, p.east, func() { p.east.deleted = !restored })
+			p.after(2*timeout, func() {
+				if p.west.alone != restored {
+					t.Errorf("restored: %v; west took over: %v", restored, p.west.alone)
 				}
 			})
 		})

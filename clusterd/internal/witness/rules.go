@@ -11,6 +11,7 @@ const (
 	resumeOnlyIfReady          = true // V20: a restart must not make up for evidence that the earlier run lacked
 	olderJournalIsBehind       = true // V21: the other site may have become SYNC since the backup, and taken over
 	shorterLogIsBehind         = true // V21: the standby has acknowledged records that this site has lost
+	undeletedTopicIsBehind     = true // V21: the site has lost an acknowledged deletion
 	behindSiteDoesNotRelease   = true // V21: it would acknowledge other records at their offsets
 	unclearedSiteRefusesWrites = true // V21: a backup from a time when the site was alone would be a second writer
 	handoverKeepsGate          = true // V23: a release would leave each site with some of the topics

@@ -115,6 +115,10 @@ func (s *site) Newest() *image.Image {
 		if !s.alone {
 			img.Sync[orders1] = image.Registrations{Gates: []image.Gate{{Key: s.key(), Epoch: 1}}}
 		}
+		if s.deleted {
+			delete(img.Topics, orders1)
+			delete(img.Sync, orders1)
+		}
 	}
 	return img
 }
