@@ -191,10 +191,10 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 		if len(r.Topics) > 0 && (p.home.follows() || p.away.follows()) {
 			had.include = nil
 		}
-		// A topic that has moved since was in the pair, whatever an older mirror excludes.
+		// A topic that has moved since, or that the mirror with the witness copies, is in the pair, whatever an older mirror excludes.
 		for _, s := range []*siteState{p.home, p.away} {
 			for name, h := range s.held {
-				if h.Holds == standing.HoldsHandedOver && !h.Rival {
+				if h.Holds == standing.HoldsHandedOver && !h.Rival || r.Witness && h.mirror == s.name && mirroring(h.record) {
 					had.exclude = slices.DeleteFunc(slices.Clone(had.exclude), func(e string) bool { return e == name || e == regexp.QuoteMeta(name) })
 				}
 			}

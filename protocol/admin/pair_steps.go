@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -219,6 +220,11 @@ func (r *pairRun) setPatterns(ctx context.Context, p plan) (changed bool, _ erro
 	for _, stop := range m.StoppedPatterns {
 		if matches := matcher([]string{stop}); slices.ContainsFunc(p.topics, func(t plannedTopic) bool { return matches(t.name) }) {
 			change.Drop = append(change.Drop, stop)
+		}
+	}
+	for _, e := range lacking(slices.Concat(r.selection.exclude, change.Include, change.Drop), m.ExcludePatterns) {
+		if slices.ContainsFunc(p.topics, func(t plannedTopic) bool { return e == t.name || e == regexp.QuoteMeta(t.name) }) {
+			change.Drop = append(change.Drop, e)
 		}
 	}
 	text := fmt.Sprintf("Mirror %s at cluster %s selects %q", at.name, at.cluster, union(m.SyncPatterns, change.Include))

@@ -96,11 +96,11 @@ func (o *operatorRun) followAdvice(*site, Step) error {
 }
 
 // unprotected says which site does not show PROTECTED, and gives the code of its first problem. No command changes the
-// notice of a past gap or of weak acks, a pair without topics, or what the operator has chosen not to mirror synchronously.
+// notice of a past gap or of weak acks, or what the operator has chosen not to mirror synchronously.
 func (o *operatorRun) unprotected(reports []daemon.Report) (code, why string) {
 	for i, report := range reports {
 		problems := slices.DeleteFunc(slices.Clone(report.Problems), func(p admin.Problem) bool {
-			return p.Severity == "info" || p.Code == "records-skipped" || p.Code == "weak-acks" || p.Code == "mixed-transactions" && o.Local || p.Code == notReady && (strings.Contains(p.Reason, "has no topics") || strings.Contains(p.Reason, admin.OtherMirrorReason))
+			return p.Severity == "info" || p.Code == "records-skipped" || p.Code == "weak-acks" || p.Code == "mixed-transactions" && o.Local || p.Code == notReady && strings.Contains(p.Reason, admin.OtherMirrorReason)
 		})
 		exposed := slices.ContainsFunc(o.model.topics, func(t *modelTopic) bool {
 			return !slices.Contains([]admin.Protection{"", admin.ProtectionFull, admin.ProtectionDeleted}, report.States[t.id])
@@ -174,7 +174,7 @@ func (o *operatorRun) followOneRemedy(at *site, _ Step) error {
 // fails over or releases a mirror.
 func (o *operatorRun) remedyFor(at *site, p admin.Problem) func() error {
 	// The operator has chosen not to mirror the local topic.
-	if slices.Equal(p.Topics, []string{localTopic}) {
+	if slices.Equal(p.Topics, []string{localTopic}) && p.Code != "unavailable" {
 		return nil
 	}
 	for _, r := range slices.Backward(p.Remedies) {

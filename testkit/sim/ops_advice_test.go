@@ -35,6 +35,13 @@ func TestAdviceLeadsBackToProtected(t *testing.T) {
 			{Action: "back-up", Site: 1, PauseMs: 4000}, {Action: "restore-site", Site: 1, Variant: oldBackup}, {Action: "wipe-site"},
 			{Action: "wait"}, {Action: "prune", Site: 1, Mirror: pairMirror, Topic: a, Variant: "--force"},
 		}, ""},
+		"a takeover by name left the copy of a deleted topic": {1, false, []Step{
+			{Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "delete-topic", Topic: a, PauseMs: 4000}, {Action: "failover", Site: 1, Mirror: "dr", Topic: b},
+		}, ""},
+		"the mirror copies a topic that it excludes": {1, true, []Step{
+			{Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "switchover", Site: 1, Mirror: pairMirror, PauseMs: 4000},
+			{Action: "alter-patterns", Mirror: pairMirror, Variant: "--exclude app-b", PauseMs: 600}, {Action: "failback", Site: 1, Mirror: pairMirror},
+		}, ""},
 		"the standby was stopped": {1, true, []Step{{Action: "stop", Site: 1, Mirror: pairMirror, PauseMs: 1500}},
 			"dc1: status says: Both sites may accept writes"},
 		"a third site has another topic of the same name": {2, false, []Step{

@@ -112,6 +112,8 @@ func previewOne(mirror string, t messages.DescribeClusterMirrorsResponseTopic, p
 func partitionCopy(t messages.DescribeClusterMirrorsResponseTopic, p messages.DescribeClusterMirrorsResponsePartition) admin.PartitionCopy {
 	t.Partitions = nil // reading them all for each one would be quadratic
 	facts := standing.Described(&t)
+	// The source may have acted on the request to stop waiting, even if its response has not arrived.
+	withdrawn := facts.Phase == "DEMOTING"
 	return admin.PartitionCopy{Armed: p.Armed, ZeroRPO: t.ZeroRpo, ClaimTimeMs: t.ClaimTimeMs, Lag: p.Lag, SourceOffset: p.SourceOffset, LogEnd: p.DestinationOffset,
-		Refused: p.Refused, Unconfirmed: facts.Unheard(), Successor: t.Successor, Skipped: p.SkippedTotal, Unproven: !facts.Proven}
+		Refused: p.Refused || withdrawn, Unconfirmed: facts.Unheard(), Successor: t.Successor, Skipped: p.SkippedTotal, Unproven: !facts.Proven}
 }

@@ -173,7 +173,7 @@ func (c *targetsCommand) ask(servers string) (cluster string, rows []targetRow, 
 					Mirror: m.MirrorName, Class: previewOne(m.MirrorName, t, p).Class, SourceEpoch: p.SourceEpoch, GatedIn: p.GatedIn, Floor: p.Floor,
 					LogEnd: p.DestinationOffset, ClaimTime: instant(t.ClaimTimeMs),
 					Successor: t.Successor, id: t.TopicId, era: t.Era, tookOver: tookOver, said: target.Candidate{
-						Cluster: core.ClusterID(cluster), Armed: p.Armed, Refused: p.Refused, Adopted: core.LeaderEpoch(p.SourceEpoch),
+						Cluster: core.ClusterID(cluster), Armed: p.Armed, Refused: partitionCopy(t, p).Refused, Adopted: core.LeaderEpoch(p.SourceEpoch),
 						GatedIn: core.LeaderEpoch(p.GatedIn), Floor: core.Offset(p.Floor), LogEnd: core.Offset(p.DestinationOffset), T: t.ClaimTimeMs,
 					}})
 			}

@@ -69,6 +69,9 @@ func TestAPreviewSaysWhatWouldBeKept(t *testing.T) {
 		{"never heard", func(_ *messages.DescribeClusterMirrorsResponseTopic, p *messages.DescribeClusterMirrorsResponsePartition) {
 			p.Lag, p.SourceOffset = -1, -1
 		}, "UNARMED", "lag is unknown"},
+		{"asking the source to stop waiting", func(t *messages.DescribeClusterMirrorsResponseTopic, p *messages.DescribeClusterMirrorsResponsePartition) {
+			p.Armed, t.Phase = true, "DEMOTING"
+		}, "UNARMED", ""},
 	} {
 		topic, partition := mirrored("SYNC", "SYNC"), p
 		topic.ClaimTimeMs = -1
