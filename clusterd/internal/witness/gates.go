@@ -45,15 +45,24 @@ type gateScan struct {
 func (t *term) watchGates() {
 	w := gateWatch{term: t, began: t.env.Now()}
 	for {
-		timeout := t.currentTimeout()
-		if t.Store == nil {
-			timeout, _, _ = t.readMirror(t.ctx)
-		}
+		timeout := t.gateTimeout()
 		w.check(timeout)
 		if t.env.WaitFor(period(timeout)/2, t.ctx.Done(), t.doubtChanged) == 0 {
 			return
 		}
 	}
+}
+
+// gateTimeout asks the mirror until the witness has responded. With the default instead of a shorter setting, a site that
+// starts in isolation would keep its service listener open after the other has taken over.
+func (t *term) gateTimeout() time.Duration {
+	var answered bool
+	if t.locked(func() { answered = t.latency != 0 }); !answered {
+		if timeout, _, err := t.readMirror(t.ctx); err == nil {
+			t.locked(func() { t.timeout = timeout })
+		}
+	}
+	return t.currentTimeout()
 }
 
 // readMirror serves where no loop runs. The site may have no mirror of that name, and the timeout is then the default.

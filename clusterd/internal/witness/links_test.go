@@ -7,7 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
 	"lockstep/journal"
 	"lockstep/journal/memory"
@@ -26,6 +28,28 @@ func TestReportsThatALinkHeldDoNotEndTheIsolation(t *testing.T) {
 		p.after(2*time.Second, func() {
 			if p.east.contact != image.InContact {
 				t.Errorf("with steady reports the contact is %v", p.east.contact)
+			}
+		})
+	})
+}
+
+// impatient is a site whose mirror has a shorter timeout than the default.
+type impatient struct{ *site }
+
+func (s impatient) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
+	return shell.Route[mirror.Command]{System: &shell.System{}, Send: func(_ core.RequestID, _ mirror.Command, reply func(any)) {
+		reply(mirror.BeatBegun{Exists: true, Source: s.peer, Timeout: timeout / 4, Alone: true})
+	}}
+}
+
+func TestControllerThatStartsInIsolationUsesTheMirrorsTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &pair{linkDown: time.Now()}
+		east := &site{id: "east", peer: "west", pair: p, cutOff: true}
+		go New(Options{Site: impatient{east}, Mirror: "dr", Store: east, Log: slog.New(slog.DiscardHandler)}).Run(t.Context())
+		p.after(timeout/2, func() {
+			if east.contact != image.Isolated {
+				t.Errorf("after twice the timeout the contact is %v", east.contact)
 			}
 		})
 	})
