@@ -145,8 +145,17 @@ func (w *turn) refused(c RegisterAnswered) {
 			ev.Text = "released and held by the source: run --release-sync --unhold on the source to resume SYNC"
 		}
 	}
-	w.happen(ev)
-	w.delay()
+	// With a witness the back-off outlasts a promotion (V13), and the topic has just waited it out. A release that it had
+	// not heard of is no further failure.
+	news := w.s.witnessed && !c.Held && ev.Release > t.Echoed
+	if news {
+		ev.RetryAttempt = max(t.RetryAttempt, 1)
+	}
+	if w.happen(ev); news {
+		w.happen(PromotionDelayed{Topic: t.Topic, Until: w.now.Mono + backOffNs})
+	} else {
+		w.delay()
+	}
 	if w.t.Standing && demotionUnregisters {
 		w.issue(pendingUnregister)
 		return

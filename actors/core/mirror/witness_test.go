@@ -142,6 +142,32 @@ func TestBackOffOfAWitnessedMirrorOutlastsThePromotion(t *testing.T) {
 	}
 }
 
+func TestUnheardReleaseDoesNotDoubleTheBackOff(t *testing.T) {
+	d := witnessed(t)
+	d.do(ReportReleased{Number: 1})
+	d.unregistered()
+	waitAfterRefusal := func() int64 {
+		began := d.now.Mono
+		for d.topic().phase() != Registering && d.now.Mono-began < backOffMostNs {
+			d.progressOfAll(10, 10)
+			d.tick(tickNs)
+		}
+		return d.now.Mono - began
+	}
+	first := waitAfterRefusal()
+	refuse := func() {
+		d.do(RegisterAnswered{Topic: topicA, Generation: d.topic().Generation, Code: perr.MirrorSyncReleasedRequiresFreshPromotion, Number: 2})
+	}
+	refuse()
+	if wait := waitAfterRefusal(); wait >= 2*backOffNs || d.topic().RetryAttempt != 1 {
+		t.Fatalf("waited %d ns at first and %d ns after the news, with %d retries", first, wait, d.topic().RetryAttempt)
+	}
+	refuse()
+	if wait := waitAfterRefusal(); wait < 2*backOffNs {
+		t.Fatalf("waited only %d ns after a repeated refusal", wait)
+	}
+}
+
 func TestConsentEndsWithItsPatterns(t *testing.T) {
 	d := witnessed(t)
 	d.do(AlterPatterns{Include: []string{"b.*"}, Type: TypeSync})
