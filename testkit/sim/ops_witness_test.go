@@ -35,3 +35,8 @@ func TestPairSurvivesTheLossOfEachSiteInTurn(t *testing.T) {
 func TestPairRecoversFromAMoveThatNamesEveryTopic(t *testing.T) {
 	playOnPair(t, Step{Action: "switchover", Site: 1, Mirror: pairMirror, Topic: topicNames[0]})
 }
+
+func TestRejoinReplacesTheExclusionsOfAnIdleMirror(t *testing.T) {
+	playOnPair(t, Step{Action: "alter-patterns", Site: 0, Mirror: pairMirror, Variant: "--exclude " + topicNames[0], PauseMs: 6000},
+		Step{Action: "lose-site", Site: 0, Variant: "kill", Drill: true})
+}

@@ -1,6 +1,7 @@
 package witness
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -125,11 +126,25 @@ func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time) erro
 	t.armEmptyPartitions(remote.Mirrors)
 	idle := len(own.Mirror.Include) == 0 && !slices.ContainsFunc(own.Mirror.Topics, func(t mirror.TopicDescription) bool { return t.Phase != mirror.Stopped })
 	return admin.Rejoin{
-		Cluster: string(t.Site.ID()), Mirror: string(t.Mirror), Topics: topics, Idle: idle, Start: t.Admin.StartTopics,
+		Cluster: string(t.Site.ID()), Mirror: string(t.Mirror), Topics: topics, Idle: idle, Start: t.startWithout(own.Mirror.Exclude),
 		Writer: t.Admin.AskPeer.client(own.Mirror.Config), WriterCluster: string(own.Mirror.SourceCluster), Described: remote,
 		Since: since, Now: t.env.Now,
 		Changed: func(format string, args ...any) {
 			t.Log.Info("the automatic rejoin has changed the other site", "mirror", string(t.Mirror), "change", fmt.Sprintf(format, args...))
 		},
 	}.Run(ctx)
+}
+
+// startWithout returns a start that replaces the mirror's exclusions along with its patterns. Those from its last time as
+// the standby would leave out topics that the pair has protected since.
+func (t *term) startWithout(stale []string) func(context.Context, *messages.AddTopicsToMirrorRequest) (*messages.AddTopicsToMirrorResponse, error) {
+	return func(ctx context.Context, request *messages.AddTopicsToMirrorRequest) (*messages.AddTopicsToMirrorResponse, error) {
+		if len(request.IncludePatterns) > 0 && len(stale) > 0 {
+			answer, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.AlterPatterns{Drop: stale})
+			if err = cmp.Or(err, admin.Refusal(int16(answer.Code), &answer.Text)); err != nil {
+				return nil, err
+			}
+		}
+		return t.Admin.StartTopics(ctx, request)
+	}
 }
