@@ -59,11 +59,27 @@ func (r *runner) noteProgress(ctx context.Context) error {
 		return nil
 	}
 	problems, err := r.failedTopics(ctx)
-	r.progress = progress{stored: r.last.cursor}
+	next := progress{stored: r.last.cursor}
 	for _, held := range r.last.heldTopics {
-		r.progress.topics = append(r.progress.topics, topicProgress{Name: held.Name, Stored: r.hasTopic(held) || !confirmOnlyWhatIsStored, Problem: problems[held.Name]})
+		next.topics = append(next.topics, topicProgress{Name: held.Name, Stored: r.hasTopic(held) || !confirmOnlyWhatIsStored, Problem: problems[held.Name]})
 	}
+	r.confirmOnceProved(next)
 	return err
+}
+
+// confirmOnceProved holds back a read that may have deleted a logged offset, until a later read has told (X24). A failover
+// in between would store that offset again. That later read may raise new doubts, which must not hold up this one.
+func (r *runner) confirmOnceProved(next progress) {
+	search := &r.offsets.deletions
+	switch {
+	case len(search.suspects) == 0 || !confirmOnlyWhatIsStored:
+		r.progress, search.unproved = next, nil
+	case search.unproved == nil:
+		search.unproved, search.unprovedAt = &next, r.env.Now()
+	case r.last.started.After(search.unprovedAt):
+		r.progress = *search.unproved
+		search.unproved, search.unprovedAt = &next, r.env.Now()
+	}
 }
 
 func (r *runner) hasTopic(held messages.FetchMirrorMetadataResponseHeldTopic) bool {
@@ -107,7 +123,7 @@ func (r *runner) standbyReport(urgent bool) *standbyReport {
 	switch {
 	case urgent:
 		wait = 0
-	case r.takesOver() || slices.ContainsFunc(r.progress.topics, func(t topicProgress) bool { return !t.Stored && t.Problem == "" && t.Name != allTopics }):
+	case r.takesOver() || r.offsets.deletions.unproved != nil || slices.ContainsFunc(r.progress.topics, func(t topicProgress) bool { return !t.Stored && t.Problem == "" && t.Name != allTopics }):
 		wait = busyPoll
 	}
 	return &standbyReport{ClusterId: string(r.Cluster.ID()), MirrorName: string(r.name), Run: run, MaxWaitMs: int32(wait / time.Millisecond),

@@ -36,6 +36,9 @@ type deletionSearch struct {
 	// deleted, because a marker can overtake the feed.
 	suspects []loggedOffset
 	lookedAt time.Time
+	// unproved is a read that was stored at unprovedAt, and is confirmed once its suspects are settled.
+	unproved   *progress
+	unprovedAt time.Time
 }
 
 func (c checkpoint) hasDeleted(o loggedOffset) bool {

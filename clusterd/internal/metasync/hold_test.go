@@ -118,3 +118,30 @@ func TestOnlyATrustedFailoverKeepsCleaning(t *testing.T) { // V42
 		t.Error("cleanup must go on exactly if the stored settings were the source's")
 	}
 }
+
+func TestSwitchoverFromALostSourceKeepsCleaningIfThatWasSettled(t *testing.T) { // V42
+	f := newWitnessedSource(t)
+	r := newRunner(f.Service, west.Mirror)
+	topic := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{1}, Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}}
+	topic.openingAt = time.Now()
+	for since, want := range map[time.Duration]bool{-time.Second: false, time.Second: true} {
+		if f.settledAt.Store(new(topic.openingAt.Add(since))); r.hasAcknowledgedSettings(topic) != want {
+			t.Errorf("settled %s after the handover: cleanup goes on: %v", since, !want)
+		}
+	}
+}
+
+func TestReadThatMayHaveDeletedALoggedOffsetIsConfirmedByTheNext(t *testing.T) { // V40, X24
+	r := newRunner(newWitnessedSource(t).Service, west.Mirror)
+	r.offsets.deletions.suspects = []loggedOffset{{Group: "billing"}}
+	for sequence, want := range []int64{0, 1, 2} {
+		r.last = &update{started: time.Now().Add(time.Hour)}
+		if r.confirmOnceProved(progress{stored: cursor{sequence: int64(sequence) + 1}}); r.progress.stored.sequence != want {
+			t.Errorf("after read %d, read %d is confirmed", sequence+1, r.progress.stored.sequence)
+		}
+	}
+	r.offsets.deletions.suspects = nil
+	if r.confirmOnceProved(progress{stored: cursor{sequence: 4}}); r.progress.stored.sequence != 4 {
+		t.Errorf("without a doubt, read %d is confirmed", r.progress.stored.sequence)
+	}
+}

@@ -52,6 +52,7 @@ type Service struct {
 	held         heldChanges
 
 	trustedAt atomic.Pointer[time.Time] // of the last TrustSettings
+	settledAt atomic.Pointer[time.Time] // of the last NoteSettledSource
 	readAt    atomic.Pointer[time.Time] // see SinceLastRead
 
 	heard      sightings // groups whose members sent a heartbeat here

@@ -62,6 +62,9 @@ func (n *Node) TrustSettings() {
 	s.trustedAt.Store(new(s.env.Now()))
 }
 
+// NoteSettledSource says that a read of the witness that began at an instant has shown the source as settled.
+func (n *Node) NoteSettledSource(at time.Time) { n.Service().settledAt.Store(&at) }
+
 // SinceLastRead is the time since the standby last read its source's feed, or else since its term began.
 func (n *Node) SinceLastRead() time.Duration {
 	s := n.Service()
@@ -73,11 +76,17 @@ func (r *runner) isTrustedFailover(t *mirroredTopic) bool {
 	return at != nil && r.env.Since(*at) < trustLifetime && r.name == r.WitnessedMirror && t.Phase == mirror.Stopping && t.Verb == mirror.VerbFailover
 }
 
-// hasAcknowledgedSettings reports whether a topic may be cleaned after a failover without a final read (V42). One whose
+// settledSinceHandover reports whether the source was settled after it had handed a topic over.
+func (r *runner) settledSinceHandover(t *mirroredTopic) bool {
+	at := r.settledAt.Load()
+	return at != nil && at.After(t.openingAt) && r.name == r.WitnessedMirror && t.Verb == mirror.VerbSwitchover
+}
+
+// hasAcknowledgedSettings reports whether a topic may be cleaned after a move without a final read (V42). One whose
 // settings were never read is new, and its source has acknowledged none.
 func (r *runner) hasAcknowledgedSettings(t *mirroredTopic) bool {
 	saved := r.store.get(topicKey(t.Topic))
-	return (t.trusted || !suspendUnlessTrusted) && (saved.Matched || saved.Settings == nil)
+	return (t.trusted || r.settledSinceHandover(t) || !suspendUnlessTrusted) && (saved.Matched || saved.Settings == nil)
 }
 
 // allCaughtUp is given the number of topics that wait for this mirror at the source, because some may not be known here yet.

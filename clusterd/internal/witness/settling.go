@@ -17,6 +17,7 @@ type Metadata interface {
 	HasWaitingChange() bool
 	AwaitCompleteStandby(context.Context) error
 	TrustSettings()
+	NoteSettledSource(time.Time)
 	SinceLastRead() time.Duration
 }
 
@@ -27,6 +28,8 @@ type settling struct {
 	subject subject
 	owed    bool // the site has acted alone, and the standby has not confirmed since
 	settled bool
+
+	observedAt time.Time
 
 	confirmed chan error // of the question in flight, if any
 	cancel    context.CancelFunc
@@ -48,6 +51,11 @@ func (l *loop) settle(b *observation, key core.MirrorKey) {
 	if l.Metadata == nil {
 		return
 	}
+	// The time of the previous observation is known to precede this read of the witness.
+	if b.peer.Source.IsSettled() && b.next.Trusts {
+		l.Metadata.NoteSettledSource(s.observedAt)
+	}
+	s.observedAt = l.env.Now()
 	if own := b.own.Source; !s.began && b.own.IsOf(l.pairing) {
 		s.subject, s.owed, s.settled = subject{own.Patterns, b.own.AdmittedRun}, own.Alone, own.Settled && !own.Alone
 	}
