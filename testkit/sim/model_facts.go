@@ -247,10 +247,11 @@ func (m *model) readFact(f *fact, c *client, report bool) (string, error) {
 }
 
 func (f *fact) allows(owed int, value string) bool {
-	if f.kind == purgeFact && owed != anyVersion {
+	// Retention raises a log start too, and --pair a partition count.
+	if (f.kind == purgeFact || f.kind == partitionsFact) && owed != anyVersion {
 		shown, _ := strconv.Atoi(value) // both are numbers
-		purged, _ := strconv.Atoi(f.versions[owed].value)
-		return shown >= purged
+		least, _ := strconv.Atoi(f.versions[owed].value)
+		return shown >= least
 	}
 	return owed == anyVersion || slices.ContainsFunc(f.versions[owed:], func(v version) bool { return v.value == value })
 }

@@ -96,7 +96,7 @@ func (o *operatorRun) checkFailback(acting *site, line commandLine, deleted []*m
 		}
 	}
 	for _, name := range topicNames {
-		if !strings.Contains(printed, "\n"+name+" ") { // a row of the table
+		if !strings.Contains(printed, "\n"+name+" ") || strings.Contains(printed, "topic "+name+": only cluster") { // no row, or listed beforehand
 			continue
 		}
 		if t := o.model.topicAt(home, name); t != nil && t.deletedAt != 0 && t.copies[acting.index].dropped {

@@ -100,7 +100,8 @@ func (o *operatorRun) repair(*site, Step) error {
 		return nil
 	}
 	why := o.awaitReady(0)
-	for began := w.now; why != "" && w.now < min(max(began, w.troubleAt)+rejoinTime, began+recoveryTime); {
+	for began, backOff := w.now, int64(0); why != "" && w.now < min(max(began, w.troubleAt)+rejoinTime+backOff, began+recoveryTime); {
+		backOff = max(backOff, o.promotionBackOff())
 		o.liftThrottles()
 		why = o.awaitReady(sec)
 	}
@@ -109,6 +110,16 @@ func (o *operatorRun) repair(*site, Step) error {
 		w.fail(ruleAutomatic+" not ready again: "+gist(why), "the pair has not recovered without an operator: %s", why)
 	}
 	return nil
+}
+
+// promotionBackOff is how long a standby that keeps failing waits before it holds up the producers again (V13).
+func (o *operatorRun) promotionBackOff() (longest int64) {
+	for _, s := range o.world.sites[:2] {
+		for _, t := range describeMirror(s, pairMirror).Topics {
+			longest = max(longest, min(250*ms<<min(t.RetryAttempt, 8), 60*sec))
+		}
+	}
+	return longest
 }
 
 // liftThrottles treats a throttle as a slow link that is repaired: no standby catches up at a lower rate than its producers write.
@@ -159,6 +170,7 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 		o.backupFor(at, s)
 	}
 	// The promise is about a single fault, so the previous one gets a moment to end.
+	w.noteTrouble()
 	for deadline := w.now + 4*sec; w.troubleAt > w.now-statusDelay && w.now < deadline && !slices.Contains(o.down, true); {
 		o.sleep(200 * ms)
 	}
@@ -176,6 +188,9 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 		return err
 	}
 	limit, fault := o.Witness.Timeout+takeoverTime, ""
+	if s.Action == "break-site" {
+		limit += o.Witness.Timeout
+	}
 	switch {
 	case recent && !attended:
 		fault = "a fault during a move"
@@ -184,10 +199,10 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 	case hitsThird:
 		fault = "a fault of a third site"
 	case s.Variant == powerLoss:
-		limit, fault = limit+o.Witness.Timeout, powerLoss+map[bool]string{true: " that the source does not survive", false: " that the standby does not survive"}[at == source]
+		fault = powerLoss + map[bool]string{true: " that the source does not survive", false: " that the standby does not survive"}[at == source]
 	case s.Action == "break-site":
-		limit, fault = limit+o.Witness.Timeout, s.Variant+map[bool]string{true: " at the source", false: " at the standby"}[at == source]
-	case strings.HasSuffix(s.Action, "-site") && o.model.sites[at.index].damagedAt > w.now-10*sec || s.Action == "restore-nodes":
+		fault = s.Variant + map[bool]string{true: " at the source", false: " at the standby"}[at == source]
+	case strings.HasSuffix(s.Action, "-site") && o.model.sites[at.index].damagedAt > max(w.now-10*sec, 0) || s.Action == "restore-nodes":
 		fault = "a restore or wipe" + map[bool]string{true: " of the source", false: " of the standby"}[at == source]
 	}
 	o.demandWrites(topics, w.now+limit, fault, awaitsThird != "")
@@ -233,6 +248,11 @@ func (o *operatorRun) waitsForThirdSite(t *modelTopic) bool {
 
 // watchTrouble keeps noting when a fault was last in effect.
 func (w *world) watchTrouble() {
+	w.noteTrouble()
+	w.after(50*ms, w.watchTrouble)
+}
+
+func (w *world) noteTrouble() {
 	until := int64(0)
 	for _, l := range w.net.links {
 		until = max(until, l.hole[0], l.hole[1], l.cutUntil, l.natsDown)
@@ -248,5 +268,4 @@ func (w *world) watchTrouble() {
 	if until >= w.now {
 		w.troubleAt = w.now
 	}
-	w.after(50*ms, w.watchTrouble)
 }

@@ -62,7 +62,7 @@ func (o *operatorRun) compareSurfaces(s *site, command string) (kind, text strin
 		text = fmt.Sprintf("%s is %s in the status (%s), unhealthy is %v, the RPO gauge is %v (present: %v), and %s shows %v", t.name, state, report.Headline, sick, rpo, measured, command, rows[t.name])
 		switch {
 		case state == "" || state == admin.ProtectionDeleted || t.deleted || o.model.topicAt(s, t.name) != t:
-		case s.paired() && c.role == roleCopy && c.upstream == s.partner() && gauges["ready"] == 1 && (state == admin.ProtectionAsync || state == admin.ProtectionLost):
+		case s.paired() && c.role == roleCopy && c.upstream == s.partner() && gauges["ready"] == 1 && (state == admin.ProtectionAsync || state == admin.ProtectionLost && !t.stillClosed()):
 			return "ready with a topic that is not SYNC", text
 		case protected && sick:
 			return "PROTECTED but unhealthy", text
@@ -128,4 +128,9 @@ func (o *operatorRun) checkVerdict(s *site, report daemon.Report) {
 			w.fail(ruleSurfaces+" a healthy pair is DEGRADED by "+p.Code, "%s says: %s. %s", s.id, p.Title, p.Reason)
 		}
 	}
+}
+
+// stillClosed reports whether a new topic has acknowledged nothing yet, so that a failover would lose nothing (V43).
+func (t *modelTopic) stillClosed() bool {
+	return !t.created && !slices.ContainsFunc(t.records, func(r *record) bool { return r.offset >= 0 })
 }
