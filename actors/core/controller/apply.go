@@ -57,6 +57,7 @@ func apply(s *State, ev Event) {
 			}
 			delete(s.names, t.name)
 			delete(s.topics, ev.Topic)
+			s.partitionCount -= len(t.partitions)
 		}
 		s.noteDeletion(ev)
 	case TopicRenamed:
@@ -65,6 +66,7 @@ func apply(s *State, ev Event) {
 		if t := s.topics[ev.Topic]; t != nil {
 			t.partitions = append(slices.Clone(t.partitions), ev.Partitions...)
 			s.placed += int64(len(ev.Partitions))
+			s.partitionCount += len(ev.Partitions)
 		}
 	case TopicConfigured:
 		if t := s.topics[ev.Topic]; t != nil {
@@ -95,6 +97,10 @@ func apply(s *State, ev Event) {
 }
 
 func (s *State) addTopic(r TopicRecord) {
+	if replaced := s.topics[r.Topic]; replaced != nil {
+		s.partitionCount -= len(replaced.partitions)
+	}
+	s.partitionCount += len(r.Partitions)
 	s.topics[r.Topic] = &topic{id: r.Topic, name: r.Name, generation: r.Generation, settings: r.Settings, partitions: slices.Clone(r.Partitions)}
 	s.names[r.Name] = r.Topic
 	delete(s.deleted, r.Topic) // a mirrored topic that is made again keeps its id

@@ -31,10 +31,7 @@ func (s *State) checkTopicLimit(l Limits, name string) problem {
 }
 
 func (s *State) checkPartitionLimit(l Limits, name string, added int) problem {
-	total := added - l.ExemptPartitions
-	for _, t := range s.topics {
-		total += len(t.partitions)
-	}
+	total := s.partitionCount + added - l.ExemptPartitions
 	if l.Partitions == 0 || int64(total) <= l.Partitions {
 		return problem{}
 	}

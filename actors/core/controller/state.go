@@ -41,6 +41,8 @@ type State struct {
 	controller  core.ReplicaID
 	nodes       map[core.ReplicaID]NodeRecord
 	raisedLevel int32 // of the last FeatureLevelRaised; 0 if there was none
+
+	partitionCount int // of all topics
 }
 
 // topic owns its partitions slice; the records' own slices are never mutated.

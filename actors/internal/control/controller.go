@@ -22,6 +22,7 @@ func (c *Plane) spawnController(replayed chan<- []image.Fact) {
 		ID: "controller", Machine: controller.Machine(), Level: slog.LevelDebug,
 		Timer:   func(controller.Effect) (int64, bool) { return 0, false },
 		Perform: c.performController,
+		Compact: controller.MergePublications,
 		Observe: func(ev controller.Event) {
 			c.logAdministration(ev)
 			c.MetadataSync().ControllerEvent(ev)

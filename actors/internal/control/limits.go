@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
 )
@@ -22,13 +23,28 @@ func (c *Plane) limit(setting string) int64 {
 
 func (c *Plane) topicLimits() controller.Limits {
 	img, limits := c.Newest(), controller.Limits{Topics: c.limit(controller.MaxTopicsSetting), Partitions: c.limit(controller.MaxPartitionsSetting)}
-	for id, m := range img.Mirrors {
-		if m.Deleted && img.Topics[id] != nil {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for id := range c.deletedCopies {
+		if img.Mirrors[id].Deleted && img.Topics[id] != nil {
 			limits.ExemptTopics++
 			limits.ExemptPartitions += len(img.Topics[id].Partitions)
 		}
 	}
 	return limits
+}
+
+// noteDeletedCopies saves each creation of a topic a search of all mirrored ones. img already has the facts.
+func (c *Plane) noteDeletedCopies(img *image.Image, facts []image.Fact) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, fact := range facts {
+		if changed, ok := fact.(image.MirrorTopicChanged); ok && img.Mirrors[changed.ID].Deleted {
+			c.deletedCopies[changed.ID] = true
+		} else if ok {
+			delete(c.deletedCopies, changed.ID)
+		}
+	}
 }
 
 // CheckMirrorLimit returns an error if a mirror of this name would be one too many. It blocks.

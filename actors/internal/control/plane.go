@@ -70,18 +70,19 @@ type Plane struct {
 	publishing     sync.Mutex
 	creatingMirror sync.Mutex
 
-	mu          sync.RWMutex
-	closed      bool
-	mirrors     map[core.MirrorName]*shell.Ref[mirror.Command]
-	watermarks  map[core.TopicID]map[int32]*seam.Watermarks
-	producerIDs map[int32]int64 // the highest in any replayed log, by prefix
+	mu            sync.RWMutex
+	closed        bool
+	mirrors       map[core.MirrorName]*shell.Ref[mirror.Command]
+	watermarks    map[core.TopicID]map[int32]*seam.Watermarks
+	deletedCopies map[core.TopicID]bool
+	producerIDs   map[int32]int64 // the highest in any replayed log, by prefix
 }
 
 // New returns a control plane without actors. Replay, Elect and Serve follow, once nodes is complete.
 func New(system *shell.System, nodes *seam.Local, config Config) Server {
 	c := &Plane{
 		View: NewView(system, nodes, config), nodes: nodes, changes: changeLog{system: system}, elected: make(chan struct{}, 1),
-		mirrors:    map[core.MirrorName]*shell.Ref[mirror.Command]{},
+		mirrors: map[core.MirrorName]*shell.Ref[mirror.Command]{}, deletedCopies: map[core.TopicID]bool{},
 		watermarks: map[core.TopicID]map[int32]*seam.Watermarks{}, producerIDs: map[int32]int64{},
 	}
 	return Server{c}

@@ -14,7 +14,10 @@ func (c *View) Newest() *image.Image { return c.shared.Load().Image }
 // Publish appends durable facts to the one sequence that all nodes see. Newest changes before any node hears of them.
 func (c Server) Publish(facts []image.Fact) {
 	before := c.Newest()
-	c.share(facts, func(s *Shared) { s.Image = image.ApplyAll(s.Image, facts) })
+	c.share(facts, func(s *Shared) {
+		s.Image = image.ApplyAll(s.Image, facts)
+		c.noteDeletedCopies(s.Image, facts)
+	})
 	if c.outside.Load() != nil { // until then the mirrors have not resumed, and Attach reports for them
 		c.reportLosses(before, facts)
 	}

@@ -22,6 +22,9 @@ import (
 // patternPollStep is how often a waiting request looks for a new image.
 const patternPollStep = 50 * time.Millisecond
 
+// patternRestPerTopic lengthens the step after a look at all topics, because the image changes all the time while they move.
+const patternRestPerTopic = 50 * time.Microsecond
+
 // RegisterMirrorPatterns v0 registers a destination's topic patterns and long-polls for topics that match them.
 func (h *Handlers) RegisterMirrorPatterns(r *messages.RegisterMirrorPatternsRequest, call *Call) {
 	resp := r.ResponseKind().(*messages.RegisterMirrorPatternsResponse)
@@ -94,13 +97,14 @@ func (h *Handlers) awaitMatchingTopics(ctx context.Context, r *messages.Register
 	ctx, cancel := h.Env.WithTimeout(ctx, time.Duration(r.MaxWaitMs)*time.Millisecond)
 	defer cancel()
 	for seen := (*image.Image)(nil); ; {
+		step := patternPollStep
 		if img := h.Cluster.Newest(); img != seen {
-			seen = img
+			seen, step = img, max(step, time.Duration(len(img.Topics))*patternRestPerTopic)
 			if h.matchingTopics(img, key, resp); resp.Digest != r.Digest {
 				return
 			}
 		}
-		if h.Env.WaitFor(patternPollStep, ctx.Done()) != shell.TimedOut {
+		if h.Env.WaitFor(step, ctx.Done()) != shell.TimedOut {
 			return
 		}
 	}
