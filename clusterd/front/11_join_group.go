@@ -1,7 +1,6 @@
 package front
 
 import (
-	"bytes"
 	"encoding/binary"
 	"hash/crc32"
 	"math"
@@ -92,5 +91,8 @@ func (f *Front) newMemberID() string {
 	random := f.env.RandomID()
 	// The last two bytes tell this cluster's ids from those that a consumer brings from another site.
 	binary.BigEndian.PutUint16(random[14:], uint16(crc32.ChecksumIEEE([]byte(f.cluster.ID()))))
-	return uuid.Must(uuid.NewRandomFromReader(bytes.NewReader(random[:]))).String()
+	// Version 7 begins with the time in milliseconds, which tells a new id from one that a restore has brought back.
+	copy(random[:6], binary.BigEndian.AppendUint64(nil, uint64(f.env.Now().UnixMilli()))[2:])
+	random[6], random[8] = random[6]&0x0f|0x70, random[8]&0x3f|0x80
+	return uuid.UUID(random).String()
 }

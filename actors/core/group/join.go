@@ -89,22 +89,30 @@ func (l *live) fence(id string, instance *string) perr.Code {
 	return 0
 }
 
-// replaced is the error for a member id that does not own its instance id. An id that another cluster gave out was never
-// fenced here: its consumer has changed sites, and must join again instead of stopping for good.
+// replaced is the error for a member id that does not own its instance id. An id was never fenced here if another cluster gave
+// it out, or if it is newer than the owner's, which a restore has brought back. Its consumer must join again instead of stopping
+// for good.
 func replaced(id, owner string) perr.Code {
-	if a, b := clusterMark(id), clusterMark(owner); a != "" && b != "" && a != b {
+	a, b := issuerOf(id), issuerOf(owner)
+	if a.cluster != "" && b.cluster != "" && (a.cluster != b.cluster || b.time != "" && a.time > b.time) {
 		return perr.UnknownMemberId
 	}
 	return perr.FencedInstanceId
 }
 
-// clusterMark is the end of the UUID in a member id, which is the same for all that a cluster gives out, or "".
-func clusterMark(id string) string {
-	const uuidLen, markLen = 36, 4
-	if at := len(id) - uuidLen; at < 1 || id[at-1] != '-' || id[at+8] != '-' || id[at+23] != '-' {
-		return ""
+// issuer has the parts of a member id's UUID that say where and when it was given out. They are empty if it does not say.
+type issuer struct{ cluster, time string }
+
+func issuerOf(id string) (from issuer) {
+	const uuidLen, markLen, timeLen = 36, 4, 13
+	at := len(id) - uuidLen
+	if at < 1 || id[at-1] != '-' || id[at+8] != '-' || id[at+23] != '-' {
+		return from
 	}
-	return id[len(id)-markLen:]
+	if from.cluster = id[len(id)-markLen:]; id[at+timeLen+1] == '7' {
+		from.time = id[at : at+timeLen]
+	}
+	return from
 }
 
 func (t *turn) joinNewcomer(c JoinGroup) {

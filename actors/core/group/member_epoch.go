@@ -94,6 +94,9 @@ func (b *beat) static() (m *consumer, old string, code perr.Code, text string) {
 	case m == nil:
 		code, text = b.full()
 		return nil, "", code, text
+	case b.req.Epoch > b.g.epoch && m.said.Member != b.req.MemberID:
+		// A member that was replaced has an older epoch. This one joined in a history that a restore or a move has undone.
+		return nil, "", perr.UnknownMemberId, fmt.Sprintf("Member %s has epoch %d, which the group has not reached.", b.req.MemberID, b.req.Epoch)
 	case b.req.Epoch != joining && m.said.Member != b.req.MemberID:
 		return nil, "", perr.FencedInstanceId, fmt.Sprintf("Static member %s with instance id %s was fenced by member %s.", b.req.MemberID, *b.req.InstanceID, m.said.Member)
 	case b.req.Epoch != joining:
