@@ -143,9 +143,11 @@ func (m *model) abandonHistory(to *site, verb mirror.Verb) {
 	}
 }
 
-// staysOpen reports whether a transaction is covered: it began while all its topics were SYNC wherever they have moved since.
+// staysOpen reports whether a transaction is covered: it began while all its topics were SYNC wherever they have moved since,
+// and at any second writer.
 func (m *model) staysOpen(x *txn) bool {
-	return !x.exempt && !m.excuse(unsyncedTransaction, x.uncovered&x.movedTo != 0 || (x.movedTo != 0 || x.handedOver) && len(x.offsets) > len(outputTopics))
+	second := slices.ContainsFunc(m.world.sites, func(s *site) bool { return x.uncovered.has(s) && m.writesOutput(s) })
+	return !x.exempt && !m.excuse(unsyncedTransaction, x.uncovered&x.movedTo != 0 || second || (x.movedTo != 0 || x.handedOver) && len(x.offsets) > len(outputTopics))
 }
 
 // mayRepeat reports whether the producers of a topic may have lost their sequence numbers since an instant.

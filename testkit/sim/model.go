@@ -137,6 +137,7 @@ type record struct {
 	weak                bool // it has not been acknowledged with acks=all
 
 	offset  int64 // -1 until it is acknowledged
+	epoch   int32 // of its acknowledged batch, or -1; an earlier try can have the same offset in a former writer's log
 	ackedAt int64
 
 	held     siteSet // the sites that have it and may not simply drop it
@@ -184,7 +185,7 @@ func (c topicCopy) compacts() bool {
 }
 
 func (m *model) newRecord(t *modelTopic, partition int32, key string, at *site) *record {
-	r := &record{number: len(m.records), topic: t, partition: partition, key: key, timestamp: at.wall(), site: at, sentAt: m.world.now, firstSentAt: m.world.now, offset: -1}
+	r := &record{number: len(m.records), topic: t, partition: partition, key: key, timestamp: at.wall(), site: at, sentAt: m.world.now, firstSentAt: m.world.now, offset: -1, epoch: -1}
 	m.records, t.records = append(m.records, r), append(t.records, r)
 	return r
 }
@@ -203,6 +204,12 @@ func (m *model) acknowledged(r *record, offset int64) {
 	m.world.say("%s", r)
 	if r.topic.copies[r.site.index].role == roleFormer {
 		m.world.cover(coverSplitBrain)
+	} else if slices.ContainsFunc(m.world.sites, func(s *site) bool { return s != r.site && r.topic.copies[s.index].role == roleWriter }) {
+		r.topic.lossyAt = m.world.now // the other writer never gets the record
+	}
+	log := m.logOf(r.site, core.PartitionID{Topic: r.topic.id, Index: r.partition})
+	if i := find(log, core.Offset(offset)); i < len(log) && m.recordIn(log[i]) == r {
+		r.epoch = log[i].LeaderEpoch
 	}
 	if m.sites[r.site.index].damagedAt < r.sentAt {
 		if !r.weak {

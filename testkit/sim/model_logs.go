@@ -31,7 +31,7 @@ func (m *model) stored(s *site, t *modelTopic) (has map[*record]bool, sure bool)
 		}
 		for _, broker := range replicas {
 			for _, b := range s.onDisk(broker, id) {
-				if r := m.recordIn(b); r != nil && r.offset == b.BaseOffset {
+				if r := m.recordIn(b); r != nil && r.offset == b.BaseOffset && (r.epoch < 0 || r.epoch == b.LeaderEpoch) {
 					has[r] = true
 				}
 			}
