@@ -2,13 +2,11 @@ package console
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
-	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 )
@@ -44,11 +42,7 @@ func (a *assessment) assessSources() {
 	for _, t := range a.topics {
 		succession := successions[t.id]
 		if !t.readOnly && succession.Standing != registration.TakesWrites {
-			l := newLeg(a.routeTo(succession.By), moved)
-			if succession.Standing == registration.Fenced {
-				l.condition, l.reason = switchingOver, succession.Text
-			}
-			t.legs, t.sync = []leg{l}, true
+			t.legs, t.sync = []leg{a.handedOverLeg(succession)}, true
 			continue
 		}
 		for _, r := range registrations[t.id] {
@@ -88,66 +82,4 @@ func gateLag(hw core.Offset, g highwater.GateState) int64 {
 		return -1
 	}
 	return int64(max(0, hw-g.Floor))
-}
-
-// assessWritable adds the mirrors that a topic does not wait for. t.legs holds those that it does.
-func (a *assessment) assessWritable(t *topic, registrations []registration.Registration, succession registration.Succession) {
-	gated := len(t.legs) > 0
-	add := func(key core.MirrorKey, c *condition) {
-		if r := a.routeTo(key); !slices.ContainsFunc(t.legs, func(l leg) bool { return l.route == r }) {
-			t.legs, t.sync = append(t.legs, newLeg(r, c)), t.sync || c != asyncSource && c != notGated
-		}
-	}
-	takenOver := t.copied != nil && t.copied.Verb != mirror.VerbStop
-	for _, key := range a.image.Awaited(t.id) {
-		if a.image.PatternsOf(key).Stranded[t.id] {
-			add(key, stranded)
-		} else {
-			add(key, awaited)
-		}
-	}
-	for _, r := range registrations {
-		switch {
-		case takenOver && t.copied.Telling: // the entry predates the failover
-		case a.forgotten(r.Key):
-		case r.Held:
-			add(r.Key, held)
-		case r.Released != 0 && !r.Withdrawn || r.Leaving:
-			add(r.Key, released)
-		case t.copied == nil || a.image.PatternsOf(r.Key).Selector.Select(t.name) != pattern.Skip:
-			add(r.Key, asyncSource)
-		}
-	}
-	if takenOver && len(t.legs) == 0 {
-		l := newLeg(t.inbound, takeoverCondition(t))
-		l.reason = t.copied.State
-		t.legs, t.sync = []leg{l}, true
-		return
-	}
-	for _, p := range a.image.Patterns {
-		switch action := p.Selector.Select(t.name); {
-		case p.Released && a.forgotten(p.Key):
-		case action == pattern.Async:
-			add(p.Key, asyncSource)
-		case action == pattern.Sync && p.Released:
-			add(p.Key, released)
-		case action == pattern.Sync:
-			add(p.Key, notGated)
-		}
-	}
-	a.assessStopped(t)
-	a.assessStoppedAtPeer(t, registrations)
-	if succession.Ignored > 0 && !gated {
-		// A released mirror that has failed over does not return to SYNC by itself.
-		if i := slices.IndexFunc(t.legs, func(l leg) bool { return l.condition == released }); i >= 0 {
-			t.legs[i].condition = ignoredFailover
-		} else {
-			t.legs, t.sync = append(t.legs, newLeg(route{}, ignoredFailover)), true
-		}
-	}
-	for _, p := range a.partitions[t.id] {
-		if age := a.ageMs(p.gates.LastWeakAck); gated && age >= 0 && age < weakAckMemory.Milliseconds() {
-			a.report(findingKey{condition: weakAcks}, t, fmt.Sprintf("client %.100q, %d s ago", p.gates.WeakClient, age/1000))
-		}
-	}
 }

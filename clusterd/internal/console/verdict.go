@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/standing"
@@ -15,8 +16,9 @@ import (
 // The verdict of a site is derived in three steps. Status, the console, /health/mirrors and the site metrics all show it.
 //
 //  1. Each mirror of a topic is a leg, and gets a condition: from copyCondition at the destination, from gatedLeg at a source
-//     that waits for the mirror, from assessWritable at a source that does not, and from takeoverCondition where a mirror has
-//     ended. addLocalFault appends a last leg if this site's own replicas cannot commit.
+//     that waits for the mirror, from assessWritable at a source that does not, from handedOverLeg at a former writer,
+//     and from takeoverCondition at the site that took over.
+//     addLocalFault appends a last leg if this site's own replicas cannot commit.
 //  2. decide picks the leg that gives the topic its state.
 //  3. verdict turns the states of all topics, and the warnings beside them, into one word.
 //
@@ -33,7 +35,8 @@ import (
 //	PROTECTED    Full      protected
 //
 // Other conditions leave the topics as they are. Most are warnings, such as a stopped broker, stale metadata or an automatic
-// failover that is not ready. Findings are sorted with local faults first, then by severity.
+// failover that is not ready. Findings are sorted with local faults first, then by severity. The message and the severity of
+// each condition are in conditions.go.
 
 func worseLeg(a, b leg) int { return a.state.Compare(b.state) }
 
@@ -86,11 +89,11 @@ func (a *assessment) gatedLeg(t *topic, r registration.Registration, mirrorSilen
 			worsen(holdsAcks, fmt.Sprintf("the destination has %s of partition %d and needs %d", count(int(g.ISRSize), "in-sync replica"), i, g.MinISR))
 		case g.Stalled(a.now):
 			worsen(holdsAcks, fmt.Sprintf("partition %d has waited for %d s", i, a.ageMs(g.HoldsSince)/1000))
-		case g.Floor == core.Unknown:
+		case g.Floor == core.Unknown: // Floor is the offset up to which the destination has the records
 			worsen(unreported, fmt.Sprintf("no report for partition %d", i))
-		case !g.Armed || g.Floor < p.gates.HW:
+		case !g.Armed || g.Floor < p.gates.HW: // it lacks records that were committed before it registered
 			worsen(arming, fmt.Sprintf("partition %d lacks older records", i))
-		case g.Plain || g.Unsynced:
+		case g.Plain || g.Unsynced: // the destination implements only the draft KIP, or a site runs with --durability os
 			worsen(unproven, "")
 		}
 	}
@@ -106,10 +109,81 @@ func (a *assessment) gatedLeg(t *topic, r registration.Registration, mirrorSilen
 	return l
 }
 
+// handedOverLeg judges a topic whose destination has told this site of a switchover or a failover.
+func (a *assessment) handedOverLeg(succession registration.Succession) leg {
+	l := newLeg(a.routeTo(succession.By), moved)
+	if succession.Standing == registration.Fenced { // writes have stopped here, and not yet begun there
+		l.condition, l.reason = switchingOver, succession.Text
+	}
+	return l
+}
+
+// assessWritable adds the mirrors that a topic does not wait for. t.legs holds those that it does.
+func (a *assessment) assessWritable(t *topic, registrations []registration.Registration, succession registration.Succession) {
+	gated := len(t.legs) > 0
+	add := func(key core.MirrorKey, c *condition) {
+		if r := a.routeTo(key); !slices.ContainsFunc(t.legs, func(l leg) bool { return l.route == r }) {
+			t.legs, t.sync = append(t.legs, newLeg(r, c)), t.sync || c != asyncSource && c != notGated
+		}
+	}
+	takenOver := t.copied != nil && t.copied.Verb != mirror.VerbStop
+	for _, key := range a.image.Awaited(t.id) {
+		if a.image.PatternsOf(key).Stranded[t.id] {
+			add(key, stranded)
+		} else {
+			add(key, awaited) // a new topic that the destination has yet to register
+		}
+	}
+	for _, r := range registrations {
+		switch {
+		case takenOver && t.copied.Telling: // the entry predates the failover
+		case a.forgotten(r.Key):
+		case r.Held:
+			add(r.Key, held)
+		case r.Released != 0 && !r.Withdrawn || r.Leaving:
+			add(r.Key, released) // an operator, or a source with a witness, let acks go on without the mirror
+		case t.copied == nil || a.image.PatternsOf(r.Key).Selector.Select(t.name) != pattern.Skip:
+			add(r.Key, asyncSource)
+		}
+	}
+	if takenOver && len(t.legs) == 0 {
+		l := newLeg(t.inbound, takeoverCondition(t))
+		l.reason = t.copied.State
+		t.legs, t.sync = []leg{l}, true
+		return
+	}
+	for _, p := range a.image.Patterns {
+		switch action := p.Selector.Select(t.name); {
+		case p.Released && a.forgotten(p.Key):
+		case action == pattern.Async:
+			add(p.Key, asyncSource)
+		case action == pattern.Sync && p.Released:
+			add(p.Key, released)
+		case action == pattern.Sync:
+			add(p.Key, notGated)
+		}
+	}
+	a.assessStopped(t)
+	a.assessStoppedAtPeer(t, registrations)
+	if succession.Ignored > 0 && !gated {
+		// A released mirror that has failed over does not return to SYNC by itself.
+		if i := slices.IndexFunc(t.legs, func(l leg) bool { return l.condition == released }); i >= 0 {
+			t.legs[i].condition = ignoredFailover
+		} else {
+			t.legs, t.sync = append(t.legs, newLeg(route{}, ignoredFailover)), true
+		}
+	}
+	for _, p := range a.partitions[t.id] {
+		if age := a.ageMs(p.gates.LastWeakAck); gated && age >= 0 && age < weakAckMemory.Milliseconds() {
+			a.report(findingKey{condition: weakAcks}, t, fmt.Sprintf("client %.100q, %d s ago", p.gates.WeakClient, age/1000))
+		}
+	}
+}
+
 // takeoverCondition says why no site mirrors a topic that this site has made writable.
 func takeoverCondition(t *topic) *condition {
 	switch {
-	case t.copied.Heard == mirror.HeardRefused:
+	case t.copied.Heard == mirror.HeardRefused: // the former writer has refused to give the topic up
 		return splitBrain
 	case t.copied.Verb == mirror.VerbFailover:
 		return failedOver
