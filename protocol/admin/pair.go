@@ -66,10 +66,11 @@ type pairRun struct {
 	consented   bool                 // AcceptSource has been applied
 	diverged    map[string]bool      // the topics whose recovery it covers
 	configured  map[string]bool      // by cluster
+	halves      map[string]string    // by cluster: its mirror of the pair
 	retried     map[string]bool      // by cluster: its failed topics were restarted
 	unheld      map[string]bool      // by cluster: it was asked to lift its hold
 	leftovers   map[*Client][]string // topics that the other site took over and has deleted
-	outlived    string               // a former copy that is writable at the standby, although the writer has deleted the topic
+	outlived    string               // a topic that is writable at the standby, although the writer has deleted it
 	forgotten   map[string]bool      // the standby's idle mirrors that the writer was asked to forget
 	givenUp     []Tail               // what the operator accepted before a DIVERGED copy took over
 	quarantines *quarantines
@@ -87,7 +88,8 @@ const maxDoubts = 5
 // Run returns when the topics are protected and a pair with a witness is ready, when no topic matches yet, when a site
 // refuses a step, or when ctx ends. Once it has reached both sites, it waits for one that restarts.
 func (p Pair) Run(ctx context.Context) (PairResult, error) {
-	r := &pairRun{Pair: p, PairResult: PairResult{Changes: []string{}}, diverged: map[string]bool{}, configured: map[string]bool{}, retried: map[string]bool{}, unheld: map[string]bool{}, forgotten: map[string]bool{}}
+	r := &pairRun{Pair: p, PairResult: PairResult{Changes: []string{}}, diverged: map[string]bool{}, configured: map[string]bool{}, retried: map[string]bool{}, unheld: map[string]bool{},
+		halves: map[string]string{}, forgotten: map[string]bool{}}
 	r.mover = mover{commandID: p.Destination.Client.newCommandID(), accepted: map[string]FailbackStep{}, announce: r.announceTails, settings: settingsWait{now: p.Now}}
 	for reached := false; ; {
 		sites, err := r.observe(ctx)
@@ -257,7 +259,7 @@ func (r *pairRun) settle(ctx context.Context, p plan) (_ plan, settled bool, _ e
 	for _, t := range p.topics {
 		if t.home.Holds == standing.HoldsNothing && t.away.deleted && t.away.Gated {
 			r.leftovers[p.away.client] = append(r.leftovers[p.away.client], t.name)
-		} else if t.home.Holds == standing.HoldsNothing && t.away.deleted && t.away.record != nil {
+		} else if t.home.Holds == standing.HoldsNothing && t.away.deleted {
 			r.outlived = t.name
 		}
 	}

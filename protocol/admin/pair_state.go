@@ -35,7 +35,7 @@ func (r *pairRun) observe(ctx context.Context) (p plan, err error) {
 	if r.Writer != "" && r.Writer != a.cluster && r.Writer != b.cluster {
 		return p, stateRefusal("--writer %s is neither of the two sites: name cluster %s or %s", wire.ShellQuote(r.Writer), a.cluster, b.cluster)
 	}
-	name, known := cmp.Or(r.Pair.Mirror, a.failover().Mirror, b.failover().Mirror), union(a.mirrorsWith(b), b.mirrorsWith(a))
+	name, known := cmp.Or(r.Pair.Mirror, a.failoverMirrorWith(b), b.failoverMirrorWith(a)), union(a.mirrorsWith(b), b.mirrorsWith(a))
 	// A site's witness may be for its mirror of a third site.
 	r.Witness = slices.ContainsFunc([]*siteState{a, b}, func(s *siteState) bool {
 		return s.failover().Witness && (s.failover().Mirror == name || a.failover().Witness && b.failover().Witness)
@@ -46,9 +46,9 @@ func (r *pairRun) observe(ctx context.Context) (p plan, err error) {
 		return p, errors.Join(a.checkWitness(), b.checkWitness(), a.checkSource(b), b.checkSource(a))
 	}
 	unnamed := name == ""
-	name = cmp.Or(name, append(known, defaultMirror)[0])
-	a.useMirror(a.counterpart(name, b))
-	b.useMirror(b.counterpart(name, a))
+	name = cmp.Or(name, append(known, unusedMirrorName(a, b))[0])
+	r.chooseMirror(a, name, b)
+	r.chooseMirror(b, name, a)
 	if unnamed && slices.ContainsFunc(known, func(other string) bool { return a.runsBeside(other, b) || b.runsBeside(other, a) }) {
 		return p, stateRefusal("clusters %s and %s have the mirrors %q of each other: choose one with --mirror", a.cluster, b.cluster, known)
 	}
@@ -57,6 +57,37 @@ func (r *pairRun) observe(ctx context.Context) (p plan, err error) {
 
 func (s *siteState) failover() AutomaticFailover {
 	return automaticFailoverOf(s.DescribeClusterMirrorsResponse)
+}
+
+// unusedMirrorName avoids the default if a site uses that with a third one. An empty site may replace that one, which checkSource explains.
+func unusedMirrorName(a, b *siteState) string {
+	taken := func(s *siteState) bool {
+		return slices.ContainsFunc(s.Mirrors, func(m describedMirror) bool { return m.MirrorName == defaultMirror })
+	}
+	if (taken(a) || taken(b)) && len(a.ids) > 0 && len(b.ids) > 0 {
+		return mirrorBetween(a.cluster, b.cluster)
+	}
+	return defaultMirror
+}
+
+func mirrorBetween(a, b string) string { return min(a, b) + "-" + max(a, b) }
+
+// failoverMirrorWith is the site's --failover-mirror, unless that pairs it with a third site.
+func (s *siteState) failoverMirrorWith(other *siteState) string {
+	if f := s.failover(); f.Peer == "" || f.Peer == other.cluster || other.failover().Witness {
+		return f.Mirror
+	}
+	return ""
+}
+
+// chooseMirror keeps an earlier round's choice of another mirror while that copies topics. The choice depends on the
+// patterns, which the run changes.
+func (r *pairRun) chooseMirror(s *siteState, name string, other *siteState) {
+	chosen := r.halves[s.cluster]
+	if s.useMirror(chosen); chosen == name || !copies(s.patterns()) {
+		s.useMirror(s.counterpart(name, other))
+	}
+	r.halves[s.cluster] = s.name
 }
 
 // mirrorsWith names the site's mirrors of the other one, and those of the other one that have registered here.
@@ -188,6 +219,12 @@ func (p plan) recall() selection {
 func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 	if r.selection == nil {
 		had := p.recall()
+		// The mirror that the operator has named may be idle beside the one that copies the topics.
+		for _, m := range slices.Concat(p.home.Mirrors, p.away.Mirrors) {
+			if m.MirrorName == r.Pair.Mirror && (m.SourceClusterId == p.home.cluster || m.SourceClusterId == p.away.cluster) {
+				had.include = union(had.include, m.IncludePatterns)
+			}
+		}
 		if len(r.Topics) > 0 && (p.home.follows() || p.away.follows()) {
 			had.include = nil
 		}

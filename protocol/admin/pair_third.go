@@ -45,7 +45,7 @@ func (p plan) redirect(named func(topic string) bool) error {
 		if len(names) == 0 {
 			continue
 		}
-		mirror := append(p.home.mirrorsWith(third), min(p.home.cluster, third.cluster)+"-"+max(p.home.cluster, third.cluster))[0]
+		mirror := append(p.home.mirrorsWith(third), mirrorBetween(p.home.cluster, third.cluster))[0]
 		return stateRefusal("cluster %s copies topics %q from cluster %s: run --pair --mirror %s --topics %s --source-server %s at cluster %s first",
 			p.away.cluster, names, third.cluster, wire.ShellQuote(mirror), wire.ShellQuote(topicsArgument(names)), wire.ShellQuote(m.SourceBootstrap), p.home.cluster)
 	}

@@ -29,6 +29,7 @@ var (
 	runThereFirst = regexp.MustCompile(`cluster (\S+) (?:has taken it over .*:|responded: .* to give that copy up,) run (.*) there first`)
 	pairFirst     = regexp.MustCompile(`run (--(?:pair|switchover) .*) at cluster (\S+) first`)
 	deleteThere   = regexp.MustCompile(`topic "(\S+)" and delete it at cluster (\S+),`)
+	responder     = regexp.MustCompile(`cluster (\S+) responded: `)
 	freeFirst     = regexp.MustCompile(`keep producers away from cluster (\S+), run (.*) there, and repeat`)
 )
 

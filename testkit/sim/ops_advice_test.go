@@ -42,6 +42,11 @@ func TestAdviceLeadsBackToProtected(t *testing.T) {
 			{Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "switchover", Site: 1, Mirror: pairMirror, PauseMs: 4000},
 			{Action: "alter-patterns", Mirror: pairMirror, Variant: "--exclude app-b", PauseMs: 600}, {Action: "failback", Site: 1, Mirror: pairMirror},
 		}, ""},
+		"the new writer deleted a topic that the old one never gave up": {1, false, []Step{
+			{Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "cut-link", Site: 1}, {Action: "release", Mirror: "dr", Variant: "--forget"},
+			{Action: "failover", Site: 1, Mirror: "dr", PauseMs: 9000}, {Action: "recreate-topic", Site: 1, Topic: a}, {Action: "delete-topic", Site: 1, Topic: b},
+			{Action: "start", Peer: 1},
+		}, "has deleted a topic"},
 		"the standby was stopped": {1, true, []Step{{Action: "stop", Site: 1, Mirror: pairMirror, PauseMs: 1500}},
 			"dc1: status says: Both sites may accept writes"},
 		"a third site has another topic of the same name": {2, false, []Step{

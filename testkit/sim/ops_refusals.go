@@ -55,6 +55,8 @@ func (o *operatorRun) insist(at *site, text string) error {
 		topic, loser := named[1], at
 		if line.has("--failback") {
 			loser = source
+		} else if by := responder.FindStringSubmatch(reason); by != nil {
+			loser = o.world.siteNamed(core.ClusterID(by[1]))
 		}
 		switch says := func(words string) bool { return strings.Contains(reason, words) }; {
 		case says("name it to"):

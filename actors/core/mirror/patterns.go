@@ -60,18 +60,12 @@ func (s *State) decideAlterPatterns(now core.Now, c AlterPatterns) (out outcome)
 		}
 	}
 	ended := c.Exclude
-	if s.tookOverAll() { // the patterns outlasted a takeover that named the topics
+	if len(s.activeTopics()) == 0 { // the patterns can outlast a takeover that names the topics
 		ended = slices.Concat(ended, c.Drop)
 	}
 	s.freeNames(now, ended, nil, &out)
 	s.setPatterns(s.afterStop(next, false, &out), &out)
 	return reply(out, answer)
-}
-
-// tookOverAll reports whether the mirror has taken a topic over and copies none.
-func (s *State) tookOverAll() bool {
-	topics := s.sorted()
-	return !slices.ContainsFunc(topics, (*topic).active) && slices.ContainsFunc(topics, func(t *topic) bool { return t.phase() == Stopped && t.verb() != VerbStop })
 }
 
 func (s *State) checkPatternCount(p PatternState) (perr.Code, string) {
