@@ -522,6 +522,8 @@ type FetchMirrorMetadataResponseGroup struct {
 	GroupId string
 	// Its protocol type is consumer.
 	HadConsumers bool
+	// The source has no such group.
+	Deleted bool
 	// Topics with offsets in a transaction that has not ended.
 	UnstableTopics []string
 	Topics         []FetchMirrorMetadataResponseGroupTopic
@@ -553,10 +555,19 @@ func (m *FetchMirrorMetadataResponseGroup) appendTo(b []byte, version int16, fle
 		if m.HadConsumers {
 			tags++
 		}
+		if m.Deleted {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.HadConsumers {
 			b = wire.AppendTag(b, 10870, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.HadConsumers)
+				return b
+			})
+		}
+		if m.Deleted {
+			b = wire.AppendTag(b, 10871, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Deleted)
 				return b
 			})
 		}
@@ -586,6 +597,11 @@ func (m *FetchMirrorMetadataResponseGroup) readFrom(r *wire.Reader, version int1
 			case tag == 10870:
 				func(r *wire.Reader) {
 					m.HadConsumers = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10871:
+				func(r *wire.Reader) {
+					m.Deleted = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -109,6 +109,24 @@ func TestCopierThatRestartsWithTheFormerWriterRepeatsNothing(t *testing.T) {
 	east.wantCommitted(t, "copies", slices.Concat(first, second, third))
 }
 
+func TestGroupThatReadADeletedTopicCanBeDeleted(t *testing.T) {
+	t.Parallel()
+	east, west := copierPair(t, "orders,copies")
+	for _, topic := range []string{"orders", "copies"} {
+		east.commitOffset(t, "billing", topic, 0)
+		west.awaitGroupOffset(t, "billing", topic, 0)
+	}
+	east.deleteTopic(t, "copies")
+	west.awaitDeletedCopies(t, 1)
+	_, err := east.kadm().DeleteGroup(soon(t), "billing")
+	noError(t, err)
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	groups, err := west.kadm().ListGroups(soon(t))
+	if noError(t, err); len(groups) > 0 {
+		t.Errorf("west has the groups %v", groups.Groups())
+	}
+}
+
 func TestGroupDeletedAtTheActingWriterStaysDeleted(t *testing.T) {
 	t.Parallel()
 	east, west := pairForGroups(t)

@@ -25,7 +25,9 @@ type MirrorOffsets struct {
 	Final bool
 	// Logged are the offsets that commit markers carried. The list is partial, so it removes nothing. It needs Final.
 	Logged []SourceGroup
-	Move   Move
+	// Existing lists the topics of this cluster if a group is Deleted. Its offsets of any other topic would keep it alive.
+	Existing map[core.TopicID]bool
+	Move     Move
 }
 
 // SourceGroup holds all offsets that one group has at the source for the topics of the command.
@@ -34,6 +36,7 @@ type SourceGroup struct {
 	Offsets []SourceOffset
 	// HadConsumers says that its protocol type is consumer, by which tools tell it from offsets that were committed without members.
 	HadConsumers bool
+	Deleted      bool // the source has no such group
 }
 
 // SourceOffset is one offset of the source, already limited to the end of the local copy.
@@ -101,6 +104,7 @@ type ExportedGroup struct {
 	Versions     []OffsetVersion // of Offsets
 	HasMembers   bool
 	HadConsumers bool // see SourceGroup
+	Deleted      bool
 	// UnstableTopics have offsets in a transaction that has not ended.
 	UnstableTopics []string
 }
@@ -193,7 +197,9 @@ func (c *offsetCopy) copyGroup(g SourceGroup, atSource bool) {
 	}
 	for _, old := range local.sorted() {
 		at := position{old.Topic, old.Partition}
-		switch {
+		switch deletedTopic := !old.ID.IsZero() && !c.cmd.Existing[old.ID]; {
+		case deletedTopic && g.Deleted && !live:
+			removed.Positions = append(removed.Positions, PositionRecord{Topic: old.Topic, Partition: old.Partition})
 		case !old.mirrored() || !c.cmd.Topics[old.Topic] || written[at] || inTransaction(at):
 		case atSource && !offered[at] && !live:
 			removed.Positions = append(removed.Positions, PositionRecord{Topic: old.Topic, Partition: old.Partition})
@@ -261,7 +267,9 @@ func (s *State) exportOffsets(c ExportOffsets, now core.Now) (out outcome) {
 	reply := OffsetsExported{Ref: c.Ref}
 	for _, name := range names {
 		g := ExportedGroup{Group: name, HasMembers: s.hasMembers(name, s.current(name, now.Mono))}
-		if local := s.groups[name]; local != nil {
+		if local := s.groups[name]; local == nil {
+			g.Deleted = true
+		} else {
 			g.HadConsumers = local.hadConsumers()
 			for _, o := range local.sorted() {
 				g.Offsets, g.Versions = append(g.Offsets, fetched(o)), append(g.Versions, OffsetVersion{o.Revision, o.Transactional})

@@ -169,7 +169,13 @@ func TestACopiedGroupHasTheSourcesTypeAndGoesWithItsOffsets(t *testing.T) {
 	if got := w.do(DescribeGroup{Group: "g"})[0].(Described); got.Description.ProtocolType != consumerType || got.Description.State != Empty {
 		t.Errorf("copied: %+v", got)
 	}
-	w.mirror(MirrorOffsets{Topics: copied.Topics, Groups: []SourceGroup{{Group: "g"}}}, core.Unknown, 0)
+	w.do(OffsetCommit{Group: "g", Generation: -1, Offsets: []OffsetToCommit{{Topic: "other", TopicID: core.TopicID{7}}}})
+	deleted := MirrorOffsets{Topics: copied.Topics, Groups: []SourceGroup{{Group: "g", Deleted: true}}, Existing: map[core.TopicID]bool{{7}: true}}
+	if w.mirror(deleted, core.Unknown, 0); !w.do(DescribeGroup{Group: "g"})[0].(Described).Found {
+		t.Error("the group has lost the offset of a local topic")
+	}
+	deleted.Existing = map[core.TopicID]bool{}
+	w.mirror(deleted, core.Unknown, 0)
 	if got := w.do(DescribeGroup{Group: "g"})[0].(Described); got.Found {
 		t.Errorf("deleted at the source: %+v", got)
 	}

@@ -91,7 +91,7 @@ func withDeleted(exported []group.ExportedGroup, changed []string) []group.Expor
 	}
 	for _, name := range changed {
 		if !listed[name] {
-			exported = append(exported, group.ExportedGroup{Group: name})
+			exported = append(exported, group.ExportedGroup{Group: name, Deleted: true})
 		}
 	}
 	return exported
@@ -141,7 +141,7 @@ func addGroup(resp *feedResponse, img *image.Image, asker access.Asker, g group.
 		return
 	}
 	hidden := func(topic string) bool { return !asker.May(access.Describe, access.Topic, topic) }
-	out := messages.FetchMirrorMetadataResponseGroup{GroupId: g.Group, HadConsumers: g.HadConsumers, UnstableTopics: slices.DeleteFunc(g.UnstableTopics, hidden)}
+	out := messages.FetchMirrorMetadataResponseGroup{GroupId: g.Group, HadConsumers: g.HadConsumers, Deleted: g.Deleted, UnstableTopics: slices.DeleteFunc(g.UnstableTopics, hidden)}
 	for i, o := range g.Offsets {
 		if !belongsToTopic(img, o) || hidden(o.Topic) {
 			continue

@@ -109,7 +109,7 @@ func TestACompleteFeedNamesDeletedGroups(t *testing.T) {
 	f.next()
 	f.tellGroup("billing", func(ref core.RequestID) group.Command { return group.DeleteGroup{Ref: ref, Group: "billing"} })
 	apply(f, f.Cluster.AlterBroker, controller.AlterBroker{Broker: core.NoReplica, Set: map[string]string{"log.retention.ms": "5000"}})
-	if r := f.next(); !r.Complete || len(r.Groups) != 1 || len(r.Groups[0].Topics) != 0 {
+	if r := f.next(); !r.Complete || len(r.Groups) != 1 || len(r.Groups[0].Topics) != 0 || !r.Groups[0].Deleted {
 		t.Errorf("complete: %t, with the groups %+v", r.Complete, r.Groups)
 	}
 }

@@ -68,7 +68,7 @@ func (r *runner) handOverGroups(ctx context.Context) (err error) {
 	}
 	for _, name := range r.offsets.visible {
 		if _, exists := r.source.groups[name]; !exists && r.last.feed {
-			r.source.groups[name] = sourceGroup{offsets: map[topicPartition]commit{}}
+			r.source.groups[name] = sourceGroup{offsets: map[topicPartition]commit{}, deleted: true}
 		}
 	}
 	r.offsets.all = true
@@ -124,7 +124,7 @@ func (s *Service) addDeletedGroups(ctx context.Context, source *reader, u *updat
 		return
 	}
 	for _, name := range missing {
-		u.groups[name] = sourceGroup{offsets: map[topicPartition]commit{}}
+		u.groups[name] = sourceGroup{offsets: map[topicPartition]commit{}, deleted: true}
 	}
 }
 

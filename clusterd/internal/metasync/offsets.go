@@ -150,6 +150,9 @@ func (r *runner) storeOffsets(ctx context.Context, cmd group.MirrorOffsets, name
 		}
 		if source.offsets != nil {
 			byShard[group.Shard(name)] = append(byShard[group.Shard(name)], g)
+			if g.Deleted && cmd.Existing == nil {
+				cmd.Existing = r.existingTopics()
+			}
 		}
 	}
 	replies, err := askShards[group.OffsetsMirrored](ctx, r.Service, &byShard, cmd.Complete || cmd.Final || cmd.Move.Away, func(shard int32, groups []group.SourceGroup) group.MirrorOffsets {
@@ -176,6 +179,16 @@ func (r *runner) storeOffsets(ctx context.Context, cmd group.MirrorOffsets, name
 	return skipped, nil
 }
 
+// existingTopics leaves out the copies that are kept of deleted topics.
+func (r *runner) existingTopics() map[core.TopicID]bool {
+	img := r.Cluster.Newest()
+	existing := make(map[core.TopicID]bool, len(img.Topics))
+	for id := range img.Topics {
+		existing[id] = !img.Mirrors[id].Deleted
+	}
+	return existing
+}
+
 func (r *runner) markStored(g group.SourceGroup) {
 	if r.offsets.stored[g.Group] == nil {
 		r.offsets.stored[g.Group] = map[topicPartition]core.Offset{}
@@ -189,7 +202,7 @@ func (r *runner) markStored(g group.SourceGroup) {
 
 // translate fits a group's offsets to the local copies. reason is set if any of them had to be lowered or deferred.
 func (r *runner) translate(name string, source sourceGroup, cmd group.MirrorOffsets) (g group.SourceGroup, reason string) {
-	g.Group, g.HadConsumers = name, source.hadConsumers
+	g.Group, g.HadConsumers, g.Deleted = name, source.hadConsumers, source.deleted
 	for at, c := range shell.Entries(r.env, source.offsets) {
 		if !cmd.Topics[at.topic] || c.offset < 0 {
 			continue

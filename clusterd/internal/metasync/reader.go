@@ -169,7 +169,7 @@ func (r *reader) readFeed(ctx context.Context, q query, u *update) error {
 		u.topics[t.Name] = topic
 	}
 	for _, g := range resp.Groups {
-		source := sourceGroup{offsets: map[topicPartition]commit{}, unstable: g.UnstableTopics, hadConsumers: g.HadConsumers}
+		source := sourceGroup{offsets: map[topicPartition]commit{}, unstable: g.UnstableTopics, hadConsumers: g.HadConsumers, deleted: g.Deleted}
 		for _, t := range g.Topics {
 			for _, o := range t.Offsets {
 				source.offsets[topicPartition{t.Name, o.Partition}] = commit{core.Offset(o.Offset), core.LeaderEpoch(o.LeaderEpoch), o.Metadata,

@@ -40,6 +40,7 @@ type commit struct {
 
 type sourceGroup struct {
 	offsets      map[topicPartition]commit
+	deleted      bool     // the source has no such group
 	unstable     []string // topics with offsets in an unfinished transaction
 	problem      string   // why the offsets could not be read
 	hadConsumers bool     // see group.SourceGroup
