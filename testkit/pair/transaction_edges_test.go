@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"lockstep/clusterd/process"
+	"lockstep/protocol/batch"
+	"lockstep/protocol/client"
 )
 
 // openTransaction writes three records to each topic, and returns the request that would commit them.
@@ -111,6 +114,40 @@ func TestCommitAtTheOldSiteSendsTheClientElsewhere(t *testing.T) {
 	}
 	noError(t, west.askCoordinator(t, &commit))
 	west.wantCommitted(t, "orders", numbered("app", 3))
+}
+
+func TestOpenTransactionTakesRecordsAfterEachMove(t *testing.T) {
+	t.Parallel()
+	east, west := copierPair(t, "orders,copies")
+	commit := east.openTransaction(t, "app", "orders")
+	add := func(d *datacenter, topic string, sequence int32, value string) {
+		t.Helper()
+		header := batch.Batch{Attributes: 0x10, ProducerID: commit.ProducerID, ProducerEpoch: commit.ProducerEpoch, BaseSequence: sequence}
+		b := batch.Build(header, []batch.Record{{Timestamp: time.Now().UnixMilli(), Value: []byte(value)}})
+		conn, err := client.Dial(soon(t), d.Bootstrap()[0], client.Options{})
+		noError(t, err)
+		defer conn.Close()
+		eventually(t, "the transaction takes "+value, func() (string, bool) {
+			response, err := conn.Do(soon(t), &kmsg.ProduceRequest{Version: 12, TransactionID: &commit.TransactionalID, Acks: -1, TimeoutMillis: 10_000,
+				Topics: []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.Bytes}}}}})
+			noError(t, err)
+			code := response.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
+			return fmt.Sprint(kerr.ErrorForCode(code)), code == 0
+		})
+	}
+	add(east, "orders", 1, "before")
+	east.Kill()
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+	add(west, "orders", 1, "before") // as if the response had been lost
+	add(west, "orders", 2, "between")
+	add(west, "copies", 0, "between")
+	east.restart(t)
+	west.runMirrors(t, 0, "--failback --mirror dr")
+	add(east, "copies", 0, "between")
+	add(east, "copies", 1, "last")
+	noError(t, east.askCoordinator(t, &commit))
+	east.wantCommitted(t, "orders", append(numbered("app", 3), "before", "between"))
+	east.wantCommitted(t, "copies", []string{"between", "last"})
 }
 
 // East copies the log from its new start, so it never gets the first begin record.

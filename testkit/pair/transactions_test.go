@@ -120,7 +120,7 @@ func TestTransactionsSurviveTheirSource(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if code := perr.Code(resp.Topics[0].Partitions[0].ErrorCode); code != perr.InvalidProducerIdMapping {
+	if code := perr.Code(resp.Topics[0].Partitions[0].ErrorCode); code != perr.ProducerFenced {
 		t.Errorf("the old producer id is answered with %s", code)
 	}
 }

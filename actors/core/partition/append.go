@@ -40,9 +40,9 @@ func (d *decision) appendClient(c AppendBatch) {
 		d.noteRefused(c.Batch)
 		refuse(s.admission.code, s.admission.text)
 		return
-	case s.inherited(c.Batch.ProducerID):
-		// The reset has dropped the sequences that would detect a retry (X13).
-		refuse(perr.InvalidProducerIdMapping, "the transaction began at another cluster, and can only be committed or aborted here")
+	case s.inherited(c.Batch.ProducerID) && !(s.takeover.KeepIdempotent && s.txns.Has(c.Batch.ProducerID, c.Batch.ProducerEpoch)):
+		// The copy may lack batches of the transaction, or this one belongs to a later transaction (X13).
+		refuse(perr.InvalidProducerIdMapping, "the producer's transaction from another cluster must end first")
 		return
 	case d.overtakesRefused(c.Batch):
 		refuse(perr.OutOfOrderSequenceNumber, "")

@@ -83,8 +83,26 @@ func TestMoveLeavesAnIdleLogAsItWas(t *testing.T) {
 	}
 }
 
-func TestInheritedTransactionTakesOnlyItsHeirsMarker(t *testing.T) {
+func TestInheritedTransactionContinuesItsSequence(t *testing.T) {
 	b := leader(t).begunNamed(1, 0).commit().takenOver(true)
+	if end := b.s.leo; b.begunNamed(1, 0).s.leo != end {
+		t.Fatal("a retry was appended")
+	}
+	if refusal, _ := effect[RefuseProduce](b.begunNamed(1, 2)); refusal.Code != perr.OutOfOrderSequenceNumber {
+		t.Fatalf("a batch after a gap got %+v", refusal)
+	}
+	if refusal, _ := effect[RefuseProduce](b.do(AppendBatch{Ref: 98, Batch: transactional(9, 1, 0), Acks: -1, InTxn: true})); refusal.Code != perr.InvalidProducerIdMapping {
+		t.Fatalf("a batch of a later transaction got %+v", refusal)
+	}
+	end := b.s.leo + 2 // with the reset
+	if b.begunNamed(1, 1).begunNamed(1, 0).begunNamed(1, 1); b.s.leo != end {
+		t.Fatalf("the next batch and two retries end the log at %d, want %d", b.s.leo, end)
+	}
+	b.markNoted(nil, true).wantNote(1, Committed)
+}
+
+func TestInheritedTransactionTakesOnlyItsHeirsMarker(t *testing.T) {
+	b := leader(t).begunNamed(1, 0).commit().takenOver(false)
 	if refusal, _ := effect[RefuseProduce](b.begunNamed(1, 1)); refusal.Code != perr.InvalidProducerIdMapping {
 		t.Fatalf("a batch got %+v", refusal)
 	}

@@ -43,6 +43,20 @@ func (s *State) visible(p producer) producer {
 	return p
 }
 
+// sequences are the batches that a producer's next one follows. An open transaction keeps its own through a reset (X13).
+func (s *State) sequences(id int64) producer {
+	p := s.producers[id]
+	visible := s.visible(p)
+	if len(visible) == len(p) || s.txns.openOf(id) < 0 || !inheritedKeepsSequences {
+		return visible
+	}
+	first := len(p)
+	for first > 0 && !p[first-1].Marker {
+		first--
+	}
+	return p[min(first, len(p)-len(visible)):]
+}
+
 func (s *State) hidden(b producerBatch) bool {
 	if !resetDropsProducers {
 		return false
@@ -64,7 +78,7 @@ func (s *State) checkSequence(b batch.Batch) (original producerBatch, duplicate 
 	if b.ProducerID < 0 {
 		return producerBatch{}, false, 0
 	}
-	p := s.visible(s.producers[b.ProducerID])
+	p := s.sequences(b.ProducerID)
 	if len(p) == 0 {
 		return producerBatch{}, false, 0 // unknown id: fresh state at any sequence (KIP-360, T05)
 	}

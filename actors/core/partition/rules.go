@@ -9,7 +9,8 @@ const (
 	orphanMarkerSparesLaterBatches = true // X25: the abort of a transaction whose marker was lost does not hit the next one
 	markerRepeatsByNumber          = true // X4: the marker of an earlier transaction does not stand for one that carries offsets
 	notesFollowTheLog              = true // X8: a truncated marker no longer decides its transaction
-	inheritedOnlyEnds              = true // X13: a transaction from before a takeover takes no batches, and only its heir's marker
+	inheritedOnlyEnds              = true // X13: a transaction from before a takeover takes only its heir's marker, and no batch after a gap
+	inheritedKeepsSequences        = true // X13: a batch of such a transaction that is retried after the move is not stored twice
 	switchoverKeepsOpen            = true // X18: a planned move leaves open what a failover would leave open
 	idleLogStaysAsItIs             = true // C9: a move appends nothing unless a transaction has to end
 	deferredResetCounts            = true // C13: producers are reset from the takeover on, also before the marker is written

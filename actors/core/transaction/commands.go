@@ -53,6 +53,7 @@ type AddPartitions struct {
 	Verify     bool
 	WantNote   bool         // the partition has a SYNC mirror, or the request is for offsets
 	Topics     TopicClasses // filled in by the control plane
+	Mirrored   bool         // likewise: a producer may have come from another cluster
 }
 
 // EndTxn commits or aborts. Answered by Ended, when the transaction has ended everywhere.
@@ -66,6 +67,8 @@ type EndTxn struct {
 	Bump   bool
 	Fresh  int64        // a producer id that nobody has, for when the epochs are used up
 	Topics TopicClasses // orders the markers of a commit; nil writes them all at once
+	// Mirrored says that a producer may have come from another cluster. The control plane fills it in.
+	Mirrored bool
 }
 
 // MarkerAnswered reports what became of WriteMarker or EndOffsets. Any code but those of a partition that is gone makes

@@ -16,9 +16,9 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 	case InitProducerID:
 		return s.initAfterInherited(c, now)
 	case AddPartitions:
-		return s.turn(ownKey(c.ID), now, func(t *turn) { t.add(c) })
+		return s.turn(s.keyToAdd(c), now, func(t *turn) { t.add(c) })
 	case EndTxn:
-		return s.turn(s.keyToEnd(c), now, func(t *turn) { t.endTxn(c) })
+		return s.turn(s.keyToEnd(c.ID, c.ProducerID, c.Epoch), now, func(t *turn) { t.endTxn(c) })
 	case OffsetsRead:
 		return s.offsetsRead(c, now)
 	case Inherit:

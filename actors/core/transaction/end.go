@@ -21,7 +21,7 @@ func (t *turn) endTxn(c EndTxn) {
 		return
 	}
 	if r == nil {
-		refuse(perr.InvalidProducerIdMapping, "")
+		refuse(t.s.unknownProducer(c.ID, c.ProducerID, c.Epoch, c.Mirrored), "")
 		return
 	}
 	phase := r.phase()
@@ -32,7 +32,10 @@ func (t *turn) endTxn(c EndTxn) {
 	current := r.Epoch == c.Epoch
 	switch {
 	case r.ProducerID != c.ProducerID && !overflowed:
-		refuse(perr.InvalidProducerIdMapping, "")
+		refuse(t.s.unknownProducer(c.ID, c.ProducerID, c.Epoch, c.Mirrored), "")
+		return
+	case t.s.hasSuccessor(r):
+		refuse(perr.ProducerFenced, "")
 		return
 	case t.moved: // the epoch may have been raised only to abort this site's part
 		refuse(perr.NotCoordinator, movedText)

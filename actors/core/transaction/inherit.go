@@ -89,7 +89,7 @@ func (t *turn) restart() {
 	t.live = &live{}
 	switch r := t.record; {
 	case r.phase() == Ongoing:
-		t.deadline = t.now.Mono + int64(r.TimeoutMs)*ms
+		t.deadline, t.reach.begun = t.now.Mono+int64(r.TimeoutMs)*ms, true
 	case r.phase().prepared():
 		t.owe(r.targets(), t.now.Mono)
 	default:
@@ -128,6 +128,7 @@ func (found Resolution) merge(old *TransactionRecord) (next TransactionRecord, c
 // passOn takes a topic that is mirrored again out of an open inherited transaction. The new writer has inherited that part.
 func (t *turn) passOn(topic core.TopicID) {
 	next := *t.record
+	t.reach.classified = 0
 	next.Partitions = slices.DeleteFunc(slices.Clone(next.Partitions), func(p PartitionRecord) bool { return p.Topic == topic })
 	if len(next.Partitions) == 0 {
 		t.happen(TransactionalIDExpired{ID: t.id})
@@ -138,19 +139,45 @@ func (t *turn) passOn(topic core.TopicID) {
 
 // keyToEnd picks the record that an EndTxn is about. After a failback, this cluster can have its own record of an inherited
 // transaction too, and the other cluster's outcome is the one that counts.
-func (s *State) keyToEnd(c EndTxn) string {
-	key := inheritedKey(c.ID, c.ProducerID)
-	inherited, own := s.txns[key], s.txns[ownKey(c.ID)]
+func (s *State) keyToEnd(id string, producer int64, epoch int16) string {
+	key := inheritedKey(id, producer)
+	inherited, own := s.txns[key], s.txns[ownKey(id)]
 	if inherited == nil {
-		return ownKey(c.ID)
+		return ownKey(id)
 	}
-	if inherited.replaces(own) && (c.Epoch == inherited.Epoch || c.Epoch == inherited.LastEpoch) {
+	if inherited.replaces(own) && (epoch == inherited.Epoch || epoch == inherited.LastEpoch) {
 		return key
 	}
-	if own != nil && own.ProducerID == c.ProducerID && (own.Number > inherited.Number || own.Epoch == c.Epoch && !own.Interrupted) {
-		return c.ID
+	if own != nil && own.ProducerID == producer && (own.Number > inherited.Number || own.Epoch == epoch && !own.Interrupted) {
+		return id
 	}
 	return key
+}
+
+// keyToAdd picks an inherited record only while its transaction is open. Afterwards the producer may have begun another one at
+// the source that left no trace in the logs, and a commit here would be of only a part of it (X13).
+func (s *State) keyToAdd(c AddPartitions) string {
+	key := s.keyToEnd(c.ID, c.ProducerID, c.Epoch)
+	if r := s.txns[key]; r != nil && r.phase() == Ongoing {
+		return key
+	}
+	return ownKey(c.ID)
+}
+
+// mayWiden says why an inherited transaction cannot take more places. It must remain one that the next move can pass on whole (X13).
+func (s *State) mayWiden(r *TransactionRecord, c AddPartitions) (perr.Code, string) {
+	if r.InheritedID == "" {
+		return perr.None, ""
+	}
+	added := TransactionRecord{Partitions: c.Partitions}
+	if (len(c.Groups) > 0 || added.unprotectedTopic(c.Topics) != "") && inheritedStaysCovered {
+		return perr.InvalidProducerIdMapping, "the transaction began at another cluster, and cannot add group offsets or a topic without a SYNC mirror here"
+	}
+	// A late marker of this cluster's own record would abort the new partition alone.
+	if own := s.txns[c.ID]; own != nil && own.ProducerID == r.ProducerID && !own.ended() && ownMarkersComeFirst {
+		return perr.ConcurrentTransactions, "this cluster is still ending its own record of the transaction"
+	}
+	return perr.None, ""
 }
 
 // replaces reports whether an inherited record is later news of the same producer than this cluster's own. The own epoch

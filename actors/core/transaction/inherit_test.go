@@ -81,7 +81,7 @@ func TestInheritedTransactionIsCommittedByItsProducer(t *testing.T) {
 		w.inherit(logOf(1, partition.Undecided), logOf(2, partition.Undecided))
 		w.restart()
 		w.inherit(logOf(1, partition.Undecided))
-		if code := w.add(sink, part(3, 0)); code != perr.InvalidProducerIdMapping {
+		if code := w.add(sink, part(3, 0)); code != perr.None {
 			t.Fatalf("adding a partition: %v", code)
 		}
 		list := w.next()
@@ -90,13 +90,37 @@ func TestInheritedTransactionIsCommittedByItsProducer(t *testing.T) {
 			t.Fatalf("listed %+v", listed)
 		}
 		end := w.end(sink, true, bump)
-		if len(w.markers) != 2 || !w.markers[0].(WriteMarker).Inherited || !w.markers[0].(WriteMarker).Commit {
+		if len(w.markers) != 3 || !w.markers[0].(WriteMarker).Inherited || !w.markers[0].(WriteMarker).Commit {
 			t.Fatalf("markers %+v", w.markers)
 		}
 		w.settle(MarkerCommitted)
 		if first, again := w.code(end), w.code(w.end(sink, true, bump)); first != perr.None || again != perr.None {
 			t.Fatalf("the commit got %v and its repeat %v", first, again)
 		}
+	}
+}
+
+func TestInheritedTransactionTakesOnlyWhatCanMoveAgain(t *testing.T) {
+	w, local := newWorld(t), part(9, 0)
+	w.inherit(logOf(1, partition.Undecided))
+	verify := func(to PartitionRecord) PartitionsAnswered {
+		ref := w.next()
+		w.do(AddPartitions{Ref: ref, ID: sink.id, ProducerID: sink.pid, Epoch: sink.epoch, Partitions: []PartitionRecord{to}, Verify: true, WantNote: true, Topics: allBut(local.Topic)})
+		a, _ := reply[PartitionsAnswered](w, ref)
+		return a
+	}
+	if topic, group := verify(local).Code, w.addGroup(sink).Code; topic != perr.InvalidProducerIdMapping || group != perr.InvalidProducerIdMapping {
+		t.Fatalf("an unprotected topic got %v, and a group %v", topic, group)
+	}
+	if a := verify(part(2, 0)); a.Code != perr.None || len(a.Missing) > 0 || a.Note.TransactionalId != sink.id || a.Note.Number != 10 {
+		t.Fatalf("a partition that may have been added at the source got %+v", a)
+	}
+	w.do(AbortOpen{Topic: part(1, 0).Topic, AnyProducer: true})
+	verify(part(2, 0))
+	w.end(sink, true, false)
+	w.settle(MarkerCommitted)
+	if code := verify(part(2, 0)).Code; code != perr.InvalidProducerIdMapping {
+		t.Fatalf("the next transaction got %v", code)
 	}
 }
 
@@ -141,10 +165,13 @@ func TestOwnTransactionIsInheritedBack(t *testing.T) {
 	w.add(p, part(1, 0))
 	number := w.s.txns[sink.id].Number
 	w.do(AbortOpen{Topic: part(1, 0).Topic, AnyProducer: true})
-	w.settle(MarkerCommitted)
 	w.inherit(logOf(1, partition.Undecided, func(l *Log) {
 		l.Open[0].ProducerID, l.Notes[0].ProducerId, l.Notes[0].ProducerEpoch, l.Notes[0].Number = p.pid, p.pid, p.epoch, number
 	}))
+	early := w.add(p, part(2, 0))
+	if w.settle(MarkerCommitted); early != perr.ConcurrentTransactions || w.add(p, part(2, 0)) != perr.None {
+		t.Fatalf("a partition must be added after the local abort, and not before it: %v", early)
+	}
 	end := w.end(p, true, false)
 	w.settle(MarkerCommitted)
 	next := w.init(sink.id)

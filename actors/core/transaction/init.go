@@ -28,11 +28,16 @@ func (t *turn) init(c InitProducerID) {
 			refuse(code, text)
 			return
 		}
-		t.initialize(c, c.Fresh, -1, t.s.firstEpoch(c.ID), -1)
+		if t.s.txns[inheritedKey(c.ID, c.ExpectedID)] != nil && !exhausted(c.ExpectedEpoch) {
+			// The epochs count on under the new producer id, so that a retry of this request is recognized.
+			t.initialize(c, c.Fresh, c.ExpectedID, c.ExpectedEpoch+1, c.ExpectedEpoch)
+		} else {
+			t.initialize(c, c.Fresh, -1, t.s.firstEpoch(c.ID), -1)
+		}
 		return
 	}
 	expected := c.ExpectedID >= 0
-	if expected && c.ExpectedID != r.ProducerID && !(c.ExpectedID == r.PreviousID && exhausted(c.ExpectedEpoch)) {
+	if expected && c.ExpectedID != r.ProducerID && !t.s.changedProducerID(r, c) {
 		refuse(perr.ProducerFenced, "")
 		return
 	}

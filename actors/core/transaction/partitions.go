@@ -18,7 +18,7 @@ func (t *turn) add(c AddPartitions) {
 		refuse(perr.InvalidRequest, "the transactional id is empty")
 		return
 	case r == nil || r.ProducerID != c.ProducerID && requireOwnProducer:
-		refuse(perr.InvalidProducerIdMapping, "")
+		refuse(t.s.unknownProducer(c.ID, c.ProducerID, c.Epoch, c.Mirrored), "")
 		return
 	case r.Epoch != c.Epoch && fenceOlderEpochs:
 		refuse(perr.ProducerFenced, "")
@@ -27,6 +27,8 @@ func (t *turn) add(c AddPartitions) {
 		refuse(perr.ConcurrentTransactions, "the previous transaction is still completing")
 		return
 	}
+	// The logs do not show a partition that was added at the other cluster and has no record yet.
+	c.Verify = c.Verify && r.InheritedID == ""
 	missing, groups := t.lacks(c)
 	if c.Verify {
 		t.reply(t.noted(c, PartitionsAnswered{Ref: c.Ref, Missing: missing, NoGroup: len(groups) > 0}))
@@ -36,7 +38,11 @@ func (t *turn) add(c AddPartitions) {
 		t.reply(t.noted(c, PartitionsAnswered{Ref: c.Ref}))
 		return
 	}
-	ev := PartitionsAdded{ID: c.ID, Groups: groups, At: t.now.Wall}
+	if code, text := t.s.mayWiden(r, c); code != perr.None {
+		refuse(code, text)
+		return
+	}
+	ev := PartitionsAdded{ID: t.id, Groups: groups, At: t.now.Wall}
 	more := int64(0)
 	for _, i := range missing {
 		ev.Partitions = append(ev.Partitions, c.Partitions[i])

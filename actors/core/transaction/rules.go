@@ -10,6 +10,8 @@ const (
 	openWithOffsetsAborts    = true // X10: an undecided transaction has left its offsets at the source
 	incompleteCopyAborts     = true // X11: a transaction is not committed where records or its name may be missing
 	inheritedKeepsOutcome    = true // X12: partitions that move later get the outcome of those that moved first
+	inheritedStaysCovered    = true // X13: an inherited transaction takes nothing that the next move would leave behind
+	ownMarkersComeFirst      = true // X13: nor a partition in which a failback's abort may still arrive
 	successorEndsInherited   = true // X14: a new producer of the id ends what the old one left open
 	namedAtHandover          = true // X18: a switchover does not abort a transaction only because it began before the topic was SYNC
 	announcePartial          = true // X22: a mirror knows that a transaction has an unprotected topic before a record is written there

@@ -1,6 +1,9 @@
 package transaction
 
-import "lockstep/actors/core"
+import (
+	"lockstep/actors/core"
+	"lockstep/protocol/perr"
+)
 
 // Each site gives a transactional id its own producer id, so epochs cannot tell which producer is the latest. The site's own
 // record stands for it if there is one, and otherwise the inherited record with the highest number (X23).
@@ -25,10 +28,35 @@ func (s *State) replacedInMove(c InitProducerID) bool {
 		latest = own
 	}
 	if c.ExpectedID != latest.ProducerID {
-		return c.ExpectedID != latest.PreviousID || !exhausted(c.ExpectedEpoch)
+		return !s.changedProducerID(latest, c)
 	}
 	// A higher epoch is one that was issued after the last record of the logs.
 	return c.ExpectedEpoch < latest.Epoch && (c.ExpectedEpoch != latest.LastEpoch || latest.phase() == Ongoing)
+}
+
+// changedProducerID reports whether r has given the asker another producer id, because its epochs were used up or because it
+// came from another cluster.
+func (s *State) changedProducerID(r *TransactionRecord, c InitProducerID) bool {
+	moved := c.ExpectedEpoch == r.LastEpoch && s.txns[inheritedKey(c.ID, c.ExpectedID)] != nil
+	return c.ExpectedID == r.PreviousID && (exhausted(c.ExpectedEpoch) || moved)
+}
+
+// unknownProducer is the error for a producer that has no record to continue with. One that was replaced is fenced, as in one
+// cluster, where it would have its successor's producer id. Any other gets the error of an expired id, and can ask for a new epoch.
+func (s *State) unknownProducer(id string, producer int64, epoch int16, mirrored bool) perr.Code {
+	if own := s.txns[ownKey(id)]; own != nil && mirrored && !exhausted(epoch) || s.replacedInMove(InitProducerID{ID: id, ExpectedID: producer, ExpectedEpoch: epoch}) {
+		return perr.ProducerFenced
+	}
+	return perr.InvalidProducerIdMapping
+}
+
+// hasSuccessor reports whether r is an inherited transaction that has ended, and whose id has had another producer since.
+func (s *State) hasSuccessor(r *TransactionRecord) bool {
+	if r.InheritedID == "" || !r.ended() {
+		return false
+	}
+	own := s.txns[r.InheritedID]
+	return own != nil && own.Number >= r.Number && !r.replaces(own) || s.newestInherited(r.InheritedID).Number > r.Number
 }
 
 // retireReplaced forgets this site's producer of each id that has had a later transaction at another site. It returns when

@@ -47,6 +47,40 @@ func TestOwnProducerThatWasReplacedElsewhereStaysFenced(t *testing.T) {
 	}
 }
 
+func TestReplacedProducerIsToldThatItIsFenced(t *testing.T) {
+	w := newWorld(t)
+	w.inherit(logOf(1, partition.Committed))
+	wantFenced := func(p producer) {
+		t.Helper()
+		if add, end := w.add(p, part(1, 0)), w.code(w.end(p, true, false)); add != perr.ProducerFenced || end != perr.ProducerFenced {
+			t.Errorf("%+v got %v for a partition and %v for a commit", p, add, end)
+		}
+	}
+	wantFenced(producer{sink.id, sink.pid, sink.epoch - 1})
+	wantFenced(producer{sink.id, sink.pid + 1, sink.epoch})
+	w.init(sink.id)
+	wantFenced(sink)
+
+	w.init("idle") // its predecessor has written nothing
+	ref := w.next()
+	if w.do(EndTxn{Ref: ref, ID: "idle", ProducerID: sink.pid, Mirrored: true}); w.code(ref) != perr.ProducerFenced {
+		t.Errorf("a producer that no log names got %v", w.code(ref))
+	}
+}
+
+func TestMovedProducerCanRepeatItsRequestForAnEpoch(t *testing.T) {
+	w := newWorld(t)
+	w.inherit(logOf(1, partition.Committed))
+	first, _ := w.reinit(sink)
+	if again, code := w.reinit(sink); code != perr.None || again != first {
+		t.Fatalf("the retry got %+v and %v, want %+v", again, code, first)
+	}
+	w.reinit(first)
+	if _, code := w.reinit(sink); code != perr.ProducerFenced {
+		t.Fatalf("a request from two epochs ago got %v", code)
+	}
+}
+
 // The source's clock is far ahead, and a second move finds its transaction in the logs again.
 func TestInheritedTransactionDoesNotReplaceItsSuccessor(t *testing.T) {
 	w := newWorld(t)

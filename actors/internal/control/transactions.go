@@ -117,9 +117,14 @@ func (c Server) AbortOpen(abort transaction.AbortOpen) {
 func (c *Plane) ToTransactions(shard int32) shell.Target[transaction.Command] {
 	return shell.Route[transaction.Command]{System: c.system, Send: func(ref core.RequestID, cmd transaction.Command, reply func(any)) {
 		// The topics are classified here, because the image of the node that asks may lack some of them.
+		img := c.Newest()
+		mirrored := len(img.Mirrors)+len(img.Sync) > 0
 		if add, ok := cmd.(transaction.AddPartitions); ok {
-			add.Topics = gatedTopics{c.Newest()}
+			add.Topics, add.Mirrored = gatedTopics{img}, mirrored
 			cmd = add
+		} else if end, ok := cmd.(transaction.EndTxn); ok {
+			end.Mirrored = mirrored
+			cmd = end
 		}
 		c.transactions[shard].AskAs(ref, cmd, reply)
 	}}
