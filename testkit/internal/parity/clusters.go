@@ -2,6 +2,7 @@ package parity
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -87,6 +88,7 @@ func (c *clusters) move(kill bool) (how string) {
 	if kill {
 		how = "failover"
 		c.awaitOffsetsCopied()
+		c.awaitPurgesCopied()
 		c.writer.Kill()
 		c.standby.AwaitServiceListener(c.job, true)
 		c.writer.Restart(c.job)
@@ -115,6 +117,24 @@ func (c *clusters) awaitOffsetsCopied() {
 			return fmt.Sprint(got, ", want ", want), !slices.ContainsFunc(want, func(o string) bool { return !slices.Contains(got, o) })
 		})
 	}
+}
+
+// awaitPurgesCopied is needed because a failover keeps the effect of DeleteRecords only as of the last fetch.
+func (c *clusters) awaitPurgesCopied() {
+	ctx, writer, standby := c.job.Context(), kadm.NewClient(c.writer.Admin.Kafka), kadm.NewClient(c.standby.Admin.Kafka)
+	datacenter.Eventually(c.job, "the log starts at the standby", func() (behind string, _ bool) {
+		want, err := writer.ListStartOffsets(ctx)
+		got, failed := standby.ListStartOffsets(ctx)
+		if err = errors.Join(err, failed); err != nil {
+			return err.Error(), false
+		}
+		want.Each(func(o kadm.ListedOffset) {
+			if copied, _ := got.Lookup(o.Topic, o.Partition); copied.Offset < o.Offset {
+				behind = fmt.Sprint(copied, ", want ", o)
+			}
+		})
+		return behind, behind == ""
+	})
 }
 
 func offsetsOf(ctx context.Context, admin *kadm.Client, group string) (all []string) {

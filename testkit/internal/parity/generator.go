@@ -75,8 +75,8 @@ func newSequence(ctx context.Context, seed uint64, c *clusters) *sequence {
 	return &sequence{
 		seed:      seed,
 		generator: generator{rng: rand.New(rand.NewPCG(seed, 1)), prefix: fmt.Sprint("s", seed, "-"), stamp: time.Now().Add(30 * time.Minute).UnixMilli()},
-		kafka:     newSession(ctx, func() string { return c.kafka }),
-		pair:      newSession(ctx, func() string { return c.writer.ServiceAddresses()[0] }),
+		kafka:     newSession(ctx, true, func() string { return c.kafka }),
+		pair:      newSession(ctx, false, func() string { return c.writer.ServiceAddresses()[0] }),
 	}
 }
 

@@ -21,7 +21,7 @@ type Command struct {
 	Steps     int `default:"60" help:"Steps of each sequence."`
 	Moves     int `default:"6" help:"Moves at random steps of each sequence. About half are switchovers, and the others kill the writer."`
 	// The pair differs from Kafka here, as docs/exactly-once.md says.
-	RunningProducers bool   `help:"Let transactional producers go on after a move. By default they restart, or only end their open transaction."`
+	RunningProducers bool   `help:"Let transactional producers go on after a move. By default they restart once they have no open transaction."`
 	Seed             uint64 `default:"1" help:"Seed of the first sequence. The others count on from it."`
 }
 
@@ -56,7 +56,13 @@ func (c *Command) Run() error {
 				moves += clusters.moves
 			}()
 			c.interleave(clusters, sequences, rand.New(rand.NewPCG(seed, 0)))
-			job.Logf("ran sequences %d to %d", seed, sequences[len(sequences)-1].seed)
+			var differ []uint64
+			for _, s := range sequences {
+				if len(s.differences) > 0 {
+					differ = append(differ, s.seed)
+				}
+			}
+			job.Logf("ran sequences %d to %d; these differ: %v", seed, sequences[len(sequences)-1].seed, differ)
 		})
 	}
 	for _, kind := range slices.Sorted(maps.Keys(found)) {

@@ -19,8 +19,8 @@ type producer struct {
 	epoch int16
 	next  map[partition]int32
 	last  map[partition]batch.Batch
-	open  map[string]bool // the topics in which its transaction has records
-	moved bool            // it started before a move
+	open  map[partition]bool // where its transaction has records
+	moved bool               // it started before a move, and has no successor
 }
 
 // instance chooses a producer: the newest with a transactional id, or the one that it replaced.
@@ -59,41 +59,36 @@ func (s *session) producer(i instance) *producer {
 	}
 }
 
-// restartProducers does what an application must after a move. Only an open transaction without group offsets can still be ended.
+// restartProducers does what an application must after a move. Only an open transaction without group offsets can go on.
 func (s *session) restartProducers() (shown string) {
 	for _, id := range slices.Sorted(maps.Keys(s.producers)) {
 		if id == "" {
 			continue
 		}
-		for _, p := range s.producers[id] {
-			p.moved = true
-		}
-		if i := (instance{Transaction: id}); len(s.producer(i).open) == 0 || s.usesOffsets[id] {
+		i := instance{Transaction: id}
+		p := s.producer(i)
+		if len(p.open) == 0 || s.usesOffsets[id] {
 			shown += s.start(i, -1, -1)
+			continue
 		}
+		p.moved = true
+		// No client retries a batch of a transaction that has ended.
+		maps.DeleteFunc(p.last, func(at partition, _ batch.Batch) bool { return !p.open[at] })
 	}
 	return shown
 }
 
-// writer is a producer that is about to add to a transaction, which the newest one cannot do after a move.
-func (s *session) writer(i instance) *producer {
-	if p := s.producer(i); !p.moved || p != s.producer(instance{Transaction: i.Transaction}) {
+// writer is a producer that is about to add to a transaction. One that has moved can only add records to its open one.
+func (s *session) writer(i instance, offsets bool) *producer {
+	if p := s.producer(i); !p.moved || len(p.open) > 0 && !offsets {
 		return p
 	}
 	s.start(i, -1, -1)
 	return s.producer(instance{Transaction: i.Transaction})
 }
 
-// sees hides which error a producer from before a move gets: the new writer may not know that it existed.
-func (p *producer) sees(shown string) string {
-	if p.moved && len(p.open) == 0 && errorName.MatchString(shown) {
-		return "REFUSED_AFTER_MOVE"
-	}
-	return shown
-}
-
 func newProducer(id int64, epoch int16) *producer {
-	return &producer{id: id, epoch: epoch, next: map[partition]int32{}, last: map[partition]batch.Batch{}, open: map[string]bool{}}
+	return &producer{id: id, epoch: epoch, next: map[partition]int32{}, last: map[partition]batch.Batch{}, open: map[partition]bool{}}
 }
 
 func (s *session) start(i instance, id int64, epoch int16) string {
@@ -101,7 +96,7 @@ func (s *session) start(i instance, id int64, epoch int16) string {
 		ProducerID: id, ProducerEpoch: epoch})
 	if resp.ErrorCode == 0 && s.failure == nil {
 		for _, p := range s.producers[i.Transaction] {
-			clear(p.open)
+			p.moved = false
 		}
 		s.producers[i.Transaction] = append(s.producers[i.Transaction], newProducer(resp.ProducerID, resp.ProducerEpoch))
 	}
@@ -115,7 +110,11 @@ func (g *generator) initProducer() (string, func(*session) string) {
 			return s.start(i, -1, -1)
 		}
 		p := s.producer(i)
-		return p.sees(s.start(i, p.id, p.epoch))
+		// Kafka aborts the successor's open transaction before it refuses a replaced producer. The pair only refuses it.
+		if i.Replaced && s.state(i) == "Ongoing" {
+			return ""
+		}
+		return s.start(i, p.id, p.epoch)
 	}
 }
 
@@ -123,12 +122,13 @@ func (g *generator) produceInOrder() (string, func(*session) string) {
 	i, to, records, version := g.anyProducer(), g.partition(), g.records(), g.version(3, 11)
 	mode := pick(g, "next", "next", "next", "next", "next", "next", "again", "again", "gap", "unannounced")
 	return words(show(i), to, len(records), "records,", mode), func(s *session) string {
-		p, added := s.writer(i), ""
+		p, added := s.writer(i, false), ""
 		header := batch.Batch{ProducerID: p.id, ProducerEpoch: p.epoch, BaseSequence: p.next[to]}
 		if i.Transaction != "" {
 			header.Attributes = transactionalBatch
 		}
-		if i.Transaction != "" && mode != "unannounced" {
+		// The new writer cannot know which partitions were added without a record, so it accepts all.
+		if i.Transaction != "" && (mode != "unannounced" || p.moved) {
 			added = show(send[*kmsg.AddPartitionsToTxnResponse](s, &kmsg.AddPartitionsToTxnRequest{Version: 3, TransactionalID: i.Transaction,
 				ProducerID: p.id, ProducerEpoch: p.epoch, Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: to.topic, Partitions: []int32{to.index}}}}))
 		}
@@ -145,9 +145,9 @@ func (g *generator) produceInOrder() (string, func(*session) string) {
 			p.last[to], p.next[to] = b, b.BaseSequence+b.Records
 		}
 		if len(s.offsets[to]) > before {
-			p.open[to.topic] = true
+			p.open[to] = true
 		}
-		return p.sees(added + shown)
+		return added + shown
 	}
 }
 
@@ -156,31 +156,36 @@ func (g *generator) endTransaction() (string, func(*session) string) {
 	return words(show(i), "commit", commit), func(s *session) string { return s.end(i, s.producer(i), commit) }
 }
 
+func (s *session) state(i instance) string {
+	for _, t := range send[*kmsg.DescribeTransactionsResponse](s, &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{i.Transaction}}).TransactionStates {
+		return t.State
+	}
+	return ""
+}
+
 // end also waits for the markers, which Kafka writes after its response.
 func (s *session) end(i instance, p *producer, commit bool) string {
 	resp := send[*kmsg.EndTxnResponse](s, &kmsg.EndTxnRequest{Version: 3, TransactionalID: i.Transaction, ProducerID: p.id, ProducerEpoch: p.epoch, Commit: commit})
 	for range retryFor / pollInterval {
-		states := send[*kmsg.DescribeTransactionsResponse](s, &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{i.Transaction}}).TransactionStates
-		if len(states) == 0 || !strings.HasPrefix(states[0].State, "Prepare") {
+		if !strings.HasPrefix(s.state(i), "Prepare") {
 			break
 		}
 		datacenter.Sleep(s.ctx, pollInterval)
 	}
-	shown := p.sees(show(resp))
 	if resp.ErrorCode == 0 {
 		clear(p.open)
 	}
-	return shown
+	return show(resp)
 }
 
 // commitInTransaction ends the transaction too, because a move aborts an open one that has group offsets.
 func (g *generator) commitInTransaction() (string, func(*session) string) {
 	i, group, at, choice, commit := g.transactional(), g.group(), g.partition(), g.rng.IntN(100), !g.rarely()
 	return words(show(i), group, at, "record", choice, "commit", commit), func(s *session) string {
-		p := s.writer(i)
+		p := s.writer(i, true)
 		added := send[*kmsg.AddOffsetsToTxnResponse](s, &kmsg.AddOffsetsToTxnRequest{Version: 3, TransactionalID: i.Transaction, ProducerID: p.id, ProducerEpoch: p.epoch, Group: group})
 		if added.ErrorCode != 0 {
-			return p.sees(show(added))
+			return show(added)
 		}
 		s.usesOffsets[i.Transaction], s.usedGroups[group] = true, true
 		committed := send[*kmsg.TxnOffsetCommitResponse](s, &kmsg.TxnOffsetCommitRequest{Version: 3, TransactionalID: i.Transaction, ProducerID: p.id, ProducerEpoch: p.epoch,

@@ -4,11 +4,16 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/protocol/batch"
 )
+
+// verifying keeps transactional writes apart. Kafka verifies concurrent ones together, and gives them all the error code for the
+// request version of the first.
+var verifying sync.Mutex
 
 func (g *generator) records() (records []batch.Record) {
 	for i := range pick(g, 1, 1, 2, 3) {
@@ -28,6 +33,10 @@ func (g *generator) records() (records []batch.Record) {
 
 // write produces a batch and notes its offsets.
 func (s *session) write(version int16, transaction *string, p partition, b batch.Batch) (shown string, acked bool) {
+	if transaction != nil && s.isKafka {
+		verifying.Lock()
+		defer verifying.Unlock()
+	}
 	resp := send[*kmsg.ProduceResponse](s, &kmsg.ProduceRequest{Version: version, TransactionID: transaction, Acks: -1, TimeoutMillis: 20_000,
 		Topics: []kmsg.ProduceRequestTopic{{Topic: p.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p.index, Records: b.Bytes}}}}})
 	for _, t := range resp.Topics {
@@ -59,11 +68,22 @@ func (s *session) list(version int16, isolation int8, p partition, timestamp int
 		Topics: []kmsg.ListOffsetsRequestTopic{{Topic: p.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: p.index, CurrentLeaderEpoch: -1, Timestamp: timestamp}}}}})
 }
 
+// stableOffset corrects Kafka's last stable offset, which lies below the log start after a purge into the batch of an open transaction.
+func (s *session) stableOffset(stated, logStart int64) int64 {
+	if s.isKafka {
+		return max(stated, logStart)
+	}
+	return stated
+}
+
 func (g *generator) listOffsets() (string, func(*session) string) {
 	p, isolation, version, timestamp := g.partition(), pick[int8](g, 0, 1), g.version(2, 7), pick(g, -1, -1, -2, g.stamp+g.rng.Int64N(100))
 	return words(p, "isolation", isolation, "at", timestamp), func(s *session) string {
 		resp := s.list(version, isolation, p, timestamp)
 		for _, t := range resp.Topics {
+			if isolation == 1 && timestamp == -1 && t.Partitions[0].ErrorCode == 0 {
+				t.Partitions[0].Offset = s.stableOffset(t.Partitions[0].Offset, s.list(version, 0, p, -2).Topics[0].Partitions[0].Offset)
+			}
 			s.rank(p, &t.Partitions[0].Offset)
 		}
 		return show(resp)
@@ -113,7 +133,7 @@ func (g *generator) fetch() (string, func(*session) string) {
 				offset = next
 				continue
 			}
-			out.RecordBatches, out.AbortedTransactions = nil, nil
+			out.RecordBatches, out.AbortedTransactions, out.LastStableOffset = nil, nil, s.stableOffset(out.LastStableOffset, out.LogStartOffset)
 			s.rank(p, &out.HighWatermark)
 			s.rank(p, &out.LastStableOffset)
 			s.rank(p, &out.LogStartOffset)

@@ -30,6 +30,7 @@ type partition struct {
 type session struct {
 	ctx         context.Context
 	address     func() string
+	isKafka     bool
 	conn        *client.Conn
 	offsets     map[partition][]int64  // of the acknowledged records
 	producers   map[string][]*producer // by transactional id, oldest first; "" is idempotent only
@@ -38,8 +39,8 @@ type session struct {
 	failure     error                  // a request of this step got no response
 }
 
-func newSession(ctx context.Context, address func() string) *session {
-	return &session{ctx: ctx, address: address, offsets: map[partition][]int64{}, producers: map[string][]*producer{}, usesOffsets: map[string]bool{}, usedGroups: map[string]bool{}}
+func newSession(ctx context.Context, isKafka bool, address func() string) *session {
+	return &session{ctx: ctx, address: address, isKafka: isKafka, offsets: map[partition][]int64{}, producers: map[string][]*producer{}, usesOffsets: map[string]bool{}, usedGroups: map[string]bool{}}
 }
 
 func (s *session) hangUp() {

@@ -55,7 +55,7 @@ func (g *generator) deleteTopic() (string, func(*session) string) {
 		maps.DeleteFunc(s.offsets, func(p partition, _ []int64) bool { return p.topic == topic })
 		for _, instances := range s.producers {
 			for _, p := range instances {
-				delete(p.open, topic)
+				maps.DeleteFunc(p.open, func(at partition, _ bool) bool { return at.topic == topic })
 			}
 		}
 		return show(send[*kmsg.DeleteTopicsResponse](s, req))
