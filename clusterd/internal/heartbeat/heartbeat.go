@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// holdTime is how long the request of an admitted run is kept open.
-	holdTime = 2 * time.Second
+	// HoldTime is how long the request of an admitted run is kept open.
+	HoldTime = 2 * time.Second
 	// challengeTime is how long an admitted run has to show that it is alive.
 	challengeTime = 3 * time.Second
 	// forgetTime is how long a silent run is remembered.
@@ -90,7 +90,7 @@ func (r *Registry) HeardUntil(key core.MirrorKey) (until time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if h := r.holders[key]; h != nil {
-		until = h.heardAt.Add(holdTime)
+		until = h.heardAt.Add(HoldTime)
 	}
 	return until
 }
@@ -148,7 +148,7 @@ func (r *Registry) hold(ctx context.Context, h *holder, b Beat) Answer {
 		h.notify()
 	}
 	h.open++
-	r.wait(ctx, h, holdTime, func() bool { return h.challenge != b.Challenge })
+	r.wait(ctx, h, HoldTime, func() bool { return h.challenge != b.Challenge })
 	h.open--
 	admitted := b.Run == h.run || b.Run == h.former
 	if admitted && ctx.Err() != nil {
@@ -164,7 +164,7 @@ func (r *Registry) isAlive(ctx context.Context, h *holder, b Beat) bool {
 	// A refused run gives the admitted one time to reconnect, and so does a new run after an outage.
 	patient := (b.Refused || b.AfterOutage && b.AdmittedRun == core.Incarnation{}) && newcomerWaitsAfterOutage
 	gone := func() bool {
-		return !patient && h.open == 0 && (h.disconnected || r.env.Since(h.heardAt) > holdTime+challengeTime)
+		return !patient && h.open == 0 && (h.disconnected || r.env.Since(h.heardAt) > HoldTime+challengeTime)
 	}
 	if gone() {
 		return false

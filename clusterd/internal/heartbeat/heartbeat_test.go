@@ -71,7 +71,7 @@ func TestNewControllerContinuesTheRunOfItsSite(t *testing.T) {
 		keepBeating(t, r, Beat{Run: original}) // a node that has not heard of it
 		synctest.Wait()
 		wantAnswer(t, r, Beat{Run: restarted, AdmittedRun: original}, true, 0)
-		shell.Env{}.WaitFor(2 * holdTime)
+		shell.Env{}.WaitFor(2 * HoldTime)
 	})
 }
 

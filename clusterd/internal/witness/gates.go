@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/heartbeat"
 	"lockstep/clusterd/internal/routing"
 )
 
@@ -127,15 +128,16 @@ func (w *gateWatch) check(timeout time.Duration) {
 
 // contact says whether the site can rule out a takeover (V15). silence is the time without a report from the mirror.
 func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Contact {
-	var vouched time.Time
+	var vouched, peerAlone time.Time
 	var key core.MirrorKey
 	var yields, tookOverEmpty, isolated bool
 	w.locked(func() {
 		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, w.tookOverEmpty, w.isolated
+		peerAlone = w.peerAloneSince
 	})
 	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }
 	heartbeat := w.Heartbeats.HeardUntil(key)
-	heartbeatsEnded := heartbeat.After(w.began) && !recent(heartbeat)
+	heartbeatsEnded := heartbeat.After(w.began) && !recent(lastSign(heartbeat, peerAlone))
 	if !isolated || silence >= timeout || heartbeatsEnded {
 		w.heardAgain = 0
 	} else if w.heardAgain == 0 {
@@ -167,6 +169,15 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 		return image.InContact
 	}
 	return image.ContactUnknown
+}
+
+// lastSign is the time from which a standby counts as silent. A heartbeat vouches for a moment after its arrival, but the
+// last one before a takeover does not vouch beyond that.
+func lastSign(heardUntil, peerAlone time.Time) time.Time {
+	if heardUntil.After(peerAlone) && heardUntil.Sub(peerAlone) <= heartbeat.HoldTime {
+		return peerAlone
+	}
+	return heardUntil
 }
 
 func (w *gateWatch) scan() (scan gateScan) {

@@ -33,6 +33,20 @@ func TestReportsThatALinkHeldDoNotEndTheIsolation(t *testing.T) {
 	})
 }
 
+func TestLastHeartbeatDoesNotOutlastATakeover(t *testing.T) {
+	now := time.Now()
+	for name, c := range map[string]struct{ peerAlone, want time.Time }{
+		"no takeover":                 {time.Time{}, now},
+		"it came before a takeover":   {now.Add(-time.Second), now.Add(-time.Second)},
+		"it ended before a takeover":  {now.Add(time.Second), now},
+		"the other site has rejoined": {now.Add(-timeout), now},
+	} {
+		if got := lastSign(now, c.peerAlone); !got.Equal(c.want) {
+			t.Errorf("%s: silent from %s after the heartbeat", name, got.Sub(now))
+		}
+	}
+}
+
 // impatient is a site whose mirror has a shorter timeout than the default.
 type impatient struct{ *site }
 
