@@ -303,7 +303,9 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 	} else if root != nil {
 		c.policies = slices.Clone(t.copies[root.index].policies)
 	}
-	if c.policies = append(slices.Clone(t.copies[source.index].replaced), c.policies...); len(c.policies) == 0 || t.copies[source.index].changing {
+	// With a witness cleanup goes on after a failover, which may undo a change that the source has not acknowledged.
+	undecided := t.copies[source.index].changing || t.copies[source.index].adopts && s.paired() && source.paired()
+	if c.policies = append(slices.Clone(t.copies[source.index].replaced), c.policies...); len(c.policies) == 0 || undecided {
 		c.adopts = true // no writer has chosen settings, or either of its settings may have arrived
 	}
 	// A site that was restored can repeat an old takeover, which does not outrank what the source has done since.
