@@ -89,6 +89,10 @@ func TestVerdictAtTheSource(t *testing.T) {
 		{"DEGRADED weak-acks", func() { f.partitions[orders][0].gates.LastWeakAck = now }},
 		{"PROTECTED", func() { f.partitions[orders][0].gates.LastWeakAck = 1 }},
 		{"PARTIAL no-sync-mirror", func() { f.addTopic(core.TopicID{2}, "logs") }},
+		{"PARTIAL kept-copy", func() {
+			f.addTopic(core.TopicID{2}, core.OldCopyName("logs", core.TopicID{2}))
+			f.ledger.Registrations = append(f.ledger.Registrations, registration.Registration{Key: dr, Topic: core.TopicID{2}, Released: 1})
+		}},
 		{"MOVED moved", func() {
 			f.ledger.Successions = []registration.Succession{{Topic: orders, Standing: registration.Superseded, By: dr}}
 		}},

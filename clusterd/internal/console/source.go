@@ -41,7 +41,9 @@ func (a *assessment) assessSources() {
 	}
 	for _, t := range a.topics {
 		succession := successions[t.id]
-		if !t.readOnly && succession.Standing != registration.TakesWrites {
+		// No mirror can copy a topic that was moved aside, so only one that still waits for a mirror has a leg.
+		inUse := !t.readOnly && !core.IsOldCopy(t.name)
+		if inUse && succession.Standing != registration.TakesWrites {
 			t.legs, t.sync = []leg{a.handedOverLeg(succession)}, true
 			continue
 		}
@@ -55,7 +57,7 @@ func (a *assessment) assessSources() {
 				t.legs, t.sync = append(t.legs, l), t.sync || !t.readOnly
 			}
 		}
-		if !t.readOnly {
+		if inUse {
 			a.assessWritable(t, registrations[t.id], succession)
 		}
 	}
