@@ -12,6 +12,10 @@ import (
 var failoverNotReady = &condition{code: "failover-not-ready", severity: warning, title: "Automatic failover is not ready",
 	detail: "Writes might not resume by themselves if a site were lost now.", remedies: []step{{"If this lasts, check the set-up.", "clusterctl doctor {connect}"}, pairAgain}}
 
+var noWayBack = &condition{code: "no-way-back", severity: warning, title: "{site} could not rejoin after a failover",
+	detail:   "Mirror {mirror} at {site} cannot connect to {destination}, so the topics would stay unprotected after a move.",
+	remedies: []step{{"Correct the mirror's address or login here, or its user at {destination}, and check it.", "clusterctl doctor {connect}"}}}
+
 var standbyTopic = &condition{code: "standby-topic", severity: warning, title: "Only the standby {site} has {topics}",
 	detail:   "They match the patterns of mirror {mirror}, but were created here, so nothing protects them and the clients at {source} do not see them.",
 	remedies: []step{{"Save their records, delete them here, and create them at {source}.", "clusterctl topics delete {connect} -- {each-topic}"}}}
@@ -77,6 +81,9 @@ func (a *assessment) assessFailover() {
 	}
 	if !s.Ready {
 		a.report(findingKey{condition: failoverNotReady, route: r}, nil, s.Reason)
+	}
+	if s.NoWayBack != "" {
+		a.report(findingKey{condition: noWayBack, route: r}, nil, s.NoWayBack)
 	}
 	for _, m := range a.mirrors {
 		if m.Mirror != s.Mirror || !m.copying() {

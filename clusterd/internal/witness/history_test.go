@@ -6,9 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/pattern"
+	"lockstep/protocol/messages"
 )
 
 // disk is what a scripted site has stored.
@@ -23,8 +26,13 @@ type disk struct {
 
 func (s *site) start(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
-	s.stop, s.Service = stop, New(Options{Site: s, Mirror: "dr", Store: s, Log: slog.New(slog.DiscardHandler)})
+	s.stop, s.Service = stop, New(Options{Site: s, Mirror: "dr", Store: s, Admin: Admin{AskPeer: s.ask}, Log: slog.New(slog.DiscardHandler)})
 	go s.Run(ctx)
+}
+
+func (s *site) ask(context.Context, map[string]string, kmsg.Request) (kmsg.Response, error) {
+	defer s.locked()()
+	return &messages.ListClusterMirrorsResponse{}, s.loginErr
 }
 
 // restart calls change while the site is down.

@@ -87,6 +87,7 @@ type term struct {
 	overruledAt    time.Time // when the other site last wrote that it has taken over by force (V25)
 	status         Status
 	rejoined       string // why the last rejoin failed
+	noWayBack      string // why the writer cannot connect to its standby
 	mirrorReported bool   // in this run, or producers do not wait for it
 	siteID         string
 	doubt          string         // why the site must not report that it is in contact (V21)
@@ -116,6 +117,9 @@ func (s *Service) Run(ctx context.Context) {
 		running.Go(s.env, t.keepRejoining)
 		running.Go(s.env, t.keepMovingLeftovers)
 		running.Go(s.env, t.keepAskingPeer)
+	}
+	if s.Store != nil && s.Admin.AskPeer != nil {
+		running.Go(s.env, t.keepCheckingWayBack)
 	}
 	t.watchGates()
 	running.Wait(s.env)

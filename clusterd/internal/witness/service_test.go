@@ -42,6 +42,7 @@ type site struct {
 	id, peer    core.ClusterID
 	cutOff      bool // from the witness
 	leaderless  bool
+	loginErr    error // at the other site
 	alone       bool
 	actedAt     time.Time
 	contact     image.Contact

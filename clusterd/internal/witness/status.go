@@ -21,6 +21,8 @@ type Status struct {
 	Ready  bool
 	// Reason says why the pair is not ready, and what to do if it does not recover by itself.
 	Reason string
+	// NoWayBack says why the writer of a ready pair could not rejoin after a failover.
+	NoWayBack string
 	// Clash is set if the reason is that another running site uses this pair's keys at the witness.
 	Clash bool
 	// Decides is set if the site would release the mirror, or take over, by itself should the other stay silent.
@@ -45,7 +47,11 @@ func (s *Service) Status() (Status, bool) {
 	}
 	status := Status{Mirror: s.Mirror, Reason: "this node is not the controller"}
 	if t := s.current(); t != nil {
-		s.locked(func() { status, status.Timeout, status.Latency = t.status, t.timeout, t.latency })
+		s.locked(func() {
+			if status, status.Timeout, status.Latency = t.status, t.timeout, t.latency; status.Ready && status.Source != status.Peer {
+				status.NoWayBack = t.noWayBack
+			}
+		})
 		switch status.Mirror = s.Mirror; {
 		case status.At.IsZero():
 			status.Reason = "this site has not reached the witness yet"
