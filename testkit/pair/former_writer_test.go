@@ -48,6 +48,27 @@ func TestTopicsDeletedInAnOutageDoNotBlockTheNextTakeover(t *testing.T) {
 	east.produceOnceOpen(t, "orders-gone", "first")
 }
 
+func TestDeletedTopicsDoNotReturnWithARestoredSource(t *testing.T) { // V46
+	testenv.Long(t)
+	t.Parallel()
+	east, west := servingPair(t, "orders", "orders-gone", "orders-anew")
+	east.produceOnceOpen(t, "orders-anew", "old")
+	backup := east.backUp(t)
+	east.deleteTopic(t, "orders-gone")
+	east.recreate(t, "orders-anew")
+	east.produceOnceOpen(t, "orders-anew", "new")
+	site.AwaitPairReady(t, east.Datacenter, west.Datacenter)
+	east.restore(t, backup)
+
+	site.AwaitPairReady(t, west.Datacenter, east.Datacenter)
+	for _, d := range []*datacenter{west, east} {
+		d.awaitCommitted(t, "orders-anew", "new")
+		if names := d.topicNames(t); slices.Contains(names, "orders-gone") {
+			t.Errorf("%s has the topics %v", d.Cluster, names)
+		}
+	}
+}
+
 func TestStopOpensASecondServiceListenerOnlyByForce(t *testing.T) {
 	t.Parallel()
 	east, west := servingPair(t, "orders")

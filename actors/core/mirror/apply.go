@@ -40,6 +40,8 @@ func apply(s *State, ev Event) {
 		s.recreateDue = ev.due
 	case namesDeferred:
 		s.namesDue = ev.due
+	case restoreSuspected:
+		s.restore = ev
 	case renamesDeferred:
 		s.renameDeadline = ev.deadline
 	case DefaultsRead:

@@ -242,6 +242,7 @@ func (s *State) decideTick(now core.Now) (out outcome) {
 	}
 	s.renameDeferred(now, topics, &out)
 	s.retryCreations(now, topics, &out)
+	s.expireSuspicion(now, topics, &out)
 	s.removeExpired(now, topics, &out)
 	return out
 }

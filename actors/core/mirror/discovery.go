@@ -32,7 +32,7 @@ func (s *State) decideObserve(now core.Now, c ObserveSource) (out outcome) {
 	before := s.currentPatterns()
 	next, selector := before, before.registered().Compile()
 	next.Skipped = nil
-	for _, st := range c.Topics {
+	for _, st := range s.withoutRestored(now, c.Topics, &out) {
 		action := selector.Select(st.Source.Name)
 		switch t := s.topics[st.Source.ID]; {
 		case action == pattern.Skip:

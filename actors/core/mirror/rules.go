@@ -103,6 +103,7 @@ const (
 	newPatternsVoidTicket      = true // V2: a consent covers only the patterns of its beat
 	witnessedMoveEndsPatterns  = true // V10: --topics that names every topic moves the patterns too
 	orphanKeepsGate            = true // V22: a source that returns with its disks would acknowledge alone while the copy takes over
+	deletionOutlivesRestore    = true // V46: the takeover would bring a deleted topic back, or be refused because of it
 	onlyArmedOutlivesSource    = true // V22: a copy that was never complete may lack acknowledged records too
 	divergedKeepsGate          = true // V3: a source that lost records acknowledges nothing until an operator decides
 	flappingBacksOff           = true // V13: a promotion does not reset the back-off

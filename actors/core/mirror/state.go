@@ -38,6 +38,7 @@ type State struct {
 	resumedAt      int64
 	renameDeadline int64 // 0: no rename is deferred
 	recreateDue    int64 // 0: no deletion has made room since the last attempt
+	restore        restoreSuspected
 }
 
 // topic is a hard record and what was measured since the process started.

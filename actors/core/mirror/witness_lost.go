@@ -3,6 +3,7 @@ package mirror
 import (
 	"slices"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/pattern"
 )
 
@@ -24,4 +25,52 @@ func (s *State) outlivedSource(t *topic) bool {
 // onlySourceLost reports whether the source has lost records, and nothing else speaks against a failover.
 func (s *State) onlySourceLost(topics []*topic, selector pattern.Selector) bool {
 	return slices.ContainsFunc(topics, s.outlivedSource) && s.unprotected(topics, selector, true) == ""
+}
+
+// A restored source also has topics again that it had deleted. Following it would bring them back at the takeover, and one
+// that has been replaced since would prevent the takeover. So the mirror first leaves time for that takeover (V46).
+
+// restorePatience is that time, in failover timeouts.
+const restorePatience = 3
+
+// restoreSuspected sets the time until which topics from a backup are ignored. The zero value ends the suspicion.
+type restoreSuspected struct {
+	due     int64 // mono ns
+	expired bool
+}
+
+func (restoreSuspected) isEvent()    {}
+func (restoreSuspected) isVolatile() {}
+
+// isFromBackup reports whether the source has confirmed the deletion of a topic, or has lost a later one of its name.
+func (s *State) isFromBackup(st StartTopic) bool {
+	if t := s.topics[st.Source.ID]; t != nil {
+		return t.deleted()
+	}
+	holder := s.topics[st.Local.ID]
+	return holder != nil && s.outlivedSource(holder)
+}
+
+// withoutRestored returns the topics of the source that the mirror may act on now.
+func (s *State) withoutRestored(now core.Now, topics []StartTopic, out *outcome) []StartTopic {
+	switch {
+	case s.restore.expired:
+		out.Events = append(out.Events, restoreSuspected{})
+		return topics
+	case !s.witnessed || !slices.ContainsFunc(topics, s.isFromBackup) || !deletionOutlivesRestore:
+		return topics
+	case s.restore.due == 0:
+		out.Events = append(out.Events, restoreSuspected{due: now.Mono + restorePatience*s.failoverTimeoutNs()})
+	}
+	return slices.DeleteFunc(slices.Clone(topics), s.isFromBackup)
+}
+
+// expireSuspicion looks at the source again if it has kept the writes. While a topic is DIVERGED that is still undecided.
+func (s *State) expireSuspicion(now core.Now, topics []*topic, out *outcome) {
+	if s.restore.due != 0 && now.Mono >= s.restore.due && !slices.ContainsFunc(topics, s.keepsGate) {
+		watches := len(s.currentPatterns().registered().Rules) > 0 // not after a takeover
+		if out.Events = append(out.Events, restoreSuspected{expired: watches}); watches {
+			s.watch(out)
+		}
+	}
 }

@@ -38,3 +38,28 @@ func TestEvidenceFromBeforeARestartCountsOnTheWordOfTheWitness(t *testing.T) {
 	d.failOverWith(core.Consent{Ticket: "2", Automatic: true, Resumed: true}, false)
 	d.phase(Stopping)
 }
+
+func TestStandbyIgnoresTopicsFromABackupUntilItCouldHaveTakenOver(t *testing.T) {
+	again := ObserveSource{Topics: []StartTopic{startOf(TypeSync)}}
+	d := witnessed(t)
+	d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true})
+	d.unregistered()
+	for range 2 {
+		if d.do(again); !d.topic().deleted() {
+			t.Fatalf("the deleted topic is %s", d.topic().phase())
+		}
+		d.tick(d.s.failoverTimeoutNs())
+	}
+	last[WatchSource](t, d.tick(2*d.s.failoverTimeoutNs()))
+	d.do(again)
+	d.phase(CatchingUp)
+}
+
+func TestTopicFromABackupDoesNotDisplaceALostOne(t *testing.T) {
+	d := witnessed(t)
+	d.do(ReportSourceTopicGone{Topic: topicA})
+	d.do(ObserveSource{Topics: []StartTopic{successor}})
+	if got := d.beat("2"); d.topic().movedAside() || !got.SourceLost {
+		t.Fatalf("the copy is named %s, and the beat got %+v", d.topic().Name, got)
+	}
+}
