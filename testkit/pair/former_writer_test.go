@@ -52,17 +52,30 @@ func TestDeletedTopicsDoNotReturnWithARestoredSource(t *testing.T) { // V46
 	testenv.Long(t)
 	t.Parallel()
 	east, west := servingPair(t, "orders", "orders-gone", "orders-anew")
+	restoreAfter := func(writer, standby *datacenter, change func()) {
+		backup := writer.backUp(t)
+		site.AwaitPairReady(t, writer.Datacenter, standby.Datacenter)
+		change()
+		// Only the writer's entry at the witness shows a restore that loses no record. A suspension proves that it is current.
+		writer.runMirrors(t, 0, "--suspend-failover 1h --mirror dr")
+		standby.awaitNotReady(t, "suspended")
+		writer.runMirrors(t, 0, "--resume-failover --mirror dr")
+		site.AwaitPairReady(t, writer.Datacenter, standby.Datacenter)
+		writer.restore(t, backup)
+		site.AwaitPairReady(t, standby.Datacenter, writer.Datacenter)
+	}
 	east.produceOnceOpen(t, "orders-anew", "old")
-	backup := east.backUp(t)
-	east.deleteTopic(t, "orders-gone")
-	east.recreate(t, "orders-anew")
-	east.produceOnceOpen(t, "orders-anew", "new")
-	site.AwaitPairReady(t, east.Datacenter, west.Datacenter)
-	east.restore(t, backup)
-
-	site.AwaitPairReady(t, west.Datacenter, east.Datacenter)
-	for _, d := range []*datacenter{west, east} {
+	restoreAfter(east, west, func() {
+		east.recreate(t, "orders-anew")
+		east.produceOnceOpen(t, "orders-anew", "new")
+	})
+	restoreAfter(west, east, func() {
+		west.deleteTopic(t, "orders-gone")
+		west.alterSetting(t, "orders", "retention.ms", "-1", nil)
+	})
+	for _, d := range []*datacenter{east, west} {
 		d.awaitCommitted(t, "orders-anew", "new")
+		d.awaitSetting(t, "orders", "retention.ms", "-1")
 		if names := d.topicNames(t); slices.Contains(names, "orders-gone") {
 			t.Errorf("%s has the topics %v", d.Cluster, names)
 		}

@@ -30,8 +30,8 @@ func (s *State) onlySourceLost(topics []*topic, selector pattern.Selector) bool 
 // A restored source also has topics again that it had deleted. Following it would bring them back at the takeover, and one
 // that has been replaced since would prevent the takeover. So the mirror first leaves time for that takeover (V46).
 
-// restorePatience is that time, in failover timeouts.
-const restorePatience = 3
+// RestorePatience is that time, in failover timeouts.
+const RestorePatience = 3
 
 // restoreSuspected sets the time until which topics from a backup are ignored. The zero value ends the suspicion.
 type restoreSuspected struct {
@@ -60,7 +60,7 @@ func (s *State) withoutRestored(now core.Now, topics []StartTopic, out *outcome)
 	case !s.witnessed || !slices.ContainsFunc(topics, s.isFromBackup) || !deletionOutlivesRestore:
 		return topics
 	case s.restore.due == 0:
-		out.Events = append(out.Events, restoreSuspected{due: now.Mono + restorePatience*s.failoverTimeoutNs()})
+		out.Events = append(out.Events, restoreSuspected{due: now.Mono + RestorePatience*s.failoverTimeoutNs()})
 	}
 	return slices.DeleteFunc(slices.Clone(topics), s.isFromBackup)
 }

@@ -37,6 +37,9 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 	if err == nil {
 		err = doubtAbout(reply.Mirror.Topics, r.sourceRun.seenAt, r.env.Now())
 	}
+	if err == nil && r.env.Since(r.sourceRun.seenAt) < mirror.RestorePatience*r.failoverTimeout() {
+		err = undeleted(reply.Mirror.Deleted, u.topics)
+	}
 	if u.err, r.sourceRun.trusted = err, err == nil; err != nil {
 		r.reader.cursor = cursor{} // the next read must be complete again
 	}
@@ -55,6 +58,16 @@ func doubtAbout(topics []mirror.TopicDescription, seenAt, now time.Time) error {
 			return fmt.Errorf("it has restarted during the failover of topic %q", t.Name)
 		case t.Phase == mirror.Sync && t.ContactWall < seenAt.UnixMilli() && now.Sub(seenAt) < comparePatience:
 			return fmt.Errorf("it has not confirmed topic %q since it restarted", t.Name)
+		}
+	}
+	return nil
+}
+
+// undeleted finds a restore that the logs do not show (V46).
+func undeleted(copies []mirror.DeletedCopy, source map[string]sourceTopic) error {
+	for _, kept := range copies {
+		if source[kept.SourceName].id == kept.Topic {
+			return fmt.Errorf("it has restarted and has the deleted topic %q again, so its metadata may come from a backup", kept.SourceName)
 		}
 	}
 	return nil

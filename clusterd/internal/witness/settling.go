@@ -99,7 +99,8 @@ func (l *loop) askStandby() {
 func (l *loop) beforeActing(kind decision, peer orders.WitnessEntry) {
 	if kind == release {
 		l.settling.reset(true) // the mirror may be SYNC again before the next beat
-	} else if l.Metadata != nil && peer.Source.IsSettled() {
+	} else if l.Metadata != nil && (peer.Source.IsSettled() || peer.History.Behind && !peer.Source.Alone) {
+		// A restored source cannot become settled again after a restart of this site, which copies nothing from it (V45).
 		l.Metadata.TrustSettings()
 	}
 }

@@ -35,6 +35,23 @@ func (s slowStandby) Newest() *image.Image {
 	return &image.Image{Patterns: []image.MirrorPatterns{{Key: s.key(), Selector: selection.Compile()}}}
 }
 
+type trustCounter struct {
+	Metadata
+	calls *int
+}
+
+func (c trustCounter) TrustSettings() { *c.calls++ }
+
+func TestTakeoverTrustsTheSettingsFromARestoredSource(t *testing.T) { // V42
+	for want, behind := range []bool{false, true} {
+		calls := 0
+		l := newLoop(New(Options{Site: &site{}, Metadata: trustCounter{calls: &calls}}).newTerm(t.Context()))
+		if l.beforeActing(failover, orders.WitnessEntry{History: orders.WitnessHistory{Behind: behind}}); calls != want {
+			t.Errorf("with a source that is not settled, and behind: %v, the settings were trusted %d times", behind, calls)
+		}
+	}
+}
+
 func TestSourceStaysAloneUntilTheStandbyHasConfirmed(t *testing.T) { // V41
 	synctest.Test(t, func(t *testing.T) {
 		s := slowStandby{site: &site{peer: "west"}, confirm: make(chan error)}
