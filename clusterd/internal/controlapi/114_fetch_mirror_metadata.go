@@ -42,5 +42,5 @@ func (h *Handlers) standbyOf(r *messages.FetchMirrorMetadataRequest, call *Call)
 		return key, false
 	}
 	key = MirrorKey(r.Standby.ClusterId, r.Standby.MirrorName)
-	return key, h.Heartbeats.Admitted(key) == r.Standby.Run && call.SeesCluster(access.ClusterAction) && h.Cluster.Registrations().Admits(key, call.Principal)
+	return key, h.Heartbeats.Admits(key, r.Standby.Run) && call.SeesCluster(access.ClusterAction) && h.Cluster.Registrations().Admits(key, call.Principal)
 }

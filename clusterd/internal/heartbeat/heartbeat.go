@@ -81,6 +81,18 @@ func (r *Registry) Admitted(key core.MirrorKey) (run core.Incarnation) {
 	return run
 }
 
+// Admits reports whether a run may act for a mirror. The former one may too, because control of a multi-node site can
+// return to the node that had it. The registry may be nil.
+func (r *Registry) Admits(key core.MirrorKey, run core.Incarnation) bool {
+	if r == nil || run == (core.Incarnation{}) {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h := r.holders[key]
+	return h != nil && (run == h.run || run == h.former)
+}
+
 // HeardUntil is the time until which the newest request for a mirror vouches for its sender, or zero if there was none.
 // The registry may be nil.
 func (r *Registry) HeardUntil(key core.MirrorKey) (until time.Time) {

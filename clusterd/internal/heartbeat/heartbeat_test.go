@@ -88,3 +88,16 @@ func TestRunThatAnotherSourceRefusedReturnsToItsOwn(t *testing.T) {
 		wantAnswer(t, r, Beat{Run: original, AdmittedRun: original, Refused: true}, true, challengeTime)
 	})
 }
+
+func TestControlCanReturnToTheFormerRun(t *testing.T) {
+	r, mirror := NewRegistry(shell.Env{}), core.MirrorKey{Cluster: "west", Mirror: "dr"}
+	one, two := core.Incarnation{1}, core.Incarnation{2}
+	for _, b := range []Beat{{Run: one}, {Run: two, AdmittedRun: one}, {Run: one, AdmittedRun: two}} {
+		if answer, err := r.Handle(t.Context(), mirror, b); err != nil || !answer.Admitted || !r.Admits(mirror, b.Run) {
+			t.Fatalf("%+v: %+v, %v", b, answer, err)
+		}
+	}
+	if r.Admits(mirror, core.Incarnation{3}) {
+		t.Error("a run that has sent no heartbeat is admitted")
+	}
+}
