@@ -121,6 +121,17 @@ func TestFailoverLeavesDeletedCopiesClosedAndFreesTheirNames(t *testing.T) {
 	}
 }
 
+func TestCopyWhoseDeletionIsConfirmedDuringASwitchoverFreesItsName(t *testing.T) {
+	d := synced(t)
+	d.do(AlterPatterns{Include: []string{"a.*"}, Type: TypeSync})
+	d.do(StopTopics{Topics: []core.TopicID{topicA}, Exclude: []string{allTopics}, Verb: VerbSwitchover})
+	d.do(SupersedeAnswered{Topic: topicA, Generation: d.topic().Generation, Code: perr.UnknownTopicId})
+	d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true})
+	if d.tick(tickNs); !d.topic().movedAside() {
+		t.Fatalf("the other site would mirror the copy as a topic: %+v", d.description())
+	}
+}
+
 func TestDeletedTopicThatTheSourceHasAgainIsNotLeftQuiet(t *testing.T) {
 	again := ObserveSource{Topics: []StartTopic{startOf(TypeSync)}}
 	d := deletedAtSource(t)
