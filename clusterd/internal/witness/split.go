@@ -22,6 +22,20 @@ import (
 // maxFinishTimeouts bounds the delay between two attempts to finish a switchover, in timeouts.
 const maxFinishTimeouts = 32
 
+const switchingText = "a switchover to cluster %s is under way"
+
+// beganHandover reports whether a switchover has closed a topic here since a beat. From then on the loss of the standby
+// stops the writes, so the status cannot wait for the next beat.
+func (s *Service) beganHandover(beat Status) bool {
+	img, standby := s.Site.Newest(), core.MirrorKey{Cluster: beat.Peer, Mirror: s.Mirror}
+	for id := range img.Topics {
+		if fence := img.Sync[id].Fence; fence.By == standby && (!fence.Moved || !beat.handedOver) {
+			return true
+		}
+	}
+	return false
+}
+
 // finishing paces those attempts, because the producers wait during each.
 type finishing struct {
 	triedAt time.Time

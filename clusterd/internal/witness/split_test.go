@@ -46,6 +46,15 @@ func TestStandbyRepeatsAnInterruptedSwitchover(t *testing.T) {
 	})
 }
 
+func TestSourceIsNotReadyFromTheMomentThatItHandsOver(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.east.handedOver = true })
+		if status, _ := p.east.Status(); status.Ready || !strings.Contains(status.Reason, "a switchover to cluster west is under way") {
+			t.Errorf("before its next beat, east shows %+v", status)
+		}
+	})
+}
+
 func TestOnlyAFailoverAfterTheReleaseOverrulesTheSource(t *testing.T) {
 	for name, row := range map[string]struct {
 		verb         mirror.Verb

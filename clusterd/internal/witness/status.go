@@ -38,6 +38,8 @@ type Status struct {
 	Latency time.Duration
 	// At is when this site last wrote to the witness, or failed to.
 	At time.Time
+
+	handedOver bool // that write knew of a topic that this site has handed over
 }
 
 // Status is that of the newest beat. It returns false if the site has no witness. The service may be nil.
@@ -57,6 +59,8 @@ func (s *Service) Status() (Status, bool) {
 			status.Reason = "this site has not reached the witness yet"
 		case (status.Ready || status.Decides) && s.env.Since(status.At) > staleAfter(status.Timeout):
 			status.Ready, status.Decides, status.Reason = false, false, "this site's last write to the witness is overdue"
+		case status.Ready && status.Source == s.Site.ID() && s.beganHandover(status):
+			status.Ready, status.Reason = false, fmt.Sprintf(switchingText, status.Peer)
 		}
 		if !status.Ready && !status.Clash && status.Latency > maxLatency {
 			status.Reason = fmt.Sprintf("the witness takes %s to respond, and the limit is %s, so move it closer or give it a faster disk; %s",
@@ -111,7 +115,7 @@ func (l *loop) publish(status Status) {
 // assess judges the pair by the entry that the site has just written and the one that it read from the other.
 func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Status {
 	self := l.Site.ID()
-	status := Status{Peer: l.peerID, Source: self, StoppedAtPeer: peer.Destination.Stopped}
+	status := Status{Peer: l.peerID, Source: self, handedOver: own.Source.Handover, StoppedAtPeer: peer.Destination.Stopped}
 	source, destination, destinationID := own, peer, l.peerID
 	if own.Destination.Follows() {
 		source, destination, destinationID, status.Source = peer, own, self, l.peerID
@@ -149,8 +153,8 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 	case source.Source.Handover && destination.Destination.SwitchedOver != "":
 		status.Reason = fmt.Sprintf("a switchover has moved topic %q to cluster %s and left others behind: if they do not follow within a minute, run clusterctl mirrors --switchover there",
 			printable(destination.Destination.SwitchedOver), destinationID)
-	case source.Source.Handover && destination.Destination.Handover:
-		status.Reason = fmt.Sprintf("a switchover to cluster %s is under way", destinationID)
+	case destination.Destination.Handover:
+		status.Reason = fmt.Sprintf(switchingText, destinationID)
 	case source.Source.Patterns != destination.Destination.Patterns:
 		status.Reason = fmt.Sprintf("cluster %s does not have the current patterns of the mirror yet", status.Source)
 	case !own.Trusts || !peer.Trusts:
