@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/standing"
 	"lockstep/protocol/wire"
@@ -66,12 +67,14 @@ func (p plan) movedAway() error {
 	return nil
 }
 
-func topicsArgument(names []string) string {
+func topicsArgument(names []string) string { return strings.Join(patternsOf(names), ",") }
+
+func patternsOf(names []string) []string {
 	patterns := make([]string, len(names))
 	for i, name := range names {
 		patterns[i] = regexp.QuoteMeta(name)
 	}
-	return strings.Join(patterns, ",")
+	return patterns
 }
 
 // leaveThirdSite stops away's copies of the named topics that home takes the writes of, if their source does not
@@ -93,7 +96,8 @@ func (r *pairRun) leaveThirdSite(ctx context.Context, p plan) error {
 			return &WriterNeeded{fmt.Sprintf("cluster %s copies topics %q from cluster %s. To stop that and follow cluster %s instead, keep producers away from "+
 				"cluster %[1]s and repeat the command with --writer %[5]s", p.away.cluster, names, m.SourceClusterId, p.home.cluster, wire.ShellQuote(p.home.cluster))}
 		}
-		results, err := p.away.client.StopTopics(ctx, m.MirrorName, names)
+		// The names leave the mirror's patterns too, or both mirrors would start a topic that is created again.
+		results, err := p.away.client.stop(ctx, &messages.StopMirrorTopicsRequest{MirrorName: m.MirrorName, Verb: Stop, Patterns: patternsOf(names)}, names)
 		if err := errors.Join(err, topicErrors(results, perr.MirrorTopicBeingStopped)); err != nil {
 			return err
 		}

@@ -47,6 +47,13 @@ func TestAdviceLeadsBackToProtected(t *testing.T) {
 			{Action: "failover", Site: 1, Mirror: "dr", PauseMs: 9000}, {Action: "recreate-topic", Site: 1, Topic: a}, {Action: "delete-topic", Site: 1, Topic: b},
 			{Action: "start", Peer: 1},
 		}, "has deleted a topic"},
+		"a held mirror without a witness has no topics": {1, false, []Step{
+			{Action: "release", Mirror: "dr", Variant: "--hold", PauseMs: 600}, {Action: "delete-topic", Topic: a},
+		}, "New topics do not wait"},
+		"both sites write a topic that the mirror excludes": {1, false, []Step{
+			{Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "cut-link", Site: 1}, {Action: "release", Mirror: "dr"},
+			{Action: "failover", Site: 1, Mirror: "dr", PauseMs: 600}, {Action: "alter-patterns", Site: 1, Mirror: "dr", Variant: "--exclude app-b"},
+		}, "--topics app-a,app-b"},
 		"the standby was stopped": {1, true, []Step{{Action: "stop", Site: 1, Mirror: pairMirror, PauseMs: 1500}},
 			"dc1: status says: Both sites may accept writes"},
 		"a third site has another topic of the same name": {2, false, []Step{

@@ -200,7 +200,7 @@ var (
 		detail:   "Losing {site} would lose their records.",
 		remedies: []step{{"To protect them, pair this site with another one.", mirrorsHere + "--pair {--topics}{other-site} --timeout 30m"}}}
 	patternsReleased = &condition{code: "patterns-released", severity: warning, title: "New topics do not wait for mirror {mirror}",
-		detail: "The release suspended its SYNC patterns.", remedies: []step{{text: "They apply again when {destination} returns and no hold is set."}}}
+		detail: "The release suspended its SYNC patterns.", remedies: []step{{text: "They apply again when {destination} returns and no hold is set."}, pairAgain}}
 	recordsSkipped = &condition{code: "records-skipped", severity: warning, title: "Mirror {mirror} has skipped records of {topics}",
 		detail:   "They expired at {source} before they were copied. This notice ends three days after the last gap; --describe keeps it.",
 		remedies: []step{describeMirror, {text: "To prevent gaps, raise the retention at {source} or make the topics SYNC."}}}
