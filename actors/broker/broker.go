@@ -69,6 +69,14 @@ func (r *Replica) Unpark(ref core.RequestID)             { r.node().Unpark(ref) 
 // MayBeDeposed reports whether a leader of a multi-node site could have a successor that it does not know of.
 func (r *Replica) MayBeDeposed() bool { return r.node().MayBeDeposed() }
 
+// NoteMirrorStart records the log start that a SYNC mirror's fetch states for its copy.
+func (r *Replica) NoteMirrorStart(key core.MirrorKey, start core.Offset) {
+	r.node().NoteMirrorStart(key, start)
+}
+
+// MirrorStart is 0 until the mirror has fetched, and core.Unknown if its fetches state no log start.
+func (r *Replica) MirrorStart(key core.MirrorKey) core.Offset { return r.node().MirrorStart(key) }
+
 // LowWatermark is Cluster.LowWatermark for a leader in a multi-node site, and otherwise core.Unknown.
 func (r *Replica) LowWatermark() core.Offset { return r.node().LowWatermark() }
 

@@ -53,6 +53,7 @@ type cursor struct {
 	sourceHW  core.Offset
 	tracked   core.Offset // the source HW last handed to the partition actor
 	trimmed   core.Offset // the source log start last handed to it
+	logStart  core.Offset // our own durable log start, which a sync fetch states
 	forgotten core.Offset // what the source stated of producers it has forgotten, last handed to it
 	waiters   bool        // the source said that producers wait for our floor
 	told      bool        // waiters, as last handed to the partition actor

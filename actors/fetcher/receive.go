@@ -144,6 +144,7 @@ func (f *fetcher) receivePartition(c *cursor, q asked, p *messages.FetchResponse
 	hw, start := Clamp(core.Offset(p.HighWatermark), core.Offset(p.LogStartOffset), min(q.offset, c.next), end)
 	forgotten := core.Offset(max(p.ForgottenBefore, 0))
 	if len(list) == 0 && hw == c.tracked && start == c.trimmed && forgotten == c.forgotten && c.waiters == c.told {
+		f.noteLogStart(c)
 		f.mirror.reports.progress(c, q)
 		return
 	}
@@ -326,6 +327,7 @@ func (f *fetcher) accepted(c *cursor, q asked, a partition.MirrorAnswered, now t
 		c.pause.reset()
 	}
 	c.home = a.Epoch
+	f.noteLogStart(c)
 	if c.phase == appending {
 		c.Confirm(a.LEO)
 		if !q.arrived.IsZero() {
@@ -342,6 +344,14 @@ func (f *fetcher) accepted(c *cursor, q asked, a partition.MirrorAnswered, now t
 	}
 	if c.MayFetch() {
 		c.phase = fetching
+	}
+}
+
+// noteLogStart looks how far the copy has followed the source's log start, for which a DeleteRecords may wait there (V40).
+func (f *fetcher) noteLogStart(c *cursor) {
+	if c.phase == aligning || c.logStart < c.trimmed {
+		view, _ := f.mirror.home().View(c.ID)
+		c.logStart = view.LogStart
 	}
 }
 

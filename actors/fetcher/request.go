@@ -176,6 +176,9 @@ func addPartition(req *messages.FetchRequest, c *cursor, max int32, noRecords bo
 		p.LastFetchedEpoch = int32(core.NoEpoch) // Kafka answers OFFSET_OUT_OF_RANGE for an epoch that it cannot look up
 	}
 	p.NoRecords = noRecords
+	if c.Sync {
+		p.LogStartOffset = int64(c.logStart)
+	}
 	if c.sub != nil {
 		p.Subscription = c.sub.number
 	}

@@ -84,7 +84,7 @@ func (r *refreshSchedule) due(now time.Time) (subs []*subscription) {
 func (f *fetcher) scheduleRefresh(sub *subscription, p *messages.FetchResponsePartition, now time.Time) {
 	c, e, schedule := sub.cursor, p.Evidence, &f.stream.schedule
 	confirmed := !sub.asked.sync || e != nil && e.Gating && !e.HasWaiters && core.Offset(e.FloorAccepted) >= c.received
-	sub.settled = confirmed && c.tracked >= c.received
+	sub.settled = confirmed && c.tracked >= c.received && c.logStart >= c.trimmed
 	tick, interval := schedule.tick(now), max(int64(f.refreshInterval(c, e)/refreshTick), 1)
 	f.stream.maxWait = time.Duration(interval) * refreshTick
 	wait := interval - (tick+int64(c.ID.Topic[15])*refreshStride+int64(c.ID.Index/refreshGroup))%interval

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,7 +18,8 @@ import (
 )
 
 // DeleteRecords v0–2. v2 is flexible. The leader gives up what lies below an offset, -1 for HW; the answer leaves when every
-// live replica has, with the lowest log start among them, or with REQUEST_TIMED_OUT. Mirrors follow with their next fetch.
+// live replica has, with the lowest log start among them, or with REQUEST_TIMED_OUT. Mirrors follow with their next fetch, and
+// the answer waits for one that may fail over automatically (V40).
 
 func (f *Front) deleteRecords(r *kmsg.DeleteRecordsRequest, from Client, slot *Slot) {
 	resp := r.ResponseKind().(*kmsg.DeleteRecordsResponse)
@@ -52,7 +54,7 @@ func (f *Front) deleteRecords(r *kmsg.DeleteRecordsRequest, from Client, slot *S
 			}
 			asks = append(asks, func(done func()) {
 				shell.Ask(replica, partition.DeleteRecords{Before: core.Offset(rp.Offset)}, func(reply partition.RecordsDeleted, failed *shell.Failed) {
-					f.deletedRecords(at, r.Version, replica.ID(), reply, failed, until, done)
+					f.deletedRecords(at, r.Version, purge{replica, standbyOf(img, topic.ID), until}, reply, failed, done)
 				})
 			})
 		}
@@ -61,6 +63,33 @@ func (f *Front) deleteRecords(r *kmsg.DeleteRecordsRequest, from Client, slot *S
 	for _, ask := range asks {
 		ask(done)
 	}
+}
+
+// purge is the deletion in one partition.
+type purge struct {
+	leader  *broker.Replica
+	standby core.MirrorKey // zero if no mirror may take the topic over automatically
+	until   time.Time
+}
+
+func standbyOf(img *image.Image, topic core.TopicID) core.MirrorKey {
+	for _, g := range img.Sync[topic].Gates {
+		if img.PatternsOf(g.Key).Witnessed {
+			return g.Key
+		}
+	}
+	return core.MirrorKey{}
+}
+
+// standbyLacks reports whether a failover could bring back records below start, and whether the standby has taken the
+// topic over without confirming their deletion. A standby of release 0.3 states no log start, and is not waited for.
+func (p purge) standbyLacks(img *image.Image, start core.Offset) (lacks, moved bool) {
+	if theirs := p.leader.MirrorStart(p.standby); p.standby == (core.MirrorKey{}) || theirs == core.Unknown || theirs >= start {
+		return false, false
+	}
+	sync := img.Sync[p.leader.ID().Topic]
+	moved = sync.Fence.Moved || p.leader.View().Role == partition.Mirroring
+	return moved || slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return g.Key == p.standby }), moved
 }
 
 // deletesHere is the leader of a partition here, if its topic gives records up at all.
@@ -73,33 +102,34 @@ func (f *Front) deletesHere(t *image.Topic, index int32) (*broker.Replica, perr.
 }
 
 // deletedRecords runs on the partition actor's goroutine.
-func (f *Front) deletedRecords(at *kmsg.DeleteRecordsResponseTopicPartition, version int16, id core.PartitionID, e partition.RecordsDeleted, failed *shell.Failed, until time.Time, done func()) {
+func (f *Front) deletedRecords(at *kmsg.DeleteRecordsResponseTopicPartition, version int16, p purge, e partition.RecordsDeleted, failed *shell.Failed, done func()) {
 	switch {
 	case failed != nil:
 		at.ErrorCode = int16(failed.Code)
 	case e.Code == perr.None:
-		f.whenDeleted(at, id, e.LogStart, until, done)
+		f.whenDeleted(at, p, e.LogStart, done)
 		return
 	default:
-		f.log.Info("DeleteRecords rejected", "partition", id.String(), "code", e.Code.String(), "reason", e.Text)
+		f.log.Info("DeleteRecords rejected", "partition", p.leader.ID().String(), "code", e.Code.String(), "reason", e.Text)
 		at.ErrorCode = int16(perr.ForVersion(messages.KeyDeleteRecords, version, e.Code))
 	}
 	done()
 }
 
-// whenDeleted calls done when the log of every live replica begins at start or above, or when the client's time is over.
-func (f *Front) whenDeleted(at *kmsg.DeleteRecordsResponseTopicPartition, id core.PartitionID, start core.Offset, until time.Time, done func()) {
+// whenDeleted calls done when the log of every live replica and the standby begins at start or above, or when the client's time is over.
+func (f *Front) whenDeleted(at *kmsg.DeleteRecordsResponseTopicPartition, p purge, start core.Offset, done func()) {
 	const step = 5 * time.Millisecond
-	low := f.cluster.LowWatermark(id)
+	low := f.cluster.LowWatermark(p.leader.ID())
+	lacks, moved := p.standbyLacks(f.broker.Image(), start)
 	at.LowWatermark = int64(low)
 	switch {
-	case low >= start:
-	case low == core.Unknown: // the topic is gone, or its leader is
+	case low >= start && !lacks:
+	case low == core.Unknown || moved: // the topic is gone, or its leader is
 		at.ErrorCode = int16(perr.NotLeaderOrFollower)
-	case !f.env.Now().Before(until):
+	case !f.env.Now().Before(p.until):
 		at.ErrorCode = int16(perr.RequestTimedOut)
 	default:
-		f.env.AfterFunc(step, func() { f.whenDeleted(at, id, start, until, done) })
+		f.env.AfterFunc(step, func() { f.whenDeleted(at, p, start, done) })
 		return
 	}
 	done()

@@ -65,7 +65,23 @@ func (f *Front) takeReports(r *messages.FetchRequest, from Client) *mirrorFetch 
 			}
 		}
 	}
+	m.takeLogStarts(r)
 	return m
+}
+
+// takeLogStarts notes where the copies of a registered mirror begin.
+func (m *mirrorFetch) takeLogStarts(r *messages.FetchRequest) {
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			id := core.PartitionID{Topic: t.TopicId, Index: p.Partition}
+			if standing, reported := m.reports[id]; !reported || standing.refusal != perr.None {
+				continue
+			}
+			if replica, ok := m.front.broker.Replica(id); ok {
+				replica.NoteMirrorStart(m.key, max(core.Offset(p.LogStartOffset), core.Unknown))
+			}
+		}
+	}
 }
 
 // reportsFloors tells a fetch that acks may hang on: whose it is must have the right to act for the cluster (F47).

@@ -44,6 +44,25 @@ func TestAcknowledgedAdminChangesSurviveAFailover(t *testing.T) { // V40
 	west.awaitDeletedCopies(t, 1)
 }
 
+func TestAcknowledgedDeleteRecordsSurvivesAFailover(t *testing.T) { // V40
+	t.Parallel()
+	east, west := readyPair(t, site.StartEtcd(t, 1).Endpoints())
+	east.appendRecords(t, "orders", 4)
+	west.Kill()
+	east.mustDeleteRecords(t, "orders", 1)
+	if now, err := east.Admin.AutomaticFailover(t.Context()); err != nil || now.Ready {
+		t.Fatalf("the deletion was acknowledged before the standby was released: %+v, %v", now, err)
+	}
+	west.restart(t)
+	awaitReadyPair(t, east, west)
+	east.mustDeleteRecords(t, "orders", 3)
+	east.Kill()
+	west.awaitStopped(t, "dr", "orders")
+	if start := west.LogStart(t, "orders", 0); start != 3 {
+		t.Errorf("the log begins at %d after the failover, want 3", start)
+	}
+}
+
 func TestGroupDeletedWhileTheStandbyIsDownStaysDeleted(t *testing.T) { // V41
 	t.Parallel()
 	east, west := readyPair(t, site.StartEtcd(t, 1).Endpoints())

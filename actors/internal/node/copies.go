@@ -158,3 +158,17 @@ func (r *remote) lowWatermark() core.Offset {
 	}
 	return low
 }
+
+// NoteMirrorStart records the log start that a SYNC mirror's fetch states for its copy.
+func (r *Replica) NoteMirrorStart(key core.MirrorKey, start core.Offset) {
+	if r.MirrorStart(key) != start {
+		r.mirrorStarts.Store(key, start)
+	}
+}
+
+// MirrorStart is 0 until the mirror has fetched, and core.Unknown if its fetches state no log start.
+func (r *Replica) MirrorStart(key core.MirrorKey) core.Offset {
+	noted, _ := r.mirrorStarts.Load(key)
+	start, _ := noted.(core.Offset)
+	return start
+}

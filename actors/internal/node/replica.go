@@ -49,6 +49,7 @@ type Replica struct {
 	floor        atomic.Pointer[highwater.PublishFloor]
 	reported     atomic.Pointer[partition.ReportDurable]
 	copyingUntil atomic.Int64 // mono ns; see NoteCopying
+	mirrorStarts sync.Map     // core.MirrorKey to core.Offset; see NoteMirrorStart
 	consumerEnds consumerEnds
 
 	// roleMu is held from reading the image to sending a role, so that a stale role never follows a newer one.
