@@ -105,6 +105,9 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	if !h.compared || h.site != l.pairing.Site {
 		h.WitnessHistory, h.site, h.compared, h.claim = own.History, l.pairing.Site, true, own.Source
 		h.Rewound = h.Rewound || h.Registered > registered && olderJournalIsBehind
+		// A site that has become the standby since an earlier restore has issued no registration that would show this one.
+		wasStandby := own.Run != "" && own.Destination.Follows() && b.mirror.Alone && own.ClaimedMs > b.mirror.ClaimedMs
+		h.Behind = h.Behind || wasStandby && olderJournalIsBehind
 		undeleted := !h.Deleted.IsZero() && l.gates(img, h.Deleted) && undeletedTopicIsBehind
 		h.Behind, h.began, h.pending = h.Behind || h.Rewound || undeleted, l.env.Now(), true
 	}

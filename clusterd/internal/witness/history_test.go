@@ -21,6 +21,7 @@ type disk struct {
 	selector   pattern.Selector
 	handedOver bool
 	unready    string
+	claimedMs  int64
 	deleted    bool // topic orders
 }
 
@@ -102,6 +103,21 @@ func TestSourceThatHasADeletedTopicAgainWasRestored(t *testing.T) {
 			p.after(2*timeout, func() {
 				if p.west.alone != restored {
 					t.Errorf("restored: %v; west took over: %v", restored, p.west.alone)
+				}
+			})
+		})
+	}
+}
+
+func TestStandbyRestoredToItsTimeAsTheWriterIsBehind(t *testing.T) {
+	for claimedMs, restored := range map[int64]bool{0: true, 5: false} { // with 5 it took over just before it crashed
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.west.claimedMs = 5 })
+			p.after(2*time.Second, p.east.stop)
+			p.restart(t, p.west, func() { p.west.alone, p.west.claimedMs = true, claimedMs })
+			p.after(timeout/2, func() {
+				if serves := p.west.contact == image.InContact; serves == restored {
+					t.Errorf("restored: %v; its contact is %v", restored, p.west.contact)
 				}
 			})
 		})

@@ -168,7 +168,7 @@ func (s *site) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
 			reply(mirror.BeatBegun{Exists: true, Source: s.peer, Timeout: timeout, Pairing: &mirror.Pairing{PeerUnnamed: true}, Alone: s.alone || s.id == "east",
 				Patterns: pattern.Selection{}.Digest(), Silence: time.Since(s.pair.lastContact()),
 				Heard: s.unready == "", Unready: s.unready, Handover: s.id == "west" && s.handedOver,
-				SinceEvidence: s.pair.unconfirmed(), Config: &mirror.SourceConfig{Settings: s.settings}})
+				ClaimedMs: s.claimedMs, SinceEvidence: s.pair.unconfirmed(), Config: &mirror.SourceConfig{Settings: s.settings}})
 			return
 		}
 		if stop, _ := cmd.(mirror.StopTopics); stop.Verb == mirror.VerbSwitchover {
