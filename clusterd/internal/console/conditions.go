@@ -195,7 +195,7 @@ var (
 // Conditions that leave the state of topics as it is.
 var (
 	patternGap = &condition{code: "pattern-gap", severity: warning, title: "The patterns of mirror {mirror} have gaps",
-		detail: "A matching topic can accept writes that are not mirrored.", remedies: []step{describeMirror}}
+		detail: "A matching topic can accept writes that are not mirrored.", remedies: []step{describeMirror, pairAgain}}
 	unmirrored = &condition{code: localOnly.code, severity: info, title: "No other site mirrors {topics}",
 		detail:   "Losing {site} would lose their records.",
 		remedies: []step{{"To protect them, pair this site with another one.", mirrorsHere + "--pair {--topics}{other-site} --timeout 30m"}}}
