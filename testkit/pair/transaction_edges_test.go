@@ -126,7 +126,7 @@ func TestOpenTransactionTakesRecordsAfterEachMove(t *testing.T) {
 		b := batch.Build(header, []batch.Record{{Timestamp: time.Now().UnixMilli(), Value: []byte(value)}})
 		conn, err := client.Dial(soon(t), d.Bootstrap()[0], client.Options{})
 		noError(t, err)
-		defer conn.Close()
+		defer func() { _ = conn.Close() }()
 		eventually(t, "the transaction takes "+value, func() (string, bool) {
 			response, err := conn.Do(soon(t), &kmsg.ProduceRequest{Version: 12, TransactionID: &commit.TransactionalID, Acks: -1, TimeoutMillis: 10_000,
 				Topics: []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.Bytes}}}}})
