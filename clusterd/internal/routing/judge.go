@@ -33,6 +33,7 @@ type topics struct {
 	held     string // writable, and registered or released, so the other site still has it as a copy
 	gated    string
 	stopped  string // writable after a stop that left the clients at the other site
+	followed string // stopped, but the other site has mirrored it since
 }
 
 // judge decides whether this site is the active one for a mirror (V14, V15, V19, V25).
@@ -51,7 +52,7 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 		return verdict{closePort, "this site is isolated or cannot commit records, and the other may have taken over; restore the link, or release the mirror here", ""}
 	case gated && img.Contact == image.ContactUnknown && closedUntilContact:
 		return verdict{keepPort, "the controller has not heard from the other site since it started; it needs --failover-mirror too", ""}
-	case t.writable != "" || hasPatterns(mirror, img) || img.Contact == image.TookOverEmpty:
+	case t.writable != "" || hasPatterns(mirror, img) && (t.stopped == "" || t.followed != "") || img.Contact == image.TookOverEmpty:
 		return verdict{openPort, "this site takes the writes", ""}
 	case t.stopped != "":
 		return verdict{closePort, "the mirror was stopped here, and the other site may still serve the clients; if it does not, repeat --stop with --force", t.stopped}
@@ -83,6 +84,9 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 			keepFirst(&found.moved, t.Name)
 		case own.Standby && !gated:
 			keepFirst(&found.stopped, t.Name)
+			if held[id] {
+				keepFirst(&found.followed, t.Name)
+			}
 		default:
 			keepFirst(&found.writable, t.Name)
 			if held[id] {

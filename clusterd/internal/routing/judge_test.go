@@ -106,6 +106,7 @@ func TestWhichSiteIsActive(t *testing.T) {
 		{"failed over", newSite().mirrored("dr", orders, image.MirrorStopped).contact(image.ContactUnknown), openPort},
 		{"failed over with the copy of a deleted topic", newSite().mirrored("dr", orders, image.MirrorStopped).apply(deleted), openPort},
 		{"stopped without force", newSite().apply(stopped), closePort},
+		{"stopped without force, and the other site has only patterns", newSite().apply(stopped).patterns(everything), closePort},
 		{"stopped without force, and then followed", newSite().apply(stopped).gated(dr, orders), openPort},
 		{"stopped without force, followed and released", newSite().apply(stopped).entry(dr, orders, released).patterns(everything), openPort},
 		{"failed over, mirror deleted", newSite().apply(takenOver), openPort},
