@@ -292,7 +292,7 @@ func (t *transactor) sink(context.Context) error {
 		asked, writes := t.world.now, m.writesOutput(c.target)
 		if replaces && writes {
 			switch _, err := t.initID(c, earlier); {
-			case err == nil && !x.exempt:
+			case err == nil && !x.exempt && !m.isSecondWriter(c.target, x):
 				t.world.fail(ruleExactlyOnce+" a fenced producer gets a new epoch"+map[bool]string{true: " after a move"}[x.movedTo != 0], "%s accepts epoch %d of the sink, which is at %d", c.target.id, earlier.ProducerEpoch, t.header.ProducerEpoch)
 				fallthrough
 			case err == nil:

@@ -14,6 +14,7 @@ type exemption int
 const (
 	forced exemption = iota
 	stopped
+	splitBrain
 	witnessRestored
 	aclsFiltered
 	unsyncedChange
@@ -31,6 +32,7 @@ const (
 var exemptions = [...]struct{ name, sentence string }{
 	forced:              {"two writers after --force", "This holds for operators' commands too, except `--force` and `--stop`."},
 	stopped:             {"acks at two sites after --stop", "This holds for operators' commands too, except `--force` and `--stop`."},
+	splitBrain:          {"producers that change between two writers", "If the link is down, and one operator releases the mirror while another fails over, both sites accept writes."},
 	witnessRestored:     {"two writers with a restored witness", "A backup from between one site's last write and the other's decision can let both win."},
 	aclsFiltered:        {"ACLs that a filter withholds", "A copy never allows more than its source: no ALLOW is copied while a DENY is missing"},
 	unsyncedChange:      {"offsets and changes since the last sync", "| Final offsets | As of the last sync | As of the last sync |"},
@@ -150,9 +152,20 @@ func (m *model) staysOpen(x *txn) bool {
 	return !x.exempt && !m.excuse(unsyncedTransaction, x.uncovered&x.movedTo != 0 || second || (x.movedTo != 0 || x.handedOver) && len(x.offsets) > len(outputTopics))
 }
 
+// isSecondWriter reports whether a site already wrote by itself, without the other's records, when a transaction began there.
+func (m *model) isSecondWriter(s *site, x *txn) bool {
+	return m.excuse(splitBrain, x.uncovered.has(s) && !x.movedTo.has(s))
+}
+
 // mayRepeat reports whether the producers of a topic may have lost their sequence numbers since an instant.
 func (m *model) mayRepeat(t *modelTopic, since int64) bool {
-	return m.excuse(unsyncedRetry, t.lossyAt >= since || m.exempt[forced] > 0 || m.exempt[stopped] > 0)
+	return m.excuse(unsyncedRetry, t.lossyAt >= since || m.exempt[forced] > 0 || m.exempt[stopped] > 0) || m.hasTwoWriters(t)
+}
+
+// hasTwoWriters reports whether two sites accept the records of a topic, so that neither knows the other's producers.
+func (m *model) hasTwoWriters(t *modelTopic) bool {
+	writers := slices.DeleteFunc(slices.Clone(t.copies), func(c topicCopy) bool { return c.role != roleWriter || c.dropped })
+	return m.excuse(splitBrain, len(writers) > 1)
 }
 
 // goesBack notes that a site's logs go back to a backup. It owes only what it had then.

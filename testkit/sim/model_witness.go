@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
@@ -38,7 +39,7 @@ func (m *model) watchFailovers(a *mirrorActor) {
 func (m *model) checkFailover(s *site, patterns mirror.PatternsDescription, stopping mirror.TopicStopping) {
 	m.world.say("model: %s fails over: %s", s.id, stopping.Reason)
 	m.endPromises()
-	m.sites[s.index].automatic = !m.world.ops.commanding
+	m.sites[s.index].automatic = core.IsAutomatic(stopping.Reason)
 	if !m.witnessed(s) {
 		return
 	}

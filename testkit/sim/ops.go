@@ -75,7 +75,6 @@ type operatorRun struct {
 
 	dir         string // of the properties files
 	lastCommand func() error
-	commanding  bool         // a command is running
 	interrupted bool         // by Ctrl-C
 	printed     string       // by the last command
 	retries     int          // refusals in a row whose advice the operator has followed
@@ -249,9 +248,7 @@ func (o *operatorRun) command(at *site, text string, timeout time.Duration, do f
 	o.log("%s: %s", at.id, text)
 	ctx, cancel := o.env.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	o.commanding = true
 	err := do(ctx)
-	o.commanding = false
 	if err != nil {
 		o.log("    error: %.400s", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}

@@ -218,7 +218,9 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 			if o.prober.at = nil; o.prober.connect(t.name) != nil {
 				err = o.writeOne(ctx, o.prober.at, t.name)
 			}
-			if cancel(); err != nil && w.now > deadline {
+			if cancel(); len(t.copies) > 2 && t.copies[2].role == roleWriter {
+				return // an operator has just moved the writes to the third site, which has no service listener
+			} else if err != nil && w.now > deadline {
 				why := strings.Trim(downReason.ReplaceAllString(o.awaitReady(0), ""), "; ")
 				if len(w.sites) > 2 && fault == "" && o.model.mishaps == nil && o.waitsForThirdSite(t) {
 					if awaitsThird {
