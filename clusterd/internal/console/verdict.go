@@ -18,23 +18,25 @@ import (
 //  1. Each mirror of a topic is a leg, and gets a condition: from copyCondition at the destination, from gatedLeg at a source
 //     that waits for the mirror, from assessWritable at a source that does not, from handedOverLeg at a former writer,
 //     and from takeoverCondition at the site that took over.
-//     addLocalFault appends a last leg if this site's own replicas cannot commit.
+//     source.go and destination.go call them for each topic. addLocalFault appends a last leg if this site's own replicas cannot commit.
 //  2. decide picks the leg that gives the topic its state.
-//  3. verdict turns the states of all topics, and the warnings beside them, into one word.
+//  3. verdict turns the states of all topics, and the warnings beside them, into one word. The first that applies counts:
+//     BLOCKED, UNPROTECTED, UNKNOWN or MOVED if a topic is in that state; UNPROTECTED if no topic has a SYNC mirror;
+//     DEGRADED if there is a warning; PARTIAL if some topic is not PROTECTED; otherwise PROTECTED.
 //
-// A condition has one of these states, listed from worst to best with the name of its constant:
+// A condition gives its topic one of these states, listed from worst to best with the name of its constant:
 //
-//	BLOCKED      Blocked   acks=all writes wait or fail: destinationSilent, holdsAcks, unregisterDenied, a switchover, a local fault
+//	BLOCKED      Blocked   acks=all writes wait or fail: destinationSilent, holdsAcks, unregisterDenied, awaited, a switchover, a local fault
 //	UNPROTECTED  Lost      meant to be SYNC, and is not: arming, catchingUp, paused, diverged, orphaned, failed, staleCopy, stopping,
-//	                       a released mirror, and every result of takeoverCondition
+//	                       released (--release-sync), held (--hold), ignoredFailover, and every result of takeoverCondition
 //	UNKNOWN      Unknown   unconfirmed, unreported, or an actor or node of this site did not respond (view.unreadable)
 //	MOVED        Moved     another site has taken the topic over
 //	UNPROVEN     Unproven  unproven, which is also a warning
-//	NOT_SYNC     NotSync   localOnly, or left out by the mirror
-//	ASYNC        Async     asyncCopy, asyncStalled
+//	NOT_SYNC     NotSync   localOnly, left out by the mirror, or notGated, which is also a warning
+//	ASYNC        Async     asyncCopy, asyncSource, or asyncStalled, which is also a warning
 //	PROTECTED    Full      protected
 //
-// Other conditions leave the topics as they are. Most are warnings, such as a stopped broker, stale metadata or an automatic
+// Other conditions leave the topics as they are. Most are warnings, such as a stopped broker, a failing metadata task or an automatic
 // failover that is not ready. Findings are sorted with local faults first, then by severity. The message and the severity of
 // each condition are in conditions.go.
 
