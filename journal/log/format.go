@@ -56,6 +56,7 @@ type Record struct {
 	Copy bool // moved here from an older segment; it was live at this point of the log
 	// Unindexed marks a copied batch that is history only: it was truncated or trimmed before.
 	Unindexed bool
+	Uncached  bool // see journal.UncachedAppender; not stored
 	Stream    journal.Stream
 	Seq       journal.Seq
 	Entry     core.Entry

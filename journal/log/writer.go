@@ -35,6 +35,8 @@ type writer struct {
 	records []*Record
 	marks   []Mark
 
+	uncached []extent // of the last group
+
 	bulkBytes   int64 // written to the active segment in large groups
 	smallGroups int   // since the last large group
 	zeroedTo    int64 // where zeroAhead stopped in the active segment
@@ -65,6 +67,7 @@ func (w *writer) run() {
 			it.answer(err)
 			items[i] = nil
 		}
+		w.evict() // after the answers, so that acks do not wait for it
 	}
 }
 
@@ -150,6 +153,8 @@ func (w *writer) commit(items []*Item) error {
 	w.encode(length)
 	if ahead := w.zeroAhead(length); len(ahead) > 0 {
 		w.gather = append(w.gather, ahead)
+	} else if rest := w.restOfPage(length); len(rest) > 0 {
+		w.gather = append(w.gather, rest)
 	}
 	if err := w.active.file.WriteAt(w.gather, w.off); err != nil {
 		return err
@@ -160,6 +165,7 @@ func (w *writer) commit(items []*Item) error {
 		if err := w.syncGroup(); err != nil {
 			return err
 		}
+		w.noteUncached()
 	}
 	hash := w.chain()
 	g := Group{First: w.next, Last: w.next + uint64(len(w.records)) - 1, Hash: hash, Records: w.records}

@@ -19,6 +19,12 @@ type Cached interface {
 	DropCache() error
 }
 
+// Evicter is implemented by Files that can free a part of their page cache.
+type Evicter interface {
+	// Evict frees the unchanged pages that lie wholly inside the range. It is advice, and does not affect the content.
+	Evict(off, length int64)
+}
+
 const (
 	page         = 4096
 	compareBytes = 1 << 20

@@ -44,3 +44,8 @@ func (r *realFile) DropCache() error {
 	}
 	return nil
 }
+
+// Evict implements Evicter.
+func (r *realFile) Evict(off, length int64) {
+	_ = unix.Fadvise(int(r.f.Fd()), off, length, unix.FADV_DONTNEED)
+}

@@ -98,6 +98,15 @@ const (
 
 // Append implements journal.Journal.
 func (v *Volume) Append(s journal.Stream, entries []core.Entry, done journal.Done) journal.Seq {
+	return v.append(s, entries, false, done)
+}
+
+// AppendUncached implements journal.UncachedAppender.
+func (v *Volume) AppendUncached(s journal.Stream, entries []core.Entry, done journal.Done) journal.Seq {
+	return v.append(s, entries, true, done)
+}
+
+func (v *Volume) append(s journal.Stream, entries []core.Entry, uncached bool, done journal.Done) journal.Seq {
 	if !s.Valid() {
 		panic(fmt.Sprintf("journal: invalid stream name %q", s))
 	}
@@ -106,7 +115,7 @@ func (v *Volume) Append(s journal.Stream, entries []core.Entry, done journal.Don
 	seq := v.seqOf(s)
 	for i := range entries {
 		*seq++
-		records[i] = log.Record{Type: log.RecordEntry, Stream: s, Seq: *seq, Entry: entries[i]}
+		records[i] = log.Record{Type: log.RecordEntry, Stream: s, Seq: *seq, Entry: entries[i], Uncached: uncached}
 	}
 	last := *seq
 	v.submit(records, last, done)

@@ -106,7 +106,7 @@ func newReplica(n *Node, id core.PartitionID, replayed func()) *Replica {
 	r.roleMu.Lock() // holds back an actor that has replayed before both references are set
 	defer r.roleMu.Unlock()
 	r.partition = shell.Spawn(n.system, shell.Spec[partition.State, partition.Command, partition.Event, partition.Effect]{
-		ID: string(r.stream), Machine: partition.Machine(), Journal: r.store, Stream: r.stream, Level: slog.LevelDebug, Tick: partition.Tick{},
+		ID: string(r.stream), Machine: partition.Machine(), Journal: r.log(), Stream: r.stream, Level: slog.LevelDebug, Tick: partition.Tick{},
 		Accept: func(cmd partition.Command) bool {
 			if push, ok := cmd.(partition.Replicate); ok && len(push.Batches) > 0 {
 				return !r.copyingPaused()
