@@ -84,6 +84,18 @@ func (c *digestCache) of(payload []byte) Hash {
 	return d.hash
 }
 
+// Digest returns what the hash chain takes of a payload. The bytes must never change afterwards.
+func Digest(payload []byte) Hash { return digests.of(payload) }
+
+// AdoptDigest saves this process from hashing a payload. The caller vouches that hash is the Digest of the same bytes
+// in another process: a wrong one breaks the chain of every volume that stores them.
+func AdoptDigest(payload []byte, hash Hash) {
+	if d, mine := digests.claim(payload); mine {
+		d.hash = hash
+		close(d.done)
+	}
+}
+
 func (d *digest) compute() {
 	d.hash = sha256.Sum256(d.payload)
 	close(d.done)

@@ -1,10 +1,13 @@
 package mesh
 
 import (
+	"crypto/sha256"
 	"fmt"
 
 	"lockstep/actors/core/partition"
 	"lockstep/actors/internal/seam"
+	"lockstep/journal/log"
+	"lockstep/protocol/batch"
 	"lockstep/protocol/wire"
 )
 
@@ -14,6 +17,9 @@ const (
 	pushMessage   = "push"
 	reportMessage = "report"
 )
+
+// digestFrom is part of the format: the fields of a push are followed by the digest of each batch of at least this size.
+const digestFrom = 8 << 10
 
 // layout reads fields from in, or appends them to out if in is nil, so that their order is written down once.
 type layout struct {
@@ -71,6 +77,12 @@ func pushFrame(m seam.Message, push partition.Replicate) frame {
 	l := layout{out: make([]byte, 0, 96)}
 	l.address(&m)
 	l.push(&push)
+	for _, b := range push.Batches {
+		if len(b.Bytes) >= digestFrom {
+			digest := log.Digest(b.Bytes)
+			l.out = append(l.out, digest[:]...)
+		}
+	}
 	return frame{kind: kindMessage, name: pushMessage, body: l.out, lazy: len(push.Batches) == 0}
 }
 
@@ -95,5 +107,27 @@ func decodeCompact(f frame) (m seam.Message, err error) {
 		return m, err
 	}
 	m.Command = push
-	return m, l.in.Err()
+	if err := l.in.Err(); err != nil {
+		return m, err
+	}
+	return m, adoptDigests(push.Batches, l.in.Rest())
+}
+
+// adoptDigests takes the leader's digests, so that a site hashes each batch once. The frame's checksum covers them
+// together with the batches.
+func adoptDigests(batches []batch.Batch, digests []byte) error {
+	if len(digests) == 0 { // releases before 0.4 send none
+		return nil
+	}
+	for _, b := range batches {
+		if len(b.Bytes) < digestFrom {
+			continue
+		}
+		if len(digests) < sha256.Size {
+			return fmt.Errorf("the batch at offset %d has no digest", b.BaseOffset)
+		}
+		log.AdoptDigest(b.Bytes, log.Hash(digests))
+		digests = digests[sha256.Size:]
+	}
+	return nil
 }

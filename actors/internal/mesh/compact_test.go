@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"crypto/sha256"
 	"math/rand"
 	"reflect"
 	"slices"
@@ -9,6 +10,9 @@ import (
 
 	"lockstep/actors/core/partition"
 	"lockstep/actors/internal/seam"
+	"lockstep/journal/log"
+	"lockstep/protocol/batch"
+	"lockstep/testkit/testenv"
 )
 
 // randomExcept fills every other field, so that one that is added later and not encoded fails the test.
@@ -38,4 +42,36 @@ func TestCompactFramesCarryEveryField(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAFollowerTakesTheLeadersDigests(t *testing.T) {
+	var push partition.Replicate
+	for _, size := range []int{digestFrom, digestFrom / 2, 2 * digestFrom} {
+		push.Batches = append(push.Batches, batch.Build(batch.Batch{}, []batch.Record{{Value: make([]byte, size)}}))
+	}
+	sent := pushFrame(seam.Message{}, push)
+	fields := len(sent.body) - 2*sha256.Size
+	// receive reports which batches get their right digest.
+	receive := func(body []byte) (right []bool, err error) {
+		m, err := decodeReplicaMessage(frame{name: pushMessage, body: body, payload: slices.Concat(detachBatches(new(push))...)})
+		for _, b := range m.Command.(partition.Replicate).Batches {
+			right = append(right, log.Digest(b.Bytes) == sha256.Sum256(b.Bytes))
+		}
+		return right, err
+	}
+	for name, c := range map[string]struct {
+		body []byte
+		want []bool
+	}{
+		"as sent":                 {sent.body, []bool{true, true, true}},
+		"from an earlier release": {sent.body[:fields], []bool{true, true, true}},
+		"from a later release":    {append(slices.Clone(sent.body), 1), []bool{true, true, true}},
+		"not computed again":      {slices.Concat(sent.body[:fields], make([]byte, 2*sha256.Size)), []bool{false, true, false}},
+	} {
+		if got, err := receive(c.body); err != nil || !slices.Equal(got, c.want) {
+			t.Errorf("%s: right digests %v, %v; want %v", name, got, err, c.want)
+		}
+	}
+	_, err := receive(sent.body[:len(sent.body)-1])
+	testenv.ErrorContains(t, err, "has no digest")
 }
