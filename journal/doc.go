@@ -59,12 +59,15 @@
 //	          Types: 1 entry, 2 snapshot, 3 drop, 4 list of retained segments.
 //	pin slot  magic, version, clean flag, volume uuid, counter, index, segment, hash, zeros, CRC.
 //	chain     h' = SHA-256(h ‖ group header or frame header with stream ‖ SHA-256(payload)); the digest of
-//	          a payload is computed once per process and shared by its volumes.
+//	          a payload is computed once per site: the volumes of a process share it, and a leader sends it to other nodes.
 //
 // A segment has its full size and all its blocks before it is begun. It is zeroed, recycled or, on Linux, preallocated;
 // recovery treats all three alike. Zeroing shortens a sync but writes every block twice. It is skipped when most of the
 // last segment came in groups of 256 KiB or more, or of 16 KiB or more while the writer syncs less than 300 times a second
 // and for less than two thirds of its time (see log/preallocate.go).
+//
+// Under a steady load, the segments that retention frees are all recycled (log/surplus.go). The large frames of followers
+// leave the page cache after their sync (log/page_cache.go).
 //
 // Segment numbers are never reused, so a position never points into another life of a file. The list of
 // retained segments is the first frame of each segment's first group, whoever writes that, and is written again

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"math"
 	"slices"
 	"time"
 
@@ -54,7 +55,7 @@ func findLeftovers(f vfs.File, from, size int64) (leftovers, error) {
 // Wipe removes the leftovers from before a time. On a busy volume new groups overwrite them first, at no cost.
 func (l *Log) Wipe(before time.Time) error {
 	// A spare becomes the prepared and then the active segment, so this order misses none.
-	return errors.Join(l.spares.wipe(before), l.wipeActive(before))
+	return errors.Join(l.spares.trimSurplus(before, math.MaxInt64/2), l.spares.wipe(before), l.wipeActive(before))
 }
 
 func (l *Log) wipeActive(before time.Time) (err error) {

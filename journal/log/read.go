@@ -53,6 +53,32 @@ func (l *Log) ScanFrames(n uint64, visit func(g *GroupHeader, records []Record) 
 	return l.scanSegment(n, true, visit)
 }
 
+// skimFrameBytes is the mean frame size from which a read for each header costs less than reading the whole segment.
+const skimFrameBytes = 64 << 10
+
+// SkimLargeFrames returns the frames of a sealed segment without their payloads. It returns nothing if they are small,
+// or if it does not find them all. The headers of large frames are not verified.
+func (l *Log) SkimLargeFrames(n uint64) (found []Record) {
+	l.segMu.RLock()
+	s, successor := l.segments[n], l.segments[n+1]
+	if s != nil {
+		s.readers.Add(1)
+		defer s.readers.Done()
+	}
+	l.segMu.RUnlock()
+	if s == nil || successor == nil {
+		return nil
+	}
+	frames := successor.header.First - s.header.First
+	if frames > uint64(s.size/skimFrameBytes) {
+		return nil
+	}
+	if Skim(l.dir, s.file, s.header, func(_ *GroupHeader, r *Record) { found = append(found, *r) }) != nil || uint64(len(found)) != frames {
+		return nil
+	}
+	return found
+}
+
 func (l *Log) scanSegment(n uint64, unchained bool, visit func(g *GroupHeader, records []Record) error) error {
 	l.segMu.RLock()
 	s, next := l.segments[n], uint64(0)

@@ -112,6 +112,7 @@ type spares struct {
 	mu      sync.Mutex
 	wake    *sync.Cond
 	ready   []spare
+	surplus surplus
 	next    spare  // the prepared one
 	number  uint64 // what it is prepared for, 0 if there is none
 	wanted  uint64
@@ -122,7 +123,7 @@ type spares struct {
 }
 
 const (
-	sparesKept  = 2 // recycled segments kept for reuse; more are given back to the file system
+	sparesKept  = 2 // recycled segments that are always kept for reuse
 	spareSuffix = ".spare"
 )
 
@@ -279,9 +280,14 @@ func (s *spares) reuseOrMake(size int64) (spare, error) {
 	return s.make(size)
 }
 
-// make creates a file of zeros and syncs it. What it leaves behind on an error is removed, so that a
-// full disk does not fill further.
+// make takes a file from the surplus, or creates one of zeros and syncs it. What it leaves behind on an error is removed,
+// so that a full disk does not fill further.
 func (s *spares) make(size int64) (spare, error) {
+	if size == s.size {
+		if sp, ok := s.takeSurplus(time.Now()); ok {
+			return sp, nil
+		}
+	}
 	s.mu.Lock()
 	s.named++
 	name := fmt.Sprintf("%08d%s", s.named, spareSuffix)
@@ -326,7 +332,8 @@ func fill(f vfs.File, from, size int64) error {
 func (s *spares) put(old string, f vfs.File, size int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closing || len(s.ready) >= sparesKept || size != s.size {
+	enough := len(s.ready) >= sparesKept
+	if s.closing || size != s.size || enough && !s.surplus.wantsMore(time.Now()) {
 		return errors.Join(f.Close(), s.dir.Remove(old))
 	}
 	s.named++
@@ -334,7 +341,13 @@ func (s *spares) put(old string, f vfs.File, size int64) error {
 	if err := s.dir.Rename(old, name); err != nil {
 		return err
 	}
-	s.ready = append(s.ready, spare{name: name, file: f, size: size, leftovers: leftovers{size, time.Now()}})
+	sp := spare{name: name, size: size, leftovers: leftovers{size, time.Now()}}
+	if enough {
+		s.surplus.files = append(s.surplus.files, sp)
+		return f.Close()
+	}
+	sp.file = f
+	s.ready = append(s.ready, sp)
 	return nil
 }
 

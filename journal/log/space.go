@@ -105,6 +105,8 @@ func (s *space) dropBallast(dir vfs.FS) bool {
 // every second, off the writer's path.
 func (l *Log) CheckSpace() {
 	l.space.check(l)
+	// The surplus does not count as free, so it has to go well before the volume is full.
+	_ = l.spares.trimSurplus(time.Now().Add(-surplusAge), l.Free()-surplusReserves*l.space.reserve) // tried again at the next check
 	if l.space.free.Load() > l.space.reserve+2*l.space.ballast.Load() {
 		l.space.takeBallast(l.dir)
 	}

@@ -51,6 +51,24 @@ func (v *Volume) Clean() error {
 // copyLive appends what segment n still holds to the head of the log. The writer asks again, just
 // before it writes, whether a copy is live: a truncation may have come in between.
 func (v *Volume) copyLive(n uint64, oldest bool) error {
+	// Most of the segment is dead and often not cached. A skim could miss a frame with a damaged header, so the
+	// index must agree that nothing is left.
+	if frames := v.log.SkimLargeFrames(n); len(frames) > 0 {
+		err := v.copyFrames(n, oldest, func(visit func([]log.Record) error) error { return visit(frames) }, func(r *log.Record) ([]byte, error) {
+			whole, err := v.log.Read(r.Pos)
+			return whole.Entry.Payload, err
+		})
+		if err = errors.Join(err, v.behind.drain()); err != nil || v.index.Usage(n).Live == 0 {
+			return err
+		}
+	}
+	return v.copyFrames(n, oldest, func(visit func([]log.Record) error) error {
+		return v.log.ScanFrames(n, func(_ *log.GroupHeader, found []log.Record) error { return visit(found) })
+	}, func(r *log.Record) ([]byte, error) { return slices.Clone(r.Entry.Payload), nil })
+}
+
+// copyFrames copies the live ones among the frames that walk visits. payload returns verified bytes that it may keep.
+func (v *Volume) copyFrames(n uint64, oldest bool, walk func(visit func([]log.Record) error) error, payload func(*log.Record) ([]byte, error)) error {
 	// A step that does not fit wastes the end of the active segment, so small segments take small steps.
 	step := int(min(max(v.log.SegmentBytes(n)/16, 16<<10), 1<<20))
 	durable := make(chan error, 1)
@@ -70,7 +88,7 @@ func (v *Volume) copyLive(n uint64, oldest bool) error {
 		}
 		return err
 	}
-	err := v.log.ScanFrames(n, func(_ *log.GroupHeader, found []log.Record) error {
+	err := walk(func(found []log.Record) error {
 		for i := range found {
 			r := found[i]
 			live, err := v.index.Live(&r, oldest)
@@ -85,7 +103,9 @@ func (v *Volume) copyLive(n uint64, oldest bool) error {
 			}
 			r.Copy = true
 			r.Stream = journal.Stream(append([]byte(nil), r.Stream...))
-			r.Entry.Payload = slices.Clone(r.Entry.Payload)
+			if r.Entry.Payload, err = payload(&r); err != nil {
+				return err
+			}
 			records = append(records, r)
 			if bytes += int(r.Pos.Length); bytes >= step || len(records) >= copiesPerStep {
 				flush()
