@@ -41,7 +41,7 @@ func TestSaveReplacesOnlyTheResultsSection(t *testing.T) {
 		t.Fatal(err)
 	}
 	for file, wanted := range map[string][]string{
-		page:                             {"head\n" + resultsBegin + "| Case", "|---|\n| " + headlines[0] + " | 16 MB/s |  |\n\n", "(results.md) have all 2 rows", resultsEnd + "tail\n"},
+		page:                             {"head\n" + resultsBegin + "| Case", "|---|\n| " + headlines[0] + " | 16 MB/s |  |\n\n", "(results.md) have 2 rows", resultsEnd + "tail\n"},
 		filepath.Join(dir, "results.md"): {"| 60 ms (55 to 70) | 1.20 x RTT | at most 1.4 x: met |", "at least 40 MB/s: **missed**", "(wan.svg)\n"},
 	} {
 		text, _ := os.ReadFile(file)
@@ -60,6 +60,23 @@ func TestSaveReplacesOnlyTheResultsSection(t *testing.T) {
 	}
 	if err := r.save(dir, filepath.Join(dir, "results.json")); err == nil {
 		t.Error("a file without a results section was overwritten")
+	}
+}
+
+func TestDetailsArePublishedOnlyWithATarget(t *testing.T) {
+	r := report{Rows: []row{
+		newRow("commits", "a: commit p99", "ms", samples{1}),
+		newRow("commits", "b: commit p99", "ms", samples{1}).atMost(2),
+		newRow("produce", "c", "MB/s", samples{50}).over("Kafka", 100).limitedBy(samples{100, 200, 300}),
+	}}
+	page := r.markdown()
+	for text, want := range map[string]bool{"| a: ": false, "| b: ": true, "| c | 50 MB/s | 0.50 x Kafka, 0.25 x the limit |": true} {
+		if strings.Contains(page, text) != want {
+			t.Errorf("page contains %q: want %v\n%s", text, want, page)
+		}
+	}
+	if len(r.Rows) != 3 {
+		t.Errorf("%d of 3 rows are left for results.json", len(r.Rows))
 	}
 }
 

@@ -19,10 +19,11 @@ import (
 
 // Command is `testkit bench`.
 type Command struct {
-	Cases      []string      `arg:"" optional:"" enum:"local,wan,throughput,mirrormaker,network,java,transactions,commits,nodes,catchup,audit,ack,idle,failover" help:"Cases to run (default all): ${enum}."`
-	Quick      bool          `help:"Use 1 s samples, barely warm Kafka up, and stop at 5,000 partitions."`
-	Partitions []int         `help:"SYNC partitions for ack, idle and failover, in multiples of 100 (default 500,5000,20000)."`
-	Rates      []int         `default:"5,100,1000" help:"Records per second for wan."`
+	Cases      []string      `arg:"" optional:"" enum:"local,wan,throughput,mirrormaker,network,java,transactions,commits,nodes,catchup,audit,retention,topics,ack,idle,failover" help:"Cases to run (default all): ${enum}."`
+	Quick      bool          `help:"Use 1 s samples, barely warm Kafka up, stop at 5,000 partitions and 500 topics, and run retention only if it is named."`
+	Partitions []int         `help:"SYNC partitions for ack, idle and failover, in multiples of 100 (default 500,5000,100000)."`
+	Topics     []int         `help:"SYNC topics for topics, smallest first (default 500,2000,5000)."`
+	Rates      []int         `default:"100,1000" help:"Records per second for wan."`
 	RTT        time.Duration `default:"50ms" help:"Round-trip time for wan, throughput, mirrormaker, network, java, transactions and catchup."`
 	Sample     time.Duration `help:"Length of one sample (default 5s)."`
 	Rounds     int           `default:"3" help:"Samples per row."`
@@ -38,13 +39,19 @@ type Command struct {
 
 // Validate fills in the defaults that depend on --quick and rejects unusable values before any cluster starts.
 func (c *Command) Validate() error {
-	sample, warmUp, partitions := 5*time.Second, 3*time.Minute, []int{500, 5000, 20000}
+	sample, warmUp, partitions, topics := 5*time.Second, 3*time.Minute, []int{500, 5000, 100_000}, []int{500, 2000, 5000}
 	if c.Quick {
-		sample, warmUp, partitions = time.Second, 4*time.Second, partitions[:2]
+		sample, warmUp, partitions, topics = time.Second, 4*time.Second, partitions[:2], topics[:1]
 	}
 	c.Sample, c.WarmUp = cmp.Or(c.Sample, sample), cmp.Or(c.WarmUp, warmUp)
 	if len(c.Partitions) == 0 {
 		c.Partitions = partitions
+	}
+	if len(c.Topics) == 0 {
+		c.Topics = topics
+	}
+	if c.Topics[0] <= 0 || !slices.IsSorted(c.Topics) {
+		return fmt.Errorf("--topics %v: use positive numbers, smallest first", c.Topics)
 	}
 	for _, n := range c.Partitions {
 		if n <= 0 || n%partitionsPerTopic != 0 {
@@ -143,6 +150,12 @@ func (c *Command) Run() (err error) {
 	}
 	measure("catchup", run.catchUp, "catchup")
 	measure("audit", run.audit, "audit")
+	if !c.Quick || len(c.Cases) > 0 {
+		measure("retention", run.retention, "retention")
+	}
+	for _, n := range c.Topics {
+		measure(fmt.Sprint(n, " topics"), func(r run) { r.manyTopics(n) }, "topics")
+	}
 	for _, n := range c.Partitions {
 		measure(fmt.Sprint(n, " partitions"), func(r run) { r.scale(n) }, "ack", "idle", "failover")
 	}

@@ -58,7 +58,12 @@ func (r run) local(replicas ...int32) {
 	for _, batch := range []batchSize{smallBatches, largeBatches} {
 		results := make([]localSamples, len(systems))
 		backlog := min(int(r.Sample.Seconds()*float64(batch.backlog)), maxFloodRecords)
-		r.interleave(len(systems), func(i int) {
+		var limit samples
+		r.interleave(len(systems)+1, func(i int) {
+			if i == len(systems) {
+				limit = append(limit, r.diskLimit(rf, batch))
+				return
+			}
 			if i < ours {
 				defer r.profile(fmt.Sprintf("local-rf%d-%d", rf, batch.bytes), r.Sample/2, sites[i])()
 			}
@@ -76,6 +81,9 @@ func (r run) local(replicas ...int32) {
 				if result.Peer = i >= ours; !result.Peer && r.peers != nil {
 					result = result.over("Kafka", pick(results[ours]).median()).atLeast(targets[i].AtLeast).atMost(targets[i].AtMost)
 				}
+				if group == "produce" && !result.Peer {
+					result = result.limitedBy(limit)
+				}
 				r.add(result)
 			}
 		}
@@ -84,8 +92,12 @@ func (r run) local(replicas ...int32) {
 			produceTargets = [2]row{{AtLeast: 1}}
 		}
 		compare(systems, "produce", "produce", "MB/s", produceTargets, func(s localSamples) samples { return s.produce })
+		r.addLimit("produce", prefix, rf, limit)
 		if rf == 1 {
 			continue // only the leader serves reads, so they would repeat the RF 3 rows
+		}
+		if batch == largeBatches {
+			r.add(newRow("share", prefix+"share of the limit", "MB/s", results[0].produce).over("the limit", limit.median()).atLeast(0.65))
 		}
 		defaults := systems[:min(ours+1, len(systems))]
 		compare(defaults, "read", "catch-up read", "MB/s", [2]row{{AtLeast: 1}}, func(s localSamples) samples { return s.read })

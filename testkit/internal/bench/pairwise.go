@@ -10,6 +10,8 @@ import (
 // tolerance is how much worse than the other binary a row may be.
 const tolerance = 0.05
 
+const otherBuild = "other build"
+
 // pairwise runs a case with this build and with --against in turn. Every sample gets new processes, so that the
 // range includes the variation from one start to the next.
 func (r run) pairwise(body func(run)) (err error) {
@@ -58,7 +60,7 @@ func compareBuilds(ours, others []row) (compared []row) {
 		}
 		result := newRow(r.Group, r.Name, r.Unit, pool(ours, r.Name))
 		if ratios := result.Samples.dividedBy(baseline); len(ratios) > 0 {
-			result.Baseline, result.Ratio = "other build", ratios.median()
+			result.Baseline, result.Ratio = otherBuild, ratios.median()
 		}
 		switch {
 		case result.Baseline == "":
@@ -67,7 +69,7 @@ func compareBuilds(ours, others []row) (compared []row) {
 		default:
 			result = result.atMost(1 + tolerance)
 		}
-		compared = append(compared, result, newRow(r.Group, r.Name, r.Unit, baseline).of("other build"))
+		compared = append(compared, result, newRow(r.Group, r.Name, r.Unit, baseline).of(otherBuild))
 	}
 	return compared
 }

@@ -87,7 +87,7 @@ func (r *report) save(dir, page string) error {
 	}
 	files := map[string]string{filepath.Join(dir, "results.json"): string(encoded) + "\n"}
 	for group, title := range plots {
-		if rows := r.group(group); len(rows) > 0 {
+		if rows := r.published().group(group); len(rows) > 0 {
 			files[filepath.Join(dir, group+".svg")] = barChart(title, rows)
 		}
 	}

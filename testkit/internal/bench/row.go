@@ -3,6 +3,7 @@ package bench
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // row is one result. Its target applies to Ratio if it has a baseline, and otherwise to Median. A target of 0 means none.
@@ -15,6 +16,7 @@ type row struct {
 	Median   float64 `json:"median"`
 	Baseline string  `json:"baseline,omitempty"`
 	Ratio    float64 `json:"ratio,omitempty"`
+	OfLimit  float64 `json:"ofLimit,omitempty"` // Median as a share of what the bare disk takes
 	AtMost   float64 `json:"atMost,omitempty"`
 	AtLeast  float64 `json:"atLeast,omitempty"`
 }
@@ -29,6 +31,8 @@ func (r row) over(baseline string, value float64) row {
 	}
 	return r
 }
+
+func (r row) limitedBy(limit samples) row { r.OfLimit = r.Median / limit.median(); return r }
 
 // of marks the row as a peer's.
 func (r row) of(peer string) row {
@@ -50,10 +54,14 @@ func (r row) measured() string {
 }
 
 func (r row) relative() string {
-	if r.Baseline == "" {
-		return ""
+	var ratios []string
+	if r.Baseline != "" {
+		ratios = append(ratios, fmt.Sprintf("%.2f x %s", r.Ratio, r.Baseline))
 	}
-	return fmt.Sprintf("%.2f x %s", r.Ratio, r.Baseline)
+	if r.OfLimit > 0 {
+		ratios = append(ratios, fmt.Sprintf("%.2f x the limit", r.OfLimit))
+	}
+	return strings.Join(ratios, ", ")
 }
 
 func (r row) verdict() string {

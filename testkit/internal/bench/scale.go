@@ -21,19 +21,57 @@ const (
 	setupPausePerPartition = 500 * time.Microsecond
 )
 
-// scale runs the cases that depend on the number of SYNC partitions. They share one pair, which the failover ends.
+// failoverSamples has the seconds of a failover, and of the first write to each partition after it.
+type failoverSamples struct{ failover, firstWrites samples }
+
+// scale runs the cases that depend on the number of SYNC partitions. A failover ends its pair, so each sample has a new
+// one. The other cases share the first.
 func (r run) scale(partitions int) {
-	p := r.startPair(0)
-	topics := make([]string, partitions/partitionsPerTopic)
+	var measured failoverSamples
+	for round := range r.Rounds {
+		r.check("measure a pair", r.inJob(func(r run) {
+			p, topics := r.startLargePair(partitions)
+			if round == 0 && r.selected("ack") {
+				r.ack(p, topics[0], partitions)
+			}
+			if round == 0 && r.selected("idle") {
+				r.idle(p, partitions)
+			}
+			// A cluster that has dropped out of SYNC would look both fast and cheap.
+			if n := r.countTopics(p, inSync); n != len(topics) {
+				r.job.Errorf("only %d of %d topics are still SYNC: disregard the rows for %d partitions", n, len(topics), partitions)
+			}
+			if r.selected("failover") {
+				r.failover(p, topics, &measured)
+			}
+		}))
+		if !r.selected("failover") {
+			return
+		}
+	}
+	name := fmt.Sprintf("%d partitions: failover", partitions)
+	targets, writeTargets := map[int]float64{5000: 0.5, 100_000: 5}, map[int]float64{100_000: 45}
+	r.add(newRow("failover", name, "s", measured.failover).atMost(targets[partitions]))
+	r.add(newRow("failover", name+", then a write to each", "s", measured.firstWrites).atMost(writeTargets[partitions]))
+}
+
+func (r run) createTopics(site *dc.Datacenter, n, partitions int) []string {
+	topics := make([]string, n)
 	for i := range topics {
 		topics[i] = fmt.Sprintf("t-%04d", i)
 	}
-	r.job.Logf("creating %d partitions", partitions)
-	for chunk := range slices.Chunk(topics, 10) {
-		created, err := kadm.NewClient(p.source.Admin.Kafka).CreateTopics(r.job.Context(), partitionsPerTopic, 3, nil, chunk...)
+	r.job.Logf("creating %d partitions", n*partitions)
+	for chunk := range slices.Chunk(topics, min(250, 1000/partitions)) {
+		created, err := kadm.NewClient(site.Admin.Kafka).CreateTopics(r.job.Context(), int32(partitions), 3, nil, chunk...)
 		r.check("create topics", err)
 		r.check("create topics", created.Error())
 	}
+	return topics
+}
+
+func (r run) startLargePair(partitions int) (pair, []string) {
+	p := r.startPair(0)
+	topics := r.createTopics(p.source, partitions/partitionsPerTopic, partitionsPerTopic)
 	wait := r.profile(fmt.Sprint("start-", partitions), max(r.Sample, time.Duration(partitions)*time.Millisecond), p.source, p.destination)
 	start := time.Now()
 	r.startMirroring(p, "t-.*", admin.Sync)
@@ -43,19 +81,7 @@ func (r run) scale(partitions int) {
 	pause := time.Duration(partitions) * setupPausePerPartition
 	r.job.Logf("waiting %s for the work left over from the setup", pause)
 	time.Sleep(pause)
-	if r.selected("ack") {
-		r.ack(p, topics[0], partitions)
-	}
-	if r.selected("idle") {
-		r.idle(p, partitions)
-	}
-	// A cluster that has dropped out of SYNC would look both fast and cheap.
-	if n := r.countTopics(p, inSync); n != len(topics) {
-		r.job.Errorf("only %d of %d topics are still SYNC: disregard the rows for %d partitions", n, len(topics), partitions)
-	}
-	if r.selected("failover") {
-		r.failover(p, topics, partitions)
-	}
+	return p, topics
 }
 
 func inSync(t dc.Described) bool { return t.Phase == "SYNC" && !t.Partial && !t.Unconfirmed }
@@ -140,7 +166,7 @@ func (r run) idle(p pair, partitions int) {
 		r.check("read CPU time", err)
 		cpu, memory = append(cpu, 100*(after-before).Seconds()/time.Since(start).Seconds()), append(memory, resident/(1<<20))
 	}
-	cpuTargets, memoryTargets := map[int]float64{5000: 10, 100_000: 40}, map[int]float64{100_000: 4 << 10}
+	cpuTargets, memoryTargets := map[int]float64{5000: 10, 100_000: 40}, map[int]float64{100_000: 2250}
 	r.add(newRow("idle", fmt.Sprintf("%d partitions: idle CPU, both sites", partitions), "% of a core", cpu).atMost(cpuTargets[partitions]))
 	r.add(newRow("memory", fmt.Sprintf("%d partitions: memory, both sites", partitions), "MiB", memory).atMost(memoryTargets[partitions]))
 	start := time.Now()
@@ -149,20 +175,18 @@ func (r run) idle(p pair, partitions int) {
 	r.job.Logf("a scrape of both sites takes %d ms", time.Since(start).Milliseconds())
 }
 
-func (r run) failover(p pair, topics []string, partitions int) {
+func (r run) failover(p pair, topics []string, into *failoverSamples) {
+	partitions := len(topics) * partitionsPerTopic
 	r.leaveTransactions(p.source, topics[0])
 	p.source.Kill()
-	name := fmt.Sprintf("%d partitions: failover", partitions)
 	wait := r.profile(fmt.Sprint("failover-", partitions), r.Sample, p.destination)
 	start := time.Now()
 	r.checkTopics(p.destination.Admin.FailTopics(r.job.Context(), mirrorName, topics))
 	r.job.Logf("the failover has begun after %.2f s", time.Since(start).Seconds())
 	first, slowest := r.awaitAll(p, len(topics), "STOPPED", func(t dc.Described) bool { return t.Phase == "STOPPED" })
 	p.destination.MustProduce(r.job, topics[len(topics)-1], partitionsPerTopic-1, "after the failover")
-	targets := map[int]float64{5000: 0.5, 100_000: 5}
-	r.add(newRow("failover", name, "s", samples{time.Since(start).Seconds()}).atMost(targets[partitions]))
-	r.add(newRow("failover", name+", first topic", "s", samples{first.Sub(start).Seconds()}))
-	r.add(newRow("failover", name+", slowest describe", "s", samples{slowest.Seconds()}))
+	into.failover = append(into.failover, time.Since(start).Seconds())
+	r.job.Logf("the first topic took %.2f s and all %.2f s; the slowest describe took %.2f s", first.Sub(start).Seconds(), time.Since(start).Seconds(), slowest.Seconds())
 	wait()
 	defer r.profile(fmt.Sprint("first-writes-", partitions), r.Sample, p.destination)()
 	start = time.Now()
@@ -170,7 +194,7 @@ func (r run) failover(p pair, topics []string, partitions int) {
 	for chunk := range slices.Chunk(topics, 20) {
 		r.check("write to every partition", client.ProduceSync(r.job.Context(), recordForEachPartition(chunk...)...).FirstErr())
 	}
-	r.add(newRow("failover", name+", then a write to each", "s", samples{time.Since(start).Seconds()}))
+	into.firstWrites = append(into.firstWrites, time.Since(start).Seconds())
 }
 
 // leaveTransactions commits one transaction across a topic and leaves another open, so that a failover has to resolve both.

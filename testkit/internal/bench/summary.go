@@ -28,6 +28,7 @@ var headlines = []string{
 	"RF 3, 1 MB batches: produce, 3 nodes",
 	"RF 1, 16 KiB batches: produce",
 	"RF 3, 1 MB batches: catch-up read",
+	"Retention running, 10000 records/s: device writes per byte stored",
 	"64 groups, 3 nodes: offset commits",
 	"100000 partitions: growth of ack p50",
 	"100000 partitions: ack p99",
@@ -36,6 +37,7 @@ var headlines = []string{
 	"5000 partitions: failover",
 	"100000 partitions: failover",
 	"100000 partitions: failover, then a write to each",
+	"2000 topics: producers' wait in a switchover",
 }
 
 // summary is the results section of a page. dir leads from the page to the full results.
@@ -55,7 +57,7 @@ func (r *report) summary(dir string) string {
 			machines = append(machines, machine)
 		}
 	}
-	fmt.Fprintf(&b, "\nMeasured on %s. The [full results](%s) have all %d rows, the plots and the commands.\n",
-		strings.Join(machines, " and on "), path.Join(dir, "results.md"), len(r.Rows))
+	fmt.Fprintf(&b, "\nMeasured on %s. The [full results](%s) have %d rows, the plots and the commands.\n",
+		strings.Join(machines, " and on "), path.Join(dir, "results.md"), len(r.published().Rows))
 	return b.String()
 }

@@ -3,6 +3,7 @@ package bench
 import (
 	"flag"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -22,7 +23,10 @@ func TestManualShowsTheSavedResults(t *testing.T) {
 	}
 	summary := r.summary("performance")
 	for _, name := range headlines {
-		if !strings.Contains(summary, "| "+name+" |") {
+		// A case that is newer than the saved run has no rows in it.
+		subject, _, _ := strings.Cut(name, ": ")
+		ran := slices.ContainsFunc(r.Rows, func(saved row) bool { return strings.HasPrefix(saved.Name, subject+": ") })
+		if ran && !strings.Contains(summary, "| "+name+" |") {
 			t.Errorf("results.json has no row %q", name)
 		}
 	}

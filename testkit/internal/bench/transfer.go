@@ -67,6 +67,7 @@ func (r run) wan() {
 // throughput measures how fast one partition reaches the destination. An ASYNC sample ends when the copy is complete.
 func (r run) throughput() {
 	const producers = 4 // each keeps at most five batches in flight
+	const copies = 6    // both sites share the disk
 	p := r.startPair(r.RTT)
 	p.source.CreateTopic(r.job, "async", 1)
 	r.startMirroring(p, "async", admin.Async)
@@ -78,7 +79,7 @@ func (r run) throughput() {
 	}
 	defer r.profile("throughput", r.allRounds(), p.source, p.destination)()
 	toKafka := r.stretchedProducers(producers, 1, kgo.MaxBufferedRecords(6000))
-	var syncRates, asyncRates, kafkaRates samples
+	var syncRates, asyncRates, kafkaRates, limit samples
 	total := producers
 	for range r.Rounds {
 		start := time.Now()
@@ -89,6 +90,7 @@ func (r run) throughput() {
 			kafkaRates = append(kafkaRates, r.floodRate(r.Sample, toKafka...))
 			r.settle(r.peers.stretched())
 		}
+		limit = append(limit, r.diskLimit(copies, largeBatches))
 		<-yielding
 		start = time.Now()
 		records = r.flood(dc.Patience, records, toAsync...)
@@ -97,9 +99,10 @@ func (r run) throughput() {
 		asyncRates = append(asyncRates, megabytesPerSecond(records, start))
 	}
 	name := fmt.Sprintf("RTT %s, one partition: ", r.RTT)
-	r.add(newRow("throughput", name+"ASYNC", "MB/s", asyncRates))
-	r.add(newRow("throughput", name+"SYNC", "MB/s", syncRates).atLeast(40))
+	r.add(newRow("throughput", name+"ASYNC", "MB/s", asyncRates).limitedBy(limit))
+	r.add(newRow("throughput", name+"SYNC", "MB/s", syncRates).limitedBy(limit).atLeast(40))
 	r.add(newRow("throughput", name+"SYNC to ASYNC", "MB/s", syncRates).over("ASYNC", asyncRates.median()).atLeast(0.9))
+	r.addLimit("throughput", name, copies, limit)
 	if r.peers != nil {
 		r.add(newRow("throughput", name+"acks=all", "MB/s", kafkaRates).of(r.peers.stretched().name))
 	}
