@@ -122,10 +122,10 @@ type Bus struct {
 	mu      sync.Mutex
 	closed  bool
 	outlets map[core.MirrorName]*outlet
-	out     map[question]outgoing
+	out     map[question]*outgoing
 }
 
-// maxAsking bounds the commands in flight. Others wait for their turn.
+// maxAsking bounds the requests in flight. Other commands wait for their turn.
 const maxAsking = 64
 
 // Open starts the embedded server, if there is one, and the source's side. An external NATS that is down
@@ -133,7 +133,7 @@ const maxAsking = 64
 func Open(o Options) (*Bus, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	b := &Bus{options: o, env: o.Env, sender: o.Env.RandomID(), opened: o.Env.Now(), ctx: ctx, stop: stop, grants: grants{env: o.Env, prefix: fmt.Sprintf("n%d-", o.Node)},
-		outlets: map[core.MirrorName]*outlet{}, out: map[question]outgoing{}}
+		outlets: map[core.MirrorName]*outlet{}, out: map[question]*outgoing{}}
 	self, err := token(o.Cluster)
 	if err != nil {
 		return nil, err

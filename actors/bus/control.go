@@ -43,18 +43,20 @@ func (b *Bus) Register(cmd mirror.SendRegister) {
 		t.Path = append(t.Path, string(id))
 	}
 	req.Topics = append(req.Topics, t)
-	b.attempt(cmd.Mirror, cmd.Topic, cmd.Attempt, cmd.Attempt%2 == 0, b.newest(cmd.Mirror, cmd.Topic, cmd.Generation, func(ctx context.Context, way requester) error {
-		resp, err := ask[*messages.RegisterMirrorSyncTopicResponse](ctx, b.admitted(cmd.Mirror, way), cmd.Config, req)
-		if unsupported(err) {
-			b.options.Home.Tell(cmd.Mirror, mirror.RegisterAnswered{Topic: cmd.Topic, Generation: cmd.Generation,
-				Code: perr.MirrorSyncVersionMismatch, Text: err.Error()})
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		return registered(b, cmd, resp)
-	}))
+	b.attempt(cmd.Attempt, cmd.Attempt%2 == 0, command{
+		about: question{cmd.Mirror, cmd.Topic}, generation: cmd.Generation, config: cmd.Config, request: req,
+		answered: func(resp kmsg.Response, err error) error {
+			if unsupported(err) {
+				b.options.Home.Tell(cmd.Mirror, mirror.RegisterAnswered{Topic: cmd.Topic, Generation: cmd.Generation,
+					Code: perr.MirrorSyncVersionMismatch, Text: err.Error()})
+				return nil
+			}
+			if err != nil {
+				return err
+			}
+			return registered(b, cmd, resp.(*messages.RegisterMirrorSyncTopicResponse))
+		},
+	})
 }
 
 func registered(b *Bus, cmd mirror.SendRegister, resp *messages.RegisterMirrorSyncTopicResponse) error {
@@ -86,34 +88,29 @@ func (b *Bus) Unregister(cmd mirror.SendUnregister) {
 	t := messages.NewUnregisterMirrorSyncTopicRequestTopicState()
 	t.TopicId, t.TopicName, t.Generation = cmd.Topic, cmd.Name, int64(cmd.Generation)
 	req.Topics = append(req.Topics, t)
-	send := b.newest(cmd.Mirror, cmd.Topic, cmd.Generation, func(ctx context.Context, way requester) error {
-		resp, err := ask[*messages.UnregisterMirrorSyncTopicResponse](ctx, b.admitted(cmd.Mirror, way), cmd.Config, req)
-		if unsupported(err) {
-			// It has never registered anybody.
-			b.options.Home.Tell(cmd.Mirror, mirror.UnregisterAnswered{Topic: cmd.Topic, Generation: cmd.Generation,
-				Code: perr.MirrorSyncVersionMismatch, Text: err.Error()})
-			return nil
-		}
-		if err != nil {
+	once := cmd.Deadline != 0 && stopOverKafkaPortAlone
+	c := command{
+		about: question{cmd.Mirror, cmd.Topic}, generation: cmd.Generation, config: cmd.Config, request: req,
+		answered: func(resp kmsg.Response, err error) error {
+			switch {
+			case err == nil:
+				return unregistered(b, cmd, resp.(*messages.UnregisterMirrorSyncTopicResponse))
+			case unsupported(err): // it has never registered anybody
+				b.options.Home.Tell(cmd.Mirror, mirror.UnregisterAnswered{Topic: cmd.Topic, Generation: cmd.Generation,
+					Code: perr.MirrorSyncVersionMismatch, Text: err.Error()})
+				return nil
+			case once && unsent(err): // waiting out the deadline would only slow a failover from a dead source
+				b.options.Home.Tell(cmd.Mirror, mirror.UnregisterAnswered{Topic: cmd.Topic, Generation: cmd.Generation,
+					Code: perr.NetworkException, Text: err.Error()})
+			}
 			return err
-		}
-		return unregistered(b, cmd, resp)
-	})
-	if cmd.Deadline == 0 || !stopOverKafkaPortAlone {
-		b.attempt(cmd.Mirror, cmd.Topic, cmd.Attempt, cmd.Attempt%2 == 0, send)
-		return
+		},
 	}
-	left := time.Duration(cmd.Deadline - b.options.Home.Now().Mono)
-	b.begin(question{cmd.Mirror, cmd.Topic}, left, false, func(ctx context.Context) error {
-		err := send(ctx, b.kafka)
-		if unsent(err) {
-			// The one try is over and left for nobody: waiting out its deadline would only make a failover
-			// from a dead source slower.
-			b.options.Home.Tell(cmd.Mirror, mirror.UnregisterAnswered{Topic: cmd.Topic, Generation: cmd.Generation,
-				Code: perr.NetworkException, Text: err.Error()})
-		}
-		return err
-	})
+	if once {
+		b.begin(c, time.Duration(cmd.Deadline-b.options.Home.Now().Mono))
+	} else {
+		b.attempt(cmd.Attempt, cmd.Attempt%2 == 0, c)
+	}
 }
 
 // Supersede carries one attempt of a switchover, or of the news of a failover. Only odd retries try NATS. What was out before is
@@ -127,17 +124,19 @@ func (b *Bus) Supersede(cmd mirror.SendSupersede) {
 	t := messages.NewSupersedeMirrorTopicsRequestTopicState()
 	t.TopicId, t.TopicName, t.Generation, t.Era = cmd.Topic, cmd.Name, int64(cmd.Generation), int64(cmd.Era)
 	req.Topics = append(req.Topics, t)
-	b.attempt(cmd.Mirror, cmd.Topic, cmd.Attempt, cmd.Attempt%2 == 1, b.newest(cmd.Mirror, cmd.Topic, cmd.Generation, func(ctx context.Context, way requester) error {
-		resp, err := ask[*messages.SupersedeMirrorTopicsResponse](ctx, b.admitted(cmd.Mirror, way), cmd.Config, req)
-		if unsupported(err) {
-			b.options.Home.Tell(cmd.Mirror, mirror.SupersedeAnswered{Topic: cmd.Topic, Generation: cmd.Generation, Code: perr.UnsupportedVersion, Text: err.Error()})
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		return superseded(b, cmd, resp)
-	}))
+	b.attempt(cmd.Attempt, cmd.Attempt%2 == 1, command{
+		about: question{cmd.Mirror, cmd.Topic}, generation: cmd.Generation, config: cmd.Config, request: req,
+		answered: func(resp kmsg.Response, err error) error {
+			if unsupported(err) {
+				b.options.Home.Tell(cmd.Mirror, mirror.SupersedeAnswered{Topic: cmd.Topic, Generation: cmd.Generation, Code: perr.UnsupportedVersion, Text: err.Error()})
+				return nil
+			}
+			if err != nil {
+				return err
+			}
+			return superseded(b, cmd, resp.(*messages.SupersedeMirrorTopicsResponse))
+		},
+	})
 }
 
 func superseded(b *Bus, cmd mirror.SendSupersede, resp *messages.SupersedeMirrorTopicsResponse) error {
@@ -213,47 +212,40 @@ func text(s *string) string {
 	return *s
 }
 
-// requester is one of the two ways of a command.
-type requester func(ctx context.Context, config map[string]string, req kmsg.Request) (kmsg.Response, error)
-
-func (b *Bus) kafka(ctx context.Context, config map[string]string, req kmsg.Request) (kmsg.Response, error) {
-	return b.options.Ask(ctx, config, req)
-}
-
-func ask[R kmsg.Response](ctx context.Context, way requester, config map[string]string, req kmsg.Request) (R, error) {
-	resp, err := way(ctx, config, req)
-	if err != nil {
-		var none R
-		return none, err
-	}
-	r, ok := resp.(R)
-	if !ok {
-		return r, fmt.Errorf("unexpected response type %T", resp)
-	}
-	return r, nil
-}
-
-// attempt queues one attempt of a command.
-func (b *Bus) attempt(name core.MirrorName, topic core.TopicID, number int32, natsFirst bool, send attempt) {
-	way := requester(b.kafka)
-	if o := b.outlet(name); o != nil && natsFirst {
-		way = o.ask
+// attempt queues one attempt of a command that the mirror repeats until it is answered.
+func (b *Bus) attempt(number int32, natsFirst bool, c command) {
+	if o := b.outlet(c.about.mirror); natsFirst {
+		c.via = o
 	}
 	if number > 0 {
 		b.count.requestRetries.Add(1)
 	}
-	b.begin(question{name, topic}, attemptTimeout, true, func(ctx context.Context) error { return send(ctx, way) })
+	c.repeated = true
+	b.begin(c, attemptTimeout)
 }
 
-// admitted holds a request back until the source has admitted this copy of the destination (C16).
-func (b *Bus) admitted(name core.MirrorName, way requester) requester {
-	if b.options.Admit == nil {
-		return way
-	}
-	return func(ctx context.Context, config map[string]string, req kmsg.Request) (kmsg.Response, error) {
-		if err := b.options.Admit(ctx, name, config); err != nil {
+// ask sends a request the way that c takes. It first waits until the source has admitted this copy of the destination (C16).
+func (b *Bus) ask(ctx context.Context, c command, req kmsg.Request) (kmsg.Response, error) {
+	if b.options.Admit != nil {
+		if err := b.options.Admit(ctx, c.about.mirror, c.config); err != nil {
 			return nil, err
 		}
-		return way(ctx, config, req)
 	}
+	way := b.options.Ask
+	if c.via != nil {
+		way = c.via.ask
+	}
+	return checked(ctx, way, c.config, req)
+}
+
+// requester is one of the two ways of a request.
+type requester func(ctx context.Context, config map[string]string, req kmsg.Request) (kmsg.Response, error)
+
+// checked returns an error, or a response of the request's kind.
+func checked(ctx context.Context, way requester, config map[string]string, req kmsg.Request) (kmsg.Response, error) {
+	resp, err := way(ctx, config, req)
+	if err == nil && resp.Key() != req.Key() {
+		return nil, fmt.Errorf("unexpected response type %T", resp)
+	}
+	return resp, err
 }

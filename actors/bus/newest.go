@@ -17,29 +17,26 @@ type outgoing struct {
 	generation core.Generation
 	ctx        context.Context
 	withdraw   context.CancelFunc
+
+	// These need Bus.mu.
+	shared  bool // an attempt is in flight together with other topics
+	answers int  // a response makes the attempts that still wait pointless
 }
 
-// newest makes an attempt of a command that ends when a newer command about the topic begins, with the connection
-// that carries it. A source that speaks only the KIP reads no numbers: a Register that it meets after a later
-// Unregister would gate it on nobody (F16, model C4).
-func (b *Bus) newest(name core.MirrorName, topic core.TopicID, g core.Generation, send attempt) attempt {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	o := b.out[question{name, topic}]
-	if o.ctx == nil || o.generation < g {
-		if o.withdraw != nil && newerWithdrawsOlder {
+// newest returns what the attempts of a command share. Its context ends when a newer command about the topic begins, and with it
+// the connection that carries them. A source that speaks only the KIP reads no numbers: a Register that it meets after a
+// later Unregister would gate it on nobody (F16, model C4). It needs b.mu.
+func (b *Bus) newest(about question, g core.Generation) *outgoing {
+	o := b.out[about]
+	if o == nil || o.generation < g {
+		if o != nil && newerWithdrawsOlder {
 			o.withdraw()
 		}
-		o.generation = g
+		o = &outgoing{generation: g}
 		o.ctx, o.withdraw = context.WithCancel(b.ctx)
-		b.out[question{name, topic}] = o
+		b.out[about] = o
 	}
-	return func(ctx context.Context, way requester) error {
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		defer b.env.OnDone(o.ctx, cancel)()
-		return send(ctx, way)
-	}
+	return o
 }
 
 // WithdrawCommands cancels every command that is queued or in flight. A deposed controller calls it, because it does
@@ -52,6 +49,3 @@ func (b *Bus) WithdrawCommands() {
 	}
 	clear(b.out)
 }
-
-// attempt carries one attempt of a command one of the two ways.
-type attempt func(ctx context.Context, way requester) error

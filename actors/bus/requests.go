@@ -42,7 +42,7 @@ func (o *outlet) ask(ctx context.Context, config map[string]string, req kmsg.Req
 		}
 		o.log.Debug("sending a command over the Kafka port instead of NATS", "reason", err)
 	}
-	return o.bus.kafka(ctx, config, req)
+	return o.bus.options.Ask(ctx, config, req)
 }
 
 // awaitLink returns nil unless the link is up, or comes up while it is new.

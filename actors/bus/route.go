@@ -45,10 +45,11 @@ func (b *Bus) resolve(ctx context.Context, name core.MirrorName, source facts.So
 		ctx, cancel := b.env.WithTimeout(ctx, attemptTimeout)
 		defer cancel()
 		req := &messages.OpenMirrorLinkRequest{ClusterId: string(b.options.Cluster), MirrorName: string(name), LinkId: renew, NodeId: int32(b.options.Node)}
-		resp, err := ask[*messages.OpenMirrorLinkResponse](ctx, b.kafka, source.Config, req)
+		answer, err := checked(ctx, b.options.Ask, source.Config, req)
 		if err != nil {
 			return route{}, fmt.Errorf("%w: %w", ErrNoGrant, err)
 		}
+		resp := answer.(*messages.OpenMirrorLinkResponse)
 		if resp.ErrorCode != 0 {
 			return route{}, fmt.Errorf("%w: %s", ErrNoGrant, cmp.Or(text(resp.ErrorMessage), perr.Code(resp.ErrorCode).Name()))
 		}
