@@ -94,7 +94,9 @@ func TestPublicationsMergeOnlyPastOtherTopics(t *testing.T) {
 	fetch := func(topic byte) FetchTopic { return FetchTopic{Topic: core.TopicID{topic}} }
 	for name, c := range map[string]struct{ effects, want []Effect }{
 		"other topics":    {[]Effect{publish(1), fetch(1), publish(2), fetch(2), publish(3)}, []Effect{publish(1, 2, 3), fetch(1), fetch(2)}},
-		"a repeat":        {[]Effect{publish(1), publish(2), publish(1), publish(3)}, []Effect{publish(1, 2), publish(1, 3)}},
+		"a repeat":        {[]Effect{publish(1), publish(2), publish(1), publish(3)}, []Effect{publish(1, 2, 3), publish(1)}},
+		"two of each":     {[]Effect{publish(1), fetch(1), publish(1), publish(2), fetch(2), publish(2)}, []Effect{publish(1, 2), fetch(1), fetch(2), publish(1, 2)}},
+		"a creation":      {[]Effect{publish(1), publish(1), CreateLocalTopic{}}, []Effect{publish(1), publish(1), CreateLocalTopic{}}},
 		"its own effect":  {[]Effect{publish(1), fetch(2), publish(2)}, []Effect{publish(1), fetch(2), publish(2)}},
 		"a reply between": {[]Effect{publish(1), Answered{}, publish(2)}, []Effect{publish(1), Answered{}, publish(2)}},
 	} {
