@@ -55,9 +55,17 @@ type Synonym struct {
 	Factor int64 // of its unit in that of the topic's setting; 0: they are the same
 }
 
+var settingIndex = func() map[string]int {
+	index := map[string]int{}
+	for i, s := range Settings {
+		index[s.Name] = i
+	}
+	return index
+}()
+
 // FindSetting looks a setting up.
 func FindSetting(name string) (Setting, bool) {
-	i, known := slices.BinarySearchFunc(Settings, name, func(s Setting, name string) int { return strings.Compare(s.Name, name) })
+	i, known := settingIndex[name]
 	if !known {
 		return Setting{}, false
 	}

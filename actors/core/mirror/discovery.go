@@ -6,6 +6,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/pattern"
+	"lockstep/protocol/wire"
 )
 
 // ReportPatterns is the source's response to the registration of the mirror's patterns.
@@ -116,13 +117,21 @@ func (s *State) describePatterns() PatternsDescription {
 
 // findsNewTopics returns a test for patterns that are more than the name of a topic that is mirrored already.
 func (s *State) findsNewTopics() func(string) bool {
-	names := make(map[string]bool, len(s.topics))
-	for _, t := range s.topics {
-		if !t.deleted() {
-			names[t.Name] = true
+	var names map[string]bool
+	return func(text string) bool {
+		if !wire.LegalName(text) {
+			return true
 		}
+		if names == nil {
+			names = make(map[string]bool, len(s.topics))
+			for _, t := range s.topics {
+				if !t.deleted() {
+					names[t.Name] = true
+				}
+			}
+		}
+		return !names[text]
 	}
-	return func(text string) bool { return !names[text] }
 }
 
 // TopicDiscovered marks a topic that a pattern started, until an operator's --start names it.

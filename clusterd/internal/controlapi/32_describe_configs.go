@@ -116,7 +116,7 @@ func (h *Handlers) settingsOf(img *image.Image, rr kmsg.DescribeConfigsRequestRe
 			return nil, code, code.Message()
 		}
 		for _, s := range controller.Settings {
-			if s.Scope&controller.TopicScope != 0 {
+			if s.Scope&controller.TopicScope != 0 && (len(rr.ConfigNames) == 0 || slices.Contains(rr.ConfigNames, s.Name)) {
 				list = append(list, h.topicSetting(s, topic))
 			}
 		}

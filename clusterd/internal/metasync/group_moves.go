@@ -52,7 +52,10 @@ func (r *runner) keepsOwnGroups(t *mirroredTopic) bool {
 func (r *runner) handOverGroups(ctx context.Context) (err error) {
 	move, changes := group.Move{Topics: map[string]bool{}, Away: true}, edits{}
 	for name, t := range r.topics {
-		if _, known := r.sourceOf(t); known && r.keepsOwnGroups(t) && r.allAligned(t) {
+		if !r.keepsOwnGroups(t) {
+			continue
+		}
+		if _, known := r.sourceOf(t); known && r.allAligned(t) {
 			move.Topics[name] = true
 			changes[topicKey(t.Topic)] = func(c *checkpoint) { c.RejoinedAt = r.env.Now().UnixMilli() }
 		}

@@ -82,6 +82,12 @@ func (o *openings) has(id core.TopicID) bool {
 	return o.waiting[id] != nil
 }
 
+func (o *openings) none() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.waiting) == 0
+}
+
 func (o *openings) take(id core.TopicID) map[int32]func() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -94,6 +100,9 @@ func (o *openings) take(id core.TopicID) map[int32]func() {
 func (r *runner) openTopics(ctx context.Context) error {
 	var due []*mirroredTopic
 	held := r.stillAwaits()
+	if r.openings.none() {
+		return nil
+	}
 	for _, t := range shell.Entries(r.env, r.topics) {
 		if t.Phase != mirror.Stopping || t.Step != mirror.StepReset || t.opened || !r.openings.has(t.Topic) {
 			continue

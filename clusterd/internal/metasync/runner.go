@@ -22,6 +22,8 @@ const (
 	retryInterval  = 500 * time.Millisecond
 	// While a failover waits for more than manyAwaited topics, the runner steps at its ticks instead of for each topic.
 	manyAwaited = 50
+	// A step visits every topic, so a large mirror first lets more of them ask to open.
+	gatherPerTopic = 25 * time.Microsecond
 )
 
 // runner is the metadata sync of one mirror. Reads of the source run beside its loop, so that a source that hangs
@@ -105,8 +107,13 @@ func (r *runner) run(ctx context.Context) {
 		if len(r.awaited) > manyAwaited { // a step for each topic that asks to open would slow a large failover
 			wake = nil
 		}
-		if r.env.WaitFor(r.env.Until(nextTick), readDone, ctx.Done(), r.stepNow, wake) == 0 {
+		switch r.env.WaitFor(r.env.Until(nextTick), readDone, wake, ctx.Done(), r.stepNow) {
+		case 0:
 			u = r.inFlight.result
+		case 1:
+			if len(r.topics) > manyAwaited {
+				r.env.WaitFor(min(tick, time.Duration(len(r.topics))*gatherPerTopic), ctx.Done())
+			}
 		}
 	}
 	r.env.Lock(&r.mu)
@@ -172,6 +179,11 @@ func (r *runner) receive(u *update) {
 	r.atTwoSites.note(r.env.Now(), u.atTwoSites...)
 	if u.complete || len(u.topics)+len(u.deletedTopics) > 0 {
 		r.settingsDirty, r.namesDirty[taskSettings] = true, true
+		for name, t := range r.topics {
+			if _, changed := u.topics[name]; changed || u.complete || len(u.deletedTopics) > 0 {
+				t.planned = nil
+			}
+		}
 	}
 	r.offsets.all = r.offsets.all || u.complete
 	for name := range u.groups {

@@ -20,7 +20,7 @@ func (r *runner) syncSettings(ctx context.Context) error {
 	img := r.Cluster.Newest()
 	var due []*mirroredTopic
 	for _, t := range shell.Entries(r.env, r.topics) {
-		if t.follows() && r.readSince(t.since) && (r.settingsDirty || t.skipped == nil || t.planned != img.Topics[t.Topic] || t.plannedAt != img.SettingsAt) {
+		if t.follows() && r.readSince(t.since) && (t.planned == nil || t.skipped == nil || t.planned != img.Topics[t.Topic] || t.plannedAt != img.SettingsAt) {
 			due = append(due, t)
 		}
 	}

@@ -92,7 +92,9 @@ func (r *runner) status(t task) TaskStatus {
 		s.count(r.offsets.skipped, groupExcluded)
 	case taskSettings:
 		for _, topic := range r.topics {
-			s.count(topic.skipped, settingExcluded)
+			if len(topic.skipped) > 0 {
+				s.count(topic.skipped, settingExcluded)
+			}
 		}
 	case taskACLs, taskQuotas, taskUsers:
 		s.Skipped += len(r.policies.byTask[t].skipped)

@@ -24,7 +24,7 @@ type mirroredTopic struct {
 	// partitions is the count here before the topic was last described.
 	partitions int32
 
-	planned       *image.Topic      // the local topic when its settings were last compared with the source's
+	planned       *image.Topic      // the local topic when its settings were last compared with the source's; nil if those have changed
 	plannedAt     int64             // image.SettingsAt then
 	settingsMatch bool              // the settings that control cleanup are the source's
 	skipped       map[string]string // reasons by setting; the empty name stands for all
