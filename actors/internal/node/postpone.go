@@ -52,6 +52,7 @@ func (r *Replica) wake() {
 		r.roleMu.Lock()
 		defer r.roleMu.Unlock()
 		if r.postponed.idle.Load() != nil {
+			r.node.snapshots.wakes.Add(1)
 			r.sendRole(r.node.Image(), false)
 		}
 	}

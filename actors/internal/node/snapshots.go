@@ -3,6 +3,7 @@ package node
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockstep/actors/shell"
@@ -11,13 +12,17 @@ import (
 const (
 	snapshotsPerStep = 128
 	snapshotStep     = 100 * time.Millisecond
-	// yieldingStep applies during a failover, which snapshots slow down. They do not stop, because it may need their space.
+	// yieldingStep applies during a failover and the first writes after it, which snapshots slow down. They do not stop,
+	// because those may need their space.
 	yieldingStep = time.Second
+	manyWakes    = 10 // in one step
 )
 
 // snapshotPacer spreads a broker's snapshots over time. Thousands at once would fill the queue of the index, and so
 // hold up every ack on the volume. A late snapshot only delays the recycling of old segments.
 type snapshotPacer struct {
+	wakes atomic.Int32 // postponed roles that were taken up since the last step
+
 	mu      sync.Mutex
 	pending []*Replica
 	again   bool // another round was requested during this one
@@ -40,7 +45,7 @@ func (n *Node) Snapshot() {
 }
 
 func (n *Node) snapshotPause() time.Duration {
-	if n.Image().TakingOver() {
+	if n.snapshots.wakes.Swap(0) >= manyWakes || n.Image().TakingOver() {
 		return yieldingStep
 	}
 	return snapshotStep

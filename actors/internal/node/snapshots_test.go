@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/shell"
 )
 
@@ -27,4 +28,17 @@ func TestSnapshotRequestsDuringARoundAddOneMoreRound(t *testing.T) {
 			synctest.Wait()
 		}
 	})
+}
+
+func TestSnapshotsYieldWhileManyPartitionsWake(t *testing.T) {
+	var n Node
+	n.feed.image.Store(image.Empty())
+	for _, step := range []struct {
+		wakes int32
+		want  time.Duration
+	}{{1, snapshotStep}, {manyWakes, yieldingStep}, {0, snapshotStep}} {
+		if n.snapshots.wakes.Add(step.wakes); n.snapshotPause() != step.want {
+			t.Errorf("the pause after %d wakes is not %s", step.wakes, step.want)
+		}
+	}
 }
