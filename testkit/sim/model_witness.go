@@ -58,6 +58,10 @@ func (m *model) checkFailover(s *site, patterns mirror.PatternsDescription, stop
 		atSource, _ := m.stored(source, t)
 		for _, r := range t.records {
 			if (r.held.has(source) || r.acks1 && atSource[r]) && !r.expired && !r.stale && !has[r] {
+				// Nothing tells of a record that was acknowledged around the source's last beat.
+				if w := m.world; w.witness.confirmedAt[source.index] < r.ackedAt+w.ops.Witness.Timeout/5 && m.missedRollback(s, r.ackedAt) {
+					continue
+				}
 				cause := ""
 				if r.site.index == 2 || len(t.copies) > 2 && t.copies[2].tookOver {
 					cause = " after a third site took over"

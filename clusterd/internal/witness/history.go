@@ -156,6 +156,22 @@ func (l *loop) compareLogs(img *image.Image) {
 	h.pending = false
 }
 
+// lacksAcknowledged compares a standby with what its source last wrote, which shows a restore even while the source is down.
+func (l *loop) lacksAcknowledged(source orders.WitnessEntry, heard bool) string {
+	if source.AdmitsAnotherCopy(l.pairing) {
+		return displacedText
+	}
+	// A source that has responded has compared the logs, and the status of another node's partition can lag behind its entry.
+	at := source.History.Committed
+	if copied := l.Site.Newest().Mirrors[at.ID.Topic]; heard || copied.Mirror != l.Mirror || copied.State == image.MirrorStopped || copied.Deleted {
+		return ""
+	}
+	if status, led := l.Site.LeaderStatus(at.ID); led && status.View != nil && status.View.IsLeader && status.View.LEO < at.End && shorterCopyStays {
+		return shortLogText
+	}
+	return ""
+}
+
 // sampleLogs finds a high watermark that has moved since the last beat, and a topic that was deleted.
 func (l *loop) sampleLogs(img *image.Image) {
 	h := &l.history
@@ -285,7 +301,7 @@ func (l *loop) resumed() bool { return l.series.Resumed && (l.history.wasReady |
 // takesOverAnyway reports whether a standby's only problems are its own restart and what the source has lost.
 func (l *loop) takesOverAnyway(b observation) bool {
 	return b.next.Destination.Problem != "" && (b.mirror.Unprotected == "" || b.mirror.SourceLost) && (b.mirror.Heard || l.resumed()) &&
-		!b.next.Restored && !b.displaced && l.leftBehind == ""
+		!b.next.Restored && b.lacks == "" && l.leftBehind == ""
 }
 
 // lostSource says why this site should take over from a source that has lost records, or returns "". The wait leaves

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/protocol/messages"
 )
@@ -23,6 +24,7 @@ type disk struct {
 	unready    string
 	claimedMs  int64
 	deleted    bool // topic orders
+	mirrored   bool // it is a copy here
 }
 
 func (s *site) start(t *testing.T) {
@@ -90,6 +92,24 @@ func TestRestoredSourceLeavesTheWritesToTheStandby(t *testing.T) {
 					t.Errorf("with %s, east released: %v; its contact is %v; west took over: %v", name, p.east.alone, p.east.contact, p.west.alone)
 				}
 			})
+		})
+	}
+}
+
+func TestStandbyWithAShorterLogDoesNotTakeOver(t *testing.T) {
+	for end, takesOver := range map[core.Offset]bool{8: false, 9: true} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.east.end, p.west.end, p.west.mirrored = 9, 9, true })
+			p.after(2*time.Second, p.east.stop)
+			p.restart(t, p.west, func() { p.linkDown, p.west.end, p.west.unready = time.Now(), end, "it has restarted" })
+			p.after(2*timeout, func() {
+				if p.west.alone != takesOver {
+					t.Errorf("with %d of 9 records, west took over: %v", end, p.west.alone)
+				}
+			})
+			if _, err := p.west.FailOver(t.Context(), mirror.StopTopics{}); (err == nil) != takesOver {
+				t.Errorf("with %d of 9 records, the operator got %v", end, err)
+			}
 		})
 	}
 }

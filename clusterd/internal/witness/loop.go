@@ -28,6 +28,7 @@ const (
 const (
 	restoredText  = "it was restored from a backup, and may lack acknowledged records until it has caught up with its source"
 	displacedText = "its source was last mirrored by another copy of it, or it was restored from a backup, so it may lack acknowledged records"
+	shortLogText  = "it lacks records that its source has acknowledged, as after a restore of its disks"
 )
 
 // decision is what a site can do alone.
@@ -141,7 +142,7 @@ type observation struct {
 	mirror    mirror.BeatBegun
 	next      orders.WitnessEntry // what the site's journal says
 	stranger  error               // why the entry at the other site's key was left out
-	displaced bool                // the source has admitted another copy of this site
+	lacks     string              // why the source's entry shows that this site may lack acknowledged records
 	// read is set if the witness has responded, and noMirror if the site has nothing to ask it about.
 	read, noMirror bool
 }
@@ -212,12 +213,12 @@ func (l *loop) observe() (b observation, _ error) {
 	l.inherit(&b)
 	l.settle(&b, key)
 	l.observeEmpty(&b, key)
-	switch b.displaced = b.peer.AdmitsAnotherCopy(l.pairing); {
+	switch b.lacks = l.lacksAcknowledged(b.peer.WitnessEntry, b.mirror.Heard); {
 	case b.mirror.Unprotected != "":
 	case b.next.Restored:
 		b.next.Destination.Problem = restoredText
-	case b.displaced:
-		b.next.Destination.Problem = displacedText
+	case b.lacks != "":
+		b.next.Destination.Problem = b.lacks
 	case !b.mirror.Alone && !b.peer.Destination.Follows():
 		b.next.Destination.Problem = cmp.Or(b.next.Destination.Problem, l.leftBehind)
 	}
@@ -323,7 +324,7 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 		}
 	default:
 		refusal = view.RefuseFailover(consent.Automatic, b.mirror.Patterns)
-		if consent.Automatic && !entry.History.TakesOver || entry.Restored || b.displaced {
+		if consent.Automatic && !entry.History.TakesOver || entry.Restored || b.lacks != "" {
 			refusal = cmp.Or(refusal, entry.Destination.Problem)
 		}
 		entry.Destination.Alone = entry.Destination.Alone || refusal == ""

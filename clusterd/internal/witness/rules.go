@@ -8,6 +8,7 @@ const (
 	blindTimeDoesNotCount      = true // V7: a site that could not write may have missed the other's beats
 	vouchOnlyIfFollowed        = true // V15: a write to the witness keeps the listener open only until the destination takes over
 	secondCopyDoesNotWrite     = true // C16: its beats would replace those of the site itself
+	shorterCopyStays           = true // V8: disks that went back without the journal lack acknowledged records
 	resumeOnlyIfReady          = true // V20: a restart must not make up for evidence that the earlier run lacked
 	olderJournalIsBehind       = true // V21: the other site may have become SYNC since the backup, and taken over
 	shorterLogIsBehind         = true // V21: the standby has acknowledged records that this site has lost

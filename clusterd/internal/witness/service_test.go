@@ -106,6 +106,9 @@ func (s *site) Newest() *image.Image {
 	for _, t := range s.described.Topics {
 		img.Topics[t.Topic] = &image.Topic{ID: t.Topic, Name: t.Name}
 	}
+	if s.mirrored {
+		img.Mirrors[orders1] = image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring}
+	}
 	if s.id == "east" {
 		img.Topics[orders1] = &image.Topic{ID: orders1, Name: "orders", Partitions: make([]image.Partition, 1)}
 		img.Patterns = []image.MirrorPatterns{{Key: s.key(), Released: s.alone, Witnessed: true, Selector: s.selector}}
