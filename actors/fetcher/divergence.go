@@ -242,7 +242,7 @@ func (r *check) common() core.Offset {
 // an older copy has other records under the same epochs; nothing but the records says so (R11).
 func (r *check) compare(m *mirrorRun, theirs int64) {
 	at := r.common()
-	doubtful := r.mayReuseEpochs && !r.rejoining
+	doubtful := r.doubtsEpochs()
 	if at == core.Unknown || theirs == -1 && !doubtful {
 		return
 	}
@@ -253,6 +253,13 @@ func (r *check) compare(m *mirrorRun, theirs int64) {
 	}
 	known := ours != -1 && theirs != -1 // -1: the batch was compacted, or our log has changed and the answer is late
 	r.differs, r.unverified = known && (ours < 0 || ours != theirs), !known && doubtful
+}
+
+// doubtsEpochs reports whether equal epochs may stand for different records. Two sites that take over from one source
+// choose the same epochs, so that is possible if the source has given up committed records after a takeover.
+func (r *check) doubtsEpochs() bool {
+	otherHistory := partition.MovedBetween(0, r.endEpoch) && r.common()+1 < r.hw && r.unclean <= r.adopted
+	return (r.mayReuseEpochs || otherHistory) && !r.rejoining
 }
 
 // tailIsOf reports whether the first record that the source lacks was written in one of these epochs.

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/partition"
 )
 
 // The log has 12 batches of 3 records. Every combination of compacted head, divergence point and source end is tried.
@@ -22,6 +23,26 @@ func TestLastMatchNeverPassesTheDivergencePoint(t *testing.T) {
 					t.Fatalf("compacted %d, diverges %d, source ends %d: got offset %d, %v", compacted, diverges, sourceEnd, got, err)
 				}
 			}
+		}
+	}
+}
+
+func TestEpochsAreDoubtedIfTheSourceGaveUpRecordsAfterATakeover(t *testing.T) {
+	for _, c := range []struct {
+		name           string
+		epoch, unclean core.LeaderEpoch
+		sourceEnd      core.Offset
+		want           bool
+	}{
+		{"after a takeover", 1024, core.NoEpoch, 18, true},
+		{"it has every committed record", 1024, core.NoEpoch, 21, false},
+		{"no site has taken over", 3, core.NoEpoch, 18, false},
+		{"an unclean election explains it", 1024, 1025, 18, false},
+	} {
+		r := check{question: question{next: 22, hw: 21, adopted: c.epoch, epochs: []partition.EpochStart{{Epoch: c.epoch}}},
+			endEpoch: c.epoch, endOffset: c.sourceEnd, unclean: c.unclean}
+		if got := r.doubtsEpochs(); got != c.want {
+			t.Errorf("%s: %v", c.name, got)
 		}
 	}
 }
