@@ -66,7 +66,7 @@ func (t *term) keepRejoining() {
 		}
 		previous = topics
 		if len(topics) > 0 || t.awaitsPatterns() {
-			if err := t.rejoin(topics, since); err != nil {
+			if err := t.rejoin(topics, since, delay); err != nil {
 				problem = fmt.Sprintf("cluster %s cannot rejoin: %v", t.Site.ID(), err)
 				delay = min(max(delay, period(t.currentTimeout()))*3/2, maxRejoinDelay)
 			}
@@ -109,7 +109,7 @@ func (t *term) superseded(img *image.Image) map[string]admin.RejoinTopic {
 	return sides
 }
 
-func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time) error {
+func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time, delay time.Duration) error {
 	ctx, cancel := t.env.WithTimeout(t.ctx, rejoinTimeout)
 	defer cancel()
 	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.DescribeBriefly{})
@@ -119,7 +119,10 @@ func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time) erro
 	if !own.Mirror.Exists {
 		return fmt.Errorf("it has no mirror %s: run clusterctl mirrors --pair", t.Mirror)
 	}
-	remote, err := t.Admin.DescribePeer(ctx, own.Mirror.Config)
+	// The first request may go to a node that is cut off. Later attempts wait longer, in case the description is large.
+	describing, cancel := t.env.WithTimeout(ctx, t.currentTimeout()+2*delay)
+	defer cancel()
+	remote, err := t.Admin.DescribePeer(describing, own.Mirror.Config)
 	if err != nil {
 		return fmt.Errorf("cannot describe the mirrors of cluster %s: %w", own.Mirror.SourceCluster, err)
 	}
