@@ -67,6 +67,8 @@ type WitnessClaim struct {
 	TookOverEmpty bool `json:"tookOverEmpty,omitempty"`
 	// Settled is set if a source's standby has confirmed all that the source acknowledged alone, and admin changes wait for it (V41).
 	Settled bool `json:"settled,omitempty"`
+	// SettledBefore is set if a source would be settled but for a restart of its standby.
+	SettledBefore bool `json:"settledBefore,omitempty"`
 	// Patterns is the digest of the mirror's patterns as the site knows them.
 	Patterns string `json:"patterns"`
 	// Problem says why a source is alone, or why a destination is not ready to fail over.

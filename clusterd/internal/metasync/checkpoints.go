@@ -37,9 +37,14 @@ type checkpoint struct {
 	LastSuccess map[task]time.Time `json:"lastSuccess,omitempty"`
 	// Under standbyKey: the mirror of another site reports what it has stored.
 	Confirms bool `json:"confirms,omitempty"`
+	// Under trustKey: the time of the last TrustSettings, in Unix ms.
+	TrustedAt int64 `json:"trustedAt,omitempty"`
 }
 
-const topicKeyPrefix = "topic/"
+const (
+	topicKeyPrefix = "topic/"
+	trustKey       = "trust"
+)
 
 func topicKey(id core.TopicID) string { return topicKeyPrefix + hex.EncodeToString(id[:]) }
 

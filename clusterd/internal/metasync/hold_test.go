@@ -113,9 +113,13 @@ func TestOnlyATrustedFailoverKeepsCleaning(t *testing.T) { // V42
 	if keepsCleaning(true) {
 		t.Error("cleanup goes on without the word of the witness")
 	}
-	f.trustedAt.Store(new(time.Now()))
-	if !keepsCleaning(true) || keepsCleaning(false) {
+	testenv.Must(t, f.store.update(t.Context(), edits{trustKey: func(c *checkpoint) { c.TrustedAt = 1000 }}))
+	testenv.Must(t, f.store.load(t.Context(), f.Cluster)) // as a new controller does
+	if topic.MovedAtMs = 1005; !keepsCleaning(true) || keepsCleaning(false) {
 		t.Error("cleanup must go on exactly if the stored settings were the source's")
+	}
+	if topic.MovedAtMs += trustLifetime.Milliseconds(); keepsCleaning(true) {
+		t.Error("cleanup goes on after a later failover")
 	}
 }
 

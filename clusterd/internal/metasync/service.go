@@ -51,7 +51,6 @@ type Service struct {
 	destinations destinations
 	held         heldChanges
 
-	trustedAt atomic.Pointer[time.Time] // of the last TrustSettings
 	settledAt atomic.Pointer[time.Time] // of the last NoteSettledSource
 	readAt    atomic.Pointer[time.Time] // see SinceLastRead
 

@@ -57,9 +57,13 @@ func (n *Node) AwaitCompleteStandby(ctx context.Context) error {
 }
 
 // TrustSettings says that a failover is about to begin, and that this site has every setting that its source acknowledged.
-func (n *Node) TrustSettings() {
+// That is stored, because the controller may change before the topics open.
+func (n *Node) TrustSettings(ctx context.Context) error {
 	s := n.Service()
-	s.trustedAt.Store(new(s.env.Now()))
+	if err := s.awaitStart(ctx); err != nil {
+		return err
+	}
+	return s.store.update(ctx, edits{trustKey: func(c *checkpoint) { c.TrustedAt = s.Cluster.Now().Wall }})
 }
 
 // NoteSettledSource says that a read of the witness that began at an instant has shown the source as settled.
@@ -72,8 +76,8 @@ func (n *Node) SinceLastRead() time.Duration {
 }
 
 func (r *runner) isTrustedFailover(t *mirroredTopic) bool {
-	at := r.trustedAt.Load()
-	return at != nil && r.env.Since(*at) < trustLifetime && r.name == r.WitnessedMirror && t.Phase == mirror.Stopping && t.Verb == mirror.VerbFailover
+	at := r.store.get(trustKey).TrustedAt
+	return at != 0 && t.MovedAtMs >= at && t.MovedAtMs-at < trustLifetime.Milliseconds() && r.name == r.WitnessedMirror && t.Phase == mirror.Stopping && t.Verb == mirror.VerbFailover
 }
 
 // settledSinceHandover reports whether the source was settled after it had handed a topic over.

@@ -16,7 +16,7 @@ type Metadata interface {
 	HoldsChanges() bool
 	HasWaitingChange() bool
 	AwaitCompleteStandby(context.Context) error
-	TrustSettings()
+	TrustSettings(context.Context) error
 	NoteSettledSource(time.Time)
 	SinceLastRead() time.Duration
 }
@@ -28,6 +28,8 @@ type settling struct {
 	subject subject
 	owed    bool // the site has acted alone, and the standby has not confirmed since
 	settled bool
+	// settledFor is the site id of the standby that confirmed last, until the site is alone or the patterns change.
+	settledFor string
 
 	observedAt time.Time
 
@@ -41,6 +43,9 @@ type subject struct{ patterns, run string }
 func (s *settling) reset(owed bool) {
 	if s.cancel != nil {
 		s.cancel()
+	}
+	if owed {
+		s.settledFor = ""
 	}
 	s.owed, s.settled, s.confirmed, s.cancel = s.owed || owed, false, nil, nil
 }
@@ -58,8 +63,14 @@ func (l *loop) settle(b *observation, key core.MirrorKey) {
 	s.observedAt = l.env.Now()
 	if own := b.own.Source; !s.began && b.own.IsOf(l.pairing) {
 		s.subject, s.owed, s.settled = subject{own.Patterns, b.own.AdmittedRun}, own.Alone, own.Settled && !own.Alone
+		if own.IsSettled() || own.SettledBefore {
+			s.settledFor = b.own.Peer
+		}
 	}
 	alone, about := claim.Alone || !hasSyncPattern(l.Site.Newest(), key), subject{claim.Patterns, b.next.AdmittedRun}
+	if about.patterns != s.subject.patterns {
+		s.settledFor = ""
+	}
 	if alone || about != s.subject {
 		s.reset(alone)
 	}
@@ -72,6 +83,10 @@ func (l *loop) settle(b *observation, key core.MirrorKey) {
 		s.owed, s.settled = s.owed && err != nil, err == nil
 	default:
 	}
+	if s.settled {
+		s.settledFor = b.next.Peer
+	}
+	claim.SettledBefore = !s.settled && s.settledFor != "" && s.settledFor == b.next.Peer
 	if claim.Settled = s.settled; s.settled || !l.Metadata.HoldsChanges() {
 		return
 	}
@@ -99,9 +114,17 @@ func (l *loop) askStandby() {
 func (l *loop) beforeActing(kind decision, peer orders.WitnessEntry) {
 	if kind == release {
 		l.settling.reset(true) // the mirror may be SYNC again before the next beat
-	} else if l.Metadata != nil && (peer.Source.IsSettled() || peer.History.Behind && !peer.Source.Alone) {
-		// A restored source cannot become settled again after a restart of this site, which copies nothing from it (V45).
-		l.Metadata.TrustSettings()
+		return
+	}
+	// A restored source cannot become settled again after a restart of this site, which copies nothing from it (V45).
+	current := peer.Source.Settled || peer.Source.SettledBefore && l.series.Resumed || peer.History.Behind
+	if l.Metadata == nil || !current || peer.Source.Alone {
+		return
+	}
+	ctx, cancel := l.env.WithTimeout(l.ctx, storeTimeout)
+	defer cancel()
+	if err := l.Metadata.TrustSettings(ctx); err != nil {
+		l.Log.Warn("retention and compaction may be suspended after this failover", "mirror", string(l.Mirror), "error", err)
 	}
 }
 

@@ -40,7 +40,7 @@ type trustCounter struct {
 	calls *int
 }
 
-func (c trustCounter) TrustSettings() { *c.calls++ }
+func (c trustCounter) TrustSettings(context.Context) error { *c.calls++; return nil }
 
 func TestTakeoverTrustsTheSettingsFromARestoredSource(t *testing.T) { // V42
 	for want, behind := range []bool{false, true} {
@@ -52,20 +52,32 @@ func TestTakeoverTrustsTheSettingsFromARestoredSource(t *testing.T) { // V42
 	}
 }
 
+func TestStandbyThatHasOnlyRestartedTrustsItsSettings(t *testing.T) { // V42
+	for want, resumed := range []bool{false, true} {
+		calls := 0
+		l := newLoop(New(Options{Site: &site{}, Metadata: trustCounter{calls: &calls}}).newTerm(t.Context()))
+		l.series.Resumed = resumed
+		if l.beforeActing(failover, orders.WitnessEntry{Source: orders.WitnessClaim{SettledBefore: true}}); calls != want {
+			t.Errorf("with a journal that agrees with the witness: %v, the settings were trusted %d times", resumed, calls)
+		}
+	}
+}
+
 func TestSourceStaysAloneUntilTheStandbyHasConfirmed(t *testing.T) { // V41
 	synctest.Test(t, func(t *testing.T) {
 		s := slowStandby{site: &site{peer: "west"}, confirm: make(chan error)}
 		var written orders.WitnessClaim
 		var l *loop
-		var standbyRun string
+		standby, standbyRun := "first", ""
 		restart := func() { l = newLoop(New(Options{Site: s, Metadata: s}).newTerm(t.Context())) }
 		beat := func(when string, alone bool, want orders.WitnessClaim) {
 			t.Helper()
 			synctest.Wait()
 			var b observation
 			b.own.Source, b.next.Source.Alone, b.next.AdmittedRun = written, alone, standbyRun
+			b.own.Peer, b.next.Peer = standby, standby
 			l.settle(&b, s.key())
-			if written = b.next.Source; written.Alone != want.Alone || written.Settled != want.Settled {
+			if written = b.next.Source; written.Alone != want.Alone || written.Settled != want.Settled || written.SettledBefore != want.SettledBefore {
 				t.Fatalf("%s: %+v, want %+v", when, written, want)
 			}
 		}
@@ -80,7 +92,9 @@ func TestSourceStaysAloneUntilTheStandbyHasConfirmed(t *testing.T) { // V41
 		restart()
 		beat("restarted once more", false, orders.WitnessClaim{Settled: true})
 		standbyRun = "another"
-		beat("the standby runs anew", false, orders.WitnessClaim{})
+		beat("the standby runs anew", false, orders.WitnessClaim{SettledBefore: true})
+		standby = "wiped"
+		beat("the standby is another site", false, orders.WitnessClaim{})
 		l.beforeActing(release, orders.WitnessEntry{})
 		beat("released between two beats", false, orders.WitnessClaim{Alone: true})
 	})
