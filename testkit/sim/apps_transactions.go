@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/core"
 	"lockstep/protocol/batch"
 )
 
@@ -196,7 +197,7 @@ func (t *transactor) copy(ctx context.Context) error {
 		t.last = nil
 		defer t.idle()
 		return t.run.deleteGroup(ctx, c, copierID)
-	case draw < 6 && t.position > 0:
+	case draw < 6 && t.position > 0 && t.position <= logEndAt(c.target, f.topic): // the operator may have cut the log
 		topics = nil
 		defer t.idle()
 	}
@@ -221,6 +222,15 @@ func (t *transactor) copy(ctx context.Context) error {
 		}
 		return err
 	})
+}
+
+// logEndAt is the end of an output topic at its leader, or 0 without one.
+func logEndAt(s *site, t *modelTopic) int64 {
+	id := core.PartitionID{Topic: t.id}
+	if leader := s.proc.newest.Leader(id); leader != core.NoReplica {
+		return int64(s.ends(leader, id))
+	}
+	return 0
 }
 
 // idle leaves time for a move before the next transaction overwrites the offset.

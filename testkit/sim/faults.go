@@ -224,7 +224,7 @@ func (f *faults) kill(r *rand.Rand, s *site) {
 // interruptRecovery sometimes kills a process while it refills or replays its volumes, which it starts after the delay.
 func (f *faults) interruptRecovery(r *rand.Rand, p *process, delay int64) {
 	p.after(delay+logUniform(r, ms, 30*ms), func() {
-		if chance(r, 0.3) && !f.world.healed {
+		if chance(r, 0.3) && !f.world.healed && f.suspended == 0 {
 			f.kill(r, p.site)
 		}
 	})

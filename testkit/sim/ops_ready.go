@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/actors/core/pattern"
 	"lockstep/protocol/admin"
 )
 
@@ -95,7 +96,8 @@ func (o *operatorRun) repair(*site, Step) error {
 		o.wait(sec)
 		return nil
 	}
-	if o.attended {
+	// The operator's own ASYNC pattern makes each new topic a reason not to be ready.
+	if o.attended || slices.ContainsFunc(w.sites[:2], func(s *site) bool { return len(describeMirror(s, pairMirror).Patterns.Compile().Patterns(pattern.Async)) > 0 }) {
 		o.awaitReady(8 * sec)
 		return nil
 	}
