@@ -39,7 +39,9 @@ func MovedBetween(old, next core.LeaderEpoch) bool {
 //
 // A running mirror keeps it unless the writes have moved: an election at the source can lower the log start, and the claim rests on these records.
 func (s *State) copiesAgain(c AdoptSource, shared core.Offset) bool {
-	nothingToKeep := !s.mirroring && s.leo == s.logStart || c.FollowUnclean && shared < s.logStart
+	// A log that has only skipped to its source's start has no epoch by which to notice that a restore has taken the source back.
+	blank := !s.mirroring || s.lastEpoch() == core.NoEpoch && c.SourceMayBeRestored
+	nothingToKeep := blank && s.leo == s.logStart || c.FollowUnclean && shared < s.logStart
 	// The mirror has followed what its source removed as a former writer, and the source has since copied that again.
 	moved := s.mirroring && c.Stated && MovedBetween(s.adopted, c.SourceEpoch) && s.refusesCut(c, shared) == "" && recopyAfterSourceMoved
 	return (s.rejoining(c) || s.acceptancePending(c, shared < s.leo) || nothingToKeep || moved) && s.removedMoreThan(c.SourceStart, c.SourceCompaction)

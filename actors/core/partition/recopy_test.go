@@ -92,3 +92,15 @@ func TestRejoinLowersGroupsInATailThatRetentionRemoved(t *testing.T) {
 		t.Errorf("got %+v, want nothing saved and the groups lowered to 3", q)
 	}
 }
+
+func TestMirrorThatOnlySkippedFollowsARestoredSourceBack(t *testing.T) {
+	for restored, want := range map[bool]core.Offset{false: 11, true: 7} {
+		b := mirrored(t, 7).restarted().do(Lead{Epoch: 101, Role: Mirroring, Session: 2, Replicas: []core.ReplicaID{1}})
+		adopt := AdoptSource{Session: 2, SourceEpoch: 8, EndEpoch: core.NoEpoch, SourceStart: 11, Stated: true, LastUnclean: core.NoEpoch}
+		b.do(adopt).do(Quarantined{Session: 2, To: 1})
+		adopt.SourceEpoch, adopt.SourceStart, adopt.SourceMayBeRestored = 9, 7, restored
+		if a := b.do(adopt).answer(); a.Outcome != MirrorOK || a.LEO != want {
+			t.Errorf("restored=%v: %+v, want to fetch from %d", restored, a, want)
+		}
+	}
+}

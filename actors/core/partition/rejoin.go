@@ -122,6 +122,9 @@ func (s *State) markOtherHistory(c AdoptSource, cuts bool) AdoptSource {
 	restored := c.Differs && cuts || c.SourceMayBeRestored && (reusesEpoch || cuts && c.FollowUnclean)
 	if (s.acceptancePending(c, cuts) || restored) && !s.rejoining(c) && markAbandonedHistory {
 		c.Rejoin = Rejoin{Session: max(c.Session, s.rejoined.Session+1), Force: true}
+	} else if c.Accept && s.rejoining(c) {
+		// One mark ends both the rejoin and the acceptance. A second one would replace the range that the first gave up.
+		c.Rejoin.Session = max(c.Rejoin.Session, c.Session)
 	}
 	return c
 }

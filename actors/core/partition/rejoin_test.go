@@ -226,3 +226,12 @@ func TestMirrorKeepsATailThatARestoredSourceCannotConfirm(t *testing.T) { // R11
 		t.Errorf("got %+v", a)
 	}
 }
+
+func TestAcceptedRejoinKeepsTheRangeThatItGaveUp(t *testing.T) {
+	b := replicaWith(t, 1, history(1, 1, 2, 2, 2, 2)).do(Lead{Epoch: 2000, Role: Mirroring, Session: 8, Replicas: []core.ReplicaID{1}})
+	adopt := AdoptSource{Session: 8, SourceEpoch: 1024, EndEpoch: 2, EndOffset: 3, Accept: true, Rejoin: Rejoin{Session: 7, Epoch: 2, End: 5, MaxLEO: 5}}
+	b.do(adopt).do(Quarantined{Session: 8, From: 3, To: 5}).do(adopt)
+	if mark := b.s.rejoined; mark.Session != 8 || mark.TailFrom != 3 || mark.TailTo != 5 {
+		t.Errorf("the mark is %+v, want offsets 3 and 4 in session 8", mark)
+	}
+}
