@@ -111,6 +111,9 @@ func (t *topic) apply(ev Event) {
 		}
 	case RegisterRefused:
 		t.Pending = pendingNone
+		if ev.Release > 0 && ev.Release < t.Echo { // the source was restored from a backup, and uses its numbers again
+			t.Release, t.Echoed = 0, 0
+		}
 		t.released(ev.Release)
 		if ev.Release > 0 || releasedWithoutNumber && perr.Code(ev.Code) == perr.MirrorSyncReleasedRequiresFreshPromotion {
 			t.Recovery, t.Standing = true, false // RELEASED says that the source does not gate

@@ -211,6 +211,20 @@ func TestRecoveryEchoesTheReleaseSeen(t *testing.T) {
 	}
 }
 
+func TestRecoveryEchoesTheLowerReleaseOfARestoredSource(t *testing.T) {
+	d := registering(t)
+	for _, number := range []core.ReleaseNumber{4, 1} {
+		d.do(RegisterAnswered{Topic: topicA, Generation: d.topic().Generation, Code: perr.MirrorSyncReleasedRequiresFreshPromotion, Number: number})
+		d.restart()
+		d.tick(backOffMostNs)
+		d.progressOfAll(10, 10)
+		d.tick(tickNs)
+		if sent := last[SendRegister](t, d.all); sent.Echo != number {
+			t.Fatalf("sent %+v after release %d", sent, number)
+		}
+	}
+}
+
 // C7: attempts are half a second apart, then twice as long each, at most a minute, for ever.
 func TestRefusedPromotionBacksOff(t *testing.T) {
 	d := registering(t)
