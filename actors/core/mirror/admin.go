@@ -239,6 +239,7 @@ func (s *State) decideDeleted(c LocalTopicDeleted) (out outcome) {
 	if t == nil {
 		return out
 	}
+	s.keepDeleted(t, &out)
 	off := s.turn(core.Now{}, t)
 	off.t.Phase = int8(Stopped)
 	off.fetch()

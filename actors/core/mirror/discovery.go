@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/pattern"
 	"lockstep/protocol/wire"
 )
@@ -50,7 +51,7 @@ func (s *State) decideObserve(now core.Now, c ObserveSource) (out outcome) {
 			st.Type = Type(action)
 			s.start(now, st, &out)
 			out.Events = append(out.Events, TopicDiscovered{Topic: st.Source.ID, Discovered: true})
-		case st.Local.ID != st.Source.ID || before.skips(st.Source.ID):
+		case st.Local.ID != st.Source.ID || before.skips(st.Source.ID) && st.Local.State != image.MirrorMirroring: // another mirror's copy is no gap
 			next.Skipped = append(next.Skipped, SkippedTopic{Topic: st.Source.ID, Name: st.Source.Name})
 		}
 	}

@@ -116,6 +116,17 @@ func (s *State) stopPatterns(now core.Now, c StopTopics, out *outcome) {
 	s.setPatterns(next, out)
 }
 
+// keepDeleted ends the patterns for a topic that this cluster took over and has deleted. They outlive a takeover that
+// fails for other topics, and would copy the topic again from the old source. A witness moves all topics at once.
+func (s *State) keepDeleted(t *topic, out *outcome) {
+	p := s.currentPatterns()
+	handedOver := t.phase() == Stopped && (Verb(t.Verb) == VerbSwitchover || Heard(t.Heard) == HeardObeyed)
+	replaced := slices.ContainsFunc(p.Skipped, func(other SkippedTopic) bool { return other.Name == t.Name && other.Topic != t.Topic })
+	if handedOver && !replaced && !s.witnessed && p.selection().Compile().Select(t.Name) != pattern.Skip {
+		s.setPatterns(p.stopped([]string{regexp.QuoteMeta(t.Name)}), out)
+	}
+}
+
 func (s *State) coversActiveTopics(ids []core.TopicID) bool {
 	active := func(topics []*topic) int {
 		return len(slices.DeleteFunc(topics, func(t *topic) bool { return !t.active() }))

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/pattern"
 	"lockstep/protocol/perr"
 )
@@ -70,6 +71,17 @@ func TestDeclinedTopicIsReportedAfterRestart(t *testing.T) {
 	}
 	if d.do(ObserveSource{}); len(d.s.describePatterns().Gaps) != 0 {
 		t.Fatal("the gap outlives the source topic")
+	}
+}
+
+func TestCopyOfAnotherMirrorIsNoGap(t *testing.T) {
+	d := synced(t)
+	d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})
+	id := core.TopicID{7}
+	copied := []StartTopic{{Source: SourceTopic{ID: id, Name: "copied"}, Local: LocalTopic{Exists: true, ID: id, Mirror: "other", State: image.MirrorMirroring}}}
+	d.do(ReportPatterns{Selection: d.s.patterns.selection(), Awaited: copied})
+	if d.do(ObserveSource{Topics: copied}); len(d.s.describePatterns().Gaps) != 0 {
+		t.Errorf("gaps: %q", d.s.describePatterns().Gaps)
 	}
 }
 

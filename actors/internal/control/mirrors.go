@@ -8,6 +8,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/registration"
@@ -95,7 +96,7 @@ func (c *Plane) spawnMirror(name core.MirrorName) *shell.Ref[mirror.Command] {
 	c.mirrors[name] = spawn(c, shell.Spec[mirror.State, mirror.Command, mirror.Event, mirror.Effect]{
 		ID: "mirror/" + string(name), Machine: namedAs(mirror.BatchingMachine(), string(name)), Level: slog.LevelDebug, Tick: mirror.Tick{},
 		Timer:   func(f mirror.Effect) (int64, bool) { t, ok := f.(mirror.ArmTimer); return t.At, ok },
-		Perform: func(f mirror.Effect) { c.performMirror(c.mirror(name), f) },
+		Perform: func(f mirror.Effect) { c.performMirror(name, f) },
 		Compact: mirror.MergePublications,
 		Observe: func(ev mirror.Event) {
 			c.logMirror(name, ev)
@@ -110,17 +111,36 @@ func (c *Plane) spawnMirror(name core.MirrorName) *shell.Ref[mirror.Command] {
 	return c.mirrors[name]
 }
 
-func (c *Plane) performMirror(self *shell.Ref[mirror.Command], f mirror.Effect) {
+// publishOwn leaves out the topics that another mirror copies, and returns what it published. Two mirrors can discover
+// a new topic at once, and the first to publish it keeps it.
+func (c *Plane) publishOwn(facts []image.Fact) (before *image.Image, own []image.Fact) {
+	c.Env().Lock(&c.claimingTopics)
+	defer c.claimingTopics.Unlock()
+	before = c.Newest()
+	own = slices.DeleteFunc(slices.Clone(facts), func(f image.Fact) bool {
+		m, ok := f.(image.MirrorTopicChanged)
+		holder := before.Mirrors[m.ID]
+		return ok && m.Topic.State == image.MirrorMirroring && holder.State == image.MirrorMirroring && holder.Mirror != m.Topic.Mirror
+	})
+	Server{c}.Publish(own)
+	return before, own
+}
+
+func (c *Plane) performMirror(name core.MirrorName, f mirror.Effect) {
+	self := c.mirror(name)
 	switch e := f.(type) {
 	case mirror.Publish:
-		before := c.Newest()
-		Server{c}.Publish(e.Facts)
-		c.yieldMirrored(before, e.Facts)
-		for _, topic := range orders.Returned(c.Newest(), e.Facts) {
+		before, facts := c.publishOwn(e.Facts)
+		c.yieldMirrored(before, facts)
+		for _, topic := range orders.Returned(c.Newest(), facts) {
 			c.registration.Tell(registration.ReturnTopic{Topic: topic})
 		}
 	case mirror.CreateLocalTopic:
 		t := e.Topic
+		if c.Newest().Mirrors[t.ID].Mirror != name { // another mirror was quicker, so this one forgets the topic
+			self.Tell(mirror.LocalTopicDeleted{Topic: t.ID})
+			return
+		}
 		create := controller.CreateTopic{ID: t.ID, Name: t.Name, Partitions: t.Partitions, Replication: -1, Config: t.Config, Mirrored: true}
 		shell.Ask(c.ToController(), create, func(a controller.CreatedTopic, failed *shell.Failed) {
 			if failed != nil {

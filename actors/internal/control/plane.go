@@ -69,6 +69,7 @@ type Plane struct {
 
 	publishing     sync.Mutex
 	creatingMirror sync.Mutex
+	claimingTopics sync.Mutex
 
 	mu            sync.RWMutex
 	closed        bool
