@@ -1,7 +1,10 @@
 package controlapi
 
 import (
+	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
@@ -9,6 +12,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/wire"
 )
 
 // RecoverMirrorTopics v0 restarts FAILED and ORPHANED topics, and DIVERGED ones if the operator accepts the source's history
@@ -35,12 +39,44 @@ func (h *Handlers) RecoverMirrorTopics(r *messages.RecoverMirrorTopicsRequest, c
 			}
 			cmd.Topics = append(cmd.Topics, ids...)
 		}
-		h.askMirrorTopics(name, cmd, func(answered mirror.TopicsAnswered) {
-			resp.ErrorCode, resp.ErrorMessage = int16(answered.Code), text(answered.Text)
-			for _, t := range answered.Topics {
-				add(t.Name, t.Code, t.Text, t.Warning)
+		h.detached(call, func(ctx context.Context) {
+			if why := h.refuseLoop(ctx, d, cmd); why != "" {
+				call.Fail(perr.InvalidClusterMirrorState, why)
+				return
 			}
-			call.Reply(resp)
+			h.askMirrorTopics(name, cmd, func(answered mirror.TopicsAnswered) {
+				resp.ErrorCode, resp.ErrorMessage = int16(answered.Code), text(answered.Text)
+				for _, t := range answered.Topics {
+					add(t.Name, t.Code, t.Text, t.Warning)
+				}
+				call.Reply(resp)
+			})
 		})
 	})
+}
+
+// loopCheckTimeout is short, because a recovery does not need the source.
+const loopCheckTimeout = 2 * time.Second
+
+// refuseLoop keeps a DIVERGED topic from following its own copy, which a restored source can have. That copy may
+// end anywhere, even inside a transaction.
+func (h *Handlers) refuseLoop(ctx context.Context, d mirror.Description, cmd mirror.RecoverTopics) (why string) {
+	describer, ok := h.Source.(MirrorDescriber)
+	if !ok || !cmd.AcceptSource {
+		return ""
+	}
+	ctx, cancel := h.Env.WithTimeout(ctx, loopCheckTimeout)
+	defer cancel()
+	remote, err := describer.DescribeMirrors(ctx, d.Config)
+	if err != nil {
+		return ""
+	}
+	_, follows := takeovers(remote.Mirrors)
+	for _, t := range d.Topics {
+		if t.Phase == mirror.Diverged && follows[t.Topic] == h.Cluster.ID() && slices.Contains(cmd.Topics, t.Topic) {
+			return fmt.Sprintf("cluster %s mirrors topic %q from this cluster, so neither takes its writes: run --pair --mirror %s at cluster %s first",
+				d.SourceCluster, t.Name, wire.ShellQuote(string(d.Mirror)), h.Cluster.ID())
+		}
+	}
+	return ""
 }
