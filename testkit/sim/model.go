@@ -103,6 +103,7 @@ type topicCopy struct {
 	fencedAt    int64 // since when it has been handing the topic over
 	tookOver    bool
 	dropped     bool // the operator has deleted the topic here
+	unaware     bool // it was a former writer then, and did not know that
 
 	policies []policy // the newest last
 	replaced []policy // by a restore; a successor may have copied them
@@ -276,6 +277,9 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 		c.adopts, c.changing, c.tookOver, c.since, m.rolesChangedAt = false, false, false, m.world.now, m.world.now
 		if r == roleCopy && c.role != roleAbsent && upstream != nil {
 			m.givesWay(t, s, upstream)
+		}
+		if r == roleCopy && c.dropped && upstream != nil && t.copies[upstream.index].knewAt == 0 {
+			t.deletedAt = 0 // a second writer has kept the topic, and its records count now
 		}
 	}
 	if c.role = r; upstream != nil || r == roleWriter {

@@ -31,6 +31,7 @@ func (m *model) topicDeleted(s *site, name string) (undo func()) {
 	c := &t.copies[s.index]
 	dropped, deleted := c.dropped, t.deleted
 	c.dropped, t.deleted = true, deleted || c.role == roleWriter
+	c.unaware = c.role == roleFormer && c.knewAt == 0
 	if c.role != roleWriter {
 		m.endPromises()
 	}
@@ -40,7 +41,10 @@ func (m *model) topicDeleted(s *site, name string) (undo func()) {
 // pruned notes that the operator removes a copy because the site has listed its topic as deleted.
 func (m *model) pruned(s *site, id core.TopicID) {
 	t := m.topic(id)
-	if t.copies[s.index].dropped = true; !t.deleted {
+	c := &t.copies[s.index]
+	// A third site follows its own source, which can still take itself for the writer.
+	misled := c.upstream != nil && t.copies[c.upstream.index].dropped && t.copies[c.upstream.index].unaware
+	if c.dropped = true; !t.deleted && !misled {
 		m.world.found(ruleRetention, "%s offers to prune %s, which was deleted at no current writer", s.id, t.name)
 	}
 }

@@ -54,6 +54,23 @@ func TestAdviceLeadsBackToProtected(t *testing.T) {
 			{Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "cut-link", Site: 1}, {Action: "release", Mirror: "dr"},
 			{Action: "failover", Site: 1, Mirror: "dr", PauseMs: 600}, {Action: "alter-patterns", Site: 1, Mirror: "dr", Variant: "--exclude app-b"},
 		}, "--topics app-a,app-b"},
+		"the new writer deleted a topic that it had excluded": {1, false, []Step{
+			{Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "cut-link", Site: 1}, {Action: "alter-patterns", Site: 1, Mirror: "dr", Variant: "--exclude app-b", PauseMs: 3000},
+			{Action: "failover", Site: 1, Mirror: "dr", PauseMs: 1500}, {Action: "delete-topic", Site: 1, Topic: b},
+		}, ""},
+		"a restore makes each site the copy of the other": {1, false, []Step{
+			{Action: "switchover", Site: 1, Mirror: "dr", PauseMs: 1500}, {Action: "start", Peer: 1, Variant: "--sync", PauseMs: 1500}, {Action: "back-up"},
+			{Action: "switchover", Mirror: "back", PauseMs: 1500}, {Action: "start", Site: 1, Variant: "--sync", PauseMs: 1500}, {Action: "write", Topic: a},
+			{Action: "restore-site", PauseMs: 4000},
+		}, "neither takes its writes"},
+		"a switchover moved only a topic that is then deleted": {1, false, []Step{
+			{Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "pause", Site: 1, Mirror: "dr", Topic: a, PauseMs: 600},
+			{Action: "switchover", Site: 1, Mirror: "dr", PauseMs: 1500}, {Action: "delete-topic", Site: 1, Topic: b, PauseMs: 4000},
+		}, "no longer copies"},
+		"two mirrors of one site select a new topic": {1, false, []Step{
+			{Action: "switchover", Site: 1, Mirror: "dr", PauseMs: 600}, {Action: "follow-advice"},
+			{Action: "start", Peer: 1, Variant: "--sync", PauseMs: 1500}, {Action: "create-topic", Site: 1, Topic: b, PauseMs: 1500},
+		}, ""},
 		"the standby was stopped": {1, true, []Step{{Action: "stop", Site: 1, Mirror: pairMirror, PauseMs: 1500}},
 			"dc1: status says: Both sites may accept writes"},
 		"a third site has another topic of the same name": {2, false, []Step{

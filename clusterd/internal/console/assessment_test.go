@@ -15,6 +15,7 @@ import (
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/histogram"
+	"lockstep/clusterd/internal/metasync"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
 )
@@ -109,6 +110,10 @@ func TestVerdictAtTheSource(t *testing.T) {
 			f.ledger.Registrations = append(f.ledger.Registrations, registration.Registration{Key: north, Topic: orders, Released: 1})
 		}},
 		{"DEGRADED patterns-released", func() { f.image.Patterns = []image.MirrorPatterns{{Key: dr, Selector: everything, Released: true}} }},
+		{"PROTECTED", func() {
+			other := core.MirrorKey{Cluster: dr.Cluster, Mirror: "other"}
+			f.image.Patterns = []image.MirrorPatterns{{Key: other, Selector: everything, Reader: image.Reader{Restricted: true}}}
+		}},
 		{"BLOCKED awaiting-mirror", func() {
 			f.addTopic(core.TopicID{2}, "new")
 			f.image.Patterns = []image.MirrorPatterns{{Key: dr, Selector: everything}}
@@ -158,6 +163,14 @@ func TestVerdictAtTheDestination(t *testing.T) {
 		{"DEGRADED metadata-stale", "CHECK", func() { m.metadata.Tasks[0].State = "FAILING" }},
 		{"DEGRADED offsets-skipped", "CHECK", func() { m.metadata.Tasks[0].SkippedCount = 1 }},
 		{"PARTIAL not-mirrored", "LOSS_POSSIBLE", func() { m.metadata.UnprotectedTopics = missing }},
+		{"PROTECTED records-skipped", "CHECK", func() { d.Partitions[0].Skipped = mirror.Skipped{Total: 1, AtMs: f.now.Wall} }},
+		{"PROTECTED", "READY", func() {
+			m.metadata.UnprotectedTopics = []messages.DescribeMirrorMetadataResponseUnprotectedTopic{{Topic: "logs", Reason: metasync.CopyAtSource}}
+		}},
+		{"DEGRADED kept-copies", "CHECK", func() {
+			m.Deleted = []mirror.DeletedCopy{{Topic: core.TopicID{2}, Name: "logs"}}
+			f.image = image.Apply(f.image, image.TopicChanged{Topic: image.Topic{ID: core.TopicID{2}, Name: "logs", Partitions: []image.Partition{{Leader: core.NoReplica, Lossy: true}}}})
+		}},
 		{"PARTIAL not-mirrored stopped", "LOSS_POSSIBLE", func() {
 			stopped := mirror.TopicDescription{Topic: core.TopicID{2}, Name: "logs", Phase: mirror.Stopped, Verb: mirror.VerbStop}
 			f.addTopic(stopped.Topic, stopped.Name)

@@ -132,6 +132,9 @@ var (
 		"Mirror {mirror} leaves out {topics} of {source}",
 		"A failover would bring none of their records.",
 		[]step{{"To protect them, unless a pattern excludes them:", mirrorsHere + "--start {--mirror} {--topics} --sync --wait"}}}
+	// The source may hold only the remains of a topic that this site took over and deleted, which --start would bring back.
+	noLongerMirrored = &condition{notMirrored.code, info, admin.ProtectionNotSync, notMirrored.summary,
+		"Mirror {mirror} no longer copies {topics} of {source}", notMirrored.detail, []step{pairAgain}}
 	selectedButMissing = &condition{"missing", critical, admin.ProtectionLost, "Matches a SYNC pattern, but is not mirrored",
 		"The SYNC patterns of mirror {mirror} miss {topics}", notMirrored.detail, []step{describeMirror, pairAgain}}
 	asyncStalled = &condition{"async-stalled", warning, admin.ProtectionAsync, "ASYNC, not copying",
@@ -204,6 +207,8 @@ var (
 	recordsSkipped = &condition{code: "records-skipped", severity: warning, title: "Mirror {mirror} has skipped records of {topics}",
 		detail:   "They expired at {source} before they were copied. This notice ends three days after the last gap; --describe keeps it.",
 		remedies: []step{describeMirror, {text: "To prevent gaps, raise the retention at {source} or make the topics SYNC."}}}
+	skippedBeforeSync = &condition{code: recordsSkipped.code, severity: info, title: "Mirror {mirror} skipped records of {topics} before it was SYNC",
+		detail: "{source} deleted them before they were copied, so a failover loses nothing by it. This notice ends three days after the last gap.", remedies: []step{describeMirror}}
 	metadataStale = &condition{code: "metadata-stale", severity: warning, title: "Offsets or settings from {source} are out of date",
 		detail: "After a failover, consumers would read more records again, and recent changes to settings or ACLs would be missing.", remedies: []step{describeMirror}}
 	aclsFailing = &condition{code: "acls-failing", severity: warning, title: "Mirror {mirror} cannot copy all ACLs of {source}",
@@ -230,8 +235,7 @@ var (
 		detail:   "Its partitions have one replica fewer.",
 		remedies: []step{{"Start clusterd on its machine, and check that it reaches etcd. If the machine is lost, replace the node.", "clusterctl brokers list {http}"}}}
 	brokerLossy = &condition{code: "broker-lossy", severity: warning, title: "Broker {subject} has lost data",
-		detail: "It is being refilled from the other brokers.", remedies: []step{checkSite,
-			{text: "If this lasts, no broker may have the copy of a deleted topic whole. Remove that copy with --prune."}}}
+		detail: "It is being refilled from the other brokers.", remedies: []step{checkSite}}
 	volumeFull = &condition{code: "volume-full", severity: critical, title: "The volume of broker {subject} is full",
 		detail: "Grow the file system, lower retention or delete topics. A mirror keeps the copy of a topic that is deleted at its source, until clusterctl mirrors --prune removes it.", remedies: []step{checkSite}}
 	unreadable = &condition{code: "unreadable", severity: critical, state: admin.ProtectionUnknown, title: "Part of {site} did not respond",

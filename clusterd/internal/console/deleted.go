@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/protocol/admin"
 )
 
@@ -14,7 +15,11 @@ var keptCopiesFillDisk = &condition{code: "kept-copies", severity: critical, tit
 	detail:   "Deleting a topic at {source} frees no space here, because mirror {mirror} keeps its copy.",
 	remedies: []step{{"Remove the copies, unless the topics were deleted by mistake.", mirrorsHere + "--prune {--mirror}"}}}
 
-// addLocalTopics keeps the copies of deleted topics apart, so that they count for no verdict and no problem.
+var keptCopiesLost = &condition{code: "kept-copies", severity: warning, title: "No broker has a whole copy of {topics} that {source} has deleted",
+	detail:   "The brokers show as lossy while mirror {mirror} keeps these copies.",
+	remedies: []step{{"Remove the copies.", mirrorsHere + "--prune {--mirror} {--topics}"}}}
+
+// addLocalTopics keeps the copies of deleted topics apart, so that they count for no verdict.
 func (a *assessment) addLocalTopics() {
 	routes := map[core.TopicID]route{}
 	for _, m := range a.mirrors {
@@ -34,6 +39,9 @@ func (a *assessment) addLocalTopics() {
 		l := newLeg(r, deletedAtSource)
 		a.byName[t.Name] = &topic{id: id, name: t.Name, readOnly: true, legs: []leg{l}, decisive: l}
 		a.deleted = append(a.deleted, a.byName[t.Name])
+		if described && slices.ContainsFunc(t.Partitions, func(p image.Partition) bool { return p.Lossy }) {
+			a.report(findingKey{condition: keptCopiesLost, route: r}, a.byName[t.Name], "")
+		}
 	}
 	slices.SortFunc(a.deleted, func(x, y *topic) int { return cmp.Compare(x.name, y.name) })
 }

@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
+	"lockstep/clusterd/internal/metasync"
 )
 
 // staleMetadata is the threshold of the MirrorTaskStuck alert too.
@@ -78,9 +79,13 @@ func (a *assessment) copyLeg(r route, d *mirror.TopicDescription) leg {
 
 // assessGaps reports the records that expired at the source before they were copied.
 func (a *assessment) assessGaps(t *topic, d *mirror.TopicDescription) {
+	c := recordsSkipped
+	if d.Phase == mirror.Sync {
+		c = skippedBeforeSync
+	}
 	for _, p := range d.Partitions {
 		if p.Skipped.Total > 0 && a.now.Wall-p.Skipped.AtMs < gapMemory.Milliseconds() {
-			a.report(findingKey{condition: recordsSkipped, route: t.inbound}, t, fmt.Sprintf("partition %d: %s", p.Partition, p.Skipped))
+			a.report(findingKey{condition: c, route: t.inbound}, t, fmt.Sprintf("partition %d: %s", p.Partition, p.Skipped))
 		}
 	}
 }
@@ -103,8 +108,11 @@ func (a *assessment) assessMirror(m mirrorFacts) {
 	if !m.copying() {
 		return // its list of source topics is out of date
 	}
-	selector := m.Patterns.Compile()
+	selector, ended := m.Patterns.Compile(), pattern.NewList(m.Patterns.Patterns(pattern.Skip))
 	for _, missing := range m.metadata.UnprotectedTopics {
+		if missing.Reason == metasync.CopyAtSource {
+			continue // only the site that takes its writes can protect it
+		}
 		// After a plain stop the source's topic lives on, and the former copy does not stand for it.
 		if t := a.byName[missing.Topic]; t != nil && t.inbound.source == r.source && (t.readOnly || t.copied.Verb != mirror.VerbStop) {
 			continue
@@ -112,6 +120,8 @@ func (a *assessment) assessMirror(m mirrorFacts) {
 		l := newLeg(r, notMirrored)
 		if l.reason = missing.Reason; selector.Select(missing.Topic) == pattern.Sync {
 			l.condition = selectedButMissing
+		} else if ended.Match(missing.Topic) {
+			l.condition = noLongerMirrored
 		}
 		a.add(&topic{name: missing.Topic, inbound: r, readOnly: true, legs: []leg{l}})
 	}

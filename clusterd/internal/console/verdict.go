@@ -161,6 +161,10 @@ func (a *assessment) assessWritable(t *topic, registrations []registration.Regis
 			add(p.Key, asyncSource)
 		case action == pattern.Sync && p.Released:
 			add(p.Key, released)
+		case slices.ContainsFunc(registrations, func(r registration.Registration) bool {
+			return r.Registered && !r.Leaving && r.Key.Cluster == p.Key.Cluster
+		}):
+			// Another mirror of that site protects the topic, and only one can copy it.
 		case action == pattern.Sync:
 			add(p.Key, notGated)
 		}

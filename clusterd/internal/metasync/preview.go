@@ -111,6 +111,9 @@ func (r *runner) previewGroups(ctx context.Context, asker access.Asker, resp *re
 	return nil
 }
 
+// CopyAtSource is the reason for a topic that does not exist here, and whose writes the source does not take.
+const CopyAtSource = "not mirrored: it does not exist here, and is only a copy at the source"
+
 func (r *runner) previewUnprotected(asker access.Asker, resp *report) {
 	img, saved := r.Cluster.Newest(), r.store.get(namesKey(r.name, taskSettings))
 	if !saved.Listed {
@@ -121,6 +124,8 @@ func (r *runner) previewUnprotected(asker access.Asker, resp *report) {
 		var reason string
 		switch t := r.topics[name]; {
 		case !asker.May(access.Describe, access.Topic, name), t == nil && core.IsOldCopy(name):
+		case t == nil && !exists && r.source.topics[name].isCopy:
+			reason = CopyAtSource
 		case t == nil && !exists:
 			reason = "not mirrored: it does not exist here"
 		case t == nil && !isCopy(img, id) && r.source.topics[name].id != id:
