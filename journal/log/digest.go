@@ -3,6 +3,7 @@ package log
 import (
 	"crypto/sha256"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unsafe"
 )
@@ -28,8 +29,11 @@ type digestKey struct {
 type digest struct {
 	payload []byte
 	claimed time.Time
+	hashing atomic.Bool
 	done    chan struct{} // closed when hash is set
 	hash    Hash
+	crcOnce sync.Once
+	crc     uint32
 }
 
 type digestCache struct {
@@ -41,13 +45,18 @@ type digestCache struct {
 
 // claim returns the digest's entry and whether the caller must compute it.
 func (c *digestCache) claim(payload []byte) (d *digest, mine bool) {
+	d = c.entry(payload)
+	return d, !d.hashing.Swap(true)
+}
+
+func (c *digestCache) entry(payload []byte) *digest {
 	key := digestKey{unsafe.SliceData(payload), len(payload)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if d := c.known[key]; d != nil {
-		return d, false
+		return d
 	}
-	d = &digest{payload: payload, claimed: time.Now(), done: make(chan struct{})}
+	d := &digest{payload: payload, claimed: time.Now(), done: make(chan struct{})}
 	c.known[key] = d
 	c.order = append(c.order, d)
 	for c.bytes += len(payload); len(c.order) > 1 && (c.bytes > digestBytes || d.claimed.Sub(c.order[0].claimed) > digestAge); {
@@ -57,7 +66,7 @@ func (c *digestCache) claim(payload []byte) (d *digest, mine bool) {
 		c.bytes -= len(oldest.payload)
 		delete(c.known, digestKey{unsafe.SliceData(oldest.payload), len(oldest.payload)})
 	}
-	return d, true
+	return d
 }
 
 // ahead computes the digest if nobody has or is about to.

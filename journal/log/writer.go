@@ -203,8 +203,7 @@ func (w *writer) length() int {
 }
 
 // encode renders the group into the gather list. Large payloads are
-// referred to, everything else is copied into the reused buffer; each byte is touched once by the
-// CRC.
+// referred to, everything else is copied into the reused buffer.
 func (w *writer) encode(length int) {
 	need := groupHeaderSize(len(w.marks)) + Sector
 	for _, r := range w.records {
@@ -233,7 +232,7 @@ func (w *writer) encode(length int) {
 		payload := r.Entry.Payload
 		w.headers = append(w.headers, b[start:])
 		crc := crc32.Checksum(b[start:], castagnoli)
-		crc = crc32.Update(crc, castagnoli, payload)
+		crc = appendCRC(crc, payload)
 		if len(payload) >= gatherMin {
 			w.gather = append(w.gather, b[chunk:len(b):len(b)], payload)
 			chunk = len(b)
