@@ -45,6 +45,9 @@ func (r *runner) storedLastRead() bool {
 			return false
 		}
 	}
+	if r.quiet.on {
+		return true
+	}
 	for _, t := range r.topics {
 		if t.follows() && !r.readSince(t.since) {
 			return false

@@ -50,13 +50,16 @@ func (c checkpoint) hasDeleted(o loggedOffset) bool {
 // noteDeletedOffsets must run before the offsets of a read are stored, while the copies of deleted ones are still here.
 func (r *runner) noteDeletedOffsets(ctx context.Context) error {
 	search, due := &r.offsets.deletions, r.forgetDeletedOffsets()
-	byID, synced := map[core.TopicID]*mirroredTopic{}, 0
-	for _, t := range r.topics {
-		if r.keepsOwnGroups(t) {
-			return nil
-		}
-		if t.Phase == mirror.Sync {
-			synced++
+	byID, synced := map[core.TopicID]*mirroredTopic{}, search.synced
+	if !r.quiet.on {
+		synced = 0
+		for _, t := range r.topics {
+			if r.keepsOwnGroups(t) {
+				return nil
+			}
+			if t.Phase == mirror.Sync {
+				synced++
+			}
 		}
 	}
 	due = due || synced != search.synced || r.last.complete && r.last != search.complete || search.partial && r.offsets.all

@@ -94,6 +94,9 @@ func (r *runner) allAligned(t *mirroredTopic) bool {
 // groupsToLookUp lists the groups that the next read must ask the source about before they can be handed over, or
 // count as deleted.
 func (r *runner) groupsToLookUp(ctx context.Context) ([]string, error) {
+	if r.quiet.on {
+		return r.suspectGroups(), nil
+	}
 	for _, t := range r.topics {
 		if !r.readSince(t.since) && r.keepsOwnGroups(t) {
 			return r.followedGroups(ctx)

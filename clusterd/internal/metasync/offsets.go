@@ -64,16 +64,20 @@ func (o *offsetSync) forget(topic string) {
 }
 
 func (r *runner) syncOffsets(ctx context.Context) error {
-	if err := r.handOverGroups(ctx); err != nil {
-		return err
-	}
-	o, topics := &r.offsets, make(map[string]bool, len(r.topics))
-	for name, t := range r.topics {
-		if _, known := r.sourceOf(t); known && t.follows() {
-			topics[name] = true
+	o := &r.offsets
+	topics := o.topics
+	if !r.quiet.on {
+		if err := r.handOverGroups(ctx); err != nil {
+			return err
 		}
+		topics = make(map[string]bool, len(r.topics))
+		for name, t := range r.topics {
+			if _, known := r.sourceOf(t); known && t.follows() {
+				topics[name] = true
+			}
+		}
+		o.all = o.all || !maps.Equal(topics, o.topics)
 	}
-	o.all = o.all || !maps.Equal(topics, o.topics)
 	if err := r.noteDeletedOffsets(ctx); err != nil {
 		return err
 	}

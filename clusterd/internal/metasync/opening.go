@@ -103,6 +103,7 @@ func (r *runner) openTopics(ctx context.Context) error {
 	if r.openings.none() {
 		return nil
 	}
+	r.quiet.end()
 	for _, t := range shell.Entries(r.env, r.topics) {
 		if t.Phase != mirror.Stopping || t.Step != mirror.StepReset || t.opened || !r.openings.has(t.Topic) {
 			continue

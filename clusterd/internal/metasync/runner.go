@@ -46,6 +46,7 @@ type runner struct {
 	repairedAt   time.Time
 	awaited      []*mirroredTopic // those for which other topics were last held back (X9)
 	sourceRun    sourceRun
+	quiet        quiet
 	session
 }
 
@@ -130,9 +131,14 @@ func (r *runner) step(ctx context.Context, u *update) error {
 	if err := r.followMirror(ctx); err != nil {
 		return err
 	}
+	r.quiet.changed = false
 	if r.last != nil {
-		r.report(taskSettings, r.syncSettings(ctx))
-		r.report(taskOffsets, r.syncOffsets(ctx))
+		settingsErr := r.syncSettings(ctx)
+		r.report(taskSettings, settingsErr)
+		offsetsErr := r.syncOffsets(ctx)
+		if r.report(taskOffsets, offsetsErr); cmp.Or(settingsErr, offsetsErr) != nil {
+			r.quiet.end()
+		}
 		r.noticeLocalPolicies()
 		for t := range shell.Entries(r.env, policyKinds) {
 			r.report(t, r.syncPolicies(ctx, t, u == r.last))
@@ -148,6 +154,7 @@ func (r *runner) step(ctx context.Context, u *update) error {
 		}
 	}
 	err := cmp.Or(r.openTopics(ctx), r.saveProgress(ctx))
+	r.settle()
 	r.startRead(ctx)
 	return err
 }
@@ -178,6 +185,7 @@ func (r *runner) receive(u *update) {
 	r.source.merge(u)
 	r.atTwoSites.note(r.env.Now(), u.atTwoSites...)
 	if u.complete || len(u.topics)+len(u.deletedTopics) > 0 {
+		r.quiet.end()
 		r.settingsDirty, r.namesDirty[taskSettings] = true, true
 		for name, t := range r.topics {
 			if _, changed := u.topics[name]; changed || u.complete || len(u.deletedTopics) > 0 {
@@ -195,8 +203,12 @@ func (r *runner) receive(u *update) {
 	}
 }
 
-func (r *runner) startRead(ctx context.Context) {
-	q, urgent := query{topics: make(map[string]bool, len(r.topics))}, false
+// nextQuery also reports whether a topic waits for the read.
+func (r *runner) nextQuery() (q query, urgent bool) {
+	if r.quiet.on {
+		return query{topics: r.quiet.queried}, false
+	}
+	q.topics = make(map[string]bool, len(r.topics))
 	for name, t := range r.topics {
 		if t.follows() || t.suspended {
 			q.topics[name] = true
@@ -204,6 +216,11 @@ func (r *runner) startRead(ctx context.Context) {
 			urgent = urgent || r.readErr == nil && (!r.readSince(t.since) || t.opening() && (!r.readSince(t.openingAt) || r.env.Since(r.last.started) > tick/2))
 		}
 	}
+	return q, urgent
+}
+
+func (r *runner) startRead(ctx context.Context) {
+	q, urgent := r.nextQuery()
 	if len(q.topics) == 0 && !r.awaitsTopics() {
 		r.disconnect()
 		return

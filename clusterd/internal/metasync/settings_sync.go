@@ -17,6 +17,9 @@ import (
 const settingsLifetime = 10 * time.Second
 
 func (r *runner) syncSettings(ctx context.Context) error {
+	if r.quiet.on {
+		return nil
+	}
 	img := r.Cluster.Newest()
 	var due []*mirroredTopic
 	for _, t := range shell.Entries(r.env, r.topics) {

@@ -42,13 +42,20 @@ func (t *mirroredTopic) stopping() bool {
 }
 
 func (r *runner) active() bool {
+	// A source that has lost its data does not hold, so its empty lists remove no ACL or user here.
+	return r.followsAny() || r.last != nil && r.last.holds && r.awaitsTopics()
+}
+
+func (r *runner) followsAny() bool {
+	if r.quiet.on {
+		return r.quiet.followed
+	}
 	for _, t := range r.topics {
 		if t.follows() {
 			return true
 		}
 	}
-	// A source that has lost its data does not hold, so its empty lists remove no ACL or user here.
-	return r.last != nil && r.last.holds && r.awaitsTopics()
+	return false
 }
 
 // sourceOf returns the source's view of a topic, unless that is outdated or belongs to another topic of the same name.
@@ -67,6 +74,7 @@ func (r *runner) followMirror(ctx context.Context) error {
 	if (img.Version == r.imageVersion || r.stillAwaits()) && r.env.Since(r.describedAt) < describeInterval {
 		return nil
 	}
+	r.quiet.end()
 	reply, err := shell.Call(ctx, r.env, r.Cluster.ToMirror(r.name), mirror.DescribeBriefly{})
 	if err != nil {
 		return err
