@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
 	"lockstep/actors/shell"
@@ -52,6 +53,20 @@ func (r *runner) syncSettings(ctx context.Context) error {
 	return cmp.Or(r.resumeCleanup(ctx, img), unread)
 }
 
+// comparedSettings is reused for the next topic with the same settings and placement, which in a large mirror most have.
+type comparedSettings struct {
+	source      topicSettings
+	overrides   map[string]string
+	plan        settingsPlan
+	differences []difference
+}
+
+// placement is what localSettings depends on, apart from a topic's overrides.
+type placement struct {
+	broker core.ReplicaID
+	minISR int32
+}
+
 // storeSettings gives copies the settings that were last read from the source, before a restart if need be.
 func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) error {
 	if len(topics) == 0 {
@@ -62,6 +77,7 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 	for _, b := range r.Cluster.Brokers() {
 		brokers = append(brokers, b.Layers(img, nil))
 	}
+	compared := map[placement]comparedSettings{}
 	calls := []func() error{func() error { return r.store.update(ctx, changes) }}
 	for _, t := range topics {
 		local, key := img.Topics[t.Topic], topicKey(t.Topic)
@@ -77,7 +93,13 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 		if local == nil || settings == nil {
 			continue
 		}
-		plan := r.config.planSettings(settings, local.Config, brokers)
+		place := placement{local.Partitions[0].Replicas[0], local.Partitions[0].MinISR}
+		c, found := compared[place]
+		if !found || !maps.Equal(c.source, settings) || !maps.Equal(c.overrides, local.Config) {
+			c = comparedSettings{settings, local.Config, r.config.planSettings(settings, local.Config, brokers), differences(settings, r.localSettings(img, local))}
+			compared[place] = c
+		}
+		plan := c.plan
 		for name, reason := range plan.invalid {
 			t.skipped[name] = fmt.Sprintf("%.80q at the source; %s", settings[name].Value, reason)
 			t.settingsMatch = t.settingsMatch && !slices.Contains(cleanupSettings, name)
@@ -85,7 +107,7 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 		if saved := r.store.get(key); known && (saved.Matched != t.settingsMatch || !maps.Equal(saved.Settings, settings)) {
 			changes[key] = func(c *checkpoint) { c.Settings, c.Matched = settings, t.settingsMatch }
 		}
-		for _, d := range differences(settings, r.localSettings(img, local)) {
+		for _, d := range c.differences {
 			if !r.config.followsSetting(d.name) {
 				t.skipped[d.name] = fmt.Sprintf("%.80q at the source, %.80q here; %s", d.source, d.local, settingExcluded)
 			}
