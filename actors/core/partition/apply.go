@@ -107,6 +107,9 @@ func Apply(s *State, ev Event) {
 		for _, ref := range e.Refs {
 			delete(s.parked, ref)
 		}
+		if len(s.parked) == 0 {
+			s.parked = nil // an idle partition keeps no empty map
+		}
 	case AdoptionBegan:
 		s.adopting, s.current = &adoption{adopt: e.Adopt, to: e.To, tail: max(e.To, e.Tail), stale: e.Stale}, false
 	case AdoptionEnded:
