@@ -109,6 +109,10 @@ func (s *Service) standbyOf(img *image.Image) (key core.MirrorKey, found bool) {
 		if !s.hasWitness(p) || p.Released || !s.store.get(standbyKey(p.Key)).Confirms {
 			continue
 		}
+		// Without a witness of its own, a standby reads the feed only while it has topics.
+		if s.WitnessedMirror == "" && countGated(img, p.Key) == 0 {
+			continue
+		}
 		if len(p.Selector.Patterns(pattern.Sync)) > 0 || s.handsOver(img, p.Key) {
 			return p.Key, true
 		}
@@ -116,9 +120,9 @@ func (s *Service) standbyOf(img *image.Image) (key core.MirrorKey, found bool) {
 	return key, false
 }
 
-// hasWitness needs the flags too, because without them nothing would release the mirror.
+// hasWitness is also true after a restart without the flags, because the standby can still take over by itself.
 func (s *Service) hasWitness(p image.MirrorPatterns) bool {
-	return p.Witnessed && p.Key.Mirror == s.WitnessedMirror
+	return p.Witnessed && (p.Key.Mirror == s.WitnessedMirror || s.WitnessedMirror == "")
 }
 
 // handsOver reports whether a site whose standby has ended its patterns may still be taken for the writer.

@@ -37,6 +37,19 @@ func (f *feedSource) poll(wait time.Duration, topics ...topicProgress) *feedResp
 	return resp
 }
 
+func TestChangeWaitsAfterARestartWithoutTheWitness(t *testing.T) { // V40
+	f := newWitnessedSource(t)
+	_, err := shell.Call(t.Context(), f.env, f.Cluster.ToRegistration(), registration.RegisterTopic{Key: west, Topic: f.Cluster.Newest().Names["orders"],
+		Name: "orders", Generation: 1, Incarnation: core.Incarnation{1}, MinISR: 1, Partitions: 1, CanGate: true})
+	testenv.Must(t, err)
+	f.WitnessedMirror = ""
+	f.poll(0)
+	expired, cancel := context.WithCancel(t.Context())
+	if cancel(); AwaitStandbyTopics(expired, f.Cluster, []string{"orders"})[0] == nil {
+		t.Error("a change is acknowledged that the standby's takeover would undo")
+	}
+}
+
 func TestChangeWaitsForAStandbyThatConfirms(t *testing.T) { // V40
 	f := newWitnessedSource(t)
 	expired, cancel := context.WithCancel(t.Context())
