@@ -11,9 +11,14 @@ import (
 // What is here beyond it is cut, into quarantine first; what was promised of this data ends with its incarnation
 // (R2, R11, F43). The other way out is a stop, which keeps this copy.
 func (w *turn) accept(fresh core.Incarnation) (warning string) {
+	listed := w.t.brokenText()
 	w.happen(SourceAccepted{Topic: w.t.Topic, Session: w.t.Session + 1, Incarnation: fresh})
 	w.withdraw()
-	return fmt.Sprintf("partitions %v of topic %q follow cluster %s again; truncated records are kept in quarantine (clusterctl journal quarantine)", w.t.accepting(), w.t.Name, w.s.source)
+	warning = fmt.Sprintf("partitions %v of topic %q follow cluster %s again; truncated records are kept in quarantine (clusterctl journal quarantine)", w.t.accepting(), w.t.Name, w.s.source)
+	if w.t.Paused {
+		warning += "; the topic is paused, so more records may move there after --resume: " + listed
+	}
+	return warning
 }
 
 // decideProgress ends the acceptance of a partition that stands under its source's history: the next cut is judged by

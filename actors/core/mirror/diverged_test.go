@@ -98,3 +98,12 @@ func TestListsNameEveryPartition(t *testing.T) {
 		t.Errorf("got %q and %q", a, b)
 	}
 }
+
+func TestAcceptanceOfAPausedTopicSaysWhatItWillGiveUp(t *testing.T) {
+	d := diverged(t)
+	d.recover(false)
+	d.do(PauseTopics{Topics: []core.TopicID{topicA}})
+	if got := d.recover(true); !strings.Contains(got.Warning, "after --resume: partition 1: the source lost data") {
+		t.Errorf("got %+v", got)
+	}
+}
