@@ -114,6 +114,11 @@ func TestVerdictAtTheSource(t *testing.T) {
 			other := core.MirrorKey{Cluster: dr.Cluster, Mirror: "other"}
 			f.image.Patterns = []image.MirrorPatterns{{Key: other, Selector: everything, Reader: image.Reader{Restricted: true}}}
 		}},
+		{"PROTECTED", func() {
+			f.image.Patterns = []image.MirrorPatterns{{Key: dr, Selector: everything, Released: true}}
+			f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: "dr", SourceCluster: dr.Cluster}}}
+			f.mirrors[0].Patterns.Rules = []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}
+		}},
 		{"BLOCKED awaiting-mirror", func() {
 			f.addTopic(core.TopicID{2}, "new")
 			f.image.Patterns = []image.MirrorPatterns{{Key: dr, Selector: everything}}

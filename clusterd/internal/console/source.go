@@ -73,10 +73,19 @@ func (a *assessment) forgotten(key core.MirrorKey) bool {
 func (a *assessment) assessReleasedPatterns() {
 	for _, p := range a.image.Patterns {
 		key := func(c *condition) findingKey { return findingKey{condition: c, route: a.routeTo(p.Key)} }
-		if p.Released && !a.forgotten(p.Key) && len(p.Selector.Patterns(pattern.Sync)) > 0 && a.findings[key(released)] == nil && a.findings[key(held)] == nil {
+		patterns := p.Selector.Patterns(pattern.Sync)
+		if p.Released && !a.forgotten(p.Key) && len(patterns) > 0 && !a.follows(p.Key.Cluster, patterns) && a.findings[key(released)] == nil && a.findings[key(held)] == nil {
 			a.report(key(patternsReleased), nil, "")
 		}
 	}
+}
+
+// follows reports whether this site mirrors another one with all of the patterns, so that no such topic can be created here.
+func (a *assessment) follows(source core.ClusterID, patterns []string) bool {
+	return slices.ContainsFunc(a.mirrors, func(m mirrorFacts) bool {
+		own := m.Patterns.Patterns(pattern.Sync)
+		return m.SourceCluster == source && !slices.ContainsFunc(patterns, func(p string) bool { return !slices.Contains(own, p) })
+	})
 }
 
 func gateLag(hw core.Offset, g highwater.GateState) int64 {
