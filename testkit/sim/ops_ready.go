@@ -96,8 +96,7 @@ func (o *operatorRun) repair(*site, Step) error {
 		o.wait(sec)
 		return nil
 	}
-	// The operator's own ASYNC pattern makes each new topic a reason not to be ready.
-	if o.attended || slices.ContainsFunc(w.sites[:2], func(s *site) bool { return len(describeMirror(s, pairMirror).Patterns.Compile().Patterns(pattern.Async)) > 0 }) {
+	if o.attended {
 		o.awaitReady(8 * sec)
 		return nil
 	}
@@ -107,11 +106,17 @@ func (o *operatorRun) repair(*site, Step) error {
 		o.liftThrottles()
 		why = o.awaitReady(sec)
 	}
-	if w.cover(coverUnattended); why != "" {
-		o.attended = true
+	o.attended = o.attended || why != ""
+	// The operator's own ASYNC pattern makes each new topic a reason not to be ready.
+	chosen := strings.Contains(why, "is ASYNC") && slices.ContainsFunc(w.sites[:2], hasAsyncPattern)
+	if w.cover(coverUnattended); why != "" && !chosen {
 		w.fail(ruleAutomatic+" not ready again: "+gist(why), "the pair has not recovered without an operator: %s", why)
 	}
 	return nil
+}
+
+func hasAsyncPattern(s *site) bool {
+	return len(describeMirror(s, pairMirror).Patterns.Compile().Patterns(pattern.Async)) > 0
 }
 
 // promotionBackOff is how long a standby that keeps failing waits before it holds up the producers again (V13).
