@@ -17,6 +17,7 @@
 package badger
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -245,7 +246,15 @@ func quiet(l *slog.Logger) bdg.Logger {
 
 type logger struct{ l *slog.Logger }
 
-func (g logger) Errorf(f string, a ...any)   { g.l.Error("badger", "text", fmt.Sprintf(f, a...)) }
-func (g logger) Warningf(f string, a ...any) { g.l.Warn("badger", "text", fmt.Sprintf(f, a...)) }
-func (g logger) Infof(f string, a ...any)    { g.l.Debug("badger", "text", fmt.Sprintf(f, a...)) }
-func (g logger) Debugf(f string, a ...any)   { g.l.Debug("badger", "text", fmt.Sprintf(f, a...)) }
+func (g logger) Warningf(f string, a ...any) {
+	level := slog.LevelWarn
+	// An operator cannot resize the block cache, and Badger repeats these two every minute.
+	if strings.HasPrefix(f, "%s might be too small") || strings.HasPrefix(f, "Cache life expectancy") {
+		level = slog.LevelDebug
+	}
+	g.l.Log(context.Background(), level, "badger", "text", fmt.Sprintf(f, a...))
+}
+
+func (g logger) Errorf(f string, a ...any) { g.l.Error("badger", "text", fmt.Sprintf(f, a...)) }
+func (g logger) Infof(f string, a ...any)  { g.l.Debug("badger", "text", fmt.Sprintf(f, a...)) }
+func (g logger) Debugf(f string, a ...any) { g.l.Debug("badger", "text", fmt.Sprintf(f, a...)) }
