@@ -69,7 +69,7 @@ func (o *operatorRun) compareSurfaces(s *site, command string) (kind, text strin
 		case c.role != roleCopy && c.tookOver && state == admin.ProtectionLost && report.Unprotected == 0:
 			return "UNPROTECTED after a move, but not counted for the alert", text
 		case c.role != roleCopy:
-		case protected != (measured && rpo == 0):
+		case protected != (measured && rpo == 0) && state != admin.ProtectionBlocked: // a copy that holds up the acks can have every record
 			return fmt.Sprintf("%s and the RPO gauge", state), text
 		case state == admin.ProtectionLost && !sick && wantsSync(s, t.name):
 			return "UNPROTECTED but healthy at a copy", text
