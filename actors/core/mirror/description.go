@@ -33,6 +33,7 @@ type TopicDescription struct {
 	Release     core.ReleaseNumber // newest seen
 	Incarnation core.Incarnation
 	Session     core.MirrorSession
+	Rejoins     int32 // how many partitions existed here before the start
 	Armed       int32 // k of n
 	Partial     bool
 	Unconfirmed bool

@@ -237,6 +237,11 @@ func (d TopicDescription) AwaitsRejoin(v partition.View) bool {
 	return v.Rejoined.Session/sessionsPerEpoch < d.Session/sessionsPerEpoch
 }
 
+// PartitionAwaitsRejoin is false for a partition that was added after the start, which has nothing to compare.
+func (d TopicDescription) PartitionAwaitsRejoin(index int32, v partition.View) bool {
+	return index < d.Rejoins && d.AwaitsRejoin(v)
+}
+
 // listTails names every partition, because consent covers only what was shown.
 func (p rejoinPlan) listTails() string {
 	var list []string

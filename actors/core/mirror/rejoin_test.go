@@ -99,3 +99,10 @@ func TestRejoinListsWhatTheSourceDeletedAndDidNotCopyAgain(t *testing.T) {
 		t.Errorf("refusal %q, want the whole log listed", refusal)
 	}
 }
+
+func TestPartitionThatWasAddedAfterARejoinDoesNotAwaitIt(t *testing.T) {
+	d := TopicDescription{Session: 3 * sessionsPerEpoch, Rejoins: 2}
+	if old, added := d.PartitionAwaitsRejoin(1, partition.View{}), d.PartitionAwaitsRejoin(2, partition.View{}); !old || added {
+		t.Errorf("an old partition awaits the rejoin: %v; an added one: %v", old, added)
+	}
+}

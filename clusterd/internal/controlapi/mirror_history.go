@@ -226,7 +226,7 @@ func (h *Handlers) addRejoin(at *messages.DescribeClusterMirrorsResponsePartitio
 		return
 	}
 	view := leader.View
-	if t.AwaitsRejoin(*view) {
+	if t.PartitionAwaitsRejoin(at.PartitionIndex, *view) {
 		at.OwnLogStart = int64(view.LogStart)
 	}
 	mark := view.Rejoined
