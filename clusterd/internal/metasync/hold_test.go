@@ -136,6 +136,14 @@ func TestOnlyATrustedFailoverKeepsCleaning(t *testing.T) { // V42
 	}
 }
 
+func TestReadOfAFormerSourceEndsTheWaitOfARejoin(t *testing.T) { // V12
+	r := newRunner(newWitnessedSource(t).Service, west.Mirror)
+	r.last = &update{started: time.Now()}
+	if r.report(taskSettings, nil); !r.status(taskSettings).LastSuccess.Equal(r.last.started) {
+		t.Errorf("a mirror that follows no topic has read the settings, and shows %+v", r.status(taskSettings))
+	}
+}
+
 func TestSwitchoverFromALostSourceKeepsCleaningIfThatWasSettled(t *testing.T) { // V42
 	f := newWitnessedSource(t)
 	r := newRunner(f.Service, west.Mirror)

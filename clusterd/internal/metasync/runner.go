@@ -271,6 +271,10 @@ func (r *runner) disconnect() {
 // report records the outcome of a task. storeErr is the failure to store what was read, if any.
 func (r *runner) report(t task, storeErr error) {
 	if !r.config.enabled(t) || !r.active() {
+		// After a failover the settings are still read while cleanup is suspended, and a rejoin waits for that.
+		if t == taskSettings && r.last != nil && cmp.Or(r.readErr, r.last.errs[t], storeErr) == nil {
+			r.lastSuccess[t] = r.last.started
+		}
 		delete(r.errs, t)
 		return
 	}
