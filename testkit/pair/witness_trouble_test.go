@@ -27,7 +27,8 @@ func (s *witnessedSite) logged(t *testing.T, pattern string) (lines []string) {
 	return lines
 }
 
-// The test does not keep the CPU busy itself: run it beside other work.
+// The test does not keep the CPU busy itself: run it beside other work. The tracer that slows the flushes stops a process at
+// every system call, so with more than about ten runnable threads per core it freezes the site, which is then rightly replaced.
 func TestOrdinaryTroubleMovesNothing(t *testing.T) {
 	if *troubleFor == 0 {
 		t.Skip("a soak test: run it with -trouble-for 1h -failover-timeout 10s -timeout 70m")

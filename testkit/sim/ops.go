@@ -72,6 +72,8 @@ type operatorRun struct {
 	setUpAt    int64
 	attended   bool // since the pair was last ready, something has happened that it need not undo by itself
 	recovering bool // the operator only follows advice
+	// suspended are the sites whose last status showed suspended cleanup, which their successor inherits.
+	suspended siteSet
 
 	dir         string // of the properties files
 	lastCommand func() error
