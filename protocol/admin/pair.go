@@ -70,7 +70,7 @@ type pairRun struct {
 	retried     map[string]bool      // by cluster: its failed topics were restarted
 	unheld      map[string]bool      // by cluster: it was asked to lift its hold
 	leftovers   map[*Client][]string // topics that the other site took over and has deleted
-	outlived    string               // a topic that is writable at the standby, although the writer has deleted it
+	outlived    error                // a topic that only the standby has, and that the operator must delete
 	forgotten   map[string]bool      // the standby's idle mirrors that the writer was asked to forget
 	givenUp     []Tail               // what the operator accepted before a DIVERGED copy took over
 	quarantines *quarantines
@@ -205,9 +205,9 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 				return false, err
 			}
 		}
-		if done = r.conclude(p); r.outlived != "" && (done || r.Protected) {
+		if done = r.conclude(p); r.outlived != nil && (done || r.Protected) {
 			r.Protected, r.Ready = false, false
-			return false, mustDelete(fmt.Sprintf("cluster %s has deleted a topic that accepts writes at the standby", p.home.cluster), r.outlived, p.away)
+			return false, r.outlived
 		}
 		return done, nil
 	case FailbackSwitch:
@@ -254,13 +254,15 @@ func (r *pairRun) settle(ctx context.Context, p plan) (_ plan, settled bool, _ e
 		}
 	}
 	r.directed = true
-	r.outlived = ""
+	r.outlived = nil
 	// The standby has missed the takeover of a topic that the writer has since deleted, and still waits for it.
 	for _, t := range p.topics {
 		if t.home.Holds == standing.HoldsNothing && t.away.deleted && t.away.Gated {
 			r.leftovers[p.away.client] = append(r.leftovers[p.away.client], t.name)
 		} else if t.home.Holds == standing.HoldsNothing && t.away.deleted {
-			r.outlived = t.name
+			r.outlived = mustDelete(fmt.Sprintf("cluster %s has deleted a topic that accepts writes at the standby", p.home.cluster), t.name, p.away)
+		} else if t.home.Holds == standing.HoldsNothing && t.away.awaited() && !r.Witness { // with a witness, the standby moves it aside
+			r.outlived = mustDelete("only the standby has a topic that has never accepted a write", t.name, p.away)
 		}
 	}
 	// A topic that only the standby has moves to a chosen writer, unless it was deleted there or has never accepted a write.

@@ -71,6 +71,10 @@ func TestAdviceLeadsBackToProtected(t *testing.T) {
 			{Action: "switchover", Site: 1, Mirror: "dr", PauseMs: 600}, {Action: "follow-advice"},
 			{Action: "start", Peer: 1, Variant: "--sync", PauseMs: 1500}, {Action: "create-topic", Site: 1, Topic: b, PauseMs: 1500},
 		}, ""},
+		"a restored source waits for a mirror that was stopped": {1, false, []Step{
+			{Action: "back-up"}, {Action: "stop", Site: 1, Mirror: "dr", PauseMs: 1500}, {Action: "restore-site", PauseMs: 1500},
+			{Action: "cut-link", Site: 1}, {Action: "create-topic", Topic: b}, {Action: "failover", Site: 1, Mirror: "dr"},
+		}, "never accepted a write"},
 		"the standby was stopped": {1, true, []Step{{Action: "stop", Site: 1, Mirror: pairMirror, PauseMs: 1500}},
 			"dc1: status says: Both sites may accept writes"},
 		"a third site has another topic of the same name": {2, false, []Step{
