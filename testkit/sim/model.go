@@ -210,6 +210,9 @@ func (m *model) acknowledged(r *record, offset int64) {
 	}
 	log := m.logOf(r.site, core.PartitionID{Topic: r.topic.id, Index: r.partition})
 	if i := find(log, core.Offset(offset)); i < len(log) && m.recordIn(log[i]) == r {
+		if r.epoch != log[i].LeaderEpoch {
+			r.held = 0 // a former writer may have only an earlier try, and the next check finds who has this one
+		}
 		r.epoch = log[i].LeaderEpoch
 	}
 	if m.sites[r.site.index].damagedAt < r.sentAt {
