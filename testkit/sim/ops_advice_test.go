@@ -66,7 +66,7 @@ func TestAdviceLeadsBackToProtected(t *testing.T) {
 		"a switchover moved only a topic that is then deleted": {1, false, []Step{
 			{Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "pause", Site: 1, Mirror: "dr", Topic: a, PauseMs: 600},
 			{Action: "switchover", Site: 1, Mirror: "dr", PauseMs: 1500}, {Action: "delete-topic", Site: 1, Topic: b, PauseMs: 4000},
-		}, "no longer copies"},
+		}, "dc2 has taken over 1 topic"},
 		"two mirrors of one site select a new topic": {1, false, []Step{
 			{Action: "switchover", Site: 1, Mirror: "dr", PauseMs: 600}, {Action: "follow-advice"},
 			{Action: "start", Peer: 1, Variant: "--sync", PauseMs: 1500}, {Action: "create-topic", Site: 1, Topic: b, PauseMs: 1500},

@@ -954,6 +954,8 @@ type PatternState struct {
 	// The last stop was made with a witness and without force, so its topics do not open the service
 	// listener.
 	StaysStandby bool
+	// The newest topics that this cluster took over and has deleted, which no pattern starts again.
+	Deleted []core.TopicID
 }
 
 // Default sets every field to its default.
@@ -992,6 +994,9 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.StaysStandby {
 			tags++
 		}
+		if len(m.Deleted) > 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.Names) > 0 {
 			b = wire.AppendTag(b, 11830, func(b []byte) []byte {
@@ -1005,6 +1010,15 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.StaysStandby {
 			b = wire.AppendTag(b, 11900, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.StaysStandby)
+				return b
+			})
+		}
+		if len(m.Deleted) > 0 {
+			b = wire.AppendTag(b, 11901, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Deleted), flexible)
+				for i := range m.Deleted {
+					b = wire.AppendUUID(b, [16]byte(m.Deleted[i]))
+				}
 				return b
 			})
 		}
@@ -1063,6 +1077,16 @@ func (m *PatternState) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 11900:
 				func(r *wire.Reader) {
 					m.StaysStandby = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 11901:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 16); n > 0 {
+						m.Deleted = make([]core.TopicID, n)
+						for i := range m.Deleted {
+							m.Deleted[i] = core.TopicID(r.UUID())
+						}
+					}
 				}(&body)
 				r.EndTag(tag, &body)
 			}

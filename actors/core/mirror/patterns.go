@@ -116,14 +116,14 @@ func (s *State) stopPatterns(now core.Now, c StopTopics, out *outcome) {
 	s.setPatterns(next, out)
 }
 
-// keepDeleted ends the patterns for a topic that this cluster took over and has deleted. They outlive a takeover that
-// fails for other topics, and would copy the topic again from the old source. A witness moves all topics at once.
+// keepDeleted remembers a topic that this cluster took over and has deleted. The old source still has it, and patterns
+// that outlive the takeover or return with a failback would copy it again. With a witness, the rejoin moves it aside there.
 func (s *State) keepDeleted(t *topic, out *outcome) {
-	p := s.currentPatterns()
-	handedOver := t.phase() == Stopped && (Verb(t.Verb) == VerbSwitchover || Heard(t.Heard) == HeardObeyed)
-	replaced := slices.ContainsFunc(p.Skipped, func(other SkippedTopic) bool { return other.Name == t.Name && other.Topic != t.Topic })
-	if handedOver && !replaced && !s.witnessed && p.selection().Compile().Select(t.Name) != pattern.Skip {
-		s.setPatterns(p.stopped([]string{regexp.QuoteMeta(t.Name)}), out)
+	const remembered = 256
+	if t.phase() == Stopped && Verb(t.Verb) != VerbStop && Heard(t.Heard) != HeardRefused && !s.witnessed {
+		p := s.currentPatterns()
+		p.Deleted = append(slices.Clone(p.Deleted[max(len(p.Deleted)+1-remembered, 0):]), t.Topic)
+		s.setPatterns(p, out)
 	}
 }
 
