@@ -64,7 +64,7 @@ func WritesAlone(img *image.Image, id core.TopicID, mirror core.MirrorName) bool
 			return true
 		}
 	}
-	return own.Mirror == mirror && own.Era > 0 // it was taken over here, and the other site does not follow yet
+	return mirror.Covers(own.Mirror) && own.Era > 0 // it was taken over here, and the other site does not follow yet
 }
 
 // HandoverStalls reports whether a standby will end by a failover the switchover that its source has committed, should

@@ -44,3 +44,14 @@ func TestOnlyARestartInheritsTrust(t *testing.T) {
 		}
 	}
 }
+
+func TestTopicThatWasTakenOverInAFailbackIsWrittenAlone(t *testing.T) { // V21
+	id := core.TopicID{1}
+	for name, want := range map[core.MirrorName]bool{"dr": true, "dr-failback": true, "other": false} {
+		img := image.Empty()
+		img.Topics[id], img.Mirrors[id] = &image.Topic{ID: id, Name: "orders"}, image.MirrorTopic{Mirror: name, State: image.MirrorStopped, Era: 1}
+		if got := WritesAlone(img, id, "dr"); got != want {
+			t.Errorf("after a takeover by mirror %s: %v", name, got)
+		}
+	}
+}
