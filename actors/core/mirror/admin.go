@@ -234,9 +234,10 @@ func (s *State) decideDeleted(c LocalTopicDeleted) (out outcome) {
 	}
 	t := s.topics[c.Topic]
 	if _, listed := s.listings[c.Topic]; listed || t != nil {
-		out.Events = append(out.Events, TopicForgotten(c))
+		out.Events = append(out.Events, TopicForgotten{Topic: c.Topic})
 	}
 	if t == nil {
+		s.allowAgain(c.Name, &out)
 		return out
 	}
 	s.keepDeleted(t, &out)

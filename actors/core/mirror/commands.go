@@ -91,8 +91,11 @@ type RecoverTopics struct {
 	Fresh        core.Incarnation // of the data from then on; drawn by the sender, one for each topic would do no more
 }
 
-// LocalTopicDeleted says that a mirrored topic was deleted in this cluster.
-type LocalTopicDeleted struct{ Topic core.TopicID }
+// LocalTopicDeleted says that a topic was deleted in this cluster.
+type LocalTopicDeleted struct {
+	Topic core.TopicID
+	Name  string // empty if it is not known
+}
 
 // LocalTopicAnswered reports what became of CreateLocalTopic. A topic that exists already under the same id
 // is success.

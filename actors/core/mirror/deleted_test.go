@@ -159,7 +159,7 @@ func TestTopicDeletedBeforeItsCopyExistsIsForgotten(t *testing.T) {
 		t.Fatal("nothing watches the failed topic")
 	}
 	d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true})
-	d.do(LocalTopicDeleted(last[DeleteLocalTopic](t, d.tick(2*driveNs))))
+	d.do(LocalTopicDeleted{Topic: last[DeleteLocalTopic](t, d.tick(2*driveNs)).Topic})
 	if len(d.s.topics) > 0 {
 		t.Fatalf("%+v", d.topic())
 	}

@@ -37,7 +37,7 @@ func (s *State) decideObserve(now core.Now, c ObserveSource) (out outcome) {
 	for _, st := range s.withoutRestored(now, c.Topics, &out) {
 		action := selector.Select(st.Source.Name)
 		switch t := s.topics[st.Source.ID]; {
-		case action == pattern.Skip, t == nil && slices.Contains(before.Deleted, st.Source.ID):
+		case action == pattern.Skip, t == nil && !st.Local.Exists && slices.Contains(before.Deleted, SkippedTopic{Topic: st.Source.ID, Name: st.Source.Name}):
 		case t != nil:
 			if t.deleted() || t.movable() && !t.movedAside() {
 				w := s.turn(now, t)

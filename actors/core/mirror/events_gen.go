@@ -955,7 +955,7 @@ type PatternState struct {
 	// listener.
 	StaysStandby bool
 	// The newest topics that this cluster took over and has deleted, which no pattern starts again.
-	Deleted []core.TopicID
+	Deleted []SkippedTopic
 }
 
 // Default sets every field to its default.
@@ -1017,7 +1017,7 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 			b = wire.AppendTag(b, 11901, func(b []byte) []byte {
 				b = wire.AppendArrayLen(b, len(m.Deleted), flexible)
 				for i := range m.Deleted {
-					b = wire.AppendUUID(b, [16]byte(m.Deleted[i]))
+					b = m.Deleted[i].appendTo(b, version, flexible)
 				}
 				return b
 			})
@@ -1081,10 +1081,10 @@ func (m *PatternState) readFrom(r *wire.Reader, version int16, flexible bool) {
 				r.EndTag(tag, &body)
 			case tag == 11901:
 				func(r *wire.Reader) {
-					if n := r.ArrayLen(flexible, 16); n > 0 {
-						m.Deleted = make([]core.TopicID, n)
+					if n := r.ArrayLen(flexible, 18); n > 0 {
+						m.Deleted = make([]SkippedTopic, n)
 						for i := range m.Deleted {
-							m.Deleted[i] = core.TopicID(r.UUID())
+							m.Deleted[i].readFrom(r, version, flexible)
 						}
 					}
 				}(&body)

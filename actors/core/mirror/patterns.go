@@ -122,7 +122,17 @@ func (s *State) keepDeleted(t *topic, out *outcome) {
 	const remembered = 256
 	if t.phase() == Stopped && Verb(t.Verb) != VerbStop && Heard(t.Heard) != HeardRefused && !s.witnessed {
 		p := s.currentPatterns()
-		p.Deleted = append(slices.Clone(p.Deleted[max(len(p.Deleted)+1-remembered, 0):]), t.Topic)
+		p.Deleted = append(slices.Clone(p.Deleted[max(len(p.Deleted)+1-remembered, 0):]), SkippedTopic{Topic: t.Topic, Name: t.Name})
+		s.setPatterns(p, out)
+	}
+}
+
+// allowAgain follows the deletion of a topic that was created anew. That is how an operator chooses the source's topic of that name.
+func (s *State) allowAgain(name string, out *outcome) {
+	named := func(t SkippedTopic) bool { return t.Name == name }
+	if slices.ContainsFunc(s.patterns.Deleted, named) {
+		p := s.currentPatterns()
+		p.Deleted = slices.DeleteFunc(slices.Clone(p.Deleted), named)
 		s.setPatterns(p, out)
 	}
 }

@@ -27,8 +27,12 @@ func (c Server) Publish(facts []image.Fact) {
 			c.mu.Lock()
 			delete(c.watermarks, gone.ID) // a mirrored topic can return under the same id, with an empty log
 			c.mu.Unlock()
-			c.tellMirrors(mirror.LocalTopicDeleted{Topic: gone.ID})
-			if t, known := before.Topic(gone.ID); known && c.outside.Load() != nil {
+			deleted := mirror.LocalTopicDeleted{Topic: gone.ID}
+			t, known := before.Topic(gone.ID)
+			if known {
+				deleted.Name = t.Name
+			}
+			if c.tellMirrors(deleted); known && c.outside.Load() != nil {
 				c.rewindDeleted(t)
 			}
 		}
