@@ -20,10 +20,7 @@ import (
 	"lockstep/protocol/standing"
 )
 
-const (
-	rejoinTimeout  = 30 * time.Second
-	maxRejoinDelay = 30 * time.Second
-)
+const rejoinTimeout = 30 * time.Second
 
 // Admin has the requests that a rejoin makes.
 type Admin struct {
@@ -68,7 +65,7 @@ func (t *term) keepRejoining() {
 		if len(topics) > 0 || t.awaitsPatterns() {
 			if err := t.rejoin(topics, since, delay); err != nil {
 				problem = fmt.Sprintf("cluster %s cannot rejoin: %v", t.Site.ID(), err)
-				delay = min(max(delay, period(t.currentTimeout()))*3/2, maxRejoinDelay)
+				delay = min(max(delay, period(t.currentTimeout()))*3/2, t.currentTimeout())
 			}
 		}
 		t.locked(func() { t.rejoined = problem })
