@@ -51,7 +51,7 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 	case gated && img.Contact == image.Isolated && closedWhenIsolated:
 		return verdict{closePort, "this site is isolated or cannot commit records, and the other may have taken over; restore the link, or release the mirror here", ""}
 	case gated && img.Contact == image.ContactUnknown && closedUntilContact:
-		return verdict{keepPort, "the controller has not heard from the other site since it started; it needs --failover-mirror too", ""}
+		return verdict{keepPort, "the controller has not heard from the other site since it started; if this lasts, check the link, and that the controller has --failover-mirror too", ""}
 	case t.writable != "" || hasPatterns(mirror, img) && (t.stopped == "" || t.followed != "") || img.Contact == image.TookOverEmpty:
 		return verdict{openPort, "this site takes the writes", ""}
 	case t.stopped != "":
