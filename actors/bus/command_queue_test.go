@@ -75,9 +75,12 @@ func (s *busySource) whileBusy(t *testing.T, queue func()) (requests [][]string,
 		s.send("busy", time.Minute, nil)
 	}
 	queue()
-	if synctest.Wait(); len(s.requests) != maxAsking {
+	synctest.Wait()
+	s.lock.Lock()
+	if len(s.requests) != maxAsking {
 		t.Errorf("%d requests are in flight, want %d", len(s.requests), maxAsking)
 	}
+	s.lock.Unlock()
 	s.running.Wait(s.env)
 	return slices.SortedFunc(slices.Values(s.requests[maxAsking:]), slices.Compare), slices.Sorted(slices.Values(s.answered))
 }
