@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os/exec"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -30,10 +31,19 @@ func delayFlushes(t *testing.T, d *site.Datacenter, delay time.Duration) (undo f
 	}
 	tracer := exec.Command(testenv.Tool(t, "strace"), args...)
 	tracer.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	noError(t, tracer.Start())
+	started, ended := make(chan error), make(chan struct{})
+	go func() {
+		// The signal comes when the starting thread ends, so no other goroutine may take that thread.
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		defer close(ended)
+		started <- tracer.Start()
+		_ = tracer.Wait()
+	}()
+	noError(t, <-started)
 	undo = sync.OnceFunc(func() {
-		noError(t, tracer.Process.Kill())
-		if _ = tracer.Wait(); tracer.ProcessState.Exited() {
+		_ = tracer.Process.Kill() // it may have ended by itself
+		if <-ended; tracer.ProcessState.Exited() {
 			testenv.Lacks(t, "needs the privilege to trace its own processes: strace ended with %s", tracer.ProcessState)
 		}
 	})
