@@ -180,4 +180,5 @@ type Gate struct {
 	MinISR      int32
 	Partitions  int32 // that the mirror has: others were added since and take no writes (C11)
 	Plain       bool  // registered by a peer that speaks only the KIP
+	Leaving     bool  // released: it holds the acks only until its lease ends
 }

@@ -52,7 +52,7 @@ func WritesAlone(img *image.Image, id core.TopicID, mirror core.MirrorName) bool
 	topic, exists := img.Topic(id)
 	sync, own := img.Sync[id], img.Mirrors[id]
 	if !exists || Role(img, id) != partition.Writable || sync.Fence.Moved ||
-		slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return mirror.Covers(g.Key.Mirror) }) {
+		slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return mirror.Covers(g.Key.Mirror) && !g.Leaving }) {
 		return false
 	}
 	for _, p := range img.Patterns {

@@ -16,6 +16,17 @@ func TestReleasedTopicStaysThePairsWhenATakeoverEndsThePatterns(t *testing.T) {
 	}
 }
 
+func TestTopicIsWrittenAloneFromTheStartOfItsRelease(t *testing.T) { // V21
+	key, id, img := core.MirrorKey{Cluster: "west", Mirror: "dr"}, core.TopicID{1}, image.Empty()
+	img.Topics[id], img.Patterns = &image.Topic{Name: "orders"}, []image.MirrorPatterns{{Key: key, Witnessed: true}}
+	for _, leaving := range []bool{false, true} {
+		img.Sync[id] = image.Registrations{Settled: []core.MirrorKey{key}, Gates: []image.Gate{{Key: key, Leaving: leaving}}}
+		if got := WritesAlone(img, id, "dr"); got != leaving {
+			t.Errorf("with a gate whose Leaving is %v: %v", leaving, got)
+		}
+	}
+}
+
 func TestOnlyARestartInheritsTrust(t *testing.T) {
 	for name, row := range map[string]struct {
 		change func(own *WitnessEntry)

@@ -101,7 +101,7 @@ func (s *State) registrationsOf(topics []core.TopicID) map[core.TopicID]image.Re
 	for _, k := range keys {
 		e, r := s.entries[k], all[k.Topic]
 		if e.registered || e.leaving {
-			r.Gates = append(r.Gates, image.Gate{Key: k.Mirror, Epoch: e.epoch, Incarnation: e.incarnation, MinISR: e.minISR, Partitions: e.partitions, Plain: e.plain})
+			r.Gates = append(r.Gates, image.Gate{Key: k.Mirror, Epoch: e.epoch, Incarnation: e.incarnation, MinISR: e.minISR, Partitions: e.partitions, Plain: e.plain, Leaving: e.leaving})
 		} else if s.released(k) != 0 {
 			r.Released = append(r.Released, k.Mirror)
 		}
