@@ -48,6 +48,9 @@ type history struct {
 	found *core.RegistrationEpoch // the newest in the journal when this run first read it
 }
 
+// keepsClaim reports whether the site was restored and has acknowledged nothing since.
+func (h *history) keepsClaim() bool { return h.Rewound && !h.served }
+
 // noteJournal runs before the witness has responded too.
 func (l *loop) noteJournal() {
 	if l.history.found == nil {
@@ -127,7 +130,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	}
 	if !h.Rewound {
 		h.Registered = registered
-	} else if !h.served {
+	} else if h.keepsClaim() {
 		b.next.Source = h.claim
 	}
 	switch {

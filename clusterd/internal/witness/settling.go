@@ -90,7 +90,7 @@ func (l *loop) settle(b *observation, key core.MirrorKey) {
 	if claim.Settled = s.settled; s.settled || !l.Metadata.HoldsChanges() {
 		return
 	}
-	if s.owed && aloneUntilConfirmed {
+	if s.owed && !l.history.keepsClaim() && aloneUntilConfirmed {
 		claim.Alone, claim.Problem = true, "the standby has not confirmed that it has caught up with the topics and admin changes: if this lasts, see --describe there"
 	}
 	if s.confirmed == nil {

@@ -97,6 +97,8 @@ func TestSourceStaysAloneUntilTheStandbyHasConfirmed(t *testing.T) { // V41
 		beat("the standby is another site", false, orders.WitnessClaim{})
 		l.beforeActing(release, orders.WitnessEntry{})
 		beat("released between two beats", false, orders.WitnessClaim{Alone: true})
+		l.history.Rewound = true
+		beat("restored, and it has acknowledged nothing since", false, orders.WitnessClaim{})
 	})
 }
 
