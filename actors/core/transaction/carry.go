@@ -80,6 +80,17 @@ func (r *TransactionRecord) canStayOpen(classes TopicClasses) bool {
 	return classes != nil && !r.UsesOffsets && r.unprotectedTopic(classes) == "" && namedAtHandover
 }
 
+// handovers is implemented by TopicClasses that know which topics another cluster is taking over or has taken over.
+type handovers interface{ HandsOver(core.TopicID) bool }
+
+// splitBy reports whether a request is for a topic that stays, while a part of the open transaction moves. A topic that
+// moves too is left to its fence, whose error sends the producer to the other cluster.
+func (r *TransactionRecord) splitBy(c AddPartitions) bool {
+	topics, known := c.Topics.(handovers)
+	moves := func(p PartitionRecord) bool { return topics.HandsOver(p.Topic) }
+	return known && r.phase() == Ongoing && len(c.Partitions) > 0 && !slices.ContainsFunc(c.Partitions, moves) && slices.ContainsFunc(r.Partitions, moves)
+}
+
 // noted completes a successful answer for the writer of begin records.
 func (t *turn) noted(c AddPartitions, a PartitionsAnswered) PartitionsAnswered {
 	r := t.record

@@ -85,8 +85,11 @@ func TestSwitchoverNamesWhatTheDestinationCanFinish(t *testing.T) {
 		}
 		id := core.PartitionID{Topic: part(1, 3).Topic, Index: 3}
 		w.do(AbortOpen{Topic: id.Topic, Index: id.Index, Producers: []int64{p.pid}, Topics: fixedClasses{gated: c.gated}})
-		if named := len(w.named) == 1 && w.named[0].Partition == id; w.phase("a") != c.want || named != (c.want == Ongoing) {
-			t.Errorf("%s: %s, named %+v", name, w.phase("a"), w.named)
+		if len(w.named) != 1 || w.named[0].Partition != id || w.phase("a") != c.want {
+			t.Fatalf("%s: %s, named %+v", name, w.phase("a"), w.named)
+		}
+		if note := w.named[0].Note; (note.Partial || note.UsesOffsets) != (c.want == PrepareAbort) {
+			t.Errorf("%s: the destination would end %+v differently", name, note)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/records"
@@ -54,6 +55,7 @@ func TestResolve(t *testing.T) {
 		"the former had one":   {[]Log{open, logOf(2, partition.Aborted, partial, numbered(9))}, Ongoing, 0, "has no SYNC mirror"},
 		"deleted topic":        {[]Log{open, logOf(2, partition.Undecided, func(l *Log) { l.Deleted, l.Armed = true, false })}, Ongoing, 0, ""},
 		"a topic stays":        {[]Log{open, logOf(2, partition.Undecided, func(l *Log) { l.Opening = false })}, Ongoing, 0, "does not move"},
+		"a partial switchover": {[]Log{logOf(1, partition.Undecided, func(l *Log) { l.HandedOver = true }), logOf(2, partition.Undecided, func(l *Log) { l.Opening = false })}, PrepareAbort, 0, "does not move"},
 	} {
 		found, offsets := Resolve(c.logs)
 		if r := found[0]; len(found) != 1 || r.Record.phase() != c.want || len(offsets) != c.offsets || !strings.Contains(r.Problem, c.problem) || (r.Problem == "") != (c.problem == "") {
@@ -121,6 +123,26 @@ func TestInheritedTransactionTakesOnlyWhatCanMoveAgain(t *testing.T) {
 	w.settle(MarkerCommitted)
 	if code := verify(part(2, 0)).Code; code != perr.InvalidProducerIdMapping {
 		t.Fatalf("the next transaction got %v", code)
+	}
+}
+
+type handingOver struct {
+	TopicClasses
+	topic core.TopicID
+}
+
+func (h handingOver) HandsOver(id core.TopicID) bool { return id == h.topic }
+
+func TestTransactionStartsNoPartitionBesideOneThatHasMoved(t *testing.T) {
+	w := newWorld(t)
+	w.inherit(logOf(1, partition.Undecided))
+	for to, want := range map[PartitionRecord]perr.Code{part(1, 1): perr.None, part(2, 0): perr.ConcurrentTransactions} {
+		ref := w.next()
+		w.do(AddPartitions{Ref: ref, ID: sink.id, ProducerID: sink.pid, Epoch: sink.epoch, Partitions: []PartitionRecord{to}, WantNote: true,
+			Topics: handingOver{allBut(part(9, 0).Topic), part(1, 0).Topic}})
+		if a, _ := reply[PartitionsAnswered](w, ref); a.Code != want {
+			t.Errorf("%v got %v, want %v", to, a.Code, want)
+		}
 	}
 }
 

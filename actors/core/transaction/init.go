@@ -117,6 +117,15 @@ func (s *State) abortOpen(c AbortOpen, now core.Now) outcome {
 		case !c.AnyProducer && r.canStayOpen(c.Topics):
 			t.out.Late = append(t.out.Late, NameTransaction{Partition: core.PartitionID{Topic: c.Topic, Index: c.Index}, Note: r.note()})
 		default:
+			if !c.AnyProducer && c.Topics != nil {
+				// The destination aborts it too, and learns which producer of the id is the latest (X23).
+				note := r.note()
+				note.UnprotectedTopic = r.unprotectedTopic(c.Topics)
+				note.Partial = note.UnprotectedTopic != ""
+				if note.Partial || note.UsesOffsets {
+					t.out.Late = append(t.out.Late, NameTransaction{Partition: core.PartitionID{Topic: c.Topic, Index: c.Index}, Note: note})
+				}
+			}
 			t.fence()
 		}
 		t.finish()

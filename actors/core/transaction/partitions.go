@@ -26,6 +26,9 @@ func (t *turn) add(c AddPartitions) {
 	case r.phase().prepared():
 		refuse(perr.ConcurrentTransactions, "the previous transaction is still completing")
 		return
+	case r.splitBy(c) && noWritesBesideMovedPart:
+		refuse(perr.ConcurrentTransactions, movedText)
+		return
 	}
 	// The logs do not show a partition that was added at the other cluster and has no record yet.
 	c.Verify = c.Verify && r.InheritedID == ""

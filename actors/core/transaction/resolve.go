@@ -17,8 +17,10 @@ type Log struct {
 	Opening   bool // it is about to become writable; other logs only give evidence
 	Armed     bool // it has every record that the source acknowledged
 	Deleted   bool // the source has deleted the topic, so no transaction depends on this copy
-	Open      []partition.OpenTxn
-	Notes     []partition.TxnNote
+	// HandedOver is set in a switchover. The source then goes on with the topics that stay, and aborts its part.
+	HandedOver bool
+	Open       []partition.OpenTxn
+	Notes      []partition.TxnNote
 }
 
 // Resolution is what becomes of a producer's newest transaction when topics open.
@@ -46,6 +48,7 @@ type producerEvidence struct {
 	usesOffsets bool
 	unprotected string
 	staying     string // a topic in which it is open, and that is not opening
+	handedOver  bool
 	offsets     []records.TransactionNoteOffset
 }
 
@@ -108,7 +111,7 @@ func (p *producerEvidence) addOpen(log Log, named bool) {
 	case !named:
 		p.unnamed, p.topics = topic, append(p.topics, topic)
 	default:
-		p.open = append(p.open, log.Partition)
+		p.open, p.handedOver = append(p.open, log.Partition), p.handedOver || log.HandedOver
 		if !log.Armed && !log.Deleted {
 			p.unarmed = topic
 		}
@@ -134,7 +137,8 @@ func (p *producerEvidence) resolve(producer int64) Resolution {
 		r.Phase = int8(PrepareCommit)
 	case decided:
 		r.Phase = int8(PrepareAbort)
-	case p.incomplete(), p.usesOffsets && openWithOffsetsAborts, p.partial[note.Number] && partialCopyAborts, len(p.open) == 0:
+	case p.incomplete(), p.usesOffsets && openWithOffsetsAborts, p.partial[note.Number] && partialCopyAborts, len(p.open) == 0,
+		p.staying != "" && p.handedOver && splitByHandoverAborts:
 		r.abort()
 	}
 	slices.Sort(p.topics)

@@ -16,6 +16,8 @@ const (
 	namedAtHandover          = true // X18: a switchover does not abort a transaction only because it began before the topic was SYNC
 	announcePartial          = true // X22: a mirror knows that a transaction has an unprotected topic before a record is written there
 	partialCopyAborts        = true // X22: a destination does not commit the part of a transaction that it has
+	splitByHandoverAborts    = true // X22: nor the part that a switchover of some topics brings
+	noWritesBesideMovedPart  = true // X22: the source starts no partition in a transaction that another site may commit without it
 	fenceSurvivesMove        = true // X23: a producer that was replaced at another site gets no new epoch here
 	newerProducerReplacesOwn = true // X23: nor does one of this site that was replaced while the topics were away
 	numbersFollowInherited   = true // X23: the order of an id's producers does not depend on the clocks of two sites

@@ -75,6 +75,8 @@ func (t gatedTopics) Gated(id core.TopicID) bool {
 
 func (gatedTopics) Compacted(core.TopicID) bool { return false }
 
+func (t gatedTopics) HandsOver(id core.TopicID) bool { return t.image.Sync[id].Fence.Number != 0 }
+
 // ToLeader addresses the leader of a partition. In a multi-node site, other nodes accept that only from the controller.
 func (c *View) ToLeader(id core.PartitionID) shell.Target[partition.Command] {
 	return c.ToLeaderAmong(c.hosts, id)

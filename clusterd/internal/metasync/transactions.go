@@ -103,7 +103,8 @@ func (r *runner) readLogs(ctx context.Context, opening func(*mirroredTopic) bool
 		}
 		at, t := len(logs), r.topics[name]
 		logs = append(logs, transaction.Log{Partition: transaction.PartitionRecord{Topic: id.Topic, Name: name, Partition: id.Index},
-			Opening: t != nil && t.Topic == id.Topic && opening(t), Armed: armed(id), Deleted: img.Mirrors[id.Topic].Deleted || core.IsOldCopy(name), Open: view.Txns.Open})
+			Opening: t != nil && t.Topic == id.Topic && opening(t), Armed: armed(id), Deleted: img.Mirrors[id.Topic].Deleted || core.IsOldCopy(name), Open: view.Txns.Open,
+			HandedOver: t != nil && t.Verb == mirror.VerbSwitchover})
 		if view.HasNotes && exports && resolveBeforeOpening {
 			calls = append(calls, func() error {
 				exported, err := call(ctx, r.env, r.Cluster.ToLeader(id), partition.ExportTransactions{})
