@@ -127,6 +127,23 @@ func TestGroupThatReadADeletedTopicCanBeDeleted(t *testing.T) {
 	}
 }
 
+func TestGroupDeletedWhileTheStandbyIsDownIsGoneAfterASwitchover(t *testing.T) {
+	t.Parallel()
+	east, west := pairForGroups(t)
+	for _, group := range []string{"billing", "retired"} {
+		east.commitOffset(t, group, "orders", 0)
+		west.awaitGroupOffset(t, group, "orders", 0)
+	}
+	west.Kill()
+	_, err := east.kadm().DeleteGroup(soon(t), "retired")
+	noError(t, err)
+	west.restart(t)
+	west.runMirrors(t, 0, "--alter --sync --topics orders --mirror dr --wait")
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	west.wantGroupOffset(t, "retired", "orders", -1)
+	west.wantGroupOffset(t, "billing", "orders", 0)
+}
+
 func TestGroupDeletedAtTheActingWriterStaysDeleted(t *testing.T) {
 	t.Parallel()
 	east, west := pairForGroups(t)
