@@ -72,7 +72,6 @@ type pairRun struct {
 	leftovers   map[*Client][]string // topics that the other site took over and has deleted
 	outlived    error                // a topic that only the standby has, and that the operator must delete
 	forgotten   map[string]bool      // the standby's idle mirrors that the writer was asked to forget
-	givenUp     []Tail               // what the operator accepted before a DIVERGED copy took over
 	quarantines *quarantines
 }
 

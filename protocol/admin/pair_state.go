@@ -135,10 +135,12 @@ func copies(m describedMirror) bool {
 	return slices.ContainsFunc(m.Topics, func(t describedTopic) bool { return mirroring(&t) })
 }
 
-// runsBeside reports whether the site follows the other one by a mirror of that name, which is not the pair's.
+// runsBeside reports whether the site follows the other one by a mirror of that name, which is not the pair's. What a
+// failback has left does not count.
 func (s *siteState) runsBeside(name string, other *siteState) bool {
+	reverse := name == Failback{Mirror: other.name}.ReverseMirror() || s.name == Failback{Mirror: name}.ReverseMirror()
 	return name != s.name && slices.ContainsFunc(s.Mirrors, func(m describedMirror) bool {
-		return m.MirrorName == name && m.SourceClusterId == other.cluster && len(m.Topics)+len(m.IncludePatterns) > 0
+		return (!reverse || copies(m)) && m.MirrorName == name && m.SourceClusterId == other.cluster && len(m.Topics)+len(m.IncludePatterns) > 0
 	})
 }
 

@@ -85,3 +85,17 @@ func TestPairPointsAtTheThirdSiteThatASuccessorFollows(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestConsentBeforeATakeoverCoversOnlyWhatWasListed(t *testing.T) {
+	m := mover{givenUp: []Tail{{Topic: "orders", Partition: 1, From: 5, To: 9}}}
+	for tail, want := range map[Tail]bool{
+		{Topic: "orders", Partition: 1, From: 6, To: 9, Contested: true}: false,
+		{Topic: "orders", Partition: 1, From: 4, To: 9, Contested: true}: true,
+		{Topic: "orders", Partition: 2, From: 6, To: 9, Contested: true}: true,
+		{Topic: "orders", Partition: 2, From: 6, To: 9}:                  false,
+	} {
+		if got := m.exceedsTakeoverList(tail); got != want {
+			t.Errorf("%+v exceeds the list: %v", tail, got)
+		}
+	}
+}

@@ -98,6 +98,7 @@ type mover struct {
 	accepted  map[string]FailbackStep // by topic, the step whose tail the operator gives up
 	settings  settingsWait
 	aside     []leftover // those that a site was asked to move aside
+	givenUp   []Tail     // what the operator accepted before a DIVERGED copy took over
 	// announce is called with the records that are about to move to quarantine, and may be called with them again.
 	announce func([]Tail)
 	// keep says how to keep the records that away would give up.

@@ -54,6 +54,7 @@ func (m *mover) askAboutTails(ctx context.Context, p plan) error {
 		list.grown = list.grown || unlisted
 		for _, t := range topics {
 			list.add(m, p, t, tails[t.name])
+			list.grown = list.grown || slices.ContainsFunc(tails[t.name], m.exceedsTakeoverList)
 		}
 	}
 	if err := list.refusal(); err != nil {
@@ -61,6 +62,14 @@ func (m *mover) askAboutTails(ctx context.Context, p plan) error {
 	}
 	m.announce(list.all)
 	return nil
+}
+
+// exceedsTakeoverList finds records that were not shown before a takeover. The cluster cannot tell, because it listed its
+// whole log then.
+func (m *mover) exceedsTakeoverList(tail Tail) bool {
+	return tail.Contested && len(m.givenUp) > 0 && !slices.ContainsFunc(m.givenUp, func(shown Tail) bool {
+		return shown.Topic == tail.Topic && shown.Partition == tail.Partition && shown.From <= tail.From
+	})
 }
 
 // tailList collects the records that are at stake.
