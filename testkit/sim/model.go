@@ -302,10 +302,11 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 	}
 	m.setRole(t, s, roleWriter, nil)
 	c.tookOver = took.Verb != mirror.VerbStop
+	m.sites[s.index].automatic = m.sites[s.index].automatic && took.Verb == mirror.VerbFailover
 	if c.policies = nil; source == nil {
 		return
 	}
-	if root := t.root(source); t.copies[source.index].role == roleFormer {
+	if root := t.root(source); t.copies[source.index].role == roleFormer || t.copies[source.index].dropped {
 		c.policies = slices.Clone(t.copies[source.index].policies)
 	} else if root != nil {
 		c.policies = slices.Clone(t.copies[root.index].policies)

@@ -235,6 +235,7 @@ func (o *operatorRun) replaceVolume(at *site, index int, how string, content []w
 	o.log("%s: kill -9, volume %d: %s", at.id, id, how)
 	m := at.machines[min(index, len(at.machines)-1)]
 	m.kill()
+	o.world.troubleAt = o.world.now
 	d.restore(content)
 	d.wiped, d.rolledBack, d.replacements = true, at.multiNode(), replacements
 	return o.startSite(at, Step{})

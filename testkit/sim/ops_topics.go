@@ -74,7 +74,6 @@ func (o *operatorRun) recreateTopic(at *site, s Step) error {
 func (o *operatorRun) deleteTopic(at *site, name string) error {
 	return o.command(at, "topics delete "+name, commandTimeout, func(ctx context.Context) error {
 		t := o.model.topicAt(at, name)
-		contested := t != nil && o.model.hasTwoWriters(t) // the other writer may keep it
 		undo := o.model.topicDeleted(at, name)
 		o.attended = o.attended || !at.serviceOpen()
 		got, err := (&kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 1000, TopicNames: []string{name}}).RequestWith(ctx, o.clients[at.index])
@@ -83,7 +82,7 @@ func (o *operatorRun) deleteTopic(at *site, name string) error {
 		}
 		if err = refusal(got.Topics[0].ErrorCode, got.Topics[0].ErrorMessage); refused(err) {
 			undo()
-		} else if err == nil && t != nil && t.deleted && !contested {
+		} else if err == nil && t != nil && t.deleted {
 			t.deletedAt = o.world.now
 		}
 		return err
