@@ -79,6 +79,8 @@ type StopTopics struct {
 	// A mirror with a witness fails over only with its Consent or by Force. An automatic one covers all topics.
 	Consent core.Consent
 	Force   bool
+	// InWitnessedPair is set for the failback mirror of one with a witness, which has no such record itself.
+	InWitnessedPair bool
 }
 
 // RecoverTopics takes FAILED topics back to mirroring (API 111), and DIVERGED ones if AcceptSource says that the

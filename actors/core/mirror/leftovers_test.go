@@ -52,8 +52,12 @@ func TestOnlyAForcedStopMakesAWitnessedStandbyActive(t *testing.T) {
 	for name, stop := range map[string]Command{
 		"--stop":    StopTopics{Topics: []core.TopicID{topicA}},
 		"--exclude": AlterPatterns{Exclude: []string{".*"}},
+		"failback":  StopTopics{Topics: []core.TopicID{topicA}, InWitnessedPair: true},
 	} {
 		d := witnessed(t)
+		if name == "failback" {
+			d = synced(t)
+		}
 		d.do(stop)
 		d.s = d.replay()
 		d.topic().Phase = int8(Stopped)

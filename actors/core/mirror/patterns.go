@@ -64,7 +64,7 @@ func (s *State) decideAlterPatterns(now core.Now, c AlterPatterns) (out outcome)
 		ended = slices.Concat(ended, c.Drop)
 	}
 	s.freeNames(now, ended, nil, &out)
-	s.setPatterns(s.afterStop(next, false, &out), &out)
+	s.setPatterns(s.afterStop(next, StopTopics{}, &out), &out)
 	return reply(out, answer)
 }
 
@@ -111,7 +111,7 @@ func (s *State) stopPatterns(now core.Now, c StopTopics, out *outcome) {
 		next = next.stopped(ended)
 	}
 	if c.Verb == VerbStop {
-		next = s.afterStop(next, c.Force, out)
+		next = s.afterStop(next, c, out)
 	}
 	s.setPatterns(next, out)
 }

@@ -173,10 +173,10 @@ func (s *State) follows() bool {
 
 // afterStop records whether the topics that the decision stops may open the service listener. A stop leaves the source
 // serving its clients, so with a witness that needs force, which can also follow later (V19).
-func (s *State) afterStop(next PatternState, force bool, out *outcome) PatternState {
+func (s *State) afterStop(next PatternState, c StopTopics, out *outcome) PatternState {
 	stops := slices.ContainsFunc(out.Events, func(ev Event) bool { _, begins := ev.(TopicStopping); return begins })
-	if force || stops && s.follows() {
-		next.StaysStandby = s.witnessed && !force && unforcedStopStaysStandby
+	if c.Force || stops && s.follows() {
+		next.StaysStandby = (s.witnessed || c.InWitnessedPair) && !c.Force && unforcedStopStaysStandby
 	}
 	if next.StaysStandby != s.patterns.StaysStandby {
 		changed := *s

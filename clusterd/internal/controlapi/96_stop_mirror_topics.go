@@ -2,9 +2,11 @@ package controlapi
 
 import (
 	"fmt"
+	"slices"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/clusterd/internal/outage"
@@ -32,6 +34,9 @@ func (h *Handlers) StopMirrorTopics(r *messages.StopMirrorTopicsRequest, call *C
 func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Description, call *Call) {
 	resp := r.ResponseKind().(*messages.StopMirrorTopicsResponse)
 	cmd := mirror.StopTopics{Exclude: r.Patterns, Verb: mirror.Verb(r.Verb), Force: r.Force}
+	cmd.InWitnessedPair = slices.ContainsFunc(h.Broker.Image().Patterns, func(p image.MirrorPatterns) bool {
+		return p.Witnessed && p.Key.Mirror != d.Mirror && p.Key.Mirror.Covers(d.Mirror)
+	})
 	add := func(name string, code perr.Code, why, warning string) {
 		out := messages.NewStopMirrorTopicsResponseTopicResult()
 		out.TopicName, out.ErrorCode, out.ErrorMessage, out.Warning = name, int16(code), text(why), text(warning)
