@@ -15,10 +15,12 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 		b.mirror.Silence = min(b.mirror.Silence, l.Metadata.SinceLastRead())
 		b.mirror.SinceEvidence = b.mirror.Silence
 	}
-	tookOver := b.own.IsOf(l.pairing) && b.own.Destination.TookOverEmpty && b.mirror.Alone && !hasSyncPattern(l.Site.Newest(), key)
+	recorded := b.own.IsOf(l.pairing) && b.own.Destination.TookOverEmpty || l.tookOverEmpty // the witness may have been emptied
+	tookOver := recorded && b.mirror.Alone && !hasSyncPattern(l.Site.Newest(), key)
 	b.next.Destination.TookOverEmpty = tookOver
 	l.locked(func() {
 		l.tookOverEmpty, l.peerTookOverEmpty = tookOver, b.peer.Destination.TookOverEmpty && b.mirror.Alone && !tookOver
+		l.peerLeads = (l.peerLeads || l.peerTookOverEmpty) && !b.peer.Destination.Follows()
 	})
 }
 

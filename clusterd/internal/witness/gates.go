@@ -130,10 +130,10 @@ func (w *gateWatch) check(timeout time.Duration) {
 func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Contact {
 	var vouched, peerAlone time.Time
 	var key core.MirrorKey
-	var yields, tookOverEmpty, isolated bool
+	var yields, tookOverEmpty, isolated, peerLeads bool
 	w.locked(func() {
 		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, w.tookOverEmpty, w.isolated
-		peerAlone = w.peerAloneSince
+		peerAlone, peerLeads = w.peerAloneSince, w.peerLeads
 	})
 	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }
 	heartbeat := w.Heartbeats.HeardUntil(key)
@@ -152,7 +152,7 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 		return image.TookOverEmpty
 	case recent(vouched):
 		return image.InContact
-	case !gated && (w.Store == nil || !routing.GatesNewTopics(w.Mirror, w.Site.Newest()) || recent(heartbeat) ||
+	case !gated && (w.Store == nil || !routing.GatesNewTopics(w.Mirror, w.Site.Newest()) || recent(heartbeat) && !peerLeads ||
 		routing.HasWritableTopic(w.Mirror, w.Site.Newest(), w.Site.Registrations())):
 		return image.InContact
 	case !gated && recent(w.began):

@@ -99,7 +99,9 @@ type term struct {
 	answer         peerAnswer
 	// This site, or the other, has taken over a mirror without topics, and is not followed yet (V44).
 	tookOverEmpty, peerTookOverEmpty bool
-	answerIsNew                      bool // the mirror has not been told
+	// peerLeads lasts from peerTookOverEmpty until that site follows this one again.
+	peerLeads   bool
+	answerIsNew bool // the mirror has not been told
 }
 
 // New returns a service that does nothing until Run.

@@ -110,3 +110,19 @@ func TestEmptyMirrorTimesItsSourceByTheFeed(t *testing.T) { // V44
 		t.Errorf("the source counts as silent for %s", b.mirror.Silence)
 	}
 }
+
+func TestTakeoverWithoutTopicsIsRememberedAtBothSites(t *testing.T) { // V44
+	s := &site{pair: &pair{}, peer: "east"}
+	taker, former := newLoop(New(Options{Site: s}).newTerm(t.Context())), newLoop(New(Options{Site: s}).newTerm(t.Context()))
+	var first, emptied, told, later observation
+	first.mirror.Alone, emptied.mirror.Alone, first.own.Destination.TookOverEmpty = true, true, true
+	taker.observeEmpty(&first, s.key())
+	if taker.observeEmpty(&emptied, s.key()); !emptied.next.Destination.TookOverEmpty {
+		t.Error("the site forgets its takeover when the witness is emptied")
+	}
+	told.mirror.Alone, told.peer.Destination, later.peer.Destination.Alone = true, orders.WitnessClaim{Alone: true, TookOverEmpty: true}, true
+	former.observeEmpty(&told, s.key())
+	if former.observeEmpty(&later, s.key()); !former.peerLeads {
+		t.Error("the former source forgets the takeover when it starts to follow")
+	}
+}
