@@ -93,7 +93,8 @@ func (r *runner) hasAcknowledgedSettings(t *mirroredTopic) bool {
 	return (t.trusted || r.settledSinceHandover(t) || !suspendUnlessTrusted) && (saved.Matched || saved.Settings == nil)
 }
 
-// allCaughtUp is given the number of topics that wait for this mirror at the source, because some may not be known here yet.
+// allCaughtUp is given the number of topics that wait for this mirror at the source, because some may not be known here yet,
+// and some that are SYNC here may have been deleted there.
 func (r *runner) allCaughtUp(gated int32) bool {
 	for _, t := range r.mirror.Topics {
 		switch t.Phase {
@@ -104,7 +105,7 @@ func (r *runner) allCaughtUp(gated int32) bool {
 		default: // the source does not wait for it
 		}
 	}
-	return gated <= 0
+	return gated == 0
 }
 
 // countGated leaves out the topics that the mirror has taken over. They keep their gate, and never become SYNC again.
