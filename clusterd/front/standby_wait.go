@@ -3,6 +3,7 @@ package front
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -116,10 +117,11 @@ func each[T any](items []T, visit func(*T)) {
 // awaitStandby holds the response to an admin change until the standby has that (V40). The items that it lacks when the
 // time is up get REQUEST_TIMED_OUT, which in Kafka too means that the change may have happened.
 func (f *Front) awaitStandby(ctx context.Context, req kmsg.Request, resp kmsg.Response) {
+	results := resultsOf(req, resp)
 	if !metasync.MayHold(f.cluster) {
+		f.failDuringHandOver(results)
 		return
 	}
-	results := resultsOf(req, resp)
 	if len(results.topics) == 0 {
 		return
 	}
@@ -131,6 +133,16 @@ func (f *Front) awaitStandby(ctx context.Context, req kmsg.Request, resp kmsg.Re
 	for i, err := range metasync.AwaitStandbyTopics(ctx, f.cluster, results.topics) {
 		if err != nil {
 			results.fail[i](err)
+		}
+	}
+}
+
+// failDuringHandOver reports the changes of topics that the new writer's final read may have missed (X27).
+func (f *Front) failDuringHandOver(results adminResults) {
+	img := f.cluster.Newest()
+	for i, name := range results.topics {
+		if id, exists := img.Names[name]; exists && metasync.HandsOver(f.cluster, img, id) {
+			results.fail[i](fmt.Errorf("cluster %s has made the change, but topic %q has just moved to cluster %s: repeat it there", f.cluster.ID(), name, img.Sync[id].Fence.By.Cluster))
 		}
 	}
 }

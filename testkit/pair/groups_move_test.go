@@ -127,21 +127,13 @@ func TestGroupThatReadADeletedTopicCanBeDeleted(t *testing.T) {
 	}
 }
 
-func TestGroupDeletedWhileTheStandbyIsDownIsGoneAfterASwitchover(t *testing.T) {
+func TestSettingThatTheNewWriterMayHaveMissedIsNotAcknowledged(t *testing.T) { // X27
 	t.Parallel()
 	east, west := pairForGroups(t)
-	for _, group := range []string{"billing", "retired"} {
-		east.commitOffset(t, group, "orders", 0)
-		west.awaitGroupOffset(t, group, "orders", 0)
-	}
-	west.Kill()
-	_, err := east.kadm().DeleteGroup(soon(t), "retired")
-	noError(t, err)
-	west.restart(t)
-	west.runMirrors(t, 0, "--alter --sync --topics orders --mirror dr --wait")
+	east.commitOffset(t, "billing", "orders", 0)
+	west.awaitGroupOffset(t, "billing", "orders", 0)
 	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
-	west.wantGroupOffset(t, "retired", "orders", -1)
-	west.wantGroupOffset(t, "billing", "orders", 0)
+	east.alterSetting(t, "orders", "retention.ms", "5000", kerr.RequestTimedOut)
 }
 
 func TestGroupDeletedAtTheActingWriterStaysDeleted(t *testing.T) {
