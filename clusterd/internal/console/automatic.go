@@ -104,7 +104,7 @@ func (a *assessment) advice(f *finding) []step {
 	case m == nil:
 	case f.condition == catchingUp && m.Config[throttleSetting] != "":
 		return append(slices.Clip(f.remedies), liftThrottle)
-	case slices.Contains([]*condition{stopped, twoWriters, splitBrain, failedOver, switchedOver}, f.condition):
+	case slices.Contains([]*condition{stopped, twoWriters, stoppedAtPeer, splitBrain, failedOver, switchedOver}, f.condition):
 		if selector := m.Patterns.Compile(); slices.ContainsFunc(f.topics, func(t *topic) bool { return selector.Excludes(t.name) }) {
 			return []step{pairExcluded}
 		}

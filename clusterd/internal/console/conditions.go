@@ -38,6 +38,7 @@ var (
 	checkSite         = step{"Check this site.", "clusterctl doctor {connect}"}
 	repairDestination = step{text: "Repair {destination} or the link to it. Writes then continue by themselves."}
 	pairAgain         = step{"When both sites are running, pair them again. The command finds the direction or asks for it, and lists what it would give up.", pairHere}
+	chooseOneSite     = step{text: "Keep producers away from one of the sites."}
 	pairAfterLoss     = step{"If {destination} is running, but has lost its disks or its mirror, pair the sites again.", pairHere}
 	release           = step{releaseRisk, mirrorsHere + "--release-sync {--mirror} {--topics}"}
 	makeAllSync       = step{text: "Make all of these topics SYNC. The console of the destination shows the commands."}
@@ -119,7 +120,7 @@ var (
 	ignoredFailover = &condition{"ignored-failover", critical, admin.ProtectionLost, "Writable at two sites",
 		"Two sites may accept writes to {topics}",
 		"Another site failed over while they were not SYNC, so {site} still accepts writes.",
-		[]step{{text: "Keep producers away from one of the sites."}, pairAgain}}
+		[]step{chooseOneSite, {pairAgain.text, pairExcluded.command}}} // no mirror may have a record of the topics
 )
 
 // Conditions of a topic at its destination.
@@ -192,7 +193,7 @@ var (
 	splitBrain = &condition{"split-brain", critical, admin.ProtectionLost, "Writable at two sites",
 		"Both sites accept writes to {topics}",
 		"They were not SYNC at the failover, so {source} did not give them up.",
-		ignoredFailover.remedies}
+		[]step{chooseOneSite, pairAgain}}
 )
 
 // Conditions that leave the state of topics as it is.
