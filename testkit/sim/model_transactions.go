@@ -160,7 +160,7 @@ func (m *model) movedSince(x *txn) string {
 func (o *operatorRun) checkTransactions(s *site) (ended bool) {
 	m, asked := o.model, o.world.now
 	visible, start, stable := map[string]map[int]int{}, map[string]int64{}, map[string]int64{}
-	ended = true
+	open, ended := map[string]bool{}, true
 	for _, name := range outputTopics {
 		t := m.topicAt(s, name)
 		if !m.writesOutput(s) {
@@ -171,8 +171,10 @@ func (o *operatorRun) checkTransactions(s *site) (ended bool) {
 		if err != nil || m.changedSince(t, s, asked) {
 			return false
 		}
-		start[name] = got.LogStartOffset
-		visible[name], stable[name], ended = map[int]int{}, got.LastStableOffset, ended && got.LastStableOffset >= int64(s.ends(s.proc.newest.Leader(id), id))
+		start[name], open[name] = got.LogStartOffset, got.LastStableOffset < got.HighWatermark
+		// Clients see the end of a log before the records of the product's own that follow the last one of a producer.
+		unstable := func(b batch.Batch) bool { return b.LastOffset() >= got.LastStableOffset && b.ProducerID >= 0 }
+		visible[name], stable[name], ended = map[int]int{}, got.LastStableOffset, ended && !slices.ContainsFunc(m.logOf(s, id), unstable)
 		for _, r := range committedRecords(got) {
 			visible[name][int(binary.BigEndian.Uint64(r.Value)&^transactionTag)]++
 		}
@@ -187,8 +189,9 @@ func (o *operatorRun) checkTransactions(s *site) (ended bool) {
 			if shown += visible[name][x.number]; wrote && visible[name][x.number] == 0 && offset >= start[name] && (offset < stable[name] || ended && o.quiet) {
 				missing++
 			}
-			if x.abandoned && wrote && offset == stable[name] && m.steady(m.topicAt(s, name), s) && max(x.beganAt, m.world.troubleAt, m.commandAt, m.rolesChangedAt) < asked-3*quitterTimeout {
-				o.world.fail(ruleExactlyOnce+" a transaction does not time out"+m.unusualSince(x.beganAt), "%s is stable only up to offset %d at %s", name, offset, s.id)
+			if x.abandoned && wrote && offset == stable[name] && open[name] && m.steady(m.topicAt(s, name), s) && max(x.beganAt, m.world.troubleAt, m.commandAt, m.rolesChangedAt) < asked-3*quitterTimeout {
+				o.world.fail(ruleExactlyOnce+" a transaction does not time out"+m.unusualSince(x.beganAt), "%s is stable only up to offset %d at %s, where transaction %d of %s wrote at %.2fs",
+					name, offset, s.id, x.number, x.began.id, float64(x.beganAt)/1e9)
 			}
 		}
 		if x.abandoned && x.endedAt == 0 && x.offsets[outputTopics[1]] < stable[outputTopics[1]] && x.beganAt < asked-quitterTimeout {

@@ -231,9 +231,12 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 				return // an operator has just moved the writes to the third site, which has no service listener
 			} else if err != nil && w.now > deadline {
 				why := strings.Trim(downReason.ReplaceAllString(o.awaitReady(0), ""), "; ")
+				if awaitsThird && strings.Contains(err.Error(), "not yet durable on "+mirrorNames[2][0]) {
+					return // the status had said so
+				}
 				if len(w.sites) > 2 && fault == "" && o.model.mishaps == nil && o.waitsForThirdSite(t) {
 					if awaitsThird {
-						return // the status had said so
+						return
 					}
 					fault = "a fault of a third site"
 				}
