@@ -69,7 +69,11 @@ func (r *runner) handOverGroups(ctx context.Context) (err error) {
 	if _, err := r.storeOffsets(ctx, group.MirrorOffsets{Move: move}, nil); err != nil {
 		return err
 	}
-	r.noteDeletedGroups()
+	for _, name := range r.offsets.visible {
+		if _, exists := r.source.groups[name]; !exists && r.last.feed {
+			r.source.groups[name] = sourceGroup{offsets: map[topicPartition]commit{}, deleted: true}
+		}
+	}
 	r.offsets.all = true
 	return r.store.update(ctx, changes)
 }
@@ -101,25 +105,7 @@ func (r *runner) groupsToLookUp(ctx context.Context) ([]string, error) {
 	if slices.ContainsFunc(slices.Collect(maps.Values(r.topics)), r.keepsOwnGroups) {
 		return nil, nil // the result of their look-up is still needed
 	}
-	if !slices.ContainsFunc(slices.Collect(maps.Values(r.topics)), (*mirroredTopic).switchingOver) {
-		return r.suspectGroups(), nil
-	}
-	own, err := r.followedGroups(ctx)
-	if r.readErr == nil { // otherwise the source may have restarted, and have fewer groups than it listed
-		own = slices.DeleteFunc(own, func(name string) bool { _, listed := r.source.groups[name]; return listed })
-	}
-	return append(own, r.suspectGroups()...), err
-}
-
-func (t *mirroredTopic) switchingOver() bool { return t.Verb == mirror.VerbSwitchover && t.opening() }
-
-// noteDeletedGroups marks the groups that the last look-up found visible, and that the source does not have.
-func (r *runner) noteDeletedGroups() {
-	for _, name := range r.offsets.visible {
-		if _, exists := r.source.groups[name]; !exists && r.last.feed {
-			r.source.groups[name] = sourceGroup{offsets: map[topicPartition]commit{}, deleted: true}
-		}
-	}
+	return r.suspectGroups(), nil
 }
 
 // addDeletedGroups adds to a complete read, without offsets, the groups of this cluster that the source neither has nor

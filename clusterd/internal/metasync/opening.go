@@ -202,10 +202,6 @@ func (r *runner) finalCopy(ctx context.Context, due []*mirroredTopic) error {
 	if _, err := r.storeOffsets(ctx, group.MirrorOffsets{Topics: unknown, Final: true, Logged: inherited.offsets}, nil); err != nil {
 		return err
 	}
-	// The feed forgets deletions in a restart. A source that has handed over has the same logs, so it was not restored.
-	if !slices.ContainsFunc(due, func(t *mirroredTopic) bool { return !t.switchingOver() || !r.readSince(t.openingAt) }) && r.last.errs[taskOffsets] == nil {
-		r.noteDeletedGroups()
-	}
 	// The members go with the last offsets, so that none fetches an older one when it joins again.
 	final := group.MirrorOffsets{Topics: known, Final: true, Logged: inherited.offsets}
 	if final.Move, err = r.moveHere(ctx, due); err != nil {
