@@ -151,8 +151,12 @@ func (s sources) Check(config map[string]string) string {
 
 func (s sources) Topics(ctx context.Context, config map[string]string, names, include, exclude []string) ([]mirror.SourceTopic, error) {
 	wanted, unwanted := pattern.NewList(include), pattern.NewList(exclude) // the handler has validated them
+	named := make(map[string]bool, len(names))
+	for _, name := range names {
+		named[name] = true
+	}
 	found, err := s.discover(ctx, config, func(name string) bool {
-		return (slices.Contains(names, name) || wanted.Match(name)) && !unwanted.Match(name)
+		return (named[name] || wanted.Match(name)) && !unwanted.Match(name)
 	})
 	return found.Topics, err
 }
