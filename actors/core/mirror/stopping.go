@@ -8,6 +8,21 @@ import (
 	"lockstep/protocol/wire"
 )
 
+// StopTopics ends mirroring and makes the topics writable here (API 96, C8, C9). A stop and a failover are legal from
+// every state and without a source. Answered with TopicsAnswered as soon as the stop, or the beginning of a switchover,
+// is on disk.
+type StopTopics struct {
+	Ref     core.RequestID
+	Topics  []core.TopicID
+	Exclude []string // patterns that no longer select new topics
+	Verb    Verb
+	// A mirror with a witness fails over only with its Consent or by Force. An automatic one covers all topics.
+	Consent core.Consent
+	Force   bool
+	// InWitnessedPair is set for the failback mirror of one with a witness, which has no such record itself.
+	InWitnessedPair bool
+}
+
 // decideStop starts a stop, a switchover or a failover of each topic. stop_steps.go has the steps that follow.
 func (s *State) decideStop(now core.Now, c StopTopics) (out outcome) {
 	answer := TopicsAnswered{Ref: c.Ref}
