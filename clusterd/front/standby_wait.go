@@ -117,11 +117,11 @@ func each[T any](items []T, visit func(*T)) {
 // awaitStandby holds the response to an admin change until the standby has that (V40). The items that it lacks when the
 // time is up get REQUEST_TIMED_OUT, which in Kafka too means that the change may have happened.
 func (f *Front) awaitStandby(ctx context.Context, req kmsg.Request, resp kmsg.Response) {
-	results := resultsOf(req, resp)
 	if !metasync.MayHold(f.cluster) {
-		f.failDuringHandOver(results)
+		f.failSettingsDuringHandOver(req, resp)
 		return
 	}
+	results := resultsOf(req, resp)
 	if len(results.topics) == 0 {
 		return
 	}
@@ -137,9 +137,13 @@ func (f *Front) awaitStandby(ctx context.Context, req kmsg.Request, resp kmsg.Re
 	}
 }
 
-// failDuringHandOver reports the changes of topics that the new writer's final read may have missed (X27).
-func (f *Front) failDuringHandOver(results adminResults) {
-	img := f.cluster.Newest()
+// failSettingsDuringHandOver reports the topic settings that the new writer's final read may have missed (X27). Added
+// partitions are not lost, because the writer grows to match when this site follows it.
+func (f *Front) failSettingsDuringHandOver(req kmsg.Request, resp kmsg.Response) {
+	if key := req.Key(); key != messages.KeyAlterConfigs && key != messages.KeyIncrementalAlterConfigs {
+		return
+	}
+	img, results := f.cluster.Newest(), resultsOf(req, resp)
 	for i, name := range results.topics {
 		if id, exists := img.Names[name]; exists && metasync.HandsOver(f.cluster, img, id) {
 			results.fail[i](fmt.Errorf("cluster %s has made the change, but topic %q has just moved to cluster %s: repeat it there", f.cluster.ID(), name, img.Sync[id].Fence.By.Cluster))
