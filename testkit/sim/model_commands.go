@@ -30,8 +30,7 @@ func (m *model) topicDeleted(s *site, name string) (undo func()) {
 	}
 	c := &t.copies[s.index]
 	dropped, deleted := c.dropped, t.deleted
-	// A site that has handed the topic over deletes only its own copy, even if the other has yet to open it.
-	c.dropped, t.deleted, t.lossyAt = true, deleted || c.role == roleWriter && !s.proc.newest.Sync[t.id].Fence.Moved, m.world.now
+	c.dropped, t.deleted = true, deleted || c.role == roleWriter
 	c.unaware = c.role == roleFormer && c.knewAt == 0
 	if c.role != roleWriter {
 		m.endPromises()
@@ -170,7 +169,7 @@ func (m *model) mirrorCommand(at *site, line commandLine) func(accepted bool, li
 			if accepted && !complete || slices.ContainsFunc(listed, r.within) {
 				continue
 			}
-			if r.accepted.remove(at); slices.Contains(held, r) && m.inQuarantine(at, r) && !r.held.has(at) && !r.expired && !r.stale && r.held&^(1<<at.index) == 0 {
+			if r.accepted.remove(at); slices.Contains(held, r) && m.inQuarantine(at, r) && !r.held.has(at) && !r.expired && r.held&^(1<<at.index) == 0 {
 				m.world.fail(ruleRetention+" records are given up without being printed", "%s has moved %s to quarantine, and the command listed %+v", at.id, r, listed)
 			}
 		}

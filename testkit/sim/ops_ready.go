@@ -184,8 +184,7 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 	}
 	source, awaitsThird := w.sites[(at.index+1)%2].automaticFailover()
 	hitsThird := at.index > 1 || s.Action == "cut-link" && s.Peer > 1
-	if source == nil || w.troubleAt > w.now-statusDelay || s.Variant == powerLoss && at.index > 1 || hitsThird && awaitsThird != "" ||
-		o.model.excuse(stopped, o.model.exempt[stopped] > 0 && o.model.commandAt > w.now-statusDelay) { // the source has yet to hear of it
+	if source == nil || w.troubleAt > w.now-statusDelay || s.Variant == powerLoss && at.index > 1 || hitsThird && awaitsThird != "" {
 		return a.do(o, at, s)
 	}
 	o.log("automatic failover: ready")

@@ -83,7 +83,7 @@ func (o *operatorRun) deleteTopic(at *site, name string) error {
 		if err = refusal(got.Topics[0].ErrorCode, got.Topics[0].ErrorMessage); refused(err) {
 			undo()
 		} else if err == nil && t != nil && t.deleted {
-			t.deletedAt = o.world.now
+			t.deletedAt, t.lossyAt = o.world.now, o.world.now // the producers' sequence numbers go with the topic
 		}
 		return err
 	})
