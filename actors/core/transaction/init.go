@@ -114,19 +114,17 @@ func (s *State) abortOpen(c AbortOpen, now core.Now) outcome {
 			t.interruptCommit(c.Topic)
 		case c.AnyProducer && r.InheritedID != "":
 			t.passOn(c.Topic)
-		case !c.AnyProducer && r.canStayOpen(c.Topics):
-			t.out.Late = append(t.out.Late, NameTransaction{Partition: core.PartitionID{Topic: c.Topic, Index: c.Index}, Note: r.note()})
-		default:
-			if !c.AnyProducer && c.Topics != nil {
-				// The destination aborts it too, and learns which producer of the id is the latest (X23).
-				note := r.note()
-				note.UnprotectedTopic = r.unprotectedTopic(c.Topics)
-				note.Partial = note.UnprotectedTopic != ""
-				if note.Partial || note.UsesOffsets {
-					t.out.Late = append(t.out.Late, NameTransaction{Partition: core.PartitionID{Topic: c.Topic, Index: c.Index}, Note: note})
-				}
-			}
+		case c.AnyProducer || c.Topics == nil:
 			t.fence()
+		default:
+			// A transaction that aborts is named too, so that the destination knows the id's latest producer (X23).
+			note := r.note()
+			note.UnprotectedTopic = r.unprotectedTopic(c.Topics)
+			note.Partial = note.UnprotectedTopic != ""
+			t.out.Late = append(t.out.Late, NameTransaction{Partition: core.PartitionID{Topic: c.Topic, Index: c.Index}, Note: note})
+			if !r.canStayOpen(c.Topics) {
+				t.fence()
+			}
 		}
 		t.finish()
 		first = t.join(&out, first)
