@@ -138,7 +138,7 @@ func (f *Front) awaitStandby(ctx context.Context, req kmsg.Request, resp kmsg.Re
 }
 
 // failSettingsDuringHandOver reports the topic settings that the new writer's final read may have missed (X27). Added
-// partitions are not lost, because the writer grows to match when this site follows it.
+// partitions reach the new writer only when this site follows it.
 func (f *Front) failSettingsDuringHandOver(req kmsg.Request, resp kmsg.Response) {
 	if key := req.Key(); key != messages.KeyAlterConfigs && key != messages.KeyIncrementalAlterConfigs {
 		return
