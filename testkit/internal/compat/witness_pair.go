@@ -113,7 +113,7 @@ func (p *witnessedPair) finish(t dc.T) {
 	p.strong.Check(t, p.source.Datacenter)
 	p.weak.CheckLost(t, p.source.Datacenter)
 	p.standby.SameLogAs(t, p.source.Datacenter, "orders", partitions)
-	p.weak.CheckLost(t, p.standby.Datacenter)
+	p.standby.SameLogAs(t, p.source.Datacenter, "orders-weak", 1)
 }
 
 func (s *pairSite) String() string { return fmt.Sprintf("%s (%s)", s.Cluster, s.runs.name) }
