@@ -21,9 +21,10 @@ func LeaderMayPostpone(img *image.Image, id core.PartitionID, p image.Partition,
 	return stopping && sameTerm && v.Leader == p.Leader && !p.Yield && !gated && isIdle(v, p) && !awaitsFollower(img, p)
 }
 
-// FollowerMayPostpone reports whether a follower may stay in the epoch of v until its leader calls it.
+// FollowerMayPostpone reports whether a follower may stay in the epoch of v until its leader calls it. Without a leader
+// nobody would, and the election needs the follower's log end in the new epoch.
 func FollowerMayPostpone(self core.ReplicaID, p image.Partition, v *partition.View) bool {
-	return InTakeoverEpoch(p) && v.Leader == p.Leader && slices.Contains(p.ISR, self)
+	return InTakeoverEpoch(p) && p.Leader != core.NoReplica && v.Leader == p.Leader && slices.Contains(p.ISR, self)
 }
 
 // InTakeoverEpoch reports whether p has had no election since its mirroring last stopped.

@@ -52,3 +52,12 @@ func TestOnlyIdleLeadersPostponeATakeover(t *testing.T) {
 		}
 	}
 }
+
+func TestFollowerOfAnOfflinePartitionDoesNotPostponeATakeover(t *testing.T) {
+	for leader, postpones := range map[core.ReplicaID]bool{1: true, core.NoReplica: false} {
+		p := image.Partition{ISR: []core.ReplicaID{1, 2}, Leader: leader, LeaderEpoch: 1024, TakeoverEpoch: 1024}
+		if got := FollowerMayPostpone(2, p, &partition.View{Leader: leader}); got != postpones {
+			t.Errorf("with leader %d: %v", leader, got)
+		}
+	}
+}
