@@ -65,7 +65,8 @@ func (d *decision) aligned(c Aligned) {
 	if d.dropCleanedCopy(c) {
 		return
 	}
-	jumped := s.leo < c.LogStart
+	// An uncommitted tail that ends at the leader's log start was compared with nothing, and may be of an abandoned epoch.
+	jumped := s.leo < c.LogStart || s.leo == c.LogStart && s.hw < s.leo
 	if jumped {
 		d.beginAnew(c.LogStart)
 	}

@@ -308,3 +308,14 @@ func TestWhatTheSourceDeletedBeforeItWasComparedIsNotCommitted(t *testing.T) { /
 		t.Fatalf("%+v; log from %d to %d, HW %d", b.answer(), b.s.logStart, b.s.leo, b.s.hw)
 	}
 }
+
+func TestFollowerDropsAnUncommittedTailThatEndsAtTheLogStart(t *testing.T) {
+	for hw, keeps := range map[core.Offset]bool{3: true, 0: false} {
+		b := newBench(t).do(Follow{Epoch: 5, Leader: 2}).do(Aligned{From: 2, Epoch: 5, Term: 1, LastEpoch: core.NoEpoch})
+		b.do(Replicate{From: 2, Epoch: 5, Term: 1, Batches: []batch.Batch{client(9, 0, 0, 3).Stamped(0, 4)}, HW: hw})
+		b.do(Follow{Epoch: 7, Leader: 3}).do(Aligned{From: 3, Epoch: 7, Term: 1, LastEpoch: 4, LEO: 3, Tail: 3, HW: 3, LogStart: 3})
+		if v := Describe(b.s); v.LogStart != 3 || v.LEO != 3 || (len(v.Epochs) > 0) != keeps || (len(b.s.producers) > 0) != keeps {
+			t.Errorf("with a high watermark of %d: epochs %v, producers %v, log from %d to %d", hw, v.Epochs, b.s.producers, v.LogStart, v.LEO)
+		}
+	}
+}
