@@ -106,3 +106,15 @@ func TestPartitionThatWasAddedAfterARejoinDoesNotAwaitIt(t *testing.T) {
 		t.Errorf("an old partition awaits the rejoin: %v; an added one: %v", old, added)
 	}
 }
+
+func TestRejoinListsWhatARestoredLogHasTakenSince(t *testing.T) {
+	for leo, asks := range map[core.Offset]bool{20: false, 23: true} {
+		h := History{Cluster: "east",
+			Source: Takeover{From: "east", Verb: VerbSwitchover, Era: 1, Ends: []MirroredEnd{{2, 50}}, Armed: []bool{true}},
+			Logs:   []partition.View{{IsLeader: true, Epoch: 2, HW: leo, LEO: leo, Epochs: []partition.EpochStart{{Epoch: 1}, {Epoch: 2, Start: 20}}}},
+		}
+		if refusal := h.plan("orders", "west").refusal; strings.Contains(refusal, "offsets 20 to 22") != asks || (refusal != "") != asks {
+			t.Errorf("the log ends at %d: refusal %q", leo, refusal)
+		}
+	}
+}
