@@ -49,6 +49,9 @@ func (s *State) decideGone(now core.Now, t *topic, c ReportSourceTopicGone) outc
 	w := s.turn(now, t)
 	switch {
 	case confirmed:
+		if t.Pending == pendingSwitchover { // there is nothing left to hand over
+			w.happen(SwitchoverEnded{Topic: t.Topic})
+		}
 		w.happen(TopicOrphaned{Topic: t.Topic, DeletedMs: max(now.Wall, 1)})
 		if s.recreateDue == 0 {
 			w.out.Events = append(w.out.Events, roomMade{due: now.Mono + creationRetryNs})

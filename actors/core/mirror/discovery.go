@@ -96,6 +96,17 @@ func (p PatternState) skips(id core.TopicID) bool {
 	return slices.ContainsFunc(p.Skipped, func(t SkippedTopic) bool { return t.Topic == id })
 }
 
+// stillSkipped leaves out the topics that no pattern selects any more.
+func (p PatternState) stillSkipped() (skipped []SkippedTopic) {
+	selector := p.registered().Compile()
+	for _, t := range p.Skipped {
+		if selector.Select(t.Name) != pattern.Skip {
+			skipped = append(skipped, t)
+		}
+	}
+	return skipped
+}
+
 func (s *State) describePatterns() PatternsDescription {
 	p := s.currentPatterns()
 	d := PatternsDescription{Selection: p.selection(), Retired: rulesOf(p.Retired), Unconfirmed: p.Unconfirmed}

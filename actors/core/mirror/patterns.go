@@ -80,8 +80,8 @@ func (s *State) setPatterns(next PatternState, out *outcome) {
 	if !next.registered().Equal(s.patterns.registered()) {
 		next.Unconfirmed, next.Problem = true, ""
 	}
-	if len(next.Rules)+len(next.Names) == 0 {
-		next.Skipped = nil
+	if len(next.Skipped) > 0 && !next.registered().Equal(s.patterns.registered()) || len(next.Rules)+len(next.Names) == 0 {
+		next.Skipped = next.stillSkipped()
 	}
 	if !reflect.DeepEqual(next, s.patterns) {
 		out.Events = append(out.Events, PatternStateChanged{State: next})

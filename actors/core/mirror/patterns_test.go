@@ -94,3 +94,27 @@ func TestRepeatedStartRetriesRefusedPatterns(t *testing.T) {
 		t.Fatal("the old refusal counts as the source's response")
 	}
 }
+
+func TestGapEndsWithItsPattern(t *testing.T) {
+	d := synced(t)
+	d.do(StartTopics{Include: []string{"t.*"}, Type: TypeSync})
+	d.do(ObserveSource{Topics: []StartTopic{{Source: SourceTopic{ID: core.TopicID{7}, Name: "taken"}, Local: LocalTopic{Exists: true, ID: core.TopicID{8}}}}})
+	if len(d.s.patterns.Skipped) != 1 {
+		t.Fatalf("skipped %v", d.s.patterns.Skipped)
+	}
+	if d.do(AlterPatterns{Drop: []string{"t.*"}}); len(d.s.describePatterns().Gaps) != 0 {
+		t.Errorf("gaps: %q", d.s.describePatterns().Gaps)
+	}
+}
+
+func TestDeletedTopicDoesNotKeepThePatternsOfASwitchover(t *testing.T) {
+	d := synced(t)
+	d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})
+	d.do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbSwitchover})
+	d.do(SupersedeAnswered{Topic: topicA, Generation: d.topic().Generation, Code: perr.UnknownTopicId})
+	d.tick(tickNs)
+	d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true})
+	if d.tick(tickNs); d.selects("new") != pattern.Skip || !d.topic().movedAside() {
+		t.Errorf("action %d; the copy has moved aside: %v", d.selects("new"), d.topic().movedAside())
+	}
+}

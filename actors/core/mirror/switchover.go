@@ -97,6 +97,8 @@ func (w *turn) switched(c SupersedeAnswered) {
 		w.happen(CommandSent{Topic: t.Topic, Due: w.now.Mono})
 	case c.Code != perr.None && !isAnswer(c.Code):
 		// asked again when it is due
+	case c.Code == perr.UnknownTopicId && t.phase() == Sync:
+		// The next fetch shows whether the topic was deleted, in which case it must not keep the patterns of the move here.
 	case c.Code != perr.None:
 		w.endSwitchover(fmt.Sprintf("switchover refused by cluster %s: %s (%s)", w.s.source, c.Text, c.Code))
 	default:
