@@ -86,8 +86,12 @@ func (s *State) retireReplaced(found []Resolution, now core.Now, out *outcome) (
 }
 
 // precedes reports whether this site's producer was last active before an inherited transaction began. One that has just
-// started, ahead of the move, has no number yet.
+// started, ahead of the move, has no number yet. The numbers come from two clocks, so they do not count against another
+// producer whose transaction is still open: a later one of this site's would have ended that.
 func (r *TransactionRecord) precedes(inherited *TransactionRecord) bool {
+	if inherited.phase() == Ongoing && inherited.ProducerID != r.ProducerID && r.phase() != Empty {
+		return true
+	}
 	return r.Number < inherited.Number && (r.phase() != Empty || r.UpdatedMs*1000 < inherited.Number)
 }
 

@@ -152,3 +152,19 @@ func TestCommitWithoutRecordsFailsIfItsTopicMovesFirst(t *testing.T) {
 		t.Fatalf("the commit got %v and its repeat %v", waiting, again)
 	}
 }
+
+// This site's clock is ahead of the one at which the transaction began.
+func TestOpenInheritedTransactionReplacesAnOwnOneWithAHigherNumber(t *testing.T) {
+	w := newWorld(t)
+	own := w.init(sink.id)
+	w.add(own, part(1, 0))
+	w.end(own, true, false)
+	w.settle(MarkerCommitted)
+	w.inherit(logOf(1, partition.Undecided, numbered(1)))
+	for range 2 {
+		ref := w.end(sink, true, false)
+		if w.settle(MarkerCommitted); w.code(ref) != perr.None {
+			t.Fatalf("the commit got %v", w.code(ref))
+		}
+	}
+}
