@@ -22,9 +22,10 @@ type sourceRun struct {
 }
 
 // rejectIfRestored turns a read into a failed one while the source may have been restored from a backup. Its old settings
-// and offsets would replace acknowledged ones just before this site takes over (V45).
+// and offsets would replace acknowledged ones just before this site takes over (V45). Without a witness nothing ends
+// such a doubt, so only a source that has come back empty is rejected.
 func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
-	if r.name != r.WitnessedMirror || u.err != nil || !u.feed {
+	if u.err != nil || !u.feed {
 		return
 	}
 	if r.sourceRun.feed != u.cursor.feed {
@@ -34,11 +35,15 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 		return
 	}
 	reply, err := shell.Call(ctx, r.env, r.Cluster.ToMirror(r.name), mirror.Describe{OmitPartitions: true})
-	if err == nil {
+	switch {
+	case err != nil:
+	case r.name != r.WitnessedMirror:
+		err = emptied(reply.Mirror.Topics, u.topics)
+	default:
 		err = doubtAbout(reply.Mirror.Topics, r.sourceRun.seenAt, r.env.Now())
-	}
-	if err == nil && r.env.Since(r.sourceRun.seenAt) < mirror.RestorePatience*r.failoverTimeout() {
-		err = undeleted(reply.Mirror.Deleted, u.topics)
+		if err == nil && r.env.Since(r.sourceRun.seenAt) < mirror.RestorePatience*r.failoverTimeout() {
+			err = undeleted(reply.Mirror.Deleted, u.topics)
+		}
 	}
 	if u.err, r.sourceRun.trusted = err, err == nil; err != nil {
 		r.reader.cursor = cursor{} // the next read must be complete again
@@ -71,4 +76,17 @@ func undeleted(copies []mirror.DeletedCopy, source map[string]sourceTopic) error
 		}
 	}
 	return nil
+}
+
+// emptied finds a source that has none of the mirrored topics. Its empty lists would remove every user and ACL here.
+func emptied(copies []mirror.TopicDescription, source map[string]sourceTopic) (err error) {
+	for _, t := range copies {
+		if source[t.Name].id == t.Topic {
+			return nil
+		}
+		if t.Phase != mirror.Stopped && err == nil {
+			err = fmt.Errorf("it has restarted without topic %q or any other of the mirror, so it may have lost its disks; clusterctl status shows the remedy", t.Name)
+		}
+	}
+	return err
 }

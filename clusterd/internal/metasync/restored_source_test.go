@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 )
 
@@ -26,6 +27,26 @@ func TestRestartedSourceIsTrustedOnlyAfterItsLogsAre(t *testing.T) {
 		"handed over by a source": {mirror.TopicDescription{Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}, 0, true},
 	} {
 		if err := doubtAbout([]mirror.TopicDescription{confirmed, row.topic}, seenAt, seenAt.Add(row.waited)); (err == nil) != row.trusted {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestSourceWithoutAnyMirroredTopicIsNotTrusted(t *testing.T) {
+	orders := mirror.TopicDescription{Name: "orders", Topic: core.TopicID{1}, Phase: mirror.Sync}
+	logs := mirror.TopicDescription{Name: "logs", Topic: core.TopicID{2}, Phase: mirror.Orphaned}
+	stopped := mirror.TopicDescription{Name: "old", Topic: core.TopicID{3}, Phase: mirror.Stopped}
+	for name, row := range map[string]struct {
+		copies  []mirror.TopicDescription
+		source  map[string]sourceTopic
+		trusted bool
+	}{
+		"empty":                  {[]mirror.TopicDescription{orders}, nil, false},
+		"created again":          {[]mirror.TopicDescription{orders}, map[string]sourceTopic{"orders": {id: core.TopicID{9}}}, false},
+		"one of two is left":     {[]mirror.TopicDescription{logs, orders}, map[string]sourceTopic{"orders": {id: orders.Topic}}, true},
+		"nothing follows it now": {[]mirror.TopicDescription{stopped}, nil, true},
+	} {
+		if err := emptied(row.copies, row.source); (err == nil) != row.trusted {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
