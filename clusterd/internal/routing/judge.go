@@ -77,7 +77,7 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 		sync := img.Sync[id]
 		gated := slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return mirror.Covers(g.Key.Mirror) })
 		switch {
-		case !registered && !takenOver && !mirror.Covers(own.Mirror), own.Deleted:
+		case !registered && !takenOver && !mirror.Covers(own.Mirror), own.Deleted, core.IsOldCopy(t.Name):
 		case mirrored && own.State != image.MirrorStopped:
 			keepFirst(&found.copied, t.Name)
 		case sync.Fence.Moved:

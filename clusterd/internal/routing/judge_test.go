@@ -78,6 +78,7 @@ func TestWhichSiteIsActive(t *testing.T) {
 	unwitnessed := image.PatternsChanged{Mirrors: []image.MirrorPatterns{{Key: dr, Selector: pattern.Selection{Rules: []pattern.Rule{everything}}.Compile()}}}
 	deleted := image.MirrorTopicChanged{ID: logs, Topic: image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring, Deleted: true}}
 	stopped := image.MirrorTopicChanged{ID: orders, Topic: image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped, Standby: true}}
+	oldCopy := image.TopicChanged{Topic: image.Topic{ID: logs, Name: core.OldCopyName("logs", logs), Partitions: make([]image.Partition, 1)}}
 	takenOver := image.PartitionChanged{ID: core.PartitionID{Topic: orders}, Partition: image.Partition{TakeoverEpoch: 1024}}
 	for _, test := range []struct {
 		name string
@@ -98,6 +99,7 @@ func TestWhichSiteIsActive(t *testing.T) {
 		{"source made ASYNC", newSite().entry(dr, orders, unregistered).contact(image.ContactUnknown), openPort},
 		{"source in a switchover", newSite().fenced(orders, false), openPort},
 		{"former source", newSite().fenced(orders, true).patterns(everything), closePort},
+		{"former source with a released old copy", newSite().fenced(orders, true).apply(oldCopy).entry(dr, logs, released), closePort},
 		{"former source with a topic left behind", newSite().fenced(orders, true).entry(dr, logs, unregistered), closePort},
 		{"half-moved source", newSite().fenced(orders, true).gated(dr, logs), openPort},
 		{"half-moved source after a release", newSite().fenced(orders, true).entry(dr, logs, released), openPort},

@@ -95,6 +95,7 @@ func (l *loop) watchFitness(b observation, now time.Time, timeout time.Duration)
 	if b.next.Fitness.Unfit != "" {
 		w.ownUnfitAt = now
 	}
+	l.locked(func() { noteStart(&l.peerFreshSince, peer.Fresh, now) })
 	switch wrote := b.peer.WitnessBeat != l.peerBeat; {
 	case l.quietSince.IsZero(), b.mirror.Alone, b.peer.Source.Alone: // this site was blind, or has nothing to take over
 		w.peerFitAt = now

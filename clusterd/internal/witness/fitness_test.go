@@ -243,3 +243,20 @@ func TestSuspensionOutlastsARestore(t *testing.T) {
 		}
 	})
 }
+
+func TestNewTopicDoesNotWaitForAStandbyThatKeepsRestarting(t *testing.T) {
+	for restarts, releases := range map[int]bool{1: false, 10: true} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.east.selector = everything.Compile() })
+			for range restarts {
+				p.restart(t, p.west, func() {})
+				p.after(timeout/4, func() {})
+			}
+			p.after(2*timeout, func() {
+				if p.east.alone != releases {
+					t.Errorf("after %d restarts, east released: %v", restarts, p.east.alone)
+				}
+			})
+		})
+	}
+}

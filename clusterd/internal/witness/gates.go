@@ -28,6 +28,8 @@ type gateWatch struct {
 
 	awaitedIn *image.Image // the image for which awaited was computed
 	awaited   bool
+	// awaitedSince is when a new topic began to wait for the mirror.
+	awaitedSince int64
 
 	began time.Time
 	// heardAgain is the first report since the site became isolated, or 0.
@@ -93,11 +95,10 @@ func (w *gateWatch) check(timeout time.Duration) {
 			w.heard = now // the mirror has just registered
 		}
 	}
-	if scan.refusing == "" {
-		w.refusingSince = 0
-	} else if w.refusingSince == 0 {
-		w.refusingSince = now
-	}
+	noteStart(&w.refusingSince, scan.refusing != "", now)
+	noteStart(&w.awaitedSince, w.awaitsTopic(w.Site.Newest()), now)
+	var restartingSince time.Time
+	w.locked(func() { restartingSince = w.peerFreshSince })
 	w.scanned, w.heard = true, max(w.heard, scan.lastReport)
 	silence := since(max(w.heard, w.waitingSince))
 
@@ -109,6 +110,9 @@ func (w *gateWatch) check(timeout time.Duration) {
 	case !releaseBlockedGates:
 	case scan.stalled != "" && since(scan.stalledSince) >= timeout:
 		overdue = fmt.Sprintf("%s has waited for the destination for %s", scan.stalled, timeout)
+	case w.awaitedSince != 0 && since(w.awaitedSince) >= timeout && !restartingSince.IsZero() && w.env.Since(restartingSince) >= timeout:
+		// Each of its runs may report for the other topics. One that stays up and refuses the topic is not released.
+		overdue = fmt.Sprintf("a new topic has waited for %s for the destination, which keeps restarting", timeout)
 	case scan.refusing != "" && since(w.refusingSince) >= timeout:
 		overdue = fmt.Sprintf("the destination has had too few replicas or a full disk for %s for %s", scan.refusing, timeout)
 	}

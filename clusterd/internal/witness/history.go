@@ -34,6 +34,8 @@ type history struct {
 	compared              bool
 	began                 time.Time // of the comparison
 	pending               bool      // Committed is the earlier run's, and its partition has had no leader yet
+	// awaitsPeer is set if the site writes alone and the witness has lost its entry, so that only the other site's can show a restore.
+	awaitsPeer bool
 	// claim is the earlier run's as a source. It holds while this one has acknowledged nothing.
 	claim    orders.WitnessClaim
 	served   bool
@@ -113,6 +115,10 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		h.Behind = h.Behind || wasStandby && olderJournalIsBehind
 		undeleted := !h.Deleted.IsZero() && l.gates(img, h.Deleted) && undeletedTopicIsBehind
 		h.Behind, h.began, h.pending = h.Behind || h.Rewound || undeleted, l.env.Now(), true
+		h.awaitsPeer = own.Run == "" && (l.pairing.Peer != "" || l.pairing.PeerUnnamed) && len(l.loneTopics(img)) > 0 && laterStandbyTakesPrecedence
+	}
+	if h.awaitsPeer && b.peer.Run != "" {
+		h.awaitsPeer, h.Behind = false, h.Behind || !b.peer.Destination.Follows() && b.peer.ClaimedMs > b.mirror.ClaimedMs
 	}
 	if h.pending {
 		l.compareLogs(img)
@@ -136,6 +142,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	switch {
 	case h.Behind:
 		l.setDoubt(behindText)
+	case h.awaitsPeer && l.env.Since(h.began) < b.mirror.Timeout:
 	case h.served, l.env.Since(h.began) > min(b.mirror.Timeout/4, armingPatience), !h.pending && l.allArmed(img, key):
 		// Until then clients could fill offsets that the standby has, and the site could not rejoin without consent.
 		l.setDoubt("")

@@ -12,8 +12,12 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
+	"lockstep/actors/shell"
+	"lockstep/journal/memory"
 	"lockstep/protocol/messages"
 )
+
+var everything = pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}}
 
 // disk is what a scripted site has stored.
 type disk struct {
@@ -149,7 +153,6 @@ func TestSourceRestoredToAReleaseAcknowledgesNothing(t *testing.T) {
 		run(t, func(t *testing.T, p *pair) {
 			p.after(0, func() { p.east.lastEpoch = 2 })
 			p.after(2*time.Second, p.west.stop)
-			everything := pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}}
 			p.restart(t, p.east, func() { p.east.alone, p.east.lastEpoch, p.east.selector = true, epoch, everything.Compile() })
 			p.after(time.Millisecond, func() {})
 			img := p.east.Newest()
@@ -183,6 +186,25 @@ func TestSourceThatRestartedWithoutItsWitnessReleases(t *testing.T) {
 			p.after(2*timeout, func() {
 				if p.east.alone != releases {
 					t.Errorf("after a start at epoch %d, east released: %v", found, p.east.alone)
+				}
+			})
+		})
+	}
+}
+
+func TestRestoredSourceFindsTheLaterWriterAtAnEmptiedWitness(t *testing.T) {
+	for westClaimedMs, restored := range map[int64]bool{5: true, 1: false} {
+		run(t, func(t *testing.T, p *pair) {
+			p.restart(t, p.east, func() {
+				emptied := memory.NewCoordinator(shell.Env{})
+				p.east.Coordinator, p.west.Coordinator, p.linkDown = emptied, emptied, time.Now()
+				p.east.alone, p.east.claimedMs, p.east.selector = true, 3, everything.Compile()
+				p.west.alone, p.west.claimedMs, p.west.cutOff = true, westClaimedMs, true
+			})
+			p.after(timeout/2, func() { p.west.cutOff = false })
+			p.after(2*timeout, func() {
+				if serves := p.east.contact == image.InContact; serves == restored {
+					t.Errorf("restored: %v; its contact is %v", restored, p.east.contact)
 				}
 			})
 		})

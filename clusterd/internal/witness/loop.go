@@ -274,11 +274,7 @@ func (l *loop) beat(b observation, operator *request) error {
 	}
 	l.locked(func() {
 		l.timeout = timeout
-		if b.peer.Destination.Follows() {
-			l.peerAloneSince = time.Time{}
-		} else if l.peerAloneSince.IsZero() {
-			l.peerAloneSince = sent
-		}
+		noteStart(&l.peerAloneSince, !b.peer.Destination.Follows(), sent)
 		if entry.Trusts && !orders.HandoverStalls(entry, b.peer.WitnessEntry) && (!b.peer.Destination.Alone || !vouchOnlyIfFollowed) {
 			l.vouched = sent
 		}

@@ -125,21 +125,22 @@ func (w *sentry) learnSettings(t *term) {
 // judge says why the site is unfit, or returns "". An election or a new topic blocks a partition for a moment only.
 func (w *sentry) judge(img *image.Image, hung error) (unfit string) {
 	blocked := w.blockedPartition(img)
-	w.noteStart(&w.blockedSince, blocked != "")
+	noteStart(&w.blockedSince, blocked != "", w.env.Now())
 	if hung != nil {
 		unfit = hung.Error()
 	} else if blocked != "" && w.env.Since(w.blockedSince) >= period(w.timeout) {
 		unfit = blocked
 	}
-	w.noteStart(&w.unfitSince, unfit != "")
+	noteStart(&w.unfitSince, unfit != "", w.env.Now())
 	return unfit
 }
 
-func (w *sentry) noteStart(since *time.Time, holds bool) {
-	if !holds {
-		*since = time.Time{}
-	} else if since.IsZero() {
-		*since = w.env.Now()
+// noteStart keeps in since the time from which a condition has held, or zero.
+func noteStart[T comparable](since *T, holds bool, now T) {
+	if never := *new(T); !holds {
+		*since = never
+	} else if *since == never {
+		*since = now
 	}
 }
 

@@ -84,6 +84,7 @@ type term struct {
 	overdue        string    // why the mirror should be released (V6)
 	vouched        time.Time // when the newest write was sent that keeps the service listener open (V15)
 	peerAloneSince time.Time // zero unless the other site follows this one no longer
+	peerFreshSince time.Time // zero unless each beat of the other site since then came soon after a start
 	overruledAt    time.Time // when the other site last wrote that it has taken over by force (V25)
 	status         Status
 	rejoined       string // why the last rejoin failed
