@@ -217,6 +217,24 @@ func (p plan) recall() selection {
 	return selection{retired.include, union(p.home.patterns().ExcludePatterns, p.away.patterns().ExcludePatterns)}
 }
 
+func (p plan) followerOf(cluster string) *siteState {
+	if cluster == p.home.cluster {
+		return p.away
+	}
+	return p.home
+}
+
+// onceSelected matches the names that an ended mirror of the other site would protect.
+func (s *siteState) onceSelected(other *siteState) func(string) bool {
+	var patterns []string
+	for _, m := range s.Mirrors {
+		if m.SourceClusterId == other.cluster {
+			patterns = append(patterns, m.RetiredPatterns...)
+		}
+	}
+	return matcher(patterns)
+}
+
 // selectTopics adds the pair's topics to the plan, except those whose deletion the other site confirms.
 func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 	if r.selection == nil {
@@ -225,6 +243,9 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 		for _, m := range slices.Concat(p.home.Mirrors, p.away.Mirrors) {
 			if m.MirrorName == r.Pair.Mirror && (m.SourceClusterId == p.home.cluster || m.SourceClusterId == p.away.cluster) {
 				had.include = union(had.include, m.IncludePatterns)
+				if follower := p.followerOf(m.SourceClusterId); follower.name != m.MirrorName {
+					had.include = union(had.include, m.RetiredPatterns)
+				}
 			}
 		}
 		if len(r.Topics) > 0 && (p.home.follows() || p.away.follows()) {

@@ -47,10 +47,21 @@ func (p plan) redirect(named func(topic string) bool) error {
 			continue
 		}
 		mirror := append(p.home.mirrorsWith(third), mirrorBetween(p.home.cluster, third.cluster))[0]
-		return stateRefusal("cluster %s copies topics %q from cluster %s: run --pair --mirror %s --topics %s --source-server %s at cluster %s first",
-			p.away.cluster, names, third.cluster, wire.ShellQuote(mirror), wire.ShellQuote(topicsArgument(names)), wire.ShellQuote(m.SourceBootstrap), p.home.cluster)
+		return stateRefusal("cluster %s copies topics %q from cluster %s: run --pair --mirror %s --topics %s --source-server %s at cluster %s first%s",
+			p.away.cluster, names, third.cluster, wire.ShellQuote(mirror), wire.ShellQuote(topicsArgument(names)), wire.ShellQuote(m.SourceBootstrap), p.home.cluster, p.breakCircle(m, names))
 	}
 	return nil
+}
+
+// breakCircle says how to give a writer to those of the topics that may have none. Neither of the two sites can tell whether
+// the third one copies home.
+func (p plan) breakCircle(m describedMirror, names []string) string {
+	copied := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return p.home.held[name].Holds != standing.HoldsCopy })
+	if len(copied) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(". If cluster %s copies them from cluster %s, no site accepts their writes: instead run --stop --wait --mirror %s --topics %s at cluster %s",
+		m.SourceClusterId, p.home.cluster, wire.ShellQuote(m.MirrorName), wire.ShellQuote(topicsArgument(copied)), p.away.cluster)
 }
 
 // movedAway refuses topics of the pair whose writes are at a third site, where a witness cannot decide about them.

@@ -28,6 +28,7 @@ var (
 	growFirst     = regexp.MustCompile(`add partitions at the source, cluster (\S+), first`)
 	runThereFirst = regexp.MustCompile(`cluster (\S+) (?:has taken it over .*:|responded: .* to give that copy up,) run (.*) there first`)
 	pairFirst     = regexp.MustCompile(`run (--(?:pair|switchover) .*) at cluster (\S+) first`)
+	inCircle      = regexp.MustCompile(`If cluster (\S+) copies them from cluster (\S+), .* instead run (--stop .* --topics (\S+)) at cluster (\S+)`)
 	deleteThere   = regexp.MustCompile(`topic "(\S+)" and delete it at cluster (\S+),`)
 	responder     = regexp.MustCompile(`cluster (\S+) responded: `)
 	freeFirst     = regexp.MustCompile(`keep producers away from cluster (\S+), run (.*) there, and repeat`)

@@ -75,6 +75,10 @@ func TestAdviceLeadsBackToProtected(t *testing.T) {
 			{Action: "back-up"}, {Action: "stop", Site: 1, Mirror: "dr", PauseMs: 1500}, {Action: "restore-site", PauseMs: 1500},
 			{Action: "cut-link", Site: 1}, {Action: "create-topic", Topic: b}, {Action: "failover", Site: 1, Mirror: "dr"},
 		}, "never accepted a write"},
+		"three sites copy a deleted topic from each other": {2, false, []Step{
+			{Action: "switchover", Site: 1, Mirror: "dr", PauseMs: 1500}, {Action: "start", Peer: 1, Variant: "--sync", PauseMs: 1500}, {Action: "kill-site"},
+			{Action: "delete-topic", Site: 1, Topic: a}, {Action: "start", Site: 1, Peer: 2, Variant: "--sync", PauseMs: 1500},
+		}, "no site accepts their writes"},
 		"the standby was stopped": {1, true, []Step{{Action: "stop", Site: 1, Mirror: pairMirror, PauseMs: 1500}},
 			"dc1: status says: Both sites may accept writes"},
 		"a third site has another topic of the same name": {2, false, []Step{

@@ -26,6 +26,12 @@ func (o *operatorRun) insist(at *site, text string) error {
 		o.retries = 0
 		return err
 	}
+	if advice := inCircle.FindStringSubmatch(err.Error()); advice != nil {
+		if circling := o.copiedFrom(advice[1], advice[2], strings.Split(advice[4], ",")); circling != "" {
+			return o.mirrors(o.world.siteNamed(core.ClusterID(advice[5])), strings.Replace(advice[3], advice[4], circling, 1))
+		}
+	}
+	o.readGrownList(err.Error())
 	if advice := pairFirst.FindStringSubmatch(err.Error()); advice != nil {
 		return o.insist(o.world.siteNamed(core.ClusterID(advice[2])), advice[1])
 	}
@@ -87,6 +93,26 @@ func (o *operatorRun) insist(at *site, text string) error {
 		}
 	}
 	return err
+}
+
+// copiedFrom lists those of the topics that a site's mirrors copy from a source, as the value of --topics.
+func (o *operatorRun) copiedFrom(at, source string, topics []string) string {
+	return strings.Join(slices.DeleteFunc(topics, func(name string) bool {
+		return !slices.ContainsFunc(mirrorsOf(o.world.siteNamed(core.ClusterID(at))), func(d mirror.Description) bool {
+			return string(d.SourceCluster) == source && slices.ContainsFunc(d.Topics, func(t mirror.TopicDescription) bool { return t.Name == name && copying(t) })
+		})
+	}), ",")
+}
+
+// readGrownList extends what the operator was shown by the ranges that a refused start has printed.
+func (o *operatorRun) readGrownList(refusal string) {
+	for i, tail := range o.shown {
+		_, ranges, _ := strings.Cut(refusal, fmt.Sprintf("topic %q has more records at stake", tail.Topic))
+		_, last, _ := strings.Cut(ranges, fmt.Sprintf("partition %d offsets %d to ", tail.Partition, tail.From))
+		if _, err := fmt.Sscanf(last, "%d", &tail.To); err == nil {
+			o.shown[i].To = tail.To + 1
+		}
+	}
 }
 
 // chooseWriter prefers the site that has not lost data, or that lost it longer ago.
