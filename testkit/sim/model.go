@@ -101,6 +101,8 @@ type topicCopy struct {
 	protectedAt int64 // since when the site has shown it as PROTECTED
 	covered     bool  // it was SYNC when it was last a copy
 	fencedAt    int64 // since when it has been handing the topic over
+	handedOver  bool
+	reopenedAt  int64 // since when it has taken writes again after that, which needs --force
 	tookOver    bool
 	dropped     bool // the operator has deleted the topic here
 	unaware     bool // it was a former writer then, and did not know that
@@ -203,8 +205,10 @@ func (m *model) acknowledged(r *record, offset int64) {
 	m.world.oracle.counts.Acked++
 	r.offset, r.ackedAt, r.weak = offset, m.world.now, r.weak && r.acks1
 	m.world.say("%s", r)
-	if r.topic.copies[r.site.index].role == roleFormer {
-		m.world.cover(coverSplitBrain)
+	if c := r.topic.copies[r.site.index]; c.role == roleFormer {
+		if m.world.cover(coverSplitBrain); m.sites[r.site.index].releasedAt > c.since {
+			r.topic.lossyAt = m.world.now // the new writer never gets the record
+		}
 	} else if slices.ContainsFunc(m.world.sites, func(s *site) bool { return s != r.site && r.topic.copies[s.index].role == roleWriter }) {
 		r.topic.lossyAt = m.world.now // the other writer never gets the record
 	}
@@ -259,6 +263,11 @@ func (m *model) followRoles(p *process) {
 		if fenced := img.Sync[t.id].Fence != (image.Fence{}); !fenced || c.fencedAt == 0 {
 			c.fencedAt = map[bool]int64{true: m.world.now}[fenced]
 		}
+		if moved := img.Sync[t.id].Fence.Moved; moved || c.role != roleWriter {
+			c.handedOver, c.reopenedAt = moved, 0
+		} else if c.handedOver {
+			c.handedOver, c.reopenedAt = false, m.world.now
+		}
 		if c.fencedAt == m.world.now && t.isOutput() {
 			m.handsOver(s)
 		}
@@ -275,11 +284,17 @@ func (m *model) followRoles(p *process) {
 func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 	c := &t.copies[s.index]
 	if c.role != r {
-		m.applyPolicies(s, t)
+		if m.applyPolicies(s, t); r == roleCopy && c.role != roleAbsent {
+			m.checkLogsOf(t) // what the site has removed so far is judged by its old role
+		}
 		m.world.say("model: %s is the %s of %s", s.id, [...]string{roleAbsent: "former holder", roleWriter: "writer", roleFormer: "former writer", roleCopy: "copy"}[r], t.name)
 		c.adopts, c.changing, c.tookOver, c.since, m.rolesChangedAt = false, false, false, m.world.now, m.world.now
 		if r == roleCopy && c.role != roleAbsent && upstream != nil {
 			m.givesWay(t, s, upstream)
+			// The operator has chosen a site that this one had taken over from.
+			if chosen := t.copies[upstream.index]; c.role == roleWriter && chosen.role == roleFormer && chosen.upstream == s && chosen.knewAt == 0 {
+				m.setRole(t, upstream, roleWriter, nil)
+			}
 		}
 		if r == roleCopy && c.dropped && upstream != nil && t.copies[upstream.index].knewAt == 0 {
 			t.deletedAt = 0 // a second writer has kept the topic, and its records count now
