@@ -21,6 +21,7 @@ import (
 	"lockstep/actors/core/group"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/metasync"
+	"lockstep/clusterd/internal/witness"
 	"lockstep/clusterd/process"
 	"lockstep/journal"
 	"lockstep/journal/memory"
@@ -41,6 +42,8 @@ type house struct {
 	// retention of offsets, looked at as often; 0: the default.
 	retention time.Duration
 	session   time.Duration // of members of the consumer protocol; 0: the default
+	// witnessFlags is the mirror that the process is told has a witness. Nothing asks that witness.
+	witnessFlags core.MirrorName
 
 	clock   *shell.RealClock
 	cluster *broker.Cluster
@@ -133,12 +136,16 @@ func (h *house) start() {
 		}
 		h.t.Cleanup(sync.Close)
 	}
+	var decider *witness.Service
+	if h.witnessFlags != "" {
+		decider = witness.New(witness.Options{Site: c, Mirror: h.witnessFlags, Store: struct{ journal.Coordinator }{}})
+	}
 	for i, b := range c.Brokers() {
 		may, err := access.ReadSettings(h.settings)
 		if err != nil {
 			h.t.Fatal(err)
 		}
-		f := New(Config{Cluster: c, Broker: b, Memory: h.memory, Traffic: h.traffic, Limits: h.limits, Settings: h.settings, Access: may, Source: h.source, Log: testLogger()})
+		f := New(Config{Cluster: c, Broker: b, Memory: h.memory, Traffic: h.traffic, Limits: h.limits, Settings: h.settings, Access: may, Source: h.source, Witness: decider, Log: testLogger()})
 		h.fronts = append(h.fronts, f)
 		go f.Serve(lines[i], h.listener)
 	}

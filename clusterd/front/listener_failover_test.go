@@ -30,16 +30,22 @@ func TestWitnessUpgradesWeakAcksByDefault(t *testing.T) {
 	for _, test := range []struct {
 		name      string
 		witnessed core.MirrorName
+		flags     core.MirrorName
 		config    map[string]*string
 		want      perr.Code
 	}{
-		{"no witness", "", nil, perr.None},
-		{"the failover mirror", "m", nil, perr.NotEnoughReplicasAfterAppend},
-		{"another mirror", "dr", nil, perr.None},
-		{"the topic allows them", "m", map[string]*string{"lockstep.weak.acks": new("allow")}, perr.None},
+		{"no witness", "", "", nil, perr.None},
+		{"the failover mirror", "m", "", nil, perr.NotEnoughReplicasAfterAppend},
+		{"another mirror", "dr", "", nil, perr.None},
+		{"the topic allows them", "m", "", map[string]*string{"lockstep.weak.acks": new("allow")}, perr.None},
+		{"a rejoin has not restored the patterns yet", "", "m", nil, perr.NotEnoughReplicasAfterAppend},
+		{"the flags name another mirror", "", "dr", nil, perr.None},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			h := newHouse(t, 1)
+			h.stop()
+			h.witnessFlags = test.flags
+			h.start()
 			id := core.TopicID(h.create("t", 1, 1, test.config).ID)
 			h.produce("t", values("before", 1))
 			m := &farMirror{h: h, data: [16]byte{1}}

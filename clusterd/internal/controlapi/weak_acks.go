@@ -10,16 +10,21 @@ import (
 
 // UpgradesWeakAcks reports whether a topic treats acks=0 and acks=1 as acks=all by default, because an automatic failover
 // would lose such records (V9). The setting acts only while a mirror gates the topic. It covers ungated topics too, so that
-// a request that is on its way when the gating begins is upgraded as well. It follows the journal and not the flags,
-// because the destination still relies on a source that was restarted without them.
+// a request that is on its way when the gating begins is upgraded as well.
 func (h *Handlers) UpgradesWeakAcks(topic core.TopicID) bool {
+	if !witnessUpgradesWeakAcks {
+		return false
+	}
 	img := h.Broker.Image()
+	gates := img.Sync[topic].Gates
+	// The image records the witness with the mirror's patterns, and a rejoin can register topics before those.
+	if w := h.Witness; w != nil && w.Decides(w.Mirror) &&
+		(len(gates) == 0 || slices.ContainsFunc(gates, func(g image.Gate) bool { return g.Key.Mirror == w.Mirror })) {
+		return true
+	}
+	// The destination still relies on a source that was restarted without the flags.
 	return slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
-		if !p.Witnessed || !witnessUpgradesWeakAcks {
-			return false
-		}
-		gates := img.Sync[topic].Gates
-		return len(gates) == 0 || slices.ContainsFunc(gates, func(g image.Gate) bool { return g.Key == p.Key })
+		return p.Witnessed && (len(gates) == 0 || slices.ContainsFunc(gates, func(g image.Gate) bool { return g.Key == p.Key }))
 	})
 }
 
