@@ -260,6 +260,8 @@ func (t *transactor) resume(c *client, f *fact) error {
 	if x := t.last; err == nil && x != nil && x.outcome == commitUnknown && x.position != t.position && m.rolesChangedAt < asked {
 		if x.outcome = notCommitted; value == itoa(x.position) {
 			x.outcome = committed
+		} else if m.excuse(splitBrain, x.began != s && x.uncovered.has(s)) {
+			x.outcome = commitUnknown // the other writer may have committed it
 		}
 		m.ends(x)
 	}
@@ -300,7 +302,7 @@ func (t *transactor) sink(context.Context) error {
 			continue
 		}
 		asked, writes := t.world.now, m.writesOutput(c.target)
-		if replaces && writes {
+		if replaces && writes && (earlier.ProducerID != t.header.ProducerID || earlier.ProducerEpoch != t.header.ProducerEpoch) { // a restored site issues an epoch again
 			switch _, err := t.initID(c, earlier); {
 			case err == nil && !x.exempt && !m.isSecondWriter(c.target, x):
 				t.world.fail(ruleExactlyOnce+" a fenced producer gets a new epoch"+map[bool]string{true: " after a move"}[x.movedTo != 0], "%s accepts epoch %d of the sink, which is at %d", c.target.id, earlier.ProducerEpoch, t.header.ProducerEpoch)

@@ -253,6 +253,12 @@ func (m *model) followRoles(p *process) {
 		case c.role == roleAbsent || c.role == roleCopy:
 			m.reappeared(t, s)
 		}
+		// The site that took over follows its old source again, after a restore or by the operator's choice.
+		if c.role == roleCopy && c.upstream != nil {
+			if old := t.copies[c.upstream.index]; old.role == roleFormer && old.upstream == s && old.knewAt == 0 && c.since > old.since {
+				m.setRole(t, c.upstream, roleWriter, nil)
+			}
+		}
 		if c.role == roleCopy || c.role == roleFormer && img.Sync[t.id].Fence.Moved {
 			if c.knewAt == 0 {
 				c.knewAt = m.world.now
@@ -291,10 +297,6 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 		c.adopts, c.changing, c.tookOver, c.since, m.rolesChangedAt = false, false, false, m.world.now, m.world.now
 		if r == roleCopy && c.role != roleAbsent && upstream != nil {
 			m.givesWay(t, s, upstream)
-			// The operator has chosen a site that this one had taken over from.
-			if chosen := t.copies[upstream.index]; c.role == roleWriter && chosen.role == roleFormer && chosen.upstream == s && chosen.knewAt == 0 {
-				m.setRole(t, upstream, roleWriter, nil)
-			}
 		}
 		if r == roleCopy && c.dropped && upstream != nil && t.copies[upstream.index].knewAt == 0 {
 			t.deletedAt = 0 // a second writer has kept the topic, and its records count now

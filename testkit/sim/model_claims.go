@@ -223,7 +223,10 @@ func (m *model) checkGated(r *record) {
 			continue
 		}
 		if has, _ := m.stored(d, r.topic); !has[r] && !r.topic.deleted {
-			m.world.found(ruleNewTopic, "%s was created under a SYNC pattern of %s, which lacks %s", r.topic.name, d.id, r)
+			// The acknowledgement of a retry can come after cleanup has removed the record.
+			if m.applyPolicies(r.site, r.topic); !r.expired {
+				m.world.found(ruleNewTopic, "%s was created under a SYNC pattern of %s, which lacks %s", r.topic.name, d.id, r)
+			}
 		}
 		m.world.cover(coverPattern)
 	}

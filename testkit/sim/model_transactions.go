@@ -189,7 +189,7 @@ func (o *operatorRun) checkTransactions(s *site) (ended bool) {
 			if shown += visible[name][x.number]; wrote && visible[name][x.number] == 0 && offset >= start[name] && (offset < stable[name] || ended && o.quiet) {
 				missing++
 			}
-			if x.abandoned && wrote && offset == stable[name] && open[name] && m.steady(m.topicAt(s, name), s) && max(x.beganAt, m.world.troubleAt, m.commandAt, m.rolesChangedAt) < asked-3*quitterTimeout {
+			if x.abandoned && wrote && offset == stable[name] && !m.isSecondWriter(s, x) && open[name] && m.steady(m.topicAt(s, name), s) && max(x.beganAt, m.world.troubleAt, m.commandAt, m.rolesChangedAt) < asked-3*quitterTimeout {
 				o.world.fail(ruleExactlyOnce+" a transaction does not time out"+m.unusualSince(x.beganAt), "%s is stable only up to offset %d at %s, where transaction %d of %s wrote at %.2fs",
 					name, offset, s.id, x.number, x.began.id, float64(x.beganAt)/1e9)
 			}

@@ -133,11 +133,15 @@ func (o *operatorRun) promotionBackOff() (longest int64) {
 // liftThrottles treats a throttle as a slow link that is repaired: no standby catches up at a lower rate than its producers write.
 func (o *operatorRun) liftThrottles() {
 	for _, s := range o.world.sites[:2] {
-		if describeMirror(s, pairMirror).Config["replication.throttled.rate"] != "" {
+		if isThrottled(s) {
 			_ = o.mirrors(s, "--alter --set replication.throttled.rate= --mirror "+pairMirror) // if it stays, the pair must get by with it
 			o.attended = false
 		}
 	}
+}
+
+func isThrottled(s *site) bool {
+	return describeMirror(s, pairMirror).Config["replication.throttled.rate"] != ""
 }
 
 // awaitReady waits until both sites show "automatic failover: ready", or says why one does not.
@@ -232,6 +236,9 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 				why := strings.Trim(downReason.ReplaceAllString(o.awaitReady(0), ""), "; ")
 				if awaitsThird && strings.Contains(err.Error(), "not yet durable on "+mirrorNames[2][0]) {
 					return // the status had said so
+				}
+				if slices.ContainsFunc(w.sites[:2], isThrottled) && strings.Contains(why, "cannot read the witness") {
+					return // a throttle is a slow link, so that is a second fault
 				}
 				if len(w.sites) > 2 && fault == "" && o.model.mishaps == nil && o.waitsForThirdSite(t) {
 					if awaitsThird {
