@@ -85,7 +85,7 @@ func emptied(copies []mirror.TopicDescription, source map[string]sourceTopic) (e
 			return nil
 		}
 		if t.Phase != mirror.Stopped && err == nil {
-			err = fmt.Errorf("it has restarted without topic %q or any other of the mirror, so it may have lost its disks; clusterctl status shows the remedy", t.Name)
+			err = fmt.Errorf("it lacks topic %q and every other one of the mirror, so it may have lost its disks; clusterctl status shows the remedy", t.Name)
 		}
 	}
 	return err
