@@ -41,4 +41,12 @@ const (
 	onlyOwnPairIsEvidence    = true // V17: the entry of another pair says nothing about this source
 	keepOtherPairsEntry      = true // V17: overwriting it would switch off the automatic failover of that pair
 	displacedStandbyStays    = true // C16: the source may have acknowledged records on the word of another copy
+
+	aloneOutlastsARestart      = true // V18: a site that was restored would withdraw a release or a failover that it no longer knows of
+	olderJournalIsBehind       = true // V21: the other site may have become SYNC since the backup, and taken over
+	shorterLogIsBehind         = true // V21: the standby has acknowledged records that this site has lost
+	waitingRecordsDoNotCount   = true // V21: producers can fill the lost offsets before the site has compared its log
+	behindSiteDoesNotRelease   = true // V21: it would acknowledge other records at their offsets
+	unclearedSiteRefusesWrites = true // V21: a backup from a time when the site was alone would be a second writer
+	aloneUntilConfirmed        = true // V41: a source stays alone until its standby has the changes that it acknowledged alone
 )

@@ -31,6 +31,13 @@ func (e WitnessEntry) CopyIsReady() bool { return e.Destination.Problem == "" ||
 type WitnessOffset struct {
 	ID  core.PartitionID `json:"id"`
 	End core.Offset      `json:"end"`
+	// NextEpoch is the first leader epoch that has no record below End.
+	NextEpoch core.LeaderEpoch `json:"nextEpoch"`
+}
+
+// CommittedIn is the high watermark of a leader's log.
+func CommittedIn(id core.PartitionID, log partition.View) WitnessOffset {
+	return WitnessOffset{ID: id, End: log.HW, NextEpoch: log.Epoch + 1}
 }
 
 // Resume lets a series that has not begun inherit the trust of the site's earlier run. own is the entry at the witness,
@@ -45,6 +52,53 @@ func (s WitnessSeries) Resume(own, journal WitnessEntry) WitnessSeries {
 	forgotten := own.Source.Alone && !journal.Source.Alone || own.Destination.Alone && !journal.Destination.Alone
 	s.Resumed = (own.Trusts || !onlyTrustIsInherited) && (sameAge && !forgotten || !resumeNeedsSameHistory)
 	return s
+}
+
+// Recall returns the history with which a run begins. e is the entry of the site's earlier run, and journal the one that
+// it would write now (V21).
+func (e WitnessEntry) Recall(journal WitnessEntry) WitnessHistory {
+	h := e.History
+	h.Rewound = h.Rewound || h.Registered > journal.History.Registered && olderJournalIsBehind
+	// A site that has become the standby since an earlier restore has issued no registration that would show this one.
+	wasStandby := e.Run != "" && e.Destination.Follows() && journal.Destination.Alone && e.ClaimedMs > journal.ClaimedMs
+	h.Behind = h.Behind || h.Rewound || wasStandby && olderJournalIsBehind
+	return h
+}
+
+// CompareLog finds a restore that is too recent to show in the journal. log is the leader's, of the partition of Committed.
+func (h *WitnessHistory) CompareLog(log partition.View) {
+	end := log.LEO
+	if waitingRecordsDoNotCount {
+		// A committed record was there at each later election, or is below this leader's high watermark. A restored site
+		// may use an epoch again.
+		_, elected := log.EndBefore(min(log.Epoch, h.Committed.NextEpoch))
+		end = max(elected, log.HW)
+	}
+	h.Behind = h.Behind || end < h.Committed.End && shorterLogIsBehind
+}
+
+// MayRelease is false if the site would use offsets again that the standby has. It does not bind an operator.
+func (h *WitnessHistory) MayRelease() bool { return !h.Behind || !behindSiteDoesNotRelease }
+
+// InheritedBits are the alone bits that a site's earlier run left set. Its journal may come from a backup that is older
+// than the decision, and the entry is then the only record of it (V18).
+type InheritedBits struct{ source, destination bool }
+
+// Keep sets those bits in next, until this run has had a report from the other site's mirror or a response to its own.
+func (b *InheritedBits) Keep(own WitnessEntry, next *WitnessEntry, reported, responded bool) {
+	if own.Run != "" && own.Run != next.Run && aloneOutlastsARestart {
+		*b = InheritedBits{own.Source.Alone, own.Destination.Alone && !own.Destination.Diverged}
+	}
+	b.source, b.destination = b.source && !reported, b.destination && !responded
+	if b.source && !next.Source.Alone {
+		next.Source.Alone, next.Source.Problem = true, "it did so before it restarted or was restored, and has not heard from the mirror since"
+	}
+	next.Destination.Alone = next.Destination.Alone || b.destination
+}
+
+// Withholds reports whether a process that may run on a backup must refuse writes to a topic (V21).
+func Withholds(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
+	return WritesAlone(img, id, mirror) && unclearedSiteRefusesWrites
 }
 
 // WritesAlone reports whether this site would acknowledge a record of one of the pair's topics without the other site.

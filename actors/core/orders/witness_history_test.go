@@ -5,6 +5,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/partition"
 )
 
 func TestReleasedTopicStaysThePairsWhenATakeoverEndsThePatterns(t *testing.T) {
@@ -21,7 +22,7 @@ func TestTopicIsWrittenAloneFromTheStartOfItsRelease(t *testing.T) { // V21
 	img.Topics[id], img.Patterns = &image.Topic{Name: "orders"}, []image.MirrorPatterns{{Key: key, Witnessed: true}}
 	for _, leaving := range []bool{false, true} {
 		img.Sync[id] = image.Registrations{Settled: []core.MirrorKey{key}, Gates: []image.Gate{{Key: key, Leaving: leaving}}}
-		if got := WritesAlone(img, id, "dr"); got != leaving {
+		if got := Withholds(img, id, "dr"); got != leaving {
 			t.Errorf("with a gate whose Leaving is %v: %v", leaving, got)
 		}
 	}
@@ -63,6 +64,57 @@ func TestTopicThatWasTakenOverInAFailbackIsWrittenAlone(t *testing.T) { // V21
 		img.Topics[id], img.Mirrors[id] = &image.Topic{ID: id, Name: "orders"}, image.MirrorTopic{Mirror: name, State: image.MirrorStopped, Era: 1}
 		if got := WritesAlone(img, id, "dr"); got != want {
 			t.Errorf("after a takeover by mirror %s: %v", name, got)
+		}
+	}
+}
+
+func TestSiteWithLessThanItsEntryDoesNotRelease(t *testing.T) { // V21
+	own := WitnessEntry{History: WitnessHistory{Registered: 2, Committed: CommittedIn(core.PartitionID{}, partition.View{Epoch: 4, HW: 9})}}
+	elected := func(at, hw core.Offset) partition.View {
+		return partition.View{Epoch: 5, HW: hw, LEO: 12, Epochs: []partition.EpochStart{{Epoch: 4}, {Epoch: 5, Start: at}}}
+	}
+	for name, row := range map[string]struct {
+		registered core.RegistrationEpoch
+		log        partition.View
+		releases   bool
+	}{
+		"a restart":                        {2, partition.View{LEO: 9}, true},
+		"a restart, and records wait":      {2, elected(9, 0), true},
+		"a new controller":                 {2, partition.View{Epoch: 4, HW: 9, LEO: 12, Epochs: []partition.EpochStart{{Epoch: 4, Start: 3}}}, true},
+		"an older journal":                 {1, partition.View{LEO: 9}, false},
+		"a shorter log":                    {2, partition.View{LEO: 8}, false},
+		"a shorter log, and records wait":  {2, elected(8, 8), false},
+		"they wait in an epoch used again": {2, partition.View{Epoch: 4, LEO: 12, Epochs: []partition.EpochStart{{Epoch: 4, Start: 8}}}, false},
+		"they waited before an election":   {2, partition.View{Epoch: 6, LEO: 12, Epochs: elected(8, 0).Epochs}, false},
+	} {
+		h := own.Recall(WitnessEntry{History: WitnessHistory{Registered: row.registered}})
+		if h.CompareLog(row.log); h.MayRelease() != row.releases {
+			t.Errorf("%s: %+v", name, h)
+		}
+	}
+}
+
+func TestAloneBitsOutlastARestartUntilContact(t *testing.T) { // V18
+	own, bits := entry("old", 7), InheritedBits{}
+	own.Source.Alone, own.Destination.Alone = true, true
+	for _, contact := range []bool{false, false, true} {
+		next := entry("new", 1)
+		if bits.Keep(own, &next, contact, contact); next.Source.Alone == contact || next.Destination.Alone == contact {
+			t.Errorf("in contact: %v; the entry is %+v", contact, next)
+		}
+		own = next
+	}
+}
+
+func TestReleasedSourceIsAloneUntilItsQuestionIsAnswered(t *testing.T) { // V41
+	var s WitnessSettling
+	s.ActsAlone()
+	for beat, answered := range []bool{false, false, true} {
+		var next WitnessEntry
+		facts := SettlingFacts{HasSyncPattern: true, HoldsChanges: true, Answered: answered, Confirmed: answered}
+		asks := s.Settle(WitnessEntry{Source: WitnessClaim{Alone: true}}, &next, facts)
+		if asks != (beat == 0) || next.Source.Alone == answered || next.Source.Settled != answered {
+			t.Errorf("beat %d asks: %v; its claim is %+v", beat, asks, next.Source)
 		}
 	}
 }

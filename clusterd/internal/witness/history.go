@@ -77,7 +77,7 @@ func (s *Service) Withholds(img *image.Image, topic core.TopicID) string {
 	// A process that has once been cleared cannot have been restored since, whatever a new controller knows.
 	if img.Contact.RulesOutTakeover() {
 		s.cleared.Store(true)
-	} else if img.Supports(image.FeatureLevel2) && orders.WritesAlone(img, topic, s.Mirror) && unclearedSiteRefusesWrites {
+	} else if img.Supports(image.FeatureLevel2) && orders.Withholds(img, topic, s.Mirror) {
 		return fmt.Sprintf("cluster %s cannot rule out that the other site of its pair takes the writes: retry, or see clusterctl status", s.Site.ID())
 	}
 	return ""
@@ -96,11 +96,8 @@ func (l *loop) setDoubt(doubt string) {
 
 // compareHistory completes an observation with the outcome of the comparison.
 func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
-	h, own, img := &l.history, b.own.WitnessEntry, l.Site.Newest()
+	h, own, img := &l.history, l.ownEntry(*b), l.Site.Newest()
 	registered, wasBehind := l.Site.Registrations().LastEpoch, h.Behind
-	if !own.IsOf(l.pairing) {
-		own = orders.WitnessEntry{}
-	}
 	b.next.History.Registered = registered
 	if l.series = l.series.Resume(own, h.beforeThisRun(b.next, own)); l.series.Confirmed == 0 {
 		h.wasReady = own.CopyIsReady()
@@ -108,13 +105,9 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	b.next.Trusts = l.series.Trusts(b.peer.WitnessEntry)
 
 	if !h.compared || h.site != l.pairing.Site {
-		h.WitnessHistory, h.site, h.compared, h.claim = own.History, l.pairing.Site, true, own.Source
-		h.Rewound = h.Rewound || h.Registered > registered && olderJournalIsBehind
-		// A site that has become the standby since an earlier restore has issued no registration that would show this one.
-		wasStandby := own.Run != "" && own.Destination.Follows() && b.mirror.Alone && own.ClaimedMs > b.mirror.ClaimedMs
-		h.Behind = h.Behind || wasStandby && olderJournalIsBehind
+		h.WitnessHistory, h.site, h.compared, h.claim = own.Recall(b.next), l.pairing.Site, true, own.Source
 		undeleted := !h.Deleted.IsZero() && l.gates(img, h.Deleted) && undeletedTopicIsBehind
-		h.Behind, h.began, h.pending = h.Behind || h.Rewound || undeleted, l.env.Now(), true
+		h.Behind, h.began, h.pending = h.Behind || undeleted, l.env.Now(), true
 		h.awaitsPeer = own.Run == "" && (l.pairing.Peer != "" || l.pairing.PeerUnnamed) && len(l.loneTopics(img)) > 0 && laterStandbyTakesPrecedence
 	}
 	if h.awaitsPeer && b.peer.Run != "" {
@@ -156,12 +149,15 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 // compareLogs finds a restore that is too recent to show in the journal.
 func (l *loop) compareLogs(img *image.Image) {
 	h, at := &l.history, l.history.Committed
-	if _, exists := img.Partition(at.ID); l.gates(img, at.ID.Topic) && at.End > 0 && shorterLogIsBehind {
-		status, led := l.Site.LeaderStatus(at.ID)
-		if exists && (!led || status.View == nil || !status.View.IsLeader) {
+	if _, exists := img.Partition(at.ID); l.gates(img, at.ID.Topic) && at.End > 0 {
+		switch status, led := l.Site.LeaderStatus(at.ID); {
+		case !exists:
+			h.Behind = true
+		case !led || status.View == nil || !status.View.IsLeader:
 			return
+		default:
+			h.CompareLog(*status.View)
 		}
-		h.Behind = h.Behind || !exists || status.View.LEO < at.End
 	}
 	h.pending = false
 }
@@ -201,12 +197,9 @@ func (l *loop) sampleLogs(img *image.Image) {
 	h.Deleted = cmp.Or(deleted, h.Deleted)
 	h.watermarks = make(map[core.PartitionID]core.Offset, len(before))
 	l.eachGated(img, func(id core.PartitionID) {
-		end := before[id]
-		if status, led := l.Site.LeaderStatus(id); led && status.View != nil && status.View.IsLeader {
-			end = status.View.HW
-		}
-		if h.watermarks[id] = end; end != before[id] {
-			h.Committed = orders.WitnessOffset{ID: id, End: end}
+		h.watermarks[id] = before[id]
+		if status, led := l.Site.LeaderStatus(id); led && status.View != nil && status.View.IsLeader && status.View.HW != before[id] {
+			h.watermarks[id], h.Committed = status.View.HW, orders.CommittedIn(id, *status.View)
 		}
 	})
 }
@@ -337,8 +330,7 @@ func (l *loop) lostSource(b observation, wait time.Duration) string {
 // refuseRelease says why the site must not release by itself: it would use offsets again that the standby has.
 func (h *history) refuseRelease() string {
 	switch {
-	case !behindSiteDoesNotRelease:
-	case h.Behind:
+	case !h.MayRelease():
 		return "this site " + behindText
 	case h.pending:
 		return "this site cannot tell yet whether it was restored, because a partition has no leader"

@@ -54,8 +54,7 @@ type loop struct {
 	pairing   mirror.Pairing
 	strangers strangers
 	settling  settling
-	// An earlier run left these bits set.
-	wasSourceAlone, wasDestinationAlone bool
+	inherited orders.InheritedBits
 	// peerBeat has not changed since quietSince, and every beat of this site has succeeded since then.
 	peerBeat   orders.WitnessBeat
 	quietSince time.Time

@@ -155,18 +155,19 @@ func (s *strangers) followPredecessor(own orders.WitnessEntry, p mirror.Pairing)
 	return s.predecessorBeats >= beatsOfALiveRun && secondCopyDoesNotWrite
 }
 
-// inherit keeps the bits that an earlier run left set, until this run has heard from the other site. The journal may come
-// from a backup that is older than the decision, and the entry is then the only record of it (V18).
+// ownEntry is the entry at the site's key, or none if that is a stranger's.
+func (l *loop) ownEntry(b observation) orders.WitnessEntry {
+	if !b.own.IsOf(l.pairing) {
+		return orders.WitnessEntry{}
+	}
+	return b.own.WitnessEntry
+}
+
+// inherit keeps the bits that an earlier run left set (V18).
 func (l *loop) inherit(b *observation) {
-	if own := b.own.WitnessEntry; own.Run != l.series.Sent.Run && own.IsOf(l.pairing) && aloneOutlastsARestart {
-		l.wasSourceAlone, l.wasDestinationAlone = own.Source.Alone, own.Destination.Alone && !own.Destination.Diverged
-	}
-	l.locked(func() { l.wasSourceAlone = l.wasSourceAlone && !l.mirrorReported })
-	l.wasDestinationAlone = l.wasDestinationAlone && !b.mirror.Contacted
-	if l.wasSourceAlone && !b.next.Source.Alone {
-		b.next.Source.Alone, b.next.Source.Problem = true, "it did so before it restarted or was restored, and has not heard from the mirror since"
-	}
-	b.next.Destination.Alone = b.next.Destination.Alone || l.wasDestinationAlone
+	var reported bool
+	l.locked(func() { reported = l.mirrorReported })
+	l.inherited.Keep(l.ownEntry(*b), &b.next, reported, b.mirror.Contacted)
 }
 
 // explainStranger says why the entry at the other site's key does not count.

@@ -10,16 +10,11 @@ const (
 	secondCopyDoesNotWrite      = true // C16: its beats would replace those of the site itself
 	shorterCopyStays            = true // V8: disks that went back without the journal lack acknowledged records
 	resumeOnlyIfReady           = true // V20: a restart must not make up for evidence that the earlier run lacked
-	olderJournalIsBehind        = true // V21: the other site may have become SYNC since the backup, and taken over
-	shorterLogIsBehind          = true // V21: the standby has acknowledged records that this site has lost
 	undeletedTopicIsBehind      = true // V21: the site has lost an acknowledged deletion
 	laterStandbyTakesPrecedence = true // V21: the site that was the standby last has taken over since, whatever the witness has lost
-	behindSiteDoesNotRelease    = true // V21: it would acknowledge other records at their offsets
-	unclearedSiteRefusesWrites  = true // V21: a backup from a time when the site was alone would be a second writer
 	handoverKeepsGate           = true // V23: a release would leave each site with some of the topics
 	standbyFinishesSwitchover   = true // V24: one service listener is open, so the topics at the other site would get no writes
 	forcedFailoverClosesSource  = true // V25: clients would write to both sites
-	aloneOutlastsARestart       = true // V18: a site that was restored would withdraw a release or a failover that it no longer knows of
 	lateReportsDoNotCount       = true // V15: a report that was delayed says nothing of the destination now
 	heldReportsDoNotReopen      = true // V15: a former writer would refuse the sequence numbers that its producers have reached elsewhere
 	unfitSourceKeepsGate        = true // V30: a source whose own disk holds up the reports must not release the standby that would replace it
@@ -28,6 +23,5 @@ const (
 	unfitTakeoversAreBounded    = true // V31: trouble that follows the clients would move them back and forth for ever
 	closedWithoutController     = true // V32: nobody else would tell such a node of a takeover
 	suspensionStopsDecisions    = true // V33: an operator relies on it during maintenance
-	aloneUntilConfirmed         = true // V41: a source stays alone until its standby has the changes that it acknowledged alone
 	emptyMirrorHearsTheFeed     = true // V44: a source that responds is not replaced because the mirror has no partition to ask it for
 )

@@ -21,38 +21,25 @@ type Metadata interface {
 	SinceLastRead() time.Duration
 }
 
-// settling follows whether the standby has everything that this site acknowledged alone (V41). Registrations do not show
-// that: admin changes travel apart from the records, and a topic is registered before its backlog has been copied.
+// settling adds the question to the standby to orders.WitnessSettling (V41).
 type settling struct {
-	began   bool
-	subject subject
-	owed    bool // the site has acted alone, and the standby has not confirmed since
-	settled bool
-	// settledFor is the site id of the standby that confirmed last, until the site is alone or the patterns change.
-	settledFor string
-
+	orders.WitnessSettling
 	observedAt time.Time
 
-	confirmed chan error // of the question in flight, if any
+	confirmed chan error // of the newest question
 	cancel    context.CancelFunc
 }
 
-// subject is what a confirmation is about. A standby that runs anew may have lost its disks.
-type subject struct{ patterns, run string }
-
-func (s *settling) reset(owed bool) {
+func (s *settling) dropQuestion() {
 	if s.cancel != nil {
 		s.cancel()
 	}
-	if owed {
-		s.settledFor = ""
-	}
-	s.owed, s.settled, s.confirmed, s.cancel = s.owed || owed, false, nil, nil
+	s.confirmed, s.cancel = nil, nil
 }
 
 // settle completes the site's claim as a source.
 func (l *loop) settle(b *observation, key core.MirrorKey) {
-	s, claim := &l.settling, &b.next.Source
+	s := &l.settling
 	if l.Metadata == nil {
 		return
 	}
@@ -61,40 +48,17 @@ func (l *loop) settle(b *observation, key core.MirrorKey) {
 		l.Metadata.NoteSettledSource(s.observedAt)
 	}
 	s.observedAt = l.env.Now()
-	if own := b.own.Source; !s.began && b.own.IsOf(l.pairing) {
-		s.subject, s.owed, s.settled = subject{own.Patterns, b.own.AdmittedRun}, own.Alone, own.Settled && !own.Alone
-		if own.IsSettled() || own.SettledBefore {
-			s.settledFor = b.own.Peer
-		}
-	}
-	alone, about := claim.Alone || !hasSyncPattern(l.Site.Newest(), key), subject{claim.Patterns, b.next.AdmittedRun}
-	if about.patterns != s.subject.patterns {
-		s.settledFor = ""
-	}
-	if alone || about != s.subject {
-		s.reset(alone)
-	}
-	if s.began, s.subject = true, about; alone {
-		return
-	}
+	facts := orders.SettlingFacts{HasSyncPattern: hasSyncPattern(l.Site.Newest(), key), HoldsChanges: l.Metadata.HoldsChanges(), KeepsClaim: l.history.keepsClaim()}
 	select {
 	case err := <-s.confirmed:
-		s.reset(false)
-		s.owed, s.settled = s.owed && err != nil, err == nil
+		facts.Answered, facts.Confirmed = true, err == nil
 	default:
 	}
-	if s.settled {
-		s.settledFor = b.next.Peer
-	}
-	claim.SettledBefore = !s.settled && s.settledFor != "" && s.settledFor == b.next.Peer
-	if claim.Settled = s.settled; s.settled || !l.Metadata.HoldsChanges() {
-		return
-	}
-	if s.owed && !l.history.keepsClaim() && aloneUntilConfirmed {
-		claim.Alone, claim.Problem = true, "the standby has not confirmed that it has caught up with the topics and admin changes: if this lasts, see --describe there"
-	}
-	if s.confirmed == nil {
+	if s.Settle(l.ownEntry(*b), &b.next, facts) {
+		s.dropQuestion()
 		l.askStandby()
+	} else if !s.Asking {
+		s.dropQuestion()
 	}
 }
 
@@ -113,7 +77,8 @@ func (l *loop) askStandby() {
 // beforeActing runs once the witness has allowed a decision.
 func (l *loop) beforeActing(kind decision, peer orders.WitnessEntry) {
 	if kind == release {
-		l.settling.reset(true) // the mirror may be SYNC again before the next beat
+		l.settling.ActsAlone()
+		l.settling.dropQuestion()
 		return
 	}
 	// A restored source cannot become settled again after a restart of this site, which copies nothing from it (V45).
