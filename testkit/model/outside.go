@@ -64,6 +64,12 @@ var Counterexamples = map[string]string{
 	"failoverChecksAgain": "witness-linked", "ungatedTopicsAreAlone": "witness-operators",
 	"lostBeatEndsTrust": "witness-restored", "trustNeedsPeerBeat": "witness-restored", "lostBeatWarnsOperator": "witness-distrust",
 	"releasedPatternsAreAlone": "witness-new-topic", "sourceJudgedSamePatterns": "witness-patterns", "newPatternsVoidTicket": "witness-patterns",
+	"onlyOwnPairIsEvidence": "witness-stranger", "aloneOutlastsARestart": "standby-restored",
+	"onlyTrustIsInherited": "witness-old-epoch", "resumeNeedsSameHistory": "witness-old-epoch",
+	"olderJournalIsBehind": "source-was-released", "unclearedSiteRefusesWrites": "source-was-released",
+	"shorterLogIsBehind": "source-restored", "waitingRecordsDoNotCount": "source-restored", "behindSiteDoesNotRelease": "source-restored",
+	"orphanKeepsGate": "source-empty", "onlyArmedOutlivesSource": "source-empty-early", "deletionOutlivesRestore": "source-empty",
+	"aloneUntilConfirmed": "witness-settled", "additionsNeedSettledSource": "witness-additions",
 }
 
 // outside says why no schedule of this model goes wrong without a rule. Other tests notice each of them

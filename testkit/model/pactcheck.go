@@ -26,6 +26,7 @@ type pactRest struct {
 	answered core.ReleaseNumber
 	told     int64
 	used     [pactActions]int8
+	takeover int8                   // a restored destination no longer shows it
 	epoch    core.RegistrationEpoch // what the ledger tells of the topic
 	released core.ReleaseNumber
 }
@@ -62,7 +63,7 @@ func (p *pact) key(scratch []byte) (sum, []byte) {
 	}
 	b = b[:0]
 	entry, _ := p.ledger.Look(pactKey, pactTopic)
-	rest := pactRest{p.srcSum, p.dstSum, p.now, p.leader, p.copied, p.net, p.proofs, p.acked, p.release, p.answered, p.told, p.used, entry.Epoch, entry.Released}
+	rest := pactRest{p.srcSum, p.dstSum, p.now, p.leader, p.copied, p.net, p.proofs, p.acked, p.release, p.answered, p.told, p.used, p.ackedAtTakeover, entry.Epoch, entry.Released}
 	b = f.rest(b, unsafe.Pointer(&rest))
 	if p.bounds.Witness != nil {
 		b = f.witness(b, unsafe.Pointer(&p.witness))
@@ -72,7 +73,7 @@ func (p *pact) key(scratch []byte) (sum, []byte) {
 
 func (p *pact) described() (mirror.TopicDescription, bool) {
 	for _, e := range mirrors.Decide(p.dst, p.clock(), mirror.Describe{}).Late {
-		if d, ok := e.(mirror.Described); ok && len(d.Mirror.Topics) == 1 {
+		if d, ok := e.(mirror.Described); ok && len(d.Mirror.Topics) > 0 && d.Mirror.Topics[0].Topic == pactTopic {
 			return d.Mirror.Topics[0], true
 		}
 	}
@@ -103,7 +104,8 @@ func (p *pact) check() {
 			}
 		}
 	}
-	if d.Reporting && p.copied.mode != mirror.FetchSync {
+	keepsGate := p.bounds.Witness != nil && (d.Phase == mirror.Diverged || d.Phase == mirror.Orphaned) // V3, V22
+	if d.Reporting && p.copied.mode != mirror.FetchSync && !keepsGate {
 		p.found("C6", "the source may wait for floors of the topic, which is %v, and no sync fetch brings them", d.Phase)
 	}
 	if p.bounds.Rest && p.spent() {
@@ -121,8 +123,8 @@ func (p *pact) check() {
 	if d.T.Clock == 0 {
 		p.found("C4", "SYNC is shown without T")
 	}
-	if p.used[pactRestore] > 0 {
-		return // what it claims is what an older journal says, until the source is heard
+	if p.used[pactRestore]+p.used[siteRestore] > 0 {
+		return // one of the two journals is older than the other, until the source is heard
 	}
 	if d.Unconfirmed || d.Partial || p.release > max(d.Release, p.answered) && p.now-p.told <= pactLease {
 		return // the operator of the source has released it, which the lease tells in time (F19)
@@ -168,22 +170,27 @@ func (p *pact) goOn(arrives bool) {
 // runWithoutFaults goes on until the pact rests, for at most a minute, and says what is still amiss.
 func (p *pact) runWithoutFaults() (why string) {
 	for range 60 {
-		p.now += pactSecond
-		p.hearAll()
-		p.acknowledge()
-		p.fetch()
-		p.tellMirror(mirror.Tick{})
-		late := append(append([]message{}, p.net...), p.proofs...)
-		p.net, p.proofs = nil, nil
-		for _, m := range late {
-			p.deliver(m)
-		}
+		p.exchange()
 		d, _ := p.described()
 		if why = p.rests(d); why == "" {
 			break
 		}
 	}
 	return why
+}
+
+// exchange is one second without faults.
+func (p *pact) exchange() {
+	p.now += pactSecond
+	p.hearAll()
+	p.acknowledge()
+	p.fetch()
+	p.tellMirror(mirror.Tick{})
+	late := append(append([]message{}, p.net...), p.proofs...)
+	p.net, p.proofs = nil, nil
+	for _, m := range late {
+		p.deliver(m)
+	}
 }
 
 // rests says what is not as it should be, "" if nothing.

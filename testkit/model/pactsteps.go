@@ -2,10 +2,12 @@ package model
 
 import (
 	"fmt"
+	"slices"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/partition"
 	"lockstep/actors/core/registration"
 )
 
@@ -40,6 +42,15 @@ const (
 	witnessSecondTopic
 	witnessPatterns
 	witnessWiden
+	witnessBeatInTurn // only in an opening
+	witnessStranger
+	siteBackup
+	siteRestore
+	siteWithoutDisks // with a of 1, it has another topic of the name
+	sitesExchange
+	adminChange
+	standbyConfirms
+	standbyFindsTopic
 	pactActions
 )
 
@@ -103,7 +114,8 @@ func (p *pact) do(a action) {
 	step := pactStep(a.kind)
 	switch step {
 	case pactProduce, pactRelease, pactChange, pactElect, pactSrcRestart, pactDstRestart, pactRestore, pactTick, pactLongTick,
-		witnessTimeout, witnessWipe, witnessRestore, witnessRecovery:
+		witnessTimeout, witnessWipe, witnessRestore, witnessRecovery, witnessStranger, siteBackup, siteRestore, siteWithoutDisks,
+		sitesExchange, adminChange, standbyFindsTopic:
 		p.used[step]++
 	default: // as often as it likes
 	}
@@ -148,7 +160,7 @@ func (p *pact) do(a action) {
 		p.elect(int(a.a))
 	case pactSrcRestart:
 		p.say("the source restarts")
-		p.restartSource()
+		p.restartSource(ledgers.Snapshot(p.src))
 		p.restartLoop(sourceSide)
 	case pactDstRestart:
 		p.say("the destination restarts")
@@ -157,6 +169,7 @@ func (p *pact) do(a action) {
 	case pactRestore:
 		p.say("the destination comes back with its first journal")
 		p.bringBack(p.first)
+		p.restartLoop(destinationSide)
 	case pactTick:
 		p.say("700 ms pass")
 		p.now += 7 * pactSecond / 10
@@ -185,14 +198,18 @@ func (p *pact) elect(lost int) {
 	}
 }
 
-func (p *pact) restartSource() {
-	s, err := ledgers.Restore("src", ledgers.Snapshot(p.src))
+func (p *pact) restartSource(journal []byte) {
+	s, err := ledgers.Restore("src", journal)
 	if err != nil {
 		panic(err)
 	}
 	p.src, p.ledger = s, registration.Ledger{}
 	p.leader.queue, p.leader.gates, p.leader.gate = nil, image.Registrations{}, gateHeld{}
 	p.leader.epoch++
+	if b, d := p.bounds.Witness, &p.witness.disks; b != nil && b.SrcRestores > 0 {
+		d.epochs = append(slices.Clone(d.epochs), partition.EpochStart{Epoch: p.leader.epoch, Start: core.Offset(len(p.leader.records))})
+	}
+	p.patterns = nil
 	p.tellLedger(registration.Resume{Topics: []core.TopicID{pactTopic}, Lease: pactLease})
 	p.hearAll()
 }

@@ -52,6 +52,9 @@ func (p *pact) performLedger(e registration.Effect) {
 			if f, ok := f.(image.RegistrationsChanged); ok && f.ID == pactTopic {
 				p.leader.queue = append(slices.Clone(p.leader.queue), f.Registrations)
 			}
+			if f, ok := f.(image.RegistrationsChanged); ok && f.ID == secondID {
+				p.witness.second.gates = f.Registrations
+			}
 			if f, ok := f.(image.PatternsChanged); ok {
 				p.patterns = f.Mirrors
 			}
@@ -65,6 +68,9 @@ func (p *pact) performLedger(e registration.Effect) {
 	case registration.NotifyReleased:
 		p.send(message{toMirror: mirror.ReportReleased{Number: e.Number, Topics: e.Topics}})
 	case registration.RegisterAnswered:
+		if e.Topic == secondID {
+			return // so it never becomes SYNC
+		}
 		c := mirror.RegisterAnswered{Topic: pactTopic, Generation: core.Generation(e.Ref), Code: e.Code, Epoch: e.Epoch, Number: e.Number, Newest: e.Newest}
 		for _, g := range e.Gates {
 			c.Gates = append(c.Gates, mirror.GateStart(g))
@@ -124,17 +130,22 @@ func (p *pact) performMirror(e mirror.Effect) {
 	switch e := e.(type) {
 	case mirror.Publish:
 		for _, f := range e.Facts {
-			topic := f.(image.MirrorTopicChanged).Topic
-			p.copied.reporting, p.copied.epoch, p.copied.incarnation = topic.Reporting, topic.Epoch, topic.Incarnation
+			if f := f.(image.MirrorTopicChanged); f.ID == pactTopic {
+				p.copied.reporting, p.copied.epoch, p.copied.incarnation = f.Topic.Reporting, f.Topic.Epoch, f.Topic.Incarnation
+			}
 		}
 	case mirror.FetchTopic:
-		p.copied.mode, p.copied.session = e.Mode, e.Session
+		if e.Topic == pactTopic {
+			p.copied.mode, p.copied.session = e.Mode, e.Session
+		} else {
+			p.witness.second.session = e.Session
+		}
 	case mirror.CreateLocalTopic:
 		p.tellMirror(mirror.LocalTopicAnswered{Topic: e.Topic.ID})
 	case mirror.SendRegister:
 		p.send(message{toSource: registration.RegisterTopic{
 			Ref: core.RequestID(e.Generation), Key: pactKey, Topic: e.Topic, Name: e.Name, Generation: e.Generation, Echo: e.Echo, Recovery: e.Recovery,
-			Incarnation: e.Incarnation, MinISR: e.MinISR, Path: []core.ClusterID{"dst"}, CanGate: true, Source: registration.Source{Known: true, Name: "t", Partitions: 1},
+			Incarnation: e.Incarnation, MinISR: e.MinISR, Path: []core.ClusterID{"dst"}, CanGate: true, Source: registration.Source{Known: true, Name: e.Name, Partitions: 1},
 		}})
 	case mirror.SendUnregister:
 		p.send(message{toSource: registration.UnregisterTopic{
@@ -144,7 +155,8 @@ func (p *pact) performMirror(e mirror.Effect) {
 		p.selection = pattern.Selection{Rules: e.Rules, Exclude: e.Exclude}
 	case mirror.TopicsAnswered, mirror.Answered, mirror.ArmTimer, mirror.Described, mirror.BeatBegun:
 	case mirror.FencePartition, mirror.SendSupersede: // a failover counts from its first event, and the source never hears of it
-	case mirror.DeleteLocalTopic, mirror.RenameCopies, mirror.GrowLocalTopic, mirror.RaiseEpoch, mirror.RefreshSource, mirror.RunStep, mirror.WritePidReset:
+	case mirror.RenameCopies: // the name of the copy is nowhere else
+	case mirror.DeleteLocalTopic, mirror.GrowLocalTopic, mirror.RaiseEpoch, mirror.RefreshSource, mirror.RunStep, mirror.WritePidReset:
 		panic(fmt.Sprintf("model: %T, but nothing grows, stops or is handed over here", e))
 	default:
 		panic(fmt.Sprintf("model: %T", e))
@@ -238,6 +250,7 @@ func (p *pact) acknowledge() {
 	for ; l.hw < to; l.hw++ {
 		p.acked = append(slices.Clone(p.acked), promise{l.hw, l.records[l.hw], p.sourceClock() + 1})
 		p.say("   record %d at offset %d is ACKED", l.records[l.hw], l.hw)
+		p.checkReuse(l.hw)
 	}
 }
 
@@ -245,6 +258,8 @@ func (p *pact) reach() int8 {
 	to := int8(len(p.leader.records))
 	if g := p.leader.gate; g.on {
 		to = min(to, int8(g.floor))
+	} else if p.withholds() {
+		to = p.leader.hw
 	}
 	return to
 }
@@ -260,11 +275,16 @@ func (p *pact) fetch() {
 		for n < len(c.records) && n < len(l.records) && c.records[n] == l.records[n] {
 			n++
 		}
+		if n < len(c.records) && p.used[siteRestore] > 0 { // R11, which the model of the data plane checks
+			p.tellMirror(mirror.ReportDiverged{ID: pactPart, Session: c.session})
+			return
+		}
 		c.records, c.adopted = c.records[:n:n], l.epoch
 	}
 	sync := c.mode == mirror.FetchSync && l.gate.on
 	if sync && c.reporting && c.epoch == l.gate.gate.Epoch && c.incarnation == l.gate.gate.Incarnation {
 		l.gate.floor = max(l.gate.floor, core.Offset(len(c.records))) // of exactly this registration and data (R2, R3)
+		p.witness.loops[sourceSide].reported = true
 	}
 	below := int(l.hw)
 	if sync {

@@ -25,7 +25,30 @@ type WitnessBounds struct {
 	SecondTopic        bool // the source gets a topic that the destination has not copied yet
 	Widened            bool // the patterns select that topic only after a change
 	Recoveries         int  // periods without faults, in which a released topic becomes SYNC again
+	Exchanges          int  // single rounds of fetches and messages
+	Strangers          int  // writes of another pair to the source's key
+	Backups            int  // of the source, beside the one from the start
+	SrcRestores        int  // of its newest backup
+	LostDisks          int  // the source responds without its disks, and then starts with them
+	AdminChanges       int
+	Settles            bool // the standby confirms admin changes
+	Discovers          bool // the destination starts to copy the second topic
+	opening            opening
 }
+
+// opening is what has happened before the search starts, which could not afford to find it.
+type opening struct {
+	text  string
+	steps []pactStep
+}
+
+var (
+	written  = opening{"starts with a record that the backup lacks", []pactStep{pactProduce, sitesExchange, sitesExchange, pactAck}}
+	rejoined = opening{"starts after a release, a backup and a recovery",
+		[]pactStep{witnessAnnounce, witnessWrite, witnessAct, siteBackup, witnessRecovery, witnessBeatInTurn}}
+	registering = opening{"starts released, with a Register on its way",
+		[]pactStep{witnessAnnounce, witnessWrite, witnessAct, sitesExchange, pactTick, pactTick, pactFetch, pactBeat}}
+)
 
 func (b WitnessBounds) String() string {
 	p := phrases{fmt.Sprintf("a witness: %d beats of the source, %d of the destination", b.SrcBeats, b.DstBeats)}
@@ -39,6 +62,15 @@ func (b WitnessBounds) String() string {
 	p.when(b.SecondTopic, "a second topic")
 	p.when(b.Widened, "a wider pattern")
 	p.when(b.Recoveries > 0, "SYNC returns")
+	p.count(b.Exchanges, "exchanges")
+	p.when(b.Strangers > 0, "another pair")
+	p.when(b.Backups > 0, "a backup at any time")
+	p.count(b.SrcRestores, "restores of the source")
+	p.when(b.LostDisks > 0, "a start without disks")
+	p.count(b.AdminChanges, "admin changes")
+	p.when(b.Settles, "the standby confirms")
+	p.when(b.Discovers, "it finds the second topic")
+	p.when(b.opening.text != "", b.opening.text)
 	return strings.Join(p, ", ")
 }
 
@@ -51,6 +83,10 @@ const (
 
 func (s side) String() string { return [...]string{"source", "destination"}[s] }
 
+func (s side) pairing() mirror.Pairing {
+	return mirror.Pairing{Site: s.String(), Peer: (1 - s).String()}
+}
+
 // witness is the etcd, the loops that write to it, and the requests on their way.
 type witness struct {
 	entries, backup [2]orders.WitnessEntry // by side
@@ -59,6 +95,8 @@ type witness struct {
 	decisions       [2]core.Consent // by side; each may reach its machine at any time, or never
 	beats           [2]int8
 	second          secondTopic
+	disks           sourceDisks
+	changes         adminChanges
 }
 
 type loop struct {
@@ -67,6 +105,9 @@ type loop struct {
 	write    write // zero between beats
 	consent  core.Consent
 	inBackup bool // the backup has its newest confirmed beat
+	recollection
+	settling  orders.WitnessSettling
+	confirmed bool // the standby has answered its question
 }
 
 type write struct {
@@ -74,10 +115,12 @@ type write struct {
 	own, peer, entry orders.WitnessEntry // as read, and as it is to be
 }
 
-// secondTopic exists only at the source.
+// secondTopic has records only at the source.
 type secondTopic struct {
 	exists, acked bool
 	selected      bool // by the destination's patterns, before any failover
+	gates         image.Registrations
+	session       core.MirrorSession
 }
 
 const deposedLoop = 2
@@ -96,17 +139,28 @@ func (p *pact) startWitness() {
 	for _, s := range []side{sourceSide, destinationSide} {
 		w.loops[s] = p.newLoop(s)
 	}
+	p.beatInTurn()
+	w.backup = w.entries
+	p.backUp()
+	for _, step := range p.bounds.Witness.opening.steps {
+		p.do(action{kind: actionKind(step)})
+	}
+	p.used, w.beats, w.second.selected = [pactActions]int8{pactProduce: p.used[pactProduce]}, [2]int8{}, !p.bounds.Witness.Widened
+	for s := range w.entries {
+		w.loops[s].inBackup = p.bounds.Witness.Restores > 0 && w.entries[s] == w.backup[s]
+	}
+}
+
+func (p *pact) beatInTurn() {
 	for i := range 4 {
 		p.beginBeat(i%2, false)
 		p.finishBeat(i%2, true)
+		p.confirm()
 	}
-	w.backup, w.beats, w.second.selected = w.entries, [2]int8{}, !p.bounds.Witness.Widened
-	w.loops[sourceSide].inBackup = p.bounds.Witness.Restores > 0
-	w.loops[destinationSide].inBackup = p.bounds.Witness.Restores > 0
 }
 
 func (p *pact) newLoop(s side) loop {
-	run := fmt.Sprint(s, p.used[pactSrcRestart+pactStep(s)])
+	run := fmt.Sprint(s, p.used[pactSrcRestart+pactStep(s)]+p.used[[...]pactStep{siteRestore, pactRestore}[s]]+p.used[siteWithoutDisks]*int8(1-s))
 	return loop{side: s, series: orders.WitnessSeries{Sent: orders.WitnessBeat{Run: run}}}
 }
 
@@ -145,7 +199,24 @@ func (p *pact) witnessSteps(add func(step pactStep, a int)) {
 		}
 	}
 	limited(witnessWipe, b.Wipes, 0)
-	limited(witnessRecovery, b.Recoveries, 0)
+	if b.SrcRestores == 0 || p.used[siteRestore] == 0 && !p.takenOver() { // or it could take the whole minute
+		limited(witnessRecovery, b.Recoveries, 0)
+	}
+	limited(witnessStranger, b.Strangers, 0)
+	limited(siteBackup, b.Backups, 0)
+	limited(siteRestore, b.SrcRestores, 0)
+	limited(adminChange, b.AdminChanges, 0)
+	if !p.takenOver() {
+		limited(sitesExchange, b.Exchanges, 0)
+		limited(siteWithoutDisks, b.LostDisks, 0)
+		limited(siteWithoutDisks, b.LostDisks, 1)
+		if b.Discovers && w.second.selected {
+			limited(standbyFindsTopic, 1, 0)
+		}
+		if b.Settles {
+			add(standbyConfirms, 0)
+		}
+	}
 	// No loop can detect the return of a backup that has its newest beat.
 	if !slices.ContainsFunc(w.loops[:], func(l loop) bool { return l.inBackup }) {
 		limited(witnessRestore, b.Restores, 0)
@@ -182,11 +253,12 @@ func (p *pact) doWitnessStep(step pactStep, a int) {
 		w.entries = w.backup
 	case witnessRecovery:
 		p.say("the sites are in contact until the topic is SYNC")
+		p.connect()
 		p.runWithoutFaults()
 	case witnessSecondTopic:
 		p.say("a producer writes to topic u")
 		w.second.exists = true
-		w.second.acked = w.second.acked || len(p.sourceImage().Awaited(secondID)) == 0
+		w.second.acked = w.second.acked || len(w.second.gates.Gates)+len(p.sourceImage().Awaited(secondID)) == 0
 	case witnessPatterns:
 		p.say("the destination registers its patterns")
 		p.exchangePatterns()
@@ -194,95 +266,38 @@ func (p *pact) doWitnessStep(step pactStep, a int) {
 		p.say("the destination's operator includes topic u")
 		p.tellMirror(mirror.AlterPatterns{Include: []string{"u.*"}, Type: mirror.TypeSync})
 		w.second.selected = true
+	case witnessBeatInTurn:
+		p.beatInTurn()
+	case witnessStranger:
+		p.say("the source of another pair with the same names writes its beat")
+		w.entries[sourceSide] = w.backup[sourceSide]
+		e := &w.entries[sourceSide]
+		e.Run, e.Site, e.Peer = "stranger", "another source", "another destination"
+	case siteBackup:
+		p.say("the source is backed up")
+		p.backUp()
+	case siteRestore:
+		p.say("the source is restored")
+		p.restoreSource()
+	case siteWithoutDisks:
+		p.say("the source responds without its disks (another topic t: %t), and starts again with them", a == 1)
+		p.startWithoutDisks(a == 1)
+	case sitesExchange:
+		p.say("the sites exchange what is due")
+		p.connect()
+		p.exchange()
+	case adminChange:
+		p.say("an admin changes a setting")
+		p.changeSetting()
+	case standbyConfirms:
+		p.say("the standby reads the change feed")
+		p.confirm()
+	case standbyFindsTopic:
+		p.say("the destination finds topic u")
+		p.findSecondTopic()
 	default:
 		panic(fmt.Sprintf("model: step %d", step))
 	}
-}
-
-// beginBeat reads both entries and asks the machine. One step is enough: if an entry changed in between, the write fails.
-func (p *pact) beginBeat(i int, announce bool) {
-	w := &p.witness
-	l := &w.loops[i]
-	w.beats[l.side]++
-	view := orders.WitnessView{Own: w.entries[l.side], Peer: w.entries[1-l.side]}
-	view.Series = l.series.Read(view.Own)
-	l.series = view.Series.Next()
-	entry := orders.WitnessEntry{WitnessBeat: l.series.Sent}
-	consent := core.Consent{Ticket: fmt.Sprint(entry.WitnessBeat), Automatic: !p.bounds.Witness.Operators}
-	var claim *orders.WitnessClaim
-	if l.side == sourceSide {
-		p.tellLedger(registration.BeginBeat{Key: pactKey, Ticket: consent.Ticket})
-		entry.Source, claim = orders.SourceClaim(p.sourceImage(), p.ledger, pactKey), &entry.Source
-		p.resume(l, &view, &entry)
-		announce = announce && view.RefuseRelease(consent.Automatic) == ""
-	} else {
-		state := p.tellMirror(mirror.BeginBeat{Ticket: consent.Ticket})[0].(mirror.BeatBegun)
-		entry.Destination, claim = orders.WitnessClaim{Alone: state.Alone, Patterns: state.Patterns}, &entry.Destination
-		p.resume(l, &view, &entry)
-		consent.Resumed = l.series.Resumed
-		ready := state.Unprotected == "" && (state.Unready == "" || !consent.Automatic || consent.Resumed)
-		announce = announce && ready && view.RefuseFailover(consent.Automatic, state.Patterns) == ""
-	}
-	if announce {
-		claim.Alone, l.consent = true, consent
-	}
-	l.write = write{side: l.side, own: view.Own, peer: view.Peer, entry: entry}
-	p.say("loop %s reads the witness and prepares beat %d: alone %t, announces a decision %t", entry.Run, entry.Beat, claim.Alone, announce)
-}
-
-// resume compares the site's entry with the one that it is about to write.
-func (p *pact) resume(l *loop, view *orders.WitnessView, entry *orders.WitnessEntry) {
-	if !p.bounds.Witness.Resumes {
-		return
-	}
-	if l.side == sourceSide {
-		entry.History.Registered = p.ledger.LastEpoch
-	}
-	l.series = l.series.Resume(view.Own, *entry)
-	view.Series, entry.Trusts = l.series, l.series.Trusts(view.Peer)
-}
-
-func (p *pact) finishBeat(i int, responds bool) {
-	w := &p.witness
-	l := &w.loops[i]
-	p.say("loop %s writes beat %d", l.write.entry.Run, l.write.entry.Beat)
-	if !responds {
-		p.say("   it gets no response")
-		w.late = append(slices.Clone(w.late), l.write)
-	} else if p.commit(l.write) {
-		l.series, l.inBackup = l.series.Confirm(l.write.peer), false
-	}
-	if l.consent.Ticket != "" && l.series.MayAct() {
-		w.decisions[l.side] = l.consent
-	}
-	l.write, l.consent = write{}, core.Consent{}
-}
-
-// commit is the transaction at the witness.
-func (p *pact) commit(txn write) bool {
-	entries := &p.witness.entries
-	own, peer := orders.WitnessSeries{}.Unchanged()
-	if own && entries[txn.side] != txn.own || peer && entries[1-txn.side] != txn.peer {
-		p.say("   an entry has changed, so the write fails")
-		return false
-	}
-	entries[txn.side] = txn.entry
-	return true
-}
-
-func (p *pact) act(s side) {
-	consent := p.witness.decisions[s]
-	p.witness.decisions[s] = core.Consent{}
-	p.say("the %s's machine gets the decision of beat %q", s, consent.Ticket)
-	if s == destinationSide {
-		p.tellMirror(mirror.StopTopics{Topics: []core.TopicID{pactTopic}, Verb: mirror.VerbFailover, Consent: consent})
-		return
-	}
-	release := registration.ReleaseMirror{Mirror: pactKey.Mirror, Lease: pactLease, Consent: consent}
-	if consent.Ticket != "" && !consent.Automatic && !p.bounds.Whole {
-		release.Topics = []core.TopicID{pactTopic}
-	}
-	p.tellLedger(release)
 }
 
 // sourceImage is what the source's controller has published.
@@ -293,7 +308,7 @@ func (p *pact) sourceImage() *image.Image {
 		img.Sync[pactTopic] = queue[len(queue)-1]
 	}
 	if p.witness.second.exists {
-		img.Topics[secondID] = &image.Topic{ID: secondID, Name: "u"}
+		img.Topics[secondID], img.Sync[secondID] = &image.Topic{ID: secondID, Name: "u"}, p.witness.second.gates
 	}
 	return img
 }
@@ -322,6 +337,9 @@ func (p *pact) checkTakeover() {
 		default:
 			p.found("I46", "the source acknowledged record %d alone after the failover", a.record)
 		}
+	}
+	if c := p.witness.changes; c.acked > c.stored {
+		p.found("I03", "the destination has taken over without admin change %d, which was acknowledged", c.acked)
 	}
 	if second := p.witness.second; second.acked && second.selected {
 		p.found("I03", "the destination has taken over without the acknowledged records of topic u, which its patterns select")

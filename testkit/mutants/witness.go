@@ -12,4 +12,13 @@ var Witness = []Entry{
 	{Name: "witness-V10", Severity: "S1", What: "an operator relies on a witness that has lost data", Switches: []string{"orders.lostBeatWarnsOperator"}},
 	{Name: "witness-V11", Severity: "S1", What: "a site that restarts without the flags bypasses the witness",
 		Switches: []string{"registration.releaseNeedsWitness", "mirror.failoverNeedsWitness"}},
+	{Name: "witness-V17", Severity: "S1", What: "the entry of another pair hides a release", Switches: []string{"orders.onlyOwnPairIsEvidence"}},
+	{Name: "witness-V18", Severity: "S1", What: "a restored site withdraws its decision", Switches: []string{"orders.aloneOutlastsARestart"}},
+	{Name: "witness-V20", Severity: "S1", What: "a site that restarts trusts a restored witness", Switches: []string{"orders.onlyTrustIsInherited", "orders.resumeNeedsSameHistory"}},
+	{Name: "witness-V21", Severity: "S1", What: "a restored source acknowledges alone", Switches: []string{"orders.olderJournalIsBehind",
+		"orders.unclearedSiteRefusesWrites", "orders.shorterLogIsBehind", "orders.waitingRecordsDoNotCount", "orders.behindSiteDoesNotRelease"}},
+	{Name: "witness-V22", Severity: "S1", What: "only the wrong standby takes over from an empty source", Switches: []string{"mirror.onlyArmedOutlivesSource", "mirror.orphanKeepsGate"}},
+	{Name: "witness-V41", Severity: "S1", What: "a failover undoes an admin change from a release", Switches: []string{"orders.aloneUntilConfirmed"}},
+	{Name: "witness-V43", Severity: "S1", What: "a failover overlooks a topic that has acknowledged records", Switches: []string{"mirror.additionsNeedSettledSource"}},
+	{Name: "witness-V46", Severity: "S2", What: "a topic from a backup prevents the takeover", Switches: []string{"mirror.deletionOutlivesRestore"}},
 }
