@@ -329,7 +329,7 @@ func (m *mirrorRun) readLeaders(md metadata, now time.Time) (stale bool) {
 
 // observe tells the mirror which topics of the source match its patterns and are not mirrored yet.
 func (m *mirrorRun) observe(ctx context.Context, conn *Conn, md metadata) error {
-	include, exclude := pattern.NewList(m.watch.Include), pattern.NewList(m.watch.Exclude)
+	include, exclude := pattern.NewSet(m.watch.Include), pattern.NewSet(m.watch.Exclude)
 	found := slices.DeleteFunc(md.matching(func(name string) bool { return !exclude.Match(name) }), func(t mirror.SourceTopic) bool {
 		_, fetched := m.topics[t.ID]
 		return fetched || !include.Match(t.Name)

@@ -3,7 +3,6 @@ package pattern
 import (
 	"regexp"
 	"slices"
-	"strings"
 
 	"lockstep/actors/core"
 )
@@ -50,17 +49,18 @@ func (s Selection) Patterns(actions ...Action) (list []string) {
 // and the destination did not select would never open.
 type Selector struct {
 	Selection
-	rules, exclude List
+	rules   List
+	exclude Set
 	// syncNames stand for the last rules if those are SYNC and match one name each. A mirror can have thousands.
 	syncNames map[string]bool
 }
 
 // Compile prepares the selection for matching.
 func (s Selection) Compile() Selector {
-	c, rules := Selector{Selection: s, exclude: NewList(s.Exclude)}, s.Rules
+	c, rules := Selector{Selection: s, exclude: NewSet(s.Exclude)}, s.Rules
 	for _, r := range slices.Backward(s.Rules) {
-		name := strings.ReplaceAll(r.Pattern, `\.`, ".")
-		if r.Action != Sync || regexp.QuoteMeta(name) != r.Pattern {
+		name, only := onlyName(r.Pattern)
+		if r.Action != Sync || !only {
 			break
 		}
 		if c.syncNames == nil {
