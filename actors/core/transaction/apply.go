@@ -1,6 +1,10 @@
 package transaction
 
-import "slices"
+import (
+	"slices"
+
+	"lockstep/actors/core"
+)
 
 func apply(s *State, ev Event) {
 	switch ev := ev.(type) {
@@ -50,8 +54,15 @@ func (s *State) widen(ev PartitionsAdded) {
 	s.txns[ev.ID] = r
 	added := TransactionRecord{Partitions: ev.Partitions, Groups: ev.Groups}
 	s.kept += added.placesBytes()
-	for _, t := range added.targets() {
-		s.open[ev.ID][t] = true
+	s.indexOpen(ev.ID, &added)
+}
+
+func (s *State) indexOpen(id string, places *TransactionRecord) {
+	for _, t := range places.targets() {
+		s.open[id][t] = true
+	}
+	for _, p := range places.Partitions {
+		s.openTopics[id][p.Topic] = true
 	}
 }
 
@@ -61,11 +72,10 @@ func (s *State) put(id string, r *TransactionRecord) {
 	}
 	s.indexInherited(id, r)
 	delete(s.open, id)
+	delete(s.openTopics, id)
 	if r != nil && r.phase() == Ongoing {
-		s.open[id] = map[Target]bool{}
-		for _, t := range r.targets() {
-			s.open[id][t] = true
-		}
+		s.open[id], s.openTopics[id] = map[Target]bool{}, map[core.TopicID]bool{}
+		s.indexOpen(id, r)
 	}
 	if r == nil {
 		delete(s.txns, id)

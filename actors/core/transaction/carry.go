@@ -85,10 +85,17 @@ type handovers interface{ HandsOver(core.TopicID) bool }
 
 // splitBy reports whether a request is for a topic that stays, while a part of the open transaction moves. A topic that
 // moves too is left to its fence, whose error sends the producer to the other cluster.
-func (r *TransactionRecord) splitBy(c AddPartitions) bool {
+func (t *turn) splitBy(c AddPartitions) bool {
 	topics, known := c.Topics.(handovers)
-	moves := func(p PartitionRecord) bool { return topics.HandsOver(p.Topic) }
-	return known && r.phase() == Ongoing && len(c.Partitions) > 0 && !slices.ContainsFunc(c.Partitions, moves) && slices.ContainsFunc(r.Partitions, moves)
+	if !known || len(c.Partitions) == 0 || slices.ContainsFunc(c.Partitions, func(p PartitionRecord) bool { return topics.HandsOver(p.Topic) }) {
+		return false
+	}
+	for topic := range t.s.openTopics[t.id] {
+		if topics.HandsOver(topic) {
+			return true
+		}
+	}
+	return false
 }
 
 // noted completes a successful answer for the writer of begin records.

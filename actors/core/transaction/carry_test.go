@@ -93,3 +93,20 @@ func TestSwitchoverNamesWhatTheDestinationCanFinish(t *testing.T) {
 		}
 	}
 }
+
+// Clients add partitions one by one, so the cost of one must not depend on those before it.
+func BenchmarkAddPartitionsOneByOne(b *testing.B) {
+	for b.Loop() {
+		s := newState()
+		apply(s, ProducerInitialized{ID: "a", TimeoutMs: 60_000})
+		for i := range int32(5000) {
+			add := AddPartitions{ID: "a", Partitions: []PartitionRecord{part(1, i)}, Topics: handingOver{allBut(part(9, 0).Topic), part(2, 0).Topic}}
+			for _, ev := range decide(s, core.Now{}, add).Events {
+				apply(s, ev)
+			}
+		}
+		if n := len(s.txns["a"].Partitions); n != 5000 {
+			b.Fatalf("the transaction has %d partitions", n)
+		}
+	}
+}

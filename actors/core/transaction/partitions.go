@@ -26,7 +26,7 @@ func (t *turn) add(c AddPartitions) {
 	case r.phase().prepared():
 		refuse(perr.ConcurrentTransactions, "the previous transaction is still completing")
 		return
-	case r.splitBy(c) && noWritesBesideMovedPart:
+	case t.splitBy(c) && noWritesBesideMovedPart:
 		refuse(perr.ConcurrentTransactions, movedText)
 		return
 	}

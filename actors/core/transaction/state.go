@@ -63,6 +63,8 @@ type State struct {
 	txns map[string]*TransactionRecord // never changed in place
 	kept int64                         // bytes of txns, by bounds.go; follows from them
 	open map[string]map[Target]bool    // where open transactions are; follows from txns
+	// openTopics are the topics of each open transaction; follows from txns.
+	openTopics map[string]map[core.TopicID]bool
 	// inherited are the keys of the inherited records of each transactional id, sorted; follows from txns.
 	inherited map[string][]string
 
@@ -122,7 +124,8 @@ const (
 )
 
 func newState() *State {
-	return &State{txns: map[string]*TransactionRecord{}, open: map[string]map[Target]bool{}, inherited: map[string][]string{}, settings: DefaultSettings(), live: map[string]*live{}}
+	return &State{txns: map[string]*TransactionRecord{}, open: map[string]map[Target]bool{}, openTopics: map[string]map[core.TopicID]bool{},
+		inherited: map[string][]string{}, settings: DefaultSettings(), live: map[string]*live{}}
 }
 
 func (r *TransactionRecord) phase() Phase { return Phase(r.Phase) }
