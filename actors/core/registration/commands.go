@@ -17,6 +17,8 @@ type Source struct {
 	Unsynced   bool     // this cluster runs with durability=os
 	ProvenOnly bool     // lockstep.sync.min.class=proven: no peer that can only report (R14)
 	Era        core.Era // under which this cluster took it over from another; 0: it never did
+	// IsolatedFrom is the topic's standby, if this cluster reaches neither that nor their witness.
+	IsolatedFrom core.ClusterID
 }
 
 // Mode says what a command of a destination is for. A wire Unregister without it means ModeDemote (F53).

@@ -263,3 +263,15 @@ func TestWhoMayNotSwitchOver(t *testing.T) {
 		})
 	}
 }
+
+func TestIsolatedSourceHandsOverOnlyToItsStandby(t *testing.T) {
+	for standby, want := range map[core.ClusterID]Standing{dst.Cluster: Fenced, "west": TakesWrites} {
+		l := newLedger(t)
+		l.register(register(1, 0))
+		c := switchover(2)
+		c.Source.IsolatedFrom = standby
+		if l.do(c); l.standing() != want {
+			t.Errorf("with the standby %s, the topic is %s", standby, l.standing())
+		}
+	}
+}

@@ -95,6 +95,11 @@ func (c *Plane) source(id core.TopicID) registration.Source {
 	if m, mirrored := img.Mirrors[id]; mirrored && !s.Mirrored {
 		s.Era = m.Era
 	}
+	for _, gate := range img.Sync[id].Gates {
+		if img.Contact == image.Isolated && img.PatternsOf(gate.Key).Witnessed {
+			s.IsolatedFrom = gate.Key.Cluster
+		}
+	}
 	return s
 }
 
