@@ -104,6 +104,11 @@ func TestVerdictAtTheSource(t *testing.T) {
 		{"UNPROTECTED ignored-failover", func() {
 			entry.Registered, entry.Released, f.ledger.Successions = false, 1, []registration.Succession{{Topic: orders, Ignored: 1}}
 		}},
+		{"PROTECTED", func() { // an earlier mirror of the same site
+			earlier := core.MirrorKey{Cluster: dr.Cluster, Mirror: "earlier"}
+			f.ledger.Owners = append(f.ledger.Owners, registration.Owner{Key: earlier})
+			f.ledger.Registrations = append(f.ledger.Registrations, registration.Registration{Key: earlier, Topic: orders, Released: 1})
+		}},
 		{"DEGRADED released", func() {
 			north := core.MirrorKey{Cluster: "north", Mirror: "far"}
 			f.ledger.Owners = append(f.ledger.Owners, registration.Owner{Key: north})

@@ -136,9 +136,16 @@ func (a *assessment) assessWritable(t *topic, registrations []registration.Regis
 			add(key, awaited) // a new topic that the destination has yet to register
 		}
 	}
+	// Only one mirror of a site can copy the topic, so what the others have left says nothing.
+	protectedByOther := func(key core.MirrorKey) bool {
+		return slices.ContainsFunc(registrations, func(r registration.Registration) bool {
+			return r.Registered && !r.Leaving && r.Key.Cluster == key.Cluster && r.Key != key
+		})
+	}
 	for _, r := range registrations {
 		switch {
 		case takenOver && t.copied.Telling: // the entry predates the failover
+		case !r.Leaving && protectedByOther(r.Key):
 		case a.forgotten(r.Key):
 		case r.Held:
 			add(r.Key, held)
@@ -156,15 +163,11 @@ func (a *assessment) assessWritable(t *topic, registrations []registration.Regis
 	}
 	for _, p := range a.image.Patterns {
 		switch action := p.Selector.Select(t.name); {
-		case p.Released && a.forgotten(p.Key):
+		case p.Released && a.forgotten(p.Key), protectedByOther(p.Key):
 		case action == pattern.Async:
 			add(p.Key, asyncSource)
 		case action == pattern.Sync && p.Released:
 			add(p.Key, released)
-		case slices.ContainsFunc(registrations, func(r registration.Registration) bool {
-			return r.Registered && !r.Leaving && r.Key.Cluster == p.Key.Cluster
-		}):
-			// Another mirror of that site protects the topic, and only one can copy it.
 		case action == pattern.Sync:
 			add(p.Key, notGated)
 		}
