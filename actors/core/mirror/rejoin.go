@@ -173,8 +173,8 @@ func (h *History) plan(name string, source core.ClusterID) rejoinPlan {
 		case h.Source.OwnStarts[i] > log.LogStart && askAboutUncopiedHead:
 			// The source removed these records as a former writer, and took over before it had copied them again.
 			shared.Offset = 0
-		case tookOver && theirs.Offset > log.LEO:
-			// This log was restored, so what it has taken in its current epoch differs from the source's records at those offsets.
+		case tookOver && theirs.Offset > log.LEO && !h.Gated:
+			// This log was restored, so what it has acknowledged in its current epoch differs from the source's records at those offsets.
 			shared = MirroredEnd{Epoch: theirs.Epoch, Offset: log.EndOfEpoch(log.Epoch - 1)}
 		case tookOver:
 			shared = theirs
