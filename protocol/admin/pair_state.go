@@ -290,7 +290,8 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 		if err := r.leaveThirdSite(ctx, third); err != nil {
 			return err
 		}
-		if err := third.redirect(r.names); err != nil {
+		// A pair with a witness is not ready while it leaves out a topic that it selects.
+		if err := third.redirect(func(topic string) bool { return r.Witness || r.names(topic) }); err != nil {
 			return err
 		}
 	}
