@@ -99,7 +99,7 @@ func (r *pairRun) leaveThirdSite(ctx context.Context, p plan) error {
 		if len(names) == 0 {
 			continue
 		}
-		if p.away.failover().Mirror != "" { // the stop opens its service listener, so that is the operator's step
+		if p.away.failover().Mirror != "" { // the stop can open its service listener, so that is the operator's step
 			return stateRefusal("topics %q are copied from cluster %s: keep producers away from cluster %s, run --stop --wait --mirror %s --topics %s there, and repeat this command",
 				names, m.SourceClusterId, p.away.cluster, wire.ShellQuote(m.MirrorName), wire.ShellQuote(topicsArgument(names)))
 		}

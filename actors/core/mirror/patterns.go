@@ -28,6 +28,8 @@ type AlterPatterns struct {
 	Retype  []string // existing patterns that get Type
 	Exclude []string
 	Type    Type
+	// InWitnessedPair is that of StopTopics, for the topics that Exclude stops.
+	InWitnessedPair bool
 }
 
 func (AlterPatterns) isCommand() {}
@@ -64,7 +66,7 @@ func (s *State) decideAlterPatterns(now core.Now, c AlterPatterns) (out outcome)
 		ended = slices.Concat(ended, c.Drop)
 	}
 	s.freeNames(now, ended, nil, &out)
-	s.setPatterns(s.afterStop(next, StopTopics{}, &out), &out)
+	s.setPatterns(s.afterStop(next, StopTopics{InWitnessedPair: c.InWitnessedPair}, &out), &out)
 	return reply(out, answer)
 }
 

@@ -19,7 +19,7 @@ type StopTopics struct {
 	// A mirror with a witness fails over only with its Consent or by Force. An automatic one covers all topics.
 	Consent core.Consent
 	Force   bool
-	// InWitnessedPair is set for the failback mirror of one with a witness, which has no such record itself.
+	// InWitnessedPair is set for a mirror that copies topics of one with a witness, and has no such record itself.
 	InWitnessedPair bool
 }
 

@@ -24,6 +24,7 @@ func (h *Handlers) AlterMirrorPatterns(r *messages.AlterMirrorPatternsRequest, c
 		return
 	}
 	h.withAuthorizedMirror(call, access.Alter, r.MirrorName, func(d mirror.Description) {
+		cmd.InWitnessedPair = h.inWitnessedPair(d.Mirror)
 		if cmd.Include, why = call.authorizePatterns(r.Include); why == "" {
 			why = call.missingToDrop(d, r.Drop)
 		}

@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/clusterd/internal/outage"
+	"lockstep/clusterd/internal/routing"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -34,9 +35,7 @@ func (h *Handlers) StopMirrorTopics(r *messages.StopMirrorTopicsRequest, call *C
 func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Description, call *Call) {
 	resp := r.ResponseKind().(*messages.StopMirrorTopicsResponse)
 	cmd := mirror.StopTopics{Exclude: r.Patterns, Verb: mirror.Verb(r.Verb), Force: r.Force}
-	cmd.InWitnessedPair = slices.ContainsFunc(h.Broker.Image().Patterns, func(p image.MirrorPatterns) bool {
-		return p.Witnessed && p.Key.Mirror != d.Mirror && p.Key.Mirror.Covers(d.Mirror)
-	})
+	cmd.InWitnessedPair = h.inWitnessedPair(d.Mirror)
 	add := func(name string, code perr.Code, why, warning string) {
 		out := messages.NewStopMirrorTopicsResponseTopicResult()
 		out.TopicName, out.ErrorCode, out.ErrorMessage, out.Warning = name, int16(code), text(why), text(warning)
@@ -84,4 +83,17 @@ func topicOf(d mirror.Description, name string, id core.TopicID) (core.TopicID, 
 		}
 	}
 	return core.TopicID{}, false
+}
+
+// inWitnessedPair reports whether a mirror without a witness of its own copies topics of a pair that has one: it is that
+// pair's failback mirror, or follows a third site that their writes have moved to (V19).
+func (h *Handlers) inWitnessedPair(name core.MirrorName) bool {
+	img := h.Broker.Image()
+	if slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
+		return p.Witnessed && p.Key.Mirror != name && p.Key.Mirror.Covers(name)
+	}) {
+		return true
+	}
+	w := h.Witness
+	return w != nil && w.Store != nil && w.Mirror != name && routing.CopiesForPair(w.Mirror, name, img, h.Cluster.Registrations())
 }

@@ -34,6 +34,7 @@ type topics struct {
 	gated    string
 	stopped  string // writable after a stop that left the clients at the other site
 	followed string // stopped, but the other site has mirrored it since
+	chained  string // the pair had it or selects it, and it is now the copy of a third site's topic
 }
 
 // judge decides whether this site is the active one for a mirror (V14, V15, V19, V25).
@@ -52,6 +53,8 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 		return verdict{closePort, "this site is isolated or cannot commit records, and the other may have taken over; restore the link, or release the mirror here", ""}
 	case gated && img.Contact == image.ContactUnknown && closedUntilContact:
 		return verdict{keepPort, "the controller has not heard from the other site since it started; if this lasts, check the link, and that the controller has --failover-mirror too", ""}
+	case t.chained != "" && t.writable == "":
+		return verdict{closePort, "this site copies the topics from a third site", t.chained}
 	case t.writable != "" || hasPatterns(mirror, img) && (t.stopped == "" || t.followed != "") || img.Contact == image.TookOverEmpty:
 		return verdict{openPort, "this site takes the writes", ""}
 	case t.stopped != "":
@@ -73,11 +76,15 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 		own, mirrored := img.Mirrors[id]
 		_, registered := held[id]
 		// Deleting the mirror after a failover must not send the clients away.
-		takenOver := !mirrored && len(t.Partitions) > 0 && t.Partitions[0].TakeoverEpoch > 0
+		takenOver := !mirrored && wasTakenOver(t)
 		sync := img.Sync[id]
 		gated := slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return mirror.Covers(g.Key.Mirror) })
 		switch {
-		case !registered && !takenOver && !mirror.Covers(own.Mirror), own.Deleted, core.IsOldCopy(t.Name):
+		case own.Deleted, core.IsOldCopy(t.Name):
+		case !registered && !takenOver && !own.Standby && !mirror.Covers(own.Mirror):
+			if mirrored && own.State != image.MirrorStopped && (wasTakenOver(t) || selects(mirror, img, t.Name)) {
+				keepFirst(&found.chained, t.Name)
+			}
 		case mirrored && own.State != image.MirrorStopped:
 			keepFirst(&found.copied, t.Name)
 		case sync.Fence.Moved:
@@ -98,6 +105,34 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 		}
 	}
 	return found
+}
+
+// CopiesForPair reports whether another mirror copies a topic that the pair's mirror has protected or taken over here.
+func CopiesForPair(mirror, other core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
+	copied := func(id core.TopicID) bool {
+		return img.Mirrors[id].Mirror == other && img.Mirrors[id].State == image.MirrorMirroring
+	}
+	for key := range ledger.Entries {
+		if mirror.Covers(key.Mirror.Mirror) && copied(key.Topic) {
+			return true
+		}
+	}
+	for id, t := range img.Topics {
+		if copied(id) && wasTakenOver(t) {
+			return true
+		}
+	}
+	return false
+}
+
+func wasTakenOver(t *image.Topic) bool {
+	return len(t.Partitions) > 0 && t.Partitions[0].TakeoverEpoch > 0
+}
+
+func selects(mirror core.MirrorName, img *image.Image, topic string) bool {
+	return slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
+		return mirror.Covers(p.Key.Mirror) && p.Selector.Select(topic) != pattern.Skip
+	})
 }
 
 // keepFirst makes the choice of a name independent of map order.

@@ -78,6 +78,8 @@ func TestWhichSiteIsActive(t *testing.T) {
 	unwitnessed := image.PatternsChanged{Mirrors: []image.MirrorPatterns{{Key: dr, Selector: pattern.Selection{Rules: []pattern.Rule{everything}}.Compile()}}}
 	deleted := image.MirrorTopicChanged{ID: logs, Topic: image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring, Deleted: true}}
 	stopped := image.MirrorTopicChanged{ID: orders, Topic: image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped, Standby: true}}
+	stoppedThird := stopped
+	stoppedThird.Topic.Mirror = "other"
 	oldCopy := image.TopicChanged{Topic: image.Topic{ID: logs, Name: core.OldCopyName("logs", logs), Partitions: make([]image.Partition, 1)}}
 	takenOver := image.PartitionChanged{ID: core.PartitionID{Topic: orders}, Partition: image.Partition{TakeoverEpoch: 1024}}
 	for _, test := range []struct {
@@ -88,6 +90,7 @@ func TestWhichSiteIsActive(t *testing.T) {
 		{"no mirror", newSite(), closePort},
 		{"only another mirror", newSite().gated(north, orders), closePort},
 		{"patterns but no topic", newSite().patterns(everything), openPort},
+		{"patterns that select only a third site's copy", newSite().patterns(everything).mirrored("other", orders, image.MirrorMirroring), closePort},
 		{"patterns at a source that has lost its data", newSite().apply(unwitnessed), closePort},
 		{"isolated source without a topic", newSite().patterns(everything).contact(image.Isolated), closePort},
 		{"retired patterns", newSite().patterns(), closePort},
@@ -109,6 +112,7 @@ func TestWhichSiteIsActive(t *testing.T) {
 		{"failed over with the copy of a deleted topic", newSite().mirrored("dr", orders, image.MirrorStopped).apply(deleted), openPort},
 		{"stopped without force", newSite().apply(stopped), closePort},
 		{"stopped without force, and the other site has only patterns", newSite().apply(stopped).patterns(everything), closePort},
+		{"a third site's mirror stopped without force", newSite().apply(stoppedThird).patterns(everything), closePort},
 		{"stopped without force, and then followed", newSite().apply(stopped).gated(dr, orders), openPort},
 		{"stopped without force, followed and released", newSite().apply(stopped).entry(dr, orders, released).patterns(everything), openPort},
 		{"failed over, mirror deleted", newSite().apply(takenOver), openPort},
@@ -119,6 +123,16 @@ func TestWhichSiteIsActive(t *testing.T) {
 	} {
 		if got := judge("dr", test.site.img, test.site.ledger); got.action != test.want {
 			t.Errorf("%s: got %+v, want action %d", test.name, got, test.want)
+		}
+	}
+}
+
+func TestOnlyFormerTopicsOfThePairAreCopiedForIt(t *testing.T) {
+	takenOver := image.PartitionChanged{ID: core.PartitionID{Topic: orders}, Partition: image.Partition{TakeoverEpoch: 1024}}
+	for s, want := range map[*site]bool{newSite(): false, newSite().apply(takenOver): true, newSite().entry(dr, orders, registration.LedgerEntry{}): true} {
+		s.mirrored("other", orders, image.MirrorMirroring)
+		if got := CopiesForPair("dr", "other", s.img, s.ledger); got != want {
+			t.Errorf("with the ledger %v: %v, want %v", s.ledger.Entries, got, want)
 		}
 	}
 }
