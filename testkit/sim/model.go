@@ -102,7 +102,7 @@ type topicCopy struct {
 	covered     bool  // it was SYNC when it was last a copy
 	fencedAt    int64 // since when it has been handing the topic over
 	handedOver  bool
-	reopenedAt  int64 // since when it has taken writes again after that, which needs --force
+	reopened    bool // it has taken writes again after that, which needs --force
 	tookOver    bool
 	dropped     bool // the operator has deleted the topic here
 	unaware     bool // it was a former writer then, and did not know that
@@ -257,6 +257,9 @@ func (m *model) followRoles(p *process) {
 		if c.role == roleCopy && c.upstream != nil {
 			if old := t.copies[c.upstream.index]; old.role == roleFormer && old.upstream == s && old.knewAt == 0 && c.since > old.since {
 				m.setRole(t, c.upstream, roleWriter, nil)
+				for _, x := range m.transactions {
+					x.exempt = x.exempt || m.excuse(splitBrain, t.isOutput() && x.endedAt == 0 && x.movedTo.has(s))
+				}
 			}
 		}
 		if c.role == roleCopy || c.role == roleFormer && img.Sync[t.id].Fence.Moved {
@@ -269,10 +272,10 @@ func (m *model) followRoles(p *process) {
 		if fenced := img.Sync[t.id].Fence != (image.Fence{}); !fenced || c.fencedAt == 0 {
 			c.fencedAt = map[bool]int64{true: m.world.now}[fenced]
 		}
-		if moved := img.Sync[t.id].Fence.Moved; moved || c.role != roleWriter {
-			c.handedOver, c.reopenedAt = moved, 0
-		} else if c.handedOver {
-			c.handedOver, c.reopenedAt = false, m.world.now
+		if moved := img.Sync[t.id].Fence.Moved; moved || c.role != roleWriter && c.role != roleAbsent {
+			c.handedOver, c.reopened = moved, false
+		} else if c.handedOver && c.role == roleWriter {
+			c.handedOver, c.reopened = false, true
 		}
 		if c.fencedAt == m.world.now && t.isOutput() {
 			m.handsOver(s)
@@ -315,6 +318,9 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 		took = d.Topics[i]
 	}
 	if source != nil {
+		if m.excuse(forced, took.Verb == mirror.VerbSwitchover && t.copies[source.index].reopened) {
+			took.Verb, t.lossyAt = mirror.VerbFailover, m.world.now // the source has gone on without this site
+		}
 		m.moved(t, source, s, took.Verb)
 	}
 	m.setRole(t, s, roleWriter, nil)

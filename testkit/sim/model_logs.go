@@ -154,9 +154,8 @@ func (m *model) markSuperseded(s *site, t *modelTopic) {
 func (m *model) checkHandover(t *modelTopic, from, to *site) {
 	m.applyPolicies(from, t)
 	has, _ := m.stored(to, t)
-	reopened := t.copies[from.index].reopenedAt
 	for _, r := range t.records {
-		if r.held.has(from) && !r.expired && !has[r] && !m.excuse(forced, reopened != 0 && r.ackedAt >= reopened) {
+		if r.held.has(from) && !r.expired && !has[r] {
 			m.world.found(ruleRetention, "%s has taken over %s in a switchover without %s", to.id, t.name, r)
 		}
 	}
