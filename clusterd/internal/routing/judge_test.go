@@ -113,6 +113,7 @@ func TestWhichSiteIsActive(t *testing.T) {
 		{"stopped without force", newSite().apply(stopped), closePort},
 		{"stopped without force, and the other site has only patterns", newSite().apply(stopped).patterns(everything), closePort},
 		{"a third site's mirror stopped without force", newSite().apply(stoppedThird).patterns(everything), closePort},
+		{"stopped without force after a takeover without topics", newSite().apply(stoppedThird).contact(image.TookOverEmpty), closePort},
 		{"stopped without force, and then followed", newSite().apply(stopped).gated(dr, orders), openPort},
 		{"stopped without force, followed and released", newSite().apply(stopped).entry(dr, orders, released).patterns(everything), openPort},
 		{"failed over, mirror deleted", newSite().apply(takenOver), openPort},
