@@ -114,13 +114,14 @@ func (a *assessment) assessMirror(m mirrorFacts) {
 			continue // only the site that takes its writes can protect it
 		}
 		// After a plain stop the source's topic lives on, and the former copy does not stand for it.
-		if t := a.byName[missing.Topic]; t != nil && t.inbound.source == r.source && (t.readOnly || t.copied.Verb != mirror.VerbStop) {
+		t := a.byName[missing.Topic]
+		if t != nil && t.inbound.source == r.source && (t.readOnly || t.copied.Verb != mirror.VerbStop) {
 			continue
 		}
 		l := newLeg(r, notMirrored)
 		if l.reason = missing.Reason; selector.Select(missing.Topic) == pattern.Sync {
 			l.condition = selectedButMissing
-		} else if ended.Match(missing.Topic) {
+		} else if ended.Match(missing.Topic) || t != nil && !t.readOnly { // --start would ask to delete the local topic, which may be the current one
 			l.condition = noLongerMirrored
 		}
 		a.add(&topic{name: missing.Topic, inbound: r, readOnly: true, legs: []leg{l}})
