@@ -251,12 +251,12 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 		if len(r.Topics) > 0 && (p.home.follows() || p.away.follows()) {
 			had.include = nil
 		}
-		// Whatever an older mirror excludes, a topic is in the pair if it has moved since, if it waits for a site that lacks
-		// it, or if the mirror with the witness copies it.
+		// Whatever an older mirror excludes, a topic is in the pair if it has moved since, if it waits for a site that does not
+		// copy it, or if the mirror with the witness copies it.
 		for _, pair := range [][2]*siteState{{p.home, p.away}, {p.away, p.home}} {
 			s, other := pair[0], pair[1]
 			for name, h := range s.held {
-				if h.Holds == standing.HoldsHandedOver && !h.Rival || h.Gated && other.held[name].Holds == standing.HoldsNothing ||
+				if h.Holds == standing.HoldsHandedOver && !h.Rival || h.Gated && other.held[name].Holds != standing.HoldsCopy ||
 					r.Witness && h.mirror == s.name && mirroring(h.record) {
 					had.exclude = slices.DeleteFunc(slices.Clone(had.exclude), func(e string) bool { return e == name || e == regexp.QuoteMeta(name) })
 				}

@@ -79,6 +79,14 @@ func TestAdviceLeadsBackToProtected(t *testing.T) {
 			{Action: "switchover", Site: 1, Mirror: "dr", PauseMs: 1500}, {Action: "start", Peer: 1, Variant: "--sync", PauseMs: 1500}, {Action: "kill-site"},
 			{Action: "delete-topic", Site: 1, Topic: a}, {Action: "start", Site: 1, Peer: 2, Variant: "--sync", PauseMs: 1500},
 		}, "no site accepts their writes"},
+		"a rejoin excluded the topics that were stopped": {1, true, []Step{
+			{Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "kill-site"}, {Action: "failover", Site: 1, Mirror: pairMirror, Topic: a, Variant: "--force", PauseMs: 600},
+			{Action: "stop", Site: 1, Mirror: pairMirror, PauseMs: 4000},
+		}, "Both sites may accept writes"},
+		"the old source has a topic that was created again at the new one": {1, false, []Step{
+			{Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "switchover", Site: 1, Mirror: "dr", Topic: a, PauseMs: 1500},
+			{Action: "recreate-topic", Site: 1, Topic: a, PauseMs: 4000},
+		}, "--pair"},
 		"the standby was stopped": {1, true, []Step{{Action: "stop", Site: 1, Mirror: pairMirror, PauseMs: 1500}},
 			"dc1: status says: Both sites may accept writes"},
 		"a third site has another topic of the same name": {2, false, []Step{
