@@ -132,10 +132,16 @@ func (m *model) markSuperseded(s *site, t *modelTopic) {
 				}
 			}
 		}
+		before := map[string]int64{} // the newest offset of each key among the records that were sent earlier
 		for _, r := range t.records {
 			// Compaction may have removed the tombstone since the last look.
 			if r.tombstone && r.partition == index && (r.site == s || r.held.has(s) || r.expired) {
 				newest[r.key] = max(newest[r.key], r.offset)
+				if r.offset < 0 { // its response may have been lost
+					newest[r.key] = max(newest[r.key], before[r.key]+1)
+				}
+			} else if r.partition == index {
+				before[r.key] = max(before[r.key], r.offset)
 			}
 		}
 		for _, r := range t.records {
