@@ -66,3 +66,18 @@ func TestTopicOverTheLimitStaysClosedAtTheSource(t *testing.T) {
 		}
 	}
 }
+
+func TestMirrorWithoutTopicsFailsOverOnlyFromASettledSource(t *testing.T) { // V44
+	d := newSite(t)
+	d.do(CreateMirror{Mirror: "m", SourceCluster: "src", Config: map[string]string{"bootstrap.servers": "x:1"}})
+	d.do(AlterPatterns{Include: []string{".*"}, Type: TypeSync})
+	d.do(ReportPatterns{Selection: d.s.patterns.registered()})
+	d.unready(true)
+	for _, settled := range []bool{false, true} {
+		why := d.unready(settled)
+		d.do(StopTopics{Verb: VerbFailover, Consent: automatic("2")})
+		if tookOver := !d.s.follows(); tookOver != settled || (why == "") != settled {
+			t.Errorf("source settled: %t, but took over: %t, and not ready because %q", settled, tookOver, why)
+		}
+	}
+}

@@ -113,4 +113,5 @@ const (
 	recopyKeepsGate            = true // R15, R2: only an operator lets producers continue without a mirror that copies a log again
 	missedTombstonesBlockSync  = true // R15: a copy that may keep deleted keys does not count
 	additionsNeedSettledSource = true // V43: a topic that is not SYNC yet may lack records that the source acknowledged alone
+	emptyNeedsSettledSource    = true // V44: the source may have a topic that this site does not know of
 )

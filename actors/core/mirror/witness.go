@@ -120,7 +120,8 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	out.Events = append(out.Events, ticketIssued{c.Ticket, patterns, c.SourceSettled})
 	unconfirmed := unheard(topics)
 	answer.Empty = len(topics) == 0
-	answer.Alone, answer.Patterns, answer.Unprotected = s.alone(), patterns.digest, s.unprotected(topics, patterns.Selector, false)
+	answer.Alone, answer.Patterns = s.alone(), patterns.digest
+	answer.Unprotected = cmp.Or(s.lacksTopics(topics, c.SourceSettled), s.unprotected(topics, patterns.Selector, false))
 	answer.Unready, answer.Heard = cmp.Or(answer.Unprotected, unconfirmed), len(topics) > 0 && unconfirmed == ""
 	answer.Diverged = slices.ContainsFunc(topics, s.keepsGate)
 	answer.SourceLost = s.onlySourceLost(topics, patterns.Selector)
@@ -195,12 +196,17 @@ func (s *State) keepsGate(t *topic) bool {
 	return s.witnessed && t.phase() == Diverged && t.Standing && t.Pending == pendingNone && t.wants() == TypeSync && divergedKeepsGate
 }
 
+// lacksTopics refuses a mirror without topics, unless the witness shows that the source has acknowledged nothing else (V44).
+func (s *State) lacksTopics(topics []*topic, sourceSettled bool) string {
+	if len(topics) == 0 && (!sourceSettled && emptyNeedsSettledSource || !s.follows()) {
+		return fmt.Sprintf("mirror %s has no topics", s.name)
+	}
+	return ""
+}
+
 // unprotected says why this cluster may lack acknowledged records although the source has not released the mirror.
 // With sourceLost it overlooks what follows from a restore of the source.
 func (s *State) unprotected(topics []*topic, selector pattern.Selector, sourceLost bool) string {
-	if len(topics) == 0 && (!s.sourceSettled || !s.follows()) {
-		return fmt.Sprintf("mirror %s has no topics", s.name)
-	}
 	for _, t := range topics {
 		if cause := standing.Of(s.armedCopy(t, sourceLost)); cause != standing.Protected {
 			return s.explainCause(t, cause)
@@ -274,7 +280,7 @@ func (s *State) refuseMove(c StopTopics, topics []*topic, left int) (text string
 	}
 	topics = established(topics, s.sourceSettled)
 	selector := s.compiledPatterns().Selector
-	unprotected := s.unprotected(topics, selector, false)
+	unprotected := cmp.Or(s.lacksTopics(topics, s.sourceSettled), s.unprotected(topics, selector, false))
 	if c.Consent.Automatic && s.onlySourceLost(topics, selector) {
 		unprotected = ""
 	}
