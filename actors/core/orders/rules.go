@@ -49,4 +49,9 @@ const (
 	behindSiteDoesNotRelease   = true // V21: it would acknowledge other records at their offsets
 	unclearedSiteRefusesWrites = true // V21: a backup from a time when the site was alone would be a second writer
 	aloneUntilConfirmed        = true // V41: a source stays alone until its standby has the changes that it acknowledged alone
+	switchoverIsNotReady       = true // V24: a source that has handed a topic over does not take it back if the standby is lost
+	forcedFailoverClosesSource = true // V25: clients would write to both sites
+	holdAdminResponses         = true // V40: with a witness, an admin change is acknowledged only once the standby has it
+	settingsNeedSettledSource  = true // V42: retention by an outdated setting would delete acknowledged records
+	distrustRestoredSource     = true // V45: nothing is copied from a restarted source until its logs are confirmed
 )

@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
 )
 
@@ -27,9 +28,7 @@ const (
 )
 
 // MayHold is a cheap test that is false if AwaitStandbyTopics would return at once because the site has no witness.
-func MayHold(c *broker.Cluster) bool {
-	return holdAdminResponses && slices.ContainsFunc(c.Newest().Patterns, func(p image.MirrorPatterns) bool { return p.Witnessed && !p.Released })
-}
+func MayHold(c *broker.Cluster) bool { return orders.MayHoldChanges(c.Newest()) }
 
 // AwaitStandbyTopics blocks until the standby has stored the changes that this site has made so far, or the mirror is released.
 // It has one result for each topic that was created, changed or deleted; the empty name stands for a change of offsets,
@@ -76,7 +75,7 @@ func (s *Service) awaitStandby(ctx context.Context, key core.MirrorKey, topics [
 				expired = true
 				return false
 			}
-			return img.PatternsOf(key).Released || acknowledgesAlone(img, key, name)
+			return img.PatternsOf(key).Released || orders.AcknowledgesAlone(img, key, name)
 		})
 		if expired || !slices.Contains(slices.Collect(maps.Values(missing)), "") {
 			break
@@ -135,27 +134,17 @@ func (s *Service) handsOver(img *image.Image, key core.MirrorKey) (found bool) {
 		if fence := img.Sync[id].Fence; fence.Moved {
 			found = found || recent && fence.By == key
 		} else {
-			found = found || isGated(img, key, id)
+			found = found || orders.IsGated(img, key, id)
 		}
 	}
 	return found
 }
 
-func isGated(img *image.Image, key core.MirrorKey, id core.TopicID) bool {
-	return slices.ContainsFunc(img.Sync[id].Gates, func(g image.Gate) bool { return g.Key == key })
-}
-
 // protects reports whether a change of a topic, which may have been deleted, must reach the standby.
 func protects(img *image.Image, key core.MirrorKey, name string) bool {
 	if _, exists := img.Names[name]; exists || name == "" || name == allTopics {
-		return !acknowledgesAlone(img, key, name)
+		return !orders.AcknowledgesAlone(img, key, name)
 	}
 	p := img.PatternsOf(key)
 	return p.Selector.Select(name) == pattern.Sync && img.MayMirror(p.Reader, name)
-}
-
-// acknowledgesAlone reports whether a topic exists and accepts records without the mirror.
-func acknowledgesAlone(img *image.Image, key core.MirrorKey, name string) bool {
-	id, exists := img.Names[name]
-	return exists && !isGated(img, key, id) && img.Sync[id].Fence.By != key && !slices.Contains(img.Awaited(id), key)
 }

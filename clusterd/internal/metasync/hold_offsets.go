@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/transaction"
 	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
@@ -105,7 +106,7 @@ func (s *Service) AwaitOffsets(topics []core.TopicID) transaction.MarkerOutcome 
 			return transaction.MarkerMoved
 		}
 		if !slices.ContainsFunc(waits, func(w wait) bool {
-			released := !slices.ContainsFunc(topics, func(id core.TopicID) bool { return isGated(img, w.key, id) })
+			released := !slices.ContainsFunc(topics, func(id core.TopicID) bool { return orders.IsGated(img, w.key, id) })
 			return len(w.in.missing(w.change, func(string) bool { return released })) > 0
 		}) {
 			return transaction.MarkerCommitted

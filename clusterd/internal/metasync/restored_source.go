@@ -8,11 +8,9 @@ import (
 	"github.com/google/uuid"
 
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
 )
-
-// comparePatience bounds how long a partition that the source cannot serve holds up the metadata of all topics.
-const comparePatience = 10 * time.Second
 
 // sourceRun identifies a start of the source's controller by the id of its feed.
 type sourceRun struct {
@@ -40,7 +38,7 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 	case r.name != r.WitnessedMirror:
 		err = emptied(reply.Mirror.Topics, u.topics)
 	default:
-		err = doubtAbout(reply.Mirror.Topics, r.sourceRun.seenAt, r.env.Now())
+		err = orders.DoubtAboutSource(reply.Mirror.Topics, r.sourceRun.seenAt, r.env.Now())
 		if err == nil && r.env.Since(r.sourceRun.seenAt) < mirror.RestorePatience*r.failoverTimeout() {
 			err = undeleted(reply.Mirror.Deleted, u.topics)
 		}
@@ -48,24 +46,6 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 	if u.err, r.sourceRun.trusted = err, err == nil; err != nil {
 		r.reader.cursor = cursor{} // the next read must be complete again
 	}
-}
-
-// doubtAbout says why the logs do not show yet that a source which was first seen at seenAt has kept its data.
-func doubtAbout(topics []mirror.TopicDescription, seenAt, now time.Time) error {
-	if !distrustRestoredSource {
-		return nil
-	}
-	for _, t := range topics {
-		switch {
-		case t.Phase == mirror.Diverged || t.Phase == mirror.Orphaned:
-			return fmt.Errorf("it has restarted and topic %q is %s, so its metadata may come from a backup; clusterctl status shows the remedy", t.Name, t.Phase)
-		case t.Phase == mirror.Stopping && t.Verb == mirror.VerbFailover:
-			return fmt.Errorf("it has restarted during the failover of topic %q", t.Name)
-		case t.Phase == mirror.Sync && t.ContactWall < seenAt.UnixMilli() && now.Sub(seenAt) < comparePatience:
-			return fmt.Errorf("it has not confirmed topic %q since it restarted", t.Name)
-		}
-	}
-	return nil
 }
 
 // undeleted finds a restore that the logs do not show (V46).

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 )
 
 func TestRestartedSourceIsTrustedOnlyAfterItsLogsAre(t *testing.T) {
@@ -19,14 +20,14 @@ func TestRestartedSourceIsTrustedOnlyAfterItsLogsAre(t *testing.T) {
 	}{
 		"confirmed since":         {confirmed, 0, true},
 		"confirmed before":        {unconfirmed, 0, false},
-		"unavailable":             {unconfirmed, comparePatience, true},
+		"unavailable":             {unconfirmed, orders.ComparePatience, true},
 		"released":                {mirror.TopicDescription{Phase: mirror.CatchingUp}, 0, true},
 		"diverged":                {mirror.TopicDescription{Phase: mirror.Diverged}, time.Hour, false},
 		"orphaned":                {mirror.TopicDescription{Phase: mirror.Orphaned}, time.Hour, false},
 		"failing over":            {mirror.TopicDescription{Phase: mirror.Stopping, Verb: mirror.VerbFailover}, time.Hour, false},
 		"handed over by a source": {mirror.TopicDescription{Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}, 0, true},
 	} {
-		if err := doubtAbout([]mirror.TopicDescription{confirmed, row.topic}, seenAt, seenAt.Add(row.waited)); (err == nil) != row.trusted {
+		if err := orders.DoubtAboutSource([]mirror.TopicDescription{confirmed, row.topic}, seenAt, seenAt.Add(row.waited)); (err == nil) != row.trusted {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}

@@ -18,8 +18,6 @@ const (
 	finalOffsetsWithinCommittedLog = true // D22: the final offsets are fitted to a log end that no election can lower
 	feedSendsConsistentACLs        = true // D22: the ACLs that a feed has sent are those that the source had at one moment
 
-	holdAdminResponses      = true // V40: with a witness, an admin change is acknowledged only once the standby has it
 	confirmOnlyWhatIsStored = true // V40: the standby confirms a change only when a failover would keep it
 	suspendUnlessTrusted    = true // V42: cleanup goes on after a failover only if the witness shows that no acknowledged setting is missing
-	distrustRestoredSource  = true // V45: nothing is copied from a restarted source until its logs are confirmed
 )

@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 )
 
 const (
@@ -111,7 +112,7 @@ func (r *runner) allCaughtUp(gated int32) bool {
 // countGated leaves out the topics that the mirror has taken over. They keep their gate, and never become SYNC again.
 func countGated(img *image.Image, key core.MirrorKey) (n int32) {
 	for id := range img.Topics {
-		if fence := img.Sync[id].Fence; isGated(img, key, id) && (!fence.Moved || fence.By != key) {
+		if fence := img.Sync[id].Fence; orders.IsGated(img, key, id) && (!fence.Moved || fence.By != key) {
 			n++
 		}
 	}

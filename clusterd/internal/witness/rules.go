@@ -14,7 +14,6 @@ const (
 	laterStandbyTakesPrecedence = true // V21: the site that was the standby last has taken over since, whatever the witness has lost
 	handoverKeepsGate           = true // V23: a release would leave each site with some of the topics
 	standbyFinishesSwitchover   = true // V24: one service listener is open, so the topics at the other site would get no writes
-	forcedFailoverClosesSource  = true // V25: clients would write to both sites
 	lateReportsDoNotCount       = true // V15: a report that was delayed says nothing of the destination now
 	heldReportsDoNotReopen      = true // V15: a former writer would refuse the sequence numbers that its producers have reached elsewhere
 	unfitSourceKeepsGate        = true // V30: a source whose own disk holds up the reports must not release the standby that would replace it

@@ -81,9 +81,7 @@ func (l *loop) beforeActing(kind decision, peer orders.WitnessEntry) {
 		l.settling.dropQuestion()
 		return
 	}
-	// A restored source cannot become settled again after a restart of this site, which copies nothing from it (V45).
-	current := peer.Source.Settled || peer.Source.SettledBefore && l.series.Resumed || peer.History.Behind
-	if l.Metadata == nil || !current || peer.Source.Alone {
+	if l.Metadata == nil || !(orders.WitnessView{Series: l.series, Peer: peer}).HasSettings() {
 		return
 	}
 	ctx, cancel := l.env.WithTimeout(l.ctx, storeTimeout)

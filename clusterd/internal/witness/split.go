@@ -44,13 +44,8 @@ type finishing struct {
 
 // observeSplit completes an observation with the topics that this site has taken over while the other still writes.
 func (l *loop) observeSplit(ctx context.Context, b *observation, key core.MirrorKey) error {
-	source, destination := &b.next.Source, &b.next.Destination
-	// A failover ends the patterns, possibly before its site writes to the witness. The source then no longer counts as alone.
-	if b.peer.Run != "" && b.peer.Destination.Follows() && (source.Alone || hasSyncPattern(l.Site.Newest(), key)) {
-		source.AloneFirst = source.Alone
-	} else {
-		source.AloneFirst = b.own.IsOf(l.pairing) && b.own.Source.AloneFirst && !destination.Follows()
-	}
+	view, destination := orders.WitnessView{Own: l.ownEntry(*b), Peer: b.peer.WitnessEntry}, &b.next.Destination
+	b.next.Source.AloneFirst = view.AloneFirst(b.next, hasSyncPattern(l.Site.Newest(), key))
 	halfway, contested := b.peer.Source.Handover && !b.mirror.Alone, b.peer.Source.AloneFirst && b.mirror.Alone
 	if !halfway && !contested {
 		return nil
@@ -100,7 +95,7 @@ func stillHere(t mirror.TopicDescription, img *image.Image) bool {
 // resolveSplit acts on a beat that the witness has confirmed.
 func (l *loop) resolveSplit(own, peer orders.WitnessEntry, timeout time.Duration) {
 	var overruledAt time.Time
-	if own.Source.AloneFirst && !peer.Source.AloneFirst && peer.Destination.FailedOver && forcedFailoverClosesSource {
+	if own.IsOverruledBy(peer) {
 		overruledAt = l.peerSeen
 	}
 	l.locked(func() { l.overruledAt = overruledAt })

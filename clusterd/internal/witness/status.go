@@ -128,7 +128,7 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 	var rejoin string
 	l.locked(func() { rejoin = l.rejoined })
 	quiet := l.env.Since(l.peerSeen) > staleAfter(timeout)
-	switch {
+	switch obstacle := orders.ObstacleTo(source, destination, quiet); {
 	case peer.Run == "":
 		status.Reason = fmt.Sprintf("the witness has no entry of cluster %s: give it the same --failover-mirror, --witness-etcd and prefix, and a mirror %s", l.peerID, l.Mirror)
 	case status.Source == "" && quiet:
@@ -144,20 +144,20 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 		status.Reason = "neither site mirrors the other: " + cmp.Or(rejoin, "if the former source does not rejoin within a minute, its status says why, or run clusterctl mirrors --pair")
 	case own.Destination.Follows() && peer.Destination.Follows():
 		status.Reason = fmt.Sprintf("both sites have topics or patterns in mirror %s, and it protects one direction: at the site that takes the writes, remove them with --alter --drop-patterns or --stop", l.Mirror)
-	case source.Source.Alone:
+	case obstacle == orders.SourceIsAlone:
 		status.Reason = fmt.Sprintf("cluster %s acknowledges records alone: %s", status.Source, source.Source.Problem)
-	case destination.Destination.Problem != "":
+	case obstacle == orders.CopyIsUnready:
 		status.Reason = fmt.Sprintf("cluster %s cannot take over: %s", destinationID, destination.Destination.Problem)
-	case quiet:
+	case obstacle == orders.PeerIsQuiet:
 		status.Reason = fmt.Sprintf("cluster %s does not write to the witness: start it, or repair its connection", l.peerID)
-	case source.Source.Handover && destination.Destination.SwitchedOver != "":
+	case obstacle == orders.SwitchoverIsInterrupted:
 		status.Reason = fmt.Sprintf("a switchover has moved topic %q to cluster %s and left others behind: if they do not follow within a minute, run clusterctl mirrors --switchover there",
 			printable(destination.Destination.SwitchedOver), destinationID)
-	case destination.Destination.Handover:
+	case obstacle == orders.SwitchoverIsUnderWay:
 		status.Reason = fmt.Sprintf(switchingText, destinationID)
-	case source.Source.Patterns != destination.Destination.Patterns:
+	case obstacle == orders.PatternsDiffer:
 		status.Reason = fmt.Sprintf("cluster %s does not have the current patterns of the mirror yet", status.Source)
-	case !own.Trusts || !peer.Trusts:
+	case obstacle != orders.NoObstacle:
 		status.Reason = justStartedText
 	default:
 		status.Ready = true

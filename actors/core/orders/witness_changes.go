@@ -1,0 +1,57 @@
+package orders
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+)
+
+// These decisions keep an automatic failover from undoing an admin change that was acknowledged (V40, V42, V45).
+
+// ComparePatience bounds how long a partition that the source cannot serve holds up the metadata of all topics.
+const ComparePatience = 10 * time.Second
+
+// MayHoldChanges is false if no standby can take over by itself, so that no admin change waits.
+func MayHoldChanges(img *image.Image) bool {
+	return holdAdminResponses && slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Witnessed && !p.Released })
+}
+
+// IsGated reports whether the writes to a topic wait for a mirror.
+func IsGated(img *image.Image, key core.MirrorKey, id core.TopicID) bool {
+	return slices.ContainsFunc(img.Sync[id].Gates, func(g image.Gate) bool { return g.Key == key })
+}
+
+// AcknowledgesAlone reports whether a topic exists and accepts records without the mirror. Its changes do not wait either.
+func AcknowledgesAlone(img *image.Image, key core.MirrorKey, name string) bool {
+	id, exists := img.Names[name]
+	return exists && !IsGated(img, key, id) && img.Sync[id].Fence.By != key && !slices.Contains(img.Awaited(id), key)
+}
+
+// HasSettings reports whether a standby that takes over has every setting that its source acknowledged (V42).
+func (v WitnessView) HasSettings() bool {
+	// A restored source cannot become settled again after a restart of this site, which copies nothing from it (V45).
+	current := v.Peer.Source.Settled || v.Peer.Source.SettledBefore && v.Series.Resumed || v.Peer.History.Behind
+	return current && !v.Peer.Source.Alone || !settingsNeedSettledSource
+}
+
+// DoubtAboutSource says why the logs do not show yet that a source which was first seen at seenAt has kept its data (V45).
+func DoubtAboutSource(topics []mirror.TopicDescription, seenAt, now time.Time) error {
+	if !distrustRestoredSource {
+		return nil
+	}
+	for _, t := range topics {
+		switch {
+		case t.Phase == mirror.Diverged || t.Phase == mirror.Orphaned:
+			return fmt.Errorf("it has restarted and topic %q is %s, so its metadata may come from a backup; clusterctl status shows the remedy", t.Name, t.Phase)
+		case t.Phase == mirror.Stopping && t.Verb == mirror.VerbFailover:
+			return fmt.Errorf("it has restarted during the failover of topic %q", t.Name)
+		case t.Phase == mirror.Sync && t.ContactWall < seenAt.UnixMilli() && now.Sub(seenAt) < ComparePatience:
+			return fmt.Errorf("it has not confirmed topic %q since it restarted", t.Name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,16 @@
+package orders
+
+// AloneFirst reports whether the site was alone when the other last followed it (V25). next is the entry that it is about
+// to write, and v.Own is empty unless it is the site's.
+func (v WitnessView) AloneFirst(next WitnessEntry, hasSyncPattern bool) bool {
+	// A failover ends the patterns, possibly before its site writes to the witness. The source then no longer counts as alone.
+	if v.Peer.Run != "" && v.Peer.Destination.Follows() && (next.Source.Alone || hasSyncPattern) {
+		return next.Source.Alone
+	}
+	return v.Own.Source.AloneFirst && !next.Destination.Follows()
+}
+
+// IsOverruledBy reports whether a source that acknowledges alone must leave the clients to a site that failed over by force.
+func (e WitnessEntry) IsOverruledBy(peer WitnessEntry) bool {
+	return e.Source.AloneFirst && !peer.Source.AloneFirst && peer.Destination.FailedOver && forcedFailoverClosesSource
+}
