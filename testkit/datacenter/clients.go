@@ -174,13 +174,27 @@ func (d *Datacenter) Stored(t T, topic string, index int32) Consumed {
 }
 
 // fetchAll leaves out the ranges that compaction has emptied, which each replica joins in its own way.
-func (d *Datacenter) fetchAll(t T, topic string, index int32, version int16) Consumed {
+func (d *Datacenter) fetchAll(t T, topic string, index int32, version int16) (seen Consumed) {
+	t.Helper()
+	// Metadata can name a leader that has just stopped, or that has not heard of its election yet.
+	Eventually(t, fmt.Sprintf("the leader of %s/%d at %s serves fetches", topic, index, d.Cluster), func() (string, bool) {
+		var err error
+		seen, err = d.fetchFromLeader(t, topic, index, version)
+		return fmt.Sprint(err), err == nil
+	})
+	return seen
+}
+
+// fetchFromLeader returns the errors on which a client looks the leader up again, and fails the test on any other.
+func (d *Datacenter) fetchFromLeader(t T, topic string, index int32, version int16) (Consumed, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), Patience)
 	defer cancel()
 	view := d.Partition(t, topic, index)
 	conn, err := client.Dial(ctx, d.real(view.Address), client.Options{ClientID: "raw"})
-	Must(t, err)
+	if err != nil {
+		return Consumed{}, err
+	}
 	defer conn.Close()
 	var seen Consumed
 	for at := int64(0); ; {
@@ -203,12 +217,16 @@ func (d *Datacenter) fetchAll(t T, topic string, index int32, version int16) Con
 				continue
 			}
 		}
-		if got.ErrorCode != 0 {
-			t.Fatalf("fetch %s/%d of %s at %d: %s", topic, index, d.Cluster, at, perr.Code(got.ErrorCode).Name())
+		switch code := perr.Code(got.ErrorCode); code {
+		case perr.None:
+		case perr.NotLeaderOrFollower, perr.OffsetNotAvailable, perr.UnknownTopicId:
+			return seen, errors.New(code.Name())
+		default:
+			t.Fatalf("fetch %s/%d of %s at %d: %s", topic, index, d.Cluster, at, code.Name())
 		}
 		seen.HW = got.HighWatermark
 		if len(got.Records) == 0 {
-			return seen
+			return seen, nil
 		}
 		for rest := got.Records; len(rest) > 0; {
 			var b batch.Batch
