@@ -257,9 +257,6 @@ func (m *model) followRoles(p *process) {
 		if c.role == roleCopy && c.upstream != nil {
 			if old := t.copies[c.upstream.index]; old.role == roleFormer && old.upstream == s && old.knewAt == 0 && c.since > old.since {
 				m.setRole(t, c.upstream, roleWriter, nil)
-				for _, x := range m.transactions {
-					x.exempt = x.exempt || m.excuse(splitBrain, t.isOutput() && x.endedAt == 0 && x.movedTo.has(s))
-				}
 			}
 		}
 		if c.role == roleCopy || c.role == roleFormer && img.Sync[t.id].Fence.Moved {

@@ -125,7 +125,9 @@ func (m *model) checkCopy(s, source *site, t *modelTopic, claim describedTopic, 
 		age := (source.wall() - claim.ClaimTimeMs) * ms
 		until = m.world.now - age - age/100 - 5*ms // the clock of the source drifts
 	}
-	if m.missedRollback(s, until) {
+	// Until a restored node has opened its disk, its site cannot tell it from one that is down with all its records.
+	starting := slices.ContainsFunc(s.machines, func(node *machine) bool { return node.alive() == nil || !node.alive().ready })
+	if m.missedRollback(s, until) || starting && m.cannotKnow(m.sites[s.index].damagedAt, until) {
 		return
 	}
 	if claim.Phase == "SYNC" {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/pattern"
 	"lockstep/protocol/admin"
 )
@@ -230,7 +231,7 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 			if o.prober.at = nil; o.prober.connect(t.name) != nil {
 				err = o.writeOne(ctx, o.prober.at, t.name)
 			}
-			if cancel(); len(t.copies) > 2 && t.copies[2].role == roleWriter {
+			if cancel(); len(t.copies) > 2 && (t.copies[2].role == roleWriter || isOpening(w.sites[2], t)) {
 				return // an operator has just moved the writes to the third site, which has no service listener
 			} else if err != nil && w.now > deadline {
 				why := strings.Trim(downReason.ReplaceAllString(o.awaitReady(0), ""), "; ")
@@ -257,6 +258,12 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 		}
 		w.cover(coverDrill)
 	}
+}
+
+// isOpening reports whether a topic has been handed over to a site, which is about to make it writable.
+func isOpening(s *site, t *modelTopic) bool {
+	p := s.serving()
+	return p != nil && p.newest.Mirrors[t.id].State == image.MirrorStopping
 }
 
 // waitsForThirdSite reports whether the writer of a topic has a SYNC destination that it cannot reach.
