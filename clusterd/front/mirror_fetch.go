@@ -185,6 +185,9 @@ func floorOf(key core.MirrorKey, p messages.ReplicaFloorsPartition) highwater.Re
 // again at each attempt: a registration that was released meanwhile ends the read above HW at once.
 func (m *mirrorFetch) bound(id core.PartitionID, isolation int8) (partition.Position, perr.Code) {
 	if m != nil {
+		if m.front.control.Witness.HidesCopy(m.front.broker.Image(), id.Topic) {
+			return partition.PositionHW, perr.UnknownLeaderEpoch
+		}
 		if r, reported := m.reports[id]; reported {
 			if r.refusal == perr.None {
 				r = m.front.standing(m.front.broker.Image(), m.key, id.Topic, m.named(r.epoch))

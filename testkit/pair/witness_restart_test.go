@@ -131,6 +131,22 @@ func TestSourceRestoredToAReleaseFollowsTheWriter(t *testing.T) {
 	})
 }
 
+func TestSourceRestoredToItsTimeAsTheStandbyIsReplaced(t *testing.T) {
+	withWitness(t, 0, func(p *witnessedPair) {
+		restore := p.standby.restorable(t)
+		p.heal(t)
+		p.lose(t, p.source, site.LinkResets)
+		p.standby.awaitAck(t)
+		p.swap()
+		p.regain(t, p.standby)
+
+		restore()
+		p.standby.awaitAck(t)
+		p.swap()
+		p.heal(t)
+	})
+}
+
 func TestStandbyTakesOverFromALossySource(t *testing.T) {
 	t.Parallel()
 	witness := site.StartEtcd(t, 1).Endpoints()

@@ -29,6 +29,9 @@ type WitnessEntry struct {
 	// ClaimedMs is the newest T in the site's journal, and Restored is set while that is older than it once was.
 	ClaimedMs int64 `json:"claimedMs"`
 	Restored  bool  `json:"restored"`
+	// WrittenMs is the site's clock, and SourceWrittenMs that of the entry which a standby has read from its source.
+	WrittenMs       int64 `json:"writtenMs,omitempty"`
+	SourceWrittenMs int64 `json:"sourceWrittenMs,omitempty"`
 	// Trusts is set if the site may decide automatically. Status and the site's next run read it.
 	Trusts    bool  `json:"trusts"`
 	TimeoutMs int64 `json:"timeoutMs"`

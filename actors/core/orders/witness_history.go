@@ -46,9 +46,9 @@ func (s WitnessSeries) Resume(own, journal WitnessEntry) WitnessSeries {
 	if s.Confirmed != 0 || s.Broken {
 		return s
 	}
-	// The last claims before a crash may have missed the last beat.
-	unsent := journal.ClaimedMs - own.ClaimedMs
-	sameAge := own.History.Registered == journal.History.Registered && unsent >= 0 && unsent <= journal.TimeoutMs
+	// The last claims before a crash may have missed the last beat. The first one after an outage is far ahead of the one before.
+	newest := max(own.ClaimedMs, own.SourceWrittenMs) + journal.TimeoutMs
+	sameAge := own.History.Registered == journal.History.Registered && own.ClaimedMs <= journal.ClaimedMs && journal.ClaimedMs <= newest
 	forgotten := own.Source.Alone && !journal.Source.Alone || own.Destination.Alone && !journal.Destination.Alone
 	s.Resumed = (own.Trusts || !onlyTrustIsInherited) && (sameAge && !forgotten || !resumeNeedsSameHistory)
 	return s

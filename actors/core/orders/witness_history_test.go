@@ -35,6 +35,8 @@ func TestOnlyARestartInheritsTrust(t *testing.T) {
 	}{
 		"a restart":                    {func(*WitnessEntry) {}, true},
 		"a claim after the last beat":  {func(own *WitnessEntry) { own.ClaimedMs -= 3000 }, true},
+		"a claim after an outage":      {func(own *WitnessEntry) { own.ClaimedMs, own.SourceWrittenMs = 1, 59_000 }, true},
+		"the witness has old beats":    {func(own *WitnessEntry) { own.ClaimedMs, own.SourceWrittenMs = 1, 49_000 }, false},
 		"the earlier run had no trust": {func(own *WitnessEntry) { own.Trusts = false }, false},
 		"the witness has an old claim": {func(own *WitnessEntry) { own.ClaimedMs -= 11_000 }, false},
 		"the journal has an old claim": {func(own *WitnessEntry) { own.ClaimedMs++ }, false},

@@ -41,7 +41,7 @@ type topics struct {
 func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) verdict {
 	t := sortTopics(mirror, img, ledger)
 	// Without a topic, the site may still be taken over by a standby that has missed the last deletion.
-	gated := t.gated != "" || t.writable == "" && GatesNewTopics(mirror, img) && closedWithoutTopics
+	gated := t.gated != "" || t.writable == "" && (GatesNewTopics(mirror, img) || hasPatterns(mirror, img)) && closedWithoutTopics
 	switch {
 	case t.copied != "" && (closedWhileAnyCopy || t.writable == ""):
 		return verdict{closePort, "this site is the standby: it has a topic that is still a copy", t.copied}
@@ -148,6 +148,15 @@ func hasPatterns(mirror core.MirrorName, img *image.Image) bool {
 	return slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
 		return mirror.Covers(p.Key.Mirror) && len(p.Selector.Rules) > 0 && (p.Witnessed || !closedWhenEmptied)
 	})
+}
+
+// OpensByPatterns reports whether only the other site's patterns would open the service listener.
+func OpensByPatterns(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
+	if !hasPatterns(mirror, img) {
+		return false
+	}
+	t := sortTopics(mirror, img, ledger)
+	return t.writable == "" && t.copied == "" && t.moved == ""
 }
 
 // GatesNewTopics reports whether a mirror with a witness has SYNC patterns here that are not released.

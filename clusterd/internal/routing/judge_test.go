@@ -93,6 +93,7 @@ func TestWhichSiteIsActive(t *testing.T) {
 		{"patterns that select only a third site's copy", newSite().patterns(everything).mirrored("other", orders, image.MirrorMirroring), closePort},
 		{"patterns at a source that has lost its data", newSite().apply(unwitnessed), closePort},
 		{"isolated source without a topic", newSite().patterns(everything).contact(image.Isolated), closePort},
+		{"isolated site with only ASYNC patterns", newSite().patterns(pattern.Rule{Pattern: ".*", Action: pattern.Async}).contact(image.Isolated), closePort},
 		{"retired patterns", newSite().patterns(), closePort},
 		{"source", newSite().gated(dr, orders), openPort},
 		{"source that copies other topics", newSite().gated(dr, orders).mirrored("other", logs, image.MirrorMirroring), openPort},

@@ -21,6 +21,7 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 	l.locked(func() {
 		l.tookOverEmpty, l.peerTookOverEmpty = tookOver, b.peer.Destination.TookOverEmpty && b.mirror.Alone && !tookOver
 		l.peerLeads = (l.peerLeads || l.peerTookOverEmpty) && !b.peer.Destination.Follows()
+		l.followedFirst = !b.mirror.Alone && (l.followedFirst || !b.peer.Destination.Follows())
 	})
 }
 

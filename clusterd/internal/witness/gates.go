@@ -1,6 +1,7 @@
 package witness
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -68,6 +69,22 @@ func (t *term) gateTimeout() time.Duration {
 	return t.currentTimeout()
 }
 
+// adoptStandbysTimeout serves a source whose own mirror was deleted. It writes no beats, and its standby may still take over.
+func (t *term) adoptStandbysTimeout(ctx context.Context) {
+	ctx, cancel := t.env.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	for _, p := range t.Site.Newest().Patterns {
+		if p.Key.Mirror != t.Mirror {
+			continue
+		}
+		began := t.env.Now()
+		if own, peer, err := t.read(ctx, p.Key.Cluster); err == nil && peer.TimeoutMs >= mirror.MinFailoverTimeoutMs {
+			timeout := sharedTimeout(sharedTimeout(0, own.WitnessEntry), peer.WitnessEntry)
+			t.locked(func() { t.timeout, t.latency = timeout, max(t.env.Since(began), 1) })
+		}
+	}
+}
+
 // readMirror serves where no loop runs. The site may have no mirror of that name, and the timeout is then the default.
 func (s *Service) readMirror(ctx context.Context) (timeout time.Duration, peer core.ClusterID, _ error) {
 	ctx, cancel := s.env.WithTimeout(ctx, time.Second)
@@ -124,7 +141,8 @@ func (w *gateWatch) check(timeout time.Duration) {
 		}
 		w.overdue, w.mirrorReported = overdue, !scan.gated || w.heard != 0
 	})
-	if contact := w.contact(scan.gated, silence, timeout); contact == image.Isolated || contact != image.ContactUnknown && !doubts {
+	// A new controller waits a whole timeout before it releases, but the standby has been counting since the last report.
+	if contact := w.contact(scan.gated, since(cmp.Or(w.heard, w.waitingSince)), timeout); contact == image.Isolated || contact != image.ContactUnknown && !doubts {
 		w.locked(func() { w.isolated = contact == image.Isolated })
 		w.Site.ReportContact(contact)
 	}
@@ -134,10 +152,10 @@ func (w *gateWatch) check(timeout time.Duration) {
 func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Contact {
 	var vouched, peerAlone time.Time
 	var key core.MirrorKey
-	var yields, tookOverEmpty, isolated, peerLeads bool
+	var yields, tookOverEmpty, isolated, peerLeads, followedFirst bool
 	w.locked(func() {
 		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, w.tookOverEmpty, w.isolated
-		peerAlone, peerLeads = w.peerAloneSince, w.peerLeads
+		peerAlone, peerLeads, followedFirst = w.peerAloneSince, w.peerLeads, w.followedFirst
 	})
 	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }
 	heartbeat := w.Heartbeats.HeardUntil(key)
@@ -154,6 +172,9 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 		return image.Overruled
 	case tookOverEmpty && !gated:
 		return image.TookOverEmpty
+	case followedFirst && routing.OpensByPatterns(w.Mirror, w.Site.Newest(), w.Site.Registrations()):
+		// An operator has given the writer patterns too, and no topic says which of the two serves the clients.
+		return image.Isolated
 	case recent(vouched):
 		return image.InContact
 	case !gated && (w.Store == nil || !routing.GatesNewTopics(w.Mirror, w.Site.Newest()) || recent(heartbeat) && !peerLeads ||

@@ -71,16 +71,28 @@ func (h *history) beforeThisRun(journal, own orders.WitnessEntry) orders.Witness
 
 // Withholds says why this process refuses writes to a topic for now, or returns "". The service may be nil.
 func (s *Service) Withholds(img *image.Image, topic core.TopicID) string {
+	if s.mayRunOnBackup(img) && orders.Withholds(img, topic, s.Mirror) {
+		return fmt.Sprintf("cluster %s cannot rule out that the other site of its pair takes the writes: retry, or see clusterctl status", s.Site.ID())
+	}
+	return ""
+}
+
+// HidesCopy reports whether mirrors must not read a topic here for now. A writer that was restored to its time as the
+// standby would make its own standby follow a copy, which ends that site's claim before it can take over (V21).
+func (s *Service) HidesCopy(img *image.Image, topic core.TopicID) bool {
+	return s.mayRunOnBackup(img) && s.copies(img, topic)
+}
+
+func (s *Service) mayRunOnBackup(img *image.Image) bool {
 	if s == nil || s.Store == nil || s.cleared.Load() {
-		return ""
+		return false
 	}
 	// A process that has once been cleared cannot have been restored since, whatever a new controller knows.
 	if img.Contact.RulesOutTakeover() {
 		s.cleared.Store(true)
-	} else if img.Supports(image.FeatureLevel2) && orders.Withholds(img, topic, s.Mirror) {
-		return fmt.Sprintf("cluster %s cannot rule out that the other site of its pair takes the writes: retry, or see clusterctl status", s.Site.ID())
+		return false
 	}
-	return ""
+	return img.Supports(image.FeatureLevel2)
 }
 
 // setDoubt keeps the site from reporting that it is in contact, or with "" lets it.

@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
 	"lockstep/journal"
 	"lockstep/journal/memory"
@@ -64,6 +65,71 @@ func TestControllerThatStartsInIsolationUsesTheMirrorsTimeout(t *testing.T) {
 		p.after(timeout/2, func() {
 			if east.contact != image.Isolated {
 				t.Errorf("after twice the timeout the contact is %v", east.contact)
+			}
+		})
+	})
+}
+
+func TestNewControllerCountsFromTheLastReport(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.linkDown, p.east.cutOff = time.Now(), true })
+		p.after(timeout*3/4, func() {})
+		p.restart(t, p.east, func() {})
+		p.after(timeout/4+time.Second, func() {
+			if p.east.contact != image.Isolated {
+				t.Errorf("a timeout after the last report the contact is %v", p.east.contact)
+			}
+		})
+	})
+}
+
+func TestIsolatedNodeThatLosesItsControllerClosesInTime(t *testing.T) {
+	runWithSentries(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.linkDown, p.east.cutOff = time.Now(), true })
+		p.after(timeout/3, func() { p.east.headlessSince = time.Now() })
+		p.after(timeout*2/3+time.Second, func() {
+			if p.east.closed == "" {
+				t.Error("the listener is open when the standby takes over")
+			}
+		})
+	})
+}
+
+// unmirrored is a site whose mirror was deleted.
+type unmirrored struct{ *site }
+
+func (unmirrored) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
+	return shell.Route[mirror.Command]{System: &shell.System{}, Send: func(_ core.RequestID, _ mirror.Command, reply func(any)) { reply(mirror.BeatBegun{}) }}
+}
+
+func TestSourceWithoutAMirrorUsesTheStandbysTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, p, log := memory.NewCoordinator(shell.Env{}), &pair{}, slog.New(slog.DiscardHandler)
+		east, west := &site{id: "east", peer: "west", pair: p, Coordinator: store}, &site{id: "west", peer: "east", pair: p, Coordinator: store}
+		go New(Options{Site: unmirrored{east}, Mirror: "dr", Store: east, Log: log}).Run(t.Context())
+		go New(Options{Site: impatient{west}, Mirror: "dr", Store: west, Log: log}).Run(t.Context())
+		p.after(timeout, func() { p.linkDown, east.cutOff = time.Now(), true })
+		p.after(timeout/2, func() {
+			if east.contact != image.Isolated {
+				t.Errorf("after twice the standby's timeout the contact is %v", east.contact)
+			}
+		})
+	})
+}
+
+func TestStandbyWithoutTopicsStaysClosedIfTheWriterIsGivenPatterns(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		async := pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Async}}}
+		p.after(0, func() { p.west.selector = async.Compile() })
+		p.after(time.Second, func() {
+			if p.west.contact != image.Isolated {
+				t.Errorf("the standby's contact is %v", p.west.contact)
+			}
+			p.west.alone = true
+		})
+		p.after(2*time.Second, func() {
+			if p.west.contact != image.InContact {
+				t.Errorf("after it has stopped following, its contact is %v", p.west.contact)
 			}
 		})
 	})

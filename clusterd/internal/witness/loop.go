@@ -187,6 +187,7 @@ func (l *loop) observe() (b observation, _ error) {
 	case err != nil:
 		return b, fmt.Errorf("this site's controller cannot read its own state (%w)", err)
 	case !b.mirror.Exists:
+		l.adoptStandbysTimeout(ctx)
 		return b, fmt.Errorf("this site has no mirror %s: both sites need one, so run clusterctl mirrors --pair", l.Mirror)
 	case b.mirror.Source != l.peerID:
 		l.peerID, l.sourceImage = b.mirror.Source, nil
@@ -204,6 +205,9 @@ func (l *loop) observe() (b observation, _ error) {
 		Destination: orders.WitnessClaim{Alone: b.mirror.Alone, Diverged: b.mirror.Diverged, Ahead: b.mirror.Ahead, Handover: b.mirror.Handover, Patterns: b.mirror.Patterns, Problem: b.mirror.Unready},
 		Site:        l.pairing.Site, Peer: l.pairing.Peer, AdmittedRun: l.admittedRun(key, b.own.WitnessEntry),
 		ClaimedMs: b.mirror.ClaimedMs, Restored: l.view(b).Restored(b.mirror.ClaimedMs, b.mirror.Heard || l.bothEmpty(b)),
+	}
+	if b.next.WrittenMs = l.Site.Now().Wall; !b.mirror.Alone {
+		b.next.SourceWrittenMs = b.peer.WrittenMs
 	}
 	if b.next.Replaced = b.own.Replaced; b.own.Run != l.series.Sent.Run {
 		b.next.Replaced = b.own.WitnessBeat

@@ -157,11 +157,11 @@ func (w *sentry) gated(img *image.Image) bool {
 const takenOver = "the other site has taken over"
 
 func (w *sentry) closesWithoutController(img *image.Image, headless time.Duration) (reason string) {
-	w.readWitness("")
+	read := w.readWitness("")
 	switch overdue := headless >= w.patience(w.timeout); {
 	case !w.peer.Destination.Follows():
 		return takenOver
-	case headless >= w.timeout && w.silence(img) >= w.timeout:
+	case (headless >= w.timeout || !read && w.Store != nil) && w.silence(img) >= w.timeout:
 		return "this node has no controller and does not hear from the other site, which may have taken over"
 	case overdue && w.Store != nil && (w.peer.Fitness.Replaces || w.env.Since(w.readAt) >= w.timeout):
 		return "this node has no controller, and the other site may have taken over"
@@ -186,15 +186,15 @@ func (w *sentry) closesWhileUnfit(t *term, unfit string, hung error) (reason str
 
 // readWitness updates the other site's entry. It also adds unfit to this site's, because a hung disk can keep the loop
 // from writing. That write repeats the loop's beat and bits, so it vouches for nothing.
-func (w *sentry) readWitness(unfit string) {
+func (w *sentry) readWitness(unfit string) (read bool) {
 	if w.Store == nil || w.peerID == "" {
-		return
+		return false
 	}
 	ctx, cancel := w.env.WithTimeout(w.ctx, min(storeTimeout, w.timeout/4))
 	defer cancel()
 	own, peer, err := w.read(ctx, w.peerID)
 	if err != nil {
-		return
+		return false
 	}
 	w.peer, w.readAt = peer.WitnessEntry, w.env.Now()
 	var run string
@@ -207,6 +207,7 @@ func (w *sentry) readWitness(unfit string) {
 		next.Fitness.Unfit = unfit
 		_ = w.write(ctx, orders.WitnessSeries{}, own, peer, next) // the next check repeats it
 	}
+	return true
 }
 
 // silence is the time since the mirror last reported to a leader that this process knows of.

@@ -101,8 +101,10 @@ type term struct {
 	// This site, or the other, has taken over a mirror without topics, and is not followed yet (V44).
 	tookOverEmpty, peerTookOverEmpty bool
 	// peerLeads lasts from peerTookOverEmpty until that site follows this one again.
-	peerLeads   bool
-	answerIsNew bool // the mirror has not been told
+	peerLeads bool
+	// followedFirst is set while this site mirrors the other, if it did so when the other did not mirror it.
+	followedFirst bool
+	answerIsNew   bool // the mirror has not been told
 }
 
 // New returns a service that does nothing until Run.

@@ -109,6 +109,9 @@ func (s *site) Newest() *image.Image {
 	if s.mirrored {
 		img.Mirrors[orders1] = image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring}
 	}
+	if len(s.selector.Rules) > 0 {
+		img.Patterns = []image.MirrorPatterns{{Key: s.key(), Witnessed: true, Selector: s.selector}}
+	}
 	if s.id == "east" {
 		img.Topics[orders1] = &image.Topic{ID: orders1, Name: "orders", Partitions: make([]image.Partition, 1)}
 		img.Patterns = []image.MirrorPatterns{{Key: s.key(), Released: s.alone, Witnessed: true, Selector: s.selector}}
