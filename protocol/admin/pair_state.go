@@ -287,11 +287,14 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 	}
 	third := plan{p.home, p.away, chained}
 	for _, third := range []plan{third, third.reversed()} {
-		if err := r.leaveThirdSite(ctx, third); err != nil {
+		// The status of a source warns of a topic that a running SYNC pattern selects and does not protect.
+		selected := matcher(third.away.patterns().SyncPatterns)
+		wanted := func(topic string) bool { return r.names(topic) || selected(topic) }
+		if err := r.leaveThirdSite(ctx, third, wanted); err != nil {
 			return err
 		}
 		// A pair with a witness is not ready while it leaves out a topic that it selects.
-		if err := third.redirect(func(topic string) bool { return r.Witness || r.names(topic) }); err != nil {
+		if err := third.redirect(func(topic string) bool { return r.Witness || wanted(topic) }); err != nil {
 			return err
 		}
 	}

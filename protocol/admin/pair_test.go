@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -97,5 +98,26 @@ func TestConsentBeforeATakeoverCoversOnlyWhatWasListed(t *testing.T) {
 		if got := m.exceedsTakeoverList(tail); got != want {
 			t.Errorf("%+v exceeds the list: %v", tail, got)
 		}
+	}
+}
+
+func TestPairWithAThirdSiteDoesNotReopenBesideTheStandby(t *testing.T) {
+	east := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west", SuccessorMirror: "dr"}}.state("east", "north")
+	east.Failover = &messages.DescribeClusterMirrorsResponseFailover{MirrorName: "dr", Witness: true}
+	north := testSite{orders: true}.state("north", "east")
+	_, err := new(pairRun).resolve(t.Context(), plan{home: east, away: north, topics: []plannedTopic{planTopic("orders", east, north)}})
+	if !permanent(err) || !strings.Contains(err.Error(), "run --pair --mirror dr at cluster east first") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestPairDoesNotLeaveOutASelectedTopicThatTheStandbyCopiesFromAThirdSite(t *testing.T) {
+	east := testSite{orders: true}.state("east", "west")
+	west := testSite{orders: true, mirror: &describedMirror{IncludePatterns: []string{".*"}, SyncPatterns: []string{".*"}}}.state("west", "east")
+	west.Mirrors = append(west.Mirrors, describedMirror{MirrorName: "third", SourceClusterId: "north", Topics: ordersIn("CATCHING_UP", "")})
+	west.relateTo("east")
+	err := new(pairRun).selectTopics(t.Context(), &plan{home: east, away: west})
+	if _, asks := errors.AsType[*WriterNeeded](err); !asks || !strings.Contains(err.Error(), "--writer east") {
+		t.Errorf("got %v", err)
 	}
 }

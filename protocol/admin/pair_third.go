@@ -88,12 +88,12 @@ func patternsOf(names []string) []string {
 	return patterns
 }
 
-// leaveThirdSite stops away's copies of the named topics that home takes the writes of, if their source does not
+// leaveThirdSite stops away's copies of the wanted topics that home takes the writes of, if their source does not
 // protect them. Away then follows home instead.
-func (r *pairRun) leaveThirdSite(ctx context.Context, p plan) error {
+func (r *pairRun) leaveThirdSite(ctx context.Context, p plan, wanted func(topic string) bool) error {
 	for _, m := range p.away.Mirrors {
 		names := copiesIn(m, p.topics, func(t plannedTopic, c *describedTopic) bool {
-			return m.SourceClusterId != p.home.cluster && r.names(t.name) && t.home.Holds == standing.HoldsWritable && !t.home.foreign &&
+			return m.SourceClusterId != p.home.cluster && wanted(t.name) && t.home.Holds == standing.HoldsWritable && !t.home.foreign &&
 				t.home.id == c.TopicId && !inSync(c) && r.Writer != p.away.cluster
 		})
 		if len(names) == 0 {

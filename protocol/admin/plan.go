@@ -197,7 +197,14 @@ func byMirror(topics []plannedTopic, step FailbackStep, selected func(plannedTop
 // reopen lets home accept writes again for topics that it had handed over.
 func (p plan) reopen(ctx context.Context, topics []sourceTopic) error {
 	names := map[string][]string{}
+	witnessed := p.home.failover()
 	for _, t := range topics {
+		// The forced release skips the witness, and nothing in this plan would stop the other site of that pair.
+		if witnessed.Witness && t.SuccessorCluster != p.away.cluster && (t.SuccessorMirror == witnessed.Mirror || t.SuccessorCluster == witnessed.Peer) {
+			return stateRefusal("cluster %s, the other site of its pair, has taken topic %q over from cluster %s: run --pair --mirror %s at cluster %[3]s first. "+
+				"If cluster %[1]s is lost for good, run --release-sync --force --mirror %[5]s there instead",
+				t.SuccessorCluster, t.TopicName, p.home.cluster, wire.ShellQuote(witnessed.Mirror), wire.ShellQuote(t.SuccessorMirror))
+		}
 		if t.Standing == standingSuperseded {
 			names[t.SuccessorMirror] = append(names[t.SuccessorMirror], t.TopicName)
 		}
