@@ -31,6 +31,9 @@ func CompactionLimit(applied highwater.PublishGates, registered []image.Gate, le
 	switch {
 	case !leader.IsLeader:
 		return core.Unknown
+	case leader.Role == partition.Mirroring && !leader.Mirroring:
+		// The log has not been compared with the source's, whose settings do not cover records that belong in quarantine.
+		return core.Unknown
 	case !compactionWaitsForMirrors:
 		return leader.HW
 	default:
