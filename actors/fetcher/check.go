@@ -33,6 +33,7 @@ type question struct {
 	ownTail   core.Offset // how many offsets at the end of our log the source cannot have
 	unrelated bool        // neither cluster has a record of mirroring this log from the other
 	accepted  bool        // an operator has accepted the source's log
+	listed    core.Offset // from where the source lacked our records when the operator was asked
 }
 
 // check is what the source says of one partition.
@@ -101,7 +102,7 @@ func (f *fetcher) dueChecks(now time.Time) []question {
 		}
 		f.mirror.count.alignments.Add(1)
 		q := question{id: id, topic: c.Topic, attempt: c.attempt, epoch: c.SourceEpoch, last: c.last, next: c.next, adopted: view.Adopted, adoptedOf: view.AdoptedIncarnation, hw: view.HW,
-			epochs: view.Epochs, begin: view.LogStart, txns: view.Txns, accepted: c.Accept}
+			epochs: view.Epochs, begin: view.LogStart, txns: view.Txns, accepted: c.Accept, listed: c.ListedFrom}
 		q.limitToShared(c.Rejoin, view)
 		list = append(list, q)
 	}

@@ -257,9 +257,11 @@ func (r *check) compare(m *mirrorRun, theirs int64) {
 
 // doubtsEpochs reports whether equal epochs may stand for different records. Two sites that take over from one source
 // choose the same epochs, so that is possible if the source has given up committed records after a takeover.
+// By the time an operator accepts that, the source may have filled their offsets again.
 func (r *check) doubtsEpochs() bool {
 	otherHistory := partition.MovedBetween(0, r.endEpoch) && r.common()+1 < r.hw && r.unclean <= r.adopted
-	return (r.mayReuseEpochs || otherHistory) && !r.rejoining
+	refilled := r.accepted && r.common() >= r.listed
+	return (r.mayReuseEpochs || otherHistory || refilled) && !r.rejoining
 }
 
 // tailIsOf reports whether the first record that the source lacks was written in one of these epochs.

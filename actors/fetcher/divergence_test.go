@@ -46,3 +46,13 @@ func TestEpochsAreDoubtedIfTheSourceGaveUpRecordsAfterATakeover(t *testing.T) {
 		}
 	}
 }
+
+func TestEpochsAreDoubtedIfTheSourceHasRefilledAcceptedOffsets(t *testing.T) {
+	for sourceEnd, want := range map[core.Offset]bool{18: false, 19: true, 30: true} {
+		r := check{question: question{next: 22, hw: 18, adopted: 1024, epochs: []partition.EpochStart{{Epoch: 1024}}, accepted: true, listed: 18},
+			endEpoch: 1024, endOffset: sourceEnd, unclean: core.NoEpoch}
+		if got := r.doubtsEpochs(); got != want {
+			t.Errorf("the source ends at %d: %v", sourceEnd, got)
+		}
+	}
+}
