@@ -298,6 +298,8 @@ type DescribeClusterMirrorsResponsePartition struct {
 	QuarantinedTo int64
 	// Of a STOPPED topic whose log has since lost mirrored records: where those that are left end.
 	KeptTo int64
+	// Of a STOPPED topic: where its log starts now.
+	LogStart int64
 	// The log has not been compared with the source's since the topic was started or recovered.
 	Aligning bool
 	// First offset that this comparison moved to quarantine.
@@ -409,6 +411,9 @@ func (m *DescribeClusterMirrorsResponsePartition) appendTo(b []byte, version int
 			tags++
 		}
 		if m.DivergedAt != -1 {
+			tags++
+		}
+		if m.LogStart != 0 {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -544,6 +549,12 @@ func (m *DescribeClusterMirrorsResponsePartition) appendTo(b []byte, version int
 				return b
 			})
 		}
+		if m.LogStart != 0 {
+			b = wire.AppendTag(b, 13700, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.LogStart)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -669,6 +680,11 @@ func (m *DescribeClusterMirrorsResponsePartition) readFrom(r *wire.Reader, versi
 			case tag == 13050:
 				func(r *wire.Reader) {
 					m.DivergedAt = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13700:
+				func(r *wire.Reader) {
+					m.LogStart = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

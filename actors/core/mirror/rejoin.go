@@ -49,6 +49,8 @@ type Takeover struct {
 	Armed []bool
 	// OwnStarts has the log start of each partition that was taken over before a rejoin had compared it with the source.
 	OwnStarts map[int]core.Offset
+	// Starts has the present log start of each partition, unless it is 0 or the cluster does not report it.
+	Starts map[int]core.Offset
 }
 
 // MirroredEnd is the last leader epoch and the end offset of what was mirrored of a partition.
@@ -123,6 +125,22 @@ func (h *History) unwritten(index int) bool {
 	return index < len(h.Local.Ends) && h.Logs[index].OnlyStopMarkersFrom(h.Local.Ends[index].Offset)
 }
 
+// lacksHead reports whether the source has removed the head of a partition, and the local records there may be the only ones.
+// The comparison would drop them unseen, so the whole log goes to quarantine.
+func (h *History) lacksHead(index int, tookOver bool) bool {
+	log, start, copied := h.Logs[index], h.Source.Starts[index], h.Source.end(index).Offset
+	switch {
+	case start <= log.LogStart:
+		return false
+	case tookOver:
+		// A restored log can have outgrown what the source copied, and no batch is left by which to notice that.
+		return !h.Gated && log.LogStart < copied && copied <= start && copied < log.LEO
+	default:
+		// The source may have followed their former writer, which went on removing records after this cluster had taken over.
+		return h.siblings() && h.Local.Verb != VerbStop
+	}
+}
+
 // Tail is the range [From, To) of a local log that the source does not have.
 type Tail struct {
 	Partition int32
@@ -172,6 +190,8 @@ func (h *History) plan(name string, source core.ClusterID) rejoinPlan {
 		switch {
 		case h.Source.OwnStarts[i] > log.LogStart && askAboutUncopiedHead:
 			// The source removed these records as a former writer, and took over before it had copied them again.
+			shared.Offset = 0
+		case h.lacksHead(i, tookOver):
 			shared.Offset = 0
 		case tookOver && theirs.Offset > log.LEO && !h.Gated:
 			// This log was restored, so what it has acknowledged in its current epoch differs from the source's records at those offsets.

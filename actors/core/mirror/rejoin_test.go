@@ -118,3 +118,26 @@ func TestRejoinListsWhatARestoredLogHasTakenSince(t *testing.T) {
 		}
 	}
 }
+
+func TestRejoinListsAHeadThatTheComparisonCannotCheck(t *testing.T) {
+	takeover := func(from core.ClusterID, verb Verb, start core.Offset) Takeover {
+		return Takeover{From: from, Verb: verb, Era: 1, Ends: []MirroredEnd{{2, 50}}, Armed: []bool{true}, Starts: map[int]core.Offset{0: start}}
+	}
+	for name, c := range map[string]struct {
+		history History
+		from    core.Offset
+	}{
+		"restored, and the source has no shared batch left": {History{Source: takeover("east", VerbSwitchover, 50)}, 5},
+		"a shared batch would show the restore":             {History{Source: takeover("east", VerbSwitchover, 49)}, 50},
+		"nothing was acknowledged behind the gate":          {History{Source: takeover("east", VerbFailover, 50), Gated: true}, 50},
+		"the source went on following the former writer":    {History{Source: takeover("north", VerbStop, 6), Local: takeover("north", VerbFailover, 0)}, 5},
+		"and has removed no more than this site":            {History{Source: takeover("north", VerbStop, 5), Local: takeover("north", VerbFailover, 0)}, 50},
+		"a third site is pointed at the new writer":         {History{Source: takeover("north", VerbFailover, 6), Local: takeover("north", VerbStop, 0)}, 50},
+	} {
+		h := c.history
+		h.Cluster, h.Logs = "east", []partition.View{{IsLeader: true, Epoch: 2, LogStart: 5, HW: 60, LEO: 60, Epochs: []partition.EpochStart{{Epoch: 1}, {Epoch: 2, Start: 20}}}}
+		if tails := h.Tails("west"); len(tails) != 1 || tails[0].From != c.from {
+			t.Errorf("%s: lists %+v, want the offsets from %d", name, tails, c.from)
+		}
+	}
+}

@@ -198,10 +198,14 @@ func takeovers(mirrors []messages.DescribeClusterMirrorsResponseMirror) (map[cor
 				follows[t.TopicId] = core.ClusterID(wire.Escape(m.SourceClusterId))
 				continue
 			}
-			takeover := mirror.Takeover{From: core.ClusterID(wire.Escape(m.SourceClusterId)), Verb: verbs[t.Verb], Era: core.Era(t.Era), OwnStarts: map[int]core.Offset{}}
+			takeover := mirror.Takeover{From: core.ClusterID(wire.Escape(m.SourceClusterId)), Verb: verbs[t.Verb], Era: core.Era(t.Era),
+				OwnStarts: map[int]core.Offset{}, Starts: map[int]core.Offset{}}
 			for i, p := range t.Partitions {
 				if p.OwnLogStart > 0 {
 					takeover.OwnStarts[i] = core.Offset(p.OwnLogStart)
+				}
+				if p.LogStart > 0 {
+					takeover.Starts[i] = core.Offset(p.LogStart)
 				}
 				end := max(p.DestinationOffset, 0)
 				if p.KeptTo >= 0 {
@@ -235,6 +239,7 @@ func (h *Handlers) addRejoin(at *messages.DescribeClusterMirrorsResponsePartitio
 	}
 	switch {
 	case t.Phase == mirror.Stopped:
+		at.LogStart = int64(view.LogStart)
 		// The disks of a multi-node site can be restored without its record of the takeover.
 		if kept := int64(view.EndOfEpoch(core.LeaderEpoch(at.LastMirrorEpoch))); kept < at.DestinationOffset {
 			at.KeptTo = kept
