@@ -55,25 +55,28 @@ func (h *Handlers) RecoverMirrorTopics(r *messages.RecoverMirrorTopicsRequest, c
 	})
 }
 
-// loopCheckTimeout is short, because a recovery does not need the source.
-const loopCheckTimeout = 2 * time.Second
+// loopCheckTimeout leaves time to tell the client that the source has not responded.
+const loopCheckTimeout = 5 * time.Second
 
 // refuseLoop keeps a DIVERGED topic from following its own copy, which a restored source can have. That copy may
 // end anywhere, even inside a transaction.
 func (h *Handlers) refuseLoop(ctx context.Context, d mirror.Description, cmd mirror.RecoverTopics) (why string) {
 	describer, ok := h.Source.(MirrorDescriber)
-	if !ok || !cmd.AcceptSource {
+	diverged := slices.DeleteFunc(slices.Clone(d.Topics), func(t mirror.TopicDescription) bool {
+		return t.Phase != mirror.Diverged || !slices.Contains(cmd.Topics, t.Topic)
+	})
+	if !ok || !cmd.AcceptSource || len(diverged) == 0 {
 		return ""
 	}
 	ctx, cancel := h.Env.WithTimeout(ctx, loopCheckTimeout)
 	defer cancel()
 	remote, err := describer.DescribeMirrors(ctx, d.Config)
 	if err != nil {
-		return ""
+		return fmt.Sprintf("cannot check that cluster %s does not mirror topic %q from this cluster (%v): repeat the command when it responds", d.SourceCluster, diverged[0].Name, err)
 	}
 	_, follows := takeovers(remote.Mirrors)
-	for _, t := range d.Topics {
-		if t.Phase == mirror.Diverged && follows[t.Topic] == h.Cluster.ID() && slices.Contains(cmd.Topics, t.Topic) {
+	for _, t := range diverged {
+		if follows[t.Topic] == h.Cluster.ID() {
 			return fmt.Sprintf("cluster %s mirrors topic %q from this cluster, so neither takes its writes: run --pair --mirror %s at cluster %s first",
 				d.SourceCluster, t.Name, wire.ShellQuote(string(d.Mirror)), h.Cluster.ID())
 		}
