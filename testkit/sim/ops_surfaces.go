@@ -64,7 +64,7 @@ func (o *operatorRun) compareSurfaces(s *site, command string) (kind, text strin
 		case state == "" || state == admin.ProtectionDeleted || t.deleted || o.model.topicAt(s, t.name) != t:
 		case s.paired() && c.role == roleCopy && c.upstream == s.partner() && gauges["ready"] == 1 && (state == admin.ProtectionAsync || state == admin.ProtectionLost && !t.stillClosed() && !t.growthStillClosed(s)):
 			return "ready with a topic that is not SYNC", text
-		case protected && sick:
+		case protected && sick && !wantsNamesake(s, t):
 			return "PROTECTED but unhealthy", text
 		case c.role != roleCopy && c.tookOver && state == admin.ProtectionLost && report.Unprotected == 0:
 			return "UNPROTECTED after a move, but not counted for the alert", text
@@ -148,4 +148,11 @@ func (t *modelTopic) growthStillClosed(standby *site) bool {
 
 func (t *modelTopic) acknowledgedFrom(partition int32) bool {
 	return slices.ContainsFunc(t.records, func(r *record) bool { return r.offset >= 0 && r.partition >= partition })
+}
+
+// wantsNamesake reports whether a mirror waits to copy another topic of the same name, which the health check then lists.
+func wantsNamesake(s *site, t *modelTopic) bool {
+	return slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool {
+		return slices.ContainsFunc(d.Topics, func(c mirror.TopicDescription) bool { return c.Name == t.name && c.Topic != t.id && copying(c) })
+	})
 }
