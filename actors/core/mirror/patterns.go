@@ -79,10 +79,11 @@ func (s *State) checkPatternCount(p PatternState) (perr.Code, string) {
 
 // setPatterns journals a change and passes it on to the fetchers, which tell the source.
 func (s *State) setPatterns(next PatternState, out *outcome) {
-	if !next.registered().Equal(s.patterns.registered()) {
+	changed := !next.registered().Equal(s.patterns.registered())
+	if changed {
 		next.Unconfirmed, next.Problem = true, ""
 	}
-	if len(next.Skipped) > 0 && !next.registered().Equal(s.patterns.registered()) || len(next.Rules)+len(next.Names) == 0 {
+	if len(next.Skipped) > 0 && changed || len(next.Rules)+len(next.Names) == 0 {
 		next.Skipped = next.stillSkipped()
 	}
 	if !reflect.DeepEqual(next, s.patterns) {
