@@ -12,6 +12,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/fetcher"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -249,5 +250,25 @@ func TestAMirrorNobodyMadeIsUnknown(t *testing.T) {
 	}
 	if len(h.cluster.Mirrors()) != 0 {
 		t.Error("a misspelt name made a mirror")
+	}
+}
+
+func TestMirrorForgetsAStoppedTopicThatAnotherMovesAside(t *testing.T) {
+	source, h := newHouse(t, 1), newHouseOf(t, "dc2", 1)
+	id := core.TopicID(source.create("orders", 1, 1, nil).ID)
+	h.createMirror("m", bootstrapServers, source.addrs[0])
+	h.createMirror("other", bootstrapServers, source.addrs[0])
+	h.raw(1, &messages.AddTopicsToMirrorRequest{MirrorName: "m", IncludePatterns: []string{"orders"}}, 1)
+	waitFor(t, "a leader of the copy", func() bool { return h.listOffsetAt("orders", 7, 0, -2)[0].ErrorCode == 0 })
+	h.raw(1, &messages.StopMirrorTopicsRequest{MirrorName: "m", Topics: []messages.StopMirrorTopicsRequestTopicState{{TopicName: "orders"}}}, 0)
+	waitFor(t, "the stop", func() bool { return h.describeMirror("m").Topics[0].Phase == "STOPPED" })
+
+	move := mirror.MoveLeftovers{Starting: true, Topics: []mirror.Leftover{{Topic: id, Name: "orders", Partitions: 1, Epoch: 1024}}}
+	if _, err := shell.Call(patient(t), h.cluster.Env(), h.cluster.ToMirror("other"), move); err != nil {
+		t.Fatal(err)
+	}
+	waitFor(t, "mirror m to forget the topic", func() bool { return len(h.describeMirror("m").Topics) == 0 })
+	if owner := h.cluster.Newest().Mirrors[id]; owner.Mirror != "other" || !owner.Deleted {
+		t.Errorf("the copy is now %+v", owner)
 	}
 }

@@ -25,6 +25,7 @@ type TopicDescription struct {
 	Desired   Type
 	Effective Type
 	Paused    bool
+	Created   bool // in this cluster
 	Recovery  bool // released or demoted, on its way back
 	// Reporting: the source may still gate on us (a Register was sent and not withdrawn).
 	Reporting   bool

@@ -108,6 +108,16 @@ func LocalTopic(img *image.Image, source mirror.SourceTopic, records func(core.P
 	return local
 }
 
+// MissedDeletions tells a mirror of the stopped topics that were deleted just before a crash.
+func MissedDeletions(img *image.Image, d mirror.Description) (list []mirror.LocalTopicDeleted) {
+	for _, t := range d.Topics {
+		if _, exists := img.Topic(t.Topic); !exists && t.Phase == mirror.Stopped && t.Created {
+			list = append(list, mirror.LocalTopicDeleted{Topic: t.Topic, Name: t.Name})
+		}
+	}
+	return list
+}
+
 // TopicMade tells a mirror what became of its order for a local topic. One that is there already under the very id is
 // the one that was asked for before.
 func TopicMade(topic core.TopicID, a controller.CreatedTopic) mirror.LocalTopicAnswered {

@@ -6,6 +6,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/registration"
 	"lockstep/protocol/batch"
@@ -91,5 +92,27 @@ func TestRetentionWaitsForRegisteredMirrors(t *testing.T) {
 		if got := RetentionLimit(c.gates, c.registered, view); got != c.want || CompactionLimit(c.gates, c.registered, view) != got {
 			t.Errorf("%s: up to %d, want %d", name, got, c.want)
 		}
+	}
+}
+
+func TestCopyIsNotCompactedBeforeItHasBeenCompared(t *testing.T) {
+	for compared, want := range map[bool]core.Offset{false: core.Unknown, true: 100} {
+		view := partition.View{IsLeader: true, Role: partition.Mirroring, Mirroring: compared, HW: 100}
+		if got := CompactionLimit(highwater.PublishGates{}, nil, view); got != want {
+			t.Errorf("compared %v: up to %d, want %d", compared, got, want)
+		}
+	}
+}
+
+func TestMirrorLearnsOfADeletionThatACrashInterrupted(t *testing.T) {
+	kept, deleted := core.TopicID{1}, core.TopicID{2}
+	img := image.ApplyAll(image.Empty(), []image.Fact{image.TopicChanged{Topic: image.Topic{ID: kept, Name: "kept"}}})
+	got := MissedDeletions(img, mirror.Description{Topics: []mirror.TopicDescription{
+		{Topic: kept, Name: "kept", Phase: mirror.Stopped, Created: true},
+		{Topic: deleted, Name: "deleted", Phase: mirror.Stopped, Created: true},
+		{Topic: core.TopicID{3}, Name: "still to be created", Phase: mirror.Stopped},
+	}})
+	if len(got) != 1 || got[0] != (mirror.LocalTopicDeleted{Topic: deleted, Name: "deleted"}) {
+		t.Errorf("got %v", got)
 	}
 }

@@ -152,6 +152,7 @@ func (c *Plane) performMirror(name core.MirrorName, f mirror.Effect) {
 			self.Tell(orders.TopicMade(t.ID, a))
 		})
 	case mirror.RenameCopies:
+		c.forgetElsewhere(name, e.Topics)
 		c.renameCopies(e.Topics)
 	case mirror.DeleteLocalTopic:
 		c.deleteCopy(self, e.Topic)

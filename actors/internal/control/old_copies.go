@@ -21,6 +21,18 @@ func (c *Plane) freeName(holder, wanted core.TopicID) {
 	}
 }
 
+// forgetElsewhere removes the stopped records that other mirrors have of topics that are moved aside, whose names will
+// belong to other topics. The owner repeats its renames after a crash, and so this too.
+func (c *Plane) forgetElsewhere(owner core.MirrorName, topics []core.TopicID) {
+	for _, name := range c.Mirrors() {
+		for _, id := range topics {
+			if name != owner {
+				c.mirror(name).Tell(mirror.LocalTopicDeleted{Topic: id})
+			}
+		}
+	}
+}
+
 func (c *Plane) renameCopies(topics []core.TopicID) {
 	shell.Ask(c.controller, controller.MoveAside{Topics: topics}, func(_ controller.Done, failed *shell.Failed) {
 		if failed != nil && !c.ended() {

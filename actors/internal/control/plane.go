@@ -14,6 +14,7 @@ import (
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/core/transaction"
 	"lockstep/actors/internal/seam"
@@ -128,7 +129,10 @@ func (c *Plane) publishMirroring(replayed *image.Image) error {
 	// An actor responds to Describe only after its earlier publications.
 	_, err := shell.Call(context.Background(), c.Env(), c.registration, registration.Describe{})
 	for _, name := range c.Mirrors() {
-		_, mirrorErr := shell.Call(context.Background(), c.Env(), c.ToMirror(name), mirror.Describe{})
+		described, mirrorErr := shell.Call(context.Background(), c.Env(), c.ToMirror(name), mirror.Describe{})
+		for _, deleted := range orders.MissedDeletions(replayed, described.Mirror) {
+			c.mirror(name).Tell(deleted)
+		}
 		err = errors.Join(err, mirrorErr)
 	}
 	return err

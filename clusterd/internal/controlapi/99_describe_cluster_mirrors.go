@@ -121,12 +121,8 @@ func (h *Handlers) describeMirror(d mirror.Description) messages.DescribeCluster
 	if h.Network != nil {
 		h.Network.DescribeLink(&out)
 	}
-	img := h.Cluster.Newest()
 	for _, t := range d.Topics {
-		// Another mirror may have moved a stopped topic aside since. Its name then belongs to a different topic.
-		if local, exists := img.Topic(t.Topic); t.Phase != mirror.Stopped || !exists || local.Name == t.Name || img.Mirrors[t.Topic].Mirror == d.Mirror {
-			out.Topics = append(out.Topics, h.describeMirroredTopic(t))
-		}
+		out.Topics = append(out.Topics, h.describeMirroredTopic(t))
 	}
 	return out
 }
