@@ -29,6 +29,7 @@ type disk struct {
 	claimedMs  int64
 	deleted    bool // topic orders
 	mirrored   bool // it is a copy here
+	stopped    bool // it is writable here after a stop, and the mirror has no other topic
 }
 
 func (s *site) start(t *testing.T) {

@@ -226,8 +226,9 @@ func (l *loop) observe() (b observation, _ error) {
 		b.next.Destination.Problem = cmp.Or(b.next.Destination.Problem, l.leftBehind)
 	}
 	b.next.History.TakesOver = l.takesOverAnyway(b)
+	err = l.observeStop(ctx, &b, key)
 	b.next.Fitness = l.ownFitness(b)
-	err = cmp.Or(l.observeSplit(ctx, &b, key), l.observeStop(ctx, &b, key))
+	err = cmp.Or(err, l.observeSplit(ctx, &b, key))
 	return b, err
 }
 

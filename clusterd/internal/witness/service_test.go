@@ -109,6 +109,10 @@ func (s *site) Newest() *image.Image {
 	if s.mirrored {
 		img.Mirrors[orders1] = image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring}
 	}
+	if s.stopped {
+		img.Topics[orders1] = &image.Topic{ID: orders1, Name: "orders", Partitions: make([]image.Partition, 1)}
+		img.Mirrors[orders1] = image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped}
+	}
 	if len(s.selector.Rules) > 0 {
 		img.Patterns = []image.MirrorPatterns{{Key: s.key(), Witnessed: true, Selector: s.selector}}
 	}
@@ -173,7 +177,7 @@ func (s *site) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
 		if _, beat := cmd.(mirror.BeginBeat); beat {
 			reply(mirror.BeatBegun{Exists: true, Source: s.peer, Timeout: timeout, Pairing: &mirror.Pairing{PeerUnnamed: true}, Alone: s.alone || s.id == "east",
 				Patterns: pattern.Selection{}.Digest(), Silence: time.Since(s.pair.lastContact()),
-				Heard: s.unready == "", Unready: s.unready, Handover: s.id == "west" && s.handedOver,
+				Heard: s.unready == "", Empty: s.stopped, Unready: s.unready, Handover: s.id == "west" && s.handedOver,
 				ClaimedMs: s.claimedMs, SinceEvidence: s.pair.unconfirmed(), Config: &mirror.SourceConfig{Settings: s.settings}})
 			return
 		}
