@@ -70,6 +70,9 @@ var Counterexamples = map[string]string{
 	"shorterLogIsBehind": "source-restored", "waitingRecordsDoNotCount": "source-restored", "behindSiteDoesNotRelease": "source-restored",
 	"orphanKeepsGate": "source-empty", "onlyArmedOutlivesSource": "source-empty-early", "deletionOutlivesRestore": "source-empty",
 	"aloneUntilConfirmed": "witness-settled", "additionsNeedSettledSource": "witness-additions",
+	"holdAdminResponses": "witness-settled", "settingsNeedSettledSource": "witness-older-source", "distrustRestoredSource": "settings-restored",
+	"emptyNeedsSettledSource":  "no-topics-restored",
+	"unforcedStopStaysStandby": "witness-stop", "switchoverIsNotReady": "switchover", "forcedFailoverClosesSource": "witness-forced",
 }
 
 // outside says why no schedule of this model goes wrong without a rule. Other tests notice each of them

@@ -59,6 +59,8 @@ func (b PactBounds) String() string {
 	return strings.Join(p, ", ")
 }
 
+func (b PactBounds) hasTopic() bool { return b.Witness == nil || !b.Witness.NoTopics }
+
 // pact is one state of the control plane: the shipped ledger, the shipped mirror of one topic with one
 // partition, the leader between them, and the network.
 type pact struct {
@@ -77,7 +79,7 @@ type pact struct {
 	witness         witness
 	selection       pattern.Selection      // what the destination's fetcher was told
 	patterns        []image.MirrorPatterns // what the ledger has published
-	ackedAtTakeover int8                   // -1 until the destination fails over
+	ackedAtTakeover int8                   // -1 until the destination takes over
 
 	acked    []promise
 	release  core.ReleaseNumber // newest in the ledger
@@ -157,9 +159,11 @@ func newPact(b *PactBounds, log func(string, ...any)) *pact {
 	p := &pact{bounds: b, forms: newPactForms(), now: 1000 * pactSecond, src: ledgers.Init("src"), dst: mirrors.Init("m"), ackedAtTakeover: -1}
 	p.leader.epoch, p.copied.adopted = 1, core.NoEpoch
 	p.tellMirror(mirror.CreateMirror{Mirror: "m", SourceCluster: "src", Config: map[string]string{"bootstrap.servers": "x:1"}})
-	p.tellMirror(mirror.StartTopics{Topics: []mirror.StartTopic{{
-		Source: mirror.SourceTopic{ID: pactTopic, Name: "t", Partitions: 1}, Type: mirror.TypeSync, Fresh: p.draw(),
-	}}})
+	if b.hasTopic() {
+		p.tellMirror(mirror.StartTopics{Topics: []mirror.StartTopic{{
+			Source: mirror.SourceTopic{ID: pactTopic, Name: "t", Partitions: 1}, Type: mirror.TypeSync, Fresh: p.draw(),
+		}}})
+	}
 	if b.StartsClaimed {
 		for range 6 {
 			p.fetch()

@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/registration"
+	"lockstep/protocol/perr"
 )
 
 // beginBeat reads both entries and asks the machine. One step is enough: if an entry changed in between, the write fails.
@@ -30,19 +31,27 @@ func (p *pact) beginBeat(i int, announce bool) {
 	if l.side == sourceSide {
 		p.tellLedger(registration.BeginBeat{Key: pactKey, Ticket: consent.Ticket})
 		entry.Source, claim = orders.SourceClaim(p.sourceImage(), p.ledger, pactKey), &entry.Source
+		entry.Destination.Alone = true // its own mirror follows nothing
 		p.resume(l, &view, entry)
 		p.compareHistory(l, view, entry)
 		p.settle(l, view.Own, entry)
 		announce = announce && view.RefuseRelease(consent.Automatic) == "" && (!consent.Automatic || l.history.MayRelease())
+		if p.mayMove(forcedFailover) {
+			entry.Source.AloneFirst = announce || view.AloneFirst(*entry, true)
+		}
 	} else {
 		state := p.tellMirror(mirror.BeginBeat{Ticket: consent.Ticket, SourceSettled: view.Peer.Source.IsSettled()})[0].(mirror.BeatBegun)
-		entry.Destination, claim = orders.WitnessClaim{Alone: state.Alone, Diverged: state.Diverged, Patterns: state.Patterns}, &entry.Destination
+		entry.Destination, claim = orders.WitnessClaim{Alone: state.Alone, Diverged: state.Diverged, Handover: state.Handover, Patterns: state.Patterns}, &entry.Destination
+		if claim.FailedOver = view.Peer.Source.AloneFirst && p.takenOver(); p.bounds.Witness.Ready {
+			claim.Problem = state.Unready
+		}
 		p.resume(l, &view, entry)
 		if p.bounds.Restores > 0 {
 			l.inherited.Keep(view.Own, entry, false, state.Contacted)
 		}
 		consent.Resumed = l.series.Resumed
-		ready := (state.Unprotected == "" || state.SourceLost && consent.Automatic) && (state.Heard || !consent.Automatic || consent.Resumed)
+		ready := state.Unready == "" ||
+			(state.Unprotected == "" || state.SourceLost && consent.Automatic) && (state.Heard || !consent.Automatic || consent.Resumed)
 		announce = announce && ready && view.RefuseFailover(consent.Automatic, state.Patterns) == ""
 	}
 	if announce {
@@ -76,6 +85,8 @@ func (p *pact) finishBeat(i int, responds bool) {
 	if l.consent.Ticket != "" && l.series.MayAct() {
 		if w.decisions[l.side] = l.consent; l.side == sourceSide {
 			p.beforeRelease(l)
+		} else if p.bounds.Witness.OlderSource {
+			w.changes.cleans = orders.WitnessView{Series: l.series, Peer: l.write.peer}.HasSettings()
 		}
 	}
 	l.write, l.consent = write{}, core.Consent{}
@@ -104,7 +115,10 @@ func (p *pact) act(s side) {
 	p.witness.decisions[s] = core.Consent{}
 	p.say("the %s's machine gets the decision of beat %q", s, consent.Ticket)
 	if s == destinationSide {
-		p.tellMirror(mirror.StopTopics{Topics: []core.TopicID{pactTopic}, Verb: mirror.VerbFailover, Consent: consent})
+		effects := p.tellMirror(mirror.StopTopics{Topics: []core.TopicID{pactTopic}, Verb: mirror.VerbFailover, Consent: consent})
+		if !p.bounds.hasTopic() && slices.ContainsFunc(effects, isAcceptance) {
+			p.noteTakeover()
+		}
 		return
 	}
 	release := registration.ReleaseMirror{Mirror: pactKey.Mirror, Lease: pactLease, Consent: consent}
@@ -112,4 +126,9 @@ func (p *pact) act(s side) {
 		release.Topics = []core.TopicID{pactTopic}
 	}
 	p.tellLedger(release)
+}
+
+func isAcceptance(e mirror.Effect) bool {
+	answer, ok := e.(mirror.TopicsAnswered)
+	return ok && answer.Code == perr.None
 }

@@ -83,7 +83,7 @@ func (p *pact) described() (mirror.TopicDescription, bool) {
 // check is what must be true of every state of a pact.
 func (p *pact) check() {
 	d, ok := p.described()
-	if !ok {
+	if !ok && p.bounds.hasTopic() {
 		p.found("I36", "the topic is gone")
 		return
 	}
@@ -91,6 +91,9 @@ func (p *pact) check() {
 	if p.takenOver() {
 		p.checkTakeover()
 		return
+	}
+	if b := p.bounds.Witness; b != nil && b.Ready {
+		p.checkReady()
 	}
 	if d.T.Clock != 0 {
 		// I35: everything acknowledged up to T is here.

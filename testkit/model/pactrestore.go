@@ -18,6 +18,7 @@ type sourceDisks struct {
 	records           []int8
 	hw                int8
 	release, answered core.ReleaseNumber
+	setting           int8
 	epochs            []partition.EpochStart // of the log in use, since the start or the restore
 	// noticeable is set by a restore that has lost no acknowledged record beyond what the source's entry shows.
 	noticeable bool
@@ -37,6 +38,7 @@ func (p *pact) backUp() {
 	if p.bounds.Witness.SrcRestores > 0 {
 		d := &p.witness.disks
 		d.journal, d.records, d.hw, d.release, d.answered = ledgers.Snapshot(p.src), p.leader.records, p.leader.hw, p.release, p.answered
+		d.setting = p.witness.changes.made
 	}
 }
 
@@ -44,7 +46,7 @@ func (p *pact) restoreSource() {
 	d, entry := &p.witness.disks, p.witness.entries[sourceSide]
 	d.noticeable = !entry.Source.Alone && entry.History.Committed.End == core.Offset(p.leader.hw)
 	p.leader.records, p.leader.hw, p.release, p.answered = d.records, d.hw, d.release, d.answered
-	d.epochs = nil
+	d.epochs, p.witness.changes.made = nil, d.setting
 	p.restartLoop(sourceSide)
 	p.restartSource(d.journal)
 }
@@ -120,12 +122,4 @@ func (p *pact) startWithoutDisks(sameName bool) {
 	}
 	p.restartLoop(sourceSide)
 	p.restartSource(ledgers.Snapshot(p.src))
-}
-
-func (p *pact) canTakeOver() bool {
-	q := p.fork()
-	q.beginBeat(int(destinationSide), true)
-	q.finishBeat(int(destinationSide), true)
-	q.act(destinationSide)
-	return q.takenOver()
 }

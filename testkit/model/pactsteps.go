@@ -51,6 +51,7 @@ const (
 	adminChange
 	standbyConfirms
 	standbyFindsTopic
+	operatorMoves
 	pactActions
 )
 
@@ -78,7 +79,7 @@ func (p *pact) enabled() []action {
 		{pactProduce, b.Records}, {pactRelease, b.Releases}, {pactChange, b.Changes}, {pactSrcRestart, b.SrcRestarts},
 		{pactDstRestart, b.DstRestarts}, {pactRestore, b.Restores}, {pactTick, b.Ticks}, {pactLongTick, b.LongTicks},
 	} {
-		if int(p.used[one.step]) < one.most {
+		if int(p.used[one.step]) < one.most && (one.step != pactProduce || !p.leader.fenced()) {
 			add(one.step, 0)
 		}
 	}
@@ -115,7 +116,7 @@ func (p *pact) do(a action) {
 	switch step {
 	case pactProduce, pactRelease, pactChange, pactElect, pactSrcRestart, pactDstRestart, pactRestore, pactTick, pactLongTick,
 		witnessTimeout, witnessWipe, witnessRestore, witnessRecovery, witnessStranger, siteBackup, siteRestore, siteWithoutDisks,
-		sitesExchange, adminChange, standbyFindsTopic:
+		sitesExchange, adminChange, standbyFindsTopic, operatorMoves:
 		p.used[step]++
 	default: // as often as it likes
 	}
@@ -210,7 +211,7 @@ func (p *pact) restartSource(journal []byte) {
 		d.epochs = append(slices.Clone(d.epochs), partition.EpochStart{Epoch: p.leader.epoch, Start: core.Offset(len(p.leader.records))})
 	}
 	p.patterns = nil
-	p.tellLedger(registration.Resume{Topics: []core.TopicID{pactTopic}, Lease: pactLease})
+	p.tellLedger(registration.Resume{Topics: []core.TopicID{pactTopic}, Lease: pactLease, Patience: switchoverPatience})
 	p.hearAll()
 }
 
@@ -233,6 +234,8 @@ func (m message) String() string {
 		return fmt.Sprintf("Register(%d, echo %d)", c.Generation, c.Echo)
 	case registration.UnregisterTopic:
 		return fmt.Sprintf("Unregister(%d)", c.Generation)
+	case registration.SupersedeTopic:
+		return fmt.Sprintf("Supersede(%d)", c.Generation)
 	default: // for the mirror
 		return fmt.Sprintf("%T%+v", m.toMirror, m.toMirror)
 	}
@@ -240,7 +243,7 @@ func (m message) String() string {
 
 // ledgerLooks ends what time alone ends at the source.
 func (p *pact) ledgerLooks() {
-	if p.bounds.AfterLease {
+	if p.bounds.AfterLease || p.mayMove(switchover) {
 		p.tellLedger(registration.Tick{})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 	"lockstep/protocol/perr"
@@ -78,9 +79,11 @@ func (p *pact) performLedger(e registration.Effect) {
 		p.send(message{toMirror: c})
 	case registration.UnregisterAnswered:
 		p.send(message{toMirror: mirror.UnregisterAnswered{Topic: pactTopic, Generation: core.Generation(e.Ref), Code: e.Code, Newest: e.Newest, LEO: e.LEO}})
+	case registration.SupersedeAnswered:
+		p.sendOutcome(e)
 	case registration.ReleaseAnswered, registration.Described, registration.PatternsAnswered, registration.RebindAnswered, registration.ArmTimer, registration.BeatBegun:
-	case registration.NotifyLifted, registration.SupersedeAnswered:
-		panic(fmt.Sprintf("model: %T, but nothing is held or handed over here", e))
+	case registration.NotifyLifted:
+		panic(fmt.Sprintf("model: %T, but nothing is held here", e))
 	default:
 		panic(fmt.Sprintf("model: %T", e))
 	}
@@ -98,8 +101,8 @@ func (p *pact) tellMirror(cmd mirror.Command) []mirror.Effect {
 	}
 	for _, ev := range out.Events {
 		mirrors.Apply(p.dst, ev)
-		if _, stops := ev.(mirror.TopicStopping); stops {
-			p.ackedAtTakeover = int8(len(p.acked))
+		if stop, _ := ev.(mirror.TopicStopping); mirror.Verb(stop.Verb) == mirror.VerbFailover {
+			p.noteTakeover()
 		}
 		if _, durable := mirrors.Encode(ev); durable {
 			p.say("   the mirror journals %T%+v", ev, ev)
@@ -132,6 +135,7 @@ func (p *pact) performMirror(e mirror.Effect) {
 		for _, f := range e.Facts {
 			if f := f.(image.MirrorTopicChanged); f.ID == pactTopic {
 				p.copied.reporting, p.copied.epoch, p.copied.incarnation = f.Topic.Reporting, f.Topic.Epoch, f.Topic.Incarnation
+				p.noteOpening(f.Topic)
 			}
 		}
 	case mirror.FetchTopic:
@@ -154,10 +158,17 @@ func (p *pact) performMirror(e mirror.Effect) {
 	case mirror.WatchSource:
 		p.selection = pattern.Selection{Rules: e.Rules, Exclude: e.Exclude}
 	case mirror.TopicsAnswered, mirror.Answered, mirror.ArmTimer, mirror.Described, mirror.BeatBegun:
-	case mirror.FencePartition, mirror.SendSupersede: // a failover counts from its first event, and the source never hears of it
+	case mirror.SendSupersede:
+		p.sendSupersede(e)
+	case mirror.FencePartition:
+		p.runStopStep(mirror.FenceAnswered{ID: e.ID, OK: true, LME: p.copied.adopted, LEO: core.Offset(len(p.copied.records))})
+	case mirror.RaiseEpoch:
+		p.runStopStep(mirror.EpochAnswered{ID: e.ID, Epoch: e.Min})
+	case mirror.WritePidReset:
+		p.runStopStep(mirror.ResetAnswered{ID: e.ID, OK: true})
 	case mirror.RenameCopies: // the name of the copy is nowhere else
-	case mirror.DeleteLocalTopic, mirror.GrowLocalTopic, mirror.RaiseEpoch, mirror.RefreshSource, mirror.RunStep, mirror.WritePidReset:
-		panic(fmt.Sprintf("model: %T, but nothing grows, stops or is handed over here", e))
+	case mirror.DeleteLocalTopic, mirror.GrowLocalTopic, mirror.RefreshSource, mirror.RunStep:
+		panic(fmt.Sprintf("model: %T, but nothing is deleted, grows or stops in batches here", e))
 	default:
 		panic(fmt.Sprintf("model: %T", e))
 	}
@@ -198,6 +209,9 @@ func drawn(c mirror.Command) mirror.Command {
 	case mirror.RegisterAnswered:
 		c.Fresh = core.Incarnation{2, byte(c.Newest)}
 		return c
+	case mirror.SupersedeAnswered:
+		c.Fresh = core.Incarnation{2, byte(c.Newest)}
+		return c
 	case mirror.UnregisterAnswered:
 		c.Fresh = core.Incarnation{2, byte(c.Newest)}
 		return c
@@ -223,6 +237,7 @@ func (p *pact) hear() {
 		p.acknowledge() // un-gating acknowledges what waited
 		p.tellLedger(registration.ReportUngated{Key: pactKey, ID: pactPart, Epoch: was.gate.Epoch, LEO: core.Offset(len(l.records))})
 	}
+	p.reportFence()
 }
 
 func (p *pact) gateBegins(g image.Gate) {
@@ -285,6 +300,7 @@ func (p *pact) fetch() {
 	if sync && c.reporting && c.epoch == l.gate.gate.Epoch && c.incarnation == l.gate.gate.Incarnation {
 		l.gate.floor = max(l.gate.floor, core.Offset(len(c.records))) // of exactly this registration and data (R2, R3)
 		p.witness.loops[sourceSide].reported = true
+		p.reportFence()
 	}
 	below := int(l.hw)
 	if sync {
@@ -300,7 +316,7 @@ func (p *pact) fetch() {
 		ID: pactPart, Session: c.session, Asked: p.now, Sync: sync, SourceEpoch: l.epoch, Adopted: l.epoch, SourceHW: core.Offset(l.hw),
 		LEO: core.Offset(len(c.records)), LocalEpoch: 10, ISRSize: 2, MinISR: 1, Rate: 1 << 20,
 	})
-	if l.gate.on {
+	if l.gate.on && (!l.fenced() || orders.Successor(p.sourceImage(), pactTopic) == "") {
 		// T first, then the check: a release in between ends it (C4).
 		t := mirror.ClaimTime{Clock: p.sourceClock(), Index: int64(len(p.acked))}
 		if p.ledger.Confirms(pactKey, pactTopic, l.gate.gate.Epoch) {

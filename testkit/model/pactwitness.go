@@ -3,7 +3,6 @@ package model
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
@@ -11,68 +10,6 @@ import (
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/registration"
 )
-
-// WitnessBounds adds a witness to a pact. There are no timeouts: a site may ask for a decision in any beat.
-type WitnessBounds struct {
-	SrcBeats, DstBeats int
-	Timeouts           int  // writes without a response; each is applied later or never
-	Operators          bool // decisions are an operator's, and so need no trust
-	Deposed            bool // after a restart the old loop goes on beside its successor
-	Resumes            bool // a loop that restarts inherits the trust of its entry
-	Wipes              int
-	Restores           int  // of the backup from the start, once every loop has written or started since
-	Unwitnessed        bool // releases and failovers are also tried without the witness
-	SecondTopic        bool // the source gets a topic that the destination has not copied yet
-	Widened            bool // the patterns select that topic only after a change
-	Recoveries         int  // periods without faults, in which a released topic becomes SYNC again
-	Exchanges          int  // single rounds of fetches and messages
-	Strangers          int  // writes of another pair to the source's key
-	Backups            int  // of the source, beside the one from the start
-	SrcRestores        int  // of its newest backup
-	LostDisks          int  // the source responds without its disks, and then starts with them
-	AdminChanges       int
-	Settles            bool // the standby confirms admin changes
-	Discovers          bool // the destination starts to copy the second topic
-	opening            opening
-}
-
-// opening is what has happened before the search starts, which could not afford to find it.
-type opening struct {
-	text  string
-	steps []pactStep
-}
-
-var (
-	written  = opening{"starts with a record that the backup lacks", []pactStep{pactProduce, sitesExchange, sitesExchange, pactAck}}
-	rejoined = opening{"starts after a release, a backup and a recovery",
-		[]pactStep{witnessAnnounce, witnessWrite, witnessAct, siteBackup, witnessRecovery, witnessBeatInTurn}}
-	registering = opening{"starts released, with a Register on its way",
-		[]pactStep{witnessAnnounce, witnessWrite, witnessAct, sitesExchange, pactTick, pactTick, pactFetch, pactBeat}}
-)
-
-func (b WitnessBounds) String() string {
-	p := phrases{fmt.Sprintf("a witness: %d beats of the source, %d of the destination", b.SrcBeats, b.DstBeats)}
-	p.when(b.Timeouts > 0, "late and lost writes")
-	p.when(b.Operators, "operators decide")
-	p.when(b.Deposed, "a deposed loop")
-	p.when(b.Resumes, "trust outlasts a restart")
-	p.when(b.Wipes > 0, "it is emptied")
-	p.when(b.Restores > 0, "it is restored")
-	p.when(b.Unwitnessed, "commands that bypass it")
-	p.when(b.SecondTopic, "a second topic")
-	p.when(b.Widened, "a wider pattern")
-	p.when(b.Recoveries > 0, "SYNC returns")
-	p.count(b.Exchanges, "exchanges")
-	p.when(b.Strangers > 0, "another pair")
-	p.when(b.Backups > 0, "a backup at any time")
-	p.count(b.SrcRestores, "restores of the source")
-	p.when(b.LostDisks > 0, "a start without disks")
-	p.count(b.AdminChanges, "admin changes")
-	p.when(b.Settles, "the standby confirms")
-	p.when(b.Discovers, "it finds the second topic")
-	p.when(b.opening.text != "", b.opening.text)
-	return strings.Join(p, ", ")
-}
 
 type side int8
 
@@ -129,25 +66,28 @@ var secondID = core.TopicID{2}
 
 // startWitness registers the patterns, and has both sites beat until they trust the witness.
 func (p *pact) startWitness() {
-	include := "t|u"
-	if p.bounds.Witness.Widened {
-		include = "t"
+	b, w := p.bounds.Witness, &p.witness
+	include := "other"
+	if !b.NoTopics {
+		include += "|t"
+	}
+	if w.second.selected = !b.Widened; w.second.selected {
+		include += "|u"
 	}
 	p.tellMirror(mirror.AlterPatterns{Include: []string{include}, Type: mirror.TypeSync})
 	p.exchangePatterns()
-	w := &p.witness
 	for _, s := range []side{sourceSide, destinationSide} {
 		w.loops[s] = p.newLoop(s)
 	}
 	p.beatInTurn()
 	w.backup = w.entries
 	p.backUp()
-	for _, step := range p.bounds.Witness.opening.steps {
+	for _, step := range b.opening.steps {
 		p.do(action{kind: actionKind(step)})
 	}
-	p.used, w.beats, w.second.selected = [pactActions]int8{pactProduce: p.used[pactProduce]}, [2]int8{}, !p.bounds.Witness.Widened
+	p.used, w.beats = [pactActions]int8{pactProduce: p.used[pactProduce]}, [2]int8{}
 	for s := range w.entries {
-		w.loops[s].inBackup = p.bounds.Witness.Restores > 0 && w.entries[s] == w.backup[s]
+		w.loops[s].inBackup = b.Restores > 0 && w.entries[s] == w.backup[s]
 	}
 }
 
@@ -169,7 +109,9 @@ func (p *pact) restartLoop(s side) {
 		if b.Deposed {
 			p.witness.loops[deposedLoop] = p.witness.loops[s]
 		}
-		p.witness.loops[s] = p.newLoop(s)
+		if p.witness.loops[s] = p.newLoop(s); s == sourceSide && b.AdminChanges > 0 {
+			p.witness.changes.restartedMs = p.clock().Wall + 1 // after all evidence so far
+		}
 	}
 }
 
@@ -213,7 +155,10 @@ func (p *pact) witnessSteps(add func(step pactStep, a int)) {
 		if b.Discovers && w.second.selected {
 			limited(standbyFindsTopic, 1, 0)
 		}
-		if b.Settles {
+		if b.move != nil {
+			limited(operatorMoves, 1, 0)
+		}
+		if b.Settles || b.OlderSource {
 			add(standbyConfirms, 0)
 		}
 	}
@@ -295,6 +240,10 @@ func (p *pact) doWitnessStep(step pactStep, a int) {
 	case standbyFindsTopic:
 		p.say("the destination finds topic u")
 		p.findSecondTopic()
+	case operatorMoves:
+		m := p.bounds.Witness.move
+		p.say("the destination's operator asks for %s", m)
+		p.tellMirror(mirror.StopTopics{Topics: []core.TopicID{pactTopic}, Verb: m.verb, Force: m.force})
 	default:
 		panic(fmt.Sprintf("model: step %d", step))
 	}
@@ -303,7 +252,7 @@ func (p *pact) doWitnessStep(step pactStep, a int) {
 // sourceImage is what the source's controller has published.
 func (p *pact) sourceImage() *image.Image {
 	img := &image.Image{Topics: map[core.TopicID]*image.Topic{pactTopic: {ID: pactTopic, Name: "t"}}, Patterns: p.patterns,
-		Sync: map[core.TopicID]image.Registrations{pactTopic: p.leader.gates}}
+		Names: map[string]core.TopicID{"t": pactTopic}, Sync: map[core.TopicID]image.Registrations{pactTopic: p.leader.gates}}
 	if queue := p.leader.queue; len(queue) > 0 {
 		img.Sync[pactTopic] = queue[len(queue)-1]
 	}
@@ -328,7 +277,10 @@ func (p *pact) takenOver() bool { return p.ackedAtTakeover >= 0 }
 
 // checkTakeover compares the destination's copy with everything that the source has acknowledged, before or since.
 func (p *pact) checkTakeover() {
-	p.claimed = true
+	if p.claimed = true; p.mayMove(forcedFailover) && p.used[operatorMoves] > 0 {
+		p.checkForced()
+		return
+	}
 	for i, a := range p.acked {
 		switch {
 		case int(a.at) < len(p.copied.records) && p.copied.records[a.at] == a.record:
@@ -338,9 +290,7 @@ func (p *pact) checkTakeover() {
 			p.found("I46", "the source acknowledged record %d alone after the failover", a.record)
 		}
 	}
-	if c := p.witness.changes; c.acked > c.stored {
-		p.found("I03", "the destination has taken over without admin change %d, which was acknowledged", c.acked)
-	}
+	p.checkChanges()
 	if second := p.witness.second; second.acked && second.selected {
 		p.found("I03", "the destination has taken over without the acknowledged records of topic u, which its patterns select")
 	}

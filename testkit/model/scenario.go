@@ -119,5 +119,18 @@ func Scenarios() []Scenario {
 		witnessed("source-empty-early", false, PactBounds{Records: 1, Commands: 3}, WitnessBounds{SrcBeats: 1, DstBeats: 1, LostDisks: 1, opening: registering}),
 		witnessed("witness-settled", true, PactBounds{}, WitnessBounds{SrcBeats: 3, DstBeats: 1, AdminChanges: 1, Settles: true, Recoveries: 1}),
 		witnessed("witness-additions", true, PactBounds{}, WitnessBounds{SrcBeats: 1, DstBeats: 1, SecondTopic: true, Widened: true, Settles: true, Discovers: true, Exchanges: 1}),
+		witnessed("witness-older-source", true, PactBounds{}, WitnessBounds{SrcBeats: 1, DstBeats: 1, AdminChanges: 2, OlderSource: true}),
+		witnessed("settings-restored", true, PactBounds{Records: 1},
+			WitnessBounds{SrcBeats: 1, DstBeats: 1, AdminChanges: 1, Settles: true, SrcRestores: 1, Exchanges: 1, Resumes: true, opening: written}),
+		witnessed("no-topics", true, PactBounds{}, WitnessBounds{SrcBeats: 2, DstBeats: 1, NoTopics: true, SecondTopic: true, AdminChanges: 1, Settles: true}),
+		witnessed("no-topics-restored", true, PactBounds{Restores: 1},
+			WitnessBounds{SrcBeats: 1, DstBeats: 1, NoTopics: true, SecondTopic: true, Widened: true, Settles: true, Discovers: true, Exchanges: 1, Resumes: true, opening: widened}),
+		witnessed("witness-stop", true, PactBounds{Records: 1}, WitnessBounds{SrcBeats: 1, DstBeats: 1, Exchanges: 3, move: plainStop}),
+		witnessed("witness-forced", true, PactBounds{}, WitnessBounds{SrcBeats: 2, DstBeats: 1, Timeouts: 1, move: forcedFailover}),
+		witnessed("forced-restarts", false, PactBounds{SrcRestarts: 1, DstRestarts: 1}, WitnessBounds{SrcBeats: 2, DstBeats: 1, Resumes: true, move: forcedFailover}),
+		witnessed("switchover", true, PactBounds{Records: 1}, WitnessBounds{SrcBeats: 1, DstBeats: 1, Exchanges: 2, Resumes: true, Ready: true, move: switchover}),
+		witnessed("switchover-src-crash", false, PactBounds{Records: 1, SrcRestarts: 1}, WitnessBounds{SrcBeats: 1, DstBeats: 1, Exchanges: 3, Resumes: true, move: switchover}),
+		witnessed("switchover-dst-crash", false, PactBounds{Records: 1, DstRestarts: 1, LongTicks: 1}, WitnessBounds{SrcBeats: 1, DstBeats: 1, Exchanges: 2, Resumes: true, move: switchover}),
+		witnessed("witness-ready", false, PactBounds{Records: 1, Changes: 1, SrcRestarts: 1}, WitnessBounds{SrcBeats: 1, DstBeats: 1, Exchanges: 1, Wipes: 1, Resumes: true, Ready: true}),
 	}
 }
