@@ -101,8 +101,7 @@ type topicCopy struct {
 	protectedAt int64 // since when the site has shown it as PROTECTED
 	covered     bool  // it was SYNC when it was last a copy
 	fencedAt    int64 // since when it has been handing the topic over
-	handedOver  bool
-	reopened    bool // it has taken writes again after that, which needs --force
+	movedAt     int64 // the fencedAt of the newest handover that it has committed as the writer
 	tookOver    bool
 	dropped     bool // the operator has deleted the topic here
 	unaware     bool // it was a former writer then, and did not know that
@@ -111,6 +110,11 @@ type topicCopy struct {
 	replaced []policy // by a restore; a successor may have copied them
 	adopts   bool     // the operator has chosen the settings that the site shows
 	changing bool     // the operator changed them in a switchover, whose final copy may or may not carry that
+}
+
+// reopened reports whether the site has taken writes again after a handover, which needs --force.
+func (c *topicCopy) reopened() bool {
+	return c.role == roleWriter && c.movedAt != 0 && c.movedAt != c.fencedAt
 }
 
 // policy is the cleanup that the operator has chosen for a topic.
@@ -269,10 +273,10 @@ func (m *model) followRoles(p *process) {
 		if fenced := img.Sync[t.id].Fence != (image.Fence{}); !fenced || c.fencedAt == 0 {
 			c.fencedAt = map[bool]int64{true: m.world.now}[fenced]
 		}
-		if moved := img.Sync[t.id].Fence.Moved; moved || c.role != roleWriter && c.role != roleAbsent {
-			c.handedOver, c.reopened = moved, false
-		} else if c.handedOver && c.role == roleWriter {
-			c.handedOver, c.reopened = false, true
+		if img.Sync[t.id].Fence.Moved {
+			c.movedAt = c.fencedAt
+		} else if c.role != roleWriter && c.role != roleAbsent {
+			c.movedAt = 0
 		}
 		if c.fencedAt == m.world.now && t.isOutput() {
 			m.handsOver(s)
@@ -315,7 +319,7 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 		took = d.Topics[i]
 	}
 	if source != nil {
-		if m.excuse(forced, took.Verb == mirror.VerbSwitchover && t.copies[source.index].reopened) {
+		if m.excuse(forced, took.Verb == mirror.VerbSwitchover && t.copies[source.index].reopened()) {
 			took.Verb, t.lossyAt = mirror.VerbFailover, m.world.now // the source has gone on without this site
 		}
 		m.moved(t, source, s, took.Verb)
