@@ -16,7 +16,7 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 		b.mirror.SinceEvidence = b.mirror.Silence
 	}
 	recorded := b.own.IsOf(l.pairing) && b.own.Destination.TookOverEmpty || l.tookOverEmpty // the witness may have been emptied
-	tookOver := recorded && b.mirror.Alone && !hasSyncPattern(l.Site.Newest(), key)
+	tookOver := recorded && b.mirror.Alone && !hasSyncPattern(l.Site.Newest(), key) && emptyTakeoverIsRecorded
 	b.next.Destination.TookOverEmpty = tookOver
 	l.locked(func() {
 		l.tookOverEmpty, l.peerTookOverEmpty = tookOver, b.peer.Destination.TookOverEmpty && b.mirror.Alone && !tookOver

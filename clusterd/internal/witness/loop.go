@@ -364,13 +364,13 @@ func (l *loop) due(b observation, timeout time.Duration) (*request, string) {
 	if !b.mirror.Alone && b.mirror.Silence >= wait && (l.env.Since(l.quietSince) >= wait || !failoverNeedsQuiet) {
 		return &request{kind: failover, act: l.failOver}, fmt.Sprintf("cluster %s has neither responded nor written to the witness for %s", l.peerID, wait)
 	}
-	if b.mirror.Silence >= wait && orders.HandoverStalls(b.peer.WitnessEntry, b.next) {
+	if b.mirror.Silence >= wait && orders.HandoverStalls(b.peer.WitnessEntry, b.next) && stalledHandoverFailsOver {
 		return &request{kind: failover, act: l.failOver}, fmt.Sprintf("cluster %s has handed topics over, and has not responded for %s", l.peerID, wait)
 	}
 	if reason := l.lostSource(b, wait); reason != "" {
 		return &request{kind: failover, act: l.failOver}, reason
 	}
-	if reason := l.unfitSource(b, timeout); reason != "" {
+	if reason := l.unfitSource(b, timeout); reason != "" && unfitSourceIsReplaced {
 		return &request{kind: failover, replacesUnfit: true, act: l.failOver}, reason
 	}
 	return nil, ""

@@ -13,14 +13,19 @@ const (
 	undeletedTopicIsBehind      = true // V21: the site has lost an acknowledged deletion
 	laterStandbyTakesPrecedence = true // V21: the site that was the standby last has taken over since, whatever the witness has lost
 	handoverKeepsGate           = true // V23: a release would leave each site with some of the topics
+	stalledHandoverFailsOver    = true // V23: the source still writes to the witness, so no other rule would move the rest
+	handoverEndsReadiness       = true // V24: the loss of the standby would stop the writes before the next beat says so
 	standbyFinishesSwitchover   = true // V24: one service listener is open, so the topics at the other site would get no writes
 	lateReportsDoNotCount       = true // V15: a report that was delayed says nothing of the destination now
 	heldReportsDoNotReopen      = true // V15: a former writer would refuse the sequence numbers that its producers have reached elsewhere
+	unfitSourceIsReplaced       = true // V30: it goes on writing to the witness, so it never counts as lost
 	unfitSourceKeepsGate        = true // V30: a source whose own disk holds up the reports must not release the standby that would replace it
 	evidenceShowsFitness        = true // V30: a source that has only lost the witness is not replaced
 	restartLoopIsUnfit          = true // V30: the beats of a process that never stays up do not count
 	unfitTakeoversAreBounded    = true // V31: trouble that follows the clients would move them back and forth for ever
 	closedWithoutController     = true // V32: nobody else would tell such a node of a takeover
+	unfitSourceCloses           = true // V32: clients that stay connected to it would not move to the standby
 	suspensionStopsDecisions    = true // V33: an operator relies on it during maintenance
 	emptyMirrorHearsTheFeed     = true // V44: a source that responds is not replaced because the mirror has no partition to ask it for
+	emptyTakeoverIsRecorded     = true // V44: no topic shows which site takes the writes
 )

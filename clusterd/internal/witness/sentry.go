@@ -176,7 +176,7 @@ func (w *sentry) closesWhileUnfit(t *term, unfit string, hung error) (reason str
 	switch {
 	case !w.peer.Destination.Follows():
 		return takenOver, unfit != ""
-	case unfit != "" && w.peer.Fitness.Replaces && w.env.Since(w.unfitSince) >= w.patience(w.timeout):
+	case unfit != "" && w.peer.Fitness.Replaces && w.env.Since(w.unfitSince) >= w.patience(w.timeout) && unfitSourceCloses:
 		return "this site leaves the writes to the other one, because " + unfit, true
 	case hung != nil && isolated: // the controller cannot publish that
 		return "this site is isolated, and " + hung.Error(), false

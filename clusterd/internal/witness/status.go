@@ -59,7 +59,7 @@ func (s *Service) Status() (Status, bool) {
 			status.Reason = "this site has not reached the witness yet"
 		case (status.Ready || status.Decides) && s.env.Since(status.At) > staleAfter(status.Timeout):
 			status.Ready, status.Decides, status.Reason = false, false, "this site's last write to the witness is overdue"
-		case status.Ready && status.Source == s.Site.ID() && s.beganHandover(status):
+		case status.Ready && status.Source == s.Site.ID() && s.beganHandover(status) && handoverEndsReadiness:
 			status.Ready, status.Reason = false, fmt.Sprintf(switchingText, status.Peer)
 		}
 		if !status.Ready && !status.Clash && status.Latency > maxLatency {
