@@ -39,15 +39,16 @@ func (s *State) move(m Move, now core.Now) (out outcome) {
 	return out
 }
 
-// handOver turns a group's own offsets into copies, as if the new writer had sent them.
+// handOver turns a group's own offsets into copies, as if the new writer had sent them. That also drops what an
+// unfinished transaction of this site holds of those positions.
 func (c *offsetCopy) handOver(group string) {
 	local := c.state.groups[group]
 	if local == nil {
 		return
 	}
-	stored, inTransaction := OffsetsStored{Group: group}, c.state.unstable(group)
+	stored := OffsetsStored{Group: group}
 	for _, o := range local.sorted() {
-		if c.cmd.Move.Topics[o.Topic] && !o.mirrored() && !inTransaction(position{o.Topic, o.Partition}) {
+		if c.cmd.Move.Topics[o.Topic] && !o.mirrored() {
 			stored.Offsets = append(stored.Offsets, c.stamp(o, true))
 		}
 	}

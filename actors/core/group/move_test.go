@@ -52,6 +52,16 @@ func TestNewWriterDeletesTheOffsetsOfAFormerWriter(t *testing.T) {
 	w.mirror(deleted, core.Unknown, 0)
 }
 
+func TestUnfinishedTransactionDoesNotKeepAFormerWritersOffset(t *testing.T) { // X20
+	w := small(t)
+	w.commitLocally(7)
+	w.do(TxnOffsetCommit{Group: "g", ProducerID: 1, Generation: -1, Offsets: []OffsetToCommit{{Topic: "t", Offset: 9}}})
+	w.do(moveOf("t", true))
+	w.do(MirrorOffsets{Topics: map[string]bool{"t": true}, Groups: []SourceGroup{{Group: "g", Deleted: true}}})
+	w.do(EndTxnOffsets{Group: "g", ProducerID: 1, Commit: true})
+	w.wantOffset(core.Unknown)
+}
+
 func TestOffsetOfATransactionIsUnstableAtASupersededSite(t *testing.T) {
 	w := small(t)
 	want := func(superseded bool, code perr.Code) {
