@@ -17,6 +17,8 @@ import (
 type Inherit struct {
 	Ref          core.RequestID
 	Transactions []Resolution
+	// RejoinedMs is when the topics, once writable here, became copies, by this site's clock. It is 0 if they never were.
+	RejoinedMs int64
 }
 
 // Inherited answers Inherit.
@@ -60,7 +62,7 @@ func (s *State) indexInherited(key string, r *TransactionRecord) {
 }
 
 func (s *State) inherit(c Inherit, now core.Now) (out outcome) {
-	first, added := s.retireReplaced(c.Transactions, now, &out), int64(0)
+	first, added := s.retireReplaced(c, now, &out), int64(0)
 	for _, found := range c.Transactions {
 		key := inheritedKey(found.Record.ID, found.Record.ProducerID)
 		next, changed := found.merge(s.txns[key])

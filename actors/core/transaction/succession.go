@@ -61,11 +61,11 @@ func (s *State) hasSuccessor(r *TransactionRecord) bool {
 
 // retireReplaced forgets this site's producer of each id that has had a later transaction at another site. It returns when
 // the first of them is due.
-func (s *State) retireReplaced(found []Resolution, now core.Now, out *outcome) (first int64) {
+func (s *State) retireReplaced(c Inherit, now core.Now, out *outcome) (first int64) {
 	retired := map[string]bool{}
-	for _, f := range found {
+	for _, f := range c.Transactions {
 		own := s.txns[ownKey(f.Record.ID)]
-		if own == nil || retired[own.ID] || !own.precedes(&f.Record) || !newerProducerReplacesOwn {
+		if own == nil || retired[own.ID] || !own.precedes(&f.Record) && !s.ranSinceRejoin(&f.Record, own, c.RejoinedMs) || !newerProducerReplacesOwn {
 			continue
 		}
 		retired[own.ID] = true
@@ -93,6 +93,13 @@ func (r *TransactionRecord) precedes(inherited *TransactionRecord) bool {
 		return true
 	}
 	return r.Number < inherited.Number && (r.phase() != Empty || r.UpdatedMs*1000 < inherited.Number)
+}
+
+// ranSinceRejoin reports whether another producer has had a transaction while this site was the standby, and the own one has
+// begun none. The numbers may not show that: the other site has not seen the last ones here, which a fast clock made high.
+func (s *State) ranSinceRejoin(inherited, own *TransactionRecord, rejoinedMs int64) bool {
+	known := s.txns[inheritedKey(inherited.ID, inherited.ProducerID)]
+	return own.phase() != Empty && own.StartMs < rejoinedMs && inherited.ProducerID != own.ProducerID && (known == nil || known.Number < inherited.Number)
 }
 
 // followInherited numbers the transactions of a new producer above the inherited ones, whatever the clocks say.

@@ -47,6 +47,25 @@ func TestOwnProducerThatWasReplacedElsewhereStaysFenced(t *testing.T) {
 	}
 }
 
+func TestOwnProducerWithAFastClockIsReplacedAfterARejoin(t *testing.T) { // X23
+	for _, ranSince := range []bool{false, true} {
+		w := newWorld(t)
+		own := w.init(sink.id)
+		w.add(own, part(1, 0))
+		w.do(AbortOpen{Topic: part(1, 0).Topic, AnyProducer: true})
+		w.settle(MarkerCommitted)
+		found, _ := Resolve([]Log{logOf(1, partition.Committed, numbered(1))})
+		rejoinedMs := w.s.txns[sink.id].StartMs + 1
+		if ranSince {
+			rejoinedMs--
+		}
+		w.do(Inherit{Ref: w.next(), Transactions: found, RejoinedMs: rejoinedMs})
+		if code := w.code(w.end(sink, true, false)); (code == perr.ProducerFenced) != ranSince {
+			t.Errorf("the own producer ran after the rejoin: %v; the other's repeated commit got %v", ranSince, code)
+		}
+	}
+}
+
 func TestReplacedProducerIsToldThatItIsFenced(t *testing.T) {
 	w := newWorld(t)
 	w.inherit(logOf(1, partition.Committed))

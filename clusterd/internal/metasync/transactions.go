@@ -138,8 +138,12 @@ func armedIn(topics []mirror.TopicDescription) func(core.PartitionID) bool {
 func (r *runner) inheritTransactions(ctx context.Context, due []*mirroredTopic) (in inheritance, err error) {
 	in.resolved = r.Cluster.Newest().Supports(image.FeatureLevel2) && resolveBeforeOpening
 	opening, described := map[core.TopicID]*mirroredTopic{}, make([]mirror.TopicDescription, len(due))
+	var rejoinedMs int64 // the earliest
 	for i, t := range due {
 		opening[t.Topic], described[i] = t, t.TopicDescription
+		if at := r.store.get(topicKey(t.Topic)).RejoinedAt; at != 0 && (rejoinedMs == 0 || at < rejoinedMs) {
+			rejoinedMs = at
+		}
 	}
 	logs, err := r.dueLogs(ctx, due)
 	if err != nil {
@@ -156,7 +160,7 @@ func (r *runner) inheritTransactions(ctx context.Context, due []*mirroredTopic) 
 	for shard, list := range byShard {
 		for batch := range slices.Chunk(list, inheritBatch) {
 			calls = append(calls, func() error {
-				_, err := call(ctx, r.env, r.Cluster.ToTransactions(int32(shard)), transaction.Inherit{Transactions: batch})
+				_, err := call(ctx, r.env, r.Cluster.ToTransactions(int32(shard)), transaction.Inherit{Transactions: batch, RejoinedMs: rejoinedMs})
 				return err
 			})
 		}
