@@ -46,7 +46,7 @@ func (s *State) readyForSwitchover(t *topic, now core.Now) bool {
 	return t.phase() == Sync && t.Pending != pendingSwitchover && !s.unconfirmed(t, now) && !s.partial(t, now)
 }
 
-// unreadyForSwitchover returns a SYNC topic of a switchover that the source has not confirmed lately, or nil. The
+// unreadyForSwitchover returns a topic of a switchover that is becoming SYNC or was not confirmed lately, or nil. The
 // others wait for it, because a transaction that is open in several topics survives only if they move together.
 // With a witness they wait for a topic in any phase, because the mirror moves as a whole.
 func (s *State) unreadyForSwitchover(now core.Now, c StopTopics) *topic {
@@ -58,7 +58,8 @@ func (s *State) unreadyForSwitchover(now core.Now, c StopTopics) *topic {
 		if t == nil || t.Pending == pendingSwitchover || s.readyForSwitchover(t, now) {
 			continue
 		}
-		if !t.Gone && t.phase() == Sync || t.active() && s.witnessed && !c.Force && witnessedSwitchoverIsWhole {
+		becomesSync := t.wants() == TypeSync && slices.Contains([]Phase{CatchingUp, Registering, Arming}, t.phase())
+		if !t.Gone && (t.phase() == Sync || becomesSync) || t.active() && s.witnessed && !c.Force && witnessedSwitchoverIsWhole {
 			return t
 		}
 	}

@@ -355,16 +355,18 @@ func TestAnyPrefixOfAMoveResumes(t *testing.T) {
 }
 
 func TestSwitchoverWaitsForAllItsSyncTopics(t *testing.T) {
-	d := synced(t)
-	unconfirmed := d.topic().clone()
-	unconfirmed.Topic, unconfirmed.Name = core.TopicID{0xbb}, "payments"
-	unconfirmed.live[0].sent = 0
-	s := cloneState(d.s)
-	s.add(unconfirmed)
-	out := s.decideStop(d.now, StopTopics{Verb: VerbSwitchover, Topics: []core.TopicID{topicA, unconfirmed.Topic}})
-	effects := append(out.Early, out.Late...)
-	results := last[TopicsAnswered](t, effects).Topics
-	if len(all[SendSupersede](effects)) > 0 || !strings.Contains(results[0].Text, `"payments" is not ready`) || results[1].Code == perr.None {
-		t.Errorf("results %+v, want both topics refused and nothing sent", results)
+	for _, phase := range []Phase{Sync, Arming, Registering, CatchingUp} {
+		d := synced(t)
+		unready := d.topic().clone()
+		unready.Topic, unready.Name, unready.Phase = core.TopicID{0xbb}, "payments", int8(phase)
+		unready.live[0].sent = 0
+		s := cloneState(d.s)
+		s.add(unready)
+		out := s.decideStop(d.now, StopTopics{Verb: VerbSwitchover, Topics: []core.TopicID{topicA, unready.Topic}})
+		effects := append(out.Early, out.Late...)
+		results := last[TopicsAnswered](t, effects).Topics
+		if len(all[SendSupersede](effects)) > 0 || !strings.Contains(results[0].Text, `"payments" is not ready`) || results[1].Code == perr.None {
+			t.Errorf("%s: results %+v, want both topics refused and nothing sent", phase, results)
+		}
 	}
 }
