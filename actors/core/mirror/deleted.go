@@ -53,6 +53,7 @@ func (s *State) decideGone(now core.Now, t *topic, c ReportSourceTopicGone) outc
 			w.happen(SwitchoverEnded{Topic: t.Topic})
 		}
 		w.happen(TopicOrphaned{Topic: t.Topic, DeletedMs: max(now.Wall, 1)})
+		w.freeLeavingName()
 		if s.recreateDue == 0 {
 			w.out.Events = append(w.out.Events, roomMade{due: now.Mono + creationRetryNs})
 		}

@@ -126,8 +126,7 @@ func TestCopyWhoseDeletionIsConfirmedDuringASwitchoverFreesItsName(t *testing.T)
 	d.do(AlterPatterns{Include: []string{"a.*"}, Type: TypeSync})
 	d.do(StopTopics{Topics: []core.TopicID{topicA}, Exclude: []string{allTopics}, Verb: VerbSwitchover})
 	d.do(SupersedeAnswered{Topic: topicA, Generation: d.topic().Generation, Code: perr.UnknownTopicId})
-	d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true})
-	if d.tick(tickNs); !d.topic().movedAside() {
+	if effects := d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true}); !d.topic().movedAside() || len(all[RenameCopies](effects)) != 1 {
 		t.Fatalf("the other site would mirror the copy as a topic: %+v", d.description())
 	}
 }

@@ -90,12 +90,17 @@ func (s *State) freeNames(now core.Now, ended []string, stopped []core.TopicID, 
 	out.Events, out.Late = append(out.Events, moves.Events...), append(out.Late, moves.Late...)
 }
 
-// renameDeferred renames the copies once the topics in use have opened, or one of those has taken too long. It also
-// moves those whose deletion was confirmed after a switchover began, or the other site would mirror them as topics.
-func (s *State) renameDeferred(now core.Now, topics []*topic, out *outcome) {
-	if len(s.patterns.Leaving) > 0 && slices.ContainsFunc(topics, func(t *topic) bool { return t.deleted() && !t.movedAside() }) {
-		s.freeNames(now, s.patterns.Leaving, nil, out)
+// freeLeavingName moves a copy whose deletion is confirmed after a switchover began. The other site may rejoin at once,
+// and would mirror it as a topic.
+func (w *turn) freeLeavingName() {
+	if !w.t.movedAside() && pattern.NewList(w.s.patterns.Leaving).Match(w.t.Name) && moveOldCopyAside {
+		w.happen(CopyMovedAside{Topic: w.t.Topic})
+		w.out.Late = append(w.out.Late, RenameCopies{Topics: []core.TopicID{w.t.Topic}})
 	}
+}
+
+// renameDeferred renames the copies once the topics in use have opened, or one of those has taken too long.
+func (s *State) renameDeferred(now core.Now, topics []*topic, out *outcome) {
 	opening := func(t *topic) bool { return t.phase() == Stopping || t.Pending == pendingSwitchover }
 	if s.renameDeadline != 0 && (now.Mono >= s.renameDeadline || !slices.ContainsFunc(topics, opening)) {
 		out.Events = append(out.Events, renamesDeferred{})

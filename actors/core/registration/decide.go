@@ -163,7 +163,7 @@ func (s *State) decideDrop(c DropTopic) (out outcome) {
 		return out
 	}
 	out.Events = append(out.Events, TopicDropped(c))
-	return s.answerAsking(s.publish(out, c.Topic), c.Topic)
+	return s.answerDeleted(s.publish(out, c.Topic), c.Topic)
 }
 
 // decideGate notes from where on a leader gates (D17). A leader that applied a registration which has ended

@@ -250,6 +250,16 @@ func (s *State) answerAsking(out outcome, topics ...core.TopicID) outcome {
 	return s.answerFences(out, concerned)
 }
 
+// answerDeleted tells them that the topic is gone. A switchover that merely ended would keep its patterns, as if this
+// cluster still wrote the topic.
+func (s *State) answerDeleted(out outcome, topic core.TopicID) outcome {
+	asking := slices.Clone(s.asking.byTopic[topic])
+	for i := range asking {
+		asking[i].Answer.Code = perr.UnknownTopicId
+	}
+	return s.answerFences(out, asking)
+}
+
 func (s *State) answerFences(out outcome, asking []FenceAwaited) outcome {
 	if len(asking) == 0 {
 		return out

@@ -188,7 +188,7 @@ func TestEverybodyWhoWaitsHearsOfTheEnd(t *testing.T) {
 	} {
 		l := newLedger(t)
 		fencedBy(t, l)
-		if got := last[SupersedeAnswered](t, end(l)); got.Outcome != OutcomeEnded || got.Ref != 102 {
+		if got := last[SupersedeAnswered](t, end(l)); got.Outcome != OutcomeEnded || got.Ref != 102 || (got.Code == perr.UnknownTopicId) != (name == "deletion") {
 			t.Errorf("%s: %+v", name, got)
 		}
 		l.now.Mono += patience
