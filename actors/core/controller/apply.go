@@ -10,7 +10,7 @@ func apply(s *State, ev Event) {
 	switch ev := ev.(type) {
 	case ClusterRestarted:
 		if s.incarnation != (core.Incarnation{}) && s.incarnation != ev.Incarnation {
-			s.former = appendRecent(s.former, s.incarnation)
+			s.former = appendRecent(s.former, s.incarnation, formerKept)
 		}
 		s.cluster, s.incarnation, s.defaults = ev.Cluster, ev.Incarnation, ev.Defaults
 		s.retirePrefix()

@@ -43,17 +43,21 @@ func (s *State) noteRunEnd(before, p PartitionRecord) PartitionRecord {
 		return p
 	}
 	if before.LeaderEpoch > p.StartEpoch {
-		p.RunEnds = appendRecent(p.RunEnds, RunEnd{Incarnation: s.incarnation, Epoch: before.LeaderEpoch})
+		p.RunEnds = appendRecent(p.RunEnds, RunEnd{Incarnation: s.incarnation, Epoch: before.LeaderEpoch}, endsKept)
 	}
 	p.StartEpoch = p.LeaderEpoch
 	return p
 }
 
-// runsKept bounds the lists of earlier processes.
-const runsKept = len(image.FormerRuns{})
+const (
+	// endsKept bounds the lists of processes whose end is on record. Each partition has one.
+	endsKept = 8
+	// formerKept bounds the lists of earlier processes. A crash loop must not displace the one that an absent mirror knows.
+	formerKept = 1000
+)
 
-func appendRecent[T comparable](list []T, newest T) []T {
-	return append(slices.Clone(list[max(0, len(list)+1-runsKept):]), newest)
+func appendRecent[T comparable](list []T, newest T, kept int) []T {
+	return append(slices.Clone(list[max(0, len(list)+1-kept):]), newest)
 }
 
 // marked is p.Lossy after looking at broker b's volume. A mark goes away only when a leader takes the

@@ -182,3 +182,16 @@ func TestARandomLifeKeepsTheLaws(t *testing.T) {
 		w.replay()
 	}
 }
+
+func TestCrashLoopKeepsTheProcessThatAnAbsentMirrorKnows(t *testing.T) { // R11
+	single, multi := newWorld(t), newSite(t)
+	first := multi.boot(1).ID
+	for run := range byte(30) {
+		single.do(RestartCluster{Cluster: "dc1", Incarnation: core.Incarnation{run + 1}, Brokers: brokersUpTo(1)})
+		multi.start(1)
+	}
+	single.replay()
+	if a, b := single.img.Remembers(core.Incarnation{1}), multi.img.Remembers(first); !a || !b {
+		t.Errorf("a single process remembers its first run: %v; a node: %v", a, b)
+	}
+}

@@ -148,7 +148,7 @@ func (s *State) registerNode(c RegisterNode) outcome {
 			d.fence(id)
 		}
 		crashed, ev.Loss = old.checkVolume(c)
-		ev.Purged, ev.Node.Former = s.purged(id, c.Logs), appendRecent(old.Former, old.Boot)
+		ev.Purged, ev.Node.Former = s.purged(id, c.Logs), appendRecent(old.Former, old.Boot, formerKept)
 		if c.MetPrevious || !crashed {
 			ev.Node.noteEnded(old.Boot)
 		}
@@ -173,7 +173,7 @@ func (s *State) registerNode(c RegisterNode) outcome {
 // to have crashed is not recorded, because that is also how it looks in a backup that was taken while it ran.
 func (n *NodeRecord) noteEnded(boot core.Incarnation) {
 	if !slices.Contains(n.Ended, boot) {
-		n.Ended = appendRecent(n.Ended, boot)
+		n.Ended = appendRecent(n.Ended, boot, endsKept)
 	}
 }
 

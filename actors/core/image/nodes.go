@@ -44,9 +44,6 @@ func (i *Image) SawEnd(boot core.Incarnation) bool {
 	return false
 }
 
-// FormerRuns are the recent earlier processes of a single-process site, padded with zeros.
-type FormerRuns [8]core.Incarnation
-
 // Remembers reports whether a process is part of the site's recent history. One that ran after a backup was taken is not
 // part of the history of a site that was restored from it.
 func (i *Image) Remembers(boot core.Incarnation) bool {
@@ -55,7 +52,7 @@ func (i *Image) Remembers(boot core.Incarnation) bool {
 			return true
 		}
 	}
-	return i.Incarnation == boot || slices.Contains(i.Former[:], boot)
+	return i.Incarnation == boot || slices.Contains(i.Former, boot)
 }
 
 // MultiNode reports whether each broker is a process of its own.
