@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/google/uuid"
+
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
@@ -35,6 +37,7 @@ type checkpoint struct {
 	Listed bool     `json:"listed,omitempty"`
 	// Under successKey.
 	LastSuccess map[task]time.Time `json:"lastSuccess,omitempty"`
+	TrustedFeed uuid.UUID          `json:"trustedFeed,omitzero"` // the newest run of the source that was shown not to be restored
 	// Under standbyKey: the mirror of another site reports what it has stored.
 	Confirms bool `json:"confirms,omitempty"`
 	// Under trustKey: the time of the last TrustSettings, in Unix ms.

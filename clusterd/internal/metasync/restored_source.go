@@ -28,6 +28,8 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 	}
 	if r.sourceRun.feed != u.cursor.feed {
 		r.sourceRun = sourceRun{feed: u.cursor.feed, seenAt: r.inFlight.started}
+		// A restart of this site raises no doubt about the source.
+		r.sourceRun.trusted = r.name == r.WitnessedMirror && r.store.get(successKey(r.name)).TrustedFeed == u.cursor.feed
 	}
 	if r.sourceRun.trusted {
 		return
@@ -41,6 +43,9 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 		err = orders.DoubtAboutSource(reply.Mirror.Topics, r.sourceRun.seenAt, r.env.Now())
 		if err == nil && r.env.Since(r.sourceRun.seenAt) < mirror.RestorePatience*r.failoverTimeout() {
 			err = undeleted(reply.Mirror.Deleted, u.topics)
+		}
+		if err == nil {
+			err = r.store.update(ctx, edits{successKey(r.name): func(c *checkpoint) { c.TrustedFeed = u.cursor.feed }})
 		}
 	}
 	if u.err, r.sourceRun.trusted = err, err == nil; err != nil {

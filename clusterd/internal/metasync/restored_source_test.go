@@ -1,8 +1,11 @@
 package metasync
 
 import (
+	"context"
 	"testing"
 	"time"
+
+	"github.com/google/uuid"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
@@ -50,5 +53,22 @@ func TestSourceWithoutAnyMirroredTopicIsNotTrusted(t *testing.T) {
 		if err := emptied(row.copies, row.source); (err == nil) != row.trusted {
 			t.Errorf("%s: got %v", name, err)
 		}
+	}
+}
+
+func TestRestartOfTheStandbyRaisesNoDoubtAboutItsSource(t *testing.T) { // V45
+	f := newWitnessedSource(t)
+	feed := uuid.New()
+	trusts := func(ctx context.Context) bool {
+		r, u := newRunner(f.Service, west.Mirror), &update{feed: true, cursor: cursor{feed: feed}}
+		r.reader, r.inFlight = &reader{}, &read{}
+		r.rejectIfRestored(ctx, u)
+		return u.err == nil
+	}
+	// A cancelled context leaves a runner only what its predecessor has stored.
+	cancelled, cancel := context.WithCancel(t.Context())
+	cancel()
+	if first, restarted := trusts(t.Context()), trusts(cancelled); !first || !restarted || f.store.get(successKey(west.Mirror)).TrustedFeed != feed {
+		t.Errorf("trusted at first: %v, and after a restart: %v", first, restarted)
 	}
 }
