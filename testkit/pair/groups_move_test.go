@@ -136,6 +136,36 @@ func TestSettingThatTheNewWriterMayHaveMissedIsNotAcknowledged(t *testing.T) { /
 	east.alterSetting(t, "orders", "retention.ms", "5000", kerr.RequestTimedOut)
 }
 
+func TestTopicIsNotDeletedDuringItsHandOver(t *testing.T) { // X27
+	t.Parallel()
+	east, west := pairForGroups(t)
+	east.commitOffset(t, "billing", "orders", 0)
+	west.awaitGroupOffset(t, "billing", "orders", 0)
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	client := east.eagerClient(t)
+	defer client.Close()
+	deleted, err := (&kmsg.DeleteTopicsRequest{TopicNames: []string{"orders"}, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("orders")}}}).RequestWith(soon(t), client.SeedBrokers()[0])
+	if noError(t, err); deleted.Topics[0].ErrorCode != kerr.NotController.Code {
+		t.Fatalf("the deletion got %+v", deleted.Topics[0])
+	}
+	east.deleteTopic(t, "orders") // it retries
+}
+
+func TestGroupDeletedWhileASyncMirrorIsDownStaysDeleted(t *testing.T) { // X20
+	t.Parallel()
+	east, west := pairForGroups(t)
+	for _, group := range []string{"billing", "retired"} {
+		east.commitOffset(t, group, "orders", 0)
+		west.awaitGroupOffset(t, group, "orders", 0)
+	}
+	west.Kill()
+	_, err := east.kadm().DeleteGroup(soon(t), "retired")
+	noError(t, err)
+	west.restart(t)
+	west.awaitGroupOffset(t, "retired", "orders", -1)
+	west.wantGroupOffset(t, "billing", "orders", 0)
+}
+
 func TestGroupDeletedAtTheActingWriterStaysDeleted(t *testing.T) {
 	t.Parallel()
 	east, west := pairForGroups(t)

@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
 	"lockstep/clusterd/internal/handler"
+	"lockstep/clusterd/internal/metasync"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/wire"
@@ -48,6 +49,9 @@ func (h *Handlers) DeleteTopics(r *kmsg.DeleteTopicsRequest, call *Call) {
 		case code == perr.None:
 			out.Topic, out.TopicID = &topic.Name, topic.ID
 			if code, why = mirroredRefusal(img, topic); code == perr.None {
+				code, why = h.movingRefusal(topic)
+			}
+			if code == perr.None {
 				gone = append(gone, topic.ID)
 				continue
 			}
@@ -98,6 +102,17 @@ func mirroredRefusal(img *image.Image, t *image.Topic) (perr.Code, string) {
 		return perr.None, ""
 	}
 	return perr.ReadOnlyTopic, fmt.Sprintf("topic %s is mirrored by %s; stop it first: clusterctl mirrors --stop --mirror %s --topics %s", t.Name, m.Mirror, wire.ShellQuote(m.Mirror), wire.ShellQuote(t.Name))
+}
+
+// movingRefusal keeps a topic that another cluster is taking over. It would open there although its deletion was
+// acknowledged, and without its final offsets and settings (X27). Clients retry after this code.
+func (h *Handlers) movingRefusal(t *image.Topic) (perr.Code, string) {
+	img := h.Cluster.Newest()
+	fence := img.Sync[t.ID].Fence
+	if fence.Number == 0 || fence.Moved && !metasync.HandsOver(h.Cluster, img, t.ID) {
+		return perr.None, ""
+	}
+	return perr.NotController, fmt.Sprintf("topic %q is moving to cluster %s and was not deleted: delete it there, or retry in a few seconds to delete only this cluster's copy", t.Name, fence.By.Cluster)
 }
 
 // whenGone calls done when this broker's image no longer has the topics, or after a second.

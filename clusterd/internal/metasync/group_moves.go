@@ -11,6 +11,8 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/shell"
 )
 
 // followedGroups lists the groups of this cluster that move with the mirror's topics.
@@ -108,10 +110,8 @@ func (r *runner) groupsToLookUp(ctx context.Context) ([]string, error) {
 	return r.suspectGroups(), nil
 }
 
-// addDeletedGroups adds to a complete read, without offsets, the groups of this cluster that the source neither has nor
-// hides. The feed forgets deletions when either site restarts. Only a pair with a witness does this, because other mirrors
-// may read a restored source before they notice the restore (V45).
-func (s *Service) addDeletedGroups(ctx context.Context, source *reader, u *update) {
+// findMissingGroups completes a read, because the feed forgets deletions when either site restarts.
+func (s *Service) findMissingGroups(ctx context.Context, source *reader, u *update) {
 	if u.err != nil || !u.feed || !u.complete || !source.config.enabled(taskOffsets) {
 		return
 	}
@@ -129,9 +129,46 @@ func (s *Service) addDeletedGroups(ctx context.Context, source *reader, u *updat
 		source.cursor = cursor{} // the next read must be complete again
 		return
 	}
-	for _, name := range missing {
-		u.groups[name] = sourceGroup{offsets: map[topicPartition]commit{}, deleted: true}
+	u.missingGroups = missing
+}
+
+// deleteMissingGroups counts those groups as deleted, unless the source may have been restored from a backup (X20). With
+// a witness no read is accepted before that is known (V45). Without one they wait until the source has confirmed the SYNC
+// topics. A mirror that has none never learns it, and lets their offsets expire.
+func (r *runner) deleteMissingGroups(ctx context.Context) error {
+	o := &r.offsets
+	if len(o.missing) > 0 && r.name != r.WitnessedMirror {
+		wanted, reached := r.syncTopics()
+		if wanted == 0 {
+			o.missing, o.all = nil, true
+		}
+		if wanted == 0 || reached < wanted {
+			return nil
+		}
+		reply, err := shell.Call(ctx, r.env, r.Cluster.ToMirror(r.name), mirror.Describe{OmitPartitions: true})
+		if err != nil || orders.DoubtAboutSource(reply.Mirror.Topics, r.sourceRun.seenAt, r.env.Now()) != nil {
+			return err
+		}
 	}
+	for _, name := range o.missing {
+		if _, exists := r.source.groups[name]; !exists {
+			r.source.groups[name] = sourceGroup{offsets: map[topicPartition]commit{}, deleted: true}
+		}
+	}
+	o.missing, o.all = nil, o.all || len(o.missing) > 0
+	return nil
+}
+
+// syncTopics counts the topics that should be SYNC, and those of them that are SYNC or were handed over.
+func (r *runner) syncTopics() (wanted, reached int) {
+	for _, t := range r.topics {
+		if t.Phase == mirror.Sync || t.follows() && t.Verb == mirror.VerbSwitchover {
+			wanted, reached = wanted+1, reached+1
+		} else if t.Desired == mirror.TypeSync && t.Phase != mirror.Stopped {
+			wanted++
+		}
+	}
+	return wanted, reached
 }
 
 // visibleGroups returns the groups that the source would show if it had them. Its feed omits a group that its ACLs hide

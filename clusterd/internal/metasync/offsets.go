@@ -42,6 +42,7 @@ type offsetSync struct {
 	skipped   map[string]string                         // reasons by group
 	waiting   map[string]waitingOffsets                 // by group
 	visible   []string                                  // groups of this cluster that the source does not hide, as of the last look-up
+	missing   []string                                  // see update.missingGroups; until they count as deleted
 	deletions deletionSearch
 }
 
@@ -78,6 +79,9 @@ func (r *runner) syncOffsets(ctx context.Context) error {
 		}
 		o.all = o.all || !maps.Equal(topics, o.topics)
 	}
+	if err := r.deleteMissingGroups(ctx); err != nil {
+		return err
+	}
 	if err := r.noteDeletedOffsets(ctx); err != nil {
 		return err
 	}
@@ -93,7 +97,7 @@ func (r *runner) syncOffsets(ctx context.Context) error {
 		o.retriedAt = r.env.Now()
 		maps.Copy(o.dirty, o.retry)
 	}
-	cmd := group.MirrorOffsets{Topics: topics, Complete: o.all && r.last.errs[taskOffsets] == nil}
+	cmd := group.MirrorOffsets{Topics: topics, Complete: o.all && len(o.missing) == 0 && r.last.errs[taskOffsets] == nil}
 	skipped, err := r.storeOffsets(ctx, cmd, slices.Sorted(maps.Keys(o.dirty)))
 	if err != nil {
 		return err

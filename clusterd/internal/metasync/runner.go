@@ -193,7 +193,9 @@ func (r *runner) receive(u *update) {
 			}
 		}
 	}
-	r.offsets.all = r.offsets.all || u.complete
+	if u.complete {
+		r.offsets.all, r.offsets.missing = true, u.missingGroups
+	}
 	for name := range u.groups {
 		r.offsets.dirty[name] = true
 	}
@@ -248,9 +250,8 @@ func (r *runner) startRead(ctx context.Context) {
 			next.result = &update{err: err}
 			return
 		}
-		if next.result = reader.read(ctx, q); r.name == r.WitnessedMirror {
-			r.addDeletedGroups(ctx, reader, next.result)
-		}
+		next.result = reader.read(ctx, q)
+		r.findMissingGroups(ctx, reader, next.result)
 	})
 }
 

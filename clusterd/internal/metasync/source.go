@@ -80,6 +80,7 @@ type update struct {
 	holds         bool // the source waits for this site to confirm its changes
 	heldTopics    []messages.FetchMirrorMetadataResponseHeldTopic
 	deletedTopics []string
+	missingGroups []string // of a complete read: those of this cluster that the source neither has nor hides
 	atTwoSites    []string // groups of query.live that have live members at the source
 	errs          map[task]error
 	notes         map[task]map[string]string // what the source withheld, with the reason
