@@ -57,7 +57,8 @@ func (s *WitnessSettling) Settle(own WitnessEntry, next *WitnessEntry, f Settlin
 		s.settledFor = ""
 	}
 	claim.SettledBefore = !s.settled && s.settledFor != "" && s.settledFor == next.Peer
-	if claim.Settled = s.settled; s.settled || !f.HoldsChanges {
+	// A standby that has an id confirms changes, even if its first read of the feed has yet to arrive.
+	if claim.Settled = s.settled; s.settled || !f.HoldsChanges && next.Peer == "" {
 		return false
 	}
 	if s.owed && !f.KeepsClaim && aloneUntilConfirmed {
