@@ -95,5 +95,5 @@ func (h *Handlers) inWitnessedPair(name core.MirrorName) bool {
 		return true
 	}
 	w := h.Witness
-	return w != nil && w.Store != nil && w.Mirror != name && routing.CopiesForPair(w.Mirror, name, img, h.Cluster.Registrations())
+	return h.hasWitness() && w.Mirror != name && routing.CopiesForPair(w.Mirror, name, img, h.Cluster.Registrations())
 }

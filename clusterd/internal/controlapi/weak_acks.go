@@ -17,16 +17,15 @@ func (h *Handlers) UpgradesWeakAcks(topic core.TopicID) bool {
 	}
 	img := h.Broker.Image()
 	gates := img.Sync[topic].Gates
-	// The image records the witness with the mirror's patterns, and a rejoin can register topics before those.
-	if w := h.Witness; w != nil && w.Decides(w.Mirror) &&
-		(len(gates) == 0 || slices.ContainsFunc(gates, func(g image.Gate) bool { return g.Key.Mirror == w.Mirror })) {
-		return true
+	// The flags cover a rejoin, which can register topics before the patterns that record the witness. That record covers a
+	// source that was restarted without the flags.
+	if len(gates) == 0 {
+		return h.hasWitness() || slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Witnessed })
 	}
-	// The destination still relies on a source that was restarted without the flags.
-	return slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
-		return p.Witnessed && (len(gates) == 0 || slices.ContainsFunc(gates, func(g image.Gate) bool { return g.Key == p.Key }))
-	})
+	return slices.ContainsFunc(gates, func(g image.Gate) bool { return h.Witness.Decides(g.Key.Mirror) || img.PatternsOf(g.Key).Witnessed })
 }
+
+func (h *Handlers) hasWitness() bool { return h.Witness != nil && h.Witness.Decides(h.Witness.Mirror) }
 
 // withUpgrade changes the default and leaves the operator's own --set in force.
 func withUpgrade(static map[string]string) map[string]string {
