@@ -1,6 +1,7 @@
 package properties
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"sync/atomic"
 )
 
 // Certificates are the key store and the trust store of one use of TLS. Either may be empty.
@@ -34,14 +36,27 @@ func SystemCAs() (c Certificates, err error) {
 		return c, nil
 	}
 	data, err := readSmall(path)
-	if err == nil {
-		err = c.Trust(data, "")
-	}
 	if err != nil {
 		return c, fmt.Errorf("SSL_CERT_FILE: %w", err)
 	}
-	return c, nil
+	last := lastSystemCAs.Load()
+	if last == nil || !bytes.Equal(last.data, data) {
+		if err := c.Trust(data, ""); err != nil {
+			return c, fmt.Errorf("SSL_CERT_FILE: %w", err)
+		}
+		last = &parsedCAs{data, c}
+		lastSystemCAs.Store(last)
+	}
+	return Certificates{CAs: slices.Clone(last.CAs), Pool: last.Pool.Clone(), Skipped: slices.Clone(last.Skipped)}, nil
 }
+
+type parsedCAs struct {
+	data []byte
+	Certificates
+}
+
+// lastSystemCAs saves each metrics scrape from parsing a bundle that has not changed.
+var lastSystemCAs atomic.Pointer[parsedCAs]
 
 // systemPool adds the current content of SSL_CERT_FILE, which Go reads only once. Nil stands for Go's own pool.
 func systemPool() *x509.CertPool {

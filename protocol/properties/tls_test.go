@@ -155,3 +155,15 @@ func hello(ctx context.Context, s Security, address string) error {
 	_, err = io.ReadFull(secured, make([]byte, 5))
 	return err
 }
+
+func TestSystemCAsAreParsedOnlyWhenTheFileChanges(t *testing.T) {
+	for _, name := range []string{"first", "second"} {
+		a := authority.New(t, name)
+		t.Setenv("SSL_CERT_FILE", a.File("ca.pem", a.PEM))
+		got, err := SystemCAs()
+		again, _ := SystemCAs()
+		if err != nil || got.CAs[0].Subject.CommonName != name || got.CAs[0] != again.CAs[0] {
+			t.Fatalf("%s: got %v, then %v; error %v", name, got.CAs, again.CAs, err)
+		}
+	}
+}
