@@ -59,7 +59,7 @@ func (r *runner) handOverGroups(ctx context.Context) (err error) {
 		}
 		if _, known := r.sourceOf(t); known && r.allAligned(t) {
 			move.Topics[name] = true
-			changes[topicKey(t.Topic)] = func(c *checkpoint) { c.RejoinedAt = r.env.Now().UnixMilli() }
+			changes[topicKey(t.Topic)] = func(c *checkpoint) { c.RejoinedAt = r.Cluster.Now().Wall }
 		}
 	}
 	if len(changes) == 0 {
