@@ -105,6 +105,8 @@ type FetchMirrorMetadataRequestStandby struct {
 	// With Sequence, the newest response that is stored.
 	FeedId   [16]byte
 	Sequence int64
+	// A NewestFence after which the destination has seen no topic that is moving; otherwise 0.
+	SettledFence int64
 	// The HeldTopics of that response.
 	Topics []FetchMirrorMetadataRequestTopicProgress
 }
@@ -132,7 +134,17 @@ func (m *FetchMirrorMetadataRequestStandby) appendTo(b []byte, version int16, fl
 		b = m.Topics[i].appendTo(b, version, flexible)
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.SettledFence != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.SettledFence != 0 {
+			b = wire.AppendTag(b, 13702, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.SettledFence)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -152,7 +164,16 @@ func (m *FetchMirrorMetadataRequestStandby) readFrom(r *wire.Reader, version int
 		}
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 13702:
+				func(r *wire.Reader) {
+					m.SettledFence = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 
@@ -1094,6 +1115,8 @@ type FetchMirrorMetadataResponse struct {
 	LiveGroups []string
 	// The source acknowledges no admin change until this destination has stored it.
 	Holds bool
+	// The highest number of a move that has fenced a topic of the source.
+	NewestFence int64
 	// Topics whose changes wait for the destination.
 	HeldTopics []FetchMirrorMetadataResponseHeldTopic
 	Acls       []FetchMirrorMetadataResponseAcl
@@ -1160,6 +1183,9 @@ func (m *FetchMirrorMetadataResponse) appendTo(b []byte, version int16, flexible
 		if len(m.HeldTopics) > 0 {
 			tags++
 		}
+		if m.NewestFence != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.LiveGroups) > 0 {
 			b = wire.AppendTag(b, 10460, func(b []byte) []byte {
@@ -1182,6 +1208,12 @@ func (m *FetchMirrorMetadataResponse) appendTo(b []byte, version int16, flexible
 				for i := range m.HeldTopics {
 					b = m.HeldTopics[i].appendTo(b, version, flexible)
 				}
+				return b
+			})
+		}
+		if m.NewestFence != 0 {
+			b = wire.AppendTag(b, 13702, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.NewestFence)
 				return b
 			})
 		}
@@ -1265,6 +1297,11 @@ func (m *FetchMirrorMetadataResponse) readFrom(r *wire.Reader, version int16, fl
 							m.HeldTopics[i].readFrom(r, version, flexible)
 						}
 					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13702:
+				func(r *wire.Reader) {
+					m.NewestFence = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -130,5 +130,14 @@ func (r *runner) standbyReport(urgent bool) *standbyReport {
 		wait = busyPoll
 	}
 	return &standbyReport{ClusterId: string(r.Cluster.ID()), MirrorName: string(r.name), Run: run, MaxWaitMs: int32(wait / time.Millisecond),
-		FeedId: r.progress.stored.feed, Sequence: r.progress.stored.sequence, Topics: r.progress.topics}
+		FeedId: r.progress.stored.feed, Sequence: r.progress.stored.sequence, Topics: r.progress.topics, SettledFence: r.settledFence()}
+}
+
+// settledFence tells the source that its moves so far need no further read (X27). A switchover is pending here before its
+// fence exists, and the mirror is described again after each new one.
+func (r *runner) settledFence() int64 {
+	if r.last == nil || r.takesOver() || slices.ContainsFunc(r.mirror.Topics, func(t mirror.TopicDescription) bool { return t.Moving }) {
+		return 0
+	}
+	return r.last.newestFence
 }

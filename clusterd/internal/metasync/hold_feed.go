@@ -128,6 +128,7 @@ func (s *Service) ServeStandby(ctx context.Context, key core.MirrorKey, req *mes
 			return err
 		}
 	}
+	resp.NewestFence = s.exchangeFences(key, req.Standby.SettledFence)
 	if !s.hasWitness(s.Cluster.Newest().PatternsOf(key)) {
 		return s.serveWithoutWitness(ctx, key, req, asker, resp)
 	}

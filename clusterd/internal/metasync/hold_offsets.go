@@ -1,6 +1,7 @@
 package metasync
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -39,6 +40,8 @@ type destination struct {
 	heldAt   time.Time
 	fence    int64 // the newest under which a commit was refused
 	fencedAt time.Time
+	// The mirror has made the final copy of every move up to settledFence. newestFence is as of the ledger's version.
+	settledFence, newestFence, ledger int64
 }
 
 func (d *destinations) with(key core.MirrorKey, use func(*destination)) {
@@ -130,9 +133,24 @@ func HandsOver(c *broker.Cluster, img *image.Image, topic core.TopicID) (refused
 		if fence.Number > d.fence {
 			d.fence, d.fencedAt = fence.Number, s.env.Now()
 		}
-		refused = s.env.Since(d.fencedAt) < handOverTime
+		refused = s.env.Since(d.fencedAt) < handOverTime && fence.Number > d.settledFence
 	})
 	return refused
+}
+
+// exchangeFences ends the hand-over for a mirror that goes on reading the feed for other topics. It returns the number
+// that the mirror is to confirm next.
+func (s *Service) exchangeFences(key core.MirrorKey, settled int64) (newest int64) {
+	ledger := s.Cluster.Registrations().Version
+	s.destinations.with(key, func(d *destination) {
+		if d.settledFence = cmp.Or(settled, d.settledFence); d.ledger != ledger {
+			for _, r := range s.Cluster.Newest().Sync {
+				d.newestFence = max(d.newestFence, r.Fence.Number)
+			}
+		}
+		d.ledger, newest = ledger, d.newestFence
+	})
+	return newest
 }
 
 // HandsOverGroups is HandsOver for the deletion of a group, which may have had offsets of any topic. With a witness the

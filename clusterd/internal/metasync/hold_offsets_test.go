@@ -46,4 +46,7 @@ func TestOffsetsAreRefusedWhileTheNewWriterReads(t *testing.T) {
 	if f.poll(0); !HandsOver(f.Cluster, moved, id) || HandsOver(f.Cluster, moved, core.TopicID{2}) {
 		t.Error("the refusal does not cover exactly the topic that has moved")
 	}
+	if f.exchangeFences(west, 1); HandsOver(f.Cluster, moved, id) {
+		t.Error("the refusal outlasts the final copy")
+	}
 }

@@ -170,13 +170,14 @@ func (r *runner) receive(u *update) {
 		return
 	}
 	u.started = started // the look-up of groups was planned then, and knew of no later topic
+	newFence := u.newestFence != 0 && (r.last == nil || r.last.newestFence != u.newestFence)
 	r.readErr, r.last, r.readTime = nil, u, r.env.Since(u.started)
 	if r.nextRead = u.started.Add(tick / 2); !u.feed {
 		r.nextRead = r.env.Now().Add(r.reader.pollInterval)
 	} else if u.holds {
 		r.nextRead = u.started // the source sets the pace, and the next read carries the confirmation
 	}
-	if len(u.heldTopics) > 0 {
+	if len(u.heldTopics) > 0 || newFence {
 		r.describedAt = time.Time{} // the phase of a topic does not show in the image
 	}
 	if r.name == r.WitnessedMirror {

@@ -78,6 +78,7 @@ type update struct {
 	complete      bool // replaces what was known, except for the tasks in errs
 	cursor        cursor
 	holds         bool // the source waits for this site to confirm its changes
+	newestFence   int64
 	heldTopics    []messages.FetchMirrorMetadataResponseHeldTopic
 	deletedTopics []string
 	missingGroups []string // of a complete read: those of this cluster that the source neither has nor hides
