@@ -316,7 +316,7 @@ func (l *loop) resumed() bool { return l.series.Resumed && (l.history.wasReady |
 // takesOverAnyway reports whether a standby's only problems are its own restart and what the source has lost.
 func (l *loop) takesOverAnyway(b observation) bool {
 	return b.next.Destination.Problem != "" && (b.mirror.Unprotected == "" || b.mirror.SourceLost) && (b.mirror.Heard || l.resumed()) &&
-		!b.next.Restored && b.lacks == "" && l.leftBehind == ""
+		!b.next.Restored && b.lacks == "" && l.notACopy() == ""
 }
 
 // lostSource says why this site should take over from a source that has lost records, or returns "". The wait leaves

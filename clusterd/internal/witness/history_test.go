@@ -211,3 +211,18 @@ func TestRestoredSourceFindsTheLaterWriterAtAnEmptiedWitness(t *testing.T) {
 		})
 	}
 }
+
+func TestRestoredSiteIsNotReadyWhileItHasATopicThatHasNotRejoined(t *testing.T) {
+	everything := pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}}
+	for _, behind := range []bool{false, true} {
+		released := &site{pair: &pair{}, id: "east", peer: "west", alone: true}
+		released.selector = everything.Compile()
+		l := loop{term: &term{Service: &Service{Options: Options{Site: released, Mirror: "dr"}}}}
+		l.history.Behind = behind
+		var restarted observation
+		restarted.next.Destination.Problem, restarted.mirror.Heard = "it has restarted", true
+		if why := l.notACopy(); (why != "") != behind || l.takesOverAnyway(restarted) == behind {
+			t.Errorf("behind %v: %q", behind, why)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package witness
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -144,4 +145,17 @@ func leftBehind(img *image.Image, peer core.MirrorKey) string {
 	}
 	return fmt.Sprintf("topic %q is left from the time when it took the writes, and cluster %s has not confirmed its deletion: "+
 		"if this lasts, run clusterctl mirrors --pair, or save its records and delete it", found[0].Name, peer.Cluster)
+}
+
+// notACopy adds the topics that a restored site would acknowledge alone. A takeover ends the refusal of their writes,
+// and they lack what the other site has acknowledged since the backup (V21).
+func (l *loop) notACopy() string {
+	if l.leftBehind != "" || !l.history.Behind {
+		return l.leftBehind
+	}
+	lone := slices.Sorted(maps.Keys(l.loneTopics(l.Site.Newest())))
+	if len(lone) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("topic %q comes from its backup and is not a copy yet: run clusterctl mirrors --pair", lone[0])
 }

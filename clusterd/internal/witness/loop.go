@@ -223,7 +223,7 @@ func (l *loop) observe() (b observation, _ error) {
 	case b.lacks != "":
 		b.next.Destination.Problem = b.lacks
 	case !b.mirror.Alone && !b.peer.Destination.Follows():
-		b.next.Destination.Problem = cmp.Or(b.next.Destination.Problem, l.leftBehind)
+		b.next.Destination.Problem = cmp.Or(b.next.Destination.Problem, l.notACopy())
 	}
 	b.next.History.TakesOver = l.takesOverAnyway(b)
 	err = l.observeStop(ctx, &b, key)
