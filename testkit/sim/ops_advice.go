@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"lockstep/actors/core/image"
@@ -30,6 +31,7 @@ var (
 	pairFirst     = regexp.MustCompile(`run (--(?:pair|switchover) .*) at cluster (\S+) first`)
 	inCircle      = regexp.MustCompile(`If cluster (\S+) copies them from cluster (\S+), .* instead run (--stop .* --topics (\S+)) at cluster (\S+)`)
 	deleteThere   = regexp.MustCompile(`topic "(\S+)" and delete it at cluster (\S+),`)
+	recordsBehind = regexp.MustCompile(`([1-9]\d*) records behind`)
 	responder     = regexp.MustCompile(`cluster (\S+) responded: `)
 	freeFirst     = regexp.MustCompile(`keep producers away from cluster (\S+), run (.*) there, and repeat`)
 )
@@ -157,7 +159,13 @@ func (o *operatorRun) advance(reports []daemon.Report, tried map[string]int) boo
 	if next != nil {
 		tried[nextKey]++
 		o.retries = 0
-		_ = next() // the next round shows what is left
+		// The next round shows what is left. A command that times out while a throttled mirror catches up asks to be repeated.
+		if lag := recordsBehind.FindStringSubmatch(fmt.Sprint(next())); lag != nil {
+			behind, _ := strconv.Atoi(lag[1])
+			if least := tried[nextKey+" lag"]; least == 0 || behind < least {
+				tried[nextKey], tried[nextKey+" lag"] = tried[nextKey]-1, behind
+			}
+		}
 	}
 	return next != nil
 }
