@@ -141,6 +141,9 @@ func (names TopicNames) registrationDecision(event registration.DurableEvent, r 
 		r.Detail += " data=" + r.Incarnation
 		return true
 	case registration.TopicUnregistered:
+		if e.Epoch == 0 && !e.Content.Unregister {
+			return false // a released topic has become a copy
+		}
 		describe(names, event, r)
 		if r.Detail = "reason=stop"; e.Content.Mode == 0 {
 			r.Detail = demotion

@@ -22,6 +22,7 @@ func apply(s *State, ev Event) {
 		k := key(ev.Cluster, ev.Mirror, ev.Topic)
 		e := s.entries[k]
 		e.registered, e.leaving, e.gates = false, false, nil
+		e.yielded = e.yielded || !ev.Content.Unregister
 		delete(s.leaveBy, k)
 		e.number(ev.Generation, ev.Content)
 		s.put(k, s.markersAfter(k, e, ev.Content))
@@ -121,7 +122,7 @@ func (s *State) register(ev TopicRegistered) {
 	e.name, e.partitions = ev.Name, ev.Partitions
 	e.registered, e.leaving, e.epoch, e.gates = true, false, ev.Epoch, nil
 	delete(s.leaveBy, k)
-	e.plain = ev.Generation == 0
+	e.plain, e.yielded = ev.Generation == 0, false
 	e.incarnation, e.minISR = ev.Content.Incarnation, ev.Content.MinISR
 	e.admitted = max(e.admitted, ev.Admitted)
 	e.number(ev.Generation, ev.Content)

@@ -168,6 +168,7 @@ type LedgerEntry struct {
 	Epoch    core.RegistrationEpoch // 0: not registered
 	Released core.ReleaseNumber     // number that a Register must echo; 0: none
 	Leaving  bool                   // released, and acks still wait for it (C4)
+	Yielded  bool                   // the topic has been a copy here since the mirror last registered it
 }
 
 // Confirms reports whether the registration is in force under epoch: what evidence needs besides a

@@ -984,6 +984,8 @@ type EntryRecord struct {
 	Lifted core.ReleaseNumber
 	// Released after its lease: acks still wait for the mirror.
 	Leaving bool
+	// The topic has been a copy in this cluster since the mirror last registered it.
+	Yielded bool
 }
 
 // Default sets every field to its default.
@@ -1024,7 +1026,17 @@ func (m *EntryRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		b = wire.AppendBool(b, m.Leaving)
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.Yielded {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Yielded {
+			b = wire.AppendTag(b, 13700, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Yielded)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -1064,7 +1076,16 @@ func (m *EntryRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
 		m.Leaving = r.Bool()
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 13700:
+				func(r *wire.Reader) {
+					m.Yielded = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -72,6 +72,7 @@ type entry struct {
 	hold        core.ReleaseNumber // newest release of this topic that refuses recoveries
 	lifted      core.ReleaseNumber // holds up to it were lifted for this topic
 	leaving     bool               // released after its lease: acks still wait, evidence no longer vouches (C4)
+	yielded     bool               // the topic has been a copy here since the mirror last registered it
 }
 
 func newState(cluster string) *State {

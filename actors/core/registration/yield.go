@@ -22,6 +22,9 @@ func (s *State) decideYield(topics ...core.TopicID) (out outcome) {
 		for _, k := range s.keysOf(topic) {
 			if e := s.entries[k]; e.gating() {
 				out.Events = append(out.Events, TopicUnregistered{Cluster: k.Mirror.Cluster, Mirror: k.Mirror.Mirror, Topic: topic, Epoch: e.epoch})
+			} else if s.released(k) != 0 && !e.yielded {
+				// No registration ends, but the release no longer shows that the other site has the topic as a copy (V19).
+				out.Events = append(out.Events, TopicUnregistered{Cluster: k.Mirror.Cluster, Mirror: k.Mirror.Mirror, Topic: topic})
 			}
 		}
 		if r := s.successions[topic]; r.standing() == Superseded {

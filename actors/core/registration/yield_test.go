@@ -22,3 +22,21 @@ func TestTopicsYieldInOneDecision(t *testing.T) {
 		t.Errorf("a repeated yield has the effects %+v", effects)
 	}
 }
+
+func TestLedgerShowsThatAReleasePrecededAYield(t *testing.T) {
+	l := registered(t)
+	number := l.release(topicA).Number
+	yielded := func() bool {
+		l.restart()
+		return l.s.ledger().Entries[l.s.keysOf(topicA)[0]].Yielded
+	}
+	before := yielded()
+	if l.do(YieldTopic{Topic: topicA}); before || !yielded() || len(l.do(YieldTopic{Topic: topicA})) != 0 {
+		t.Fatalf("yielded: %v before and %v after, or a repeated yield has effects", before, yielded())
+	}
+	recovery := register(2, number)
+	recovery.Recovery = true
+	if answer := l.register(recovery); yielded() {
+		t.Errorf("still yielded after %+v", answer)
+	}
+}

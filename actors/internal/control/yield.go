@@ -24,7 +24,7 @@ func (c *Plane) yieldMirrored(before *image.Image, facts []image.Fact) {
 		if _, exists := img.Topic(m.ID); exists && (was.State != image.MirrorMirroring || m.Topic.Opening) {
 			Server{c}.AbortOpen(transaction.AbortOpen{Topic: m.ID, AnyProducer: true})
 		}
-		if sync := img.Sync[m.ID]; len(sync.Gates) > 0 || sync.Fence.Number != 0 {
+		if sync := img.Sync[m.ID]; len(sync.Gates)+len(sync.Released) > 0 || sync.Fence.Number != 0 {
 			gated = append(gated, m.ID)
 		}
 	}

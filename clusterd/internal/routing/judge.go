@@ -69,7 +69,7 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 	held := map[core.TopicID]bool{}
 	for key, entry := range ledger.Entries {
 		if mirror.Covers(key.Mirror.Mirror) {
-			held[key.Topic] = held[key.Topic] || entry.Epoch != 0 || entry.Released != 0
+			held[key.Topic] = held[key.Topic] || entry.Epoch != 0 || entry.Released != 0 && !entry.Yielded
 		}
 	}
 	for id, t := range img.Topics {
@@ -107,7 +107,7 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 	return found
 }
 
-// CopiesForPair reports whether another mirror copies a topic that the pair's mirror has protected or taken over here.
+// CopiesForPair reports whether another mirror copies a topic that the pair's mirror selects, or has protected or taken over here.
 func CopiesForPair(mirror, other core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
 	copied := func(id core.TopicID) bool {
 		return img.Mirrors[id].Mirror == other && img.Mirrors[id].State == image.MirrorMirroring
@@ -118,7 +118,23 @@ func CopiesForPair(mirror, other core.MirrorName, img *image.Image, ledger regis
 		}
 	}
 	for id, t := range img.Topics {
-		if copied(id) && wasTakenOver(t) {
+		if copied(id) && (wasTakenOver(t) || selects(mirror, img, t.Name)) {
+			return true
+		}
+	}
+	return false
+}
+
+// CopiesFromThirdSite reports whether CopiesForPair holds for any mirror that is not the pair's.
+func CopiesFromThirdSite(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
+	others := map[core.MirrorName]bool{}
+	for _, t := range img.Mirrors {
+		if t.State == image.MirrorMirroring && !mirror.Covers(t.Mirror) {
+			others[t.Mirror] = true
+		}
+	}
+	for other := range others {
+		if CopiesForPair(mirror, other, img, ledger) {
 			return true
 		}
 	}

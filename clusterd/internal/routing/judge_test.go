@@ -116,6 +116,7 @@ func TestWhichSiteIsActive(t *testing.T) {
 		{"a third site's mirror stopped without force", newSite().apply(stoppedThird).patterns(everything), closePort},
 		{"stopped without force after a takeover without topics", newSite().apply(stoppedThird).contact(image.TookOverEmpty), closePort},
 		{"stopped without force, and then followed", newSite().apply(stopped).gated(dr, orders), openPort},
+		{"released before it became a copy, and stopped without force", newSite().apply(stoppedThird).entry(dr, orders, registration.LedgerEntry{Released: 1, Yielded: true}).patterns(everything), closePort},
 		{"stopped without force, followed and released", newSite().apply(stopped).entry(dr, orders, released).patterns(everything), openPort},
 		{"failed over, mirror deleted", newSite().apply(takenOver), openPort},
 		{"isolated during a failback", newSite().mirrored("dr", orders, image.MirrorStopped).gated(failback, orders).contact(image.Isolated), closePort},
@@ -131,7 +132,8 @@ func TestWhichSiteIsActive(t *testing.T) {
 
 func TestOnlyFormerTopicsOfThePairAreCopiedForIt(t *testing.T) {
 	takenOver := image.PartitionChanged{ID: core.PartitionID{Topic: orders}, Partition: image.Partition{TakeoverEpoch: 1024}}
-	for s, want := range map[*site]bool{newSite(): false, newSite().apply(takenOver): true, newSite().entry(dr, orders, registration.LedgerEntry{}): true} {
+	for s, want := range map[*site]bool{newSite(): false, newSite().apply(takenOver): true, newSite().entry(dr, orders, registration.LedgerEntry{}): true,
+		newSite().patterns(pattern.Rule{Pattern: ".*", Action: pattern.Sync}): true} {
 		s.mirrored("other", orders, image.MirrorMirroring)
 		if got := CopiesForPair("dr", "other", s.img, s.ledger); got != want {
 			t.Errorf("with the ledger %v: %v, want %v", s.ledger.Entries, got, want)

@@ -50,6 +50,7 @@ type site struct {
 	readOnly    bool // its writes to the witness fail
 	described   mirror.Description
 	switchovers int
+	copiesThird bool // orders is the copy of a third site's topic
 	trouble
 	disk
 	stop context.CancelFunc
@@ -108,6 +109,9 @@ func (s *site) Newest() *image.Image {
 	}
 	if s.mirrored {
 		img.Mirrors[orders1] = image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring}
+	}
+	if s.copiesThird {
+		img.Mirrors[orders1] = image.MirrorTopic{Mirror: "third", State: image.MirrorMirroring}
 	}
 	if s.stopped {
 		img.Topics[orders1] = &image.Topic{ID: orders1, Name: "orders", Partitions: make([]image.Partition, 1)}

@@ -12,6 +12,7 @@ import (
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/routing"
 	"lockstep/protocol/admin"
 )
 
@@ -45,7 +46,9 @@ type finishing struct {
 // observeSplit completes an observation with the topics that this site has taken over while the other still writes.
 func (l *loop) observeSplit(ctx context.Context, b *observation, key core.MirrorKey) error {
 	view, destination := orders.WitnessView{Own: l.ownEntry(*b), Peer: b.peer.WitnessEntry}, &b.next.Destination
-	b.next.Source.AloneFirst = view.AloneFirst(b.next, hasSyncPattern(l.Site.Newest(), key))
+	// A takeover from a third site does not ask the witness, so it must not draw the clients from a site that has failed over.
+	b.next.Source.AloneFirst = view.AloneFirst(b.next, hasSyncPattern(l.Site.Newest(), key)) ||
+		b.mirror.Alone && routing.CopiesFromThirdSite(l.Mirror, l.Site.Newest(), l.Site.Registrations())
 	halfway, contested := b.peer.Source.Handover && !b.mirror.Alone, b.peer.Source.AloneFirst && b.mirror.Alone
 	if !halfway && !contested {
 		return nil
@@ -86,10 +89,10 @@ func failedOver(own mirror.Description, img *image.Image) (serves bool) {
 	return serves
 }
 
-// stillHere is false for a topic that has since been deleted or handed back.
+// stillHere is false for a topic that has since been deleted or handed back, or is a copy again.
 func stillHere(t mirror.TopicDescription, img *image.Image) bool {
 	_, exists := img.Topic(t.Topic)
-	return exists && !img.Sync[t.Topic].Fence.Moved
+	return exists && !img.Sync[t.Topic].Fence.Moved && img.Mirrors[t.Topic].State != image.MirrorMirroring
 }
 
 // resolveSplit acts on a beat that the witness has confirmed.

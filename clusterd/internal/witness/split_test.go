@@ -77,3 +77,16 @@ func TestOnlyAFailoverAfterTheReleaseOverrulesTheSource(t *testing.T) {
 		})
 	}
 }
+
+func TestFailoverOverrulesASiteThatTakesOverFromAThirdOne(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.west.alone, p.west.described = true, stoppedBy(mirror.VerbFailover, "") })
+		p.after(3*time.Second, func() { p.east.copiesThird = true })
+		p.after(3*time.Second, func() { p.east.copiesThird = false })
+		p.after(3*time.Second, func() {
+			if p.east.contact != image.Overruled || p.west.contact != image.InContact {
+				t.Errorf("east's contact is %v and west's %v", p.east.contact, p.west.contact)
+			}
+		})
+	})
+}
