@@ -72,7 +72,8 @@ var Counterexamples = map[string]string{
 	"aloneUntilConfirmed": "witness-settled", "additionsNeedSettledSource": "witness-additions",
 	"holdAdminResponses": "witness-settled", "settingsNeedSettledSource": "witness-older-source", "distrustRestoredSource": "settings-restored",
 	"emptyNeedsSettledSource":  "no-topics-restored",
-	"unforcedStopStaysStandby": "witness-stop", "switchoverIsNotReady": "switchover", "forcedFailoverClosesSource": "witness-forced",
+	"unforcedStopStaysStandby": "witness-stop", "switchoverIsNotReady": "switchover",
+	"forcedFailoverClosesSource": "witness-forced", "aloneFirstOutlastsWitness": "witness-forced",
 }
 
 // outside says why no schedule of this model goes wrong without a rule. Other tests notice each of them

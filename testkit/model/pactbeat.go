@@ -37,7 +37,7 @@ func (p *pact) beginBeat(i int, announce bool) {
 		p.settle(l, view.Own, entry)
 		announce = announce && view.RefuseRelease(consent.Automatic) == "" && (!consent.Automatic || l.history.MayRelease())
 		if p.mayMove(forcedFailover) {
-			entry.Source.AloneFirst = announce || view.AloneFirst(*entry, true)
+			entry.Source.AloneFirst = announce || view.AloneFirst(*entry, true, l.aloneFirst)
 		}
 	} else {
 		state := p.tellMirror(mirror.BeginBeat{Ticket: consent.Ticket, SourceSettled: view.Peer.Source.IsSettled()})[0].(mirror.BeatBegun)
@@ -80,7 +80,7 @@ func (p *pact) finishBeat(i int, responds bool) {
 		p.say("   it gets no response")
 		w.late = append(slices.Clone(w.late), l.write)
 	} else if p.commit(l.write) {
-		l.series, l.inBackup = l.series.Confirm(l.write.peer), false
+		l.series, l.inBackup, l.aloneFirst = l.series.Confirm(l.write.peer), false, l.write.entry.Source.AloneFirst
 	}
 	if l.consent.Ticket != "" && l.series.MayAct() {
 		if w.decisions[l.side] = l.consent; l.side == sourceSide {

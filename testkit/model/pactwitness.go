@@ -37,11 +37,12 @@ type witness struct {
 }
 
 type loop struct {
-	side     side
-	series   orders.WitnessSeries
-	write    write // zero between beats
-	consent  core.Consent
-	inBackup bool // the backup has its newest confirmed beat
+	side       side
+	series     orders.WitnessSeries
+	write      write // zero between beats
+	consent    core.Consent
+	inBackup   bool // the backup has its newest confirmed beat
+	aloneFirst bool // as written last
 	recollection
 	settling  orders.WitnessSettling
 	confirmed bool // the standby has answered its question

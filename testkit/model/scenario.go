@@ -126,7 +126,7 @@ func Scenarios() []Scenario {
 		witnessed("no-topics-restored", true, PactBounds{Restores: 1},
 			WitnessBounds{SrcBeats: 1, DstBeats: 1, NoTopics: true, SecondTopic: true, Widened: true, Settles: true, Discovers: true, Exchanges: 1, Resumes: true, opening: widened}),
 		witnessed("witness-stop", true, PactBounds{Records: 1}, WitnessBounds{SrcBeats: 1, DstBeats: 1, Exchanges: 3, move: plainStop}),
-		witnessed("witness-forced", true, PactBounds{}, WitnessBounds{SrcBeats: 2, DstBeats: 1, Timeouts: 1, move: forcedFailover}),
+		witnessed("witness-forced", true, PactBounds{}, WitnessBounds{SrcBeats: 2, DstBeats: 1, Timeouts: 1, Wipes: 1, move: forcedFailover}),
 		witnessed("forced-restarts", false, PactBounds{SrcRestarts: 1, DstRestarts: 1}, WitnessBounds{SrcBeats: 2, DstBeats: 1, Resumes: true, move: forcedFailover}),
 		witnessed("switchover", true, PactBounds{Records: 1}, WitnessBounds{SrcBeats: 1, DstBeats: 1, Exchanges: 2, Resumes: true, Ready: true, move: switchover}),
 		witnessed("switchover-src-crash", false, PactBounds{Records: 1, SrcRestarts: 1}, WitnessBounds{SrcBeats: 1, DstBeats: 1, Exchanges: 3, Resumes: true, move: switchover}),

@@ -51,6 +51,7 @@ const (
 	aloneUntilConfirmed        = true // V41: a source stays alone until its standby has the changes that it acknowledged alone
 	switchoverIsNotReady       = true // V24: a source that has handed a topic over does not take it back if the standby is lost
 	forcedFailoverClosesSource = true // V25: clients would write to both sites
+	aloneFirstOutlastsWitness  = true // V25: the loss of the witness is one reason to force a failover
 	holdAdminResponses         = true // V40: with a witness, an admin change is acknowledged only once the standby has it
 	settingsNeedSettledSource  = true // V42: retention by an outdated setting would delete acknowledged records
 	distrustRestoredSource     = true // V45: nothing is copied from a restarted source until its logs are confirmed

@@ -70,6 +70,7 @@ type loop struct {
 	history      history
 	finishing    finishing
 	stop         stopWatch
+	aloneFirst   bool // as written last
 }
 
 func newLoop(t *term) *loop {
@@ -271,7 +272,7 @@ func (l *loop) beat(b observation, operator *request) error {
 	err := l.write(ctx, l.series, b.own, b.peer, entry)
 	cancel()
 	if err == nil {
-		l.series = l.series.Confirm(b.peer.WitnessEntry)
+		l.series, l.aloneFirst = l.series.Confirm(b.peer.WitnessEntry), entry.Source.AloneFirst
 	}
 	if !l.series.MayAct() {
 		return fmt.Errorf("this site cannot write to the witness (%w)", err)

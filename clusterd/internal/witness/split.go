@@ -47,7 +47,7 @@ type finishing struct {
 func (l *loop) observeSplit(ctx context.Context, b *observation, key core.MirrorKey) error {
 	view, destination := orders.WitnessView{Own: l.ownEntry(*b), Peer: b.peer.WitnessEntry}, &b.next.Destination
 	// A takeover from a third site does not ask the witness, so it must not draw the clients from a site that has failed over.
-	b.next.Source.AloneFirst = view.AloneFirst(b.next, hasSyncPattern(l.Site.Newest(), key)) ||
+	b.next.Source.AloneFirst = view.AloneFirst(b.next, hasSyncPattern(l.Site.Newest(), key), l.aloneFirst) ||
 		b.mirror.Alone && routing.CopiesFromThirdSite(l.Mirror, l.Site.Newest(), l.Site.Registrations())
 	halfway, contested := b.peer.Source.Handover && !b.mirror.Alone, b.peer.Source.AloneFirst && b.mirror.Alone
 	if !halfway && !contested {

@@ -9,6 +9,8 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
+	"lockstep/actors/shell"
+	"lockstep/journal/memory"
 )
 
 // stoppedBy describes a mirror with one SYNC pattern and the stopped topic "moved".
@@ -86,6 +88,22 @@ func TestFailoverOverrulesASiteThatTakesOverFromAThirdOne(t *testing.T) {
 		p.after(3*time.Second, func() {
 			if p.east.contact != image.Overruled || p.west.contact != image.InContact {
 				t.Errorf("east's contact is %v and west's %v", p.east.contact, p.west.contact)
+			}
+		})
+	})
+}
+
+func TestForcedFailoverOverrulesTheSourceAtAnEmptiedWitness(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.east.alone = true })
+		p.after(3*time.Second, func() {
+			emptied := memory.NewCoordinator(shell.Env{})
+			p.east.Coordinator, p.west.Coordinator = emptied, emptied
+			p.west.alone, p.west.described = true, stoppedBy(mirror.VerbFailover, "")
+		})
+		p.after(5*time.Second, func() {
+			if p.east.contact != image.Overruled {
+				t.Errorf("east's contact is %v, so both sites serve the clients", p.east.contact)
 			}
 		})
 	})
