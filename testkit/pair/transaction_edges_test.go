@@ -227,7 +227,7 @@ func TestOldSiteRefusesOffsetsWhileItHandsOver(t *testing.T) {
 	east, west := copierPair(t, "orders,copies")
 	east.commitOffset(t, "billing", "orders", 0)
 	west.awaitGroupOffset(t, "billing", "orders", 0)
-	west.runMirrors(t, 0, "--switchover --mirror dr --topics orders --wait")
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
 	request := kmsg.NewPtrOffsetCommitRequest()
 	request.Group, request.Topics = "billing", []kmsg.OffsetCommitRequestTopic{{Topic: "orders", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 1}}}}
 	response, err := request.RequestWith(soon(t), east.manualClient(t, kgo.MaxVersions(kversion.V3_3_0())).Broker(1))
