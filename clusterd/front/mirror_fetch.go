@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/registration"
@@ -241,7 +242,8 @@ func (m *mirrorFetch) state(out *answeredPartition, asked *askedPartition, id co
 		if asked.AdoptedIncarnation != [16]byte{} {
 			continues, known := m.front.cluster.Continues(id, asked.AdoptedIncarnation, core.LeaderEpoch(asked.AdoptedEpoch))
 			out.MayBeRestored = known && !continues
-			out.MayReuseEpochs = out.MayBeRestored && !m.front.cluster.Newest().Remembers(asked.AdoptedIncarnation)
+			out.MayReuseEpochs = out.MayBeRestored && !m.front.cluster.Newest().Remembers(asked.AdoptedIncarnation) ||
+				mirror.Replaced(view, core.Offset(asked.CompareOffset), core.LeaderEpoch(asked.AdoptedEpoch))
 		}
 	}
 }

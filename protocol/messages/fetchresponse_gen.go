@@ -296,8 +296,8 @@ type FetchResponsePartition struct {
 	Removal *FetchResponseRemovalMark
 	// The cluster cannot show that its state is newer than all that AdoptedIncarnation acknowledged.
 	MayBeRestored bool
-	// The cluster has no record that AdoptedIncarnation ever ran, so it may have written other records
-	// in that process's epochs.
+	// The cluster has no record that AdoptedIncarnation ever ran, or has since replaced the record at
+	// CompareOffset, so it may have other records in the same epochs.
 	MayReuseEpochs bool
 	// On request: epochs that this replica led and has lost nothing of, as far as it knows.
 	WholeEpochs []int32

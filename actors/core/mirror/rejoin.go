@@ -252,6 +252,13 @@ func sessionAbove(epoch core.LeaderEpoch) core.MirrorSession {
 	return (core.MirrorSession(epoch) + 1) * sessionsPerEpoch
 }
 
+// Replaced reports whether the log of v has given up the record that it had at an offset in an earlier leader epoch. Two
+// sites that take over from one source choose the same epochs, so the record that is there now can have the same one.
+func Replaced(v partition.View, offset core.Offset, epoch core.LeaderEpoch) bool {
+	mark := v.Rejoined
+	return epoch < v.Epoch && mark.Session >= sessionAbove(epoch) && mark.TailFrom <= offset && offset < mark.TailTo
+}
+
 // Rejoined reports whether the topic was writable in this cluster before the mirror started it.
 func (d TopicDescription) Rejoined() bool { return d.Session >= sessionsPerEpoch }
 

@@ -141,3 +141,16 @@ func TestRejoinListsAHeadThatTheComparisonCannotCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyRecordsFromBeforeARejoinAreReplaced(t *testing.T) {
+	v := partition.View{Epoch: 2049, Rejoined: partition.RejoinMark{Session: sessionAbove(1024), TailFrom: 1, TailTo: 5}}
+	for _, c := range []struct {
+		offset core.Offset
+		epoch  core.LeaderEpoch
+		want   bool
+	}{{4, 1024, true}, {1, 3, true}, {0, 1024, false}, {core.Unknown, 1024, false}, {4, 2048, false}} {
+		if got := Replaced(v, c.offset, c.epoch); got != c.want {
+			t.Errorf("offset %d of epoch %d: %v", c.offset, c.epoch, got)
+		}
+	}
+}
