@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/image"
 	"lockstep/clusterd/internal/handler"
+	"lockstep/clusterd/internal/metasync"
 	"lockstep/protocol/perr"
 )
 
@@ -52,9 +53,9 @@ func (f *Front) offsetFetch(r *kmsg.OffsetFetchRequest, from Client, slot *Slot)
 				refused = append(refused, refusedInFetch(rt, code))
 				continue
 			}
-			asked := byName(img, rt.Topic, rt.Partitions)
+			asked := f.byName(img, rt.Topic, rt.Partitions)
 			if r.Version >= 10 {
-				asked = byName(img, topic.Name, rt.Partitions)
+				asked = f.byName(img, topic.Name, rt.Partitions)
 			}
 			cmd.Topics = append(cmd.Topics, asked)
 		}
@@ -101,11 +102,10 @@ func onceFetched(topics []kmsg.OffsetFetchRequestGroupTopic) []kmsg.OffsetFetchR
 
 // byName asks for the offsets of the topic that has the name now: one that was deleted and made again does
 // not inherit (F34).
-func byName(img *image.Image, name string, partitions []int32) group.TopicPartitions {
+func (f *Front) byName(img *image.Image, name string, partitions []int32) group.TopicPartitions {
 	asked := group.TopicPartitions{Topic: name, Partitions: partitions}
 	if topic, ok := img.TopicNamed(name); ok {
-		m, mirrored := img.Mirrors[topic.ID]
-		asked.ID, asked.Superseded = topic.ID, img.Sync[topic.ID].Fence.Moved && (!mirrored || m.State == image.MirrorStopped)
+		asked.ID, asked.Superseded = topic.ID, metasync.HasFormerOffsets(f.cluster, f.cluster.Newest(), topic.ID)
 	}
 	return asked
 }
@@ -135,7 +135,7 @@ func (f *Front) offsetFetchOne(img *image.Image, r *kmsg.OffsetFetchRequest, fro
 		rt := &r.Topics[i]
 		rt.Partitions = handler.Unique(rt.Partitions)
 		if f.may(from, access.Describe, access.Topic, rt.Topic) {
-			cmd.Topics = append(cmd.Topics, byName(img, rt.Topic, rt.Partitions))
+			cmd.Topics = append(cmd.Topics, f.byName(img, rt.Topic, rt.Partitions))
 			continue
 		}
 		for _, index := range rt.Partitions {

@@ -164,7 +164,7 @@ type TopicPartitions struct {
 	Topic      string
 	ID         core.TopicID
 	Partitions []int32
-	// Superseded says that another site has taken the topic over, and that this one does not follow it yet.
+	// Superseded says that another site has taken the topic over, and that the groups here do not follow it yet.
 	Superseded bool
 }
 

@@ -8,8 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/actors/core/group"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
@@ -47,6 +49,20 @@ func (r *runner) moveHere(ctx context.Context, due []*mirroredTopic) (m group.Mo
 // keepsOwnGroups reports whether a topic has become a copy again, and its groups are still those of a writer.
 func (r *runner) keepsOwnGroups(t *mirroredTopic) bool {
 	return t.follows() && t.Rejoined() && r.store.get(topicKey(t.Topic)).RejoinedAt == 0
+}
+
+// HasFormerOffsets reports whether another site has taken a topic over, and its offsets here are still those from before
+// (X21). That lasts beyond the start of the mirror, until the groups have been handed over.
+func HasFormerOffsets(c *broker.Cluster, img *image.Image, topic core.TopicID) bool {
+	if !isCopy(img, topic) {
+		return img.Sync[topic].Fence.Moved
+	}
+	m, s := img.Mirrors[topic], Of(c)
+	if s == nil || m.Deleted || !(mirror.TopicDescription{Session: m.Session}).Rejoined() {
+		return false
+	}
+	saved := s.store.get(topicKey(topic)) // one that says Opened is from the topic's last time as a copy
+	return saved.RejoinedAt == 0 || saved.Opened
 }
 
 // handOverGroups makes the groups of a former writer follow the source (X19, X20). It waits until the logs have been

@@ -50,3 +50,18 @@ func TestOffsetsAreRefusedWhileTheNewWriterReads(t *testing.T) {
 		t.Error("the refusal outlasts the final copy")
 	}
 }
+
+func TestOffsetsOfAFormerWriterAreStaleUntilItsGroupsFollow(t *testing.T) { // X21
+	f, id := newFeedSource(t), core.TopicID{1}
+	stale := func(session core.MirrorSession) bool {
+		return HasFormerOffsets(f.Cluster, &image.Image{Mirrors: map[core.TopicID]image.MirrorTopic{id: {Session: session}}}, id)
+	}
+	const first, rejoined = 1, 1 << 30
+	if stale(first) || !stale(rejoined) {
+		t.Errorf("stale at a new copy: %v, at a former writer: %v", stale(first), stale(rejoined))
+	}
+	testenv.Must(t, f.store.update(t.Context(), edits{topicKey(id): func(c *checkpoint) { c.RejoinedAt = 1 }}))
+	if stale(rejoined) {
+		t.Error("the offsets are stale after the groups were handed over")
+	}
+}
