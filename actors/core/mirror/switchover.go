@@ -58,7 +58,7 @@ func (s *State) unreadyForSwitchover(now core.Now, c StopTopics) *topic {
 		if t == nil || t.Pending == pendingSwitchover || s.readyForSwitchover(t, now) {
 			continue
 		}
-		becomesSync := t.wants() == TypeSync && slices.Contains([]Phase{CatchingUp, Registering, Arming}, t.phase())
+		becomesSync := t.wants() == TypeSync && !t.Paused && slices.Contains([]Phase{CatchingUp, Registering, Arming}, t.phase())
 		if !t.Gone && (t.phase() == Sync || becomesSync) || t.active() && s.witnessed && !c.Force && witnessedSwitchoverIsWhole {
 			return t
 		}
