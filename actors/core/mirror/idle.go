@@ -51,7 +51,7 @@ func (s *State) decideIdle(now core.Now, c ReportIdle) outcome {
 		}
 		p, l := &t.Partitions[idle.Index], &t.live[idle.Index]
 		// Async reads leave a refused registration on record, and the topic needs them fresh to register again.
-		reading := l.failures == 0 || aboutRegistration(l.code) && !l.progress.Sync
+		reading := l.failures == 0 || l.refusedAt != 0 && l.failedAt == 0 && !l.progress.Sync
 		if l.at != 0 && reading && l.progress.Session == c.Session && l.progress.SourceEpoch == idle.SourceEpoch {
 			w.checkTombstones(l.progress)
 			ev.Fetched = append(ev.Fetched, idle.Index)

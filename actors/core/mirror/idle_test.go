@@ -63,12 +63,15 @@ func TestIdleReportNeitherArmsNorClearsAFailure(t *testing.T) {
 }
 
 func TestIdleReportKeepsAsyncReadsFreshAfterARefusal(t *testing.T) {
-	d := registering(t)
-	refuse(d, 1, perr.InvalidSyncRegistration)
-	d.report(1, func(r *ReportProgress) { r.Sync = false })
-	d.pass(2 * freshNs)
-	d.do(d.idleReport())
-	if l := d.topic().live[1]; d.now.Mono-l.at >= freshNs {
-		t.Errorf("partition 1 was last read %d ns ago, so the topic cannot register again", d.now.Mono-l.at)
+	for _, last := range []perr.Code{perr.InvalidSyncRegistration, perr.NetworkException} {
+		d := registering(t)
+		refuse(d, 1, perr.InvalidSyncRegistration)
+		refuse(d, 1, last)
+		d.report(1, func(r *ReportProgress) { r.Sync = false })
+		d.pass(2 * freshNs)
+		d.do(d.idleReport())
+		if l := d.topic().live[1]; d.now.Mono-l.at >= freshNs {
+			t.Errorf("after %s, partition 1 was last read %d ns ago, so the topic cannot register again", last, d.now.Mono-l.at)
+		}
 	}
 }
