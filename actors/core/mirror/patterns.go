@@ -148,22 +148,28 @@ func (s *State) coversActiveTopics(ids []core.TopicID) bool {
 }
 
 // currentPatterns accounts for a switchover that has ended since the last tick. Its patterns end only if all their
-// topics moved: where the source kept the writes, it must go on gating new topics.
+// topics moved: where the source kept the writes, it must go on gating new topics. It also keeps them if it has deleted them all.
 func (s *State) currentPatterns() PatternState {
 	p := s.patterns
 	if len(p.Leaving) == 0 {
 		return p
 	}
 	leaving, moved := pattern.Selection{Exclude: p.Leaving}.Compile(), true
+	var deleted, handedOver bool
 	for _, t := range s.topics {
-		if t.active() && leaving.Excludes(t.Name) {
-			if t.Pending == pendingSwitchover {
-				return p
-			}
+		switch {
+		case !leaving.Excludes(t.Name):
+		case t.deleted():
+			deleted = true
+		case !t.active():
+			handedOver = handedOver || Verb(t.Verb) == VerbSwitchover
+		case t.Pending == pendingSwitchover:
+			return p
+		default:
 			moved = false
 		}
 	}
-	if moved {
+	if moved && (handedOver || !deleted) {
 		p = p.stopped(p.Leaving)
 	}
 	p.Leaving = nil

@@ -113,8 +113,14 @@ func TestDeletedTopicDoesNotKeepThePatternsOfASwitchover(t *testing.T) {
 	d.do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbSwitchover})
 	d.do(SupersedeAnswered{Topic: topicA, Generation: d.topic().Generation, Code: perr.UnknownTopicId})
 	d.tick(tickNs)
+	moved := d.topic().clone()
+	moved.Topic, moved.Name, moved.Phase, moved.Verb, moved.Pending = core.TopicID{0xbb}, "payments", int8(Stopped), int8(VerbSwitchover), pendingNone
 	d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true})
-	if d.tick(tickNs); d.selects("new") != pattern.Skip || !d.topic().movedAside() {
-		t.Errorf("action %d; the copy has moved aside: %v", d.selects("new"), d.topic().movedAside())
+	withMoved := cloneState(d.s)
+	if withMoved.add(moved); withMoved.follows() || !d.topic().movedAside() {
+		t.Errorf("patterns %+v; the copy has moved aside: %v", withMoved.currentPatterns(), d.topic().movedAside())
+	}
+	if d.tick(tickNs); d.selects("new") != pattern.Sync {
+		t.Error("the patterns have ended although no topic has moved, so neither site follows the other")
 	}
 }
