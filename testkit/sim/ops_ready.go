@@ -33,7 +33,10 @@ const (
 	untilFixed = 10 * operatorDeadline
 )
 
-var downReason = regexp.MustCompile(`it is down \(says \w+\)`)
+var (
+	downReason    = regexp.MustCompile(`it is down \(says \w+\)`)
+	waitsForThird = regexp.MustCompile(`(not yet durable on|matches a SYNC pattern of mirror) ` + mirrorNames[2][0])
+)
 
 // breakSite causes a fault that leaves the site partly alive.
 func (o *operatorRun) breakSite(at *site, s Step) error {
@@ -235,7 +238,7 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 				return // an operator has just moved the writes to the third site, which has no service listener
 			} else if err != nil && w.now > deadline {
 				why := strings.Trim(downReason.ReplaceAllString(o.awaitReady(0), ""), "; ")
-				if awaitsThird && strings.Contains(err.Error(), "not yet durable on "+mirrorNames[2][0]) {
+				if awaitsThird && waitsForThird.MatchString(err.Error()) {
 					return // the status had said so
 				}
 				if slices.ContainsFunc(w.sites[:2], isThrottled) && strings.Contains(why, "cannot read the witness") {

@@ -167,12 +167,19 @@ func (l *loop) qualify(status Status, own, peer orders.WitnessFitness) Status {
 	return status
 }
 
-// otherGate describes the first of the mirror's topics that waits for another mirror too, or returns "".
+// otherGate describes the first of the mirror's topics that waits for another mirror too, be it for a record or for
+// its registration, or returns "".
 func (s *Service) otherGate(img *image.Image) (first string) {
 	for id, registrations := range img.Sync {
+		others := img.Awaited(id)
 		for _, g := range registrations.Gates {
-			if topic, exists := img.Topic(id); exists && !s.Mirror.Covers(g.Key.Mirror) && s.gates(img, id) {
-				text := fmt.Sprintf("topic %q also waits for mirror %s of cluster %s", topic.Name, g.Key.Mirror, g.Key.Cluster)
+			if !s.Mirror.Covers(g.Key.Mirror) {
+				others = append(others, g.Key)
+			}
+		}
+		for _, key := range others {
+			if topic, exists := img.Topic(id); exists && !s.Mirror.Covers(key.Mirror) && s.gates(img, id) {
+				text := fmt.Sprintf("topic %q also waits for mirror %s of cluster %s", topic.Name, key.Mirror, key.Cluster)
 				first = min(cmp.Or(first, text), text)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/actors/broker"
+	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
@@ -258,5 +259,17 @@ func TestNewTopicDoesNotWaitForAStandbyThatKeepsRestarting(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestTopicThatAwaitsAThirdSiteIsNamed(t *testing.T) {
+	pair, third, img := core.MirrorKey{Cluster: "west", Mirror: "dr"}, core.MirrorKey{Cluster: "north", Mirror: "archive"}, image.Empty()
+	img.Topics[orders1] = &image.Topic{ID: orders1, Name: "orders"}
+	img.Sync[orders1] = image.Registrations{Gates: []image.Gate{{Key: pair}}, Settled: []core.MirrorKey{pair}}
+	for _, released := range []bool{false, true} {
+		img.Patterns = []image.MirrorPatterns{{Key: third, Released: released, Selector: everything.Compile()}}
+		if got := (&Service{Options: Options{Mirror: "dr"}}).otherGate(img); strings.Contains(got, "archive") == released {
+			t.Errorf("with the third site released: %v, the reason is %q", released, got)
+		}
 	}
 }
