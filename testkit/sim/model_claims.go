@@ -163,7 +163,8 @@ func (m *model) demand(s, source *site, t *modelTopic, until int64, upstream boo
 		}
 		own := r.held.has(source) && (r.site == source || upstream && sourceWrites) && (!r.stale || sourceWrites)
 		inherited := upstream && writer != nil && writer != s && r.held.has(writer) && from.knewAt != 0 && from.knewAt+100*ms < until && !r.stale
-		if own || inherited {
+		// A restore of the source brings back records that an operator had given up there.
+		if (own || inherited) && (!r.accepted.has(source) || !m.cannotKnow(m.sites[source.index].damagedAt, until)) {
 			m.world.found(ruleClaim+" a copy lacks what it claims"+m.cause(""), "%s at %s %s, but lacks %s", t.name, s.id, claim, r)
 		}
 	}
