@@ -80,7 +80,8 @@ func (s *Service) Withholds(img *image.Image, topic core.TopicID) string {
 // HidesCopy reports whether mirrors must not read a topic here for now. A writer that was restored to its time as the
 // standby would make its own standby follow a copy, which ends that site's claim before it can take over (V21).
 func (s *Service) HidesCopy(img *image.Image, topic core.TopicID) bool {
-	return s.mayRunOnBackup(img) && s.copies(img, topic)
+	// A standby can count as isolated for good, and must then still serve a third site.
+	return s.mayRunOnBackup(img) && img.Contact == image.ContactUnknown && s.copies(img, topic)
 }
 
 func (s *Service) mayRunOnBackup(img *image.Image) bool {

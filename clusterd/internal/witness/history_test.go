@@ -226,3 +226,14 @@ func TestRestoredSiteIsNotReadyWhileItHasATopicThatHasNotRejoined(t *testing.T) 
 		}
 	}
 }
+
+func TestCopyIsHiddenOnlyUntilTheSiteKnowsItsContact(t *testing.T) {
+	for contact, want := range map[image.Contact]bool{image.ContactUnknown: true, image.Isolated: false, image.InContact: false} {
+		img := image.Empty()
+		img.FeatureLevel, img.Contact = image.FeatureLevel2, contact
+		img.Mirrors[orders1] = image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring}
+		if s := (&Service{Options: Options{Mirror: "dr", Store: &site{}}}); s.HidesCopy(img, orders1) != want {
+			t.Errorf("with the contact %v, the copy is hidden: %v", contact, !want)
+		}
+	}
+}
