@@ -42,6 +42,7 @@ func TestWriterKeepsItsLeftovers(t *testing.T) {
 func TestWitnessedSwitchoverWaitsForEveryTopic(t *testing.T) {
 	d := witnessed(t)
 	d.startSecondTopic()
+	d.do(AlterType{Topics: []core.TopicID{{2}}, Type: TypeAsync}) // one that is becoming SYNC is waited for without a witness too
 	got := last[TopicsAnswered](t, d.do(StopTopics{Topics: []core.TopicID{topicA, {2}}, Verb: VerbSwitchover}))
 	if d.topic().Pending == pendingSwitchover || !strings.Contains(got.Topics[0].Text, "moves as a whole") {
 		t.Fatalf("got %+v", got)
