@@ -38,7 +38,7 @@ func (s *State) Facts() []image.Fact {
 }
 
 func (s *State) clusterFact() image.Fact {
-	return image.ClusterNamed{Cluster: s.cluster, Incarnation: s.incarnation, Former: s.former, Term: s.term, Controller: s.controller, FeatureLevel: s.featureLevel()}
+	return image.ClusterNamed{Cluster: s.cluster, Incarnation: s.incarnation, Former: image.JoinRuns(s.former), Term: s.term, Controller: s.controller, FeatureLevel: s.featureLevel()}
 }
 
 func (s *State) featureFact() image.Fact {

@@ -15,7 +15,7 @@ type (
 	ClusterNamed struct {
 		Cluster      core.ClusterID
 		Incarnation  core.Incarnation
-		Former       []core.Incarnation
+		Former       FormerRuns
 		Term         int32          // 0 in a single-process site
 		Controller   core.ReplicaID // elected for Term
 		FeatureLevel int32

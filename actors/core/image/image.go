@@ -17,8 +17,8 @@ type Image struct {
 	Cluster core.ClusterID
 	// Incarnation was drawn by the process: a copy of its disks that is started elsewhere has another.
 	Incarnation core.Incarnation
-	Former      []core.Incarnation // the earlier processes of a single-process site
-	Controller  core.ReplicaID     // the elected node, or in a single process the lowest live broker
+	Former      FormerRuns
+	Controller  core.ReplicaID // the elected node, or in a single process the lowest live broker
 	Brokers     map[core.ReplicaID]Broker
 	Topics      map[core.TopicID]*Topic
 	Names       map[string]core.TopicID

@@ -44,6 +44,28 @@ func (i *Image) SawEnd(boot core.Incarnation) bool {
 	return false
 }
 
+// FormerRuns are the ids of the earlier processes of a single-process site, joined. A slice would keep ClusterNamed from
+// being comparable.
+type FormerRuns string
+
+// JoinRuns returns the FormerRuns of a list.
+func JoinRuns(runs []core.Incarnation) FormerRuns {
+	var joined []byte
+	for _, run := range runs {
+		joined = append(joined, run[:]...)
+	}
+	return FormerRuns(joined)
+}
+
+func (f FormerRuns) contains(run core.Incarnation) bool {
+	for ; len(f) >= len(run); f = f[len(run):] {
+		if string(f[:len(run)]) == string(run[:]) {
+			return true
+		}
+	}
+	return false
+}
+
 // Remembers reports whether a process is part of the site's recent history. One that ran after a backup was taken is not
 // part of the history of a site that was restored from it.
 func (i *Image) Remembers(boot core.Incarnation) bool {
@@ -52,7 +74,7 @@ func (i *Image) Remembers(boot core.Incarnation) bool {
 			return true
 		}
 	}
-	return i.Incarnation == boot || slices.Contains(i.Former, boot)
+	return i.Incarnation == boot || i.Former.contains(boot)
 }
 
 // MultiNode reports whether each broker is a process of its own.
