@@ -23,9 +23,10 @@ func TestStreamConfirmsOnlyUnchangedPartitions(t *testing.T) {
 			idle, m, c := core.PartitionID{Topic: id}, &farMirror{h: h, data: [16]byte{1}}, h.openStream()
 			epoch := m.register("t", id, 0).RegistrationEpoch
 			for index := range int32(2) {
-				waitFor(t, "the gate", func() bool {
+				waitFor(t, "the leader and its gate", func() bool {
 					e, _ := h.cluster.Evidence(core.PartitionID{Topic: id, Index: index})
-					return len(e.Gates) == 1
+					leader, led := h.cluster.Leader(core.PartitionID{Topic: id, Index: index})
+					return led && leader.View().IsLeader && len(e.Gates) == 1
 				})
 				r := m.request(id, epoch, 0, 0, 0)
 				r.Topics[0].Partitions[0].Partition, r.MirrorReplicaInfo.Floors.Topics[0].Partitions[0].Partition = index, index
