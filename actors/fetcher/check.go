@@ -59,6 +59,7 @@ type check struct {
 	wroteTail      bool                   // see partition.AdoptSource.SourceWroteTail
 	mayReuseEpochs bool                   // the source has no record of the process that our log was last aligned with
 	unverified     bool                   // see partition.AdoptSource.Unverified
+	uncompared     bool                   // one of the logs has compacted the batch where the common history ends
 	mayBeRestored  bool                   // see partition.AdoptSource.SourceMayBeRestored
 }
 

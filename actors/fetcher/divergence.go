@@ -53,7 +53,10 @@ func refineCuts(ctx context.Context, conn *Conn, m *mirrorRun, version int16, re
 			continue
 		}
 		p := prober{conn: conn, version: version, home: m.home(), check: r}
-		err := p.findDivergence(ctx)
+		err := p.compareEpochStarts(ctx, m)
+		if err == nil {
+			err = p.findDivergence(ctx)
+		}
 		if err == nil {
 			err = p.findAbortedStart(ctx)
 		}
@@ -99,6 +102,25 @@ func (p prober) probe(ctx context.Context, offset, compare core.Offset) (*messag
 		return nil, partitionError{perr.Code(answer.ErrorCode), fmt.Sprintf("comparing logs with the source at offset %d", offset)}
 	}
 	return answer, nil
+}
+
+// compareEpochStarts stands in for the checksum of a rejoin's last shared batch, if that was compacted. A site that was
+// restored begins an epoch at the end of its backup, and the other site may know that epoch with another start.
+func (p prober) compareEpochStarts(ctx context.Context, m *mirrorRun) error {
+	at := slices.IndexFunc(p.epochs, func(e partition.EpochStart) bool { return e.Epoch == p.endEpoch })
+	if !p.rejoining || !p.uncompared || at < 1 || p.epochs[at].Start <= max(p.begin, p.start) || !rejoinComparesEpochStarts {
+		return nil
+	}
+	before := &check{question: p.question}
+	before.last = p.endEpoch - 1
+	if err := askEnds(ctx, p.conn, m, []question{before.question}, map[core.PartitionID]*check{p.id: before}); err != nil {
+		return err
+	}
+	if before.code != perr.None {
+		return partitionError{before.code, before.text}
+	}
+	p.differs = before.endEpoch != core.NoEpoch && before.endOffset != p.epochs[at].Start
+	return nil
 }
 
 // findDivergence locates the last batch that both logs have, by checksum. It is needed when equal epochs may stand for
@@ -243,7 +265,7 @@ func (r *check) common() core.Offset {
 func (r *check) compare(m *mirrorRun, theirs int64) {
 	at := r.common()
 	doubtful := r.doubtsEpochs()
-	if at == core.Unknown || theirs == -1 && !doubtful {
+	if r.uncompared = at != core.Unknown; at == core.Unknown || theirs == -1 && !doubtful {
 		return
 	}
 	ours, err := m.home().Tail(r.id, at)
@@ -252,7 +274,7 @@ func (r *check) compare(m *mirrorRun, theirs int64) {
 		return
 	}
 	known := ours != -1 && theirs != -1 // -1: the batch was compacted, or our log has changed and the answer is late
-	r.differs, r.unverified = known && (ours < 0 || ours != theirs), !known && doubtful
+	r.differs, r.unverified, r.uncompared = known && (ours < 0 || ours != theirs), !known && doubtful, !known
 }
 
 // doubtsEpochs reports whether equal epochs may stand for different records. Two sites that take over from one source

@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -39,6 +40,46 @@ func TestARestoredSourceIsKnownByItsRecords(t *testing.T) { // R11
 		log.append(3)
 	})
 	adopted(3, true)
+}
+
+func TestRejoinComparesEpochStartsOfACompactedLog(t *testing.T) { // C14
+	for _, restored := range []bool{false, true} {
+		r := newRig(t, 1, nil)
+		l, source := r.home.add(r.id(0), 1), r.peer.logs[0]
+		r.peer.change(func() {
+			source.append(2)
+			source.epoch++
+			source.append(3)
+		})
+		r.peer.produce(0, 3, true)
+		r.mirror(1, mirror.FetchAsync)
+		r.upTo(0, 8)
+		r.mirror(1, mirror.FetchOff)
+		r.home.change(func() { l.session = 2 })
+		var epoch core.LeaderEpoch
+		r.peer.change(func() {
+			if epoch = source.epoch; restored { // the source began that epoch at offset 5
+				source.cut(2, epoch-1)
+				source.append(3)
+				source.epoch = epoch
+				source.append(3)
+			}
+			r.peer.script = func(_ peerFetch, p *messages.FetchResponsePartition) { p.ComparedCrc = -1 }
+		})
+		r.fetchers.Fetch(mirror.FetchTopic{Mirror: "dr", Config: r.config, Topic: r.peer.topic, Name: r.peer.name, Partitions: 1, Session: 2, Mode: mirror.FetchAsync,
+			Rejoins: []mirror.RejoinRecord{{Session: 2, Epoch: epoch, End: 8, MaxLEO: 8}}})
+		var first partition.AdoptSource
+		r.home.await(t, "the comparison of the rejoin", func() bool {
+			at := slices.IndexFunc(l.adopts, func(a partition.AdoptSource) bool { return a.Session == 2 })
+			if at >= 0 {
+				first = l.adopts[at]
+			}
+			return at >= 0
+		})
+		if first.Differs != restored {
+			t.Errorf("restored %v: %+v", restored, first)
+		}
+	}
 }
 
 // Another topic may have the name by the time of a divergence check. What it answers under the name says nothing of ours.

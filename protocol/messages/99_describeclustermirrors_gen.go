@@ -306,7 +306,8 @@ type DescribeClusterMirrorsResponsePartition struct {
 	GaveUpFrom int64
 	// End of that range, exclusive.
 	GaveUpTo int64
-	// Of a DIVERGED partition: the first offset that the two logs do not share.
+	// Of a partition that is DIVERGED or was when it stopped: the first offset that the two logs do
+	// not share.
 	DivergedAt int64
 }
 

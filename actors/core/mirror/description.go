@@ -88,5 +88,5 @@ type PartitionDescription struct {
 	Refused           bool             // the source has said since that it does not gate
 	SourceEnd         core.Offset      // where the source ended at a stop or switchover; Unknown: not stated
 	Skipped           Skipped
-	DivergedAt        *core.Offset // nil unless the partition is DIVERGED
+	DivergedAt        *core.Offset // nil unless the partition is DIVERGED, or was when it stopped
 }

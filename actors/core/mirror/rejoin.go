@@ -51,6 +51,8 @@ type Takeover struct {
 	OwnStarts map[int]core.Offset
 	// Starts has the present log start of each partition, unless it is 0 or the cluster does not report it.
 	Starts map[int]core.Offset
+	// DivergedAt has the first offset that the logs did not share, of each partition that was DIVERGED.
+	DivergedAt map[int]core.Offset
 }
 
 // MirroredEnd is the last leader epoch and the end offset of what was mirrored of a partition.
@@ -202,6 +204,10 @@ func (h *History) plan(name string, source core.ClusterID) rejoinPlan {
 			shared = ours
 		case h.Local.From == source, h.siblings():
 			shared = MirroredEnd{Epoch: min(ours.Epoch, theirs.Epoch), Offset: min(ours.Offset, theirs.Offset)}
+		}
+		// This log may have filled those offsets again, and after compaction no checksum would show that.
+		if at, diverged := h.Source.DivergedAt[i]; diverged && tookOver && !h.Gated {
+			shared.Offset = min(shared.Offset, at)
 		}
 		r := partition.Rejoin{Session: h.session(), Epoch: shared.Epoch, End: shared.Offset, MaxLEO: log.LEO, Force: h.AcceptSource, Listed: h.Listing != nil}
 		if tookOver && won && (h.Gated || !askBeforeCuttingAcked) {

@@ -119,6 +119,16 @@ func TestRejoinListsWhatARestoredLogHasTakenSince(t *testing.T) {
 	}
 }
 
+func TestRejoinListsFromWhereTheSourceHadDiverged(t *testing.T) {
+	h := History{Cluster: "east",
+		Source: Takeover{From: "east", Verb: VerbFailover, Era: 1, Ends: []MirroredEnd{{2, 22}}, DivergedAt: map[int]core.Offset{0: 20}},
+		Logs:   []partition.View{{IsLeader: true, Epoch: 2, HW: 30, LEO: 30, Epochs: []partition.EpochStart{{Epoch: 1}, {Epoch: 2, Start: 20}}}},
+	}
+	if refusal := h.plan("orders", "west").refusal; !strings.Contains(refusal, "offsets 20 to 29") {
+		t.Errorf("refusal %q", refusal)
+	}
+}
+
 func TestRejoinListsAHeadThatTheComparisonCannotCheck(t *testing.T) {
 	takeover := func(from core.ClusterID, verb Verb, start core.Offset) Takeover {
 		return Takeover{From: from, Verb: verb, Era: 1, Ends: []MirroredEnd{{2, 50}}, Armed: []bool{true}, Starts: map[int]core.Offset{0: start}}
