@@ -25,6 +25,8 @@ type MirrorPolicies struct {
 	OpenUnlessNamed bool
 	// Standby says that the source mirrors no topic of this cluster, so its changes to shared policies apply here.
 	Standby bool
+	// Writer says that this cluster writes the topics that both have, so its own changes to shared policies stay.
+	Writer bool
 }
 
 // SourcePolicy is a policy as the source has it.

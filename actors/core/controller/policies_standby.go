@@ -24,11 +24,15 @@ const (
 
 // precedence compares versions. If each site has a change that the other lacks, the source's applies: it is the writer now.
 func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
-	if !p.command.Standby || offered.Excluded || offered.Version == nil || !p.state.storesVersions() {
+	if !p.command.Standby && !p.command.Writer || offered.Excluded || offered.Version == nil || !p.state.storesVersions() {
 		return byOrigin
 	}
 	ours := local.history(p.state.cluster)
 	switch {
+	case p.command.Writer && p.shared(offered, local) && ours.hasChangeBeyond(offered.Version) && writerKeepsItsPolicies:
+		return localNewer
+	case p.command.Writer:
+		return byOrigin
 	case len(ours) == 0 && !offered.Exists:
 		return sourceNewer // a restored site may bring the policy back, so its deletion is recorded here too
 	case !p.shared(offered, local) && keepUnsharedPolicies, p.changedHere(offered, local) && keepStandbyChanges:

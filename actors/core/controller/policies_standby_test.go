@@ -65,6 +65,19 @@ func TestChangesAtTheWriterReachTheStandbyInBothDirections(t *testing.T) {
 	}
 }
 
+func TestWriterWithPatternsKeepsItsDeletion(t *testing.T) {
+	east, west := sharingApp(t)
+	east.setApp(SiteWriter, 2)
+	west.setApp(SiteWriter, 3)
+	west.setApp(SiteWriter, 0)
+	cmd := west.listingOf(east, PolicyCredential)
+	cmd.Writer = true
+	if west.do(cmd); west.s.policy(appUser).Exists {
+		t.Fatal("the former writer's password came back")
+	}
+	east.wantAppAfterFollowing(west, 0, "")
+}
+
 func TestEntryFromAnOlderReleaseFollowsTheNewWriter(t *testing.T) {
 	east, west := sharingApp(t)
 	clear(east.s.stamps)

@@ -83,7 +83,7 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 	if !justRead || !p.all && len(p.dirty) == 0 {
 		return r.policyFailure(t)
 	}
-	standby := r.isStandby()
+	standby, writer := r.pairRole()
 	p.all = p.all || p.failure != nil || standby != p.standby
 	for key := range p.dirty {
 		p.all = p.all || isDeny(key) // it can decide about any ALLOW
@@ -100,7 +100,7 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 		r.policies.changed(t, r.source.deleted[t], true)
 	}
 	cmd := controller.MirrorPolicies{Source: r.mirror.SourceCluster, Kind: policyKinds[t], Complete: p.all, Followed: r.followedClusters(t),
-		OpenUnlessNamed: r.Access.On && r.Access.OpenUnlessNamed, Standby: standby}
+		OpenUnlessNamed: r.Access.On && r.Access.OpenUnlessNamed, Standby: standby, Writer: writer}
 	for key := range shell.Entries(r.env, p.dirty) {
 		policy, reason := source[key], r.config.excludes(key)
 		if !policy.Exists {
@@ -145,15 +145,22 @@ func (r *runner) policyFailure(t task) error {
 	return r.policies.byTask[t].failure
 }
 
-// isStandby is false if the two sites each write topics that the other mirrors. Neither is then the writer of the policies.
-func (r *runner) isStandby() bool {
+// pairRole returns neither role if the two sites each write topics that the other mirrors. A writer runs this sync only
+// while its own mirror has patterns.
+func (r *runner) pairRole() (standby, writer bool) {
 	img := r.Cluster.Newest()
+	var copies, writes, followed bool
 	for _, t := range r.source.topics {
-		if t.isCopy && img.Topics[t.id] != nil && !isCopy(img, t.id) && !img.Sync[t.id].Fence.Moved {
-			return false
+		switch {
+		case img.Topics[t.id] == nil:
+		case isCopy(img, t.id):
+			copies = true
+		case !img.Sync[t.id].Fence.Moved:
+			writes, followed = true, followed || t.isCopy
 		}
 	}
-	return true
+	writer = writes && !copies
+	return !followed && !writer, writer
 }
 
 func isDeny(key controller.PolicyKey) bool {
