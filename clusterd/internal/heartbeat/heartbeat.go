@@ -48,6 +48,7 @@ type holder struct {
 	open              int  // requests that are being held
 	disconnected      bool // the newest of them ended with its connection
 	heardAt           time.Time
+	disconnectedAt    time.Time
 	changed           chan struct{} // closed and replaced whenever a waiting request should look again
 }
 
@@ -94,7 +95,7 @@ func (r *Registry) Admits(key core.MirrorKey, run core.Incarnation) bool {
 }
 
 // HeardUntil is the time until which the newest request for a mirror vouches for its sender, or zero if there was none.
-// The registry may be nil.
+// It does so no longer than its connection lasts. The registry may be nil.
 func (r *Registry) HeardUntil(key core.MirrorKey) (until time.Time) {
 	if r == nil {
 		return until
@@ -102,7 +103,9 @@ func (r *Registry) HeardUntil(key core.MirrorKey) (until time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if h := r.holders[key]; h != nil {
-		until = h.heardAt.Add(HoldTime)
+		if until = h.heardAt.Add(HoldTime); h.disconnectedAt.After(h.heardAt) && h.disconnectedAt.Before(until) {
+			until = h.disconnectedAt
+		}
 	}
 	return until
 }
@@ -164,7 +167,7 @@ func (r *Registry) hold(ctx context.Context, h *holder, b Beat) Answer {
 	h.open--
 	admitted := b.Run == h.run || b.Run == h.former
 	if admitted && ctx.Err() != nil {
-		h.disconnected = true
+		h.disconnected, h.disconnectedAt = true, r.env.Now()
 		h.notify()
 	}
 	return Answer{Admitted: admitted, Challenge: h.challenge, HolderAddress: h.address}

@@ -56,6 +56,20 @@ func TestSecondCopyIsRefusedAndARestartIsNot(t *testing.T) {
 	})
 }
 
+func TestHeartbeatVouchesNoLongerThanItsConnection(t *testing.T) {
+	run(t, func(t *testing.T, r *Registry) {
+		disconnect := keepBeating(t, r, Beat{Run: original})
+		time.Sleep(HoldTime / 4)
+		if left := time.Until(r.HeardUntil(key)); left != HoldTime*3/4 {
+			t.Errorf("an open request vouches for %s more", left)
+		}
+		disconnect()
+		if left := time.Until(r.HeardUntil(key)); left != 0 {
+			t.Errorf("a broken request vouches for %s more", left)
+		}
+	})
+}
+
 func TestLastRequestOfAnEndedProcessIsNoSignOfLife(t *testing.T) {
 	run(t, func(t *testing.T, r *Registry) {
 		first, _ := r.Handle(t.Context(), key, Beat{Run: original})
