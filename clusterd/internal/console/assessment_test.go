@@ -247,3 +247,14 @@ func TestLatencyForgetsOldBatches(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestReleasedPatternsAreLeftoversIfTheySelectACopyFromThatSite(t *testing.T) {
+	theirs := pattern.Selection{Rules: []pattern.Rule{{Pattern: "app-.*", Action: pattern.Sync}}}.Compile()
+	for name, leftover := range map[string]bool{"app-a": true, "logs": false} {
+		copied := mirror.Description{SourceCluster: "west", Topics: []mirror.TopicDescription{{Name: name, Phase: mirror.Sync}}}
+		a := assessment{facts: &facts{mirrors: []mirrorFacts{{Description: copied}}}}
+		if a.follows("west", theirs) != leftover || a.follows("north", theirs) {
+			t.Errorf("with a copy of %s from west: want %v for west's patterns, and false for north's", name, leftover)
+		}
+	}
+}

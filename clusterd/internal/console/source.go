@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 )
@@ -74,17 +75,22 @@ func (a *assessment) assessReleasedPatterns() {
 	for _, p := range a.image.Patterns {
 		key := func(c *condition) findingKey { return findingKey{condition: c, route: a.routeTo(p.Key)} }
 		patterns := p.Selector.Patterns(pattern.Sync)
-		if p.Released && !a.forgotten(p.Key) && len(patterns) > 0 && !a.follows(p.Key.Cluster, patterns) && a.findings[key(released)] == nil && a.findings[key(held)] == nil {
+		if p.Released && !a.forgotten(p.Key) && len(patterns) > 0 && !a.follows(p.Key.Cluster, p.Selector) && a.findings[key(released)] == nil && a.findings[key(held)] == nil {
 			a.report(key(patternsReleased), nil, "")
 		}
 	}
 }
 
-// follows reports whether this site mirrors another one with all of the patterns, so that no such topic can be created here.
-func (a *assessment) follows(source core.ClusterID, patterns []string) bool {
+// follows reports whether another site's patterns are left from its time as the standby: this site mirrors it with all
+// of them, or copies a topic from it that they select.
+func (a *assessment) follows(source core.ClusterID, theirs pattern.Selector) bool {
+	selected := func(t mirror.TopicDescription) bool {
+		return t.Phase == mirror.Sync && theirs.Select(t.Name) == pattern.Sync
+	}
 	return slices.ContainsFunc(a.mirrors, func(m mirrorFacts) bool {
 		own := m.Patterns.Patterns(pattern.Sync)
-		return m.SourceCluster == source && !slices.ContainsFunc(patterns, func(p string) bool { return !slices.Contains(own, p) })
+		lacksOne := slices.ContainsFunc(theirs.Patterns(pattern.Sync), func(p string) bool { return !slices.Contains(own, p) })
+		return m.SourceCluster == source && (!lacksOne || slices.ContainsFunc(m.Topics, selected))
 	})
 }
 
