@@ -123,7 +123,9 @@ func (s *State) decideClaim(c SupersedeTopic, answer SupersedeAnswered) (out out
 	// A mirror that leaves has not been told that its claim is over, and nothing was acknowledged without it yet (C4).
 	case !s.entries[k].gating() && !s.awaitsStandby(k, c.Source.Name) && onlyRegisteredTakesOver:
 		answer.Code = perr.InvalidSyncRegistration
-		answer.Text = s.notRegistered(k, c.Source.Name) + ": it continues to accept writes"
+		if answer.Text = s.notRegistered(k, c.Source.Name); !c.Source.Mirrored {
+			answer.Text += ": it continues to accept writes"
+		}
 	case c.Source.Mirrored:
 		answer.Code = perr.InvalidClusterMirrorState
 		answer.Text = fmt.Sprintf("topic %q is itself a mirror topic in cluster %s", c.Source.Name, s.cluster)
