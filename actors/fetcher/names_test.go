@@ -16,7 +16,7 @@ func TestDiscoveryLeavesOutInvalidTopicNames(t *testing.T) {
 		awaitTold(r, "the source's topics", func(c mirror.ObserveSource) bool { observed = len(c.Topics); return true })
 
 		poller := patternPoller{run: &mirrorRun{all: r.fetchers, name: "dr"}}
-		poller.report("", []messages.RegisterMirrorPatternsResponseTopic{{TopicName: name}})
+		poller.report("", &messages.RegisterMirrorPatternsResponse{Awaited: []messages.RegisterMirrorPatternsResponseTopic{{TopicName: name}}})
 		awaited := 0
 		awaitTold(r, "the awaited topics", func(c mirror.ReportPatterns) bool { awaited = len(c.Awaited); return true })
 		if observed != want || awaited != want {

@@ -90,7 +90,7 @@ func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff
 	defer cn.Close()
 	req := p.request()
 	if cn.newest(req.Key()) < 0 {
-		p.report("it does not support gating by pattern; upgrade it, or run --start --sync --wait for each new topic before producing to it", nil)
+		p.report("it does not support gating by pattern; upgrade it, or run --start --sync --wait for each new topic before producing to it", &messages.RegisterMirrorPatternsResponse{})
 		return nil
 	}
 	for p.sleep(ctx, refreshGap) {
@@ -109,7 +109,7 @@ func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff
 		if code == perr.FencedStateEpoch || code.Retriable() {
 			continue
 		}
-		p.report(patternProblem(resp), resp.Awaited)
+		p.report(patternProblem(resp), resp)
 		if code == perr.ClusterAuthorizationFailed {
 			return nil
 		}
@@ -134,9 +134,9 @@ func (p *patternPoller) request() *messages.RegisterMirrorPatternsRequest {
 	return req
 }
 
-func (p *patternPoller) report(problem string, awaited []messages.RegisterMirrorPatternsResponseTopic) {
-	home, cmd := p.run.home(), mirror.ReportPatterns{Selection: selectionOf(p.watch), Problem: problem}
-	for _, t := range awaited {
+func (p *patternPoller) report(problem string, resp *messages.RegisterMirrorPatternsResponse) {
+	home, cmd := p.run.home(), mirror.ReportPatterns{Selection: selectionOf(p.watch), Problem: problem, Witnessed: resp.Witnessed}
+	for _, t := range resp.Awaited {
 		if !wire.LegalTopicName(t.TopicName) {
 			continue // discovery logs it
 		}

@@ -36,6 +36,7 @@ func (d *Daemon) startWitness() {
 		Admin:     witness.Admin{DescribePeer: source.DescribeMirrors, AskPeer: source.Ask, StartTopics: start},
 		NodeLease: d.nodeLease(), CloseListener: d.routing.KeepClosed,
 	})
+	handlers.Witness = d.witness
 	d.witness.Start()
 	d.cluster.OnTerm(d.witness.Run)
 }

@@ -237,6 +237,9 @@ type RegisterMirrorPatternsResponse struct {
 	Unreadable int32
 	// New topics that accept no writes until the mirror registers them.
 	Awaited []RegisterMirrorPatternsResponseTopic
+	// Set if the source may release the mirror with the consent of a witness, so that a failover must
+	// ask it too.
+	Witnessed bool
 }
 
 // Default sets every field to its default.
@@ -262,7 +265,17 @@ func (m *RegisterMirrorPatternsResponse) appendTo(b []byte, version int16, flexi
 		b = m.Awaited[i].appendTo(b, version, flexible)
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.Witnessed {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Witnessed {
+			b = wire.AppendTag(b, 10000, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Witnessed)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -282,7 +295,16 @@ func (m *RegisterMirrorPatternsResponse) readFrom(r *wire.Reader, version int16,
 		}
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 10000:
+				func(r *wire.Reader) {
+					m.Witnessed = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -96,3 +96,13 @@ func TestMirrorNoticesThatItsSourceTookAnotherHistory(t *testing.T) {
 		{Action: "write", Site: 2, Topic: "app-a", PauseMs: 150},
 	})
 }
+
+// playSeed demands a clean run of steps that need the faults and the applications of their seed.
+func playSeed(t *testing.T, seed uint64, steps ...Step) {
+	t.Helper()
+	testenv.Long(t)
+	result := play(Replay{Seed: seed, Operator: true, Steps: steps})
+	if result.Violation != nil || len(result.Failures) > 0 {
+		t.Error(strings.Join(transcript(result), "\n"))
+	}
+}

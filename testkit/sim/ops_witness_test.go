@@ -40,3 +40,15 @@ func TestRejoinReplacesTheExclusionsOfAnIdleMirror(t *testing.T) {
 	playOnPair(t, Step{Action: "alter-patterns", Site: 0, Mirror: pairMirror, Variant: "--exclude " + topicNames[0], PauseMs: 6000},
 		Step{Action: "lose-site", Site: 0, Variant: "kill", Drill: true})
 }
+
+func TestRestoredWriterAsksBeforeItCutsWhatItAcknowledgedAlone(t *testing.T) {
+	playSeed(t, 3343717515410,
+		Step{Action: "consume", Topic: "app-a", Variant: "and stay", PauseMs: 600},
+		Step{Action: "create-topic", Topic: "app-c", Variant: "retention.ms=5000", PauseMs: 150},
+		Step{Action: "pause-site", Variant: "6s", Drill: true, PauseMs: 20},
+		Step{Action: "cut-link", Peer: 1, Drill: true, PauseMs: 600},
+		Step{Action: "restore-site", Site: 1, Variant: "from an old backup", Drill: true, PauseMs: 4000},
+		Step{Action: "grant", Site: 1, Topic: "app-b", PauseMs: 1500},
+		Step{Action: "remedy", PauseMs: 1500},
+		Step{Action: "failback", Site: 1, Mirror: "dr", PauseMs: 600})
+}

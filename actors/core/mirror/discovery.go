@@ -15,6 +15,7 @@ type ReportPatterns struct {
 	Selection pattern.Selection // as it was sent
 	Problem   string            // why the source does not gate all new matching topics; empty if it does
 	Awaited   []StartTopic      // topics that accept no writes at the source until this mirror registers or declines them
+	Witnessed bool              // the source may release the mirror with the consent of a witness
 }
 
 func (ReportPatterns) isCommand() {}
@@ -65,6 +66,9 @@ func (s *State) decidePatternReport(c ReportPatterns) (out outcome) {
 	next := s.currentPatterns()
 	if !s.exists || !c.Selection.Equal(next.registered()) {
 		return out
+	}
+	if c.Witnessed && !s.witnessed && len(c.Selection.Rules) > 0 && sourceTellsOfWitness {
+		out.Events = append(out.Events, MirrorWitnessed{Witnessed: true})
 	}
 	next.Unconfirmed, next.Problem = false, c.Problem
 	var declined []core.TopicID

@@ -43,6 +43,15 @@ func TestRestartWithoutTheWitnessFailsOverOnlyByForce(t *testing.T) {
 	}
 }
 
+func TestWipedStandbyLearnsOfTheWitnessFromItsSource(t *testing.T) {
+	d := synced(t)
+	d.do(ReportPatterns{Selection: d.s.patterns.registered(), Witnessed: true})
+	if got := d.failOverWith(core.Consent{}, false); !got.NeedsWitness {
+		t.Fatalf("a plain failover got %+v", got)
+	}
+	d.phase(Sync)
+}
+
 func TestFailoverNeedsTheTicketOfTheNewestBeat(t *testing.T) {
 	d := witnessed(t)
 	d.beat("2")

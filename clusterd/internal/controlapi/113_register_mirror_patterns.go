@@ -51,6 +51,7 @@ func (h *Handlers) RegisterMirrorPatterns(r *messages.RegisterMirrorPatternsRequ
 		resp.ErrorCode, resp.ErrorMessage, resp.Revision = int16(answer.Code), text(answer.Text), answer.Revision
 		if answer.Code != perr.FencedStateEpoch && answer.Code != perr.ClusterAuthorizationFailed {
 			h.awaitMatchingTopics(ctx, r, cmd.Key, resp)
+			resp.Witnessed = h.Witness.MayRelease(cmd.Key)
 		}
 		call.Reply(resp)
 	})

@@ -122,12 +122,13 @@ func (h *Handlers) addHistories(ctx context.Context, d mirror.Description, topic
 			successors[t.TopicId] = core.ClusterID(wire.Escape(t.SuccessorCluster))
 		}
 	}
+	wasAlone := h.Witness.WasAlone(d.SourceCluster)
 	for i, t := range topics {
 		if id := t.Source.ID; hasCopy(t) {
 			topics[i].History = &mirror.History{
 				Cluster: h.Cluster.ID(), Logs: h.leaderViews(img.Topics[id]), Era: max(img.Sync[id].Era, ours[id].Era),
 				Local: ours[id], Source: theirs[id], SourceFollows: follows[id], SourceSuccessor: successors[id],
-				Released:     slices.ContainsFunc(img.Sync[id].Released, func(k core.MirrorKey) bool { return k.Cluster == d.SourceCluster }),
+				Released:     slices.ContainsFunc(img.Sync[id].Released, func(k core.MirrorKey) bool { return k.Cluster == d.SourceCluster }) || wasAlone,
 				Gated:        slices.ContainsFunc(img.Sync[id].Gates, func(g image.Gate) bool { return g.Key.Cluster == d.SourceCluster }),
 				AcceptSource: r.AcceptSource, Shown: !r.Unattended && img.Supports(image.FeatureLevel3), Command: r.CommandId, Listings: listings[id],
 			}
@@ -199,13 +200,16 @@ func takeovers(mirrors []messages.DescribeClusterMirrorsResponseMirror) (map[cor
 				continue
 			}
 			takeover := mirror.Takeover{From: core.ClusterID(wire.Escape(m.SourceClusterId)), Verb: verbs[t.Verb], Era: core.Era(t.Era),
-				OwnStarts: map[int]core.Offset{}, Starts: map[int]core.Offset{}}
+				OwnStarts: map[int]core.Offset{}, Starts: map[int]core.Offset{}, DivergedAt: map[int]core.Offset{}}
 			for i, p := range t.Partitions {
 				if p.OwnLogStart > 0 {
 					takeover.OwnStarts[i] = core.Offset(p.OwnLogStart)
 				}
 				if p.LogStart > 0 {
 					takeover.Starts[i] = core.Offset(p.LogStart)
+				}
+				if p.DivergedAt >= 0 {
+					takeover.DivergedAt[i] = core.Offset(p.DivergedAt)
 				}
 				end := max(p.DestinationOffset, 0)
 				if p.KeptTo >= 0 {

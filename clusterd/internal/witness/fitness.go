@@ -171,6 +171,9 @@ func (l *loop) qualify(status Status, own, peer orders.WitnessFitness) Status {
 // its registration, or returns "".
 func (s *Service) otherGate(img *image.Image) (first string) {
 	for id, registrations := range img.Sync {
+		if !s.gates(img, id) {
+			continue
+		}
 		others := img.Awaited(id)
 		for _, g := range registrations.Gates {
 			if !s.Mirror.Covers(g.Key.Mirror) {
@@ -178,7 +181,7 @@ func (s *Service) otherGate(img *image.Image) (first string) {
 			}
 		}
 		for _, key := range others {
-			if topic, exists := img.Topic(id); exists && !s.Mirror.Covers(key.Mirror) && s.gates(img, id) {
+			if topic, exists := img.Topic(id); exists && !s.Mirror.Covers(key.Mirror) {
 				text := fmt.Sprintf("topic %q also waits for mirror %s of cluster %s", topic.Name, key.Mirror, key.Cluster)
 				first = min(cmp.Or(first, text), text)
 			}

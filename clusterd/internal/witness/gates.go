@@ -61,7 +61,7 @@ func (t *term) watchGates() {
 // starts in isolation would keep its service listener open after the other has taken over.
 func (t *term) gateTimeout() time.Duration {
 	var answered bool
-	if t.locked(func() { answered = t.latency != 0 }); !answered {
+	if t.locked(func() { answered = t.latency != 0 || t.adoptedTimeout }); !answered {
 		if timeout, _, err := t.readMirror(t.ctx); err == nil {
 			t.locked(func() { t.timeout = timeout })
 		}
@@ -77,10 +77,9 @@ func (t *term) adoptStandbysTimeout(ctx context.Context) {
 		if p.Key.Mirror != t.Mirror {
 			continue
 		}
-		began := t.env.Now()
 		if own, peer, err := t.read(ctx, p.Key.Cluster); err == nil && peer.TimeoutMs >= mirror.MinFailoverTimeoutMs {
 			timeout := sharedTimeout(sharedTimeout(0, own.WitnessEntry), peer.WitnessEntry)
-			t.locked(func() { t.timeout, t.latency = timeout, max(t.env.Since(began), 1) })
+			t.locked(func() { t.timeout, t.adoptedTimeout = timeout, true })
 		}
 	}
 }
@@ -206,10 +205,14 @@ func lastSign(heardUntil, peerAlone time.Time) time.Time {
 }
 
 func (w *gateWatch) scan() (scan gateScan) {
-	img, ledger := w.Site.Newest(), w.Site.Registrations()
+	img, ledger, handedOver := w.Site.Newest(), w.Site.Registrations(), false
 	for id, registrations := range shell.Entries(w.env, img.Sync) {
 		topic, exists := img.Topic(id)
-		if !exists || registrations.Fence.Moved || orders.Role(img, id) != partition.Writable {
+		if !exists || orders.Role(img, id) != partition.Writable {
+			continue
+		}
+		if registrations.Fence.Moved {
+			handedOver = handedOver || w.Mirror.Covers(registrations.Fence.By.Mirror)
 			continue
 		}
 		for _, gate := range registrations.Gates {
@@ -221,7 +224,7 @@ func (w *gateWatch) scan() (scan gateScan) {
 		}
 	}
 	if !scan.gated && (w.awaitsTopic(img) || w.Metadata != nil && w.Metadata.HasWaitingChange()) {
-		scan.gated, scan.releasable = true, true
+		scan.gated, scan.releasable = true, !handedOver || !handedOverSiteStaysClosed
 	}
 	return scan
 }

@@ -34,7 +34,8 @@ type history struct {
 	compared              bool
 	began                 time.Time // of the comparison
 	pending               bool      // Committed is the earlier run's, and its partition has had no leader yet
-	// awaitsPeer is set if the site writes alone and the witness has lost its entry, so that only the other site's can show a restore.
+	// awaitsPeer is set if the site writes alone, and its entry is lost or is that of a standby. Only the other site's
+	// entry then tells a restore from a takeover just before the restart.
 	awaitsPeer bool
 	// claim is the earlier run's as a source. It holds while this one has acknowledged nothing.
 	claim    orders.WitnessClaim
@@ -121,7 +122,8 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		h.WitnessHistory, h.site, h.compared, h.claim = own.Recall(b.next), l.pairing.Site, true, own.Source
 		undeleted := !h.Deleted.IsZero() && l.gates(img, h.Deleted) && undeletedTopicIsBehind
 		h.Behind, h.began, h.pending = h.Behind || undeleted, l.env.Now(), true
-		h.awaitsPeer = own.Run == "" && (l.pairing.Peer != "" || l.pairing.PeerUnnamed) && len(l.loneTopics(img)) > 0 && laterStandbyTakesPrecedence
+		lost, wasStandby := own.Run == "" && (l.pairing.Peer != "" || l.pairing.PeerUnnamed), own.Run != "" && !own.Destination.Alone && b.mirror.Alone
+		h.awaitsPeer = (lost || wasStandby) && len(l.loneTopics(img)) > 0 && laterStandbyTakesPrecedence
 	}
 	if h.awaitsPeer && b.peer.Run != "" {
 		h.awaitsPeer, h.Behind = false, h.Behind || !b.peer.Destination.Follows() && b.peer.ClaimedMs > b.mirror.ClaimedMs

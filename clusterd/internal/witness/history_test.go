@@ -176,6 +176,34 @@ func TestStandbyEndsASwitchoverThatLostItsLink(t *testing.T) {
 	})
 }
 
+func TestSourceThatHasHandedOverDoesNotReleaseForANewTopic(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.west.stop()
+		p.after(0, func() {
+			p.linkDown, p.east.handedOver, p.east.deleted, p.east.selector = time.Now(), true, true, everything.Compile()
+		})
+		p.after(2*timeout, func() {
+			if p.east.alone {
+				t.Error("east released")
+			}
+		})
+	})
+}
+
+func TestRestoredSourceRecallsItsRelease(t *testing.T) {
+	for _, released := range []bool{false, true} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.linkDown, p.east.alone = time.Now(), released })
+			p.after(2*time.Second, func() {})
+			p.restart(t, p.east, func() { p.east.alone, p.west.alone = false, true })
+			p.after(2*time.Second, func() {})
+			if p.east.WasAlone("west") != released || p.east.WasAlone("north") {
+				t.Errorf("released %v, but east does not say so of west alone", released)
+			}
+		})
+	}
+}
+
 func TestSourceThatRestartedWithoutItsWitnessReleases(t *testing.T) {
 	// The witness knows of epoch 0. One that lacks an epoch of an earlier run may have been restored.
 	for found, releases := range map[core.RegistrationEpoch]bool{0: true, 1: false} {
@@ -206,6 +234,23 @@ func TestRestoredSourceFindsTheLaterWriterAtAnEmptiedWitness(t *testing.T) {
 			p.after(2*timeout, func() {
 				if serves := p.east.contact == image.InContact; serves == restored {
 					t.Errorf("restored: %v; its contact is %v", restored, p.east.contact)
+				}
+			})
+		})
+	}
+}
+
+func TestStandbyThatRestartsAsAWriterComparesItsClaimsWithTheOtherSite(t *testing.T) {
+	for eastClaimedMs, restored := range map[int64]bool{5: true, 1: false} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.east.claimedMs, p.west.claimedMs = eastClaimedMs, 3 })
+			p.after(timeout, func() {})
+			p.restart(t, p.west, func() {
+				p.west.alone, p.west.stopped, p.west.selector, p.linkDown = true, true, everything.Compile(), time.Now()
+			})
+			p.after(timeout/2, func() {
+				if serves := p.west.contact == image.InContact; serves == restored {
+					t.Errorf("restored: %v; its contact is %v", restored, p.west.contact)
 				}
 			})
 		})

@@ -71,6 +71,8 @@ type loop struct {
 	finishing    finishing
 	stop         stopWatch
 	aloneFirst   bool // as written last
+	// earlierRunWasAlone lasts until the standby has confirmed every log, or this site has only copies.
+	earlierRunWasAlone bool
 }
 
 func newLoop(t *term) *loop {
@@ -214,7 +216,7 @@ func (l *loop) observe() (b observation, _ error) {
 		b.next.Replaced = b.own.WitnessBeat
 	}
 	l.compareHistory(&b, key)
-	l.inherit(&b)
+	l.inherit(&b, key)
 	l.settle(&b, key)
 	l.observeEmpty(&b, key)
 	switch b.lacks = l.lacksAcknowledged(b.peer.WitnessEntry, b.mirror.Heard); {
@@ -273,6 +275,7 @@ func (l *loop) beat(b observation, operator *request) error {
 	cancel()
 	if err == nil {
 		l.series, l.aloneFirst = l.series.Confirm(b.peer.WitnessEntry), entry.Source.AloneFirst
+		l.locked(func() { l.wasAlone, l.hasPeerEntry = l.aloneFirst || l.earlierRunWasAlone, b.peer.Run != "" })
 	}
 	if !l.series.MayAct() {
 		return fmt.Errorf("this site cannot write to the witness (%w)", err)

@@ -164,10 +164,14 @@ func (l *loop) ownEntry(b observation) orders.WitnessEntry {
 }
 
 // inherit keeps the bits that an earlier run left set (V18).
-func (l *loop) inherit(b *observation) {
+func (l *loop) inherit(b *observation, key core.MirrorKey) {
 	var reported bool
 	l.locked(func() { reported = l.mirrorReported })
-	l.inherited.Keep(l.ownEntry(*b), &b.next, reported, b.mirror.Contacted)
+	own := l.ownEntry(*b)
+	l.inherited.Keep(own, &b.next, reported, b.mirror.Contacted)
+	if l.earlierRunWasAlone || own.Run != b.next.Run && own.Source.Alone {
+		l.earlierRunWasAlone = (b.mirror.Alone || l.leftBehind != "") && (!b.peer.Destination.Follows() || !l.allArmed(l.Site.Newest(), key))
+	}
 }
 
 // explainStranger says why the entry at the other site's key does not count.

@@ -81,6 +81,7 @@ type term struct {
 
 	// The service's mutex guards these.
 	timeout        time.Duration
+	adoptedTimeout bool      // it is the standby's, because this site has no mirror
 	overdue        string    // why the mirror should be released (V6)
 	vouched        time.Time // when the newest write was sent that keeps the service listener open (V15)
 	peerAloneSince time.Time // zero unless the other site follows this one no longer
@@ -98,6 +99,8 @@ type term struct {
 	run            string         // of the loop's beats
 	question       *peerQuestion
 	answer         peerAnswer
+	wasAlone       bool // see WasAlone
+	hasPeerEntry   bool // as read last
 	// This site, or the other, has taken over a mirror without topics, and is not followed yet (V44).
 	tookOverEmpty, peerTookOverEmpty bool
 	// peerLeads lasts from peerTookOverEmpty until that site follows this one again.
@@ -202,6 +205,23 @@ func (s *Service) FailOver(ctx context.Context, cmd mirror.StopTopics) (mirror.T
 // Decides reports whether the site has a witness for the mirror. The service may be nil.
 func (s *Service) Decides(name core.MirrorName) bool {
 	return s != nil && s.Store != nil && s.Mirror == name
+}
+
+// MayRelease reports whether the site relies on the other one to ask the witness before a failover. The service may be nil.
+func (s *Service) MayRelease(peer core.MirrorKey) (may bool) {
+	if s.Decides(peer.Mirror) {
+		s.locked(func() { may = s.term != nil && s.term.peerKey == peer && s.term.hasPeerEntry })
+	}
+	return may
+}
+
+// WasAlone reports whether the witness shows that the site acknowledged records alone before the other took over. A
+// restored journal may lack that release. The service may be nil.
+func (s *Service) WasAlone(peer core.ClusterID) (alone bool) {
+	if s != nil && witnessRecallsRelease {
+		s.locked(func() { alone = s.term != nil && s.term.peerKey.Cluster == peer && s.term.wasAlone })
+	}
+	return alone
 }
 
 func submit[R any](ctx context.Context, s *Service, kind decision, act func(context.Context, core.Consent) (R, error)) (R, error) {
