@@ -318,6 +318,12 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 	if i := slices.IndexFunc(d.Topics, func(d mirror.TopicDescription) bool { return d.Topic == t.id }); i >= 0 {
 		took = d.Topics[i]
 	}
+	// A backup from the middle of a failover is like one from just after it.
+	if s.paired() && source == s.partner() && took.Verb == mirror.VerbFailover && t.copies[source.index].role == roleWriter &&
+		m.sites[source.index].takenOverAt < m.sites[s.index].damagedAt && took.Era <= source.proc.newest.Mirrors[t.id].Era {
+		m.reappeared(t, s)
+		return
+	}
 	if source != nil {
 		if m.excuse(forced, took.Verb == mirror.VerbSwitchover && t.copies[source.index].reopened()) {
 			took.Verb, t.lossyAt = mirror.VerbFailover, m.world.now // the source has gone on without this site

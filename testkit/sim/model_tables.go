@@ -21,7 +21,7 @@ type replicaLog struct {
 func (m *model) checkTables() {
 	for _, t := range m.topics {
 		for index := range t.partitions() {
-			logs := m.replicaLogs(core.PartitionID{Topic: t.id, Index: index})
+			logs := m.replicaLogs(t, core.PartitionID{Topic: t.id, Index: index})
 			for i, a := range logs {
 				for _, b := range logs[:i] {
 					if bytes.Equal(a.batches[len(a.batches)-1].Bytes, b.batches[len(b.batches)-1].Bytes) {
@@ -34,9 +34,12 @@ func (m *model) checkTables() {
 }
 
 // replicaLogs is empty unless compaction has worked on one of them.
-func (m *model) replicaLogs(id core.PartitionID) (logs []replicaLog) {
+func (m *model) replicaLogs(t *modelTopic, id core.PartitionID) (logs []replicaLog) {
 	compacted := false
 	for _, s := range m.world.sites {
+		if m.lacksReplacements(t, s, id) {
+			continue
+		}
 		p, _ := s.proc.newest.Partition(id)
 		for _, broker := range s.intact(p) {
 			if list := s.onDisk(broker, id); len(list) > 0 && !list[len(list)-1].IsNothing() {
@@ -49,6 +52,16 @@ func (m *model) replicaLogs(id core.PartitionID) (logs []replicaLog) {
 		return nil
 	}
 	return logs
+}
+
+// lacksReplacements reports whether a copy is behind a compacted log, so that it can lack both values of a key.
+func (m *model) lacksReplacements(t *modelTopic, s *site, id core.PartitionID) bool {
+	c := t.copies[s.index]
+	if c.role != roleCopy || c.upstream == nil {
+		return false
+	}
+	ours, theirs := m.logOf(s, id), m.logOf(c.upstream, id)
+	return slices.ContainsFunc(ours, batch.Batch.Cleaned) && len(theirs) > 0 && ours[len(ours)-1].LastOffset() < theirs[len(theirs)-1].LastOffset()
 }
 
 func (m *model) compareTables(partition string, a, b replicaLog) {

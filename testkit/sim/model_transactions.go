@@ -197,8 +197,12 @@ func (o *operatorRun) checkTransactions(s *site) (ended bool) {
 		if x.abandoned && x.endedAt == 0 && x.offsets[outputTopics[1]] < stable[outputTopics[1]] && x.beganAt < asked-quitterTimeout {
 			m.ends(x)
 		}
+		if x.exempt || x.exposed.has(s) && x.began != s || x.endedAt >= asked || len(x.offsets) == 0 {
+			continue
+		}
 		// A transaction that began here can have been committed at a second writer.
-		if x.exempt || x.exposed.has(s) && (x.began != s || x.site != s) || x.endedAt >= asked || len(x.offsets) == 0 {
+		if x.exposed.has(s) && x.site != s && m.excuse(splitBrain, m.writesOutput(s) && m.writesOutput(x.site)) {
+			x.exempt = true
 			continue
 		}
 		if o.world.cover(coverTransactions); shown > len(outputTopics) || shown > 0 && (missing > 0 || x.outcome == notCommitted) || missing > 0 && x.outcome == committed {
