@@ -99,6 +99,7 @@ const (
 	failoverChecksAgain        = true // V8: a topic may have lost SYNC since the witness was asked
 	failoverNeedsEvidence      = true // V8: a restored journal may claim more than the source's
 	sourceTellsOfWitness       = true // V11: a destination that has lost its disks and the flags would fail over while its source releases
+	failbackFailsOverIfSync    = true // V10: the writer would go on acknowledging, and nothing at the witness would stop it
 	witnessedMovesWhole        = true // V10: the witness has one bit for the whole mirror
 	aloneUntilSourceYields     = true // V3: the source must not release a topic that was taken over
 	newPatternsVoidTicket      = true // V2: a consent covers only the patterns of its beat

@@ -21,6 +21,8 @@ type StopTopics struct {
 	Force   bool
 	// InWitnessedPair is set for a mirror that copies topics of one with a witness, and has no such record itself.
 	InWitnessedPair bool
+	// WitnessedFailback is set if that is so because this is the pair's failback mirror.
+	WitnessedFailback bool
 }
 
 // decideStop starts a stop, a switchover or a failover of each topic. stop_steps.go has the steps that follow.

@@ -238,6 +238,9 @@ func unheard(topics []*topic) string {
 
 // decideWitnessedStop puts the rules of the witness before decideStop. A plain stop is exempt.
 func (s *State) decideWitnessedStop(now core.Now, c StopTopics) outcome {
+	if text := s.refuseUngatedFailback(c); text != "" {
+		return reply(outcome{}, TopicsAnswered{Ref: c.Ref, Code: perr.InvalidClusterMirrorState, Text: text})
+	}
 	if c.Verb == VerbStop || !s.witnessed || !failoverNeedsWitness {
 		return s.decideStop(now, c)
 	}
@@ -270,6 +273,23 @@ func (s *State) decideWitnessedStop(now core.Now, c StopTopics) outcome {
 	return out
 }
 
+// refuseUngatedFailback guards a failover that no witness knows of. Only its gates keep the writer from going on (V10).
+func (s *State) refuseUngatedFailback(c StopTopics) string {
+	if !c.WitnessedFailback || c.Verb != VerbFailover || c.Force || len(c.Topics) == 0 || !failbackFailsOverIfSync {
+		return ""
+	}
+	for _, t := range s.among(c.Topics) {
+		if cause := standing.Of(s.armedCopy(t, false)); t.active() && cause != standing.Protected {
+			return mayLoseRecords(s.explainCause(t, cause))
+		}
+	}
+	return ""
+}
+
+func mayLoseRecords(why string) string {
+	return fmt.Sprintf("a failover may lose acknowledged records (%s): check --failover --preview, and use --force to accept that", why)
+}
+
 // refuseMove judges a move that leaves out topics[left], or none if left is negative.
 func (s *State) refuseMove(c StopTopics, topics []*topic, left int) (text string, needsWitness bool) {
 	if left >= 0 && witnessedMovesWhole {
@@ -289,7 +309,7 @@ func (s *State) refuseMove(c StopTopics, topics []*topic, left int) (text string
 	}
 	switch {
 	case unprotected != "" && failoverChecksAgain:
-		return fmt.Sprintf("a failover may lose acknowledged records (%s): check --failover --preview, and use --force to accept that", unprotected), false
+		return mayLoseRecords(unprotected), false
 	case c.Consent.Ticket == "":
 		return fmt.Sprintf("mirror %s has a witness, but this cluster runs without it and cannot tell whether cluster %s has released the mirror: "+
 			"restart it with --witness-etcd, or check that yourself and use --force", s.name, s.source), true

@@ -52,6 +52,22 @@ func TestWipedStandbyLearnsOfTheWitnessFromItsSource(t *testing.T) {
 	d.phase(Sync)
 }
 
+func TestFailbackMirrorOfAWitnessedPairFailsOverOnlyIfSync(t *testing.T) {
+	failover := StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbFailover, WitnessedFailback: true}
+	d := synced(t)
+	d.do(failover)
+	d.phase(Stopping)
+
+	d = synced(t)
+	d.do(ReportReleased{Number: 1})
+	if got := last[TopicsAnswered](t, d.do(failover)); !strings.Contains(got.Text, "--force") {
+		t.Fatalf("a failover after a release got %+v", got)
+	}
+	failover.Force = true
+	d.do(failover)
+	d.phase(Stopping)
+}
+
 func TestFailoverNeedsTheTicketOfTheNewestBeat(t *testing.T) {
 	d := witnessed(t)
 	d.beat("2")

@@ -35,7 +35,7 @@ func (h *Handlers) StopMirrorTopics(r *messages.StopMirrorTopicsRequest, call *C
 func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Description, call *Call) {
 	resp := r.ResponseKind().(*messages.StopMirrorTopicsResponse)
 	cmd := mirror.StopTopics{Exclude: r.Patterns, Verb: mirror.Verb(r.Verb), Force: r.Force}
-	cmd.InWitnessedPair = h.inWitnessedPair(d.Mirror)
+	cmd.InWitnessedPair, cmd.WitnessedFailback = h.inWitnessedPair(d.Mirror), h.isWitnessedFailback(d.Mirror)
 	add := func(name string, code perr.Code, why, warning string) {
 		out := messages.NewStopMirrorTopicsResponseTopicResult()
 		out.TopicName, out.ErrorCode, out.ErrorMessage, out.Warning = name, int16(code), text(why), text(warning)
@@ -88,12 +88,12 @@ func topicOf(d mirror.Description, name string, id core.TopicID) (core.TopicID, 
 // inWitnessedPair reports whether a mirror without a witness of its own copies topics of a pair that has one: it is that
 // pair's failback mirror, or follows a third site that their writes have moved to (V19).
 func (h *Handlers) inWitnessedPair(name core.MirrorName) bool {
-	img := h.Broker.Image()
-	if slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
-		return p.Witnessed && p.Key.Mirror != name && p.Key.Mirror.Covers(name)
-	}) {
-		return true
-	}
 	w := h.Witness
-	return h.hasWitness() && w.Mirror != name && routing.CopiesForPair(w.Mirror, name, img, h.Cluster.Registrations())
+	return h.isWitnessedFailback(name) || h.hasWitness() && w.Mirror != name && routing.CopiesForPair(w.Mirror, name, h.Broker.Image(), h.Cluster.Registrations())
+}
+
+func (h *Handlers) isWitnessedFailback(name core.MirrorName) bool {
+	return slices.ContainsFunc(h.Broker.Image().Patterns, func(p image.MirrorPatterns) bool {
+		return p.Witnessed && p.Key.Mirror != name && p.Key.Mirror.Covers(name)
+	})
 }
