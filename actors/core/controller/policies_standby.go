@@ -24,11 +24,19 @@ const (
 
 // precedence compares versions. If each site has a change that the other lacks, the source's applies: it is the writer now.
 func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
-	if !p.command.Standby && !p.command.Writer || offered.Excluded || offered.Version == nil || !p.state.storesVersions() {
+	if offered.Excluded || offered.Version == nil || !p.state.storesVersions() {
 		return byOrigin
 	}
-	ours := local.history(p.state.cluster)
+	ours, self, source := local.history(p.state.cluster), p.state.cluster, p.command.Source
+	// Each site has a copy of the other's only after a restore. Treated as echoes, both would be removed.
+	mutual := offered.Exists && local.Exists && offered.copiedFrom() == self && local.copiedFrom() == source && mutualCopiesSurvive
 	switch {
+	case mutual && ours[source] > offered.Version[source]:
+		return localNewer
+	case mutual && offered.Version[self] > ours[self]:
+		return sourceNewer
+	case !p.command.Standby && !p.command.Writer:
+		return byOrigin
 	case p.command.Writer && p.shared(offered, local) && ours.hasChangeBeyond(offered.Version) && writerKeepsItsPolicies:
 		return localNewer
 	case p.command.Writer:

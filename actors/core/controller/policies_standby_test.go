@@ -109,6 +109,26 @@ func TestRestoreRevivesNoOlderPolicy(t *testing.T) {
 	}
 }
 
+func TestRestoreOfTheWriterDeletesNoUser(t *testing.T) {
+	for _, number := range []int32{1, 2} {
+		for _, standby := range []bool{false, true} {
+			east, west := sharingApp(t)
+			restoreWest := west.backup()
+			west.setApp(SiteWriter, number)
+			east.wantAppAfterFollowing(west, number, "")
+			restoreWest()
+			for _, pair := range [][2]*world{{east, west}, {west, east}, {east, west}} {
+				cmd := pair[0].listingOf(pair[1], PolicyCredential)
+				cmd.Standby = standby
+				pair[0].do(cmd)
+				if got := pair[0].s.policy(appUser); !got.Exists || got.Credential.Iterations != access.MinIterations+number {
+					t.Fatalf("credential %d, standby %v: %s has %+v", number, standby, pair[0].s.cluster, got)
+				}
+			}
+		}
+	}
+}
+
 func TestChangeAfterARestoreOutranksTheForgottenOnes(t *testing.T) {
 	east, west := sharingApp(t)
 	restoreEast := east.backup()

@@ -26,6 +26,7 @@ const (
 	keepUnsharedPolicies   = true // D22: a standby keeps those that it made for itself
 	keepStandbyChanges     = true // D22: and its own changes to shared ones
 	writerKeepsItsPolicies = true // D22: patterns at the writer would bring back what it has deleted
+	mutualCopiesSurvive    = true // D22: a restore of the writer would delete a user that nobody has deleted
 	keepNewerPolicies      = true // D22: a source that lacks a change does not undo it
 
 	detectRollback        = true // N4: a volume without the last registered boot and mark is LOSSY, even if it was closed cleanly

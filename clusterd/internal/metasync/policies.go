@@ -80,10 +80,14 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 		clear(p.differs)
 		return nil
 	}
-	if !justRead || !p.all && len(p.dirty) == 0 {
+	unchanged := !p.all && len(p.dirty) == 0
+	if !justRead || unchanged && p.standby {
 		return r.policyFailure(t)
 	}
 	standby, writer := r.pairRole()
+	if unchanged && !standby {
+		return r.policyFailure(t)
+	}
 	p.all = p.all || p.failure != nil || standby != p.standby
 	for key := range p.dirty {
 		p.all = p.all || isDeny(key) // it can decide about any ALLOW
