@@ -90,7 +90,8 @@ func (m *model) checkAlone(r *record) {
 	if !taken && !unaware && (t.copies[s.index].role != roleFormer || t.copies[s.index].upstream != other) || m.sites[other.index].damagedAt > m.sites[s.index].takenOverAt && !taken {
 		return
 	}
-	if has, _ := m.stored(other, t); !has[r] {
+	m.applyPolicies(other, t) // a late ack can be for a record that has expired there
+	if has, _ := m.stored(other, t); !has[r] && !r.expired {
 		m.world.found(ruleOneWriter+" both sites acknowledge"+m.cause(""), "%s has taken over, and lacks %s", other.id, r)
 	}
 }

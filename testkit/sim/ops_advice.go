@@ -88,10 +88,8 @@ func (o *operatorRun) followAdvice(*site, Step) error {
 		if o.advance(reports, tried) {
 			advisedAt = w.now
 		} else if w.now > advisedAt+recoveryTime {
-			for _, s := range w.sites {
-				if slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool { return d.Config["replication.throttled.rate"] != "" }) {
-					cause = cmp.Or(cause, " with a throttle")
-				}
+			if o.throttles() > 0 {
+				cause = cmp.Or(cause, " with a throttle")
 			}
 			w.cover(coverAdvice)
 			w.found(ruleAdvice+" no way back"+cmp.Or(cause, ": "+code), "the advice has run out, and %s", why)
@@ -159,6 +157,7 @@ func (o *operatorRun) advance(reports []daemon.Report, tried map[string]int) boo
 	if next != nil {
 		tried[nextKey]++
 		o.retries = 0
+		throttles := o.throttles()
 		// The next round shows what is left. A command that times out while a throttled mirror catches up asks to be repeated.
 		if lag := recordsBehind.FindStringSubmatch(fmt.Sprint(next())); lag != nil {
 			behind, _ := strconv.Atoi(lag[1])
@@ -166,8 +165,18 @@ func (o *operatorRun) advance(reports []daemon.Report, tried map[string]int) boo
 				tried[nextKey], tried[nextKey+" lag"] = tried[nextKey]-1, behind
 			}
 		}
+		if o.throttles() < throttles {
+			clear(tried) // commands that timed out are worth repeating now
+		}
 	}
 	return next != nil
+}
+
+func (o *operatorRun) throttles() (count int) {
+	for _, s := range o.world.sites {
+		count += len(slices.DeleteFunc(mirrorsOf(s), func(d mirror.Description) bool { return d.Config["replication.throttled.rate"] == "" }))
+	}
+	return count
 }
 
 func (o *operatorRun) followOneRemedy(at *site, _ Step) error {

@@ -53,6 +53,9 @@ func (o *operatorRun) insist(at *site, text string) error {
 	if strings.Contains(err.Error(), "name the topics with --topics") {
 		return o.insist(at, text+" --topics "+syncPattern)
 	}
+	if strings.Contains(err.Error(), "choose one with --mirror") {
+		return o.insist(at, text+" --mirror "+pairMirror)
+	}
 	for reason := range strings.SplitSeq(err.Error()+"\n"+o.printed, "\n") {
 		named := quotedTopic.FindStringSubmatch(reason)
 		if named == nil || source == nil && !line.has("--pair") {

@@ -126,7 +126,7 @@ func (o *operatorRun) checkVerdict(s *site, report daemon.Report) {
 	}
 	for _, p := range report.Problems {
 		switch {
-		case p.Code == "cleanup-suspended" && m.sites[s.index].automatic && m.home() == s && m.rolesChangedAt < w.now-syncTime:
+		case p.Code == "cleanup-suspended" && p.Mirror == pairMirror && m.sites[s.index].automatic && m.home() == s && m.rolesChangedAt < w.now-syncTime:
 			w.fail(ruleAutomatic+" retention stops after an automatic failover", "%s says: %s", s.id, p.Title)
 		case o.ThirdType == admin.Sync && strings.Contains(p.Reason, admin.OtherMirrorReason): // the loss of that site stops the writes
 		case o.lastCommand == nil && m.commandAt < 0 && w.troubleAt < o.setUpAt && m.rolesChangedAt < w.now-syncTime && report.Verdict == admin.ProtectionDegraded && p.Severity != "info" && !o.Local && p.Code != "weak-acks":
