@@ -113,6 +113,19 @@ func TestUnfitSourceClosesAndIsReplaced(t *testing.T) {
 	}
 }
 
+func TestUnfitSourceClosesBeforeItHearsOfTheTakeover(t *testing.T) {
+	runWithSentries(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.east.full = true })
+		p.wantNoDecision(t, timeout+2*time.Second)
+		p.after(0, func() { p.east.cutOff = true })
+		p.after(timeout, func() {
+			if !strings.Contains(p.east.closed, "leaves the writes") {
+				t.Errorf("east is closed for %q", p.east.closed)
+			}
+		})
+	})
+}
+
 func TestPassingTroubleMovesNothing(t *testing.T) {
 	runWithSentries(t, func(t *testing.T, p *pair) {
 		for range 5 {
