@@ -73,7 +73,7 @@ func apply(s *State, ev Event) {
 	case GroupConfigured:
 		s.configured(ev)
 	case ShardAged:
-		s.age = max(s.age, ev.Age)
+		s.age, s.revision = max(s.age, ev.Age), max(s.revision, ev.Revision)
 	case SettingsChanged:
 		s.settings = ev.Settings
 	case MembershipChanged:

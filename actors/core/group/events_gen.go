@@ -465,6 +465,8 @@ func (m *GroupDeleted) readFrom(r *wire.Reader, version int16, flexible bool) {
 type ShardAged struct {
 	// Milliseconds, without the time that the process was down.
 	Age int64
+	// Later commits get a higher one.
+	Revision int64
 }
 
 // Default sets every field to its default.
@@ -475,7 +477,17 @@ func (m *ShardAged) Default() {
 func (m *ShardAged) appendTo(b []byte, version int16, flexible bool) []byte {
 	b = wire.AppendInt64(b, m.Age)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.Revision != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Revision != 0 {
+			b = wire.AppendTag(b, 10450, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.Revision)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -484,7 +496,16 @@ func (m *ShardAged) readFrom(r *wire.Reader, version int16, flexible bool) {
 	m.Default()
 	m.Age = r.Int64()
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 10450:
+				func(r *wire.Reader) {
+					m.Revision = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -25,6 +25,8 @@ type MirrorOffsets struct {
 	Final bool
 	// Logged are the offsets that commit markers carried. The list is partial, so it removes nothing. It needs Final.
 	Logged []SourceGroup
+	// MinRevision is the highest revision in the commit markers, including those of offsets that were deleted since.
+	MinRevision int64
 	// Existing lists the topics of this cluster if a group is Deleted. Its offsets of any other topic would keep it alive.
 	Existing map[core.TopicID]bool
 	Move     Move
@@ -166,6 +168,7 @@ func (c *offsetCopy) copyGroup(g SourceGroup, atSource bool) {
 	members := s.current(g.Group, c.now.Mono)
 	live := neverRewindLiveGroups && s.hasMembers(g.Group, members)
 	subscribed, inTransaction := s.subscribed(g.Group, members), s.unstable(g.Group)
+	inUse := func(topic string) bool { return live && subscribed(topic) }
 	stored, removed := OffsetsStored{Group: g.Group}, OffsetsRemoved{Group: g.Group}
 	offered, written := map[position]bool{}, map[position]bool{}
 	for _, o := range g.Offsets {
@@ -184,7 +187,7 @@ func (c *offsetCopy) copyGroup(g SourceGroup, atSource bool) {
 		case exists && fetched(old) == fetched(next) && !c.newVersion(old, next) && (live || old.RetainMs == next.RetainMs):
 		// The final copy does move a live group forward: after a quick failback its members are often only sessions
 		// that have not timed out yet.
-		case live && !outdated && (rewinds || subscribed(o.Topic) && !c.cmd.Final):
+		case inUse(o.Topic) && !outdated && (rewinds || !c.cmd.Final):
 			c.skipped[g.Group] = SkippedLiveMembers
 		case rewinds && !outdated && !old.mirrored() && !o.Fresh:
 			c.skipped[g.Group] = SkippedLocalCommit
@@ -201,7 +204,7 @@ func (c *offsetCopy) copyGroup(g SourceGroup, atSource bool) {
 		case deletedTopic && g.Deleted && !live:
 			removed.Positions = append(removed.Positions, PositionRecord{Topic: old.Topic, Partition: old.Partition})
 		case !old.mirrored() || !c.cmd.Topics[old.Topic] || written[at] || inTransaction(at):
-		case atSource && !offered[at] && !live:
+		case atSource && !offered[at] && !inUse(old.Topic):
 			removed.Positions = append(removed.Positions, PositionRecord{Topic: old.Topic, Partition: old.Partition})
 		case c.cmd.Final || !offered[at]:
 			stored.Offsets = append(stored.Offsets, c.stamp(old, false))

@@ -52,6 +52,24 @@ func TestMirrorNeverRewindsALiveGroup(t *testing.T) {
 	}
 }
 
+func TestMembersThatReadOtherTopicsKeepNoOffset(t *testing.T) {
+	w := small(t)
+	w.topics("t:1")
+	w.hear("g", "a", nil)
+	offsetAfter := func(offsets ...SourceOffset) core.Offset {
+		w.do(MirrorOffsets{Topics: map[string]bool{"other": true}, Groups: []SourceGroup{{Group: "g", Offsets: offsets}}})
+		return w.do(OffsetFetch{Group: "g", Topics: []TopicPartitions{{Topic: "other", Partitions: []int32{0}}}})[0].(OffsetsFetched).Offsets[0].Offset
+	}
+	for _, offset := range []core.Offset{50, 10} {
+		if got := offsetAfter(SourceOffset{OffsetToCommit: OffsetToCommit{Topic: "other", Offset: offset}, Fresh: true}); got != offset {
+			t.Errorf("offset %d, and the source has %d", got, offset)
+		}
+	}
+	if got := offsetAfter(); got != core.Unknown {
+		t.Errorf("offset %d, and the source has deleted it", got)
+	}
+}
+
 func TestOnlyANewSourceCommitRewindsALocalOne(t *testing.T) {
 	w := small(t)
 	w.commitLocally(90)

@@ -69,6 +69,10 @@ func (c *offsetCopy) copyLogged() {
 		group string
 		position
 	}
+	// The source's clock may have been ahead, and its markers would then outrank later commits at the next failover.
+	if floor := min(c.cmd.MinRevision, maxRevision); floor > c.state.revision && revisionsOutrankMarkers {
+		c.events = append(c.events, ShardAged{Age: c.state.ageAt(c.now), Revision: floor})
+	}
 	decided := map[groupPosition]OffsetRecord{}
 	for _, ev := range c.events {
 		if stored, ok := ev.(OffsetsStored); ok {

@@ -51,3 +51,14 @@ func TestCopiedOffsetOfATransactionIsUnstableUntilTheMove(t *testing.T) {
 		t.Fatalf("before the move %v, after it %v", before, after)
 	}
 }
+
+func TestCommitOutranksTheMarkersOfDeletedOffsets(t *testing.T) { // X7
+	const future = int64(1) << 60
+	w := small(t)
+	w.do(MirrorOffsets{Topics: map[string]bool{"t": true}, Final: true, MinRevision: future})
+	w.restart()
+	w.commitLocally(10)
+	if exported := w.do(ExportOffsets{})[0].(OffsetsExported); len(exported.Groups) != 1 || exported.Groups[0].Versions[0].Revision <= future {
+		t.Fatalf("exported %+v", exported)
+	}
+}

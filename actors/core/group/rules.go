@@ -27,4 +27,5 @@ const (
 	rewindAfterRejoin       = true // D22: members from before a topic became a copy again do not keep a rewind from coming back
 	keepMirroredOffsets     = true // D22: a copied offset does not expire while the source has it
 	offsetsFollowTruncation = true // D22: no offset stays beyond the point where its log is cut
+	revisionsOutrankMarkers = true // X7: a commit after a takeover is newer than every marker in the logs, whatever the clocks say
 )
