@@ -15,7 +15,10 @@ import (
 // dropLeftovers asks for what is left of deleted topics, and of replicas that were taken away, in logs.
 func (s *State) dropLeftovers(out outcome, logs []ReplicaLog) outcome {
 	for _, l := range logs {
-		if _, gone := s.deleted[l.ID.Topic]; gone || s.takenAway(l.ID, l.Replica) {
+		// A volume that is restored later brings back logs that were dropped already.
+		_, gone := s.deleted[l.ID.Topic]
+		gone = gone || s.topics[l.ID.Topic] == nil && slices.Contains(s.deletions, l.ID.Topic)
+		if gone || s.takenAway(l.ID, l.Replica) {
 			out.Late = append(out.Late, DropReplica{ID: l.ID, Replica: l.Replica})
 		}
 	}

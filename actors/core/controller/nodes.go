@@ -21,6 +21,7 @@ type BeginTerm struct {
 	Controller  core.ReplicaID
 	Term        int32 // raised if it is not above the previous term
 	Members     map[core.ReplicaID]int64
+	Met         []core.Incarnation // see FenceNodes
 }
 
 // FenceNodes fences every node that is not registered under its epoch in Members. The leases of those nodes must have
@@ -28,6 +29,8 @@ type BeginTerm struct {
 type FenceNodes struct {
 	Ref     core.RequestID
 	Members map[core.ReplicaID]int64
+	// Met are the processes that the controller's own has been connected to.
+	Met []core.Incarnation
 }
 
 // RegisterNode is a node's description of itself. The node sends it for each new lease, and when it stops, starts,
@@ -82,7 +85,7 @@ func (s *State) beginTerm(c BeginTerm) outcome {
 		Cluster: c.Cluster, Incarnation: cmp.Or(s.incarnation, c.Incarnation), Defaults: DefaultsRecord(c.Defaults),
 		Term: max(c.Term, s.term+1), Controller: c.Controller,
 	})
-	d.fence(s.expired(c.Members)...)
+	d.fence(c.Met, s.expired(c.Members)...)
 	d.commit(d.partitions(everywhere)) // the default minimum ISR may have changed
 	out := publish(outcome{Events: d.events}, d.Facts()...)
 	return reply(d.handOver(out, d.partitions(everywhere)...), Done{Ref: c.Ref})
@@ -90,7 +93,7 @@ func (s *State) beginTerm(c BeginTerm) outcome {
 
 func (s *State) fenceNodes(c FenceNodes) outcome {
 	d := s.draft()
-	d.fence(s.expired(c.Members)...)
+	d.fence(c.Met, s.expired(c.Members)...)
 	return reply(d.outcome(), Done{Ref: c.Ref})
 }
 
@@ -99,11 +102,14 @@ func (s *State) expired(members map[core.ReplicaID]int64) []core.ReplicaID {
 }
 
 // fence takes all ids at once, so that none of them is elected in place of another.
-func (d *draft) fence(ids ...core.ReplicaID) {
+func (d *draft) fence(met []core.Incarnation, ids ...core.ReplicaID) {
 	for _, id := range ids {
 		b, n := d.brokers[id], d.nodes[id]
 		if b.Text = "its lease in etcd expired"; n.Leaving {
 			b.Text = "shut down"
+		}
+		if slices.Contains(met, n.Boot) {
+			n.noteEnded(n.Boot) // a new leader that never met the process would otherwise pass for restored
 		}
 		b.Live, n.Epoch, n.Leaving = false, 0, false
 		d.emit(NodeChanged{Broker: b, Node: n})
@@ -145,7 +151,7 @@ func (s *State) registerNode(c RegisterNode) outcome {
 		ev.Node.Mark = old.Mark
 	} else if known {
 		if old.Epoch != 0 {
-			d.fence(id)
+			d.fence(nil, id)
 		}
 		crashed, ev.Loss = old.checkVolume(c)
 		ev.Purged, ev.Node.Former = s.purged(id, c.Logs), appendRecent(old.Former, old.Boot, formerKept)

@@ -331,3 +331,12 @@ func TestNoLeaderLacksAnAckAfterOneRollback(t *testing.T) {
 		}
 	}
 }
+
+func TestFenceRecordsTheEndOfAProcessThatTheControllerHasMet(t *testing.T) { // R11
+	s := newSite(t)
+	met, unmet := s.boot(2).ID, s.boot(3).ID
+	s.do(FenceNodes{Members: map[core.ReplicaID]int64{1: s.members[1]}, Met: []core.Incarnation{met}})
+	if !s.img.SawEnd(met) || s.img.SawEnd(unmet) {
+		t.Errorf("the nodes are %+v", s.img.Nodes)
+	}
+}

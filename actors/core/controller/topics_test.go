@@ -184,6 +184,15 @@ func TestLogsOfADeletedTopicAreDroppedWhenTheyAreSeenAgain(t *testing.T) {
 	w.replay()
 }
 
+func TestRestoredVolumeLosesTheLogsOfADeletedTopicAgain(t *testing.T) {
+	w := cluster(t, nil)
+	w.do(DeleteTopic{ID: part.Topic, AtWriter: true})
+	w.do(RestartCluster{Brokers: brokersUpTo(3)})
+	if got := ofType[DropReplica](w.do(RestartCluster{Brokers: brokersUpTo(3), Logs: []ReplicaLog{log(2, 0, 9, false)}})); len(got) != 1 {
+		t.Errorf("dropped %+v", got)
+	}
+}
+
 func TestATopicMadeAgainUnderItsIDStartsAboveItsOldEpochs(t *testing.T) {
 	w := cluster(t, nil)
 	w.do(RaiseEpoch{ID: part, Min: 41})

@@ -33,3 +33,13 @@ func (m *Mesh) Met(boot core.Incarnation) bool {
 	}
 	return boot == m.boot
 }
+
+// MetPeers lists the other processes of which Met is true.
+func (m *Mesh) MetPeers() (boots []core.Incarnation) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	for _, known := range m.boots {
+		boots = append(boots, known...)
+	}
+	return boots
+}

@@ -81,7 +81,7 @@ func (t *term) begin(ctx context.Context) error {
 	view, _ := s.Membership.View()
 	t.members = epochs(view)
 	return t.plane.Begin(controller.BeginTerm{Cluster: s.ID(), Incarnation: s.config.Boot, Defaults: s.config.Defaults,
-		Controller: s.id, Term: int32(t.number), Members: t.members})
+		Controller: s.id, Term: int32(t.number), Members: t.members, Met: s.Mesh.MetPeers()})
 }
 
 func (t *term) serve(ctx context.Context) {
@@ -137,7 +137,7 @@ func (t *term) fenceNodes() {
 	view, _ := t.site.Membership.View()
 	if now := epochs(view); !maps.Equal(now, t.members) {
 		t.members = now
-		shell.Ask(t.plane.ToController(), controller.FenceNodes{Members: now}, func(_ controller.Done, failed *shell.Failed) {
+		shell.Ask(t.plane.ToController(), controller.FenceNodes{Members: now, Met: t.site.Mesh.MetPeers()}, func(_ controller.Done, failed *shell.Failed) {
 			if failed != nil && t.log.Err() == nil {
 				t.site.Env().AfterFunc(fenceRetry, t.fenceAgain)
 			}
