@@ -135,8 +135,8 @@ func (h *History) lacksHead(index int, tookOver bool) bool {
 	case start <= log.LogStart:
 		return false
 	case tookOver:
-		// A restored log can have outgrown what the source copied, and no batch is left by which to notice that.
-		return !h.Gated && log.LogStart < copied && copied <= start && copied < log.LEO
+		// A restored log can have taken other records than the source copied, and no batch is left by which to notice that.
+		return !h.Gated && log.LogStart < copied && copied != log.LEO && min(copied, log.LEO) <= start
 	default:
 		// The source may have followed their former writer, which went on removing records after this cluster had taken over.
 		return h.siblings() && h.Local.Verb != VerbStop

@@ -152,6 +152,16 @@ func TestRejoinListsAHeadThatTheComparisonCannotCheck(t *testing.T) {
 	}
 }
 
+func TestRejoinListsARestoredLogThatEndsBeforeTheSourceBegins(t *testing.T) {
+	h := History{Cluster: "east",
+		Source: Takeover{From: "east", Verb: VerbSwitchover, Era: 1, Ends: []MirroredEnd{{2, 50}}, Armed: []bool{true}, Starts: map[int]core.Offset{0: 47}},
+		Logs:   []partition.View{{IsLeader: true, Epoch: 3, LogStart: 14, HW: 17, LEO: 17, Epochs: []partition.EpochStart{{Epoch: 2, Start: 14}}}},
+	}
+	if refusal := h.plan("orders", "west").refusal; !strings.Contains(refusal, "offsets 14 to 16") {
+		t.Errorf("refusal %q", refusal)
+	}
+}
+
 func TestOnlyRecordsFromBeforeARejoinAreReplaced(t *testing.T) {
 	v := partition.View{Epoch: 2049, Rejoined: partition.RejoinMark{Session: sessionAbove(1024), TailFrom: 1, TailTo: 5}}
 	for _, c := range []struct {

@@ -46,8 +46,8 @@ func (d *decision) writeMarker(c WriteMarker) {
 		}
 	}
 	switch open := s.txns.openOf(c.ProducerID) >= 0; {
-	case offset != s.leo:
-	case open && closed:
+	case offset != s.leo && (offset < s.hw || s.role != Writable || !s.fence.failedOver()):
+	case offset != s.leo, open && closed:
 		refuse(perr.ReadOnlyTopic, why)
 		return
 	case c.FromCoordinator && !c.Inherited && s.inherited(c.ProducerID):
@@ -69,6 +69,21 @@ func (d *decision) writeMarker(c WriteMarker) {
 	}
 	d.emit(ProduceParked{Ref: c.Ref, Wait: Wait{Base: offset, Marker: true}})
 	d.tell(highwater.AwaitCommit{Ref: c.Ref, Epoch: s.epoch, Offset: offset + 1, Base: offset})
+}
+
+// failedOver reports whether the mirror that gates the log has taken over without it, and so confirms nothing more.
+func (f Fence) failedOver() bool { return f.Final && f.Code == perr.ReadOnlyTopic }
+
+// failMarkers ends the waits of markers, which have no deadline. Their coordinators then send the producers to the new writer.
+func (d *decision) failMarkers(fence Fence) {
+	refs := slices.DeleteFunc(slices.Sorted(maps.Keys(d.was.waits)), func(ref core.RequestID) bool { return !d.was.waits[ref].Marker })
+	if len(refs) == 0 {
+		return
+	}
+	d.emit(WaitsEnded{Refs: refs})
+	for _, ref := range refs {
+		d.late(MarkerWritten{Ref: ref, Code: fence.Code, Text: fence.Text})
+	}
 }
 
 // hasNoteOf reports whether the log has what a marker carries. Older clients keep one epoch for many transactions, so

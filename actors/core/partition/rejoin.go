@@ -86,7 +86,12 @@ func (s *State) rejoinEnd(c AdoptSource, common core.Offset) core.Offset {
 	if !c.Compared && (c.Rejoin.End == core.Unknown || c.EndEpoch == core.NoEpoch) {
 		return 0
 	}
-	return min(common, c.Rejoin.Shared(Describe(s)))
+	shared := c.Rejoin.Shared(Describe(s))
+	// The logs part earlier than was recorded, and the source has removed all the records by which to tell where.
+	if common < shared && common <= c.SourceStart && s.logStart < common {
+		return 0
+	}
+	return min(common, shared)
 }
 
 // refusesLateWrites returns why the log is kept if it grew between the approval of the start and becoming read-only.

@@ -235,3 +235,13 @@ func TestAcceptedRejoinKeepsTheRangeThatItGaveUp(t *testing.T) {
 		t.Errorf("the mark is %+v, want offsets 3 and 4 in session 8", mark)
 	}
 }
+
+func TestRejoinListsTheWholeLogIfNothingShowsWhereItParted(t *testing.T) {
+	for start, want := range map[core.Offset]core.Offset{1: 2, 2: 0} {
+		b := replicaWith(t, 1, history(1, 1, 1, 1)).do(Lead{Epoch: 2000, Role: Mirroring, Session: 7, Replicas: []core.ReplicaID{1}})
+		b.do(AdoptSource{Session: 7, SourceEpoch: 1024, EndEpoch: 1, EndOffset: 2, SourceStart: start, Rejoin: Rejoin{Session: 7, Epoch: 1, End: 3, MaxLEO: 3}})
+		if got, _ := effect[MirrorAnswered](b); got.Outcome != MirrorDiverged || got.ListedFrom != want {
+			t.Errorf("the source starts at %d: %+v, want a list from %d", start, got, want)
+		}
+	}
+}

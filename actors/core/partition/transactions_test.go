@@ -134,6 +134,17 @@ func TestWhoMayWriteMarkers(t *testing.T) {
 	}
 }
 
+func TestMarkerDoesNotWaitForAMirrorThatHasFailedOver(t *testing.T) {
+	b := leader(t).begun(9, 0, 0).mark(9, 0, true)
+	b.do(Lead{Epoch: 5, Role: Writable, Replicas: []core.ReplicaID{1, 2}, Fence: Fence{Number: 1, Code: perr.ReadOnlyTopic, Final: true}})
+	for _, attempt := range []string{"the waiting marker", "its repetition"} {
+		if written, _ := effect[MarkerWritten](b); written.Code != perr.ReadOnlyTopic {
+			t.Errorf("%s got %+v", attempt, written)
+		}
+		b.mark(9, 0, true)
+	}
+}
+
 // T22: what arrives after the end of its transaction must not open another that nobody will end.
 func TestALateBatchOpensNoTransaction(t *testing.T) {
 	b := leader(t).begun(9, 0, 0)
