@@ -42,7 +42,7 @@ func selectionOf(w mirror.WatchSource) pattern.Selection {
 // pollPatterns starts, replaces or stops the poller to match the mirror's settings. A mirror without patterns needs
 // one until the source has confirmed their removal.
 func (m *mirrorRun) pollPatterns() {
-	wanted := m.config.Bootstrap != "" && m.verdict.admitted && (len(m.watch.Rules) > 0 || m.watch.Unconfirmed)
+	wanted := m.config.Bootstrap != "" && m.verdict.admitted && (len(m.watch.Rules) > 0 || m.watch.Unconfirmed) && !m.watch.Deferred
 	if p := m.poller; p != nil && wanted && p.config == m.config &&
 		selectionOf(p.watch).Equal(selectionOf(m.watch)) && slices.Equal(p.watch.Declined, m.watch.Declined) {
 		return

@@ -230,6 +230,8 @@ func (s *State) decideTick(now core.Now) (out outcome) {
 	}
 	if len(s.patterns.Leaving) > 0 {
 		s.setPatterns(s.currentPatterns(), &out)
+	} else if s.endsPatterns(s.patterns) && !s.owesNews() {
+		s.watch(&out)
 	}
 	if now.Mono >= s.nextTick {
 		s.startClock(now, &out)

@@ -1,9 +1,13 @@
 package mirror
 
-import "lockstep/actors/core"
+import (
+	"slices"
+
+	"lockstep/actors/core"
+)
 
 // DescribeBriefly is Describe for callers that poll. Only a STOPPING topic is described in full; the others have just
-// their identity and phase, so the cost does not depend on their partitions. So does a STOPPING topic that waits for its
+// their identity and phase, and no list of their partitions. So does a STOPPING topic that waits for its
 // turn and has no recorded error.
 type DescribeBriefly struct{ Ref core.RequestID }
 
@@ -15,6 +19,7 @@ func (s *State) describeBriefly(t *topic, now core.Now) TopicDescription {
 		return s.describeTopic(t, now, Describe{})
 	}
 	return TopicDescription{Topic: t.Topic, Name: t.Name, Phase: t.phase(), Desired: t.wants(), Paused: t.Paused, Verb: t.verb(),
+		Failing: slices.ContainsFunc(t.live, func(l live) bool { return l.failedAt != 0 }),
 		Moving:  t.Pending == pendingSwitchover && t.phase() != Stopping,
 		Session: t.Session, Incarnation: t.Incarnation, SourceEpochChanges: t.sourceEpochChanges}
 }

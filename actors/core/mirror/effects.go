@@ -80,6 +80,7 @@ type WatchSource struct {
 	Rules       []pattern.Rule
 	Unconfirmed bool           // the source may still hold older patterns
 	Declined    []core.TopicID // new topics that shall not wait for this mirror
+	Deferred    bool           // the source must keep its older patterns for now
 }
 
 // FetchMode says how partitions of a topic are fetched.

@@ -71,3 +71,19 @@ func (w *turn) tellOldSource() {
 		w.send(w.t.attempt + 1)
 	}
 }
+
+// endsPatterns reports whether the source of a pair with a witness has yet to learn that the mirror selects nothing any more.
+func (s *State) endsPatterns(p PatternState) bool {
+	return s.witnessed && p.Unconfirmed && len(p.Rules)+len(p.Names) == 0 && patternsEndAfterNews
+}
+
+// owesNews reports whether the source may not know that a topic was taken over. Until it does, the patterns must keep its
+// new topics closed, or it would acknowledge their records alone (V12). An active topic is about to be taken over.
+func (s *State) owesNews() bool {
+	for _, t := range s.topics {
+		if t.active() && t.wants() == TypeSync || t.Pending == pendingFailover {
+			return true
+		}
+	}
+	return false
+}

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -77,6 +78,19 @@ func TestFailoverNeedsTheTicketOfTheNewestBeat(t *testing.T) {
 	d.phase(Stopping)
 	if got := d.failOverWith(core.Consent{}, false); got.Code != perr.None {
 		t.Errorf("a repeated failover got %+v", got)
+	}
+}
+
+func TestPatternsEndAtTheSourceOnlyWhenItKnowsOfTheFailover(t *testing.T) { // V12
+	d := witnessed(t)
+	told := func(effects []Effect) bool {
+		return slices.ContainsFunc(all[WatchSource](effects), func(w WatchSource) bool { return len(w.Rules) == 0 && !w.Deferred })
+	}
+	if told(d.do(StopTopics{Verb: VerbFailover, Consent: automatic("1")})) || told(d.tick(5*tickNs)) {
+		t.Error("the patterns end before the source has responded")
+	}
+	if d.superseded(); !told(d.tick(tickNs)) {
+		t.Error("the patterns do not end")
 	}
 }
 
