@@ -121,12 +121,17 @@ func (r *runner) searchLogs(ctx context.Context, byID map[core.TopicID]*mirrored
 	logs, err := r.readLogs(bounded, func(*mirroredTopic) bool { return true }, func(core.PartitionID) bool { return false })
 	search := &r.offsets.deletions
 	search.partial = err != nil || slices.ContainsFunc(slices.Collect(maps.Values(byID)), func(t *mirroredTopic) bool { return !r.allAligned(t) })
-	var lacked []loggedOffset
+	var lacked, own []loggedOffset
 	for _, log := range logs {
+		view, _ := r.leaderView(core.PartitionID{Topic: log.Partition.Topic, Index: log.Partition.Partition})
 		for _, note := range log.Notes {
 			for _, o := range note.Offsets {
-				if r.config.followsGroup(o.Group) && r.sourceLacks(byID[o.TopicId], o) {
-					lacked = append(lacked, o)
+				if !r.config.followsGroup(o.Group) || !r.sourceLacks(byID[o.TopicId], o) {
+					continue
+				}
+				// A marker from before the rejoin was at the source when that took over, so it cannot have overtaken the feed.
+				if lacked = append(lacked, o); note.At < view.Rejoined.At && r.last.notes[taskOffsets] == nil {
+					own = append(own, o)
 				}
 			}
 		}
@@ -145,7 +150,7 @@ func (r *runner) searchLogs(ctx context.Context, byID map[core.TopicID]*mirrored
 			}
 		}
 	}
-	if err := r.saveDeletedOffsets(ctx, deleted, stale); err != nil {
+	if err := r.saveDeletedOffsets(ctx, partition.NewestOffsets(deleted, own), stale); err != nil {
 		return err
 	}
 	search.lookedAt = r.env.Now()

@@ -225,7 +225,7 @@ func (r *runner) translate(name string, source sourceGroup, cmd group.MirrorOffs
 		// Only the group of a SYNC topic is made to wait for the final copy.
 		o.Revision, o.Transactional = c.version.Revision, c.version.Transactional && (t.Desired == mirror.TypeSync || t.Phase == mirror.Stopping)
 		view, led := r.leaderView(core.PartitionID{Topic: t.Topic, Index: at.partition})
-		if !led || !t.aligned(at.partition, view) {
+		if !led || t.uncompared || !t.aligned(at.partition, view) {
 			o.Deferred, reason = true, copyNotReady
 		} else if o.Offset, o.LeaderEpoch = fitToCopy(c, view); o.Offset < c.offset {
 			o.KeepUpTo, reason = min(c.offset, view.LEO), cmp.Or(reason, copyBehind)

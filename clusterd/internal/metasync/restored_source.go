@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
@@ -30,6 +31,7 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 		r.sourceRun = sourceRun{feed: u.cursor.feed, seenAt: r.inFlight.started}
 		// A restart of this site raises no doubt about the source.
 		r.sourceRun.trusted = r.name == r.WitnessedMirror && r.store.get(successKey(r.name)).TrustedFeed == u.cursor.feed
+		r.deferOffsets()
 	}
 	if r.sourceRun.trusted {
 		return
@@ -51,6 +53,32 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 	if u.err, r.sourceRun.trusted = err, err == nil; err != nil {
 		r.reader.cursor = cursor{} // the next read must be complete again
 	}
+}
+
+// deferOffsets keeps the offsets of a source that has restarted away from the copies. After a restore they count other
+// records, and the fetchers need some seconds to find that out.
+func (r *runner) deferOffsets() {
+	if r.name == r.WitnessedMirror {
+		return
+	}
+	for _, t := range r.topics {
+		t.uncompared = t.uncompared || !t.stopping()
+	}
+	r.describedAt = time.Time{}
+}
+
+// isCompared reports whether every partition of a topic is being fetched in the mirror's current session.
+func (r *runner) isCompared(t *mirroredTopic) bool {
+	if t.stopping() {
+		return t.Verb == mirror.VerbSwitchover
+	}
+	for index := range t.partitions {
+		view, led := r.leaderView(core.PartitionID{Topic: t.Topic, Index: index})
+		if !led || max(view.Aligned.Session, view.Rejoined.Session) < t.Session {
+			return false
+		}
+	}
+	return !t.Failing
 }
 
 // undeleted finds a restore that the logs do not show (V46).

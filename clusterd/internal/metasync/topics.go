@@ -20,7 +20,9 @@ type mirroredTopic struct {
 	openingAt time.Time // when the topic asked for its final copy
 	opened    bool      // the final copy is done
 	suspended bool
-	trusted   bool // it fails over from a source that has acknowledged no setting that is not here
+	// uncompared is set from a restart of a source without a witness until the logs have been compared with it again.
+	uncompared bool
+	trusted    bool // it fails over from a source that has acknowledged no setting that is not here
 	// partitions is the count here before the topic was last described.
 	partitions int32
 
@@ -95,6 +97,7 @@ func (r *runner) followMirror(ctx context.Context) error {
 		}
 		t.trusted = t.stopping() && t.trusted || r.isTrustedFailover(t)
 		t.partitions = int32(len(img.Topics[t.Topic].Partitions))
+		t.uncompared = t.uncompared && !r.isCompared(t)
 		topics[t.Name], t.suspended = t, saved.Suspended && t.stopping()
 	}
 	if err := r.releaseOffsets(ctx, d, topics); err != nil {
@@ -142,6 +145,7 @@ func (r *runner) followTopic(d mirror.TopicDescription) *mirroredTopic {
 	if t == nil || t.Topic != d.Topic || t.Incarnation != d.Incarnation || !next.stopping() && t.follows() != next.follows() {
 		r.cleanup.revoke(d.Topic)
 		r.offsets.forget(d.Name)
+		next.uncompared = t != nil && t.Topic == d.Topic && (t.foreign || t.uncompared)
 		return next
 	}
 	// A new source epoch may have cut the log, and with it the stored offsets.

@@ -41,6 +41,7 @@ const outcomeAbort = "ABORT"
 type inheritance struct {
 	resolved bool
 	offsets  []group.SourceGroup
+	revision int64                   // the highest in the logs
 	byTopic  map[string][]resolution // each under its first topic
 }
 
@@ -126,8 +127,10 @@ func (r *runner) readLogs(ctx context.Context, opening func(*mirroredTopic) bool
 func armedIn(topics []mirror.TopicDescription) func(core.PartitionID) bool {
 	armed := map[core.PartitionID]bool{}
 	for _, t := range topics {
+		// The source has handed over a complete log, even if a release of the mirror was heard of first.
+		handedOver := t.Phase == mirror.Stopping && t.Verb == mirror.VerbSwitchover
 		for _, p := range t.Partitions {
-			armed[core.PartitionID{Topic: t.Topic, Index: p.Partition}] = p.Armed && !p.Refused
+			armed[core.PartitionID{Topic: t.Topic, Index: p.Partition}] = p.Armed && !p.Refused || handedOver
 		}
 	}
 	return func(id core.PartitionID) bool { return armed[id] }
@@ -174,6 +177,13 @@ func (r *runner) inheritTransactions(ctx context.Context, due []*mirroredTopic) 
 		in.byTopic[shown.Topics[0]] = append(in.byTopic[shown.Topics[0]], shown)
 	}
 	in.offsets = r.loggedOffsets(offsets, opening)
+	for _, log := range logs {
+		for _, note := range log.Notes {
+			for _, o := range note.Offsets {
+				in.revision = max(in.revision, o.Revision)
+			}
+		}
+	}
 	return in, r.parallel(calls)
 }
 
