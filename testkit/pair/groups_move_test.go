@@ -136,7 +136,7 @@ func TestSettingThatTheNewWriterMayHaveMissedIsNotAcknowledged(t *testing.T) { /
 	east.alterSetting(t, "orders", "retention.ms", "5000", kerr.RequestTimedOut)
 }
 
-func TestTopicIsNotDeletedDuringItsHandOver(t *testing.T) { // X27
+func TestTopicIsNotDeletedOrGrownDuringItsHandOver(t *testing.T) { // X27
 	t.Parallel()
 	east, west := pairForGroups(t)
 	east.commitOffset(t, "billing", "orders", 0)
@@ -147,6 +147,10 @@ func TestTopicIsNotDeletedDuringItsHandOver(t *testing.T) { // X27
 	deleted, err := (&kmsg.DeleteTopicsRequest{TopicNames: []string{"orders"}, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("orders")}}}).RequestWith(soon(t), client.SeedBrokers()[0])
 	if noError(t, err); deleted.Topics[0].ErrorCode != kerr.NotController.Code {
 		t.Fatalf("the deletion got %+v", deleted.Topics[0])
+	}
+	grown, err := (&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "orders", Count: 9}}}).RequestWith(soon(t), client.SeedBrokers()[0])
+	if noError(t, err); grown.Topics[0].ErrorCode != kerr.NotController.Code {
+		t.Fatalf("the new partitions got %+v", grown.Topics[0])
 	}
 	east.deleteTopic(t, "orders") // it retries
 }

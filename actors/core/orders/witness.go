@@ -64,6 +64,10 @@ type WitnessClaim struct {
 	FailedOver bool `json:"failedOver,omitempty"`
 	// Empty is set if a source has no topic that the mirror selects or has registered.
 	Empty bool `json:"empty,omitempty"`
+	// Writes is set if a source has a topic of the pair that accepts records without the other site (V26).
+	Writes bool `json:"writes,omitempty"`
+	// Closed says why a source's service listener is closed for one of its topics. Only status reads it.
+	Closed string `json:"closed,omitempty"`
 	// Stopped names a topic that a stop has made writable at a destination. Only status reads it.
 	Stopped string `json:"stopped,omitempty"`
 	// TookOverEmpty is set from a destination's failover without topics until the other site follows it (V44).

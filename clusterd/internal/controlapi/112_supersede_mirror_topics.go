@@ -18,7 +18,23 @@ func (h *Handlers) SupersedeMirrorTopics(r *messages.SupersedeMirrorTopicsReques
 		call.Fail(perr.ClusterAuthorizationFailed, why)
 		return
 	}
+	if registration.Mode(r.Mode) == registration.ModeSwitchover && h.Witness.DefersSwitchover(MirrorKey(r.ClusterId, r.MirrorName), r.Topics) {
+		call.Reply(askAgain(h.Cluster.ID(), r))
+		return
+	}
 	Supersede(h.Cluster, call.Sender(), r, func(resp *messages.SupersedeMirrorTopicsResponse) { call.Reply(resp) })
+}
+
+// askAgain says that each switchover is in progress.
+func askAgain(cluster core.ClusterID, r *messages.SupersedeMirrorTopicsRequest) *messages.SupersedeMirrorTopicsResponse {
+	resp := r.ResponseKind().(*messages.SupersedeMirrorTopicsResponse)
+	resp.ClusterId = string(cluster)
+	for _, t := range r.Topics {
+		out := messages.NewSupersedeMirrorTopicsResponseTopicResult()
+		out.TopicId, out.TopicName, out.Outcome = t.TopicId, t.TopicName, int8(registration.OutcomeFencing)
+		resp.Topics = append(resp.Topics, out)
+	}
+	return resp
 }
 
 // Supersede asks the registration ledger once for each topic. A switchover in progress delays the response by up to a second.

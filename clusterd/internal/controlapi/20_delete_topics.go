@@ -107,12 +107,18 @@ func mirroredRefusal(img *image.Image, t *image.Topic) (perr.Code, string) {
 // movingRefusal keeps a topic that another cluster is taking over. It would open there although its deletion was
 // acknowledged, and without its final offsets and settings (X27). Clients retry after this code.
 func (h *Handlers) movingRefusal(t *image.Topic) (perr.Code, string) {
-	img := h.Cluster.Newest()
-	fence := img.Sync[t.ID].Fence
-	if fence.Number == 0 || fence.Moved && !metasync.HandsOver(h.Cluster, img, t.ID) {
+	successor, moving := h.movesTo(t.ID)
+	if !moving {
 		return perr.None, ""
 	}
-	return perr.NotController, fmt.Sprintf("topic %q is moving to cluster %s and was not deleted: delete it there, or retry in a few seconds to delete only this cluster's copy", t.Name, fence.By.Cluster)
+	return perr.NotController, fmt.Sprintf("topic %q is moving to cluster %s and was not deleted: delete it there, or retry in a few seconds to delete only this cluster's copy", t.Name, successor)
+}
+
+// movesTo names the cluster that is taking a topic over, and would miss a change that is made now.
+func (h *Handlers) movesTo(id core.TopicID) (successor core.ClusterID, moving bool) {
+	img := h.Cluster.Newest()
+	fence := img.Sync[id].Fence
+	return fence.By.Cluster, fence.Number != 0 && (!fence.Moved || metasync.HandsOver(h.Cluster, img, id))
 }
 
 // whenGone calls done when this broker's image no longer has the topics, or after a second.

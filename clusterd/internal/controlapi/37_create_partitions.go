@@ -41,6 +41,9 @@ func (h *Handlers) CreatePartitions(r *kmsg.CreatePartitionsRequest, call *Call)
 			code, why = perr.InvalidRequest, fmt.Sprintf("topic %s is named %d times in one request", rt.Topic, times[rt.Topic])
 		case code == perr.None:
 			code, why = mirroredRefusal(img, topic)
+			if successor, moving := h.movesTo(topic.ID); code == perr.None && moving {
+				code, why = perr.NotController, fmt.Sprintf("topic %q is moving to cluster %s: add the partitions there", rt.Topic, successor)
+			}
 		}
 		if code != perr.None {
 			out.ErrorCode, out.ErrorMessage = int16(perr.ForVersion(messages.KeyCreatePartitions, r.Version, code)), text(why)

@@ -59,6 +59,10 @@ func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Desc
 			cmd.Topics = append(cmd.Topics, t.Topic)
 		}
 	}
+	if why := h.Witness.RefuseTakeover(d.Mirror, d.SourceCluster, cmd.InWitnessedPair); why != "" && cmd.Verb != mirror.VerbStop && !r.Force && len(cmd.Topics) > 0 {
+		call.Fail(perr.InvalidClusterMirrorState, why)
+		return
+	}
 	if sync := h.metadataSync(); sync != nil && r.Force {
 		sync.ForceOpen(d.Mirror) // first, so that it covers only the topics of an earlier command
 	}

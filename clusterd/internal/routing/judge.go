@@ -3,6 +3,7 @@
 package routing
 
 import (
+	"fmt"
 	"slices"
 
 	"lockstep/actors/core"
@@ -105,6 +106,14 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 		}
 	}
 	return found
+}
+
+// ClosedByTopic says which topic keeps the service listener closed although the site is in contact, or returns "".
+func ClosedByTopic(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) string {
+	if v := judge(mirror, img, ledger); v.action == closePort && v.topic != "" {
+		return fmt.Sprintf("%s (topic %q)", v.reason, v.topic)
+	}
+	return ""
 }
 
 // CopiesForPair reports whether another mirror copies a topic that the pair's mirror selects, or has protected or taken over here.

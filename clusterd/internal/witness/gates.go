@@ -243,7 +243,7 @@ func (w *gateWatch) scanTopic(scan *gateScan, topic *image.Topic, gate image.Gat
 		}
 		g := gates.Gates[at]
 		scan.releasable, scan.lastReport = scan.releasable || registered, max(scan.lastReport, g.LastReport)
-		if g.HoldsSince != 0 && (scan.stalledSince == 0 || g.HoldsSince < scan.stalledSince) {
+		if g.HoldsSince != 0 && gate.Key.Mirror == w.Mirror && (scan.stalledSince == 0 || g.HoldsSince < scan.stalledSince) {
 			scan.stalledSince, scan.stalled = g.HoldsSince, partitionName(topic, i)
 		}
 		if (g.UnderMin || g.DiskFull) && scan.refusing == "" {

@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/routing"
 	"lockstep/protocol/admin"
 )
 
@@ -191,6 +192,7 @@ func (l *loop) observe() (b observation, _ error) {
 		return b, fmt.Errorf("this site's controller cannot read its own state (%w)", err)
 	case !b.mirror.Exists:
 		l.adoptStandbysTimeout(ctx)
+		l.findWriter(ctx)
 		return b, fmt.Errorf("this site has no mirror %s: both sites need one, so run clusterctl mirrors --pair", l.Mirror)
 	case b.mirror.Source != l.peerID:
 		l.peerID, l.sourceImage = b.mirror.Source, nil
@@ -203,6 +205,7 @@ func (l *loop) observe() (b observation, _ error) {
 	if err := l.screen(&b); err != nil {
 		return b, err
 	}
+	l.noteWriter(l.peerID, b.peer.WitnessEntry)
 	b.next = orders.WitnessEntry{
 		WitnessBeat: l.series.Sent, Source: l.sourceClaim(key), TimeoutMs: b.mirror.Timeout.Milliseconds(),
 		Destination: orders.WitnessClaim{Alone: b.mirror.Alone, Diverged: b.mirror.Diverged, Ahead: b.mirror.Ahead, Handover: b.mirror.Handover, Patterns: b.mirror.Patterns, Problem: b.mirror.Unready},
@@ -242,7 +245,8 @@ func (l *loop) view(b observation) orders.WitnessView {
 func (l *loop) sourceClaim(key core.MirrorKey) orders.WitnessClaim {
 	if img, ledger := l.Site.Newest(), l.Site.Registrations(); img != l.sourceImage || ledger.Version != l.sourceLedger {
 		l.source, l.sourceImage, l.sourceLedger = orders.SourceClaim(img, ledger, key), img, ledger.Version
-		l.leftBehind = leftBehind(img, key)
+		l.leftBehind, l.source.Writes = leftBehind(img, key), len(l.loneTopics(img)) > 0
+		l.source.Closed = printable(routing.ClosedByTopic(l.Mirror, img, ledger))
 	}
 	return l.source
 }

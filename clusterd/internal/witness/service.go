@@ -108,6 +108,9 @@ type term struct {
 	// followedFirst is set while this site mirrors the other, if it did so when the other did not mirror it.
 	followedFirst bool
 	answerIsNew   bool // the mirror has not been told
+	announced     announcement
+	// loneWriter is the other site, if its entry said last that it acknowledges records without this one.
+	loneWriter core.ClusterID
 }
 
 // New returns a service that does nothing until Run.

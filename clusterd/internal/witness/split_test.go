@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
 	"lockstep/journal/memory"
+	"lockstep/protocol/messages"
 )
 
 // stoppedBy describes a mirror with one SYNC pattern and the stopped topic "moved".
@@ -53,6 +54,41 @@ func TestSourceIsNotReadyFromTheMomentThatItHandsOver(t *testing.T) {
 		p.after(0, func() { p.east.handedOver = true })
 		if status, _ := p.east.Status(); status.Ready || !strings.Contains(status.Reason, "a switchover to cluster west is under way") {
 			t.Errorf("before its next beat, east shows %+v", status)
+		}
+	})
+}
+
+func TestSourceHandsOverOnlyAfterItHasShownThatItIsNotReady(t *testing.T) { // V24
+	run(t, func(t *testing.T, p *pair) {
+		request := []messages.SupersedeMirrorTopicsRequestTopicState{{TopicId: orders1, Generation: 4}}
+		for range 2 { // the first announcement expires
+			deferred := p.east.DefersSwitchover(p.east.key(), request)
+			if status, _ := p.east.Status(); !deferred || status.Ready {
+				t.Errorf("the first request is deferred: %v, and east shows %+v", deferred, status)
+			}
+			if p.east.DefersSwitchover(p.east.key(), request) {
+				t.Error("the repeated request is deferred")
+			}
+			p.after(timeout, func() {})
+			if status, _ := p.east.Status(); !status.Ready {
+				t.Errorf("after the standby has stopped asking, east shows %+v", status)
+			}
+		}
+	})
+}
+
+func TestSiteTakesNothingFromAThirdOneWhileItsPeerWritesAlone(t *testing.T) { // V26
+	run(t, func(t *testing.T, p *pair) {
+		if refusal := p.west.RefuseTakeover("third", "north", true); refusal != "" {
+			t.Errorf("while east waits for west: %s", refusal)
+		}
+		p.after(0, func() { p.east.alone, p.east.selector = true, everything.Compile() })
+		p.after(timeout, func() {})
+		if refusal := p.west.RefuseTakeover("third", "north", true); !strings.Contains(refusal, "run --pair --mirror dr at cluster east first") {
+			t.Errorf("while east writes alone: %q", refusal)
+		}
+		if refusal := p.west.RefuseTakeover("third", "north", false) + p.west.RefuseTakeover("dr-failback", "east", true); refusal != "" {
+			t.Errorf("other topics, or those of east itself: %s", refusal)
 		}
 	})
 }

@@ -49,7 +49,9 @@ func (s *Service) Status() (Status, bool) {
 	}
 	status := Status{Mirror: s.Mirror, Reason: "this node is not the controller"}
 	if t := s.current(); t != nil {
+		var announced bool
 		s.locked(func() {
+			announced = t.announced.lasts(s.env.Now())
 			if status, status.Timeout, status.Latency = t.status, t.timeout, t.latency; status.Ready && status.Source != status.Peer {
 				status.NoWayBack = t.noWayBack
 			}
@@ -59,7 +61,7 @@ func (s *Service) Status() (Status, bool) {
 			status.Reason = "this site has not reached the witness yet"
 		case (status.Ready || status.Decides) && s.env.Since(status.At) > staleAfter(status.Timeout):
 			status.Ready, status.Decides, status.Reason = false, false, "this site's last write to the witness is overdue"
-		case status.Ready && status.Source == s.Site.ID() && s.beganHandover(status) && handoverEndsReadiness:
+		case status.Ready && status.Source == s.Site.ID() && (announced || s.beganHandover(status)) && handoverEndsReadiness:
 			status.Ready, status.Reason = false, fmt.Sprintf(switchingText, status.Peer)
 		}
 		if !status.Ready && !status.Clash && status.Latency > maxLatency {
@@ -157,6 +159,8 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 		status.Reason = fmt.Sprintf(switchingText, destinationID)
 	case obstacle == orders.PatternsDiffer:
 		status.Reason = fmt.Sprintf("cluster %s does not have the current patterns of the mirror yet", status.Source)
+	case source.Source.Closed != "":
+		status.Reason = fmt.Sprintf("no service listener is open, because cluster %s reports: %s; run clusterctl mirrors --pair", status.Source, printable(source.Source.Closed))
 	case obstacle != orders.NoObstacle:
 		status.Reason = justStartedText
 	default:
