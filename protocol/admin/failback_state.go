@@ -70,6 +70,9 @@ func (f Failback) observe(ctx context.Context) (state failbackState, err error) 
 			return state, &Error{Code: perr.MirrorTopicBeingStopped, Text: fmt.Sprintf("topic %q is still being taken over: wait until it is STOPPED", name)}
 		case mirroring(forward) && (reverse == nil || forward.DesiredMirrorType != Sync):
 			// it never left its source, or an operator has since made it ASYNC
+		case f.paired() && f.Select != nil && !f.Select(name) && t.away.TookOver && t.away.Holds == standing.HoldsWritable && t.home.id == t.away.id:
+			// Only one service listener is open, so the topic that stays would get no writes.
+			return state, stateRefusal("mirror %s has a witness and moves as a whole, but the command leaves out topic %q: remove --topics", f.Mirror, name)
 		default:
 			f.judge(&state, t, started)
 		}

@@ -71,6 +71,7 @@ type pairRun struct {
 	unheld      map[string]bool      // by cluster: it was asked to lift its hold
 	leftovers   map[*Client][]string // topics that the other site took over and has deleted
 	outlived    error                // a topic that only the standby has, and that the operator must delete
+	movedAway   error                // topics whose writes are at a third site
 	forgotten   map[string]bool      // the standby's idle mirrors that the writer was asked to forget
 	quarantines *quarantines
 }
@@ -142,6 +143,13 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 	if err := cmp.Or(r.reportQuarantine(ctx), r.selectTopics(ctx, &p)); err != nil {
 		return false, err
 	}
+	if len(p.topics) == 0 && r.movedAway != nil {
+		// A site without the mirror leaves an old entry at the witness, which can say that it takes the writes.
+		if changed, err := r.configure(ctx, p, FailbackDone); changed || err != nil {
+			return false, err
+		}
+		return false, r.movedAway
+	}
 	if len(p.topics)+len(r.selection.include)+len(r.leftovers) == 0 {
 		return false, stateRefusal("clusters %s and %s have no record of what mirror %s protected: name the topics with --topics", p.home.cluster, p.away.cluster, wire.ShellQuote(p.away.name))
 	}
@@ -195,6 +203,9 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 	}
 	switch step {
 	case FailbackDone:
+		if r.movedAway != nil {
+			return false, r.movedAway
+		}
 		if forgot, err := r.forgetIdleMirrors(ctx, p); forgot || err != nil {
 			return false, err
 		}
@@ -224,6 +235,7 @@ func (r *pairRun) settle(ctx context.Context, p plan) (_ plan, settled bool, _ e
 		r.wait(fmt.Sprintf("the writes of topic %q are moving", p.topics[i].name))
 		return p, false, nil
 	}
+	p.favor(r.Writer)
 	p, doubt := p.direct()
 	if doubt == "" {
 		r.doubts = 0

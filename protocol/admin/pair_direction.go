@@ -81,6 +81,20 @@ func (p plan) direct() (_ plan, doubt string) {
 	return p, ""
 }
 
+// favor makes a conflict of each topic that the chosen writer has handed over, if the other site was restored to a time
+// before that. The writer would otherwise follow that site first, and give up its own newer records.
+func (p plan) favor(writer string) {
+	for i := range p.topics {
+		chosen, other := &p.topics[i].home, p.topics[i].away
+		if writer == p.away.cluster {
+			chosen, other = &p.topics[i].away, p.topics[i].home
+		}
+		if writer != "" && chosen.Holds == standing.HoldsHandedOver && other.Holds == standing.HoldsWritable && other.Era < chosen.source.SuccessorEra {
+			chosen.Ahead = true
+		}
+	}
+}
+
 // retired is 1 if a stop or a takeover has ended the patterns of the site's mirror, and otherwise 0.
 func (s *siteState) retired() int { return min(len(s.patterns().RetiredPatterns), 1) }
 

@@ -36,6 +36,9 @@ func (r *pairRun) observe(ctx context.Context) (p plan, err error) {
 		return p, stateRefusal("--writer %s is neither of the two sites: name cluster %s or %s", wire.ShellQuote(r.Writer), a.cluster, b.cluster)
 	}
 	name, known := cmp.Or(r.Pair.Mirror, a.failoverMirrorWith(b), b.failoverMirrorWith(a)), union(a.mirrorsWith(b), b.mirrorsWith(a))
+	if f := a.failover(); f.Witness && f.Peer == b.cluster && name == (Failback{Mirror: f.Mirror}).ReverseMirror() {
+		name = f.Mirror // status names the mirror that a failback has left behind
+	}
 	// A site's witness may be for its mirror of a third site.
 	r.Witness = slices.ContainsFunc([]*siteState{a, b}, func(s *siteState) bool {
 		return s.failover().Witness && (s.failover().Mirror == name || a.failover().Witness && b.failover().Witness)
@@ -298,8 +301,9 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 			return err
 		}
 	}
-	if err := cmp.Or(third.movedAway(), third.reversed().movedAway()); err != nil && r.Witness {
-		return err
+	// The other topics come first, because a site takes nothing back from a third one while its peer writes alone.
+	if r.movedAway = nil; r.Witness {
+		r.movedAway = cmp.Or(third.movedAway(), third.reversed().movedAway())
 	}
 	r.leftovers = map[*Client][]string{}
 	for range 2 {

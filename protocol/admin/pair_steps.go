@@ -257,6 +257,9 @@ func (r *pairRun) protect(ctx context.Context, p plan, step FailbackStep, topics
 	if repaired, err := r.repair(ctx, p, step, topics); repaired || err != nil {
 		return err
 	}
+	if err := r.releaseFormerMirrors(ctx, p, step, topics); err != nil {
+		return err
+	}
 	for _, t := range topics {
 		// A restored source can have fewer partitions. More of them change where keys go, so that is the operator's step.
 		copied, count := t.follower(step).record, leader.counts[t.name]
@@ -316,6 +319,34 @@ func (r *pairRun) repair(ctx context.Context, p plan, step FailbackStep, topics 
 	})
 	r.retried[at.cluster] = err == nil
 	return acted, err
+}
+
+// releaseFormerMirrors ends the registrations that the follower's other mirrors have left for topics that it now copies by
+// this one, as after its restore. They stop the high watermark, so the copy would never become SYNC.
+func (r *pairRun) releaseFormerMirrors(ctx context.Context, p plan, step FailbackStep, topics []plannedTopic) error {
+	at, leader := p.sides(step)
+	stale := map[string][]string{}
+	for _, t := range topics {
+		copied, written := t.follower(step), leader.held[t.name]
+		if copied.Holds != standing.HoldsCopy || written.Holds != standing.HoldsWritable {
+			continue
+		}
+		for _, g := range written.source.Registrations {
+			if g.Registered && g.ClusterId == at.cluster && g.MirrorName != copied.mirror {
+				stale[g.MirrorName] = append(stale[g.MirrorName], t.name)
+			}
+		}
+	}
+	for _, name := range sorted(stale) {
+		release, err := leader.client.Release(ctx, name, stale[name], ReleaseOptions{})
+		if err != nil && !permanent(err) {
+			return err
+		}
+		if err == nil && topicErrors(release.Topics) == nil {
+			r.changedOnce(fmt.Sprintf("Cluster %s no longer waits for mirror %s, because another mirror at cluster %s copies its topics", leader.cluster, name, at.cluster))
+		}
+	}
+	return nil
 }
 
 // liftHold asks once in a run. The source refuses if nothing is held, and any other refusal shows in what the pair then waits for.

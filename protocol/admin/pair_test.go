@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"lockstep/protocol/messages"
+	"lockstep/protocol/standing"
 )
 
 var ordersID = [16]byte{1}
@@ -77,8 +78,19 @@ func TestPairStartsTowardsTheSiteThatDoesNotWrite(t *testing.T) {
 	}
 }
 
+func TestChosenWriterKeepsWhatItsSuccessorHasLost(t *testing.T) {
+	for handedOverIn, want := range map[int64]standing.Order{1: standing.Follow, 2: standing.Conflict} {
+		east := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west", SuccessorEra: handedOverIn}}.state("east", "west")
+		west := testSite{orders: true, mirror: &describedMirror{Topics: ordersIn(phaseStopped, "failover")}}.state("west", "east")
+		p := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}
+		if p.favor("east"); p.topics[0].order() != want {
+			t.Errorf("east handed over in era %d, and west is in era 1: order %d, want %d", handedOverIn, p.topics[0].order(), want)
+		}
+	}
+}
+
 func TestPairPointsAtTheThirdSiteThatASuccessorFollows(t *testing.T) {
-	east := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west"}}.state("east", "west")
+	east := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west", IgnoredClaims: 1}}.state("east", "west")
 	west := testSite{orders: true, mirror: &describedMirror{SourceBootstrap: "north:9092", Topics: ordersIn("SYNC", "")}}.state("west", "north")
 	west.relateTo("east")
 	err := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}.redirect(matcher(nil))

@@ -40,7 +40,7 @@ func (p plan) redirect(named func(topic string) bool) error {
 		names := copiesIn(m, p.topics, func(t plannedTopic, _ *describedTopic) bool {
 			follows := slices.ContainsFunc(t.home.source.Registrations, func(r sourceRegistration) bool { return r.Registered && r.ClusterId == third.cluster })
 			wanted := t.home.Holds == standing.HoldsWritable && !follows || t.home.Holds == standing.HoldsCopy && t.home.record.DesiredMirrorType == Sync
-			handedOn := t.home.Holds == standing.HoldsHandedOver && !t.home.Rival
+			handedOn := t.home.Holds == standing.HoldsHandedOver && t.home.source.SuccessorCluster == p.away.cluster
 			return third.cluster != p.home.cluster && !t.home.foreign && ((t.home.record != nil || named(t.name)) && wanted || handedOn)
 		})
 		if len(names) == 0 {
@@ -68,7 +68,8 @@ func (p plan) breakCircle(m describedMirror, names []string) string {
 func (p plan) movedAway() error {
 	for _, m := range p.away.Mirrors {
 		names := copiesIn(m, p.topics, func(t plannedTopic, c *describedTopic) bool {
-			return m.SourceClusterId != p.home.cluster && inSync(c) && cmp.Or(t.home.record, t.away.record) != nil && (t.home.foreign || t.home.Rival)
+			paired := cmp.Or(t.home.record, t.away.record) != nil || t.away.registered(p.home, p.home.name) || t.home.registered(p.away, p.away.name)
+			return m.SourceClusterId != p.home.cluster && inSync(c) && paired && (t.home.foreign || t.home.Rival)
 		})
 		if len(names) > 0 {
 			return stateRefusal("cluster %s takes the writes of topics %q: to bring them back to the pair, run --switchover --mirror %s --topics %s --wait at cluster %s first",
