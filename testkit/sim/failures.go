@@ -44,6 +44,7 @@ func (w *world) fail(kind, format string, args ...any) {
 	}
 	f := failure{invariants.Violation{ID: kind, Text: fmt.Sprintf(format, args...)}, w.now}
 	w.failures = append(w.failures, f)
+	w.sayState()
 	if w.say("FAILURE %s", &f.Violation); kind == w.wanted {
 		w.violation = &f.Violation
 	}
@@ -81,4 +82,28 @@ func reproduce(r Replay) (result Result) {
 		r.Timing++
 	}
 	return result
+}
+
+// sayState adds the topics and the mirrors of each site to the narrative.
+func (w *world) sayState() {
+	if !w.tells || w.ops == nil {
+		return
+	}
+	for _, s := range w.sites {
+		img := s.proc.newest
+		for _, id := range sortedTopics(img.Topics) {
+			t := img.Topics[id]
+			var replicas []string
+			for _, p := range t.Partitions {
+				replicas = append(replicas, fmt.Sprintf("%d of %v in epoch %d", p.Leader, p.ISR, p.LeaderEpoch))
+			}
+			w.say("state: %s has %s, led by %s; %+v", s.id, t.Name, strings.Join(replicas, ", "), img.Sync[id])
+		}
+		for _, d := range mirrorsOf(s) {
+			w.say("state: %s mirrors %s as %s: %+v", s.id, d.SourceCluster, d.Mirror, d.Patterns)
+			for _, t := range d.Topics {
+				w.say("state:     %s is %s %s", t.Name, t.State, t.ErrorMessage)
+			}
+		}
+	}
 }

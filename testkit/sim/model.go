@@ -49,7 +49,8 @@ type model struct {
 	excused        [len(exemptions)]bool // the run has used it
 	mishaps        []mishap              // since protection last returned
 	mishapAt       int64
-	expiresCopies  bool // the operator has set a retention for the copies of deleted topics
+	conflicts      map[string]bool // the names of which a failback has said that the sites have different topics
+	expiresCopies  bool            // the operator has set a retention for the copies of deleted topics
 	staleWitness   bool
 	rolesChangedAt int64
 	commandAt      int64 // when the operator last did something that can end a protection
@@ -162,7 +163,9 @@ func (r *record) String() string {
 	return fmt.Sprintf("offset %d of %s-%d (acknowledged by %s at %.2fs)", r.offset, r.topic.name, r.partition, r.site.id, float64(r.ackedAt)/1e9)
 }
 
-func newModel(w *world) *model { return &model{world: w, sites: make([]siteHistory, len(w.sites))} }
+func newModel(w *world) *model {
+	return &model{world: w, sites: make([]siteHistory, len(w.sites)), conflicts: map[string]bool{}}
+}
 
 func (m *model) topic(id core.TopicID) *modelTopic {
 	if i := slices.IndexFunc(m.topics, func(t *modelTopic) bool { return t.id == id }); i >= 0 {
@@ -173,6 +176,16 @@ func (m *model) topic(id core.TopicID) *modelTopic {
 
 // topicAt is nil if the site has no topic of that name.
 func (m *model) topicAt(s *site, name string) *modelTopic { return m.topic(s.proc.newest.Names[name]) }
+
+// lastTopicAt is topicAt, also for a site that is starting and whose image is still empty.
+func (m *model) lastTopicAt(s *site, name string) *modelTopic {
+	for _, t := range slices.Backward(m.topics) {
+		if !s.proc.ready && t.name == name && t.copies[s.index].role != roleAbsent {
+			return t
+		}
+	}
+	return m.topicAt(s, name)
+}
 
 func (m *model) roleOf(s *site, name string) role {
 	if t := m.topicAt(s, name); t != nil {
@@ -298,10 +311,10 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 			m.checkLogsOf(t) // what the site has removed so far is judged by its old role
 		}
 		m.world.say("model: %s is the %s of %s", s.id, [...]string{roleAbsent: "former holder", roleWriter: "writer", roleFormer: "former writer", roleCopy: "copy"}[r], t.name)
-		c.adopts, c.changing, c.tookOver, c.since, m.rolesChangedAt = false, false, false, m.world.now, m.world.now
 		if r == roleCopy && c.role != roleAbsent && upstream != nil {
 			m.givesWay(t, s, upstream)
 		}
+		c.adopts, c.changing, c.tookOver, c.since, m.rolesChangedAt = false, false, false, m.world.now, m.world.now
 		if r == roleCopy && c.dropped && upstream != nil && t.copies[upstream.index].knewAt == 0 {
 			t.deletedAt = 0 // a second writer has kept the topic, and its records count now
 		}

@@ -24,9 +24,16 @@ func (m *model) settingsChange(s *site, name string) (answered func()) {
 }
 
 func (m *model) topicDeleted(s *site, name string) (undo func()) {
-	t := m.topicAt(s, name)
+	m.checkLogs()
+	t := m.lastTopicAt(s, name)
 	if t == nil {
 		return func() {}
+	}
+	// A failback that finds different topics of one name advises to delete one. The other then counts, although it was deleted once.
+	for _, older := range m.topics {
+		if older != t && older.name == name && m.conflicts[name] && older.copies[s.index].dropped {
+			older.deletedAt = 0
+		}
 	}
 	c := &t.copies[s.index]
 	dropped, deleted := c.dropped, t.deleted

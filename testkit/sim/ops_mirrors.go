@@ -144,6 +144,9 @@ func (o *operatorRun) watchMirrors(at *site, text string, watch func(string)) er
 				o.model.accept(listed[len(listed)-1], o.shown)
 			}
 		}
+		if named := quotedTopic.FindStringSubmatch(message); named != nil && strings.Contains(message, "delete the topic at one site") {
+			o.model.conflicts[named[1]] = true
+		}
 		if o.world.say("clusterctl: %s", strings.TrimSpace(message)); watch != nil {
 			watch(message)
 		}

@@ -78,7 +78,7 @@ func (o *operatorRun) insist(at *site, text string) error {
 		case says("--accept-source") && !line.has("--accept-source"):
 			o.retries = 0
 			return o.mirrors(at, text+" --accept-source")
-		case says("different topics"):
+		case says("different topics"), says("delete the topic on this cluster"):
 			if err := o.deleteTopic(loser, topic); err != nil {
 				return err
 			}

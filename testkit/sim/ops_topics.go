@@ -73,7 +73,7 @@ func (o *operatorRun) recreateTopic(at *site, s Step) error {
 
 func (o *operatorRun) deleteTopic(at *site, name string) error {
 	return o.command(at, "topics delete "+name, commandTimeout, func(ctx context.Context) error {
-		t := o.model.topicAt(at, name)
+		t := o.model.lastTopicAt(at, name)
 		undo := o.model.topicDeleted(at, name)
 		o.attended = o.attended || !at.serviceOpen()
 		got, err := (&kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 1000, TopicNames: []string{name}}).RequestWith(ctx, o.clients[at.index])

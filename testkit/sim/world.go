@@ -161,6 +161,7 @@ func (w *world) found(id, format string, args ...any) {
 		if !slices.ContainsFunc(w.failures, func(f failure) bool { return f.ID == id }) {
 			w.failures = append(w.failures, failure{*w.violation, w.now})
 		}
+		w.sayState()
 		w.say("VIOLATION %s", w.violation)
 	}
 }
