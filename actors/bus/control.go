@@ -147,7 +147,7 @@ func superseded(b *Bus, cmd mirror.SendSupersede, resp *messages.SupersedeMirror
 			continue
 		}
 		a.Code, a.Text, a.Outcome = perr.Code(r.ErrorCode), text(r.ErrorMessage), mirror.Outcome(r.Outcome)
-		a.Era, a.Newest = core.Era(r.Era), core.Generation(r.NewestGeneration)
+		a.Era, a.Newest, a.Partitions = core.Era(r.Era), core.Generation(r.NewestGeneration), r.PartitionCount
 		for _, e := range r.Ends {
 			a.Ends = append(a.Ends, mirror.End{Partition: e.Partition, LEO: core.Offset(e.LogEndOffset), LogStart: core.Offset(e.LogStartOffset)})
 		}

@@ -234,6 +234,9 @@ type SupersedeMirrorTopicsResponseTopicResult struct {
 	NewestGeneration int64
 	// After a SWITCHOVER: where every partition ends.
 	Ends []SupersedeMirrorTopicsResponseEnd
+	// After a SWITCHOVER. It includes new partitions that the destination has not reported, which are
+	// empty and not in Ends.
+	PartitionCount int32
 }
 
 // Default sets every field to its default.
@@ -260,7 +263,17 @@ func (m *SupersedeMirrorTopicsResponseTopicResult) appendTo(b []byte, version in
 		b = m.Ends[i].appendTo(b, version, flexible)
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.PartitionCount != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.PartitionCount != 0 {
+			b = wire.AppendTag(b, 11902, func(b []byte) []byte {
+				b = wire.AppendInt32(b, m.PartitionCount)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -281,7 +294,16 @@ func (m *SupersedeMirrorTopicsResponseTopicResult) readFrom(r *wire.Reader, vers
 		}
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 11902:
+				func(r *wire.Reader) {
+					m.PartitionCount = r.Int32()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -286,6 +286,7 @@ type SupersedeAnswered struct {
 	Era        core.Era
 	Newest     core.Generation // not 0: superseded by a newer command
 	Ends       []End           // where the source ends, by partition
+	Partitions int32           // the source's count, or 0 if it does not say
 	Fresh      core.Incarnation
 }
 

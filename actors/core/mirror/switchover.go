@@ -126,6 +126,11 @@ func (w *turn) committed(c SupersedeAnswered) {
 		return // it is asked again
 	}
 	t := w.t
+	// The source does not wait for partitions that were added just before the fence, because they are still empty.
+	if int(c.Partitions) > len(t.Partitions) && c.Partitions <= maxPartitions && t.phase() != Stopping {
+		w.happen(PartitionsAdded{Topic: t.Topic, Count: c.Partitions})
+		w.grow()
+	}
 	ev := SwitchoverCommitted{Topic: t.Topic, Era: c.Era, AtMs: w.now.Wall}
 	for _, e := range c.Ends {
 		if e.Partition >= 0 && int(e.Partition) < len(t.Partitions) && verifyEnds {

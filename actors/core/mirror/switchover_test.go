@@ -86,6 +86,20 @@ func TestASwitchoverRunsInOrder(t *testing.T) {
 	}
 }
 
+func TestSwitchoverAddsThePartitionsThatWereNotReportedYet(t *testing.T) { // X27
+	d := switching(t)
+	effects := d.ended(SupersedeAnswered{Outcome: Superseded, Era: 1, Ends: []End{{LEO: 10}, {Partition: 1, LEO: 10}}, Partitions: partitions + 1})
+	if g := last[GrowLocalTopic](t, effects); g.Count != partitions+1 {
+		t.Fatalf("asked for %d partitions", g.Count)
+	}
+	d.do(LocalTopicGrown{Topic: topicA, Count: partitions + 1})
+	d.tick(tickNs)
+	d.local(100)
+	if got := d.describe(); got.Phase != Stopped || len(got.Partitions) != partitions+1 {
+		t.Fatalf("described %+v", got)
+	}
+}
+
 // The end of a source that elects a leader after the commit is asked for, and taken, while this copy waits for it.
 func TestAnEndThatMovesIsWaitedForNoLonger(t *testing.T) {
 	d := switching(t)

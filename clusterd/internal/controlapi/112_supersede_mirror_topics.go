@@ -65,6 +65,9 @@ func Supersede(c *broker.Cluster, sender registration.Sender, r *messages.Supers
 			}
 			out.ErrorCode, out.ErrorMessage = int16(e.Code), text(e.Text)
 			out.Outcome, out.Era, out.NewestGeneration = int8(e.Outcome), int64(e.Era), int64(e.Newest)
+			if topic, exists := c.Newest().Topic(t.TopicId); exists && len(e.Ends) > 0 {
+				out.PartitionCount = int32(len(topic.Partitions))
+			}
 			for _, end := range e.Ends {
 				at := messages.NewSupersedeMirrorTopicsResponseEnd()
 				at.Partition, at.LeaderEpoch, at.LogEndOffset = end.Partition, int32(end.LeaderEpoch), int64(end.LEO)
