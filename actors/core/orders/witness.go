@@ -62,6 +62,8 @@ type WitnessClaim struct {
 	// that destination has failed over nevertheless, which takes force, and serves the clients (V25).
 	AloneFirst bool `json:"aloneFirst,omitempty"`
 	FailedOver bool `json:"failedOver,omitempty"`
+	// WasAlone is set if an earlier run of a source was alone, until the standby has confirmed every log or the site has only copies (V18).
+	WasAlone bool `json:"wasAlone,omitempty"`
 	// Empty is set if a source has no topic that the mirror selects or has registered.
 	Empty bool `json:"empty,omitempty"`
 	// Writes is set if a source has a topic of the pair that accepts records without the other site (V26).

@@ -195,10 +195,14 @@ func TestRestoredSourceRecallsItsRelease(t *testing.T) {
 		run(t, func(t *testing.T, p *pair) {
 			p.after(0, func() { p.linkDown, p.east.alone = time.Now(), released })
 			p.after(2*time.Second, func() {})
-			p.restart(t, p.east, func() { p.east.alone, p.west.alone = false, true })
-			p.after(2*time.Second, func() {})
-			if p.east.WasAlone("west") != released || p.east.WasAlone("north") {
-				t.Errorf("released %v, but east does not say so of west alone", released)
+			for restarts := 1; restarts <= 2; restarts++ {
+				p.restart(t, p.east, func() { p.east.alone, p.west.alone = false, true })
+				p.after(2*time.Second, func() {})
+				if p.east.WasAlone("west") != released || p.east.WasAlone("north") {
+					t.Errorf("released %v, but after %d restarts east does not say so of west alone", released, restarts)
+				}
+				p.after(0, func() { p.linkDown = time.Time{} }) // a report of the mirror ends the inherited bit
+				p.after(2*time.Second, func() {})
 			}
 		})
 	}

@@ -72,8 +72,6 @@ type loop struct {
 	finishing    finishing
 	stop         stopWatch
 	aloneFirst   bool // as written last
-	// earlierRunWasAlone lasts until the standby has confirmed every log, or this site has only copies.
-	earlierRunWasAlone bool
 }
 
 func newLoop(t *term) *loop {
@@ -279,7 +277,7 @@ func (l *loop) beat(b observation, operator *request) error {
 	cancel()
 	if err == nil {
 		l.series, l.aloneFirst = l.series.Confirm(b.peer.WitnessEntry), entry.Source.AloneFirst
-		l.locked(func() { l.wasAlone, l.hasPeerEntry = l.aloneFirst || l.earlierRunWasAlone, b.peer.Run != "" })
+		l.locked(func() { l.wasAlone, l.hasPeerEntry = l.aloneFirst || entry.Source.WasAlone, b.peer.Run != "" })
 	}
 	if !l.series.MayAct() {
 		return fmt.Errorf("this site cannot write to the witness (%w)", err)

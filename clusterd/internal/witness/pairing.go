@@ -169,8 +169,8 @@ func (l *loop) inherit(b *observation, key core.MirrorKey) {
 	l.locked(func() { reported = l.mirrorReported })
 	own := l.ownEntry(*b)
 	l.inherited.Keep(own, &b.next, reported, b.mirror.Contacted)
-	if l.earlierRunWasAlone || own.Run != b.next.Run && own.Source.Alone {
-		l.earlierRunWasAlone = (b.mirror.Alone || l.leftBehind != "") && (!b.peer.Destination.Follows() || !l.allArmed(l.Site.Newest(), key))
+	if own.Source.WasAlone || own.Run != b.next.Run && own.Source.Alone {
+		b.next.Source.WasAlone = (b.mirror.Alone || l.leftBehind != "") && (!b.peer.Destination.Follows() || !l.allArmed(l.Site.Newest(), key))
 	}
 }
 
