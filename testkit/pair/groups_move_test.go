@@ -170,6 +170,24 @@ func TestGroupDeletedWhileASyncMirrorIsDownStaysDeleted(t *testing.T) { // X20
 	west.wantGroupOffset(t, "billing", "orders", 0)
 }
 
+func TestGroupDeletedWhileItsTopicIsPausedStaysDeleted(t *testing.T) { // X20
+	t.Parallel()
+	east, west := pairForGroups(t)
+	east.createTopic(t, "refunds", 1)
+	west.runMirrors(t, 0, "--start --mirror dr --topics refunds --sync --wait")
+	for _, topic := range []string{"orders", "refunds"} {
+		east.commitOffset(t, "retired", topic, 0)
+		west.awaitGroupOffset(t, "retired", topic, 0)
+	}
+	west.runMirrors(t, 0, "--alter --mirror dr --topics refunds --async --wait")
+	west.runMirrors(t, 0, "--pause --mirror dr --topics refunds --wait")
+	_, err := east.kadm().DeleteGroup(soon(t), "retired")
+	noError(t, err)
+	west.awaitGroupOffset(t, "retired", "orders", -1)
+	west.runMirrors(t, 0, "--resume --mirror dr --topics refunds --wait")
+	west.awaitGroupOffset(t, "retired", "refunds", -1)
+}
+
 func TestGroupDeletedAtTheActingWriterStaysDeleted(t *testing.T) {
 	t.Parallel()
 	east, west := pairForGroups(t)

@@ -222,6 +222,21 @@ func TestCommitWithoutRecordsWaitsForTheStandby(t *testing.T) {
 	west.wantGroupOffset(t, "copier", "orders", 3)
 }
 
+func TestCommitWithoutRecordsSurvivesRightAfterARestartOfTheSource(t *testing.T) {
+	t.Parallel()
+	east, west := copierPair(t, "orders,copies")
+	app := east.copyOrders(t, numbered("copied", 1))
+	spread(t, east.manualClient(t), "orders", numbered("filtered", 1))
+	noError(t, app.Begin())
+	noError(t, app.PollFetches(soon(t)).Err())
+	east.Kill()
+	east.restart(t)
+	noError(t, app.commit(soon(t)))
+	east.Kill()
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+	west.wantGroupOffset(t, "copier", "orders", 2)
+}
+
 func TestOldSiteRefusesOffsetsWhileItHandsOver(t *testing.T) {
 	t.Parallel()
 	east, west := copierPair(t, "orders,copies")

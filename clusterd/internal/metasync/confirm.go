@@ -49,7 +49,7 @@ func (r *runner) storedLastRead() bool {
 		return true
 	}
 	for _, t := range r.topics {
-		if t.follows() && !r.readSince(t.since) {
+		if t.follows() && (!r.readSince(t.since) || t.withholdsOffsets()) {
 			return false
 		}
 	}

@@ -19,7 +19,7 @@ func (r *runner) settle() {
 	next := quiet{on: true, queried: make(map[string]bool, len(r.topics))}
 	for name, t := range r.topics {
 		if t.follows() || t.suspended {
-			if t.opening() || !r.readSince(t.since) || r.keepsOwnGroups(t) {
+			if t.opening() || !r.readSince(t.since) || r.keepsOwnGroups(t) || t.withholdsOffsets() {
 				return
 			}
 			next.queried[name], next.followed = true, next.followed || t.follows()

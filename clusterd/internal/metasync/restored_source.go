@@ -28,10 +28,12 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 		return
 	}
 	if r.sourceRun.feed != u.cursor.feed {
+		if r.sourceRun.feed != uuid.Nil { // after a restart of this site, the partitions themselves wait to be compared
+			r.deferOffsets()
+		}
 		r.sourceRun = sourceRun{feed: u.cursor.feed, seenAt: r.inFlight.started}
 		// A restart of this site raises no doubt about the source.
 		r.sourceRun.trusted = r.name == r.WitnessedMirror && r.store.get(successKey(r.name)).TrustedFeed == u.cursor.feed
-		r.deferOffsets()
 	}
 	if r.sourceRun.trusted {
 		return
@@ -66,6 +68,9 @@ func (r *runner) deferOffsets() {
 	}
 	r.describedAt = time.Time{}
 }
+
+// withholdsOffsets reports whether a read must not be confirmed yet, because a failover would not store its offsets.
+func (t *mirroredTopic) withholdsOffsets() bool { return t.uncompared && t.Phase == mirror.Sync }
 
 // isCompared reports whether every partition of a topic is being fetched in the mirror's current session.
 func (r *runner) isCompared(t *mirroredTopic) bool {

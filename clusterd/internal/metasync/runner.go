@@ -65,6 +65,8 @@ type session struct {
 	policies      policySync
 	settingsDirty bool
 	namesDirty    map[task]bool
+	// missedDeletions asks for a complete read. The feed names a deleted group once, and a topic that did not follow then keeps its offsets.
+	missedDeletions bool
 }
 
 type read struct {
@@ -241,6 +243,9 @@ func (r *runner) startRead(ctx context.Context) {
 	if err != nil {
 		r.readErr, r.nextRead = err, r.env.Now().Add(retryInterval)
 		return
+	}
+	if r.missedDeletions {
+		r.reader.cursor, r.missedDeletions = cursor{}, false
 	}
 	q.live, q.report = r.liveMirroredGroups(ctx), r.standbyReport(urgent)
 	reader, next := r.reader, &read{started: r.env.Now(), done: make(chan struct{})}

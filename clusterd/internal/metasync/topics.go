@@ -145,6 +145,7 @@ func (r *runner) followTopic(d mirror.TopicDescription) *mirroredTopic {
 	if t == nil || t.Topic != d.Topic || t.Incarnation != d.Incarnation || !next.stopping() && t.follows() != next.follows() {
 		r.cleanup.revoke(d.Topic)
 		r.offsets.forget(d.Name)
+		r.missedDeletions = r.missedDeletions || t != nil && !t.stopping() && !t.follows() && next.follows()
 		next.uncompared = t != nil && t.Topic == d.Topic && (t.foreign || t.uncompared)
 		return next
 	}
