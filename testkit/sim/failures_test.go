@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"encoding/json"
 	"os"
 	"strings"
 	"testing"
@@ -17,6 +18,23 @@ func TestOpenFailuresStillFail(t *testing.T) {
 			if reproduce(f.Replay).Violation == nil || f.Sees == "" {
 				t.Errorf("the replay passes: %q. Remove it from open_failures.json if that is fixed. "+
 					"If only the timing has changed, remove it too, and get a new replay from `testkit sim operator --shrink`", f.Sees)
+			}
+		})
+	}
+}
+
+// These faults need so many steps that no smaller test shows them.
+func TestFixedFailuresStayFixed(t *testing.T) {
+	testenv.Long(t)
+	file, err := os.ReadFile("testdata/fixed_failures.json")
+	testenv.Must(t, err)
+	var fixed []openFailure
+	testenv.Must(t, json.Unmarshal(file, &fixed))
+	for _, f := range fixed {
+		t.Run(f.Replay.Failure, func(t *testing.T) {
+			t.Parallel()
+			if result := play(f.Replay); len(result.Failures) > 0 {
+				t.Errorf("%s\n%s", f.Sees, strings.Join(transcript(result), "\n"))
 			}
 		})
 	}

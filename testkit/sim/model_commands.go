@@ -216,8 +216,9 @@ func (m *model) moved(t *modelTopic, from, to *site, verb mirror.Verb) {
 	}
 	if t.isOutput() {
 		for _, x := range m.transactions {
-			if x.movedTo.add(to); verb == mirror.VerbSwitchover && x.endedAt != 0 && !x.exposed.has(from) {
+			if x.movedTo.add(to); verb == mirror.VerbSwitchover && x.endedAt != 0 && x.exposed.has(to) && !x.exposed.has(from) {
 				x.exposed.remove(to)
+				x.exposedUntil = m.world.now
 			}
 		}
 		if m.movedAt = append(m.movedAt, m.world.now); verb != mirror.VerbSwitchover {
