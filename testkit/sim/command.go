@@ -102,7 +102,10 @@ func (c *oneCommand) Run() error {
 		}
 	}
 	for _, f := range result.Failures {
-		fmt.Printf("open failure at %.2fs: %s\n", float64(f.at)/1e9, &f.Violation)
+		fmt.Printf("another failure than the replay's, at %.2fs: %s\n", float64(f.at)/1e9, &f.Violation)
+	}
+	if len(result.Failures) > 0 {
+		return errViolated
 	}
 	fmt.Printf("no violation in %s simulated, %d acked batches, trace %016x\n", time.Duration(result.At), result.Counts.Acked, result.Trace)
 	return nil

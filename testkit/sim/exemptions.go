@@ -8,7 +8,7 @@ import (
 
 // This file has everything that the model of an operator run does not demand. Each exemption quotes the sentence of
 // docs/guarantees.md that makes it inherent. It starts with an accepted command or a restore, and ends when protection
-// returns. What only makes the product fail belongs in open_failures.json instead.
+// returns.
 type exemption int
 
 const (

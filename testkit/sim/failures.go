@@ -1,8 +1,6 @@
 package sim
 
 import (
-	_ "embed"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -17,27 +15,7 @@ type failure struct {
 	at int64
 }
 
-// openFailure is a fault of the product that is known and not yet fixed.
-type openFailure struct {
-	Sees   string // what a user sees
-	Replay Replay
-}
-
-//go:embed open_failures.json
-var openFailuresFile []byte
-
-var openFailures = func() (list []openFailure) {
-	if err := json.Unmarshal(openFailuresFile, &list); err != nil {
-		panic(fmt.Sprint("open_failures.json: ", err))
-	}
-	return list
-}()
-
-func isOpen(kind string) bool {
-	return slices.ContainsFunc(openFailures, func(f openFailure) bool { return f.Replay.Failure == kind })
-}
-
-// fail notes a failure and lets the run go on, so that an open failure does not hide the others.
+// fail notes a failure and lets the run go on, so that it does not hide the others.
 func (w *world) fail(kind, format string, args ...any) {
 	if w.violation != nil || slices.ContainsFunc(w.failures, func(f failure) bool { return f.ID == kind }) {
 		return
@@ -50,11 +28,11 @@ func (w *world) fail(kind, format string, args ...any) {
 	}
 }
 
-// judge sets the violation of an operator run: the failure that its replay asks for, or else the first that is not open.
+// judge sets the violation of an operator run: the failure that its replay asks for, or the first if it asks for none.
 func (r *Result) judge() {
 	r.Violation = nil
 	for _, f := range r.Failures {
-		if f.ID == r.Failure || r.Failure == "" && !isOpen(f.ID) {
+		if f.ID == r.Failure || r.Failure == "" {
 			r.Violation, r.At = &f.Violation, f.at
 			return
 		}

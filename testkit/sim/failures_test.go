@@ -9,26 +9,15 @@ import (
 	"lockstep/testkit/testenv"
 )
 
-// A fix must remove its failure from the list, or the list would hide its return.
-func TestOpenFailuresStillFail(t *testing.T) {
-	testenv.Long(t)
-	for _, f := range openFailures {
-		t.Run(f.Replay.Failure, func(t *testing.T) {
-			t.Parallel()
-			if reproduce(f.Replay).Violation == nil || f.Sees == "" {
-				t.Errorf("the replay passes: %q. Remove it from open_failures.json if that is fixed. "+
-					"If only the timing has changed, remove it too, and get a new replay from `testkit sim operator --shrink`", f.Sees)
-			}
-		})
-	}
-}
-
 // These faults need so many steps that no smaller test shows them.
 func TestFixedFailuresStayFixed(t *testing.T) {
 	testenv.Long(t)
 	file, err := os.ReadFile("testdata/fixed_failures.json")
 	testenv.Must(t, err)
-	var fixed []openFailure
+	var fixed []struct {
+		Sees   string // what a user saw
+		Replay Replay
+	}
 	testenv.Must(t, json.Unmarshal(file, &fixed))
 	for _, f := range fixed {
 		t.Run(f.Replay.Failure, func(t *testing.T) {
@@ -48,23 +37,6 @@ func TestEveryExemptionQuotesTheGuarantees(t *testing.T) {
 		if e.sentence == "" || !strings.Contains(text, e.sentence) {
 			t.Errorf("the exemption %q quotes %q, which docs/guarantees.md does not say", e.name, e.sentence)
 		}
-	}
-}
-
-func TestOnlyAnUnlistedFailureFailsARun(t *testing.T) {
-	listed := openFailures
-	t.Cleanup(func() { openFailures = listed })
-	openFailures = []openFailure{{Replay: Replay{Failure: "a listed kind"}}}
-	var w world
-	w.fail("a listed kind", "listed")
-	r := Result{Failures: w.failures}
-	if r.judge(); r.Violation != nil {
-		t.Errorf("an open failure gives %s", r.Violation)
-	}
-	w.fail("a new kind", "not listed")
-	r.Failures = w.failures
-	if r.judge(); r.Violation == nil || r.Violation.ID != "a new kind" {
-		t.Errorf("a failure that is not listed gives %v", r.Violation)
 	}
 }
 

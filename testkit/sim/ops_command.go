@@ -16,7 +16,7 @@ type operatorCommand struct {
 	From    uint64        `help:"First seed. By default it is derived from the hash of the current commit."`
 	For     time.Duration `default:"24h" help:"Stop after this long."`
 	Off     string        `help:"Disable this rule. Requires a build with -tags mutants."`
-	Shrink  bool          `help:"Shrink the run that is shown for each kind of failure that is not listed."`
+	Shrink  bool          `help:"Shrink the run that is shown for each kind of failure."`
 	Witness bool          `help:"Play only seeds that have a witness, which are the even ones."`
 	Workers int           `default:"0" help:"Parallel runs; 0 for one per core."`
 }
@@ -42,14 +42,13 @@ func (c *operatorCommand) Run() error {
 	stop()
 	fmt.Println(t.line())
 	for _, kind := range sortedKeys(t.operators.kinds) {
-		if first := t.operators.kinds[kind].first; !isOpen(kind) {
-			first.Failure = kind
-			if first.judge(); c.Shrink {
-				first = shrink(first)
-			}
-			if err := explain(os.Stdout, first, false); err != nil {
-				return err
-			}
+		first := t.operators.kinds[kind].first
+		first.Failure = kind
+		if first.judge(); c.Shrink {
+			first = shrink(first)
+		}
+		if err := explain(os.Stdout, first, false); err != nil {
+			return err
 		}
 	}
 	if t.operators.print(os.Stdout); len(t.violations) > 0 {
@@ -67,11 +66,11 @@ func (c *operatorCommand) seed(i int) uint64 {
 
 // operatorTally counts runs: those that failed, and those in which each check and each exemption applied.
 type operatorTally struct {
-	runs, failed, unlisted int
-	steps, records         []int
-	checked                [len(coverageNames)]int
-	excused                [len(exemptions)]int
-	kinds                  map[string]*kindTally
+	runs, failed   int
+	steps, records []int
+	checked        [len(coverageNames)]int
+	excused        [len(exemptions)]int
+	kinds          map[string]*kindTally
 }
 
 type kindTally struct {
@@ -86,9 +85,6 @@ func (t *operatorTally) add(r Result) {
 	}
 	t.runs, t.failed = t.runs+1, t.failed+min(len(r.Failures), 1)
 	t.steps, t.records = append(t.steps, len(drawnSteps(r.Played, operatorDeadline))), append(t.records, r.Counts.Acked)
-	if r.Violation != nil {
-		t.unlisted++
-	}
 	for i, n := range r.Coverage {
 		t.checked[i] += min(n, 1)
 	}
@@ -129,14 +125,9 @@ func (t *operatorTally) print(out io.Writer) {
 	}
 	b.WriteString("\nRuns that failed, by kind\n")
 	for _, kind := range sortedKeys(t.kinds) {
-		if k := t.kinds[kind]; isOpen(kind) {
-			row(k.runs, kind)
-		} else {
-			row(k.runs, fmt.Sprintf("%s (NOT LISTED; seed %d)", kind, k.first.Seed))
-		}
+		row(t.kinds[kind].runs, fmt.Sprintf("%s (seed %d)", kind, t.kinds[kind].first.Seed))
 	}
 	fmt.Fprintf(&b, "\n%d operator runs; the median has %d steps and %d acknowledged records\n", t.runs, median(t.steps), median(t.records))
 	row(t.failed, "failed")
-	row(t.unlisted, "failed in a way that is not listed")
 	_, _ = io.WriteString(out, b.String())
 }

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"strings"
 	"testing"
 )
 
@@ -11,11 +10,6 @@ func playOnPair(t *testing.T, steps ...Step) Result {
 	result := playOn(t, func(o Options) bool {
 		return o.Destinations == 1 && o.Operator.Witness != nil && !o.Operator.transacts()
 	}, steps...)
-	for _, f := range result.Failures {
-		if strings.HasPrefix(f.ID, ruleAutomatic+" no") {
-			t.Error(&f.Violation)
-		}
-	}
 	if result.Coverage[coverUnattended] == 0 {
 		t.Error("the run did not demand that the pair is ready again")
 	}

@@ -22,7 +22,7 @@ type Replay struct {
 	Scenario  string `json:",omitempty"` // implies MultiNode, and decides how long the faults last
 
 	Operator bool   `json:",omitempty"` // an operator run, whose seed also decides the kinds of site
-	Failure  string `json:",omitempty"` // the kind of failure that it must show, open or not
+	Failure  string `json:",omitempty"` // the kind of failure that it must show
 	Timing   uint64 `json:",omitempty"` // another schedule for the same sites and steps
 	Steps    []Step `json:",omitzero"`  // what its operator does; nil draws them from the seed
 
