@@ -177,16 +177,6 @@ func (m *model) topic(id core.TopicID) *modelTopic {
 // topicAt is nil if the site has no topic of that name.
 func (m *model) topicAt(s *site, name string) *modelTopic { return m.topic(s.proc.newest.Names[name]) }
 
-// lastTopicAt is topicAt, also for a site that is starting and whose image is still empty.
-func (m *model) lastTopicAt(s *site, name string) *modelTopic {
-	for _, t := range slices.Backward(m.topics) {
-		if !s.proc.ready && t.name == name && t.copies[s.index].role != roleAbsent {
-			return t
-		}
-	}
-	return m.topicAt(s, name)
-}
-
 func (m *model) roleOf(s *site, name string) role {
 	if t := m.topicAt(s, name); t != nil {
 		return t.copies[s.index].role

@@ -23,6 +23,16 @@ func (m *model) settingsChange(s *site, name string) (answered func()) {
 	return func() { c.adopts = false }
 }
 
+// lastTopicAt is topicAt, also for a site that is starting and whose image is still empty.
+func (m *model) lastTopicAt(s *site, name string) *modelTopic {
+	for _, t := range slices.Backward(m.topics) {
+		if !s.proc.ready && t.name == name && t.copies[s.index].role != roleAbsent {
+			return t
+		}
+	}
+	return m.topicAt(s, name)
+}
+
 func (m *model) topicDeleted(s *site, name string) (undo func()) {
 	m.checkLogs()
 	t := m.lastTopicAt(s, name)
