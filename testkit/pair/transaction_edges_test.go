@@ -42,8 +42,12 @@ func (d *datacenter) askCoordinator(t *testing.T, request kmsg.Request) (err err
 			err = kerr.ErrorForCode(r.ErrorCode)
 		case *kmsg.InitProducerIDResponse:
 			err = kerr.ErrorForCode(r.ErrorCode)
+		case *kmsg.AddOffsetsToTxnResponse:
+			err = kerr.ErrorForCode(r.ErrorCode)
+		case *kmsg.TxnOffsetCommitResponse:
+			err = kerr.ErrorForCode(r.Topics[0].Partitions[0].ErrorCode)
 		}
-		return fmt.Sprint(err), !errors.Is(err, kerr.ConcurrentTransactions)
+		return fmt.Sprint(err), !errors.Is(err, kerr.ConcurrentTransactions) && !errors.Is(err, kerr.CoordinatorLoadInProgress)
 	})
 	return err
 }
@@ -225,13 +229,20 @@ func TestCommitWithoutRecordsWaitsForTheStandby(t *testing.T) {
 func TestCommitWithoutRecordsSurvivesRightAfterARestartOfTheSource(t *testing.T) {
 	t.Parallel()
 	east, west := copierPair(t, "orders,copies")
-	app := east.copyOrders(t, numbered("copied", 1))
+	east.copyOrders(t, numbered("copied", 1)).Close()
 	spread(t, east.manualClient(t), "orders", numbered("filtered", 1))
-	noError(t, app.Begin())
-	noError(t, app.PollFetches(soon(t)).Err())
+	topics, err := east.kadm().ListTopics(soon(t), "orders")
+	noError(t, err)
+	// The requests are sent one by one, because a group session aborts if one of its heartbeats falls into the outage.
+	id, epoch, err := east.manualClient(t, kgo.TransactionalID("filter")).ProducerID(soon(t))
+	noError(t, err)
+	noError(t, east.askCoordinator(t, &kmsg.AddOffsetsToTxnRequest{TransactionalID: "filter", ProducerID: id, ProducerEpoch: epoch, Group: "copier"}))
+	noError(t, east.askCoordinator(t, &kmsg.TxnOffsetCommitRequest{TransactionalID: "filter", ProducerID: id, ProducerEpoch: epoch, Group: "copier", Generation: -1,
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "orders", TopicID: topics["orders"].ID,
+			Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 2, LeaderEpoch: -1}}}}}))
 	east.Kill()
 	east.restart(t)
-	noError(t, app.commit(soon(t)))
+	noError(t, east.askCoordinator(t, &kmsg.EndTxnRequest{TransactionalID: "filter", ProducerID: id, ProducerEpoch: epoch, Commit: true}))
 	east.Kill()
 	west.runMirrors(t, 0, "--failover --mirror dr --wait")
 	west.wantGroupOffset(t, "copier", "orders", 2)
