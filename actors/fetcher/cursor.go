@@ -48,7 +48,7 @@ type cursor struct {
 
 	begins    core.Offset    // where the adopted source epoch begins there; Unknown: of a source that states its gates
 	successor core.ClusterID // to which the source has handed the topic over, in its newest answer
-	stated    bool           // the newest answer carried evidence
+	stated    bool           // the newest answer or check carried evidence
 	unsynced  bool           // which said that the source runs with durability=os
 	sourceHW  core.Offset
 	tracked   core.Offset // the source HW last handed to the partition actor

@@ -40,7 +40,7 @@ func (f *fetcher) receiveCheck(m checked, now time.Time) {
 		}
 		c.cut, c.begins, c.source = r.cut(), r.begins, r.source
 		c.cut.skipped = beyondShared(c.cut.skipped, c.Rejoin)
-		c.noEpochs = r.noEpochs
+		c.noEpochs, c.stated = r.noEpochs, r.stated
 		recopy := c.Recopy && !c.recopied
 		f.ask(c, asked{offset: r.next, givesUp: r.rejoining && c.Rejoin.Force, recopy: recopy}, func(ref core.RequestID) partition.Command {
 			return partition.AdoptSource{Ref: ref, Session: c.Session, SourceEpoch: r.epoch, SourceIncarnation: r.source,

@@ -69,3 +69,17 @@ func TestAThrottledMirrorOfAPlainSourceWaits(t *testing.T) {
 		}
 	})
 }
+
+// The response shows a restored copy what it has lost, so it must not wait for the bytes that another partition has used.
+func TestThrottledPartitionIsAskedFromItsFirstFetch(t *testing.T) {
+	testenv.Waits(t)
+	t.Parallel()
+	r := newRig(t, 2, nil)
+	r.config["replication.throttled.rate"] = "1"
+	r.home.add(r.id(0), 1)
+	r.mirror(1, mirror.FetchSync)
+	r.peer.produce(0, 60, false)
+	r.upTo(0, 60)
+	r.home.add(r.id(1), 1)
+	r.peer.awaitFetch(func(q peerFetch) bool { return q.Partition == 1 && q.Sync })
+}

@@ -201,6 +201,9 @@ func (s *State) beginTerm(e TermBegan) {
 	}
 }
 
+// overtakenWithin is how soon an overtaken report follows the newer one, in ns.
+const overtakenWithin = int64(1e9)
+
 func (s *State) heard(e FloorHeard) {
 	r := e.Report
 	gates := s.ownGates()
@@ -215,6 +218,13 @@ func (s *State) heard(e FloorHeard) {
 			g.Floor = r.Floor
 		}
 		newest := !g.Heard || r.DestEpoch > g.DestEpoch || (r.DestEpoch == g.DestEpoch && r.Seq > g.Seq)
+		switch {
+		case r.Floor >= g.Floor:
+			g.Regressed = false
+		case newest && r.Floor != core.Unknown, !newest && e.At-g.LastReport > overtakenWithin:
+			// A restored mirror numbers its reports from the start again, so they look like delayed ones.
+			g.Regressed = true
+		}
 		if newest || !underMinFromNewest {
 			g.DestEpoch, g.Seq, g.ISRSize, g.Unsynced = r.DestEpoch, r.Seq, r.ISRSize, r.Unsynced
 			g.DiskFull = r.DiskFull

@@ -151,3 +151,28 @@ func TestAGateThatHoldsIsToldWithoutAReportOfIt(t *testing.T) {
 		t.Fatalf("holds since %d, and HW is at the local end", holds(b))
 	}
 }
+
+func TestGateIsNotArmedWhileTheMirrorReportsLessThanBefore(t *testing.T) {
+	b := source(t, 10, gateOf(mirrorA)).floor(mirrorA, 10)
+	for _, step := range []struct {
+		name  string
+		pause time.Duration
+		seq   int64
+		floor core.Offset
+		armed bool
+	}{
+		{"an overtaken report", 0, 0, 4, true},
+		{"a new leader without a floor", 0, 2, core.Unknown, true},
+		{"a lower floor", 0, 3, 4, false},
+		{"the floor again", 0, 4, 10, true},
+		{"a restored mirror", 3 * time.Second, 1, core.Unknown, false},
+		{"its first floor", 0, 2, 4, false},
+	} {
+		report := healthy(mirrorA, step.floor)
+		report.Seq = step.seq
+		b.after(step.pause)
+		if got := Describe(b.do(report).s).Gates.Gates[0]; got.Armed != step.armed || got.Floor != 10 {
+			t.Fatalf("after %s: %+v", step.name, got)
+		}
+	}
+}

@@ -124,6 +124,7 @@ type gate struct {
 	HoldsSince int64
 	Unsynced   bool // its newest report said so
 	DiskFull   bool // likewise; writes are then refused as under min ISR
+	Regressed  bool // it reports less than Floor, so it may have lost records that it had confirmed
 }
 
 // Waiter is one acks=all batch that waits for HW.

@@ -120,3 +120,17 @@ func TestFetchersMayTruncateOnlyAfterTheClaimHasEnded(t *testing.T) {
 		t.Fatalf("after the reset: %+v, %+v", order, d.describe())
 	}
 }
+
+func TestRestartedCopyRenewsItsClaimOnlyAtTheGateStart(t *testing.T) {
+	d := synced(t)
+	d.restart()
+	d.pass(1e9)
+	d.evidence(0, 1, 13, 8)
+	if got := d.describe().Partitions[0].T; got != (ClaimTime{}) {
+		t.Fatalf("claims %v without the records below the gate start", got)
+	}
+	d.evidence(0, 1, 13, 13)
+	if got := d.describe().Partitions[0].T; got == (ClaimTime{}) {
+		t.Fatal("claims nothing at the gate start")
+	}
+}

@@ -130,6 +130,11 @@ func (t *topic) confirmed(ev EvidenceReported) {
 	if !t.Partitions[e.ID.Index].Armed && armedPartitionsOnly {
 		return
 	}
+	// A new source leader may not know yet that records below its gate start were acknowledged, and a copy that has
+	// just started may be a backup without them.
+	if l.claim.Clock == 0 && e.Floor < e.GateStart && firstClaimAtGateStart {
+		return
+	}
 	l.extendClaim(&e, ev.SentWall)
 }
 
