@@ -282,7 +282,7 @@ func TestAFailoverTellsTheOldSource(t *testing.T) {
 			}
 			d.restart()
 			again := all[SendSupersede](d.tick(60e9))
-			if len(again) < 10 || again[0].Generation != sent.Generation || again[0].Era != 1 {
+			if len(again) < 50 || again[0].Generation != sent.Generation || again[0].Era != 1 {
 				t.Fatalf("told %d times in a minute: %+v", len(again), again[0])
 			}
 			d.ended(SupersedeAnswered{Code: perr.CoordinatorNotAvailable})

@@ -11,6 +11,7 @@ const (
 	tickNs        = int64(200e6)
 	resendFirstNs = int64(200e6)
 	resendMostNs  = int64(5e9)
+	noticeCostNs  = int64(1e6)   // each topic adds this to the pause between failover notices
 	backOffNs     = int64(500e6) // doubling with every refusal
 	backOffMostNs = int64(60e9)
 	driveNs       = int64(1e9) // unanswered asks of a topic are repeated
@@ -97,7 +98,12 @@ func (w *turn) issue(kind int8) {
 
 // send carries the pending command once and says when it is due again.
 func (w *turn) send(attempt int32) {
-	sent := CommandSent{Topic: w.t.Topic, Attempt: attempt, Due: w.now.Mono + doubling(resendFirstNs, resendMostNs, attempt)}
+	longest := resendMostNs
+	if w.t.Pending == pendingFailover {
+		// An old source that returns may serve clients until it gets this notice. Only the cost of many topics delays it.
+		longest = min(max(driveNs, int64(len(w.s.topics))*noticeCostNs), resendMostNs)
+	}
+	sent := CommandSent{Topic: w.t.Topic, Attempt: attempt, Due: w.now.Mono + doubling(resendFirstNs, longest, attempt)}
 	if w.t.Pending == pendingStop {
 		sent.Deadline = w.t.deadline
 		if attempt == 0 {
