@@ -159,6 +159,9 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }
 	heartbeat := w.Heartbeats.HeardUntil(key)
 	heartbeatsEnded := heartbeat.After(w.began) && !recent(lastSign(heartbeat, peerAlone))
+	// A new controller may never have had a heartbeat. The witness then tells it that late reports predate a takeover.
+	failback := core.MirrorKey{Cluster: key.Cluster, Mirror: key.Mirror.Failback()}
+	heartbeatsEnded = heartbeatsEnded || !peerAlone.IsZero() && !recent(heartbeat) && !recent(w.Heartbeats.HeardUntil(failback))
 	if !isolated || silence >= timeout || heartbeatsEnded {
 		w.heardAgain = 0
 	} else if w.heardAgain == 0 {

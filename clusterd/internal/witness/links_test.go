@@ -175,3 +175,16 @@ func TestSlowWitnessIsNamedAsTheCause(t *testing.T) {
 		})
 	}
 }
+
+func TestLateReportsDoNotReopenUnderANewController(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.east.stop(); p.west.alone = true })
+		p.after(time.Second, func() { p.east.contact = image.ContactUnknown })
+		p.east.start(t)
+		p.after(timeout/2, func() {
+			if p.east.contact != image.Isolated {
+				t.Errorf("with reports from before the takeover, the contact is %v", p.east.contact)
+			}
+		})
+	})
+}
