@@ -117,6 +117,8 @@ func (c Server) AskController(ref core.RequestID, cmd controller.Command, reply 
 	case controller.CreatePartitions:
 		r.Limits = c.topicLimits()
 		cmd = r
+	case controller.DeleteTopic:
+		reply = c.deletions.track(r.ID, reply)
 	case controller.AcceptLoss:
 		r.Logs = c.logEnds(r.ID)
 		cmd = r

@@ -68,6 +68,8 @@ type Plane struct {
 	steps   runningSteps
 	changes changeLog
 
+	deletions pendingDeletions
+
 	publishing     sync.Mutex
 	creatingMirror sync.Mutex
 	claimingTopics sync.Mutex

@@ -52,7 +52,13 @@ func (c *Plane) ToRegistration() shell.Target[registration.Command] {
 }
 
 // Report implements seam.Control.
-func (c Server) Report(cmd registration.Command) { c.registration.Tell(c.withSource(cmd)) }
+func (c Server) Report(cmd registration.Command) {
+	// A deletion that was accepted just before the fence must win, or the topic would open at the other site (X27).
+	if fenced, ok := cmd.(registration.ReportFenced); ok && c.isDeleted(fenced.ID.Topic) {
+		return
+	}
+	c.registration.Tell(c.withSource(cmd))
+}
 
 // Registrations are the durable registrations, against which evidence, sync fetches and floors are checked.
 func (c *View) Registrations() registration.Ledger { return *c.shared.Load().Ledger }
