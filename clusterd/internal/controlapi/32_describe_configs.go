@@ -77,6 +77,7 @@ func (h *Handlers) answerConfigs(r *kmsg.DescribeConfigsRequest, call *Call, mir
 	resp := r.ResponseKind().(*kmsg.DescribeConfigsResponse)
 	resp.Resources = make([]kmsg.DescribeConfigsResponseResource, len(r.Resources))
 	img := h.Broker.Image()
+	shared := map[plainTopic][]kmsg.DescribeConfigsResponseResourceConfig{}
 	for i, rr := range r.Resources {
 		out := &resp.Resources[i]
 		*out = kmsg.NewDescribeConfigsResponseResource()
@@ -86,6 +87,11 @@ func (h *Handlers) answerConfigs(r *kmsg.DescribeConfigsRequest, call *Call, mir
 		// Every mirror asks for this setting. With an authorizer it is empty, so a denial would only fill the log.
 		if rr.ResourceType != kmsg.ConfigResourceTypeBroker || !slices.Equal(rr.ConfigNames, []string{natsURL}) || h.Settings[natsURL] != "" {
 			code, why = call.mayConfigure(access.DescribeConfigs, rr.ResourceType, rr.ResourceName)
+		}
+		kind, isPlain := h.plainTopic(img, rr)
+		if isPlain = isPlain && code == perr.None; isPlain && shared[kind] != nil {
+			out.Configs = shared[kind]
+			continue
 		}
 		if code == perr.None {
 			list, code, why = h.settingsOf(img, rr, mirrors, groups)
@@ -100,8 +106,28 @@ func (h *Handlers) answerConfigs(r *kmsg.DescribeConfigsRequest, call *Call, mir
 				out.Configs = append(out.Configs, describeSetting(s, r))
 			}
 		}
+		if isPlain {
+			shared[kind] = out.Configs
+		}
 	}
 	return resp
+}
+
+// plainTopic is all that tells apart the settings of topics that have none of their own. A mirror asks for thousands of them.
+type plainTopic struct {
+	minISR       int32
+	upgradesAcks bool
+}
+
+func (h *Handlers) plainTopic(img *image.Image, rr kmsg.DescribeConfigsRequestResource) (_ plainTopic, ok bool) {
+	if rr.ResourceType != kmsg.ConfigResourceTypeTopic || len(rr.ConfigNames) > 0 {
+		return plainTopic{}, false
+	}
+	topic, code := handler.FindTopic(img, rr.ResourceName, core.TopicID{}, false)
+	if code != perr.None || len(topic.Config) > 0 || len(topic.Partitions) == 0 {
+		return plainTopic{}, false
+	}
+	return plainTopic{topic.Partitions[0].MinISR, h.UpgradesWeakAcks(topic.ID)}, true
 }
 
 func (h *Handlers) settingsOf(img *image.Image, rr kmsg.DescribeConfigsRequestResource, mirrors []mirror.Description, groups map[string]group.Configured) ([]setting, perr.Code, string) {
