@@ -235,7 +235,7 @@ func (r *pairRun) settle(ctx context.Context, p plan) (_ plan, settled bool, _ e
 		r.wait(fmt.Sprintf("the writes of topic %q are moving", p.topics[i].name))
 		return p, false, nil
 	}
-	p.favor(r.Writer)
+	p.markLostHandovers(r.Writer)
 	p, doubt := p.direct()
 	if doubt == "" {
 		r.doubts = 0

@@ -81,9 +81,9 @@ func (p plan) direct() (_ plan, doubt string) {
 	return p, ""
 }
 
-// favor makes a conflict of each topic that the chosen writer has handed over, if the other site was restored to a time
-// before that. The writer would otherwise follow that site first, and give up its own newer records.
-func (p plan) favor(writer string) {
+// markLostHandovers makes a conflict of each topic that the chosen writer has handed over, if the other site was restored
+// to a time before that. The writer would otherwise follow that site first, and give up its own newer records.
+func (p plan) markLostHandovers(writer string) {
 	for i := range p.topics {
 		chosen, other := &p.topics[i].home, p.topics[i].away
 		if writer == p.away.cluster {

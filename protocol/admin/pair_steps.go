@@ -342,9 +342,14 @@ func (r *pairRun) releaseFormerMirrors(ctx context.Context, p plan, step Failbac
 		if err != nil && !permanent(err) {
 			return err
 		}
-		if err == nil && topicErrors(release.Topics) == nil {
-			r.changedOnce(fmt.Sprintf("Cluster %s no longer waits for mirror %s, because another mirror at cluster %s copies its topics", leader.cluster, name, at.cluster))
+		if err == nil {
+			err = topicErrors(release.Topics)
 		}
+		if err != nil {
+			r.wait(fmt.Sprintf("cluster %s still waits for mirror %s, and refuses to release it: %v", leader.cluster, name, err))
+			continue
+		}
+		r.changedOnce(fmt.Sprintf("Cluster %s no longer waits for mirror %s, because another mirror at cluster %s copies its topics", leader.cluster, name, at.cluster))
 	}
 	return nil
 }

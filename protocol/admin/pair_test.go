@@ -83,7 +83,7 @@ func TestChosenWriterKeepsWhatItsSuccessorHasLost(t *testing.T) {
 		east := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west", SuccessorEra: handedOverIn}}.state("east", "west")
 		west := testSite{orders: true, mirror: &describedMirror{Topics: ordersIn(phaseStopped, "failover")}}.state("west", "east")
 		p := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}
-		if p.favor("east"); p.topics[0].order() != want {
+		if p.markLostHandovers("east"); p.topics[0].order() != want {
 			t.Errorf("east handed over in era %d, and west is in era 1: order %d, want %d", handedOverIn, p.topics[0].order(), want)
 		}
 	}

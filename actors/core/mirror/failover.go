@@ -77,9 +77,9 @@ func (s *State) endsPatterns(p PatternState) bool {
 	return s.witnessed && p.Unconfirmed && len(p.Rules)+len(p.Names) == 0 && patternsEndAfterNews
 }
 
-// owesNews reports whether the source may not know that a topic was taken over. Until it does, the patterns must keep its
-// new topics closed, or it would acknowledge their records alone (V12). An active topic is about to be taken over.
-func (s *State) owesNews() bool {
+// sourceMayNotKnow reports whether the source may not know that a topic was taken over. Until it does, the patterns must
+// keep its new topics closed, or it would acknowledge their records alone (V12). An active topic is about to be taken over.
+func (s *State) sourceMayNotKnow() bool {
 	for _, t := range s.topics {
 		if t.active() && t.wants() == TypeSync || t.Pending == pendingFailover {
 			return true

@@ -96,7 +96,7 @@ func (s *State) watching(p PatternState) WatchSource {
 	selection := p.registered()
 	return WatchSource{
 		Mirror: s.name, Config: s.config, Include: selection.Patterns(pattern.Async, pattern.Sync), Exclude: p.Exclude,
-		Rules: selection.Rules, Unconfirmed: p.Unconfirmed, Deferred: s.endsPatterns(p) && s.owesNews(),
+		Rules: selection.Rules, Unconfirmed: p.Unconfirmed, Deferred: s.endsPatterns(p) && s.sourceMayNotKnow(),
 	}
 }
 
