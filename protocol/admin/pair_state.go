@@ -303,7 +303,7 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 	}
 	// The other topics come first, because a site takes nothing back from a third one while its peer writes alone.
 	if r.movedAway = nil; r.Witness {
-		r.movedAway = cmp.Or(third.movedAway(), third.reversed().movedAway())
+		r.movedAway = cmp.Or(third.movedAway(len(p.topics) == 0), third.reversed().movedAway(len(p.topics) == 0))
 	}
 	r.leftovers = map[*Client][]string{}
 	for range 2 {

@@ -64,11 +64,12 @@ func (p plan) breakCircle(m describedMirror, names []string) string {
 		m.SourceClusterId, p.home.cluster, wire.ShellQuote(m.MirrorName), wire.ShellQuote(topicsArgument(copied)), p.away.cluster)
 }
 
-// movedAway refuses topics of the pair whose writes are at a third site, where a witness cannot decide about them.
-func (p plan) movedAway() error {
+// movedAway refuses topics of the pair whose writes are at a third site, where a witness cannot decide about them. If the
+// pair has no other topics, each one that it selects counts, because both sites may have lost their records of it.
+func (p plan) movedAway(noOthers bool) error {
 	for _, m := range p.away.Mirrors {
 		names := copiesIn(m, p.topics, func(t plannedTopic, c *describedTopic) bool {
-			paired := cmp.Or(t.home.record, t.away.record) != nil || t.away.registered(p.home, p.home.name) || t.home.registered(p.away, p.away.name)
+			paired := noOthers || cmp.Or(t.home.record, t.away.record) != nil || t.away.registered(p.home, p.home.name) || t.home.registered(p.away, p.away.name)
 			return m.SourceClusterId != p.home.cluster && inSync(c) && paired && (t.home.foreign || t.home.Rival)
 		})
 		if len(names) > 0 {
