@@ -88,7 +88,8 @@ type modelTopic struct {
 	records   []*record
 	consumed  bool
 	deleted   bool  // at a current writer
-	deletedAt int64 // when that was acknowledged
+	deletedAt int64 // when that was acknowledged, by the sites in deletedBy
+	deletedBy siteSet
 	created   bool  // that was acknowledged
 	lossyAt   int64 // when a site last lost records of it, or took over without being SYNC
 }

@@ -240,7 +240,8 @@ func (m *model) moved(t *modelTopic, from, to *site, verb mirror.Verb) {
 			}
 		}
 	}
-	if t.deletedAt != 0 && t.deletedAt > m.sites[to.index].damagedAt && t.copies[from.index].dropped && (verb == mirror.VerbSwitchover || verb == mirror.VerbFailover && from.paired() && m.witnessed(to)) {
+	if t.deletedAt != 0 && t.deletedAt > m.sites[to.index].damagedAt && t.copies[from.index].dropped && t.deletedBy.has(from) &&
+		(verb == mirror.VerbSwitchover || verb == mirror.VerbFailover && from.paired() && m.witnessed(to)) {
 		m.world.fail(fmt.Sprintf("%s a deleted topic is back after a %s", ruleChange, verb), "%s was deleted at %s, and is writable at %s", t.name, from.id, to.id)
 	}
 }

@@ -74,6 +74,8 @@ type operatorRun struct {
 	recovering bool // the operator only follows advice
 	// suspended are the sites whose last status showed suspended cleanup, which their successor inherits.
 	suspended siteSet
+	// broughtBackTo is the site to which the operator has moved the writes on advice.
+	broughtBackTo *site
 
 	dir         string // of the properties files
 	lastCommand func() error

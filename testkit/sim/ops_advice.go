@@ -64,7 +64,7 @@ func (o *operatorRun) followAdvice(*site, Step) error {
 	w := o.world
 	defer w.faults.suspend()()
 	o.recovering = true
-	defer func() { o.recovering, o.paused = false, false }()
+	defer func() { o.recovering, o.paused, o.broughtBackTo = false, false, nil }()
 	for _, s := range w.sites[:2] {
 		if s.paired() && w.witness.without[s.index] {
 			_ = o.restart(s, Step{Variant: "with the witness"}) // it cannot fail

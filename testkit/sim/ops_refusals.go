@@ -20,7 +20,10 @@ func (o *operatorRun) insist(at *site, text string) error {
 		err = o.mirrors(at, text)
 	}
 	if advice := freeFirst.FindStringSubmatch(fmt.Sprint(err)); advice != nil {
-		return o.mirrors(o.world.siteNamed(core.ClusterID(advice[1])), advice[2])
+		if err = o.mirrors(o.world.siteNamed(core.ClusterID(advice[1])), advice[2]); err != nil {
+			return err
+		}
+		err = o.mirrors(at, text)
 	}
 	if o.retries++; err == nil || o.retries > 2*attempts {
 		o.retries = 0
@@ -33,7 +36,11 @@ func (o *operatorRun) insist(at *site, text string) error {
 	}
 	o.readGrownList(err.Error())
 	if advice := pairFirst.FindStringSubmatch(err.Error()); advice != nil {
-		return o.insist(o.world.siteNamed(core.ClusterID(advice[2])), advice[1])
+		there := o.world.siteNamed(core.ClusterID(advice[2]))
+		if strings.HasPrefix(advice[1], "--switchover") {
+			o.broughtBackTo = there
+		}
+		return o.insist(there, advice[1])
 	}
 	if advice := deleteThere.FindStringSubmatch(err.Error()); advice != nil {
 		if err := o.deleteTopic(o.world.siteNamed(core.ClusterID(advice[2])), advice[1]); err != nil {
@@ -118,8 +125,12 @@ func (o *operatorRun) readGrownList(refusal string) {
 	}
 }
 
-// chooseWriter prefers the site that has not lost data, or that lost it longer ago.
+// chooseWriter prefers the site to which the operator has just moved the writes. Otherwise it prefers the site that has not
+// lost data, or that lost it longer ago.
 func (o *operatorRun) chooseWriter(a, b *site) *site {
+	if o.broughtBackTo == a || o.broughtBackTo == b {
+		return o.broughtBackTo
+	}
 	if x, y := o.model.sites[a.index].damagedAt, o.model.sites[b.index].damagedAt; x < y || x == y && chance(o.random, 0.5) {
 		return a
 	}

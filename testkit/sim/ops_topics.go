@@ -84,6 +84,7 @@ func (o *operatorRun) deleteTopic(at *site, name string) error {
 			undo()
 		} else if err == nil && t != nil && t.deleted {
 			t.deletedAt, t.lossyAt = o.world.now, o.world.now // the producers' sequence numbers go with the topic
+			t.deletedBy.add(at)
 		}
 		return err
 	})
