@@ -67,6 +67,7 @@ type WitnessClaim struct {
 	// Empty is set if a source has no topic that the mirror selects or has registered.
 	Empty bool `json:"empty,omitempty"`
 	// Writes is set if a source has a topic of the pair that accepts records without the other site (V26).
+	// A destination sets it if it has only patterns, and takes the writes of a topic (V3).
 	Writes bool `json:"writes,omitempty"`
 	// Closed says why a source's service listener is closed for one of its topics. Only status reads it.
 	Closed string `json:"closed,omitempty"`
@@ -227,7 +228,7 @@ func (v WitnessView) Restored(claimedMs int64, heard bool) bool {
 
 // RefuseRelease says why the site may not announce a release, or returns "".
 func (v WitnessView) RefuseRelease(automatic bool) string {
-	if v.Peer.Destination.Alone && onlyOneSiteAlone {
+	if (v.Peer.Destination.Alone || v.Peer.Destination.Writes) && onlyOneSiteAlone {
 		return "the destination has taken over, does not mirror this site, or has records that this site has lost"
 	}
 	return v.distrust(automatic)

@@ -4,6 +4,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/pattern"
+	"lockstep/clusterd/internal/routing"
 )
 
 // A pair without topics still has users, ACLs and applications that create the next topic. No topic records who takes
@@ -15,6 +16,8 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 		b.mirror.Silence = min(b.mirror.Silence, l.Metadata.SinceLastRead())
 		b.mirror.SinceEvidence = b.mirror.Silence
 	}
+	// Patterns that an operator gives the writer end its Alone bit, although it copies nothing.
+	b.next.Destination.Writes = b.mirror.Empty && !b.mirror.Alone && routing.HasWritableTopic(l.Mirror, l.Site.Newest(), l.Site.Registrations())
 	recorded := b.own.IsOf(l.pairing) && b.own.Destination.TookOverEmpty || l.tookOverEmpty // the witness may have been emptied
 	tookOver := recorded && b.mirror.Alone && !hasSyncPattern(l.Site.Newest(), key) && emptyTakeoverIsRecorded
 	b.next.Destination.TookOverEmpty = tookOver
