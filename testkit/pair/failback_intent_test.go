@@ -219,6 +219,18 @@ func TestDeletionsInStep2ComeBack(t *testing.T) {
 	}
 }
 
+func TestPatternDoesNotCopyADeletedTopicFromTheOldSource(t *testing.T) {
+	t.Parallel()
+	_, west := patternPair(t, "orders.*", "orders")
+	west.onMirror(t, 0, "", "--switchover", "--wait")
+	west.deleteTopic(t, "orders")
+	west.runMirrors(t, 0, "--start --mirror dr --topics orders.*")
+	if topics, err := west.kadm().ListTopics(t.Context()); err != nil || topics.Has("orders") {
+		t.Fatalf("west has the topics %q (%v)", topics.Names(), err)
+	}
+	west.runMirrors(t, 0, "--start --mirror dr --topics orders", "[orders]")
+}
+
 func TestRemediesOfAFailbackThatIsRefused(t *testing.T) {
 	t.Parallel()
 	east, west := patternPair(t, "orders.*", "orders")

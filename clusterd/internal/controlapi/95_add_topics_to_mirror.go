@@ -54,6 +54,9 @@ func (h *Handlers) startTopics(ctx context.Context, call *Call, r *messages.AddT
 	var remote []describedMirror
 	cmd, missing, err := h.topicsToStart(ctx, call, r, d)
 	if err == nil {
+		cmd.Topics, err = h.withoutOwnDeletions(ctx, r, d, cmd.Topics)
+	}
+	if err == nil {
 		remote, err = h.addHistories(ctx, d, cmd.Topics, r)
 	}
 	if hidden, ok := errors.AsType[hiddenMirror](err); ok {

@@ -1,6 +1,9 @@
 package controlapi
 
 import (
+	"context"
+	"slices"
+
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/mirror"
@@ -61,4 +64,39 @@ func topicsNamed(d mirror.Description) map[string][]core.TopicID {
 		byName[t.Name] = append(byName[t.Name], t.Topic)
 	}
 	return byName
+}
+
+// withoutOwnDeletions keeps the patterns of a start from bringing back a topic that this cluster wrote and has deleted. The
+// source may still have its copy, or the topic that it handed over. An operator who names the topic gets it back.
+func (h *Handlers) withoutOwnDeletions(ctx context.Context, r *messages.AddTopicsToMirrorRequest, d mirror.Description, topics []mirror.StartTopic) ([]mirror.StartTopic, error) {
+	var absent controller.ConfirmDeletions
+	img := h.Cluster.Newest()
+	for _, t := range topics {
+		if img.Topics[t.Source.ID] == nil {
+			absent.Topics = append(absent.Topics, t.Source.ID)
+		}
+	}
+	describer, ok := h.Source.(MirrorDescriber)
+	if !ok || len(absent.Topics) == 0 {
+		return topics, nil
+	}
+	deleted, err := shell.Call(ctx, h.Env, h.Cluster.ToController(), absent)
+	if err != nil || len(deleted.Topics) == 0 {
+		return topics, err
+	}
+	remote, err := describer.DescribeMirrors(ctx, d.Config)
+	if err != nil {
+		return nil, err
+	}
+	_, follows := takeovers(remote.Mirrors)
+	for _, m := range remote.Mirrors {
+		for _, kept := range m.DeletedTopics {
+			follows[kept.TopicId] = core.ClusterID(m.SourceClusterId)
+		}
+	}
+	successors, leftovers := successorsOf(remote), map[core.TopicID]bool{}
+	for _, id := range deleted.Topics {
+		leftovers[id] = follows[id] == h.Cluster.ID() || successors[id] == h.Cluster.ID()
+	}
+	return slices.DeleteFunc(topics, func(t mirror.StartTopic) bool { return leftovers[t.Source.ID] && !namesTopic(r, t.Source.Name) }), nil
 }

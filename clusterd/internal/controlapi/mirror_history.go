@@ -116,12 +116,7 @@ func (h *Handlers) addHistories(ctx context.Context, d mirror.Description, topic
 	}
 	ours, _ := takeovers(local)
 	theirs, follows := takeovers(remote.Mirrors)
-	successors := map[core.TopicID]core.ClusterID{}
-	for _, t := range remote.Sources {
-		if t.Standing == registration.Superseded.String() {
-			successors[t.TopicId] = core.ClusterID(wire.Escape(t.SuccessorCluster))
-		}
-	}
+	successors := successorsOf(remote)
 	wasAlone := h.Witness.WasAlone(d.SourceCluster)
 	for i, t := range topics {
 		if id := t.Source.ID; hasCopy(t) {
@@ -135,6 +130,17 @@ func (h *Handlers) addHistories(ctx context.Context, d mirror.Description, topic
 		}
 	}
 	return remote.Mirrors, nil
+}
+
+// successorsOf returns the cluster to which a source has handed each topic over.
+func successorsOf(source *messages.DescribeClusterMirrorsResponse) map[core.TopicID]core.ClusterID {
+	successors := map[core.TopicID]core.ClusterID{}
+	for _, t := range source.Sources {
+		if t.Standing == registration.Superseded.String() {
+			successors[t.TopicId] = core.ClusterID(wire.Escape(t.SuccessorCluster))
+		}
+	}
+	return successors
 }
 
 // listTails answers a comparison, after the mirror has journaled the list that the operator is about to see.
