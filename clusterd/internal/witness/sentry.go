@@ -118,7 +118,29 @@ func (w *sentry) learnSettings(t *term) {
 	} else if w.peerID == "" && w.Store != nil || w.env.Since(w.askedAt) >= w.timeout {
 		if timeout, peerID, err := w.readMirror(w.ctx); err == nil {
 			w.timeout, w.peerID, w.askedAt = timeout, peerID, w.env.Now()
+		} else if w.askedAt.IsZero() {
+			w.askWitnessForSettings()
 		}
+	}
+}
+
+// askWitnessForSettings serves a node that has lost its controller right after it started.
+func (w *sentry) askWitnessForSettings() {
+	img := w.Site.Newest()
+	for _, p := range img.Patterns {
+		if p.Key.Mirror == w.Mirror {
+			w.peerID = cmp.Or(w.peerID, p.Key.Cluster)
+		}
+	}
+	for _, registrations := range shell.Entries(w.env, img.Sync) {
+		for _, g := range registrations.Gates {
+			if g.Key.Mirror == w.Mirror {
+				w.peerID = cmp.Or(w.peerID, g.Key.Cluster)
+			}
+		}
+	}
+	if w.readWitness("") && w.peer.TimeoutMs >= mirror.MinFailoverTimeoutMs {
+		w.timeout = sharedTimeout(0, w.peer)
 	}
 }
 
