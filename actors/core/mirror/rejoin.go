@@ -24,6 +24,9 @@ type History struct {
 	SourceSuccessor core.ClusterID
 	// Released is set if this cluster released the source's mirror, and so acknowledged writes without it.
 	Released bool
+	// OtherSuccessor is set if a third cluster has taken the topic over from this one. It may have acknowledged retries of
+	// records that the source lacks.
+	OtherSuccessor bool
 	// Gated is set if acknowledgements here still wait for the source's mirror.
 	Gated bool
 	// AcceptSource is the operator's decision to give up whatever the source does not have.
@@ -166,7 +169,7 @@ func (h *History) tail(index int, from core.Offset) Tail {
 	}
 	tookOver := h.sourceTookOver()
 	yields := h.sourceWon() && (tookOver || h.siblings() && h.unwritten(index))
-	waitedFor := index < len(h.Source.Armed) && h.Source.Armed[index] && (h.Gated || !tookOver)
+	waitedFor := index < len(h.Source.Armed) && h.Source.Armed[index] && (h.Gated || !tookOver) && !h.OtherSuccessor
 	t.Contested = !yields || askBeforeCuttingAcked && (committed > from || !waitedFor)
 	t.Acknowledged = t.Contested && committed > from
 	return t

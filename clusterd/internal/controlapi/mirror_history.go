@@ -123,9 +123,10 @@ func (h *Handlers) addHistories(ctx context.Context, d mirror.Description, topic
 			topics[i].History = &mirror.History{
 				Cluster: h.Cluster.ID(), Logs: h.leaderViews(img.Topics[id]), Era: max(img.Sync[id].Era, ours[id].Era),
 				Local: ours[id], Source: theirs[id], SourceFollows: follows[id], SourceSuccessor: successors[id],
-				Released:     slices.ContainsFunc(img.Sync[id].Released, func(k core.MirrorKey) bool { return k.Cluster == d.SourceCluster }) || wasAlone,
-				Gated:        slices.ContainsFunc(img.Sync[id].Gates, func(g image.Gate) bool { return g.Key.Cluster == d.SourceCluster }),
-				AcceptSource: r.AcceptSource, Shown: !r.Unattended && img.Supports(image.FeatureLevel3), Command: r.CommandId, Listings: listings[id],
+				Released:       slices.ContainsFunc(img.Sync[id].Released, func(k core.MirrorKey) bool { return k.Cluster == d.SourceCluster }) || wasAlone,
+				Gated:          slices.ContainsFunc(img.Sync[id].Gates, func(g image.Gate) bool { return g.Key.Cluster == d.SourceCluster }),
+				OtherSuccessor: img.Sync[id].Fence.Moved && img.Sync[id].Fence.By.Cluster != d.SourceCluster,
+				AcceptSource:   r.AcceptSource, Shown: !r.Unattended && img.Supports(image.FeatureLevel3), Command: r.CommandId, Listings: listings[id],
 			}
 		}
 	}
