@@ -83,6 +83,9 @@ func (t *topic) apply(ev Event) {
 		t.Created = true
 	case TopicPaused:
 		t.Paused = ev.Paused
+		for i := range t.live {
+			t.live[i].resuming = !ev.Paused
+		}
 	case DesiredTypeChanged:
 		t.desire(Type(ev.Desired))
 	case CommandIssued:

@@ -31,3 +31,18 @@ func TestPauseFetchesUntilSourceHasUngated(t *testing.T) {
 		t.Fatal("a resumed topic does not return to SYNC")
 	}
 }
+
+// The source may have changed its history meanwhile, so its group offsets must wait for the comparison of the logs.
+func TestResumedTopicCountsAsFailingUntilItsFirstResponse(t *testing.T) {
+	d := synced(t)
+	d.do(PauseTopics{Topics: []core.TopicID{topicA}})
+	d.unregistered()
+	d.do(PauseTopics{Topics: []core.TopicID{topicA}, Resume: true})
+	failing := func() bool { return last[Described](t, d.do(DescribeBriefly{})).Mirror.Topics[0].Failing }
+	if !failing() {
+		t.Fatal("it counts as compared before any response")
+	}
+	if d.progressOfAll(10, 10); failing() {
+		t.Fatal("it still counts as failing")
+	}
+}

@@ -60,7 +60,7 @@ func (t *topic) applySoft(ev softEvent) {
 
 func (l *live) progressed(ev ProgressReported) {
 	r := ev.Report
-	l.at, l.atWall, l.progress = ev.At, ev.AtWall, r
+	l.at, l.atWall, l.progress, l.resuming = ev.At, ev.AtWall, r, false
 	l.contacted(r.Asked, ev.At)
 	if r.Compacted {
 		l.catchUp.advance(r, ev.AtWall)

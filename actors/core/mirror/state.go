@@ -69,6 +69,7 @@ type live struct {
 	at          int64 // mono ns of the newest answered fetch; 0: none yet
 	atWall      int64
 	progress    ReportProgress
+	resuming    bool // no fetch has been answered since a pause
 	catchUp     catchUp
 	zeroAt      int64 // when lag zero was last seen in zeroEpoch; 0: not
 	zeroEpoch   core.LeaderEpoch

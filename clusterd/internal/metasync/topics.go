@@ -20,7 +20,7 @@ type mirroredTopic struct {
 	openingAt time.Time // when the topic asked for its final copy
 	opened    bool      // the final copy is done
 	suspended bool
-	// uncompared is set from a restart of a source without a witness until the logs have been compared with it again.
+	// uncompared is set from a resume, or a restart of a source without a witness, until the logs have been compared with it again.
 	uncompared bool
 	trusted    bool // it fails over from a source that has acknowledged no setting that is not here
 	// partitions is the count here before the topic was last described.
@@ -146,7 +146,7 @@ func (r *runner) followTopic(d mirror.TopicDescription) *mirroredTopic {
 		r.cleanup.revoke(d.Topic)
 		r.offsets.forget(d.Name)
 		r.missedDeletions = r.missedDeletions || t != nil && !t.stopping() && !t.follows() && next.follows()
-		next.uncompared = t != nil && t.Topic == d.Topic && (t.foreign || t.uncompared)
+		next.uncompared = t != nil && t.Topic == d.Topic && (t.foreign || t.uncompared || t.Paused && next.follows())
 		return next
 	}
 	// A new source epoch may have cut the log, and with it the stored offsets.
