@@ -159,7 +159,11 @@ func (o *operatorRun) advance(reports []daemon.Report, tried map[string]int) boo
 		o.retries = 0
 		throttles := o.throttles()
 		// The next round shows what is left. A command that times out while a throttled mirror catches up asks to be repeated.
-		if lag := recordsBehind.FindStringSubmatch(fmt.Sprint(next())); lag != nil {
+		outcome := fmt.Sprint(next())
+		if strings.Contains(outcome, "no broker is reachable") && tried["unreachable"] < 2*attempts { // a site is still starting
+			tried[nextKey], tried["unreachable"] = tried[nextKey]-1, tried["unreachable"]+1
+		}
+		if lag := recordsBehind.FindStringSubmatch(outcome); lag != nil {
 			behind, _ := strconv.Atoi(lag[1])
 			if least := tried[nextKey+" lag"]; least == 0 || behind < least {
 				tried[nextKey], tried[nextKey+" lag"] = tried[nextKey]-1, behind
