@@ -18,12 +18,16 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 	}
 	// Patterns that an operator gives the writer end its Alone bit, although it copies nothing.
 	b.next.Destination.Writes = b.mirror.Empty && !b.mirror.Alone && routing.HasWritableTopic(l.Mirror, l.Site.Newest(), l.Site.Registrations())
+	if b.next.Destination.Writes && b.peer.Destination.Alone {
+		b.next.Destination.Problem = "it takes the writes of a topic and copies none: run clusterctl mirrors --pair"
+	}
 	recorded := b.own.IsOf(l.pairing) && b.own.Destination.TookOverEmpty || l.tookOverEmpty // the witness may have been emptied
 	tookOver := recorded && b.mirror.Alone && !hasSyncPattern(l.Site.Newest(), key) && emptyTakeoverIsRecorded
 	b.next.Destination.TookOverEmpty = tookOver
 	l.locked(func() {
 		l.tookOverEmpty, l.peerTookOverEmpty = tookOver, b.peer.Destination.TookOverEmpty && b.mirror.Alone && !tookOver
 		l.peerLeads = (l.peerLeads || l.peerTookOverEmpty) && !b.peer.Destination.Follows()
+		l.peerWrites = b.peer.Destination.Writes
 		l.followedFirst = !b.mirror.Alone && (l.followedFirst || !b.peer.Destination.Follows())
 	})
 }

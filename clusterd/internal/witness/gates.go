@@ -151,10 +151,10 @@ func (w *gateWatch) check(timeout time.Duration) {
 func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Contact {
 	var vouched, peerAlone time.Time
 	var key core.MirrorKey
-	var yields, tookOverEmpty, isolated, peerLeads, followedFirst bool
+	var yields, tookOverEmpty, isolated, peerLeads, peerMayServe bool
 	w.locked(func() {
 		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, w.tookOverEmpty, w.isolated
-		peerAlone, peerLeads, followedFirst = w.peerAloneSince, w.peerLeads, w.followedFirst
+		peerAlone, peerLeads, peerMayServe = w.peerAloneSince, w.peerLeads, w.followedFirst || w.peerWrites
 	})
 	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }
 	heartbeat := w.Heartbeats.HeardUntil(key)
@@ -174,7 +174,7 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 		return image.Overruled
 	case tookOverEmpty && !gated:
 		return image.TookOverEmpty
-	case followedFirst && routing.OpensByPatterns(w.Mirror, w.Site.Newest(), w.Site.Registrations()):
+	case peerMayServe && routing.OpensByPatterns(w.Mirror, w.Site.Newest(), w.Site.Registrations()):
 		// An operator has given the writer patterns too, and no topic says which of the two serves the clients.
 		return image.Isolated
 	case recent(vouched):

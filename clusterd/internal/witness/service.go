@@ -107,6 +107,7 @@ type term struct {
 	peerLeads bool
 	// followedFirst is set while this site mirrors the other, if it did so when the other did not mirror it.
 	followedFirst bool
+	peerWrites    bool // the other site has only patterns, and takes the writes of a topic
 	answerIsNew   bool // the mirror has not been told
 	announced     announcement
 	// loneWriter is the other site, if its entry said last that it acknowledges records without this one.
