@@ -46,7 +46,7 @@ func (d *decision) writeMarker(c WriteMarker) {
 		}
 	}
 	switch open := s.txns.openOf(c.ProducerID) >= 0; {
-	case offset != s.leo && (offset < s.hw || s.role != Writable || !s.fence.failedOver()):
+	case offset != s.leo && (offset < s.hw || s.role != Writable || !s.fence.Final):
 	case offset != s.leo, open && closed:
 		refuse(perr.ReadOnlyTopic, why)
 		return
@@ -71,10 +71,8 @@ func (d *decision) writeMarker(c WriteMarker) {
 	d.tell(highwater.AwaitCommit{Ref: c.Ref, Epoch: s.epoch, Offset: offset + 1, Base: offset})
 }
 
-// failedOver reports whether the mirror that gates the log has taken over without it, and so confirms nothing more.
-func (f Fence) failedOver() bool { return f.Final && f.Code == perr.ReadOnlyTopic }
-
-// failMarkers ends the waits of markers, which have no deadline. Their coordinators then send the producers to the new writer.
+// failMarkers ends the waits of markers, which have no deadline. The mirror that has taken over may confirm nothing more, so
+// their coordinators send the producers to the new writer.
 func (d *decision) failMarkers(fence Fence) {
 	refs := slices.DeleteFunc(slices.Sorted(maps.Keys(d.was.waits)), func(ref core.RequestID) bool { return !d.was.waits[ref].Marker })
 	if len(refs) == 0 {
@@ -82,7 +80,7 @@ func (d *decision) failMarkers(fence Fence) {
 	}
 	d.emit(WaitsEnded{Refs: refs})
 	for _, ref := range refs {
-		d.late(MarkerWritten{Ref: ref, Code: fence.Code, Text: fence.Text})
+		d.late(MarkerWritten{Ref: ref, Code: perr.ReadOnlyTopic, Text: fence.Text})
 	}
 }
 

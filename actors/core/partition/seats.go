@@ -25,7 +25,7 @@ func (d *decision) lead(c Lead) {
 		if role != Mirroring && c.Role == Mirroring && rejoinFailsWaiters {
 			d.failWaits() // their batches may be truncated, and the high watermark will pass other records
 		}
-		if moved && c.Fence.failedOver() && role == Writable && c.Role == Writable {
+		if moved && c.Fence.Final && role == Writable && c.Role == Writable {
 			d.failMarkers(c.Fence)
 		}
 		d.emit(LeadUpdated{Lead: c})

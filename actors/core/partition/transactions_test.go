@@ -116,8 +116,8 @@ func TestWhoMayWriteMarkers(t *testing.T) {
 		t.Fatalf("nothing is open under the fence: %+v, LEO %d", w, b.s.leo)
 	}
 	moved := Lead{Epoch: 5, Role: Writable, Replicas: []core.ReplicaID{1, 2}, Fence: Fence{Number: 1, Final: true}}
-	if _, answered := effect[MarkerWritten](b.do(moved).mark(9, 3, true)); answered || b.s.leo != 2 {
-		t.Fatal("the marker is there, and not known to be on the other side")
+	if b.do(moved).mark(9, 3, true); code(b) != perr.ReadOnlyTopic || b.s.leo != 2 {
+		t.Fatalf("the marker is there, and not known to be on the other side: %v", code(b))
 	}
 	b = leader(t).begun(9, 3, 0).do(moved)
 	if b.mark(9, 3, true); code(b) != perr.ReadOnlyTopic || b.s.leo != 1 {
