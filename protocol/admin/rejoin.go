@@ -122,8 +122,8 @@ func (r Rejoin) plan() (p plan, _ *messages.AddTopicsToMirrorRequest, left error
 		request.IncludePatterns, request.ExcludePatterns = theirs.RetiredPatterns, exclude
 	}
 	// The patterns start alone only if the other site has deleted all topics that it took over. Otherwise the superseded
-	// topics may be leftovers at a site that has since taken the writes back.
-	if len(names) == 0 && (len(request.IncludePatterns) == 0 || len(theirs.Topics) > 0) {
+	// topics, if there are any, may be leftovers at a site that has since taken the writes back.
+	if len(names) == 0 && (len(request.IncludePatterns) == 0 || len(theirs.Topics) > 0 && len(r.Topics) > 0) {
 		return p, nil, left
 	}
 	return p, request, left

@@ -24,12 +24,22 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 	recorded := b.own.IsOf(l.pairing) && b.own.Destination.TookOverEmpty || l.tookOverEmpty // the witness may have been emptied
 	tookOver := recorded && b.mirror.Alone && !hasSyncPattern(l.Site.Newest(), key) && emptyTakeoverIsRecorded
 	b.next.Destination.TookOverEmpty = tookOver
+	replaced := l.replacedWithoutTopics(*b, key)
 	l.locked(func() {
-		l.tookOverEmpty, l.peerTookOverEmpty = tookOver, b.peer.Destination.TookOverEmpty && b.mirror.Alone && !tookOver
+		l.tookOverEmpty, l.peerTookOverEmpty = tookOver, (b.peer.Destination.TookOverEmpty || replaced) && b.mirror.Alone && !tookOver
 		l.peerLeads = (l.peerLeads || l.peerTookOverEmpty) && !b.peer.Destination.Follows()
 		l.peerWrites = b.peer.Destination.Writes
 		l.followedFirst = !b.mirror.Alone && (l.followedFirst || !b.peer.Destination.Follows())
 	})
+}
+
+// replacedWithoutTopics reports whether the standby has taken over topics that this site was just deleting, and no other.
+// No topic here is then marked as handed over.
+func (l *loop) replacedWithoutTopics(b observation, key core.MirrorKey) bool {
+	img, peer := l.Site.Newest(), b.peer.WitnessEntry
+	l.wasFollowed = b.mirror.Alone && (l.wasFollowed || peer.Destination.Follows() && hasSyncPattern(img, key))
+	return l.wasFollowed && !peer.Destination.Follows() && peer.Source.Writes && peer.Destination.Stopped == "" &&
+		!b.next.Source.Writes && !routing.HasWritableTopic(l.Mirror, img, l.Site.Registrations())
 }
 
 // bothEmpty reports whether a standby without topics has seen its source write that it has none either.

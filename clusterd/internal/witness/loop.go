@@ -72,6 +72,7 @@ type loop struct {
 	finishing    finishing
 	stop         stopWatch
 	aloneFirst   bool // as written last
+	wasFollowed  bool // the other site has been the standby of this one, which has not followed it since
 }
 
 func newLoop(t *term) *loop {

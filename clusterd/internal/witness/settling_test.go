@@ -103,7 +103,7 @@ func TestSourceStaysAloneUntilTheStandbyHasConfirmed(t *testing.T) { // V41
 }
 
 func TestEmptyMirrorTimesItsSourceByTheFeed(t *testing.T) { // V44
-	s := slowStandby{site: &site{peer: "east"}}
+	s := slowStandby{site: &site{pair: &pair{}, peer: "east"}}
 	var b observation
 	b.mirror.Empty, b.mirror.Silence = true, time.Hour
 	if newLoop(New(Options{Site: s, Metadata: s}).newTerm(t.Context())).observeEmpty(&b, s.key()); b.mirror.Silence != time.Second {
