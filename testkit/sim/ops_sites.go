@@ -152,6 +152,10 @@ func (o *operatorRun) restoreNodes(at *site, _ Step) error {
 	if b == nil || !at.multiNode() || o.predatesWipe(at) || o.down[at.index] {
 		return errNoBackup
 	}
+	// A node refuses to start from a disk that it has replaced since, and asks for clusterctl brokers replace.
+	if !slices.EqualFunc(at.volumes, b.replacements, func(d *disk, then byte) bool { return d.replacements == then }) {
+		return errNoBackup
+	}
 	if o.world.now < b.takenAt+noticeableRollback {
 		o.model.sites[at.index].briefRollbackAt = o.world.now
 	}
