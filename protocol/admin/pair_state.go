@@ -251,7 +251,8 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 				}
 			}
 		}
-		if len(r.Topics) > 0 && (p.home.follows() || p.away.follows()) {
+		// A pair with a witness is ready only with all its topics, so a repeated command must not leave out those of its first run.
+		if len(r.Topics) > 0 && !r.Witness && (p.home.follows() || p.away.follows()) {
 			had.include = nil
 		}
 		// Whatever an older mirror excludes, a topic is in the pair if it has moved since, if it waits for a site that does not
