@@ -127,12 +127,13 @@ func (t *topic) confirmed(ev EvidenceReported) {
 	if e.Floor != core.Unknown {
 		l.floor = e.Floor
 	}
-	if !t.Partitions[e.ID.Index].Armed && armedPartitionsOnly {
+	armed := t.Partitions[e.ID.Index].Armed
+	if !armed && armedPartitionsOnly {
 		return
 	}
 	// A new source leader may not know yet that records below its gate start were acknowledged, and a copy that has
 	// just started may be a backup without them.
-	if l.claim.Clock == 0 && e.Floor < e.GateStart && firstClaimAtGateStart {
+	if armed && l.claim.Clock == 0 && e.Floor < e.GateStart && firstClaimAtGateStart {
 		return
 	}
 	l.extendClaim(&e, ev.SentWall)
