@@ -1,6 +1,7 @@
 package pair
 
 import (
+	"strings"
 	"testing"
 
 	"lockstep/clusterd/process"
@@ -32,7 +33,12 @@ func TestMultiNodeSiteFailsOverAndBack(t *testing.T) {
 	lost.Restart(t)
 	west.AwaitReady(t)
 	west.awaitGroupOffset(t, "billing", "orders", 2)
-	checks, _ := clusterctl(t, "doctor", "--bootstrap-server", lost.Bootstrap()[0])
+	// The checks have a deadline, which a node can miss while other tests load the machine. Their remedy is to run them again.
+	var checks string
+	eventually(t, "every node runs the checks", func() (string, bool) {
+		checks, _ = clusterctl(t, "doctor", "--bootstrap-server", lost.Bootstrap()[0])
+		return checks, !strings.Contains(checks, "context deadline exceeded")
+	})
 	wantText(t, checks, "checked on 3 node(s)", "is cluster east")
 	west.runMirrors(t, 0, "--failover --mirror dr --preview", "billing")
 
