@@ -344,7 +344,7 @@ func askUnclean(ctx context.Context, conn *Conn, m *mirrorRun, version int16, li
 			if p.ErrorCode == 0 && p.Evidence != nil && core.LeaderEpoch(p.Evidence.SourceEpoch) == r.epoch {
 				r.stated, r.unclean, r.source = true, core.LeaderEpoch(p.Evidence.LastUncleanEpoch), p.Evidence.Incarnation
 				r.wroteTail, r.mayBeRestored, r.mayReuseEpochs = r.tailIsOf(p.WholeEpochs), p.MayBeRestored, p.MayReuseEpochs
-				r.compare(m, p.ComparedCrc)
+				r.compare(m, &p)
 			}
 		}
 	}

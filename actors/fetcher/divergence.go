@@ -149,11 +149,17 @@ func (p prober) findDivergence(ctx context.Context) error {
 		if err != nil {
 			return comparison{}, err
 		}
-		theirs := answer.ComparedCrc
-		return comparison{base: base, last: last, equal: ours >= 0 && ours == theirs, unknown: ours == -1 || theirs == -1}, nil
+		return comparison{base: base, last: last, equal: p.sameBatch(last, ours, answer), unknown: ours == -1 || answer.ComparedCrc == -1}, nil
 	})
 	p.compared, p.matched = err == nil, matched
 	return err
+}
+
+// sameBatch reports whether the source has the local batch that ends at last. A producer's retry can put the same bytes
+// at the same offset of a restored log, so the leader epoch must match too, if the source states it.
+func (q question) sameBatch(last core.Offset, crc int64, theirs *messages.FetchResponsePartition) bool {
+	epoch := core.LeaderEpoch(theirs.ComparedEpoch)
+	return crc >= 0 && crc == theirs.ComparedCrc && (epoch == core.NoEpoch || epoch == partition.EpochAt(q.epochs, last) || !compareBatchEpochs)
 }
 
 // comparison is the result for one local batch. It is unknown if either side has compacted the batch or lacks it.
@@ -262,8 +268,8 @@ func (r *check) common() core.Offset {
 
 // compare holds what the source has there against ours. A source that counts its epochs again after it was restored from
 // an older copy has other records under the same epochs; nothing but the records says so (R11).
-func (r *check) compare(m *mirrorRun, theirs int64) {
-	at := r.common()
+func (r *check) compare(m *mirrorRun, answer *messages.FetchResponsePartition) {
+	at, theirs := r.common(), answer.ComparedCrc
 	doubtful := r.doubtsEpochs()
 	if r.uncompared = at != core.Unknown; at == core.Unknown || theirs == -1 && !doubtful {
 		return
@@ -274,7 +280,7 @@ func (r *check) compare(m *mirrorRun, theirs int64) {
 		return
 	}
 	known := ours != -1 && theirs != -1 // -1: the batch was compacted, or our log has changed and the answer is late
-	r.differs, r.unverified, r.uncompared = known && (ours < 0 || ours != theirs), !known && doubtful, !known
+	r.differs, r.unverified, r.uncompared = known && !r.sameBatch(at, ours, answer), !known && doubtful, !known
 }
 
 // doubtsEpochs reports whether equal epochs may stand for different records. Two sites that take over from one source

@@ -42,6 +42,15 @@ func TestARestoredSourceIsKnownByItsRecords(t *testing.T) { // R11
 	adopted(3, true)
 }
 
+func TestEqualBatchOfAnotherEpochIsAnotherRecord(t *testing.T) { // R11
+	q := question{epochs: []partition.EpochStart{{Epoch: 4}, {Epoch: 5, Start: 3}}}
+	for theirs, want := range map[int32]bool{-1: true, 4: false, 5: true} {
+		if got := q.sameBatch(3, 77, &messages.FetchResponsePartition{ComparedCrc: 77, ComparedEpoch: theirs}); got != want {
+			t.Errorf("the source states epoch %d: the batch is the same: %t", theirs, got)
+		}
+	}
+}
+
 func TestRejoinComparesEpochStartsOfACompactedLog(t *testing.T) { // C14
 	for _, restored := range []bool{false, true} {
 		r := newRig(t, 1, nil)

@@ -244,6 +244,7 @@ func (m *mirrorFetch) state(out *answeredPartition, asked *askedPartition, id co
 			out.MayBeRestored = known && !continues
 			out.MayReuseEpochs = out.MayBeRestored && !m.front.cluster.Newest().Remembers(asked.AdoptedIncarnation) ||
 				mirror.Replaced(view, core.Offset(asked.CompareOffset), core.LeaderEpoch(asked.AdoptedEpoch))
+			out.MayBeRestored = out.MayBeRestored || view.IncompleteAfter(core.Offset(asked.CompareOffset))
 		}
 	}
 }
@@ -309,7 +310,7 @@ func (f *Front) mayReport(r *messages.FetchRequest, from Client) bool {
 func (m *mirrorFetch) compare(out *answeredPartition, replica *broker.Replica, at core.Offset) {
 	switch view := replica.View(); {
 	case at < view.HW || m.front.caller(m.from).SeesCluster(access.ClusterAction):
-		out.ComparedCrc = m.front.tail(replica, at)
+		out.ComparedCrc, out.ComparedEpoch = m.front.tail(replica, at), int32(partition.EpochAt(view.Epochs, at))
 	case at < view.LEO && out.ErrorCode == 0:
 		out.ErrorCode = int16(perr.OffsetNotAvailable)
 	}

@@ -284,6 +284,8 @@ type FetchResponsePartition struct {
 	// CRC of the leader's batch that ends at CompareOffset; -2: none ends there; -1: nothing is
 	// stated.
 	ComparedCrc int64
+	// Leader epoch of that batch, which its CRC does not cover; -1: nothing is stated.
+	ComparedEpoch int32
 	// Producers whose newest batch ends below it are forgotten at the leader; 0: nothing is stated.
 	ForgottenBefore int64
 	// In a stream: the subscription that this entry continues. An error or a diverging epoch ends it.
@@ -314,6 +316,7 @@ func (m *FetchResponsePartition) Default() {
 	m.PreferredReadReplica = -1
 	m.MirrorLeaderEpoch = -1
 	m.ComparedCrc = -1
+	m.ComparedEpoch = -1
 }
 
 // NewFetchResponsePartition makes one with every field at its default.
@@ -370,6 +373,9 @@ func (m *FetchResponsePartition) appendTo(b []byte, version int16, flexible bool
 	}
 	if version >= 20 && !(version >= 20) {
 		b = wire.AppendInt64(b, m.ComparedCrc)
+	}
+	if version >= 20 && !(version >= 20) {
+		b = wire.AppendInt32(b, m.ComparedEpoch)
 	}
 	if version >= 20 && !(version >= 20) {
 		b = wire.AppendInt64(b, m.ForgottenBefore)
@@ -444,6 +450,9 @@ func (m *FetchResponsePartition) appendTo(b []byte, version int16, flexible bool
 			tags++
 		}
 		if version >= 20 && m.MayReuseEpochs {
+			tags++
+		}
+		if version >= 20 && m.ComparedEpoch != -1 {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -545,6 +554,12 @@ func (m *FetchResponsePartition) appendTo(b []byte, version int16, flexible bool
 				return b
 			})
 		}
+		if version >= 20 && m.ComparedEpoch != -1 {
+			b = wire.AppendTag(b, 16000, func(b []byte) []byte {
+				b = wire.AppendInt32(b, m.ComparedEpoch)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -591,6 +606,9 @@ func (m *FetchResponsePartition) readFrom(r *wire.Reader, version int16, flexibl
 	}
 	if version >= 20 && !(version >= 20) {
 		m.ComparedCrc = r.Int64()
+	}
+	if version >= 20 && !(version >= 20) {
+		m.ComparedEpoch = r.Int32()
 	}
 	if version >= 20 && !(version >= 20) {
 		m.ForgottenBefore = r.Int64()
@@ -714,6 +732,11 @@ func (m *FetchResponsePartition) readFrom(r *wire.Reader, version int16, flexibl
 			case tag == 13002 && version >= 20:
 				func(r *wire.Reader) {
 					m.MayReuseEpochs = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16000 && version >= 20:
+				func(r *wire.Reader) {
+					m.ComparedEpoch = r.Int32()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -214,6 +214,9 @@ func (s *State) refusesCut(c AdoptSource, to core.Offset) string {
 		return fmt.Sprintf("the source's log ends at %d in epoch %d, which was mirrored up to %d: it was restored from an older copy; the local copy is kept", to, c.SourceEpoch, s.leo)
 	}
 	h, r := s.trackedHW(), s.highestFloor()
+	if s.mirroring && keepBelowShownHW {
+		h = max(h, s.hw) // the source's HW is journaled only with records, so after a restart the local one can be newer
+	}
 	if to < h && keepBelowSourceHW {
 		return fmt.Sprintf("the source diverges at offset %d, but had committed up to %d: it lost data; the local copy is kept", to, h)
 	}
@@ -221,7 +224,7 @@ func (s *State) refusesCut(c AdoptSource, to core.Offset) string {
 		return fmt.Sprintf("the source's leader no longer has offsets %d to %d, which it wrote itself: it was restored from an older copy; the local copy is kept", to, s.leo-1)
 	}
 	if c.SourceMayBeRestored && to < r && s.mirroring && keepUnlessSourceContinues {
-		return fmt.Sprintf("the source restarted without offsets %d to %d, which this mirror had confirmed: either it was restored from an older copy, "+
+		return fmt.Sprintf("the source lacks offsets %d to %d, which this mirror had confirmed: it was restored from an older copy or is an incomplete copy itself, "+
 			"or their former leader is absent and they were never acknowledged; the local copy is kept", to, s.leo-1)
 	}
 	if !keepBelowFloorUnlessClean {

@@ -1,6 +1,10 @@
 package partition
 
-import "lockstep/actors/core"
+import (
+	"sort"
+
+	"lockstep/actors/core"
+)
 
 // EndOffsetForEpoch answers OffsetForLeaderEpoch (E01): the largest epoch of the log not above asked, and
 // where it ends (exclusive). The current epoch of a leader ends at LEO. An epoch above all that is known
@@ -37,6 +41,11 @@ func endOf(epochs []EpochStart, leo core.Offset, asked core.LeaderEpoch) (core.L
 		return asked, epochs[0].Start
 	}
 	return asked, leo
+}
+
+// EpochAt returns the leader epoch of the batch at an offset, or NoEpoch if the history starts later.
+func EpochAt(epochs []EpochStart, offset core.Offset) core.LeaderEpoch {
+	return NewestEpoch(epochs[:sort.Search(len(epochs), func(i int) bool { return epochs[i].Start > offset })])
 }
 
 // knownEpoch reports whether the history holds exactly this epoch.

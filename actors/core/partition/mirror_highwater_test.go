@@ -31,3 +31,30 @@ func TestNewMirrorLeaderTakesHighWatermarkOfMatchingFollower(t *testing.T) {
 	b.do(JoinLeader{From: 2, Epoch: b.s.epoch, LastEpoch: 7, LEO: 3, MirrorHW: 2})
 	expectServedAfterRestart(t, b, 2)
 }
+
+func TestMirrorKeepsWhatItHasShown(t *testing.T) { // R11
+	b := mirrored(t, 7, 7, 7).do(Advanced{Epoch: 100, HW: 3, Shown: true}).restarted()
+	b.do(Lead{Epoch: 101, Role: Mirroring, Session: 1, Replicas: []core.ReplicaID{1}})
+	b.do(AdoptSource{Session: 1, SourceEpoch: 8, EndEpoch: 7, EndOffset: 2, Stated: true, LastUnclean: core.NoEpoch})
+	if _, cuts := effect[QuarantineRange](b); cuts || b.answer().Outcome != MirrorDiverged {
+		t.Errorf("a record that consumers could read is given up: %+v", Describe(b.s))
+	}
+}
+
+func TestCopyKnowsThatItIsIncomplete(t *testing.T) { // R11
+	for name, c := range map[string]struct {
+		view View
+		want bool
+	}{
+		"behind its source":          {View{Role: Mirroring, LEO: 5, SourceHW: 9}, true},
+		"new":                        {View{Role: Mirroring, LogStart: 3, LEO: 3, SourceHW: core.Unknown}, true},
+		"caught up":                  {View{Role: Mirroring, LEO: 5, SourceHW: 5}, false},
+		"behind, with other records": {View{Role: Mirroring, LEO: 7, SourceHW: 9}, false},
+		"emptied by a rejoin":        {View{Role: Mirroring, SourceHW: core.Unknown, Rejoined: RejoinMark{Session: 2}}, false},
+		"writable":                   {View{Role: Writable, SourceHW: core.Unknown}, false},
+	} {
+		if got := c.view.IncompleteAfter(4); got != c.want {
+			t.Errorf("%s: incomplete is %t", name, got)
+		}
+	}
+}

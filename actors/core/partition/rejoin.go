@@ -192,3 +192,12 @@ func (v View) EndOfEpoch(epoch core.LeaderEpoch) core.Offset {
 	_, end := endOf(v.Epochs, v.LEO, epoch)
 	return end
 }
+
+// IncompleteAfter reports whether the log is a copy that ends with this offset although its source has committed more,
+// or one that has yet to receive anything.
+// A mirror of it that holds later records must not take them for a tail that an election has removed (R11).
+func (v View) IncompleteAfter(offset core.Offset) bool {
+	empty := v.LEO == v.LogStart
+	behind := v.LEO < v.SourceHW && (empty || v.LEO == offset+1) || empty && v.SourceHW == core.Unknown && v.Rejoined.Session == 0
+	return v.Role == Mirroring && behind && incompleteCopyCutsNothing
+}

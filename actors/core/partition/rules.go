@@ -87,6 +87,8 @@ const (
 	recopyBehindOldLeader         = true // R15: during a rolling upgrade, the leader may state no removals
 	appendChecksRemovals          = true // R15: the source can remove a tombstone between two fetches
 	cutOnlyWhatWasListed          = true // C14, R11: consent does not cover records that the operator was not shown
+	incompleteCopyCutsNothing     = true // R11: a source that is still copying a log lacks committed records
+	keepBelowShownHW              = true // R11: a mirror shows only what its source had committed
 	keepUnlessSourceContinues     = true // R11: after a restore, a replica that lacks acknowledged records looks like the winner of a clean election
 	keepUnverifiedTail            = true // R11: a restored source may have written and compacted other records at the same offsets
 	markAbandonedHistory          = true // R11: a follower that is away cannot tell abandoned records by their epoch
