@@ -127,7 +127,7 @@ func (f Failback) Run(ctx context.Context) (FailbackResult, error) {
 	for {
 		state, err := f.observe(ctx)
 		if err == nil {
-			err = r.askAboutLostTopics(ctx, &state)
+			err = cmp.Or(r.askAboutLostTopics(ctx, &state), f.dropDeletedAtSource(ctx, &state))
 		}
 		done := false
 		if err == nil {

@@ -65,12 +65,38 @@ func (r *failbackRun) askAboutLostTopics(ctx context.Context, state *failbackSta
 	return nil
 }
 
+// dropDeletedAtSource takes the topics out of the plan that the old source has taken over again and then deleted. The
+// destination has not heard of that failover and still waits for the old source, which would copy them back.
+func (f Failback) dropDeletedAtSource(ctx context.Context, state *failbackState) error {
+	var ids [][16]byte
+	for _, t := range state.topics {
+		if t.home.Holds == standing.HoldsNothing && t.away.Gated && failbackKeepsDeletions {
+			ids = append(ids, t.away.id)
+		}
+	}
+	deleted, err := f.Source.ConfirmDeletions(ctx, ids)
+	state.topics = slices.DeleteFunc(state.topics, func(t plannedTopic) bool {
+		gone := slices.Contains(deleted, t.away.id)
+		if gone {
+			state.deletedAtSource = append(state.deletedAtSource, t.name)
+			state.skipped[t.name] = fmt.Sprintf("cluster %s took it over and has deleted it: delete it at cluster %s too", state.home.cluster, state.away.cluster)
+		}
+		return gone
+	})
+	return err
+}
+
 // returnDeletions lets the deletions of the acting writer come back, and reports whether the sites must be observed again.
 // An old source of an older release keeps such a topic, and reopens it later.
 func (r *failbackRun) returnDeletions(ctx context.Context, state failbackState) (changed bool, _ error) {
-	for _, name := range r.movedAside(state.home) {
-		r.notify(FailbackNotice{Differences: []Difference{{DifferentTopic, name, fmt.Sprintf(
-			"cluster %s has deleted it, and cluster %s keeps a read-only copy under the name %s%s.ID", state.away.cluster, state.home.cluster, oldCopyPrefix, name)}}})
+	for _, p := range []plan{state.plan, {home: state.away, away: state.home}} {
+		for _, name := range r.movedAside(p.home) {
+			r.notify(FailbackNotice{Differences: []Difference{{DifferentTopic, name, fmt.Sprintf(
+				"cluster %s has deleted it, and cluster %s keeps a read-only copy under the name %s%s.ID", p.away.cluster, p.home.cluster, oldCopyPrefix, name)}}})
+		}
+	}
+	if asked, err := r.moveAside(ctx, state.away, state.deletedAtSource); asked || err != nil {
+		return asked, err
 	}
 	if len(state.deleted) > 0 && state.home.mirror == nil {
 		if err := r.configureReverse(ctx, state); err != nil {

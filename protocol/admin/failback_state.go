@@ -24,6 +24,8 @@ type failbackState struct {
 	setAside   []string       // deleted topics that this run has moved aside
 	leftovers  []plannedTopic // the old source's read-only copies of topics that the destination no longer has
 	unmatched  []string       // topics of the destination that are in no mirror and match no pattern
+
+	deletedAtSource []string // see dropDeletedAtSource
 }
 
 func (f Failback) observe(ctx context.Context) (state failbackState, err error) {

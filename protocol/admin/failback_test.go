@@ -1,9 +1,14 @@
 package admin
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/protocol/messages"
 )
 
 func TestReverseMirrorInheritsSettings(t *testing.T) {
@@ -63,5 +68,24 @@ func TestTopicsThatDoNotComeBackAreListedOnce(t *testing.T) {
 	}
 	if want := []string{"skipped", "deleted", "created"}; !slices.Equal(names, want) {
 		t.Errorf("listed %q, want %q", names, want)
+	}
+}
+
+// deletesEverything confirms every deletion that it is asked about.
+type deletesEverything struct{}
+
+func (deletesEverything) Request(_ context.Context, request kmsg.Request) (kmsg.Response, error) {
+	return &messages.DescribeClusterMirrorsResponse{ConfirmedDeletions: request.(*messages.DescribeClusterMirrorsRequest).DeletionLookups}, nil
+}
+
+func TestFailbackDoesNotCopyBackWhatTheSourceDeletedAsTheWriter(t *testing.T) { // C17
+	for _, gated := range []bool{false, true} {
+		west := testSite{orders: true, source: sourceTopic{Registrations: []sourceRegistration{{ClusterId: "east", Registered: gated}}}}
+		state := failbackState{plan: plan{home: testSite{}.state("east", "west"), away: west.state("west", "east")}, skipped: map[string]string{}}
+		state.topics = []plannedTopic{planTopic("orders", state.home, state.away)}
+		err := Failback{Source: Over(deletesEverything{}, nil)}.dropDeletedAtSource(t.Context(), &state)
+		if dropped := len(state.topics) == 0 && slices.Equal(state.deletedAtSource, []string{"orders"}); err != nil || dropped != gated {
+			t.Errorf("west waits for east: %t; the topic is dropped: %t, error %v", gated, dropped, err)
+		}
 	}
 }

@@ -121,8 +121,8 @@ func (r Rejoin) plan() (p plan, _ *messages.AddTopicsToMirrorRequest, left error
 	if request.Unattended = true; r.Idle && len(theirs.RetiredPatterns) > 0 {
 		request.IncludePatterns, request.ExcludePatterns = theirs.RetiredPatterns, exclude
 	}
-	// The patterns start alone only if the other site has deleted all topics that it took over. Otherwise the superseded
-	// topics, if there are any, may be leftovers at a site that has since taken the writes back.
+	// Without a topic to start, the patterns start only if this site has no superseded topic or the other site has no
+	// topic left. If both have some, this site may have taken the writes back, and must not become the standby.
 	if len(names) == 0 && (len(request.IncludePatterns) == 0 || len(theirs.Topics) > 0 && len(r.Topics) > 0) {
 		return p, nil, left
 	}

@@ -7,6 +7,7 @@ package admin
 import "lockstep/actors/core/rules"
 
 var reopenDeletedTopics = rules.Kept("C8 reopenDeletedTopics")
+var failbackKeepsDeletions = rules.Kept("C17 failbackKeepsDeletions")
 var listBeforeMoving = rules.Kept("D22 listBeforeMoving")
 var reverseInheritsSettings = rules.Kept("D22 reverseInheritsSettings")
 var pairFollowsTheWriter = rules.Kept("V12 pairFollowsTheWriter")

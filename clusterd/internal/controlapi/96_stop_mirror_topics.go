@@ -1,6 +1,7 @@
 package controlapi
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -29,7 +30,19 @@ func (h *Handlers) StopMirrorTopics(r *messages.StopMirrorTopicsRequest, call *C
 		call.Fail(perr.InvalidRequest, why)
 		return
 	}
-	h.withMirror(core.MirrorName(r.MirrorName), call.Fail, func(d mirror.Description) { h.stopTopics(r, d, call) })
+	h.withMirror(core.MirrorName(r.MirrorName), call.Fail, func(d mirror.Description) {
+		if mirror.Verb(r.Verb) != mirror.VerbSwitchover || !h.Witness.Decides(d.Mirror) {
+			h.stopTopics(r, d, call)
+			return
+		}
+		h.detached(call, func(context.Context) {
+			if why := h.Witness.RefuseSwitchover(core.MirrorKey{Cluster: d.SourceCluster, Mirror: d.Mirror}); why != "" {
+				call.Fail(perr.InvalidClusterMirrorState, why)
+				return
+			}
+			h.stopTopics(r, d, call)
+		})
+	})
 }
 
 func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Description, call *Call) {

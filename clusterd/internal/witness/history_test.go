@@ -38,8 +38,11 @@ func (s *site) start(t *testing.T) {
 	go s.Run(ctx)
 }
 
-func (s *site) ask(context.Context, map[string]string, kmsg.Request) (kmsg.Response, error) {
+func (s *site) ask(_ context.Context, _ map[string]string, request kmsg.Request) (kmsg.Response, error) {
 	defer s.locked()()
+	if _, lookup := request.(*messages.DescribeClusterMirrorsRequest); lookup {
+		return &messages.DescribeClusterMirrorsResponse{ConfirmedDeletions: s.peerDeleted}, s.loginErr
+	}
 	return &messages.ListClusterMirrorsResponse{}, s.loginErr
 }
 

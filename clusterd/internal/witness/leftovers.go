@@ -35,7 +35,7 @@ func (t *term) keepMovingLeftovers() {
 		if len(found.handedOver)+len(found.unopened) == 0 {
 			continue
 		}
-		if err := t.moveLeftovers(found); err != nil {
+		if _, err := t.moveLeftovers(found); err != nil {
 			t.Log.Debug("leftover topics were not moved aside, which is retried", "mirror", string(t.Mirror), "error", err)
 		}
 	}
@@ -75,27 +75,49 @@ func findLeftovers(img *image.Image, peer core.MirrorKey) (found leftovers) {
 	return found
 }
 
-func (t *term) moveLeftovers(found leftovers) error {
+// RefuseSwitchover moves aside the topics that the writer has deleted, and says why the switchover must then be repeated,
+// or returns "". They would become writable again, and may hide new topics of the same name. The background check may not
+// have run yet, and needs the witness. The service may be nil.
+func (s *Service) RefuseSwitchover(key core.MirrorKey) string {
+	if !s.Decides(key.Mirror) || !switchoverWaitsForLeftovers {
+		return ""
+	}
+	t, found := s.current(), leftovers{handedOver: findLeftovers(s.Site.Newest(), key).handedOver}
+	if t == nil || len(found.handedOver) == 0 {
+		return ""
+	}
+	moved, err := t.moveLeftovers(found)
+	switch {
+	case err != nil:
+		return fmt.Sprintf("cannot ask cluster %s whether it has deleted topic %q (%v): repeat the command", key.Cluster, found.handedOver[0].Name, err)
+	case len(moved) > 0:
+		return fmt.Sprintf("cluster %s has deleted topic %q, and the copy here has only now been moved aside: repeat the command when clusterctl status shows PROTECTED",
+			key.Cluster, moved[0].Name)
+	}
+	return ""
+}
+
+func (t *term) moveLeftovers(found leftovers) ([]mirror.TopicResult, error) {
 	ctx, cancel := t.env.WithTimeout(t.ctx, actTimeout)
 	defer cancel()
 	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.DescribeBriefly{})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	deleted, err := t.Admin.AskPeer.Deleted(ctx, own.Mirror.Config, slices.Concat(found.handedOver, found.unopened))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	unknown, err := t.Admin.AskPeer.unknown(ctx, own.Mirror.Config, slices.DeleteFunc(slices.Clone(found.unopened), func(l mirror.Leftover) bool { return slices.Contains(deleted, l) }))
 	if err != nil || len(deleted)+len(unknown) == 0 {
-		return err
+		return nil, err
 	}
 	moved, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.MoveLeftovers{Topics: slices.Concat(deleted, unknown)})
 	for _, topic := range moved.Topics {
 		t.Log.Info("a topic that the other site lacks, or has created anew, was moved aside", "mirror", string(t.Mirror),
 			"topic", topic.Name, "copy", core.OldCopyName(topic.Name, topic.Topic))
 	}
-	return err
+	return moved.Topics, err
 }
 
 // Deleted returns the topics whose deletion the other site confirms. One that it merely lacks may have been lost there.

@@ -31,5 +31,6 @@ const (
 	witnessRecallsRelease       = true // V18: a restored log would give up as unacknowledged what the site acknowledged alone after the backup
 	handedOverSiteStaysClosed   = true // V23: a release would open its new topics and its service listener beside the writer
 	switchoverIsAnnounced       = true // V24: a request that is under way when the standby is lost would stop the writes of a source that showed ready
+	switchoverWaitsForLeftovers = true // C17: a topic that the writer has deleted would come back
 	peerWriterBlocksTakeover    = true // V26: a takeover from a third site asks no witness, and would give the pair two writers
 )

@@ -7,6 +7,7 @@ package witness
 import "lockstep/actors/core/rules"
 
 var secondCopyDoesNotWrite = rules.Kept("C16 secondCopyDoesNotWrite")
+var switchoverWaitsForLeftovers = rules.Kept("C17 switchoverWaitsForLeftovers")
 var releaseBlockedGates = rules.Kept("V6 releaseBlockedGates")
 var blindTimeDoesNotCount = rules.Kept("V7 blindTimeDoesNotCount")
 var failoverNeedsQuiet = rules.Kept("V7 failoverNeedsQuiet")

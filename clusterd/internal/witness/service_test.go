@@ -43,6 +43,7 @@ type site struct {
 	cutOff      bool // from the witness
 	leaderless  bool
 	loginErr    error // at the other site
+	peerDeleted [][16]byte
 	alone       bool
 	actedAt     time.Time
 	contact     image.Contact
@@ -176,6 +177,10 @@ func (s *site) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
 		defer s.locked()()
 		if _, rejoin := cmd.(mirror.DescribeBriefly); rejoin {
 			reply(mirror.Described{Mirror: s.described})
+			return
+		}
+		if move, ok := cmd.(mirror.MoveLeftovers); ok {
+			reply(mirror.TopicsAnswered{Topics: []mirror.TopicResult{{Name: move.Topics[0].Name}}})
 			return
 		}
 		if _, beat := cmd.(mirror.BeginBeat); beat {
