@@ -71,6 +71,9 @@ func (m *model) consumed(s *site, t *modelTopic, b batch.Batch) *record {
 	if r == nil {
 		return nil
 	}
+	if r.offset < 0 || r.onlyRead != 0 {
+		r.onlyRead.add(s)
+	}
 	switch got := records(b)[0]; {
 	case r.topic != t || got.Timestamp != r.timestamp || string(got.Key) != r.key:
 		m.world.found(ruleRecords+" a record changes", "%s shows key %q and time %d at offset %d of %s, for %s", s.id, got.Key, got.Timestamp, got.Offset, t.name, r)

@@ -27,6 +27,7 @@ const (
 	briefRollback
 	copiedAgain
 	loweredOffset
+	doubtedSource
 )
 
 var exemptions = [...]struct{ name, sentence string }{
@@ -45,6 +46,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	briefRollback:       {"claims after a rollback of under 5 s", "it notices only at its next contact with the source"},
 	copiedAgain:         {"records that a copy fetches again", "A site that starts to follow another first copies again whatever it has removed by itself"},
 	loweredOffset:       {"offsets beyond an accepted loss", "When a log loses its end, groups that had committed beyond it are moved back"},
+	doubtedSource:       {"changes at a source that may be restored", "Metadata sync may pause until that is resolved."},
 }
 
 // excuse counts an exemption if it applies.
@@ -101,6 +103,13 @@ func (m *model) witnessed(s *site) bool {
 // filtersACLs reports whether a site's mirrors copy only some ACLs.
 func (m *model) filtersACLs(s *site) bool {
 	return m.excuse(aclsFiltered, slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool { return d.Config["acls.include"] != "*" }))
+}
+
+// doubtsSource reports whether a standby cannot tell that its source's settings are not those of a backup.
+func (m *model) doubtsSource(s *site) bool {
+	return m.excuse(doubtedSource, s.paired() && slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool {
+		return slices.ContainsFunc(d.Topics, func(t mirror.TopicDescription) bool { return t.Phase == mirror.Diverged })
+	}))
 }
 
 // syncTime is how long a pair without trouble may take to copy a change.

@@ -153,9 +153,9 @@ type record struct {
 	expired  bool    // retention, compaction or a deletion at a current writer allows its removal
 	stale    bool    // the same at a former writer
 	accepted siteSet // the operator has agreed that these sites give it up
-
-	billed  bool
-	indexed siteSet
+	onlyRead siteSet // where consumers have read it, if its producer has no acknowledgement
+	billed   bool
+	indexed  siteSet
 }
 
 func (r *record) value() []byte { return binary.BigEndian.AppendUint64(nil, uint64(r.number)) }
@@ -211,7 +211,7 @@ func (m *model) recordIn(b batch.Batch) *record {
 
 func (m *model) acknowledged(r *record, offset int64) {
 	m.world.oracle.counts.Acked++
-	r.offset, r.ackedAt, r.weak = offset, m.world.now, r.weak && r.acks1
+	r.offset, r.ackedAt, r.weak, r.onlyRead = offset, m.world.now, r.weak && r.acks1, 0
 	m.world.say("%s", r)
 	if c := r.topic.copies[r.site.index]; c.role == roleFormer {
 		if m.world.cover(coverSplitBrain); m.sites[r.site.index].releasedAt > c.since {

@@ -185,7 +185,7 @@ func (m *model) syncFacts() {
 // steady reports whether a site has shown a topic as PROTECTED for a while, and nothing has happened meanwhile.
 func (m *model) steady(t *modelTopic, s *site) bool {
 	since := t.copies[s.index].protectedAt
-	return since != 0 && max(since, m.world.troubleAt, m.commandAt, m.rolesChangedAt) < m.world.now-syncTime
+	return since != 0 && max(since, m.world.troubleAt, m.commandAt, m.rolesChangedAt) < m.world.now-syncTime && !m.doubtsSource(s)
 }
 
 func (m *model) noteStates(s *site, states map[core.TopicID]admin.Protection) {
