@@ -1,0 +1,168 @@
+package pair
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/clusterd/process"
+	site "lockstep/testkit/datacenter"
+	within "lockstep/testkit/eventually"
+	"lockstep/testkit/testenv"
+)
+
+// roundPair pairs two sites on orders.*, with one record in orders. Both have an authorizer, a SCRAM listener and a service listener.
+func roundPair(t *testing.T, witness bool, pairArgs ...string) (east, west loginSite) {
+	t.Helper()
+	testenv.Long(t)
+	t.Parallel()
+	flags := slices.Clone(exportsUsers)
+	if witness {
+		flags = append(flags, "--witness-etcd", site.StartEtcd(t, 1).Endpoints()[0])
+	}
+	east = startLoginSite(t, "east", slices.Concat(flags, withServiceListener(site.Ports(t, 1)))...)
+	west = startLoginSite(t, "west", slices.Concat(flags, withServiceListener(site.Ports(t, 1)))...)
+	east.createTopic(t, "orders", 1)
+	config := filepath.Join(t.TempDir(), "mirror.properties")
+	noError(t, os.WriteFile(config, []byte("lockstep.failover.timeout.ms=4000\nlockstep.claim.lease.ms=3000\n"), 0o600))
+	west.pairWith(t, east.datacenter, 0, append(pairArgs, "--mirror-config", config)...)
+	east.writeOrders(t, -1, "first")
+	return east, west
+}
+
+func roundBothKinds(t *testing.T, test func(t *testing.T, witness bool)) {
+	t.Parallel()
+	t.Run("plain", func(t *testing.T) { test(t, false) })
+	t.Run("witness", func(t *testing.T) { test(t, true) })
+}
+
+func roundThirdSite(t *testing.T) *datacenter {
+	t.Helper()
+	return start(t, process.Spec{Cluster: "north", Brokers: 1, Args: slices.Concat(withAuthorizer, exportsUsers)})
+}
+
+// roundWait waits for a condition, and shows the status of the sites if it does not come.
+func roundWait(t *testing.T, what string, look func() (string, bool), sites ...loginSite) {
+	t.Helper()
+	reached := false
+	defer func() {
+		for _, s := range sites {
+			if !reached {
+				out, _ := clusterctl(t, "status", "--http", s.HTTP)
+				described, _ := s.cli(t, "--describe")
+				t.Logf("%s:\n%s\n%s", s.Cluster, out, described)
+			}
+		}
+	}()
+	within.Within(t, 35*time.Second, 150*time.Millisecond, what, look)
+	reached = true
+}
+
+// roundHealed waits until both sites say PROTECTED, and only the writer serves applications.
+func roundHealed(t *testing.T, writer, standby loginSite) {
+	t.Helper()
+	roundWait(t, "both sites are PROTECTED, and "+writer.Cluster+" writes", func() (string, bool) {
+		for s, role := range map[loginSite]string{writer: takesWrites, standby: isStandby} {
+			if out, _ := clusterctl(t, "status", "--json", "--http", s.HTTP); !hasAll(out, []string{`"verdict": "PROTECTED"`, role}) {
+				return s.Cluster + " is not", false
+			}
+		}
+		return "", true
+	}, writer, standby)
+}
+
+// roundLose kills the writer, and returns when the standby serves applications.
+func roundLose(t *testing.T, witness bool, writer, standby loginSite) {
+	t.Helper()
+	writer.Kill()
+	if !witness {
+		standby.runMirrors(t, 0, "--failover --mirror dr --wait")
+	}
+	roundServes(t, standby)
+}
+
+func roundServes(t *testing.T, s loginSite, others ...loginSite) {
+	t.Helper()
+	roundWait(t, s.Cluster+" takes the writes", func() (string, bool) {
+		out, _ := clusterctl(t, "status", "--json", "--http", s.HTTP)
+		return "", strings.Contains(out, takesWrites)
+	}, append(others, s)...)
+}
+
+// roundRejoin makes the former writer the standby. With a witness that takes no command.
+func roundRejoin(t *testing.T, witness bool, writer, standby loginSite) {
+	t.Helper()
+	if !witness {
+		writer.pairAgain(t, standby.datacenter, 0, "--timeout 35s")
+	}
+	roundHealed(t, writer, standby)
+}
+
+func roundSwitch(t *testing.T, witness bool, from, to loginSite) {
+	t.Helper()
+	to.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	roundRejoin(t, witness, to, from)
+}
+
+// roundAge waits until what was backed up before is some seconds old.
+func roundAge(t *testing.T, standby loginSite) {
+	t.Helper()
+	later := time.Now().Add(3 * time.Second).UnixMilli()
+	standby.AwaitTopic(t, "dr", "orders", "a newer claim", func(d site.Described) bool { return d.ClaimTimeMs > later })
+}
+
+func (d *datacenter) roundHas(t *testing.T, topic string, want ...string) {
+	t.Helper()
+	if names := d.topicNames(t); !slices.Contains(names, topic) {
+		t.Fatalf("%s lacks %s; it has %q", d.Cluster, topic, names)
+	}
+	if got := d.stable(t, topic); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+		t.Errorf("%s has %q in %s, want %q", d.Cluster, got, topic, want)
+	}
+}
+
+func (d *datacenter) roundWrite(t *testing.T, topic string, values ...string) {
+	t.Helper()
+	for _, value := range values {
+		d.produceOnceOpen(t, topic, value)
+	}
+}
+
+// roundAccess lists who may write orders, and the quotas.
+func (d *datacenter) roundAccess(t *testing.T) string {
+	t.Helper()
+	var got []string
+	eventually(t, "ACLs and quotas are described", func() (string, bool) {
+		got = nil
+		acls, err := d.kadm().DescribeACLs(t.Context(), mayWriteOrders())
+		if err != nil {
+			return err.Error(), false
+		}
+		for _, r := range acls {
+			for _, acl := range r.Described {
+				got = append(got, acl.Principal)
+			}
+		}
+		quotas, err := d.kadm().DescribeClientQuotas(t.Context(), false, nil)
+		for _, q := range quotas {
+			for _, v := range q.Values {
+				got = append(got, fmt.Sprintf("%s=%v", v.Key, v.Value))
+			}
+		}
+		return fmt.Sprint(err), err == nil
+	})
+	slices.Sort(got)
+	return strings.Join(got, " ")
+}
+
+func (s loginSite) roundAwaitAccess(t *testing.T, want string) {
+	t.Helper()
+	roundWait(t, fmt.Sprintf("%s has the ACLs and quotas %q", s.Cluster, want), func() (string, bool) {
+		got := s.roundAccess(t)
+		return got, got == want
+	}, s)
+}
