@@ -35,6 +35,7 @@ func TestRoundThirdSiteFollowsThroughTwoMoves(t *testing.T) {
 
 // Incident: https://github.com/red-hat-storage/cephci/pull/2452
 func TestRoundNewSiteReplacesALostOne(t *testing.T) {
+	const suspended = "etention and compaction are suspended"
 	east, west := roundPair(t, false)
 	east.allowWriters(t, "User:revoked", "User:shop")
 	east.alterQuota(t, false)
@@ -47,12 +48,21 @@ func TestRoundNewSiteReplacesALostOne(t *testing.T) {
 	out, code := north.cli(t, "--pair", "--source-server", west.Bootstrap()[0], "--topics", "orders.*", "--timeout", "30s")
 	if t.Log(code, out); code != 0 {
 		wantText(t, unwrapped(out), "delete")
-		west.runMirrors(t, 0, "--delete --mirror dr")
+		west.awaitStatus(t, suspended)
+		t.Log(west.mustCLI(t, "--delete", "--mirror", "dr"))
 		north.pairWith(t, west.datacenter, 0, "--timeout", "30s")
 	}
-	roundHealed(t, west, north)
+	atWest, _ := clusterctl(t, "status", "--http", west.HTTP)
 	north.roundAwaitAccess(t, "User:revoked User:shop producer_byte_rate=4321")
-	roundSwitch(t, false, west, north)
+	north.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	north.pairAgain(t, west.datacenter, 0, "")
+	if atNorth, _ := clusterctl(t, "status", "--http", north.HTTP); strings.Contains(atNorth, suspended) {
+		if !strings.Contains(atWest, suspended) {
+			t.Errorf("north inherited suspended cleanup, of which west had said nothing:\n%s", atWest)
+		}
+		north.runMirrors(t, 0, "--confirm-settings --mirror dr")
+	}
+	roundHealed(t, north, west)
 	north.revokeWriters(t, "User:revoked")
 	north.alterQuota(t, true)
 	west.roundAwaitAccess(t, "User:shop")

@@ -2,6 +2,7 @@ package pair
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -12,15 +13,17 @@ func TestRoundPatternsAndExclusionsSurviveTwoMoves(t *testing.T) {
 	roundBothKinds(t, func(t *testing.T, witness bool) {
 		east, west := roundPair(t, witness, "--exclude", "orders-tmp.*,orders-audit.*")
 		roundSwitch(t, witness, east, west)
+		west.createTopic(t, "payments0", 1)
 		east.pairAgain(t, west.datacenter, 0, "--topics payments.* --exclude orders-local.*")
 		east.runMirrors(t, 0, "--alter --mirror dr --drop-patterns orders-audit.*")
 		roundSwitch(t, witness, west, east)
+		t.Log(west.mustCLI(t, "--list", "--json"))
 		for _, topic := range []string{"orders-tmp1", "orders-local1", "orders-audit1", "payments1"} {
 			east.createTopic(t, topic, 1)
 			east.roundWrite(t, topic, "value")
 		}
 		roundLose(t, witness, east, west)
-		if got, want := west.topicNames(t), []string{"orders", "orders-audit1", "payments1"}; !slices.Equal(got, want) {
+		if got, want := west.topicNames(t), []string{"orders", "orders-audit1", "payments0", "payments1"}; !slices.Equal(got, want) {
 			t.Errorf("west has %q, want %q", got, want)
 		}
 	})
@@ -32,7 +35,7 @@ func TestRoundPairIsRepeatedAfterTheStandbyDiedInIt(t *testing.T) {
 	roundLose(t, false, east, west)
 	west.createTopic(t, "payments", 3)
 	west.roundWrite(t, "payments", "paid")
-	west.recreate(t, "orders")
+	west.growTo(t, "orders", 2)
 	west.writeOrders(t, -1, "new")
 	east.restart(t)
 	done := make(chan string, 1)
@@ -53,31 +56,52 @@ func TestRoundPairIsRepeatedAfterTheStandbyDiedInIt(t *testing.T) {
 	east.Kill()
 	t.Log(await(t, "the first --pair ends", done))
 	east.restart(t)
-	west.pairAgain(t, east.datacenter, 0, "--topics payments.* --timeout 30s")
+	t.Log(west.mustCLI(t, "--pair", "--topics", "payments.*", "--timeout", "30s"))
+	if out, _ := clusterctl(t, "status", "--json", "--http", west.HTTP); strings.Contains(out, `"verdict": "UNPROTECTED"`) {
+		t.Error("the repeated --pair exited with 0, and the writer is UNPROTECTED")
+		roundShow(t, west)
+		t.Log(west.mustCLI(t, "--pair", "--timeout", "30s"))
+	}
 	roundHealed(t, west, east)
 	roundLose(t, false, west, east)
-	east.roundHas(t, "orders", "new")
+	east.roundHas(t, "orders", "first", "new")
 	east.roundHas(t, "payments", "paid")
 }
 
 // Incident: https://github.com/apache/kafka/pull/704
 func TestRoundTopicIsRecreatedInEachOfTwoOutages(t *testing.T) {
-	roundBothKinds(t, func(t *testing.T, witness bool) {
+	run := func(t *testing.T, witness, otherTopic bool) {
 		writer, standby := roundPair(t, witness)
+		if otherTopic {
+			writer.createTopic(t, "orders-other", 1)
+			writer.roundWrite(t, "orders-other", "other")
+			roundHealed(t, writer, standby)
+		}
 		for _, life := range []string{"second", "third"} {
-			writer.commitOffset(t, "billing", "orders", 1)
+			var offsets kadm.Offsets
+			offsets.Add(kadm.Offset{Topic: "orders", At: 1, LeaderEpoch: -1})
+			// The site's admin client would remember the id of the deleted topic.
+			noError(t, kadm.NewClient(writer.Client(t)).CommitAllOffsets(t.Context(), "billing", offsets))
 			standby.awaitGroupOffset(t, "billing", "orders", 1)
 			roundLose(t, witness, writer, standby)
 			writer, standby = standby, writer
 			writer.recreate(t, "orders")
 			writer.writeOrders(t, -1, numbered(life, 3)...)
+			if out, _ := clusterctl(t, "status", "--json", "--http", writer.HTTP); !strings.Contains(out, takesWrites) {
+				t.Errorf("the service listener of %s closed when orders was created again", writer.Cluster)
+			}
 			standby.restart(t)
-			roundRejoin(t, witness, writer, standby)
+			if !witness {
+				roundPairPastQuestion(t, writer, standby)
+			}
+			roundHealed(t, writer, standby)
 			standby.roundHas(t, "orders", numbered(life, 3)...)
 			writer.wantGroupOffset(t, "billing", "orders", -1)
 			standby.wantGroupOffset(t, "billing", "orders", -1)
 		}
-	})
+	}
+	t.Run("plain with another topic", func(t *testing.T) { run(t, false, true) })
+	roundBothKinds(t, func(t *testing.T, witness bool) { run(t, witness, false) })
 }
 
 // Incident: https://github.com/apache/kafka/pull/22248

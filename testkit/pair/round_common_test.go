@@ -50,12 +50,8 @@ func roundWait(t *testing.T, what string, look func() (string, bool), sites ...l
 	t.Helper()
 	reached := false
 	defer func() {
-		for _, s := range sites {
-			if !reached {
-				out, _ := clusterctl(t, "status", "--http", s.HTTP)
-				described, _ := s.cli(t, "--describe")
-				t.Logf("%s:\n%s\n%s", s.Cluster, out, described)
-			}
+		if !reached {
+			roundShow(t, sites...)
 		}
 	}()
 	within.Within(t, 35*time.Second, 150*time.Millisecond, what, look)
@@ -165,4 +161,36 @@ func (s loginSite) roundAwaitAccess(t *testing.T, want string) {
 		got := s.roundAccess(t)
 		return got, got == want
 	}, s)
+}
+
+func roundShow(t *testing.T, sites ...loginSite) {
+	t.Helper()
+	for _, s := range sites {
+		out, _ := clusterctl(t, "status", "--http", s.HTTP)
+		t.Logf("status of %s:\n%s", s.Cluster, out)
+	}
+}
+
+func roundSetting(t *testing.T, s loginSite, name string) string {
+	t.Helper()
+	configs, err := s.kadm().DescribeTopicConfigs(t.Context(), "orders")
+	noError(t, err)
+	for _, c := range configs[0].Configs {
+		if c.Key == name {
+			return c.MaybeValue()
+		}
+	}
+	return ""
+}
+
+// roundPairPastQuestion fails the test if --pair asks for the writer, and then answers so that the test can go on.
+func roundPairPastQuestion(t *testing.T, writer, standby loginSite, args ...string) {
+	t.Helper()
+	args = append(args, "--pair", "--timeout", "30s")
+	out, code := writer.cli(t, args...)
+	if code != 0 {
+		t.Errorf("--pair exits with %d:\n%s", code, out)
+		roundShow(t, writer, standby)
+		t.Log(writer.mustCLI(t, append(args, "--writer", writer.Cluster)...))
+	}
 }

@@ -4,12 +4,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // Incident: https://github.com/patroni/patroni/issues/2320
 func TestRoundStandbyRestoredFromBeforeAPattern(t *testing.T) {
-	roundBothKinds(t, func(t *testing.T, witness bool) {
-		east, west := roundPair(t, witness)
+	restored := func(t *testing.T, witness bool) (east, west loginSite) {
+		east, west = roundPair(t, witness)
 		backup := west.backUp(t)
 		east.createTopic(t, "payments", 1)
 		west.pairAgain(t, east.datacenter, 0, "--topics payments.*")
@@ -17,10 +18,38 @@ func TestRoundStandbyRestoredFromBeforeAPattern(t *testing.T) {
 		roundAge(t, west)
 		west.restore(t, backup)
 		west.awaitSync(t, "dr", "orders")
-		west.pairAgain(t, east.datacenter, 0, "--timeout 30s")
+		return east, west
+	}
+	t.Run("no command", func(t *testing.T) {
+		east, west := restored(t, true)
+		for range 3 {
+			roundAge(t, west)
+		}
+		roundShow(t, east, west)
+		a, err := west.admin.AutomaticFailover(t.Context())
+		noError(t, err)
+		if a.Ready && !slices.Contains(west.topicNames(t), "payments") {
+			t.Error("west is ready, but lacks payments")
+			t.Log("a write to payments at east:", east.produce(t, "payments", 0, acksAll(9*time.Second, "blocked")))
+		}
+		if a.Ready {
+			roundLose(t, true, east, west)
+			if !slices.Contains(west.topicNames(t), "payments") {
+				t.Fatal("west took over by itself without payments, which had an acknowledged record")
+			}
+			west.roundHas(t, "payments", "paid")
+		}
+	})
+	roundBothKinds(t, func(t *testing.T, witness bool) {
+		east, west := restored(t, witness)
+		roundAge(t, west)
+		roundShow(t, east, west)
+		t.Log(west.mustCLI(t, "--pair", "--timeout", "30s"))
 		roundHealed(t, east, west)
 		east.createTopic(t, "payments-late", 1)
 		east.roundWrite(t, "payments-late", "paid later")
+		roundAge(t, west)
+		roundShow(t, east, west)
 		roundLose(t, witness, east, west)
 		west.roundHas(t, "payments", "paid")
 		west.roundHas(t, "payments-late", "paid later")
@@ -139,13 +168,17 @@ func TestRoundRestoredWriterUndoesNoAdminChange(t *testing.T) {
 	if got := writer.roundAccess(t); got != "User:new producer_byte_rate=4321" {
 		t.Errorf("the writer has the ACLs and quotas %q", got)
 	}
-	configs, err := writer.kadm().DescribeTopicConfigs(t.Context(), "orders")
-	noError(t, err)
-	for _, c := range configs[0].Configs {
-		if c.Key == "retention.ms" && c.MaybeValue() != "-1" {
-			t.Errorf("retention.ms is %s again", c.MaybeValue())
-		}
+	if got := roundSetting(t, writer, "retention.ms"); got != "-1" {
+		t.Errorf("retention.ms is %s again", got)
 	}
+	roundAge(t, standby)
+	if got := standby.roundAccess(t); got != "User:new producer_byte_rate=4321" {
+		t.Errorf("the standby has the ACLs and quotas %q", got)
+	}
+	if got := roundSetting(t, standby, "retention.ms"); got != "-1" {
+		t.Errorf("retention.ms is %s again at the standby", got)
+	}
+	standby.wantGroupOffset(t, "billing", "orders", 1)
 	writer.wantGroupOffset(t, "billing", "orders", 1)
 }
 
