@@ -168,7 +168,7 @@ func (s *siteState) checkSource(other *siteState) error {
 		return nil
 	}
 	return stateRefusal("mirror %s of cluster %s follows cluster %s, not %s: check the addresses. If %[4]s replaces %[3]s, start it on empty directories "+
-		"with --cluster-id %[3]s, or --stop the topics of that mirror and --delete it", wire.ShellQuote(s.name), s.cluster, wire.ShellQuote(s.mirror.SourceClusterId), other.cluster)
+		"with --cluster-id %[3]s, or --delete that mirror, after a --stop of any topics that it still copies", wire.ShellQuote(s.name), s.cluster, wire.ShellQuote(s.mirror.SourceClusterId), other.cluster)
 }
 
 // patterns is the site's mirror, or an empty one.
@@ -217,7 +217,10 @@ func (p plan) recall() selection {
 	if len(registered.include) > 0 {
 		return registered
 	}
-	return selection{retired.include, union(p.home.patterns().ExcludePatterns, p.away.patterns().ExcludePatterns)}
+	if len(retired.include) > 0 {
+		return retired // the other site's exclusions are from before the last move
+	}
+	return selection{nil, union(p.home.patterns().ExcludePatterns, p.away.patterns().ExcludePatterns)}
 }
 
 func (p plan) followerOf(cluster string) *siteState {
@@ -236,6 +239,15 @@ func (s *siteState) onceSelected(other *siteState) func(string) bool {
 		}
 	}
 	return matcher(patterns)
+}
+
+// awaitsStart matches the topics that the other site took over, and that this one selects but does not copy yet. An
+// interrupted run has set the patterns, and its repetition must finish it even if it names other topics.
+func (s *siteState) awaitsStart(other *siteState) func(string) bool {
+	selected := matcher(s.patterns().SyncPatterns)
+	return func(name string) bool {
+		return s.held[name].Holds != standing.HoldsCopy && other.held[name].TookOver && selected(name)
+	}
 }
 
 // selectTopics adds the pair's topics to the plan, except those whose deletion the other site confirms.
@@ -270,10 +282,11 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 	}
 	included, excluded := matcher(r.selection.include), matcher(r.selection.exclude)
 	stopped := matcher(slices.Concat(p.home.patterns().StoppedPatterns, p.away.patterns().StoppedPatterns))
+	awaitsStart := map[*siteState]func(string) bool{p.home: p.home.awaitsStart(p.away), p.away: p.away.awaitsStart(p.home)}
 	// A topic that was started by name, or whose pattern was dropped, is known by its record or its registration.
 	belongs := func(s, other *siteState, name string) bool {
 		h := s.held[name]
-		return len(r.Topics) == 0 && (h.mirror == s.name || h.registered(other, other.name)) || r.Witness && h.mirror == s.name && mirroring(h.record)
+		return len(r.Topics) == 0 && (h.mirror == s.name || h.registered(other, other.name)) || awaitsStart[s](name) || r.Witness && h.mirror == s.name && mirroring(h.record)
 	}
 	var chained []plannedTopic
 	names := maps.Clone(p.home.held)
@@ -332,10 +345,11 @@ func (p *plan) dropLeftovers(ctx context.Context, leftovers map[*Client][]string
 	for i, t := range p.topics {
 		switch h := &p.topics[i].away; {
 		case h.Holds == standing.HoldsNothing || h.id == t.home.id || h.Holds == standing.HoldsInTransit:
-		case h.Holds == standing.HoldsWritable:
+		// One that still waits for home and was created again there would look like a second writer.
+		case h.Holds == standing.HoldsWritable && (!h.Gated || t.home.Holds == standing.HoldsNothing || !slices.Contains(deleted, h.id)):
 			h.deleted = slices.Contains(deleted, h.id)
 		case slices.Contains(deleted, h.id):
-			if h.Holds == standing.HoldsHandedOver {
+			if h.Holds != standing.HoldsCopy {
 				leftovers[p.away.client] = append(leftovers[p.away.client], t.name)
 			}
 			*h = holding{}

@@ -223,7 +223,8 @@ func (r *pairRun) setPatterns(ctx context.Context, p plan) (changed bool, _ erro
 		}
 	}
 	for _, e := range lacking(slices.Concat(r.selection.exclude, change.Include, change.Drop), m.ExcludePatterns) {
-		if slices.ContainsFunc(p.topics, func(t plannedTopic) bool { return e == t.name || e == regexp.QuoteMeta(t.name) }) {
+		stale := !at.follows() && len(m.RetiredPatterns) > 0 // it is from the site's last time as the standby
+		if stale || slices.ContainsFunc(p.topics, func(t plannedTopic) bool { return e == t.name || e == regexp.QuoteMeta(t.name) }) {
 			change.Drop = append(change.Drop, e)
 		}
 	}
