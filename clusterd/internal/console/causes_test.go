@@ -23,7 +23,7 @@ var allConditions = []*condition{
 	leftBehind, holdsAcks, awaited, unreported, arming, released, held, notGated, switchingOver, moved, ignoredFailover, asyncCopy,
 	notMirrored, selectedButMissing, asyncStalled, unconfirmed, belowPinnedISR, catchingUp, staleCopy, forgottenTakeover,
 	unregisterDenied, paused, diverged, orphaned, failed, stopping, failedOver, switchedOver, splitBrain, patternGap,
-	patternsReleased, recordsSkipped, metadataStale, aclsFailing, offsetsOff, offsetsSkipped, cleanupSuspended, weakAcks,
+	patternsReleased, recordsSkipped, metadataStale, aclsFailing, offsetsOff, offsetsSkipped, cleanupSuspended, cleanupLeftSuspended, weakAcks,
 	mixedTransactions, mixedStreams, brokerDown, nodeDown, brokerLossy, volumeFull, unreadable, deletedAtSource, mirrorEnded,
 	unmirrored, keptCopy, stopped, twoWriters, stoppedAtPeer, onlyAsync, failoverCommands, keptCopiesLost, noLongerMirrored, skippedBeforeSync,
 }

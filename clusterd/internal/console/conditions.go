@@ -222,6 +222,9 @@ var (
 	cleanupSuspended = &condition{code: "cleanup-suspended", severity: warning, title: "Retention and compaction are suspended for {topics}",
 		detail:   "{source} may have changed their settings just before the failover. Disk use grows until you confirm them.",
 		remedies: []step{{"Check cleanup.policy and the retention settings, then confirm.", mirrorsHere + "--confirm-settings {--mirror}"}}}
+	cleanupLeftSuspended = &condition{code: "cleanup-left-suspended", severity: warning, title: "Retention and compaction are suspended for {topics}",
+		detail:   "Their settings were not confirmed after a failover, and its mirror has been deleted. Disk use grows.",
+		remedies: []step{{"Check cleanup.policy and retention.ms of each topic, and set one of them, even to the same value.", ""}}}
 	weakAcks = &condition{code: "weak-acks", severity: warning, title: "Producers write to {topics} with acks=0 or acks=1",
 		detail:   "A failover can lose these records. This notice ends five minutes after the last such write.",
 		remedies: []step{{"Make such writes wait like acks=all.", "clusterctl topics alter {connect} --config lockstep.weak.acks=upgrade -- {each-topic}"}}}

@@ -55,6 +55,11 @@ func (a *assessment) assessCopies() {
 	for _, m := range a.mirrors {
 		a.assessMirror(m)
 	}
+	for _, name := range a.suspended {
+		if t := a.byName[name]; t != nil && t.inbound == (route{}) {
+			a.report(findingKey{condition: cleanupLeftSuspended}, t, "")
+		}
+	}
 }
 
 func (a *assessment) copyLeg(r route, d *mirror.TopicDescription) leg {

@@ -31,7 +31,8 @@ type facts struct {
 	mirrors          []mirrorFacts
 	partitions       map[core.TopicID][]partitionFacts
 	fullVolumes      []core.ReplicaID
-	hungVolume       error // of a single process; a node gives up its lease instead
+	suspended        []string // topics without retention and compaction
+	hungVolume       error    // of a single process; a node gives up its lease instead
 	latencies        map[stageKey]*admin.Latency
 	routing          routing.Report
 	groupsAtTwoSites []string
@@ -66,7 +67,7 @@ func (c *Console) gather(ctx context.Context) *facts {
 	routed := c.siteRouting(nodes)
 	f := &facts{now: c.Cluster.Now(), image: c.Cluster.Newest(), fullVolumes: c.Cluster.FullVolumes(),
 		lease: time.Duration(c.Cluster.Registrations().Lease) * time.Millisecond, partitions: map[core.TopicID][]partitionFacts{},
-		latencies: latencies, routing: routed, groupsAtTwoSites: c.Metadata.Service().GroupsAtTwoSites()}
+		latencies: latencies, routing: routed, groupsAtTwoSites: c.Metadata.Service().GroupsAtTwoSites(), suspended: c.Metadata.Service().SuspendedTopics()}
 	if !f.image.MultiNode() {
 		f.hungVolume = c.Cluster.HungVolume(broker.HungWrite)
 	}
