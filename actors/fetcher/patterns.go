@@ -43,7 +43,7 @@ func selectionOf(w mirror.WatchSource) pattern.Selection {
 // one until the source has confirmed their removal.
 func (m *mirrorRun) pollPatterns() {
 	wanted := m.config.Bootstrap != "" && m.verdict.admitted && (len(m.watch.Rules) > 0 || m.watch.Unconfirmed) && !m.watch.Deferred
-	if p := m.poller; p != nil && wanted && p.config == m.config &&
+	if p := m.poller; p != nil && wanted && p.config == m.config && p.watch.EditedMs == m.watch.EditedMs &&
 		selectionOf(p.watch).Equal(selectionOf(m.watch)) && slices.Equal(p.watch.Declined, m.watch.Declined) {
 		return
 	}
@@ -79,7 +79,7 @@ func (p *patternPoller) loop(ctx context.Context) {
 	}
 }
 
-// session polls over one connection. It returns nil if the source does not accept pattern requests.
+// session polls over one connection. It returns nil if the source does not accept pattern requests, or these patterns.
 func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff) error {
 	setup, cancel := p.run.env.WithTimeout(ctx, metadataTimeout)
 	defer cancel()
@@ -106,6 +106,12 @@ func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff
 		pause.reset()
 		req.Revision = resp.Revision
 		code := perr.Code(resp.ErrorCode)
+		if n := resp.Newer; n != nil {
+			p.run.log.Warn("this site was restored to a time before a change of the mirror's patterns, and takes them from its source", "patterns", slices.Concat(n.SyncPatterns, n.AsyncPatterns))
+			p.run.home().Tell(p.run.name, mirror.ReportPatterns{Selection: selectionOf(p.watch),
+				Newer: &pattern.Edit{AtMs: n.EditedMs, Async: n.AsyncPatterns, Sync: n.SyncPatterns, Exclude: n.ExcludePatterns}})
+			return nil
+		}
 		if code == perr.FencedStateEpoch || code.Retriable() {
 			continue
 		}
@@ -124,7 +130,7 @@ func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff
 func (p *patternPoller) request() *messages.RegisterMirrorPatternsRequest {
 	req := messages.NewPtrRegisterMirrorPatternsRequest()
 	req.ClusterId, req.MirrorName, req.Session = string(p.run.home().ID()), string(p.run.name), rand.New(p.run.env).Int64()
-	req.ExcludePatterns = p.watch.Exclude
+	req.ExcludePatterns, req.EditedMs = p.watch.Exclude, p.watch.EditedMs
 	for _, r := range p.watch.Rules {
 		req.Rules = append(req.Rules, messages.RegisterMirrorPatternsRequestRule{Pattern: r.Pattern, Action: int8(r.Action)})
 	}

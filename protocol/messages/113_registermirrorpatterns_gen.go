@@ -70,11 +70,15 @@ type RegisterMirrorPatternsRequest struct {
 	Digest int64
 	// How long to wait for the digest to change.
 	MaxWaitMs int32
+	// When an operator last changed the patterns, by the destination's clock; 0: unknown; -1: it does
+	// not take Newer.
+	EditedMs int64
 }
 
 // Default sets every field to its default.
 func (m *RegisterMirrorPatternsRequest) Default() {
 	*m = RegisterMirrorPatternsRequest{Version: m.Version}
+	m.EditedMs = -1
 }
 
 // NewRegisterMirrorPatternsRequest makes one with every field at its default.
@@ -103,7 +107,17 @@ func (m *RegisterMirrorPatternsRequest) appendTo(b []byte, version int16, flexib
 	b = wire.AppendInt64(b, m.Digest)
 	b = wire.AppendInt32(b, m.MaxWaitMs)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.EditedMs != -1 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.EditedMs != -1 {
+			b = wire.AppendTag(b, 16000, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.EditedMs)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -135,7 +149,16 @@ func (m *RegisterMirrorPatternsRequest) readFrom(r *wire.Reader, version int16, 
 	m.Digest = r.Int64()
 	m.MaxWaitMs = r.Int32()
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16000:
+				func(r *wire.Reader) {
+					m.EditedMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 
@@ -222,6 +245,72 @@ func (m *RegisterMirrorPatternsResponseTopic) readFrom(r *wire.Reader, version i
 	}
 }
 
+// RegisterMirrorPatternsResponseNewerPatterns With FENCED_STATE_EPOCH: the patterns that the
+// destination registered after the backup that it now runs on.
+type RegisterMirrorPatternsResponseNewerPatterns struct {
+	EditedMs        int64
+	AsyncPatterns   []string
+	SyncPatterns    []string
+	ExcludePatterns []string
+}
+
+// Default sets every field to its default.
+func (m *RegisterMirrorPatternsResponseNewerPatterns) Default() {
+	*m = RegisterMirrorPatternsResponseNewerPatterns{}
+}
+
+// NewRegisterMirrorPatternsResponseNewerPatterns makes one with every field at its default.
+func NewRegisterMirrorPatternsResponseNewerPatterns() (m RegisterMirrorPatternsResponseNewerPatterns) {
+	m.Default()
+	return m
+}
+
+func (m *RegisterMirrorPatternsResponseNewerPatterns) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendInt64(b, m.EditedMs)
+	b = wire.AppendArrayLen(b, len(m.AsyncPatterns), flexible)
+	for i := range m.AsyncPatterns {
+		b = wire.AppendString(b, m.AsyncPatterns[i], flexible)
+	}
+	b = wire.AppendArrayLen(b, len(m.SyncPatterns), flexible)
+	for i := range m.SyncPatterns {
+		b = wire.AppendString(b, m.SyncPatterns[i], flexible)
+	}
+	b = wire.AppendArrayLen(b, len(m.ExcludePatterns), flexible)
+	for i := range m.ExcludePatterns {
+		b = wire.AppendString(b, m.ExcludePatterns[i], flexible)
+	}
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *RegisterMirrorPatternsResponseNewerPatterns) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.EditedMs = r.Int64()
+	if n := r.ArrayLen(flexible, 1); n > 0 {
+		m.AsyncPatterns = make([]string, n)
+		for i := range m.AsyncPatterns {
+			m.AsyncPatterns[i] = r.String(flexible)
+		}
+	}
+	if n := r.ArrayLen(flexible, 1); n > 0 {
+		m.SyncPatterns = make([]string, n)
+		for i := range m.SyncPatterns {
+			m.SyncPatterns[i] = r.String(flexible)
+		}
+	}
+	if n := r.ArrayLen(flexible, 1); n > 0 {
+		m.ExcludePatterns = make([]string, n)
+		for i := range m.ExcludePatterns {
+			m.ExcludePatterns[i] = r.String(flexible)
+		}
+	}
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // RegisterMirrorPatternsResponse describes the topics that match.
 type RegisterMirrorPatternsResponse struct {
 	// Version is the version it is written and read in.
@@ -240,6 +329,9 @@ type RegisterMirrorPatternsResponse struct {
 	// Set if the source may release the mirror with the consent of a witness, so that a failover must
 	// ask it too.
 	Witnessed bool
+	// With FENCED_STATE_EPOCH: the patterns that the destination registered after the backup that it
+	// now runs on.
+	Newer *RegisterMirrorPatternsResponseNewerPatterns
 }
 
 // Default sets every field to its default.
@@ -269,10 +361,23 @@ func (m *RegisterMirrorPatternsResponse) appendTo(b []byte, version int16, flexi
 		if m.Witnessed {
 			tags++
 		}
+		if m.Newer != nil {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Witnessed {
 			b = wire.AppendTag(b, 10000, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.Witnessed)
+				return b
+			})
+		}
+		if m.Newer != nil {
+			b = wire.AppendTag(b, 16000, func(b []byte) []byte {
+				if m.Newer == nil {
+					b = wire.AppendInt8(b, -1)
+				} else {
+					b = m.Newer.appendTo(wire.AppendInt8(b, 1), version, flexible)
+				}
 				return b
 			})
 		}
@@ -301,6 +406,14 @@ func (m *RegisterMirrorPatternsResponse) readFrom(r *wire.Reader, version int16,
 			case tag == 10000:
 				func(r *wire.Reader) {
 					m.Witnessed = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16000:
+				func(r *wire.Reader) {
+					if m.Newer = nil; r.Int8() >= 0 {
+						m.Newer = new(RegisterMirrorPatternsResponseNewerPatterns)
+						m.Newer.readFrom(r, version, flexible)
+					}
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -8,7 +8,7 @@ const (
 	ContactUnknown Contact = 0
 	InContact      Contact = 1 // it has heard from the mirror or the witness within the timeout, or it is not gated
 	Isolated       Contact = 2
-	// TookOverEmpty is InContact at a site that has taken over a mirror without topics, of which nothing else shows (V44).
+	// TookOverEmpty is InContact at a site that has taken over and is not followed yet. It may have no topic that shows this (V44).
 	TookOverEmpty Contact = 3
 	// Overruled is a site that acknowledges alone, while the other serves the clients after a forced failover (V25).
 	Overruled Contact = 4

@@ -101,7 +101,8 @@ func (s *State) decideStart(now core.Now, c StartTopics) (out outcome) {
 		answer.Code, answer.Text = perr.UnknownClusterMirror, s.unknown()
 		return reply(out, answer)
 	}
-	patterns := s.currentPatterns().including(c.Include, c.Exclude, c.Type)
+	patterns := s.edited(now, s.currentPatterns().including(c.Include, c.Exclude, c.Type))
+	patterns.TookOver = false
 	if answer.Code, answer.Text = s.checkPatternCount(patterns); answer.Code != perr.None {
 		return reply(out, answer)
 	}

@@ -16,6 +16,7 @@ type ReportPatterns struct {
 	Problem   string            // why the source does not gate all new matching topics; empty if it does
 	Awaited   []StartTopic      // topics that accept no writes at the source until this mirror registers or declines them
 	Witnessed bool              // the source may release the mirror with the consent of a witness
+	Newer     *pattern.Edit     // set if the source has refused the selection, because it has a later one of this mirror
 }
 
 func (ReportPatterns) isCommand() {}
@@ -65,6 +66,10 @@ func (s *State) decideObserve(now core.Now, c ObserveSource) (out outcome) {
 func (s *State) decidePatternReport(c ReportPatterns) (out outcome) {
 	next := s.currentPatterns()
 	if !s.exists || !c.Selection.Equal(next.registered()) {
+		return out
+	}
+	if c.Newer != nil {
+		s.setPatterns(s.regained(next, *c.Newer), &out)
 		return out
 	}
 	if c.Witnessed && !s.witnessed && len(c.Selection.Rules) > 0 && sourceTellsOfWitness {

@@ -956,6 +956,10 @@ type PatternState struct {
 	StaysStandby bool
 	// The newest topics that this cluster took over and has deleted, which no pattern starts again.
 	Deleted []SkippedTopic
+	// When an operator last changed Rules or Exclude, in Unix ms. It never decreases.
+	EditedMs int64
+	// A failover or switchover has begun here, and neither site has followed the other since.
+	TookOver bool
 }
 
 // Default sets every field to its default.
@@ -997,6 +1001,12 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if len(m.Deleted) > 0 {
 			tags++
 		}
+		if m.EditedMs != 0 {
+			tags++
+		}
+		if m.TookOver {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.Names) > 0 {
 			b = wire.AppendTag(b, 11830, func(b []byte) []byte {
@@ -1019,6 +1029,18 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 				for i := range m.Deleted {
 					b = m.Deleted[i].appendTo(b, version, flexible)
 				}
+				return b
+			})
+		}
+		if m.EditedMs != 0 {
+			b = wire.AppendTag(b, 16000, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.EditedMs)
+				return b
+			})
+		}
+		if m.TookOver {
+			b = wire.AppendTag(b, 16001, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.TookOver)
 				return b
 			})
 		}
@@ -1087,6 +1109,16 @@ func (m *PatternState) readFrom(r *wire.Reader, version int16, flexible bool) {
 							m.Deleted[i].readFrom(r, version, flexible)
 						}
 					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16000:
+				func(r *wire.Reader) {
+					m.EditedMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16001:
+				func(r *wire.Reader) {
+					m.TookOver = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

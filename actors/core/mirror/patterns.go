@@ -49,7 +49,7 @@ func (s *State) decideAlterPatterns(now core.Now, c AlterPatterns) (out outcome)
 		}
 		next.Rules, next.Exclude = rules, exclude
 	}
-	next = next.including(c.Include, c.Exclude, c.Type).retyped(c.Retype, c.Type)
+	next = s.edited(now, next.including(c.Include, c.Exclude, c.Type).retyped(c.Retype, c.Type))
 	if answer.Code, answer.Text = s.checkPatternCount(next); answer.Code != perr.None {
 		return reply(out, answer)
 	}
@@ -96,7 +96,7 @@ func (s *State) watching(p PatternState) WatchSource {
 	selection := p.registered()
 	return WatchSource{
 		Mirror: s.name, Config: s.config, Include: selection.Patterns(pattern.Async, pattern.Sync), Exclude: p.Exclude,
-		Rules: selection.Rules, Unconfirmed: p.Unconfirmed, Deferred: s.endsPatterns(p) && s.sourceMayNotKnow(),
+		Rules: selection.Rules, EditedMs: p.EditedMs, Unconfirmed: p.Unconfirmed, Deferred: s.endsPatterns(p) && s.sourceMayNotKnow(),
 	}
 }
 
@@ -115,6 +115,8 @@ func (s *State) stopPatterns(now core.Now, c StopTopics, out *outcome) {
 	}
 	if c.Verb == VerbStop {
 		next = s.afterStop(next, c, out)
+	} else if s.follows() {
+		next.TookOver = true
 	}
 	s.setPatterns(next, out)
 }
@@ -196,7 +198,7 @@ func (p PatternState) including(include, exclude []string, kind Type) PatternSta
 		if kind != TypeSync && !slices.Contains(p.Rules, rule) {
 			rule.Action = int8(pattern.Async)
 		}
-		p.Rules = append(withoutRule(p.Rules, text), rule)
+		p.Rules, p.TookOver = append(withoutRule(p.Rules, text), rule), false
 		p.Retired, p.Exclude = withoutRule(p.Retired, text), without(p.Exclude, text)
 	}
 	// The operator may have just fixed what the source refused, so it is asked again at once.

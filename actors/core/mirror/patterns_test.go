@@ -124,3 +124,33 @@ func TestDeletedTopicDoesNotKeepThePatternsOfASwitchover(t *testing.T) {
 		t.Error("the patterns have ended although no topic has moved, so neither site follows the other")
 	}
 }
+
+func TestRestoredMirrorRegainsPatternsWithoutStoppingATopic(t *testing.T) { // C18
+	d := synced(t)
+	d.do(StartTopics{Include: []string{"logs.*"}, Exclude: []string{"logs-old"}, Type: TypeSync})
+	newer := pattern.Edit{AtMs: d.s.patterns.EditedMs + 5, Sync: []string{"logs.*", "payments.*"}, Exclude: []string{"payments-tmp", d.topic().Name}}
+	d.do(ReportPatterns{Selection: d.s.patterns.registered(), Newer: &newer})
+	d.restart()
+	for name, want := range map[string]pattern.Action{"payments": pattern.Sync, "logs-old": pattern.Sync, "payments-tmp": pattern.Skip} {
+		if got := d.selects(name); got != want {
+			t.Errorf("%s: action %d, want %d", name, got, want)
+		}
+	}
+	if d.s.patterns.EditedMs != newer.AtMs || !d.topic().active() || slices.Contains(d.s.patterns.Exclude, d.topic().Name) {
+		t.Errorf("patterns %+v, phase %v", d.s.patterns, d.topic().phase())
+	}
+}
+
+func TestTakeoverLeadsUntilOneSiteFollowsTheOther(t *testing.T) { // V44
+	for name, ends := range map[string]Command{"the other": BeginBeat{EndsLead: true}, "this one": StartTopics{Include: []string{"logs.*"}}} {
+		d := synced(t)
+		leads := func() bool { return d.s.leads(false, &outcome{}) }
+		before := leads()
+		d.do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbFailover})
+		d.restart()
+		after := leads()
+		if d.do(ends); before || !after || leads() {
+			t.Errorf("it leads before the failover: %t; after it: %t; once %s follows: %t", before, after, name, leads())
+		}
+	}
+}

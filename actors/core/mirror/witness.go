@@ -37,6 +37,8 @@ type BeginBeat struct {
 	News *PairingNews
 	// SourceSettled is set if the witness shows that the source has acknowledged nothing that is not here (V41).
 	SourceSettled bool
+	// EndsLead says that the other site follows this one, or has taken the writes back. It counts only without a ticket.
+	EndsLead bool
 }
 
 // SourceConfig says how to reach a mirror's source.
@@ -53,6 +55,8 @@ type BeatBegun struct {
 	Pairing *Pairing
 	// Alone is set if this cluster may accept writes that the source does not know of, so the source must not release (V3).
 	Alone bool
+	// Leads is set from a takeover until one site follows the other. It is answered only without a ticket.
+	Leads bool
 	// Diverged is set if it is alone because the source has lost records.
 	Diverged bool
 	// Ahead is set if a topic is DIVERGED or ORPHANED.
@@ -110,6 +114,7 @@ func (e BeatBegun) ReplyTo() core.RequestID { return e.Ref }
 func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	answer := BeatBegun{Ref: c.Ref, Exists: s.exists, Source: s.source, Timeout: time.Duration(s.failoverTimeoutNs())}
 	if !s.exists || c.Ticket == "" {
+		answer.Leads = s.leads(c.EndsLead, &out)
 		return reply(out, answer)
 	}
 	answer.Config, answer.Pairing = &SourceConfig{Settings: s.config}, new(s.updatePairing(c.News, &out))

@@ -52,6 +52,8 @@ const (
 	switchoverIsNotReady       = true // V24: a source that has handed a topic over does not take it back if the standby is lost
 	forcedFailoverClosesSource = true // V25: clients would write to both sites
 	aloneFirstOutlastsWitness  = true // V25: the loss of the witness is one reason to force a failover
+	gatedTopicsMustBeSelected  = true // C18: a standby that has lost a topic and its pattern would take over without it
+	lostChangesAreBehind       = true // V21: a restored source would undo acknowledged admin changes and offsets at both sites
 	holdAdminResponses         = true // V40: with a witness, an admin change is acknowledged only once the standby has it
 	settingsNeedSettledSource  = true // V42: retention by an outdated setting would delete acknowledged records
 	distrustRestoredSource     = true // V45: nothing is copied from a restarted source until its logs are confirmed

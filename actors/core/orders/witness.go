@@ -71,6 +71,8 @@ type WitnessClaim struct {
 	Writes bool `json:"writes,omitempty"`
 	// Closed says why a source's service listener is closed for one of its topics. Only status reads it.
 	Closed string `json:"closed,omitempty"`
+	// Unselected names a topic that waits for the mirror although its patterns leave it out, so the standby may lack it (C18).
+	Unselected string `json:"unselected,omitempty"`
 	// Stopped names a topic that a stop has made writable at a destination. Only status reads it.
 	Stopped string `json:"stopped,omitempty"`
 	// TookOverEmpty is set from a destination's failover without topics until the other site follows it (V44).
@@ -101,6 +103,7 @@ func SourceClaim(img *image.Image, ledger registration.Ledger, key core.MirrorKe
 	}
 	var first, moved string
 	claim.Empty = true
+	followed := len(patterns.Selector.Patterns(pattern.Sync)) > 0
 	for id, t := range img.Topics {
 		entry, known := ledger.Look(key, id)
 		claim.Empty = claim.Empty && (img.Mirrors[id].Deleted || entry.Epoch == 0 && patterns.Selector.Select(t.Name) == pattern.Skip)
@@ -109,6 +112,9 @@ func SourceClaim(img *image.Image, ledger registration.Ledger, key core.MirrorKe
 		}
 		if known && writtenElsewhere(img, id, entry, key) && patterns.Selector.Select(t.Name) == pattern.Sync {
 			moved = min(cmp.Or(moved, t.Name), t.Name)
+		}
+		if followed && entry.Epoch != 0 && !img.Sync[id].Fence.Moved && patterns.Selector.Select(t.Name) != pattern.Sync && gatedTopicsMustBeSelected {
+			claim.Unselected = min(cmp.Or(claim.Unselected, t.Name), t.Name)
 		}
 		if entry.Epoch != 0 || patterns.Selector.Select(t.Name) != pattern.Sync {
 			continue

@@ -20,6 +20,10 @@ type WitnessHistory struct {
 	// Behind is set while the site has less than an earlier run had. Rewound is set too if its journal is that old.
 	Behind  bool `json:"behind,omitempty"`
 	Rewound bool `json:"rewound,omitempty"`
+	// Changes is a durable count that rises within a second of each admin change or offset commit. LostChanges is set
+	// while the site is behind because it has fewer, and only its standby has the rest.
+	Changes     int64 `json:"changes,omitempty"`
+	LostChanges bool  `json:"lostChanges,omitempty"`
 	// TakesOver is set at a standby that may take over in spite of its Problem, because it has every acknowledged record.
 	TakesOver bool `json:"takesOver,omitempty"`
 }
@@ -63,6 +67,14 @@ func (e WitnessEntry) Recall(journal WitnessEntry) WitnessHistory {
 	wasStandby := e.Run != "" && e.Destination.Follows() && journal.Destination.Alone && e.ClaimedMs > journal.ClaimedMs
 	h.Behind = h.Behind || h.Rewound || wasStandby && olderJournalIsBehind
 	return h
+}
+
+// CompareChanges finds a restore that only the metadata shows. earlier is the entry of the site's earlier run, and stored
+// the count with which this one began.
+func (h *WitnessHistory) CompareChanges(earlier WitnessEntry, stored int64) {
+	if earlier.Source.IsSettled() && earlier.History.Changes > stored && lostChangesAreBehind {
+		h.Behind, h.LostChanges = true, true
+	}
 }
 
 // CompareLog finds a restore that is too recent to show in the journal. log is the leader's, of the partition of Committed.

@@ -120,3 +120,22 @@ func TestReleasedSourceIsAloneUntilItsQuestionIsAnswered(t *testing.T) { // V41
 		}
 	}
 }
+
+func TestSourceWithFewerChangesThanItsEntryIsBehind(t *testing.T) { // V21
+	settled := WitnessClaim{Settled: true}
+	for name, row := range map[string]struct {
+		claim  WitnessClaim
+		stored int64
+		behind bool
+	}{
+		"restarted":                   {settled, 7, false},
+		"killed before its next beat": {settled, 8, false},
+		"restored":                    {settled, 6, true},
+		"its standby lacks them too":  {WitnessClaim{Alone: true}, 6, false},
+	} {
+		var h WitnessHistory
+		if h.CompareChanges(WitnessEntry{Source: row.claim, History: WitnessHistory{Changes: 7}}, row.stored); h.Behind != row.behind || h.LostChanges != row.behind {
+			t.Errorf("%s: %+v", name, h)
+		}
+	}
+}

@@ -20,18 +20,20 @@ func TestSourceIsAloneWhileASelectedTopicIsOpenWithoutARegistration(t *testing.T
 		copiedBy core.MirrorName
 		released bool
 		alone    bool
+		leftOut  bool
 	}{
-		"registered":        {topic: "orders", entry: registered},
-		"new and closed":    {topic: "orders"},
-		"not selected":      {topic: "scratch", sync: image.Registrations{Settled: []core.MirrorKey{key}}},
-		"handed over":       {topic: "orders", sync: image.Registrations{Settled: []core.MirrorKey{key}, Fence: image.Fence{Moved: true, By: key}}},
-		"moved to a third":  {topic: "orders", sync: image.Registrations{Fence: toThird}, alone: true},
-		"moved while SYNC":  {topic: "orders", entry: registered, sync: image.Registrations{Fence: toThird}, alone: true},
-		"copy of a third":   {topic: "orders", copiedBy: "third", alone: true},
-		"copy of the peer":  {topic: "orders", copiedBy: "dr"},
-		"released":          {topic: "orders", sync: image.Registrations{Settled: []core.MirrorKey{key}}, alone: true},
-		"leaving":           {topic: "orders", sync: image.Registrations{Settled: []core.MirrorKey{key}, Gates: []image.Gate{{Key: key}}}, alone: true},
-		"patterns released": {topic: "orders", entry: registered, released: true, alone: true},
+		"registered, not selected": {topic: "scratch", entry: registered, leftOut: true},
+		"registered":               {topic: "orders", entry: registered},
+		"new and closed":           {topic: "orders"},
+		"not selected":             {topic: "scratch", sync: image.Registrations{Settled: []core.MirrorKey{key}}},
+		"handed over":              {topic: "orders", sync: image.Registrations{Settled: []core.MirrorKey{key}, Fence: image.Fence{Moved: true, By: key}}},
+		"moved to a third":         {topic: "orders", sync: image.Registrations{Fence: toThird}, alone: true},
+		"moved while SYNC":         {topic: "orders", entry: registered, sync: image.Registrations{Fence: toThird}, alone: true},
+		"copy of a third":          {topic: "orders", copiedBy: "third", alone: true},
+		"copy of the peer":         {topic: "orders", copiedBy: "dr"},
+		"released":                 {topic: "orders", sync: image.Registrations{Settled: []core.MirrorKey{key}}, alone: true},
+		"leaving":                  {topic: "orders", sync: image.Registrations{Settled: []core.MirrorKey{key}, Gates: []image.Gate{{Key: key}}}, alone: true},
+		"patterns released":        {topic: "orders", entry: registered, released: true, alone: true},
 	} {
 		img := image.Empty()
 		img.Topics[id], img.Sync[id] = &image.Topic{ID: id, Name: row.topic}, row.sync
@@ -41,7 +43,7 @@ func TestSourceIsAloneWhileASelectedTopicIsOpenWithoutARegistration(t *testing.T
 		selection := pattern.Selection{Rules: []pattern.Rule{{Pattern: "orders.*", Action: pattern.Sync}}}
 		img.Patterns = []image.MirrorPatterns{{Key: key, Selector: selection.Compile(), Released: row.released}}
 		ledger := registration.Ledger{Entries: map[registration.LedgerKey]registration.LedgerEntry{{Mirror: key, Topic: id}: row.entry}}
-		if got := SourceClaim(img, ledger, key); got.Alone != row.alone || got.Patterns != selection.Digest() {
+		if got := SourceClaim(img, ledger, key); got.Alone != row.alone || (got.Unselected != "") != row.leftOut || got.Patterns != selection.Digest() {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

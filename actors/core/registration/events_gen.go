@@ -1267,6 +1267,8 @@ type PatternsRecord struct {
 	OpenUnlessNamed bool
 	// Topics that were waiting for the mirror when it took over, sorted. They go on waiting.
 	Stranded []core.TopicID
+	// When an operator last changed them, by the destination's clock; 0: unknown.
+	EditedMs int64
 }
 
 // Default sets every field to its default.
@@ -1301,6 +1303,9 @@ func (m *PatternsRecord) appendTo(b []byte, version int16, flexible bool) []byte
 		if len(m.Stranded) > 0 {
 			tags++
 		}
+		if m.EditedMs != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.Stranded) > 0 {
 			b = wire.AppendTag(b, 12510, func(b []byte) []byte {
@@ -1308,6 +1313,12 @@ func (m *PatternsRecord) appendTo(b []byte, version int16, flexible bool) []byte
 				for i := range m.Stranded {
 					b = wire.AppendUUID(b, [16]byte(m.Stranded[i]))
 				}
+				return b
+			})
+		}
+		if m.EditedMs != 0 {
+			b = wire.AppendTag(b, 16000, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.EditedMs)
 				return b
 			})
 		}
@@ -1356,6 +1367,11 @@ func (m *PatternsRecord) readFrom(r *wire.Reader, version int16, flexible bool) 
 							m.Stranded[i] = core.TopicID(r.UUID())
 						}
 					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16000:
+				func(r *wire.Reader) {
+					m.EditedMs = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

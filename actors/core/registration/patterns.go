@@ -36,6 +36,9 @@ type RegisterPatterns struct {
 	Topics    []NamedTopic   // all topics of this cluster
 	CanGate   bool
 	Sender    Sender
+	// EditedMs is when an operator last changed the selection. It counts only if TakesNewer is set.
+	EditedMs   int64
+	TakesNewer bool
 }
 
 // PatternsAnswered answers RegisterPatterns. With FencedStateEpoch the sender retries under Revision.
@@ -44,6 +47,8 @@ type PatternsAnswered struct {
 	Code     perr.Code
 	Text     string
 	Revision int64
+	// Newer is set beside FencedStateEpoch if the sender was restored to a time before it registered these patterns.
+	Newer *pattern.Edit
 }
 
 func (RegisterPatterns) isCommand() {}
@@ -59,11 +64,15 @@ func (s *State) decidePatterns(c RegisterPatterns) (out outcome) {
 		answer.Code = perr.FencedStateEpoch
 		return reply(out, answer)
 	}
+	if c.TakesNewer && c.EditedMs < old.EditedMs && c.Selection.Mirrors() && old.selection().Mirrors() && newerPatternsStay {
+		answer.Code, answer.Newer = perr.FencedStateEpoch, new(old.selection().EditedAt(old.EditedMs))
+		return reply(out, answer)
+	}
 	if len(c.Selection.Patterns(pattern.Sync)) > 0 {
 		answer.Code, answer.Text = s.refusePatterns(c)
 	}
 	next := PatternsRecord{
-		Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Revision: old.Revision, Session: c.Session,
+		Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Revision: old.Revision, Session: c.Session, EditedMs: c.EditedMs,
 		Exclude: c.Selection.Exclude, Exempt: old.Exempt, Stranded: old.Stranded, Released: answer.Code != perr.None,
 		Principal: string(c.Reader.Principal), Host: c.Reader.Host, Restricted: c.Reader.Restricted, OpenUnlessNamed: c.Reader.OpenUnlessNamed,
 	}

@@ -131,3 +131,27 @@ func TestDelayedPatternRequestDoesNotUndoRelease(t *testing.T) {
 		t.Fatal("an unchanged request was journaled")
 	}
 }
+
+func TestSourceKeepsThePatternsThatARestoredMirrorHasLost(t *testing.T) { // C18
+	p := newPatternSource(t)
+	register := func(editedMs int64, takesNewer bool, texts ...string) *pattern.Edit {
+		c := p.request()
+		c.EditedMs, c.TakesNewer, c.Selection.Rules = editedMs, takesNewer, nil
+		for _, text := range texts {
+			c.Selection.Rules = append(c.Selection.Rules, pattern.Rule{Pattern: text, Action: pattern.Sync})
+		}
+		effects := p.run(c)
+		return effects[len(effects)-1].(PatternsAnswered).Newer
+	}
+	register(20, true, "a", "b")
+	p.crash()
+	if newer := register(10, true, "a"); newer == nil || newer.AtMs != 20 || !slices.Equal(newer.Sync, []string{"a", "b"}) {
+		t.Errorf("the restored mirror is given %+v", newer)
+	}
+	if register(30, true, "a") != nil || register(10, true) != nil {
+		t.Error("a later change, or the end of all patterns, is refused")
+	}
+	if register(40, true, "a"); register(0, false, "b") != nil {
+		t.Error("a mirror of release 0.3 is refused")
+	}
+}

@@ -47,6 +47,7 @@ const (
 	leaseFromPublished      = true // C4: evidence may be stated until the ledger without it is out
 	promiseOutlivesSetting  = true // C4: what evidence promised is kept, also by a process that promises nothing
 	onlyBoundPrincipal      = true // C10: only the principal that registered a mirror may act for it
+	newerPatternsStay       = true // C18: a restored destination would stop protecting the topics of the patterns that it has lost
 	fenceStalePatterns      = true // C11: a delayed request does not undo a release of patterns
 	closedTopicsStayClosed  = true // C11: registering patterns again does not open a new topic
 	patternsSurviveRestart  = true // C11: patterns are published before any partition accepts writes

@@ -49,6 +49,9 @@ func (h *Handlers) RegisterMirrorPatterns(r *messages.RegisterMirrorPatternsRequ
 			answer.Code = perr.CoordinatorNotAvailable
 		}
 		resp.ErrorCode, resp.ErrorMessage, resp.Revision = int16(answer.Code), text(answer.Text), answer.Revision
+		if e := answer.Newer; e != nil {
+			resp.Newer = &messages.RegisterMirrorPatternsResponseNewerPatterns{EditedMs: e.AtMs, AsyncPatterns: e.Async, SyncPatterns: e.Sync, ExcludePatterns: e.Exclude}
+		}
 		if answer.Code != perr.FencedStateEpoch && answer.Code != perr.ClusterAuthorizationFailed {
 			h.awaitMatchingTopics(ctx, r, cmd.Key, resp)
 			resp.Witnessed = h.Witness.MayRelease(cmd.Key)
@@ -68,6 +71,7 @@ func (h *Handlers) patternsToRegister(r *messages.RegisterMirrorPatternsRequest,
 	cmd = registration.RegisterPatterns{
 		Key:      MirrorKey(r.ClusterId, r.MirrorName),
 		Revision: r.Revision, Session: r.Session, Sender: call.Sender(), Selection: pattern.Selection{Exclude: r.ExcludePatterns},
+		EditedMs: max(r.EditedMs, 0), TakesNewer: r.EditedMs >= 0,
 		Reader: image.Reader{Principal: call.Principal, Host: call.Host,
 			Restricted: call.Access.On && !call.Access.Super[call.Principal], OpenUnlessNamed: call.Access.OpenUnlessNamed},
 	}

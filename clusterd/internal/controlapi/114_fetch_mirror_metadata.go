@@ -18,6 +18,10 @@ func (h *Handlers) FetchMirrorMetadata(r *messages.FetchMirrorMetadataRequest, c
 		call.Fail(perr.UnsupportedVersion, noMetadataSync)
 		return
 	}
+	if why := h.Witness.WithholdsChanges(); why != "" {
+		call.Fail(perr.CoordinatorNotAvailable, why)
+		return
+	}
 	asker := call.Asker()
 	asker.Principal = call.Principal // the export of credentials is restricted even without an authorizer
 	key, fromStandby := h.standbyOf(r, call)

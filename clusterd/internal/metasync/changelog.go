@@ -52,6 +52,7 @@ type changeLog struct {
 	entries    list.List // of *logEntry
 	byKey      map[change]*list.Element
 	topicNames map[core.TopicID]string // a deletion names only the id
+	counted    changeCount
 }
 
 func newChangeLog(feed uuid.UUID, capacity int) *changeLog {
@@ -111,6 +112,7 @@ func (l *changeLog) GroupEvent(ev group.Event) {
 		return
 	}
 	l.record(change{kind: groupChanged, name: name})
+	l.counted.due.Store(true)
 }
 
 // ControllerEvent implements broker.MetadataSync.

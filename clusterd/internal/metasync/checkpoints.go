@@ -42,6 +42,8 @@ type checkpoint struct {
 	Confirms bool `json:"confirms,omitempty"`
 	// Under trustKey: the time of the last TrustSettings, in Unix ms.
 	TrustedAt int64 `json:"trustedAt,omitempty"`
+	// Under changeCountKey.
+	Changes int64 `json:"changes,omitempty"`
 }
 
 const (

@@ -42,6 +42,7 @@ func AwaitStandbyTopics(ctx context.Context, c *broker.Cluster, topics []string)
 	if err := s.awaitStart(ctx); err != nil {
 		return slices.Repeat([]error{err}, len(topics))
 	}
+	s.counted.due.Store(true)
 	key, holds := s.standbyOf(c.Newest())
 	if !holds {
 		return make([]error, len(topics))

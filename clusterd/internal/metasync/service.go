@@ -86,12 +86,16 @@ func (s *Service) start() error {
 		return fmt.Errorf("load the state of metadata sync: %w", err)
 	}
 	s.readAt.Store(new(s.env.Now()))
+	s.counted.atStart = s.store.get(changeCountKey).Changes
 	close(s.started)
 	// Close may already be waiting, because a term starts the service on its own goroutine.
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() == nil {
 		s.running.Go(s.env, s.supervise)
+	}
+	if s.ctx.Err() == nil && s.WitnessedMirror != "" {
+		s.running.Go(s.env, s.keepCountingChanges)
 	}
 	return nil
 }

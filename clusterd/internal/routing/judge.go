@@ -184,6 +184,14 @@ func OpensByPatterns(mirror core.MirrorName, img *image.Image, ledger registrati
 	return t.writable == "" && t.copied == "" && t.moved == ""
 }
 
+// EndsLead reports whether another site follows this one, or has taken a topic of the mirror from it.
+func EndsLead(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
+	t := sortTopics(mirror, img, ledger)
+	return t.moved != "" || t.held != "" || t.chained != "" || slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
+		return mirror.Covers(p.Key.Mirror) && p.Selector.Mirrors()
+	})
+}
+
 // GatesNewTopics reports whether a mirror with a witness has SYNC patterns here that are not released.
 func GatesNewTopics(mirror core.MirrorName, img *image.Image) bool {
 	return slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {

@@ -122,6 +122,9 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		h.WitnessHistory, h.site, h.compared, h.claim = own.Recall(b.next), l.pairing.Site, true, own.Source
 		undeleted := !h.Deleted.IsZero() && l.gates(img, h.Deleted) && undeletedTopicIsBehind
 		h.Behind, h.began, h.pending = h.Behind || undeleted, l.env.Now(), true
+		if !h.served {
+			h.CompareChanges(own, b.changesAtStart)
+		}
 		lost, wasStandby := own.Run == "" && (l.pairing.Peer != "" || l.pairing.PeerUnnamed), own.Run != "" && !own.Destination.Alone && b.mirror.Alone
 		h.awaitsPeer = (lost || wasStandby) && len(l.loneTopics(img)) > 0 && laterStandbyTakesPrecedence
 	}
@@ -142,6 +145,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		l.Log.Info("this site has recovered from its restore", "mirror", string(l.Mirror))
 		h.Behind, h.Rewound, h.follows, h.followed, h.pending = false, false, false, 0, false
 	}
+	l.watchChanges(*b)
 	if !h.Rewound {
 		h.Registered = registered
 	} else if h.keepsClaim() {
@@ -181,6 +185,9 @@ func (l *loop) compareLogs(img *image.Image) {
 func (l *loop) lacksAcknowledged(source orders.WitnessEntry, heard bool) string {
 	if source.AdmitsAnotherCopy(l.pairing) {
 		return displacedText
+	}
+	if name := source.Source.Unselected; name != "" {
+		return fmt.Sprintf("its source waits for it on topic %q, which its patterns leave out: add the topic with clusterctl mirrors --pair --topics, or release it at the source", printable(name))
 	}
 	// A source that has responded has compared the logs, and the status of another node's partition can lag behind its entry.
 	at := source.History.Committed
@@ -243,7 +250,7 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 	case !b.mirror.Alone:
 		return !b.peer.Destination.Follows() // or the backup is from before this site became the source
 	}
-	followed := b.peer.Run != "" && !b.peer.Destination.Alone && !b.peer.Destination.Ahead && l.allArmed(img, key)
+	followed := !h.LostChanges && b.peer.Run != "" && !b.peer.Destination.Alone && !b.peer.Destination.Ahead && l.allArmed(img, key)
 	if !followed {
 		h.followed = 0
 	} else if b.peer.WitnessBeat != l.peerBeat {
@@ -285,6 +292,7 @@ func (s *Service) loneTopics(img *image.Image) map[string]bool {
 
 // skipComparison ends the doubt of a site whose beat has failed, unless the comparison is both needed and possible.
 func (l *loop) skipComparison(b observation) {
+	l.locked(func() { l.changesChecked = true })
 	if l.history.compared && !b.noMirror || l.history.served && !l.history.compared {
 		return
 	}

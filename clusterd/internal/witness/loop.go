@@ -146,7 +146,8 @@ type observation struct {
 	stranger  error               // why the entry at the other site's key was left out
 	lacks     string              // why the source's entry shows that this site may lack acknowledged records
 	// read is set if the witness has responded, and noMirror if the site has nothing to ask it about.
-	read, noMirror bool
+	read, noMirror          bool
+	changesAtStart, changes int64
 }
 
 // observe reads the witness before it asks the machines. In the other order, a write could withdraw a bit that was set
@@ -201,7 +202,7 @@ func (l *loop) observe() (b observation, _ error) {
 	case l.Refusal != nil && l.Refusal(l.Mirror) != "" && secondCopyDoesNotWrite:
 		return b, clash(l.Refusal(l.Mirror))
 	}
-	if err := l.screen(&b); err != nil {
+	if err := cmp.Or(l.screen(&b), l.countChanges(ctx, &b)); err != nil {
 		return b, err
 	}
 	l.noteWriter(l.peerID, b.peer.WitnessEntry)

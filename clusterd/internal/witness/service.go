@@ -112,6 +112,9 @@ type term struct {
 	announced     announcement
 	// loneWriter is the other site, if its entry said last that it acknowledges records without this one.
 	loneWriter core.ClusterID
+	// changesChecked is set once the count of changes has been compared, or the witness could not be read.
+	changesChecked, lostChanges bool
+	leads                       bool // see keepNotingLead
 }
 
 // New returns a service that does nothing until Run.
@@ -133,6 +136,7 @@ func (s *Service) Run(ctx context.Context) {
 	if s.Store != nil && s.Admin.AskPeer != nil {
 		running.Go(s.env, t.keepCheckingWayBack)
 	}
+	running.Go(s.env, t.keepNotingLead)
 	t.watchGates()
 	running.Wait(s.env)
 	s.locked(func() {

@@ -9,14 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/clusterd/process"
 	site "lockstep/testkit/datacenter"
 	within "lockstep/testkit/eventually"
 	"lockstep/testkit/testenv"
 )
 
-// roundPair pairs two sites on orders.*, with one record in orders. Both have an authorizer, a SCRAM listener and a service listener.
-func roundPair(t *testing.T, witness bool, pairArgs ...string) (east, west loginSite) {
+// pairedSites pairs two sites on orders.*, with one record in orders. Both have an authorizer, a SCRAM listener and a service listener.
+func pairedSites(t *testing.T, witness bool, pairArgs ...string) (east, west loginSite) {
 	t.Helper()
 	testenv.Long(t)
 	t.Parallel()
@@ -34,34 +33,29 @@ func roundPair(t *testing.T, witness bool, pairArgs ...string) (east, west login
 	return east, west
 }
 
-func roundBothKinds(t *testing.T, test func(t *testing.T, witness bool)) {
+func plainAndWitnessed(t *testing.T, test func(t *testing.T, witness bool)) {
 	t.Parallel()
 	t.Run("plain", func(t *testing.T) { test(t, false) })
 	t.Run("witness", func(t *testing.T) { test(t, true) })
 }
 
-func roundThirdSite(t *testing.T) *datacenter {
-	t.Helper()
-	return start(t, process.Spec{Cluster: "north", Brokers: 1, Args: slices.Concat(withAuthorizer, exportsUsers)})
-}
-
-// roundWait waits for a condition, and shows the status of the sites if it does not come.
-func roundWait(t *testing.T, what string, look func() (string, bool), sites ...loginSite) {
+// awaitAt waits for a condition, and shows the status of the sites if it does not come.
+func awaitAt(t *testing.T, what string, look func() (string, bool), sites ...loginSite) {
 	t.Helper()
 	reached := false
 	defer func() {
 		if !reached {
-			roundShow(t, sites...)
+			logStatus(t, sites...)
 		}
 	}()
 	within.Within(t, 35*time.Second, 150*time.Millisecond, what, look)
 	reached = true
 }
 
-// roundHealed waits until both sites say PROTECTED, and only the writer serves applications.
-func roundHealed(t *testing.T, writer, standby loginSite) {
+// awaitHealed waits until both sites say PROTECTED, and only the writer serves applications.
+func awaitHealed(t *testing.T, writer, standby loginSite) {
 	t.Helper()
-	roundWait(t, "both sites are PROTECTED, and "+writer.Cluster+" writes", func() (string, bool) {
+	awaitAt(t, "both sites are PROTECTED, and "+writer.Cluster+" writes", func() (string, bool) {
 		for s, role := range map[loginSite]string{writer: takesWrites, standby: isStandby} {
 			if out, _ := clusterctl(t, "status", "--json", "--http", s.HTTP); !hasAll(out, []string{`"verdict": "PROTECTED"`, role}) {
 				return s.Cluster + " is not", false
@@ -71,47 +65,47 @@ func roundHealed(t *testing.T, writer, standby loginSite) {
 	}, writer, standby)
 }
 
-// roundLose kills the writer, and returns when the standby serves applications.
-func roundLose(t *testing.T, witness bool, writer, standby loginSite) {
+// loseWriter kills the writer, and returns when the standby serves applications.
+func loseWriter(t *testing.T, witness bool, writer, standby loginSite) {
 	t.Helper()
 	writer.Kill()
 	if !witness {
 		standby.runMirrors(t, 0, "--failover --mirror dr --wait")
 	}
-	roundServes(t, standby)
+	awaitServing(t, standby)
 }
 
-func roundServes(t *testing.T, s loginSite, others ...loginSite) {
+func awaitServing(t *testing.T, s loginSite, others ...loginSite) {
 	t.Helper()
-	roundWait(t, s.Cluster+" takes the writes", func() (string, bool) {
+	awaitAt(t, s.Cluster+" takes the writes", func() (string, bool) {
 		out, _ := clusterctl(t, "status", "--json", "--http", s.HTTP)
 		return "", strings.Contains(out, takesWrites)
 	}, append(others, s)...)
 }
 
-// roundRejoin makes the former writer the standby. With a witness that takes no command.
-func roundRejoin(t *testing.T, witness bool, writer, standby loginSite) {
+// rejoinWriter makes the former writer the standby. With a witness that takes no command.
+func rejoinWriter(t *testing.T, witness bool, writer, standby loginSite) {
 	t.Helper()
 	if !witness {
 		writer.pairAgain(t, standby.datacenter, 0, "--timeout 35s")
 	}
-	roundHealed(t, writer, standby)
+	awaitHealed(t, writer, standby)
 }
 
-func roundSwitch(t *testing.T, witness bool, from, to loginSite) {
+func switchWriter(t *testing.T, witness bool, from, to loginSite) {
 	t.Helper()
 	to.runMirrors(t, 0, "--switchover --mirror dr --wait")
-	roundRejoin(t, witness, to, from)
+	rejoinWriter(t, witness, to, from)
 }
 
-// roundAge waits until what was backed up before is some seconds old.
-func roundAge(t *testing.T, standby loginSite) {
+// awaitNewerClaim waits until what was backed up before is some seconds old.
+func awaitNewerClaim(t *testing.T, standby loginSite) {
 	t.Helper()
 	later := time.Now().Add(3 * time.Second).UnixMilli()
 	standby.AwaitTopic(t, "dr", "orders", "a newer claim", func(d site.Described) bool { return d.ClaimTimeMs > later })
 }
 
-func (d *datacenter) roundHas(t *testing.T, topic string, want ...string) {
+func (d *datacenter) wantStable(t *testing.T, topic string, want ...string) {
 	t.Helper()
 	if names := d.topicNames(t); !slices.Contains(names, topic) {
 		t.Fatalf("%s lacks %s; it has %q", d.Cluster, topic, names)
@@ -121,15 +115,15 @@ func (d *datacenter) roundHas(t *testing.T, topic string, want ...string) {
 	}
 }
 
-func (d *datacenter) roundWrite(t *testing.T, topic string, values ...string) {
+func (d *datacenter) writeEach(t *testing.T, topic string, values ...string) {
 	t.Helper()
 	for _, value := range values {
 		d.produceOnceOpen(t, topic, value)
 	}
 }
 
-// roundAccess lists who may write orders, and the quotas.
-func (d *datacenter) roundAccess(t *testing.T) string {
+// accessRules lists who may write orders, and the quotas.
+func (d *datacenter) accessRules(t *testing.T) string {
 	t.Helper()
 	var got []string
 	eventually(t, "ACLs and quotas are described", func() (string, bool) {
@@ -155,15 +149,15 @@ func (d *datacenter) roundAccess(t *testing.T) string {
 	return strings.Join(got, " ")
 }
 
-func (s loginSite) roundAwaitAccess(t *testing.T, want string) {
+func (s loginSite) awaitAccessRules(t *testing.T, want string) {
 	t.Helper()
-	roundWait(t, fmt.Sprintf("%s has the ACLs and quotas %q", s.Cluster, want), func() (string, bool) {
-		got := s.roundAccess(t)
+	awaitAt(t, fmt.Sprintf("%s has the ACLs and quotas %q", s.Cluster, want), func() (string, bool) {
+		got := s.accessRules(t)
 		return got, got == want
 	}, s)
 }
 
-func roundShow(t *testing.T, sites ...loginSite) {
+func logStatus(t *testing.T, sites ...loginSite) {
 	t.Helper()
 	for _, s := range sites {
 		out, _ := clusterctl(t, "status", "--http", s.HTTP)
@@ -171,7 +165,7 @@ func roundShow(t *testing.T, sites ...loginSite) {
 	}
 }
 
-func roundSetting(t *testing.T, s loginSite, name string) string {
+func ordersSetting(t *testing.T, s loginSite, name string) string {
 	t.Helper()
 	configs, err := s.kadm().DescribeTopicConfigs(t.Context(), "orders")
 	noError(t, err)
@@ -181,16 +175,4 @@ func roundSetting(t *testing.T, s loginSite, name string) string {
 		}
 	}
 	return ""
-}
-
-// roundPairPastQuestion fails the test if --pair asks for the writer, and then answers so that the test can go on.
-func roundPairPastQuestion(t *testing.T, writer, standby loginSite, args ...string) {
-	t.Helper()
-	args = append(args, "--pair", "--timeout", "30s")
-	out, code := writer.cli(t, args...)
-	if code != 0 {
-		t.Errorf("--pair exits with %d:\n%s", code, out)
-		roundShow(t, writer, standby)
-		t.Log(writer.mustCLI(t, append(args, "--writer", writer.Cluster)...))
-	}
 }

@@ -1,0 +1,28 @@
+package witness
+
+import (
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/routing"
+)
+
+// keepNotingLead follows whether the site has taken over and is not followed yet. It then serves the clients even if they
+// delete every topic that it took over (V44). It asks the mirror on its own goroutine, because that may wait for a disk.
+func (t *term) keepNotingLead() {
+	var seen *image.Image
+	for leads := false; t.env.WaitFor(period(t.currentTimeout())/2, t.ctx.Done()) == shell.TimedOut; {
+		img := t.Site.Newest()
+		if img == seen && !leads {
+			continue
+		}
+		own, err := shell.Call(t.ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.BeginBeat{})
+		if err == nil && own.Leads && routing.EndsLead(t.Mirror, img, t.Site.Registrations()) {
+			own, err = shell.Call(t.ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.BeginBeat{EndsLead: true})
+		}
+		if err == nil {
+			seen, leads = img, own.Leads
+			t.locked(func() { t.leads = leads })
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package witness
+
+import (
+	"context"
+	"fmt"
+)
+
+// A source that was restored without losing a record may still have lost admin changes and offsets. Its standby has them,
+// so it must take over, and must not copy the older state first (V21).
+
+// countChanges reads the site's count for the comparison with the witness.
+func (l *loop) countChanges(ctx context.Context, b *observation) (err error) {
+	if l.Metadata != nil {
+		b.changesAtStart, b.changes, err = l.Metadata.CountChanges(ctx)
+	}
+	return err
+}
+
+// watchChanges follows the comparison. A standby that was restored too may have even less, so it is not waited for.
+func (l *loop) watchChanges(b observation) {
+	h := &l.history
+	h.Changes, h.LostChanges = b.changes, h.LostChanges && h.Behind && !b.peer.Restored
+	l.locked(func() { l.changesChecked, l.lostChanges = true, h.LostChanges })
+}
+
+// WithholdsChanges says why the site's change feed must not be read for now, or returns "". The service may be nil.
+func (s *Service) WithholdsChanges() (why string) {
+	if s == nil || s.Store == nil {
+		return ""
+	}
+	s.locked(func() {
+		if s.term == nil || !s.term.changesChecked {
+			why = fmt.Sprintf("cluster %s has just started, and has yet to read the witness", s.Site.ID())
+		} else if s.term.lostChanges {
+			why = fmt.Sprintf("cluster %s was restored from a backup, and lacks settings or offsets that its standby has", s.Site.ID())
+		}
+	})
+	return why
+}

@@ -1,0 +1,60 @@
+package pair
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestDroppedExclusionDoesNotReturnWithAMove(t *testing.T) {
+	east, west := pairedSites(t, false, "--exclude", "orders-tmp.*,orders-audit.*")
+	switchWriter(t, false, east, west)
+	east.runMirrors(t, 0, "--alter --mirror dr --drop-patterns orders-audit.*")
+	switchWriter(t, false, west, east)
+	for _, topic := range []string{"orders-tmp1", "orders-audit1"} {
+		east.createTopic(t, topic, 1)
+		east.writeEach(t, topic, "value")
+	}
+	loseWriter(t, false, east, west)
+	if got, want := west.topicNames(t), []string{"orders", "orders-audit1"}; !slices.Equal(got, want) {
+		t.Errorf("west has %q, want %q", got, want)
+	}
+}
+
+func TestPairWithNewTopicsFinishesAnInterruptedRun(t *testing.T) {
+	east, west := pairedSites(t, false)
+	loseWriter(t, false, east, west)
+	west.createTopic(t, "payments", 1)
+	east.restart(t)
+	// This is what an interrupted --pair leaves: the patterns, without the topics that were taken over.
+	east.runMirrors(t, 0, "--alter --mirror dr --sync --include orders.*,payments.*")
+	west.pairAgain(t, east.datacenter, 0, "--topics payments.*")
+	awaitHealed(t, west, east)
+}
+
+func TestWriterServesAfterItsOnlyTopicIsCreatedAgain(t *testing.T) { // V44
+	plainAndWitnessed(t, func(t *testing.T, witness bool) {
+		east, west := pairedSites(t, witness)
+		loseWriter(t, witness, east, west)
+		west.recreate(t, "orders")
+		west.writeOrders(t, -1, "again")
+		west.Kill()
+		west.restart(t)
+		awaitServing(t, west)
+		east.restart(t)
+		rejoinWriter(t, witness, west, east)
+		east.wantStable(t, "orders", "again")
+	})
+}
+
+func TestSuspendedCleanupOutlivesItsMirror(t *testing.T) {
+	east, west := pairedSites(t, false)
+	loseWriter(t, false, east, west)
+	west.awaitStatus(t, `"cleanup-suspended"`)
+	west.mustCLI(t, "--delete", "--mirror", "dr")
+	west.awaitStatus(t, `"cleanup-left-suspended"`)
+	west.alterSetting(t, "orders", "retention.ms", "-1", nil)
+	if out, _ := clusterctl(t, "status", "--http", west.HTTP); strings.Contains(out, "are suspended") {
+		t.Errorf("the remedy has not worked:\n%s", out)
+	}
+}
