@@ -38,6 +38,9 @@ func (r *pairRun) resolve(ctx context.Context, p plan) (acted bool, _ error) {
 		}
 		return true, err
 	}
+	if err := r.askAboutDivergedCopies(p, conflicts); err != nil {
+		return false, err
+	}
 	if acted, err := r.askBeforeTakeover(ctx, p, conflicts); acted || err != nil {
 		return acted, err
 	}
@@ -52,61 +55,6 @@ func (r *pairRun) resolve(ctx context.Context, p plan) (acted bool, _ error) {
 		}))
 	}
 	return acted, err
-}
-
-// askBeforeTakeover lists what away would give up once home has taken its DIVERGED copies over, while nothing has changed yet.
-func (r *pairRun) askBeforeTakeover(ctx context.Context, p plan, conflicts []plannedTopic) (acted bool, _ error) {
-	topics := slices.DeleteFunc(slices.Clone(conflicts), func(t plannedTopic) bool {
-		return t.home.Holds != standing.HoldsCopy || t.away.Holds != standing.HoldsWritable || t.home.id != t.away.id
-	})
-	if len(topics) == 0 {
-		return false, nil
-	}
-	if changed, err := r.configure(ctx, p, FailbackProtect); changed || err != nil {
-		return true, err
-	}
-	r.consent(p, r.AcceptSource && !r.consented)
-	// Away knows of no takeover yet, so it lists its whole log. Home knows where the logs part.
-	whole, grown, err := r.findTails(ctx, p, FailbackProtect, topics)
-	if err != nil {
-		return false, err
-	}
-	asked := tailList{grown: grown}
-	for _, t := range topics {
-		var tails []Tail
-		for _, tail := range whole[t.name] {
-			if copied := t.home.record.Partitions; int(tail.Partition) < len(copied) {
-				parted := copied[tail.Partition].DivergedAt
-				if parted < 0 {
-					parted = copied[tail.Partition].DestinationOffset
-				}
-				tail.From = max(tail.From, parted)
-			}
-			if tail.From < tail.To {
-				tails = append(tails, tail)
-			}
-		}
-		asked.add(&r.mover, p, t, tails)
-	}
-	if err := asked.refusal(); err != nil {
-		return false, err
-	}
-	r.givenUp = append(r.givenUp, asked.contested...)
-	return false, nil
-}
-
-// listedBeforeTakeover reports whether the operator has accepted all that a DIVERGED copy would give up. A restored site
-// that reuses leader epochs finds its tail only after it has started to follow.
-func (r *pairRun) listedBeforeTakeover(t plannedTopic) bool {
-	if t.away.record == nil || t.away.record.Phase != phaseDiverged {
-		return false
-	}
-	parted := slices.DeleteFunc(slices.Clone(t.away.record.Partitions), func(p describedPartition) bool { return p.DivergedAt < 0 })
-	return len(parted) > 0 && !slices.ContainsFunc(parted, func(p describedPartition) bool {
-		return !slices.ContainsFunc(r.givenUp, func(tail Tail) bool {
-			return tail.Topic == t.name && tail.Partition == p.PartitionIndex && tail.From <= p.DivergedAt && p.DivergedAt <= p.DestinationOffset && p.DestinationOffset <= tail.To
-		})
-	})
 }
 
 // moveLeftovers has each site move aside the topics that the other one took over and has deleted.

@@ -28,6 +28,7 @@ const (
 	copiedAgain
 	loweredOffset
 	doubtedSource
+	chosenWriter
 )
 
 var exemptions = [...]struct{ name, sentence string }{
@@ -47,6 +48,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	copiedAgain:         {"records that a copy fetches again", "A site that starts to follow another first copies again whatever it has removed by itself"},
 	loweredOffset:       {"offsets beyond an accepted loss", "When a log loses its end, groups that had committed beyond it are moved back"},
 	doubtedSource:       {"changes at a source that may be restored", "Metadata sync may pause until that is resolved."},
+	chosenWriter:        {"settings of the site that --writer rejects", "With `--pair --writer`, the chosen site's settings count too."},
 }
 
 // excuse counts an exemption if it applies.
@@ -63,6 +65,7 @@ func (m *model) exemptCommand(at *site, line commandLine) (undo func()) {
 	decides := line.has("--failover") || line.has("--release-sync")
 	restarted := at.multiNode() || at.proc.began > m.world.witness.backupAt
 	starts := [...]bool{forced: line.has("--force") && !line.has("--prune"), stopped: line.has("--stop") || line.has("--exclude"),
+		chosenWriter: line.has("--writer"),
 		// "An older one can mislead an operator's command at a site that has restarted since."
 		witnessRestored: decides && m.staleWitness && restarted}
 	count := func(by int) {
@@ -128,7 +131,8 @@ func (m *model) owedAfterMove(f *fact, from, to *site, verb mirror.Verb) int {
 	}
 	for i := last; i > owed; i-- {
 		v := f.versions[i]
-		if v.ackedAt > m.sites[to.index].damagedAt && (v.synced.has(to) || v.admin && verb == mirror.VerbFailover && from.paired() && m.witnessed(to)) {
+		if v.ackedAt > m.sites[to.index].damagedAt && (v.synced.has(to) || v.admin && verb == mirror.VerbFailover && from.paired() && m.witnessed(to) &&
+			!m.excuse(chosenWriter, m.exempt[chosenWriter] > 0)) {
 			return i
 		}
 	}

@@ -77,6 +77,9 @@ func (w *world) sayState() {
 			}
 			w.say("state: %s has %s, led by %s; %+v", s.id, t.Name, strings.Join(replicas, ", "), img.Sync[id])
 		}
+		for _, p := range img.Patterns {
+			w.say("state: %s has the patterns %+v of %s; released %t, contact %d", s.id, p.Selector.Selection, p.Key, p.Released, img.Contact)
+		}
 		for _, d := range mirrorsOf(s) {
 			w.say("state: %s mirrors %s as %s: %+v", s.id, d.SourceCluster, d.Mirror, d.Patterns)
 			for _, t := range d.Topics {

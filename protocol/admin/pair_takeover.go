@@ -1,0 +1,88 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"lockstep/protocol/standing"
+)
+
+// A chosen writer may have to take its copies over by force. What that gives up is listed first.
+
+// askAboutDivergedCopies lists the records that only away has, if both sites are copies.
+func (r *pairRun) askAboutDivergedCopies(p plan, conflicts []plannedTopic) error {
+	var asked tailList
+	for _, t := range conflicts {
+		if t.home.Holds != standing.HoldsCopy || t.away.Holds != standing.HoldsCopy || t.away.record.Phase != phaseDiverged {
+			continue
+		}
+		var tails []Tail
+		for _, copied := range t.away.record.Partitions {
+			if 0 <= copied.DivergedAt && copied.DivergedAt < copied.DestinationOffset {
+				tails = append(tails, Tail{Cluster: p.away.cluster, Topic: t.name, Partition: copied.PartitionIndex, From: copied.DivergedAt, To: copied.DestinationOffset, Contested: true})
+			}
+		}
+		r.consent(plan{topics: []plannedTopic{t}}, r.AcceptSource && !r.consented)
+		asked.add(&r.mover, p, t, tails)
+	}
+	if err := asked.refusal(); err != nil {
+		return err
+	}
+	r.givenUp = append(r.givenUp, asked.contested...)
+	return nil
+}
+
+// askBeforeTakeover lists what away would give up once home has taken its DIVERGED copies over, while nothing has changed yet.
+func (r *pairRun) askBeforeTakeover(ctx context.Context, p plan, conflicts []plannedTopic) (acted bool, _ error) {
+	topics := slices.DeleteFunc(slices.Clone(conflicts), func(t plannedTopic) bool {
+		return t.home.Holds != standing.HoldsCopy || t.away.Holds != standing.HoldsWritable || t.home.id != t.away.id
+	})
+	if len(topics) == 0 {
+		return false, nil
+	}
+	if changed, err := r.configure(ctx, p, FailbackProtect); changed || err != nil {
+		return true, err
+	}
+	r.consent(p, r.AcceptSource && !r.consented)
+	// Away knows of no takeover yet, so it lists its whole log. Home knows where the logs part.
+	whole, grown, err := r.findTails(ctx, p, FailbackProtect, topics)
+	if err != nil {
+		return false, err
+	}
+	asked := tailList{grown: grown}
+	for _, t := range topics {
+		var tails []Tail
+		for _, tail := range whole[t.name] {
+			if copied := t.home.record.Partitions; int(tail.Partition) < len(copied) {
+				parted := copied[tail.Partition].DivergedAt
+				if parted < 0 {
+					parted = copied[tail.Partition].DestinationOffset
+				}
+				tail.From = max(tail.From, parted)
+			}
+			if tail.From < tail.To {
+				tails = append(tails, tail)
+			}
+		}
+		asked.add(&r.mover, p, t, tails)
+	}
+	if err := asked.refusal(); err != nil {
+		return false, err
+	}
+	r.givenUp = append(r.givenUp, asked.contested...)
+	return false, nil
+}
+
+// listedBeforeTakeover reports whether the operator has accepted all that a DIVERGED copy would give up. A restored site
+// that reuses leader epochs finds its tail only after it has started to follow.
+func (r *pairRun) listedBeforeTakeover(t plannedTopic) bool {
+	if t.away.record == nil || t.away.record.Phase != phaseDiverged {
+		return false
+	}
+	parted := slices.DeleteFunc(slices.Clone(t.away.record.Partitions), func(p describedPartition) bool { return p.DivergedAt < 0 })
+	return len(parted) > 0 && !slices.ContainsFunc(parted, func(p describedPartition) bool {
+		return !slices.ContainsFunc(r.givenUp, func(tail Tail) bool {
+			return tail.Topic == t.name && tail.Partition == p.PartitionIndex && tail.From <= p.DivergedAt && p.DivergedAt <= p.DestinationOffset && p.DestinationOffset <= tail.To
+		})
+	})
+}
