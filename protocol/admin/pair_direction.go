@@ -3,7 +3,9 @@ package admin
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
+	"lockstep/protocol/messages"
 	"lockstep/protocol/standing"
 )
 
@@ -57,6 +59,8 @@ func (p plan) direct() (_ plan, doubt string) {
 		func(p plan) (string, bool) {
 			return "", cmp.Or(cmp.Compare(p.home.era(), p.away.era()), cmp.Compare(p.home.retired(), p.away.retired())) > 0
 		},
+		// A standby whose topics were started by name still registers those names after their deletion.
+		func(p plan) (string, bool) { return "", p.home.gatesFor(p.away) && !p.away.gatesFor(p.home) },
 	} {
 		ours, homeLeads := leads(p)
 		theirs, awayLeads := leads(back)
@@ -93,6 +97,13 @@ func (p plan) markLostHandovers(writer string) {
 			chosen.Ahead = true
 		}
 	}
+}
+
+// gatesFor reports whether the other site's mirror has patterns registered here.
+func (s *siteState) gatesFor(other *siteState) bool {
+	return slices.ContainsFunc(s.RegisteredPatterns, func(r messages.DescribeClusterMirrorsResponseRegisteredPattern) bool {
+		return r.ClusterId == other.cluster && r.MirrorName == other.name && len(r.IncludePatterns) > 0
+	})
 }
 
 // retired is 1 if a stop or a takeover has ended the patterns of the site's mirror, and otherwise 0.
