@@ -43,7 +43,7 @@ func selectionOf(w mirror.WatchSource) pattern.Selection {
 // one until the source has confirmed their removal.
 func (m *mirrorRun) pollPatterns() {
 	wanted := m.config.Bootstrap != "" && m.verdict.admitted && (len(m.watch.Rules) > 0 || m.watch.Unconfirmed) && !m.watch.Deferred
-	if p := m.poller; p != nil && wanted && p.config == m.config && p.watch.EditedMs == m.watch.EditedMs &&
+	if p := m.poller; p != nil && wanted && p.config == m.config && p.watch.EditedMs == m.watch.EditedMs && p.watch.Filters.EditedMs == m.watch.Filters.EditedMs &&
 		selectionOf(p.watch).Equal(selectionOf(m.watch)) && slices.Equal(p.watch.Declined, m.watch.Declined) {
 		return
 	}
@@ -107,9 +107,9 @@ func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff
 		req.Revision = resp.Revision
 		code := perr.Code(resp.ErrorCode)
 		if n := resp.Newer; n != nil {
-			p.run.log.Warn("this site was restored to a time before a change of the mirror's patterns, and takes them from its source", "patterns", slices.Concat(n.SyncPatterns, n.AsyncPatterns))
+			p.run.log.Warn("this site was restored to a time before a change of the mirror's patterns or pauses, and takes that from its source", "patterns", slices.Concat(n.SyncPatterns, n.AsyncPatterns))
 			p.run.home().Tell(p.run.name, mirror.ReportPatterns{Selection: selectionOf(p.watch),
-				Newer: &pattern.Edit{AtMs: n.EditedMs, Async: n.AsyncPatterns, Sync: n.SyncPatterns, Exclude: n.ExcludePatterns}})
+				Newer: &pattern.Edit{AtMs: n.EditedMs, Async: n.AsyncPatterns, Sync: n.SyncPatterns, Exclude: n.ExcludePatterns, Pauses: n.Pauses}})
 			return nil
 		}
 		if code == perr.FencedStateEpoch || code.Retriable() {
@@ -130,7 +130,8 @@ func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff
 func (p *patternPoller) request() *messages.RegisterMirrorPatternsRequest {
 	req := messages.NewPtrRegisterMirrorPatternsRequest()
 	req.ClusterId, req.MirrorName, req.Session = string(p.run.home().ID()), string(p.run.name), rand.New(p.run.env).Int64()
-	req.ExcludePatterns, req.EditedMs = p.watch.Exclude, p.watch.EditedMs
+	req.ExcludePatterns, req.EditedMs, req.Pauses = p.watch.Exclude, p.watch.EditedMs, p.watch.Pauses
+	req.FiltersEditedMs, req.Filters = p.watch.Filters.EditedMs, p.watch.Filters.Settings
 	for _, r := range p.watch.Rules {
 		req.Rules = append(req.Rules, messages.RegisterMirrorPatternsRequestRule{Pattern: r.Pattern, Action: int8(r.Action)})
 	}
@@ -142,6 +143,10 @@ func (p *patternPoller) request() *messages.RegisterMirrorPatternsRequest {
 
 func (p *patternPoller) report(problem string, resp *messages.RegisterMirrorPatternsResponse) {
 	home, cmd := p.run.home(), mirror.ReportPatterns{Selection: selectionOf(p.watch), Problem: problem, Witnessed: resp.Witnessed}
+	if resp.FiltersEditedMs > p.watch.Filters.EditedMs {
+		p.run.log.Info("the mirror takes newer filters from the other site", "filters", resp.Filters)
+		cmd.Filters = mirror.Filters{EditedMs: resp.FiltersEditedMs, Settings: resp.Filters}
+	}
 	for _, t := range resp.Awaited {
 		if !wire.LegalTopicName(t.TopicName) {
 			continue // discovery logs it

@@ -45,12 +45,14 @@ type PatternChange struct {
 	Retype  []string // existing topic patterns that get Type
 	Exclude []string // exclude patterns to add; mirrored topics that match are stopped
 	Type    int8
+	// KeepRole makes a site with a witness that has taken over keep Include for the other site, which uses it when it rejoins.
+	KeepRole bool
 }
 
 // AlterPatterns edits a mirror's patterns and returns the topics that this stopped. It works while the source is down.
 func (c *Client) AlterPatterns(ctx context.Context, mirror string, change PatternChange) ([]TopicResult, error) {
 	res, err := askIfSupported[*messages.AlterMirrorPatternsResponse](ctx, c, &messages.AlterMirrorPatternsRequest{
-		MirrorName: mirror, Drop: change.Drop, Include: change.Include, Retype: change.Retype, Exclude: change.Exclude, MirrorType: change.Type,
+		MirrorName: mirror, Drop: change.Drop, Include: change.Include, Retype: change.Retype, Exclude: change.Exclude, MirrorType: change.Type, KeepRole: change.KeepRole,
 	})
 	if err != nil {
 		return nil, err

@@ -73,6 +73,12 @@ type RegisterMirrorPatternsRequest struct {
 	// When an operator last changed the patterns, by the destination's clock; 0: unknown; -1: it does
 	// not take Newer.
 	EditedMs int64
+	// The mirror has a paused topic.
+	Pauses bool
+	// When an operator last changed Filters; 0: never.
+	FiltersEditedMs int64
+	// The settings that a pair with a witness shares, each as NAME=VALUE.
+	Filters []string
 }
 
 // Default sets every field to its default.
@@ -111,10 +117,40 @@ func (m *RegisterMirrorPatternsRequest) appendTo(b []byte, version int16, flexib
 		if m.EditedMs != -1 {
 			tags++
 		}
+		if m.Pauses {
+			tags++
+		}
+		if m.FiltersEditedMs != 0 {
+			tags++
+		}
+		if len(m.Filters) > 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.EditedMs != -1 {
 			b = wire.AppendTag(b, 16000, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.EditedMs)
+				return b
+			})
+		}
+		if m.Pauses {
+			b = wire.AppendTag(b, 16001, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Pauses)
+				return b
+			})
+		}
+		if m.FiltersEditedMs != 0 {
+			b = wire.AppendTag(b, 16002, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.FiltersEditedMs)
+				return b
+			})
+		}
+		if len(m.Filters) > 0 {
+			b = wire.AppendTag(b, 16003, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Filters), flexible)
+				for i := range m.Filters {
+					b = wire.AppendString(b, m.Filters[i], flexible)
+				}
 				return b
 			})
 		}
@@ -155,6 +191,26 @@ func (m *RegisterMirrorPatternsRequest) readFrom(r *wire.Reader, version int16, 
 			case tag == 16000:
 				func(r *wire.Reader) {
 					m.EditedMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16001:
+				func(r *wire.Reader) {
+					m.Pauses = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16002:
+				func(r *wire.Reader) {
+					m.FiltersEditedMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16003:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 1); n > 0 {
+						m.Filters = make([]string, n)
+						for i := range m.Filters {
+							m.Filters[i] = r.String(flexible)
+						}
+					}
 				}(&body)
 				r.EndTag(tag, &body)
 			}
@@ -252,6 +308,7 @@ type RegisterMirrorPatternsResponseNewerPatterns struct {
 	AsyncPatterns   []string
 	SyncPatterns    []string
 	ExcludePatterns []string
+	Pauses          bool
 }
 
 // Default sets every field to its default.
@@ -279,6 +336,7 @@ func (m *RegisterMirrorPatternsResponseNewerPatterns) appendTo(b []byte, version
 	for i := range m.ExcludePatterns {
 		b = wire.AppendString(b, m.ExcludePatterns[i], flexible)
 	}
+	b = wire.AppendBool(b, m.Pauses)
 	if flexible {
 		b = append(b, 0)
 	}
@@ -306,6 +364,7 @@ func (m *RegisterMirrorPatternsResponseNewerPatterns) readFrom(r *wire.Reader, v
 			m.ExcludePatterns[i] = r.String(flexible)
 		}
 	}
+	m.Pauses = r.Bool()
 	if flexible {
 		r.SkipTags()
 	}
@@ -332,6 +391,9 @@ type RegisterMirrorPatternsResponse struct {
 	// With FENCED_STATE_EPOCH: the patterns that the destination registered after the backup that it
 	// now runs on.
 	Newer *RegisterMirrorPatternsResponseNewerPatterns
+	// As in the request, of the source's own mirror of the pair; 0: it has none, or no witness.
+	FiltersEditedMs int64
+	Filters         []string
 }
 
 // Default sets every field to its default.
@@ -364,6 +426,12 @@ func (m *RegisterMirrorPatternsResponse) appendTo(b []byte, version int16, flexi
 		if m.Newer != nil {
 			tags++
 		}
+		if m.FiltersEditedMs != 0 {
+			tags++
+		}
+		if len(m.Filters) > 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Witnessed {
 			b = wire.AppendTag(b, 10000, func(b []byte) []byte {
@@ -377,6 +445,21 @@ func (m *RegisterMirrorPatternsResponse) appendTo(b []byte, version int16, flexi
 					b = wire.AppendInt8(b, -1)
 				} else {
 					b = m.Newer.appendTo(wire.AppendInt8(b, 1), version, flexible)
+				}
+				return b
+			})
+		}
+		if m.FiltersEditedMs != 0 {
+			b = wire.AppendTag(b, 16002, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.FiltersEditedMs)
+				return b
+			})
+		}
+		if len(m.Filters) > 0 {
+			b = wire.AppendTag(b, 16003, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.Filters), flexible)
+				for i := range m.Filters {
+					b = wire.AppendString(b, m.Filters[i], flexible)
 				}
 				return b
 			})
@@ -413,6 +496,21 @@ func (m *RegisterMirrorPatternsResponse) readFrom(r *wire.Reader, version int16,
 					if m.Newer = nil; r.Int8() >= 0 {
 						m.Newer = new(RegisterMirrorPatternsResponseNewerPatterns)
 						m.Newer.readFrom(r, version, flexible)
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16002:
+				func(r *wire.Reader) {
+					m.FiltersEditedMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16003:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 1); n > 0 {
+						m.Filters = make([]string, n)
+						for i := range m.Filters {
+							m.Filters[i] = r.String(flexible)
+						}
 					}
 				}(&body)
 				r.EndTag(tag, &body)

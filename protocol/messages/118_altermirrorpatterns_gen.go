@@ -28,6 +28,9 @@ type AlterMirrorPatternsRequest struct {
 	Exclude []string
 	// 0 ASYNC, 1 SYNC.
 	MirrorType int8
+	// A site with a witness that has taken over keeps Include for the rejoin of the other site, and
+	// does not follow that site.
+	KeepRole bool
 }
 
 // Default sets every field to its default.
@@ -61,7 +64,17 @@ func (m *AlterMirrorPatternsRequest) appendTo(b []byte, version int16, flexible 
 	}
 	b = wire.AppendInt8(b, m.MirrorType)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.KeepRole {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.KeepRole {
+			b = wire.AppendTag(b, 16000, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.KeepRole)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -95,7 +108,16 @@ func (m *AlterMirrorPatternsRequest) readFrom(r *wire.Reader, version int16, fle
 	}
 	m.MirrorType = r.Int8()
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16000:
+				func(r *wire.Reader) {
+					m.KeepRole = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -32,18 +32,24 @@ func TestPairWithNewTopicsFinishesAnInterruptedRun(t *testing.T) {
 	awaitHealed(t, west, east)
 }
 
-func TestWriterServesAfterItsOnlyTopicIsCreatedAgain(t *testing.T) { // V44
+func TestWriterServesThroughChangesOfTopicsAndPatternsInAnOutage(t *testing.T) { // V44
 	plainAndWitnessed(t, func(t *testing.T, witness bool) {
 		east, west := pairedSites(t, witness)
 		loseWriter(t, witness, east, west)
 		west.recreate(t, "orders")
 		west.writeOrders(t, -1, "again")
+		if witness {
+			wantText(t, west.mustCLI(t, "--alter", "--mirror", "dr", "--sync", "--include", "invoices.*"), "once it has rejoined")
+			west.createTopic(t, "invoices", 1)
+		}
 		west.Kill()
 		west.restart(t)
 		awaitServing(t, west)
 		east.restart(t)
 		rejoinWriter(t, witness, west, east)
-		east.wantStable(t, "orders", "again")
+		if east.wantStable(t, "orders", "again"); witness {
+			east.awaitSync(t, "dr", "invoices")
+		}
 	})
 }
 

@@ -1,14 +1,19 @@
 package pair
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 )
 
-func TestRestoredStandbyGetsItsPatternsBack(t *testing.T) { // C18
+func TestRestoredStandbyGetsItsPatternsBackAndNotItsPause(t *testing.T) { // C18
 	plainAndWitnessed(t, func(t *testing.T, witness bool) {
 		east, west := pairedSites(t, witness)
+		west.runMirrors(t, 0, "--pause --mirror dr --wait")
 		backup := west.backUp(t)
+		west.runMirrors(t, 0, "--resume --mirror dr --wait")
 		east.createTopic(t, "payments", 1)
 		west.pairAgain(t, east.datacenter, 0, "--topics payments.*")
 		east.writeEach(t, "payments", "paid")
@@ -46,4 +51,27 @@ func TestRestoredWriterUndoesNoAdminChange(t *testing.T) { // V21
 		}
 		s.awaitGroupOffset(t, "billing", "orders", 1)
 	}
+}
+
+func TestGroupFilterOutlivesARestoreAndAMove(t *testing.T) { // C18
+	east, west := pairedSites(t, true)
+	exclude := func(groups string) {
+		file := filepath.Join(t.TempDir(), "change.properties")
+		noError(t, os.WriteFile(file, []byte("groups.exclude="+groups+"\n"), 0o600))
+		west.runMirrors(t, 0, "--alter --mirror dr --mirror-config "+file)
+		eventually(t, "east has the filter", func() (string, bool) {
+			differing, err := east.admin.DifferingPolicy(t.Context(), "dr", map[string]string{"groups.exclude": groups})
+			return fmt.Sprint(differing, err), err == nil && !slices.Contains(differing, "groups.exclude")
+		})
+	}
+	exclude("billing")
+	backup := west.backUp(t)
+	exclude("scratch")
+	west.restore(t, backup)
+	east.commitOffset(t, "billing", "orders", 0)
+	west.awaitGroupOffset(t, "billing", "orders", 0)
+	awaitHealed(t, east, west)
+	switchWriter(t, true, east, west)
+	west.commitOffset(t, "billing", "orders", 1)
+	east.awaitGroupOffset(t, "billing", "orders", 1)
 }

@@ -41,20 +41,32 @@ func (s *State) decideCreate(now core.Now, c CreateMirror) (out outcome) {
 	return reply(out, answer)
 }
 
-func (s *State) decideConfigure(c ConfigureMirror) (out outcome) {
+func (s *State) decideConfigure(now core.Now, c ConfigureMirror) (out outcome) {
 	if !s.exists {
 		return reply(out, Answered{Ref: c.Ref, Code: perr.UnknownClusterMirror, Text: s.unknown()})
 	}
-	out.Events = append(out.Events, MirrorConfigured{Config: settingRecords(c.Config)})
-	next := &State{name: s.name, source: s.source, config: c.Config, patterns: s.patterns}
+	editedMs := s.patterns.FiltersEditedMs
+	if !slices.Equal(filtersOf(s.config, 0).Settings, filtersOf(c.Config, 0).Settings) {
+		editedMs = max(editedMs+1, now.Wall)
+	}
+	return reply(s.configure(c.Config, editedMs), Answered{Ref: c.Ref})
+}
+
+// configure replaces the mirror's settings, and passes them on to the fetchers.
+func (s *State) configure(config map[string]string, filtersEditedMs int64) (out outcome) {
+	out.Events = append(out.Events, MirrorConfigured{Config: settingRecords(config)})
+	next := &State{name: s.name, source: s.source, config: config, patterns: s.patterns}
 	next.defaults = s.defaults
+	if next.patterns.FiltersEditedMs = filtersEditedMs; filtersEditedMs != s.patterns.FiltersEditedMs {
+		out.Events = append(out.Events, PatternStateChanged{State: next.patterns})
+	}
 	next.watch(&out)
 	for _, t := range s.sorted() {
 		w := next.turn(core.Now{}, t)
 		w.tell()
 		w.into(&out)
 	}
-	return reply(out, Answered{Ref: c.Ref})
+	return out
 }
 
 func (s *State) decideDelete(c DeleteMirror) (out outcome) {

@@ -14,7 +14,7 @@ func (s *State) decideCommand(now core.Now, cmd Command) outcome {
 	case CreateMirror:
 		return s.decideCreate(now, c)
 	case ConfigureMirror:
-		return s.decideConfigure(c)
+		return s.decideConfigure(now, c)
 	case DeleteMirror:
 		return s.decideDelete(c)
 	case StartTopics:
@@ -26,7 +26,9 @@ func (s *State) decideCommand(now core.Now, cmd Command) outcome {
 	case AlterPatterns:
 		return s.decideAlterPatterns(now, c)
 	case ReportPatterns:
-		return s.decidePatternReport(c)
+		return s.decidePatternReport(now, c)
+	case ShareFilters:
+		return s.decideShareFilters(c)
 	case PauseTopics:
 		return s.decidePause(now, c)
 	case AlterType:

@@ -17,6 +17,7 @@ type ReportPatterns struct {
 	Awaited   []StartTopic      // topics that accept no writes at the source until this mirror registers or declines them
 	Witnessed bool              // the source may release the mirror with the consent of a witness
 	Newer     *pattern.Edit     // set if the source has refused the selection, because it has a later one of this mirror
+	Filters   Filters           // of the source's own mirror of the pair
 }
 
 func (ReportPatterns) isCommand() {}
@@ -63,14 +64,16 @@ func (s *State) decideObserve(now core.Now, c ObserveSource) (out outcome) {
 
 // decidePatternReport declines the awaited topics that this mirror will not register, so that their producers do not
 // wait for ever. The reason is durable before the source hears of it, so a later failover can still name the topic.
-func (s *State) decidePatternReport(c ReportPatterns) (out outcome) {
+func (s *State) decidePatternReport(now core.Now, c ReportPatterns) (out outcome) {
 	next := s.currentPatterns()
 	if !s.exists || !c.Selection.Equal(next.registered()) {
 		return out
 	}
 	if c.Newer != nil {
-		s.setPatterns(s.regained(next, *c.Newer), &out)
-		return out
+		return s.decideRegain(now, next, *c.Newer)
+	}
+	if s.takesFilters(c.Filters) {
+		return s.configure(c.Filters.over(s.config), c.Filters.EditedMs) // the source repeats the rest of its report
 	}
 	if c.Witnessed && !s.witnessed && len(c.Selection.Rules) > 0 && sourceTellsOfWitness {
 		out.Events = append(out.Events, MirrorWitnessed{Witnessed: true})

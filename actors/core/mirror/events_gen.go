@@ -956,10 +956,15 @@ type PatternState struct {
 	StaysStandby bool
 	// The newest topics that this cluster took over and has deleted, which no pattern starts again.
 	Deleted []SkippedTopic
-	// When an operator last changed Rules or Exclude, in Unix ms. It never decreases.
+	// When an operator last changed Rules or Exclude, or paused or resumed a topic, in Unix ms. It
+	// never decreases.
 	EditedMs int64
 	// A failover or switchover has begun here, and neither site has followed the other since.
 	TookOver bool
+	// When an operator at either site last changed a shared filter, in Unix ms. It never decreases.
+	FiltersEditedMs int64
+	// A topic was still paused after the last pause or resume.
+	Pauses bool
 }
 
 // Default sets every field to its default.
@@ -1007,6 +1012,12 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.TookOver {
 			tags++
 		}
+		if m.FiltersEditedMs != 0 {
+			tags++
+		}
+		if m.Pauses {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.Names) > 0 {
 			b = wire.AppendTag(b, 11830, func(b []byte) []byte {
@@ -1041,6 +1052,18 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.TookOver {
 			b = wire.AppendTag(b, 16001, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.TookOver)
+				return b
+			})
+		}
+		if m.FiltersEditedMs != 0 {
+			b = wire.AppendTag(b, 16002, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.FiltersEditedMs)
+				return b
+			})
+		}
+		if m.Pauses {
+			b = wire.AppendTag(b, 16003, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Pauses)
 				return b
 			})
 		}
@@ -1119,6 +1142,16 @@ func (m *PatternState) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 16001:
 				func(r *wire.Reader) {
 					m.TookOver = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16002:
+				func(r *wire.Reader) {
+					m.FiltersEditedMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16003:
+				func(r *wire.Reader) {
+					m.Pauses = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

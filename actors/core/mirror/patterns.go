@@ -30,6 +30,9 @@ type AlterPatterns struct {
 	Type    Type
 	// InWitnessedPair is that of StopTopics, for the topics that Exclude stops.
 	InWitnessedPair bool
+	// KeepRole lets a site that has taken over add Include to the patterns with which the other site will rejoin. As live
+	// patterns they would make this site a standby too. It counts only with a witness.
+	KeepRole bool
 }
 
 func (AlterPatterns) isCommand() {}
@@ -48,6 +51,12 @@ func (s *State) decideAlterPatterns(now core.Now, c AlterPatterns) (out outcome)
 			return reply(out, answer)
 		}
 		next.Rules, next.Exclude = rules, exclude
+	}
+	if c.KeepRole && s.witnessed && s.leads(false, &out) {
+		for _, rule := range (PatternState{}).including(c.Include, nil, c.Type).Rules {
+			next.Retired, next.Exclude = append(withoutRule(next.Retired, rule.Pattern), rule), without(next.Exclude, rule.Pattern)
+		}
+		c.Include = nil
 	}
 	next = s.edited(now, next.including(c.Include, c.Exclude, c.Type).retyped(c.Retype, c.Type))
 	if answer.Code, answer.Text = s.checkPatternCount(next); answer.Code != perr.None {
@@ -96,7 +105,8 @@ func (s *State) watching(p PatternState) WatchSource {
 	selection := p.registered()
 	return WatchSource{
 		Mirror: s.name, Config: s.config, Include: selection.Patterns(pattern.Async, pattern.Sync), Exclude: p.Exclude,
-		Rules: selection.Rules, EditedMs: p.EditedMs, Unconfirmed: p.Unconfirmed, Deferred: s.endsPatterns(p) && s.sourceMayNotKnow(),
+		Rules: selection.Rules, EditedMs: p.EditedMs, Pauses: p.Pauses, Filters: filtersOf(s.config, p.FiltersEditedMs),
+		Unconfirmed: p.Unconfirmed, Deferred: s.endsPatterns(p) && s.sourceMayNotKnow(),
 	}
 }
 

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -152,5 +153,26 @@ func TestTakeoverLeadsUntilOneSiteFollowsTheOther(t *testing.T) { // V44
 		if d.do(ends); before || !after || leads() {
 			t.Errorf("it leads before the failover: %t; after it: %t; once %s follows: %t", before, after, name, leads())
 		}
+	}
+}
+
+func TestMirrorsOfAPairKeepTheNewerFilters(t *testing.T) { // C18
+	d := synced(t)
+	share := func(from core.ClusterID, editedMs int64, settings ...string) {
+		d.do(ShareFilters{From: from, Filters: Filters{EditedMs: editedMs, Settings: settings}})
+	}
+	d.do(ConfigureMirror{Config: map[string]string{"bootstrap.servers": "east:1", "mirror.groups.exclude": "own", "acls.include": ""}})
+	own := d.s.patterns.FiltersEditedMs
+	share(d.s.source, own+1, "groups.exclude=without a witness")
+	d.do(BeginBeat{Ticket: "1"})
+	share(d.s.source, own, "groups.exclude=older")
+	share("north", own+1, "groups.exclude=of a third site")
+	if got := d.s.config["mirror.groups.exclude"]; got != "own" || own == 0 {
+		t.Fatalf("the filter is %q, edited at %d", got, own)
+	}
+	share(d.s.source, own+1, "groups.include=newer", "acls.include=*")
+	d.restart()
+	if want := map[string]string{"bootstrap.servers": "east:1", "groups.include": "newer", "acls.include": ""}; !maps.Equal(d.s.config, want) {
+		t.Errorf("the settings are %v, want %v", d.s.config, want)
 	}
 }

@@ -41,6 +41,12 @@ func (c DescribeBriefly) Request(ref core.RequestID, _ *Described) Command {
 }
 
 // Request implements shell.Request.
+func (c ShareFilters) Request(ref core.RequestID, _ *FiltersShared) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
 func (c AlterPatterns) Request(ref core.RequestID, _ *TopicsAnswered) Command {
 	c.Ref = ref
 	return c

@@ -117,5 +117,6 @@ const (
 	missedTombstonesBlockSync  = true // R15: a copy that may keep deleted keys does not count
 	additionsNeedSettledSource = true // V43: a topic that is not SYNC yet may lack records that the source acknowledged alone
 	emptyNeedsSettledSource    = true // V44: the source may have a topic that this site does not know of
+	newerFiltersWin            = true // C18: a standby with an older filter would leave out groups that the pair had protected
 	patternsEndAfterNews       = true // V12: a source that has not heard of the failover would open its new topics
 )

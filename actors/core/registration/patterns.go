@@ -39,6 +39,7 @@ type RegisterPatterns struct {
 	// EditedMs is when an operator last changed the selection. It counts only if TakesNewer is set.
 	EditedMs   int64
 	TakesNewer bool
+	Pauses     bool // the mirror has a paused topic
 }
 
 // PatternsAnswered answers RegisterPatterns. With FencedStateEpoch the sender retries under Revision.
@@ -65,14 +66,14 @@ func (s *State) decidePatterns(c RegisterPatterns) (out outcome) {
 		return reply(out, answer)
 	}
 	if c.TakesNewer && c.EditedMs < old.EditedMs && c.Selection.Mirrors() && old.selection().Mirrors() && newerPatternsStay {
-		answer.Code, answer.Newer = perr.FencedStateEpoch, new(old.selection().EditedAt(old.EditedMs))
+		answer.Code, answer.Newer = perr.FencedStateEpoch, new(old.selection().EditedAt(old.EditedMs, old.Pauses))
 		return reply(out, answer)
 	}
 	if len(c.Selection.Patterns(pattern.Sync)) > 0 {
 		answer.Code, answer.Text = s.refusePatterns(c)
 	}
 	next := PatternsRecord{
-		Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Revision: old.Revision, Session: c.Session, EditedMs: c.EditedMs,
+		Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Revision: old.Revision, Session: c.Session, EditedMs: c.EditedMs, Pauses: c.Pauses,
 		Exclude: c.Selection.Exclude, Exempt: old.Exempt, Stranded: old.Stranded, Released: answer.Code != perr.None,
 		Principal: string(c.Reader.Principal), Host: c.Reader.Host, Restricted: c.Reader.Restricted, OpenUnlessNamed: c.Reader.OpenUnlessNamed,
 	}

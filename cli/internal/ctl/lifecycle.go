@@ -137,7 +137,7 @@ func (c *mirrorsCommand) alterMirror(ctx context.Context, w io.Writer, cl *admin
 	if !c.altersPatterns() {
 		return c.printChanged(w, "alter", nil, nil)
 	}
-	results, err := cl.AlterPatterns(ctx, c.Mirror, admin.PatternChange{Drop: c.DropPatterns, Include: c.Include, Exclude: c.Exclude, Type: kind})
+	results, err := cl.AlterPatterns(ctx, c.Mirror, admin.PatternChange{Drop: c.DropPatterns, Include: c.Include, Exclude: c.Exclude, Type: kind, KeepRole: true})
 	if err != nil {
 		return err
 	}
@@ -153,7 +153,11 @@ func (c *mirrorsCommand) alterMirror(ctx context.Context, w io.Writer, cl *admin
 	}
 	warnUnmatched(c.warnings, c.Exclude, names, "that is being mirrored; it applies to new topics")
 	m, err := c.confirmPatterns(ctx, cl)
-	fmt.Fprintln(progress, patternSummary(m))
+	if len(c.Include) > 0 && len(m.IncludePatterns) == 0 && slices.Contains(m.RetiredPatterns, c.Include[0]) {
+		fmt.Fprintf(progress, "This site takes the writes. Cluster %s mirrors %q once it has rejoined\n", m.SourceClusterId, m.RetiredPatterns)
+	} else {
+		fmt.Fprintln(progress, patternSummary(m))
+	}
 	return errors.Join(err, c.printChanged(w, "alter", names, m.PatternGaps))
 }
 

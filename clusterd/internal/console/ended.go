@@ -22,6 +22,9 @@ func (a *assessment) assessEndedMirrors() {
 			continue
 		}
 		key, retired := findingKey{condition: mirrorEnded, route: a.routeOf(m)}, pattern.Selection{Rules: m.Patterns.Retired, Exclude: m.Patterns.Exclude}.Compile()
+		if a.witnessed(key.route) && a.image.PatternsOf(core.MirrorKey{Cluster: m.SourceCluster, Mirror: m.Mirror}).Selector.Mirrors() {
+			continue // the other site's mirror has taken its place
+		}
 		if len(m.Topics) == 0 && !a.witnessed(key.route) {
 			a.report(key, nil, "")
 		}

@@ -50,14 +50,26 @@ func (h *Handlers) RegisterMirrorPatterns(r *messages.RegisterMirrorPatternsRequ
 		}
 		resp.ErrorCode, resp.ErrorMessage, resp.Revision = int16(answer.Code), text(answer.Text), answer.Revision
 		if e := answer.Newer; e != nil {
-			resp.Newer = &messages.RegisterMirrorPatternsResponseNewerPatterns{EditedMs: e.AtMs, AsyncPatterns: e.Async, SyncPatterns: e.Sync, ExcludePatterns: e.Exclude}
+			resp.Newer = &messages.RegisterMirrorPatternsResponseNewerPatterns{EditedMs: e.AtMs, AsyncPatterns: e.Async, SyncPatterns: e.Sync, ExcludePatterns: e.Exclude, Pauses: e.Pauses}
 		}
 		if answer.Code != perr.FencedStateEpoch && answer.Code != perr.ClusterAuthorizationFailed {
+			h.shareFilters(ctx, r, cmd.Key, resp)
 			h.awaitMatchingTopics(ctx, r, cmd.Key, resp)
 			resp.Witnessed = h.Witness.MayRelease(cmd.Key)
 		}
 		call.Reply(resp)
 	})
+}
+
+// shareFilters gives both mirrors of a pair with a witness the newer filters (C18). If it fails, the next request repeats it.
+func (h *Handlers) shareFilters(ctx context.Context, r *messages.RegisterMirrorPatternsRequest, key core.MirrorKey, resp *messages.RegisterMirrorPatternsResponse) {
+	if !h.Witness.Decides(key.Mirror) {
+		return
+	}
+	theirs := mirror.ShareFilters{From: key.Cluster, Filters: mirror.Filters{EditedMs: r.FiltersEditedMs, Settings: r.Filters}}
+	if ours, err := shell.Call(ctx, h.Env, h.Cluster.ToMirror(key.Mirror), theirs); err == nil {
+		resp.FiltersEditedMs, resp.Filters = ours.Filters.EditedMs, ours.Filters.Settings
+	}
 }
 
 func (h *Handlers) patternsToRegister(r *messages.RegisterMirrorPatternsRequest, call *Call) (cmd registration.RegisterPatterns, why string) {
@@ -71,7 +83,7 @@ func (h *Handlers) patternsToRegister(r *messages.RegisterMirrorPatternsRequest,
 	cmd = registration.RegisterPatterns{
 		Key:      MirrorKey(r.ClusterId, r.MirrorName),
 		Revision: r.Revision, Session: r.Session, Sender: call.Sender(), Selection: pattern.Selection{Exclude: r.ExcludePatterns},
-		EditedMs: max(r.EditedMs, 0), TakesNewer: r.EditedMs >= 0,
+		EditedMs: max(r.EditedMs, 0), TakesNewer: r.EditedMs >= 0, Pauses: r.Pauses,
 		Reader: image.Reader{Principal: call.Principal, Host: call.Host,
 			Restricted: call.Access.On && !call.Access.Super[call.Principal], OpenUnlessNamed: call.Access.OpenUnlessNamed},
 	}

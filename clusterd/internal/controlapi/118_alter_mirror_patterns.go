@@ -14,7 +14,7 @@ func (h *Handlers) AlterMirrorPatterns(r *messages.AlterMirrorPatternsRequest, c
 	reply := func(code perr.Code, why string, topics []messages.MirrorTopicResult) {
 		call.Reply(&messages.AlterMirrorPatternsResponse{Version: r.Version, ErrorCode: int16(code), ErrorMessage: text(why), Topics: topics})
 	}
-	cmd := mirror.AlterPatterns{Drop: r.Drop, Include: r.Include, Retype: r.Retype, Exclude: r.Exclude, Type: mirror.Type(r.MirrorType)}
+	cmd := mirror.AlterPatterns{Drop: r.Drop, Include: r.Include, Retype: r.Retype, Exclude: r.Exclude, Type: mirror.Type(r.MirrorType), KeepRole: r.KeepRole}
 	why := checkPatterns(r.Drop, r.Include, r.Retype, r.Exclude)
 	if cmd.Type != mirror.TypeAsync && cmd.Type != mirror.TypeSync {
 		why = fmt.Sprintf("invalid mirror type %d: use 0 (ASYNC) or 1 (SYNC)", r.MirrorType)
