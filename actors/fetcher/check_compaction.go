@@ -10,6 +10,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
+	"lockstep/protocol/perr"
 )
 
 // askCompaction reads the source's compaction settings for the logs that start to follow it. The local topic's settings
@@ -37,6 +38,10 @@ func askCompaction(ctx context.Context, conn *Conn, list []question, results map
 	for _, topic := range described {
 		for _, r := range waiting[topic.ResourceName] {
 			r.compaction = compactionOf(topic.Configs)
+			// A topic that has just been deleted has no settings, and the only copy would be emptied for that.
+			if code := perr.Code(topic.ErrorCode); code.Retriable() && r.code == perr.None {
+				r.code, r.text = code, "reading the source's compaction settings"
+			}
 		}
 	}
 	return err
