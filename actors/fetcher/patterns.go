@@ -107,9 +107,9 @@ func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff
 		req.Revision = resp.Revision
 		code := perr.Code(resp.ErrorCode)
 		if n := resp.Newer; n != nil {
-			p.run.log.Warn("this site was restored to a time before a change of the mirror's patterns or pauses, and takes that from its source", "patterns", slices.Concat(n.SyncPatterns, n.AsyncPatterns))
+			p.run.log.Warn("this site was restored to a time before a change of the mirror's patterns or topics, and takes that from its source", "patterns", slices.Concat(n.SyncPatterns, n.AsyncPatterns))
 			p.run.home().Tell(p.run.name, mirror.ReportPatterns{Selection: selectionOf(p.watch),
-				Newer: &pattern.Edit{AtMs: n.EditedMs, Async: n.AsyncPatterns, Sync: n.SyncPatterns, Exclude: n.ExcludePatterns, Pauses: n.Pauses}})
+				Newer: &pattern.Edit{AtMs: n.EditedMs, Async: n.AsyncPatterns, Sync: n.SyncPatterns, Exclude: n.ExcludePatterns, SyncTopics: n.SyncTopics}})
 			return nil
 		}
 		if code == perr.FencedStateEpoch || code.Retriable() {
@@ -130,7 +130,7 @@ func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff
 func (p *patternPoller) request() *messages.RegisterMirrorPatternsRequest {
 	req := messages.NewPtrRegisterMirrorPatternsRequest()
 	req.ClusterId, req.MirrorName, req.Session = string(p.run.home().ID()), string(p.run.name), rand.New(p.run.env).Int64()
-	req.ExcludePatterns, req.EditedMs, req.Pauses = p.watch.Exclude, p.watch.EditedMs, p.watch.Pauses
+	req.ExcludePatterns, req.EditedMs = p.watch.Exclude, p.watch.EditedMs
 	req.FiltersEditedMs, req.Filters = p.watch.Filters.EditedMs, p.watch.Filters.Settings
 	for _, r := range p.watch.Rules {
 		req.Rules = append(req.Rules, messages.RegisterMirrorPatternsRequestRule{Pattern: r.Pattern, Action: int8(r.Action)})

@@ -70,11 +70,9 @@ type RegisterMirrorPatternsRequest struct {
 	Digest int64
 	// How long to wait for the digest to change.
 	MaxWaitMs int32
-	// When an operator last changed the patterns, by the destination's clock; 0: unknown; -1: it does
-	// not take Newer.
+	// When an operator last changed the patterns, or the pause or type of a topic, by the
+	// destination's clock; 0: unknown; -1: it does not take Newer.
 	EditedMs int64
-	// The mirror has a paused topic.
-	Pauses bool
 	// When an operator last changed Filters; 0: never.
 	FiltersEditedMs int64
 	// The settings that a pair with a witness shares, each as NAME=VALUE.
@@ -117,9 +115,6 @@ func (m *RegisterMirrorPatternsRequest) appendTo(b []byte, version int16, flexib
 		if m.EditedMs != -1 {
 			tags++
 		}
-		if m.Pauses {
-			tags++
-		}
 		if m.FiltersEditedMs != 0 {
 			tags++
 		}
@@ -130,12 +125,6 @@ func (m *RegisterMirrorPatternsRequest) appendTo(b []byte, version int16, flexib
 		if m.EditedMs != -1 {
 			b = wire.AppendTag(b, 16000, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.EditedMs)
-				return b
-			})
-		}
-		if m.Pauses {
-			b = wire.AppendTag(b, 16001, func(b []byte) []byte {
-				b = wire.AppendBool(b, m.Pauses)
 				return b
 			})
 		}
@@ -191,11 +180,6 @@ func (m *RegisterMirrorPatternsRequest) readFrom(r *wire.Reader, version int16, 
 			case tag == 16000:
 				func(r *wire.Reader) {
 					m.EditedMs = r.Int64()
-				}(&body)
-				r.EndTag(tag, &body)
-			case tag == 16001:
-				func(r *wire.Reader) {
-					m.Pauses = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			case tag == 16002:
@@ -308,7 +292,8 @@ type RegisterMirrorPatternsResponseNewerPatterns struct {
 	AsyncPatterns   []string
 	SyncPatterns    []string
 	ExcludePatterns []string
-	Pauses          bool
+	// Those that are registered, or were until a release.
+	SyncTopics [][16]byte
 }
 
 // Default sets every field to its default.
@@ -336,7 +321,10 @@ func (m *RegisterMirrorPatternsResponseNewerPatterns) appendTo(b []byte, version
 	for i := range m.ExcludePatterns {
 		b = wire.AppendString(b, m.ExcludePatterns[i], flexible)
 	}
-	b = wire.AppendBool(b, m.Pauses)
+	b = wire.AppendArrayLen(b, len(m.SyncTopics), flexible)
+	for i := range m.SyncTopics {
+		b = wire.AppendUUID(b, m.SyncTopics[i])
+	}
 	if flexible {
 		b = append(b, 0)
 	}
@@ -364,7 +352,12 @@ func (m *RegisterMirrorPatternsResponseNewerPatterns) readFrom(r *wire.Reader, v
 			m.ExcludePatterns[i] = r.String(flexible)
 		}
 	}
-	m.Pauses = r.Bool()
+	if n := r.ArrayLen(flexible, 16); n > 0 {
+		m.SyncTopics = make([][16]byte, n)
+		for i := range m.SyncTopics {
+			m.SyncTopics[i] = r.UUID()
+		}
+	}
 	if flexible {
 		r.SkipTags()
 	}

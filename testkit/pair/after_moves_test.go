@@ -64,3 +64,16 @@ func TestSuspendedCleanupOutlivesItsMirror(t *testing.T) {
 		t.Errorf("the remedy has not worked:\n%s", out)
 	}
 }
+
+func TestPausedTopicKeepsASwitchoverFromClosingBothListeners(t *testing.T) {
+	east, west := pairedSites(t, false)
+	east.createTopic(t, "orders-slow", 1)
+	west.awaitSync(t, "dr", "orders-slow")
+	west.runMirrors(t, 0, "--pause --mirror dr --topics orders-slow --wait")
+	out, code := west.cli(t, "--switchover", "--mirror", "dr", "--wait")
+	if wantText(t, unwrapped(out), "run --resume"); code != 1 {
+		t.Errorf("exit code %d", code)
+	}
+	east.writeEach(t, "orders", "still at east")
+	awaitServing(t, east)
+}

@@ -8,12 +8,14 @@ import (
 	"testing"
 )
 
-func TestRestoredStandbyGetsItsPatternsBackAndNotItsPause(t *testing.T) { // C18
+func TestRestoredStandbyGetsItsPatternsAndSyncTopicsBack(t *testing.T) { // C18
 	plainAndWitnessed(t, func(t *testing.T, witness bool) {
 		east, west := pairedSites(t, witness)
 		west.runMirrors(t, 0, "--pause --mirror dr --wait")
+		west.runMirrors(t, 0, "--alter --mirror dr --topics orders.* --async")
 		backup := west.backUp(t)
 		west.runMirrors(t, 0, "--resume --mirror dr --wait")
+		west.runMirrors(t, 0, "--alter --mirror dr --topics orders.* --sync --wait")
 		east.createTopic(t, "payments", 1)
 		west.pairAgain(t, east.datacenter, 0, "--topics payments.*")
 		east.writeEach(t, "payments", "paid")
@@ -74,4 +76,16 @@ func TestGroupFilterOutlivesARestoreAndAMove(t *testing.T) { // C18
 	switchWriter(t, true, east, west)
 	west.commitOffset(t, "billing", "orders", 1)
 	east.awaitGroupOffset(t, "billing", "orders", 1)
+}
+
+func TestRestoredWriterBringsNoDeletedRecordsBack(t *testing.T) { // V21
+	east, west := pairedSites(t, true)
+	east.writeEach(t, "orders", "second")
+	backup := east.backUp(t)
+	awaitHealed(t, east, west)
+	east.mustDeleteRecords(t, "orders", 1)
+	awaitNewerClaim(t, west)
+	east.restore(t, backup)
+	awaitServing(t, west, east)
+	west.wantStable(t, "orders", "second")
 }

@@ -165,7 +165,7 @@ func (s *State) decideEach(now core.Now, ref core.RequestID, topics []core.Topic
 
 // decideAlter changes what is wanted, with one event per topic (F53).
 func (s *State) decideAlter(now core.Now, c AlterType) outcome {
-	return s.decideEach(now, c.Ref, c.Topics, func(w *turn) TopicResult { return w.alter(c.Type) })
+	return s.noteEdit(now, s.decideEach(now, c.Ref, c.Topics, func(w *turn) TopicResult { return w.alter(c.Type) }))
 }
 
 func (w *turn) alter(want Type) TopicResult {

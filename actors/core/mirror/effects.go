@@ -82,7 +82,6 @@ type WatchSource struct {
 	Declined    []core.TopicID // new topics that shall not wait for this mirror
 	Deferred    bool           // the source must keep its older patterns for now
 	EditedMs    int64          // see PatternState
-	Pauses      bool           // a topic was paused at EditedMs
 	Filters     Filters
 }
 

@@ -956,15 +956,13 @@ type PatternState struct {
 	StaysStandby bool
 	// The newest topics that this cluster took over and has deleted, which no pattern starts again.
 	Deleted []SkippedTopic
-	// When an operator last changed Rules or Exclude, or paused or resumed a topic, in Unix ms. It
+	// When an operator last changed Rules or Exclude, or the pause or type of a topic, in Unix ms. It
 	// never decreases.
 	EditedMs int64
 	// A failover or switchover has begun here, and neither site has followed the other since.
 	TookOver bool
 	// When an operator at either site last changed a shared filter, in Unix ms. It never decreases.
 	FiltersEditedMs int64
-	// A topic was still paused after the last pause or resume.
-	Pauses bool
 }
 
 // Default sets every field to its default.
@@ -1015,9 +1013,6 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.FiltersEditedMs != 0 {
 			tags++
 		}
-		if m.Pauses {
-			tags++
-		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.Names) > 0 {
 			b = wire.AppendTag(b, 11830, func(b []byte) []byte {
@@ -1058,12 +1053,6 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.FiltersEditedMs != 0 {
 			b = wire.AppendTag(b, 16002, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.FiltersEditedMs)
-				return b
-			})
-		}
-		if m.Pauses {
-			b = wire.AppendTag(b, 16003, func(b []byte) []byte {
-				b = wire.AppendBool(b, m.Pauses)
 				return b
 			})
 		}
@@ -1147,11 +1136,6 @@ func (m *PatternState) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 16002:
 				func(r *wire.Reader) {
 					m.FiltersEditedMs = r.Int64()
-				}(&body)
-				r.EndTag(tag, &body)
-			case tag == 16003:
-				func(r *wire.Reader) {
-					m.Pauses = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

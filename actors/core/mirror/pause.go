@@ -18,7 +18,7 @@ type PauseTopics struct {
 func (PauseTopics) isCommand() {}
 
 func (s *State) decidePause(now core.Now, c PauseTopics) outcome {
-	return s.notePauses(now, s.decideEach(now, c.Ref, c.Topics, func(w *turn) TopicResult { return w.setPaused(!c.Resume) }))
+	return s.noteEdit(now, s.decideEach(now, c.Ref, c.Topics, func(w *turn) TopicResult { return w.setPaused(!c.Resume) }))
 }
 
 // setPaused withdraws the registration of a SYNC topic. Fetching continues until the source has confirmed that, so

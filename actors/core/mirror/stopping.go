@@ -23,6 +23,8 @@ type StopTopics struct {
 	InWitnessedPair bool
 	// WitnessedFailback is set if that is so because this is the pair's failback mirror.
 	WitnessedFailback bool
+	// MovesClients is set if a service listener follows the mirror, so that a switchover must not stop halfway.
+	MovesClients bool
 }
 
 // decideStop starts a stop, a switchover or a failover of each topic. stop_steps.go has the steps that follow.

@@ -28,6 +28,8 @@ func (w *turn) switchover() TopicResult {
 		return refuse(perr.MirrorTopicBeingStopped, "topic %q is already being stopped (%s)", t.Name, t.step())
 	case t.Pending == pendingSwitchover:
 		return refuse(perr.MirrorTopicBeingStopped, "topic %q is already being switched over: wait for cluster %s to complete or reject the switchover", t.Name, w.s.source)
+	case t.Paused && p != Sync:
+		return refuse(perr.InvalidClusterMirrorState, "topic %q is paused, but a switchover requires SYNC: run --resume --wait first", t.Name)
 	case p != Sync && switchoverOnlyFromSync:
 		return refuse(perr.InvalidClusterMirrorState, "topic %q is %s, but a switchover requires SYNC: run --alter --sync first, or --failover if cluster %s is lost", t.Name, p, w.s.source)
 	case switchoverOnlyConfirmed && w.s.unconfirmed(t, w.now):
@@ -48,7 +50,7 @@ func (s *State) readyForSwitchover(t *topic, now core.Now) bool {
 
 // unreadyForSwitchover returns a topic of a switchover that is becoming SYNC or was not confirmed lately, or nil. The
 // others wait for it, because a transaction that is open in several topics survives only if they move together.
-// With a witness they wait for a topic in any phase, because the mirror moves as a whole.
+// With a witness or a service listener they wait for a topic in any phase, because the clients can use only one site.
 func (s *State) unreadyForSwitchover(now core.Now, c StopTopics) *topic {
 	if c.Verb != VerbSwitchover || !switchoverOnlyConfirmed || !switchoverKeepsTogether {
 		return nil
@@ -59,7 +61,7 @@ func (s *State) unreadyForSwitchover(now core.Now, c StopTopics) *topic {
 			continue
 		}
 		becomesSync := t.wants() == TypeSync && !t.Paused && slices.Contains([]Phase{CatchingUp, Registering, Arming}, t.phase())
-		if !t.Gone && (t.phase() == Sync || becomesSync) || t.active() && s.witnessed && !c.Force && witnessedSwitchoverIsWhole {
+		if !t.Gone && (t.phase() == Sync || becomesSync) || t.active() && (s.witnessed || c.MovesClients) && !c.Force && witnessedSwitchoverIsWhole {
 			return t
 		}
 	}

@@ -4,12 +4,12 @@ package pattern
 type Edit struct {
 	AtMs                 int64
 	Async, Sync, Exclude []string
-	Pauses               bool // the mirror has a paused topic
+	SyncTopics           [][16]byte // the ids of the topics that the mirror has registered
 }
 
 // EditedAt describes the selection as the result of a change.
-func (s Selection) EditedAt(ms int64, pauses bool) Edit {
-	return Edit{AtMs: ms, Pauses: pauses, Async: s.Patterns(Async), Sync: s.Patterns(Sync), Exclude: s.Exclude}
+func (s Selection) EditedAt(ms int64, syncTopics [][16]byte) Edit {
+	return Edit{AtMs: ms, SyncTopics: syncTopics, Async: s.Patterns(Async), Sync: s.Patterns(Sync), Exclude: s.Exclude}
 }
 
 // Mirrors reports whether any rule selects topics.

@@ -1269,8 +1269,6 @@ type PatternsRecord struct {
 	Stranded []core.TopicID
 	// When an operator last changed them, by the destination's clock; 0: unknown.
 	EditedMs int64
-	// The mirror had a paused topic then.
-	Pauses bool
 }
 
 // Default sets every field to its default.
@@ -1308,9 +1306,6 @@ func (m *PatternsRecord) appendTo(b []byte, version int16, flexible bool) []byte
 		if m.EditedMs != 0 {
 			tags++
 		}
-		if m.Pauses {
-			tags++
-		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.Stranded) > 0 {
 			b = wire.AppendTag(b, 12510, func(b []byte) []byte {
@@ -1324,12 +1319,6 @@ func (m *PatternsRecord) appendTo(b []byte, version int16, flexible bool) []byte
 		if m.EditedMs != 0 {
 			b = wire.AppendTag(b, 16000, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.EditedMs)
-				return b
-			})
-		}
-		if m.Pauses {
-			b = wire.AppendTag(b, 16001, func(b []byte) []byte {
-				b = wire.AppendBool(b, m.Pauses)
 				return b
 			})
 		}
@@ -1383,11 +1372,6 @@ func (m *PatternsRecord) readFrom(r *wire.Reader, version int16, flexible bool) 
 			case tag == 16000:
 				func(r *wire.Reader) {
 					m.EditedMs = r.Int64()
-				}(&body)
-				r.EndTag(tag, &body)
-			case tag == 16001:
-				func(r *wire.Reader) {
-					m.Pauses = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

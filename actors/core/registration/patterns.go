@@ -39,7 +39,6 @@ type RegisterPatterns struct {
 	// EditedMs is when an operator last changed the selection. It counts only if TakesNewer is set.
 	EditedMs   int64
 	TakesNewer bool
-	Pauses     bool // the mirror has a paused topic
 }
 
 // PatternsAnswered answers RegisterPatterns. With FencedStateEpoch the sender retries under Revision.
@@ -66,14 +65,14 @@ func (s *State) decidePatterns(c RegisterPatterns) (out outcome) {
 		return reply(out, answer)
 	}
 	if c.TakesNewer && c.EditedMs < old.EditedMs && c.Selection.Mirrors() && old.selection().Mirrors() && newerPatternsStay {
-		answer.Code, answer.Newer = perr.FencedStateEpoch, new(old.selection().EditedAt(old.EditedMs, old.Pauses))
+		answer.Code, answer.Newer = perr.FencedStateEpoch, new(old.selection().EditedAt(old.EditedMs, s.syncTopics(c.Key)))
 		return reply(out, answer)
 	}
 	if len(c.Selection.Patterns(pattern.Sync)) > 0 {
 		answer.Code, answer.Text = s.refusePatterns(c)
 	}
 	next := PatternsRecord{
-		Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Revision: old.Revision, Session: c.Session, EditedMs: c.EditedMs, Pauses: c.Pauses,
+		Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Revision: old.Revision, Session: c.Session, EditedMs: c.EditedMs,
 		Exclude: c.Selection.Exclude, Exempt: old.Exempt, Stranded: old.Stranded, Released: answer.Code != perr.None,
 		Principal: string(c.Reader.Principal), Host: c.Reader.Host, Restricted: c.Reader.Restricted, OpenUnlessNamed: c.Reader.OpenUnlessNamed,
 	}
@@ -90,6 +89,17 @@ func (s *State) decidePatterns(c RegisterPatterns) (out outcome) {
 	answer.Revision = next.Revision
 	out.Events = append(out.Events, PatternsRegistered{Patterns: next})
 	return reply(s.publishPatterns(out), answer)
+}
+
+// syncTopics lists the topics that the mirror has registered, also if a release has ended that since.
+func (s *State) syncTopics(key core.MirrorKey) (ids [][16]byte) {
+	for k, e := range s.entries {
+		if k.Mirror == key && (e.registered || e.marker > e.admitted && !e.yielded) {
+			ids = append(ids, k.Topic)
+		}
+	}
+	slices.SortFunc(ids, func(a, b [16]byte) int { return compareTopics(a, b) })
+	return ids
 }
 
 func (s *State) refusePatterns(c RegisterPatterns) (perr.Code, string) {

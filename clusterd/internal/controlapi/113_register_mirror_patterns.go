@@ -50,7 +50,7 @@ func (h *Handlers) RegisterMirrorPatterns(r *messages.RegisterMirrorPatternsRequ
 		}
 		resp.ErrorCode, resp.ErrorMessage, resp.Revision = int16(answer.Code), text(answer.Text), answer.Revision
 		if e := answer.Newer; e != nil {
-			resp.Newer = &messages.RegisterMirrorPatternsResponseNewerPatterns{EditedMs: e.AtMs, AsyncPatterns: e.Async, SyncPatterns: e.Sync, ExcludePatterns: e.Exclude, Pauses: e.Pauses}
+			resp.Newer = &messages.RegisterMirrorPatternsResponseNewerPatterns{EditedMs: e.AtMs, AsyncPatterns: e.Async, SyncPatterns: e.Sync, ExcludePatterns: e.Exclude, SyncTopics: e.SyncTopics}
 		}
 		if answer.Code != perr.FencedStateEpoch && answer.Code != perr.ClusterAuthorizationFailed {
 			h.shareFilters(ctx, r, cmd.Key, resp)
@@ -83,7 +83,7 @@ func (h *Handlers) patternsToRegister(r *messages.RegisterMirrorPatternsRequest,
 	cmd = registration.RegisterPatterns{
 		Key:      MirrorKey(r.ClusterId, r.MirrorName),
 		Revision: r.Revision, Session: r.Session, Sender: call.Sender(), Selection: pattern.Selection{Exclude: r.ExcludePatterns},
-		EditedMs: max(r.EditedMs, 0), TakesNewer: r.EditedMs >= 0, Pauses: r.Pauses,
+		EditedMs: max(r.EditedMs, 0), TakesNewer: r.EditedMs >= 0,
 		Reader: image.Reader{Principal: call.Principal, Host: call.Host,
 			Restricted: call.Access.On && !call.Access.Super[call.Principal], OpenUnlessNamed: call.Access.OpenUnlessNamed},
 	}

@@ -49,6 +49,7 @@ func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Desc
 	resp := r.ResponseKind().(*messages.StopMirrorTopicsResponse)
 	cmd := mirror.StopTopics{Exclude: r.Patterns, Verb: mirror.Verb(r.Verb), Force: r.Force}
 	cmd.InWitnessedPair, cmd.WitnessedFailback = h.inWitnessedPair(d.Mirror), h.isWitnessedFailback(d.Mirror)
+	cmd.MovesClients = h.Witness != nil && h.Witness.Mirror.Covers(d.Mirror)
 	add := func(name string, code perr.Code, why, warning string) {
 		out := messages.NewStopMirrorTopicsResponseTopicResult()
 		out.TopicName, out.ErrorCode, out.ErrorMessage, out.Warning = name, int16(code), text(why), text(warning)

@@ -29,6 +29,9 @@ func (s *Service) keepCountingChanges() {
 	}
 }
 
+// NoteChange counts a change that the feed does not carry.
+func (n *Node) NoteChange() { n.Service().counted.due.Store(true) }
+
 // CountChanges returns the stored count as it was when this term began, and as it is now.
 func (n *Node) CountChanges(ctx context.Context) (atStart, now int64, _ error) {
 	s := n.Service()

@@ -47,6 +47,7 @@ type history struct {
 
 	lostSince  time.Time // since when the source has been known to lack records
 	watermarks map[core.PartitionID]core.Offset
+	logStarts  core.Offset // their sum
 
 	found *core.RegistrationEpoch // the newest in the journal when this run first read it
 }
@@ -218,12 +219,16 @@ func (l *loop) sampleLogs(img *image.Image) {
 	}
 	h.Deleted = cmp.Or(deleted, h.Deleted)
 	h.watermarks = make(map[core.PartitionID]core.Offset, len(before))
+	var logStarts core.Offset
 	l.eachGated(img, func(id core.PartitionID) {
 		h.watermarks[id] = before[id]
-		if status, led := l.Site.LeaderStatus(id); led && status.View != nil && status.View.IsLeader && status.View.HW != before[id] {
-			h.watermarks[id], h.Committed = status.View.HW, orders.CommittedIn(id, *status.View)
+		if status, led := l.Site.LeaderStatus(id); led && status.View != nil && status.View.IsLeader {
+			if logStarts += status.View.LogStart; status.View.HW != before[id] {
+				h.watermarks[id], h.Committed = status.View.HW, orders.CommittedIn(id, *status.View)
+			}
 		}
 	})
+	l.notePurges(logStarts)
 }
 
 func (l *loop) eachGated(img *image.Image, visit func(core.PartitionID)) {

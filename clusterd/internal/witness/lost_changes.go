@@ -3,6 +3,8 @@ package witness
 import (
 	"context"
 	"fmt"
+
+	"lockstep/actors/core"
 )
 
 // A source that was restored without losing a record may still have lost admin changes and offsets. Its standby has them,
@@ -14,6 +16,14 @@ func (l *loop) countChanges(ctx context.Context, b *observation) (err error) {
 		b.changesAtStart, b.changes, err = l.Metadata.CountChanges(ctx)
 	}
 	return err
+}
+
+// notePurges counts deleted records as a change. Any node may have deleted them, so the controller looks at the log starts.
+func (l *loop) notePurges(logStarts core.Offset) {
+	if logStarts > l.history.logStarts && l.Metadata != nil {
+		l.Metadata.NoteChange()
+	}
+	l.history.logStarts = logStarts
 }
 
 // watchChanges follows the comparison. A standby that was restored too may have even less, so it is not waited for.

@@ -19,6 +19,7 @@ type Metadata interface {
 	TrustSettings(context.Context) error
 	NoteSettledSource(time.Time)
 	SinceLastRead() time.Duration
+	NoteChange()
 	CountChanges(context.Context) (atStart, now int64, _ error)
 }
 
