@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/orders"
+	"lockstep/protocol/admin"
 )
 
 const justStartedText = "a site or the witness has just started, and both sites must write to it once more"
@@ -56,12 +58,14 @@ func (s *Service) Status() (Status, bool) {
 				status.NoWayBack = t.noWayBack
 			}
 		})
+		// Another mirror is named only if nothing else is in the way.
+		readyAlone := status.Ready || strings.Contains(status.Reason, admin.OtherMirrorReason)
 		switch status.Mirror = s.Mirror; {
 		case status.At.IsZero():
 			status.Reason = "this site has not reached the witness yet"
 		case (status.Ready || status.Decides) && s.env.Since(status.At) > staleAfter(status.Timeout):
 			status.Ready, status.Decides, status.Reason = false, false, "this site's last write to the witness is overdue"
-		case status.Ready && status.Source == s.Site.ID() && (announced || s.beganHandover(status)) && handoverEndsReadiness:
+		case readyAlone && status.Source == s.Site.ID() && (announced || s.beganHandover(status)) && handoverEndsReadiness:
 			status.Ready, status.Reason = false, fmt.Sprintf(switchingText, status.Peer)
 		}
 		if !status.Ready && !status.Clash && status.Latency > maxLatency {
