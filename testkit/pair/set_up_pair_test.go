@@ -94,11 +94,11 @@ func TestPairSetsUpAutomaticFailover(t *testing.T) {
 		}
 	}
 
-	west.runMirrors(t, 0, "--alter --mirror dr --delete-config groups.exclude")
-	wantText(t, east.runDoctor(t), "WARN pair the two mirrors differ in groups.exclude")
+	west.runMirrors(t, 0, "--alter --mirror dr --delete-config lockstep.failover.timeout.ms")
+	wantText(t, east.runDoctor(t), "WARN pair the two mirrors differ in lockstep.failover.timeout.ms")
 	west.runMirrors(t, 0, "--alter --mirror dr --topics orders --async --wait")
 	east.awaitStatus(t, `"ready": false`)
-	wantText(t, west.pairWith(t, east, 0), `Updated ["groups.exclude"] of mirror dr at cluster east`, "Made 1 topic(s) SYNC")
+	wantText(t, west.pairWith(t, east, 0), `Updated ["lockstep.failover.timeout.ms"] of mirror dr at cluster east`, "Made 1 topic(s) SYNC")
 
 	witness.Kill(0)
 	for _, d := range []*datacenter{east, west} {
