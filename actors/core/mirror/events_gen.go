@@ -959,7 +959,7 @@ type PatternState struct {
 	// When an operator last changed Rules or Exclude, or the pause or type of a topic, in Unix ms. It
 	// never decreases.
 	EditedMs int64
-	// A failover or switchover has begun here, and neither site has followed the other since.
+	// A failover or switchover has ended the patterns, and neither site has followed the other since.
 	TookOver bool
 	// When an operator at either site last changed a shared filter, in Unix ms. It never decreases.
 	FiltersEditedMs int64

@@ -5,10 +5,10 @@ import "slices"
 // leads reports whether this site serves the clients because of a takeover, whatever has become of its topics (V44).
 // With ends it forgets that takeover.
 func (s *State) leads(ends bool, out *outcome) bool {
-	if !s.exists || !s.patterns.TookOver {
+	next := s.currentPatterns()
+	if !s.exists || !next.TookOver {
 		return false
 	}
-	next := s.currentPatterns()
 	if ends {
 		next.TookOver = false
 		s.setPatterns(next, out)

@@ -125,7 +125,7 @@ func (s *State) stopPatterns(now core.Now, c StopTopics, out *outcome) {
 	}
 	if c.Verb == VerbStop {
 		next = s.afterStop(next, c, out)
-	} else if s.follows() {
+	} else if c.Verb == VerbFailover && s.follows() && len(next.Rules) == 0 {
 		next.TookOver = true
 	}
 	s.setPatterns(next, out)
@@ -183,6 +183,7 @@ func (s *State) currentPatterns() PatternState {
 	}
 	if moved && (handedOver || !deleted) {
 		p = p.stopped(p.Leaving)
+		p.TookOver = handedOver && len(p.Rules) == 0
 	}
 	p.Leaving = nil
 	return p

@@ -52,6 +52,9 @@ func TestPatternsEndOnlyIfSwitchoverCommits(t *testing.T) {
 		if d.restart(); d.selects("new") != want {
 			t.Errorf("after %+v: action %d, want %d", answer, d.selects("new"), want)
 		}
+		if d.s.patterns.TookOver != (want == pattern.Skip) {
+			t.Errorf("after %+v, the takeover is recorded: %t", answer, d.s.patterns.TookOver)
+		}
 	}
 }
 

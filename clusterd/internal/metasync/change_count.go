@@ -42,5 +42,8 @@ func (n *Node) CountChanges(ctx context.Context) (atStart, now int64, _ error) {
 			return 0, 0, errNotRunning
 		}
 	}
+	if s.ctx.Err() != nil { // an earlier term began with a lower count
+		return 0, 0, errNotRunning
+	}
 	return s.counted.atStart, s.store.get(changeCountKey).Changes, nil
 }
