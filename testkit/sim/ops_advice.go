@@ -233,6 +233,14 @@ func (o *operatorRun) remedyInReason(at *site, p admin.Problem) func() error {
 		return func() error { return o.acceptLoss(at, p.Topics[0]) }
 	case p.Code == "standby-topic", p.Code == "kept-copy", p.Code == "stranded", p.Code == "left-behind" && o.deletedElsewhere(at, p):
 		return func() error { return o.deleteTopic(at, p.Topics[0]) }
+	case p.Code == "cleanup-left-suspended":
+		return func() error {
+			current := at.proc.newest.Topics[at.proc.newest.Names[p.Topics[0]]]
+			if current == nil {
+				return errNoTopic
+			}
+			return o.configureTopic(at, Step{Topic: p.Topics[0], Variant: "cleanup.policy=" + cmp.Or(current.Config["cleanup.policy"], "delete")})
+		}
 	case p.Code == "acls-failing":
 		return func() error { return o.repairACLs(at, p.Mirror) }
 	case p.Code == "pattern-gap" && named != nil && strings.Contains(p.Reason, "--alter --exclude"):
