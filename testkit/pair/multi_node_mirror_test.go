@@ -37,7 +37,7 @@ func TestMultiNodeSiteFailsOverAndBack(t *testing.T) {
 	var checks string
 	eventually(t, "every node runs the checks", func() (string, bool) {
 		checks, _ = clusterctl(t, "doctor", "--bootstrap-server", lost.Bootstrap()[0])
-		return checks, !strings.Contains(checks, "context deadline exceeded")
+		return checks, !strings.Contains(unwrapped(checks), "context deadline exceeded")
 	})
 	wantText(t, checks, "checked on 3 node(s)", "is cluster east")
 	west.runMirrors(t, 0, "--failover --mirror dr --preview", "billing")
