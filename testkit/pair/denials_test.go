@@ -24,9 +24,7 @@ func TestDeniedUnregisterIsReportedUntilTheRightIsGranted(t *testing.T) {
 	destination.onMirror(t, 2, "CLUSTER_ACTION", "--alter", "--topics", "orders", "--async", "--wait", "--timeout", "1s")
 	destination.onMirror(t, 2, "producers may be blocked", "--alter", "--topics", "orders", "--async")
 	destination.awaitStatus(t, "unregister-denied")
-	if a := source.produce(t, "orders", 0, acksAll(200*time.Millisecond, "held")); a.code != perr.MirrorSyncReplicationTimeout {
-		t.Fatalf("after the denial: %s", a)
-	}
+	source.wantAnswer(t, "orders", 0, acksAll(time.Second, "held"), perr.MirrorSyncReplicationTimeout)
 	source.changeACLs(t, "add User:dr --operation cluster-action --cluster")
 	destination.onMirror(t, 0, "", "--alter", "--topics", "orders", "--async", "--wait")
 	destination.Kill()

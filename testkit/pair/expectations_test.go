@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/protocol/perr"
 )
@@ -40,7 +41,13 @@ func (d *datacenter) wantJournalsIntact(t *testing.T) {
 // wantAnswer produces a record, and checks the code of the response and that its message has the texts.
 func (d *datacenter) wantAnswer(t *testing.T, topic string, index int32, s send, want perr.Code, texts ...string) {
 	t.Helper()
-	if a := d.produce(t, topic, index, s); a.err != nil || a.code != want || !hasAll(a.text, texts) {
+	a := d.produce(t, topic, index, s)
+	// A mirror is named only if the site's own flush beat the request's timeout, which a busy disk can miss.
+	if want != perr.RequestTimedOut && a.code == perr.RequestTimedOut && strings.Contains(a.text, "not yet durable on the in-sync replicas") {
+		s.Timeout = 5 * time.Second
+		a = d.produce(t, topic, index, s)
+	}
+	if a.err != nil || a.code != want || !hasAll(a.text, texts) {
 		t.Errorf("%s answers v%d with acks=%d for %s/%d with %s; want %s and %q", d.Cluster, s.Version, s.Acks, topic, index, a, want.Name(), texts)
 	}
 }

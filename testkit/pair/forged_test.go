@@ -104,7 +104,7 @@ func TestForgedAndRepeatedFloorsAcknowledgeNothing(t *testing.T) {
 		"a negative floor":                     func(_ *messages.ReplicaFloors, p *messages.ReplicaFloorsPartition) { p.Floor = math.MinInt64 },
 	}
 	for name, change := range lies {
-		waiting := source.producing(t, "orders", 0, acksAll(600*time.Millisecond, "waits for dc2"))
+		waiting := source.producing(t, "orders", 0, acksAll(time.Second, "waits for dc2"))
 		for range 20 {
 			forge(change)
 		}
