@@ -132,6 +132,7 @@ func (c *Plane) performMirror(name core.MirrorName, f mirror.Effect) {
 	case mirror.Publish:
 		before, facts := c.publishOwn(e.Facts)
 		c.yieldMirrored(before, facts)
+		c.forgetElsewhere(name, deletedCopies(c.Newest(), name, facts))
 		for _, topic := range orders.Returned(c.Newest(), facts) {
 			c.registration.Tell(registration.ReturnTopic{Topic: topic})
 		}

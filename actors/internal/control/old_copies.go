@@ -21,9 +21,24 @@ func (c *Plane) freeName(holder, wanted core.TopicID) {
 	}
 }
 
-// forgetElsewhere removes the stopped records that other mirrors have of topics that are moved aside, whose names will
-// belong to other topics. The owner repeats its renames after a crash, and so this too.
+// deletedCopies returns the topics of a mirror's facts that it holds as copies of deleted ones.
+func deletedCopies(img *image.Image, owner core.MirrorName, facts []image.Fact) (topics []core.TopicID) {
+	for _, fact := range facts {
+		changed, _ := fact.(image.MirrorTopicChanged)
+		if held := img.Mirrors[changed.ID]; held.Deleted && held.Mirror == owner && held.State == image.MirrorMirroring {
+			topics = append(topics, changed.ID)
+		}
+	}
+	return topics
+}
+
+// forgetElsewhere removes the stopped records that other mirrors have of topics that are deleted or moved aside. Those
+// can no longer be written, and their names will belong to other topics. The owner repeats its facts and renames after a
+// crash, and so this too.
 func (c *Plane) forgetElsewhere(owner core.MirrorName, topics []core.TopicID) {
+	if len(topics) == 0 {
+		return
+	}
 	for _, name := range c.Mirrors() {
 		for _, id := range topics {
 			if name != owner {
