@@ -19,7 +19,6 @@ func (d *Daemon) startWitness() {
 		return
 	}
 	source := d.sources()
-	d.routing.Witnessed = d.host.Witness != nil
 	handlers := &controlapi.Handlers{Env: d.host.Env, Log: d.log, Cluster: d.cluster, Source: source, Go: d.host.Env.Go}
 	start := func(ctx context.Context, r *messages.AddTopicsToMirrorRequest) (*messages.AddTopicsToMirrorResponse, error) {
 		record := d.recordRequest(r, front.Client{Principal: core.AutomaticPrincipal})
@@ -36,7 +35,7 @@ func (d *Daemon) startWitness() {
 		Admin:     witness.Admin{DescribePeer: source.DescribeMirrors, AskPeer: source.Ask, StartTopics: start},
 		NodeLease: d.nodeLease(), CloseListener: d.routing.KeepClosed,
 	})
-	handlers.Witness = d.witness
+	handlers.Witness, d.routing.Delays = d.witness, d.witness.DelaysListener
 	d.witness.Start()
 	d.cluster.OnTerm(d.witness.Run)
 }

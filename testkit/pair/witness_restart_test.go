@@ -28,7 +28,7 @@ func TestRestartedSurvivorDecides(t *testing.T) {
 		p.source.Kill()
 		p.lose(t, p.standby, down)
 		flags := p.source.Args
-		p.source.Args = slices.Delete(slices.Clone(flags), slices.Index(flags, "--witness-etcd"), slices.Index(flags, "--witness-etcd")+2)
+		p.source.Args = withoutWitness(flags)
 		p.source.restart(t)
 		p.source.refuses(t, "--release-sync", "runs without it")
 		p.source.Kill()
@@ -38,6 +38,11 @@ func TestRestartedSurvivorDecides(t *testing.T) {
 		p.awaitWrites(t)
 		p.regain(t, p.standby)
 	})
+}
+
+func withoutWitness(flags []string) []string {
+	at := slices.Index(flags, "--witness-etcd")
+	return slices.Delete(slices.Clone(flags), at, at+2)
 }
 
 // restorable backs a site up. The function that it returns kills the site, and starts it from that backup.
@@ -126,6 +131,21 @@ func TestSourceRestoredToAReleaseFollowsTheWriter(t *testing.T) {
 			}
 			p.source.AwaitServiceListener(t, false)
 		}
+
+		t.Log("without its witness it asks the writer")
+		flags := p.source.Args
+		p.source.Kill()
+		p.source.Args = withoutWitness(flags)
+		p.links(t, up, up, up)
+		p.source.restart(t)
+		p.source.awaitUnready(t, "runs without its witness")
+		if answer := p.source.Produce(t, "orders", 0, site.AcksAll(time.Second, "probe")); answer.Code != perr.NotLeaderOrFollower {
+			t.Fatalf("the restored source responded %s", answer)
+		}
+		p.source.AwaitServiceListener(t, false)
+		p.source.Kill()
+		p.source.Args = flags
+		p.source.restart(t)
 		p.swap()
 		p.heal(t)
 	})

@@ -16,6 +16,7 @@ const (
 	stopped
 	splitBrain
 	witnessRestored
+	turnedOff
 	aclsFiltered
 	unsyncedChange
 	changeAfterHandover
@@ -36,6 +37,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	stopped:             {"acks at two sites after --stop", "This holds for operators' commands too, except `--force` and `--stop`."},
 	splitBrain:          {"producers that change between two writers", "If the link is down, and one operator releases the mirror while another fails over, both sites accept writes."},
 	witnessRestored:     {"two writers with a restored witness", "A backup from between one site's last write and the other's decision can let both win."},
+	turnedOff:           {"two writers after the witness is turned off", "or if you turn the witness off while the other site is away"},
 	aclsFiltered:        {"ACLs that a filter withholds", "A copy never allows more than its source: no ALLOW is copied while a DENY is missing"},
 	unsyncedChange:      {"offsets and changes since the last sync", "| Final offsets | As of the last sync | As of the last sync |"},
 	changeAfterHandover: {"users changed at a source that has handed over", "Without a witness, a user, ACL or quota that you change at the old source after it has handed over changes only there."},
@@ -88,6 +90,17 @@ func (m *model) restoresWitness() {
 	}
 }
 
+// watchTurnedOff treats it as --force if a restored site starts without its witness, and cannot ask the other site.
+func (m *model) watchTurnedOff() {
+	w := m.world
+	for _, s := range w.sites[:2] {
+		asks := w.witness.without[s.index] && m.sites[s.index].damagedAt != 0 && w.now-s.proc.began < w.ops.Witness.Timeout+sec
+		if m.excuse(turnedOff, asks && (!w.ops.connected() || s.partner().serving() == nil || w.ops.broken[1-s.index])) {
+			m.exempt[forced] = max(m.exempt[forced], 1)
+		}
+	}
+}
+
 // protectionReturned ends the exemptions.
 func (m *model) protectionReturned() {
 	m.exempt, m.staleWitness, m.mishaps = [len(exemptions)]int{}, false, nil
@@ -110,7 +123,8 @@ func (m *model) filtersACLs(s *site) bool {
 
 // doubtsSource reports whether a standby cannot tell that its source's settings are not those of a backup.
 func (m *model) doubtsSource(s *site) bool {
-	return m.excuse(doubtedSource, s.paired() && slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool {
+	restarted := s.paired() && (s.partner().multiNode() || s.partner().proc.began > m.world.ops.setUpAt)
+	return m.excuse(doubtedSource, restarted && slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool {
 		return slices.ContainsFunc(d.Topics, func(t mirror.TopicDescription) bool { return t.Phase == mirror.Diverged })
 	}))
 }

@@ -99,6 +99,7 @@ func (m *model) checkAlone(r *record) {
 // watchService verifies that the service listener is never open at both sites for longer than the timeout.
 func (m *model) watchService(since int64) {
 	w := m.world
+	m.watchTurnedOff()
 	if !w.sites[0].serviceOpen() || !w.sites[1].serviceOpen() || !m.oneListener() {
 		since = w.now
 	}

@@ -29,7 +29,7 @@ const (
 const stableSyncNs = int64(10 * time.Minute)
 
 // BeginBeat asks for what the site will write to the witness. From then on only a failover with this Ticket is accepted.
-// Without a Ticket the reply has only Exists, Source and Timeout. Answered with BeatBegun.
+// Without a Ticket the reply has only Exists, Source, Timeout, Config, Witnessed and Leads. Answered with BeatBegun.
 type BeginBeat struct {
 	Ref    core.RequestID
 	Ticket string
@@ -53,6 +53,8 @@ type BeatBegun struct {
 	// Config and Pairing are never mutated, and nil if the mirror does not exist. Pointers keep the struct comparable.
 	Config  *SourceConfig
 	Pairing *Pairing
+	// Witnessed is set if the mirror had a witness before this beat.
+	Witnessed bool
 	// Alone is set if this cluster may accept writes that the source does not know of, so the source must not release (V3).
 	Alone bool
 	// Leads is set from a takeover until one site follows the other. It is answered only without a ticket.
@@ -112,12 +114,15 @@ func (ticketIssued) isVolatile() {}
 func (e BeatBegun) ReplyTo() core.RequestID { return e.Ref }
 
 func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
-	answer := BeatBegun{Ref: c.Ref, Exists: s.exists, Source: s.source, Timeout: time.Duration(s.failoverTimeoutNs())}
+	answer := BeatBegun{Ref: c.Ref, Exists: s.exists, Source: s.source, Timeout: time.Duration(s.failoverTimeoutNs()), Witnessed: s.witnessed}
+	if s.exists {
+		answer.Config = &SourceConfig{Settings: s.config}
+	}
 	if !s.exists || c.Ticket == "" {
 		answer.Leads = s.leads(c.EndsLead, &out)
 		return reply(out, answer)
 	}
-	answer.Config, answer.Pairing = &SourceConfig{Settings: s.config}, new(s.updatePairing(c.News, &out))
+	answer.Pairing = new(s.updatePairing(c.News, &out))
 	if !s.witnessed {
 		out.Events = append(out.Events, MirrorWitnessed{Witnessed: true})
 	}

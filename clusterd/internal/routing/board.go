@@ -21,8 +21,8 @@ type Board struct {
 	ports    map[core.ReplicaID]admin.ServicePort
 	refusals map[core.TopicID]refusals
 	closed   string // see KeepClosed
-	// Witnessed keeps the ports from opening before the controller has ruled out a restore (V21). Set it before any runs.
-	Witnessed bool
+	// Delays, if set before any port runs, keeps the ports from opening until a restore is ruled out (V21).
+	Delays func(*image.Image) bool
 }
 
 // Report is a copy of a Board. It travels between nodes.
@@ -112,14 +112,14 @@ func (b *Board) KeepClosed(reason string) {
 	b.closed = reason
 }
 
-// overrule applies KeepClosed and Witnessed to a verdict.
+// overrule applies KeepClosed and Delays to a verdict.
 func (b *Board) overrule(v verdict, img *image.Image) verdict {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed != "" && v.action != closePort {
 		return verdict{action: closePort, reason: b.closed}
 	}
-	if b.Witnessed && v.action == openPort && !img.Contact.RulesOutTakeover() && img.Supports(image.FeatureLevel2) && closedUntilCleared {
+	if v.action == openPort && b.Delays != nil && b.Delays(img) && closedUntilCleared {
 		return verdict{action: keepPort, reason: "this site may have been restored from a backup, and the other may take the writes; its status says more"}
 	}
 	return v

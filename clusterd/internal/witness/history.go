@@ -86,8 +86,16 @@ func (s *Service) HidesCopy(img *image.Image, topic core.TopicID) bool {
 	return s.mayRunOnBackup(img) && img.Contact == image.ContactUnknown && s.copies(img, topic)
 }
 
+// DelaysListener reports whether the service listener must not open yet (V21).
+func (s *Service) DelaysListener(img *image.Image) bool {
+	if s.Store == nil {
+		return s.mayRunOnBackup(img)
+	}
+	return !img.Contact.RulesOutTakeover() && img.Supports(image.FeatureLevel2)
+}
+
 func (s *Service) mayRunOnBackup(img *image.Image) bool {
-	if s == nil || s.Store == nil || s.cleared.Load() {
+	if s == nil || s.cleared.Load() || s.Store == nil && !s.waitsForPeer(img) {
 		return false
 	}
 	// A process that has once been cleared cannot have been restored since, whatever a new controller knows.

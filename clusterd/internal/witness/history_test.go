@@ -2,6 +2,7 @@ package witness
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"testing"
 	"time"
@@ -287,5 +288,38 @@ func TestCopyIsHiddenOnlyUntilTheSiteKnowsItsContact(t *testing.T) {
 		if s := (&Service{Options: Options{Mirror: "dr", Store: &site{}}}); s.HidesCopy(img, orders1) != want {
 			t.Errorf("with the contact %v, the copy is hidden: %v", contact, !want)
 		}
+	}
+}
+
+func TestSiteWithoutItsWitnessAsksTheOtherBeforeItWritesAlone(t *testing.T) {
+	for _, test := range []struct {
+		name         string
+		peerEra      int64
+		err          error
+		soon, always bool // the writes are refused
+	}{{"the other site has taken over", 1, nil, true, true}, {"it has not", 0, nil, false, false}, {"it is lost", 1, io.EOF, true, false}} {
+		run(t, func(t *testing.T, p *pair) {
+			p.east.stop()
+			p.after(0, func() {
+				p.east.contact, p.east.alone, p.east.selector = image.ContactUnknown, true, everything.Compile()
+			})
+			describe := func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
+				topic := messages.DescribeClusterMirrorsResponseTopic{TopicName: "orders", TopicId: orders1, Phase: mirror.Stopped.String(), Era: test.peerEra}
+				return &messages.DescribeClusterMirrorsResponse{Mirrors: []messages.DescribeClusterMirrorsResponseMirror{
+					{MirrorName: "dr", Topics: []messages.DescribeClusterMirrorsResponseTopic{topic}}}}, test.err
+			}
+			east := New(Options{Site: p.east, Mirror: "dr", Admin: Admin{DescribePeer: describe}, Log: slog.New(slog.DiscardHandler)})
+			go east.Run(t.Context())
+			for _, want := range []bool{test.soon, test.always} {
+				img := p.east.Newest()
+				p.after(timeout*3/4, func() { img.Contact = p.east.contact })
+				if why := east.Withholds(img, orders1); (why != "") != want || east.DelaysListener(img) != want {
+					t.Errorf("%s: a write gets %q, want a refusal: %v", test.name, why, want)
+				}
+			}
+			if status, shown := east.Status(); shown != test.always {
+				t.Errorf("%s: the status is %+v", test.name, status)
+			}
+		})
 	}
 }

@@ -12,6 +12,7 @@ const (
 	resumeOnlyIfReady           = true // V20: a restart must not make up for evidence that the earlier run lacked
 	undeletedTopicIsBehind      = true // V21: the site has lost an acknowledged deletion
 	laterStandbyTakesPrecedence = true // V21: the site that was the standby last has taken over since, whatever the witness has lost
+	turnedOffSiteAsksPeer       = true // V21: without its witness a restored site would serve beside the writer
 	handoverKeepsGate           = true // V23: a release would leave each site with some of the topics
 	stalledHandoverFailsOver    = true // V23: the source still writes to the witness, so no other rule would move the rest
 	handoverEndsReadiness       = true // V24: the loss of the standby would stop the writes before the next beat says so

@@ -132,6 +132,8 @@ func (s *Service) Run(ctx context.Context) {
 		running.Go(s.env, t.keepRejoining)
 		running.Go(s.env, t.keepMovingLeftovers)
 		running.Go(s.env, t.keepAskingPeer)
+	} else if t.doubt != "" {
+		running.Go(s.env, t.askPeerInstead)
 	}
 	if s.Store != nil && s.Admin.AskPeer != nil {
 		running.Go(s.env, t.keepCheckingWayBack)
@@ -151,6 +153,8 @@ func (s *Service) newTerm(ctx context.Context) *term {
 		doubtChanged: make(chan struct{}, 1), timeout: mirror.DefaultFailoverTimeoutMs * time.Millisecond}
 	if s.Store != nil {
 		t.doubt = uncheckedText
+	} else if !s.cleared.Load() && turnedOffSiteAsksPeer {
+		t.doubt = askingPeerText
 	}
 	return t
 }

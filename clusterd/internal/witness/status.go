@@ -44,12 +44,21 @@ type Status struct {
 	handedOver bool // that write knew of a topic that this site has handed over
 }
 
-// Status is that of the newest beat. It returns false if the site has no witness. The service may be nil.
-func (s *Service) Status() (Status, bool) {
-	if s == nil || s.Store == nil {
-		return Status{}, false
+// Status is that of the newest beat. It returns false if the site has no witness, unless that keeps it from serving.
+// The service may be nil.
+func (s *Service) Status() (status Status, _ bool) {
+	if s == nil {
+		return status, false
 	}
-	status := Status{Mirror: s.Mirror, Reason: "this node is not the controller"}
+	if s.Store == nil {
+		s.locked(func() {
+			if s.term != nil && s.term.status.Reason != "" {
+				status = Status{Mirror: s.Mirror, Reason: s.term.status.Reason, Timeout: s.term.timeout}
+			}
+		})
+		return status, status.Reason != ""
+	}
+	status = Status{Mirror: s.Mirror, Reason: "this node is not the controller"}
 	if t := s.current(); t != nil {
 		var announced bool
 		s.locked(func() {

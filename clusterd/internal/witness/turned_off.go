@@ -1,0 +1,76 @@
+package witness
+
+import (
+	"fmt"
+	"slices"
+
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/shell"
+)
+
+// A site that starts without its witness may have been restored to a time when it wrote alone, so it asks the other site
+// first. It serves if that does not respond, because turning the witness off is the way out when both are lost (V21).
+
+const askingPeerText = "runs without its witness, and is asking the other site whether that has taken over"
+
+// askPeerInstead takes the place of the loop's comparison. It returns when the site may serve.
+func (t *term) askPeerInstead() {
+	for began, takenOver := t.env.Now(), ""; ; {
+		topic, err := t.findLaterTakeover()
+		if err == nil {
+			takenOver = topic
+		}
+		if takenOver == "" && (err == nil || t.env.Since(began) >= t.currentTimeout()) {
+			break
+		}
+		if takenOver != "" {
+			t.locked(func() {
+				t.status.Reason = fmt.Sprintf("cluster %s runs without its witness and acknowledges nothing alone, because the other site has taken over "+
+					"topic %q since, as after a restore: run clusterctl mirrors --pair", t.Site.ID(), takenOver)
+			})
+		}
+		if t.env.WaitFor(period(t.currentTimeout()), t.ctx.Done()) != shell.TimedOut {
+			return
+		}
+	}
+	t.cleared.Store(true)
+	t.locked(func() { t.doubt, t.status = "", Status{} })
+	shell.Signal(t.doubtChanged)
+}
+
+// findLaterTakeover names a topic that this site would write alone, and that the other took over in a later era.
+func (t *term) findLaterTakeover() (topic string, _ error) {
+	ctx, cancel := t.env.WithTimeout(t.ctx, storeTimeout)
+	defer cancel()
+	img := t.Site.Newest()
+	lone := t.loneTopics(img)
+	if len(lone) == 0 {
+		return "", nil
+	}
+	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.BeginBeat{})
+	if err != nil || !own.Witnessed {
+		return "", err
+	}
+	remote, err := t.Admin.DescribePeer(ctx, own.Config.Settings)
+	if err != nil {
+		return "", err
+	}
+	for _, m := range remote.Mirrors {
+		for _, theirs := range m.Topics {
+			era := max(img.Sync[theirs.TopicId].Era, img.Mirrors[theirs.TopicId].Era)
+			if m.MirrorName == string(t.Mirror) && lone[theirs.TopicName] && theirs.Phase == mirror.Stopped.String() && theirs.Era > int64(era) {
+				return theirs.TopicName, nil
+			}
+		}
+	}
+	return "", nil
+}
+
+// waitsForPeer reports whether a process without a witness must wait for askPeerInstead. Nodes other than the controller
+// know of an earlier witness only from their image.
+func (s *Service) waitsForPeer(img *image.Image) bool {
+	return turnedOffSiteAsksPeer && (s.NodeLease == 0 || slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
+		return p.Key.Mirror == s.Mirror && p.Witnessed
+	}))
+}
