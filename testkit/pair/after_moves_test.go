@@ -77,3 +77,13 @@ func TestPausedTopicKeepsASwitchoverFromClosingBothListeners(t *testing.T) {
 	east.writeEach(t, "orders", "still at east")
 	awaitServing(t, east)
 }
+
+func TestNewPatternDoesNotCancelAFailoverThatIsDue(t *testing.T) {
+	east, west := pairedSites(t, true)
+	awaitHealed(t, east, west)
+	const include = "--alter --mirror dr --sync --include payments.*"
+	east.Kill()
+	west.runMirrors(t, 1, include, "would prevent the automatic failover")
+	awaitServing(t, west)
+	west.wantStable(t, "orders", "first")
+}

@@ -1,6 +1,7 @@
 package controlapi
 
 import (
+	"context"
 	"fmt"
 
 	"lockstep/actors/core/access"
@@ -9,7 +10,7 @@ import (
 	"lockstep/protocol/perr"
 )
 
-// AlterMirrorPatterns v0 edits the topic patterns of a mirror. The source need not be reachable.
+// AlterMirrorPatterns v0 edits the topic patterns of a mirror. The source need not be reachable, unless a failover is due.
 func (h *Handlers) AlterMirrorPatterns(r *messages.AlterMirrorPatternsRequest, call *Call) {
 	reply := func(code perr.Code, why string, topics []messages.MirrorTopicResult) {
 		call.Reply(&messages.AlterMirrorPatternsResponse{Version: r.Version, ErrorCode: int16(code), ErrorMessage: text(why), Topics: topics})
@@ -32,6 +33,16 @@ func (h *Handlers) AlterMirrorPatterns(r *messages.AlterMirrorPatternsRequest, c
 			reply(perr.TopicAuthorizationFailed, why, nil)
 			return
 		}
-		h.changeMirror(d.Mirror, cmd, nil, reply)
+		if !h.Witness.Decides(d.Mirror) {
+			h.changeMirror(d.Mirror, cmd, nil, reply)
+			return
+		}
+		h.detached(call, func(ctx context.Context) {
+			if why := h.Witness.RefusePatterns(ctx, d.Config); why != "" {
+				reply(perr.InvalidClusterMirrorState, why, nil)
+				return
+			}
+			h.changeMirror(d.Mirror, cmd, nil, reply)
+		})
 	})
 }

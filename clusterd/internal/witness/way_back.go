@@ -1,8 +1,12 @@
 package witness
 
 import (
+	"context"
+	"fmt"
+
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
+	"lockstep/protocol/messages"
 )
 
 // wayBackInterval is the time between two checks that succeed, in failover timeouts.
@@ -35,4 +39,20 @@ func (t *term) reachStandby() error {
 		_, err = t.askPeerID(own.Mirror.Config)
 	}
 	return err
+}
+
+// RefusePatterns says why a standby's patterns must not change now, or returns "". A lost source could not confirm the
+// change, and no automatic failover would follow (V8).
+func (s *Service) RefusePatterns(ctx context.Context, config map[string]string) string {
+	status, _ := s.Status()
+	if !status.Decides || status.Source != status.Peer || !patternsWaitForTakeover {
+		return ""
+	}
+	ctx, cancel := s.env.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	if _, err := s.Admin.AskPeer(ctx, config, &messages.ListClusterMirrorsRequest{}); err != nil {
+		return fmt.Sprintf("cluster %s does not respond (%v), and a change of the patterns would prevent the automatic failover: "+
+			"repeat the command when it responds, or when this site has taken over", status.Peer, err)
+	}
+	return ""
 }

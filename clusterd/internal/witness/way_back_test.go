@@ -2,7 +2,9 @@ package witness
 
 import (
 	"errors"
+	"strings"
 	"testing"
+	"time"
 )
 
 func TestWriterWarnsThatItCouldNotRejoin(t *testing.T) {
@@ -17,6 +19,23 @@ func TestWriterWarnsThatItCouldNotRejoin(t *testing.T) {
 			if status, _ := p.east.Status(); !status.Ready || status.NoWayBack != problem {
 				t.Errorf("with the problem %q: %+v", problem, status)
 			}
+		}
+	})
+}
+
+func TestPatternsDoNotChangeWhileAFailoverIsDue(t *testing.T) { // V8
+	run(t, func(t *testing.T, p *pair) {
+		if why := p.west.RefusePatterns(t.Context(), nil); why != "" {
+			t.Errorf("with a source that responds: %s", why)
+		}
+		p.after(0, func() { p.west.loginErr = errors.New("no route") })
+		if why := p.west.RefusePatterns(t.Context(), nil); !strings.Contains(why, "cluster east does not respond (no route)") {
+			t.Errorf("with a lost source: %q", why)
+		}
+		p.after(0, func() { p.west.unready = "topic orders is paused" })
+		p.after(2*time.Second, func() {})
+		if why := p.west.RefusePatterns(t.Context(), nil); why != "" {
+			t.Errorf("at a standby that would not take over: %s", why)
 		}
 	})
 }
