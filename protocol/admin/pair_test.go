@@ -113,6 +113,19 @@ func TestConsentBeforeATakeoverCoversOnlyWhatWasListed(t *testing.T) {
 	}
 }
 
+func TestTakeoverBetweenTwoCopiesListsTheDivergedRecordsFirst(t *testing.T) {
+	diverged := ordersIn(phaseDiverged, "")
+	diverged[0].Partitions = []messages.DescribeClusterMirrorsResponsePartition{{DivergedAt: 5, DestinationOffset: 9}}
+	east := testSite{orders: true, mirror: &describedMirror{Topics: ordersIn("ASYNC", "")}}.state("east", "west")
+	west := testSite{orders: true, mirror: &describedMirror{Topics: diverged}}.state("west", "east")
+	p := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}
+	err := new(pairRun).askAboutDivergedCopies(p, p.topics)
+	want := Tail{Cluster: "west", Topic: "orders", From: 5, To: 9, Contested: true}
+	if list, asks := errors.AsType[*AcceptanceNeeded](err); !asks || len(list.Tails) != 1 || list.Tails[0] != want {
+		t.Errorf("got %#v, want the list %+v", err, want)
+	}
+}
+
 func TestPairWithAThirdSiteDoesNotReopenBesideTheStandby(t *testing.T) {
 	east := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west", SuccessorMirror: "dr"}}.state("east", "north")
 	east.Failover = &messages.DescribeClusterMirrorsResponseFailover{MirrorName: "dr", Witness: true}
