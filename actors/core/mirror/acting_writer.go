@@ -1,17 +1,30 @@
 package mirror
 
-import "slices"
+import "lockstep/actors/core"
 
-// leads reports whether this site serves the clients because of a takeover, whatever has become of its topics (V44).
-// With ends it forgets that takeover.
-func (s *State) leads(ends bool, out *outcome) bool {
-	next := s.currentPatterns()
-	if !s.exists || !next.TookOver {
+// ForgetTakeover says that the other site follows this one, or has taken the writes back. Answered with TopicsAnswered.
+type ForgetTakeover struct{ Ref core.RequestID }
+
+func (ForgetTakeover) isCommand() {}
+
+// isActingWriter reports whether this site serves the clients because of a takeover, whatever has become of its topics (V44).
+func (s *State) isActingWriter() bool {
+	p := s.currentPatterns()
+	if !s.exists || !p.TookOver || p.StaysStandby || s.follows() {
 		return false
 	}
-	if ends {
-		next.TookOver = false
-		s.setPatterns(next, out)
+	for _, t := range s.topics {
+		if Heard(t.Heard) == HeardRefused {
+			return false
+		}
 	}
-	return next.TookOver && !s.follows() && !next.StaysStandby && !slices.ContainsFunc(s.sorted(), func(t *topic) bool { return Heard(t.Heard) == HeardRefused })
+	return true
+}
+
+func (s *State) decideForgetTakeover(c ForgetTakeover) (out outcome) {
+	if next := s.currentPatterns(); s.exists && next.TookOver {
+		next.TookOver = false
+		s.setPatterns(next, &out)
+	}
+	return reply(out, TopicsAnswered{Ref: c.Ref})
 }

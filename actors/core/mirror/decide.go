@@ -39,6 +39,8 @@ func (s *State) decideCommand(now core.Now, cmd Command) outcome {
 		return s.decideBeat(now, c)
 	case RecoverTopics:
 		return s.decideRecover(now, c)
+	case ForgetTakeover:
+		return s.decideForgetTakeover(c)
 	case LocalTopicDeleted:
 		return s.decideDeleted(c)
 	case MoveLeftovers:

@@ -20,7 +20,12 @@ func (s *State) edited(now core.Now, next PatternState) PatternState {
 
 // noteEdit counts a command that pauses, resumes or retypes topics as a change too.
 func (s *State) noteEdit(now core.Now, out outcome) outcome {
-	if len(out.Events) > 0 {
+	edits := func(ev Event) bool {
+		_, paused := ev.(TopicPaused)
+		_, retyped := ev.(DesiredTypeChanged)
+		return paused || retyped
+	}
+	if slices.ContainsFunc(out.Events, edits) {
 		p := s.currentPatterns()
 		p.EditedMs = max(p.EditedMs+1, now.Wall)
 		s.setPatterns(p, &out)

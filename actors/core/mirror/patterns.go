@@ -52,7 +52,7 @@ func (s *State) decideAlterPatterns(now core.Now, c AlterPatterns) (out outcome)
 		}
 		next.Rules, next.Exclude = rules, exclude
 	}
-	if c.KeepRole && s.witnessed && s.leads(false, &out) {
+	if c.KeepRole && s.witnessed && s.isActingWriter() {
 		for _, rule := range (PatternState{}).including(c.Include, nil, c.Type).Rules {
 			next.Retired, next.Exclude = append(withoutRule(next.Retired, rule.Pattern), rule), without(next.Exclude, rule.Pattern)
 		}

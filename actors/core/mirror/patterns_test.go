@@ -146,15 +146,14 @@ func TestRestoredMirrorRegainsPatternsWithoutStoppingATopic(t *testing.T) { // C
 }
 
 func TestTakeoverLeadsUntilOneSiteFollowsTheOther(t *testing.T) { // V44
-	for name, ends := range map[string]Command{"the other": BeginBeat{EndsLead: true}, "this one": StartTopics{Include: []string{"logs.*"}}} {
+	for name, ends := range map[string]Command{"the other": ForgetTakeover{}, "this one": StartTopics{Include: []string{"logs.*"}}} {
 		d := synced(t)
-		leads := func() bool { return d.s.leads(false, &outcome{}) }
-		before := leads()
+		before := d.s.isActingWriter()
 		d.do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbFailover})
 		d.restart()
-		after := leads()
-		if d.do(ends); before || !after || leads() {
-			t.Errorf("it leads before the failover: %t; after it: %t; once %s follows: %t", before, after, name, leads())
+		after := d.s.isActingWriter()
+		if d.do(ends); before || !after || d.s.isActingWriter() {
+			t.Errorf("it is the acting writer before the failover: %t; after it: %t; once %s follows: %t", before, after, name, d.s.isActingWriter())
 		}
 	}
 }

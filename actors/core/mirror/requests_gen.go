@@ -59,6 +59,12 @@ func (c AlterType) Request(ref core.RequestID, _ *TopicsAnswered) Command {
 }
 
 // Request implements shell.Request.
+func (c ForgetTakeover) Request(ref core.RequestID, _ *TopicsAnswered) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
 func (c ListTails) Request(ref core.RequestID, _ *TopicsAnswered) Command {
 	c.Ref = ref
 	return c

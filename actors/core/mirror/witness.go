@@ -29,7 +29,7 @@ const (
 const stableSyncNs = int64(10 * time.Minute)
 
 // BeginBeat asks for what the site will write to the witness. From then on only a failover with this Ticket is accepted.
-// Without a Ticket the reply has only Exists, Source, Timeout, Config, Witnessed and Leads. Answered with BeatBegun.
+// Without a Ticket the reply has only Exists, Source, Timeout, Config, Witnessed and ActingWriter. Answered with BeatBegun.
 type BeginBeat struct {
 	Ref    core.RequestID
 	Ticket string
@@ -37,8 +37,6 @@ type BeginBeat struct {
 	News *PairingNews
 	// SourceSettled is set if the witness shows that the source has acknowledged nothing that is not here (V41).
 	SourceSettled bool
-	// EndsLead says that the other site follows this one, or has taken the writes back. It counts only without a ticket.
-	EndsLead bool
 }
 
 // SourceConfig says how to reach a mirror's source.
@@ -57,8 +55,8 @@ type BeatBegun struct {
 	Witnessed bool
 	// Alone is set if this cluster may accept writes that the source does not know of, so the source must not release (V3).
 	Alone bool
-	// Leads is set from a takeover until one site follows the other. It is answered only without a ticket.
-	Leads bool
+	// ActingWriter is set from a takeover until one site follows the other. It is answered only without a ticket.
+	ActingWriter bool
 	// Diverged is set if it is alone because the source has lost records.
 	Diverged bool
 	// Ahead is set if a topic is DIVERGED or ORPHANED.
@@ -119,7 +117,7 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 		answer.Config = &SourceConfig{Settings: s.config}
 	}
 	if !s.exists || c.Ticket == "" {
-		answer.Leads = s.leads(c.EndsLead, &out)
+		answer.ActingWriter = s.isActingWriter()
 		return reply(out, answer)
 	}
 	answer.Pairing = new(s.updatePairing(c.News, &out))

@@ -23,6 +23,7 @@ var mirrorTypes = []wireType{
 	{"mirror.EpochAnswered", reflect.TypeFor[mirror.EpochAnswered]()},
 	{"mirror.FenceAnswered", reflect.TypeFor[mirror.FenceAnswered]()},
 	{"mirror.FiltersShared", reflect.TypeFor[mirror.FiltersShared]()},
+	{"mirror.ForgetTakeover", reflect.TypeFor[mirror.ForgetTakeover]()},
 	{"mirror.FreeName", reflect.TypeFor[mirror.FreeName]()},
 	{"mirror.ListTails", reflect.TypeFor[mirror.ListTails]()},
 	{"mirror.LocalTopicAnswered", reflect.TypeFor[mirror.LocalTopicAnswered]()},

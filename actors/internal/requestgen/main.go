@@ -35,7 +35,7 @@ var requests = map[string]map[string]string{
 	"mirror": {
 		"Answered": "ConfigureMirror CreateMirror DeleteMirror", "BeatBegun": "BeginBeat", "Described": "Describe DescribeBriefly",
 		"FiltersShared":  "ShareFilters",
-		"TopicsAnswered": "AlterPatterns AlterType ListTails MoveLeftovers PauseTopics RecoverTopics StartTopics StopTopics",
+		"TopicsAnswered": "AlterPatterns AlterType ForgetTakeover ListTails MoveLeftovers PauseTopics RecoverTopics StartTopics StopTopics",
 	},
 	"partition": {
 		"BatchesCleaned": "CleanBatches", "CleaningPrepared": "PrepareCleaning", "MarkerWritten": "AnnounceOffsets NameTransaction WriteMarker",

@@ -36,7 +36,7 @@ func (h *Handlers) StopMirrorTopics(r *messages.StopMirrorTopicsRequest, call *C
 			return
 		}
 		h.detached(call, func(context.Context) {
-			if why := h.Witness.RefuseSwitchover(core.MirrorKey{Cluster: d.SourceCluster, Mirror: d.Mirror}); why != "" {
+			if why := h.Witness.MoveLeftoversFirst(core.MirrorKey{Cluster: d.SourceCluster, Mirror: d.Mirror}); why != "" {
 				call.Fail(perr.InvalidClusterMirrorState, why)
 				return
 			}

@@ -184,8 +184,8 @@ func OpensByPatterns(mirror core.MirrorName, img *image.Image, ledger registrati
 	return t.writable == "" && t.copied == "" && t.moved == ""
 }
 
-// EndsLead reports whether another site follows this one, or has taken a topic of the mirror from it.
-func EndsLead(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
+// EndsTakeover reports whether another site follows this one, or has taken a topic of the mirror from it.
+func EndsTakeover(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
 	t := sortTopics(mirror, img, ledger)
 	return t.moved != "" || t.held != "" || t.chained != "" || slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
 		return mirror.Covers(p.Key.Mirror) && p.Selector.Mirrors()

@@ -7,22 +7,23 @@ import (
 	"lockstep/clusterd/internal/routing"
 )
 
-// keepNotingLead follows whether the site has taken over and is not followed yet. It then serves the clients even if they
+// watchActingWriter follows whether the site has taken over and is not followed yet. It then serves the clients even if they
 // delete every topic that it took over (V44). It asks the mirror on its own goroutine, because that may wait for a disk.
-func (t *term) keepNotingLead() {
+func (t *term) watchActingWriter() {
 	var seen *image.Image
-	for leads := false; t.env.WaitFor(period(t.currentTimeout())/2, t.ctx.Done()) == shell.TimedOut; {
+	for acting := false; t.env.WaitFor(period(t.currentTimeout())/2, t.ctx.Done()) == shell.TimedOut; {
 		img := t.Site.Newest()
-		if img == seen && !leads {
+		if img == seen && !acting {
 			continue
 		}
 		own, err := shell.Call(t.ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.BeginBeat{})
-		if err == nil && own.Leads && routing.EndsLead(t.Mirror, img, t.Site.Registrations()) {
-			own, err = shell.Call(t.ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.BeginBeat{EndsLead: true})
+		if err == nil && own.ActingWriter && routing.EndsTakeover(t.Mirror, img, t.Site.Registrations()) {
+			own.ActingWriter = false
+			_, err = shell.Call(t.ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.ForgetTakeover{})
 		}
 		if err == nil {
-			seen, leads = img, own.Leads
-			t.locked(func() { t.leads = leads })
+			seen, acting = img, own.ActingWriter
+			t.locked(func() { t.actingWriter = acting })
 		}
 	}
 }

@@ -159,6 +159,7 @@ func (l *loop) qualify(status Status, own, peer orders.WitnessFitness) Status {
 	case standby.Resting && replacementIsOn(own, peer):
 		reason = fmt.Sprintf("cluster %s has replaced an unfit source twice within %s, and until that has passed takes over only from a lost one", standbyID, restTimeouts*l.currentTimeout())
 	case source.AlsoAwaits != "":
+		status.awaitsThirdSite = true
 		reason = fmt.Sprintf("%s, %s, so the loss of that cluster stops the writes: run --alter --async there", printable(source.AlsoAwaits), admin.OtherMirrorReason)
 	}
 	if reason != "" {

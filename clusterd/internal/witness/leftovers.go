@@ -75,11 +75,11 @@ func findLeftovers(img *image.Image, peer core.MirrorKey) (found leftovers) {
 	return found
 }
 
-// RefuseSwitchover moves aside the topics that the writer has deleted, and says why the switchover must then be repeated,
+// MoveLeftoversFirst moves aside the topics that the writer has deleted, and says why a switchover must then be repeated,
 // or returns "". They would become writable again, and may hide new topics of the same name. The background check may not
-// have run yet, and needs the witness. The service may be nil.
-func (s *Service) RefuseSwitchover(key core.MirrorKey) string {
-	if !s.Decides(key.Mirror) || !switchoverWaitsForLeftovers {
+// have run yet, and needs the witness.
+func (s *Service) MoveLeftoversFirst(key core.MirrorKey) string {
+	if !switchoverWaitsForLeftovers {
 		return ""
 	}
 	t, found := s.current(), leftovers{handedOver: findLeftovers(s.Site.Newest(), key).handedOver}

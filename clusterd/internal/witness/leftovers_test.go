@@ -10,7 +10,7 @@ func TestSwitchoverDoesNotBringADeletedTopicBack(t *testing.T) { // C17
 	run(t, func(t *testing.T, p *pair) {
 		refusal := func(change func()) string {
 			p.after(0, change)
-			return p.east.RefuseSwitchover(p.east.key())
+			return p.east.MoveLeftoversFirst(p.east.key())
 		}
 		if got := refusal(func() {}); got != "" {
 			t.Errorf("a topic that west only lacks is left to the failback: %s", got)

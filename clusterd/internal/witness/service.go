@@ -114,7 +114,7 @@ type term struct {
 	loneWriter core.ClusterID
 	// changesChecked is set once the count of changes has been compared, or the witness could not be read.
 	changesChecked, lostChanges bool
-	leads                       bool // see keepNotingLead
+	actingWriter                bool // see watchActingWriter
 }
 
 // New returns a service that does nothing until Run.
@@ -138,7 +138,7 @@ func (s *Service) Run(ctx context.Context) {
 	if s.Store != nil && s.Admin.AskPeer != nil {
 		running.Go(s.env, t.keepCheckingWayBack)
 	}
-	running.Go(s.env, t.keepNotingLead)
+	running.Go(s.env, t.watchActingWriter)
 	t.watchGates()
 	running.Wait(s.env)
 	s.locked(func() {

@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/orders"
-	"lockstep/protocol/admin"
 )
 
 const justStartedText = "a site or the witness has just started, and both sites must write to it once more"
@@ -41,7 +39,8 @@ type Status struct {
 	// At is when this site last wrote to the witness, or failed to.
 	At time.Time
 
-	handedOver bool // that write knew of a topic that this site has handed over
+	handedOver      bool // that write knew of a topic that this site has handed over
+	awaitsThirdSite bool // nothing else keeps the pair from being ready
 }
 
 // Status is that of the newest beat. It returns false if the site has no witness, unless that keeps it from serving.
@@ -68,7 +67,7 @@ func (s *Service) Status() (status Status, _ bool) {
 			}
 		})
 		// Another mirror is named only if nothing else is in the way.
-		readyAlone := status.Ready || strings.Contains(status.Reason, admin.OtherMirrorReason)
+		readyAlone := status.Ready || status.awaitsThirdSite
 		switch status.Mirror = s.Mirror; {
 		case status.At.IsZero():
 			status.Reason = "this site has not reached the witness yet"
