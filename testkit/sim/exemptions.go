@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 )
 
 // This file has everything that the model of an operator run does not demand. Each exemption quotes the sentence of
@@ -94,7 +95,9 @@ func (m *model) restoresWitness() {
 func (m *model) watchTurnedOff() {
 	w := m.world
 	for _, s := range w.sites[:2] {
-		asks := w.witness.without[s.index] && m.sites[s.index].damagedAt != 0 && w.now-s.proc.began < w.ops.Witness.Timeout+sec
+		restored := m.sites[s.index].damagedAt != 0 && m.mishaps != nil
+		asks := restored && w.witness.without[s.index] && w.now-s.proc.began < w.ops.Witness.Timeout+sec &&
+			slices.ContainsFunc(m.topics, func(t *modelTopic) bool { return orders.WritesAlone(s.proc.newest, t.id, pairMirror) })
 		if m.excuse(turnedOff, asks && (!w.ops.connected() || s.partner().serving() == nil || w.ops.broken[1-s.index])) {
 			m.exempt[forced] = max(m.exempt[forced], 1)
 		}
