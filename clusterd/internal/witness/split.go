@@ -81,6 +81,9 @@ func switchedOver(own mirror.Description, img *image.Image) string {
 // failedOver reports whether the site serves the clients because of a failover. With a copy left, it serves none.
 func failedOver(own mirror.Description, img *image.Image) (serves bool) {
 	for _, t := range own.Topics {
+		if core.IsOldCopy(t.Name) { // it does not close the service listener
+			continue
+		}
 		if t.Phase != mirror.Stopped {
 			return false
 		}

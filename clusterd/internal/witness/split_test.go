@@ -116,6 +116,20 @@ func TestOnlyAFailoverAfterTheReleaseOverrulesTheSource(t *testing.T) {
 	}
 }
 
+func TestCopyThatWasMovedAsideDoesNotHideAForcedFailover(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		described, old := stoppedBy(mirror.VerbFailover, ""), core.TopicID{9}
+		described.Topics = append(described.Topics, mirror.TopicDescription{Topic: old, Name: core.OldCopyName("orders", old), Phase: mirror.Orphaned})
+		p.after(0, func() { p.east.alone = true })
+		p.after(3*time.Second, func() { p.west.alone, p.west.described = true, described })
+		p.after(3*time.Second, func() {
+			if p.east.contact != image.Overruled {
+				t.Errorf("east's contact is %v, so both sites serve the clients", p.east.contact)
+			}
+		})
+	})
+}
+
 func TestFailoverOverrulesASiteThatTakesOverFromAThirdOne(t *testing.T) {
 	run(t, func(t *testing.T, p *pair) {
 		p.after(0, func() { p.west.alone, p.west.described = true, stoppedBy(mirror.VerbFailover, "") })
