@@ -90,6 +90,8 @@ type LocalTopicAnswered struct {
 	Topic core.TopicID
 	Code  perr.Code
 	Text  string
+	// NameInUse is set if a writable topic of this cluster has the name.
+	NameInUse bool
 }
 
 // LocalTopicGrown reports what became of GrowLocalTopic.

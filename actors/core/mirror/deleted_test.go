@@ -204,3 +204,15 @@ func TestDeletionMakesRoomForACopyThatExceededTheLimit(t *testing.T) {
 		t.Errorf("created %+v", got)
 	}
 }
+
+func TestTopicWhoseNameAClientTookFirstIsForgotten(t *testing.T) {
+	for _, inUse := range []bool{false, true} {
+		d := newSite(t)
+		d.do(CreateMirror{Mirror: "m", SourceCluster: "src", Config: map[string]string{"bootstrap.servers": "x:1"}})
+		d.do(StartTopics{Topics: []StartTopic{startOf(TypeSync)}})
+		d.do(LocalTopicAnswered{Topic: topicA, Code: perr.InconsistentTopicId, NameInUse: inUse})
+		if forgotten := d.topic() == nil; forgotten != inUse {
+			t.Errorf("a writable topic has the name: %t; the mirror forgot its own: %t", inUse, forgotten)
+		}
+	}
+}

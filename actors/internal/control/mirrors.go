@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
+	"lockstep/actors/core/partition"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
@@ -147,10 +148,13 @@ func (c *Plane) performMirror(name core.MirrorName, f mirror.Effect) {
 			if failed != nil {
 				a.Code, a.Text = failed.Code, failed.Text
 			}
+			made := orders.TopicMade(t.ID, a)
 			if a.Code == perr.InconsistentTopicId {
 				c.freeName(a.Topic.ID, t.ID)
+				img := c.Newest()
+				made.NameInUse = a.Topic.ID != t.ID && img.Topics[a.Topic.ID] != nil && orders.Role(img, a.Topic.ID) == partition.Writable
 			}
-			self.Tell(orders.TopicMade(t.ID, a))
+			self.Tell(made)
 		})
 	case mirror.RenameCopies:
 		c.forgetElsewhere(name, e.Topics)
