@@ -24,6 +24,9 @@ const (
 
 // precedence compares versions. If each site has a change that the other lacks, the source's applies: it is the writer now.
 func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
+	if p.sourceHasLost(offered, local) {
+		return localNewer
+	}
 	if offered.Excluded || offered.Version == nil || !p.state.storesVersions() {
 		return byOrigin
 	}
@@ -53,6 +56,14 @@ func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
 		return byOrigin // a copy never allows more than its source
 	}
 	return localNewer
+}
+
+// sourceHasLost reports whether the source lacks a user or quota without having deleted it, as after a restore. An ACL
+// is removed even so, because a copy never allows more than its source.
+func (p *policyPlan) sourceHasLost(offered SourcePolicy, local Policy) bool {
+	source, inPair := p.command.Source, p.command.Standby || p.command.Writer
+	return inPair && offered.Key.Kind != PolicyACL && !offered.Excluded && !offered.Exists && local.Exists &&
+		local.Version[source] > offered.Version[source] && !offered.Version.hasChangeBeyond(local.Version) && lostUsersStay
 }
 
 // shared reports whether the policy was ever copied between the two sites, or was created for both.

@@ -109,6 +109,24 @@ func TestRestoreRevivesNoOlderPolicy(t *testing.T) {
 	}
 }
 
+func TestUserCreatedSinceTheBackupOutlivesARestore(t *testing.T) {
+	for _, deletedBefore := range []bool{false, true} {
+		east, west := site(t, "east"), site(t, "west")
+		if deletedBefore {
+			east.setApp(SiteWriter, 1)
+			east.setApp(SiteWriter, 0)
+		}
+		restoreEast := east.backup()
+		east.setApp(SiteWriter, 2)
+		west.wantAppAfterFollowing(east, 2, "")
+		restoreEast()
+		west.wantAppAfterFollowing(east, 2, missedByWriter)
+		east.wantAppAfterFollowing(west, 2, "")
+		east.setApp(SiteWriter, 0)
+		west.wantAppAfterFollowing(east, 0, "")
+	}
+}
+
 func TestRestoreOfTheWriterDeletesNoUser(t *testing.T) {
 	for _, number := range []int32{1, 2} {
 		for _, standby := range []bool{false, true} {

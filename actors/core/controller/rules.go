@@ -28,6 +28,7 @@ const (
 	writerKeepsItsPolicies = true // D22: patterns at the writer would bring back what it has deleted
 	mutualCopiesSurvive    = true // D22: a restore of the writer would delete a user that nobody has deleted
 	keepNewerPolicies      = true // D22: a source that lacks a change does not undo it
+	lostUsersStay          = true // D22: a restored source would remove the users and quotas that were created since its backup
 
 	detectRollback        = true // N4: a volume without the last registered boot and mark is LOSSY, even if it was closed cleanly
 	verifyAfterCrash      = true // N4: a crashed replica leads only after its log was compared with another
