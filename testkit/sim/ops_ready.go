@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/pattern"
 	"lockstep/protocol/admin"
@@ -200,7 +201,7 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 		return a.do(o, at, s)
 	}
 	o.log("automatic failover: ready")
-	recent, attended := o.model.commandAt > w.now-statusDelay, o.attended
+	recent, attended, throttled := o.model.commandAt > w.now-statusDelay, o.attended, slices.ContainsFunc(w.sites[:2], isThrottled)
 	topics := slices.DeleteFunc(slices.Clone(o.model.topics), func(t *modelTopic) bool {
 		return t.deleted || t.isOutput() || t.copies[source.index].role != roleWriter || t.copies[source.partner().index].role != roleCopy
 	})
@@ -225,12 +226,12 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 	case strings.HasSuffix(s.Action, "-site") && o.model.sites[at.index].damagedAt > max(w.now-10*sec, 0) || s.Action == "restore-nodes":
 		fault = "a restore or wipe" + map[bool]string{true: " of the source", false: " of the standby"}[at == source]
 	}
-	o.demandWrites(topics, w.now+limit, fault, awaitsThird != "")
+	o.demandWrites(topics, w.now+limit, fault, awaitsThird != "", throttled)
 	return nil
 }
 
 // demandWrites verifies that each topic accepts a record by the deadline. Without a name, the sites' own reason stands for the fault.
-func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault string, awaitsThird bool) {
+func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault string, awaitsThird, throttled bool) {
 	w := o.world
 	for _, t := range topics {
 		for err := errNoSite; err != nil; {
@@ -245,7 +246,7 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 				if awaitsThird && waitsForThird.MatchString(err.Error()) {
 					return // the status had said so
 				}
-				if slices.ContainsFunc(w.sites[:2], isThrottled) && strings.Contains(why, "cannot read the witness") {
+				if throttled && (strings.Contains(why, "cannot read the witness") || o.commitsSlowly(t)) {
 					return // a throttle is a slow link, so that is a second fault
 				}
 				if len(w.sites) > 2 && fault == "" && o.model.mishaps == nil && o.waitsForThirdSite(t) {
@@ -265,6 +266,24 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 		}
 		w.cover(coverDrill)
 	}
+}
+
+// commitsSlowly reports whether the writer goes on committing records of a topic. Behind a throttle's backlog that can
+// take longer than a produce waits.
+func (o *operatorRun) commitsSlowly(t *modelTopic) bool {
+	committed := func() (sum core.Offset) {
+		for _, s := range o.world.sites[:2] {
+			for index := int32(0); s.serving() != nil && t.copies[s.index].role == roleWriter && index < t.partitions(); index++ {
+				if status, led := s.serving().cluster.LeaderStatus(core.PartitionID{Topic: t.id, Index: index}); led {
+					sum += status.View.HW
+				}
+			}
+		}
+		return sum
+	}
+	before := committed()
+	o.sleep(o.Witness.Timeout)
+	return committed() > before
 }
 
 // isOpening reports whether a topic has been handed over to a site, which is about to make it writable.
