@@ -11,6 +11,9 @@ import (
 func (h *Handlers) DeleteClusterMirror(r *messages.DeleteClusterMirrorRequest, call *Call) {
 	h.withAuthorizedMirror(call, access.Delete, r.MirrorName, func(d mirror.Description) {
 		h.askMirror(d.Mirror, mirror.DeleteMirror{}, func(code perr.Code, why string) {
+			if code == perr.None {
+				h.Witness.NoteDeletion(d.Mirror)
+			}
 			call.Reply(&messages.DeleteClusterMirrorResponse{Version: r.Version, ErrorCode: int16(code), ErrorMessage: text(why)})
 		})
 	})

@@ -37,6 +37,8 @@ type history struct {
 	// awaitsPeer is set if the site writes alone, and its entry is lost or is that of a standby. Only the other site's
 	// entry then tells a restore from a takeover just before the restart.
 	awaitsPeer bool
+	// outlived is set if the site's key has a later entry of this site, from a mirror that was created after the backup.
+	outlived bool
 	// claim is the earlier run's as a source. It holds while this one has acknowledged nothing.
 	claim    orders.WitnessClaim
 	served   bool
@@ -71,41 +73,6 @@ func (h *history) beforeThisRun(journal, own orders.WitnessEntry) orders.Witness
 	return journal
 }
 
-// Withholds says why this process refuses writes to a topic for now, or returns "". The service may be nil.
-func (s *Service) Withholds(img *image.Image, topic core.TopicID) string {
-	if s.mayRunOnBackup(img) && orders.Withholds(img, topic, s.Mirror) {
-		return fmt.Sprintf("cluster %s cannot rule out that the other site of its pair takes the writes: retry, or see clusterctl status", s.Site.ID())
-	}
-	return ""
-}
-
-// HidesCopy reports whether mirrors must not read a topic here for now. A writer that was restored to its time as the
-// standby would make its own standby follow a copy, which ends that site's claim before it can take over (V21).
-func (s *Service) HidesCopy(img *image.Image, topic core.TopicID) bool {
-	// A standby can count as isolated for good, and must then still serve a third site.
-	return s.mayRunOnBackup(img) && img.Contact == image.ContactUnknown && s.copies(img, topic)
-}
-
-// DelaysListener reports whether the service listener must not open yet (V21).
-func (s *Service) DelaysListener(img *image.Image) bool {
-	if s.Store == nil {
-		return s.mayRunOnBackup(img)
-	}
-	return !img.Contact.RulesOutTakeover() && img.Supports(image.FeatureLevel2)
-}
-
-func (s *Service) mayRunOnBackup(img *image.Image) bool {
-	if s == nil || s.cleared.Load() || s.Store == nil && !s.waitsForPeer(img) {
-		return false
-	}
-	// A process that has once been cleared cannot have been restored since, whatever a new controller knows.
-	if img.Contact.RulesOutTakeover() {
-		s.cleared.Store(true)
-		return false
-	}
-	return img.Supports(image.FeatureLevel2)
-}
-
 // setDoubt keeps the site from reporting that it is in contact, or with "" lets it.
 func (l *loop) setDoubt(doubt string) {
 	l.history.served = l.history.served || doubt == ""
@@ -130,7 +97,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	if !h.compared || h.site != l.pairing.Site {
 		h.WitnessHistory, h.site, h.compared, h.claim = own.Recall(b.next), l.pairing.Site, true, own.Source
 		undeleted := !h.Deleted.IsZero() && l.gates(img, h.Deleted) && undeletedTopicIsBehind
-		h.Behind, h.began, h.pending = h.Behind || undeleted, l.env.Now(), true
+		h.Behind, h.began, h.pending, h.outlived = h.Behind || undeleted || h.outlived, l.env.Now(), true, false
 		if !h.served {
 			h.CompareChanges(own, b.changesAtStart)
 		}
@@ -172,6 +139,18 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		l.sampleLogs(img)
 	}
 	b.next.History = h.WitnessHistory
+}
+
+// noteSuccessor compares the journal with an entry that has another id, and yet the same peer. A mirror that is deleted
+// and created again has a new id, so a backup from before that would otherwise take the site's own entry for a stranger's.
+func (l *loop) noteSuccessor(b observation) {
+	h := &l.history
+	if h.served || h.compared || b.own.Peer == "" || b.own.Peer != l.pairing.Peer || len(l.loneTopics(l.Site.Newest())) == 0 || !successorShowsRestore {
+		return
+	}
+	journal := orders.WitnessEntry{ClaimedMs: b.mirror.ClaimedMs}
+	journal.History.Registered, journal.Destination.Alone = *h.found, b.mirror.Alone
+	h.outlived = h.outlived || b.own.Recall(journal).Behind
 }
 
 // compareLogs finds a restore that is too recent to show in the journal.
@@ -310,7 +289,9 @@ func (l *loop) skipComparison(b observation) {
 		return
 	}
 	lone := l.loneTopics(l.Site.Newest())
-	if b.noMirror || b.read || b.mirror.Exists && (len(lone) == 0 || l.peerFollows(b, lone)) {
+	if l.history.outlived && len(lone) > 0 && !b.noMirror {
+		l.setDoubt(behindText)
+	} else if b.noMirror || b.read || b.mirror.Exists && (len(lone) == 0 || l.peerFollows(b, lone)) {
 		l.setDoubt("")
 	}
 }

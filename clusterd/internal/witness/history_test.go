@@ -28,6 +28,7 @@ type disk struct {
 	handedOver bool
 	unready    string
 	claimedMs  int64
+	ids        *mirror.Pairing
 	deleted    bool // topic orders
 	mirrored   bool // it is a copy here
 	stopped    bool // it is writable here after a stop, and the mirror has no other topic
@@ -322,4 +323,35 @@ func TestSiteWithoutItsWitnessAsksTheOtherBeforeItWritesAlone(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBackupFromBeforeTheMirrorWasReplacedIsBehind(t *testing.T) {
+	for epoch, restored := range map[core.RegistrationEpoch]bool{1: true, 2: false} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.east.lastEpoch, p.east.ids = 2, &mirror.Pairing{Site: "new", Peer: "w"} })
+			p.after(10*time.Second, p.west.stop)
+			p.restart(t, p.east, func() {
+				p.east.alone, p.east.lastEpoch, p.east.selector, p.east.ids = true, epoch, everything.Compile(), &mirror.Pairing{Site: "old", Peer: "w"}
+			})
+			for _, wait := range []time.Duration{2 * time.Second, timeout} { // before and after it replaces the entry
+				p.after(wait, func() {
+					if serves := p.east.contact == image.InContact; serves == restored {
+						t.Errorf("restored: %v; its contact is %v", restored, p.east.contact)
+					}
+				})
+			}
+		})
+	}
+}
+
+func TestWriterIsNotReadyOnceItsMirrorIsDeleted(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		for name, ready := range map[core.MirrorName]bool{"other": true, "dr": false} {
+			p.after(timeout, func() {})
+			p.east.NoteDeletion(name)
+			if status, _ := p.east.Status(); status.Ready != ready {
+				t.Errorf("after the deletion of mirror %s: %+v", name, status)
+			}
+		}
+	})
 }

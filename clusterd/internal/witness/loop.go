@@ -193,7 +193,7 @@ func (l *loop) observe() (b observation, _ error) {
 	case !b.mirror.Exists:
 		l.adoptStandbysTimeout(ctx)
 		l.findWriter(ctx)
-		return b, fmt.Errorf("this site has no mirror %s: both sites need one, so run clusterctl mirrors --pair", l.Mirror)
+		return b, fmt.Errorf(noMirrorText, l.Mirror)
 	case b.mirror.Source != l.peerID:
 		l.peerID, l.sourceImage = b.mirror.Source, nil
 		return b, errConflict

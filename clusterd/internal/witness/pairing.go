@@ -108,6 +108,9 @@ func (l *loop) screen(b *observation) error {
 		return clash(fmt.Sprintf("another running copy of cluster %s was already writing to the witness: stop one of them, and restart this one if it is the one to keep", l.Site.ID()))
 	}
 	ownTaken, peerForeign := own.Run != "" && !own.IsOf(p) && own.Run != l.series.Sent.Run, peer.Run != "" && !peer.IsPeerOf(p)
+	if ownTaken {
+		l.noteSuccessor(*b)
+	}
 	s.note(ownTaken, own.WitnessBeat, &s.own, &s.ownMoved, now)
 	s.note(peerForeign, peer.WitnessBeat, &s.peer, &s.peerMoved, now)
 	if peerForeign {

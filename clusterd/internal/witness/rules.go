@@ -14,6 +14,7 @@ const (
 	laterStandbyTakesPrecedence = true // V21: the site that was the standby last has taken over since, whatever the witness has lost
 	turnedOffSiteAsksPeer       = true // V21: without its witness a restored site would serve beside the writer
 	patternsWaitForTakeover     = true // V8: a change that the source cannot confirm would cancel the failover that is due
+	successorShowsRestore       = true // V21: a site that has replaced its mirror since the backup would acknowledge alone
 	handoverKeepsGate           = true // V23: a release would leave each site with some of the topics
 	stalledHandoverFailsOver    = true // V23: the source still writes to the witness, so no other rule would move the rest
 	handoverEndsReadiness       = true // V24: the loss of the standby would stop the writes before the next beat says so

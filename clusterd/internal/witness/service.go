@@ -110,6 +110,7 @@ type term struct {
 	peerWrites    bool // the other site has only patterns, and takes the writes of a topic
 	answerIsNew   bool // the mirror has not been told
 	announced     announcement
+	deletedAt     time.Time // when an operator last deleted the mirror
 	// loneWriter is the other site, if its entry said last that it acknowledges records without this one.
 	loneWriter core.ClusterID
 	// changesChecked is set once the count of changes has been compared, or the witness could not be read.

@@ -1,6 +1,7 @@
 package witness
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -184,7 +185,7 @@ func (s *site) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
 			return
 		}
 		if _, beat := cmd.(mirror.BeginBeat); beat {
-			reply(mirror.BeatBegun{Exists: true, Witnessed: true, Source: s.peer, Timeout: timeout, Pairing: &mirror.Pairing{PeerUnnamed: true}, Alone: s.alone || s.id == "east",
+			reply(mirror.BeatBegun{Exists: true, Witnessed: true, Source: s.peer, Timeout: timeout, Pairing: cmp.Or(s.ids, &mirror.Pairing{PeerUnnamed: true}), Alone: s.alone || s.id == "east",
 				Patterns: pattern.Selection{}.Digest(), Silence: time.Since(s.pair.lastContact()),
 				Heard: s.unready == "", Empty: s.stopped, Unready: s.unready, Handover: s.id == "west" && s.handedOver,
 				ClaimedMs: s.claimedMs, SinceEvidence: s.pair.unconfirmed(), Config: &mirror.SourceConfig{Settings: s.settings}})

@@ -10,7 +10,10 @@ import (
 	"lockstep/actors/core/orders"
 )
 
-const justStartedText = "a site or the witness has just started, and both sites must write to it once more"
+const (
+	justStartedText = "a site or the witness has just started, and both sites must write to it once more"
+	noMirrorText    = "this site has no mirror %s: both sites need one, so run clusterctl mirrors --pair"
+)
 
 // Status says whether the pair would survive the loss of either site without an operator.
 type Status struct {
@@ -59,9 +62,9 @@ func (s *Service) Status() (status Status, _ bool) {
 	}
 	status = Status{Mirror: s.Mirror, Reason: "this node is not the controller"}
 	if t := s.current(); t != nil {
-		var announced bool
+		var announced, deleted bool
 		s.locked(func() {
-			announced = t.announced.lasts(s.env.Now())
+			announced, deleted = t.announced.lasts(s.env.Now()), !t.deletedAt.IsZero() && s.env.Since(t.deletedAt) <= staleAfter(t.timeout)
 			if status, status.Timeout, status.Latency = t.status, t.timeout, t.latency; status.Ready && status.Source != status.Peer {
 				status.NoWayBack = t.noWayBack
 			}
@@ -71,6 +74,8 @@ func (s *Service) Status() (status Status, _ bool) {
 		switch status.Mirror = s.Mirror; {
 		case status.At.IsZero():
 			status.Reason = "this site has not reached the witness yet"
+		case deleted && (readyAlone || status.Decides):
+			status.Ready, status.Decides, status.Reason = false, false, fmt.Sprintf(noMirrorText, s.Mirror)
 		case (status.Ready || status.Decides) && s.env.Since(status.At) > staleAfter(status.Timeout):
 			status.Ready, status.Decides, status.Reason = false, false, "this site's last write to the witness is overdue"
 		case readyAlone && status.Source == s.Site.ID() && (announced || s.beganHandover(status)) && handoverEndsReadiness:
@@ -82,6 +87,17 @@ func (s *Service) Status() (status Status, _ bool) {
 		}
 	}
 	return status, true
+}
+
+// NoteDeletion ends "ready" at once, because a site without its mirror decides nothing. The service may be nil.
+func (s *Service) NoteDeletion(name core.MirrorName) {
+	if s.Decides(name) {
+		s.locked(func() {
+			if s.term != nil {
+				s.term.deletedAt = s.env.Now()
+			}
+		})
+	}
 }
 
 // SiteID is the id in this site's entries, or "" if it has none yet. The service may be nil.
