@@ -30,6 +30,7 @@ const (
 	copiedAgain
 	loweredOffset
 	doubtedSource
+	missingGroup
 	chosenWriter
 )
 
@@ -51,6 +52,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	copiedAgain:         {"records that a copy fetches again", "A site that starts to follow another first copies again whatever it has removed by itself"},
 	loweredOffset:       {"offsets beyond an accepted loss", "When a log loses its end, groups that had committed beyond it are moved back"},
 	doubtedSource:       {"changes at a source that may be restored", "Metadata sync may pause until that is resolved."},
+	missingGroup:        {"groups that a source may have lost", "A group that the source lacks counts as deleted only once all SYNC topics are confirmed."},
 	chosenWriter:        {"settings of the site that --writer rejects", "With `--pair --writer`, the chosen site's settings count too."},
 }
 
@@ -130,6 +132,15 @@ func (m *model) doubtsSource(s *site) bool {
 	return m.excuse(doubtedSource, restarted && slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool {
 		return slices.ContainsFunc(d.Topics, func(t mirror.TopicDescription) bool { return t.Phase == mirror.Diverged })
 	}))
+}
+
+// doubtsDeletion reports whether a standby that went back cannot tell a deleted group from one that its source has lost.
+func (m *model) doubtsDeletion(s *site) bool {
+	unconfirmed := func(d mirror.TopicDescription) bool {
+		return d.Desired == mirror.TypeSync && copying(d) && m.topic(d.Topic) != nil && !m.steady(m.topic(d.Topic), s)
+	}
+	return m.excuse(missingGroup, !s.paired() && m.sites[s.index].damagedAt != 0 &&
+		slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool { return slices.ContainsFunc(d.Topics, unconfirmed) }))
 }
 
 // syncTime is how long a pair without trouble may take to copy a change.

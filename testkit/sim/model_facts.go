@@ -175,7 +175,7 @@ func (m *model) syncFacts() {
 			return
 		}
 		for i := f.owed[upstream.index]; i > f.owed[s.index]; i-- {
-			if at := f.versions[i].ackedAt; at != 0 && at < settled {
+			if at := f.versions[i].ackedAt; at != 0 && at < settled && (f.kind != offsetFact || f.versions[i].value != "" || !m.doubtsDeletion(s)) {
 				f.owe(s, i, "at a follower")
 			}
 		}
