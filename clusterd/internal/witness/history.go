@@ -97,7 +97,8 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	if !h.compared || h.site != l.pairing.Site {
 		h.WitnessHistory, h.site, h.compared, h.claim = own.Recall(b.next), l.pairing.Site, true, own.Source
 		undeleted := !h.Deleted.IsZero() && l.gates(img, h.Deleted) && undeletedTopicIsBehind
-		h.Behind, h.began, h.pending, h.outlived = h.Behind || undeleted || h.outlived, l.env.Now(), true, false
+		h.Behind, h.began, h.pending = h.Behind || undeleted || h.outlived, l.env.Now(), true
+		h.LostChanges, h.outlived = h.LostChanges || h.outlived, false
 		if !h.served {
 			h.CompareChanges(own, b.changesAtStart)
 		}
@@ -284,7 +285,7 @@ func (s *Service) loneTopics(img *image.Image) map[string]bool {
 
 // skipComparison ends the doubt of a site whose beat has failed, unless the comparison is both needed and possible.
 func (l *loop) skipComparison(b observation) {
-	l.locked(func() { l.changesChecked = true })
+	l.locked(func() { l.changesChecked, l.lostChanges = true, l.lostChanges || l.history.outlived })
 	if l.history.compared && !b.noMirror || l.history.served && !l.history.compared {
 		return
 	}

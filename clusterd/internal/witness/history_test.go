@@ -339,6 +339,9 @@ func TestBackupFromBeforeTheMirrorWasReplacedIsBehind(t *testing.T) {
 						t.Errorf("restored: %v; its contact is %v", restored, p.east.contact)
 					}
 				})
+				if why := p.east.WithholdsChanges(); (why != "") != restored {
+					t.Errorf("restored: %v; a read of its changes gets %q", restored, why)
+				}
 			}
 		})
 	}
