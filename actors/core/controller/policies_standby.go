@@ -33,11 +33,14 @@ func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
 	ours, self, source := local.history(p.state.cluster), p.state.cluster, p.command.Source
 	// Each site has a copy of the other's only after a restore. Treated as echoes, both would be removed.
 	mutual := offered.Exists && local.Exists && offered.copiedFrom() == self && local.copiedFrom() == source && mutualCopiesSurvive
+	relayed, isDeny := offered.Exists && len(offered.Path) > 0, offered.Key.Kind == PolicyACL && offered.Key.ACL.Permission != access.Allow
 	switch {
 	case mutual && ours[source] > offered.Version[source]:
 		return localNewer
 	case mutual && offered.Version[self] > ours[self]:
 		return sourceNewer
+	case relayed && !local.Exists && !isDeny && ours.hasChangeBeyond(offered.Version) && !offered.Version.hasChangeBeyond(ours):
+		return localNewer // a third site has yet to hear of the deletion
 	case !p.command.Standby && !p.command.Writer:
 		return byOrigin
 	case p.command.Writer && p.shared(offered, local) && ours.hasChangeBeyond(offered.Version) && writerKeepsItsPolicies:
@@ -52,7 +55,7 @@ func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
 		return sourceNewer
 	case !ours.hasChangeBeyond(offered.Version) || local.sameValue(offered.Policy) || !keepNewerPolicies:
 		return byOrigin
-	case offered.Exists && offered.Key.Kind == PolicyACL && offered.Key.ACL.Permission != access.Allow, !offered.Exists && !p.foreign(local):
+	case offered.Exists && isDeny, !offered.Exists && !p.foreign(local):
 		return byOrigin // a copy never allows more than its source
 	}
 	return localNewer

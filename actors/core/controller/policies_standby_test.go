@@ -127,6 +127,17 @@ func TestUserCreatedSinceTheBackupOutlivesARestore(t *testing.T) {
 	}
 }
 
+func TestThirdSiteDoesNotBringADeletedUserBack(t *testing.T) {
+	east, west := sharingApp(t)
+	north := site(t, "north")
+	north.follow(east, PolicyCredential)
+	west.setApp(SiteWriter, 2)
+	west.setApp(SiteWriter, 0)
+	if west.pull(north, PolicyCredential); west.s.policy(appUser).Exists {
+		t.Error("the user is back")
+	}
+}
+
 func TestRestoreOfTheWriterDeletesNoUser(t *testing.T) {
 	for _, number := range []int32{1, 2} {
 		for _, standby := range []bool{false, true} {
