@@ -24,6 +24,8 @@ type WitnessHistory struct {
 	// while the site is behind because it has fewer, and only its standby has the rest.
 	Changes     int64 `json:"changes,omitempty"`
 	LostChanges bool  `json:"lostChanges,omitempty"`
+	// StandbyDiverged is set, during LostChanges, once the standby has had records that this site lacks.
+	StandbyDiverged bool `json:"standbyDiverged,omitempty"`
 	// TakesOver is set at a standby that may take over in spite of its Problem, because it has every acknowledged record.
 	TakesOver bool `json:"takesOver,omitempty"`
 }

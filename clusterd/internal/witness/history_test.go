@@ -358,3 +358,15 @@ func TestWriterIsNotReadyOnceItsMirrorIsDeleted(t *testing.T) {
 		}
 	})
 }
+
+func TestAcceptedSourceServesItsChangesAgain(t *testing.T) {
+	l := newLoop(&term{Service: &Service{}})
+	l.history.Behind, l.history.LostChanges = true, true
+	for i, step := range []struct{ ahead, withheld bool }{{false, true}, {true, true}, {false, false}} {
+		var b observation
+		b.peer.Run, b.peer.Destination.Ahead = "west", step.ahead
+		if l.watchChanges(b); l.lostChanges != step.withheld {
+			t.Errorf("step %d: it withholds its changes: %t", i, l.lostChanges)
+		}
+	}
+}

@@ -27,9 +27,12 @@ func (l *loop) notePurges(logStarts core.Offset) {
 }
 
 // watchChanges follows the comparison. A standby that was restored too may have even less, so it is not waited for.
+// Nor is one whose operator has given up its newer records, and so has chosen to continue from the backup.
 func (l *loop) watchChanges(b observation) {
-	h := &l.history
-	h.Changes, h.LostChanges = b.changes, h.LostChanges && h.Behind && !b.peer.Restored
+	h, standby := &l.history, b.peer.Destination
+	accepted := h.StandbyDiverged && b.peer.Run != "" && standby.Follows() && !standby.Ahead
+	h.Changes, h.LostChanges = b.changes, h.LostChanges && h.Behind && !b.peer.Restored && !accepted
+	h.StandbyDiverged = h.LostChanges && (h.StandbyDiverged || standby.Ahead)
 	l.locked(func() { l.changesChecked, l.lostChanges = true, h.LostChanges })
 }
 
