@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
 )
 
@@ -83,6 +84,9 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 		local, key := img.Topics[t.Topic], topicKey(t.Topic)
 		settings := r.store.get(key).Settings
 		source, known := r.sourceOf(t)
+		if source.isCopy && r.isCopiedBySource(img, t) { // neither site writes, and the source may have gone back to older settings
+			source.settings, source.problem = nil, "each site copies this topic from the other; run clusterctl mirrors --pair"
+		}
 		t.skipped, t.settingsMatch = map[string]string{}, known && source.settings != nil
 		if !t.settingsMatch {
 			t.skipped[""] = cmp.Or(source.problem, "the source does not show this topic to the mirror's principal")
@@ -119,6 +123,12 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 		}
 	}
 	return r.parallel(calls)
+}
+
+func (r *runner) isCopiedBySource(img *image.Image, t *mirroredTopic) bool {
+	return slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
+		return p.Key.Cluster == r.mirror.SourceCluster && p.Selector.Select(t.Name) != pattern.Skip
+	})
 }
 
 func (r *runner) alterTopic(ctx context.Context, change controller.AlterTopic) error {
