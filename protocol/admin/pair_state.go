@@ -241,6 +241,16 @@ func (s *siteState) onceSelected(other *siteState) func(string) bool {
 	return matcher(patterns)
 }
 
+// selectedBy reports whether the patterns that a mirror of the other site has registered here select a topic.
+func (s *siteState) selectedBy(other *siteState, topic string) bool {
+	for _, r := range s.RegisteredPatterns {
+		if r.ClusterId == other.cluster && r.MirrorName == other.name {
+			return matcher(r.IncludePatterns)(topic) && !matcher(r.ExcludePatterns)(topic)
+		}
+	}
+	return false
+}
+
 // awaitsStart matches the topics that the other site took over, and that this one selects but does not copy yet. An
 // interrupted run has set the patterns, and its repetition must finish it even if it names other topics.
 func (s *siteState) awaitsStart(other *siteState) func(string) bool {
