@@ -47,7 +47,8 @@ func (m *model) topicDeleted(s *site, name string) (undo func()) {
 	}
 	c := &t.copies[s.index]
 	dropped, deleted := c.dropped, t.deleted
-	c.dropped, t.deleted = true, deleted || c.role == roleWriter
+	// A site that has handed the topic over deletes only its own copy, even if the other has yet to open the topic.
+	c.dropped, t.deleted = true, deleted || c.role == roleWriter && !s.proc.newest.Sync[t.id].Fence.Moved
 	c.unaware = c.role == roleFormer && c.knewAt == 0
 	if c.role != roleWriter {
 		m.endPromises()
