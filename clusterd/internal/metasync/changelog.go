@@ -52,11 +52,13 @@ type changeLog struct {
 	entries    list.List // of *logEntry
 	byKey      map[change]*list.Element
 	topicNames map[core.TopicID]string // a deletion names only the id
+	copiedBy   map[core.TopicID]core.MirrorName
 	counted    changeCount
 }
 
 func newChangeLog(feed uuid.UUID, capacity int) *changeLog {
-	return &changeLog{head: cursor{feed: feed}, capacity: capacity, byKey: map[change]*list.Element{}, topicNames: map[core.TopicID]string{}}
+	return &changeLog{head: cursor{feed: feed}, capacity: capacity, byKey: map[change]*list.Element{}, topicNames: map[core.TopicID]string{},
+		copiedBy: map[core.TopicID]core.MirrorName{}}
 }
 
 func (l *changeLog) record(c change) {
@@ -139,9 +141,27 @@ func (l *changeLog) Published(facts []image.Fact) {
 		case image.TopicGone:
 			l.add(change{kind: topicChanged, name: l.topicNames[f.ID]})
 			delete(l.topicNames, f.ID)
+		case image.MirrorTopicChanged:
+			l.noteCopy(f)
 		case image.SettingsChanged:
 			l.add(change{kind: brokerSettingsChanged})
 		default: // the feed carries nothing of it
 		}
+	}
+}
+
+// noteCopy lists a topic that becomes a copy or stops being one, which the feed states too. It needs mu.
+func (l *changeLog) noteCopy(f image.MirrorTopicChanged) {
+	by, was := l.copiedBy[f.ID]
+	switch is := f.Topic.State != image.MirrorStopped && f.Topic.State != image.MirrorNone; {
+	case is && !was:
+		l.copiedBy[f.ID] = f.Topic.Mirror
+	case !is && was && by == f.Topic.Mirror:
+		delete(l.copiedBy, f.ID)
+	default:
+		return
+	}
+	if name, exists := l.topicNames[f.ID]; exists {
+		l.add(change{kind: topicChanged, name: name})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/group"
+	"lockstep/actors/core/image"
 	"lockstep/actors/shell"
 	"lockstep/journal/memory"
 	"lockstep/protocol/messages"
@@ -158,6 +159,22 @@ func TestChangeLogRejectsCursorsItCannotServe(t *testing.T) {
 	for from, want := range map[cursor]bool{head: true, start: false, {sequence: head.sequence}: false, {head.feed, 99}: false} {
 		if _, _, ok := l.since(from); ok != want {
 			t.Errorf("cursor %v served: %t", from, ok)
+		}
+	}
+}
+
+func TestFeedListsATopicThatStopsBeingACopy(t *testing.T) {
+	log, id := newChangeLog([16]byte{1}, 10), core.TopicID{1}
+	log.Published([]image.Fact{image.TopicChanged{Topic: image.Topic{ID: id, Name: "orders"}}})
+	for _, step := range []struct {
+		mirror core.MirrorName
+		state  image.MirrorState
+		listed int
+	}{{"dr", image.MirrorMirroring, 1}, {"other", image.MirrorStopped, 0}, {"dr", image.MirrorStopping, 0}, {"dr", image.MirrorStopped, 1}} {
+		before := log.head
+		log.Published([]image.Fact{image.MirrorTopicChanged{ID: id, Topic: image.MirrorTopic{Mirror: step.mirror, State: step.state}}})
+		if changes, _, _ := log.since(before); len(changes) != step.listed {
+			t.Errorf("%+v: the feed lists %v", step, changes)
 		}
 	}
 }

@@ -18,6 +18,8 @@ import (
 // settingsLifetime is how long after a read was due its predecessor still counts as current.
 const settingsLifetime = 10 * time.Second
 
+const copiedBothWays = "each site copies this topic from the other; run clusterctl mirrors --pair"
+
 func (r *runner) syncSettings(ctx context.Context) error {
 	if r.quiet.on {
 		return nil
@@ -25,7 +27,7 @@ func (r *runner) syncSettings(ctx context.Context) error {
 	img := r.Cluster.Newest()
 	var due []*mirroredTopic
 	for _, t := range shell.Entries(r.env, r.topics) {
-		if t.follows() && r.readSince(t.since) && (t.planned == nil || t.skipped == nil || t.planned != img.Topics[t.Topic] || t.plannedAt != img.SettingsAt) {
+		if t.follows() && r.readSince(t.since) && (t.planned == nil || t.skipped == nil || t.planned != img.Topics[t.Topic] || t.plannedAt != img.SettingsAt || t.skipped[""] == copiedBothWays) {
 			due = append(due, t)
 		}
 	}
@@ -85,7 +87,7 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 		settings := r.store.get(key).Settings
 		source, known := r.sourceOf(t)
 		if source.isCopy && r.isCopiedBySource(img, t) { // neither site writes, and the source may have gone back to older settings
-			source.settings, source.problem = nil, "each site copies this topic from the other; run clusterctl mirrors --pair"
+			source.settings, source.problem = nil, copiedBothWays
 		}
 		t.skipped, t.settingsMatch = map[string]string{}, known && source.settings != nil
 		if !t.settingsMatch {
