@@ -346,10 +346,10 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 		c.policies = slices.Clone(t.copies[root.index].policies)
 	}
 	// With a witness cleanup goes on after a failover, which may undo a change that the source has not acknowledged.
-	undecided := t.copies[source.index].changing || t.copies[source.index].adopts && s.paired() && source.paired()
-	if c.policies = append(slices.Clone(t.copies[source.index].replaced), c.policies...); len(c.policies) == 0 || undecided {
-		c.adopts = true // no writer has chosen settings, or either of its settings may have arrived
-	}
+	undecided := t.copies[source.index].changing || t.copies[source.index].adopts && s.paired() && source.paired() ||
+		took.Verb == mirror.VerbStop && slices.ContainsFunc(c.policies, func(p policy) bool { return p.until != 0 }) // changed after the final read
+	c.adopts = c.adopts || len(c.policies) == 0 || undecided // no writer has chosen settings, or either of its settings may have arrived
+	c.policies = append(slices.Clone(t.copies[source.index].replaced), c.policies...)
 	// A site that was restored can repeat an old takeover, which does not outrank what the source has done since.
 	if c.tookOver && t.copies[source.index].role == roleWriter && took.Era > source.proc.newest.Mirrors[t.id].Era {
 		if took.Verb == mirror.VerbSwitchover {
