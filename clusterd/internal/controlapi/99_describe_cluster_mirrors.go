@@ -107,8 +107,8 @@ func (h *Handlers) describeFailover(call *Call) *messages.DescribeClusterMirrors
 	if h.Witness == nil || !call.seesMirror(string(h.Witness.Mirror)) {
 		return nil
 	}
-	s, witnessed := h.Witness.Status()
-	return &messages.DescribeClusterMirrorsResponseFailover{MirrorName: string(h.Witness.Mirror), Witness: witnessed, Ready: s.Ready, Reason: s.Reason, Clash: s.Clash,
+	s, _ := h.Witness.Status()
+	return &messages.DescribeClusterMirrorsResponseFailover{MirrorName: string(h.Witness.Mirror), Witness: h.hasWitness(), Ready: s.Ready, Reason: s.Reason, Clash: s.Clash,
 		PeerClusterId: string(s.Peer), SourceClusterId: string(s.Source), TimeoutMs: s.Timeout.Milliseconds()}
 }
 
