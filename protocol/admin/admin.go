@@ -11,7 +11,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"time"
 
@@ -28,6 +27,7 @@ import (
 type Client struct {
 	Kafka *kgo.Client
 	seeds []string // as the operator gave them
+	sent  sentRequests
 
 	over     kmsg.Requestor // replaces Kafka if set
 	sleep    func(context.Context, time.Duration) error
@@ -48,13 +48,14 @@ func Versions() *kversion.Versions {
 
 // New connects lazily; an unreachable cluster shows at the first call.
 func New(seeds []string, opts ...kgo.Opt) (*Client, error) {
+	c := &Client{seeds: seeds}
 	base := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.MaxVersions(Versions()), kgo.DialTimeout(3 * time.Second),
-		kgo.RetryTimeout(10 * time.Second), kgo.ClientID("lockstep-admin")}
-	cl, err := kgo.NewClient(append(base, opts...)...)
-	if err != nil {
+		kgo.RetryTimeout(10 * time.Second), kgo.ClientID("lockstep-admin"), kgo.WithHooks(&c.sent)}
+	var err error
+	if c.Kafka, err = kgo.NewClient(append(base, opts...)...); err != nil {
 		return nil, fmt.Errorf("create client for %v: %w", seeds, err)
 	}
-	return &Client{Kafka: cl, seeds: seeds}, nil
+	return c, nil
 }
 
 // Over returns a client that sends through r and waits with sleep, as a simulation needs. r must choose versions and
@@ -121,8 +122,7 @@ func (c *Client) unanswered(err error) error {
 	if errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism) || errors.Is(err, kerr.IllegalSaslState) {
 		return fmt.Errorf("authentication to the cluster at %s failed: %w; check sasl.mechanism and sasl.jaas.config", strings.Join(c.seeds, ","), err)
 	}
-	var network *net.OpError
-	if errors.As(err, &network) && !strings.HasSuffix(network.Op, "error") { // TLS has its alerts as such
+	if isNetworkError(err) {
 		return fmt.Errorf("no broker is reachable at %s: %w; check that the cluster is running and that this is its Kafka listener", strings.Join(c.seeds, ","), err)
 	}
 	var ended *kgo.ErrFirstReadEOF
@@ -140,7 +140,13 @@ func (c *Client) unanswered(err error) error {
 // ask sends req and returns the answer as its own type.
 func ask[R kmsg.Response](ctx context.Context, c *Client, req kmsg.Request) (R, error) {
 	var none R
+	sent := c.sent.of(req.Key())
+	before := sent.Load()
 	res, err := c.requestor().Request(ctx, req)
+	if isNetworkError(err) && sent.Load() != before {
+		return none, fmt.Errorf("the connection to %s ended before the response: %w; a change may have taken effect, so check the status when the cluster is back",
+			strings.Join(c.seeds, ","), err)
+	}
 	if err != nil {
 		return none, c.unanswered(err)
 	}
