@@ -53,7 +53,7 @@ var (
 
 // witnessed reports whether a route is between the two sites of the pair.
 func (a *assessment) witnessed(r route) bool {
-	if a.failover == nil || r.mirror != string(a.failover.Mirror) {
+	if a.failover == nil || a.failover.TurnedOff || r.mirror != string(a.failover.Mirror) {
 		return false
 	}
 	peer := string(a.failover.Peer)
@@ -164,7 +164,7 @@ func needsConsent(t *topic) bool {
 
 func (v view) automaticFailover() *admin.AutomaticFailover {
 	s := v.failover
-	if s == nil {
+	if s == nil || s.TurnedOff {
 		return nil
 	}
 	shown := &admin.AutomaticFailover{Mirror: string(s.Mirror), Witness: true, Ready: s.Ready, Reason: s.Reason, Peer: string(s.Peer),

@@ -1,12 +1,15 @@
 package console
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
+	"lockstep/clusterd/internal/witness"
 )
 
 func TestPatternsOfAForgottenMirrorAreNoProblem(t *testing.T) {
@@ -25,4 +28,17 @@ func TestEndedMirrorIsNamedForNewTopics(t *testing.T) {
 	wantVerdict(t, f, "UNPROTECTED no-sync-mirror")
 	f.mirrors[0].Patterns.Retired[0].Pattern = "orders.*"
 	wantVerdict(t, f, "UNPROTECTED mirror-ended")
+}
+
+func TestSiteWhoseWitnessIsTurnedOffPromisesNothingAutomatic(t *testing.T) {
+	f := newSite()
+	f.ledger.Successions = []registration.Succession{{Topic: orders, Standing: registration.Superseded, By: dr}}
+	for _, turnedOff := range []bool{false, true} {
+		f.failover = &witness.Status{Mirror: dr.Mirror, TurnedOff: turnedOff, Reason: "the other site has taken over"}
+		status := view{assessment: assess(f)}.status()
+		rejoins := strings.Contains(fmt.Sprint(status.Problems), "rejoins as the standby by itself")
+		if rejoins == turnedOff || (status.AutomaticFailover == nil) != turnedOff || !strings.Contains(fmt.Sprint(status.Problems), f.failover.Reason) {
+			t.Errorf("turned off: %v; got %+v", turnedOff, status)
+		}
+	}
 }

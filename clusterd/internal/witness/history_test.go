@@ -318,7 +318,7 @@ func TestSiteWithoutItsWitnessAsksTheOtherBeforeItWritesAlone(t *testing.T) {
 					t.Errorf("%s: a write gets %q, want a refusal: %v", test.name, why, want)
 				}
 			}
-			if status, shown := east.Status(); shown != test.always {
+			if status, shown := east.Status(); shown != test.always || status.TurnedOff != shown {
 				t.Errorf("%s: the status is %+v", test.name, status)
 			}
 		})

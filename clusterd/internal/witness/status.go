@@ -22,6 +22,8 @@ type Status struct {
 	// Source is the site that the other one mirrors. It is empty if neither mirrors the other, or if that is unknown.
 	Source core.ClusterID
 	Ready  bool
+	// TurnedOff is set if the site runs without its witness, and that keeps it from serving.
+	TurnedOff bool
 	// Reason says why the pair is not ready, and what to do if it does not recover by itself.
 	Reason string
 	// NoWayBack says why the writer of a ready pair could not rejoin after a failover.
@@ -55,7 +57,7 @@ func (s *Service) Status() (status Status, _ bool) {
 	if s.Store == nil {
 		s.locked(func() {
 			if s.term != nil && s.term.status.Reason != "" {
-				status = Status{Mirror: s.Mirror, Reason: s.term.status.Reason, Timeout: s.term.timeout}
+				status = Status{Mirror: s.Mirror, TurnedOff: true, Reason: s.term.status.Reason, Timeout: s.term.timeout}
 			}
 		})
 		return status, status.Reason != ""
