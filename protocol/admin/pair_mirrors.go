@@ -17,10 +17,7 @@ func (r *pairRun) configure(ctx context.Context, p plan, step FailbackStep) (cha
 	if r.configured[p.home.cluster] && follower.mirror != nil {
 		return false, nil
 	}
-	first, second := p.away, p.home
-	if p.home.mirror != nil && (p.away.mirror == nil || !p.away.follows() && p.home.era() > p.away.era()) {
-		first, second = second, first
-	}
+	first, second := p.byRecency()
 	before, optional := len(r.Changes), !r.Witness && second != follower && len(r.given(second).Config) == 0
 	err := r.configureSite(ctx, first, second, nil)
 	if err == nil && (!optional || len(r.Changes) > before) {
@@ -35,6 +32,15 @@ func (r *pairRun) configure(ctx context.Context, p plan, step FailbackStep) (cha
 	}
 	r.configured[p.home.cluster] = err == nil
 	return len(r.Changes) > before, err
+}
+
+// byRecency returns first the site whose mirror was in force last.
+func (p plan) byRecency() (newer, older *siteState) {
+	later := p.home.era() > p.away.era() || p.home.era() == p.away.era() && p.home.follows()
+	if p.home.mirror != nil && (p.away.mirror == nil || !p.away.follows() && later) {
+		return p.home, p.away
+	}
+	return p.away, p.home
 }
 
 // given returns what the caller has said about a site.
@@ -62,7 +68,7 @@ func (r *pairRun) configureSite(ctx context.Context, at, other *siteState, polic
 	next := maps.Clone(current)
 	maps.Copy(next, chosen)
 	if policy != nil {
-		next, _ = inherit(policy, next, chosen, true)
+		next, _ = inherit(policy, next, chosen, !copies(at.patterns())) // an operator may have removed a borrowed throttle since
 	}
 	for setting, implicit := range implicitSettings {
 		if _, given := current.lookup(setting); !given && at.mirror != nil && next[setting] == implicit {

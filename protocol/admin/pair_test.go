@@ -146,3 +146,22 @@ func TestPairDoesNotLeaveOutASelectedTopicThatTheStandbyCopiesFromAThirdSite(t *
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestPairTakesItsSettingsFromTheMirrorThatWasInForceLast(t *testing.T) {
+	idle, running := &describedMirror{}, &describedMirror{IncludePatterns: []string{"orders"}}
+	tookOver := &describedMirror{Topics: ordersIn(phaseStopped, "failover")}
+	for name, c := range map[string]struct {
+		writer, standby *describedMirror
+		want            string
+	}{
+		"a protected pair":                      {tookOver, running, "standby"},
+		"after a failover":                      {tookOver, idle, "writer"},
+		"the chosen writer is still following":  {running, idle, "writer"},
+		"it follows only in its restored state": {running, tookOver, "standby"},
+	} {
+		p := plan{home: testSite{mirror: c.writer}.state("writer", "standby"), away: testSite{mirror: c.standby}.state("standby", "writer")}
+		if newer, _ := p.byRecency(); newer.cluster != c.want {
+			t.Errorf("%s: the settings are the %s's", name, newer.cluster)
+		}
+	}
+}
