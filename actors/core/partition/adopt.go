@@ -77,9 +77,16 @@ func (d *decision) adopt(c AdoptSource) {
 		judged = parted
 	}
 	tail := max(parted, s.logStart)
+	atStake := tail
+	if parted < min(c.SourceStart, s.leo) && !s.rejoining(c) && listRecordsBeforeAGap {
+		atStake = s.logStart // the cut leaves a gap to the source's log start, so startOver would take the rest
+	}
 	if why := s.refusesCut(c, judged); why != "" && (!stale || parted < s.leo) {
-		d.divergedAt(c, why, tail)
+		d.divergedAt(c, why, atStake)
 		return
+	}
+	if c.Accept && atStake < tail {
+		tail, to = atStake, min(to, atStake)
 	}
 	if c.Accept && tail < min(c.ListedFrom, s.leo) && cutOnlyWhatWasListed {
 		d.divergedAt(c, fmt.Sprintf("the source lacks more than the offsets from %d on, which were accepted; the local copy is kept", c.ListedFrom), tail)

@@ -169,6 +169,20 @@ func TestRejoinKeepsRecordsItWasNotApprovedToCut(t *testing.T) {
 	}
 }
 
+func TestDivergedCopyListsAllThatPrecedesAGap(t *testing.T) {
+	for sourceStart, want := range map[core.Offset]core.Offset{3: 3, 4: 0} {
+		b := mirrored(t, 7, 7, 7, 7, 7, 7).do(Advanced{Epoch: 100, HW: 6})
+		check := AdoptSource{Session: 1, SourceEpoch: 8, EndEpoch: 7, EndOffset: 3, SourceStart: sourceStart}
+		refused, _ := effect[MirrorAnswered](b.do(check))
+		check.Accept, check.ListedFrom = true, refused.ListedFrom
+		saved, _ := effect[QuarantineRange](b.do(check))
+		b.do(Quarantined{Session: 1, From: saved.From, To: saved.To})
+		if refused.ListedFrom != want || saved.From != want || saved.To != 6 || b.s.leo != want {
+			t.Errorf("the source starts at %d: listed from %d, quarantined [%d, %d) and cut to %d", sourceStart, refused.ListedFrom, saved.From, saved.To, b.s.leo)
+		}
+	}
+}
+
 func TestBecomingAMirrorFailsWaitingProduces(t *testing.T) {
 	b := leader(t).produce(9, 0, 0, 1)
 	b.do(Lead{Epoch: 5, Role: Mirroring, Session: 7, Replicas: []core.ReplicaID{1, 2}})

@@ -87,6 +87,7 @@ const (
 	recopyBehindOldLeader         = true // R15: during a rolling upgrade, the leader may state no removals
 	appendChecksRemovals          = true // R15: the source can remove a tombstone between two fetches
 	cutOnlyWhatWasListed          = true // C14, R11: consent does not cover records that the operator was not shown
+	listRecordsBeforeAGap         = true // C14: they go to quarantine too, and the source cannot show that it ever had them
 	incompleteCopyCutsNothing     = true // R11: a source that is still copying a log lacks committed records
 	keepBelowShownHW              = true // R11: a mirror shows only what its source had committed
 	keepUnlessSourceContinues     = true // R11: after a restore, a replica that lacks acknowledged records looks like the winner of a clean election
