@@ -15,7 +15,7 @@ type MetadataSync interface {
 	// GroupEvent and ControllerEvent see an event when it is applied, which may be before it is durable.
 	GroupEvent(group.Event)
 	ControllerEvent(controller.Event)
-	// Published sees the controller's facts once Newest has them.
+	// Published sees the facts of the controller and the mirrors once Newest has them.
 	Published([]image.Fact)
 	// BeforeOpen calls proceed once the final metadata of a stopping topic is stored. It is called again until then.
 	BeforeOpen(id core.PartitionID, proceed func())

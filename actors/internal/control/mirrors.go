@@ -124,6 +124,7 @@ func (c *Plane) publishOwn(facts []image.Fact) (before *image.Image, own []image
 		return ok && m.Topic.State == image.MirrorMirroring && holder.State == image.MirrorMirroring && holder.Mirror != m.Topic.Mirror
 	})
 	Server{c}.Publish(own)
+	c.MetadataSync().Published(own)
 	return before, own
 }
 

@@ -87,6 +87,8 @@ func (l *changeLog) nameTopics(img *image.Image) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for id, t := range img.Topics {
-		l.topicNames[id] = t.Name
+		if l.topicNames[id] = t.Name; isCopy(img, id) {
+			l.copiedBy[id] = img.Mirrors[id].Mirror
+		}
 	}
 }
