@@ -1,6 +1,12 @@
 package mirror
 
-import "lockstep/actors/core"
+import (
+	"fmt"
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/protocol/perr"
+)
 
 // ForgetTakeover says that the other site follows this one, or has taken the writes back. Answered with TopicsAnswered.
 type ForgetTakeover struct{ Ref core.RequestID }
@@ -27,4 +33,19 @@ func (s *State) decideForgetTakeover(c ForgetTakeover) (out outcome) {
 		s.setPatterns(next, &out)
 	}
 	return reply(out, TopicsAnswered{Ref: c.Ref})
+}
+
+// keepsWriterRole refuses patterns at the site that takes the writes, unless the command has started a topic. Otherwise
+// each site would follow the other: the pair would never be ready, and an empty standby would overwrite the writer's ACLs.
+func (s *State) keepsWriterRole(c StartTopics, answer *TopicsAnswered) bool {
+	writer := s.isActingWriter() || c.Writes && !s.follows()
+	started := slices.ContainsFunc(answer.Topics, func(t TopicResult) bool { return t.Code == perr.None })
+	if !c.KeepRole || !writer || started || len(c.Include) == 0 || !writerTakesNoPatterns {
+		return false
+	}
+	if !slices.ContainsFunc(answer.Topics, func(t TopicResult) bool { return !t.Loop }) { // or the topics have their own reasons
+		answer.Code, answer.Text = perr.InvalidClusterMirrorState, fmt.Sprintf("this cluster takes the writes of mirror %s, and the patterns would make it "+
+			"a standby too: run the command at cluster %s, or run clusterctl mirrors --pair", s.name, s.source)
+	}
+	return true
 }

@@ -27,9 +27,10 @@ func (t *topic) uncopied() bool {
 // added returns the first partition from which on the topic is an addition, if it has one.
 func (t *topic) added() (from int, found bool) {
 	onItsWay := t.Created && t.registers() && (t.addition.pending || t.neverRegistered())
+	lostOnItsWay := t.Created && t.phase() == Orphaned && !t.deleted() && t.addition.pending && lostAdditionsDoNotCount
 	// Records that the source has committed beyond this copy show that it was not closed, or that this site was restored.
 	behind := slices.ContainsFunc(t.live[t.addition.from:], func(l live) bool { return l.progress.SourceHW > l.progress.LEO })
-	return t.addition.from, t.uncopied() || onItsWay && !behind
+	return t.addition.from, t.uncopied() || (onItsWay || lostOnItsWay) && !behind
 }
 
 // established returns the topics without their additions.
@@ -43,7 +44,9 @@ func established(topics []*topic, sourceSettled bool) []*topic {
 			list = append(list, t)
 		} else if from > 0 {
 			before := *t
-			before.Phase, before.Partitions, before.live = int8(Sync), t.Partitions[:from], t.live[:from]
+			if before.Partitions, before.live = t.Partitions[:from], t.live[:from]; t.registers() {
+				before.Phase = int8(Sync)
+			}
 			list = append(list, &before)
 		}
 	}

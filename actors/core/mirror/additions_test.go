@@ -50,6 +50,24 @@ func TestAdditionsDoNotDelayAFailoverFromASettledSource(t *testing.T) { // V43
 	}
 }
 
+func TestAdditionsDoNotDelayATakeoverFromASourceThatCameBackEmpty(t *testing.T) { // V22, V43
+	newTopic, _ := withNewTopic(t, perr.None)
+	grown := witnessed(t)
+	grown.do(ReportPartitions{Topic: topicA, Count: 9})
+	for name, d := range map[string]*site{"a new topic": newTopic, "new partitions": grown} {
+		for _, lost := range d.s.sorted() {
+			d.do(ReportSourceTopicGone{Topic: lost.Topic})
+		}
+		for _, settled := range []bool{false, true} {
+			if got := last[BeatBegun](t, d.do(BeginBeat{Ticket: "2", SourceSettled: settled})); got.SourceLost != settled || got.Unready == "" {
+				t.Errorf("%s: the source is settled: %t, and the beat got %+v", name, settled, got)
+			}
+		}
+		d.failOverWith(automatic("2"), false)
+		d.phase(Stopping)
+	}
+}
+
 func TestTopicThatWasSyncIsNoAddition(t *testing.T) { // V43
 	d := witnessed(t)
 	d.do(ReportPartitions{Topic: topicA, Count: 9})

@@ -129,7 +129,9 @@ func (s *State) decideStart(now core.Now, c StartTopics) (out outcome) {
 		}
 	}
 	s.remember(now, refused, &out)
-	s.setPatterns(patterns, &out)
+	if !s.keepsWriterRole(c, &answer) {
+		s.setPatterns(patterns, &out)
+	}
 	return reply(out, answer)
 }
 

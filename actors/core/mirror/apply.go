@@ -159,7 +159,9 @@ func (t *topic) apply(ev Event) {
 		t.SourceUnsynced = ev.Unsynced
 	case TopicOrphaned:
 		t.Gone, t.DeletedMs = true, ev.DeletedMs
+		added := t.addition
 		t.end(Orphaned, ev.Text)
+		t.addition = added // the loss of the source does not open it (V43)
 	case CopyMovedAside:
 		t.FormerName, t.Name = t.Name, core.OldCopyName(t.Name, t.Topic)
 	case TopicRecovered:
@@ -262,7 +264,7 @@ func (t *topic) end(p Phase, text string) {
 }
 
 func (t *topic) recover(session core.MirrorSession) {
-	t.Session, t.Gone, t.Text, t.RetryAttempt = session, false, "", 0
+	t.Session, t.Gone, t.Text, t.RetryAttempt, t.addition = session, false, "", 0, addition{}
 	for i := range t.Partitions {
 		t.Partitions[i].Broken, t.Partitions[i].Text = false, ""
 	}

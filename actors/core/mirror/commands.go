@@ -54,6 +54,9 @@ type StartTopics struct {
 	Include []string
 	Exclude []string
 	Type    Type // for topics that Include finds later
+	// KeepRole is set for an operator's command in a pair with a witness, and Writes if this site has a writable topic of the
+	// pair. The site that takes the writes then gets patterns only together with a topic.
+	KeepRole, Writes bool
 }
 
 // ObserveSource lists what the source has now that matches the patterns: new ones are started, as by

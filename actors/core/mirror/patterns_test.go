@@ -178,3 +178,27 @@ func TestMirrorsOfAPairKeepTheNewerFilters(t *testing.T) { // C18
 		t.Errorf("the settings are %v, want %v", d.s.config, want)
 	}
 }
+
+func TestWriterGetsNoPatternsFromAStartWithoutTopics(t *testing.T) { // V44
+	for name, c := range map[string]struct {
+		followed, keepRole, writes bool
+		topics                     []StartTopic
+		refused                    bool
+	}{
+		"after the failover":            {keepRole: true, refused: true},
+		"while its topics are stopping": {keepRole: true, topics: []StartTopic{startOf(TypeSync)}, refused: true},
+		"once it is followed":           {followed: true, keepRole: true, writes: true, refused: true},
+		"once it has handed over":       {followed: true, keepRole: true},
+		"for an automatic rejoin":       {writes: true},
+	} {
+		d := synced(t)
+		if d.do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbFailover}); c.followed {
+			d.do(ForgetTakeover{})
+		}
+		answer := last[TopicsAnswered](t, d.do(StartTopics{Topics: c.topics, Include: []string{".*"}, Type: TypeSync, KeepRole: c.keepRole, Writes: c.writes}))
+		failed := answer.Code != perr.None || len(answer.Topics) > 0 && answer.Topics[0].Code != perr.None
+		if failed != c.refused || d.s.follows() == c.refused {
+			t.Errorf("%s: got %+v, and it follows: %t", name, answer, d.s.follows())
+		}
+	}
+}

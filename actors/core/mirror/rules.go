@@ -116,7 +116,9 @@ const (
 	recopyKeepsGate            = true // R15, R2: only an operator lets producers continue without a mirror that copies a log again
 	missedTombstonesBlockSync  = true // R15: a copy that may keep deleted keys does not count
 	additionsNeedSettledSource = true // V43: a topic that is not SYNC yet may lack records that the source acknowledged alone
+	lostAdditionsDoNotCount    = true // V43: a source that is wiped just after it added a topic or partitions would not be replaced
 	emptyNeedsSettledSource    = true // V44: the source may have a topic that this site does not know of
+	writerTakesNoPatterns      = true // V44: each site would follow the other
 	newerFiltersWin            = true // C18: a standby with an older filter would leave out groups that the pair had protected
 	patternsEndAfterNews       = true // V12: a source that has not heard of the failover would open its new topics
 )

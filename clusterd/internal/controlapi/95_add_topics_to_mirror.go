@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/mirror"
+	"lockstep/clusterd/internal/routing"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/wire"
@@ -76,6 +77,9 @@ func (h *Handlers) startTopics(ctx context.Context, call *Call, r *messages.AddT
 	if code != perr.None {
 		call.Fail(code, why)
 		return
+	}
+	if cmd.KeepRole = !call.automatic && h.Witness.Decides(d.Mirror); cmd.KeepRole {
+		cmd.Writes = routing.HasWritableTopic(d.Mirror, h.Cluster.Newest(), h.Cluster.Registrations())
 	}
 	h.askMirrorTopics(d.Mirror, cmd, func(answered mirror.TopicsAnswered) {
 		resp.ErrorCode, resp.ErrorMessage = int16(answered.Code), text(answered.Text)

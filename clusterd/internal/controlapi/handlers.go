@@ -62,6 +62,7 @@ type Call struct {
 	Request kmsg.Request
 	// Confirmed is the term and position that the controller confirmed first. It is nil for a request that was not forwarded.
 	Confirmed *broker.Stamp
+	automatic bool // the site has made the request itself
 }
 
 // Fail completes the call with an error for the whole request.

@@ -54,7 +54,7 @@ func (h *Handlers) askToStop(name core.MirrorName, cmd mirror.StopTopics, call *
 // StartAsSite starts topics on the site's own behalf, without the authorizer. It blocks.
 func (h *Handlers) StartAsSite(ctx context.Context, r *messages.AddTopicsToMirrorRequest) (*messages.AddTopicsToMirrorResponse, error) {
 	resp, ok := connection.Respond(h.Env, ctx.Done(), func(slot *connection.Slot) {
-		h.AddTopicsToMirror(r, &Call{Caller: handler.Caller{}, Slot: slot, Request: r})
+		h.AddTopicsToMirror(r, &Call{Caller: handler.Caller{}, Slot: slot, Request: r, automatic: true})
 	})
 	if !ok {
 		return nil, context.Cause(ctx)
