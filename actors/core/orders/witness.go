@@ -77,6 +77,8 @@ type WitnessClaim struct {
 	Stopped string `json:"stopped,omitempty"`
 	// TookOverEmpty is set from a destination's failover without topics until the other site follows it (V44).
 	TookOverEmpty bool `json:"tookOverEmpty,omitempty"`
+	// FollowedFirst is set if a destination without topics followed the other site while that did not follow it (V44).
+	FollowedFirst bool `json:"followedFirst,omitempty"`
 	// Settled is set if a source's standby has confirmed all that the source acknowledged alone, and admin changes wait for it (V41).
 	Settled bool `json:"settled,omitempty"`
 	// SettledBefore is set if a source would be settled but for a restart of its standby.

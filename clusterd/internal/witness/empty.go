@@ -25,11 +25,13 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 	tookOver := recorded && b.mirror.Alone && !hasSyncPattern(l.Site.Newest(), key) && emptyTakeoverIsRecorded
 	b.next.Destination.TookOverEmpty = tookOver
 	replaced := l.replacedWithoutTopics(*b, key)
+	inherited := b.own.IsOf(l.pairing) && b.own.Destination.FollowedFirst // from an earlier run or controller
 	l.locked(func() {
 		l.tookOverEmpty, l.peerTookOverEmpty = tookOver, (b.peer.Destination.TookOverEmpty || replaced) && b.mirror.Alone && !tookOver
 		l.peerLeads = (l.peerLeads || l.peerTookOverEmpty) && !b.peer.Destination.Follows()
 		l.peerWrites = b.peer.Destination.Writes
-		l.followedFirst = !b.mirror.Alone && (l.followedFirst || !b.peer.Destination.Follows())
+		l.followedFirst = !b.mirror.Alone && (l.followedFirst || inherited || !b.peer.Destination.Follows())
+		b.next.Destination.FollowedFirst = l.followedFirst && b.mirror.Empty
 	})
 }
 

@@ -120,13 +120,16 @@ func TestSourceWithoutAMirrorUsesTheStandbysTimeout(t *testing.T) {
 func TestStandbyWithoutTopicsStaysClosedIfTheWriterIsGivenPatterns(t *testing.T) {
 	run(t, func(t *testing.T, p *pair) {
 		async := pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Async}}}
-		p.after(0, func() { p.west.selector = async.Compile() })
-		p.after(time.Second, func() {
+		p.after(0, func() { p.west.selector, p.west.empty = async.Compile(), true })
+		wantClosed := func() {
 			if p.west.contact != image.Isolated {
 				t.Errorf("the standby's contact is %v", p.west.contact)
 			}
-			p.west.alone = true
-		})
+		}
+		p.after(time.Second, wantClosed)
+		p.restart(t, p.west, func() {})
+		p.after(time.Second, wantClosed)
+		p.after(0, func() { p.west.alone = true })
 		p.after(2*time.Second, func() {
 			if p.west.contact != image.InContact {
 				t.Errorf("after it has stopped following, its contact is %v", p.west.contact)

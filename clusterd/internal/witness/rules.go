@@ -13,6 +13,7 @@ const (
 	undeletedTopicIsBehind      = true // V21: the site has lost an acknowledged deletion
 	laterStandbyTakesPrecedence = true // V21: the site that was the standby last has taken over since, whatever the witness has lost
 	turnedOffSiteAsksPeer       = true // V21: without its witness a restored site would serve beside the writer
+	loneWriterAsksPeer          = true // V21: a site that could not reach the witness during a switchover has no record of it there
 	patternsWaitForTakeover     = true // V8: a change that the source cannot confirm would cancel the failover that is due
 	successorShowsRestore       = true // V21: a site that has replaced its mirror since the backup would acknowledge alone
 	handoverKeepsGate           = true // V23: a release would leave each site with some of the topics

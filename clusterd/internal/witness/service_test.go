@@ -55,7 +55,8 @@ type site struct {
 	copiesThird bool // orders is the copy of a third site's topic
 	trouble
 	disk
-	stop context.CancelFunc
+	stop  context.CancelFunc
+	empty bool // its mirror has no topics
 }
 
 func run(t *testing.T, test func(*testing.T, *pair)) {
@@ -187,7 +188,7 @@ func (s *site) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
 		if _, beat := cmd.(mirror.BeginBeat); beat {
 			reply(mirror.BeatBegun{Exists: true, Witnessed: true, Source: s.peer, Timeout: timeout, Pairing: cmp.Or(s.ids, &mirror.Pairing{PeerUnnamed: true}), Alone: s.alone || s.id == "east",
 				Patterns: pattern.Selection{}.Digest(), Silence: time.Since(s.pair.lastContact()),
-				Heard: s.unready == "", Empty: s.stopped, Unready: s.unready, Handover: s.id == "west" && s.handedOver,
+				Heard: s.unready == "", Empty: s.stopped || s.empty, Unready: s.unready, Handover: s.id == "west" && s.handedOver,
 				ClaimedMs: s.claimedMs, SinceEvidence: s.pair.unconfirmed(), Config: &mirror.SourceConfig{Settings: s.settings}})
 			return
 		}

@@ -39,32 +39,23 @@ func (t *term) askPeerInstead() {
 	shell.Signal(t.doubtChanged)
 }
 
-// findLaterTakeover names a topic that this site would write alone, and that the other took over in a later era.
+// findLaterTakeover names one of laterTakeovers, if the mirror has had a witness.
 func (t *term) findLaterTakeover() (topic string, _ error) {
 	ctx, cancel := t.env.WithTimeout(t.ctx, storeTimeout)
 	defer cancel()
 	img := t.Site.Newest()
-	lone := t.loneTopics(img)
-	if len(lone) == 0 {
+	if len(t.loneTopics(img)) == 0 {
 		return "", nil
 	}
 	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.BeginBeat{})
 	if err != nil || !own.Witnessed {
 		return "", err
 	}
-	remote, err := t.Admin.DescribePeer(ctx, own.Config.Settings)
-	if err != nil {
+	taken, err := t.laterTakeovers(ctx, img, own.Config.Settings)
+	if len(taken) == 0 {
 		return "", err
 	}
-	for _, m := range remote.Mirrors {
-		for _, theirs := range m.Topics {
-			era := max(img.Sync[theirs.TopicId].Era, img.Mirrors[theirs.TopicId].Era)
-			if m.MirrorName == string(t.Mirror) && lone[theirs.TopicName] && theirs.Phase == mirror.Stopped.String() && theirs.Era > int64(era) {
-				return theirs.TopicName, nil
-			}
-		}
-	}
-	return "", nil
+	return taken[0].TopicName, nil
 }
 
 // waitsForPeer reports whether a process without a witness must wait for askPeerInstead. Nodes other than the controller
