@@ -208,9 +208,9 @@ func (m *model) noteSelected(at *site, line commandLine) (confirmed []func()) {
 		case t == nil || !line.selects(copied.Name):
 		case line.has("--prune") && line.has("--force") && copied.Phase == mirror.Orphaned:
 			t.copies[at.index].dropped = true
-		case line.has("--confirm-settings") && m.topicAt(at, t.name) == t:
+		case line.has("--confirm-settings") && m.topicAt(at, copied.Name) == t:
 			m.confirmed(at, t)
-			confirmed = append(confirmed, m.settingsChange(at, t.name))
+			confirmed = append(confirmed, m.settingsChange(at, copied.Name))
 		}
 	}
 	return confirmed

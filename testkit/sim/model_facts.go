@@ -134,6 +134,9 @@ func (m *model) moveFacts(t *modelTopic, from, to *site, verb mirror.Verb) {
 			continue
 		}
 		owed, since := m.owedAfterMove(f, from, to, verb), "after a "+verb.String()
+		if f.kind == offsetFact && t.copies[from.index].dropped {
+			owed = min(owed, f.owed[to.index]) // deleting a topic deletes its offsets
+		}
 		if owed > f.owed[to.index] && verb != mirror.VerbSwitchover {
 			since = "that was made just before a failover"
 		} else if fenced := t.copies[from.index].fencedAt; verb == mirror.VerbSwitchover && owed >= 0 && fenced != 0 && f.versions[owed].ackedAt >= fenced {
