@@ -320,6 +320,9 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 		if err := r.leaveThirdSite(ctx, third, wanted); err != nil {
 			return err
 		}
+		if len(r.Topics) > 0 && !r.Witness { // or two such commands could each ask for the other first
+			third.topics = slices.DeleteFunc(slices.Clone(third.topics), func(t plannedTopic) bool { return !wanted(t.name) })
+		}
 		// A pair with a witness is not ready while it leaves out a topic that it selects.
 		if err := third.redirect(func(topic string) bool { return r.Witness || wanted(topic) }); err != nil {
 			return err
