@@ -251,8 +251,10 @@ var (
 	probeRejected = pace{250 * time.Millisecond, 2 * time.Second}
 	// Our own partition moved, or its actor restarts.
 	localPace = pace{10 * time.Millisecond, 500 * time.Millisecond}
-	// The source broker does not answer.
-	connectPace = pace{50 * time.Millisecond, 5 * time.Second}
+	// The source broker does not answer. When it is back, its acks wait for this mirror, and with a witness it soon releases it.
+	connectPace = pace{50 * time.Millisecond, time.Second}
+	// The source rejects the login, and logs each attempt.
+	loginPace = pace{50 * time.Millisecond, 5 * time.Second}
 	// The source's metadata lags behind its own answer.
 	epochPace = pace{10 * time.Millisecond, 1 * time.Second}
 )

@@ -68,7 +68,7 @@ func (h *heartbeat) loop(ctx context.Context) {
 			if !now.admitted && !now.refused {
 				h.decide(verdict{problem: fmt.Sprintf("source unreachable: %v", err)})
 			}
-			m.env.WaitFor(min(pause.next(m.all.connect), time.Second), ctx.Done())
+			m.env.WaitFor(pause.next(m.all.connect), ctx.Done())
 		}
 	}
 }

@@ -65,6 +65,7 @@ type mirrorRun struct {
 	wanted   bool // metadata is wanted before its time
 	watched  time.Time
 	failedAt time.Time // when the source was last reported as unreachable
+	warnedAt time.Time // that the source is unreachable
 	next     time.Time // when metadata is read anyway
 	soonest  time.Time // not before
 	pause    backoff
@@ -236,16 +237,19 @@ func (m *mirrorRun) readSource() {
 	now := m.env.Now()
 	if err != nil {
 		m.count.metadataFailures.Add(1)
-		m.log.Warn("no source broker is reachable", "bootstrap", m.config.Bootstrap, "error", err)
-		code := perr.BrokerNotAvailable
+		if m.pause.last == 0 || now.Sub(m.warnedAt) >= loginPace.most {
+			m.warnedAt = now
+			m.log.Warn("no source broker is reachable", "bootstrap", m.config.Bootstrap, "error", err)
+		}
+		code, retry := perr.BrokerNotAvailable, m.all.connect
 		if errors.As(err, new(*properties.Refused)) {
-			code = perr.SaslAuthenticationFailed
+			code, retry = perr.SaslAuthenticationFailed, loginPace
 		}
 		if now.Sub(m.failedAt) >= time.Duration(len(m.leaders))*failurePause {
 			m.failedAt = now
 			m.failAll(code, fmt.Sprintf("source unreachable: %v", err))
 		}
-		m.soonest = now.Add(max(m.pause.next(m.all.connect), time.Duration(len(m.leaders))*refreshGapPerPartition))
+		m.soonest = now.Add(max(m.pause.next(retry), time.Duration(len(m.leaders))*refreshGapPerPartition))
 		m.wanted = true
 		return
 	}

@@ -71,7 +71,7 @@ func (p *patternPoller) loop(ctx context.Context) {
 		wait := patternRetry
 		if err := p.session(ctx, addrs[attempt%len(addrs)], &pause); err != nil {
 			p.run.log.Debug("pattern registration failed", "error", err)
-			wait = min(pause.next(p.run.all.connect), time.Second)
+			wait = pause.next(p.run.all.connect)
 		}
 		if !p.sleep(ctx, wait) {
 			return
