@@ -210,7 +210,9 @@ func (h *History) plan(name string, source core.ClusterID) rejoinPlan {
 		}
 		// This log may have filled those offsets again, and after compaction no checksum would show that.
 		if at, diverged := h.Source.DivergedAt[i]; diverged && tookOver && !h.Gated {
-			shared.Offset = min(shared.Offset, at)
+			if shared.Offset = min(shared.Offset, at); log.LogStart < at && at <= h.Source.Starts[i] {
+				shared.Offset = 0 // the logs may part earlier, where the source has no record left to compare
+			}
 		}
 		r := partition.Rejoin{Session: h.session(), Epoch: shared.Epoch, End: shared.Offset, MaxLEO: log.LEO, Force: h.AcceptSource, Listed: h.Listing != nil}
 		if tookOver && won && (h.Gated || !askBeforeCuttingAcked) {

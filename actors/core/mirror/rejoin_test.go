@@ -124,8 +124,11 @@ func TestRejoinListsFromWhereTheSourceHadDiverged(t *testing.T) {
 		Source: Takeover{From: "east", Verb: VerbFailover, Era: 1, Ends: []MirroredEnd{{2, 22}}, DivergedAt: map[int]core.Offset{0: 20}},
 		Logs:   []partition.View{{IsLeader: true, Epoch: 2, HW: 30, LEO: 30, Epochs: []partition.EpochStart{{Epoch: 1}, {Epoch: 2, Start: 20}}}},
 	}
-	if refusal := h.plan("orders", "west").refusal; !strings.Contains(refusal, "offsets 20 to 29") {
-		t.Errorf("refusal %q", refusal)
+	for sourceStart, want := range map[core.Offset]string{0: "offsets 20 to 29", 19: "offsets 20 to 29", 20: "offsets 0 to 29"} {
+		h.Source.Starts = map[int]core.Offset{0: sourceStart}
+		if refusal := h.plan("orders", "west").refusal; !strings.Contains(refusal, want) {
+			t.Errorf("the source starts at %d: refusal %q", sourceStart, refusal)
+		}
 	}
 }
 
