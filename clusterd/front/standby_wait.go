@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/handler"
 	"lockstep/clusterd/internal/metasync"
 	"lockstep/protocol/messages"
@@ -117,7 +118,7 @@ func each[T any](items []T, visit func(*T)) {
 // awaitStandby holds the response to an admin change until the standby has that (V40). The items that it lacks when the
 // time is up get REQUEST_TIMED_OUT, which in Kafka too means that the change may have happened.
 func (f *Front) awaitStandby(ctx context.Context, req kmsg.Request, resp kmsg.Response) {
-	if !metasync.MayHold(f.cluster) {
+	if !f.mayHold() {
 		f.failSettingsDuringHandOver(req, resp)
 		return
 	}
@@ -130,9 +131,30 @@ func (f *Front) awaitStandby(ctx context.Context, req kmsg.Request, resp kmsg.Re
 		ctx, cancel = f.env.WithTimeout(ctx, time.Duration(results.timeoutMs)*time.Millisecond*9/10) // so that the client hears the reason
 		defer cancel()
 	}
+	f.awaitClearance(ctx, results)
 	for i, err := range metasync.AwaitStandbyTopics(ctx, f.cluster, results.topics) {
 		if err != nil {
 			results.fail[i](err)
+		}
+	}
+}
+
+func (f *Front) mayHold() bool {
+	return metasync.MayHold(f.cluster) || f.control.Witness.HoldsChange(f.cluster.Newest(), "")
+}
+
+// awaitClearance waits until a site that would acknowledge changes alone knows that it was not restored (V21).
+func (f *Front) awaitClearance(ctx context.Context, results adminResults) {
+	const poll = 50 * time.Millisecond
+	ctx, cancel := f.env.WithTimeout(ctx, metasync.MaxStandbyWait)
+	defer cancel()
+	for i, name := range results.topics {
+		for f.control.Witness.HoldsChange(f.cluster.Newest(), name) {
+			if f.env.WaitFor(poll, ctx.Done()) != shell.TimedOut {
+				results.fail[i](fmt.Errorf("cluster %s has made the change, but cannot rule out that the other site of its pair takes the writes: "+
+					"see clusterctl status, and repeat the change at the site that does", f.cluster.ID()))
+				break
+			}
 		}
 	}
 }
@@ -153,7 +175,7 @@ func (f *Front) failSettingsDuringHandOver(req kmsg.Request, resp kmsg.Response)
 
 // replyAfterStandby is awaitStandby for a handler, which must not block.
 func (f *Front) replyAfterStandby(req kmsg.Request, resp kmsg.Response, slot *Slot) {
-	if !metasync.MayHold(f.cluster) {
+	if !f.mayHold() {
 		slot.Reply(resp)
 		return
 	}

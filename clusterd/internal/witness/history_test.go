@@ -391,7 +391,7 @@ func TestRestoredLoneWriterLearnsOfASwitchoverFromTheOtherSite(t *testing.T) {
 			go east.Run(t.Context())
 			img := p.east.Newest()
 			p.after(timeout, func() { img.Contact = p.east.contact })
-			if why := east.Withholds(img, orders1); (why != "") != test.behind {
+			if why := east.Withholds(img, orders1); (why != "") != test.behind || east.HoldsChange(img, "") != test.behind {
 				t.Errorf("%+v: a write gets %q", test, why)
 			}
 		})

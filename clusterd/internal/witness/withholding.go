@@ -16,6 +16,18 @@ func (s *Service) Withholds(img *image.Image, topic core.TopicID) string {
 	return ""
 }
 
+// HoldsChange is Withholds for the response to an admin change of a topic. The empty name stands for a change of
+// offsets, ACLs, users or quotas, which a takeover by the other site would undo too.
+func (s *Service) HoldsChange(img *image.Image, topic string) bool {
+	if !s.mayRunOnBackup(img) {
+		return false
+	}
+	if topic == "" {
+		return len(s.loneTopics(img)) > 0
+	}
+	return orders.WritesAlone(img, img.Names[topic], s.Mirror)
+}
+
 // HidesCopy reports whether mirrors must not read a topic here for now. A writer that was restored to its time as the
 // standby would make its own standby follow a copy, which ends that site's claim before it can take over (V21).
 func (s *Service) HidesCopy(img *image.Image, topic core.TopicID) bool {
