@@ -153,6 +153,10 @@ func (s *Service) findMissingGroups(ctx context.Context, source *reader, u *upda
 // topics. A mirror that has none never learns it, and lets their offsets expire.
 func (r *runner) deleteMissingGroups(ctx context.Context) error {
 	o := &r.offsets
+	unread := func(t *mirroredTopic) bool { return t.follows() && !r.readSince(t.since) }
+	if len(o.missing) > 0 && slices.ContainsFunc(slices.Collect(maps.Values(r.topics)), unread) {
+		return nil // the deletion would leave out the offsets of that topic
+	}
 	if len(o.missing) > 0 && r.name != r.WitnessedMirror {
 		wanted, reached := r.syncTopics()
 		if wanted == 0 {
