@@ -135,7 +135,7 @@ func (m *model) markSuperseded(s *site, t *modelTopic) {
 		before := map[string]int64{} // the newest offset of each key among the records that were sent earlier
 		for _, r := range t.records {
 			// Compaction may have removed the tombstone since the last look.
-			if r.tombstone && r.partition == index && (r.site == s || r.held.has(s) || r.expired) {
+			if r.tombstone && r.partition == index && (r.site == s || r.held.has(s) || r.expired || r.offset < 0 && t.copies[s.index].tookOver) {
 				newest[r.key] = max(newest[r.key], r.offset)
 				if r.offset < 0 { // its response may have been lost
 					newest[r.key] = max(newest[r.key], before[r.key]+1)
