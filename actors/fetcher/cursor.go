@@ -92,6 +92,7 @@ type assignment struct {
 	Claimed       bool
 	Unarmed       bool
 	Recopy        bool // the mirror wants the log emptied, because it may have missed tombstones
+	Diverged      bool // the mirror has journaled that
 	Rejoin        partition.Rejoin
 	LocalEpoch    core.LeaderEpoch // set only in a multi-node site
 }
@@ -119,8 +120,12 @@ type asked struct {
 func (c *cursor) reading() bool { return c.phase == fetching || c.phase == appending }
 
 func newCursor(a assignment) *cursor {
-	return &cursor{assignment: a, home: core.NoEpoch, agreed: core.NoEpoch, adopted: core.NoEpoch, Window: Window{next: core.Unknown}, last: core.NoEpoch, begins: core.Unknown,
+	c := &cursor{assignment: a, home: core.NoEpoch, agreed: core.NoEpoch, adopted: core.NoEpoch, Window: Window{next: core.Unknown}, last: core.NoEpoch, begins: core.Unknown,
 		sourceHW: core.Unknown, tracked: core.Unknown, trimmed: core.Unknown}
+	if a.Diverged {
+		c.phase = diverged // a second check could pass, because the source has since removed the records that differ
+	}
+	return c
 }
 
 // reassign takes over what metadata says now. A new session or source epoch starts over at the
@@ -131,7 +136,7 @@ func (c *cursor) reassign(a assignment) (modeChanged bool) {
 	modeChanged = a.Sync != c.Sync || a.Epoch != c.Epoch
 	newSession := a.Session != c.Session
 	// The controller ignores a node that does not lead, so a re-elected one has to find and report a divergence again.
-	reelected := a.LocalEpoch != c.LocalEpoch && c.phase == diverged
+	reelected := a.LocalEpoch != c.LocalEpoch && c.phase == diverged && !a.Diverged
 	c.assignment = a
 	if modeChanged {
 		c.newMode = true

@@ -230,6 +230,21 @@ func TestADivergedPartitionWaitsForANewSession(t *testing.T) {
 	r.upTo(0, 2)
 }
 
+func TestDivergedPartitionIsNotCheckedAgainAfterARestart(t *testing.T) {
+	r := newRig(t, 2, nil)
+	kept := r.home.add(r.id(0), 1)
+	r.home.add(r.id(1), 1)
+	r.peer.produce(0, 2, true)
+	r.fetchers.Fetch(mirror.FetchTopic{Mirror: "dr", Config: r.config, Topic: r.peer.topic, Name: r.peer.name, Partitions: 2, Session: 1, Mode: mirror.FetchAsync, Diverged: []int32{0}})
+	r.peer.produce(1, 1, true)
+	r.upTo(1, 1)
+	r.home.change(func() {
+		if kept.adopted != core.NoEpoch || kept.end() != 0 {
+			t.Errorf("it has adopted epoch %d and copied up to %d", kept.adopted, kept.end())
+		}
+	})
+}
+
 func TestANewLeaderAtHomeIsAlignedWithoutData(t *testing.T) {
 	r, l := mirroring(t, 2, mirror.FetchSync)
 	r.home.change(func() { l.epoch, l.adopted = l.epoch+1, core.NoEpoch })

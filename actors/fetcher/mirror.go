@@ -314,7 +314,8 @@ func (m *mirrorRun) place(topics iter.Seq[core.TopicID]) map[core.ReplicaID]map[
 			}
 			per[l.broker][id] = assignment{ID: id, Topic: t.Name, Session: t.Session, Sync: t.Mode == mirror.FetchSync,
 				Epoch: t.Epoch, Incarnation: t.Incarnation, FollowUnclean: t.FollowUnclean, Accept: slices.Contains(t.Accept, i), ListedFrom: t.ListedFrom[i], SourceEpoch: l.epoch, Since: l.since, Rejoin: t.Rejoin(i),
-				WantsSync: t.WantsSync, Claimed: t.Claimed, Unarmed: t.Unarmed, Recopy: slices.Contains(t.Recopy, i), LocalEpoch: m.owned[id]}
+				WantsSync: t.WantsSync, Claimed: t.Claimed, Unarmed: t.Unarmed, Recopy: slices.Contains(t.Recopy, i), LocalEpoch: m.owned[id],
+				Diverged: slices.Contains(t.Diverged, i)}
 		}
 	}
 	return per

@@ -71,6 +71,18 @@ func (t *topic) accepting() (list []int32) {
 	return list
 }
 
+func (t *topic) diverged() (list []int32) {
+	if t.phase() != Diverged {
+		return nil
+	}
+	for i, p := range t.Partitions {
+		if p.Broken {
+			list = append(list, int32(i))
+		}
+	}
+	return list
+}
+
 // listedFrom returns the limits of the pending acceptances, or nil if there are none.
 func (t *topic) listedFrom() (limits map[int32]core.Offset) {
 	for i, p := range t.Partitions {

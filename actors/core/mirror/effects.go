@@ -112,6 +112,8 @@ type FetchTopic struct {
 	Accept []int32
 	// ListedFrom has, for some of them, the lowest offset that the operator was told would be given up.
 	ListedFrom map[int32]core.Offset
+	// Diverged lists partitions that wait for an operator's decision.
+	Diverged []int32
 	// WantsSync shortens the fetch wait of an asynchronous fetch, because promotion needs a fresh lag.
 	WantsSync bool
 	// Rejoins has an entry for each partition that existed here before the start.

@@ -73,7 +73,7 @@ func (w *turn) fetch() {
 		Incarnation: w.t.Incarnation, FollowUnclean: w.t.FollowUnclean || w.s.config[FollowUncleanSetting] == "true", Accept: w.t.accepting(), ListedFrom: w.t.listedFrom(),
 		Rejoins:   w.t.Rejoins,
 		WantsSync: w.t.wants() == TypeSync, Unfetched: w.t.unfetched(), Claimed: w.t.claimed(),
-		Unarmed: w.t.Clock == 0 && w.t.armed() == 0, Recopy: w.t.recopying(),
+		Unarmed: w.t.Clock == 0 && w.t.armed() == 0, Recopy: w.t.recopying(), Diverged: w.t.diverged(),
 	})
 }
 
