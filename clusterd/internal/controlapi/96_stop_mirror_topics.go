@@ -89,6 +89,9 @@ func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Desc
 			}
 			add(t.Name, t.Code, t.Text, t.Warning)
 		}
+		if cmd.Verb != mirror.VerbSwitchover && slices.ContainsFunc(answered.Topics, func(t mirror.TopicResult) bool { return t.Code == perr.None }) {
+			h.Witness.NoteStop(d.Mirror)
+		}
 		call.Reply(resp)
 	})
 }

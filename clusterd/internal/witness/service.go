@@ -111,6 +111,7 @@ type term struct {
 	answerIsNew   bool // the mirror has not been told
 	announced     announcement
 	deletedAt     time.Time // when an operator last deleted the mirror
+	stoppedAt     time.Time // when an operator last made a copy writable without a switchover
 	// loneWriter is the other site, if its entry said last that it acknowledges records without this one.
 	loneWriter core.ClusterID
 	// changesChecked is set once the count of changes has been compared, or the witness could not be read.

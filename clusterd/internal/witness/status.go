@@ -64,9 +64,10 @@ func (s *Service) Status() (status Status, _ bool) {
 	}
 	status = Status{Mirror: s.Mirror, Reason: "this node is not the controller"}
 	if t := s.current(); t != nil {
-		var announced, deleted bool
+		var announced, deleted, stopped bool
 		s.locked(func() {
-			announced, deleted = t.announced.lasts(s.env.Now()), !t.deletedAt.IsZero() && s.env.Since(t.deletedAt) <= staleAfter(t.timeout)
+			recent := func(at time.Time) bool { return !at.IsZero() && s.env.Since(at) <= staleAfter(t.timeout) }
+			announced, deleted, stopped = t.announced.lasts(s.env.Now()), recent(t.deletedAt), recent(t.stoppedAt)
 			if status, status.Timeout, status.Latency = t.status, t.timeout, t.latency; status.Ready && status.Source != status.Peer {
 				status.NoWayBack = t.noWayBack
 			}
@@ -78,6 +79,8 @@ func (s *Service) Status() (status Status, _ bool) {
 			status.Reason = "this site has not reached the witness yet"
 		case deleted && (readyAlone || status.Decides):
 			status.Ready, status.Decides, status.Reason = false, false, fmt.Sprintf(noMirrorText, s.Mirror)
+		case stopped && readyAlone && status.Source == status.Peer:
+			status.Ready, status.Reason = false, "a topic has just been made writable at the standby"
 		case (status.Ready || status.Decides) && s.env.Since(status.At) > staleAfter(status.Timeout):
 			status.Ready, status.Decides, status.Reason = false, false, "this site's last write to the witness is overdue"
 		case readyAlone && status.Source == s.Site.ID() && (announced || s.beganHandover(status)) && handoverEndsReadiness:
@@ -93,10 +96,19 @@ func (s *Service) Status() (status Status, _ bool) {
 
 // NoteDeletion ends "ready" at once, because a site without its mirror decides nothing. The service may be nil.
 func (s *Service) NoteDeletion(name core.MirrorName) {
+	s.changeTerm(name, func(t *term) { t.deletedAt = s.env.Now() })
+}
+
+// NoteStop ends the standby's "ready" at once after a stop or a failover, which need not have asked the witness.
+func (s *Service) NoteStop(name core.MirrorName) {
+	s.changeTerm(name, func(t *term) { t.stoppedAt = s.env.Now() })
+}
+
+func (s *Service) changeTerm(name core.MirrorName, change func(*term)) {
 	if s.Decides(name) {
 		s.locked(func() {
 			if s.term != nil {
-				s.term.deletedAt = s.env.Now()
+				change(s.term)
 			}
 		})
 	}

@@ -39,3 +39,14 @@ func TestPatternsDoNotChangeWhileAFailoverIsDue(t *testing.T) { // V8
 		}
 	})
 }
+
+func TestStandbyIsNotReadyOnceACopyIsMadeWritable(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.after(timeout, func() {})
+		before, _ := p.west.Status()
+		p.west.NoteStop("dr")
+		if after, _ := p.west.Status(); !before.Ready || after.Ready {
+			t.Errorf("before: %+v; after: %+v", before, after)
+		}
+	})
+}
