@@ -40,7 +40,7 @@ func (m *model) checkFailover(s *site, patterns mirror.PatternsDescription, stop
 	m.world.say("model: %s fails over: %s", s.id, stopping.Reason)
 	m.endPromises()
 	m.sites[s.index].automatic = core.IsAutomatic(stopping.Reason) && !m.world.ops.suspended.has(s.partner())
-	if !m.witnessed(s) || m.excuse(forced, m.exempt[chosenWriter] > 0 && !core.IsAutomatic(stopping.Reason)) {
+	if !m.witnessed(s) {
 		return
 	}
 	m.world.cover(coverWitnessedFailover)
