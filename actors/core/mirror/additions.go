@@ -58,6 +58,12 @@ func (w *turn) takesAddition() bool {
 	return found && w.s.sourceEntry.excuses(w.t)
 }
 
+// takesWholeAddition reports whether the beat that allows a failover shows that an addition has every acknowledged record.
+// Its partitions then count as armed, so the old source gives up their unacknowledged records without an operator.
+func (w *turn) takesWholeAddition(consent core.Consent) bool {
+	return w.takesAddition() && w.s.sourceEntry.settled && consent.Ticket != "" && consent.Ticket == w.s.ticket && w.t.phase() != Orphaned
+}
+
 // dropUncopied lets a failover pass a topic by that has no copy. The mirror forgets it, and it stays closed at the source.
 func (w *turn) dropUncopied() bool {
 	if !w.t.uncopied() || !w.s.sourceEntry.settled {

@@ -42,11 +42,23 @@ func TestAdditionsDoNotDelayAFailoverFromASettledSource(t *testing.T) { // V43
 		d.failOverWith(automatic("2"), false)
 		d.phase(Stopping)
 	}
+	if !newTopic.s.topics[topicNew].allArmed() || !grown.s.topics[topicA].allArmed() {
+		t.Error("the old source would need an operator to rejoin")
+	}
 	if got := newTopic.s.topics[topicNew]; got.Pending != pendingFailover {
 		t.Errorf("the old source is not told of the new topic: %+v", got)
 	}
 	if got := overLimit.s.topics[topicNew]; !got.deleted() {
 		t.Errorf("the topic without a copy is %s", got.phase())
+	}
+}
+
+func TestForcedFailoverDoesNotArmAnAddition(t *testing.T) { // V43
+	d, _ := withNewTopic(t, perr.None)
+	d.unready(true)
+	d.do(StopTopics{Verb: VerbFailover, Force: true, Topics: []core.TopicID{topicA, topicNew}})
+	if got := d.s.topics[topicNew]; got.phase() != Stopping || got.armed() != 0 {
+		t.Errorf("the source may have released the mirror since the last beat, and the new topic is %+v", got)
 	}
 }
 

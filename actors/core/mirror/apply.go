@@ -291,6 +291,9 @@ func (t *topic) applyStop(ev Event) bool {
 		t.Paused = false
 		t.Verb, t.Era = ev.Verb, max(t.Era, ev.Era)
 		t.MovedAtMs, t.MovedAutomatically = ev.AtMs, core.IsAutomatic(ev.Reason)
+		for i := int(t.Addition.From); ev.ArmsAddition && i < len(t.Partitions); i++ {
+			t.Partitions[i].Armed = true
+		}
 		if ev.Tell {
 			t.Pending, t.Generation = pendingFailover, t.Generation+1
 			t.attempt, t.sendDue = 0, 0

@@ -6,9 +6,11 @@ import "slices"
 // tick or a report about one partition does not copy the whole topic.
 func (w *turn) unshare(ev Event) {
 	records, measurements := true, true
-	switch ev.(type) {
-	case ClaimConfirmed, ClaimNoted, CommandSent, StepDriven, StopOpenedHW, TopicStopping, TopicStopped:
+	switch ev := ev.(type) {
+	case ClaimConfirmed, ClaimNoted, CommandSent, StepDriven, StopOpenedHW, TopicStopped:
 		return
+	case TopicStopping:
+		records, measurements = ev.ArmsAddition, false
 	case PartitionArmed, PartitionGated, PartitionFenced, PartitionsFenced, PartitionRaised, PartitionReset, TombstonesChecked:
 		measurements = false
 	case ProgressReported, EvidenceReported:

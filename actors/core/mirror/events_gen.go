@@ -2420,6 +2420,8 @@ type TopicStopping struct {
 	Reason string
 	// When a failover began, in Unix ms; 0 if not stated.
 	AtMs int64
+	// The witness has shown that the new partitions lack no acknowledged record.
+	ArmsAddition bool
 }
 
 // Default sets every field to its default.
@@ -2447,6 +2449,9 @@ func (m *TopicStopping) appendTo(b []byte, version int16, flexible bool) []byte 
 		if m.AtMs != 0 {
 			tags++
 		}
+		if m.ArmsAddition {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Reason != "" {
 			b = wire.AppendTag(b, 10500, func(b []byte) []byte {
@@ -2457,6 +2462,12 @@ func (m *TopicStopping) appendTo(b []byte, version int16, flexible bool) []byte 
 		if m.AtMs != 0 {
 			b = wire.AppendTag(b, 13650, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.AtMs)
+				return b
+			})
+		}
+		if m.ArmsAddition {
+			b = wire.AppendTag(b, 16300, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.ArmsAddition)
 				return b
 			})
 		}
@@ -2489,6 +2500,11 @@ func (m *TopicStopping) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 13650:
 				func(r *wire.Reader) {
 					m.AtMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16300:
+				func(r *wire.Reader) {
+					m.ArmsAddition = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -3,13 +3,14 @@ package mirror
 import (
 	"fmt"
 
+	"lockstep/actors/core"
 	"lockstep/protocol/perr"
 )
 
 // failover takes a topic over from a source that is lost (C8): legal from every state, and it sends no Unregister. The
 // standing registration is the fence: an isolated source cannot confirm anything that this copy does not have. The new
 // era is on disk before anything else happens; the old source is told until it answers, and stops producing then.
-func (w *turn) failover(reason string) TopicResult {
+func (w *turn) failover(consent core.Consent) TopicResult {
 	t := w.t
 	result := TopicResult{Topic: t.Topic, Name: t.Name}
 	switch p := t.phase(); {
@@ -25,7 +26,8 @@ func (w *turn) failover(reason string) TopicResult {
 	if w.inContact() && warnAliveSource {
 		result.Warning = w.aliveSource()
 	}
-	ev := TopicStopping{Topic: t.Topic, Verb: int8(VerbFailover), Era: t.Era, Reason: reason, AtMs: w.now.Wall, Tell: (t.Standing || t.Epoch != 0 || w.takesAddition()) && !t.deleted()}
+	ev := TopicStopping{Topic: t.Topic, Verb: int8(VerbFailover), Era: t.Era, Reason: consent.Reason, AtMs: w.now.Wall, Tell: (t.Standing || t.Epoch != 0 || w.takesAddition()) && !t.deleted()}
+	ev.ArmsAddition = w.takesWholeAddition(consent)
 	if raiseEraAtFailover {
 		ev.Era++
 	}

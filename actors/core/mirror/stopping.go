@@ -69,7 +69,7 @@ func (w *turn) leave(c StopTopics) TopicResult {
 	case VerbSwitchover:
 		return w.switchover()
 	case VerbFailover:
-		return w.failover(c.Consent.Reason)
+		return w.failover(c.Consent)
 	default:
 		return w.stop()
 	}

@@ -123,7 +123,6 @@ func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time, dela
 	if err != nil {
 		return fmt.Errorf("cannot describe the mirrors of cluster %s: %w", own.Mirror.SourceCluster, err)
 	}
-	t.armEmptyPartitions(remote.Mirrors)
 	idle := len(own.Mirror.Include) == 0 && !slices.ContainsFunc(own.Mirror.Topics, func(t mirror.TopicDescription) bool { return t.Phase != mirror.Stopped })
 	return admin.Rejoin{
 		Cluster: string(t.Site.ID()), Mirror: string(t.Mirror), Topics: topics, Idle: idle, Start: t.startWithout(own.Mirror.Exclude),

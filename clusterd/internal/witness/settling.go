@@ -6,9 +6,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/orders"
-	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
-	"lockstep/protocol/messages"
 )
 
 // Metadata is the part of metasync.Node that the service uses.
@@ -93,20 +91,3 @@ func (l *loop) beforeActing(kind decision, peer orders.WitnessEntry) {
 		l.Log.Warn("retention and compaction may be suspended after this failover", "mirror", string(l.Mirror), "error", err)
 	}
 }
-
-// armEmptyPartitions counts as armed the partitions that have no record here. A failover takes over new topics and
-// partitions before they are armed (V43), and an empty log has nothing to give up.
-func (t *term) armEmptyPartitions(remote []messages.DescribeClusterMirrorsResponseMirror) {
-	for _, m := range remote {
-		for _, topic := range m.Topics {
-			for i, p := range topic.Partitions {
-				if !p.Armed {
-					status, led := t.Site.LeaderStatus(core.PartitionID{Topic: topic.TopicId, Index: p.PartitionIndex})
-					topic.Partitions[i].Armed = led && isEmpty(status.View)
-				}
-			}
-		}
-	}
-}
-
-func isEmpty(log *partition.View) bool { return log != nil && log.LEO == 0 }
