@@ -19,7 +19,7 @@ func (s *State) describeBriefly(t *topic, now core.Now) TopicDescription {
 		return s.describeTopic(t, now, Describe{})
 	}
 	return TopicDescription{Topic: t.Topic, Name: t.Name, Phase: t.phase(), Desired: t.wants(), Paused: t.Paused, Verb: t.verb(),
-		Failing: slices.ContainsFunc(t.live, func(l live) bool { return l.failedAt != 0 || l.resuming }),
+		Failing: slices.ContainsFunc(t.live, func(l live) bool { return l.failedAt != 0 || l.resuming || l.at == 0 }),
 		Moving:  t.Pending == pendingSwitchover && t.phase() != Stopping,
 		Session: t.Session, Incarnation: t.Incarnation, SourceEpochChanges: t.sourceEpochChanges}
 }

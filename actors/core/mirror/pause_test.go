@@ -45,4 +45,7 @@ func TestResumedTopicCountsAsFailingUntilItsFirstResponse(t *testing.T) {
 	if d.progressOfAll(10, 10); failing() {
 		t.Fatal("it still counts as failing")
 	}
+	if d.restart(); !failing() {
+		t.Fatal("it counts as compared after a restart")
+	}
 }

@@ -29,9 +29,7 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 		return
 	}
 	if r.sourceRun.feed != u.cursor.feed {
-		if r.sourceRun.feed != uuid.Nil { // after a restart of this site, the partitions themselves wait to be compared
-			r.deferOffsets()
-		}
+		r.awaitComparison() // a restart of this site may hide one of the source
 		r.sourceRun = sourceRun{feed: u.cursor.feed, seenAt: r.inFlight.started}
 		// A restart of this site raises no doubt about the source.
 		r.sourceRun.trusted = r.name == r.WitnessedMirror && r.store.get(successKey(r.name)).TrustedFeed == u.cursor.feed
@@ -58,9 +56,9 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 	}
 }
 
-// deferOffsets keeps the offsets of a source that has restarted away from the copies. After a restore they count other
-// records, and the fetchers need some seconds to find that out.
-func (r *runner) deferOffsets() {
+// awaitComparison keeps the offsets and cleanup settings of a source that has restarted away from the copies. After a
+// restore they apply to other records, and the fetchers need some seconds to find that out.
+func (r *runner) awaitComparison() {
 	if r.name == r.WitnessedMirror {
 		return
 	}

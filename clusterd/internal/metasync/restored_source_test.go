@@ -73,6 +73,14 @@ func TestRestartOfTheStandbyRaisesNoDoubtAboutItsSource(t *testing.T) { // V45
 	}
 }
 
+func TestFirstReadAfterARestartAwaitsTheComparison(t *testing.T) { // V45
+	r, orders := newRunner(newFeedSource(t).Service, west.Mirror), &mirroredTopic{}
+	r.reader, r.inFlight, r.topics = &reader{}, &read{}, map[string]*mirroredTopic{"orders": orders}
+	if r.rejectIfRestored(t.Context(), &update{feed: true, cursor: cursor{feed: uuid.New()}}); !orders.uncompared {
+		t.Error("the source is trusted, although it may have been restored while this site was down")
+	}
+}
+
 func TestOtherCleanupSettingsOfARestartedSourceWaitForTheComparison(t *testing.T) { // V45
 	r := newRunner(newWitnessedSource(t).Service, west.Mirror)
 	before := topicSettings{"cleanup.policy": {Value: "delete"}}

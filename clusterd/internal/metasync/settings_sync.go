@@ -30,7 +30,7 @@ func (r *runner) syncSettings(ctx context.Context) error {
 	img := r.Cluster.Newest()
 	var due []*mirroredTopic
 	for _, t := range shell.Entries(r.env, r.topics) {
-		if t.follows() && r.readSince(t.since) && (t.planned == nil || t.skipped == nil || t.planned != img.Topics[t.Topic] || t.plannedAt != img.SettingsAt || t.skipped[""] == copiedBothWays || t.skipped[""] == awaitsComparison) {
+		if t.follows() && r.readSince(t.since) && (t.planned == nil || t.skipped == nil || t.planned != img.Topics[t.Topic] || t.plannedAt != img.SettingsAt || t.settingsWithheld) {
 			due = append(due, t)
 		}
 	}
@@ -89,10 +89,13 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 		local, key := img.Topics[t.Topic], topicKey(t.Topic)
 		settings := r.store.get(key).Settings
 		source, known := r.sourceOf(t)
-		if source.isCopy && r.isCopiedBySource(img, t) { // neither site writes, and the source may have gone back to older settings
+		switch t.settingsWithheld = true; {
+		case source.isCopy && r.isCopiedBySource(img, t): // neither site writes, and the source may have gone back to older settings
 			source.settings, source.problem = nil, copiedBothWays
-		} else if known && r.doubtsCleanup(t, settings, source.settings) {
+		case known && r.doubtsCleanup(t, settings, source.settings):
 			source.settings, source.problem = nil, awaitsComparison
+		default:
+			t.settingsWithheld = false
 		}
 		t.skipped, t.settingsMatch = map[string]string{}, known && source.settings != nil
 		if !t.settingsMatch {

@@ -20,9 +20,11 @@ type mirroredTopic struct {
 	openingAt time.Time // when the topic asked for its final copy
 	opened    bool      // the final copy is done
 	suspended bool
-	// uncompared is set from a resume, or a restart of a source without a witness, until the logs have been compared with it again.
+	// uncompared is set from a resume, or a restart of either site without a witness, until the logs have been compared with it again.
 	uncompared bool
-	trusted    bool // it fails over from a source that has acknowledged no setting that is not here
+	// settingsWithheld is set while the source's settings are not copied for a reason that can end without a change of them.
+	settingsWithheld bool
+	trusted          bool // it fails over from a source that has acknowledged no setting that is not here
 	// partitions is the count here before the topic was last described.
 	partitions int32
 
