@@ -268,7 +268,7 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 		for _, m := range slices.Concat(p.home.Mirrors, p.away.Mirrors) {
 			if m.MirrorName == r.Pair.Mirror && (m.SourceClusterId == p.home.cluster || m.SourceClusterId == p.away.cluster) {
 				had.include = union(had.include, m.IncludePatterns)
-				if follower := p.followerOf(m.SourceClusterId); follower.name != m.MirrorName {
+				if follower := p.followerOf(m.SourceClusterId); follower.name != m.MirrorName || !r.Witness && len(r.Topics) == 0 {
 					had.include = union(had.include, m.RetiredPatterns)
 				}
 			}

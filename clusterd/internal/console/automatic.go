@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/protocol/admin"
@@ -30,7 +31,7 @@ const throttleSetting = "replication.throttled.rate"
 var liftThrottle = step{"The mirror is throttled, and never catches up if producers write faster. If its lag does not fall, raise or remove the limit.",
 	mirrorsHere + "--alter {--mirror} --delete-config " + throttleSetting}
 
-var pairExcluded = step{"Mirror {mirror} excludes some of them. To protect them again, name them.", mirrorsHere + "--pair {--mirror} {--topics}{other-site} --timeout 30m"}
+var pairExcluded = step{"Mirror {mirror} excludes some of them. To protect them again, name them.", pairTopics}
 
 // The advice for a mirror with a witness.
 var (
@@ -105,7 +106,7 @@ func (a *assessment) advice(f *finding) []step {
 	case f.condition == catchingUp && m.Config[throttleSetting] != "":
 		return append(slices.Clip(f.remedies), liftThrottle)
 	case slices.Contains([]*condition{stopped, twoWriters, stoppedAtPeer, splitBrain, failedOver, switchedOver}, f.condition):
-		if selector := m.Patterns.Compile(); slices.ContainsFunc(f.topics, func(t *topic) bool { return selector.Excludes(t.name) }) {
+		if own := m.Patterns.Compile(); slices.ContainsFunc(f.topics, func(t *topic) bool { return own.Excludes(t.name) || a.excludedByFormerSource(t) }) {
 			return []step{pairExcluded}
 		}
 	}
@@ -154,6 +155,11 @@ func (a *assessment) advice(f *finding) []step {
 		}
 	}
 	return f.remedies
+}
+
+// excludedByFormerSource reports whether the site that this one took a topic over from leaves it out of its own mirror.
+func (a *assessment) excludedByFormerSource(t *topic) bool {
+	return a.image.PatternsOf(core.MirrorKey{Cluster: core.ClusterID(t.inbound.source), Mirror: core.MirrorName(t.inbound.mirror)}).Selector.Excludes(t.name)
 }
 
 // needsConsent reports whether the old source may have acknowledged records that are not here, and so does not rejoin.

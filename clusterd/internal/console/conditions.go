@@ -28,6 +28,7 @@ type step struct{ text, command string }
 const (
 	mirrorsHere = "clusterctl mirrors {connect} "
 	pairHere    = mirrorsHere + "--pair {--mirror}{other-site} --timeout 30m"
+	pairTopics  = mirrorsHere + "--pair {--mirror} {--topics}{other-site} --timeout 30m"
 	releaseRisk = "Or let producers continue without protection. First make sure that nobody is failing over to {destination}."
 )
 
@@ -135,7 +136,7 @@ var (
 		[]step{{"To protect them, unless a pattern excludes them:", mirrorsHere + "--start {--mirror} {--topics} --sync --wait"}}}
 	// The source may hold only the remains of a topic that this site took over and deleted, which --start would bring back.
 	noLongerMirrored = &condition{notMirrored.code, info, admin.ProtectionNotSync, notMirrored.summary,
-		"Mirror {mirror} no longer copies {topics} of {source}", notMirrored.detail, []step{pairAgain}}
+		"Mirror {mirror} no longer copies {topics} of {source}", notMirrored.detail, []step{{pairAgain.text, pairTopics}}}
 	selectedButMissing = &condition{"missing", critical, admin.ProtectionLost, "Matches a SYNC pattern, but is not mirrored",
 		"The SYNC patterns of mirror {mirror} miss {topics}", notMirrored.detail, []step{describeMirror, pairAgain}}
 	asyncStalled = &condition{"async-stalled", warning, admin.ProtectionAsync, "ASYNC, not copying",

@@ -83,7 +83,7 @@ func (a *assessment) assessStoppedAtPeer(t *topic, registrations []registration.
 
 var onlyAsync = &condition{code: asyncSource.code, severity: info, title: "The acks of {topics} do not wait for mirror {mirror}",
 	detail:   "Losing {site} can lose their newest records, or all of them if {destination} no longer copies them.",
-	remedies: []step{{"To protect them, at the cost of a round trip per ack:", mirrorsHere + "--pair {--mirror} {--topics}{other-site} --timeout 30m"}}}
+	remedies: []step{{"To protect them, at the cost of a round trip per ack:", pairTopics}}}
 
 // assessUnmirrored reports the topics without a SYNC mirror that no other problem names.
 func (a *assessment) assessUnmirrored() {

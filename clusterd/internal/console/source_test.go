@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
@@ -40,5 +41,17 @@ func TestSiteWhoseWitnessIsTurnedOffPromisesNothingAutomatic(t *testing.T) {
 		if rejoins == turnedOff || (status.AutomaticFailover == nil) != turnedOff || !strings.Contains(fmt.Sprint(status.Problems), f.failover.Reason) {
 			t.Errorf("turned off: %v; got %+v", turnedOff, status)
 		}
+	}
+}
+
+func TestAdviceNamesATopicThatTheFormerSourceExcludes(t *testing.T) {
+	f := newSite()
+	taken := mirror.TopicDescription{Topic: orders, Name: "orders", Phase: mirror.Stopped, Verb: mirror.VerbFailover, State: "the old source takes no more writes"}
+	f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: dr.Mirror, SourceCluster: dr.Cluster, Topics: []mirror.TopicDescription{taken}}}}
+	f.image.Mirrors = map[core.TopicID]image.MirrorTopic{orders: {Mirror: dr.Mirror, State: image.MirrorStopped}}
+	f.image.Patterns = []image.MirrorPatterns{{Key: dr, Selector: pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}, Exclude: []string{"orders"}}.Compile()}}
+	wantVerdict(t, f, "UNPROTECTED failed-over")
+	if p := (view{assessment: assess(f)}).status().Problems[0]; !strings.Contains(p.Remedies[0].Command, "--topics orders") || strings.Contains(p.Reason, taken.State) {
+		t.Errorf("got %+v", p)
 	}
 }

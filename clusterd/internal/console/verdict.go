@@ -157,7 +157,9 @@ func (a *assessment) assessWritable(t *topic, registrations []registration.Regis
 	}
 	if takenOver && len(t.legs) == 0 {
 		l := newLeg(t.inbound, takeoverCondition(t))
-		l.reason = t.copied.State
+		if l.reason = t.copied.State; a.excludedByFormerSource(t) {
+			l.reason = fmt.Sprintf("the mirror at %s excludes it, and its copy there may accept writes too", t.inbound.source)
+		}
 		t.legs, t.sync = []leg{l}, true
 		return
 	}
