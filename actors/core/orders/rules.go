@@ -57,5 +57,6 @@ const (
 	lostChangesAreBehind       = true // V21: a restored source would undo acknowledged admin changes and offsets at both sites
 	holdAdminResponses         = true // V40: with a witness, an admin change is acknowledged only once the standby has it
 	settingsNeedSettledSource  = true // V42: retention by an outdated setting would delete acknowledged records
+	readyNeedsSettledSource    = true // V42: a takeover before the source is settled may suspend retention
 	distrustRestoredSource     = true // V45: nothing is copied from a restarted source until its logs are confirmed
 )

@@ -13,6 +13,7 @@ const (
 	SwitchoverIsUnderWay
 	PatternsDiffer
 	TrustIsMissing
+	SourceIsUnsettled
 )
 
 // ObstacleTo judges a pair by the entries of a source and of the site that mirrors it. quiet is set if the one that does
@@ -33,6 +34,8 @@ func ObstacleTo(source, standby WitnessEntry, quiet bool) Obstacle {
 		return PatternsDiffer
 	case !source.Trusts || !standby.Trusts:
 		return TrustIsMissing
+	case !source.Source.Settled && source.Peer != "" && standby.Peer != "" && readyNeedsSettledSource: // a site of an older release never settles
+		return SourceIsUnsettled
 	}
 	return NoObstacle
 }

@@ -14,6 +14,7 @@ func TestPairIsReadyOnlyWithoutAnObstacle(t *testing.T) { // V24
 		SwitchoverIsUnderWay: func(_, standby *WitnessEntry) { standby.Destination.Handover = true },
 		PatternsDiffer:       func(source, _ *WitnessEntry) { source.Source.Patterns = "older" },
 		TrustIsMissing:       func(_, standby *WitnessEntry) { standby.Trusts = false },
+		SourceIsUnsettled:    func(source, standby *WitnessEntry) { source.Peer, standby.Peer = "west", "east" },
 	} {
 		source, standby := WitnessEntry{Trusts: true}, WitnessEntry{Trusts: true}
 		change(&source, &standby)

@@ -370,30 +370,3 @@ func TestAcceptedSourceServesItsChangesAgain(t *testing.T) {
 		}
 	}
 }
-
-func TestRestoredLoneWriterLearnsOfASwitchoverFromTheOtherSite(t *testing.T) {
-	for _, test := range []struct {
-		verb   mirror.Verb
-		err    error
-		behind bool
-	}{{mirror.VerbSwitchover, nil, true}, {mirror.VerbFailover, nil, false}, {mirror.VerbSwitchover, io.EOF, false}} {
-		run(t, func(t *testing.T, p *pair) {
-			p.west.stop()
-			p.east.stop()
-			p.after(0, func() {
-				p.east.contact, p.east.alone, p.east.selector = image.ContactUnknown, true, everything.Compile()
-			})
-			describe := func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
-				topic := peerTopic{TopicName: "orders", TopicId: orders1, Phase: mirror.Stopped.String(), Verb: test.verb.String(), Era: 1}
-				return &messages.DescribeClusterMirrorsResponse{Mirrors: []messages.DescribeClusterMirrorsResponseMirror{{MirrorName: "dr", Topics: []peerTopic{topic}}}}, test.err
-			}
-			east := New(Options{Site: p.east, Store: p.east, Mirror: "dr", Admin: Admin{DescribePeer: describe}, Log: slog.New(slog.DiscardHandler)})
-			go east.Run(t.Context())
-			img := p.east.Newest()
-			p.after(timeout, func() { img.Contact = p.east.contact })
-			if why := east.Withholds(img, orders1); (why != "") != test.behind || east.HoldsChange(img, "") != test.behind {
-				t.Errorf("%+v: a write gets %q", test, why)
-			}
-		})
-	}
-}

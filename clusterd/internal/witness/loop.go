@@ -328,6 +328,9 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 			refusal = cmp.Or(refusal, l.history.refuseRelease())
 		}
 		if refusal == "" {
+			refusal = l.refuseAfterTakeover(b)
+		}
+		if refusal == "" {
 			entry.Source.Alone, entry.Source.Problem = true, "the mirror was released: "+consent.Reason
 			entry.Source.AloneFirst = true
 		}

@@ -14,6 +14,7 @@ const (
 	laterStandbyTakesPrecedence = true // V21: the site that was the standby last has taken over since, whatever the witness has lost
 	turnedOffSiteAsksPeer       = true // V21: without its witness a restored site would serve beside the writer
 	loneWriterAsksPeer          = true // V21: a site that could not reach the witness during a switchover has no record of it there
+	restartedSourceAsksPeer     = true // V20: a witness that was restored can hide a takeover from a source that has restarted
 	patternsWaitForTakeover     = true // V8: a change that the source cannot confirm would cancel the failover that is due
 	successorShowsRestore       = true // V21: a site that has replaced its mirror since the backup would acknowledge alone
 	handoverKeepsGate           = true // V23: a release would leave each site with some of the topics

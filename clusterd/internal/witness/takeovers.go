@@ -2,6 +2,7 @@ package witness
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"lockstep/actors/core/image"
@@ -11,17 +12,16 @@ import (
 
 type peerTopic = messages.DescribeClusterMirrorsResponseTopic
 
-// laterTakeovers asks the other site which of the topics that this one would write alone it took over in a later era.
-func (s *Service) laterTakeovers(ctx context.Context, img *image.Image, config map[string]string) (taken []peerTopic, _ error) {
+// laterTakeovers asks the other site which of the named topics it took over in a later era.
+func (s *Service) laterTakeovers(ctx context.Context, img *image.Image, config map[string]string, names map[string]bool) (taken []peerTopic, _ error) {
 	remote, err := s.Admin.DescribePeer(ctx, config)
 	if err != nil {
 		return nil, err
 	}
-	lone := s.loneTopics(img)
 	for _, m := range remote.Mirrors {
 		for _, theirs := range m.Topics {
 			era := max(img.Sync[theirs.TopicId].Era, img.Mirrors[theirs.TopicId].Era)
-			if m.MirrorName == string(s.Mirror) && lone[theirs.TopicName] && theirs.Phase == mirror.Stopped.String() && theirs.Era > int64(era) {
+			if m.MirrorName == string(s.Mirror) && names[theirs.TopicName] && theirs.Phase == mirror.Stopped.String() && theirs.Era > int64(era) {
 				taken = append(taken, theirs)
 			}
 		}
@@ -32,11 +32,39 @@ func (s *Service) laterTakeovers(ctx context.Context, img *image.Image, config m
 // forgotSwitchover reports whether a site that starts as the lone writer has since handed a topic over. A switchover does
 // not need the witness, so the site's entry can be as old as its backup (V21).
 func (l *loop) forgotSwitchover(img *image.Image, m mirror.BeatBegun) bool {
-	if l.cleared.Load() || l.Admin.DescribePeer == nil || m.Config == nil || len(l.loneTopics(img)) == 0 || !loneWriterAsksPeer {
+	if l.cleared.Load() || !loneWriterAsksPeer {
 		return false
+	}
+	return slices.ContainsFunc(l.askForTakeovers(img, m, l.loneTopics(img)), func(t peerTopic) bool { return t.Verb == mirror.VerbSwitchover.String() })
+}
+
+// refuseAfterTakeover asks the other site before a release if that has not written to the witness during this run. Its
+// entry may then come from a backup of the witness, and be older than its takeover (V20).
+func (l *loop) refuseAfterTakeover(b observation) string {
+	if l.series.Saw(b.peer.WitnessEntry) || !restartedSourceAsksPeer {
+		return ""
+	}
+	img, gated := l.Site.Newest(), map[string]bool{}
+	for id, topic := range img.Topics {
+		if l.gates(img, id) && !img.Sync[id].Fence.Moved {
+			gated[topic.Name] = true
+		}
+	}
+	for _, t := range l.askForTakeovers(img, b.mirror, gated) {
+		if t.Verb != mirror.VerbStop.String() {
+			return fmt.Sprintf("the destination has taken topic %q over, although its entry at the witness does not show that", t.TopicName)
+		}
+	}
+	return ""
+}
+
+// askForTakeovers takes silence for none, because a writer must be able to restart while the other site is down.
+func (l *loop) askForTakeovers(img *image.Image, m mirror.BeatBegun, names map[string]bool) []peerTopic {
+	if l.Admin.DescribePeer == nil || m.Config == nil || len(names) == 0 {
+		return nil
 	}
 	ctx, cancel := l.env.WithTimeout(l.ctx, min(m.Timeout/4, storeTimeout))
 	defer cancel()
-	taken, _ := l.laterTakeovers(ctx, img, m.Config.Settings) // a writer must be able to restart while the other site is down
-	return slices.ContainsFunc(taken, func(t peerTopic) bool { return t.Verb == mirror.VerbSwitchover.String() })
+	taken, _ := l.laterTakeovers(ctx, img, m.Config.Settings, names)
+	return taken
 }

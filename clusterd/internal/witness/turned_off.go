@@ -44,14 +44,15 @@ func (t *term) findLaterTakeover() (topic string, _ error) {
 	ctx, cancel := t.env.WithTimeout(t.ctx, storeTimeout)
 	defer cancel()
 	img := t.Site.Newest()
-	if len(t.loneTopics(img)) == 0 {
+	lone := t.loneTopics(img)
+	if len(lone) == 0 {
 		return "", nil
 	}
 	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.BeginBeat{})
 	if err != nil || !own.Witnessed {
 		return "", err
 	}
-	taken, err := t.laterTakeovers(ctx, img, own.Config.Settings)
+	taken, err := t.laterTakeovers(ctx, img, own.Config.Settings, lone)
 	if len(taken) == 0 {
 		return "", err
 	}

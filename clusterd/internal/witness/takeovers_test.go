@@ -1,0 +1,65 @@
+package witness
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"testing"
+	"time"
+
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/protocol/messages"
+)
+
+func TestRestoredLoneWriterLearnsOfASwitchoverFromTheOtherSite(t *testing.T) {
+	for _, test := range []struct {
+		verb   mirror.Verb
+		err    error
+		behind bool
+	}{{mirror.VerbSwitchover, nil, true}, {mirror.VerbFailover, nil, false}, {mirror.VerbSwitchover, io.EOF, false}} {
+		run(t, func(t *testing.T, p *pair) {
+			p.west.stop()
+			p.east.stop()
+			p.after(0, func() {
+				p.east.contact, p.east.alone, p.east.selector = image.ContactUnknown, true, everything.Compile()
+			})
+			describe := describesTakeover(test.verb, 1, test.err)
+			east := New(Options{Site: p.east, Store: p.east, Mirror: "dr", Admin: Admin{DescribePeer: describe}, Log: slog.New(slog.DiscardHandler)})
+			go east.Run(t.Context())
+			img := p.east.Newest()
+			p.after(timeout, func() { img.Contact = p.east.contact })
+			if why := east.Withholds(img, orders1); (why != "") != test.behind || east.HoldsChange(img, "") != test.behind {
+				t.Errorf("%+v: a write gets %q", test, why)
+			}
+		})
+	}
+}
+
+func TestRestartedSourceAsksTheOtherSiteBeforeItReleases(t *testing.T) { // V20
+	for _, test := range []struct {
+		era      int64
+		err      error
+		releases bool
+	}{{1, nil, false}, {0, nil, true}, {1, io.EOF, true}} {
+		run(t, func(t *testing.T, p *pair) {
+			p.west.stop()
+			p.east.stop()
+			p.after(0, func() { p.linkDown = time.Now() })
+			describe := describesTakeover(mirror.VerbFailover, test.era, test.err)
+			go New(Options{Site: p.east, Store: p.east, Mirror: "dr", Admin: Admin{DescribePeer: describe}, Log: slog.New(slog.DiscardHandler)}).Run(t.Context())
+			p.after(2*timeout, func() {
+				if p.east.alone != test.releases {
+					t.Errorf("%+v: released: %t", test, p.east.alone)
+				}
+			})
+		})
+	}
+}
+
+func describesTakeover(verb mirror.Verb, era int64, err error) func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
+	return func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
+		topic := peerTopic{TopicName: "orders", TopicId: orders1, Phase: mirror.Stopped.String(), Verb: verb.String(), Era: era}
+		return &messages.DescribeClusterMirrorsResponse{Mirrors: []messages.DescribeClusterMirrorsResponseMirror{{MirrorName: "dr", Topics: []peerTopic{topic}}}}, err
+	}
+}
