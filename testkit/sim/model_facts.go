@@ -134,8 +134,8 @@ func (m *model) moveFacts(t *modelTopic, from, to *site, verb mirror.Verb) {
 			continue
 		}
 		owed, since := m.owedAfterMove(f, from, to, verb), "after a "+verb.String()
-		if f.kind == offsetFact && t.copies[from.index].dropped {
-			owed = min(owed, f.owed[to.index]) // deleting a topic deletes its offsets
+		if (f.kind == offsetFact || f.kind == settingFact && verb == mirror.VerbSwitchover) && t.copies[from.index].dropped {
+			owed = min(owed, f.owed[to.index]) // deleting a topic deletes the offsets and settings that the final read would copy
 		}
 		if owed > f.owed[to.index] && verb != mirror.VerbSwitchover {
 			since = "that was made just before a failover"
