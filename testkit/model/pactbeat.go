@@ -86,7 +86,7 @@ func (p *pact) finishBeat(i int, responds bool) {
 		if w.decisions[l.side] = l.consent; l.side == sourceSide {
 			p.beforeRelease(l)
 		} else if p.bounds.Witness.OlderSource {
-			w.changes.cleans = orders.WitnessView{Series: l.series, Peer: l.write.peer}.HasSettings()
+			w.changes.cleans = orders.WitnessView{Series: l.series, Peer: l.write.peer}.HasSettings(orders.WitnessEntry{})
 		}
 	}
 	l.write, l.consent = write{}, core.Consent{}

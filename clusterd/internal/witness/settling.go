@@ -24,7 +24,8 @@ type Metadata interface {
 // settling adds the question to the standby to orders.WitnessSettling (V41).
 type settling struct {
 	orders.WitnessSettling
-	observedAt time.Time
+	observedAt  time.Time
+	lastSettled orders.WitnessEntry // of the other site
 
 	confirmed chan error // of the newest question
 	cancel    context.CancelFunc
@@ -46,6 +47,7 @@ func (l *loop) settle(b *observation, key core.MirrorKey) {
 	// The time of the previous observation is known to precede this read of the witness.
 	if b.peer.Source.IsSettled() && b.next.Trusts {
 		l.Metadata.NoteSettledSource(s.observedAt)
+		s.lastSettled = b.peer.WitnessEntry
 	}
 	s.observedAt = l.env.Now()
 	facts := orders.SettlingFacts{HasSyncPattern: hasSyncPattern(l.Site.Newest(), key), HoldsChanges: l.Metadata.HoldsChanges(), KeepsClaim: l.history.keepsClaim()}
@@ -81,7 +83,7 @@ func (l *loop) beforeActing(kind decision, peer orders.WitnessEntry) {
 		l.settling.dropQuestion()
 		return
 	}
-	if l.Metadata == nil || !(orders.WitnessView{Series: l.series, Peer: peer}).HasSettings() {
+	if l.Metadata == nil || !(orders.WitnessView{Series: l.series, Peer: peer}).HasSettings(l.settling.lastSettled) {
 		return
 	}
 	// The failover needs the same disks, so giving up early on slow ones would not make it faster.

@@ -85,6 +85,28 @@ func TestStandbyThatHasOnlyRestartedTrustsItsSettings(t *testing.T) { // V42
 	}
 }
 
+func TestStandbyRemembersThatItsSourceWasSettled(t *testing.T) { // V42
+	for name, row := range map[string]struct {
+		change  func(*orders.WitnessEntry)
+		trusted int
+	}{
+		"it has only forgotten":   {func(*orders.WitnessEntry) {}, 1},
+		"it has registered again": {func(e *orders.WitnessEntry) { e.History.Registered++ }, 0},
+		"it has other patterns":   {func(e *orders.WitnessEntry) { e.Source.Patterns = "newer" }, 0},
+		"it is alone":             {func(e *orders.WitnessEntry) { e.Source.Alone = true }, 0},
+		"it is another site":      {func(e *orders.WitnessEntry) { e.Site = "wiped" }, 0},
+	} {
+		calls := 0
+		l := newLoop(New(Options{Site: &site{}, Metadata: trustCounter{calls: &calls}}).newTerm(t.Context()))
+		l.settling.lastSettled.Source.Settled = true
+		var source orders.WitnessEntry
+		row.change(&source)
+		if l.beforeActing(failover, source); calls != row.trusted {
+			t.Errorf("%s: the settings were trusted %d times", name, calls)
+		}
+	}
+}
+
 func TestSourceStaysAloneUntilTheStandbyHasConfirmed(t *testing.T) { // V41
 	synctest.Test(t, func(t *testing.T) {
 		s := slowStandby{site: &site{peer: "west"}, confirm: make(chan error)}
