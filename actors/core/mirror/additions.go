@@ -39,7 +39,9 @@ func (e sourceEntry) excuses(t *topic) bool {
 func established(topics []*topic, source sourceEntry) []*topic {
 	list := make([]*topic, 0, len(topics))
 	for _, t := range topics {
-		if from, found := t.added(); !found || !source.excuses(t) {
+		if !source.excuses(t) {
+			list = append(list, t)
+		} else if from, found := t.added(); !found {
 			list = append(list, t)
 		} else if from > 0 {
 			before := *t

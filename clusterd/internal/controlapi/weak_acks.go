@@ -24,9 +24,14 @@ func (h *Handlers) UpgradesWeakAcks(topic core.TopicID) bool {
 	}
 	// The pair's failback mirror counts too, because it fails over without --force (V10).
 	return slices.ContainsFunc(gates, func(g image.Gate) bool {
-		return h.hasWitness() && h.Witness.Mirror.Covers(g.Key.Mirror) || slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
-			return p.Witnessed && p.Key.Cluster == g.Key.Cluster && p.Key.Mirror.Covers(g.Key.Mirror)
-		})
+		return h.hasWitness() && h.Witness.Mirror.Covers(g.Key.Mirror) || recordsWitness(img, g.Key)
+	})
+}
+
+// recordsWitness reports whether the registered patterns show that a mirror belongs to a pair with a witness.
+func recordsWitness(img *image.Image, key core.MirrorKey) bool {
+	return slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
+		return p.Witnessed && p.Key.Cluster == key.Cluster && p.Key.Mirror.Covers(key.Mirror)
 	})
 }
 
