@@ -65,22 +65,55 @@ func (s *State) inherit(c Inherit, now core.Now) (out outcome) {
 	first, added := s.retireReplaced(c, now, &out), int64(0)
 	for _, found := range c.Transactions {
 		key := inheritedKey(found.Record.ID, found.Record.ProducerID)
-		next, changed := found.merge(s.txns[key])
-		next.ID, next.InheritedID, next.StartMs, next.UpdatedMs = key, found.Record.ID, now.Wall, now.Wall
+		old := s.txns[key]
+		next, changed := found.merge(old)
+		next.ID, next.InheritedID = key, found.Record.ID
 		// A full shard loses only the answer to a repeated EndTxn.
-		if code, _ := s.noRoom(added + next.bytes()); !changed || code != perr.None && next.ended() && s.txns[key] == nil {
+		if code, _ := s.noRoom(added + next.bytes()); !changed || code != perr.None && next.ended() && old == nil {
 			continue
 		}
-		added += next.bytes()
-		t := s.begin(key, now)
-		t.happen(TransactionInherited{Record: next})
-		t.restart()
-		t.finish()
-		first = t.join(&out, first)
+		for _, r := range besideUnfinished(next, old) {
+			r.StartMs, r.UpdatedMs, added = now.Wall, now.Wall, added+r.bytes()
+			t := s.begin(r.ID, now)
+			t.happen(TransactionInherited{Record: r})
+			t.restart()
+			t.finish()
+			first = t.join(&out, first)
+		}
 	}
 	s.arm(&out, first)
 	answer(&out, Inherited{Ref: c.Ref})
 	return out
+}
+
+// besideUnfinished returns the records to store when next arrives for a producer that has old. If those are two
+// transactions, the earlier one ends under a key of its own. Otherwise a topic that has not moved with the later one
+// would never get its marker.
+func besideUnfinished(next TransactionRecord, old *TransactionRecord) (changed []TransactionRecord) {
+	if old == nil || old.ended() || old.Number == next.Number || !displacedTransactionEnds {
+		return []TransactionRecord{next}
+	}
+	earlier, later := next, *old
+	if old.Number < next.Number {
+		earlier, later, changed = *old, next, []TransactionRecord{next}
+	}
+	earlier.ID = fmt.Sprintf("%s%d.%d/%s", inheritedPrefix, earlier.ProducerID, earlier.Number, earlier.InheritedID)
+	earlier.Partitions = without(earlier.Partitions, later.Partitions)
+	if len(earlier.Partitions) == 0 {
+		return changed
+	}
+	if earlier.phase() == Ongoing {
+		earlier.abort()
+	}
+	return append(changed, earlier)
+}
+
+func without(partitions, others []PartitionRecord) []PartitionRecord {
+	known := make(map[PartitionRecord]bool, len(others))
+	for _, p := range others {
+		known[p] = true
+	}
+	return slices.DeleteFunc(slices.Clone(partitions), func(p PartitionRecord) bool { return known[p] })
 }
 
 // restart begins the timeout or the markers of a record that was replaced.
@@ -115,11 +148,7 @@ func (found Resolution) merge(old *TransactionRecord) (next TransactionRecord, c
 				next.Phase = int8(PrepareCommit)
 			}
 		}
-		known := map[PartitionRecord]bool{}
-		for _, p := range next.Partitions {
-			known[p] = true
-		}
-		next.Partitions = slices.Concat(next.Partitions, slices.DeleteFunc(slices.Clone(old.Partitions), func(p PartitionRecord) bool { return known[p] }))
+		next.Partitions = slices.Concat(next.Partitions, without(old.Partitions, next.Partitions))
 	}
 	if len(next.Partitions) == 0 && next.phase().prepared() {
 		next = *next.after(TransactionCompleted{ID: next.ID})

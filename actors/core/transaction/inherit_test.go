@@ -157,6 +157,25 @@ func TestPartitionThatMovesLaterGetsTheSameOutcome(t *testing.T) {
 	}
 }
 
+func TestEarlierInheritedTransactionEndsBesideALaterOne(t *testing.T) { // X12
+	earlier, later := logOf(1, partition.Undecided), logOf(2, partition.Undecided, numbered(11))
+	for _, moves := range [][2]Log{{earlier, later}, {later, earlier}} {
+		w := newWorld(t)
+		w.inherit(moves[0])
+		w.inherit(moves[1])
+		for _, want := range []struct {
+			topic  core.TopicID
+			commit bool
+		}{{earlier.Partition.Topic, false}, {later.Partition.Topic, true}} {
+			if len(w.markers) != 1 || w.markers[0].(WriteMarker).Partition.Topic != want.topic || w.markers[0].(WriteMarker).Commit != want.commit {
+				t.Fatalf("markers %+v, want %+v", w.markers, want)
+			}
+			w.settle(MarkerCommitted)
+			w.end(sink, true, false)
+		}
+	}
+}
+
 func TestSuccessorAbortsTheInheritedTransaction(t *testing.T) {
 	w := newWorld(t)
 	w.inherit(logOf(1, partition.Undecided))

@@ -10,6 +10,7 @@ const (
 	openWithOffsetsAborts    = true // X10: an undecided transaction has left its offsets at the source
 	incompleteCopyAborts     = true // X11: a transaction is not committed where records or its name may be missing
 	inheritedKeepsOutcome    = true // X12: partitions that move later get the outcome of those that moved first
+	displacedTransactionEnds = true // X12: a topic that did not move with the later transaction would stay unstable for good
 	inheritedStaysCovered    = true // X13: an inherited transaction takes nothing that the next move would leave behind
 	ownMarkersComeFirst      = true // X13: nor a partition in which a failback's abort may still arrive
 	successorEndsInherited   = true // X14: a new producer of the id ends what the old one left open
