@@ -236,7 +236,7 @@ func (v WitnessView) Restored(claimedMs int64, heard bool) bool {
 
 // RefuseRelease says why the site may not announce a release, or returns "".
 func (v WitnessView) RefuseRelease(automatic bool) string {
-	if (v.Peer.Destination.Alone || v.Peer.Destination.Writes) && onlyOneSiteAlone {
+	if (v.Peer.Destination.Alone || v.Peer.Destination.Writes) && !v.Peer.IsRestoredStandby() && onlyOneSiteAlone {
 		return "the destination has taken over, does not mirror this site, or has records that this site has lost"
 	}
 	return v.distrust(automatic)

@@ -12,5 +12,5 @@ func (v WitnessView) AloneFirst(next WitnessEntry, hasSyncPattern, wrote bool) b
 
 // IsOverruledBy reports whether a source that acknowledges alone must leave the clients to a site that failed over by force.
 func (e WitnessEntry) IsOverruledBy(peer WitnessEntry) bool {
-	return e.Source.AloneFirst && !peer.Source.AloneFirst && peer.Destination.FailedOver && forcedFailoverClosesSource
+	return e.Source.AloneFirst && !peer.Source.AloneFirst && peer.Destination.FailedOver && !peer.IsRestoredStandby() && forcedFailoverClosesSource
 }

@@ -20,6 +20,8 @@ type WitnessHistory struct {
 	// Behind is set while the site has less than an earlier run had. Rewound is set too if its journal is that old.
 	Behind  bool `json:"behind,omitempty"`
 	Rewound bool `json:"rewound,omitempty"`
+	// WasStandby is set too if it was the standby until the restore, and its journal is that of a writer.
+	WasStandby bool `json:"wasStandby,omitempty"`
 	// Changes is a durable count that rises within a second of each admin change or offset commit. LostChanges is set
 	// while the site is behind because it has fewer, and only its standby has the rest.
 	Changes     int64 `json:"changes,omitempty"`
@@ -32,6 +34,12 @@ type WitnessHistory struct {
 
 // CopyIsReady reports whether nothing about a standby's own copy speaks against a takeover.
 func (e WitnessEntry) CopyIsReady() bool { return e.Destination.Problem == "" || e.History.TakesOver }
+
+// IsRestoredStandby reports whether a site looks like a writer only because of its backup. It has not taken over, and
+// acknowledges nothing (V21).
+func (e WitnessEntry) IsRestoredStandby() bool {
+	return e.History.Behind && e.History.WasStandby && restoredStandbyIsReleased
+}
 
 // WitnessOffset is a position in a partition. The zero value stands for none.
 type WitnessOffset struct {
@@ -68,6 +76,7 @@ func (e WitnessEntry) Recall(journal WitnessEntry) WitnessHistory {
 	// A site that has become the standby since an earlier restore has issued no registration that would show this one.
 	wasStandby := e.Run != "" && e.Destination.Follows() && journal.Destination.Alone && e.ClaimedMs > journal.ClaimedMs
 	h.Behind = h.Behind || h.Rewound || wasStandby && olderJournalIsBehind
+	h.WasStandby = h.WasStandby || wasStandby
 	return h
 }
 

@@ -139,3 +139,17 @@ func TestSourceWithFewerChangesThanItsEntryIsBehind(t *testing.T) { // V21
 		}
 	}
 }
+
+func TestWriterReleasesAStandbyThatWasRestoredToItsTimeAsTheWriter(t *testing.T) { // V21
+	beat := WitnessBeat{Run: "west", Beat: 1}
+	for _, tookOver := range []bool{false, true} {
+		earlier := WitnessEntry{WitnessBeat: beat, ClaimedMs: 5, Destination: WitnessClaim{Alone: tookOver}, History: WitnessHistory{Registered: 2}}
+		restored := WitnessEntry{WitnessBeat: beat, Destination: WitnessClaim{Alone: true, FailedOver: true}}
+		restored.History = earlier.Recall(restored)
+		writer := WitnessEntry{WitnessBeat: WitnessBeat{Run: "east"}, Source: WitnessClaim{AloneFirst: true}}
+		refusal := WitnessView{Own: writer, Peer: restored}.RefuseRelease(false)
+		if !restored.History.Behind || (refusal != "") != tookOver || writer.IsOverruledBy(restored) != tookOver {
+			t.Errorf("it had taken over: %t; the release is refused with %q", tookOver, refusal)
+		}
+	}
+}

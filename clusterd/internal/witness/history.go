@@ -121,8 +121,9 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		l.Log.Warn("this site "+behindText+", until it is the standby or the standby has confirmed its logs", "mirror", string(l.Mirror))
 	case l.caughtUp(*b, img, key):
 		l.Log.Info("this site has recovered from its restore", "mirror", string(l.Mirror))
-		h.Behind, h.Rewound, h.follows, h.followed, h.pending = false, false, false, 0, false
+		h.Behind, h.Rewound, h.WasStandby, h.follows, h.followed, h.pending = false, false, false, false, 0, false
 	}
+	h.WasStandby = h.WasStandby && b.mirror.Alone // once it follows again, a takeover is a real one
 	l.watchChanges(*b)
 	if !h.Rewound {
 		h.Registered = registered

@@ -287,7 +287,7 @@ func (l *loop) beat(b observation, operator *request) error {
 	}
 	l.locked(func() {
 		l.timeout = timeout
-		noteStart(&l.peerAloneSince, !b.peer.Destination.Follows(), sent)
+		noteStart(&l.peerAloneSince, !b.peer.Destination.Follows() && !b.peer.IsRestoredStandby(), sent)
 		if entry.Trusts && !orders.HandoverStalls(entry, b.peer.WitnessEntry) && (!b.peer.Destination.Alone && !b.peer.Source.Writes || !vouchOnlyIfFollowed) {
 			l.vouched = sent
 		}
