@@ -137,6 +137,26 @@ func TestRetentionAndTheRejoinDoNotWaitAfterAFailover(t *testing.T) { // V42
 	}
 }
 
+func TestWriterThatRestartsWithOtherDefaultsIsReadyOnceTheStandbyHasThem(t *testing.T) { // V41
+	testenv.Long(t)
+	t.Parallel()
+	east, west := readyPair(t, site.StartEtcd(t, 1).Endpoints())
+	east.Kill()
+	east.Args = append(east.Args, "--set", "log.retention.ms=-1")
+	east.restart(t)
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
+		state, err := east.Admin.AutomaticFailover(t.Context())
+		if err == nil && state.Ready {
+			break
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("east is not ready: %+v, %v", state, err)
+		}
+	}
+	east.Kill()
+	west.awaitSetting(t, "orders", "retention.ms", "-1")
+}
+
 func TestTopicOverTheStandbysLimitHoldsUpNoOther(t *testing.T) { // V43
 	testenv.Long(t)
 	t.Parallel()

@@ -85,6 +85,8 @@ type WitnessClaim struct {
 	SettledBefore bool `json:"settledBefore,omitempty"`
 	// Patterns is the digest of the mirror's patterns as the site knows them.
 	Patterns string `json:"patterns"`
+	// Defaults is the digest of the topic defaults in a source's flags, which a restart changes without an admin request (V41).
+	Defaults string `json:"defaults,omitempty"`
 	// Problem says why a source is alone, or why a destination is not ready to fail over.
 	Problem string `json:"problem,omitempty"`
 }

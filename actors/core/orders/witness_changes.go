@@ -36,7 +36,7 @@ func AcknowledgesAlone(img *image.Image, key core.MirrorKey, name string) bool {
 func (v WitnessView) HasSettings(settled WitnessEntry) bool {
 	// A source that restarts at an emptied witness forgets that it was settled. It cannot have been alone since without a new registration.
 	unchanged := settled.Source.IsSettled() && settled.Site == v.Peer.Site && settled.Source.Patterns == v.Peer.Source.Patterns &&
-		settled.History.Registered == v.Peer.History.Registered
+		settled.Source.Defaults == v.Peer.Source.Defaults && settled.History.Registered == v.Peer.History.Registered
 	// A restored source cannot become settled again after a restart of this site, which copies nothing from it (V45).
 	current := v.Peer.Source.Settled || unchanged || v.Peer.Source.SettledBefore && v.Series.Resumed || v.Peer.History.Behind
 	return current && !v.Peer.Source.Alone || !settingsNeedSettledSource

@@ -10,12 +10,12 @@ type WitnessSettling struct {
 	subject settlingSubject
 	owed    bool // the site has acted alone, and the standby has not confirmed since
 	settled bool
-	// settledFor is the site id of the standby that confirmed last, until the site is alone or the patterns change.
+	// settledFor is the site id of the standby that confirmed last, until the site is alone or its patterns or defaults change.
 	settledFor string
 }
 
 // settlingSubject is what a confirmation is about. A standby that runs anew may have lost its disks.
-type settlingSubject struct{ patterns, run string }
+type settlingSubject struct{ patterns, defaults, run string }
 
 // SettlingFacts is what a beat knows beside the entries.
 type SettlingFacts struct {
@@ -35,13 +35,13 @@ func (s *WitnessSettling) ActsAlone() {
 // the witness.
 func (s *WitnessSettling) Settle(own WitnessEntry, next *WitnessEntry, f SettlingFacts) (ask bool) {
 	if !s.began {
-		s.subject, s.owed, s.settled = settlingSubject{own.Source.Patterns, own.AdmittedRun}, own.Source.Alone, own.Source.IsSettled()
+		s.subject, s.owed, s.settled = settlingSubject{own.Source.Patterns, own.Source.Defaults, own.AdmittedRun}, own.Source.Alone, own.Source.IsSettled()
 		if s.settled || own.Source.SettledBefore {
 			s.settledFor = own.Peer
 		}
 	}
 	claim, before := &next.Source, s.subject
-	s.began, s.subject = true, settlingSubject{claim.Patterns, next.AdmittedRun}
+	s.began, s.subject = true, settlingSubject{claim.Patterns, claim.Defaults, next.AdmittedRun}
 	switch {
 	case claim.Alone || !f.HasSyncPattern:
 		s.ActsAlone()
@@ -53,7 +53,7 @@ func (s *WitnessSettling) Settle(own WitnessEntry, next *WitnessEntry, f Settlin
 	}
 	if s.settled {
 		s.settledFor = next.Peer
-	} else if s.subject.patterns != before.patterns {
+	} else if s.subject.patterns != before.patterns || s.subject.defaults != before.defaults {
 		s.settledFor = ""
 	}
 	claim.SettledBefore = !s.settled && s.settledFor != "" && s.settledFor == next.Peer

@@ -2,11 +2,15 @@ package metasync
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
+	"fmt"
+	"hash/fnv"
 	"slices"
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
@@ -30,6 +34,19 @@ func (n *Node) HoldsChanges() bool {
 	}
 	_, holds := s.standbyOf(s.Cluster.Newest())
 	return holds
+}
+
+// DefaultsDigest identifies the defaults that mirrors copy, as far as they come from the flags of this process.
+func (n *Node) DefaultsDigest() string {
+	layers, digest := n.Service().Cluster.Brokers()[0].Layers(&image.Image{}, nil), fnv.New64a()
+	for _, spec := range controller.Settings {
+		if slices.Contains(dataSettings, spec.Name) {
+			if value, _ := spec.Find(layers); value != "" {
+				_, _ = fmt.Fprintln(digest, spec.Name, value) // a hash cannot fail
+			}
+		}
+	}
+	return hex.EncodeToString(digest.Sum(nil))
 }
 
 // HasWaitingChange reports whether a client's change is waiting for the standby.

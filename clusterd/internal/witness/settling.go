@@ -12,6 +12,7 @@ import (
 // Metadata is the part of metasync.Node that the service uses.
 type Metadata interface {
 	HoldsChanges() bool
+	DefaultsDigest() string
 	HasWaitingChange() bool
 	AwaitCompleteStandby(context.Context) error
 	TrustSettings(context.Context) error
@@ -49,7 +50,9 @@ func (l *loop) settle(b *observation, key core.MirrorKey) {
 		l.Metadata.NoteSettledSource(s.observedAt)
 		s.lastSettled = b.peer.WitnessEntry
 	}
-	s.observedAt = l.env.Now()
+	if s.observedAt = l.env.Now(); !l.history.keepsClaim() && otherDefaultsUnsettle {
+		b.next.Source.Defaults = l.Metadata.DefaultsDigest()
+	}
 	facts := orders.SettlingFacts{HasSyncPattern: hasSyncPattern(l.Site.Newest(), key), HoldsChanges: l.Metadata.HoldsChanges(), KeepsClaim: l.history.keepsClaim()}
 	select {
 	case err := <-s.confirmed:

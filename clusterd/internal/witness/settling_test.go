@@ -15,10 +15,12 @@ import (
 type slowStandby struct {
 	*site
 	Metadata
-	confirm chan error
+	confirm  chan error
+	defaults string
 }
 
 func (s slowStandby) SinceLastRead() time.Duration { return time.Second }
+func (s slowStandby) DefaultsDigest() string       { return s.defaults }
 func (s slowStandby) HoldsChanges() bool           { return true }
 
 func (s slowStandby) AwaitCompleteStandby(ctx context.Context) error {
@@ -93,6 +95,7 @@ func TestStandbyRemembersThatItsSourceWasSettled(t *testing.T) { // V42
 		"it has only forgotten":   {func(*orders.WitnessEntry) {}, 1},
 		"it has registered again": {func(e *orders.WitnessEntry) { e.History.Registered++ }, 0},
 		"it has other patterns":   {func(e *orders.WitnessEntry) { e.Source.Patterns = "newer" }, 0},
+		"it has other defaults":   {func(e *orders.WitnessEntry) { e.Source.Defaults = "newer" }, 0},
 		"it is alone":             {func(e *orders.WitnessEntry) { e.Source.Alone = true }, 0},
 		"it is another site":      {func(e *orders.WitnessEntry) { e.Site = "wiped" }, 0},
 	} {
@@ -135,6 +138,11 @@ func TestSourceStaysAloneUntilTheStandbyHasConfirmed(t *testing.T) { // V41
 		beat("confirmed", false, orders.WitnessClaim{Settled: true})
 		restart()
 		beat("restarted once more", false, orders.WitnessClaim{Settled: true})
+		s.defaults = "others"
+		restart()
+		beat("restarted with other flags", false, orders.WitnessClaim{})
+		s.confirm <- nil
+		beat("those are confirmed", false, orders.WitnessClaim{Settled: true})
 		standbyRun = "another"
 		beat("the standby runs anew", false, orders.WitnessClaim{SettledBefore: true})
 		standby = "wiped"
