@@ -30,6 +30,15 @@ func TestLeaderLowersGroupOffsetsBeforeItWritesAfterALoss(t *testing.T) {
 	}
 }
 
+func TestLossIsRepairedAgainWhenTheWritesReturn(t *testing.T) { // X25
+	lead := Lead{Epoch: 6, Unclean: 7, Replicas: []core.ReplicaID{1}, Fence: Fence{Number: 1, Code: perr.NotLeaderOrFollower, Final: true}}
+	b := leader(t).produce(-1, -1, -1, 3).restarted().do(lead).do(OffsetsLowered{Epoch: 6})
+	lead.Fence = Fence{}
+	if _, asked := effect[LowerOffsets](b.do(lead)); !asked {
+		t.Error("the transactions that the loss has opened stay open")
+	}
+}
+
 func TestTakeoverOfAnUnfinishedRecopyLowersGroupOffsets(t *testing.T) {
 	b := mirrored(t, 7, 7, 7).after(LogTruncated{From: 3, To: 1})
 	lead := Lead{Epoch: 1024, Role: Mirroring, Session: 2, Replicas: []core.ReplicaID{1}}

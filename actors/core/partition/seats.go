@@ -28,8 +28,10 @@ func (d *decision) lead(c Lead) {
 		if moved && c.Fence.Final && role == Writable && c.Role == Writable {
 			d.failMarkers(c.Fence)
 		}
+		// A log that has moved takes no markers, so the transactions that a loss has opened again are aborted now (X25).
+		returned := s.fence.Final && !c.Fence.Final
 		d.emit(LeadUpdated{Lead: c})
-		if role != c.Role || moved {
+		if role != c.Role || moved || returned {
 			d.wakeAll()
 			d.checkGroupOffsets(c)
 		}
