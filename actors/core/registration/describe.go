@@ -76,7 +76,7 @@ func describe(s *State) (d Description) {
 		r := s.successions[id]
 		row := Succession{
 			Topic: id, Name: r.Name, Standing: r.standing(), Era: r.Era, By: r.by(), Next: r.Next, Planned: r.Planned,
-			Text: r.Text, Ignored: s.ignored[id],
+			Text: r.Text, Ignored: s.ignored[id].count,
 		}
 		for _, e := range r.Ends {
 			row.Ends = append(row.Ends, End(e))

@@ -94,7 +94,10 @@ type FenceAwaited struct {
 type FenceAnswered struct{ Ref core.RequestID }
 
 // EraIgnored counts claims of an era by somebody who may not make it.
-type EraIgnored struct{ Topic core.TopicID }
+type EraIgnored struct {
+	Topic core.TopicID
+	By    core.ClusterID
+}
 
 func (ReleaseArmed) isEvent()     {}
 func (PromiseNoted) isEvent()     {}

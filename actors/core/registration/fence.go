@@ -144,7 +144,7 @@ func (s *State) decideClaim(c SupersedeTopic, answer SupersedeAnswered) (out out
 		out = s.answerAsking(out, c.Topic)
 		return reply(out, s.after(out.Events, c.Topic).outcomeOf(answer, c.Key))
 	}
-	out.Events = append(out.Events, EraIgnored{Topic: c.Topic})
+	out.Events = append(out.Events, EraIgnored{Topic: c.Topic, By: c.Key.Cluster})
 	return reply(out, answer)
 }
 

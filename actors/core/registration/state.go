@@ -41,7 +41,7 @@ type State struct {
 	// Soft: leaders report again, a destination asks again.
 	draining map[core.TopicID]draining
 	asking   waiters[FenceAwaited]
-	ignored  map[core.TopicID]int64 // claims of an era that were not obeyed
+	ignored  map[core.TopicID]ignoredClaims // claims of an era that were not obeyed
 }
 
 type mirror struct {
@@ -86,7 +86,7 @@ func newState(cluster string) *State {
 		told:     map[LedgerKey]core.ReleaseNumber{},
 		leaveBy:  map[LedgerKey]int64{},
 
-		successions: map[core.TopicID]SuccessionRecord{}, draining: map[core.TopicID]draining{}, ignored: map[core.TopicID]int64{},
+		successions: map[core.TopicID]SuccessionRecord{}, draining: map[core.TopicID]draining{}, ignored: map[core.TopicID]ignoredClaims{},
 	}
 }
 

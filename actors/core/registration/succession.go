@@ -97,6 +97,12 @@ func (d draining) with(r FenceReport) draining {
 	return d
 }
 
+// ignoredClaims are the takeovers of a topic that this cluster has not obeyed.
+type ignoredClaims struct {
+	count int64
+	by    core.ClusterID // empty if several clusters made them
+}
+
 func (s *State) applySuccession(ev Event) bool {
 	switch ev := ev.(type) {
 	case TopicFenced:
@@ -104,6 +110,9 @@ func (s *State) applySuccession(ev Event) bool {
 		r.Topic, r.Name, r.Standing, r.Number, r.Text = ev.Topic, ev.Name, int8(Fenced), ev.Number, ""
 		r.Cluster, r.Mirror, r.Next, r.Planned = ev.Cluster, ev.Mirror, ev.Era, true
 		r.Generation, r.Ends = ev.Generation, nil
+		if s.ignored[ev.Topic].by == ev.Cluster {
+			delete(s.ignored, ev.Topic) // a cluster that asks for a switchover has become a copy again
+		}
 		s.successions[ev.Topic] = r
 		s.fences = max(s.fences, ev.Number)
 		delete(s.draining, ev.Topic)
@@ -139,7 +148,11 @@ func (s *State) applySuccession(ev Event) bool {
 	case FenceAnswered:
 		s.asking.remove(ev.Ref)
 	case EraIgnored:
-		s.ignored[ev.Topic]++
+		before := s.ignored[ev.Topic]
+		if before.count > 0 && before.by != ev.By {
+			ev.By = ""
+		}
+		s.ignored[ev.Topic] = ignoredClaims{count: before.count + 1, by: ev.By}
 	default:
 		return false
 	}

@@ -215,3 +215,16 @@ func TestAnyPrefixOfAMoveResumes(t *testing.T) {
 		}
 	}
 }
+
+func TestSwitchoverForgetsOnlyTheIgnoredFailoverOfItsOwnCluster(t *testing.T) {
+	for rival, want := range map[core.ClusterID]int64{dst.Cluster: 0, "third": 1} {
+		l := newLedger(t)
+		claim := failover(0, 1)
+		claim.Key.Cluster = rival
+		l.do(claim)
+		fencedBy(t, l)
+		if got := last[Described](t, l.do(Describe{})).Ledger.Successions[0].Ignored; got != want {
+			t.Errorf("after a claim of %s, %d are described", rival, got)
+		}
+	}
+}
