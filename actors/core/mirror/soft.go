@@ -102,7 +102,9 @@ func aboutRegistration(c perr.Code) bool {
 }
 
 func (l *live) failed(ev FailureReported) {
-	l.code, l.text = ev.Code, ev.Text
+	if l.code, l.text = ev.Code, ev.Text; l.text == "" && l.code == perr.UnknownTopicOrPartition {
+		l.text = "the source does not have this partition"
+	}
 	l.failures++
 	if aboutRegistration(ev.Code) {
 		l.contacted(ev.Asked, ev.At)

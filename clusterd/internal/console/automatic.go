@@ -31,6 +31,8 @@ const throttleSetting = "replication.throttled.rate"
 var liftThrottle = step{"The mirror is throttled, and never catches up if producers write faster. If its lag does not fall, raise or remove the limit.",
 	mirrorsHere + "--alter {--mirror} --delete-config " + throttleSetting}
 
+var pairIfShrunk = step{"If {source} was restored from a time when they had fewer partitions, this says how to go on:", pairHere}
+
 var pairExcluded = step{"Mirror {mirror} excludes some of them. To protect them again, name them.", pairTopics}
 
 // The advice for a mirror with a witness.
@@ -99,17 +101,24 @@ func (a *assessment) assessFailover() {
 	}
 }
 
-// advice fits the remedies to the site: it names a throttle, and replaces the steps that a witness takes by itself or would refuse.
+// advice fits the remedies to the site's mirror and topics.
 func (a *assessment) advice(f *finding) []step {
 	switch m := a.mirrorNamed(f.mirror); {
 	case m == nil:
 	case f.condition == catchingUp && m.Config[throttleSetting] != "":
 		return append(slices.Clip(f.remedies), liftThrottle)
+	case f.condition == unconfirmed && slices.ContainsFunc(f.topics, mayHaveShrunk):
+		return append(slices.Clip(a.adviceWithWitness(f)), pairIfShrunk)
 	case slices.Contains([]*condition{stopped, twoWriters, stoppedAtPeer, splitBrain, failedOver, switchedOver}, f.condition):
 		if own := m.Patterns.Compile(); slices.ContainsFunc(f.topics, func(t *topic) bool { return own.Excludes(t.name) || a.excludedByFormerSource(t) }) {
 			return []step{pairExcluded}
 		}
 	}
+	return a.adviceWithWitness(f)
+}
+
+// adviceWithWitness replaces the steps that a witness takes by itself or would refuse, if the mirror has one.
+func (a *assessment) adviceWithWitness(f *finding) []step {
 	if !a.witnessed(f.route) {
 		return f.remedies
 	}
@@ -155,6 +164,12 @@ func (a *assessment) advice(f *finding) []step {
 		}
 	}
 	return f.remedies
+}
+
+// mayHaveShrunk reports whether the source confirms the first partition of a topic and not the last one.
+func mayHaveShrunk(t *topic) bool {
+	d := t.copied
+	return d != nil && len(d.Partitions) > 1 && d.Partitions[0].ErrorMessage == "" && d.Partitions[len(d.Partitions)-1].ErrorMessage != ""
 }
 
 // excludedByFormerSource reports whether the site that this one took a topic over from leaves it out of its own mirror.

@@ -55,3 +55,15 @@ func TestAdviceNamesATopicThatTheFormerSourceExcludes(t *testing.T) {
 		t.Errorf("got %+v", p)
 	}
 }
+
+func TestPairIsAdvisedIfTheSourceMayHaveFewerPartitions(t *testing.T) {
+	for lastError, advised := range map[string]bool{"": false, "no leader": true} {
+		f := newSite()
+		copied := mirror.TopicDescription{Topic: orders, Name: "orders", Phase: mirror.Sync, Desired: mirror.TypeSync, Partial: true,
+			Partitions: []mirror.PartitionDescription{{Armed: true}, {Armed: true, ErrorMessage: lastError}}}
+		f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: dr.Mirror, SourceCluster: dr.Cluster, Topics: []mirror.TopicDescription{copied}}}}
+		if p := (view{assessment: assess(f)}).status().Problems[0]; p.Code != unconfirmed.code || strings.Contains(fmt.Sprint(p.Remedies), "--pair") != advised {
+			t.Errorf("with the error %q: %+v", lastError, p)
+		}
+	}
+}
