@@ -118,14 +118,19 @@ func (w *gateWatch) check(timeout time.Duration) {
 	w.scanned, w.heard = true, max(w.heard, scan.lastReport)
 	silence := since(max(w.heard, w.waitingSince))
 
+	// Reports also stop when this site loses nodes. It must notice that first, because a release rules out a takeover (V30).
+	patience := timeout
+	if w.NodeLease > 0 && releaseOutlastsNodeLease {
+		patience = max(timeout, w.NodeLease+2*period(timeout))
+	}
 	var overdue string
 	switch {
 	case !scan.releasable:
-	case silence >= timeout:
-		overdue = fmt.Sprintf("the destination has not reported for %s", timeout)
+	case silence >= patience:
+		overdue = fmt.Sprintf("the destination has not reported for %s", patience)
 	case !releaseBlockedGates:
-	case scan.stalled != "" && since(scan.stalledSince) >= timeout:
-		overdue = fmt.Sprintf("%s has waited for the destination for %s", scan.stalled, timeout)
+	case scan.stalled != "" && since(scan.stalledSince) >= patience:
+		overdue = fmt.Sprintf("%s has waited for the destination for %s", scan.stalled, patience)
 	case w.awaitedSince != 0 && since(w.awaitedSince) >= timeout && !restartingSince.IsZero() && w.env.Since(restartingSince) >= timeout:
 		// Each of its runs may report for the other topics. One that stays up and refuses the topic is not released.
 		overdue = fmt.Sprintf("a new topic has waited for %s for the destination, which keeps restarting", timeout)

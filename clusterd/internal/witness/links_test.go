@@ -191,3 +191,18 @@ func TestLateReportsDoNotReopenUnderANewController(t *testing.T) {
 		})
 	})
 }
+
+func TestSourceWaitsForItsNodeLeaseBeforeItReleases(t *testing.T) { // V30
+	run(t, func(t *testing.T, p *pair) {
+		p.east.stop()
+		go New(Options{Site: p.east, Store: p.east, Mirror: "dr", NodeLease: 2 * timeout, Log: slog.New(slog.DiscardHandler)}).Run(t.Context())
+		p.after(timeout/2, func() { p.linkDown = time.Now() })
+		for _, released := range []bool{false, true} {
+			p.after(timeout*3/2, func() {
+				if p.east.alone != released {
+					t.Errorf("released after %s: %t", time.Since(p.linkDown), p.east.alone)
+				}
+			})
+		}
+	})
+}

@@ -26,6 +26,7 @@ const (
 	heldReportsDoNotReopen      = true // V15: a former writer would refuse the sequence numbers that its producers have reached elsewhere
 	unfitSourceIsReplaced       = true // V30: it goes on writing to the witness, so it never counts as lost
 	unfitSourceKeepsGate        = true // V30: a source whose own disk holds up the reports must not release the standby that would replace it
+	releaseOutlastsNodeLease    = true // V30: a source that has lost most of its nodes would release the standby before it notices
 	evidenceShowsFitness        = true // V30: a source that has only lost the witness is not replaced
 	restartLoopIsUnfit          = true // V30: the beats of a process that never stays up do not count
 	unfitTakeoversAreBounded    = true // V31: trouble that follows the clients would move them back and forth for ever
