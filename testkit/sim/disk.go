@@ -91,11 +91,14 @@ func (d *disk) write(one written) {
 	d.sync()
 }
 
-// quarantine stands in for a quarantine file. While there are faults, one in ten cannot be written.
+// quarantine stands in for a quarantine file. While there are faults, one in ten cannot be written, but
+// at most two in a row: a disk that stays full is a fault of its own.
 func (s *site) quarantine(_ string, _ quarantine.Note, write func(io.Writer) error) (path string, err error) {
-	if s.proc.random.IntN(10) == 0 && !s.world.healed {
+	if s.proc.random.IntN(10) == 0 && !s.world.healed && s.failedQuarantines < 2 {
+		s.failedQuarantines++
 		return "", errors.New("no space left on device")
 	}
+	s.failedQuarantines = 0
 	var file bytes.Buffer
 	if err := write(&file); err != nil {
 		return "", err

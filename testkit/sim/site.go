@@ -15,14 +15,16 @@ type site struct {
 	index int
 	id    core.ClusterID
 
-	volumes      []*disk // one per broker, ids 1..N
-	machines     []*machine
-	proc         *process  // hosts the newest controller, or did
-	etcd         *etcd     // nil in a single-process site
-	shared       *siteView // likewise
-	gone         bool      // lost for good, disks and all
-	quarantined  []batch.Batch
-	stalledUntil int64 // until then a fault may make the process late
+	volumes     []*disk // one per broker, ids 1..N
+	machines    []*machine
+	proc        *process  // hosts the newest controller, or did
+	etcd        *etcd     // nil in a single-process site
+	shared      *siteView // likewise
+	gone        bool      // lost for good, disks and all
+	quarantined []batch.Batch
+	// failedQuarantines counts the attempts since the last one that succeeded.
+	failedQuarantines int
+	stalledUntil      int64 // until then a fault may make the process late
 
 	names map[logKey]journal.Stream // of partition streams
 }
