@@ -144,15 +144,7 @@ func TestWriterThatRestartsWithOtherDefaultsIsReadyOnceTheStandbyHasThem(t *test
 	east.Kill()
 	east.Args = append(east.Args, "--set", "log.retention.ms=-1")
 	east.restart(t)
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
-		state, err := east.Admin.AutomaticFailover(t.Context())
-		if err == nil && state.Ready {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("east is not ready: %+v, %v", state, err)
-		}
-	}
+	east.AwaitFailover(t, "ready", func(a admin.AutomaticFailover) bool { return a.Ready })
 	east.Kill()
 	west.awaitSetting(t, "orders", "retention.ms", "-1")
 }
