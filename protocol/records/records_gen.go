@@ -503,6 +503,8 @@ type TransactionNote struct {
 	Offsets []TransactionNoteOffset
 	// This transaction has written UnprotectedTopic, so a destination cannot commit all of it.
 	Partial bool
+	// The topics of this transaction that the source had taken over, and that had no SYNC mirror yet.
+	TakenOver []string
 }
 
 // Default sets every field to its default.
@@ -535,10 +537,22 @@ func (m *TransactionNote) appendTo(b []byte, version int16, flexible bool) []byt
 		if m.Partial {
 			tags++
 		}
+		if len(m.TakenOver) > 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Partial {
 			b = wire.AppendTag(b, 10000, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.Partial)
+				return b
+			})
+		}
+		if len(m.TakenOver) > 0 {
+			b = wire.AppendTag(b, 10001, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.TakenOver), flexible)
+				for i := range m.TakenOver {
+					b = wire.AppendString(b, m.TakenOver[i], flexible)
+				}
 				return b
 			})
 		}
@@ -570,6 +584,16 @@ func (m *TransactionNote) readFrom(r *wire.Reader, version int16, flexible bool)
 			case tag == 10000:
 				func(r *wire.Reader) {
 					m.Partial = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10001:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 1); n > 0 {
+						m.TakenOver = make([]string, n)
+						for i := range m.TakenOver {
+							m.TakenOver[i] = r.String(flexible)
+						}
+					}
 				}(&body)
 				r.EndTag(tag, &body)
 			}

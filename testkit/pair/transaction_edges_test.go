@@ -108,6 +108,24 @@ func TestTransactionWithAnUnmirroredTopicIsNeverCommittedInPart(t *testing.T) {
 	east.wantCommitted(t, "orders", nil)
 }
 
+func TestTransactionWithATopicThatHasNotRejoinedIsNeverCommittedInPart(t *testing.T) {
+	t.Parallel()
+	east, west := copierPair(t, "orders,copies")
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	east.createMirror(t, "back", west)
+	east.runMirrors(t, 0, "--start --mirror back --topics orders --sync --wait")
+	commits := []kmsg.EndTxnRequest{west.openTransaction(t, "first", "copies", "orders"), west.openTransaction(t, "last", "orders", "copies")}
+	west.Kill()
+	out := east.mustCLI(t, "--failover", "--mirror", "back", "--wait")
+	for _, commit := range commits {
+		wantMatch(t, out, commit.TransactionalID+` \d+ it also writes to topic "copies"`)
+		if err := east.askCoordinator(t, &commit); err == nil {
+			t.Errorf("the commit of %q succeeds", commit.TransactionalID)
+		}
+	}
+	east.wantCommitted(t, "orders", nil)
+}
+
 func TestCommitAtTheOldSiteSendsTheClientElsewhere(t *testing.T) {
 	t.Parallel()
 	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 3)

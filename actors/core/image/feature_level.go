@@ -21,11 +21,11 @@ func (i *Image) Supports(level int32) bool { return i.FeatureLevel >= level }
 // the draft could not use that. A topic that this cluster has taken over does so too, because a failback follows within
 // moments of becoming SYNC.
 func (i *Image) CarriesTransactions(topic core.TopicID) bool {
-	if !i.Supports(FeatureLevel2) {
-		return false
-	}
-	if m := i.Mirrors[topic]; m.State == MirrorStopped && m.Era > 0 {
-		return true
-	}
-	return slices.ContainsFunc(i.Sync[topic].Gates, func(g Gate) bool { return !g.Plain }) || len(i.Awaited(topic)) > 0
+	m := i.Mirrors[topic]
+	return i.MirrorsTransactions(topic) || i.Supports(FeatureLevel2) && m.State == MirrorStopped && m.Era > 0
+}
+
+// MirrorsTransactions reports whether a SYNC mirror has a topic's transactions by the time they are acknowledged.
+func (i *Image) MirrorsTransactions(topic core.TopicID) bool {
+	return i.Supports(FeatureLevel2) && (slices.ContainsFunc(i.Sync[topic].Gates, func(g Gate) bool { return !g.Plain }) || len(i.Awaited(topic)) > 0)
 }

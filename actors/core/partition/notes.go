@@ -75,12 +75,22 @@ func (d *decision) announceOffsets(c AnnounceOffsets) {
 	}
 	last, _ := s.newestNote(c.Note.ProducerId)
 	offset := last.At
-	if last.Number != c.Note.Number || !last.Partial {
+	if !last.covers(c.Note) {
 		d.writeBegin(&c.Note)
 		offset = s.leo - 1
 	}
 	d.emit(ProduceParked{Ref: c.Ref, Wait: Wait{Base: offset, Marker: true}})
 	d.tell(highwater.AwaitCommit{Ref: c.Ref, Epoch: s.epoch, Offset: offset + 1, Base: offset})
+}
+
+// covers reports whether an announcement would tell a mirror nothing new.
+func (n TxnNote) covers(next records.TransactionNote) bool {
+	return n.Number == next.Number && (n.Partial ||
+		!next.Partial && !next.UsesOffsets && len(next.TakenOver) > 0 && len(union(n.TakenOver, next.TakenOver)) == len(n.TakenOver))
+}
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
 func (d *decision) nameTransaction(c NameTransaction) {
@@ -165,7 +175,7 @@ func (s *State) noteTransaction(b batch.Batch) {
 		return
 	case !hasNote: // a plain marker ends the transaction that the last begin record named
 		next.TransactionNote = last.TransactionNote
-		if next.Offsets = nil; !last.Partial {
+		if next.Offsets, next.TakenOver = nil, nil; !last.Partial {
 			next.UnprotectedTopic = ""
 		}
 		next.ProducerEpoch, next.LastEpoch = b.ProducerEpoch, -1
@@ -182,7 +192,9 @@ func (s *State) noteTransaction(b batch.Batch) {
 		}
 	} else {
 		next.UnprotectedTopic = cmp.Or(next.UnprotectedTopic, last.UnprotectedTopic)
-		next.Partial = next.Partial || last.Partial && last.Number == next.Number
+		if last.Number == next.Number {
+			next.Partial, next.TakenOver = next.Partial || last.Partial, union(last.TakenOver, next.TakenOver)
+		}
 	}
 	next.UsesOffsets = next.UsesOffsets || last.UsesOffsets
 	next.Offsets = NewestOffsets(last.Offsets, next.Offsets)

@@ -13,6 +13,9 @@ import (
 // maxSharedNoteBytes is the size up to which every marker repeats the offsets.
 const maxSharedNoteBytes = 1024
 
+// maxTakenOver bounds the topics that a begin record lists. A transaction with more cannot stay open in a move.
+const maxTakenOver = 32
+
 // ReadOffsets asks for the offsets that the groups hold for a transaction; answered with OffsetsRead.
 type ReadOffsets struct {
 	ID         string
@@ -51,9 +54,31 @@ type carried struct {
 
 // reach is what an open transaction has written beyond the SYNC topics (X22).
 type reach struct {
-	classified  int    // of its partitions, so that each is looked at once
-	unprotected string // the first topic without a SYNC mirror
-	begun       bool   // a begin record may have been written that does not name that topic
+	classified  int      // of its partitions, so that each is looked at once
+	unprotected string   // the first topic without a SYNC mirror
+	begun       bool     // a begin record may have been written that does not name that topic
+	takenOver   []string // the topics that carry transactions for a SYNC mirror that they do not have yet
+}
+
+// takeovers is implemented by TopicClasses that count a topic as gated from the moment this cluster takes it over.
+type takeovers interface{ TakenOver(core.TopicID) bool }
+
+func (r *reach) classify(all []PartitionRecord, classes TopicClasses) {
+	added := TransactionRecord{Partitions: all[r.classified:]}
+	r.classified, r.unprotected = len(all), added.unprotectedTopic(classes)
+	topics, known := classes.(takeovers)
+	for _, p := range added.Partitions {
+		if known && nameTakenOver && len(r.takenOver) <= maxTakenOver && topics.TakenOver(p.Topic) && !slices.Contains(r.takenOver, p.Name) {
+			r.takenOver = append(slices.Clip(r.takenOver), p.Name)
+		}
+	}
+}
+
+// addsTakenOver reports whether a request is for a topic without a SYNC mirror that the first topic's begin records may not name.
+func (t *turn) addsTakenOver(c AddPartitions) bool {
+	return c.WantNote && slices.ContainsFunc(c.Partitions, func(p PartitionRecord) bool {
+		return p.Topic != t.record.Partitions[0].Topic && slices.Contains(t.reach.takenOver, p.Name)
+	})
 }
 
 func (r *TransactionRecord) note() *records.TransactionNote {
@@ -105,18 +130,18 @@ func (t *turn) noted(c AddPartitions, a PartitionsAnswered) PartitionsAnswered {
 		return a
 	}
 	if t.reach.unprotected == "" && c.Topics != nil {
-		added := TransactionRecord{Partitions: r.Partitions[t.reach.classified:]}
-		t.reach.classified, t.reach.unprotected = len(r.Partitions), added.unprotectedTopic(c.Topics)
+		t.reach.classify(r.Partitions, c.Topics)
 	}
-	partial := t.reach.unprotected != ""
+	partial := t.reach.unprotected != "" || len(t.reach.takenOver) > maxTakenOver
 	switch {
 	case r.OffsetsAnnounced: // a destination aborts it in any case
-	case c.WantNote && len(c.Groups) > 0 && announceOffsets, !c.WantNote && partial && t.reach.begun && announcePartial:
+	case c.WantNote && len(c.Groups) > 0 && announceOffsets, !c.WantNote && partial && t.reach.begun && announcePartial,
+		t.reach.begun && t.addsTakenOver(c):
 		a.Unannounced = r.Partitions
 	}
 	if c.WantNote || a.Unannounced != nil {
 		a.Note = r.note()
-		a.Note.UnprotectedTopic, a.Note.Partial = t.reach.unprotected, partial
+		a.Note.UnprotectedTopic, a.Note.Partial, a.Note.TakenOver = t.reach.unprotected, partial, t.reach.takenOver
 		t.reach.begun = t.reach.begun || !partial
 	}
 	return a

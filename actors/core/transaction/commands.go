@@ -51,7 +51,7 @@ type AddPartitions struct {
 	Partitions []PartitionRecord
 	Groups     []string
 	Verify     bool
-	WantNote   bool         // the partition has a SYNC mirror, or the request is for offsets
+	WantNote   bool         // the partition carries transactions, or the request is for offsets
 	Topics     TopicClasses // filled in by the control plane
 	Mirrored   bool         // likewise: a producer may have come from another cluster
 }

@@ -45,6 +45,8 @@ type producerEvidence struct {
 
 	decided     map[int64]loggedMarker // by transaction number
 	partial     map[int64]bool         // by transaction number: it has also written a topic without a SYNC mirror
+	takenOver   map[int64][]string     // by transaction number: its topics that had no SYNC mirror yet
+	complete    []string               // the topics whose copies need no more of its records
 	usesOffsets bool
 	unprotected string
 	staying     string // a topic in which it is open, and that is not opening
@@ -63,7 +65,7 @@ func Resolve(logs []Log) (resolutions []Resolution, offsets []records.Transactio
 	producers := map[int64]*producerEvidence{}
 	of := func(id int64) *producerEvidence {
 		if producers[id] == nil {
-			producers[id] = &producerEvidence{decided: map[int64]loggedMarker{}, partial: map[int64]bool{}}
+			producers[id] = &producerEvidence{decided: map[int64]loggedMarker{}, partial: map[int64]bool{}, takenOver: map[int64][]string{}}
 		}
 		return producers[id]
 	}
@@ -95,6 +97,10 @@ func (p *producerEvidence) addNote(log Log, note partition.TxnNote) {
 	}
 	p.usesOffsets, p.unprotected = p.usesOffsets || note.UsesOffsets, cmp.Or(p.unprotected, note.UnprotectedTopic)
 	p.offsets, p.partial[note.Number] = append(p.offsets, note.Offsets...), p.partial[note.Number] || note.Partial
+	p.takenOver[note.Number] = append(p.takenOver[note.Number], note.TakenOver...)
+	if log.Armed || log.Deleted {
+		p.complete = append(p.complete, log.Partition.Name)
+	}
 	if log.Opening {
 		p.topics = append(p.topics, log.Partition.Name)
 		if !p.named || note.Number > p.newest.Number {
@@ -122,6 +128,16 @@ func (p *producerEvidence) incomplete() bool {
 	return (p.unnamed != "" || p.unarmed != "") && incompleteCopyAborts
 }
 
+// leftBehind names a topic of the newest transaction that has not got its SYNC mirror in time.
+func (p *producerEvidence) leftBehind() string {
+	for _, topic := range p.takenOver[p.newest.Number] {
+		if !slices.Contains(p.complete, topic) {
+			return topic
+		}
+	}
+	return ""
+}
+
 func (p *producerEvidence) resolve(producer int64) Resolution {
 	note := p.newest
 	marker, decided := p.decided[note.Number]
@@ -138,7 +154,7 @@ func (p *producerEvidence) resolve(producer int64) Resolution {
 	case decided:
 		r.Phase = int8(PrepareAbort)
 	case p.incomplete(), p.usesOffsets && openWithOffsetsAborts, p.partial[note.Number] && partialCopyAborts, len(p.open) == 0,
-		p.staying != "" && p.handedOver && splitByHandoverAborts:
+		p.staying != "" && p.handedOver && splitByHandoverAborts, p.leftBehind() != "":
 		r.abort()
 	}
 	slices.Sort(p.topics)
@@ -154,14 +170,14 @@ func (r *TransactionRecord) abort() {
 }
 
 func (p *producerEvidence) problem() string {
-	switch {
+	switch unprotected := cmp.Or(p.unprotected, p.leftBehind()); {
 	case p.unnamed != "":
 		return fmt.Sprintf("topic %q does not name its open transaction, which began before the topic was SYNC or at a source of an older release; "+
 			"make the topic SYNC and upgrade the source", p.unnamed)
 	case p.unarmed != "":
 		return fmt.Sprintf("topic %q is not SYNC, so records of its open transaction may be missing; make the topic SYNC before a move", p.unarmed)
-	case p.unprotected != "":
-		return fmt.Sprintf("it also writes to topic %q, which has no SYNC mirror; make that topic SYNC in the same mirror", p.unprotected)
+	case unprotected != "":
+		return fmt.Sprintf("it also writes to topic %q, which has no SYNC mirror; make that topic SYNC in the same mirror", unprotected)
 	case p.staying != "" && len(p.open) > 0:
 		return fmt.Sprintf("its transaction is also open in topic %q, which does not move; move all of its topics in one command", p.staying)
 	}

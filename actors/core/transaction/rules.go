@@ -16,6 +16,7 @@ const (
 	successorEndsInherited   = true // X14: a new producer of the id ends what the old one left open
 	namedAtHandover          = true // X18: a switchover does not abort a transaction only because it began before the topic was SYNC
 	announcePartial          = true // X22: a mirror knows that a transaction has an unprotected topic before a record is written there
+	nameTakenOver            = true // X22: begin records name the topics that have been taken over and have no SYNC mirror yet
 	partialCopyAborts        = true // X22: a destination does not commit the part of a transaction that it has
 	splitByHandoverAborts    = true // X22: nor the part that a switchover of some topics brings
 	noWritesBesideMovedPart  = true // X22: the source starts no partition in a transaction that another site may commit without it

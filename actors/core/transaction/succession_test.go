@@ -187,3 +187,39 @@ func TestOpenInheritedTransactionReplacesAnOwnOneWithAHigherNumber(t *testing.T)
 		}
 	}
 }
+
+// tookOver has taken every topic over but one, which has a SYNC mirror.
+type tookOver core.TopicID
+
+func (tookOver) Gated(core.TopicID) bool          { return true }
+func (tookOver) Compacted(core.TopicID) bool      { return false }
+func (c tookOver) TakenOver(id core.TopicID) bool { return id != core.TopicID(c) }
+
+func TestTopicThatWasTakenOverIsNamedUntilItHasAMirror(t *testing.T) {
+	w, protected, local := newWorld(t), part(1, 0), part(2, 0)
+	p := w.init("a")
+	produce := func(to PartitionRecord) PartitionsAnswered {
+		ref := w.next()
+		w.do(AddPartitions{Ref: ref, ID: p.id, ProducerID: p.pid, Epoch: p.epoch, Partitions: []PartitionRecord{to}, WantNote: true, Topics: tookOver(protected.Topic)})
+		a, _ := reply[PartitionsAnswered](w, ref)
+		return a
+	}
+	produce(protected)
+	a := produce(local)
+	if a.Unannounced == nil || a.Note.Partial || len(a.Note.TakenOver) != 1 {
+		t.Fatalf("the mirror is not told of the second topic: %+v", a)
+	}
+	announced := logOf(1, partition.Undecided, func(l *Log) { l.Notes[0].TakenOver = a.Note.TakenOver })
+	if found, _ := Resolve([]Log{announced}); found[0].Record.phase() != PrepareAbort || found[0].Problem == "" {
+		t.Errorf("without a copy of that topic: %+v", found)
+	}
+	if found, _ := Resolve([]Log{announced, logOf(2, partition.Undecided)}); found[0].Record.phase() != Ongoing || found[0].Problem != "" {
+		t.Errorf("after that topic has become SYNC: %+v", found)
+	}
+	for topic := range byte(maxTakenOver) {
+		a = produce(part(3+topic, 0))
+	}
+	if a.Unannounced == nil || !a.Note.Partial {
+		t.Errorf("with more topics than a begin record lists: %+v", a)
+	}
+}

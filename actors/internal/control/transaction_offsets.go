@@ -18,7 +18,10 @@ import (
 func (c *Plane) readOffsets(self *shell.Ref[transaction.Command], e transaction.ReadOffsets) {
 	img := c.Newest()
 	result := transaction.OffsetsRead{ID: e.ID, ProducerID: e.ProducerID, Epoch: e.Epoch}
-	carrier := slices.IndexFunc(e.Partitions, func(id core.PartitionID) bool { return img.CarriesTransactions(id.Topic) })
+	carrier := slices.IndexFunc(e.Partitions, func(id core.PartitionID) bool { return img.MirrorsTransactions(id.Topic) })
+	if carrier < 0 {
+		carrier = slices.IndexFunc(e.Partitions, func(id core.PartitionID) bool { return img.CarriesTransactions(id.Topic) })
+	}
 	if carrier < 0 {
 		self.Tell(result)
 		return
@@ -71,6 +74,10 @@ type gatedTopics struct{ image *image.Image }
 // Gated is true of a deleted topic, because a move can lose nothing of it.
 func (t gatedTopics) Gated(id core.TopicID) bool {
 	return t.image.Topics[id] == nil || t.image.CarriesTransactions(id)
+}
+
+func (t gatedTopics) TakenOver(id core.TopicID) bool {
+	return t.image.CarriesTransactions(id) && !t.image.MirrorsTransactions(id)
 }
 
 func (gatedTopics) Compacted(core.TopicID) bool { return false }
