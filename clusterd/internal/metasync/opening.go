@@ -189,6 +189,7 @@ func (r *runner) inTransaction(topic string) bool {
 func (r *runner) finalCopy(ctx context.Context, due []*mirroredTopic) error {
 	known, unknown := map[string]bool{}, map[string]bool{}
 	for _, t := range due {
+		r.noteComparison(t)
 		if _, ok := r.sourceOf(t); ok && !t.foreign {
 			known[t.Name] = true
 		} else {

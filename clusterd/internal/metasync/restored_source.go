@@ -82,18 +82,26 @@ func (r *runner) doubtsCleanup(t *mirroredTopic, before, now topicSettings) bool
 		slices.ContainsFunc(cleanupSettings, func(name string) bool { return before.value(name) != now.value(name) })
 }
 
-// isCompared reports whether every partition of a topic is being fetched in the mirror's current session.
+// noteComparison ends the doubt about a topic once every partition has been fetched in the mirror's latest session.
+// That may show only after the topic has begun to stop.
+func (r *runner) noteComparison(t *mirroredTopic) {
+	if !t.stopping() {
+		t.fetchedIn, t.failed = t.Session, t.Failing
+	}
+	t.uncompared = t.uncompared && !r.isCompared(t)
+}
+
 func (r *runner) isCompared(t *mirroredTopic) bool {
-	if t.stopping() {
-		return t.Verb == mirror.VerbSwitchover
+	if t.stopping() && t.Verb == mirror.VerbSwitchover {
+		return true
 	}
 	for index := range t.partitions {
 		view, led := r.leaderView(core.PartitionID{Topic: t.Topic, Index: index})
-		if !led || max(view.Aligned.Session, view.Rejoined.Session) < t.Session {
+		if !led || max(view.Aligned.Session, view.Rejoined.Session) < t.fetchedIn {
 			return false
 		}
 	}
-	return !t.Failing
+	return !t.failed
 }
 
 // undeleted finds a restore that the logs do not show (V46).

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/fetcher"
@@ -22,6 +23,9 @@ type mirroredTopic struct {
 	suspended bool
 	// uncompared is set from a resume, or a restart of either site without a witness, until the logs have been compared with it again.
 	uncompared bool
+	// fetchedIn and failed are Session and Failing from before the topic began to stop, which changes both.
+	fetchedIn core.MirrorSession
+	failed    bool
 	// settingsWithheld is set while the source's settings are not copied for a reason that can end without a change of them.
 	settingsWithheld bool
 	trusted          bool // it fails over from a source that has acknowledged no setting that is not here
@@ -99,7 +103,7 @@ func (r *runner) followMirror(ctx context.Context) error {
 		}
 		t.trusted = t.stopping() && t.trusted || r.isTrustedFailover(t)
 		t.partitions = int32(len(img.Topics[t.Topic].Partitions))
-		t.uncompared = t.uncompared && !r.isCompared(t)
+		r.noteComparison(t)
 		topics[t.Name], t.suspended = t, saved.Suspended && t.stopping()
 	}
 	if err := r.releaseOffsets(ctx, d, topics); err != nil {
