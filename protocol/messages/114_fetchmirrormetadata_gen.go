@@ -365,7 +365,8 @@ type FetchMirrorMetadataResponseTopic struct {
 	TopicId [16]byte
 	// The source itself mirrors the topic.
 	IsCopy bool
-	// The source took the topic over and its settings are not confirmed.
+	// The source, or the cluster that it copies, took the topic over and its settings are not
+	// confirmed.
 	CleanupSuspended bool
 	SettingsAllowed  bool
 	// Effective values.

@@ -22,17 +22,18 @@ import (
 // uses one group of fields. The JSON names are stored on disk and must not change.
 type checkpoint struct {
 	// Under topicKey.
-	Settings       topicSettings   `json:"settings,omitempty"` // as last read from the source
-	Matched        bool            `json:"matched,omitempty"`  // the source trusted those settings, and all of them apply here
-	Pinned         pins            `json:"pinned,omitempty"`
-	Opened         bool            `json:"opened,omitempty"`
-	Suspended      bool            `json:"suspended,omitempty"` // retention and compaction wait for a confirmation
-	OffsetsWarning string          `json:"offsetsWarning,omitempty"`
-	RejoinedAt     int64           `json:"rejoinedAt,omitempty"`     // when it became a copy again, in Unix ms
-	Resolved       bool            `json:"resolved,omitempty"`       // the coordinators have inherited its transactions
-	Resolutions    []resolution    `json:"resolutions,omitempty"`    // some of them, for the operator
-	Unlisted       int32           `json:"unlisted,omitempty"`       // how many more there were
-	DeletedOffsets []deletedOffset `json:"deletedOffsets,omitempty"` // that commit markers still carry
+	Settings        topicSettings   `json:"settings,omitempty"` // as last read from the source
+	Matched         bool            `json:"matched,omitempty"`  // the source trusted those settings, and all of them apply here
+	Pinned          pins            `json:"pinned,omitempty"`
+	Opened          bool            `json:"opened,omitempty"`
+	Suspended       bool            `json:"suspended,omitempty"`       // retention and compaction wait for a confirmation
+	SourceSuspended bool            `json:"sourceSuspended,omitempty"` // they wait at the source, and so must at every copy of this copy
+	OffsetsWarning  string          `json:"offsetsWarning,omitempty"`
+	RejoinedAt      int64           `json:"rejoinedAt,omitempty"`     // when it became a copy again, in Unix ms
+	Resolved        bool            `json:"resolved,omitempty"`       // the coordinators have inherited its transactions
+	Resolutions     []resolution    `json:"resolutions,omitempty"`    // some of them, for the operator
+	Unlisted        int32           `json:"unlisted,omitempty"`       // how many more there were
+	DeletedOffsets  []deletedOffset `json:"deletedOffsets,omitempty"` // that commit markers still carry
 	// Under namesKey: the source's topics or principals.
 	Names  []string `json:"names,omitempty"`
 	Listed bool     `json:"listed,omitempty"`
@@ -134,7 +135,8 @@ func (c *checkpoints) update(ctx context.Context, changes edits) error {
 	defer c.mu.Unlock()
 	flipped := map[string]bool{}
 	for key := range encoded {
-		if old := c.values[key]; old.Suspended != next[key].Suspended || !maps.Equal(old.Pinned, next[key].Pinned) {
+		if old := c.values[key]; old.Suspended != next[key].Suspended || old.SourceSuspended != next[key].SourceSuspended ||
+			!maps.Equal(old.Pinned, next[key].Pinned) {
 			flipped[key] = true
 		}
 		delete(c.values, key)

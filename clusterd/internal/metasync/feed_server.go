@@ -127,7 +127,8 @@ func (s *Service) addTopic(resp *feedResponse, img *image.Image, asker access.As
 	}
 	out := messages.FetchMirrorMetadataResponseTopic{Name: name, TopicId: topic.ID, SettingsAllowed: asker.May(access.DescribeConfigs, access.Topic, name)}
 	saved := s.store.get(topicKey(topic.ID))
-	out.IsCopy, out.CleanupSuspended = isCopy(img, topic.ID), saved.Suspended
+	out.IsCopy = isCopy(img, topic.ID)
+	out.CleanupSuspended = saved.Suspended || out.IsCopy && saved.SourceSuspended
 	if out.SettingsAllowed {
 		settings := s.localSettings(img, topic)
 		for _, key := range slices.Sorted(maps.Keys(settings)) {

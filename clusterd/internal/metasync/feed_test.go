@@ -178,3 +178,15 @@ func TestFeedListsATopicThatStopsBeingACopy(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyPassesOnThatItsSourceHasSuspendedCleanup(t *testing.T) {
+	f, id := newFeedSource(t), core.TopicID{7}
+	f.copyFromSilentSource(id)
+	for _, suspended := range []bool{true, false} {
+		f.next()
+		testenv.Must(t, f.store.update(t.Context(), edits{topicKey(id): func(c *checkpoint) { c.SourceSuspended = suspended }}))
+		if topics := f.next().Topics; len(topics) != 1 || topics[0].CleanupSuspended != suspended {
+			t.Errorf("suspended at the source: %t; the feed has %+v", suspended, topics)
+		}
+	}
+}

@@ -14,32 +14,39 @@ import (
 	"lockstep/testkit/testenv"
 )
 
-func TestFailoverFromASilentSourceSuspendsCleanupBeforeOpening(t *testing.T) {
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	testenv.Must(t, err)
-	defer func() { _ = silent.Close() }()
-	f, id := newFeedSource(t), core.TopicID{7}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+func (f *feedSource) tellMirror(cmd mirror.Command) {
+	f.Cluster.Mirror("dr", func(core.RequestID) mirror.Command { return cmd }, nil)
+}
+
+func (f *feedSource) runUntil(reached func() bool) {
+	ctx, cancel := context.WithTimeout(f.t.Context(), time.Minute)
 	defer cancel()
-	tell := func(cmd mirror.Command) {
-		f.Cluster.Mirror("dr", func(core.RequestID) mirror.Command { return cmd }, nil)
+	for !reached() {
+		testenv.Must(f.t, f.runner("dr").catchUp(ctx))
 	}
-	until := func(reached func() bool) {
-		for !reached() {
-			testenv.Must(t, f.runner("dr").catchUp(ctx))
-		}
-	}
+}
+
+// copyFromSilentSource starts the topic "copy" in the mirror dr.
+func (f *feedSource) copyFromSilentSource(id core.TopicID) {
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	testenv.Must(f.t, err)
+	f.t.Cleanup(func() { _ = silent.Close() })
 	f.await(func(reply func(any)) {
 		f.Cluster.Mirror("dr", func(ref core.RequestID) mirror.Command {
 			return mirror.CreateMirror{Ref: ref, Mirror: "dr", SourceCluster: "west", Config: map[string]string{"bootstrap.servers": silent.Addr().String()}}
 		}, reply)
 	})
-	tell(mirror.StartTopics{Topics: []mirror.StartTopic{{Source: mirror.SourceTopic{ID: id, Name: "copy", Partitions: 1}}}})
-	until(func() bool { _, led := f.leaderView(core.PartitionID{Topic: id}); return led })
-	tell(mirror.LocalTopicAnswered{Topic: id}) // the controller's own answer may still be on its way
+	f.tellMirror(mirror.StartTopics{Topics: []mirror.StartTopic{{Source: mirror.SourceTopic{ID: id, Name: "copy", Partitions: 1}}}})
+	f.runUntil(func() bool { _, led := f.leaderView(core.PartitionID{Topic: id}); return led })
+	f.tellMirror(mirror.LocalTopicAnswered{Topic: id}) // the controller's own answer may still be on its way
+}
+
+func TestFailoverFromASilentSourceSuspendsCleanupBeforeOpening(t *testing.T) {
+	f, id := newFeedSource(t), core.TopicID{7}
+	f.copyFromSilentSource(id)
 	f.next()
-	tell(mirror.StopTopics{Topics: []core.TopicID{id}, Verb: mirror.VerbFailover})
-	until(func() bool { return !isCopy(f.Cluster.Newest(), id) })
+	f.tellMirror(mirror.StopTopics{Topics: []core.TopicID{id}, Verb: mirror.VerbFailover})
+	f.runUntil(func() bool { return !isCopy(f.Cluster.Newest(), id) })
 	if got := f.SuspendedTopics(); !slices.Equal(got, []string{"copy"}) {
 		t.Errorf("suspended: %v", got)
 	}

@@ -118,8 +118,11 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 			t.skipped[name] = fmt.Sprintf("%.80q at the source; %s", settings[name].Value, reason)
 			t.settingsMatch = t.settingsMatch && !slices.Contains(cleanupSettings, name)
 		}
-		if saved := r.store.get(key); known && (saved.Matched != t.settingsMatch || !maps.Equal(saved.Settings, settings) || !maps.Equal(saved.Pinned, plan.pinned)) {
-			changes[key] = func(c *checkpoint) { c.Settings, c.Matched, c.Pinned = settings, t.settingsMatch, plan.pinned }
+		if saved := r.store.get(key); known && (saved.Matched != t.settingsMatch || saved.SourceSuspended != source.suspended ||
+			!maps.Equal(saved.Settings, settings) || !maps.Equal(saved.Pinned, plan.pinned)) {
+			changes[key] = func(c *checkpoint) {
+				c.Settings, c.Matched, c.Pinned, c.SourceSuspended = settings, t.settingsMatch, plan.pinned, source.suspended
+			}
 		}
 		for _, d := range c.differences {
 			if !r.config.followsSetting(d.name) {
