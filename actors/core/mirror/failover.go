@@ -56,7 +56,7 @@ func (w *turn) heard(c SupersedeAnswered) {
 	switch {
 	case c.Outcome == Superseded:
 		w.happen(FailoverHeard{Topic: w.t.Topic, Obeyed: true})
-	case c.Code == perr.UnknownTopicId:
+	case c.Code == perr.UnknownTopicId, c.Code == perr.InconsistentTopicId: // a deleted topic may be kept under another name
 		w.happen(FailoverHeard{Topic: w.t.Topic, Obeyed: true, Text: fmt.Sprintf("cluster %s no longer has this topic: it was deleted there or "+
 			"lost in a restore. A topic of the same name there is a different one, and may accept writes", w.s.source)})
 	case c.Code != perr.None && !isAnswer(c.Code):

@@ -42,11 +42,13 @@ func TestAFailoverOfAnUnregisteredTopicTellsNobody(t *testing.T) {
 }
 
 func TestOldSourceWithoutTheTopicIsNoSecondWriter(t *testing.T) {
-	d := synced(t)
-	d.leave(VerbFailover)
-	d.ended(SupersedeAnswered{Code: perr.UnknownTopicId})
-	d.local(100)
-	if got := d.describe(); got.Heard != HeardObeyed || got.Telling || !strings.Contains(got.ErrorMessage, "no longer has this topic") {
-		t.Fatalf("described %+v", got)
+	for _, code := range []perr.Code{perr.UnknownTopicId, perr.InconsistentTopicId} {
+		d := synced(t)
+		d.leave(VerbFailover)
+		d.ended(SupersedeAnswered{Code: code})
+		d.local(100)
+		if got := d.describe(); got.Heard != HeardObeyed || got.Telling || !strings.Contains(got.ErrorMessage, "no longer has this topic") {
+			t.Fatalf("after %v: described %+v", code, got)
+		}
 	}
 }

@@ -27,7 +27,12 @@ func (MoveLeftovers) isCommand() {}
 
 func (s *State) decideLeftovers(now core.Now, c MoveLeftovers) (out outcome) {
 	answer := TopicsAnswered{Ref: c.Ref}
-	if !s.exists || s.alone() && !c.Starting && onlyFollowersMoveLeftovers {
+	// The source has taken these topics over since this site did, so it no longer matters how it responded then.
+	handedOver := make(map[core.TopicID]bool, len(c.Topics))
+	for _, l := range c.Topics {
+		handedOver[l.Topic] = true
+	}
+	if !s.exists || s.aloneApartFrom(handedOver) && !c.Starting && onlyFollowersMoveLeftovers {
 		return reply(out, answer)
 	}
 	var rename RenameCopies

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/protocol/perr"
 )
 
 var leftover = Leftover{Topic: core.TopicID{7}, Name: "left", Partitions: 2}
@@ -36,6 +37,20 @@ func TestWriterKeepsItsLeftovers(t *testing.T) {
 	}
 	if d.failOverWith(automatic("1"), false); d.moves(leftover) {
 		t.Error("a site that has taken over moved a topic aside")
+	}
+}
+
+func TestLeftoverMovesAsideAlthoughTheSourceOnceRefusedToYieldIt(t *testing.T) {
+	d := witnessed(t)
+	d.failOverWith(automatic("1"), false)
+	d.ended(SupersedeAnswered{Code: perr.InvalidSyncRegistration})
+	d.local(100)
+	d.startSecondTopic()
+	if d.moves(leftover) {
+		t.Error("another topic was moved aside, although this site may still be the writer")
+	}
+	if !d.moves(Leftover{Topic: topicA, Name: d.topic().Name, Partitions: 2}) || d.beat("2").Alone {
+		t.Error("the site never becomes the standby")
 	}
 }
 

@@ -164,9 +164,12 @@ func (s *State) activeTopics() []*topic {
 
 // alone holds until the mirror is started again, and not merely until the old source has heard of the failover, because
 // that may be restored from a backup. A mirror that was deleted and created again is alone for the same reason.
-func (s *State) alone() bool {
-	for _, t := range s.topics {
-		if s.keepsGate(t) || aloneUntilSourceYields && (t.Pending == pendingFailover || !t.active() && Heard(t.Heard) == HeardRefused) {
+func (s *State) alone() bool { return s.aloneApartFrom(nil) }
+
+// aloneApartFrom ignores that the source once refused to yield some topics.
+func (s *State) aloneApartFrom(settled map[core.TopicID]bool) bool {
+	for id, t := range s.topics {
+		if s.keepsGate(t) || aloneUntilSourceYields && (t.Pending == pendingFailover || !t.active() && Heard(t.Heard) == HeardRefused && !settled[id]) {
 			return true
 		}
 	}
