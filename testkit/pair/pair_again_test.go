@@ -229,3 +229,19 @@ func TestPairLeadsAThirdSiteToTheNewWriter(t *testing.T) {
 	west.writeOrders(t, -1, "at west")
 	north.sameLogAs(t, west, "orders", 1)
 }
+
+func TestPairListsWhatAThirdSiteLeftAtTheSourceBeforeAnyTakeover(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	north := start(t, singleBroker("north"))
+	north.protect(t, "third", east, "orders")
+	east.writeOrders(t, -1, "everywhere")
+	west.runMirrors(t, 0, "--pause --mirror dr --topics orders")
+	east.writeOrders(t, -1, "not at west")
+	north.runMirrors(t, 0, "--switchover --mirror third --wait")
+
+	west.pairAgain(t, east, 1, "--writer west", "only cluster east has", "offsets 1 to", "--accept-source")
+	west.runMirrors(t, 0, "--describe --mirror dr", "PAUSED")
+	west.pairAgain(t, east, 0, "--writer west --accept-source", "west takes the writes")
+}
