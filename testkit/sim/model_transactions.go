@@ -247,9 +247,16 @@ func committedRecords(got kmsg.FetchResponseTopicPartition) (list []batch.Record
 
 // finishTransactions ends what the applications have left open, and waits for the rest to time out.
 func (o *operatorRun) finishTransactions() {
+	s := o.model.home()
+	if s == nil || !o.model.writesOutput(s) {
+		return
+	}
 	for deadline := o.world.now + 5*quitterTimeout; ; o.sleep(sec) {
-		s := o.model.home() // a switchover that was waiting for its source can still move the writes
-		if s == nil || !o.model.writesOutput(s) || o.checkTransactions(s) {
+		// A switchover that was waiting for its source can still move the writes.
+		if home := o.model.home(); home != nil && o.model.writesOutput(home) {
+			s = home
+		}
+		if o.model.writesOutput(s) && o.checkTransactions(s) {
 			return
 		}
 		for _, id := range []string{copierID, sinkID} {

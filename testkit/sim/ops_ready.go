@@ -186,6 +186,11 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 	if s.Variant == oldBackup {
 		o.backupFor(at, s)
 	}
+	// The standby inherits a suspension of cleanup that the last command has caused.
+	if writer := o.model.home(); writer != nil && o.attended && o.model.commandAt > w.now-statusDelay {
+		report, _ := o.inspect(writer)
+		o.noteSuspension(writer, report)
+	}
 	// The promise is about a single fault, so the previous one gets a moment to end.
 	w.noteTrouble()
 	for deadline := w.now + 4*sec; w.troubleAt > w.now-statusDelay && w.now < deadline && !slices.Contains(o.down, true); {

@@ -116,14 +116,18 @@ func (o *operatorRun) shownPartitions(s *site, command string) (byTopic map[stri
 	return byTopic, true
 }
 
-// checkVerdict verifies what the status says beside the states of the topics.
-func (o *operatorRun) checkVerdict(s *site, report daemon.Report) {
-	w, m := o.world, o.model
+func (o *operatorRun) noteSuspension(s *site, report daemon.Report) {
 	if slices.ContainsFunc(report.Problems, func(p admin.Problem) bool { return p.Code == "cleanup-suspended" }) {
 		o.suspended.add(s)
 	} else if report.Verdict != "" {
 		o.suspended.remove(s)
 	}
+}
+
+// checkVerdict verifies what the status says beside the states of the topics.
+func (o *operatorRun) checkVerdict(s *site, report daemon.Report) {
+	w, m := o.world, o.model
+	o.noteSuspension(s, report)
 	for _, p := range report.Problems {
 		switch {
 		case p.Code == "cleanup-suspended" && p.Mirror == pairMirror && m.sites[s.index].automatic && m.home() == s && m.rolesChangedAt < w.now-syncTime:
