@@ -15,7 +15,8 @@ type MirrorPatterns struct {
 	Selector pattern.Selector
 	// Released suspends the gating of new topics until the mirror registers its patterns again.
 	Released bool
-	// Exempt topics predate the patterns, or the mirror has declined them.
+	// Exempt topics predate the patterns, or the mirror has declined them. Once the patterns have ended, they are the
+	// topics that those selected and that the mirror never registered.
 	Exempt map[core.TopicID]bool
 	// Stranded topics were waiting for the mirror when it took over and ended its patterns. They go on waiting.
 	Stranded map[core.TopicID]bool

@@ -137,7 +137,7 @@ func WritesAlone(img *image.Image, id core.TopicID, mirror core.MirrorName) bool
 		case p.Key.Mirror != mirror || !p.Witnessed:
 		case len(p.Selector.Rules) > 0:
 			return p.Selector.Select(topic.Name) == pattern.Sync && !slices.Contains(img.Awaited(id), p.Key)
-		case slices.Contains(sync.Settled, p.Key): // the other site has ended its patterns, as it does when it takes over
+		case slices.Contains(sync.Settled, p.Key), p.Exempt[id]: // the other site has ended its patterns, as it does when it takes over
 			return true
 		}
 	}

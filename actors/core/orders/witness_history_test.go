@@ -15,6 +15,9 @@ func TestReleasedTopicStaysThePairsWhenATakeoverEndsThePatterns(t *testing.T) {
 	if a, b := WritesAlone(img, released, "dr"), WritesAlone(img, local, "dr"); !a || b {
 		t.Errorf("the released topic: %v; the local one: %v", a, b)
 	}
+	if img.Patterns[0].Exempt = map[core.TopicID]bool{local: true}; !WritesAlone(img, local, "dr") {
+		t.Error("a topic that was created during the release is not the pair's")
+	}
 }
 
 func TestTopicIsWrittenAloneFromTheStartOfItsRelease(t *testing.T) { // V21

@@ -125,6 +125,10 @@ func (s *State) sortTopics(old PatternsRecord, c RegisterPatterns) (exempt, stra
 			exempt = append(exempt, t.ID)
 		case takenOver && closed && !s.settled(LedgerKey{c.Key, t.ID}):
 			stranded = append(stranded, t.ID)
+		case len(c.Selection.Rules) == 0 && endedPatternsAreRecalled && !s.settled(LedgerKey{c.Key, t.ID}) &&
+			(before.Selector.Select(t.Name) == pattern.Sync || len(old.Rules) == 0 && before.Exempt[t.ID]):
+			// It was created during a release. After a restore, nothing else shows that the other site may have taken it over.
+			exempt = append(exempt, t.ID)
 		}
 	}
 	slices.SortFunc(exempt, compareTopics)

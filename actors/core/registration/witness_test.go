@@ -76,3 +76,20 @@ func TestTopicCreatedInTheOutageStaysClosedAfterTheTakeover(t *testing.T) {
 		}
 	}
 }
+
+func TestEndedPatternsRecallATopicThatWasNeverRegistered(t *testing.T) {
+	p := &patternSource{ledger: witnessed(t), img: image.Empty()}
+	p.create(NamedTopic{topicA, "a"})
+	p.run(p.request())
+	p.run(ReleaseMirror{Mirror: "m", Consent: core.Consent{Ticket: "1"}})
+	p.create(NamedTopic{topicB, "b"})
+	for session := range int64(2) {
+		ended := p.request()
+		ended.Selection, ended.Session = pattern.Selection{}, session
+		p.run(ended)
+		p.crash()
+		if patterns := p.img.PatternsOf(dst); p.closed(topicB) || !patterns.Exempt[topicB] {
+			t.Fatalf("the patterns are %+v", patterns)
+		}
+	}
+}
