@@ -129,14 +129,20 @@ func (s *State) describePatterns() PatternsDescription {
 	case p.Problem != "":
 		d.Gaps = append(d.Gaps, fmt.Sprintf("cluster %s may acknowledge records of new topics that are not here: %s", s.source, p.Problem))
 	}
-	for _, t := range p.Skipped {
+	d.Gaps = append(d.Gaps, s.skippedTopics()...)
+	return d
+}
+
+// skippedTopics has a sentence for each topic of the source that the patterns select and that cannot be mirrored.
+func (s *State) skippedTopics() (gaps []string) {
+	for _, t := range s.currentPatterns().Skipped {
 		if copied := s.topics[t.Topic]; copied != nil && copied.movedAside() {
-			d.Gaps = append(d.Gaps, copied.movedAsideRemedy())
+			gaps = append(gaps, copied.movedAsideRemedy())
 		} else if copied == nil {
-			d.Gaps = append(d.Gaps, fmt.Sprintf("source topic %q is not mirrored because this cluster already has a topic of that name: save its records and delete it here (after --stop, if it is an old copy), or use --alter --exclude", t.Name))
+			gaps = append(gaps, fmt.Sprintf("source topic %q is not mirrored because this cluster already has a topic of that name: save its records and delete it here (after --stop, if it is an old copy), or use --alter --exclude", t.Name))
 		}
 	}
-	return d
+	return gaps
 }
 
 // findsNewTopics returns a test for patterns that are more than the name of a topic that is mirrored already.

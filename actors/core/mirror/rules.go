@@ -108,6 +108,7 @@ const (
 	orphanKeepsGate            = true // V22: a source that returns with its disks would acknowledge alone while the copy takes over
 	deletionOutlivesRestore    = true // V46: the takeover would bring a deleted topic back, or be refused because of it
 	onlyArmedOutlivesSource    = true // V22: a copy that was never complete may lack acknowledged records too
+	backupsHoldIsIgnored       = true // V46: a hold that a restored source has from its backup does not prevent the takeover
 	divergedKeepsGate          = true // V3: a source that lost records acknowledges nothing until an operator decides
 	flappingBacksOff           = true // V13: a promotion does not reset the back-off
 	onlyFollowersMoveLeftovers = true // C17: a site that has taken the writes back keeps its topics

@@ -230,7 +230,11 @@ func (s *State) unprotected(topics []*topic, selector pattern.Selector, sourceLo
 			return fmt.Sprintf("no SYNC pattern selects topic %q: add one, or drop the pattern that excludes it", t.Name)
 		}
 	}
-	if gaps := s.describePatterns().Gaps; len(gaps) > 0 {
+	gaps := s.describePatterns().Gaps
+	if s.sourceEntry.behind && backupsHoldIsIgnored {
+		gaps = s.skippedTopics() // a hold that the source reports now comes from its backup, and the witness knows of any other
+	}
+	if len(gaps) > 0 {
 		return gaps[0]
 	}
 	if s.patterns.Unconfirmed {
@@ -310,6 +314,9 @@ func (s *State) refuseMove(c StopTopics, topics []*topic, left int) (text string
 		return fmt.Sprintf("mirror %s has a witness and moves as a whole, but the command leaves out topic %q: remove --topics", s.name, topics[left].Name), false
 	}
 	if c.Verb == VerbSwitchover {
+		if skipped := s.skippedTopics(); len(skipped) > 0 && witnessedMovesWhole {
+			return fmt.Sprintf("mirror %s has a witness and moves as a whole, but %s", s.name, skipped[0]), false
+		}
 		return "", false
 	}
 	topics = established(topics, s.sourceEntry)

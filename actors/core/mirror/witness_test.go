@@ -236,3 +236,28 @@ func TestSourceThatLostRecordsStaysGatedUntilAnOperatorDecides(t *testing.T) {
 		t.Fatalf("the source is still held after --accept-source: sent %+v", sent)
 	}
 }
+
+func TestHoldFromABackupDoesNotPreventTheTakeover(t *testing.T) {
+	d := witnessed(t)
+	d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})
+	d.do(ReportPatterns{Selection: d.s.patterns.registered(), Problem: "the mirror is released and on hold"})
+	for _, behind := range []bool{false, true} {
+		beat := BeginBeat{Ticket: "2", SourceBehind: behind}
+		d.do(beat)
+		if got := last[BeatBegun](t, d.do(beat)); (got.Unprotected == "") != behind {
+			t.Errorf("the source is behind: %t; unprotected: %q", behind, got.Unprotected)
+		}
+	}
+}
+
+func TestWitnessedSwitchoverLeavesNoSelectedTopicBehind(t *testing.T) {
+	d := witnessed(t)
+	d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})
+	clash := startOf(TypeSync)
+	clash.Source.ID, clash.Source.Name, clash.Local = core.TopicID{2}, "b", LocalTopic{Exists: true, ID: core.TopicID{3}, Name: "b", Records: 1}
+	d.do(ReportPatterns{Selection: d.s.patterns.registered(), Awaited: []StartTopic{clash}})
+	got := last[TopicsAnswered](t, d.do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbSwitchover}))
+	if !strings.Contains(got.Text, `source topic "b" is not mirrored`) || d.topic().Pending == pendingSwitchover {
+		t.Fatalf("got %+v", got)
+	}
+}
