@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/clusterd/process"
+	"lockstep/protocol/admin"
 	site "lockstep/testkit/datacenter"
 )
 
@@ -146,6 +147,16 @@ func TestOneOfTwoOperatorsWins(t *testing.T) {
 				t.Fatalf("the release got:\n%s\nthe failover got:\n%s", released, failedOver)
 			}
 			p.heal(t)
+		}
+	})
+}
+
+func TestStandbyIsNotReadyOnceAReleaseHasReturned(t *testing.T) {
+	forLinkFaults(t, 0, func(t *testing.T, p *witnessedPair, _ site.Link) {
+		_, err := p.source.Admin.Release(soon(t), "dr", nil, admin.ReleaseOptions{Hold: true})
+		noError(t, err)
+		if status, err := p.standby.Admin.AutomaticFailover(soon(t)); err != nil || status.Ready {
+			t.Errorf("the standby says %+v, %v", status, err)
 		}
 	})
 }
