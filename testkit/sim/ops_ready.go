@@ -137,10 +137,12 @@ func (o *operatorRun) promotionBackOff() (longest int64) {
 
 // liftThrottles treats a throttle as a slow link that is repaired: no standby catches up at a lower rate than its producers write.
 func (o *operatorRun) liftThrottles() {
-	for _, s := range o.world.sites[:2] {
-		if isThrottled(s) {
-			_ = o.mirrors(s, "--alter --set replication.throttled.rate= --mirror "+pairMirror) // if it stays, the pair must get by with it
-			o.attended = false
+	for _, s := range o.world.sites {
+		for _, d := range mirrorsOf(s) {
+			if d.Config["replication.throttled.rate"] != "" {
+				_ = o.mirrors(s, "--alter --set replication.throttled.rate= --mirror "+string(d.Mirror)) // if it stays, the pair must get by with it
+				o.attended = false
+			}
 		}
 	}
 }
