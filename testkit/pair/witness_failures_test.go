@@ -152,7 +152,8 @@ func TestOneOfTwoOperatorsWins(t *testing.T) {
 }
 
 func TestStandbyIsNotReadyOnceAReleaseHasReturned(t *testing.T) {
-	forLinkFaults(t, 0, func(t *testing.T, p *witnessedPair, _ site.Link) {
+	forLinkFaults(t, 0, func(t *testing.T, p *witnessedPair, down site.Link) {
+		p.links(t, down, up, up) // so that the standby learns of it only from the witness
 		_, err := p.source.Admin.Release(soon(t), "dr", nil, admin.ReleaseOptions{Hold: true})
 		noError(t, err)
 		if status, err := p.standby.Admin.AutomaticFailover(soon(t)); err != nil || status.Ready {
