@@ -142,9 +142,10 @@ func (t *topic) applyFences(fences ...FenceRecord) {
 	}
 }
 
-// keep says which producer state survives. Only an armed partition holds every batch that the source acknowledged (C13).
+// keep says which producer state survives. A partition holds every batch that the source acknowledged if it is armed,
+// or if the source has handed its whole log over (C13).
 func (t *topic) keep(p PartitionRecord) partition.KeepProducers {
-	if !keepOnlyArmed || p.Armed {
+	if !keepOnlyArmed || p.Armed || t.verb() == VerbSwitchover {
 		return partition.KeepIdempotent
 	}
 	return partition.KeepNone

@@ -86,6 +86,17 @@ func TestASwitchoverRunsInOrder(t *testing.T) {
 	}
 }
 
+func TestSwitchoverKeepsProducersAlthoughAReleaseWasHeardFirst(t *testing.T) { // C13
+	d := switching(t)
+	d.do(ReportReleased{Number: 1})
+	d.superseded(10, 10)
+	d.progressOfAll(10, 10)
+	d.tick(tickNs)
+	if got := strings.Join(d.local(100), ", "); !strings.Contains(got, "reset 0 keep 1, reset 1 keep 1") {
+		t.Fatalf("did %s", got)
+	}
+}
+
 func TestSwitchoverAddsThePartitionsThatWereNotReportedYet(t *testing.T) { // X27
 	d := switching(t)
 	effects := d.ended(SupersedeAnswered{Outcome: Superseded, Era: 1, Ends: []End{{LEO: 10}, {Partition: 1, LEO: 10}}, Partitions: partitions + 1})
