@@ -72,7 +72,7 @@ func (s *State) inherit(c Inherit, now core.Now) (out outcome) {
 		if code, _ := s.noRoom(added + next.bytes()); !changed || code != perr.None && next.ended() && old == nil {
 			continue
 		}
-		for _, r := range besideUnfinished(next, old) {
+		for _, r := range recordsToInherit(next, old) {
 			r.StartMs, r.UpdatedMs, added = now.Wall, now.Wall, added+r.bytes()
 			t := s.begin(r.ID, now)
 			t.happen(TransactionInherited{Record: r})
@@ -86,10 +86,10 @@ func (s *State) inherit(c Inherit, now core.Now) (out outcome) {
 	return out
 }
 
-// besideUnfinished returns the records to store when next arrives for a producer that has old. If those are two
+// recordsToInherit returns the records to store when next arrives for a producer that has old. If those are two
 // transactions, the earlier one ends under a key of its own. Otherwise a topic that has not moved with the later one
 // would never get its marker.
-func besideUnfinished(next TransactionRecord, old *TransactionRecord) (changed []TransactionRecord) {
+func recordsToInherit(next TransactionRecord, old *TransactionRecord) (changed []TransactionRecord) {
 	if old == nil || old.ended() || old.Number == next.Number || !displacedTransactionEnds {
 		return []TransactionRecord{next}
 	}

@@ -58,7 +58,7 @@ type mirrorsCommand struct {
 	Principal     string        `placeholder:"User:NAME" help:"With --rebind: the user that the destination logs in as."`
 	DryRun        bool          `name:"dry-run" help:"With --release-sync, --rebind and --prune: show what would change."`
 	AcceptSource  bool          `name:"accept-source" help:"With --recover, --start, --pair and --failback: truncate a diverged copy to match the cluster that it follows, and quarantine the removed records, even acknowledged ones."`
-	Hold          bool          `xor:"hold" help:"With --release-sync: prevent the destination from returning to SYNC until --unhold."`
+	Hold          bool          `xor:"hold" help:"With --release-sync, at the site that takes the writes: prevent the destination from returning to SYNC until --unhold."`
 	Unhold        bool          `xor:"hold" help:"With --release-sync: remove a hold so that the destination can return to SYNC. Releases nothing."`
 	Forget        bool          `help:"With --release-sync, without --topics: free the mirror name for use by another cluster."`
 	AfterLease    bool          `name:"after-lease" help:"With --release-sync: block producers until the destination confirms the release or its claim lease expires, so that it never reports SYNC while missing records."`

@@ -31,7 +31,7 @@ const throttleSetting = "replication.throttled.rate"
 var liftThrottle = step{"The mirror is throttled, and never catches up if producers write faster. If its lag does not fall, raise or remove the limit.",
 	mirrorsHere + "--alter {--mirror} --delete-config " + throttleSetting}
 
-var pairIfShrunk = step{"If {source} was restored from a time when they had fewer partitions, this says how to go on:", pairHere}
+var pairIfShrunk = step{"If {source} was restored from a time when they had fewer partitions, run this command. It names the next step.", pairHere}
 
 var pairExcluded = step{"Mirror {mirror} excludes some of them. To protect them again, name them.", pairTopics}
 
