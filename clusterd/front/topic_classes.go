@@ -23,3 +23,5 @@ func (c topicClasses) Compacted(id core.TopicID) bool {
 	topic, known := c.image.Topic(id)
 	return known && strings.Contains(c.broker.Layers(c.image, topic).Effective("cleanup.policy"), "compact")
 }
+
+func (c topicClasses) TakenOver(id core.TopicID) bool { return c.image.AwaitsRejoin(id) }

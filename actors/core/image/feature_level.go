@@ -29,3 +29,8 @@ func (i *Image) CarriesTransactions(topic core.TopicID) bool {
 func (i *Image) MirrorsTransactions(topic core.TopicID) bool {
 	return i.Supports(FeatureLevel2) && (slices.ContainsFunc(i.Sync[topic].Gates, func(g Gate) bool { return !g.Plain }) || len(i.Awaited(topic)) > 0)
 }
+
+// AwaitsRejoin reports whether this cluster has taken a topic over, and no SYNC mirror reads its transactions yet.
+func (i *Image) AwaitsRejoin(topic core.TopicID) bool {
+	return i.CarriesTransactions(topic) && !i.MirrorsTransactions(topic)
+}

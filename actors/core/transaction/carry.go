@@ -60,15 +60,17 @@ type reach struct {
 	takenOver   []string // the topics that carry transactions for a SYNC mirror that they do not have yet
 }
 
-// takeovers is implemented by TopicClasses that count a topic as gated from the moment this cluster takes it over.
-type takeovers interface{ TakenOver(core.TopicID) bool }
+// isTakenOver reports whether this cluster has taken a topic over that has no SYNC mirror yet, if classes can tell.
+func isTakenOver(classes TopicClasses, id core.TopicID) bool {
+	topics, known := classes.(interface{ TakenOver(core.TopicID) bool })
+	return known && topics.TakenOver(id)
+}
 
 func (r *reach) classify(all []PartitionRecord, classes TopicClasses) {
 	added := TransactionRecord{Partitions: all[r.classified:]}
 	r.classified, r.unprotected = len(all), added.unprotectedTopic(classes)
-	topics, known := classes.(takeovers)
 	for _, p := range added.Partitions {
-		if known && nameTakenOver && len(r.takenOver) <= maxTakenOver && topics.TakenOver(p.Topic) && !slices.Contains(r.takenOver, p.Name) {
+		if nameTakenOver && len(r.takenOver) <= maxTakenOver && isTakenOver(classes, p.Topic) && !slices.Contains(r.takenOver, p.Name) {
 			r.takenOver = append(slices.Clip(r.takenOver), p.Name)
 		}
 	}

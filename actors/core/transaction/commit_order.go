@@ -26,7 +26,7 @@ func (l *live) orderCommit(r *TransactionRecord, classes TopicClasses, now int64
 		switch topic := target.Partition.Topic; {
 		case target.Group != "":
 			groups = append(groups, target)
-		case classes == nil || !classes.Gated(topic):
+		case classes == nil || !classes.Gated(topic) && !isTakenOver(classes, topic):
 			output = append(output, target)
 		case classes.Compacted(topic):
 			state, gated = append(state, target), true
@@ -39,7 +39,10 @@ func (l *live) orderCommit(r *TransactionRecord, classes TopicClasses, now int64
 		if len(groups) > 0 && len(r.Partitions) > 0 && markersCarryOffsets {
 			read = []Target{{Offsets: true}}
 		}
-		l.carried = carried{unprotected: r.unprotectedTopic(classes)}
+		// While no topic has its mirror yet, a marker that named one would cause a false warning in the failback.
+		if l.carried = (carried{}); classes != nil && slices.ContainsFunc(r.Partitions, func(p PartitionRecord) bool { return classes.Gated(p.Topic) }) {
+			l.carried.unprotected = r.unprotectedTopic(classes)
+		}
 		l.stages = slices.DeleteFunc([][]Target{read, output, state, groups}, func(stage []Target) bool { return len(stage) == 0 })
 		l.nextStage(now)
 	}

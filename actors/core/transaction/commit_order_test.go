@@ -53,3 +53,17 @@ func TestGatedCommitRecordsProgressAfterOutput(t *testing.T) {
 		})
 	}
 }
+
+// allTakenOver has no SYNC mirror yet.
+type allTakenOver struct{ fixedClasses }
+
+func (allTakenOver) TakenOver(core.TopicID) bool { return true }
+
+func TestCommitCarriesItsOffsetsBeforeTheOldSourceHasRejoined(t *testing.T) { // X5
+	var l live
+	r := TransactionRecord{Phase: int8(PrepareCommit), Partitions: []PartitionRecord{part(1, 0)}, Groups: []string{"g"}}
+	l.orderCommit(&r, allTakenOver{}, 0)
+	if _, reads := l.due[Target{Offsets: true}]; !reads || l.carried.unprotected != "" {
+		t.Errorf("due: %v; the markers carry %+v", l.due, l.carried)
+	}
+}

@@ -76,9 +76,7 @@ func (t gatedTopics) Gated(id core.TopicID) bool {
 	return t.image.Topics[id] == nil || t.image.CarriesTransactions(id)
 }
 
-func (t gatedTopics) TakenOver(id core.TopicID) bool {
-	return t.image.CarriesTransactions(id) && !t.image.MirrorsTransactions(id)
-}
+func (t gatedTopics) TakenOver(id core.TopicID) bool { return t.image.AwaitsRejoin(id) }
 
 func (gatedTopics) Compacted(core.TopicID) bool { return false }
 
