@@ -90,6 +90,11 @@ func TestVerdictAtTheSource(t *testing.T) {
 		{"DEGRADED weak-acks", func() { f.partitions[orders][0].gates.LastWeakAck = now }},
 		{"PROTECTED", func() { f.partitions[orders][0].gates.LastWeakAck = 1 }},
 		{"PARTIAL no-sync-mirror", func() { f.addTopic(core.TopicID{2}, "logs") }},
+		{"PARTIAL no-sync-mirror", func() { // it was excluded after a release
+			f.addTopic(core.TopicID{2}, "logs")
+			f.ledger.Registrations = append(f.ledger.Registrations, registration.Registration{Key: dr, Topic: core.TopicID{2}, Released: 1})
+			f.image.Patterns = []image.MirrorPatterns{{Key: dr, Selector: pattern.Selection{Exclude: []string{"logs"}}.Compile()}}
+		}},
 		{"PARTIAL kept-copy", func() {
 			f.addTopic(core.TopicID{2}, core.OldCopyName("logs", core.TopicID{2}))
 			f.ledger.Registrations = append(f.ledger.Registrations, registration.Registration{Key: dr, Topic: core.TopicID{2}, Released: 1})
