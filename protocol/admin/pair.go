@@ -72,7 +72,7 @@ type pairRun struct {
 	leftovers   map[*Client][]string // topics that the other site took over and has deleted
 	outlived    error                // a topic that only the standby has, and that the operator must delete
 	movedAway   error                // topics whose writes are at a third site
-	forgotten   map[string]bool      // the standby's idle mirrors that the writer was asked to forget
+	forgotten   map[string]bool      // the idle mirrors that their source was asked to forget, as cluster/name
 	quarantines *quarantines
 	rollback    rollback
 }

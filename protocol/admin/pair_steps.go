@@ -72,7 +72,7 @@ func (r *pairRun) moveLeftovers(ctx context.Context, p plan) (asked bool, err er
 
 // forgetIdleMirrors frees the writer from the standby's other mirrors that copy nothing. A restore, a wipe or a deletion
 // can leave their registrations behind, which hold acks or count as a release.
-func (r *pairRun) forgetIdleMirrors(ctx context.Context, p plan) (forgot bool, _ error) {
+func (r *pairRun) forgetIdleMirrors(ctx context.Context, p plan) (bool, error) {
 	running := map[string]bool{p.away.name: true}
 	for _, m := range p.away.Mirrors {
 		running[m.MirrorName] = running[m.MirrorName] || copies(m) || len(m.IncludePatterns) > 0
@@ -95,22 +95,39 @@ func (r *pairRun) forgetIdleMirrors(ctx context.Context, p plan) (forgot bool, _
 			names = union(names, []string{g.MirrorName})
 		}
 	}
+	if forgot, err := r.forget(ctx, p.home, p.away, slices.DeleteFunc(names, func(name string) bool { return running[name] })); forgot || err != nil {
+		return forgot, err
+	}
+	// A wipe of the writer leaves the patterns from its time as the standby, which keep the standby's new topics closed.
+	var lost []string
+	for _, g := range p.away.RegisteredPatterns {
+		exists := slices.ContainsFunc(p.home.Mirrors, func(m describedMirror) bool { return m.MirrorName == g.MirrorName })
+		if g.ClusterId == p.home.cluster && len(g.IncludePatterns) > 0 && !exists {
+			lost = append(lost, g.MirrorName)
+		}
+	}
+	return r.forget(ctx, p.away, p.home, lost)
+}
+
+// forget releases mirrors of the destination at their source for good, each once in a run.
+func (r *pairRun) forget(ctx context.Context, source, destination *siteState, names []string) (forgot bool, _ error) {
 	for _, name := range names {
-		if running[name] || r.forgotten[name] {
+		key := destination.cluster + "/" + name
+		if r.forgotten[key] {
 			continue
 		}
 		// A list leaves out what ACLs hide, and a request by name does not.
-		_, err := p.away.client.Describe(ctx, name)
+		_, err := destination.client.Describe(ctx, name)
 		if refused, ok := errors.AsType[*Error](err); err == nil || ok && refused.Code == perr.UnknownClusterMirror {
 			var release Release
-			if release, err = p.home.client.Release(ctx, name, nil, ReleaseOptions{Forget: true}); err == nil && topicErrors(release.Topics) == nil {
-				r.changed("Cluster %s no longer waits for mirror %s, which copies nothing at cluster %s", p.home.cluster, name, p.away.cluster)
+			if release, err = source.client.Release(ctx, name, nil, ReleaseOptions{Forget: true}); err == nil && topicErrors(release.Topics) == nil {
+				r.changed("Cluster %s no longer waits for mirror %s, which copies nothing at cluster %s", source.cluster, name, destination.cluster)
 			}
 		}
 		if err != nil && !permanent(err) {
 			return false, err
 		}
-		r.forgotten[name], forgot = true, true
+		r.forgotten[key], forgot = true, true
 	}
 	return forgot, nil
 }

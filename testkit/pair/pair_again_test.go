@@ -93,6 +93,19 @@ func TestPairAfterAWipe(t *testing.T) {
 	})
 }
 
+func TestPairFreesTheStandbyFromAMirrorThatTheWriterHasLost(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	east.createMirror(t, "back", west)
+	east.runMirrors(t, 0, "--start --mirror back --topics local-.* --sync --wait")
+	east.wipe(t)
+	west.awaitStatus(t, "orphaned")
+	west.pairAgain(t, east, 0, "--writer east", "Cluster west no longer waits for mirror back")
+	west.createTopic(t, "local-logs", 1)
+	west.appendRecords(t, "local-logs", 1)
+}
+
 func TestPairAfterTwoWriters(t *testing.T) {
 	withAndWithoutWitness(t, func(t *testing.T, east, west *datacenter) {
 		west.pairAgain(t, east, 1, "--writer west", "nothing is in conflict", "--switchover")
