@@ -29,7 +29,8 @@ func newThinDisk(t *testing.T) thinDisk {
 	t.Helper()
 	d := thinDisk{filepath.Join(smallDisk(t, "97m"), "image"), t.TempDir()}
 	testenv.Must(t, os.WriteFile(d.image, make([]byte, imageBytes), 0o600))
-	for _, command := range [][]string{{"mkfs.ext4", "-q", "-b", "4096", "-E", "nodiscard", d.image}, {"mount", "-o", "loop", d.image, d.mount}} {
+	// A lazy initialisation would punch holes in the image later, and so free space on the tmpfs that a test has filled.
+	for _, command := range [][]string{{"mkfs.ext4", "-q", "-b", "4096", "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0", d.image}, {"mount", "-o", "loop", d.image, d.mount}} {
 		if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
 			t.Skipf("cannot make ext4 on a loop device (%s: %v %s): the barrier disk stands in for it", command[0], err, out)
 		}
