@@ -149,7 +149,7 @@ func (a *assessment) assessWritable(t *topic, registrations []registration.Regis
 		case a.forgotten(r.Key):
 		case r.Held:
 			add(r.Key, held)
-		case !r.Registered && a.image.PatternsOf(r.Key).Selector.Excludes(t.name): // the mirror no longer wants it, so a release would never end
+		case !r.Registered && succession.Ignored == 0 && a.image.PatternsOf(r.Key).Selector.Excludes(t.name): // the mirror no longer wants it, so a release would never end
 		case r.Released != 0 && !r.Withdrawn || r.Leaving:
 			add(r.Key, released) // an operator, or a source with a witness, let acks go on without the mirror
 		case t.copied == nil || a.image.PatternsOf(r.Key).Selector.Select(t.name) != pattern.Skip:
