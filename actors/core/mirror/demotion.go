@@ -22,14 +22,16 @@ const (
 // floors (F24). Any demotion tells the source, or it would gate on a mirror that no longer reports (F25).
 func (w *turn) demote(reason int8, release core.ReleaseNumber, text string) {
 	ev := TopicUnclaimed{Topic: w.t.Topic, Reason: reason, Release: release, Text: text}
+	// The notice of a release can overtake the response to a Register that ran into it.
+	missed := reason == reasonReleased && w.s.witnessed && w.t.phase() == Registering
 	if reason != reasonOperator {
-		ev.RetryAttempt = w.t.RetryAttempt + 1
+		ev.RetryAttempt = w.t.nextAttempt(missed)
 	}
 	if unclaimFirst {
 		w.happen(ev)
 	}
 	if reason != reasonOperator {
-		w.delay()
+		w.delayAfter(missed)
 	}
 	// A switchover's outcome may be that the source has handed over, and an Unregister under a newer number would hide it:
 	// nobody would take the topic's writes (C8).

@@ -136,7 +136,7 @@ func (w *turn) promoted() bool {
 // earlier Register did there, so that it is taken back (F25).
 func (w *turn) refused(c RegisterAnswered) {
 	t := w.t
-	ev := RegisterRefused{Topic: t.Topic, Code: int16(c.Code), RetryAttempt: t.RetryAttempt + 1}
+	ev := RegisterRefused{Topic: t.Topic, Code: int16(c.Code)}
 	ev.Text = fmt.Sprintf("the source rejected the sync registration: %s (%s)", c.Text, c.Code)
 	if c.Code == perr.MirrorSyncReleasedRequiresFreshPromotion {
 		ev.Release = c.Number
@@ -145,22 +145,32 @@ func (w *turn) refused(c RegisterAnswered) {
 			ev.Text = "released and held by the source: run --release-sync --unhold on the source to resume SYNC"
 		}
 	}
-	// With a witness the back-off outlasts a promotion (V13), and the topic has just waited it out. A release that it had
-	// not heard of is no further failure.
-	news := w.s.witnessed && !c.Held && ev.Release > t.Echoed
-	if news {
-		ev.RetryAttempt = max(t.RetryAttempt, 1)
-	}
-	if w.happen(ev); news {
-		w.happen(PromotionDelayed{Topic: t.Topic, Until: w.now.Mono + backOffNs})
-	} else {
-		w.delay()
-	}
+	missed := w.s.witnessed && !c.Held && ev.Release > t.Echoed
+	ev.RetryAttempt = t.nextAttempt(missed)
+	w.happen(ev)
+	w.delayAfter(missed)
 	if w.t.Standing && demotionUnregisters {
 		w.issue(pendingUnregister)
 		return
 	}
 	w.tell()
+}
+
+// nextAttempt counts a failure. With a witness the back-off outlasts a promotion (V13), so a release that the topic
+// missed while it waited that out is no further one.
+func (t *topic) nextAttempt(missedRelease bool) int32 {
+	if missedRelease {
+		return max(t.RetryAttempt, 1)
+	}
+	return t.RetryAttempt + 1
+}
+
+func (w *turn) delayAfter(missedRelease bool) {
+	if missedRelease {
+		w.happen(PromotionDelayed{Topic: w.t.Topic, Until: w.now.Mono + backOffNs})
+	} else {
+		w.delay()
+	}
 }
 
 // overtaken: the source knows numbers that this journal never gave out, so the journal is an older one. What it

@@ -205,6 +205,11 @@ func TestUnheardReleaseDoesNotDoubleTheBackOff(t *testing.T) {
 	if wait := waitAfterRefusal(); wait < 2*backOffNs {
 		t.Fatalf("waited only %d ns after a repeated refusal", wait)
 	}
+	d.do(ReportReleased{Number: 3})
+	d.unregistered()
+	if wait := waitAfterRefusal(); wait >= 2*backOffNs || d.topic().RetryAttempt != 2 {
+		t.Fatalf("waited %d ns after a notice that came before the refusal, with %d retries", wait, d.topic().RetryAttempt)
+	}
 }
 
 func TestConsentEndsWithItsPatterns(t *testing.T) {
