@@ -29,6 +29,7 @@ type Resolution struct {
 	// PrepareAbort, and its partitions are those in which the transaction is open.
 	Record TransactionRecord
 	Logged bool     // a marker gave the outcome
+	Split  bool     // it is undecided, and open both in opening topics and in others
 	Topics []string // the opening ones that the producer has written to
 	// Problem says why the application may lose or repeat records, and what to do about it. It is empty if it is covered.
 	Problem string
@@ -158,7 +159,7 @@ func (p *producerEvidence) resolve(producer int64) Resolution {
 		r.abort()
 	}
 	slices.Sort(p.topics)
-	return Resolution{Record: r, Logged: decided, Topics: slices.Compact(p.topics), Problem: p.problem()}
+	return Resolution{Record: r, Logged: decided, Split: !decided && p.staying != "" && len(p.open) > 0, Topics: slices.Compact(p.topics), Problem: p.problem()}
 }
 
 // abort decides an inherited transaction as its coordinator would after a timeout.

@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/transaction"
 	"lockstep/testkit/testenv"
 )
@@ -82,6 +83,34 @@ func TestTopicsWithTransactionsOpenTogether(t *testing.T) {
 			r.openings.force(time.Now())
 		}
 		free, err := r.mayOpen([]*mirroredTopic{due}, func() bool { return c.hasNotes }, func() ([]transaction.Log, error) { return c.logs, nil })
+		if waits := len(free) == 0; err != nil || waits != c.waits {
+			t.Errorf("%s: waits is %t (%v)", name, waits, err)
+		}
+	}
+}
+
+func TestInterruptedSwitchoverKeepsAnOpenTransactionWhole(t *testing.T) { // X9
+	f := newWitnessedSource(t)
+	inOne := []transaction.Log{{Opening: true, Armed: true, HandedOver: true, Open: []partition.OpenTxn{{}}, Notes: []partition.TxnNote{{}}}}
+	inBoth := append(slices.Clone(inOne), transaction.Log{Partition: transaction.PartitionRecord{Name: "app-2"}, Open: []partition.OpenTxn{{}}})
+	for name, c := range map[string]struct {
+		mirror  core.MirrorName
+		pattern string
+		logs    []transaction.Log
+		waited  time.Duration
+		waits   bool
+	}{
+		"open in both":            {west.Mirror, "app-.*", inBoth, 0, true},
+		"open in one":             {west.Mirror, "app-.*", inOne, 0, false},
+		"it has waited enough":    {west.Mirror, "app-.*", inBoth, leaderPatience, false},
+		"only one topic is moved": {west.Mirror, "app-2", inBoth, 0, false},
+		"no witness finishes it":  {"other", "app-.*", inBoth, 0, false},
+	} {
+		due := &mirroredTopic{TopicDescription: mirror.TopicDescription{Name: "app-1", Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}, openingAt: time.Now().Add(-c.waited)}
+		released := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{2}, Name: "app-2", Phase: mirror.CatchingUp}}
+		r := &runner{Service: f.Service, name: c.mirror, topics: map[string]*mirroredTopic{"app-1": due, "app-2": released}}
+		r.mirror.Patterns.Rules = []pattern.Rule{{Pattern: c.pattern, Action: pattern.Sync}}
+		free, err := r.mayOpen([]*mirroredTopic{due}, func() bool { return true }, func() ([]transaction.Log, error) { return c.logs, nil })
 		if waits := len(free) == 0; err != nil || waits != c.waits {
 			t.Errorf("%s: waits is %t (%v)", name, waits, err)
 		}

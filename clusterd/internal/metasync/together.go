@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/transaction"
 )
 
@@ -38,6 +39,8 @@ func (r *runner) mayOpen(due []*mirroredTopic, hasNotes func() bool, logs func()
 		}
 	}
 	switch {
+	case len(late) == 0 && r.env.Since(oldest) < leaderPatience && !r.openings.forcedAfter(oldest) && r.isSwitchoverHalfway(due) && hasNotes():
+		return r.unlessSplit(due, logs)
 	case len(late) == 0 || !topicsOpenTogether || !hasNotes():
 		return due, nil
 	case r.openings.forcedAfter(oldest):
@@ -68,6 +71,38 @@ func (r *runner) mayOpen(due []*mirroredTopic, hasNotes func() bool, logs func()
 			"mirror", string(r.name), "topics", someNames(held), "not_ready", someNames(late))
 	}
 	return free, nil
+}
+
+// isSwitchoverHalfway reports whether the witness service is going to move more topics after the due ones (V24).
+func (r *runner) isSwitchoverHalfway(due []*mirroredTopic) bool {
+	if r.name != r.WitnessedMirror {
+		return false
+	}
+	selector := r.mirror.Patterns.Compile()
+	isSelected := func(t *mirroredTopic) bool { return selector.Select(t.Name) == pattern.Sync }
+	if !slices.ContainsFunc(due, func(t *mirroredTopic) bool { return t.Verb == mirror.VerbSwitchover && isSelected(t) }) {
+		return false
+	}
+	for _, t := range r.topics {
+		if !t.stopping() && t.follows() && isSelected(t) {
+			return true
+		}
+	}
+	return false
+}
+
+// unlessSplit holds the due topics back if opening them would abort a transaction that is also open in the others. The
+// service listener stays closed until those have moved anyway.
+func (r *runner) unlessSplit(due []*mirroredTopic, logs func() ([]transaction.Log, error)) ([]*mirroredTopic, error) {
+	read, err := logs()
+	if err != nil {
+		return nil, err
+	}
+	resolutions, _ := transaction.Resolve(read)
+	if slices.ContainsFunc(resolutions, func(found transaction.Resolution) bool { return found.Split }) {
+		return nil, nil
+	}
+	return due, nil
 }
 
 // undecidedTopics names the topics of every producer that has an open transaction whose marker none of the logs has.
