@@ -29,11 +29,12 @@ type checkpoint struct {
 	Suspended       bool            `json:"suspended,omitempty"`       // retention and compaction wait for a confirmation
 	SourceSuspended bool            `json:"sourceSuspended,omitempty"` // they wait at the source, and so must at every copy of this copy
 	OffsetsWarning  string          `json:"offsetsWarning,omitempty"`
-	RejoinedAt      int64           `json:"rejoinedAt,omitempty"`     // when it became a copy again, in Unix ms
-	Resolved        bool            `json:"resolved,omitempty"`       // the coordinators have inherited its transactions
-	Resolutions     []resolution    `json:"resolutions,omitempty"`    // some of them, for the operator
-	Unlisted        int32           `json:"unlisted,omitempty"`       // how many more there were
-	DeletedOffsets  []deletedOffset `json:"deletedOffsets,omitempty"` // that commit markers still carry
+	RejoinedAt      int64           `json:"rejoinedAt,omitempty"`      // when it became a copy again, in Unix ms
+	Resolved        bool            `json:"resolved,omitempty"`        // the coordinators have inherited its transactions
+	Resolutions     []resolution    `json:"resolutions,omitempty"`     // some of them, for the operator
+	Unlisted        int32           `json:"unlisted,omitempty"`        // how many more there were
+	DeletedOffsets  []deletedOffset `json:"deletedOffsets,omitempty"`  // that commit markers still carry
+	OrphanedTrusted bool            `json:"orphanedTrusted,omitempty"` // a trusted run of the source lacked it, so it is no sign of a later restore
 	// Under namesKey: the source's topics or principals.
 	Names  []string `json:"names,omitempty"`
 	Listed bool     `json:"listed,omitempty"`

@@ -35,6 +35,7 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 		r.sourceRun.trusted = r.name == r.WitnessedMirror && r.store.get(successKey(r.name)).TrustedFeed == u.cursor.feed
 	}
 	if r.sourceRun.trusted {
+		_ = r.noteTrustedOrphans(ctx) // the next read tries again
 		return
 	}
 	reply, err := shell.Call(ctx, r.env, r.Cluster.ToMirror(r.name), mirror.Describe{OmitPartitions: true})
@@ -43,7 +44,7 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 	case r.name != r.WitnessedMirror:
 		err = emptied(reply.Mirror.Topics, u.topics)
 	default:
-		err = orders.DoubtAboutSource(reply.Mirror.Topics, r.sourceRun.seenAt, r.env.Now())
+		err = orders.DoubtAboutSource(r.withoutTrustedOrphans(reply.Mirror.Topics), r.sourceRun.seenAt, r.env.Now())
 		if err == nil && r.env.Since(r.sourceRun.seenAt) < mirror.RestorePatience*r.failoverTimeout() {
 			err = undeleted(reply.Mirror.Deleted, u.topics)
 		}
@@ -54,6 +55,27 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 	if u.err, r.sourceRun.trusted = err, err == nil; err != nil {
 		r.reader.cursor = cursor{} // the next read must be complete again
 	}
+}
+
+// noteTrustedOrphans records the topics that were ORPHANED before a trusted run of the source responded.
+func (r *runner) noteTrustedOrphans(ctx context.Context) error {
+	changes := edits{}
+	for id, since := range r.orphanedAt {
+		if key := topicKey(id); since.Before(r.inFlight.started) && !r.store.get(key).OrphanedTrusted {
+			changes[key] = func(c *checkpoint) { c.OrphanedTrusted = true }
+		}
+	}
+	return r.store.update(ctx, changes)
+}
+
+// withoutTrustedOrphans leaves those topics out, if another remains whose log can show a restore.
+func (r *runner) withoutTrustedOrphans(topics []mirror.TopicDescription) []mirror.TopicDescription {
+	if !slices.ContainsFunc(topics, func(t mirror.TopicDescription) bool { return t.Phase != mirror.Orphaned && t.Phase != mirror.Stopped }) {
+		return topics
+	}
+	return slices.DeleteFunc(slices.Clone(topics), func(t mirror.TopicDescription) bool {
+		return t.Phase == mirror.Orphaned && r.store.get(topicKey(t.Topic)).OrphanedTrusted
+	})
 }
 
 // awaitComparison keeps the offsets and cleanup settings of a source that has restarted away from the copies. After a

@@ -114,3 +114,22 @@ func TestComparisonThatShowsOnlyAfterAStopStillCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestTopicThatATrustedSourceLackedIsNoSignOfARestore(t *testing.T) { // V45
+	f, started := newWitnessedSource(t), time.Now()
+	early := mirror.TopicDescription{Topic: core.TopicID{1}, Phase: mirror.Orphaned}
+	late := mirror.TopicDescription{Topic: core.TopicID{2}, Phase: mirror.Orphaned}
+	live := mirror.TopicDescription{Topic: core.TopicID{3}, Phase: mirror.Sync}
+	r, feed := newRunner(f.Service, west.Mirror), uuid.New()
+	r.sourceRun, r.inFlight = sourceRun{feed: feed, trusted: true}, &read{started: started}
+	r.orphanedAt = map[core.TopicID]time.Time{early.Topic: started.Add(-time.Second), late.Topic: started.Add(time.Second)}
+	r.rejectIfRestored(t.Context(), &update{feed: true, cursor: cursor{feed: feed}})
+
+	restarted := newRunner(f.Service, west.Mirror)
+	if got := restarted.withoutTrustedOrphans([]mirror.TopicDescription{early, late, live}); len(got) != 2 || got[0].Topic != late.Topic {
+		t.Errorf("the topics that count: %+v", got)
+	}
+	if got := restarted.withoutTrustedOrphans([]mirror.TopicDescription{early}); len(got) != 1 {
+		t.Error("the source would be trusted without any log to compare")
+	}
+}

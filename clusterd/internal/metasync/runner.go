@@ -46,6 +46,7 @@ type runner struct {
 	repairedAt   time.Time
 	awaited      []*mirroredTopic // those for which other topics were last held back (X9)
 	sourceRun    sourceRun
+	orphanedAt   map[core.TopicID]time.Time // when each ORPHANED topic of a witnessed mirror was first seen so
 	quiet        quiet
 	session
 }

@@ -1,6 +1,7 @@
 package metasync
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -91,13 +92,18 @@ func (r *runner) followMirror(ctx context.Context) error {
 	if !maps.Equal(d.Config, r.mirror.Config) || d.Exists != r.mirror.Exists {
 		r.reconfigure(d, changes)
 	}
-	topics := map[string]*mirroredTopic{}
+	topics, orphanedAt := map[string]*mirroredTopic{}, map[core.TopicID]time.Time{}
 	for _, described := range d.Topics {
 		if img.Topics[described.Topic] == nil || img.Mirrors[described.Topic].Mirror != r.name {
 			continue
 		}
 		t, key := r.followTopic(described), topicKey(described.Topic)
 		saved := r.store.get(key)
+		if t.Phase == mirror.Orphaned && r.name == r.WitnessedMirror {
+			orphanedAt[t.Topic] = cmp.Or(r.orphanedAt[t.Topic], r.env.Now())
+		} else if saved.OrphanedTrusted {
+			changes[key] = func(c *checkpoint) { c.OrphanedTrusted = false }
+		}
 		if saved.Opened && !t.stopping() {
 			changes[key] = erase
 		}
@@ -109,7 +115,7 @@ func (r *runner) followMirror(ctx context.Context) error {
 	if err := r.releaseOffsets(ctx, d, topics); err != nil {
 		return err
 	}
-	r.mirror, r.topics = d, topics
+	r.mirror, r.topics, r.orphanedAt = d, topics, orphanedAt
 	if err := r.store.update(ctx, changes); err != nil {
 		return err
 	}
