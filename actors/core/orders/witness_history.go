@@ -121,17 +121,30 @@ func (b *InheritedBits) Keep(own WitnessEntry, next *WitnessEntry, reported, res
 
 // Withholds reports whether a process that may run on a backup must refuse writes to a topic (V21).
 func Withholds(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
-	return WritesAlone(img, id, mirror) && unclearedSiteRefusesWrites
+	return (WritesAlone(img, id, mirror) || wasLeftOut(img, id, mirror)) && unclearedSiteRefusesWrites
+}
+
+// wasLeftOut reports whether the pair once protected a topic that its patterns no longer select. After the backup they
+// may have selected it again, and the other site may have taken it over.
+func wasLeftOut(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
+	return isUngated(img, id, mirror) && slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
+		return p.Key.Mirror == mirror && p.Witnessed && slices.Contains(img.Sync[id].Settled, p.Key)
+	})
+}
+
+// isUngated reports whether a topic is writable here, and its acknowledgements do not wait for the mirror.
+func isUngated(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
+	sync := img.Sync[id]
+	return img.Topics[id] != nil && Role(img, id) == partition.Writable && !sync.Fence.Moved &&
+		!slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return mirror.Covers(g.Key.Mirror) && !g.Leaving })
 }
 
 // WritesAlone reports whether this site would acknowledge a record of one of the pair's topics without the other site.
 func WritesAlone(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
-	topic, exists := img.Topic(id)
-	sync, own := img.Sync[id], img.Mirrors[id]
-	if !exists || Role(img, id) != partition.Writable || sync.Fence.Moved ||
-		slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return mirror.Covers(g.Key.Mirror) && !g.Leaving }) {
+	if !isUngated(img, id, mirror) {
 		return false
 	}
+	topic, sync, own := img.Topics[id], img.Sync[id], img.Mirrors[id]
 	for _, p := range img.Patterns {
 		switch {
 		case p.Key.Mirror != mirror || !p.Witnessed:

@@ -6,6 +6,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/core/pattern"
 )
 
 func TestReleasedTopicStaysThePairsWhenATakeoverEndsThePatterns(t *testing.T) {
@@ -17,6 +18,16 @@ func TestReleasedTopicStaysThePairsWhenATakeoverEndsThePatterns(t *testing.T) {
 	}
 	if img.Patterns[0].Exempt = map[core.TopicID]bool{local: true}; !WritesAlone(img, local, "dr") {
 		t.Error("a topic that was created during the release is not the pair's")
+	}
+}
+
+func TestPossiblyRestoredSiteWithholdsATopicThatThePairHasLeftOut(t *testing.T) { // V21
+	key, excluded, local, img := core.MirrorKey{Cluster: "west", Mirror: "dr"}, core.TopicID{1}, core.TopicID{2}, image.Empty()
+	img.Topics[excluded], img.Topics[local] = &image.Topic{Name: "orders"}, &image.Topic{Name: "scratch"}
+	selection := pattern.Selection{Rules: []pattern.Rule{{Pattern: "ord.*", Action: pattern.Sync}}, Exclude: []string{"orders"}}
+	img.Sync[excluded], img.Patterns = image.Registrations{Settled: []core.MirrorKey{key}}, []image.MirrorPatterns{{Key: key, Witnessed: true, Selector: selection.Compile()}}
+	if a, b := Withholds(img, excluded, "dr"), Withholds(img, local, "dr"); !a || b || WritesAlone(img, excluded, "dr") {
+		t.Errorf("the excluded topic: %v; the local one: %v", a, b)
 	}
 }
 

@@ -25,7 +25,7 @@ func (s *Service) HoldsChange(img *image.Image, topic string) bool {
 	if topic == "" {
 		return len(s.loneTopics(img)) > 0
 	}
-	return orders.WritesAlone(img, img.Names[topic], s.Mirror)
+	return orders.Withholds(img, img.Names[topic], s.Mirror)
 }
 
 // HidesCopy reports whether mirrors must not read a topic here for now. A writer that was restored to its time as the
