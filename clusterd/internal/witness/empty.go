@@ -29,10 +29,19 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 	l.locked(func() {
 		l.tookOverEmpty, l.peerTookOverEmpty = tookOver, (b.peer.Destination.TookOverEmpty || replaced) && b.mirror.Alone && !tookOver
 		l.peerLeads = (l.peerLeads || l.peerTookOverEmpty) && !b.peer.Destination.Follows()
-		l.peerWrites = b.peer.Destination.Writes
 		l.followedFirst = !b.mirror.Alone && (l.followedFirst || inherited || !b.peer.Destination.Follows())
 		b.next.Destination.FollowedFirst = l.followedFirst && b.mirror.Empty
+		l.peerMayServe = b.peer.Destination.Writes || l.yieldsClients(*b, key.Cluster)
 	})
+}
+
+// yieldsClients decides between two sites without topics that follow each other: the one that did so first is the standby.
+// The witness may have lost that fact, and the cluster ids then decide.
+func (l *loop) yieldsClients(b observation, peer core.ClusterID) bool {
+	if b.mirror.Empty && !b.mirror.Alone && b.peer.Destination.Follows() && b.peer.Destination.FollowedFirst == l.followedFirst {
+		return l.Site.ID() > peer
+	}
+	return l.followedFirst
 }
 
 // replacedWithoutTopics reports whether the standby has taken over topics that this site was just deleting, and no other.

@@ -109,7 +109,7 @@ type term struct {
 	peerLeads bool
 	// followedFirst is set while this site mirrors the other, if it did so when the other did not mirror it.
 	followedFirst bool
-	peerWrites    bool // the other site has only patterns, and takes the writes of a topic
+	peerMayServe  bool // the other site takes the writes, although its patterns would open the service listener here
 	answerIsNew   bool // the mirror has not been told
 	announced     announcement
 	deletedAt     time.Time // when an operator last deleted the mirror

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
@@ -176,5 +177,23 @@ func TestTakeoverWithoutTopicsIsRememberedAtBothSites(t *testing.T) { // V44
 	former.observeEmpty(&told, s.key())
 	if former.observeEmpty(&later, s.key()); !former.peerLeads {
 		t.Error("the former source forgets the takeover when it starts to follow")
+	}
+}
+
+func TestOneOfTwoEmptySitesThatFollowEachOtherServes(t *testing.T) { // V44
+	yields := func(id, peer core.ClusterID, first, peerFirst bool) bool {
+		s := &site{pair: &pair{}, id: id, peer: peer}
+		var b observation
+		b.mirror.Empty, b.peer.Destination.FollowedFirst = true, peerFirst
+		l := newLoop(New(Options{Site: s}).newTerm(t.Context()))
+		l.followedFirst = first
+		l.observeEmpty(&b, s.key())
+		return l.peerMayServe
+	}
+	for _, first := range [][2]bool{{true, false}, {false, true}, {false, false}, {true, true}} {
+		east, west := yields("east", "west", first[0], first[1]), yields("west", "east", first[1], first[0])
+		if east == west || first[0] != first[1] && east != first[0] {
+			t.Errorf("followed first: %v; east yields: %t; west yields: %t", first, east, west)
+		}
 	}
 }
