@@ -215,6 +215,9 @@ func (m *model) goesBack(s *site, b *backup) {
 	m.sites[s.index].damagedAt = m.world.now
 	m.endPromises()
 	for _, r := range m.records {
+		if r.lacked.remove(s); !r.held.has(s) && r.offset >= 0 {
+			r.lacked.add(s)
+		}
 		r.held.remove(s)
 	}
 	for _, t := range m.topics {

@@ -106,7 +106,7 @@ type topicCopy struct {
 	movedAt     int64 // the fencedAt of the newest handover that it has committed as the writer
 	tookOver    bool
 	dropped     bool // the operator has deleted the topic here
-	unaware     bool // it was a former writer then, and did not know that
+	unaware     bool // the site took itself for the writer then, although another was
 
 	policies []policy // the newest last
 	replaced []policy // by a restore; a successor may have copied them
@@ -125,13 +125,6 @@ type policy struct {
 	compact     bool
 	until       int64 // when no broker can apply it any more; 0 while it is in force
 }
-
-// siteSet has a bit for each site.
-type siteSet uint8
-
-func (s siteSet) has(at *site) bool { return s&(1<<at.index) != 0 }
-func (s *siteSet) add(at *site)     { *s |= 1 << at.index }
-func (s *siteSet) remove(at *site)  { *s &^= 1 << at.index }
 
 type record struct {
 	number              int
@@ -153,6 +146,7 @@ type record struct {
 	expired  bool    // retention, compaction or a deletion at a current writer allows its removal
 	stale    bool    // the same at a former writer
 	accepted siteSet // the operator has agreed that these sites give it up
+	lacked   siteSet // the sites that did not hold it just before their last restore
 	onlyRead siteSet // where consumers have read it, if its producer has no acknowledgement
 	billed   bool
 	indexed  siteSet

@@ -163,8 +163,9 @@ func (m *model) demand(s, source *site, t *modelTopic, until int64, upstream boo
 		}
 		own := r.held.has(source) && (r.site == source || upstream && sourceWrites) && (!r.stale || sourceWrites)
 		inherited := upstream && writer != nil && writer != s && r.held.has(writer) && from.knewAt != 0 && from.knewAt+100*ms < until && !r.stale
-		// A restore of the source brings back records that an operator had given up there.
-		if (own || inherited) && (!r.accepted.has(source) || !m.cannotKnow(m.sites[source.index].damagedAt, until)) {
+		// A restore of the source brings back records that it had lost, or that an operator had given up there.
+		broughtBack := r.lacked.has(source) && own || r.accepted.has(source)
+		if (own || inherited) && (!broughtBack || !m.cannotKnow(m.sites[source.index].damagedAt, until)) {
 			m.world.found(ruleClaim+" a copy lacks what it claims"+m.cause(""), "%s at %s %s, but lacks %s", t.name, s.id, claim, r)
 		}
 	}

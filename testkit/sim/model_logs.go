@@ -10,6 +10,13 @@ import (
 	"lockstep/protocol/batch"
 )
 
+// siteSet has a bit for each site.
+type siteSet uint8
+
+func (s siteSet) has(at *site) bool { return s&(1<<at.index) != 0 }
+func (s *siteSet) add(at *site)     { *s |= 1 << at.index }
+func (s *siteSet) remove(at *site)  { *s &^= 1 << at.index }
+
 // logOf is the log of a partition's leader, or nil.
 func (m *model) logOf(s *site, id core.PartitionID) []batch.Batch {
 	if leader := s.proc.newest.Leader(id); leader > 0 {
