@@ -101,8 +101,13 @@ func (o *operatorRun) checkFailback(acting *site, line commandLine, deleted []*m
 		}
 		if t := o.model.topicAt(home, name); t != nil && t.deletedAt != 0 && t.copies[acting.index].dropped {
 			w.fail(ruleChange+" a deleted topic is back after a failback", "%s was deleted at the writer, and %s takes its writes again", name, home.id)
-		} else if w.cover(coverFailback); o.model.roleOf(home, name) != roleWriter {
+		} else if w.cover(coverFailback); t == nil || !t.copies[home.index].takesWritesOf(acting) {
 			w.fail(ruleIntent+" a failback ends without moving the writes", "the failback of %s is complete, but %s does not take its writes", name, home.id)
 		}
 	}
+}
+
+// takesWritesOf also holds for a writer that has not heard of a third site's takeover, as after --release-sync --forget.
+func (c topicCopy) takesWritesOf(partner *site) bool {
+	return c.role == roleWriter || c.role == roleFormer && c.knewAt == 0 && c.upstream != partner
 }
