@@ -47,7 +47,7 @@ func (o *operatorRun) conclude() {
 	for deadline := w.now + recoveryTime; o.running > 0 && w.now < deadline; {
 		o.sleep(300 * ms)
 	}
-	o.liftThrottles()
+	o.liftThrottles(false) // the pair ends its transactions behind its own throttle
 	o.finishTransactions()
 	o.wait(max(o.model.rolesChangedAt, o.model.commandAt, w.troubleAt) + syncTime + 200*ms - w.now)
 	o.check()

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/protocol/admin"
 )
@@ -108,7 +109,7 @@ func (o *operatorRun) repair(*site, Step) error {
 	why := o.awaitReady(0)
 	for began, backOff := w.now, int64(0); why != "" && w.now < min(max(began, w.troubleAt)+rejoinTime+backOff, began+recoveryTime); {
 		backOff = max(backOff, o.promotionBackOff())
-		o.liftThrottles()
+		o.liftThrottles(true)
 		why = o.awaitReady(sec)
 	}
 	o.attended = o.attended || why != ""
@@ -136,10 +137,11 @@ func (o *operatorRun) promotionBackOff() (longest int64) {
 }
 
 // liftThrottles treats a throttle as a slow link that is repaired: no standby catches up at a lower rate than its producers write.
-func (o *operatorRun) liftThrottles() {
+// It lifts either those of the pair's mirror, or all others.
+func (o *operatorRun) liftThrottles(ofPair bool) {
 	for _, s := range o.world.sites {
 		for _, d := range mirrorsOf(s) {
-			if d.Config["replication.throttled.rate"] != "" {
+			if hasThrottle(d) && (d.Mirror == pairMirror) == ofPair {
 				_ = o.mirrors(s, "--alter --set replication.throttled.rate= --mirror "+string(d.Mirror)) // if it stays, the pair must get by with it
 				o.attended = false
 			}
@@ -147,9 +149,9 @@ func (o *operatorRun) liftThrottles() {
 	}
 }
 
-func isThrottled(s *site) bool {
-	return describeMirror(s, pairMirror).Config["replication.throttled.rate"] != ""
-}
+func hasThrottle(d mirror.Description) bool { return d.Config["replication.throttled.rate"] != "" }
+
+func isThrottled(s *site) bool { return hasThrottle(describeMirror(s, pairMirror)) }
 
 // awaitReady waits until both sites show "automatic failover: ready", or says why one does not.
 func (o *operatorRun) awaitReady(limit int64) (why string) {
