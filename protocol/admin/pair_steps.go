@@ -70,7 +70,7 @@ func (r *pairRun) moveLeftovers(ctx context.Context, p plan) (asked bool, err er
 	return asked, err
 }
 
-// forgetIdleMirrors frees the writer from the standby's other mirrors that copy nothing. A restore, a wipe or a deletion
+// forgetIdleMirrors frees each site from the other's mirrors that copy nothing. A restore, a wipe or a deletion
 // can leave their registrations behind, which hold acks or count as a release.
 func (r *pairRun) forgetIdleMirrors(ctx context.Context, p plan) (bool, error) {
 	running := map[string]bool{p.away.name: true}

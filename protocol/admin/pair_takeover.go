@@ -32,7 +32,7 @@ func (r *pairRun) askAboutDivergedCopies(p plan, conflicts []plannedTopic) error
 	return nil
 }
 
-// askBeforeTakeover lists what away would give up once home has taken its DIVERGED copies over, while nothing has changed yet.
+// askBeforeTakeover lists what away would give up once home has taken its conflicting copies over, while nothing has changed yet.
 func (r *pairRun) askBeforeTakeover(ctx context.Context, p plan, conflicts []plannedTopic) (acted bool, _ error) {
 	topics := slices.DeleteFunc(slices.Clone(conflicts), func(t plannedTopic) bool {
 		ownLog := t.away.Holds == standing.HoldsWritable || t.away.Holds == standing.HoldsHandedOver && t.away.Rival
