@@ -94,6 +94,18 @@ func TestSwitchoverNamesWhatTheDestinationCanFinish(t *testing.T) {
 	}
 }
 
+func TestSwitchoverThatWasCalledOffAbortsNothing(t *testing.T) {
+	for moving, want := range map[core.TopicID]Phase{part(1, 0).Topic: PrepareAbort, {}: Ongoing} {
+		w := newWorld(t)
+		p := w.init("a")
+		w.add(p, part(1, 0))
+		w.do(AbortOpen{Topic: part(1, 0).Topic, IfUnprotected: []int64{p.pid}, Topics: handingOver{fixedClasses{}, moving}})
+		if w.phase("a") != want {
+			t.Errorf("while topic %s moves: %s, want %s", moving, w.phase("a"), want)
+		}
+	}
+}
+
 // Clients add partitions one by one, so the cost of one must not depend on those before it.
 func BenchmarkAddPartitionsOneByOne(b *testing.B) {
 	for b.Loop() {

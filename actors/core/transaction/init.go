@@ -98,6 +98,10 @@ func (s *State) abortOpen(c AbortOpen, now core.Now) outcome {
 	if !abortOpenAtHandover {
 		return out
 	}
+	// A leader can ask after the switchover was called off, for example by a release.
+	if topics, known := c.Topics.(handovers); known && !c.AnyProducer && !topics.HandsOver(c.Topic) {
+		return out
+	}
 	first := int64(0)
 	producers, ifUnprotected := producerSet(c.Producers), producerSet(c.IfUnprotected)
 	for _, id := range s.ids() {
