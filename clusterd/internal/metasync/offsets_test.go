@@ -36,3 +36,19 @@ func TestFormerSourceTakesNoOffsetsBeforeItsTailIsCut(t *testing.T) {
 		t.Error("at a failover, only the log that follows the source is aligned")
 	}
 }
+
+func TestSourceThatHandsOverOutranksTheOffsetsInOtherLogs(t *testing.T) { // X16
+	r := newRunner(newFeedSource(t).Service, west.Mirror)
+	r.last, r.source.topics["orders"] = &update{}, sourceTopic{id: core.TopicID{1}}
+	for _, c := range []struct {
+		verb     mirror.Verb
+		unstable []string
+		final    bool
+	}{{mirror.VerbSwitchover, nil, true}, {mirror.VerbSwitchover, []string{"orders"}, false}, {mirror.VerbFailover, nil, false}} {
+		r.source.groups["g"] = sourceGroup{offsets: map[topicPartition]commit{{topic: "orders"}: {offset: 4}}, unstable: c.unstable}
+		orders := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{1}, Name: "orders", Verb: c.verb}}
+		if got := r.feedIsFinal(orders, "g"); got != c.final {
+			t.Errorf("%+v: the source's offset is final: %t", c, got)
+		}
+	}
+}

@@ -211,14 +211,15 @@ func (r *runner) loggedOffsets(offsets []records.TransactionNoteOffset, opening 
 }
 
 // feedIsFinal reports whether the source has answered since the topic's log ended, and has no such offset of the group. The
-// logs would then only bring back offsets that an operator has deleted.
+// logs would then only bring back offsets that an operator has deleted. A source that hands over has all the offsets that
+// count, whereas other topics here can hold some from a history of this topic that an operator has given up.
 func (r *runner) feedIsFinal(t *mirroredTopic, name string) bool {
 	_, known := r.sourceOf(t)
 	if !known || !r.readSince(t.openingAt) || r.last.errs[taskOffsets] != nil || r.last.notes[taskOffsets] != nil {
 		return false
 	}
 	g := r.source.groups[name]
-	return g.problem == "" && !slices.Contains(g.unstable, t.Name) && (g.offsets == nil || !g.mayUse(t.Name))
+	return g.problem == "" && !slices.Contains(g.unstable, t.Name) && (t.Verb == mirror.VerbSwitchover || g.offsets == nil || !g.mayUse(t.Name))
 }
 
 // inputProblems returns a function that says why a move may not keep a logged offset, or "" if it does.
