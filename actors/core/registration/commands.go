@@ -81,6 +81,7 @@ type SupersedeTopic struct {
 	Source     Source
 	Patience   int64 // ns until a fence is lifted by itself (lockstep.switchover.timeout.ms)
 	Sender     Sender
+	Restored   bool // this cluster knows that it lacks records or changes that it has acknowledged
 }
 
 // ReportFenced comes from a partition leader that applies a fence, whenever its LEO or floors change.

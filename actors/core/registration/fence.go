@@ -91,6 +91,9 @@ func (s *State) refuseSwitchover(k LedgerKey, c SupersedeTopic) (perr.Code, stri
 		return perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q is being moved to cluster %s: wait for that switchover to finish", c.Source.Name, r.Cluster)
 	case !s.entries[k].registered && onlyRegisteredTakesOver:
 		return perr.InvalidSyncRegistration, s.notRegistered(k, c.Source.Name)
+	case c.Restored:
+		return perr.InvalidClusterMirrorState, fmt.Sprintf("cluster %s was restored from a backup or has lost records, and hands nothing over: "+
+			"wait for the automatic failover, or use --failover", s.cluster)
 	case c.Source.IsolatedFrom != "" && c.Source.IsolatedFrom != c.Key.Cluster:
 		return perr.InvalidClusterMirrorState, fmt.Sprintf("cluster %s is isolated, and its standby %s may have taken over topic %q: restore a link, or release that mirror first",
 			s.cluster, c.Source.IsolatedFrom, c.Source.Name)

@@ -77,6 +77,19 @@ func TestASwitchoverIsCommittedWhenEveryPartitionIsThere(t *testing.T) {
 	}
 }
 
+func TestRestoredClusterBeginsNoSwitchover(t *testing.T) { // V21
+	l := newLedger(t)
+	l.register(register(1, 0))
+	restored := switchover(2)
+	restored.Restored = true
+	if got := last[SupersedeAnswered](t, l.do(restored)); got.Code != perr.InvalidClusterMirrorState {
+		t.Fatalf("answered %+v", got)
+	}
+	if l.do(switchover(2)); l.standing() == Fenced {
+		t.Error("a late copy of the refused request has begun the switchover")
+	}
+}
+
 // What does not prove that the mirror has everything does not commit.
 func TestASwitchoverIsNotCommittedWithout(t *testing.T) {
 	other := core.MirrorKey{Cluster: "third", Mirror: "n"}

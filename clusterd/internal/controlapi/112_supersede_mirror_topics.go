@@ -22,7 +22,7 @@ func (h *Handlers) SupersedeMirrorTopics(r *messages.SupersedeMirrorTopicsReques
 		call.Reply(askAgain(h.Cluster.ID(), r))
 		return
 	}
-	Supersede(h.Cluster, call.Sender(), r, func(resp *messages.SupersedeMirrorTopicsResponse) { call.Reply(resp) })
+	supersede(h.Cluster, call.Sender(), h.Witness.IsBehind(), r, func(resp *messages.SupersedeMirrorTopicsResponse) { call.Reply(resp) })
 }
 
 // askAgain says that each switchover is in progress.
@@ -40,6 +40,10 @@ func askAgain(cluster core.ClusterID, r *messages.SupersedeMirrorTopicsRequest) 
 // Supersede asks the registration ledger once for each topic. A switchover in progress delays the response by up to a second.
 // reply runs on the ledger's goroutine or on the caller's.
 func Supersede(c *broker.Cluster, sender registration.Sender, r *messages.SupersedeMirrorTopicsRequest, reply func(*messages.SupersedeMirrorTopicsResponse)) {
+	supersede(c, sender, false, r, reply)
+}
+
+func supersede(c *broker.Cluster, sender registration.Sender, restored bool, r *messages.SupersedeMirrorTopicsRequest, reply func(*messages.SupersedeMirrorTopicsResponse)) {
 	resp := r.ResponseKind().(*messages.SupersedeMirrorTopicsResponse)
 	resp.ClusterId = string(c.ID())
 	mode := registration.Mode(r.Mode)
@@ -56,7 +60,7 @@ func Supersede(c *broker.Cluster, sender registration.Sender, r *messages.Supers
 		t, out := &r.Topics[i], &resp.Topics[i]
 		*out = messages.NewSupersedeMirrorTopicsResponseTopicResult()
 		out.TopicId, out.TopicName = t.TopicId, t.TopicName
-		cmd := registration.SupersedeTopic{Key: key, Topic: t.TopicId, Name: t.TopicName, Sender: sender, Generation: core.Generation(t.Generation), Mode: mode, Era: core.Era(t.Era)}
+		cmd := registration.SupersedeTopic{Key: key, Topic: t.TopicId, Name: t.TopicName, Sender: sender, Generation: core.Generation(t.Generation), Mode: mode, Era: core.Era(t.Era), Restored: restored}
 		shell.Ask(c.ToRegistration(), cmd, func(e registration.SupersedeAnswered, failed *shell.Failed) {
 			defer done()
 			if failed != nil {

@@ -36,7 +36,10 @@ func (a *announcement) note(topics []messages.SupersedeMirrorTopicsRequestTopicS
 func (s *Service) DefersSwitchover(mirror core.MirrorKey, topics []messages.SupersedeMirrorTopicsRequestTopicState) (deferred bool) {
 	if s.Decides(mirror.Mirror) && switchoverIsAnnounced {
 		s.locked(func() {
-			deferred = s.term != nil && s.term.peerKey == mirror && !s.term.announced.note(topics, s.env.Now(), staleAfter(s.term.timeout))
+			t := s.term
+			// A site that has just started is about to learn whether it was restored.
+			deferred = t != nil && (t.peerKey == mirror && !t.announced.note(topics, s.env.Now(), staleAfter(t.timeout)) ||
+				t.doubt == uncheckedText && s.env.Since(s.started) < t.timeout)
 		})
 	}
 	return deferred
