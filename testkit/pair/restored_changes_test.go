@@ -6,6 +6,10 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
+
+	"lockstep/protocol/perr"
+	site "lockstep/testkit/datacenter"
 )
 
 func TestRestoredStandbyGetsItsPatternsAndSyncTopicsBack(t *testing.T) { // C18
@@ -88,4 +92,24 @@ func TestRestoredWriterBringsNoDeletedRecordsBack(t *testing.T) { // V21
 	east.restore(t, backup)
 	awaitServing(t, west, east)
 	west.wantStable(t, "orders", "second")
+}
+
+func TestWriterRestoredToWhenATopicWasExcludedAcknowledgesNothingOfIt(t *testing.T) { // V21
+	east, west := pairedSites(t, true, "--exclude", "orders-x.*")
+	east.createTopic(t, "orders-x", 1)
+	east.writeEach(t, "orders-x", "excluded")
+	backup := east.backUp(t)
+	site.AwaitPairReady(t, east.Datacenter, west.Datacenter)
+	west.runMirrors(t, 0, "--alter --mirror dr --drop-patterns orders-x.*")
+	west.awaitSync(t, "dr", "orders-x")
+	awaitHealed(t, east, west)
+	awaitNewerClaim(t, west)
+	loseWriter(t, true, east, west)
+	west.writeEach(t, "orders-x", "at west")
+	east.restore(t, backup)
+	if a := east.produce(t, "orders-x", 0, acksAll(time.Second, "at the restored site")); a.err == nil && a.code == perr.None {
+		t.Errorf("the restored site acknowledges a record of a topic that west has taken over: %s", a)
+	}
+	awaitHealed(t, west, east)
+	east.wantStable(t, "orders-x", "excluded", "at west")
 }

@@ -132,6 +132,12 @@ func wasLeftOut(img *image.Image, id core.TopicID, mirror core.MirrorName) bool 
 	})
 }
 
+// MayHaveJoinedPair reports whether a pair with a witness could have begun to protect a topic that does not wait for it here.
+func MayHaveJoinedPair(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
+	witnessed := func(p image.MirrorPatterns) bool { return p.Key.Mirror == mirror && p.Witnessed }
+	return isUngated(img, id, mirror) && len(img.Awaited(id)) == 0 && slices.ContainsFunc(img.Patterns, witnessed) && unclearedSiteRefusesWrites
+}
+
 // isUngated reports whether a topic is writable here, and its acknowledgements do not wait for the mirror.
 func isUngated(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
 	sync := img.Sync[id]

@@ -2,15 +2,17 @@ package witness
 
 import (
 	"fmt"
+	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 )
 
 // Withholds says why this process refuses writes to a topic for now, or returns "". The service may be nil.
 func (s *Service) Withholds(img *image.Image, topic core.TopicID) string {
-	if s.mayRunOnBackup(img) && orders.Withholds(img, topic, s.Mirror) {
+	if s.mayRunOnBackup(img) && s.mayHaveMoved(img, topic) {
 		return fmt.Sprintf("cluster %s cannot rule out that the other site of its pair takes the writes: retry, or see clusterctl status", s.Site.ID())
 	}
 	return ""
@@ -25,7 +27,34 @@ func (s *Service) HoldsChange(img *image.Image, topic string) bool {
 	if topic == "" {
 		return len(s.loneTopics(img)) > 0
 	}
-	return orders.Withholds(img, img.Names[topic], s.Mirror)
+	return s.mayHaveMoved(img, img.Names[topic])
+}
+
+// mayHaveMoved reports whether the other site may write a topic if this process runs on a backup. The pair can have
+// selected any topic since. One that it never had waits only briefly, unless the restore is certain.
+func (s *Service) mayHaveMoved(img *image.Image, topic core.TopicID) bool {
+	if orders.Withholds(img, topic, s.Mirror) {
+		return true
+	}
+	starting := img.Contact == image.ContactUnknown && s.env.Since(s.started) < mirror.DefaultFailoverTimeoutMs*time.Millisecond
+	if !orders.MayHaveJoinedPair(img, topic, s.Mirror) || !starting && !s.IsBehind() {
+		return false
+	}
+	for id := range img.Mirrors {
+		if s.copies(img, id) { // the other site would not take over the topics of a standby
+			return false
+		}
+	}
+	return true
+}
+
+// IsBehind reports whether this process is the controller, and knows that the site was restored or has lost records.
+// The service may be nil.
+func (s *Service) IsBehind() (behind bool) {
+	if s != nil {
+		s.locked(func() { behind = s.term != nil && s.term.doubt == behindText })
+	}
+	return behind
 }
 
 // HidesCopy reports whether mirrors must not read a topic here for now. A writer that was restored to its time as the
