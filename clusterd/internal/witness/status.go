@@ -187,7 +187,7 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 		status.Reason = fmt.Sprintf("the witness has no entry of cluster %s: give it the same --failover-mirror, --witness-etcd and prefix, and a mirror %s", l.peerID, l.Mirror)
 	case status.Source == "" && quiet:
 		status.Reason = fmt.Sprintf("neither site mirrors the other, and cluster %s does not write to the witness: start it, or repair its connection", l.peerID)
-	case status.Source == "" && own.Restored != peer.Restored && rejoin == "":
+	case status.Source == "" && own.Restored != peer.Restored && rejoin == "" && !onlyRestoredWrites(own, peer):
 		restored, current := self, l.peerID
 		if peer.Restored {
 			restored, current = current, restored
@@ -224,4 +224,9 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 		status.Ready = true
 	}
 	return status
+}
+
+// onlyRestoredWrites reports whether the restored one of two sites has taken over since, so that the clients belong there.
+func onlyRestoredWrites(a, b orders.WitnessEntry) bool {
+	return a.Source.Writes == a.Restored && b.Source.Writes == b.Restored
 }
