@@ -241,3 +241,16 @@ func TestPairWithoutTopicsStaysReady(t *testing.T) { // V44
 	east.awaitSync(t, "dr", "orders")
 	east.AwaitServiceListener(t, false)
 }
+
+func TestSwitchoverOfAPairWithoutTopicsMovesTheClients(t *testing.T) { // V44
+	writer, standby := pairedSites(t, true)
+	writer.deleteTopic(t, "orders")
+	for range 2 { // only the first standby keeps a copy of the deleted topic
+		site.AwaitPairReady(t, writer.Datacenter, standby.Datacenter)
+		standby.onMirror(t, 0, "had to move", "--switchover", "--wait")
+		awaitServing(t, standby, writer)
+		writer, standby = standby, writer
+	}
+	writer.createTopic(t, "orders", 1)
+	awaitHealed(t, writer, standby)
+}

@@ -167,21 +167,22 @@ func (s *State) currentPatterns() PatternState {
 		return p
 	}
 	leaving, moved := pattern.Selection{Exclude: p.Leaving}.Compile(), true
-	var deleted, handedOver bool
+	var deleted, handedOver, stopped bool
 	for _, t := range s.topics {
 		switch {
 		case !leaving.Excludes(t.Name):
 		case t.deleted():
 			deleted = true
 		case !t.active():
-			handedOver = handedOver || Verb(t.Verb) == VerbSwitchover
+			stopped, handedOver = true, handedOver || Verb(t.Verb) == VerbSwitchover
 		case t.Pending == pendingSwitchover:
 			return p
 		default:
 			moved = false
 		}
 	}
-	if moved && (handedOver || !deleted) {
+	// With a witness, the end of the patterns alone would close the source's service listener and open none here.
+	if moved && (handedOver || !deleted && (stopped || !s.witnessed)) {
 		p = p.stopped(p.Leaving)
 		p.TookOver = handedOver && len(p.Rules) == 0
 	}

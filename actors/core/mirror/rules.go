@@ -119,6 +119,7 @@ const (
 	additionsNeedSettledSource = true // V43: a topic that is not SYNC yet may lack records that the source acknowledged alone
 	lostAdditionsDoNotCount    = true // V43: a source that is wiped just after it added a topic or partitions would not be replaced
 	emptyNeedsSettledSource    = true // V44: the source may have a topic that this site does not know of
+	emptyFailoverAsksWitness   = true // V44: a source without topics may have released the mirror, and is told of the takeover only there
 	writerTakesNoPatterns      = true // V44: each site would follow the other
 	newerFiltersWin            = true // C18: a standby with an older filter would leave out groups that the pair had protected
 	patternsEndAfterNews       = true // V12: a source that has not heard of the failover would open its new topics

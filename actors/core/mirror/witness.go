@@ -275,6 +275,8 @@ func (s *State) decideWitnessedStop(now core.Now, c StopTopics) outcome {
 	}
 	// A repeated command moves nothing, and needs no consent.
 	moves := c.Consent.Automatic || slices.ContainsFunc(topics, func(t *topic) bool { return named[t.Topic] })
+	// Without topics, the end of the patterns moves the clients.
+	moves = moves || c.Verb == VerbFailover && len(topics) == 0 && len(c.Exclude) > 0 && s.follows() && emptyFailoverAsksWitness
 	left := slices.IndexFunc(topics, func(t *topic) bool { return !named[t.Topic] && t.Pending != pendingSwitchover })
 	if moves && !c.Force {
 		if text, needsWitness := s.refuseMove(c, topics, left); text != "" {

@@ -266,3 +266,15 @@ func TestWitnessedSwitchoverLeavesNoSelectedTopicBehind(t *testing.T) {
 		t.Fatalf("got %+v", got)
 	}
 }
+
+func TestFailoverWithoutTopicsNeedsTheWitness(t *testing.T) { // V44
+	d := witnessed(t)
+	d.do(AlterPatterns{Include: []string{"b.*"}, Type: TypeSync})
+	d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true})
+	d.do(LocalTopicDeleted{Topic: topicA})
+	for _, verb := range []Verb{VerbSwitchover, VerbFailover} {
+		if d.do(StopTopics{Exclude: []string{allTopics}, Verb: verb}); !d.s.follows() {
+			t.Fatalf("a %s has ended the patterns without the witness", verb)
+		}
+	}
+}

@@ -99,7 +99,7 @@ func (c *mirrorsCommand) take(ctx context.Context, w io.Writer, cl *admin.Client
 	c.noteFreedNames(progress, m)
 	done = slices.DeleteFunc(done, func(name string) bool { return writable[name] })
 	if len(done) == 0 && err == nil {
-		fmt.Fprintf(progress, "Nothing to do: no matching topic of mirror %s is being mirrored\n", c.Mirror)
+		c.noteNoTopics(ctx, progress, cl, m)
 	}
 	if begun := slices.DeleteFunc(slices.Clone(done), func(name string) bool { return joined[name] }); len(begun) > 0 {
 		fmt.Fprintf(progress, "Began a %s of %d topic(s) of mirror %s: %s\n", verb, len(begun), c.Mirror, bracketed(begun))
@@ -118,6 +118,15 @@ func (c *mirrorsCommand) take(ctx context.Context, w io.Writer, cl *admin.Client
 		err = errors.Join(err, c.warnOfGates(ctx, cl, m.SourceClusterId))
 	}
 	return c.ended(ctx, w, cl, verb, results, err)
+}
+
+// noteNoTopics says what a move without topics has done. before is the mirror as it was.
+func (c *mirrorsCommand) noteNoTopics(ctx context.Context, w io.Writer, cl *admin.Client, before mirrorInfo) {
+	if after, err := c.info(ctx, cl); err == nil && len(before.IncludePatterns) > 0 && len(after.IncludePatterns) == 0 {
+		fmt.Fprintf(w, "No topic of mirror %s had to move. Its patterns have ended, so create new topics at this cluster\n", c.Mirror)
+		return
+	}
+	fmt.Fprintf(w, "Nothing to do: no matching topic of mirror %s is being mirrored\n", c.Mirror)
 }
 
 // both joins what the cluster warns of and what we do.
