@@ -17,7 +17,8 @@ func (d *decision) fence(c FenceMirror) {
 		d.late(MirrorFenced{Ref: c.Ref})
 		return
 	}
-	if start := min(c.LogStart, s.hw); start > s.logStart && s.role == Mirroring {
+	// The source had committed what it deleted, although its high watermark may not have arrived here yet.
+	if start := min(c.LogStart, s.leo); start > s.logStart && s.role == Mirroring {
 		d.shorten(start, ReasonReplicated)
 	}
 	lme, leo := s.lastEpoch(), s.leo

@@ -28,6 +28,13 @@ func TestAfterTheFenceNoOlderAnswerIsAppended(t *testing.T) { // C9
 	}
 }
 
+func TestFenceTakesTheSourcesLogStartBeforeItsHighWatermarkHasArrived(t *testing.T) { // C8
+	b := mirrored(t, 6, 7).do(FenceMirror{Ref: 1, Session: 1, LogStart: 3})
+	if b.s.logStart != 2 || b.s.hw != 2 {
+		t.Errorf("a log that ends at 2 starts at %d, with the high watermark %d", b.s.logStart, b.s.hw)
+	}
+}
+
 // A second run of STOPPING finds our own reset batch at the end of the log and must not take its epoch
 // for the source's.
 func TestLastMirrorEpochIsWrittenOnce(t *testing.T) { // C9
