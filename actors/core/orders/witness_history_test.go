@@ -31,6 +31,24 @@ func TestPossiblyRestoredSiteWithholdsATopicThatThePairHasLeftOut(t *testing.T) 
 	}
 }
 
+func TestOnlyAWritersTopicMayHaveJoinedThePair(t *testing.T) { // V21
+	local, other := core.TopicID{1}, core.TopicID{2}
+	for name, c := range map[string]struct {
+		other image.MirrorTopic
+		want  bool
+	}{
+		"not paired":        {image.MirrorTopic{}, false},
+		"it has taken over": {image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped, Era: 1}, true},
+		"the standby":       {image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring, Era: 1}, false},
+	} {
+		img := image.Empty()
+		img.Topics[local], img.Mirrors[other] = &image.Topic{Name: "new"}, c.other
+		if got := MayHaveJoinedPair(img, local, "dr"); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
 func TestTopicIsWrittenAloneFromTheStartOfItsRelease(t *testing.T) { // V21
 	key, id, img := core.MirrorKey{Cluster: "west", Mirror: "dr"}, core.TopicID{1}, image.Empty()
 	img.Topics[id], img.Patterns = &image.Topic{Name: "orders"}, []image.MirrorPatterns{{Key: key, Witnessed: true}}

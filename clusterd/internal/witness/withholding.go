@@ -33,19 +33,8 @@ func (s *Service) HoldsChange(img *image.Image, topic string) bool {
 // mayHaveMoved reports whether the other site may write a topic if this process runs on a backup. The pair can have
 // selected any topic since. One that it never had waits only briefly, unless the restore is certain.
 func (s *Service) mayHaveMoved(img *image.Image, topic core.TopicID) bool {
-	if orders.Withholds(img, topic, s.Mirror) {
-		return true
-	}
 	starting := img.Contact == image.ContactUnknown && s.env.Since(s.started) < mirror.DefaultFailoverTimeoutMs*time.Millisecond
-	if !orders.MayHaveJoinedPair(img, topic, s.Mirror) || !starting && !s.IsBehind() {
-		return false
-	}
-	for id := range img.Mirrors {
-		if s.copies(img, id) { // the other site would not take over the topics of a standby
-			return false
-		}
-	}
-	return true
+	return orders.Withholds(img, topic, s.Mirror) || (starting || s.IsBehind()) && orders.MayHaveJoinedPair(img, topic, s.Mirror)
 }
 
 // IsBehind reports whether this process is the controller, and knows that the site was restored or has lost records.
