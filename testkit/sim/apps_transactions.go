@@ -152,7 +152,8 @@ func (t *transactor) end(c *client, commit bool) error {
 	}
 	got, err := send(t, c, 1, request, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode })
 	t.world.say("%s: transaction %d at %s: commit %v, error %v", t.id, x.number, s.id, commit, err)
-	if out := t.model.topicAt(s, outputTopics[0]); errors.Is(err, os.ErrDeadlineExceeded) && out != nil && t.world.troubleAt < asked {
+	written := append(sortedKeys(x.offsets), outputTopics[0]) // a transaction without records has its offset there
+	if out := t.model.topicAt(s, written[0]); errors.Is(err, os.ErrDeadlineExceeded) && out != nil && t.world.troubleAt < asked {
 		if former := out.copies[s.index]; former.role == roleFormer && former.knewAt != 0 && former.knewAt < asked {
 			t.world.fail(ruleExactlyOnce+" no response to a commit at the former writer", "%s knows that the writes have moved, and does not respond", s.id)
 		}
