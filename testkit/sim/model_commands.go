@@ -266,6 +266,6 @@ func (m *model) givesWay(t *modelTopic, s, upstream *site) {
 func (m *model) repeatsTakeover(t *modelTopic, s, source *site, took mirror.TopicDescription) bool {
 	old, restoredAt := t.copies[source.index], m.sites[s.index].damagedAt
 	failover := took.Verb == mirror.VerbFailover && s.paired() && source == s.partner() && old.role == roleWriter && m.sites[source.index].takenOverAt < restoredAt
-	switchover := took.Verb == mirror.VerbSwitchover && old.role == roleCopy && old.since < restoredAt && t.root(source) != nil
+	switchover := took.Verb == mirror.VerbSwitchover && (old.role == roleCopy || old.role == roleWriter) && old.since < restoredAt && t.root(source) != nil
 	return (failover || switchover) && took.Era <= source.proc.newest.Mirrors[t.id].Era
 }
