@@ -238,6 +238,9 @@ func (t *topic) newData(i core.Incarnation) {
 }
 
 func (t *topic) unclaim(ev TopicUnclaimed) {
+	if p := t.phase(); p == Diverged || p == Failed || p == Orphaned {
+		return // it claims nothing, and only a recovery may resume it
+	}
 	t.RetryAttempt, t.Text, t.Addition = ev.RetryAttempt, ev.Text, Addition{}
 	t.released(ev.Release)
 	if ev.Reason == reasonFailing || ev.Reason == reasonOther {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"lockstep/actors/core"
+	"lockstep/protocol/perr"
 )
 
 func (d *site) shortfall(floor core.Offset, short Shortfall) []Effect {
@@ -133,4 +134,12 @@ func TestRestartedCopyRenewsItsClaimOnlyAtTheGateStart(t *testing.T) {
 	if got := d.describe().Partitions[0].T; got == (ClaimTime{}) {
 		t.Fatal("claims nothing at the gate start")
 	}
+}
+
+func TestDivergedTopicStaysSoWhenItsSwitchoverFindsARestoredJournal(t *testing.T) {
+	d := synced(t)
+	d.do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbSwitchover})
+	d.do(ReportDiverged{ID: id(1), Session: d.topic().Session})
+	d.ended(SupersedeAnswered{Code: perr.InvalidSyncRegistration, Newest: 7, Fresh: core.Incarnation{9}})
+	d.phase(Diverged)
 }
