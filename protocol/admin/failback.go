@@ -103,13 +103,14 @@ func (f Failback) ReverseMirror() string { return cmp.Or(f.Reverse, f.Mirror+"-f
 type failbackRun struct {
 	Failback
 	mover
-	step       FailbackStep
-	detail     string
-	sourceOnly []string
-	patterns   []string
-	returned   []string // topics that this run made writable again at the old source
-	told       FailbackNotice
-	listed     map[Difference]bool
+	step         FailbackStep
+	detail       string
+	sourceOnly   []string
+	patterns     []string
+	returned     []string // topics that this run made writable again at the old source
+	told         FailbackNotice
+	listed       map[Difference]bool
+	movedClients bool // of a pair without topics
 
 	transactions         []Resolution
 	unlistedTransactions int32
@@ -199,6 +200,9 @@ func (r *failbackRun) advance(ctx context.Context, state failbackState) (done bo
 		return false, &Error{Code: perr.InvalidClusterMirrorState, Text: fmt.Sprintf(
 			"mirror %s has no topic whose writes are waiting to move back: run --failback without --prepare to finish a failback", r.Mirror)}
 	case step == FailbackDone:
+		if waits, err := r.moveClients(ctx, state); waits {
+			return false, err
+		}
 		return r.finish(ctx, state)
 	case step == FailbackSwitch && slices.ContainsFunc(topics, func(t plannedTopic) bool { return !t.switching() }):
 		if r.step != FailbackCatchUp {

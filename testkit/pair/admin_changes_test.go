@@ -254,3 +254,18 @@ func TestSwitchoverOfAPairWithoutTopicsMovesTheClients(t *testing.T) { // V44
 	writer.createTopic(t, "orders", 1)
 	awaitHealed(t, writer, standby)
 }
+
+func TestFailbackOfAPairWithoutTopicsKeepsTheChangesOfTheOutage(t *testing.T) { // V44
+	east, west := pairedSites(t, true)
+	east.deleteTopic(t, "orders")
+	site.AwaitPairReady(t, east.Datacenter, west.Datacenter)
+	loseWriter(t, true, east, west)
+	west.allowWriters(t, "User:new")
+	east.restart(t)
+	west.runMirrors(t, 0, "--failback --mirror dr --timeout 30s")
+	if got := east.accessRules(t); got != "User:new" {
+		t.Errorf("east takes the writes with the ACLs %q", got)
+	}
+	east.createTopic(t, "orders", 1)
+	awaitHealed(t, east, west)
+}
