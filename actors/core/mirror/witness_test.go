@@ -277,4 +277,12 @@ func TestFailoverWithoutTopicsNeedsTheWitness(t *testing.T) { // V44
 			t.Fatalf("a %s has ended the patterns without the witness", verb)
 		}
 	}
+	d.do(ReportPatterns{Selection: d.s.patterns.registered()})
+	d.do(BeginBeat{Ticket: "2", SourceSettled: true})
+	if watch := last[WatchSource](t, d.do(StopTopics{Exclude: []string{allTopics}, Verb: VerbFailover, Consent: core.Consent{Ticket: "2"}})); !watch.Deferred {
+		t.Error("the source loses the patterns before it is the standby")
+	}
+	if d.do(BeginBeat{Ticket: "3", SourceFollows: true}); last[WatchSource](t, d.do(Tick{})).Deferred {
+		t.Error("the standby keeps the patterns")
+	}
 }

@@ -68,7 +68,7 @@ func (s *State) takenOver(c RegisterPatterns) bool {
 	if !s.mirrors[c.Key].witnessed || len(c.Selection.Patterns(pattern.Sync)) > 0 || !awaitedTopicsStayClosed {
 		return false
 	}
-	return len(s.patterns[c.Key].Stranded) > 0 || slices.ContainsFunc(s.keys(), func(k LedgerKey) bool {
+	return c.Replaced || len(s.patterns[c.Key].Stranded) > 0 || slices.ContainsFunc(s.keys(), func(k LedgerKey) bool {
 		return k.Mirror == c.Key && s.entries[k].epoch != 0 && !s.entries[k].content.Unregister
 	})
 }

@@ -77,6 +77,20 @@ func TestTopicCreatedInTheOutageStaysClosedAfterTheTakeover(t *testing.T) {
 	}
 }
 
+func TestFirstTopicStaysClosedAfterATakeoverWithoutTopics(t *testing.T) { // V44
+	for _, replaced := range []bool{false, true} {
+		p := &patternSource{ledger: witnessed(t), img: image.Empty()}
+		p.unregister(unregister(2))
+		p.run(p.request())
+		p.create(NamedTopic{topicB, "b"})
+		ended := p.request()
+		ended.Selection, ended.Replaced = pattern.Selection{}, replaced
+		if p.run(ended); p.closed(topicB) != replaced {
+			t.Errorf("the site was replaced: %v; the new topic is closed: %v", replaced, p.closed(topicB))
+		}
+	}
+}
+
 func TestEndedPatternsRecallATopicThatWasNeverRegistered(t *testing.T) {
 	p := &patternSource{ledger: witnessed(t), img: image.Empty()}
 	p.create(NamedTopic{topicA, "a"})

@@ -1,9 +1,12 @@
 package witness
 
 import (
+	"time"
+
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/pattern"
+	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/routing"
 )
 
@@ -31,7 +34,9 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 		l.peerLeads = (l.peerLeads || l.peerTookOverEmpty) && !b.peer.Destination.Follows()
 		l.followedFirst = !b.mirror.Alone && (l.followedFirst || inherited || !b.peer.Destination.Follows())
 		b.next.Destination.FollowedFirst = l.followedFirst && b.mirror.Empty
-		l.peerMayServe = b.peer.Destination.Writes || l.yieldsClients(*b, key.Cluster)
+		if l.peerMayServe = b.peer.Destination.Writes || l.peerLeads || l.yieldsClients(*b, key.Cluster); l.peerTookOverEmpty {
+			shell.Signal(l.doubtChanged) // the service listener must close before this site rejoins, which opens the other's
+		}
 	})
 }
 
@@ -66,4 +71,22 @@ func hasSyncPattern(img *image.Image, key core.MirrorKey) bool {
 func (t *term) awaitsPatterns() (awaits bool) {
 	t.locked(func() { awaits = t.peerTookOverEmpty })
 	return awaits
+}
+
+// IsReplacedBy reports whether the witness shows that a mirror's cluster takes the writes. The service may be nil.
+func (s *Service) IsReplacedBy(peer core.MirrorKey) (replaced bool) {
+	if s.Decides(peer.Mirror) {
+		s.locked(func() {
+			replaced = s.term != nil && s.term.peerKey == peer && (s.term.peerLeads || s.term.followedFirst)
+		})
+	}
+	return replaced
+}
+
+// letSourceYield runs before a failover. A source that has no topic to hear of it by closes its service listener only after
+// its next beat, so this site waits for that, unless the source is silent.
+func (l *loop) letSourceYield(b observation, timeout time.Duration) {
+	if b.mirror.Empty && l.env.Since(l.peerSeen) <= staleAfter(timeout) {
+		l.locked(func() { l.sourceYieldsBy = l.env.Now().Add(3 * period(timeout)) })
+	}
 }

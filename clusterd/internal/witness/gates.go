@@ -158,7 +158,7 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 	var key core.MirrorKey
 	var yields, tookOverEmpty, isolated, peerLeads, peerMayServe bool
 	w.locked(func() {
-		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, w.tookOverEmpty || w.actingWriter, w.isolated
+		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, (w.tookOverEmpty || w.actingWriter) && w.env.Until(w.sourceYieldsBy) <= 0, w.isolated
 		peerAlone, peerLeads, peerMayServe = w.peerAloneSince, w.peerLeads, w.peerMayServe
 	})
 	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }

@@ -108,12 +108,13 @@ type term struct {
 	// peerLeads lasts from peerTookOverEmpty until that site follows this one again.
 	peerLeads bool
 	// followedFirst is set while this site mirrors the other, if it did so when the other did not mirror it.
-	followedFirst bool
-	peerMayServe  bool // the other site takes the writes, although its patterns would open the service listener here
-	answerIsNew   bool // the mirror has not been told
-	announced     announcement
-	deletedAt     time.Time // when an operator last deleted the mirror
-	stoppedAt     time.Time // when an operator last made a copy writable without a switchover
+	followedFirst  bool
+	peerMayServe   bool      // the other site takes the writes, although its patterns would open the service listener here
+	sourceYieldsBy time.Time // see letSourceYield
+	answerIsNew    bool      // the mirror has not been told
+	announced      announcement
+	deletedAt      time.Time // when an operator last deleted the mirror
+	stoppedAt      time.Time // when an operator last made a copy writable without a switchover
 	// loneWriter is the other site, if its entry said last that it acknowledges records without this one.
 	loneWriter core.ClusterID
 	// changesChecked is set once the count of changes has been compared, or the witness could not be read.
