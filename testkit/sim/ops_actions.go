@@ -49,7 +49,7 @@ var actions = []action{
 
 	{"start", 1, []string{"--sync", "--sync", ""}, aimAtPair, (*operatorRun).startMirror},
 	{"stop", 0.4, nil, aimAtMirror(copying), mirrorCommand("--stop")},
-	{"switchover", 1.5, nil, aimAtMirror(inSync), mirrorCommand("--switchover")},
+	{"switchover", 1.5, nil, aimAtSwitchover, mirrorCommand("--switchover")},
 	{"failover", 2, []string{"", "after a cut", "after a kill"}, aimAtFailover, (*operatorRun).failOver},
 	{"failback", 1.5, []string{"", "", "--prepare"}, aimAtFailback, mirrorCommand("--failback")},
 	{"failback-cut-short", 2, interruptions(), aimAtFailback, (*operatorRun).interruptFailback},

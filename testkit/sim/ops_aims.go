@@ -189,9 +189,20 @@ func (o *operatorRun) unreachable(from, to *site) bool {
 	return o.down[to.index] || o.world.net.link(from, to).cutUntil > o.world.now
 }
 
+// isEmptyStandby reports whether a mirror with a witness would copy topics and has none.
+func isEmptyStandby(d *site, m mirror.Description) bool {
+	return d.paired() && m.Mirror == pairMirror && len(m.Topics) == 0 && len(m.Include) > 0
+}
+
+func aimAtSwitchover(o *operatorRun, r *rand.Rand, s *Step) float64 {
+	return aimAtMirrors(o, r, s, func(d, _ *site, m mirror.Description) float64 {
+		return fitIf(!o.down[d.index] && (slices.ContainsFunc(m.Topics, inSync) || isEmptyStandby(d, m)))
+	})
+}
+
 func aimAtFailover(o *operatorRun, r *rand.Rand, s *Step) float64 {
 	return aimAtMirrors(o, r, s, func(d, source *site, m mirror.Description) float64 {
-		fit := fitIf(!o.down[d.index] && slices.ContainsFunc(m.Topics, copying))
+		fit := fitIf(!o.down[d.index] && (slices.ContainsFunc(m.Topics, copying) || isEmptyStandby(d, m)))
 		if o.unreachable(d, source) {
 			return 12 * fit
 		}
@@ -201,7 +212,8 @@ func aimAtFailover(o *operatorRun, r *rand.Rand, s *Step) float64 {
 
 func aimAtFailback(o *operatorRun, r *rand.Rand, s *Step) float64 {
 	return aimAtMirrors(o, r, s, func(d, source *site, m mirror.Description) float64 {
-		if o.down[d.index] || o.down[source.index] || !slices.ContainsFunc(m.Topics, takenOver) || strings.HasSuffix(string(m.Mirror), "-failback") {
+		emptied := d.paired() && len(m.Topics) == 0 && len(m.Patterns.Retired) > 0
+		if o.down[d.index] || o.down[source.index] || !slices.ContainsFunc(m.Topics, takenOver) && !emptied || strings.HasSuffix(string(m.Mirror), "-failback") {
 			return unlikely
 		}
 		return 2.5
