@@ -77,6 +77,9 @@ type RegisterMirrorPatternsRequest struct {
 	FiltersEditedMs int64
 	// The settings that a pair with a witness shares, each as NAME=VALUE.
 	Filters []string
+	// The patterns end because the destination has taken over. A source without topics responds with a
+	// retriable error until it is the standby.
+	TookOver bool
 }
 
 // Default sets every field to its default.
@@ -121,6 +124,9 @@ func (m *RegisterMirrorPatternsRequest) appendTo(b []byte, version int16, flexib
 		if len(m.Filters) > 0 {
 			tags++
 		}
+		if m.TookOver {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.EditedMs != -1 {
 			b = wire.AppendTag(b, 16000, func(b []byte) []byte {
@@ -140,6 +146,12 @@ func (m *RegisterMirrorPatternsRequest) appendTo(b []byte, version int16, flexib
 				for i := range m.Filters {
 					b = wire.AppendString(b, m.Filters[i], flexible)
 				}
+				return b
+			})
+		}
+		if m.TookOver {
+			b = wire.AppendTag(b, 16004, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.TookOver)
 				return b
 			})
 		}
@@ -195,6 +207,11 @@ func (m *RegisterMirrorPatternsRequest) readFrom(r *wire.Reader, version int16, 
 							m.Filters[i] = r.String(flexible)
 						}
 					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16004:
+				func(r *wire.Reader) {
+					m.TookOver = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -115,6 +115,11 @@ func (o *operatorRun) repair(*site, Step) error {
 	o.attended = o.attended || why != ""
 	// The operator's own ASYNC pattern makes each new topic a reason not to be ready.
 	chosen := strings.Contains(why, "is ASYNC") && slices.ContainsFunc(w.sites[:2], hasAsyncPattern)
+	// Without a pattern, the pair ends with its last topic.
+	chosen = chosen || !slices.ContainsFunc(w.sites[:2], func(s *site) bool {
+		d := describeMirror(s, pairMirror)
+		return len(d.Topics)+len(d.Include)+len(d.Patterns.Retired) > 0
+	})
 	resting := strings.Contains(why, "has replaced an unfit source twice") // V31 bounds the moves on purpose
 	if w.cover(coverUnattended); why != "" && !chosen && !resting {
 		w.fail(ruleAutomatic+" not ready again: "+gist(why), "the pair has not recovered without an operator: %s", why)

@@ -234,7 +234,7 @@ func (s *State) decideTick(now core.Now) (out outcome) {
 	}
 	if len(s.patterns.Leaving) > 0 {
 		s.setPatterns(s.currentPatterns(), &out)
-	} else if s.endsPatterns(s.patterns) && !s.sourceMayNotKnow(s.patterns) {
+	} else if s.endsPatterns(s.patterns) && !s.sourceMayNotKnow() {
 		s.watch(&out)
 	}
 	if now.Mono >= s.nextTick {

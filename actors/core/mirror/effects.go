@@ -81,6 +81,7 @@ type WatchSource struct {
 	Unconfirmed bool           // the source may still hold older patterns
 	Declined    []core.TopicID // new topics that shall not wait for this mirror
 	Deferred    bool           // the source must keep its older patterns for now
+	TookOver    bool           // the patterns have ended with a takeover in a pair with a witness
 	EditedMs    int64          // see PatternState
 	Filters     Filters
 }

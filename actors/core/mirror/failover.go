@@ -81,14 +81,11 @@ func (s *State) endsPatterns(p PatternState) bool {
 
 // sourceMayNotKnow reports whether the source may not know that a topic was taken over. Until it does, the patterns must
 // keep its new topics closed, or it would acknowledge their records alone (V12). An active topic is about to be taken over.
-// Without a topic to tell it of, only the witness shows that it knows.
-func (s *State) sourceMayNotKnow(p PatternState) bool {
-	empty := true
+func (s *State) sourceMayNotKnow() bool {
 	for _, t := range s.topics {
 		if t.active() && t.wants() == TypeSync || t.Pending == pendingFailover {
 			return true
 		}
-		empty = empty && t.deleted()
 	}
-	return empty && p.TookOver && !s.sourceEntry.follows && emptySourceStaysGated
+	return false
 }

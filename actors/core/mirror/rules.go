@@ -120,7 +120,6 @@ const (
 	lostAdditionsDoNotCount    = true // V43: a source that is wiped just after it added a topic or partitions would not be replaced
 	emptyNeedsSettledSource    = true // V44: the source may have a topic that this site does not know of
 	emptyFailoverAsksWitness   = true // V44: a source without topics may have released the mirror, and is told of the takeover only there
-	emptySourceStaysGated      = true // V44: without its patterns, the old source would acknowledge a new topic before it has become the standby
 	writerTakesNoPatterns      = true // V44: each site would follow the other
 	newerFiltersWin            = true // C18: a standby with an older filter would leave out groups that the pair had protected
 	patternsEndAfterNews       = true // V12: a source that has not heard of the failover would open its new topics

@@ -39,8 +39,6 @@ type BeginBeat struct {
 	SourceSettled bool
 	// SourceBehind is set if it shows that the source was restored, and acknowledges nothing alone (V21).
 	SourceBehind bool
-	// SourceFollows is set if it shows that the source has become a destination of this cluster.
-	SourceFollows bool
 }
 
 // SourceConfig says how to reach a mirror's source.
@@ -128,7 +126,7 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	if !s.witnessed {
 		out.Events = append(out.Events, MirrorWitnessed{Witnessed: true})
 	}
-	source := sourceEntry{settled: c.SourceSettled, behind: c.SourceBehind, follows: c.SourceFollows}
+	source := sourceEntry{settled: c.SourceSettled, behind: c.SourceBehind}
 	topics, patterns := established(s.activeTopics(), source), s.compiledPatterns()
 	out.Events = append(out.Events, ticketIssued{c.Ticket, patterns, source})
 	unconfirmed := unheard(topics)

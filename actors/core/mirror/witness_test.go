@@ -279,10 +279,7 @@ func TestFailoverWithoutTopicsNeedsTheWitness(t *testing.T) { // V44
 	}
 	d.do(ReportPatterns{Selection: d.s.patterns.registered()})
 	d.do(BeginBeat{Ticket: "2", SourceSettled: true})
-	if watch := last[WatchSource](t, d.do(StopTopics{Exclude: []string{allTopics}, Verb: VerbFailover, Consent: core.Consent{Ticket: "2"}})); !watch.Deferred {
-		t.Error("the source loses the patterns before it is the standby")
-	}
-	if d.do(BeginBeat{Ticket: "3", SourceFollows: true}); last[WatchSource](t, d.do(Tick{})).Deferred {
-		t.Error("the standby keeps the patterns")
+	if watch := last[WatchSource](t, d.do(StopTopics{Exclude: []string{allTopics}, Verb: VerbFailover, Consent: core.Consent{Ticket: "2"}})); !watch.TookOver {
+		t.Error("the source is not told of the takeover")
 	}
 }

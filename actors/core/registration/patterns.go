@@ -39,7 +39,7 @@ type RegisterPatterns struct {
 	// EditedMs is when an operator last changed the selection. It counts only if TakesNewer is set.
 	EditedMs   int64
 	TakesNewer bool
-	// Replaced is set if the witness shows that the mirror's cluster has taken the writes, which no topic may show.
+	// Replaced is set if the mirror's cluster has taken the writes, which no topic may show.
 	Replaced bool
 }
 

@@ -22,6 +22,9 @@ import (
 // patternPollStep is how often a waiting request looks for a new image.
 const patternPollStep = 50 * time.Millisecond
 
+// yieldWait paces the requests of a destination that has taken over, while this site rejoins.
+const yieldWait = 200 * time.Millisecond
+
 // patternRestPerTopic lengthens the step after a look at all topics, because the image changes all the time while they move.
 const patternRestPerTopic = 50 * time.Microsecond
 
@@ -44,6 +47,11 @@ func (h *Handlers) RegisterMirrorPatterns(r *messages.RegisterMirrorPatternsRequ
 		return
 	}
 	h.detached(call, func(ctx context.Context) {
+		if h.Witness.YieldsTo(ctx, key, r.TookOver) {
+			h.Env.WaitFor(yieldWait, ctx.Done())
+			call.Fail(perr.RequestTimedOut, "the patterns stay until this cluster has become the standby")
+			return
+		}
 		answer, err := shell.Call(context.WithoutCancel(ctx), h.Env, h.Cluster.ToRegistration(), cmd)
 		if err != nil {
 			answer.Code = perr.CoordinatorNotAvailable
@@ -83,7 +91,7 @@ func (h *Handlers) patternsToRegister(r *messages.RegisterMirrorPatternsRequest,
 	cmd = registration.RegisterPatterns{
 		Key:      MirrorKey(r.ClusterId, r.MirrorName),
 		Revision: r.Revision, Session: r.Session, Sender: call.Sender(), Selection: pattern.Selection{Exclude: r.ExcludePatterns},
-		EditedMs: max(r.EditedMs, 0), TakesNewer: r.EditedMs >= 0, Replaced: h.Witness.IsReplacedBy(MirrorKey(r.ClusterId, r.MirrorName)),
+		EditedMs: max(r.EditedMs, 0), TakesNewer: r.EditedMs >= 0, Replaced: r.TookOver,
 		Reader: image.Reader{Principal: call.Principal, Host: call.Host,
 			Restricted: call.Access.On && !call.Access.Super[call.Principal], OpenUnlessNamed: call.Access.OpenUnlessNamed},
 	}

@@ -1,10 +1,12 @@
 package witness
 
 import (
+	"context"
 	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/routing"
@@ -32,6 +34,8 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 	l.locked(func() {
 		l.tookOverEmpty, l.peerTookOverEmpty = tookOver, (b.peer.Destination.TookOverEmpty || replaced) && b.mirror.Alone && !tookOver
 		l.peerLeads = (l.peerLeads || l.peerTookOverEmpty) && !b.peer.Destination.Follows()
+		l.takeover.readAt, l.takeover.confirmed = l.env.Now(), !b.peer.Destination.Follows() && !b.peer.History.Behind
+		l.takeover.told = l.takeover.told && b.mirror.Alone
 		l.followedFirst = !b.mirror.Alone && (l.followedFirst || inherited || !b.peer.Destination.Follows())
 		b.next.Destination.FollowedFirst = l.followedFirst && b.mirror.Empty
 		if l.peerMayServe = b.peer.Destination.Writes || l.peerLeads || l.yieldsClients(*b, key.Cluster); l.peerTookOverEmpty {
@@ -70,17 +74,47 @@ func hasSyncPattern(img *image.Image, key core.MirrorKey) bool {
 // awaitsPatterns reports whether the site should follow the other although none of its topics was taken over.
 func (t *term) awaitsPatterns() (awaits bool) {
 	t.locked(func() { awaits = t.peerTookOverEmpty })
-	return awaits
+	return awaits || t.wasToldOfTakeover()
 }
 
-// IsReplacedBy reports whether the witness shows that a mirror's cluster takes the writes. The service may be nil.
-func (s *Service) IsReplacedBy(peer core.MirrorKey) (replaced bool) {
-	if s.Decides(peer.Mirror) {
-		s.locked(func() {
-			replaced = s.term != nil && s.term.peerKey == peer && (s.term.peerLeads || s.term.followedFirst)
-		})
+// takeoverNews is what a site without topics knows of a takeover by its standby.
+type takeoverNews struct {
+	readAt    time.Time // of the standby's entry
+	confirmed bool      // that entry has taken over, and not because of a restore
+	told      bool      // by the standby itself, until the witness has this site as the standby
+}
+
+// YieldsTo hears from the standby whether it has taken over, and reports whether its patterns must stay for now. They keep
+// new topics closed and admin changes unacknowledged until this site has rejoined. The service may be nil.
+func (s *Service) YieldsTo(ctx context.Context, standby core.MirrorKey, tookOver bool) bool {
+	if !s.Decides(standby.Mirror) || !emptySourceYieldsFirst {
+		return false
 	}
-	return replaced
+	img, t := s.Site.Newest(), s.current()
+	if t != nil && !tookOver {
+		s.locked(func() { t.takeover.told = false })
+	}
+	if t == nil || !tookOver || !routing.GatesNewTopics(s.Mirror, img) || !routing.OpensByPatterns(s.Mirror, img, s.Site.Registrations()) {
+		return false
+	}
+	own, err := shell.Call(ctx, s.env, s.Site.ToMirror(s.Mirror), mirror.DescribeBriefly{})
+	if err == nil && (own.Mirror.SourceCluster != standby.Cluster || len(own.Mirror.Include) > 0) {
+		return false
+	}
+	s.locked(func() {
+		// A standby that was restored repeats an old takeover. Only the witness can tell, so its entry counts if it can be read.
+		if t.takeover.confirmed || s.env.Since(t.takeover.readAt) > staleAfter(t.timeout) {
+			t.takeover.told = true
+			shell.Signal(t.doubtChanged)
+		}
+	})
+	return true
+}
+
+// wasToldOfTakeover reports whether the site holds patterns of a standby that has taken over.
+func (t *term) wasToldOfTakeover() (told bool) {
+	t.locked(func() { told = t.takeover.told })
+	return told && routing.GatesNewTopics(t.Mirror, t.Site.Newest())
 }
 
 // letSourceYield runs before a failover. A source that has no topic to hear of it by closes its service listener only after

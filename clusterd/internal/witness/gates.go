@@ -173,7 +173,7 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 		w.heardAgain = w.heard
 	}
 	switch {
-	case yields:
+	case yields, w.wasToldOfTakeover():
 		return image.Isolated
 	case w.isOverruled(timeout):
 		return image.Overruled

@@ -111,7 +111,8 @@ type term struct {
 	followedFirst  bool
 	peerMayServe   bool      // the other site takes the writes, although its patterns would open the service listener here
 	sourceYieldsBy time.Time // see letSourceYield
-	answerIsNew    bool      // the mirror has not been told
+	takeover       takeoverNews
+	answerIsNew    bool // the mirror has not been told
 	announced      announcement
 	deletedAt      time.Time // when an operator last deleted the mirror
 	stoppedAt      time.Time // when an operator last made a copy writable without a switchover
@@ -155,7 +156,7 @@ func (s *Service) Run(ctx context.Context) {
 
 func (s *Service) newTerm(ctx context.Context) *term {
 	t := &term{Service: s, ctx: ctx, wake: make(chan struct{}, 1), asking: make(chan struct{}, 1), requests: make(chan *request, maxRequests),
-		doubtChanged: make(chan struct{}, 1), timeout: mirror.DefaultFailoverTimeoutMs * time.Millisecond}
+		doubtChanged: make(chan struct{}, 1), timeout: mirror.DefaultFailoverTimeoutMs * time.Millisecond, takeover: takeoverNews{readAt: s.env.Now()}}
 	if s.Store != nil {
 		t.doubt = uncheckedText
 	} else if !s.cleared.Load() && turnedOffSiteAsksPeer {

@@ -197,3 +197,20 @@ func TestOneOfTwoEmptySitesThatFollowEachOtherServes(t *testing.T) { // V44
 		}
 	}
 }
+
+func TestSourceWithoutTopicsKeepsThePatternsUntilItHasRejoined(t *testing.T) { // V44
+	s := &site{pair: &pair{}, id: "west", peer: "east"}
+	s.selector = pattern.Selection{Rules: []pattern.Rule{{Pattern: "orders.*", Action: pattern.Sync}}}.Compile()
+	s.described.SourceCluster = s.peer
+	service := New(Options{Site: s, Mirror: "dr", Store: s})
+	service.term = service.newTerm(t.Context())
+	if !service.YieldsTo(t.Context(), s.key(), true) || service.term.awaitsPatterns() {
+		t.Error("the news of a takeover that the witness contradicts ends the patterns, or starts a rejoin")
+	}
+	if service.term.takeover.confirmed = true; !service.YieldsTo(t.Context(), s.key(), true) || !service.term.awaitsPatterns() {
+		t.Error("the site does not rejoin first")
+	}
+	if s.described.Include = []string{"orders.*"}; service.YieldsTo(t.Context(), s.key(), true) {
+		t.Error("the standby keeps the patterns")
+	}
+}
