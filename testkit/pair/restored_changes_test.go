@@ -113,3 +113,17 @@ func TestWriterRestoredToWhenATopicWasExcludedAcknowledgesNothingOfIt(t *testing
 	awaitHealed(t, west, east)
 	east.wantStable(t, "orders-x", "excluded", "at west")
 }
+
+// The writer dies before a beat has recorded the deletion, so only the standby can tell the restore.
+func TestWriterRestoredJustAfterItsLastTopicWasDeletedIsReplaced(t *testing.T) { // V46
+	east, west := pairedSites(t, true)
+	backup := east.backUp(t)
+	awaitHealed(t, east, west)
+	east.deleteTopic(t, "orders")
+	east.allowWriters(t, "User:new")
+	east.restore(t, backup)
+	site.AwaitPairReady(t, west.Datacenter, east.Datacenter)
+	for _, s := range []loginSite{west, east} {
+		s.awaitAccessRules(t, "User:new")
+	}
+}

@@ -184,7 +184,7 @@ func (s *State) currentPatterns() PatternState {
 	// With a witness, the end of the patterns alone would close the source's service listener and open none here.
 	if moved && (handedOver || !deleted && (stopped || !s.witnessed)) {
 		p = p.stopped(p.Leaving)
-		p.TookOver = handedOver && len(p.Rules) == 0
+		p.TookOver = (handedOver || p.TookOver) && len(p.Rules) == 0 // a failover can end a switchover
 	}
 	p.Leaving = nil
 	return p

@@ -63,6 +63,8 @@ type BeatBegun struct {
 	Diverged bool
 	// Ahead is set if a topic is DIVERGED or ORPHANED.
 	Ahead bool
+	// Undeleted is set while the source has a topic again whose deletion it confirmed (V46).
+	Undeleted bool
 	// SourceLost is set if Unprotected is only about records that the source has lost and this cluster has.
 	SourceLost bool
 	// Handover is set if a switchover awaits its outcome.
@@ -130,9 +132,9 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	topics, patterns := established(s.activeTopics(), source), s.compiledPatterns()
 	out.Events = append(out.Events, ticketIssued{c.Ticket, patterns, source})
 	unconfirmed := unheard(topics)
-	answer.Empty = len(topics) == 0
+	answer.Empty, answer.Undeleted = len(topics) == 0, s.restore.undeleted
 	answer.Alone, answer.Patterns = s.alone(), patterns.digest
-	answer.Unprotected = cmp.Or(s.lacksTopics(topics, c.SourceSettled), s.unprotected(topics, patterns.Selector, false))
+	answer.Unprotected = cmp.Or(s.lacksTopics(topics, source), s.unprotected(topics, patterns.Selector, false))
 	answer.Unready, answer.Heard = cmp.Or(answer.Unprotected, unconfirmed), len(topics) > 0 && unconfirmed == ""
 	answer.Diverged = slices.ContainsFunc(topics, s.keepsGate)
 	answer.SourceLost = s.onlySourceLost(topics, patterns.Selector)
@@ -211,8 +213,10 @@ func (s *State) keepsGate(t *topic) bool {
 }
 
 // lacksTopics refuses a mirror without topics, unless the witness shows that the source has acknowledged nothing else (V44).
-func (s *State) lacksTopics(topics []*topic, sourceSettled bool) string {
-	if len(topics) == 0 && (!sourceSettled && emptyNeedsSettledSource || !s.follows()) {
+func (s *State) lacksTopics(topics []*topic, source sourceEntry) string {
+	// A source that has lost a deletion cannot become settled, because this site copies nothing from it.
+	settled := source.settled || source.behind && s.restore.undeleted
+	if len(topics) == 0 && (!settled && emptyNeedsSettledSource || !s.follows()) {
 		return fmt.Sprintf("mirror %s has no topics", s.name)
 	}
 	return ""
@@ -323,7 +327,7 @@ func (s *State) refuseMove(c StopTopics, topics []*topic, left int) (text string
 	}
 	topics = established(topics, s.sourceEntry)
 	selector := s.compiledPatterns().Selector
-	unprotected := cmp.Or(s.lacksTopics(topics, s.sourceEntry.settled), s.unprotected(topics, selector, false))
+	unprotected := cmp.Or(s.lacksTopics(topics, s.sourceEntry), s.unprotected(topics, selector, false))
 	if c.Consent.Automatic && s.onlySourceLost(topics, selector) {
 		unprotected = ""
 	}

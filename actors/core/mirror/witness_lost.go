@@ -35,8 +35,9 @@ const RestorePatience = 3
 
 // restoreSuspected sets the time until which topics from a backup are ignored. The zero value ends the suspicion.
 type restoreSuspected struct {
-	due     int64 // mono ns
-	expired bool
+	due       int64 // mono ns
+	expired   bool
+	undeleted bool // the source has a topic whose deletion it confirmed
 }
 
 func (restoreSuspected) isEvent()    {}
@@ -60,7 +61,8 @@ func (s *State) withoutRestored(now core.Now, topics []StartTopic, out *outcome)
 	case !s.witnessed || !slices.ContainsFunc(topics, s.isFromBackup) || !deletionOutlivesRestore:
 		return topics
 	case s.restore.due == 0:
-		out.Events = append(out.Events, restoreSuspected{due: now.Mono + RestorePatience*s.failoverTimeoutNs()})
+		undeleted := slices.ContainsFunc(topics, func(st StartTopic) bool { return s.topics[st.Source.ID] != nil && s.isFromBackup(st) })
+		out.Events = append(out.Events, restoreSuspected{due: now.Mono + RestorePatience*s.failoverTimeoutNs(), undeleted: undeleted})
 	}
 	return slices.DeleteFunc(slices.Clone(topics), s.isFromBackup)
 }

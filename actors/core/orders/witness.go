@@ -54,6 +54,8 @@ type WitnessClaim struct {
 	Diverged bool `json:"diverged,omitempty"`
 	// Ahead is set if a destination has a topic, or records of one, that its source has lost. Only status reads it.
 	Ahead bool `json:"ahead,omitempty"`
+	// Undeleted is set while a destination sees a topic at its source whose deletion that has confirmed (V46).
+	Undeleted bool `json:"undeleted,omitempty"`
 	// Handover is set if a source has handed a topic over, or a destination awaits the outcome of a switchover.
 	Handover bool `json:"handover,omitempty"`
 	// SwitchedOver names a topic that a destination has taken over in a switchover that has left others at the source (V24).

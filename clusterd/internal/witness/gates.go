@@ -156,10 +156,10 @@ func (w *gateWatch) check(timeout time.Duration) {
 func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Contact {
 	var vouched, peerAlone time.Time
 	var key core.MirrorKey
-	var yields, tookOverEmpty, isolated, peerLeads, peerMayServe bool
+	var yields, tookOverEmpty, isolated, peerLeads, peerMayServe, rejoined bool
 	w.locked(func() {
 		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, (w.tookOverEmpty || w.actingWriter) && w.env.Until(w.sourceYieldsBy) <= 0, w.isolated
-		peerAlone, peerLeads, peerMayServe = w.peerAloneSince, w.peerLeads, w.peerMayServe
+		peerAlone, peerLeads, peerMayServe, rejoined = w.peerAloneSince, w.peerLeads, w.peerMayServe, w.peerLeads && w.followedFirst
 	})
 	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }
 	heartbeat := w.Heartbeats.HeardUntil(key)
@@ -181,6 +181,9 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 		return image.TookOverEmpty
 	case peerMayServe && routing.OpensByPatterns(w.Mirror, w.Site.Newest(), w.Site.Registrations()):
 		// An operator has given the writer patterns too, and no topic says which of the two serves the clients.
+		return image.Isolated
+	case rejoined && routing.HasWritableTopic(w.Mirror, w.Site.Newest(), w.Site.Registrations()):
+		// A backup has brought a deleted topic back, which is about to move aside.
 		return image.Isolated
 	case recent(vouched):
 		return image.InContact

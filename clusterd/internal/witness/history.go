@@ -40,12 +40,13 @@ type history struct {
 	// outlived is set if the site's key has a later entry of this site, from a mirror that was created after the backup.
 	outlived bool
 	// claim is the earlier run's as a source. It holds while this one has acknowledged nothing.
-	claim    orders.WitnessClaim
-	served   bool
-	released core.ReleaseNumber // the newest release when the site was found behind
-	wasReady bool               // the earlier run would have taken over
-	followed int                // beats
-	follows  bool               // the site has been the standby since it was found behind
+	claim      orders.WitnessClaim
+	served     bool
+	released   core.ReleaseNumber // the newest release when the site was found behind
+	overridden bool               // an operator has released the mirror since, which no topic may show
+	wasReady   bool               // the earlier run would have taken over
+	followed   int                // beats
+	follows    bool               // the site has been the standby since it was found behind
 
 	lostSince  time.Time // since when the source has been known to lack records
 	watermarks map[core.PartitionID]core.Offset
@@ -113,11 +114,12 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		l.compareLogs(img)
 	}
 	// Only the standby knows of a loss that is newer than the last beat.
-	h.Behind = h.Behind || b.peer.Destination.Diverged && b.peer.WitnessBeat != l.peerBeat && !b.next.Source.Alone
+	undeleted := b.peer.Destination.Undeleted && l.env.Since(h.began) < mirror.RestorePatience*b.mirror.Timeout && undeletedTopicIsBehind
+	h.Behind = h.Behind || (b.peer.Destination.Diverged || undeleted) && b.peer.WitnessBeat != l.peerBeat && !b.next.Source.Alone
 	switch {
 	case !h.Behind:
 	case !wasBehind:
-		h.released = l.newestRelease(key)
+		h.released, h.overridden = l.newestRelease(key), false
 		l.Log.Warn("this site "+behindText+", until it is the standby or the standby has confirmed its logs", "mirror", string(l.Mirror))
 	case l.caughtUp(*b, img, key):
 		l.Log.Info("this site has recovered from its restore", "mirror", string(l.Mirror))
@@ -238,7 +240,7 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 	tookOver := h.follows && b.mirror.Alone && !b.mirror.Diverged
 	h.follows = h.follows || !b.mirror.Alone
 	switch {
-	case tookOver, l.newestRelease(key) > h.released:
+	case tookOver, h.overridden, l.newestRelease(key) > h.released:
 		return true
 	case len(l.loneTopics(img)) > 0:
 		return false

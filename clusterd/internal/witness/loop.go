@@ -207,7 +207,7 @@ func (l *loop) observe() (b observation, _ error) {
 	l.noteWriter(l.peerID, b.peer.WitnessEntry)
 	b.next = orders.WitnessEntry{
 		WitnessBeat: l.series.Sent, Source: l.sourceClaim(key), TimeoutMs: b.mirror.Timeout.Milliseconds(),
-		Destination: orders.WitnessClaim{Alone: b.mirror.Alone, Diverged: b.mirror.Diverged, Ahead: b.mirror.Ahead, Handover: b.mirror.Handover, Patterns: b.mirror.Patterns, Problem: b.mirror.Unready},
+		Destination: orders.WitnessClaim{Alone: b.mirror.Alone, Diverged: b.mirror.Diverged, Ahead: b.mirror.Ahead, Undeleted: b.mirror.Undeleted, Handover: b.mirror.Handover, Patterns: b.mirror.Patterns, Problem: b.mirror.Unready},
 		Site:        l.pairing.Site, Peer: l.pairing.Peer, AdmittedRun: l.admittedRun(key, b.own.WitnessEntry),
 		ClaimedMs: b.mirror.ClaimedMs, Restored: l.view(b).Restored(b.mirror.ClaimedMs, b.mirror.Heard || l.bothEmpty(b)),
 	}
@@ -312,6 +312,7 @@ func (l *loop) beat(b observation, operator *request) error {
 	if err := wanted.act(ctx, consent); err != nil {
 		return l.refused(wanted, consent, fmt.Sprintf("the site has not confirmed the %s (%v)", wanted.kind, err))
 	}
+	l.history.overridden = l.history.overridden || wanted.kind == release && !consent.Automatic
 	return nil
 }
 
