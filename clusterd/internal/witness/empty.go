@@ -34,8 +34,7 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 	l.locked(func() {
 		l.tookOverEmpty, l.peerTookOverEmpty = tookOver, (b.peer.Destination.TookOverEmpty || replaced) && b.mirror.Alone && !tookOver
 		l.peerLeads = (l.peerLeads || l.peerTookOverEmpty) && !b.peer.Destination.Follows()
-		l.takeover.readAt, l.takeover.confirmed = l.env.Now(), !b.peer.Destination.Follows() && !b.peer.History.Behind
-		l.takeover.told = l.takeover.told && b.mirror.Alone
+		l.takeover = takeoverNews{told: l.takeover.told && b.mirror.Alone, readAt: l.env.Now(), alone: !b.peer.Destination.Follows(), restored: b.peer.History.Behind}
 		l.followedFirst = !b.mirror.Alone && (l.followedFirst || inherited || !b.peer.Destination.Follows())
 		b.next.Destination.FollowedFirst = l.followedFirst && b.mirror.Empty
 		if l.peerMayServe = b.peer.Destination.Writes || l.peerLeads || l.yieldsClients(*b, key.Cluster); l.peerTookOverEmpty {
@@ -74,14 +73,16 @@ func hasSyncPattern(img *image.Image, key core.MirrorKey) bool {
 // awaitsPatterns reports whether the site should follow the other although none of its topics was taken over.
 func (t *term) awaitsPatterns() (awaits bool) {
 	t.locked(func() { awaits = t.peerTookOverEmpty })
-	return awaits || t.wasToldOfTakeover()
+	_, told := t.toldOfTakeover()
+	return awaits || told
 }
 
-// takeoverNews is what a site without topics knows of a takeover by its standby.
+// takeoverNews is what a site without topics knows of a takeover by its standby. One that was restored repeats an old
+// takeover, which only the witness can tell.
 type takeoverNews struct {
-	readAt    time.Time // of the standby's entry
-	confirmed bool      // that entry has taken over, and not because of a restore
-	told      bool      // by the standby itself, until the witness has this site as the standby
+	told            bool      // by the standby itself, until the witness has this site as the standby
+	readAt          time.Time // of the standby's entry
+	alone, restored bool      // what that entry says
 }
 
 // YieldsTo hears from the standby whether it has taken over, and reports whether its patterns must stay for now. They keep
@@ -101,20 +102,19 @@ func (s *Service) YieldsTo(ctx context.Context, standby core.MirrorKey, tookOver
 	if err == nil && (own.Mirror.SourceCluster != standby.Cluster || len(own.Mirror.Include) > 0) {
 		return false
 	}
-	s.locked(func() {
-		// A standby that was restored repeats an old takeover. Only the witness can tell, so its entry counts if it can be read.
-		if t.takeover.confirmed || s.env.Since(t.takeover.readAt) > staleAfter(t.timeout) {
-			t.takeover.told = true
-			shell.Signal(t.doubtChanged)
-		}
-	})
+	s.locked(func() { t.takeover.told = true })
+	shell.Signal(t.doubtChanged)
 	return true
 }
 
-// wasToldOfTakeover reports whether the site holds patterns of a standby that has taken over.
-func (t *term) wasToldOfTakeover() (told bool) {
-	t.locked(func() { told = t.takeover.told })
-	return told && routing.GatesNewTopics(t.Mirror, t.Site.Newest())
+// toldOfTakeover says what the standby's news requires while its patterns are here. A rejoin replaces this site's ACLs
+// and users, so it also needs the standby's entry to agree, if that can be read.
+func (t *term) toldOfTakeover() (closes, rejoins bool) {
+	var news takeoverNews
+	var unread bool
+	t.locked(func() { news, unread = t.takeover, t.env.Since(t.takeover.readAt) > staleAfter(t.timeout) })
+	closes = news.told && !news.restored && routing.GatesNewTopics(t.Mirror, t.Site.Newest())
+	return closes, closes && (news.alone || unread)
 }
 
 // letSourceYield runs before a failover. A source that has no topic to hear of it by closes its service listener only after

@@ -172,8 +172,8 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 	} else if w.heardAgain == 0 {
 		w.heardAgain = w.heard
 	}
-	switch {
-	case yields, w.wasToldOfTakeover():
+	switch replaced, _ := w.toldOfTakeover(); {
+	case yields, replaced:
 		return image.Isolated
 	case w.isOverruled(timeout):
 		return image.Overruled

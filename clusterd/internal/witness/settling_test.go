@@ -207,7 +207,7 @@ func TestSourceWithoutTopicsKeepsThePatternsUntilItHasRejoined(t *testing.T) { /
 	if !service.YieldsTo(t.Context(), s.key(), true) || service.term.awaitsPatterns() {
 		t.Error("the news of a takeover that the witness contradicts ends the patterns, or starts a rejoin")
 	}
-	if service.term.takeover.confirmed = true; !service.YieldsTo(t.Context(), s.key(), true) || !service.term.awaitsPatterns() {
+	if service.term.takeover.alone = true; !service.YieldsTo(t.Context(), s.key(), true) || !service.term.awaitsPatterns() {
 		t.Error("the site does not rejoin first")
 	}
 	if s.described.Include = []string{"orders.*"}; service.YieldsTo(t.Context(), s.key(), true) {
