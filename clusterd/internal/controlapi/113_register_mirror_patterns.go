@@ -91,7 +91,7 @@ func (h *Handlers) patternsToRegister(r *messages.RegisterMirrorPatternsRequest,
 	cmd = registration.RegisterPatterns{
 		Key:      MirrorKey(r.ClusterId, r.MirrorName),
 		Revision: r.Revision, Session: r.Session, Sender: call.Sender(), Selection: pattern.Selection{Exclude: r.ExcludePatterns},
-		EditedMs: max(r.EditedMs, 0), TakesNewer: r.EditedMs >= 0, Replaced: r.TookOver,
+		EditedMs: max(r.EditedMs, 0), TakesNewer: r.EditedMs >= 0, Replaced: r.TookOver || h.Witness.WasReplacedBy(MirrorKey(r.ClusterId, r.MirrorName)),
 		Reader: image.Reader{Principal: call.Principal, Host: call.Host,
 			Restricted: call.Access.On && !call.Access.Super[call.Principal], OpenUnlessNamed: call.Access.OpenUnlessNamed},
 	}

@@ -107,6 +107,15 @@ func (s *Service) YieldsTo(ctx context.Context, standby core.MirrorKey, tookOver
 	return true
 }
 
+// WasReplacedBy reports whether this site knows that its standby has taken the writes. That site no longer says so once
+// this one has rejoined, which is when its patterns end here. The service may be nil.
+func (s *Service) WasReplacedBy(standby core.MirrorKey) (replaced bool) {
+	if s.Decides(standby.Mirror) {
+		s.locked(func() { replaced = s.term != nil && (s.term.takeover.told || s.term.peerLeads || s.term.followedFirst) })
+	}
+	return replaced
+}
+
 // toldOfTakeover says what the standby's news requires while its patterns are here. A rejoin replaces this site's ACLs
 // and users, so it also needs the standby's entry to agree, if that can be read.
 func (t *term) toldOfTakeover() (closes, rejoins bool) {

@@ -213,4 +213,7 @@ func TestSourceWithoutTopicsKeepsThePatternsUntilItHasRejoined(t *testing.T) { /
 	if s.described.Include = []string{"orders.*"}; service.YieldsTo(t.Context(), s.key(), true) {
 		t.Error("the standby keeps the patterns")
 	}
+	if !service.WasReplacedBy(s.key()) {
+		t.Error("a topic that the patterns have closed would open when they end")
+	}
 }
