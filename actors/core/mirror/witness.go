@@ -279,8 +279,9 @@ func (s *State) decideWitnessedStop(now core.Now, c StopTopics) outcome {
 	}
 	// A repeated command moves nothing, and needs no consent.
 	moves := c.Consent.Automatic || slices.ContainsFunc(topics, func(t *topic) bool { return named[t.Topic] })
-	// Without topics, the end of the patterns moves the clients.
-	moves = moves || c.Verb == VerbFailover && len(topics) == 0 && len(c.Exclude) > 0 && s.follows() && emptyFailoverAsksWitness
+	// Without topics, the end of the patterns moves the clients. The first topic can arrive after the command was sent.
+	endsPatterns := len(topics) == 0 && len(c.Exclude) > 0 || len(c.Topics) == 0 && slices.Contains(c.Exclude, allTopics)
+	moves = moves || c.Verb == VerbFailover && endsPatterns && s.follows() && emptyFailoverAsksWitness
 	left := slices.IndexFunc(topics, func(t *topic) bool { return !named[t.Topic] && t.Pending != pendingSwitchover })
 	if moves && !c.Force {
 		if text, needsWitness := s.refuseMove(c, topics, left); text != "" {

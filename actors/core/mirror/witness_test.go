@@ -270,6 +270,9 @@ func TestWitnessedSwitchoverLeavesNoSelectedTopicBehind(t *testing.T) {
 func TestFailoverWithoutTopicsNeedsTheWitness(t *testing.T) { // V44
 	d := witnessed(t)
 	d.do(AlterPatterns{Include: []string{"b.*"}, Type: TypeSync})
+	if got := last[TopicsAnswered](t, d.do(StopTopics{Exclude: []string{allTopics}, Verb: VerbFailover})); got.Code == perr.None {
+		t.Fatal("a failover that has missed the first topic succeeds")
+	}
 	d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true})
 	d.do(LocalTopicDeleted{Topic: topicA})
 	for _, verb := range []Verb{VerbSwitchover, VerbFailover} {
