@@ -106,7 +106,7 @@ type topicCopy struct {
 	movedAt     int64 // the fencedAt of the newest handover that it has committed as the writer
 	tookOver    bool
 	dropped     bool // the operator has deleted the topic here
-	unaware     bool // the site took itself for the writer then, although another was
+	unaware     bool // it was a former writer then, and did not know that
 
 	policies []policy // the newest last
 	replaced []policy // by a restore; a successor may have copied them

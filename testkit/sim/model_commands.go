@@ -207,7 +207,7 @@ func (m *model) noteSelected(at *site, line commandLine) (confirmed []func()) {
 		switch {
 		case t == nil || !line.selects(copied.Name):
 		case line.has("--prune") && line.has("--force") && copied.Phase == mirror.Orphaned:
-			t.copies[at.index].dropped, t.copies[at.index].unaware = true, true // it is stopped, and then deleted as at a writer
+			t.copies[at.index].dropped = true
 		case line.has("--confirm-settings") && m.topicAt(at, copied.Name) == t:
 			m.confirmed(at, t)
 			confirmed = append(confirmed, m.settingsChange(at, copied.Name))

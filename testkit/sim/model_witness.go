@@ -39,9 +39,7 @@ func (m *model) watchFailovers(a *mirrorActor) {
 func (m *model) checkFailover(s *site, patterns mirror.PatternsDescription, stopping mirror.TopicStopping) {
 	m.world.say("model: %s fails over: %s", s.id, stopping.Reason)
 	m.endPromises()
-	// A pair that has just formed is not ready, because the standby cannot know yet that it has the writer's settings.
-	formed := m.topic(stopping.Topic) == nil || m.topic(stopping.Topic).copies[s.index].since+statusDelay < m.world.now-m.world.ops.Witness.Timeout
-	m.sites[s.index].automatic = core.IsAutomatic(stopping.Reason) && !m.world.ops.suspended.has(s.partner()) && formed
+	m.sites[s.index].automatic = core.IsAutomatic(stopping.Reason) && !m.world.ops.suspended.has(s.partner())
 	if !m.witnessed(s) {
 		return
 	}
