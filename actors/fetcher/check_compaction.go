@@ -17,7 +17,8 @@ import (
 // cannot tell, because they may still be those that the log was compacted under.
 func askCompaction(ctx context.Context, conn *Conn, list []question, results map[core.PartitionID]*check) error {
 	var resources []kmsg.DescribeConfigsRequestResource
-	waiting := map[string][]*check{}
+	var asked []question
+	waiting, answers := map[string][]*check{}, map[core.PartitionID]*check{}
 	for _, q := range list {
 		restored := results[q.id].mayBeRestored || results[q.id].differs
 		if !q.rejoining && !q.accepted && !restored && !partition.MovedBetween(q.last, q.epoch) {
@@ -30,6 +31,7 @@ func askCompaction(ctx context.Context, conn *Conn, list []question, results map
 			})
 		}
 		waiting[q.topic] = append(waiting[q.topic], results[q.id])
+		asked, answers[q.id] = append(asked, q), results[q.id]
 	}
 	if len(resources) == 0 {
 		return nil
@@ -44,7 +46,11 @@ func askCompaction(ctx context.Context, conn *Conn, list []question, results map
 			}
 		}
 	}
-	return err
+	if err != nil || !confirmOwnerOfSettings {
+		return err
+	}
+	// Settings are read by name, so they may be those of a topic that has just replaced this one.
+	return confirmTopicIDs(ctx, conn, asked, answers)
 }
 
 // compactionOf allows no compaction if a setting is missing, so that a compacted log is copied again.

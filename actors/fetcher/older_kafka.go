@@ -53,7 +53,7 @@ func (c *cursor) readBatches(q asked, p *messages.FetchResponsePartition) ([]bat
 	return Verify(records, q.offset, c.last, q.epoch, true)
 }
 
-// confirmTopicIDs ends a divergence check that could only use names: it fails the topics that were deleted or recreated.
+// confirmTopicIDs follows requests that could only use names: it fails the topics that were deleted or recreated.
 func confirmTopicIDs(ctx context.Context, conn *Conn, list []question, results map[core.PartitionID]*check) error {
 	md, err := describeByName(ctx, conn, topicIDs(list))
 	if err != nil {

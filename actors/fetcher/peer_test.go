@@ -49,6 +49,8 @@ type peer struct {
 	versions    map[int16]int16  // overrides the newest version of an API
 	noEpochs    bool             // OffsetForLeaderEpoch finds nothing, as in message formats v0 and v1
 	epochLag    core.LeaderEpoch // by which Metadata is behind the leader
+
+	onCompactionRequest func() // runs with mu held
 }
 
 // peerLog is one partition of the peer.
@@ -307,6 +309,11 @@ func (p *peer) configs(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 	for _, r := range req.Resources {
 		out := kmsg.NewDescribeConfigsResponseResource()
 		out.ResourceType, out.ResourceName = r.ResourceType, r.ResourceName
+		p.change(func() {
+			if p.onCompactionRequest != nil && slices.Contains(r.ConfigNames, "cleanup.policy") {
+				p.onCompactionRequest()
+			}
+		})
 		add := func(name, value string, source kmsg.ConfigSource) {
 			c := kmsg.NewDescribeConfigsResponseResourceConfig()
 			c.Name, c.Value, c.Source = name, &value, source

@@ -91,6 +91,24 @@ func TestRejoinComparesEpochStartsOfACompactedLog(t *testing.T) { // C14
 	}
 }
 
+func TestRejoinIgnoresSettingsOfARecreatedTopic(t *testing.T) { // F34
+	r, l := mirroring(t, 5, mirror.FetchAsync)
+	r.mirror(1, mirror.FetchOff)
+	r.home.change(func() { l.session = 2 })
+	rejoin := mirror.FetchTopic{Mirror: "dr", Config: r.config, Topic: r.peer.topic, Name: r.peer.name, Partitions: 1, Session: 2, Mode: mirror.FetchAsync,
+		Rejoins: []mirror.RejoinRecord{{Session: 2, Epoch: 1, End: 5, MaxLEO: 5}}}
+	r.peer.change(func() { r.peer.onCompactionRequest = func() { r.peer.topic = core.TopicID{8} } })
+	r.fetchers.Fetch(rejoin)
+	adopted := false
+	r.home.await(t, "the end of the divergence check", func() bool {
+		adopted = slices.ContainsFunc(l.adopts, func(a partition.AdoptSource) bool { return a.Session == 2 })
+		return adopted || toldOf(r.home, func(c mirror.ReportFailure) bool { return c.Code == perr.UnknownTopicId })
+	})
+	if adopted {
+		t.Error("the copy was judged by the settings of another topic")
+	}
+}
+
 // Another topic may have the name by the time of a divergence check. What it answers under the name says nothing of ours.
 func TestAnswersOfATopicMadeAgainUnderTheNameAreNotAdopted(t *testing.T) { // F34
 	r, l := mirroring(t, 5, mirror.FetchSync)
