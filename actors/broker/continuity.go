@@ -34,3 +34,9 @@ func (c *Cluster) RunID() (run core.Incarnation, supported bool) {
 	}
 	return run, img.Supports(image.FeatureLevel3)
 }
+
+// Met reports whether this process has been connected to another node's process.
+func (c *Cluster) Met(process core.Incarnation) bool {
+	peers := c.mesh()
+	return peers != nil && peers.Met(process)
+}

@@ -2,6 +2,7 @@ package fetcher
 
 import (
 	"log/slog"
+	"strings"
 	"testing"
 
 	"lockstep/actors/core"
@@ -10,7 +11,20 @@ import (
 
 type knownRun struct{}
 
-func (knownRun) RunID() (core.Incarnation, bool) { return core.Incarnation{1}, true }
+func (knownRun) RunID() (core.Incarnation, bool)   { return core.Incarnation{1}, true }
+func (knownRun) Met(process core.Incarnation) bool { return process == core.Incarnation{2} }
+
+func TestNewControllerSucceedsOnlyARunOfItsOwnSite(t *testing.T) { // C16
+	for holder, admitted := range map[core.Incarnation]bool{{2}: true, {3}: false} {
+		source := startPeer(t, 1)
+		source.change(func() { source.holder = holder })
+		all := New(Options{Destination: newHome(t), Log: slog.New(slog.DiscardHandler), Run: knownRun{}})
+		err := all.AwaitAdmission(t.Context(), "dr", map[string]string{"bootstrap.servers": source.addr()})
+		if all.Close(); (err == nil) != admitted || !admitted && !strings.Contains(err.Error(), "refuses this copy") {
+			t.Errorf("while run %v is admitted: %v", holder, err)
+		}
+	}
+}
 
 func TestNothingReachesTheSourceWithoutAdmission(t *testing.T) {
 	all := New(Options{Destination: newHome(t), Log: slog.New(slog.DiscardHandler), Run: knownRun{}})

@@ -41,6 +41,8 @@ type Options struct {
 type RunSource interface {
 	// RunID is zero while the run is unknown. While supported is false, mirrors do not ask for admission.
 	RunID() (run core.Incarnation, supported bool)
+	// Met reports whether this process has been connected to another one, which is then part of the same copy.
+	Met(process core.Incarnation) bool
 }
 
 // Fetchers runs the fetchers of every mirror of one destination cluster. Its methods never block, except

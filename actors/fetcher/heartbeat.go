@@ -111,6 +111,10 @@ func (h *heartbeat) session(ctx context.Context, addr string, pause *backoff) er
 			return fmt.Errorf("%s cannot admit the mirror: %s", addr, perr.Code(resp.ErrorCode).Name())
 		}
 		pause.reset()
+		if h.succeedsHolder(req, resp) {
+			req.AdmittedRun = resp.HolderRun
+			continue
+		}
 		req.Challenge, req.Refused, req.AfterOutage = resp.Challenge, !resp.Admitted, false
 		if resp.Admitted {
 			req.AdmittedRun = req.Run
@@ -123,6 +127,13 @@ func (h *heartbeat) session(ctx context.Context, addr string, pause *backoff) er
 		}
 	}
 	return ctx.Err()
+}
+
+// succeedsHolder reports whether a refusal comes from this site's former controller, which can answer a challenge before
+// it notices that it was deposed. A run that has been admitted once may be the deposed one itself.
+func (h *heartbeat) succeedsHolder(req *messages.MirrorHeartbeatRequest, resp *messages.MirrorHeartbeatResponse) bool {
+	refused := !resp.Admitted && resp.HolderRun != [16]byte{} && resp.HolderRun != req.AdmittedRun
+	return refused && req.AdmittedRun != req.Run && h.run.all.options.Run.Met(resp.HolderRun) && successorNamesHolder
 }
 
 func (h *heartbeat) decide(v verdict) {

@@ -50,7 +50,8 @@ type peer struct {
 	noEpochs    bool             // OffsetForLeaderEpoch finds nothing, as in message formats v0 and v1
 	epochLag    core.LeaderEpoch // by which Metadata is behind the leader
 
-	onCompactionRequest func() // runs with mu held
+	onCompactionRequest func()           // runs with mu held
+	holder              core.Incarnation // the admitted run; zero: the peer takes no heartbeats
 }
 
 // peerLog is one partition of the peer.
@@ -250,7 +251,14 @@ func (p *peer) answer(c net.Conn, req kmsg.Request) kmsg.Response {
 			}
 			resp.ApiKeys = append(resp.ApiKeys, k)
 		}
+		if p.holder != (core.Incarnation{}) {
+			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: messages.KeyMirrorHeartbeat})
+		}
 		return resp
+	case *messages.MirrorHeartbeatRequest:
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return &messages.MirrorHeartbeatResponse{Admitted: req.AdmittedRun == p.holder || req.AdmittedRun == req.Run, HolderRun: p.holder}
 	case *kmsg.MetadataRequest:
 		return p.metadata(req)
 	case *kmsg.DescribeConfigsRequest:

@@ -38,6 +38,7 @@ const (
 	distrustUnusedMetadata    = true // R3: a new local leader does not take a deposed source leader for a restored source
 	actOnlyIfAdmitted         = true // C16: a second copy of the site would report floors and withdraw registrations in its name
 	refusedCopyKeepsItsTopics = true // C16: the source of another pair at the same address lacks every topic
+	successorNamesHolder      = true // C16: a deposed controller would lock its own site out until a restart
 	rejoinComparesEpochStarts = true // C14: a restored log can have other records under the same epoch, and no checksum left to show it
 	confirmOwnerOfSettings    = true // F34: the settings of a recreated topic would empty the last copy of the deleted one
 )

@@ -132,6 +132,9 @@ type MirrorHeartbeatResponse struct {
 	Challenge int64
 	// With a refusal: where the admitted run connects from, if it is known.
 	HolderAddress string
+	// With a refusal: the admitted run. A new controller that has been connected to that process
+	// repeats its request with it as AdmittedRun.
+	HolderRun [16]byte
 }
 
 // Default sets every field to its default.
@@ -153,7 +156,17 @@ func (m *MirrorHeartbeatResponse) appendTo(b []byte, version int16, flexible boo
 	b = wire.AppendInt64(b, m.Challenge)
 	b = wire.AppendString(b, m.HolderAddress, flexible)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.HolderRun != [16]byte{} {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.HolderRun != [16]byte{} {
+			b = wire.AppendTag(b, 16005, func(b []byte) []byte {
+				b = wire.AppendUUID(b, m.HolderRun)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -167,7 +180,16 @@ func (m *MirrorHeartbeatResponse) readFrom(r *wire.Reader, version int16, flexib
 	m.Challenge = r.Int64()
 	m.HolderAddress = r.String(flexible)
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16005:
+				func(r *wire.Reader) {
+					m.HolderRun = r.UUID()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -37,7 +37,7 @@ func (h *Handlers) MirrorHeartbeat(r *messages.MirrorHeartbeatRequest, call *Cal
 			h.Log.Warn("refused a second running copy of a destination", "mirror", key.String(), "address", call.Addr, "admitted_address", answer.HolderAddress)
 		}
 		resp := r.ResponseKind().(*messages.MirrorHeartbeatResponse)
-		resp.Admitted, resp.Challenge, resp.HolderAddress = answer.Admitted, answer.Challenge, answer.HolderAddress
+		resp.Admitted, resp.Challenge, resp.HolderAddress, resp.HolderRun = answer.Admitted, answer.Challenge, answer.HolderAddress, answer.Holder
 		call.Reply(resp)
 	})
 }

@@ -36,6 +36,7 @@ type Beat struct {
 type Answer struct {
 	Admitted      bool
 	Challenge     int64
+	Holder        core.Incarnation
 	HolderAddress string
 }
 
@@ -126,7 +127,7 @@ func (r *Registry) Handle(ctx context.Context, key core.MirrorKey, b Beat) (Answ
 			continue
 		case b.Refused && (!vacant || b.AdmittedRun == core.Incarnation{}) && refusalLasts:
 			// A run that was once admitted may return to a source that knows no other. It may have met another pair's source.
-			return Answer{HolderAddress: h.address}, nil
+			return Answer{Holder: h.run, HolderAddress: h.address}, nil
 		}
 		incumbent := h.run
 		alive := r.isAlive(ctx, h, b)
@@ -135,7 +136,7 @@ func (r *Registry) Handle(ctx context.Context, key core.MirrorKey, b Beat) (Answ
 			return Answer{}, ctx.Err()
 		case h.run != incumbent: // another request was quicker
 		case alive && oneRunPerMirror:
-			return Answer{HolderAddress: h.address}, nil
+			return Answer{Holder: h.run, HolderAddress: h.address}, nil
 		default:
 			h.run, h.former, h.address, h.heardAt, h.disconnected = b.Run, core.Incarnation{}, b.Address, r.env.Now(), false
 			h.notify()
