@@ -65,6 +65,8 @@ const (
 	Stop       int8 = 0
 	Switchover int8 = 1
 	Failover   int8 = 2
+	// Discard deletes ORPHANED copies. Releases before 0.4 refuse it with INVALID_REQUEST.
+	Discard int8 = 3
 )
 
 // StopTopics ends mirroring of topics of the destination, which become writable. The source need not be

@@ -55,8 +55,9 @@ type StopMirrorTopicsRequest struct {
 	Patterns []string
 	// Optimistic lock of the base KIP; -1: none.
 	StateValidationOffset int64
-	// 0 STOP, 1 SWITCHOVER, 2 FAILOVER (C8). Whoever sends one of ours has seen API 112 advertised: a
-	// broker that steps over this field would stop.
+	// 0 STOP, 1 SWITCHOVER, 2 FAILOVER (C8), 3 DISCARD, which deletes the named ORPHANED copies
+	// instead. Whoever sends one of ours has seen API 112 advertised: a broker that steps over this
+	// field would stop.
 	Verb int8
 	// Moves the topics of a mirror that has a witness without asking it (V10).
 	Force bool

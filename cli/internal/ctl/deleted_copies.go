@@ -9,6 +9,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/protocol/admin"
+	"lockstep/protocol/perr"
 )
 
 const (
@@ -80,7 +81,7 @@ func (c *mirrorsCommand) prune(ctx context.Context, w io.Writer, cl *admin.Clien
 		fmt.Fprintf(progress, "Would remove %d copies of deleted topics from mirror %s\n", len(copies), c.Mirror)
 	default:
 		if c.Force {
-			err = c.stopOrphans(ctx, progress, cl, orphans)
+			err = c.discardOrphans(ctx, progress, cl, orphans)
 		}
 		if err == nil {
 			err = c.removeCopies(ctx, progress, cl, copies, rows)
@@ -106,8 +107,8 @@ func (c *mirrorsCommand) orphanedCopies(m mirrorInfo) (copies []admin.DeletedCop
 	return copies
 }
 
-// stopOrphans leaves the patterns alone. Only a stopped or DELETED copy can be deleted.
-func (c *mirrorsCommand) stopOrphans(ctx context.Context, w io.Writer, cl *admin.Client, orphans []admin.DeletedCopy) error {
+// discardOrphans leaves the patterns alone. A release before 0.4 only stops the copies, which lets removeCopies delete them.
+func (c *mirrorsCommand) discardOrphans(ctx context.Context, w io.Writer, cl *admin.Client, orphans []admin.DeletedCopy) error {
 	if len(orphans) == 0 {
 		return nil
 	}
@@ -115,11 +116,16 @@ func (c *mirrorsCommand) stopOrphans(ctx context.Context, w io.Writer, cl *admin
 	for _, orphan := range orphans {
 		names = append(names, orphan.TopicName)
 	}
-	results, err := cl.EndTopics(ctx, c.Mirror, names, nil, admin.Stop)
+	results, err := cl.EndTopics(ctx, c.Mirror, names, nil, admin.Discard)
+	refused, isRefusal := errors.AsType[*admin.Error](err)
+	mustStop := isRefusal && refused.Code == perr.InvalidRequest
+	if mustStop {
+		results, err = cl.EndTopics(ctx, c.Mirror, names, nil, admin.Stop)
+	}
 	if err != nil {
 		return err
 	}
-	if _, err := report(io.Discard, results); err != nil {
+	if _, err := report(io.Discard, results); err != nil || !mustStop {
 		return err
 	}
 	fmt.Fprintf(w, "Stopping %d ORPHANED copies\n", len(names))

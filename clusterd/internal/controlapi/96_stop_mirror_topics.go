@@ -12,6 +12,7 @@ import (
 	"lockstep/actors/core/pattern"
 	"lockstep/clusterd/internal/outage"
 	"lockstep/clusterd/internal/routing"
+	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -22,8 +23,12 @@ func (h *Handlers) StopMirrorTopics(r *messages.StopMirrorTopicsRequest, call *C
 	if !call.requireMirror(access.Alter, r.MirrorName) {
 		return
 	}
+	if r.Verb == admin.Discard {
+		h.withMirror(core.MirrorName(r.MirrorName), call.Fail, func(d mirror.Description) { h.discardOrphans(r, d, call) })
+		return
+	}
 	if v := mirror.Verb(r.Verb); v != mirror.VerbStop && v != mirror.VerbSwitchover && v != mirror.VerbFailover {
-		call.Fail(perr.InvalidRequest, fmt.Sprintf("invalid verb %d; 0 is STOP, 1 is SWITCHOVER, 2 is FAILOVER", r.Verb))
+		call.Fail(perr.InvalidRequest, fmt.Sprintf("invalid verb %d; 0 is STOP, 1 is SWITCHOVER, 2 is FAILOVER, 3 is DISCARD", r.Verb))
 		return
 	}
 	if why := checkPatterns(r.Patterns); why != "" {

@@ -2,12 +2,15 @@ package controlapi
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/handler"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -39,6 +42,34 @@ func (h *Handlers) confirmDeletions(lookups [][16]byte, resp *messages.DescribeC
 func (h *Handlers) deletion(id core.TopicID) controller.DeleteTopic {
 	img := h.Cluster.Newest()
 	return controller.DeleteTopic{ID: id, AtWriter: img.Mirrors[id].Deleted || !img.Sync[id].Fence.Moved}
+}
+
+// discardOrphans deletes ORPHANED copies without making them writable. No writer has deleted those topics, so a mirror
+// of this cluster gets no confirmation, and keeps its own copy as ORPHANED.
+func (h *Handlers) discardOrphans(r *messages.StopMirrorTopicsRequest, d mirror.Description, call *Call) {
+	orphans := map[string]core.TopicID{}
+	for _, t := range d.Topics {
+		if t.Phase == mirror.Orphaned {
+			orphans[t.Name] = t.Topic
+		}
+	}
+	resp := r.ResponseKind().(*messages.StopMirrorTopicsResponse)
+	resp.Topics = make([]messages.StopMirrorTopicsResponseTopicResult, len(r.Topics))
+	done := handler.Countdown(len(r.Topics), func() { call.Reply(resp) })
+	for i, t := range r.Topics {
+		finish := func(result controller.Done) {
+			resp.Topics[i].TopicName, resp.Topics[i].ErrorCode, resp.Topics[i].ErrorMessage = t.TopicName, int16(result.Code), text(result.Text)
+			done()
+		}
+		switch id, orphaned := orphans[t.TopicName]; {
+		case !call.SeesCluster(access.Delete) && !call.May(access.Delete, access.Topic, t.TopicName):
+			finish(controller.Done{Code: perr.TopicAuthorizationFailed, Text: fmt.Sprintf("removing the copy needs DELETE on topic %.300q", t.TopicName)})
+		case !orphaned:
+			finish(controller.Done{Code: perr.InvalidClusterMirrorState, Text: fmt.Sprintf("mirror %s has no ORPHANED topic %.300q: see --describe", d.Mirror, t.TopicName)})
+		default:
+			h.askController(controller.DeleteTopic{ID: id}, finish)
+		}
+	}
 }
 
 func describeDeleted(copies []mirror.DeletedCopy) (list []messages.DescribeClusterMirrorsResponseDeletedTopic) {
