@@ -156,3 +156,15 @@ func TestIsolatedNodesCloseTheServiceListener(t *testing.T) {
 	east.awaitService(t, true, takesWrites)
 	newApplication(t, east, west).send(t)()
 }
+
+func TestSwitchoverWithoutTopicsOrWitnessMovesTheClients(t *testing.T) { // V44
+	t.Parallel()
+	east, west := startServing(t, "east", 1), startServing(t, "west", 1)
+	east.createTopic(t, "orders", 1)
+	west.Protect(t, "dr", east.Datacenter, "orders")
+	east.deleteTopic(t, "orders")
+	west.awaitDeletedCopies(t, 1)
+	west.onMirror(t, 0, "had to move", "--switchover", "--wait")
+	west.awaitService(t, true, "takes the writes")
+	east.awaitService(t, false, "no topic of the mirror")
+}

@@ -79,6 +79,7 @@ func (s *State) decidePatternReport(now core.Now, c ReportPatterns) (out outcome
 		out.Events = append(out.Events, MirrorWitnessed{Witnessed: true})
 	}
 	next.Unconfirmed, next.Problem = false, c.Problem
+	next.TookOver, next.TakesOver = next.TookOver || next.TakesOver, false
 	var declined []core.TopicID
 	for _, st := range c.Awaited {
 		switch t := s.topics[st.Source.ID]; {

@@ -1016,6 +1016,9 @@ type PatternState struct {
 	TookOver bool
 	// When an operator at either site last changed a shared filter, in Unix ms. It never decreases.
 	FiltersEditedMs int64
+	// A switchover without topics has ended the patterns. TookOver follows when the source confirms
+	// that.
+	TakesOver bool
 }
 
 // Default sets every field to its default.
@@ -1066,6 +1069,9 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.FiltersEditedMs != 0 {
 			tags++
 		}
+		if m.TakesOver {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.Names) > 0 {
 			b = wire.AppendTag(b, 11830, func(b []byte) []byte {
@@ -1106,6 +1112,12 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.FiltersEditedMs != 0 {
 			b = wire.AppendTag(b, 16002, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.FiltersEditedMs)
+				return b
+			})
+		}
+		if m.TakesOver {
+			b = wire.AppendTag(b, 16301, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.TakesOver)
 				return b
 			})
 		}
@@ -1189,6 +1201,11 @@ func (m *PatternState) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 16002:
 				func(r *wire.Reader) {
 					m.FiltersEditedMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16301:
+				func(r *wire.Reader) {
+					m.TakesOver = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -118,10 +118,15 @@ func (s *State) stopPatterns(now core.Now, c StopTopics, out *outcome) {
 	}
 	s.freeNames(now, ended, c.Topics, out)
 	next := s.currentPatterns()
-	if c.Verb == VerbSwitchover && len(next.Rules) > 0 {
-		next.Leaving = merged(next.Leaving, ended)
-	} else {
+	switch {
+	case c.Verb != VerbSwitchover || len(next.Rules) == 0:
 		next = next.stopped(ended)
+	case !s.witnessed && len(s.activeTopics()) == 0 && len(c.Topics) == 0:
+		// No topic hands the clients over. The source closes its service listener when it loses the patterns (V44).
+		next = next.stopped(ended)
+		next.TakesOver = len(next.Rules) == 0
+	default:
+		next.Leaving = merged(next.Leaving, ended)
 	}
 	if c.Verb == VerbStop {
 		next = s.afterStop(next, c, out)
@@ -210,7 +215,7 @@ func (p PatternState) including(include, exclude []string, kind Type) PatternSta
 		if kind != TypeSync && !slices.Contains(p.Rules, rule) {
 			rule.Action = int8(pattern.Async)
 		}
-		p.Rules, p.TookOver = append(withoutRule(p.Rules, text), rule), false
+		p.Rules, p.TookOver, p.TakesOver = append(withoutRule(p.Rules, text), rule), false, false
 		p.Retired, p.Exclude = withoutRule(p.Retired, text), without(p.Exclude, text)
 	}
 	// The operator may have just fixed what the source refused, so it is asked again at once.

@@ -158,6 +158,18 @@ func TestTakeoverLeadsUntilOneSiteFollowsTheOther(t *testing.T) { // V44
 	}
 }
 
+func TestSwitchoverWithoutTopicsLeadsOnceTheSourceHasConfirmed(t *testing.T) { // V44
+	d := synced(t)
+	d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})
+	d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true})
+	d.do(StopTopics{Exclude: []string{allTopics}, Verb: VerbSwitchover})
+	d.restart()
+	before := d.s.isActingWriter()
+	if d.do(ReportPatterns{Selection: d.s.patterns.registered()}); before || !d.s.isActingWriter() {
+		t.Errorf("it is the acting writer before the confirmation: %t; after it: %t", before, d.s.isActingWriter())
+	}
+}
+
 func TestMirrorsOfAPairKeepTheNewerFilters(t *testing.T) { // C18
 	d := synced(t)
 	share := func(from core.ClusterID, editedMs int64, settings ...string) {
