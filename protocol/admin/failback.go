@@ -64,6 +64,8 @@ type FailbackResult struct {
 	Reopened []string `json:"reopened,omitempty"`
 	// Patterns are the patterns of the mirror that this run restored.
 	Patterns []string `json:"patterns,omitempty"`
+	// MovedClients is set if a pair without topics has moved its clients.
+	MovedClients bool `json:"movedClients,omitempty"`
 	// Prepared are the topics that are ready to move, if Prepare ended the run.
 	Prepared []string `json:"prepared,omitempty"`
 	// Transactions were open when the writes moved back, or belong to applications that are not covered.

@@ -160,7 +160,7 @@ func (f Failback) restorePatterns(ctx context.Context, state failbackState) erro
 
 func (r *failbackRun) result(s failbackState) FailbackResult {
 	result := FailbackResult{FailbackNotice: r.told, Partitions: []FailbackPartition{}, Skipped: s.skipped, Conflicts: s.conflicts,
-		Patterns: r.patterns, SourceOnly: r.sourceOnly, Reopened: r.returned, Transactions: r.transactions, UnlistedTransactions: r.unlistedTransactions}
+		MovedClients: r.movedClients, Patterns: r.patterns, SourceOnly: r.sourceOnly, Reopened: r.returned, Transactions: r.transactions, UnlistedTransactions: r.unlistedTransactions}
 	for _, t := range s.topics {
 		if t.step() == FailbackSwitch {
 			result.Prepared = append(result.Prepared, t.name)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"lockstep/protocol/perr"
+	"lockstep/protocol/wire"
 )
 
 // FindReverse sets Reverse if the old source has a witness for the mirror. Its mirror of the same name then catches up,
@@ -34,6 +35,10 @@ func (f Failback) lendPatterns(ctx context.Context, state failbackState) error {
 		slices.ContainsFunc(state.topics, func(t plannedTopic) bool { return !mirroring(t.home.record) || t.switching() }) {
 		return nil
 	}
+	return f.givePatterns(ctx, state)
+}
+
+func (f Failback) givePatterns(ctx context.Context, state failbackState) error {
 	_, err := f.Source.AlterPatterns(ctx, f.Reverse, PatternChange{Include: state.mirror.RetiredPatterns, Exclude: state.mirror.ExcludePatterns, Type: Sync})
 	return err
 }
@@ -45,11 +50,21 @@ func (r *failbackRun) moveClients(ctx context.Context, state failbackState) (wai
 		// Restored patterns would open the old source's service listener before the destination has closed its own.
 		return !state.away.follows() && state.home.patterns().PatternsUnconfirmed, nil
 	}
-	if !r.paired() || len(state.topics)+len(state.returning)+len(state.sourceOnly)+len(state.leftovers) > 0 ||
-		len(state.mirror.RetiredPatterns) == 0 || !state.patternsDue() {
+	if len(state.topics)+len(state.returning)+len(state.sourceOnly)+len(state.leftovers) > 0 || len(state.mirror.RetiredPatterns) == 0 || !state.patternsDue() {
 		return false, nil
 	}
-	if !state.home.follows() {
+	followed := state.away.hasPatternsOf(state.home.cluster, r.Mirror)
+	switch {
+	case !r.paired() && followed:
+		// Restored patterns would make each site the standby of the other, and open both service listeners.
+		return true, stateRefusal("mirror %s has no topics, and cluster %s is its standby without a witness: start that site with its witness "+
+			"if it had one, run --pair if it has lost its data, and then run --switchover there", wire.ShellQuote(r.Mirror), state.home.cluster)
+	case !r.paired():
+		return false, nil
+	case !state.home.follows() && (followed && state.home.retired() == 0 || state.home.mirror == nil && len(state.home.ids) == 0):
+		r.report(FailbackRejoin, "no topics")
+		return true, r.followAgain(ctx, state)
+	case !state.home.follows():
 		// The old source keeps the patterns of such a takeover until it has rejoined.
 		if waits = state.mirror.PatternsUnconfirmed && len(state.mirror.IncludePatterns) == 0 && state.home.hasPatternsOf(state.away.cluster, r.Mirror); waits {
 			r.report(FailbackRejoin, "it rejoins by itself; if not, its status says why")
@@ -65,11 +80,10 @@ func (r *failbackRun) moveClients(ctx context.Context, state failbackState) (wai
 	return true, err
 }
 
-func (s *siteState) hasPatternsOf(cluster, mirror string) bool {
-	for _, p := range s.RegisteredPatterns {
-		if p.ClusterId == cluster && p.MirrorName == mirror && len(p.IncludePatterns) > 0 {
-			return true
-		}
+// followAgain makes an old source the standby that has lost its data, or was restored to before its rejoin.
+func (r *failbackRun) followAgain(ctx context.Context, state failbackState) error {
+	if err := r.configureReverse(ctx, state); err != nil {
+		return err
 	}
-	return false
+	return r.givePatterns(ctx, state)
 }

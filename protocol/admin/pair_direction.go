@@ -101,8 +101,12 @@ func (p plan) markLostHandovers(writer string) {
 
 // gatesFor reports whether the other site's mirror has patterns registered here.
 func (s *siteState) gatesFor(other *siteState) bool {
+	return s.hasPatternsOf(other.cluster, other.name)
+}
+
+func (s *siteState) hasPatternsOf(cluster, mirror string) bool {
 	return slices.ContainsFunc(s.RegisteredPatterns, func(r messages.DescribeClusterMirrorsResponseRegisteredPattern) bool {
-		return r.ClusterId == other.cluster && r.MirrorName == other.name && len(r.IncludePatterns) > 0
+		return r.ClusterId == cluster && r.MirrorName == mirror && len(r.IncludePatterns) > 0
 	})
 }
 

@@ -247,6 +247,7 @@ func TestSwitchoverOfAPairWithoutTopicsMovesTheClients(t *testing.T) { // V44
 	writer.deleteTopic(t, "orders")
 	for range 2 { // only the first standby keeps a copy of the deleted topic
 		site.AwaitPairReady(t, writer.Datacenter, standby.Datacenter)
+		writer.onMirror(t, 1, "would make it a standby too", "--start", "--topics", "orders.*")
 		standby.onMirror(t, 0, "had to move", "--switchover", "--wait")
 		awaitServing(t, standby, writer)
 		writer, standby = standby, writer
@@ -256,16 +257,20 @@ func TestSwitchoverOfAPairWithoutTopicsMovesTheClients(t *testing.T) { // V44
 }
 
 func TestFailbackOfAPairWithoutTopicsKeepsTheChangesOfTheOutage(t *testing.T) { // V44
-	east, west := pairedSites(t, true)
-	east.deleteTopic(t, "orders")
-	site.AwaitPairReady(t, east.Datacenter, west.Datacenter)
-	loseWriter(t, true, east, west)
-	west.allowWriters(t, "User:new")
-	east.restart(t)
-	west.runMirrors(t, 0, "--failback --mirror dr --timeout 30s")
-	if got := east.accessRules(t); got != "User:new" {
-		t.Errorf("east takes the writes with the ACLs %q", got)
+	for name, returns := range map[string]func(loginSite, *testing.T){"restarted": loginSite.restart, "wiped": loginSite.wipe} {
+		t.Run(name, func(t *testing.T) {
+			east, west := pairedSites(t, true)
+			east.deleteTopic(t, "orders")
+			site.AwaitPairReady(t, east.Datacenter, west.Datacenter)
+			loseWriter(t, true, east, west)
+			west.allowWriters(t, "User:new")
+			returns(east, t)
+			west.onMirror(t, 0, "Failback complete", "--failback", "--timeout", "30s")
+			if got := east.accessRules(t); got != "User:new" {
+				t.Errorf("east takes the writes with the ACLs %q", got)
+			}
+			east.createTopic(t, "orders", 1)
+			awaitHealed(t, east, west)
+		})
 	}
-	east.createTopic(t, "orders", 1)
-	awaitHealed(t, east, west)
 }

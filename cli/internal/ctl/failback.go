@@ -145,6 +145,8 @@ func printFailback(w io.Writer, result admin.FailbackResult, home, here, mirror 
 	}
 	printMovedTransactions(w, result.Transactions, result.UnlistedTransactions)
 	switch {
+	case result.MovedClients:
+		fmt.Fprintf(w, "Failback complete: %s takes the writes. Mirror %s has no topics yet\n", home, mirror)
 	case !movedAny(result) && len(result.Patterns) > 0:
 		fmt.Fprintf(w, "Mirror %s has no topic to fail back. Its patterns %q apply again\n", mirror, result.Patterns)
 	case !movedAny(result) && len(result.Conflicts) == 0:

@@ -79,7 +79,9 @@ func (h *Handlers) startTopics(ctx context.Context, call *Call, r *messages.AddT
 		return
 	}
 	if cmd.KeepRole = !call.automatic && h.Witness.Decides(d.Mirror); cmd.KeepRole {
-		cmd.Writes = routing.HasWritableTopic(d.Mirror, h.Cluster.Newest(), h.Cluster.Registrations())
+		img, standby := h.Cluster.Newest(), core.MirrorKey{Cluster: d.SourceCluster, Mirror: d.Mirror}
+		cmd.Writes = routing.HasWritableTopic(d.Mirror, img, h.Cluster.Registrations()) ||
+			routing.OpensByPatterns(d.Mirror, img, h.Cluster.Registrations()) && !h.Witness.WasReplacedBy(standby)
 	}
 	h.askMirrorTopics(d.Mirror, cmd, func(answered mirror.TopicsAnswered) {
 		resp.ErrorCode, resp.ErrorMessage = int16(answered.Code), text(answered.Text)

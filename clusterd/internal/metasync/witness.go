@@ -93,6 +93,9 @@ func (n *Node) SinceLastRead() time.Duration {
 	return s.env.Since(*s.readAt.Load())
 }
 
+// LastServed is when the standby last asked for this site's feed, or zero.
+func (n *Node) LastServed() time.Time { return n.Service().held.lastHeard() }
+
 func (r *runner) isTrustedFailover(t *mirroredTopic) bool {
 	at := r.store.get(trustKey).TrustedAt
 	return at != 0 && t.MovedAtMs >= at && t.MovedAtMs-at < trustLifetime.Milliseconds() && r.name == r.WitnessedMirror && t.Phase == mirror.Stopping && t.Verb == mirror.VerbFailover

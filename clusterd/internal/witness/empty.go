@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/heartbeat"
 	"lockstep/clusterd/internal/routing"
 )
 
@@ -41,6 +42,18 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 			shell.Signal(l.doubtChanged) // the service listener must close before this site rejoins, which opens the other's
 		}
 	})
+}
+
+// lastSignWithoutTopics is the time from which a standby without topics counts as silent. It times this site by its reads
+// of the feed, which end sooner than a heartbeat vouches. One that sends only heartbeats has no witness, and takes nothing over.
+func (s *Service) lastSignWithoutTopics(heardUntil time.Time) time.Time {
+	if s.Metadata == nil || !emptySourceHearsTheFeed {
+		return heardUntil
+	}
+	if served := s.Metadata.LastServed(); served.Before(heardUntil) && heardUntil.Sub(served) <= heartbeat.HoldTime+time.Second {
+		return served
+	}
+	return heardUntil
 }
 
 // yieldsClients decides between two sites without topics that follow each other: the one that did so first is the standby.

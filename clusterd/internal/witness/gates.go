@@ -187,7 +187,7 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 		return image.Isolated
 	case recent(vouched):
 		return image.InContact
-	case !gated && (w.Store == nil || !routing.GatesNewTopics(w.Mirror, w.Site.Newest()) || recent(heartbeat) && !peerLeads ||
+	case !gated && (w.Store == nil || !routing.GatesNewTopics(w.Mirror, w.Site.Newest()) || recent(w.lastSignWithoutTopics(heartbeat)) && !peerLeads ||
 		routing.HasWritableTopic(w.Mirror, w.Site.Newest(), w.Site.Registrations())):
 		return image.InContact
 	case !gated && recent(w.began):

@@ -34,6 +34,7 @@ const (
 	unfitSourceCloses           = true // V32: clients that stay connected to it would not move to the standby
 	suspensionStopsDecisions    = true // V33: an operator relies on it during maintenance
 	emptyMirrorHearsTheFeed     = true // V44: a source that responds is not replaced because the mirror has no partition to ask it for
+	emptySourceHearsTheFeed     = true // V44: an isolated source would keep its service listener open after the takeover
 	emptySourceYieldsFirst      = true // V44: without the patterns it would acknowledge a first topic that the new writer never gets
 	emptyTakeoverIsRecorded     = true // V44: no topic shows which site takes the writes
 	witnessRecallsRelease       = true // V18: a restored log would give up as unacknowledged what the site acknowledged alone after the backup

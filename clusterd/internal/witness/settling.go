@@ -18,6 +18,7 @@ type Metadata interface {
 	TrustSettings(context.Context) error
 	NoteSettledSource(time.Time)
 	SinceLastRead() time.Duration
+	LastServed() time.Time
 	NoteChange()
 	CountChanges(context.Context) (atStart, now int64, _ error)
 }

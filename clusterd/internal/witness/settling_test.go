@@ -18,9 +18,11 @@ type slowStandby struct {
 	Metadata
 	confirm  chan error
 	defaults string
+	served   time.Time
 }
 
 func (s slowStandby) SinceLastRead() time.Duration { return time.Second }
+func (s slowStandby) LastServed() time.Time        { return s.served }
 func (s slowStandby) DefaultsDigest() string       { return s.defaults }
 func (s slowStandby) HoldsChanges() bool           { return true }
 
@@ -161,6 +163,15 @@ func TestEmptyMirrorTimesItsSourceByTheFeed(t *testing.T) { // V44
 	b.mirror.Empty, b.mirror.Silence = true, time.Hour
 	if newLoop(New(Options{Site: s, Metadata: s}).newTerm(t.Context())).observeEmpty(&b, s.key()); b.mirror.Silence != time.Second {
 		t.Errorf("the source counts as silent for %s", b.mirror.Silence)
+	}
+}
+
+func TestEmptySourceTimesItsStandbyByTheFeed(t *testing.T) { // V44
+	s := slowStandby{site: &site{pair: &pair{}}, served: time.Now()}
+	for vouched, want := range map[time.Duration]time.Duration{2 * time.Second: 0, time.Minute: time.Minute, -time.Second: -time.Second} {
+		if got := New(Options{Site: s, Metadata: s}).lastSignWithoutTopics(s.served.Add(vouched)).Sub(s.served); got != want {
+			t.Errorf("a heartbeat vouches until %s after the last read, and the silence begins after %s", vouched, got)
+		}
 	}
 }
 
