@@ -154,7 +154,8 @@ func (o *operatorRun) watchMirrors(at *site, text string, watch func(string)) er
 	ended, deleted := o.model.mirrorCommand(at, line), o.model.deletedSinceTakeover(at, line)
 	err := o.command(at, "mirrors "+strings.Join(line, " "), commandTimeout, func(context.Context) error { return o.clusterctl(out, out, words...) })
 	// Without a response, the command may have taken effect.
-	accepted := err == nil || tookEffect.Match(out.Bytes()) || strings.Contains(err.Error(), "request to the cluster") || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
+	accepted := err == nil || tookEffect.Match(out.Bytes()) || strings.Contains(err.Error(), "request to the cluster") ||
+		strings.Contains(err.Error(), "may have taken effect") || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
 	ended(accepted, listed, err == nil && !strings.Contains(out.String(), "more records may move"))
 	if line.has("--failback") && err == nil && !line.has("--prepare") {
 		o.checkFailback(at, line, deleted, out.String())
