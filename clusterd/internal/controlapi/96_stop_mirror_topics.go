@@ -99,7 +99,7 @@ func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Desc
 	if sync := h.metadataSync(); sync != nil && r.Force {
 		sync.ForceOpen(d.Mirror) // first, so that it covers only the topics of an earlier command
 	}
-	h.askToStop(d.Mirror, cmd, call, func(answered mirror.TopicsAnswered) {
+	h.askToStop(d.Mirror, cmd, r.Verb == admin.Switchover, call, func(answered mirror.TopicsAnswered) {
 		resp.ErrorCode, resp.ErrorMessage = int16(answered.Code), text(answered.Text)
 		for _, t := range answered.Topics {
 			// The mirror takes unconfirmed partitions for a lost source, and would advise a failover.

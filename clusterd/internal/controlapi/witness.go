@@ -35,14 +35,14 @@ func (h *Handlers) releaseWithWitness(call *Call) releaseRetry {
 	}
 }
 
-func (h *Handlers) askToStop(name core.MirrorName, cmd mirror.StopTopics, call *Call, reply func(mirror.TopicsAnswered)) {
+func (h *Handlers) askToStop(name core.MirrorName, cmd mirror.StopTopics, planned bool, call *Call, reply func(mirror.TopicsAnswered)) {
 	h.askMirrorTopics(name, cmd, func(refused mirror.TopicsAnswered) {
 		if !refused.NeedsWitness || !h.Witness.Decides(name) {
 			reply(refused)
 			return
 		}
 		h.detached(call, func(ctx context.Context) {
-			answer, err := h.Witness.FailOver(ctx, cmd)
+			answer, err := h.Witness.FailOver(ctx, cmd, planned)
 			if err != nil {
 				answer.Code, answer.Text = perr.InvalidClusterMirrorState, err.Error()
 			}

@@ -1,6 +1,7 @@
 package witness
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -27,6 +28,7 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 	if b.next.Destination.Writes && b.peer.Destination.Alone {
 		b.next.Destination.Problem = "it takes the writes of a topic and copies none: run clusterctl mirrors --pair"
 	}
+	b.next.Destination.Problem = cmp.Or(b.next.Destination.Problem, l.refuseEmptyMove(*b, false))
 	recorded := b.own.IsOf(l.pairing) && b.own.Destination.TookOverEmpty || l.tookOverEmpty // the witness may have been emptied
 	tookOver := recorded && b.mirror.Alone && !hasSyncPattern(l.Site.Newest(), key) && emptyTakeoverIsRecorded
 	b.next.Destination.TookOverEmpty = tookOver
@@ -42,6 +44,19 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 			shell.Signal(l.doubtChanged) // the service listener must close before this site rejoins, which opens the other's
 		}
 	})
+}
+
+// refuseEmptyMove says why a standby without topics may not take over yet, or returns "". The patterns of a site that
+// no longer follows would look like its rejoin, and end the record of the takeover.
+func (l *loop) refuseEmptyMove(b observation, planned bool) string {
+	switch {
+	case !b.mirror.Empty || b.mirror.Alone:
+	case !b.peer.Destination.Follows() && hasSyncPattern(l.Site.Newest(), core.MirrorKey{Cluster: l.peerID, Mirror: l.Mirror}) && emptyMoveAwaitsEndOfPatterns:
+		return "its source has yet to withdraw the patterns from before the last move: if this lasts, check the link"
+	case planned && l.env.Since(l.peerSeen) > staleAfter(sharedTimeout(b.mirror.Timeout, b.peer.WitnessEntry)) && emptySwitchoverNeedsSource:
+		return "the source does not write to the witness, so it may go on serving its clients: repair it, or use --failover if it is lost"
+	}
+	return ""
 }
 
 // lastSignWithoutTopics is the time from which a standby without topics counts as silent. It times this site by its reads

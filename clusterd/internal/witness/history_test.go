@@ -117,7 +117,7 @@ func TestStandbyWithAShorterLogDoesNotTakeOver(t *testing.T) {
 					t.Errorf("with %d of 9 records, west took over: %v", end, p.west.alone)
 				}
 			})
-			if _, err := p.west.FailOver(t.Context(), mirror.StopTopics{}); (err == nil) != takesOver {
+			if _, err := p.west.FailOver(t.Context(), mirror.StopTopics{}, false); (err == nil) != takesOver {
 				t.Errorf("with %d of 9 records, the operator got %v", end, err)
 			}
 		})

@@ -340,6 +340,7 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 		if consent.Automatic && !entry.History.TakesOver || entry.Restored || b.lacks != "" {
 			refusal = cmp.Or(refusal, entry.Destination.Problem)
 		}
+		refusal = cmp.Or(refusal, l.refuseEmptyMove(b, wanted.planned))
 		entry.Destination.Alone = entry.Destination.Alone || refusal == ""
 		entry.Destination.TookOverEmpty = entry.Destination.TookOverEmpty || refusal == "" && b.mirror.Empty
 		if wanted.replacesUnfit && refusal == "" {

@@ -193,6 +193,8 @@ type request struct {
 	kind decision
 	// replacesUnfit marks a failover from a source that still responds.
 	replacesUnfit bool
+	// planned marks the switchover of a pair without topics.
+	planned bool
 	// act journals the decision. It is called at most once, on the loop's goroutine.
 	act  func(context.Context, core.Consent) error
 	done chan struct{} // closed once err is set
@@ -207,7 +209,7 @@ func (r Refusal) Error() string { return string(r) }
 // Release runs an operator's release that the registration machine refused with NeedsWitness.
 func (s *Service) Release(ctx context.Context, cmd registration.ReleaseMirror) (registration.ReleaseAnswered, error) {
 	before, _ := s.Status()
-	answer, err := submit(ctx, s, release, func(ctx context.Context, consent core.Consent) (registration.ReleaseAnswered, error) {
+	answer, err := submit(ctx, s, request{kind: release}, func(ctx context.Context, consent core.Consent) (registration.ReleaseAnswered, error) {
 		cmd.Consent = consent
 		return shell.Call(ctx, s.env, s.Site.ToRegistration(), cmd)
 	})
@@ -218,9 +220,9 @@ func (s *Service) Release(ctx context.Context, cmd registration.ReleaseMirror) (
 	return answer, err
 }
 
-// FailOver runs an operator's failover that the mirror refused with NeedsWitness.
-func (s *Service) FailOver(ctx context.Context, cmd mirror.StopTopics) (mirror.TopicsAnswered, error) {
-	return submit(ctx, s, failover, func(ctx context.Context, consent core.Consent) (mirror.TopicsAnswered, error) {
+// FailOver runs an operator's failover that the mirror refused with NeedsWitness. A planned one stands for a switchover.
+func (s *Service) FailOver(ctx context.Context, cmd mirror.StopTopics, planned bool) (mirror.TopicsAnswered, error) {
+	return submit(ctx, s, request{kind: failover, planned: planned}, func(ctx context.Context, consent core.Consent) (mirror.TopicsAnswered, error) {
 		cmd.Consent = consent
 		return shell.Call(ctx, s.env, s.Site.ToMirror(s.Mirror), cmd)
 	})
@@ -248,18 +250,19 @@ func (s *Service) WasAlone(peer core.ClusterID) (alone bool) {
 	return alone
 }
 
-func submit[R any](ctx context.Context, s *Service, kind decision, act func(context.Context, core.Consent) (R, error)) (R, error) {
+func submit[R any](ctx context.Context, s *Service, r request, act func(context.Context, core.Consent) (R, error)) (R, error) {
 	var answer, none R
 	t := s.current()
 	if t == nil {
 		return none, errors.New("this node is not the controller: repeat the command")
 	}
-	r := &request{ctx: ctx, kind: kind, done: make(chan struct{}), act: func(ctx context.Context, consent core.Consent) (err error) {
+	r.ctx, r.done = ctx, make(chan struct{})
+	r.act = func(ctx context.Context, consent core.Consent) (err error) {
 		answer, err = act(ctx, consent)
 		return err
-	}}
+	}
 	select {
-	case t.requests <- r:
+	case t.requests <- &r:
 		shell.Signal(t.wake)
 	default:
 		return none, errors.New("too many commands are waiting for the witness: repeat this one")

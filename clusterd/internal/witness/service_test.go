@@ -216,7 +216,7 @@ func TestSourceReleasesWhenOnlyTheLinkIsDown(t *testing.T) {
 				t.Errorf("east released after %s; west took over: %v", took, p.west.alone)
 			}
 		})
-		_, err := p.west.FailOver(t.Context(), mirror.StopTopics{})
+		_, err := p.west.FailOver(t.Context(), mirror.StopTopics{}, false)
 		if err == nil || !strings.Contains(err.Error(), "the source acknowledges records alone") {
 			t.Errorf("the operator at west got %v", err)
 		}

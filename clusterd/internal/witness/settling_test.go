@@ -191,6 +191,20 @@ func TestTakeoverWithoutTopicsIsRememberedAtBothSites(t *testing.T) { // V44
 	}
 }
 
+func TestStandbyWithoutTopicsMovesOnlyAfterTheLastMoveHasEnded(t *testing.T) { // V44
+	s := &site{pair: &pair{}, id: "west", peer: "east"}
+	l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
+	var b observation
+	l.peerID, b.mirror.Empty, b.mirror.Timeout, b.peer.Destination.Alone = s.peer, true, timeout, true
+	if failover, switchover := l.refuseEmptyMove(b, false), l.refuseEmptyMove(b, true); failover != "" || switchover == "" {
+		t.Errorf("with a silent source, a failover gets %q and a switchover %q", failover, switchover)
+	}
+	l.peerSeen, s.selector = time.Now(), pattern.Selection{Rules: []pattern.Rule{{Pattern: "orders.*", Action: pattern.Sync}}}.Compile()
+	if l.observeEmpty(&b, s.key()); b.next.Destination.Problem == "" {
+		t.Error("the standby is ready although it has the patterns of its source")
+	}
+}
+
 func TestOneOfTwoEmptySitesThatFollowEachOtherServes(t *testing.T) { // V44
 	yields := func(id, peer core.ClusterID, first, peerFirst bool) bool {
 		s := &site{pair: &pair{}, id: id, peer: peer}
