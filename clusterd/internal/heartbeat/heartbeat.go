@@ -95,7 +95,7 @@ func (r *Registry) Admits(key core.MirrorKey, run core.Incarnation) bool {
 	return h != nil && (run == h.run || run == h.former)
 }
 
-// HeardUntil is the time until which the newest request for a mirror vouches for its sender, or zero if there was none.
+// HeardUntil is the time until which the newest request for a mirror vouches for its sender, or zero if no run was admitted.
 // It does so no longer than its connection lasts. The registry may be nil.
 func (r *Registry) HeardUntil(key core.MirrorKey) (until time.Time) {
 	if r == nil {
@@ -103,7 +103,7 @@ func (r *Registry) HeardUntil(key core.MirrorKey) (until time.Time) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if h := r.holders[key]; h != nil {
+	if h := r.holders[key]; h != nil && h.run != (core.Incarnation{}) {
 		if until = h.heardAt.Add(HoldTime); h.disconnectedAt.After(h.heardAt) && h.disconnectedAt.Before(until) {
 			until = h.disconnectedAt
 		}

@@ -99,6 +99,9 @@ func TestCopyThatStartedDuringAnOutageDoesNotWinTheRace(t *testing.T) {
 func TestRunThatAnotherSourceRefusedReturnsToItsOwn(t *testing.T) {
 	run(t, func(t *testing.T, r *Registry) {
 		wantAnswer(t, r, Beat{Run: core.Incarnation{9}, Refused: true}, false, 0)
+		if until := r.HeardUntil(key); !until.IsZero() {
+			t.Errorf("a run that is not admitted counts as heard until %s", until)
+		}
 		wantAnswer(t, r, Beat{Run: original, AdmittedRun: original, Refused: true}, true, challengeTime)
 	})
 }

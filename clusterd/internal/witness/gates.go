@@ -161,6 +161,11 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, (w.tookOverEmpty || w.actingWriter) && w.env.Until(w.sourceYieldsBy) <= 0, w.isolated
 		peerAlone, peerLeads, peerMayServe, rejoined = w.peerAloneSince, w.peerLeads, w.peerMayServe, w.peerLeads && w.followedFirst
 	})
+	for _, p := range w.Site.Newest().Patterns {
+		if key.Cluster == "" && p.Key.Mirror == w.Mirror && p.Witnessed { // this site's own mirror was deleted
+			key = p.Key
+		}
+	}
 	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }
 	heartbeat := w.Heartbeats.HeardUntil(key)
 	heartbeatsEnded := heartbeat.After(w.began) && !recent(lastSign(heartbeat, peerAlone))
@@ -187,7 +192,7 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 		return image.Isolated
 	case recent(vouched):
 		return image.InContact
-	case !gated && (w.Store == nil || !routing.GatesNewTopics(w.Mirror, w.Site.Newest()) || recent(w.lastSignWithoutTopics(heartbeat)) && !peerLeads ||
+	case !gated && (!routing.GatesNewTopics(w.Mirror, w.Site.Newest()) || recent(w.lastSignWithoutTopics(heartbeat)) && !peerLeads ||
 		routing.HasWritableTopic(w.Mirror, w.Site.Newest(), w.Site.Registrations())):
 		return image.InContact
 	case !gated && recent(w.began):
