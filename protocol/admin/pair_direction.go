@@ -59,6 +59,7 @@ func (p plan) direct() (_ plan, doubt string) {
 		func(p plan) (string, bool) {
 			return "", cmp.Or(cmp.Compare(p.home.era(), p.away.era()), cmp.Compare(p.home.retired(), p.away.retired())) > 0
 		},
+		func(p plan) (string, bool) { return "", p.home.releasedPatternsOf(p.away) && !p.away.releasedPatternsOf(p.home) },
 		// A standby whose topics were started by name still registers those names after their deletion.
 		func(p plan) (string, bool) { return "", p.home.gatesFor(p.away) && !p.away.gatesFor(p.home) },
 	} {
@@ -107,6 +108,13 @@ func (s *siteState) gatesFor(other *siteState) bool {
 func (s *siteState) hasPatternsOf(cluster, mirror string) bool {
 	return slices.ContainsFunc(s.RegisteredPatterns, func(r messages.DescribeClusterMirrorsResponseRegisteredPattern) bool {
 		return r.ClusterId == cluster && r.MirrorName == mirror && len(r.IncludePatterns) > 0
+	})
+}
+
+// releasedPatternsOf reports whether the site has gone on without the other, which no topic may be left to show.
+func (s *siteState) releasedPatternsOf(other *siteState) bool {
+	return slices.ContainsFunc(s.RegisteredPatterns, func(r messages.DescribeClusterMirrorsResponseRegisteredPattern) bool {
+		return r.ClusterId == other.cluster && r.MirrorName == other.name && len(r.IncludePatterns) > 0 && r.Released
 	})
 }
 

@@ -78,6 +78,17 @@ func TestPairStartsTowardsTheSiteThatDoesNotWrite(t *testing.T) {
 	}
 }
 
+func TestPairWithoutTopicsFollowsTheSiteThatHasReleased(t *testing.T) {
+	tookOver := testSite{mirror: &describedMirror{RetiredPatterns: []string{"orders"}}}
+	east, west := tookOver.state("east", "west"), tookOver.state("west", "east")
+	for at, peer := range map[*siteState]string{east: "west", west: "east"} {
+		at.RegisteredPatterns = []messages.DescribeClusterMirrorsResponseRegisteredPattern{{ClusterId: peer, MirrorName: "dr", IncludePatterns: []string{"orders"}, Released: at == east}}
+	}
+	if got, doubt := (plan{home: west, away: east}).direct(); got.home != east || doubt != "" {
+		t.Errorf("the writer is %s, with the doubt %q", got.home.cluster, doubt)
+	}
+}
+
 func TestChosenWriterKeepsWhatItsSuccessorHasLost(t *testing.T) {
 	for handedOverIn, want := range map[int64]standing.Order{1: standing.Follow, 2: standing.Conflict} {
 		east := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west", SuccessorEra: handedOverIn}}.state("east", "west")

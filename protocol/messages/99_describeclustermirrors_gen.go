@@ -1948,6 +1948,8 @@ type DescribeClusterMirrorsResponseRegisteredPattern struct {
 	MirrorName      string
 	IncludePatterns []string
 	ExcludePatterns []string
+	// New topics do not wait for the mirror.
+	Released bool
 }
 
 // Default sets every field to its default.
@@ -1973,7 +1975,17 @@ func (m *DescribeClusterMirrorsResponseRegisteredPattern) appendTo(b []byte, ver
 		b = wire.AppendString(b, m.ExcludePatterns[i], flexible)
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.Released {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Released {
+			b = wire.AppendTag(b, 16006, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Released)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -1995,7 +2007,16 @@ func (m *DescribeClusterMirrorsResponseRegisteredPattern) readFrom(r *wire.Reade
 		}
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16006:
+				func(r *wire.Reader) {
+					m.Released = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

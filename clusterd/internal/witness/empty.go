@@ -9,9 +9,11 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
+	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/heartbeat"
 	"lockstep/clusterd/internal/routing"
+	"lockstep/protocol/perr"
 )
 
 // A pair without topics still has users, ACLs and applications that create the next topic. No topic records who takes
@@ -46,13 +48,32 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 	})
 }
 
-// refuseEmptyMove says why a standby without topics may not take over yet, or returns "". The patterns of a site that
-// no longer follows would look like its rejoin, and end the record of the takeover.
+// hasEndedPatterns reports whether a standby without topics still has the patterns of a site that no longer follows it.
+// After a takeover they would look like that site's rejoin, and end the record of the takeover.
+func (l *loop) hasEndedPatterns(b observation) bool {
+	return b.mirror.Empty && !b.mirror.Alone && !b.peer.Destination.Follows() && hasSyncPattern(l.Site.Newest(), core.MirrorKey{Cluster: l.peerID, Mirror: l.Mirror})
+}
+
+// dropEndedPatterns acts for the other site, which withdraws its patterns only once. A restore can bring them back.
+func (l *loop) dropEndedPatterns(ctx context.Context, b observation, key core.MirrorKey) error {
+	if !l.hasEndedPatterns(b) || !l.series.Saw(b.peer.WitnessEntry) {
+		return nil
+	}
+	drop := registration.RegisterPatterns{Key: key, Replaced: true}
+	answer, err := shell.Call(ctx, l.env, l.Site.ToRegistration(), drop)
+	if err == nil && answer.Code == perr.FencedStateEpoch {
+		drop.Revision = answer.Revision
+		_, err = shell.Call(ctx, l.env, l.Site.ToRegistration(), drop)
+	}
+	return err
+}
+
+// refuseEmptyMove says why a standby without topics may not take over yet, or returns "".
 func (l *loop) refuseEmptyMove(b observation, planned bool) string {
 	switch {
 	case !b.mirror.Empty || b.mirror.Alone:
-	case !b.peer.Destination.Follows() && hasSyncPattern(l.Site.Newest(), core.MirrorKey{Cluster: l.peerID, Mirror: l.Mirror}) && emptyMoveAwaitsEndOfPatterns:
-		return "its source has yet to withdraw the patterns from before the last move: if this lasts, check the link"
+	case l.hasEndedPatterns(b) && emptyMoveAwaitsEndOfPatterns:
+		return "it still has the other site's patterns from before the last move, until that site writes to the witness"
 	case planned && l.env.Since(l.peerSeen) > staleAfter(sharedTimeout(b.mirror.Timeout, b.peer.WitnessEntry)) && emptySwitchoverNeedsSource:
 		return "the source does not write to the witness, so it may go on serving its clients: repair it, or use --failover if it is lost"
 	}
