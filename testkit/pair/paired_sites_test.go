@@ -17,6 +17,13 @@ import (
 // pairedSites pairs two sites on orders.*, with one record in orders. Both have an authorizer, a SCRAM listener and a service listener.
 func pairedSites(t *testing.T, witness bool, pairArgs ...string) (east, west loginSite) {
 	t.Helper()
+	east, west = sitesToPair(t, witness)
+	pairSites(t, east, west, pairArgs...)
+	return east, west
+}
+
+func sitesToPair(t *testing.T, witness bool) (east, west loginSite) {
+	t.Helper()
 	testenv.Long(t)
 	t.Parallel()
 	flags := slices.Clone(exportsUsers)
@@ -26,11 +33,15 @@ func pairedSites(t *testing.T, witness bool, pairArgs ...string) (east, west log
 	east = startLoginSite(t, "east", slices.Concat(flags, withServiceListener(site.Ports(t, 1)))...)
 	west = startLoginSite(t, "west", slices.Concat(flags, withServiceListener(site.Ports(t, 1)))...)
 	east.createTopic(t, "orders", 1)
+	return east, west
+}
+
+func pairSites(t *testing.T, east, west loginSite, pairArgs ...string) {
+	t.Helper()
 	config := filepath.Join(t.TempDir(), "mirror.properties")
 	noError(t, os.WriteFile(config, []byte("lockstep.failover.timeout.ms=4000\nlockstep.claim.lease.ms=3000\n"), 0o600))
 	west.pairWith(t, east.datacenter, 0, append(pairArgs, "--mirror-config", config)...)
 	east.writeOrders(t, -1, "first")
-	return east, west
 }
 
 func plainAndWitnessed(t *testing.T, test func(t *testing.T, witness bool)) {

@@ -115,6 +115,25 @@ func TestWriterRestoredToWhenATopicWasExcludedAcknowledgesNothingOfIt(t *testing
 }
 
 // The writer dies before a beat has recorded the deletion, so only the standby can tell the restore.
+func TestWriterRestoredToBeforeThePairingAcknowledgesNothing(t *testing.T) { // V21
+	east, west := sitesToPair(t, true)
+	backup := east.backUp(t)
+	pairSites(t, east, west)
+	site.AwaitPairReady(t, east.Datacenter, west.Datacenter)
+	loseWriter(t, true, east, west)
+	west.writeEach(t, "orders", "at west")
+	east.restore(t, backup)
+	for range 2 { // before and after it has read the witness
+		if a := east.produce(t, "orders", 0, acksAll(time.Second, "at the restored site")); a.err == nil && a.code == perr.None {
+			t.Fatalf("the restored site acknowledges a record of a topic that west has taken over: %s", a)
+		}
+		east.awaitStatus(t, "before the pairing")
+	}
+	west.onMirror(t, 0, "", "--pair", "--writer", "west")
+	awaitHealed(t, west, east)
+	east.wantStable(t, "orders", "first", "at west")
+}
+
 func TestWriterRestoredJustAfterItsLastTopicWasDeletedIsReplaced(t *testing.T) { // V46
 	east, west := pairedSites(t, true)
 	backup := east.backUp(t)

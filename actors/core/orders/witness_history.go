@@ -132,20 +132,18 @@ func wasLeftOut(img *image.Image, id core.TopicID, mirror core.MirrorName) bool 
 	})
 }
 
-// MayHaveJoinedPair reports whether the pair could have begun to protect a topic that does not wait for it here. That
-// needs a site that is the pair's writer, because the other site takes over nothing from a standby.
+// MayHaveJoinedPair reports whether the pair could have begun to protect a topic that does not wait for it here. The
+// pair itself may be newer than the backup. The other site takes over nothing from a standby.
 func MayHaveJoinedPair(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
 	if !isUngated(img, id, mirror) || len(img.Awaited(id)) > 0 || !unclearedSiteRefusesWrites {
 		return false
 	}
-	writer := slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Key.Mirror == mirror && p.Witnessed })
 	for _, own := range img.Mirrors {
 		if own.Mirror == mirror && own.State == image.MirrorMirroring && !own.Deleted {
 			return false
 		}
-		writer = writer || mirror.Covers(own.Mirror) && own.Era > 0
 	}
-	return writer
+	return true
 }
 
 // isUngated reports whether a topic is writable here, and its acknowledgements do not wait for the mirror.

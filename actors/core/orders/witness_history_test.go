@@ -31,13 +31,13 @@ func TestPossiblyRestoredSiteWithholdsATopicThatThePairHasLeftOut(t *testing.T) 
 	}
 }
 
-func TestOnlyAWritersTopicMayHaveJoinedThePair(t *testing.T) { // V21
+func TestNoTopicOfAStandbyMayHaveJoinedThePair(t *testing.T) { // V21
 	local, other := core.TopicID{1}, core.TopicID{2}
 	for name, c := range map[string]struct {
 		other image.MirrorTopic
 		want  bool
 	}{
-		"not paired":        {image.MirrorTopic{}, false},
+		"not paired":        {image.MirrorTopic{}, true},
 		"it has taken over": {image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped, Era: 1}, true},
 		"the standby":       {image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring, Era: 1}, false},
 	} {

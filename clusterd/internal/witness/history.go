@@ -39,6 +39,8 @@ type history struct {
 	awaitsPeer bool
 	// outlived is set if the site's key has a later entry of this site, from a mirror that was created after the backup.
 	outlived bool
+	// predatesPair is set if the site has no mirror because its backup is older than the pair.
+	predatesPair bool
 	// claim is the earlier run's as a source. It holds while this one has acknowledged nothing.
 	claim      orders.WitnessClaim
 	served     bool
@@ -294,7 +296,7 @@ func (l *loop) skipComparison(b observation) {
 		return
 	}
 	lone := l.loneTopics(l.Site.Newest())
-	if l.history.outlived && len(lone) > 0 && !b.noMirror {
+	if l.history.outlived && len(lone) > 0 && !b.noMirror || b.predatesPair {
 		l.setDoubt(behindText)
 	} else if b.noMirror || b.read || b.mirror.Exists && (len(lone) == 0 || l.peerFollows(b, lone)) {
 		l.setDoubt("")

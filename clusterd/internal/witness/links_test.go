@@ -2,6 +2,7 @@ package witness
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"testing"
 	"testing/synctest"
@@ -10,7 +11,9 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
+	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
 	"lockstep/journal"
 	"lockstep/journal/memory"
@@ -100,6 +103,29 @@ type unmirrored struct{ *site }
 
 func (unmirrored) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
 	return shell.Route[mirror.Command]{System: &shell.System{}, Send: func(_ core.RequestID, _ mirror.Command, reply func(any)) { reply(mirror.BeatBegun{}) }}
+}
+
+// unpaired is a site whose journal has never had a registration.
+type unpaired struct{ unmirrored }
+
+func (unpaired) Registrations() registration.Ledger { return registration.Ledger{} }
+
+func TestSiteRestoredToBeforeThePairingIsBehind(t *testing.T) { // V21
+	for peersPeer, want := range map[string]bool{"old": true, "stranger": false} {
+		east := &site{id: "east", peer: "west", pair: &pair{}, Coordinator: memory.NewCoordinator(shell.Env{})}
+		own := orders.WitnessEntry{Site: "old", History: orders.WitnessHistory{Registered: 1}}
+		for key, entry := range map[string]orders.WitnessEntry{entryKey("dr", "east", "west"): own, entryKey("dr", "west", "east"): {Peer: peersPeer}} {
+			value, _ := json.Marshal(entry)
+			if _, err := east.Txn(t.Context(), journal.Txn{Puts: []journal.Put{{Key: key, Value: value}}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		service := New(Options{Site: unpaired{unmirrored{east}}, Mirror: "dr", Store: east, Log: slog.New(slog.DiscardHandler)})
+		service.term = service.newTerm(t.Context())
+		if err := newLoop(service.term).step(nil); service.IsBehind() != want {
+			t.Errorf("the other entry names the peer %q: behind %t, %v", peersPeer, !want, err)
+		}
+	}
 }
 
 func TestSourceWithoutAMirrorUsesTheStandbysTimeout(t *testing.T) {

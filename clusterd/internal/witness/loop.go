@@ -145,6 +145,7 @@ type observation struct {
 	lacks     string              // why the source's entry shows that this site may lack acknowledged records
 	// read is set if the witness has responded, and noMirror if the site has nothing to ask it about.
 	read, noMirror          bool
+	predatesPair            bool // the site has no mirror because of a restore
 	changesAtStart, changes int64
 }
 
@@ -191,7 +192,9 @@ func (l *loop) observe() (b observation, _ error) {
 		return b, fmt.Errorf("this site's controller cannot read its own state (%w)", err)
 	case !b.mirror.Exists:
 		l.adoptStandbysTimeout(ctx)
-		l.findWriter(ctx)
+		if b.predatesPair = l.findWriter(ctx); b.predatesPair {
+			return b, fmt.Errorf(noMirrorText+". It was restored to a time before the pairing, and acknowledges nothing until then, or until it runs without --witness-etcd", l.Mirror)
+		}
 		return b, fmt.Errorf(noMirrorText, l.Mirror)
 	case b.mirror.Source != l.peerID:
 		l.peerID, l.sourceImage = b.mirror.Source, nil
@@ -233,7 +236,7 @@ func (l *loop) observe() (b observation, _ error) {
 	b.next.History.TakesOver = l.takesOverAnyway(b)
 	err = l.observeStop(ctx, &b, key)
 	b.next.Fitness = l.ownFitness(b)
-	err = cmp.Or(err, l.observeSplit(ctx, &b, key))
+	err = cmp.Or(err, l.observeSplit(ctx, &b, key), l.dropEndedPatterns(ctx, b, key))
 	return b, err
 }
 

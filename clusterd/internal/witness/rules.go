@@ -18,6 +18,7 @@ const (
 	restartedSourceAsksPeer      = true // V20: a witness that was restored can hide a takeover from a source that has restarted
 	patternsWaitForTakeover      = true // V8: a change that the source cannot confirm would cancel the failover that is due
 	successorShowsRestore        = true // V21: a site that has replaced its mirror since the backup would acknowledge alone
+	backupBeforePairingIsBehind  = true // V21: a site without gates would acknowledge records beside the one that has taken over
 	handoverKeepsGate            = true // V23: a release would leave each site with some of the topics
 	stalledHandoverFailsOver     = true // V23: the source still writes to the witness, so no other rule would move the rest
 	handoverEndsReadiness        = true // V24: the loss of the standby would stop the writes before the next beat says so

@@ -28,19 +28,24 @@ func (t *term) noteWriter(peer core.ClusterID, entry orders.WitnessEntry) {
 }
 
 // findWriter serves a site whose mirror was deleted or wiped. The key of its last entry still names the other site.
-func (t *term) findWriter(ctx context.Context) {
-	ctx, cancel := t.env.WithTimeout(ctx, storeTimeout)
+// It reports whether the site was restored to a time before the pairing, and so has topics that no gate covers (V21).
+func (l *loop) findWriter(ctx context.Context) (predatesPair bool) {
+	ctx, cancel := l.env.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	prefix := entryKey(t.Mirror, t.Site.ID(), "")
-	found, err := t.Store.Txn(ctx, journal.Txn{Gets: []journal.Get{{Range: journal.KeysUnder(prefix)}}})
+	h, prefix := &l.history, entryKey(l.Mirror, l.Site.ID(), "")
+	found, err := l.Store.Txn(ctx, journal.Txn{Gets: []journal.Get{{Range: journal.KeysUnder(prefix)}}})
 	if err != nil || len(found.Gets[0]) != 1 {
-		return
+		return h.predatesPair
 	}
 	if name, err := url.PathUnescape(strings.TrimPrefix(found.Gets[0][0].Key, prefix)); err == nil {
-		if _, peer, err := t.read(ctx, core.ClusterID(name)); err == nil {
-			t.noteWriter(core.ClusterID(name), peer.WitnessEntry)
+		if own, peer, err := l.read(ctx, core.ClusterID(name)); err == nil {
+			l.noteWriter(core.ClusterID(name), peer.WitnessEntry)
+			// Deleting the mirror keeps the registrations' epoch, and a wiped site has no topic.
+			restored := own.History.Registered > 0 && l.Site.Registrations().LastEpoch == 0 && len(l.Site.Newest().Topics) > 0
+			h.predatesPair = !h.served && restored && own.Site != "" && peer.Peer == own.Site && backupBeforePairingIsBehind
 		}
 	}
+	return h.predatesPair
 }
 
 // RefuseTakeover says why this site must not take topics over by a mirror of a third site, or returns "". ofPair says

@@ -34,7 +34,8 @@ func (s *Service) HoldsChange(img *image.Image, topic string) bool {
 // selected any topic since. One that it never had waits only briefly, unless the restore is certain.
 func (s *Service) mayHaveMoved(img *image.Image, topic core.TopicID) bool {
 	starting := img.Contact == image.ContactUnknown && s.env.Since(s.started) < mirror.DefaultFailoverTimeoutMs*time.Millisecond
-	return orders.Withholds(img, topic, s.Mirror) || (starting || s.IsBehind()) && orders.MayHaveJoinedPair(img, topic, s.Mirror)
+	witnessed := s.Store != nil || s.hadWitness(img)
+	return orders.Withholds(img, topic, s.Mirror) || witnessed && (starting || s.IsBehind()) && orders.MayHaveJoinedPair(img, topic, s.Mirror)
 }
 
 // IsBehind reports whether this process is the controller, and knows that the site was restored or has lost records.
