@@ -2,6 +2,7 @@ package controller
 
 import (
 	"maps"
+	"slices"
 
 	"lockstep/actors/core/access"
 )
@@ -49,6 +50,8 @@ func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
 		return byOrigin
 	case len(ours) == 0 && !offered.Exists:
 		return sourceNewer // a restored site may bring the policy back, so its deletion is recorded here too
+	case len(ours) == 0 && !local.Exists && slices.Index(offered.Path, self) > 0 && !slices.Contains(p.command.Followed, offered.Path[0]):
+		return sourceNewer // this site passed it on from a third one, and was wiped since
 	case !p.shared(offered, local) && keepUnsharedPolicies, p.changedHere(offered, local) && keepStandbyChanges:
 		return byOrigin
 	case offered.Version.hasChangeBeyond(ours) && followWritersPolicies:

@@ -65,6 +65,16 @@ func TestChangesAtTheWriterReachTheStandbyInBothDirections(t *testing.T) {
 	}
 }
 
+func TestWipedStandbyGetsBackWhatItHadPassedOn(t *testing.T) {
+	_, west := sharingApp(t)
+	north := site(t, "north")
+	north.wantAppAfterFollowing(west, 1, "")
+	wiped := site(t, "west")
+	wiped.wantAppAfterFollowing(north, 1, "")
+	north.setApp(SiteWriter, 0)
+	wiped.wantAppAfterFollowing(north, 0, "")
+}
+
 func TestWriterWithPatternsKeepsItsDeletion(t *testing.T) {
 	east, west := sharingApp(t)
 	east.setApp(SiteWriter, 2)
