@@ -57,6 +57,10 @@ func (d *decision) adopt(c AdoptSource) {
 	if to = s.sharedEnd(c, to); c.Accept && listed && c.ListedFrom < c.SourceStart {
 		to = min(to, c.ListedFrom) // the source has since removed the records that showed where the logs part
 	}
+	if s.sourceRegainedPurged(c) {
+		d.diverged(c, fmt.Sprintf("the source's log starts at %d, but it had removed everything below %d: it was restored from an older copy", c.SourceStart, s.logStart))
+		return
+	}
 	anew := s.copiesAgain(c, to)
 	if anew {
 		c.Recopy = to

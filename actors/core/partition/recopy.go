@@ -47,6 +47,13 @@ func (s *State) copiesAgain(c AdoptSource, shared core.Offset) bool {
 	return (s.rejoining(c) || s.acceptancePending(c, shared < s.leo) || nothingToKeep || moved) && s.removedMoreThan(c.SourceStart, c.SourceCompaction)
 }
 
+// sourceRegainedPurged reports whether a SYNC copy that has never had a record finds its source restored. Copying again
+// would end the topic's claim, and with it the takeover that keeps the records of the other partitions.
+func (s *State) sourceRegainedPurged(c AdoptSource) bool {
+	blank := s.mirroring && s.leo == s.logStart && s.lastEpoch() == core.NoEpoch && !MovedBetween(s.adopted, c.SourceEpoch)
+	return blank && c.Claimed && c.SourceMayBeRestored && c.SourceStart < s.logStart && !c.Accept && !c.FollowUnclean && blankClaimedCopyDiverges
+}
+
 // dropCleanedCopy empties a follower that crosses a rejoin with less than its leader kept, and reports whether it did.
 // Every replica compacts on its own, and a former leader may be ahead with the log start.
 func (d *decision) dropCleanedCopy(c Aligned) bool {

@@ -104,3 +104,13 @@ func TestMirrorThatOnlySkippedFollowsARestoredSourceBack(t *testing.T) {
 		}
 	}
 }
+
+func TestClaimedMirrorThatOnlySkippedDivergesFromARestoredSource(t *testing.T) { // R11
+	b := mirrored(t, 7).restarted().do(Lead{Epoch: 101, Role: Mirroring, Session: 2, Replicas: []core.ReplicaID{1}})
+	adopt := AdoptSource{Session: 2, SourceEpoch: 8, EndEpoch: core.NoEpoch, SourceStart: 11, Stated: true, LastUnclean: core.NoEpoch}
+	b.do(adopt).do(Quarantined{Session: 2, To: 1})
+	adopt.SourceEpoch, adopt.SourceStart, adopt.SourceMayBeRestored, adopt.Claimed = 9, 7, true, true
+	if a := b.do(adopt).answer(); a.Outcome != MirrorDiverged {
+		t.Errorf("got %+v", a)
+	}
+}
