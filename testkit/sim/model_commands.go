@@ -158,7 +158,7 @@ func (m *model) mirrorCommand(at *site, line commandLine) func(accepted bool, li
 	// Only a failback lists the records beforehand.
 	var consented []*record
 	for _, r := range m.records {
-		if line.has("--accept-source") && !line.has("--failback") && line.selects(r.topic.name) && !r.accepted.has(at) {
+		if line.has("--accept-source") && !line.has("--failback") && (line.has("--pair") || line.selects(r.topic.name)) && !r.accepted.has(at) {
 			r.accepted.add(at)
 			consented = append(consented, r)
 		}
