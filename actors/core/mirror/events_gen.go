@@ -3327,6 +3327,9 @@ type Pairing struct {
 	PeerUnnamed bool
 	// This site's recent runs, oldest first (C16).
 	Runs []string
+	// How often a beat has found that the mirror began or ceased to follow its source. It is odd while
+	// the mirror follows (V21).
+	RoleChanges int64
 }
 
 // Default sets every field to its default.
@@ -3338,7 +3341,8 @@ func (m *Pairing) isDefault() bool {
 	return !(m.Site != "") &&
 		!(m.Peer != "") &&
 		!(m.PeerUnnamed) &&
-		!(len(m.Runs) > 0)
+		!(len(m.Runs) > 0) &&
+		!(m.RoleChanges != 0)
 }
 
 func (m *Pairing) appendTo(b []byte, version int16, flexible bool) []byte {
@@ -3350,7 +3354,17 @@ func (m *Pairing) appendTo(b []byte, version int16, flexible bool) []byte {
 		b = wire.AppendString(b, m.Runs[i], flexible)
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.RoleChanges != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.RoleChanges != 0 {
+			b = wire.AppendTag(b, 16302, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.RoleChanges)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -3367,7 +3381,16 @@ func (m *Pairing) readFrom(r *wire.Reader, version int16, flexible bool) {
 		}
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16302:
+				func(r *wire.Reader) {
+					m.RoleChanges = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -34,7 +34,10 @@ func (s *State) updatePairing(news *PairingNews, out *outcome) Pairing {
 			p.Runs = slices.Delete(p.Runs, oldest, oldest+1)
 		}
 	}
-	if was := s.pairing; p.Site != was.Site || p.Peer != was.Peer || p.PeerUnnamed != was.PeerUnnamed || !slices.Equal(p.Runs, was.Runs) {
+	if s.follows() != (p.RoleChanges%2 == 1) {
+		p.RoleChanges++
+	}
+	if was := s.pairing; p.RoleChanges != was.RoleChanges || p.Site != was.Site || p.Peer != was.Peer || p.PeerUnnamed != was.PeerUnnamed || !slices.Equal(p.Runs, was.Runs) {
 		out.Events = append(out.Events, PairingChanged{Pairing: p})
 	}
 	return p

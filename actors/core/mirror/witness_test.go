@@ -31,6 +31,19 @@ func (d *site) failOverWith(consent core.Consent, force bool) TopicsAnswered {
 
 func automatic(ticket string) core.Consent { return core.Consent{Ticket: ticket, Automatic: true} }
 
+func TestBeatsCountTheChangesOfRole(t *testing.T) { // V21
+	d := witnessed(t)
+	count := func() int64 {
+		return last[BeatBegun](t, d.do(BeginBeat{Ticket: "1", News: &PairingNews{}})).Pairing.RoleChanges
+	}
+	following := count()
+	d.failOverWith(automatic("1"), false)
+	tookOver := count()
+	if d.restart(); following != 1 || tookOver != 2 || count() != 2 {
+		t.Errorf("as the standby: %d; after the takeover: %d; after a restart: %d", following, tookOver, count())
+	}
+}
+
 func TestRestartWithoutTheWitnessFailsOverOnlyByForce(t *testing.T) {
 	d := witnessed(t)
 	d.restart()

@@ -13,6 +13,8 @@ import (
 type WitnessHistory struct {
 	// Registered is the newest registration epoch that the site has issued. A standby must register before it can take over.
 	Registered core.RegistrationEpoch `json:"registered,omitempty"`
+	// RoleChanges is that of mirror.Pairing.
+	RoleChanges int64 `json:"roleChanges,omitempty"`
 	// Committed is the high watermark that moved last.
 	Committed WitnessOffset `json:"committed,omitzero"`
 	// Deleted is the protected topic that was deleted last.
@@ -75,7 +77,10 @@ func (e WitnessEntry) Recall(journal WitnessEntry) WitnessHistory {
 	h.Rewound = h.Rewound || h.Registered > journal.History.Registered && olderJournalIsBehind
 	// A site that has become the standby since an earlier restore has issued no registration that would show this one.
 	wasStandby := e.Run != "" && e.Destination.Follows() && journal.Destination.Alone && e.ClaimedMs > journal.ClaimedMs
-	h.Behind = h.Behind || h.Rewound || wasStandby && olderJournalIsBehind
+	// Neither a registration nor a claim need have followed the rejoin.
+	followedSince := journal.Destination.Alone && e.Site == journal.Site && h.RoleChanges > journal.History.RoleChanges && laterRoleIsBehind
+	wasStandby = wasStandby || followedSince && e.Destination.Follows()
+	h.Behind = h.Behind || h.Rewound || followedSince || wasStandby && olderJournalIsBehind
 	h.WasStandby = h.WasStandby || wasStandby
 	return h
 }

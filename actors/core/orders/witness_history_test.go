@@ -185,3 +185,23 @@ func TestWriterReleasesAStandbyThatWasRestoredToItsTimeAsTheWriter(t *testing.T)
 		}
 	}
 }
+
+func TestWriterIsBehindIfItsEntryHasALaterRole(t *testing.T) { // V21
+	entry := func(site string, changes int64) WitnessEntry {
+		return WitnessEntry{Site: site, History: WitnessHistory{RoleChanges: changes}, Destination: WitnessClaim{Alone: changes%2 == 0}}
+	}
+	for name, c := range map[string]struct {
+		own                WitnessEntry
+		behind, wasStandby bool
+	}{
+		"it has just taken over":      {own: entry("a", 1)},
+		"it has only restarted":       {own: entry("a", 2)},
+		"it has rejoined since":       {entry("a", 3), true, true},
+		"it has taken over again":     {entry("a", 4), true, false},
+		"its mirror was created anew": {own: entry("b", 4)},
+	} {
+		if h := c.own.Recall(entry("a", 2)); h.Behind != c.behind || h.WasStandby != c.wasStandby {
+			t.Errorf("%s: %+v", name, h)
+		}
+	}
+}

@@ -91,7 +91,7 @@ func (l *loop) setDoubt(doubt string) {
 func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	h, own, img := &l.history, l.ownEntry(*b), l.Site.Newest()
 	registered, wasBehind := l.Site.Registrations().LastEpoch, h.Behind
-	b.next.History.Registered = registered
+	b.next.History.Registered, b.next.History.RoleChanges = registered, l.pairing.RoleChanges
 	if l.series = l.series.Resume(own, h.beforeThisRun(b.next, own)); l.series.Confirmed == 0 {
 		h.wasReady = own.CopyIsReady()
 	}
@@ -145,6 +145,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	if !h.Behind && !h.pending {
 		l.sampleLogs(img)
 	}
+	h.RoleChanges = l.pairing.RoleChanges
 	b.next.History = h.WitnessHistory
 }
 
