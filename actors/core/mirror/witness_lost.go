@@ -24,7 +24,9 @@ func (s *State) outlivedSource(t *topic) bool {
 
 // onlySourceLost reports whether the source has lost records, and nothing else speaks against a failover.
 func (s *State) onlySourceLost(topics []*topic, selector pattern.Selector) bool {
-	return slices.ContainsFunc(topics, s.outlivedSource) && s.unprotected(topics, selector, true) == ""
+	// A backup from before the newest registration makes the source refuse a mirror that has every record.
+	refused := s.sourceEntry.behind && slices.ContainsFunc(topics, func(t *topic) bool { return s.armedCopy(t, false).Refused })
+	return (refused || slices.ContainsFunc(topics, s.outlivedSource)) && s.unprotected(topics, selector, true) == ""
 }
 
 // A restored source also has topics again that it had deleted. Following it would bring them back at the takeover, and one

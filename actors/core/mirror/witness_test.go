@@ -255,6 +255,17 @@ func TestSourceThatLostRecordsStaysGatedUntilAnOperatorDecides(t *testing.T) {
 	}
 }
 
+func TestRefusalByARestoredSourceDoesNotDelayTheTakeover(t *testing.T) { // V22
+	for _, behind := range []bool{false, true} {
+		d := witnessed(t)
+		d.do(BeginBeat{Ticket: "2", SourceBehind: behind})
+		d.do(ReportFailure{ID: id(0), Session: d.topic().Session, Asked: d.now.Mono, Code: perr.InvalidSyncRegistration})
+		if got := d.failOverWith(automatic("2"), false); (got.Code == perr.None) != behind {
+			t.Errorf("the source is behind: %t; the failover: %+v", behind, got)
+		}
+	}
+}
+
 func TestHoldFromABackupDoesNotPreventTheTakeover(t *testing.T) {
 	d := witnessed(t)
 	d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})
