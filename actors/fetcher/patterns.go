@@ -93,7 +93,7 @@ func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff
 		p.report("it does not support gating by pattern; upgrade it, or run --start --sync --wait for each new topic before producing to it", &messages.RegisterMirrorPatternsResponse{})
 		return nil
 	}
-	for p.sleep(ctx, refreshGap) {
+	for unchanged := 0; p.sleep(ctx, refreshGap); {
 		call, cancel := p.run.env.WithTimeout(ctx, patternWait+metadataTimeout)
 		resp, err := do[*messages.RegisterMirrorPatternsResponse](call, cn, req)
 		cancel()
@@ -119,13 +119,20 @@ func (p *patternPoller) session(ctx context.Context, addr string, pause *backoff
 		if code == perr.ClusterAuthorizationFailed {
 			return nil
 		}
-		if resp.Digest != req.Digest || len(resp.Awaited) > 0 {
+		if unchanged++; resp.Digest != req.Digest {
+			unchanged = 0
+		}
+		if looksAfter(unchanged) || len(resp.Awaited) > 0 {
 			p.run.inbox.put(discover{})
 		}
 		req.Digest, req.Declined, req.MaxWaitMs = resp.Digest, nil, int32(patternWait.Milliseconds())
 	}
 	return ctx.Err()
 }
+
+// looksAfter reports whether the source's topics are listed that many polls after they changed. The broker that lists them
+// can lag behind the controller, which has reported the change.
+func looksAfter(polls int) bool { return polls == 0 || polls == 1 || polls == 4 }
 
 func (p *patternPoller) request() *messages.RegisterMirrorPatternsRequest {
 	req := messages.NewPtrRegisterMirrorPatternsRequest()
