@@ -258,7 +258,13 @@ func (m *model) followRoles(p *process) {
 		// The site that took over follows its old source again, after a restore or by the operator's choice.
 		if c.role == roleCopy && c.upstream != nil {
 			if old := t.copies[c.upstream.index]; old.role == roleFormer && old.upstream == s && old.knewAt == 0 && c.since > old.since {
-				m.setRole(t, c.upstream, roleWriter, nil)
+				role, successor := roleWriter, (*site)(nil)
+				for _, other := range m.world.sites {
+					if o := t.copies[other.index]; o.role == roleWriter && o.tookOver && o.since > old.since {
+						role, successor = roleFormer, other // it has taken the topic over too
+					}
+				}
+				m.setRole(t, c.upstream, role, successor)
 			}
 		}
 		if c.role == roleCopy || c.role == roleFormer && img.Sync[t.id].Fence.Moved {
