@@ -57,7 +57,7 @@ type BeatBegun struct {
 	Witnessed bool
 	// Alone is set if this cluster may accept writes that the source does not know of, so the source must not release (V3).
 	Alone bool
-	// ActingWriter is set from a takeover until one site follows the other. It is answered only without a ticket.
+	// ActingWriter is set from a takeover until one site follows the other.
 	ActingWriter bool
 	// Diverged is set if it is alone because the source has lost records.
 	Diverged bool
@@ -120,8 +120,7 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	if s.exists {
 		answer.Config = &SourceConfig{Settings: s.config}
 	}
-	if !s.exists || c.Ticket == "" {
-		answer.ActingWriter = s.isActingWriter()
+	if answer.ActingWriter = s.isActingWriter(); !s.exists || c.Ticket == "" {
 		return reply(out, answer)
 	}
 	answer.Pairing = new(s.updatePairing(c.News, &out))

@@ -299,7 +299,7 @@ func (l *loop) skipComparison(b observation) {
 	lone := l.loneTopics(l.Site.Newest())
 	if l.history.outlived && len(lone) > 0 && !b.noMirror || b.predatesPair {
 		l.setDoubt(behindText)
-	} else if b.noMirror || b.read || b.mirror.Exists && (len(lone) == 0 || l.peerFollows(b, lone)) {
+	} else if b.noMirror || b.read || b.mirror.Exists && (len(lone) == 0 && !b.mirror.ActingWriter || l.peerFollows(b, lone)) {
 		l.setDoubt("")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
+	"lockstep/protocol/messages"
 )
 
 // slowStandby is a source with SYNC patterns whose standby confirms when it is told to.
@@ -202,6 +203,21 @@ func TestStandbyWithoutTopicsMovesOnlyAfterTheLastMoveHasEnded(t *testing.T) { /
 	l.peerSeen, s.selector = time.Now(), pattern.Selection{Rules: []pattern.Rule{{Pattern: "orders.*", Action: pattern.Sync}}}.Compile()
 	if l.observeEmpty(&b, s.key()); b.next.Destination.Problem == "" {
 		t.Error("the standby is ready although it has the patterns of its source")
+	}
+}
+
+func TestEmptyWriterThatStartsWaitsForTheWitness(t *testing.T) { // V21
+	for _, tookOver := range []bool{false, true} {
+		away := Admin{DescribePeer: func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
+			return nil, context.Canceled
+		}}
+		s := &site{pair: &pair{}, peer: "east"}
+		l := newLoop(New(Options{Site: s, Store: s, Admin: away}).newTerm(t.Context()))
+		var b observation
+		b.mirror.Exists, b.mirror.ActingWriter = true, tookOver
+		if l.skipComparison(b); (l.doubt != "") != tookOver {
+			t.Errorf("it has taken over: %t; its doubt: %q", tookOver, l.doubt)
+		}
 	}
 }
 
