@@ -87,7 +87,7 @@ func (s *Service) AskBeforeTakeover(ctx context.Context, name core.MirrorName, s
 		return ""
 	}
 	remote, err := s.Admin.DescribePeer(ctx, own.Mirror.Config)
-	if err != nil || remote.Failover == nil || !remote.Failover.Witness || !writesAfterTakeover(remote, s.Mirror) {
+	if err != nil || remote.Failover == nil || !writesAfterTakeover(remote, s.Mirror) {
 		return ""
 	}
 	return s.refusalFor(own.Mirror.SourceCluster, name)
