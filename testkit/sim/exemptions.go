@@ -212,10 +212,14 @@ func (m *model) hasTwoWriters(t *modelTopic) bool {
 // goesBack notes that a site's logs go back to a backup. It owes only what it had then.
 func (m *model) goesBack(s *site, b *backup) {
 	m.excuse(restoredSite, true)
+	// Until the next check, no record counts as held after an earlier restore, so that cannot show what the site lacked.
+	checked := m.sites[s.index].logsCheckedAt >= m.sites[s.index].damagedAt
 	m.sites[s.index].damagedAt = m.world.now
 	m.endPromises()
 	for _, r := range m.records {
-		if r.lacked.remove(s); !r.held.has(s) && r.offset >= 0 {
+		if checked && r.held.has(s) {
+			r.lacked.remove(s)
+		} else if checked && r.offset >= 0 {
 			r.lacked.add(s)
 		}
 		r.held.remove(s)

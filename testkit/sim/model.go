@@ -59,6 +59,7 @@ type model struct {
 // siteHistory is what the operator has done to a site. Instants are 0 if it never happened.
 type siteHistory struct {
 	damagedAt       int64 // restored or wiped as a whole
+	logsCheckedAt   int64
 	wipedAt         int64
 	briefRollbackAt int64
 	switchedTo      *site            // in its last handover, if that was a switchover

@@ -82,6 +82,7 @@ func (m *model) checkLogsOf(t *modelTopic) {
 		if !sure.has(s) {
 			continue
 		}
+		m.sites[s.index].logsCheckedAt = m.world.now
 		for _, r := range t.records {
 			if has[s.index][r] {
 				r.held.add(s)
