@@ -59,7 +59,9 @@ func (p plan) direct() (_ plan, doubt string) {
 		func(p plan) (string, bool) {
 			return "", cmp.Or(cmp.Compare(p.home.era(), p.away.era()), cmp.Compare(p.home.retired(), p.away.retired())) > 0
 		},
-		func(p plan) (string, bool) { return "", p.home.releasedPatternsOf(p.away) && !p.away.releasedPatternsOf(p.home) },
+		func(p plan) (string, bool) {
+			return "", p.home.releasedPatternsOf(p.away) && !p.away.releasedPatternsOf(p.home)
+		},
 		// A standby whose topics were started by name still registers those names after their deletion.
 		func(p plan) (string, bool) { return "", p.home.gatesFor(p.away) && !p.away.gatesFor(p.home) },
 	} {

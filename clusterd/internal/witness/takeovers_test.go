@@ -57,6 +57,18 @@ func TestRestartedSourceAsksTheOtherSiteBeforeItReleases(t *testing.T) { // V20
 	}
 }
 
+func TestSiteWithoutItsWitnessTakesNothingFromAThirdOneBesideAWriter(t *testing.T) { // V26
+	describe := func(ctx context.Context, config map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
+		remote, err := describesTakeover(mirror.VerbFailover, 1, nil)(ctx, config)
+		remote.Failover = &messages.DescribeClusterMirrorsResponseFailover{MirrorName: "dr"} // it runs without its witness too
+		return remote, err
+	}
+	east := &site{pair: &pair{}, id: "east", described: mirror.Description{Exists: true, SourceCluster: "west"}}
+	if New(Options{Site: east, Mirror: "dr", Admin: Admin{DescribePeer: describe}}).AskBeforeTakeover(t.Context(), "third", "north") == "" {
+		t.Error("the takeover is allowed")
+	}
+}
+
 func describesTakeover(verb mirror.Verb, era int64, err error) func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
 	return func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
 		topic := peerTopic{TopicName: "orders", TopicId: orders1, Phase: mirror.Stopped.String(), Verb: verb.String(), Era: era}
