@@ -179,6 +179,10 @@ func keepTheDestination(p plan, t plannedTopic) string {
 
 // advance sends the requests of the next step for the topics that still need them.
 func (r *failbackRun) advance(ctx context.Context, state failbackState) (done bool, _ error) {
+	if r.awaitsRestoredSource(state) {
+		r.report(FailbackRejoin, "it was restored, and rejoins by itself; if not, its status says why")
+		return false, nil
+	}
 	if changed, err := r.returnDeletions(ctx, state); changed || err != nil {
 		return false, err
 	}

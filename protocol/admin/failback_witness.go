@@ -80,6 +80,14 @@ func (r *failbackRun) moveClients(ctx context.Context, state failbackState) (wai
 	return true, err
 }
 
+// awaitsRestoredSource reports whether the old source has a topic again whose deletion it confirmed before the takeover.
+// Its automatic rejoin moves that aside.
+func (f Failback) awaitsRestoredSource(state failbackState) bool {
+	return f.paired() && !state.away.follows() && len(state.mirror.RetiredPatterns) > 0 && slices.ContainsFunc(state.returning, func(t sourceTopic) bool {
+		return slices.ContainsFunc(state.mirror.DeletedTopics, func(kept DeletedCopy) bool { return kept.TopicId == t.TopicId })
+	})
+}
+
 // followAgain makes an old source the standby that has lost its data, or was restored to before its rejoin.
 func (r *failbackRun) followAgain(ctx context.Context, state failbackState) error {
 	if err := r.configureReverse(ctx, state); err != nil {
