@@ -115,6 +115,20 @@ func TestWriterRestoredToWhenATopicWasExcludedAcknowledgesNothingOfIt(t *testing
 }
 
 // The writer dies before a beat has recorded the deletion, so only the standby can tell the restore.
+func TestProduceAtARestoredWriterDoesNotPreventItsRejoin(t *testing.T) { // V21
+	east, west := pairedSites(t, true)
+	backup := east.backUp(t)
+	awaitHealed(t, east, west)
+	east.writeEach(t, "orders", "second")
+	awaitNewerClaim(t, west)
+	east.restore(t, backup)
+	if a := east.produce(t, "orders", 0, acksAll(time.Second, "at the restored site")); a.err == nil && a.code == perr.None {
+		t.Errorf("the restored site acknowledges a record: %s", a)
+	}
+	awaitHealed(t, west, east)
+	east.wantStable(t, "orders", "first", "second")
+}
+
 func TestWriterRestoredToBeforeThePairingAcknowledgesNothing(t *testing.T) { // V21
 	east, west := sitesToPair(t, true)
 	backup := east.backUp(t)

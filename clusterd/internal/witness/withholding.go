@@ -12,7 +12,8 @@ import (
 
 // Withholds says why this process refuses writes to a topic for now, or returns "". The service may be nil.
 func (s *Service) Withholds(img *image.Image, topic core.TopicID) string {
-	if s.mayRunOnBackup(img) && s.mayHaveMoved(img, topic) {
+	// A record that waits at a gate would take an offset that the standby has, and the site could not rejoin without consent.
+	if s.mayRunOnBackup(img) && (s.mayHaveMoved(img, topic) || s.suspectsRestore(img) && s.gates(img, topic)) {
 		return fmt.Sprintf("cluster %s cannot rule out that the other site of its pair takes the writes: retry, or see clusterctl status", s.Site.ID())
 	}
 	return ""
@@ -33,9 +34,13 @@ func (s *Service) HoldsChange(img *image.Image, topic string) bool {
 // mayHaveMoved reports whether the other site may write a topic if this process runs on a backup. The pair can have
 // selected any topic since. One that it never had waits only briefly, unless the restore is certain.
 func (s *Service) mayHaveMoved(img *image.Image, topic core.TopicID) bool {
+	return orders.Withholds(img, topic, s.Mirror) || s.suspectsRestore(img) && orders.MayHaveJoinedPair(img, topic, s.Mirror)
+}
+
+// suspectsRestore reports whether a site of a pair with a witness knows of its restore, or has only just started.
+func (s *Service) suspectsRestore(img *image.Image) bool {
 	starting := img.Contact == image.ContactUnknown && s.env.Since(s.started) < mirror.DefaultFailoverTimeoutMs*time.Millisecond
-	witnessed := s.Store != nil || s.hadWitness(img)
-	return orders.Withholds(img, topic, s.Mirror) || witnessed && (starting || s.IsBehind()) && orders.MayHaveJoinedPair(img, topic, s.Mirror)
+	return (s.Store != nil || s.hadWitness(img)) && (starting || s.IsBehind())
 }
 
 // IsBehind reports whether this process is the controller, and knows that the site was restored or has lost records.
