@@ -257,14 +257,17 @@ func TestSwitchoverOfAPairWithoutTopicsMovesTheClients(t *testing.T) { // V44
 }
 
 func TestFailbackOfAPairWithoutTopicsKeepsTheChangesOfTheOutage(t *testing.T) { // V44
-	for name, returns := range map[string]func(loginSite, *testing.T){"restarted": loginSite.restart, "wiped": loginSite.wipe} {
+	for _, name := range []string{"restarted", "wiped", "restored"} {
 		t.Run(name, func(t *testing.T) {
 			east, west := pairedSites(t, true)
+			backup := east.backUp(t)
+			returns := map[string]func(*testing.T){"restarted": east.restart, "wiped": east.wipe, "restored": func(t *testing.T) { east.restore(t, backup) }}
+			awaitHealed(t, east, west)
 			east.deleteTopic(t, "orders")
 			site.AwaitPairReady(t, east.Datacenter, west.Datacenter)
 			loseWriter(t, true, east, west)
 			west.allowWriters(t, "User:new")
-			returns(east, t)
+			returns[name](t)
 			west.onMirror(t, 0, "Failback complete", "--failback", "--timeout", "30s")
 			if got := east.accessRules(t); got != "User:new" {
 				t.Errorf("east takes the writes with the ACLs %q", got)
@@ -272,5 +275,17 @@ func TestFailbackOfAPairWithoutTopicsKeepsTheChangesOfTheOutage(t *testing.T) { 
 			east.createTopic(t, "orders", 1)
 			awaitHealed(t, east, west)
 		})
+	}
+}
+
+func TestPairWithoutTopicsReplacesAWipedWriter(t *testing.T) { // V21, V44
+	east, west := pairedSites(t, true)
+	east.deleteTopic(t, "orders")
+	east.allowWriters(t, "User:new")
+	site.AwaitPairReady(t, east.Datacenter, west.Datacenter)
+	east.wipe(t)
+	awaitServing(t, west, east)
+	if got := west.accessRules(t); got != "User:new" {
+		t.Errorf("west takes the writes with the ACLs %q", got)
 	}
 }

@@ -39,8 +39,9 @@ type history struct {
 	awaitsPeer bool
 	// outlived is set if the site's key has a later entry of this site, from a mirror that was created after the backup.
 	outlived bool
-	// predatesPair is set if the site has no mirror because its backup is older than the pair.
-	predatesPair bool
+	// predatesPair is set if the site has no mirror because its backup is older than the pair. lostPair is set for a
+	// source in that case and after a wipe. A standby without topics would copy its state, and never take over.
+	predatesPair, lostPair bool
 	// claim is the earlier run's as a source. It holds while this one has acknowledged nothing.
 	claim      orders.WitnessClaim
 	served     bool
@@ -292,7 +293,11 @@ func (s *Service) loneTopics(img *image.Image) map[string]bool {
 
 // skipComparison ends the doubt of a site whose beat has failed, unless the comparison is both needed and possible.
 func (l *loop) skipComparison(b observation) {
-	l.locked(func() { l.changesChecked, l.lostChanges = true, l.lostChanges || l.history.outlived })
+	l.locked(func() {
+		if l.changesChecked, l.lostChanges = true, l.lostChanges || l.history.outlived; b.noMirror {
+			l.lostChanges = l.history.lostPair
+		}
+	})
 	if l.history.compared && !b.noMirror || l.history.served && !l.history.compared {
 		return
 	}

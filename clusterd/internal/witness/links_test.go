@@ -110,10 +110,16 @@ type unpaired struct{ unmirrored }
 
 func (unpaired) Registrations() registration.Ledger { return registration.Ledger{} }
 
+func (s unpaired) Newest() *image.Image {
+	img := s.site.Newest()
+	img.Patterns = nil
+	return img
+}
+
 func TestSiteRestoredToBeforeThePairingIsBehind(t *testing.T) { // V21
 	for peersPeer, want := range map[string]bool{"old": true, "stranger": false} {
 		east := &site{id: "east", peer: "west", pair: &pair{}, Coordinator: memory.NewCoordinator(shell.Env{})}
-		own := orders.WitnessEntry{Site: "old", History: orders.WitnessHistory{Registered: 1}}
+		own := orders.WitnessEntry{Site: "old", Source: orders.WitnessClaim{Settled: true}, History: orders.WitnessHistory{Registered: 1}}
 		for key, entry := range map[string]orders.WitnessEntry{entryKey("dr", "east", "west"): own, entryKey("dr", "west", "east"): {Peer: peersPeer}} {
 			value, _ := json.Marshal(entry)
 			if _, err := east.Txn(t.Context(), journal.Txn{Puts: []journal.Put{{Key: key, Value: value}}}); err != nil {
@@ -122,8 +128,8 @@ func TestSiteRestoredToBeforeThePairingIsBehind(t *testing.T) { // V21
 		}
 		service := New(Options{Site: unpaired{unmirrored{east}}, Mirror: "dr", Store: east, Log: slog.New(slog.DiscardHandler)})
 		service.term = service.newTerm(t.Context())
-		if err := newLoop(service.term).step(nil); service.IsBehind() != want {
-			t.Errorf("the other entry names the peer %q: behind %t, %v", peersPeer, !want, err)
+		if err := newLoop(service.term).step(nil); service.IsBehind() != want || (service.WithholdsChanges() != "") != want {
+			t.Errorf("the other entry names the peer %q: behind %t, its feed gets %q, %v", peersPeer, service.IsBehind(), service.WithholdsChanges(), err)
 		}
 	}
 }

@@ -40,9 +40,11 @@ func (l *loop) findWriter(ctx context.Context) (predatesPair bool) {
 	if name, err := url.PathUnescape(strings.TrimPrefix(found.Gets[0][0].Key, prefix)); err == nil {
 		if own, peer, err := l.read(ctx, core.ClusterID(name)); err == nil {
 			l.noteWriter(core.ClusterID(name), peer.WitnessEntry)
-			// Deleting the mirror keeps the registrations' epoch, and a wiped site has no topic.
-			restored := own.History.Registered > 0 && l.Site.Registrations().LastEpoch == 0 && len(l.Site.Newest().Topics) > 0
-			h.predatesPair = !h.served && restored && own.Site != "" && peer.Peer == own.Site && backupBeforePairingIsBehind
+			// Deleting the mirror keeps the registrations' epoch and the record of the witness. A wiped site has no topic.
+			img := l.Site.Newest()
+			lost := own.Site != "" && peer.Peer == own.Site && l.Site.Registrations().LastEpoch == 0 && !l.hadWitness(img)
+			h.predatesPair = lost && !h.served && own.History.Registered > 0 && len(img.Topics) > 0 && backupBeforePairingIsBehind
+			h.lostPair = lost && own.Source.IsSettled() && wipedSourceServesNoChanges
 		}
 	}
 	return h.predatesPair
