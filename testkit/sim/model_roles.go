@@ -1,0 +1,150 @@
+package sim
+
+import (
+	"slices"
+
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+)
+
+// followRoles runs whenever the metadata of a site changes.
+func (m *model) followRoles(p *process) {
+	if !p.ready {
+		return // its image is incomplete
+	}
+	s, img := p.site, p.newest
+	for _, id := range sortedTopics(img.Topics) {
+		if m.topic(id) == nil && img.Topics[id].Name != localTopic {
+			t := &modelTopic{id: id, name: img.Topics[id].Name, origin: s.index, createdAt: m.world.now, copies: make([]topicCopy, len(m.sites))}
+			m.topics = append(m.topics, t)
+		}
+	}
+	for _, t := range m.topics {
+		c := &t.copies[s.index]
+		mirrored, wasMirrored := img.Mirrors[t.id]
+		switch stored := img.Topics[t.id]; {
+		case stored == nil:
+			m.setRole(t, s, roleAbsent, nil)
+		case wasMirrored && mirrored.State != image.MirrorStopped:
+			m.setRole(t, s, roleCopy, m.world.siteNamed(describeMirror(s, string(mirrored.Mirror)).SourceCluster))
+		case c.role == roleCopy && wasMirrored:
+			m.opened(t, s, describeMirror(s, string(mirrored.Mirror)))
+		case c.role == roleAbsent || c.role == roleCopy:
+			m.reappeared(t, s)
+		}
+		// The site that took over follows its old source again, after a restore or by the operator's choice.
+		if c.role == roleCopy && c.upstream != nil {
+			if old := t.copies[c.upstream.index]; old.role == roleFormer && old.upstream == s && old.knewAt == 0 && c.since > old.since {
+				role, successor := roleWriter, (*site)(nil)
+				for _, other := range m.world.sites {
+					if o := t.copies[other.index]; o.role == roleWriter && o.tookOver && o.since > old.since {
+						role, successor = roleFormer, other // it has taken the topic over too
+					}
+				}
+				m.setRole(t, c.upstream, role, successor)
+			}
+		}
+		if c.role == roleCopy || c.role == roleFormer && img.Sync[t.id].Fence.Moved {
+			if c.knewAt == 0 {
+				c.knewAt = m.world.now
+			}
+		} else {
+			c.knewAt = 0
+		}
+		if fenced := img.Sync[t.id].Fence != (image.Fence{}); !fenced || c.fencedAt == 0 {
+			c.fencedAt = map[bool]int64{true: m.world.now}[fenced]
+		}
+		if img.Sync[t.id].Fence.Moved {
+			c.movedAt = c.fencedAt
+		} else if c.role != roleWriter && c.role != roleAbsent {
+			c.movedAt = 0
+		}
+		if c.fencedAt == m.world.now && t.isOutput() {
+			m.handsOver(s)
+		}
+		c.changing = c.changing || c.adopts && c.role == roleWriter && img.Sync[t.id].Fence.Moved
+		// Once it has handed the topic over, the settings of a site no longer bind its successor.
+		if c.role != roleAbsent && c.adopts && !img.Sync[t.id].Fence.Moved || c.role == roleFormer {
+			m.adopt(s, c, img.Topics[t.id].Config)
+		}
+	}
+	m.followCoverage()
+	m.followFacts()
+}
+
+func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
+	c := &t.copies[s.index]
+	if c.role != r {
+		if m.applyPolicies(s, t); r == roleCopy && c.role != roleAbsent {
+			m.checkLogsOf(t) // what the site has removed so far is judged by its old role
+		}
+		m.world.say("model: %s is the %s of %s", s.id, [...]string{roleAbsent: "former holder", roleWriter: "writer", roleFormer: "former writer", roleCopy: "copy"}[r], t.name)
+		if r == roleCopy && c.role != roleAbsent && upstream != nil {
+			m.givesWay(t, s, upstream)
+		}
+		c.adopts, c.changing, c.tookOver, c.since, m.rolesChangedAt = false, false, false, m.world.now, m.world.now
+		if r == roleCopy && c.role == roleAbsent {
+			t.deletedBy.remove(s) // it has the topic again, and may hand it on
+		}
+		if r == roleCopy && c.dropped && upstream != nil && t.copies[upstream.index].knewAt == 0 {
+			t.deletedAt = 0 // a second writer has kept the topic, and its records count now
+		}
+	}
+	if c.role = r; upstream != nil || r == roleWriter {
+		c.upstream = upstream
+	}
+}
+
+// opened notes that a copy has become writable. It inherits the cleanup that the operator chose for its source.
+func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
+	c, source := &t.copies[s.index], t.copies[s.index].upstream
+	var took mirror.TopicDescription
+	if i := slices.IndexFunc(d.Topics, func(d mirror.TopicDescription) bool { return d.Topic == t.id }); i >= 0 {
+		took = d.Topics[i]
+	}
+	if source != nil && m.repeatsTakeover(t, s, source, took) {
+		m.reappeared(t, s)
+		return
+	}
+	if source != nil {
+		if m.excuse(forced, took.Verb == mirror.VerbSwitchover && t.copies[source.index].reopened()) {
+			took.Verb, t.lossyAt = mirror.VerbFailover, m.world.now // the source has gone on without this site
+		}
+		m.moved(t, source, s, took.Verb)
+	}
+	m.setRole(t, s, roleWriter, nil)
+	c.tookOver = took.Verb != mirror.VerbStop
+	m.sites[s.index].automatic = m.sites[s.index].automatic && took.Verb == mirror.VerbFailover
+	if c.policies = nil; source == nil {
+		return
+	}
+	if root := t.root(source); t.copies[source.index].role == roleFormer || t.copies[source.index].dropped {
+		c.policies = slices.Clone(t.copies[source.index].policies)
+	} else if root != nil {
+		c.policies = slices.Clone(t.copies[root.index].policies)
+	}
+	// With a witness cleanup goes on after a failover, which may undo a change that the source has not acknowledged.
+	undecided := t.copies[source.index].changing || t.copies[source.index].adopts && s.paired() && source.paired() ||
+		took.Verb == mirror.VerbStop && slices.ContainsFunc(c.policies, func(p policy) bool { return p.until != 0 }) // changed after the final read
+	c.adopts = c.adopts || len(c.policies) == 0 || undecided // no writer has chosen settings, or either of its settings may have arrived
+	c.policies = append(slices.Clone(t.copies[source.index].replaced), c.policies...)
+	// A site that was restored can repeat an old takeover, which does not outrank what the source has done since.
+	if c.tookOver && t.copies[source.index].role == roleWriter && took.Era > source.proc.newest.Mirrors[t.id].Era {
+		if took.Verb == mirror.VerbSwitchover {
+			m.checkHandover(t, source, s)
+		}
+		m.setRole(t, source, roleFormer, s)
+	}
+}
+
+// reappeared notes a writable topic that is new, or that a backup has brought back.
+func (m *model) reappeared(t *modelTopic, s *site) {
+	for i, other := range t.copies {
+		if other.role == roleWriter && i != s.index {
+			m.setRole(t, s, roleFormer, m.world.sites[i])
+			return
+		}
+	}
+	m.setRole(t, s, roleWriter, nil)
+	t.copies[s.index].adopts = t.copies[s.index].policies == nil // a backup has brought its own back
+}
