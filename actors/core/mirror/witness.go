@@ -59,6 +59,8 @@ type BeatBegun struct {
 	Alone bool
 	// ActingWriter is set from a takeover until one site follows the other.
 	ActingWriter bool
+	// StaysStandby is set if the last stop has left the clients at the other site (V19).
+	StaysStandby bool
 	// Diverged is set if it is alone because the source has lost records.
 	Diverged bool
 	// Ahead is set if a topic is DIVERGED or ORPHANED.
@@ -132,7 +134,7 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	out.Events = append(out.Events, ticketIssued{c.Ticket, patterns, source})
 	unconfirmed := unheard(topics)
 	answer.Empty, answer.Undeleted = len(topics) == 0, s.restore.undeleted
-	answer.Alone, answer.Patterns = s.alone(), patterns.digest
+	answer.Alone, answer.Patterns, answer.StaysStandby = s.alone(), patterns.digest, s.patterns.StaysStandby
 	answer.Unprotected = cmp.Or(s.lacksTopics(topics, source), s.unprotected(topics, patterns.Selector, false))
 	answer.Unready, answer.Heard = cmp.Or(answer.Unprotected, unconfirmed), len(topics) > 0 && unconfirmed == ""
 	answer.Diverged = slices.ContainsFunc(topics, s.keepsGate)

@@ -241,15 +241,19 @@ func (l *loop) eachGated(img *image.Image, visit func(core.PartitionID)) {
 // the standby, or the standby follows it and misses nothing.
 func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) bool {
 	h := &l.history
-	tookOver := h.follows && b.mirror.Alone && !b.mirror.Diverged
+	tookOver := h.follows && b.mirror.Alone && !b.mirror.Diverged && !b.mirror.StaysStandby
+	var hasGate bool
+	l.eachGated(img, func(core.PartitionID) { hasGate = true })
 	h.follows = h.follows || !b.mirror.Alone
 	switch {
 	case tookOver, h.overridden, l.newestRelease(key) > h.released:
 		return true
 	case len(l.loneTopics(img)) > 0:
 		return false
-	case !b.mirror.Alone:
-		return !b.peer.Destination.Follows() // or the backup is from before this site became the source
+	case !b.mirror.Alone && !b.peer.Destination.Follows():
+		return true
+	case !b.mirror.Alone && !hasGate: // the backup is from before this site became the source
+		return false
 	}
 	followed := !h.LostChanges && b.peer.Run != "" && !b.peer.Destination.Alone && !b.peer.Destination.Ahead && l.allArmed(img, key)
 	if !followed {

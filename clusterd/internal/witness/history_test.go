@@ -347,6 +347,18 @@ func TestBackupFromBeforeTheMirrorWasReplacedIsBehind(t *testing.T) {
 	}
 }
 
+func TestStopDoesNotEndARestore(t *testing.T) { // V21
+	s := &site{pair: &pair{}, peer: "east"}
+	for _, stopped := range []bool{false, true} {
+		l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
+		var b observation
+		l.history.follows, b.mirror.Alone, b.mirror.StaysStandby = true, true, stopped
+		if l.caughtUp(b, image.Empty(), s.key()) == stopped {
+			t.Errorf("after a stop: %t; the site has recovered: %[1]t", stopped)
+		}
+	}
+}
+
 func TestWriterIsNotReadyOnceItsMirrorIsDeleted(t *testing.T) {
 	run(t, func(t *testing.T, p *pair) {
 		for name, ready := range map[core.MirrorName]bool{"other": true, "dr": false} {
