@@ -79,12 +79,17 @@ func AwaitPairReady(t T, source, standby *Datacenter) {
 	}
 }
 
-// StaysBlocked fails unless a write to the topic waits for the mirror for the whole period.
+// StaysBlocked fails unless a write to the topic waits for the mirror for the whole period. Like a client, it retries
+// while a site that has just started rules out a restore.
 func (d *Datacenter) StaysBlocked(t T, topic string, period time.Duration) {
 	t.Helper()
-	if answer := d.Produce(t, topic, 0, AcksAll(period, "probe")); answer.Code != perr.MirrorSyncReplicationTimeout {
-		t.Fatalf("%s responded %s", d.Cluster, answer)
-	}
+	Eventually(t, "a write waits for the mirror", func() (string, bool) {
+		answer := d.Produce(t, topic, 0, AcksAll(period, "probe"))
+		if answer.Code != perr.MirrorSyncReplicationTimeout && answer.Code != perr.NotLeaderOrFollower {
+			t.Fatalf("%s responded %s", d.Cluster, answer)
+		}
+		return answer.String(), answer.Code == perr.MirrorSyncReplicationTimeout
+	})
 }
 
 // StaysStandby fails if the site takes the topic over within the period.
