@@ -69,6 +69,8 @@ func (s *State) decideCommand(now core.Now, cmd Command) outcome {
 		return s.decideStep(now, stepReplies{StepAnswered: c})
 	case ReportLocalLoss:
 		return s.decideLocalLoss(now, c)
+	case ReportLeader:
+		return s.decideLeader(now, c)
 	case ReportIdle:
 		return s.decideIdle(now, c)
 	case RequestEpoch:

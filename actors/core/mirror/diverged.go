@@ -27,6 +27,7 @@ func (s *State) decideProgress(now core.Now, t *topic, c ReportProgress) outcome
 	w := s.turn(now, t)
 	w.checkTombstones(c)
 	w.followSuccessor(c)
+	w.extendDrain(c)
 	t = w.t
 	if t.phase() == Async && t.live[c.ID.Index].refusedAt != 0 {
 		w.happen(FailuresForgotten{Topic: t.Topic}) // no sync fetch will follow that could clear the refusal

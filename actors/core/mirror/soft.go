@@ -13,6 +13,8 @@ func (t *topic) applySoft(ev softEvent) {
 			t.sourceEpochChanges++
 		}
 		l.progressed(ev)
+	case leaderReported:
+		t.live[ev.ID.Index].offline = ev.Offline
 	case IdleRenewed:
 		t.renew(ev)
 	case FailureReported:
@@ -59,7 +61,7 @@ func (t *topic) applySoft(ev softEvent) {
 
 func (l *live) progressed(ev ProgressReported) {
 	r := ev.Report
-	l.at, l.atWall, l.progress, l.resuming = ev.At, ev.AtWall, r, false
+	l.at, l.atWall, l.progress, l.resuming, l.offline = ev.At, ev.AtWall, r, false, false
 	l.contacted(r.Asked, ev.At)
 	if r.Compacted {
 		l.catchUp.advance(r, ev.AtWall)

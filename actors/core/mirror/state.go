@@ -71,6 +71,7 @@ type live struct {
 	atWall      int64
 	progress    ReportProgress
 	resuming    bool // no fetch has been answered since a pause
+	offline     bool // it has no leader here; known only while the topic is about to open
 	catchUp     catchUp
 	zeroAt      int64 // when lag zero was last seen in zeroEpoch; 0: not
 	zeroEpoch   core.LeaderEpoch

@@ -167,39 +167,3 @@ func (w *turn) resumeUnregister() {
 	w.happen(CommandSent{Topic: w.t.Topic, Due: w.now.Mono + stopTellNs, Deadline: w.now.Mono + stopTellNs})
 	w.fetch()
 }
-
-// awaitDrain ends the drain when it can. Until then a switchover keeps asking whether the source's log ends have moved.
-func (w *turn) awaitDrain() {
-	if text, done := w.drained(); done {
-		w.happen(StopDrained{Topic: w.t.Topic, Text: text})
-		w.enterStep()
-	} else if w.t.Pending == pendingSwitchover && w.now.Mono >= w.t.sendDue {
-		w.send(w.t.attempt + 1)
-	}
-}
-
-func (w *turn) stepStarted() Event {
-	return StepDriven{Topic: w.t.Topic, Since: w.now.Mono, Due: w.now.Mono}
-}
-
-func (w *turn) resumeDrain() {
-	w.happen(w.stepStarted())
-	w.fetch()
-}
-
-// drained reports whether every partition has reached the source's log end or is given up, which happens when the
-// source has not served it for a lease, or after drainMostNs in all.
-func (w *turn) drained() (text string, done bool) {
-	for i, p := range w.t.Partitions {
-		l := w.t.live[i]
-		if p.StopAt == core.Unknown || l.at != 0 && l.progress.LEO >= p.StopAt {
-			continue
-		}
-		waited := w.now.Mono - max(w.t.stepSince, l.at)
-		if waited <= w.s.leaseNs() && w.now.Mono-w.t.stepSince <= drainMostNs {
-			return "", false
-		}
-		text = fmt.Sprintf("partition %d may be missing records below offset %d, the source's log end offset when the mirror unregistered: the source stopped serving fetches", i, p.StopAt)
-	}
-	return text, true
-}

@@ -38,6 +38,7 @@ var mirrorTypes = []wireType{
 	{"mirror.ReportEvidence", reflect.TypeFor[mirror.ReportEvidence]()},
 	{"mirror.ReportFailure", reflect.TypeFor[mirror.ReportFailure]()},
 	{"mirror.ReportIdle", reflect.TypeFor[mirror.ReportIdle]()},
+	{"mirror.ReportLeader", reflect.TypeFor[mirror.ReportLeader]()},
 	{"mirror.ReportLifted", reflect.TypeFor[mirror.ReportLifted]()},
 	{"mirror.ReportLocalLoss", reflect.TypeFor[mirror.ReportLocalLoss]()},
 	{"mirror.ReportPartitions", reflect.TypeFor[mirror.ReportPartitions]()},

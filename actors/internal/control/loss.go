@@ -3,21 +3,25 @@ package control
 import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
 )
 
-// reportLosses tells the mirrors about the partitions in facts that have lost records.
+// reportLosses tells the mirrors about the partitions in facts that have lost records, or their leader during a move.
 func (c Server) reportLosses(before *image.Image, facts []image.Fact) {
 	img := c.Newest()
 	for _, fact := range facts {
 		switch f := fact.(type) {
 		case image.PartitionChanged:
 			c.reportLoss(img, f.ID, f.Partition)
+			if was, _ := before.Partition(f.ID); was.Leader == core.NoReplica && f.Partition.Leader != core.NoReplica {
+				c.reportLeader(img, f.ID)
+			}
 		case image.TopicChanged:
 			c.reportTopicLosses(img, f.Topic.ID)
 		case image.MirrorTopicChanged:
-			if was := before.Mirrors[f.ID]; was.State != image.MirrorMirroring {
+			if was := before.Mirrors[f.ID]; was.State != image.MirrorMirroring || f.Topic.Opening && !was.Opening {
 				c.reportTopicLosses(img, f.ID)
 			}
 		default:
@@ -45,5 +49,15 @@ func (c Server) reportLoss(img *image.Image, id core.PartitionID, p image.Partit
 	report, lost := orders.LocalLoss(id, p)
 	if m := img.Mirrors[id.Topic]; lost && m.State == image.MirrorMirroring {
 		c.SendMirror(m.Mirror, 0, report, nil)
+	}
+	if p.Leader == core.NoReplica {
+		c.reportLeader(img, id)
+	}
+}
+
+func (c Server) reportLeader(img *image.Image, id core.PartitionID) {
+	p, exists := img.Partition(id)
+	if m := img.Mirrors[id.Topic]; exists && m.Opening {
+		c.SendMirror(m.Mirror, 0, mirror.ReportLeader{ID: id, Offline: p.Leader == core.NoReplica}, nil)
 	}
 }
