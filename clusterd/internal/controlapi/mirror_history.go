@@ -120,11 +120,11 @@ func (h *Handlers) addHistories(ctx context.Context, d mirror.Description, topic
 	wasAlone, shared := h.Witness.WasAlone(d.SourceCluster), sharedEnds(r)
 	for i, t := range topics {
 		if id := t.Source.ID; hasCopy(t) {
+			gated, released := waitsFor(img, id, d.SourceCluster)
 			topics[i].History = &mirror.History{
 				Cluster: h.Cluster.ID(), Logs: h.leaderViews(img.Topics[id]), Era: max(img.Sync[id].Era, ours[id].Era),
 				Local: ours[id], Source: theirs[id], SourceFollows: follows[id], SourceSuccessor: successors[id],
-				Released:       slices.ContainsFunc(img.Sync[id].Released, func(k core.MirrorKey) bool { return k.Cluster == d.SourceCluster }) || wasAlone,
-				Gated:          slices.ContainsFunc(img.Sync[id].Gates, func(g image.Gate) bool { return g.Key.Cluster == d.SourceCluster }),
+				Released: released || wasAlone, Gated: gated,
 				OtherSuccessor: img.Sync[id].Fence.Moved && img.Sync[id].Fence.By.Cluster != d.SourceCluster,
 				AcceptSource:   r.AcceptSource, Shown: !r.Unattended && img.Supports(image.FeatureLevel3), Command: r.CommandId, Listings: listings[id],
 				SharedEnds: shared[t.Source.Name],
@@ -286,4 +286,15 @@ func (h *Handlers) addRejoin(at *messages.DescribeClusterMirrorsResponsePartitio
 func namesTopic(r *messages.AddTopicsToMirrorRequest, name string) bool {
 	return slices.Contains(r.IncludePatterns, name) ||
 		slices.ContainsFunc(r.Topics, func(t messages.AddTopicsToMirrorRequestTopicState) bool { return t.TopicName == name })
+}
+
+// waitsFor reports whether a topic's acknowledgements wait for a cluster, and whether it has been released from that. A new
+// topic that is still closed has acknowledged nothing, although an earlier release of the whole mirror covers it.
+func waitsFor(img *image.Image, id core.TopicID, cluster core.ClusterID) (gated, released bool) {
+	isCluster := func(k core.MirrorKey) bool { return k.Cluster == cluster }
+	if slices.ContainsFunc(img.Awaited(id), isCluster) && closedTopicCountsAsGated {
+		return true, false
+	}
+	sync := img.Sync[id]
+	return slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return isCluster(g.Key) }), slices.ContainsFunc(sync.Released, isCluster)
 }

@@ -9,3 +9,4 @@ import "lockstep/actors/core/rules"
 var refuseSharedPrefix = rules.Kept("C13 refuseSharedPrefix")
 var reverseInheritsSettings = rules.Kept("D22 reverseInheritsSettings")
 var witnessUpgradesWeakAcks = rules.Kept("V9 witnessUpgradesWeakAcks")
+var closedTopicCountsAsGated = rules.Kept("V43 closedTopicCountsAsGated")

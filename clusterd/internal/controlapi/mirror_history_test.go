@@ -1,0 +1,23 @@
+package controlapi
+
+import (
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+)
+
+func TestClosedTopicHasAcknowledgedNothingAlone(t *testing.T) { // V43
+	id, west := core.TopicID{1}, core.MirrorKey{Cluster: "west", Mirror: "dr"}
+	for _, closed := range []bool{true, false} {
+		img := image.Empty()
+		img.Topics[id] = &image.Topic{ID: id, Name: "orders"}
+		sync := img.Sync[id]
+		sync.Released = []core.MirrorKey{west}
+		img.Sync[id] = sync
+		img.Patterns = []image.MirrorPatterns{{Key: west, Stranded: map[core.TopicID]bool{id: true}, Released: !closed}}
+		if gated, released := waitsFor(img, id, west.Cluster); gated != closed || released == closed {
+			t.Errorf("closed: %t; got gated %t, released %t", closed, gated, released)
+		}
+	}
+}
