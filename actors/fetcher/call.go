@@ -26,14 +26,18 @@ func (f *Fetchers) Call(ctx context.Context, config map[string]string, req kmsg.
 		turn, cancel := c.share(ctx, len(addrs)-i)
 		resp, reached, err := callAt(turn, c, addr, req)
 		cancel()
-		if err != nil || facts.LacksController(resp) {
+		isolated := err == nil && facts.LacksController(resp)
+		if err != nil || isolated {
 			f.addresses.prefer(c, addrs[(i+1)%len(addrs)])
 		}
-		if err == nil && facts.LacksController(resp) && askPastIsolatedBroker {
+		if isolated && askPastIsolatedBroker {
 			withoutController = resp // its node may be cut off from its site, so the others are asked too
 			continue
 		}
-		if err == nil || ctx.Err() != nil && withoutController == nil {
+		if err != nil && ctx.Err() != nil && withoutController != nil {
+			break
+		}
+		if err == nil || ctx.Err() != nil {
 			return resp, err
 		}
 		sent = sent || reached

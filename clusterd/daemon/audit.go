@@ -59,11 +59,12 @@ func (d *Daemon) recordRequest(req kmsg.Request, from front.Client) func(kmsg.Re
 // mirrorsHeard returns the wall time of each gating mirror's newest report to any leader.
 func (d *Daemon) mirrorsHeard() map[core.MirrorKey]int64 {
 	heard, now := map[core.MirrorKey]int64{}, d.cluster.Now()
+	lease := time.Duration(d.cluster.Registrations().Lease) * time.Millisecond
 	for _, b := range d.cluster.Brokers() {
 		for _, r := range b.Replicas() {
 			for _, g := range r.Gates().Gates {
-				if g.LastReport > 0 {
-					heard[g.Key] = max(heard[g.Key], now.Wall-time.Duration(now.Mono-g.LastReport).Milliseconds())
+				if at := g.HeardAt(lease); at > 0 {
+					heard[g.Key] = max(heard[g.Key], now.Wall-time.Duration(now.Mono-at).Milliseconds())
 				}
 			}
 		}

@@ -109,8 +109,7 @@ type GateState struct {
 	Plain      bool  // REPORTED: the peer speaks only the KIP
 	HoldsSince int64 // mono ns since when this gate has kept HW where it is, below the local ISR; 0 if it does not
 	Unsynced   bool  // one of the two clusters runs with durability=os
-	// Silence is the time in ns without a report before the last one and those that arrived together with it. After a long
-	// one, they may be as old as the silence: a link that returns first delivers what it has held.
+	// Silence is the time in ns without a report before the last one and those that arrived together with it.
 	Silence int64
 }
 

@@ -30,6 +30,7 @@ const (
 	forgetPassedDeadlines      = true // R10: a deadline that nobody waits for any more hides no later one
 	nameSlowestMirror          = true // R10: a time-out behind a mirror says which one
 	gateStartIsLEO             = true // C2, G1: HW may be old, the LEO never is
+	reportAfterSilenceIsOld    = true // C4: a standby that was wiped during an outage of the link would show as protected
 	serveFromElectionImage     = true // C1, D9, G11: acks and evidence wait for the election's registrations
 	showWhenOnDisk             = true // I14: what a consumer saw survives the crash of everything
 	ledgerWeakAcks             = true // R13: an unprotected ack is on record

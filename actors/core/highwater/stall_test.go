@@ -32,3 +32,12 @@ func TestSilenceLastsUntilAReportArrivesApartFromTheHeldOnes(t *testing.T) {
 		}
 	}
 }
+
+func TestReportAfterALongSilenceCountsFromItsStart(t *testing.T) { // C4
+	for silence, want := range map[time.Duration]time.Duration{time.Second: time.Hour, time.Minute: 59 * time.Minute} {
+		g := GateState{LastReport: int64(time.Hour), Silence: int64(silence)}
+		if got := time.Duration(g.HeardAt(10 * time.Second)); got != want {
+			t.Errorf("after a silence of %s: heard at %s, want %s", silence, got, want)
+		}
+	}
+}

@@ -95,8 +95,8 @@ func (a *assessment) gatedLeg(t *topic, r registration.Registration, mirrorSilen
 			worsen(unreported, fmt.Sprintf("no report for partition %d", i))
 		case !g.Armed || g.Floor < p.gates.HW: // it lacks records that were committed before it registered
 			worsen(arming, fmt.Sprintf("partition %d lacks older records", i))
-		case g.Silence > a.lease.Nanoseconds():
-			worsen(unreported, fmt.Sprintf("the last report for partition %d ended a silence of %d s, so it may be as old", i, g.Silence/1e9))
+		case g.MayBeDelayed(a.lease):
+			worsen(unreported, fmt.Sprintf("the last report for partition %d came after %d s without one, and may have been delayed", i, g.Silence/1e9))
 		case g.Plain || g.Unsynced: // the destination implements only the draft KIP, or a site runs with --durability os
 			worsen(unproven, "")
 		}

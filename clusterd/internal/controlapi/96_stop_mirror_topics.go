@@ -91,9 +91,9 @@ func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Desc
 			cmd.Topics = append(cmd.Topics, ids...)
 		}
 	}
-	patterns := pattern.NewList(r.Patterns)
+	selected := selectedBy(r)
 	for _, t := range d.Topics {
-		if !named[t.Name] && t.Phase != mirror.Stopped && patterns.Match(t.Name) {
+		if !named[t.Name] && t.Phase != mirror.Stopped && selected(t.Name) {
 			cmd.Topics = append(cmd.Topics, t.Topic)
 		}
 	}

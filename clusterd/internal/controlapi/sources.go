@@ -3,6 +3,7 @@ package controlapi
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
@@ -107,7 +108,7 @@ type gateAge struct {
 
 func (h *Handlers) gatesByMirror() map[registration.LedgerKey]gateAge {
 	ages := map[registration.LedgerKey]gateAge{}
-	img := h.Cluster.Newest()
+	img, lease := h.Cluster.Newest(), time.Duration(h.Cluster.Registrations().Lease)*time.Millisecond
 	for id, t := range img.Topics {
 		if len(img.Sync[id].Gates) == 0 {
 			continue
@@ -120,8 +121,8 @@ func (h *Handlers) gatesByMirror() map[registration.LedgerKey]gateAge {
 			for _, g := range leader.Gates.Gates {
 				k := registration.LedgerKey{Mirror: g.Key, Topic: id}
 				age := ages[k]
-				if g.LastReport != 0 && (age.heard == 0 || g.LastReport > age.heard) {
-					age.heard = g.LastReport
+				if at := g.HeardAt(lease); at != 0 && (age.heard == 0 || at > age.heard) {
+					age.heard = at
 				}
 				if g.HoldsSince != 0 && (age.holds == 0 || g.HoldsSince < age.holds) {
 					age.holds = g.HoldsSince
