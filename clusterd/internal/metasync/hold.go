@@ -70,9 +70,10 @@ func (s *Service) awaitStandby(ctx context.Context, key core.MirrorKey, topics [
 	var missing map[string]string
 	for expired := false; ; expired = s.env.WaitFor(holdPoll, ctx.Done(), s.ctx.Done(), held.wake) == 0 || s.ctx.Err() != nil {
 		img := s.Cluster.Newest()
+		rejoined := hasRejoined(img, key) && rejoinFailsHeldChanges
 		missing = s.held.missing(held, func(name string) bool {
-			// A topic that has become a copy waits for nobody either, but the new writer's state replaces the change.
-			if id, exists := img.Names[name]; exists && isCopy(img, id) {
+			// A site or topic that has become a copy waits for nobody either, but the new writer's state replaces the change.
+			if id, exists := img.Names[name]; rejoined || exists && isCopy(img, id) {
 				expired = true
 				return false
 			}
@@ -128,10 +129,10 @@ func (s *Service) hasWitness(p image.MirrorPatterns) bool {
 // handsOver reports whether a site whose standby has ended its patterns may still be taken for the writer.
 func (s *Service) handsOver(img *image.Image, key core.MirrorKey) (found bool) {
 	recent := s.env.Since(s.held.lastHeard()) < handOverTime
+	if hasRejoined(img, key) {
+		return false
+	}
 	for id := range img.Topics {
-		if isCopy(img, id) && !img.Mirrors[id].Deleted && img.Mirrors[id].Mirror == key.Mirror {
-			return false
-		}
 		if fence := img.Sync[id].Fence; fence.Moved {
 			found = found || recent && fence.By == key
 		} else {
@@ -139,6 +140,19 @@ func (s *Service) handsOver(img *image.Image, key core.MirrorKey) (found bool) {
 		}
 	}
 	return found
+}
+
+// hasRejoined reports whether this site now copies the one that was its standby.
+func hasRejoined(img *image.Image, key core.MirrorKey) bool {
+	if len(img.PatternsOf(key).Selector.Patterns(pattern.Sync)) > 0 {
+		return false
+	}
+	for id, m := range img.Mirrors {
+		if m.Mirror == key.Mirror && !m.Deleted && isCopy(img, id) && img.Topics[id] != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // protects reports whether a change of a topic, which may have been deleted, must reach the standby.

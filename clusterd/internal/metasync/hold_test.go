@@ -170,3 +170,20 @@ func TestReadThatMayHaveDeletedALoggedOffsetIsConfirmedByTheNext(t *testing.T) {
 		t.Errorf("without a doubt, read %d is confirmed", r.progress.stored.sequence)
 	}
 }
+
+func TestHeldChangeFailsOnceTheSiteCopiesItsStandby(t *testing.T) { // V40
+	f := newWitnessedSource(t)
+	f.poll(0)
+	done := make(chan []error, 1)
+	go func() { done <- AwaitStandbyTopics(t.Context(), f.Cluster, []string{"", "jobs-deleted"}) }()
+	for len(f.poll(time.Second).HeldTopics) == 0 {
+	}
+	_, err := shell.Call(t.Context(), f.env, f.Cluster.ToRegistration(), registration.RegisterPatterns{Key: west, CanGate: true, Revision: 1})
+	testenv.Must(t, err)
+	f.copyFromSilentSource(core.TopicID{7})
+	_, err = shell.Call(t.Context(), f.env, f.Cluster.ToRegistration(), registration.ReleaseMirror{Mirror: west.Mirror, Consent: core.Consent{Ticket: "1"}})
+	testenv.Must(t, err)
+	if errs := <-done; errs[0] == nil || errs[1] == nil {
+		t.Errorf("changes are acknowledged that the new writer's state replaces: %v", errs)
+	}
+}

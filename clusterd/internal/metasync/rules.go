@@ -20,5 +20,6 @@ const (
 	feedSendsConsistentACLs        = true // D22: the ACLs that a feed has sent are those that the source had at one moment
 
 	confirmOnlyWhatIsStored = true // V40: the standby confirms a change only when a failover would keep it
+	rejoinFailsHeldChanges  = true // V40: a later release would acknowledge a change that the new writer has undone
 	suspendUnlessTrusted    = true // V42: cleanup goes on after a failover only if the witness shows that no acknowledged setting is missing
 )
