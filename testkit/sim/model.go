@@ -240,12 +240,17 @@ func (t *modelTopic) root(s *site) *site {
 	return nil
 }
 
+func policyOf(config map[string]string) policy {
+	p := policy{retentionMs: -1, compact: strings.Contains(config["cleanup.policy"], "compact")}
+	if limit, err := strconv.ParseInt(config["retention.ms"], 10, 64); err == nil && !p.compact {
+		p.retentionMs = limit
+	}
+	return p
+}
+
 // adopt makes the settings that a site shows its policy. Its brokers may apply the previous one a little longer.
 func (m *model) adopt(s *site, c *topicCopy, config map[string]string) {
-	next := policy{retentionMs: -1, compact: strings.Contains(config["cleanup.policy"], "compact")}
-	if limit, err := strconv.ParseInt(config["retention.ms"], 10, 64); err == nil && !next.compact {
-		next.retentionMs = limit
-	}
+	next := policyOf(config)
 	for i, p := range c.policies {
 		if p.until == 0 && p != next {
 			c.policies[i].until = max(m.world.now+100*ms, s.stalledUntil)

@@ -91,6 +91,21 @@ func (m *model) damaged(s *site, b *backup) {
 		if c.role, c.knewAt, c.dropped, c.policies = roleAbsent, 0, false, nil; i < len(b.policies) {
 			c.policies = slices.Clone(b.policies[i])
 		}
+		m.forgetsLaterSettings(t, s)
+	}
+}
+
+// forgetsLaterSettings lets a successor keep settings that it already had, if a restore has brought the same ones back to
+// its former source. Neither site then knows of the change that the source made in between.
+func (m *model) forgetsLaterSettings(t *modelTopic, restored *site) {
+	for _, s := range m.world.sites {
+		c, shown := &t.copies[s.index], s.proc.newest.Topics[t.id]
+		if c.role != roleWriter || !c.tookOver || shown == nil {
+			continue
+		}
+		if p := policyOf(shown.Config); m.excuse(restoredSite, slices.Contains(t.copies[restored.index].policies, p) && !slices.Contains(c.policies, p)) {
+			c.policies = append(c.policies, p)
+		}
 	}
 }
 
