@@ -235,10 +235,14 @@ func (m *model) highwaterEvent(r *replica, ev highwater.Event) {
 			}
 			w.cover(coverLeader)
 		}
+	case highwater.FloorHeard:
+		if d := w.siteNamed(e.Report.Key.Cluster); d != nil {
+			r.truth.heardAt[d.index] = w.now
+		}
 	case highwater.HighWatermarkAdvanced:
 		w.oracle.advances(r, e)
 		for _, d := range w.sites {
-			if t == nil || t.deleted || t.copies[d.index].role != roleCopy || !d.holdsGate(t, e.Gates) || m.unheardLoss(d, w.now) {
+			if t == nil || t.deleted || t.copies[d.index].role != roleCopy || !d.holdsGate(t, e.Gates) || m.unheardLoss(d, r.truth.heardAt[d.index]) {
 				continue
 			}
 			isr, _ := w.oracle.electable(d, r.id)

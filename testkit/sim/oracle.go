@@ -74,7 +74,8 @@ type replicaTruth struct {
 	stated  core.Offset
 	statedE core.LeaderEpoch
 	statedI core.Incarnation
-	weak    int // answers to acks=1 under a gate that are not stamped yet
+	heardAt [3]int64 // by site: when its newest floor arrived
+	weak    int      // answers to acks=1 under a gate that are not stamped yet
 }
 
 type stampTruth struct {
