@@ -127,6 +127,11 @@ func TestVerdictAtTheSource(t *testing.T) {
 		}},
 		{"PROTECTED", func() {
 			f.image.Patterns = []image.MirrorPatterns{{Key: dr, Selector: everything, Released: true}}
+			f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: "far", SourceCluster: "north"}}}
+			f.mirrors[0].Patterns.Rules = []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}
+		}},
+		{"PROTECTED", func() {
+			f.image.Patterns = []image.MirrorPatterns{{Key: dr, Selector: everything, Released: true}}
 			f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: "dr", SourceCluster: dr.Cluster}}}
 			f.mirrors[0].Patterns.Rules = []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}
 		}},

@@ -81,8 +81,8 @@ func (a *assessment) assessReleasedPatterns() {
 	}
 }
 
-// follows reports whether another site's patterns are left from its time as the standby: this site mirrors it with all
-// of them, or copies a topic from it that they select.
+// follows reports whether another site's patterns are left from its time as the standby: this site copies a topic from it
+// that they select, or mirrors some site with all of them and so cannot create such topics.
 func (a *assessment) follows(source core.ClusterID, theirs pattern.Selector) bool {
 	selected := func(t mirror.TopicDescription) bool {
 		return t.Phase == mirror.Sync && theirs.Select(t.Name) == pattern.Sync
@@ -90,7 +90,7 @@ func (a *assessment) follows(source core.ClusterID, theirs pattern.Selector) boo
 	return slices.ContainsFunc(a.mirrors, func(m mirrorFacts) bool {
 		own := m.Patterns.Patterns(pattern.Sync)
 		lacksOne := slices.ContainsFunc(theirs.Patterns(pattern.Sync), func(p string) bool { return !slices.Contains(own, p) })
-		return m.SourceCluster == source && (!lacksOne || slices.ContainsFunc(m.Topics, selected))
+		return !lacksOne || m.SourceCluster == source && slices.ContainsFunc(m.Topics, selected)
 	})
 }
 
