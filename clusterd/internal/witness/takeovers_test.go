@@ -72,6 +72,14 @@ func TestSiteWithoutItsWitnessTakesNothingFromAThirdOneBesideAWriter(t *testing.
 	}
 }
 
+func TestSiteWithoutItsWitnessTakesNothingFromAThirdOneIfItsPeerIsSilent(t *testing.T) { // V26
+	east := &site{pair: &pair{}, id: "east", described: mirror.Description{Exists: true, SourceCluster: "west"}}
+	admin := Admin{DescribePeer: describesTakeover(mirror.VerbStop, 0, context.DeadlineExceeded)}
+	if New(Options{Site: east, Mirror: "dr", Admin: admin}).AskBeforeTakeover(t.Context(), "third", "north") == "" {
+		t.Error("the takeover is allowed")
+	}
+}
+
 func TestStandbyFailsOverNoTopicOfThePairFromAThirdSite(t *testing.T) { // V26
 	third := mirror.Description{SourceCluster: "north", Topics: []mirror.TopicDescription{{Name: "payments", Phase: mirror.Async}}}
 	for _, c := range []struct {

@@ -78,8 +78,7 @@ func (s *Service) IsTurnedOff() bool {
 	return s != nil && s.Store == nil && s.hadWitness(s.Site.Newest())
 }
 
-// AskBeforeTakeover is RefuseTakeover for a site that runs without its witness, and so must ask the other site. If that
-// does not respond, the takeover goes ahead, because turning the witness off is the way out when both are lost.
+// AskBeforeTakeover is RefuseTakeover for a site that runs without its witness, and so must ask the other site.
 func (s *Service) AskBeforeTakeover(ctx context.Context, name core.MirrorName, source core.ClusterID) string {
 	ctx, cancel := s.env.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -88,6 +87,10 @@ func (s *Service) AskBeforeTakeover(ctx context.Context, name core.MirrorName, s
 		return ""
 	}
 	remote, err := s.Admin.DescribePeer(ctx, own.Mirror.Config)
+	if err != nil && silentPeerMayWrite {
+		return fmt.Sprintf("this site runs without its witness and cannot ask cluster %s whether it takes the writes (%v): "+
+			"restore the link and repeat the command. If you are sure that it serves no clients, add --force", own.Mirror.SourceCluster, err)
+	}
 	if err != nil || remote.Failover == nil || !writesAfterTakeover(remote, s.Mirror) {
 		return ""
 	}
