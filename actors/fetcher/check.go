@@ -34,6 +34,10 @@ type question struct {
 	unrelated bool        // neither cluster has a record of mirroring this log from the other
 	accepted  bool        // an operator has accepted the source's log
 	listed    core.Offset // from where the source lacked our records when the operator was asked
+
+	// These are set for a rejoin.
+	ungated    bool             // this site has acknowledged records without the source
+	tookOverIn core.LeaderEpoch // this site wrote the epochs from this one on
 }
 
 // check is what the source says of one partition.
@@ -104,6 +108,9 @@ func (f *fetcher) dueChecks(now time.Time) []question {
 		f.mirror.count.alignments.Add(1)
 		q := question{id: id, topic: c.Topic, attempt: c.attempt, epoch: c.SourceEpoch, last: c.last, next: c.next, adopted: view.Adopted, adoptedOf: view.AdoptedIncarnation, hw: view.HW,
 			epochs: view.Epochs, begin: view.LogStart, txns: view.Txns, accepted: c.Accept, listed: c.ListedFrom}
+		if local, known := f.mirror.home().Partition(id); known {
+			q.tookOverIn = local.TakeoverEpoch // the log shows a takeover only from its first write until retention
+		}
 		q.limitToShared(c.Rejoin, view)
 		list = append(list, q)
 	}

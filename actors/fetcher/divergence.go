@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"lockstep/actors/core"
@@ -29,6 +30,7 @@ func (q *question) limitToShared(rejoin partition.Rejoin, view partition.View) {
 	}
 	q.rejoining, q.unrelated = true, rejoin.End == core.Unknown
 	q.ownTail = view.LEO - rejoin.Shared(view)
+	q.ungated, q.tookOverIn = rejoin.MaxLEO != math.MaxInt64, max(q.tookOverIn, view.LastTakeover())
 	last := core.NoEpoch
 	for _, e := range view.Epochs {
 		if e.Epoch <= q.last && (q.unrelated || e.Epoch <= rejoin.Epoch) {
@@ -292,11 +294,18 @@ func (r *check) doubtsEpochs() bool {
 	return (r.mayReuseEpochs || otherHistory || r.isRefilled()) && !r.rejoining
 }
 
-// doubtsRejoin is doubtsEpochs for a rejoin whose last common batch was compacted. A source that has lost records of the
+// doubtsRejoin is doubtsEpochs for a rejoin whose last common batch was compacted. A site that has lost records of the
 // shared prefix may have written others in their place, under the same epoch.
 func (r *check) doubtsRejoin() bool {
 	lostShared := r.common()+1 < r.next-r.ownTail
-	return r.rejoining && !r.unrelated && r.uncompared && (lostShared || r.isRefilled()) && rejoinDoubtsShortSource
+	return r.rejoining && !r.unrelated && r.uncompared && (lostShared || r.isRefilled() || r.lostOwnRecords()) && rejoinDoubtsShortSource
+}
+
+// lostOwnRecords reports whether the source has copied more of an epoch that this site wrote than this site has. Only a
+// mirror that gates reads uncommitted records, so otherwise this site was restored.
+func (r *check) lostOwnRecords() bool {
+	at := slices.IndexFunc(r.epochs, func(e partition.EpochStart) bool { return e.Epoch == r.endEpoch })
+	return r.ungated && at >= 0 && r.endEpoch >= r.tookOverIn && r.endOffset > r.endOf(r.epochs[at])
 }
 
 func (r *check) isRefilled() bool { return r.accepted && r.common() >= r.listed }

@@ -131,6 +131,17 @@ func (h *home) Tail(id core.PartitionID, at core.Offset) (int64, error) {
 	return -1, nil
 }
 
+func (h *home) BatchAt(id core.PartitionID, at core.Offset) (base, last core.Offset, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, b := range h.logs[id].batches {
+		if last = core.Offset(b.LastOffset()); last >= at {
+			return core.Offset(b.BaseOffset), last, nil
+		}
+	}
+	return at, at, nil
+}
+
 // tail is what Tail says of a log in memory.
 func tail(log []batch.Batch, at core.Offset) int64 {
 	for _, b := range log {

@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -77,18 +78,38 @@ func TestRejoinComparesEpochStartsOfACompactedLog(t *testing.T) { // C14
 		})
 		r.fetchers.Fetch(mirror.FetchTopic{Mirror: "dr", Config: r.config, Topic: r.peer.topic, Name: r.peer.name, Partitions: 1, Session: 2, Mode: mirror.FetchAsync,
 			Rejoins: []mirror.RejoinRecord{{Session: 2, Epoch: epoch, End: 8, MaxLEO: 8}}})
-		var first partition.AdoptSource
-		r.home.await(t, "the comparison of the rejoin", func() bool {
-			at := slices.IndexFunc(l.adopts, func(a partition.AdoptSource) bool { return a.Session == 2 })
-			if at >= 0 {
-				first = l.adopts[at]
-			}
-			return at >= 0
-		})
-		if first.Differs != restored {
+		if first := r.firstAdoption(l, 2); first.Differs != restored {
 			t.Errorf("restored %v: %+v", restored, first)
 		}
 	}
+}
+
+func TestRejoinOfARestoredWriterComparesACompactedLog(t *testing.T) { // C14
+	for maxLEO, compares := range map[core.Offset]bool{5: true, math.MaxInt64: false} {
+		r, l := mirroring(t, 5, mirror.FetchAsync)
+		r.mirror(1, mirror.FetchOff)
+		r.home.change(func() { l.session = 2 })
+		r.peer.change(func() {
+			r.peer.logs[0].append(3) // this site had written them before its restore
+			r.peer.script = func(_ peerFetch, p *messages.FetchResponsePartition) { p.ComparedCrc = -1 }
+		})
+		r.fetchers.Fetch(mirror.FetchTopic{Mirror: "dr", Config: r.config, Topic: r.peer.topic, Name: r.peer.name, Partitions: 1, Session: 2, Mode: mirror.FetchAsync,
+			Rejoins: []mirror.RejoinRecord{{Session: 2, Epoch: r.peer.logs[0].epoch, End: 5, MaxLEO: maxLEO}}})
+		if first := r.firstAdoption(l, 2); first.Compared != compares {
+			t.Errorf("limit %d: %+v", maxLEO, first)
+		}
+	}
+}
+
+func (r *rig) firstAdoption(l *homeLog, session core.MirrorSession) (first partition.AdoptSource) {
+	r.home.await(r.T, "the comparison of the rejoin", func() bool {
+		at := slices.IndexFunc(l.adopts, func(a partition.AdoptSource) bool { return a.Session == session })
+		if at >= 0 {
+			first = l.adopts[at]
+		}
+		return at >= 0
+	})
+	return first
 }
 
 func TestRejoinIgnoresSettingsOfARecreatedTopic(t *testing.T) { // F34
