@@ -14,15 +14,12 @@ func (c Server) reportLosses(before *image.Image, facts []image.Fact) {
 	for _, fact := range facts {
 		switch f := fact.(type) {
 		case image.PartitionChanged:
-			c.reportLoss(img, f.ID, f.Partition)
-			if was, _ := before.Partition(f.ID); was.Leader == core.NoReplica && f.Partition.Leader != core.NoReplica {
-				c.reportLeader(img, f.ID)
-			}
+			c.reportLoss(before, img, f.ID, f.Partition)
 		case image.TopicChanged:
-			c.reportTopicLosses(img, f.Topic.ID)
+			c.reportTopicLosses(before, img, f.Topic.ID)
 		case image.MirrorTopicChanged:
 			if was := before.Mirrors[f.ID]; was.State != image.MirrorMirroring || f.Topic.Opening && !was.Opening {
-				c.reportTopicLosses(img, f.ID)
+				c.reportTopicLosses(before, img, f.ID)
 			}
 		default:
 		}
@@ -33,31 +30,27 @@ func (c Server) reportLosses(before *image.Image, facts []image.Fact) {
 func (c Server) reportAllLosses() {
 	img := c.Newest()
 	for id := range shell.Entries(c.Env(), img.Mirrors) {
-		c.reportTopicLosses(img, id)
+		c.reportTopicLosses(img, img, id)
 	}
 }
 
-func (c Server) reportTopicLosses(img *image.Image, id core.TopicID) {
+func (c Server) reportTopicLosses(before, img *image.Image, id core.TopicID) {
 	if t, exists := img.Topic(id); exists {
 		for i, p := range t.Partitions {
-			c.reportLoss(img, core.PartitionID{Topic: id, Index: int32(i)}, p)
+			c.reportLoss(before, img, core.PartitionID{Topic: id, Index: int32(i)}, p)
 		}
 	}
 }
 
-func (c Server) reportLoss(img *image.Image, id core.PartitionID, p image.Partition) {
-	report, lost := orders.LocalLoss(id, p)
-	if m := img.Mirrors[id.Topic]; lost && m.State == image.MirrorMirroring {
+func (c Server) reportLoss(before, img *image.Image, id core.PartitionID, p image.Partition) {
+	m := img.Mirrors[id.Topic]
+	if report, lost := orders.LocalLoss(id, p); lost && m.State == image.MirrorMirroring {
 		c.SendMirror(m.Mirror, 0, report, nil)
 	}
-	if p.Leader == core.NoReplica {
-		c.reportLeader(img, id)
+	if !m.Opening {
+		return
 	}
-}
-
-func (c Server) reportLeader(img *image.Image, id core.PartitionID) {
-	p, exists := img.Partition(id)
-	if m := img.Mirrors[id.Topic]; exists && m.Opening {
+	if was, _ := before.Partition(id); was.Leader == core.NoReplica || p.Leader == core.NoReplica {
 		c.SendMirror(m.Mirror, 0, mirror.ReportLeader{ID: id, Offline: p.Leader == core.NoReplica}, nil)
 	}
 }
