@@ -83,17 +83,21 @@ func (l *changeLog) add(c change) {
 	}
 }
 
-// since lists what changed after from. ok is false if the log cannot tell.
+// since lists what changed after from. ok is false if the log cannot tell. A reader of an earlier process then still gets
+// the changes of this one, because a deletion that it missed cannot be told from what a restore has lost.
 func (l *changeLog) since(from cursor) (changes []change, head cursor, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if from.feed != l.head.feed || from.sequence < l.dropped || from.sequence > l.head.sequence {
+	ok = from.feed == l.head.feed && from.sequence >= l.dropped && from.sequence <= l.head.sequence
+	if restarted := from.feed != l.head.feed && from.feed != uuid.Nil; restarted && newFeedNamesDeletions {
+		from.sequence = 0
+	} else if !ok {
 		return nil, l.head, false
 	}
 	for e := l.entries.Back(); e != nil && e.Value.(*logEntry).sequence > from.sequence; e = e.Prev() {
 		changes = append(changes, e.Value.(*logEntry).change)
 	}
-	return changes, l.head, true
+	return changes, l.head, ok
 }
 
 // GroupEvent implements broker.MetadataSync.
