@@ -65,6 +65,7 @@ type Fetchers struct {
 	mu        sync.Mutex
 	closed    bool
 	mirrors   map[core.MirrorName]*mirrorRun
+	watches   map[core.MirrorName]mirror.WatchSource
 	throttles map[core.ReplicaID]*throttle.Bucket
 	connect   pace
 	ending    shell.Group
@@ -77,6 +78,7 @@ func New(o Options) *Fetchers {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	f := &Fetchers{options: o, share: shareOf(o.Node), ctx: ctx, stop: stop, mirrors: map[core.MirrorName]*mirrorRun{},
+		watches: map[core.MirrorName]mirror.WatchSource{},
 		connect: connectPace, throttles: map[core.ReplicaID]*throttle.Bucket{}, addresses: newAddressBook(), sender: o.Env.RandomID()}
 	f.carriers.Store(new([]*fetcher))
 	return f
@@ -89,6 +91,9 @@ func (f *Fetchers) Fetch(t mirror.FetchTopic) {
 
 // Watch replaces which topics of the source are looked for.
 func (f *Fetchers) Watch(w mirror.WatchSource) {
+	f.mu.Lock()
+	f.watches[w.Mirror] = w
+	f.mu.Unlock()
 	f.tell(w.Mirror, w.Config, w, len(w.Include) == 0 && !w.Unconfirmed)
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
 	"lockstep/protocol/messages"
 )
 
@@ -21,6 +22,24 @@ func TestDiscoveryLeavesOutInvalidTopicNames(t *testing.T) {
 		awaitTold(r, "the awaited topics", func(c mirror.ReportPatterns) bool { awaited = len(c.Awaited); return true })
 		if observed != want || awaited != want {
 			t.Errorf("topic %q: %d observed and %d awaited, want %d", name, observed, awaited, want)
+		}
+	}
+}
+
+func TestDiscoveryLeavesACopyToTheSyncMirrorOfItsOrigin(t *testing.T) { // C11
+	for _, c := range []struct {
+		origin   string
+		direct   pattern.Action
+		observed int
+	}{{"east", pattern.Sync, 0}, {"east", pattern.Async, 1}, {"south", pattern.Sync, 1}} {
+		r := newRig(t, 1, nil)
+		r.peer.change(func() { r.peer.copiesFrom = c.origin })
+		r.fetchers.Watch(mirror.WatchSource{Mirror: "direct", Source: "east", Rules: []pattern.Rule{{Pattern: ".*", Action: c.direct}}})
+		r.fetchers.Watch(mirror.WatchSource{Mirror: "dr", Source: "west", Config: r.config, Include: []string{".*"}})
+		observed := 0
+		awaitTold(r, "the source's topics", func(c mirror.ObserveSource) bool { observed = len(c.Topics); return true })
+		if observed != c.observed {
+			t.Errorf("%+v: %d topics are observed", c, observed)
 		}
 	}
 }

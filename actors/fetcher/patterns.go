@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/actors/bus/facts"
+	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
@@ -183,7 +184,8 @@ func (p *patternPoller) sleep(ctx context.Context, d time.Duration) bool {
 }
 
 // withoutLoops drops the topics that the source itself mirrors from this cluster. Mirroring one back would leave it
-// read-only at both sites.
+// read-only at both sites. It also drops the source's copies of topics that a SYNC pattern here selects at their origin,
+// because a site has one mirror for a topic and a copy cannot be a SYNC source.
 func (m *mirrorRun) withoutLoops(ctx context.Context, cn *Conn, topics []mirror.SourceTopic) ([]mirror.SourceTopic, error) {
 	if len(topics) == 0 || cn.newest(messages.KeyListClusterMirrors) < 0 {
 		return topics, nil
@@ -193,9 +195,12 @@ func (m *mirrorRun) withoutLoops(ctx context.Context, cn *Conn, topics []mirror.
 		return nil, err
 	}
 	copies := map[string]bool{}
-	for _, reverse := range resp.Mirrors {
-		if reverse.SourceClusterId == string(m.home().ID()) {
-			for _, name := range reverse.TopicNames {
+	for _, theirs := range resp.Mirrors {
+		origin := core.ClusterID(theirs.SourceClusterId)
+		direct := m.all.selectorsOf(origin)
+		for _, name := range theirs.TopicNames {
+			isSync := func(s pattern.Selector) bool { return s.Select(name) == pattern.Sync }
+			if origin == m.home().ID() || slices.ContainsFunc(direct, isSync) && copyYieldsToSyncPattern {
 				copies[name] = true
 			}
 		}
@@ -203,7 +208,19 @@ func (m *mirrorRun) withoutLoops(ctx context.Context, cn *Conn, topics []mirror.
 	return slices.DeleteFunc(topics, func(t mirror.SourceTopic) bool { return copies[t.Name] }), nil
 }
 
-// lookInterval is shorter while the source copies selected topics from here, because nothing announces that it has taken
+// selectorsOf returns the patterns of this site's mirrors of a cluster.
+func (f *Fetchers) selectorsOf(source core.ClusterID) (selectors []pattern.Selector) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, w := range f.watches {
+		if w.Source == source {
+			selectors = append(selectors, pattern.Selection{Rules: w.Rules, Exclude: w.Exclude}.Compile())
+		}
+	}
+	return selectors
+}
+
+// lookInterval is shorter while selected topics are left out as the source's copies, because nothing announces that it has taken
 // them over. It grows with the age of that state, which is permanent for mirrors in both directions.
 func (m *mirrorRun) lookInterval() time.Duration {
 	if m.loopsSince.IsZero() {

@@ -41,6 +41,7 @@ type peer struct {
 	mangle       func(key int16, frame []byte) []byte
 	knowsNoSync  bool // does not serve 108 and 109
 	registerCode perr.Code
+	copiesFrom   string // the cluster that its topic is a copy of
 	cutShort     bool
 	extra        func(*messages.FetchResponse)
 	fetches      []peerFetch
@@ -255,7 +256,14 @@ func (p *peer) answer(c net.Conn, req kmsg.Request) kmsg.Response {
 		if p.holder != (core.Incarnation{}) {
 			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: messages.KeyMirrorHeartbeat})
 		}
+		if p.copiesFrom != "" {
+			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: messages.KeyListClusterMirrors})
+		}
 		return resp
+	case *messages.ListClusterMirrorsRequest:
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return &messages.ListClusterMirrorsResponse{Mirrors: []messages.ListClusterMirrorsResponseMirror{{SourceClusterId: p.copiesFrom, TopicNames: []string{p.name}}}}
 	case *messages.MirrorHeartbeatRequest:
 		p.mu.Lock()
 		defer p.mu.Unlock()

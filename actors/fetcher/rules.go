@@ -43,4 +43,5 @@ const (
 	rejoinComparesEpochStarts = true // C14: a restored log can have other records under the same epoch, and no checksum left to show it
 	rejoinDoubtsShortSource   = true // C14: records that it has replaced would be dropped as shared, and not quarantined
 	confirmOwnerOfSettings    = true // F34: the settings of a recreated topic would empty the last copy of the deleted one
+	copyYieldsToSyncPattern   = true // C11: a mirror of a copy would win a new topic, and its source would then acknowledge without this site
 )

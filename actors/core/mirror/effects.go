@@ -73,6 +73,7 @@ type RefreshSource struct{ Mirror core.MirrorName }
 // send ObserveSource. No Include: nothing to look for.
 type WatchSource struct {
 	Mirror  core.MirrorName
+	Source  core.ClusterID
 	Config  map[string]string
 	Include []string
 	Exclude []string

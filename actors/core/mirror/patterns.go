@@ -104,7 +104,7 @@ func (s *State) setPatterns(next PatternState, out *outcome) {
 func (s *State) watching(p PatternState) WatchSource {
 	selection := p.registered()
 	return WatchSource{
-		Mirror: s.name, Config: s.config, Include: selection.Patterns(pattern.Async, pattern.Sync), Exclude: p.Exclude,
+		Mirror: s.name, Source: s.source, Config: s.config, Include: selection.Patterns(pattern.Async, pattern.Sync), Exclude: p.Exclude,
 		Rules: selection.Rules, EditedMs: p.EditedMs, Filters: filtersOf(s.config, p.FiltersEditedMs),
 		Unconfirmed: p.Unconfirmed, Deferred: s.endsPatterns(p) && s.sourceMayNotKnow(), TookOver: s.endsPatterns(p) && p.TookOver,
 	}
