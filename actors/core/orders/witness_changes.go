@@ -38,7 +38,11 @@ func (v WitnessView) HasSettings(settled WitnessEntry) bool {
 	unchanged := settled.Source.IsSettled() && settled.Site == v.Peer.Site && settled.Source.Patterns == v.Peer.Source.Patterns &&
 		settled.Source.Defaults == v.Peer.Source.Defaults && settled.History.Registered == v.Peer.History.Registered
 	// A restored source cannot become settled again after a restart of this site, which copies nothing from it (V45).
-	current := v.Peer.Source.Settled || unchanged || v.Peer.Source.SettledBefore && v.Series.Resumed || v.Peer.History.Behind
+	// One whose backup is from before its first registration shows itself as a standby, and not as behind.
+	// Release 0.3 states neither an id nor its registrations.
+	standbyAgain := v.Peer.Site != "" && v.Peer.History.Registered == 0 && !v.Peer.Destination.Alone && v.Peer.Destination.Patterns != ""
+	restored := v.Peer.History.Behind || standbyAgain
+	current := v.Peer.Source.Settled || unchanged || v.Peer.Source.SettledBefore && v.Series.Resumed || restored
 	return current && !v.Peer.Source.Alone || !settingsNeedSettledSource
 }
 

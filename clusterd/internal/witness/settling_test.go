@@ -49,11 +49,21 @@ type trustCounter struct {
 func (c trustCounter) TrustSettings(context.Context) error { *c.calls++; return nil }
 
 func TestTakeoverTrustsTheSettingsFromARestoredSource(t *testing.T) { // V42
-	for want, behind := range []bool{false, true} {
+	follows := orders.WitnessClaim{Patterns: "digest"}
+	for name, row := range map[string]struct {
+		source  orders.WitnessEntry
+		trusted int
+	}{
+		"not settled":                {orders.WitnessEntry{}, 0},
+		"behind":                     {orders.WitnessEntry{History: orders.WitnessHistory{Behind: true}}, 1},
+		"a standby again":            {orders.WitnessEntry{Site: "east", Destination: follows}, 1},
+		"of release 0.3":             {orders.WitnessEntry{Destination: follows}, 0},
+		"a writer with old patterns": {orders.WitnessEntry{Site: "east", Destination: follows, History: orders.WitnessHistory{Registered: 1}}, 0},
+	} {
 		calls := 0
 		l := newLoop(New(Options{Site: &site{}, Metadata: trustCounter{calls: &calls}}).newTerm(t.Context()))
-		if l.beforeActing(failover, orders.WitnessEntry{History: orders.WitnessHistory{Behind: behind}}); calls != want {
-			t.Errorf("with a source that is not settled, and behind: %v, the settings were trusted %d times", behind, calls)
+		if l.beforeActing(failover, row.source); calls != row.trusted {
+			t.Errorf("the source is %s: the settings were trusted %d times", name, calls)
 		}
 	}
 }
