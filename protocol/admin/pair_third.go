@@ -70,8 +70,8 @@ func (p plan) movedAway(noOthers bool) error {
 	for _, m := range p.away.Mirrors {
 		names := copiesIn(m, p.topics, func(t plannedTopic, c *describedTopic) bool {
 			paired := noOthers || cmp.Or(t.home.record, t.away.record) != nil || t.away.registered(p.home, p.home.name) || t.home.registered(p.away, p.away.name)
-			// Away's record of a takeover or a registration can keep the pair from being ready, even if home has deleted the topic.
-			onlyAway := t.home.Holds == standing.HoldsNothing && (t.away.TookOver || t.away.registered(p.home, p.home.name))
+			// Away's record of a takeover can keep the pair from being ready, even if home has deleted the topic.
+			onlyAway := t.home.Holds == standing.HoldsNothing && t.away.TookOver
 			return m.SourceClusterId != p.home.cluster && inSync(c) && paired && (t.home.foreign || t.home.Rival || onlyAway)
 		})
 		if len(names) > 0 {

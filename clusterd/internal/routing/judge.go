@@ -29,7 +29,6 @@ type verdict struct {
 // topics holds the first name of each kind among the topics of the failover mirror.
 type topics struct {
 	copied   string // read-only here
-	foreign  string // copied, by a mirror that a failover of the pair does not end
 	moved    string // another site has taken it over
 	writable string
 	held     string // writable, and registered or released, so the other site still has it as a copy
@@ -87,11 +86,10 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 			if mirrored && own.State != image.MirrorStopped && (wasTakenOver(t) || selects(mirror, img, t.Name)) {
 				keepFirst(&found.chained, t.Name)
 			}
+		case mirrored && own.State != image.MirrorStopped && !mirror.Covers(own.Mirror):
+			keepFirst(&found.chained, t.Name) // no move within the pair makes it writable
 		case mirrored && own.State != image.MirrorStopped:
 			keepFirst(&found.copied, t.Name)
-			if !mirror.Covers(own.Mirror) {
-				keepFirst(&found.foreign, t.Name)
-			}
 		case sync.Fence.Moved:
 			keepFirst(&found.moved, t.Name)
 		case own.Standby && !gated:
@@ -118,11 +116,6 @@ func ClosedByTopic(mirror core.MirrorName, img *image.Image, ledger registration
 		return fmt.Sprintf("%s (topic %q)", v.reason, v.topic)
 	}
 	return ""
-}
-
-// ClosedAfterFailover names a topic that would keep the service listener closed after a failover of the mirror, or returns "".
-func ClosedAfterFailover(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) string {
-	return sortTopics(mirror, img, ledger).foreign
 }
 
 // CopiesForPair reports whether another mirror copies a topic that the pair's mirror selects, or has protected or taken over here.

@@ -118,6 +118,8 @@ func TestWhichSiteIsActive(t *testing.T) {
 		{"stopped without force, and then followed", newSite().apply(stopped).gated(dr, orders), openPort},
 		{"released before it became a copy, and stopped without force", newSite().apply(stoppedThird).entry(dr, orders, registration.LedgerEntry{Released: 1, Yielded: true}).patterns(everything), closePort},
 		{"stopped without force, followed and released", newSite().apply(stopped).entry(dr, orders, released).patterns(everything), openPort},
+		{"failed over beside a former topic that a third site now writes", newSite().mirrored("dr", orders, image.MirrorStopped).entry(dr, logs, unregistered).mirrored("other", logs, image.MirrorMirroring), openPort},
+		{"only a former topic that a third site now writes", newSite().patterns(everything).entry(dr, logs, unregistered).mirrored("other", logs, image.MirrorMirroring), closePort},
 		{"failed over, mirror deleted", newSite().apply(takenOver), openPort},
 		{"isolated during a failback", newSite().mirrored("dr", orders, image.MirrorStopped).gated(failback, orders).contact(image.Isolated), closePort},
 		{"catching up in a failback", newSite().mirrored("dr-failback", orders, image.MirrorMirroring).patterns(everything), closePort},

@@ -169,13 +169,9 @@ func leftBehind(img *image.Image, peer core.MirrorKey) string {
 		"if this lasts, run clusterctl mirrors --pair, or save its records and delete it", found[0].Name, peer.Cluster)
 }
 
-// notACopy adds the pair's topics that another mirror copies (V26), and those that a restored site would acknowledge alone.
-// A takeover ends the refusal of their writes, and they lack what the other site has acknowledged since the backup (V21).
+// notACopy adds the topics that a restored site would acknowledge alone. A takeover ends the refusal of their writes,
+// and they lack what the other site has acknowledged since the backup (V21).
 func (l *loop) notACopy() string {
-	if l.foreignCopy != "" && foreignCopyIsNotReady {
-		return fmt.Sprintf("topic %q was the pair's and is now copied by another mirror, which would keep the service listener closed: "+
-			"move its writes back to the pair, or stop and delete that copy", l.foreignCopy)
-	}
 	if l.leftBehind != "" || !l.history.Behind {
 		return l.leftBehind
 	}

@@ -55,5 +55,4 @@ const (
 	peerWriterBlocksTakeover     = true // V26: a takeover from a third site asks no witness, and would give the pair two writers
 	silentPeerMayWrite           = true // V26: a site that is cut off from its peer would open a second service listener
 	standbyLeavesThirdSite       = true // V26: the pair's writer would go on accepting that topic's records
-	foreignCopyIsNotReady        = true // V26: a failover would open no service listener
 )

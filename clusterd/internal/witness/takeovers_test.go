@@ -7,11 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
-	"lockstep/actors/core/registration"
-	"lockstep/clusterd/internal/routing"
 	"lockstep/protocol/messages"
 )
 
@@ -91,20 +88,6 @@ func TestStandbyFailsOverNoTopicOfThePairFromAThirdSite(t *testing.T) { // V26
 		west := New(Options{Site: &site{pair: &pair{}, id: "west", described: own}, Mirror: "dr"})
 		if why := west.RefuseFailoverAtStandby(t.Context(), third, func(string) bool { return c.selected }); (why != "") != c.refuse {
 			t.Errorf("%+v: %q", c, why)
-		}
-	}
-}
-
-func TestStandbyWithAFormerTopicFromAThirdSiteIsNotReady(t *testing.T) { // V26
-	for name, ready := range map[core.MirrorName]bool{"dr": true, "third": false} {
-		img := image.Empty()
-		img.Topics[orders1] = &image.Topic{ID: orders1, Name: "orders"}
-		img.Mirrors[orders1] = image.MirrorTopic{Mirror: name, State: image.MirrorMirroring}
-		former := registration.LedgerKey{Mirror: core.MirrorKey{Cluster: "east", Mirror: "dr"}, Topic: orders1}
-		ledger := registration.Ledger{Entries: map[registration.LedgerKey]registration.LedgerEntry{former: {}}}
-		l := loop{foreignCopy: routing.ClosedAfterFailover("dr", img, ledger)}
-		if why := l.notACopy(); (why == "") != ready {
-			t.Errorf("copied by mirror %s: %q", name, why)
 		}
 	}
 }
