@@ -66,7 +66,8 @@ func (q *Quorum) copyStream(from, to journal.Journal, s journal.Stream, have, th
 		if !snap.Absent {
 			reached = snap.Place
 		}
-		if skip < 0 {
+		// A snapshot that was taken since the source was read has replaced entries that the target lacks.
+		if skip < 0 || reached != have.base() {
 			skip = 0
 			return q.settle(func(done journal.Done) { to.Snapshot(s, b, done) })
 		}

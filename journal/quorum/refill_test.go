@@ -1,7 +1,9 @@
 package quorum
 
 import (
+	"errors"
 	"slices"
+	"sync"
 	"testing"
 
 	"lockstep/actors/core"
@@ -44,5 +46,31 @@ func TestTwoInterruptedRefillsLeaveAReadableQuorum(t *testing.T) {
 	d.Crash(t, nil)
 	if got := journaltest.Replayed(t, d.Open(t), "control/a"); !slices.Equal(got, []string{"1 one"}) {
 		t.Fatalf("replayed %q", got)
+	}
+}
+
+func TestRefillCopiesASnapshotThatIsTakenMeanwhile(t *testing.T) {
+	d := newDisks(3)
+	q := d.Open(t)
+	journaltest.Append(t, q, "control/b", journaltest.Event("shared"))
+	journaltest.Append(t, d.of[0], Stream) // volume 1 need not be in the majority that has answered
+	d.of[0].Poison(errors.New("disk gone"))
+	for len(q.Failing()) == 0 {
+		journaltest.Append(t, q, "control/a", journaltest.Event("missed"))
+	}
+	journaltest.Append(t, q, "control/a", journaltest.Event("missed"))
+	journaltest.Append(t, q, "control/b", journaltest.Event("missed"))
+
+	back := d.of[0].Crash()
+	testenv.Must(t, q.Rejoin(1, crashingJournal{back, sync.OnceFunc(func() {
+		journaltest.Settle(t, func(done journal.Done) { q.Snapshot("control/b", []byte("state"), done) })
+		journaltest.Append(t, q, "control/b", journaltest.Event("later"))
+	})}))
+	testenv.Must(t, q.Close())
+	replayed := func(j journal.Journal) []string {
+		return journaltest.Replayed(t, &Quorum{members: []*member{{journal: j}}}, "control/b")
+	}
+	if got, theirs := replayed(back), replayed(d.of[1]); !slices.Equal(got, theirs) {
+		t.Errorf("the refilled volume has %q, and another %q", got, theirs)
 	}
 }
