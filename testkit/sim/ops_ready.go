@@ -77,6 +77,7 @@ func (o *operatorRun) crashAgain(at *site) {
 	if !o.broken[at.index] || o.down[at.index] {
 		return
 	}
+	o.world.troubleAt = o.world.now
 	at.kill()
 	o.world.after(sec, func() {
 		if !o.down[at.index] {
