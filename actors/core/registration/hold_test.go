@@ -99,3 +99,19 @@ func TestAHeldMirrorThatWasForgottenCanBeUnheld(t *testing.T) {
 		t.Fatalf("unhold of what is not held was answered %+v", got)
 	}
 }
+
+func TestATopicOfAForgottenMirrorCanBeTakenBack(t *testing.T) {
+	for name, topics := range map[string][]core.TopicID{"by name": {topicA}, "the whole mirror": nil} {
+		l := registered(t)
+		l.register(onTopic(register(1, 0), topicB, "b"))
+		l.do(SupersedeTopic{Key: dst, Topic: topicA, Name: "a", Generation: 2, Mode: ModeFailover, Era: 1, Source: source("a")})
+		l.do(ReleaseMirror{Mirror: "m", Forget: true})
+		if got := last[ReleaseAnswered](t, l.do(ReleaseMirror{Mirror: "m", Topics: topics})); got.Code != perr.UnknownClusterMirror {
+			t.Errorf("%s, without force: %+v", name, got)
+		}
+		got := last[ReleaseAnswered](t, l.do(ReleaseMirror{Mirror: "m", Topics: topics, Force: true}))
+		if got.Code != perr.None || l.s.successions[topicA].standing() == Superseded || l.gates(topicA) != 0 {
+			t.Errorf("%s: answered %+v, and the topic has %d gates", name, got, l.gates(topicA))
+		}
+	}
+}

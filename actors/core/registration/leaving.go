@@ -100,7 +100,7 @@ func (s *State) decideTick(now core.Now) (out outcome) {
 // already: a recovery Register that is in flight has not seen this one (models C1b, M0).
 func (s *State) decideRelease(now core.Now, c ReleaseMirror) (out outcome) {
 	answer := ReleaseAnswered{Ref: c.Ref}
-	at, known := s.owner(c.Mirror)
+	at, known := s.releasedBy(c)
 	if !known {
 		answer.Code = perr.UnknownClusterMirror
 		answer.Text = fmt.Sprintf("cluster %s has no synchronous registration of mirror %q: run this on the source", s.cluster, c.Mirror)
@@ -156,6 +156,22 @@ func (s *State) decideRelease(now core.Now, c ReleaseMirror) (out outcome) {
 		out.Late = append(out.Late, NoteRelease{Key: at, Number: number})
 	}
 	return reply(out, answer)
+}
+
+// releasedBy returns the mirror that a release means. --forget skips the topics that the mirror has taken over, so a forced
+// release that names such a topic must still find the mirror, also after another cluster has taken its name.
+func (s *State) releasedBy(c ReleaseMirror) (core.MirrorKey, bool) {
+	owner, known := s.owner(c.Mirror)
+	topics := c.Topics
+	if !known && len(topics) == 0 {
+		topics = s.known()
+	}
+	for _, t := range topics {
+		if r := s.successions[t]; c.Force && r.standing() == Superseded && r.by().Mirror == c.Mirror && takeBackFindsForgotten {
+			return r.by(), true
+		}
+	}
+	return owner, known
 }
 
 // toRelease lists the topics of a release: those named, or every topic the mirror has an entry for. A topic that the

@@ -41,6 +41,7 @@ const (
 	onlyRegisteredTakesOver  = true // C8, F18: anybody else is ignored
 	onlyHigherEraObeyed      = true // C8, F18
 	unholdFindsForgotten     = true // C4, C10: a mirror whose name was given up can still be held, and must come back
+	takeBackFindsForgotten   = true // C8: the topics that a forgotten mirror took over would stay read-only for ever
 	holdRefusesRecovery      = true // C4: a held release is not recovered from before the operator says so
 	refuseUnsynced           = true // R14: lockstep.sync.min.class=proven needs both sides on disk
 	ungateAfterLease         = true // C4, F19: what was stated before a release is not outlived by a gate that opened
