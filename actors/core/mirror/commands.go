@@ -93,7 +93,7 @@ type LocalTopicAnswered struct {
 	Topic core.TopicID
 	Code  perr.Code
 	Text  string
-	// NameInUse is set if a writable topic of this cluster has the name.
+	// NameInUse is set if a writable topic or another mirror's copy of an existing topic has the name.
 	NameInUse bool
 }
 

@@ -136,7 +136,7 @@ func (s *State) decideMade(now core.Now, c LocalTopicAnswered) outcome {
 	if t == nil || t.Created || t.phase() == Stopped || passes(c.Code) && c.Code != perr.InconsistentTopicId {
 		return outcome{}
 	}
-	if c.NameInUse { // a client was quicker, and its topic never yields, so the next discovery reports the clash
+	if c.NameInUse { // a client or another mirror was quicker, so the next discovery reports the clash
 		out := s.decideDeleted(LocalTopicDeleted{Topic: t.Topic})
 		s.watch(&out)
 		return out

@@ -128,6 +128,14 @@ func TopicMade(topic core.TopicID, a controller.CreatedTopic) mirror.LocalTopicA
 	return told
 }
 
+// KeepsName reports whether the topic that has a name will not give it up to the copy that a mirror wants to create.
+// Only the copies of that mirror, and those of deleted topics, are moved aside.
+func KeepsName(img *image.Image, holder, wanted core.TopicID) bool {
+	held := img.Mirrors[holder]
+	foreign := held.Mirror != img.Mirrors[wanted].Mirror && !held.Deleted
+	return holder != wanted && img.Topics[holder] != nil && (foreign || Role(img, holder) == partition.Writable)
+}
+
 // EpochRaised tells a mirror of a leader epoch that it wanted higher.
 func EpochRaised(id core.PartitionID, a controller.EpochRaised) mirror.EpochAnswered {
 	return mirror.EpochAnswered{ID: id, Code: a.Code, Epoch: a.Epoch}

@@ -68,3 +68,22 @@ func TestATopicThatIsThereUnderItsIdIsMade(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichTopicsKeepTheirNameFromANewCopy(t *testing.T) {
+	holder, wanted := core.TopicID{1}, core.TopicID{2}
+	for held, want := range map[image.MirrorTopic]bool{
+		{Mirror: "dr", State: image.MirrorStopped}:                     true,
+		{Mirror: "dr", State: image.MirrorMirroring}:                   false,
+		{Mirror: "other", State: image.MirrorMirroring}:                true,
+		{Mirror: "other", State: image.MirrorMirroring, Deleted: true}: false,
+	} {
+		img := image.ApplyAll(image.Empty(), []image.Fact{
+			image.TopicChanged{Topic: image.Topic{ID: holder, Name: "a"}},
+			image.MirrorTopicChanged{ID: holder, Topic: held},
+			image.MirrorTopicChanged{ID: wanted, Topic: image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring}},
+		})
+		if got := KeepsName(img, holder, wanted); got != want {
+			t.Errorf("%+v keeps the name: %t", held, got)
+		}
+	}
+}

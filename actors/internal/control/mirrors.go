@@ -11,7 +11,6 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
-	"lockstep/actors/core/partition"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
@@ -152,8 +151,7 @@ func (c *Plane) performMirror(name core.MirrorName, f mirror.Effect) {
 			made := orders.TopicMade(t.ID, a)
 			if a.Code == perr.InconsistentTopicId {
 				c.freeName(a.Topic.ID, t.ID)
-				img := c.Newest()
-				made.NameInUse = a.Topic.ID != t.ID && img.Topics[a.Topic.ID] != nil && orders.Role(img, a.Topic.ID) == partition.Writable
+				made.NameInUse = orders.KeepsName(c.Newest(), a.Topic.ID, t.ID)
 			}
 			self.Tell(made)
 		})
