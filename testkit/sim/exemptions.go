@@ -241,6 +241,17 @@ func (m *model) goesBack(s *site, b *backup) {
 	m.followFacts()
 }
 
+// disksGoBack is goesBack without etcd. Changes since the backup stay, also those that the model has no version of
+// because the site did not take the writes then.
+func (m *model) disksGoBack(s *site, b *backup) {
+	disks := *b
+	disks.owed = slices.Clone(b.owed)
+	for i, owed := range b.owed {
+		disks.owed[i] = min(owed, m.facts[i].owed[s.index])
+	}
+	m.goesBack(s, &disks)
+}
+
 // grace is how long a site may go on showing what it last heard from another.
 func (m *model) grace() int64 { return m.world.options.Lease + 500*ms }
 

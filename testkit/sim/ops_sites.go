@@ -167,7 +167,7 @@ func (o *operatorRun) restoreNodes(at *site, _ Step) error {
 	}
 	o.attended = true
 	o.model.mishap(restore)
-	o.model.goesBack(at, b)
+	o.model.disksGoBack(at, b)
 	return o.startSite(at, Step{})
 }
 
