@@ -117,6 +117,20 @@ func TestInterruptedSwitchoverKeepsAnOpenTransactionWhole(t *testing.T) { // X9
 	}
 }
 
+func TestARestartDuringASwitchoverKeepsAnInheritedTransactionOpen(t *testing.T) { // X12
+	f, id := newFeedSource(t), core.TopicID{1}
+	r, due := f.runner("dr"), []*mirroredTopic{{TopicDescription: mirror.TopicDescription{Topic: id}}}
+	logs := []transaction.Log{{Opening: true, Armed: true, HandedOver: true, Open: []partition.OpenTxn{{}}, Notes: []partition.TxnNote{{}}},
+		{Partition: transaction.PartitionRecord{Name: "writable"}, Open: []partition.OpenTxn{{}}}}
+	if found, _ := r.resolveOnce(due, logs); len(found) != 1 || transaction.Phase(found[0].Record.Phase) != transaction.PrepareAbort {
+		t.Errorf("a transaction that moves in part: %+v", found)
+	}
+	testenv.Must(t, r.store.update(t.Context(), edits{topicKey(id): func(c *checkpoint) { c.Opened, c.Resolved = true, true }}))
+	if found, _ := r.resolveOnce(due, logs); len(found) != 0 {
+		t.Errorf("after the checkpoint: %+v", found)
+	}
+}
+
 func TestDeletedOffsetHidesOnlyEarlierCommits(t *testing.T) {
 	saved := checkpoint{DeletedOffsets: []deletedOffset{{Group: "g", Revision: 5}}}
 	if !saved.hasDeleted(loggedOffset{Group: "g", Revision: 5}) || saved.hasDeleted(loggedOffset{Group: "g", Revision: 6}) {

@@ -23,4 +23,5 @@ const (
 	rejoinFailsHeldChanges  = true // V40: a later release would acknowledge a change that the new writer has undone
 	newFeedNamesDeletions   = true // X20: a group that is deleted just after a restart would stay while any topic is not confirmed
 	suspendUnlessTrusted    = true // V42: cleanup goes on after a failover only if the witness shows that no acknowledged setting is missing
+	resolvedOnlyOnce        = true // X12: a restart after some topics have opened would abort their open transactions
 )

@@ -152,7 +152,7 @@ func (r *runner) inheritTransactions(ctx context.Context, due []*mirroredTopic) 
 	if err != nil {
 		return in, err
 	}
-	resolutions, offsets := transaction.Resolve(logs)
+	resolutions, offsets := r.resolveOnce(due, logs)
 	var byShard [transaction.Shards][]transaction.Resolution
 	for _, found := range resolutions {
 		if id := found.Record.ID; id != "" {
@@ -188,6 +188,16 @@ func (r *runner) inheritTransactions(ctx context.Context, due []*mirroredTopic) 
 		}
 	}
 	return in, r.parallel(calls)
+}
+
+// resolveOnce leaves out the transactions that seem to move in part, if the coordinators have them from before a restart.
+// Their other topics have opened since, which is no reason to abort them.
+func (r *runner) resolveOnce(due []*mirroredTopic, logs []transaction.Log) ([]transaction.Resolution, []records.TransactionNoteOffset) {
+	resolutions, offsets := transaction.Resolve(logs)
+	if resolvedOnlyOnce && !slices.ContainsFunc(due, func(t *mirroredTopic) bool { return !r.ResolvedTransactions(t.Topic) }) {
+		resolutions = slices.DeleteFunc(resolutions, func(found transaction.Resolution) bool { return found.Split })
+	}
+	return resolutions, offsets
 }
 
 // withoutForeignOffsets drops the offsets that may refer to other records than this site has. A log that went on following
