@@ -150,6 +150,13 @@ func (h *History) lacksHead(index int, tookOver bool) bool {
 	}
 }
 
+// wasRestored reports whether a log that the source has taken over has gone back to a backup since. It is shorter than the
+// source's copy, or this cluster has forgotten that it handed the topic over.
+func (h *History) wasRestored(index int) bool {
+	forgotHandover := h.Source.Verb == VerbSwitchover && !h.Released && forgottenHandoverIsRestore
+	return !h.Gated && (h.Source.end(index).Offset > h.Logs[index].LEO || forgotHandover)
+}
+
 // Tail is the range [From, To) of a local log that the source does not have.
 type Tail struct {
 	Partition int32
@@ -212,9 +219,9 @@ func (h *History) plan(name string, source core.ClusterID) rejoinPlan {
 			shared.Offset = 0
 		case h.lacksHead(i, tookOver):
 			shared.Offset = 0
-		case tookOver && theirs.Offset > log.LEO && !h.Gated:
-			// This log was restored, so what it has acknowledged in its current epoch differs from the source's records at those offsets.
-			shared = MirroredEnd{Epoch: theirs.Epoch, Offset: log.EndOfEpoch(log.Epoch - 1)}
+		case tookOver && h.wasRestored(i):
+			// What this log has acknowledged in its current epoch differs from the source's records at those offsets.
+			shared = MirroredEnd{Epoch: theirs.Epoch, Offset: min(theirs.Offset, log.EndOfEpoch(log.Epoch-1))}
 		case tookOver && h.Gated && theirs.Epoch == core.NoEpoch && h.Source.armed(i):
 			// The source's copy was empty, so it shows no epoch. All that this site acknowledged below its end had been deleted.
 			shared = MirroredEnd{Epoch: log.Epoch, Offset: theirs.Offset}

@@ -141,7 +141,7 @@ func TestRejoinListsAHeadThatTheComparisonCannotCheck(t *testing.T) {
 		from    core.Offset
 	}{
 		"restored, and the source has no shared batch left": {History{Source: takeover("east", VerbSwitchover, 50)}, 5},
-		"a shared batch would show the restore":             {History{Source: takeover("east", VerbSwitchover, 49)}, 50},
+		"a shared batch would show the restore":             {History{Source: takeover("east", VerbFailover, 49)}, 50},
 		"nothing was acknowledged behind the gate":          {History{Source: takeover("east", VerbFailover, 50), Gated: true}, 50},
 		"the source went on following the former writer":    {History{Source: takeover("north", VerbStop, 6), Local: takeover("north", VerbFailover, 0)}, 5},
 		"and has removed no more than this site":            {History{Source: takeover("north", VerbStop, 5), Local: takeover("north", VerbFailover, 0)}, 50},
@@ -162,6 +162,19 @@ func TestRejoinListsARestoredLogThatEndsBeforeTheSourceBegins(t *testing.T) {
 	}
 	if refusal := h.plan("orders", "west").refusal; !strings.Contains(refusal, "offsets 14 to 16") {
 		t.Errorf("refusal %q", refusal)
+	}
+}
+
+// If the source has compacted those offsets, no checksum shows that they now hold other records.
+func TestRejoinListsARestoredLogThatHasGrownToItsFormerEnd(t *testing.T) {
+	for released, want := range map[bool]int{false: 1, true: 0} {
+		h := History{Cluster: "east", Released: released,
+			Source: Takeover{From: "east", Verb: VerbSwitchover, Era: 1, Ends: []MirroredEnd{{2, 22}}, Armed: []bool{true}},
+			Logs:   []partition.View{{IsLeader: true, Epoch: 2, HW: 22, LEO: 22, Epochs: []partition.EpochStart{{Epoch: 1}, {Epoch: 2, Start: 9}}}},
+		}
+		if tails := h.Tails("west"); len(tails) != want || want == 1 && tails[0].From != 9 {
+			t.Errorf("after a release: %t; lists %+v", released, tails)
+		}
 	}
 }
 

@@ -125,4 +125,5 @@ const (
 	writerTakesNoPatterns      = true // V44: each site would follow the other
 	newerFiltersWin            = true // C18: a standby with an older filter would leave out groups that the pair had protected
 	patternsEndAfterNews       = true // V12: a source that has not heard of the failover would open its new topics
+	forgottenHandoverIsRestore = true // C14: a restored log that has grown to its former end would lose its new records unseen
 )
