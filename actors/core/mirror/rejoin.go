@@ -52,6 +52,8 @@ type Takeover struct {
 	Ends []MirroredEnd // by partition
 	// Armed says, by partition, whether the mirror believed that it had every acknowledged record.
 	Armed []bool
+	// Obeyed is set if the former source confirmed a failover.
+	Obeyed bool
 	// OwnStarts has the log start of each partition that was taken over before a rejoin had compared it with the source.
 	OwnStarts map[int]core.Offset
 	// Starts has the present log start of each partition, unless it is 0 or the cluster does not report it.
@@ -150,11 +152,15 @@ func (h *History) lacksHead(index int, tookOver bool) bool {
 	}
 }
 
-// wasRestored reports whether a log that the source has taken over has gone back to a backup since. It is shorter than the
-// source's copy, or this cluster has forgotten that it handed the topic over.
-func (h *History) wasRestored(index int) bool {
-	forgotHandover := h.Source.Verb == VerbSwitchover && !h.Released && forgottenHandoverIsRestore
-	return !h.Gated && (h.Source.end(index).Offset > h.Logs[index].LEO || forgotHandover)
+// wasRestored reports whether a topic that the source has taken over has gone back to a backup since. A log is shorter than
+// the source's copy, or this cluster has forgotten that it waited for the source or yielded to it.
+func (h *History) wasRestored() bool {
+	knew := h.Source.Verb == VerbSwitchover || h.Source.Obeyed || slices.Contains(h.Source.Armed, true)
+	restored := knew && !h.Released && forgottenHandoverIsRestore
+	for i, log := range h.Logs {
+		restored = restored || h.Source.end(i).Offset > log.LEO
+	}
+	return restored && !h.Gated
 }
 
 // Tail is the range [From, To) of a local log that the source does not have.
@@ -208,7 +214,7 @@ const acceptSourceRemedy = "To give up the local records instead, repeat the com
 
 // plan limits each local log to the prefix shared with source, and refuses if the rest may hold acknowledged records.
 func (h *History) plan(name string, source core.ClusterID) rejoinPlan {
-	tookOver, won := h.sourceTookOver(), h.sourceWon()
+	tookOver, won, restored := h.sourceTookOver(), h.sourceWon(), h.wasRestored()
 	plan := rejoinPlan{related: tookOver || h.Local.From == source || h.siblings()}
 	for i, log := range h.Logs {
 		theirs, ours := h.Source.end(i), h.Local.end(i)
@@ -219,7 +225,7 @@ func (h *History) plan(name string, source core.ClusterID) rejoinPlan {
 			shared.Offset = 0
 		case h.lacksHead(i, tookOver):
 			shared.Offset = 0
-		case tookOver && h.wasRestored(i):
+		case tookOver && restored:
 			// What this log has acknowledged in its current epoch differs from the source's records at those offsets.
 			shared = MirroredEnd{Epoch: theirs.Epoch, Offset: min(theirs.Offset, log.EndOfEpoch(log.Epoch-1))}
 		case tookOver && h.Gated && theirs.Epoch == core.NoEpoch && h.Source.armed(i):

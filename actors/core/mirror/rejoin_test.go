@@ -65,7 +65,7 @@ func TestRejoinAsksBeforeCuttingAcknowledgedRecords(t *testing.T) {
 	} {
 		h := History{Cluster: "east", Gated: c.gated,
 			Source: Takeover{From: "east", Verb: VerbFailover, Era: 1, Ends: []MirroredEnd{{1, 10}}, Armed: []bool{c.armed}},
-			Logs:   []partition.View{{IsLeader: true, Epoch: 1, HW: c.hw, LEO: 30, Epochs: []partition.EpochStart{{Epoch: 1}}}},
+			Logs:   []partition.View{{IsLeader: true, Epoch: 2, HW: c.hw, LEO: 30, Epochs: []partition.EpochStart{{Epoch: 1}}}},
 		}
 		plan := h.plan("orders", "west")
 		if !strings.Contains(plan.refusal, c.refusal) || c.refusal == "" && plan.refusal != "" {
@@ -141,7 +141,7 @@ func TestRejoinListsAHeadThatTheComparisonCannotCheck(t *testing.T) {
 		from    core.Offset
 	}{
 		"restored, and the source has no shared batch left": {History{Source: takeover("east", VerbSwitchover, 50)}, 5},
-		"a shared batch would show the restore":             {History{Source: takeover("east", VerbFailover, 49)}, 50},
+		"a shared batch would show the restore":             {History{Source: takeover("east", VerbFailover, 49), Released: true}, 50},
 		"nothing was acknowledged behind the gate":          {History{Source: takeover("east", VerbFailover, 50), Gated: true}, 50},
 		"the source went on following the former writer":    {History{Source: takeover("north", VerbStop, 6), Local: takeover("north", VerbFailover, 0)}, 5},
 		"and has removed no more than this site":            {History{Source: takeover("north", VerbStop, 5), Local: takeover("north", VerbFailover, 0)}, 50},
@@ -167,13 +167,23 @@ func TestRejoinListsARestoredLogThatEndsBeforeTheSourceBegins(t *testing.T) {
 
 // If the source has compacted those offsets, no checksum shows that they now hold other records.
 func TestRejoinListsARestoredLogThatHasGrownToItsFormerEnd(t *testing.T) {
-	for released, want := range map[bool]int{false: 1, true: 0} {
-		h := History{Cluster: "east", Released: released,
-			Source: Takeover{From: "east", Verb: VerbSwitchover, Era: 1, Ends: []MirroredEnd{{2, 22}}, Armed: []bool{true}},
-			Logs:   []partition.View{{IsLeader: true, Epoch: 2, HW: 22, LEO: 22, Epochs: []partition.EpochStart{{Epoch: 1}, {Epoch: 2, Start: 9}}}},
-		}
-		if tails := h.Tails("west"); len(tails) != want || want == 1 && tails[0].From != 9 {
-			t.Errorf("after a release: %t; lists %+v", released, tails)
+	log := partition.View{IsLeader: true, Epoch: 2, HW: 22, LEO: 22, Epochs: []partition.EpochStart{{Epoch: 1}, {Epoch: 2, Start: 9}}}
+	for name, c := range map[string]struct {
+		source           Takeover
+		otherEnd         core.Offset
+		released, listed bool
+	}{
+		"it had handed over":           {source: Takeover{Verb: VerbSwitchover}, listed: true},
+		"it had confirmed a failover":  {source: Takeover{Verb: VerbFailover, Obeyed: true}, listed: true},
+		"it had waited for the mirror": {source: Takeover{Verb: VerbFailover, Armed: []bool{true}}, listed: true},
+		"another partition is shorter": {source: Takeover{Verb: VerbFailover}, otherEnd: 1, listed: true},
+		"it has released the mirror":   {source: Takeover{Verb: VerbFailover, Armed: []bool{true}}, released: true},
+		"the mirror was ASYNC":         {source: Takeover{Verb: VerbFailover}},
+	} {
+		h := History{Cluster: "east", Released: c.released, Source: c.source, Logs: []partition.View{log, {IsLeader: true}}}
+		h.Source.From, h.Source.Era, h.Source.Ends = "east", 1, []MirroredEnd{{2, 22}, {2, c.otherEnd}}
+		if tails := h.Tails("west"); (len(tails) == 1 && tails[0].From == 9) != c.listed || len(tails) > 0 != c.listed {
+			t.Errorf("%s: lists %+v", name, tails)
 		}
 	}
 }

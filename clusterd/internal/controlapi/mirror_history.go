@@ -223,7 +223,7 @@ func takeovers(mirrors []messages.DescribeClusterMirrorsResponseMirror) (map[cor
 				continue
 			}
 			takeover := mirror.Takeover{From: core.ClusterID(wire.Escape(m.SourceClusterId)), Verb: verbs[t.Verb], Era: core.Era(t.Era),
-				OwnStarts: map[int]core.Offset{}, Starts: map[int]core.Offset{}, DivergedAt: map[int]core.Offset{}}
+				Obeyed: mirror.Heard(t.SourceObeys) == mirror.HeardObeyed, OwnStarts: map[int]core.Offset{}, Starts: map[int]core.Offset{}, DivergedAt: map[int]core.Offset{}}
 			for i, p := range t.Partitions {
 				if p.OwnLogStart > 0 {
 					takeover.OwnStarts[i] = core.Offset(p.OwnLogStart)
