@@ -32,6 +32,7 @@ const (
 	doubtedSource
 	missingGroup
 	chosenWriter
+	unwitnessedSettings
 )
 
 var exemptions = [...]struct{ name, sentence string }{
@@ -54,6 +55,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	doubtedSource:       {"changes at a source that may be restored", "Metadata sync may pause until that is resolved."},
 	missingGroup:        {"groups that a source may have lost", "A group that the source lacks counts as deleted only once all SYNC topics are confirmed."},
 	chosenWriter:        {"settings of the site that --writer rejects", "With `--pair --writer`, the chosen site's settings count too."},
+	unwitnessedSettings: {"cleanup after an outage of the witness", "If the standby restarted or the writes moved while the witness was away, a failover before the pair is ready again suspends retention and compaction."},
 }
 
 // excuse counts an exemption if it applies.
@@ -119,6 +121,15 @@ func (m *model) oneListener() bool {
 // witnessed reports whether it promises that no acknowledged record is lost.
 func (m *model) witnessed(s *site) bool {
 	return s.paired() && m.oneListener() && !m.excuse(stopped, m.exempt[stopped] > 0)
+}
+
+// missedSettling reports whether the witness has only just returned, and so cannot show that a standby has its source's settings.
+func (m *model) missedSettling(s *site) bool {
+	w := m.world.witness
+	if !s.paired() || w.awayUntil == 0 || w.awayUntil < m.world.now-m.world.ops.Witness.Timeout-syncTime {
+		return false
+	}
+	return m.excuse(unwitnessedSettings, s.multiNode() || s.proc.began > w.awayFrom || m.rolesChangedAt > w.awayFrom)
 }
 
 // filtersACLs reports whether a site's mirrors copy only some ACLs.

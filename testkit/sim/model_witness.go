@@ -39,7 +39,7 @@ func (m *model) watchFailovers(a *mirrorActor) {
 func (m *model) checkFailover(s *site, patterns mirror.PatternsDescription, stopping mirror.TopicStopping) {
 	m.world.say("model: %s fails over: %s", s.id, stopping.Reason)
 	m.endPromises()
-	m.sites[s.index].automatic = core.IsAutomatic(stopping.Reason) && !m.world.ops.suspended.has(s.partner())
+	m.sites[s.index].automatic = core.IsAutomatic(stopping.Reason) && !m.world.ops.suspended.has(s.partner()) && !m.missedSettling(s)
 	if !m.witnessed(s) {
 		return
 	}

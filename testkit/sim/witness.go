@@ -26,6 +26,8 @@ type witness struct {
 	silent      bool     // a cut link holds requests and responses back, instead of refusing them
 	without     [2]bool  // the site starts without --witness-etcd
 	confirmedAt [2]int64 // when the site sent its newest write that succeeded
+	// The newest time in which neither site could write, and a request failed.
+	awayFrom, awayUntil int64
 
 	backupAt int64
 	restore  func()
@@ -56,13 +58,22 @@ type witnessClient struct {
 func (c witnessClient) Txn(ctx context.Context, txn journal.Txn) (journal.TxnResult, error) {
 	w, sent := c.site.world.witness, c.site.world.now
 	if !w.silent && w.cutUntil[c.site.index] > sent {
+		w.noteFailure(sent)
 		return journal.TxnResult{}, errWitnessRefused
 	}
 	result, err := c.Client.Txn(ctx, txn)
-	if err == nil && result.Succeeded && len(txn.Puts) > 0 {
+	if err != nil {
+		w.noteFailure(c.site.world.now)
+	} else if result.Succeeded && len(txn.Puts) > 0 {
 		w.confirmedAt[c.site.index] = sent
 	}
 	return result, err
+}
+
+func (w *witness) noteFailure(now int64) {
+	if last := max(w.confirmedAt[0], w.confirmedAt[1]); last < now-2*sec {
+		w.awayFrom, w.awayUntil = last, now
+	}
 }
 
 // serviceOpen reports whether a running process of the site accepts connections on the service listener.
