@@ -35,6 +35,7 @@ type disk struct {
 	rolledBack   bool
 	predatesWipe bool
 	replacements byte
+	startedWith  byte // replacements, when its process last started in full
 }
 
 // written is one call of a journal, which becomes durable as a whole or not at all.

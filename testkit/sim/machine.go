@@ -70,6 +70,9 @@ func (m *machine) boot() {
 		if err := p.start(); err != nil {
 			s.world.found("I65", "%s does not start: %v", m.name, err)
 		}
+		for _, d := range m.disks {
+			d.startedWith = d.replacements
+		}
 	})
 }
 

@@ -153,7 +153,7 @@ func (o *operatorRun) restoreNodes(at *site, _ Step) error {
 		return errNoBackup
 	}
 	// A node refuses to start from a disk that it has replaced since, and asks for clusterctl brokers replace.
-	if !slices.EqualFunc(at.volumes, b.replacements, func(d *disk, then byte) bool { return d.replacements == then }) {
+	if !slices.EqualFunc(at.volumes, b.replacements, func(d *disk, then byte) bool { return d.replacements == then && d.startedWith == then }) {
 		return errNoBackup
 	}
 	if o.world.now < b.takenAt+noticeableRollback {
