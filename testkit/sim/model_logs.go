@@ -84,13 +84,20 @@ func (m *model) checkLogsOf(t *modelTopic) {
 		}
 		m.sites[s.index].logsCheckedAt = m.world.now
 		for _, r := range t.records {
-			if has[s.index][r] {
+			if has[s.index][r] && !m.cleanedAtLeader(s, r) {
 				r.held.add(s)
 			} else if r.held.has(s) {
 				m.left(r, s, has)
 			}
 		}
 	}
+}
+
+// cleanedAtLeader reports whether the leader at a former writer has removed a record under its own settings. A follower may
+// keep it for longer, but only the leader's log goes to quarantine.
+func (m *model) cleanedAtLeader(s *site, r *record) bool {
+	return r.stale && r.topic.copies[s.index].role == roleFormer &&
+		!slices.ContainsFunc(m.logOf(s, core.PartitionID{Topic: r.topic.id, Index: r.partition}), func(b batch.Batch) bool { return m.recordIn(b) == r })
 }
 
 // applyPolicies marks the records that the cleanup settings of a writable site allow it to remove.
