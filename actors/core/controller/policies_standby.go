@@ -67,14 +67,19 @@ func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
 	// Each site has a copy of the other's only after a restore. Treated as echoes, both would be removed.
 	mutual := offered.Exists && local.Exists && offered.copiedFrom() == self && local.copiedFrom() == source && mutualCopiesSurvive
 	relayed, isDeny := offered.Exists && len(offered.Path) > 0, offered.Key.Kind == PolicyACL && offered.Key.ACL.Permission != access.Allow
+	revoked := offered.Exists && !local.Exists && !isDeny && ours.hasChangeBeyond(offered.Version) && !offered.Version.hasChangeBeyond(ours)
 	switch {
 	case mutual && ours[source] > offered.Version[source]:
 		return localNewer
 	case mutual && offered.Version[self] > ours[self]:
 		return sourceNewer
-	case relayed && !local.Exists && !isDeny && ours.hasChangeBeyond(offered.Version) && !offered.Version.hasChangeBeyond(ours):
+	case relayed && revoked:
 		return localNewer // a third site has yet to hear of the deletion
 	case !p.command.Standby && !p.command.Writer:
+		// While each site mirrors the other, a restored one must not bring back what this site has deleted.
+		if revoked && local.copiedFrom() != source && ours[self] > offered.Version[self] && revokedStaysRevoked {
+			return localNewer
+		}
 		return byOrigin
 	case p.command.Writer && p.shared(offered, local) && ours.hasChangeBeyond(offered.Version) && writerKeepsItsPolicies:
 		return localNewer

@@ -105,6 +105,19 @@ func TestWriterWithPatternsKeepsItsDeletion(t *testing.T) {
 	east.wantAppAfterFollowing(west, 0, "")
 }
 
+func TestRestoredSiteBringsNoDeletedEntryBackWhileBothMirror(t *testing.T) {
+	east, west := sharingApp(t)
+	restoreEast := east.backup()
+	west.setApp(SiteWriter, 0)
+	east.wantAppAfterFollowing(west, 0, "")
+	west.wantAppAfterFollowing(east, 0, "")
+	restoreEast()
+	if west.do(west.listingOf(east, PolicyCredential)); west.s.policy(appUser).Exists {
+		t.Fatal("the password from the backup came back")
+	}
+	east.wantAppAfterFollowing(west, 0, "")
+}
+
 func TestWriterWithPatternsKeepsTheACLsThatAWipedSiteLacks(t *testing.T) {
 	east, west := site(t, "east"), site(t, "west")
 	allow := access.Binding{Pattern: access.Pattern{Type: access.Topic, Name: "orders", Kind: access.Literal}, Principal: "User:shop", Host: "*", Operation: access.Write, Permission: access.Allow}
