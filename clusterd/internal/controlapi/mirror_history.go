@@ -296,5 +296,10 @@ func waitsFor(img *image.Image, id core.TopicID, cluster core.ClusterID) (gated,
 		return true, false
 	}
 	sync := img.Sync[id]
+	for _, g := range sync.Gates {
+		if isCluster(g.Key) && !slices.Contains(sync.Released, g.Key) {
+			return true, false // the release of an earlier mirror of that cluster no longer matters
+		}
+	}
 	return slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return isCluster(g.Key) }), slices.ContainsFunc(sync.Released, isCluster)
 }

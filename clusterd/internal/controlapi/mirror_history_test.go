@@ -21,3 +21,14 @@ func TestClosedTopicHasAcknowledgedNothingAlone(t *testing.T) { // V43
 		}
 	}
 }
+
+func TestReleaseOfAnEarlierMirrorDoesNotCountBehindAnotherGate(t *testing.T) {
+	id, current := core.TopicID{1}, core.MirrorKey{Cluster: "west", Mirror: "dr"}
+	for name, want := range map[core.MirrorName]bool{"dr": true, "dr-failback": false} {
+		img := image.Empty()
+		img.Sync[id] = image.Registrations{Gates: []image.Gate{{Key: current}}, Released: []core.MirrorKey{{Cluster: "west", Mirror: name}}}
+		if gated, released := waitsFor(img, id, "west"); !gated || released != want {
+			t.Errorf("after a release of %s: gated %t, released %t", name, gated, released)
+		}
+	}
+}
