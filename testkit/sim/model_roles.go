@@ -112,6 +112,7 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 		}
 		m.moved(t, source, s, took.Verb)
 	}
+	followedSince := c.since
 	m.setRole(t, s, roleWriter, nil)
 	c.tookOver = took.Verb != mirror.VerbStop
 	m.sites[s.index].automatic = m.sites[s.index].automatic && took.Verb == mirror.VerbFailover
@@ -126,6 +127,9 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 	// With a witness cleanup goes on after a failover, which may undo a change that the source has not acknowledged.
 	undecided := t.copies[source.index].changing || t.copies[source.index].adopts && s.paired() && source.paired() ||
 		took.Verb == mirror.VerbStop && slices.ContainsFunc(c.policies, func(p policy) bool { return p.until != 0 }) // changed after the final read
+	// A source that has become a copy meanwhile may still pass on the settings that were chosen while it was the writer.
+	relays := t.copies[source.index].role == roleCopy && t.copies[source.index].since > followedSince
+	undecided = undecided || took.Verb == mirror.VerbStop && relays
 	c.adopts = c.adopts || len(c.policies) == 0 || undecided // no writer has chosen settings, or either of its settings may have arrived
 	c.policies = append(slices.Clone(t.copies[source.index].replaced), c.policies...)
 	// A site that was restored can repeat an old takeover, which does not outrank what the source has done since.
