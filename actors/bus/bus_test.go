@@ -56,10 +56,10 @@ func TestFloorsAreRepeatedWhileAcksWait(t *testing.T) {
 	w.await("the newest", func() bool { return w.newest[id(1)].Floor == 101 })
 }
 
-func TestIdleFloorsAreRepeatedAtAPace(t *testing.T) {
+func TestFloorsAreRepeatedEveryThirdOfALease(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	_, dst := w.pair(1200 * time.Millisecond)
+	_, dst := w.pair(600 * time.Millisecond)
 	dst.PublishFloor(id(1), floorAt(1, 100))
 	w.await("the first", func() bool { return len(w.floors) >= 1 })
 	begin := time.Now()
@@ -67,7 +67,7 @@ func TestIdleFloorsAreRepeatedAtAPace(t *testing.T) {
 	// One more may be due to the link that has just come up.
 	w.await("three repeats", func() bool { return len(w.floors) >= 4 })
 	if d := time.Since(begin); d < 450*time.Millisecond {
-		t.Errorf("three repeats in %v: every sixth of a 1200 ms lease takes longer", d)
+		t.Errorf("three repeats in %v: every third of a 600 ms lease takes longer", d)
 	}
 }
 

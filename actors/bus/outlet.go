@@ -57,9 +57,6 @@ const (
 	floorsPerMessage = 4096
 	// sweepsPerLease is how often idle partitions are checked for an overdue repeat. In between, only those that changed are visited.
 	sweepsPerLease = 10
-	// fewFloors is how many idle floors cost so little that they are repeated twice as often. At the usual pace, two
-	// messages that are lost in a row leave the source without a report for a whole lease.
-	fewFloors = partitionsPerSweep
 )
 
 func newOutlet(b *Bus, name core.MirrorName) *outlet {
@@ -205,12 +202,8 @@ func (o *outlet) markRepeats(now int64) {
 		return
 	}
 	o.lastSweep = now
-	interval := lease / 3
-	if len(o.floors) <= fewFloors {
-		interval /= 2
-	}
 	o.idle.sweep(o.floors, func(id core.PartitionID, e *sentFloor) {
-		if time.Duration(now-e.sent) >= interval {
+		if time.Duration(now-e.sent) >= lease/3 {
 			o.dirty[id] = true
 		}
 	})

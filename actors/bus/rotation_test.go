@@ -1,7 +1,6 @@
 package bus
 
 import (
-	"log/slog"
 	"testing"
 	"time"
 
@@ -33,18 +32,5 @@ func TestFloorsAreRepeatedWithinTheMirrorsOwnLease(t *testing.T) {
 	clear(o.dirty)
 	if o.markRepeats(floor.RepeatNs); !o.dirty[id(1)] {
 		t.Fatal("the floor is not due after a third of the mirror's lease")
-	}
-}
-
-func TestFewIdleFloorsAreRepeatedTwiceAsOften(t *testing.T) {
-	for partitions, want := range map[int32]int{fewFloors: fewFloors, fewFloors + 1: 0} {
-		o := newOutlet(&Bus{options: Options{Lease: 6 * time.Second, Log: slog.Default()}}, "dr")
-		for i := range partitions {
-			o.put(core.PartitionID{Index: i}, floorAt(1, 100))
-		}
-		clear(o.dirty)
-		if o.markRepeats(int64(time.Second)); len(o.dirty) != want {
-			t.Errorf("%d of %d floors are due after a sixth of the lease", len(o.dirty), partitions)
-		}
 	}
 }
