@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/audit"
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
+	"lockstep/actors/core/highwater"
 	"lockstep/clusterd/front"
 	"lockstep/clusterd/internal/evidence"
 	"lockstep/journal/volume"
@@ -60,13 +61,19 @@ func (d *Daemon) recordRequest(req kmsg.Request, from front.Client) func(kmsg.Re
 func (d *Daemon) mirrorsHeard() map[core.MirrorKey]int64 {
 	heard, now := map[core.MirrorKey]int64{}, d.cluster.Now()
 	lease := time.Duration(d.cluster.Registrations().Lease) * time.Millisecond
+	contacts := map[core.MirrorKey]highwater.Contact{}
 	for _, b := range d.cluster.Brokers() {
 		for _, r := range b.Replicas() {
 			for _, g := range r.Gates().Gates {
-				if at := g.HeardAt(lease); at > 0 {
-					heard[g.Key] = max(heard[g.Key], now.Wall-time.Duration(now.Mono-at).Milliseconds())
-				}
+				contact := contacts[g.Key]
+				contact.Add(g)
+				contacts[g.Key] = contact
 			}
+		}
+	}
+	for key, contact := range contacts {
+		if at := contact.HeardAt(lease); at > 0 {
+			heard[key] = now.Wall - time.Duration(now.Mono-at).Milliseconds()
 		}
 	}
 	return heard

@@ -1,6 +1,9 @@
 package highwater
 
 import (
+	"cmp"
+	"math"
+	"slices"
 	"time"
 
 	"lockstep/actors/core"
@@ -14,16 +17,41 @@ func (g GateState) Stalled(now core.Now) bool {
 	return g.HoldsSince != 0 && time.Duration(now.Mono-g.HoldsSince) >= StallAfter
 }
 
-// MayBeDelayed reports whether the last report ended a silence longer than the lease. A link that returns first delivers
-// old reports, so it may describe the mirror as it was before the silence.
-func (g GateState) MayBeDelayed(lease time.Duration) bool {
-	return g.Silence > lease.Nanoseconds() && reportAfterSilenceIsOld
+// Contact is what the gates of several partitions have heard from one mirror. Idle partitions report in turns, so the
+// silence of a single one means nothing. The zero value has heard nothing.
+type Contact struct{ reports []report }
+
+type report struct{ at, silence int64 }
+
+// Add takes the last report of a gate.
+func (c *Contact) Add(g GateState) {
+	if g.LastReport != 0 {
+		c.reports = append(c.reports, report{g.LastReport, g.Silence})
+	}
 }
 
-// HeardAt is LastReport, or the start of the silence if that report may be delayed.
-func (g GateState) HeardAt(lease time.Duration) int64 {
-	if g.MayBeDelayed(lease) {
-		return g.LastReport - g.Silence
+// Last returns when the newest report arrived, or 0, and for how long none had before it and those that came with it.
+func (c *Contact) Last() (at, silence int64) {
+	if len(c.reports) == 0 {
+		return 0, 0
 	}
-	return g.LastReport
+	at, silence = slices.MaxFunc(c.reports, func(a, b report) int { return cmp.Compare(a.at, b.at) }).at, math.MaxInt64
+	for _, r := range c.reports {
+		if age := at - r.at; age > burstNs {
+			silence = min(silence, age)
+		} else {
+			silence = min(silence, age+r.silence)
+		}
+	}
+	return at, silence
+}
+
+// HeardAt is the time of the last report. If that ended a silence longer than the lease, it is the start of the silence:
+// a link that returns first delivers old reports, which describe the mirror as it was before.
+func (c *Contact) HeardAt(lease time.Duration) int64 {
+	at, silence := c.Last()
+	if silence > lease.Nanoseconds() && reportAfterSilenceIsOld {
+		return at - silence
+	}
+	return at
 }

@@ -34,10 +34,24 @@ func TestSilenceLastsUntilAReportArrivesApartFromTheHeldOnes(t *testing.T) {
 }
 
 func TestReportAfterALongSilenceCountsFromItsStart(t *testing.T) { // C4
-	for silence, want := range map[time.Duration]time.Duration{time.Second: time.Hour, time.Minute: 59 * time.Minute} {
-		g := GateState{LastReport: int64(time.Hour), Silence: int64(silence)}
-		if got := time.Duration(g.HeardAt(10 * time.Second)); got != want {
-			t.Errorf("after a silence of %s: heard at %s, want %s", silence, got, want)
+	const second = int64(time.Second)
+	for name, c := range map[string]struct {
+		gates []GateState
+		heard int64
+	}{
+		"no report":               {[]GateState{{}}, 0},
+		"a short silence":         {[]GateState{{LastReport: 100 * second, Silence: 10 * second}}, 100 * second},
+		"a long silence":          {[]GateState{{LastReport: 100 * second, Silence: 11 * second}}, 89 * second},
+		"all arrive together":     {[]GateState{{LastReport: 100 * second, Silence: 60 * second}, {LastReport: 100*second - burstNs, Silence: 40*second - burstNs}}, 60 * second},
+		"one arrives after a gap": {[]GateState{{LastReport: 100 * second, Silence: 60 * second}, {LastReport: 70 * second, Silence: second}}, 70 * second},
+		"they report in turns":    {[]GateState{{LastReport: 100 * second, Silence: 60 * second}, {LastReport: 97 * second, Silence: 60 * second}}, 100 * second},
+	} {
+		var contact Contact
+		for _, g := range c.gates {
+			contact.Add(g)
+		}
+		if got := contact.HeardAt(10 * time.Second); got != c.heard {
+			t.Errorf("%s: heard at %d ns, want %d", name, got, c.heard)
 		}
 	}
 }

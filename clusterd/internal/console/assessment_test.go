@@ -73,6 +73,13 @@ func TestVerdictAtTheSource(t *testing.T) {
 		{"BLOCKED mirror-holds-acks", func() { gate.UnderMin = true }},
 		{"BLOCKED mirror-holds-acks", func() { gate.DiskFull = true }},
 		{"UNKNOWN unreported", func() { gate.Silence = int64(time.Minute) }},
+		{"PROTECTED", func() { // idle partitions report in turns
+			gate.Silence = int64(time.Minute)
+			other := f.partitions[orders][0]
+			other.gates.Gates = []highwater.GateState{*gate}
+			other.gates.Gates[0].LastReport -= int64(3 * time.Second)
+			f.partitions[orders] = append(f.partitions[orders], other)
+		}},
 		{"BLOCKED destination-silent", func() { gate.LastReport = 1 }},
 		{"BLOCKED destination-silent", func() { gate.LastReport = -1 }},
 		{"BLOCKED destination-silent", func() {

@@ -72,7 +72,7 @@ func (a *assessment) gatedLeg(t *topic, r registration.Registration, mirrorSilen
 			l.condition, l.reason = c, reason
 		}
 	}
-	var lastReport int64
+	var contact highwater.Contact
 	waiting := false
 	for i, p := range a.partitions[t.id] {
 		at := slices.IndexFunc(p.gates.Gates, func(g highwater.GateState) bool { return g.Key == r.Key && g.Epoch == r.Epoch })
@@ -83,7 +83,8 @@ func (a *assessment) gatedLeg(t *topic, r registration.Registration, mirrorSilen
 		}
 		g := p.gates.Gates[at]
 		waiting = waiting || p.waitsFor(g)
-		lastReport, l.lag = max(lastReport, g.LastReport), addLag(l.lag, gateLag(p.gates.HW, g))
+		contact.Add(g)
+		l.lag = addLag(l.lag, gateLag(p.gates.HW, g))
 		switch {
 		case g.DiskFull:
 			worsen(holdsAcks, "the destination has a full disk")
@@ -95,12 +96,11 @@ func (a *assessment) gatedLeg(t *topic, r registration.Registration, mirrorSilen
 			worsen(unreported, fmt.Sprintf("no report for partition %d", i))
 		case !g.Armed || g.Floor < p.gates.HW: // it lacks records that were committed before it registered
 			worsen(arming, fmt.Sprintf("partition %d lacks older records", i))
-		case g.MayBeDelayed(a.lease):
-			worsen(unreported, fmt.Sprintf("the last report for partition %d came after %d s without one, and may have been delayed", i, g.Silence/1e9))
 		case g.Plain || g.Unsynced: // the destination implements only the draft KIP, or a site runs with --durability os
 			worsen(unproven, "")
 		}
 	}
+	lastReport, silence := contact.Last()
 	l.contactAgeMs = a.ageMs(lastReport)
 	switch lease := a.lease.Milliseconds(); {
 	case mirrorSilentMs < 0:
@@ -109,6 +109,8 @@ func (a *assessment) gatedLeg(t *topic, r registration.Registration, mirrorSilen
 		l.condition, l.reason = destinationSilent, fmt.Sprintf("no contact for %d s", mirrorSilentMs/1000)
 	case l.contactAgeMs > lease:
 		worsen(unreported, fmt.Sprintf("no report for %d s", l.contactAgeMs/1000))
+	case contact.HeardAt(a.lease) != lastReport:
+		worsen(unreported, fmt.Sprintf("the last report came after %d s without one, and may have been delayed", silence/1e9))
 	}
 	return l
 }

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
+	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/registration"
 	"lockstep/clusterd/internal/outage"
@@ -19,6 +20,7 @@ import (
 func (h *Handlers) describeSources(d registration.Description) []messages.DescribeClusterMirrorsResponseSourceTopic {
 	now := h.Cluster.Now().Mono
 	gates, principals := h.gatesByMirror(), h.Cluster.Registrations().Principals
+	lease := time.Duration(h.Cluster.Registrations().Lease) * time.Millisecond
 	rows := map[core.TopicID]*messages.DescribeClusterMirrorsResponseSourceTopic{}
 	row := func(id core.TopicID, name string) *messages.DescribeClusterMirrorsResponseSourceTopic {
 		if rows[id] == nil {
@@ -41,7 +43,7 @@ func (h *Handlers) describeSources(d registration.Description) []messages.Descri
 			out.LeaveMs = max(0, r.LeaveBy-now) / 1e6
 		}
 		if g, gated := gates[registration.LedgerKey{Mirror: r.Key, Topic: r.Topic}]; gated && (r.Registered || r.Leaving) {
-			out.SilentMs, out.HoldsMs = since(now, g.heard), since(now, g.holds)
+			out.SilentMs, out.HoldsMs = since(now, g.contact.HeardAt(lease)), since(now, g.holds)
 			if out.HoldsMs >= 0 && outage.Of(h.Cluster.Newest(), r.Topic).Reason != "" {
 				out.HoldsMs = -1 // tools would advise a release, which does not help while this cluster cannot commit
 			}
@@ -102,13 +104,13 @@ func (call *Call) sourcesFor(all []messages.DescribeClusterMirrorsResponseSource
 
 // gateAge is what the leaders of a topic know of one mirror, over all its partitions.
 type gateAge struct {
-	heard int64 // mono ns of the newest report that any leader accepted; 0: none
-	holds int64 // mono ns since when the mirror holds some partition; 0: it holds none
+	contact highwater.Contact
+	holds   int64 // mono ns since when the mirror holds some partition; 0: it holds none
 }
 
 func (h *Handlers) gatesByMirror() map[registration.LedgerKey]gateAge {
 	ages := map[registration.LedgerKey]gateAge{}
-	img, lease := h.Cluster.Newest(), time.Duration(h.Cluster.Registrations().Lease)*time.Millisecond
+	img := h.Cluster.Newest()
 	for id, t := range img.Topics {
 		if len(img.Sync[id].Gates) == 0 {
 			continue
@@ -121,9 +123,7 @@ func (h *Handlers) gatesByMirror() map[registration.LedgerKey]gateAge {
 			for _, g := range leader.Gates.Gates {
 				k := registration.LedgerKey{Mirror: g.Key, Topic: id}
 				age := ages[k]
-				if at := g.HeardAt(lease); at != 0 && (age.heard == 0 || at > age.heard) {
-					age.heard = at
-				}
+				age.contact.Add(g)
 				if g.HoldsSince != 0 && (age.holds == 0 || g.HoldsSince < age.holds) {
 					age.holds = g.HoldsSince
 				}
