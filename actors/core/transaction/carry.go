@@ -125,6 +125,14 @@ func (t *turn) splitBy(c AddPartitions) bool {
 	return false
 }
 
+// movesInPart reports whether some topics of the transaction are being handed over and others are not. The other cluster
+// aborts its part, so a commit of the rest would show half of the transaction.
+func (r *TransactionRecord) movesInPart(classes TopicClasses) bool {
+	topics, known := classes.(handovers)
+	moves := func(p PartitionRecord) bool { return topics.HandsOver(p.Topic) }
+	return known && slices.ContainsFunc(r.Partitions, moves) && slices.ContainsFunc(r.Partitions, func(p PartitionRecord) bool { return !moves(p) })
+}
+
 // noted completes a successful answer for the writer of begin records.
 func (t *turn) noted(c AddPartitions, a PartitionsAnswered) PartitionsAnswered {
 	r := t.record

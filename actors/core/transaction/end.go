@@ -55,6 +55,8 @@ func (t *turn) endTxn(c EndTxn) {
 		return c.Commit && phase == commit || !c.Commit && phase == abort
 	}
 	switch {
+	case phase == Ongoing && c.Commit && r.movesInPart(c.Topics) && noCommitBesideMovedPart:
+		refuse(perr.NotCoordinator, movedText)
 	case phase == Ongoing:
 		t.decided(c)
 	case phase.prepared():

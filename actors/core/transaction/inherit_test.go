@@ -146,6 +146,18 @@ func TestTransactionStartsNoPartitionBesideOneThatHasMoved(t *testing.T) {
 	}
 }
 
+func TestTransactionCommitsNoPartBesideOneThatHasMoved(t *testing.T) {
+	for moved, commits := range map[core.TopicID]bool{part(1, 0).Topic: false, part(9, 0).Topic: true} {
+		w := newWorld(t)
+		w.inherit(logOf(1, partition.Undecided), logOf(2, partition.Undecided))
+		ref := w.next()
+		w.do(EndTxn{Ref: ref, ID: sink.id, ProducerID: sink.pid, Epoch: sink.epoch, Commit: true, Topics: handingOver{allBut(part(9, 0).Topic), moved}})
+		if code := w.code(ref); len(w.markers) > 0 != commits || (code == perr.NotCoordinator) == commits {
+			t.Errorf("topic %v moves: got %v and the markers %+v", moved, code, w.markers)
+		}
+	}
+}
+
 func TestPartitionThatMovesLaterGetsTheSameOutcome(t *testing.T) {
 	w := newWorld(t)
 	w.inherit(logOf(1, partition.Undecided))

@@ -20,6 +20,7 @@ const (
 	partialCopyAborts        = true // X22: a destination does not commit the part of a transaction that it has
 	splitByHandoverAborts    = true // X22: nor the part that a switchover of some topics brings
 	noWritesBesideMovedPart  = true // X22: the source starts no partition in a transaction that another site may commit without it
+	noCommitBesideMovedPart  = true // X22: the topics that stay would show a transaction that the other site has aborted
 	fenceSurvivesMove        = true // X23: a producer that was replaced at another site gets no new epoch here
 	newerProducerReplacesOwn = true // X23: nor does one of this site that was replaced while the topics were away
 	numbersFollowInherited   = true // X23: the order of an id's producers does not depend on the clocks of two sites
