@@ -126,7 +126,11 @@ func (m *model) followCoverage() {
 			// A site can be PROTECTED in another writer's history, which never gets the transaction.
 			caughtUp := func(name string) bool {
 				t := m.topicAt(s, name)
-				return t != nil && m.steady(t, s) && m.covers(t, s) && t.root(s) == t.root(x.site)
+				if t == nil || !m.steady(t, s) || !m.covers(t, s) {
+					return false
+				}
+				root := t.root(s)
+				return root == t.root(x.site) && (root == nil || root == s || !x.exposed.has(root))
 			}
 			if x.exposed.has(s) && x.endedAt != 0 && x.endedAt < m.world.now-syncTime && caughtUp(outputTopics[0]) && caughtUp(outputTopics[1]) {
 				x.exposed.remove(s)
