@@ -106,13 +106,16 @@ func (m *model) change(f *fact, at *site, next version, send func() error) error
 		m.followFacts()
 		return err
 	}
-	i := len(f.versions)
+	i, sentAt := len(f.versions), m.world.now
 	next.site = at
 	f.versions = append(f.versions, next)
 	if err := send(); err != nil {
 		return err
 	}
-	m.acknowledge(f, i, at)
+	// The response can arrive just after the site has gone back to a backup.
+	if m.sites[at.index].damagedAt <= sentAt {
+		m.acknowledge(f, i, at)
+	}
 	return nil
 }
 
