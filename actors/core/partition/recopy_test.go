@@ -105,6 +105,16 @@ func TestMirrorThatOnlySkippedFollowsARestoredSourceBack(t *testing.T) {
 	}
 }
 
+func TestMirrorThatOnlySkippedFollowsAnAcceptedLossBack(t *testing.T) { // R11
+	b := mirrored(t, 7).restarted().do(Lead{Epoch: 101, Role: Mirroring, Session: 2, Replicas: []core.ReplicaID{1}})
+	adopt := AdoptSource{Session: 2, SourceEpoch: 8, EndEpoch: core.NoEpoch, SourceStart: 11, Stated: true, LastUnclean: core.NoEpoch}
+	b.do(adopt).do(Quarantined{Session: 2, To: 1})
+	adopt.SourceEpoch, adopt.SourceStart, adopt.LastUnclean = 9, 7, 9
+	if a := b.do(adopt).answer(); a.Outcome != MirrorOK || a.LEO != 7 {
+		t.Errorf("got %+v, want to fetch from 7", a)
+	}
+}
+
 func TestClaimedMirrorThatOnlySkippedDivergesFromARestoredSource(t *testing.T) { // R11
 	b := mirrored(t, 7).restarted().do(Lead{Epoch: 101, Role: Mirroring, Session: 2, Replicas: []core.ReplicaID{1}})
 	adopt := AdoptSource{Session: 2, SourceEpoch: 8, EndEpoch: core.NoEpoch, SourceStart: 11, Stated: true, LastUnclean: core.NoEpoch}
