@@ -155,7 +155,8 @@ func (h *History) lacksHead(index int, tookOver bool) bool {
 // wasRestored reports whether a topic that the source has taken over has gone back to a backup since. A log is shorter than
 // the source's copy, or this cluster has forgotten that it waited for the source or yielded to it.
 func (h *History) wasRestored() bool {
-	knew := h.Source.Verb == VerbSwitchover || h.Source.Obeyed || slices.Contains(h.Source.Armed, true)
+	gateStayed := h.Source.Verb == VerbFailover && slices.Contains(h.Source.Armed, true) // a stop removes it
+	knew := h.Source.Verb == VerbSwitchover || h.Source.Obeyed || gateStayed
 	restored := knew && !h.Released && forgottenHandoverIsRestore
 	for i, log := range h.Logs {
 		restored = restored || h.Source.end(i).Offset > log.LEO

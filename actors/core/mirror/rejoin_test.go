@@ -178,6 +178,7 @@ func TestRejoinListsARestoredLogThatHasGrownToItsFormerEnd(t *testing.T) {
 		"it had waited for the mirror": {source: Takeover{Verb: VerbFailover, Armed: []bool{true}}, listed: true},
 		"another partition is shorter": {source: Takeover{Verb: VerbFailover}, otherEnd: 1, listed: true},
 		"it has released the mirror":   {source: Takeover{Verb: VerbFailover, Armed: []bool{true}}, released: true},
+		"the mirror was stopped":       {source: Takeover{Verb: VerbStop, Armed: []bool{true}}},
 		"the mirror was ASYNC":         {source: Takeover{Verb: VerbFailover}},
 	} {
 		h := History{Cluster: "east", Released: c.released, Source: c.source, Logs: []partition.View{log, {IsLeader: true}}}
