@@ -55,7 +55,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	doubtedSource:       {"changes at a source that may be restored", "Metadata sync may pause until that is resolved."},
 	missingGroup:        {"groups that a source may have lost", "A group that the source lacks counts as deleted only once all SYNC topics are confirmed."},
 	chosenWriter:        {"settings of the site that --writer rejects", "With `--pair --writer`, the chosen site's settings count too."},
-	unwitnessedSettings: {"cleanup after an outage of the witness", "If the standby restarted or the writes moved while the witness was away, a failover before the pair is ready again suspends retention and compaction."},
+	unwitnessedSettings: {"cleanup after an outage of the witness", "If the standby restarted while the witness was unreachable, a failover before the pair is ready again suspends retention and compaction."},
 }
 
 // excuse counts an exemption if it applies.
@@ -129,7 +129,7 @@ func (m *model) missedSettling(s *site) bool {
 	if !s.paired() || w.awayUntil == 0 || w.awayUntil < m.world.now-m.world.ops.Witness.Timeout-syncTime {
 		return false
 	}
-	return m.excuse(unwitnessedSettings, s.multiNode() || s.proc.began > w.awayFrom || m.rolesChangedAt > w.awayFrom)
+	return m.excuse(unwitnessedSettings, s.multiNode() || s.proc.began > w.awayFrom)
 }
 
 // filtersACLs reports whether a site's mirrors copy only some ACLs.
