@@ -27,7 +27,7 @@ func (o *oracle) floorStated(r *replica, e highwater.PublishFloor) {
 	// A source that moves answers without its incarnation for a moment, and the epoch is adopted again without it.
 	same := r.truth.statedE == e.SourceEpoch && r.truth.statedI == e.SourceIncarnation
 	// A deposed leader that repeats its floor says no more than a delayed report. Its successor may be copying the log again.
-	// The same goes for an HW actor whose mailbox has the news that its own partition does.
+	// The same goes for an HW actor that has not been told yet that its partition was truncated to be copied again.
 	if len(isr) > 0 && same && e.Floor == r.truth.stated {
 		unaware := r.partition.state != nil && r.highwater.state != nil && partition.Describe(r.partition.state).Recopying &&
 			partition.Describe(r.partition.state).LEO < highwater.Describe(r.highwater.state).LEO
