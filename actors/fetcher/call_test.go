@@ -42,6 +42,9 @@ func TestACallThatReachedNobodySaysSo(t *testing.T) {
 func TestCallGoesPastABrokerWithoutAController(t *testing.T) { // C8
 	for _, second := range []perr.Code{perr.None, perr.NotController} {
 		isolated, other := newRig(t, 1, nil), newRig(t, 1, nil)
+		if other.peer.addr() < isolated.peer.addr() {
+			isolated, other = other, isolated // the brokers are asked in the order of their addresses
+		}
 		isolated.peer.change(func() { isolated.peer.registerCode = perr.NotController })
 		other.peer.change(func() { other.peer.registerCode = second })
 		config := map[string]string{"bootstrap.servers": isolated.peer.ln.Addr().String() + "," + other.peer.ln.Addr().String()}
