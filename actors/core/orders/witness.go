@@ -83,6 +83,8 @@ type WitnessClaim struct {
 	FollowedFirst bool `json:"followedFirst,omitempty"`
 	// Settled is set if a source's standby has confirmed all that the source acknowledged alone, and admin changes wait for it (V41).
 	Settled bool `json:"settled,omitempty"`
+	// Settling is set if a source is alone only because that confirmation is missing: every topic waits for the standby again.
+	Settling bool `json:"settling,omitempty"`
 	// SettledBefore is set if a source would be settled but for a restart of its standby.
 	SettledBefore bool `json:"settledBefore,omitempty"`
 	// Patterns is the digest of the mirror's patterns as the site knows them.

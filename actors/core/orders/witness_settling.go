@@ -63,7 +63,8 @@ func (s *WitnessSettling) Settle(own WitnessEntry, next *WitnessEntry, f Settlin
 		return false
 	}
 	if s.owed && !f.KeepsClaim && aloneUntilConfirmed {
-		claim.Alone, claim.Problem = true, "the standby has not confirmed that it has caught up with the topics and admin changes: if this lasts, see --describe there"
+		claim.Alone, claim.Settling = true, true
+		claim.Problem = "the standby has not confirmed that it has caught up with the topics and admin changes: if this lasts, see --describe there"
 	}
 	ask, s.Asking = !s.Asking, true
 	return ask

@@ -344,7 +344,7 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 		}
 		if refusal == "" {
 			entry.Source.Alone, entry.Source.Problem = true, "the mirror was released: "+consent.Reason
-			entry.Source.AloneFirst = true
+			entry.Source.AloneFirst, entry.Source.Settling = true, false
 		}
 	default:
 		refusal = view.RefuseFailover(consent.Automatic, b.mirror.Patterns)

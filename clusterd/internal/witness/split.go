@@ -114,7 +114,9 @@ func (l *loop) resolveSplit(own, peer orders.WitnessEntry, timeout time.Duration
 
 // mayFinishSwitchover waits until the source has no topic that is not SYNC here, because that one would stay behind.
 func (l *loop) mayFinishSwitchover(own, peer orders.WitnessEntry, timeout time.Duration) bool {
-	inSync := own.Destination.Problem == "" && !peer.Source.Alone && peer.Source.Patterns == own.Destination.Patterns
+	// The standby confirms nothing while its moved topics wait for the others, and a switchover reads the metadata itself.
+	gated := !peer.Source.Alone || peer.Source.Settling && finishWhileSettling
+	inSync := own.Destination.Problem == "" && gated && peer.Source.Patterns == own.Destination.Patterns
 	alive := l.series.Saw(peer) && l.env.Since(l.peerSeen) <= staleAfter(timeout) && own.Fitness.Unfit == ""
 	// If the source has begun to mirror this site, an operator is bringing the topics back there.
 	undisturbed := !own.Destination.Handover && !peer.Destination.Follows() && l.suspendedUntil(own.Fitness, peer.Fitness).IsZero()

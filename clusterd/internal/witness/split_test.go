@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
 	"lockstep/journal/memory"
@@ -47,6 +48,20 @@ func TestStandbyRepeatsAnInterruptedSwitchover(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestStandbyFinishesASwitchoverThatItsSourceHasReleased(t *testing.T) { // V24
+	var settling orders.WitnessSettling
+	l := newLoop(New(Options{Site: &site{}}).newTerm(t.Context()))
+	for _, released := range []bool{true, false} {
+		source := orders.WitnessEntry{WitnessBeat: orders.WitnessBeat{Run: "east"}, Source: orders.WitnessClaim{Alone: released, Handover: true}}
+		source.Destination.Alone = true
+		settling.Settle(orders.WitnessEntry{}, &source, orders.SettlingFacts{HasSyncPattern: true, HoldsChanges: true})
+		l.peerSeen, l.series.Confirmed = l.env.Now(), 1
+		if may := l.mayFinishSwitchover(orders.WitnessEntry{}, source, time.Hour); may == released || !source.Source.Alone {
+			t.Errorf("the source says %+v, and the standby may finish: %t", source.Source, may)
+		}
+	}
 }
 
 func TestSourceIsNotReadyFromTheMomentThatItHandsOver(t *testing.T) {
