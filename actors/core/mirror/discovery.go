@@ -54,7 +54,7 @@ func (s *State) decideObserve(now core.Now, c ObserveSource) (out outcome) {
 			st.Type = Type(action)
 			s.start(now, st, true, &out)
 			out.Events = append(out.Events, TopicDiscovered{Topic: st.Source.ID, Discovered: true})
-		case st.Local.ID != st.Source.ID || before.skips(st.Source.ID) && st.Local.State != image.MirrorMirroring: // another mirror's copy is no gap
+		case st.Local.ID != st.Source.ID || before.skips(st.Source.ID) && !st.isCopied():
 			next.Skipped = append(next.Skipped, SkippedTopic{Topic: st.Source.ID, Name: st.Source.Name})
 		}
 	}
@@ -86,7 +86,7 @@ func (s *State) decidePatternReport(now core.Now, c ReportPatterns) (out outcome
 		case core.IsOldCopy(st.Source.Name): // an older source does not know that patterns skip such names
 		case s.keepsClosed(st.Source.ID), t == nil && (!st.Local.Exists || s.willYieldName(st.Local)), t != nil && (t.registers() || t.deleted() && !t.movedAside()):
 			continue
-		case t == nil && !next.skips(st.Source.ID):
+		case t == nil && !next.skips(st.Source.ID) && !st.isCopied():
 			next.Skipped = append(slices.Clip(next.Skipped), SkippedTopic{Topic: st.Source.ID, Name: st.Source.Name})
 		}
 		declined = append(declined, st.Source.ID)
@@ -98,6 +98,11 @@ func (s *State) decidePatternReport(now core.Now, c ReportPatterns) (out outcome
 		out.Late = append(out.Late, watch)
 	}
 	return out
+}
+
+// isCopied reports whether some mirror of this cluster copies the source's topic. That is no gap for the other mirrors.
+func (st StartTopic) isCopied() bool {
+	return st.Local.ID == st.Source.ID && st.Local.State == image.MirrorMirroring
 }
 
 // registers reports whether the topic is SYNC or on its way there.

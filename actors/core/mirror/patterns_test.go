@@ -83,9 +83,13 @@ func TestCopyOfAnotherMirrorIsNoGap(t *testing.T) {
 	d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})
 	id := core.TopicID{7}
 	copied := []StartTopic{{Source: SourceTopic{ID: id, Name: "copied"}, Local: LocalTopic{Exists: true, ID: id, Mirror: "other", State: image.MirrorMirroring}}}
-	d.do(ReportPatterns{Selection: d.s.patterns.selection(), Awaited: copied})
-	if d.do(ObserveSource{Topics: copied}); len(d.s.describePatterns().Gaps) != 0 {
-		t.Errorf("gaps: %q", d.s.describePatterns().Gaps)
+	watch := last[WatchSource](t, d.do(ReportPatterns{Selection: d.s.patterns.selection(), Awaited: copied}))
+	if gaps := d.s.describePatterns().Gaps; len(gaps) != 0 || !slices.Equal(watch.Declined, []core.TopicID{id}) {
+		t.Errorf("declined %v, with the gaps %q", watch.Declined, gaps)
+	}
+	// A new watch would replace the one that declines the topic, before the source has heard of it.
+	if effects := d.do(ObserveSource{Topics: copied}); len(effects) != 0 {
+		t.Errorf("the next look at the source has the effects %+v", effects)
 	}
 }
 
