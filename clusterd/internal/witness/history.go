@@ -156,7 +156,8 @@ func (l *loop) noteSuccessor(b observation) {
 	}
 	journal := orders.WitnessEntry{ClaimedMs: b.mirror.ClaimedMs}
 	journal.History.Registered, journal.Destination.Alone = *h.found, b.mirror.Alone
-	h.outlived = h.outlived || b.own.Recall(journal).Behind
+	// A restored witness can bring back the entry from before a wipe, which is older than this mirror's claim.
+	h.outlived = h.outlived || b.own.WrittenMs >= b.mirror.ClaimedMs && b.own.Recall(journal).Behind
 }
 
 // compareLogs finds a restore that is too recent to show in the journal.

@@ -290,3 +290,18 @@ func TestSourceWaitsForItsNodeLeaseBeforeItReleases(t *testing.T) { // V30
 		}
 	})
 }
+
+func TestEntryFromBeforeAWipeShowsNoRestore(t *testing.T) { // V21
+	for writtenMs, restored := range map[int64]bool{10: false, 30: true} {
+		s := &site{pair: &pair{}, id: "east", peer: "west", alone: true}
+		s.selector = everything.Compile()
+		l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
+		l.noteJournal()
+		var b observation
+		l.pairing.Peer, b.mirror.ClaimedMs = "west", 20
+		b.own.Peer, b.own.WrittenMs, b.own.History.Registered = "west", writtenMs, 4
+		if l.noteSuccessor(b); l.history.outlived != restored {
+			t.Errorf("after an entry from %d ms and a claim at 20 ms, the site counts as restored: %t", writtenMs, !restored)
+		}
+	}
+}
