@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -99,4 +100,20 @@ func TestWriterCrashesWhileItHandsOverManyTopics(t *testing.T) {
 	after := west.writeAll(t, topics, "after")
 	switchWriter(t, true, west, east)
 	east.wantAll(t, topics, before, after)
+}
+
+// Idle partitions report in turns, so each of them is silent for longer than the lease.
+func TestSourceOfManyIdlePartitionsStaysProtected(t *testing.T) {
+	east, west := sitesToPair(t, false)
+	east.createTopic(t, "orders-idle", 2000)
+	west.pairWith(t, east.datacenter, 0)
+	const fullTurn = 20 * time.Second // 128 partitions report in each tenth of the lease
+	doubted := time.Now()
+	within.Within(t, 3*fullTurn, 500*time.Millisecond, "east says Protected for a full turn", func() (string, bool) {
+		out, code := clusterctl(t, "status", "--http", east.HTTP)
+		if code != 0 || !strings.HasPrefix(out, "Protected") {
+			doubted = time.Now()
+		}
+		return out, time.Since(doubted) > fullTurn
+	})
 }
