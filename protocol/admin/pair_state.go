@@ -324,7 +324,7 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 			third.topics = slices.DeleteFunc(slices.Clone(third.topics), func(t plannedTopic) bool { return !wanted(t.name) })
 		}
 		// A pair with a witness is not ready while it leaves out a topic that it selects.
-		if err := third.redirect(func(topic string) bool { return r.Witness || wanted(topic) }); err != nil {
+		if err := third.redirect(func(topic string) bool { return r.Witness || wanted(topic) }, r.Witness); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"testing"
@@ -106,11 +107,19 @@ func TestPairPointsAtTheThirdSiteThatASuccessorFollows(t *testing.T) {
 		"released":    {Standing: "PRIMARY", Registrations: []sourceRegistration{{ClusterId: "west", ReleaseNumber: 1}}},
 	} {
 		east := testSite{orders: true, source: source}.state("east", "west")
-		west := testSite{orders: true, mirror: &describedMirror{SourceBootstrap: "north:9092", Topics: ordersIn("SYNC", "")}}.state("west", "north")
+		copies := ordersIn("SYNC", "")
+		copies[0].DesiredMirrorType = Sync
+		west := testSite{orders: true, mirror: &describedMirror{SourceBootstrap: "north:9092", Topics: copies}}.state("west", "north")
 		west.relateTo("east")
-		err := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}.redirect(matcher(nil))
+		p := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}
+		err := p.redirect(matcher(nil), false)
 		if err == nil || !strings.Contains(err.Error(), "--source-server north:9092 at cluster east") {
 			t.Errorf("%s: got %v", name, err)
+		}
+		// With a witness, east would refuse that command and ask for this one.
+		err = cmp.Or(p.redirect(matcher(nil), true), p.movedAway(false))
+		if name == "handed over" && (err == nil || !strings.Contains(err.Error(), "--switchover --mirror dr --topics orders --wait at cluster west")) {
+			t.Errorf("%s, with a witness: got %v", name, err)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func copiesIn(m describedMirror, topics []plannedTopic, selected func(plannedTop
 
 // redirect refuses the topics that the operator has named, or that home has mirrored from away, released or handed over
 // to it, if away now follows a third site. Only that site can protect them with home, unless it follows home already.
-func (p plan) redirect(named func(topic string) bool) error {
+func (p plan) redirect(named func(topic string) bool, witnessed bool) error {
 	for _, m := range p.away.Mirrors {
 		third := &siteState{cluster: m.SourceClusterId}
 		if other := copiesIn(m, p.topics, func(t plannedTopic, c *describedTopic) bool {
@@ -37,10 +37,11 @@ func (p plan) redirect(named func(topic string) bool) error {
 		}); len(other) > 0 {
 			return mustDelete(fmt.Sprintf("clusters %s and %s have different topics of one name, and cluster %[2]s copies its own from cluster %s", p.home.cluster, p.away.cluster, third.cluster), other[0], p.home)
 		}
-		names := copiesIn(m, p.topics, func(t plannedTopic, _ *describedTopic) bool {
+		names := copiesIn(m, p.topics, func(t plannedTopic, c *describedTopic) bool {
 			follows := slices.ContainsFunc(t.home.source.Registrations, func(r sourceRegistration) bool { return r.Registered && r.ClusterId == third.cluster })
 			wanted := t.home.Holds == standing.HoldsWritable && !follows || t.home.Holds == standing.HoldsCopy && t.home.record.DesiredMirrorType == Sync
-			handedOn := t.home.Holds == standing.HoldsHandedOver && t.home.source.SuccessorCluster == p.away.cluster
+			// A site with a witness takes nothing from a third one that its peer has taken over, so movedAway has the remedy.
+			handedOn := p.handedOn(t) && (!witnessed || !inSync(c))
 			return third.cluster != p.home.cluster && !t.home.foreign && ((t.home.record != nil || t.home.released(p.away) || named(t.name)) && wanted || handedOn)
 		})
 		if len(names) == 0 {
@@ -51,6 +52,11 @@ func (p plan) redirect(named func(topic string) bool) error {
 			p.away.cluster, names, third.cluster, wire.ShellQuote(mirror), wire.ShellQuote(topicsArgument(names)), wire.ShellQuote(m.SourceBootstrap), p.home.cluster, p.breakCircle(m, names))
 	}
 	return nil
+}
+
+// handedOn reports whether away has taken a topic over from home, before it became a copy of the third site's.
+func (p plan) handedOn(t plannedTopic) bool {
+	return t.home.Holds == standing.HoldsHandedOver && t.home.source.SuccessorCluster == p.away.cluster
 }
 
 // breakCircle says how to give a writer to those of the topics that may have none. Neither of the two sites can tell whether
@@ -72,7 +78,7 @@ func (p plan) movedAway(noOthers bool) error {
 			paired := noOthers || cmp.Or(t.home.record, t.away.record) != nil || t.away.registered(p.home, p.home.name) || t.home.registered(p.away, p.away.name)
 			// Away's record of a takeover can keep the pair from being ready, even if home has deleted the topic.
 			onlyAway := t.home.Holds == standing.HoldsNothing && t.away.TookOver
-			return m.SourceClusterId != p.home.cluster && inSync(c) && paired && (t.home.foreign || t.home.Rival || onlyAway)
+			return m.SourceClusterId != p.home.cluster && inSync(c) && (paired && (t.home.foreign || t.home.Rival || onlyAway) || p.handedOn(t))
 		})
 		if len(names) > 0 {
 			return stateRefusal("cluster %s takes the writes of topics %q: to bring them back to the pair, run --switchover --mirror %s --topics %s --wait at cluster %s first",
