@@ -180,6 +180,7 @@ type pipeliner struct {
 	last    *record // the newest that was acknowledged
 	pending []*record
 	batches []batch.Batch
+	epoch   core.LeaderEpoch // of the leader that it last wrote to
 }
 
 func (p *pipeliner) round(ctx context.Context) error {
@@ -194,6 +195,13 @@ func (p *pipeliner) round(ctx context.Context) error {
 		}
 		*p = pipeliner{app: p.app, topic: t, began: p.world.now, id: pick(p.random, partitionsOf(*c.target.proc.newest.Topics[t.id])),
 			header: batch.Batch{ProducerID: got.ProducerID, ProducerEpoch: got.ProducerEpoch, LeaderEpoch: -1}}
+	}
+	// A Kafka client does not go back to a leader that it knows to be replaced, which would miss its newest sequence numbers.
+	if led, exists := c.target.proc.newest.Partition(p.id); exists {
+		if led.LeaderEpoch < p.epoch && p.model.roleOf(c.target, topicNames[0]) == roleFormer {
+			return errNoSite
+		}
+		p.epoch = led.LeaderEpoch
 	}
 	for n := 1 + p.random.IntN(3); len(p.pending) < n; p.header.BaseSequence++ {
 		r, b := p.run.compose(c, p.topic, p.id.Index, p.header)
