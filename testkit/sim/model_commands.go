@@ -247,6 +247,13 @@ func (m *model) moved(t *modelTopic, from, to *site, verb mirror.Verb) {
 				x.exposed.remove(to)
 				x.exposedUntil = m.world.now
 			}
+			// Without a witness, nothing moves a topic that was released in the middle of the switchover.
+			if verb == mirror.VerbSwitchover && m.world.witness == nil && x.endedAt == 0 && slices.ContainsFunc(outputTopics, func(name string) bool {
+				other := m.topicAt(from, name)
+				return other != nil && other != t && other.copies[to.index].role == roleCopy && m.gateless(other, from, to)
+			}) {
+				x.uncovered.add(to)
+			}
 		}
 		if m.movedAt = append(m.movedAt, m.world.now); verb != mirror.VerbSwitchover {
 			m.abandonHistory(to, verb)
