@@ -53,6 +53,8 @@ type PairResult struct {
 	Reason      string   `json:"reason"`  // why it is not protected, or has a witness and is not ready
 	Changes     []string `json:"changes"` // what this run did
 	TimeoutMs   int64    `json:"timeoutMs"`
+	// ThrottledRate is the standby's limit for the mirror in bytes per second, if it has one. acks=all writes share it.
+	ThrottledRate string `json:"throttledRate,omitempty"`
 }
 
 // pairRun is what one call of Run remembers.
@@ -225,6 +227,9 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 		if done = r.conclude(p); r.outlived != nil && (done || r.Protected) {
 			r.Protected, r.Ready = false, false
 			return false, r.outlived
+		}
+		if done && r.Protected {
+			r.ThrottledRate = p.away.throttledRate(ctx, p.away.name)
 		}
 		return done, nil
 	case FailbackSwitch:

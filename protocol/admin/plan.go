@@ -258,12 +258,18 @@ func (p plan) throttle(ctx context.Context, step FailbackStep, topics []plannedT
 		if !mirroring(h.record) || !slices.ContainsFunc(h.record.Partitions, func(p describedPartition) bool { return p.Lag > 0 }) {
 			continue
 		}
-		if settings, err := at.client.mirrorSettings(ctx, h.mirror); err == nil && settings[throttleSetting] != "" {
-			return fmt.Sprintf("; mirror %s at cluster %s has %s=%s", h.mirror, at.cluster, throttleSetting, settings[throttleSetting])
+		if rate := at.throttledRate(ctx, h.mirror); rate != "" {
+			return fmt.Sprintf("; mirror %s at cluster %s has %s=%s", h.mirror, at.cluster, throttleSetting, rate)
 		}
 		break
 	}
 	return ""
+}
+
+// throttledRate is "" if the mirror has no limit. It only adds to a message, so settings that cannot be read count as none.
+func (s *siteState) throttledRate(ctx context.Context, mirror string) string {
+	settings, _ := s.client.mirrorSettings(ctx, mirror)
+	return settings[throttleSetting]
 }
 
 func stateRefusal(format string, args ...any) error {

@@ -2,6 +2,8 @@ package pair
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +11,21 @@ import (
 	"lockstep/clusterd/process"
 	"lockstep/protocol/perr"
 )
+
+func TestPairNamesTheThrottleThatProducersWaitFor(t *testing.T) {
+	east, west := pairedSites(t, false)
+	config := filepath.Join(t.TempDir(), "throttle.properties")
+	noError(t, os.WriteFile(config, []byte("replication.throttled.rate=200000\n"), 0o600))
+	west.runMirrors(t, 0, "--alter --mirror dr --mirror-config "+config)
+	const lift = "--alter --mirror dr --delete-config replication.throttled.rate"
+	if out := east.pairWith(t, west.datacenter, 0); !hasAll(out, []string{"throttled to 200000 bytes per second", lift + " at cluster west"}) {
+		t.Errorf("with a throttle: %s", out)
+	}
+	west.runMirrors(t, 0, lift)
+	if out := east.pairWith(t, west.datacenter, 0); strings.Contains(out, "throttled") {
+		t.Errorf("without one: %s", out)
+	}
+}
 
 // F51: a throttle holds back records and nothing else. While a mirror is behind for it, over the Kafka port alone, its
 // claim is confirmed all the time, its floors are heard, and producers wait for what is held back and no longer.

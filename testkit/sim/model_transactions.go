@@ -255,7 +255,7 @@ func (o *operatorRun) finishTransactions() {
 	if s == nil || !o.model.writesOutput(s) {
 		return
 	}
-	for deadline, lifted := o.world.now+5*quitterTimeout, false; ; o.sleep(sec) {
+	for deadline := o.world.now + 5*quitterTimeout; ; o.sleep(sec) {
 		// A switchover that was waiting for its source can still move the writes.
 		if home := o.model.home(); home != nil && o.model.writesOutput(home) {
 			s = home
@@ -265,10 +265,6 @@ func (o *operatorRun) finishTransactions() {
 		}
 		for _, id := range []string{copierID, sinkID} {
 			_ = newTransactor(&app{host: o.host, model: o.model}, id).restart(o.clients[s.index]) // repeated in the next round
-		}
-		if o.world.now > deadline && !lifted && slices.ContainsFunc(o.world.sites[:2], isThrottled) {
-			o.liftThrottles(true) // the markers wait behind a backlog, which has no bound
-			deadline, lifted = o.world.now+5*quitterTimeout, true
 		}
 		if o.world.now > deadline {
 			o.world.fail(ruleExactlyOnce+" a transaction does not time out"+o.model.unusualSince(0), "the output topics do not become stable at %s", s.id)

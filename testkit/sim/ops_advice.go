@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/clusterd/daemon"
@@ -26,6 +27,7 @@ const (
 var (
 	quotedTopic   = regexp.MustCompile(`topic "?((?:__old\.)?app-[\w.-]*\w)`)
 	includeFirst  = regexp.MustCompile(`run (--alter .*) there, then --failback`)
+	liftThere     = regexp.MustCompile(`run (--alter \S+ \S+ --delete-config \S+) at cluster (\S+)`)
 	growFirst     = regexp.MustCompile(`add partitions at the source, cluster (\S+), first`)
 	runThereFirst = regexp.MustCompile(`cluster (\S+) (?:has taken it over .*:|responded: .* to give that copy up,) run (.*) there first`)
 	pairFirst     = regexp.MustCompile(`run (--(?:pair|switchover) .*) at cluster (\S+) first`)
@@ -213,7 +215,11 @@ func (o *operatorRun) remedyFor(at *site, p admin.Problem) func() error {
 			if p.Code == "stale-copy" {
 				return o.followSuccessor(at, p, text)
 			}
-			return o.insist(at, strings.Replace(text, " --timeout 30m", "", 1))
+			err := o.insist(at, strings.Replace(text, " --timeout 30m", "", 1))
+			if advice := liftThere.FindStringSubmatch(strings.Join(strings.Fields(o.printed), " ")); advice != nil && p.Code == "mirror-holds-acks" {
+				return o.mirrors(o.world.siteNamed(core.ClusterID(advice[2])), advice[1])
+			}
+			return err
 		}
 	}
 	return o.remedyInReason(at, p)

@@ -61,6 +61,10 @@ func (c *mirrorsCommand) pair(ctx context.Context, w io.Writer, cl *admin.Client
 	if err == nil {
 		c.warnOfSuspendedCleanup(ctx, result, cl, source)
 	}
+	if result.ThrottledRate != "" {
+		printWarnings(c.warnings, []string{fmt.Sprintf("the mirror is throttled to %s bytes per second, and acks=all writes wait for that: to lift the limit, "+
+			"run --alter --mirror %s --delete-config replication.throttled.rate at cluster %s", printable(result.ThrottledRate), admin.ShellQuote(result.Mirror), printable(result.Destination))})
+	}
 	switch {
 	case timedOut && c.AcceptSource:
 		err = fmt.Errorf("%w after --timeout %s: %s: %s; to continue, run the command again without --accept-source, so that it asks about any other records", errUnwanted, c.Timeout, state, printable(result.Reason))

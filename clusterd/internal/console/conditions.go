@@ -89,7 +89,7 @@ var (
 		[]step{pairAgain, release}}
 	holdsAcks = &condition{"mirror-holds-acks", critical, admin.ProtectionBlocked, "Holding acks",
 		"Mirror {mirror} holds the acks of {topics}",
-		"{destination} does not confirm new records, so acks=all writes wait or are rejected.",
+		"{destination} does not confirm new records, or its mirror is throttled, so acks=all writes wait or are rejected.",
 		[]step{repairDestination, pairAfterLoss, release}}
 	awaited = &condition{"awaiting-mirror", critical, admin.ProtectionBlocked, "Waiting for registration",
 		"{destination} has yet to register {topics}",
