@@ -26,4 +26,4 @@ func (c topicClasses) Compacted(id core.TopicID) bool {
 
 func (c topicClasses) TakenOver(id core.TopicID) bool { return c.image.AwaitsRejoin(id) }
 
-func (c topicClasses) HandsOver(id core.TopicID) bool { return c.image.Sync[id].Fence.Number != 0 }
+func (c topicClasses) HandsOver(id core.TopicID) bool { return c.image.HandsOver(id) }

@@ -34,3 +34,6 @@ func (i *Image) MirrorsTransactions(topic core.TopicID) bool {
 func (i *Image) AwaitsRejoin(topic core.TopicID) bool {
 	return i.CarriesTransactions(topic) && !i.MirrorsTransactions(topic)
 }
+
+// HandsOver reports whether the writes of a topic are moving to another cluster, or have moved.
+func (i *Image) HandsOver(topic core.TopicID) bool { return i.Sync[topic].Fence.Number != 0 }

@@ -80,7 +80,7 @@ func (t gatedTopics) TakenOver(id core.TopicID) bool { return t.image.AwaitsRejo
 
 func (gatedTopics) Compacted(core.TopicID) bool { return false }
 
-func (t gatedTopics) HandsOver(id core.TopicID) bool { return t.image.Sync[id].Fence.Number != 0 }
+func (t gatedTopics) HandsOver(id core.TopicID) bool { return t.image.HandsOver(id) }
 
 // ToLeader addresses the leader of a partition. In a multi-node site, other nodes accept that only from the controller.
 func (c *View) ToLeader(id core.PartitionID) shell.Target[partition.Command] {
