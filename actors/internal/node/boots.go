@@ -75,8 +75,8 @@ func (n *Node) markVolume() {
 		}
 		if err == nil {
 			n.releaseReports(truncation)
-		} else if m.wrote.Store(true); urgent {
-			wait = retryInterval
+		} else if m.wrote.Store(true); urgent || failedMarkIsRetried {
+			wait = min(wait, retryInterval)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
 	"lockstep/actors/internal/seam"
+	"lockstep/actors/shell"
 	"lockstep/journal"
 )
 
@@ -36,3 +37,6 @@ func (n *Node) ReplaceVolume(v journal.Volume) {
 	defer n.mu.Unlock()
 	n.store, n.lost = v, nil
 }
+
+// EndMarkInterval has the same effect as the timer of the volume's marks.
+func (n *Node) EndMarkInterval() { shell.Signal(n.member.truncations.wake) }

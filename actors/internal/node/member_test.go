@@ -16,6 +16,7 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/journal"
 	"lockstep/journal/memory"
+	"lockstep/testkit/eventually"
 	"lockstep/testkit/testenv"
 )
 
@@ -98,6 +99,15 @@ func TestRollbackWithinOneProcessIsDetected(t *testing.T) {
 	if s.start(3, old); !s.Newest().Brokers[3].Lossy {
 		t.Fatal("the older copy was accepted")
 	}
+}
+
+func TestMarkIsRepeatedSoonAfterAChangeOfController(t *testing.T) { // N4
+	s := newMemberSite(t)
+	s.ack(1, -1)
+	marks := s.marks.Load()
+	s.marksToLose.Store(1)
+	s.node(3).EndMarkInterval()
+	eventually.Within(t, 10*time.Second, 10*time.Millisecond, "a mark long before the next interval", func() (string, bool) { return "none", s.marks.Load() > marks })
 }
 
 func TestRestoredTailDoesNotReplaceCommittedRecords(t *testing.T) {

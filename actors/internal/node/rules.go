@@ -14,6 +14,7 @@ const (
 
 	rolesNeedRegistration  = true // N4: a new process neither leads nor follows until the controller has checked its volume
 	markAfterTruncation    = true // N4: a rollback that restores a truncated tail is always detected
+	failedMarkIsRetried    = true // N4: until the controller knows the mark, a rollback of more than one interval goes unnoticed
 	fenceWithoutLease      = true // N6: without a lease, a leader gives no acks=0 or acks=1 and no latest offset
 	withholdUnconfirmedEnd = true // N10: a new leader gives no latest offset until its high watermark has caught up
 	dropLogsOfDeletedTopic = true // N8: a node that missed a deletion would keep the old records in a new topic with the same id
