@@ -178,6 +178,15 @@ func (r *runner) deleteMissingGroups(ctx context.Context) error {
 	return nil
 }
 
+// mayYetDeleteGroups reports whether missing groups only wait for the source to confirm topics that are SYNC here.
+func (r *runner) mayYetDeleteGroups() bool {
+	if len(r.offsets.missing) == 0 || !switchoverAwaitsDeletions {
+		return false
+	}
+	wanted, reached := r.syncTopics()
+	return reached == wanted
+}
+
 // hasUnreadTopic reports whether a topic has begun to follow, or to be copied again, since the last read of the source.
 func (r *runner) hasUnreadTopic() bool {
 	for _, t := range r.topics {

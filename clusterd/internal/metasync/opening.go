@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/transaction"
 	"lockstep/actors/shell"
@@ -147,7 +148,8 @@ func (r *runner) awaitsSource(t *mirroredTopic) bool {
 	case t.Verb == mirror.VerbFailover || t.foreign:
 		return false
 	case r.readSince(t.openingAt) && cmp.Or(r.last.errs[taskOffsets], r.last.errs[taskSettings]) == nil:
-		return waited < transactionPatience && r.inTransaction(t.Name)
+		return waited < transactionPatience && r.inTransaction(t.Name) ||
+			waited < orders.ComparePatience && t.Verb == mirror.VerbSwitchover && r.mayYetDeleteGroups()
 	case t.Verb == mirror.VerbSwitchover && r.name == r.WitnessedMirror:
 		// A source that is silent for so long counts as lost, and a failover would not wait for it either.
 		return waited < r.failoverTimeout()+3*r.readTime

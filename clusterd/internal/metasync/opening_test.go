@@ -9,6 +9,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/transaction"
@@ -135,5 +136,28 @@ func TestDeletedOffsetHidesOnlyEarlierCommits(t *testing.T) {
 	saved := checkpoint{DeletedOffsets: []deletedOffset{{Group: "g", Revision: 5}}}
 	if !saved.hasDeleted(loggedOffset{Group: "g", Revision: 5}) || saved.hasDeleted(loggedOffset{Group: "g", Revision: 6}) {
 		t.Error("the deletion does not end at its revision")
+	}
+}
+
+func TestSwitchoverWaitsUntilAMissingGroupCountsAsDeleted(t *testing.T) { // X20
+	f := newFeedSource(t)
+	for name, c := range map[string]struct {
+		missing []string
+		other   mirror.Phase
+		waited  time.Duration
+		waits   bool
+	}{
+		"the other topic is unconfirmed": {[]string{"billing"}, mirror.Sync, 0, true},
+		"no group is missing":            {nil, mirror.Sync, 0, false},
+		"the other topic has diverged":   {[]string{"billing"}, mirror.Diverged, 0, false},
+		"the wait is over":               {[]string{"billing"}, mirror.Sync, orders.ComparePatience, false},
+	} {
+		due := &mirroredTopic{TopicDescription: mirror.TopicDescription{Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}, openingAt: time.Now().Add(-c.waited - time.Millisecond)}
+		other := &mirroredTopic{TopicDescription: mirror.TopicDescription{Phase: c.other, Desired: mirror.TypeSync}}
+		r := &runner{Service: f.Service, topics: map[string]*mirroredTopic{"due": due, "other": other}}
+		r.last = &update{started: time.Now()}
+		if r.offsets.missing = c.missing; r.awaitsSource(due) != c.waits {
+			t.Errorf("%s: the switchover waits: %t", name, !c.waits)
+		}
 	}
 }

@@ -19,9 +19,10 @@ const (
 	finalOffsetsWithinCommittedLog = true // D22: the final offsets are fitted to a log end that no election can lower
 	feedSendsConsistentACLs        = true // D22: the ACLs that a feed has sent are those that the source had at one moment
 
-	confirmOnlyWhatIsStored = true // V40: the standby confirms a change only when a failover would keep it
-	rejoinFailsHeldChanges  = true // V40: a later release would acknowledge a change that the new writer has undone
-	newFeedNamesDeletions   = true // X20: a group that is deleted just after a restart would stay while any topic is not confirmed
-	suspendUnlessTrusted    = true // V42: cleanup goes on after a failover only if the witness shows that no acknowledged setting is missing
-	resolvedOnlyOnce        = true // X12: a restart after some topics have opened would abort their open transactions
+	confirmOnlyWhatIsStored   = true // V40: the standby confirms a change only when a failover would keep it
+	rejoinFailsHeldChanges    = true // V40: a later release would acknowledge a change that the new writer has undone
+	newFeedNamesDeletions     = true // X20: a group that is deleted just after a restart would stay while any topic is not confirmed
+	switchoverAwaitsDeletions = true // X20: a group that was deleted just before a restart would move with its topic
+	suspendUnlessTrusted      = true // V42: cleanup goes on after a failover only if the witness shows that no acknowledged setting is missing
+	resolvedOnlyOnce          = true // X12: a restart after some topics have opened would abort their open transactions
 )
