@@ -224,6 +224,11 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 				return false, err
 			}
 		}
+		if p.mayHaveStaleHold() {
+			if _, err := r.liftHold(ctx, p.home, p.away); err != nil {
+				return false, err
+			}
+		}
 		if done = r.conclude(p); r.outlived != nil && (done || r.Protected) {
 			r.Protected, r.Ready = false, false
 			return false, r.outlived

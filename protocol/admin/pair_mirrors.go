@@ -131,3 +131,19 @@ func (c *Client) DifferingPolicy(ctx context.Context, mirror string, settings ma
 	}
 	return slices.DeleteFunc(slices.Clone(policySettings), func(name string) bool { return value(own, name) == value(settings, name) }), nil
 }
+
+// mayHaveStaleHold reports whether a hold at the standby could only be left from its time as the writer. That would keep
+// home from rejoining after the next failover. A hold is lifted by name, so it must not be meant for a third site.
+func (p plan) mayHaveStaleHold() bool {
+	idle := p.home.patterns()
+	stale := !copies(idle) && len(idle.IncludePatterns) == 0
+	for _, g := range p.away.RegisteredPatterns {
+		stale = stale && (g.MirrorName != p.home.name || g.ClusterId == p.home.cluster)
+	}
+	for _, t := range p.away.Sources {
+		for _, g := range t.Registrations {
+			stale = stale && (g.MirrorName != p.home.name || g.ClusterId == p.home.cluster)
+		}
+	}
+	return stale
+}

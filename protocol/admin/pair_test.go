@@ -237,3 +237,21 @@ func TestOnlyAChosenWriterTakesTopicsFromARestoredSource(t *testing.T) {
 		}
 	}
 }
+
+func TestPairLiftsNoHoldThatAnotherMirrorMayNeed(t *testing.T) {
+	heldFor := func(cluster string) testSite {
+		return testSite{orders: true, source: sourceTopic{Registrations: []sourceRegistration{{ClusterId: cluster, MirrorName: "dr", ReleaseNumber: 1}}}}
+	}
+	for name, c := range map[string]struct {
+		writer, standby testSite
+		stale           bool
+	}{
+		"the writer's mirror is idle": {testSite{mirror: &describedMirror{}}, heldFor("east"), true},
+		"it copies other topics":      {testSite{mirror: &describedMirror{Topics: ordersIn("SYNC", "")}}, heldFor("east"), false},
+		"a third site has its name":   {testSite{mirror: &describedMirror{}}, heldFor("north"), false},
+	} {
+		if p := (plan{home: c.writer.state("east", "west"), away: c.standby.state("west", "east")}); p.mayHaveStaleHold() != c.stale {
+			t.Errorf("%s: a hold counts as stale: %t", name, !c.stale)
+		}
+	}
+}

@@ -66,3 +66,15 @@ func TestRejoinDoesNotAcknowledgeAHeldDeletion(t *testing.T) {
 		}
 	})
 }
+
+func TestHoldOfAFormerWriterDoesNotPreventTheNextRejoin(t *testing.T) {
+	east, west := pairedSites(t, true)
+	awaitHealed(t, east, west)
+	east.runMirrors(t, 0, "--release-sync --hold --mirror dr")
+	west.runMirrors(t, 0, "--failover --force --mirror dr --wait")
+	west.pairAgain(t, east.datacenter, 0, "--writer west --timeout 35s")
+	awaitHealed(t, west, east)
+	loseWriter(t, true, west, east)
+	west.restart(t)
+	awaitHealed(t, east, west)
+}
