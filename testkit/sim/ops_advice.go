@@ -75,6 +75,7 @@ func (o *operatorRun) followAdvice(*site, Step) error {
 	}
 	_ = o.repair(nil, Step{}) // likewise
 	tried, advisedAt, cause := map[string]int{}, w.now, ""
+	began, startedOver := w.now, false
 	for round := int64(0); ; round++ {
 		o.sleep(min(300*ms+round*200*ms, 3*sec))
 		reports := o.check()
@@ -90,6 +91,10 @@ func (o *operatorRun) followAdvice(*site, Step) error {
 		o.paused = w.now > advisedAt+2*syncTime // a long wait costs less without them
 		if o.advance(reports, tried) {
 			advisedAt = w.now
+		} else if w.now > advisedAt+recoveryTime && !startedOver && o.model.rolesChangedAt > began {
+			// A remedy may have been used up before another one moved the writes.
+			clear(tried)
+			startedOver, advisedAt = true, w.now
 		} else if w.now > advisedAt+recoveryTime {
 			if o.throttles() > 0 {
 				cause = cmp.Or(cause, " with a throttle")
