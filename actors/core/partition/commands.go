@@ -88,6 +88,8 @@ type WriteMarker struct {
 	Note             *records.TransactionNote // nil unless the marker carries one (X5)
 	// UnlessWrittenFrom, if positive, makes the marker void if the producer has a batch from that offset on (X25).
 	UnlessWrittenFrom core.Offset
+	// OnlyInherited makes the marker void unless the producer's open transaction began before the newest takeover (X25).
+	OnlyInherited bool
 }
 
 // DeleteRecords asks the leader to give up everything below Before, exclusive; Unknown stands for HW. Answered by

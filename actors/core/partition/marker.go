@@ -30,6 +30,10 @@ func (d *decision) writeMarker(c WriteMarker) {
 		refuse(code, text)
 		return
 	}
+	if c.OnlyInherited && !s.inherited(c.ProducerID) && ownTransactionIsNoOrphan {
+		refuse(perr.InvalidTxnState, fmt.Sprintf("the coordinator of producer %d ends its transaction", c.ProducerID))
+		return
+	}
 	closed, why := s.closedForMarkers()
 	offset := s.leo
 	if p := s.visible(d.was.producers[c.ProducerID]); len(p) > 0 {

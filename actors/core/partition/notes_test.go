@@ -168,3 +168,14 @@ func TestAbortAfterALossSparesAProducerThatHasWrittenSince(t *testing.T) {
 		t.Fatal("the transaction is still open")
 	}
 }
+
+func TestAbortOfAnInheritedOrphanSparesAnOwnTransaction(t *testing.T) {
+	b := leader(t).begunNamed(1, 0).commit()
+	if b.do(WriteMarker{Epoch: b.s.epoch, ProducerID: 9, OnlyInherited: true}); len(b.s.txns.Open) != 1 {
+		t.Fatal("the marker has ended a transaction that has a coordinator")
+	}
+	b = b.takenOver(false)
+	if b.do(WriteMarker{Epoch: b.s.epoch, ProducerID: 9, OnlyInherited: true}); len(b.s.txns.Open) != 0 {
+		t.Fatal("the inherited transaction is still open")
+	}
+}

@@ -7,6 +7,7 @@ const (
 	beginNamesTransaction          = true // X2: a mirror learns from the log whose transaction is open
 	beginOutlivesPurge             = true // X2: also if the log was purged up to that transaction
 	orphanMarkerSparesLaterBatches = true // X25: the abort of a transaction whose marker was lost does not hit the next one
+	ownTransactionIsNoOrphan       = true // X25: the abort is meant for an inherited transaction of the same producer
 	markerRepeatsByNumber          = true // X4: the marker of an earlier transaction does not stand for one that carries offsets
 	notesFollowTheLog              = true // X8: a truncated marker no longer decides its transaction
 	inheritedOnlyEnds              = true // X13: a transaction from before a takeover takes only its heir's marker, and no batch after a gap

@@ -38,7 +38,7 @@ func (s *State) list(c ListTransactions, now core.Now) outcome {
 		case c.LongerMs >= 0 && (r.StartMs < 0 || now.Wall-r.StartMs <= c.LongerMs):
 		case c.Partition != nil && !slices.Contains(r.targets(), Target{Partition: *c.Partition}):
 		default:
-			listed.Txns = append(listed.Txns, ListedTransaction{ID: cmp.Or(r.InheritedID, id), ProducerID: r.ProducerID, Phase: r.phase()})
+			listed.Txns = append(listed.Txns, ListedTransaction{ID: cmp.Or(r.InheritedID, id), ProducerID: r.ProducerID, Phase: r.phase(), Inherited: r.InheritedID != ""})
 		}
 	}
 	var out outcome

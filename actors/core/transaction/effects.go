@@ -61,6 +61,7 @@ type ListedTransaction struct {
 	ID         string
 	ProducerID int64
 	Phase      Phase
+	Inherited  bool // it began at another cluster
 }
 
 // WriteMarker asks for the marker in a partition, by its leader; answered with MarkerAnswered.

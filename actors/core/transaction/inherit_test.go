@@ -88,7 +88,7 @@ func TestInheritedTransactionIsCommittedByItsProducer(t *testing.T) {
 		}
 		list := w.next()
 		w.do(ListTransactions{Ref: list, Producers: []int64{sink.pid}, LongerMs: -1})
-		if listed, _ := reply[Listed](w, list); len(listed.Txns) != 1 || listed.Txns[0] != (ListedTransaction{sink.id, sink.pid, Ongoing}) {
+		if listed, _ := reply[Listed](w, list); len(listed.Txns) != 1 || listed.Txns[0] != (ListedTransaction{sink.id, sink.pid, Ongoing, true}) {
 			t.Fatalf("listed %+v", listed)
 		}
 		end := w.end(sink, true, bump)

@@ -26,10 +26,17 @@ func (c Server) abortOrphans(lost transaction.AbortOpen) {
 		}
 		coordinated := slices.Concat(known...)
 		for _, txn := range lost.AfterLoss {
-			if slices.ContainsFunc(coordinated, func(l transaction.ListedTransaction) bool { return l.ProducerID == txn.ProducerID }) {
+			has := func(inherited bool) bool {
+				return slices.ContainsFunc(coordinated, func(l transaction.ListedTransaction) bool {
+					return l.ProducerID == txn.ProducerID && l.Inherited == inherited
+				})
+			}
+			if has(true) {
 				continue
 			}
-			marker := partition.WriteMarker{Epoch: p.LeaderEpoch, ProducerID: txn.ProducerID, ProducerEpoch: txn.Epoch, CoordinatorEpoch: -1, UnlessWrittenFrom: lost.End}
+			// The marker of the producer's later transaction at this cluster does not end an inherited one.
+			marker := partition.WriteMarker{Epoch: p.LeaderEpoch, ProducerID: txn.ProducerID, ProducerEpoch: txn.Epoch, CoordinatorEpoch: -1,
+				UnlessWrittenFrom: lost.End, OnlyInherited: has(false)}
 			shell.Ask(c.ToLeader(id), marker, func(a partition.MarkerWritten, failed *shell.Failed) {
 				if failed == nil && a.Code == perr.None {
 					c.system.Logger.Warn("aborted a transaction whose end was among the lost records", "partition", id.String(),
