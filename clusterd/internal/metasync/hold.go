@@ -128,7 +128,8 @@ func (s *Service) hasWitness(p image.MirrorPatterns) bool {
 
 // handsOver reports whether a site whose standby has ended its patterns may still be taken for the writer.
 func (s *Service) handsOver(img *image.Image, key core.MirrorKey) (found bool) {
-	recent := s.env.Since(s.held.lastHeard()) < handOverTime
+	began := s.began.Load()
+	recent := s.env.Since(s.held.lastHeard()) < handOverTime || began != nil && s.env.Since(*began) < handOverTime && newControllerHoldsChanges
 	if hasRejoined(img, key) {
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
@@ -185,5 +186,17 @@ func TestHeldChangeFailsOnceTheSiteCopiesItsStandby(t *testing.T) { // V40
 	testenv.Must(t, err)
 	if errs := <-done; errs[0] == nil || errs[1] == nil {
 		t.Errorf("changes are acknowledged that the new writer's state replaces: %v", errs)
+	}
+}
+
+func TestNewControllerHoldsChangesDuringAHandover(t *testing.T) { // V40
+	f, id := newFeedSource(t), core.TopicID{1}
+	moved := image.Empty()
+	moved.Topics[id], moved.Sync[id] = &image.Topic{ID: id}, image.Registrations{Fence: image.Fence{Number: 1, Moved: true, By: west}}
+	if !f.handsOver(moved, west) {
+		t.Error("a change is acknowledged that the standby's final read may miss")
+	}
+	if f.began.Store(new(time.Now().Add(-handOverTime))); f.handsOver(moved, west) {
+		t.Error("a change still waits after the time for the final read")
 	}
 }

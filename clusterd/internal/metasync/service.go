@@ -53,6 +53,7 @@ type Service struct {
 
 	settledAt atomic.Pointer[time.Time] // of the last NoteSettledSource
 	readAt    atomic.Pointer[time.Time] // see SinceLastRead
+	began     atomic.Pointer[time.Time] // of this controller's term; nil before it
 
 	heard      sightings // groups whose members sent a heartbeat here
 	atTwoSites sightings // groups that had live members at a source and its destination
@@ -86,6 +87,7 @@ func (s *Service) start() error {
 		return fmt.Errorf("load the state of metadata sync: %w", err)
 	}
 	s.readAt.Store(new(s.env.Now()))
+	s.began.Store(new(s.env.Now()))
 	s.counted.atStart = s.store.get(changeCountKey).Changes
 	close(s.started)
 	// Close may already be waiting, because a term starts the service on its own goroutine.
