@@ -146,10 +146,6 @@ func (m *model) moveFacts(t *modelTopic, from, to *site, verb mirror.Verb) {
 		if (f.kind == offsetFact || f.kind == settingFact && verb == mirror.VerbSwitchover) && t.copies[from.index].dropped {
 			owed = min(owed, f.owed[to.index]) // deleting a topic deletes the offsets and settings that the final read would copy
 		}
-		// The final read then has a second writer's offsets, which are held at the end of this copy.
-		if f.kind == offsetFact && m.excuse(splitBrain, t.copies[from.index].role == roleCopy && t.root(from) != nil && t.root(from) != to && verb == mirror.VerbSwitchover) {
-			owed = anyVersion
-		}
 		if owed > f.owed[to.index] && verb != mirror.VerbSwitchover {
 			since = "that was made just before a failover"
 		} else if fenced := t.copies[from.index].fencedAt; verb == mirror.VerbSwitchover && owed >= 0 && fenced != 0 && f.versions[owed].ackedAt >= fenced {
