@@ -159,6 +159,10 @@ func TestSuspendedPairDecidesNothing(t *testing.T) {
 
 func TestNoSecondListenerOpensWithoutForce(t *testing.T) {
 	withWitness(t, 0, func(p *witnessedPair) {
+		p.standby.must(t, "--stop --topics .*")
+		if status, err := p.source.Admin.AutomaticFailover(t.Context()); err != nil || status.Ready { // V10
+			t.Errorf("the source after the stop has returned: %+v, %v", status, err)
+		}
 		p.standby.must(t, "--stop --topics .* --wait")
 		p.standby.refuses(t, "--delete", "keeps the service listener closed")
 		p.standby.awaitService(t, false, "the mirror was stopped here")

@@ -109,6 +109,7 @@ func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Desc
 	if sync := h.metadataSync(); sync != nil && r.Force {
 		sync.ForceOpen(d.Mirror) // first, so that it covers only the topics of an earlier command
 	}
+	before, _ := h.Witness.Status()
 	h.askToStop(d.Mirror, cmd, r.Verb == admin.Switchover, call, func(answered mirror.TopicsAnswered) {
 		resp.ErrorCode, resp.ErrorMessage = int16(answered.Code), text(answered.Text)
 		for _, t := range answered.Topics {
@@ -119,7 +120,13 @@ func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Desc
 			add(t.Name, t.Code, t.Text, t.Warning)
 		}
 		if cmd.Verb != mirror.VerbSwitchover && slices.ContainsFunc(answered.Topics, func(t mirror.TopicResult) bool { return t.Code == perr.None }) {
-			h.Witness.NoteStop(d.Mirror)
+			if h.Witness.NoteStop(d.Mirror); cmd.Verb == mirror.VerbStop && h.Witness.Decides(d.Mirror) {
+				h.detached(call, func(ctx context.Context) {
+					h.Witness.OutwaitReady(ctx, before)
+					call.Reply(resp)
+				})
+				return
+			}
 		}
 		call.Reply(resp)
 	})

@@ -2,6 +2,7 @@ package witness
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -112,6 +113,14 @@ func (s *Service) NoteDeletion(name core.MirrorName) {
 // NoteStop ends the standby's "ready" at once after a stop or a failover, which need not have asked the witness.
 func (s *Service) NoteStop(name core.MirrorName) {
 	s.changeTerm(name, func(t *term) { t.stoppedAt = s.env.Now() })
+}
+
+// OutwaitReady returns once the source can no longer say "ready" after a stop here, even if this site never writes to the
+// witness again. The source needs one period to see the last beat, and one to notice its age. before is from before the stop.
+func (s *Service) OutwaitReady(ctx context.Context, before Status) {
+	if before.Ready && commandOutwaitsReadiness {
+		s.env.WaitFor(staleAfter(before.Timeout)+2*period(before.Timeout), ctx.Done())
+	}
 }
 
 func (s *Service) changeTerm(name core.MirrorName, change func(*term)) {

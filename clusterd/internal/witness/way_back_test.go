@@ -51,6 +51,18 @@ func TestStandbyIsNotReadyOnceACopyIsMadeWritable(t *testing.T) {
 	})
 }
 
+func TestCommandOutwaitsTheOtherSitesReadiness(t *testing.T) { // V10
+	run(t, func(t *testing.T, p *pair) {
+		p.after(timeout, func() {})
+		before, _ := p.west.Status()
+		p.after(0, func() { p.west.unready, p.west.cutOff = "topic orders is stopped", true })
+		p.west.OutwaitReady(t.Context(), before)
+		if source, _ := p.east.Status(); !before.Ready || source.Ready {
+			t.Errorf("the standby before: %+v; the source after: %+v", before, source)
+		}
+	})
+}
+
 func TestStandbyIsNotReadyOnceItHasHeardOfARelease(t *testing.T) {
 	run(t, func(t *testing.T, p *pair) {
 		p.after(0, func() { p.west.unclaimedAt = p.west.Now().Mono })
