@@ -128,8 +128,7 @@ func (s *Service) hasWitness(p image.MirrorPatterns) bool {
 
 // handsOver reports whether a site whose standby has ended its patterns may still be taken for the writer.
 func (s *Service) handsOver(img *image.Image, key core.MirrorKey) (found bool) {
-	began := s.began.Load()
-	recent := s.env.Since(s.held.lastHeard()) < handOverTime || began != nil && s.env.Since(*began) < handOverTime && newControllerHoldsChanges
+	recent := s.silenceOf(&s.held) < handOverTime
 	if hasRejoined(img, key) {
 		return false
 	}
@@ -141,6 +140,15 @@ func (s *Service) handsOver(img *image.Image, key core.MirrorKey) (found bool) {
 		}
 	}
 	return found
+}
+
+// silenceOf is the time since a mirror may last have read the feed. That includes the end of the previous controller's term.
+func (s *Service) silenceOf(held *heldChanges) time.Duration {
+	silence := s.env.Since(held.lastHeard())
+	if began := s.began.Load(); began != nil && newControllerHoldsChanges {
+		return min(silence, s.env.Since(*began))
+	}
+	return silence
 }
 
 // hasRejoined reports whether this site now copies the one that was its standby.

@@ -126,7 +126,7 @@ func HandsOver(c *broker.Cluster, img *image.Image, topic core.TopicID) (refused
 		return false
 	}
 	s := Of(c)
-	if s == nil || !s.store.loaded() || s.env.Since(s.heldFor(fence.By).lastHeard()) > finalReadTime {
+	if s == nil || !s.store.loaded() || s.silenceOf(s.heldFor(fence.By)) > finalReadTime {
 		return false
 	}
 	s.destinations.with(fence.By, func(d *destination) {

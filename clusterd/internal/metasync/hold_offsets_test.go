@@ -40,7 +40,10 @@ func TestOffsetsWithoutRecordsWaitForAMirrorWithoutAWitness(t *testing.T) {
 func TestOffsetsAreRefusedWhileTheNewWriterReads(t *testing.T) {
 	f, id := newFeedSource(t), core.TopicID{1}
 	moved := &image.Image{Sync: map[core.TopicID]image.Registrations{id: {Fence: image.Fence{Number: 1, Moved: true, By: west}}}}
-	if HandsOver(f.Cluster, moved, id) {
+	if !HandsOver(f.Cluster, moved, id) {
+		t.Error("a new controller accepts a commit that the final read from its predecessor lacks")
+	}
+	if f.began.Store(new(time.Now().Add(-2 * finalReadTime))); HandsOver(f.Cluster, moved, id) {
 		t.Error("a commit is refused although the new writer reads nothing")
 	}
 	if f.poll(0); !HandsOver(f.Cluster, moved, id) || HandsOver(f.Cluster, moved, core.TopicID{2}) {

@@ -161,3 +161,16 @@ func TestSwitchoverWaitsUntilAMissingGroupCountsAsDeleted(t *testing.T) { // X20
 		}
 	}
 }
+
+func TestFinalReadLeavesOutASourceThatHasBecomeACopy(t *testing.T) { // D22
+	f, id := newFeedSource(t), core.TopicID{1}
+	r := &runner{Service: f.Service, session: newSession()}
+	r.last = newUpdate(time.Now())
+	moving := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: id, Name: "orders", Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}}
+	for _, isCopy := range []bool{false, true} {
+		r.source.topics["orders"] = sourceTopic{id: id, isCopy: isCopy}
+		if _, counts := r.sourceOf(moving); counts == isCopy {
+			t.Errorf("the source is a copy: %t; its offsets count: %t", isCopy, counts)
+		}
+	}
+}

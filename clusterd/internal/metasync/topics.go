@@ -69,6 +69,10 @@ func (r *runner) followsAny() bool {
 // sourceOf returns the source's view of a topic, unless that is outdated or belongs to another topic of the same name.
 func (r *runner) sourceOf(t *mirroredTopic) (sourceTopic, bool) {
 	source, listed := r.source.topics[t.Name]
+	// A source that has handed a topic over and now copies it has the offsets and settings of another writer.
+	if source.isCopy && t.Phase == mirror.Stopping && t.Verb == mirror.VerbSwitchover && finalReadSkipsACopy {
+		return source, false
+	}
 	return source, listed && r.readSince(t.since) && fetcher.SameTopic(r.mirror.SourceCluster, t.Name, t.Topic, source.id)
 }
 
