@@ -71,7 +71,7 @@ func (r *pairRun) askBeforeTakeover(ctx context.Context, p plan, conflicts []pla
 	if err := asked.refusal(); err != nil {
 		return false, err
 	}
-	r.givenUp = append(r.givenUp, asked.contested...)
+	r.givenUp, r.previewed = append(r.givenUp, asked.contested...), true
 	return false, nil
 }
 

@@ -136,6 +136,9 @@ func TestConsentBeforeATakeoverCoversOnlyWhatWasListed(t *testing.T) {
 			t.Errorf("%+v exceeds the list: %v", tail, got)
 		}
 	}
+	if m := (mover{previewed: true}); !m.exceedsTakeoverList(Tail{Topic: "orders", To: 1, Contested: true}) {
+		t.Error("an empty list covers a record")
+	}
 }
 
 func TestTakeoverBetweenTwoCopiesListsTheDivergedRecordsFirst(t *testing.T) {

@@ -98,6 +98,7 @@ type mover struct {
 	accepted  map[string]FailbackStep // by topic, the step whose tail the operator gives up
 	settings  settingsWait
 	aside     []leftover // those that a site was asked to move aside
+	previewed bool       // a takeover has listed what it gives up, which may be nothing
 	givenUp   []Tail     // what the operator accepted before a DIVERGED copy took over
 	// switchRefusals counts the switchovers that were refused as a whole.
 	switchRefusals int

@@ -67,7 +67,7 @@ func (m *mover) askAboutTails(ctx context.Context, p plan) error {
 // exceedsTakeoverList finds records that were not shown before a takeover. The cluster cannot tell for a partition
 // whose whole log it listed then.
 func (m *mover) exceedsTakeoverList(tail Tail) bool {
-	return tail.Contested && len(m.givenUp) > 0 && !slices.ContainsFunc(m.givenUp, func(shown Tail) bool {
+	return tail.Contested && (m.previewed || len(m.givenUp) > 0) && !slices.ContainsFunc(m.givenUp, func(shown Tail) bool {
 		return shown.Topic == tail.Topic && shown.Partition == tail.Partition && shown.From <= tail.From
 	})
 }
