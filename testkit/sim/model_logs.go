@@ -80,6 +80,12 @@ func (m *model) checkLogsOf(t *modelTopic) {
 	}
 	for _, s := range m.world.sites {
 		if !sure.has(s) {
+			// A copy that was emptied just before a crash is judged now, because the writer may delete the topic before the restart.
+			for _, r := range t.records {
+				if r.held.has(s) && !has[s.index][r] && t.copies[s.index].role == roleCopy && m.fetchesAgain(r, s, has) {
+					r.held.remove(s)
+				}
+			}
 			continue
 		}
 		m.sites[s.index].logsCheckedAt = m.world.now

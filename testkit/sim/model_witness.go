@@ -87,7 +87,11 @@ func (m *model) checkAlone(r *record) {
 		c := moved.copies[s.index]
 		return c.role == roleFormer && c.knewAt == 0 && moved.copies[other.index].role == roleWriter
 	})
-	if !taken && !unaware && (t.copies[s.index].role != roleFormer || t.copies[s.index].upstream != other) || m.sites[other.index].damagedAt > m.sites[s.index].takenOverAt && !taken {
+	if !taken && !unaware && (t.copies[s.index].role != roleFormer || t.copies[s.index].upstream != other) {
+		return
+	}
+	// A restore undoes the takeover, unless it leaves a writer that does not wait for this site.
+	if m.sites[other.index].damagedAt > m.sites[s.index].takenOverAt && (!taken || !m.gateless(t, other, s)) {
 		return
 	}
 	m.applyPolicies(other, t) // a late ack can be for a record that has expired there
