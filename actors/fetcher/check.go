@@ -64,6 +64,7 @@ type check struct {
 	mayReuseEpochs bool                   // the source has no record of the process that our log was last aligned with
 	unverified     bool                   // see partition.AdoptSource.Unverified
 	uncompared     bool                   // one of the logs has compacted the batch where the common history ends
+	siblingDiffers bool                   // another partition of the rejoin shows that one of the sites was restored
 	mayBeRestored  bool                   // see partition.AdoptSource.SourceMayBeRestored
 }
 

@@ -50,10 +50,15 @@ func (e partitionError) Error() string { return e.text }
 
 // refineCuts asks the follow-up questions for partitions whose truncation point the epoch lookup does not settle.
 func refineCuts(ctx context.Context, conn *Conn, m *mirrorRun, version int16, results map[core.PartitionID]*check) error {
+	restored := false
+	for _, r := range results {
+		restored = restored || r.rejoining && !r.unrelated && r.differs && rejoinDoubtsAllAfterRestore
+	}
 	for _, r := range shell.Entries(m.env, results) {
 		if r.code != perr.None {
 			continue
 		}
+		r.siblingDiffers = restored
 		p := prober{conn: conn, version: version, home: m.home(), check: r}
 		err := p.compareEpochStarts(ctx, m)
 		if err == nil {
@@ -298,7 +303,7 @@ func (r *check) doubtsEpochs() bool {
 // shared prefix may have written others in their place, under the same epoch.
 func (r *check) doubtsRejoin() bool {
 	lostShared := r.common()+1 < r.next-r.ownTail
-	return r.rejoining && !r.unrelated && r.uncompared && (lostShared || r.isRefilled() || r.lostOwnRecords()) && rejoinDoubtsShortSource
+	return r.rejoining && !r.unrelated && r.uncompared && (lostShared || r.siblingDiffers || r.isRefilled() || r.lostOwnRecords()) && rejoinDoubtsShortSource
 }
 
 // lostOwnRecords reports whether the source has copied more of an epoch that this site wrote than this site has. Only a

@@ -101,6 +101,35 @@ func TestRejoinOfARestoredWriterComparesACompactedLog(t *testing.T) { // C14
 	}
 }
 
+func TestRejoinDoubtsACompactedLogIfAnotherShowsARestore(t *testing.T) { // C14
+	for _, restored := range []bool{false, true} {
+		r := newRig(t, 2, nil)
+		logs := []*homeLog{r.home.add(r.id(0), 1), r.home.add(r.id(1), 1)}
+		r.peer.produce(0, 5, true)
+		r.peer.produce(1, 5, true)
+		r.mirror(1, mirror.FetchAsync)
+		r.upTo(0, 5)
+		r.upTo(1, 5)
+		r.mirror(1, mirror.FetchOff)
+		r.home.change(func() { logs[0].session, logs[1].session = 2, 2 })
+		r.peer.change(func() {
+			r.peer.script = func(q peerFetch, p *messages.FetchResponsePartition) {
+				if q.Partition == 0 {
+					p.ComparedCrc = -1
+				} else if restored {
+					p.ComparedCrc++
+				}
+			}
+		})
+		rejoin := mirror.RejoinRecord{Session: 2, Epoch: r.peer.logs[0].epoch, End: 5, MaxLEO: 5}
+		r.fetchers.Fetch(mirror.FetchTopic{Mirror: "dr", Config: r.config, Topic: r.peer.topic, Name: r.peer.name, Partitions: 2, Session: 2, Mode: mirror.FetchAsync,
+			Rejoins: []mirror.RejoinRecord{rejoin, rejoin}})
+		if first := r.firstAdoption(logs[0], 2); first.Compared != restored {
+			t.Errorf("restored %v: %+v", restored, first)
+		}
+	}
+}
+
 func (r *rig) firstAdoption(l *homeLog, session core.MirrorSession) (first partition.AdoptSource) {
 	r.home.await(r.T, "the comparison of the rejoin", func() bool {
 		at := slices.IndexFunc(l.adopts, func(a partition.AdoptSource) bool { return a.Session == session })

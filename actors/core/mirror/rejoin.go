@@ -24,6 +24,8 @@ type History struct {
 	SourceSuccessor core.ClusterID
 	// Released is set if this cluster released the source's mirror, and so acknowledged writes without it.
 	Released bool
+	// ReleasedEarlier is set if that release cannot have followed a switchover, of which this cluster has no record.
+	ReleasedEarlier bool
 	// OtherSuccessor is set if a third cluster has taken the topic over from this one. It may have acknowledged retries of
 	// records that the source lacks.
 	OtherSuccessor bool
@@ -157,7 +159,7 @@ func (h *History) lacksHead(index int, tookOver bool) bool {
 func (h *History) wasRestored() bool {
 	gateStayed := h.Source.Verb == VerbFailover && slices.Contains(h.Source.Armed, true) // a stop removes it
 	knew := h.Source.Verb == VerbSwitchover || h.Source.Obeyed || gateStayed
-	restored := knew && !h.Released && forgottenHandoverIsRestore
+	restored := knew && (!h.Released || h.ReleasedEarlier && h.Source.Verb == VerbSwitchover) && forgottenHandoverIsRestore
 	for i, log := range h.Logs {
 		restored = restored || h.Source.end(i).Offset > log.LEO
 	}

@@ -172,7 +172,10 @@ func TestRejoinListsARestoredLogThatHasGrownToItsFormerEnd(t *testing.T) {
 		source           Takeover
 		otherEnd         core.Offset
 		released, listed bool
+		earlier          bool
 	}{
+		"it was released before that":  {source: Takeover{Verb: VerbSwitchover}, released: true, earlier: true, listed: true},
+		"it was reopened since":        {source: Takeover{Verb: VerbSwitchover}, released: true},
 		"it had handed over":           {source: Takeover{Verb: VerbSwitchover}, listed: true},
 		"it had confirmed a failover":  {source: Takeover{Verb: VerbFailover, Obeyed: true}, listed: true},
 		"it had waited for the mirror": {source: Takeover{Verb: VerbFailover, Armed: []bool{true}}, listed: true},
@@ -181,7 +184,7 @@ func TestRejoinListsARestoredLogThatHasGrownToItsFormerEnd(t *testing.T) {
 		"the mirror was stopped":       {source: Takeover{Verb: VerbStop, Armed: []bool{true}}},
 		"the mirror was ASYNC":         {source: Takeover{Verb: VerbFailover}},
 	} {
-		h := History{Cluster: "east", Released: c.released, Source: c.source, Logs: []partition.View{log, {IsLeader: true}}}
+		h := History{Cluster: "east", Released: c.released, ReleasedEarlier: c.earlier, Source: c.source, Logs: []partition.View{log, {IsLeader: true}}}
 		h.Source.From, h.Source.Era, h.Source.Ends = "east", 1, []MirroredEnd{{2, 22}, {2, c.otherEnd}}
 		if tails := h.Tails("west"); (len(tails) == 1 && tails[0].From == 9) != c.listed || len(tails) > 0 != c.listed {
 			t.Errorf("%s: lists %+v", name, tails)
