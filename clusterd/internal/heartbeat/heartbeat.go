@@ -49,8 +49,22 @@ type holder struct {
 	open              int  // requests that are being held
 	disconnected      bool // the newest of them ended with its connection
 	heardAt           time.Time
+	formerSince       time.Time // zero unless only the former run has been heard since then
 	disconnectedAt    time.Time
 	changed           chan struct{} // closed and replaced whenever a waiting request should look again
+}
+
+// follow makes the former run the holder again once control has returned to its node. The witness names the holder, and
+// a standby that has never journaled that run would take itself for another copy.
+func (h *holder) follow(heard core.Incarnation, now time.Time) {
+	switch {
+	case heard == h.run:
+		h.formerSince = time.Time{}
+	case h.formerSince.IsZero():
+		h.formerSince = now
+	case now.Sub(h.formerSince) > HoldTime+challengeTime && holderFollowsControl:
+		h.run, h.former, h.formerSince = h.former, h.run, time.Time{}
+	}
 }
 
 func (h *holder) notify() {
@@ -120,6 +134,7 @@ func (r *Registry) Handle(ctx context.Context, key core.MirrorKey, b Beat) (Answ
 		known := b.Run == h.run || b.Run == h.former
 		switch vacant := h.run == (core.Incarnation{}); {
 		case known:
+			h.follow(b.Run, r.env.Now())
 			return r.hold(ctx, h, b), nil
 		case !vacant && b.AdmittedRun == h.run:
 			h.former, h.run = h.run, b.Run

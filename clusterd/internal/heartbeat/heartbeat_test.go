@@ -118,3 +118,20 @@ func TestControlCanReturnToTheFormerRun(t *testing.T) {
 		t.Error("a run that has sent no heartbeat is admitted")
 	}
 }
+
+func TestHolderFollowsControlBackToItsNode(t *testing.T) { // C16
+	run(t, func(t *testing.T, r *Registry) {
+		wantAnswer(t, r, Beat{Run: original}, true, 0)
+		wantAnswer(t, r, Beat{Run: restarted, AdmittedRun: original}, true, 0)
+		held := Beat{Run: original, AdmittedRun: original, Challenge: 1}
+		if wantAnswer(t, r, held, true, HoldTime); r.Admitted(key) != restarted {
+			t.Error("one late request of the former controller replaces its successor")
+		}
+		for range 3 {
+			wantAnswer(t, r, held, true, HoldTime)
+		}
+		if r.Admitted(key) != original || !r.Admits(key, restarted) {
+			t.Errorf("the holder is %v", r.Admitted(key))
+		}
+	})
+}

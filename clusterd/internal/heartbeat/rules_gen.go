@@ -6,6 +6,7 @@ package heartbeat
 
 import "lockstep/actors/core/rules"
 
+var holderFollowsControl = rules.Kept("C16 holderFollowsControl")
 var newcomerWaitsAfterOutage = rules.Kept("C16 newcomerWaitsAfterOutage")
 var oneRunPerMirror = rules.Kept("C16 oneRunPerMirror")
 var refusalLasts = rules.Kept("C16 refusalLasts")
