@@ -258,3 +258,12 @@ func TestPairLiftsNoHoldThatAnotherMirrorMayNeed(t *testing.T) {
 		}
 	}
 }
+
+func TestThirdSiteDoesNotReopenTopicsOfAPairWhoseWitnessIsTurnedOff(t *testing.T) {
+	taken := sourceTopic{TopicName: "orders", Standing: standingSuperseded, SuccessorCluster: "west", SuccessorMirror: "dr"}
+	p := plan{home: testSite{orders: true, source: taken}.state("east", "third"), away: testSite{}.state("third", "east")}
+	p.home.RegisteredPatterns = []messages.DescribeClusterMirrorsResponseRegisteredPattern{{ClusterId: "west", MirrorName: "dr", Witnessed: true}}
+	if err := p.reopen(t.Context(), []sourceTopic{taken}); err == nil || !strings.Contains(err.Error(), "run --pair --mirror dr at cluster east first") {
+		t.Errorf("the answer is %v", err)
+	}
+}

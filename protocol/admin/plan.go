@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -211,10 +212,12 @@ func (p plan) reopen(ctx context.Context, topics []sourceTopic) error {
 	witnessed := p.home.failover()
 	for _, t := range topics {
 		// The forced release skips the witness, and nothing in this plan would stop the other site of that pair.
-		if witnessed.Witness && t.SuccessorCluster != p.away.cluster && (t.SuccessorMirror == witnessed.Mirror || t.SuccessorCluster == witnessed.Peer) {
+		ofPair := witnessed.Witness && (t.SuccessorMirror == witnessed.Mirror || t.SuccessorCluster == witnessed.Peer)
+		turnedOff := p.home.patternsOf(t.SuccessorCluster, t.SuccessorMirror).Witnessed
+		if (ofPair || turnedOff) && t.SuccessorCluster != p.away.cluster {
 			return stateRefusal("cluster %s, the other site of its pair, has taken topic %q over from cluster %s: run --pair --mirror %s at cluster %[3]s first. "+
 				"If cluster %[1]s is lost for good, run --release-sync --force --mirror %[5]s there instead",
-				t.SuccessorCluster, t.TopicName, p.home.cluster, wire.ShellQuote(witnessed.Mirror), wire.ShellQuote(t.SuccessorMirror))
+				t.SuccessorCluster, t.TopicName, p.home.cluster, wire.ShellQuote(cmp.Or(witnessed.Mirror, t.SuccessorMirror)), wire.ShellQuote(t.SuccessorMirror))
 		}
 		if t.Standing == standingSuperseded {
 			names[t.SuccessorMirror] = append(names[t.SuccessorMirror], t.TopicName)

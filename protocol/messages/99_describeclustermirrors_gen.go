@@ -1950,6 +1950,8 @@ type DescribeClusterMirrorsResponseRegisteredPattern struct {
 	ExcludePatterns []string
 	// New topics do not wait for the mirror.
 	Released bool
+	// The mirror has had a witness, even if this cluster now runs without it.
+	Witnessed bool
 }
 
 // Default sets every field to its default.
@@ -1979,10 +1981,19 @@ func (m *DescribeClusterMirrorsResponseRegisteredPattern) appendTo(b []byte, ver
 		if m.Released {
 			tags++
 		}
+		if m.Witnessed {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Released {
 			b = wire.AppendTag(b, 16006, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.Released)
+				return b
+			})
+		}
+		if m.Witnessed {
+			b = wire.AppendTag(b, 16008, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Witnessed)
 				return b
 			})
 		}
@@ -2013,6 +2024,11 @@ func (m *DescribeClusterMirrorsResponseRegisteredPattern) readFrom(r *wire.Reade
 			case tag == 16006:
 				func(r *wire.Reader) {
 					m.Released = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16008:
+				func(r *wire.Reader) {
+					m.Witnessed = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -89,7 +89,7 @@ func (h *Handlers) describeRegisteredPatterns(call *Call) (list []messages.Descr
 	for _, p := range h.Cluster.Newest().Patterns {
 		if call.seesMirror(string(p.Key.Mirror)) {
 			list = append(list, messages.DescribeClusterMirrorsResponseRegisteredPattern{ClusterId: wire.Escape(p.Key.Cluster), MirrorName: wire.Escape(p.Key.Mirror),
-				IncludePatterns: p.Selector.Patterns(pattern.Async, pattern.Sync), ExcludePatterns: p.Selector.Exclude, Released: p.Released})
+				IncludePatterns: p.Selector.Patterns(pattern.Async, pattern.Sync), ExcludePatterns: p.Selector.Exclude, Released: p.Released, Witnessed: p.Witnessed})
 		}
 	}
 	return list
