@@ -6,6 +6,7 @@ const (
 	checkLedgerForEvidence    = true // C4: a release ends evidence before any leader hears of it
 	checkEpochForEvidence     = true // C4: only the leader of the newest epoch gives evidence
 	onlyWriterGivesEvidence   = true // C4, C8: a source that has handed a topic over names its successor and renews no claim
+	readsStayInTheirTerm      = true // R4: a follower would copy batches that its leader has just truncated
 	raiseEpochAfterPanic      = true // R12: a restarted replica leads only in a new epoch
 	mirrorsForgetTheirHW      = true // R8: a mirror's log can be truncated, so it inherits no high watermark
 	lossLowersHW              = true // R12: after an accepted loss, the old high watermark covers other records

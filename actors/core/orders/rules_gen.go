@@ -6,6 +6,7 @@ package orders
 
 import "lockstep/actors/core/rules"
 
+var readsStayInTheirTerm = rules.Kept("R4 readsStayInTheirTerm")
 var mirrorsForgetTheirHW = rules.Kept("R8 mirrorsForgetTheirHW")
 var cleanedIsNotCompared = rules.Kept("R11 cleanedIsNotCompared")
 var groupsRereadRestoredTail = rules.Kept("R12 groupsRereadRestoredTail")

@@ -196,6 +196,7 @@ type View struct {
 	Leader   core.ReplicaID // who this replica believes leads
 	Epoch    core.LeaderEpoch
 	IsLeader bool
+	Term     core.MirrorTerm // the mirror term; a leader may have truncated its log before it began
 	Role     Role
 	LogStart core.Offset
 	// Forgotten: producers whose newest batch ends below it are forgotten; 0: none since the start.

@@ -104,10 +104,13 @@ func (r *Replica) releaseReads() {
 
 func (r *Replica) sendLog(follower core.ReplicaID, read seam.Read, maxBytes int) {
 	view, log := r.View(), r.node.system.Logger
-	if current, _ := r.node.Replica(r.id); current != r || !view.IsLeader || view.Epoch != read.Epoch {
+	if current, _ := r.node.Replica(r.id); current != r || !orders.Serves(read.ReadLeaderLog, view) {
 		return
 	}
 	stored, err := r.Read(read.From, view.LEO, min(maxBytes, read.MaxBytes))
+	if !orders.Serves(read.ReadLeaderLog, r.View()) { // the log may have been truncated and filled again meanwhile
+		return
+	}
 	if err != nil {
 		log.Warn("follower cannot read its leader's log", "replica", string(r.stream), "from", int64(read.From), "err", err)
 		return
