@@ -61,7 +61,7 @@ type WitnessClaim struct {
 	// SwitchedOver names a topic that a destination has taken over in a switchover that has left others at the source (V24).
 	SwitchedOver string `json:"switchedOver,omitempty"`
 	// AloneFirst is set if a source was alone when its destination last followed it. FailedOver is set if
-	// that destination has failed over nevertheless, which takes force, and serves the clients (V25).
+	// a destination serves the clients after a failover, and its source does not follow it yet (V15, V25).
 	AloneFirst bool `json:"aloneFirst,omitempty"`
 	FailedOver bool `json:"failedOver,omitempty"`
 	// WasAlone is set if an earlier run of a source was alone, until the standby has confirmed every log or the site has only copies (V18).

@@ -157,12 +157,13 @@ func (w *gateWatch) check(timeout time.Duration) {
 
 // contact says whether the site can rule out a takeover (V15). silence is the time without a report from the mirror.
 func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Contact {
-	var vouched, peerAlone time.Time
+	var vouched, peerAlone, replacedAt time.Time
 	var key core.MirrorKey
 	var yields, tookOverEmpty, isolated, peerLeads, peerMayServe, rejoined bool
 	w.locked(func() {
 		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, (w.tookOverEmpty || w.actingWriter) && w.env.Until(w.sourceYieldsBy) <= 0, w.isolated
 		peerAlone, peerLeads, peerMayServe, rejoined = w.peerAloneSince, w.peerLeads, w.peerMayServe, w.peerLeads && w.followedFirst
+		replacedAt = w.replacedAt
 	})
 	for _, p := range w.Site.Newest().Patterns {
 		if key.Cluster == "" && p.Key.Mirror == w.Mirror && p.Witnessed { // this site's own mirror was deleted
@@ -187,6 +188,9 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 		return image.Isolated
 	case w.isOverruled(timeout):
 		return image.Overruled
+	case gated && recent(replacedAt) && silence >= w.env.Since(replacedAt):
+		// An operator's failover does not wait for the timeout.
+		return image.Isolated
 	case tookOverEmpty && !gated:
 		return image.TookOverEmpty
 	case peerMayServe && routing.OpensByPatterns(w.Mirror, w.Site.Newest(), w.Site.Registrations()):

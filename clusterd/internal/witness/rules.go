@@ -9,6 +9,7 @@ const (
 	failoverNeedsQuiet           = true // V7: a source that writes to the witness is alive, and wins when only the link is down
 	blindTimeDoesNotCount        = true // V7: a site that could not write may have missed the other's beats
 	vouchOnlyIfFollowed          = true // V15: a write to the witness keeps the listener open only until the destination takes over
+	seenFailoverClosesListener   = true // V15: clients would stay at a site that acknowledges nothing, until the timeout
 	secondCopyDoesNotWrite       = true // C16: its beats would replace those of the site itself
 	shorterCopyStays             = true // V8: disks that went back without the journal lack acknowledged records
 	resumeOnlyIfReady            = true // V20: a restart must not make up for evidence that the earlier run lacked

@@ -50,7 +50,10 @@ func (l *loop) observeSplit(ctx context.Context, b *observation, key core.Mirror
 	b.next.Source.AloneFirst = view.AloneFirst(b.next, hasSyncPattern(l.Site.Newest(), key), l.aloneFirst) ||
 		b.mirror.Alone && routing.CopiesFromThirdSite(l.Mirror, l.Site.Newest(), l.Site.Registrations())
 	halfway, contested := b.peer.Source.Handover && !b.mirror.Alone, b.peer.Source.AloneFirst && b.mirror.Alone
-	if !halfway && !contested {
+	// A source that runs and has not rejoined may not have heard of a failover.
+	alive := l.env.Since(l.peerSeen) <= staleAfter(sharedTimeout(b.mirror.Timeout, b.peer.WitnessEntry))
+	unaware := alive && b.mirror.Alone && !b.peer.Destination.Follows()
+	if !halfway && !contested && !unaware {
 		return nil
 	}
 	own, err := shell.Call(ctx, l.env, l.Site.ToMirror(l.Mirror), mirror.DescribeBriefly{})
@@ -100,11 +103,14 @@ func stillHere(t mirror.TopicDescription, img *image.Image) bool {
 
 // resolveSplit acts on a beat that the witness has confirmed.
 func (l *loop) resolveSplit(own, peer orders.WitnessEntry, timeout time.Duration) {
-	var overruledAt time.Time
+	var overruledAt, replacedAt time.Time
+	if peer.Destination.FailedOver && !peer.IsRestoredStandby() && seenFailoverClosesListener {
+		replacedAt = l.peerSeen
+	}
 	if own.IsOverruledBy(peer) {
 		overruledAt = l.peerSeen
 	}
-	l.locked(func() { l.overruledAt = overruledAt })
+	l.locked(func() { l.overruledAt, l.replacedAt = overruledAt, replacedAt })
 	if own.Destination.SwitchedOver == "" {
 		l.finishing = finishing{}
 	} else if l.mayFinishSwitchover(own, peer, timeout) && standbyFinishesSwitchover {

@@ -173,3 +173,16 @@ func TestForcedFailoverOverrulesTheSourceAtAnEmptiedWitness(t *testing.T) {
 		})
 	})
 }
+
+func TestSourceClosesOnceTheWitnessShowsAFailover(t *testing.T) { // V15
+	for verb, want := range map[mirror.Verb]image.Contact{mirror.VerbFailover: image.Isolated, mirror.VerbStop: image.InContact} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.linkDown, p.west.alone, p.west.described = time.Now(), true, stoppedBy(verb, ".*") })
+			p.after(timeout/2, func() {
+				if p.east.contact != want {
+					t.Errorf("after a %s, the source's contact is %v", verb, p.east.contact)
+				}
+			})
+		})
+	}
+}
