@@ -107,6 +107,8 @@ type asked struct {
 	wait    time.Duration // the configured fetch wait
 	sent    int64         // mono ns of the actors' clock; freshness counts from here (F19)
 
+	registration core.RegistrationEpoch
+
 	givesUp bool // an adoption in which the operator has given up the local log's tail, which ends at offset
 	recopy  bool // an adoption that empties the log for assignment.Recopy
 

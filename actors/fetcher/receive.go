@@ -189,7 +189,7 @@ func (f *fetcher) refused(c *cursor, q asked, code perr.Code, text string, now t
 		// C5, F21: the gate is refused, the data is not. Read like a consumer until the next probe.
 		f.mirror.count.refusals.Add(1)
 		c.refuse.note(now, code)
-		f.mirror.reports.refused(c, q.sent)
+		f.mirror.reports.refused(c, q)
 		return
 	}
 	text = cmp.Or(text, neededRight(code))

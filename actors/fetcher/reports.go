@@ -135,9 +135,10 @@ func (r *reports) lastFailed(topic core.TopicID) int64 {
 }
 
 // refused says that the source does not take the partition's sync fetches; its data flows on (C5).
-func (r *reports) refused(c *cursor, asked int64) {
+func (r *reports) refused(c *cursor, q asked) {
 	r.health.failed(Failing{r.name, c.ID, c.refuse.code})
-	cmd := &mirror.ReportFailure{ID: c.ID, Session: c.Session, Asked: asked, Code: c.refuse.code, Text: "the source returned: " + c.refuse.code.Message()}
+	cmd := &mirror.ReportFailure{ID: c.ID, Session: c.Session, Asked: q.sent, Registration: &q.registration,
+		Code: c.refuse.code, Text: "the source returned: " + c.refuse.code.Message()}
 	r.note(c.ID, func(p *pendingReport) { p.failure = cmd })
 }
 

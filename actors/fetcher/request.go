@@ -87,7 +87,7 @@ func (f *fetcher) buildFetch(now time.Time) (*messages.FetchRequest, *flight) {
 			}
 			wait = min(wait, closed, asyncWait)
 		}
-		q := asked{session: c.Session, epoch: c.adopted, attempt: c.attempt, offset: c.received, sync: sync, sent: fl.sent, wait: m.config.FetchWait}
+		q := asked{session: c.Session, epoch: c.adopted, attempt: c.attempt, offset: c.received, sync: sync, sent: fl.sent, wait: m.config.FetchWait, registration: c.Epoch}
 		fl.asked[c.ID] = q
 		c.flying++
 		c.flight = fl

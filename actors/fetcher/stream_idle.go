@@ -89,7 +89,7 @@ func (f *fetcher) renewCovered(sub *subscription, q asked, p *messages.FetchResp
 		if confirmed {
 			unchanged = unchanged[1:]
 		}
-		alike := other.asked.session == q.session && other.asked.sync == q.sync && other.registration == sub.registration
+		alike := other.asked.session == q.session && other.asked.sync == q.sync && other.asked.registration == q.registration
 		if !confirmed && renewOnlyConfirmed || !alike || !sub.idle.ok || !other.idle.ok || !other.active() {
 			f.stream.refresh(other)
 			continue

@@ -13,12 +13,11 @@ import (
 // subscription is a cursor's standing fetch in a stream. Whatever would change the request of an ordinary fetch, other
 // than its offset, ends the subscription. The next one has a new number, which fences the responses still in flight.
 type subscription struct {
-	cursor       *cursor
-	id           core.PartitionID
-	number       int64
-	asked        asked // sent is 0 until the source has been told
-	registration core.RegistrationEpoch
-	logStart     core.Offset
+	cursor   *cursor
+	id       core.PartitionID
+	number   int64
+	asked    asked // sent is 0 until the source has been told
+	logStart core.Offset
 
 	queued   bool // in stream.updates
 	refresh  bool // the next update asks for a refresh
@@ -65,8 +64,8 @@ func (f *fetcher) subscribeReady(now time.Time) {
 			f.mirror.count.probes.Add(1)
 		}
 		s.subscriptions++
-		c.sub = &subscription{cursor: c, id: c.ID, number: subscriptionNumber(s.subscriptions, sync), registration: c.Epoch, logStart: c.logStart,
-			asked: asked{session: c.Session, epoch: c.adopted, attempt: c.attempt, sync: sync, wait: f.mirror.config.FetchWait}}
+		c.sub = &subscription{cursor: c, id: c.ID, number: subscriptionNumber(s.subscriptions, sync), logStart: c.logStart,
+			asked: asked{session: c.Session, epoch: c.adopted, attempt: c.attempt, sync: sync, wait: f.mirror.config.FetchWait, registration: c.Epoch}}
 		s.update(c.sub, true)
 		f.review(c)
 	}
@@ -79,7 +78,7 @@ func (f *fetcher) subscribeReady(now time.Time) {
 func (f *fetcher) review(c *cursor) {
 	switch sub := c.sub; {
 	case sub == nil:
-	case sub.asked.attempt != c.attempt, !c.reading(), sub.registration != c.Epoch, sub.asked.sync != c.Sync && !c.refuse.active(),
+	case sub.asked.attempt != c.attempt, !c.reading(), sub.asked.registration != c.Epoch, sub.asked.sync != c.Sync && !c.refuse.active(),
 		sub.asked.sync && sub.logStart != c.logStart:
 		f.unsubscribe(c)
 	case !c.refuse.active():

@@ -158,6 +158,8 @@ type ReportFailure struct {
 	Asked   int64
 	Code    perr.Code
 	Text    string
+	// Registration is the one that a refused fetch has named. It is nil for other failures, and from older nodes.
+	Registration *core.RegistrationEpoch
 }
 
 // ReportDiverged says that R11 forbids a truncation: data kept, an operator decides.

@@ -63,3 +63,14 @@ func TestRemediesDoNotBypassTheWitness(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusalOfAnEarlierRegistrationDoesNotCount(t *testing.T) { // C5
+	d := synced(t)
+	before := d.describe()
+	for _, named := range []core.RegistrationEpoch{before.Epoch - 1, before.Epoch} {
+		d.do(ReportFailure{ID: core.PartitionID{Topic: topicA}, Session: before.Session, Code: perr.InvalidSyncRegistration, Registration: &named})
+		if refused := d.describe().Partitions[0].Refused; refused != (named == before.Epoch) {
+			t.Errorf("after a refusal of registration %d, the partition is refused: %t", named, refused)
+		}
+	}
+}
