@@ -39,12 +39,18 @@ func MovedBetween(old, next core.LeaderEpoch) bool {
 //
 // A running mirror keeps it unless the writes have moved: an election at the source can lower the log start, and the claim rests on these records.
 func (s *State) copiesAgain(c AdoptSource, shared core.Offset) bool {
-	// A log that has only skipped to its source's start has no epoch by which to notice that a restore has taken the source back.
-	blank := !s.mirroring || s.lastEpoch() == core.NoEpoch && s.sourceMayHaveGoneBack(c)
+	blank := !s.mirroring || s.wouldMissRestore(c)
 	nothingToKeep := blank && s.leo == s.logStart || c.FollowUnclean && shared < s.logStart
 	// The mirror has followed what its source removed as a former writer, and the source has since copied that again.
 	moved := s.mirroring && c.Stated && MovedBetween(s.adopted, c.SourceEpoch) && s.refusesCut(c, shared) == "" && recopyAfterSourceMoved
 	return (s.rejoining(c) || s.acceptancePending(c, shared < s.leo) || nothingToKeep || moved) && s.removedMoreThan(c.SourceStart, c.SourceCompaction)
+}
+
+// wouldMissRestore reports whether an empty log has nothing by which to notice that a restore has taken the source back. It
+// has only skipped to the source's start, or its records have expired and the source has filled their offsets again.
+func (s *State) wouldMissRestore(c AdoptSource) bool {
+	refilled := c.SourceMayBeRestored && c.SourceStart < s.logStart && c.EndOffset >= s.leo && emptiedCopyDoubtsRefill
+	return s.lastEpoch() == core.NoEpoch && s.sourceMayHaveGoneBack(c) || refilled
 }
 
 // sourceMayHaveGoneBack is also true after an accepted loss, which is how a multi-node site returns from restored disks.
@@ -52,11 +58,11 @@ func (s *State) sourceMayHaveGoneBack(c AdoptSource) bool {
 	return c.SourceMayBeRestored || c.Stated && c.LastUnclean > s.adopted && blankCopyFollowsAcceptedLoss
 }
 
-// sourceRegainedPurged reports whether a SYNC copy that has never had a record finds its source restored. Copying again
+// sourceRegainedPurged reports whether a SYNC copy without records finds its source restored. Copying again
 // would end the topic's claim, and with it the takeover that keeps the records of the other partitions.
 func (s *State) sourceRegainedPurged(c AdoptSource) bool {
-	blank := s.mirroring && s.leo == s.logStart && s.lastEpoch() == core.NoEpoch && !MovedBetween(s.adopted, c.SourceEpoch)
-	return blank && c.Claimed && s.sourceMayHaveGoneBack(c) && c.SourceStart < s.logStart && !c.Accept && !c.FollowUnclean && blankClaimedCopyDiverges
+	blank := s.mirroring && s.leo == s.logStart && !MovedBetween(s.adopted, c.SourceEpoch)
+	return blank && c.Claimed && s.wouldMissRestore(c) && c.SourceStart < s.logStart && !c.Accept && !c.FollowUnclean && blankClaimedCopyDiverges
 }
 
 // dropCleanedCopy empties a follower that crosses a rejoin with less than its leader kept, and reports whether it did.

@@ -124,3 +124,17 @@ func TestClaimedMirrorThatOnlySkippedDivergesFromARestoredSource(t *testing.T) {
 		t.Errorf("got %+v", a)
 	}
 }
+
+func TestEmptiedMirrorNoticesARestoredSourceThatHasFilledItsOffsets(t *testing.T) { // R11
+	for _, claimed := range []bool{true, false} {
+		var s State
+		s.mirroring, s.adopted, s.logStart, s.leo, s.epochs = true, 1, 2, 2, []EpochStart{{Epoch: 1, Start: 2}}
+		adopt := AdoptSource{SourceEpoch: 1, EndEpoch: 1, EndOffset: 2, Stated: true, LastUnclean: core.NoEpoch, Claimed: claimed}
+		if s.sourceRegainedPurged(adopt) || s.copiesAgain(adopt, 2) {
+			t.Error("an election that lowers the source's log start counts as a restore")
+		}
+		if adopt.SourceMayBeRestored = true; s.sourceRegainedPurged(adopt) != claimed || !s.copiesAgain(adopt, 2) {
+			t.Errorf("claimed %t: the copy goes on without the source's first records", claimed)
+		}
+	}
+}

@@ -83,6 +83,7 @@ const (
 	recopyCompacted               = true // C14: nor may what it compacted under settings that the writer does not have
 	recopyAfterSourceMoved        = true // C14: nor may it survive at a third site that followed the former source
 	blankClaimedCopyDiverges      = true // R11: the standby would give up its claim, and not take over from the restored source
+	emptiedCopyDoubtsRefill       = true // R11: it would claim the new records of a restored source at offsets that have expired here
 	blankCopyFollowsAcceptedLoss  = true // R11: an empty copy would skip the records that refill the offsets below its start
 	followersRecopy               = true // C14: a follower may have removed more than its leader, and may lead later
 	rejoinEndsCleaning            = true // C14: a pass under the former source's settings stops at the rejoin
