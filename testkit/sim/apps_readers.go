@@ -72,6 +72,8 @@ func (m *model) consumed(s *site, t *modelTopic, b batch.Batch) *record {
 		return nil
 	}
 	if r.offset < 0 || r.onlyRead != 0 {
+		c := t.copies[s.index]
+		r.shownByStop = (r.offset < 0 || r.shownByStop) && s != r.site && c.role == roleWriter && !c.tookOver
 		r.onlyRead.add(s)
 	}
 	switch got := records(b)[0]; {

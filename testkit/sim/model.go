@@ -149,6 +149,8 @@ type record struct {
 	onlyRead siteSet // where consumers have read it, if its producer has no acknowledgement
 	billed   bool
 	indexed  siteSet
+
+	shownByStop bool // it was read only from the uncommitted tail of a copy that --stop had made readable
 }
 
 func (r *record) value() []byte { return binary.BigEndian.AppendUint64(nil, uint64(r.number)) }
