@@ -81,7 +81,7 @@ type TruncateOffsets struct {
 	Topic     string
 	Partition int32
 	End       core.Offset
-	// Deleted is set for a deleted topic, which a mirror can bring back under the same id with an empty log. Further
+	// Deleted is set for a deleted topic, whose offsets are removed: a mirror can bring it back under the same id. Further
 	// is the number of its other partitions.
 	Deleted core.TopicID
 	Further int32
@@ -263,7 +263,10 @@ func (c *committed) affectedBy(cut TruncateOffsets) (offsets []OffsetRecord) {
 func (s *State) truncateOffsets(c TruncateOffsets) (out outcome) {
 	for _, name := range slices.Sorted(maps.Keys(s.groups)) {
 		for _, o := range s.groups[name].affectedBy(c) {
-			if o.Offset > c.End && (c.Deleted.IsZero() || o.ID == c.Deleted) && offsetsFollowTruncation {
+			// A removal would also drop what a transaction holds for a new topic of that name.
+			if at := (position{o.Topic, o.Partition}); !c.Deleted.IsZero() && o.ID == c.Deleted && !s.unstable(name)(at) {
+				out.Events = append(out.Events, OffsetsRemoved{Group: name, Positions: []PositionRecord{{Topic: o.Topic, Partition: o.Partition}}})
+			} else if o.Offset > c.End && (c.Deleted.IsZero() || o.ID == c.Deleted) && offsetsFollowTruncation {
 				o.Offset, o.LeaderEpoch, o.Revision = c.End, core.NoEpoch, 0
 				out.Events = append(out.Events, OffsetsStored{Group: name, Offsets: []OffsetRecord{o}})
 			}

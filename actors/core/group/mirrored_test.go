@@ -168,7 +168,7 @@ func TestMembersFromBeforeARejoinDoNotBlockARewind(t *testing.T) {
 	w.mirror(rewind(10, committedAt-1), 10, 0) // the group has not committed here since
 }
 
-func TestOffsetsOfADeletedTopicGoBackToZero(t *testing.T) {
+func TestOffsetsOfADeletedTopicAreRemoved(t *testing.T) {
 	w := small(t)
 	w.commitLocally(90)
 	w.do(TruncateOffsets{Topic: "t", Deleted: core.TopicID{0xff}})
@@ -176,10 +176,10 @@ func TestOffsetsOfADeletedTopicGoBackToZero(t *testing.T) {
 	w.do(OffsetCommit{Group: "g", Generation: -1, Offsets: []OffsetToCommit{{Topic: "t", TopicID: core.TopicID{7}, Offset: 90}}})
 	w.do(TruncateOffsets{Topic: "t", Deleted: core.TopicID{7}, Further: 3})
 	w.restart()
-	w.wantOffset(0)
+	w.wantOffset(core.Unknown)
 	w.do(OffsetCommit{Group: "g", Generation: -1, Offsets: []OffsetToCommit{{Topic: "t", TopicID: core.TopicID{7}, Offset: 90}}})
 	w.do(TruncateOffsets{Topic: core.OldCopyName("t", core.TopicID{7}), Deleted: core.TopicID{7}})
-	w.wantOffset(0)
+	w.wantOffset(core.Unknown)
 }
 
 func TestACopiedGroupHasTheSourcesTypeAndGoesWithItsOffsets(t *testing.T) {

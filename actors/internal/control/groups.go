@@ -46,8 +46,8 @@ func (c Server) TruncateOffsets(id core.PartitionID, end core.Offset) (err error
 	return err
 }
 
-// rewindDeleted takes the offsets of a deleted topic back to 0. They are hidden until a mirror brings the topic back.
-func (c Server) rewindDeleted(t *image.Topic) {
+// removeOffsetsOf removes the offsets of a deleted topic. Hidden ones would show again if a mirror brought the topic back.
+func (c Server) removeOffsetsOf(t *image.Topic) {
 	for _, shard := range c.groups {
 		cmd := group.TruncateOffsets{Topic: t.Name, Deleted: t.ID, Further: int32(len(t.Partitions)) - 1}
 		shell.Ask(shard, cmd, func(group.OffsetsMirrored, *shell.Failed) {})

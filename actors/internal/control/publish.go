@@ -33,7 +33,7 @@ func (c Server) Publish(facts []image.Fact) {
 				deleted.Name = t.Name
 			}
 			if c.tellMirrors(deleted); known && c.outside.Load() != nil {
-				c.rewindDeleted(t)
+				c.removeOffsetsOf(t)
 			}
 		}
 	}
