@@ -115,8 +115,9 @@ func (s *Service) NoteStop(name core.MirrorName) {
 	s.changeTerm(name, func(t *term) { t.stoppedAt = s.env.Now() })
 }
 
-// OutwaitReady returns once the source can no longer say "ready" after a stop here, even if this site never writes to the
-// witness again. The source needs one period to see the last beat, and one to notice its age. before is from before the stop.
+// OutwaitReady returns once the source can no longer say "ready" after a stop or a failover here, even if this site never
+// writes to the witness again. The source needs one period to see the last beat, and one to notice its age. The status is
+// from before the command.
 func (s *Service) OutwaitReady(ctx context.Context, before Status) {
 	if before.Ready && commandOutwaitsReadiness {
 		s.env.WaitFor(staleAfter(before.Timeout)+2*period(before.Timeout), ctx.Done())
