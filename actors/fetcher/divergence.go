@@ -52,7 +52,7 @@ func (e partitionError) Error() string { return e.text }
 func refineCuts(ctx context.Context, conn *Conn, m *mirrorRun, version int16, results map[core.PartitionID]*check) error {
 	restored := false
 	for _, r := range results {
-		restored = restored || r.rejoining && !r.unrelated && r.differs && rejoinDoubtsAllAfterRestore
+		restored = restored || r.rejoining && !r.unrelated && r.differs && rejoinDoubtsSiblings
 	}
 	for _, r := range shell.Entries(m.env, results) {
 		if r.code != perr.None {

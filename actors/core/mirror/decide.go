@@ -102,7 +102,7 @@ func (s *State) decideReport(now core.Now, r report) outcome {
 			if aboutRegistration(c.Code) && c.Asked > 0 && c.Asked < t.admittedAt && countAfterAnswer {
 				return outcome{} // the fetch preceded the registration, and its report was overtaken
 			}
-			if c.Registration != nil && *c.Registration < t.Epoch && refusalIsOfItsRegistration {
+			if c.Registration != nil && *c.Registration < t.Epoch && refusalNamesItsEpoch {
 				return outcome{} // the fetcher had not heard of the registration yet
 			}
 			return outcome{Events: []Event{FailureReported{ID: c.ID, Code: c.Code, Text: c.Text, Asked: c.Asked, At: now.Mono, AtWall: now.Wall}}}
