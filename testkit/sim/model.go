@@ -87,6 +87,7 @@ type modelTopic struct {
 	records   []*record
 	consumed  bool
 	deleted   bool  // at a current writer
+	revived   bool  // a writer has deleted it, and a second writer or a backup has brought it back
 	deletedAt int64 // when that was acknowledged, by the sites in deletedBy
 	deletedBy siteSet
 	created   bool  // that was acknowledged

@@ -85,7 +85,9 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 		c.adopts, c.changing, c.tookOver, c.since, m.rolesChangedAt = false, false, false, m.world.now, m.world.now
 		if r == roleCopy && c.dropped && upstream != nil && t.copies[upstream.index].knewAt == 0 {
 			t.deletedAt = 0 // a second writer has kept the topic, and its records count now
-			t.deleted = t.deleted && t.copies[upstream.index].dropped
+			if t.deleted && !t.copies[upstream.index].dropped {
+				t.deleted, t.revived = false, true
+			}
 		}
 		if r == roleCopy && c.role == roleAbsent {
 			t.deletedBy.remove(s) // it has the topic again, and may hand it on
