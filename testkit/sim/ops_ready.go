@@ -211,10 +211,6 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 	if source == nil || w.troubleAt > w.now-statusDelay || s.Variant == powerLoss && at.index > 1 || hitsThird && awaitsThird != "" {
 		return a.do(o, at, s)
 	}
-	// A forced command skips the witness, so the other site may not know of it yet.
-	if own, _ := at.automaticFailover(); own == nil && o.model.commandAt > w.now-statusDelay && o.model.excuse(forced, o.model.exempt[forced] > 0) {
-		return a.do(o, at, s)
-	}
 	o.log("automatic failover: ready")
 	recent, attended, throttled := o.model.commandAt > w.now-statusDelay, o.attended, slices.ContainsFunc(w.sites[:2], isThrottled)
 	topics := slices.DeleteFunc(slices.Clone(o.model.topics), func(t *modelTopic) bool {
