@@ -53,7 +53,7 @@ func TestWriterAdvisesWhatEndsTheAlarmAboutAnExcludedTopic(t *testing.T) {
 	east.createTopic(t, "orders-x", 1)
 	east.writeEach(t, "orders-x", "shared")
 	west.runMirrors(t, 0, "--alter --mirror dr --exclude orders-x --wait")
-	east.awaitStatus(t, "--topics orders-x", "delete their former copies at west")
+	east.awaitStatus(t, "--topics orders-x", "save any records that were written to their former copies at west")
 	west.deleteTopic(t, "orders-x")
 	east.awaitStatus(t, `"verdict": "PARTIAL"`)
 	west.awaitStatus(t, `"verdict": "PARTIAL"`)

@@ -39,7 +39,7 @@ var pairIfShrunk = step{"If {source} was restored from a time when they had fewe
 
 var pairExcluded = step{"Mirror {mirror} excludes some of them. To protect them again, name them.", pairTopics}
 
-var deleteExcluded = step{text: "To leave them out for good, delete their former copies at {destination}."}
+var deleteExcluded = step{text: "To leave them out for good, save any records that were written to their former copies at {destination}, and then delete those copies."}
 
 // The advice for a mirror with a witness.
 var (
