@@ -132,23 +132,21 @@ func (s *State) resume(c Resume, now core.Now) outcome {
 func (s *State) tick(now core.Now) outcome {
 	var out outcome
 	first := int64(0)
-	for _, id := range s.ids() {
-		l := s.live[id]
-		if l == nil {
-			continue
-		}
+	var dueIDs []string // sorted alone, because most ids of a large shard are idle
+	for id, l := range s.live {
 		if at := l.earliest(); at != 0 && at <= now.Mono {
-			t := s.begin(id, now)
-			t.expire()
-			t.finish()
-			l = t.live
-			out.Events = append(out.Events, t.out.Events...)
-			out.Early = append(out.Early, t.out.Early...)
-			out.Late = append(out.Late, t.out.Late...)
-		}
-		if at := l.earliest(); at != 0 && (first == 0 || at < first) {
+			dueIDs = append(dueIDs, id)
+		} else if at != 0 && (first == 0 || at < first) {
 			first = at
 		}
+	}
+	slices.Sort(dueIDs)
+	for _, id := range dueIDs {
+		t := s.begin(id, now)
+		t.expire()
+		t.finish()
+		out.Early = append(out.Early, t.out.Early...)
+		first = t.join(&out, first)
 	}
 	switch {
 	case first != 0 && (s.armed <= now.Mono || first < s.armed):
