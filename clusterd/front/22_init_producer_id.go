@@ -1,9 +1,16 @@
 package front
 
 import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/access"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/transaction"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
@@ -52,14 +59,50 @@ func (f *Front) initProducerID(r *kmsg.InitProducerIDRequest, from Client, slot 
 			request := transaction.InitProducerID{ID: *r.TransactionalID, Fresh: id, TimeoutMs: r.TransactionTimeoutMillis,
 				ExpectedID: r.ProducerID, ExpectedEpoch: r.ProducerEpoch}
 			askTransaction(f, *r.TransactionalID, request, func(a transaction.Initialized, code perr.Code) {
-				if code == perr.None {
-					code, resp.ProducerID, resp.ProducerEpoch = a.Code, a.ProducerID, a.Epoch
+				if code = cmp.Or(code, a.Code); code != perr.None {
 					if a.Text != "" {
 						f.log.Info("InitProducerId rejected", "transactional_id", *r.TransactionalID, "reason", a.Text)
 					}
+					refuse(code)
+					return
 				}
-				refuse(code)
+				f.announceProducer(a, func(announced bool) {
+					if !announced {
+						refuse(perr.CoordinatorLoadInProgress)
+						return
+					}
+					resp.ProducerID, resp.ProducerEpoch = a.ProducerID, a.Epoch
+					slot.Reply(resp)
+				})
 			})
 		}
+	})
+}
+
+// announcePatience ends the wait for a mirror that is down before a client gives up on its connection.
+const announcePatience = 10 * time.Second
+
+// announceProducer tells the SYNC mirrors of a new epoch (X28). Any partition of the topic will do, so one that is
+// offline does not keep an application from starting.
+func (f *Front) announceProducer(a transaction.Initialized, done func(announced bool)) {
+	img := f.cluster.Newest()
+	i := slices.IndexFunc(a.NoteTopics, func(id core.TopicID) bool {
+		return img.Topics[id] != nil && img.CarriesTransactions(id) && !img.Sync[id].Fence.Moved
+	})
+	if i < 0 {
+		done(true)
+		return
+	}
+	topic := img.Topics[a.NoteTopics[i]]
+	if f.control.Witness.Withholds(img, topic.ID) != "" {
+		done(false)
+		return
+	}
+	index := slices.IndexFunc(topic.Partitions, func(p image.Partition) bool { return p.Leader != core.NoReplica && len(p.ISR) >= int(p.MinISR) })
+	var once sync.Once
+	timer := f.env.AfterFunc(announcePatience, func() { once.Do(func() { done(false) }) })
+	f.writeNote(core.PartitionID{Topic: topic.ID, Index: int32(max(index, 0))}, a.Note, func(announced bool) {
+		timer.Stop()
+		once.Do(func() { done(announced) })
 	})
 }

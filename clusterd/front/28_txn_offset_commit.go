@@ -15,6 +15,7 @@ import (
 	"lockstep/clusterd/internal/handler"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/records"
 )
 
 // TxnOffsetCommit v0–6, asked of the group's coordinator. v2 brings leader epochs, v3 is flexible and names the member,
@@ -115,8 +116,12 @@ func (f *Front) announce(a transaction.PartitionsAnswered, done func(announced b
 		done(true)
 		return
 	}
-	id := core.PartitionID{Topic: a.Unannounced[i].Topic, Index: a.Unannounced[i].Partition}
-	shell.Ask(f.cluster.ToLeader(id), partition.AnnounceOffsets{Note: *a.Note}, func(written partition.MarkerWritten, failed *shell.Failed) {
+	f.writeNote(core.PartitionID{Topic: a.Unannounced[i].Topic, Index: a.Unannounced[i].Partition}, a.Note, done)
+}
+
+// writeNote appends a begin record, and reports whether it is committed.
+func (f *Front) writeNote(id core.PartitionID, note *records.TransactionNote, done func(announced bool)) {
+	shell.Ask(f.cluster.ToLeader(id), partition.AnnounceOffsets{Note: *note}, func(written partition.MarkerWritten, failed *shell.Failed) {
 		done(failed == nil && written.Code == perr.None)
 	})
 }

@@ -505,6 +505,8 @@ type TransactionNote struct {
 	Partial bool
 	// The topics of this transaction that the source had taken over, and that had no SYNC mirror yet.
 	TakenOver []string
+	// No transaction follows: the record only names the id's new producer.
+	Empty bool
 }
 
 // Default sets every field to its default.
@@ -540,6 +542,9 @@ func (m *TransactionNote) appendTo(b []byte, version int16, flexible bool) []byt
 		if len(m.TakenOver) > 0 {
 			tags++
 		}
+		if m.Empty {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Partial {
 			b = wire.AppendTag(b, 10000, func(b []byte) []byte {
@@ -553,6 +558,12 @@ func (m *TransactionNote) appendTo(b []byte, version int16, flexible bool) []byt
 				for i := range m.TakenOver {
 					b = wire.AppendString(b, m.TakenOver[i], flexible)
 				}
+				return b
+			})
+		}
+		if m.Empty {
+			b = wire.AppendTag(b, 10002, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Empty)
 				return b
 			})
 		}
@@ -594,6 +605,11 @@ func (m *TransactionNote) readFrom(r *wire.Reader, version int16, flexible bool)
 							m.TakenOver[i] = r.String(flexible)
 						}
 					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10002:
+				func(r *wire.Reader) {
+					m.Empty = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -52,37 +52,11 @@ func (d *datacenter) askCoordinator(t *testing.T, request kmsg.Request) (err err
 	return err
 }
 
-func (d *datacenter) wantFenced(t *testing.T, p kmsg.EndTxnRequest) {
-	t.Helper()
-	request := &kmsg.InitProducerIDRequest{TransactionalID: &p.TransactionalID, TransactionTimeoutMillis: 60_000, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch}
-	if err := d.askCoordinator(t, request); !errors.Is(err, kerr.ProducerFenced) {
-		t.Errorf("%s responds to the replaced producer of %q with %v", d.Cluster, p.TransactionalID, err)
-	}
-}
-
 func wantMatch(t *testing.T, out, pattern string) {
 	t.Helper()
 	if !regexp.MustCompile(pattern).MatchString(unwrapped(out)) {
 		t.Errorf("the output does not match %q:\n%s", pattern, out)
 	}
-}
-
-func TestFencedProducerStaysFencedAfterMoves(t *testing.T) {
-	t.Parallel()
-	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 3)
-	first := east.openTransaction(t, "app", "orders")
-	second := east.openTransaction(t, "app", "orders")
-	east.Kill()
-	west.runMirrors(t, 0, "--failover --mirror dr --wait")
-	west.wantFenced(t, first)
-	noError(t, west.askCoordinator(t, &second))
-
-	third := west.openTransaction(t, "app", "orders")
-	east.restart(t)
-	west.runMirrors(t, 0, "--failback --mirror dr")
-	east.wantFenced(t, first)
-	east.wantFenced(t, second)
-	noError(t, east.askCoordinator(t, &third))
 }
 
 func TestTransactionWithAnUnmirroredTopicIsNeverCommittedInPart(t *testing.T) {

@@ -35,7 +35,7 @@ type TxnNote struct {
 
 // AnnounceOffsets appends another begin record for an open transaction that has added its first group, or a topic without a
 // SYNC mirror. It is answered with MarkerWritten once that record is committed, because a mirror must not let the producer
-// commit without those (X3, X22).
+// commit without those (X3, X22). An Empty note names a new producer instead (X28).
 type AnnounceOffsets struct {
 	Ref  core.RequestID
 	Note records.TransactionNote
@@ -191,6 +191,9 @@ func (s *State) noteTransaction(b batch.Batch) {
 			next.Outcome = Committed
 		}
 	} else {
+		if next.Empty { // no marker will follow
+			next.Outcome = Aborted
+		}
 		next.UnprotectedTopic = cmp.Or(next.UnprotectedTopic, last.UnprotectedTopic)
 		if last.Number == next.Number {
 			next.Partial, next.TakenOver = next.Partial || last.Partial, union(last.TakenOver, next.TakenOver)

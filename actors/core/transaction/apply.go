@@ -134,6 +134,7 @@ func (r *TransactionRecord) after(ev DurableEvent) *TransactionRecord {
 		if n.NextID >= 0 {
 			n.PreviousID, n.ProducerID, n.Epoch, n.NextID = n.ProducerID, n.NextID, 0, -1
 		}
+		n.RecentTopics = recentTopics(n.Partitions, n.RecentTopics)
 		n.Partitions, n.Groups = nil, nil
 	case CommitInterrupted:
 		n.ID, n.Interrupted = e.ID, true

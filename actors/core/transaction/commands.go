@@ -36,6 +36,9 @@ type InitProducerID struct {
 	// ExpectedID and ExpectedEpoch are what a producer that goes on after an error has; -1: a new producer (KIP-360).
 	ExpectedID    int64
 	ExpectedEpoch int16
+	// The control plane fills in Topics if every node can store what a mirror needs, and Witnessed if a standby may take over.
+	Topics    TopicClasses
+	Witnessed bool
 }
 
 // AddPartitions begins a transaction with partitions and groups, or widens the open one. With Verify it changes nothing

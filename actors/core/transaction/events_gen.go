@@ -326,6 +326,9 @@ type TransactionRecord struct {
 	DecidedBy string
 	// The newest end of a transaction was followed by CommitInterrupted.
 	Interrupted bool
+	// A few topics that the id has written, latest first. One of them names its next producer to the
+	// mirrors.
+	RecentTopics []core.TopicID
 }
 
 // Default sets every field to its default.
@@ -372,6 +375,9 @@ func (m *TransactionRecord) appendTo(b []byte, version int16, flexible bool) []b
 		if m.Interrupted {
 			tags++
 		}
+		if len(m.RecentTopics) > 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Number != 0 {
 			b = wire.AppendTag(b, 10450, func(b []byte) []byte {
@@ -406,6 +412,15 @@ func (m *TransactionRecord) appendTo(b []byte, version int16, flexible bool) []b
 		if m.Interrupted {
 			b = wire.AppendTag(b, 11400, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.Interrupted)
+				return b
+			})
+		}
+		if len(m.RecentTopics) > 0 {
+			b = wire.AppendTag(b, 11401, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.RecentTopics), flexible)
+				for i := range m.RecentTopics {
+					b = wire.AppendUUID(b, [16]byte(m.RecentTopics[i]))
+				}
 				return b
 			})
 		}
@@ -469,6 +484,16 @@ func (m *TransactionRecord) readFrom(r *wire.Reader, version int16, flexible boo
 			case tag == 11400:
 				func(r *wire.Reader) {
 					m.Interrupted = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 11401:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 16); n > 0 {
+						m.RecentTopics = make([]core.TopicID, n)
+						for i := range m.RecentTopics {
+							m.RecentTopics[i] = core.TopicID(r.UUID())
+						}
+					}
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -228,6 +228,9 @@ func (s *State) initAfterInherited(c InitProducerID, now core.Now) (out outcome)
 	}
 	if s.replacedInMove(c) {
 		refusal.Code = perr.ProducerFenced
+	} else if s.missesNewWriter(c) {
+		answer(&out, Initialized{Ref: c.Ref, Code: perr.NotCoordinator, ProducerID: -1, Epoch: -1})
+		return out
 	}
 	first := int64(0)
 	for _, key := range s.inherited[c.ID] {

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
 	"lockstep/protocol/records"
 )
@@ -39,6 +40,7 @@ type Resolution struct {
 type producerEvidence struct {
 	newest  partition.TxnNote // in the opening logs
 	named   bool
+	namedIn []core.TopicID
 	open    []PartitionRecord // that have a begin record
 	topics  []string
 	unnamed string // a topic in which it is open without a begin record
@@ -105,7 +107,7 @@ func (p *producerEvidence) addNote(log Log, note partition.TxnNote) {
 	if log.Opening {
 		p.topics = append(p.topics, log.Partition.Name)
 		if !p.named || note.Number > p.newest.Number {
-			p.newest, p.named = note, true
+			p.newest, p.named, p.namedIn = note, true, []core.TopicID{log.Partition.Topic}
 		}
 	}
 }
@@ -148,7 +150,7 @@ func (p *producerEvidence) resolve(producer int64) Resolution {
 		note, decidedBy = marker.TxnNote, fmt.Sprintf("%s-%d@%d", marker.in.Name, marker.in.Partition, marker.At)
 	}
 	r := TransactionRecord{ID: note.TransactionalId, ProducerID: producer, PreviousID: -1, NextID: -1, Epoch: note.ProducerEpoch, LastEpoch: note.LastEpoch,
-		TimeoutMs: note.TimeoutMs, Number: note.Number, UsesOffsets: p.usesOffsets, Phase: int8(Ongoing), Partitions: p.open, DecidedBy: decidedBy}
+		TimeoutMs: note.TimeoutMs, Number: note.Number, UsesOffsets: p.usesOffsets, Phase: int8(Ongoing), Partitions: p.open, DecidedBy: decidedBy, RecentTopics: p.namedIn}
 	switch {
 	case decided && marker.Outcome == partition.Committed:
 		r.Phase = int8(PrepareCommit)

@@ -24,6 +24,8 @@ const (
 	fenceSurvivesMove        = true // X23: a producer that was replaced at another site gets no new epoch here
 	newerProducerReplacesOwn = true // X23: nor does one of this site that was replaced while the topics were away
 	numbersFollowInherited   = true // X23: the order of an id's producers does not depend on the clocks of two sites
+	newEpochIsMirrored       = true // X28: a producer stays fenced although its successor has written nothing yet
+	noEpochAtFormerWriter    = true // X28: the new writer would not learn of it
 	heirSkipsFirstEpoch      = true // X14: Flink stops looking for leftover transactions at the first id with epoch 0
 
 	answerOnlyDurable     = true // D25: what a client or a partition is told of a transaction is on the control majority

@@ -99,7 +99,11 @@ func (r *TransactionRecord) precedes(inherited *TransactionRecord) bool {
 // begun none. The numbers may not show that: the other site has not seen the last ones here, which a fast clock made high.
 func (s *State) ranSinceRejoin(inherited, own *TransactionRecord, rejoinedMs int64) bool {
 	known := s.txns[inheritedKey(inherited.ID, inherited.ProducerID)]
-	return own.phase() != Empty && own.StartMs < rejoinedMs && inherited.ProducerID != own.ProducerID && (known == nil || known.Number < inherited.Number)
+	activeMs := own.StartMs
+	if own.phase() == Empty {
+		activeMs = own.UpdatedMs
+	}
+	return activeMs < rejoinedMs && inherited.ProducerID != own.ProducerID && (known == nil || known.Number < inherited.Number)
 }
 
 // followInherited numbers the transactions of a new producer above the inherited ones, whatever the clocks say.

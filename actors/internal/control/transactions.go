@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/transaction"
 	"lockstep/actors/shell"
@@ -125,6 +126,9 @@ func (c *Plane) ToTransactions(shard int32) shell.Target[transaction.Command] {
 		} else if end, ok := cmd.(transaction.EndTxn); ok {
 			end.Mirrored = mirrored
 			cmd = end
+		} else if init, ok := cmd.(transaction.InitProducerID); ok && mirrored && img.Supports(image.FeatureLevel2) {
+			init.Topics, init.Witnessed = gatedTopics{img}, orders.MayHoldChanges(img)
+			cmd = init
 		}
 		c.transactions[shard].AskAs(ref, cmd, reply)
 	}}

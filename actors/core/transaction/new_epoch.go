@@ -1,0 +1,64 @@
+package transaction
+
+import (
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/protocol/records"
+)
+
+// A mirror learns of producers only from the logs. A new epoch is therefore written to a topic that the id has used, or
+// the mirror would take the replaced producer for the latest until its successor has written (X28).
+
+// maxRecentTopics leaves a choice if some topics are deleted or have no SYNC mirror, and keeps an idle id small.
+const maxRecentTopics = 4
+
+func recentTopics(written []PartitionRecord, earlier []core.TopicID) (topics []core.TopicID) {
+	for _, p := range written {
+		topics = addRecent(topics, p.Topic)
+	}
+	return addRecent(topics, earlier...)
+}
+
+func addRecent(topics []core.TopicID, more ...core.TopicID) []core.TopicID {
+	for _, id := range more {
+		if len(topics) < maxRecentTopics && !slices.Contains(topics, id) {
+			topics = append(topics, id)
+		}
+	}
+	return topics
+}
+
+// topicsOf lists the recent topics of an id's own record, which may be nil, and of its latest producer at another site.
+func (s *State) topicsOf(id string, own *TransactionRecord) (topics []core.TopicID) {
+	for _, r := range []*TransactionRecord{own, s.newestInherited(id)} {
+		if r != nil {
+			topics = addRecent(topics, r.RecentTopics...)
+		}
+	}
+	return topics
+}
+
+// nameProducer returns the record for the new epoch, and the topics that can carry it. The record takes a number, like
+// a transaction.
+func (t *turn) nameProducer(classes TopicClasses) (*records.TransactionNote, []core.TopicID) {
+	next := *t.record
+	next.RecentTopics = t.s.topicsOf(t.id, t.record)
+	carriers := slices.DeleteFunc(slices.Clone(next.RecentTopics), func(id core.TopicID) bool { return classes == nil || !classes.Gated(id) })
+	if len(carriers) == 0 || !newEpochIsMirrored {
+		return nil, nil
+	}
+	next.Number = max(next.Number+1, t.now.Wall*1000)
+	t.happen(TransactionInherited{Record: next})
+	note := next.note()
+	note.Empty = true
+	return note, carriers
+}
+
+// missesNewWriter reports whether a new epoch would be unknown at the site that is taking over the id's latest topic.
+// With a witness the client is about to be sent there. Without one it may be meant to stay, and to write other topics.
+func (s *State) missesNewWriter(c InitProducerID) bool {
+	topics := s.topicsOf(c.ID, s.txns[ownKey(c.ID)])
+	classes, known := c.Topics.(handovers)
+	return c.Witnessed && known && len(topics) > 0 && classes.HandsOver(topics[0]) && noEpochAtFormerWriter
+}

@@ -1,0 +1,104 @@
+package transaction
+
+import (
+	"slices"
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/partition"
+	"lockstep/protocol/perr"
+)
+
+// topicStates has the topics with a SYNC mirror, and whether each is being handed over.
+type topicStates map[core.TopicID]bool
+
+func (s topicStates) Gated(id core.TopicID) bool     { _, gated := s[id]; return gated }
+func (s topicStates) HandsOver(id core.TopicID) bool { return s[id] }
+func (topicStates) Compacted(core.TopicID) bool      { return false }
+
+func (w *world) start(topics topicStates, witnessed bool) Initialized {
+	w.t.Helper()
+	ref := w.next()
+	w.do(InitProducerID{Ref: ref, ID: sink.id, Fresh: w.fresh, TimeoutMs: 60_000, ExpectedID: -1, ExpectedEpoch: -1, Topics: topics, Witnessed: witnessed})
+	started, _ := reply[Initialized](w, ref)
+	return started
+}
+
+func (w *world) commitTo(parts ...PartitionRecord) producer {
+	p := w.init(sink.id)
+	w.add(p, parts...)
+	w.end(p, true, false)
+	w.settle(MarkerCommitted)
+	return p
+}
+
+// logWith is the copy of a partition whose last record names a new producer.
+func logWith(t *testing.T, started Initialized) Log {
+	t.Helper()
+	if started.Note == nil {
+		t.Fatalf("the new producer is not named: %+v", started)
+	}
+	return Log{Partition: PartitionRecord{Topic: started.NoteTopics[0]}, Opening: true, Armed: true,
+		Notes: []partition.TxnNote{{TransactionNote: *started.Note, Outcome: partition.Aborted}}}
+}
+
+func TestProducerWithAnIdleSuccessorStaysFenced(t *testing.T) { // X28
+	local, protected := part(1, 0), part(2, 0)
+	topics, east, west := topicStates{protected.Topic: false}, newWorld(t), newWorld(t)
+	west.fresh = 1000
+	first := east.commitTo(local, protected)
+	east.restart()
+	second := east.start(topics, false)
+	if !slices.Equal(second.NoteTopics, []core.TopicID{protected.Topic}) {
+		t.Fatalf("the new producer is named in %v", second.NoteTopics)
+	}
+	west.inherit(logWith(t, second))
+	if _, code := west.reinit(first); code != perr.ProducerFenced {
+		t.Errorf("after a move, the first producer got %v", code)
+	}
+
+	east.inherit(logWith(t, west.start(topics, false)))
+	if _, code := east.reinit(producer{sink.id, second.ProducerID, second.Epoch}); code != perr.ProducerFenced {
+		t.Errorf("after the move back, the second producer got %v", code)
+	}
+}
+
+func TestIdleSuccessorGoesOnAfterAMove(t *testing.T) {
+	east, west := newWorld(t), newWorld(t)
+	east.commitTo(part(1, 0))
+	second := east.start(topicStates{part(1, 0).Topic: false}, false)
+	west.inherit(logWith(t, second))
+	if _, code := west.reinit(producer{sink.id, second.ProducerID, second.Epoch}); code != perr.None {
+		t.Errorf("the successor got %v", code)
+	}
+}
+
+func TestProducerWithoutASyncTopicIsNotNamed(t *testing.T) {
+	w := newWorld(t)
+	w.commitTo(part(1, 0))
+	if started := w.start(topicStates{part(2, 0).Topic: false}, true); started.Code != perr.None || started.Note != nil {
+		t.Errorf("got %+v", started)
+	}
+}
+
+func TestFormerWriterWithAWitnessGivesNoEpoch(t *testing.T) { // X28
+	for witnessed, want := range map[bool]perr.Code{true: perr.NotCoordinator, false: perr.None} {
+		w := newWorld(t)
+		w.commitTo(part(1, 0))
+		if code := w.start(topicStates{part(1, 0).Topic: true}, witnessed).Code; code != want {
+			t.Errorf("with a witness: %v; got %v, want %v", witnessed, code, want)
+		}
+	}
+}
+
+// The isolated site has a fast clock, and its client never got the epoch.
+func TestStartAtAnIsolatedWriterDoesNotFenceLaterProducers(t *testing.T) { // X23
+	w := newWorld(t)
+	w.commitTo(part(1, 0))
+	w.start(topicStates{part(1, 0).Topic: false}, false)
+	found, _ := Resolve([]Log{logOf(1, partition.Committed)})
+	w.do(Inherit{Ref: w.next(), Transactions: found, RejoinedMs: w.now + 1})
+	if _, code := w.reinit(sink); code != perr.None {
+		t.Errorf("the producer of the other site got %v", code)
+	}
+}

@@ -1,0 +1,84 @@
+package pair
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func (d *datacenter) wantFenced(t *testing.T, p kmsg.EndTxnRequest) {
+	t.Helper()
+	request := &kmsg.InitProducerIDRequest{TransactionalID: &p.TransactionalID, TransactionTimeoutMillis: 60_000, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch}
+	if err := d.askCoordinator(t, request); !errors.Is(err, kerr.ProducerFenced) {
+		t.Errorf("%s responds to the replaced producer of %q with %v", d.Cluster, p.TransactionalID, err)
+	}
+}
+
+func TestFencedProducerStaysFencedAfterMoves(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 3)
+	first := east.openTransaction(t, "app", "orders")
+	second := east.openTransaction(t, "app", "orders")
+	east.Kill()
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+	west.wantFenced(t, first)
+	noError(t, west.askCoordinator(t, &second))
+
+	third := west.openTransaction(t, "app", "orders")
+	east.restart(t)
+	west.runMirrors(t, 0, "--failback --mirror dr")
+	east.wantFenced(t, first)
+	east.wantFenced(t, second)
+	noError(t, east.askCoordinator(t, &third))
+}
+
+// startIdle starts a producer that writes nothing.
+func (d *datacenter) startIdle(t *testing.T, id string) kmsg.EndTxnRequest {
+	t.Helper()
+	producerID, epoch, err := d.manualClient(t, kgo.TransactionalID(id)).ProducerID(soon(t))
+	noError(t, err)
+	return kmsg.EndTxnRequest{TransactionalID: id, ProducerID: producerID, ProducerEpoch: epoch}
+}
+
+func TestProducerWithAnIdleSuccessorStaysFencedAfterMoves(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 3)
+	first := east.openTransaction(t, "app", "orders")
+	noError(t, east.askCoordinator(t, &first))
+	second := east.startIdle(t, "app")
+	east.Kill()
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+	west.wantFenced(t, first)
+
+	third := west.startIdle(t, "app")
+	east.restart(t)
+	west.runMirrors(t, 0, "--failback --mirror dr")
+	east.wantFenced(t, first)
+	east.wantFenced(t, second)
+	noError(t, east.askCoordinator(t, &kmsg.InitProducerIDRequest{TransactionalID: &third.TransactionalID, TransactionTimeoutMillis: 60_000,
+		ProducerID: third.ProducerID, ProducerEpoch: third.ProducerEpoch}))
+}
+
+func TestNewEpochWaitsForTheStandbyOnlyIfTheIDWritesSyncTopics(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 3)
+	east.createTopic(t, "local", 3)
+	for _, topic := range []string{"orders", "local"} {
+		noError(t, east.askCoordinator(t, new(east.openTransaction(t, topic, topic))))
+	}
+	west.Kill()
+	east.startIdle(t, "local")
+	request := &kmsg.InitProducerIDRequest{TransactionalID: new("orders"), TransactionTimeoutMillis: 60_000, ProducerID: -1, ProducerEpoch: -1}
+	patient := east.manualClient(t, kgo.RequestTimeoutOverhead(time.Minute))
+	response, err := request.RequestWith(t.Context(), patient.Broker(1))
+	noError(t, err)
+	if err := kerr.ErrorForCode(response.ErrorCode); !errors.Is(err, kerr.CoordinatorLoadInProgress) {
+		t.Errorf("while the standby is down, a new producer gets %v", err)
+	}
+	east.runMirrors(t, 0, "--release-sync --mirror dr")
+	east.startIdle(t, "orders")
+}
