@@ -177,6 +177,9 @@ func (a *machineActor[S, C, E, F]) replay() {
 func (a *machineActor[S, C, E, F]) decide(cmd C) {
 	m := &a.spec.Machine
 	out := m.Decide(a.state, a.ref.system.Clock.Now(), cmd)
+	if a.spec.Merge != nil && len(out.Events) > 1 {
+		out.Events = a.spec.Merge(out.Events)
+	}
 	var entries []core.Entry
 	for _, ev := range out.Events {
 		m.Apply(a.state, ev)

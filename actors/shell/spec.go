@@ -27,6 +27,8 @@ type Spec[S, C, E, F any] struct {
 	Timer func(f F) (at int64, ok bool)
 	// Perform does an effect that is neither a reply nor a timer.
 	Perform func(f F)
+	// Merge may replace the events of one decision by fewer with the same effect, before they are applied. Optional.
+	Merge func(decided []E) []E
 	// Observe sees every event once it is applied, replays excepted: metrics are views of events. Optional.
 	Observe func(E)
 	// Replying sees every reply just before it is delivered. Optional.

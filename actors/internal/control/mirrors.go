@@ -84,19 +84,12 @@ func (c *Plane) tellMirrors(cmd mirror.Command) {
 	}
 }
 
-type mirrorMachine = core.Machine[mirror.State, mirror.Command, mirror.Event, mirror.Effect]
-
-// mergingClaims journals the claims of many topics together, once every node can read that.
-func mergingClaims(m mirrorMachine, newest func() *image.Image) mirrorMachine {
-	decide := m.Decide
-	m.Decide = func(s *mirror.State, now core.Now, cmd mirror.Command) core.Outcome[mirror.Event, mirror.Effect] {
-		out := decide(s, now, cmd)
-		if newest().Supports(image.FeatureLevel3) {
-			out.Events = mirror.MergeClaims(out.Events)
-		}
-		return out
+// mergeClaims journals the claims of many topics together, once every node can read that.
+func mergeClaims(img *image.Image, events []mirror.Event) []mirror.Event {
+	if !img.Supports(image.FeatureLevel3) {
+		return events
 	}
-	return m
+	return mirror.MergeClaims(events)
 }
 
 // spawnMirror returns nil after Close, because the next term will need the actor's name.
@@ -109,10 +102,11 @@ func (c *Plane) spawnMirror(name core.MirrorName) *shell.Ref[mirror.Command] {
 	}
 	count := c.config.Stats.MirrorObserver(name)
 	c.mirrors[name] = spawn(c, shell.Spec[mirror.State, mirror.Command, mirror.Event, mirror.Effect]{
-		ID: "mirror/" + string(name), Machine: namedAs(mergingClaims(mirror.BatchingMachine(), c.Newest), string(name)), Level: slog.LevelDebug, Tick: mirror.Tick{},
+		ID: "mirror/" + string(name), Machine: namedAs(mirror.BatchingMachine(), string(name)), Level: slog.LevelDebug, Tick: mirror.Tick{},
 		Timer:   func(f mirror.Effect) (int64, bool) { t, ok := f.(mirror.ArmTimer); return t.At, ok },
 		Perform: func(f mirror.Effect) { c.performMirror(name, f) },
 		Compact: mirror.MergePublications,
+		Merge:   func(events []mirror.Event) []mirror.Event { return mergeClaims(c.Newest(), events) },
 		Observe: func(ev mirror.Event) {
 			c.logMirror(name, ev)
 			c.warnOfMirror(name, ev)
