@@ -18,6 +18,8 @@ type AlterTopic struct {
 	Delete []string // back to the broker's value, or the default
 	Whole  bool     // Set is all overrides from now on (AlterConfigs)
 	DryRun bool
+	// DeleteIf deletes the overrides that still have these values, so that it cannot undo a concurrent change.
+	DeleteIf map[string]string
 }
 
 func (AlterTopic) isCommand() {}
@@ -35,6 +37,7 @@ func (s *State) alterTopic(c AlterTopic) outcome {
 			now[r.Name] = r.Value
 		}
 	}
+	maps.DeleteFunc(now, func(name, value string) bool { expected, listed := c.DeleteIf[name]; return listed && value == expected })
 	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
 		if text := CheckTopicSetting(name, c.Set[name]); text != "" {
 			return reply(outcome{}, Done{Ref: c.Ref, Code: perr.InvalidConfig, Text: "topic " + t.name + ": " + text})

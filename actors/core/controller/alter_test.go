@@ -52,6 +52,12 @@ func TestTopicSettingsChangeAllOrNone(t *testing.T) {
 	if got := shown(); got != "map[retention.ms:7] 2" {
 		t.Errorf("after a restart: %s", got)
 	}
+	for _, c := range [][2]string{{"5", "map[retention.ms:7] 2"}, {"7", "map[] 2"}} {
+		if d := alter(AlterTopic{DeleteIf: map[string]string{"retention.ms": c[0]}}); d.Code != 0 || shown() != c[1] {
+			t.Errorf("a deletion of the value %s: %+v, %s", c[0], d, shown())
+		}
+	}
+	alter(AlterTopic{Set: map[string]string{"retention.ms": "7"}})
 	if d := alter(AlterTopic{Whole: true}); d.Code != 0 || shown() != "map[] 2" {
 		t.Errorf("an empty set: %+v, %s", d, shown())
 	}

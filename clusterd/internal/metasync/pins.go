@@ -64,12 +64,10 @@ func (s *Service) DefaultsAltered(ctx context.Context, request controller.AlterB
 	change := defaultsChange{request, before, s.Cluster.Brokers()[0].Layers(img, nil)}
 	var calls []func() error
 	for id, t := range shell.Entries(s.env, img.Topics) {
-		pinned := s.store.get(topicKey(id)).Pinned
-		ended := slices.DeleteFunc(slices.Sorted(maps.Keys(pinned)), func(name string) bool {
-			return t.Config[name] != pinned[name] || !change.ends(name, pinned[name])
-		})
+		ended := maps.Clone(s.store.get(topicKey(id)).Pinned)
+		maps.DeleteFunc(ended, func(name, value string) bool { return t.Config[name] != value || !change.ends(name, value) })
 		if len(ended) > 0 && !isCopy(img, id) {
-			calls = append(calls, func() error { return s.alterTopic(ctx, controller.AlterTopic{ID: id, Delete: ended}) })
+			calls = append(calls, func() error { return s.alterTopic(ctx, controller.AlterTopic{ID: id, DeleteIf: ended}) })
 		}
 	}
 	return s.parallel(calls)
