@@ -89,6 +89,9 @@ func (c *mirrorsCommand) released(w io.Writer, r admin.Release, done []string) {
 	default:
 		from := map[bool]string{false: "from now on", true: "after that"}[r.Wait > 0]
 		fmt.Fprintf(w, "Release %d: records acknowledged %s are not on %s until it catches up; sync then resumes automatically\n", r.Number, from, cluster)
+		if c.Force {
+			fmt.Fprintf(w, "If %s has taken over, both sites now accept writes, and sync resumes only after --pair.\n", cluster)
+		}
 	}
 }
 
