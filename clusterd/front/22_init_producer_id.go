@@ -12,6 +12,7 @@ import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/transaction"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -82,27 +83,39 @@ func (f *Front) initProducerID(r *kmsg.InitProducerIDRequest, from Client, slot 
 // announcePatience ends the wait for a mirror that is down before a client gives up on its connection.
 const announcePatience = 10 * time.Second
 
-// announceProducer tells the SYNC mirrors of a new epoch (X28). Any partition of the topic will do, so one that is
-// offline does not keep an application from starting.
+// announceProducer tells the SYNC mirrors of a new epoch through each of the topics, so that one of them may be deleted
+// (X28). Any partition will do, and a topic that is offline does not keep an application from starting if another is not.
 func (f *Front) announceProducer(a transaction.Initialized, done func(announced bool)) {
-	img := f.cluster.Newest()
-	i := slices.IndexFunc(a.NoteTopics, func(id core.TopicID) bool {
-		return img.Topics[id] != nil && img.CarriesTransactions(id) && !img.Sync[id].Fence.Moved
-	})
-	if i < 0 {
-		done(true)
+	img, offline := f.cluster.Newest(), false
+	var carriers []core.PartitionID
+	for _, id := range a.NoteTopics {
+		if !img.NamesProducers(id) {
+			continue
+		}
+		index := slices.IndexFunc(img.Topics[id].Partitions, func(p image.Partition) bool { return p.Leader != core.NoReplica && len(p.ISR) >= int(p.MinISR) })
+		if index < 0 || f.control.Witness.Withholds(img, id) != "" {
+			offline = true
+		} else {
+			carriers = append(carriers, core.PartitionID{Topic: id, Index: int32(index)})
+		}
+	}
+	if len(carriers) == 0 {
+		done(!offline)
 		return
 	}
-	topic := img.Topics[a.NoteTopics[i]]
-	if f.control.Witness.Withholds(img, topic.ID) != "" {
-		done(false)
-		return
-	}
-	index := slices.IndexFunc(topic.Partitions, func(p image.Partition) bool { return p.Leader != core.NoReplica && len(p.ISR) >= int(p.MinISR) })
 	var once sync.Once
-	timer := f.env.AfterFunc(announcePatience, func() { once.Do(func() { done(false) }) })
-	f.writeNote(core.PartitionID{Topic: topic.ID, Index: int32(max(index, 0))}, a.Note, func(announced bool) {
+	finish := func(announced bool) { once.Do(func() { done(announced) }) }
+	timer := f.env.AfterFunc(announcePatience, func() { finish(false) })
+	answered := shell.Countdown(len(carriers), func() {
 		timer.Stop()
-		once.Do(func() { done(announced) })
+		finish(true)
 	})
+	for _, id := range carriers {
+		f.writeNote(id, a.Note, func(announced bool) {
+			if !announced {
+				finish(false)
+			}
+			answered()
+		})
+	}
 }

@@ -507,6 +507,8 @@ type TransactionNote struct {
 	TakenOver []string
 	// No transaction follows: the record only names the id's new producer.
 	Empty bool
+	// With Empty: the producer id that a retry of InitProducerId names; -1 if there is none.
+	PreviousId int64
 }
 
 // Default sets every field to its default.
@@ -545,6 +547,9 @@ func (m *TransactionNote) appendTo(b []byte, version int16, flexible bool) []byt
 		if m.Empty {
 			tags++
 		}
+		if m.PreviousId != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Partial {
 			b = wire.AppendTag(b, 10000, func(b []byte) []byte {
@@ -564,6 +569,12 @@ func (m *TransactionNote) appendTo(b []byte, version int16, flexible bool) []byt
 		if m.Empty {
 			b = wire.AppendTag(b, 10002, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.Empty)
+				return b
+			})
+		}
+		if m.PreviousId != 0 {
+			b = wire.AppendTag(b, 10003, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.PreviousId)
 				return b
 			})
 		}
@@ -610,6 +621,11 @@ func (m *TransactionNote) readFrom(r *wire.Reader, version int16, flexible bool)
 			case tag == 10002:
 				func(r *wire.Reader) {
 					m.Empty = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10003:
+				func(r *wire.Reader) {
+					m.PreviousId = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -82,3 +82,30 @@ func TestNewEpochWaitsForTheStandbyOnlyIfTheIDWritesSyncTopics(t *testing.T) {
 	east.runMirrors(t, 0, "--release-sync --mirror dr")
 	east.startIdle(t, "orders")
 }
+
+func TestProducerThatIsReplacedDuringAReleaseStaysFenced(t *testing.T) {
+	east, west := pairedSites(t, true)
+	east.createTopic(t, "orders-out", 3)
+	first := east.openTransaction(t, "app", "orders-out")
+	noError(t, east.askCoordinator(t, &first))
+	west.Kill()
+	east.writeEach(t, "orders", "alone")
+	east.startIdle(t, "app")
+	west.restart(t)
+	awaitHealed(t, east, west)
+	loseWriter(t, true, east, west)
+	west.wantFenced(t, first)
+}
+
+func TestFenceOutlivesTheDeletionOfATopic(t *testing.T) {
+	east, west := pairedSites(t, true)
+	east.createTopic(t, "orders-temp", 3)
+	east.createTopic(t, "orders-out", 3)
+	first := east.openTransaction(t, "app", "orders-temp", "orders-out")
+	noError(t, east.askCoordinator(t, &first))
+	east.startIdle(t, "app")
+	east.deleteTopic(t, "orders-temp")
+	awaitHealed(t, east, west)
+	switchWriter(t, true, east, west)
+	west.wantFenced(t, first)
+}

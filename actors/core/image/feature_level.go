@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/pattern"
 )
 
 // A feature level stands for the control events and messages that a release added and that older nodes cannot read.
@@ -28,6 +29,16 @@ func (i *Image) CarriesTransactions(topic core.TopicID) bool {
 // MirrorsTransactions reports whether a SYNC mirror has a topic's transactions by the time they are acknowledged.
 func (i *Image) MirrorsTransactions(topic core.TopicID) bool {
 	return i.Supports(FeatureLevel2) && (slices.ContainsFunc(i.Sync[topic].Gates, func(g Gate) bool { return !g.Plain }) || len(i.Awaited(topic)) > 0)
+}
+
+// NamesProducers reports whether new producer epochs are written to a topic. That includes one whose SYNC mirror is released
+// or still catching up, which then has them by the time it is SYNC.
+func (i *Image) NamesProducers(id core.TopicID) bool {
+	topic := i.Topics[id]
+	if m, mirrored := i.Mirrors[id]; topic == nil || mirrored && m.State != MirrorStopped || i.Sync[id].Fence.Moved || !i.Supports(FeatureLevel2) {
+		return false
+	}
+	return i.CarriesTransactions(id) || slices.ContainsFunc(i.Patterns, func(p MirrorPatterns) bool { return p.Selector.Select(topic.Name) == pattern.Sync })
 }
 
 // AwaitsRejoin reports whether this cluster has taken a topic over, and no SYNC mirror reads its transactions yet.

@@ -36,8 +36,8 @@ type InitProducerID struct {
 	// ExpectedID and ExpectedEpoch are what a producer that goes on after an error has; -1: a new producer (KIP-360).
 	ExpectedID    int64
 	ExpectedEpoch int16
-	// The control plane fills in Topics if every node can store what a mirror needs, and Witnessed if a standby may take over.
-	Topics    TopicClasses
+	// The control plane fills in Topics, and Witnessed if a standby may take over by itself.
+	Topics    EpochCarriers
 	Witnessed bool
 }
 

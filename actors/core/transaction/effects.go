@@ -18,7 +18,7 @@ type Initialized struct {
 	Text       string
 	ProducerID int64 // -1 on error
 	Epoch      int16 // -1 on error
-	// Note, if set, must be committed in one of NoteTopics before the client gets the epoch (X28).
+	// Note, if set, must be committed in NoteTopics before the client gets the epoch (X28).
 	Note       *records.TransactionNote
 	NoteTopics []core.TopicID
 }

@@ -7,11 +7,17 @@ import (
 	"lockstep/protocol/records"
 )
 
-// A mirror learns of producers only from the logs. A new epoch is therefore written to a topic that the id has used, or
+// A mirror learns of producers only from the logs. A new epoch is therefore written to topics that the id has used, or
 // the mirror would take the replaced producer for the latest until its successor has written (X28).
 
 // maxRecentTopics leaves a choice if some topics are deleted or have no SYNC mirror, and keeps an idle id small.
 const maxRecentTopics = 4
+
+// EpochCarriers describes topics from one immutable metadata image, so that Decide stays pure.
+type EpochCarriers interface {
+	NamesProducers(core.TopicID) bool
+	HandsOver(core.TopicID) bool
+}
 
 func recentTopics(written []PartitionRecord, earlier []core.TopicID) (topics []core.TopicID) {
 	for _, p := range written {
@@ -41,17 +47,17 @@ func (s *State) topicsOf(id string, own *TransactionRecord) (topics []core.Topic
 
 // nameProducer returns the record for the new epoch, and the topics that can carry it. The record takes a number, like
 // a transaction.
-func (t *turn) nameProducer(classes TopicClasses) (*records.TransactionNote, []core.TopicID) {
+func (t *turn) nameProducer(topics EpochCarriers) (*records.TransactionNote, []core.TopicID) {
 	next := *t.record
 	next.RecentTopics = t.s.topicsOf(t.id, t.record)
-	carriers := slices.DeleteFunc(slices.Clone(next.RecentTopics), func(id core.TopicID) bool { return classes == nil || !classes.Gated(id) })
+	carriers := slices.DeleteFunc(slices.Clone(next.RecentTopics), func(id core.TopicID) bool { return topics == nil || !topics.NamesProducers(id) })
 	if len(carriers) == 0 || !newEpochIsMirrored {
 		return nil, nil
 	}
 	next.Number = max(next.Number+1, t.now.Wall*1000)
 	t.happen(TransactionInherited{Record: next})
 	note := next.note()
-	note.Empty = true
+	note.Empty, note.PreviousId = true, next.PreviousID
 	return note, carriers
 }
 
@@ -59,6 +65,5 @@ func (t *turn) nameProducer(classes TopicClasses) (*records.TransactionNote, []c
 // With a witness the client is about to be sent there. Without one it may be meant to stay, and to write other topics.
 func (s *State) missesNewWriter(c InitProducerID) bool {
 	topics := s.topicsOf(c.ID, s.txns[ownKey(c.ID)])
-	classes, known := c.Topics.(handovers)
-	return c.Witnessed && known && len(topics) > 0 && classes.HandsOver(topics[0]) && noEpochAtFormerWriter
+	return c.Witnessed && len(topics) > 0 && c.Topics.HandsOver(topics[0]) && noEpochAtFormerWriter
 }

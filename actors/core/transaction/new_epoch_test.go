@@ -12,9 +12,8 @@ import (
 // topicStates has the topics with a SYNC mirror, and whether each is being handed over.
 type topicStates map[core.TopicID]bool
 
-func (s topicStates) Gated(id core.TopicID) bool     { _, gated := s[id]; return gated }
-func (s topicStates) HandsOver(id core.TopicID) bool { return s[id] }
-func (topicStates) Compacted(core.TopicID) bool      { return false }
+func (s topicStates) NamesProducers(id core.TopicID) bool { _, listed := s[id]; return listed }
+func (s topicStates) HandsOver(id core.TopicID) bool      { return s[id] }
 
 func (w *world) start(topics topicStates, witnessed bool) Initialized {
 	w.t.Helper()
@@ -70,6 +69,22 @@ func TestIdleSuccessorGoesOnAfterAMove(t *testing.T) {
 	west.inherit(logWith(t, second))
 	if _, code := west.reinit(producer{sink.id, second.ProducerID, second.Epoch}); code != perr.None {
 		t.Errorf("the successor got %v", code)
+	}
+}
+
+func TestRequestForAnEpochCanBeRepeatedAfterASecondMove(t *testing.T) {
+	topics, east, west := topicStates{part(1, 0).Topic: false}, newWorld(t), newWorld(t)
+	west.fresh = 1000
+	east.commitTo(part(1, 0))
+	started := east.start(topics, false)
+	only, first := producer{sink.id, started.ProducerID, started.Epoch}, logWith(t, started)
+	west.inherit(first)
+	ref := west.next()
+	west.do(InitProducerID{Ref: ref, ID: only.id, Fresh: west.fresh, TimeoutMs: 60_000, ExpectedID: only.pid, ExpectedEpoch: only.epoch, Topics: topics})
+	lost, _ := reply[Initialized](west, ref)
+	east.inherit(first, logWith(t, lost))
+	if _, code := east.reinit(only); code != perr.None {
+		t.Errorf("the retry got %v", code)
 	}
 }
 

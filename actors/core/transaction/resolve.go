@@ -151,6 +151,9 @@ func (p *producerEvidence) resolve(producer int64) Resolution {
 	}
 	r := TransactionRecord{ID: note.TransactionalId, ProducerID: producer, PreviousID: -1, NextID: -1, Epoch: note.ProducerEpoch, LastEpoch: note.LastEpoch,
 		TimeoutMs: note.TimeoutMs, Number: note.Number, UsesOffsets: p.usesOffsets, Phase: int8(Ongoing), Partitions: p.open, DecidedBy: decidedBy, RecentTopics: p.namedIn}
+	if note.Empty {
+		r.PreviousID = note.PreviousId
+	}
 	switch {
 	case decided && marker.Outcome == partition.Committed:
 		r.Phase = int8(PrepareCommit)

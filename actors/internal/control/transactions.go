@@ -126,9 +126,9 @@ func (c *Plane) ToTransactions(shard int32) shell.Target[transaction.Command] {
 		} else if end, ok := cmd.(transaction.EndTxn); ok {
 			end.Mirrored = mirrored
 			cmd = end
-		} else if init, ok := cmd.(transaction.InitProducerID); ok && mirrored && img.Supports(image.FeatureLevel2) {
-			init.Topics, init.Witnessed = gatedTopics{img}, orders.MayHoldChanges(img)
-			cmd = init
+		} else if start, ok := cmd.(transaction.InitProducerID); ok {
+			start.Topics, start.Witnessed = img, orders.MayHoldChanges(img)
+			cmd = start
 		}
 		c.transactions[shard].AskAs(ref, cmd, reply)
 	}}
