@@ -210,7 +210,7 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 	case status.Source == "":
 		status.Reason = "neither site mirrors the other: " + cmp.Or(rejoin, "if the former source does not rejoin within a minute, its status says why, or run clusterctl mirrors --pair")
 	case own.Destination.Follows() && peer.Destination.Follows():
-		status.Reason = fmt.Sprintf("both sites have topics or patterns in mirror %s, and it protects one direction: at the site that takes the writes, remove them with --alter --drop-patterns or --stop", l.Mirror)
+		status.Reason = fmt.Sprintf("both sites have topics or patterns in mirror %s, and it protects one direction: if one site takes the writes, remove them there with --alter --drop-patterns or --stop; if neither does, run clusterctl mirrors --pair", l.Mirror)
 	case obstacle == orders.SourceIsAlone:
 		status.Reason = fmt.Sprintf("cluster %s acknowledges records alone: %s", status.Source, source.Source.Problem)
 		if rejoin != "" {
