@@ -32,7 +32,7 @@ func (s *State) list(c ListTransactions, now core.Now) outcome {
 	for _, id := range s.ids() {
 		r := s.txns[id]
 		switch {
-		case r.InheritedID != "" && r.ended() && s.shown(r.InheritedID) != r:
+		case r.ended() && s.shown(cmp.Or(r.InheritedID, id)) != r:
 		case len(c.Producers) > 0 && !producers[r.ProducerID]:
 		case len(c.States) > 0 && !states[r.phase()]:
 		case c.LongerMs >= 0 && (r.StartMs < 0 || now.Wall-r.StartMs <= c.LongerMs):

@@ -223,3 +223,20 @@ func TestTopicThatWasTakenOverIsNamedUntilItHasAMirror(t *testing.T) {
 		t.Errorf("with more topics than a begin record lists: %+v", a)
 	}
 }
+
+func TestTransactionThatHasMovedBackIsListedOnce(t *testing.T) { // X15
+	w := newWorld(t)
+	own := w.init(sink.id)
+	w.add(own, part(1, 0))
+	number := w.s.txns[sink.id].Number
+	w.do(AbortOpen{Topic: part(1, 0).Topic, AnyProducer: true})
+	w.settle(MarkerCommitted)
+	w.inherit(logOf(1, partition.Undecided, numbered(number), func(l *Log) {
+		l.Notes[0].ProducerId, l.Notes[0].ProducerEpoch, l.Open = own.pid, own.epoch, []partition.OpenTxn{{ProducerID: own.pid, Epoch: own.epoch}}
+	}))
+	ref := w.next()
+	w.do(ListTransactions{Ref: ref, LongerMs: -1})
+	if listed, _ := reply[Listed](w, ref); len(listed.Txns) != 1 || listed.Txns[0].Phase != Ongoing {
+		t.Errorf("got %+v", listed.Txns)
+	}
+}
