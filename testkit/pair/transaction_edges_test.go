@@ -341,3 +341,18 @@ func TestTopicWithAnUndecidedTransactionOpensOnlyByForce(t *testing.T) {
 	west.runMirrors(t, 0, "--failover --mirror dr --topics orders --wait --force")
 	wantCommitAccepted(t, west.manualClient(t), commit)
 }
+
+func TestTransactionFromAReleaseStaysOpenOnceThePairIsProtected(t *testing.T) { // X29
+	east, west := pairedSites(t, true)
+	east.createTopic(t, "orders-a", 3)
+	east.createTopic(t, "orders-b", 3)
+	west.Kill()
+	east.writeEach(t, "orders", "alone")
+	commit := east.openTransaction(t, "app", "orders-a", "orders-b")
+	west.restart(t)
+	awaitHealed(t, east, west)
+	loseWriter(t, true, east, west)
+	noError(t, west.askCoordinator(t, &commit))
+	west.wantCommitted(t, "orders-a", numbered("app", 3))
+	west.wantCommitted(t, "orders-b", numbered("app", 3))
+}

@@ -42,7 +42,7 @@ type AnnounceOffsets struct {
 }
 
 // NameTransaction appends the begin record of an open transaction that began before the topic was SYNC, so that a
-// switchover can leave it open. It passes the fence, and is answered with MarkerWritten at once (X18).
+// move can leave it open. It passes the fence, and is answered with MarkerWritten at once (X18, X29).
 type NameTransaction struct {
 	Ref  core.RequestID
 	Note records.TransactionNote

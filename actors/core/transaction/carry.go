@@ -35,7 +35,8 @@ type OffsetsRead struct {
 	Carrier    core.PartitionID // the first partition that has a SYNC mirror
 }
 
-// NameTransaction asks a leader for the begin record that an open transaction lacks. The leader's next report repeats it.
+// NameTransaction asks a leader for the begin record that an open transaction lacks. If it is lost, a switchover asks
+// again, and a failover aborts the transaction.
 type NameTransaction struct {
 	Partition core.PartitionID
 	Note      *records.TransactionNote

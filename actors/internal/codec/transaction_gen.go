@@ -22,6 +22,7 @@ var transactionTypes = []wireType{
 	{"transaction.ListTransactions", reflect.TypeFor[transaction.ListTransactions]()},
 	{"transaction.Listed", reflect.TypeFor[transaction.Listed]()},
 	{"transaction.MarkerAnswered", reflect.TypeFor[transaction.MarkerAnswered]()},
+	{"transaction.NameOpen", reflect.TypeFor[transaction.NameOpen]()},
 	{"transaction.OffsetsRead", reflect.TypeFor[transaction.OffsetsRead]()},
 	{"transaction.PartitionsAnswered", reflect.TypeFor[transaction.PartitionsAnswered]()},
 	{"transaction.Resume", reflect.TypeFor[transaction.Resume]()},

@@ -113,6 +113,7 @@ func (c *Plane) performRegistration(f registration.Effect) {
 	switch e := f.(type) {
 	case registration.Publish:
 		Server{c}.Publish(e.Facts)
+		c.nameOpenTransactions(e.Facts)
 	case registration.PublishLedger:
 		c.share(nil, func(s *Shared) { s.Ledger = &e.Ledger })
 	case registration.ChangeLedger:

@@ -3,6 +3,7 @@ package control
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strconv"
 
 	"lockstep/actors/core"
@@ -110,6 +111,20 @@ func (c Server) AbortOpen(abort transaction.AbortOpen) {
 	abort.Topics = gatedTopics{c.Newest()}
 	for _, shard := range c.transactions {
 		shard.Tell(abort)
+	}
+}
+
+// nameOpenTransactions tells the coordinators if published facts may have given a topic a SYNC mirror.
+func (c *Plane) nameOpenTransactions(facts []image.Fact) {
+	if !slices.ContainsFunc(facts, func(f image.Fact) bool {
+		changed, ok := f.(image.RegistrationsChanged)
+		return ok && len(changed.Registrations.Gates) > 0
+	}) {
+		return
+	}
+	name := transaction.NameOpen{Topics: gatedTopics{c.Newest()}}
+	for _, shard := range c.transactions {
+		shard.Tell(name)
 	}
 }
 
