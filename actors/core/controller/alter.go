@@ -37,7 +37,10 @@ func (s *State) alterTopic(c AlterTopic) outcome {
 			now[r.Name] = r.Value
 		}
 	}
-	maps.DeleteFunc(now, func(name, value string) bool { expected, listed := c.DeleteIf[name]; return listed && value == expected })
+	maps.DeleteFunc(now, func(name, value string) bool {
+		expected, listed := c.DeleteIf[name]
+		return listed && value == expected
+	})
 	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
 		if text := CheckTopicSetting(name, c.Set[name]); text != "" {
 			return reply(outcome{}, Done{Ref: c.Ref, Code: perr.InvalidConfig, Text: "topic " + t.name + ": " + text})
