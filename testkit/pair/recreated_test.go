@@ -268,3 +268,15 @@ func TestOldCopyKeepsTheACLsOfItsFormerName(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyOfADeletedTopicDoesNotBlockASimilarName(t *testing.T) {
+	east, west := pairedSites(t, true)
+	east.createTopic(t, "orders.eu", 1)
+	east.writeEach(t, "orders.eu", "old")
+	east.deleteTopic(t, "orders.eu")
+	east.createTopic(t, "orders_eu", 1)
+	east.writeEach(t, "orders_eu", "new")
+	awaitHealed(t, east, west)
+	loseWriter(t, true, east, west)
+	west.wantStable(t, "orders_eu", "new")
+}

@@ -101,6 +101,10 @@ func (s *State) checkIdentity(c CreateTopic) problem {
 			return problem{perr.InconsistentTopicId, fmt.Sprintf("topic id %s belongs to topic %s here, not to %s", id, other.name, c.Name)}
 		}
 	}
+	// The source has accepted a mirrored name. Here it may resemble the copy of a deleted topic, which must not block it.
+	if c.Mirrored {
+		return problem{}
+	}
 	if other, collides := s.collision(c.Name); collides {
 		return problem{perr.InvalidTopicException, fmt.Sprintf("topic name %s collides with %s: metrics cannot tell . from _; choose another", c.Name, other)}
 	}
