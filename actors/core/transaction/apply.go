@@ -108,9 +108,9 @@ func (r *TransactionRecord) after(ev DurableEvent) *TransactionRecord {
 			n.Phase, n.StartMs = int8(Ongoing), e.At
 			// The clock keeps the numbers rising where a journal was restored or a snapshot lacks them (X1).
 			n.Number, n.OffsetsAnnounced = max(n.Number+1, e.At*1000), n.UsesOffsets
-			n.Partitions, n.Groups = nil, nil
+			n.Partitions, n.Groups, n.Unprotected = nil, nil, false
 		}
-		n.ID, n.UpdatedMs = e.ID, e.At
+		n.ID, n.UpdatedMs, n.Unprotected = e.ID, e.At, n.Unprotected || e.Unprotected
 		// Appending in place is safe: whoever holds the record as it was reads no further than its own length.
 		n.Partitions = append(n.Partitions, e.Partitions...)
 		n.Groups = append(n.Groups, e.Groups...)

@@ -59,6 +59,7 @@ type reach struct {
 	unprotected string   // the first topic without a SYNC mirror
 	begun       bool     // a begin record may have been written that does not name that topic
 	takenOver   []string // the topics that carry transactions for a SYNC mirror that they do not have yet
+	named       bool     // NameOpen has asked for the missing begin records
 }
 
 // isTakenOver reports whether this cluster has taken a topic over that has no SYNC mirror yet, if classes can tell.

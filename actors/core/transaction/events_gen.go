@@ -108,6 +108,8 @@ type PartitionsAdded struct {
 	Groups []string
 	// Unix milliseconds; evidence only.
 	At int64
+	// One of Partitions has no SYNC mirror.
+	Unprotected bool
 }
 
 // Default sets every field to its default.
@@ -127,7 +129,17 @@ func (m *PartitionsAdded) appendTo(b []byte, version int16, flexible bool) []byt
 	}
 	b = wire.AppendInt64(b, m.At)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.Unprotected {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Unprotected {
+			b = wire.AppendTag(b, 11402, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Unprotected)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -149,7 +161,16 @@ func (m *PartitionsAdded) readFrom(r *wire.Reader, version int16, flexible bool)
 	}
 	m.At = r.Int64()
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 11402:
+				func(r *wire.Reader) {
+					m.Unprotected = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 
@@ -326,9 +347,10 @@ type TransactionRecord struct {
 	DecidedBy string
 	// The newest end of a transaction was followed by CommitInterrupted.
 	Interrupted bool
-	// A few topics that the id has written, latest first. One of them names its next producer to the
-	// mirrors.
+	// A few topics that the id has written, latest first. They name its next producer to the mirrors.
 	RecentTopics []core.TopicID
+	// The newest transaction added a partition while that had no SYNC mirror.
+	Unprotected bool
 }
 
 // Default sets every field to its default.
@@ -378,6 +400,9 @@ func (m *TransactionRecord) appendTo(b []byte, version int16, flexible bool) []b
 		if len(m.RecentTopics) > 0 {
 			tags++
 		}
+		if m.Unprotected {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Number != 0 {
 			b = wire.AppendTag(b, 10450, func(b []byte) []byte {
@@ -421,6 +446,12 @@ func (m *TransactionRecord) appendTo(b []byte, version int16, flexible bool) []b
 				for i := range m.RecentTopics {
 					b = wire.AppendUUID(b, [16]byte(m.RecentTopics[i]))
 				}
+				return b
+			})
+		}
+		if m.Unprotected {
+			b = wire.AppendTag(b, 11402, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Unprotected)
 				return b
 			})
 		}
@@ -494,6 +525,11 @@ func (m *TransactionRecord) readFrom(r *wire.Reader, version int16, flexible boo
 							m.RecentTopics[i] = core.TopicID(r.UUID())
 						}
 					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 11402:
+				func(r *wire.Reader) {
+					m.Unprotected = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

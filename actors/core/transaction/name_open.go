@@ -16,7 +16,7 @@ func (NameOpen) isCommand() {}
 func (s *State) nameOpen(c NameOpen, now core.Now) (out outcome) {
 	for _, id := range slices.Sorted(maps.Keys(s.open)) {
 		r, l := s.txns[id], s.live[id]
-		if l == nil || l.reach.unprotected == "" || !r.canStayOpen(c.Topics) || !namedAfterRegistration {
+		if l == nil || l.reach.named || !r.Unprotected || !r.canStayOpen(c.Topics) || !namedAfterRegistration {
 			continue
 		}
 		// A mirror that is still catching up may lack a whole topic of the transaction, so the records list them all.
@@ -28,7 +28,7 @@ func (s *State) nameOpen(c NameOpen, now core.Now) (out outcome) {
 			continue
 		}
 		t := s.begin(id, now)
-		t.reach = reach{classified: len(r.Partitions), begun: true, takenOver: note.TakenOver}
+		t.reach = reach{classified: len(r.Partitions), begun: true, takenOver: note.TakenOver, named: true}
 		for _, p := range r.Partitions {
 			t.out.Late = append(t.out.Late, NameTransaction{Partition: core.PartitionID{Topic: p.Topic, Index: p.Partition}, Note: note})
 		}

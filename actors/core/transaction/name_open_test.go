@@ -21,6 +21,7 @@ func TestOpenTransactionIsNamedOnceAllItsTopicsAreGated(t *testing.T) { // X29
 	if w.do(NameOpen{Topics: gatedSet{first.Topic}}); len(w.named) > 0 {
 		t.Fatalf("it is named although one topic has no SYNC mirror: %+v", w.named)
 	}
+	w.restart()
 	both := gatedSet{first.Topic, second.Topic}
 	w.do(NameOpen{Topics: both})
 	if w.do(NameOpen{Topics: both}); len(w.named) != 2 {

@@ -65,6 +65,9 @@ func (t *turn) add(c AddPartitions) {
 	if r.phase() != Ongoing {
 		t.deadline, t.reach = t.now.Mono+int64(r.TimeoutMs)*ms, reach{}
 	}
+	if ev.Unprotected = (&TransactionRecord{Partitions: ev.Partitions}).unprotectedTopic(c.Topics) != ""; ev.Unprotected {
+		t.reach.named = false
+	}
 	t.happen(ev)
 	t.used()
 	t.reply(t.noted(c, PartitionsAnswered{Ref: c.Ref}))
