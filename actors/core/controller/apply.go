@@ -55,7 +55,7 @@ func apply(s *State, ev Event) {
 			for i := range t.partitions {
 				delete(s.moving, core.PartitionID{Topic: ev.Topic, Index: int32(i)})
 			}
-			delete(s.names, t.name)
+			s.removeName(t.name)
 			delete(s.topics, ev.Topic)
 			s.partitionCount -= len(t.partitions)
 		}
@@ -102,7 +102,7 @@ func (s *State) addTopic(r TopicRecord) {
 	}
 	s.partitionCount += len(r.Partitions)
 	s.topics[r.Topic] = &topic{id: r.Topic, name: r.Name, generation: r.Generation, settings: r.Settings, partitions: slices.Clone(r.Partitions)}
-	s.names[r.Name] = r.Topic
+	s.addName(r.Name, r.Topic)
 	delete(s.deleted, r.Topic) // a mirrored topic that is made again keeps its id
 }
 

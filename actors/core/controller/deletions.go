@@ -81,7 +81,8 @@ func (s *State) moveAside(c MoveAside) (out outcome) {
 
 func (s *State) rename(ev TopicRenamed) {
 	if t := s.topics[ev.Topic]; t != nil {
-		delete(s.names, t.name)
-		t.name, s.names[ev.To] = ev.To, t.id
+		s.removeName(t.name)
+		t.name = ev.To
+		s.addName(t.name, t.id)
 	}
 }

@@ -2,7 +2,10 @@ package controller
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+
+	"lockstep/actors/core"
 )
 
 // reserved names belong to internal topics of Kafka that do not exist here; a client that made one
@@ -37,14 +40,27 @@ func nameProblem(name string) string {
 // collision finds another topic whose name differs only in . and _: metric names cannot tell the two
 // apart, so Kafka refuses the second (A07).
 func (s *State) collision(name string) (string, bool) {
-	if !strings.ContainsAny(name, "._") {
-		return "", false
-	}
-	folded := strings.ReplaceAll(name, ".", "_")
-	for other := range s.names {
-		if other != name && len(other) == len(name) && strings.ReplaceAll(other, ".", "_") == folded {
+	for _, other := range s.similar[foldDots(name)] {
+		if other != name {
 			return other, true
 		}
 	}
 	return "", false
+}
+
+func foldDots(name string) string { return strings.ReplaceAll(name, ".", "_") }
+
+func (s *State) addName(name string, id core.TopicID) {
+	s.names[name] = id
+	if key := foldDots(name); strings.Contains(key, "_") && !slices.Contains(s.similar[key], name) {
+		s.similar[key] = slices.Sorted(slices.Values(append(s.similar[key], name)))
+	}
+}
+
+func (s *State) removeName(name string) {
+	delete(s.names, name)
+	key := foldDots(name)
+	if s.similar[key] = slices.DeleteFunc(s.similar[key], func(other string) bool { return other == name }); len(s.similar[key]) == 0 {
+		delete(s.similar, key)
+	}
 }

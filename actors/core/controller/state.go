@@ -21,6 +21,7 @@ type State struct {
 	brokers     map[core.ReplicaID]BrokerRecord
 	topics      map[core.TopicID]*topic
 	names       map[string]core.TopicID
+	similar     map[string][]string               // the names that contain . or _, by their form with only _; follows from names
 	deleted     map[core.TopicID]DeletedRecord    // topics whose logs may still lie on volumes
 	deletions   []core.TopicID                    // topics that were deleted at their writer, oldest first
 	placed      int64                             // partitions ever placed: where the next topic's leaders start
@@ -60,6 +61,7 @@ func newState() *State {
 		nodes:   map[core.ReplicaID]NodeRecord{},
 		topics:  map[core.TopicID]*topic{},
 		names:   map[string]core.TopicID{},
+		similar: map[string][]string{},
 		deleted: map[core.TopicID]DeletedRecord{},
 		moving:  map[core.PartitionID]ReassignmentRecord{},
 		quotas:  map[image.QuotaEntity]QuotaRecord{},

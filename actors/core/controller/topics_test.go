@@ -219,3 +219,16 @@ func TestNoReplicaLive(t *testing.T) {
 	w.do(StartBroker{Broker: image.Broker{ID: 2}})
 	w.create(CreateTopic{Name: "n", Fresh: core.TopicID{4}, Partitions: -1, Replication: -1, Assignment: map[int32][]core.ReplicaID{0: {2}}}, 0)
 }
+
+func TestSimilarNameIsRefusedUntilItsLastHolderIsDeleted(t *testing.T) {
+	w := cluster(t, nil)
+	w.create(CreateTopic{Name: "a.b.c", Fresh: core.TopicID{2}, Partitions: 1, Replication: 1}, 0)
+	w.create(CreateTopic{Name: "a_b_c", ID: core.TopicID{3}, Partitions: 1, Replication: 1, Mirrored: true}, 0)
+	third := CreateTopic{Name: "a.b_c", Fresh: core.TopicID{4}, Partitions: 1, Replication: 1}
+	for _, name := range []string{"a.b.c", "a_b_c"} {
+		w.replay()
+		w.create(third, int16(perr.InvalidTopicException))
+		w.do(DeleteTopic{Name: name})
+	}
+	w.create(third, 0)
+}
