@@ -36,9 +36,9 @@ type InitProducerID struct {
 	// ExpectedID and ExpectedEpoch are what a producer that goes on after an error has; -1: a new producer (KIP-360).
 	ExpectedID    int64
 	ExpectedEpoch int16
-	// The control plane fills in Topics, and Witnessed if a standby may take over by itself.
-	Topics    EpochCarriers
-	Witnessed bool
+	// The control plane fills in Topics, and Moving if clients of a topic that is handed over are about to follow it.
+	Topics EpochCarriers
+	Moving bool
 }
 
 // AddPartitions begins a transaction with partitions and groups, or widens the open one. With Verify it changes nothing

@@ -62,8 +62,8 @@ func (t *turn) nameProducer(topics EpochCarriers) (*records.TransactionNote, []c
 }
 
 // missesNewWriter reports whether a new epoch would be unknown at the site that is taking over the id's latest topic.
-// With a witness the client is about to be sent there. Without one it may be meant to stay, and to write other topics.
+// Once the clients have moved, one that still asks may be meant to stay here and write other topics.
 func (s *State) missesNewWriter(c InitProducerID) bool {
 	topics := s.topicsOf(c.ID, s.txns[ownKey(c.ID)])
-	return c.Witnessed && len(topics) > 0 && c.Topics.HandsOver(topics[0]) && noEpochAtFormerWriter
+	return c.Moving && len(topics) > 0 && c.Topics.HandsOver(topics[0]) && noEpochAtFormerWriter
 }

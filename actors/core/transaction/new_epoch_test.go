@@ -15,10 +15,10 @@ type topicStates map[core.TopicID]bool
 func (s topicStates) NamesProducers(id core.TopicID) bool { _, listed := s[id]; return listed }
 func (s topicStates) HandsOver(id core.TopicID) bool      { return s[id] }
 
-func (w *world) start(topics topicStates, witnessed bool) Initialized {
+func (w *world) start(topics topicStates, moving bool) Initialized {
 	w.t.Helper()
 	ref := w.next()
-	w.do(InitProducerID{Ref: ref, ID: sink.id, Fresh: w.fresh, TimeoutMs: 60_000, ExpectedID: -1, ExpectedEpoch: -1, Topics: topics, Witnessed: witnessed})
+	w.do(InitProducerID{Ref: ref, ID: sink.id, Fresh: w.fresh, TimeoutMs: 60_000, ExpectedID: -1, ExpectedEpoch: -1, Topics: topics, Moving: moving})
 	started, _ := reply[Initialized](w, ref)
 	return started
 }
@@ -96,12 +96,12 @@ func TestProducerWithoutASyncTopicIsNotNamed(t *testing.T) {
 	}
 }
 
-func TestFormerWriterWithAWitnessGivesNoEpoch(t *testing.T) { // X28
-	for witnessed, want := range map[bool]perr.Code{true: perr.NotCoordinator, false: perr.None} {
+func TestFormerWriterGivesNoEpochDuringAMove(t *testing.T) { // X28
+	for moving, want := range map[bool]perr.Code{true: perr.NotCoordinator, false: perr.None} {
 		w := newWorld(t)
 		w.commitTo(part(1, 0))
-		if code := w.start(topicStates{part(1, 0).Topic: true}, witnessed).Code; code != want {
-			t.Errorf("with a witness: %v; got %v, want %v", witnessed, code, want)
+		if code := w.start(topicStates{part(1, 0).Topic: true}, moving).Code; code != want {
+			t.Errorf("during the move: %v; got %v, want %v", moving, code, want)
 		}
 	}
 }

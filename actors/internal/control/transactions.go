@@ -142,11 +142,24 @@ func (c *Plane) ToTransactions(shard int32) shell.Target[transaction.Command] {
 			end.Mirrored = mirrored
 			cmd = end
 		} else if start, ok := cmd.(transaction.InitProducerID); ok {
-			start.Topics, start.Witnessed = img, orders.MayHoldChanges(img)
+			start.Topics, start.Moving = img, c.clientsMayMove(img)
 			cmd = start
 		}
 		c.transactions[shard].AskAs(ref, cmd, reply)
 	}}
+}
+
+// handOverWatcher is an optional interface of a MetadataSync.
+type handOverWatcher interface {
+	// HandsOverAny reports whether a mirror without a witness is still opening topics that it has taken over.
+	HandsOverAny() bool
+}
+
+// clientsMayMove reports whether the clients of a topic that is handed over are expected at the other site. With a
+// witness they always are.
+func (c *Plane) clientsMayMove(img *image.Image) bool {
+	sync, watches := c.MetadataSync().(handOverWatcher)
+	return orders.MayHoldChanges(img) || watches && sync.HandsOverAny()
 }
 
 // TransactionOwner is the broker that serves a transactional id, as img sees it; NoReplica while none is live.

@@ -167,3 +167,9 @@ func HandsOverGroups(c *broker.Cluster) bool {
 	}
 	return false
 }
+
+// HandsOverAny is HandsOverGroups for the control plane, which gives no producer an epoch in that time (X28).
+func (s *Service) HandsOverAny() bool { return s.store.loaded() && HandsOverGroups(s.Cluster) }
+
+// HandsOverAny is that of the current service.
+func (n *Node) HandsOverAny() bool { return n.Service().HandsOverAny() }
