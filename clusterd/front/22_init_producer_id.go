@@ -67,7 +67,7 @@ func (f *Front) initProducerID(r *kmsg.InitProducerIDRequest, from Client, slot 
 					refuse(code)
 					return
 				}
-				f.announceProducer(a, func(announced bool) {
+				f.announceProducer(a.Announce, func(announced bool) {
 					if !announced {
 						refuse(perr.CoordinatorLoadInProgress)
 						return
@@ -85,10 +85,14 @@ const announcePatience = 10 * time.Second
 
 // announceProducer tells the SYNC mirrors of a new epoch through each of the topics, so that one of them may be deleted
 // (X28). Any partition will do, and a topic that is offline does not keep an application from starting if another is not.
-func (f *Front) announceProducer(a transaction.Initialized, done func(announced bool)) {
+func (f *Front) announceProducer(a *transaction.EpochNote, done func(announced bool)) {
+	if a == nil {
+		done(true)
+		return
+	}
 	img, offline := f.cluster.Newest(), false
 	var carriers []core.PartitionID
-	for _, id := range a.NoteTopics {
+	for _, id := range a.Topics {
 		if !img.NamesProducers(id) {
 			continue
 		}

@@ -18,9 +18,8 @@ type Initialized struct {
 	Text       string
 	ProducerID int64 // -1 on error
 	Epoch      int16 // -1 on error
-	// Note, if set, must be committed in NoteTopics before the client gets the epoch (X28).
-	Note       *records.TransactionNote
-	NoteTopics []core.TopicID
+	// Announce, if set, must be committed before the client gets the epoch (X28).
+	Announce *EpochNote
 }
 
 // PartitionsAnswered answers AddPartitions. With Verify, Missing are the indexes of partitions that the transaction does

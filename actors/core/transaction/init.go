@@ -68,11 +68,10 @@ func (t *turn) init(c InitProducerID) {
 
 func (t *turn) initialize(c InitProducerID, producer, previous int64, epoch, last int16) {
 	t.happen(ProducerInitialized{ID: c.ID, ProducerID: producer, PreviousID: previous, Epoch: epoch, LastEpoch: last, TimeoutMs: c.TimeoutMs, At: t.now.Wall})
-	reply := Initialized{Ref: c.Ref, ProducerID: producer, Epoch: epoch}
 	t.followInherited()
-	reply.Note, reply.NoteTopics = t.nameProducer(c.Topics)
+	note := t.nameProducer(c.Topics)
 	t.used()
-	t.reply(reply)
+	t.reply(Initialized{Ref: c.Ref, ProducerID: producer, Epoch: epoch, Announce: note})
 }
 
 // fence aborts the open transaction under an epoch that no producer has: whoever wrote in it cannot go on, unless it asks

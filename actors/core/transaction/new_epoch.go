@@ -19,6 +19,12 @@ type EpochCarriers interface {
 	HandsOver(core.TopicID) bool
 }
 
+// EpochNote is the begin record that names a new epoch, and the topics to write it to.
+type EpochNote struct {
+	Note   *records.TransactionNote
+	Topics []core.TopicID
+}
+
 func recentTopics(written []PartitionRecord, earlier []core.TopicID) (topics []core.TopicID) {
 	for _, p := range written {
 		topics = addRecent(topics, p.Topic)
@@ -45,20 +51,19 @@ func (s *State) topicsOf(id string, own *TransactionRecord) (topics []core.Topic
 	return topics
 }
 
-// nameProducer returns the record for the new epoch, and the topics that can carry it. The record takes a number, like
-// a transaction.
-func (t *turn) nameProducer(topics EpochCarriers) (*records.TransactionNote, []core.TopicID) {
+// nameProducer returns nil if no topic can carry the new epoch. Otherwise its record takes a number, like a transaction.
+func (t *turn) nameProducer(topics EpochCarriers) *EpochNote {
 	next := *t.record
 	next.RecentTopics = t.s.topicsOf(t.id, t.record)
 	carriers := slices.DeleteFunc(slices.Clone(next.RecentTopics), func(id core.TopicID) bool { return topics == nil || !topics.NamesProducers(id) })
 	if len(carriers) == 0 || !newEpochIsMirrored {
-		return nil, nil
+		return nil
 	}
 	next.Number = max(next.Number+1, t.now.Wall*1000)
 	t.happen(TransactionInherited{Record: next})
 	note := next.note()
 	note.Empty, note.PreviousId = true, next.PreviousID
-	return note, carriers
+	return &EpochNote{Note: note, Topics: carriers}
 }
 
 // missesNewWriter reports whether a new epoch would be unknown at the site that is taking over the id's latest topic.

@@ -34,11 +34,11 @@ func (w *world) commitTo(parts ...PartitionRecord) producer {
 // logWith is the copy of a partition whose last record names a new producer.
 func logWith(t *testing.T, started Initialized) Log {
 	t.Helper()
-	if started.Note == nil {
+	if started.Announce == nil {
 		t.Fatalf("the new producer is not named: %+v", started)
 	}
-	return Log{Partition: PartitionRecord{Topic: started.NoteTopics[0]}, Opening: true, Armed: true,
-		Notes: []partition.TxnNote{{TransactionNote: *started.Note, Outcome: partition.Aborted}}}
+	return Log{Partition: PartitionRecord{Topic: started.Announce.Topics[0]}, Opening: true, Armed: true,
+		Notes: []partition.TxnNote{{TransactionNote: *started.Announce.Note, Outcome: partition.Aborted}}}
 }
 
 func TestProducerWithAnIdleSuccessorStaysFenced(t *testing.T) { // X28
@@ -48,8 +48,8 @@ func TestProducerWithAnIdleSuccessorStaysFenced(t *testing.T) { // X28
 	first := east.commitTo(local, protected)
 	east.restart()
 	second := east.start(topics, false)
-	if !slices.Equal(second.NoteTopics, []core.TopicID{protected.Topic}) {
-		t.Fatalf("the new producer is named in %v", second.NoteTopics)
+	if second.Announce == nil || !slices.Equal(second.Announce.Topics, []core.TopicID{protected.Topic}) {
+		t.Fatalf("the new producer is named by %+v", second.Announce)
 	}
 	west.inherit(logWith(t, second))
 	if _, code := west.reinit(first); code != perr.ProducerFenced {
@@ -91,7 +91,7 @@ func TestRequestForAnEpochCanBeRepeatedAfterASecondMove(t *testing.T) {
 func TestProducerWithoutASyncTopicIsNotNamed(t *testing.T) {
 	w := newWorld(t)
 	w.commitTo(part(1, 0))
-	if started := w.start(topicStates{part(2, 0).Topic: false}, true); started.Code != perr.None || started.Note != nil {
+	if started := w.start(topicStates{part(2, 0).Topic: false}, true); started.Code != perr.None || started.Announce != nil {
 		t.Errorf("got %+v", started)
 	}
 }
