@@ -48,13 +48,13 @@ func (l *link) Txn(ctx context.Context, txn journal.Txn) (journal.TxnResult, err
 	}
 	result, err := l.Coordinator.Txn(ctx, txn)
 	if isRenewal(txn) {
-		<-time.After(time.Duration(l.renewalDelay.Load()))
+		delay(&l.renewalDelay)
 		return result, err
 	}
 	if len(txn.Puts) == 0 {
 		return result, err
 	}
-	<-time.After(time.Duration(l.writeDelay.Load()))
+	delay(&l.writeDelay)
 	if l.cutAfter.Add(-1) == 0 {
 		l.cut.Store(true)
 	}
@@ -66,6 +66,13 @@ func (l *link) Txn(ctx context.Context, txn journal.Txn) (journal.TxnResult, err
 
 func isRenewal(txn journal.Txn) bool {
 	return len(txn.Puts) > 0 && strings.HasPrefix(txn.Puts[0].Key, "renewals/")
+}
+
+// delay makes no timer for zero. One that is due at once can crash the race detector inside a synctest bubble.
+func delay(ns *atomic.Int64) {
+	if d := time.Duration(ns.Load()); d > 0 {
+		<-time.After(d)
+	}
 }
 
 func (l *link) Watch(ctx context.Context, watch journal.Watch, visit func(int64, []journal.KeyValue) error) error {
