@@ -3,6 +3,7 @@ package fetcher
 import (
 	"testing"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/protocol/messages"
@@ -41,6 +42,15 @@ func TestDiscoveryLeavesACopyToTheSyncMirrorOfItsOrigin(t *testing.T) { // C11
 		if observed != c.observed {
 			t.Errorf("%+v: %d topics are observed", c, observed)
 		}
+	}
+}
+
+func TestKeptCopyIsRecognizedWhileItMovesAside(t *testing.T) {
+	topics := []mirror.SourceTopic{{ID: core.TopicID{1}, Name: "live"}, {ID: core.TopicID{2}, Name: "kept"}, {ID: core.TopicID{3}, Name: "moving"}}
+	names := []string{"live", "kept", core.OldCopyName("moving", core.TopicID{3}), core.OldCopyName("live", core.TopicID{4})}
+	kept := keptCopies([]messages.ListClusterMirrorsResponseMirror{{TopicCount: 1, TopicNames: names}}, topics)
+	if kept["live"] || !kept["kept"] || !kept["moving"] {
+		t.Errorf("the kept copies are %v", kept)
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"lockstep/actors/bus/facts"
-	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
@@ -181,43 +180,6 @@ func patternProblem(resp *messages.RegisterMirrorPatternsResponse) string {
 // sleep reports whether the duration passed before the context ended.
 func (p *patternPoller) sleep(ctx context.Context, d time.Duration) bool {
 	return p.run.env.WaitFor(d, ctx.Done()) == shell.TimedOut
-}
-
-// withoutLoops drops the topics that the source itself mirrors from this cluster. Mirroring one back would leave it
-// read-only at both sites. It also drops the source's copies of topics that a SYNC pattern here selects at their origin,
-// because a site has one mirror for a topic and a copy cannot be a SYNC source.
-func (m *mirrorRun) withoutLoops(ctx context.Context, cn *Conn, topics []mirror.SourceTopic) ([]mirror.SourceTopic, error) {
-	if len(topics) == 0 || cn.newest(messages.KeyListClusterMirrors) < 0 {
-		return topics, nil
-	}
-	resp, err := do[*messages.ListClusterMirrorsResponse](ctx, cn, &messages.ListClusterMirrorsRequest{IncludeTopicNames: true})
-	if err != nil {
-		return nil, err
-	}
-	copies := map[string]bool{}
-	for _, theirs := range resp.Mirrors {
-		origin := core.ClusterID(theirs.SourceClusterId)
-		direct := m.all.selectorsOf(origin)
-		for _, name := range theirs.TopicNames {
-			isSync := func(s pattern.Selector) bool { return s.Select(name) == pattern.Sync }
-			if origin == m.home().ID() || slices.ContainsFunc(direct, isSync) && copyYieldsToSyncPattern {
-				copies[name] = true
-			}
-		}
-	}
-	return slices.DeleteFunc(topics, func(t mirror.SourceTopic) bool { return copies[t.Name] }), nil
-}
-
-// selectorsOf returns the patterns of this site's mirrors of a cluster.
-func (f *Fetchers) selectorsOf(source core.ClusterID) (selectors []pattern.Selector) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, w := range f.watches {
-		if w.Source == source {
-			selectors = append(selectors, pattern.Selection{Rules: w.Rules, Exclude: w.Exclude}.Compile())
-		}
-	}
-	return selectors
 }
 
 // lookInterval is shorter while selected topics are left out as the source's copies, because nothing announces that it has taken

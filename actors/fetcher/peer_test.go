@@ -263,7 +263,7 @@ func (p *peer) answer(c net.Conn, req kmsg.Request) kmsg.Response {
 	case *messages.ListClusterMirrorsRequest:
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		return &messages.ListClusterMirrorsResponse{Mirrors: []messages.ListClusterMirrorsResponseMirror{{SourceClusterId: p.copiesFrom, TopicNames: []string{p.name}}}}
+		return &messages.ListClusterMirrorsResponse{Mirrors: []messages.ListClusterMirrorsResponseMirror{{SourceClusterId: p.copiesFrom, TopicCount: 1, TopicNames: []string{p.name}}}}
 	case *messages.MirrorHeartbeatRequest:
 		p.mu.Lock()
 		defer p.mu.Unlock()

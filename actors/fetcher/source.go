@@ -26,6 +26,7 @@ type Source struct {
 	Cluster core.ClusterID
 	NATSURL string // "" if it has none, as a plain Kafka
 	Topics  []mirror.SourceTopic
+	Kept    map[string]bool // names those of Topics that are copies of deleted topics
 }
 
 // Discover asks a source who it is and which topics it has: those that match says true to, with the
@@ -64,6 +65,13 @@ func discoverAt(ctx context.Context, c Config, addr string, match func(string) b
 	s := Source{Cluster: md.cluster, Topics: md.matching(match)}
 	if s.NATSURL, err = natsURL(ctx, conn, md, addr); err != nil {
 		return Source{}, err
+	}
+	if len(s.Topics) > 0 {
+		mirrors, err := listMirrors(ctx, conn)
+		if err != nil {
+			return Source{}, err
+		}
+		s.Kept = keptCopies(mirrors, s.Topics)
 	}
 	denied, err := copySettings(ctx, conn, c, s.Topics)
 	if err == nil && len(denied) > 0 {
@@ -336,7 +344,7 @@ func (m *mirrorRun) observe(ctx context.Context, conn *Conn, md metadata) error 
 	})
 	found = m.withLegalNames(found)
 	matching := len(found)
-	found, err := m.withoutLoops(ctx, conn, found)
+	found, err := m.withoutCopies(ctx, conn, found)
 	if err != nil {
 		return err
 	}

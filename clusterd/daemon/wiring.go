@@ -149,6 +149,7 @@ func (s sources) Check(config map[string]string) string {
 	return ""
 }
 
+// Topics leaves out the source's copy of a deleted topic unless the operator names it.
 func (s sources) Topics(ctx context.Context, config map[string]string, names, include, exclude []string) ([]mirror.SourceTopic, error) {
 	wanted, unwanted := pattern.NewList(include), pattern.NewList(exclude) // the handler has validated them
 	named := make(map[string]bool, len(names))
@@ -158,7 +159,9 @@ func (s sources) Topics(ctx context.Context, config map[string]string, names, in
 	found, err := s.discover(ctx, config, func(name string) bool {
 		return (named[name] || wanted.Match(name)) && !unwanted.Match(name)
 	})
-	return found.Topics, err
+	return slices.DeleteFunc(found.Topics, func(t mirror.SourceTopic) bool {
+		return found.Kept[t.Name] && !named[t.Name] && !slices.Contains(include, t.Name)
+	}), err
 }
 
 func (s sources) discover(ctx context.Context, config map[string]string, match func(string) bool) (fetcher.Source, error) {

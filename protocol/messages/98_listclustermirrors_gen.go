@@ -101,7 +101,8 @@ type ListClusterMirrorsResponseMirror struct {
 	// Empty: not known.
 	SourceClusterId string
 	TopicCount      int32
-	// Without those that are stopping or stopped.
+	// Without those that are stopping or stopped. The names after the first TopicCount are kept copies
+	// of deleted topics.
 	TopicNames []string
 }
 

@@ -171,6 +171,24 @@ func TestChainOfMirrorsFollowsARecreatedTopic(t *testing.T) {
 	}
 }
 
+func TestPatternDoesNotStartFromTheCopyOfADeletedTopic(t *testing.T) {
+	t.Parallel()
+	source, near := patternPair(t, "orders.*", "orders", "orders-old")
+	source.deleteTopic(t, "orders-old")
+	near.awaitDeletedCopies(t, 1)
+	far := start(t, singleBroker("dc3"))
+	far.createMirror(t, "dr", near)
+	far.onMirror(t, 0, "", "--start", "--topics", "orders.*", "--wait")
+	// The mirror has looked for topics by itself once it has found this one.
+	source.createTopic(t, "orders-new", 1)
+	source.produceOnceOpen(t, "orders-new", "new")
+	far.oldCopyOf(t, "orders-new", "new")
+	if topics, err := far.kadm().ListTopics(t.Context()); err != nil || topics.Has("orders-old") {
+		t.Fatalf("the third site has the topics %q (%v)", topics.Names(), err)
+	}
+	far.runMirrors(t, 0, "--start --mirror dr --topics orders-old", "[orders-old]")
+}
+
 func TestKeptCopyAtTheSourceIsNoGapInItsMirror(t *testing.T) {
 	t.Parallel()
 	source, near := smallPair(t)
