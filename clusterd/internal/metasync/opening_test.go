@@ -178,11 +178,18 @@ func TestFinalReadLeavesOutASourceThatHasBecomeACopy(t *testing.T) { // D22
 	f, id := newFeedSource(t), core.TopicID{1}
 	r := &runner{Service: f.Service, session: newSession()}
 	r.last = newUpdate(time.Now())
-	moving := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: id, Name: "orders", Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}}
-	for _, isCopy := range []bool{false, true} {
-		r.source.topics["orders"] = sourceTopic{id: id, isCopy: isCopy}
-		if _, counts := r.sourceOf(moving); counts == isCopy {
-			t.Errorf("the source is a copy: %t; its offsets count: %t", isCopy, counts)
+	for _, row := range []struct {
+		verb                   mirror.Verb
+		paused, isCopy, counts bool
+	}{
+		{mirror.VerbSwitchover, false, false, true}, {mirror.VerbSwitchover, false, true, false},
+		{mirror.VerbStop, false, true, true}, {mirror.VerbStop, true, false, true}, {mirror.VerbStop, true, true, false},
+	} {
+		r.topics = map[string]*mirroredTopic{"orders": {TopicDescription: mirror.TopicDescription{Topic: id, Name: "orders", Phase: mirror.Sync, Paused: row.paused}}}
+		moving := r.followTopic(mirror.TopicDescription{Topic: id, Name: "orders", Phase: mirror.Stopping, Verb: row.verb})
+		r.source.topics["orders"] = sourceTopic{id: id, isCopy: row.isCopy}
+		if _, counts := r.sourceOf(moving); counts != row.counts {
+			t.Errorf("%+v: the source's offsets count: %t", row, counts)
 		}
 	}
 }

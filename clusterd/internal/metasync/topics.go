@@ -29,6 +29,7 @@ type mirroredTopic struct {
 	// settingsWithheld is set while the source's settings are not copied for a reason that can end without a change of them.
 	settingsWithheld bool
 	trusted          bool // it fails over from a source that has acknowledged no setting that is not here
+	stoppedInPause   bool // it was paused when it began to stop, which clears Paused
 	// partitions is the count here before the topic was last described.
 	partitions int32
 
@@ -70,7 +71,8 @@ func (r *runner) followsAny() bool {
 func (r *runner) sourceOf(t *mirroredTopic) (sourceTopic, bool) {
 	source, listed := r.source.topics[t.Name]
 	// A source that has handed a topic over and now copies it has the offsets and settings of another writer.
-	if source.isCopy && t.Phase == mirror.Stopping && t.Verb == mirror.VerbSwitchover && finalReadSkipsACopy {
+	// A paused copy cannot tell whether that has happened, or whether the source has given up records since.
+	if source.isCopy && t.Phase == mirror.Stopping && (t.Verb == mirror.VerbSwitchover || t.stoppedInPause) && finalReadSkipsACopy {
 		return source, false
 	}
 	return source, listed && r.readSince(t.since) && fetcher.SameTopic(r.mirror.SourceCluster, t.Name, t.Topic, source.id)
@@ -174,6 +176,7 @@ func (r *runner) followTopic(d mirror.TopicDescription) *mirroredTopic {
 	if t.SourceEpochChanges != d.SourceEpochChanges {
 		r.offsets.all = true
 	}
+	t.stoppedInPause = next.stopping() && (t.stoppedInPause || t.Paused)
 	if t.TopicDescription = d; !t.stopping() {
 		t.foreign, t.opened, t.openingAt = next.foreign, false, time.Time{}
 	}
