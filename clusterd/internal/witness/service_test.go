@@ -39,21 +39,22 @@ type pair struct {
 type site struct {
 	*Service
 	journal.Coordinator
-	pair        *pair
-	id, peer    core.ClusterID
-	cutOff      bool // from the witness
-	leaderless  bool
-	unheard     bool  // its leader has had no report
-	loginErr    error // at the other site
-	peerDeleted [][16]byte
-	alone       bool
-	actedAt     time.Time
-	contact     image.Contact
-	releasedAs  image.Contact
-	readOnly    bool // its writes to the witness fail
-	described   mirror.Description
-	switchovers int
-	copiesThird bool // orders is the copy of a third site's topic
+	pair         *pair
+	id, peer     core.ClusterID
+	cutOff       bool // from the witness
+	leaderless   bool
+	unheard      bool  // its leader has had no report
+	loginErr     error // at the other site
+	peerDeleted  [][16]byte
+	alone        bool
+	actedAt      time.Time
+	contact      image.Contact
+	releasedAs   image.Contact
+	readOnly     bool // its writes to the witness fail
+	described    mirror.Description
+	switchovers  int
+	copiesThird  bool // orders is the copy of a third site's topic
+	actingWriter bool
 	trouble
 	disk
 	stop  context.CancelFunc
@@ -201,7 +202,7 @@ func (s *site) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
 			reply(mirror.BeatBegun{Exists: true, Witnessed: true, Source: s.peer, Timeout: timeout, Pairing: cmp.Or(s.ids, &mirror.Pairing{PeerUnnamed: true}), Alone: s.alone || s.id == "east",
 				Patterns: pattern.Selection{}.Digest(), Silence: time.Since(s.pair.lastContact()),
 				Heard: s.unready == "", Empty: s.stopped || s.empty, Unready: s.unready, Handover: s.id == "west" && s.handedOver,
-				ClaimedMs: s.claimedMs, SinceEvidence: s.pair.unconfirmed(), Config: &mirror.SourceConfig{Settings: s.settings}})
+				ActingWriter: s.actingWriter, ClaimedMs: s.claimedMs, SinceEvidence: s.pair.unconfirmed(), Config: &mirror.SourceConfig{Settings: s.settings}})
 			return
 		}
 		if stop, _ := cmd.(mirror.StopTopics); stop.Verb == mirror.VerbSwitchover {

@@ -63,7 +63,7 @@ func (l *loop) observeSplit(ctx context.Context, b *observation, key core.Mirror
 	if halfway {
 		destination.SwitchedOver = switchedOver(own.Mirror, l.Site.Newest())
 	} else {
-		destination.FailedOver = failedOver(own.Mirror, l.Site.Newest())
+		destination.FailedOver = failedOver(own.Mirror, l.Site.Newest(), b.mirror.ActingWriter)
 	}
 	return nil
 }
@@ -82,7 +82,9 @@ func switchedOver(own mirror.Description, img *image.Image) string {
 }
 
 // failedOver reports whether the site serves the clients because of a failover. With a copy left, it serves none.
-func failedOver(own mirror.Description, img *image.Image) (serves bool) {
+// The acting writer still serves them when they have deleted every topic (V44).
+func failedOver(own mirror.Description, img *image.Image, actingWriter bool) (serves bool) {
+	emptied := actingWriter
 	for _, t := range own.Topics {
 		if core.IsOldCopy(t.Name) { // it does not close the service listener
 			continue
@@ -90,9 +92,9 @@ func failedOver(own mirror.Description, img *image.Image) (serves bool) {
 		if t.Phase != mirror.Stopped {
 			return false
 		}
-		serves = serves || t.Verb == mirror.VerbFailover && stillHere(t, img)
+		serves, emptied = serves || t.Verb == mirror.VerbFailover && stillHere(t, img), emptied && !stillHere(t, img)
 	}
-	return serves
+	return serves || emptied
 }
 
 // stillHere is false for a topic that has since been deleted or handed back, or is a copy again.

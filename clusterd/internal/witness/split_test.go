@@ -146,16 +146,18 @@ func TestCopyThatWasMovedAsideDoesNotHideAForcedFailover(t *testing.T) {
 }
 
 func TestFailoverOverrulesASiteThatTakesOverFromAThirdOne(t *testing.T) {
-	run(t, func(t *testing.T, p *pair) {
-		p.after(0, func() { p.west.alone, p.west.described = true, stoppedBy(mirror.VerbFailover, "") })
-		p.after(3*time.Second, func() { p.east.copiesThird = true })
-		p.after(3*time.Second, func() { p.east.copiesThird = false })
-		p.after(3*time.Second, func() {
-			if p.east.contact != image.Overruled || p.west.contact != image.InContact {
-				t.Errorf("east's contact is %v and west's %v", p.east.contact, p.west.contact)
-			}
+	for name, described := range map[string]mirror.Description{"with a topic": stoppedBy(mirror.VerbFailover, ""), "after all topics were deleted": {}} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.west.alone, p.west.actingWriter, p.west.described = true, true, described })
+			p.after(3*time.Second, func() { p.east.copiesThird = true })
+			p.after(3*time.Second, func() { p.east.copiesThird = false })
+			p.after(3*time.Second, func() {
+				if p.east.contact != image.Overruled || p.west.contact != image.TookOverEmpty {
+					t.Errorf("%s: east's contact is %v and west's %v", name, p.east.contact, p.west.contact)
+				}
+			})
 		})
-	})
+	}
 }
 
 func TestForcedFailoverOverrulesTheSourceAtAnEmptiedWitness(t *testing.T) {
