@@ -74,6 +74,13 @@ func (a *assessment) standby() bool {
 	return a.failover != nil && a.failover.Source != "" && a.failover.Source == a.failover.Peer
 }
 
+// leftOutOfPair reports whether the standby's own mirror excludes a topic that its peer mirrored before the roles changed.
+// That mirror will not ask for the topic again, so its release would never end.
+func (a *assessment) leftOutOfPair(key core.MirrorKey, t *topic) bool {
+	own := a.mirrorNamed(string(key.Mirror))
+	return a.standby() && key.Cluster == a.failover.Peer && key.Mirror == a.failover.Mirror && own != nil && pattern.NewSet(own.Patterns.Exclude).Match(t.name)
+}
+
 // idle reports whether a mirror is the half of a pair that waits for the roles to change.
 func (a *assessment) idle(m mirrorFacts) bool {
 	return a.witnessed(a.routeOf(m)) && len(m.Topics)+len(m.Patterns.Patterns(pattern.Async, pattern.Sync)) == 0

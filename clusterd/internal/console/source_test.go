@@ -82,3 +82,21 @@ func TestStandbyWarnsOfASelectedTopicThatOnlyAThirdSiteProtects(t *testing.T) {
 		}
 	}
 }
+
+func TestStandbyReportsNoReleaseOfATopicThatItExcludes(t *testing.T) {
+	for _, row := range []struct {
+		source   core.ClusterID
+		excluded []string
+		reported bool
+	}{{dr.Cluster, nil, true}, {dr.Cluster, []string{"orders"}, false}, {"", []string{"orders"}, true}} {
+		f := newSite()
+		everything := pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}}
+		f.image.Patterns, f.ledger.Owners = []image.MirrorPatterns{{Key: dr, Selector: everything.Compile(), Released: true}}, []registration.Owner{{Key: dr}}
+		f.failover = &witness.Status{Mirror: dr.Mirror, Ready: true, Peer: dr.Cluster, Source: row.source}
+		f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: dr.Mirror, SourceCluster: dr.Cluster}}}
+		f.mirrors[0].Patterns.Selection = pattern.Selection{Rules: everything.Rules, Exclude: row.excluded}
+		if reported := assess(f).byName["orders"].decisive.condition == released; reported != row.reported {
+			t.Errorf("%+v: the release is reported: %t", row, reported)
+		}
+	}
+}

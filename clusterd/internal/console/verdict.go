@@ -128,6 +128,9 @@ func (a *assessment) handedOverLeg(succession registration.Succession) leg {
 func (a *assessment) assessWritable(t *topic, registrations []registration.Registration, succession registration.Succession) {
 	gated := len(t.legs) > 0
 	add := func(key core.MirrorKey, c *condition) {
+		if (c == released || c == notGated) && a.leftOutOfPair(key, t) {
+			return
+		}
 		if r := a.routeTo(key); !slices.ContainsFunc(t.legs, func(l leg) bool { return l.route == r }) {
 			t.legs, t.sync = append(t.legs, newLeg(r, c)), t.sync || c != asyncSource && c != notGated
 		}
