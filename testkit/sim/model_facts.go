@@ -187,7 +187,9 @@ func (m *model) syncFacts() {
 			return
 		}
 		for i := f.owed[upstream.index]; i > f.owed[s.index]; i-- {
-			if at := f.versions[i].ackedAt; at != 0 && at < settled && (f.kind != offsetFact || f.versions[i].value != "" || !m.doubtsDeletion(s)) {
+			// A version before the one that the writer owes may have been lost with its disks.
+			if at := f.versions[i].ackedAt; at != 0 && at < settled && (i == f.owed[upstream.index] || at > m.sites[upstream.index].damagedAt) &&
+				(f.kind != offsetFact || f.versions[i].value != "" || !m.doubtsDeletion(s)) {
 				f.owe(s, i, "at a follower")
 			}
 		}

@@ -90,7 +90,10 @@ func (m *model) checkLogsOf(t *modelTopic) {
 		}
 		m.sites[s.index].logsCheckedAt = m.world.now
 		for _, r := range t.records {
-			if has[s.index][r] && !m.cleanedAtLeader(s, r) {
+			if !has[s.index][r] {
+				r.erasing.remove(s)
+			}
+			if has[s.index][r] && !r.erasing.has(s) && !m.cleanedAtLeader(s, r) {
 				r.held.add(s)
 			} else if r.held.has(s) {
 				m.left(r, s, has)
@@ -213,6 +216,7 @@ func (m *model) left(r *record, s *site, has []map[*record]bool) {
 	case r.expired:
 		m.world.cover(coverRetention)
 	case m.fetchesAgain(r, s, has):
+	case r.stale && r.lacked.has(s) && c.role == roleCopy: // a backup has brought back what the retention of its writer has removed
 	case t.deleted && c.role == roleCopy && m.neverCommitted(r, s): // an election has removed it, and its source is gone
 	case accepted && slices.ContainsFunc(m.world.sites, inQuarantine):
 	case inQuarantine(s) && s == r.site && r.onlyRead != 0 && !r.onlyRead.has(s): // only a successor has committed it

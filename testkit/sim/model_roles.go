@@ -92,8 +92,9 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 		if r == roleCopy && c.role == roleAbsent {
 			t.deletedBy.remove(s) // it has the topic again, and may hand it on
 			for _, old := range t.records {
-				if c.dropped { // the logs may not have been checked since the operator deleted them
+				if c.dropped { // a slow disk can still have what the operator has deleted
 					old.held.remove(s)
+					old.erasing.add(s)
 				}
 			}
 			c.dropped = false

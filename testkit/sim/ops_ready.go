@@ -242,12 +242,17 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 	case strings.HasSuffix(s.Action, "-site") && o.model.sites[at.index].damagedAt > max(w.now-10*sec, 0) || s.Action == "restore-nodes":
 		fault = "a restore or wipe" + map[bool]string{true: " of the source", false: " of the standby"}[at == source]
 	}
-	o.demandWrites(topics, w.now+limit, fault, awaitsThird != "", throttled)
+	// A release needs a whole timeout, so an earlier one is due to the throttle and not to this fault.
+	releasedEarly := func() bool {
+		releasedAt := o.model.sites[source.index].releasedAt
+		return at == source && readyAt < releasedAt && releasedAt < readyAt+o.Witness.Timeout/2
+	}
+	o.demandWrites(topics, w.now+limit, fault, awaitsThird != "", throttled, releasedEarly)
 	return nil
 }
 
 // demandWrites verifies that each topic accepts a record by the deadline. Without a name, the sites' own reason stands for the fault.
-func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault string, awaitsThird, throttled bool) {
+func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault string, awaitsThird, throttled bool, releasedEarly func() bool) {
 	w := o.world
 	for _, t := range topics {
 		for err := errNoSite; err != nil; {
@@ -262,7 +267,7 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 				if awaitsThird && waitsForThird.MatchString(err.Error()) {
 					return // the status had said so
 				}
-				if throttled && (strings.Contains(why, "cannot read the witness") || o.commitsSlowly(t)) {
+				if throttled && (strings.Contains(why, "cannot read the witness") || o.commitsSlowly(t) || releasedEarly()) {
 					return // a throttle is a slow link, so that is a second fault
 				}
 				if len(w.sites) > 2 && fault == "" && o.model.mishaps == nil && o.waitsForThirdSite(t) {
