@@ -73,6 +73,7 @@ func (d *decision) adopt(c AdoptSource) {
 		c.Recopy = to
 	}
 	if to-c.Recopy >= s.leo {
+		d.forgetForeignEpoch(c)
 		d.adoptNow(s.markOtherHistory(c, false), s.leo, false, "")
 		return
 	}

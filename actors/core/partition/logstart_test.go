@@ -239,6 +239,17 @@ func TestAnEmptiedMirrorKnowsWhereItEnded(t *testing.T) { // R11, F52
 	}
 }
 
+func TestEmptiedMirrorForgetsAnEpochThatItsSourceLacks(t *testing.T) {
+	for endEpoch, want := range map[core.LeaderEpoch]core.LeaderEpoch{7: 7, 3: core.NoEpoch} {
+		b := mirrored(t, 5, 7)
+		b.do(AppendMirrored{Session: 1, SourceEpoch: 7, SourceHW: 2, SourceLogStart: 2}).do(Advanced{Epoch: 100, HW: 2, Shown: true})
+		b.do(AdoptSource{Session: 1, SourceEpoch: 9, EndEpoch: endEpoch, EndOffset: 2, SourceStart: 2, LastUnclean: core.NoEpoch, Stated: true})
+		if a := b.answer(); a.Outcome != MirrorOK || a.LEO != 2 || a.LastEpoch != want || b.s.hw != 2 {
+			t.Errorf("the source ends with epoch %d: %+v, HW %d", endEpoch, a, b.s.hw)
+		}
+	}
+}
+
 // Deleted batches are still what a retry repeats, and what a producer goes on from.
 func TestProducersOutliveWhatTheyWrote(t *testing.T) { // T06
 	b := leader(t).produce(9, 0, 0, 2).produce(9, 0, 2, 2).commit().do(DeleteRecords{Ref: 70, Before: core.Unknown})

@@ -53,6 +53,14 @@ func (s *State) wouldMissRestore(c AdoptSource) bool {
 	return s.lastEpoch() == core.NoEpoch && s.sourceMayHaveGoneBack(c) || refilled
 }
 
+// forgetForeignEpoch clears the history of an empty log whose last epoch the source does not have. No truncation would
+// remove that epoch, and the source would refuse every fetch that names it.
+func (d *decision) forgetForeignEpoch(c AdoptSource) {
+	if s := &d.s; s.leo == s.logStart && c.EndEpoch != core.NoEpoch && c.EndEpoch < s.lastEpoch() {
+		d.emit(LogStartedAt{Start: s.leo})
+	}
+}
+
 // sourceMayHaveGoneBack is also true after an accepted loss, which is how a multi-node site returns from restored disks.
 func (s *State) sourceMayHaveGoneBack(c AdoptSource) bool {
 	return c.SourceMayBeRestored || c.Stated && c.LastUnclean > s.adopted && blankCopyFollowsAcceptedLoss
