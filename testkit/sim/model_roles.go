@@ -97,6 +97,11 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 					old.erasing.add(s)
 				}
 			}
+			for _, f := range m.facts {
+				if c.dropped && f.topic == t { // the settings and offsets went with the topic
+					f.owe(s, anyVersion, "")
+				}
+			}
 			c.dropped = false
 		}
 	}
