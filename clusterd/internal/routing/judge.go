@@ -56,7 +56,7 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 		return verdict{keepPort, "the controller has not heard from the other site since it started; if this lasts, check the link, and that the controller has --failover-mirror too", ""}
 	case t.chained != "" && t.writable == "":
 		return verdict{closePort, "this site copies the topics from a third site", t.chained}
-	case t.writable != "" || (hasPatterns(mirror, img) || img.Contact == image.TookOverEmpty) && (t.stopped == "" || t.followed != ""):
+	case t.writable != "" || t.followed != "" || (hasPatterns(mirror, img) || img.Contact == image.TookOverEmpty) && t.stopped == "":
 		return verdict{openPort, "this site takes the writes", ""}
 	case t.stopped != "":
 		return verdict{closePort, "the mirror was stopped here, and the other site may still serve the clients; if it does not, repeat --stop with --force", t.stopped}

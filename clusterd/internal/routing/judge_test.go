@@ -120,6 +120,7 @@ func TestWhichSiteIsActive(t *testing.T) {
 		{"stopped without force, and then followed", newSite().apply(stopped).gated(dr, orders), openPort},
 		{"released before it became a copy, and stopped without force", newSite().apply(stoppedThird).entry(dr, orders, registration.LedgerEntry{Released: 1, Yielded: true}).patterns(everything), closePort},
 		{"stopped without force, followed and released", newSite().apply(stopped).entry(dr, orders, released).patterns(everything), openPort},
+		{"the same after a restore has ended the other site's patterns", newSite().apply(stopped).entry(dr, orders, released).patterns(), openPort},
 		{"failed over beside a former topic that a third site now writes", newSite().mirrored("dr", orders, image.MirrorStopped).entry(dr, logs, unregistered).mirrored("other", logs, image.MirrorMirroring), openPort},
 		{"only a former topic that a third site now writes", newSite().patterns(everything).entry(dr, logs, unregistered).mirrored("other", logs, image.MirrorMirroring), closePort},
 		{"failed over, mirror deleted", newSite().apply(takenOver), openPort},
