@@ -146,13 +146,21 @@ func TestCopyThatWasMovedAsideDoesNotHideAForcedFailover(t *testing.T) {
 }
 
 func TestFailoverOverrulesASiteThatTakesOverFromAThirdOne(t *testing.T) {
-	for name, described := range map[string]mirror.Description{"with a topic": stoppedBy(mirror.VerbFailover, ""), "after all topics were deleted": {}} {
+	for name, west := range map[string]struct {
+		described    mirror.Description
+		actingWriter bool
+		want         image.Contact
+	}{
+		"with a topic":                  {stoppedBy(mirror.VerbFailover, ""), false, image.InContact},
+		"as the acting writer":          {stoppedBy(mirror.VerbFailover, ""), true, image.TookOverEmpty},
+		"after all topics were deleted": {mirror.Description{}, true, image.TookOverEmpty},
+	} {
 		run(t, func(t *testing.T, p *pair) {
-			p.after(0, func() { p.west.alone, p.west.actingWriter, p.west.described = true, true, described })
+			p.after(0, func() { p.west.alone, p.west.actingWriter, p.west.described = true, west.actingWriter, west.described })
 			p.after(3*time.Second, func() { p.east.copiesThird = true })
 			p.after(3*time.Second, func() { p.east.copiesThird = false })
 			p.after(3*time.Second, func() {
-				if p.east.contact != image.Overruled || p.west.contact != image.TookOverEmpty {
+				if p.east.contact != image.Overruled || p.west.contact != west.want {
 					t.Errorf("%s: east's contact is %v and west's %v", name, p.east.contact, p.west.contact)
 				}
 			})
