@@ -33,10 +33,9 @@ func (h headroom) gcPercent(liveBytes uint64) uint64 {
 	return max(100*h.bytes/max(liveBytes, h.bytes), h.percent)
 }
 
-// needsCollection reports whether the heap has used room that it loses with the change to h. A short burst, such as a
-// scrape, usually has not, and must not cost a collection every time.
-func (h headroom) needsCollection(before headroom, liveBytes, heldBytes uint64) bool {
-	return h.size(liveBytes) < before.size(liveBytes) && heldBytes > liveBytes+h.size(liveBytes)
+// needsCollection reports whether the heap has outgrown h, and Go would let it grow further.
+func (h headroom) needsCollection(liveBytes, heldBytes uint64) bool {
+	return h.size(liveBytes) < busyHeadroom.size(liveBytes) && heldBytes > liveBytes+h.size(liveBytes)
 }
 
 func (h headroom) size(liveBytes uint64) uint64 { return liveBytes * h.gcPercent(liveBytes) / 100 }
@@ -67,29 +66,28 @@ func readBytes(metric string) uint64 {
 	return sample[0].Value.Uint64()
 }
 
-// limitHeapGrowth applies the pacer's choice until ctx ends, unless the operator has set GOGC.
+// limitHeapGrowth applies the pacer's choice until ctx ends, unless the operator has set GOGC. Go's own goal is always
+// the busy one. With the idle one, a failover would start a collection before the next sample could show it as busy.
 func limitHeapGrowth(ctx context.Context) {
-	pacer, room, percent := heapPacer{sampled: time.Now()}, idleHeadroom, uint64(100)
+	pacer, percent := heapPacer{sampled: time.Now()}, uint64(100)
 	for wait := smallHeapSample; os.Getenv("GOGC") == ""; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(wait):
 		}
-		live, before := readBytes("/gc/heap/live:bytes"), room
+		live := readBytes("/gc/heap/live:bytes")
 		held := readBytes("/memory/classes/heap/objects:bytes") + readBytes("/memory/classes/heap/free:bytes")
 		wait = smallHeapSample
 		if live > idleHeadroom.bytes {
 			wait = heapSample
 		}
-		room = pacer.choose(time.Now(), live, readBytes("/gc/heap/allocs:bytes"))
-		switch next := room.gcPercent(live); {
-		case room.needsCollection(before, live, held):
-			// A collection that starts beyond its goal stalls every goroutine that allocates, so this one runs under the old goal.
-			debug.FreeOSMemory()
-		case next != percent:
+		if next := busyHeadroom.gcPercent(live); next != percent {
 			percent = next
 			debug.SetGCPercent(int(next))
+		}
+		if pacer.choose(time.Now(), live, readBytes("/gc/heap/allocs:bytes")).needsCollection(live, held) {
+			debug.FreeOSMemory()
 		}
 	}
 }

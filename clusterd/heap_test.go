@@ -26,7 +26,7 @@ func TestHeadroomFollowsTheAllocationRate(t *testing.T) {
 			room = pacer.choose(now, live, allocated)
 		}
 		if got := room.gcPercent(live); got != step.wantPercent {
-			t.Errorf("%s: GOGC is %d, want %d", step.name, got, step.wantPercent)
+			t.Errorf("%s: the headroom is %d %%, want %d", step.name, got, step.wantPercent)
 		}
 	}
 	if small, huge := idleHeadroom.gcPercent(100<<20), busyHeadroom.gcPercent(10<<30); small != 100 || huge != 40 {
@@ -34,18 +34,19 @@ func TestHeadroomFollowsTheAllocationRate(t *testing.T) {
 	}
 }
 
-func TestGoingIdleCollectsOnlyAHeapThatHasGrown(t *testing.T) {
+func TestOnlyAnIdleHeapThatHasGrownIsCollected(t *testing.T) {
 	for name, c := range map[string]struct {
-		before           headroom
+		room             headroom
 		liveMiB, heldMiB uint64
 		want             bool
 	}{
-		"after a failover": {busyHeadroom, 1700, 3400, true},
-		"after a scrape":   {busyHeadroom, 1700, 1850, false},
-		"already idle":     {idleHeadroom, 1700, 3400, false},
-		"a small heap":     {busyHeadroom, 150, 900, false},
+		"during a failover": {busyHeadroom, 1700, 3500, false},
+		"after a failover":  {idleHeadroom, 1700, 3400, true},
+		"after a scrape":    {idleHeadroom, 1700, 1850, false},
+		"idle for long":     {idleHeadroom, 1700, 1960, true},
+		"a small heap":      {idleHeadroom, 150, 900, false},
 	} {
-		if got := idleHeadroom.needsCollection(c.before, c.liveMiB<<20, c.heldMiB<<20); got != c.want {
+		if got := c.room.needsCollection(c.liveMiB<<20, c.heldMiB<<20); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}
