@@ -18,7 +18,7 @@ type headroom struct{ bytes, percent uint64 }
 
 // A large heap is mostly idle partitions, which make no garbage and so need no headroom of their own size. But its
 // collection takes seconds, so a process that is busy, as in a failover, gets more.
-var idleHeadroom, busyHeadroom = headroom{160 << 20, 15}, headroom{2 << 30, 40}
+var idleHeadroom, busyHeadroom = headroom{160 << 20, 40}, headroom{2 << 30, 40}
 
 const (
 	// A process is busy if it has lately allocated fast enough to fill its idle headroom within busyTime.

@@ -15,10 +15,10 @@ func TestHeadroomFollowsTheAllocationRate(t *testing.T) {
 		length      time.Duration
 		wantPercent uint64
 	}{
-		{"idle", 5, time.Minute, 15},
+		{"idle", 5, time.Minute, 40},
 		{"the first moment of a failover", 300, heapSample, 100},
 		{"a pause in it", 0, 5 * time.Second, 100},
-		{"idle again", 5, 15 * time.Second, 15},
+		{"idle again", 5, 15 * time.Second, 40},
 	} {
 		var room headroom
 		for range step.length / heapSample {
@@ -43,7 +43,7 @@ func TestOnlyAnIdleHeapThatHasGrownIsCollected(t *testing.T) {
 		"during a failover": {busyHeadroom, 1700, 3500, false},
 		"after a failover":  {idleHeadroom, 1700, 3400, true},
 		"after a scrape":    {idleHeadroom, 1700, 1850, false},
-		"idle for long":     {idleHeadroom, 1700, 1960, true},
+		"idle for long":     {idleHeadroom, 1700, 2400, true},
 		"a small heap":      {idleHeadroom, 150, 900, false},
 	} {
 		if got := c.room.needsCollection(c.liveMiB<<20, c.heldMiB<<20); got != c.want {
