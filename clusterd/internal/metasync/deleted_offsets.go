@@ -116,10 +116,14 @@ func (r *runner) provedDeleted(byID map[core.TopicID]*mirroredTopic) (deleted []
 }
 
 func (r *runner) searchLogs(ctx context.Context, byID map[core.TopicID]*mirroredTopic) error {
+	search := &r.offsets.deletions
+	if len(byID) == 0 { // as in a failover, which a pass over all partitions would delay
+		search.partial, search.lookedAt, search.suspects = false, r.env.Now(), nil
+		return nil
+	}
 	bounded, cancel := r.env.WithTimeout(ctx, exportPatience)
 	defer cancel()
 	logs, err := r.readLogs(bounded, func(*mirroredTopic) bool { return true }, func(core.PartitionID) bool { return false })
-	search := &r.offsets.deletions
 	search.partial = err != nil || slices.ContainsFunc(slices.Collect(maps.Values(byID)), func(t *mirroredTopic) bool { return !r.allAligned(t) })
 	var lacked, own []loggedOffset
 	for _, log := range logs {

@@ -187,10 +187,13 @@ func (r *runner) hasLeaders(t *mirroredTopic) bool {
 }
 
 // reportShortLog sends a switchover back to its drain if a log has lost records since that was complete (C8).
-func (r *runner) reportShortLog(t *mirroredTopic) (found bool) {
+func (r *runner) reportShortLog(t *mirroredTopic) bool {
+	if t.Verb != mirror.VerbSwitchover {
+		return false
+	}
 	for _, p := range t.Partitions {
 		id := core.PartitionID{Topic: t.Topic, Index: p.Partition}
-		if view, led := r.leaderView(id); led && t.Verb == mirror.VerbSwitchover && view.LEO < p.SourceEnd && p.SourceEnd <= p.DestinationOffset {
+		if view, led := r.leaderView(id); led && view.LEO < p.SourceEnd && p.SourceEnd <= p.DestinationOffset {
 			r.openings.take(t.Topic) // the mirror asks again
 			t.openingAt, r.describedAt = time.Time{}, time.Time{}
 			r.Cluster.TellMirror(r.name, mirror.FenceAnswered{ID: id, OK: true, LEO: view.LEO})
