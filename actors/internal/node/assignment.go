@@ -18,17 +18,17 @@ func (n *Node) assign(id core.PartitionID) {
 func (n *Node) ensure(id core.PartitionID) *Replica {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	r := n.replicas[id]
+	r := n.replicas.get(id)
 	if r == nil && n.mayCreate(id) && orders.MayCreate(n.control.Newest(), id, n.id) {
 		r = newReplica(n, id, nil)
-		n.replicas[id] = r
+		n.replicas.put(r)
 	}
 	return r
 }
 
 // mayCreate needs n.mu.
 func (n *Node) mayCreate(id core.PartitionID) bool {
-	return n.replicas[id] == nil && n.closing[id] == nil && n.running && n.lost == nil && n.suspended[id] == 0
+	return n.replicas.get(id) == nil && n.closing[id] == nil && n.running && n.lost == nil && n.suspended[id] == 0
 }
 
 // Drop implements seam.Node. The streams of a lost volume stay until Start reports them. Its actors end now, because
@@ -38,7 +38,7 @@ func (n *Node) Drop(id core.PartitionID) { n.drop(id, func() {}) }
 // drop calls queued once every later write to the volume will follow the deletion.
 func (n *Node) drop(id core.PartitionID, queued func()) {
 	n.mu.Lock()
-	r, store, lost := n.replicas[id], n.store, n.lost != nil
+	r, store, lost := n.replicas.get(id), n.store, n.lost != nil
 	if store == nil || lost && r == nil {
 		n.mu.Unlock()
 		queued()
@@ -75,7 +75,7 @@ func (n *Node) drop(id core.PartitionID, queued func()) {
 func (n *Node) Suspend(id core.PartitionID, closed func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if r := n.replicas[id]; r != nil && n.running && n.lost == nil {
+	if r := n.replicas.get(id); r != nil && n.running && n.lost == nil {
 		n.suspended[id]++
 		n.minEpoch[id] = r.endEpoch()
 		n.remove(r, closed)
@@ -98,7 +98,7 @@ func (n *Node) Resume(id core.PartitionID) {
 
 // remove closes a replica and calls closed from one of its actors. It needs n.mu.
 func (n *Node) remove(r *Replica, closed func()) {
-	delete(n.replicas, r.id)
+	n.replicas.remove(r.id)
 	r.statusChanged()
 	n.closing[r.id] = []func(){closed}
 	n.stopping++

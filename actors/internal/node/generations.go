@@ -70,8 +70,8 @@ func (n *Node) logsOf(topic core.TopicID) (map[core.PartitionID]bool, error) {
 		}
 	}
 	n.mu.RLock()
-	for id := range n.replicas {
-		add(id)
+	for r := range n.replicas.all(n.system.Env) {
+		add(r.id)
 	}
 	for id := range n.closing {
 		add(id)

@@ -27,7 +27,7 @@ func (n *Node) Replay(topics map[core.TopicID]*image.Topic) (image.Broker, []con
 		defer n.mu.Unlock()
 		replayed := shell.Countdown(2*len(wanted)+1, done)
 		for _, id := range wanted {
-			n.replicas[id] = newReplica(n, id, replayed)
+			n.replicas.put(newReplica(n, id, replayed))
 		}
 		replayed()
 	})
@@ -49,7 +49,7 @@ func (n *Node) strays() (list []controller.ReplicaLog) {
 		return nil
 	}
 	for _, s := range streams {
-		if id, ok := partitionIn(s); ok && n.replicas[id] == nil {
+		if id, ok := partitionIn(s); ok && n.replicas.get(id) == nil {
 			n.system.Logger.Info("found data that belongs to no current topic", "broker", int(n.id), "stream", string(s))
 			list = append(list, controller.ReplicaLog{ID: id, Replica: n.id, LastEpoch: core.NoEpoch})
 		}
@@ -72,11 +72,11 @@ func (n *Node) removeAll(done func()) {
 	n.mu.Lock()
 	n.running = false
 	n.stopping++
-	closed := shell.Countdown(len(n.replicas)+1, func() {
+	closed := shell.Countdown(n.replicas.count+1, func() {
 		done()
 		n.stopped()
 	})
-	for _, r := range shell.Entries(n.system.Env, n.replicas) {
+	for r := range n.replicas.all(n.system.Env) {
 		n.remove(r, closed)
 	}
 	n.mu.Unlock()
@@ -156,7 +156,7 @@ func (n *Node) volumeLost(err error) {
 		return
 	}
 	n.lost = err
-	for _, r := range shell.Entries(n.system.Env, n.replicas) {
+	for r := range n.replicas.all(n.system.Env) {
 		if poisonWholeVolume {
 			r.partition.Poison(err)
 			if hw := r.highwater.Load(); hw != nil {
@@ -182,8 +182,8 @@ func (n *Node) closeActors() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.running = false
-		closed := shell.Countdown(len(n.replicas)+1, done)
-		for _, r := range shell.Entries(n.system.Env, n.replicas) {
+		closed := shell.Countdown(n.replicas.count+1, done)
+		for r := range n.replicas.all(n.system.Env) {
 			r.close(closed) // it stays listed, because an election in flight needs the end of its log
 		}
 		closed()

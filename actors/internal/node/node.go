@@ -84,7 +84,7 @@ type Node struct {
 	running   bool // assigned replicas are created
 	store     journal.Volume
 	lost      error // why the volume failed
-	replicas  map[core.PartitionID]*Replica
+	replicas  replicaTable
 	closing   map[core.PartitionID][]func()         // replicas that are being closed, and what waits for them
 	suspended map[core.PartitionID]int              // drops and handovers in flight, during which no replica is created
 	minEpoch  map[core.PartitionID]core.LeaderEpoch // first epoch in which a suspended replica may lead again
@@ -99,7 +99,7 @@ func New(system *shell.System, control seam.Control, peers seam.Peers, config Co
 		controller: shell.Route[controller.Command]{System: system, Send: control.AskController},
 		store:      config.Store, lost: config.Err,
 		tails:    tails{perPartition: tailBytesPerPartition, total: config.CacheBytes},
-		replicas: map[core.PartitionID]*Replica{}, closing: map[core.PartitionID][]func(){},
+		replicas: newReplicaTable(), closing: map[core.PartitionID][]func(){},
 		suspended: map[core.PartitionID]int{}, minEpoch: map[core.PartitionID]core.LeaderEpoch{},
 	}
 	if config.Member == nil {
@@ -143,16 +143,16 @@ func (n *Node) Layers(img *image.Image, t *image.Topic) controller.Layers {
 func (n *Node) Replica(id core.PartitionID) (*Replica, bool) {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	r, ok := n.replicas[id]
-	return r, ok
+	r := n.replicas.get(id)
+	return r, r != nil
 }
 
 // Replicas are all replicas of this broker, in no order.
 func (n *Node) Replicas() []*Replica {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	list := make([]*Replica, 0, len(n.replicas))
-	for _, r := range shell.Entries(n.system.Env, n.replicas) {
+	list := make([]*Replica, 0, n.replicas.count)
+	for r := range n.replicas.all(n.system.Env) {
 		list = append(list, r)
 	}
 	return list
