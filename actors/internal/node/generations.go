@@ -70,7 +70,7 @@ func (n *Node) logsOf(topic core.TopicID) (map[core.PartitionID]bool, error) {
 		}
 	}
 	n.mu.RLock()
-	for r := range n.replicas.all(n.system.Env) {
+	for r := range n.replicas.ofTopic(topic) {
 		add(r.id)
 	}
 	for id := range n.closing {

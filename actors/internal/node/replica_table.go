@@ -60,7 +60,20 @@ func (t *replicaTable) remove(id core.PartitionID) {
 // all yields the replicas, in a fixed order in a simulation.
 func (t *replicaTable) all(env shell.Env) iter.Seq[*Replica] {
 	return func(yield func(*Replica) bool) {
-		for _, topic := range shell.Entries(env, t.topics) {
+		for id := range shell.Entries(env, t.topics) {
+			for r := range t.ofTopic(id) {
+				if !yield(r) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// ofTopic yields the replicas of one topic by partition index.
+func (t *replicaTable) ofTopic(id core.TopicID) iter.Seq[*Replica] {
+	return func(yield func(*Replica) bool) {
+		if topic := t.topics[id]; topic != nil {
 			for _, r := range topic.byIndex {
 				if r != nil && !yield(r) {
 					return
