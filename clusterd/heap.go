@@ -13,14 +13,15 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// headroom is how far the heap may grow beyond its live data before it is collected: the larger of two amounts.
-type headroom struct{ bytes, percent uint64 }
+// headroom is how far the heap may grow beyond its live data before it is collected: by bytes, or by minHeadroomPercent if that is more.
+type headroom struct{ bytes uint64 }
 
 // A large heap is mostly idle partitions, which make no garbage and so need no headroom of their own size. But its
 // collection takes seconds, so a process that is busy, as in a failover, gets more.
-var idleHeadroom, busyHeadroom = headroom{160 << 20, 40}, headroom{2 << 30, 40}
+var idleHeadroom, busyHeadroom = headroom{160 << 20}, headroom{2 << 30}
 
 const (
+	minHeadroomPercent = 40
 	// A process is busy if it has lately allocated fast enough to fill its idle headroom within busyTime.
 	busyTime   = 10 * time.Second
 	heapSample = 250 * time.Millisecond
@@ -30,7 +31,7 @@ const (
 
 // gcPercent lets a small heap double, as Go does by default.
 func (h headroom) gcPercent(liveBytes uint64) uint64 {
-	return max(100*h.bytes/max(liveBytes, h.bytes), h.percent)
+	return max(100*h.bytes/max(liveBytes, h.bytes), minHeadroomPercent)
 }
 
 // needsCollection reports whether the heap has outgrown h, and Go would let it grow further.
