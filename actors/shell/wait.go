@@ -1,7 +1,6 @@
 package shell
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,7 +19,7 @@ func newSignalSet(signals []<-chan struct{}) (set signalSet) {
 // Wait receives from one of at most five channels, like select, and returns its index. A nil channel is never ready.
 func (e Env) Wait(signals ...<-chan struct{}) int {
 	if e.sim != nil {
-		return e.choose(newSignalSet(signals), new(bool))
+		return e.choose(newSignalSet(signals), nil)
 	}
 	return newSignalSet(signals).receive(nil)
 }
@@ -54,9 +53,12 @@ func (s signalSet) receive(timeout <-chan time.Time) int {
 	}
 }
 
-// choose is a select whose choice among ready channels comes from the seed.
+// choose is a select whose choice among ready channels comes from the seed. expired is nil without a timeout.
 func (e Env) choose(signals signalSet, expired *bool) int {
-	e.sim.Await(func() bool { return *expired || slices.ContainsFunc(signals[:], readable) })
+	// The simulator polls this after every step. Slicing signals would move them out of the closure, into another cache line.
+	e.sim.Await(func() bool {
+		return expired != nil && *expired || readable(signals[0]) || readable(signals[1]) || readable(signals[2]) || readable(signals[3]) || readable(signals[4])
+	})
 	first := int(e.sim.Uint64() % uint64(len(signals)))
 	for n := range signals {
 		if i := (first + n) % len(signals); readable(signals[i]) {

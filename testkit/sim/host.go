@@ -23,14 +23,19 @@ type host struct {
 	random      *rand.Rand
 	dead        bool
 	pausedUntil int64
-	waiting     []*task
+	waiting     []waiter
 	polling     bool
+}
+
+// waiter keeps the condition outside its task, so that a poll reads no task that goes on waiting.
+type waiter struct {
+	ready func() bool
+	task  *task
 }
 
 // task is a coroutine. It is reused when its job returns.
 type task struct {
 	job   func()
-	ready func() bool
 	next  func() (struct{}, bool)
 	yield func(struct{}) bool
 	stop  func()
@@ -101,11 +106,11 @@ func (h *host) poll() {
 	h.polling = true
 	h.after(100*us, func() {
 		h.polling = false
-		h.waiting = slices.DeleteFunc(h.waiting, func(t *task) bool {
-			if !t.ready() {
+		h.waiting = slices.DeleteFunc(h.waiting, func(w waiter) bool {
+			if !w.ready() {
 				return false
 			}
-			h.after(h.world.stepDelay(), func() { h.resume(t) })
+			h.after(h.world.stepDelay(), func() { h.resume(w.task) })
 			return true
 		})
 	})
@@ -115,8 +120,7 @@ func (h *host) Go(f func()) { h.after(h.world.stepDelay(), func() { h.run(f) }) 
 
 func (h *host) Await(ready func() bool) {
 	for !ready() {
-		h.world.running.ready = ready
-		h.waiting = append(h.waiting, h.world.running)
+		h.waiting = append(h.waiting, waiter{ready, h.world.running})
 		h.world.suspend()
 	}
 }

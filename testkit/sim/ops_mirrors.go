@@ -98,7 +98,12 @@ func (o *operatorRun) clusterctl(out, warnings *screen, words ...string) error {
 	connect := func(seeds []string) *admin.Client {
 		return o.admins[slices.IndexFunc(o.world.sites, func(s *site) bool { return strings.HasPrefix(seeds[0], s.ip()+":") })]
 	}
-	_, err := hosted.Host{Env: o.env, Connect: connect}.Run(append([]string{"clusterctl"}, words...), out, warnings)
+	args := append([]string{"clusterctl"}, words...)
+	if words[0] == "mirrors" {
+		// Under this name the same command is parsed without building the grammar of all the others.
+		args = append([]string{"kafka-cluster-mirrors"}, words[1:]...)
+	}
+	_, err := hosted.Host{Env: o.env, Connect: connect}.Run(args, out, warnings)
 	return err
 }
 
