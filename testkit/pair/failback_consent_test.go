@@ -160,6 +160,26 @@ func TestFailbackAsksWhenTwoSitesTookOver(t *testing.T) {
 	wantText(t, west.failBack(t, 0, "--topics", "orders"), "mirror dr2: cluster east stops waiting for it", "Failback complete")
 }
 
+func TestFailbackAsksAboutASecondWriterAfterARestart(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	north := start(t, singleBroker("north"))
+	north.protect(t, "dr2", east, "orders")
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	north.runMirrors(t, 0, "--failover --mirror dr2 --force --wait")
+	north.writeOrders(t, -1, "only at north")
+	eventually(t, "east hears of the second failover", func() (string, bool) {
+		topic := east.asSource(t, "orders")
+		return topic.Standing, topic.IgnoredClaims > 0
+	})
+	north.Kill()
+	east.Kill()
+	east.restart(t)
+
+	wantText(t, west.failBack(t, 2), "has also taken it over")
+	wantText(t, west.failBack(t, 0, "--topics", "orders"), "Failback complete")
+}
+
 func TestThirdSiteReturnsAfterAFailback(t *testing.T) {
 	t.Parallel()
 	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)

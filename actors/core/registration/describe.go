@@ -79,6 +79,9 @@ func describe(s *State) (d Description) {
 			Topic: id, Name: r.Name, Standing: r.standing(), Era: r.Era, By: r.by(), Next: r.Next, Planned: r.Planned,
 			Text: r.Text, Ignored: s.ignored[id].count,
 		}
+		if r.Contested {
+			row.Ignored = max(row.Ignored, 1) // the count starts over at a restart
+		}
 		for _, e := range r.Ends {
 			row.Ends = append(row.Ends, End(e))
 		}

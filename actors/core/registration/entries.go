@@ -101,6 +101,8 @@ func topicsOf(events []Event) (topics []core.TopicID) {
 			topics = append(topics, ev.Topic)
 		case TopicSuperseded:
 			topics = append(topics, ev.Topic)
+		case FailoverContested:
+			topics = append(topics, ev.Topic)
 		case SuccessionEnded:
 			topics = append(topics, ev.Topic)
 		case MirrorReleased:

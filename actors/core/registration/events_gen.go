@@ -805,6 +805,42 @@ func (m *TopicSuperseded) readFrom(r *wire.Reader, version int16, flexible bool)
 	}
 }
 
+// FailoverContested says that a second cluster has failed over a topic that already has a
+// successor. It needs feature level 3.
+type FailoverContested struct {
+	// The second destination.
+	Cluster core.ClusterID
+	// Its mirror.
+	Mirror core.MirrorName
+	// The topic.
+	Topic core.TopicID
+}
+
+// Default sets every field to its default.
+func (m *FailoverContested) Default() {
+	*m = FailoverContested{}
+}
+
+func (m *FailoverContested) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, string(m.Cluster), flexible)
+	b = wire.AppendString(b, string(m.Mirror), flexible)
+	b = wire.AppendUUID(b, [16]byte(m.Topic))
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FailoverContested) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Cluster = core.ClusterID(r.String(flexible))
+	m.Mirror = core.MirrorName(r.String(flexible))
+	m.Topic = core.TopicID(r.UUID())
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // SuccessionEnded says that an operator made this cluster take the topic's writes again, by a
 // forced release.
 type SuccessionEnded struct {
@@ -891,6 +927,8 @@ type SuccessionRecord struct {
 	Ends []EndRecord
 	// Why the newest fence was lifted.
 	Text string
+	// Another cluster than the successor has failed over too.
+	Contested bool
 }
 
 // Default sets every field to its default.
@@ -915,7 +953,17 @@ func (m *SuccessionRecord) appendTo(b []byte, version int16, flexible bool) []by
 	}
 	b = wire.AppendString(b, m.Text, flexible)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.Contested {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Contested {
+			b = wire.AppendTag(b, 16400, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Contested)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -940,7 +988,16 @@ func (m *SuccessionRecord) readFrom(r *wire.Reader, version int16, flexible bool
 	}
 	m.Text = r.String(flexible)
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16400:
+				func(r *wire.Reader) {
+					m.Contested = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 
@@ -1666,6 +1723,9 @@ func (FenceLifted) isDurable() {}
 func (TopicSuperseded) isEvent()   {}
 func (TopicSuperseded) isDurable() {}
 
+func (FailoverContested) isEvent()   {}
+func (FailoverContested) isDurable() {}
+
 func (SuccessionEnded) isEvent()   {}
 func (SuccessionEnded) isDurable() {}
 
@@ -1713,6 +1773,8 @@ func EncodeEvent(e DurableEvent) []byte {
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 216), 0), 0, true)
 	case TopicSuperseded:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 217), 0), 0, true)
+	case FailoverContested:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 224), 0), 0, true)
 	case SuccessionEnded:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 218), 0), 0, true)
 	case TopicReturned:
@@ -1787,6 +1849,10 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		out = e
 	case id == 217 && version >= 0 && version <= 0: // TopicSuperseded
 		var e TopicSuperseded
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 224 && version >= 0 && version <= 0: // FailoverContested
+		var e FailoverContested
 		e.readFrom(&r, version, true)
 		out = e
 	case id == 218 && version >= 0 && version <= 0: // SuccessionEnded

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/standing"
 )
@@ -149,6 +150,9 @@ func (s *State) decideClaim(c SupersedeTopic, answer SupersedeAnswered) (out out
 		return reply(out, s.after(out.Events, c.Topic).outcomeOf(answer, c.Key))
 	}
 	out.Events = append(out.Events, EraIgnored{Topic: c.Topic, By: c.Key.Cluster})
+	if r.standing() == Superseded && r.Cluster != c.Key.Cluster && !r.Contested && c.FeatureLevel >= image.FeatureLevel3 && secondFailoverIsStored {
+		out.Events = append(out.Events, FailoverContested{Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Topic: c.Topic})
+	}
 	return reply(out, answer)
 }
 

@@ -40,6 +40,7 @@ const (
 	refuseAfterSuccession    = true // C8: who is superseded gates on nobody new
 	onlyRegisteredTakesOver  = true // C8, F18: anybody else is ignored
 	onlyHigherEraObeyed      = true // C8, F18
+	secondFailoverIsStored   = true // C8: a failback must warn of the second writer, whose mirror may not repeat its notice
 	unholdFindsForgotten     = true // C4, C10: a mirror whose name was given up can still be held, and must come back
 	takeBackFindsForgotten   = true // C8: the topics that a forgotten mirror took over would stay read-only for ever
 	holdRefusesRecovery      = true // C4: a held release is not recovered from before the operator says so

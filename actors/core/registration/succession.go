@@ -126,6 +126,7 @@ func (s *State) applySuccession(ev Event) bool {
 		if r.Number != ev.Number {
 			delete(s.draining, ev.Topic)
 			delete(s.ignored, ev.Topic) // from now on it counts the rivals of this successor
+			r.Contested = false
 		}
 		r.Topic, r.Name, r.Standing, r.Number, r.Text = ev.Topic, ev.Name, int8(Superseded), ev.Number, ""
 		r.Cluster, r.Mirror, r.Next, r.Planned = ev.Cluster, ev.Mirror, ev.Era, ev.Planned
@@ -133,6 +134,11 @@ func (s *State) applySuccession(ev Event) bool {
 		s.successions[ev.Topic] = r
 		s.fences = max(s.fences, ev.Number)
 		s.numberCommand(key(ev.Cluster, ev.Mirror, ev.Topic), ev.Generation, ev.Content)
+	case FailoverContested:
+		if r, known := s.successions[ev.Topic]; known {
+			r.Contested = true
+			s.successions[ev.Topic] = r
+		}
 	case SuccessionEnded:
 		r := s.successions[ev.Topic]
 		s.successions[ev.Topic] = SuccessionRecord{Topic: ev.Topic, Name: r.Name, Era: ev.Era}

@@ -228,3 +228,28 @@ func TestSwitchoverForgetsOnlyTheIgnoredFailoverOfItsOwnCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestSecondFailoverIsRememberedUntilTheTopicRejoins(t *testing.T) {
+	// Below feature level 3, a node of the site could not read the event.
+	for level, want := range map[int32]int64{image.FeatureLevel2: 0, image.FeatureLevel3: 1} {
+		l := supersededBy(t, false)
+		ignoredAfterRestart := func() int64 {
+			l.restart()
+			return last[Described](t, l.do(Describe{})).Ledger.Successions[0].Ignored
+		}
+		claim, before := failover(0, 1), len(l.journal)
+		claim.Key.Cluster, claim.FeatureLevel = "third", level
+		l.do(claim)
+		l.do(claim)
+		if added := int64(len(l.journal) - before); added != want {
+			t.Errorf("level %d: two notices added %d journal entries, want %d", level, added, want)
+		}
+		if got := ignoredAfterRestart(); got != want {
+			t.Errorf("level %d: %d ignored failovers after a restart, want %d", level, got, want)
+		}
+		l.do(YieldTopic{Topic: topicA})
+		if got := ignoredAfterRestart(); got != 0 {
+			t.Errorf("level %d: %d ignored failovers after the rejoin", level, got)
+		}
+	}
+}

@@ -96,6 +96,8 @@ func (c *Plane) logRegistration(ev registration.Event) {
 			log, verb = c.changes.info, mirror.VerbSwitchover
 		}
 		log("writes moved to another cluster", "topic", e.Name, "mirror", string(e.Mirror), "cluster", string(e.Cluster), "by", verb.String())
+	case registration.FailoverContested:
+		c.changes.warn("a second cluster has failed over: two sites may accept writes", "topic", c.topicName(e.Topic), "mirror", string(e.Mirror), "cluster", string(e.Cluster))
 	case registration.SuccessionEnded:
 		c.changes.info("writes are no longer handed to another cluster", "topic", c.topicName(e.Topic))
 	default: // routine

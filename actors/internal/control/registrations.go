@@ -83,7 +83,7 @@ func (c *Plane) withSource(cmd registration.Command) registration.Command {
 	case registration.RegisterPatterns:
 		return c.withTopics(r)
 	case registration.SupersedeTopic:
-		r.Source, r.Patience = c.source(r.Topic), c.patience()
+		r.Source, r.Patience, r.FeatureLevel = c.source(r.Topic), c.patience(), c.Newest().FeatureLevel
 		return r
 	default:
 		return cmd

@@ -46,7 +46,7 @@ var causes = map[int16][]string{
 	messages.KeyRebindMirror:                {"MirrorBound"},
 	messages.KeyRegisterMirrorSyncTopic:     {"TopicRegistered", "MirrorBound"},
 	messages.KeyUnregisterMirrorSyncTopic:   {"TopicUnregistered"},
-	messages.KeySupersedeMirrorTopics:       {"TopicFenced", "TopicSuperseded"},
+	messages.KeySupersedeMirrorTopics:       {"TopicFenced", "TopicSuperseded", "FailoverContested"},
 }
 
 const (
