@@ -23,7 +23,7 @@ func (w *turn) failover(consent core.Consent) TopicResult {
 	case w.dropUncopied():
 		return result
 	}
-	if w.inContact() && warnAliveSource {
+	if w.inContact() && t.Successor == "" && warnAliveSource { // a source with a successor accepts no writes
 		result.Warning = w.aliveSource()
 	}
 	ev := TopicStopping{Topic: t.Topic, Verb: int8(VerbFailover), Era: t.Era, Reason: consent.Reason, AtMs: w.now.Wall, Tell: (t.Standing || t.Epoch != 0 || w.takesAddition()) && !t.deleted()}

@@ -110,6 +110,17 @@ func TestOwnSwitchoverIsNoForeignHandover(t *testing.T) {
 	}
 }
 
+func TestFailoverDoesNotWarnOfWritesAtASourceThatHasHandedOver(t *testing.T) {
+	for successor, warns := range map[core.ClusterID]bool{"": true, "west": false} {
+		d := synced(t)
+		d.reportOfAll(func(r *ReportProgress) { r.Stated, r.Successor = true, successor })
+		got := last[TopicsAnswered](t, d.do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbFailover}))
+		if warning := got.Topics[0].Warning; (warning != "") != warns {
+			t.Errorf("with the successor %q, the warning is %q", successor, warning)
+		}
+	}
+}
+
 func TestFetchersMayTruncateOnlyAfterTheClaimHasEnded(t *testing.T) {
 	d := synced(t)
 	order := last[FetchTopic](t, d.restart())

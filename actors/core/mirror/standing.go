@@ -42,6 +42,8 @@ func (s *State) explainCause(t *topic, cause standing.Cause) string {
 		return fmt.Sprintf("topic %q is DIVERGED, because the source has lost records; %s", t.Name, s.divergedRemedy(t))
 	case cause == standing.Unproven:
 		return fmt.Sprintf("topic %q is only %s: both sites need --durability fsync", t.Name, s.classOf(t))
+	case cause == standing.Superseded && t.SuccessorIsLocal:
+		return fmt.Sprintf("topic %q was handed over to this cluster, which has since lost its record of that: see --describe", t.Name)
 	case cause == standing.Superseded:
 		return fmt.Sprintf("topic %q has moved to cluster %s: see --describe", t.Name, t.Successor)
 	case cause == standing.CatchingUp && t.phase() == Sync:

@@ -43,7 +43,7 @@ func ungated(t messages.DescribeClusterMirrorsResponseTopic) string {
 		return ""
 	}
 	if t.Successor != "" {
-		return fmt.Sprintf("was stale: cluster %s had taken it over, and the records written there are not on this cluster", t.Successor)
+		return fmt.Sprintf("was stale: cluster %s had taken it over, and this copy lacks any records written since", t.Successor)
 	}
 	var open []messages.DescribeClusterMirrorsResponsePartition
 	for _, p := range t.Partitions {
