@@ -122,8 +122,8 @@ func each[T any](items []T, visit func(*T)) {
 // awaitStandby holds the response to an admin change until the standby has that (V40). The items that it lacks when the
 // time is up get REQUEST_TIMED_OUT, which in Kafka too means that the change may have happened.
 func (f *Front) awaitStandby(ctx context.Context, req kmsg.Request, resp kmsg.Response) {
+	f.failSettingsDuringHandOver(req, resp)
 	if !f.mayHold() {
-		f.failSettingsDuringHandOver(req, resp)
 		return
 	}
 	results := resultsOf(req, resp)
@@ -190,7 +190,7 @@ func (f *Front) failSettingsDuringHandOver(req kmsg.Request, resp kmsg.Response)
 	}
 	img, results := f.cluster.Newest(), resultsOf(req, resp)
 	for i, name := range results.topics {
-		if id, exists := img.Names[name]; exists && metasync.HandsOver(f.cluster, img, id) {
+		if id, exists := img.Names[name]; exists && metasync.HandsOverWithoutWitness(f.cluster, img, id) {
 			results.fail[i](fmt.Errorf("cluster %s has made the change, but topic %q has just moved to cluster %s: repeat it there", f.cluster.ID(), name, img.Sync[id].Fence.By.Cluster))
 		}
 	}

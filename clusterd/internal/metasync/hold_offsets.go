@@ -153,15 +153,21 @@ func (s *Service) exchangeFences(key core.MirrorKey, settled int64) (newest int6
 	return newest
 }
 
-// HandsOverGroups is HandsOver for the deletion of a group, which may have had offsets of any topic. With a witness the
-// response waits for the standby instead.
-func HandsOverGroups(c *broker.Cluster) bool {
-	if MayHold(c) {
+// HandsOverWithoutWitness is HandsOver for an admin change. If the new writer is the standby of a pair with a witness, the
+// response waits for its confirmation instead. No response waits for a third site.
+func HandsOverWithoutWitness(c *broker.Cluster, img *image.Image, topic core.TopicID) bool {
+	fence := img.Sync[topic].Fence
+	if !fence.Moved || orders.MayHoldChanges(img) && (img.PatternsOf(fence.By).Witnessed || !thirdSiteMissesNoChange) {
 		return false
 	}
+	return HandsOver(c, img, topic)
+}
+
+// HandsOverGroups is HandsOverWithoutWitness for the deletion of a group, which may have had offsets of any topic.
+func HandsOverGroups(c *broker.Cluster) bool {
 	img := c.Newest()
 	for id := range shell.Entries(c.Env(), img.Sync) {
-		if HandsOver(c, img, id) {
+		if HandsOverWithoutWitness(c, img, id) {
 			return true
 		}
 	}

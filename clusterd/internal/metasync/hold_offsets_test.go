@@ -68,3 +68,15 @@ func TestOffsetsOfAFormerWriterAreStaleUntilItsGroupsFollow(t *testing.T) { // X
 		t.Error("the offsets are stale after the groups were handed over")
 	}
 }
+
+func TestPairWithAWitnessRefusesChangesWhileAThirdSiteTakesOver(t *testing.T) {
+	f, id := newWitnessedSource(t), core.TopicID{1}
+	for successor, want := range map[core.MirrorKey]bool{west: false, {Cluster: "north", Mirror: "third"}: true} {
+		moved := &image.Image{Patterns: f.Cluster.Newest().Patterns,
+			Sync: map[core.TopicID]image.Registrations{id: {Fence: image.Fence{Number: 1, Moved: true, By: successor}}}}
+		f.began.Store(new(time.Now()))
+		if got := HandsOverWithoutWitness(f.Cluster, moved, id); got != want {
+			t.Errorf("during a switchover to %s, a change is refused: %t, want %t", successor.Cluster, got, want)
+		}
+	}
+}
