@@ -102,7 +102,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		h.LostChanges, h.outlived = h.LostChanges || h.outlived, false
 		if !h.served {
 			h.CompareChanges(own, b.changesAtStart)
-			h.Behind = h.Behind || l.forgotSwitchover(img, b.mirror)
+			h.Behind = h.Behind || l.forgotTakeover(img, b.mirror)
 		}
 		lost, wasStandby := own.Run == "" && (l.pairing.Peer != "" || l.pairing.PeerUnnamed), own.Run != "" && !own.Destination.Alone && b.mirror.Alone
 		h.awaitsPeer = (lost || wasStandby) && len(l.loneTopics(img)) > 0 && laterStandbyTakesPrecedence

@@ -19,6 +19,7 @@ const (
 	laterStandbyTakesPrecedence  = true // V21: the site that was the standby last has taken over since, whatever the witness has lost
 	turnedOffSiteAsksPeer        = true // V21: without its witness a restored site would serve beside the writer
 	loneWriterAsksPeer           = true // V21: a site that could not reach the witness during a switchover has no record of it there
+	newerEpochShowsRestore       = true // V21: a restored witness would let a restored writer serve beside its successor
 	restartedSourceAsksPeer      = true // V20: a witness that was restored can hide a takeover from a source that has restarted
 	formerStandbyDoesNotRelease  = true // V20: its own entry shows a switchover that the entry of the other site has missed
 	listenerAsksPeer             = true // V20: that source would also open its service listener

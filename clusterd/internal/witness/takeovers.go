@@ -29,13 +29,17 @@ func (s *Service) laterTakeovers(ctx context.Context, img *image.Image, config m
 	return taken, nil
 }
 
-// forgotSwitchover reports whether a site that starts as the lone writer has since handed a topic over. A switchover does
-// not need the witness, so the site's entry can be as old as its backup (V21).
-func (l *loop) forgotSwitchover(img *image.Image, m mirror.BeatBegun) bool {
+// forgotTakeover reports whether a site that starts as the lone writer was restored to a time before the other site took
+// over. Its entry can be as old as its backup, because a switchover does not need the witness, and that can be restored too (V21).
+func (l *loop) forgotTakeover(img *image.Image, m mirror.BeatBegun) bool {
 	if l.cleared.Load() || !loneWriterAsksPeer {
 		return false
 	}
-	return slices.ContainsFunc(l.askForTakeovers(img, m, l.loneTopics(img)), func(t peerTopic) bool { return t.Verb == mirror.VerbSwitchover.String() })
+	return slices.ContainsFunc(l.askForTakeovers(img, m, l.loneTopics(img)), func(t peerTopic) bool {
+		// A failover alone proves no restore, because an operator can force one beside a lone writer.
+		forgotRegistration := t.RegistrationEpoch > int64(l.Site.Registrations().LastEpoch) && newerEpochShowsRestore
+		return t.Verb == mirror.VerbSwitchover.String() || forgotRegistration
+	})
 }
 
 // refuseAfterTakeover asks the other site if that has not written to the witness during this run. Its entry may then

@@ -13,19 +13,24 @@ import (
 	"lockstep/protocol/messages"
 )
 
-func TestRestoredLoneWriterLearnsOfASwitchoverFromTheOtherSite(t *testing.T) {
+func TestRestoredLoneWriterLearnsOfATakeoverFromTheOtherSite(t *testing.T) {
 	for _, test := range []struct {
-		verb   mirror.Verb
-		err    error
-		behind bool
-	}{{mirror.VerbSwitchover, nil, true}, {mirror.VerbFailover, nil, false}, {mirror.VerbSwitchover, io.EOF, false}} {
+		verb      mirror.Verb
+		err       error
+		forgotten int64 // registrations that the site has lost
+		behind    bool
+	}{{mirror.VerbSwitchover, nil, 0, true}, {mirror.VerbFailover, nil, 0, false}, {mirror.VerbFailover, nil, 1, true}, {mirror.VerbSwitchover, io.EOF, 0, false}} {
 		run(t, func(t *testing.T, p *pair) {
 			p.west.stop()
 			p.east.stop()
 			p.after(0, func() {
 				p.east.contact, p.east.alone, p.east.selector = image.ContactUnknown, true, everything.Compile()
 			})
-			describe := describesTakeover(test.verb, 1, test.err)
+			describe := func(ctx context.Context, config map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
+				remote, _ := describesTakeover(test.verb, 1, nil)(ctx, config)
+				remote.Mirrors[0].Topics[0].RegistrationEpoch = int64(p.east.Registrations().LastEpoch) + test.forgotten
+				return remote, test.err
+			}
 			east := New(Options{Site: p.east, Store: p.east, Mirror: "dr", Admin: Admin{DescribePeer: describe}, Log: slog.New(slog.DiscardHandler)})
 			go east.Run(t.Context())
 			img := p.east.Newest()
