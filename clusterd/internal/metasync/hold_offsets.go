@@ -156,8 +156,8 @@ func (s *Service) exchangeFences(key core.MirrorKey, settled int64) (newest int6
 // HandsOverWithoutWitness is HandsOver for an admin change. If the new writer is the standby of a pair with a witness, the
 // response waits for its confirmation instead. No response waits for a third site.
 func HandsOverWithoutWitness(c *broker.Cluster, img *image.Image, topic core.TopicID) bool {
-	fence := img.Sync[topic].Fence
-	if !fence.Moved || orders.MayHoldChanges(img) && (img.PatternsOf(fence.By).Witnessed || !thirdSiteMissesNoChange) {
+	toStandby := img.PatternsOf(img.Sync[topic].Fence.By).Witnessed || !thirdSiteMissesNoChange
+	if toStandby && orders.MayHoldChanges(img) {
 		return false
 	}
 	return HandsOver(c, img, topic)
@@ -166,8 +166,8 @@ func HandsOverWithoutWitness(c *broker.Cluster, img *image.Image, topic core.Top
 // HandsOverGroups is HandsOverWithoutWitness for the deletion of a group, which may have had offsets of any topic.
 func HandsOverGroups(c *broker.Cluster) bool {
 	img := c.Newest()
-	for id := range shell.Entries(c.Env(), img.Sync) {
-		if HandsOverWithoutWitness(c, img, id) {
+	for id, r := range shell.Entries(c.Env(), img.Sync) {
+		if r.Fence.Moved && HandsOverWithoutWitness(c, img, id) {
 			return true
 		}
 	}
