@@ -254,6 +254,8 @@ func TestRemovalsWaitForAMirrorThatCopiesFromTheStart(t *testing.T) { // R15
 	}
 	leader.NoteCopying()
 	r.put(leader, "b", "end=2")
+	// The view shows a new high watermark only after the ack.
+	r.eventually("the last record in the view", func() bool { return leader.View().HW == 6 })
 	for range 20 {
 		leader.NoteCopying()
 		r.look()
