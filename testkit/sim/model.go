@@ -146,6 +146,7 @@ type record struct {
 	held     siteSet // the sites that have it and may not simply drop it
 	expired  bool    // retention, compaction or a deletion at a current writer allows its removal
 	stale    bool    // the same at a former writer
+	staleAt  siteSet // those former writers
 	accepted siteSet // the operator has agreed that these sites give it up
 	erasing  siteSet // the sites where the operator has deleted its topic, until their disks are seen without it
 	lacked   siteSet // the sites that did not hold it just before their last restore

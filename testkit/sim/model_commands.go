@@ -71,16 +71,22 @@ func (m *model) pruned(s *site, id core.TopicID) {
 }
 
 func (m *model) recordsDeleted(s *site, id core.PartitionID, below int64) {
-	t := m.topic(id.Topic)
 	for _, b := range m.logOf(s, id) {
 		if r := m.recordIn(b); r != nil && b.BaseOffset < below {
-			r.allowRemoval(t.copies[s.index].role)
+			r.allowRemoval(s)
 		}
 	}
 }
 
-func (r *record) allowRemoval(by role) {
-	r.expired, r.stale = r.expired || by == roleWriter, r.stale || by == roleFormer
+func (r *record) allowRemoval(at *site) {
+	switch r.topic.copies[at.index].role {
+	case roleWriter:
+		r.expired = true
+	case roleFormer:
+		r.stale = true
+		r.staleAt.add(at)
+	case roleAbsent, roleCopy:
+	}
 }
 
 // damaged notes that a site's logs and metadata have gone back to a backup.

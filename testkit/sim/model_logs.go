@@ -122,7 +122,7 @@ func (m *model) applyPolicies(s *site, t *modelTopic) {
 		}
 		for _, r := range t.records {
 			if p.retentionMs >= 0 && wall-r.timestamp >= p.retentionMs {
-				r.allowRemoval(c.role)
+				r.allowRemoval(s)
 			}
 		}
 		if p.compact {
@@ -174,7 +174,7 @@ func (m *model) markSuperseded(s *site, t *modelTopic) {
 				offset = r.offset
 			}
 			if r.partition == index && offset >= 0 && (offset < newest[r.key] || r.tombstone) {
-				r.allowRemoval(t.copies[s.index].role)
+				r.allowRemoval(s)
 			}
 		}
 	}

@@ -42,6 +42,11 @@ func (m *model) followRoles(p *process) {
 					}
 				}
 				m.setRole(t, c.upstream, role, successor)
+				for _, r := range t.records {
+					if r.staleAt.has(c.upstream) { // its deletions count again, as its writes do
+						r.allowRemoval(c.upstream)
+					}
+				}
 			}
 		}
 		if c.role == roleCopy || c.role == roleFormer && img.Sync[t.id].Fence.Moved {
