@@ -16,7 +16,12 @@ func (f *Front) deleteGroups(r *kmsg.DeleteGroupsRequest, from Client, slot *Slo
 	r.Groups = handler.Unique(r.Groups)
 	resp := r.ResponseKind().(*kmsg.DeleteGroupsResponse)
 	resp.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(r.Groups))
-	done := handler.Countdown(len(r.Groups), func() { f.replyAfterStandby(r, resp, slot) })
+	done := handler.Countdown(len(r.Groups), func() {
+		if metasync.HandsOverGroups(f.cluster) { // the new writer's final read may have missed the deletions
+			each(resp.Groups, refuseMovingGroup)
+		}
+		f.replyAfterStandby(r, resp, slot)
+	})
 	handsOver := metasync.HandsOverGroups(f.cluster)
 	for i, id := range r.Groups {
 		out := &resp.Groups[i]
@@ -28,7 +33,7 @@ func (f *Front) deleteGroups(r *kmsg.DeleteGroupsRequest, from Client, slot *Slo
 			continue
 		}
 		if handsOver {
-			out.ErrorCode, out.ErrorMessage = int16(perr.NotCoordinator), text("another cluster is taking the groups over: delete the group there")
+			refuseMovingGroup(out)
 			done()
 			continue
 		}
@@ -36,9 +41,6 @@ func (f *Front) deleteGroups(r *kmsg.DeleteGroupsRequest, from Client, slot *Slo
 			defer done()
 			if code == perr.None {
 				code = reply.Code
-			}
-			if code == perr.None && metasync.HandsOverGroups(f.cluster) {
-				code = perr.NotCoordinator
 			}
 			out.ErrorCode = int16(code)
 			switch code {
@@ -51,5 +53,12 @@ func (f *Front) deleteGroups(r *kmsg.DeleteGroupsRequest, from Client, slot *Slo
 				out.ErrorMessage = text(code.Message())
 			}
 		})
+	}
+}
+
+// refuseMovingGroup sends the client to the new writer, unless the group already has an error.
+func refuseMovingGroup(out *kmsg.DeleteGroupsResponseGroup) {
+	if perr.Code(out.ErrorCode) == perr.None {
+		out.ErrorCode, out.ErrorMessage = int16(perr.NotCoordinator), text("another cluster is taking the groups over: delete the group there")
 	}
 }
