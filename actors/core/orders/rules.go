@@ -54,6 +54,7 @@ const (
 	behindSiteDoesNotRelease   = true // V21: it would acknowledge other records at their offsets
 	unclearedSiteRefusesWrites = true // V21: a backup from a time when the site was alone would be a second writer
 	aloneUntilConfirmed        = true // V41: a source stays alone until its standby has the changes that it acknowledged alone
+	unconfirmedOutlivesRun     = true // V41: a writer that restarts as the other site rejoins would allow a failover without its admin changes
 	formerStandbyIsOwing       = true // V41: a writer that restarts before its first entry as one would forget that it acted alone
 	switchoverIsNotReady       = true // V24: a source that has handed a topic over does not take it back if the standby is lost
 	forcedFailoverClosesSource = true // V25: clients would write to both sites

@@ -85,6 +85,9 @@ type WitnessClaim struct {
 	Settled bool `json:"settled,omitempty"`
 	// Settling is set if a source is alone only because that confirmation is missing: every topic waits for the standby again.
 	Settling bool `json:"settling,omitempty"`
+	// Unconfirmed is set from the time that a site has no SYNC pattern or is alone, until its standby has confirmed. Only the
+	// site's next run reads it.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 	// SettledBefore is set if a source would be settled but for a restart of its standby.
 	SettledBefore bool `json:"settledBefore,omitempty"`
 	// Patterns is the digest of the mirror's patterns as the site knows them.

@@ -37,6 +37,7 @@ func (s *WitnessSettling) Settle(own WitnessEntry, next *WitnessEntry, f Settlin
 	if !s.began {
 		s.subject, s.settled = settlingSubject{own.Source.Patterns, own.Source.Defaults, own.AdmittedRun}, own.Source.IsSettled()
 		s.owed = own.Source.Alone || s.owed && own.Run == "" // it may have acted alone before its first entry
+		s.owed = s.owed || own.Source.Unconfirmed && unconfirmedOutlivesRun
 		// An entry from its time as the standby does not show what it has acknowledged since it took the writes.
 		s.owed = s.owed || own.Destination.Follows() && own.Destination.Patterns != "" && formerStandbyIsOwing
 		if s.settled || own.Source.SettledBefore {
@@ -48,6 +49,7 @@ func (s *WitnessSettling) Settle(own WitnessEntry, next *WitnessEntry, f Settlin
 	switch {
 	case claim.Alone || !f.HasSyncPattern:
 		s.ActsAlone()
+		claim.Unconfirmed = true
 		return false
 	case s.subject != before:
 		s.settled, s.Asking = false, false
@@ -59,6 +61,7 @@ func (s *WitnessSettling) Settle(own WitnessEntry, next *WitnessEntry, f Settlin
 	} else if s.subject.patterns != before.patterns || s.subject.defaults != before.defaults {
 		s.settledFor = ""
 	}
+	claim.Unconfirmed = s.owed
 	claim.SettledBefore = !s.settled && s.settledFor != "" && s.settledFor == next.Peer
 	// A standby that has an id confirms changes, even if its first read of the feed has yet to arrive.
 	if claim.Settled = s.settled; s.settled || !f.HoldsChanges && next.Peer == "" {

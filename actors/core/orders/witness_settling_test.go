@@ -20,3 +20,30 @@ func TestSourceThatFindsItsEntryAsAStandbyIsAloneUntilConfirmed(t *testing.T) { 
 		t.Errorf("the claim is %+v", next.Source)
 	}
 }
+
+func TestNextRunOfASourceStillAwaitsTheConfirmation(t *testing.T) { // V41
+	// In neither case does the entry say that the source is alone.
+	for name, beats := range map[string][]SettlingFacts{
+		"the other site does not follow yet": {{}},
+		"the standby has no id yet":          {{}, {HasSyncPattern: true}},
+	} {
+		var own WitnessEntry
+		beat := func(s *WitnessSettling, peer string, f SettlingFacts) WitnessClaim {
+			next := WitnessEntry{WitnessBeat: WitnessBeat{Run: "run"}, Peer: peer, Destination: WitnessClaim{Alone: true}}
+			s.Settle(own, &next, f)
+			own = next
+			return next.Source
+		}
+		var first, second, third WitnessSettling
+		for _, f := range beats {
+			beat(&first, "", f)
+		}
+		if claim := beat(&second, "id", SettlingFacts{HasSyncPattern: true}); !claim.Alone || !claim.Settling {
+			t.Errorf("%s: after a restart the claim is %+v", name, claim)
+		}
+		beat(&second, "id", SettlingFacts{HasSyncPattern: true, Answered: true, Confirmed: true})
+		if claim := beat(&third, "id", SettlingFacts{HasSyncPattern: true}); !claim.IsSettled() || claim.Unconfirmed {
+			t.Errorf("%s: after the confirmation and another restart the claim is %+v", name, claim)
+		}
+	}
+}
