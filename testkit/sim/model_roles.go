@@ -72,6 +72,9 @@ func (m *model) followRoles(p *process) {
 		if c.role != roleAbsent && c.adopts && !img.Sync[t.id].Fence.Moved || c.role == roleFormer {
 			m.adopt(s, c, img.Topics[t.id].Config)
 		}
+		if c.altering { // stating a setting confirms it, as --confirm-settings does
+			m.confirmed(s, t)
+		}
 	}
 	m.followCoverage()
 	m.followFacts()
