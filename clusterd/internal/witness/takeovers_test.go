@@ -10,6 +10,7 @@ import (
 
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 	"lockstep/protocol/messages"
 )
 
@@ -149,6 +150,27 @@ func TestRestoredStandbyDoesNotReleaseASilentWriter(t *testing.T) { // V20
 		l.history.Behind, l.history.WasStandby = true, wasStandby
 		if why := l.refuseAfterTakeover(observation{}); (why != "") != want {
 			t.Errorf("it was the standby: %v; got %q", wasStandby, why)
+		}
+	}
+}
+
+func TestSiteLacksItsWitnessIfThatHasLostThePeersEntry(t *testing.T) { // V26
+	old, recent := orders.WitnessBeat{Run: "west", Beat: 1}, orders.WitnessBeat{Run: "west", Beat: 9}
+	for name, c := range map[string]struct {
+		peer          orders.WitnessBeat
+		broken, lacks bool
+	}{
+		"intact":                      {peer: old},
+		"emptied":                     {lacks: true},
+		"restored":                    {peer: old, broken: true, lacks: true},
+		"restored, and written since": {peer: recent, broken: true},
+	} {
+		s := &site{pair: &pair{}, id: "east"}
+		service := New(Options{Site: s, Mirror: "dr", Store: s})
+		service.term = &term{Service: service, timeout: time.Hour}
+		l := &loop{term: service.term, series: orders.WitnessSeries{Confirmed: 1, PeerAtStart: old, Broken: c.broken}}
+		if l.noteWriter("west", orders.WitnessEntry{WitnessBeat: c.peer}); service.LacksWitness() != c.lacks {
+			t.Errorf("%s: the site asks the other one: %t", name, !c.lacks)
 		}
 	}
 }

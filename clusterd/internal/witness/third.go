@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
@@ -19,11 +20,15 @@ import (
 // A third site knows nothing of the witness, so it can take the pair's topics over while the pair has a writer of its
 // own. If the other site of the pair then took them from there, both would serve the clients (V26).
 
-func (t *term) noteWriter(peer core.ClusterID, entry orders.WitnessEntry) {
+func (l *loop) noteWriter(peer core.ClusterID, entry orders.WitnessEntry) {
 	if !entry.Source.Writes || entry.History.Behind {
 		peer = ""
 	}
-	t.locked(func() { t.loneWriter, t.writerReadAt = peer, t.env.Now() })
+	readAt := l.env.Now()
+	if lost := entry.Run == "" || l.series.Broken && !l.series.Trusts(entry); lost && lostEntryAsksPeer {
+		readAt = time.Time{} // the read says nothing about the other site
+	}
+	l.locked(func() { l.loneWriter, l.writerReadAt = peer, readAt })
 }
 
 // RefuseTakeover says why this site must not take topics over by a mirror of a third site, or returns "". ofPair says
@@ -78,7 +83,8 @@ func (s *Service) IsTurnedOff() bool {
 	return s != nil && s.Store == nil && s.hadWitness(s.Site.Newest())
 }
 
-// LacksWitness reports whether the site runs without its witness, or has not read it lately. The service may be nil.
+// LacksWitness reports whether the site runs without its witness, or has not read the other site's entry lately.
+// The service may be nil.
 func (s *Service) LacksWitness() (lacks bool) {
 	if s == nil || s.Store == nil {
 		return s.IsTurnedOff()
@@ -97,7 +103,7 @@ func (s *Service) AskBeforeTakeover(ctx context.Context, name core.MirrorName, s
 	}
 	remote, err := s.Admin.DescribePeer(ctx, own.Mirror.Config)
 	if err != nil && silentPeerMayWrite {
-		return fmt.Sprintf("this site has no contact with its witness and cannot ask cluster %s whether it takes the writes (%v): "+
+		return fmt.Sprintf("this site has no current entry of cluster %s from the witness, and cannot ask it whether it takes the writes (%v): "+
 			"restore the link and repeat the command. If you are sure that it serves no clients, add --force", own.Mirror.SourceCluster, err)
 	}
 	if err != nil || remote.Failover == nil || !writesAfterTakeover(remote, s.Mirror) {
