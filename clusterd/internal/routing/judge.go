@@ -33,9 +33,12 @@ type topics struct {
 	writable string
 	held     string // writable, and registered or released, so the other site still has it as a copy
 	gated    string
+	taken    string // writable since this site took it over
 	stopped  string // writable after a stop that left the clients at the other site
 	followed string // stopped, but the other site has mirrored it since
 	chained  string // the pair had it or selects it, and it is now the copy of a third site's topic
+
+	wasStandby bool // a stopped topic was a copy of the other site's
 }
 
 // judge decides whether this site is the active one for a mirror (V14, V15, V19, V25).
@@ -43,6 +46,9 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 	t := sortTopics(mirror, img, ledger)
 	// Without a topic, the site may still be taken over by a standby that has missed the last deletion.
 	gated := t.gated != "" || t.writable == "" && (GatesNewTopics(mirror, img) || hasPatterns(mirror, img)) && closedWithoutTopics
+	// A topic that left the pair while this site was the writer has stayed writable here, although the clients have moved.
+	serves := hasPatterns(mirror, img) || img.Contact == image.TookOverEmpty
+	onlyLeftovers := t.wasStandby && t.taken == "" && t.held == "" && t.gated == "" && !serves && leftoversOpenNothing
 	switch {
 	case t.copied != "" && (closedWhileAnyCopy || t.writable == ""):
 		return verdict{closePort, "this site is the standby: it has a topic that is still a copy", t.copied}
@@ -56,7 +62,7 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 		return verdict{keepPort, "the controller has not heard from the other site since it started; if this lasts, check the link, and that the controller has --failover-mirror too", ""}
 	case t.chained != "" && t.writable == "":
 		return verdict{closePort, "this site copies the topics from a third site", t.chained}
-	case t.writable != "" || t.followed != "" || (hasPatterns(mirror, img) || img.Contact == image.TookOverEmpty) && t.stopped == "":
+	case t.writable != "" && !onlyLeftovers || t.followed != "" || serves && t.stopped == "":
 		return verdict{openPort, "this site takes the writes", ""}
 	case t.stopped != "":
 		return verdict{closePort, "the mirror was stopped here, and the other site may still serve the clients; if it does not, repeat --stop with --force", t.stopped}
@@ -94,11 +100,15 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 			keepFirst(&found.moved, t.Name)
 		case own.Standby && !gated:
 			keepFirst(&found.stopped, t.Name)
+			found.wasStandby = found.wasStandby || mirror.Covers(own.Mirror)
 			if held[id] {
 				keepFirst(&found.followed, t.Name)
 			}
 		default:
 			keepFirst(&found.writable, t.Name)
+			if mirrored || takenOver {
+				keepFirst(&found.taken, t.Name)
+			}
 			if held[id] {
 				keepFirst(&found.held, t.Name)
 			}
