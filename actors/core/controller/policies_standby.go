@@ -91,6 +91,8 @@ func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
 		return sourceNewer // a restored site may bring the policy back, so its deletion is recorded here too
 	case len(ours) == 0 && !local.Exists && slices.Index(offered.Path, self) > 0 && !slices.Contains(p.command.Followed, offered.Path[0]):
 		return sourceNewer // this site passed it on from a third one, and was wiped since
+	case revoked && local.copiedFrom() == self && p.shared(offered, local) && standbyKeepsRevocation:
+		return localNewer // it was set here before it was deleted, so its path no longer shows that it was a copy
 	case !p.shared(offered, local) && keepUnsharedPolicies, p.changedHere(offered, local) && keepStandbyChanges:
 		return byOrigin
 	case offered.Version.hasChangeBeyond(ours) && followWritersPolicies:

@@ -338,3 +338,11 @@ func TestOnlyTheOldestDeletionsAreForgotten(t *testing.T) {
 		t.Errorf("forgets %v", got)
 	}
 }
+
+func TestStandbyKeepsTheDeletionOfAnEntryThatItHadSet(t *testing.T) { // D22
+	east, west := sharingApp(t)
+	west.setApp(SiteStandby, 2)
+	west.setApp(SiteStandby, 0)
+	west.wantAppAfterFollowing(east, 0, changedAtStandby)
+	east.wantAppAfterFollowing(west, 0, "")
+}

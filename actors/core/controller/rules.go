@@ -25,6 +25,7 @@ const (
 	followWritersPolicies       = true // D22: a former writer takes the changes that its successor made to ACLs, quotas and credentials
 	keepUnsharedPolicies        = true // D22: a standby keeps those that it made for itself
 	keepStandbyChanges          = true // D22: and its own changes to shared ones
+	standbyKeepsRevocation      = true // D22: the next read of the source would undo a revocation
 	revokedStaysRevoked         = true // D22: a restored site would bring a deleted entry back while each site mirrors the other
 	writerKeepsItsPolicies      = true // D22: patterns at the writer would bring back what it has deleted
 	unacknowledgedPoliciesYield = true // D22: a change that timed out at a replaced writer would take effect with the next move
