@@ -132,6 +132,9 @@ func (r *runner) previewUnprotected(asker access.Asker, resp *report) {
 			reason = "not mirrored: the topic of this name here is not a copy of it"
 		case t == nil && img.Mirrors[id].Deleted && !r.source.topics[name].id.IsZero() && r.source.topics[name].id != id:
 			reason = "not mirrored: the topic of this name here is the copy of a deleted one"
+			if r.source.topics[name].isCopy {
+				reason = CopyAtSource
+			}
 		case t == nil, t.stopping(): // another mirror copies it, or this cluster takes its writes
 		case t.Paused:
 			reason = "paused: records written since are missing"
