@@ -230,7 +230,7 @@ func (p *pipeliner) answered(got kmsg.ProduceResponseTopicPartition) error {
 	broken := slices.Contains([]error{kerr.OutOfOrderSequenceNumber, kerr.UnknownProducerID, kerr.InvalidProducerEpoch}, err)
 	if moved || broken {
 		// Kafka too forgets a producer whose records have all been removed.
-		if forgotten := p.last == nil && broken || p.last != nil && (p.last.expired || p.last.stale); !forgotten && !r.expired && !p.model.mayRepeat(t, p.began) {
+		if forgotten := p.last == nil && broken || p.last != nil && (p.last.expired || p.last.stale()); !forgotten && !r.expired && !p.model.mayRepeat(t, p.began) {
 			p.world.fail(ruleRecords+" retry of an idempotent producer", "%s responds to a retry with offset %d and error %v, after %v", r.site.id, got.BaseOffset, err, p.last)
 		}
 		p.topic = nil

@@ -60,7 +60,7 @@ func (m *model) changedSince(t *modelTopic, s *site, asked int64) bool {
 func (m *model) owedRecords(s *site, t *modelTopic, index int32, asked int64) []*record {
 	m.applyPolicies(s, t)
 	return slices.DeleteFunc(slices.Clone(t.records), func(r *record) bool {
-		return r.partition != index || !r.held.has(s) || r.weak || r.expired || r.stale || r.ackedAt >= asked || r.ackedAt < m.sites[s.index].damagedAt
+		return r.partition != index || !r.held.has(s) || r.weak || r.expired || r.stale() || r.ackedAt >= asked || r.ackedAt < m.sites[s.index].damagedAt
 	})
 }
 

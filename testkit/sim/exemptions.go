@@ -288,7 +288,7 @@ func (m *model) missedRollback(s *site, until int64) bool {
 // fetchesAgain reports whether a site may drop a record, because it follows one that has it or soon will.
 func (m *model) fetchesAgain(r *record, s *site, has []map[*record]bool) bool {
 	c, writer := r.topic.copies[s.index], r.topic.root(s)
-	return m.excuse(copiedAgain, r.stale && (c.role == roleFormer || c.role == roleCopy && c.upstream != writer) ||
+	return m.excuse(copiedAgain, r.stale() && (c.role == roleFormer || c.role == roleCopy && c.upstream != writer) ||
 		c.role == roleCopy && (writer != nil && has[writer.index][r] || c.upstream != nil && has[c.upstream.index][r]))
 }
 

@@ -145,8 +145,7 @@ type record struct {
 
 	held     siteSet // the sites that have it and may not simply drop it
 	expired  bool    // retention, compaction or a deletion at a current writer allows its removal
-	stale    bool    // the same at a former writer
-	staleAt  siteSet // those former writers
+	staleAt  siteSet // the former writers at which they allow it
 	accepted siteSet // the operator has agreed that these sites give it up
 	erasing  siteSet // the sites where the operator has deleted its topic, until their disks are seen without it
 	lacked   siteSet // the sites that did not hold it just before their last restore
@@ -156,6 +155,8 @@ type record struct {
 
 	shownByStop bool // it was read only from the uncommitted tail of a copy that --stop had made readable
 }
+
+func (r *record) stale() bool { return r.staleAt != 0 }
 
 func (r *record) value() []byte { return binary.BigEndian.AppendUint64(nil, uint64(r.number)) }
 

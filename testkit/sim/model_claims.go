@@ -161,8 +161,8 @@ func (m *model) demand(s, source *site, t *modelTopic, until int64, upstream boo
 		if r.offset < 0 || r.weak || r.ackedAt >= until || r.expired || has[r] || t.deleted {
 			continue
 		}
-		own := r.held.has(source) && (r.site == source || upstream && sourceWrites) && (!r.stale || sourceWrites)
-		inherited := upstream && writer != nil && writer != s && r.held.has(writer) && from.knewAt != 0 && from.knewAt+100*ms < until && !r.stale
+		own := r.held.has(source) && (r.site == source || upstream && sourceWrites) && (!r.stale() || sourceWrites)
+		inherited := upstream && writer != nil && writer != s && r.held.has(writer) && from.knewAt != 0 && from.knewAt+100*ms < until && !r.stale()
 		// A restore of the source brings back records that it had lost, or that an operator had given up there.
 		broughtBack := r.lacked.has(source) && own || r.accepted.has(source)
 		if (own || inherited) && (!broughtBack || !m.cannotKnow(m.sites[source.index].damagedAt, until)) {
@@ -187,7 +187,7 @@ func (m *model) checkWriter(s *site, t *modelTopic, asked int64) {
 		elsewhere = append(elsewhere, has)
 	}
 	for _, r := range t.records {
-		if r.held.has(s) && !r.weak && r.ackedAt < asked && !r.expired && !r.stale && !slices.ContainsFunc(elsewhere, func(has map[*record]bool) bool { return has[r] }) {
+		if r.held.has(s) && !r.weak && r.ackedAt < asked && !r.expired && !r.stale() && !slices.ContainsFunc(elsewhere, func(has map[*record]bool) bool { return has[r] }) {
 			m.world.found(ruleClaim+" PROTECTED without a copy"+m.cause(""), "%s at %s shows PROTECTED, but no other site has %s", t.name, s.id, r)
 		}
 	}

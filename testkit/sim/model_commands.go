@@ -83,7 +83,6 @@ func (r *record) allowRemoval(at *site) {
 	case roleWriter:
 		r.expired = true
 	case roleFormer:
-		r.stale = true
 		r.staleAt.add(at)
 	case roleAbsent, roleCopy:
 	}

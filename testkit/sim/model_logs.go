@@ -105,7 +105,7 @@ func (m *model) checkLogsOf(t *modelTopic) {
 // cleanedAtLeader reports whether the leader at a former writer has removed a record under its own settings. A follower may
 // keep it for longer, but only the leader's log goes to quarantine.
 func (m *model) cleanedAtLeader(s *site, r *record) bool {
-	return r.stale && r.topic.copies[s.index].role == roleFormer &&
+	return r.stale() && r.topic.copies[s.index].role == roleFormer &&
 		!slices.ContainsFunc(m.logOf(s, core.PartitionID{Topic: r.topic.id, Index: r.partition}), func(b batch.Batch) bool { return m.recordIn(b) == r })
 }
 
@@ -216,7 +216,7 @@ func (m *model) left(r *record, s *site, has []map[*record]bool) {
 	case r.expired:
 		m.world.cover(coverRetention)
 	case m.fetchesAgain(r, s, has):
-	case r.stale && r.lacked.has(s) && c.role == roleCopy: // a backup has brought back what the retention of its writer has removed
+	case r.stale() && r.lacked.has(s) && c.role == roleCopy: // a backup has brought back what the retention of its writer has removed
 	case t.deleted && c.role == roleCopy && m.neverCommitted(r, s): // an election has removed it, and its source is gone
 	case accepted && slices.ContainsFunc(m.world.sites, inQuarantine):
 	case inQuarantine(s) && s == r.site && r.onlyRead != 0 && !r.onlyRead.has(s): // only a successor has committed it
