@@ -11,11 +11,20 @@ import (
 
 // DescribeMirrors asks a source about its own mirrors. The response is empty if the source does not support mirroring.
 func DescribeMirrors(ctx context.Context, c Config) (*messages.DescribeClusterMirrorsResponse, error) {
+	return describeMirrors(ctx, c, false)
+}
+
+// DescribeAllMirrors also returns the deleted mirrors whose takeovers the source remembers.
+func DescribeAllMirrors(ctx context.Context, c Config) (*messages.DescribeClusterMirrorsResponse, error) {
+	return describeMirrors(ctx, c, true)
+}
+
+func describeMirrors(ctx context.Context, c Config, includeDeleted bool) (*messages.DescribeClusterMirrorsResponse, error) {
 	var last error
 	addrs := c.Addresses()
 	for i, addr := range addrs {
 		attempt, cancel := c.share(ctx, len(addrs)-i)
-		resp, _, err := callAt(attempt, c, addr, &messages.DescribeClusterMirrorsRequest{IncludeDeleted: true})
+		resp, _, err := callAt(attempt, c, addr, &messages.DescribeClusterMirrorsRequest{IncludeDeleted: includeDeleted})
 		cancel()
 		if errors.As(err, new(unsupported)) {
 			return &messages.DescribeClusterMirrorsResponse{}, nil

@@ -40,7 +40,7 @@ func (s sources) DescribeMirrors(ctx context.Context, config map[string]string) 
 		return nil, err
 	}
 	c.Env = s.env
-	return fetcher.DescribeMirrors(ctx, c)
+	return fetcher.DescribeAllMirrors(ctx, c)
 }
 
 func (d *Daemon) sources() sources { return sources{d.secrets, d.host.Env, d.fetchers} }
