@@ -131,7 +131,7 @@ func (c *Plane) publishMirroring(replayed *image.Image) error {
 	// An actor responds to Describe only after its earlier publications.
 	_, err := shell.Call(context.Background(), c.Env(), c.registration, registration.Describe{})
 	for _, name := range c.Mirrors() {
-		described, mirrorErr := shell.Call(context.Background(), c.Env(), c.ToMirror(name), mirror.Describe{Former: true})
+		described, mirrorErr := shell.Call(context.Background(), c.Env(), c.ToMirror(name), mirror.Describe{Former: true, OmitPartitions: true})
 		for _, deleted := range orders.MissedDeletions(replayed, described.Mirror) {
 			c.mirror(name).Tell(deleted)
 		}
