@@ -108,6 +108,8 @@ type topicCopy struct {
 	dropped     bool // the operator has deleted the topic here
 	unaware     bool // it was a former writer then, and did not know that
 
+	behindAt map[int32]int64 // where each compacted partition ended when it was last behind its upstream
+
 	policies []policy // the newest last
 	replaced []policy // by a restore; a successor may have copied them
 	adopts   bool     // the operator has chosen the settings that the site shows

@@ -54,14 +54,26 @@ func (m *model) replicaLogs(t *modelTopic, id core.PartitionID) (logs []replicaL
 	return logs
 }
 
-// lacksReplacements reports whether a copy is behind a compacted log, so that it can lack both values of a key.
+// lacksReplacements reports whether a copy is behind a compacted log, so that it can lack both values of a key. A restore
+// of the source does not change that, until the copy fetches again or claims protection.
 func (m *model) lacksReplacements(t *modelTopic, s *site, id core.PartitionID) bool {
-	c := t.copies[s.index]
+	c := &t.copies[s.index]
 	if c.role != roleCopy || c.upstream == nil {
 		return false
 	}
 	ours, theirs := m.logOf(s, id), m.logOf(c.upstream, id)
-	return slices.ContainsFunc(ours, batch.Batch.Cleaned) && len(theirs) > 0 && ours[len(ours)-1].LastOffset() < theirs[len(theirs)-1].LastOffset()
+	if !slices.ContainsFunc(ours, batch.Batch.Cleaned) {
+		return false
+	}
+	end := ours[len(ours)-1].LastOffset() + 1
+	if len(theirs) > 0 && end <= theirs[len(theirs)-1].LastOffset() {
+		if c.behindAt == nil {
+			c.behindAt = map[int32]int64{}
+		}
+		c.behindAt[id.Index] = end
+		return true
+	}
+	return c.behindAt[id.Index] == end && c.protectedAt == 0
 }
 
 func (m *model) compareTables(partition string, a, b replicaLog) {
