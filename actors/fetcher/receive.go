@@ -158,7 +158,7 @@ func (f *fetcher) receivePartition(c *cursor, q asked, p *messages.FetchResponse
 	c.tracked, c.trimmed, c.forgotten, c.told = hw, start, forgotten, c.waiters
 	source := statedSource(p)
 	f.ask(c, q, func(ref core.RequestID) partition.Command {
-		return partition.AppendMirrored{Ref: ref, Session: q.session, SourceEpoch: q.epoch, SourceIncarnation: source, Batches: list, SourceHW: hw, SourceLogStart: start, SourceForgotten: forgotten, SourceRemoval: removal, HasWaiters: c.told}
+		return partition.AppendMirrored{Ref: ref, Session: q.session, SourceEpoch: q.epoch, SourceIncarnation: source, Batches: list, SourceHW: hw, StatedHW: q.sourceHW, SourceLogStart: start, SourceForgotten: forgotten, SourceRemoval: removal, HasWaiters: c.told}
 	}, now)
 }
 

@@ -32,7 +32,7 @@ func Apply(s *State, ev Event) {
 	case SourceEpochAdopted:
 		s.adopted, s.adoptedOf, s.mirroring = e.SourceEpoch, e.Incarnation, true
 	case SourceHighWatermarkTracked:
-		s.sourceHW = max(s.sourceHW, e.HW)
+		s.sourceHW, s.completeAt = max(s.sourceHW, e.HW), max(s.completeAt, e.CompleteAt)
 	case MirrorHighWatermarkCheckpointed:
 		s.note = max(s.note, min(e.HW, s.leo))
 		s.hw = max(s.hw, s.note)
@@ -141,7 +141,7 @@ func (s *State) appended(e BatchAppended) {
 	s.noteTransaction(b)
 	s.txns = s.txns.after(b, s.note)
 	s.noteEmpty(b)
-	if b.Records <= b.LastOffsetDelta {
+	if isSparse(b) {
 		s.sparse = s.leo
 	}
 	if core.LeaderEpoch(b.LeaderEpoch) != s.led {

@@ -136,7 +136,7 @@ func (s *State) noteEmpty(b batch.Batch) {
 func (s *State) cutCleaned(to core.Offset) {
 	s.cleaned, s.emptied, s.sparse = min(s.cleaned, to), min(s.emptied, to), min(s.sparse, to)
 	if to <= s.logStart {
-		s.compactedUnder = Compaction{}
+		s.compactedUnder, s.completeAt = Compaction{}, 0
 	}
 	n := len(s.empties)
 	for n > 0 && s.empties[n-1].Last >= to {

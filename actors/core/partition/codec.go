@@ -77,7 +77,7 @@ func snapshot(s *State) []byte {
 		Mirroring: s.mirroring, Fenced: s.fenced, WasFenced: s.wasFenced, LME: s.lme, FencedLEO: s.fencedLEO,
 		AdoptedIncarnation: s.adoptedOf, Cleaned: s.cleaned, Emptied: s.emptied, Horizon: s.horizon, Rejoined: s.rejoined,
 		CompactedUnder: s.compactedUnder, Sparse: s.sparse, WholeEpochs: s.wholeEpochs, TruncatedFrom: s.truncatedFrom,
-		Removal: s.removal, RemovalsMarked: s.cleaned > 0,
+		Removal: s.removal, RemovalsMarked: s.cleaned > 0, CompleteAt: s.completeAt,
 	}
 	for _, e := range s.epochs {
 		snap.Epochs = append(snap.Epochs, SnapshotEpoch(e))
@@ -123,7 +123,7 @@ func restore(id string, data []byte) (*State, error) {
 	s.fenced, s.wasFenced, s.lme, s.fencedLEO = snap.Fenced, snap.WasFenced, snap.LME, snap.FencedLEO
 	s.cleaned, s.emptied, s.horizon = snap.Cleaned, snap.Emptied, snap.Horizon
 	s.rejoined, s.compactedUnder, s.sparse = snap.Rejoined, snap.CompactedUnder, snap.Sparse
-	s.wholeEpochs, s.truncatedFrom = snap.WholeEpochs, snap.TruncatedFrom
+	s.wholeEpochs, s.truncatedFrom, s.completeAt = snap.WholeEpochs, snap.TruncatedFrom, snap.CompleteAt
 	if s.removal = snap.Removal; !snap.RemovalsMarked {
 		s.unmarkedRemovals(snap.Cleaned)
 	}

@@ -155,6 +155,7 @@ type AppendMirrored struct {
 	SourceForgotten   core.Offset  // the source has forgotten producers whose newest batch ends below it; 0: nothing is stated
 	SourceRemoval     *RemovalMark // nil if the source does not track removals
 	HasWaiters        bool         // the source has producers waiting: floors are repeated every 100 ms
+	StatedHW          core.Offset  // the source's HW, which unlike SourceHW may lie beyond Batches
 }
 
 // Quarantined says that the range a truncation will cut is safe in a side file.

@@ -131,6 +131,8 @@ func (m *SourceEpochAdopted) readFrom(r *wire.Reader, version int16, flexible bo
 type SourceHighWatermarkTracked struct {
 	// Highest HW of an answer in the adopted epoch.
 	HW core.Offset
+	// The source's HW when it sent compacted batches. What replaced their records lies below it.
+	CompleteAt core.Offset
 }
 
 // Default sets every field to its default.
@@ -141,7 +143,17 @@ func (m *SourceHighWatermarkTracked) Default() {
 func (m *SourceHighWatermarkTracked) appendTo(b []byte, version int16, flexible bool) []byte {
 	b = wire.AppendInt64(b, int64(m.HW))
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.CompleteAt != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.CompleteAt != 0 {
+			b = wire.AppendTag(b, 13010, func(b []byte) []byte {
+				b = wire.AppendInt64(b, int64(m.CompleteAt))
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -150,7 +162,16 @@ func (m *SourceHighWatermarkTracked) readFrom(r *wire.Reader, version int16, fle
 	m.Default()
 	m.HW = core.Offset(r.Int64())
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 13010:
+				func(r *wire.Reader) {
+					m.CompleteAt = core.Offset(r.Int64())
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 
@@ -1031,6 +1052,8 @@ type Snapshot struct {
 	Removal RemovalMark
 	// Removal covers all that compaction has removed. False before release 0.4.
 	RemovalsMarked bool
+	// What replaced the records of batches that arrived compacted lies below it.
+	CompleteAt core.Offset
 	// What the log says about the transactions of each producer, by producer and offset.
 	Notes []SnapshotNote
 }
@@ -1128,6 +1151,9 @@ func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
 	if version >= 5 && !(version >= 5) {
 		b = wire.AppendBool(b, m.RemovalsMarked)
 	}
+	if version >= 5 && !(version >= 5) {
+		b = wire.AppendInt64(b, int64(m.CompleteAt))
+	}
 	if flexible {
 		tags := uint64(0)
 		if len(m.Notes) > 0 {
@@ -1149,6 +1175,9 @@ func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
 			tags++
 		}
 		if version >= 5 && m.RemovalsMarked {
+			tags++
+		}
+		if version >= 5 && m.CompleteAt != 0 {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -1197,6 +1226,12 @@ func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
 		if version >= 5 && m.RemovalsMarked {
 			b = wire.AppendTag(b, 13002, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.RemovalsMarked)
+				return b
+			})
+		}
+		if version >= 5 && m.CompleteAt != 0 {
+			b = wire.AppendTag(b, 13010, func(b []byte) []byte {
+				b = wire.AppendInt64(b, int64(m.CompleteAt))
 				return b
 			})
 		}
@@ -1305,6 +1340,9 @@ func (m *Snapshot) readFrom(r *wire.Reader, version int16, flexible bool) {
 	if version >= 5 && !(version >= 5) {
 		m.RemovalsMarked = r.Bool()
 	}
+	if version >= 5 && !(version >= 5) {
+		m.CompleteAt = core.Offset(r.Int64())
+	}
 	if flexible {
 		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
 			tag, body := r.Tag()
@@ -1352,6 +1390,11 @@ func (m *Snapshot) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 13002 && version >= 5:
 				func(r *wire.Reader) {
 					m.RemovalsMarked = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13010 && version >= 5:
+				func(r *wire.Reader) {
+					m.CompleteAt = core.Offset(r.Int64())
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -56,8 +56,8 @@ func (d *decision) appendMirrored(c AppendMirrored) {
 		next, epoch = core.Offset(b.LastOffset())+1, of
 	}
 	if len(c.Batches) > 0 {
-		if c.SourceHW > s.sourceHW {
-			d.emit(SourceHighWatermarkTracked{HW: c.SourceHW})
+		if completeAt := s.completeAtAfter(c); c.SourceHW > s.sourceHW || completeAt > s.completeAt {
+			d.emit(SourceHighWatermarkTracked{HW: c.SourceHW, CompleteAt: completeAt})
 		}
 		for i, b := range c.Batches {
 			if base := core.Offset(b.BaseOffset); i == 0 && base != s.leo {

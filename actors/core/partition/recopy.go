@@ -1,6 +1,11 @@
 package partition
 
-import "lockstep/actors/core"
+import (
+	"slices"
+
+	"lockstep/actors/core"
+	"lockstep/protocol/batch"
+)
 
 // A log that starts to follow another site may have removed records on its own, by retention, DeleteRecords or
 // compaction, that the other site still has. If it later took the writes, the other site would lose them too. A log cannot
@@ -43,8 +48,29 @@ func (s *State) copiesAgain(c AdoptSource, shared core.Offset) bool {
 	nothingToKeep := blank && s.leo == s.logStart || c.FollowUnclean && shared < s.logStart
 	// The mirror has followed what its source removed as a former writer, and the source has since copied that again.
 	moved := s.mirroring && c.Stated && MovedBetween(s.adopted, c.SourceEpoch) && s.refusesCut(c, shared) == "" && recopyAfterSourceMoved
-	return (s.rejoining(c) || s.acceptancePending(c, shared < s.leo) || nothingToKeep || moved) && s.removedMoreThan(c.SourceStart, c.SourceCompaction)
+	newSource := s.rejoining(c) || s.acceptancePending(c, shared < s.leo) || nothingToKeep || moved
+	if s.lacksReplacements(shared) && (newSource || s.sourceMayHaveGoneBack(c) && shared == s.leo) {
+		return true
+	}
+	return newSource && s.removedMoreThan(c.SourceStart, c.SourceCompaction)
 }
+
+// lacksReplacements reports whether the log up to end may have neither the old nor the new value of a key. A source that
+// has lost the new value still has the old one, and would never send it.
+func (s *State) lacksReplacements(end core.Offset) bool {
+	return s.sparse > s.logStart && end < s.completeAt && recopyWithoutReplacements
+}
+
+// completeAtAfter returns the completeAt that a fetch response implies, or 0. Followers do not track it, so a new leader
+// takes it from its first response.
+func (s *State) completeAtAfter(c AppendMirrored) core.Offset {
+	if s.completeAt < s.sparse || slices.ContainsFunc(c.Batches, isSparse) {
+		return max(c.StatedHW, 0)
+	}
+	return 0
+}
+
+func isSparse(b batch.Batch) bool { return b.Records <= b.LastOffsetDelta }
 
 // wouldMissRestore reports whether an empty log has nothing by which to notice that a restore has taken the source back. It
 // has only skipped to the source's start, or its records have expired and the source has filled their offsets again.

@@ -138,3 +138,24 @@ func TestEmptiedMirrorNoticesARestoredSourceThatHasFilledItsOffsets(t *testing.T
 		}
 	}
 }
+
+func TestPartialCopyOfACompactedLogStartsAgainAfterARestore(t *testing.T) { // C14
+	for name, c := range map[string]struct {
+		statedHW, want   core.Offset
+		restored, accept bool
+	}{
+		"election":           {statedHW: 9, want: 3},
+		"restore":            {statedHW: 9, restored: true},
+		"accepted restore":   {statedHW: 9, accept: true},
+		"copy had caught up": {statedHW: 3, restored: true, want: 3},
+	} {
+		compacted := []batch.Batch{batch.Nothing(0, 1, 7), record(1).Stamped(2, 7)}
+		b := mirrored(t).do(AppendMirrored{Session: 1, SourceEpoch: 7, Batches: compacted, SourceHW: 3, StatedHW: c.statedHW}).restarted()
+		b.do(Lead{Epoch: 101, Role: Mirroring, Session: 2, Replicas: []core.ReplicaID{1}})
+		b.do(AdoptSource{Session: 2, SourceEpoch: 8, EndEpoch: 7, EndOffset: 5, Stated: true, LastUnclean: core.NoEpoch,
+			SourceMayBeRestored: c.restored, Accept: c.accept, SourceCompaction: Compaction{Enabled: true}})
+		if a := b.answer(); a.Outcome != MirrorOK || a.LEO != c.want {
+			t.Errorf("%s: %+v, want to fetch from %d", name, a, c.want)
+		}
+	}
+}

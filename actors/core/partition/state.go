@@ -59,6 +59,7 @@ type hard struct {
 	horizon int64 // when the next tombstone or marker may go, Unix ms; negative: nothing waits
 
 	sparse         core.Offset // end of the last batch that arrived compacted
+	completeAt     core.Offset // the records that replaced those of such batches lie below it
 	compactedUnder Compaction  // the loosest settings of any pass over these records
 
 	removal     RemovalMark // see removals.go
