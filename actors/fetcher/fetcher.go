@@ -26,8 +26,9 @@ type fetcher struct {
 	// pending are the cursors that the loop has to poll: all but those that a stream reads without a refusal.
 	pending map[core.PartitionID]*cursor
 	// pollAt is when pending may be walked again. Each message wakes the loop, so a walk at each would be quadratic.
-	pollAt time.Time
-	turn   int // where the next fetch begins, so that the size limit of an answer starves nobody
+	pollAt  time.Time
+	turn    int     // where the next fetch begins, so that the size limit of an answer starves nobody
+	charged *cursor // the last that a throttle has charged, until the turn has passed on
 
 	data, control line
 	flight        *flight   // the fetch that is out

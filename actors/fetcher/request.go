@@ -123,7 +123,7 @@ func (f *fetcher) ready(now time.Time) []*cursor {
 	if len(list) == 0 {
 		return nil
 	}
-	f.turn = (f.turn + 1) % len(list)
+	f.turn = f.nextTurn(list) % len(list)
 	return slices.Concat(list[f.turn:], list[:f.turn])
 }
 

@@ -2,6 +2,7 @@ package fetcher
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"lockstep/actors/core"
@@ -59,5 +60,22 @@ func (f *fetcher) charge(c *cursor, bytes int64) {
 	}
 	for _, l := range f.limits(c) {
 		l.bucket.Take(bytes, l.rate, f.mono())
+		f.charged = c
 	}
+}
+
+// nextTurn returns the index in sorted at which the next fetch begins. The first partition can use up a throttle, so the
+// turn passes from the one that got records last. Counting the fetches in between could favour the same one every time.
+func (f *fetcher) nextTurn(sorted []*cursor) int {
+	if f.charged == nil {
+		return f.turn + 1
+	}
+	if room, _ := f.room(f.charged); room == 0 {
+		return f.turn + 1
+	}
+	at, found := slices.BinarySearchFunc(sorted, f.charged, compareCursors)
+	if f.charged = nil; found {
+		at++
+	}
+	return at
 }

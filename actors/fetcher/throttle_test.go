@@ -6,6 +6,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/internal/throttle"
 	"lockstep/testkit/testenv"
 )
 
@@ -82,4 +83,30 @@ func TestThrottledPartitionIsAskedFromItsFirstFetch(t *testing.T) {
 	r.upTo(0, 60)
 	r.home.add(r.id(1), 1)
 	r.peer.awaitFetch(func(q peerFetch) bool { return q.Partition == 1 && q.Sync })
+}
+
+func TestThrottledPartitionsTakeTurns(t *testing.T) {
+	const partitions = 3
+	for emptyFetches := range 2 * partitions {
+		f := &fetcher{mirror: newNodeRig(t).run, cursors: map[core.PartitionID]*cursor{}}
+		f.mirror.config.ThrottledRate = 1
+		for index := range int32(partitions) {
+			c := &cursor{phase: fetching}
+			c.ID.Index = index
+			f.cursors[c.ID] = c
+		}
+		served := map[int32]int{}
+		for range partitions {
+			f.mirror.throttle = throttle.Bucket{}
+			first := f.ready(time.Now())[0]
+			served[first.ID.Index]++
+			f.charge(first, 1<<20)
+			for range emptyFetches {
+				f.ready(time.Now())
+			}
+		}
+		if len(served) != partitions {
+			t.Errorf("with %d fetches in each wait, the partitions were served %v times, want once each", emptyFetches, served)
+		}
+	}
 }
