@@ -164,7 +164,7 @@ func (s *State) release(ev MirrorReleased) {
 			e.hold = ev.Number
 		}
 		s.put(k, e)
-		s.endFence(topic, at, fmt.Sprintf("an operator released the mirror during the switchover (release %d)", ev.Number))
+		s.endFence(topic, at, fmt.Sprintf("the mirror was released during the switchover (release %d)", ev.Number))
 	}
 }
 

@@ -105,7 +105,7 @@ func (s *State) refuseSwitchover(k LedgerKey, c SupersedeTopic) (perr.Code, stri
 
 func (s *State) notRegistered(k LedgerKey, name string) string {
 	if n := s.released(k); n != 0 {
-		return fmt.Sprintf("cluster %s does not gate topic %q on mirror %s: an operator released it (release %d)", s.cluster, name, k.Mirror, n)
+		return fmt.Sprintf("cluster %s does not gate topic %q on mirror %s: the mirror was released (release %d)", s.cluster, name, k.Mirror, n)
 	}
 	return fmt.Sprintf("cluster %s does not gate topic %q on mirror %s", s.cluster, name, k.Mirror)
 }
