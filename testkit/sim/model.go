@@ -104,6 +104,7 @@ type topicCopy struct {
 	covered     bool  // it was SYNC when it was last a copy
 	fencedAt    int64 // since when it has been handing the topic over
 	movedAt     int64 // the fencedAt of the newest handover that it has committed as the writer
+	switchedTo  *site // in its last handover, if that was a switchover
 	tookOver    bool
 	dropped     bool // the operator has deleted the topic here
 	unaware     bool // it was a former writer then, and did not know that

@@ -249,6 +249,7 @@ func (m *model) moved(t *modelTopic, from, to *site, verb mirror.Verb) {
 	} else if !m.wasCovered(t, to) || verb == mirror.VerbStop {
 		t.lossyAt = m.world.now
 	}
+	t.copies[from.index].switchedTo = m.sites[from.index].switchedTo
 	if t.isOutput() {
 		last := !slices.ContainsFunc(outputTopics, func(name string) bool { return name != t.name && !m.hasLeft(name, from, to) })
 		for _, x := range m.transactions {
@@ -281,7 +282,9 @@ func (m *model) moved(t *modelTopic, from, to *site, verb mirror.Verb) {
 
 // givesWay is called when a site that has taken writes begins to follow another.
 func (m *model) givesWay(t *modelTopic, s, upstream *site) {
-	if m.sites[s.index].switchedTo == upstream && t.copies[s.index].role == roleFormer && m.sites[s.index].releasedAt < t.copies[s.index].since {
+	c, history := &t.copies[s.index], m.sites[s.index]
+	switched := c.switchedTo == upstream && history.switchedTo == upstream
+	if c.switchedTo = nil; switched && c.role == roleFormer && history.releasedAt < c.since {
 		return
 	}
 	if t.isOutput() {
