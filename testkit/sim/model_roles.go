@@ -56,6 +56,7 @@ func (m *model) followRoles(p *process) {
 		} else {
 			c.knewAt = 0
 		}
+		wasReopened := c.reopened()
 		if fenced := img.Sync[t.id].Fence != (image.Fence{}); !fenced || c.fencedAt == 0 {
 			c.fencedAt = map[bool]int64{true: m.world.now}[fenced]
 		}
@@ -68,8 +69,9 @@ func (m *model) followRoles(p *process) {
 			m.handsOver(s)
 		}
 		c.changing = c.changing || c.adopts && c.role == roleWriter && img.Sync[t.id].Fence.Moved
-		// Once it has handed the topic over, the settings of a site no longer bind its successor.
-		if c.role != roleAbsent && c.adopts && !img.Sync[t.id].Fence.Moved || c.role == roleFormer {
+		// Once it has handed the topic over, the settings of a site no longer bind its successor. They apply again if it reopens.
+		reopensChanged := c.changing && c.reopened() && !wasReopened
+		if c.role != roleAbsent && c.adopts && !img.Sync[t.id].Fence.Moved || reopensChanged || c.role == roleFormer {
 			m.adopt(s, c, img.Topics[t.id].Config)
 		}
 		if c.altering { // stating a setting confirms it, as --confirm-settings does
