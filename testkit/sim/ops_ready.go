@@ -35,6 +35,8 @@ const (
 	untilFixed = 10 * operatorDeadline
 )
 
+const commandAndFault = "a command and a fault"
+
 var (
 	downReason    = regexp.MustCompile(`it is down \(says \w+\)`)
 	waitsForThird = regexp.MustCompile(`(not yet durable on|matches a SYNC pattern of mirror) (dc\d-dc3|` + mirrorNames[2][0] + ")")
@@ -232,7 +234,7 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 	case recent && !attended:
 		fault = "a fault during a move"
 	case recent:
-		fault = "a command and a fault"
+		fault = commandAndFault
 	case hitsThird:
 		fault = "a fault of a third site"
 	case s.Variant == powerLoss:
@@ -264,8 +266,8 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 				return // an operator has just moved the writes to the third site, which has no service listener
 			} else if err != nil && w.now > deadline {
 				why := strings.Trim(downReason.ReplaceAllString(o.awaitReady(0), ""), "; ")
-				if awaitsThird && waitsForThird.MatchString(err.Error()) {
-					return // the status had said so
+				if awaitsThird && waitsForThird.MatchString(err.Error()) || fault == commandAndFault && o.justMovedToThird(why) {
+					return // the status had said so, or could not know yet
 				}
 				if throttled && (strings.Contains(why, "cannot read the witness") || o.commitsSlowly(t) || releasedEarly()) {
 					return // a throttle is a slow link, so that is a second fault
@@ -287,6 +289,15 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 		}
 		w.cover(coverDrill)
 	}
+}
+
+// justMovedToThird reports whether the last command has ended the pair's readiness by moving a topic to the third site (V2).
+// That site accepts the command before the pair hears of it.
+func (o *operatorRun) justMovedToThird(why string) bool {
+	return slices.ContainsFunc(o.model.topics, func(t *modelTopic) bool {
+		return len(t.copies) > 2 && t.copies[2].role == roleWriter && t.copies[2].since >= o.model.commandAt &&
+			strings.Contains(why, fmt.Sprintf("%q has moved to a third cluster", t.name))
+	})
 }
 
 // commitsSlowly reports whether the writer goes on committing records of a topic. Behind a throttle's backlog that can
