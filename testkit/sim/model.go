@@ -109,6 +109,9 @@ type topicCopy struct {
 	dropped     bool // the operator has deleted the topic here
 	unaware     bool // it was a former writer then, and did not know that
 
+	movedTo       *site   // in the handover of movedAt
+	takenBackFrom siteSet // it has reopened after its last handover to each of these
+
 	behindAt map[int32]int64 // where each compacted partition ended when it was last behind its upstream
 
 	policies []policy // the newest last

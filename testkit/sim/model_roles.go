@@ -61,7 +61,11 @@ func (m *model) followRoles(p *process) {
 			c.fencedAt = map[bool]int64{true: m.world.now}[fenced]
 		}
 		if img.Sync[t.id].Fence.Moved {
-			c.movedAt = c.fencedAt
+			if c.movedAt, c.movedTo = c.fencedAt, m.world.siteNamed(img.Sync[t.id].Fence.By.Cluster); c.movedTo != nil {
+				c.takenBackFrom.remove(c.movedTo)
+			}
+		} else if c.reopened() && c.movedTo != nil {
+			c.takenBackFrom.add(c.movedTo)
 		} else if c.role == roleCopy {
 			c.movedAt = 0
 		}
@@ -135,7 +139,7 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 		return
 	}
 	if source != nil {
-		if m.excuse(forced, took.Verb == mirror.VerbSwitchover && t.copies[source.index].reopened()) {
+		if old := &t.copies[source.index]; m.excuse(forced, took.Verb == mirror.VerbSwitchover && (old.reopened() || old.takenBackFrom.has(s))) {
 			took.Verb, t.lossyAt = mirror.VerbFailover, m.world.now // the source has gone on without this site
 		}
 		m.moved(t, source, s, took.Verb)
