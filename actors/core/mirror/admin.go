@@ -114,7 +114,7 @@ func (s *State) decideStart(now core.Now, c StartTopics) (out outcome) {
 		return reply(out, answer)
 	}
 	patterns := s.edited(now, s.currentPatterns().including(c.Include, c.Exclude, c.Type))
-	patterns.TookOver = false
+	patterns.TookOver, patterns.WitnessedFailback = false, c.WitnessedFailback && sourceTellsOfWitness
 	if answer.Code, answer.Text = s.checkPatternCount(patterns); answer.Code != perr.None {
 		return reply(out, answer)
 	}

@@ -57,6 +57,8 @@ type StartTopics struct {
 	// KeepRole is set for an operator's command in a pair with a witness, and Writes if this site has a writable topic of the
 	// pair. The site that takes the writes then gets patterns only together with a topic.
 	KeepRole, Writes bool
+	// WitnessedFailback is that of StopTopics, if only the source knows of the witness.
+	WitnessedFailback bool
 }
 
 // ObserveSource lists what the source has now that matches the patterns: new ones are started, as by

@@ -1019,6 +1019,8 @@ type PatternState struct {
 	// A switchover without topics has ended the patterns. TookOver follows when the source confirms
 	// that.
 	TakesOver bool
+	// At the last start, the source said that this is the failback mirror of a pair with a witness.
+	WitnessedFailback bool
 }
 
 // Default sets every field to its default.
@@ -1072,6 +1074,9 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.TakesOver {
 			tags++
 		}
+		if m.WitnessedFailback {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.Names) > 0 {
 			b = wire.AppendTag(b, 11830, func(b []byte) []byte {
@@ -1118,6 +1123,12 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.TakesOver {
 			b = wire.AppendTag(b, 16301, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.TakesOver)
+				return b
+			})
+		}
+		if m.WitnessedFailback {
+			b = wire.AppendTag(b, 16302, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.WitnessedFailback)
 				return b
 			})
 		}
@@ -1206,6 +1217,11 @@ func (m *PatternState) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 16301:
 				func(r *wire.Reader) {
 					m.TakesOver = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16302:
+				func(r *wire.Reader) {
+					m.WitnessedFailback = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -194,7 +194,7 @@ func (s *State) follows() bool {
 func (s *State) afterStop(next PatternState, c StopTopics, out *outcome) PatternState {
 	stops := slices.ContainsFunc(out.Events, func(ev Event) bool { _, begins := ev.(TopicStopping); return begins })
 	if c.Force || stops && s.follows() {
-		next.StaysStandby = (s.witnessed || c.InWitnessedPair) && !c.Force && unforcedStopStaysStandby
+		next.StaysStandby = (s.witnessed || c.InWitnessedPair || s.patterns.WitnessedFailback) && !c.Force && unforcedStopStaysStandby
 	}
 	if next.StaysStandby != s.patterns.StaysStandby {
 		changed := *s
@@ -261,6 +261,7 @@ func unheard(topics []*topic) string {
 
 // decideWitnessedStop puts the rules of the witness before decideStop. A plain stop is exempt.
 func (s *State) decideWitnessedStop(now core.Now, c StopTopics) outcome {
+	c.WitnessedFailback = c.WitnessedFailback || s.patterns.WitnessedFailback
 	if text := s.refuseUngatedFailback(c); text != "" {
 		return reply(outcome{}, TopicsAnswered{Ref: c.Ref, Code: perr.InvalidClusterMirrorState, Text: text})
 	}

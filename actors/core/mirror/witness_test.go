@@ -319,3 +319,13 @@ func TestFailoverWithoutTopicsNeedsTheWitness(t *testing.T) { // V44
 		t.Error("the source is not told of the takeover")
 	}
 }
+
+func TestFailbackMirrorAtAWipedSiteLearnsOfTheWitness(t *testing.T) {
+	d := synced(t)
+	d.do(StartTopics{WitnessedFailback: true})
+	d.do(ReportReleased{Number: 1})
+	failover := StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbFailover}
+	if got := last[TopicsAnswered](t, d.do(failover)); !strings.Contains(got.Text, "--force") {
+		t.Fatalf("a failover after a release got %+v", got)
+	}
+}

@@ -60,6 +60,9 @@ func (h *Handlers) startTopics(ctx context.Context, call *Call, r *messages.AddT
 	if err == nil {
 		remote, err = h.addHistories(ctx, d, cmd.Topics, r)
 	}
+	if err == nil {
+		cmd.WitnessedFailback, err = h.onlySourceKnowsWitness(ctx, d)
+	}
 	if hidden, ok := errors.AsType[hiddenMirror](err); ok {
 		call.Fail(perr.ClusterMirrorAuthorizationFailed, string(hidden))
 		return
@@ -99,6 +102,20 @@ func (h *Handlers) startTopics(ctx context.Context, call *Call, r *messages.AddT
 		resp.Topics = append(resp.Topics, missing...)
 		call.Reply(resp)
 	})
+}
+
+// onlySourceKnowsWitness reports whether d is the failback mirror of a pair whose witness this site has lost the record of (V10).
+func (h *Handlers) onlySourceKnowsWitness(ctx context.Context, d mirror.Description) (bool, error) {
+	asker, ok := h.Source.(SourceAsker)
+	if !ok || h.Witness == nil || d.Mirror != h.Witness.Mirror.Failback() || h.isWitnessedFailback(d.Mirror) {
+		return false, nil
+	}
+	response, err := asker.Ask(ctx, d.Config, &messages.DescribeClusterMirrorsRequest{FailoverOnly: true})
+	source, ok := response.(*messages.DescribeClusterMirrorsResponse)
+	if err != nil || !ok || source.Failover == nil {
+		return false, err
+	}
+	return source.Failover.Witness && source.Failover.MirrorName == string(h.Witness.Mirror), nil
 }
 
 // mirrorOf returns the one mirror that a request names.
