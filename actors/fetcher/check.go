@@ -339,22 +339,16 @@ func askUnclean(ctx context.Context, conn *Conn, m *mirrorRun, version int16, li
 	if err != nil {
 		return err
 	}
-	for _, t := range resp.Responses {
-		for _, p := range t.Partitions {
-			r := results[core.PartitionID{Topic: t.TopicId, Index: p.PartitionIndex}]
-			if r == nil {
-				m.count.foreign.Add(1)
-				continue
-			}
-			if checkedByID {
-				r.code, r.text = perr.Code(p.ErrorCode), ""
-			}
-			r.removal = statedRemoval(&p)
-			if p.ErrorCode == 0 && p.Evidence != nil && core.LeaderEpoch(p.Evidence.SourceEpoch) == r.epoch {
-				r.stated, r.unclean, r.source = true, core.LeaderEpoch(p.Evidence.LastUncleanEpoch), p.Evidence.Incarnation
-				r.wroteTail, r.mayBeRestored, r.mayReuseEpochs = r.tailIsOf(p.WholeEpochs), p.MayBeRestored, p.MayReuseEpochs
-				r.compare(m, &p)
-			}
+	for id, p := range answersTo(m, resp, results) {
+		r := results[id]
+		if checkedByID {
+			r.code, r.text = perr.Code(p.ErrorCode), ""
+		}
+		r.removal = statedRemoval(p)
+		if p.ErrorCode == 0 && p.Evidence != nil && core.LeaderEpoch(p.Evidence.SourceEpoch) == r.epoch {
+			r.stated, r.unclean, r.source = true, core.LeaderEpoch(p.Evidence.LastUncleanEpoch), p.Evidence.Incarnation
+			r.wroteTail, r.mayBeRestored, r.mayReuseEpochs = r.tailIsOf(p.WholeEpochs), p.MayBeRestored, p.MayReuseEpochs
+			r.compare(m, p)
 		}
 	}
 	return nil

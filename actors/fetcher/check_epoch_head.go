@@ -3,6 +3,7 @@ package fetcher
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 
 	"lockstep/actors/core"
@@ -67,15 +68,26 @@ func askEpochHeads(ctx context.Context, conn *Conn, m *mirrorRun, version int16,
 	if err != nil {
 		return err
 	}
-	for _, t := range resp.Responses {
-		for _, p := range t.Partitions {
-			id := core.PartitionID{Topic: t.TopicId, Index: p.PartitionIndex}
-			if head, asked := heads[id]; asked {
-				results[id].compareHead(head, &p)
+	for id, p := range answersTo(m, resp, heads) {
+		results[id].compareHead(heads[id], p)
+	}
+	return nil
+}
+
+// answersTo yields the partitions of a response that were asked for, and counts the others.
+func answersTo[V *check | localBatch](m *mirrorRun, resp *messages.FetchResponse, asked map[core.PartitionID]V) iter.Seq2[core.PartitionID, *messages.FetchResponsePartition] {
+	return func(yield func(core.PartitionID, *messages.FetchResponsePartition) bool) {
+		for _, t := range resp.Responses {
+			for i, p := range t.Partitions {
+				id := core.PartitionID{Topic: t.TopicId, Index: p.PartitionIndex}
+				if _, ok := asked[id]; !ok {
+					m.count.foreign.Add(1)
+				} else if !yield(id, &t.Partitions[i]) {
+					return
+				}
 			}
 		}
 	}
-	return nil
 }
 
 func (r *check) compareHead(head localBatch, answer *messages.FetchResponsePartition) {
