@@ -29,7 +29,7 @@ var reasons = []Reason{
 
 	{Suite: "librdkafka", Test: "0052_msg_timestamps", Why: "uses the Produce versions of Kafka 0.8 and 0.9, which Kafka 4 removed (KIP-896)", NotApplicable: true},
 	{Suite: "librdkafka", Test: "0077_compaction", Why: "creates a topic with segment.bytes=10000, which kafka-topics.sh of Kafka 4 refuses", NotApplicable: true},
-	{Suite: "librdkafka", Test: "0081_admin", Why: "waits 6 s for static members to expire, but their last commits renewed their 6 s sessions, so deleting the groups races with the expiry"},
+	{Suite: "librdkafka", Test: "0081_admin", Why: "sets a broker setting on a missing topic and expects UNKNOWN_TOPIC_OR_PARTITION, but an invalid setting is reported first"},
 	{Suite: "librdkafka", Test: "0092_mixed_msgver", Why: "sets message.format.version of a topic, which Kafka 4 removed (KIP-724)", NotApplicable: true},
 	{Suite: "librdkafka-noautocreate", Test: "0107_topic_recreate", Why: "hangs while closing a client whose assigned partitions no longer exist; on Kafka it ends earlier because the new topic is not visible yet, and hangs in the same place if it waits for the topic", NotApplicable: true},
 }
