@@ -54,7 +54,7 @@ func (f *Front) deleteRecords(r *kmsg.DeleteRecordsRequest, from Client, slot *S
 			}
 			asks = append(asks, func(done func()) {
 				shell.Ask(replica, partition.DeleteRecords{Before: core.Offset(rp.Offset)}, func(reply partition.RecordsDeleted, failed *shell.Failed) {
-					f.deletedRecords(at, r.Version, purge{replica, standbyOf(img, topic.ID), until}, reply, failed, done)
+					f.deletedRecords(at, r.Version, purge{replica, f.standbyOf(img, topic.ID), until}, reply, failed, done)
 				})
 			})
 		}
@@ -72,9 +72,9 @@ type purge struct {
 	until   time.Time
 }
 
-func standbyOf(img *image.Image, topic core.TopicID) core.MirrorKey {
+func (f *Front) standbyOf(img *image.Image, topic core.TopicID) core.MirrorKey {
 	for _, g := range img.Sync[topic].Gates {
-		if img.PatternsOf(g.Key).Witnessed {
+		if f.control.IsPairMirror(img, g.Key) {
 			return g.Key
 		}
 	}

@@ -44,6 +44,34 @@ func TestAcknowledgedAdminChangesSurviveAFailover(t *testing.T) { // V40
 	west.awaitDeletedCopies(t, 1)
 }
 
+func TestAcknowledgedAdminChangesSurviveAFailoverOfTheFailbackMirror(t *testing.T) { // V40
+	testenv.Long(t)
+	t.Parallel()
+	east, west := readyPair(t, site.StartEtcd(t, 1).Endpoints())
+	east.appendRecords(t, "orders", 4)
+	east.createTopic(t, "orders-old", 1)
+	east.Kill()
+	west.awaitStopped(t, "dr", "orders")
+	west.awaitStopped(t, "dr", "orders-old")
+	east.Args = withoutWitness(east.Args)
+	east.restart(t)
+	west.failBack(t, 0, "--prepare")
+
+	west.deleteTopic(t, "orders-old")
+	west.mustDeleteRecords(t, "orders", 3)
+	west.alterSetting(t, "orders", "retention.ms", "86400001", nil)
+	west.Kill()
+
+	east.runMirrors(t, 0, "--failover --mirror dr-failback --wait")
+	east.awaitSetting(t, "orders", "retention.ms", "86400001")
+	if topics, err := east.kadm().ListTopics(t.Context()); err != nil || topics.Has("orders-old") {
+		t.Errorf("the topics after the failover are %v, %v; want orders-old to stay deleted", topics.Names(), err)
+	}
+	if start := east.LogStart(t, "orders", 0); start != 3 {
+		t.Errorf("the log begins at %d after the failover, want 3", start)
+	}
+}
+
 func TestAcknowledgedDeleteRecordsSurvivesAFailover(t *testing.T) { // V40
 	t.Parallel()
 	east, west := readyPair(t, site.StartEtcd(t, 1).Endpoints())

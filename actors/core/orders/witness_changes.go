@@ -23,6 +23,14 @@ func MayHoldChanges(img *image.Image) bool {
 	return holdAdminResponses && slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Witnessed && !p.Released })
 }
 
+// IsWitnessedFailback reports whether a mirror is the failback mirror of a pair with a witness. flagged is the mirror that
+// the witness flags of this process name, if any. The registered patterns cover a restart without them.
+func IsWitnessedFailback(img *image.Image, flagged core.MirrorName, key core.MirrorKey) bool {
+	return flagged != "" && flagged.Failback() == key.Mirror || slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
+		return p.Witnessed && p.Key.Cluster == key.Cluster && p.Key.Mirror.Failback() == key.Mirror
+	})
+}
+
 // IsGated reports whether the writes to a topic wait for a mirror.
 func IsGated(img *image.Image, key core.MirrorKey, id core.TopicID) bool {
 	return slices.ContainsFunc(img.Sync[id].Gates, func(g image.Gate) bool { return g.Key == key })

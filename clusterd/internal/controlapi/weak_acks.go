@@ -6,6 +6,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/orders"
 )
 
 // UpgradesWeakAcks reports whether a topic treats acks=0 and acks=1 as acks=all by default, because an automatic failover
@@ -22,17 +23,17 @@ func (h *Handlers) UpgradesWeakAcks(topic core.TopicID) bool {
 	if len(gates) == 0 {
 		return h.hasWitness() || slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Witnessed })
 	}
-	// The pair's failback mirror counts too, because it fails over without --force (V10).
-	return slices.ContainsFunc(gates, func(g image.Gate) bool {
-		return h.hasWitness() && h.Witness.Mirror.Covers(g.Key.Mirror) || recordsWitness(img, g.Key)
-	})
+	return slices.ContainsFunc(gates, func(g image.Gate) bool { return h.IsPairMirror(img, g.Key) })
 }
 
-// recordsWitness reports whether the registered patterns show that a mirror belongs to a pair with a witness.
-func recordsWitness(img *image.Image, key core.MirrorKey) bool {
-	return slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
-		return p.Witnessed && p.Key.Cluster == key.Cluster && p.Key.Mirror.Covers(key.Mirror)
-	})
+// IsPairMirror reports whether a mirror belongs to a pair with a witness. The pair's failback mirror counts too, because it
+// fails over without --force (V10).
+func (h *Handlers) IsPairMirror(img *image.Image, key core.MirrorKey) bool {
+	var flagged core.MirrorName
+	if h.hasWitness() {
+		flagged = h.Witness.Mirror
+	}
+	return key.Mirror == flagged || img.PatternsOf(key).Witnessed || orders.IsWitnessedFailback(img, flagged, key)
 }
 
 func (h *Handlers) hasWitness() bool { return h.Witness != nil && h.Witness.Decides(h.Witness.Mirror) }

@@ -1,6 +1,7 @@
 package metasync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,17 @@ const (
 )
 
 // MayHold is a cheap test that is false if AwaitStandbyTopics would return at once because the site has no witness.
-func MayHold(c *broker.Cluster) bool { return orders.MayHoldChanges(c.Newest()) }
+func MayHold(c *broker.Cluster) bool {
+	if orders.MayHoldChanges(c.Newest()) {
+		return true
+	}
+	s := Of(c)
+	if s == nil {
+		return false
+	}
+	_, gated := s.failbackOf(c.Newest())
+	return len(gated) > 0
+}
 
 // AwaitStandbyTopics blocks until the standby has stored the changes that this site has made so far, or the mirror is released.
 // It has one result for each topic that was created, changed or deleted; the empty name stands for a change of offsets,
@@ -44,40 +55,62 @@ func AwaitStandbyTopics(ctx context.Context, c *broker.Cluster, topics []string)
 	}
 	s.counted.due.Store(true)
 	key, holds := s.standbyOf(c.Newest())
-	if !holds {
-		return make([]error, len(topics))
-	}
 	ctx, cancel := s.env.WithTimeout(ctx, MaxStandbyWait)
 	defer cancel()
-	return s.awaitStandby(ctx, key, topics)
+	errs := s.awaitFailback(ctx, topics)
+	if holds {
+		for i, err := range s.awaitStandby(ctx, key, topics) {
+			errs[i] = cmp.Or(errs[i], err)
+		}
+	}
+	return errs
+}
+
+// holder is a mirror that admin changes wait for.
+type holder struct {
+	key      core.MirrorKey
+	changes  *heldChanges
+	protects func(img *image.Image, topic string) bool
+	released func(*image.Image) bool // the wait ends with a success
+	replaced func(*image.Image) bool // it ends with an error, because this site is no longer the writer
 }
 
 func (s *Service) awaitStandby(ctx context.Context, key core.MirrorKey, topics []string) []error {
+	return s.awaitConfirmation(ctx, topics, holder{
+		key:      key,
+		changes:  &s.held,
+		protects: func(img *image.Image, name string) bool { return protects(img, key, name) },
+		released: func(img *image.Image) bool { return img.PatternsOf(key).Released },
+		replaced: func(img *image.Image) bool { return hasRejoined(img, key) && rejoinFailsHeldChanges },
+	})
+}
+
+func (s *Service) awaitConfirmation(ctx context.Context, topics []string, by holder) []error {
 	errs := make([]error, len(topics))
 	img := s.Cluster.Newest()
 	held := &heldChange{since: s.env.Now(), wake: make(chan struct{}, 1), topics: map[string]string{}}
 	for _, name := range topics {
-		if protects(img, key, name) {
+		if by.protects(img, name) {
 			held.topics[name] = ""
 		}
 	}
 	if len(held.topics) == 0 {
 		return errs
 	}
-	s.held.add(held, s.changeLog)
-	defer s.held.remove(held)
+	by.changes.add(held, s.changeLog)
+	defer by.changes.remove(held)
 	// Patterns that end do not end the wait, because a takeover ends them too.
 	var missing map[string]string
 	for expired := false; ; expired = s.env.WaitFor(holdPoll, ctx.Done(), s.ctx.Done(), held.wake) == 0 || s.ctx.Err() != nil {
 		img := s.Cluster.Newest()
-		rejoined := hasRejoined(img, key) && rejoinFailsHeldChanges
-		missing = s.held.missing(held, func(name string) bool {
+		replaced, released := by.replaced(img), by.released(img)
+		missing = by.changes.missing(held, func(name string) bool {
 			// A site or topic that has become a copy waits for nobody either, but the new writer's state replaces the change.
-			if id, exists := img.Names[name]; rejoined || exists && isCopy(img, id) {
+			if id, exists := img.Names[name]; replaced || exists && isCopy(img, id) {
 				expired = true
 				return false
 			}
-			return img.PatternsOf(key).Released || orders.AcknowledgesAlone(img, key, name)
+			return released || orders.AcknowledgesAlone(img, by.key, name)
 		})
 		if expired || !slices.Contains(slices.Collect(maps.Values(missing)), "") {
 			break
@@ -85,7 +118,7 @@ func (s *Service) awaitStandby(ctx context.Context, key core.MirrorKey, topics [
 	}
 	for i, name := range topics {
 		if problem, waits := missing[name]; waits {
-			errs[i] = unconfirmed(s.Cluster.ID(), key, problem)
+			errs[i] = unconfirmed(s.Cluster.ID(), by.key, problem)
 		}
 	}
 	return errs

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
+	"lockstep/actors/core/image"
 	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 )
@@ -141,18 +142,22 @@ func (s *Service) ServeStandby(ctx context.Context, key core.MirrorKey, req *mes
 	if err := s.ServeFeed(ctx, req, asker, resp); err != nil {
 		return err
 	}
-	resp.Holds = holds
-	img := s.Cluster.Newest()
-	for _, name := range s.held.topicNames() {
+	resp.Holds, resp.HeldTopics = holds, s.held.describe(s.Cluster.Newest(), key)
+	return nil
+}
+
+// describe lists the topics that the mirror is to report on.
+func (h *heldChanges) describe(img *image.Image, key core.MirrorKey) (topics []messages.FetchMirrorMetadataResponseHeldTopic) {
+	for _, name := range h.topicNames() {
 		held := messages.FetchMirrorMetadataResponseHeldTopic{Name: name}
 		if t, exists := img.TopicNamed(name); exists {
 			held.Partitions = int32(len(t.Partitions))
 		} else if name == allTopics {
 			held.Partitions = countGated(img, key)
 		}
-		resp.HeldTopics = append(resp.HeldTopics, held)
+		topics = append(topics, held)
 	}
-	return nil
+	return topics
 }
 
 // awaitChange also ends when a registration changes, because the final read of a switchover must not queue behind it.

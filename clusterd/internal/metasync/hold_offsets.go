@@ -70,8 +70,11 @@ func (s *Service) serveWithoutWitness(ctx context.Context, key core.MirrorKey, r
 	if holds && arrived != nil {
 		s.awaitChange(ctx, arrived, req.Standby)
 	}
-	resp.Holds = holds
-	return s.ServeFeed(ctx, req, asker, resp)
+	if err := s.ServeFeed(ctx, req, asker, resp); err != nil {
+		return err
+	}
+	resp.Holds, resp.HeldTopics = holds, s.heldFor(key).describe(s.Cluster.Newest(), key)
+	return nil
 }
 
 // AwaitOffsets is that of the current service.
@@ -105,7 +108,7 @@ func (s *Service) AwaitOffsets(topics []core.TopicID) transaction.MarkerOutcome 
 	}
 	for deadline := s.env.Now().Add(offsetsPatience); s.ctx.Err() == nil && s.env.Until(deadline) > 0; s.env.WaitFor(holdPoll, s.ctx.Done(), wake) {
 		img := s.Cluster.Newest()
-		if slices.ContainsFunc(topics, func(id core.TopicID) bool { return img.Sync[id].Fence.Moved || isCopy(img, id) }) {
+		if slices.ContainsFunc(topics, func(id core.TopicID) bool { return hasLeft(img, id) }) {
 			return transaction.MarkerMoved
 		}
 		if !slices.ContainsFunc(waits, func(w wait) bool {

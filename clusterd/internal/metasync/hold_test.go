@@ -51,6 +51,31 @@ func TestChangeWaitsAfterARestartWithoutTheWitness(t *testing.T) { // V40
 	}
 }
 
+func TestChangeWaitsForTheFailbackMirrorOfAPairWithAWitness(t *testing.T) { // V40
+	f, failback := newFeedSource(t), core.MirrorKey{Cluster: west.Cluster, Mirror: west.Mirror.Failback()}
+	_, err := shell.Call(t.Context(), f.env, f.Cluster.ToRegistration(), registration.RegisterTopic{Key: failback, Topic: f.Cluster.Newest().Names["orders"],
+		Name: "orders", Generation: 1, Incarnation: core.Incarnation{1}, MinISR: 1, Partitions: 1, CanGate: true})
+	testenv.Must(t, err)
+	f.request.Standby = &standbyReport{}
+	testenv.Must(t, f.ServeStandby(t.Context(), failback, &f.request, f.asker, &feedResponse{}))
+	expired, cancel := context.WithCancel(t.Context())
+	if cancel(); AwaitStandbyTopics(expired, f.Cluster, []string{"orders"})[0] != nil {
+		t.Fatal("a change waits although the pair has no witness")
+	}
+	f.WitnessedMirror = west.Mirror
+	if errs := AwaitStandbyTopics(expired, f.Cluster, []string{"", "orders", "payroll"}); errs[0] == nil || errs[1] == nil || errs[2] != nil {
+		t.Fatalf("without a confirmation: %v; want errors except for the topic that is not mirrored", errs)
+	}
+	done := make(chan []error, 1)
+	go func() { done <- AwaitStandbyTopics(t.Context(), f.Cluster, []string{""}) }()
+	if arrived := f.heldFor(failback).confirm(&standbyReport{}, cursor{}, time.Now()); arrived != nil {
+		<-arrived
+	}
+	_, err = shell.Call(t.Context(), f.env, f.Cluster.ToRegistration(), registration.ReleaseMirror{Mirror: failback.Mirror, Force: true})
+	testenv.Must(t, err)
+	testenv.Must(t, (<-done)[0])
+}
+
 func TestChangeWaitsForAStandbyThatConfirms(t *testing.T) { // V40
 	f := newWitnessedSource(t)
 	expired, cancel := context.WithCancel(t.Context())
