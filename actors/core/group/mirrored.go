@@ -17,7 +17,9 @@ type MirrorOffsets struct {
 	Ref core.RequestID
 	// Topics limits the command: offsets of other topics are left alone.
 	Topics map[string]bool
-	Groups []SourceGroup
+	// FollowedSince is when the mirror began to copy the offsets of each of those, in mono ns.
+	FollowedSince map[string]int64
+	Groups        []SourceGroup
 	// Complete says that Groups lists every group of the shard that the mirror follows. Copied offsets of the others
 	// start to expire. They are not deleted, because a group that the source's ACLs hide looks like a deleted one.
 	Complete bool
@@ -170,7 +172,13 @@ func (c *offsetCopy) copyGroup(g SourceGroup, atSource bool) {
 	members := s.current(g.Group, c.now.Mono)
 	live := neverRewindLiveGroups && s.hasMembers(g.Group, members)
 	subscribed, inTransaction := s.subscribed(g.Group, members), s.unstable(g.Group)
-	inUse := func(topic string) bool { return live && subscribed(topic) }
+	lastHeard := s.lastHeard(g.Group, members, c.now)
+	// Members that have been silent since before the copy began have probably moved to the source. They protect only what
+	// the group has committed here (X19).
+	inUse := func(topic string, ownCommit bool) bool {
+		since, known := c.cmd.FollowedSince[topic]
+		return live && subscribed(topic) && (ownCommit || !known || lastHeard >= since || !silentMembersBlockNoCopy)
+	}
 	stored, removed := OffsetsStored{Group: g.Group}, OffsetsRemoved{Group: g.Group}
 	offered, written := map[position]bool{}, map[position]bool{}
 	for _, o := range g.Offsets {
@@ -189,7 +197,7 @@ func (c *offsetCopy) copyGroup(g SourceGroup, atSource bool) {
 		case exists && fetched(old) == fetched(next) && !c.newVersion(old, next) && (live || old.RetainMs == next.RetainMs):
 		// The final copy does move a live group forward: after a quick failback its members are often only sessions
 		// that have not timed out yet.
-		case inUse(o.Topic) && !outdated && (rewinds || !c.cmd.Final):
+		case inUse(o.Topic, exists && sameTopic(old.ID, next.ID) && !old.mirrored()) && !outdated && (rewinds || !c.cmd.Final):
 			c.skipped[g.Group] = SkippedLiveMembers
 		case rewinds && !outdated && !old.mirrored() && !o.Fresh:
 			c.skipped[g.Group] = SkippedLocalCommit
@@ -206,7 +214,7 @@ func (c *offsetCopy) copyGroup(g SourceGroup, atSource bool) {
 		case deletedTopic && g.Deleted && !live:
 			removed.Positions = append(removed.Positions, PositionRecord{Topic: old.Topic, Partition: old.Partition})
 		case !old.mirrored() || !c.cmd.Topics[old.Topic] || written[at] || inTransaction(at):
-		case atSource && !offered[at] && !inUse(old.Topic):
+		case atSource && !offered[at] && !inUse(old.Topic, false):
 			removed.Positions = append(removed.Positions, PositionRecord{Topic: old.Topic, Partition: old.Partition})
 		case c.cmd.Final || !offered[at]:
 			stored.Offsets = append(stored.Offsets, c.stamp(old, false))

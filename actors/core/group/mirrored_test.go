@@ -201,3 +201,29 @@ func TestACopiedGroupHasTheSourcesTypeAndGoesWithItsOffsets(t *testing.T) {
 		t.Errorf("deleted at the source: %+v", got)
 	}
 }
+
+func TestMembersFromBeforeANewCopyDoNotBlockItsOffsets(t *testing.T) { // X19
+	for protocol, join := range map[string]func(*world){
+		"classic":  func(w *world) { w.join("g", "a", 0) },
+		"consumer": func(w *world) { w.hear("g", "a", nil) },
+	} {
+		t.Run(protocol, func(t *testing.T) {
+			w := small(t)
+			w.topics("t:1")
+			join(w)
+			w.wait(1000)
+			since := map[string]int64{"t": w.now * ms}
+			followed := func(c MirrorOffsets) MirrorOffsets { c.FollowedSince = since; return c }
+			w.mirror(followed(fromSource(50, true)), 50, 0)
+			w.mirror(followed(MirrorOffsets{Topics: map[string]bool{"t": true}, Groups: []SourceGroup{{Group: "g"}}}), -1, 0)
+			w.mirror(followed(fromSource(60, true)), 60, 0)
+			join(w)
+			w.mirror(followed(fromSource(70, true)), 60, SkippedLiveMembers)
+
+			w.mirror(asFinal(fromSource(80, true)), 80, 0)
+			w.wait(1000)
+			since["t"] = w.now * ms
+			w.mirror(followed(fromSource(10, true)), 80, SkippedLiveMembers)
+		})
+	}
+}

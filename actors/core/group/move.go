@@ -39,6 +39,31 @@ func (s *State) move(m Move, now core.Now) (out outcome) {
 	return out
 }
 
+// lastHeard is when the newest session of a group's members was last extended, in mono ns.
+func (s *State) lastHeard(group string, l *live, now core.Now) (at int64) {
+	for _, m := range l.members {
+		if m.fresh || m.sessionHeld() {
+			return now.Mono
+		}
+		at = max(at, m.deadline-m.sessionMs*ms)
+	}
+	if !s.hasConsumers(group) {
+		return at
+	}
+	b, session := s.beats[group], s.session(group)
+	for id, m := range s.groups[group].consumers.members {
+		switch {
+		case b == nil || b.session[id] == 0:
+			return now.Mono // its session has yet to be resumed
+		case m.classic():
+			at = max(at, b.session[id]-m.said.SessionMs*ms)
+		default:
+			at = max(at, b.session[id]-session)
+		}
+	}
+	return at
+}
+
 // handOver turns a group's own offsets into copies, as if the new writer had sent them. That also drops what an
 // unfinished transaction of this site holds of those positions.
 func (c *offsetCopy) handOver(group string) {

@@ -6,10 +6,11 @@ const (
 	highestRevisionWins = true // X16: an old marker does not undo a later commit or rewind
 	noEarlyStart        = true // X17: a copied offset of a transaction is not stable before the move
 
-	dropMembersOnMove     = true // X19: members from before a move join again
-	offsetsMoveWithTopics = true // X20: a former writer's offsets follow the new writer's, also when those are deleted
-	asyncCopyKeepsMark    = true // X21: an offset that was copied as ASYNC would look stable at a former writer
-	noStartAtFormerWriter = true // X21: the offset of a transaction is not stable at a site that was superseded
+	dropMembersOnMove        = true // X19: members from before a move join again
+	silentMembersBlockNoCopy = true // X19: the sessions of consumers that have moved away would keep their offsets from a new copy
+	offsetsMoveWithTopics    = true // X20: a former writer's offsets follow the new writer's, also when those are deleted
+	asyncCopyKeepsMark       = true // X21: an offset that was copied as ASYNC would look stable at a former writer
+	noStartAtFormerWriter    = true // X21: the offset of a transaction is not stable at a site that was superseded
 
 	answerOnlyDurable     = true // D25: a commit, a generation, an assignment is answered at quorum durability
 	neverReuseGeneration  = true // D25: a generation is journaled before anybody is told its number

@@ -38,6 +38,7 @@ type offsetSync struct {
 	retry     map[string]bool // stored in part
 	retriedAt time.Time
 	topics    map[string]bool                           // covered by the last pass
+	since     map[string]int64                          // of those topics; see group.MirrorOffsets.FollowedSince
 	stored    map[string]map[topicPartition]core.Offset // source offsets that the coordinator has accepted, by group
 	skipped   map[string]string                         // reasons by group
 	waiting   map[string]waitingOffsets                 // by group
@@ -74,10 +75,11 @@ func (r *runner) syncOffsets(ctx context.Context) error {
 		if err := r.handOverGroups(ctx); err != nil {
 			return err
 		}
-		topics = make(map[string]bool, len(r.topics))
+		topics, o.since = make(map[string]bool, len(r.topics)), make(map[string]int64, len(r.topics))
+		mono, now := r.Cluster.Now().Mono, r.env.Now()
 		for name, t := range r.topics {
 			if _, known := r.sourceOf(t); known && t.follows() {
-				topics[name] = true
+				topics[name], o.since[name] = true, mono-now.Sub(t.since).Nanoseconds()
 			}
 		}
 		o.all = o.all || !maps.Equal(topics, o.topics)
@@ -100,7 +102,7 @@ func (r *runner) syncOffsets(ctx context.Context) error {
 		o.retriedAt = r.env.Now()
 		maps.Copy(o.dirty, o.retry)
 	}
-	cmd := group.MirrorOffsets{Topics: topics, Complete: o.all && len(o.missing) == 0 && r.last.errs[taskOffsets] == nil}
+	cmd := group.MirrorOffsets{Topics: topics, FollowedSince: o.since, Complete: o.all && len(o.missing) == 0 && r.last.errs[taskOffsets] == nil}
 	skipped, err := r.storeOffsets(ctx, cmd, slices.Sorted(maps.Keys(o.dirty)))
 	if err != nil {
 		return err
