@@ -71,6 +71,20 @@ func TestStaticMemberFollowsAFailoverAndAQuickFailback(t *testing.T) {
 	east.joinAsStaticMember(t, id)
 }
 
+func TestFormerWriterCopiesTheOffsetsOfATopicThatWasCreatedAgain(t *testing.T) { // X19
+	t.Parallel()
+	east, west := pairForGroups(t)
+	east.joinAsStaticMember(t, "") // its session outlasts the test
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	east.deleteTopic(t, "orders")
+	west.deleteTopic(t, "orders")
+	west.createTopic(t, "orders", 1)
+	west.appendRecords(t, "orders", 2)
+	east.protect(t, "back", west, "orders")
+	west.commitOffset(t, "shipping", "orders", 2)
+	east.awaitGroupOffset(t, "shipping", "orders", 2)
+}
+
 func TestCopierThatRestartsWithTheFormerWriterRepeatsNothing(t *testing.T) {
 	t.Parallel()
 	east, west := pairForGroups(t)
