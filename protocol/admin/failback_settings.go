@@ -101,13 +101,36 @@ func (r *failbackRun) configureReverse(ctx context.Context, state failbackState)
 	switch {
 	case err == nil:
 		r.notify(FailbackNotice{Inherited: changes})
-		return nil
+		return r.inheritOptionalCopies(ctx, forward, next)
 	case isRefusal && refused.Code == perr.ClusterMirrorAlreadyExists:
 		return fmt.Errorf("mirror %s has just been created", r.ReverseMirror()) // the next round configures it
 	case isRefusal && (refused.Code == perr.GroupAuthorizationFailed || refused.Code == perr.ClusterAuthorizationFailed):
 		err = fmt.Errorf("%w; it inherits the settings of mirror %s unless --mirror-config sets them", err, r.Mirror)
 	}
 	return fmt.Errorf("set up mirror %s at the old source: %w", r.ReverseMirror(), err)
+}
+
+// inheritOptionalCopies brings the users and quotas of the outage back. It is a request of its own, because an older
+// release or a missing permission must not stop the failback.
+func (r *failbackRun) inheritOptionalCopies(ctx context.Context, forward, current mirrorSettings) error {
+	value, chosen := mirrorSettings(r.ReverseConfig).lookup(copyIfAllowedSetting)
+	if !chosen {
+		value, _ = forward.lookup(copyIfAllowedSetting)
+	}
+	if old, _ := current.lookup(copyIfAllowedSetting); old == value {
+		return nil
+	}
+	err := r.Source.alterMirror(ctx, r.ReverseMirror(), []settingChange{{Name: copyIfAllowedSetting, Value: &value}})
+	switch {
+	case chosen:
+	case err == nil:
+		r.notify(FailbackNotice{Inherited: []InheritedSetting{{Name: copyIfAllowedSetting, Value: value}}})
+	case permanent(err):
+		r.notify(FailbackNotice{Differences: []Difference{{DifferentMirror, r.ReverseMirror(),
+			fmt.Sprintf("it does not inherit %s=%s, so compare the users and quotas yourself: %v", copyIfAllowedSetting, value, err)}}})
+		return nil
+	}
+	return err
 }
 
 // returnTuning removes the borrowed settings from the reverse mirror, so that the next failback borrows the current ones.

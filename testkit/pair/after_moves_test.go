@@ -87,3 +87,12 @@ func TestNewPatternDoesNotCancelAFailoverThatIsDue(t *testing.T) {
 	awaitServing(t, west)
 	west.wantStable(t, "orders", "first")
 }
+
+func TestFailbackBringsBackTheQuotasThatThePairCopies(t *testing.T) {
+	east, west := pairedSites(t, false)
+	loseWriter(t, false, east, west)
+	west.alterQuota(t, false)
+	east.restart(t)
+	wantText(t, west.failBack(t, 0), "lockstep.copy.if.allowed")
+	east.awaitAccessRules(t, "producer_byte_rate=4321")
+}
