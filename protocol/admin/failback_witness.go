@@ -20,7 +20,14 @@ func (f *Failback) FindReverse(ctx context.Context) error {
 		return err
 	}
 	destination, err := f.Destination.ClusterID(ctx)
-	if err == nil && (home.Peer == "" || home.Peer == destination) {
+	if err != nil || home.Peer != "" && home.Peer != destination {
+		return err
+	}
+	// A failback that began while the old source ran without its witness goes on with the mirror that has its topics.
+	mirrors, err := f.Source.DescribeTopics(ctx)
+	if err == nil && !slices.ContainsFunc(mirrors, func(m describedMirror) bool {
+		return m.MirrorName == f.ReverseMirror() && slices.ContainsFunc(m.Topics, func(t describedTopic) bool { return mirroring(&t) })
+	}) {
 		f.Reverse = f.Mirror
 	}
 	return err

@@ -93,3 +93,17 @@ func TestWipedWriterWithoutItsWitnessReleasesOnlyByForce(t *testing.T) { // V11
 	east.runMirrors(t, 1, "--release-sync --mirror dr", "runs without it")
 	east.runMirrors(t, 0, "--release-sync --mirror dr --force")
 }
+
+func TestFailbackThatBeganWithoutTheWitnessHealsThePair(t *testing.T) {
+	east, west := pairedSites(t, true)
+	loseWriter(t, true, east, west)
+	flags := east.Args
+	east.Args = withoutWitness(flags)
+	east.restart(t)
+	west.failBack(t, 0, "--prepare")
+	east.Kill()
+	east.Args = flags
+	east.restart(t)
+	west.failBack(t, 0)
+	awaitHealed(t, east, west)
+}

@@ -9,7 +9,7 @@ import (
 	"lockstep/actors/core/orders"
 )
 
-// A pair uses its failback mirror when one site runs without the witness. That mirror fails over without --force, so admin
+// A pair uses its failback mirror when the old source runs without the witness. That mirror fails over without --force, so admin
 // changes wait for it as they do for the standby (V40). It has no patterns, and only its gates show that it follows.
 
 // failbackOf finds the pair's failback mirror, and the topics whose writes wait for it.
