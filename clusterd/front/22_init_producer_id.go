@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/transaction"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/handler"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -47,22 +48,30 @@ func (f *Front) initProducerID(r *kmsg.InitProducerIDRequest, from Client, slot 
 		refuse(perr.InvalidRequest)
 		return
 	}
+	request := transaction.InitProducerID{ID: handler.Value(r.TransactionalID), TimeoutMs: r.TransactionTimeoutMillis,
+		ExpectedID: r.ProducerID, ExpectedEpoch: r.ProducerEpoch}
+	f.startProducer(request, refuse, func(id int64, epoch int16) {
+		resp.ProducerID, resp.ProducerEpoch = id, epoch
+		slot.Reply(resp)
+	})
+}
+
+// startProducer calls either refuse or grant. The request's ID is empty for a producer without transactions.
+func (f *Front) startProducer(request transaction.InitProducerID, refuse func(perr.Code), grant func(id int64, epoch int16)) {
 	// As Kafka: without a transactional id a producer that names its old id gets a new one all the same.
 	f.broker.ProducerID(func(id int64, why string) {
 		switch {
 		case id < 0:
 			f.log.Warn("cannot allocate a producer id", "reason", why)
 			refuse(perr.CoordinatorLoadInProgress) // retriable, and known to every version
-		case r.TransactionalID == nil:
-			resp.ProducerID, resp.ProducerEpoch = id, 0
-			slot.Reply(resp)
+		case request.ID == "":
+			grant(id, 0)
 		default:
-			request := transaction.InitProducerID{ID: *r.TransactionalID, Fresh: id, TimeoutMs: r.TransactionTimeoutMillis,
-				ExpectedID: r.ProducerID, ExpectedEpoch: r.ProducerEpoch}
-			askTransaction(f, *r.TransactionalID, request, func(a transaction.Initialized, code perr.Code) {
+			request.Fresh = id
+			askTransaction(f, request.ID, request, func(a transaction.Initialized, code perr.Code) {
 				if code = cmp.Or(code, a.Code); code != perr.None {
 					if a.Text != "" {
-						f.log.Info("InitProducerId rejected", "transactional_id", *r.TransactionalID, "reason", a.Text)
+						f.log.Info("InitProducerId rejected", "transactional_id", request.ID, "reason", a.Text)
 					}
 					refuse(code)
 					return
@@ -72,8 +81,7 @@ func (f *Front) initProducerID(r *kmsg.InitProducerIDRequest, from Client, slot 
 						refuse(perr.CoordinatorLoadInProgress)
 						return
 					}
-					resp.ProducerID, resp.ProducerEpoch = a.ProducerID, a.Epoch
-					slot.Reply(resp)
+					grant(a.ProducerID, a.Epoch)
 				})
 			})
 		}

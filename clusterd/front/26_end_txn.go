@@ -21,16 +21,27 @@ func (f *Front) endTxn(r *kmsg.EndTxnRequest, from Client, slot *Slot) {
 		slot.Reply(resp)
 		return
 	}
+	answer := func(code perr.Code) {
+		resp.ErrorCode = int16(perr.ForVersion(messages.KeyEndTxn, r.Version, code))
+		slot.Reply(resp)
+	}
 	ask := func(fresh int64) {
 		request := transaction.EndTxn{Topics: topicClasses{f.broker, f.cluster.Newest()},
 			ID: r.TransactionalID, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch,
 			Commit: r.Commit, Bump: r.Version >= 5, Fresh: fresh}
 		askTransaction(f, r.TransactionalID, request, func(a transaction.Ended, code perr.Code) {
+			if a.RenewTimeoutMs > 0 {
+				renewal := transaction.InitProducerID{ID: r.TransactionalID, TimeoutMs: a.RenewTimeoutMs, ExpectedID: a.ProducerID, ExpectedEpoch: a.Epoch}
+				f.startProducer(renewal, answer, func(id int64, epoch int16) {
+					resp.ProducerID, resp.ProducerEpoch = id, epoch
+					answer(perr.None)
+				})
+				return
+			}
 			if code == perr.None {
 				code, resp.ProducerID, resp.ProducerEpoch = a.Code, a.ProducerID, a.Epoch
 			}
-			resp.ErrorCode = int16(perr.ForVersion(messages.KeyEndTxn, r.Version, code))
-			slot.Reply(resp)
+			answer(code)
 		})
 	}
 	if r.Version < 5 || !transaction.NeedsFresh(r.ProducerEpoch) {

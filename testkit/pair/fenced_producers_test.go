@@ -2,6 +2,7 @@ package pair
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -128,4 +129,21 @@ func TestFenceOutlivesTheDeletionOfATopic(t *testing.T) {
 	awaitHealed(t, east, west)
 	switchWriter(t, true, east, west)
 	west.wantFenced(t, first)
+}
+
+func TestRunningProducerGoesOnAfterAMoveAndAnAbort(t *testing.T) { // X13
+	east, west := pairedSites(t, true)
+	client := east.Client(t, kgo.SeedBrokers(slices.Concat(east.ServiceAddresses(), west.ServiceAddresses())...), kgo.TransactionalID("app"))
+	commit := func(value string) error {
+		noError(t, client.BeginTransaction())
+		err := client.ProduceSync(soon(t), &kgo.Record{Topic: "orders", Value: []byte(value)}).FirstErr()
+		noError(t, client.EndTransaction(soon(t), err == nil))
+		return err
+	}
+	noError(t, commit("before"))
+	switchWriter(t, true, east, west)
+	if commit("after") != nil {
+		noError(t, commit("after"))
+	}
+	west.wantStable(t, "orders", "first", "before", "after")
 }

@@ -43,6 +43,9 @@ type Ended struct {
 	Text       string
 	ProducerID int64
 	Epoch      int16
+	// RenewTimeoutMs is set if there was nothing to abort, and the producer cannot go on under its id from another cluster.
+	// It is to get the result of an InitProducerID with this timeout instead (X13).
+	RenewTimeoutMs int32
 }
 
 // Described answers DescribeTransaction.

@@ -102,6 +102,26 @@ func TestInheritedTransactionIsCommittedByItsProducer(t *testing.T) {
 	}
 }
 
+func TestEmptyAbortAfterAMoveRenewsTheProducer(t *testing.T) { // X13
+	w := newWorld(t)
+	w.inherit(logOf(1, partition.Committed))
+	for range 2 { // the first response is lost
+		ended, _ := reply[Ended](w, w.end(sink, false, true))
+		if ended.RenewTimeoutMs != 60_000 {
+			t.Fatalf("the abort got %+v", ended)
+		}
+		ref := w.next()
+		w.do(InitProducerID{Ref: ref, ID: sink.id, Fresh: 99, TimeoutMs: ended.RenewTimeoutMs, ExpectedID: ended.ProducerID, ExpectedEpoch: ended.Epoch})
+		if renewed, _ := reply[Initialized](w, ref); renewed.ProducerID != 99 || renewed.Epoch != sink.epoch+1 {
+			t.Fatalf("the renewal got %+v", renewed)
+		}
+	}
+	w.init(sink.id)
+	if code := w.code(w.end(sink, false, true)); code != perr.ProducerFenced {
+		t.Errorf("the abort of a replaced producer got %v", code)
+	}
+}
+
 func TestInheritedTransactionTakesOnlyWhatCanMoveAgain(t *testing.T) {
 	w, local := newWorld(t), part(9, 0)
 	w.inherit(logOf(1, partition.Undecided))

@@ -13,6 +13,7 @@ const (
 	displacedTransactionEnds = true // X12: a topic that did not move with the later transaction would stay unstable for good
 	inheritedStaysCovered    = true // X13: an inherited transaction takes nothing that the next move would leave behind
 	ownMarkersComeFirst      = true // X13: nor a partition in which a failback's abort may still arrive
+	emptyAbortRenewsProducer = true // X13: a producer that only aborts after an error would never get an id that can write
 	successorEndsInherited   = true // X14: a new producer of the id ends what the old one left open
 	namedAtHandover          = true // X18: a switchover does not abort a transaction only because it began before the topic was SYNC
 	announcePartial          = true // X22: a mirror knows that a transaction has an unprotected topic before a record is written there

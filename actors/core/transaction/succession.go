@@ -59,6 +59,17 @@ func (s *State) hasSuccessor(r *TransactionRecord) bool {
 	return own != nil && own.Number >= r.Number && !r.replaces(own) || s.newestInherited(r.InheritedID).Number > r.Number
 }
 
+// renews reports whether a producer aborts a transaction that it could not begin, because its last one was inherited. A
+// higher epoch of that record would let it fail and abort for ever. A repeated request finds the id that it was given.
+func (s *State) renews(r *TransactionRecord, c EndTxn) bool {
+	if r.InheritedID == "" || !r.ended() || !c.Bump || c.Commit || c.Epoch != r.Epoch || c.ProducerID != r.ProducerID || !emptyAbortRenewsProducer {
+		return false
+	}
+	own := s.txns[r.InheritedID]
+	repeated := own != nil && own.phase() == Empty && own.PreviousID == c.ProducerID && own.LastEpoch == c.Epoch
+	return repeated || !s.hasSuccessor(r)
+}
+
 // retireReplaced forgets this site's producer of each id that has had a later transaction at another site. It returns when
 // the first of them is due.
 func (s *State) retireReplaced(c Inherit, now core.Now, out *outcome) (first int64) {
