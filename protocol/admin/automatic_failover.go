@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -60,10 +61,10 @@ const secondWriterWait = 5 * time.Second
 // pending is called once per poll, with the topics that are to follow the new source in a step.
 func (w *settingsWait) pending(ctx context.Context, source *siteState, step FailbackStep, topics []plannedTopic) (bool, error) {
 	// Only a failover leaves a mirror reading the settings of its former source, and only of topics that are still there.
-	awaited, limit := map[string]bool{}, MaxSettingsWait
+	awaited, limit, tookOverBy := map[string]bool{}, MaxSettingsWait, source.name
 	for _, t := range topics {
 		if t.home.id == t.away.id && !mirroring(t.follower(step).record) && t.takeover() != nil && t.takeover().Verb == "failover" {
-			awaited[t.name] = true
+			awaited[t.name], tookOverBy = true, cmp.Or(source.held[t.name].mirror, tookOverBy)
 			if old := t.follower(step); old.Holds == standing.HoldsWritable && !old.Gated {
 				limit = secondWriterWait
 			}
@@ -82,7 +83,7 @@ func (w *settingsWait) pending(ctx context.Context, source *siteState, step Fail
 	if waited > limit {
 		return false, nil
 	}
-	sync, err := ask[*messages.DescribeMirrorMetadataResponse](ctx, source.client, &messages.DescribeMirrorMetadataRequest{MirrorName: source.name})
+	sync, err := ask[*messages.DescribeMirrorMetadataResponse](ctx, source.client, &messages.DescribeMirrorMetadataRequest{MirrorName: tookOverBy})
 	if err == nil {
 		err = refusal(sync.ErrorCode, sync.ErrorMessage)
 	}

@@ -238,7 +238,7 @@ func (r *failbackRun) protect(ctx context.Context, state failbackState, step Fai
 			return err
 		}
 	}
-	if step == FailbackRejoin && r.paired() {
+	if step == FailbackRejoin {
 		if pending, err := r.settings.pending(ctx, state.away, step, topics); pending || err != nil {
 			return err
 		}
