@@ -38,15 +38,22 @@ func (f Failback) paired() bool { return f.Reverse == f.Mirror }
 // lendPatterns gives the old source's mirror the patterns that an automatic rejoin would have given it. Without them
 // the pair is not ready while the writes wait to move back.
 func (f Failback) lendPatterns(ctx context.Context, state failbackState) error {
-	if !f.paired() || state.home.follows() || len(state.mirror.RetiredPatterns) == 0 || len(state.topics) == 0 ||
+	if !f.paired() && !f.preparesWitnessedPair(state) || state.home.follows() || len(state.mirror.RetiredPatterns) == 0 || len(state.topics) == 0 ||
 		slices.ContainsFunc(state.topics, func(t plannedTopic) bool { return !mirroring(t.home.record) || t.switching() }) {
 		return nil
 	}
 	return f.givePatterns(ctx, state)
 }
 
+// preparesWitnessedPair reports whether the failback mirror is to stand in for the standby of a pair with a witness. It
+// fails over without --force, so new topics must wait for it too.
+func (f Failback) preparesWitnessedPair(state failbackState) bool {
+	writer := state.away.failover()
+	return f.Prepare && f.Select == nil && len(state.skipped) == 0 && writer.Witness && writer.Mirror == f.Mirror
+}
+
 func (f Failback) givePatterns(ctx context.Context, state failbackState) error {
-	_, err := f.Source.AlterPatterns(ctx, f.Reverse, PatternChange{Include: state.mirror.RetiredPatterns, Exclude: state.mirror.ExcludePatterns, Type: Sync})
+	_, err := f.Source.AlterPatterns(ctx, f.ReverseMirror(), PatternChange{Include: state.mirror.RetiredPatterns, Exclude: state.mirror.ExcludePatterns, Type: Sync})
 	return err
 }
 
@@ -66,6 +73,10 @@ func (r *failbackRun) moveClients(ctx context.Context, state failbackState) (wai
 		// Restored patterns would make each site the standby of the other, and open both service listeners.
 		return true, stateRefusal("mirror %s has no topics, and cluster %s is its standby without a witness: start that site with its witness "+
 			"if it had one, run --pair if it has lost its data, and then run --switchover there", wire.ShellQuote(r.Mirror), state.home.cluster)
+	case !r.paired() && state.home.follows():
+		// The topics were deleted after --prepare, so no switchover has ended the patterns that it lent.
+		_, err := r.Source.AlterPatterns(ctx, r.ReverseMirror(), PatternChange{Drop: state.home.patterns().IncludePatterns})
+		return true, err
 	case !r.paired():
 		return false, nil
 	case !state.home.follows() && (followed && state.home.retired() == 0 || state.home.mirror == nil && len(state.home.ids) == 0):

@@ -57,6 +57,8 @@ func TestAcknowledgedAdminChangesSurviveAFailoverOfTheFailbackMirror(t *testing.
 	east.restart(t)
 	west.failBack(t, 0, "--prepare")
 
+	west.createTopic(t, "orders-new", 1)
+	east.awaitSync(t, "dr-failback", "orders-new")
 	west.deleteTopic(t, "orders-old")
 	west.mustDeleteRecords(t, "orders", 3)
 	west.alterSetting(t, "orders", "retention.ms", "86400001", nil)

@@ -70,7 +70,6 @@ func AwaitStandbyTopics(ctx context.Context, c *broker.Cluster, topics []string)
 type holder struct {
 	key      core.MirrorKey
 	changes  *heldChanges
-	protects func(img *image.Image, topic string) bool
 	released func(*image.Image) bool // the wait ends with a success
 	replaced func(*image.Image) bool // it ends with an error, because this site is no longer the writer
 }
@@ -79,7 +78,6 @@ func (s *Service) awaitStandby(ctx context.Context, key core.MirrorKey, topics [
 	return s.awaitConfirmation(ctx, topics, holder{
 		key:      key,
 		changes:  &s.held,
-		protects: func(img *image.Image, name string) bool { return protects(img, key, name) },
 		released: func(img *image.Image) bool { return img.PatternsOf(key).Released },
 		replaced: func(img *image.Image) bool { return hasRejoined(img, key) && rejoinFailsHeldChanges },
 	})
@@ -90,7 +88,7 @@ func (s *Service) awaitConfirmation(ctx context.Context, topics []string, by hol
 	img := s.Cluster.Newest()
 	held := &heldChange{since: s.env.Now(), wake: make(chan struct{}, 1), topics: map[string]string{}}
 	for _, name := range topics {
-		if by.protects(img, name) {
+		if protects(img, by.key, name) {
 			held.topics[name] = ""
 		}
 	}

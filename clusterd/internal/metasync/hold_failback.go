@@ -10,7 +10,7 @@ import (
 )
 
 // A pair uses its failback mirror when the old source runs without the witness. That mirror fails over without --force, so admin
-// changes wait for it as they do for the standby (V40). It has no patterns, and only its gates show that it follows.
+// changes wait for it as they do for the standby (V40). Its gates show that it follows.
 
 // failbackOf finds the pair's failback mirror, and the topics whose writes wait for it.
 func (s *Service) failbackOf(img *image.Image) (key core.MirrorKey, gated []core.TopicID) {
@@ -37,7 +37,6 @@ func (s *Service) awaitFailback(ctx context.Context, topics []string) []error {
 	return s.awaitConfirmation(ctx, topics, holder{
 		key:      key,
 		changes:  s.heldFor(key),
-		protects: func(img *image.Image, name string) bool { return !orders.AcknowledgesAlone(img, key, name) },
 		released: func(img *image.Image) bool { return countGated(img, key) == 0 },
 		replaced: func(img *image.Image) bool {
 			return slices.ContainsFunc(gated, func(id core.TopicID) bool { return hasLeft(img, id) })
