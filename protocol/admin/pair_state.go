@@ -201,6 +201,10 @@ func (p plan) recall() selection {
 		if s.era() >= other.era() || len(other.patterns().RetiredPatterns) == 0 {
 			add(&retired, m.RetiredPatterns, m.ExcludePatterns)
 		}
+		// A failback registers only the names of its topics, and leaves the pair's patterns with the original mirror.
+		if s.name == other.name+failbackSuffix && copies(m) && len(other.patterns().RetiredPatterns) > 0 {
+			continue
+		}
 		for _, r := range other.RegisteredPatterns {
 			if r.ClusterId == s.cluster && r.MirrorName == s.name && len(m.RetiredPatterns) == 0 {
 				add(&registered, r.IncludePatterns, r.ExcludePatterns)

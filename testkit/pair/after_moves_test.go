@@ -96,3 +96,14 @@ func TestFailbackBringsBackTheQuotasThatThePairCopies(t *testing.T) {
 	wantText(t, west.failBack(t, 0), "lockstep.copy.if.allowed")
 	east.awaitAccessRules(t, "producer_byte_rate=4321")
 }
+
+func TestPairAfterAPreparedFailbackKeepsItsPatternsAndItsName(t *testing.T) {
+	east, west := pairedSites(t, false)
+	loseWriter(t, false, east, west)
+	east.restart(t)
+	west.failBack(t, 0, "--prepare")
+	west.createTopic(t, "orders-new", 1)
+	pairAsAdvised(t, west, east)
+	switchWriter(t, false, west, east)
+	east.mustProduce(t, "orders-new", 0, "moved")
+}

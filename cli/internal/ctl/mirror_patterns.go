@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"lockstep/actors/core/pattern"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
+	"lockstep/protocol/perr"
 )
 
 type (
@@ -47,6 +49,28 @@ func (c *mirrorsCommand) info(ctx context.Context, cl *admin.Client) (mirrorInfo
 		return mirrorInfo{}, fmt.Errorf("the cluster described %d mirrors named %s, expected 1", len(mirrors), c.Mirror)
 	}
 	return mirrors[0], nil
+}
+
+// mirrorToMove is info for a switchover or failover. If the named mirror is missing or idle and its failback mirror copies
+// topics, the command goes on with that one, so that a runbook can use one name at both sites.
+func (c *mirrorsCommand) mirrorToMove(ctx context.Context, cl *admin.Client) (mirrorInfo, error) {
+	copies := func(m mirrorInfo) bool {
+		return slices.ContainsFunc(m.Topics, func(t topicInfo) bool { return !stopped(t) })
+	}
+	named, err := c.info(ctx, cl)
+	refused, _ := errors.AsType[*admin.Error](err)
+	missing := refused != nil && refused.Code == perr.UnknownClusterMirror
+	if !c.Failover && !c.Switchover || err != nil && !missing || copies(named) || len(named.IncludePatterns) > 0 {
+		return named, err
+	}
+	// Most sites have no such mirror. The named one then explains why nothing moves.
+	reverse, _ := cl.Describe(ctx, admin.Failback{Mirror: c.Mirror}.ReverseMirror())
+	if len(reverse) != 1 || !copies(reverse[0]) || !missing && reverse[0].SourceClusterId != named.SourceClusterId {
+		return named, err
+	}
+	printWarnings(c.warnings, []string{fmt.Sprintf("mirror %s copies nothing at this site, so the command applies to mirror %s", c.Mirror, reverse[0].MirrorName)})
+	c.Mirror = reverse[0].MirrorName
+	return reverse[0], nil
 }
 
 // awaitPatterns describes the mirror once the source has responded to its patterns, or after the timeout.

@@ -64,10 +64,10 @@ func ungated(t messages.DescribeClusterMirrorsResponseTopic) string {
 // take moves the writes of topics to this cluster. Topics that are writable here already are left alone, so that the
 // command can be repeated. warn, unless it is nil, says what to think over about a topic as it was before.
 func (c *mirrorsCommand) take(ctx context.Context, w io.Writer, cl *admin.Client, verb string, kind int8, warn func(messages.DescribeClusterMirrorsResponseTopic) string) error {
+	m, err := c.mirrorToMove(ctx, cl)
 	if c.Preview {
 		return c.preview(ctx, w, cl)
 	}
-	m, err := c.info(ctx, cl)
 	if err != nil {
 		return err
 	}
