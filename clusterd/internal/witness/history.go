@@ -108,7 +108,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		h.awaitsPeer = (lost || wasStandby) && len(l.loneTopics(img)) > 0 && laterStandbyTakesPrecedence
 	}
 	if h.awaitsPeer && b.peer.Run != "" {
-		h.awaitsPeer, h.Behind = false, h.Behind || !b.peer.Destination.Follows() && b.peer.ClaimedMs > b.mirror.ClaimedMs
+		h.awaitsPeer, h.Behind = false, h.Behind || b.peerWritesSince()
 	}
 	if h.pending {
 		l.compareLogs(img)
@@ -145,6 +145,11 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	}
 	h.RoleChanges, h.Copied = l.pairing.RoleChanges, l.sampleCopies(*b, img)
 	b.next.History = h.WitnessHistory
+}
+
+// peerWritesSince reports whether the other site follows nothing, and was the standby later than this one.
+func (b observation) peerWritesSince() bool {
+	return !b.peer.Destination.Follows() && b.peer.ClaimedMs > b.mirror.ClaimedMs
 }
 
 // noteSuccessor compares the journal with an entry that has another id, and yet the same peer. A mirror that is deleted
@@ -304,7 +309,9 @@ func (l *loop) skipComparison(b observation) {
 		return
 	}
 	lone := l.loneTopics(l.Site.Newest())
-	if l.history.outlived && len(lone) > 0 && !b.noMirror || b.noMirror && l.unpaired.behind {
+	// An entry that a stranger has overwritten is as good as lost, so the other site's entry must tell.
+	overtaken := b.read && !b.own.IsOf(l.pairing) && b.peer.IsPeerOf(l.pairing) && b.peerWritesSince() && laterStandbyTakesPrecedence
+	if (l.history.outlived || overtaken) && len(lone) > 0 && !b.noMirror || b.noMirror && l.unpaired.behind {
 		l.setDoubt(behindText)
 	} else if b.noMirror && !l.unpaired.undecided || b.read && !b.noMirror || b.mirror.Exists && (len(lone) == 0 && !b.mirror.ActingWriter || l.peerFollows(b, lone)) {
 		l.setDoubt("")

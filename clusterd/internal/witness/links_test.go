@@ -305,3 +305,18 @@ func TestEntryFromBeforeAWipeShowsNoRestore(t *testing.T) { // V21
 		}
 	}
 }
+
+func TestWriterWhoseEntryWasOverwrittenFindsTheLaterWriter(t *testing.T) { // V21
+	for peerClaimedMs, want := range map[int64]string{10: "", 30: behindText} {
+		s := &site{pair: &pair{}, id: "east", peer: "west", alone: true}
+		s.selector = everything.Compile()
+		l := newLoop(New(Options{Site: s, Store: s, Mirror: "dr"}).newTerm(t.Context()))
+		l.pairing.Site, l.pairing.Peer = "east", "west"
+		b := observation{read: true}
+		b.own.Site, b.mirror.ClaimedMs = "staging", 20
+		b.peer.Site, b.peer.ClaimedMs, b.peer.Destination.Alone = "west", peerClaimedMs, true
+		if l.skipComparison(b); l.doubt != want {
+			t.Errorf("with its own T at 20 ms and the other's at %d ms, the doubt is %q, want %q", peerClaimedMs, l.doubt, want)
+		}
+	}
+}
