@@ -55,7 +55,7 @@ func (c *mirrorsCommand) info(ctx context.Context, cl *admin.Client) (mirrorInfo
 // topics, the command goes on with that one, so that a runbook can use one name at both sites.
 func (c *mirrorsCommand) mirrorToMove(ctx context.Context, cl *admin.Client) (mirrorInfo, error) {
 	copies := func(m mirrorInfo) bool {
-		return slices.ContainsFunc(m.Topics, func(t topicInfo) bool { return !stopped(t) })
+		return slices.ContainsFunc(m.Topics, func(t topicInfo) bool { return !stopped(t) && c.matches(t.TopicName) })
 	}
 	named, err := c.info(ctx, cl)
 	refused, _ := errors.AsType[*admin.Error](err)
@@ -63,8 +63,11 @@ func (c *mirrorsCommand) mirrorToMove(ctx context.Context, cl *admin.Client) (mi
 	if !c.Failover && !c.Switchover || err != nil && !missing || copies(named) || len(named.IncludePatterns) > 0 {
 		return named, err
 	}
-	// Most sites have no such mirror. The named one then explains why nothing moves.
-	reverse, _ := cl.Describe(ctx, admin.Failback{Mirror: c.Mirror}.ReverseMirror())
+	reverse, failed := cl.Describe(ctx, admin.Failback{Mirror: c.Mirror}.ReverseMirror())
+	// A refusal is usual, because most sites have no such mirror.
+	if refusal, _ := errors.AsType[*admin.Error](failed); failed != nil && refusal == nil {
+		return named, failed
+	}
 	if len(reverse) != 1 || !copies(reverse[0]) || !missing && reverse[0].SourceClusterId != named.SourceClusterId {
 		return named, err
 	}
