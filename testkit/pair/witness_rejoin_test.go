@@ -107,3 +107,19 @@ func TestFailbackThatBeganWithoutTheWitnessHealsThePair(t *testing.T) {
 	west.failBack(t, 0)
 	awaitHealed(t, east, west)
 }
+
+func TestPreparedFailbackWhoseTopicsAreDeletedReturnsThePatterns(t *testing.T) {
+	east, west := pairedSites(t, true)
+	loseWriter(t, true, east, west)
+	east.Args = withoutWitness(east.Args)
+	east.restart(t)
+	west.failBack(t, 0, "--prepare")
+	west.deleteTopic(t, "orders")
+	eventually(t, "east has followed the deletion", func() (string, bool) {
+		mirrors, err := east.admin.Describe(t.Context(), "dr-failback")
+		return "", err == nil && len(mirrors[0].Topics) == 0
+	})
+	west.failBack(t, 0)
+	east.createTopic(t, "orders-new", 1)
+	west.awaitSync(t, "dr", "orders-new")
+}
