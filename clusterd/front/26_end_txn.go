@@ -51,8 +51,7 @@ func (f *Front) endTxn(r *kmsg.EndTxnRequest, from Client, slot *Slot) {
 	f.broker.ProducerID(func(id int64, why string) {
 		if id < 0 {
 			f.log.Warn("cannot allocate a producer id", "reason", why)
-			resp.ErrorCode = int16(perr.CoordinatorLoadInProgress)
-			slot.Reply(resp)
+			answer(perr.CoordinatorLoadInProgress)
 			return
 		}
 		ask(id)

@@ -28,7 +28,7 @@ const (
 	handOverTime = 5*time.Second + switchoverPatience
 )
 
-// MayHold is a cheap test that is false if AwaitStandbyTopics would return at once because the site has no witness.
+// MayHold does not block, and is false if AwaitStandbyTopics would return at once because the site has no witness.
 func MayHold(c *broker.Cluster) bool {
 	if orders.MayHoldChanges(c.Newest()) {
 		return true

@@ -239,7 +239,7 @@ func (r *runner) finalCopy(ctx context.Context, due []*mirroredTopic) error {
 		return err
 	}
 	// The members go with the last offsets, so that none fetches an older one when it joins again.
-	final := group.MirrorOffsets{Topics: known, Final: true, Logged: inherited.offsets, MinRevision: inherited.revision}
+	final := group.MirrorOffsets{Topics: known, FollowedSince: r.offsets.since, Final: true, Logged: inherited.offsets, MinRevision: inherited.revision}
 	if final.Move, err = r.moveHere(ctx, due); err != nil {
 		return err
 	}
