@@ -35,7 +35,7 @@ func (t *turn) endTxn(c EndTxn) {
 		refuse(t.s.unknownProducer(c.ID, c.ProducerID, c.Epoch, c.Mirrored), "")
 		return
 	case t.s.renews(r, c):
-		t.reply(Ended{Ref: c.Ref, ProducerID: r.ProducerID, Epoch: r.Epoch, RenewTimeoutMs: int32(min(int64(r.TimeoutMs), t.s.settings.MaxTimeoutMs))})
+		t.reply(Ended{Ref: c.Ref, ProducerID: r.ProducerID, Epoch: c.Epoch, RenewTimeoutMs: int32(min(int64(r.TimeoutMs), t.s.settings.MaxTimeoutMs))})
 		return
 	case t.s.hasSuccessor(r):
 		refuse(perr.ProducerFenced, "")

@@ -103,22 +103,24 @@ func TestInheritedTransactionIsCommittedByItsProducer(t *testing.T) {
 }
 
 func TestEmptyAbortAfterAMoveRenewsTheProducer(t *testing.T) { // X13
-	w := newWorld(t)
-	w.inherit(logOf(1, partition.Committed))
-	for range 2 { // the first response is lost
-		ended, _ := reply[Ended](w, w.end(sink, false, true))
-		if ended.RenewTimeoutMs != 60_000 {
-			t.Fatalf("the abort got %+v", ended)
+	for _, p := range []producer{sink, {sink.id, sink.pid, sink.epoch + 2}} { // the second has since committed only offsets
+		w := newWorld(t)
+		w.inherit(logOf(1, partition.Committed))
+		for range 2 { // the first response is lost
+			ended, _ := reply[Ended](w, w.end(p, false, true))
+			if ended.RenewTimeoutMs != 60_000 {
+				t.Fatalf("the abort got %+v", ended)
+			}
+			ref := w.next()
+			w.do(InitProducerID{Ref: ref, ID: p.id, Fresh: 99, TimeoutMs: ended.RenewTimeoutMs, ExpectedID: ended.ProducerID, ExpectedEpoch: ended.Epoch})
+			if renewed, _ := reply[Initialized](w, ref); renewed.ProducerID != 99 || renewed.Epoch != p.epoch+1 {
+				t.Fatalf("the renewal got %+v", renewed)
+			}
 		}
-		ref := w.next()
-		w.do(InitProducerID{Ref: ref, ID: sink.id, Fresh: 99, TimeoutMs: ended.RenewTimeoutMs, ExpectedID: ended.ProducerID, ExpectedEpoch: ended.Epoch})
-		if renewed, _ := reply[Initialized](w, ref); renewed.ProducerID != 99 || renewed.Epoch != sink.epoch+1 {
-			t.Fatalf("the renewal got %+v", renewed)
+		w.init(p.id)
+		if code := w.code(w.end(p, false, true)); code != perr.ProducerFenced {
+			t.Errorf("the abort of a replaced producer got %v", code)
 		}
-	}
-	w.init(sink.id)
-	if code := w.code(w.end(sink, false, true)); code != perr.ProducerFenced {
-		t.Errorf("the abort of a replaced producer got %v", code)
 	}
 }
 

@@ -61,8 +61,9 @@ func (s *State) hasSuccessor(r *TransactionRecord) bool {
 
 // renews reports whether a producer aborts a transaction that it could not begin, because its last one was inherited. A
 // higher epoch of that record would let it fail and abort for ever. A repeated request finds the id that it was given.
+// Transactions without records may have raised the epoch beyond that of the logs.
 func (s *State) renews(r *TransactionRecord, c EndTxn) bool {
-	if r.InheritedID == "" || !r.ended() || !c.Bump || c.Commit || c.Epoch != r.Epoch || c.ProducerID != r.ProducerID || !emptyAbortRenewsProducer {
+	if r.InheritedID == "" || !r.ended() || !c.Bump || c.Commit || c.Epoch < r.Epoch || c.ProducerID != r.ProducerID || !emptyAbortRenewsProducer {
 		return false
 	}
 	own := s.txns[r.InheritedID]
