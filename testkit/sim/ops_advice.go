@@ -253,6 +253,8 @@ func (o *operatorRun) remedyInReason(at *site, p admin.Problem) func() error {
 			}
 			return o.configureTopic(at, Step{Topic: p.Topics[0], Variant: "cleanup.policy=" + cmp.Or(current.Config["cleanup.policy"], "delete")})
 		}
+	case p.Code == "offsets-skipped" && o.paused:
+		return func() error { return o.deleteOffsetsAtCopy(at, p.Mirror) }
 	case p.Code == "acls-failing":
 		return func() error { return o.repairACLs(at, p.Mirror) }
 	case p.Code == "pattern-gap" && named != nil && strings.Contains(p.Reason, "--alter --exclude"):
@@ -264,6 +266,22 @@ func (o *operatorRun) remedyInReason(at *site, p admin.Problem) func() error {
 		o.log("status says: %s", p.Reason)
 		return o.mirrors(at, text+" --mirror "+p.Mirror)
 	}
+}
+
+// deleteOffsetsAtCopy acts only if the running consumer has committed at the copy. Any other skipped group stays a failure.
+func (o *operatorRun) deleteOffsetsAtCopy(at *site, name string) error {
+	skippedFor := func(reason string) bool {
+		return o.mirrors(at, "--describe --mirror "+name) == nil && strings.Contains(o.printed, shippingGroup+": the group has "+reason)
+	}
+	for deadline := o.world.now + recoveryTime; o.world.now < deadline && skippedFor("live members"); {
+		o.sleep(5 * sec) // the consumer is paused, and its session must expire
+	}
+	if !skippedFor("committed a later offset") {
+		return nil
+	}
+	return o.command(at, "groups delete "+shippingGroup, commandTimeout, func(ctx context.Context) error {
+		return o.deleteGroup(ctx, o.clients[at.index], shippingGroup)
+	})
 }
 
 // repairACLs follows docs/security.md: it selects the DENYs too, and creates those again that the site has lost.

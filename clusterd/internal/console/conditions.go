@@ -219,7 +219,9 @@ var (
 		detail:   "After a failover, consumers would start from auto.offset.reset.",
 		remedies: []step{{"Copy the offsets of all groups.", mirrorsHere + "--alter {--mirror} --delete-config groups.include"}}}
 	offsetsSkipped = &condition{code: "offsets-skipped", severity: warning, title: "Mirror {mirror} skips the offsets of some groups",
-		detail: "After a failover, these groups would not resume where they stopped.", remedies: []step{describeMirror}}
+		detail: "After a failover, these groups would not resume where they stopped.",
+		remedies: []step{describeMirror, {text: "If a group has read the copy, move its consumers to {source} and delete its offsets of the copied topics here. " +
+			"If it is to stay, add it to the mirror's groups.exclude."}}}
 	cleanupSuspended = &condition{code: "cleanup-suspended", severity: warning, title: "Retention and compaction are suspended for {topics}",
 		detail:   "{source} may have changed their settings just before the failover. Disk use grows until you confirm them.",
 		remedies: []step{{"Check cleanup.policy and the retention settings, then confirm.", mirrorsHere + "--confirm-settings {--mirror}"}}}
