@@ -148,7 +148,8 @@ func SourceClaim(img *image.Image, ledger registration.Ledger, key core.MirrorKe
 // nor of a release before it.
 func writtenElsewhere(img *image.Image, id core.TopicID, entry registration.LedgerEntry, key core.MirrorKey) bool {
 	if Role(img, id) != partition.Writable {
-		return entry.Epoch == 0 && !key.Mirror.Covers(img.Mirrors[id].Mirror) && thirdWriterIsAlone
+		copied := img.Mirrors[id] // nobody writes a topic that the third cluster has deleted
+		return entry.Epoch == 0 && !key.Mirror.Covers(copied.Mirror) && !copied.Deleted && thirdWriterIsAlone
 	}
 	fence := img.Sync[id].Fence
 	return fence.Moved && fence.By.Cluster != key.Cluster && thirdWriterIsAlone

@@ -18,6 +18,7 @@ func TestSourceIsAloneWhileASelectedTopicIsOpenWithoutARegistration(t *testing.T
 		entry    registration.LedgerEntry
 		sync     image.Registrations
 		copiedBy core.MirrorName
+		deleted  bool
 		released bool
 		alone    bool
 		leftOut  bool
@@ -30,6 +31,7 @@ func TestSourceIsAloneWhileASelectedTopicIsOpenWithoutARegistration(t *testing.T
 		"moved to a third":         {topic: "orders", sync: image.Registrations{Fence: toThird}, alone: true},
 		"moved while SYNC":         {topic: "orders", entry: registered, sync: image.Registrations{Fence: toThird}, alone: true},
 		"copy of a third":          {topic: "orders", copiedBy: "third", alone: true},
+		"deleted at a third":       {topic: "orders", copiedBy: "third", deleted: true},
 		"copy of the peer":         {topic: "orders", copiedBy: "dr"},
 		"released":                 {topic: "orders", sync: image.Registrations{Settled: []core.MirrorKey{key}}, alone: true},
 		"leaving":                  {topic: "orders", sync: image.Registrations{Settled: []core.MirrorKey{key}, Gates: []image.Gate{{Key: key}}}, alone: true},
@@ -38,7 +40,7 @@ func TestSourceIsAloneWhileASelectedTopicIsOpenWithoutARegistration(t *testing.T
 		img := image.Empty()
 		img.Topics[id], img.Sync[id] = &image.Topic{ID: id, Name: row.topic}, row.sync
 		if row.copiedBy != "" {
-			img.Mirrors[id] = image.MirrorTopic{Mirror: row.copiedBy, State: image.MirrorMirroring}
+			img.Mirrors[id] = image.MirrorTopic{Mirror: row.copiedBy, State: image.MirrorMirroring, Deleted: row.deleted}
 		}
 		selection := pattern.Selection{Rules: []pattern.Rule{{Pattern: "orders.*", Action: pattern.Sync}}}
 		img.Patterns = []image.MirrorPatterns{{Key: key, Selector: selection.Compile(), Released: row.released}}
