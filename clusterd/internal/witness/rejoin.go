@@ -106,6 +106,18 @@ func (t *term) superseded(img *image.Image) map[string]admin.RejoinTopic {
 	return sides
 }
 
+// withoutStopped leaves out the topics that are writable only because an operator has stopped them, for example to copy
+// them from a third site. A rejoin would undo each such stop.
+func withoutStopped(topics map[string]admin.RejoinTopic, own []mirror.TopicDescription) map[string]admin.RejoinTopic {
+	topics = maps.Clone(topics)
+	for _, t := range own {
+		if side := topics[t.Name]; t.Verb == mirror.VerbStop && t.Phase == mirror.Stopped && side.ID == t.Topic && side.Holds == standing.HoldsWritable {
+			delete(topics, t.Name)
+		}
+	}
+	return topics
+}
+
 func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time, delay time.Duration) error {
 	ctx, cancel := t.env.WithTimeout(t.ctx, rejoinTimeout)
 	defer cancel()
@@ -120,6 +132,11 @@ func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time, dela
 	if !idle && rejoinEndsTakeoverNews {
 		// Without the witness no beat ends this, and the site would follow again after it has taken the writes back.
 		t.locked(func() { t.peerTookOverEmpty = false })
+	}
+	if !idle && len(topics) > 0 {
+		if topics = withoutStopped(topics, own.Mirror.Topics); len(topics) == 0 {
+			return nil
+		}
 	}
 	// The first request may go to a node that is cut off. Later attempts wait longer, in case the description is large.
 	describing, cancel := t.env.WithTimeout(ctx, t.currentTimeout()+2*delay)

@@ -11,7 +11,9 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
+	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
+	"lockstep/protocol/standing"
 )
 
 func TestRestoredLoneWriterLearnsOfATakeoverFromTheOtherSite(t *testing.T) {
@@ -128,6 +130,19 @@ func TestRejoinEndsTheNewsOfATakeover(t *testing.T) { // V44
 		s.described.Include = include
 		if err := term.rejoin(nil, time.Now(), 0); !errors.Is(err, io.EOF) || term.awaitsPatterns() != (include == nil) {
 			t.Errorf("with the patterns %q, the site awaits patterns: %t (%v)", include, term.awaitsPatterns(), err)
+		}
+	}
+}
+
+func TestRejoinLeavesATopicThatAnOperatorHasStopped(t *testing.T) { // V12
+	s := &site{pair: &pair{}, id: "west", peer: "east"}
+	term := New(Options{Site: s, Mirror: "dr", Store: s, Admin: Admin{DescribePeer: describesTakeover(mirror.VerbSwitchover, 1, io.EOF)}}).newTerm(t.Context())
+	s.described.Exists, s.described.Include = true, []string{"orders.*"}
+	topics := map[string]admin.RejoinTopic{"orders": {Side: standing.Side{Holds: standing.HoldsWritable}}}
+	for verb, rejoins := range map[mirror.Verb]bool{mirror.VerbStop: false, mirror.VerbFailover: true} {
+		s.described.Topics = []mirror.TopicDescription{{Name: "orders", Phase: mirror.Stopped, Verb: verb}}
+		if err := term.rejoin(topics, time.Now(), 0); errors.Is(err, io.EOF) != rejoins {
+			t.Errorf("after a %s, the rejoin gives %v", verb, err)
 		}
 	}
 }
