@@ -186,6 +186,24 @@ func TestGroupDeletedWhileASyncMirrorIsDownStaysDeleted(t *testing.T) { // X20
 	west.wantGroupOffset(t, "billing", "orders", 0)
 }
 
+func TestGroupDeletedWhileAnAsyncMirrorIsDownStaysDeleted(t *testing.T) { // X20
+	t.Parallel()
+	east, west := pairForGroups(t)
+	west.runMirrors(t, 0, "--alter --mirror dr --topics orders --async --wait")
+	for _, group := range []string{"billing", "retired"} {
+		east.commitOffset(t, group, "orders", 0)
+		west.awaitGroupOffset(t, group, "orders", 0)
+	}
+	west.Kill()
+	_, err := east.kadm().DeleteGroup(soon(t), "retired")
+	noError(t, err)
+	east.Kill() // its change feed forgets the deletion
+	east.restart(t)
+	west.restart(t)
+	west.awaitGroupOffset(t, "retired", "orders", -1)
+	west.wantGroupOffset(t, "billing", "orders", 0)
+}
+
 func TestGroupDeletedWhileItsTopicIsPausedStaysDeleted(t *testing.T) { // X20
 	t.Parallel()
 	east, west := pairForGroups(t)

@@ -150,7 +150,7 @@ func (s *Service) findMissingGroups(ctx context.Context, source *reader, u *upda
 
 // deleteMissingGroups counts those groups as deleted, unless the source may have been restored from a backup (X20). With
 // a witness no read is accepted before that is known (V45). Without one they wait until the source has confirmed the SYNC
-// topics. A mirror that has none never learns it, and lets their offsets expire.
+// topics, or in a mirror that has none, until its logs have been compared.
 func (r *runner) deleteMissingGroups(ctx context.Context) error {
 	o := &r.offsets
 	if len(o.missing) > 0 && r.hasUnreadTopic() {
@@ -158,10 +158,7 @@ func (r *runner) deleteMissingGroups(ctx context.Context) error {
 	}
 	if len(o.missing) > 0 && r.name != r.WitnessedMirror {
 		wanted, reached := r.syncTopics()
-		if wanted == 0 {
-			o.missing, o.all = nil, true
-		}
-		if wanted == 0 || reached < wanted {
+		if reached < wanted || wanted == 0 && r.hasUncomparedTopic() {
 			return nil
 		}
 		reply, err := shell.Call(ctx, r.env, r.Cluster.ToMirror(r.name), mirror.Describe{OmitPartitions: true})
@@ -192,6 +189,16 @@ func (r *runner) hasUnreadTopic() bool {
 	for _, t := range r.topics {
 		if t.follows() && !r.readSince(t.since) {
 			return true
+		}
+	}
+	return false
+}
+
+// hasUncomparedTopic reports whether a log may still show that the source was restored.
+func (r *runner) hasUncomparedTopic() bool {
+	for _, t := range r.topics {
+		if t.follows() && t.uncompared {
+			return deletionsAwaitComparison
 		}
 	}
 	return false

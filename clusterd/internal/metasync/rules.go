@@ -30,6 +30,7 @@ const (
 	newControllerHoldsChanges = true // V40: the standby may have sent its reads of a switchover to the last controller
 	newFeedNamesDeletions     = true // X20: a group that is deleted just after a restart would stay while any topic is not confirmed
 	switchoverAwaitsDeletions = true // X20: a group that was deleted just before a restart would move with its topic
+	deletionsAwaitComparison  = true // X20: the backup of a source may be older than a group
 	suspendUnlessTrusted      = true // V42: cleanup goes on after a failover only if the witness shows that no acknowledged setting is missing
 	resolvedOnlyOnce          = true // X12: a restart after some topics have opened would abort their open transactions
 )
