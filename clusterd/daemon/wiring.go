@@ -9,6 +9,7 @@ import (
 
 	"lockstep/actors/broker"
 	"lockstep/actors/bus"
+	"lockstep/actors/bus/facts"
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/highwater"
@@ -53,7 +54,7 @@ func (w *wiring) Evidence(id core.PartitionID) []bus.Evidence {
 	for _, g := range e.Gates {
 		list = append(list, bus.Evidence{Key: g.Key, Body: messages.PartitionEvidence{
 			SourceEpoch: int32(e.Epoch), HighWatermark: int64(e.HW), LastUncleanEpoch: int32(e.LastUnclean), HasWaiters: e.HasWaiters,
-			Gating: true, RegistrationEpoch: int64(g.Epoch), GateStart: int64(g.GateStart), FloorAccepted: int64(g.Floor),
+			Gating: true, RegistrationEpoch: int64(g.Epoch), GateStart: int64(g.GateStart), FloorAccepted: int64(g.Floor), LogEnd: facts.LogEnd(e.LEO, g.Floor),
 			Era: int64(e.Era), TimeMs: e.T.Clock, TimeIndex: e.T.Index,
 			LeaseMs: e.LeaseMs, Promised: e.Promised, Partitions: e.Partitions, Unsynced: e.Unsynced, Incarnation: e.Incarnation,
 		}})

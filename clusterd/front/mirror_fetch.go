@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"lockstep/actors/broker"
+	"lockstep/actors/bus/facts"
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/highwater"
@@ -283,7 +284,7 @@ func evidenceFor(c *broker.Cluster, r *broker.Replica, key core.MirrorKey, epoch
 	for _, g := range e.Gates {
 		if g.Key == key && g.Epoch == epoch {
 			out.Gating, out.RegistrationEpoch = true, int64(g.Epoch)
-			out.GateStart, out.FloorAccepted = int64(g.GateStart), int64(g.Floor)
+			out.GateStart, out.FloorAccepted, out.LogEnd = int64(g.GateStart), int64(g.Floor), facts.LogEnd(e.LEO, g.Floor)
 			out.TimeMs, out.TimeIndex = e.T.Clock, e.T.Index
 			out.LeaseMs, out.Promised, out.Partitions = e.LeaseMs, e.Promised, e.Partitions
 		}

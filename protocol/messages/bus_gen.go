@@ -252,6 +252,8 @@ type PartitionEvidence struct {
 	Partitions int32
 	// The source runs with durability=os: what it calls durable may lie in its page cache (R14).
 	Unsynced bool
+	// The leader's LEO if that is above FloorAccepted; otherwise 0 (C4).
+	LogEnd int64
 	// The cluster that has taken over the topic's writes from the source; empty if none has.
 	Successor string
 	// Drawn by each start of the source: a copy of its disks that is started again counts its epochs
@@ -306,6 +308,9 @@ func (m *PartitionEvidence) appendTo(b []byte, version int16, flexible bool) []b
 		if m.Incarnation != [16]byte{} {
 			tags++
 		}
+		if m.LogEnd != 0 {
+			tags++
+		}
 		if m.Successor != "" {
 			tags++
 		}
@@ -337,6 +342,12 @@ func (m *PartitionEvidence) appendTo(b []byte, version int16, flexible bool) []b
 		if m.Incarnation != [16]byte{} {
 			b = wire.AppendTag(b, 10004, func(b []byte) []byte {
 				b = wire.AppendUUID(b, m.Incarnation)
+				return b
+			})
+		}
+		if m.LogEnd != 0 {
+			b = wire.AppendTag(b, 10005, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.LogEnd)
 				return b
 			})
 		}
@@ -390,6 +401,11 @@ func (m *PartitionEvidence) readFrom(r *wire.Reader, version int16, flexible boo
 			case tag == 10004:
 				func(r *wire.Reader) {
 					m.Incarnation = r.UUID()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10005:
+				func(r *wire.Reader) {
+					m.LogEnd = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			case tag == 10050:

@@ -41,7 +41,15 @@ func Evidence(id core.PartitionID, sent int64, e *messages.PartitionEvidence) mi
 	return mirror.ReportEvidence{ID: id, Sent: sent, Epoch: core.RegistrationEpoch(e.RegistrationEpoch),
 		SourceEpoch: core.LeaderEpoch(e.SourceEpoch), GateStart: core.Offset(e.GateStart), Floor: core.Offset(e.FloorAccepted),
 		Era: core.Era(e.Era), T: mirror.ClaimTime{Clock: e.TimeMs, Index: e.TimeIndex},
-		LeaseMs: e.LeaseMs, Promised: e.Promised, Partitions: e.Partitions}
+		LeaseMs: e.LeaseMs, Promised: e.Promised, Partitions: e.Partitions, LogEnd: core.Offset(e.LogEnd)}
+}
+
+// LogEnd is a leader's LEO as evidence states it. It takes no bytes while the mirror has confirmed the whole log.
+func LogEnd(leo, floor core.Offset) int64 {
+	if leo <= floor {
+		return 0
+	}
+	return int64(leo)
 }
 
 // Covers reports whether a log that ends at end holds what the source has committed, and the floor that it has accepted.

@@ -42,6 +42,7 @@ func (s *State) decideEvidence(now core.Now, t *topic, c ReportEvidence) outcome
 		w.tell()
 	}
 	if start, arms := t.arms(c); arms {
+		seen.Evidence.LogEnd = 0 // a partition that arms claims from its gate start on
 		w.happen(PartitionArmed{
 			Topic: t.Topic, Partition: c.ID.Index, Epoch: c.Epoch,
 			SourceEpoch: c.SourceEpoch, GateStart: start, Floor: c.Floor,

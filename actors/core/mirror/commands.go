@@ -228,6 +228,7 @@ type ReportEvidence struct {
 	Promised bool
 	// Partitions is how many the topic had at the source at T; 0: not stated.
 	Partitions int32
+	LogEnd     core.Offset // the leader's, if it is above Floor; otherwise 0
 	// Behind is nil if the local log durably holds everything that the source has committed or accepted as a floor.
 	Behind *Shortfall
 }

@@ -147,6 +147,22 @@ func TestRestartedCopyRenewsItsClaimOnlyAtTheGateStart(t *testing.T) {
 	}
 }
 
+func TestRestartedCopyRenewsItsClaimOnlyWithTheSourcesUncommittedRecords(t *testing.T) { // C4
+	d := synced(t)
+	d.restart()
+	for _, step := range []struct {
+		floor, logEnd core.Offset
+		claims        bool
+	}{{10, 12, false}, {11, 14, false}, {12, 16, true}} {
+		d.pass(1e9)
+		d.do(ReportEvidence{ID: id(0), Sent: d.now.Mono, Epoch: 1, SourceEpoch: 5, GateStart: 10, Floor: step.floor, LogEnd: step.logEnd,
+			T: ClaimTime{Clock: d.now.Wall}})
+		if got := d.describe().Partitions[0].T; (got != ClaimTime{}) != step.claims {
+			t.Errorf("%+v: the claim is %v", step, got)
+		}
+	}
+}
+
 func TestDivergedTopicStaysSoWhenItsSwitchoverFindsARestoredJournal(t *testing.T) {
 	d := synced(t)
 	d.do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbSwitchover})

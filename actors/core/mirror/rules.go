@@ -89,6 +89,7 @@ const (
 	fetchUntilPauseConfirmed = true // C6: a paused topic reports floors until the source stops waiting for them
 	renewOnlyGated           = true // C4: evidence in bulk renews only partitions that were armed and seen gated in that source epoch
 	claimNeedsRecords        = true // C4, R2: evidence counts only if the log holds what the source has committed and accepted
+	firstClaimAtLogEnd       = true // C4: a copy that starts may have acknowledged the source's uncommitted records before a restore
 	firstClaimAtGateStart    = true // C4: after a start, the claim is renewed only once the floor has reached the gate start
 	lossEndsClaim            = true // R2, R12: a local loss of data ends the claim, with or without the source
 	claimEndsWithWriter      = true // C4, C8: a source that has handed the topic over vouches for nothing newer

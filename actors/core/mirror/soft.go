@@ -1,6 +1,8 @@
 package mirror
 
 import (
+	"cmp"
+
 	"lockstep/actors/core"
 	"lockstep/protocol/perr"
 )
@@ -138,6 +140,13 @@ func (t *topic) confirmed(ev EvidenceReported) {
 	// just started may be a backup without them.
 	if armed && l.claim.Clock == 0 && e.Floor < e.GateStart && firstClaimAtGateStart {
 		return
+	}
+	// That backup may also be from before a failover that the source never heard of, after which this site acknowledged
+	// the retry of a batch that is still uncommitted there.
+	if armed && l.claim.Clock == 0 && firstClaimAtLogEnd {
+		if l.firstEnd = min(cmp.Or(l.firstEnd, e.LogEnd), e.LogEnd); l.firstEnd > max(e.Floor, 0) {
+			return
+		}
 	}
 	l.extendClaim(&e, ev.SentWall)
 }

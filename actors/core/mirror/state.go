@@ -89,6 +89,7 @@ type live struct {
 	gateEpoch   core.LeaderEpoch // of the newest gate start stated under our registration
 	gateStart   core.Offset      // Unknown: none
 	floor       core.Offset      // newest that the source accepted under our registration; Unknown: none
+	firstEnd    core.Offset      // the source's log end at the first evidence; it counts only until the first claim
 	claim       ClaimTime        // newest T of our registration, since the partition is armed
 	sent        int64            // when the newest confirmed request left; 0: no contact proven
 	sentWall    int64

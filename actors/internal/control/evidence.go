@@ -12,6 +12,7 @@ type Evidence struct {
 	T           mirror.ClaimTime
 	Epoch       core.LeaderEpoch
 	HW          core.Offset
+	LEO         core.Offset // 0 if the leader has shown none
 	HasWaiters  bool
 	LastUnclean core.LeaderEpoch
 	Era         core.Era // under which this cluster takes the topic's writes
@@ -54,8 +55,11 @@ func (c *View) EvidenceAt(t mirror.ClaimTime, id core.PartitionID) (e Evidence, 
 	if !ok || !known {
 		return e, false
 	}
+	if status.View != nil {
+		e.LEO = status.View.LEO
+	}
 	return Evidence{
-		T: t, Epoch: applied.Epoch, HW: applied.HW, HasWaiters: applied.HasWaiters, LastUnclean: applied.LastUnclean, Gates: gates,
+		LEO: e.LEO, T: t, Epoch: applied.Epoch, HW: applied.HW, HasWaiters: applied.HasWaiters, LastUnclean: applied.LastUnclean, Gates: gates,
 		Era: max(img.Sync[id.Topic].Era, img.Mirrors[id.Topic].Era), Partitions: int32(len(topic.Partitions)), Incarnation: orders.Incarnation(img, leader.ID()),
 		LeaseMs: ledger.Lease, Promised: ledger.Promised, Unsynced: c.config.Mirrors.Unsynced, Successor: orders.Successor(img, id.Topic),
 	}, true
