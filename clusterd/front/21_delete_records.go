@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/handler"
+	"lockstep/clusterd/internal/metasync"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -32,6 +33,7 @@ func (f *Front) deleteRecords(r *kmsg.DeleteRecordsRequest, from Client, slot *S
 		}
 	}
 	var asks []func(done func())
+	var mirrored []*kmsg.DeleteRecordsResponseTopicPartition // those with a standby
 	for _, rt := range r.Topics {
 		topic, unknown := f.topicFor(from, access.Delete, img, rt.Topic, core.TopicID{}, false)
 		out := kmsg.DeleteRecordsResponseTopic{Topic: rt.Topic, Partitions: make([]kmsg.DeleteRecordsResponseTopicPartition, len(rt.Partitions))}
@@ -52,17 +54,38 @@ func (f *Front) deleteRecords(r *kmsg.DeleteRecordsRequest, from Client, slot *S
 				at.ErrorCode = int16(code)
 				continue
 			}
+			standby := f.standbyOf(img, topic.ID)
+			if standby != (core.MirrorKey{}) {
+				mirrored = append(mirrored, at)
+			}
 			asks = append(asks, func(done func()) {
 				shell.Ask(replica, partition.DeleteRecords{Before: core.Offset(rp.Offset)}, func(reply partition.RecordsDeleted, failed *shell.Failed) {
-					f.deletedRecords(at, r.Version, purge{replica, f.standbyOf(img, topic.ID), until}, reply, failed, done)
+					f.deletedRecords(at, r.Version, purge{replica, standby, until}, reply, failed, done)
 				})
 			})
 		}
 	}
-	done := handler.Countdown(len(asks), func() { slot.Reply(resp) })
+	done := handler.Countdown(len(asks), func() { f.awaitPurge(mirrored, until, func() { slot.Reply(resp) }) })
 	for _, ask := range asks {
 		ask(done)
 	}
+}
+
+// awaitPurge holds the deletions that have succeeded until a restore of this site could not undo them unnoticed.
+func (f *Front) awaitPurge(results []*kmsg.DeleteRecordsResponseTopicPartition, until time.Time, done func()) {
+	results = slices.DeleteFunc(results, func(at *kmsg.DeleteRecordsResponseTopicPartition) bool { return at.ErrorCode != 0 })
+	if len(results) == 0 {
+		done()
+		return
+	}
+	metasync.AwaitPurge(f.cluster, max(f.env.Until(until), time.Millisecond), func(err error) {
+		if err != nil {
+			for _, at := range results {
+				at.ErrorCode = int16(perr.RequestTimedOut)
+			}
+		}
+		done()
+	})
 }
 
 // purge is the deletion in one partition.

@@ -107,6 +107,8 @@ type FetchMirrorMetadataRequestStandby struct {
 	Sequence int64
 	// A NewestFence after which the destination has seen no topic that is moving; otherwise 0.
 	SettledFence int64
+	// From that response.
+	ChangeCount int64
 	// The HeldTopics of that response.
 	Topics []FetchMirrorMetadataRequestTopicProgress
 }
@@ -138,10 +140,19 @@ func (m *FetchMirrorMetadataRequestStandby) appendTo(b []byte, version int16, fl
 		if m.SettledFence != 0 {
 			tags++
 		}
+		if m.ChangeCount != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.SettledFence != 0 {
 			b = wire.AppendTag(b, 13702, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.SettledFence)
+				return b
+			})
+		}
+		if m.ChangeCount != 0 {
+			b = wire.AppendTag(b, 13703, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.ChangeCount)
 				return b
 			})
 		}
@@ -170,6 +181,11 @@ func (m *FetchMirrorMetadataRequestStandby) readFrom(r *wire.Reader, version int
 			case tag == 13702:
 				func(r *wire.Reader) {
 					m.SettledFence = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13703:
+				func(r *wire.Reader) {
+					m.ChangeCount = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}
@@ -1118,6 +1134,8 @@ type FetchMirrorMetadataResponse struct {
 	Holds bool
 	// The highest number of a move that has fenced a topic of the source.
 	NewestFence int64
+	// A stored count that rises with admin changes, and falls only by a restore.
+	ChangeCount int64
 	// Topics whose changes wait for the destination.
 	HeldTopics []FetchMirrorMetadataResponseHeldTopic
 	Acls       []FetchMirrorMetadataResponseAcl
@@ -1187,6 +1205,9 @@ func (m *FetchMirrorMetadataResponse) appendTo(b []byte, version int16, flexible
 		if m.NewestFence != 0 {
 			tags++
 		}
+		if m.ChangeCount != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.LiveGroups) > 0 {
 			b = wire.AppendTag(b, 10460, func(b []byte) []byte {
@@ -1215,6 +1236,12 @@ func (m *FetchMirrorMetadataResponse) appendTo(b []byte, version int16, flexible
 		if m.NewestFence != 0 {
 			b = wire.AppendTag(b, 13702, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.NewestFence)
+				return b
+			})
+		}
+		if m.ChangeCount != 0 {
+			b = wire.AppendTag(b, 13703, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.ChangeCount)
 				return b
 			})
 		}
@@ -1303,6 +1330,11 @@ func (m *FetchMirrorMetadataResponse) readFrom(r *wire.Reader, version int16, fl
 			case tag == 13702:
 				func(r *wire.Reader) {
 					m.NewestFence = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13703:
+				func(r *wire.Reader) {
+					m.ChangeCount = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -59,6 +59,23 @@ func TestRestoredWriterUndoesNoAdminChange(t *testing.T) { // V21
 	}
 }
 
+// The writer dies before a beat has counted the change, so only the standby can tell the restore.
+func TestWriterRestoredJustAfterAChangeDoesNotUndoIt(t *testing.T) { // V21
+	east, west := pairedSites(t, true)
+	east.alterSetting(t, "orders", "retention.ms", "3600000", nil)
+	awaitNewerClaim(t, west)
+	backup := east.backUp(t)
+	awaitHealed(t, east, west)
+	east.alterSetting(t, "orders", "retention.ms", "-1", nil)
+	east.restore(t, backup)
+	awaitHealed(t, west, east)
+	for _, s := range []loginSite{west, east} {
+		if got := ordersSetting(t, s, "retention.ms"); got != "-1" {
+			t.Errorf("retention.ms is %s again at %s", got, s.Cluster)
+		}
+	}
+}
+
 func TestGroupFilterOutlivesARestoreAndAMove(t *testing.T) { // C18
 	east, west := pairedSites(t, true)
 	exclude := func(groups string) {
@@ -88,7 +105,6 @@ func TestRestoredWriterBringsNoDeletedRecordsBack(t *testing.T) { // V21
 	backup := east.backUp(t)
 	awaitHealed(t, east, west)
 	east.mustDeleteRecords(t, "orders", 1)
-	awaitNewerClaim(t, west)
 	east.restore(t, backup)
 	awaitServing(t, west, east)
 	west.wantStable(t, "orders", "second")

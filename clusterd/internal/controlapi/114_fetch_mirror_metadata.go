@@ -18,13 +18,16 @@ func (h *Handlers) FetchMirrorMetadata(r *messages.FetchMirrorMetadataRequest, c
 		call.Fail(perr.UnsupportedVersion, noMetadataSync)
 		return
 	}
+	key, fromStandby := h.standbyOf(r, call)
+	if fromStandby && sync.LacksChangesOf(r.Standby) {
+		h.Witness.NoteStandbyHasMore()
+	}
 	if why := h.Witness.WithholdsChanges(); why != "" {
 		call.Fail(perr.CoordinatorNotAvailable, why)
 		return
 	}
 	asker := call.Asker()
 	asker.Principal = call.Principal // the export of credentials is restricted even without an authorizer
-	key, fromStandby := h.standbyOf(r, call)
 	h.detached(call, func(ctx context.Context) {
 		var err error
 		if fromStandby {

@@ -2,6 +2,7 @@ package metasync
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -9,7 +10,8 @@ import (
 )
 
 // A restore that loses admin changes or offsets, but no record, leaves no trace in the logs. So a site with a witness
-// stores a count that rises after such changes, and compares it with the witness's when it starts (V21).
+// stores a count that rises after such changes, and compares it with the witness's when it starts (V21). The witness gets
+// the count only with the next beat, so the standby reads it too before it confirms a change.
 
 const (
 	changeCountKey      = "changes"
@@ -19,18 +21,46 @@ const (
 type changeCount struct {
 	due     atomic.Bool // something has changed since the count was last raised
 	atStart int64       // written before the service counts as started
+
+	requested atomic.Int64 // calls of countChange
+	raising   sync.Mutex
+	covered   int64 // the calls that came before the last write; guarded by raising
 }
 
 func (s *Service) keepCountingChanges() {
 	for s.env.WaitFor(changeCountInterval, s.ctx.Done()) == shell.TimedOut {
-		if s.counted.due.Swap(false) && s.store.update(s.ctx, edits{changeCountKey: func(c *checkpoint) { c.Changes++ }}) != nil {
+		if s.counted.due.Swap(false) && s.countChange(s.ctx) != nil {
 			s.counted.due.Store(true)
 		}
 	}
 }
 
-// NoteChange counts a change that the feed does not carry.
-func (n *Node) NoteChange() { n.Service().counted.due.Store(true) }
+// countChange raises the stored count. Calls that wait together share one write.
+func (s *Service) countChange(ctx context.Context) error {
+	c := &s.counted
+	own := c.requested.Add(1)
+	s.env.Lock(&c.raising)
+	defer c.raising.Unlock()
+	if c.covered >= own {
+		return nil
+	}
+	waiting := c.requested.Load()
+	err := s.store.update(ctx, edits{changeCountKey: func(c *checkpoint) { c.Changes++ }})
+	if err == nil {
+		c.covered = waiting
+	}
+	return err
+}
+
+// LacksChangesOf reports whether a standby has read a higher count from an earlier run than this one began with.
+func (s *Service) LacksChangesOf(report *standbyReport) bool {
+	select {
+	case <-s.started:
+		return report.FeedId != s.head.feed && report.ChangeCount > s.counted.atStart
+	default:
+		return false
+	}
+}
 
 // CountChanges returns the stored count as it was when this term began, and as it is now.
 func (n *Node) CountChanges(ctx context.Context) (atStart, now int64, _ error) {

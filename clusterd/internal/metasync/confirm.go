@@ -18,8 +18,9 @@ type topicProgress = messages.FetchMirrorMetadataRequestTopicProgress
 
 // progress is what the next read confirms to the source.
 type progress struct {
-	stored cursor
-	topics []topicProgress
+	stored      cursor
+	changeCount int64 // of the source, in that response
+	topics      []topicProgress
 }
 
 // awaitsTopics reports whether this site is a standby with a witness whose mirror has patterns, but no topic just now.
@@ -62,7 +63,7 @@ func (r *runner) noteProgress(ctx context.Context) error {
 		return nil
 	}
 	problems, err := r.failedTopics(ctx)
-	next := progress{stored: r.last.cursor}
+	next := progress{stored: r.last.cursor, changeCount: r.last.changeCount}
 	for _, held := range r.last.heldTopics {
 		next.topics = append(next.topics, topicProgress{Name: held.Name, Stored: r.hasTopic(held) || !confirmOnlyWhatIsStored, Problem: problems[held.Name]})
 	}
@@ -130,7 +131,8 @@ func (r *runner) standbyReport(urgent bool) *standbyReport {
 		wait = busyPoll
 	}
 	return &standbyReport{ClusterId: string(r.Cluster.ID()), MirrorName: string(r.name), Run: run, MaxWaitMs: int32(wait / time.Millisecond),
-		FeedId: r.progress.stored.feed, Sequence: r.progress.stored.sequence, Topics: r.progress.topics, SettledFence: r.settledFence()}
+		FeedId: r.progress.stored.feed, Sequence: r.progress.stored.sequence, Topics: r.progress.topics, SettledFence: r.settledFence(),
+		ChangeCount: r.progress.changeCount}
 }
 
 // settledFence tells the source that its moves so far need no further read (X27). A switchover is pending here before its

@@ -28,6 +28,7 @@ func (s *Service) ServeFeed(ctx context.Context, req *messages.FetchMirrorMetada
 func (s *Service) serveFeed(ctx context.Context, req *messages.FetchMirrorMetadataRequest, asker access.Asker, complete bool, resp *feedResponse) error {
 	changes, head, incremental := s.since(cursor{req.FeedId, req.Sequence})
 	resp.ClusterId, resp.FeedId, resp.Sequence = string(s.Cluster.ID()), head.feed, head.sequence
+	resp.ChangeCount = s.store.get(changeCountKey).Changes // read after head, so it covers every held change up to there
 	resp.Complete = complete || !incremental || slices.ContainsFunc(changes, func(c change) bool { return c.affectsEverything(asker) })
 	topics, groups, policies := []string{}, []string{}, []controller.PolicyKey{}
 	for _, c := range changes {

@@ -57,6 +57,10 @@ func AwaitStandbyTopics(ctx context.Context, c *broker.Cluster, topics []string)
 	key, holds := s.standbyOf(c.Newest())
 	ctx, cancel := s.env.WithTimeout(ctx, MaxStandbyWait)
 	defer cancel()
+	protected := func(name string) bool { return protects(c.Newest(), key, name) }
+	if holds && changesAreCountedFirst && slices.ContainsFunc(topics, protected) && s.countChange(ctx) != nil {
+		cancel() // only what waits for no standby succeeds
+	}
 	errs := s.awaitFailback(ctx, topics)
 	if holds {
 		for i, err := range s.awaitStandby(ctx, key, topics) {

@@ -85,7 +85,7 @@ func (n *Node) AwaitOffsets(topics []core.TopicID) transaction.MarkerOutcome {
 // AwaitOffsets blocks until the SYNC mirrors of the topics have stored the offsets that were committed so far, or are released.
 // A mirror of release 0.3 never confirms them, and is not waited for.
 func (s *Service) AwaitOffsets(topics []core.TopicID) transaction.MarkerOutcome {
-	if s.awaitStart(context.Background()) != nil {
+	if s.awaitStart(context.Background()) != nil || s.HoldsChanges() && s.countChange(s.ctx) != nil {
 		return transaction.MarkerAgain
 	}
 	type wait struct {

@@ -108,6 +108,27 @@ func TestChangeWaitsForAStandbyThatConfirms(t *testing.T) { // V40
 	testenv.Must(t, (<-done)[0])
 }
 
+func TestStandbyReadsAHigherCountBeforeAChangeIsAcknowledged(t *testing.T) { // V21
+	f := newWitnessedSource(t)
+	before := f.poll(0).ChangeCount
+	done := make(chan []error, 1)
+	go func() { done <- AwaitStandbyTopics(t.Context(), f.Cluster, []string{"jobs-deleted"}) }()
+	read := f.poll(time.Second)
+	for len(read.HeldTopics) == 0 {
+		read = f.poll(time.Second)
+	}
+	f.poll(0, topicProgress{Name: "jobs-deleted", Stored: true})
+	if testenv.Must(t, (<-done)[0]); read.ChangeCount <= before {
+		t.Fatalf("the count is still %d", read.ChangeCount)
+	}
+	if f.LacksChangesOf(&standbyReport{FeedId: read.FeedId, ChangeCount: read.ChangeCount}) {
+		t.Error("a count of this run shows a restore")
+	}
+	if !f.LacksChangesOf(&standbyReport{FeedId: [16]byte{1}, ChangeCount: read.ChangeCount}) {
+		t.Error("a higher count of an earlier run shows no restore")
+	}
+}
+
 func TestStandbyConfirmsOnlyWhatAFailoverKeeps(t *testing.T) { // V40
 	f := newFeedSource(t)
 	for name, c := range map[string]struct {

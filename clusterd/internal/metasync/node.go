@@ -24,6 +24,7 @@ var errNotRunning = errors.New("metadata sync runs on the controller, and this n
 type Node struct {
 	service atomic.Pointer[Service] // of the current term, or the one that waits for the next
 	limits  atomic.Pointer[remoteLimits]
+	purges  atomic.Pointer[purgeService]
 }
 
 // NewNode returns a node that can observe a starting cluster.
@@ -37,6 +38,7 @@ func NewNode(env shell.Env) *Node {
 // so that the first requests find them.
 func (n *Node) Start(o Options) {
 	n.limits.Store(&remoteLimits{Options: o, service: broker.NewService(o.Cluster, "metasync.clean-limit", n.serveLimit)})
+	n.purges.Store(newPurgeService(o.Cluster))
 	o.Cluster.OnTerm(func(term context.Context) {
 		s := n.Service()
 		s.Options = o

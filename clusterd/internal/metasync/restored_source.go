@@ -19,6 +19,7 @@ type sourceRun struct {
 	feed    uuid.UUID
 	seenAt  time.Time
 	trusted bool
+	first   bool // this term has seen no other
 }
 
 // rejectIfRestored turns a read into a failed one while the source may have been restored from a backup. Its old settings
@@ -30,7 +31,7 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 	}
 	if r.sourceRun.feed != u.cursor.feed {
 		r.awaitComparison() // a restart of this site may hide one of the source
-		r.sourceRun = sourceRun{feed: u.cursor.feed, seenAt: r.inFlight.started}
+		r.sourceRun = sourceRun{feed: u.cursor.feed, seenAt: r.inFlight.started, first: r.sourceRun.feed == uuid.Nil}
 		// A restart of this site raises no doubt about the source.
 		r.sourceRun.trusted = r.name == r.WitnessedMirror && r.store.get(successKey(r.name)).TrustedFeed == u.cursor.feed
 	}
@@ -68,13 +69,18 @@ func (r *runner) noteTrustedOrphans(ctx context.Context) error {
 	return r.store.update(ctx, changes)
 }
 
-// withoutTrustedOrphans leaves those topics out, if another remains whose log can show a restore.
+// NoteRestore says that this site is a standby that has started on a backup, and that its source is not known to have.
+func (n *Node) NoteRestore() { n.Service().restored.Store(true) }
+
+// withoutTrustedOrphans leaves those topics out, if another remains whose log can show a restore. The topics in a backup of
+// this site say nothing about the source either, because they may have been deleted since.
 func (r *runner) withoutTrustedOrphans(topics []mirror.TopicDescription) []mirror.TopicDescription {
 	if !slices.ContainsFunc(topics, func(t mirror.TopicDescription) bool { return t.Phase != mirror.Orphaned && t.Phase != mirror.Stopped }) {
 		return topics
 	}
+	fromBackup := r.sourceRun.first && r.restored.Load() && restoredStandbyFollows
 	return slices.DeleteFunc(slices.Clone(topics), func(t mirror.TopicDescription) bool {
-		return t.Phase == mirror.Orphaned && r.store.get(topicKey(t.Topic)).OrphanedTrusted
+		return t.Phase == mirror.Orphaned && (fromBackup || r.store.get(topicKey(t.Topic)).OrphanedTrusted)
 	})
 }
 

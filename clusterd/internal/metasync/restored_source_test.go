@@ -164,3 +164,29 @@ func TestTopicThatATrustedSourceLackedIsNoSignOfARestore(t *testing.T) { // V45
 		t.Error("the source would be trusted without any log to compare")
 	}
 }
+
+func TestTopicFromTheStandbysBackupIsNoSignOfARestore(t *testing.T) { // V45
+	topics := []mirror.TopicDescription{{Topic: core.TopicID{1}, Phase: mirror.Orphaned}, {Topic: core.TopicID{2}, Phase: mirror.Sync}}
+	r := newRunner(newWitnessedSource(t).Service, west.Mirror)
+	for _, row := range []struct {
+		restored, firstRun bool
+		counted            int
+	}{{false, true, 2}, {true, true, 1}, {true, false, 2}} {
+		r.restored.Store(row.restored)
+		if r.sourceRun.first = row.firstRun; len(r.withoutTrustedOrphans(topics)) != row.counted {
+			t.Errorf("%+v: the topics that count are %+v", row, r.withoutTrustedOrphans(topics))
+		}
+	}
+}
+
+func TestAsyncMirrorDeletesMissingGroupsOnceItsLogsAreCompared(t *testing.T) { // X20
+	r := newRunner(newFeedSource(t).Service, west.Mirror)
+	orders := &mirroredTopic{TopicDescription: mirror.TopicDescription{Phase: mirror.Async}}
+	r.last, r.topics["orders"], r.offsets.missing = newUpdate(time.Now()), orders, []string{"retired"}
+	for _, orders.uncompared = range []bool{true, false} {
+		testenv.Must(t, r.deleteMissingGroups(t.Context()))
+		if deleted := r.source.groups["retired"].deleted; deleted == orders.uncompared {
+			t.Errorf("the log awaits the comparison: %t; the group counts as deleted: %t", orders.uncompared, deleted)
+		}
+	}
+}

@@ -31,6 +31,8 @@ const (
 	newFeedNamesDeletions     = true // X20: a group that is deleted just after a restart would stay while any topic is not confirmed
 	switchoverAwaitsDeletions = true // X20: a group that was deleted just before a restart would move with its topic
 	deletionsAwaitComparison  = true // X20: the backup of a source may be older than a group
+	changesAreCountedFirst    = true // V21: a restore just after an acknowledged change would undo it at both sites
+	restoredStandbyFollows    = true // V45: a topic from its own backup would keep it from copying passwords and ACLs
 	suspendUnlessTrusted      = true // V42: cleanup goes on after a failover only if the witness shows that no acknowledged setting is missing
 	resolvedOnlyOnce          = true // X12: a restart after some topics have opened would abort their open transactions
 )

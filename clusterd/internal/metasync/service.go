@@ -54,6 +54,7 @@ type Service struct {
 	settledAt atomic.Pointer[time.Time] // of the last NoteSettledSource
 	readAt    atomic.Pointer[time.Time] // see SinceLastRead
 	began     atomic.Pointer[time.Time] // of this controller's term; nil before it
+	restored  atomic.Bool               // see NoteRestore
 
 	heard      sightings // groups whose members sent a heartbeat here
 	atTwoSites sightings // groups that had live members at a source and its destination

@@ -79,6 +79,7 @@ type update struct {
 	cursor        cursor
 	holds         bool // the source waits for this site to confirm its changes
 	newestFence   int64
+	changeCount   int64
 	heldTopics    []messages.FetchMirrorMetadataResponseHeldTopic
 	deletedTopics []string
 	missingGroups []string // of a complete read: those of this cluster that the source neither has nor hides

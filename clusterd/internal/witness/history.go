@@ -32,6 +32,7 @@ type history struct {
 	orders.WitnessHistory        // Registered is that of the earlier run while Rewound is set
 	site                  string // the id under which the comparison was made
 	compared              bool
+	comparedWithStandby   bool
 	began                 time.Time // of the comparison
 	pending               bool      // Committed is the earlier run's, and its partition has had no leader yet
 	// awaitsPeer is set if the site writes alone, and its entry is lost or is that of a standby. Only the other site's
@@ -50,7 +51,6 @@ type history struct {
 
 	lostSince  time.Time // since when the source has been known to lack records
 	watermarks map[core.PartitionID]core.Offset
-	logStarts  core.Offset // their sum
 
 	found *core.RegistrationEpoch // the newest in the journal when this run first read it
 }
@@ -114,6 +114,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		l.compareLogs(img)
 	}
 	// Only the standby knows of a loss that is newer than the last beat.
+	l.compareWithStandby(*b, own)
 	undeleted := b.peer.Destination.Undeleted && l.env.Since(h.began) < mirror.RestorePatience*b.mirror.Timeout && undeletedTopicIsBehind
 	h.Behind = h.Behind || (b.peer.Destination.Diverged || undeleted) && b.peer.WitnessBeat != l.peerBeat && !b.next.Source.Alone || l.lacksCopied(*b, img)
 	switch {
@@ -124,6 +125,9 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	case l.caughtUp(*b, img, key):
 		l.Log.Info("this site has recovered from its restore", "mirror", string(l.Mirror))
 		h.Behind, h.Rewound, h.WasStandby, h.follows, h.followed, h.pending = false, false, false, false, 0, false
+	}
+	if (h.Behind || b.next.Restored) && !b.mirror.Alone && !b.peer.History.Behind && l.Metadata != nil {
+		l.Metadata.NoteRestore()
 	}
 	h.WasStandby = h.WasStandby && b.mirror.Alone // once it follows again, a takeover is a real one
 	l.watchChanges(*b)
@@ -218,16 +222,12 @@ func (l *loop) sampleLogs(img *image.Image) {
 	}
 	h.Deleted = cmp.Or(deleted, h.Deleted)
 	h.watermarks = make(map[core.PartitionID]core.Offset, len(before))
-	var logStarts core.Offset
 	l.eachGated(img, func(id core.PartitionID) {
 		h.watermarks[id] = before[id]
-		if status, led := l.Site.LeaderStatus(id); led && status.View != nil && status.View.IsLeader {
-			if logStarts += status.View.LogStart; status.View.HW != before[id] {
-				h.watermarks[id], h.Committed = status.View.HW, orders.CommittedIn(id, *status.View)
-			}
+		if status, led := l.Site.LeaderStatus(id); led && status.View != nil && status.View.IsLeader && status.View.HW != before[id] {
+			h.watermarks[id], h.Committed = status.View.HW, orders.CommittedIn(id, *status.View)
 		}
 	})
-	l.notePurges(logStarts)
 }
 
 func (l *loop) eachGated(img *image.Image, visit func(core.PartitionID)) {
@@ -300,6 +300,9 @@ func (s *Service) loneTopics(img *image.Image) map[string]bool {
 
 // skipComparison ends the doubt of a site whose beat has failed, unless the comparison is both needed and possible.
 func (l *loop) skipComparison(b observation) {
+	if b.unanswered && slowStartKeepsDoubt {
+		return
+	}
 	l.locked(func() {
 		if l.changesChecked, l.lostChanges = true, l.lostChanges || l.history.outlived; b.noMirror {
 			l.lostChanges = l.unpaired.wasSource

@@ -150,6 +150,9 @@ type observation struct {
 	// read is set if the witness has responded, and noMirror if the site has nothing to ask it about.
 	read, noMirror          bool
 	changesAtStart, changes int64
+	standbyHasMore          bool
+	// unanswered is set if the site's own actors have not responded, so that the next beat may yet compare it with the witness.
+	unanswered bool
 }
 
 // observe reads the witness before it asks the machines. In the other order, a write could withdraw a bit that was set
@@ -192,6 +195,7 @@ func (l *loop) observe() (b observation, _ error) {
 	b.read, b.noMirror = err == nil && readErr == nil && b.mirror.Source == l.peerID, err == nil && !b.mirror.Exists
 	switch {
 	case err != nil:
+		b.unanswered = true
 		return b, fmt.Errorf("this site's controller cannot read its own state (%w)", err)
 	case !b.mirror.Exists:
 		l.adoptStandbysTimeout(ctx)
@@ -207,7 +211,11 @@ func (l *loop) observe() (b observation, _ error) {
 	case l.Refusal != nil && l.Refusal(l.Mirror) != "" && secondCopyDoesNotWrite:
 		return b, clash(l.Refusal(l.Mirror))
 	}
-	if err := cmp.Or(l.screen(&b), l.countChanges(ctx, &b)); err != nil {
+	if err := l.screen(&b); err != nil {
+		return b, err
+	}
+	if err := l.countChanges(ctx, &b); err != nil {
+		b.unanswered = true
 		return b, err
 	}
 	l.noteWriter(l.peerID, b.peer.WitnessEntry)

@@ -28,6 +28,8 @@ const (
 	backupBeforePairingIsBehind  = true // V21: a site without gates would acknowledge records beside the one that has taken over
 	wipedSourceIsBehind          = true // V21: an empty source would acknowledge records alone, once a client has created its topic there again
 	standbyShowsRecentRestore    = true // V21: a source that has lost its last second would release the standby, and use an acknowledged offset again
+	standbyShowsLostChanges      = true // V21: the witness learns of a change only with the next beat
+	slowStartKeepsDoubt          = true // V21: a restored site whose controller is slow would acknowledge alone
 	wipedSourceServesNoChanges   = true // V21: a standby without topics would lose its ACLs, and not take over
 	handoverKeepsGate            = true // V23: a release would leave each site with some of the topics
 	stalledHandoverFailsOver     = true // V23: the source still writes to the witness, so no other rule would move the rest

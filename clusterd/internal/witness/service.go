@@ -122,6 +122,7 @@ type term struct {
 	writerReadAt time.Time
 	// changesChecked is set once the count of changes has been compared, or the witness could not be read.
 	changesChecked, lostChanges bool
+	standbyHasMore              bool // see NoteStandbyHasMore
 	actingWriter                bool // see watchActingWriter
 }
 

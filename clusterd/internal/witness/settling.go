@@ -19,7 +19,7 @@ type Metadata interface {
 	NoteSettledSource(time.Time)
 	SinceLastRead() time.Duration
 	LastServed() time.Time
-	NoteChange()
+	NoteRestore()
 	CountChanges(context.Context) (atStart, now int64, _ error)
 }
 
