@@ -48,7 +48,8 @@ type version struct {
 	ackedAt int64  // 0 if the outcome is unknown
 	admin   bool   // it is no plain offset commit
 	synced  siteSet
-	site    *site // that it was sent to
+	owedBy  siteSet // the sites that have owed it
+	site    *site   // that it was sent to
 }
 
 func (f *fact) String() string {
@@ -95,7 +96,9 @@ func (f *fact) owe(s *site, i int, since string) {
 	if f.owed[s.index] != i {
 		f.owed[s.index], f.verified[s.index] = i, false
 	}
-	f.since[s.index] = since
+	if f.since[s.index] = since; i != anyVersion {
+		f.versions[i].owedBy.add(s)
+	}
 }
 
 // change sends a new version of a fact to a site.
@@ -187,8 +190,9 @@ func (m *model) syncFacts() {
 			return
 		}
 		for i := f.owed[upstream.index]; i > f.owed[s.index]; i-- {
-			// A version before the one that the writer owes may have been lost with its disks.
-			if at := f.versions[i].ackedAt; at != 0 && at < settled && (i == f.owed[upstream.index] || at > m.sites[upstream.index].damagedAt) &&
+			// A version before the one that the writer owes may have been lost with its disks, or be from another writer.
+			kept := f.versions[i].owedBy.has(upstream) && f.versions[i].ackedAt > m.sites[upstream.index].damagedAt
+			if at := f.versions[i].ackedAt; at != 0 && at < settled && (i == f.owed[upstream.index] || kept) &&
 				(f.kind != offsetFact || f.versions[i].value != "" || !m.doubtsDeletion(s)) {
 				f.owe(s, i, "at a follower")
 			}
