@@ -2,6 +2,7 @@ package metasync
 
 import (
 	"context"
+	"maps"
 	"net"
 	"slices"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/transaction"
+	"lockstep/protocol/admin"
 	"lockstep/testkit/testenv"
 )
 
@@ -41,6 +43,22 @@ func (f *feedSource) copyFromSilentSource(id core.TopicID) {
 	f.tellMirror(mirror.StartTopics{Topics: []mirror.StartTopic{{Source: mirror.SourceTopic{ID: id, Name: "copy", Partitions: 1}}}})
 	f.runUntil(func() bool { _, led := f.leaderView(core.PartitionID{Topic: id}); return led })
 	f.tellMirror(mirror.LocalTopicAnswered{Topic: id}) // the controller's own answer may still be on its way
+}
+
+func TestSuspendingTheFailoverKeepsTheOffsetsThatWereRead(t *testing.T) {
+	f := newFeedSource(t)
+	f.copyFromSilentSource(core.TopicID{7})
+	r := newRunner(f.Service, "dr")
+	testenv.Must(t, r.followMirror(t.Context()))
+	for setting, kept := range map[string]bool{admin.SuspensionSetting: true, groupsExclude: false} {
+		r.source.groups["billing"], r.describedAt = sourceGroup{}, time.Time{}
+		r.mirror.Config = maps.Clone(r.mirror.Config)
+		r.mirror.Config[setting] = "an earlier value"
+		testenv.Must(t, r.followMirror(t.Context()))
+		if _, known := r.source.groups["billing"]; known != kept {
+			t.Errorf("after a change of %s, the source's groups are known: %t", setting, known)
+		}
+	}
 }
 
 func TestFailoverFromASilentSourceSuspendsCleanupBeforeOpening(t *testing.T) {

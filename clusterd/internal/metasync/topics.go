@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/actors/core"
@@ -94,7 +95,7 @@ func (r *runner) followMirror(ctx context.Context) error {
 		return err
 	}
 	d, changes := reply.Mirror, edits{}
-	if !maps.Equal(d.Config, r.mirror.Config) || d.Exists != r.mirror.Exists {
+	if !readsAlike(d.Config, r.mirror.Config) || d.Exists != r.mirror.Exists {
 		r.reconfigure(d, changes)
 	}
 	topics, orphanedAt := make(map[string]*mirroredTopic, len(d.Topics)), map[core.TopicID]time.Time{}
@@ -131,6 +132,16 @@ func (r *runner) followMirror(ctx context.Context) error {
 	}
 	r.imageVersion, r.describedAt, r.awaited = img.Version, r.env.Now(), nil
 	return nil
+}
+
+// readsAlike ignores the settings of automatic failover. A new session would drop the offsets that were read and not yet
+// stored, and an operator often changes those settings just before a failover.
+func readsAlike(a, b map[string]string) bool {
+	a, b = maps.Clone(a), maps.Clone(b)
+	for _, settings := range []map[string]string{a, b} {
+		maps.DeleteFunc(settings, func(name, _ string) bool { return strings.HasPrefix(name, "lockstep.failover.") })
+	}
+	return maps.Equal(a, b)
 }
 
 func (r *runner) reconfigure(d mirror.Description, changes edits) {
