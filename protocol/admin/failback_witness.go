@@ -26,7 +26,7 @@ func (f *Failback) FindReverse(ctx context.Context) error {
 	// A failback that began while the old source ran without its witness goes on with the mirror that has its topics.
 	mirrors, err := f.Source.DescribeTopics(ctx)
 	if err == nil && !slices.ContainsFunc(mirrors, func(m describedMirror) bool {
-		return m.MirrorName == f.ReverseMirror() && slices.ContainsFunc(m.Topics, func(t describedTopic) bool { return mirroring(&t) })
+		return m.MirrorName == f.ReverseMirror() && copies(m)
 	}) {
 		f.Reverse = f.Mirror
 	}

@@ -200,7 +200,11 @@ func (c *mirrorsCommand) alter(ctx context.Context, w io.Writer, cl *admin.Clien
 
 func (c *mirrorsCommand) stop(ctx context.Context, w io.Writer, cl *admin.Client) error {
 	if c.Preview {
-		return c.preview(ctx, w, cl)
+		m, err := c.info(ctx, cl)
+		if err != nil {
+			return err
+		}
+		return c.preview(ctx, w, cl, m)
 	}
 	topics, err := c.matchingTopics(ctx, cl)
 	if err != nil {

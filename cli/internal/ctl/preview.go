@@ -33,11 +33,7 @@ type previewRow struct {
 }
 
 // preview says what a verb would keep, from what this cluster knows now, and does nothing.
-func (c *mirrorsCommand) preview(ctx context.Context, w io.Writer, cl *admin.Client) error {
-	m, err := c.info(ctx, cl)
-	if err != nil {
-		return err
-	}
+func (c *mirrorsCommand) preview(ctx context.Context, w io.Writer, cl *admin.Client, m mirrorInfo) error {
 	rows := []previewRow{}
 	notes := map[string]string{}
 	printWarnings(c.warnings, m.PatternGaps)

@@ -65,11 +65,11 @@ func ungated(t messages.DescribeClusterMirrorsResponseTopic) string {
 // command can be repeated. warn, unless it is nil, says what to think over about a topic as it was before.
 func (c *mirrorsCommand) take(ctx context.Context, w io.Writer, cl *admin.Client, verb string, kind int8, warn func(messages.DescribeClusterMirrorsResponseTopic) string) error {
 	m, err := c.mirrorToMove(ctx, cl)
-	if c.Preview {
-		return c.preview(ctx, w, cl)
-	}
 	if err != nil {
 		return err
+	}
+	if c.Preview {
+		return c.preview(ctx, w, cl, m)
 	}
 	printWarnings(c.warnings, m.PatternGaps)
 	topics, err := c.selectTopics(m)
