@@ -2,6 +2,7 @@ package pair
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -41,4 +42,15 @@ func TestNewDefaultAtTheNewWriterReplacesTheCopiedOne(t *testing.T) {
 			return got, got == "-1"
 		})
 	}
+}
+
+func TestStandbyNamesADefaultThatNewTopicsWouldLose(t *testing.T) {
+	east, west := pairedSites(t, false)
+	east.alterBrokers(t, "log.retention.ms", "2592000000")
+	west.awaitStatus(t, "defaults-differ", `retention.ms: \"2592000000\" at the source`)
+	west.alterBrokers(t, "log.retention.ms", "2592000000")
+	awaitAt(t, "the notice ends", func() (string, bool) {
+		out, _ := clusterctl(t, "status", "--json", "--http", west.HTTP)
+		return out, strings.Contains(out, isStandby) && !strings.Contains(out, "defaults-differ")
+	})
 }

@@ -11,7 +11,7 @@ import (
 // entriesNamed bounds the principals and policies that one problem names.
 const entriesNamed = 8
 
-// These concern who may use the topics. Every record is as safe as without them, so they change no verdict.
+// These concern what clients meet after a failover. Every record is as safe as without them, so they change no verdict.
 var (
 	lockedOut = &condition{code: "locked-out", severity: info, title: "After a failover, {subject} of {source} could not log in or write",
 		detail: "{site} lacks their users or ACLs.",
@@ -21,6 +21,9 @@ var (
 		detail: "The mirror does not overwrite these. A failover would change who may log in, what they may do, or their quotas.",
 		remedies: []step{{text: "If {site} is right, make the same change at {source}. Otherwise set or delete the entry at {site} as {source} has it."},
 			{text: "A password that was changed at {site} follows again once you delete the user there and set it at {source}."}}}
+	defaultsDiffer = &condition{code: "defaults-differ", severity: info, title: "{site} and {source} differ in {subject}",
+		detail:   "Mirrored topics keep the values of {source}. A topic that is created at {site} after a move would keep its records for another time.",
+		remedies: []step{{text: "Give the brokers of both sites the same defaults."}}}
 )
 
 // accessProblems name principals and policies only to a client that may describe the cluster.
@@ -40,15 +43,20 @@ func (v view) accessProblems() (list []admin.Problem) {
 		list = append(list, p)
 	}
 	for _, m := range v.mirrors {
-		var principals, policies []string
+		var principals, policies, defaults []string
 		for _, p := range m.metadata.Principals {
 			principals = append(principals, p.Principal+": "+p.Reason)
 		}
 		for _, d := range m.metadata.Differences {
-			policies = append(policies, policyNouns[d.Kind]+" "+d.Name+": "+d.Text)
+			if noun, isPolicy := policyNouns[d.Kind]; isPolicy {
+				policies = append(policies, noun+" "+d.Name+": "+d.Text)
+			} else {
+				defaults = append(defaults, d.Name+": "+d.Text)
+			}
 		}
 		add(lockedOut, m, "principal", principals)
 		add(accessDiffers, m, "access rule", policies)
+		add(defaultsDiffer, m, "cleanup default", defaults)
 	}
 	return list
 }

@@ -3,6 +3,7 @@ package metasync
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"lockstep/actors/core"
@@ -11,7 +12,7 @@ import (
 )
 
 // Overview is the part of Describe that is cheap enough to poll: the tasks, suspended cleanups, unprotected topics,
-// the principals that a failover would lock out, and the shared ACLs, quotas and users that differ.
+// the principals that a failover would lock out, and the shared ACLs, quotas, users and cleanup defaults that differ.
 // It does not wait for the runner to catch up, and applies no ACLs.
 func (s *Service) Overview(ctx context.Context, name core.MirrorName) (report, error) {
 	if err := s.awaitStart(ctx); err != nil {
@@ -34,6 +35,7 @@ func (s *Service) Overview(ctx context.Context, name core.MirrorName) (report, e
 		if r.active() {
 			r.findLockedOut(r.Access, &resp)
 			r.listDifferingPolicies(&resp)
+			r.listDifferingDefaults(&resp)
 		}
 		close(done)
 	})
@@ -50,6 +52,26 @@ func (r *runner) listDifferingPolicies(resp *report) {
 			resp.Differences = append(resp.Differences, policyDifference{Kind: string(t), Name: policyName(key), Text: reason})
 		}
 		slices.SortFunc(resp.Differences[first:], func(a, b policyDifference) int { return cmp.Compare(a.Name, b.Name) })
+	}
+}
+
+// listDifferingDefaults finds them by the copies that inherit one. Topics that are created here after a move have no such pin.
+func (r *runner) listDifferingDefaults(resp *report) {
+	inherited := pins{}
+	for _, t := range r.topics {
+		if !t.follows() {
+			continue
+		}
+		for name, value := range r.store.get(topicKey(t.Topic)).Pinned {
+			inherited[name] = max(inherited[name], value) // the same one in any order
+		}
+	}
+	local := r.Cluster.Brokers()[0].Layers(r.Cluster.Newest(), nil)
+	for _, name := range cleanupSettings {
+		if value, pinned := inherited[name]; pinned && value != local.Effective(name) {
+			resp.Differences = append(resp.Differences, policyDifference{Kind: string(taskSettings), Name: name,
+				Text: fmt.Sprintf("%.80q at the source, %.80q here", value, local.Effective(name))})
+		}
 	}
 }
 
