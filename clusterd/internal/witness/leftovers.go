@@ -16,6 +16,7 @@ import (
 	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/wire"
 )
 
 // keepMovingLeftovers has the mirror move aside what this site kept from its time as the writer (C17).
@@ -77,8 +78,12 @@ func findLeftovers(img *image.Image, peer core.MirrorKey) (found leftovers) {
 
 // MoveLeftoversFirst moves aside the topics that the writer has deleted, and says why a switchover must then be repeated,
 // or returns "". They would become writable again, and may hide new topics of the same name. The background check may not
-// have run yet, and needs the witness.
+// have run yet, and needs the witness. It also refuses a restored site that has only partly become the standby (V21).
 func (s *Service) MoveLeftoversFirst(key core.MirrorKey) string {
+	if name := s.topicFromBackup(s.IsBehind()); name != "" && partialRejoinTakesNoWrites {
+		return fmt.Sprintf("cluster %s was restored, and its topic %q comes from the backup and is not a copy yet: first run clusterctl mirrors --pair --writer %s",
+			s.Site.ID(), name, wire.ShellQuote(string(key.Cluster)))
+	}
 	if !switchoverWaitsForLeftovers {
 		return ""
 	}
@@ -172,12 +177,19 @@ func leftBehind(img *image.Image, peer core.MirrorKey) string {
 // notACopy adds the topics that a restored site would acknowledge alone. A takeover ends the refusal of their writes,
 // and they lack what the other site has acknowledged since the backup (V21).
 func (l *loop) notACopy() string {
-	if l.leftBehind != "" || !l.history.Behind {
-		return l.leftBehind
+	if name := l.topicFromBackup(l.history.Behind); l.leftBehind == "" && name != "" {
+		return fmt.Sprintf("topic %q comes from its backup and is not a copy yet: run clusterctl mirrors --pair", name)
 	}
-	lone := slices.Sorted(maps.Keys(l.loneTopics(l.Site.Newest())))
-	if len(lone) == 0 {
+	return l.leftBehind
+}
+
+// topicFromBackup names the first topic that a site which is behind would acknowledge alone, or returns "".
+func (s *Service) topicFromBackup(behind bool) string {
+	if !behind {
 		return ""
 	}
-	return fmt.Sprintf("topic %q comes from its backup and is not a copy yet: run clusterctl mirrors --pair", lone[0])
+	if lone := s.loneTopics(s.Site.Newest()); len(lone) > 0 {
+		return slices.Min(slices.Collect(maps.Keys(lone)))
+	}
+	return ""
 }

@@ -23,3 +23,16 @@ func TestSwitchoverDoesNotBringADeletedTopicBack(t *testing.T) { // C17
 		}
 	})
 }
+
+func TestRestoredSiteSwitchesOverOnlyOnceAllTopicsAreCopies(t *testing.T) { // V21
+	east := &site{id: "east", peer: "west", pair: &pair{}}
+	east.alone, east.selector = true, everything.Compile()
+	s := New(Options{Site: east, Mirror: "dr"})
+	s.term = s.newTerm(t.Context())
+	for doubt, refused := range map[string]bool{behindText: true, "": false} {
+		s.term.doubt = doubt
+		if got := s.MoveLeftoversFirst(east.key()); strings.Contains(got, `topic "orders" comes from the backup`) != refused {
+			t.Errorf("with the doubt %q: %q", doubt, got)
+		}
+	}
+}

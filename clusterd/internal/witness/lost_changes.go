@@ -61,7 +61,7 @@ func (s *Service) WithholdsChanges() (why string) {
 	}
 	s.locked(func() {
 		if s.term == nil || !s.term.changesChecked {
-			why = fmt.Sprintf("cluster %s has just started, and has yet to read the witness", s.Site.ID())
+			why = fmt.Sprintf("cluster %s has yet to read the witness, to rule out that it was restored", s.Site.ID())
 		} else if s.term.lostChanges {
 			why = fmt.Sprintf("cluster %s was restored from a backup, and lacks settings or offsets that its standby has", s.Site.ID())
 		}
