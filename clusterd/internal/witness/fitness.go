@@ -3,6 +3,7 @@ package witness
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"lockstep/actors/core"
@@ -10,6 +11,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/core/pattern"
 	"lockstep/protocol/admin"
 )
 
@@ -173,12 +175,12 @@ func (l *loop) qualify(status Status, own, peer orders.WitnessFitness) Status {
 // otherGate describes the first of the mirror's topics that waits for another mirror too, be it for a record or for
 // its registration, or returns "".
 func (s *Service) otherGate(img *image.Image) (first string) {
-	for id, registrations := range img.Sync {
-		if !s.gates(img, id) {
+	for id := range img.Topics {
+		others := img.Awaited(id)
+		if !s.gates(img, id) && !slices.ContainsFunc(others, func(key core.MirrorKey) bool { return key.Mirror == s.Mirror }) {
 			continue
 		}
-		others := img.Awaited(id)
-		for _, g := range registrations.Gates {
+		for _, g := range img.Sync[id].Gates {
 			if !s.Mirror.Covers(g.Key.Mirror) {
 				others = append(others, g.Key)
 			}
@@ -190,7 +192,25 @@ func (s *Service) otherGate(img *image.Image) (first string) {
 			}
 		}
 	}
-	return first
+	return cmp.Or(first, s.sharedPattern(img))
+}
+
+// sharedPattern describes a SYNC pattern that both the mirror and another one have registered, or returns "". A client can
+// create a topic for it at any time, and the status would learn of that only with the next beat.
+func (s *Service) sharedPattern(img *image.Image) string {
+	for _, own := range img.Patterns {
+		for _, other := range img.Patterns {
+			if own.Key.Mirror != s.Mirror || s.Mirror.Covers(other.Key.Mirror) || other.Released {
+				continue
+			}
+			for _, p := range own.Selector.Patterns(pattern.Sync) {
+				if slices.Contains(other.Selector.Patterns(pattern.Sync), p) {
+					return fmt.Sprintf("a new topic that matches %q also waits for mirror %s of cluster %s", p, other.Key.Mirror, other.Key.Cluster)
+				}
+			}
+		}
+	}
+	return ""
 }
 
 // blockedPartition says why the site cannot commit records to a topic that it writes or copies for the mirror, or returns "".

@@ -328,3 +328,18 @@ func TestTopicThatAwaitsAThirdSiteIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestThirdSiteThatANewTopicWouldAwaitIsNamed(t *testing.T) {
+	pair, third := core.MirrorKey{Cluster: "west", Mirror: "dr"}, core.MirrorKey{Cluster: "north", Mirror: "archive"}
+	s, img := &Service{Options: Options{Mirror: "dr"}}, image.Empty()
+	for _, released := range []bool{true, false} {
+		img.Patterns = []image.MirrorPatterns{{Key: pair, Selector: everything.Compile()}, {Key: third, Released: released, Selector: everything.Compile()}}
+		if got := s.otherGate(img); strings.Contains(got, "a new topic") == released {
+			t.Errorf("with the third site released: %v, the reason is %q", released, got)
+		}
+	}
+	img.Topics[orders1] = &image.Topic{ID: orders1, Name: "orders"}
+	if got := s.otherGate(img); !strings.Contains(got, `topic "orders"`) {
+		t.Errorf("before either mirror has registered the topic, the reason is %q", got)
+	}
+}
