@@ -194,10 +194,10 @@ func (r *runner) hasUnreadTopic() bool {
 	return false
 }
 
-// hasUncomparedTopic reports whether a log may still show that the source was restored.
+// hasUncomparedTopic reports whether a log may still show that the source was restored, or has done so.
 func (r *runner) hasUncomparedTopic() bool {
 	for _, t := range r.topics {
-		if t.follows() && t.uncompared {
+		if t.follows() && t.uncompared || t.Phase == mirror.Diverged || t.Phase == mirror.Orphaned {
 			return deletionsAwaitComparison
 		}
 	}
