@@ -218,6 +218,7 @@ func (m *model) recordIn(b batch.Batch) *record {
 func (m *model) acknowledged(r *record, offset int64) {
 	m.world.oracle.counts.Acked++
 	r.offset, r.ackedAt, r.weak, r.onlyRead = offset, m.world.now, r.weak && r.acks1, 0
+	r.erasing.remove(r.site) // the site has copied the record since the deletion
 	m.world.say("%s", r)
 	if c := r.topic.copies[r.site.index]; c.role == roleFormer {
 		if m.world.cover(coverSplitBrain); m.sites[r.site.index].releasedAt > c.since {
