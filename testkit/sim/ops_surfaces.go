@@ -62,7 +62,7 @@ func (o *operatorRun) compareSurfaces(s *site, command string) (kind, text strin
 		text = fmt.Sprintf("%s is %s in the status (%s), unhealthy is %v, the RPO gauge is %v (present: %v), and %s shows %v", t.name, state, report.Headline, sick, rpo, measured, command, rows[t.name])
 		switch {
 		case state == "" || state == admin.ProtectionDeleted || t.deleted || o.model.topicAt(s, t.name) != t:
-		case s.paired() && c.role == roleCopy && c.upstream == s.partner() && gauges["ready"] == 1 && (state == admin.ProtectionAsync || state == admin.ProtectionLost && !t.stillClosed() && !t.unarmedStillClosed(s)):
+		case s.paired() && c.role == roleCopy && c.upstream == s.partner() && !leavesPair(s, t) && gauges["ready"] == 1 && (state == admin.ProtectionAsync || state == admin.ProtectionLost && !t.stillClosed() && !t.unarmedStillClosed(s)):
 			return "ready with a topic that is not SYNC", text
 		case protected && sick && !wantsNamesake(s, t):
 			return "PROTECTED but unhealthy", text
@@ -80,6 +80,13 @@ func (o *operatorRun) compareSurfaces(s *site, command string) (kind, text strin
 		}
 	}
 	return "", ""
+}
+
+// leavesPair reports whether an operator's stop is taking a topic out of the pair. Readiness concerns the other topics from then on.
+func leavesPair(s *site, t *modelTopic) bool {
+	return slices.ContainsFunc(describeMirror(s, pairMirror).Topics, func(d mirror.TopicDescription) bool {
+		return d.Topic == t.id && d.Phase == mirror.Stopping && d.Verb == mirror.VerbStop
+	})
 }
 
 // wantsSync reports whether the status code of /health/mirrors covers a topic.
