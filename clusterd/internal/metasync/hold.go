@@ -53,12 +53,14 @@ func AwaitStandbyTopics(ctx context.Context, c *broker.Cluster, topics []string)
 	if err := s.awaitStart(ctx); err != nil {
 		return slices.Repeat([]error{err}, len(topics))
 	}
-	s.counted.due.Store(true)
 	key, holds := s.standbyOf(c.Newest())
 	ctx, cancel := s.env.WithTimeout(ctx, MaxStandbyWait)
 	defer cancel()
 	protected := func(name string) bool { return protects(c.Newest(), key, name) }
-	if holds && changesAreCountedFirst && slices.ContainsFunc(topics, protected) && s.countChange(ctx) != nil {
+	if !holds || !changesAreCountedFirst || !slices.ContainsFunc(topics, protected) {
+		s.counted.due.Store(true)
+	} else if s.countChange(ctx) != nil {
+		s.counted.due.Store(true)
 		cancel() // only what waits for no standby succeeds
 	}
 	errs := s.awaitFailback(ctx, topics)

@@ -85,7 +85,7 @@ func (n *Node) AwaitOffsets(topics []core.TopicID) transaction.MarkerOutcome {
 // AwaitOffsets blocks until the SYNC mirrors of the topics have stored the offsets that were committed so far, or are released.
 // A mirror of release 0.3 never confirms them, and is not waited for.
 func (s *Service) AwaitOffsets(topics []core.TopicID) transaction.MarkerOutcome {
-	if s.awaitStart(context.Background()) != nil || s.HoldsChanges() && s.countChange(s.ctx) != nil {
+	if s.awaitStart(context.Background()) != nil || s.standbyGatesAny(topics) && s.countChange(s.ctx) != nil {
 		return transaction.MarkerAgain
 	}
 	type wait struct {
@@ -119,6 +119,13 @@ func (s *Service) AwaitOffsets(topics []core.TopicID) transaction.MarkerOutcome 
 		}
 	}
 	return transaction.MarkerAgain
+}
+
+// standbyGatesAny reports whether one of the topics waits for the standby of a pair with a witness.
+func (s *Service) standbyGatesAny(topics []core.TopicID) bool {
+	img := s.Cluster.Newest()
+	key, holds := s.standbyOf(img)
+	return holds && slices.ContainsFunc(topics, func(id core.TopicID) bool { return orders.IsGated(img, key, id) })
 }
 
 // HandsOver reports whether a mirror may be making its final copy of a topic's offsets. A commit that was acknowledged

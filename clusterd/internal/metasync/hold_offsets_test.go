@@ -37,6 +37,27 @@ func TestOffsetsWithoutRecordsWaitForAMirrorWithoutAWitness(t *testing.T) {
 	}
 }
 
+func TestOffsetsAreCountedFirstOnlyForTopicsOfTheStandby(t *testing.T) { // V21
+	f := newWitnessedSource(t)
+	f.poll(0)
+	topics := []core.TopicID{f.Cluster.Newest().Names["orders"]}
+	if f.standbyGatesAny(topics) {
+		t.Error("a commit for a topic without a standby waits for a write of the count")
+	}
+	_, err := shell.Call(t.Context(), f.env, f.Cluster.ToRegistration(), registration.RegisterTopic{Key: west, Topic: topics[0], Name: "orders",
+		Generation: 1, Incarnation: core.Incarnation{1}, MinISR: 1, Partitions: 1, CanGate: true})
+	testenv.Must(t, err)
+	before, done := f.poll(0).ChangeCount, make(chan transaction.MarkerOutcome, 1)
+	go func() { done <- f.AwaitOffsets(topics) }()
+	var confirmed int64
+	for len(done) == 0 {
+		confirmed = f.poll(holdPoll).ChangeCount
+	}
+	if got := <-done; got != transaction.MarkerCommitted || confirmed <= before {
+		t.Errorf("the commit ends with %v, and the count went from %d to %d", got, before, confirmed)
+	}
+}
+
 func TestOffsetsAreRefusedWhileTheNewWriterReads(t *testing.T) {
 	f, id := newFeedSource(t), core.TopicID{1}
 	moved := &image.Image{Sync: map[core.TopicID]image.Registrations{id: {Fence: image.Fence{Number: 1, Moved: true, By: west}}}}

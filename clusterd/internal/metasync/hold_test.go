@@ -121,6 +121,9 @@ func TestStandbyReadsAHigherCountBeforeAChangeIsAcknowledged(t *testing.T) { // 
 	if testenv.Must(t, (<-done)[0]); read.ChangeCount <= before {
 		t.Fatalf("the count is still %d", read.ChangeCount)
 	}
+	if f.counted.due.Load() {
+		t.Error("the change would be counted a second time")
+	}
 	if f.LacksChangesOf(&standbyReport{FeedId: read.FeedId, ChangeCount: read.ChangeCount}) {
 		t.Error("a count of this run shows a restore")
 	}
