@@ -69,7 +69,7 @@ func (c *Plane) logMirror(name core.MirrorName, ev mirror.Event) {
 		if e.Obeyed {
 			info("the old source has stopped taking writes", e.Topic)
 		} else {
-			warn("both sites accept writes", e.Topic, e.Text)
+			warn("both sites may accept writes", e.Topic, e.Text)
 		}
 	default: // routine
 	}
