@@ -26,8 +26,8 @@ var (
 		remedies: []step{{text: "Give the brokers of both sites the same defaults."}}}
 )
 
-// accessProblems name principals and policies only to a client that may describe the cluster.
-func (v view) accessProblems() (list []admin.Problem) {
+// clientProblems are what clients would meet after a failover. They name principals and policies only to a client that may describe the cluster.
+func (v view) clientProblems() (list []admin.Problem) {
 	add := func(c *condition, m mirrorFacts, noun string, entries []string) {
 		if len(entries) == 0 {
 			return
