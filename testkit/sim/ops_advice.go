@@ -208,6 +208,9 @@ func (o *operatorRun) remedyFor(at *site, p admin.Problem) func() error {
 	if slices.Equal(p.Topics, []string{localTopic}) && p.Code != "unavailable" {
 		return nil
 	}
+	if p.Code == "unreported" && !o.paused { // its remedy is for a gap that lasts
+		return nil
+	}
 	for _, r := range slices.Backward(p.Remedies) {
 		text, isMirrors := strings.CutPrefix(strings.Replace(r.Command, ","+localTopic, "", 1), "clusterctl mirrors ")
 		line := commandLine(strings.Fields(text))

@@ -96,7 +96,8 @@ var (
 		"A new topic that matches a SYNC pattern accepts writes only after mirror {mirror} has registered it.", holdsAcks.remedies}
 	unreported = &condition{"unreported", warning, admin.ProtectionUnknown, "No recent report",
 		"{destination} has not reported on {topics}",
-		"acks=all writes wait for the next report. A short gap is normal after a leader change.", []step{describeSources}}
+		"acks=all writes wait for the next report. A short gap is normal after a leader change.",
+		[]step{describeSources, {"If it lasts, {destination} may have stopped copying them before {source} was restored from a backup. Pair the sites again.", pairTopics}}}
 	arming = &condition{"arming", warning, admin.ProtectionLost, "Becoming SYNC",
 		"{destination} is still catching up on {topics}",
 		"Protection begins when it has all older records.", []step{describeSources}}
