@@ -74,6 +74,7 @@ type pairRun struct {
 	leftovers   map[*Client][]string // topics that the other site took over and has deleted
 	outlived    error                // a topic that only the standby has, and that the operator must delete
 	movedAway   error                // topics whose writes are at a third site
+	chained     []plannedTopic       // selected topics that are left out, because one of the sites copies them from a third
 	forgotten   map[string]bool      // the idle mirrors that their source was asked to forget, as cluster/name
 	quarantines *quarantines
 	rollback    rollback
@@ -327,7 +328,7 @@ func (r *pairRun) conclude(p plan) bool {
 	case m.PatternsUnconfirmed:
 		r.wait(fmt.Sprintf("cluster %s has not confirmed the patterns", p.home.cluster))
 	case len(p.topics) == 0:
-		r.Reason = fmt.Sprintf("no topic matches %q yet: create one at cluster %s, and the pair becomes ready by itself", r.selection.include, p.home.cluster)
+		r.Reason = r.whyNoTopics(p)
 		return true
 	case unproven >= 0:
 		r.Reason = fmt.Sprintf("topic %q is only %s: both sites need --durability fsync", p.topics[unproven].name, p.topics[unproven].away.record.Class)

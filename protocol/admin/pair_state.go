@@ -322,6 +322,7 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 			p.topics = append(p.topics, t)
 		}
 	}
+	r.chained = chained
 	third := plan{p.home, p.away, chained}
 	for _, third := range []plan{third, third.reversed()} {
 		// The status of a source warns of a topic that a running SYNC pattern selects and does not protect.

@@ -147,6 +147,20 @@ func TestPairPointsAtTheThirdSiteThatASuccessorFollows(t *testing.T) {
 	}
 }
 
+func TestPairWithoutTopicsNamesTheCopiesOfAThirdSite(t *testing.T) {
+	east := testSite{orders: true}.state("east", "west")
+	west := testSite{orders: true, mirror: &describedMirror{Topics: ordersIn("SYNC", "")}}.state("west", "north")
+	west.relateTo("east")
+	p, r := plan{home: east, away: west}, &pairRun{selection: &selection{include: []string{"orders"}}}
+	if got := r.whyNoTopics(p); !strings.Contains(got, "create one at cluster east") {
+		t.Errorf("without any topic: %s", got)
+	}
+	r.chained = []plannedTopic{planTopic("orders", east, west)}
+	if got := r.whyNoTopics(p); !strings.Contains(got, `cluster west copies topics ["orders"] from cluster north`) {
+		t.Errorf("with a copy of a third site's topic: %s", got)
+	}
+}
+
 func TestConsentBeforeATakeoverCoversOnlyWhatWasListed(t *testing.T) {
 	m := mover{givenUp: []Tail{{Topic: "orders", Partition: 1, From: 5, To: 9}}}
 	for tail, want := range map[Tail]bool{

@@ -126,3 +126,16 @@ func (r *pairRun) leaveThirdSite(ctx context.Context, p plan, wanted func(topic 
 	}
 	return nil
 }
+
+// whyNoTopics explains a pair that has nothing to protect.
+func (r *pairRun) whyNoTopics(p plan) string {
+	for _, s := range []*siteState{p.away, p.home} {
+		for _, m := range s.Mirrors {
+			if names := copiesIn(m, r.chained, func(t plannedTopic, _ *describedTopic) bool { return s.held[t.name].foreign }); len(names) > 0 {
+				return fmt.Sprintf("cluster %s copies topics %q from cluster %s, and no other topic matches: pair each site with the one that takes their writes",
+					s.cluster, names, m.SourceClusterId)
+			}
+		}
+	}
+	return fmt.Sprintf("no topic matches %q yet: create one at cluster %s, and the pair becomes ready by itself", r.selection.include, p.home.cluster)
+}
