@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/protocol/admin"
@@ -38,7 +39,7 @@ var liftThrottle = step{"The mirror is throttled, and never catches up if produc
 
 var pairIfShrunk = step{"If {source} was restored from a time when they had fewer partitions, run this command. It names the next step.", pairHere}
 
-var pairExcluded = step{"Mirror {mirror} excludes some of them. To protect them again, name them.", pairTopics}
+var pairExcluded = step{"A mirror of the pair excludes some of them. To protect them again, name them.", pairTopics}
 
 var deleteExcluded = step{text: "To leave them out for good, save any records that were written to their former copies at {destination}, and then delete those copies."}
 
@@ -132,7 +133,7 @@ func (a *assessment) advice(f *finding) []step {
 		return []step{pairExcluded, deleteExcluded}
 	case slices.Contains([]*condition{stopped, twoWriters, stoppedAtPeer, splitBrain, failedOver, switchedOver}, f.condition):
 		if own := m.Patterns.Compile(); slices.ContainsFunc(f.topics, func(t *topic) bool {
-			return own.Excludes(t.name) || a.excludedBy(t.inbound.source, t.inbound.mirror, t)
+			return own.Excludes(t.name) || a.excludedAt(t.inbound.source, t)
 		}) {
 			return []step{pairExcluded}
 		}
@@ -204,6 +205,11 @@ func mayHaveShrunk(t *topic) bool {
 // excludedBy reports whether the named mirror of another site leaves a topic out.
 func (a *assessment) excludedBy(site, name string, t *topic) bool {
 	return a.image.PatternsOf(core.MirrorKey{Cluster: core.ClusterID(site), Mirror: core.MirrorName(name)}).Selector.Excludes(t.name)
+}
+
+// excludedAt reports whether any mirror of another site leaves a topic out. The way back can have another name than the way there.
+func (a *assessment) excludedAt(site string, t *topic) bool {
+	return slices.ContainsFunc(a.image.Patterns, func(p image.MirrorPatterns) bool { return string(p.Key.Cluster) == site && p.Selector.Excludes(t.name) })
 }
 
 // needsConsent reports whether the old source may have acknowledged records that are not here, and so does not rejoin.
