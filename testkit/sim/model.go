@@ -63,6 +63,7 @@ type siteHistory struct {
 	switchedTo      *site            // in its last handover, if that was a switchover
 	automatic       bool             // its last failover was
 	releasedAt      int64            // as a source, it released a mirror
+	releaseEndedAt  int64            // a release that waited for the lease took effect
 	takenOverAt     int64            // its partner failed over
 	takenPatterns   pattern.Selector // of the mirror that took over
 	promisedAt      [3]int64         // since when each other site has gated its new topics
@@ -221,7 +222,8 @@ func (m *model) acknowledged(r *record, offset int64) {
 	r.erasing.remove(r.site) // the site has copied the record since the deletion
 	m.world.say("%s", r)
 	if c := r.topic.copies[r.site.index]; c.role == roleFormer {
-		if m.world.cover(coverSplitBrain); m.sites[r.site.index].releasedAt > c.since {
+		m.world.cover(coverSplitBrain)
+		if h := m.sites[r.site.index]; max(h.releasedAt, h.releaseEndedAt) > c.since {
 			r.topic.lossyAt = m.world.now // the new writer never gets the record
 		}
 	} else if slices.ContainsFunc(m.world.sites, func(s *site) bool { return s != r.site && r.topic.copies[s.index].role == roleWriter }) {

@@ -19,7 +19,10 @@ const (
 
 // noteRelease hears of the releases that no operator has asked for, too.
 func (m *model) noteRelease(s *site, ev registration.Event) {
-	if released, ok := ev.(registration.MirrorReleased); ok && released.Mirror == pairMirror {
+	if _, ended := ev.(registration.ReleaseEnded); ended {
+		m.sites[s.index].releaseEndedAt = m.world.now
+	}
+	if released, ok := ev.(registration.MirrorReleased); ok && s.paired() && released.Mirror == pairMirror {
 		m.world.say("model: %s releases the mirror: %s", s.id, released.Reason)
 		m.sites[s.index].releasedAt = m.world.now
 		m.endPromises()

@@ -193,9 +193,7 @@ func (p *process) watchRegistration(a *registrationActor) {
 				p.published(e.Facts)
 			}
 		})
-		if p.site.paired() {
-			before(&a.spec.Observe, func(ev registration.Event) { w.ops.model.noteRelease(p.site, ev) })
-		}
+		before(&a.spec.Observe, func(ev registration.Event) { w.ops.model.noteRelease(p.site, ev) })
 		return
 	}
 	before(&a.spec.Perform, func(f registration.Effect) {
