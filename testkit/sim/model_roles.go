@@ -99,7 +99,8 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 				t.deleted = true // the writer that had kept the topic now follows one that has deleted it
 			}
 		}
-		c.adopts, c.altering, c.changing, c.tookOver, c.since, m.rolesChangedAt = false, false, false, false, m.world.now, m.world.now
+		c.adopts = c.adopts && r == roleAbsent // a change without a response stays undecided if its topic is deleted
+		c.altering, c.changing, c.tookOver, c.since, m.rolesChangedAt = false, false, false, m.world.now, m.world.now
 		if r == roleCopy && c.dropped && upstream != nil && t.copies[upstream.index].knewAt == 0 {
 			t.deletedAt = 0 // a second writer has kept the topic, and its records count now
 			if t.deleted && !t.copies[upstream.index].dropped {
