@@ -105,6 +105,11 @@ func TestSiteTakesNothingFromAThirdOneWhileItsPeerWritesAlone(t *testing.T) { //
 		if refusal := p.west.RefuseTakeover("third", "north", false) + p.west.RefuseTakeover("dr-failback", "east", true); refusal != "" {
 			t.Errorf("other topics, or those of east itself: %s", refusal)
 		}
+		p.after(0, func() { p.west.alone = true })
+		p.after(timeout, func() {})
+		if p.west.RefuseTakeover("third", "north", false) == "" {
+			t.Error("a site whose mirror has neither patterns nor topics assumes that the topics are not the pair's")
+		}
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
@@ -32,14 +33,15 @@ func (l *loop) noteWriter(peer core.ClusterID, entry orders.WitnessEntry) {
 }
 
 // RefuseTakeover says why this site must not take topics over by a mirror of a third site, or returns "". ofPair says
-// whether they are the pair's, which a site without its own mirror cannot tell. The service may be nil.
+// whether they are the pair's, which a site cannot tell before its own mirror is in use. The service may be nil.
 func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, ofPair bool) string {
 	if s == nil || !peerWriterBlocksTakeover {
 		return ""
 	}
 	var writer core.ClusterID
+	blank := !hasRecordOf(s.Mirror, s.Site.Newest())
 	s.locked(func() {
-		if t := s.term; t != nil && (ofPair || t.peerKey.Cluster == "") {
+		if t := s.term; t != nil && (ofPair || t.peerKey.Cluster == "" || blank && t.status.Source != t.peerKey.Cluster) {
 			writer = t.loneWriter
 		}
 	})
@@ -47,6 +49,16 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 		return ""
 	}
 	return s.refusalFor(writer, name)
+}
+
+// hasRecordOf reports whether a site has copied a topic for the pair, or knows the patterns of the other site.
+func hasRecordOf(pair core.MirrorName, img *image.Image) bool {
+	for _, t := range img.Mirrors {
+		if pair.Covers(t.Mirror) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Key.Mirror == pair })
 }
 
 func (s *Service) refusalFor(writer core.ClusterID, name core.MirrorName) string {
