@@ -27,16 +27,21 @@ func (t *term) keepMovingLeftovers() {
 		var status Status
 		var peerWrites bool
 		t.locked(func() { status, peerWrites = t.status, !t.peerAloneSince.IsZero() })
-		if !peerWrites || status.Source == "" || status.Source != status.Peer {
+		if !peerWrites || status.Peer == "" || status.Source == t.Site.ID() {
 			continue
 		}
 		if img := t.Site.Newest(); img != scanned {
 			scanned, found = img, findLeftovers(img, core.MirrorKey{Cluster: status.Peer, Mirror: t.Mirror})
 		}
-		if len(found.handedOver)+len(found.unopened) == 0 {
+		due := found
+		if status.Source == "" {
+			// The record of an older takeover of such a topic can be all that keeps this site from following. The mirror checks that.
+			due.unopened = nil
+		}
+		if len(due.handedOver)+len(due.unopened) == 0 {
 			continue
 		}
-		if _, err := t.moveLeftovers(found); err != nil {
+		if _, err := t.moveLeftovers(due); err != nil {
 			t.Log.Debug("leftover topics were not moved aside, which is retried", "mirror", string(t.Mirror), "error", err)
 		}
 	}
@@ -106,7 +111,7 @@ func (t *term) moveLeftovers(found leftovers) ([]mirror.TopicResult, error) {
 	ctx, cancel := t.env.WithTimeout(t.ctx, actTimeout)
 	defer cancel()
 	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.DescribeBriefly{})
-	if err != nil {
+	if err != nil || isIdle(own.Mirror) { // an idle mirror moves nothing
 		return nil, err
 	}
 	deleted, err := t.Admin.AskPeer.Deleted(ctx, own.Mirror.Config, slices.Concat(found.handedOver, found.unopened))

@@ -12,7 +12,7 @@ func TestSwitchoverDoesNotBringADeletedTopicBack(t *testing.T) { // C17
 			p.after(0, change)
 			return p.east.MoveLeftoversFirst(p.east.key())
 		}
-		if got := refusal(func() {}); got != "" {
+		if got := refusal(func() { p.east.described.Include = []string{".*"} }); got != "" {
 			t.Errorf("a topic that west only lacks is left to the failback: %s", got)
 		}
 		if got := refusal(func() { p.east.peerDeleted = [][16]byte{orders1} }); !strings.Contains(got, `cluster west has deleted topic "orders"`) {

@@ -118,6 +118,11 @@ func withoutStopped(topics map[string]admin.RejoinTopic, own []mirror.TopicDescr
 	return topics
 }
 
+// isIdle reports whether a mirror has neither patterns nor a topic that it copies.
+func isIdle(d mirror.Description) bool {
+	return len(d.Include) == 0 && !slices.ContainsFunc(d.Topics, func(t mirror.TopicDescription) bool { return t.Phase != mirror.Stopped })
+}
+
 func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time, delay time.Duration) error {
 	ctx, cancel := t.env.WithTimeout(t.ctx, rejoinTimeout)
 	defer cancel()
@@ -128,7 +133,7 @@ func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time, dela
 	if !own.Mirror.Exists {
 		return fmt.Errorf("it has no mirror %s: run clusterctl mirrors --pair", t.Mirror)
 	}
-	idle := len(own.Mirror.Include) == 0 && !slices.ContainsFunc(own.Mirror.Topics, func(t mirror.TopicDescription) bool { return t.Phase != mirror.Stopped })
+	idle := isIdle(own.Mirror)
 	if !idle && rejoinEndsTakeoverNews {
 		// Without the witness no beat ends this, and the site would follow again after it has taken the writes back.
 		t.locked(func() { t.peerTookOverEmpty = false })
