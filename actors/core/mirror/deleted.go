@@ -42,7 +42,8 @@ func (t *topic) unfetched() bool {
 }
 
 func (s *State) decideGone(now core.Now, t *topic, c ReportSourceTopicGone) outcome {
-	confirmed := (c.Deleted || !onlyConfirmedDeletions) && quietDeletions
+	// A topic that was never created here has no records for an operator to decide about.
+	confirmed := (c.Deleted || !t.Created && t.neverRegistered() || !onlyConfirmedDeletions) && quietDeletions
 	if !t.active() || t.phase() == Orphaned && !confirmed {
 		return outcome{}
 	}

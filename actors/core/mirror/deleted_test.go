@@ -37,6 +37,16 @@ func TestConfirmedDeletionIsNoFault(t *testing.T) {
 	}
 }
 
+func TestTopicThatVanishesBeforeItHasACopyIsNoFault(t *testing.T) {
+	d := newSite(t)
+	d.do(CreateMirror{Mirror: "m", SourceCluster: "src", Config: map[string]string{"bootstrap.servers": "x:1"}})
+	d.do(StartTopics{Topics: []StartTopic{startOf(TypeSync)}})
+	d.do(ReportSourceTopicGone{Topic: topicA})
+	if got := d.description(); len(got.Topics) != 0 {
+		t.Errorf("the operator is asked about a copy that does not exist: %+v", got.Topics)
+	}
+}
+
 func TestOnlyConfirmedDeletionsExpire(t *testing.T) {
 	for _, confirmed := range []bool{false, true} {
 		d := synced(t)
