@@ -155,6 +155,10 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 		if changed, err := r.configure(ctx, p, FailbackDone); changed || err != nil {
 			return false, err
 		}
+		if s := p.withOldEntry(); s != nil {
+			r.wait(fmt.Sprintf("cluster %s has yet to replace its old entry at the witness", s.cluster))
+			return false, nil
+		}
 		return false, r.movedAway
 	}
 	if len(p.topics)+len(r.selection.include)+len(r.leftovers) == 0 {

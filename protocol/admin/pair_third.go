@@ -88,6 +88,17 @@ func (p plan) movedAway(noOthers bool) error {
 	return nil
 }
 
+// withOldEntry returns a site whose new mirror has not written to the witness yet, or nil. Until it has, the other site may
+// take it for a writer, and refuse the switchover that movedAway advises.
+func (p plan) withOldEntry() *siteState {
+	for _, s := range []*siteState{p.home, p.away} {
+		if f := s.failover(); f.Witness && (f.Peer == "" || strings.Contains(f.Reason, OldEntryReason)) {
+			return s
+		}
+	}
+	return nil
+}
+
 func topicsArgument(names []string) string { return strings.Join(patternsOf(names), ",") }
 
 func patternsOf(names []string) []string {

@@ -125,7 +125,7 @@ func (l *loop) screen(b *observation) error {
 	if foreign, ok := errors.AsType[clash](b.stranger); ok {
 		return foreign
 	}
-	return fmt.Errorf("the witness has an entry of another cluster %s, or of this one before it lost its mirror, which is replaced once it has been unused for %s", l.Site.ID(), strangerQuiet)
+	return fmt.Errorf("the witness has an entry of another cluster %s, or of this one before it lost its mirror, which %s for %s", l.Site.ID(), admin.OldEntryReason, strangerQuiet)
 }
 
 func (l *loop) pairClash() clash {
