@@ -295,17 +295,24 @@ func TestCopyIsHiddenOnlyUntilTheSiteKnowsItsContact(t *testing.T) {
 func TestSiteWithoutItsWitnessAsksTheOtherBeforeItWritesAlone(t *testing.T) {
 	for _, test := range []struct {
 		name         string
-		peerEra      int64
+		topic        peerTopic
 		err          error
 		soon, always bool // the writes are refused
-	}{{"the other site has taken over", 1, nil, true, true}, {"it has not", 0, nil, false, false}, {"it is lost", 1, io.EOF, true, false}} {
+	}{
+		{"the other site has taken over", peerTopic{Phase: mirror.Stopped.String(), Era: 1}, nil, true, true},
+		{"it has not", peerTopic{Phase: mirror.Stopped.String()}, nil, false, false},
+		{"it has registered since the backup", peerTopic{Phase: mirror.Diverged.String(), RegistrationEpoch: 9}, nil, true, true},
+		{"it was released", peerTopic{Phase: mirror.Async.String()}, nil, false, false},
+		{"it is lost", peerTopic{}, io.EOF, true, false},
+	} {
 		run(t, func(t *testing.T, p *pair) {
 			p.east.stop()
 			p.after(0, func() {
 				p.east.contact, p.east.alone, p.east.selector = image.ContactUnknown, true, everything.Compile()
 			})
 			describe := func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
-				topic := messages.DescribeClusterMirrorsResponseTopic{TopicName: "orders", TopicId: orders1, Phase: mirror.Stopped.String(), Era: test.peerEra}
+				topic := test.topic
+				topic.TopicName, topic.TopicId = "orders", orders1
 				return &messages.DescribeClusterMirrorsResponse{Mirrors: []messages.DescribeClusterMirrorsResponseMirror{
 					{MirrorName: "dr", Topics: []messages.DescribeClusterMirrorsResponseTopic{topic}}}}, test.err
 			}

@@ -12,21 +12,30 @@ import (
 
 type peerTopic = messages.DescribeClusterMirrorsResponseTopic
 
-// laterTakeovers asks the other site which of the named topics it took over in a later era.
-func (s *Service) laterTakeovers(ctx context.Context, img *image.Image, config map[string]string, names map[string]bool) (taken []peerTopic, _ error) {
+// askAbout returns what the other site's mirror says of the named topics.
+func (s *Service) askAbout(ctx context.Context, config map[string]string, names map[string]bool) (topics []peerTopic, _ error) {
 	remote, err := s.Admin.DescribePeer(ctx, config)
 	if err != nil {
 		return nil, err
 	}
 	for _, m := range remote.Mirrors {
 		for _, theirs := range m.Topics {
-			era := max(img.Sync[theirs.TopicId].Era, img.Mirrors[theirs.TopicId].Era)
-			if m.MirrorName == string(s.Mirror) && names[theirs.TopicName] && theirs.Phase == mirror.Stopped.String() && theirs.Era > int64(era) {
-				taken = append(taken, theirs)
+			if m.MirrorName == string(s.Mirror) && names[theirs.TopicName] {
+				topics = append(topics, theirs)
 			}
 		}
 	}
-	return taken, nil
+	return topics, nil
+}
+
+// isLaterTakeover reports whether the other site took a topic over in an era that this one does not know.
+func isLaterTakeover(img *image.Image, theirs peerTopic) bool {
+	return theirs.Phase == mirror.Stopped.String() && theirs.Era > int64(max(img.Sync[theirs.TopicId].Era, img.Mirrors[theirs.TopicId].Era))
+}
+
+// forgotRegistration reports whether the other site has a registration that is newer than this site's journal.
+func (s *Service) forgotRegistration(theirs peerTopic) bool {
+	return theirs.RegistrationEpoch > int64(s.Site.Registrations().LastEpoch) && newerEpochShowsRestore
 }
 
 // forgotTakeover reports whether a site that starts as the lone writer was restored to a time before the other site took
@@ -37,8 +46,7 @@ func (l *loop) forgotTakeover(img *image.Image, m mirror.BeatBegun) bool {
 	}
 	return slices.ContainsFunc(l.askForTakeovers(img, m, l.loneTopics(img)), func(t peerTopic) bool {
 		// A failover alone proves no restore, because an operator can force one beside a lone writer.
-		forgotRegistration := t.RegistrationEpoch > int64(l.Site.Registrations().LastEpoch) && newerEpochShowsRestore
-		return t.Verb == mirror.VerbSwitchover.String() || forgotRegistration
+		return t.Verb == mirror.VerbSwitchover.String() || l.forgotRegistration(t)
 	})
 }
 
@@ -73,6 +81,6 @@ func (l *loop) askForTakeovers(img *image.Image, m mirror.BeatBegun, names map[s
 	}
 	ctx, cancel := l.env.WithTimeout(l.ctx, min(m.Timeout/4, storeTimeout))
 	defer cancel()
-	taken, _ := l.laterTakeovers(ctx, img, m.Config.Settings, names)
-	return taken
+	topics, _ := l.askAbout(ctx, m.Config.Settings, names)
+	return slices.DeleteFunc(topics, func(t peerTopic) bool { return !isLaterTakeover(img, t) })
 }

@@ -16,18 +16,18 @@ const askingPeerText = "runs without its witness, and is asking the other site w
 
 // askPeerInstead takes the place of the loop's comparison. It returns when the site may serve.
 func (t *term) askPeerInstead() {
-	for began, takenOver := t.env.Now(), ""; ; {
-		topic, err := t.findLaterTakeover()
+	for began, newer := t.env.Now(), ""; ; {
+		topic, err := t.findNewerAtPeer()
 		if err == nil {
-			takenOver = topic
+			newer = topic
 		}
-		if takenOver == "" && (err == nil || t.env.Since(began) >= t.currentTimeout()) {
+		if newer == "" && (err == nil || t.env.Since(began) >= t.currentTimeout()) {
 			break
 		}
-		if takenOver != "" {
+		if newer != "" {
 			t.locked(func() {
 				t.status.Reason = fmt.Sprintf("cluster %s runs without its witness and acknowledges nothing alone, because the other site has taken over "+
-					"topic %q since, as after a restore: run clusterctl mirrors --pair", t.Site.ID(), takenOver)
+					"or protected topic %q since, as after a restore: run clusterctl mirrors --pair", t.Site.ID(), newer)
 			})
 		}
 		if t.env.WaitFor(period(t.currentTimeout()), t.ctx.Done()) != shell.TimedOut {
@@ -39,8 +39,9 @@ func (t *term) askPeerInstead() {
 	shell.Signal(t.doubtChanged)
 }
 
-// findLaterTakeover names one of laterTakeovers, if the mirror has had a witness.
-func (t *term) findLaterTakeover() (topic string, _ error) {
+// findNewerAtPeer names a topic that this site would write alone although the other has a later state of it. It looks
+// only if the mirror has had a witness.
+func (t *term) findNewerAtPeer() (topic string, _ error) {
 	ctx, cancel := t.env.WithTimeout(t.ctx, storeTimeout)
 	defer cancel()
 	img := t.Site.Newest()
@@ -52,11 +53,14 @@ func (t *term) findLaterTakeover() (topic string, _ error) {
 	if err != nil || !own.Witnessed {
 		return "", err
 	}
-	taken, err := t.laterTakeovers(ctx, img, own.Config.Settings, lone)
-	if len(taken) == 0 {
-		return "", err
+	topics, err := t.askAbout(ctx, own.Config.Settings, lone)
+	for _, theirs := range topics {
+		// A standby that has registered since the backup has newer records, and may take over because of that.
+		if isLaterTakeover(img, theirs) || theirs.Phase != mirror.Stopped.String() && t.forgotRegistration(theirs) {
+			return theirs.TopicName, nil
+		}
 	}
-	return taken[0].TopicName, nil
+	return "", err
 }
 
 // waitsForPeer reports whether a process without a witness must wait for askPeerInstead. Nodes other than the controller
