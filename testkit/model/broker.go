@@ -150,7 +150,7 @@ func (w *world) perform(i int, id core.ReplicaID, f partition.Effect) {
 		w.ack(c, id, e.Base)
 	case partition.MirrorAnswered:
 		w.answered(c, id, e)
-	case partition.LowerOffsets, partition.CopyRestarted, partition.MarkerWritten, partition.TransactionsExported, partition.MirrorFenced, partition.PidResetWritten, partition.ProducersDescribed, partition.RecordsDeleted, partition.RefuseProduce, partition.WakeFetch, partition.CacheBatch, partition.DropCache, partition.DropCacheHead, partition.CleaningPrepared, partition.BatchesCleaned, partition.ArmTimer:
+	case partition.LowerOffsets, partition.AbortOrphans, partition.CopyRestarted, partition.MarkerWritten, partition.TransactionsExported, partition.MirrorFenced, partition.PidResetWritten, partition.ProducersDescribed, partition.RecordsDeleted, partition.RefuseProduce, partition.WakeFetch, partition.CacheBatch, partition.DropCache, partition.DropCacheHead, partition.CleaningPrepared, partition.BatchesCleaned, partition.ArmTimer:
 	default:
 		panic(fmt.Sprintf("model: %T", f))
 	}

@@ -118,6 +118,8 @@ func Apply(s *State, ev Event) {
 		s.beginTerm(e)
 	case SourceHeard:
 		s.heardHW, s.heardStart, s.heardForgotten = max(s.heardHW, e.HW), max(s.heardStart, e.LogStart), max(s.heardForgotten, e.Forgotten)
+	case OrphanCheckScheduled:
+		s.orphanCheck = e.Check
 	case LoweringChanged:
 		s.lowering = e.To
 	case Troubled:

@@ -243,6 +243,7 @@ func (d *decision) tick() {
 	if s.lowering == loweringFailed {
 		d.lowerOffsets()
 	}
+	d.checkOrphans()
 	if s.seat != seatFollower || s.leader == core.NoReplica {
 		return
 	}

@@ -8,6 +8,7 @@ const (
 	fenceOutlivesPurge             = true // X30: a copy that starts after a purge must know the latest producers
 	beginOutlivesPurge             = true // X2: also if the log was purged up to that transaction
 	orphanMarkerSparesLaterBatches = true // X25: the abort of a transaction whose marker was lost does not hit the next one
+	leaderLooksForOrphans          = true // X25: a marker can be lost without an unclean election, and so can the request to abort
 	ownTransactionIsNoOrphan       = true // X25: the abort is meant for an inherited transaction of the same producer
 	markerRepeatsByNumber          = true // X4: the marker of an earlier transaction does not stand for one that carries offsets
 	notesFollowTheLog              = true // X8: a truncated marker no longer decides its transaction

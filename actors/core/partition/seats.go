@@ -35,6 +35,7 @@ func (d *decision) lead(c Lead) {
 		if role != c.Role || moved || returned {
 			d.wakeAll()
 			d.checkGroupOffsets(c)
+			d.watchOpenTransactions()
 		}
 		if newMirror {
 			d.restateNotes()
@@ -52,6 +53,7 @@ func (d *decision) lead(c Lead) {
 	d.emit(LeaderEpochBegan{Epoch: c.Epoch, Start: s.leo})
 	d.emit(Led{Lead: c})
 	d.checkGroupOffsets(c)
+	d.watchOpenTransactions()
 	d.tell(highwater.LeaderStarted{
 		Epoch: c.Epoch, EpochStart: s.leo, LEO: s.leo, HW: s.hw, Mode: highwaterMode(c.Role),
 		Self: s.self, Replicas: c.Replicas,

@@ -110,6 +110,8 @@ type soft struct {
 	cleaning   cleaning
 	lowering   lowering
 
+	orphanCheck orphanCheck
+
 	// As leader.
 	term      core.MirrorTerm
 	current   bool // this leader adopted the source epoch itself, in this session (R3)

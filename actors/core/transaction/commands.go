@@ -108,7 +108,7 @@ type AbortOpen struct {
 	IfUnprotected []int64
 	Index         int32 // the partition of Topic that Producers and IfUnprotected are from
 	Topics        TopicClasses
-	// AfterLoss are the open transactions of a partition that has lost the records from End on. The control plane aborts
+	// AfterLoss are the open transactions of a partition that ends at End, and may have lost records. The control plane aborts
 	// those that no coordinator would end, because their markers may be among the lost records (X25).
 	AfterLoss []partition.OpenTxn
 	End       core.Offset

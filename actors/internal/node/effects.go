@@ -26,6 +26,11 @@ func (r *Replica) performPartition(f partition.Effect) {
 		r.requestRead(e)
 	case partition.QuarantineRange:
 		r.node.io.Post(func() { r.quarantine(e) })
+	case partition.AbortOrphans:
+		// A marker would take an offset that the standby has, and a restored site could not rejoin without consent.
+		if img := r.node.Image(); img.Contact.RulesOutTakeover() || !orders.MayHoldChanges(img) {
+			r.abortOrphans(e)
+		}
 	case partition.LowerOffsets:
 		r.node.io.Post(func() { r.lowerOffsets(e) })
 	case partition.PublishView:

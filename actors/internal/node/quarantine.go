@@ -37,8 +37,12 @@ func (r *Replica) lowerOffsets(e partition.LowerOffsets) {
 	r.partition.Tell(partition.OffsetsLowered{Epoch: e.Epoch, Failed: err != nil})
 	// The transactions of a topic that is being taken over have no coordinator yet.
 	if v := r.view.Load(); err == nil && len(v.Txns.Open) > 0 && v.Role == partition.Writable {
-		r.node.control.AbortOpen(transaction.AbortOpen{Topic: r.id.Topic, Index: r.id.Index, AfterLoss: v.Txns.Open, End: e.End})
+		r.abortOrphans(partition.AbortOrphans{Open: v.Txns.Open, End: e.End})
 	}
+}
+
+func (r *Replica) abortOrphans(e partition.AbortOrphans) {
+	r.node.control.AbortOpen(transaction.AbortOpen{Topic: r.id.Topic, Index: r.id.Index, AfterLoss: e.Open, End: e.End})
 }
 
 func (r *Replica) saveRange(e partition.QuarantineRange) error {
