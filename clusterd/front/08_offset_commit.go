@@ -42,6 +42,10 @@ func (f *Front) offsetCommit(r *kmsg.OffsetCommitRequest, from Client, slot *Slo
 				at.ErrorCode = int16(code)
 				continue
 			}
+			if f.control.Witness.RefusesCommit(img, topic.ID) {
+				at.ErrorCode = int16(perr.CoordinatorLoadInProgress)
+				continue
+			}
 			o := group.OffsetToCommit{Topic: topic.Name, TopicID: topic.ID, Partition: rp.Partition,
 				Offset: core.Offset(rp.Offset), LeaderEpoch: core.NoEpoch, Metadata: handler.Value(rp.Metadata)}
 			if r.Version >= 6 {

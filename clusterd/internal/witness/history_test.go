@@ -163,8 +163,8 @@ func TestSourceRestoredToAReleaseAcknowledgesNothing(t *testing.T) {
 			p.after(time.Millisecond, func() {})
 			img := p.east.Newest()
 			p.after(0, func() { img.Contact = p.east.contact })
-			if why := p.east.Withholds(img, orders1); (why != "") != restored {
-				t.Errorf("restored: %v; a write gets %q", restored, why)
+			if why := p.east.Withholds(img, orders1); (why != "") != restored || p.east.RefusesCommit(img, orders1) != restored {
+				t.Errorf("restored: %v; a write gets %q, and a commit is refused: %v", restored, why, p.east.RefusesCommit(img, orders1))
 			}
 		})
 	}

@@ -19,6 +19,12 @@ func (s *Service) Withholds(img *image.Image, topic core.TopicID) string {
 	return ""
 }
 
+// RefusesCommit reports whether this process takes no offset commits for a topic for now. No gate holds a commit back,
+// and the standby of a restored site does not read it. The service may be nil.
+func (s *Service) RefusesCommit(img *image.Image, topic core.TopicID) bool {
+	return s.mayRunOnBackup(img) && (s.mayHaveMoved(img, topic) || s.gates(img, topic)) && restoredSiteRefusesCommits
+}
+
 // HoldsChange is Withholds for the response to an admin change of a topic. The empty name stands for a change of
 // offsets, ACLs, users or quotas, which a takeover by the other site would undo too.
 func (s *Service) HoldsChange(img *image.Image, topic string) bool {
