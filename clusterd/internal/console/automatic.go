@@ -133,7 +133,7 @@ func (a *assessment) advice(f *finding) []step {
 		return []step{pairExcluded, deleteExcluded}
 	case slices.Contains([]*condition{stopped, twoWriters, stoppedAtPeer, splitBrain, failedOver, switchedOver}, f.condition):
 		if own := m.Patterns.Compile(); slices.ContainsFunc(f.topics, func(t *topic) bool {
-			return own.Excludes(t.name) || a.excludedAt(t.inbound.source, t)
+			return own.Excludes(t.name) || a.excludedBy(t.inbound.source, t.inbound.mirror, t)
 		}) {
 			return []step{pairExcluded}
 		}
@@ -202,14 +202,13 @@ func mayHaveShrunk(t *topic) bool {
 	return d != nil && len(d.Partitions) > 1 && d.Partitions[0].ErrorMessage == "" && d.Partitions[len(d.Partitions)-1].ErrorMessage != ""
 }
 
-// excludedBy reports whether the named mirror of another site leaves a topic out.
+// excludedBy reports whether the named mirror of another site leaves a topic out. The way back has the name of the way
+// there, or that of its failback mirror.
 func (a *assessment) excludedBy(site, name string, t *topic) bool {
-	return a.image.PatternsOf(core.MirrorKey{Cluster: core.ClusterID(site), Mirror: core.MirrorName(name)}).Selector.Excludes(t.name)
-}
-
-// excludedAt reports whether any mirror of another site leaves a topic out. The way back can have another name than the way there.
-func (a *assessment) excludedAt(site string, t *topic) bool {
-	return slices.ContainsFunc(a.image.Patterns, func(p image.MirrorPatterns) bool { return string(p.Key.Cluster) == site && p.Selector.Excludes(t.name) })
+	named := core.MirrorName(name)
+	return slices.ContainsFunc(a.image.Patterns, func(p image.MirrorPatterns) bool {
+		return string(p.Key.Cluster) == site && (named.Covers(p.Key.Mirror) || p.Key.Mirror.Covers(named)) && p.Selector.Excludes(t.name)
+	})
 }
 
 // needsConsent reports whether the old source may have acknowledged records that are not here, and so does not rejoin.
