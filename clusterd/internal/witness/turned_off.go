@@ -12,7 +12,7 @@ import (
 // A site that starts without its witness may have been restored to a time when it wrote alone, so it asks the other site
 // first. It serves if that does not respond, because turning the witness off is the way out when both are lost (V21).
 
-const askingPeerText = "runs without its witness, and is asking the other site whether that has taken over"
+const askingPeerText = "runs without its witness, and is asking the other site for a newer state of its topics"
 
 // askPeerInstead takes the place of the loop's comparison. It returns when the site may serve.
 func (t *term) askPeerInstead() {
@@ -26,8 +26,8 @@ func (t *term) askPeerInstead() {
 		}
 		if newer != "" {
 			t.locked(func() {
-				t.status.Reason = fmt.Sprintf("cluster %s runs without its witness and acknowledges nothing alone, because the other site has taken over "+
-					"or protected topic %q since, as after a restore: run clusterctl mirrors --pair", t.Site.ID(), newer)
+				t.status.Reason = fmt.Sprintf("cluster %s runs without its witness and acknowledges nothing alone, because the other site has a newer "+
+					"state of topic %q, as after a restore of this site: run clusterctl mirrors --pair", t.Site.ID(), newer)
 			})
 		}
 		if t.env.WaitFor(period(t.currentTimeout()), t.ctx.Done()) != shell.TimedOut {
