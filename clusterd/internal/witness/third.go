@@ -38,14 +38,16 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 	if s == nil || !peerWriterBlocksTakeover {
 		return ""
 	}
-	var writer core.ClusterID
-	blank := !hasRecordOf(s.Mirror, s.Site.Newest())
+	var writer, peer, followed core.ClusterID
 	s.locked(func() {
-		if t := s.term; t != nil && (ofPair || t.peerKey.Cluster == "" || blank && t.status.Source != t.peerKey.Cluster) {
-			writer = t.loneWriter
+		if t := s.term; t != nil {
+			writer, peer, followed = t.loneWriter, t.peerKey.Cluster, t.status.Source
 		}
 	})
 	if writer == "" || writer == source {
+		return ""
+	}
+	if !ofPair && peer != "" && (followed == peer || hasRecordOf(s.Mirror, s.Site.Newest())) {
 		return ""
 	}
 	return s.refusalFor(writer, name)
