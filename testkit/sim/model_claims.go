@@ -126,7 +126,10 @@ func (m *model) checkCopy(s, source *site, t *modelTopic, claim describedTopic, 
 		until = m.world.now - age - age/100 - 5*ms // the clock of the source drifts
 	}
 	// Until a restored node has opened its disk, its site cannot tell it from one that is down with all its records.
-	starting := slices.ContainsFunc(s.machines, func(node *machine) bool { return node.alive() == nil || !node.alive().ready })
+	starting := slices.ContainsFunc(s.machines, func(node *machine) bool {
+		p := node.alive()
+		return p == nil || !p.ready || p.readyAt > asked
+	})
 	if m.missedRollback(s, until) || starting && m.cannotKnow(m.sites[s.index].damagedAt, until) {
 		return
 	}

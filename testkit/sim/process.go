@@ -32,6 +32,7 @@ type process struct {
 	daemon  *daemon.Daemon
 	cluster *shipped.Cluster
 	ready   bool
+	readyAt int64
 	began   int64
 
 	boxes    []*mailbox
@@ -97,7 +98,7 @@ func (p *process) start() (err error) {
 	if p.daemon, err = daemon.Host(c, h); err != nil {
 		return err
 	}
-	p.cluster, p.ready = p.daemon.Cluster(), true
+	p.cluster, p.ready, p.readyAt = p.daemon.Cluster(), true, p.world.now
 	for _, b := range p.brokers {
 		if b.home == p {
 			b.running, b.disk.wiped = true, false // the controller has recorded which brokers are LOSSY
