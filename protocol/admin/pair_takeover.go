@@ -18,14 +18,23 @@ import (
 func (r *pairRun) askAboutDivergedCopies(p plan, conflicts []plannedTopic) error {
 	var asked tailList
 	for _, t := range conflicts {
-		if t.home.Holds != standing.HoldsCopy || t.away.Holds != standing.HoldsCopy || t.away.record.Phase != phaseDiverged {
+		if t.home.Holds != standing.HoldsCopy || t.away.Holds != standing.HoldsCopy {
 			continue
 		}
 		var tails []Tail
-		for _, copied := range t.away.record.Partitions {
-			if 0 <= copied.DivergedAt && copied.DivergedAt < copied.DestinationOffset {
-				tails = append(tails, Tail{Cluster: p.away.cluster, Topic: t.name, Partition: copied.PartitionIndex, From: copied.DivergedAt, To: copied.DestinationOffset, Contested: true})
+		for i, copied := range t.away.record.Partitions {
+			from := int64(-1)
+			if t.away.record.Phase == phaseDiverged && copied.DivergedAt >= 0 {
+				from = copied.DivergedAt
+			} else if ours := t.home.record.Partitions; t.home.id == t.away.id && i < len(ours) {
+				from = ours[i].DestinationOffset // a shorter copy shows no divergence
 			}
+			if 0 <= from && from < copied.DestinationOffset {
+				tails = append(tails, Tail{Cluster: p.away.cluster, Topic: t.name, Partition: copied.PartitionIndex, From: from, To: copied.DestinationOffset, Contested: true})
+			}
+		}
+		if len(tails) == 0 && t.away.record.Phase != phaseDiverged {
+			continue
 		}
 		r.consent(plan{topics: []plannedTopic{t}}, r.AcceptSource && !r.consented)
 		asked.add(&r.mover, p, t, tails)

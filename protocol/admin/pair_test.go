@@ -179,15 +179,21 @@ func TestConsentBeforeATakeoverCoversOnlyWhatWasListed(t *testing.T) {
 }
 
 func TestTakeoverBetweenTwoCopiesListsTheDivergedRecordsFirst(t *testing.T) {
-	diverged := ordersIn(phaseDiverged, "")
-	diverged[0].Partitions = []messages.DescribeClusterMirrorsResponsePartition{{DivergedAt: 5, DestinationOffset: 9}}
-	east := testSite{orders: true, mirror: &describedMirror{Topics: ordersIn("ASYNC", "")}}.state("east", "west")
-	west := testSite{orders: true, mirror: &describedMirror{Topics: diverged}}.state("west", "east")
-	p := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}
-	err := new(pairRun).askAboutDivergedCopies(p, p.topics)
-	want := Tail{Cluster: "west", Topic: "orders", From: 5, To: 9, Contested: true}
-	if list, asks := errors.AsType[*AcceptanceNeeded](err); !asks || len(list.Tails) != 1 || list.Tails[0] != want {
-		t.Errorf("got %#v, want the list %+v", err, want)
+	for _, test := range []struct {
+		phase               string
+		divergedAt, homeEnd int64
+	}{{phaseDiverged, 5, 7}, {"ASYNC", -1, 5}} {
+		home, away := ordersIn("ASYNC", ""), ordersIn(test.phase, "")
+		home[0].Partitions = []describedPartition{{DivergedAt: -1, DestinationOffset: test.homeEnd}}
+		away[0].Partitions = []describedPartition{{DivergedAt: test.divergedAt, DestinationOffset: 9}}
+		east := testSite{orders: true, mirror: &describedMirror{Topics: home}}.state("east", "west")
+		west := testSite{orders: true, mirror: &describedMirror{Topics: away}}.state("west", "east")
+		p := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}
+		err := new(pairRun).askAboutDivergedCopies(p, p.topics)
+		want := Tail{Cluster: "west", Topic: "orders", From: 5, To: 9, Contested: true}
+		if list, asks := errors.AsType[*AcceptanceNeeded](err); !asks || len(list.Tails) != 1 || list.Tails[0] != want {
+			t.Errorf("%s: got %#v, want the list %+v", test.phase, err, want)
+		}
 	}
 }
 
