@@ -443,7 +443,9 @@ type FetchMirrorMetadataResponseOffset struct {
 	Revision int64
 	// A transaction committed it.
 	Transactional bool
-	Metadata      string
+	// The partition's leader epoch when the source sent the offset; 0 if it is not stated.
+	SourceEpoch int32
+	Metadata    string
 }
 
 // Default sets every field to its default.
@@ -470,6 +472,9 @@ func (m *FetchMirrorMetadataResponseOffset) appendTo(b []byte, version int16, fl
 		if m.Transactional {
 			tags++
 		}
+		if m.SourceEpoch != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Revision != 0 {
 			b = wire.AppendTag(b, 10450, func(b []byte) []byte {
@@ -480,6 +485,12 @@ func (m *FetchMirrorMetadataResponseOffset) appendTo(b []byte, version int16, fl
 		if m.Transactional {
 			b = wire.AppendTag(b, 10451, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.Transactional)
+				return b
+			})
+		}
+		if m.SourceEpoch != 0 {
+			b = wire.AppendTag(b, 10452, func(b []byte) []byte {
+				b = wire.AppendInt32(b, m.SourceEpoch)
 				return b
 			})
 		}
@@ -505,6 +516,11 @@ func (m *FetchMirrorMetadataResponseOffset) readFrom(r *wire.Reader, version int
 			case tag == 10451:
 				func(r *wire.Reader) {
 					m.Transactional = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 10452:
+				func(r *wire.Reader) {
+					m.SourceEpoch = r.Int32()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -155,9 +155,10 @@ func addGroup(resp *feedResponse, img *image.Image, asker access.Asker, g group.
 			out.Topics = append(out.Topics, messages.FetchMirrorMetadataResponseGroupTopic{Name: o.Topic})
 		}
 		last := &out.Topics[len(out.Topics)-1]
+		p, _ := img.Partition(core.PartitionID{Topic: img.Names[o.Topic], Index: o.Partition})
 		last.Offsets = append(last.Offsets, messages.FetchMirrorMetadataResponseOffset{
 			Partition: o.Partition, Offset: int64(o.Offset), LeaderEpoch: int32(o.LeaderEpoch), Metadata: o.Metadata,
-			Revision: g.Versions[i].Revision, Transactional: g.Versions[i].Transactional})
+			Revision: g.Versions[i].Revision, Transactional: g.Versions[i].Transactional, SourceEpoch: int32(p.LeaderEpoch)})
 	}
 	resp.Groups = append(resp.Groups, out)
 }

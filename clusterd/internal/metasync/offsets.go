@@ -232,7 +232,7 @@ func (r *runner) translate(name string, source sourceGroup, cmd group.MirrorOffs
 		// Only the group of a SYNC topic is made to wait for the final copy.
 		o.OffsetVersion, o.Async = c.version, t.Desired != mirror.TypeSync && t.Phase != mirror.Stopping
 		view, led := r.leaderView(core.PartitionID{Topic: t.Topic, Index: at.partition})
-		if !led || t.uncompared || !t.aligned(at.partition, view) {
+		if !led || t.uncompared || !t.aligned(at.partition, view) || c.countsOtherRecords(view) {
 			o.Deferred, reason = true, copyNotReady
 		} else if o.Offset, o.LeaderEpoch = fitToCopy(c, view); o.Offset < c.offset {
 			o.KeepUpTo, reason = min(c.offset, view.LEO), cmp.Or(reason, copyBehind)
@@ -252,6 +252,12 @@ func (t *mirroredTopic) aligned(index int32, view partition.View) bool {
 	mirrored := t.Step > mirror.StepFence && index >= 0 && int(index) < len(t.Partitions) && t.Partitions[index].LastMirroredEpoch <= view.Adopted
 	// A restore can bring back a log from before the rejoin, whose epochs then prove nothing.
 	return t.Verb == mirror.VerbSwitchover || (view.Mirroring || mirrored) && !t.PartitionAwaitsRejoin(index, view)
+}
+
+// countsOtherRecords reports whether the writes have moved since the copy was last compared with the source. The source may
+// have replaced the end of its log with that of another writer, and its offsets can arrive before the copy finds that out.
+func (c commit) countsOtherRecords(view partition.View) bool {
+	return partition.MovedBetween(view.Adopted, c.sourceEpoch) && offsetsAwaitMovedSource
 }
 
 // fitToCopy limits an offset to the end of the copy. After a failover new records take the offsets beyond that end,

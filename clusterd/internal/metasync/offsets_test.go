@@ -37,6 +37,17 @@ func TestFormerSourceTakesNoOffsetsBeforeItsTailIsCut(t *testing.T) {
 	}
 }
 
+func TestOffsetsWaitUntilTheCopyHasFollowedAMoveOfItsSource(t *testing.T) { // D22
+	for _, c := range []struct {
+		adopted, source core.LeaderEpoch
+		waits           bool
+	}{{3, 4, false}, {3, 1034, true}, {1034, 1035, false}, {1034, 0, false}} {
+		if got := (commit{sourceEpoch: c.source}).countsOtherRecords(partition.View{Adopted: c.adopted}); got != c.waits {
+			t.Errorf("%+v: the offset waits: %v", c, got)
+		}
+	}
+}
+
 func TestSourceThatHandsOverOutranksTheOffsetsInOtherLogs(t *testing.T) { // X16
 	r := newRunner(newFeedSource(t).Service, west.Mirror)
 	r.last, r.source.topics["orders"] = &update{}, sourceTopic{id: core.TopicID{1}}

@@ -174,7 +174,7 @@ func (r *reader) readFeed(ctx context.Context, q query, u *update) error {
 		for _, t := range g.Topics {
 			for _, o := range t.Offsets {
 				source.offsets[topicPartition{t.Name, o.Partition}] = commit{core.Offset(o.Offset), core.LeaderEpoch(o.LeaderEpoch), o.Metadata,
-					group.OffsetVersion{Revision: o.Revision, Transactional: o.Transactional}}
+					group.OffsetVersion{Revision: o.Revision, Transactional: o.Transactional}, core.LeaderEpoch(o.SourceEpoch)}
 			}
 		}
 		u.groups[g.GroupId] = source

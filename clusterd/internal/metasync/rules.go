@@ -13,6 +13,7 @@ const (
 	resolveBeforeOpening         = true // X10, X12: the coordinators take over the source's transactions
 
 	limitOffsetsToCopy             = true // D22: a copied offset never points beyond the end of the copy
+	offsetsAwaitMovedSource        = true // D22: a group would skip the records that only the source's former log had
 	copyBeforeOpening              = true // D22: a topic becomes writable only after its final metadata is stored
 	followBrokerDefaults           = true // D22: settings that delete or refuse data follow the source even where it inherits them
 	noCleanupOnStaleSettings       = true // D22: retention and compaction wait for settings that the source has confirmed

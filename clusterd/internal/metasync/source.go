@@ -36,6 +36,8 @@ type commit struct {
 	epoch    core.LeaderEpoch
 	metadata string
 	version  group.OffsetVersion
+
+	sourceEpoch core.LeaderEpoch // of the source's log, whose records the offset counts
 }
 
 type sourceGroup struct {
