@@ -44,6 +44,10 @@ func (c *Plane) warnOfMirror(name core.MirrorName, ev mirror.Event) {
 		warn("partition FAILED and is no longer mirrored; its data is kept", e.Topic, e.Text,
 			"fix the cause and run --recover, or make this copy writable with --stop", "partition", int(e.Partition))
 	case mirror.TopicOrphaned:
+		if _, copied := c.Newest().Topic(e.Topic); e.DeletedMs != 0 && !copied {
+			c.system.Logger.Info("topic was deleted at the source before it had a copy here", "mirror", string(name), "topic", c.topicName(e.Topic))
+			return
+		}
 		if e.DeletedMs != 0 {
 			c.system.Logger.Info("topic was deleted at the source; the local copy is kept", "mirror", string(name), "topic", c.topicName(e.Topic))
 			return
