@@ -55,8 +55,8 @@ func (s *State) decideConfigure(now core.Now, c ConfigureMirror) (out outcome) {
 // configure replaces the mirror's settings, and passes them on to the fetchers.
 func (s *State) configure(config map[string]string, filtersEditedMs int64) (out outcome) {
 	out.Events = append(out.Events, MirrorConfigured{Config: settingRecords(config)})
-	next := &State{name: s.name, source: s.source, config: config, patterns: s.patterns}
-	next.defaults = s.defaults
+	next := *s // the fetchers' orders depend on much more than the settings
+	next.config = config
 	if next.patterns.FiltersEditedMs = filtersEditedMs; filtersEditedMs != s.patterns.FiltersEditedMs {
 		out.Events = append(out.Events, PatternStateChanged{State: next.patterns})
 	}

@@ -102,6 +102,9 @@ func TestPatternsEndAtTheSourceOnlyWhenItKnowsOfTheFailover(t *testing.T) { // V
 	if told(d.do(StopTopics{Verb: VerbFailover, Consent: automatic("1")})) || told(d.tick(5*tickNs)) {
 		t.Error("the patterns end before the source has responded")
 	}
+	if told(d.do(ConfigureMirror{Config: map[string]string{"bootstrap.servers": "other:9092"}})) {
+		t.Error("a change of the mirror's settings ends the patterns")
+	}
 	if d.superseded(); !told(d.tick(tickNs)) {
 		t.Error("the patterns do not end")
 	}
