@@ -70,8 +70,11 @@ func (d *decision) appendMirrored(c AppendMirrored) {
 		d.report()
 		d.publish()
 		d.wake()
-	} else if c.SourceHW > s.trackedHW() {
+	} else if tracked := s.trackedHW(); c.SourceHW > tracked {
 		d.emit(SourceHeard{HW: c.SourceHW, LogStart: core.Unknown})
+		if tracked == core.Unknown {
+			d.publish() // the mirrors of an idle copy wait to learn that it has caught up (R11)
+		}
 	}
 	if c.SourceLogStart > s.heardStart || c.SourceForgotten > s.heardForgotten {
 		d.emit(SourceHeard{HW: core.Unknown, LogStart: c.SourceLogStart, Forgotten: c.SourceForgotten})

@@ -59,6 +59,18 @@ func TestCopyKnowsThatItIsIncomplete(t *testing.T) { // R11
 	}
 }
 
+func TestIdleCopyPublishesThatItHasCaughtUp(t *testing.T) { // R11
+	b := mirrored(t, 7, 7, 7).after(LogTruncated{From: 3, To: 2}).do(Lead{Epoch: 101, Role: Mirroring, Session: 1, Replicas: []core.ReplicaID{1}})
+	b.do(AdoptSource{Session: 1, SourceEpoch: 7, EndEpoch: 7, EndOffset: 2, Stated: true, LastUnclean: core.NoEpoch})
+	if !Describe(b.s).Refills() {
+		t.Fatal("the copy has caught up before its source has responded")
+	}
+	b.do(AppendMirrored{Session: 1, SourceEpoch: 7, SourceHW: 2})
+	if published, ok := effect[PublishView](b); !ok || published.View.Refills() {
+		t.Errorf("published %v: %+v", ok, published.View)
+	}
+}
+
 func TestCopyRefillsUntilItHasCaughtUp(t *testing.T) { // R11
 	for name, c := range map[string]struct {
 		view View
