@@ -138,7 +138,8 @@ func withSuccessors(rows []targetRow) []targetRow {
 	}
 	rows = slices.DeleteFunc(rows, func(r targetRow) bool { return r.tookOver })
 	for i, r := range rows {
-		if successor := newest[r.id]; successor.era > r.era && successor.Source == r.Source && r.Successor == "" {
+		// A site that holds a copy has given its own takeover up, whichever of its mirrors remembers that.
+		if successor := newest[r.id]; successor.era > r.era && successor.Source == r.Source && successor.Cluster != r.Cluster && r.Successor == "" {
 			rows[i].Successor, rows[i].Class = successor.Cluster, "UNARMED"
 		}
 	}
