@@ -67,7 +67,7 @@ func unusedMirrorName(a, b *siteState) string {
 	taken := func(s *siteState) bool {
 		return slices.ContainsFunc(s.Mirrors, func(m describedMirror) bool { return m.MirrorName == defaultMirror })
 	}
-	if (taken(a) || taken(b)) && len(a.ids) > 0 && len(b.ids) > 0 {
+	if taken(a) && len(b.ids) > 0 || taken(b) && len(a.ids) > 0 {
 		return mirrorBetween(a.cluster, b.cluster)
 	}
 	return defaultMirror
