@@ -22,7 +22,8 @@ import (
 // listener open. Times are the site's monotonic nanoseconds, and zero means never.
 type gateWatch struct {
 	*term
-	scanned bool
+	hadMirror bool // the timeout has been read from the site's own mirror
+	scanned   bool
 	// waitingSince is when producers began to depend on the mirror, and heard when it last reported.
 	waitingSince, heard int64
 	refusingSince       int64 // a gate has been under its minimum ISR, or full, since then
@@ -51,7 +52,7 @@ type gateScan struct {
 func (t *term) watchGates() {
 	w := gateWatch{term: t, began: t.env.Now()}
 	for {
-		timeout := t.gateTimeout()
+		timeout := w.gateTimeout()
 		w.check(timeout)
 		if t.env.WaitFor(period(timeout)/2, t.ctx.Done(), t.doubtChanged) == 0 {
 			return
@@ -61,14 +62,16 @@ func (t *term) watchGates() {
 
 // gateTimeout asks the mirror until the witness has responded. With the default instead of a shorter setting, a site that
 // starts in isolation would keep its service listener open after the other has taken over.
-func (t *term) gateTimeout() time.Duration {
+func (w *gateWatch) gateTimeout() time.Duration {
 	var answered bool
-	if t.locked(func() { answered = t.latency != 0 || t.adoptedTimeout }); !answered {
-		if timeout, _, err := t.readMirror(t.ctx); err == nil {
-			t.locked(func() { t.timeout = timeout })
+	if w.locked(func() { answered = w.latency != 0 || w.adoptedTimeout }); !answered {
+		// The standby keeps its timeout if this site's own mirror is deleted.
+		if timeout, peer, err := w.readMirror(w.ctx); err == nil && (peer != "" || !w.hadMirror) {
+			w.hadMirror = peer != ""
+			w.locked(func() { w.timeout = timeout })
 		}
 	}
-	return t.currentTimeout()
+	return w.currentTimeout()
 }
 
 // adoptStandbysTimeout serves a source whose own mirror was deleted. It writes no beats, and its standby may still take over.
