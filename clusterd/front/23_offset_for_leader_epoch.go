@@ -32,8 +32,9 @@ func (f *Front) offsetForLeaderEpoch(r *kmsg.OffsetForLeaderEpochRequest, from C
 				if code = notHere; code == perr.None {
 					code = fenceEpoch(view, rp.CurrentLeaderEpoch)
 				}
+				// The copy of a deleted topic fetches nothing more, so its end is final.
 				if code == perr.None && successorMayExtend(view, core.LeaderEpoch(rp.LeaderEpoch)) &&
-					(replica.MayBeDeposed() && deposedLeaderEndsNoEpoch || view.Refills()) {
+					(replica.MayBeDeposed() && deposedLeaderEndsNoEpoch || view.Refills() && !img.Mirrors[topic.ID].Deleted) {
 					code = perr.NotLeaderOrFollower
 				}
 				if code == perr.None {

@@ -72,6 +72,9 @@ func (d *decision) appendMirrored(c AppendMirrored) {
 		d.wake()
 	} else if tracked := s.trackedHW(); c.SourceHW > tracked {
 		d.emit(SourceHeard{HW: c.SourceHW, LogStart: core.Unknown})
+		if s.sourceHW == core.Unknown && s.leo < s.truncatedFrom {
+			d.emit(SourceHighWatermarkTracked{HW: c.SourceHW}) // the source may be gone after a restart
+		}
 		if tracked == core.Unknown {
 			d.publish() // the mirrors of an idle copy wait to learn that it has caught up (R11)
 		}

@@ -69,6 +69,9 @@ func TestIdleCopyPublishesThatItHasCaughtUp(t *testing.T) { // R11
 	if published, ok := effect[PublishView](b); !ok || published.View.Refills() {
 		t.Errorf("published %v: %+v", ok, published.View)
 	}
+	if Describe(b.restarted().do(Lead{Epoch: 102, Role: Mirroring, Session: 1, Replicas: []core.ReplicaID{1}}).s).Refills() {
+		t.Error("a restart forgets that the copy has caught up")
+	}
 }
 
 func TestCopyRefillsUntilItHasCaughtUp(t *testing.T) { // R11
