@@ -23,6 +23,12 @@ func MayHoldChanges(img *image.Image) bool {
 	return holdAdminResponses && slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Witnessed && !p.Released })
 }
 
+// MayAbortOrphans is false while the standby may have taken over. A marker would take an offset that the standby has,
+// and a restored site could then not rejoin without consent (X25).
+func MayAbortOrphans(img *image.Image) bool {
+	return img.Contact.RulesOutTakeover() || !MayHoldChanges(img) || !orphansWaitForContact
+}
+
 // IsWitnessedFailback reports whether a mirror is the failback mirror of a pair with a witness. flagged is the mirror that
 // the witness flags of this process name, if any. The registered patterns cover a restart without them.
 func IsWitnessedFailback(img *image.Image, flagged core.MirrorName, key core.MirrorKey) bool {

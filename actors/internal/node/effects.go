@@ -27,8 +27,7 @@ func (r *Replica) performPartition(f partition.Effect) {
 	case partition.QuarantineRange:
 		r.node.io.Post(func() { r.quarantine(e) })
 	case partition.AbortOrphans:
-		// A marker would take an offset that the standby has, and a restored site could not rejoin without consent.
-		if img := r.node.Image(); img.Contact.RulesOutTakeover() || !orders.MayHoldChanges(img) {
+		if orders.MayAbortOrphans(r.node.Image()) {
 			r.abortOrphans(e)
 		}
 	case partition.LowerOffsets:
