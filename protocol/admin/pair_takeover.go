@@ -22,12 +22,16 @@ func (r *pairRun) askAboutDivergedCopies(p plan, conflicts []plannedTopic) error
 			continue
 		}
 		var tails []Tail
-		for i, copied := range t.away.record.Partitions {
+		ends := map[int32]int64{}
+		for _, ours := range t.home.record.Partitions {
+			ends[ours.PartitionIndex] = ours.DestinationOffset
+		}
+		for _, copied := range t.away.record.Partitions {
 			from := int64(-1)
 			if t.away.record.Phase == phaseDiverged && copied.DivergedAt >= 0 {
 				from = copied.DivergedAt
-			} else if ours := t.home.record.Partitions; t.home.id == t.away.id && i < len(ours) {
-				from = ours[i].DestinationOffset // a shorter copy shows no divergence
+			} else if end, has := ends[copied.PartitionIndex]; has && t.home.id == t.away.id {
+				from = end // a shorter copy shows no divergence
 			}
 			if 0 <= from && from < copied.DestinationOffset {
 				tails = append(tails, Tail{Cluster: p.away.cluster, Topic: t.name, Partition: copied.PartitionIndex, From: from, To: copied.DestinationOffset, Contested: true})
