@@ -25,6 +25,8 @@ type AutomaticFailover struct {
 	TimeoutMs int64  `json:"timeoutMs"`
 	// Clash is set if the reason is that another running site uses this pair's names.
 	Clash bool `json:"clash,omitempty"`
+
+	oldEntry bool // the site has a new mirror, and does not write to the witness yet
 }
 
 // AutomaticFailover asks the site's controller whether the pair is ready.
@@ -42,7 +44,7 @@ func automaticFailoverOf(res *messages.DescribeClusterMirrorsResponse) Automatic
 		return AutomaticFailover{}
 	}
 	return AutomaticFailover{Mirror: f.MirrorName, Witness: f.Witness, Ready: f.Ready, Reason: f.Reason, Peer: f.PeerClusterId,
-		Source: f.SourceClusterId, TimeoutMs: f.TimeoutMs, Clash: f.Clash}
+		Source: f.SourceClusterId, TimeoutMs: f.TimeoutMs, Clash: f.Clash, oldEntry: f.OldEntry}
 }
 
 // settingsWait delays a rejoin until the new source has read the old one's cleanup settings.

@@ -3,6 +3,3 @@ package admin
 // OtherMirrorReason is part of AutomaticFailover.Reason if the pair would survive the loss of either of its sites, but
 // its writes also wait for a SYNC mirror at a third one.
 const OtherMirrorReason = "which no witness can release"
-
-// OldEntryReason is part of AutomaticFailover.Reason while a site with a new mirror does not write to the witness yet.
-const OldEntryReason = "is replaced once it has been unused"

@@ -92,7 +92,7 @@ func (p plan) movedAway(noOthers bool) error {
 // take it for a writer, and refuse the switchover that movedAway advises.
 func (p plan) withOldEntry() *siteState {
 	for _, s := range []*siteState{p.home, p.away} {
-		if f := s.failover(); f.Witness && (f.Peer == "" || strings.Contains(f.Reason, OldEntryReason)) {
+		if f := s.failover(); f.Witness && (f.Peer == "" || f.oldEntry) {
 			return s
 		}
 	}

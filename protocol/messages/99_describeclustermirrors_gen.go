@@ -1893,6 +1893,8 @@ type DescribeClusterMirrorsResponseFailover struct {
 	LostChanges bool
 	// The reason is that another running site uses this pair's names.
 	Clash bool
+	// The reason is that the site waits to replace an unused entry at the witness.
+	OldEntry bool
 	// Empty if the cluster has no such mirror.
 	PeerClusterId string
 	// The site that the other one mirrors; empty if there is none or that is unknown.
@@ -1928,6 +1930,9 @@ func (m *DescribeClusterMirrorsResponseFailover) appendTo(b []byte, version int1
 		if m.LostChanges {
 			tags++
 		}
+		if m.OldEntry {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Clash {
 			b = wire.AppendTag(b, 13000, func(b []byte) []byte {
@@ -1938,6 +1943,12 @@ func (m *DescribeClusterMirrorsResponseFailover) appendTo(b []byte, version int1
 		if m.LostChanges {
 			b = wire.AppendTag(b, 16101, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.LostChanges)
+				return b
+			})
+		}
+		if m.OldEntry {
+			b = wire.AppendTag(b, 16102, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.OldEntry)
 				return b
 			})
 		}
@@ -1966,6 +1977,11 @@ func (m *DescribeClusterMirrorsResponseFailover) readFrom(r *wire.Reader, versio
 			case tag == 16101:
 				func(r *wire.Reader) {
 					m.LostChanges = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16102:
+				func(r *wire.Reader) {
+					m.OldEntry = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -35,6 +35,8 @@ type clash string
 
 func (c clash) Error() string { return string(c) }
 
+var errOldEntry = errors.New("is replaced once it has been unused")
+
 // peerQuestion is the loop's request to ask the other site for its id.
 type peerQuestion struct {
 	config map[string]string
@@ -125,7 +127,7 @@ func (l *loop) screen(b *observation) error {
 	if foreign, ok := errors.AsType[clash](b.stranger); ok {
 		return foreign
 	}
-	return fmt.Errorf("the witness has an entry of another cluster %s, or of this one before it lost its mirror, which %s for %s", l.Site.ID(), admin.OldEntryReason, strangerQuiet)
+	return fmt.Errorf("the witness has an entry of another cluster %s, or of this one before it lost its mirror, which %w for %s", l.Site.ID(), errOldEntry, strangerQuiet)
 }
 
 func (l *loop) pairClash() clash {

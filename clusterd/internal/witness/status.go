@@ -31,6 +31,8 @@ type Status struct {
 	NoWayBack string
 	// Clash is set if the reason is that another running site uses this pair's keys at the witness.
 	Clash bool
+	// OldEntry is set if the reason is that the site waits to replace an unused entry at the witness.
+	OldEntry bool
 	// Decides is set if the site would release the mirror, or take over, by itself should the other stay silent.
 	Decides bool
 	// StandbyAhead is set at a source whose standby has records that the source has lost.
@@ -148,7 +150,7 @@ func (s *Service) SiteID() (id string) {
 // notReady is the status of a site whose beat failed, or found an entry that does not count.
 func (l *loop) notReady(err error) Status {
 	_, clashes := errors.AsType[clash](err)
-	status := Status{Peer: l.peerID, Reason: err.Error(), Clash: clashes}
+	status := Status{Peer: l.peerID, Reason: err.Error(), Clash: clashes, OldEntry: errors.Is(err, errOldEntry)}
 	l.locked(func() {
 		if l.doubt != "" {
 			status.Reason += "; it " + l.doubt
