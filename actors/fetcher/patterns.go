@@ -44,7 +44,8 @@ func selectionOf(w mirror.WatchSource) pattern.Selection {
 func (m *mirrorRun) pollPatterns() {
 	wanted := m.config.Bootstrap != "" && m.verdict.admitted && (len(m.watch.Rules) > 0 || m.watch.Unconfirmed) && !m.watch.Deferred
 	if p := m.poller; p != nil && wanted && p.config == m.config && p.watch.TookOver == m.watch.TookOver && p.watch.EditedMs == m.watch.EditedMs && p.watch.Filters.EditedMs == m.watch.Filters.EditedMs &&
-		selectionOf(p.watch).Equal(selectionOf(m.watch)) && slices.Equal(p.watch.Declined, m.watch.Declined) {
+		selectionOf(p.watch).Equal(selectionOf(m.watch)) && slices.Equal(p.watch.Declined, m.watch.Declined) &&
+		mirror.ConfiguredFailoverTimeoutMs(p.watch.Config) == mirror.ConfiguredFailoverTimeoutMs(m.watch.Config) {
 		return
 	}
 	m.stopPoller()
@@ -140,6 +141,7 @@ func (p *patternPoller) request() *messages.RegisterMirrorPatternsRequest {
 	req.ClusterId, req.MirrorName, req.Session = string(p.run.home().ID()), string(p.run.name), rand.New(p.run.env).Int64()
 	req.ExcludePatterns, req.EditedMs, req.TookOver = p.watch.Exclude, p.watch.EditedMs, p.watch.TookOver
 	req.FiltersEditedMs, req.Filters = p.watch.Filters.EditedMs, p.watch.Filters.Settings
+	req.FailoverTimeoutMs = mirror.ConfiguredFailoverTimeoutMs(p.watch.Config)
 	for _, r := range p.watch.Rules {
 		req.Rules = append(req.Rules, messages.RegisterMirrorPatternsRequestRule{Pattern: r.Pattern, Action: int8(r.Action)})
 	}

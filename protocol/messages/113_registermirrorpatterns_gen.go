@@ -82,6 +82,9 @@ type RegisterMirrorPatternsRequest struct {
 	TookOver bool
 	// The destination's witness has an entry of the source, so the source must not release without it.
 	ReliesOnWitness bool
+	// The mirror's lockstep.failover.timeout.ms, for a source that has no mirror of its own; 0: not
+	// set.
+	FailoverTimeoutMs int64
 }
 
 // Default sets every field to its default.
@@ -132,6 +135,9 @@ func (m *RegisterMirrorPatternsRequest) appendTo(b []byte, version int16, flexib
 		if m.ReliesOnWitness {
 			tags++
 		}
+		if m.FailoverTimeoutMs != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.EditedMs != -1 {
 			b = wire.AppendTag(b, 16000, func(b []byte) []byte {
@@ -163,6 +169,12 @@ func (m *RegisterMirrorPatternsRequest) appendTo(b []byte, version int16, flexib
 		if m.ReliesOnWitness {
 			b = wire.AppendTag(b, 16005, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.ReliesOnWitness)
+				return b
+			})
+		}
+		if m.FailoverTimeoutMs != 0 {
+			b = wire.AppendTag(b, 16009, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.FailoverTimeoutMs)
 				return b
 			})
 		}
@@ -228,6 +240,11 @@ func (m *RegisterMirrorPatternsRequest) readFrom(r *wire.Reader, version int16, 
 			case tag == 16005:
 				func(r *wire.Reader) {
 					m.ReliesOnWitness = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16009:
+				func(r *wire.Reader) {
+					m.FailoverTimeoutMs = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

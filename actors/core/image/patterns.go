@@ -23,6 +23,8 @@ type MirrorPatterns struct {
 	Reader   Reader
 	// Witnessed is set if the mirror may fail over automatically.
 	Witnessed bool
+	// FailoverTimeoutMs is the mirror's setting. It is 0 if the mirror has none, or runs release 0.3.
+	FailoverTimeoutMs int64
 }
 
 // Reader is the identity that a mirror fetches with.
@@ -39,7 +41,7 @@ type PatternsChanged struct{ Mirrors []MirrorPatterns }
 func (PatternsChanged) isFact() {}
 
 func (p MirrorPatterns) equal(o MirrorPatterns) bool {
-	return p.Key == o.Key && p.Selector.Equal(o.Selector.Selection) && p.Released == o.Released &&
+	return p.Key == o.Key && p.Selector.Equal(o.Selector.Selection) && p.Released == o.Released && p.FailoverTimeoutMs == o.FailoverTimeoutMs &&
 		maps.Equal(p.Exempt, o.Exempt) && maps.Equal(p.Stranded, o.Stranded) && p.Reader == o.Reader && p.Witnessed == o.Witnessed
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"lockstep/actors/core"
@@ -161,6 +162,12 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	answer.SinceEvidence = time.Duration(now.Mono - confirmed)
 	answer.Silence, answer.Contacted = time.Duration(now.Mono-newest), newest > s.resumedAt || len(topics) == 0
 	return reply(out, answer)
+}
+
+// ConfiguredFailoverTimeoutMs returns the failover timeout in a mirror's settings, or 0 if they have none.
+func ConfiguredFailoverTimeoutMs(config map[string]string) int64 {
+	ms, _ := strconv.ParseInt(config[FailoverTimeoutSetting], 10, 64)
+	return max(ms, 0)
 }
 
 // failoverTimeoutNs is by default no shorter than the claim lease, because an idle mirror reports three times per lease.

@@ -1326,6 +1326,8 @@ type PatternsRecord struct {
 	Stranded []core.TopicID
 	// When an operator last changed them, by the destination's clock; 0: unknown.
 	EditedMs int64
+	// The mirror's lockstep.failover.timeout.ms; 0: not set, or unknown.
+	FailoverTimeoutMs int64
 }
 
 // Default sets every field to its default.
@@ -1363,6 +1365,9 @@ func (m *PatternsRecord) appendTo(b []byte, version int16, flexible bool) []byte
 		if m.EditedMs != 0 {
 			tags++
 		}
+		if m.FailoverTimeoutMs != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.Stranded) > 0 {
 			b = wire.AppendTag(b, 12510, func(b []byte) []byte {
@@ -1376,6 +1381,12 @@ func (m *PatternsRecord) appendTo(b []byte, version int16, flexible bool) []byte
 		if m.EditedMs != 0 {
 			b = wire.AppendTag(b, 16000, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.EditedMs)
+				return b
+			})
+		}
+		if m.FailoverTimeoutMs != 0 {
+			b = wire.AppendTag(b, 16009, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.FailoverTimeoutMs)
 				return b
 			})
 		}
@@ -1429,6 +1440,11 @@ func (m *PatternsRecord) readFrom(r *wire.Reader, version int16, flexible bool) 
 			case tag == 16000:
 				func(r *wire.Reader) {
 					m.EditedMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16009:
+				func(r *wire.Reader) {
+					m.FailoverTimeoutMs = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

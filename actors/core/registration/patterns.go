@@ -43,6 +43,8 @@ type RegisterPatterns struct {
 	Replaced bool
 	// MissesWitness is set if the mirror relies on a witness that this cluster runs without, and may have forgotten in a wipe.
 	MissesWitness bool
+	// FailoverTimeoutMs is the mirror's setting, or 0 if it has none.
+	FailoverTimeoutMs int64
 }
 
 // PatternsAnswered answers RegisterPatterns. With FencedStateEpoch the sender retries under Revision.
@@ -79,7 +81,7 @@ func (s *State) decidePatterns(c RegisterPatterns) (out outcome) {
 		}
 	}
 	next := PatternsRecord{
-		Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Revision: old.Revision, Session: c.Session, EditedMs: c.EditedMs,
+		Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Revision: old.Revision, Session: c.Session, EditedMs: c.EditedMs, FailoverTimeoutMs: c.FailoverTimeoutMs,
 		Exclude: c.Selection.Exclude, Exempt: old.Exempt, Stranded: old.Stranded, Released: answer.Code != perr.None,
 		Principal: string(c.Reader.Principal), Host: c.Reader.Host, Restricted: c.Reader.Restricted, OpenUnlessNamed: c.Reader.OpenUnlessNamed,
 	}
@@ -227,7 +229,8 @@ func (r PatternsRecord) selection() pattern.Selection {
 func (r PatternsRecord) compile() image.MirrorPatterns {
 	return image.MirrorPatterns{
 		Key: r.key(), Selector: r.selection().Compile(), Released: r.Released, Exempt: setOf(r.Exempt), Stranded: setOf(r.Stranded),
-		Reader: image.Reader{Principal: access.Principal(r.Principal), Host: r.Host, Restricted: r.Restricted, OpenUnlessNamed: r.OpenUnlessNamed},
+		FailoverTimeoutMs: r.FailoverTimeoutMs,
+		Reader:            image.Reader{Principal: access.Principal(r.Principal), Host: r.Host, Restricted: r.Restricted, OpenUnlessNamed: r.OpenUnlessNamed},
 	}
 }
 

@@ -95,6 +95,9 @@ func (h *Handlers) patternsToRegister(r *messages.RegisterMirrorPatternsRequest,
 		Reader: image.Reader{Principal: call.Principal, Host: call.Host,
 			Restricted: call.Access.On && !call.Access.Super[call.Principal], OpenUnlessNamed: call.Access.OpenUnlessNamed},
 	}
+	if r.FailoverTimeoutMs > 0 {
+		cmd.FailoverTimeoutMs = min(max(r.FailoverTimeoutMs, mirror.MinFailoverTimeoutMs), mirror.MaxFailoverTimeoutMs)
+	}
 	cmd.MissesWitness = r.ReliesOnWitness && !h.Witness.Decides(cmd.Key.Mirror)
 	texts := slices.Clone(r.ExcludePatterns)
 	for _, rule := range r.Rules {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -174,8 +173,7 @@ func (r *runner) awaitsSource(t *mirroredTopic, groups unsettledGroups) bool {
 }
 
 func (r *runner) failoverTimeout() time.Duration {
-	ms, _ := strconv.ParseInt(r.mirror.Config[mirror.FailoverTimeoutSetting], 10, 64) // 0 unless it is set
-	return time.Duration(cmp.Or(ms, mirror.DefaultFailoverTimeoutMs)) * time.Millisecond
+	return time.Duration(cmp.Or(mirror.ConfiguredFailoverTimeoutMs(r.mirror.Config), mirror.DefaultFailoverTimeoutMs)) * time.Millisecond
 }
 
 // hasLeaders waits out the election that precedes opening: only a leader knows where the log ends.

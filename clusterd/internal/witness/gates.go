@@ -22,8 +22,7 @@ import (
 // listener open. Times are the site's monotonic nanoseconds, and zero means never.
 type gateWatch struct {
 	*term
-	hadMirror bool // the timeout has been read from the site's own mirror
-	scanned   bool
+	scanned bool
 	// waitingSince is when producers began to depend on the mirror, and heard when it last reported.
 	waitingSince, heard int64
 	refusingSince       int64 // a gate has been under its minimum ISR, or full, since then
@@ -65,9 +64,7 @@ func (t *term) watchGates() {
 func (w *gateWatch) gateTimeout() time.Duration {
 	var answered bool
 	if w.locked(func() { answered = w.latency != 0 || w.adoptedTimeout }); !answered {
-		// The standby keeps its timeout if this site's own mirror is deleted.
-		if timeout, peer, err := w.readMirror(w.ctx); err == nil && (peer != "" || !w.hadMirror) {
-			w.hadMirror = peer != ""
+		if timeout, _, err := w.readMirror(w.ctx); err == nil {
 			w.locked(func() { w.timeout = timeout })
 		}
 	}
@@ -75,6 +72,7 @@ func (w *gateWatch) gateTimeout() time.Duration {
 }
 
 // adoptStandbysTimeout serves a source whose own mirror was deleted. It writes no beats, and its standby may still take over.
+// A standby on release 0.3 states its timeout only at the witness.
 func (t *term) adoptStandbysTimeout(ctx context.Context) {
 	ctx, cancel := t.env.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -89,13 +87,18 @@ func (t *term) adoptStandbysTimeout(ctx context.Context) {
 	}
 }
 
-// readMirror serves where no loop runs. The site may have no mirror of that name, and the timeout is then the default.
+// readMirror serves where no loop runs. If the site has no mirror of that name, the standby's timeout or the default applies.
 func (s *Service) readMirror(ctx context.Context) (timeout time.Duration, peer core.ClusterID, _ error) {
 	ctx, cancel := s.env.WithTimeout(ctx, time.Second)
 	defer cancel()
 	own, err := shell.Call(ctx, s.env, s.Site.ToMirror(s.Mirror), mirror.BeginBeat{})
 	if own.Exists {
 		return own.Timeout, own.Source, nil
+	}
+	for _, p := range s.Site.Newest().Patterns {
+		if p.Key.Mirror == s.Mirror && p.Witnessed && p.FailoverTimeoutMs != 0 && standbysTimeoutIsKept {
+			return time.Duration(p.FailoverTimeoutMs) * time.Millisecond, p.Key.Cluster, err
+		}
 	}
 	return max(mirror.DefaultFailoverTimeoutMs*time.Millisecond, s.claimLease()), "", err
 }

@@ -201,6 +201,33 @@ func TestSourceWithoutAMirrorUsesTheStandbysTimeout(t *testing.T) {
 	})
 }
 
+// withImpatientStandby is a site whose standby has registered a shorter timeout than the default.
+type withImpatientStandby struct{ unmirrored }
+
+func (s withImpatientStandby) Newest() *image.Image {
+	img := s.site.Newest()
+	img.Patterns[0].FailoverTimeoutMs = timeout.Milliseconds() / 4
+	return img
+}
+
+func TestSourceThatStartsWithoutMirrorAndWitnessUsesTheRegisteredTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &pair{linkDown: time.Now()}
+		east := &site{id: "east", peer: "west", pair: p}
+		service := New(Options{Site: withImpatientStandby{unmirrored{east}}, Mirror: "dr", Log: slog.New(slog.DiscardHandler)})
+		go service.Run(t.Context())
+		p.after(timeout/2, func() {
+			if east.contact != image.Isolated {
+				t.Errorf("after twice the standby's timeout the contact is %v", east.contact)
+			}
+		})
+		watcher := sentry{Service: service, ctx: t.Context()}
+		if watcher.learnSettings(nil); watcher.timeout != timeout/4 {
+			t.Errorf("a node without the controller role has the timeout %s", watcher.timeout)
+		}
+	})
+}
+
 func TestStandbyWithoutTopicsStaysClosedIfTheWriterIsGivenPatterns(t *testing.T) {
 	run(t, func(t *testing.T, p *pair) {
 		async := pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Async}}}

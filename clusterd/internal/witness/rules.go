@@ -38,6 +38,7 @@ const (
 	handoverEndsReadiness        = true // V24: the loss of the standby would stop the writes before the next beat says so
 	standbyFinishesSwitchover    = true // V24: one service listener is open, so the topics at the other site would get no writes
 	finishWhileSettling          = true // V24: the moved topics would wait for the last one, and the last one for them
+	standbysTimeoutIsKept        = true // V15: a writer without its own mirror would keep its listener open after the takeover
 	lateReportsDoNotCount        = true // V15: a report that was delayed says nothing of the destination now
 	heldReportsDoNotReopen       = true // V15: a former writer would refuse the sequence numbers that its producers have reached elsewhere
 	unfitSourceIsReplaced        = true // V30: it goes on writing to the witness, so it never counts as lost
