@@ -98,10 +98,27 @@ func (m *model) checkAlone(r *record) {
 	if m.sites[other.index].damagedAt > m.sites[s.index].takenOverAt && (!taken || !m.gateless(t, other, s)) {
 		return
 	}
+	if taken && m.rejoinsAfterRestore(t, other, s) {
+		// From here on it is the restored site that must acknowledge nothing.
+		m.setRole(t, s, roleWriter, nil)
+		m.setRole(t, other, roleFormer, s)
+		return
+	}
 	m.applyPolicies(other, t) // a late ack can be for a record that has expired there
 	if has, _ := m.stored(other, t); !has[r] && !r.expired {
 		m.world.found(ruleOneWriter+" both sites acknowledge"+m.cause(""), "%s has taken over, and lacks %s", other.id, r)
 	}
+}
+
+// rejoinsAfterRestore reports whether a site has a topic from a backup that is older than the writer's takeover, and has
+// begun to follow that writer with other topics.
+func (m *model) rejoinsAfterRestore(t *modelTopic, restored, writer *site) bool {
+	restoredAt := m.sites[restored.index].damagedAt
+	older := restored.proc.newest.Mirrors[t.id].Era < writer.proc.newest.Mirrors[t.id].Era
+	return older && restoredAt > m.sites[writer.index].takenOverAt && slices.ContainsFunc(m.topics, func(sibling *modelTopic) bool {
+		c := sibling.copies[restored.index]
+		return c.role == roleCopy && c.upstream == writer && c.since > restoredAt
+	})
 }
 
 // watchService verifies that the service listener is never open at both sites for longer than the timeout.
