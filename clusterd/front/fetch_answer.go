@@ -217,6 +217,10 @@ func (a *answer) read(at place, replica *broker.Replica, view partition.View, un
 			if t.Marker < end && !endsIn(batches, t.Marker) {
 				continue // its marker was compacted away since the view was taken: what the producer wrote after it would be skipped
 			}
+			// DeleteRecords can move the first offset into a batch, and some clients compare it with the batch's base offset.
+			if taken > 0 && batches[0].Base < t.First && t.First <= batches[0].Last && abortCoversFirstBatch {
+				t.First = batches[0].Base
+			}
 			out.AbortedTransactions = append(out.AbortedTransactions, messages.FetchResponseAbortedTransaction{ProducerId: t.ProducerID, FirstOffset: int64(t.First)})
 		}
 	}

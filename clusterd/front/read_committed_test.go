@@ -29,9 +29,13 @@ func (h *house) asked(r *broker.Replica, build func(core.RequestID) partition.Co
 	return <-answer
 }
 
-func (h *house) inTxn(r *broker.Replica, producer int64, sequence int32, value string) {
+func (h *house) inTxn(r *broker.Replica, producer int64, sequence int32, values ...string) {
 	h.t.Helper()
-	b := batch.Build(batch.Batch{ProducerID: producer, BaseSequence: sequence, Attributes: 1 << 4}, []batch.Record{{Value: []byte(value)}})
+	var records []batch.Record
+	for _, value := range values {
+		records = append(records, batch.Record{Value: []byte(value)})
+	}
+	b := batch.Build(batch.Batch{ProducerID: producer, BaseSequence: sequence, Attributes: 1 << 4}, records)
 	a := h.asked(r, func(ref core.RequestID) partition.Command {
 		return partition.AppendBatch{Ref: ref, Batch: b, Acks: -1, InTxn: true}
 	})
@@ -97,4 +101,27 @@ func TestWhatReadersSeeOfTransactions(t *testing.T) {
 	wantEqual(t, "read_committed at the end", h.consume("t", 2, kgo.FetchIsolationLevel(kgo.ReadCommitted())), []string{"committed", "plain-0"})
 	h.restart()
 	wantEqual(t, "read_committed after a restart", h.consume("t", 2, kgo.FetchIsolationLevel(kgo.ReadCommitted())), []string{"committed", "plain-0"})
+}
+
+func TestPartlyDeletedBatchStaysAborted(t *testing.T) {
+	for name, abortsFirst := range map[string]bool{"deleted after the abort": true, "deleted while it is open": false} {
+		t.Run(name, func(t *testing.T) {
+			h := newHouse(t, 1)
+			r := h.leaderOf(core.PartitionID{Topic: core.TopicID(h.create("t", 1, 1, nil).ID)})
+			h.inTxn(r, 7, 0, "deleted", "deleted", "aborted", "aborted")
+			h.produce("t", values("plain", 1))
+			if abortsFirst {
+				h.endTxn(r, 7, false)
+			}
+			if p := h.deleteRecords(1, "t", 2, 1); p.ErrorCode != 0 || p.LowWatermark != 2 {
+				t.Fatalf("%+v", p)
+			}
+			if !abortsFirst {
+				h.endTxn(r, 7, false)
+			}
+			wantEqual(t, "read_committed", h.consume("t", 1, kgo.FetchIsolationLevel(kgo.ReadCommitted())), []string{"plain-0"})
+			h.restart()
+			wantEqual(t, "read_committed after a restart", h.consume("t", 1, kgo.FetchIsolationLevel(kgo.ReadCommitted())), []string{"plain-0"})
+		})
+	}
 }

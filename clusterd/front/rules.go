@@ -6,6 +6,7 @@ package front
 const (
 	passAcksAll               = true // R1: the partition learns that the producer waits for all replicas
 	answerBeforeClientGivesUp = true // R10: at 90 % of timeoutMs, so that the client hears the reason
+	abortCoversFirstBatch     = true // I66: a consumer would take the rest of a partly deleted, aborted batch for committed
 	denyUnregistered          = true // C1, F47: a report of a stranger is denied per partition
 	tellPropagatingApart      = true // C1: known to the ledger and not applied here is 953, not 952
 	mirrorsAloneReadAboveHW   = true // C1: everybody else is bounded by HW or LSO

@@ -242,13 +242,13 @@ func (o *operatorRun) checkTransactions(s *site) (ended bool) {
 	return ended
 }
 
-// committedRecords drops aborted transactions the way Kafka's consumer does.
+// committedRecords drops aborted transactions by each batch's base offset, as franz-go does. Kafka's consumer is more lenient.
 func committedRecords(got kmsg.FetchResponseTopicPartition) (list []batch.Record) {
 	aborting, pending := map[int64]bool{}, slices.Clone(got.AbortedTransactions)
 	for _, b := range parseBatches(got.RecordBatches) {
 		pending = slices.DeleteFunc(pending, func(aborted kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
-			aborting[aborted.ProducerID] = aborting[aborted.ProducerID] || aborted.FirstOffset <= b.LastOffset()
-			return aborted.FirstOffset <= b.LastOffset()
+			aborting[aborted.ProducerID] = aborting[aborted.ProducerID] || aborted.FirstOffset <= b.BaseOffset
+			return aborted.FirstOffset <= b.BaseOffset
 		})
 		if marker, ok := b.EndOfTxn(); ok && !marker.Commit {
 			delete(aborting, b.ProducerID)

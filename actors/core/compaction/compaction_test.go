@@ -49,6 +49,17 @@ func TestAnAbortedRecordHidesNoCommittedOne(t *testing.T) {
 	}
 }
 
+func TestBatchIsAbortedIfTheLogStartsInsideIt(t *testing.T) {
+	var l log
+	l.add(1, 7, true, "a=bad", "b=bad")
+	l.add(1, 7, true, "c=bad")
+	for first, want := range []bool{true, true, false} {
+		if got := newAborted([]Aborted{{ProducerID: 7, First: core.Offset(first), Marker: 3}}).has(l[0]); got != want {
+			t.Errorf("the transaction begins at %d, and offsets 0 and 1 are aborted: %t", first, got)
+		}
+	}
+}
+
 // TestAMarkerGoesAfterItsData: compat-R02.
 func TestAMarkerGoesAfterItsData(t *testing.T) {
 	var l log

@@ -53,12 +53,12 @@ func newAborted(list []Aborted) aborted {
 	return by
 }
 
-// has reports whether a batch belongs to an aborted transaction.
+// has reports whether a batch belongs to an aborted transaction. That begins inside the batch if the log does.
 func (by aborted) has(b batch.Batch) bool {
 	if !b.IsTransactional() || b.IsControl() {
 		return false
 	}
 	of, base := by[b.ProducerID], core.Offset(b.BaseOffset)
 	i := sort.Search(len(of), func(i int) bool { return of[i].Marker > base })
-	return i < len(of) && of[i].First <= base
+	return i < len(of) && of[i].First <= core.Offset(b.LastOffset())
 }

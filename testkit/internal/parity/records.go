@@ -153,7 +153,7 @@ func consume(p *kmsg.FetchResponseTopicPartition, offset int64) (seen []string, 
 		}
 		rest, next = after, max(next, b.LastOffset()+1)
 		covers := func(t kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
-			return t.ProducerID == b.ProducerID && t.FirstOffset <= b.LastOffset()
+			return t.ProducerID == b.ProducerID && t.FirstOffset <= b.BaseOffset
 		}
 		if !b.IsControl() && b.IsTransactional() && slices.ContainsFunc(aborted, covers) {
 			continue
