@@ -21,7 +21,7 @@ func TestAFloorReachesTheSourcesLeader(t *testing.T) {
 	dst.Placed("dr", id(1), 2, false)
 	dst.PublishFloor(id(1), floorAt(1, 100))
 	want := highwater.ReportFloor{Key: core.MirrorKey{Cluster: "dst", Mirror: "dr"}, Epoch: 5, SourceEpoch: 3, Incarnation: core.Incarnation{1},
-		Floor: 100, ISRSize: 2, MinISR: 2, DestEpoch: 20, Seq: 1}
+		Floor: 100, ISRSize: 2, MinISR: 2, DestEpoch: 20, Seq: 1, Sender: dst.sender}
 	w.await("the floor", func() bool { return w.newest[id(1)] == want })
 }
 

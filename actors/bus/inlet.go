@@ -115,7 +115,9 @@ func (n *inlet) receiveFloors(payload []byte, signer *core.MirrorKey) {
 				continue
 			}
 			n.bus.count.floorsReceived.Add(1)
-			n.bus.options.Source.ReportFloor(id, facts.Report(key, p))
+			report := facts.Report(key, p)
+			report.Sender = m.Sender
+			n.bus.options.Source.ReportFloor(id, report)
 		}
 	}
 }

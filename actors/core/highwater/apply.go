@@ -241,7 +241,11 @@ func (s *State) heard(e FloorHeard) {
 		newest := g.takesAsNewest(r, e.At)
 		switch {
 		case r.Floor >= g.Floor:
-			g.Regressed = false
+			if g.Regressed = false; r.Floor != core.Unknown {
+				g.Confirmer = cmp.Or(r.Sender, g.Confirmer)
+			}
+		case !newest && r.Sender == g.Confirmer && r.Sender != core.Incarnation{}:
+			// That process has not restarted since, so the report was only delayed.
 		case newest && r.Floor != core.Unknown, !newest && e.At-g.LastReport > overtakenWithin:
 			// A restored mirror numbers its reports from the start again, so they look like delayed ones.
 			g.Regressed = true

@@ -143,6 +143,8 @@ type ReportFloor struct {
 	Seq               int64
 	Unsynced          bool // the destination runs with durability=os (R14)
 	DiskFull          bool // the destination cannot append for lack of disk space
+	// Sender identifies the destination's process. It is set only for reports over NATS, which can be arbitrarily late.
+	Sender core.Incarnation
 }
 
 // ReportReplicas is what a peer that speaks only the KIP says of its replicas, in a Fetch of its leader (R14).

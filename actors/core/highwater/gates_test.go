@@ -176,3 +176,16 @@ func TestGateIsNotArmedWhileTheMirrorReportsLessThanBefore(t *testing.T) {
 		}
 	}
 }
+
+func TestDelayedReportIsToldFromARestoreByItsSender(t *testing.T) {
+	confirmer, restored := core.Incarnation{1}, core.Incarnation{2}
+	for sender, armed := range map[core.Incarnation]bool{confirmer: true, restored: false, {}: false} {
+		newer, older := healthy(mirrorA, 10), healthy(mirrorA, 4)
+		newer.Seq, newer.Sender, older.Seq, older.Sender = 3, confirmer, 2, sender
+		b := source(t, 10, gateOf(mirrorA)).do(newer)
+		b.after(2 * time.Second)
+		if got := Describe(b.do(older).s).Gates.Gates[0]; got.Armed != armed {
+			t.Errorf("after an older report of process %x: %+v", sender, got)
+		}
+	}
+}

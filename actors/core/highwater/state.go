@@ -128,6 +128,8 @@ type gate struct {
 	Unsynced   bool // its newest report said so
 	DiskFull   bool // likewise; writes are then refused as under min ISR
 	Regressed  bool // it reports less than Floor, so it may have lost records that it had confirmed
+	// Confirmer is the last Sender that reported as much as Floor was then.
+	Confirmer core.Incarnation
 }
 
 // Waiter is one acks=all batch that waits for HW.
