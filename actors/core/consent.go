@@ -10,6 +10,8 @@ type Consent struct {
 	Reason    string
 	// Resumed is set if the witness shows that the site has only restarted, so that evidence from before still counts (V20).
 	Resumed bool
+	// HasSettings is set if the witness shows that the site has every setting that its source acknowledged (V42).
+	HasSettings bool
 }
 
 const (

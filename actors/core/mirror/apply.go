@@ -301,7 +301,7 @@ func (t *topic) applyStop(ev Event) bool {
 		}
 		t.Paused = false
 		t.Verb, t.Era = ev.Verb, max(t.Era, ev.Era)
-		t.MovedAtMs, t.MovedAutomatically = ev.AtMs, core.IsAutomatic(ev.Reason)
+		t.MovedAtMs, t.MovedAutomatically, t.HasSettings = ev.AtMs, core.IsAutomatic(ev.Reason), ev.HasSettings
 		for i := int(t.Addition.From); ev.ArmsAddition && i < len(t.Partitions); i++ {
 			t.Partitions[i].Armed = true
 		}
@@ -315,7 +315,7 @@ func (t *topic) applyStop(ev Event) bool {
 		}
 		t.Phase, t.Desired, t.Recovery, t.Text = int8(Stopping), int8(TypeAsync), false, ""
 		t.Step, t.Verb, t.Era = int8(StepDrain), int8(VerbSwitchover), max(t.Era, ev.Era)
-		t.MovedAtMs, t.MovedAutomatically = ev.AtMs, false
+		t.MovedAtMs, t.MovedAutomatically, t.HasSettings = ev.AtMs, false, false
 		for _, e := range ev.Ends {
 			p := &t.Partitions[e.Partition]
 			p.StopAt, p.StartAt = e.LEO, e.LogStart

@@ -41,7 +41,7 @@ func (s *State) describeTopic(t *topic, now core.Now, c Describe) TopicDescripti
 		Epoch: t.Epoch, Generation: t.Generation, Release: t.Release, Incarnation: t.Incarnation, Session: t.Session, Rejoins: int32(len(t.Rejoins)),
 		Armed: t.armed(), T: ClaimTime{t.Clock, t.Index}, RetryAttempt: t.RetryAttempt, ErrorMessage: t.Text, Step: t.step(),
 		Verb: t.verb(), Era: t.Era, Moving: t.Pending == pendingSwitchover && t.phase() != Stopping, Telling: t.Pending == pendingFailover, Heard: Heard(t.Heard),
-		SourceEpochChanges: t.sourceEpochChanges, MovedAtMs: t.MovedAtMs, MovedAutomatically: t.MovedAutomatically,
+		SourceEpochChanges: t.sourceEpochChanges, MovedAtMs: t.MovedAtMs, MovedAutomatically: t.MovedAutomatically, HasSettings: t.HasSettings,
 	}
 	_, d.ContactWall = t.contact()
 	d.EpochDisputed = t.active() && !t.Paused && slices.ContainsFunc(t.live, func(l live) bool {

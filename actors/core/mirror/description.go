@@ -58,6 +58,8 @@ type TopicDescription struct {
 	// MovedAtMs is when the switchover or failover in Verb took place, in Unix ms, or 0 if that is unknown.
 	MovedAtMs          int64
 	MovedAutomatically bool
+	// HasSettings is that of the Consent with which the topic was failed over.
+	HasSettings bool
 
 	// Successor is the cluster to which the source has handed the topic over, if any. The copy is then stale.
 	Successor core.ClusterID

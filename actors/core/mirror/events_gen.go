@@ -640,6 +640,8 @@ type TopicRecord struct {
 	MovedAtMs int64
 	// No operator asked for it.
 	MovedAutomatically bool
+	// That of the TopicStopping of a failover in Verb.
+	HasSettings bool
 	// What a failover from a settled source need not wait for.
 	Addition Addition
 }
@@ -732,6 +734,9 @@ func (m *TopicRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		if !m.Addition.isDefault() {
 			tags++
 		}
+		if m.HasSettings {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Successor != "" {
 			b = wire.AppendTag(b, 10450, func(b []byte) []byte {
@@ -778,6 +783,12 @@ func (m *TopicRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		if !m.Addition.isDefault() {
 			b = wire.AppendTag(b, 16200, func(b []byte) []byte {
 				b = m.Addition.appendTo(b, version, flexible)
+				return b
+			})
+		}
+		if m.HasSettings {
+			b = wire.AppendTag(b, 16304, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.HasSettings)
 				return b
 			})
 		}
@@ -890,6 +901,11 @@ func (m *TopicRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 16200:
 				func(r *wire.Reader) {
 					m.Addition.readFrom(r, version, flexible)
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16304:
+				func(r *wire.Reader) {
+					m.HasSettings = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}
@@ -2525,6 +2541,8 @@ type TopicStopping struct {
 	AtMs int64
 	// The witness has shown that the new partitions lack no acknowledged record.
 	ArmsAddition bool
+	// The witness has shown that this site has every setting that its source acknowledged.
+	HasSettings bool
 }
 
 // Default sets every field to its default.
@@ -2555,6 +2573,9 @@ func (m *TopicStopping) appendTo(b []byte, version int16, flexible bool) []byte 
 		if m.ArmsAddition {
 			tags++
 		}
+		if m.HasSettings {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Reason != "" {
 			b = wire.AppendTag(b, 10500, func(b []byte) []byte {
@@ -2571,6 +2592,12 @@ func (m *TopicStopping) appendTo(b []byte, version int16, flexible bool) []byte 
 		if m.ArmsAddition {
 			b = wire.AppendTag(b, 16300, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.ArmsAddition)
+				return b
+			})
+		}
+		if m.HasSettings {
+			b = wire.AppendTag(b, 16304, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.HasSettings)
 				return b
 			})
 		}
@@ -2608,6 +2635,11 @@ func (m *TopicStopping) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 16300:
 				func(r *wire.Reader) {
 					m.ArmsAddition = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16304:
+				func(r *wire.Reader) {
+					m.HasSettings = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

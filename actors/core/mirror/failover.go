@@ -28,7 +28,7 @@ func (w *turn) failover(consent core.Consent) TopicResult {
 		result.Warning = w.aliveSource()
 	}
 	ev := TopicStopping{Topic: t.Topic, Verb: int8(VerbFailover), Era: t.Era, Reason: consent.Reason, AtMs: w.now.Wall, Tell: (t.Standing || t.Epoch != 0 || w.takesAddition()) && !t.deleted()}
-	ev.ArmsAddition = w.takesWholeAddition(consent)
+	ev.ArmsAddition, ev.HasSettings = w.takesWholeAddition(consent), consent.HasSettings
 	if raiseEraAtFailover {
 		ev.Era++
 	}

@@ -332,3 +332,13 @@ func TestFailbackMirrorAtAWipedSiteLearnsOfTheWitness(t *testing.T) {
 		t.Fatalf("a failover after a release got %+v", got)
 	}
 }
+
+func TestFailoverRecordsWhetherItHasTheSettings(t *testing.T) { // V42
+	for _, want := range []bool{false, true} {
+		d := witnessed(t)
+		d.failOverWith(core.Consent{Ticket: "1", Automatic: true, HasSettings: want}, false)
+		if d.restart(); d.describe().HasSettings != want {
+			t.Errorf("the consent said %t, and after a restart the topic is %+v", want, d.describe())
+		}
+	}
+}

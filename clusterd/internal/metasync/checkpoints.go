@@ -43,16 +43,11 @@ type checkpoint struct {
 	TrustedFeed uuid.UUID          `json:"trustedFeed,omitzero"` // the newest run of the source that was shown not to be restored
 	// Under standbyKey: the mirror of another site reports what it has stored.
 	Confirms bool `json:"confirms,omitempty"`
-	// Under trustKey: the time of the last TrustSettings, in Unix ms.
-	TrustedAt int64 `json:"trustedAt,omitempty"`
 	// Under changeCountKey.
 	Changes int64 `json:"changes,omitempty"`
 }
 
-const (
-	topicKeyPrefix = "topic/"
-	trustKey       = "trust"
-)
+const topicKeyPrefix = "topic/"
 
 func topicKey(id core.TopicID) string { return topicKeyPrefix + hex.EncodeToString(id[:]) }
 

@@ -29,7 +29,6 @@ type mirroredTopic struct {
 	fetchedIn core.MirrorSession
 	// settingsWithheld is set while the source's settings are not copied for a reason that can end without a change of them.
 	settingsWithheld bool
-	trusted          bool // it fails over from a source that has acknowledged no setting that is not here
 	stoppedInPause   bool // it was paused when it began to stop, which clears Paused
 	// partitions is the count here before the topic was last described.
 	partitions int32
@@ -117,7 +116,6 @@ func (r *runner) followMirror(ctx context.Context) error {
 		if saved.Opened && !t.stopping() {
 			changes[key] = erase
 		}
-		t.trusted = t.stopping() && t.trusted || r.isTrustedFailover(t)
 		t.partitions = int32(len(img.Topics[t.Topic].Partitions))
 		r.noteComparison(t)
 		topics[t.Name], t.suspended = t, saved.Suspended && t.stopping()

@@ -206,7 +206,7 @@ func (r *runner) resolveOnce(due []*mirroredTopic, logs []transaction.Log) ([]tr
 func withoutForeignOffsets(logs []transaction.Log, opening map[core.TopicID]*mirroredTopic) []transaction.Log {
 	foreign := func(o records.TransactionNoteOffset) bool {
 		t := opening[o.TopicId]
-		return t != nil && t.foreign && (!t.trusted || !offsetsOutliveRestoredSource)
+		return t != nil && t.foreign && (!t.trusted() || !offsetsOutliveRestoredSource)
 	}
 	logs = slices.Clone(logs)
 	for i, log := range logs {

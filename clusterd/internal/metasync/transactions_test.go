@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/transaction"
 	"lockstep/protocol/records"
@@ -19,7 +20,7 @@ func TestLoggedOffsetsOfADivergedTopic(t *testing.T) { // X16
 	}{
 		"the output went on following": {input: mirroredTopic{foreign: true}},
 		"the output diverged too":      {input: mirroredTopic{foreign: true}, output: mirroredTopic{foreign: true}, count: true},
-		"the source was never alone":   {input: mirroredTopic{foreign: true, trusted: true}, count: true},
+		"the source was never alone":   {input: mirroredTopic{foreign: true, TopicDescription: mirror.TopicDescription{Phase: mirror.Stopping, HasSettings: true}}, count: true},
 		"only the output diverged":     {output: mirroredTopic{foreign: true}, count: true},
 	} {
 		kept := withoutForeignOffsets(logs, map[core.TopicID]*mirroredTopic{input: &c.input, output: &c.output})

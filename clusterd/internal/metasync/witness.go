@@ -16,13 +16,9 @@ import (
 	"lockstep/actors/core/orders"
 )
 
-const (
-	// allTopics is no legal name. Among the held topics it asks whether every topic of the mirror has caught up,
-	// and its count of partitions is that of the gated topics.
-	allTopics = "*"
-	// trustLifetime is how soon after the witness's consent a failover must have begun for the consent to cover it.
-	trustLifetime = 10 * time.Second
-)
+// allTopics is no legal name. Among the held topics it asks whether every topic of the mirror has caught up,
+// and its count of partitions is that of the gated topics.
+const allTopics = "*"
 
 var errAlone = errors.New("the site acknowledges changes without a standby")
 
@@ -82,16 +78,6 @@ func (n *Node) AwaitCompleteStandby(ctx context.Context) error {
 	return err
 }
 
-// TrustSettings says that a failover is about to begin, and that this site has every setting that its source acknowledged.
-// That is stored, because the controller may change before the topics open.
-func (n *Node) TrustSettings(ctx context.Context) error {
-	s := n.Service()
-	if err := s.awaitStart(ctx); err != nil {
-		return err
-	}
-	return s.store.update(ctx, edits{trustKey: func(c *checkpoint) { c.TrustedAt = s.Cluster.Now().Wall }})
-}
-
 // NoteSettledSource says that a read of the witness that began at an instant has shown the source as settled.
 func (n *Node) NoteSettledSource(at time.Time) { n.Service().settledAt.Store(&at) }
 
@@ -104,10 +90,8 @@ func (n *Node) SinceLastRead() time.Duration {
 // LastServed is when the standby last asked for this site's feed, or zero.
 func (n *Node) LastServed() time.Time { return n.Service().held.lastHeard() }
 
-func (r *runner) isTrustedFailover(t *mirroredTopic) bool {
-	at := r.store.get(trustKey).TrustedAt
-	return at != 0 && t.MovedAtMs >= at && t.MovedAtMs-at < trustLifetime.Milliseconds() && r.name == r.WitnessedMirror && t.Phase == mirror.Stopping && t.Verb == mirror.VerbFailover
-}
+// trusted reports whether the topic fails over from a source that has acknowledged no setting that is not here.
+func (t *mirroredTopic) trusted() bool { return t.stopping() && t.HasSettings }
 
 // settledSinceHandover reports whether the source was settled after it had handed a topic over.
 func (r *runner) settledSinceHandover(t *mirroredTopic) bool {
@@ -119,7 +103,7 @@ func (r *runner) settledSinceHandover(t *mirroredTopic) bool {
 // settings were never read is new, and its source has acknowledged none.
 func (r *runner) hasAcknowledgedSettings(t *mirroredTopic) bool {
 	saved := r.store.get(topicKey(t.Topic))
-	return (t.trusted || r.settledSinceHandover(t) || !suspendUnlessTrusted) && (saved.Matched || saved.Settings == nil)
+	return (t.trusted() || r.settledSinceHandover(t) || !suspendUnlessTrusted) && (saved.Matched || saved.Settings == nil)
 }
 
 // allCaughtUp is given the number of topics that wait for this mirror at the source, because some may not be known here yet,

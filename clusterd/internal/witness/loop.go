@@ -318,12 +318,13 @@ func (l *loop) beat(b observation, operator *request) error {
 		l.resolveSplit(entry, b.peer.WitnessEntry, timeout)
 		return l.refused(wanted, consent, refusal)
 	}
-	l.beforeActing(wanted.kind, b.peer.WitnessEntry)
 	if wanted.kind == release {
+		l.settling.voidConfirmations()
 		// The site is no longer isolated. If the mirror registered again before watchGates said so, the listener would close.
 		l.history.served = true
 		l.Site.ReportContact(image.InContact)
 	} else {
+		consent.HasSettings = l.hasSettings(b.peer.WitnessEntry)
 		l.letSourceYield(b, timeout)
 	}
 	ctx, cancel = l.env.WithTimeout(l.ctx, actTimeout)

@@ -15,7 +15,6 @@ type Metadata interface {
 	DefaultsDigest() string
 	WaitingSince() time.Time
 	AwaitCompleteStandby(context.Context) error
-	TrustSettings(context.Context) error
 	NoteSettledSource(time.Time)
 	SinceLastRead() time.Duration
 	LastServed() time.Time
@@ -38,6 +37,12 @@ func (s *settling) dropQuestion() {
 		s.cancel()
 	}
 	s.confirmed, s.cancel = nil, nil
+}
+
+// voidConfirmations runs when the site acknowledges alone.
+func (s *settling) voidConfirmations() {
+	s.ActsAlone()
+	s.dropQuestion()
 }
 
 // settle completes the site's claim as a source.
@@ -73,8 +78,7 @@ func (l *loop) settleUnwritten(b observation) {
 	key := core.MirrorKey{Cluster: b.mirror.Source, Mirror: l.Mirror}
 	alone := b.noMirror || b.mirror.Exists && (!hasSyncPattern(l.Site.Newest(), key) || l.sourceClaim(key).Alone)
 	if alone && !l.history.keepsClaim() && unwrittenBeatsUnsettle {
-		l.settling.ActsAlone()
-		l.settling.dropQuestion()
+		l.settling.voidConfirmations()
 	}
 }
 
@@ -90,20 +94,7 @@ func (l *loop) askStandby() {
 	})
 }
 
-// beforeActing runs once the witness has allowed a decision.
-func (l *loop) beforeActing(kind decision, peer orders.WitnessEntry) {
-	if kind == release {
-		l.settling.ActsAlone()
-		l.settling.dropQuestion()
-		return
-	}
-	if l.Metadata == nil || !(orders.WitnessView{Series: l.series, Peer: peer}).HasSettings(l.settling.lastSettled) {
-		return
-	}
-	// The failover needs the same disks, so giving up early on slow ones would not make it faster.
-	ctx, cancel := l.env.WithTimeout(l.ctx, actTimeout)
-	defer cancel()
-	if err := l.Metadata.TrustSettings(ctx); err != nil {
-		l.Log.Warn("retention and compaction may be suspended after this failover", "mirror", string(l.Mirror), "error", err)
-	}
+// hasSettings reports whether this site has every setting that its source acknowledged (V42).
+func (l *loop) hasSettings(source orders.WitnessEntry) bool {
+	return orders.WitnessView{Series: l.series, Peer: source}.HasSettings(l.settling.lastSettled)
 }

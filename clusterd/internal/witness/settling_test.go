@@ -41,62 +41,31 @@ func (s slowStandby) Newest() *image.Image {
 	return &image.Image{Patterns: []image.MirrorPatterns{{Key: s.key(), Selector: selection.Compile()}}}
 }
 
-type trustCounter struct {
-	Metadata
-	calls *int
-}
-
-func (c trustCounter) TrustSettings(context.Context) error { *c.calls++; return nil }
-
 func TestTakeoverTrustsTheSettingsFromARestoredSource(t *testing.T) { // V42
 	follows := orders.WitnessClaim{Patterns: "digest"}
 	for name, row := range map[string]struct {
 		source  orders.WitnessEntry
-		trusted int
+		trusted bool
 	}{
-		"not settled":                {orders.WitnessEntry{}, 0},
-		"behind":                     {orders.WitnessEntry{History: orders.WitnessHistory{Behind: true}}, 1},
-		"a standby again":            {orders.WitnessEntry{Site: "east", Destination: follows}, 1},
-		"of release 0.3":             {orders.WitnessEntry{Destination: follows}, 0},
-		"a writer with old patterns": {orders.WitnessEntry{Site: "east", Destination: follows, History: orders.WitnessHistory{Registered: 1}}, 0},
+		"not settled":                {orders.WitnessEntry{}, false},
+		"behind":                     {orders.WitnessEntry{History: orders.WitnessHistory{Behind: true}}, true},
+		"a standby again":            {orders.WitnessEntry{Site: "east", Destination: follows}, true},
+		"of release 0.3":             {orders.WitnessEntry{Destination: follows}, false},
+		"a writer with old patterns": {orders.WitnessEntry{Site: "east", Destination: follows, History: orders.WitnessHistory{Registered: 1}}, false},
 	} {
-		calls := 0
-		l := newLoop(New(Options{Site: &site{}, Metadata: trustCounter{calls: &calls}}).newTerm(t.Context()))
-		if l.beforeActing(failover, row.source); calls != row.trusted {
-			t.Errorf("the source is %s: the settings were trusted %d times", name, calls)
+		l := newLoop(New(Options{Site: &site{}}).newTerm(t.Context()))
+		if got := l.hasSettings(row.source); got != row.trusted {
+			t.Errorf("the source is %s: the settings are trusted: %t", name, got)
 		}
 	}
-}
-
-// slowTrust needs longer to store the trust than a request to the witness may take.
-type slowTrust struct{ trustCounter }
-
-func (s slowTrust) TrustSettings(ctx context.Context) error {
-	select {
-	case <-time.After(2 * storeTimeout):
-		return s.trustCounter.TrustSettings(ctx)
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func TestTakeoverWaitsForASlowDiskToTrustTheSettings(t *testing.T) { // V42
-	synctest.Test(t, func(t *testing.T) {
-		calls := 0
-		l := newLoop(New(Options{Site: &site{}, Metadata: slowTrust{trustCounter{calls: &calls}}}).newTerm(t.Context()))
-		if l.beforeActing(failover, orders.WitnessEntry{Source: orders.WitnessClaim{Settled: true}}); calls != 1 {
-			t.Errorf("the settings were trusted %d times", calls)
-		}
-	})
 }
 
 func TestStandbyThatHasOnlyRestartedTrustsItsSettings(t *testing.T) { // V42
-	for want, resumed := range []bool{false, true} {
-		calls := 0
-		l := newLoop(New(Options{Site: &site{}, Metadata: trustCounter{calls: &calls}}).newTerm(t.Context()))
+	for _, resumed := range []bool{false, true} {
+		l := newLoop(New(Options{Site: &site{}}).newTerm(t.Context()))
 		l.series.Resumed = resumed
-		if l.beforeActing(failover, orders.WitnessEntry{Source: orders.WitnessClaim{SettledBefore: true}}); calls != want {
-			t.Errorf("with a journal that agrees with the witness: %v, the settings were trusted %d times", resumed, calls)
+		if got := l.hasSettings(orders.WitnessEntry{Source: orders.WitnessClaim{SettledBefore: true}}); got != resumed {
+			t.Errorf("with a journal that agrees with the witness: %v, the settings are trusted: %t", resumed, got)
 		}
 	}
 }
@@ -104,22 +73,21 @@ func TestStandbyThatHasOnlyRestartedTrustsItsSettings(t *testing.T) { // V42
 func TestStandbyRemembersThatItsSourceWasSettled(t *testing.T) { // V42
 	for name, row := range map[string]struct {
 		change  func(*orders.WitnessEntry)
-		trusted int
+		trusted bool
 	}{
-		"it has only forgotten":   {func(*orders.WitnessEntry) {}, 1},
-		"it has registered again": {func(e *orders.WitnessEntry) { e.History.Registered++ }, 0},
-		"it has other patterns":   {func(e *orders.WitnessEntry) { e.Source.Patterns = "newer" }, 0},
-		"it has other defaults":   {func(e *orders.WitnessEntry) { e.Source.Defaults = "newer" }, 0},
-		"it is alone":             {func(e *orders.WitnessEntry) { e.Source.Alone = true }, 0},
-		"it is another site":      {func(e *orders.WitnessEntry) { e.Site = "wiped" }, 0},
+		"it has only forgotten":   {func(*orders.WitnessEntry) {}, true},
+		"it has registered again": {func(e *orders.WitnessEntry) { e.History.Registered++ }, false},
+		"it has other patterns":   {func(e *orders.WitnessEntry) { e.Source.Patterns = "newer" }, false},
+		"it has other defaults":   {func(e *orders.WitnessEntry) { e.Source.Defaults = "newer" }, false},
+		"it is alone":             {func(e *orders.WitnessEntry) { e.Source.Alone = true }, false},
+		"it is another site":      {func(e *orders.WitnessEntry) { e.Site = "wiped" }, false},
 	} {
-		calls := 0
-		l := newLoop(New(Options{Site: &site{}, Metadata: trustCounter{calls: &calls}}).newTerm(t.Context()))
+		l := newLoop(New(Options{Site: &site{}}).newTerm(t.Context()))
 		l.settling.lastSettled.Source.Settled = true
 		var source orders.WitnessEntry
 		row.change(&source)
-		if l.beforeActing(failover, source); calls != row.trusted {
-			t.Errorf("%s: the settings were trusted %d times", name, calls)
+		if got := l.hasSettings(source); got != row.trusted {
+			t.Errorf("%s: the settings are trusted: %t", name, got)
 		}
 	}
 }
@@ -165,7 +133,7 @@ func TestSourceStaysAloneUntilTheStandbyHasConfirmed(t *testing.T) { // V41
 		beat("the standby runs anew", false, orders.WitnessClaim{SettledBefore: true})
 		standby = "wiped"
 		beat("the standby is another site", false, orders.WitnessClaim{})
-		l.beforeActing(release, orders.WitnessEntry{})
+		l.settling.voidConfirmations()
 		beat("released between two beats", false, orders.WitnessClaim{Alone: true})
 		l.history.Rewound = true
 		beat("restored, and it has acknowledged nothing since", false, orders.WitnessClaim{})
