@@ -154,13 +154,16 @@ func (t *topic) keep(p PartitionRecord) partition.KeepProducers {
 	return partition.KeepNone
 }
 
-// targetEpoch is the next multiple of 1,024 above every epoch seen, because the old source may go on electing leaders
-// with the epochs just above its last one (D23, F48).
+// unseenElections is how many leaders the old source may have elected that this site has not heard of.
+const unseenElections = 512
+
+// targetEpoch is the next multiple of 1,024 above every epoch seen and the unseenElections after it. Clients ignore a
+// leader with a lower epoch than they know, and the sites must not use one epoch for different records (D23, F48).
 func (t *topic) targetEpoch(a FenceAnswered) core.LeaderEpoch {
 	if !epochAboveAllSeen {
 		return a.LME + 1
 	}
-	return (max(a.LME, a.Epoch, t.live[a.ID.Index].highest)/1024 + 1) * 1024
+	return ((max(a.LME, a.Epoch, t.live[a.ID.Index].highest)+unseenElections)/1024 + 1) * 1024
 }
 
 // requestEpoch has the controller raise the leader epoch to its target.

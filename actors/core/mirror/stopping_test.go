@@ -243,7 +243,7 @@ func TestLMEIsWrittenOnce(t *testing.T) {
 func TestEpochRisesAboveEveryEpochSeen(t *testing.T) {
 	for _, row := range []struct {
 		local, source, lme, want core.LeaderEpoch
-	}{{15, 5, 5, 1024}, {15, 1023, 1023, 1024}, {15, 1024, 5, 2048}, {3000, 5, 5, 3072}, {1, 2, 2047, 2048}} {
+	}{{15, 5, 5, 1024}, {15, 511, 511, 1024}, {15, 512, 512, 2048}, {15, 1024, 5, 2048}, {3000, 5, 5, 4096}, {1, 2, 2047, 3072}} {
 		d := started(t, TypeAsync)
 		d.report(0, func(r *ReportProgress) { r.SourceEpoch, r.Adopted, r.LocalEpoch = row.source, row.source, 1 })
 		d.stop()
