@@ -53,7 +53,7 @@ func newAborted(list []Aborted) aborted {
 	return by
 }
 
-// has reports whether a batch belongs to an aborted transaction. That begins inside the batch if the log does.
+// has reports whether a batch belongs to an aborted transaction. DeleteRecords can move First into the batch.
 func (by aborted) has(b batch.Batch) bool {
 	if !b.IsTransactional() || b.IsControl() {
 		return false
