@@ -174,7 +174,8 @@ func (l *loop) inherit(b *observation, key core.MirrorKey) {
 	l.locked(func() { reported = l.mirrorReported })
 	own := l.ownEntry(*b)
 	l.inherited.Keep(own, &b.next, reported, b.mirror.Contacted)
-	if own.Source.WasAlone || own.Run != b.next.Run && own.Source.Alone {
+	// A settled source has the standby's own word that it lacks nothing, even if the standby cannot write to the witness.
+	if own.Source.WasAlone && !own.Source.IsSettled() || own.Run != b.next.Run && own.Source.Alone {
 		b.next.Source.WasAlone = (b.mirror.Alone || l.leftBehind != "") && (!b.peer.Destination.Follows() || !l.allArmed(l.Site.Newest(), key))
 	}
 }
