@@ -33,7 +33,6 @@ const (
 	missingGroup
 	chosenWriter
 	unwitnessedSettings
-	nameTaken
 )
 
 var exemptions = [...]struct{ name, sentence string }{
@@ -57,7 +56,6 @@ var exemptions = [...]struct{ name, sentence string }{
 	missingGroup:        {"groups that a source may have lost", "A group that the source lacks counts as deleted only once all SYNC topics are confirmed."},
 	chosenWriter:        {"settings of the site that --writer rejects", "With `--pair --writer`, the chosen site's settings count too."},
 	unwitnessedSettings: {"cleanup after an outage of the witness", "If the standby restarted while the witness was unreachable, a failover before the pair is ready again suspends retention and compaction."},
-	nameTaken:           {"new topics whose name another source has", "If the destination already copies a topic of that name from another cluster, it reports the new one as not mirrored before the source accepts writes."},
 }
 
 // excuse counts an exemption if it applies.

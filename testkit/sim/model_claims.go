@@ -3,11 +3,8 @@ package sim
 import (
 	"context"
 	"slices"
-	"strconv"
-	"strings"
 
 	"lockstep/actors/core"
-	"lockstep/actors/core/mirror"
 	"lockstep/clusterd/daemon"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
@@ -232,22 +229,12 @@ func (m *model) endPromises() {
 	}
 }
 
-// reportsTakenName reports whether d copies another cluster's topic of the same name as the record's, and shows that as a gap.
-func (m *model) reportsTakenName(d *site, r *record) bool {
-	if m.roleOf(d, r.topic.name) != roleCopy || m.topicAt(d, r.topic.name).copies[d.index].upstream == r.site {
-		return false
-	}
-	return slices.ContainsFunc(mirrorsOf(d), func(own mirror.Description) bool {
-		return own.SourceCluster == r.site.id && slices.ContainsFunc(own.Patterns.Gaps, func(gap string) bool { return strings.Contains(gap, strconv.Quote(r.topic.name)) })
-	})
-}
-
 func (m *model) checkGated(r *record) {
 	for _, d := range m.world.sites {
 		if since := m.sites[r.site.index].promisedAt[d.index]; since == 0 || since > r.topic.createdAt {
 			continue
 		}
-		if has, _ := m.stored(d, r.topic); !has[r] && !r.topic.deleted && !m.excuse(nameTaken, m.reportsTakenName(d, r)) {
+		if has, _ := m.stored(d, r.topic); !has[r] && !r.topic.deleted {
 			// The acknowledgement of a retry can come after cleanup has removed the record.
 			if m.applyPolicies(r.site, r.topic); !r.expired {
 				m.world.found(ruleNewTopic, "%s was created under a SYNC pattern of %s, which lacks %s", r.topic.name, d.id, r)
