@@ -21,6 +21,12 @@ import (
 
 // observeEmpty completes the observation of a site whose mirror has, or had, no topic.
 func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
+	if b.mirror.Alone {
+		l.aloneAt = l.env.Now()
+	} else if b.mirror.Empty {
+		// A mirror that follows nothing does not read the feed, so the source was not silent then.
+		b.mirror.Silence = min(b.mirror.Silence, l.env.Since(l.aloneAt))
+	}
 	if b.mirror.Empty && l.Metadata != nil && emptyMirrorHearsTheFeed {
 		b.mirror.Silence = min(b.mirror.Silence, l.Metadata.SinceLastRead())
 		b.mirror.SinceEvidence = b.mirror.Silence

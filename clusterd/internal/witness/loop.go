@@ -58,6 +58,7 @@ type loop struct {
 	peerBeat   orders.WitnessBeat
 	quietSince time.Time
 	peerSeen   time.Time // when peerBeat last changed
+	aloneAt    time.Time // of the last beat at which this site did not follow the other
 
 	source      orders.WitnessClaim // computed from sourceImage and sourceLedger
 	leftBehind  string              // computed from sourceImage

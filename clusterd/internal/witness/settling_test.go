@@ -149,6 +149,21 @@ func TestEmptyMirrorTimesItsSourceByTheFeed(t *testing.T) { // V44
 	}
 }
 
+func TestEmptyMirrorTimesItsSourceOnlyWhileItFollows(t *testing.T) { // V44
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{pair: &pair{}, peer: "east"}
+		l := newLoop(New(Options{Site: s}).newTerm(t.Context()))
+		var writer, standby observation
+		writer.mirror.Empty, writer.mirror.Alone = true, true
+		l.observeEmpty(&writer, s.key())
+		l.env.WaitFor(time.Second)
+		standby.mirror.Empty, standby.mirror.Silence = true, time.Hour
+		if l.observeEmpty(&standby, s.key()); standby.mirror.Silence != time.Second {
+			t.Errorf("a second after the failback, the source counts as silent for %s", standby.mirror.Silence)
+		}
+	})
+}
+
 func TestEmptySourceTimesItsStandbyByTheFeed(t *testing.T) { // V44
 	s := slowStandby{site: &site{pair: &pair{}}, served: time.Now()}
 	for vouched, want := range map[time.Duration]time.Duration{2 * time.Second: 0, time.Minute: time.Minute, -time.Second: -time.Second} {
