@@ -27,7 +27,8 @@ func (s Stream) Valid() bool {
 // stream is trimmed or dropped (D3, D12).
 func (s Stream) IsLedger() bool { return strings.HasPrefix(string(s), "ledger/") }
 
-// Seq is the position of an entry in its stream: 1 for the first, gapless, never reused.
+// Seq is the position of an entry in its stream: 1 for the first, gapless, never reused while the journal
+// has a record of the stream.
 type Seq int64
 
 // Done is told the highest durable sequence of the stream, or the error that poisoned the volume. It
@@ -54,7 +55,8 @@ type Journal interface {
 	// Streams lists streams that begin with prefix and hold something durable, sorted.
 	Streams(prefix string) ([]Stream, error)
 	// Drop forgets a stream (a deleted topic). It is durable when done is called. Drop takes the next
-	// sequence, so that entries appended to the same name later continue above it. done may be nil.
+	// sequence, so that entries appended to the same name later continue above it. Once cleaning has removed
+	// every record of the stream, a reopened journal may start it at 1 again. done may be nil.
 	Drop(s Stream, done Done)
 	// Close writes what is queued and releases everything. Append after Close fails in done.
 	Close() error

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 
 	"lockstep/actors/core"
 	"lockstep/journal"
 	"lockstep/journal/journaltest"
+	"lockstep/testkit/testenv"
 )
 
 // used is what du says: the blocks of all files below dir.
@@ -166,4 +168,25 @@ func TestARebuildDoesNotRaiseTheDead(t *testing.T) {
 		v = reopen(t, v, o)
 	}
 	v.Abandon()
+}
+
+func TestAStreamThatCleaningHasRemovedStartsAgain(t *testing.T) {
+	const filler = journal.Stream("control/filler")
+	o := Options{Dir: t.TempDir(), Cluster: "here", Broker: 1, SegmentBytes: 16 << 10, MemTableBytes: 1 << 20, Retention: -1, Reserve: 1, Rebuild: true}
+	v := mustOpen(t, o)
+	journaltest.Append(t, v, part, journaltest.Batch(0, 9, 100), journaltest.Batch(10, 19, 100), journaltest.Trim(10))
+	journaltest.Settle(t, func(done journal.Done) { v.Drop(part, done) })
+	for range 10 {
+		journaltest.Settle(t, func(done journal.Done) { v.Snapshot(filler, make([]byte, 4<<10), done) })
+	}
+	testenv.Must(t, errors.Join(v.Clean(), v.Close()))
+	v = mustOpen(t, o)
+	journaltest.Append(t, v, part, journaltest.Batch(0, 4, 100))
+	testenv.Must(t, v.Close())
+	v = mustOpen(t, o)
+	defer v.Abandon()
+	// The new entry has a lower sequence than the trim and the drop, and neither may remove it.
+	if got := journaltest.Replayed(t, v, part); !slices.Equal(got, []string{"1 batch 0-4"}) || len(journaltest.Batches(t, v, part, 0, 1<<20)) != 1 {
+		t.Errorf("the stream replays %q, and has the batches %q", got, journaltest.Batches(t, v, part, 0, 1<<20))
+	}
 }

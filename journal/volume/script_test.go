@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -89,16 +90,22 @@ func (c *script) draw(r *rand.Rand) step {
 	return st
 }
 
-// told is one volume with the twin that holds what it holds for certain, and what it was told since.
+// told is one volume with the twins that hold what it holds for certain, and what it was told since.
 type told struct {
-	script *script // of what is in the twin
-	twin   *memory.Journal
+	script *script // of what is in the twins
+	twins  map[journal.Stream]*memory.Journal
 	steps  []step
 	mu     sync.Mutex
 	acked  int // of steps
 }
 
-func newTold() *told { return &told{script: newScript(), twin: memory.New(memory.Options{})} }
+func newTold() *told {
+	m := &told{script: newScript(), twins: map[journal.Stream]*memory.Journal{}}
+	for _, s := range scriptStreams {
+		m.twins[s] = memory.New(memory.Options{})
+	}
+	return m
+}
 
 const scriptInFlight = 6
 
@@ -135,17 +142,24 @@ func (m *told) run(v *Volume, r *rand.Rand, n int, acked func(int)) {
 // prefix afterwards.
 func (m *told) settle(t *testing.T, v *Volume) {
 	t.Helper()
-	differs := ""
+	var differences []string
 	for k := 0; k <= len(m.steps); k++ {
 		if k >= m.acked {
-			if differs = difference(t, v, m.twin); differs == "" {
+			differs := difference(t, v, m.twins)
+			if differs == "" {
 				m.steps, m.acked = nil, 0
+				for _, s := range scriptStreams {
+					if !v.MayHold(s) { // it is empty at both, and its sequence starts again
+						m.twins[s] = memory.New(memory.Options{})
+					}
+				}
 				return
 			}
+			differences = append(differences, fmt.Sprintf("after %d steps: %s", k, differs))
 		}
 		if k < len(m.steps) {
 			st := m.steps[k]
-			journaltest.Settle(t, func(done journal.Done) { st.call(m.twin, done) })
+			journaltest.Settle(t, func(done journal.Done) { st.call(m.twins[st.stream], done) })
 			m.script.went(st)
 		}
 	}
@@ -153,12 +167,13 @@ func (m *told) settle(t *testing.T, v *Volume) {
 	for _, s := range m.steps {
 		names = append(names, s.name)
 	}
-	t.Fatalf("%d of these steps were acknowledged, and no prefix of them explains what is there (%+v):\n%q\n%s", m.acked, v.Report(), names, differs)
+	t.Fatalf("%d of these steps were acknowledged, and no prefix of them explains what is there (%+v):\n%q\n%s", m.acked, v.Report(), names, strings.Join(differences, "\n"))
 }
 
-func difference(t *testing.T, v, twin journal.Volume) string {
+func difference(t *testing.T, v journal.Volume, twins map[journal.Stream]*memory.Journal) string {
 	t.Helper()
 	for _, s := range scriptStreams {
+		twin := twins[s]
 		if got, want := journaltest.Replayed(t, v, s), journaltest.Replayed(t, twin, s); !slices.Equal(got, want) {
 			return fmt.Sprintf("%s replays\n%q, its twin\n%q", s, got, want)
 		}
