@@ -1,6 +1,7 @@
 package pair
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -120,6 +121,34 @@ func TestFailoverNamesTopicThatCouldNotBeMirrored(t *testing.T) {
 	destination.restart(t)
 	destination.onMirror(t, 0, `"taken" is not mirrored`, "--describe")
 	destination.onMirror(t, 0, `"taken" is not mirrored`, "--failover")
+}
+
+func TestNewTopicWaitsWhileItsNameIsCopiedFromAnotherSource(t *testing.T) {
+	t.Parallel()
+	other, destination := start(t, process.Spec{Cluster: "dc3", Brokers: 1}), start(t, process.Spec{Cluster: "dc2", Brokers: 1})
+	for _, topic := range []string{"excluded", "freed"} {
+		other.createTopic(t, topic, 1)
+	}
+	destination.createMirror(t, "other", other)
+	wantExit(t, 0, destination.mirrors("--start", "--mirror", "other", "--topics", ".*", "--sync", "--wait"), "")
+	source := start(t, process.Spec{Cluster: "dc1", Brokers: 1})
+	destination.createMirror(t, "dr", source)
+	destination.onMirror(t, 0, "", "--start", "--topics", ".*", "--sync", "--wait")
+	for _, topic := range []string{"excluded", "freed"} {
+		source.createTopic(t, topic, 1)
+		eventually(t, "the destination names the gap", func() (string, bool) {
+			out, _ := clusterctl(t, destination.mirrors("--describe", "--mirror", "dr")...)
+			return out, strings.Contains(out, strconv.Quote(topic))
+		})
+		source.wantClosed(t, topic)
+	}
+	destination.onMirror(t, 0, "", "--alter", "--exclude", "excluded")
+	source.produceOnceOpen(t, "excluded", "unprotected")
+	wantExit(t, 0, destination.mirrors("--stop", "--mirror", "other", "--topics", "freed", "--wait"), "")
+	destination.deleteTopic(t, "freed")
+	destination.awaitSync(t, "dr", "freed")
+	source.produceOnceOpen(t, "freed", "first")
+	destination.awaitCommitted(t, "freed", "first")
 }
 
 func TestTwoSitesProtectEachOtherWithOnePattern(t *testing.T) {

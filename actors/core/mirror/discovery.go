@@ -89,7 +89,10 @@ func (s *State) decidePatternReport(now core.Now, c ReportPatterns) (out outcome
 		case t == nil && !next.skips(st.Source.ID) && !st.isCopied():
 			next.Skipped = append(slices.Clip(next.Skipped), SkippedTopic{Topic: st.Source.ID, Name: st.Source.Name})
 		}
-		declined = append(declined, st.Source.ID)
+		// Another mirror's copy has the name. The topic stays closed until that copy is gone or the topic is excluded.
+		if s.topics[st.Source.ID] != nil || !st.Local.Replaceable || !copiedNameStaysClosed {
+			declined = append(declined, st.Source.ID)
+		}
 	}
 	s.setPatterns(next, &out)
 	if len(declined) > 0 {

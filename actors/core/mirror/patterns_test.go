@@ -78,6 +78,21 @@ func TestDeclinedTopicIsReportedAfterRestart(t *testing.T) {
 	}
 }
 
+func TestNewTopicStaysClosedWhileAnotherMirrorCopiesItsName(t *testing.T) { // C11
+	d := synced(t)
+	d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})
+	copied := LocalTopic{Exists: true, ID: core.TopicID{8}, Mirror: "other", State: image.MirrorMirroring, Replaceable: true}
+	taken := StartTopic{Source: SourceTopic{ID: core.TopicID{7}, Name: "taken"}, Local: copied}
+	for _, effect := range d.do(ReportPatterns{Selection: d.s.patterns.selection(), Awaited: []StartTopic{taken}}) {
+		if watch, ok := effect.(WatchSource); ok && len(watch.Declined) > 0 {
+			t.Error("the source would acknowledge the topic's records alone")
+		}
+	}
+	if gaps := d.s.describePatterns().Gaps; len(gaps) != 1 {
+		t.Errorf("the gaps are %q", gaps)
+	}
+}
+
 func TestCopyOfAnotherMirrorIsNoGap(t *testing.T) {
 	d := synced(t)
 	d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})

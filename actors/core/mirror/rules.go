@@ -95,6 +95,7 @@ const (
 	claimEndsWithWriter      = true // C4, C8: a source that has handed the topic over vouches for nothing newer
 	moveOldCopyAside         = true // C11, F34: a topic that is created again takes the name from its old copy, and is gated from its first record
 	gateSyncNames            = true // C11, F34: also if no SYNC pattern selects its name
+	copiedNameStaysClosed    = true // C11: a new topic takes no writes while another mirror's copy has its name
 	quietDeletions           = true // C10, F34: a confirmed deletion is no fault
 	onlyConfirmedDeletions   = true // C10, F34: a source that merely lacks a topic may have lost it
 	endOfCommittedLog        = true // C9: the recorded end of the mirrored records is that of the committed log, whoever led at the fence
