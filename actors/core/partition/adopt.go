@@ -124,7 +124,7 @@ func (d *decision) adopt(c AdoptSource) {
 func (d *decision) quarantine(c AdoptSource, from, dropped core.Offset, reason string) {
 	d.late(QuarantineRange{
 		Session: c.Session, From: from, To: d.s.leo, Mirror: d.s.mirror, SourceEpoch: c.SourceEpoch, Epoch: d.s.epoch, Reason: reason,
-		Dropped: dropped,
+		Dropped: dropped, BeforeGap: c.SourceStart > d.s.leo && followSourceStart,
 	})
 }
 

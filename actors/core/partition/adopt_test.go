@@ -279,6 +279,15 @@ func TestANewCopyBeginsAtTheSourcesLogStart(t *testing.T) {
 	}
 }
 
+func TestGroupsAreLoweredOnlyIfOtherRecordsTakeTheirOffsets(t *testing.T) {
+	for sourceStart, want := range map[core.Offset]core.Offset{0: 2, 10: 3} {
+		b := mirrored(t, 5, 6, 7).do(AdoptSource{Session: 1, SourceEpoch: 9, EndEpoch: 6, EndOffset: 2, SourceStart: sourceStart, LastUnclean: core.NoEpoch, Stated: true})
+		if saved, _ := effect[QuarantineRange](b); saved.MaxGroupOffset() != want {
+			t.Errorf("the source starts at %d: groups are lowered to %d, want %d", sourceStart, saved.MaxGroupOffset(), want)
+		}
+	}
+}
+
 // A full disk takes no copy: nothing is cut, and the fetcher hears of it, or it would wait for ever.
 func TestACutThatCannotBeSavedIsGivenUp(t *testing.T) { // R11, F43
 	adopt := AdoptSource{Ref: 9, Session: 1, SourceEpoch: 9, EndEpoch: 6, EndOffset: 2, LastUnclean: core.NoEpoch, Stated: true}

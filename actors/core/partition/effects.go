@@ -173,6 +173,16 @@ type QuarantineRange struct {
 	// Dropped counts the divergent offsets just below From, which the log no longer holds. Group offsets are lowered past
 	// them too, even if the range is empty.
 	Dropped core.Offset
+	// BeforeGap says that the log begins again above To. No other records take these offsets, so groups keep them.
+	BeforeGap bool
+}
+
+// MaxGroupOffset is the highest offset that a group may keep.
+func (q QuarantineRange) MaxGroupOffset() core.Offset {
+	if q.BeforeGap {
+		return q.To
+	}
+	return q.From - q.Dropped
 }
 
 // PublishView replaces what readers see. Always late: it never shows what is not on disk.

@@ -19,7 +19,7 @@ func (r *Replica) quarantine(e partition.QuarantineRange) {
 		err = r.saveRange(e)
 	}
 	if err == nil {
-		r.uncut, err = e, r.node.control.TruncateOffsets(r.id, e.From-e.Dropped)
+		r.uncut, err = e, r.node.control.TruncateOffsets(r.id, e.MaxGroupOffset())
 	}
 	if err != nil {
 		r.partition.Tell(partition.QuarantineFailed{Session: e.Session, From: e.From, To: e.To, Text: err.Error()})
