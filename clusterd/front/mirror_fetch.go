@@ -7,7 +7,6 @@ import (
 	"lockstep/actors/bus/facts"
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
-	"lockstep/actors/core/highwater"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
@@ -64,7 +63,7 @@ func (f *Front) takeReports(r *messages.FetchRequest, from Client) *mirrorFetch 
 			standing := f.standing(img, m.key, t.TopicId, core.RegistrationEpoch(p.RegistrationEpoch))
 			m.reports[id] = standing
 			if standing.refusal == perr.None || standing.leaving {
-				f.cluster.ReportFloor(id, floorOf(m.key, p))
+				f.cluster.ReportFloor(id, facts.Report(m.key, &p))
 			}
 		}
 	}
@@ -167,24 +166,6 @@ func (f *Front) checksSyncTopic(r *messages.FetchRequest, from Client) bool {
 
 // unnamed stands for the registration of a peer that speaks only the KIP, which names none.
 const unnamed = core.RegistrationEpoch(-1)
-
-func floorOf(key core.MirrorKey, p messages.ReplicaFloorsPartition) highwater.ReportFloor {
-	return highwater.ReportFloor{
-		Key:         key,
-		Epoch:       core.RegistrationEpoch(p.RegistrationEpoch),
-		SourceEpoch: core.LeaderEpoch(p.SourceEpoch),
-		Incarnation: p.DataIncarnation,
-		Floor:       core.Offset(p.Floor),
-		ISRSize:     p.IsrSize,
-		MinISR:      p.MinIsr,
-		DestEpoch:   core.LeaderEpoch(p.DestinationEpoch),
-		Seq:         p.Seq,
-		Unsynced:    p.Unsynced,
-		DiskFull:    p.DiskFull,
-
-		SourceIncarnation: p.SourceIncarnation,
-	}
-}
 
 // bound is up to where this fetch may read a partition, or why it may not read it at all. It is judged
 // again at each attempt: a registration that was released meanwhile ends the read above HW at once.
