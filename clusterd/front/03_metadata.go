@@ -162,7 +162,10 @@ func (f *Front) describeAsked(img *image.Image, asked kmsg.MetadataRequestTopic,
 	}
 	switch t, code := f.topicFor(from, access.Describe, img, name, asked.TopicID, byID); {
 	case code == perr.None:
-		return describeTopic(img, t, ops(t.Name))
+		if out = describeTopic(img, t, ops(t.Name)); from.at.hidesID(img, t.ID) {
+			out.TopicID = [16]byte{} // the client then fetches by name
+		}
+		return out
 	case byID || code == perr.TopicAuthorizationFailed:
 		out.ErrorCode = int16(code)
 	case refused[name] != perr.None:

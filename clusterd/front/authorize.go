@@ -25,6 +25,9 @@ func (f *Front) may(from Client, op access.Operation, t access.ResourceType, nam
 func (f *Front) asker(from Client) access.Asker { return f.caller(from).Asker() }
 
 func (f *Front) topicFor(from Client, op access.Operation, img *image.Image, name string, id core.TopicID, byID bool) (*image.Topic, perr.Code) {
+	if byID && from.at.hidesID(img, id) {
+		return nil, perr.UnknownTopicId
+	}
 	return f.caller(from).Topic(op, img, name, id, byID)
 }
 

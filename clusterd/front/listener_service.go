@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/clusterd/internal/routing"
 	"lockstep/protocol/perr"
 )
@@ -27,6 +29,16 @@ func (s serviceServer) Serve(socket net.Listener) {
 }
 
 func (s serviceServer) Disconnect() { s.front.server.Disconnect(s.at.Name) }
+
+// hidesID reports whether a topic id is that of a kept copy, and this is the service listener. An application that still
+// has the id means the deleted topic, and must learn that it is gone. The listener may be nil.
+func (l *Listener) hidesID(img *image.Image, id core.TopicID) bool {
+	if l == nil || !l.Service {
+		return false
+	}
+	t := img.Topics[id]
+	return t != nil && core.IsOldCopy(t.Name) && img.Mirrors[id].State == image.MirrorMirroring
+}
 
 // refuses keeps mirrors and their commands off the service listener. It closes when the mirror is silent or the writes
 // move, so a mirror that used it could never reopen it, and a failback would cut its own connections.

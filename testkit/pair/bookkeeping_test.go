@@ -7,8 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/protocol/batch"
+	"lockstep/protocol/perr"
 )
 
 func controlBatches(t *testing.T, log []byte) (count int) {
@@ -115,4 +117,28 @@ func TestNoPatternSelectsAKeptCopy(t *testing.T) {
 	wantText(t, out, kept)
 	out, _ = clusterctl(t, "consume", kept, "--to-end", "--bootstrap-server", destination.Bootstrap()[0])
 	wantText(t, out, "deleted")
+}
+
+func TestServiceListenerDoesNotKnowTheIDOfADeletedTopic(t *testing.T) {
+	east, west := pairedSites(t, false)
+	east.createTopic(t, "orders-eu", 1)
+	east.produceOnceOpen(t, "orders-eu", "deleted")
+	kept, id := west.oldCopyOf(t, "orders-eu", "deleted"), east.partition(t, "orders-eu", 0).topic
+	east.recreate(t, "orders-eu")
+	east.produceOnceOpen(t, "orders-eu", "current")
+	loseWriter(t, false, east, west)
+	west.AwaitServiceListener(t, true)
+	app, err := kgo.NewClient(kgo.SeedBrokers(west.ServiceAddresses()...), kgo.ConsumeTopics(kept))
+	noError(t, err)
+	defer app.Close()
+	if got := app.PollFetches(soon(t)).Records(); len(got) != 1 || string(got[0].Value) != "deleted" {
+		t.Errorf("a consumer of %s reads %d records, want the deleted one", kept, len(got))
+	}
+	fetch := kmsg.NewPtrFetchRequest()
+	fetch.Topics = []kmsg.FetchRequestTopic{{TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}}}
+	response, err := fetch.RequestWith(soon(t), app.SeedBrokers()[0])
+	noError(t, err)
+	if code := perr.Code(response.Topics[0].Partitions[0].ErrorCode); code != perr.UnknownTopicId {
+		t.Errorf("a fetch with the deleted topic's id gets %s", code)
+	}
 }
