@@ -42,13 +42,13 @@ func parseACLRule(text string) (rule aclRule, err error) {
 		case 0:
 			rule.resource, err = kmsg.ParseACLResourceType(field)
 		case 1:
-			rule.name, err = pattern.Compile(field)
+			rule.name, err = compileNames(field)
 		case 2:
 			rule.operation, err = kmsg.ParseACLOperation(field)
 		case 3:
 			rule.permission, err = kmsg.ParseACLPermissionType(field)
 		case 4:
-			rule.principal, err = pattern.Compile(field)
+			rule.principal, err = compileNames(field)
 		default:
 			return rule, fmt.Errorf("unexpected field %.80q", field)
 		}

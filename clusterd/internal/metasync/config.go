@@ -138,9 +138,18 @@ func (p patterns) match(name string) bool {
 	return slices.ContainsFunc(p, func(re *regexp.Regexp) bool { return re.MatchString(name) })
 }
 
+// compileNames lets a dot match a line feed, which the name of a group or a user may contain.
+func compileNames(text string) (*regexp.Regexp, error) {
+	re, err := pattern.Compile(text)
+	if err != nil {
+		return nil, err
+	}
+	return regexp.Compile("(?s)" + re.String())
+}
+
 func parsePatterns(key, value string) (list patterns, err error) {
 	for _, text := range pattern.SplitAtCommas(value) {
-		re, problem := pattern.Compile(text)
+		re, problem := compileNames(text)
 		if problem != nil {
 			err = fmt.Errorf("%s: %.80q is not a regular expression (.* matches every name): %w", key, text, problem)
 			continue

@@ -38,6 +38,12 @@ func TestGroupFilters(t *testing.T) {
 	}
 }
 
+func TestDotMatchesEveryCharacterOfAName(t *testing.T) {
+	if c := mustParse(t, nil); !c.followsGroup("a\nb") {
+		t.Error("a group whose name has a line feed is not copied by default")
+	}
+}
+
 func TestACLRules(t *testing.T) {
 	key := controller.PolicyKey{Kind: controller.PolicyACL, ACL: readACL(access.Topic, "orders", "User:CN=app,O=shop")}
 	for rules, want := range map[string]bool{
