@@ -20,8 +20,11 @@ type Move struct {
 func (s *State) move(m Move, now core.Now) (out outcome) {
 	topics := slices.Collect(maps.Keys(m.Topics))
 	for _, name := range m.Groups {
+		// Connect and schema registries do not name their topics, and the other site may have elected another leader.
+		members := s.current(name, now.Mono)
+		opaque := len(members.members) > 0 && members.protocolType != consumerType
 		switch {
-		case !dropMembersOnMove || !slices.ContainsFunc(topics, s.subscribed(name, s.current(name, now.Mono))):
+		case !dropMembersOnMove || !opaque && !slices.ContainsFunc(topics, s.subscribed(name, members)):
 		case s.hasConsumers(name):
 			events, _ := s.removeConsumers(name, slices.Sorted(maps.Keys(s.groups[name].consumers.members)), now)
 			out.Events = append(out.Events, events...)

@@ -11,6 +11,20 @@ func moveOf(topic string, away bool) MirrorOffsets {
 	return MirrorOffsets{Move: Move{Topics: map[string]bool{topic: true}, Groups: []string{"g"}, Away: away}}
 }
 
+func TestMoveDropsTheMembersOfOtherProtocols(t *testing.T) { // X19
+	w := small(t)
+	worker := joinOf("g", "a", 0)
+	worker.ProtocolType = "connect"
+	w.do(worker)
+	hasMembers := func() bool {
+		return w.do(ExportOffsets{Groups: []string{"g"}})[0].(OffsetsExported).Groups[0].HasMembers
+	}
+	before := hasMembers()
+	if w.do(moveOf("t", true)); !before || hasMembers() {
+		t.Errorf("the group has members before the move: %t, and after it: %t", before, hasMembers())
+	}
+}
+
 func TestMoveDropsTheMembersThatReadItsTopics(t *testing.T) {
 	for protocol, join := range map[string]func(*world, string){
 		"classic": func(w *world, group string) {
