@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/heartbeat"
+	"lockstep/journal"
 	"lockstep/journal/memory"
 	"lockstep/protocol/admin"
 )
@@ -122,6 +123,19 @@ func TestUnfitSourceClosesBeforeItHearsOfTheTakeover(t *testing.T) {
 		p.after(timeout, func() {
 			if !strings.Contains(p.east.closed, "leaves the writes") {
 				t.Errorf("east is closed for %q", p.east.closed)
+			}
+		})
+	})
+}
+
+func TestUnfitSourceStaysClosedIfTheWitnessLosesTheTakeover(t *testing.T) { // V32
+	runWithSentries(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.east.hungSince, p.stalled = time.Now(), time.Now() })
+		p.after(time.Minute, func() { p.west.cutOff = true })
+		_, err := p.east.Coordinator.Txn(t.Context(), journal.Txn{Deletes: []journal.KeyRange{journal.SingleKey(entryKey("dr", "west", "east"))}})
+		p.after(timeout, func() {
+			if err != nil || p.east.closed != takenOver {
+				t.Errorf("east is closed for %q (%v)", p.east.closed, err)
 			}
 		})
 	})

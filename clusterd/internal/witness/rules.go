@@ -48,6 +48,7 @@ const (
 	restartLoopIsUnfit           = true // V30: the beats of a process that never stays up do not count
 	unfitTakeoversAreBounded     = true // V31: trouble that follows the clients would move them back and forth for ever
 	closedWithoutController      = true // V32: nobody else would tell such a node of a takeover
+	sentryRemembersTakeover      = true // V32: the witness may lose it while the other site cannot write
 	unfitSourceCloses            = true // V32: clients that stay connected to it would not move to the standby
 	suspensionStopsDecisions     = true // V33: an operator relies on it during maintenance
 	emptyMirrorHearsTheFeed      = true // V44: a source that responds is not replaced because the mirror has no partition to ask it for

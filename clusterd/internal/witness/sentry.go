@@ -218,7 +218,11 @@ func (w *sentry) readWitness(unfit string) (read bool) {
 	if err != nil {
 		return false
 	}
-	w.peer, w.readAt = peer.WitnessEntry, w.env.Now()
+	// A witness that was emptied or restored has lost a takeover, which a site with a hung disk has not journaled either.
+	if lost := peer.Run == "" || peer.Run == w.peer.Run && peer.Beat < w.peer.Beat; !lost || w.peer.Destination.Follows() || !sentryRemembersTakeover {
+		w.peer = peer.WitnessEntry
+	}
+	w.readAt = w.env.Now()
 	var run string
 	w.locked(func() {
 		if w.term != nil {
