@@ -153,7 +153,7 @@ func (t *topic) apply(ev Event) {
 		t.noteLoss(ev)
 	case PartitionBroken:
 		p := &t.Partitions[ev.Partition]
-		p.Broken, p.Text, p.ListedFrom = true, ev.Text, ev.ListedFrom
+		p.Broken, p.Diverged, p.Text, p.ListedFrom = true, ev.Diverged, ev.Text, ev.ListedFrom
 		if t.end(Failed, ev.Text); ev.Diverged {
 			t.Phase = int8(Diverged)
 		}

@@ -153,7 +153,7 @@ func (s *State) describePartition(t *topic, i int, now core.Now, lease int64) Pa
 	if t.phase() == Stopped { // nobody asks the source any more: what its last answer was, or that none came, is of no use
 		d.SourceOffset, d.Lag, d.RetryAttempt, d.ErrorMessage = core.Unknown, -1, 0, ""
 	}
-	if p.Broken && (t.phase() == Diverged || t.phase() == Stopped && p.ListedFrom > 0) {
+	if p.Broken && (t.phase() == Diverged || t.phase() == Stopped && p.Diverged) {
 		d.DivergedAt = new(p.ListedFrom)
 	}
 	if p.Fenced {

@@ -107,3 +107,15 @@ func TestAcceptanceOfAPausedTopicSaysWhatItWillGiveUp(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+// The other site rejoins from that offset. Without it, its own records below the end of this copy would count as shared.
+func TestStoppedTopicSaysThatItHadDivergedAtOffsetZero(t *testing.T) {
+	d := diverged(t)
+	d.stop()
+	d.local(100)
+	d.restart()
+	d.phase(Stopped)
+	if got := d.describe().Partitions; got[0].DivergedAt != nil || got[1].DivergedAt == nil || *got[1].DivergedAt != 0 {
+		t.Errorf("the partitions are described as %+v", got)
+	}
+}

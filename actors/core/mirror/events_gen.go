@@ -94,6 +94,8 @@ type PartitionRecord struct {
 	Recopied bool
 	// See PartitionBroken. It counts while Broken or Accept is set.
 	ListedFrom core.Offset
+	// See PartitionBroken. It counts while Broken is set.
+	Diverged bool
 }
 
 // Default sets every field to its default.
@@ -154,6 +156,9 @@ func (m *PartitionRecord) appendTo(b []byte, version int16, flexible bool) []byt
 			tags++
 		}
 		if m.ListedFrom != 0 {
+			tags++
+		}
+		if m.Diverged {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -220,6 +225,12 @@ func (m *PartitionRecord) appendTo(b []byte, version int16, flexible bool) []byt
 		if m.ListedFrom != 0 {
 			b = wire.AppendTag(b, 13002, func(b []byte) []byte {
 				b = wire.AppendInt64(b, int64(m.ListedFrom))
+				return b
+			})
+		}
+		if m.Diverged {
+			b = wire.AppendTag(b, 13003, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Diverged)
 				return b
 			})
 		}
@@ -304,6 +315,11 @@ func (m *PartitionRecord) readFrom(r *wire.Reader, version int16, flexible bool)
 			case tag == 13002:
 				func(r *wire.Reader) {
 					m.ListedFrom = core.Offset(r.Int64())
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13003:
+				func(r *wire.Reader) {
+					m.Diverged = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}
