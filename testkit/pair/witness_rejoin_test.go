@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	site "lockstep/testkit/datacenter"
 	"lockstep/testkit/testenv"
@@ -122,4 +123,23 @@ func TestPreparedFailbackWhoseTopicsAreDeletedReturnsThePatterns(t *testing.T) {
 	west.failBack(t, 0)
 	east.createTopic(t, "orders-new", 1)
 	west.awaitSync(t, "dr", "orders-new")
+}
+
+func TestWipedSiteCreatesNoTopicForAMetadataRequest(t *testing.T) { // V21
+	east, west := pairedSites(t, true)
+	loseWriter(t, true, east, west)
+	east.wipe(t)
+	request := kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("orders")}}}
+	ask := func() {
+		response, err := request.RequestWith(soon(t), east.eagerClient(t).SeedBrokers()[0])
+		noError(t, err)
+		if err := kerr.ErrorForCode(response.Topics[0].ErrorCode); !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			t.Fatalf("a Metadata request for the writer's topic gets %v", err)
+		}
+	}
+	ask()
+	east.awaitStatus(t, "has lost its data")
+	ask()
+	east.pairAgain(t, west.datacenter, 0, "--timeout 35s")
+	awaitHealed(t, west, east)
 }

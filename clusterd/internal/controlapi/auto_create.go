@@ -13,6 +13,11 @@ import (
 // AutoCreate creates the topics that a Metadata request names, except those whose names a mirror reserves (D26). It calls
 // done with the refusals once this broker knows the new topics, or after a second.
 func (h *Handlers) AutoCreate(names []string, done func(refused map[string]perr.Code)) {
+	// A wiped or restored site has lost the patterns, and its empty topic would conflict with the writer's. Clients ask again.
+	if h.Witness.SuspectsRestore(h.Cluster.Newest()) {
+		done(map[string]perr.Code{})
+		return
+	}
 	h.withMirrors(func(all []mirror.Description, _ []mirrorFailure) {
 		reserved := h.reservedNames(all)
 		h.createByName(slices.DeleteFunc(names, func(name string) bool { return reserved(name) != "" }), done)

@@ -13,7 +13,7 @@ import (
 // Withholds says why this process refuses writes to a topic for now, or returns "". The service may be nil.
 func (s *Service) Withholds(img *image.Image, topic core.TopicID) string {
 	// A record that waits at a gate would take an offset that the standby has, and the site could not rejoin without consent.
-	if s.mayRunOnBackup(img) && (s.mayHaveMoved(img, topic) || s.suspectsRestore(img) && s.gates(img, topic) && !s.hasCompared()) {
+	if s.mayRunOnBackup(img) && (s.mayHaveMoved(img, topic) || s.SuspectsRestore(img) && s.gates(img, topic) && !s.hasCompared()) {
 		return fmt.Sprintf("cluster %s cannot rule out that the other site of its pair takes the writes: retry, or see clusterctl status", s.Site.ID())
 	}
 	return ""
@@ -40,7 +40,7 @@ func (s *Service) HoldsChange(img *image.Image, topic string) bool {
 // mayHaveMoved reports whether the other site may write a topic if this process runs on a backup. The pair can have
 // selected any topic since. One that it never had waits only briefly, unless the restore is certain.
 func (s *Service) mayHaveMoved(img *image.Image, topic core.TopicID) bool {
-	return orders.Withholds(img, topic, s.Mirror) || s.suspectsRestore(img) && orders.MayHaveJoinedPair(img, topic, s.Mirror)
+	return orders.Withholds(img, topic, s.Mirror) || s.SuspectsRestore(img) && orders.MayHaveJoinedPair(img, topic, s.Mirror)
 }
 
 // hasCompared reports whether this process is the controller, and has found no sign of a restore at its start.
@@ -49,8 +49,12 @@ func (s *Service) hasCompared() (compared bool) {
 	return compared
 }
 
-// suspectsRestore reports whether a site of a pair with a witness knows of its restore, or has only just started.
-func (s *Service) suspectsRestore(img *image.Image) bool {
+// SuspectsRestore reports whether a site of a pair with a witness knows of its restore, or has only just started.
+// The service may be nil.
+func (s *Service) SuspectsRestore(img *image.Image) bool {
+	if s == nil {
+		return false
+	}
 	starting := img.Contact == image.ContactUnknown && s.env.Since(s.started) < mirror.DefaultFailoverTimeoutMs*time.Millisecond
 	return (s.Store != nil || s.hadWitness(img)) && (starting || s.IsBehind())
 }
