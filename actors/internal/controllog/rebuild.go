@@ -18,6 +18,8 @@ const (
 	termGap = 1000
 	// detectionTime is how long running nodes may take to reconnect to etcd and notice a loss.
 	detectionTime = 5 * time.Second
+
+	awaitingDetection = "waiting for the nodes to compare their journals with etcd"
 )
 
 // ErrIntact means that no node has found anything missing in etcd.
@@ -47,8 +49,8 @@ type Rebuilt struct {
 type rebuild struct {
 	client
 	options RebuildOptions
-	started time.Time
-	ordered site // what this rebuild wrote, or tried to write, to siteKey
+	started time.Time // of the rebuild, or of etcd's last outage
+	ordered site      // what this rebuild wrote, or tried to write, to siteKey
 	result  Rebuilt
 	lastErr error // of the last step
 }
@@ -83,6 +85,7 @@ func (b *rebuild) step(ctx context.Context) (status string, err error) {
 	ours := b.ordered.ID != "" && r.site.identity == b.ordered.identity
 	switch {
 	case err != nil:
+		b.started = b.env.Now()
 		return b.retry(err)
 	case ours && r.site.Halted == "":
 		return "", nil
@@ -91,8 +94,8 @@ func (b *rebuild) step(ctx context.Context) (status string, err error) {
 	case ours:
 		return fmt.Sprintf("node %d is uploading: %s", r.site.Uploader, valueOf(r.Gets[1])), nil
 	case r.site.ID != "" && r.site.Halted == "":
-		if b.env.Since(b.started) < min(detectionTime, b.options.Timeout) {
-			return "waiting for the nodes to compare their journals with etcd", nil
+		if b.nodesMayNotice() {
+			return awaitingDetection, nil
 		}
 		return "", fmt.Errorf("%w: etcd holds cluster %q at %s, and no running node has more", ErrIntact, r.site.Cluster, r.history)
 	}
@@ -103,6 +106,11 @@ func (b *rebuild) step(ctx context.Context) (status string, err error) {
 		}
 	}
 	return b.order(ctx, r, offers)
+}
+
+// nodesMayNotice reports whether a running node may still be about to find the loss and offer its copy.
+func (b *rebuild) nodesMayNotice() bool {
+	return b.env.Since(b.started) < min(detectionTime, b.options.Timeout)
 }
 
 // retry gives up only on errors that need an operator.
@@ -133,6 +141,10 @@ func (b *rebuild) order(ctx context.Context, r Reading, offers []summary) (statu
 	nodes := without(known, b.options.Without...)
 	if absent := without(nodes, present...); len(absent) > 0 && rebuildFromAllNodes {
 		return fmt.Sprintf("waiting for nodes %v: start them, or pass --without-node for each one whose disk is lost", absent), nil
+	}
+	// The nodes that have made offers may have been away since before the others joined. An interrupted rebuild has waited.
+	if r.site.Uploader == 0 && b.nodesMayNotice() && awaitUnknownNodes {
+		return awaitingDetection, nil
 	}
 	source, err := newest(offers)
 	if err != nil {

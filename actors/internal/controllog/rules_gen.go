@@ -8,6 +8,7 @@ import "lockstep/actors/core/rules"
 
 var resumeCatchUp = rules.Kept("I65 resumeCatchUp")
 var epochsSpanRebuilds = rules.Kept("N5 epochsSpanRebuilds")
+var awaitUnknownNodes = rules.Kept("N7 awaitUnknownNodes")
 var confirmBarriers = rules.Kept("N7 confirmBarriers")
 var copyBeforeEffects = rules.Kept("N7 copyBeforeEffects")
 var detectEtcdRollback = rules.Kept("N7 detectEtcdRollback")

@@ -110,6 +110,20 @@ func TestRebuildWaitsForEveryNode(t *testing.T) {
 	})
 }
 
+func TestRebuildWaitsForARunningNodeThatTheFirstOfferDoesNotName(t *testing.T) {
+	modelled(t, func(t *testing.T, s *site) {
+		stale := s.node(1).start()
+		stale.kill()
+		later := s.node(2).start()
+		testenv.Must(t, <-propose(later.elect(), "one"))
+		later.link.cut.Store(true)
+		s.wipe()
+		time.AfterFunc(2*time.Second, func() { later.link.cut.Store(false) })
+		rebuildWhileStarting(t, s, stale)
+		equal(t, journaltest.Replayed(t, stale.elect(), stream), "1 one")
+	})
+}
+
 func TestNodeLeftOutOfARebuildCannotBringOtherEventsBack(t *testing.T) {
 	modelled(t, func(t *testing.T, s *site) {
 		a, b := onlyNodeOneHasTheEnd(t, s, s.wipe)
