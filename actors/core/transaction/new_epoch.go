@@ -66,9 +66,13 @@ func (t *turn) nameProducer(topics EpochCarriers) *EpochNote {
 	return &EpochNote{Note: note, Topics: carriers}
 }
 
-// missesNewWriter reports whether a new epoch would be unknown at the site that is taking over the id's latest topic.
+// missesNewWriter reports whether a new epoch would be unknown at the site that is taking over the id's latest mirrored topic.
 // Once the clients have moved, one that still asks may be meant to stay here and write other topics.
 func (s *State) missesNewWriter(c InitProducerID) bool {
+	if !c.Moving || !noEpochAtFormerWriter {
+		return false
+	}
 	topics := s.topicsOf(c.ID, s.txns[ownKey(c.ID)])
-	return c.Moving && len(topics) > 0 && c.Topics.HandsOver(topics[0]) && noEpochAtFormerWriter
+	latest := slices.IndexFunc(topics, func(id core.TopicID) bool { return c.Topics.HandsOver(id) || c.Topics.NamesProducers(id) })
+	return latest >= 0 && c.Topics.HandsOver(topics[latest])
 }

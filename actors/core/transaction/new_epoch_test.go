@@ -100,6 +100,7 @@ func TestFormerWriterGivesNoEpochDuringAMove(t *testing.T) { // X28
 	for moving, want := range map[bool]perr.Code{true: perr.NotCoordinator, false: perr.None} {
 		w := newWorld(t)
 		w.commitTo(part(1, 0))
+		w.commitTo(part(2, 0)) // has no mirror
 		if code := w.start(topicStates{part(1, 0).Topic: true}, moving).Code; code != want {
 			t.Errorf("during the move: %v; got %v, want %v", moving, code, want)
 		}
