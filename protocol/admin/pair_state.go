@@ -306,7 +306,9 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 	// A topic that was started by name, or whose pattern was dropped, is known by its record or its registration.
 	belongs := func(s, other *siteState, name string) bool {
 		h := s.held[name]
-		return len(r.Topics) == 0 && (h.mirror == s.name || h.registered(other, other.name) || s.tookOverBy(r.Pair.Mirror, other, name)) || awaitsStart[s](name) || r.Witness && h.mirror == s.name && mirroring(h.record)
+		// A wiped successor no longer knows the mirror that the topic was handed to.
+		moved := s.tookOverBy(r.Pair.Mirror, other, name) || h.Holds == standing.HoldsHandedOver && h.registered(other, r.Pair.Mirror)
+		return len(r.Topics) == 0 && (h.mirror == s.name || h.registered(other, other.name) || moved) || awaitsStart[s](name) || r.Witness && h.mirror == s.name && mirroring(h.record)
 	}
 	var chained []plannedTopic
 	names := maps.Clone(p.home.held)
