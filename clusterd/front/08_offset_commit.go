@@ -2,6 +2,7 @@ package front
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -65,16 +66,34 @@ func (f *Front) offsetCommit(r *kmsg.OffsetCommitRequest, from Client, slot *Slo
 			f.control.OverLimit.Warn("offset commit rejected", "group", r.Group, "reason", reply.Text)
 		}
 		now := f.cluster.Newest()
+		var gated []*kmsg.OffsetCommitResponseTopicPartition
 		for i, at := range places {
 			switch {
 			case code != perr.None:
 				at.ErrorCode = int16(code)
 			case reply.Codes[i] == perr.None && metasync.HandsOver(f.cluster, now, cmd.Offsets[i].TopicID):
 				at.ErrorCode = int16(perr.NotCoordinator)
+			case reply.Codes[i] == perr.None && len(now.Sync[cmd.Offsets[i].TopicID].Gates) > 0:
+				gated = append(gated, at)
 			default:
 				at.ErrorCode = int16(f.forMovedMember(reply.Codes[i]))
 			}
 		}
-		slot.Reply(resp)
+		var wait func(context.Context) error
+		if len(gated) > 0 {
+			wait = metasync.HoldCommit(f.cluster, r.Group, reply.Restarts)
+		}
+		if wait == nil {
+			slot.Reply(resp)
+			return
+		}
+		f.replyAfter(slot, resp, func(ctx context.Context) {
+			if wait(ctx) != nil {
+				// Kafka gives this code too for a commit that is not replicated in time.
+				for _, at := range gated {
+					at.ErrorCode = int16(perr.CoordinatorNotAvailable)
+				}
+			}
+		})
 	})
 }

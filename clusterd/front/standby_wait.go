@@ -215,11 +215,16 @@ func (f *Front) replyAfterStandby(req kmsg.Request, resp kmsg.Response, slot *Sl
 		slot.Reply(resp)
 		return
 	}
+	f.replyAfter(slot, resp, func(ctx context.Context) { f.awaitStandby(ctx, req, resp) })
+}
+
+// replyAfter runs wait on its own goroutine, with a context that ends with the connection.
+func (f *Front) replyAfter(slot *Slot, resp kmsg.Response, wait func(context.Context)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	slot.OnClose(cancel)
 	f.env.Go(func() {
 		defer cancel()
-		f.awaitStandby(ctx, req, resp)
+		wait(ctx)
 		slot.Reply(resp)
 	})
 }

@@ -44,6 +44,21 @@ func TestAcknowledgedAdminChangesSurviveAFailover(t *testing.T) { // V40
 	west.awaitDeletedCopies(t, 1)
 }
 
+func TestFirstOrLowerOffsetSurvivesAFailover(t *testing.T) { // V40
+	t.Parallel()
+	east, west := readyPair(t, site.StartEtcd(t, 1).Endpoints())
+	east.appendRecords(t, "orders", 2)
+	east.commitOffset(t, "billing", "orders", 2)
+	east.commitOffset(t, "billing", "orders", 1)
+	west.wantGroupOffset(t, "billing", "orders", 1)
+	east.commitOffset(t, "shipping", "orders", 0)
+	east.Kill()
+
+	west.awaitStopped(t, "dr", "orders")
+	west.wantGroupOffset(t, "billing", "orders", 1)
+	west.wantGroupOffset(t, "shipping", "orders", 0)
+}
+
 func TestAcknowledgedAdminChangesSurviveAFailoverOfTheFailbackMirror(t *testing.T) { // V40
 	testenv.Long(t)
 	t.Parallel()

@@ -46,7 +46,7 @@ type version struct {
 	value   string // empty if it was deleted
 	what    string // for the kind of a failure, if that of the fact is too wide
 	ackedAt int64  // 0 if the outcome is unknown
-	admin   bool   // it is no plain offset commit
+	admin   bool   // it is no commit that advances an offset
 	synced  siteSet
 	owedBy  siteSet // the sites that have owed it
 	site    *site   // that it was sent to

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -121,7 +123,16 @@ func (o *operatorRun) commit(ctx context.Context, coordinator brokerClient, t *m
 	if group == indexerGroup {
 		return send()
 	}
-	return o.model.change(o.model.offsetFact(group, t), coordinator.client.target, version{value: itoa(offset)}, send)
+	f := o.model.offsetFact(group, t)
+	return o.model.change(f, coordinator.client.target, version{value: itoa(offset), admin: f.restartsAt(coordinator.client.target, offset)}, send)
+}
+
+// restartsAt reports whether an offset is certainly the group's first, or lower than the one that it replaces.
+func (f *fact) restartsAt(at *site, offset int64) bool {
+	return f.owed[at.index] != anyVersion && !slices.ContainsFunc(f.versions[max(f.owed[at.index], 0):], func(v version) bool {
+		before, err := strconv.ParseInt(v.value, 10, 64)
+		return err == nil && before <= offset
+	})
 }
 
 func (m *model) offsetFact(group string, t *modelTopic) *fact {

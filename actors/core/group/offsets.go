@@ -20,7 +20,7 @@ func (s *State) commit(c OffsetCommit, now core.Now) outcome {
 	if c.RetainMs > 0 {
 		retain = c.RetainMs
 	}
-	kept := s.kept
+	kept, restarts := s.kept, false
 	if s.groups[c.Group] == nil {
 		kept += groupBytes(c.Group)
 	}
@@ -31,10 +31,11 @@ func (s *State) commit(c OffsetCommit, now core.Now) outcome {
 		}
 		r := OffsetRecord{Topic: o.Topic, ID: o.TopicID, Partition: o.Partition, Offset: o.Offset,
 			LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata, CommittedAt: now.Wall, Age: s.ageAt(now), RetainMs: retain}
-		more := r.bytes()
+		more, advances := r.bytes(), false
 		if old := s.groups[c.Group]; old != nil {
 			if before, again := old.offsets[position{o.Topic, o.Partition}]; again {
 				more -= before.bytes()
+				advances = before.ID == r.ID && before.Offset <= r.Offset
 			}
 		}
 		if kept += more; boundGroups && more > 0 && kept > s.settings.MaxShardBytes {
@@ -42,7 +43,7 @@ func (s *State) commit(c OffsetCommit, now core.Now) outcome {
 			kept -= more
 			continue
 		}
-		ev.Offsets = append(ev.Offsets, r)
+		ev.Offsets, restarts = append(ev.Offsets, r), restarts || !advances
 	}
 	if len(ev.Offsets) > 0 {
 		out.Events = append(out.Events, ev)
@@ -50,7 +51,7 @@ func (s *State) commit(c OffsetCommit, now core.Now) outcome {
 	if l := s.live[c.Group]; l != nil && l.members[c.MemberID] != nil {
 		out.Events = append(out.Events, MemberSeen{Group: c.Group, Member: c.MemberID, Deadline: now.Mono + l.members[c.MemberID].sessionMs*ms})
 	}
-	answer(&out, OffsetsCommitted{Ref: c.Ref, Codes: codes})
+	answer(&out, OffsetsCommitted{Ref: c.Ref, Codes: codes, Restarts: restarts})
 	return out
 }
 

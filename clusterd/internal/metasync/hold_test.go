@@ -108,6 +108,35 @@ func TestChangeWaitsForAStandbyThatConfirms(t *testing.T) { // V40
 	testenv.Must(t, (<-done)[0])
 }
 
+func TestFirstOrLowerOffsetWaitsForTheStandby(t *testing.T) { // V40
+	f := newWitnessedSource(t)
+	f.poll(0)
+	confirm := func(wait func(context.Context) error) {
+		t.Helper()
+		if wait == nil {
+			t.Fatal("the commit does not wait")
+		}
+		done := make(chan error, 1)
+		go func() { done <- wait(t.Context()) }()
+		for len(done) == 0 {
+			f.poll(time.Millisecond)
+		}
+		testenv.Must(t, <-done)
+	}
+	confirm(HoldCommit(f.Cluster, "billing", false)) // it may be the retry of one that an earlier controller stored
+	expired, cancel := context.WithCancel(t.Context())
+	if cancel(); HoldCommit(f.Cluster, "billing", true)(expired) == nil {
+		t.Fatal("a rewind is acknowledged without a confirmation")
+	}
+	if HoldCommit(f.Cluster, "shipping", false) != nil {
+		t.Error("another group waits")
+	}
+	confirm(HoldCommit(f.Cluster, "billing", false))
+	if HoldCommit(f.Cluster, "billing", false) != nil {
+		t.Error("a group waits after its rewind was confirmed")
+	}
+}
+
 func TestStandbyReadsAHigherCountBeforeAChangeIsAcknowledged(t *testing.T) { // V21
 	f := newWitnessedSource(t)
 	before := f.poll(0).ChangeCount

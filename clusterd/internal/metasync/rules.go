@@ -25,6 +25,7 @@ const (
 	confirmOnlyWhatIsStored   = true // V40: the standby confirms a change only when a failover would keep it
 	rejoinFailsHeldChanges    = true // V40: a later release would acknowledge a change that the new writer has undone
 	changesWaitForFailback    = true // V40: the failback mirror of a pair with a witness fails over without --force
+	rewindsWaitForStandby     = true // V40: a group would skip records if a failover lost its first or a lower offset
 	lateChangesFail           = true // V40: a change that has waited for a controller would stay at the new standby
 	doubtReachesCopies        = true // V45: a copy of a restored copy would clean by the settings of the backup
 	undeletedIsUncompared     = true // V45: a deleted copy that resumes would be cleaned by the settings of the backup

@@ -50,6 +50,7 @@ type Service struct {
 
 	destinations destinations
 	held         heldChanges
+	commits      heldCommits
 
 	settledAt atomic.Pointer[time.Time] // of the last NoteSettledSource
 	readAt    atomic.Pointer[time.Time] // see SinceLastRead
