@@ -162,9 +162,8 @@ func (f *Front) describeAsked(img *image.Image, asked kmsg.MetadataRequestTopic,
 	}
 	switch t, code := f.topicFor(from, access.Describe, img, name, asked.TopicID, byID); {
 	case code == perr.None:
-		if out = describeTopic(img, t, ops(t.Name)); from.at.hidesID(img, t.ID) {
-			out.TopicID = [16]byte{} // the client then fetches by name
-		}
+		out = describeTopic(img, t, ops(t.Name))
+		out.TopicID = from.at.shownID(img, t.ID)
 		return out
 	case byID || code == perr.TopicAuthorizationFailed:
 		out.ErrorCode = int16(code)

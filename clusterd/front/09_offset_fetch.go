@@ -77,7 +77,7 @@ func (f *Front) offsetFetch(r *kmsg.OffsetFetchRequest, from Client, slot *Slot)
 				t := kmsg.NewOffsetFetchResponseGroupTopic()
 				t.Topic = name
 				if topic, ok := img.TopicNamed(name); ok {
-					t.TopicID = topic.ID
+					t.TopicID = from.at.shownID(img, topic.ID)
 				}
 				for _, o := range list {
 					p := kmsg.NewOffsetFetchResponseGroupTopicPartition()

@@ -31,7 +31,8 @@ func (f *Front) consumerGroupHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, fr
 	if r.Topics != nil {
 		owned := map[core.TopicID][]int32{}
 		for _, t := range r.Topics {
-			owned[t.TopicID] = append(owned[t.TopicID], t.Partitions...)
+			id := storedID(cmd.Image, t.TopicID)
+			owned[id] = append(owned[id], t.Partitions...)
 		}
 		cmd.Owned = assignor.SetOf(owned)
 	}
@@ -49,7 +50,7 @@ func (f *Front) consumerGroupHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, fr
 		if b.Assigned {
 			a := kmsg.NewConsumerGroupHeartbeatResponseAssignment()
 			for t, partitions := range shell.Entries(f.env, b.Assignment) {
-				a.Topics = append(a.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: t, Partitions: partitions})
+				a.Topics = append(a.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: from.at.shownID(cmd.Image, t), Partitions: partitions})
 			}
 			resp.Assignment = &a
 		}

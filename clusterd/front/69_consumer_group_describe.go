@@ -55,7 +55,7 @@ func (f *Front) consumerGroupDescribe(r *kmsg.ConsumerGroupDescribeRequest, from
 				at := kmsg.NewConsumerGroupDescribeResponseGroupMember()
 				at.MemberID, at.InstanceID, at.RackID, at.MemberEpoch = m.Said.Member, m.Said.Instance, m.Said.Rack, m.Epoch
 				at.ClientID, at.ClientHost, at.SubscribedTopics, at.SubscribedTopicRegex = m.Said.ClientID, m.Said.ClientHost, m.Said.Topics, text(m.Said.Regex)
-				at.Assignment, at.TargetAssignment = f.named(img, m.Assigned), f.named(img, m.Target)
+				at.Assignment, at.TargetAssignment = f.named(from, img, m.Assigned), f.named(from, img, m.Target)
 				if at.MemberType = consumerMember; len(m.Said.Protocols) > 0 {
 					at.MemberType = classicMember
 				}
@@ -83,12 +83,12 @@ func (f *Front) mayDescribeHeld(from Client, img *image.Image, d group.Consumers
 }
 
 // named adds the names that topics have now; what was deleted since has none and is left out.
-func (f *Front) named(img *image.Image, set assignor.Partitions) kmsg.Assignment {
+func (f *Front) named(from Client, img *image.Image, set assignor.Partitions) kmsg.Assignment {
 	out := kmsg.NewAssignment()
 	for id, partitions := range shell.Entries(f.env, set) {
 		if topic, ok := img.Topic(id); ok {
 			t := kmsg.NewAssignmentTopicPartition()
-			t.TopicID, t.Topic, t.Partitions = id, topic.Name, partitions
+			t.TopicID, t.Topic, t.Partitions = from.at.shownID(img, id), topic.Name, partitions
 			out.TopicPartitions = append(out.TopicPartitions, t)
 		}
 	}

@@ -84,7 +84,9 @@ func (f *Front) describePage(r *kmsg.DescribeTopicPartitionsRequest, from Client
 		}
 		first = min(first, len(t.Partitions))
 		end := min(first+room, len(t.Partitions))
-		resp.Topics = append(resp.Topics, pageOf(img, t, first, end, ops(name)))
+		page := pageOf(img, t, first, end, ops(name))
+		page.TopicID = from.at.shownID(img, t.ID)
+		resp.Topics = append(resp.Topics, page)
 		room -= end - first
 		if end < len(t.Partitions) {
 			resp.NextCursor = cursorAt(name, end)

@@ -275,8 +275,11 @@ func position(v partition.View, until partition.Position) core.Offset {
 	}
 }
 
-// topicID is for answers that name their topics, as those below v13 do.
-func (a *answer) topicID(name string) core.TopicID {
+// topicID finds a topic of an answer. Those below v13 have names and no ids.
+func (a *answer) topicID(name string, id core.TopicID) core.TopicID {
+	if !id.IsZero() {
+		return storedID(a.img, id)
+	}
 	if t, known := a.img.TopicNamed(name); known {
 		return t.ID
 	}

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/clusterd/internal/handler"
 	"lockstep/clusterd/internal/routing"
 	"lockstep/protocol/perr"
 )
@@ -38,6 +39,22 @@ func (l *Listener) hidesID(img *image.Image, id core.TopicID) bool {
 	}
 	t := img.Topics[id]
 	return t != nil && core.IsOldCopy(t.Name) && img.Mirrors[id].State == image.MirrorMirroring
+}
+
+// shownID is the id that this listener's clients get for a topic.
+func (l *Listener) shownID(img *image.Image, id core.TopicID) core.TopicID {
+	if l.hidesID(img, id) {
+		return handler.SecondID(id)
+	}
+	return id
+}
+
+// storedID undoes shownID.
+func storedID(img *image.Image, id core.TopicID) core.TopicID {
+	if t, code := handler.FindTopic(img, "", id, true); code == perr.None {
+		return t.ID
+	}
+	return id
 }
 
 // refuses keeps mirrors and their commands off the service listener. It closes when the mirror is silent or the writes

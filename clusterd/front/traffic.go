@@ -152,7 +152,7 @@ func (t *Traffic) produced(topic core.TopicID, records int32, bytes int) {
 }
 
 // fetched counts a finished answer, partition by partition.
-func (t *Traffic) fetched(resp *messages.FetchResponse, topics func(string) core.TopicID, mirror bool) {
+func (t *Traffic) fetched(resp *messages.FetchResponse, topics func(string, core.TopicID) core.TopicID, mirror bool) {
 	if t == nil {
 		return
 	}
@@ -168,11 +168,7 @@ func (t *Traffic) fetched(resp *messages.FetchResponse, topics func(string) core
 		if bytes == 0 {
 			continue
 		}
-		id := core.TopicID(rt.TopicId)
-		if id.IsZero() {
-			id = topics(rt.Topic)
-		}
-		c := entry[topicTraffic](&t.topics, id)
+		c := entry[topicTraffic](&t.topics, topics(rt.Topic, rt.TopicId))
 		if mirror {
 			c.mirrorBytesOut.Add(int64(bytes))
 		} else {

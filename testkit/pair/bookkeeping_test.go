@@ -128,17 +128,27 @@ func TestServiceListenerDoesNotKnowTheIDOfADeletedTopic(t *testing.T) {
 	east.produceOnceOpen(t, "orders-eu", "current")
 	loseWriter(t, false, east, west)
 	west.AwaitServiceListener(t, true)
-	app, err := kgo.NewClient(kgo.SeedBrokers(west.ServiceAddresses()...), kgo.ConsumeTopics(kept))
+	app, err := kgo.NewClient(kgo.SeedBrokers(west.ServiceAddresses()...), kgo.ConsumeTopics(kept), kgo.ConsumerGroup("rescue"),
+		kgo.ServerSideBalancer(), kgo.DisableAutoCommit())
 	noError(t, err)
 	defer app.Close()
 	if got := app.PollFetches(soon(t)).Records(); len(got) != 1 || string(got[0].Value) != "deleted" {
 		t.Errorf("a consumer of %s reads %d records, want the deleted one", kept, len(got))
 	}
+	noError(t, app.CommitUncommittedOffsets(soon(t)))
+	west.wantGroupOffset(t, "rescue", kept, 1)
 	fetch := kmsg.NewPtrFetchRequest()
 	fetch.Topics = []kmsg.FetchRequestTopic{{TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}}}
 	response, err := fetch.RequestWith(soon(t), app.SeedBrokers()[0])
 	noError(t, err)
 	if code := perr.Code(response.Topics[0].Partitions[0].ErrorCode); code != perr.UnknownTopicId {
 		t.Errorf("a fetch with the deleted topic's id gets %s", code)
+	}
+	listed, err := kadm.NewClient(app).ListTopicsWithInternal(soon(t), kept)
+	noError(t, err)
+	deleted, err := (&kmsg.DeleteTopicsRequest{TimeoutMillis: 10_000, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: listed[kept].ID}}}).RequestWith(soon(t), app)
+	noError(t, err)
+	if got := deleted.Topics[0]; got.ErrorCode != 0 || got.TopicID != listed[kept].ID {
+		t.Errorf("the deletion of the kept copy by the id that it shows gets %+v", got)
 	}
 }

@@ -1,6 +1,7 @@
 package controlapi
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -25,6 +26,7 @@ func (h *Handlers) DeleteTopics(r *kmsg.DeleteTopicsRequest, call *Call) {
 	img := h.Broker.Image()
 	deletesAny := call.SeesCluster(access.Delete)
 	var gone []core.TopicID
+	var results []*kmsg.DeleteTopicsResponseTopic // of gone
 	for i, rt := range asked {
 		out := &resp.Topics[i]
 		out.Topic, out.TopicID = rt.Topic, rt.TopicID
@@ -47,24 +49,20 @@ func (h *Handlers) DeleteTopics(r *kmsg.DeleteTopicsRequest, call *Call) {
 			code = perr.TopicAuthorizationFailed
 			why = code.Message()
 		case code == perr.None:
-			out.Topic, out.TopicID = &topic.Name, topic.ID
+			out.Topic, out.TopicID = &topic.Name, cmp.Or(rt.TopicID, topic.ID)
 			if code, why = mirroredRefusal(img, topic); code == perr.None {
 				code, why = h.movingRefusal(topic)
 			}
 			if code == perr.None {
-				gone = append(gone, topic.ID)
+				gone, results = append(gone, topic.ID), append(results, out)
 				continue
 			}
 		}
 		out.ErrorCode, out.ErrorMessage = int16(perr.ForVersion(messages.KeyDeleteTopics, r.Version, code)), text(why)
 	}
 	done := handler.Countdown(len(gone), func() { h.whenGone(gone, func() { call.Reply(resp) }) })
-	for i := range resp.Topics {
-		out := &resp.Topics[i]
-		if out.ErrorCode != 0 {
-			continue
-		}
-		h.askController(h.deletion(out.TopicID), func(e controller.Done) {
+	for i, out := range results {
+		h.askController(h.deletion(gone[i]), func(e controller.Done) {
 			defer done()
 			out.ErrorCode, out.ErrorMessage = int16(e.Code), text(e.Text)
 		})

@@ -13,12 +13,22 @@ func FindTopic(img *image.Image, name string, id core.TopicID, byID bool) (*imag
 		if t := img.Topics[id]; t != nil {
 			return t, perr.None
 		}
+		if t := img.Topics[SecondID(id)]; t != nil && core.IsOldCopy(t.Name) {
+			return t, perr.None
+		}
 		return nil, perr.UnknownTopicId
 	}
 	if t := img.Topics[img.Names[name]]; t != nil && t.Name == name {
 		return t, perr.None
 	}
 	return nil, perr.UnknownTopicOrPartition
+}
+
+// SecondID is the id under which the service listener shows a kept copy, whose first id is that of a deleted topic.
+// Applied to a second id, it returns the first.
+func SecondID(id core.TopicID) core.TopicID {
+	id[len(id)-1] ^= 0xff
+	return id
 }
 
 // NamedPartition is a partition as clients name it.
