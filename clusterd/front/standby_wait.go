@@ -48,7 +48,7 @@ func (a *adminResults) addSettings(kind kmsg.ConfigResourceType, name string, co
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
 		a.add(name, code, message, perr.None)
-	case kmsg.ConfigResourceTypeBroker:
+	case kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeGroupConfig:
 		a.add("", code, message, perr.None)
 	default: // mirrors copy no other settings
 	}

@@ -663,6 +663,131 @@ func (m *FetchMirrorMetadataResponseGroup) readFrom(r *wire.Reader, version int1
 	}
 }
 
+// FetchMirrorMetadataResponseGroupSetting Empty if the principal may not read them.
+type FetchMirrorMetadataResponseGroupSetting struct {
+	Name  string
+	Value string
+}
+
+// Default sets every field to its default.
+func (m *FetchMirrorMetadataResponseGroupSetting) Default() {
+	*m = FetchMirrorMetadataResponseGroupSetting{}
+}
+
+// NewFetchMirrorMetadataResponseGroupSetting makes one with every field at its default.
+func NewFetchMirrorMetadataResponseGroupSetting() (m FetchMirrorMetadataResponseGroupSetting) {
+	m.Default()
+	return m
+}
+
+func (m *FetchMirrorMetadataResponseGroupSetting) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.Name, flexible)
+	b = wire.AppendString(b, m.Value, flexible)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FetchMirrorMetadataResponseGroupSetting) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Name = r.String(flexible)
+	m.Value = r.String(flexible)
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// FetchMirrorMetadataResponseConfiguredGroup All that have settings of their own.
+type FetchMirrorMetadataResponseConfiguredGroup struct {
+	GroupId string
+	// Empty if the principal may not read them.
+	Settings []FetchMirrorMetadataResponseGroupSetting
+}
+
+// Default sets every field to its default.
+func (m *FetchMirrorMetadataResponseConfiguredGroup) Default() {
+	*m = FetchMirrorMetadataResponseConfiguredGroup{}
+}
+
+// NewFetchMirrorMetadataResponseConfiguredGroup makes one with every field at its default.
+func NewFetchMirrorMetadataResponseConfiguredGroup() (m FetchMirrorMetadataResponseConfiguredGroup) {
+	m.Default()
+	return m
+}
+
+func (m *FetchMirrorMetadataResponseConfiguredGroup) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.GroupId, flexible)
+	b = wire.AppendArrayLen(b, len(m.Settings), flexible)
+	for i := range m.Settings {
+		b = m.Settings[i].appendTo(b, version, flexible)
+	}
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FetchMirrorMetadataResponseConfiguredGroup) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.GroupId = r.String(flexible)
+	if n := r.ArrayLen(flexible, 3); n > 0 {
+		m.Settings = make([]FetchMirrorMetadataResponseGroupSetting, n)
+		for i := range m.Settings {
+			m.Settings[i].readFrom(r, version, flexible)
+		}
+	}
+	if flexible {
+		r.SkipTags()
+	}
+}
+
+// FetchMirrorMetadataResponseGroupSettings Sent in a complete response, and when a group's settings
+// have changed.
+type FetchMirrorMetadataResponseGroupSettings struct {
+	// A group is left out, because the principal may not describe it.
+	Partial bool
+	// All that have settings of their own.
+	Groups []FetchMirrorMetadataResponseConfiguredGroup
+}
+
+// Default sets every field to its default.
+func (m *FetchMirrorMetadataResponseGroupSettings) Default() {
+	*m = FetchMirrorMetadataResponseGroupSettings{}
+}
+
+// NewFetchMirrorMetadataResponseGroupSettings makes one with every field at its default.
+func NewFetchMirrorMetadataResponseGroupSettings() (m FetchMirrorMetadataResponseGroupSettings) {
+	m.Default()
+	return m
+}
+
+func (m *FetchMirrorMetadataResponseGroupSettings) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendBool(b, m.Partial)
+	b = wire.AppendArrayLen(b, len(m.Groups), flexible)
+	for i := range m.Groups {
+		b = m.Groups[i].appendTo(b, version, flexible)
+	}
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FetchMirrorMetadataResponseGroupSettings) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Partial = r.Bool()
+	if n := r.ArrayLen(flexible, 3); n > 0 {
+		m.Groups = make([]FetchMirrorMetadataResponseConfiguredGroup, n)
+		for i := range m.Groups {
+			m.Groups[i].readFrom(r, version, flexible)
+		}
+	}
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // FetchMirrorMetadataResponseHeldTopic Topics whose changes wait for the destination.
 type FetchMirrorMetadataResponseHeldTopic struct {
 	Name string
@@ -1152,6 +1277,8 @@ type FetchMirrorMetadataResponse struct {
 	NewestFence int64
 	// A stored count that rises with admin changes, and falls only by a restore.
 	ChangeCount int64
+	// Sent in a complete response, and when a group's settings have changed.
+	GroupSettings *FetchMirrorMetadataResponseGroupSettings
 	// Topics whose changes wait for the destination.
 	HeldTopics []FetchMirrorMetadataResponseHeldTopic
 	Acls       []FetchMirrorMetadataResponseAcl
@@ -1224,6 +1351,9 @@ func (m *FetchMirrorMetadataResponse) appendTo(b []byte, version int16, flexible
 		if m.ChangeCount != 0 {
 			tags++
 		}
+		if m.GroupSettings != nil {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.LiveGroups) > 0 {
 			b = wire.AppendTag(b, 10460, func(b []byte) []byte {
@@ -1258,6 +1388,16 @@ func (m *FetchMirrorMetadataResponse) appendTo(b []byte, version int16, flexible
 		if m.ChangeCount != 0 {
 			b = wire.AppendTag(b, 13703, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.ChangeCount)
+				return b
+			})
+		}
+		if m.GroupSettings != nil {
+			b = wire.AppendTag(b, 13704, func(b []byte) []byte {
+				if m.GroupSettings == nil {
+					b = wire.AppendInt8(b, -1)
+				} else {
+					b = m.GroupSettings.appendTo(wire.AppendInt8(b, 1), version, flexible)
+				}
 				return b
 			})
 		}
@@ -1351,6 +1491,14 @@ func (m *FetchMirrorMetadataResponse) readFrom(r *wire.Reader, version int16, fl
 			case tag == 13703:
 				func(r *wire.Reader) {
 					m.ChangeCount = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 13704:
+				func(r *wire.Reader) {
+					if m.GroupSettings = nil; r.Int8() >= 0 {
+						m.GroupSettings = new(FetchMirrorMetadataResponseGroupSettings)
+						m.GroupSettings.readFrom(r, version, flexible)
+					}
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -40,8 +40,9 @@ type ListConfigured struct{ Ref core.RequestID }
 
 // ConfiguredListed answers ListConfigured, sorted.
 type ConfiguredListed struct {
-	Ref    core.RequestID
-	Groups []string
+	Ref      core.RequestID
+	Groups   []string
+	Settings map[string]map[string]string // by group; the inner maps must not be modified
 }
 
 // Configured answers ConfigureGroup and DescribeConfig.
@@ -145,7 +146,7 @@ func (s *State) session(group string) int64 {
 
 func (s *State) listConfigured(c ListConfigured) outcome {
 	var out outcome
-	answer(&out, ConfiguredListed{Ref: c.Ref, Groups: slices.Sorted(maps.Keys(s.configs))})
+	answer(&out, ConfiguredListed{Ref: c.Ref, Groups: slices.Sorted(maps.Keys(s.configs)), Settings: maps.Clone(s.configs)})
 	return out
 }
 

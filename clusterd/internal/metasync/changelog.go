@@ -22,6 +22,7 @@ const (
 	topicChanged
 	policyChanged
 	brokerSettingsChanged
+	groupSettingsChanged
 )
 
 // change names something that changed. The log holds no values: the feed reads them from the owning actor, which
@@ -114,6 +115,9 @@ func (l *changeLog) GroupEvent(ev group.Event) {
 		name = ev.Group
 	case group.GroupDeleted:
 		name = ev.Group
+	case group.GroupConfigured:
+		l.record(change{kind: groupSettingsChanged})
+		return
 	default:
 		return
 	}

@@ -38,7 +38,7 @@ func (r *runner) takesOver() bool {
 
 // storedLastRead is true also if items were skipped. Waiting would not copy them, and status names them.
 func (r *runner) storedLastRead() bool {
-	if !r.active() || r.takesOver() || r.settingsDirty || r.offsets.all || len(r.offsets.dirty) > 0 {
+	if !r.active() || r.takesOver() || r.settingsDirty || r.offsets.all || len(r.offsets.dirty) > 0 || r.copiesGroupSettings() && !r.groupSettings.stored {
 		return false
 	}
 	for _, p := range r.policies.byTask {

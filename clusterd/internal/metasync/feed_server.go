@@ -31,6 +31,7 @@ func (s *Service) serveFeed(ctx context.Context, req *messages.FetchMirrorMetada
 	resp.ChangeCount = s.store.get(changeCountKey).Changes // read after head, so it covers every held change up to there
 	resp.Complete = complete || !incremental || slices.ContainsFunc(changes, func(c change) bool { return c.affectsEverything(asker) })
 	topics, groups, policies := []string{}, []string{}, []controller.PolicyKey{}
+	listsGroupSettings := resp.Complete
 	for _, c := range changes {
 		switch c.kind {
 		case topicChanged:
@@ -39,6 +40,8 @@ func (s *Service) serveFeed(ctx context.Context, req *messages.FetchMirrorMetada
 			groups = append(groups, c.name)
 		case policyChanged:
 			policies = append(policies, c.policy)
+		case groupSettingsChanged:
+			listsGroupSettings = true
 		case brokerSettingsChanged:
 		}
 	}
@@ -48,6 +51,10 @@ func (s *Service) serveFeed(ctx context.Context, req *messages.FetchMirrorMetada
 	}
 	var exported controller.PoliciesExported
 	exportedGroups, err := s.exportGroups(ctx, groups)
+	var configured map[string]map[string]string
+	if err == nil && listsGroupSettings {
+		configured, err = s.configuredGroups(ctx)
+	}
 	if err == nil && (resp.Complete || len(policies) > 0) {
 		exported, err = shell.Call(ctx, s.env, s.Cluster.ToController(), controller.ExportPolicies{Keys: policies})
 	}
@@ -77,6 +84,9 @@ func (s *Service) serveFeed(ctx context.Context, req *messages.FetchMirrorMetada
 	}
 	for _, g := range withDeleted(exportedGroups, changedGroups) {
 		addGroup(resp, img, asker, g)
+	}
+	if listsGroupSettings {
+		resp.GroupSettings = listGroupSettings(configured, asker)
 	}
 	for _, p := range exported.Policies {
 		addPolicy(resp, p)

@@ -63,6 +63,7 @@ type session struct {
 	progress progress
 
 	offsets       offsetSync
+	groupSettings groupSettingsSync
 	policies      policySync
 	settingsDirty bool
 	namesDirty    map[task]bool
@@ -138,7 +139,7 @@ func (r *runner) step(ctx context.Context, u *update) error {
 	if r.last != nil {
 		settingsErr := r.syncSettings(ctx)
 		r.report(taskSettings, settingsErr)
-		offsetsErr := r.syncOffsets(ctx)
+		offsetsErr := cmp.Or(r.syncGroupSettings(ctx, u == r.last), r.syncOffsets(ctx))
 		if r.report(taskOffsets, offsetsErr); cmp.Or(settingsErr, offsetsErr) != nil {
 			r.quiet.end()
 		}
@@ -199,6 +200,9 @@ func (r *runner) receive(u *update) {
 	}
 	if u.complete {
 		r.offsets.all, r.offsets.missing = true, u.missingGroups
+	}
+	if u.complete || u.groupSettings != nil {
+		r.groupSettings.source, r.groupSettings.stored = u.groupSettings, false
 	}
 	for name := range u.groups {
 		r.offsets.dirty[name] = true

@@ -89,7 +89,7 @@ func (r *runner) status(t task) TaskStatus {
 	s.Skipped = len(r.last.notes[t])
 	switch t {
 	case taskOffsets:
-		s.count(r.offsets.skipped, groupExcluded)
+		s.count(r.skippedGroups(), groupExcluded)
 	case taskSettings:
 		for _, topic := range r.topics {
 			if len(topic.skipped) > 0 {
@@ -174,7 +174,7 @@ func (r *runner) skips(t task, asker access.Asker) map[string]string {
 	maps.Copy(skipped, r.last.notes[t])
 	switch t {
 	case taskOffsets:
-		for name, reason := range r.offsets.skipped {
+		for name, reason := range r.skippedGroups() {
 			if asker.May(access.Describe, access.Group, name) {
 				skipped[name] = reason
 			}

@@ -1,0 +1,117 @@
+package metasync
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"lockstep/actors/core/access"
+	"lockstep/actors/core/group"
+	"lockstep/actors/shell"
+	"lockstep/protocol/messages"
+	"lockstep/protocol/perr"
+)
+
+// Few groups have settings of their own, so the feed sends all of them whenever one changes. Only the standby of a pair with
+// a witness copies them: they have no versions, so two sites that mirror each other could exchange them for ever.
+
+type groupSettingsList = messages.FetchMirrorMetadataResponseGroupSettings
+
+const groupSettingsDenied = "to copy its settings, the mirror's principal needs DESCRIBE_CONFIGS on the group at the source"
+
+// groupSettingsSync holds the source's last list.
+type groupSettingsSync struct {
+	source  *groupSettingsList
+	stored  bool
+	skipped map[string]string // reasons by group
+}
+
+// configuredGroups returns the settings of each group of this cluster that has any.
+func (s *Service) configuredGroups(ctx context.Context) (map[string]map[string]string, error) {
+	replies, err := askShards[group.ConfiguredListed](ctx, s, &[group.Shards][]string{}, true, func(int32, []string) group.ListConfigured {
+		return group.ListConfigured{}
+	})
+	all := map[string]map[string]string{}
+	for _, reply := range replies {
+		maps.Copy(all, reply.Settings)
+	}
+	return all, err
+}
+
+func listGroupSettings(configured map[string]map[string]string, asker access.Asker) *groupSettingsList {
+	list := &groupSettingsList{}
+	for _, name := range slices.Sorted(maps.Keys(configured)) {
+		g := messages.FetchMirrorMetadataResponseConfiguredGroup{GroupId: name}
+		switch {
+		case asker.May(access.DescribeConfigs, access.Group, name):
+			for _, key := range slices.Sorted(maps.Keys(configured[name])) {
+				g.Settings = append(g.Settings, messages.FetchMirrorMetadataResponseGroupSetting{Name: key, Value: configured[name][key]})
+			}
+		case !asker.May(access.Describe, access.Group, name):
+			list.Partial = true
+			continue
+		}
+		list.Groups = append(list.Groups, g)
+	}
+	return list
+}
+
+// copiesGroupSettings is false for a source of an older release, which sends no list.
+func (r *runner) copiesGroupSettings() bool {
+	return r.name == r.WitnessedMirror && r.groupSettings.source != nil && r.config.enabled(taskOffsets) && r.active()
+}
+
+// syncGroupSettings acts only on a fresh read, because the list may date from before this site last took the writes.
+func (r *runner) syncGroupSettings(ctx context.Context, justRead bool) error {
+	state := &r.groupSettings
+	if !r.copiesGroupSettings() {
+		state.stored, state.skipped = false, nil
+		return nil
+	}
+	if state.stored || !justRead {
+		return nil
+	}
+	local, err := r.configuredGroups(ctx)
+	if err != nil {
+		return err
+	}
+	wanted, skipped := map[string]map[string]string{}, map[string]string{}
+	if !state.source.Partial {
+		for name := range local {
+			wanted[name] = nil
+		}
+	}
+	for _, g := range state.source.Groups {
+		wanted[g.GroupId] = map[string]string{}
+		for _, setting := range g.Settings {
+			wanted[g.GroupId][setting.Name] = setting.Value
+		}
+	}
+	for name, set := range shell.Entries(r.env, wanted) {
+		switch {
+		case !r.config.followsGroup(name):
+		case set != nil && len(set) == 0:
+			skipped[name] = groupSettingsDenied
+		case !maps.Equal(set, local[name]):
+			reply, err := shell.Call(ctx, r.env, r.Cluster.ToGroups(group.Shard(name)), group.ConfigureGroup{Group: name, Set: set, Delete: group.GroupSettings})
+			if err != nil {
+				return err
+			}
+			if reply.Code != perr.None {
+				skipped[name] = reply.Text
+			}
+		}
+	}
+	state.stored, state.skipped = true, skipped
+	return nil
+}
+
+// skippedGroups gives the reason for each group whose offsets or settings are not copied.
+func (r *runner) skippedGroups() map[string]string {
+	if len(r.groupSettings.skipped) == 0 {
+		return r.offsets.skipped
+	}
+	all := maps.Clone(r.groupSettings.skipped)
+	maps.Copy(all, r.offsets.skipped)
+	return all
+}
