@@ -30,7 +30,7 @@ func (d *decision) adopt(c AdoptSource) {
 	case s.refusesLateWrites(c) != "":
 		d.diverged(c, s.refusesLateWrites(c))
 		return
-	case c.SourceStart > s.leo && followSourceStart:
+	case s.endsBeforeSource(c):
 		d.startOver(c)
 		return
 	}
@@ -124,8 +124,13 @@ func (d *decision) adopt(c AdoptSource) {
 func (d *decision) quarantine(c AdoptSource, from, dropped core.Offset, reason string) {
 	d.late(QuarantineRange{
 		Session: c.Session, From: from, To: d.s.leo, Mirror: d.s.mirror, SourceEpoch: c.SourceEpoch, Epoch: d.s.epoch, Reason: reason,
-		Dropped: dropped, BeforeGap: c.SourceStart > d.s.leo && followSourceStart,
+		Dropped: dropped, BeforeGap: d.s.endsBeforeSource(c),
 	})
+}
+
+// endsBeforeSource reports whether there is a gap between this log's end and the start of the source's.
+func (s *State) endsBeforeSource(c AdoptSource) bool {
+	return c.SourceStart > s.leo && followSourceStart
 }
 
 // startOver follows a source whose log begins above our end: retention or DeleteRecords there went further than
@@ -290,7 +295,7 @@ func (d *decision) cutAndAdopt() {
 	s := &d.s
 	c, to, tail := s.adopting.adopt, s.adopting.to, s.adopting.tail
 	below, rearm := to < s.highestFloor(), s.voidsFloor(c, to)
-	end, over := s.leo, c.SourceStart > s.leo && followSourceStart
+	end, over := s.leo, s.endsBeforeSource(c)
 	d.truncate(LogTruncated{From: s.leo, To: to, SourceEpoch: c.SourceEpoch, BelowFloor: below, WallMs: d.now.Wall})
 	d.finishRejoin(c, tail, end)
 	if over {
