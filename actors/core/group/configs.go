@@ -27,6 +27,7 @@ type ConfigureGroup struct {
 	Set    map[string]string
 	Delete []string
 	DryRun bool
+	Copied bool // a mirror's source has accepted the values, so this cluster's bounds do not apply
 }
 
 // DescribeConfig asks which settings a group has of its own. Answered by Configured.
@@ -98,14 +99,14 @@ func (s *State) judge(c ConfigureGroup, all map[string]string) (perr.Code, strin
 	for _, name := range GroupSettings {
 		bounds := s.settings.groupBounds()[name]
 		text, given := all[name]
-		if !given {
+		if !given || c.Copied {
 			continue
 		}
 		if n, err := strconv.ParseInt(text, 10, 32); err != nil || n < bounds[0] || n > bounds[1] {
 			return perr.InvalidConfig, fmt.Sprintf("invalid %s=%s for group %s; it must be a number from %d to %d", name, text, c.Group, bounds[0], bounds[1])
 		}
 	}
-	if session, beat := s.settings.of(all); beat >= session {
+	if session, beat := s.settings.of(all); beat >= session && !c.Copied {
 		return perr.InvalidConfig, fmt.Sprintf("%s of group %s (%d) must be less than %s (%d)", HeartbeatSetting, c.Group, beat, SessionSetting, session)
 	}
 	if more := groupBytes(c.Group); boundGroups && s.configs[c.Group] == nil && len(all) > 0 && s.kept+more > s.settings.MaxShardBytes {

@@ -219,8 +219,8 @@ var (
 	offsetsOff = &condition{code: "offsets-off", severity: warning, title: "Mirror {mirror} does not copy group offsets",
 		detail:   "After a failover, consumers would start from auto.offset.reset.",
 		remedies: []step{{"Copy the offsets of all groups.", mirrorsHere + "--alter {--mirror} --delete-config groups.include"}}}
-	offsetsSkipped = &condition{code: "offsets-skipped", severity: warning, title: "Mirror {mirror} skips the offsets of some groups",
-		detail: "After a failover, these groups would not resume where they stopped.",
+	offsetsSkipped = &condition{code: "offsets-skipped", severity: warning, title: "Mirror {mirror} skips the offsets or settings of some groups",
+		detail: "After a failover, these groups would not resume where they stopped, or would have other timeouts.",
 		remedies: []step{describeMirror, {text: "If a group has read the copy, move its consumers to {source} and delete its offsets of the copied topics here. " +
 			"If it is to stay, add it to the mirror's groups.exclude."}}}
 	cleanupSuspended = &condition{code: "cleanup-suspended", severity: warning, title: "Retention and compaction are suspended for {topics}",

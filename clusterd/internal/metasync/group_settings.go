@@ -93,7 +93,7 @@ func (r *runner) syncGroupSettings(ctx context.Context, justRead bool) error {
 		case set != nil && len(set) == 0:
 			skipped[name] = groupSettingsDenied
 		case !maps.Equal(set, local[name]):
-			reply, err := shell.Call(ctx, r.env, r.Cluster.ToGroups(group.Shard(name)), group.ConfigureGroup{Group: name, Set: set, Delete: group.GroupSettings})
+			reply, err := shell.Call(ctx, r.env, r.Cluster.ToGroups(group.Shard(name)), group.ConfigureGroup{Group: name, Set: set, Delete: group.GroupSettings, Copied: true})
 			if err != nil {
 				return err
 			}
