@@ -67,6 +67,7 @@ func (f *Front) offsetCommit(r *kmsg.OffsetCommitRequest, from Client, slot *Slo
 		}
 		now := f.cluster.Newest()
 		var gated []*kmsg.OffsetCommitResponseTopicPartition
+		restarts := false
 		for i, at := range places {
 			switch {
 			case code != perr.None:
@@ -74,14 +75,14 @@ func (f *Front) offsetCommit(r *kmsg.OffsetCommitRequest, from Client, slot *Slo
 			case reply.Codes[i] == perr.None && metasync.HandsOver(f.cluster, now, cmd.Offsets[i].TopicID):
 				at.ErrorCode = int16(perr.NotCoordinator)
 			case reply.Codes[i] == perr.None && len(now.Sync[cmd.Offsets[i].TopicID].Gates) > 0:
-				gated = append(gated, at)
+				gated, restarts = append(gated, at), restarts || f.restartsGroup(cmd.Offsets[i], reply.Replaced[i])
 			default:
 				at.ErrorCode = int16(f.forMovedMember(reply.Codes[i]))
 			}
 		}
 		var wait func(context.Context) error
 		if len(gated) > 0 {
-			wait = metasync.HoldCommit(f.cluster, r.Group, reply.Restarts)
+			wait = metasync.HoldCommit(f.cluster, r.Group, restarts)
 		}
 		if wait == nil {
 			slot.Reply(resp)
@@ -96,4 +97,14 @@ func (f *Front) offsetCommit(r *kmsg.OffsetCommitRequest, from Client, slot *Slo
 			}
 		})
 	})
+}
+
+// restartsGroup reports whether a group could skip records if it had the replaced offset again: that is higher, or leaves
+// the start to auto.offset.reset.
+func (f *Front) restartsGroup(o group.OffsetToCommit, replaced core.Offset) bool {
+	if o.Offset == replaced {
+		return false
+	}
+	view, _ := f.cluster.LeaderView(core.PartitionID{Topic: o.TopicID, Index: o.Partition})
+	return o.Offset < replaced || replaced < view.LogStart
 }

@@ -51,12 +51,16 @@ func TestFirstOrLowerOffsetSurvivesAFailover(t *testing.T) { // V40
 	east.commitOffset(t, "billing", "orders", 2)
 	east.commitOffset(t, "billing", "orders", 1)
 	west.wantGroupOffset(t, "billing", "orders", 1)
+	east.commitOffset(t, "shipping", "orders", -1)
 	east.commitOffset(t, "shipping", "orders", 0)
+	west.wantGroupOffset(t, "shipping", "orders", 0)
+	east.mustDeleteRecords(t, "orders", 1)
+	east.commitOffset(t, "shipping", "orders", 2) // its offset was out of range
 	east.Kill()
 
 	west.awaitStopped(t, "dr", "orders")
 	west.wantGroupOffset(t, "billing", "orders", 1)
-	west.wantGroupOffset(t, "shipping", "orders", 0)
+	west.wantGroupOffset(t, "shipping", "orders", 2)
 }
 
 func TestAcknowledgedAdminChangesSurviveAFailoverOfTheFailbackMirror(t *testing.T) { // V40

@@ -66,8 +66,8 @@ type OffsetsCommitted struct {
 	Ref   core.RequestID
 	Codes []perr.Code
 	Text  string // why the whole group was refused, for the log
-	// Restarts is true if a stored offset is the group's first of its partition, or lower than the last one.
-	Restarts bool
+	// Replaced has the offset that each one of an OffsetCommit has replaced, or a negative one if there was none.
+	Replaced []core.Offset
 }
 
 // OffsetsFetched answers OffsetFetch, in the order asked; for "all" sorted by topic and partition.

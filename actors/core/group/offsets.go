@@ -1,6 +1,8 @@
 package group
 
 import (
+	"slices"
+
 	"lockstep/actors/core"
 	"lockstep/protocol/perr"
 )
@@ -20,7 +22,7 @@ func (s *State) commit(c OffsetCommit, now core.Now) outcome {
 	if c.RetainMs > 0 {
 		retain = c.RetainMs
 	}
-	kept, restarts := s.kept, false
+	kept, replaced := s.kept, slices.Repeat([]core.Offset{-1}, len(c.Offsets))
 	if s.groups[c.Group] == nil {
 		kept += groupBytes(c.Group)
 	}
@@ -31,11 +33,13 @@ func (s *State) commit(c OffsetCommit, now core.Now) outcome {
 		}
 		r := OffsetRecord{Topic: o.Topic, ID: o.TopicID, Partition: o.Partition, Offset: o.Offset,
 			LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata, CommittedAt: now.Wall, Age: s.ageAt(now), RetainMs: retain}
-		more, advances := r.bytes(), false
+		more := r.bytes()
 		if old := s.groups[c.Group]; old != nil {
 			if before, again := old.offsets[position{o.Topic, o.Partition}]; again {
 				more -= before.bytes()
-				advances = before.ID == r.ID && before.Offset <= r.Offset
+				if before.ID == r.ID {
+					replaced[i] = before.Offset
+				}
 			}
 		}
 		if kept += more; boundGroups && more > 0 && kept > s.settings.MaxShardBytes {
@@ -43,7 +47,7 @@ func (s *State) commit(c OffsetCommit, now core.Now) outcome {
 			kept -= more
 			continue
 		}
-		ev.Offsets, restarts = append(ev.Offsets, r), restarts || !advances
+		ev.Offsets = append(ev.Offsets, r)
 	}
 	if len(ev.Offsets) > 0 {
 		out.Events = append(out.Events, ev)
@@ -51,7 +55,7 @@ func (s *State) commit(c OffsetCommit, now core.Now) outcome {
 	if l := s.live[c.Group]; l != nil && l.members[c.MemberID] != nil {
 		out.Events = append(out.Events, MemberSeen{Group: c.Group, Member: c.MemberID, Deadline: now.Mono + l.members[c.MemberID].sessionMs*ms})
 	}
-	answer(&out, OffsetsCommitted{Ref: c.Ref, Codes: codes, Restarts: restarts})
+	answer(&out, OffsetsCommitted{Ref: c.Ref, Codes: codes, Replaced: replaced})
 	return out
 }
 

@@ -9,8 +9,8 @@ import (
 	"lockstep/actors/broker"
 )
 
-// A failover may lose the last offset commits, and the group then reads records again. Losing a group's first offset of a
-// partition, or a lower one, could make it skip records instead. Those commits wait for the standby like admin changes (V40).
+// A failover may lose the last offset commits, and the group then reads records again. Losing a group's first valid offset
+// of a partition, or a lower one, could make it skip records instead. Those commits wait for the standby like admin changes (V40).
 
 // maxCommitWait is the default of Kafka's offsets.commit.timeout.ms. A member's heartbeats share the connection.
 const maxCommitWait = 5 * time.Second
