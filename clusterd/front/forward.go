@@ -68,7 +68,14 @@ func (f *Front) startForwarder() {
 
 // forward completes the slot with the controller's response.
 func (w *forwarder) forward(req kmsg.Request, from Client, slot *Slot) {
-	w.start(slot, startDelay(req), forwardTimeout, func(ctx context.Context) { slot.Reply(w.CallController(ctx, req, from)) })
+	w.start(slot, startDelay(req), forwardTimeout, func(ctx context.Context) {
+		unknown := from.at.takeHiddenIDs(w.cluster.Newest(), req)
+		resp := w.CallController(ctx, req, from)
+		if deleted, ok := resp.(*kmsg.DeleteTopicsResponse); ok {
+			deleted.Topics = append(deleted.Topics, unknown...)
+		}
+		slot.Reply(resp)
+	})
 }
 
 // CallController serves an admin or mirror request on the controller, authorized and audited as one from the Kafka port.

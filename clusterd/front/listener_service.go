@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
@@ -39,6 +42,21 @@ func (l *Listener) hidesID(img *image.Image, id core.TopicID) bool {
 	}
 	t := img.Topics[id]
 	return t != nil && core.IsOldCopy(t.Name) && img.Mirrors[id].State == image.MirrorMirroring
+}
+
+// takeHiddenIDs removes the ids of deleted topics from a DeleteTopics request, because the controller does not know the
+// listener. It returns the items for the response.
+func (l *Listener) takeHiddenIDs(img *image.Image, req kmsg.Request) (unknown []kmsg.DeleteTopicsResponseTopic) {
+	if r, deletes := req.(*kmsg.DeleteTopicsRequest); deletes {
+		r.Topics = slices.DeleteFunc(r.Topics, func(t kmsg.DeleteTopicsRequestTopic) bool {
+			hidden := t.Topic == nil && l.hidesID(img, t.TopicID)
+			if hidden {
+				unknown = append(unknown, kmsg.DeleteTopicsResponseTopic{TopicID: t.TopicID, ErrorCode: int16(perr.UnknownTopicId), ErrorMessage: text(perr.UnknownTopicId.Message())})
+			}
+			return hidden
+		})
+	}
+	return unknown
 }
 
 // shownID is the id that this listener's clients get for a topic.

@@ -146,9 +146,14 @@ func TestServiceListenerDoesNotKnowTheIDOfADeletedTopic(t *testing.T) {
 	}
 	listed, err := kadm.NewClient(app).ListTopicsWithInternal(soon(t), kept)
 	noError(t, err)
-	deleted, err := (&kmsg.DeleteTopicsRequest{TimeoutMillis: 10_000, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: listed[kept].ID}}}).RequestWith(soon(t), app)
-	noError(t, err)
-	if got := deleted.Topics[0]; got.ErrorCode != 0 || got.TopicID != listed[kept].ID {
-		t.Errorf("the deletion of the kept copy by the id that it shows gets %+v", got)
+	deleteByID := func(id [16]byte, want perr.Code) {
+		t.Helper()
+		deleted, err := (&kmsg.DeleteTopicsRequest{TimeoutMillis: 10_000, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}}).RequestWith(soon(t), app)
+		noError(t, err)
+		if got := deleted.Topics[0]; perr.Code(got.ErrorCode) != want || got.TopicID != id {
+			t.Errorf("the deletion of id %x gets %+v, want %s", id, got, want)
+		}
 	}
+	deleteByID(id, perr.UnknownTopicId)
+	deleteByID(listed[kept].ID, perr.None)
 }
