@@ -72,6 +72,8 @@ func (t *turn) endTxn(c EndTxn) {
 		t.reply(t.ended(c))
 	case c.Bump && !c.Commit && !retry: // an abort of a transaction without partitions (T19)
 		t.decided(c)
+	case c.Commit && retry && phase == CompleteAbort: // the coordinator has aborted it; applications survive only this code
+		refuse(perr.ProducerFenced, "")
 	default:
 		wrong()
 	}

@@ -106,7 +106,7 @@ func TestEndsWithABump(t *testing.T) {
 	if retry := w.end(p, false, true); w.code(retry) != 0 || bumped(retry) != bumped(abort) {
 		t.Fatalf("its retry: %v %+v", w.code(retry), bumped(retry))
 	}
-	if other := w.end(p, true, true); w.code(other) != perr.InvalidTxnState {
+	if other := w.end(p, true, true); w.code(other) != perr.ProducerFenced {
 		t.Fatalf("commit in the same epoch: %v", w.code(other))
 	}
 	p = bumped(abort)
