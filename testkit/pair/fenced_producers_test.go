@@ -131,6 +131,38 @@ func TestFenceOutlivesTheDeletionOfATopic(t *testing.T) {
 	west.wantFenced(t, first)
 }
 
+func TestFenceOutlivesTheDeletionOfEveryTopic(t *testing.T) { // X31
+	east, west := pairedSites(t, true)
+	east.createTopic(t, "orders-out", 3)
+	first := east.openTransaction(t, "app", "orders-out")
+	noError(t, east.askCoordinator(t, &first))
+	loseWriter(t, true, east, west)
+	second := west.openTransaction(t, "app", "orders-out")
+	noError(t, west.askCoordinator(t, &second))
+	west.deleteTopic(t, "orders-out")
+
+	east.restart(t)
+	awaitHealed(t, west, east)
+	switchWriter(t, true, west, east)
+	east.wantFenced(t, first)
+	noError(t, east.askCoordinator(t, &second)) // a repeated commit
+}
+
+func TestProducerOfOffsetsAloneStaysFenced(t *testing.T) { // X31
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	first := east.startIdle(t, "filter")
+	noError(t, east.askCoordinator(t, &kmsg.AddOffsetsToTxnRequest{TransactionalID: "filter", ProducerID: first.ProducerID, ProducerEpoch: first.ProducerEpoch, Group: "filter"}))
+	noError(t, east.askCoordinator(t, &kmsg.TxnOffsetCommitRequest{TransactionalID: "filter", ProducerID: first.ProducerID, ProducerEpoch: first.ProducerEpoch, Group: "filter",
+		Generation: -1, Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "orders", TopicID: east.partition(t, "orders", 0).topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{}}}}}))
+	first.Commit = true
+	noError(t, east.askCoordinator(t, &first))
+	east.startIdle(t, "filter")
+	east.Kill()
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+	west.wantFenced(t, first)
+}
+
 func TestRunningProducerGoesOnAfterAMoveAndAnAbort(t *testing.T) { // X13
 	east, west := pairedSites(t, true)
 	client := east.Client(t, kgo.SeedBrokers(slices.Concat(east.ServiceAddresses(), west.ServiceAddresses())...), kgo.TransactionalID("app"))

@@ -29,6 +29,10 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 		return s.abortOpen(c, now)
 	case NameOpen:
 		return s.nameOpen(c, now)
+	case AddCarriers:
+		return s.addCarriers(c, now)
+	case FindUnnamed:
+		return s.findUnnamed(c)
 	case DescribeTransaction:
 		return s.describe(c)
 	case ListTransactions:

@@ -118,3 +118,29 @@ func TestStartAtAnIsolatedWriterDoesNotFenceLaterProducers(t *testing.T) { // X2
 		t.Errorf("the producer of the other site got %v", code)
 	}
 }
+
+func (s topicStates) Exists(id core.TopicID) bool { return s.NamesProducers(id) }
+
+func TestIDWhoseTopicsAreDeletedIsNamedInAnother(t *testing.T) { // X31
+	w := newWorld(t)
+	own, other := part(1, 0).Topic, part(2, 0).Topic
+	unnamed := func(topics topicStates) []UnnamedProducer {
+		ref := w.next()
+		w.do(FindUnnamed{Ref: ref, Topics: topics})
+		found, _ := reply[UnnamedFound](w, ref)
+		return found.Producers
+	}
+	p := w.commitTo(part(1, 0))
+	if got := unnamed(topicStates{own: false}); len(got) != 0 {
+		t.Fatalf("an id whose topic exists is listed: %+v", got)
+	}
+	remaining := topicStates{other: false}
+	got := unnamed(remaining)
+	if len(got) != 1 || got[0].Note.ProducerEpoch != p.epoch || partition.Outcome(got[0].Note.Ended) != partition.Committed {
+		t.Fatalf("got %+v, want the commit of epoch %d", got, p.epoch)
+	}
+	w.do(AddCarriers{Key: got[0].Key, Carriers: []core.TopicID{other}, Topics: remaining})
+	if got := unnamed(remaining); len(got) != 0 || w.start(remaining, false).Announce == nil {
+		t.Errorf("the id has not taken the other topic: %+v", got)
+	}
+}

@@ -39,3 +39,9 @@ func (c AddPartitions) Request(ref core.RequestID, _ *PartitionsAnswered) Comman
 	c.Ref = ref
 	return c
 }
+
+// Request implements shell.Request.
+func (c FindUnnamed) Request(ref core.RequestID, _ *UnnamedFound) Command {
+	c.Ref = ref
+	return c
+}

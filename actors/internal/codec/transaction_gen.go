@@ -10,11 +10,13 @@ import (
 
 var transactionTypes = []wireType{
 	{"transaction.AbortOpen", reflect.TypeFor[transaction.AbortOpen]()},
+	{"transaction.AddCarriers", reflect.TypeFor[transaction.AddCarriers]()},
 	{"transaction.AddPartitions", reflect.TypeFor[transaction.AddPartitions]()},
 	{"transaction.DescribeTransaction", reflect.TypeFor[transaction.DescribeTransaction]()},
 	{"transaction.Described", reflect.TypeFor[transaction.Described]()},
 	{"transaction.EndTxn", reflect.TypeFor[transaction.EndTxn]()},
 	{"transaction.Ended", reflect.TypeFor[transaction.Ended]()},
+	{"transaction.FindUnnamed", reflect.TypeFor[transaction.FindUnnamed]()},
 	{"transaction.Inherit", reflect.TypeFor[transaction.Inherit]()},
 	{"transaction.Inherited", reflect.TypeFor[transaction.Inherited]()},
 	{"transaction.InitProducerID", reflect.TypeFor[transaction.InitProducerID]()},
@@ -27,4 +29,5 @@ var transactionTypes = []wireType{
 	{"transaction.PartitionsAnswered", reflect.TypeFor[transaction.PartitionsAnswered]()},
 	{"transaction.Resume", reflect.TypeFor[transaction.Resume]()},
 	{"transaction.Tick", reflect.TypeFor[transaction.Tick]()},
+	{"transaction.UnnamedFound", reflect.TypeFor[transaction.UnnamedFound]()},
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
@@ -68,7 +69,8 @@ type Plane struct {
 	steps   runningSteps
 	changes changeLog
 
-	deletions pendingDeletions
+	deletions      pendingDeletions
+	producersNamed atomic.Bool // see nameProducers
 
 	publishing     sync.Mutex
 	creatingMirror sync.Mutex

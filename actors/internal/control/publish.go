@@ -21,8 +21,10 @@ func (c Server) Publish(facts []image.Fact) {
 	if c.outside.Load() != nil { // until then the mirrors have not resumed, and Attach reports for them
 		c.reportLosses(before, facts)
 	}
+	deletes := false
 	for _, fact := range facts {
 		if gone, ok := fact.(image.TopicGone); ok {
+			deletes = true
 			c.registration.Tell(registration.DropTopic{Topic: gone.ID})
 			c.mu.Lock()
 			delete(c.watermarks, gone.ID) // a mirrored topic can return under the same id, with an empty log
@@ -36,6 +38,10 @@ func (c Server) Publish(facts []image.Fact) {
 				c.removeOffsetsOf(t)
 			}
 		}
+	}
+	if deletes && c.outside.Load() != nil {
+		c.producersNamed.Store(false)
+		c.nameProducers()
 	}
 }
 

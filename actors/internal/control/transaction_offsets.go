@@ -61,6 +61,7 @@ func (c *Plane) endOffsets(self *shell.Ref[transaction.Command], e transaction.E
 		case failed != nil:
 			answer(transaction.MarkerAgain)
 		case confirms && len(mirrored) > 0:
+			self.Tell(transaction.AddCarriers{Key: e.ID, Carriers: mirrored, Topics: img})
 			c.Env().Go(func() { answer(sync.AwaitOffsets(mirrored)) })
 		default:
 			answer(transaction.MarkerCommitted)

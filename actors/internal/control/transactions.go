@@ -34,7 +34,7 @@ func (c *Plane) performTransaction(self *shell.Ref[transaction.Command], f trans
 		shell.Ask(c.ToLeader(e.Partition), partition.NameTransaction{Note: *e.Note}, func(partition.MarkerWritten, *shell.Failed) {})
 	case transaction.ReadOffsets:
 		c.readOffsets(self, e)
-	case transaction.ArmTimer, transaction.Described, transaction.Ended, transaction.Inherited, transaction.Initialized, transaction.Listed, transaction.PartitionsAnswered:
+	case transaction.ArmTimer, transaction.Described, transaction.Ended, transaction.Inherited, transaction.Initialized, transaction.Listed, transaction.PartitionsAnswered, transaction.UnnamedFound:
 		panic(fmt.Sprintf("control: %T is routed by the shell", f))
 	default:
 		panic(fmt.Sprintf("control: unknown transaction effect %T", f))
@@ -126,6 +126,7 @@ func (c *Plane) nameOpenTransactions(facts []image.Fact) {
 	for _, shard := range c.transactions {
 		shard.Tell(name)
 	}
+	c.nameProducers()
 }
 
 // ToTransactions addresses a shard of the transaction coordinator; see transaction.Shard. The caller checks
