@@ -27,8 +27,8 @@ func copiesIn(m describedMirror, topics []plannedTopic, selected func(plannedTop
 	return names
 }
 
-// redirect refuses the topics that the operator has named, or that home has mirrored from away, released or handed over
-// to it, if away now follows a third site. Only that site can protect them with home, unless it follows home already.
+// redirect refuses the topics that the operator has named, or that home has mirrored from away, holds for it, or has released
+// or handed over to it, if away now follows a third site. Only that site can protect them with home, unless it follows home already.
 func (p plan) redirect(named func(topic string) bool, witnessed bool) error {
 	for _, m := range p.away.Mirrors {
 		third := &siteState{cluster: m.SourceClusterId}
@@ -42,7 +42,7 @@ func (p plan) redirect(named func(topic string) bool, witnessed bool) error {
 			wanted := t.home.Holds == standing.HoldsWritable && !follows || t.home.Holds == standing.HoldsCopy && t.home.record.DesiredMirrorType == Sync
 			// A site with a witness takes nothing from a third one that its peer has taken over, so movedAway has the remedy.
 			handedOn := p.handedOn(t) && (!witnessed || !inSync(c))
-			return third.cluster != p.home.cluster && !t.home.foreign && ((t.home.record != nil || t.home.released(p.away) || named(t.name)) && wanted || handedOn)
+			return third.cluster != p.home.cluster && !t.home.foreign && ((t.home.record != nil || t.home.Gated || t.home.released(p.away) || named(t.name)) && wanted || handedOn)
 		})
 		if len(names) == 0 {
 			continue
