@@ -128,6 +128,15 @@ func ClosedByTopic(mirror core.MirrorName, img *image.Image, ledger registration
 	return ""
 }
 
+// OnlyThirdSiteCopy names a copy of a third site's topic that would keep the service listener closed after a takeover,
+// because the site has no other topic of the mirror. Otherwise it returns "".
+func OnlyThirdSiteCopy(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) string {
+	if t := sortTopics(mirror, img, ledger); t.copied == "" && t.writable == "" {
+		return t.chained
+	}
+	return ""
+}
+
 // CopiesForPair reports whether another mirror copies a topic that the pair's mirror selects, or has protected or taken over here.
 func CopiesForPair(mirror, other core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
 	copied := func(id core.TopicID) bool {

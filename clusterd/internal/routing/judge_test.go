@@ -138,6 +138,16 @@ func TestWhichSiteIsActive(t *testing.T) {
 	}
 }
 
+func TestOnlyACopyOfAThirdSiteKeepsTheListenerClosed(t *testing.T) {
+	s := newSite().entry(dr, orders, registration.LedgerEntry{}).mirrored("other", orders, image.MirrorMirroring)
+	if OnlyThirdSiteCopy("dr", s.img, s.ledger) == "" {
+		t.Error("a site whose only topic follows a third site could take over")
+	}
+	if s.mirrored("dr", orders, image.MirrorMirroring); OnlyThirdSiteCopy("dr", s.img, s.ledger) != "" {
+		t.Error("a copy of the pair counts as a third site's")
+	}
+}
+
 func TestOnlyFormerTopicsOfThePairAreCopiedForIt(t *testing.T) {
 	takenOver := image.PartitionChanged{ID: core.PartitionID{Topic: orders}, Partition: image.Partition{TakeoverEpoch: 1024}}
 	for s, want := range map[*site]bool{newSite(): false, newSite().apply(takenOver): true, newSite().entry(dr, orders, registration.LedgerEntry{}): true,

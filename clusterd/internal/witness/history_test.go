@@ -281,6 +281,15 @@ func TestRestoredSiteIsNotReadyWhileItHasATopicThatHasNotRejoined(t *testing.T) 
 	}
 }
 
+func TestStandbyWhoseListenerWouldStayClosedIsNotReady(t *testing.T) {
+	l := loop{term: &term{Service: &Service{}}, thirdCopy: "orders"}
+	var heard observation
+	heard.next.Destination.Problem, heard.mirror.Heard = l.notACopy(), true
+	if heard.next.Destination.Problem == "" || l.takesOverAnyway(heard) {
+		t.Error("it would take over")
+	}
+}
+
 func TestCopyIsHiddenOnlyUntilTheSiteKnowsItsContact(t *testing.T) {
 	for contact, want := range map[image.Contact]bool{image.ContactUnknown: true, image.Isolated: false, image.InContact: false} {
 		img := image.Empty()

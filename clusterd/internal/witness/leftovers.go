@@ -185,6 +185,9 @@ func (l *loop) notACopy() string {
 	if name := l.topicFromBackup(l.history.Behind); l.leftBehind == "" && name != "" {
 		return fmt.Sprintf("topic %q comes from its backup and is not a copy yet: run clusterctl mirrors --pair", name)
 	}
+	if l.leftBehind == "" && l.thirdCopy != "" {
+		return fmt.Sprintf("it copies topic %q from a third site, so its service listener would stay closed: run clusterctl mirrors --pair", l.thirdCopy)
+	}
 	return l.leftBehind
 }
 

@@ -62,6 +62,7 @@ type loop struct {
 
 	source      orders.WitnessClaim // computed from sourceImage and sourceLedger
 	leftBehind  string              // computed from sourceImage
+	thirdCopy   string              // likewise
 	sourceImage *image.Image
 	// sourceLedger is the version of the ledger.
 	sourceLedger int64
@@ -260,6 +261,7 @@ func (l *loop) sourceClaim(key core.MirrorKey) orders.WitnessClaim {
 	if img, ledger := l.Site.Newest(), l.Site.Registrations(); img != l.sourceImage || ledger.Version != l.sourceLedger {
 		l.source, l.sourceImage, l.sourceLedger = orders.SourceClaim(img, ledger, key), img, ledger.Version
 		l.leftBehind, l.source.Writes = leftBehind(img, key), len(l.loneTopics(img)) > 0
+		l.thirdCopy = routing.OnlyThirdSiteCopy(l.Mirror, img, ledger)
 		l.source.Closed = printable(routing.ClosedByTopic(l.Mirror, img, ledger))
 	}
 	return l.source
