@@ -216,7 +216,8 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 	o.log("automatic failover: ready")
 	recent, attended, throttled := o.model.commandAt > w.now-statusDelay, o.attended, slices.ContainsFunc(w.sites[:2], isThrottled)
 	topics := slices.DeleteFunc(slices.Clone(o.model.topics), func(t *modelTopic) bool {
-		return t.deleted || t.isOutput() || t.copies[source.index].role != roleWriter || t.copies[source.partner().index].role != roleCopy
+		standby := t.copies[source.partner().index]
+		return t.deleted || t.isOutput() || t.copies[source.index].role != roleWriter || standby.role != roleCopy || standby.upstream != source
 	})
 	readyAt := w.now
 	if err := a.do(o, at, s); err != nil || strings.HasPrefix(s.Variant, allLinks) {
