@@ -73,14 +73,15 @@ func (r *runner) noteTrustedOrphans(ctx context.Context) error {
 func (n *Node) NoteRestore() { n.Service().restored.Store(true) }
 
 // withoutTrustedOrphans leaves those topics out, if another remains whose log can show a restore. The topics in a backup of
-// this site say nothing about the source either, because they may have been deleted since.
+// this site say nothing about the source either, because they may have been deleted since. A copy moves aside only after the
+// mirror has accepted the source's new topic of that name.
 func (r *runner) withoutTrustedOrphans(topics []mirror.TopicDescription) []mirror.TopicDescription {
 	if !slices.ContainsFunc(topics, func(t mirror.TopicDescription) bool { return t.Phase != mirror.Orphaned && t.Phase != mirror.Stopped }) {
 		return topics
 	}
 	fromBackup := r.sourceRun.first && r.restored.Load() && restoredStandbyFollows
 	return slices.DeleteFunc(slices.Clone(topics), func(t mirror.TopicDescription) bool {
-		return t.Phase == mirror.Orphaned && (fromBackup || r.store.get(topicKey(t.Topic)).OrphanedTrusted)
+		return t.Phase == mirror.Orphaned && (fromBackup || core.IsOldCopy(t.Name) || r.store.get(topicKey(t.Topic)).OrphanedTrusted)
 	})
 }
 

@@ -165,6 +165,13 @@ func TestTopicThatATrustedSourceLackedIsNoSignOfARestore(t *testing.T) { // V45
 	}
 }
 
+func TestCopyThatHasMovedAsideIsNoSignOfARestore(t *testing.T) { // V45
+	topics := []mirror.TopicDescription{{Name: core.OldCopyName("orders", core.TopicID{1}), Phase: mirror.Orphaned}, {Name: "orders", Phase: mirror.Sync}}
+	if got := newRunner(newWitnessedSource(t).Service, west.Mirror).withoutTrustedOrphans(topics); len(got) != 1 || got[0].Name != "orders" {
+		t.Errorf("the topics that count are %+v", got)
+	}
+}
+
 func TestTopicFromTheStandbysBackupIsNoSignOfARestore(t *testing.T) { // V45
 	topics := []mirror.TopicDescription{{Topic: core.TopicID{1}, Phase: mirror.Orphaned}, {Topic: core.TopicID{2}, Phase: mirror.Sync}}
 	r := newRunner(newWitnessedSource(t).Service, west.Mirror)
