@@ -145,7 +145,8 @@ func TestFenceOutlivesTheDeletionOfEveryTopic(t *testing.T) { // X31
 	awaitHealed(t, west, east)
 	switchWriter(t, true, west, east)
 	east.wantFenced(t, first)
-	noError(t, east.askCoordinator(t, &second)) // a repeated commit
+	noError(t, east.askCoordinator(t, &kmsg.InitProducerIDRequest{TransactionalID: &second.TransactionalID, TransactionTimeoutMillis: 60_000,
+		ProducerID: second.ProducerID, ProducerEpoch: second.ProducerEpoch}))
 }
 
 func TestProducerOfOffsetsAloneStaysFenced(t *testing.T) { // X31

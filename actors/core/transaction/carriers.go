@@ -1,11 +1,9 @@
 package transaction
 
 import (
-	"cmp"
 	"slices"
 
 	"lockstep/actors/core"
-	"lockstep/actors/core/partition"
 	"lockstep/protocol/records"
 )
 
@@ -22,7 +20,7 @@ type AddCarriers struct {
 // TopicExistence describes topics from one immutable metadata image.
 type TopicExistence interface{ Exists(core.TopicID) bool }
 
-// FindUnnamed lists idle ids whose mirrored topics have all been deleted. Answered by UnnamedFound.
+// FindUnnamed asks for a note about each idle id whose mirrored topics have all been deleted. Answered by UnnamedFound.
 type FindUnnamed struct {
 	Ref    core.RequestID
 	Topics TopicExistence
@@ -30,14 +28,8 @@ type FindUnnamed struct {
 
 // UnnamedFound answers FindUnnamed.
 type UnnamedFound struct {
-	Ref       core.RequestID
-	Producers []UnnamedProducer
-}
-
-// UnnamedProducer has the note that repeats what the deleted logs said last about an id.
-type UnnamedProducer struct {
-	Key  string
-	Note *records.TransactionNote
+	Ref   core.RequestID
+	Notes []*records.TransactionNote
 }
 
 // ReplyTo names the request.
@@ -60,24 +52,24 @@ func (s *State) addCarriers(c AddCarriers, now core.Now) outcome {
 	return s.turn(c.Key, now, func(t *turn) { t.happen(TransactionInherited{Record: next}) })
 }
 
+// findUnnamed gives each id a new number, as a new epoch does. Its note must not state the outcome of the last transaction,
+// which another site may have decided.
 func (s *State) findUnnamed(c FindUnnamed) (out outcome) {
-	found := UnnamedFound{Ref: c.Ref}
-	for key, r := range s.txns {
-		if len(r.RecentTopics) == 0 || r.Unprotected || !r.ended() || slices.ContainsFunc(r.RecentTopics, c.Topics.Exists) || s.hasSuccessor(r) {
-			continue
+	var ids []string
+	for id, r := range s.txns {
+		if r.InheritedID == "" && len(r.RecentTopics) > 0 && !r.Unprotected && r.ended() && !slices.ContainsFunc(r.RecentTopics, c.Topics.Exists) &&
+			(s.shown(id) == r || !onlyLatestIsNamed) {
+			ids = append(ids, id)
 		}
-		note := r.note()
-		switch r.phase() {
-		case CompleteCommit:
-			note.Ended = int8(partition.Committed)
-		case CompleteAbort:
-			note.Ended = int8(partition.Aborted)
-		default:
-			note.Empty, note.PreviousId = true, r.PreviousID
-		}
-		found.Producers = append(found.Producers, UnnamedProducer{Key: key, Note: note})
 	}
-	slices.SortFunc(found.Producers, func(a, b UnnamedProducer) int { return cmp.Compare(a.Key, b.Key) })
+	slices.Sort(ids)
+	found := UnnamedFound{Ref: c.Ref}
+	for _, id := range ids {
+		next := *s.txns[id]
+		next.Number++
+		out.Events = append(out.Events, TransactionInherited{Record: next})
+		found.Notes = append(found.Notes, next.emptyNote())
+	}
 	answer(&out, found)
 	return out
 }

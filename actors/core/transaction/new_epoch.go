@@ -61,9 +61,14 @@ func (t *turn) nameProducer(topics EpochCarriers) *EpochNote {
 	}
 	next.Number = max(next.Number+1, t.now.Wall*1000)
 	t.happen(TransactionInherited{Record: next})
-	note := next.note()
-	note.Empty, note.PreviousId = true, next.PreviousID
-	return &EpochNote{Note: note, Topics: carriers}
+	return &EpochNote{Note: next.emptyNote(), Topics: carriers}
+}
+
+// emptyNote names the producer in a begin record that no marker will follow.
+func (r *TransactionRecord) emptyNote() *records.TransactionNote {
+	note := r.note()
+	note.Empty, note.PreviousId = true, r.PreviousID
+	return note
 }
 
 // missesNewWriter reports whether a new epoch would be unknown at the site that is taking over the id's latest mirrored topic.

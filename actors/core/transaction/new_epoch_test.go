@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/records"
 )
 
 // topicStates has the topics with a SYNC mirror, and whether each is being handed over.
@@ -124,11 +125,11 @@ func (s topicStates) Exists(id core.TopicID) bool { return s.NamesProducers(id) 
 func TestIDWhoseTopicsAreDeletedIsNamedInAnother(t *testing.T) { // X31
 	w := newWorld(t)
 	own, other := part(1, 0).Topic, part(2, 0).Topic
-	unnamed := func(topics topicStates) []UnnamedProducer {
+	unnamed := func(topics topicStates) []*records.TransactionNote {
 		ref := w.next()
 		w.do(FindUnnamed{Ref: ref, Topics: topics})
 		found, _ := reply[UnnamedFound](w, ref)
-		return found.Producers
+		return found.Notes
 	}
 	p := w.commitTo(part(1, 0))
 	if got := unnamed(topicStates{own: false}); len(got) != 0 {
@@ -136,11 +137,26 @@ func TestIDWhoseTopicsAreDeletedIsNamedInAnother(t *testing.T) { // X31
 	}
 	remaining := topicStates{other: false}
 	got := unnamed(remaining)
-	if len(got) != 1 || got[0].Note.ProducerEpoch != p.epoch || partition.Outcome(got[0].Note.Ended) != partition.Committed {
-		t.Fatalf("got %+v, want the commit of epoch %d", got, p.epoch)
+	if len(got) != 1 || got[0].ProducerEpoch != p.epoch || !got[0].Empty {
+		t.Fatalf("got %+v, want an empty note of epoch %d", got, p.epoch)
 	}
-	w.do(AddCarriers{Key: got[0].Key, Carriers: []core.TopicID{other}, Topics: remaining})
+	w.do(AddCarriers{Key: sink.id, Carriers: []core.TopicID{other}, Topics: remaining})
 	if got := unnamed(remaining); len(got) != 0 || w.start(remaining, false).Announce == nil {
 		t.Errorf("the id has not taken the other topic: %+v", got)
+	}
+}
+
+func TestIDWithAnOpenInheritedTransactionIsNotNamed(t *testing.T) { // X31
+	w := newWorld(t)
+	w.add(w.init(sink.id), part(1, 0))
+	open := *w.s.txns[sink.id]
+	w.do(AbortOpen{Topic: part(1, 0).Topic, AnyProducer: true}) // the transaction goes on at the other site
+	w.settle(MarkerCommitted)
+	open.Partitions = []PartitionRecord{part(2, 0)}
+	w.do(Inherit{Ref: w.next(), Transactions: []Resolution{{Record: open}}})
+	ref := w.next()
+	w.do(FindUnnamed{Ref: ref, Topics: topicStates{}})
+	if found, _ := reply[UnnamedFound](w, ref); len(found.Notes) != 0 {
+		t.Errorf("got %+v", found.Notes[0])
 	}
 }

@@ -27,6 +27,7 @@ const (
 	numbersFollowInherited   = true // X23: the order of an id's producers does not depend on the clocks of two sites
 	newEpochIsMirrored       = true // X28: a producer stays fenced although its successor has written nothing yet
 	everyIDHasACarrier       = true // X31: no log would name the successor of a producer that commits only offsets
+	onlyLatestIsNamed        = true // X31: the note of an outdated record would abort the transaction that has come back
 	noEpochAtFormerWriter    = true // X28: the new writer would not learn of it
 	namedAfterRegistration   = true // X29: a failover of a protected pair does not abort a transaction that began during a release
 	heirSkipsFirstEpoch      = true // X14: Flink stops looking for leftover transactions at the first id with epoch 0

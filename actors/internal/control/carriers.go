@@ -14,9 +14,8 @@ import (
 // namingRetry is the pause after a partition has refused a note.
 const namingRetry = time.Second
 
-// nameProducers repeats in another topic what the logs of deleted topics said about the latest producers. A site that copies
-// from now on would otherwise accept a producer that has been replaced (X31). It does nothing until the next deletion once
-// it has found such a topic.
+// nameProducers writes the producers that only deleted logs have named to another topic. A site that copies from now on would
+// otherwise accept one that has been replaced (X31). Once it has found a topic, it does nothing until the next deletion.
 func (c *Plane) nameProducers() {
 	if c.producersNamed.Load() {
 		return
@@ -31,10 +30,10 @@ func (c *Plane) nameProducers() {
 
 func (c *Plane) nameProducersOf(shard *shell.Ref[transaction.Command], img *image.Image, carrier core.PartitionID) {
 	shell.Ask(shard, transaction.FindUnnamed{Topics: gatedTopics{img}}, func(found transaction.UnnamedFound, _ *shell.Failed) {
-		for _, p := range found.Producers {
-			shell.Ask(c.ToLeader(carrier), partition.AnnounceOffsets{Note: *p.Note}, func(written partition.MarkerWritten, failed *shell.Failed) {
+		for _, note := range found.Notes {
+			shell.Ask(c.ToLeader(carrier), partition.AnnounceOffsets{Note: *note}, func(written partition.MarkerWritten, failed *shell.Failed) {
 				if failed == nil && written.Code == perr.None {
-					shard.Tell(transaction.AddCarriers{Key: p.Key, Carriers: []core.TopicID{carrier.Topic}, Topics: c.Newest()})
+					shard.Tell(transaction.AddCarriers{Key: note.TransactionalId, Carriers: []core.TopicID{carrier.Topic}, Topics: c.Newest()})
 				} else if c.producersNamed.Swap(false) {
 					c.Env().AfterFunc(namingRetry, c.nameProducers)
 				}
@@ -54,7 +53,4 @@ func firstCarrier(img *image.Image) (carrier core.PartitionID, found bool) {
 	return carrier, found
 }
 
-// Exists is false of the copy that is kept of a deleted topic.
-func (t gatedTopics) Exists(id core.TopicID) bool {
-	return t.image.Topics[id] != nil && !keptReadOnly(t.image, id)
-}
+func (t gatedTopics) Exists(id core.TopicID) bool { return t.image.Topics[id] != nil }
