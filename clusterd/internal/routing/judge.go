@@ -38,7 +38,8 @@ type topics struct {
 	followed string // stopped, but the other site has mirrored it since
 	chained  string // the pair had it or selects it, and it is now the copy of a third site's topic
 
-	wasStandby bool // a stopped topic was a copy of the other site's
+	wasStandby  bool // a stopped topic was a copy of the other site's
+	selectsHeld bool // the other site's patterns select a held topic
 }
 
 // judge decides whether this site is the active one for a mirror (V14, V15, V19, V25).
@@ -52,7 +53,7 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 	switch {
 	case t.copied != "" && (closedWhileAnyCopy || t.writable == ""):
 		return verdict{closePort, "this site is the standby: it has a topic that is still a copy", t.copied}
-	case t.moved != "" && (t.held == "" && closedAfterTakeover || t.writable == "" || t.gated == "" && movedAsAWhole(mirror, img)):
+	case t.moved != "" && (t.held == "" && closedAfterTakeover || t.writable == "" || t.gated == "" && movedAsAWhole(mirror, img, t)):
 		return verdict{closePort, "the other site has taken over", t.moved}
 	case img.Contact == image.Overruled:
 		return verdict{closePort, "the other site has taken over by force; run clusterctl mirrors --pair to choose whose records count", ""}
@@ -111,6 +112,7 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 			}
 			if held[id] {
 				keepFirst(&found.held, t.Name)
+				found.selectsHeld = found.selectsHeld || selects(mirror, img, t.Name)
 			}
 			if gated {
 				keepFirst(&found.gated, t.Name)
@@ -196,11 +198,11 @@ func hasPatterns(mirror core.MirrorName, img *image.Image) bool {
 	})
 }
 
-// movedAsAWhole reports whether a mirror with a witness has ended its patterns, as it does when it takes over. It then
-// copies nothing, and a topic that counts as released was stopped there.
-func movedAsAWhole(mirror core.MirrorName, img *image.Image) bool {
-	return closedAfterWholeMove && !hasPatterns(mirror, img) && slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
-		return p.Key.Mirror == mirror && p.Witnessed && len(p.Selector.Rules) == 0
+// movedAsAWhole reports whether a mirror with a witness selects none of the topics that count as released, so they were
+// stopped there. A takeover ends its patterns, but this site may not have been told of that yet.
+func movedAsAWhole(mirror core.MirrorName, img *image.Image, t topics) bool {
+	return closedAfterWholeMove && !t.selectsHeld && slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
+		return p.Key.Mirror == mirror && p.Witnessed
 	})
 }
 

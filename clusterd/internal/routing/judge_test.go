@@ -109,6 +109,7 @@ func TestWhichSiteIsActive(t *testing.T) {
 		{"half-moved source after a release", newSite().fenced(orders, true).entry(dr, logs, released), openPort},
 		{"the same while its patterns are registered", newSite().fenced(orders, true).entry(dr, logs, released).patterns(everything), openPort},
 		{"the same after its patterns have ended", newSite().fenced(orders, true).entry(dr, logs, released).patterns(), closePort},
+		{"the same if the other site has stopped the topic", newSite().fenced(orders, true).entry(dr, logs, released).patterns(everything, pattern.Rule{Pattern: "logs", Action: pattern.Skip}), closePort},
 		{"destination", newSite().mirrored("dr", orders, image.MirrorMirroring), closePort},
 		{"half-moved destination", newSite().mirrored("dr", orders, image.MirrorStopped).mirrored("dr", logs, image.MirrorStopping), closePort},
 		{"failed over", newSite().mirrored("dr", orders, image.MirrorStopped).contact(image.ContactUnknown), openPort},
