@@ -47,6 +47,7 @@ type history struct {
 	overridden bool               // an operator has released the mirror since, which no topic may show
 	wasReady   bool               // the earlier run would have taken over
 	followed   int                // beats
+	inOldMove  bool               // it is completing the takeover of its backup, and so is no standby
 	follows    bool               // the site has been the standby since it was found behind
 
 	lostSince  time.Time // since when the source has been known to lack records
@@ -102,7 +103,8 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		h.LostChanges, h.outlived = h.LostChanges || h.outlived, false
 		if !h.served {
 			h.CompareChanges(own, b.changesAtStart)
-			h.Behind = h.Behind || l.forgotTakeover(img, b.mirror)
+			h.inOldMove = l.forgotTakeover(img, b.mirror, l.openingTopics(img))
+			h.Behind = h.Behind || h.inOldMove || l.forgotTakeover(img, b.mirror, l.loneTopics(img))
 		}
 		lost, wasStandby := own.Run == "" && (l.pairing.Peer != "" || l.pairing.PeerUnnamed), own.Run != "" && !own.Destination.Alone && b.mirror.Alone
 		h.awaitsPeer = (lost || wasStandby) && len(l.loneTopics(img)) > 0 && laterStandbyTakesPrecedence
@@ -244,6 +246,9 @@ func (l *loop) eachGated(img *image.Image, visit func(core.PartitionID)) {
 // the standby, or the standby follows it and misses nothing.
 func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) bool {
 	h := &l.history
+	if h.inOldMove = h.inOldMove && !b.mirror.Alone && len(l.openingTopics(img))+len(l.loneTopics(img)) > 0; h.inOldMove {
+		return false
+	}
 	tookOver := h.follows && b.mirror.Alone && !b.mirror.Diverged && !b.mirror.StaysStandby
 	var hasGate bool
 	l.eachGated(img, func(core.PartitionID) { hasGate = true })

@@ -40,14 +40,25 @@ func (s *Service) forgotRegistration(theirs peerTopic) bool {
 
 // forgotTakeover reports whether a site that starts as the lone writer was restored to a time before the other site took
 // over. Its entry can be as old as its backup, because a switchover does not need the witness, and that can be restored too (V21).
-func (l *loop) forgotTakeover(img *image.Image, m mirror.BeatBegun) bool {
+func (l *loop) forgotTakeover(img *image.Image, m mirror.BeatBegun, topics map[string]bool) bool {
 	if l.cleared.Load() || !loneWriterAsksPeer {
 		return false
 	}
-	return slices.ContainsFunc(l.askForTakeovers(img, m, l.loneTopics(img)), func(t peerTopic) bool {
+	return slices.ContainsFunc(l.askForTakeovers(img, m, topics), func(t peerTopic) bool {
 		// A failover alone proves no restore, because an operator can force one beside a lone writer.
 		return t.Verb == mirror.VerbSwitchover.String() || l.forgotRegistration(t)
 	})
+}
+
+// openingTopics names those that the site is taking over. After a restore it would complete that move a second time.
+func (s *Service) openingTopics(img *image.Image) map[string]bool {
+	names := map[string]bool{}
+	for id, own := range img.Mirrors {
+		if topic := img.Topics[id]; topic != nil && own.Mirror == s.Mirror && (own.Opening || own.State == image.MirrorStopping) {
+			names[topic.Name] = true
+		}
+	}
+	return names
 }
 
 // refuseAfterTakeover asks the other site if that has not written to the witness during this run. Its entry may then
