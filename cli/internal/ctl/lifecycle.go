@@ -95,7 +95,7 @@ func (c *mirrorsCommand) deleteMirror(ctx context.Context, w io.Writer, cl *admi
 		warnings = append(warnings, fmt.Sprintf("its %d topic(s) remain, but --failback is no longer possible: use --pair to protect them again", len(m.Topics)))
 	}
 	if len(m.DeletedTopics) > 0 {
-		warnings = append(warnings, fmt.Sprintf("its %d copies of deleted topics remain as ordinary topics named __old.NAME.ID", len(m.DeletedTopics)))
+		warnings = append(warnings, fmt.Sprintf("its %d copies of deleted topics remain as topics named __old.NAME.ID, and keep their records until you delete them or set their retention.ms", len(m.DeletedTopics)))
 	}
 	if m.PatternsUnconfirmed || slices.ContainsFunc(m.Topics, func(t topicInfo) bool { return t.TellingSource }) {
 		warnings = append(warnings, fmt.Sprintf("cluster %s did not respond and may still wait for this mirror: if it is to take writes again, run --release-sync --forget --mirror %s there", m.SourceClusterId, wire.ShellQuote(c.Mirror)))

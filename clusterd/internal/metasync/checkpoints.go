@@ -36,6 +36,7 @@ type checkpoint struct {
 	Unlisted        int32           `json:"unlisted,omitempty"`        // how many more there were
 	DeletedOffsets  []deletedOffset `json:"deletedOffsets,omitempty"`  // that commit markers still carry
 	OrphanedTrusted bool            `json:"orphanedTrusted,omitempty"` // a trusted run of the source lacked it, so it is no sign of a later restore
+	CleanupStated   bool            `json:"cleanupStated,omitempty"`   // an operator has given a kept copy its retention or policy
 	// Under namesKey: the source's topics, principals or groups with settings.
 	Names  []string `json:"names,omitempty"`
 	Listed bool     `json:"listed,omitempty"`

@@ -131,8 +131,20 @@ func (s *Service) CleanLimit(img *image.Image, id core.PartitionID, hw core.Offs
 		return core.Unknown
 	case isCopy(img, id.Topic):
 		return s.cleanup.limit(id, hw, img.SettingsAt, s.env.Now())
+	case s.isUntouchedOldCopy(img, id.Topic):
+		return core.Unknown
 	}
 	return hw
+}
+
+// isUntouchedOldCopy reports whether the kept copy of a deleted topic has outlived its mirror. The topic's last settings
+// may never have arrived, and its source can no longer confirm them.
+func (s *Service) isUntouchedOldCopy(img *image.Image, id core.TopicID) bool {
+	if t := img.Topics[id]; t == nil || !core.IsOldCopy(t.Name) {
+		return false
+	}
+	saved := s.store.get(topicKey(id))
+	return !saved.Opened && !saved.CleanupStated
 }
 
 func isCopy(img *image.Image, id core.TopicID) bool {
@@ -158,8 +170,9 @@ func (s *Service) SuspendedTopics() (names []string) {
 // the stated settings the topic's own. It does not block; done runs when that is durable.
 func (s *Service) TopicAltered(change controller.AlterTopic, done func(error)) {
 	resumes := slices.ContainsFunc(cleanupSettings, func(name string) bool { return states(change, name) })
-	key := topicKey(change.ID)
-	if s.store.loaded() {
+	key, t := topicKey(change.ID), s.Cluster.Newest().Topics[change.ID]
+	adopts := resumes && t != nil && core.IsOldCopy(t.Name)
+	if s.store.loaded() && !adopts {
 		if saved := s.store.get(key); (!resumes || !saved.Suspended) && maps.Equal(saved.Pinned, saved.Pinned.without(change)) {
 			done(nil)
 			return
@@ -168,7 +181,9 @@ func (s *Service) TopicAltered(change controller.AlterTopic, done func(error)) {
 	s.env.Go(func() {
 		err := s.awaitStart(context.Background())
 		if err == nil {
-			err = s.store.update(s.ctx, edits{key: func(c *checkpoint) { c.Suspended, c.Pinned = c.Suspended && !resumes, c.Pinned.without(change) }})
+			err = s.store.update(s.ctx, edits{key: func(c *checkpoint) {
+				c.Suspended, c.Pinned, c.CleanupStated = c.Suspended && !resumes, c.Pinned.without(change), c.CleanupStated || adopts
+			}})
 		}
 		done(err)
 	})

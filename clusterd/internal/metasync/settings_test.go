@@ -92,4 +92,11 @@ func TestCleanupWaitsForConfirmedSettings(t *testing.T) {
 	img.Mirrors[id.Topic] = image.MirrorTopic{State: image.MirrorStopped}
 	s.store.values[topicKey(id.Topic)] = checkpoint{Suspended: true}
 	want("after a failover", 30, core.Unknown)
+
+	clear(img.Mirrors)
+	img.Topics[id.Topic] = &image.Topic{Name: core.OldCopyName("orders", id.Topic)}
+	clear(s.store.values)
+	want("a kept copy whose mirror was deleted", 30, core.Unknown)
+	s.store.values[topicKey(id.Topic)] = checkpoint{CleanupStated: true}
+	want("once it has been given a retention", 30, 30)
 }
