@@ -15,5 +15,12 @@ func (c *Cluster) ReportContact(contact image.Contact) {
 	}
 }
 
+// ReportBehind is ReportContact for whether the site was restored or has lost records.
+func (c *Cluster) ReportBehind(behind bool) {
+	if img := c.Newest(); img.Behind != behind && img.Supports(image.FeatureLevel3) {
+		shell.Ask(c.ToController(), controller.NoteBehind{Behind: behind}, func(controller.Done, *shell.Failed) {})
+	}
+}
+
 // UnclaimedAt is when a topic of a mirror last ceased to be SYNC while this process was the controller, in monotonic ns, or 0.
 func (c *Cluster) UnclaimedAt(name core.MirrorName) int64 { return c.stats.MirrorUnclaimedAt(name) }

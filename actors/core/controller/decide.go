@@ -19,6 +19,8 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 		return s.registerNode(c)
 	case NoteVolumeMark:
 		return s.noteVolumeMark(c)
+	case NoteBehind:
+		return noteBehind(c)
 	case NoteContact:
 		return noteContact(c)
 	case ReportLogEnds:

@@ -112,6 +112,8 @@ func (w *writer) apply(f Fact) {
 		}
 	case ContactChanged:
 		w.img.Contact = f.Contact
+	case BehindChanged:
+		w.img.Behind = f.Behind
 	case PatternsChanged:
 		w.img.Patterns = f.Mirrors
 	case RegistrationsChanged:

@@ -21,3 +21,8 @@ func (c Contact) RulesOutTakeover() bool { return c == InContact || c == TookOve
 type ContactChanged struct{ Contact Contact }
 
 func (ContactChanged) isFact() {}
+
+// BehindChanged replaces Image.Behind. Like the contact, it is not stored. It needs FeatureLevel3.
+type BehindChanged struct{ Behind bool }
+
+func (BehindChanged) isFact() {}

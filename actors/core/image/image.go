@@ -48,6 +48,8 @@ type Image struct {
 	// FeatureLevel is 0 if the controller predates feature levels. See Supports.
 	FeatureLevel int32
 	Contact      Contact
+	// Behind is set while the controller knows that the site was restored or has lost records (V21).
+	Behind bool
 }
 
 // QuotaEntity is whose quota it is: a user, a client id, or both.

@@ -104,7 +104,7 @@ func Touched(facts []image.Fact, before, now *image.Image) []core.PartitionID {
 	}
 	for _, fact := range facts {
 		switch f := fact.(type) {
-		case image.ClusterNamed, image.FeaturesChanged, image.QuotaChanged, image.SettingsChanged, image.CredentialChanged, image.NodeChanged, image.NodeRemoved, image.ContactChanged:
+		case image.ClusterNamed, image.FeaturesChanged, image.QuotaChanged, image.SettingsChanged, image.CredentialChanged, image.NodeChanged, image.NodeRemoved, image.ContactChanged, image.BehindChanged:
 		case image.PatternsChanged, image.ACLsChanged:
 			if len(now.Patterns) == 0 {
 				continue

@@ -82,6 +82,7 @@ type SupersedeTopic struct {
 	Patience   int64 // ns until a fence is lifted by itself (lockstep.switchover.timeout.ms)
 	Sender     Sender
 	Restored   bool // this cluster knows that it lacks records or changes that it has acknowledged
+	Wiped      bool // it has lost the registrations of this mirror, and has acknowledged nothing since (V21)
 	More       bool // another topic of the same request follows
 	// FeatureLevel is that of this cluster, and decides which events all its nodes can read.
 	FeatureLevel int32

@@ -126,7 +126,7 @@ func (s *State) decideClaim(c SupersedeTopic, answer SupersedeAnswered) (out out
 		answer.Outcome, answer.Era = OutcomeSuperseded, c.Era
 		return reply(out, answer)
 	// A mirror that leaves has not been told that its claim is over, and nothing was acknowledged without it yet (C4).
-	case !s.entries[k].gating() && !s.awaitsStandby(k, c.Source.Name) && onlyRegisteredTakesOver:
+	case !s.entries[k].gating() && !s.awaitsStandby(k, c.Source.Name) && !c.Wiped && onlyRegisteredTakesOver:
 		answer.Code = perr.InvalidSyncRegistration
 		if answer.Text = s.notRegistered(k, c.Source.Name); !c.Source.Mirrored {
 			answer.Text += ": it continues to accept writes"

@@ -90,6 +90,16 @@ func TestRestoredClusterBeginsNoSwitchover(t *testing.T) { // V21
 	}
 }
 
+func TestWipedClusterYieldsATopicWithoutARegistration(t *testing.T) { // V21
+	for _, wiped := range []bool{false, true} {
+		l, notice := newLedger(t), switchover(2)
+		notice.Mode, notice.Era, notice.Wiped = ModeFailover, 1, wiped
+		if l.do(notice); (l.standing() == Superseded) != wiped {
+			t.Errorf("wiped: %t; the topic is %v", wiped, l.standing())
+		}
+	}
+}
+
 // What does not prove that the mirror has everything does not commit.
 func TestASwitchoverIsNotCommittedWithout(t *testing.T) {
 	other := core.MirrorKey{Cluster: "third", Mirror: "n"}

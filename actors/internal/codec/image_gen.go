@@ -10,6 +10,7 @@ import (
 
 var imageTypes = []wireType{
 	{"image.ACLsChanged", reflect.TypeFor[image.ACLsChanged]()},
+	{"image.BehindChanged", reflect.TypeFor[image.BehindChanged]()},
 	{"image.BrokerChanged", reflect.TypeFor[image.BrokerChanged]()},
 	{"image.ClusterNamed", reflect.TypeFor[image.ClusterNamed]()},
 	{"image.ContactChanged", reflect.TypeFor[image.ContactChanged]()},

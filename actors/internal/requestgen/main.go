@@ -17,7 +17,7 @@ var requests = map[string]map[string]string{
 	"controller": {
 		"Done": `AcceptLoss AcknowledgePolicies AlterBroker AlterTopic CreatePartitions DeleteTopic ElectPreferred ElectUnclean EvictFull
 			FinishReassignment SaveCheckpoints StartBroker StopBroker
-			BeginTerm FenceNodes MoveAside NoteContact NoteVolumeMark PlanNode RegisterNode ReportLogEnds YieldLeadership`,
+			BeginTerm FenceNodes MoveAside NoteBehind NoteContact NoteVolumeMark PlanNode RegisterNode ReportLogEnds YieldLeadership`,
 		"ACLsCreated": "CreateACLs", "ACLsDeleted": "DeleteACLs", "CheckpointsLoaded": "LoadCheckpoints",
 		"DeletionsConfirmed": "ConfirmDeletions",
 		"CreatedTopic":       "CreateTopic", "CredentialsAnswered": "AlterCredentials", "EpochRaised": "RaiseEpoch", "EpochsRaised": "RaiseEpochs",

@@ -14,15 +14,17 @@ import (
 
 // SupersedeMirrorTopics v0 tells this source that a destination takes topics over, by a switchover or after a failover (C8).
 func (h *Handlers) SupersedeMirrorTopics(r *messages.SupersedeMirrorTopicsRequest, call *Call) {
-	if why := h.ActsFor(call.Caller, MirrorKey(r.ClusterId, r.MirrorName), DeniedTakeover); why != "" {
+	key, mode := MirrorKey(r.ClusterId, r.MirrorName), registration.Mode(r.Mode)
+	if why := h.ActsFor(call.Caller, key, DeniedTakeover); why != "" {
 		call.Fail(perr.ClusterAuthorizationFailed, why)
 		return
 	}
-	if registration.Mode(r.Mode) == registration.ModeSwitchover && h.Witness.DefersSwitchover(MirrorKey(r.ClusterId, r.MirrorName), r.Topics) {
+	if mode == registration.ModeSwitchover && h.Witness.DefersSwitchover(key, r.Topics) {
 		call.Reply(askAgain(h.Cluster.ID(), r))
 		return
 	}
-	supersede(h.Cluster, call.Sender(), h.Witness.IsBehind(), r, func(resp *messages.SupersedeMirrorTopicsResponse) { call.Reply(resp) })
+	wiped := mode == registration.ModeFailover && h.Witness.NoteFailover(key, r.Topics)
+	supersede(h.Cluster, registration.SupersedeTopic{Sender: call.Sender(), Restored: h.Witness.IsBehind(), Wiped: wiped}, r, func(resp *messages.SupersedeMirrorTopicsResponse) { call.Reply(resp) })
 }
 
 // askAgain says that each switchover is in progress.
@@ -40,10 +42,11 @@ func askAgain(cluster core.ClusterID, r *messages.SupersedeMirrorTopicsRequest) 
 // Supersede asks the registration ledger once for each topic. A switchover in progress delays the response by up to a second.
 // reply runs on the ledger's goroutine or on the caller's.
 func Supersede(c *broker.Cluster, sender registration.Sender, r *messages.SupersedeMirrorTopicsRequest, reply func(*messages.SupersedeMirrorTopicsResponse)) {
-	supersede(c, sender, false, r, reply)
+	supersede(c, registration.SupersedeTopic{Sender: sender}, r, reply)
 }
 
-func supersede(c *broker.Cluster, sender registration.Sender, restored bool, r *messages.SupersedeMirrorTopicsRequest, reply func(*messages.SupersedeMirrorTopicsResponse)) {
+// supersede completes cmd from the request.
+func supersede(c *broker.Cluster, cmd registration.SupersedeTopic, r *messages.SupersedeMirrorTopicsRequest, reply func(*messages.SupersedeMirrorTopicsResponse)) {
 	resp := r.ResponseKind().(*messages.SupersedeMirrorTopicsResponse)
 	resp.ClusterId = string(c.ID())
 	mode := registration.Mode(r.Mode)
@@ -53,14 +56,14 @@ func supersede(c *broker.Cluster, sender registration.Sender, restored bool, r *
 		reply(resp)
 		return
 	}
-	key := MirrorKey(r.ClusterId, r.MirrorName)
+	cmd.Key, cmd.Mode = MirrorKey(r.ClusterId, r.MirrorName), mode
 	resp.Topics = make([]messages.SupersedeMirrorTopicsResponseTopicResult, len(r.Topics))
 	done := handler.Countdown(len(r.Topics), func() { reply(resp) })
 	for i := range r.Topics {
 		t, out := &r.Topics[i], &resp.Topics[i]
 		*out = messages.NewSupersedeMirrorTopicsResponseTopicResult()
 		out.TopicId, out.TopicName = t.TopicId, t.TopicName
-		cmd := registration.SupersedeTopic{Key: key, Topic: t.TopicId, Name: t.TopicName, Sender: sender, Generation: core.Generation(t.Generation), Mode: mode, Era: core.Era(t.Era), Restored: restored}
+		cmd.Topic, cmd.Name, cmd.Generation, cmd.Era = t.TopicId, t.TopicName, core.Generation(t.Generation), core.Era(t.Era)
 		cmd.More = i < len(r.Topics)-1
 		shell.Ask(c.ToRegistration(), cmd, func(e registration.SupersedeAnswered, failed *shell.Failed) {
 			defer done()

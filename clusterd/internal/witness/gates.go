@@ -154,6 +154,7 @@ func (w *gateWatch) check(timeout time.Duration) {
 		}
 		w.overdue, w.mirrorReported = overdue, !scan.gated || w.heard != 0
 	})
+	w.Site.ReportBehind(w.IsBehind() && everyNodeKnowsOfRestore)
 	// A new controller waits a whole timeout before it releases, but the standby has been counting since the last report.
 	if contact := w.contact(scan.gated, since(cmp.Or(w.heard, w.waitingSince)), timeout); contact == image.Isolated || contact != image.ContactUnknown && !doubts {
 		w.locked(func() { w.isolated = contact == image.Isolated })

@@ -17,6 +17,7 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/journal"
 	"lockstep/journal/memory"
+	"lockstep/protocol/messages"
 )
 
 func TestReportsThatALinkHeldDoNotEndTheIsolation(t *testing.T) {
@@ -181,6 +182,33 @@ func TestWipedSourceIsBehindIfItsStandbyIsRunning(t *testing.T) { // V21
 			}
 			if service.IsBehind() != running || (l.doubt == "") == running {
 				t.Errorf("the standby is running: %t; behind: %t, doubt %q", running, service.IsBehind(), l.doubt)
+			}
+		})
+	}
+}
+
+func TestWipedSourceThatCannotReadTheWitnessHearsOfTheFailover(t *testing.T) { // V21
+	for _, told := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			east := &site{id: "east", peer: "west", pair: &pair{}, cutOff: true}
+			service := New(Options{Site: wiped{unpaired{unmirrored{east}}}, Mirror: "dr", Store: east, Log: slog.New(slog.DiscardHandler)})
+			go service.Run(t.Context())
+			east.pair.after(time.Second, func() {})
+			unknown := []messages.SupersedeMirrorTopicsRequestTopicState{{TopicId: orders1}}
+			if service.NoteFailover(core.MirrorKey{Cluster: "west", Mirror: "other"}, unknown) || service.NoteFailover(east.key(), nil) ||
+				told && !service.NoteFailover(east.key(), unknown) {
+				t.Error("only a failover of an unknown topic by the pair's mirror shows a wipe")
+			}
+			east.pair.after(time.Minute, func() {
+				if east.behind != told || (east.contact == image.InContact) == told {
+					t.Errorf("told of a failover: %t; its nodes hear that it is behind: %t, and the contact %d", told, east.behind, east.contact)
+				}
+			})
+			// Another node has no term, and knows only the image.
+			node, img := New(service.Options), image.Empty()
+			east.pair.after(time.Minute, func() { img.Behind = east.behind })
+			if node.SuspectsRestore(img) != told {
+				t.Errorf("told of a failover: %t; another node suspects a restore: %t", told, !told)
 			}
 		})
 	}

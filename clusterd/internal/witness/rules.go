@@ -27,6 +27,8 @@ const (
 	successorShowsRestore        = true // V21: a site that has replaced its mirror since the backup would acknowledge alone
 	backupBeforePairingIsBehind  = true // V21: a site without gates would acknowledge records beside the one that has taken over
 	wipedSourceIsBehind          = true // V21: an empty source would acknowledge records alone, once a client has created its topic there again
+	unreadWitnessAwaitsStandby   = true // V21: a wiped source that cannot read the witness would acknowledge alone
+	everyNodeKnowsOfRestore      = true // V21: the leaders on other nodes would acknowledge alone once they have run for the timeout
 	standbyShowsRecentRestore    = true // V21: a source that has lost its last second would release the standby, and use an acknowledged offset again
 	standbyShowsLostChanges      = true // V21: the witness learns of a change only with the next beat
 	partialRejoinTakesNoWrites   = true // V21: a switchover would also open the topics from its backup, which the other site writes

@@ -35,6 +35,7 @@ type Site interface {
 	ToMirror(core.MirrorName) shell.Target[mirror.Command]
 	UnclaimedAt(core.MirrorName) int64
 	ReportContact(image.Contact)
+	ReportBehind(bool)
 	RunID() (run core.Incarnation, supported bool)
 	process
 }
@@ -126,6 +127,7 @@ type term struct {
 	changesChecked, lostChanges bool
 	standbyHasMore              bool // see NoteStandbyHasMore
 	actingWriter                bool // see watchActingWriter
+	wipedAndReplaced            bool // see NoteFailover
 }
 
 // New returns a service that does nothing until Run.

@@ -50,6 +50,7 @@ type site struct {
 	alone        bool
 	actedAt      time.Time
 	contact      image.Contact
+	behind       bool
 	releasedAs   image.Contact
 	readOnly     bool // its writes to the witness fail
 	described    mirror.Description
@@ -108,6 +109,7 @@ func (s *site) Txn(ctx context.Context, txn journal.Txn) (journal.TxnResult, err
 }
 
 func (s *site) ReportContact(contact image.Contact) { defer s.locked()(); s.contact = contact }
+func (s *site) ReportBehind(behind bool)            { defer s.locked()(); s.behind = behind }
 
 func (s *site) Newest() *image.Image {
 	defer s.locked()()

@@ -3,12 +3,15 @@ package witness
 import (
 	"context"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/orders"
+	"lockstep/actors/shell"
 	"lockstep/journal"
+	"lockstep/protocol/messages"
 )
 
 // unpairedWatch is what a site without a mirror learns from the entries of the pair that it belonged to (V21).
@@ -28,10 +31,16 @@ type unpairedWatch struct {
 func (l *loop) findWriter(ctx context.Context) {
 	ctx, cancel := l.env.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	l.unpaired.undecided = false
+	// If the witness cannot be read, only the standby can tell a wiped site from a new one.
+	l.unpaired.undecided = l.isUnregistered() && !l.history.served && l.hasJustStarted() && unreadWitnessAwaitsStandby
+	defer l.locked(func() { l.unpaired.behind = l.unpaired.behind || l.wipedAndReplaced })
 	prefix := entryKey(l.Mirror, l.Site.ID(), "")
 	found, err := l.Store.Txn(ctx, journal.Txn{Gets: []journal.Get{{Range: journal.KeysUnder(prefix)}}})
-	if err != nil || len(found.Gets[0]) != 1 {
+	if err != nil {
+		return
+	}
+	if len(found.Gets[0]) != 1 {
+		l.unpaired.undecided = false
 		return
 	}
 	if name, err := url.PathUnescape(strings.TrimPrefix(found.Gets[0][0].Key, prefix)); err == nil {
@@ -47,12 +56,34 @@ func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
 	if u.firstRead.IsZero() {
 		u.firstRead, u.firstOwn, u.firstPeer = l.env.Now(), own.WitnessBeat, peer.WitnessBeat
 	}
-	// Deleting the mirror keeps the registrations' epoch and the record of the witness.
-	lost := own.Site != "" && peer.Peer == own.Site && l.Site.Registrations().LastEpoch == 0 && !l.hadWitness(img)
+	lost := own.Site != "" && peer.Peer == own.Site && l.isUnregistered()
 	u.wasSource = lost && own.Source.IsSettled() && wipedSourceServesNoChanges
 	restored := own.History.Registered > 0 && len(img.Topics) > 0 && backupBeforePairingIsBehind
 	mayBeWiped := own.Source.IsSettled() && own.WitnessBeat == u.firstOwn && wipedSourceIsBehind
 	suspect := lost && !l.history.served
 	u.behind = suspect && (restored || mayBeWiped && peer.WitnessBeat != u.firstPeer)
 	u.undecided = suspect && mayBeWiped && !u.behind && l.env.Since(u.firstRead) < staleAfter(sharedTimeout(0, peer))
+}
+
+// isUnregistered reports whether the journal shows no trace of a pair. Deleting the mirror keeps the registrations' epoch
+// and the record of the witness.
+func (s *Service) isUnregistered() bool {
+	return s.Site.Registrations().LastEpoch == 0 && !s.hadWitness(s.Site.Newest())
+}
+
+// NoteFailover hears that a mirror has taken topics of this site over. The site was wiped if that is the pair's mirror, and
+// it knows neither of a pair nor of one of those topics. The service may be nil.
+func (s *Service) NoteFailover(standby core.MirrorKey, topics []messages.SupersedeMirrorTopicsRequestTopicState) (wiped bool) {
+	if !s.Decides(standby.Mirror) || !s.isUnregistered() {
+		return false
+	}
+	img := s.Site.Newest()
+	lacks := slices.ContainsFunc(topics, func(t messages.SupersedeMirrorTopicsRequestTopicState) bool { return img.Topics[t.TopicId] == nil })
+	s.locked(func() {
+		if t := s.term; t != nil && t.doubt != "" && (lacks || t.wipedAndReplaced) {
+			wiped, t.wipedAndReplaced, t.doubt = true, true, behindText
+			shell.Signal(t.doubtChanged)
+		}
+	})
+	return wiped
 }

@@ -64,8 +64,12 @@ func (s *Service) SuspectsRestore(img *image.Image) bool {
 	if s == nil {
 		return false
 	}
-	starting := img.Contact == image.ContactUnknown && s.env.Since(s.started) < mirror.DefaultFailoverTimeoutMs*time.Millisecond
-	return (s.Store != nil || s.hadWitness(img)) && (starting || s.IsBehind())
+	starting := img.Contact == image.ContactUnknown && s.hasJustStarted()
+	return (s.Store != nil || s.hadWitness(img)) && (starting || img.Behind || s.IsBehind())
+}
+
+func (s *Service) hasJustStarted() bool {
+	return s.env.Since(s.started) < mirror.DefaultFailoverTimeoutMs*time.Millisecond
 }
 
 // IsBehind reports whether this process is the controller, and knows that the site was restored or has lost records.
