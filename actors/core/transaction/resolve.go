@@ -20,8 +20,10 @@ type Log struct {
 	Deleted   bool // the source has deleted the topic, so no transaction depends on this copy
 	// HandedOver is set in a switchover. The source then goes on with the topics that stay, and aborts its part.
 	HandedOver bool
-	Open       []partition.OpenTxn
-	Notes      []partition.TxnNote
+	// Joins is set if the log is not opening, but the source has handed it over to this site too.
+	Joins bool
+	Open  []partition.OpenTxn
+	Notes []partition.TxnNote
 }
 
 // Resolution is what becomes of a producer's newest transaction when topics open.
@@ -114,7 +116,7 @@ func (p *producerEvidence) addNote(log Log, note partition.TxnNote) {
 
 func (p *producerEvidence) addOpen(log Log, named bool) {
 	switch topic := log.Partition.Name; {
-	case log.Deleted && (!log.Opening || !named):
+	case log.Deleted && (!log.Opening || !named), log.Joins:
 	case !log.Opening:
 		p.staying = topic
 	case !named:

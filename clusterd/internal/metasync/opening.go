@@ -124,6 +124,9 @@ func (r *runner) openTopics(ctx context.Context) error {
 		}
 	}
 	if len(due) > 0 {
+		if err := r.describeSiblings(ctx, due); err != nil {
+			return err
+		}
 		free, err := r.mayOpen(due, r.hasNotes, func() ([]transaction.Log, error) { return r.dueLogs(ctx, due) })
 		if len(free) > 0 {
 			err = r.finalCopy(ctx, free)

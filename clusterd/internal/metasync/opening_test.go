@@ -148,6 +148,30 @@ func TestInterruptedSwitchoverKeepsAnOpenTransactionWhole(t *testing.T) { // X9
 	}
 }
 
+func TestSwitchoverWaitsForAnotherMirrorThatSharesATransaction(t *testing.T) { // X9
+	f := newFeedSource(t)
+	split := []transaction.Log{{Opening: true, Armed: true, HandedOver: true, Open: []partition.OpenTxn{{}}, Notes: []partition.TxnNote{{}}},
+		{Partition: transaction.PartitionRecord{Name: "other"}, Open: []partition.OpenTxn{{}}}}
+	for name, c := range map[string]struct {
+		sibling      mirror.TopicDescription
+		waited       time.Duration
+		joins, waits bool
+	}{
+		"its command may follow": {sibling: mirror.TopicDescription{Phase: mirror.Sync}, waits: true},
+		"no command has come":    {sibling: mirror.TopicDescription{Phase: mirror.Sync}, waited: siblingPatience},
+		"it is draining":         {sibling: mirror.TopicDescription{Phase: mirror.Sync, Moving: true}, waited: siblingPatience, waits: true},
+		"it was handed over":     {sibling: mirror.TopicDescription{Phase: mirror.Stopping, Moving: true}, joins: true},
+	} {
+		due := &mirroredTopic{TopicDescription: mirror.TopicDescription{Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}, openingAt: time.Now().Add(-c.waited)}
+		r := &runner{Service: f.Service, name: "dr", siblings: []mirror.TopicDescription{c.sibling}}
+		split[1].Joins = c.joins
+		free, err := r.mayOpen([]*mirroredTopic{due}, func() bool { return true }, func() ([]transaction.Log, error) { return split, nil })
+		if waits := len(free) == 0; err != nil || waits != c.waits {
+			t.Errorf("%s: waits is %t (%v)", name, waits, err)
+		}
+	}
+}
+
 func TestARestartDuringASwitchoverKeepsAnInheritedTransactionOpen(t *testing.T) { // X12
 	f, id := newFeedSource(t), core.TopicID{1}
 	r, due := f.runner("dr"), []*mirroredTopic{{TopicDescription: mirror.TopicDescription{Topic: id}}}

@@ -3,6 +3,7 @@
 package metasync
 
 const (
+	mirrorsSwitchTogether        = true // X9: one command that moves two mirrors would abort a transaction that is open in both
 	topicsOpenTogether           = true // X9: a transaction is resolved from the final logs of all its topics
 	offsetsAloneWait             = true // X26: a commit without records succeeds only when the SYNC mirrors have its offsets
 	noCommitDuringHandOver       = true // X27: no offset is acknowledged that the final copy of a switchover may have missed

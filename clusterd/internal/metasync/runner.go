@@ -44,7 +44,8 @@ type runner struct {
 	lastSuccess  map[task]time.Time
 	errs         map[task]error
 	repairedAt   time.Time
-	awaited      []*mirroredTopic // those for which other topics were last held back (X9)
+	awaited      []*mirroredTopic          // those for which other topics were last held back (X9)
+	siblings     []mirror.TopicDescription // see describeSiblings
 	sourceRun    sourceRun
 	orphanedAt   map[core.TopicID]time.Time // when each ORPHANED topic of a witnessed mirror was first seen so
 	quiet        quiet

@@ -13,8 +13,12 @@ import (
 
 // A marker or an offset of a transaction can be in any topic of the mirror, so its topics open together (X9).
 
-// leaderPatience is how long all topics wait for one that has no leader or no final log end.
-const leaderPatience = 30 * time.Second
+const (
+	// leaderPatience is how long all topics wait for one that has no leader or no final log end.
+	leaderPatience = 30 * time.Second
+	// siblingPatience is how long a switchover waits for that of another mirror to begin, if a transaction is open in both.
+	siblingPatience = 2 * time.Second
+)
 
 // ForceOpen lets the topics of a mirror that are waiting for others open without them.
 func (s *Service) ForceOpen(name core.MirrorName) {
@@ -48,7 +52,8 @@ func (r *runner) mayOpen(due []*mirroredTopic, hasNotes func() bool, logs func()
 		}
 	}
 	switch {
-	case len(late) == 0 && r.env.Since(oldest) < leaderPatience && !r.openings.force.after(oldest) && r.isSwitchoverHalfway(due) && hasNotes():
+	case len(late) == 0 && r.env.Since(oldest) < leaderPatience && !r.openings.force.after(oldest) &&
+		(r.isSwitchoverHalfway(due) || r.mayBeJoined(oldest)) && hasNotes():
 		return r.unlessSplit(due, logs)
 	case len(late) == 0 || !topicsOpenTogether || !hasNotes():
 		return due, nil
@@ -100,8 +105,7 @@ func (r *runner) isSwitchoverHalfway(due []*mirroredTopic) bool {
 	return false
 }
 
-// unlessSplit holds the due topics back if opening them would abort a transaction that is also open in the others. The
-// service listener stays closed until those have moved anyway.
+// unlessSplit holds the due topics back if opening them would abort a transaction that is also open in the others.
 func (r *runner) unlessSplit(due []*mirroredTopic, logs func() ([]transaction.Log, error)) ([]*mirroredTopic, error) {
 	read, err := logs()
 	if err != nil {
@@ -142,7 +146,44 @@ func (r *runner) dueLogs(ctx context.Context, due []*mirroredTopic) ([]transacti
 	for i, t := range due {
 		opening[t.Topic], described[i] = true, t.TopicDescription
 	}
-	return r.readLogs(ctx, func(t *mirroredTopic) bool { return opening[t.Topic] }, armedIn(described))
+	logs, err := r.readLogs(ctx, func(t *mirroredTopic) bool { return opening[t.Topic] }, armedIn(described))
+	handedOver := map[core.TopicID]bool{}
+	for _, t := range r.siblings {
+		handedOver[t.Topic] = t.Verb == mirror.VerbSwitchover && (t.Phase == mirror.Stopping || t.Phase == mirror.Stopped)
+	}
+	for i := range logs {
+		logs[i].Joins = handedOver[logs[i].Partition.Topic]
+	}
+	return logs, err
+}
+
+// describeSiblings reads the topics of the other mirrors that have the same source, if a due topic is switching over.
+func (r *runner) describeSiblings(ctx context.Context, due []*mirroredTopic) error {
+	r.siblings = nil
+	if !slices.ContainsFunc(due, func(t *mirroredTopic) bool { return t.Verb == mirror.VerbSwitchover }) {
+		return nil
+	}
+	for _, name := range r.Cluster.Mirrors() {
+		if name == r.name {
+			continue
+		}
+		reply, err := call(ctx, r.env, r.Cluster.ToMirror(name), mirror.DescribeBriefly{})
+		if err != nil {
+			return err
+		}
+		if reply.Mirror.SourceCluster == r.mirror.SourceCluster {
+			r.siblings = append(r.siblings, reply.Mirror.Topics...)
+		}
+	}
+	return nil
+}
+
+// mayBeJoined reports whether another mirror of the source is switching over too, or may be about to: a command asks one
+// mirror after the other.
+func (r *runner) mayBeJoined(since time.Time) bool {
+	return mirrorsSwitchTogether && slices.ContainsFunc(r.siblings, func(t mirror.TopicDescription) bool {
+		return t.Moving || t.Phase == mirror.Sync && r.env.Since(since) < siblingPatience
+	})
 }
 
 // stillAwaits reports whether a topic that holds others back has not even asked to open. Until all have, looking at the
