@@ -6,6 +6,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/highwater"
+	"lockstep/actors/core/partition"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/batch"
 )
@@ -205,6 +206,13 @@ func (m *model) neverCommitted(r *record, s *site) bool {
 	return false
 }
 
+// emptiedBeforeDeletion reports whether a copy has begun again on a response that its source sent before deleting the topic.
+func (m *model) emptiedBeforeDeletion(r *record, s *site) bool {
+	leader := s.proc.leader(core.PartitionID{Topic: r.topic.id, Index: r.partition})
+	recent := r.topic.deletedAt == 0 || r.topic.deletedAt+m.grace() > m.world.now
+	return m.excuse(copiedAgain, recent && leader != nil && leader.partition.state != nil && partition.Describe(leader.partition.state).Recopying)
+}
+
 // left judges a record that a site had and has no longer.
 func (m *model) left(r *record, s *site, has []map[*record]bool) {
 	t, c := r.topic, r.topic.copies[s.index]
@@ -216,6 +224,7 @@ func (m *model) left(r *record, s *site, has []map[*record]bool) {
 	case r.expired:
 		m.world.cover(coverRetention)
 	case m.fetchesAgain(r, s, has):
+	case t.deleted && c.role == roleCopy && m.emptiedBeforeDeletion(r, s):
 	case r.stale() && r.lacked.has(s) && c.role == roleCopy: // a backup has brought back what the retention of its writer has removed
 	case t.deleted && c.role == roleCopy && m.neverCommitted(r, s): // an election has removed it, and its source is gone
 	case accepted && slices.ContainsFunc(m.world.sites, inQuarantine):

@@ -44,6 +44,9 @@ func (m *model) checkFailover(s *site, patterns mirror.PatternsDescription, stop
 	m.endPromises()
 	suspendedBefore := m.world.ops.suspended.has(s.partner()) || m.world.ops.suspended.has(s)
 	m.sites[s.index].automatic = core.IsAutomatic(stopping.Reason) && !suspendedBefore && !m.missedSettling(s)
+	if !core.IsAutomatic(stopping.Reason) {
+		m.world.ops.suspended.add(s) // until its next status, which a second failover can precede
+	}
 	if !m.witnessed(s) {
 		return
 	}
