@@ -116,7 +116,7 @@ func (p *producerEvidence) addNote(log Log, note partition.TxnNote) {
 
 func (p *producerEvidence) addOpen(log Log, named bool) {
 	switch topic := log.Partition.Name; {
-	case log.Deleted && (!log.Opening || !named), log.Joins:
+	case log.Deleted && (!log.Opening || !named), log.Joins && !log.Opening:
 	case !log.Opening:
 		p.staying = topic
 	case !named:

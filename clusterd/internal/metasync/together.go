@@ -171,8 +171,12 @@ func (r *runner) describeSiblings(ctx context.Context, due []*mirroredTopic) err
 		if err != nil {
 			return err
 		}
-		if reply.Mirror.SourceCluster == r.mirror.SourceCluster {
-			r.siblings = append(r.siblings, reply.Mirror.Topics...)
+		img := r.Cluster.Newest()
+		for _, t := range reply.Mirror.Topics {
+			// A mirror keeps the record of a topic that has since gone to another mirror or back to the source.
+			if reply.Mirror.SourceCluster == r.mirror.SourceCluster && img.Mirrors[t.Topic].Mirror == name && !img.Sync[t.Topic].Fence.Moved {
+				r.siblings = append(r.siblings, t)
+			}
 		}
 	}
 	return nil
