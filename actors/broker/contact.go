@@ -24,3 +24,8 @@ func (c *Cluster) ReportBehind(behind bool) {
 
 // UnclaimedAt is when a topic of a mirror last ceased to be SYNC while this process was the controller, in monotonic ns, or 0.
 func (c *Cluster) UnclaimedAt(name core.MirrorName) int64 { return c.stats.MirrorUnclaimedAt(name) }
+
+// PatternsChangedAt is UnclaimedAt for a change of the mirror's patterns.
+func (c *Cluster) PatternsChangedAt(name core.MirrorName) int64 {
+	return c.stats.MirrorPatternsChangedAt(name)
+}

@@ -76,14 +76,19 @@ func (rec *Recorder) MirrorUnclaimedAt(name core.MirrorName) int64 {
 	return rec.mirror(name).unclaimedAt.Load()
 }
 
+// MirrorPatternsChangedAt is when a mirror last had patterns that were new to its source, in monotonic ns, or 0.
+func (rec *Recorder) MirrorPatternsChangedAt(name core.MirrorName) int64 {
+	return rec.mirror(name).patternsChangedAt.Load()
+}
+
 // mirrorStats is written by one mirror's actor, at most once per report, and read by scrapes.
 type mirrorStats struct {
 	mu       sync.Mutex
 	rejected map[string]int64
 	tracks   map[core.TopicID][]track
 
-	clock       shell.Clock
-	unclaimedAt atomic.Int64
+	clock                          shell.Clock
+	unclaimedAt, patternsChangedAt atomic.Int64
 }
 
 func (rec *Recorder) mirror(name core.MirrorName) *mirrorStats {
@@ -127,6 +132,10 @@ func (s *mirrorStats) observe(ev mirror.Event) {
 		delete(s.tracks, e.Topic)
 	case mirror.RegisterRefused:
 		s.reject(rejection(perr.Code(e.Code)))
+	case mirror.PatternStateChanged:
+		if e.State.Unconfirmed {
+			s.patternsChangedAt.Store(s.clock.Now().Mono)
+		}
 	case mirror.TopicUnclaimed:
 		s.unclaimedAt.Store(s.clock.Now().Mono)
 		if reason := unclaimed(e); reason != "" {

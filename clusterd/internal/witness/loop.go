@@ -58,6 +58,7 @@ type loop struct {
 	peerBeat   orders.WitnessBeat
 	quietSince time.Time
 	peerSeen   time.Time // when peerBeat last changed
+	observedAt int64     // when the newest beat began to ask the machines, in monotonic ns
 	aloneAt    time.Time // of the last beat at which this site did not follow the other
 
 	source      orders.WitnessClaim // computed from sourceImage and sourceLedger
@@ -177,7 +178,7 @@ func (l *loop) observe() (b observation, _ error) {
 	if l.peerID != "" && readErr == nil {
 		l.series = l.series.Read(b.own.WitnessEntry)
 	}
-	l.series = l.series.Next()
+	l.series, l.observedAt = l.series.Next(), l.Site.Now().Mono
 	b.ticket = fmt.Sprintf("%s/%d", l.series.Sent.Run, l.series.Sent.Beat)
 	// The machines are asked even if the witness is down, because that is how they learn that the mirror has one.
 	var err error

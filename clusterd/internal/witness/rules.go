@@ -6,6 +6,7 @@ const (
 	releaseBlockedGates          = true // V6: a destination that reports but stores nothing is released too
 	hungStandbyIsReleased        = true // V6: it goes on reporting for idle topics, while new topics and admin changes wait
 	commandOutwaitsReadiness     = true // V10: the other site would say "ready" after the command has ended that
+	newPatternsEndReadiness      = true // V8: the loss of the source before its next beat would stop the writes of a pair that shows ready
 	failoverNeedsQuiet           = true // V7: a source that writes to the witness is alive, and wins when only the link is down
 	blindTimeDoesNotCount        = true // V7: a site that could not write may have missed the other's beats
 	vouchOnlyIfFollowed          = true // V15: a write to the witness keeps the listener open only until the destination takes over

@@ -34,6 +34,7 @@ type Site interface {
 	ToRegistration() shell.Target[registration.Command]
 	ToMirror(core.MirrorName) shell.Target[mirror.Command]
 	UnclaimedAt(core.MirrorName) int64
+	PatternsChangedAt(core.MirrorName) int64
 	ReportContact(image.Contact)
 	ReportBehind(bool)
 	RunID() (run core.Incarnation, supported bool)

@@ -62,8 +62,8 @@ type site struct {
 	stop  context.CancelFunc
 	empty bool // its mirror has no topics
 
-	unclaimedAt int64
-	metadata    Metadata
+	unclaimedAt, patternsChangedAt int64
+	metadata                       Metadata
 }
 
 func run(t *testing.T, test func(*testing.T, *pair)) {

@@ -49,8 +49,10 @@ type Status struct {
 	// At is when this site last wrote to the witness, or failed to.
 	At time.Time
 
-	handedOver      bool // that write knew of a topic that this site has handed over
-	awaitsThirdSite bool // nothing else keeps the pair from being ready
+	observedAt      int64  // when that write read the site's state, in monotonic ns
+	sourcePatterns  string // the digest of the other site's patterns, as this one had them then
+	handedOver      bool   // that write knew of a topic that this site has handed over
+	awaitsThirdSite bool   // nothing else keeps the pair from being ready
 }
 
 // Status is that of the newest beat. It returns false if the site has no witness, unless that keeps it from serving.
@@ -90,6 +92,8 @@ func (s *Service) Status() (status Status, _ bool) {
 			status.Ready, status.Decides, status.Reason = false, false, "this site's last write to the witness is overdue"
 		case readyAlone && status.Source == status.Peer && s.justUnclaimed(status.Timeout):
 			status.Ready, status.Reason = false, "a topic has just ceased to be SYNC at the standby"
+		case readyAlone && s.hasNewerPatterns(status) && newPatternsEndReadiness:
+			status.Ready, status.Reason = false, "the patterns of the mirror have just changed, and both sites must write to the witness once more"
 		case readyAlone && status.Source == s.Site.ID() && (announced || s.beganHandover(status)) && handoverEndsReadiness:
 			status.Ready, status.Reason = false, fmt.Sprintf(switchingText, status.Peer)
 		}
@@ -105,6 +109,15 @@ func (s *Service) Status() (status Status, _ bool) {
 func (s *Service) justUnclaimed(timeout time.Duration) bool {
 	at := s.Site.UnclaimedAt(s.Mirror)
 	return at != 0 && time.Duration(s.Site.Now().Mono-at) <= staleAfter(timeout)
+}
+
+// hasNewerPatterns reports whether the standby's patterns have changed since the newest beat. It takes nothing over until
+// the source's entry has them (V8).
+func (s *Service) hasNewerPatterns(beat Status) bool {
+	if beat.Source == beat.Peer {
+		return s.Site.PatternsChangedAt(s.Mirror) > beat.observedAt
+	}
+	return s.Site.Newest().PatternsOf(core.MirrorKey{Cluster: beat.Peer, Mirror: s.Mirror}).Selector.Digest() != beat.sourcePatterns
 }
 
 // NoteDeletion ends "ready" at once, because a site without its mirror decides nothing. The service may be nil.
@@ -181,7 +194,8 @@ func (l *loop) publish(status Status) {
 // assess judges the pair by the entry that the site has just written and the one that it read from the other.
 func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Status {
 	self := l.Site.ID()
-	status := Status{Peer: l.peerID, Source: self, handedOver: own.Source.Handover, StoppedAtPeer: peer.Destination.Stopped}
+	status := Status{Peer: l.peerID, Source: self, handedOver: own.Source.Handover, StoppedAtPeer: peer.Destination.Stopped,
+		observedAt: l.observedAt, sourcePatterns: own.Source.Patterns}
 	source, destination, destinationID := own, peer, l.peerID
 	if own.Destination.Follows() {
 		source, destination, destinationID, status.Source = peer, own, self, l.peerID

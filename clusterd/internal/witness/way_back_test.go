@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/pattern"
 )
 
 func TestWriterWarnsThatItCouldNotRejoin(t *testing.T) {
@@ -59,6 +62,25 @@ func TestCommandOutwaitsTheOtherSitesReadiness(t *testing.T) { // V10
 		p.west.OutwaitReady(t.Context(), before)
 		if source, _ := p.east.Status(); !before.Ready || source.Ready {
 			t.Errorf("the standby before: %+v; the source after: %+v", before, source)
+		}
+	})
+}
+
+func (s *site) PatternsChangedAt(core.MirrorName) int64 {
+	defer s.locked()()
+	return s.patternsChangedAt
+}
+
+func TestNeitherSiteIsReadyJustAfterThePatternsHaveChanged(t *testing.T) { // V8
+	run(t, func(t *testing.T, p *pair) {
+		excluding := pattern.Selection{Exclude: []string{"scratch"}}
+		p.after(time.Millisecond, func() { p.west.patternsChangedAt, p.east.selector.Selection = p.west.Now().Mono, excluding })
+		wantReason(t, p.west, "have just changed")
+		wantReason(t, p.east, "have just changed")
+		p.after(0, func() { p.east.selector = pattern.Selector{} })
+		p.after(2*period(timeout), func() {})
+		if status, _ := p.west.Status(); !status.Ready {
+			t.Errorf("after its next beat: %+v", status)
 		}
 	})
 }
