@@ -133,15 +133,16 @@ func (m *model) applyPolicies(s *site, t *modelTopic) {
 	c.policies = slices.DeleteFunc(c.policies, func(p policy) bool { return p.until != 0 && p.until < now })
 }
 
-// confirmed notes that the operator confirms a topic's settings. At a former writer, that also counts for a successor
-// that has the same ones.
+// confirmed notes that the operator confirms a topic's settings. That also counts for a site that has taken the topic over
+// and has the same ones, even if this site goes on as a second writer.
 func (m *model) confirmed(s *site, t *modelTopic) {
 	c := t.copies[s.index]
-	if c.role != roleFormer || c.upstream == nil {
-		return
-	}
-	if theirs := c.upstream.proc.newest.Topics[t.id]; theirs != nil && maps.Equal(theirs.Config, s.proc.newest.Topics[t.id].Config) {
-		m.adopt(c.upstream, &t.copies[c.upstream.index], theirs.Config)
+	for _, other := range m.world.sites {
+		o, theirs := &t.copies[other.index], other.proc.newest.Topics[t.id]
+		succeeds := c.role == roleFormer && c.upstream == other || c.role == roleWriter && o.role == roleWriter && o.tookOver && o.since > c.since
+		if succeeds && theirs != nil && maps.Equal(theirs.Config, s.proc.newest.Topics[t.id].Config) {
+			m.adopt(other, o, theirs.Config)
+		}
 	}
 }
 
