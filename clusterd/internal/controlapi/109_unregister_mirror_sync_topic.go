@@ -2,13 +2,10 @@ package controlapi
 
 import (
 	"fmt"
-	"slices"
 
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
-	"lockstep/actors/core/image"
 	"lockstep/actors/core/orders"
-	"lockstep/actors/core/partition"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/handler"
@@ -179,7 +176,7 @@ func release(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest, re
 		shell.Ask(c.ToRegistration(), registration.LiftHold{Mirror: name, Topics: named, DryRun: r.DryRun}, respond)
 		return
 	}
-	if r.Hold == holdSet && hasBecomeStandby(img, name) {
+	if r.Hold == holdSet && orders.HasBecomeStandby(img, name) {
 		reply(unregisterResponse(r, perr.InvalidClusterMirrorState, fmt.Sprintf("cluster %s now copies the topics of mirror %s, so a hold here would "+
 			"take effect only after the next move: run the command at the site that takes the writes", c.ID(), wire.ShellQuote(name))))
 		return
@@ -190,22 +187,4 @@ func release(c *broker.Cluster, r *messages.UnregisterMirrorSyncTopicRequest, re
 			respond(e, failed)
 		}
 	})
-}
-
-// hasBecomeStandby reports whether a mirror has registered topics here, and all of them are copies by now.
-func hasBecomeStandby(img *image.Image, name core.MirrorName) (standby bool) {
-	isNamed := func(key core.MirrorKey) bool { return key.Mirror == name }
-	for id := range img.Topics {
-		if img.Mirrors[id].Deleted {
-			continue // a writer can have kept copies too
-		}
-		known := img.Sync[id]
-		if slices.ContainsFunc(known.Settled, isNamed) || slices.ContainsFunc(known.Released, isNamed) ||
-			slices.ContainsFunc(known.Gates, func(g image.Gate) bool { return isNamed(g.Key) }) {
-			if standby = orders.Role(img, id) == partition.Mirroring; !standby {
-				return false
-			}
-		}
-	}
-	return standby
 }
