@@ -27,7 +27,7 @@ func (r *pairRun) resolve(ctx context.Context, p plan) (acted bool, _ error) {
 	conflicts := slices.DeleteFunc(slices.Clone(p.topics), func(t plannedTopic) bool { return t.order() != standing.Conflict })
 	var closed []sourceTopic
 	for _, t := range conflicts {
-		if t.home.Holds == standing.HoldsHandedOver {
+		if r.mayReopen(t) {
 			closed = append(closed, t.home.source)
 		}
 	}
@@ -54,6 +54,13 @@ func (r *pairRun) resolve(ctx context.Context, p plan) (acted bool, _ error) {
 		}))
 	}
 	return acted, err
+}
+
+// mayReopen reports whether home may accept writes again for a conflicting topic that it has handed over. If a third site
+// has it, and away accepts its writes too, away follows first. Both would otherwise acknowledge until away's losses are accepted.
+func (r *pairRun) mayReopen(t plannedTopic) bool {
+	secondWriter := r.Witness && t.home.Rival && t.away.Holds == standing.HoldsWritable && secondWriterStopsFirst
+	return t.home.Holds == standing.HoldsHandedOver && !secondWriter
 }
 
 // moveLeftovers has each site move aside the topics that the other one took over and has deleted.

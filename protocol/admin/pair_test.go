@@ -310,3 +310,13 @@ func TestThirdSiteDoesNotReopenTopicsOfAPairWhoseWitnessIsTurnedOff(t *testing.T
 		t.Errorf("the answer is %v", err)
 	}
 }
+
+func TestChosenWriterReopensATopicOnlyOnceTheOtherSiteFollows(t *testing.T) { // V12
+	r := pairRun{PairResult: PairResult{Witness: true}}
+	topic := plannedTopic{home: holding{Side: standing.Side{Holds: standing.HoldsHandedOver, Rival: true}}}
+	for holds, want := range map[standing.Holding]bool{standing.HoldsWritable: false, standing.HoldsCopy: true} {
+		if topic.away.Holds = holds; r.mayReopen(topic) != want {
+			t.Errorf("with the holding %d at the other site, the topic reopens: %t", holds, !want)
+		}
+	}
+}

@@ -8,5 +8,6 @@ const (
 	reopenDeletedTopics     = true // C8: a topic that its new writer deleted does not stay read-only at the old source
 	failbackKeepsDeletions  = true // C17: a site that has missed a failover still has the topics that were deleted since
 	rejoinOnlyIfArmed       = true // V12: after a failover that may have lost records, an operator decides
+	secondWriterStopsFirst  = true // V12: both sites of a pair with a witness would acknowledge records of a topic
 	pairFollowsTheWriter    = true // V12: a pair is set up towards the site that does not take the writes, whatever the order of the addresses
 )
