@@ -56,7 +56,7 @@ func (f *Front) addPartitionsToTxn(r *kmsg.AddPartitionsToTxnRequest, from Clien
 // addToTxn answers with a code per partition, in the order asked.
 func (f *Front) addToTxn(img *image.Image, version int16, from Client, t kmsg.AddPartitionsToTxnRequestTransaction,
 	answer func([]kmsg.AddPartitionsToTxnResponseTransactionTopic)) {
-	cmd := transaction.AddPartitions{ID: t.TransactionalID, ProducerID: t.ProducerID, Epoch: t.ProducerEpoch, Verify: t.VerifyOnly}
+	cmd := transaction.AddPartitions{ID: t.TransactionalID, ProducerID: t.ProducerID, Epoch: t.ProducerEpoch, Verify: t.VerifyOnly, Explicit: true}
 	var out []kmsg.AddPartitionsToTxnResponseTransactionTopic
 	var places []*int16 // of cmd.Partitions
 	unknown := false

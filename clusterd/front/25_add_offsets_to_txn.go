@@ -27,7 +27,7 @@ func (f *Front) addOffsetsToTxn(r *kmsg.AddOffsetsToTxnRequest, from Client, slo
 		slot.fail(r, code, "")
 		return
 	}
-	request := transaction.AddPartitions{ID: r.TransactionalID, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch, Groups: []string{r.Group}}
+	request := transaction.AddPartitions{ID: r.TransactionalID, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch, Groups: []string{r.Group}, Explicit: true}
 	askTransaction(f, r.TransactionalID, request, func(a transaction.PartitionsAnswered, code perr.Code) {
 		if code == perr.None {
 			code = a.Code

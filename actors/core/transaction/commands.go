@@ -54,6 +54,7 @@ type AddPartitions struct {
 	Partitions []PartitionRecord
 	Groups     []string
 	Verify     bool
+	Explicit   bool         // AddPartitionsToTxn or AddOffsetsToTxn, which only older clients send
 	WantNote   bool         // the partition carries transactions, or the request is for offsets
 	Topics     TopicClasses // filled in by the control plane
 	Mirrored   bool         // likewise: a producer may have come from another cluster

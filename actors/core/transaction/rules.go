@@ -27,6 +27,7 @@ const (
 	numbersFollowInherited   = true // X23: the order of an id's producers does not depend on the clocks of two sites
 	newEpochIsMirrored       = true // X28: a producer stays fenced although its successor has written nothing yet
 	movedOffsetsAbort        = true // X20: after a move and a move back, the commit would succeed without its offsets
+	movedProducerNeedsEpoch  = true // X32: the new writer would take the commit of a transaction at the old one for a repeat
 	unloggedIsAnnounced      = true // X32: after a move, the commit of a transaction that the mirror never saw would succeed
 	everyIDHasACarrier       = true // X31: no log would name the successor of a producer that commits only offsets
 	onlyLatestIsNamed        = true // X31: the note of an outdated record would abort the transaction that has come back

@@ -10,7 +10,7 @@ import (
 // its commit would look like a repeat of the last logged one, and succeed. An empty begin record comes in between (X32).
 
 // unloggedCarriers returns the topics that can take that record, or none if one of the partitions gets a begin record of its own.
-// It includes topics that are handed over, because the request must fail while their clients move.
+// It includes topics that are handed over, because the request must then fail.
 func (t *turn) unloggedCarriers(partitions []PartitionRecord, classes TopicClasses) []core.TopicID {
 	topics, known := classes.(EpochCarriers)
 	if !known || !unloggedIsAnnounced {
@@ -21,6 +21,16 @@ func (t *turn) unloggedCarriers(partitions []PartitionRecord, classes TopicClass
 		return nil
 	}
 	return carriers
+}
+
+// cannotAnnounce reports whether a transaction needs that record, and all topics that could take it have moved.
+func (t *turn) cannotAnnounce(partitions []PartitionRecord, classes TopicClasses) bool {
+	topics, known := classes.(EpochCarriers)
+	if !known || t.noLoggedCommit || t.record.phase() == Empty || !movedProducerNeedsEpoch {
+		return false
+	}
+	carriers := t.unloggedCarriers(partitions, classes)
+	return len(carriers) > 0 && !slices.ContainsFunc(carriers, topics.NamesProducers)
 }
 
 // reserveNumber runs before a transaction begins. It keeps the number below that transaction's free for the record.

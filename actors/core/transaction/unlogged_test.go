@@ -46,6 +46,43 @@ func TestUnloggedTransactionIsNotTakenForTheOneBefore(t *testing.T) { // X32
 	}
 }
 
+// movedSet has the topics that a SYNC mirror has taken over. They keep their gates.
+type movedSet struct{ gatedSet }
+
+func (movedSet) NamesProducers(core.TopicID) bool { return false }
+func (s movedSet) HandsOver(id core.TopicID) bool { return s.Gated(id) }
+
+func TestFormerWriterStoresNoUnloggedTransactionUnderTheOldEpoch(t *testing.T) { // X32
+	ask := func(w *world, p producer, c AddPartitions, want perr.Code) {
+		t.Helper()
+		c.Ref, c.ID, c.ProducerID, c.Epoch, c.Groups, c.Topics = w.next(), p.id, p.pid, p.epoch, []string{"g"}, movedSet{gatedSet{part(1, 0).Topic}}
+		w.do(c)
+		if a, _ := reply[PartitionsAnswered](w, c.Ref); a.Code != want {
+			t.Errorf("%+v got %v, want %v", c, a.Code, want)
+		}
+	}
+	begin, store := AddPartitions{Explicit: true}, AddPartitions{Verify: true}
+
+	w := newWorld(t)
+	p := w.commitTo(part(1, 0))
+	w.useAsOlderClient(p, AddPartitions{Groups: []string{"g"}})
+	ask(w, p, store, perr.ConcurrentTransactions)
+
+	w = newWorld(t)
+	ask(w, w.commitTo(part(1, 0)), AddPartitions{}, perr.None) // a newer client has a new epoch already
+
+	w = newWorld(t)
+	p = w.commitTo(part(1, 0))
+	ask(w, p, begin, perr.InvalidProducerIdMapping)
+	p, _ = w.reinit(p)
+	for range 2 {
+		ask(w, p, begin, perr.None)
+		ask(w, p, store, perr.None)
+		w.end(p, true, false)
+		w.settle(MarkerCommitted)
+	}
+}
+
 func TestOnlyTheFirstUnloggedTransactionAfterACommitIsAnnounced(t *testing.T) {
 	w := newWorld(t)
 	p := w.commitTo(part(1, 0))
