@@ -146,9 +146,3 @@ func (r *pairRun) takeOver(ctx context.Context, at *siteState, mirror string, na
 	results, err := at.client.ForceTopics(ctx, mirror, names, nil, Failover)
 	return r.did(errors.Join(err, topicErrors(results, perr.MirrorTopicBeingStopped)), "Took %d topic(s) over at cluster %s", len(names), at.cluster)
 }
-
-// mayForce reports whether the release of an idle mirror is forced, as that of a pair's failback mirror must be. Force would
-// also reopen the topics that a mirror has taken over.
-func (s *siteState) mayForce(idle string) bool {
-	return strings.HasSuffix(idle, failbackSuffix) && !slices.ContainsFunc(s.Sources, func(t sourceTopic) bool { return t.Standing == standingSuperseded })
-}
