@@ -17,13 +17,21 @@ func (s *State) describeBriefly(t *topic, now core.Now) TopicDescription {
 	waiting := t.stop.queued && t.step() == StepFence && t.every(func(p PartitionRecord) bool { return p.Text == "" })
 	if t.phase() == Stopping && !waiting {
 		d := s.describeTopic(t, now, Describe{})
-		d.Failing = t.failing()
+		d.Failing, d.AnsweredAt = t.failing(), t.answeredAt(now)
 		return d
 	}
 	return TopicDescription{Topic: t.Topic, Name: t.Name, Phase: t.phase(), Desired: t.wants(), Paused: t.Paused, Verb: t.verb(),
-		Failing: t.failing(),
+		Failing: t.failing(), AnsweredAt: t.answeredAt(now),
 		Moving:  t.Pending == pendingSwitchover && t.phase() != Stopping,
 		Session: t.Session, Incarnation: t.Incarnation, SourceEpochChanges: t.sourceEpochChanges}
+}
+
+func (t *topic) answeredAt(now core.Now) int64 {
+	oldest := now.Mono
+	for i := range t.live {
+		oldest = min(oldest, t.live[i].contactAt)
+	}
+	return oldest
 }
 
 // failing reports whether the fetches of a partition fail, or have not succeeded since a start or a pause. A stop ends

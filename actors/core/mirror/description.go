@@ -55,6 +55,10 @@ type TopicDescription struct {
 	Failing      bool  // see topic.failing; only DescribeBriefly sets it
 	Partitions   []PartitionDescription
 
+	// AnsweredAt is a time in mono ns. The source has answered a request for each partition that left no earlier. Only
+	// DescribeBriefly sets it.
+	AnsweredAt int64
+
 	// MovedAtMs is when the switchover or failover in Verb took place, in Unix ms, or 0 if that is unknown.
 	MovedAtMs          int64
 	MovedAutomatically bool

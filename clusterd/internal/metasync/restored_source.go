@@ -130,7 +130,14 @@ func (r *runner) isCompared(t *mirroredTopic) bool {
 			return false
 		}
 	}
-	return !t.Failing
+	return !t.Failing && !r.mayHaveMissedRestart(t)
+}
+
+// mayHaveMissedRestart reports whether the fetchers have had no answer since the feed showed a restart of the source. The
+// feed can be first, and a failure of theirs would show by the end of the wait.
+func (r *runner) mayHaveMissedRestart(t *mirroredTopic) bool {
+	sinceRestart, sinceAnswer := r.env.Since(r.sourceRun.seenAt), time.Duration(r.Cluster.Now().Mono-t.AnsweredAt)
+	return !r.sourceRun.first && sinceRestart < min(sinceAnswer, orders.ComparePatience) && comparisonFollowsRestart
 }
 
 // undeleted finds a restore that the logs do not show (V46).

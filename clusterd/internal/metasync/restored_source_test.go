@@ -134,6 +134,18 @@ func TestOtherCleanupSettingsOfARestartedSourceWaitForTheComparison(t *testing.T
 	}
 }
 
+func TestOnlyAnAnswerFromAfterTheRestartIsAComparison(t *testing.T) { // V45
+	r := newRunner(newFeedSource(t).Service, west.Mirror)
+	r.sourceRun.seenAt = r.env.Now().Add(-time.Second)
+	for age, uncompared := range map[time.Duration]bool{time.Hour: true, 0: false} {
+		answered := mirror.TopicDescription{Phase: mirror.Async, AnsweredAt: r.Cluster.Now().Mono - int64(age)}
+		orders := &mirroredTopic{TopicDescription: answered, uncompared: true}
+		if r.noteComparison(orders); orders.uncompared != uncompared {
+			t.Errorf("with an answer of %s ago, the topic is uncompared: %t", age, orders.uncompared)
+		}
+	}
+}
+
 func TestComparisonThatShowsOnlyAfterAStopStillCounts(t *testing.T) {
 	r := newRunner(newFeedSource(t).Service, west.Mirror)
 	for _, failing := range []bool{false, true} {
