@@ -69,6 +69,9 @@ func (s *Service) HasFormerOffsets(img *image.Image, topic core.TopicID) bool {
 // handOverGroups makes the groups of a former writer follow the source (X19, X20). It waits until the logs have been
 // compared, because an operator may still choose this site if they have diverged.
 func (r *runner) handOverGroups(ctx context.Context) (err error) {
+	if err := r.abortBeforeFirstCopy(ctx); err != nil {
+		return err
+	}
 	move, changes := group.Move{Topics: map[string]bool{}, Away: true}, edits{}
 	for name, t := range r.topics {
 		if !r.keepsOwnGroups(t) {
@@ -98,6 +101,27 @@ func (r *runner) handOverGroups(ctx context.Context) (err error) {
 	}
 	r.offsets.all, r.groupSettings.stored = true, false
 	return r.store.update(ctx, changes)
+}
+
+// abortBeforeFirstCopy does not wait for the comparison. The offsets of a partition can be copied before the whole topic is
+// handed over, and would replace the pending ones without a trace.
+func (r *runner) abortBeforeFirstCopy(ctx context.Context) (err error) {
+	move := group.Move{Topics: map[string]bool{}}
+	for name, t := range r.topics {
+		if !t.abortedPending && r.keepsOwnGroups(t) && abortPrecedesFirstCopy {
+			move.Topics[name] = true
+		}
+	}
+	if len(move.Topics) == 0 {
+		return nil
+	}
+	if move.Groups, err = r.followedGroups(ctx); err == nil {
+		err = r.abortPendingOffsets(ctx, move)
+	}
+	for name := range move.Topics {
+		r.topics[name].abortedPending = err == nil
+	}
+	return err
 }
 
 // abortPendingOffsets aborts the open transactions of the groups that have pending offsets of the moved topics.

@@ -30,6 +30,7 @@ const (
 	lateChangesFail           = true // V40: a change that has waited for a controller would stay at the new standby
 	doubtReachesCopies        = true // V45: a copy of a restored copy would clean by the settings of the backup
 	comparisonFollowsRestart  = true // V45: the fetches from before a restore would count as a comparison with the backup
+	abortPrecedesFirstCopy    = true // X20: after a move back, a commit would succeed without its offsets
 	undeletedIsUncompared     = true // V45: a deleted copy that resumes would be cleaned by the settings of the backup
 	newControllerHoldsChanges = true // V40: the standby may have sent its reads of a switchover to the last controller
 	newFeedNamesDeletions     = true // X20: a group that is deleted just after a restart would stay while any topic is not confirmed

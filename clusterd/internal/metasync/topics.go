@@ -29,6 +29,7 @@ type mirroredTopic struct {
 	fetchedIn core.MirrorSession
 	// settingsWithheld is set while the source's settings are not copied for a reason that can end without a change of them.
 	settingsWithheld bool
+	abortedPending   bool // the transactions that had offsets of it when it became a copy again
 	stoppedInPause   bool // it was paused when it began to stop, which clears Paused
 	// partitions is the count here before the topic was last described.
 	partitions int32
