@@ -12,7 +12,6 @@ import (
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
-	"lockstep/actors/core/orders"
 	"lockstep/actors/core/transaction"
 	"lockstep/actors/shell"
 )
@@ -208,7 +207,7 @@ func (r *runner) deleteMissingGroups(ctx context.Context) error {
 			return nil
 		}
 		reply, err := shell.Call(ctx, r.env, r.Cluster.ToMirror(r.name), mirror.Describe{OmitPartitions: true})
-		if err != nil || orders.DoubtAboutSource(reply.Mirror.Topics, r.sourceRun.seenAt, r.env.Now()) != nil {
+		if err != nil || r.doubtAboutSource(reply.Mirror.Topics) != nil {
 			return err
 		}
 	}

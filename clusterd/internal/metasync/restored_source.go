@@ -45,7 +45,7 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 	case r.name != r.WitnessedMirror:
 		err = emptied(reply.Mirror.Topics, u.topics)
 	default:
-		err = orders.DoubtAboutSource(r.withoutTrustedOrphans(reply.Mirror.Topics), r.sourceRun.seenAt, r.env.Now())
+		err = r.doubtAboutSource(r.withoutTrustedOrphans(reply.Mirror.Topics))
 		if err == nil && r.env.Since(r.sourceRun.seenAt) < mirror.RestorePatience*r.failoverTimeout() {
 			err = undeleted(reply.Mirror.Deleted, u.topics)
 		}
@@ -56,6 +56,12 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 	if u.err, r.sourceRun.trusted = err, err == nil; err != nil {
 		r.reader.cursor = cursor{} // the next read must be complete again
 	}
+}
+
+// doubtAboutSource states its times by the site's clock, because the mirror's contacts are stamped with that one.
+func (r *runner) doubtAboutSource(topics []mirror.TopicDescription) error {
+	now := time.UnixMilli(r.Cluster.Now().Wall)
+	return orders.DoubtAboutSource(topics, now.Add(-r.env.Since(r.sourceRun.seenAt)), now)
 }
 
 // noteTrustedOrphans records the topics that were ORPHANED before a trusted run of the source responded.
