@@ -26,8 +26,11 @@ func (t *turn) add(c AddPartitions) {
 	case r.phase().prepared():
 		refuse(perr.ConcurrentTransactions, "the previous transaction is still completing")
 		return
-	case t.splitBy(c) && noWritesBesideMovedPart, c.Verify && r.phase() == Ongoing && t.cannotAnnounce(r.Partitions, c.Topics):
+	case t.splitBy(c) && noWritesBesideMovedPart:
 		refuse(perr.ConcurrentTransactions, movedText)
+		return
+	case c.Verify && r.phase() == Ongoing && t.cannotAnnounce(r.Partitions, c.Topics):
+		refuse(perr.CoordinatorLoadInProgress, movedText) // older clients retry this code in every request
 		return
 	case c.Explicit && !c.Verify && r.phase() != Ongoing && t.cannotAnnounce(c.Partitions, c.Topics):
 		refuse(perr.InvalidProducerIdMapping, "another cluster has taken over the producer's topics, so its next transaction needs a new epoch")

@@ -66,7 +66,7 @@ func TestFormerWriterStoresNoUnloggedTransactionUnderTheOldEpoch(t *testing.T) {
 	w := newWorld(t)
 	p := w.commitTo(part(1, 0))
 	w.useAsOlderClient(p, AddPartitions{Groups: []string{"g"}})
-	ask(w, p, store, perr.ConcurrentTransactions)
+	ask(w, p, store, perr.CoordinatorLoadInProgress)
 
 	w = newWorld(t)
 	ask(w, w.commitTo(part(1, 0)), AddPartitions{}, perr.None) // a newer client has a new epoch already
