@@ -234,7 +234,6 @@ func (m *model) goesBack(s *site, b *backup) {
 			r.lacked.add(s)
 		}
 		r.held.remove(s)
-		r.ackUndone = r.ackUndone || r.site == s && r.firstSentAt < b.takenAt && b.takenAt < r.ackedAt
 	}
 	for _, t := range m.topics {
 		t.lossyAt = m.world.now

@@ -161,7 +161,6 @@ type record struct {
 	indexed  siteSet
 
 	shownByStop bool // it was read only from the uncommitted tail of a copy that --stop had made readable
-	ackUndone   bool // its site went back to a backup that may have the record, and is older than the acknowledgement
 }
 
 func (r *record) stale() bool { return r.staleAt != 0 }
@@ -219,7 +218,7 @@ func (m *model) recordIn(b batch.Batch) *record {
 
 func (m *model) acknowledged(r *record, offset int64) {
 	m.world.oracle.counts.Acked++
-	r.offset, r.ackedAt, r.weak, r.onlyRead, r.ackUndone = offset, m.world.now, r.weak && r.acks1, 0, false
+	r.offset, r.ackedAt, r.weak, r.onlyRead = offset, m.world.now, r.weak && r.acks1, 0
 	r.erasing.remove(r.site) // the site has copied the record since the deletion
 	m.world.say("%s", r)
 	if c := r.topic.copies[r.site.index]; c.role == roleFormer {
