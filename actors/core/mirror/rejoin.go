@@ -31,6 +31,8 @@ type History struct {
 	OtherSuccessor bool
 	// Gated is set if acknowledgements here still wait for the source's mirror.
 	Gated bool
+	// HandedOver is set if this cluster knows that another has taken the topic over.
+	HandedOver bool
 	// AcceptSource is the operator's decision to give up whatever the source does not have.
 	AcceptSource bool
 	// Shown is set if an operator reads the answer and the site can journal it. A list then limits a later AcceptSource.
@@ -199,7 +201,9 @@ func (h *History) tail(index int, from core.Offset) Tail {
 		t.To, committed = h.Local.end(index).Offset, log.SourceHW
 	}
 	yields := h.sourceWon() && h.sourceTookOver()
-	waitedFor := h.Source.armed(index) && h.Gated && !h.OtherSuccessor
+	// A site that has forgotten a failover that it confirmed was restored, and may have been the writer again in between.
+	forgot := h.Source.Obeyed && !h.HandedOver && forgottenHandoverIsRestore
+	waitedFor := h.Source.armed(index) && h.Gated && !h.OtherSuccessor && !forgot
 	t.Contested = !yields || askBeforeCuttingAcked && (committed > from || !waitedFor)
 	t.Acknowledged = t.Contested && committed > from
 	return t

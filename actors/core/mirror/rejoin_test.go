@@ -53,18 +53,20 @@ func TestRejoinNeverCutsTheWinnerWithoutConsent(t *testing.T) {
 
 func TestRejoinAsksBeforeCuttingAcknowledgedRecords(t *testing.T) {
 	for name, c := range map[string]struct {
-		armed, gated bool
-		hw           core.Offset
-		refusal      string
+		armed, gated, obeyed, handedOver bool
+		hw                               core.Offset
+		refusal                          string
 	}{
 		"SYNC, and the tail waited for west": {armed: true, gated: true, hw: 10},
+		"east has confirmed the failover":    {armed: true, gated: true, obeyed: true, handedOver: true, hw: 10},
+		"east has forgotten the failover":    {armed: true, gated: true, obeyed: true, hw: 10, refusal: "may have been acknowledged"},
 		"west was still catching up":         {hw: 30, refusal: "were acknowledged"},
 		"west was restored from a backup":    {armed: true, gated: true, hw: 11, refusal: "were acknowledged"},
 		"east has lost the registration":     {armed: true, hw: 10, refusal: "may have been acknowledged"},
 		"west was not armed yet":             {gated: true, hw: 10, refusal: "may have been acknowledged"},
 	} {
-		h := History{Cluster: "east", Gated: c.gated,
-			Source: Takeover{From: "east", Verb: VerbFailover, Era: 1, Ends: []MirroredEnd{{1, 10}}, Armed: []bool{c.armed}},
+		h := History{Cluster: "east", Gated: c.gated, HandedOver: c.handedOver,
+			Source: Takeover{From: "east", Verb: VerbFailover, Era: 1, Ends: []MirroredEnd{{1, 10}}, Armed: []bool{c.armed}, Obeyed: c.obeyed},
 			Logs:   []partition.View{{IsLeader: true, Epoch: 2, HW: c.hw, LEO: 30, Epochs: []partition.EpochStart{{Epoch: 1}}}},
 		}
 		plan := h.plan("orders", "west")

@@ -124,7 +124,7 @@ func (h *Handlers) addHistories(ctx context.Context, d mirror.Description, topic
 			topics[i].History = &mirror.History{
 				Cluster: h.Cluster.ID(), Logs: h.leaderViews(img.Topics[id]), Era: max(img.Sync[id].Era, ours[id].Era),
 				Local: ours[id], Source: theirs[id], SourceFollows: follows[id], SourceSuccessor: successors[id],
-				Released: released || wasAlone, Gated: gated,
+				Released: released || wasAlone, Gated: gated, HandedOver: img.Sync[id].Fence.Moved,
 				ReleasedEarlier: released && img.Sync[id].Fence.Number == 0 && max(img.Sync[id].Era, ours[id].Era) < theirs[id].Era,
 				OtherSuccessor:  img.Sync[id].Fence.Moved && img.Sync[id].Fence.By.Cluster != d.SourceCluster,
 				AcceptSource:    r.AcceptSource, Shown: !r.Unattended && img.Supports(image.FeatureLevel3), Command: r.CommandId, Listings: listings[id],
