@@ -99,9 +99,15 @@ func (o *operatorRun) noteProtection(reports []daemon.Report) {
 		}
 	}
 	if m.home() != nil && max(m.commandAt, m.rolesChangedAt, o.world.troubleAt)+m.grace() < o.world.now {
-		o.attended = false
+		o.attended = o.attended && slices.ContainsFunc(m.topics, (*modelTopic).splitByForce)
 		m.protectionReturned()
 	}
+}
+
+// splitByForce reports whether a former writer has refused a forced failover. Deleting the other copy does not end that:
+// the site has acknowledged records alone, and only an operator may give them up.
+func (t *modelTopic) splitByForce() bool {
+	return slices.ContainsFunc(t.copies, func(c topicCopy) bool { return c.role == roleFormer && c.knewAt == 0 && !c.dropped })
 }
 
 // storedCopies returns the records on the disks of a site's copies.
