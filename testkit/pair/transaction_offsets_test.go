@@ -53,6 +53,33 @@ func TestCommitWithoutRecordsFailsAfterItsGroupHasMovedAndReturned(t *testing.T)
 	east.wantGroupOffset(t, "copier", "orders", 1)
 }
 
+func TestStandbyAsksAnOlderClientForOneNewEpoch(t *testing.T) { // X32
+	east, west := pairedSites(t, false)
+	older := east.manualClient(t, kgo.TransactionalID("app"), kgo.MaxVersions(kversion.V3_6_0()))
+	noError(t, older.BeginTransaction())
+	spread(t, older, "orders", numbered("mirrored", 1))
+	noError(t, older.EndTransaction(soon(t), kgo.TryCommit))
+	id, epoch, err := older.ProducerID(soon(t))
+	noError(t, err)
+	switchWriter(t, false, east, west)
+
+	// West would take this transaction's commit for a repeat of the one before.
+	begin := kmsg.AddOffsetsToTxnRequest{TransactionalID: "app", ProducerID: id, ProducerEpoch: epoch, Group: "copier"}
+	if err := east.askCoordinator(t, &begin); !errors.Is(err, kerr.InvalidProducerIDMapping) {
+		t.Fatalf("east responds with %v", err)
+	}
+	noError(t, east.askCoordinator(t, &kmsg.InitProducerIDRequest{TransactionalID: &begin.TransactionalID, TransactionTimeoutMillis: 60_000, ProducerID: id, ProducerEpoch: epoch}))
+	begin.ProducerEpoch++
+	noError(t, east.askCoordinator(t, &begin))
+	abort := kmsg.EndTxnRequest{TransactionalID: "app", ProducerID: id, ProducerEpoch: begin.ProducerEpoch}
+	aborted, err := abort.RequestWith(soon(t), older.Broker(1))
+	noError(t, err)
+	noError(t, kerr.ErrorForCode(aborted.ErrorCode))
+	east.Kill()
+	east.restart(t)
+	noError(t, east.askCoordinator(t, &begin))
+}
+
 func TestOldSiteBeginsNoUnloggedTransactionWhileItHandsOver(t *testing.T) { // X32
 	t.Parallel()
 	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)

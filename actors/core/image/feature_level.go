@@ -35,10 +35,16 @@ func (i *Image) MirrorsTransactions(topic core.TopicID) bool {
 // or still catching up, which then has them by the time it is SYNC.
 func (i *Image) NamesProducers(id core.TopicID) bool {
 	topic := i.Topics[id]
-	if m, mirrored := i.Mirrors[id]; topic == nil || mirrored && m.State != MirrorStopped || i.Sync[id].Fence.Moved || !i.Supports(FeatureLevel2) {
+	if topic == nil || i.IsCopy(id) || i.Sync[id].Fence.Moved || !i.Supports(FeatureLevel2) {
 		return false
 	}
 	return i.CarriesTransactions(id) || slices.ContainsFunc(i.Patterns, func(p MirrorPatterns) bool { return p.Selector.Select(topic.Name) == pattern.Sync })
+}
+
+// IsCopy reports whether a mirror keeps the topic read-only here.
+func (i *Image) IsCopy(id core.TopicID) bool {
+	m, mirrored := i.Mirrors[id]
+	return mirrored && m.State != MirrorStopped
 }
 
 // AwaitsRejoin reports whether this cluster has taken a topic over, and no SYNC mirror reads its transactions yet.

@@ -102,7 +102,7 @@ func (r *TransactionRecord) after(ev DurableEvent) *TransactionRecord {
 	case ProducerInitialized:
 		n.ID, n.ProducerID, n.PreviousID, n.NextID, n.Epoch, n.LastEpoch = e.ID, e.ProducerID, e.PreviousID, -1, e.Epoch, e.LastEpoch
 		n.TimeoutMs, n.Phase, n.StartMs, n.UpdatedMs = e.TimeoutMs, int8(Empty), -1, e.At
-		n.Partitions, n.Groups = nil, nil
+		n.Partitions, n.Groups, n.EpochIsLocal = nil, nil, false
 	case PartitionsAdded:
 		if n.phase() != Ongoing {
 			n.Phase, n.StartMs = int8(Ongoing), e.At

@@ -351,6 +351,9 @@ type TransactionRecord struct {
 	RecentTopics []core.TopicID
 	// The newest transaction added a partition while that had no SYNC mirror.
 	Unprotected bool
+	// The epoch was granted while another cluster wrote the id's mirrored topics, and no commit under
+	// it has reached them.
+	EpochIsLocal bool
 }
 
 // Default sets every field to its default.
@@ -403,6 +406,9 @@ func (m *TransactionRecord) appendTo(b []byte, version int16, flexible bool) []b
 		if m.Unprotected {
 			tags++
 		}
+		if m.EpochIsLocal {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Number != 0 {
 			b = wire.AppendTag(b, 10450, func(b []byte) []byte {
@@ -452,6 +458,12 @@ func (m *TransactionRecord) appendTo(b []byte, version int16, flexible bool) []b
 		if m.Unprotected {
 			b = wire.AppendTag(b, 11402, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.Unprotected)
+				return b
+			})
+		}
+		if m.EpochIsLocal {
+			b = wire.AppendTag(b, 16402, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.EpochIsLocal)
 				return b
 			})
 		}
@@ -530,6 +542,11 @@ func (m *TransactionRecord) readFrom(r *wire.Reader, version int16, flexible boo
 			case tag == 11402:
 				func(r *wire.Reader) {
 					m.Unprotected = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16402:
+				func(r *wire.Reader) {
+					m.EpochIsLocal = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -17,6 +17,11 @@ const maxRecentTopics = 4
 type EpochCarriers interface {
 	NamesProducers(core.TopicID) bool
 	HandsOver(core.TopicID) bool
+	IsCopy(core.TopicID) bool
+}
+
+func writtenElsewhere(topics EpochCarriers, id core.TopicID) bool {
+	return topics.HandsOver(id) || topics.IsCopy(id)
 }
 
 // EpochNote is the begin record that names a new epoch, and the topics to write it to.
@@ -57,6 +62,7 @@ func (t *turn) nameProducer(topics EpochCarriers) *EpochNote {
 	next.RecentTopics = t.s.topicsOf(t.id, t.record)
 	carriers := slices.DeleteFunc(slices.Clone(next.RecentTopics), func(id core.TopicID) bool { return topics == nil || !topics.NamesProducers(id) })
 	if len(carriers) == 0 || !newEpochIsMirrored {
+		t.noteLocalEpoch(topics)
 		return nil
 	}
 	next.Number = max(next.Number+1, t.now.Wall*1000)

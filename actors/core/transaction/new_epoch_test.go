@@ -14,6 +14,7 @@ import (
 type topicStates map[core.TopicID]bool
 
 func (s topicStates) NamesProducers(id core.TopicID) bool { _, listed := s[id]; return listed }
+func (topicStates) IsCopy(core.TopicID) bool              { return false }
 func (s topicStates) HandsOver(id core.TopicID) bool      { return s[id] }
 
 func (w *world) start(topics topicStates, moving bool) Initialized {

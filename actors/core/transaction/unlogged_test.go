@@ -12,6 +12,7 @@ import (
 type carrierSet struct{ gatedSet }
 
 func (s carrierSet) NamesProducers(id core.TopicID) bool { return s.Gated(id) }
+func (carrierSet) IsCopy(core.TopicID) bool              { return false }
 func (carrierSet) HandsOver(core.TopicID) bool           { return false }
 
 // useAsOlderClient adds places to a transaction, and returns the answer to the verification of their first write.
@@ -46,40 +47,56 @@ func TestUnloggedTransactionIsNotTakenForTheOneBefore(t *testing.T) { // X32
 	}
 }
 
-// movedSet has the topics that a SYNC mirror has taken over. They keep their gates.
-type movedSet struct{ gatedSet }
+// movedSet has the topics that a SYNC mirror has taken over. They keep their gates until the site has rejoined.
+type movedSet struct {
+	gatedSet
+	rejoined bool
+}
 
 func (movedSet) NamesProducers(core.TopicID) bool { return false }
-func (s movedSet) HandsOver(id core.TopicID) bool { return s.Gated(id) }
+func (s movedSet) Gated(id core.TopicID) bool     { return s.HandsOver(id) }
+func (s movedSet) HandsOver(id core.TopicID) bool { return s.gatedSet.Gated(id) && !s.rejoined }
+func (s movedSet) IsCopy(id core.TopicID) bool    { return s.gatedSet.Gated(id) && s.rejoined }
 
 func TestFormerWriterStoresNoUnloggedTransactionUnderTheOldEpoch(t *testing.T) { // X32
-	ask := func(w *world, p producer, c AddPartitions, want perr.Code) {
-		t.Helper()
-		c.Ref, c.ID, c.ProducerID, c.Epoch, c.Groups, c.Topics = w.next(), p.id, p.pid, p.epoch, []string{"g"}, movedSet{gatedSet{part(1, 0).Topic}}
-		w.do(c)
-		if a, _ := reply[PartitionsAnswered](w, c.Ref); a.Code != want {
-			t.Errorf("%+v got %v, want %v", c, a.Code, want)
+	for _, rejoined := range []bool{false, true} {
+		moved := movedSet{gatedSet{part(1, 0).Topic}, rejoined}
+		ask := func(w *world, p producer, c AddPartitions, want perr.Code) {
+			t.Helper()
+			c.Ref, c.ID, c.ProducerID, c.Epoch, c.Groups, c.Topics = w.next(), p.id, p.pid, p.epoch, []string{"g"}, moved
+			w.do(c)
+			if a, _ := reply[PartitionsAnswered](w, c.Ref); a.Code != want {
+				t.Errorf("%+v got %v, want %v", c, a.Code, want)
+			}
 		}
-	}
-	begin, store := AddPartitions{Explicit: true}, AddPartitions{Verify: true}
+		begin, store := AddPartitions{Explicit: true}, AddPartitions{Verify: true}
 
-	w := newWorld(t)
-	p := w.commitTo(part(1, 0))
-	w.useAsOlderClient(p, AddPartitions{Groups: []string{"g"}})
-	ask(w, p, store, perr.CoordinatorLoadInProgress)
+		w := newWorld(t)
+		p := w.commitTo(part(1, 0))
+		w.useAsOlderClient(p, AddPartitions{Groups: []string{"g"}})
+		ask(w, p, store, perr.CoordinatorLoadInProgress)
 
-	w = newWorld(t)
-	ask(w, w.commitTo(part(1, 0)), AddPartitions{}, perr.None) // a newer client has a new epoch already
+		w = newWorld(t)
+		ask(w, w.commitTo(part(1, 0)), AddPartitions{}, perr.None) // a newer client has a new epoch already
 
-	w = newWorld(t)
-	p = w.commitTo(part(1, 0))
-	ask(w, p, begin, perr.InvalidProducerIdMapping)
-	p, _ = w.reinit(p)
-	for range 2 {
-		ask(w, p, begin, perr.None)
-		ask(w, p, store, perr.None)
+		w = newWorld(t)
+		p = w.commitTo(part(1, 0))
+		ask(w, p, begin, perr.InvalidProducerIdMapping)
+		w.do(InitProducerID{Ref: w.next(), ID: p.id, TimeoutMs: 60_000, ExpectedID: p.pid, ExpectedEpoch: p.epoch, Topics: moved})
+		p.epoch++
+		for range 2 {
+			ask(w, p, begin, perr.None)
+			ask(w, p, store, perr.None)
+			w.end(p, true, false)
+			w.settle(MarkerCommitted)
+			w.restart() // one new epoch is enough
+		}
+
+		// The writes come back, and leave again.
+		w.add(p, part(1, 0))
 		w.end(p, true, false)
 		w.settle(MarkerCommitted)
+		ask(w, p, begin, perr.InvalidProducerIdMapping)
 	}
 }
 

@@ -88,6 +88,8 @@ func (t gatedTopics) NamesProducers(id core.TopicID) bool { return t.image.Names
 
 func (t gatedTopics) HandsOver(id core.TopicID) bool { return t.image.HandsOver(id) }
 
+func (t gatedTopics) IsCopy(id core.TopicID) bool { return t.image.IsCopy(id) }
+
 // ToLeader addresses the leader of a partition. In a multi-node site, other nodes accept that only from the controller.
 func (c *View) ToLeader(id core.PartitionID) shell.Target[partition.Command] {
 	return c.ToLeaderAmong(c.hosts, id)

@@ -129,7 +129,7 @@ func (s *Service) CleanLimit(img *image.Image, id core.PartitionID, hw core.Offs
 		return hw
 	case !s.store.loaded() || s.store.get(topicKey(id.Topic)).Suspended || s.cleanup.keepsListed(img, id.Topic, s.env.Now()):
 		return core.Unknown
-	case isCopy(img, id.Topic):
+	case img.IsCopy(id.Topic):
 		return s.cleanup.limit(id, hw, img.SettingsAt, s.env.Now())
 	case s.isUntouchedOldCopy(img, id.Topic):
 		return core.Unknown
@@ -145,11 +145,6 @@ func (s *Service) isUntouchedOldCopy(img *image.Image, id core.TopicID) bool {
 	}
 	saved := s.store.get(topicKey(id))
 	return !saved.Opened && !saved.CleanupStated
-}
-
-func isCopy(img *image.Image, id core.TopicID) bool {
-	m, mirrored := img.Mirrors[id]
-	return mirrored && m.State != image.MirrorStopped
 }
 
 // SuspendedTopics lists the writable topics whose retention and compaction wait for their settings to be confirmed.

@@ -43,7 +43,7 @@ func (l *remoteLimits) ask(img *image.Image, id core.PartitionID, hw core.Offset
 	// A topic that a mirror has left may be writable at two sites, and so have records that KeepListed holds.
 	mirrors := img.Sync[id.Topic]
 	left := len(mirrors.Released) > 0 || len(mirrors.Settled) > len(mirrors.Gates) || Of(c).cleanup.keepsListed(img, id.Topic, c.Env().Now())
-	if !isCopy(img, id.Topic) && topic.Partitions[0].LeaderEpoch < firstTakeoverEpoch && !left {
+	if !img.IsCopy(id.Topic) && topic.Partitions[0].LeaderEpoch < firstTakeoverEpoch && !left {
 		return hw // it was never mirrored
 	}
 	if c.Now().Mono < l.retryAt.Load() {
@@ -92,7 +92,7 @@ func (s *Service) limitFor(req limitRequest) limitResponse {
 	}
 	confirmed := effectiveCleanup(s.Cluster, img, topic)
 	for _, name := range cleanupSettings {
-		if isCopy(img, topic.ID) && req.Settings[name] != confirmed[name] && confirmedSettingsOnEveryNode {
+		if img.IsCopy(topic.ID) && req.Settings[name] != confirmed[name] && confirmedSettingsOnEveryNode {
 			return limitResponse{Limit: core.Unknown, Differs: name}
 		}
 	}

@@ -138,7 +138,7 @@ func (s *Service) addTopic(resp *feedResponse, img *image.Image, asker access.As
 	}
 	out := messages.FetchMirrorMetadataResponseTopic{Name: name, TopicId: topic.ID, SettingsAllowed: asker.May(access.DescribeConfigs, access.Topic, name)}
 	saved := s.store.get(topicKey(topic.ID))
-	out.IsCopy = isCopy(img, topic.ID)
+	out.IsCopy = img.IsCopy(topic.ID)
 	out.CleanupSuspended = saved.Suspended || out.IsCopy && saved.SourceSuspended
 	if out.SettingsAllowed {
 		settings := s.localSettings(img, topic)

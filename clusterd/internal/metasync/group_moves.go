@@ -54,7 +54,7 @@ func (r *runner) keepsOwnGroups(t *mirroredTopic) bool {
 // (X21). That lasts beyond the start of the mirror, until the groups have been handed over.
 // The service may be nil, or not started yet.
 func (s *Service) HasFormerOffsets(img *image.Image, topic core.TopicID) bool {
-	if !isCopy(img, topic) {
+	if !img.IsCopy(topic) {
 		return img.Sync[topic].Fence.Moved
 	}
 	m := img.Mirrors[topic]

@@ -110,7 +110,7 @@ func (s *Service) awaitConfirmation(ctx context.Context, topics []string, by hol
 		replaced, released := by.replaced(img), by.released(img)
 		missing = by.changes.missing(held, func(name string) bool {
 			// A site or topic that has become a copy waits for nobody either, but the new writer's state replaces the change.
-			if id, exists := img.Names[name]; replaced || exists && isCopy(img, id) {
+			if id, exists := img.Names[name]; replaced || exists && img.IsCopy(id) {
 				expired = true
 				return false
 			}
@@ -201,7 +201,7 @@ func hasRejoined(img *image.Image, key core.MirrorKey) bool {
 		return false
 	}
 	for id, m := range img.Mirrors {
-		if m.Mirror == key.Mirror && !m.Deleted && isCopy(img, id) && img.Topics[id] != nil {
+		if m.Mirror == key.Mirror && !m.Deleted && img.IsCopy(id) && img.Topics[id] != nil {
 			return true
 		}
 	}

@@ -46,5 +46,5 @@ func (s *Service) awaitFailback(ctx context.Context, topics []string) []error {
 
 // hasLeft reports whether another site takes the writes of a topic.
 func hasLeft(img *image.Image, id core.TopicID) bool {
-	return img.Sync[id].Fence.Moved || isCopy(img, id)
+	return img.Sync[id].Fence.Moved || img.IsCopy(id)
 }

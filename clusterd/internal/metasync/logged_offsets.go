@@ -33,7 +33,7 @@ func withoutForeignOffsets(logs []transaction.Log, opening map[core.TopicID]*mir
 // They belong to a history that the source's has replaced (X16).
 func (r *runner) withoutAbandonedOffsets(logs []transaction.Log) []transaction.Log {
 	for i, log := range logs {
-		if openedAt := r.store.get(topicKey(log.Partition.Topic)).OpenedAt; openedAt != 0 && !isCopy(r.Cluster.Newest(), log.Partition.Topic) {
+		if openedAt := r.store.get(topicKey(log.Partition.Topic)).OpenedAt; openedAt != 0 && !r.Cluster.Newest().IsCopy(log.Partition.Topic) {
 			logs[i].Notes = withoutOffsets(log.Notes, func(o loggedOffset) bool { return openedAt < r.store.get(topicKey(o.TopicId)).RejoinedAt })
 		}
 	}

@@ -89,7 +89,7 @@ func (l *changeLog) nameTopics(img *image.Image) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for id, t := range img.Topics {
-		if l.topicNames[id] = t.Name; isCopy(img, id) {
+		if l.topicNames[id] = t.Name; img.IsCopy(id) {
 			l.copiedBy[id] = img.Mirrors[id].Mirror
 		}
 	}

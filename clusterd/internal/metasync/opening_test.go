@@ -66,7 +66,7 @@ func TestFailoverFromASilentSourceSuspendsCleanupBeforeOpening(t *testing.T) {
 	f.copyFromSilentSource(id)
 	f.next()
 	f.tellMirror(mirror.StopTopics{Topics: []core.TopicID{id}, Verb: mirror.VerbFailover})
-	f.runUntil(func() bool { return !isCopy(f.Cluster.Newest(), id) })
+	f.runUntil(func() bool { return !f.Cluster.Newest().IsCopy(id) })
 	if got := f.SuspendedTopics(); !slices.Equal(got, []string{"copy"}) {
 		t.Errorf("suspended: %v", got)
 	}

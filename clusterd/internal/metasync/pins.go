@@ -66,7 +66,7 @@ func (s *Service) DefaultsAltered(ctx context.Context, request controller.AlterB
 	for id, t := range shell.Entries(s.env, img.Topics) {
 		ended := maps.Clone(s.store.get(topicKey(id)).Pinned)
 		maps.DeleteFunc(ended, func(name, value string) bool { return t.Config[name] != value || !change.ends(name, value) })
-		if len(ended) > 0 && !isCopy(img, id) {
+		if len(ended) > 0 && !img.IsCopy(id) {
 			calls = append(calls, func() error { return s.alterTopic(ctx, controller.AlterTopic{ID: id, DeleteIf: ended}) })
 		}
 	}

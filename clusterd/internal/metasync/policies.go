@@ -158,7 +158,7 @@ func (r *runner) pairRole() (standby, writer bool) {
 	for _, t := range r.source.topics {
 		switch {
 		case img.Topics[t.id] == nil:
-		case isCopy(img, t.id):
+		case img.IsCopy(t.id):
 			copies = true
 		case !img.Sync[t.id].Fence.Moved:
 			writes, followed = true, followed || t.isCopy

@@ -128,7 +128,7 @@ func (r *runner) previewUnprotected(asker access.Asker, resp *report) {
 			reason = CopyAtSource
 		case t == nil && !exists:
 			reason = "not mirrored: it does not exist here"
-		case t == nil && !isCopy(img, id) && r.source.topics[name].id != id:
+		case t == nil && !img.IsCopy(id) && r.source.topics[name].id != id:
 			reason = "not mirrored: the topic of this name here is not a copy of it"
 		case t == nil && img.Mirrors[id].Deleted && !r.source.topics[name].id.IsZero() && r.source.topics[name].id != id:
 			reason = "not mirrored: the topic of this name here is the copy of a deleted one"
