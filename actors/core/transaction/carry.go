@@ -60,6 +60,7 @@ type reach struct {
 	begun       bool     // a begin record may have been written that does not name that topic
 	takenOver   []string // the topics that carry transactions for a SYNC mirror that they do not have yet
 	named       bool     // NameOpen has asked for the missing begin records
+	logged      bool     // a leader has been given a begin record
 	unlogged    bool     // the record of X32 was asked for
 }
 
@@ -146,6 +147,7 @@ func (t *turn) noted(c AddPartitions, a PartitionsAnswered) PartitionsAnswered {
 		t.reach.classify(r.Partitions, c.Topics)
 	}
 	a.Unlogged = t.announceUnlogged(c)
+	t.reach.logged = t.reach.logged || c.WantNote && len(c.Partitions) > 0
 	partial := t.reach.unprotected != "" || len(t.reach.takenOver) > maxTakenOver
 	switch {
 	case r.OffsetsAnnounced: // a destination aborts it in any case

@@ -28,7 +28,7 @@ func (s *State) nameOpen(c NameOpen, now core.Now) (out outcome) {
 			continue
 		}
 		t := s.begin(id, now)
-		t.reach = reach{classified: len(r.Partitions), begun: true, takenOver: note.TakenOver, named: true}
+		t.reach = reach{classified: len(r.Partitions), begun: true, takenOver: note.TakenOver, named: true, logged: true}
 		for _, p := range r.Partitions {
 			t.out.Late = append(t.out.Late, NameTransaction{Partition: core.PartitionID{Topic: p.Topic, Index: p.Partition}, Note: note})
 		}

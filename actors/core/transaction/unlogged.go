@@ -78,8 +78,11 @@ func (t *turn) announceUnlogged(c AddPartitions) *EpochNote {
 
 // noteCommit spares the next transactions the record. A client commits only when its requests have succeeded, so it is in the logs.
 func (t *turn) noteCommit(c EndTxn) {
-	r := t.record
-	if len(r.Partitions) > 0 && (c.Topics == nil || slices.ContainsFunc(r.Partitions, func(p PartitionRecord) bool { return c.Topics.Gated(p.Topic) })) {
+	// A topic can lose its gate before the commit, and a restart forgets which leaders got a begin record.
+	carries := func(p PartitionRecord) bool {
+		return c.Topics == nil || c.Topics.Gated(p.Topic) || isTakenOver(c.Topics, p.Topic)
+	}
+	if t.reach.logged || slices.ContainsFunc(t.record.Partitions, carries) {
 		t.noLoggedCommit = false
 		t.setEpochIsLocal(false)
 	} else if t.reach.unlogged {

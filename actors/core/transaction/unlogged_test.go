@@ -100,6 +100,17 @@ func TestFormerWriterStoresNoUnloggedTransactionUnderTheOldEpoch(t *testing.T) {
 	}
 }
 
+func TestCommitCountsAsLoggedAlthoughItsTopicHasNoGateAtTheEnd(t *testing.T) { // X32
+	w := newWorld(t)
+	p := w.init("app")
+	w.useAsOlderClient(p, AddPartitions{Partitions: []PartitionRecord{part(1, 0)}, WantNote: true})
+	w.do(EndTxn{Ref: w.next(), ID: p.id, ProducerID: p.pid, Epoch: p.epoch, Commit: true, Topics: gatedSet{}})
+	w.settle(MarkerCommitted)
+	if a := w.useAsOlderClient(p, AddPartitions{Groups: []string{"g"}}); a.Code != perr.None || a.Unlogged == nil {
+		t.Errorf("the next transaction, which has only offsets, gets %+v", a)
+	}
+}
+
 func TestOnlyTheFirstUnloggedTransactionAfterACommitIsAnnounced(t *testing.T) {
 	w := newWorld(t)
 	p := w.commitTo(part(1, 0))
