@@ -76,8 +76,8 @@ func (p plan) movedAway(noOthers bool) error {
 	for _, m := range p.away.Mirrors {
 		names := copiesIn(m, p.topics, func(t plannedTopic, c *describedTopic) bool {
 			paired := noOthers || cmp.Or(t.home.record, t.away.record) != nil || t.away.registered(p.home, p.home.name) || t.home.registered(p.away, p.away.name)
-			// Away's record of a takeover can keep the pair from being ready, even if home has deleted the topic.
-			onlyAway := t.home.Holds == standing.HoldsNothing && t.away.TookOver
+			// Even if home lacks the topic, away is not ready while it has a record of a takeover, or no topic of the pair.
+			onlyAway := t.home.Holds == standing.HoldsNothing && (t.away.TookOver || noOthers)
 			return m.SourceClusterId != p.home.cluster && inSync(c) && (paired && (t.home.foreign || t.home.Rival || onlyAway) || p.handedOn(t))
 		})
 		if len(names) > 0 {
