@@ -1,6 +1,7 @@
 package metasync
 
 import (
+	"context"
 	"slices"
 
 	"lockstep/actors/core"
@@ -38,6 +39,24 @@ func (r *runner) withoutAbandonedOffsets(logs []transaction.Log) []transaction.L
 		}
 	}
 	return logs
+}
+
+// dropOffsetsOfOtherSources removes the offsets from the logs that another mirror has copied from another cluster. After a
+// split, that cluster has other records at those offsets of the opening topics (X16).
+func (r *runner) dropOffsetsOfOtherSources(ctx context.Context, logs []transaction.Log) (dropped bool) {
+	img, sameSource := r.Cluster.Newest(), map[core.MirrorName]bool{r.name: true}
+	for i, log := range logs {
+		name := img.Mirrors[log.Partition.Topic].Mirror
+		if _, known := sameSource[name]; !known {
+			// A mirror that does not respond must not hold up a failover. Without its offsets, a group at worst reads again.
+			reply, err := call(ctx, r.env, r.Cluster.ToMirror(name), mirror.DescribeBriefly{})
+			sameSource[name] = err == nil && reply.Mirror.SourceCluster == r.mirror.SourceCluster
+		}
+		if !sameSource[name] {
+			logs[i].Notes, dropped = withoutOffsets(log.Notes, func(loggedOffset) bool { return true }), true
+		}
+	}
+	return dropped
 }
 
 func withoutOffsets(notes []partition.TxnNote, drop func(loggedOffset) bool) []partition.TxnNote {

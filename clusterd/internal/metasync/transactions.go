@@ -179,8 +179,9 @@ func (r *runner) inheritTransactions(ctx context.Context, due []*mirroredTopic) 
 		}
 		in.byTopic[shown.Topics[0]] = append(in.byTopic[shown.Topics[0]], shown)
 	}
-	if rejoinedMs != 0 || slices.ContainsFunc(due, func(t *mirroredTopic) bool { return t.foreign }) {
-		_, offsets = transaction.Resolve(r.withoutAbandonedOffsets(withoutForeignOffsets(logs, opening)))
+	counted := withoutForeignOffsets(logs, opening)
+	if r.dropOffsetsOfOtherSources(ctx, counted) || rejoinedMs != 0 || slices.ContainsFunc(due, func(t *mirroredTopic) bool { return t.foreign }) {
+		_, offsets = transaction.Resolve(r.withoutAbandonedOffsets(counted))
 	}
 	in.offsets = r.loggedOffsets(offsets, opening)
 	for _, log := range logs {

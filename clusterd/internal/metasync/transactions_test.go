@@ -29,3 +29,17 @@ func TestLoggedOffsetsOfADivergedTopic(t *testing.T) { // X16
 		}
 	}
 }
+
+func TestLogThatWasCopiedFromAnotherClusterGivesNoOffsets(t *testing.T) { // X16
+	f, output := newFeedSource(t), core.TopicID{7}
+	f.copyFromSilentSource(output)
+	for source, count := range map[core.ClusterID]bool{"west": true, "north": false} {
+		r := newRunner(f.Service, "inputs")
+		r.mirror.SourceCluster = source
+		logs := []transaction.Log{{Partition: transaction.PartitionRecord{Topic: output},
+			Notes: []partition.TxnNote{{TransactionNote: records.TransactionNote{Offsets: []records.TransactionNoteOffset{{TopicId: core.TopicID{1}}}}}}}}
+		if dropped := r.dropOffsetsOfOtherSources(t.Context(), logs); dropped == count || (len(logs[0].Notes[0].Offsets) == 1) != count {
+			t.Errorf("a mirror of %s takes %+v from a log that came from west", source, logs[0].Notes[0].Offsets)
+		}
+	}
+}
