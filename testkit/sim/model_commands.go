@@ -97,7 +97,7 @@ func (m *model) damaged(s *site, b *backup) {
 		if c.role == roleWriter {
 			c.replaced = append(c.replaced, c.policies...)
 		}
-		if c.role, c.knewAt, c.dropped, c.policies = roleAbsent, 0, false, nil; i < len(b.policies) {
+		if c.role, c.knewAt, c.era, c.dropped, c.policies = roleAbsent, 0, 0, false, nil; i < len(b.policies) {
 			c.policies = slices.Clone(b.policies[i])
 		}
 		m.forgetsLaterSettings(t, s)
@@ -301,5 +301,5 @@ func (m *model) repeatsTakeover(t *modelTopic, s, source *site, took mirror.Topi
 	old, restoredAt := t.copies[source.index], m.sites[s.index].damagedAt
 	failover := took.Verb == mirror.VerbFailover && s.paired() && source == s.partner() && old.role == roleWriter && m.sites[source.index].takenOverAt < restoredAt
 	switchover := took.Verb == mirror.VerbSwitchover && (old.role == roleCopy || old.role == roleWriter) && old.since < restoredAt && t.root(source) != nil
-	return (failover || switchover) && took.Era <= source.proc.newest.Mirrors[t.id].Era
+	return (failover || switchover) && took.Era <= t.eraAt(source)
 }

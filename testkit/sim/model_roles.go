@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 )
@@ -147,7 +148,7 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 	}
 	followedSince := c.since
 	m.setRole(t, s, roleWriter, nil)
-	c.tookOver = took.Verb != mirror.VerbStop
+	c.tookOver, c.era = took.Verb != mirror.VerbStop, took.Era
 	m.sites[s.index].automatic = m.sites[s.index].automatic && took.Verb == mirror.VerbFailover
 	if c.policies = nil; source == nil {
 		return
@@ -166,12 +167,20 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 	c.adopts = c.adopts || len(c.policies) == 0 || undecided // no writer has chosen settings, or either of its settings may have arrived
 	c.policies = append(slices.Clone(t.copies[source.index].replaced), c.policies...)
 	// A site that was restored can repeat an old takeover, which does not outrank what the source has done since.
-	if c.tookOver && t.copies[source.index].role == roleWriter && took.Era > source.proc.newest.Mirrors[t.id].Era {
+	if c.tookOver && t.copies[source.index].role == roleWriter && took.Era > t.eraAt(source) {
 		if took.Verb == mirror.VerbSwitchover {
 			m.checkHandover(t, source, s)
 		}
 		m.setRole(t, source, roleFormer, s)
 	}
+}
+
+// eraAt is the era of a site's last takeover, or of the source that it follows. Deleting the mirror does not undo a takeover.
+func (t *modelTopic) eraAt(s *site) core.Era {
+	if mirrored, exists := s.proc.newest.Mirrors[t.id]; exists {
+		return mirrored.Era
+	}
+	return t.copies[s.index].era
 }
 
 // reappeared notes a writable topic that is new, or that a backup has brought back.
