@@ -74,8 +74,8 @@ func (r *runner) syncGroupSettings(ctx context.Context, justRead bool) error {
 	if state.stored && state.standby || !justRead {
 		return nil
 	}
-	standby, _ := r.pairRole()
-	if state.standby = standby || r.name == r.WitnessedMirror; !state.standby {
+	standby, writer := r.pairRole()
+	if state.standby = standby || r.name == r.WitnessedMirror && !writer; !state.standby {
 		state.stored, state.skipped = true, nil
 		return nil
 	}

@@ -1,0 +1,31 @@
+package metasync
+
+import (
+	"testing"
+
+	"lockstep/actors/core/group"
+	"lockstep/actors/shell"
+	"lockstep/testkit/testenv"
+)
+
+func TestWriterKeepsItsGroupSettingsWhileItsOwnMirrorRuns(t *testing.T) { // V40
+	f := newFeedSource(t)
+	f.WitnessedMirror = "dr"
+	_, err := shell.Call(t.Context(), f.env, f.Cluster.ToGroups(group.Shard("billing")),
+		group.ConfigureGroup{Group: "billing", Set: map[string]string{"consumer.session.timeout.ms": "60000"}})
+	testenv.Must(t, err)
+	r := newRunner(f.Service, "dr")
+	r.config, err = ParseConfig(nil)
+	testenv.Must(t, err)
+	r.mirror.Include, r.last, r.groupSettings.source = []string{".*"}, &update{holds: true}, &groupSettingsList{}
+	for _, c := range []struct {
+		atSource map[string]sourceTopic
+		kept     int
+	}{{map[string]sourceTopic{"orders": {id: f.Cluster.Newest().Names["orders"], isCopy: true}}, 1}, {nil, 0}} {
+		r.source.topics = c.atSource
+		testenv.Must(t, r.syncGroupSettings(t.Context(), true))
+		if configured, err := f.configuredGroups(t.Context()); err != nil || len(configured) != c.kept {
+			t.Errorf("with the topics %v at the other site, the groups have the settings %v: %v", c.atSource, configured, err)
+		}
+	}
+}
