@@ -11,6 +11,7 @@ import (
 
 	"lockstep/protocol/perr"
 	"lockstep/protocol/standing"
+	"lockstep/protocol/wire"
 )
 
 func (h holding) awaited() bool {
@@ -27,8 +28,12 @@ func (r *pairRun) resolve(ctx context.Context, p plan) (acted bool, _ error) {
 	conflicts := slices.DeleteFunc(slices.Clone(p.topics), func(t plannedTopic) bool { return t.order() != standing.Conflict })
 	var closed []sourceTopic
 	for _, t := range conflicts {
-		if r.mayReopen(t) {
+		switch successor := t.home.source.SuccessorCluster; {
+		case r.mayReopen(t):
 			closed = append(closed, t.home.source)
+		case t.home.Holds == standing.HoldsHandedOver && successor == p.away.cluster: // it cannot follow a site that is closed for it
+			return false, &WriterNeeded{fmt.Sprintf("cluster %s has handed topic %q over to cluster %s, which takes its writes: repeat the command with --writer %s, "+
+				"and then run --switchover at cluster %[1]s", p.home.cluster, t.name, successor, wire.ShellQuote(successor))}
 		}
 	}
 	if len(closed) > 0 {
@@ -59,7 +64,7 @@ func (r *pairRun) resolve(ctx context.Context, p plan) (acted bool, _ error) {
 // mayReopen reports whether home may accept writes again for a conflicting topic that it has handed over. If a third site
 // has it, and away accepts its writes too, away follows first. Both would otherwise acknowledge until away's losses are accepted.
 func (r *pairRun) mayReopen(t plannedTopic) bool {
-	secondWriter := r.Witness && t.home.Rival && t.away.Holds == standing.HoldsWritable && secondWriterStopsFirst
+	secondWriter := r.Witness && t.home.Rival && !t.home.Ahead && t.away.Holds == standing.HoldsWritable && secondWriterStopsFirst
 	return t.home.Holds == standing.HoldsHandedOver && !secondWriter
 }
 

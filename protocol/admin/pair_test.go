@@ -311,6 +311,16 @@ func TestThirdSiteDoesNotReopenTopicsOfAPairWhoseWitnessIsTurnedOff(t *testing.T
 	}
 }
 
+func TestWriterThatHasHandedOverToItsPeerIsRefusedBeforeAnyChange(t *testing.T) {
+	r := pairRun{PairResult: PairResult{Witness: true}}
+	topic := plannedTopic{name: "orders", home: holding{Side: standing.Side{Holds: standing.HoldsHandedOver, Rival: true}, source: sourceTopic{SuccessorCluster: "west"}},
+		away: holding{Side: standing.Side{Holds: standing.HoldsWritable, TookOver: true}}}
+	acted, err := r.resolve(t.Context(), plan{&siteState{cluster: "east"}, &siteState{cluster: "west"}, []plannedTopic{topic}})
+	if acted || err == nil || !strings.Contains(err.Error(), "with --writer west, and then run --switchover at cluster east") {
+		t.Errorf("it has acted: %t; the answer is %v", acted, err)
+	}
+}
+
 func TestChosenWriterReopensATopicOnlyOnceTheOtherSiteFollows(t *testing.T) { // V12
 	r := pairRun{PairResult: PairResult{Witness: true}}
 	topic := plannedTopic{home: holding{Side: standing.Side{Holds: standing.HoldsHandedOver, Rival: true}}}
