@@ -17,7 +17,7 @@ func (ForgetTakeover) isCommand() {}
 // isActingWriter reports whether this site serves the clients because of a takeover, whatever has become of its topics (V44).
 func (s *State) isActingWriter() bool {
 	p := s.currentPatterns()
-	if !s.exists || !p.TookOver || p.StaysStandby || s.follows() {
+	if !s.exists || !p.TookOver || p.StopIsLatest || s.follows() {
 		return false
 	}
 	for _, t := range s.topics {

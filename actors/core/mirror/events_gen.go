@@ -1053,6 +1053,9 @@ type PatternState struct {
 	TakesOver bool
 	// At the last start, the source said that this is the failback mirror of a pair with a witness.
 	WitnessedFailback bool
+	// No takeover has followed the stop of StaysStandby, so the topics of earlier ones do not open the
+	// service listener either.
+	StopIsLatest bool
 }
 
 // Default sets every field to its default.
@@ -1109,6 +1112,9 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.WitnessedFailback {
 			tags++
 		}
+		if m.StopIsLatest {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.Names) > 0 {
 			b = wire.AppendTag(b, 11830, func(b []byte) []byte {
@@ -1161,6 +1167,12 @@ func (m *PatternState) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.WitnessedFailback {
 			b = wire.AppendTag(b, 16302, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.WitnessedFailback)
+				return b
+			})
+		}
+		if m.StopIsLatest {
+			b = wire.AppendTag(b, 16403, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.StopIsLatest)
 				return b
 			})
 		}
@@ -1254,6 +1266,11 @@ func (m *PatternState) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 16302:
 				func(r *wire.Reader) {
 					m.WitnessedFailback = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16403:
+				func(r *wire.Reader) {
+					m.StopIsLatest = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -86,6 +87,29 @@ func TestOnlyAForcedStopMakesAWitnessedStandbyActive(t *testing.T) {
 		out := decide(d.s, core.Now{}, StopTopics{Topics: []core.TopicID{topicA}, Force: true})
 		if last[Publish](t, out.Late).Facts[0].(image.MirrorTopicChanged).Topic.Standby {
 			t.Errorf("a forced stop after %s keeps the service listener closed", name)
+		}
+	}
+}
+
+func TestOnlyATakeoverAfterTheLastStopOpensTheServiceListener(t *testing.T) { // V19
+	for _, stopIsLatest := range []bool{true, false} {
+		d := witnessed(t)
+		d.startSecondTopic()
+		stop := StopTopics{Topics: []core.TopicID{{2}}}
+		steps := []StopTopics{{Topics: []core.TopicID{topicA}, Verb: VerbFailover, Force: true}, stop}
+		if !stopIsLatest {
+			slices.Reverse(steps)
+		}
+		for _, step := range steps {
+			step.InWitnessedPair = true
+			d.do(step)
+		}
+		d.s = d.replay()
+		if d.topic().Phase = int8(Stopped); d.s.fact(d.topic()).(image.MirrorTopicChanged).Topic.Standby != stopIsLatest {
+			t.Errorf("the stop came last: %t, and the topic that was taken over does not show that", stopIsLatest)
+		}
+		if d.s.isActingWriter() == stopIsLatest {
+			t.Errorf("the stop came last: %t, and the site is the acting writer: %[1]t", stopIsLatest)
 		}
 	}
 }

@@ -135,8 +135,9 @@ func (s *State) stopPatterns(now core.Now, c StopTopics, out *outcome) {
 	}
 	if c.Verb == VerbStop {
 		next = s.afterStop(next, c, out)
-	} else if c.Verb == VerbFailover && s.follows() && len(next.Rules) == 0 {
-		next.TookOver = true
+	} else {
+		next = s.afterTakeover(next, out)
+		next.TookOver = next.TookOver || c.Verb == VerbFailover && s.follows() && len(next.Rules) == 0
 	}
 	s.setPatterns(next, out)
 }

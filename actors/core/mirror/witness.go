@@ -62,7 +62,7 @@ type BeatBegun struct {
 	Alone bool
 	// ActingWriter is set from a takeover until one site follows the other.
 	ActingWriter bool
-	// StaysStandby is set if the last stop has left the clients at the other site (V19).
+	// StaysStandby is set if a stop has left the clients at the other site, and no takeover has followed (V19).
 	StaysStandby bool
 	// Diverged is set if it is alone because the source has lost records.
 	Diverged bool
@@ -142,7 +142,7 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	out.Events = append(out.Events, ticketIssued{c.Ticket, patterns, source})
 	unconfirmed := unheard(topics)
 	answer.Empty, answer.Undeleted = len(topics) == 0, s.restore.undeleted
-	answer.Alone, answer.Patterns, answer.StaysStandby = s.alone(), patterns.digest, s.patterns.StaysStandby
+	answer.Alone, answer.Patterns, answer.StaysStandby = s.alone(), patterns.digest, s.patterns.StopIsLatest
 	answer.Unprotected = cmp.Or(s.lacksTopics(topics, source), s.unprotected(topics, patterns.Selector, false))
 	answer.Unready, answer.Heard = cmp.Or(answer.Unprotected, unconfirmed), len(topics) > 0 && unconfirmed == ""
 	answer.Diverged = slices.ContainsFunc(topics, s.keepsGate)
@@ -201,24 +201,6 @@ func (s *State) follows() bool {
 		}
 	}
 	return slices.ContainsFunc(s.currentPatterns().Rules, RuleRecord.mirrors)
-}
-
-// afterStop records whether the topics that the decision stops may open the service listener. A stop leaves the source
-// serving its clients, so with a witness that needs force, which can also follow later (V19).
-func (s *State) afterStop(next PatternState, c StopTopics, out *outcome) PatternState {
-	stops := slices.ContainsFunc(out.Events, func(ev Event) bool { _, begins := ev.(TopicStopping); return begins })
-	if c.Force || stops && s.follows() {
-		next.StaysStandby = (s.witnessed || c.InWitnessedPair || s.patterns.WitnessedFailback) && !c.Force && unforcedStopStaysStandby
-	}
-	if next.StaysStandby != s.patterns.StaysStandby {
-		changed := *s
-		changed.patterns = next
-		stopped := slices.DeleteFunc(s.sorted(), func(t *topic) bool { return t.phase() != Stopped })
-		if len(stopped) > 0 {
-			out.Late = append(out.Late, Publish{Facts: changed.facts(stopped...)})
-		}
-	}
-	return next
 }
 
 // keepsGate reports whether a topic stays registered although its source has lost records. With a witness nobody may be
