@@ -62,22 +62,23 @@ type pairRun struct {
 	Pair
 	PairResult
 	mover
-	selection   *selection
-	doubts      int                  // consecutive observations that showed a conflict
-	directed    bool                 // the direction has been accepted
-	consented   bool                 // AcceptSource has been applied
-	diverged    map[string]bool      // the topics whose recovery it covers
-	configured  map[string]bool      // by cluster
-	halves      map[string]string    // by cluster: its mirror of the pair
-	retried     map[string]bool      // by cluster: its failed topics were restarted
-	unheld      map[string]bool      // by cluster: it was asked to lift its hold
-	leftovers   map[*Client][]string // topics that the other site took over and has deleted
-	outlived    error                // a topic that only the standby has, and that the operator must delete
-	movedAway   error                // topics whose writes are at a third site
-	chained     []plannedTopic       // selected topics that are left out, because one of the sites copies them from a third
-	forgotten   map[string]bool      // the idle mirrors that their source was asked to forget, as cluster/name
-	quarantines *quarantines
-	rollback    rollback
+	selection    *selection
+	doubts       int                  // consecutive observations that showed a conflict
+	directed     bool                 // the direction has been accepted
+	consented    bool                 // AcceptSource has been applied
+	protectFirst bool                 // the chosen writer was restored, and takes no further topic until the other site follows those that it has
+	diverged     map[string]bool      // the topics whose recovery it covers
+	configured   map[string]bool      // by cluster
+	halves       map[string]string    // by cluster: its mirror of the pair
+	retried      map[string]bool      // by cluster: its failed topics were restarted
+	unheld       map[string]bool      // by cluster: it was asked to lift its hold
+	leftovers    map[*Client][]string // topics that the other site took over and has deleted
+	outlived     error                // a topic that only the standby has, and that the operator must delete
+	movedAway    error                // topics whose writes are at a third site
+	chained      []plannedTopic       // selected topics that are left out, because one of the sites copies them from a third
+	forgotten    map[string]bool      // the idle mirrors that their source was asked to forget, as cluster/name
+	quarantines  *quarantines
+	rollback     rollback
 }
 
 // quarantines are topics that were started or recovered with consent, until it is known what they gave up.
@@ -172,7 +173,7 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 	step, topics := p.next()
 	// A second writer stops first. Otherwise its clients would be the only ones served while home copies another topic.
 	if rivals := slices.DeleteFunc(slices.Clone(p.topics), func(t plannedTopic) bool {
-		return t.step() != FailbackProtect || t.away.Holds != standing.HoldsWritable
+		return t.step() != FailbackProtect || t.away.Holds != standing.HoldsWritable && !r.protectFirst
 	}); len(rivals) > 0 && step < FailbackProtect {
 		step, topics = FailbackProtect, rivals
 	}
@@ -247,7 +248,9 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 			return false, err
 		}
 		r.wait(fmt.Sprintf("switching %d topic(s) over to cluster %s", len(topics), p.home.cluster))
-		return false, r.switchOver(ctx, p, topics)
+		err := r.switchOver(ctx, p, topics)
+		r.protectFirst = r.protectFirst || r.Writer == p.home.cluster && err != nil && strings.Contains(err.Error(), standing.RestoredDestination)
+		return false, err
 	default:
 		return false, r.protect(ctx, p, step, topics)
 	}

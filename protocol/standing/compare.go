@@ -60,5 +60,8 @@ func (s Side) leads(other Side) bool {
 	return other.Holds != HoldsWritable || s.TookOver && other.Gated && s.Era > other.Era
 }
 
+// RestoredDestination is in the text with which a site refuses a switchover, because it still writes a topic from its backup.
+const RestoredDestination = "comes from the backup and is not a copy yet"
+
 // RestoredSource is in the text with which a source refuses a switchover because of its restore.
 const RestoredSource = "was restored from a backup or has lost records, and hands nothing over"

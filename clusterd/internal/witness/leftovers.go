@@ -16,6 +16,7 @@ import (
 	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/standing"
 	"lockstep/protocol/wire"
 )
 
@@ -86,8 +87,8 @@ func findLeftovers(img *image.Image, peer core.MirrorKey) (found leftovers) {
 // have run yet, and needs the witness. It also refuses a restored site that has only partly become the standby (V21).
 func (s *Service) MoveLeftoversFirst(key core.MirrorKey) string {
 	if name := s.topicFromBackup(s.IsBehind()); name != "" && partialRejoinTakesNoWrites {
-		return fmt.Sprintf("cluster %s was restored, and its topic %q comes from the backup and is not a copy yet: first run clusterctl mirrors --pair --writer %s",
-			s.Site.ID(), name, wire.ShellQuote(string(key.Cluster)))
+		return fmt.Sprintf("cluster %s was restored, and its topic %q %s: first run clusterctl mirrors --pair --writer %s",
+			s.Site.ID(), name, standing.RestoredDestination, wire.ShellQuote(string(key.Cluster)))
 	}
 	if !switchoverWaitsForLeftovers {
 		return ""
