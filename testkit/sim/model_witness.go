@@ -52,8 +52,10 @@ func (m *model) checkFailover(s *site, patterns mirror.PatternsDescription, stop
 	}
 	m.world.cover(coverWitnessedFailover)
 	source, selector := s.partner(), patterns.Compile()
+	// --pair --writer takes over only the topics in conflict. The source keeps the others until they have been copied.
+	movesAll := core.IsAutomatic(stopping.Reason) || !m.choosingWriter
 	for _, t := range m.topics {
-		missing := t.copies[s.index].role == roleAbsent && t.copies[source.index].role == roleWriter && selector.Select(t.name) == pattern.Sync
+		missing := movesAll && t.copies[s.index].role == roleAbsent && t.copies[source.index].role == roleWriter && selector.Select(t.name) == pattern.Sync
 		if t.id != stopping.Topic && !missing || t.deleted {
 			continue
 		}
