@@ -162,7 +162,11 @@ func (b observation) peerWritesSince() bool {
 // and created again has a new id, so a backup from before that would otherwise take the site's own entry for a stranger's.
 func (l *loop) noteSuccessor(b observation) {
 	h := &l.history
-	if h.served || h.compared || b.own.Peer == "" || b.own.Peer != l.pairing.Peer || len(l.loneTopics(l.Site.Newest())) == 0 || !successorShowsRestore {
+	if h.served || h.compared || len(l.loneTopics(l.Site.Newest())) == 0 || !successorShowsRestore {
+		return
+	}
+	// Creating the mirror again does not end what the site has found out without it.
+	if h.outlived = h.outlived || l.unpaired.behind; b.own.Peer == "" || b.own.Peer != l.pairing.Peer {
 		return
 	}
 	journal := orders.WitnessEntry{ClaimedMs: b.mirror.ClaimedMs}

@@ -130,6 +130,21 @@ func (s unpaired) Newest() *image.Image {
 	return img
 }
 
+func TestLoneWriterRestoredToATimeWithoutItsMirrorIsBehind(t *testing.T) { // V21
+	for registered, want := range map[core.RegistrationEpoch]bool{1: false, 2: true} {
+		east := &site{id: "east", peer: "west", pair: &pair{}, alone: true, Coordinator: memory.NewCoordinator(shell.Env{})}
+		east.lastEpoch, east.selector = 1, pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}}.Compile()
+		service := New(Options{Site: unmirrored{east}, Mirror: "dr", Store: east, Log: slog.New(slog.DiscardHandler)})
+		l := newLoop(service.newTerm(t.Context()))
+		l.compareUnpaired(orders.WitnessEntry{Site: "old", History: orders.WitnessHistory{Registered: registered}}, orders.WitnessEntry{Peer: "old"})
+		// It stays so when --pair creates the mirror again.
+		l.noteSuccessor(observation{})
+		if l.unpaired.behind != want || l.history.outlived != want {
+			t.Errorf("its entry has registration %d: behind %t, and with a new mirror %t", registered, l.unpaired.behind, l.history.outlived)
+		}
+	}
+}
+
 func TestSiteRestoredToBeforeThePairingIsBehind(t *testing.T) { // V21
 	for peersPeer, want := range map[string]bool{"old": true, "stranger": false} {
 		east := &site{id: "east", peer: "west", pair: &pair{}, Coordinator: memory.NewCoordinator(shell.Env{})}

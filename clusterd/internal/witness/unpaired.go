@@ -16,7 +16,7 @@ import (
 
 // unpairedWatch is what a site without a mirror learns from the entries of the pair that it belonged to (V21).
 type unpairedWatch struct {
-	// behind is set if the site was wiped, or restored to a time before the pairing. No gate covers its topics.
+	// behind is set if the site was wiped, or restored to a time when it had no mirror. No gate covers its topics.
 	behind bool
 	// wasSource is set if it was the settled source. A standby without topics would copy its state, and never take over.
 	wasSource bool
@@ -25,6 +25,7 @@ type unpairedWatch struct {
 	undecided           bool
 	firstRead           time.Time
 	firstOwn, firstPeer orders.WitnessBeat
+	registered          core.RegistrationEpoch // the newest in the journal at the first read
 }
 
 // findWriter serves a site whose mirror was deleted or wiped. The key of its last entry still names the other site.
@@ -55,13 +56,17 @@ func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
 	u, img := &l.unpaired, l.Site.Newest()
 	if u.firstRead.IsZero() {
 		u.firstRead, u.firstOwn, u.firstPeer = l.env.Now(), own.WitnessBeat, peer.WitnessBeat
+		u.registered = l.Site.Registrations().LastEpoch
 	}
-	lost := own.Site != "" && peer.Peer == own.Site && l.isUnregistered()
+	paired := own.Site != "" && peer.Peer == own.Site
+	lost := paired && l.isUnregistered()
 	u.wasSource = lost && own.Source.IsSettled() && wipedSourceServesNoChanges
 	restored := own.History.Registered > 0 && len(img.Topics) > 0 && backupBeforePairingIsBehind
 	mayBeWiped := own.Source.IsSettled() && own.WitnessBeat == u.firstOwn && wipedSourceIsBehind
 	suspect := lost && !l.history.served
-	u.behind = suspect && (restored || mayBeWiped && peer.WitnessBeat != u.firstPeer)
+	// The backup can also be from between the deletion of the mirror and the next pairing.
+	rewound := paired && !l.history.served && own.History.Registered > u.registered && len(l.loneTopics(img)) > 0 && backupBeforePairingIsBehind
+	u.behind = rewound || suspect && (restored || mayBeWiped && peer.WitnessBeat != u.firstPeer)
 	u.undecided = suspect && mayBeWiped && !u.behind && l.env.Since(u.firstRead) < staleAfter(sharedTimeout(0, peer))
 }
 
