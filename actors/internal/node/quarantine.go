@@ -1,6 +1,7 @@
 package node
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"time"
@@ -15,18 +16,33 @@ import (
 // fails nothing is cut, and whoever asked for the truncation is told, so that it asks again.
 func (r *Replica) quarantine(e partition.QuarantineRange) {
 	var err error
-	if r.uncut != e && e.From < e.To { // without a controller, every retry would add another copy
+	if e.From < e.To && !r.hasSaved(e) {
 		err = r.saveRange(e)
 	}
 	if err == nil {
-		r.uncut, err = e, r.node.control.TruncateOffsets(r.id, e.MaxGroupOffset())
+		err = r.node.control.TruncateOffsets(r.id, e.MaxGroupOffset())
 	}
 	if err != nil {
 		r.partition.Tell(partition.QuarantineFailed{Session: e.Session, From: e.From, To: e.To, Text: err.Error()})
 		return
 	}
-	r.uncut = partition.QuarantineRange{}
 	r.partition.Tell(partition.Quarantined{Session: e.Session, From: e.From, To: e.To})
+}
+
+// savedRange identifies the records of a quarantine file.
+type savedRange struct {
+	from, to core.Offset
+	sum      string
+}
+
+// hasSaved reports whether the replica's last file has the same records. A cut is asked for again if it has failed or the
+// fetcher has started over, and each request would add another copy.
+func (r *Replica) hasSaved(e partition.QuarantineRange) bool {
+	if r.saved.from != e.From || r.saved.to != e.To {
+		return false
+	}
+	sum := sha256.New()
+	return r.copyRange(sum, e.From, e.To) == nil && string(sum.Sum(nil)) == r.saved.sum
 }
 
 func (r *Replica) lowerOffsets(e partition.LowerOffsets) {
@@ -51,15 +67,17 @@ func (r *Replica) saveRange(e partition.QuarantineRange) error {
 	if t, known := r.node.Image().Topic(r.id.Topic); known {
 		name = t.Name
 	}
+	sum := sha256.New()
 	path, err := r.node.config.Quarantine(r.node.config.Dir, quarantine.Note{
 		TopicName: name,
 		Topic:     r.id.Topic.String(), Partition: r.id.Index, From: int64(e.From), To: int64(e.To), Mirror: string(e.Mirror),
 		SourceEpoch: int32(e.SourceEpoch), LeaderEpoch: int32(e.Epoch), Reason: e.Reason, Time: time.UnixMilli(r.node.system.Clock.Now().Wall).UTC(),
-	}, func(w io.Writer) error { return r.copyRange(w, e.From, e.To) })
+	}, func(w io.Writer) error { return r.copyRange(io.MultiWriter(w, sum), e.From, e.To) })
 	if err != nil {
 		log.Error("quarantine failed, nothing was truncated: free space on the volume", "err", err)
 		return err
 	}
+	r.saved = savedRange{e.From, e.To, string(sum.Sum(nil))}
 	log.Warn("range moved to quarantine; clusterctl journal quarantine lists it", "reason", e.Reason, "file", path)
 	return nil
 }

@@ -130,3 +130,19 @@ func TestADirectoryThatTakesNoCopyCutsNothing(t *testing.T) { // R11, F43
 		t.Fatalf("%+v", v)
 	}
 }
+
+func TestTheSameRecordsAreSavedOnce(t *testing.T) {
+	r := memoryRig(t, 1)
+	leader := r.mirrored("orders")
+	r.copyIn(leader, 5, "common")
+	for range 2 {
+		r.copyIn(leader, 5, "cut")
+		r.adopt(leader, partition.AdoptSource{SourceEpoch: 5, EndEpoch: 5, EndOffset: 1, Accept: true}, partition.MirrorOK)
+		if v := leader.View(); v.LEO != 1 {
+			t.Fatalf("after the cut: %+v", v)
+		}
+	}
+	if list, err := quarantine.List(r.dir(leader.Broker())); err != nil || len(list) != 1 {
+		t.Errorf("the quarantine has %+v: %v", list, err)
+	}
+}

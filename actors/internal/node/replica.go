@@ -40,8 +40,8 @@ type Replica struct {
 	cleaning   *cleaner.Log
 	parked     parkedReads
 	mode       replicaMode
-	acks       *stats.AckTiming          // belongs to the HW actor
-	uncut      partition.QuarantineRange // saved, but its truncation must be retried; belongs to node.io
+	acks       *stats.AckTiming // belongs to the HW actor
+	saved      savedRange       // the last in quarantine; belongs to node.io
 
 	view         atomic.Pointer[partition.View]
 	acked        atomic.Pointer[orders.Acked]
