@@ -115,6 +115,13 @@ func (l *changeLog) GroupEvent(ev group.Event) {
 		name = ev.Group
 	case group.GroupDeleted:
 		name = ev.Group
+	// The first member gives a group its protocol type. That does not count as a change that a restore can lose.
+	case group.AssignmentCommitted:
+		l.record(change{kind: groupChanged, name: ev.Group})
+		return
+	case group.ConsumerChanged:
+		l.record(change{kind: groupChanged, name: ev.Group})
+		return
 	case group.GroupConfigured:
 		l.record(change{kind: groupSettingsChanged})
 		return

@@ -86,6 +86,17 @@ func TestFeedCostsWhatChanged(t *testing.T) {
 	}
 }
 
+func TestFeedListsAGroupThatHasGotAMember(t *testing.T) {
+	f := newFeedSource(t)
+	f.commit("g", "orders", 1)
+	f.next()
+	for _, joined := range []group.Event{group.AssignmentCommitted{Group: "g"}, group.ConsumerChanged{Group: "g"}} {
+		if f.GroupEvent(joined); len(f.next().Groups) != 1 {
+			t.Errorf("after %T, a mirror does not learn the group's protocol type", joined)
+		}
+	}
+}
+
 func TestFeedShowsTransactionalOffsetsOnceCommitted(t *testing.T) {
 	f := newFeedSource(t)
 	for _, commit := range []bool{false, true} {
