@@ -33,7 +33,6 @@ var (
 	pairFirst     = regexp.MustCompile(`run (--(?:pair|switchover) .*) at cluster (\S+) first`)
 	inCircle      = regexp.MustCompile(`If cluster (\S+) copies them from cluster (\S+), .* instead run (--stop .* --topics (\S+)) at cluster (\S+)`)
 	deleteThere   = regexp.MustCompile(`topic "(\S+)" and delete it at cluster (\S+),`)
-	createThere   = regexp.MustCompile(`no topic matches .* yet: create one at cluster (\S+),`)
 	recordsBehind = regexp.MustCompile(`([1-9]\d*) records behind`)
 	responder     = regexp.MustCompile(`cluster (\S+) responded: `)
 	freeFirst     = regexp.MustCompile(`keep producers away from cluster (\S+), run (.*) there, and repeat`)

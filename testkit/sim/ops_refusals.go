@@ -13,12 +13,6 @@ import (
 	"lockstep/protocol/admin"
 )
 
-func (o *operatorRun) copiesThirdSite() bool {
-	return slices.ContainsFunc(o.model.topics, func(t *modelTopic) bool {
-		return slices.ContainsFunc(t.copies[:2], func(c topicCopy) bool { return c.role == roleCopy && c.upstream != nil && c.upstream.index > 1 })
-	})
-}
-
 // insist runs a command, and does what its refusal advises.
 func (o *operatorRun) insist(at *site, text string) error {
 	err := o.mirrors(at, text)
@@ -53,13 +47,6 @@ func (o *operatorRun) insist(at *site, text string) error {
 			return err
 		}
 		return o.insist(at, text)
-	}
-	// A pair without topics becomes ready by itself, unless a site copies one that it once had from a third site.
-	if advice := createThere.FindStringSubmatch(err.Error()); advice != nil && o.copiesThirdSite() {
-		there := o.world.siteNamed(core.ClusterID(advice[1]))
-		if i := slices.IndexFunc(topicNames, func(name string) bool { return o.model.topicAt(there, name) == nil }); i >= 0 {
-			return o.createTopic(there, topicNames[i], "")
-		}
 	}
 	if list, asks := errors.AsType[*admin.AcceptanceNeeded](err); asks {
 		return o.consent(at, strings.TrimSuffix(text, " --accept-source"), list.Tails)
