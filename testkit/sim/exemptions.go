@@ -141,10 +141,7 @@ func (m *model) filtersACLs(s *site) bool {
 func (m *model) doubtsSource(s *site) bool {
 	restarted := s.paired() && (s.partner().multiNode() || s.partner().proc.began > m.world.ops.setUpAt)
 	return m.excuse(doubtedSource, restarted && slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool {
-		return slices.ContainsFunc(d.Topics, func(t mirror.TopicDescription) bool {
-			// A source that was wiped or restored has lost all records of a topic that it lacks.
-			return t.Phase == mirror.Diverged || t.Phase == mirror.Orphaned && m.sites[s.partner().index].damagedAt > m.sites[s.index].damagedAt
-		})
+		return slices.ContainsFunc(d.Topics, func(t mirror.TopicDescription) bool { return t.Phase == mirror.Diverged })
 	}))
 }
 
