@@ -90,12 +90,12 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 		switch {
 		case own.Deleted, core.IsOldCopy(t.Name):
 		case !registered && !takenOver && !own.Standby && !mirror.Covers(own.Mirror):
-			if mirrored && own.State != image.MirrorStopped && (WasTakenOver(t) || selects(mirror, img, t.Name)) {
+			if img.IsCopy(id) && (WasTakenOver(t) || selects(mirror, img, t.Name)) {
 				keepFirst(&found.chained, t.Name)
 			}
-		case mirrored && own.State != image.MirrorStopped && !mirror.Covers(own.Mirror):
+		case img.IsCopy(id) && !mirror.Covers(own.Mirror):
 			keepFirst(&found.chained, t.Name) // no move within the pair makes it writable
-		case mirrored && own.State != image.MirrorStopped:
+		case img.IsCopy(id):
 			keepFirst(&found.copied, t.Name)
 		case sync.Fence.Moved:
 			keepFirst(&found.moved, t.Name)
