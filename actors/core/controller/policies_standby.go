@@ -56,6 +56,9 @@ func (p *policyPlan) neverAcknowledged(offered SourcePolicy, local Policy) bool 
 
 // precedence compares versions. If each site has a change that the other lacks, the source's applies: it is the writer now.
 func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
+	if p.command.OnlyNewer && (!offered.Version.hasChangeBeyond(local.Version) || local.Version.hasChangeBeyond(offered.Version)) {
+		return localNewer
+	}
 	if p.neverAcknowledged(offered, local) && unacknowledgedPoliciesYield {
 		return sourceNewer
 	}

@@ -161,6 +161,23 @@ func TestRestoreRevivesNoOlderPolicy(t *testing.T) {
 	}
 }
 
+func TestDoubtedSourceChangesOnlyWhatItHasNewer(t *testing.T) { // V45
+	east, west := sharingApp(t)
+	wantAfterListing := func(number int32) {
+		t.Helper()
+		cmd := west.listingOf(east, PolicyCredential)
+		cmd.Standby, cmd.OnlyNewer = true, true
+		if west.do(cmd); west.s.policy(appUser).Credential.Iterations != access.MinIterations+number {
+			t.Errorf("got %+v, want credential %d", west.s.policy(appUser), number)
+		}
+	}
+	east.setApp(SiteWriter, 2)
+	wantAfterListing(2)
+	west.setApp(SiteWriter, 3)
+	east.setApp(SiteWriter, 4) // without the other site's change, as after a restore
+	wantAfterListing(3)
+}
+
 func TestUserCreatedSinceTheBackupOutlivesARestore(t *testing.T) {
 	for _, deletedBefore := range []bool{false, true} {
 		east, west := site(t, "east"), site(t, "west")

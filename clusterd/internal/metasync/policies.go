@@ -104,8 +104,8 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 		r.policies.changed(t, source, true)
 		r.policies.changed(t, r.source.deleted[t], true)
 	}
-	cmd := controller.MirrorPolicies{Source: r.mirror.SourceCluster, Kind: policyKinds[t], Complete: p.all, Followed: r.followedClusters(t),
-		OpenUnlessNamed: r.Access.On && r.Access.OpenUnlessNamed, Standby: standby, Writer: writer}
+	cmd := r.policyCommand(t)
+	cmd.Complete, cmd.Standby, cmd.Writer = p.all, standby, writer
 	for key := range shell.Entries(r.env, p.dirty) {
 		policy, reason := source[key], r.config.excludes(key)
 		if !policy.Exists {
@@ -140,6 +140,11 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 	p.all, p.failure = false, copyFailure(len(reply.Failed), missing, cmd.OpenUnlessNamed && t == taskACLs)
 	clear(p.dirty)
 	return r.policyFailure(t)
+}
+
+func (r *runner) policyCommand(t task) controller.MirrorPolicies {
+	return controller.MirrorPolicies{Source: r.mirror.SourceCluster, Kind: policyKinds[t], Followed: r.followedClusters(t),
+		OpenUnlessNamed: r.Access.On && r.Access.OpenUnlessNamed}
 }
 
 // policyFailure is nil for an optional task, whose entries that cannot be copied are only listed as skipped.

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
@@ -19,7 +20,8 @@ type sourceRun struct {
 	feed    uuid.UUID
 	seenAt  time.Time
 	trusted bool
-	first   bool // this term has seen no other
+	first   bool   // this term has seen no other
+	copied  cursor // of the last rejected read whose newer policies were stored
 }
 
 // rejectIfRestored turns a read into a failed one while the source may have been restored from a backup. Its old settings
@@ -51,11 +53,35 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 		}
 		if err == nil {
 			err = r.store.update(ctx, edits{successKey(r.name): func(c *checkpoint) { c.TrustedFeed = u.cursor.feed }})
+		} else if r.sourceRun.copied != u.cursor && emptied(reply.Mirror.Topics, u.topics) == nil && r.copyNewerPolicies(ctx, u) == nil {
+			r.sourceRun.copied = u.cursor
 		}
 	}
 	if u.err, r.sourceRun.trusted = err, err == nil; err != nil {
 		r.reader.cursor = cursor{} // the next read must be complete again
 	}
+}
+
+// copyNewerPolicies stores the users, ACLs and quotas of a rejected read that have changed since this site copied them.
+// Their versions show that they are not from a backup, and a revocation must not wait for an operator.
+func (r *runner) copyNewerPolicies(ctx context.Context, u *update) error {
+	if standby, _ := r.pairRole(); !standby {
+		return nil
+	}
+	for t := range shell.Entries(r.env, policyKinds) {
+		if !r.config.enabled(t) || u.errs[t] != nil || len(u.policies[t]) == 0 {
+			continue
+		}
+		cmd := r.policyCommand(t)
+		cmd.Standby, cmd.OnlyNewer = true, true
+		for key, policy := range shell.Entries(r.env, u.policies[t]) {
+			cmd.Policies = append(cmd.Policies, controller.SourcePolicy{Policy: policy, Excluded: r.config.excludes(key) != ""})
+		}
+		if _, err := call(ctx, r.env, r.Cluster.ToController(), cmd); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // doubtAboutSource states its times by the site's clock, because the mirror's contacts are stamped with that one.
