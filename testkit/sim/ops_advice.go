@@ -256,6 +256,14 @@ func (o *operatorRun) remedyInReason(at *site, p admin.Problem) func() error {
 			}
 			return o.configureTopic(at, Step{Topic: p.Topics[0], Variant: "cleanup.policy=" + cmp.Or(current.Config["cleanup.policy"], "delete")})
 		}
+	case slices.ContainsFunc(p.Remedies, func(r admin.Remedy) bool { return strings.Contains(r.Text, "add the missing ones") }):
+		return func() error {
+			t := o.model.topicAt(at, p.Topics[0])
+			if t == nil || t.root(at) == nil {
+				return errNoTopic
+			}
+			return o.growTopic(t.root(at), Step{Topic: t.name})
+		}
 	case p.Code == "offsets-skipped" && o.paused:
 		return func() error { return o.deleteOffsetsAtCopy(at, p.Mirror) }
 	case p.Code == "acls-failing":

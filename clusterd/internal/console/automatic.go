@@ -9,11 +9,16 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
+	"lockstep/clusterd/internal/routing"
 	"lockstep/protocol/admin"
 )
 
 var failoverNotReady = &condition{code: "failover-not-ready", severity: warning, title: "Automatic failover is not ready",
 	detail: "Writes might not resume by themselves if a site were lost now.", remedies: []step{{"If this lasts, check the set-up.", "clusterctl doctor {connect}"}, pairAgain}}
+
+var emptyPair = &condition{code: "pair-without-topics", severity: info, title: "Mirror {mirror} has no topic to protect",
+	detail:   "It excludes its former topics, and a third site takes their writes. Automatic failover is not ready until a topic matches its patterns.",
+	remedies: []step{{text: "To use the pair again, create a matching topic at {source}."}}}
 
 var noWayBack = &condition{code: "no-way-back", severity: warning, title: "{site} could not rejoin after a failover",
 	detail:   "Mirror {mirror} at {site} cannot connect to {destination}, so the topics would stay unprotected after a move.",
@@ -38,6 +43,8 @@ var liftThrottle = step{"The mirror is throttled, and never catches up if produc
 	mirrorsHere + "--alter {--mirror} --delete-config " + throttleSetting}
 
 var pairIfShrunk = step{"If {source} was restored from a time when they had fewer partitions, run this command. It names the next step.", pairHere}
+
+var growIfShrunk = step{text: "If {source} has fewer partitions of them, as after a restore or a failover, add the missing ones at the site that takes the writes."}
 
 var pairExcluded = step{"A mirror of the pair excludes some of them. To protect them again, name them.", pairTopics}
 
@@ -89,6 +96,20 @@ func (a *assessment) idle(m mirrorFacts) bool {
 	return a.witnessed(a.routeOf(m)) && len(m.Topics)+len(m.Patterns.Patterns(pattern.Async, pattern.Sync)) == 0
 }
 
+// pairSelectsNothing reports whether the pair has patterns, and no topic of this site matches them.
+func (a *assessment) pairSelectsNothing() bool {
+	var selectors []pattern.Selector
+	if own := a.mirrorNamed(string(a.failover.Mirror)); own != nil && a.standby() {
+		selectors = append(selectors, own.Patterns.Compile())
+	}
+	for _, p := range a.image.Patterns {
+		if p.Key == (core.MirrorKey{Cluster: a.failover.Peer, Mirror: a.failover.Mirror}) && p.Selector.Mirrors() {
+			selectors = append(selectors, p.Selector)
+		}
+	}
+	return len(selectors) == 1 && !slices.ContainsFunc(a.topics, func(t *topic) bool { return selectors[0].Select(t.name) != pattern.Skip })
+}
+
 func (a *assessment) assessFailover() {
 	s := a.failover
 	if s == nil {
@@ -98,7 +119,9 @@ func (a *assessment) assessFailover() {
 	if string(s.Source) == a.site {
 		r.source, r.destination = r.destination, r.source
 	}
-	if !s.Ready {
+	if strings.Contains(s.Reason, routing.FromThirdSite) && a.pairSelectsNothing() {
+		a.report(findingKey{condition: emptyPair, route: r}, nil, s.Reason)
+	} else if !s.Ready {
 		a.report(findingKey{condition: failoverNotReady, route: r}, nil, s.Reason)
 	}
 	if s.NoWayBack != "" {
@@ -129,6 +152,8 @@ func (a *assessment) advice(f *finding) []step {
 		return append(slices.Clip(f.remedies), liftThrottle)
 	case f.condition == unconfirmed && slices.ContainsFunc(f.topics, mayHaveShrunk):
 		return append(slices.Clip(a.adviceWithWitness(f)), pairIfShrunk)
+	case f.condition == asyncStalled && slices.ContainsFunc(f.topics, mayHaveShrunk):
+		return append(slices.Clip(f.remedies), growIfShrunk)
 	case f.condition == stoppedAtPeer && slices.ContainsFunc(f.topics, func(t *topic) bool { return a.excludedBy(f.destination, f.mirror, t) }):
 		return []step{pairExcluded, deleteExcluded}
 	case slices.Contains([]*condition{stopped, twoWriters, stoppedAtPeer, splitBrain, failedOver, switchedOver}, f.condition):

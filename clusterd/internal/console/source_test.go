@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
+	"lockstep/clusterd/internal/routing"
 	"lockstep/clusterd/internal/witness"
 	"lockstep/protocol/admin"
 )
@@ -65,6 +66,29 @@ func TestPairIsAdvisedIfTheSourceMayHaveFewerPartitions(t *testing.T) {
 		f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: dr.Mirror, SourceCluster: dr.Cluster, Topics: []mirror.TopicDescription{copied}}}}
 		if p := (view{assessment: assess(f)}).status().Problems[0]; p.Code != unconfirmed.code || strings.Contains(fmt.Sprint(p.Remedies), "--pair") != advised {
 			t.Errorf("with the error %q: %+v", lastError, p)
+		}
+	}
+}
+
+func TestAsyncCopyWithMorePartitionsThanItsSourceHasARemedy(t *testing.T) {
+	for firstError, advised := range map[string]bool{"": true, "no leader": false} {
+		f := newSite()
+		copied := mirror.TopicDescription{Topic: orders, Name: "orders", Phase: mirror.Async,
+			Partitions: []mirror.PartitionDescription{{ErrorMessage: firstError}, {ErrorMessage: "no leader", Failing: true, FailingSinceWall: 1}}}
+		f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: dr.Mirror, SourceCluster: dr.Cluster, Topics: []mirror.TopicDescription{copied}}}}
+		if p := (view{assessment: assess(f)}).status().Problems[0]; p.Code != asyncStalled.code || strings.Contains(fmt.Sprint(p.Remedies), "fewer partitions") != advised {
+			t.Errorf("with the error %q: %+v", firstError, p)
+		}
+	}
+}
+
+func TestPairWhoseTopicsHaveLeftForAThirdSiteNeedsNoAttention(t *testing.T) {
+	for excluded, want := range map[string]*condition{"orders": emptyPair, "logs": failoverNotReady} {
+		f := newSite()
+		f.failover = &witness.Status{Mirror: dr.Mirror, Peer: dr.Cluster, Reason: "this site copies the topics " + routing.FromThirdSite}
+		f.image.Patterns = []image.MirrorPatterns{{Key: dr, Selector: pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}, Exclude: []string{excluded}}.Compile()}}
+		if status := (view{assessment: assess(f)}).status(); !strings.Contains(fmt.Sprint(status.Problems), want.code) || status.AutomaticFailover.Ready {
+			t.Errorf("with %s excluded: %+v", excluded, status)
 		}
 	}
 }

@@ -12,6 +12,9 @@ import (
 	"lockstep/actors/core/registration"
 )
 
+// FromThirdSite is part of each reason that blames a closed service listener on copies of a third site's topics.
+const FromThirdSite = "from a third site"
+
 type action int8
 
 const (
@@ -62,7 +65,7 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 	case gated && img.Contact == image.ContactUnknown && closedUntilContact:
 		return verdict{keepPort, "the controller has not heard from the other site since it started; if this lasts, check the link, and that the controller has --failover-mirror too", ""}
 	case t.chained != "" && t.writable == "":
-		return verdict{closePort, "this site copies the topics from a third site", t.chained}
+		return verdict{closePort, "this site copies the topics " + FromThirdSite, t.chained}
 	case t.writable != "" && !onlyLeftovers || t.followed != "" || serves && t.stopped == "":
 		return verdict{openPort, "this site takes the writes", ""}
 	case t.stopped != "":

@@ -15,6 +15,7 @@ import (
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/routing"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/standing"
 	"lockstep/protocol/wire"
@@ -187,7 +188,7 @@ func (l *loop) notACopy() string {
 		return fmt.Sprintf("topic %q comes from its backup and is not a copy yet: run clusterctl mirrors --pair", name)
 	}
 	if l.leftBehind == "" && l.thirdCopy != "" {
-		return fmt.Sprintf("it copies topic %q from a third site, so its service listener would stay closed: run clusterctl mirrors --pair", l.thirdCopy)
+		return fmt.Sprintf("it copies topic %q %s, so its service listener would stay closed: run clusterctl mirrors --pair", l.thirdCopy, routing.FromThirdSite)
 	}
 	return l.leftBehind
 }
