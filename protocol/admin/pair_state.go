@@ -331,7 +331,7 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 			p.topics = append(p.topics, t)
 		}
 	}
-	r.chained = chained
+	r.chained, r.movedAway = chained, nil
 	third := plan{p.home, p.away, chained}
 	for _, third := range []plan{third, third.reversed()} {
 		// The status of a source warns of a topic that a running SYNC pattern selects and does not protect.
@@ -340,8 +340,12 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 		if err := r.leaveThirdSite(ctx, third, wanted); err != nil {
 			return err
 		}
-		if len(r.Topics) > 0 && !r.Witness { // or two such commands could each ask for the other first
+		if len(r.Topics) > 0 && !r.Witness { // the named topics come first, or two such commands could each ask for the other
 			third.topics = slices.DeleteFunc(slices.Clone(third.topics), func(t plannedTopic) bool { return !wanted(t.name) })
+			if len(p.topics) > 0 {
+				r.movedAway = cmp.Or(r.movedAway, third.redirect(wanted, false))
+				third.topics = slices.DeleteFunc(third.topics, func(t plannedTopic) bool { return !r.names(t.name) })
+			}
 		}
 		// A pair with a witness is not ready while it leaves out a topic that it selects.
 		if err := third.redirect(func(topic string) bool { return r.Witness || wanted(topic) }, r.Witness); err != nil {
@@ -349,7 +353,7 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 		}
 	}
 	// The other topics come first, because a site takes nothing back from a third one while its peer writes alone.
-	if r.movedAway = nil; r.Witness {
+	if r.Witness {
 		r.movedAway = cmp.Or(third.movedAway(len(p.topics) == 0), third.reversed().movedAway(len(p.topics) == 0))
 	}
 	r.leftovers = map[*Client][]string{}
