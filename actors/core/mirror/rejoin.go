@@ -304,7 +304,8 @@ func sessionAbove(epoch core.LeaderEpoch) core.MirrorSession {
 // sites that take over from one source choose the same epochs, so the record that is there now can have the same one.
 func Replaced(v partition.View, offset core.Offset, epoch core.LeaderEpoch) bool {
 	mark := v.Rejoined
-	return epoch < v.Epoch && mark.Session >= sessionAbove(epoch) && mark.TailFrom <= offset && offset < mark.TailTo
+	before := epoch < mark.NextEpoch || mark.Session >= sessionAbove(epoch) // older marks have only the session
+	return epoch < v.Epoch && before && mark.TailFrom <= offset && offset < mark.TailTo
 }
 
 // Rejoined reports whether the topic was writable in this cluster before the mirror started it.

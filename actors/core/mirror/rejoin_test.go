@@ -218,6 +218,9 @@ func TestOnlyRecordsFromBeforeARejoinAreReplaced(t *testing.T) {
 			t.Errorf("offset %d of epoch %d: %v", c.offset, c.epoch, got)
 		}
 	}
+	if v.Rejoined.NextEpoch = 1035; !Replaced(v, 4, 1034) || Replaced(v, 4, 1035) {
+		t.Error("only the epochs up to the truncation must count, also those that began after the start")
+	}
 }
 
 func TestRejoinQuarantinesTheWholeLogThatItListsForAnUnrelatedSource(t *testing.T) {

@@ -538,6 +538,8 @@ type RejoinMark struct {
 	TailTo core.Offset
 	// The settings of the new source.
 	Source Compaction
+	// The first leader epoch that began after the truncation; 0 before release 0.4.
+	NextEpoch core.LeaderEpoch
 }
 
 // Default sets every field to its default.
@@ -557,10 +559,19 @@ func (m *RejoinMark) appendTo(b []byte, version int16, flexible bool) []byte {
 		if !m.Source.isDefault() {
 			tags++
 		}
+		if m.NextEpoch != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if !m.Source.isDefault() {
 			b = wire.AppendTag(b, 11861, func(b []byte) []byte {
 				b = m.Source.appendTo(b, version, flexible)
+				return b
+			})
+		}
+		if m.NextEpoch != 0 {
+			b = wire.AppendTag(b, 16404, func(b []byte) []byte {
+				b = wire.AppendInt32(b, int32(m.NextEpoch))
 				return b
 			})
 		}
@@ -582,6 +593,11 @@ func (m *RejoinMark) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 11861:
 				func(r *wire.Reader) {
 					m.Source.readFrom(r, version, flexible)
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16404:
+				func(r *wire.Reader) {
+					m.NextEpoch = core.LeaderEpoch(r.Int32())
 				}(&body)
 				r.EndTag(tag, &body)
 			}

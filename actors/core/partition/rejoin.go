@@ -137,7 +137,8 @@ func (s *State) markOtherHistory(c AdoptSource, cuts bool) AdoptSource {
 // finishRejoin marks the leader's log once the quarantined range [from, to) is gone from it.
 func (d *decision) finishRejoin(c AdoptSource, from, to core.Offset) {
 	if s := &d.s; c.Rejoin.Session > s.rejoined.Session {
-		d.markRejoined(RejoinMark{Session: c.Rejoin.Session, Previous: s.rejoined.Session, At: s.leo, TailFrom: from, TailTo: to, Source: c.SourceCompaction})
+		d.markRejoined(RejoinMark{Session: c.Rejoin.Session, Previous: s.rejoined.Session, At: s.leo, TailFrom: from, TailTo: to,
+			Source: c.SourceCompaction, NextEpoch: s.epoch + 1})
 	}
 }
 
