@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"lockstep/actors/core"
@@ -31,14 +32,17 @@ func (r *Replica) quarantine(e partition.QuarantineRange) {
 
 // savedRange identifies the records of a quarantine file.
 type savedRange struct {
-	from, to core.Offset
-	sum      string
+	from, to  core.Offset
+	sum, path string
 }
 
 // hasSaved reports whether the replica's last file has the same records. A cut is asked for again if it has failed or the
 // fetcher has started over, and each request would add another copy.
 func (r *Replica) hasSaved(e partition.QuarantineRange) bool {
 	if r.saved.from != e.From || r.saved.to != e.To {
+		return false
+	}
+	if _, err := os.Stat(r.saved.path); err != nil { // an operator may have removed it
 		return false
 	}
 	sum := sha256.New()
@@ -77,7 +81,7 @@ func (r *Replica) saveRange(e partition.QuarantineRange) error {
 		log.Error("quarantine failed, nothing was truncated: free space on the volume", "err", err)
 		return err
 	}
-	r.saved = savedRange{e.From, e.To, string(sum.Sum(nil))}
+	r.saved = savedRange{e.From, e.To, string(sum.Sum(nil)), path}
 	log.Warn("range moved to quarantine; clusterctl journal quarantine lists it", "reason", e.Reason, "file", path)
 	return nil
 }

@@ -135,14 +135,15 @@ func TestTheSameRecordsAreSavedOnce(t *testing.T) {
 	r := memoryRig(t, 1)
 	leader := r.mirrored("orders")
 	r.copyIn(leader, 5, "common")
-	for range 2 {
+	for _, removesFile := range []bool{false, true, false} {
 		r.copyIn(leader, 5, "cut")
 		r.adopt(leader, partition.AdoptSource{SourceEpoch: 5, EndEpoch: 5, EndOffset: 1, Accept: true}, partition.MirrorOK)
-		if v := leader.View(); v.LEO != 1 {
-			t.Fatalf("after the cut: %+v", v)
+		list, err := quarantine.List(r.dir(leader.Broker()))
+		if v := leader.View(); v.LEO != 1 || err != nil || len(list) != 1 {
+			t.Fatalf("after the cut to %d, the quarantine has %+v: %v", v.LEO, list, err)
 		}
-	}
-	if list, err := quarantine.List(r.dir(leader.Broker())); err != nil || len(list) != 1 {
-		t.Errorf("the quarantine has %+v: %v", list, err)
+		if removesFile {
+			testenv.Must(t, os.Remove(list[0].Path))
+		}
 	}
 }
