@@ -12,6 +12,7 @@ func apply(s *State, ev Event) {
 	switch ev := ev.(type) {
 	case TopicRegistered:
 		s.register(ev)
+		s.forgetIgnored(ev.Topic, ev.Cluster)
 	case CommandNumbered:
 		k := key(ev.Cluster, ev.Mirror, ev.Topic)
 		e := s.entries[k]

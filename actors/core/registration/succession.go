@@ -110,9 +110,7 @@ func (s *State) applySuccession(ev Event) bool {
 		r.Topic, r.Name, r.Standing, r.Number, r.Text = ev.Topic, ev.Name, int8(Fenced), ev.Number, ""
 		r.Cluster, r.Mirror, r.Next, r.Planned = ev.Cluster, ev.Mirror, ev.Era, true
 		r.Generation, r.Ends = ev.Generation, nil
-		if s.ignored[ev.Topic].by == ev.Cluster {
-			delete(s.ignored, ev.Topic) // a cluster that asks for a switchover has become a copy again
-		}
+		s.forgetIgnored(ev.Topic, ev.Cluster)
 		s.successions[ev.Topic] = r
 		s.fences = max(s.fences, ev.Number)
 		delete(s.draining, ev.Topic)
@@ -190,6 +188,13 @@ func (s *State) lift(topic core.TopicID, by core.MirrorKey, why string) {
 	}
 	s.successions[topic] = SuccessionRecord{Topic: topic, Name: r.Name, Era: r.Era, Text: why}
 	delete(s.draining, topic)
+}
+
+// forgetIgnored is for a cluster that registers a topic or asks for a switchover, and so has become a copy again.
+func (s *State) forgetIgnored(topic core.TopicID, by core.ClusterID) {
+	if s.ignored[topic].by == by {
+		delete(s.ignored, topic)
+	}
 }
 
 // spokenOf lists the topics that a succession is known of, or was claimed and ignored.

@@ -229,6 +229,15 @@ func TestSwitchoverForgetsOnlyTheIgnoredFailoverOfItsOwnCluster(t *testing.T) {
 	}
 }
 
+func TestRegistrationForgetsTheIgnoredFailoverOfItsCluster(t *testing.T) {
+	l := newLedger(t)
+	l.do(failover(0, 1))
+	l.register(register(1, 1))
+	if got := last[Described](t, l.do(Describe{})).Ledger.Successions; len(got) > 0 {
+		t.Errorf("after its next release, the copy would count as a second writer: %+v", got)
+	}
+}
+
 func TestSecondFailoverIsRememberedUntilTheTopicRejoins(t *testing.T) {
 	// Below feature level 3, a node of the site could not read the event.
 	for level, want := range map[int32]int64{image.FeatureLevel2: 0, image.FeatureLevel3: 1} {
