@@ -57,7 +57,7 @@ func (p *policyPlan) copyACLs(present, echoed []SourcePolicy) {
 }
 
 func (p *policyPlan) copyDenies(denies, echoed []SourcePolicy) missingDenies {
-	missing := missingDenies{restricting: access.Denials{}}
+	missing := missingDenies{restricting: access.Denials{}, selected: p.skippedDeny}
 	for _, deny := range denies {
 		p.copy(deny, "")
 		switch key := deny.Key; {

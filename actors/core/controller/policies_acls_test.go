@@ -64,6 +64,14 @@ func TestNoAllowIsCopiedWhileADenyIsMissing(t *testing.T) {
 		west.createACLs(deny)
 		west.expectACLs(listing(orders, deny, later), false, orders, deny, later)
 	})
+	t.Run("at a source that may be restored", func(t *testing.T) {
+		west, doubted := site(t, "west"), listing(orders, deny)
+		doubted.Complete, doubted.Standby, doubted.OnlyNewer = false, true, true
+		doubted.Policies[0].Version = PolicyVersion{"east": 1}
+		west.expectACLs(doubted, true)
+		doubted.Policies[1].Version = PolicyVersion{"east": 1}
+		west.expectACLs(doubted, false, orders, deny)
+	})
 	t.Run("deleted at its origin", func(t *testing.T) {
 		west, back := site(t, "west"), listing(deny, orders)
 		back.Policies[0].Path = []core.ClusterID{"west"}

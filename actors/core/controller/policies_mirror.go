@@ -65,6 +65,8 @@ type policyPlan struct {
 	writes  []Policy
 	origins []OriginRecord
 	yielded map[PolicyKey]bool // the source's state replaces the local one, whoever made that
+	// skippedDeny is set if OnlyNewer has left out a DENY that the source enforces.
+	skippedDeny bool
 }
 
 func (s *State) mirrorPolicies(c MirrorPolicies) outcome {
@@ -78,6 +80,7 @@ func (s *State) mirrorPolicies(c MirrorPolicies) outcome {
 		local := s.policy(offered.Key)
 		switch p.precedence(offered, local) {
 		case localNewer:
+			p.skippedDeny = p.skippedDeny || c.OnlyNewer && offered.Exists && !local.Exists && offered.Key.ACL.Permission != access.Allow
 			continue
 		case sourceNewer:
 			p.yielded[offered.Key] = true

@@ -53,8 +53,8 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 		}
 		if err == nil {
 			err = r.store.update(ctx, edits{successKey(r.name): func(c *checkpoint) { c.TrustedFeed = u.cursor.feed }})
-		} else if r.sourceRun.copied != u.cursor && emptied(reply.Mirror.Topics, u.topics) == nil && r.copyNewerPolicies(ctx, u) == nil {
-			r.sourceRun.copied = u.cursor
+		} else if r.sourceRun.copied != u.cursor && r.active() && emptied(reply.Mirror.Topics, u.topics) == nil {
+			r.copyNewerPolicies(ctx, u)
 		}
 	}
 	if u.err, r.sourceRun.trusted = err, err == nil; err != nil {
@@ -64,9 +64,9 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 
 // copyNewerPolicies stores the users, ACLs and quotas of a rejected read that have changed since this site copied them.
 // Their versions show that they are not from a backup, and a revocation must not wait for an operator.
-func (r *runner) copyNewerPolicies(ctx context.Context, u *update) error {
+func (r *runner) copyNewerPolicies(ctx context.Context, u *update) {
 	if standby, _ := r.pairRole(); !standby {
-		return nil
+		return
 	}
 	for t := range shell.Entries(r.env, policyKinds) {
 		if !r.config.enabled(t) || u.errs[t] != nil || len(u.policies[t]) == 0 {
@@ -78,10 +78,10 @@ func (r *runner) copyNewerPolicies(ctx context.Context, u *update) error {
 			cmd.Policies = append(cmd.Policies, controller.SourcePolicy{Policy: policy, Excluded: r.config.excludes(key) != ""})
 		}
 		if _, err := call(ctx, r.env, r.Cluster.ToController(), cmd); err != nil {
-			return err
+			return // the task is failing already, and the next read tries again
 		}
 	}
-	return nil
+	r.sourceRun.copied = u.cursor
 }
 
 // doubtAboutSource states its times by the site's clock, because the mirror's contacts are stamped with that one.
