@@ -31,8 +31,6 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 		b.mirror.Silence = min(b.mirror.Silence, l.Metadata.SinceLastRead())
 		b.mirror.SinceEvidence = b.mirror.Silence
 	}
-	// Patterns that an operator gives the writer end its Alone bit, although it copies nothing.
-	b.next.Destination.Writes = b.mirror.Empty && !b.mirror.Alone && routing.HasWritableTopic(l.Mirror, l.Site.Newest(), l.Site.Registrations())
 	if b.next.Destination.Writes && b.peer.Destination.Alone {
 		b.next.Destination.Problem = "it takes the writes of a topic and copies none: run clusterctl mirrors --pair"
 	}

@@ -131,7 +131,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	if (h.Behind || b.next.Restored) && !b.mirror.Alone && !b.peer.History.Behind && l.Metadata != nil {
 		l.Metadata.NoteRestore()
 	}
-	h.WasStandby = h.WasStandby && b.mirror.Alone // once it follows again, a takeover is a real one
+	h.WasStandby = h.WasStandby && (b.mirror.Alone || b.next.Destination.Writes) // once it follows again, a takeover is a real one
 	l.watchChanges(*b)
 	if !h.Rewound {
 		h.Registered = registered
@@ -263,7 +263,7 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 	case len(l.loneTopics(img)) > 0:
 		return false
 	case !b.mirror.Alone && !b.peer.Destination.Follows():
-		return true
+		return !b.next.Destination.Writes // its release is refused unless it is known to be restored
 	case !b.mirror.Alone && !hasGate: // the backup is from before this site became the source
 		return false
 	}
