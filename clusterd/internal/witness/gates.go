@@ -166,11 +166,11 @@ func (w *gateWatch) check(timeout time.Duration) {
 func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Contact {
 	var vouched, peerAlone, replacedAt time.Time
 	var key core.MirrorKey
-	var yields, tookOverEmpty, isolated, peerLeads, peerMayServe, rejoined bool
+	var yields, tookOverEmpty, isolated, peerLeads, peerMayServe, rejoined, sendsHeartbeats bool
 	w.locked(func() {
 		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, (w.tookOverEmpty || w.actingWriter) && w.env.Until(w.sourceYieldsBy) <= 0, w.isolated
 		peerAlone, peerLeads, peerMayServe, rejoined = w.peerAloneSince, w.peerLeads, w.peerMayServe, w.peerLeads && w.followedFirst
-		replacedAt = w.replacedAt
+		replacedAt, sendsHeartbeats = w.replacedAt, w.named.Peer != "" // release 0.3 has neither an id nor heartbeats
 	})
 	for _, p := range w.Site.Newest().Patterns {
 		if key.Cluster == "" && p.Key.Mirror == w.Mirror && p.Witnessed { // this site's own mirror was deleted
@@ -180,9 +180,10 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }
 	heartbeat := w.Heartbeats.HeardUntil(key)
 	heartbeatsEnded := heartbeat.After(w.began) && !recent(lastSign(heartbeat, peerAlone))
-	// A new controller may never have had a heartbeat. The witness then tells it that late reports predate a takeover.
+	// A new controller may never have had a heartbeat. Late reports may predate a takeover if one is overdue, or if the witness says so.
 	failback := core.MirrorKey{Cluster: key.Cluster, Mirror: key.Mirror.Failback()}
-	heartbeatsEnded = heartbeatsEnded || !peerAlone.IsZero() && !recent(heartbeat) && !recent(w.Heartbeats.HeardUntil(failback))
+	expected := sendsHeartbeats && !recent(w.began) || !peerAlone.IsZero()
+	heartbeatsEnded = heartbeatsEnded || expected && !recent(heartbeat) && !recent(w.Heartbeats.HeardUntil(failback))
 	if !isolated || silence >= timeout || heartbeatsEnded {
 		w.heardAgain = 0
 	} else if w.heardAgain == 0 {

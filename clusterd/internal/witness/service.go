@@ -93,10 +93,10 @@ type term struct {
 	overruledAt    time.Time // when the other site last wrote that it has taken over by force (V25)
 	replacedAt     time.Time // when it last wrote that it has failed over (V15)
 	status         Status
-	rejoined       string // why the last rejoin failed
-	noWayBack      string // why the writer cannot connect to its standby
-	mirrorReported bool   // in this run, or producers do not wait for it
-	siteID         string
+	rejoined       string         // why the last rejoin failed
+	noWayBack      string         // why the writer cannot connect to its standby
+	mirrorReported bool           // in this run, or producers do not wait for it
+	named          mirror.Pairing // the ids of the two sites
 	doubt          string         // why the site must not report that it is in contact (V21)
 	latency        time.Duration  // of the newest read from the witness
 	isolated       bool           // as reported to the nodes
