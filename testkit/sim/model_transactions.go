@@ -73,8 +73,10 @@ func (m *model) expose(x *txn) {
 	for _, s := range m.world.sites {
 		if s != x.site && slices.ContainsFunc(outputTopics, func(name string) bool {
 			t := m.topicAt(x.site, name)
-			if t != nil && t.copies[x.site.index].role == roleWriter && t.root(s) != nil && t.root(s) != x.site {
-				return true // it follows another of two writers
+			if t != nil && t.root(s) != nil && t.root(s) != x.site {
+				if role := t.copies[x.site.index].role; role == roleWriter || role == roleFormer && m.gateless(t, x.site, t.root(s)) {
+					return true // it follows another of two writers
+				}
 			}
 			return t == nil || !m.covers(t, s) && (t.copies[s.index].role != roleWriter || t.copies[x.site.index].role == roleWriter || m.gateless(t, x.site, s))
 		}) {
