@@ -47,6 +47,11 @@ func (r *runner) rejectIfRestored(ctx context.Context, u *update) {
 	case r.name != r.WitnessedMirror:
 		err = emptied(reply.Mirror.Topics, u.topics)
 	default:
+		for _, d := range reply.Mirror.Topics { // a topic may have been released since the last description
+			if t := r.topics[d.Name]; t != nil && t.Phase == mirror.Sync && d.Phase == mirror.CatchingUp {
+				t.uncompared = true
+			}
+		}
 		err = r.doubtAboutSource(r.withoutTrustedOrphans(reply.Mirror.Topics))
 		if err == nil && r.env.Since(r.sourceRun.seenAt) < mirror.RestorePatience*r.failoverTimeout() {
 			err = undeleted(reply.Mirror.Deleted, u.topics)
@@ -119,12 +124,10 @@ func (r *runner) withoutTrustedOrphans(topics []mirror.TopicDescription) []mirro
 
 // awaitComparison keeps the offsets and cleanup settings of a source that has restarted away from the copies. After a
 // restore they apply to other records, and the fetchers need some seconds to find that out.
+// With a witness, the whole read waits for the topics that are SYNC, so this covers the others.
 func (r *runner) awaitComparison() {
-	if r.name == r.WitnessedMirror {
-		return
-	}
 	for _, t := range r.topics {
-		t.uncompared = t.uncompared || !t.stopping()
+		t.uncompared = t.uncompared || !t.stopping() && (r.name != r.WitnessedMirror || t.Phase != mirror.Sync)
 	}
 	r.describedAt = time.Time{}
 }

@@ -75,6 +75,15 @@ func TestRestartOfTheStandbyRaisesNoDoubtAboutItsSource(t *testing.T) { // V45
 	}
 }
 
+func TestReleasedTopicOfAWitnessedMirrorAwaitsTheComparison(t *testing.T) { // V45
+	r, released, protected := newRunner(newWitnessedSource(t).Service, west.Mirror), &mirroredTopic{}, &mirroredTopic{}
+	released.Phase, protected.Phase = mirror.CatchingUp, mirror.Sync
+	r.reader, r.inFlight, r.topics = &reader{}, &read{}, map[string]*mirroredTopic{"orders": released, "payroll": protected}
+	if r.rejectIfRestored(t.Context(), &update{feed: true, cursor: cursor{feed: uuid.New()}}); !released.uncompared || protected.uncompared {
+		t.Errorf("the released topic waits: %v; the SYNC one: %v", released.uncompared, protected.uncompared)
+	}
+}
+
 func TestFirstReadAfterARestartAwaitsTheComparison(t *testing.T) { // V45
 	r, orders := newRunner(newFeedSource(t).Service, west.Mirror), &mirroredTopic{}
 	r.reader, r.inFlight, r.topics = &reader{}, &read{}, map[string]*mirroredTopic{"orders": orders}

@@ -23,7 +23,7 @@ type mirroredTopic struct {
 	openingAt time.Time // when the topic asked for its final copy
 	opened    bool      // the final copy is done
 	suspended bool
-	// uncompared is set from a resume, or a restart of either site without a witness, until the logs have been compared with it again.
+	// uncompared is set from a resume or a restart of either site until the logs have been compared again; see awaitComparison.
 	uncompared bool
 	// fetchedIn is Session from before the topic began to stop, which changes it.
 	fetchedIn core.MirrorSession
