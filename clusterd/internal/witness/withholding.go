@@ -41,9 +41,24 @@ func (s *Service) HoldsChange(img *image.Image, topic string) bool {
 		return false
 	}
 	if topic == "" {
-		return len(s.loneTopics(img)) > 0
+		return len(s.loneTopics(img)) > 0 || (img.Behind || s.IsBehind()) && s.hasOnlyStoppedTopics(img)
 	}
 	return s.mayHaveMoved(img, img.Names[topic])
+}
+
+// hasOnlyStoppedTopics reports whether the site copies nothing, and a topic of its mirror is writable. A stop without a
+// takeover leaves no era, so loneTopics misses it.
+func (s *Service) hasOnlyStoppedTopics(img *image.Image) (stopped bool) {
+	for id, own := range img.Mirrors {
+		if own.Mirror != s.Mirror || own.Deleted || img.Topics[id] == nil {
+			continue
+		}
+		if img.IsCopy(id) {
+			return false
+		}
+		stopped = stopped || !img.Sync[id].Fence.Moved && !s.gates(img, id)
+	}
+	return stopped
 }
 
 // mayHaveMoved reports whether the other site may write a topic if this process runs on a backup. The pair can have
