@@ -302,6 +302,7 @@ func (m *model) givesWay(t *modelTopic, s, upstream *site) {
 func (m *model) repeatsTakeover(t *modelTopic, s, source *site, took mirror.TopicDescription) bool {
 	old, restoredAt := t.copies[source.index], m.sites[s.index].damagedAt
 	failover := took.Verb == mirror.VerbFailover && s.paired() && source == s.partner() && old.role == roleWriter && m.sites[source.index].takenOverAt < restoredAt
-	switchover := took.Verb == mirror.VerbSwitchover && (old.role == roleCopy || old.role == roleWriter) && old.since < restoredAt && t.root(source) != nil
+	switchover := took.Verb == mirror.VerbSwitchover && old.since < restoredAt &&
+		((old.role == roleCopy || old.role == roleWriter) && t.root(source) != nil || old.role == roleFormer)
 	return (failover || switchover) && took.Era <= t.eraAt(source)
 }
