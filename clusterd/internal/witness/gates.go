@@ -170,7 +170,7 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 	w.locked(func() {
 		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, (w.tookOverEmpty || w.actingWriter) && w.env.Until(w.sourceYieldsBy) <= 0, w.isolated
 		peerAlone, peerLeads, peerMayServe, rejoined = w.peerAloneSince, w.peerLeads, w.peerMayServe, w.peerLeads && w.followedFirst
-		replacedAt, sendsHeartbeats = w.replacedAt, w.named.Peer != "" // release 0.3 has neither an id nor heartbeats
+		replacedAt, sendsHeartbeats = w.replacedAt, w.siteIDs.Peer != "" // release 0.3 has neither an id nor heartbeats
 	})
 	for _, p := range w.Site.Newest().Patterns {
 		if key.Cluster == "" && p.Key.Mirror == w.Mirror && p.Witnessed { // this site's own mirror was deleted

@@ -263,7 +263,7 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 	case len(l.loneTopics(img)) > 0:
 		return false
 	case !b.mirror.Alone && !b.peer.Destination.Follows():
-		return !b.next.Destination.Writes // its release is refused unless it is known to be restored
+		return !b.next.Destination.Writes // the writer may release such a site only while it is behind
 	case !b.mirror.Alone && !hasGate: // the backup is from before this site became the source
 		return false
 	}

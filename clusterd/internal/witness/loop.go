@@ -193,7 +193,7 @@ func (l *loop) observe() (b observation, _ error) {
 	}
 	if err == nil {
 		l.pairing = *cmp.Or(b.mirror.Pairing, &mirror.Pairing{})
-		l.locked(func() { l.named, l.peerKey, l.term.run = l.pairing, key, l.series.Sent.Run })
+		l.locked(func() { l.siteIDs, l.peerKey, l.term.run = l.pairing, key, l.series.Sent.Run })
 	}
 	b.read, b.noMirror = err == nil && readErr == nil && b.mirror.Source == l.peerID, err == nil && !b.mirror.Exists
 	switch {

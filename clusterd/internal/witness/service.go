@@ -96,7 +96,7 @@ type term struct {
 	rejoined       string         // why the last rejoin failed
 	noWayBack      string         // why the writer cannot connect to its standby
 	mirrorReported bool           // in this run, or producers do not wait for it
-	named          mirror.Pairing // the ids of the two sites
+	siteIDs        mirror.Pairing // as the last beat read them from the journal
 	doubt          string         // why the site must not report that it is in contact (V21)
 	latency        time.Duration  // of the newest read from the witness
 	isolated       bool           // as reported to the nodes

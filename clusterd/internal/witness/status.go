@@ -155,7 +155,7 @@ func (s *Service) SiteID() (id string) {
 		return ""
 	}
 	if t := s.current(); t != nil {
-		s.locked(func() { id = t.named.Site })
+		s.locked(func() { id = t.siteIDs.Site })
 	}
 	return id
 }
