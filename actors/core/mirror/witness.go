@@ -64,6 +64,8 @@ type BeatBegun struct {
 	ActingWriter bool
 	// StaysStandby is set if a stop has left the clients at the other site, and no takeover has followed (V19).
 	StaysStandby bool
+	// SelectsStopped is set if the patterns select a topic as SYNC that a stop has made writable here.
+	SelectsStopped bool
 	// Diverged is set if it is alone because the source has lost records.
 	Diverged bool
 	// Ahead is set if a topic is DIVERGED or ORPHANED.
@@ -151,6 +153,7 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	answer.Ahead = slices.ContainsFunc(topics, func(t *topic) bool { return t.phase() == Diverged || t.phase() == Orphaned })
 	for _, t := range s.topics {
 		answer.ClaimedMs = max(answer.ClaimedMs, t.Clock)
+		answer.SelectsStopped = answer.SelectsStopped || t.phase() == Stopped && Verb(t.Verb) == VerbStop && patterns.Select(t.Name) == pattern.Sync
 	}
 	newest, confirmed := s.resumedAt, s.resumedAt
 	for _, t := range topics {

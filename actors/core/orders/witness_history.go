@@ -155,6 +155,12 @@ func Withholds(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
 	return (WritesAlone(img, id, mirror) || wasLeftOut(img, id, mirror)) && unclearedSiteRefusesWrites
 }
 
+// IsStoppedAtStandby reports whether a standby has made a topic writable. The pair may have protected it again since a backup.
+func IsStoppedAtStandby(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
+	own := img.Mirrors[id]
+	return own.Mirror == mirror && own.State == image.MirrorStopped && isUngated(img, id, mirror) && hasCopies(img, mirror)
+}
+
 // wasLeftOut reports whether the pair once protected a topic that its patterns no longer select. After the backup they
 // may have selected it again, and the other site may have taken it over.
 func wasLeftOut(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
@@ -166,15 +172,16 @@ func wasLeftOut(img *image.Image, id core.TopicID, mirror core.MirrorName) bool 
 // MayHaveJoinedPair reports whether the pair could have begun to protect a topic that does not wait for it here. The
 // pair itself may be newer than the backup. The other site takes over nothing from a standby.
 func MayHaveJoinedPair(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
-	if !isUngated(img, id, mirror) || len(img.Awaited(id)) > 0 || !unclearedSiteRefusesWrites {
-		return false
-	}
+	return isUngated(img, id, mirror) && len(img.Awaited(id)) == 0 && !hasCopies(img, mirror) && unclearedSiteRefusesWrites
+}
+
+func hasCopies(img *image.Image, mirror core.MirrorName) bool {
 	for _, own := range img.Mirrors {
 		if own.Mirror == mirror && own.State == image.MirrorMirroring && !own.Deleted {
-			return false
+			return true
 		}
 	}
-	return true
+	return false
 }
 
 // isUngated reports whether a topic is writable here, and its acknowledgements do not wait for the mirror.

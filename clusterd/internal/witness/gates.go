@@ -166,11 +166,12 @@ func (w *gateWatch) check(timeout time.Duration) {
 func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Contact {
 	var vouched, peerAlone, replacedAt time.Time
 	var key core.MirrorKey
-	var yields, tookOverEmpty, isolated, peerLeads, peerMayServe, rejoined, sendsHeartbeats bool
+	var yields, tookOverEmpty, isolated, peerLeads, peerMayServe, rejoined, sendsHeartbeats, stopMayBeUndone bool
 	w.locked(func() {
 		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, (w.tookOverEmpty || w.actingWriter) && w.env.Until(w.sourceYieldsBy) <= 0, w.isolated
 		peerAlone, peerLeads, peerMayServe, rejoined = w.peerAloneSince, w.peerLeads, w.peerMayServe, w.peerLeads && w.followedFirst
 		replacedAt, sendsHeartbeats = w.replacedAt, w.siteIDs.Peer != "" // release 0.3 has neither an id nor heartbeats
+		stopMayBeUndone = w.stopMayBeUndone
 	})
 	for _, p := range w.Site.Newest().Patterns {
 		if key.Cluster == "" && p.Key.Mirror == w.Mirror && p.Witnessed { // this site's own mirror was deleted
@@ -192,7 +193,7 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 	heardWithoutTopics := recent(w.lastSignWithoutTopics(heartbeat))
 	heardWithoutTopics = !w.mayBeHeld(heartbeat, isolated && heardWithoutTopics) && heardWithoutTopics
 	switch replaced, _ := w.toldOfTakeover(); {
-	case yields, replaced:
+	case yields, replaced, stopMayBeUndone:
 		return image.Isolated
 	case w.isOverruled(timeout):
 		return image.Overruled

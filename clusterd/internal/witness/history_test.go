@@ -20,20 +20,6 @@ import (
 
 var everything = pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}}
 
-// disk is what a scripted site has stored.
-type disk struct {
-	lastEpoch  core.RegistrationEpoch
-	end        core.Offset
-	selector   pattern.Selector
-	handedOver bool
-	unready    string
-	claimedMs  int64
-	ids        *mirror.Pairing
-	deleted    bool // topic orders
-	mirrored   bool // it is a copy here
-	stopped    bool // it is writable here after a stop, and the mirror has no other topic
-}
-
 func (s *site) start(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	s.stop, s.Service = stop, New(Options{Site: s, Mirror: "dr", Store: s, Metadata: s.metadata, Admin: Admin{AskPeer: s.ask}, Log: slog.New(slog.DiscardHandler)})

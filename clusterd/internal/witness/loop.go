@@ -217,10 +217,11 @@ func (l *loop) observe() (b observation, _ error) {
 	if err := l.screen(&b); err != nil {
 		return b, err
 	}
-	if err := l.countChanges(ctx, &b); err != nil {
+	if err := cmp.Or(l.countChanges(ctx, &b), l.findStop(ctx, key)); err != nil {
 		b.unanswered = true
 		return b, err
 	}
+	l.watchRestoredStop(b)
 	l.noteWriter(l.peerID, b.peer.WitnessEntry)
 	b.next = orders.WitnessEntry{
 		WitnessBeat: l.series.Sent, Source: l.sourceClaim(key), TimeoutMs: b.mirror.Timeout.Milliseconds(),
@@ -250,9 +251,9 @@ func (l *loop) observe() (b observation, _ error) {
 		b.next.Destination.Problem = cmp.Or(b.next.Destination.Problem, l.notACopy())
 	}
 	b.next.History.TakesOver = l.takesOverAnyway(b)
-	err = l.observeStop(ctx, &b, key)
+	l.observeStop(&b)
 	b.next.Fitness = l.ownFitness(b)
-	err = cmp.Or(err, l.observeSplit(ctx, &b, key), l.dropEndedPatterns(ctx, b, key))
+	err = cmp.Or(l.observeSplit(ctx, &b, key), l.dropEndedPatterns(ctx, b, key))
 	return b, err
 }
 

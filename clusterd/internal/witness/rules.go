@@ -72,5 +72,6 @@ const (
 	silentPeerMayWrite           = true // V26: a site that is cut off from its peer would open a second service listener
 	unreadWitnessAsksPeer        = true // V26: a site that is cut off would take topics back from a third one while its standby takes over
 	lostEntryAsksPeer            = true // V26: an emptied or restored witness hides a writer that no longer writes to it
+	restoredStopIsDoubted        = true // V21: a restored standby would acknowledge records of a topic that its source writes again
 	standbyLeavesThirdSite       = true // V26: the pair's writer would go on accepting that topic's records
 )

@@ -129,6 +129,7 @@ type term struct {
 	standbyHasMore              bool // see NoteStandbyHasMore
 	actingWriter                bool // see watchActingWriter
 	wipedAndReplaced            bool // see NoteFailover
+	stopMayBeUndone             bool // see watchRestoredStop
 }
 
 // New returns a service that does nothing until Run.

@@ -66,6 +66,22 @@ type site struct {
 	metadata                       Metadata
 }
 
+// disk is what a scripted site has stored.
+type disk struct {
+	lastEpoch  core.RegistrationEpoch
+	end        core.Offset
+	selector   pattern.Selector
+	handedOver bool
+	unready    string
+	claimedMs  int64
+	ids        *mirror.Pairing
+	deleted    bool // topic orders
+	mirrored   bool // it is a copy here
+	stopped    bool // it is writable here after a stop, and the mirror has no other topic
+	hasSecond  bool // another topic is a copy here
+	reselected bool // the patterns select the stopped topic
+}
+
 func run(t *testing.T, test func(*testing.T, *pair)) {
 	synctest.Test(t, func(t *testing.T) {
 		store, p := memory.NewCoordinator(shell.Env{}), &pair{}
@@ -127,6 +143,9 @@ func (s *site) Newest() *image.Image {
 	if s.stopped {
 		img.Topics[orders1] = &image.Topic{ID: orders1, Name: "orders", Partitions: make([]image.Partition, 1)}
 		img.Mirrors[orders1] = image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped}
+	}
+	if s.hasSecond {
+		img.Mirrors[core.TopicID{2}] = image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring}
 	}
 	if len(s.selector.Rules) > 0 {
 		img.Patterns = []image.MirrorPatterns{{Key: s.key(), Witnessed: true, Selector: s.selector}}
@@ -207,7 +226,7 @@ func (s *site) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
 		if _, beat := cmd.(mirror.BeginBeat); beat {
 			reply(mirror.BeatBegun{Exists: true, Witnessed: true, Source: s.peer, Timeout: timeout, Pairing: cmp.Or(s.ids, &mirror.Pairing{PeerUnnamed: true}), Alone: s.alone || s.id == "east",
 				Patterns: pattern.Selection{}.Digest(), Silence: time.Since(s.pair.lastContact()),
-				Heard: s.unready == "", Empty: s.stopped || s.empty, Unready: s.unready, Handover: s.id == "west" && s.handedOver,
+				Heard: s.unready == "", Empty: s.stopped && !s.hasSecond || s.empty, SelectsStopped: s.reselected, Unready: s.unready, Handover: s.id == "west" && s.handedOver,
 				ActingWriter: s.actingWriter, ClaimedMs: s.claimedMs, SinceEvidence: s.pair.unconfirmed(), Config: &mirror.SourceConfig{Settings: s.settings}})
 			return
 		}

@@ -20,8 +20,8 @@ type stopWatch struct {
 	topic string
 }
 
-// observeStop completes an observation with a topic that a stop has made writable here, and that the other site does not mirror.
-func (l *loop) observeStop(ctx context.Context, b *observation, peer core.MirrorKey) error {
+// findStop looks for a topic that a stop has made writable here, and that the other site does not mirror.
+func (l *loop) findStop(ctx context.Context, peer core.MirrorKey) error {
 	if img := l.Site.Newest(); img != l.stop.image {
 		found, alone := stopWatch{image: img}, map[core.TopicID]bool{}
 		for id, m := range img.Mirrors {
@@ -43,11 +43,25 @@ func (l *loop) observeStop(ctx context.Context, b *observation, peer core.Mirror
 		}
 		l.stop = found
 	}
+	return nil
+}
+
+// watchRestoredStop keeps a restored standby from accepting writes to its stopped topics, until its source has shown that
+// the pair has not protected one again since the backup (V21).
+func (l *loop) watchRestoredStop(b observation) {
+	source := b.peer.Source
+	stillStopped := b.mirror.Heard && source.Patterns == b.mirror.Patterns && source.Unselected == "" && !b.mirror.SelectsStopped
+	doubtful := l.stop.topic != "" && !b.mirror.Alone && !b.mirror.Empty && !stillStopped && restoredStopIsDoubted
+	restored := l.view(b).Restored(b.mirror.ClaimedMs, false)
+	l.locked(func() { l.stopMayBeUndone = doubtful && (l.stopMayBeUndone || restored) })
+}
+
+// observeStop completes an observation with the stopped topic.
+func (l *loop) observeStop(b *observation) {
 	b.next.Destination.Stopped = l.stop.topic
 	if l.stop.topic != "" && b.mirror.Empty && !b.mirror.Alone {
 		// No gate would close the source's service listener, so a takeover would not open this site's (V19).
 		b.next.Destination.Problem = fmt.Sprintf("topic %q was stopped, and the mirror has no other: run clusterctl mirrors --pair", l.stop.topic)
 		b.next.History.TakesOver = false
 	}
-	return nil
 }

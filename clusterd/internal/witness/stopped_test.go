@@ -19,3 +19,32 @@ func TestPairIsNotReadyAfterItsLastTopicWasStopped(t *testing.T) {
 		}
 	})
 }
+
+func TestRestoredStandbyWithholdsAStoppedTopicThatThePairProtectsAgain(t *testing.T) { // V21
+	for name, c := range map[string]struct {
+		backup    disk
+		withholds bool
+	}{
+		"protected again": {disk{claimedMs: 1, reselected: true}, true},
+		"still stopped":   {disk{claimedMs: 1}, false},
+		"only restarted":  {disk{claimedMs: 2, reselected: true}, false},
+	} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.west.claimedMs = 2 })
+			p.after(2*time.Second, func() {})
+			p.restart(t, p.west, func() {
+				p.west.disk = c.backup
+				p.west.stopped, p.west.hasSecond = true, true
+				p.west.described.Topics = []mirror.TopicDescription{{Topic: orders1, Name: "orders", Phase: mirror.Stopped, Verb: mirror.VerbStop}}
+			})
+			img := p.west.Newest()
+			if p.west.Withholds(img, orders1) == "" {
+				t.Errorf("%s: it accepts writes before it has read the witness", name)
+			}
+			p.after(3*timeout, func() { img.Contact = p.west.contact })
+			if why := p.west.Withholds(img, orders1); (why != "") != c.withholds {
+				t.Errorf("%s: it withholds writes: %q", name, why)
+			}
+		})
+	}
+}

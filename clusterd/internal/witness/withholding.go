@@ -64,7 +64,8 @@ func (s *Service) hasOnlyStoppedTopics(img *image.Image) (stopped bool) {
 // mayHaveMoved reports whether the other site may write a topic if this process runs on a backup. The pair can have
 // selected any topic since. One that it never had waits only briefly, unless the restore is certain.
 func (s *Service) mayHaveMoved(img *image.Image, topic core.TopicID) bool {
-	return orders.Withholds(img, topic, s.Mirror) || s.SuspectsRestore(img) && orders.MayHaveJoinedPair(img, topic, s.Mirror)
+	return orders.Withholds(img, topic, s.Mirror) || s.Store != nil && orders.IsStoppedAtStandby(img, topic, s.Mirror) ||
+		s.SuspectsRestore(img) && orders.MayHaveJoinedPair(img, topic, s.Mirror)
 }
 
 // hasCompared reports whether this process is the controller, and has found no sign of a restore at its start.
