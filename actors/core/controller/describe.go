@@ -92,7 +92,7 @@ func (s *State) toldMoving(t *topic, p PartitionRecord, r ReassignmentRecord) im
 	return image.Partition{
 		Replicas: p.Replicas, ISR: p.ISR, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 		LastUnclean: p.LastUnclean, MinISR: s.minISR(t, r.factor(p)), Text: p.Text, Lossy: p.Leader == core.NoReplica && len(p.Lossy) > 0 && len(p.holders()) == 0,
-		TakeoverEpoch: p.TakeoverEpoch, KeepIdempotent: p.KeepIdempotent,
+		LastUnverified: p.LastUnverified, TakeoverEpoch: p.TakeoverEpoch, KeepIdempotent: p.KeepIdempotent,
 		Adding: adding, Removing: removing, Yield: s.shouldYield(p, r), Awaited: s.awaited(p), RunEnds: runEnds,
 	}
 }

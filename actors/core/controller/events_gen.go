@@ -111,6 +111,9 @@ type PartitionRecord struct {
 	KeepIdempotent bool
 	// Multi-node: the first replica takes over once it is in sync.
 	Prefer bool
+	// Multi-node: the newest epoch whose leader was chosen among replicas that had all crashed; 0 if
+	// there was none.
+	LastUnverified core.LeaderEpoch
 	// Single process, several replicas: the leader epoch after the newest start.
 	StartEpoch core.LeaderEpoch
 	// Single process: of recent processes that held an election after their start, oldest first.
@@ -166,6 +169,9 @@ func (m *PartitionRecord) appendTo(b []byte, version int16, flexible bool) []byt
 			tags++
 		}
 		if len(m.RunEnds) > 0 {
+			tags++
+		}
+		if m.LastUnverified != 0 {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -226,6 +232,12 @@ func (m *PartitionRecord) appendTo(b []byte, version int16, flexible bool) []byt
 				for i := range m.RunEnds {
 					b = m.RunEnds[i].appendTo(b, version, flexible)
 				}
+				return b
+			})
+		}
+		if m.LastUnverified != 0 {
+			b = wire.AppendTag(b, 16405, func(b []byte) []byte {
+				b = wire.AppendInt32(b, int32(m.LastUnverified))
 				return b
 			})
 		}
@@ -322,6 +334,11 @@ func (m *PartitionRecord) readFrom(r *wire.Reader, version int16, flexible bool)
 							m.RunEnds[i].readFrom(r, version, flexible)
 						}
 					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16405:
+				func(r *wire.Reader) {
+					m.LastUnverified = core.LeaderEpoch(r.Int32())
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -181,6 +181,9 @@ func TestOutageComparesTwoLogs(t *testing.T) {
 	if s.want(3, 3); s.p().LastUnclean != core.NoEpoch {
 		t.Fatal("the election counts as unclean")
 	}
+	if p := s.p(); p.LastUnverified != p.LeaderEpoch {
+		t.Errorf("the last epoch after a crash of all replicas is %d, want %d", p.LastUnverified, p.LeaderEpoch)
+	}
 }
 
 func TestLastISRMemberIsComparedToo(t *testing.T) {

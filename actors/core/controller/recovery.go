@@ -131,7 +131,11 @@ func (s *State) recover(p PartitionRecord) PartitionRecord {
 	// The last leader may hold acks=1 records, so an intact ISR member is always waited for.
 	if complete && (len(members) == 0 || slices.ContainsFunc(members, p.reported)) {
 		leader := p.longest(reported)
-		return s.withISR(p.ledBy(leader), filter(holders, func(id core.ReplicaID) bool {
+		next := p.ledBy(leader)
+		if len(except(reported, p.Unverified)) == 0 {
+			next.LastUnverified = next.LeaderEpoch
+		}
+		return s.withISR(next, filter(holders, func(id core.ReplicaID) bool {
 			return id == leader || slices.Contains(members, id) && p.end(id) == p.end(leader)
 		}))
 	}

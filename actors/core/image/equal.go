@@ -33,7 +33,7 @@ func (p Partition) Equal(o Partition) bool {
 	return slices.Equal(p.Replicas, o.Replicas) && slices.Equal(p.ISR, o.ISR) &&
 		slices.Equal(p.Adding, o.Adding) && slices.Equal(p.Removing, o.Removing) &&
 		p.Leader == o.Leader && p.LeaderEpoch == o.LeaderEpoch && p.PartitionEpoch == o.PartitionEpoch &&
-		p.TakeoverEpoch == o.TakeoverEpoch && p.KeepIdempotent == o.KeepIdempotent &&
+		p.TakeoverEpoch == o.TakeoverEpoch && p.KeepIdempotent == o.KeepIdempotent && p.LastUnverified == o.LastUnverified &&
 		p.LastUnclean == o.LastUnclean && p.MinISR == o.MinISR && p.Text == o.Text && p.Lossy == o.Lossy && p.Yield == o.Yield && slices.Equal(p.Awaited, o.Awaited) &&
 		slices.Equal(p.RunEnds, o.RunEnds)
 }

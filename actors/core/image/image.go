@@ -98,6 +98,7 @@ type Partition struct {
 	LeaderEpoch    core.LeaderEpoch
 	PartitionEpoch int32
 	LastUnclean    core.LeaderEpoch // cumulative; NoEpoch if never
+	LastUnverified core.LeaderEpoch // multi-node: the newest epoch that began after all replicas had crashed; 0 if there was none
 	MinISR         int32            // effective: min(config, RF)
 	Adding         []core.ReplicaID // of Replicas: those that a reassignment brings
 	Removing       []core.ReplicaID // of Replicas: those that it takes away once they are in sync

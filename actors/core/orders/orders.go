@@ -30,6 +30,10 @@ func Lead(img *image.Image, id core.PartitionID, p image.Partition) partition.Le
 	fence := img.Sync[id.Topic].Fence
 	lead := partition.Lead{Epoch: p.LeaderEpoch, Role: Role(img, id.Topic), Replicas: p.Replicas, Unclean: p.LastUnclean + 1, Fence: partition.Fence{Number: fence.Number, Code: fence.Code, Text: fence.Text, Final: fence.Moved}}
 	lead.Takeover = partition.Takeover{Epoch: p.TakeoverEpoch, KeepIdempotent: p.KeepIdempotent}
+	// All disks may have lost their last writes, while etcd kept the groups' offsets. A copy fetches those records again (R12).
+	if lead.Role == partition.Writable && p.LastUnverified > p.TakeoverEpoch && crashMayLoseRecords {
+		lead.Unclean = max(lead.Unclean, p.LastUnverified+1)
+	}
 	for _, gate := range img.Sync[id.Topic].Gates {
 		if !gate.Plain && img.Supports(image.FeatureLevel2) {
 			lead.Registration = max(lead.Registration, gate.Epoch)

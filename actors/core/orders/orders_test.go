@@ -59,3 +59,13 @@ func TestABrokersFactTouchesItsPartitionsInOneOrder(t *testing.T) {
 		}
 	}
 }
+
+func TestWriterLowersGroupOffsetsAfterAllReplicasCrashed(t *testing.T) { // R12
+	for takeover, lowers := range map[core.LeaderEpoch]bool{0: true, 3: true, 6: false} {
+		p := image.Partition{LeaderEpoch: 6, LastUnclean: core.NoEpoch, LastUnverified: 5, TakeoverEpoch: takeover}
+		lead := Lead(image.Empty(), core.PartitionID{}, p)
+		if got := partition.MayLackRecords(4, lead.Unclean-1, false); got != lowers {
+			t.Errorf("with a takeover in epoch %d, it lowers offsets: %t", takeover, got)
+		}
+	}
+}

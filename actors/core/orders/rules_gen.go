@@ -9,6 +9,7 @@ import "lockstep/actors/core/rules"
 var readsStayInTheirTerm = rules.Kept("R4 readsStayInTheirTerm")
 var mirrorsForgetTheirHW = rules.Kept("R8 mirrorsForgetTheirHW")
 var cleanedIsNotCompared = rules.Kept("R11 cleanedIsNotCompared")
+var crashMayLoseRecords = rules.Kept("R12 crashMayLoseRecords")
 var groupsRereadRestoredTail = rules.Kept("R12 groupsRereadRestoredTail")
 var lossLowersHW = rules.Kept("R12 lossLowersHW")
 var postponeOnlyWholeLogs = rules.Kept("R12 postponeOnlyWholeLogs")
