@@ -63,6 +63,7 @@ type siteHistory struct {
 	briefRollbackAt int64
 	switchedTo      *site            // in its last handover, if that was a switchover
 	automatic       bool             // its last failover was
+	keptSuspension  bool             // of cleanup, which it copied from a writer that was then restored or wiped
 	releasedAt      int64            // as a source, it released a mirror
 	releaseEndedAt  int64            // a release that waited for the lease took effect
 	takenOverAt     int64            // its partner failed over

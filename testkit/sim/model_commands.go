@@ -92,6 +92,9 @@ func (r *record) allowRemoval(at *site) {
 func (m *model) damaged(s *site, b *backup) {
 	m.goesBack(s, b)
 	m.sites[s.index].automatic = b.automatic
+	if s.paired() && m.world.ops.suspended.has(s) {
+		m.sites[s.partner().index].keptSuspension = true
+	}
 	for i, t := range m.topics {
 		c := &t.copies[s.index]
 		if c.role == roleWriter {

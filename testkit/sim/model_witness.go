@@ -42,7 +42,7 @@ func (m *model) watchFailovers(a *mirrorActor) {
 func (m *model) checkFailover(s *site, patterns mirror.PatternsDescription, stopping mirror.TopicStopping) {
 	m.world.say("model: %s fails over: %s", s.id, stopping.Reason)
 	m.endPromises()
-	suspendedBefore := m.world.ops.suspended.has(s.partner()) || m.world.ops.suspended.has(s)
+	suspendedBefore := m.world.ops.suspended.has(s.partner()) || m.world.ops.suspended.has(s) || m.sites[s.index].keptSuspension
 	m.sites[s.index].automatic = core.IsAutomatic(stopping.Reason) && !suspendedBefore && !m.missedSettling(s)
 	if !core.IsAutomatic(stopping.Reason) {
 		m.world.ops.suspended.add(s) // until its next status, which a second failover can precede

@@ -128,6 +128,8 @@ func (o *operatorRun) noteSuspension(s *site, report daemon.Report) {
 		o.suspended.add(s)
 	} else if report.Verdict != "" {
 		o.suspended.remove(s)
+		h := &o.model.sites[s.index]
+		h.keptSuspension = h.keptSuspension && o.model.home() != s
 	}
 }
 
