@@ -73,8 +73,8 @@ func (m *model) exemptCommand(at *site, line commandLine) (undo func()) {
 	restarted := at.multiNode() || at.proc.began > m.world.witness.backupAt
 	starts := [...]bool{forced: line.has("--force") && !line.has("--prune"), stopped: line.has("--stop") || line.has("--exclude"),
 		chosenWriter: line.has("--writer"),
-		// "An older one can mislead an operator's command at a site that has restarted since."
-		witnessRestored: decides && m.staleWitness && restarted}
+		// "One from the two seconds before that write can mislead a site that has restarted since, and an older one a site that was restored too."
+		witnessRestored: decides && m.staleWitness && restarted && (m.recentWitness || m.sites[at.index].damagedAt > 0)}
 	count := func(by int) {
 		for e, started := range starts {
 			if started {
@@ -89,8 +89,9 @@ func (m *model) exemptCommand(at *site, line commandLine) (undo func()) {
 // restoresWitness is called before the witness goes back to its backup.
 func (m *model) restoresWitness() {
 	w := m.world.witness
-	m.staleWitness, m.commandAt = true, m.world.now
-	if min(w.confirmedAt[0], w.confirmedAt[1]) <= w.backupAt {
+	lastWrite := min(w.confirmedAt[0], w.confirmedAt[1])
+	m.staleWitness, m.recentWitness, m.commandAt = true, m.recentWitness || lastWrite <= w.backupAt+2*sec, m.world.now
+	if lastWrite <= w.backupAt {
 		m.exempt[witnessRestored]++
 	}
 }
@@ -110,7 +111,7 @@ func (m *model) watchTurnedOff() {
 
 // protectionReturned ends the exemptions.
 func (m *model) protectionReturned() {
-	m.exempt, m.staleWitness, m.mishaps = [len(exemptions)]int{}, false, nil
+	m.exempt, m.staleWitness, m.recentWitness, m.mishaps = [len(exemptions)]int{}, false, false, nil
 }
 
 // oneListener reports whether the witness promises that one site at most serves the clients.

@@ -50,6 +50,7 @@ type model struct {
 	conflicts      map[string]bool // the names of which a failback has said that the sites have different topics
 	expiresCopies  bool            // the operator has set a retention for the copies of deleted topics
 	staleWitness   bool
+	recentWitness  bool // its backup is from just before a site last wrote to it
 	choosingWriter bool // --pair --writer is running
 	rolesChangedAt int64
 	commandAt      int64 // when the operator last did something that can end a protection

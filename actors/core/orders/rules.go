@@ -4,6 +4,7 @@ package orders
 
 const (
 	checkLedgerForEvidence    = true // C4: a release ends evidence before any leader hears of it
+	lostCountEndsTrust        = true // V4: a site that restarts at a restored witness would decide although the other has done so
 	crashMayLoseRecords       = true // R12: after all disks have lost their last writes, a group would skip the next records
 	orphansWaitForContact     = true // X25: a restored site would write a marker at an offset that its successor has used
 	checkEpochForEvidence     = true // C4: only the leader of the newest epoch gives evidence

@@ -16,6 +16,8 @@ import (
 // WitnessEntry is what one site of a pair keeps at the witness. The zero value stands for a missing entry.
 type WitnessEntry struct {
 	WitnessBeat
+	// Beats counts the writes of all the site's runs. Older releases have none.
+	Beats int64 `json:"beats,omitempty"`
 	// Site and Peer are the random ids of the writer and of the site that it knows as its peer. Older releases have none.
 	Site string `json:"site,omitempty"`
 	Peer string `json:"peer,omitempty"`

@@ -19,8 +19,9 @@ const (
 )
 
 type changeCount struct {
-	due     atomic.Bool // something has changed since the count was last raised
-	atStart int64       // written before the service counts as started
+	due     atomic.Bool  // something has changed since the count was last raised
+	atStart int64        // written before the service counts as started
+	beats   atomic.Int64 // see NoteBeats
 
 	requested atomic.Int64 // calls of countChange
 	raising   sync.Mutex
@@ -29,8 +30,12 @@ type changeCount struct {
 
 func (s *Service) keepCountingChanges() {
 	for s.env.WaitFor(changeCountInterval, s.ctx.Done()) == shell.TimedOut {
-		if s.counted.due.Swap(false) && s.countChange(s.ctx) != nil {
-			s.counted.due.Store(true)
+		if s.counted.due.Swap(false) {
+			if s.countChange(s.ctx) != nil {
+				s.counted.due.Store(true)
+			}
+		} else if s.counted.beats.Load() > s.store.get(changeCountKey).Beats {
+			_ = s.store.update(s.ctx, edits{changeCountKey: s.counted.addBeats}) // a failed write is repeated at the next tick
 		}
 	}
 }
@@ -45,7 +50,10 @@ func (s *Service) countChange(ctx context.Context) error {
 		return nil
 	}
 	waiting := c.requested.Load()
-	err := s.store.update(ctx, edits{changeCountKey: func(c *checkpoint) { c.Changes++ }})
+	err := s.store.update(ctx, edits{changeCountKey: func(saved *checkpoint) {
+		saved.Changes++
+		c.addBeats(saved)
+	}})
 	if err == nil {
 		c.covered = waiting
 	}
@@ -77,3 +85,12 @@ func (n *Node) CountChanges(ctx context.Context) (atStart, now int64, _ error) {
 	}
 	return s.counted.atStart, s.store.get(changeCountKey).Changes, nil
 }
+
+// NoteBeats stores, within a second, how many beats the witness has confirmed. A later run that finds fewer there knows that
+// the witness was restored (V4). It does not wait, because a site with a hung disk must go on writing beats.
+func (n *Node) NoteBeats(confirmed int64) { n.Service().counted.beats.Store(confirmed) }
+
+// StoredBeats returns that number. It is valid once CountChanges has succeeded.
+func (n *Node) StoredBeats() int64 { return n.Service().store.get(changeCountKey).Beats }
+
+func (c *changeCount) addBeats(saved *checkpoint) { saved.Beats = max(saved.Beats, c.beats.Load()) }

@@ -47,6 +47,7 @@ type checkpoint struct {
 	Confirms bool `json:"confirms,omitempty"`
 	// Under changeCountKey.
 	Changes int64 `json:"changes,omitempty"`
+	Beats   int64 `json:"beats,omitempty"` // see NoteBeats
 }
 
 const topicKeyPrefix = "topic/"

@@ -91,10 +91,10 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	h, own, img := &l.history, l.ownEntry(*b), l.Site.Newest()
 	registered, wasBehind := l.Site.Registrations().LastEpoch, h.Behind
 	b.next.History.Registered, b.next.History.RoleChanges = registered, l.pairing.RoleChanges
-	if l.series = l.series.Resume(own, h.beforeThisRun(b.next, own)); l.series.Confirmed == 0 {
+	if l.series = l.series.Recount(own, b.storedBeats).Resume(own, h.beforeThisRun(b.next, own)); l.series.Confirmed == 0 {
 		h.wasReady = own.CopyIsReady()
 	}
-	b.next.Trusts = l.series.Trusts(b.peer.WitnessEntry)
+	b.next.Trusts, b.next.Beats = l.series.Trusts(b.peer.WitnessEntry), l.view(*b).NextCount(b.storedBeats)
 
 	if !h.compared || h.site != l.pairing.Site {
 		h.WitnessHistory, h.site, h.compared, h.claim = own.Recall(b.next), l.pairing.Site, true, own.Source

@@ -153,6 +153,7 @@ type observation struct {
 	// read is set if the witness has responded, and noMirror if the site has nothing to ask it about.
 	read, noMirror          bool
 	changesAtStart, changes int64
+	storedBeats             int64
 	standbyHasMore          bool
 	// unanswered is set if the site's own actors have not responded, so that the next beat may yet compare it with the witness.
 	unanswered bool
@@ -299,6 +300,9 @@ func (l *loop) beat(b observation, operator *request) error {
 	cancel()
 	if err == nil {
 		l.series, l.aloneFirst = l.series.Confirm(b.peer.WitnessEntry), entry.Source.AloneFirst
+		if l.Metadata != nil {
+			l.Metadata.NoteBeats(entry.Beats)
+		}
 		l.locked(func() { l.wasAlone, l.hasPeerEntry = l.aloneFirst || entry.Source.WasAlone, b.peer.Run != "" })
 	}
 	if !l.series.MayAct() {

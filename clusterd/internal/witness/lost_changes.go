@@ -11,11 +11,14 @@ import (
 // A source that was restored without losing a record may still have lost admin changes and offsets. Its standby has them,
 // so it must take over, and must not copy the older state first (V21).
 
-// countChanges reads the site's count for the comparison with the witness.
+// countChanges reads the site's counts for the comparison with the witness.
 func (l *loop) countChanges(ctx context.Context, b *observation) (err error) {
 	l.locked(func() { b.standbyHasMore = l.standbyHasMore })
 	if l.Metadata != nil {
 		b.changesAtStart, b.changes, err = l.Metadata.CountChanges(ctx)
+	}
+	if l.Metadata != nil && err == nil {
+		b.storedBeats = l.Metadata.StoredBeats()
 	}
 	return err
 }

@@ -20,6 +20,8 @@ type Metadata interface {
 	LastServed() time.Time
 	NoteRestore()
 	CountChanges(context.Context) (atStart, now int64, _ error)
+	NoteBeats(confirmed int64)
+	StoredBeats() int64
 }
 
 // settling adds the question to the standby to orders.WitnessSettling (V41).

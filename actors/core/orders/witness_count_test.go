@@ -1,0 +1,19 @@
+package orders
+
+import "testing"
+
+func TestRestartedSiteNoticesARestoredWitness(t *testing.T) { // V4
+	const stored = 7
+	peer := WitnessEntry{WitnessBeat: WitnessBeat{Run: "peer", Beat: 1}}
+	for beats, refuses := range map[int64]bool{0: false, stored - 1: true, stored: false, stored + 1: false} {
+		own := WitnessEntry{WitnessBeat: WitnessBeat{Run: "first", Beat: 1}, Trusts: true, Beats: beats}
+		for _, run := range []string{"second", "third"} {
+			series := WitnessSeries{Sent: WitnessBeat{Run: run}}.Next().Recount(own, stored).Resume(own, WitnessEntry{})
+			view := WitnessView{Series: series, Own: own, Peer: peer}
+			if why := view.RefuseRelease(false); (why != "") != refuses {
+				t.Errorf("the entry had %d beats, and the %s run refuses an operator's release with %q", beats, run, why)
+			}
+			own.WitnessBeat, own.Beats, own.Trusts = series.Sent, view.NextCount(stored), series.Trusts(peer)
+		}
+	}
+}
