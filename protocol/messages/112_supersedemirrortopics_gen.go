@@ -20,6 +20,8 @@ type SupersedeMirrorTopicsRequestTopicState struct {
 	Generation int64
 	// FAILOVER: the destination's; SWITCHOVER: the least it may become.
 	Era int64
+	// SWITCHOVER: the time since an operator requested it; 0 if unknown.
+	AgeMs int64
 }
 
 // Default sets every field to its default.
@@ -39,7 +41,17 @@ func (m *SupersedeMirrorTopicsRequestTopicState) appendTo(b []byte, version int1
 	b = wire.AppendInt64(b, m.Generation)
 	b = wire.AppendInt64(b, m.Era)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.AgeMs != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.AgeMs != 0 {
+			b = wire.AppendTag(b, 16408, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.AgeMs)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -51,7 +63,16 @@ func (m *SupersedeMirrorTopicsRequestTopicState) readFrom(r *wire.Reader, versio
 	m.Generation = r.Int64()
 	m.Era = r.Int64()
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16408:
+				func(r *wire.Reader) {
+					m.AgeMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -197,7 +197,7 @@ func (t *topic) desire(want Type) {
 }
 
 func (t *topic) issue(ev CommandIssued) {
-	t.Pending, t.Generation = ev.Kind, ev.Generation
+	t.Pending, t.Generation, t.IssuedAtMs = ev.Kind, ev.Generation, ev.AtMs
 	t.attempt, t.sendDue, t.denial = 0, 0, ""
 	if ev.Kind == pendingSwitchover {
 		t.Text = ""

@@ -174,7 +174,8 @@ type SendSupersede struct {
 	Failover   bool     // else a switchover
 	Era        core.Era // a failover's; the least that a switchover may begin
 	Attempt    int32
-	More       bool // another topic of the switchover follows at once, and belongs in the same request
+	AgeMs      int64 // since an operator requested the switchover
+	More       bool  // another topic of the switchover follows at once, and belongs in the same request
 }
 
 // FencePartition ends mirroring at our leader (partition.FenceMirror); answered with FenceAnswered. The

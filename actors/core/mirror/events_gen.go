@@ -652,6 +652,8 @@ type TopicRecord struct {
 	// While Standing: the source has admitted no Register since it last stopped waiting for this
 	// topic.
 	Unadmitted bool
+	// AtMs of the newest CommandIssued.
+	IssuedAtMs int64
 	// When the switchover or failover in Verb took place, in Unix ms; 0 if unknown.
 	MovedAtMs int64
 	// No operator asked for it.
@@ -753,6 +755,9 @@ func (m *TopicRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.HasSettings {
 			tags++
 		}
+		if m.IssuedAtMs != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Successor != "" {
 			b = wire.AppendTag(b, 10450, func(b []byte) []byte {
@@ -805,6 +810,12 @@ func (m *TopicRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.HasSettings {
 			b = wire.AppendTag(b, 16304, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.HasSettings)
+				return b
+			})
+		}
+		if m.IssuedAtMs != 0 {
+			b = wire.AppendTag(b, 16407, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.IssuedAtMs)
 				return b
 			})
 		}
@@ -922,6 +933,11 @@ func (m *TopicRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 16304:
 				func(r *wire.Reader) {
 					m.HasSettings = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16407:
+				func(r *wire.Reader) {
+					m.IssuedAtMs = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}
@@ -1648,6 +1664,8 @@ type CommandIssued struct {
 	Echo core.ReleaseNumber
 	// Pinned by a Register.
 	MinISR int32
+	// When a switchover was requested, in Unix ms; 0 for other commands.
+	AtMs int64
 }
 
 // Default sets every field to its default.
@@ -1662,7 +1680,17 @@ func (m *CommandIssued) appendTo(b []byte, version int16, flexible bool) []byte 
 	b = wire.AppendInt64(b, int64(m.Echo))
 	b = wire.AppendInt32(b, m.MinISR)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.AtMs != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.AtMs != 0 {
+			b = wire.AppendTag(b, 16406, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.AtMs)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -1675,7 +1703,16 @@ func (m *CommandIssued) readFrom(r *wire.Reader, version int16, flexible bool) {
 	m.Echo = core.ReleaseNumber(r.Int64())
 	m.MinISR = r.Int32()
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16406:
+				func(r *wire.Reader) {
+					m.AtMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -92,6 +92,9 @@ func (w *turn) issue(kind int8) {
 			ev.Echo = w.t.Release
 		}
 	}
+	if kind == pendingSwitchover {
+		ev.AtMs = w.now.Wall
+	}
 	w.happen(ev)
 	w.tell()
 	w.send(0)
@@ -124,7 +127,11 @@ func (w *turn) message() Effect {
 	t := w.t
 	switch t.Pending {
 	case pendingSwitchover:
-		return SendSupersede{Mirror: w.s.name, Config: w.s.config, Topic: t.Topic, Name: t.Name, Generation: t.Generation, Era: t.Era + 1, Attempt: t.attempt}
+		send := SendSupersede{Mirror: w.s.name, Config: w.s.config, Topic: t.Topic, Name: t.Name, Generation: t.Generation, Era: t.Era + 1, Attempt: t.attempt}
+		if t.IssuedAtMs != 0 { // release 0.3 did not store it
+			send.AgeMs = max(w.now.Wall-t.IssuedAtMs, 0)
+		}
+		return send
 	case pendingFailover:
 		return SendSupersede{Mirror: w.s.name, Config: w.s.config, Topic: t.Topic, Name: t.Name, Generation: t.Generation, Era: t.Era, Failover: true, Attempt: t.attempt}
 	case pendingRegister:

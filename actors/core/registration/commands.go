@@ -80,6 +80,7 @@ type SupersedeTopic struct {
 	Era        core.Era // ModeFailover: the destination's; ModeSwitchover: the least it may become, 0 for any
 	Source     Source
 	Patience   int64 // ns until a fence is lifted by itself (lockstep.switchover.timeout.ms)
+	AgeMs      int64 // since an operator requested the switchover
 	Sender     Sender
 	Restored   bool // this cluster knows that it lacks records or changes that it has acknowledged
 	Wiped      bool // it has lost the registrations of this mirror, and has acknowledged nothing since (V21)

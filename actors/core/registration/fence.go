@@ -55,7 +55,7 @@ func (s *State) decideSwitchover(now core.Now, c SupersedeTopic, answer Supersed
 	if again && endedFenceStaysEnded {
 		return reply(out, s.outcomeOf(answer, c.Key))
 	}
-	if answer.Code, answer.Text = s.refuseSwitchover(k, c); answer.Code != perr.None {
+	if answer.Code, answer.Text = s.refuseSwitchover(now, k, c); answer.Code != perr.None {
 		out.Events = s.numbered(k, c.Source.Name, c.Generation, content, answer.Code)
 		return reply(out, answer)
 	}
@@ -82,7 +82,7 @@ func (s *State) await(now core.Now, out outcome, answer SupersedeAnswered, by co
 	return out
 }
 
-func (s *State) refuseSwitchover(k LedgerKey, c SupersedeTopic) (perr.Code, string) {
+func (s *State) refuseSwitchover(now core.Now, k LedgerKey, c SupersedeTopic) (perr.Code, string) {
 	r := s.successions[c.Topic]
 	switch {
 	case c.Source.Mirrored:
@@ -99,8 +99,19 @@ func (s *State) refuseSwitchover(k LedgerKey, c SupersedeTopic) (perr.Code, stri
 	case c.Source.IsolatedFrom != "" && c.Source.IsolatedFrom != c.Key.Cluster:
 		return perr.InvalidClusterMirrorState, fmt.Sprintf("cluster %s is isolated, and its standby %s may have taken over topic %q: restore a link, or release that mirror first",
 			s.cluster, c.Source.IsolatedFrom, c.Source.Name)
+	case s.isOverdue(now, c):
+		return perr.InvalidClusterMirrorState, fmt.Sprintf("the request reached cluster %s only after %d s: repeat it if topic %q should still move", s.cluster, c.AgeMs/1000, c.Source.Name)
 	}
 	return perr.None, ""
+}
+
+// minRequestLifeMs lets a request arrive although the switchover's timeout is shorter than a few retries.
+const minRequestLifeMs = 10_000
+
+// isOverdue reports whether a switchover would begin long after its operator's request, as when this cluster was down. The
+// later parts of a large one wait for the earlier parts, and so are not overdue while topics are being fenced.
+func (s *State) isOverdue(now core.Now, c SupersedeTopic) bool {
+	return c.AgeMs >= max(c.Patience/1e6, minRequestLifeMs) && now.Mono >= s.newestFence.Deadline && overdueSwitchoverIsRefused
 }
 
 func (s *State) notRegistered(k LedgerKey, name string) string {

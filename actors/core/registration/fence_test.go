@@ -77,6 +77,23 @@ func TestASwitchoverIsCommittedWhenEveryPartitionIsThere(t *testing.T) {
 	}
 }
 
+func TestOverdueSwitchoverDoesNotBegin(t *testing.T) { // C8
+	l := newLedger(t)
+	l.register(register(1, 0))
+	late := switchover(2)
+	late.AgeMs = patience / 1e6
+	if got := last[SupersedeAnswered](t, l.do(late)); !strings.Contains(got.Text, "only after 30 s") {
+		t.Fatalf("answered %+v", got)
+	}
+	if l.do(switchover(2)); l.standing() != TakesWrites {
+		t.Fatal("an earlier copy of the request has begun the switchover")
+	}
+	l.do(switchover(3))
+	if l.s.isOverdue(l.now, late) {
+		t.Error("a later part of a running switchover is overdue")
+	}
+}
+
 func TestRestoredClusterBeginsNoSwitchover(t *testing.T) { // V21
 	l := newLedger(t)
 	l.register(register(1, 0))

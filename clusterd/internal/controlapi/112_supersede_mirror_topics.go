@@ -64,7 +64,7 @@ func supersede(c *broker.Cluster, cmd registration.SupersedeTopic, r *messages.S
 		*out = messages.NewSupersedeMirrorTopicsResponseTopicResult()
 		out.TopicId, out.TopicName = t.TopicId, t.TopicName
 		cmd.Topic, cmd.Name, cmd.Generation, cmd.Era = t.TopicId, t.TopicName, core.Generation(t.Generation), core.Era(t.Era)
-		cmd.More = i < len(r.Topics)-1
+		cmd.AgeMs, cmd.More = t.AgeMs, i < len(r.Topics)-1
 		shell.Ask(c.ToRegistration(), cmd, func(e registration.SupersedeAnswered, failed *shell.Failed) {
 			defer done()
 			if failed != nil {
