@@ -96,6 +96,9 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 		m.world.say("model: %s is the %s of %s", s.id, [...]string{roleAbsent: "former holder", roleWriter: "writer", roleFormer: "former writer", roleCopy: "copy"}[r], t.name)
 		if r == roleCopy && c.role != roleAbsent && upstream != nil {
 			m.givesWay(t, s, upstream)
+			if t.isOutput() {
+				m.exposePurged(s)
+			}
 			if t.revived && t.deletedBy.has(upstream) && t.copies[upstream.index].dropped {
 				t.deleted = true // the writer that had kept the topic now follows one that has deleted it
 			}

@@ -36,6 +36,7 @@ type txn struct {
 	uncovered        siteSet // the same when it began
 	movedTo          siteSet // since it began
 	exposedUntil     int64
+	purgedAt         siteSet // where an operator has deleted one of its records
 	exempt           bool
 }
 
@@ -66,6 +67,16 @@ func (m *model) ends(x *txn) {
 func (m *model) handsOver(s *site) {
 	for _, x := range m.transactions {
 		x.handedOver = x.handedOver || x.site == s && x.endedAt == 0
+	}
+}
+
+// exposePurged is called when a site begins to follow another. It empties a log that it has purged, and copies it again (C14).
+func (m *model) exposePurged(s *site) {
+	for _, x := range m.transactions {
+		if x.purgedAt.has(s) {
+			x.purgedAt.remove(s)
+			x.exposed.add(s)
+		}
 	}
 }
 

@@ -173,6 +173,9 @@ func (o *operatorRun) deleteRecords(at *site, s Step) error {
 			below = got.LastStableOffset
 			for _, x := range o.model.transactions {
 				x.purged = x.purged || x.endedAt == 0
+				if offset, wrote := x.offsets[t.name]; wrote && offset < below {
+					x.purgedAt.add(at)
+				}
 			}
 		}
 		o.model.recordsDeleted(at, id, below)
