@@ -125,7 +125,9 @@ func (b *Board) overrule(v verdict, img *image.Image) verdict {
 	return v
 }
 
-// HasWritableTopic reports whether the site takes the writes of a topic of the mirror.
+// HasWritableTopic reports whether the site takes the writes of a topic of the mirror. A stopped topic counts once the other
+// site has mirrored it, because it then opens the service listener.
 func HasWritableTopic(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
-	return sortTopics(mirror, img, ledger).writable != ""
+	t := sortTopics(mirror, img, ledger)
+	return t.writable != "" || t.followed != ""
 }
