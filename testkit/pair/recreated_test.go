@@ -214,6 +214,11 @@ func TestTopicThatWasTakenOverKeepsItsName(t *testing.T) {
 	source, destination := patternPair(t, "orders", "orders")
 	destination.onMirror(t, 0, "", "--failover", "--wait")
 	destination.mustProduce(t, "orders", 0, "written here")
+	// Until then, new patterns would only be saved for the old source's rejoin.
+	eventually(t, "the old source confirms the end of the patterns", func() (string, bool) {
+		mirrors, err := destination.admin.Describe(t.Context(), "dr")
+		return fmt.Sprint("unconfirmed, error ", err), err == nil && !mirrors[0].PatternsUnconfirmed
+	})
 	destination.onMirror(t, 0, "", "--alter", "--include", ".*", "--sync", "--wait")
 	source.recreate(t, "orders")
 	source.produceOnceOpen(t, "orders", "unprotected")
