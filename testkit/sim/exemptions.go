@@ -73,7 +73,7 @@ func (m *model) exemptCommand(at *site, line commandLine) (undo func()) {
 	restarted := at.multiNode() || at.proc.began > m.world.witness.backupAt
 	starts := [...]bool{forced: line.has("--force") && !line.has("--prune"), stopped: line.has("--stop") || line.has("--exclude"),
 		chosenWriter: line.has("--writer"),
-		// "One from the two seconds before that write can mislead a site that has restarted since, and an older one a site that was restored too."
+		// "A site that restarts notices an older backup, unless that is from the two seconds before its last write or the site was restored too."
 		witnessRestored: decides && m.staleWitness && restarted && (m.recentWitness || m.sites[at.index].damagedAt > 0)}
 	count := func(by int) {
 		for e, started := range starts {
