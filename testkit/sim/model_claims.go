@@ -188,6 +188,8 @@ func (m *model) demand(s, source *site, t *modelTopic, has map[*record]bool, unt
 		}
 		own := r.held.has(source) && (r.site == source || upstream && sourceWrites) && (!r.stale() || sourceWrites)
 		inherited := upstream && writer != nil && writer != s && r.held.has(writer) && from.knewAt != 0 && from.knewAt+100*ms < until && !r.stale()
+		// What the operator gave up at this site stays given up when its source copies it back from a third site.
+		own = own && (from.role != roleCopy || !r.accepted.has(s) || !m.inQuarantine(s, r))
 		// A restore of the source brings back records that it had lost, or that an operator had given up there.
 		broughtBack := r.lacked.has(source) && own || r.accepted.has(source)
 		if (own || inherited) && (!broughtBack || !m.cannotKnow(m.sites[source.index].damagedAt, until)) {
