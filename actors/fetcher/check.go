@@ -57,6 +57,7 @@ type check struct {
 	compared  bool             // the logs were compared batch by batch
 	matched   core.Offset      // and are equal below this offset
 	recopy    core.Offset      // shared offsets that a truncation must also remove
+	copyEnd   core.Offset      // the source's log end if it is a copy itself, or Unknown
 
 	compaction     partition.Compaction   // the source's settings, if the log is about to be realigned with it
 	removal        *partition.RemovalMark // nil if the source does not track removals
@@ -145,7 +146,7 @@ func (l *line) check(ctx context.Context, m *mirrorRun, addr string, list []ques
 	}
 	results := map[core.PartitionID]*check{}
 	for _, q := range list {
-		results[q.id] = &check{question: q, endEpoch: core.NoEpoch, unclean: core.NoEpoch, start: core.Unknown, begins: core.Unknown}
+		results[q.id] = &check{question: q, endEpoch: core.NoEpoch, unclean: core.NoEpoch, start: core.Unknown, begins: core.Unknown, copyEnd: core.Unknown}
 	}
 	err = askEnds(ctx, conn, m, list, results)
 	if err == nil {
@@ -163,6 +164,9 @@ func (l *line) check(ctx context.Context, m *mirrorRun, addr string, list []ques
 	}
 	if err == nil && fetch >= fetchByID {
 		err = askUnclean(ctx, conn, m, fetch, list, results)
+	}
+	if err == nil {
+		err = holdCycles(ctx, conn, m.home().ID(), results)
 	}
 	if err == nil && fetch >= fetchByID {
 		err = refineCuts(ctx, conn, m, fetch, results)
@@ -344,7 +348,7 @@ func askUnclean(ctx context.Context, conn *Conn, m *mirrorRun, version int16, li
 		if checkedByID {
 			r.code, r.text = perr.Code(p.ErrorCode), ""
 		}
-		r.removal = statedRemoval(p)
+		r.removal, r.copyEnd = statedRemoval(p), core.Offset(p.CopyEnd)
 		if p.ErrorCode == 0 && p.Evidence != nil && core.LeaderEpoch(p.Evidence.SourceEpoch) == r.epoch {
 			r.stated, r.unclean, r.source = true, core.LeaderEpoch(p.Evidence.LastUncleanEpoch), p.Evidence.Incarnation
 			r.wroteTail, r.mayBeRestored, r.mayReuseEpochs = r.tailIsOf(p.WholeEpochs), p.MayBeRestored, p.MayReuseEpochs

@@ -278,3 +278,37 @@ func TestAnotherRunOfTheSourceIsCheckedFirst(t *testing.T) { // R3
 		})
 	}
 }
+
+func TestSourceThatCopiesThisSiteIsFollowedOnlyIfItHasMore(t *testing.T) { // C11
+	for name, c := range map[string]struct {
+		ofThisSite, follows bool
+		end                 int64
+	}{
+		"a cycle":                {ofThisSite: true, end: 5},
+		"a cycle, shorter there": {ofThisSite: true, end: 0},
+		"a cycle, longer there":  {ofThisSite: true, end: 6, follows: true},
+		"a chain":                {end: 5, follows: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, l := mirroring(t, 5, mirror.FetchAsync)
+			r.mirror(1, mirror.FetchOff)
+			r.home.change(func() { l.session = 2 })
+			r.peer.change(func() {
+				if r.peer.copiesFrom = "third"; c.ofThisSite {
+					r.peer.copiesFrom = string(r.home.ID())
+				}
+				r.peer.script = func(_ peerFetch, p *messages.FetchResponsePartition) { p.CopyEnd = c.end }
+			})
+			r.peer.dropConnections() // only a new one learns that the peer lists its mirrors
+			r.mirror(2, mirror.FetchAsync)
+			adopted := false
+			r.home.await(t, "the end of the divergence check", func() bool {
+				adopted = slices.ContainsFunc(l.adopts, func(a partition.AdoptSource) bool { return a.Session == 2 })
+				return adopted || toldOf(r.home, func(f mirror.ReportFailure) bool { return f.Text == copiedBothWays })
+			})
+			if adopted != c.follows {
+				t.Errorf("the source was adopted: %t", adopted)
+			}
+		})
+	}
+}

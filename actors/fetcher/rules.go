@@ -45,5 +45,6 @@ const (
 	rejoinDoubtsShortSource   = true // C14: records that it has replaced would be dropped as shared, and not quarantined
 	rejoinDoubtsSiblings      = true // C14: a restore replaces records of every partition, also where compaction hides that
 	confirmOwnerOfSettings    = true // F34: the settings of a recreated topic would empty the last copy of the deleted one
+	cycleWaits                = true // C11: two sites that copy each other could empty their logs at the same time
 	copyYieldsToSyncPattern   = true // C11: a mirror of a copy would win a new topic, and its source would then acknowledge without this site
 )

@@ -205,8 +205,12 @@ func (m *mirrorFetch) state(out *answeredPartition, asked *askedPartition, id co
 		m.compare(out, replica, core.Offset(asked.CompareOffset))
 	}
 	if replica != nil && asked.WantsWholeEpochs {
-		for _, epoch := range replica.View().WholeEpochs {
+		view := replica.View()
+		for _, epoch := range view.WholeEpochs {
 			out.WholeEpochs = append(out.WholeEpochs, int32(epoch))
+		}
+		if view.Role == partition.Mirroring {
+			out.CopyEnd = int64(view.LEO)
 		}
 	}
 	r := m.reports[id]

@@ -306,6 +306,8 @@ type FetchResponsePartition struct {
 	MayReuseEpochs bool
 	// On request: epochs that this replica led and has lost nothing of, as far as it knows.
 	WholeEpochs []int32
+	// With WholeEpochs: the log end if this replica is itself a mirror copy, or -1.
+	CopyEnd int64
 }
 
 // Default sets every field to its default.
@@ -320,6 +322,7 @@ func (m *FetchResponsePartition) Default() {
 	m.MirrorLeaderEpoch = -1
 	m.ComparedCrc = -1
 	m.ComparedEpoch = -1
+	m.CopyEnd = -1
 }
 
 // NewFetchResponsePartition makes one with every field at its default.
@@ -414,6 +417,9 @@ func (m *FetchResponsePartition) appendTo(b []byte, version int16, flexible bool
 			b = wire.AppendInt32(b, m.WholeEpochs[i])
 		}
 	}
+	if version >= 20 && !(version >= 20) {
+		b = wire.AppendInt64(b, m.CopyEnd)
+	}
 	if flexible {
 		tags := uint64(0)
 		if version >= 12 && !m.DivergingEpoch.isDefault() {
@@ -462,6 +468,9 @@ func (m *FetchResponsePartition) appendTo(b []byte, version int16, flexible bool
 			tags++
 		}
 		if version >= 20 && m.EndedRegistration != 0 {
+			tags++
+		}
+		if version >= 20 && m.CopyEnd != -1 {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -575,6 +584,12 @@ func (m *FetchResponsePartition) appendTo(b []byte, version int16, flexible bool
 				return b
 			})
 		}
+		if version >= 20 && m.CopyEnd != -1 {
+			b = wire.AppendTag(b, 16409, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.CopyEnd)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -661,6 +676,9 @@ func (m *FetchResponsePartition) readFrom(r *wire.Reader, version int16, flexibl
 				m.WholeEpochs[i] = r.Int32()
 			}
 		}
+	}
+	if version >= 20 && !(version >= 20) {
+		m.CopyEnd = r.Int64()
 	}
 	if flexible {
 		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
@@ -760,6 +778,11 @@ func (m *FetchResponsePartition) readFrom(r *wire.Reader, version int16, flexibl
 			case tag == 16100 && version >= 20:
 				func(r *wire.Reader) {
 					m.EndedRegistration = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16409 && version >= 20:
+				func(r *wire.Reader) {
+					m.CopyEnd = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}
