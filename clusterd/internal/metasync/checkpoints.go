@@ -27,6 +27,7 @@ type checkpoint struct {
 	Pinned          pins            `json:"pinned,omitempty"`
 	Opened          bool            `json:"opened,omitempty"`
 	OpenedAt        int64           `json:"openedAt,omitempty"`        // in Unix ms; 0 if an older release opened it
+	KeptOwnTail     bool            `json:"keptOwnTail,omitempty"`     // it opened before its rejoin had cut what this site wrote earlier
 	Suspended       bool            `json:"suspended,omitempty"`       // retention and compaction wait for a confirmation
 	SourceSuspended bool            `json:"sourceSuspended,omitempty"` // they wait at the source or its settings are in doubt, so every copy of this copy must wait
 	OffsetsWarning  string          `json:"offsetsWarning,omitempty"`

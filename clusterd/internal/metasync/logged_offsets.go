@@ -30,15 +30,39 @@ func withoutForeignOffsets(logs []transaction.Log, opening map[core.TopicID]*mir
 	return logs
 }
 
-// withoutAbandonedOffsets drops, in place, the offsets of a topic from the logs that stayed writable here when it became a copy.
-// They belong to a history that the source's has replaced (X16).
+// withoutAbandonedOffsets drops, in place, the offsets of a topic from the logs that kept this site's records when it became
+// a copy. They belong to a history that the source's has replaced (X16).
 func (r *runner) withoutAbandonedOffsets(logs []transaction.Log) []transaction.Log {
 	for i, log := range logs {
-		if openedAt := r.store.get(topicKey(log.Partition.Topic)).OpenedAt; openedAt != 0 && !r.Cluster.Newest().IsCopy(log.Partition.Topic) {
-			logs[i].Notes = withoutOffsets(log.Notes, func(o loggedOffset) bool { return openedAt < r.store.get(topicKey(o.TopicId)).RejoinedAt })
+		if since, own := r.ownHistorySince(log.Partition); own {
+			logs[i].Notes = withoutOffsets(log.Notes, func(o loggedOffset) bool { return since < r.store.get(topicKey(o.TopicId)).RejoinedAt })
 		}
 	}
 	return logs
+}
+
+// ownHistorySince returns from when a log has what this site wrote, in Unix ms. It is 0 if that is from an earlier time as the writer.
+func (r *runner) ownHistorySince(p transaction.PartitionRecord) (since int64, own bool) {
+	saved := r.store.get(topicKey(p.Topic))
+	if t := r.topics[p.Name]; saved.KeptOwnTail || t != nil && t.Topic == p.Topic && r.awaitsRejoin(t, p.Partition) {
+		return 0, true
+	}
+	return saved.OpenedAt, saved.OpenedAt != 0 && !r.Cluster.Newest().IsCopy(p.Topic)
+}
+
+// keepsOwnTail reports whether a topic that was writable here has a log that was not cut to match its source since.
+func (r *runner) keepsOwnTail(t *mirroredTopic) bool {
+	for index := range t.Rejoins {
+		if r.awaitsRejoin(t, index) {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *runner) awaitsRejoin(t *mirroredTopic, index int32) bool {
+	view, led := r.leaderView(core.PartitionID{Topic: t.Topic, Index: index})
+	return led && t.PartitionAwaitsRejoin(index, view)
 }
 
 // dropOffsetsOfOtherSources removes the offsets from the logs that another mirror has copied from another cluster. After a

@@ -264,8 +264,9 @@ func (r *runner) finalCopy(ctx context.Context, due []*mirroredTopic) error {
 		if warning != "" {
 			r.Log.Warn("the topic opens without the source's final group offsets", "mirror", string(r.name), "topic", t.Name, "reason", warning)
 		}
+		ownTail := r.keepsOwnTail(t)
 		changes[topicKey(t.Topic)] = func(c *checkpoint) {
-			c.Opened, c.OpenedAt, c.Suspended, c.OffsetsWarning = true, r.Cluster.Now().Wall, t.suspended, warning
+			c.Opened, c.OpenedAt, c.KeptOwnTail, c.Suspended, c.OffsetsWarning = true, r.Cluster.Now().Wall, ownTail, t.suspended, warning
 			inherited.save(t.Name, c)
 		}
 	}
