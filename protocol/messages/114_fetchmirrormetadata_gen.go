@@ -109,6 +109,8 @@ type FetchMirrorMetadataRequestStandby struct {
 	SettledFence int64
 	// From that response.
 	ChangeCount int64
+	// The destination has made the final copy of a switchover, and stops reading.
+	Last bool
 	// The HeldTopics of that response.
 	Topics []FetchMirrorMetadataRequestTopicProgress
 }
@@ -143,6 +145,9 @@ func (m *FetchMirrorMetadataRequestStandby) appendTo(b []byte, version int16, fl
 		if m.ChangeCount != 0 {
 			tags++
 		}
+		if m.Last {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.SettledFence != 0 {
 			b = wire.AppendTag(b, 13702, func(b []byte) []byte {
@@ -153,6 +158,12 @@ func (m *FetchMirrorMetadataRequestStandby) appendTo(b []byte, version int16, fl
 		if m.ChangeCount != 0 {
 			b = wire.AppendTag(b, 13703, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.ChangeCount)
+				return b
+			})
+		}
+		if m.Last {
+			b = wire.AppendTag(b, 16410, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Last)
 				return b
 			})
 		}
@@ -186,6 +197,11 @@ func (m *FetchMirrorMetadataRequestStandby) readFrom(r *wire.Reader, version int
 			case tag == 13703:
 				func(r *wire.Reader) {
 					m.ChangeCount = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16410:
+				func(r *wire.Reader) {
+					m.Last = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -175,6 +175,9 @@ type Fence struct {
 	By     core.MirrorKey // the mirror that takes over
 }
 
+// SwitchedOver reports whether the topic has moved by a switchover, after which clients are asked to retry.
+func (f Fence) SwitchedOver() bool { return f.Moved && f.Code == perr.NotLeaderOrFollower }
+
 // Gate is one registered mirror.
 type Gate struct {
 	Key         core.MirrorKey

@@ -143,3 +143,21 @@ func (r *runner) settledFence() int64 {
 	}
 	return r.last.newestFence
 }
+
+// sendLastReport tells the source that the silence after a switchover is no broken link (X27), and gives up the reader. If
+// the report is lost, the source only refuses changes for longer.
+func (r *runner) sendLastReport(ctx context.Context) {
+	source, before := r.reader, r.inFlight
+	if !r.switchedOver || source == nil || !r.Cluster.Newest().Supports(image.FeatureLevel3) {
+		return
+	}
+	run, _ := r.Cluster.RunID()
+	last := query{report: &standbyReport{ClusterId: string(r.Cluster.ID()), MirrorName: string(r.name), Run: run, Last: true}}
+	r.switchedOver, r.reader = false, nil
+	r.running.Go(r.env, func() {
+		defer source.close()
+		if before == nil || r.env.WaitFor(source.timeout, before.done, ctx.Done()) == 0 {
+			source.read(ctx, last)
+		}
+	})
+}

@@ -131,6 +131,10 @@ func (s *Service) ServeStandby(ctx context.Context, key core.MirrorKey, req *mes
 		}
 	}
 	resp.NewestFence = s.exchangeFences(key, req.Standby.SettledFence)
+	if req.Standby.Last {
+		s.destinations.with(key, func(d *destination) { d.lastReadFence = resp.NewestFence })
+		return s.ServeFeed(ctx, req, asker, resp)
+	}
 	if !s.hasWitness(s.Cluster.Newest().PatternsOf(key)) {
 		return s.serveWithoutWitness(ctx, key, req, asker, resp)
 	}

@@ -42,6 +42,8 @@ type destination struct {
 	fencedAt time.Time
 	// The mirror has made the final copy of every move up to settledFence. newestFence is as of the ledger's version.
 	settledFence, newestFence, ledger int64
+	// lastReadFence is newestFence as of the read that the mirror called its last.
+	lastReadFence int64
 }
 
 func (d *destinations) with(key core.MirrorKey, use func(*destination)) {
@@ -141,7 +143,7 @@ func HandsOver(c *broker.Cluster, img *image.Image, topic core.TopicID) (refused
 		return false
 	}
 	s := Of(c)
-	if s == nil || !s.store.loaded() || s.silenceOf(s.heldFor(fence.By)) > finalReadTime {
+	if s == nil || !s.store.loaded() || s.silenceOf(s.heldFor(fence.By)) > finalReadTime && !s.mayBeCutOff(fence) {
 		return false
 	}
 	s.destinations.with(fence.By, func(d *destination) {
@@ -151,6 +153,15 @@ func HandsOver(c *broker.Cluster, img *image.Image, topic core.TopicID) (refused
 		refused = s.env.Since(d.fencedAt) < handOverTime && fence.Number > d.settledFence
 	})
 	return refused
+}
+
+// mayBeCutOff reports whether a mirror fell silent in a switchover without saying that it was done. It then waits for its
+// final read, and opens without it if the link does not return.
+func (s *Service) mayBeCutOff(fence image.Fence) (may bool) {
+	if fence.SwitchedOver() && s.env.Since(s.heldFor(fence.By).lastHeard()) < handOverTime && silenceEndsNoHandOver {
+		s.destinations.with(fence.By, func(d *destination) { may = fence.Number > d.lastReadFence })
+	}
+	return may
 }
 
 // exchangeFences ends the hand-over for a mirror that goes on reading the feed for other topics. It returns the number

@@ -275,6 +275,7 @@ func (r *runner) finalCopy(ctx context.Context, due []*mirroredTopic) error {
 	}
 	for _, t := range due {
 		t.opened, t.skipped = true, nil
+		r.switchedOver = r.switchedOver || t.Verb == mirror.VerbSwitchover
 		t.since = t.openingAt // only a later read can confirm the settings of a suspended topic
 	}
 	return nil

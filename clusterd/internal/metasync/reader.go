@@ -112,6 +112,12 @@ func (r *reader) read(ctx context.Context, q query) *update {
 	return u
 }
 
+func (r *reader) close() {
+	if client, ok := r.client.(interface{ Close() }); ok {
+		client.Close()
+	}
+}
+
 func (r *reader) checkCluster(id string) error {
 	if id != string(r.cluster) {
 		return fmt.Errorf("bootstrap.servers answers as cluster %q, but the mirror's source is %q", id, r.cluster)

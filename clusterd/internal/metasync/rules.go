@@ -7,6 +7,7 @@ const (
 	topicsOpenTogether           = true // X9: a transaction is resolved from the final logs of all its topics
 	offsetsAloneWait             = true // X26: a commit without records succeeds only when the SYNC mirrors have its offsets
 	noCommitDuringHandOver       = true // X27: no offset is acknowledged that the final copy of a switchover may have missed
+	silenceEndsNoHandOver        = true // X27: a mirror that is cut off in a switchover may open without its final read
 	thirdSiteMissesNoChange      = true // X27: the confirmation of the standby does not show that a third site has a change
 	undecidedTopicsWait          = true // X9: however long that takes, unless an operator forces it
 	deletedOffsetsStayDeleted    = true // X24: a commit marker does not bring back an offset that the source has deleted

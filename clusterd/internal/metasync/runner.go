@@ -70,6 +70,7 @@ type session struct {
 	namesDirty    map[task]bool
 	// missedDeletions asks for a complete read. The feed names a deleted group once, and a topic that did not follow then keeps its offsets.
 	missedDeletions bool
+	switchedOver    bool // a switchover has made its final copy, so the source is told when the reads end
 }
 
 type read struct {
@@ -234,6 +235,7 @@ func (r *runner) nextQuery() (q query, urgent bool) {
 func (r *runner) startRead(ctx context.Context) {
 	q, urgent := r.nextQuery()
 	if len(q.topics) == 0 && !r.awaitsTopics() {
+		r.sendLastReport(ctx)
 		r.disconnect()
 		return
 	}
@@ -275,9 +277,7 @@ func (r *runner) readSince(instant time.Time) bool {
 
 func (r *runner) disconnect() {
 	if r.reader != nil {
-		if client, ok := r.reader.client.(interface{ Close() }); ok {
-			r.running.Go(r.env, client.Close)
-		}
+		r.running.Go(r.env, r.reader.close)
 	}
 	r.reader, r.inFlight, r.readErr = nil, nil, nil
 }
