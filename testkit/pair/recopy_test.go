@@ -127,3 +127,24 @@ func TestMirrorOfARestoredSourceCopiesItsHeadAgain(t *testing.T) {
 	}
 	wantExit(t, 0, compare, "OK")
 }
+
+func TestSitesThatCopyEachOtherKeepTheirLogsAndEpochs(t *testing.T) { // C11
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	east.writeOrders(t, -1, "at east")
+	backup := west.backUp(t)
+	west.awaitSync(t, "dr", "orders")
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	west.runMirrors(t, 0, "--pair", "west takes the writes")
+	west.restore(t, backup)
+
+	west.awaitMirrors(t, "--describe", "each site copies this topic from the other")
+	for _, s := range []*datacenter{east, west} {
+		if epoch := s.Partition(t, "orders", 0).Epoch; epoch > 1200 {
+			t.Errorf("%s has raised its leader epoch to %d after one takeover", s.Cluster, epoch)
+		}
+	}
+	west.pairAgain(t, east, 0, "--writer east", "east takes the writes")
+	east.writeOrders(t, -1, "at east again")
+	west.sameLogAs(t, east, "orders", 1)
+}
