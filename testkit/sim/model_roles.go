@@ -50,6 +50,11 @@ func (m *model) followRoles(p *process) {
 				}
 			}
 		}
+		// --pair --writer reopens a former writer whose successor has handed the topic on, and so takes no writes either.
+		lifted := c.role == roleFormer && c.knewAt != 0 && !img.Sync[t.id].Fence.Moved
+		if lifted && m.choosingWriter && c.upstream != nil && t.copies[c.upstream.index].role == roleFormer {
+			m.setRole(t, s, roleWriter, nil)
+		}
 		if c.role == roleCopy || c.role == roleFormer && img.Sync[t.id].Fence.Moved {
 			if c.knewAt == 0 {
 				c.knewAt = m.world.now
