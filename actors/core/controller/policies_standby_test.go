@@ -65,6 +65,14 @@ func TestChangesAtTheWriterReachTheStandbyInBothDirections(t *testing.T) {
 	}
 }
 
+func TestUserCreatedAfterAHandOverFollowsTheNewWriter(t *testing.T) { // D22
+	east, west := site(t, "east"), site(t, "west")
+	east.setApp(SiteFormerWriter, 1)
+	east.wantAppAfterFollowing(west, 1, missedByWriter)
+	west.setApp(SiteWriter, 2)
+	east.wantAppAfterFollowing(west, 2, "")
+}
+
 func TestReplacedWriterDropsWhatItNeverAcknowledged(t *testing.T) { // D22
 	for _, number := range []int32{2, 0} {
 		east, west := sharingApp(t)

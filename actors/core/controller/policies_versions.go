@@ -16,8 +16,8 @@ import (
 // policy, and which of them has a change that the other lacks. A value is never modified.
 type PolicyVersion map[core.ClusterID]int64
 
-// createdForPair is a key in the version of a policy that the writer of a pair created. Such a policy is shared even if
-// a failover came before its first copy.
+// createdForPair is a key in the version of a policy that the writer of a pair created, or one that had just handed over.
+// Such a policy is shared even if a failover came before its first copy.
 const createdForPair core.ClusterID = ""
 
 // changedByWriter is a key in the version of a policy that the writer of a pair has changed. It makes no policy shared.
@@ -36,6 +36,8 @@ const (
 	SiteStandby                 // it has copies of another cluster's topics
 	// SiteWaitingWriter holds its response for the standby, and sends AcknowledgePolicies before it reports a success.
 	SiteWaitingWriter
+	// SiteFormerWriter has handed its topics over, and does not follow its successor yet. Clients may still take it for the writer.
+	SiteFormerWriter
 )
 
 func (r SiteRole) writes() bool { return r == SiteWriter || r == SiteWaitingWriter }
@@ -113,7 +115,7 @@ func (s *State) nextStamp(key PolicyKey, role SiteRole, now core.Now) stamp {
 	}
 	before := s.policy(key)
 	v := before.history(s.cluster)
-	if role.writes() && !before.Exists {
+	if (role.writes() || role == SiteFormerWriter) && !before.Exists {
 		v[createdForPair] = 0
 	} else if role.writes() {
 		v[changedByWriter] = 0

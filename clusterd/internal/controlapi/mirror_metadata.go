@@ -27,6 +27,8 @@ func (h *Handlers) siteRole() controller.SiteRole {
 			return controller.SiteStandby
 		case !sync.Fence.Moved && (len(sync.Gates)+len(sync.Released) > 0 || m.Era > 0):
 			role = controller.SiteWriter
+		case sync.Fence.Moved && role == controller.SiteAlone:
+			role = controller.SiteFormerWriter
 		}
 	}
 	if sync := h.metadataSync(); sync != nil && sync.HoldsChanges() {
