@@ -44,6 +44,8 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 		return outcome{Events: []Event{DestinationTold{LedgerKey{c.Key, c.Topic}, c.Number}}}
 	case DropTopic:
 		return s.decideDrop(c)
+	case KeepEras:
+		return s.decideKeepEras(c)
 	case YieldTopic:
 		return s.decideYield(c.Topic)
 	case YieldTopics:

@@ -17,6 +17,12 @@ func (c Describe) Request(ref core.RequestID, _ *Described) Command {
 }
 
 // Request implements shell.Request.
+func (c KeepEras) Request(ref core.RequestID, _ *ErasKept) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
 func (c RegisterPatterns) Request(ref core.RequestID, _ *PatternsAnswered) Command {
 	c.Ref = ref
 	return c

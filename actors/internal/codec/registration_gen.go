@@ -15,6 +15,8 @@ var registrationTypes = []wireType{
 	{"registration.Describe", reflect.TypeFor[registration.Describe]()},
 	{"registration.Described", reflect.TypeFor[registration.Described]()},
 	{"registration.DropTopic", reflect.TypeFor[registration.DropTopic]()},
+	{"registration.ErasKept", reflect.TypeFor[registration.ErasKept]()},
+	{"registration.KeepEras", reflect.TypeFor[registration.KeepEras]()},
 	{"registration.LiftHold", reflect.TypeFor[registration.LiftHold]()},
 	{"registration.PatternsAnswered", reflect.TypeFor[registration.PatternsAnswered]()},
 	{"registration.RebindAnswered", reflect.TypeFor[registration.RebindAnswered]()},

@@ -44,7 +44,7 @@ var requests = map[string]map[string]string{
 		"TransactionsExported": "ExportTransactions", "WakeFetch": "ParkFetch",
 	},
 	"registration": {
-		"Described": "Describe", "PatternsAnswered": "RegisterPatterns", "RebindAnswered": "RebindMirror",
+		"Described": "Describe", "PatternsAnswered": "RegisterPatterns", "RebindAnswered": "RebindMirror", "ErasKept": "KeepEras",
 		"RegisterAnswered": "RegisterTopic", "ReleaseAnswered": "LiftHold ReleaseMirror", "SupersedeAnswered": "SupersedeTopic",
 		"UnregisterAnswered": "UnregisterTopic", "BeatBegun": "BeginBeat",
 	},

@@ -3,6 +3,8 @@ package controlapi
 import (
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/registration"
+	"lockstep/actors/shell"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -10,11 +12,26 @@ import (
 // DeleteClusterMirror v0 removes a mirror whose topics are all stopped. The topics and their records remain.
 func (h *Handlers) DeleteClusterMirror(r *messages.DeleteClusterMirrorRequest, call *Call) {
 	h.withAuthorizedMirror(call, access.Delete, r.MirrorName, func(d mirror.Description) {
-		h.askMirror(d.Mirror, mirror.DeleteMirror{}, func(code perr.Code, why string) {
-			if code == perr.None {
-				h.Witness.NoteDeletion(d.Mirror)
+		shell.Ask(h.Cluster.ToRegistration(), erasOf(d), func(_ registration.ErasKept, failed *shell.Failed) {
+			if failed != nil {
+				call.Fail(perr.CoordinatorNotAvailable, failed.Text)
+				return
 			}
-			call.Reply(&messages.DeleteClusterMirrorResponse{Version: r.Version, ErrorCode: int16(code), ErrorMessage: text(why)})
+			h.askMirror(d.Mirror, mirror.DeleteMirror{}, func(code perr.Code, why string) {
+				if code == perr.None {
+					h.Witness.NoteDeletion(d.Mirror)
+				}
+				call.Reply(&messages.DeleteClusterMirrorResponse{Version: r.Version, ErrorCode: int16(code), ErrorMessage: text(why)})
+			})
 		})
 	})
+}
+
+func erasOf(d mirror.Description) (keep registration.KeepEras) {
+	for _, t := range d.Topics {
+		if t.Phase == mirror.Stopped && t.Era > 0 {
+			keep.Topics = append(keep.Topics, registration.TopicEra{Topic: t.Topic, Era: t.Era})
+		}
+	}
+	return keep
 }

@@ -51,6 +51,9 @@ func (h *Handlers) describeSources(d registration.Description) []messages.Descri
 		at.Registrations = append(at.Registrations, out)
 	}
 	for _, s := range d.Successions {
+		if s.Standing == registration.TakesWrites && s.Name == "" && s.Ignored == 0 && rows[s.Topic] == nil {
+			continue // only its era is kept, and no mirror follows it
+		}
 		at := row(s.Topic, s.Name)
 		at.Era, at.Standing, at.Planned = int64(s.Era), s.Standing.String(), s.Planned
 		at.SuccessorCluster, at.SuccessorMirror, at.SuccessorEra = wire.Escape(s.By.Cluster), wire.Escape(s.By.Mirror), int64(s.Next)
