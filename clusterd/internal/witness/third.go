@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"lockstep/actors/core"
-	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
@@ -33,7 +32,7 @@ func (l *loop) noteWriter(peer core.ClusterID, entry orders.WitnessEntry) {
 }
 
 // RefuseTakeover says why this site must not take topics over by a mirror of a third site, or returns "". ofPair says
-// whether they are the pair's, which a site cannot tell before its own mirror is in use. The service may be nil.
+// whether they are the pair's, which only a standby can tell, because a takeover ends the patterns. The service may be nil.
 func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, ofPair bool) string {
 	if s == nil || !peerWriterBlocksTakeover {
 		return ""
@@ -47,20 +46,10 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 	if writer == "" || writer == source {
 		return ""
 	}
-	if !ofPair && peer != "" && (followed == peer || hasRecordOf(s.Mirror, s.Site.Newest())) {
+	if !ofPair && peer != "" && followed == peer {
 		return ""
 	}
 	return s.refusalFor(writer, name)
-}
-
-// hasRecordOf reports whether a site has copied a topic for the pair, or knows the patterns of the other site.
-func hasRecordOf(pair core.MirrorName, img *image.Image) bool {
-	for _, t := range img.Mirrors {
-		if pair.Covers(t.Mirror) {
-			return true
-		}
-	}
-	return slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Key.Mirror == pair })
 }
 
 func (s *Service) refusalFor(writer core.ClusterID, name core.MirrorName) string {
