@@ -118,7 +118,7 @@ func (s *State) decideStart(now core.Now, c StartTopics) (out outcome) {
 	if answer.Code, answer.Text = s.checkPatternCount(patterns); answer.Code != perr.None {
 		return reply(out, answer)
 	}
-	topics := s.limitConsent(c.Topics)
+	topics := s.limitConsent(c.Topics, false)
 	for _, st := range topics {
 		answer.Topics = append(answer.Topics, s.startOrAdopt(now, st, &out))
 	}

@@ -37,7 +37,7 @@ func apply(s *State, ev Event) {
 			apply(s, ClaimConfirmed(claim))
 		}
 	case TailsListed:
-		s.listings[ev.Listing.Topic] = ev.Listing
+		s.listings[ev.Listing.Topic], s.lastListedMs = ev.Listing, ev.Listing.WallMs
 	case ClockArmed:
 		s.nextTick = ev.At
 	case roomMade:

@@ -13,7 +13,7 @@ func (s *State) snapshot() []byte {
 	for _, t := range s.sorted() {
 		out.Topics = append(out.Topics, t.TopicRecord)
 	}
-	out.Listings, out.Former = s.sortedListings(), s.sortedFormer()
+	out.Listings, out.LastListedMs, out.Former = s.sortedListings(), s.lastListedMs, s.sortedFormer()
 	return out.AppendTo(nil)
 }
 
@@ -24,7 +24,7 @@ func restore(name string, b []byte) (*State, error) {
 	}
 	s := newState(name)
 	s.name, s.exists, s.source, s.config = in.Mirror, in.Exists, in.Source, settings(in.Config)
-	s.witnessed, s.pairing = in.Witnessed, in.Pairing
+	s.witnessed, s.pairing, s.lastListedMs = in.Witnessed, in.Pairing, in.LastListedMs
 	if s.patterns = in.Patterns; len(in.Include)+len(in.Exclude) > 0 {
 		s.patterns = upgradedPatterns(in.Include, in.Exclude, in.Desired)
 	}

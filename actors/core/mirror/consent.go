@@ -3,6 +3,7 @@ package mirror
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
@@ -25,7 +26,7 @@ func (s *State) decideListTails(now core.Now, c ListTails) (out outcome) {
 	if !s.exists {
 		return reply(out, TopicsAnswered{Ref: c.Ref, Code: perr.UnknownClusterMirror, Text: s.unknown()})
 	}
-	answer, topics := TopicsAnswered{Ref: c.Ref}, s.limitConsent(c.Topics)
+	answer, topics := TopicsAnswered{Ref: c.Ref}, s.limitConsent(c.Topics, s.listedRecently(now))
 	for _, st := range topics {
 		unlisted := st.comparable() && st.History.exceedsListing(st.History.Tails(s.source))
 		answer.Topics = append(answer.Topics, TopicResult{Topic: st.Source.ID, Name: st.Source.Name, Unlisted: unlisted})
@@ -63,11 +64,20 @@ func (s *State) lastListing(st StartTopic) (last Listing, found bool) {
 	return last, found
 }
 
-// limitConsent attaches the last list to the topics of a command with AcceptSource. If any of them was listed, one that
-// was not gets an empty list, because the operator took the list for complete.
-func (s *State) limitConsent(topics []StartTopic) []StartTopic {
+// repeatWindow is how long after a list the operator may still be repeating the command that accepted it.
+const repeatWindow = time.Hour
+
+// listedRecently reports whether a consent may refer to a list whose records have been given up already. A pair or a
+// failback that fails halfway is repeated with the same flags, and then reaches topics that it has never listed.
+func (s *State) listedRecently(now core.Now) bool {
+	return s.lastListedMs != 0 && now.Wall-s.lastListedMs < repeatWindow.Milliseconds()
+}
+
+// limitConsent attaches the last list to the topics of a command with AcceptSource. If any of them was listed, or
+// othersListed is set, one that was not gets an empty list, because the operator took the list for complete.
+func (s *State) limitConsent(topics []StartTopic, othersListed bool) []StartTopic {
 	listed := func(st StartTopic) bool { _, found := s.lastListing(st); return found }
-	if !slices.ContainsFunc(topics, listed) || !consentCoversLastList {
+	if !othersListed && !slices.ContainsFunc(topics, listed) || !consentCoversLastList {
 		return topics
 	}
 	topics = slices.Clone(topics)

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"testing"
+	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/partition"
@@ -39,6 +40,34 @@ func TestConsentNeedsAListThatWasShown(t *testing.T) {
 	}
 	if unlisted(accept(4), 20) {
 		t.Error("consent to the last list was refused")
+	}
+}
+
+func TestRepeatedConsentDoesNotCoverAnotherTopic(t *testing.T) {
+	for elapsed, asks := range map[time.Duration]bool{time.Minute: true, repeatWindow: false} {
+		s := newState("back")
+		s.exists, s.source = true, "west"
+		unlisted := func(topic byte, now core.Now, h History) bool {
+			h.Cluster, h.Shown, h.Logs = "east", true, []partition.View{{IsLeader: true, LEO: 10, HW: 10}}
+			out := decide(s, now, ListTails{Topics: []StartTopic{{Source: SourceTopic{ID: core.TopicID{topic}}, History: &h}}})
+			for _, ev := range out.Events {
+				apply(s, ev)
+			}
+			return out.Late[0].(TopicsAnswered).Topics[0].Unlisted
+		}
+		unlisted(1, core.Now{Wall: 1}, History{Command: 1})
+		apply(s, TopicAdded{Topic: core.TopicID{1}, Name: "accepted"})
+		var err error
+		if s, err = restore("back", s.snapshot()); err != nil {
+			t.Fatal(err)
+		}
+		later := core.Now{Wall: 1 + elapsed.Milliseconds()}
+		if got := unlisted(2, later, History{AcceptSource: true, Command: 2}); got != asks {
+			t.Errorf("%s after the list of another topic: asked %t, want %t", elapsed, got, asks)
+		}
+		if unlisted(2, later, History{AcceptSource: true, Command: 3}) {
+			t.Errorf("%s: the next consent was refused", elapsed)
+		}
 	}
 }
 

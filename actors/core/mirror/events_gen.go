@@ -3713,6 +3713,8 @@ type Snapshot struct {
 	Pairing Pairing
 	// Sorted by topic id.
 	Former []FormerRecord
+	// When the mirror last showed a listing; 0 if never.
+	LastListedMs int64
 }
 
 // Default sets every field to its default.
@@ -3760,6 +3762,9 @@ func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
 		if len(m.Former) > 0 {
 			tags++
 		}
+		if m.LastListedMs != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Witnessed {
 			b = wire.AppendTag(b, 10500, func(b []byte) []byte {
@@ -3788,6 +3793,12 @@ func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
 				for i := range m.Former {
 					b = m.Former[i].appendTo(b, version, flexible)
 				}
+				return b
+			})
+		}
+		if m.LastListedMs != 0 {
+			b = wire.AppendTag(b, 16411, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.LastListedMs)
 				return b
 			})
 		}
@@ -3860,6 +3871,11 @@ func (m *Snapshot) readFrom(r *wire.Reader, version int16, flexible bool) {
 							m.Former[i].readFrom(r, version, flexible)
 						}
 					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16411:
+				func(r *wire.Reader) {
+					m.LastListedMs = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

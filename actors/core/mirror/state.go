@@ -23,6 +23,8 @@ type State struct {
 	byName   []namedTopic   // the same, in the order of a description
 	// listings has what an operator was last shown of the topics that are waiting for consent.
 	listings map[core.TopicID]Listing
+	// lastListedMs is the time of the newest listing, which may have been accepted since.
+	lastListedMs int64
 	// former has the topics that deleted mirrors of this name had stopped.
 	former map[core.TopicID]FormerRecord
 	// witnessed is set while a failover needs the consent of the witness.
