@@ -38,14 +38,18 @@ const (
 	SiteWaitingWriter
 	// SiteFormerWriter has handed its topics over, and does not follow its successor yet. Clients may still take it for the writer.
 	SiteFormerWriter
+	// SitePartialWriter has taken some topics over, and still has copies of others.
+	SitePartialWriter
 )
 
-func (r SiteRole) writes() bool { return r == SiteWriter || r == SiteWaitingWriter }
+func (r SiteRole) writes() bool {
+	return r == SiteWriter || r == SiteWaitingWriter || r == SitePartialWriter
+}
 
 // stamp is what a cluster records of a policy besides its value and its path.
 type stamp struct {
 	version   PolicyVersion
-	atStandby bool // the last change was made here as SiteStandby
+	atStandby bool // the last change was made here while this site had copies
 	// unacknowledged is set from a change as SiteWaitingWriter until the next AcknowledgePolicies.
 	unacknowledged bool
 }
@@ -109,7 +113,7 @@ func (s *State) storesVersions() bool { return s.featureLevel() >= image.Feature
 
 // nextStamp records an operator's change. A restored cluster has forgotten its last number, so the clock keeps the next
 // one above it. Numbers of different clusters never decide between two values.
-func (s *State) nextStamp(key PolicyKey, role SiteRole, now core.Now) stamp {
+func (s *State) nextStamp(key PolicyKey, role SiteRole, now core.Now, changes bool) stamp {
 	if !s.storesVersions() {
 		return stamp{}
 	}
@@ -121,7 +125,9 @@ func (s *State) nextStamp(key PolicyKey, role SiteRole, now core.Now) stamp {
 		v[changedByWriter] = 0
 	}
 	v[s.cluster] = max(min(v[s.cluster], math.MaxInt64-1)+1, now.Wall)
-	return stamp{version: v, atStandby: role == SiteStandby, unacknowledged: role == SiteWaitingWriter}
+	// A request that changes nothing must not keep the other site's later changes out.
+	atStandby := role == SiteStandby || role == SitePartialWriter && (changes || s.stamps[key].atStandby)
+	return stamp{version: v, atStandby: atStandby, unacknowledged: role == SiteWaitingWriter}
 }
 
 // madeLocally extends an operator's change: what it creates or updates is no longer a copy. A deleted copy keeps its
@@ -138,12 +144,13 @@ func (s *State) madeLocally(out outcome, role SiteRole, now core.Now, confirmed 
 	room := maxDeletionsRecorded - s.deletionsRecorded()
 	for _, key := range slices.SortedFunc(maps.Keys(exists), comparePolicyKeys) {
 		path := s.origins[key]
-		if _, hasEvent := changed[key]; exists[key] {
+		_, hasEvent := changed[key]
+		if exists[key] {
 			path = nil
 		} else if hasEvent && path == nil && room > 0 {
 			path, room = []core.ClusterID{s.cluster}, room-1
 		}
-		if next := s.nextStamp(key, role, now); next.version != nil || !slices.Equal(path, s.origins[key]) {
+		if next := s.nextStamp(key, role, now, hasEvent); next.version != nil || !slices.Equal(path, s.origins[key]) {
 			origins = append(origins, originRecord(key, path, next))
 		}
 	}
