@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/admin"
 )
@@ -245,6 +246,12 @@ func (m *model) noteSelected(at *site, line commandLine) (confirmed []func()) {
 	return confirmed
 }
 
+// tookOver reports whether a site has the record of a mirror that made the topic writable there.
+func tookOver(s *site, t *modelTopic) bool {
+	m, mirrored := s.proc.newest.Mirrors[t.id]
+	return mirrored && m.State == image.MirrorStopped
+}
+
 // moved is called just before a copy becomes writable.
 func (m *model) moved(t *modelTopic, from, to *site, verb mirror.Verb) {
 	m.checkLogsOf(t)
@@ -262,10 +269,12 @@ func (m *model) moved(t *modelTopic, from, to *site, verb mirror.Verb) {
 				x.exposed.remove(to)
 				x.exposedUntil = m.world.now
 			}
-			// Without a witness, nothing moves a topic that was released in the middle of the switchover.
+			// Without a witness, nothing moves a topic that was released in the middle of the switchover, and a failback
+			// returns only the topics that were taken over.
 			if verb == mirror.VerbSwitchover && m.world.witness == nil && x.endedAt == 0 && slices.ContainsFunc(outputTopics, func(name string) bool {
 				other := m.topicAt(from, name)
-				return other != nil && other != t && other.copies[to.index].role == roleCopy && m.gateless(other, from, to)
+				return other != nil && other != t && other.copies[to.index].role == roleCopy &&
+					(m.gateless(other, from, to) || tookOver(from, t) && !tookOver(from, other) && !isOpening(to, other))
 			}) {
 				x.uncovered.add(to)
 			}
