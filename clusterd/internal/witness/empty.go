@@ -110,6 +110,16 @@ func (l *loop) yieldsClients(b observation, peer core.ClusterID) bool {
 	return l.followedFirst
 }
 
+// noteUnseenFollowing keeps a site without topics from serving the clients while it follows the other and cannot use
+// the witness. The other site may follow it too, and only their entries say which of the two yields.
+func (l *loop) noteUnseenFollowing(b observation, observeErr error) {
+	if !b.unanswered {
+		l.locked(func() {
+			l.followsUnseen = observeErr != nil && b.mirror.Empty && !b.mirror.Alone && emptyFollowerNeedsWitness
+		})
+	}
+}
+
 // replacedWithoutTopics reports whether the standby has taken over topics that this site was just deleting, and no other.
 // No topic here is then marked as handed over.
 func (l *loop) replacedWithoutTopics(b observation, key core.MirrorKey) bool {

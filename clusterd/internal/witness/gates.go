@@ -169,7 +169,7 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 	var yields, tookOverEmpty, isolated, peerLeads, peerMayServe, rejoined, sendsHeartbeats, stopMayBeUndone bool
 	w.locked(func() {
 		vouched, key, yields, tookOverEmpty, isolated = w.vouched, w.peerKey, w.health.yields, (w.tookOverEmpty || w.actingWriter) && w.env.Until(w.sourceYieldsBy) <= 0, w.isolated
-		peerAlone, peerLeads, peerMayServe, rejoined = w.peerAloneSince, w.peerLeads, w.peerMayServe, w.peerLeads && w.followedFirst
+		peerAlone, peerLeads, peerMayServe, rejoined = w.peerAloneSince, w.peerLeads, w.peerMayServe || w.followsUnseen, w.peerLeads && w.followedFirst
 		replacedAt, sendsHeartbeats = w.replacedAt, w.siteIDs.Peer != "" // release 0.3 has neither an id nor heartbeats
 		stopMayBeUndone = w.stopMayBeUndone
 	})

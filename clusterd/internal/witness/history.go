@@ -49,6 +49,7 @@ type history struct {
 	followed   int                // beats
 	inOldMove  bool               // it is completing the takeover of its backup, and so is no standby
 	follows    bool               // the site has been the standby since it was found behind
+	knowsGates bool               // see unknownGate
 
 	lostSince  time.Time // since when the source has been known to lack records
 	watermarks map[core.PartitionID]core.Offset
@@ -192,11 +193,12 @@ func (l *loop) compareLogs(img *image.Image) {
 }
 
 // lacksAcknowledged compares a standby with what its source last wrote, which shows a restore even while the source is down.
-func (l *loop) lacksAcknowledged(source orders.WitnessEntry, heard bool) string {
+func (l *loop) lacksAcknowledged(b observation) string {
+	source, heard := b.peer.WitnessEntry, b.mirror.Heard
 	if source.AdmitsAnotherCopy(l.pairing) {
 		return displacedText
 	}
-	if name := source.Source.Unselected; name != "" {
+	if name := l.unknownGate(b); name != "" {
 		return fmt.Sprintf("its source waits for it on topic %q, which its patterns leave out: add the topic with clusterctl mirrors --pair --topics, or release it at the source", printable(name))
 	}
 	// A source that has responded has compared the logs, and the status of another node's partition can lag behind its entry.

@@ -116,7 +116,7 @@ func (l *loop) interval() time.Duration {
 func (l *loop) step(operator *request) error {
 	for attempt := 1; ; attempt++ {
 		b, err := l.observe()
-		if err == nil {
+		if l.noteUnseenFollowing(b, err); err == nil {
 			err = l.beat(b, operator)
 		}
 		_, refused := errors.AsType[Refusal](err)
@@ -242,7 +242,7 @@ func (l *loop) observe() (b observation, _ error) {
 	l.inherit(&b, key)
 	l.settle(&b, key)
 	l.observeEmpty(&b, key)
-	switch b.lacks = l.lacksAcknowledged(b.peer.WitnessEntry, b.mirror.Heard); {
+	switch b.lacks = l.lacksAcknowledged(b); {
 	case b.mirror.Unprotected != "":
 	case b.next.Restored:
 		b.next.Destination.Problem = restoredText

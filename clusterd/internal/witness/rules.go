@@ -63,6 +63,7 @@ const (
 	standbyDropsEndedPatterns    = true // V44: after the next takeover they would close new topics, and no release would be allowed
 	rejoinEndsTakeoverNews       = true // V44: while the witness is down, a site would take patterns again after its own takeover
 	emptySourceYieldsFirst       = true // V44: without the patterns it would acknowledge a first topic that the new writer never gets
+	emptyFollowerNeedsWitness    = true // V44: two sites without topics that follow each other would both open their service listeners
 	emptyTakeoverIsRecorded      = true // V44: no topic shows which site takes the writes
 	witnessRecallsRelease        = true // V18: a restored log would give up as unacknowledged what the site acknowledged alone after the backup
 	handedOverSiteStaysClosed    = true // V23: a release would open its new topics and its service listener beside the writer

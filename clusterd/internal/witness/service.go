@@ -113,6 +113,7 @@ type term struct {
 	// followedFirst is set while this site mirrors the other, if it did so when the other did not mirror it.
 	followedFirst  bool
 	peerMayServe   bool      // the other site takes the writes, although its patterns would open the service listener here
+	followsUnseen  bool      // see noteUnseenFollowing
 	sourceYieldsBy time.Time // see letSourceYield
 	takeover       takeoverNews
 	answerIsNew    bool // the mirror has not been told

@@ -236,6 +236,20 @@ func TestOneOfTwoEmptySitesThatFollowEachOtherServes(t *testing.T) { // V44
 	}
 }
 
+func TestEmptySiteThatFollowsTheOtherServesOnlyWithTheWitness(t *testing.T) { // V44
+	run(t, func(t *testing.T, p *pair) {
+		p.restart(t, p.west, func() {
+			p.west.empty, p.west.cutOff = true, true
+			p.west.selector = pattern.Selection{Rules: []pattern.Rule{{Pattern: "orders.*", Action: pattern.Async}}}.Compile()
+		})
+		p.after(3*timeout, func() {
+			if p.west.contact != image.Isolated {
+				t.Errorf("west's contact is %v", p.west.contact)
+			}
+		})
+	})
+}
+
 func TestSourceWithoutTopicsKeepsThePatternsUntilItHasRejoined(t *testing.T) { // V44
 	s := &site{pair: &pair{}, id: "west", peer: "east"}
 	s.selector = pattern.Selection{Rules: []pattern.Rule{{Pattern: "orders.*", Action: pattern.Sync}}}.Compile()

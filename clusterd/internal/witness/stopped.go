@@ -46,11 +46,25 @@ func (l *loop) findStop(ctx context.Context, peer core.MirrorKey) error {
 	return nil
 }
 
+// selectsAllGates reports whether the source has confirmed the mirror, and waits for it on no topic that it leaves out.
+func (b observation) selectsAllGates() bool {
+	return b.mirror.Heard && b.peer.Source.Patterns == b.mirror.Patterns && b.peer.Source.Unselected == ""
+}
+
+// unknownGate names a topic that the source waits for and this site may have forgotten in a restore, or returns "".
+// If this run has known all of them, a restored source has the gate from its backup, and the topic has left the pair (C18).
+func (l *loop) unknownGate(b observation) string {
+	h := &l.history
+	if h.knowsGates = h.knowsGates || b.selectsAllGates(); h.knowsGates && b.peer.History.Behind {
+		return ""
+	}
+	return b.peer.Source.Unselected
+}
+
 // watchRestoredStop keeps a restored standby from accepting writes to its stopped topics, until its source has shown that
 // the pair has not protected one again since the backup (V21).
 func (l *loop) watchRestoredStop(b observation) {
-	source := b.peer.Source
-	stillStopped := b.mirror.Heard && source.Patterns == b.mirror.Patterns && source.Unselected == "" && !b.mirror.SelectsStopped
+	stillStopped := b.selectsAllGates() && !b.mirror.SelectsStopped
 	doubtful := l.stop.topic != "" && !b.mirror.Alone && !b.mirror.Empty && !stillStopped && restoredStopIsDoubted
 	restored := l.view(b).Restored(b.mirror.ClaimedMs, false)
 	l.locked(func() { l.stopMayBeUndone = doubtful && (l.stopMayBeUndone || restored) })

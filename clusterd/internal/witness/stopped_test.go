@@ -48,3 +48,21 @@ func TestRestoredStandbyWithholdsAStoppedTopicThatThePairProtectsAgain(t *testin
 		})
 	}
 }
+
+func TestGateFromTheBackupOfTheSourceDoesNotPreventATakeover(t *testing.T) { // C18
+	for name, c := range map[string]struct{ wasReady, sourceRestored, prevents bool }{
+		"the source was restored":       {true, true, false},
+		"the source was not restored":   {true, false, true},
+		"the standby has restarted too": {false, true, true},
+	} {
+		l := newLoop(New(Options{Site: &site{pair: &pair{}}}).newTerm(t.Context()))
+		var b observation
+		if b.mirror.Heard = true; c.wasReady {
+			l.unknownGate(b)
+		}
+		b.peer.Source.Unselected, b.peer.History.Behind = "orders", c.sourceRestored
+		if got := l.unknownGate(b); (got != "") != c.prevents {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}
