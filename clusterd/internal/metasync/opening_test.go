@@ -97,6 +97,7 @@ func TestTopicsWithTransactionsOpenTogether(t *testing.T) {
 	for name, c := range map[string]struct {
 		other                   mirror.Phase
 		hasNotes, forced, waits bool
+		awaitsSource            bool
 		waited                  time.Duration
 		logs                    []transaction.Log
 	}{
@@ -106,10 +107,16 @@ func TestTopicsWithTransactionsOpenTogether(t *testing.T) {
 		"it has waited enough":     {other: mirror.Stopping, hasNotes: true, waited: leaderPatience},
 		"an undecided transaction": {other: mirror.Stopping, hasNotes: true, waited: leaderPatience, logs: undecided, waits: true},
 		"forced":                   {other: mirror.Stopping, hasNotes: true, waited: leaderPatience, logs: undecided, forced: true},
+		"forced at once":           {other: mirror.Stopping, hasNotes: true, waited: time.Millisecond, forced: true, waits: true},
+		"forced after a while":     {other: mirror.Stopping, hasNotes: true, waited: siblingPatience, forced: true},
+		"forced during a read":     {other: mirror.Stopping, hasNotes: true, waited: siblingPatience, forced: true, awaitsSource: true, waits: true},
 	} {
 		due := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{1}, Name: "due", Phase: mirror.Stopping}, openingAt: time.Now().Add(-c.waited)}
 		other := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{2}, Phase: c.other}}
 		r := &runner{Service: f.Service, topics: map[string]*mirroredTopic{"due": due, "other": other}}
+		if c.awaitsSource {
+			other.Verb, other.openingAt = mirror.VerbSwitchover, time.Now()
+		}
 		if c.forced {
 			r.openings.note(&r.openings.force, time.Now())
 		}

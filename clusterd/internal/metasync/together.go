@@ -17,6 +17,7 @@ const (
 	// leaderPatience is how long all topics wait for one that has no leader or no final log end.
 	leaderPatience = 30 * time.Second
 	// siblingPatience is how long a switchover waits for that of another mirror to begin, if a transaction is open in both.
+	// A forced move waits as long for its own topics.
 	siblingPatience = 2 * time.Second
 )
 
@@ -57,7 +58,7 @@ func (r *runner) mayOpen(due []*mirroredTopic, hasNotes func() bool, logs func()
 		return r.unlessSplit(due, logs)
 	case len(late) == 0 || !topicsOpenTogether || !hasNotes():
 		return due, nil
-	case r.openings.force.after(oldest):
+	case r.openings.force.after(oldest) && !r.followsSoon(late, oldest):
 		r.Log.Warn("forced to open topics without others that are not ready; a transaction that spans both may end differently in them",
 			"mirror", string(r.name), "not_ready", someNames(late))
 		return due, nil
@@ -85,6 +86,15 @@ func (r *runner) mayOpen(due []*mirroredTopic, hasNotes func() bool, logs func()
 			"mirror", string(r.name), "topics", someNames(held), "not_ready", someNames(late))
 	}
 	return free, nil
+}
+
+// followsSoon reports whether a late topic may be about to open by itself. Forcing the others open before it would abort
+// their transactions and gain little time.
+func (r *runner) followsSoon(late []*mirroredTopic, since time.Time) bool {
+	unsettled := r.unsettledGroups()
+	return r.env.Since(since) < siblingPatience || r.env.Since(since) < leaderPatience && slices.ContainsFunc(late, func(t *mirroredTopic) bool {
+		return !t.openingAt.IsZero() && r.awaitsSource(t, unsettled)
+	})
 }
 
 // isSwitchoverHalfway reports whether the witness service is going to move more topics after the due ones (V24).
