@@ -67,6 +67,7 @@ type siteHistory struct {
 	keptSuspension  bool             // of cleanup, which it copied from a writer that was then restored or wiped
 	releasedAt      int64            // as a source, it released a mirror
 	releaseEndedAt  int64            // a release that waited for the lease took effect
+	failoverAskedAt int64            // by an operator
 	takenOverAt     int64            // its partner failed over
 	takenPatterns   pattern.Selector // of the mirror that took over
 	promisedAt      [3]int64         // since when each other site has gated its new topics

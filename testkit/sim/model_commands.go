@@ -182,6 +182,9 @@ func (m *model) mirrorCommand(at *site, line commandLine) func(accepted bool, li
 	if line.has("--release-sync") {
 		m.sites[at.index].releasedAt = began
 	}
+	if line.has("--failover") {
+		m.sites[at.index].failoverAskedAt = began
+	}
 	confirmed := m.noteSelected(at, line)
 	// Only a failback lists the records beforehand.
 	var consented []*record

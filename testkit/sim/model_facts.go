@@ -139,7 +139,9 @@ const finalReadPatience = 30 * sec
 // moveFacts is called when a copy of a topic becomes writable.
 func (m *model) moveFacts(t *modelTopic, from, to *site, verb mirror.Verb) {
 	// A switchover gives up the final read of a source that has died, and then has only what a failover would have.
-	if fenced := t.copies[from.index].fencedAt; verb == mirror.VerbSwitchover && from.serving() == nil && fenced != 0 && m.world.now-fenced >= finalReadPatience {
+	// An operator's failover shortens the wait.
+	if fenced := t.copies[from.index].fencedAt; verb == mirror.VerbSwitchover && from.serving() == nil && fenced != 0 &&
+		(m.world.now-fenced >= finalReadPatience || m.sites[to.index].failoverAskedAt > fenced) {
 		verb = mirror.VerbFailover
 	}
 	for _, f := range m.facts {
