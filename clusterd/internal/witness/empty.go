@@ -11,7 +11,6 @@ import (
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
-	"lockstep/clusterd/internal/heartbeat"
 	"lockstep/clusterd/internal/routing"
 	"lockstep/protocol/perr"
 )
@@ -87,18 +86,6 @@ func (l *loop) refuseEmptyMove(b observation, planned bool) string {
 		return "the source does not write to the witness, so it may go on serving its clients: repair it, or use --failover if it is lost"
 	}
 	return ""
-}
-
-// lastSignWithoutTopics is the time from which a standby without topics counts as silent. It times this site by its reads
-// of the feed, which end sooner than a heartbeat vouches. One that sends only heartbeats has no witness, and takes nothing over.
-func (s *Service) lastSignWithoutTopics(heardUntil time.Time) time.Time {
-	if s.Metadata == nil || !emptySourceHearsTheFeed {
-		return heardUntil
-	}
-	if served := s.Metadata.LastServed(); served.Before(heardUntil) && heardUntil.Sub(served) <= heartbeat.HoldTime+time.Second {
-		return served
-	}
-	return heardUntil
 }
 
 // yieldsClients decides between two sites without topics that follow each other: the one that did so first is the standby.

@@ -180,7 +180,7 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 	}
 	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }
 	heartbeat := w.Heartbeats.HeardUntil(key)
-	heartbeatsEnded := heartbeat.After(w.began) && !recent(lastSign(heartbeat, peerAlone))
+	heartbeatsEnded := heartbeat.After(w.began) && !recent(lastSign(w.lastSignByFeed(heartbeat), peerAlone))
 	// A new controller may never have had a heartbeat. Late reports may predate a takeover if one is overdue, or if the witness says so.
 	failback := core.MirrorKey{Cluster: key.Cluster, Mirror: key.Mirror.Failback()}
 	expected := sendsHeartbeats && !recent(w.began) || !peerAlone.IsZero()
@@ -190,7 +190,7 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 	} else if w.heardAgain == 0 {
 		w.heardAgain = w.heard
 	}
-	heardWithoutTopics := recent(w.lastSignWithoutTopics(heartbeat))
+	heardWithoutTopics := recent(w.lastSignByFeed(heartbeat))
 	heardWithoutTopics = !w.mayBeHeld(heartbeat, isolated && heardWithoutTopics) && heardWithoutTopics
 	switch replaced, _ := w.toldOfTakeover(); {
 	case yields, replaced, stopMayBeUndone:
@@ -234,6 +234,18 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 func (w *gateWatch) mayBeHeld(heartbeat time.Time, endsIsolation bool) bool {
 	noteStart(&w.firstHeartbeat, endsIsolation, heartbeat)
 	return endsIsolation && !heartbeat.After(w.firstHeartbeat) && heldHeartbeatDoesNotReopen
+}
+
+// lastSignByFeed times a standby by its reads of the feed, which end sooner than a heartbeat vouches. One that sends only
+// heartbeats has no witness, and takes nothing over.
+func (s *Service) lastSignByFeed(heardUntil time.Time) time.Time {
+	if s.Metadata == nil || !emptySourceHearsTheFeed {
+		return heardUntil
+	}
+	if served := s.Metadata.LastServed(); served.Before(heardUntil) && heardUntil.Sub(served) <= heartbeat.HoldTime+time.Second {
+		return served
+	}
+	return heardUntil
 }
 
 // lastSign is the time from which a standby counts as silent. A heartbeat vouches for a moment after its arrival, but the

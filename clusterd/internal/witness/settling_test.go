@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
+	"lockstep/clusterd/internal/heartbeat"
 	"lockstep/protocol/messages"
 )
 
@@ -164,10 +165,27 @@ func TestEmptyMirrorTimesItsSourceOnlyWhileItFollows(t *testing.T) { // V44
 	})
 }
 
+func TestLateReportsCountNoLongerThanTheReadsOfTheFeed(t *testing.T) { // V15
+	run(t, func(t *testing.T, p *pair) {
+		late := &site{id: "east", peer: "west", pair: p, Coordinator: p.east.Coordinator, cutOff: true}
+		late.Service = New(Options{Site: late, Mirror: "dr", Store: late, Log: p.east.Log, Heartbeats: heartbeat.NewRegistry(late.Env()),
+			Metadata: slowStandby{site: late, served: time.Now()}})
+		go late.Run(t.Context())
+		if _, err := late.Heartbeats.Handle(t.Context(), late.key(), heartbeat.Beat{Run: [16]byte{1}}); err != nil {
+			t.Fatal(err)
+		}
+		p.after(timeout+heartbeat.HoldTime/2-time.Since(late.started), func() {
+			if late.contact != image.Isolated {
+				t.Errorf("the contact is %v", late.contact)
+			}
+		})
+	})
+}
+
 func TestEmptySourceTimesItsStandbyByTheFeed(t *testing.T) { // V44
 	s := slowStandby{site: &site{pair: &pair{}}, served: time.Now()}
 	for vouched, want := range map[time.Duration]time.Duration{2 * time.Second: 0, time.Minute: time.Minute, -time.Second: -time.Second} {
-		if got := New(Options{Site: s, Metadata: s}).lastSignWithoutTopics(s.served.Add(vouched)).Sub(s.served); got != want {
+		if got := New(Options{Site: s, Metadata: s}).lastSignByFeed(s.served.Add(vouched)).Sub(s.served); got != want {
 			t.Errorf("a heartbeat vouches until %s after the last read, and the silence begins after %s", vouched, got)
 		}
 	}
