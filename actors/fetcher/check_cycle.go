@@ -6,9 +6,8 @@ import (
 	"lockstep/actors/core"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/standing"
 )
-
-const copiedBothWays = "each site copies this topic from the other: run clusterctl mirrors --pair"
 
 // holdCycles fails the checks of partitions that the source copies from this site, unless it has more records. A restore
 // can leave two sites like that. Each would raise its leader epoch above the other's for ever, and both could empty their
@@ -27,7 +26,7 @@ func holdCycles(ctx context.Context, conn *Conn, home core.ClusterID, results ma
 	copied := copiedFrom(mirrors, home)
 	for _, r := range suspects {
 		if copied[r.topic] {
-			r.code, r.text = perr.InvalidClusterMirrorState, copiedBothWays
+			r.code, r.text = perr.InvalidClusterMirrorState, standing.CopiedBothWays
 		}
 	}
 	return err

@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/partition"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/standing"
 )
 
 // A source that was restored from an older copy counts its epochs again: under the same numbers, and as long as before, it
@@ -304,7 +305,7 @@ func TestSourceThatCopiesThisSiteIsFollowedOnlyIfItHasMore(t *testing.T) { // C1
 			adopted := false
 			r.home.await(t, "the end of the divergence check", func() bool {
 				adopted = slices.ContainsFunc(l.adopts, func(a partition.AdoptSource) bool { return a.Session == 2 })
-				return adopted || toldOf(r.home, func(f mirror.ReportFailure) bool { return f.Text == copiedBothWays })
+				return adopted || toldOf(r.home, func(f mirror.ReportFailure) bool { return f.Text == standing.CopiedBothWays })
 			})
 			if adopted != c.follows {
 				t.Errorf("the source was adopted: %t", adopted)

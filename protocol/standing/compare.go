@@ -60,6 +60,9 @@ func (s Side) leads(other Side) bool {
 	return other.Holds != HoldsWritable || s.TookOver && other.Gated && s.Era > other.Era
 }
 
+// CopiedBothWays is the error of a copy whose source copies the topic from it in turn.
+const CopiedBothWays = "each site copies this topic from the other: run clusterctl mirrors --pair"
+
 // RestoredDestination is in the text with which a site refuses a switchover, because it still writes a topic from its backup.
 const RestoredDestination = "comes from the backup and is not a copy yet"
 

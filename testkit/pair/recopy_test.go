@@ -139,6 +139,7 @@ func TestSitesThatCopyEachOtherKeepTheirLogsAndEpochs(t *testing.T) { // C11
 	west.restore(t, backup)
 
 	west.awaitMirrors(t, "--describe", "each site copies this topic from the other")
+	west.awaitStatus(t, `"code": "copied-both-ways"`)
 	for _, s := range []*datacenter{east, west} {
 		if epoch := s.Partition(t, "orders", 0).Epoch; epoch > 1200 {
 			t.Errorf("%s has raised its leader epoch to %d after one takeover", s.Cluster, epoch)

@@ -21,7 +21,7 @@ var allConditions = []*condition{
 	keptCopiesFillDisk, lockedOut, accessDiffers, defaultsDiffer, failoverNotReady, emptyPair, noWayBack, standbyTopic, standbyWrites, stranded, writingToCopy, groupAtTwoSites, servicePortFailed, protected,
 	localOnly, undescribed, unproven, unavailable, replicasDown, diskHangs, canMove, obscuredBlocked, obscuredUnknown, asyncSource, destinationSilent,
 	leftBehind, holdsAcks, awaited, unreported, arming, released, held, notGated, switchingOver, moved, ignoredFailover, asyncCopy,
-	notMirrored, selectedButMissing, asyncStalled, unconfirmed, belowPinnedISR, catchingUp, staleCopy, forgottenTakeover,
+	notMirrored, selectedButMissing, asyncStalled, unconfirmed, belowPinnedISR, catchingUp, staleCopy, forgottenTakeover, copiedBothWays,
 	unregisterDenied, paused, diverged, orphaned, failed, stopping, failedOver, switchedOver, splitBrain, patternGap,
 	patternsReleased, recordsSkipped, metadataStale, aclsFailing, offsetsOff, offsetsSkipped, cleanupSuspended, cleanupLeftSuspended, weakAcks,
 	mixedTransactions, mixedStreams, brokerDown, nodeDown, brokerLossy, volumeFull, unreadable, deletedAtSource, mirrorEnded,

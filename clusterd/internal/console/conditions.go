@@ -164,6 +164,10 @@ var (
 		"{source} has handed {topics} over to {site}, which has no record of it",
 		"{site} was restored or replaced since, and has lost any records that were written to it. Neither site accepts writes.",
 		[]step{{"If there is no newer backup of {site}, make its copies writable again.", mirrorsHere + "--failover {--mirror} {--topics} --wait"}}}
+	copiedBothWays = &condition{"copied-both-ways", critical, admin.ProtectionLost, "A copy at both sites",
+		"{site} and {source} copy {topics} from each other",
+		"Neither site accepts their writes. One of them was probably restored from a time when it was the standby.",
+		[]step{{pairAgain.text, pairTopics}}}
 	unregisterDenied = &condition{"unregister-denied", critical, admin.ProtectionBlocked, "The source still waits",
 		"{source} refuses to stop waiting for {topics}",
 		"It denies the user of mirror {mirror} that request, so acks=all writes there may be blocked.",

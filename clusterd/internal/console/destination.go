@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/clusterd/internal/metasync"
+	"lockstep/protocol/standing"
 )
 
 // staleMetadata is the threshold of the MirrorTaskStuck alert too.
@@ -80,6 +82,9 @@ func (a *assessment) copyLeg(r route, d *mirror.TopicDescription) leg {
 		if string(d.Successor) == a.site {
 			l.condition, l.reason = forgottenTakeover, ""
 		}
+	}
+	if (l.condition == unconfirmed || l.condition == asyncStalled || l.condition == catchingUp) && strings.Contains(d.ErrorMessage, standing.CopiedBothWays) {
+		l.condition, l.reason = copiedBothWays, ""
 	}
 	if l.condition == unconfirmed && d.T.Clock != 0 {
 		l.reason = fmt.Sprintf("complete until %s; %s", instant(d.T.Clock), cmp.Or(d.ErrorMessage, "no confirmation since"))

@@ -13,15 +13,13 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
+	"lockstep/protocol/standing"
 )
 
 // settingsLifetime is how long after a read was due its predecessor still counts as current.
 const settingsLifetime = 10 * time.Second
 
-const (
-	copiedBothWays   = "each site copies this topic from the other; run clusterctl mirrors --pair"
-	awaitsComparison = "the source has restarted with other cleanup settings, which are copied once its log has been compared"
-)
+const awaitsComparison = "the source has restarted with other cleanup settings, which are copied once its log has been compared"
 
 func (r *runner) syncSettings(ctx context.Context) error {
 	if r.quiet.on {
@@ -91,7 +89,7 @@ func (r *runner) storeSettings(ctx context.Context, topics []*mirroredTopic) err
 		source, known := r.sourceOf(t)
 		switch t.settingsWithheld = true; {
 		case source.isCopy && r.isCopiedBySource(img, t): // neither site writes, and the source may have gone back to older settings
-			source.settings, source.problem = nil, copiedBothWays
+			source.settings, source.problem = nil, standing.CopiedBothWays
 		case known && r.doubtsCleanup(t, settings, source.settings):
 			source.settings, source.problem = nil, awaitsComparison
 		default:
