@@ -149,3 +149,22 @@ func TestSitesThatCopyEachOtherKeepTheirLogsAndEpochs(t *testing.T) { // C11
 	east.writeOrders(t, -1, "at east again")
 	west.sameLogAs(t, east, "orders", 1)
 }
+
+func TestDivergedTopicDoesNotFollowItsOwnCopy(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	east.writeOrders(t, -1, "at east")
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	west.runMirrors(t, 0, "--pair", "west takes the writes")
+	asCopy := east.backUp(t)
+	east.awaitSync(t, "dr", "orders")
+	east.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	east.runMirrors(t, 0, "--pair", "east takes the writes")
+	asWriter := east.backUp(t)
+	east.writeOrders(t, -1, "only at west")
+	east.restore(t, asWriter)
+	west.awaitTopic(t, "dr", "orders", "DIVERGED", func(d described) bool { return d.Phase == "DIVERGED" })
+
+	east.restore(t, asCopy)
+	west.runMirrors(t, 1, "--recover --accept-source --mirror dr --topics orders", "neither takes its writes")
+}

@@ -62,7 +62,7 @@ func TestAdviceLeadsBackToProtected(t *testing.T) {
 			{Action: "switchover", Site: 1, Mirror: "dr", PauseMs: 1500}, {Action: "start", Peer: 1, Variant: "--sync", PauseMs: 1500}, {Action: "back-up"},
 			{Action: "switchover", Mirror: "back", PauseMs: 1500}, {Action: "start", Site: 1, Variant: "--sync", PauseMs: 1500}, {Action: "write", Topic: a},
 			{Action: "restore-site", PauseMs: 4000},
-		}, "neither takes its writes"},
+		}, "copy 1 topic from each other"},
 		"a switchover moved only a topic that is then deleted": {1, false, []Step{
 			{Action: "create-topic", Topic: b, PauseMs: 1500}, {Action: "pause", Site: 1, Mirror: "dr", Topic: a, PauseMs: 600},
 			{Action: "switchover", Site: 1, Mirror: "dr", PauseMs: 1500}, {Action: "delete-topic", Site: 1, Topic: b, PauseMs: 4000},
