@@ -311,6 +311,16 @@ func TestThirdSiteDoesNotReopenTopicsOfAPairWhoseWitnessIsTurnedOff(t *testing.T
 	}
 }
 
+func TestThirdSiteDoesNotReopenATopicThatItHasPassedOnToThePair(t *testing.T) {
+	taken := sourceTopic{TopicName: "orders", Standing: standingSuperseded, SuccessorCluster: "third", SuccessorMirror: "third"}
+	passedOn := sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west"}
+	p := plan{home: testSite{orders: true, source: taken}.state("east", "third"), away: testSite{orders: true, source: passedOn}.state("third", "east")}
+	p.home.Failover = &messages.DescribeClusterMirrorsResponseFailover{MirrorName: "dr", Witness: true, PeerClusterId: "west"}
+	if err := p.reopen(t.Context(), []sourceTopic{taken}); err == nil || !strings.Contains(err.Error(), "cluster west, the other site of its pair") {
+		t.Errorf("the answer is %v", err)
+	}
+}
+
 func TestWriterThatHasHandedOverToItsPeerIsRefusedBeforeAnyChange(t *testing.T) {
 	r := pairRun{PairResult: PairResult{Witness: true}}
 	topic := plannedTopic{name: "orders", home: holding{Side: standing.Side{Holds: standing.HoldsHandedOver, Rival: true}, source: sourceTopic{SuccessorCluster: "west"}},

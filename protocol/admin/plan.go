@@ -224,10 +224,14 @@ func (p plan) reopen(ctx context.Context, topics []sourceTopic) error {
 		// The forced release skips the witness, and nothing in this plan would stop the other site of that pair.
 		ofPair := witnessed.Witness && (t.SuccessorMirror == witnessed.Mirror || t.SuccessorCluster == witnessed.Peer)
 		turnedOff := p.home.patternsOf(t.SuccessorCluster, t.SuccessorMirror).Witnessed
-		if (ofPair || turnedOff) && t.SuccessorCluster != p.away.cluster {
+		taker := t.SuccessorCluster
+		if onward := p.away.held[t.TopicName].source; witnessed.Witness && onward.Standing == standingSuperseded && onward.SuccessorCluster == witnessed.Peer {
+			ofPair, taker = true, witnessed.Peer // away has passed the topic on
+		}
+		if (ofPair || turnedOff) && taker != p.away.cluster {
 			return stateRefusal("cluster %s, the other site of its pair, has taken topic %q over from cluster %s: run --pair --mirror %s at cluster %[3]s first. "+
 				"If cluster %[1]s is lost for good, run --release-sync --force --mirror %[5]s there instead",
-				t.SuccessorCluster, t.TopicName, p.home.cluster, wire.ShellQuote(cmp.Or(witnessed.Mirror, t.SuccessorMirror)), wire.ShellQuote(t.SuccessorMirror))
+				taker, t.TopicName, p.home.cluster, wire.ShellQuote(cmp.Or(witnessed.Mirror, t.SuccessorMirror)), wire.ShellQuote(t.SuccessorMirror))
 		}
 		if t.Standing == standingSuperseded {
 			names[t.SuccessorMirror] = append(names[t.SuccessorMirror], t.TopicName)
