@@ -81,7 +81,7 @@ func (p *pact) performLedger(e registration.Effect) {
 		p.send(message{toMirror: mirror.UnregisterAnswered{Topic: pactTopic, Generation: core.Generation(e.Ref), Code: e.Code, Newest: e.Newest, LEO: e.LEO}})
 	case registration.SupersedeAnswered:
 		p.sendOutcome(e)
-	case registration.ReleaseAnswered, registration.Described, registration.PatternsAnswered, registration.RebindAnswered, registration.ArmTimer, registration.BeatBegun:
+	case registration.ReleaseAnswered, registration.Described, registration.ErasKept, registration.PatternsAnswered, registration.RebindAnswered, registration.ArmTimer, registration.BeatBegun:
 	case registration.NotifyLifted:
 		panic(fmt.Sprintf("model: %T, but nothing is held here", e))
 	default:

@@ -29,7 +29,7 @@ func (s *State) decideKeepEras(c KeepEras) (out outcome) {
 	var changed []core.TopicID
 	for _, t := range c.Topics {
 		if r := s.successions[t.Topic]; r.standing() == TakesWrites && r.Era < t.Era {
-			out.Events, changed = append(out.Events, SuccessionEnded{Topic: t.Topic, Era: t.Era}), append(changed, t.Topic)
+			out.Events, changed = append(out.Events, SuccessionEnded(t)), append(changed, t.Topic)
 		}
 	}
 	if len(changed) > 0 {

@@ -124,7 +124,7 @@ func (c *Plane) performRegistration(f registration.Effect) {
 		c.registration.Tell(registration.ReleasePublished{Key: e.Key, Number: e.Number, Lease: c.lease()})
 	case registration.NotifyLifted:
 		c.attached(func(o *outside) { o.Lifted(e.Key, e.Topics) })
-	case registration.ArmTimer, registration.BeatBegun, registration.Described, registration.PatternsAnswered, registration.RebindAnswered, registration.RegisterAnswered, registration.ReleaseAnswered, registration.SupersedeAnswered, registration.UnregisterAnswered:
+	case registration.ArmTimer, registration.BeatBegun, registration.Described, registration.ErasKept, registration.PatternsAnswered, registration.RebindAnswered, registration.RegisterAnswered, registration.ReleaseAnswered, registration.SupersedeAnswered, registration.UnregisterAnswered:
 		panic(fmt.Sprintf("control: %T is routed by the shell", f))
 	default:
 		panic(fmt.Sprintf("control: unknown registration effect %T", f))
