@@ -20,6 +20,9 @@ func (s *Source) accept(ln net.Listener) {
 		}
 		s.mu.Lock()
 		s.conns[c] = true
+		if s.dropped { // Drop has missed this connection, and waits for its end
+			_ = c.Close()
+		}
 		s.mu.Unlock()
 		s.serving.Go(func() {
 			s.serve(c)

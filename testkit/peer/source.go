@@ -26,6 +26,7 @@ type Source struct {
 	moved   *sync.Cond
 	addr    string
 	ln      net.Listener
+	dropped bool
 	conns   map[net.Conn]bool
 	serving sync.WaitGroup
 
@@ -87,7 +88,7 @@ func (s *Source) Listen() error {
 		return err
 	}
 	s.mu.Lock()
-	s.addr, s.ln = ln.Addr().String(), ln
+	s.addr, s.ln, s.dropped = ln.Addr().String(), ln, false
 	s.mu.Unlock()
 	s.serving.Go(func() { s.accept(ln) })
 	return nil
@@ -96,6 +97,7 @@ func (s *Source) Listen() error {
 // Drop ends the listener and every connection: the source is gone, its state stays.
 func (s *Source) Drop() {
 	s.mu.Lock()
+	s.dropped = true
 	s.ln.Close()
 	for c := range s.conns {
 		c.Close()
