@@ -73,6 +73,9 @@ type WitnessClaim struct {
 	// Writes is set if a source has a topic of the pair that accepts records without the other site (V26).
 	// A destination sets it if it has only patterns, and takes the writes of a topic (V3).
 	Writes bool `json:"writes,omitempty"`
+	// TakesOverBy names a third site's mirror, from the command that takes the pair's topics over by it until the site no longer
+	// serves them alone (V26).
+	TakesOverBy core.MirrorName `json:"takesOverBy,omitempty"`
 	// Closed says why a source's service listener is closed for one of its topics. Only status reads it.
 	Closed string `json:"closed,omitempty"`
 	// Unselected names a topic that waits for the mirror although its patterns leave it out, so the standby may lack it (C18).

@@ -45,7 +45,7 @@ func (h *Handlers) StopMirrorTopics(r *messages.StopMirrorTopicsRequest, call *C
 		case verb != mirror.VerbStop && !r.Force && h.Witness.LacksWitness() && !h.Witness.Mirror.Covers(d.Mirror) &&
 			routing.CopiesForPair(h.Witness.Mirror, d.Mirror, h.Broker.Image(), h.Cluster.Registrations()):
 			refuse = func(ctx context.Context) string {
-				why := h.Witness.AskBeforeTakeover(ctx, d.Mirror, d.SourceCluster)
+				why := h.Witness.AskBeforeTakeover(ctx, d)
 				if why == "" && verb == mirror.VerbFailover && h.hasWitness() {
 					why = h.Witness.RefuseFailoverAtStandby(ctx, d, selectedBy(r))
 				}
@@ -120,7 +120,7 @@ func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Desc
 		sync.NoteFailover(d.Mirror)
 	}
 	before, _ := h.Witness.Status()
-	h.askToStop(d.Mirror, cmd, r.Verb == admin.Switchover, call, func(answered mirror.TopicsAnswered) {
+	h.askToStop(d, cmd, r.Verb == admin.Switchover, call, func(answered mirror.TopicsAnswered) {
 		resp.ErrorCode, resp.ErrorMessage = int16(answered.Code), text(answered.Text)
 		for i := range answered.Topics {
 			t := &answered.Topics[i]

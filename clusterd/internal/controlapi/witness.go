@@ -38,19 +38,26 @@ func (h *Handlers) releaseWithWitness(call *Call) releaseRetry {
 	}
 }
 
-func (h *Handlers) askToStop(name core.MirrorName, cmd mirror.StopTopics, planned bool, call *Call, reply func(mirror.TopicsAnswered)) {
-	h.askMirrorTopics(name, cmd, func(refused mirror.TopicsAnswered) {
-		if !refused.NeedsWitness || !h.Witness.Decides(name) {
+func (h *Handlers) askToStop(d mirror.Description, cmd mirror.StopTopics, planned bool, call *Call, reply func(mirror.TopicsAnswered)) {
+	replyOrRefuse := func(answer mirror.TopicsAnswered, err error) {
+		if err != nil {
+			answer.Code, answer.Text = perr.InvalidClusterMirrorState, err.Error()
+		}
+		reply(answer)
+	}
+	takesOver := cmd.Verb != mirror.VerbStop && !cmd.Force && len(cmd.Topics) > 0
+	if takesOver && cmd.InWitnessedPair && h.Witness.AnnouncesTakeover(d.SourceCluster) {
+		h.detached(call, func(ctx context.Context) {
+			replyOrRefuse(h.Witness.TakeOver(ctx, core.MirrorKey{Cluster: d.SourceCluster, Mirror: d.Mirror}, cmd))
+		})
+		return
+	}
+	h.askMirrorTopics(d.Mirror, cmd, func(refused mirror.TopicsAnswered) {
+		if !refused.NeedsWitness || !h.Witness.Decides(d.Mirror) {
 			reply(refused)
 			return
 		}
-		h.detached(call, func(ctx context.Context) {
-			answer, err := h.Witness.FailOver(ctx, cmd, planned)
-			if err != nil {
-				answer.Code, answer.Text = perr.InvalidClusterMirrorState, err.Error()
-			}
-			reply(answer)
-		})
+		h.detached(call, func(ctx context.Context) { replyOrRefuse(h.Witness.FailOver(ctx, cmd, planned)) })
 	})
 }
 

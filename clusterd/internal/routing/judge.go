@@ -41,6 +41,8 @@ type topics struct {
 	followed string // stopped, but the other site has mirrored it since
 	chained  string // the pair had it or selects it, and it is now the copy of a third site's topic
 
+	takenBy core.MirrorName // a third site's mirror that has made a topic writable
+
 	wasStandby  bool // a stopped topic was a copy of the other site's
 	selectsHeld bool // the other site's patterns select a held topic
 }
@@ -113,6 +115,9 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 			if mirrored || takenOver {
 				keepFirst(&found.taken, t.Name)
 			}
+			if mirrored && !mirror.Covers(own.Mirror) {
+				found.takenBy = max(found.takenBy, own.Mirror)
+			}
 			if held[id] {
 				keepFirst(&found.held, t.Name)
 				found.selectsHeld = found.selectsHeld || selects(mirror, img, t.Name)
@@ -138,6 +143,15 @@ func ClosedByTopic(mirror core.MirrorName, img *image.Image, ledger registration
 func OnlyThirdSiteCopy(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) string {
 	if t := sortTopics(mirror, img, ledger); t.copied == "" && t.writable == "" {
 		return t.chained
+	}
+	return ""
+}
+
+// ServesAloneBy names a third site's mirror whose topics open the service listener while none waits for the other site.
+// They do so even if the pair's patterns leave them out. Otherwise it returns "".
+func ServesAloneBy(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) core.MirrorName {
+	if t := sortTopics(mirror, img, ledger); t.copied == "" && t.gated == "" {
+		return t.takenBy
 	}
 	return ""
 }

@@ -149,6 +149,25 @@ func TestOnlyACopyOfAThirdSiteKeepsTheListenerClosed(t *testing.T) {
 	}
 }
 
+func TestSiteServesAloneByAThirdSitesMirror(t *testing.T) { // V26
+	takenOver := func() *site {
+		return newSite().entry(dr, orders, registration.LedgerEntry{}).mirrored(north.Mirror, orders, image.MirrorStopped)
+	}
+	for name, c := range map[string]struct {
+		site *site
+		want core.MirrorName
+	}{
+		"a former topic of the pair": {takenOver(), north.Mirror},
+		"beside a gated topic":       {takenOver().gated(dr, logs), ""},
+		"at a standby":               {takenOver().mirrored(dr.Mirror, logs, image.MirrorMirroring), ""},
+		"a topic outside the pair":   {newSite().mirrored(north.Mirror, orders, image.MirrorStopped), ""},
+	} {
+		if got := ServesAloneBy(dr.Mirror, c.site.img, c.site.ledger); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
 func TestOnlyFormerTopicsOfThePairAreCopiedForIt(t *testing.T) {
 	takenOver := image.PartitionChanged{ID: core.PartitionID{Topic: orders}, Partition: image.Partition{TakeoverEpoch: 1024}}
 	for s, want := range map[*site]bool{newSite(): false, newSite().apply(takenOver): true, newSite().entry(dr, orders, registration.LedgerEntry{}): true,

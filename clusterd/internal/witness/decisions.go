@@ -14,6 +14,19 @@ import (
 	"lockstep/protocol/admin"
 )
 
+// decision is what a site can do alone.
+type decision int8
+
+const (
+	release decision = iota + 1
+	failover
+	takeover // from a third site
+)
+
+func (d decision) String() string {
+	return [...]string{release: "release", failover: "failover", takeover: "takeover"}[d]
+}
+
 // due returns the automatic decision whose timeout has passed, if any, and the reason.
 func (l *loop) due(b observation, timeout time.Duration) (*request, string) {
 	if !l.suspendedUntil(b.next.Fitness, b.peer.Fitness).IsZero() && suspensionStopsDecisions {
@@ -51,4 +64,57 @@ func (l *loop) release(ctx context.Context, consent core.Consent) error {
 func (l *loop) failOver(ctx context.Context, consent core.Consent) error {
 	answer, err := shell.Call(ctx, l.env, l.Site.ToMirror(l.Mirror), mirror.StopTopics{Verb: mirror.VerbFailover, Consent: consent})
 	return cmp.Or(err, admin.Refusal(int16(answer.Code), &answer.Text))
+}
+
+// announce returns the entry to write, with the site's bit set unless the decision is refused.
+func (l *loop) announce(b observation, wanted *request, consent core.Consent) (entry orders.WitnessEntry, refusal string) {
+	entry = b.next
+	view := l.view(b)
+	switch {
+	case wanted == nil:
+	case b.stranger != nil:
+		refusal = b.stranger.Error()
+	case wanted.kind == release:
+		if refusal = view.RefuseRelease(consent.Automatic); consent.Automatic {
+			refusal = cmp.Or(refusal, l.history.refuseRelease())
+		}
+		if refusal == "" {
+			refusal = l.refuseAfterTakeover(b)
+		}
+		if refusal == "" {
+			entry.Source.Alone, entry.Source.Problem = true, "the mirror was released: "+consent.Reason
+			entry.Source.AloneFirst, entry.Source.Settling = true, false
+		}
+	case wanted.kind == takeover:
+		if refusal = l.RefuseTakeover(wanted.third.Mirror, wanted.third.Cluster, true); refusal == "" {
+			entry.Source.TakesOverBy = wanted.third.Mirror
+		}
+	default:
+		refusal = view.RefuseFailover(consent.Automatic, b.mirror.Patterns)
+		if consent.Automatic && !entry.History.TakesOver || entry.Restored || b.lacks != "" {
+			refusal = cmp.Or(refusal, entry.Destination.Problem)
+		}
+		refusal = cmp.Or(refusal, l.refuseEmptyMove(b, wanted.planned))
+		entry.Destination.Alone = entry.Destination.Alone || refusal == ""
+		entry.Destination.TookOverEmpty = entry.Destination.TookOverEmpty || refusal == "" && b.mirror.Empty
+		if wanted.replacesUnfit && refusal == "" {
+			entry.Fitness.TakeoversMs = [2]int64{l.env.Now().UnixMilli(), entry.Fitness.TakeoversMs[0]}
+		}
+	}
+	return entry, refusal
+}
+
+// refused tells an operator, or logs once why an automatic decision that is due has not been made.
+func (l *loop) refused(wanted *request, consent core.Consent, refusal string) error {
+	if wanted != nil && wanted.kind == takeover {
+		return Refusal(refusal) // it names its own remedy
+	}
+	if wanted != nil && !consent.Automatic {
+		return Refusal(fmt.Sprintf("no %s with cluster %s: %s. Check status at both sites; --force skips the witness, and can lose acknowledged records", wanted.kind, l.peerID, refusal))
+	}
+	if refusal != "" && refusal != l.refusal {
+		l.Log.Error("an automatic decision is due but was refused", "decision", wanted.kind.String(), "mirror", string(l.Mirror), "cause", consent.Reason, "reason", refusal)
+	}
+	l.refusal = refusal
+	return nil
 }

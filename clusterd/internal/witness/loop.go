@@ -30,21 +30,6 @@ const (
 	shortLogText  = "it lacks records that its source has acknowledged, as after a restore of its disks"
 )
 
-// decision is what a site can do alone.
-type decision int8
-
-const (
-	release decision = iota + 1
-	failover
-)
-
-func (d decision) String() string {
-	if d == release {
-		return "release"
-	}
-	return "failover"
-}
-
 // loop is the goroutine that talks to the witness. It does one thing at a time (V1).
 type loop struct {
 	*term
@@ -224,12 +209,14 @@ func (l *loop) observe() (b observation, _ error) {
 	}
 	l.watchRestoredStop(b)
 	l.noteWriter(l.peerID, b.peer.WitnessEntry)
+	takesOverBy := l.unfinishedTakeover(ctx, b.own.Source.TakesOverBy) // first, so that the claim below shows a finished one
 	b.next = orders.WitnessEntry{
 		WitnessBeat: l.series.Sent, Source: l.sourceClaim(key), TimeoutMs: b.mirror.Timeout.Milliseconds(),
 		Destination: orders.WitnessClaim{Alone: b.mirror.Alone, Diverged: b.mirror.Diverged, Ahead: b.mirror.Ahead, Undeleted: b.mirror.Undeleted, Handover: b.mirror.Handover, Patterns: b.mirror.Patterns, Problem: b.mirror.Unready},
 		Site:        l.pairing.Site, Peer: l.pairing.Peer, AdmittedRun: l.admittedRun(key, b.own.WitnessEntry),
 		ClaimedMs: b.mirror.ClaimedMs, Restored: l.view(b).Restored(b.mirror.ClaimedMs, b.mirror.Heard || l.bothEmpty(b)),
 	}
+	b.next.Source.TakesOverBy = cmp.Or(takesOverBy, b.next.Source.TakesOverBy)
 	if b.next.WrittenMs = l.Site.Now().Wall; !b.mirror.Alone {
 		b.next.SourceWrittenMs = b.peer.WrittenMs
 	}
@@ -267,6 +254,7 @@ func (l *loop) sourceClaim(key core.MirrorKey) orders.WitnessClaim {
 		l.source, l.sourceImage, l.sourceLedger = orders.SourceClaim(img, ledger, key), img, ledger.Version
 		l.leftBehind, l.source.Writes = leftBehind(img, key), len(l.loneTopics(img)) > 0
 		l.thirdCopy = routing.OnlyThirdSiteCopy(l.Mirror, img, ledger)
+		l.source.TakesOverBy = routing.ServesAloneBy(l.Mirror, img, ledger)
 		l.source.Closed = printable(routing.ClosedByTopic(l.Mirror, img, ledger))
 	}
 	return l.source
@@ -329,14 +317,16 @@ func (l *loop) beat(b observation, operator *request) error {
 		l.resolveSplit(entry, b.peer.WitnessEntry, timeout)
 		return l.refused(wanted, consent, refusal)
 	}
-	if wanted.kind == release {
+	switch wanted.kind {
+	case release:
 		l.settling.voidConfirmations()
 		// The site is no longer isolated. If the mirror registered again before watchGates said so, the listener would close.
 		l.history.served = true
 		l.Site.ReportContact(image.InContact)
-	} else {
+	case failover:
 		consent.HasSettings = l.hasSettings(b.peer.WitnessEntry)
 		l.letSourceYield(b, timeout)
+	case takeover: // the pair keeps its roles
 	}
 	ctx, cancel = l.env.WithTimeout(l.ctx, actTimeout)
 	defer cancel()
@@ -344,51 +334,5 @@ func (l *loop) beat(b observation, operator *request) error {
 		return l.refused(wanted, consent, fmt.Sprintf("the site has not confirmed the %s (%v)", wanted.kind, err))
 	}
 	l.history.overridden = l.history.overridden || wanted.kind == release && !consent.Automatic
-	return nil
-}
-
-// announce returns the entry to write, with the site's bit set unless the decision is refused.
-func (l *loop) announce(b observation, wanted *request, consent core.Consent) (entry orders.WitnessEntry, refusal string) {
-	entry = b.next
-	view := l.view(b)
-	switch {
-	case wanted == nil:
-	case b.stranger != nil:
-		refusal = b.stranger.Error()
-	case wanted.kind == release:
-		if refusal = view.RefuseRelease(consent.Automatic); consent.Automatic {
-			refusal = cmp.Or(refusal, l.history.refuseRelease())
-		}
-		if refusal == "" {
-			refusal = l.refuseAfterTakeover(b)
-		}
-		if refusal == "" {
-			entry.Source.Alone, entry.Source.Problem = true, "the mirror was released: "+consent.Reason
-			entry.Source.AloneFirst, entry.Source.Settling = true, false
-		}
-	default:
-		refusal = view.RefuseFailover(consent.Automatic, b.mirror.Patterns)
-		if consent.Automatic && !entry.History.TakesOver || entry.Restored || b.lacks != "" {
-			refusal = cmp.Or(refusal, entry.Destination.Problem)
-		}
-		refusal = cmp.Or(refusal, l.refuseEmptyMove(b, wanted.planned))
-		entry.Destination.Alone = entry.Destination.Alone || refusal == ""
-		entry.Destination.TookOverEmpty = entry.Destination.TookOverEmpty || refusal == "" && b.mirror.Empty
-		if wanted.replacesUnfit && refusal == "" {
-			entry.Fitness.TakeoversMs = [2]int64{l.env.Now().UnixMilli(), entry.Fitness.TakeoversMs[0]}
-		}
-	}
-	return entry, refusal
-}
-
-// refused tells an operator, or logs once why an automatic decision that is due has not been made.
-func (l *loop) refused(wanted *request, consent core.Consent, refusal string) error {
-	if wanted != nil && !consent.Automatic {
-		return Refusal(fmt.Sprintf("no %s with cluster %s: %s. Check status at both sites; --force skips the witness, and can lose acknowledged records", wanted.kind, l.peerID, refusal))
-	}
-	if refusal != "" && refusal != l.refusal {
-		l.Log.Error("an automatic decision is due but was refused", "decision", wanted.kind.String(), "mirror", string(l.Mirror), "cause", consent.Reason, "reason", refusal)
-	}
-	l.refusal = refusal
 	return nil
 }

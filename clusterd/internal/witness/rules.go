@@ -70,6 +70,7 @@ const (
 	switchoverIsAnnounced        = true // V24: a request that is under way when the standby is lost would stop the writes of a source that showed ready
 	switchoverWaitsForLeftovers  = true // C17: a topic that the writer has deleted would come back
 	peerWriterBlocksTakeover     = true // V26: a takeover from a third site asks no witness, and would give the pair two writers
+	takeoverIsAnnounced          = true // V26: two sites that take over from a third one between two beats would both serve clients
 	silentPeerMayWrite           = true // V26: a site that is cut off from its peer would open a second service listener
 	unreadWitnessAsksPeer        = true // V26: a site that is cut off would take topics back from a third one while its standby takes over
 	lostEntryAsksPeer            = true // V26: an emptied or restored witness hides a writer that no longer writes to it

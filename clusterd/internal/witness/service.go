@@ -197,7 +197,7 @@ func period(timeout time.Duration) time.Duration { return min(time.Second, timeo
 // maxRequests is how many operators' commands may wait for the loop.
 const maxRequests = 16
 
-// request is a release or a failover that waits for the consent of the witness.
+// request is a decision that waits for the consent of the witness.
 type request struct {
 	ctx  context.Context
 	kind decision
@@ -205,6 +205,8 @@ type request struct {
 	replacesUnfit bool
 	// planned marks the switchover of a pair without topics.
 	planned bool
+	// third is the source and the mirror of a takeover.
+	third core.MirrorKey
 	// act journals the decision. It is called at most once, on the loop's goroutine.
 	act  func(context.Context, core.Consent) error
 	done chan struct{} // closed once err is set

@@ -113,6 +113,32 @@ func TestSiteTakesNothingFromAThirdOneWhileItsPeerWritesAlone(t *testing.T) { //
 	})
 }
 
+func TestOnlyOneSiteBeginsATakeoverFromAThirdOne(t *testing.T) { // V26
+	run(t, func(t *testing.T, p *pair) {
+		third, switchover := core.MirrorKey{Cluster: "north", Mirror: "third"}, mirror.StopTopics{Verb: mirror.VerbSwitchover}
+		if !p.east.AnnouncesTakeover("north") || p.east.AnnouncesTakeover("west") {
+			t.Fatal("exactly the takeovers from a third site must be announced")
+		}
+		p.after(0, func() {
+			p.east.described.Topics = []mirror.TopicDescription{{Topic: orders1, Name: "orders", Moving: true}}
+		})
+		if _, err := p.east.TakeOver(t.Context(), third, switchover); err != nil || p.east.switchovers != 1 {
+			t.Fatalf("east began %d switchovers: %v", p.east.switchovers, err)
+		}
+		for _, wait := range []time.Duration{0, timeout} {
+			p.after(wait, func() {})
+			if _, err := p.west.TakeOver(t.Context(), third, switchover); err == nil || p.west.switchovers != 0 {
+				t.Errorf("%s after east, west began %d switchovers: %v", wait, p.west.switchovers, err)
+			}
+		}
+		p.after(0, func() { p.east.described.Topics = nil })
+		p.after(timeout, func() {})
+		if _, err := p.west.TakeOver(t.Context(), third, switchover); err != nil || p.west.switchovers != 1 {
+			t.Errorf("after east's was aborted, west began %d switchovers: %v", p.west.switchovers, err)
+		}
+	})
+}
+
 func TestOnlyAFailoverAfterTheReleaseOverrulesTheSource(t *testing.T) {
 	for name, row := range map[string]struct {
 		verb         mirror.Verb

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
@@ -73,7 +74,7 @@ func TestSiteWithoutItsWitnessTakesNothingFromAThirdOneBesideAWriter(t *testing.
 		return remote, err
 	}
 	east := &site{pair: &pair{}, id: "east", described: mirror.Description{Exists: true, SourceCluster: "west"}}
-	if New(Options{Site: east, Mirror: "dr", Admin: Admin{DescribePeer: describe}}).AskBeforeTakeover(t.Context(), "third", "north") == "" {
+	if New(Options{Site: east, Mirror: "dr", Admin: Admin{DescribePeer: describe}}).AskBeforeTakeover(t.Context(), mirror.Description{Mirror: "third", SourceCluster: "north"}) == "" {
 		t.Error("the takeover is allowed")
 	}
 }
@@ -81,8 +82,18 @@ func TestSiteWithoutItsWitnessTakesNothingFromAThirdOneBesideAWriter(t *testing.
 func TestSiteWithoutItsWitnessTakesNothingFromAThirdOneIfItsPeerIsSilent(t *testing.T) { // V26
 	east := &site{pair: &pair{}, id: "east", described: mirror.Description{Exists: true, SourceCluster: "west"}}
 	admin := Admin{DescribePeer: describesTakeover(mirror.VerbStop, 0, context.DeadlineExceeded)}
-	if New(Options{Site: east, Mirror: "dr", Admin: admin}).AskBeforeTakeover(t.Context(), "third", "north") == "" {
+	if New(Options{Site: east, Mirror: "dr", Admin: admin}).AskBeforeTakeover(t.Context(), mirror.Description{Mirror: "third", SourceCluster: "north"}) == "" {
 		t.Error("the takeover is allowed")
+	}
+}
+
+func TestPeerThatTookAWantedTopicByAnotherMirrorIsAWriter(t *testing.T) { // V26
+	remote, _ := describesTakeover(mirror.VerbFailover, 1, nil)(t.Context(), nil)
+	remote.Mirrors[0].MirrorName = "third"
+	for wanted, writes := range map[core.TopicID]bool{orders1: true, {2}: false} {
+		if got := writesAfterTakeover(remote, "dr", []mirror.TopicDescription{{Topic: wanted}}); got != writes {
+			t.Errorf("with topic %v wanted, the other site counts as a writer: %t", wanted, got)
+		}
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 // own. If the other site of the pair then took them from there, both would serve the clients (V26).
 
 func (l *loop) noteWriter(peer core.ClusterID, entry orders.WitnessEntry) {
-	if !entry.Source.Writes || entry.History.Behind {
+	if !entry.Source.Writes && entry.Source.TakesOverBy == "" || entry.History.Behind {
 		peer = ""
 	}
 	readAt := l.env.Now()
@@ -50,6 +50,40 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 		return ""
 	}
 	return s.refusalFor(writer, name)
+}
+
+// AnnouncesTakeover reports whether a takeover of the pair's topics from the source must go through TakeOver.
+// A site without its mirror writes no entry. The service may be nil.
+func (s *Service) AnnouncesTakeover(source core.ClusterID) (announces bool) {
+	if s != nil && s.Store != nil && !s.LacksWitness() && takeoverIsAnnounced {
+		s.locked(func() { announces = s.term != nil && s.term.peerKey.Cluster != "" && s.term.peerKey.Cluster != source })
+	}
+	return announces
+}
+
+// TakeOver runs an operator's switchover or failover from a third site, once the witness has stored that it begins.
+// That write depends on the other site's entry, so only one of two sites that try at the same time succeeds.
+func (s *Service) TakeOver(ctx context.Context, third core.MirrorKey, cmd mirror.StopTopics) (mirror.TopicsAnswered, error) {
+	return submit(ctx, s, request{kind: takeover, third: third}, func(ctx context.Context, _ core.Consent) (mirror.TopicsAnswered, error) {
+		return shell.Call(ctx, s.env, s.Site.ToMirror(third.Mirror), cmd)
+	})
+}
+
+// unfinishedTakeover returns the mirror that the site's last entry names, or "" once none of its topics is about to become writable.
+func (l *loop) unfinishedTakeover(ctx context.Context, announced core.MirrorName) core.MirrorName {
+	if announced == "" {
+		return ""
+	}
+	third, err := shell.Call(ctx, l.env, l.Site.ToMirror(announced), mirror.DescribeBriefly{})
+	img := l.Site.Newest()
+	unfinished := func(t mirror.TopicDescription) bool {
+		opening := t.Phase == mirror.Stopping || t.Phase == mirror.Stopped && img.Mirrors[t.Topic].Mirror == announced && img.IsCopy(t.Topic)
+		return t.Moving || opening && t.Verb != mirror.VerbStop
+	}
+	if err == nil && !slices.ContainsFunc(third.Mirror.Topics, unfinished) {
+		return ""
+	}
+	return announced
 }
 
 func (s *Service) refusalFor(writer core.ClusterID, name core.MirrorName) string {
@@ -97,11 +131,11 @@ func (s *Service) LacksWitness() (lacks bool) {
 }
 
 // AskBeforeTakeover is RefuseTakeover for a site that lacks its witness, and so must ask the other site.
-func (s *Service) AskBeforeTakeover(ctx context.Context, name core.MirrorName, source core.ClusterID) string {
+func (s *Service) AskBeforeTakeover(ctx context.Context, third mirror.Description) string {
 	ctx, cancel := s.env.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	own, err := shell.Call(ctx, s.env, s.Site.ToMirror(s.Mirror), mirror.DescribeBriefly{})
-	if err != nil || !own.Mirror.Exists || own.Mirror.SourceCluster == source || !peerWriterBlocksTakeover {
+	if err != nil || !own.Mirror.Exists || own.Mirror.SourceCluster == third.SourceCluster || !peerWriterBlocksTakeover {
 		return ""
 	}
 	remote, err := s.Admin.DescribePeer(ctx, own.Mirror.Config)
@@ -109,15 +143,19 @@ func (s *Service) AskBeforeTakeover(ctx context.Context, name core.MirrorName, s
 		return fmt.Sprintf("this site has no current entry of cluster %s from the witness, and cannot ask it whether it takes the writes (%v): "+
 			"restore the link and repeat the command. If you are sure that it serves no clients, add --force", own.Mirror.SourceCluster, err)
 	}
-	if err != nil || remote.Failover == nil || !writesAfterTakeover(remote, s.Mirror) {
+	if err != nil || remote.Failover == nil || !writesAfterTakeover(remote, s.Mirror, third.Topics) {
 		return ""
 	}
-	return s.refusalFor(own.Mirror.SourceCluster, name)
+	return s.refusalFor(own.Mirror.SourceCluster, third.Mirror)
 }
 
-// writesAfterTakeover reports whether a site still takes the writes of a topic that a mirror of its own has taken over.
-func writesAfterTakeover(site *messages.DescribeClusterMirrorsResponse, name core.MirrorName) bool {
-	taken, given := map[core.TopicID]bool{}, map[core.TopicID]bool{}
+// writesAfterTakeover reports whether a site still takes the writes of a topic that it has taken over by the named
+// mirror, or of a wanted one that it has taken over by any mirror.
+func writesAfterTakeover(site *messages.DescribeClusterMirrorsResponse, name core.MirrorName, wanted []mirror.TopicDescription) bool {
+	taken, given, isWanted := map[core.TopicID]bool{}, map[core.TopicID]bool{}, map[core.TopicID]bool{}
+	for _, t := range wanted {
+		isWanted[t.Topic] = t.Phase != mirror.Stopped
+	}
 	for _, t := range site.Sources {
 		given[t.TopicId] = t.Standing == registration.Superseded.String()
 	}
@@ -125,7 +163,7 @@ func writesAfterTakeover(site *messages.DescribeClusterMirrorsResponse, name cor
 		for _, t := range m.Topics {
 			if t.Phase != mirror.Stopped.String() {
 				given[t.TopicId] = true
-			} else if m.MirrorName == string(name) && t.Verb != mirror.VerbStop.String() {
+			} else if (m.MirrorName == string(name) || isWanted[t.TopicId]) && t.Verb != mirror.VerbStop.String() {
 				taken[t.TopicId] = true
 			}
 		}
