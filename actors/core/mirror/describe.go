@@ -44,6 +44,9 @@ func (s *State) describeTopic(t *topic, now core.Now, c Describe) TopicDescripti
 		SourceEpochChanges: t.sourceEpochChanges, MovedAtMs: t.MovedAtMs, MovedAutomatically: t.MovedAutomatically, HasSettings: t.HasSettings,
 	}
 	_, d.ContactWall = t.contact()
+	for i := range t.live {
+		d.Clocks = d.Clocks.Newer(t.live[i].clocks)
+	}
 	d.EpochDisputed = t.active() && !t.Paused && slices.ContainsFunc(t.live, func(l live) bool {
 		return l.failedAt != 0 && (l.code == perr.FencedLeaderEpoch || l.code == perr.UnknownLeaderEpoch)
 	})

@@ -65,6 +65,9 @@ type TopicDescription struct {
 	// HasSettings is that of the Consent with which the topic was failed over.
 	HasSettings bool
 
+	// Clocks is the newest comparison with the source's clock since the process started.
+	Clocks core.ClockReading
+
 	// Successor is the cluster to which the source has handed the topic over, if any. The copy is then stale.
 	Successor core.ClusterID
 

@@ -71,6 +71,6 @@ func (t *topic) renew(ev IdleRenewed) {
 	}
 	sentWall := ev.At.Wall - (ev.At.Mono-ev.Evidence.Sent)/1e6
 	for _, i := range ev.Gated {
-		t.live[i].extendClaim(&ev.Evidence, sentWall)
+		t.live[i].extendClaim(&ev.Evidence, sentWall, ev.At.Mono)
 	}
 }

@@ -149,10 +149,16 @@ func (t *topic) confirmed(ev EvidenceReported) {
 			return
 		}
 	}
-	l.extendClaim(&e, ev.SentWall)
+	l.extendClaim(&e, ev.SentWall, ev.At)
 }
 
-func (l *live) extendClaim(e *ReportEvidence, sentWall int64) {
+// maxReadingDelayNs bounds the error of a comparison of the two sites' clocks.
+const maxReadingDelayNs = 1e9
+
+func (l *live) extendClaim(e *ReportEvidence, sentWall, arrived int64) {
+	if delay := arrived - e.Sent; e.Sent > l.sent && e.T.Clock != 0 && delay <= maxReadingDelayNs {
+		l.clocks = core.ClockReading{SourceMs: e.T.Clock, LocalMs: sentWall + delay/1e6}
+	}
 	if e.T.Clock > l.claim.Clock {
 		l.claim = e.T
 	}

@@ -19,6 +19,8 @@ type Inherit struct {
 	Transactions []Resolution
 	// RejoinedMs is when the topics, once writable here, became copies, by this site's clock. It is 0 if they never were.
 	RejoinedMs int64
+	// Clocks relates the numbers of the transactions, which come from the source's clock, to this site's.
+	Clocks core.ClockReading
 }
 
 // Inherited answers Inherit.

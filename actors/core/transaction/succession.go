@@ -77,7 +77,7 @@ func (s *State) retireReplaced(c Inherit, now core.Now, out *outcome) (first int
 	retired := map[string]bool{}
 	for _, f := range c.Transactions {
 		own := s.txns[ownKey(f.Record.ID)]
-		if own == nil || retired[own.ID] || !own.precedes(&f.Record) && !s.ranSinceRejoin(&f.Record, own, c.RejoinedMs) || !newerProducerReplacesOwn {
+		if own == nil || retired[own.ID] || !own.precedes(&f.Record) && !s.ranSince(&f.Record, own, c) || !newerProducerReplacesOwn {
 			continue
 		}
 		retired[own.ID] = true
@@ -110,15 +110,15 @@ func (r *TransactionRecord) precedes(inherited *TransactionRecord) bool {
 	return r.Number < inherited.Number && (r.phase() != Empty || r.UpdatedMs*1000 < inherited.Number)
 }
 
-// ranSinceRejoin reports whether another producer has had a transaction while this site was the standby, and the own one has
-// begun none. The numbers may not show that: the other site has not seen the last ones here, which a fast clock made high.
-func (s *State) ranSinceRejoin(inherited, own *TransactionRecord, rejoinedMs int64) bool {
+// ranSince reports whether another producer has had a transaction after the own one was last active, by this site's clock.
+// The numbers may not show that: the other site has not seen the last ones here, which a fast clock made high.
+func (s *State) ranSince(inherited, own *TransactionRecord, c Inherit) bool {
 	known := s.txns[inheritedKey(inherited.ID, inherited.ProducerID)]
 	activeMs := own.StartMs
 	if own.phase() == Empty {
 		activeMs = own.UpdatedMs
 	}
-	return activeMs < rejoinedMs && inherited.ProducerID != own.ProducerID && (known == nil || known.Number < inherited.Number)
+	return activeMs < max(c.RejoinedMs, c.Clocks.Local(inherited.Number/1000)) && inherited.ProducerID != own.ProducerID && (known == nil || known.Number < inherited.Number)
 }
 
 // followInherited numbers the transactions of a new producer above the inherited ones, whatever the clocks say.

@@ -66,6 +66,23 @@ func TestOwnProducerWithAFastClockIsReplacedAfterARejoin(t *testing.T) { // X23
 	}
 }
 
+func TestProducerThatTriedAStandbyWithAFastClockIsReplacedByALaterOne(t *testing.T) { // X23
+	const sourceBeganMs, readAfterMs = 1, 500
+	for beganAfterOwnMs, want := range map[int64]perr.Code{100: perr.None, -100: perr.ProducerFenced} {
+		w := newWorld(t)
+		own := w.init(sink.id)
+		w.add(own, part(1, 0))
+		w.do(AbortOpen{Topic: part(1, 0).Topic, AnyProducer: true})
+		w.settle(MarkerCommitted)
+		found, _ := Resolve([]Log{logOf(1, partition.Committed, numbered(sourceBeganMs*1000))})
+		clocks := core.ClockReading{SourceMs: sourceBeganMs + readAfterMs, LocalMs: w.s.txns[sink.id].StartMs + beganAfterOwnMs + readAfterMs}
+		w.do(Inherit{Ref: w.next(), Transactions: found, Clocks: clocks})
+		if code := w.code(w.end(sink, true, false)); code != want {
+			t.Errorf("the source's transaction began %d ms after the own one, and its repeated commit got %v, want %v", beganAfterOwnMs, code, want)
+		}
+	}
+}
+
 func TestReplacedProducerIsToldThatItIsFenced(t *testing.T) {
 	w := newWorld(t)
 	w.inherit(logOf(1, partition.Committed))

@@ -145,8 +145,9 @@ func (r *runner) inheritTransactions(ctx context.Context, due []*mirroredTopic) 
 	in.resolved = r.Cluster.Newest().Supports(image.FeatureLevel2) && resolveBeforeOpening
 	opening, described := map[core.TopicID]*mirroredTopic{}, make([]mirror.TopicDescription, len(due))
 	var rejoinedMs int64 // the earliest
+	var clocks core.ClockReading
 	for i, t := range due {
-		opening[t.Topic], described[i] = t, t.TopicDescription
+		opening[t.Topic], described[i], clocks = t, t.TopicDescription, clocks.Newer(t.Clocks)
 		if at := r.store.get(topicKey(t.Topic)).RejoinedAt; at != 0 && (rejoinedMs == 0 || at < rejoinedMs) {
 			rejoinedMs = at
 		}
@@ -166,7 +167,7 @@ func (r *runner) inheritTransactions(ctx context.Context, due []*mirroredTopic) 
 	for shard, list := range byShard {
 		for batch := range slices.Chunk(list, inheritBatch) {
 			calls = append(calls, func() error {
-				_, err := call(ctx, r.env, r.Cluster.ToTransactions(int32(shard)), transaction.Inherit{Transactions: batch, RejoinedMs: rejoinedMs})
+				_, err := call(ctx, r.env, r.Cluster.ToTransactions(int32(shard)), transaction.Inherit{Transactions: batch, RejoinedMs: rejoinedMs, Clocks: clocks})
 				return err
 			})
 		}
