@@ -1537,6 +1537,8 @@ type OriginRecord struct {
 	AtStandby bool
 	// The last change was made here, and its response still waited for the standby.
 	Unacknowledged bool
+	// AtStandby ends with the next listing of the source, because this cluster also wrote topics.
+	UntilListed bool
 }
 
 // Default sets every field to its default.
@@ -1567,6 +1569,9 @@ func (m *OriginRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.Unacknowledged {
 			tags++
 		}
+		if m.UntilListed {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.Version) > 0 {
 			b = wire.AppendTag(b, 13600, func(b []byte) []byte {
@@ -1586,6 +1591,12 @@ func (m *OriginRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.Unacknowledged {
 			b = wire.AppendTag(b, 13602, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.Unacknowledged)
+				return b
+			})
+		}
+		if m.UntilListed {
+			b = wire.AppendTag(b, 16412, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.UntilListed)
 				return b
 			})
 		}
@@ -1628,6 +1639,11 @@ func (m *OriginRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 13602:
 				func(r *wire.Reader) {
 					m.Unacknowledged = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16412:
+				func(r *wire.Reader) {
+					m.UntilListed = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

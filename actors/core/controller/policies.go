@@ -136,7 +136,8 @@ func (k PolicyKey) quotaRecord() QuotaRecord {
 
 func originRecord(key PolicyKey, path []core.ClusterID, st stamp) OriginRecord {
 	return OriginRecord{Kind: int8(key.Kind), ACL: aclRecords([]access.Binding{key.ACL})[0], Quota: key.quotaRecord(),
-		User: key.User.User, Mechanism: int8(key.User.Mechanism), Path: path, Version: st.version.Records(), AtStandby: st.atStandby, Unacknowledged: st.unacknowledged}
+		User: key.User.User, Mechanism: int8(key.User.Mechanism), Path: path, Version: st.version.Records(), AtStandby: st.atStandby, Unacknowledged: st.unacknowledged,
+		UntilListed: st.untilListed}
 }
 
 func (s *State) setOrigins(records []OriginRecord) {
@@ -149,7 +150,7 @@ func (s *State) setOrigins(records []OriginRecord) {
 		if version := VersionOf(r.Version); version == nil {
 			delete(s.stamps, r.key())
 		} else {
-			s.stamps[r.key()] = stamp{version: version, atStandby: r.AtStandby, unacknowledged: r.Unacknowledged}
+			s.stamps[r.key()] = stamp{version: version, atStandby: r.AtStandby, unacknowledged: r.Unacknowledged, untilListed: r.UntilListed}
 		}
 	}
 }

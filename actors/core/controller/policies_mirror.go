@@ -78,6 +78,7 @@ func (s *State) mirrorPolicies(c MirrorPolicies) outcome {
 	all := s.withRemovals(c)
 	for _, offered := range all {
 		local := s.policy(offered.Key)
+		p.settleOrder(offered, local)
 		switch p.precedence(offered, local) {
 		case localNewer:
 			p.skippedDeny = p.skippedDeny || c.OnlyNewer && offered.Exists && !local.Exists && offered.Key.ACL.Permission != access.Allow

@@ -132,7 +132,23 @@ func (p *policyPlan) changedHere(offered SourcePolicy, local Policy) bool {
 	if local.Version == nil {
 		return !local.Exists && local.copiedFrom() == p.command.Source
 	}
-	return p.state.stamps[local.Key].atStandby && local.Version[p.state.cluster] > offered.Version[p.state.cluster]
+	// A listing of changes follows an unbroken read of the source, so what it brings is newer.
+	st := p.state.stamps[local.Key]
+	return st.atStandby && (p.command.Complete || !st.untilListed) && local.Version[p.state.cluster] > offered.Version[p.state.cluster]
+}
+
+// settleOrder puts a partial writer's change after all that a complete listing shows, and before the source's later changes.
+func (p *policyPlan) settleOrder(offered SourcePolicy, local Policy) {
+	if !p.command.Standby || p.command.OnlyNewer || offered.Excluded || !p.state.stamps[local.Key].untilListed || !p.changedHere(offered, local) {
+		return
+	}
+	version := maps.Clone(local.Version)
+	if p.shared(offered, local) {
+		for cluster, number := range offered.Version {
+			version[cluster] = max(version[cluster], number)
+		}
+	}
+	p.origins = append(p.origins, originRecord(local.Key, local.Path, stamp{version: version}))
 }
 
 func (p Policy) sameValue(other Policy) bool {

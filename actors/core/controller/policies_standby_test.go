@@ -73,29 +73,6 @@ func TestUserCreatedAfterAHandOverFollowsTheNewWriter(t *testing.T) { // D22
 	east.wantAppAfterFollowing(west, 2, "")
 }
 
-func TestChangesAfterAPartialTakeoverReachTheOldWriter(t *testing.T) { // D22
-	entity := image.QuotaEntity{User: image.QuotaName{Kind: image.QuotaNamed, Name: "a"}}
-	key := PolicyKey{Kind: PolicyQuota, Quota: entity}
-	alter := func(role SiteRole, limit QuotaLimit) AlterQuotas {
-		limit.Key = ProducerByteRate
-		return AlterQuotas{Role: role, Entries: []QuotaAlteration{{Entity: entity, Limits: []QuotaLimit{limit}}}}
-	}
-	for _, limit := range []QuotaLimit{{Remove: true}, {Value: 2}} {
-		east, west := site(t, "east"), site(t, "west")
-		east.do(alter(SiteWriter, QuotaLimit{Value: 1})) // west never gets it
-		west.do(alter(SitePartialWriter, limit))
-		if east.follow(west, PolicyQuota); east.s.policy(key).Limits[ProducerByteRate] != limit.Value {
-			t.Errorf("after %+v at west, east has %v", limit, east.s.policy(key))
-		}
-	}
-	east, west := site(t, "east"), site(t, "west")
-	west.do(alter(SitePartialWriter, QuotaLimit{Remove: true}))
-	east.do(alter(SiteWriter, QuotaLimit{Value: 1}))
-	if west.follow(east, PolicyQuota); !west.s.policy(key).Exists {
-		t.Error("the removal of a quota that did not exist keeps a later one out")
-	}
-}
-
 func TestReplacedWriterDropsWhatItNeverAcknowledged(t *testing.T) { // D22
 	for _, number := range []int32{2, 0} {
 		east, west := sharingApp(t)

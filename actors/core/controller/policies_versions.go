@@ -50,6 +50,8 @@ func (r SiteRole) writes() bool {
 type stamp struct {
 	version   PolicyVersion
 	atStandby bool // the last change was made here while this site had copies
+	// untilListed limits atStandby for a change by a SitePartialWriter: it outlasts only what the source had changed before.
+	untilListed bool
 	// unacknowledged is set from a change as SiteWaitingWriter until the next AcknowledgePolicies.
 	unacknowledged bool
 }
@@ -127,7 +129,8 @@ func (s *State) nextStamp(key PolicyKey, role SiteRole, now core.Now, changes bo
 	v[s.cluster] = max(min(v[s.cluster], math.MaxInt64-1)+1, now.Wall)
 	// A request that changes nothing must not keep the other site's later changes out.
 	atStandby := role == SiteStandby || role == SitePartialWriter && (changes || s.stamps[key].atStandby)
-	return stamp{version: v, atStandby: atStandby, unacknowledged: role == SiteWaitingWriter}
+	untilListed := role == SitePartialWriter && (changes || s.stamps[key].untilListed)
+	return stamp{version: v, atStandby: atStandby, untilListed: untilListed, unacknowledged: role == SiteWaitingWriter}
 }
 
 // madeLocally extends an operator's change: what it creates or updates is no longer a copy. A deleted copy keeps its
