@@ -192,6 +192,7 @@ type WitnessSeries struct {
 	PeerAtStart WitnessBeat // the other site's beat when the series began
 	Broken      bool        // the witness has lost a beat of this run
 	Resumed     bool        // it continues the series of the site's earlier run
+	Counted     bool        // the entry that it found has all the beats that the site has stored
 }
 
 // Read ends the series if the witness no longer has its newest confirmed beat, or a later one. A copy of the site that

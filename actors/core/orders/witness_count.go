@@ -9,6 +9,7 @@ func (s WitnessSeries) Recount(own WitnessEntry, stored int64) WitnessSeries {
 	if s.Confirmed == 0 && counted && own.Beats < stored && lostCountEndsTrust {
 		s.Broken, s.Resumed = true, false
 	}
+	s.Counted = stored != 0 && own.Beats >= stored
 	return s
 }
 

@@ -1,6 +1,10 @@
 package orders
 
-import "testing"
+import (
+	"testing"
+
+	"lockstep/actors/core"
+)
 
 func TestRestartedSiteNoticesARestoredWitness(t *testing.T) { // V4
 	const stored = 7
@@ -14,6 +18,20 @@ func TestRestartedSiteNoticesARestoredWitness(t *testing.T) { // V4
 				t.Errorf("the entry had %d beats, and the %s run refuses an operator's release with %q", beats, run, why)
 			}
 			own.WitnessBeat, own.Beats, own.Trusts = series.Sent, view.NextCount(stored), series.Trusts(peer)
+		}
+	}
+}
+
+func TestRegistrationAfterTheLastBeatKeepsTrustIfNoBeatIsMissing(t *testing.T) { // V20
+	journal := WitnessEntry{History: WitnessHistory{Registered: 4}}
+	for _, c := range []struct {
+		beats, stored int64
+		registered    core.RegistrationEpoch
+		resumes       bool
+	}{{7, 7, 3, true}, {6, 7, 3, false}, {0, 7, 3, false}, {7, 0, 3, false}, {7, 7, 5, false}} {
+		own := WitnessEntry{Trusts: true, Beats: c.beats, History: WitnessHistory{Registered: c.registered}}
+		if series := (WitnessSeries{}).Recount(own, c.stored).Resume(own, journal); series.Resumed != c.resumes {
+			t.Errorf("%+v: %+v", c, series)
 		}
 	}
 }
