@@ -27,6 +27,8 @@ type MirrorPolicies struct {
 	Standby bool
 	// Writer says that this cluster writes the topics that both have, so its own changes to shared policies stay.
 	Writer bool
+	// TookOver says that this cluster writes topics that it has taken over from the source, so their clients need its ACLs.
+	TookOver bool
 	// OnlyNewer says that the source may have been restored, so only a version that succeeds this cluster's applies.
 	OnlyNewer bool
 }

@@ -3,6 +3,7 @@ package controller
 import (
 	"testing"
 
+	"lockstep/actors/core/access"
 	"lockstep/actors/core/image"
 )
 
@@ -50,5 +51,21 @@ func TestPartialWriterThatKeepsReadingTakesALaterChange(t *testing.T) { // D22
 	changes.Standby, changes.Complete = true, false
 	if west.do(changes); !west.s.policy(appUser).sameValue(east.s.policy(appUser)) {
 		t.Error("west keeps its earlier password")
+	}
+}
+
+func TestPartialWriterKeepsAnACLThatARestoredSourceLacks(t *testing.T) { // D22
+	allow := access.Binding{Pattern: access.Pattern{Type: access.Topic, Name: "orders", Kind: access.Literal}, Principal: "User:shop", Host: "*", Operation: access.Write, Permission: access.Allow}
+	for _, tookOver := range []bool{false, true} {
+		east, west := site(t, "east"), site(t, "west")
+		restore := east.backup()
+		east.do(CreateACLs{Role: SiteWriter, Bindings: []access.Binding{allow}})
+		west.follow(east, PolicyACL)
+		restore()
+		cmd := west.listingOf(east, PolicyACL)
+		cmd.Standby, cmd.TookOver = true, tookOver
+		if west.do(cmd); west.s.acls.Has(allow) != tookOver {
+			t.Errorf("west has taken topics over: %t; it has the ACL: %t", tookOver, !tookOver)
+		}
 	}
 }

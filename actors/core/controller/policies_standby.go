@@ -108,10 +108,10 @@ func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
 	return localNewer
 }
 
-// sourceHasLost reports whether the source lacks a policy without having deleted it, as after a restore. A standby removes
-// an ACL even so, because a copy never allows more than its source.
+// sourceHasLost reports whether the source lacks a policy without having deleted it, as after a restore. A standby that has
+// taken nothing over removes an ACL even so, because a copy never allows more than its source.
 func (p *policyPlan) sourceHasLost(offered SourcePolicy, local Policy) bool {
-	source, keeps := p.command.Source, p.command.Standby && offered.Key.Kind != PolicyACL || p.command.Writer
+	source, keeps := p.command.Source, p.command.Standby && (offered.Key.Kind != PolicyACL || p.command.TookOver) || p.command.Writer
 	return keeps && !offered.Excluded && !offered.Exists && local.Exists &&
 		local.Version[source] > offered.Version[source] && !offered.Version.hasChangeBeyond(local.Version) && lostUsersStay
 }

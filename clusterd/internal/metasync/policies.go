@@ -105,7 +105,7 @@ func (r *runner) syncPolicies(ctx context.Context, t task, justRead bool) error 
 		r.policies.changed(t, r.source.deleted[t], true)
 	}
 	cmd := r.policyCommand(t)
-	cmd.Complete, cmd.Standby, cmd.Writer = p.all, standby, writer
+	cmd.Complete, cmd.Standby, cmd.Writer, cmd.TookOver = p.all, standby, writer, r.writesAfterTakeover()
 	for key := range shell.Entries(r.env, p.dirty) {
 		policy, reason := source[key], r.config.excludes(key)
 		if !policy.Exists {
@@ -172,6 +172,17 @@ func (r *runner) pairRole() (standby, writer bool) {
 	// A source that was wiped has none of the topics that would show who writes.
 	writer = !copies && (writes || r.awaitsTopics() && routing.HasWritableTopic(r.name, img, r.Cluster.Registrations()))
 	return !followed && !writer, writer
+}
+
+// writesAfterTakeover reports whether a switchover or failover has made a topic of the mirror writable here, and it still is.
+func (r *runner) writesAfterTakeover() bool {
+	img := r.Cluster.Newest()
+	for id, m := range img.Mirrors {
+		if m.Mirror == r.name && m.Era > 0 && !m.Standby && !m.Deleted && !img.IsCopy(id) && !img.Sync[id].Fence.Moved {
+			return true
+		}
+	}
+	return false
 }
 
 func isDeny(key controller.PolicyKey) bool {
