@@ -143,3 +143,20 @@ func TestMirrorWithoutTopicsFailsOverOnlyFromASettledSource(t *testing.T) { // V
 		}
 	}
 }
+
+func TestTopicThatWasArmedInThisRunNeedsNoFurtherEvidence(t *testing.T) { // V8
+	d := registering(t)
+	d.admit(1)
+	confirm := func() {
+		for p := range int32(partitions) { // as if it answered the floor of another node
+			d.do(ReportEvidence{ID: id(p), Epoch: 1, SourceEpoch: 5, GateStart: 10, Floor: 10, T: ClaimTime{Clock: d.now.Wall}})
+		}
+	}
+	if confirm(); !d.beat("1").Heard {
+		t.Error("the topic counts as unconfirmed")
+	}
+	d.restart()
+	if confirm(); d.beat("2").Heard {
+		t.Error("after a restart, evidence of unknown age confirms the topic")
+	}
+}

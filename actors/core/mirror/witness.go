@@ -251,7 +251,9 @@ func (s *State) unprotected(topics []*topic, selector pattern.Selector, sourceLo
 // the source can tell.
 func unheard(topics []*topic) string {
 	for _, t := range topics {
-		if sent, _ := t.contact(); sent == 0 && failoverNeedsEvidence {
+		// Evidence that answers another node's floor has no time of contact, but a registration in this run shows that it is new.
+		armedInThisRun := t.admittedAt != 0 && t.smallest().Clock != 0
+		if sent, _ := t.contact(); sent == 0 && !armedInThisRun && failoverNeedsEvidence {
 			return fmt.Sprintf("the source has not confirmed topic %q since the destination or its controller started", t.Name)
 		}
 	}
