@@ -23,7 +23,7 @@ func (s *State) describeBriefly(t *topic, now core.Now) TopicDescription {
 	return TopicDescription{Topic: t.Topic, Name: t.Name, Phase: t.phase(), Desired: t.wants(), Paused: t.Paused, Verb: t.verb(),
 		Failing: t.failing(), AnsweredAt: t.answeredAt(now),
 		Moving:  t.Pending == pendingSwitchover && t.phase() != Stopping,
-		Session: t.Session, Incarnation: t.Incarnation, SourceEpochChanges: t.sourceEpochChanges}
+		Session: t.Session, Rejoins: int32(len(t.Rejoins)), Incarnation: t.Incarnation, SourceEpochChanges: t.sourceEpochChanges}
 }
 
 func (t *topic) answeredAt(now core.Now) int64 {

@@ -45,7 +45,8 @@ func (r *runner) syncSettings(ctx context.Context) error {
 	}
 	var unread error
 	for _, t := range shell.Entries(r.env, r.topics) {
-		if t.follows() && t.settingsMatch {
+		// The source's settings must not remove records that only this site has, and that are about to move to quarantine.
+		if t.follows() && t.settingsMatch && !r.keepsOwnTail(t) {
 			r.cleanup.confirm(t.Topic, confirmed)
 			continue
 		}
