@@ -71,7 +71,7 @@ type WitnessClaim struct {
 	// Empty is set if a source has no topic that the mirror selects or has registered.
 	Empty bool `json:"empty,omitempty"`
 	// Writes is set if a source has a topic of the pair that accepts records without the other site (V26).
-	// A destination sets it if it has only patterns, and takes the writes of a topic (V3).
+	// A destination sets it if it has only patterns, and takes the writes of a topic, or if they select one that it took over (V3).
 	Writes bool `json:"writes,omitempty"`
 	// TakesOverBy names a third site's mirror, from the command that takes the pair's topics over by it until the site no longer
 	// serves them alone (V26).

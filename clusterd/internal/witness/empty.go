@@ -30,7 +30,7 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 		b.mirror.Silence = min(b.mirror.Silence, l.Metadata.SinceLastRead())
 		b.mirror.SinceEvidence = b.mirror.Silence
 	}
-	if b.next.Destination.Writes && b.peer.Destination.Alone {
+	if b.next.Destination.Writes && b.mirror.Empty && b.peer.Destination.Alone {
 		b.next.Destination.Problem = "it takes the writes of a topic and copies none: run clusterctl mirrors --pair"
 	}
 	b.next.Destination.Problem = cmp.Or(b.next.Destination.Problem, l.refuseEmptyMove(*b, false))

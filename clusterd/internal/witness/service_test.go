@@ -56,6 +56,7 @@ type site struct {
 	described    mirror.Description
 	switchovers  int
 	copiesThird  bool // orders is the copy of a third site's topic
+	tookOver     bool // the described topics, by a mirror that was deleted
 	actingWriter bool
 	trouble
 	disk
@@ -133,6 +134,9 @@ func (s *site) Newest() *image.Image {
 	img.FeatureLevel = image.FeatureLevel2
 	for _, t := range s.described.Topics {
 		img.Topics[t.Topic] = &image.Topic{ID: t.Topic, Name: t.Name, Partitions: make([]image.Partition, 1)}
+		if s.tookOver {
+			img.Topics[t.Topic].Partitions[0].TakeoverEpoch = 1
+		}
 	}
 	if s.mirrored {
 		img.Mirrors[orders1] = image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring}

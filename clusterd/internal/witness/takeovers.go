@@ -5,8 +5,12 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
+	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/routing"
 	"lockstep/protocol/messages"
 )
 
@@ -94,4 +98,22 @@ func (l *loop) askForTakeovers(img *image.Image, m mirror.BeatBegun, names map[s
 	defer cancel()
 	topics, _ := l.askAbout(ctx, m.Config.Settings, names)
 	return slices.DeleteFunc(topics, func(t peerTopic) bool { return !isLaterTakeover(img, t) })
+}
+
+// selectsOwnTakeover reports whether the mirror's patterns select a topic that a deleted mirror took over, and that is still
+// writable here. The other site may not have heard of that, and must not release the topic (V3).
+func (l *loop) selectsOwnTakeover(ctx context.Context) bool {
+	img := l.Site.Newest()
+	var names []string
+	for id, t := range img.Topics {
+		if _, mirrored := img.Mirrors[id]; !mirrored && routing.WasTakenOver(t) && !img.Sync[id].Fence.Moved && !core.IsOldCopy(t.Name) {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) == 0 {
+		return false
+	}
+	own, err := shell.Call(ctx, l.env, l.Site.ToMirror(l.Mirror), mirror.DescribeBriefly{})
+	selector := own.Mirror.Patterns.Compile()
+	return err != nil || slices.ContainsFunc(names, func(name string) bool { return selector.Select(name) != pattern.Skip })
 }

@@ -200,3 +200,16 @@ func TestSiteLacksItsWitnessIfThatHasLostThePeersEntry(t *testing.T) { // V26
 		}
 	}
 }
+
+func TestPatternsThatSelectAForgottenTakeoverForbidARelease(t *testing.T) { // V3
+	for _, c := range []struct{ takenOver, selected bool }{{true, true}, {true, false}, {false, true}} {
+		s := &site{pair: &pair{}, id: "west", peer: "east", tookOver: c.takenOver}
+		if s.described.Topics = []mirror.TopicDescription{{Topic: orders1, Name: "orders"}}; c.selected {
+			s.described.Patterns.Selection = everything
+		}
+		l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
+		if got := l.selectsOwnTakeover(t.Context()); got != (c.takenOver && c.selected) {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
