@@ -146,11 +146,14 @@ func (s *State) stopPatterns(now core.Now, c StopTopics, out *outcome) {
 // that outlive the takeover or return with a failback would copy it again. With a witness, the rejoin moves it aside there.
 func (s *State) keepDeleted(t *topic, out *outcome) {
 	const remembered = 256
-	if t.phase() == Stopped && Verb(t.Verb) != VerbStop && Heard(t.Heard) != HeardRefused && !s.witnessed {
-		p := s.currentPatterns()
-		p.Deleted = append(slices.Clone(p.Deleted[max(len(p.Deleted)+1-remembered, 0):]), SkippedTopic{Topic: t.Topic, Name: t.Name})
-		s.setPatterns(p, out)
+	if t.phase() != Stopped || Verb(t.Verb) == VerbStop {
+		return
 	}
+	p := s.currentPatterns() // the topic may be all that shows the end of a switchover
+	if Heard(t.Heard) != HeardRefused && !s.witnessed {
+		p.Deleted = append(slices.Clone(p.Deleted[max(len(p.Deleted)+1-remembered, 0):]), SkippedTopic{Topic: t.Topic, Name: t.Name})
+	}
+	s.setPatterns(p, out)
 }
 
 // allowAgain follows the deletion of a topic that was created anew. That is how an operator chooses the source's topic of that name.

@@ -251,3 +251,17 @@ func TestWriterGetsNoPatternsFromAStartWithoutTopics(t *testing.T) { // V44
 		}
 	}
 }
+
+func TestSwitchoverEndsThePatternsIfItsTopicIsDeletedAtOnce(t *testing.T) { // V24
+	d := synced(t)
+	d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})
+	d.do(BeginBeat{Ticket: "1"})
+	d.s = cloneState(d.s)
+	d.s.patterns.Leaving = []string{allTopics}
+	moved := d.s.topics[topicA]
+	moved.Phase, moved.Verb = int8(Stopped), int8(VerbSwitchover)
+	d.do(LocalTopicDeleted{Topic: topicA, Name: moved.Name})
+	if d.tick(tickNs); d.s.follows() {
+		t.Errorf("the new writer still follows the old one: %+v", d.s.currentPatterns())
+	}
+}
