@@ -251,14 +251,16 @@ func (s *State) unprotected(topics []*topic, selector pattern.Selector, sourceLo
 // the source can tell.
 func unheard(topics []*topic) string {
 	for _, t := range topics {
-		// Evidence that answers another node's floor has no time of contact, but a registration in this run shows that it is new.
-		armedInThisRun := t.admittedAt != 0 && t.smallest().Clock != 0
-		if sent, _ := t.contact(); sent == 0 && !armedInThisRun && failoverNeedsEvidence {
+		if sent, _ := t.contact(); sent == 0 && !t.armedInThisRun() && failoverNeedsEvidence {
 			return fmt.Sprintf("the source has not confirmed topic %q since the destination or its controller started", t.Name)
 		}
 	}
 	return ""
 }
+
+// armedInThisRun reports whether the source has registered the topic and confirmed every partition since this process started.
+// That evidence is new even if it answers another node's floor, and so has no time of contact.
+func (t *topic) armedInThisRun() bool { return t.admittedAt != 0 && t.smallest().Clock != 0 }
 
 // decideWitnessedStop puts the rules of the witness before decideStop. A plain stop is exempt.
 func (s *State) decideWitnessedStop(now core.Now, c StopTopics) outcome {

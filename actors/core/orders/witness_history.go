@@ -87,7 +87,7 @@ func (s WitnessSeries) Resume(own, journal WitnessEntry) WitnessSeries {
 	}
 	// The last claims before a crash may have missed the last beat. The first one after an outage is far ahead of the one before.
 	newest := max(own.ClaimedMs, own.SourceWrittenMs) + journal.TimeoutMs
-	// So may a registration. The count of beats tells that from a restored witness.
+	// A registration may have missed the last beat too. A restored witness would have a lower count of beats.
 	missedBeat := s.Counted && own.History.Registered < journal.History.Registered
 	sameAge := (own.History.Registered == journal.History.Registered || missedBeat) && own.ClaimedMs <= journal.ClaimedMs && journal.ClaimedMs <= newest
 	forgotten := own.Source.Alone && !journal.Source.Alone || own.Destination.Alone && !journal.Destination.Alone

@@ -109,7 +109,7 @@ func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Desc
 	if cmd.Verb == mirror.VerbSwitchover && !copies && len(d.Include) > 0 && !r.Force && cmd.HasWitness {
 		cmd.Verb = mirror.VerbFailover
 	}
-	if why := h.Witness.RefuseTakeover(d.Mirror, d.SourceCluster, cmd.InWitnessedPair); why != "" && cmd.Verb != mirror.VerbStop && !r.Force && len(cmd.Topics) > 0 {
+	if why := h.Witness.RefuseTakeover(d.Mirror, d.SourceCluster, cmd.InWitnessedPair); why != "" && isUnforcedTakeover(cmd) {
 		call.Fail(perr.InvalidClusterMirrorState, why)
 		return
 	}

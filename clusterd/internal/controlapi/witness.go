@@ -38,6 +38,10 @@ func (h *Handlers) releaseWithWitness(call *Call) releaseRetry {
 	}
 }
 
+func isUnforcedTakeover(cmd mirror.StopTopics) bool {
+	return cmd.Verb != mirror.VerbStop && !cmd.Force && len(cmd.Topics) > 0
+}
+
 func (h *Handlers) askToStop(d mirror.Description, cmd mirror.StopTopics, planned bool, call *Call, reply func(mirror.TopicsAnswered)) {
 	replyOrRefuse := func(answer mirror.TopicsAnswered, err error) {
 		if err != nil {
@@ -45,8 +49,7 @@ func (h *Handlers) askToStop(d mirror.Description, cmd mirror.StopTopics, planne
 		}
 		reply(answer)
 	}
-	takesOver := cmd.Verb != mirror.VerbStop && !cmd.Force && len(cmd.Topics) > 0
-	if takesOver && cmd.InWitnessedPair && h.Witness.AnnouncesTakeover(d.SourceCluster) {
+	if isUnforcedTakeover(cmd) && cmd.InWitnessedPair && h.Witness.AnnouncesTakeover(d.SourceCluster) {
 		h.detached(call, func(ctx context.Context) {
 			replyOrRefuse(h.Witness.TakeOver(ctx, core.MirrorKey{Cluster: d.SourceCluster, Mirror: d.Mirror}, cmd))
 		})
