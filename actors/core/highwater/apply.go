@@ -163,6 +163,10 @@ func (s *State) gateFor(g Gate) gate {
 	for _, old := range s.gates {
 		same := old.Epoch == g.Epoch && old.Incarnation == g.Incarnation
 		if old.Key == g.Key && (same || !resetOnRegistration) {
+			if old.Era != g.Era && resetOnEra {
+				// Another site has had the writes meanwhile, so the mirror may have changed its log (R2).
+				old.Floor = core.Unknown
+			}
 			old.Gate = g
 			return old
 		}

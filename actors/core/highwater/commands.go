@@ -78,6 +78,8 @@ type Gate struct {
 	Missing bool
 	// Plain: registered by a peer that speaks only the KIP. It is believed by its lists alone (R14).
 	Plain bool
+	// Era is the one under which this cluster takes the topic's writes.
+	Era core.Era
 }
 
 // MirrorOf tells a destination partition whom it reports to.

@@ -22,6 +22,9 @@ func TestAnAcceptedFloorIsForgottenWith(t *testing.T) { // R2, F44, G8
 				img.Gates = []Gate{{Key: mirrorA, Epoch: 1, MinISR: 2, Incarnation: core.Incarnation{1}}}
 			})
 		},
+		"another era": func(b *bench) {
+			b.image(func(img *AppliedImage) { img.Gates = []Gate{{Key: mirrorA, Epoch: 1, MinISR: 2, Era: 2}} })
+		},
 		"another leader epoch": func(b *bench) { // R3
 			b.do(LeaderStarted{Epoch: epoch + 1, EpochStart: 10, LEO: 10, HW: 10, Self: self, Replicas: []core.ReplicaID{1, 2, 3}})
 			b.image(func(img *AppliedImage) { img.Gates = []Gate{gateOf(mirrorA)} })

@@ -6,6 +6,7 @@ package highwater
 const (
 	unknownBlocks              = true // R2, F01: a mirror that has not reported is not "in sync"
 	resetOnRegistration        = true // R2, F44, G8: a new registration or data incarnation is Unknown again
+	resetOnEra                 = true // R2: a source that takes a topic back does not trust the floors from before the takeover
 	requireExactSourceEpoch    = true // R3, F04: a floor counts only in exactly our epoch
 	requireSourceIncarnation   = true // R3: a floor counts only in the run of this cluster that it was stated to
 	floorOfWholeKey            = true // F33, F03, T3: a floor is of one cluster's mirror, not of a name

@@ -6,6 +6,7 @@ package highwater
 
 import "lockstep/actors/core/rules"
 
+var resetOnEra = rules.Kept("R2 resetOnEra")
 var resetOnRegistration = rules.Kept("R2 resetOnRegistration")
 var unknownBlocks = rules.Kept("R2 unknownBlocks")
 var forgetReportsOnEpoch = rules.Kept("R3 forgetReportsOnEpoch")

@@ -62,7 +62,8 @@ func Applied(img *image.Image, id core.PartitionID, p image.Partition) highwater
 		}
 	}
 	for _, g := range img.Sync[id.Topic].Gates {
-		a.Gates = append(a.Gates, highwater.Gate{Key: g.Key, Epoch: g.Epoch, Incarnation: g.Incarnation, MinISR: g.MinISR, Plain: g.Plain, Missing: g.Partitions > 0 && id.Index >= g.Partitions})
+		a.Gates = append(a.Gates, highwater.Gate{Key: g.Key, Epoch: g.Epoch, Incarnation: g.Incarnation, MinISR: g.MinISR, Plain: g.Plain,
+			Missing: g.Partitions > 0 && id.Index >= g.Partitions, Era: img.Sync[id.Topic].Era})
 	}
 	if t, known := img.Topic(id.Topic); known {
 		a.StrictLedger = t.Config["lockstep.ledger"] == "strict"
