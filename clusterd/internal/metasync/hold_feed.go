@@ -164,9 +164,12 @@ func (h *heldChanges) describe(img *image.Image, key core.MirrorKey) (topics []m
 	return topics
 }
 
+// maxLongPoll is the longest time for which a source holds a read of its feed.
+const maxLongPoll = time.Second
+
 // awaitChange also ends when a registration changes, because the final read of a switchover must not queue behind it.
 func (s *Service) awaitChange(ctx context.Context, arrived <-chan struct{}, report *standbyReport) {
-	limit := min(time.Duration(report.MaxWaitMs)*time.Millisecond, time.Second)
+	limit := min(time.Duration(report.MaxWaitMs)*time.Millisecond, maxLongPoll)
 	deadline, ledger := s.env.Now().Add(limit), s.Cluster.Registrations().Version
 	for s.env.Until(deadline) > 0 && s.Cluster.Registrations().Version == ledger {
 		if s.env.WaitFor(min(s.env.Until(deadline), holdPoll), arrived, ctx.Done(), s.ctx.Done()) != shell.TimedOut {

@@ -78,6 +78,34 @@ func TestFailoverFromASilentSourceSuspendsCleanupBeforeOpening(t *testing.T) {
 	}
 }
 
+func TestFinalReadReplacesAReadThatHangs(t *testing.T) { // D22
+	f := newFeedSource(t)
+	f.copyFromSilentSource(core.TopicID{7})
+	for name, c := range map[string]struct {
+		age                      time.Duration
+		opening, final, replaced bool
+	}{
+		"overdue":            {age: time.Minute, opening: true, replaced: true},
+		"just begun":         {age: -time.Minute, opening: true},
+		"itself a final one": {age: time.Minute, opening: true, final: true},
+		"no topic waits":     {age: time.Minute},
+	} {
+		r := newRunner(f.Service, "dr")
+		testenv.Must(t, r.followMirror(t.Context()))
+		earlier := &read{started: time.Now().Add(-c.age), from: cursor{sequence: 9}, final: c.final}
+		if r.last, r.inFlight = (&update{feed: true}), earlier; c.opening {
+			r.topics["copy"].openingAt = time.Now()
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		r.startRead(ctx)
+		if replaced := r.inFlight != earlier; replaced != c.replaced || r.inFlight.from != earlier.from {
+			t.Errorf("%s: replaced is %t, and the read is from %v", name, replaced, r.inFlight.from)
+		}
+		cancel()
+		r.disconnect()
+	}
+}
+
 func TestLogThatIsShorterThanAfterTheDrainDoesNotOpen(t *testing.T) { // C8
 	f, id := newFeedSource(t), core.TopicID{7}
 	f.copyFromSilentSource(id)

@@ -24,6 +24,7 @@ const (
 	noCleanupOnStaleSettings       = true // D22: retention and compaction wait for settings that the source has confirmed
 	confirmedSettingsOnEveryNode   = true // D22: a node cleans only with the settings that the controller has confirmed
 	finalOffsetsWithinCommittedLog = true // D22: the final offsets are fitted to a log end that no election can lower
+	finalReadReconnects            = true // D22: a read that hangs would keep a switchover from the source's final offsets
 	finalReadSkipsACopy            = true // D22: a former source that copies another writer has that writer's offsets
 	feedSendsConsistentACLs        = true // D22: the ACLs that a feed has sent are those that the source had at one moment
 

@@ -10,6 +10,7 @@ var confirmedSettingsOnEveryNode = rules.Kept("D22 confirmedSettingsOnEveryNode"
 var copyBeforeOpening = rules.Kept("D22 copyBeforeOpening")
 var feedSendsConsistentACLs = rules.Kept("D22 feedSendsConsistentACLs")
 var finalOffsetsWithinCommittedLog = rules.Kept("D22 finalOffsetsWithinCommittedLog")
+var finalReadReconnects = rules.Kept("D22 finalReadReconnects")
 var finalReadSkipsACopy = rules.Kept("D22 finalReadSkipsACopy")
 var followBrokerDefaults = rules.Kept("D22 followBrokerDefaults")
 var limitOffsetsToCopy = rules.Kept("D22 limitOffsetsToCopy")

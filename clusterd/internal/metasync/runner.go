@@ -75,6 +75,8 @@ type session struct {
 
 type read struct {
 	started time.Time
+	from    cursor
+	final   bool // a topic was opening when it started
 	done    chan struct{}
 	result  *update
 	visible []string // of the groups that were looked up; nil if none was
@@ -241,6 +243,11 @@ func (r *runner) startRead(ctx context.Context) {
 		}
 		return
 	}
+	var resumeFrom cursor
+	if q.final && r.readHangs() {
+		resumeFrom = r.inFlight.from
+		r.disconnect()
+	}
 	if r.inFlight != nil || !urgent && r.env.Now().Before(r.nextRead) {
 		return
 	}
@@ -249,6 +256,7 @@ func (r *runner) startRead(ctx context.Context) {
 			r.nextRead = r.env.Now().Add(retryInterval)
 			return
 		}
+		r.reader.cursor = resumeFrom
 	}
 	own, err := r.groupsToLookUp(ctx)
 	if err != nil {
@@ -259,7 +267,7 @@ func (r *runner) startRead(ctx context.Context) {
 		r.reader.cursor, r.missedDeletions = cursor{}, false
 	}
 	q.live, q.report = r.liveMirroredGroups(ctx), r.standbyReport(urgent)
-	reader, next := r.reader, &read{started: r.env.Now(), done: make(chan struct{})}
+	reader, next := r.reader, &read{started: r.env.Now(), from: r.reader.cursor, final: q.final, done: make(chan struct{})}
 	r.inFlight = next
 	r.running.Go(r.env, func() {
 		defer close(next.done)
@@ -270,6 +278,13 @@ func (r *runner) startRead(ctx context.Context) {
 		next.result = reader.read(ctx, q)
 		r.findMissingGroups(ctx, reader, next.result)
 	})
+}
+
+// readHangs reports whether an overdue read is in the way of a final one. Its connection may be dead while the source
+// is well, and the request times out later than a switchover waits.
+func (r *runner) readHangs() bool {
+	return finalReadReconnects && r.inFlight != nil && !r.inFlight.final && r.last != nil && r.last.feed &&
+		r.env.Since(r.inFlight.started) > maxLongPoll+r.readTime
 }
 
 // readSince reports whether the cached metadata is at least as new as the instant.
