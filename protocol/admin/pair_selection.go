@@ -116,7 +116,7 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 			}
 		}
 		// A pair with a witness is ready only with all its topics, so a repeated command must not leave out those of its first run.
-		if len(r.Topics) > 0 && !r.Witness && (p.home.follows() || p.away.follows()) {
+		if len(r.Topics) > 0 && !r.Witness && (p.home.follows() || p.away.follows() || p.hasRivalBeside(r.Topics)) {
 			had.include = nil
 		}
 		selected := matcher(had.include)

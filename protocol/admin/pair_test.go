@@ -218,6 +218,17 @@ func TestPairDoesNotLeaveOutASelectedTopicThatTheStandbyCopiesFromAThirdSite(t *
 	}
 }
 
+func TestPairOfNamedTopicsLeavesOutOneThatAThirdSiteHasTakenOver(t *testing.T) {
+	for successor, want := range map[string]int{"north": 0, "west": 1} {
+		east := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: successor}}.state("east", "west")
+		west := testSite{orders: true, mirror: &describedMirror{RetiredPatterns: []string{".*"}}}.state("west", "east")
+		r, p := &pairRun{Pair: Pair{Topics: []string{"payroll"}}}, &plan{home: east, away: west}
+		if err := r.selectTopics(t.Context(), p); err != nil || len(p.topics) != want {
+			t.Errorf("%s has taken orders over, and %d topics are selected (%v)", successor, len(p.topics), err)
+		}
+	}
+}
+
 func TestPairTakesItsSettingsFromTheMirrorThatWasInForceLast(t *testing.T) {
 	idle, running := &describedMirror{}, &describedMirror{IncludePatterns: []string{"orders"}}
 	tookOver := &describedMirror{Topics: ordersIn(phaseStopped, "failover")}

@@ -59,6 +59,20 @@ func (p plan) handedOn(t plannedTopic) bool {
 	return t.home.Holds == standing.HoldsHandedOver && t.home.source.SuccessorCluster == p.away.cluster
 }
 
+// hasRivalBeside reports whether a third site has taken over a topic that the patterns do not select. The command that
+// settles that topic may in turn be waiting for the selected ones.
+func (p plan) hasRivalBeside(patterns []string) bool {
+	selected := matcher(patterns)
+	for _, s := range []*siteState{p.home, p.away} {
+		for name, h := range s.held {
+			if h.Holds == standing.HoldsHandedOver && h.Rival && !selected(name) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // breakCircle says how to give a writer to those of the topics that may have none. Neither of the two sites can tell whether
 // the third one copies home.
 func (p plan) breakCircle(m describedMirror, names []string) string {
