@@ -52,7 +52,9 @@ func (s *State) describeRemedies(t *topic, d *TopicDescription) {
 // inAnotherMirror says how to free a topic that another mirror of this cluster holds.
 func inAnotherMirror(name string, local LocalTopic) string {
 	if local.Deleted {
-		return fmt.Sprintf("topic %q was deleted at the source of mirror %s, which keeps a copy: to give that copy up, run --prune --mirror %[2]s --topics %[1]s there first", wire.ShellQuote(name), wire.ShellQuote(local.Mirror))
+		// The topic lives on at the new source, which may lack some of the copy's records.
+		return fmt.Sprintf("topic %q was deleted at the source of mirror %s, which keeps a copy: to keep its records, "+
+			"run --stop --wait --mirror %[2]s --topics %[1]s there first; --prune gives them up instead", wire.ShellQuote(name), wire.ShellQuote(local.Mirror))
 	}
 	return fmt.Sprintf("topic %q belongs to mirror %q: stop it there first", name, local.Mirror)
 }
