@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"lockstep/actors/core"
 	"lockstep/protocol/wire"
 )
 
@@ -51,10 +52,13 @@ func (s *State) describeRemedies(t *topic, d *TopicDescription) {
 
 // inAnotherMirror says how to free a topic that another mirror of this cluster holds.
 func inAnotherMirror(name string, local LocalTopic) string {
-	if local.Deleted {
-		// The topic lives on at the new source, which may lack some of the copy's records.
-		return fmt.Sprintf("topic %q was deleted at the source of mirror %s, which keeps a copy: to keep its records, "+
-			"run --stop --wait --mirror %[2]s --topics %[1]s there first; --prune gives them up instead", wire.ShellQuote(name), wire.ShellQuote(local.Mirror))
+	if !local.Deleted {
+		return fmt.Sprintf("topic %q belongs to mirror %q: stop it there first", name, local.Mirror)
 	}
-	return fmt.Sprintf("topic %q belongs to mirror %q: stop it there first", name, local.Mirror)
+	// The topic lives on at the new source, which may lack some of the copy's records.
+	remedy := "to keep its records, run --stop --wait --mirror %[2]s --topics %[1]s there first; --prune gives them up instead"
+	if core.IsOldCopy(local.Name) { // a copy that has moved aside does not get its name back
+		remedy = "to give that copy up, run --prune --mirror %[2]s --topics %[1]s there first"
+	}
+	return fmt.Sprintf("topic %q was deleted at the source of mirror %s, which keeps a copy: "+remedy, wire.ShellQuote(name), wire.ShellQuote(local.Mirror))
 }
