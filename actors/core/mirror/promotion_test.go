@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/protocol/perr"
 )
 
@@ -305,6 +306,12 @@ func TestRefusedTopicsSayWhatAndWhy(t *testing.T) {
 		{"other mirror", func(s *StartTopic) {
 			s.Local = LocalTopic{Exists: true, ID: topicA, Name: "a", Mirror: "n", State: 3}
 		}, perr.TopicAlreadyInClusterMirror, `"n"`},
+		{"deleted in another mirror", func(s *StartTopic) {
+			s.Local = LocalTopic{Exists: true, ID: topicA, Name: "a", Mirror: "n", State: image.MirrorMirroring, Deleted: true}
+		}, perr.TopicAlreadyInClusterMirror, "run --stop --wait --mirror n --topics a "},
+		{"moved aside in another mirror", func(s *StartTopic) {
+			s.Local = LocalTopic{Exists: true, ID: topicA, Name: core.OldCopyName("a", topicA), Mirror: "n", State: image.MirrorMirroring, Deleted: true}
+		}, perr.TopicAlreadyInClusterMirror, core.OldCopyName("a", topicA) + `": save the records`},
 		{"empty and equal id", func(s *StartTopic) { s.Local = LocalTopic{Exists: true, ID: topicA, Name: "a"} }, perr.None, ""},
 	} {
 		t.Run(row.name, func(t *testing.T) {

@@ -56,9 +56,10 @@ func inAnotherMirror(name string, local LocalTopic) string {
 		return fmt.Sprintf("topic %q belongs to mirror %q: stop it there first", name, local.Mirror)
 	}
 	// The topic lives on at the new source, which may lack some of the copy's records.
-	remedy := "to keep its records, run --stop --wait --mirror %[2]s --topics %[1]s there first; --prune gives them up instead"
+	kept := fmt.Sprintf("topic %q was deleted at the source of mirror %s, which keeps a copy", name, wire.ShellQuote(local.Mirror))
+	selection := fmt.Sprintf("--mirror %s --topics %s", wire.ShellQuote(local.Mirror), wire.ShellQuote(name))
 	if core.IsOldCopy(local.Name) { // a copy that has moved aside does not get its name back
-		remedy = "to give that copy up, run --prune --mirror %[2]s --topics %[1]s there first"
+		return fmt.Sprintf("%s as %q: save the records that you need from it; then, to give that copy up, run --prune %s there first", kept, local.Name, selection)
 	}
-	return fmt.Sprintf("topic %q was deleted at the source of mirror %s, which keeps a copy: "+remedy, wire.ShellQuote(name), wire.ShellQuote(local.Mirror))
+	return fmt.Sprintf("%s: to keep its records, run --stop --wait %s there first; --prune gives them up instead", kept, selection)
 }
