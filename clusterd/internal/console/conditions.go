@@ -118,7 +118,7 @@ var (
 	moved = &condition{"moved", warning, admin.ProtectionMoved, "Taken over",
 		"{destination} has taken over {topics}",
 		"{source} refuses their writes and does not receive their new records.",
-		[]step{{text: "Point clients at {destination}."}, pairAgain}}
+		[]step{{text: "Point clients at {destination}, if its status shows that it accepts their writes."}, pairAgain}}
 	ignoredFailover = &condition{"ignored-failover", critical, admin.ProtectionLost, "Writable at two sites",
 		"Two sites may accept writes to {topics}",
 		"Another site failed over while they were not SYNC, so {site} still accepts writes.",
