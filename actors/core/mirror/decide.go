@@ -41,6 +41,8 @@ func (s *State) decideCommand(now core.Now, cmd Command) outcome {
 		return s.decideRecover(now, c)
 	case ForgetTakeover:
 		return s.decideForgetTakeover(c)
+	case TakenTopicDeleted:
+		return s.decideTakenDeleted(c)
 	case LocalTopicDeleted:
 		return s.decideDeleted(c)
 	case MoveLeftovers:

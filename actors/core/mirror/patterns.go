@@ -145,15 +145,39 @@ func (s *State) stopPatterns(now core.Now, c StopTopics, out *outcome) {
 // keepDeleted remembers a topic that this cluster took over and has deleted. The old source still has it, and patterns
 // that outlive the takeover or return with a failback would copy it again. With a witness, the rejoin moves it aside there.
 func (s *State) keepDeleted(t *topic, out *outcome) {
-	const remembered = 256
 	if t.phase() != Stopped || Verb(t.Verb) == VerbStop {
 		return
 	}
 	p := s.currentPatterns() // the topic may be all that shows the end of a switchover
 	if Heard(t.Heard) != HeardRefused && !s.witnessed {
-		p.Deleted = append(slices.Clone(p.Deleted[max(len(p.Deleted)+1-remembered, 0):]), SkippedTopic{Topic: t.Topic, Name: t.Name})
+		deleted := SkippedTopic{Topic: t.Topic, Name: t.Name}
+		p = p.withDeleted(deleted)
+		out.Late = append(out.Late, TakenTopicDeleted{Source: s.source, Topic: deleted})
 	}
 	s.setPatterns(p, out)
+}
+
+// TakenTopicDeleted passes the deletion of a topic from the mirror that took it over to all mirrors of this cluster.
+type TakenTopicDeleted struct {
+	Source core.ClusterID // which still has the topic
+	Topic  SkippedTopic
+}
+
+func (TakenTopicDeleted) isEffect()  {}
+func (TakenTopicDeleted) isCommand() {}
+
+// decideTakenDeleted keeps the patterns of another mirror of the same source from copying the topic again.
+func (s *State) decideTakenDeleted(c TakenTopicDeleted) (out outcome) {
+	if s.source == c.Source && s.follows() && !s.witnessed && !slices.Contains(s.patterns.Deleted, c.Topic) {
+		s.setPatterns(s.currentPatterns().withDeleted(c.Topic), &out)
+	}
+	return out
+}
+
+func (p PatternState) withDeleted(t SkippedTopic) PatternState {
+	const remembered = 256
+	p.Deleted = append(slices.Clone(p.Deleted[max(len(p.Deleted)+1-remembered, 0):]), t)
+	return p
 }
 
 // allowAgain follows the deletion of a topic that was created anew. That is how an operator chooses the source's topic of that name.

@@ -265,3 +265,21 @@ func TestSwitchoverEndsThePatternsIfItsTopicIsDeletedAtOnce(t *testing.T) { // V
 		t.Errorf("the new writer still follows the old one: %+v", d.s.currentPatterns())
 	}
 }
+
+func TestPatternsOfAnotherMirrorDoNotBringBackADeletedTopic(t *testing.T) {
+	owner := synced(t)
+	owner.s = cloneState(owner.s)
+	moved := owner.s.topics[topicA]
+	moved.Phase, moved.Verb = int8(Stopped), int8(VerbSwitchover)
+	news := last[TakenTopicDeleted](t, owner.do(LocalTopicDeleted{Topic: topicA, Name: moved.Name}))
+	for source, copied := range map[core.ClusterID]bool{owner.s.source: false, "another": true} {
+		d := newSite(t)
+		d.do(CreateMirror{Mirror: "m", SourceCluster: source, Config: map[string]string{"bootstrap.servers": "x:1"}})
+		d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})
+		d.do(news)
+		d.do(ObserveSource{Topics: []StartTopic{startOf(TypeSync)}})
+		if got := d.s.topics[topicA] != nil; got != copied {
+			t.Errorf("the mirror of %s copies it: %t", source, got)
+		}
+	}
+}

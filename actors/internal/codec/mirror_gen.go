@@ -60,6 +60,7 @@ var mirrorTypes = []wireType{
 	{"mirror.StepAnswered", reflect.TypeFor[mirror.StepAnswered]()},
 	{"mirror.StopTopics", reflect.TypeFor[mirror.StopTopics]()},
 	{"mirror.SupersedeAnswered", reflect.TypeFor[mirror.SupersedeAnswered]()},
+	{"mirror.TakenTopicDeleted", reflect.TypeFor[mirror.TakenTopicDeleted]()},
 	{"mirror.Tick", reflect.TypeFor[mirror.Tick]()},
 	{"mirror.TopicsAnswered", reflect.TypeFor[mirror.TopicsAnswered]()},
 	{"mirror.UnregisterAnswered", reflect.TypeFor[mirror.UnregisterAnswered]()},

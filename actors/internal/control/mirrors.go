@@ -164,6 +164,8 @@ func (c *Plane) performMirror(name core.MirrorName, f mirror.Effect) {
 			}
 			self.Tell(made)
 		})
+	case mirror.TakenTopicDeleted:
+		c.tellMirrors(e)
 	case mirror.RenameCopies:
 		c.forgetElsewhere(name, e.Topics)
 		c.renameCopies(e.Topics)
