@@ -167,7 +167,7 @@ func (p *pact) performMirror(e mirror.Effect) {
 	case mirror.WritePidReset:
 		p.runStopStep(mirror.ResetAnswered{ID: e.ID, OK: true})
 	case mirror.RenameCopies: // the name of the copy is nowhere else
-	case mirror.DeleteLocalTopic, mirror.GrowLocalTopic, mirror.RefreshSource, mirror.RunStep, mirror.YieldTopic:
+	case mirror.DeleteLocalTopic, mirror.GrowLocalTopic, mirror.RefreshSource, mirror.RunStep, mirror.YieldTopic, mirror.TakenTopicDeleted:
 		panic(fmt.Sprintf("model: %T, but nothing is deleted, grows or stops in batches here", e))
 	default:
 		panic(fmt.Sprintf("model: %T", e))
