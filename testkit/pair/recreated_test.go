@@ -259,6 +259,38 @@ func TestRestoredSourceConfirmsNoDeletion(t *testing.T) {
 	destination.awaitCommitted(t, "orders", "after the restore")
 }
 
+func TestOldCopyGetsItsNameBackWhenTheSourceHasItAgain(t *testing.T) {
+	t.Parallel()
+	source, destination := start(t, process.Spec{Cluster: "dc1", Brokers: 1}), start(t, process.Spec{Cluster: "dc2", Brokers: 1})
+	destination.createMirror(t, "dr", source)
+	source.createTopic(t, "orders", 1)
+	destination.onMirror(t, 0, "", "--start", "--topics", ".*", "--sync", "--wait")
+	source.produceOnceOpen(t, "orders", "in the backup")
+	backup := source.backUp(t)
+	source.produceOnceOpen(t, "orders", "only the copy has it")
+	old := destination.oldCopyOf(t, "orders", "only the copy has it")
+	source.recreate(t, "orders")
+	destination.awaitReplaced(t, "orders", old)
+	source.deleteTopic(t, "orders")
+	destination.awaitDeletedCopies(t, 2)
+	source.restore(t, backup)
+	destination.awaitTopic(t, "dr", old, "ORPHANED", func(now described) bool { return now.Phase == "ORPHANED" })
+	destination.onMirror(t, 0, "Removed 1 of 1", "--prune")
+
+	destination.onMirror(t, 1, "gets its name back", "--start", "--topics", "orders", "--sync")
+	destination.onMirror(t, 0, "", "--stop", "--topics", old, "--wait")
+	destination.onMirror(t, 0, "", "--start", "--topics", "orders", "--sync")
+	destination.awaitTopic(t, "dr", "orders", "DIVERGED", func(now described) bool { return now.Phase == "DIVERGED" })
+	destination.Kill()
+	destination.restart(t)
+	destination.awaitCommitted(t, "orders", "only the copy has it")
+	destination.onMirror(t, 0, "", "--recover", "--topics", "orders", "--accept-source")
+	destination.onMirror(t, 0, "", "--alter", "--topics", "orders", "--sync", "--wait")
+	source.produceOnceOpen(t, "orders", "after the restore")
+	destination.awaitCommitted(t, "orders", "after the restore")
+	destination.awaitCommitted(t, "orders", "in the backup")
+}
+
 func TestOldCopyKeepsTheACLsOfItsFormerName(t *testing.T) {
 	t.Parallel()
 	listener, address := scramListener(t, "SASL_PLAINTEXT")

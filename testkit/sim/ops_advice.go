@@ -29,7 +29,7 @@ var (
 	includeFirst  = regexp.MustCompile(`run (--alter .*) there, then --failback`)
 	liftThere     = regexp.MustCompile(`run (--alter \S+ \S+ --delete-config \S+) at cluster (\S+)`)
 	growFirst     = regexp.MustCompile(`add partitions at the source, cluster (\S+), first`)
-	runThereFirst = regexp.MustCompile(`cluster (\S+) (?:has taken it over .*:|responded: .* to (?:keep its records|give that copy up),) run (.*) there first`)
+	runThereFirst = regexp.MustCompile(`cluster (\S+) (?:has taken it over .*:|responded: .* to keep its records,) run (.*) there first`)
 	pairFirst     = regexp.MustCompile(`run (--(?:pair|switchover) .*) at cluster (\S+) first`)
 	inCircle      = regexp.MustCompile(`If cluster (\S+) copies them from cluster (\S+), .* instead run (--stop .* --topics (\S+)) at cluster (\S+)`)
 	deleteThere   = regexp.MustCompile(`topic "(\S+)" and delete it at cluster (\S+),`)

@@ -94,7 +94,10 @@ func (o *operatorRun) insist(at *site, text string) error {
 			return errors.Join(o.deleteTopic(at, topic), o.mirrors(at, text))
 		case runThereFirst.MatchString(reason):
 			advice := runThereFirst.FindStringSubmatch(reason)
-			return o.mirrors(o.world.siteNamed(core.ClusterID(advice[1])), advice[2])
+			if err := o.mirrors(o.world.siteNamed(core.ClusterID(advice[1])), advice[2]); err != nil || !says("to keep its records") {
+				return err
+			}
+			return o.insist(at, text)
 		case growFirst.MatchString(reason):
 			if err := o.growTopic(o.world.siteNamed(core.ClusterID(growFirst.FindStringSubmatch(reason)[1])), Step{Topic: topic}); err != nil {
 				return err

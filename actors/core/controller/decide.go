@@ -39,6 +39,8 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 		return s.deleteTopic(c)
 	case ConfirmDeletions:
 		return s.confirmDeletions(c)
+	case MoveBack:
+		return s.moveBack(c)
 	case MoveAside:
 		return s.moveAside(c)
 	case ChangeISR:

@@ -32,8 +32,16 @@ type MoveAside struct {
 	Topics []core.TopicID
 }
 
+// MoveBack undoes MoveAside for one topic. It needs image.FeatureLevel3. Answered with Done.
+type MoveBack struct {
+	Ref   core.RequestID
+	Topic core.TopicID
+	Name  string // the former name, which an old copy's name may hold only in part
+}
+
 func (ConfirmDeletions) isCommand()  {}
 func (MoveAside) isCommand()         {}
+func (MoveBack) isCommand()          {}
 func (DeletionsConfirmed) isEffect() {}
 
 // ReplyTo implements core.Reply.
@@ -77,6 +85,23 @@ func (s *State) moveAside(c MoveAside) (out outcome) {
 		out = publish(out, facts...)
 	}
 	return reply(out, Done{Ref: c.Ref})
+}
+
+func (s *State) moveBack(c MoveBack) outcome {
+	t := s.topics[c.Topic]
+	holder, taken := s.names[c.Name]
+	switch {
+	case taken && holder == c.Topic:
+		return reply(outcome{}, Done{Ref: c.Ref})
+	case taken:
+		return reply(outcome{}, Done{Ref: c.Ref, Code: perr.TopicAlreadyExists, Text: fmt.Sprintf("another topic has taken the name %q", c.Name)})
+	case t == nil || t.name != core.OldCopyName(c.Name, c.Topic):
+		return reply(outcome{}, Done{Ref: c.Ref, Code: perr.UnknownTopicId, Text: fmt.Sprintf("no kept copy of topic %q has id %s", c.Name, c.Topic)})
+	}
+	moved := s.told(t)
+	moved.Name = c.Name
+	out := outcome{Events: []Event{TopicRenamed{Topic: t.id, From: t.name, To: c.Name}}}
+	return reply(publish(out, image.TopicChanged{Topic: moved}), Done{Ref: c.Ref})
 }
 
 func (s *State) rename(ev TopicRenamed) {

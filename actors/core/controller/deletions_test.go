@@ -45,3 +45,24 @@ func TestMoveAsideFreesTheNameOnceAllNodesCanReadIt(t *testing.T) {
 	s.create(CreateTopic{Name: "t", Fresh: core.TopicID{2}, Partitions: 1, Replication: -1}, 0)
 	s.create(CreateTopic{Name: core.OldCopyName("t", core.TopicID{2}), Fresh: core.TopicID{3}, Partitions: 1, Replication: -1}, int16(perr.InvalidTopicException))
 }
+
+func TestMoveBackNeedsTheFormerNameToBeFree(t *testing.T) {
+	s, back := newSite(t), MoveBack{Topic: part.Topic, Name: "t"}
+	for id := range core.ReplicaID(3) {
+		s.registerAtLevel(id+1, 3)
+	}
+	want := func(c MoveBack, code perr.Code, name string) {
+		t.Helper()
+		done := find[Done](t, s.do(c))
+		if s.replay(); done.Code != code || s.img.Topics[part.Topic].Name != name {
+			t.Fatalf("%+v gives %+v, and the name %q", c, done, s.img.Topics[part.Topic].Name)
+		}
+	}
+	s.do(MoveAside{Topics: []core.TopicID{part.Topic}})
+	want(MoveBack{Topic: part.Topic, Name: "other"}, perr.UnknownTopicId, core.OldCopyName("t", part.Topic))
+	s.create(CreateTopic{Name: "t", Fresh: core.TopicID{2}, Partitions: 1, Replication: -1}, 0)
+	want(back, perr.TopicAlreadyExists, core.OldCopyName("t", part.Topic))
+	s.do(DeleteTopic{Name: "t"})
+	want(back, perr.None, "t")
+	want(back, perr.None, "t")
+}

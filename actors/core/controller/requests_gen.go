@@ -137,6 +137,12 @@ func (c MoveAside) Request(ref core.RequestID, _ *Done) Command {
 }
 
 // Request implements shell.Request.
+func (c MoveBack) Request(ref core.RequestID, _ *Done) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
 func (c NoteBehind) Request(ref core.RequestID, _ *Done) Command {
 	c.Ref = ref
 	return c

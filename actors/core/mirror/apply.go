@@ -172,6 +172,8 @@ func (t *topic) apply(ev Event) {
 		t.Addition = added // the loss of the source does not open it (V43)
 	case CopyMovedAside:
 		t.FormerName, t.Name = t.Name, core.OldCopyName(t.Name, t.Topic)
+	case CopyMovedBack:
+		t.Name, t.FormerName = t.FormerName, ""
 	case TopicRecovered:
 		t.recover(ev.Session)
 	case EraSeen:

@@ -47,6 +47,8 @@ func (s *State) decideCommand(now core.Now, cmd Command) outcome {
 		return s.decideDeleted(c)
 	case MoveLeftovers:
 		return s.decideLeftovers(now, c)
+	case MoveBack:
+		return s.decideMoveBack(c)
 	case FreeName:
 		return s.decideFreeName(c)
 	case LocalTopicGrown:

@@ -160,6 +160,22 @@ func TestDeletedTopicThatTheSourceHasAgainIsNotLeftQuiet(t *testing.T) {
 	}
 }
 
+func TestOnlyAStoppedCopyMovesBackAndStaysThere(t *testing.T) {
+	d := deletedAtSource(t)
+	d.do(FreeName{Topic: topicA, By: "m"})
+	if answer := last[Answered](t, d.do(MoveBack{Topic: topicA})); answer.Code == perr.None || !d.topic().movedAside() {
+		t.Fatalf("a read-only copy moved back: %+v", answer)
+	}
+	d.stop()
+	d.local(100)
+	if answer := last[Answered](t, d.do(MoveBack{Topic: topicA})); answer.Code != perr.None {
+		t.Fatalf("%+v", answer)
+	}
+	if renames := all[RenameCopies](d.restart()); len(renames) > 0 || d.topic().Name != "a" {
+		t.Fatalf("after a restart the topic is named %q, and the mirror asks for %v", d.topic().Name, renames)
+	}
+}
+
 func TestTopicDeletedBeforeItsCopyExistsIsForgotten(t *testing.T) {
 	d := newSite(t)
 	d.do(CreateMirror{Mirror: "m", SourceCluster: "src", Config: map[string]string{"bootstrap.servers": "x:1"}})

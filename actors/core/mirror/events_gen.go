@@ -2454,6 +2454,34 @@ func (m *CopyMovedAside) readFrom(r *wire.Reader, version int16, flexible bool) 
 	}
 }
 
+// CopyMovedBack says that a stopped copy that was moved aside gets its former name again. It needs
+// feature level 3.
+type CopyMovedBack struct {
+	// The topic.
+	Topic core.TopicID
+}
+
+// Default sets every field to its default.
+func (m *CopyMovedBack) Default() {
+	*m = CopyMovedBack{}
+}
+
+func (m *CopyMovedBack) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendUUID(b, [16]byte(m.Topic))
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *CopyMovedBack) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Topic = core.TopicID(r.UUID())
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // TombstonesChecked records how far behind a compacted partition is, and whether it may have missed
 // tombstones.
 type TombstonesChecked struct {
@@ -4001,6 +4029,11 @@ func (CopyMovedAside) isDurable() {}
 
 func (e CopyMovedAside) topic() core.TopicID { return e.Topic }
 
+func (CopyMovedBack) isEvent()   {}
+func (CopyMovedBack) isDurable() {}
+
+func (e CopyMovedBack) topic() core.TopicID { return e.Topic }
+
 func (TombstonesChecked) isEvent()   {}
 func (TombstonesChecked) isDurable() {}
 
@@ -4175,6 +4208,8 @@ func EncodeEvent(e DurableEvent) []byte {
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 400), 0), 0, true)
 	case CopyMovedAside:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 402), 0), 0, true)
+	case CopyMovedBack:
+		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 426), 0), 0, true)
 	case TombstonesChecked:
 		return e.appendTo(wire.AppendInt16(wire.AppendInt16(nil, 429), 0), 0, true)
 	case SourceDurabilitySeen:
@@ -4339,6 +4374,10 @@ func DecodeEvent(b []byte) (DurableEvent, error) {
 		out = e
 	case id == 402 && version >= 0 && version <= 0: // CopyMovedAside
 		var e CopyMovedAside
+		e.readFrom(&r, version, true)
+		out = e
+	case id == 426 && version >= 0 && version <= 0: // CopyMovedBack
+		var e CopyMovedBack
 		e.readFrom(&r, version, true)
 		out = e
 	case id == 429 && version >= 0 && version <= 0: // TombstonesChecked

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/pattern"
+	"lockstep/protocol/perr"
 )
 
 // A copy whose topic the source no longer has gives up its name when that is needed. The mirror journals the move and
@@ -21,6 +22,13 @@ type FreeName struct {
 	By    core.MirrorName
 }
 
+// MoveBack tells a mirror that its stopped copy is about to get its former name again, so that the mirror does not repeat
+// the move after a restart. It is answered with Answered, and needs image.FeatureLevel3.
+type MoveBack struct {
+	Ref   core.RequestID
+	Topic core.TopicID
+}
+
 // RenameCopies asks the controller to move topics aside (controller.MoveAside), until it has.
 type RenameCopies struct{ Topics []core.TopicID }
 
@@ -30,6 +38,7 @@ type renamesDeferred struct{ deadline int64 }
 func (renamesDeferred) isEvent()    {}
 func (renamesDeferred) isVolatile() {}
 func (FreeName) isCommand()         {}
+func (MoveBack) isCommand()         {}
 func (RenameCopies) isEffect()      {}
 
 func (t *topic) movedAside() bool { return t.FormerName != "" }
@@ -73,6 +82,18 @@ func (s *State) decideFreeName(c FreeName) (out outcome) {
 		s.moveAside([]*topic{t}, &out)
 	}
 	return out
+}
+
+func (s *State) decideMoveBack(c MoveBack) (out outcome) {
+	answer := Answered{Ref: c.Ref}
+	switch t := s.topics[c.Topic]; {
+	case t == nil || !t.movedAside():
+	case t.phase() != Stopped:
+		answer.Code, answer.Text = perr.InvalidClusterMirrorState, t.movedAsideRemedy()
+	default:
+		out.Events = append(out.Events, CopyMovedBack{Topic: t.Topic})
+	}
+	return reply(out, answer)
 }
 
 // freeNames moves the deleted copies that ending patterns cover, except those being stopped. Applications that come to
@@ -121,6 +142,6 @@ func (s *State) renameAll(out *outcome) {
 }
 
 func (t *topic) movedAsideRemedy() string {
-	return fmt.Sprintf("the copy of source topic %q was moved aside and cannot be mirrored again: save the records that you need, "+
-		"--stop topic %q and delete it, then --start the source topic", t.FormerName, t.Name)
+	return fmt.Sprintf("the copy of source topic %q was moved aside: --stop topic %q, then --start the source topic by name. "+
+		"The copy gets its name back; if another topic has taken that, save the copy's records and delete it before the --start", t.FormerName, t.Name)
 }

@@ -311,7 +311,10 @@ func TestRefusedTopicsSayWhatAndWhy(t *testing.T) {
 		}, perr.TopicAlreadyInClusterMirror, "run --stop --wait --mirror n --topics a "},
 		{"moved aside in another mirror", func(s *StartTopic) {
 			s.Local = LocalTopic{Exists: true, ID: topicA, Name: core.OldCopyName("a", topicA), Mirror: "n", State: image.MirrorMirroring, Deleted: true}
-		}, perr.TopicAlreadyInClusterMirror, core.OldCopyName("a", topicA) + `": save the records`},
+		}, perr.TopicAlreadyInClusterMirror, "--stop --wait --mirror n --topics " + core.OldCopyName("a", topicA)},
+		{"moved aside and stopped", func(s *StartTopic) {
+			s.Local = LocalTopic{Exists: true, ID: topicA, Name: core.OldCopyName("a", topicA), Mirror: "n", State: image.MirrorStopped}
+		}, perr.InvalidClusterMirrorState, "--start the source topic by name"},
 		{"empty and equal id", func(s *StartTopic) { s.Local = LocalTopic{Exists: true, ID: topicA, Name: "a"} }, perr.None, ""},
 	} {
 		t.Run(row.name, func(t *testing.T) {

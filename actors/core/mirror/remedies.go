@@ -1,10 +1,10 @@
 package mirror
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
-	"lockstep/actors/core"
 	"lockstep/protocol/wire"
 )
 
@@ -56,10 +56,6 @@ func inAnotherMirror(name string, local LocalTopic) string {
 		return fmt.Sprintf("topic %q belongs to mirror %q: stop it there first", name, local.Mirror)
 	}
 	// The topic lives on at the new source, which may lack some of the copy's records.
-	kept := fmt.Sprintf("topic %q was deleted at the source of mirror %s, which keeps a copy", name, wire.ShellQuote(local.Mirror))
-	selection := fmt.Sprintf("--mirror %s --topics %s", wire.ShellQuote(local.Mirror), wire.ShellQuote(name))
-	if core.IsOldCopy(local.Name) { // a copy that has moved aside does not get its name back
-		return fmt.Sprintf("%s as %q: save the records that you need from it; then, to give that copy up, run --prune %s there first", kept, local.Name, selection)
-	}
-	return fmt.Sprintf("%s: to keep its records, run --stop --wait %s there first; --prune gives them up instead", kept, selection)
+	return fmt.Sprintf("topic %q was deleted at the source of mirror %s, which keeps a copy: to keep its records, run --stop --wait --mirror %[2]s --topics %s there first; "+
+		"--prune gives them up instead. Keep producers away from the stopped copy until it is mirrored again", name, wire.ShellQuote(local.Mirror), wire.ShellQuote(cmp.Or(local.Name, name)))
 }

@@ -23,6 +23,12 @@ func (c DeleteMirror) Request(ref core.RequestID, _ *Answered) Command {
 }
 
 // Request implements shell.Request.
+func (c MoveBack) Request(ref core.RequestID, _ *Answered) Command {
+	c.Ref = ref
+	return c
+}
+
+// Request implements shell.Request.
 func (c BeginBeat) Request(ref core.RequestID, _ *BeatBegun) Command {
 	c.Ref = ref
 	return c

@@ -114,6 +114,9 @@ func (s *State) refuseStart(st StartTopic) (perr.Code, string) {
 		return perr.InconsistentTopicId, fmt.Sprintf("topic %q has id %s on this cluster and %s on the source: they are different topics; save the records you need, then delete the local topic (--stop it first if it is mirrored)", src.Name, local.ID, src.ID)
 	case local.Exists && local.Mirror != "" && local.Mirror != s.name && local.State != image.MirrorStopped:
 		return perr.TopicAlreadyInClusterMirror, inAnotherMirror(src.Name, local)
+	case local.Exists && local.Name == core.OldCopyName(src.Name, src.ID):
+		return perr.InvalidClusterMirrorState, fmt.Sprintf("the copy of source topic %q was moved aside to %q: --start the source topic by name, which gives the copy its name back "+
+			"once every node of this site runs 0.4 or later", src.Name, local.Name)
 	case local.Exists && local.Name != "" && local.Name != src.Name:
 		return perr.InconsistentTopicId, fmt.Sprintf("the id of source topic %q belongs to a topic of another name on this cluster: check the mirror's source", src.Name)
 	case local.Offline && st.History == nil:

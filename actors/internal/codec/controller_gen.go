@@ -44,6 +44,7 @@ var controllerTypes = []wireType{
 	{"controller.LoadCheckpoints", reflect.TypeFor[controller.LoadCheckpoints]()},
 	{"controller.MirrorPolicies", reflect.TypeFor[controller.MirrorPolicies]()},
 	{"controller.MoveAside", reflect.TypeFor[controller.MoveAside]()},
+	{"controller.MoveBack", reflect.TypeFor[controller.MoveBack]()},
 	{"controller.NoteBehind", reflect.TypeFor[controller.NoteBehind]()},
 	{"controller.NoteContact", reflect.TypeFor[controller.NoteContact]()},
 	{"controller.NoteVolumeMark", reflect.TypeFor[controller.NoteVolumeMark]()},

@@ -30,6 +30,7 @@ var mirrorTypes = []wireType{
 	{"mirror.LocalTopicAnswered", reflect.TypeFor[mirror.LocalTopicAnswered]()},
 	{"mirror.LocalTopicDeleted", reflect.TypeFor[mirror.LocalTopicDeleted]()},
 	{"mirror.LocalTopicGrown", reflect.TypeFor[mirror.LocalTopicGrown]()},
+	{"mirror.MoveBack", reflect.TypeFor[mirror.MoveBack]()},
 	{"mirror.MoveLeftovers", reflect.TypeFor[mirror.MoveLeftovers]()},
 	{"mirror.ObserveSource", reflect.TypeFor[mirror.ObserveSource]()},
 	{"mirror.PauseTopics", reflect.TypeFor[mirror.PauseTopics]()},

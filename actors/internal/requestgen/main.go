@@ -17,7 +17,7 @@ var requests = map[string]map[string]string{
 	"controller": {
 		"Done": `AcceptLoss AcknowledgePolicies AlterBroker AlterTopic CreatePartitions DeleteTopic ElectPreferred ElectUnclean EvictFull
 			FinishReassignment SaveCheckpoints StartBroker StopBroker
-			BeginTerm FenceNodes MoveAside NoteBehind NoteContact NoteVolumeMark PlanNode RegisterNode ReportLogEnds YieldLeadership`,
+			BeginTerm FenceNodes MoveAside MoveBack NoteBehind NoteContact NoteVolumeMark PlanNode RegisterNode ReportLogEnds YieldLeadership`,
 		"ACLsCreated": "CreateACLs", "ACLsDeleted": "DeleteACLs", "CheckpointsLoaded": "LoadCheckpoints",
 		"DeletionsConfirmed": "ConfirmDeletions",
 		"CreatedTopic":       "CreateTopic", "CredentialsAnswered": "AlterCredentials", "EpochRaised": "RaiseEpoch", "EpochsRaised": "RaiseEpochs",
@@ -33,7 +33,7 @@ var requests = map[string]map[string]string{
 		"TxnOffsetsEnded": "EndTxnOffsets", "TxnOffsetsRead": "ReadTxnOffsets",
 	},
 	"mirror": {
-		"Answered": "ConfigureMirror CreateMirror DeleteMirror", "BeatBegun": "BeginBeat", "Described": "Describe DescribeBriefly", "RejoinFound": "FindRejoin",
+		"Answered": "ConfigureMirror CreateMirror DeleteMirror MoveBack", "BeatBegun": "BeginBeat", "Described": "Describe DescribeBriefly", "RejoinFound": "FindRejoin",
 		"FiltersShared":  "ShareFilters",
 		"TopicsAnswered": "AlterPatterns AlterType ForgetTakeover ListTails MoveLeftovers PauseTopics RecoverTopics StartTopics StopTopics",
 	},

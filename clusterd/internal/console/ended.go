@@ -40,7 +40,7 @@ var (
 	stopped = &condition{code: "stopped", severity: info, title: "Mirror {mirror} was stopped for {topics}",
 		detail: "{site} accepts their writes, and {source} may too.", remedies: []step{{text: "If {source} is retired, --delete the mirror."}, pairAgain}}
 	keptCopy = &condition{code: "kept-copy", severity: info, title: "Only {site} has the kept copies of {topics}",
-		detail:   "They were moved aside and then stopped. No mirror can copy them under these names.",
+		detail:   "They were moved aside and then stopped. No mirror can copy them under these names. If a source still has such a topic, --start it by name, and the copy gets its name back.",
 		remedies: []step{{"Save the records that you need, and delete them.", standbyTopic.remedies[0].command}}}
 	twoWriters = &condition{"two-writers", critical, admin.ProtectionLost, "Writable at two sites",
 		"Both sites may accept writes to {topics}",

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
@@ -48,4 +49,31 @@ func (h *Handlers) moveLeftovers(ctx context.Context, call *Call, r *messages.Ad
 		})
 	}, func() { close(renamed) })
 	h.Env.Wait(renamed, ctx.Done())
+}
+
+// moveCopiesBack returns their names to the stopped old copies of the topics that an operator names in a start, so that
+// the start can compare them with the source. If it fails, the start finds the copy under its old name and says so.
+func (h *Handlers) moveCopiesBack(ctx context.Context, r *messages.AddTopicsToMirrorRequest, topics []mirror.StartTopic) {
+	img := h.Cluster.Newest()
+	if r.Unattended || r.NewTopicsOnly || !img.Supports(image.FeatureLevel3) {
+		return
+	}
+	for _, t := range topics {
+		id, name := t.Source.ID, t.Source.Name
+		old := img.Topics[id]
+		if _, taken := img.TopicNamed(name); taken || old == nil || old.Name != core.OldCopyName(name, id) || img.IsCopy(id) || !namesTopic(r, name) {
+			continue
+		}
+		if owner, mirrored := img.Mirrors[id]; mirrored {
+			if told, err := shell.Call(ctx, h.Env, h.Cluster.ToMirror(owner.Mirror), mirror.MoveBack{Topic: id}); err != nil || told.Code != perr.None {
+				continue
+			}
+		}
+		if done, err := shell.Call(ctx, h.Env, h.Cluster.ToController(), controller.MoveBack{Topic: id, Name: name}); err != nil || done.Code != perr.None {
+			continue
+		}
+		renamed := make(chan struct{})
+		h.whenSeen(func(img *image.Image) bool { return img.Topics[id] == nil || img.Topics[id].Name == name }, func() { close(renamed) })
+		h.Env.Wait(renamed, ctx.Done())
+	}
 }
