@@ -30,6 +30,13 @@ func Apply(s *State, ev Event) {
 			if e.Image.MirrorOf != s.image.MirrorOf {
 				s.statedAt = never // another registration or other data: say it again at once
 			}
+			if e.Image.Era != s.image.Era && resetOnEra {
+				// Another site has had the writes meanwhile, so the mirrors may have changed their logs (R2).
+				gates := s.ownGates()
+				for i := range gates {
+					gates[i].Floor = core.Unknown
+				}
+			}
 			s.image = e.Image
 			s.applyImage(e.At)
 		} else {
@@ -163,10 +170,6 @@ func (s *State) gateFor(g Gate) gate {
 	for _, old := range s.gates {
 		same := old.Epoch == g.Epoch && old.Incarnation == g.Incarnation
 		if old.Key == g.Key && (same || !resetOnRegistration) {
-			if old.Era != g.Era && resetOnEra {
-				// Another site has had the writes meanwhile, so the mirror may have changed its log (R2).
-				old.Floor = core.Unknown
-			}
 			old.Gate = g
 			return old
 		}

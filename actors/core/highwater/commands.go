@@ -38,6 +38,8 @@ type AppliedImage struct {
 	MinISR         int32            // effective: min(config, RF)
 	Mode           Mode
 	Gates          []Gate
+	// Era is the one under which this cluster takes the topic's writes.
+	Era core.Era
 	// Awaited lists mirrors whose SYNC pattern matches this new topic and that have not registered it yet.
 	Awaited []core.MirrorKey
 	// Released lists mirrors whose registration the operator released and which have not returned:
@@ -78,8 +80,6 @@ type Gate struct {
 	Missing bool
 	// Plain: registered by a peer that speaks only the KIP. It is believed by its lists alone (R14).
 	Plain bool
-	// Era is the one under which this cluster takes the topic's writes.
-	Era core.Era
 }
 
 // MirrorOf tells a destination partition whom it reports to.

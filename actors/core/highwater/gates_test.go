@@ -23,7 +23,7 @@ func TestAnAcceptedFloorIsForgottenWith(t *testing.T) { // R2, F44, G8
 			})
 		},
 		"another era": func(b *bench) {
-			b.image(func(img *AppliedImage) { img.Gates = []Gate{{Key: mirrorA, Epoch: 1, MinISR: 2, Era: 2}} })
+			b.image(func(img *AppliedImage) { img.Gates, img.Era = []Gate{gateOf(mirrorA)}, 2 })
 		},
 		"another leader epoch": func(b *bench) { // R3
 			b.do(LeaderStarted{Epoch: epoch + 1, EpochStart: 10, LEO: 10, HW: 10, Self: self, Replicas: []core.ReplicaID{1, 2, 3}})

@@ -50,7 +50,7 @@ func Applied(img *image.Image, id core.PartitionID, p image.Partition) highwater
 	a := highwater.AppliedImage{
 		Epoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, ISR: p.ISR, MinISR: p.MinISR,
 		Version: img.Version, LastUnclean: p.LastUnclean, Released: img.Sync[id.Topic].Released,
-		Incarnation: Incarnation(img, p.Leader), Awaited: img.Awaited(id.Topic),
+		Incarnation: Incarnation(img, p.Leader), Awaited: img.Awaited(id.Topic), Era: img.Sync[id.Topic].Era,
 	}
 	for _, replica := range p.Replicas {
 		node, multiNode := img.Nodes[replica]
@@ -62,8 +62,7 @@ func Applied(img *image.Image, id core.PartitionID, p image.Partition) highwater
 		}
 	}
 	for _, g := range img.Sync[id.Topic].Gates {
-		a.Gates = append(a.Gates, highwater.Gate{Key: g.Key, Epoch: g.Epoch, Incarnation: g.Incarnation, MinISR: g.MinISR, Plain: g.Plain,
-			Missing: g.Partitions > 0 && id.Index >= g.Partitions, Era: img.Sync[id.Topic].Era})
+		a.Gates = append(a.Gates, highwater.Gate{Key: g.Key, Epoch: g.Epoch, Incarnation: g.Incarnation, MinISR: g.MinISR, Plain: g.Plain, Missing: g.Partitions > 0 && id.Index >= g.Partitions})
 	}
 	if t, known := img.Topic(id.Topic); known {
 		a.StrictLedger = t.Config["lockstep.ledger"] == "strict"
