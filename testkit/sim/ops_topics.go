@@ -80,7 +80,8 @@ func (o *operatorRun) deleteTopic(at *site, name string) error {
 		if err != nil {
 			return err
 		}
-		if err = refusal(got.Topics[0].ErrorCode, got.Topics[0].ErrorMessage); refused(err) {
+		// A site that is handing the topic over refuses with a retriable code, and must still have the topic afterwards.
+		if err = refusal(got.Topics[0].ErrorCode, got.Topics[0].ErrorMessage); refused(err) || err != nil && strings.Contains(err.Error(), "was not deleted") {
 			undo()
 		} else if err == nil && t != nil && t.deleted {
 			t.deletedAt, t.lossyAt = o.world.now, o.world.now // the producers' sequence numbers go with the topic
