@@ -156,6 +156,8 @@ type record struct {
 	epoch   int32 // of its acknowledged batch, or -1; an earlier try can have the same offset in a former writer's log
 	ackedAt int64
 
+	fetchedSince [3]int64 // by site, when it became the copy that last fetched the record
+
 	held     siteSet // the sites that have it and may not simply drop it
 	expired  bool    // retention, compaction or a deletion at a current writer allows its removal
 	staleAt  siteSet // the former writers at which they allow it

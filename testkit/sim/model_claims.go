@@ -190,9 +190,9 @@ func (m *model) demand(s, source *site, t *modelTopic, has map[*record]bool, unt
 		inherited := upstream && writer != nil && writer != s && r.held.has(writer) && from.knewAt != 0 && from.knewAt+100*ms < until && !r.stale()
 		// What the operator gave up at this site stays given up when its source copies it back from a third site.
 		own = own && (from.role != roleCopy || !r.accepted.has(s) || !m.inQuarantine(s, r))
-		// A restore of the source brings back records that it had lost, or that an operator had given up there.
+		// A restore of the source, or its copy of a third site, brings back records that it had lost or that an operator had given up there.
 		broughtBack := r.lacked.has(source) && own || r.accepted.has(source)
-		if (own || inherited) && (!broughtBack || !m.cannotKnow(m.sites[source.index].damagedAt, until)) {
+		if (own || inherited) && (!broughtBack || !m.cannotKnow(max(m.sites[source.index].damagedAt, r.fetchedSince[source.index]), until)) {
 			m.world.found(ruleClaim+" a copy lacks what it claims"+m.cause(""), "%s at %s %s, but lacks %s", t.name, s.id, claim, r)
 		}
 	}

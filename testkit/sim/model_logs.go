@@ -95,6 +95,9 @@ func (m *model) checkLogsOf(t *modelTopic) {
 				r.erasing.remove(s)
 			}
 			if has[s.index][r] && !r.erasing.has(s) && !m.cleanedAtLeader(s, r) {
+				if !r.held.has(s) && t.copies[s.index].role == roleCopy {
+					r.fetchedSince[s.index] = t.copies[s.index].since
+				}
 				r.held.add(s)
 			} else if r.held.has(s) {
 				m.left(r, s, has)
