@@ -22,9 +22,11 @@ func apply(s *State, ev Event) {
 	case TopicUnregistered:
 		k := key(ev.Cluster, ev.Mirror, ev.Topic)
 		e := s.entries[k]
-		e.registered, e.leaving, e.gates = false, false, nil
+		e.registered, e.leaving, e.gates = false, ev.AfterLease, nil
 		e.yielded = e.yielded || !ev.Content.Unregister
-		delete(s.leaveBy, k)
+		if !e.leaving {
+			delete(s.leaveBy, k)
+		}
 		e.number(ev.Generation, ev.Content)
 		s.put(k, s.markersAfter(k, e, ev.Content))
 		s.endFence(ev.Topic, k.Mirror, "the mirror unregistered during the switchover")

@@ -47,9 +47,9 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 	case KeepEras:
 		return s.decideKeepEras(c)
 	case YieldTopic:
-		return s.decideYield(c.Topic)
+		return s.decideYield(now, c.Topic)
 	case YieldTopics:
-		return s.decideYield(c.Topics...)
+		return s.decideYield(now, c.Topics...)
 	case ReturnTopic:
 		if s.dropped[c.Topic] && returnedTopicGates {
 			return outcome{Events: []Event{TopicReturned(c)}}

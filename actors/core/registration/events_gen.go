@@ -221,6 +221,8 @@ type TopicUnregistered struct {
 	Generation core.Generation
 	// The Unregister.
 	Content CommandRecord
+	// The topic became a copy, and acks wait for the mirror until its claim lease is over.
+	AfterLease bool
 }
 
 // Default sets every field to its default.
@@ -237,7 +239,17 @@ func (m *TopicUnregistered) appendTo(b []byte, version int16, flexible bool) []b
 	b = wire.AppendInt64(b, int64(m.Generation))
 	b = m.Content.appendTo(b, version, flexible)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.AfterLease {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.AfterLease {
+			b = wire.AppendTag(b, 16414, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.AfterLease)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -251,7 +263,16 @@ func (m *TopicUnregistered) readFrom(r *wire.Reader, version int16, flexible boo
 	m.Generation = core.Generation(r.Int64())
 	m.Content.readFrom(r, version, flexible)
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16414:
+				func(r *wire.Reader) {
+					m.AfterLease = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

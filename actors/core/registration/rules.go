@@ -48,6 +48,7 @@ const (
 	holdRefusesRecovery        = true // C4: a held release is not recovered from before the operator says so
 	refuseUnsynced             = true // R14: lockstep.sync.min.class=proven needs both sides on disk
 	ungateAfterLease           = true // C4, F19: what was stated before a release is not outlived by a gate that opened
+	yieldKeepsLease            = true // C4: a quick failback acknowledges nothing while a third site may still claim RPO 0
 	leaseFromPublished         = true // C4: evidence may be stated until the ledger without it is out
 	promiseOutlivesSetting     = true // C4: what evidence promised is kept, also by a process that promises nothing
 	onlyBoundPrincipal         = true // C10: only the principal that registered a mirror may act for it

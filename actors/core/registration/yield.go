@@ -1,6 +1,10 @@
 package registration
 
-import "lockstep/actors/core"
+import (
+	"slices"
+
+	"lockstep/actors/core"
+)
 
 // YieldTopic says that a topic is now a read-only mirror in this cluster. It may be repeated.
 type YieldTopic struct{ Topic core.TopicID }
@@ -15,14 +19,24 @@ func (YieldTopic) isCommand() {}
 // decideYield ends the registrations and the fence from the time when the topic was writable here. Left in place, they
 // would block its producers after a failback. Command generations and release markers stay, so that delayed requests
 // are still rejected.
-func (s *State) decideYield(topics ...core.TopicID) (out outcome) {
+//
+// A third site may still claim RPO 0 when a quick failback makes the topic writable again. Its gate therefore stays for
+// the lease, as after a release. Gates hold nothing back while the topic is a copy (C4).
+func (s *State) decideYield(now core.Now, topics ...core.TopicID) (out outcome) {
 	var changed []core.TopicID
+	var notes []NoteRelease
 	for _, topic := range topics {
 		before := len(out.Events)
 		for _, k := range s.keysOf(topic) {
-			if e := s.entries[k]; e.gating() {
-				out.Events = append(out.Events, TopicUnregistered{Cluster: k.Mirror.Cluster, Mirror: k.Mirror.Mirror, Topic: topic, Epoch: e.epoch})
-			} else if s.released(k) != 0 && !e.yielded {
+			switch e := s.entries[k]; {
+			case e.leaving && e.yielded && !s.successions[topic].is(Superseded, k.Mirror):
+			case e.gating():
+				afterLease := (e.leaving || s.mustWait(now, ReleaseMirror{})) && !s.successions[topic].is(Superseded, k.Mirror) && yieldKeepsLease
+				out.Events = append(out.Events, TopicUnregistered{Cluster: k.Mirror.Cluster, Mirror: k.Mirror.Mirror, Topic: topic, Epoch: e.epoch, AfterLease: afterLease})
+				if note := (NoteRelease{Key: k.Mirror, Number: e.marker}); afterLease && !slices.Contains(notes, note) {
+					notes = append(notes, note)
+				}
+			case s.released(k) != 0 && !e.yielded:
 				// No registration ends, but the release no longer shows that the other site has the topic as a copy (V19).
 				out.Events = append(out.Events, TopicUnregistered{Cluster: k.Mirror.Cluster, Mirror: k.Mirror.Mirror, Topic: topic})
 			}
@@ -37,11 +51,15 @@ func (s *State) decideYield(topics ...core.TopicID) (out outcome) {
 	if len(changed) == 0 {
 		return out
 	}
-	return s.answerAsking(s.publish(out, changed...), changed...)
+	out = s.answerAsking(s.publish(out, changed...), changed...)
+	for _, note := range notes {
+		out.Late = append(out.Late, note)
+	}
+	return out
 }
 
 // yielded reports whether a former mirror's failover notice arrives after the topic has already become read-only here.
 func (s *State) yielded(k LedgerKey, source Source) bool {
 	e := s.entries[k]
-	return source.Mirrored && e.epoch != 0 && !e.gating()
+	return source.Mirrored && e.epoch != 0 && (e.yielded || !e.gating())
 }

@@ -40,3 +40,19 @@ func TestLedgerShowsThatAReleasePrecededAYield(t *testing.T) {
 		t.Errorf("still yielded after %+v", answer)
 	}
 }
+
+func TestYieldKeepsAPromisedGateForTheLease(t *testing.T) {
+	l := newLedger(t)
+	l.do(Resume{Lease: lease, Promise: true})
+	epoch := l.register(register(1, 0)).Epoch
+	l.published(l.do(YieldTopic{Topic: topicA}))
+	if l.s.ledger().Confirms(dst, topicA, epoch) || len(l.do(YieldTopic{Topic: topicA})) != 0 {
+		t.Fatalf("the registration has not ended once: %+v", l.s.registrations())
+	}
+	if l.pass(lease); l.gates(topicA) != 1 {
+		t.Fatal("the gate went while the mirror could claim RPO 0")
+	}
+	if l.pass(lease / 10); l.gates(topicA) != 0 || len(l.s.registrations()[topicA].Released) != 0 {
+		t.Fatalf("after the lease: %+v", l.s.registrations()[topicA])
+	}
+}
