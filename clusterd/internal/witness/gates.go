@@ -107,6 +107,10 @@ func (s *Service) claimLease() time.Duration {
 	return time.Duration(s.Site.Registrations().Lease) * time.Millisecond
 }
 
+// nodeLossMargin is how long after its lease a lost node may still count as live. etcd and the controller each take a
+// moment, however short the failover timeout is.
+const nodeLossMargin = 2 * time.Second
+
 func (w *gateWatch) check(timeout time.Duration) {
 	scan, now := w.scan(), w.Site.Now().Mono
 	since := func(at int64) time.Duration { return time.Duration(now - at) }
@@ -130,7 +134,7 @@ func (w *gateWatch) check(timeout time.Duration) {
 	// Reports also stop when this site loses nodes. It must notice that first, because a release rules out a takeover (V30).
 	patience := timeout
 	if w.NodeLease > 0 && releaseOutlastsNodeLease {
-		patience = max(timeout, w.NodeLease+2*period(timeout))
+		patience = max(timeout, w.NodeLease+nodeLossMargin)
 	}
 	var overdue string
 	switch {
