@@ -28,10 +28,11 @@ func (s *State) decideYield(now core.Now, topics ...core.TopicID) (out outcome) 
 	for _, topic := range topics {
 		before := len(out.Events)
 		for _, k := range s.keysOf(topic) {
-			switch e := s.entries[k]; {
-			case e.leaving && e.yielded && !s.successions[topic].is(Superseded, k.Mirror):
+			e, tookOver := s.entries[k], s.successions[topic].is(Superseded, k.Mirror) // a mirror that took over claims nothing
+			switch {
+			case e.leaving && e.yielded && !tookOver: // an earlier yield has started its lease
 			case e.gating():
-				afterLease := (e.leaving || s.mustWait(now, ReleaseMirror{})) && !s.successions[topic].is(Superseded, k.Mirror) && yieldKeepsLease
+				afterLease := (e.leaving || s.mustWait(now, ReleaseMirror{})) && !tookOver && yieldKeepsLease
 				out.Events = append(out.Events, TopicUnregistered{Cluster: k.Mirror.Cluster, Mirror: k.Mirror.Mirror, Topic: topic, Epoch: e.epoch, AfterLease: afterLease})
 				if note := (NoteRelease{Key: k.Mirror, Number: e.marker}); afterLease && !slices.Contains(notes, note) {
 					notes = append(notes, note)

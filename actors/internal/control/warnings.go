@@ -83,7 +83,12 @@ func (c *Plane) warnOfRegistration(ev registration.Event) {
 	case registration.ReleaseEnded:
 		var names []string
 		for _, id := range e.Topics {
-			names = append(names, c.topicName(id))
+			if !c.Newest().IsCopy(id) { // a copy has no acknowledgements to protect
+				names = append(names, c.topicName(id))
+			}
+		}
+		if len(names) == 0 {
+			return
 		}
 		c.warn("mirror release completed: acknowledgements no longer wait for it", "mirror", string(e.Mirror), "cluster", string(e.Cluster), "topics", names,
 			"why", "the claim lease expired, or the destination confirmed the release",
