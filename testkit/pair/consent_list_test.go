@@ -1,12 +1,15 @@
 package pair
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
 
 	"lockstep/clusterd/process"
+	"lockstep/protocol/messages"
 	site "lockstep/testkit/datacenter"
+	link "lockstep/testkit/wire"
 )
 
 // splitBrain leaves the topics writable at both sites. Each has the record "shared" in orders.
@@ -121,4 +124,38 @@ func TestFailbackListsWhatARestoredWriterHasLost(t *testing.T) { // C14
 	west.runMirrors(t, 0, "--failback --mirror dr --accept-source")
 	east.expectQuarantine(t, "2-4")
 	east.sameLogAs(t, west, "orders", 1)
+}
+
+// A pattern or the automatic rejoin can start a topic while an operator's command compares it.
+func TestComparisonListsNothingOfATopicThatStartsMeanwhile(t *testing.T) {
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	east.writeOrders(t, -1, "at east")
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	west.writeOrders(t, -1, "at west")
+	frames := link.NewFrames()
+	slow, err := link.NewFiltered(west.Bootstrap()[0], frames.Filter)
+	noError(t, err)
+	defer slow.End()
+	east.createMirror(t, "slow", west, "bootstrap.servers", slow.Address())
+
+	frames.Hold(messages.KeyDescribeClusterMirrors)
+	before := frames.Seen(messages.KeyDescribeClusterMirrors)
+	var compared *messages.AddTopicsToMirrorResponse
+	answered := make(chan error, 1)
+	go func() {
+		response, err := east.admin.Kafka.Request(t.Context(), &messages.AddTopicsToMirrorRequest{Version: 1, MirrorName: "slow", CompareTopics: []string{"orders"}})
+		compared, _ = response.(*messages.AddTopicsToMirrorResponse)
+		answered <- err
+	}()
+	eventually(t, "east asks for the takeovers of west", func() (string, bool) {
+		seen := frames.Seen(messages.KeyDescribeClusterMirrors)
+		return fmt.Sprint(seen, " requests"), seen > before
+	})
+	east.protect(t, "back", west, "orders")
+	frames.Release()
+	noError(t, site.Await(t, "the comparison", answered))
+	if compared.ErrorCode != 0 || len(compared.Topics) != 1 || compared.Topics[0].ErrorCode != 0 || len(compared.Tails) > 0 {
+		t.Errorf("west has every record of east, but the comparison is %+v", compared)
+	}
 }

@@ -93,6 +93,13 @@ func (h *Handlers) addHistories(ctx context.Context, d mirror.Description, topic
 	if err != nil {
 		return nil, err
 	}
+	// The logs are read before the mirrors are asked, so a log that a mirror has changed belongs to a topic that it reports.
+	logs := map[core.TopicID][]partition.View{}
+	for _, t := range topics {
+		if hasCopy(t) {
+			logs[t.Source.ID] = h.leaderViews(img.Topics[t.Source.ID])
+		}
+	}
 	described := make(chan []mirror.Description, 1)
 	var failures []mirrorFailure
 	h.describeMirrors(h.Cluster.Mirrors(), mirror.Describe{Former: true}, func(all []mirror.Description, failed []mirrorFailure) {
@@ -114,15 +121,18 @@ func (h *Handlers) addHistories(ctx context.Context, d mirror.Description, topic
 			listings[l.Topic] = append(listings[l.Topic], l)
 		}
 	}
-	ours, _ := takeovers(local)
+	ours, started := takeovers(local)
 	theirs, follows := takeovers(remote.Mirrors)
 	successors := successorsOf(remote)
 	wasAlone, shared := h.Witness.WasAlone(d.SourceCluster), sharedEnds(r)
 	for i, t := range topics {
+		if _, mirrored := started[t.Source.ID]; mirrored && len(r.CompareTopics) > 0 {
+			continue // it has started meanwhile, and a comparison would list the source's own records
+		}
 		if id := t.Source.ID; hasCopy(t) {
 			gated, released := waitsFor(img, id, d.SourceCluster)
 			topics[i].History = &mirror.History{
-				Cluster: h.Cluster.ID(), Logs: h.leaderViews(img.Topics[id]), Era: max(img.Sync[id].Era, ours[id].Era),
+				Cluster: h.Cluster.ID(), Logs: logs[id], Era: max(img.Sync[id].Era, ours[id].Era),
 				Local: ours[id], Source: theirs[id], SourceFollows: follows[id], SourceSuccessor: successors[id],
 				Released: released || wasAlone, Gated: gated, HandedOver: img.Sync[id].Fence.Moved,
 				ReleasedEarlier: released && img.Sync[id].Fence.Number == 0 && max(img.Sync[id].Era, ours[id].Era) < theirs[id].Era,
