@@ -17,12 +17,9 @@ func (s *State) wait(lease int64) int64 {
 	return lease + lease/10
 }
 
-// mustWait reports whether a release waits whatever the operator says: evidence promised it, and somebody may still
+// mustWait reports whether a release waits unless it is forced: evidence promised it, and somebody may still
 // count on it. A process that promises nothing keeps what an earlier one promised.
-func (s *State) mustWait(now core.Now, c ReleaseMirror) bool {
-	if c.Force {
-		return false
-	}
+func (s *State) mustWait(now core.Now) bool {
 	// Until Resume says what this process promises, lowerAt is not known: a release that comes first waits.
 	return s.promises > 0 || s.promised > 0 && (s.lowerAt == 0 || s.lowerAt > now.Mono) && promiseOutlivesSetting
 }
@@ -48,7 +45,7 @@ func (s *State) promise(now core.Now, c Resume) []Event {
 	return append(events, noted)
 }
 
-// noteLeaving lets the lease of every mirror that leaves begin anew: a restart forgot how much of it was over.
+// noteLeaving lets the lease of every mirror that leaves begin, unless it is running. A restart forgets that it was.
 func (s *State) noteLeaving(out outcome) outcome {
 	noted := map[NoteRelease]bool{}
 	for _, k := range s.keys() {

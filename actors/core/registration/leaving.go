@@ -115,9 +115,10 @@ func (s *State) decideRelease(now core.Now, c ReleaseMirror) (out outcome) {
 	}
 	var released []core.TopicID
 	answer.Topics, released = s.toRelease(at, c)
-	afterLease := c.AfterLease || s.mustWait(now, c)
+	promised := !c.Force && s.mustWait(now)
+	afterLease := c.AfterLease || promised
 	if afterLease && s.anyGated(at, released) {
-		answer.Wait, answer.Promised = s.wait(c.Lease), s.mustWait(now, c)
+		answer.Wait, answer.Promised = s.wait(c.Lease), promised
 	}
 	if c.DryRun || len(released) == 0 && (!whole || len(answer.Topics) > 0) {
 		return reply(out, answer) // nothing to do, or all of it refused: no number is given out

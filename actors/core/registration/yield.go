@@ -1,10 +1,6 @@
 package registration
 
-import (
-	"slices"
-
-	"lockstep/actors/core"
-)
+import "lockstep/actors/core"
 
 // YieldTopic says that a topic is now a read-only mirror in this cluster. It may be repeated.
 type YieldTopic struct{ Topic core.TopicID }
@@ -24,7 +20,6 @@ func (YieldTopic) isCommand() {}
 // the lease, as after a release. Gates hold nothing back while the topic is a copy (C4).
 func (s *State) decideYield(now core.Now, topics ...core.TopicID) (out outcome) {
 	var changed []core.TopicID
-	var notes []NoteRelease
 	for _, topic := range topics {
 		before := len(out.Events)
 		for _, k := range s.keysOf(topic) {
@@ -32,11 +27,8 @@ func (s *State) decideYield(now core.Now, topics ...core.TopicID) (out outcome) 
 			switch {
 			case e.leaving && e.yielded && !tookOver: // an earlier yield has started its lease
 			case e.gating():
-				afterLease := (e.leaving || s.mustWait(now, ReleaseMirror{})) && !tookOver && yieldKeepsLease
+				afterLease := (e.leaving || s.mustWait(now)) && !tookOver && yieldKeepsLease
 				out.Events = append(out.Events, TopicUnregistered{Cluster: k.Mirror.Cluster, Mirror: k.Mirror.Mirror, Topic: topic, Epoch: e.epoch, AfterLease: afterLease})
-				if note := (NoteRelease{Key: k.Mirror, Number: e.marker}); afterLease && !slices.Contains(notes, note) {
-					notes = append(notes, note)
-				}
 			case s.released(k) != 0 && !e.yielded:
 				// No registration ends, but the release no longer shows that the other site has the topic as a copy (V19).
 				out.Events = append(out.Events, TopicUnregistered{Cluster: k.Mirror.Cluster, Mirror: k.Mirror.Mirror, Topic: topic})
@@ -52,11 +44,7 @@ func (s *State) decideYield(now core.Now, topics ...core.TopicID) (out outcome) 
 	if len(changed) == 0 {
 		return out
 	}
-	out = s.answerAsking(s.publish(out, changed...), changed...)
-	for _, note := range notes {
-		out.Late = append(out.Late, note)
-	}
-	return out
+	return s.after(out.Events).noteLeaving(s.answerAsking(s.publish(out, changed...), changed...))
 }
 
 // yielded reports whether a former mirror's failover notice arrives after the topic has already become read-only here.

@@ -56,3 +56,18 @@ func TestYieldKeepsAPromisedGateForTheLease(t *testing.T) {
 		t.Fatalf("after the lease: %+v", l.s.registrations()[topicA])
 	}
 }
+
+func TestYieldDoesNotShortenAReleaseAfterTheLease(t *testing.T) {
+	l := newLedger(t)
+	l.do(Resume{Lease: lease})
+	l.register(register(1, 0))
+	l.releaseAfterLease(topicA)
+	l.pass(lease / 2)
+	l.published(l.do(YieldTopic{Topic: topicA}))
+	if l.pass(lease / 2); l.gates(topicA) != 1 {
+		t.Fatal("the gate went within the lease")
+	}
+	if l.pass(lease); l.gates(topicA) != 0 {
+		t.Fatalf("after the lease: %+v", l.s.registrations()[topicA])
+	}
+}
