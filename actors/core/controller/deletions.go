@@ -75,10 +75,8 @@ func (s *State) moveAside(c MoveAside) (out outcome) {
 	var facts []image.Fact
 	for _, id := range c.Topics {
 		if t := s.topics[id]; t != nil && !core.IsOldCopy(t.name) {
-			moved := s.told(t)
-			moved.Name = core.OldCopyName(t.name, id)
-			out.Events = append(out.Events, TopicRenamed{Topic: id, From: t.name, To: moved.Name})
-			facts = append(facts, image.TopicChanged{Topic: moved})
+			event, fact := s.renaming(t, core.OldCopyName(t.name, id))
+			out.Events, facts = append(out.Events, event), append(facts, fact)
 		}
 	}
 	if len(facts) > 0 {
@@ -98,10 +96,14 @@ func (s *State) moveBack(c MoveBack) outcome {
 	case t == nil || t.name != core.OldCopyName(c.Name, c.Topic):
 		return reply(outcome{}, Done{Ref: c.Ref, Code: perr.UnknownTopicId, Text: fmt.Sprintf("no kept copy of topic %q has id %s", c.Name, c.Topic)})
 	}
+	event, fact := s.renaming(t, c.Name)
+	return reply(publish(outcome{Events: []Event{event}}, fact), Done{Ref: c.Ref})
+}
+
+func (s *State) renaming(t *topic, name string) (TopicRenamed, image.TopicChanged) {
 	moved := s.told(t)
-	moved.Name = c.Name
-	out := outcome{Events: []Event{TopicRenamed{Topic: t.id, From: t.name, To: c.Name}}}
-	return reply(publish(out, image.TopicChanged{Topic: moved}), Done{Ref: c.Ref})
+	moved.Name = name
+	return TopicRenamed{Topic: t.id, From: t.name, To: name}, image.TopicChanged{Topic: moved}
 }
 
 func (s *State) rename(ev TopicRenamed) {

@@ -58,7 +58,8 @@ func (h *Handlers) startTopics(ctx context.Context, call *Call, r *messages.AddT
 		cmd.Topics, err = h.withoutOwnDeletions(ctx, r, d, cmd.Topics)
 	}
 	if err == nil {
-		h.moveCopiesBack(ctx, r, cmd.Topics)
+		left, refused := h.moveCopiesBack(ctx, r, cmd.Topics)
+		cmd.Topics, missing = left, append(missing, refused...)
 		remote, err = h.addHistories(ctx, d, cmd.Topics, r)
 	}
 	if err == nil && len(r.CompareTopics) == 0 {

@@ -2,7 +2,7 @@ package controlapi
 
 import (
 	"context"
-	"slices"
+	"fmt"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
@@ -41,39 +41,64 @@ func (h *Handlers) moveLeftovers(ctx context.Context, call *Call, r *messages.Ad
 	if err != nil || moved.Code != perr.None {
 		return
 	}
-	renamed := make(chan struct{})
-	h.whenSeen(func(img *image.Image) bool {
-		return !slices.ContainsFunc(moved.Topics, func(m mirror.TopicResult) bool {
-			t, exists := img.Topic(m.Topic)
-			return exists && t.Name != core.OldCopyName(m.Name, m.Topic)
-		})
-	}, func() { close(renamed) })
-	h.Env.Wait(renamed, ctx.Done())
+	names := map[core.TopicID]string{}
+	for _, m := range moved.Topics {
+		names[m.Topic] = core.OldCopyName(m.Name, m.Topic)
+	}
+	h.awaitNames(ctx, names)
 }
 
 // moveCopiesBack returns their names to the stopped old copies of the topics that an operator names in a start, so that
-// the start can compare them with the source. If it fails, the start finds the copy under its old name and says so.
-func (h *Handlers) moveCopiesBack(ctx context.Context, r *messages.AddTopicsToMirrorRequest, topics []mirror.StartTopic) {
+// the start can compare them with the source. It refuses the topics for which that fails, and returns the others.
+func (h *Handlers) moveCopiesBack(ctx context.Context, r *messages.AddTopicsToMirrorRequest, topics []mirror.StartTopic) (
+	left []mirror.StartTopic, refused []messages.AddTopicsToMirrorResponseTopicResult) {
 	img := h.Cluster.Newest()
 	if r.Unattended || r.NewTopicsOnly || !img.Supports(image.FeatureLevel3) {
-		return
+		return topics, nil
 	}
 	for _, t := range topics {
 		id, name := t.Source.ID, t.Source.Name
 		old := img.Topics[id]
-		if _, taken := img.TopicNamed(name); taken || old == nil || old.Name != core.OldCopyName(name, id) || img.IsCopy(id) || !namesTopic(r, name) {
-			continue
-		}
-		if owner, mirrored := img.Mirrors[id]; mirrored {
-			if told, err := shell.Call(ctx, h.Env, h.Cluster.ToMirror(owner.Mirror), mirror.MoveBack{Topic: id}); err != nil || told.Code != perr.None {
+		if _, taken := img.TopicNamed(name); !taken && old != nil && old.Name == core.OldCopyName(name, id) && !img.IsCopy(id) && namesTopic(r, name) {
+			if code, why := h.moveBack(ctx, img, id, name); code != perr.None {
+				refused = append(refused, startRefused(name, code, fmt.Sprintf("topic %q cannot get its name %q back: %s; repeat the command", old.Name, name, why)))
 				continue
 			}
 		}
-		if done, err := shell.Call(ctx, h.Env, h.Cluster.ToController(), controller.MoveBack{Topic: id, Name: name}); err != nil || done.Code != perr.None {
-			continue
-		}
-		renamed := make(chan struct{})
-		h.whenSeen(func(img *image.Image) bool { return img.Topics[id] == nil || img.Topics[id].Name == name }, func() { close(renamed) })
-		h.Env.Wait(renamed, ctx.Done())
+		left = append(left, t)
 	}
+	return left, refused
+}
+
+// moveBack tells the copy's mirror first, which would otherwise move it aside again.
+func (h *Handlers) moveBack(ctx context.Context, img *image.Image, id core.TopicID, name string) (perr.Code, string) {
+	if owner, mirrored := img.Mirrors[id]; mirrored {
+		if told, err := shell.Call(ctx, h.Env, h.Cluster.ToMirror(owner.Mirror), mirror.MoveBack{Topic: id}); err != nil {
+			return perr.RequestTimedOut, err.Error()
+		} else if told.Code != perr.None {
+			return told.Code, told.Text
+		}
+	}
+	done, err := shell.Call(ctx, h.Env, h.Cluster.ToController(), controller.MoveBack{Topic: id, Name: name})
+	if err != nil {
+		return perr.RequestTimedOut, err.Error()
+	}
+	if done.Code == perr.None {
+		h.awaitNames(ctx, map[core.TopicID]string{id: name})
+	}
+	return done.Code, done.Text
+}
+
+// awaitNames waits briefly until this broker's image shows each of the topics under its new name, or no longer has it.
+func (h *Handlers) awaitNames(ctx context.Context, names map[core.TopicID]string) {
+	renamed := make(chan struct{})
+	h.whenSeen(func(img *image.Image) bool {
+		for id, name := range names {
+			if t, exists := img.Topic(id); exists && t.Name != name {
+				return false
+			}
+		}
+		return true
+	}, func() { close(renamed) })
+	h.Env.Wait(renamed, ctx.Done())
 }
