@@ -73,7 +73,8 @@ func Applied(img *image.Image, id core.PartitionID, p image.Partition) highwater
 	case partition.Mirroring:
 		a.Mode = highwater.Mirroring
 	case partition.Stopping:
-		a.Mode = highwater.Stopping
+		// A takeover commits its markers without waiting for a mirror, so the ledger must not name a gate that is still leaving.
+		a.Mode, a.Gates = highwater.Stopping, nil
 	}
 	if m, mirrored := img.Mirrors[id.Topic]; mirrored && a.Mode != highwater.Leading {
 		a.MirrorOf = highwater.MirrorOf{Mirror: m.Mirror, PinnedISR: m.PinnedISR, Incarnation: m.Incarnation, Reporting: m.Reporting, Epoch: m.Epoch, RepeatNs: m.RepeatNs, Halted: m.Halted}

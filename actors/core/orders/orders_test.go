@@ -69,3 +69,15 @@ func TestWriterLowersGroupOffsetsAfterAllReplicasCrashed(t *testing.T) { // R12
 		}
 	}
 }
+
+func TestLeavingGateAppliesOnlyOnceATakeoverIsComplete(t *testing.T) {
+	id := core.PartitionID{Topic: core.TopicID{1}}
+	for state, want := range map[image.MirrorState]int{image.MirrorStopping: 0, image.MirrorStopped: 1} {
+		img := image.Empty()
+		img.Mirrors[id.Topic] = image.MirrorTopic{State: state}
+		img.Sync[id.Topic] = image.Registrations{Gates: []image.Gate{{Key: core.MirrorKey{Cluster: "north", Mirror: "dr"}, Leaving: true}}}
+		if gates := Applied(img, id, image.Partition{}).Gates; len(gates) != want {
+			t.Errorf("in state %v the gates are %+v, want %d", state, gates, want)
+		}
+	}
+}
