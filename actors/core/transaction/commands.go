@@ -83,6 +83,7 @@ type MarkerAnswered struct {
 	Epoch      int16
 	Target     Target
 	Outcome    MarkerOutcome
+	Topics     EpochCarriers // as of the answer; may be nil
 }
 
 // MarkerOutcome is what became of the end of a transaction in one place.

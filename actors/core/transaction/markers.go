@@ -94,6 +94,7 @@ func (t *turn) answered(c MarkerAnswered) {
 	default:
 		delete(t.due, c.Target)
 		if len(t.due) == 0 && !t.nextStage(t.now.Mono) {
+			t.refuseStartsAfterMove(c.Topics)
 			t.complete()
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"lockstep/actors/core"
+	"lockstep/protocol/perr"
 	"lockstep/protocol/records"
 )
 
@@ -86,4 +87,22 @@ func (s *State) missesNewWriter(c InitProducerID) bool {
 	topics := s.topicsOf(c.ID, s.txns[ownKey(c.ID)])
 	latest := slices.IndexFunc(topics, func(id core.TopicID) bool { return c.Topics.HandsOver(id) || c.Topics.NamesProducers(id) })
 	return latest >= 0 && c.Topics.HandsOver(topics[latest])
+}
+
+// refuseStartsAfterMove turns away the requests for an epoch that have waited while a topic of the id went to another site.
+// Their clients may have started there since, and a later epoch here would fence them after the next move.
+func (t *turn) refuseStartsAfterMove(now EpochCarriers) {
+	if now == nil || len(t.waiters) == 0 || !noEpochAtFormerWriter {
+		return
+	}
+	topics := recentTopics(t.record.Partitions, t.s.topicsOf(t.id, t.record))
+	t.waiters = slices.DeleteFunc(t.waiters, func(w waiter) bool {
+		missedMove := w.init != nil && w.init.Topics != nil && slices.ContainsFunc(topics, func(id core.TopicID) bool {
+			return !writtenElsewhere(w.init.Topics, id) && writtenElsewhere(now, id)
+		})
+		if missedMove {
+			t.tell(w, perr.NotCoordinator, movedText)
+		}
+		return missedMove
+	})
 }

@@ -109,6 +109,21 @@ func TestFormerWriterGivesNoEpochDuringAMove(t *testing.T) { // X28
 	}
 }
 
+func TestRequestForAnEpochThatWaitedThroughAMoveIsRefused(t *testing.T) { // X28
+	for moved, want := range map[bool]perr.Code{true: perr.NotCoordinator, false: perr.None} {
+		w, protected := newWorld(t), part(1, 0)
+		w.add(w.commitTo(protected), part(2, 0)) // has no mirror, so its marker says nothing of the move
+		ref := w.next()
+		w.do(InitProducerID{Ref: ref, ID: sink.id, Fresh: w.fresh, TimeoutMs: 60_000, ExpectedID: -1, ExpectedEpoch: -1, Topics: topicStates{protected.Topic: false}})
+		answered := answerTo(w.markers[0], MarkerCommitted)
+		answered.Topics = topicStates{protected.Topic: moved}
+		w.do(answered)
+		if started, ok := reply[Initialized](w, ref); !ok || started.Code != want {
+			t.Errorf("moved: %v; got %+v, want %v", moved, started, want)
+		}
+	}
+}
+
 // The isolated site has a fast clock, and its client never got the epoch.
 func TestStartAtAnIsolatedWriterDoesNotFenceLaterProducers(t *testing.T) { // X23
 	w := newWorld(t)

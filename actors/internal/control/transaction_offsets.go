@@ -50,7 +50,7 @@ type offsetsConfirmer interface {
 
 func (c *Plane) endOffsets(self *shell.Ref[transaction.Command], e transaction.EndOffsets) {
 	answer := func(outcome transaction.MarkerOutcome) {
-		self.Tell(transaction.MarkerAnswered{ID: e.ID, ProducerID: e.ProducerID, Epoch: e.Epoch, Target: transaction.Target{Group: e.Group}, Outcome: outcome})
+		self.Tell(transaction.MarkerAnswered{ID: e.ID, ProducerID: e.ProducerID, Epoch: e.Epoch, Target: transaction.Target{Group: e.Group}, Outcome: outcome, Topics: c.Newest()})
 	}
 	end := group.EndTxnOffsets{Group: e.Group, ProducerID: e.ProducerID, Commit: e.Commit, WantTopics: e.Alone}
 	shell.Ask(c.groups[group.Shard(e.Group)], end, func(ended group.TxnOffsetsEnded, failed *shell.Failed) {

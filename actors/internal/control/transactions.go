@@ -47,11 +47,12 @@ const triesPerWarning = 32
 
 // writeMarker takes the leader epoch from this term's image, so a delayed marker cannot reach a leader of a later term.
 func (c *Plane) writeMarker(self *shell.Ref[transaction.Command], e transaction.WriteMarker) {
-	result := transaction.MarkerAnswered{ID: e.ID, ProducerID: e.ProducerID, Epoch: e.Epoch, Target: transaction.Target{Partition: e.Partition}}
+	answer := func(outcome transaction.MarkerOutcome) {
+		self.Tell(transaction.MarkerAnswered{ID: e.ID, ProducerID: e.ProducerID, Epoch: e.Epoch, Target: transaction.Target{Partition: e.Partition}, Outcome: outcome, Topics: c.Newest()})
+	}
 	p, exists := c.Newest().Partition(e.Partition)
 	if !exists || keptReadOnly(c.Newest(), e.Partition.Topic) {
-		result.Outcome = transaction.MarkerNowhere
-		self.Tell(result)
+		answer(transaction.MarkerNowhere)
 		return
 	}
 	retry := func(reason string) {
@@ -59,10 +60,11 @@ func (c *Plane) writeMarker(self *shell.Ref[transaction.Command], e transaction.
 			c.system.Logger.Warn("cannot write a transaction marker to a partition yet", "transactional_id", e.ID,
 				"producer_id", e.ProducerID, "commit", e.Commit, "partition", e.Partition.String(), "reason", reason)
 		}
-		if result.Outcome = transaction.MarkerAgain; writtenElsewhere(c.Newest(), e.Partition.Topic) {
-			result.Outcome = transaction.MarkerMoved
+		if writtenElsewhere(c.Newest(), e.Partition.Topic) {
+			answer(transaction.MarkerMoved)
+		} else {
+			answer(transaction.MarkerAgain)
 		}
-		self.Tell(result)
 	}
 	leader, ok := c.hosts.Host(p.Leader)
 	if !ok {
@@ -79,11 +81,10 @@ func (c *Plane) writeMarker(self *shell.Ref[transaction.Command], e transaction.
 		case failed != nil:
 			retry(failed.Text)
 		case a.Code == perr.None:
-			self.Tell(result)
+			answer(transaction.MarkerCommitted)
 		case a.Code == perr.InvalidProducerEpoch: // the writer of the newer epoch has ended this transaction there
 			c.system.Logger.Warn("transaction was already ended in the partition by another writer", "transactional_id", e.ID, "partition", e.Partition.String(), "reason", a.Text)
-			result.Outcome = transaction.MarkerNowhere
-			self.Tell(result)
+			answer(transaction.MarkerNowhere)
 		default:
 			retry(a.Code.String() + ": " + a.Text)
 		}
