@@ -14,11 +14,14 @@ import (
 // keeps the settings for a move of the writes or the loss of the standby.
 func (r *pairRun) configure(ctx context.Context, p plan, step FailbackStep) (changed bool, _ error) {
 	follower, _ := p.sides(step)
-	if r.configured[p.home.cluster] && follower.mirror != nil {
+	// The tails of a later step are listed at the start, which needs the mirror that will cut them.
+	comparesAway := slices.ContainsFunc(p.topics, func(t plannedTopic) bool { return t.step() == FailbackProtect })
+	needs := func(s *siteState) bool { return s == follower || s == p.away && comparesAway }
+	if r.configured[p.home.cluster] && follower.mirror != nil && (!needs(p.away) || p.away.mirror != nil) {
 		return false, nil
 	}
 	first, second := p.byRecency()
-	before, optional := len(r.Changes), !r.Witness && second != follower && len(r.given(second).Config) == 0
+	before, optional := len(r.Changes), !r.Witness && !needs(second) && len(r.given(second).Config) == 0
 	err := r.configureSite(ctx, first, second, nil)
 	if err == nil && (!optional || len(r.Changes) > before) {
 		var policy mirrorSettings
