@@ -27,6 +27,25 @@ func (c *Client) ConfirmDeletions(ctx context.Context, ids [][16]byte) ([][16]by
 	return res.ConfirmedDeletions, refusal(res.ErrorCode, res.ErrorMessage)
 }
 
+// withoutUndone returns the confirmed deletions of a site, except those that it has undone. It copied such a topic again
+// from the other site, and was then restored to a time before that. The other site may have acknowledged records since.
+func (s *siteState) withoutUndone(deleted [][16]byte, other *siteState) [][16]byte {
+	registrations := map[[16]byte][]sourceRegistration{}
+	for _, t := range other.Sources {
+		registrations[t.TopicId] = t.Registrations
+	}
+	for _, m := range s.Mirrors {
+		for _, own := range m.OwnDeletions {
+			if slices.ContainsFunc(registrations[own.TopicId], func(r sourceRegistration) bool {
+				return r.Registered && r.ClusterId == s.cluster && r.MirrorName == m.MirrorName && r.Generation > own.Generation
+			}) {
+				deleted = slices.DeleteFunc(deleted, func(id [16]byte) bool { return id == own.TopicId })
+			}
+		}
+	}
+	return deleted
+}
+
 // PruneDeleted deletes copies that Describe has listed under DeletedTopics. They are addressed by id, so a new topic
 // that has taken the name of one is safe. A copy that is already gone counts as deleted.
 func (c *Client) PruneDeleted(ctx context.Context, copies []DeletedCopy) ([]TopicResult, error) {

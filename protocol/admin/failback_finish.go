@@ -75,6 +75,7 @@ func (f Failback) dropDeletedAtSource(ctx context.Context, state *failbackState)
 		}
 	}
 	deleted, err := f.Source.ConfirmDeletions(ctx, ids)
+	deleted = state.home.withoutUndone(deleted, state.away)
 	state.topics = slices.DeleteFunc(state.topics, func(t plannedTopic) bool {
 		gone := slices.Contains(deleted, t.away.id)
 		if gone {

@@ -211,6 +211,7 @@ func (p *plan) dropLeftovers(ctx context.Context, leftovers map[*Client][]string
 		}
 	}
 	deleted, err := p.home.client.ConfirmDeletions(ctx, ids)
+	deleted = p.home.withoutUndone(deleted, p.away)
 	for i, t := range p.topics {
 		switch h := &p.topics[i].away; {
 		case h.Holds == standing.HoldsNothing || h.id == t.home.id || h.Holds == standing.HoldsInTransit:

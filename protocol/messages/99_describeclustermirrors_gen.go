@@ -1170,6 +1170,43 @@ func (m *DescribeClusterMirrorsResponseTopic) readFrom(r *wire.Reader, version i
 	}
 }
 
+// DescribeClusterMirrorsResponseOwnDeletion the newest topics that this mirror took over without a
+// witness, and that were then deleted here.
+type DescribeClusterMirrorsResponseOwnDeletion struct {
+	TopicId [16]byte
+	// The newest command number that the mirror had used for the topic.
+	Generation int64
+}
+
+// Default sets every field to its default.
+func (m *DescribeClusterMirrorsResponseOwnDeletion) Default() {
+	*m = DescribeClusterMirrorsResponseOwnDeletion{}
+}
+
+// NewDescribeClusterMirrorsResponseOwnDeletion makes one with every field at its default.
+func NewDescribeClusterMirrorsResponseOwnDeletion() (m DescribeClusterMirrorsResponseOwnDeletion) {
+	m.Default()
+	return m
+}
+
+func (m *DescribeClusterMirrorsResponseOwnDeletion) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendUUID(b, m.TopicId)
+	b = wire.AppendInt64(b, m.Generation)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *DescribeClusterMirrorsResponseOwnDeletion) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.TopicId = r.UUID()
+	m.Generation = r.Int64()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // DescribeClusterMirrorsResponseDeletedTopic Copies of topics whose deletion the source has
 // confirmed. They are not among Topics.
 type DescribeClusterMirrorsResponseDeletedTopic struct {
@@ -1275,6 +1312,8 @@ type DescribeClusterMirrorsResponseMirror struct {
 	PatternsUnconfirmed bool
 	// Why matching source topics are not protected.
 	PatternGaps []string
+	// The newest topics that this mirror took over without a witness, and that were then deleted here.
+	OwnDeletions []DescribeClusterMirrorsResponseOwnDeletion
 	// Copies of topics whose deletion the source has confirmed. They are not among Topics.
 	DeletedTopics []DescribeClusterMirrorsResponseDeletedTopic
 	// Only its name, its source and its topics are known. The name may be in use again.
@@ -1362,6 +1401,9 @@ func (m *DescribeClusterMirrorsResponseMirror) appendTo(b []byte, version int16,
 			tags++
 		}
 		if m.Deleted {
+			tags++
+		}
+		if len(m.OwnDeletions) > 0 {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -1491,6 +1533,15 @@ func (m *DescribeClusterMirrorsResponseMirror) appendTo(b []byte, version int16,
 		if m.Deleted {
 			b = wire.AppendTag(b, 12601, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.Deleted)
+				return b
+			})
+		}
+		if len(m.OwnDeletions) > 0 {
+			b = wire.AppendTag(b, 16415, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.OwnDeletions), flexible)
+				for i := range m.OwnDeletions {
+					b = m.OwnDeletions[i].appendTo(b, version, flexible)
+				}
 				return b
 			})
 		}
@@ -1641,6 +1692,16 @@ func (m *DescribeClusterMirrorsResponseMirror) readFrom(r *wire.Reader, version 
 			case tag == 12601:
 				func(r *wire.Reader) {
 					m.Deleted = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16415:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 25); n > 0 {
+						m.OwnDeletions = make([]DescribeClusterMirrorsResponseOwnDeletion, n)
+						for i := range m.OwnDeletions {
+							m.OwnDeletions[i].readFrom(r, version, flexible)
+						}
+					}
 				}(&body)
 				r.EndTag(tag, &body)
 			}

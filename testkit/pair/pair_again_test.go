@@ -212,6 +212,27 @@ func TestAdviceForARecreatedTopicWithoutAPatternWorks(t *testing.T) {
 	}
 }
 
+func TestPairKeepsATopicWhoseDeletionCameBackWithABackup(t *testing.T) { // C17
+	t.Parallel()
+	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
+	east.createTopic(t, "clicks", 1) // makes west the pair's writer
+	west.runMirrors(t, 0, "--start --mirror dr --topics clicks --sync --wait")
+	east.Kill()
+	west.runMirrors(t, 0, "--failover --mirror dr --wait")
+	wantExit(t, 0, []string{"topics", "delete", "orders", "--bootstrap-server", west.Bootstrap()[0]})
+	backup := west.backUp(t)
+	east.restart(t)
+	west.runMirrors(t, 0, "--start --mirror dr --topics orders --sync --wait")
+	east.writeOrders(t, -1, "after the deletion")
+	west.restore(t, backup)
+
+	west.pairAgain(t, east, 1, "--mirror dr --topics orders,clicks", `only the standby, cluster east, has topic "orders"`, "--writer west")
+	west.pairAgain(t, east, 0, "--mirror dr --topics orders,clicks --writer west", "west takes the writes")
+	if got := west.stable(t, "orders"); !slices.Equal(got, []string{"after the deletion"}) {
+		t.Errorf("west has %q", got)
+	}
+}
+
 func TestPairForgetsAMirrorThatTheStandbyHasLost(t *testing.T) {
 	t.Parallel()
 	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)

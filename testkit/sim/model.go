@@ -119,6 +119,9 @@ type topicCopy struct {
 	movedTo       *site   // in the handover of movedAt
 	takenBackFrom siteSet // it has reopened after its last handover to each of these
 
+	revivedFrom   *site                  // whose topic it has copied again after deleting its own
+	gateAtRevival core.RegistrationEpoch // the newest one at revivedFrom then
+
 	behindAt map[int32]int64 // where each compacted partition ended when it was last behind its upstream
 
 	policies []policy // the newest last

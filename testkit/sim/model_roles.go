@@ -92,6 +92,20 @@ func (m *model) followRoles(p *process) {
 	m.followFacts()
 }
 
+// revivalLeftNoTrace reports whether a site that had deleted the topic and copied it again has lost that copy in a
+// restore, before it had registered with its source. Both sites then know only of the deletion.
+func (t *modelTopic) revivalLeftNoTrace(restored, source *site) bool {
+	c := t.copies[restored.index]
+	return c.revivedFrom == source && c.role == roleAbsent && !c.dropped && t.newestGateAt(source) == c.gateAtRevival
+}
+
+func (t *modelTopic) newestGateAt(s *site) (epoch core.RegistrationEpoch) {
+	for _, g := range s.proc.newest.Sync[t.id].Gates {
+		epoch = max(epoch, g.Epoch)
+	}
+	return epoch
+}
+
 func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 	c := &t.copies[s.index]
 	if c.role != r {
@@ -104,7 +118,7 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 			if t.isOutput() {
 				m.exposePurged(s)
 			}
-			if t.revived && t.deletedBy.has(upstream) && t.copies[upstream.index].dropped {
+			if t.revived && (t.deletedBy.has(upstream) && t.copies[upstream.index].dropped || t.revivalLeftNoTrace(upstream, s)) {
 				t.deleted = true // the writer that had kept the topic now follows one that has deleted it
 			}
 		}
@@ -117,6 +131,9 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 			}
 		}
 		if r == roleCopy && c.role == roleAbsent {
+			if t.deletedBy.has(s) && upstream != nil {
+				c.revivedFrom, c.gateAtRevival = upstream, t.newestGateAt(upstream)
+			}
 			t.deletedBy.remove(s) // it has the topic again, and may hand it on
 			for _, old := range t.records {
 				if c.dropped { // a slow disk can still have what the operator has deleted

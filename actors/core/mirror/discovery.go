@@ -29,6 +29,8 @@ type PatternsDescription struct {
 	Unconfirmed bool           // the source has not responded since the last change
 	// Gaps describe the matching source topics that this mirror does not protect, each with its remedy.
 	Gaps []string
+	// Deleted are the topics that this cluster took over and has deleted.
+	Deleted []SkippedTopic
 }
 
 // decideObserve starts the source topics that the patterns select. It never takes over a topic that is writable here:
@@ -40,7 +42,7 @@ func (s *State) decideObserve(now core.Now, c ObserveSource) (out outcome) {
 	for _, st := range s.withoutRestored(now, c.Topics, &out) {
 		action := selector.Select(st.Source.Name)
 		switch t := s.topics[st.Source.ID]; {
-		case action == pattern.Skip, t == nil && !st.Local.Exists && slices.Contains(before.Deleted, SkippedTopic{Topic: st.Source.ID, Name: st.Source.Name}):
+		case action == pattern.Skip, t == nil && !st.Local.Exists && before.hasDeleted(st.Source.ID):
 		case t != nil:
 			if t.deleted() || t.movable() && !t.movedAside() {
 				w := s.turn(now, t)
@@ -130,7 +132,7 @@ func (p PatternState) stillSkipped() (skipped []SkippedTopic) {
 
 func (s *State) describePatterns() PatternsDescription {
 	p := s.currentPatterns()
-	d := PatternsDescription{Selection: p.selection(), Retired: rulesOf(p.Retired), Unconfirmed: p.Unconfirmed}
+	d := PatternsDescription{Selection: p.selection(), Retired: rulesOf(p.Retired), Unconfirmed: p.Unconfirmed, Deleted: p.Deleted}
 	switch {
 	case !slices.ContainsFunc(d.Patterns(pattern.Sync), s.findsNewTopics()):
 	case p.Unconfirmed:

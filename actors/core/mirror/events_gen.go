@@ -1008,6 +1008,9 @@ type SkippedTopic struct {
 	Topic core.TopicID
 	// Its name.
 	Name string
+	// Only in Deleted: the newest command number that this mirror used for it, or 0 if that is
+	// unknown.
+	Generation core.Generation
 }
 
 // Default sets every field to its default.
@@ -1019,7 +1022,17 @@ func (m *SkippedTopic) appendTo(b []byte, version int16, flexible bool) []byte {
 	b = wire.AppendUUID(b, [16]byte(m.Topic))
 	b = wire.AppendString(b, m.Name, flexible)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.Generation != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Generation != 0 {
+			b = wire.AppendTag(b, 16415, func(b []byte) []byte {
+				b = wire.AppendInt64(b, int64(m.Generation))
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -1029,7 +1042,16 @@ func (m *SkippedTopic) readFrom(r *wire.Reader, version int16, flexible bool) {
 	m.Topic = core.TopicID(r.UUID())
 	m.Name = r.String(flexible)
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16415:
+				func(r *wire.Reader) {
+					m.Generation = core.Generation(r.Int64())
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -150,9 +150,8 @@ func (s *State) keepDeleted(t *topic, out *outcome) {
 	}
 	p := s.currentPatterns() // the topic may be all that shows the end of a switchover
 	if Heard(t.Heard) != HeardRefused && !s.witnessed {
-		deleted := SkippedTopic{Topic: t.Topic, Name: t.Name}
-		p = p.withDeleted(deleted)
-		out.Late = append(out.Late, TakenTopicDeleted{Source: s.source, Topic: deleted})
+		p = p.withDeleted(SkippedTopic{Topic: t.Topic, Name: t.Name, Generation: t.Generation})
+		out.Late = append(out.Late, TakenTopicDeleted{Source: s.source, Topic: SkippedTopic{Topic: t.Topic, Name: t.Name}})
 	}
 	s.setPatterns(p, out)
 }
@@ -168,15 +167,27 @@ func (TakenTopicDeleted) isCommand() {}
 
 // decideTakenDeleted keeps the patterns of another mirror of the same source from copying the topic again.
 func (s *State) decideTakenDeleted(c TakenTopicDeleted) (out outcome) {
-	if s.source == c.Source && s.follows() && !s.witnessed && !slices.Contains(s.patterns.Deleted, c.Topic) {
+	if s.source == c.Source && s.follows() && !s.witnessed && !s.patterns.hasDeleted(c.Topic.Topic) {
 		s.setPatterns(s.currentPatterns().withDeleted(c.Topic), &out)
 	}
 	return out
 }
 
+func (p PatternState) hasDeleted(id core.TopicID) bool { _, found := p.deletion(id); return found }
+
+func (p PatternState) deletion(id core.TopicID) (SkippedTopic, bool) {
+	for _, t := range p.Deleted {
+		if t.Topic == id {
+			return t, true
+		}
+	}
+	return SkippedTopic{}, false
+}
+
 func (p PatternState) withDeleted(t SkippedTopic) PatternState {
 	const remembered = 256
-	p.Deleted = append(slices.Clone(p.Deleted[max(len(p.Deleted)+1-remembered, 0):]), t)
+	others := slices.DeleteFunc(slices.Clone(p.Deleted), func(old SkippedTopic) bool { return old.Topic == t.Topic })
+	p.Deleted = append(others[max(len(others)+1-remembered, 0):], t)
 	return p
 }
 

@@ -63,6 +63,10 @@ func (s *State) start(now core.Now, st StartTopic, discovered bool, out *outcome
 		Topic: st.Source.ID, Name: st.Source.Name, Count: st.Source.Partitions, Config: settingRecords(st.Source.Config),
 		Desired: int8(st.Type), Incarnation: st.Fresh, Session: 1, Discovered: discovered,
 	}
+	// A topic that comes back after its deletion goes on with its command numbers, which show that it did (C17).
+	if deleted, found := s.patterns.deletion(ev.Topic); found {
+		ev.Generation = deleted.Generation
+	}
 	if st.History != nil && st.Local.Exists {
 		if obstacle := s.cannotRejoin(st.History, ev); obstacle != "" {
 			result.Code, result.Text = perr.InvalidClusterMirrorState, obstacle

@@ -88,4 +88,9 @@ func describePatterns(out *messages.DescribeClusterMirrorsResponseMirror, d mirr
 	out.SyncPatterns, out.StoppedPatterns = d.Patterns(pattern.Sync), d.Patterns(pattern.Skip)
 	out.RetiredPatterns, out.RetiredSyncPatterns = retired.Patterns(pattern.Async, pattern.Sync), retired.Patterns(pattern.Sync)
 	out.PatternsUnconfirmed, out.PatternGaps = d.Unconfirmed, d.Gaps
+	for _, t := range d.Deleted {
+		if t.Generation != 0 {
+			out.OwnDeletions = append(out.OwnDeletions, messages.DescribeClusterMirrorsResponseOwnDeletion{TopicId: t.Topic, Generation: int64(t.Generation)})
+		}
+	}
 }
