@@ -126,6 +126,39 @@ func TestFailbackListsWhatARestoredWriterHasLost(t *testing.T) { // C14
 	east.sameLogAs(t, west, "orders", 1)
 }
 
+// slowMirror creates a mirror whose comparisons can be held while they ask the source. compare runs one of topic orders,
+// calls meanwhile during that wait, and returns its tails.
+func (d *datacenter) slowMirror(t *testing.T, source *datacenter) (compare func(meanwhile func()) []messages.AddTopicsToMirrorResponseTail) {
+	t.Helper()
+	frames := link.NewFrames()
+	slow, err := link.NewFiltered(source.Bootstrap()[0], frames.Filter)
+	noError(t, err)
+	t.Cleanup(slow.End)
+	d.createMirror(t, "slow", source, "bootstrap.servers", slow.Address())
+	return func(meanwhile func()) []messages.AddTopicsToMirrorResponseTail {
+		frames.Hold(messages.KeyDescribeClusterMirrors)
+		before := frames.Seen(messages.KeyDescribeClusterMirrors)
+		var compared *messages.AddTopicsToMirrorResponse
+		answered := make(chan error, 1)
+		go func() {
+			response, err := d.admin.Kafka.Request(t.Context(), &messages.AddTopicsToMirrorRequest{Version: 1, MirrorName: "slow", CompareTopics: []string{"orders"}})
+			compared, _ = response.(*messages.AddTopicsToMirrorResponse)
+			answered <- err
+		}()
+		eventually(t, "the comparison asks the source", func() (string, bool) {
+			seen := frames.Seen(messages.KeyDescribeClusterMirrors)
+			return fmt.Sprint(seen, " requests"), seen > before
+		})
+		meanwhile()
+		frames.Release()
+		noError(t, site.Await(t, "the comparison", answered))
+		if compared.ErrorCode != 0 || len(compared.Topics) != 1 || compared.Topics[0].ErrorCode != 0 {
+			t.Fatalf("the comparison has failed: %+v", compared)
+		}
+		return compared.Tails
+	}
+}
+
 // A pattern or the automatic rejoin can start a topic while an operator's command compares it.
 func TestComparisonListsNothingOfATopicThatStartsMeanwhile(t *testing.T) {
 	t.Parallel()
@@ -133,29 +166,33 @@ func TestComparisonListsNothingOfATopicThatStartsMeanwhile(t *testing.T) {
 	east.writeOrders(t, -1, "at east")
 	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
 	west.writeOrders(t, -1, "at west")
-	frames := link.NewFrames()
-	slow, err := link.NewFiltered(west.Bootstrap()[0], frames.Filter)
-	noError(t, err)
-	defer slow.End()
-	east.createMirror(t, "slow", west, "bootstrap.servers", slow.Address())
+	if tails := east.slowMirror(t, west)(func() { east.protect(t, "back", west, "orders") }); len(tails) > 0 {
+		t.Errorf("west has every record of east, but the comparison lists %+v", tails)
+	}
+}
 
-	frames.Hold(messages.KeyDescribeClusterMirrors)
-	before := frames.Seen(messages.KeyDescribeClusterMirrors)
-	var compared *messages.AddTopicsToMirrorResponse
-	answered := make(chan error, 1)
-	go func() {
-		response, err := east.admin.Kafka.Request(t.Context(), &messages.AddTopicsToMirrorRequest{Version: 1, MirrorName: "slow", CompareTopics: []string{"orders"}})
-		compared, _ = response.(*messages.AddTopicsToMirrorResponse)
-		answered <- err
-	}()
-	eventually(t, "east asks for the takeovers of west", func() (string, bool) {
-		seen := frames.Seen(messages.KeyDescribeClusterMirrors)
-		return fmt.Sprint(seen, " requests"), seen > before
+func TestFailoverThatIsHeardOfDuringAComparisonIsNoRestore(t *testing.T) {
+	t.Parallel()
+	east, west := start(t, singleBroker("east")), start(t, singleBroker("west"))
+	east.createTopic(t, "orders", 1)
+	notices := link.NewFrames()
+	notices.Hold(messages.KeySupersedeMirrorTopics)
+	toEast, err := link.NewFiltered(east.Bootstrap()[0], notices.Filter)
+	noError(t, err)
+	defer toEast.End()
+	west.createMirror(t, "dr", east, "bootstrap.servers", toEast.Address())
+	west.runMirrors(t, 0, "--start --mirror dr --topics orders --sync --wait")
+	east.writeOrders(t, -1, "at both")
+	failOverWithTail(t, east, west, func() { east.writeOrders(t, 1, "only at east") })
+	east.restart(t)
+	tails := east.slowMirror(t, west)(func() {
+		notices.Release()
+		eventually(t, "west knows that east has heard", func() (string, bool) {
+			out, _ := west.cli(t, "--describe", "--mirror", "dr")
+			return out, strings.Contains(out, "takes no more writes")
+		})
 	})
-	east.protect(t, "back", west, "orders")
-	frames.Release()
-	noError(t, site.Await(t, "the comparison", answered))
-	if compared.ErrorCode != 0 || len(compared.Topics) != 1 || compared.Topics[0].ErrorCode != 0 || len(compared.Tails) > 0 {
-		t.Errorf("west has every record of east, but the comparison is %+v", compared)
+	if len(tails) != 1 || tails[0].Contested {
+		t.Errorf("the last record was never acknowledged with acks=all, but the comparison lists %+v", tails)
 	}
 }

@@ -93,7 +93,9 @@ func (h *Handlers) addHistories(ctx context.Context, d mirror.Description, topic
 	if err != nil {
 		return nil, err
 	}
+	// The source may report a failover notice that arrived here during the request, so this cluster's side is read after it.
 	// The logs are read before the mirrors are asked, so a log that a mirror has changed belongs to a topic that it reports.
+	img = h.Cluster.Newest()
 	logs := map[core.TopicID][]partition.View{}
 	for _, t := range topics {
 		if hasCopy(t) {
