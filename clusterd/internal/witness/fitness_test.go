@@ -224,6 +224,22 @@ func TestLateReportsDoNotKeepTheListenerOpen(t *testing.T) {
 	})
 }
 
+func TestWitnessDoesNotVouchForTheFailbackMirror(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.east.gatedBy = "dr-failback" })
+		p.after(timeout, func() {
+			if p.linkDown = time.Now(); p.east.contact != image.InContact {
+				t.Errorf("while the mirror reports, the contact is %v", p.east.contact)
+			}
+		})
+		p.after(timeout+time.Second, func() {
+			if p.east.contact != image.Isolated {
+				t.Errorf("after the reports have ended, the contact is %v", p.east.contact)
+			}
+		})
+	})
+}
+
 func TestSuspensionHoldsAtBothSitesAndEnds(t *testing.T) {
 	suspend := func(s *site, d time.Duration) {
 		s.settings = map[string]string{admin.SuspensionSetting: admin.Suspension{From: time.Now(), Until: time.Now().Add(d)}.String()}

@@ -43,6 +43,7 @@ type gateWatch struct {
 type gateScan struct {
 	// gated is set if producers wait for the mirror or for its failback mirror, and releasable if a release would end that.
 	gated, releasable bool
+	gatedByFailback   bool
 	lastReport        int64
 	stalledSince      int64
 	stalled, refusing string // a partition of each kind
@@ -160,14 +161,15 @@ func (w *gateWatch) check(timeout time.Duration) {
 	})
 	w.Site.ReportBehind(w.IsBehind() && everyNodeKnowsOfRestore)
 	// A new controller waits a whole timeout before it releases, but the standby has been counting since the last report.
-	if contact := w.contact(scan.gated, since(cmp.Or(w.heard, w.waitingSince)), timeout); contact == image.Isolated || contact != image.ContactUnknown && !doubts {
+	if contact := w.contact(scan, since(cmp.Or(w.heard, w.waitingSince)), timeout); contact == image.Isolated || contact != image.ContactUnknown && !doubts {
 		w.locked(func() { w.isolated = contact == image.Isolated })
 		w.Site.ReportContact(contact)
 	}
 }
 
 // contact says whether the site can rule out a takeover (V15). silence is the time without a report from the mirror.
-func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Contact {
+func (w *gateWatch) contact(scan gateScan, silence, timeout time.Duration) image.Contact {
+	gated := scan.gated
 	var vouched, peerAlone, replacedAt time.Time
 	var key core.MirrorKey
 	var yields, tookOverEmpty, isolated, peerLeads, peerMayServe, rejoined, sendsHeartbeats, stopMayBeUndone bool
@@ -212,7 +214,8 @@ func (w *gateWatch) contact(gated bool, silence, timeout time.Duration) image.Co
 	case rejoined && routing.HasWritableTopic(w.Mirror, w.Site.Newest(), w.Site.Registrations()):
 		// A backup has brought a deleted topic back, which is about to move aside.
 		return image.Isolated
-	case recent(vouched):
+	case recent(vouched) && (!scan.gatedByFailback || !failbackGateNeedsReports):
+		// The failback mirror fails over without asking the witness, so only its reports rule that out.
 		return image.InContact
 	case !gated && (!routing.GatesNewTopics(w.Mirror, w.Site.Newest()) || heardWithoutTopics && !peerLeads ||
 		routing.HasWritableTopic(w.Mirror, w.Site.Newest(), w.Site.Registrations())):
@@ -274,7 +277,7 @@ func (w *gateWatch) scan() (scan gateScan) {
 		}
 		for _, gate := range registrations.Gates {
 			if w.Mirror.Covers(gate.Key.Mirror) {
-				scan.gated = true
+				scan.gated, scan.gatedByFailback = true, scan.gatedByFailback || gate.Key.Mirror != w.Mirror
 				// A gate that is leaving after its lease has been released already.
 				w.scanTopic(&scan, topic, gate, gate.Key.Mirror == w.Mirror && ledger.Confirms(gate.Key, id, gate.Epoch))
 			}

@@ -45,6 +45,7 @@ const (
 	finishWhileSettling          = true // V24: the moved topics would wait for the last one, and the last one for them
 	standbysTimeoutIsKept        = true // V15: a writer without its own mirror would keep its listener open after the takeover
 	lateReportsDoNotCount        = true // V15: a report that was delayed says nothing of the destination now
+	failbackGateNeedsReports     = true // V15: the witness does not show a failover of the failback mirror
 	heldReportsDoNotReopen       = true // V15: a former writer would refuse the sequence numbers that its producers have reached elsewhere
 	unfitSourceIsReplaced        = true // V30: it goes on writing to the witness, so it never counts as lost
 	unfitSourceKeepsGate         = true // V30: a source whose own disk holds up the reports must not release the standby that would replace it

@@ -58,6 +58,7 @@ type site struct {
 	copiesThird  bool // orders is the copy of a third site's topic
 	tookOver     bool // the described topics, by a mirror that was deleted
 	actingWriter bool
+	gatedBy      core.MirrorName // instead of the pair's mirror
 	trouble
 	disk
 	stop  context.CancelFunc
@@ -117,6 +118,10 @@ func (s *site) Now() core.Now                   { return core.Now{Mono: time.Now
 func (s *site) RunID() (core.Incarnation, bool) { return core.Incarnation{}, false }
 func (s *site) key() core.MirrorKey             { return core.MirrorKey{Cluster: s.peer, Mirror: "dr"} }
 
+func (s *site) gateKey() core.MirrorKey {
+	return core.MirrorKey{Cluster: s.peer, Mirror: cmp.Or(s.gatedBy, "dr")}
+}
+
 func (s *site) Txn(ctx context.Context, txn journal.Txn) (journal.TxnResult, error) {
 	defer s.locked()()
 	if s.cutOff || s.readOnly && len(txn.Puts) > 0 {
@@ -162,7 +167,7 @@ func (s *site) Newest() *image.Image {
 			img.Sync[core.TopicID{2}] = image.Registrations{Fence: image.Fence{Moved: true, By: s.key()}}
 		}
 		if !s.alone {
-			img.Sync[orders1] = image.Registrations{Gates: []image.Gate{{Key: s.key(), Epoch: 1}}}
+			img.Sync[orders1] = image.Registrations{Gates: []image.Gate{{Key: s.gateKey(), Epoch: 1}}}
 		}
 		if s.deleted {
 			delete(img.Topics, orders1)
@@ -191,7 +196,7 @@ func (p *pair) lastContact() time.Time {
 
 func (s *site) LeaderStatus(core.PartitionID) (broker.Status, bool) {
 	defer s.locked()()
-	gate := highwater.GateState{Key: s.key(), Epoch: 1, Armed: s.pair.linkDown.IsZero(), LastReport: s.pair.lastContact().UnixNano()}
+	gate := highwater.GateState{Key: s.gateKey(), Epoch: 1, Armed: s.pair.linkDown.IsZero(), LastReport: s.pair.lastContact().UnixNano()}
 	if s.unheard {
 		gate.LastReport = 0
 	}
