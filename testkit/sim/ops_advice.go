@@ -78,10 +78,14 @@ func (o *operatorRun) followAdvice(*site, Step) error {
 	began, startedOver := w.now, false
 	for round := int64(0); ; round++ {
 		o.sleep(min(300*ms+round*200*ms, 3*sec))
+		unheard := slices.ContainsFunc(w.sites, func(s *site) bool { return o.model.unheardLoss(s, w.now) })
 		reports := o.check()
 		cause = o.model.cause(cause)
 		code, why := o.unprotected(reports)
 		if why == "" {
+			if unheard {
+				continue // a site has just lost its data, and the others cannot show that yet
+			}
 			if code, why = "a writer refuses records", o.unwritable(); why == "" {
 				w.cover(coverAdvice)
 				return nil
