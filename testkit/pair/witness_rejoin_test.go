@@ -109,6 +109,21 @@ func TestFailbackThatBeganWithoutTheWitnessHealsThePair(t *testing.T) {
 	awaitHealed(t, east, west)
 }
 
+// The witness still has the standby's entry from before the wipe, and would not show a failover of dr-failback.
+func TestWriterClosesItsListenerWhileTheFailbackMirrorIsSilent(t *testing.T) { // V15
+	east, west := pairedSites(t, true)
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	awaitHealed(t, west, east)
+	east.Kill()
+	east.Args = withoutWitness(east.Args)
+	east.wipe(t)
+	west.failBack(t, 0, "--prepare")
+	east.Kill()
+	west.awaitService(t, false, "isolated")
+	east.restart(t)
+	west.awaitService(t, true, "takes the writes")
+}
+
 func TestPreparedFailbackWhoseTopicsAreDeletedReturnsThePatterns(t *testing.T) {
 	east, west := pairedSites(t, true)
 	loseWriter(t, true, east, west)

@@ -186,11 +186,14 @@ func (w *gateWatch) contact(scan gateScan, silence, timeout time.Duration) image
 	}
 	recent := func(at time.Time) bool { return !at.IsZero() && w.env.Since(at) < timeout }
 	heartbeat := w.Heartbeats.HeardUntil(key)
+	ofFailback := w.Heartbeats.HeardUntil(core.MirrorKey{Cluster: key.Cluster, Mirror: key.Mirror.Failback()})
+	if scan.gatedByFailback && ofFailback.After(heartbeat) {
+		heartbeat = ofFailback // it has taken the place of the pair's mirror
+	}
 	heartbeatsEnded := heartbeat.After(w.began) && !recent(lastSign(w.lastSignByFeed(heartbeat), peerAlone))
 	// A new controller may never have had a heartbeat. Late reports may predate a takeover if one is overdue, or if the witness says so.
-	failback := core.MirrorKey{Cluster: key.Cluster, Mirror: key.Mirror.Failback()}
 	expected := sendsHeartbeats && !recent(w.began) || !peerAlone.IsZero()
-	heartbeatsEnded = heartbeatsEnded || expected && !recent(heartbeat) && !recent(w.Heartbeats.HeardUntil(failback))
+	heartbeatsEnded = heartbeatsEnded || expected && !recent(heartbeat) && !recent(ofFailback)
 	if !isolated || silence >= timeout || heartbeatsEnded {
 		w.heardAgain = 0
 	} else if w.heardAgain == 0 {
