@@ -144,7 +144,12 @@ func (c *Command) play(ctx context.Context, s Suite, r *Result) error {
 	}
 	fmt.Printf("%-16s runs against %s, its output is in %s\n", s.Name, c.Against, log)
 	say := newProgress(s.Name)
-	err = s.Run(ctx, site, func(one Case) { r.add(one); say.ended(one) })
+	err = s.Run(ctx, site, func(one Case) {
+		// The results are committed, and the temporary directory differs in every run.
+		one.Text = strings.ReplaceAll(one.Text, site.Work+string(filepath.Separator), "")
+		r.add(one)
+		say.ended(one)
+	})
 	say.stop()
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("ended after %s", patience)
