@@ -26,7 +26,13 @@ func (s *State) decideSupersede(now core.Now, c SupersedeTopic) (out outcome) {
 		answer.Code, answer.Text = perr.InvalidRequest, fmt.Sprintf("invalid era %d for topic %q: the request is corrupt or forged", c.Era, c.Name)
 		return reply(out, answer)
 	}
-	if r := s.successions[c.Topic]; r.is(Superseded, c.Key) && (c.Mode == ModeSwitchover || c.Era <= r.Next) {
+	r := s.successions[c.Topic]
+	repeated := c.Era <= r.Next
+	if c.Mode == ModeSwitchover {
+		// A failover records no log ends. A mirror that asks for a switchover after one was restored, and would open a short log.
+		repeated = r.Planned || !failoverIsNoHandover
+	}
+	if repeated && r.is(Superseded, c.Key) {
 		return reply(out, s.outcomeOf(answer, c.Key))
 	}
 	if c.Mode == ModeFailover {
@@ -52,7 +58,7 @@ func (s *State) decideSwitchover(now core.Now, c SupersedeTopic, answer Supersed
 	if again && r.is(Fenced, c.Key) {
 		return s.await(now, out, answer, c.Key)
 	}
-	if again && endedFenceStaysEnded {
+	if again && !r.is(Superseded, c.Key) && endedFenceStaysEnded {
 		return reply(out, s.outcomeOf(answer, c.Key))
 	}
 	if answer.Code, answer.Text = s.refuseSwitchover(now, k, c); answer.Code != perr.None {

@@ -29,6 +29,7 @@ const (
 	otherKindRegistersAnew     = true // R14: lists and floors are not believed under one registration
 	refuseCycle                = true // C11, F37
 	endedFenceStaysEnded       = true // C8: a switchover that was lifted is not begun again by its own repetition
+	failoverIsNoHandover       = true // C8: a switchover from a backup would open without the records since
 	fenceOnEveryLeader         = true // C8: every leader has applied the fence
 	floorReachesEnd            = true // C8, F17, I47: superseded only where floor = LEO, on all partitions in one step
 	newestLeaderReports        = true // C8: an older leader does not speak for what a newer one appended

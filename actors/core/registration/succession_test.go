@@ -71,6 +71,20 @@ func TestAfterSuccession(t *testing.T) {
 	}
 }
 
+// C8: a backup brings back a switchover that was under way before the mirror failed over.
+func TestFailoverIsNotTheAnswerToASwitchover(t *testing.T) {
+	for _, failedOverAt := range []core.Generation{2, 3, 4} {
+		l := registered(t)
+		l.do(switchover(3))
+		l.do(failover(failedOverAt, 1))
+		for _, asked := range []core.Generation{2, 3, 5} {
+			if got := last[SupersedeAnswered](t, l.do(switchover(asked))); got.Outcome == OutcomeSuperseded || got.Code == perr.None || l.standing() != Superseded {
+				t.Errorf("switchover %d after failover %d: answered %+v, %s", asked, failedOverAt, got, l.standing())
+			}
+		}
+	}
+}
+
 // F18: only the mirror of a standing registration is obeyed, and only with a higher era; the rest is counted.
 func TestWhoseFailoverIsObeyed(t *testing.T) {
 	stranger := core.MirrorKey{Cluster: "third", Mirror: "n"}
