@@ -1,5 +1,5 @@
 # Build from the root of a clone: docker build -f clusterd/deploy/Dockerfile -t lockstep .
-FROM --platform=$BUILDPLATFORM golang:1.26-bookworm AS build
+FROM --platform=$BUILDPLATFORM golang:1.27-bookworm AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -117,7 +117,7 @@ func TestHintsAreReadAsTheyWereWritten(t *testing.T) {
 func TestAHintSavesTimeAndNoMore(t *testing.T) {
 	root := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod": "module m\n\ngo 1.26\n",
+		"go.mod": "module m\n\ngo 1.27\n",
 		"p/p_test.go": `package p
 
 import (

@@ -35,7 +35,7 @@ END
 chmod +x busybox/bin/adduser
 import busybox localhost/alpine:3.22
 import busybox localhost/pause:1 'ENTRYPOINT ["/bin/sleep","999999"]'
-import "$ROOTFS" localhost/golang:1.26-bookworm 'ENV GOPROXY=off' 'ENV GOMODCACHE=/mod' 'ENV GOCACHE=/cache'
+import "$ROOTFS" localhost/golang:1.27-bookworm 'ENV GOPROXY=off' 'ENV GOMODCACHE=/mod' 'ENV GOCACHE=/cache'
 etcd_image=$(sed -n 's/^etcdImage: //p' clusterd/deploy/helm/trial/values.yaml)
 cp "$WORK/bin/etcd" busybox/usr/local/bin/
 import busybox "$etcd_image"

@@ -1,7 +1,7 @@
 // The oldest etcd that clusterd supports. It must match journal.MinEtcdVersion.
 module lockstep/oldestetcd
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/beorn7/perks v1.0.1 // indirect
