@@ -40,8 +40,8 @@ func followers(sharedNames bool) []follower {
 	franz := []string{dialTimeout, "RequestTimeoutOverhead=5s", "RetryBackoffFn=250ms", "MetadataMinAge=1s"}
 	confluent := installPython(confluent(), "follow_confluent.py")
 	return []follower{
-		{name: "Java", install: installJava("4.1.0"), tuned: java},
-		{name: "Java KIP-848", install: installJava("4.1.0"), group: nextGen, tuned: java},
+		{name: "Java", install: installJava("4.4.0"), tuned: java},
+		{name: "Java KIP-848", install: installJava("4.4.0"), group: nextGen, tuned: java},
 		{name: "librdkafka", install: confluent, tuned: rdkafka},
 		{name: "librdkafka KIP-848", install: confluent, group: nextGen, tuned: rdkafka},
 		{name: "franz-go", install: installGo("franz"), tuned: franz},
@@ -49,7 +49,7 @@ func followers(sharedNames bool) []follower {
 		{name: "Sarama", install: installGo("sarama"), tuned: []string{"Net." + dialTimeout, "Net.ReadTimeout=12s", "Consumer.Group.Rebalance.Timeout=10s", "Producer.Retry.Backoff=1s"}},
 		{name: "Java 3.7", install: installJava("3.7.2"), tuned: javaTimeouts, needsSharedNames: true},
 		{name: "kafka-python", install: installPython(python(), "follow_python.py"), needsSharedNames: true},
-		{name: "aiokafka", install: installPython(pythons("aiokafka", "aiokafka==0.15.0", "aiokafka", "follow_aiokafka.py"), "follow_aiokafka.py"),
+		{name: "aiokafka", install: installPython(pythons("aiokafka", "aiokafka==0.15.0", "follow_aiokafka.py"), "follow_aiokafka.py"),
 			tuned: []string{"request_timeout_ms=10000"}, needsSharedNames: true},
 	}
 }
@@ -57,7 +57,7 @@ func followers(sharedNames bool) []follower {
 func installJava(version string) func(context.Context) ([]string, error) {
 	return func(ctx context.Context) ([]string, error) {
 		home, err := jvm.Prepare(ctx, "follow-java-"+version, programs, "programs/Follow.java",
-			"kafka-tools</artifactId><version>4.1.0", "kafka-clients</artifactId><version>"+version)
+			"kafka-tools</artifactId><version>4.4.0", "kafka-clients</artifactId><version>"+version)
 		return slices.Insert(home.Args("Follow"), 1, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"), err
 	}
 }
@@ -77,11 +77,11 @@ func installPython(s Stock, program string) func(context.Context) ([]string, err
 
 const followModule = `module follow
 
-go 1.26
+go 1.27
 
 require (
-	github.com/IBM/sarama v1.61.1
-	github.com/twmb/franz-go v1.22.3
+	github.com/IBM/sarama v1.63.0
+	github.com/twmb/franz-go v1.22.6
 )
 `
 

@@ -114,7 +114,7 @@ func (m *migration) join(name string) error {
 			protocol = "group.protocol=consumer"
 		}
 		p, err := m.home.Start(m.output(name), "org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", m.bootstrap, "--topic", migrated, "--from-beginning",
-			"--group", migrated, "--consumer-property", protocol)
+			"--group", migrated, "--command-property", protocol)
 		if err != nil {
 			return err
 		}

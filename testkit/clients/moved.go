@@ -16,14 +16,14 @@ import (
 
 // older are clients that mishandle control records. They return Kafka's own markers too, so they read no transactions here.
 func older() []Stock {
-	python := pythons("kafka-python 2.0.2", "kafka-python==2.0.2", "kafka", "client.py")
+	python := pythons("kafka-python 2.0.2", "kafka-python==2.0.2", "client.py")
 	python.Produce, python.Transact = nil, nil
 	return []Stock{python, olderGo("kafka-go 0.4.51", "kafka-go"), olderGo("Sarama 1.28", "sarama")}
 }
 
 const olderModule = `module older
 
-go 1.26
+go 1.27
 
 require (
 	github.com/Shopify/sarama v1.28.0

@@ -7,7 +7,7 @@ import "github.com/twmb/franz-go/pkg/kgo"
 func nextGen() []Stock {
 	members := []Stock{
 		franz(kgo.ServerSideBalancer(), kgo.ConsumerGroup("franz-next-gen")),
-		java("--consumer-property", "group.protocol=consumer"),
+		java("--command-property", "group.protocol=consumer"),
 		confluent("consumer"),
 	}
 	for i := range members {

@@ -125,7 +125,7 @@ func java(consume ...string) Stock {
 		},
 		Produce: func(ctx context.Context, dir, bootstrap, topic, file string) error {
 			args := tool(dir, "org.apache.kafka.tools.ConsoleProducer", "--bootstrap-server", bootstrap, "--topic", topic,
-				"--producer-property", "acks=all", "--producer-property", "linger.ms=5")
+				"--command-property", "acks=all", "--command-property", "linger.ms=5")
 			return fetched.Run(ctx, "", file, args...)
 		},
 		Consume: func(ctx context.Context, dir, bootstrap, topic, file string, count int) error {
@@ -146,16 +146,16 @@ func java(consume ...string) Stock {
 	}
 }
 
-func python() Stock { return pythons("kafka-python", "kafka-python==3.0.12", "kafka", "client.py") }
+func python() Stock { return pythons("kafka-python", "kafka-python==3.0.13", "client.py") }
 
 // confluent is librdkafka with everything that kcat does not show.
 func confluent(consume ...string) Stock {
-	return pythons("confluent-kafka", "confluent-kafka==2.12.1", "confluent_kafka", "confluent.py", consume...)
+	return pythons("confluent-kafka", "confluent-kafka==2.16.2", "confluent.py", consume...)
 }
 
-func pythons(name, release, module, program string, consume ...string) Stock {
+func pythons(name, release, program string, consume ...string) Stock {
 	install := func(ctx context.Context, dir string) error {
-		_, err := fetched.Venv(ctx, dir, module, release)
+		_, err := fetched.Venv(ctx, dir, release)
 		return err
 	}
 	return scripted(name, program, func(dir string) string { return filepath.Join(dir, "venv", "bin", "python") }, install, consume...)

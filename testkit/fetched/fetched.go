@@ -45,16 +45,18 @@ func Once(dir string, make func(dir string) error) error {
 	return os.Rename(half, dir)
 }
 
-// Venv puts a Python with the named releases into dir/venv and returns its interpreter; module is one that they bring.
-func Venv(ctx context.Context, dir, module string, releases ...string) (python string, err error) {
+// Venv puts a Python with the named releases into dir/venv and returns its interpreter.
+func Venv(ctx context.Context, dir string, releases ...string) (python string, err error) {
 	python = filepath.Join(dir, "venv", "bin", "python")
-	if Run(ctx, "", "", python, "-c", "import "+module) == nil {
+	install := append([]string{python, "-m", "pip", "install", "-q"}, releases...)
+	// Without an index, pip succeeds only if these exact releases are already installed.
+	if Run(ctx, "", "", append(install, "--no-index")...) == nil {
 		return python, nil
 	}
-	if err := Run(ctx, "", "", "python3", "-m", "venv", filepath.Join(dir, "venv")); err != nil {
+	if err := Run(ctx, "", "", "python3", "-m", "venv", "--clear", filepath.Join(dir, "venv")); err != nil {
 		return "", err
 	}
-	return python, Run(ctx, "", "", append([]string{python, "-m", "pip", "install", "-q"}, releases...)...)
+	return python, Run(ctx, "", "", install...)
 }
 
 // Module puts the source of a Go module into dir, tests and all. The module cache is not it: it is read-only, and tests

@@ -36,7 +36,7 @@ func flinkCopier(r *run, naming string) *copier {
 func librdkafkaCopier(r *run) *copier {
 	dir, err := fetched.Dir("confluent-kafka")
 	dc.Must(r.job, err)
-	python, err := fetched.Venv(r.job.Context(), dir, "confluent_kafka", "confluent-kafka==2.12.1")
+	python, err := fetched.Venv(r.job.Context(), dir, "confluent-kafka==2.16.2")
 	dc.Must(r.job, err)
 	source, err := programs.ReadFile("programs/copier.py")
 	dc.Must(r.job, err)

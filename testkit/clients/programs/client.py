@@ -1,6 +1,10 @@
 """Writes or reads one topic with kafka-python: produce|transact|consume BOOTSTRAP TOPIC FILE COUNT."""
+import builtins
 import sys
 import time
+
+# Release 2.0 takes range from this module, which its copy of six cannot provide on current Python.
+sys.modules["kafka.vendor.six.moves"] = builtins
 
 from kafka import KafkaConsumer, KafkaProducer, __version__
 

@@ -31,7 +31,7 @@ type Command struct {
 	Out        string        `type:"path" placeholder:"DIR" help:"Directory for results.json, results.md and the SVG plots (default: a new temporary one)."`
 	Page       string        `type:"existingfile" placeholder:"FILE" help:"Also put a summary into this Markdown page's results section."`
 	Update     bool          `help:"Keep the results in --out and replace only the rows that are measured again."`
-	Peers      bool          `default:"true" negatable:"" help:"Use Apache Kafka, its Java producer and MirrorMaker 2, which need Java 17 and Maven."`
+	Peers      bool          `default:"true" negatable:"" help:"Use Apache Kafka, its Java producer and MirrorMaker 2, which need Java 25 and Maven 3.10."`
 	WarmUp     time.Duration `help:"Longest warm-up of the three Kafka brokers (default 3m). Each other peer gets half as long. The shortest is two thirds of the longest."`
 	Against    string        `type:"existingfile" placeholder:"CLUSTERD" help:"Compare with another clusterd binary instead of the peers."`
 	Profile    bool          `help:"Also save CPU and heap profiles of both clusters. This slows them down."`

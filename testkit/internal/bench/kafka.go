@@ -60,7 +60,7 @@ var kafkaSettings = map[string]string{
 func (r run) installKafka() jvm.Home {
 	home, err := jvm.At("bench-peers")
 	r.check("find the download cache", err)
-	r.check("download Kafka (install Java 17 and Maven, or pass --no-peers)", home.Install(r.job.Context(), peersPOM))
+	r.check("download Kafka (install Java 25 and Maven 3.10, or pass --no-peers)", home.Install(r.job.Context(), peersPOM))
 	return home
 }
 
