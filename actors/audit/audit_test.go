@@ -12,7 +12,7 @@ import (
 )
 
 func opened(ms int64, epoch core.LeaderEpoch, mode, class string, from, to core.Offset) Range {
-	return Range{Terms: Terms{Mode: mode, Epoch: epoch, Gates: []Gate{{"west", "dr", class}}}, Opens: true, From: from, To: to, FirstMs: ms, LastMs: ms + 5, CommitMs: ms + 5}
+	return Range{Mode: mode, Epoch: epoch, Gates: []Gate{{"west", "dr", class}}, Opens: true, From: from, To: to, FirstMs: ms, LastMs: ms + 5, CommitMs: ms + 5}
 }
 
 func TestCoverageNeverCallsMissingEvidenceProtected(t *testing.T) {

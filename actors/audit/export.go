@@ -85,7 +85,7 @@ func (s *Site) Export(ctx context.Context, q ExportRequest) (Export, error) {
 	}
 	r := s.view.volumes[0]
 	if q.Kind == kindOpen {
-		return Export{Evidence: Evidence{Problems: r.Problems}}, nil
+		return Export{Problems: r.Problems}, nil
 	}
 	x, err := localNode(r).Export(ctx, q)
 	if q.Kind == KindCoverage && s.Heard != nil {
@@ -111,7 +111,7 @@ func (v *view) openPeers(ctx context.Context, peers []Node) map[core.ReplicaID]e
 			}
 			return x, nil
 		}}
-		x, err := n.Export(ctx, ExportRequest{Query: Query{Kind: kindOpen}})
+		x, err := n.Export(ctx, ExportRequest{Kind: kindOpen})
 		if err != nil {
 			absent[n.Broker] = err
 			continue
@@ -136,7 +136,7 @@ func (v *view) node(broker core.ReplicaID) *Node {
 func (v *view) exportTopic(ctx context.Context, kind Kind, t Topic, speaks map[core.ReplicaID][]int32) (Export, error) {
 	all := Export{Ledgers: map[int32][]Range{}, Ends: map[int32]core.Offset{}, Replicas: map[int32]ReplicaLog{}}
 	for _, n := range v.nodes {
-		x, err := n.Export(ctx, ExportRequest{Query: Query{Kind: kind}, Of: t, Speaks: speaks[n.Broker]})
+		x, err := n.Export(ctx, ExportRequest{Kind: kind, Of: t, Speaks: speaks[n.Broker]})
 		if err != nil {
 			return all, err
 		}

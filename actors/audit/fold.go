@@ -129,9 +129,9 @@ func rangeOf(seq journal.Seq, payload []byte) (Range, error) {
 			r.Replicas = append(r.Replicas, replica.Replica)
 		}
 	case highwater.WeakAcksGranted:
-		r = Range{Terms: Terms{Epoch: e.LeaderEpoch}, Weak: []WeakAcks{{Client: clip(e.Client), Acks: e.Acks, From: e.From, To: e.To, FirstMs: e.WallMs, LastMs: e.WallMs}}, FirstMs: e.WallMs}
+		r = Range{Epoch: e.LeaderEpoch, Weak: []WeakAcks{{Client: clip(e.Client), Acks: e.Acks, From: e.From, To: e.To, FirstMs: e.WallMs, LastMs: e.WallMs}}, FirstMs: e.WallMs}
 	case highwater.LedgerGap:
-		r = Range{Terms: Terms{Epoch: e.LeaderEpoch}, FirstMs: e.WallMs}
+		r = Range{Epoch: e.LeaderEpoch, FirstMs: e.WallMs}
 	case highwater.LedgerCut:
 		r = Range{Cut: true, From: e.To, To: e.From, FirstMs: e.WallMs}
 	}

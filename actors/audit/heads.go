@@ -55,7 +55,7 @@ func (v *view) heads(ctx context.Context, q Query, e *Evidence) error {
 		}
 	}
 	for _, n := range v.nodes {
-		x, err := n.Export(ctx, ExportRequest{Query: Query{Kind: KindHeads, Heads: wanted[n.Broker]}})
+		x, err := n.Export(ctx, ExportRequest{Kind: KindHeads, Heads: wanted[n.Broker]})
 		if err != nil {
 			return err
 		}

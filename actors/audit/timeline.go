@@ -67,7 +67,7 @@ func (v *view) coverage(ctx context.Context, q Query, e *Evidence) error {
 	}
 	e.Topics = v.selectTopics(q, history)
 	for _, t := range e.Topics {
-		b := timelineBuilder{Timeline: Timeline{Topic: t, EndMs: v.endMs}, site: v.site, decisions: decisions[t.ID],
+		b := timelineBuilder{Topic: t, EndMs: v.endMs, site: v.site, decisions: decisions[t.ID],
 			damaged: len(v.damage) > 0, lostMs: lostMs, heard: heard}
 		partitions := v.partitions[t.ID]
 		all, err := v.exportTopic(ctx, KindCoverage, t, nil)

@@ -7,11 +7,11 @@ import (
 
 // The site was a protected source, then a destination, and took over again while the partition was idle.
 func TestIdleTakeoverIsUnprotectedUntilItIsGated(t *testing.T) {
-	b := timelineBuilder{Timeline: Timeline{EndMs: 900}, decisions: []Record{{TimeMs: 100, Action: topicCreated},
+	b := timelineBuilder{EndMs: 900, decisions: []Record{{TimeMs: 100, Action: topicCreated},
 		{TimeMs: 200, Action: topicSuperseded}, {TimeMs: 300, Action: topicAdded}, {TimeMs: 400, Action: failingOver}, {TimeMs: 410, Action: topicStopped}}}
 	b.addPartition(0, []Range{
-		{Terms: Terms{Mode: modeSync}, Opens: true, FirstMs: 100, LastMs: 100},
-		{Terms: Terms{Mode: modeSync, Epoch: 1024}, Opens: true, FirstMs: 800, LastMs: 800},
+		{Mode: modeSync, Opens: true, FirstMs: 100, LastMs: 100},
+		{Mode: modeSync, Epoch: 1024, Opens: true, FirstMs: 800, LastMs: 800},
 	}, 1024)
 	intervals := b.finish(false).Intervals
 	if !slices.ContainsFunc(intervals, func(in Interval) bool {
@@ -22,8 +22,8 @@ func TestIdleTakeoverIsUnprotectedUntilItIsGated(t *testing.T) {
 }
 
 func TestAddedPartitionLeavesEarlierCoverageAlone(t *testing.T) {
-	b := timelineBuilder{Timeline: Timeline{EndMs: 900}, decisions: []Record{{TimeMs: 90, Action: topicCreated}, {TimeMs: 500, FirstPartition: 1}}}
-	b.addPartition(0, []Range{{Terms: Terms{Mode: modeSync}, Opens: true, FirstMs: 100, LastMs: 900}}, 0)
+	b := timelineBuilder{EndMs: 900, decisions: []Record{{TimeMs: 90, Action: topicCreated}, {TimeMs: 500, FirstPartition: 1}}}
+	b.addPartition(0, []Range{{Mode: modeSync, Opens: true, FirstMs: 100, LastMs: 900}}, 0)
 	b.addPartition(1, nil, 0)
 	intervals := b.finish(false).Intervals
 	if len(intervals) != 2 || intervals[0].Cause == intervals[1].Cause || intervals[1].FromMs != 500 || intervals[1].Cause != "NO_EVIDENCE" {

@@ -74,8 +74,7 @@ func refineCuts(ctx context.Context, conn *Conn, m *mirrorRun, version int16, re
 		if err == nil {
 			err = p.checkTombstoneAge(ctx)
 		}
-		var failed partitionError
-		if errors.As(err, &failed) {
+		if failed, ok := errors.AsType[partitionError](err); ok {
 			r.code, r.text = failed.code, failed.text
 		} else if err != nil {
 			return err

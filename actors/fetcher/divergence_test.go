@@ -39,7 +39,7 @@ func TestEpochsAreDoubtedIfTheSourceGaveUpRecordsAfterATakeover(t *testing.T) {
 		{"no site has taken over", 3, core.NoEpoch, 18, false},
 		{"an unclean election explains it", 1024, 1025, 18, false},
 	} {
-		r := check{question: question{next: 22, hw: 21, adopted: c.epoch, epochs: []partition.EpochStart{{Epoch: c.epoch}}},
+		r := check{next: 22, hw: 21, adopted: c.epoch, epochs: []partition.EpochStart{{Epoch: c.epoch}},
 			endEpoch: c.epoch, endOffset: c.sourceEnd, unclean: c.unclean}
 		if got := r.doubtsEpochs(); got != c.want {
 			t.Errorf("%s: %v", c.name, got)
@@ -49,7 +49,7 @@ func TestEpochsAreDoubtedIfTheSourceGaveUpRecordsAfterATakeover(t *testing.T) {
 
 func TestEpochsAreDoubtedIfTheSourceHasRefilledAcceptedOffsets(t *testing.T) {
 	for sourceEnd, want := range map[core.Offset]bool{18: false, 19: true, 30: true} {
-		r := check{question: question{next: 22, hw: 18, adopted: 1024, epochs: []partition.EpochStart{{Epoch: 1024}}, accepted: true, listed: 18},
+		r := check{next: 22, hw: 18, adopted: 1024, epochs: []partition.EpochStart{{Epoch: 1024}}, accepted: true, listed: 18,
 			endEpoch: 1024, endOffset: sourceEnd, unclean: core.NoEpoch}
 		if got := r.doubtsEpochs(); got != want {
 			t.Errorf("the source ends at %d: %v", sourceEnd, got)

@@ -25,7 +25,7 @@ func smallCluster(t *testing.T) *broker.Cluster {
 }
 
 func TestPanicInAForwardedGetFailsOnlyThatRequest(t *testing.T) {
-	routes := newControllerRoutes(smallCluster(t), &httpauth.Guard{Options: httpauth.Options{Image: image.Empty, Log: slog.New(slog.DiscardHandler)}})
+	routes := newControllerRoutes(smallCluster(t), &httpauth.Guard{Image: image.Empty, Log: slog.New(slog.DiscardHandler)})
 	served := false
 	routes.mux.HandleFunc("GET /v1/status", func(http.ResponseWriter, *http.Request) {
 		served = true

@@ -33,7 +33,7 @@ func (c *Command) keep(w io.Writer, binary, parent string) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	r := &run{Command: c, plan: plan{number: 1}, out: w, binary: binary, dir: dir, began: time.Now()}
+	r := &run{Command: c, number: 1, out: w, binary: binary, dir: dir, began: time.Now()}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer r.close()
 	var clients sync.WaitGroup

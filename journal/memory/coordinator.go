@@ -52,7 +52,7 @@ type lease struct {
 
 // NewCoordinator returns an empty store.
 func NewCoordinator(clock Clock) *Coordinator {
-	return &Coordinator{clock: clock, keyspace: keyspace{revision: 1, leases: map[journal.LeaseID]lease{}}, changed: make(chan struct{})}
+	return &Coordinator{clock: clock, revision: 1, leases: map[journal.LeaseID]lease{}, changed: make(chan struct{})}
 }
 
 // SetFull raises or clears the alarm of an exceeded quota.

@@ -47,7 +47,7 @@ func TestOnlyTopicsWithoutAWriterAreReopened(t *testing.T) {
 		"north takes its writes":           {source: toNorth},
 	} {
 		east, west := testSite{orders: true, source: c.source}, testSite{orders: c.forward != nil, mirror: &describedMirror{Topics: c.forward}}
-		state := failbackState{plan: plan{home: east.state("east", "west"), away: west.state("west", "east")}}
+		state := failbackState{home: east.state("east", "west"), away: west.state("west", "east")}
 		if got := len(Failback{Mirror: "dr"}.findReturning(state)) == 1; got != c.want {
 			t.Errorf("%s: reopened: %t", name, got)
 		}
@@ -55,15 +55,15 @@ func TestOnlyTopicsWithoutAWriterAreReopened(t *testing.T) {
 }
 
 func TestTopicsThatDoNotComeBackAreListedOnce(t *testing.T) {
-	state := failbackState{plan: plan{home: testSite{}.state("east", "west"), away: testSite{}.state("west", "east")},
+	state := failbackState{home: testSite{}.state("east", "west"), away: testSite{}.state("west", "east"),
 		skipped: map[string]string{"skipped": "it was not selected"}, sourceOnly: []string{"deleted"}, unmatched: []string{"created"}}
 	var names []string
-	r := failbackRun{listed: map[Difference]bool{}}
-	r.Notify = func(n FailbackNotice) {
-		for _, d := range n.Differences {
-			names = append(names, d.Name)
-		}
-	}
+	r := failbackRun{listed: map[Difference]bool{},
+		Notify: func(n FailbackNotice) {
+			for _, d := range n.Differences {
+				names = append(names, d.Name)
+			}
+		}}
 	for range 2 {
 		r.notify(FailbackNotice{Differences: state.topicDifferences()})
 	}
@@ -82,7 +82,7 @@ func (deletesEverything) Request(_ context.Context, request kmsg.Request) (kmsg.
 func TestFailbackDoesNotCopyBackWhatTheSourceDeletedAsTheWriter(t *testing.T) { // C17
 	for _, gated := range []bool{false, true} {
 		west := testSite{orders: true, source: sourceTopic{Registrations: []sourceRegistration{{ClusterId: "east", Registered: gated}}}}
-		state := failbackState{plan: plan{home: testSite{}.state("east", "west"), away: west.state("west", "east")}, skipped: map[string]string{}}
+		state := failbackState{home: testSite{}.state("east", "west"), away: west.state("west", "east"), skipped: map[string]string{}}
 		state.topics = []plannedTopic{planTopic("orders", state.home, state.away)}
 		err := Failback{Source: Over(deletesEverything{}, nil)}.dropDeletedAtSource(t.Context(), &state)
 		if dropped := len(state.topics) == 0 && slices.Equal(state.deletedAtSource, []string{"orders"}); err != nil || dropped != gated {

@@ -96,7 +96,7 @@ func (p Pair) Run(ctx context.Context) (PairResult, error) {
 	if p.Now == nil {
 		p.Now = time.Now
 	}
-	r := &pairRun{Pair: p, PairResult: PairResult{Changes: []string{}}, diverged: map[string]bool{}, configured: map[string]bool{}, retried: map[string]bool{}, unheld: map[string]bool{},
+	r := &pairRun{Pair: p, Changes: []string{}, diverged: map[string]bool{}, configured: map[string]bool{}, retried: map[string]bool{}, unheld: map[string]bool{},
 		halves: map[string]string{}, forgotten: map[string]bool{}}
 	r.mover = mover{commandID: p.Destination.Client.newCommandID(), accepted: map[string]FailbackStep{}, announce: r.announceTails, settings: settingsWait{now: p.Now}}
 	for reached := false; ; {

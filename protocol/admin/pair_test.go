@@ -104,7 +104,7 @@ func TestChosenWriterKeepsWhatItsSuccessorHasLost(t *testing.T) {
 func TestTakeoverOfARevivedTopicDoesNotCountAgainstItsSuccessor(t *testing.T) {
 	for kept, want := range map[[16]byte]standing.Order{ordersID: standing.Conflict, {9}: standing.Follow} {
 		east := testSite{mirror: &describedMirror{DeletedTopics: []DeletedCopy{{TopicId: kept}}}}.state("east", "west")
-		east.held["orders"] = holding{id: [16]byte{8}, Side: standing.Side{Holds: standing.HoldsWritable, Gated: true}}
+		east.held["orders"] = holding{id: [16]byte{8}, Holds: standing.HoldsWritable, Gated: true}
 		west := testSite{orders: true, mirror: &describedMirror{Topics: ordersIn(phaseStopped, "failover")}}.state("west", "east")
 		p := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}
 		if p.markRevivedTopics(); p.topics[0].order() != want {
@@ -222,7 +222,7 @@ func TestPairOfNamedTopicsLeavesOutOneThatAThirdSiteHasTakenOver(t *testing.T) {
 	for successor, want := range map[string]int{"north": 0, "west": 1} {
 		east := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: successor}}.state("east", "west")
 		west := testSite{orders: true, mirror: &describedMirror{RetiredPatterns: []string{".*"}}}.state("west", "east")
-		r, p := &pairRun{Pair: Pair{Topics: []string{"payroll"}}}, &plan{home: east, away: west}
+		r, p := &pairRun{Topics: []string{"payroll"}}, &plan{home: east, away: west}
 		if err := r.selectTopics(t.Context(), p); err != nil || len(p.topics) != want {
 			t.Errorf("%s has taken orders over, and %d topics are selected (%v)", successor, len(p.topics), err)
 		}
@@ -288,7 +288,7 @@ func TestOnlyAChosenWriterTakesTopicsFromARestoredSource(t *testing.T) {
 	west := testSite{orders: true, source: sourceTopic{Registrations: []sourceRegistration{{ClusterId: "east", Registered: true}}}}.state("west", "east")
 	east.client = Over(refusesSwitchover{}, nil)
 	for writer, want := range map[string]bool{"east": true, "": false} {
-		r := pairRun{Pair: Pair{Writer: writer}}
+		r := pairRun{Writer: writer}
 		if took, _ := r.takeFromRestoredSource(t.Context(), plan{home: east, away: west}, []plannedTopic{planTopic("orders", east, west)}); took != want {
 			t.Errorf("with the writer %q, east takes the topic: %t", writer, took)
 		}
@@ -333,7 +333,7 @@ func TestThirdSiteDoesNotReopenATopicThatItHasPassedOnToThePair(t *testing.T) {
 }
 
 func TestWriterThatHasHandedOverToItsPeerIsRefusedBeforeAnyChange(t *testing.T) {
-	r := pairRun{PairResult: PairResult{Witness: true}}
+	r := pairRun{Witness: true}
 	topic := plannedTopic{name: "orders", home: holding{Side: standing.Side{Holds: standing.HoldsHandedOver, Rival: true}, source: sourceTopic{SuccessorCluster: "west"}},
 		away: holding{Side: standing.Side{Holds: standing.HoldsWritable, TookOver: true}}}
 	acted, err := r.resolve(t.Context(), plan{&siteState{cluster: "east"}, &siteState{cluster: "west"}, []plannedTopic{topic}})
@@ -343,7 +343,7 @@ func TestWriterThatHasHandedOverToItsPeerIsRefusedBeforeAnyChange(t *testing.T) 
 }
 
 func TestChosenWriterReopensATopicOnlyOnceTheOtherSiteFollows(t *testing.T) { // V12
-	r := pairRun{PairResult: PairResult{Witness: true}}
+	r := pairRun{Witness: true}
 	topic := plannedTopic{home: holding{Side: standing.Side{Holds: standing.HoldsHandedOver, Rival: true}}}
 	for holds, want := range map[standing.Holding]bool{standing.HoldsWritable: false, standing.HoldsCopy: true} {
 		if topic.away.Holds = holds; r.mayReopen(topic) != want {

@@ -113,7 +113,7 @@ func (s *siteState) deletedCopies() map[[16]byte]bool {
 func (s *siteState) relateTo(peer string) {
 	s.held = map[string]holding{}
 	for name, id := range s.ids {
-		s.held[name] = holding{id: id, Side: standing.Side{Holds: standing.HoldsWritable}}
+		s.held[name] = holding{id: id, Holds: standing.HoldsWritable}
 	}
 	for _, t := range s.Sources {
 		if h := s.held[t.TopicName]; h.id == t.TopicId {

@@ -18,7 +18,7 @@ func TestRejoinTakesTheRetiredPatternsUnlessRecordsMayBeLost(t *testing.T) {
 		_, request, err := Rejoin{Cluster: "east", Mirror: "dr", Topics: topics, Idle: true, Writable: func(string) bool { return true }, WriterCluster: "west", Described: west}.plan()
 		return request, err
 	}
-	handedOver := RejoinTopic{Side: standing.Side{Holds: standing.HoldsHandedOver}}
+	handedOver := RejoinTopic{Holds: standing.HoldsHandedOver}
 	got, err := start(map[string]RejoinTopic{"deleted": handedOver, "orders": handedOver})
 	if got == nil || got.AcceptSource || !got.Unattended || len(got.Topics) != 1 || got.IncludePatterns[0] != "o.*" || got.ExcludePatterns[0] != `o\.left` {
 		t.Errorf("the start is %+v", got)

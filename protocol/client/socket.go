@@ -31,7 +31,7 @@ const defaultLimit = 128 << 20
 
 // Open reads the broker's API versions and logs in. Any TLS handshake on nc must be complete.
 func Open(ctx context.Context, nc net.Conn, addr string, o Options) (*Socket, error) {
-	s := &Socket{apiVersions: apiVersions{addr: addr}, net: nc, security: o.Security}
+	s := &Socket{addr: addr, net: nc, security: o.Security}
 	limit := cmp.Or(max(o.MaxAnswer, 0), defaultLimit)
 	s.limit = min(limit, defaultLimit)
 	if o.ClientID != "" {

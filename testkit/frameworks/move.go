@@ -9,7 +9,6 @@ import (
 	"time"
 
 	dc "lockstep/testkit/datacenter"
-	"lockstep/testkit/internal/chaos"
 	"lockstep/testkit/outcome"
 )
 
@@ -51,7 +50,7 @@ func (c *MoveCommand) Run() error {
 	if err != nil {
 		return err
 	}
-	options := &Command{Rate: c.Rate, Flags: chaos.Flags{Seed: rand.Uint64()}}
+	options := &Command{Rate: c.Rate, Seed: rand.Uint64()}
 	var results []moveResult
 	var failed error
 	for _, name := range c.Framework {

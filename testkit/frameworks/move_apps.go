@@ -45,12 +45,12 @@ func newMovable(r *run) movable {
 	if r.name == "streams" {
 		return &wordCount{numberLines: true}
 	}
-	return &movingConnect{copyThrough: copyThrough{sourceConfig: map[string]string{
+	return &movingConnect{sourceConfig: map[string]string{
 		// Lines have no keys, so only small batches spread a transaction over partitions.
 		"producer.override.batch.size": "128",
 		// A starting worker reads the offsets topic to its end, and waits there for an open transaction to time out.
 		"producer.override.transaction.timeout.ms": "15000",
-	}}}
+	}}
 }
 
 func (w *wordCount) running() (*jvm.Program, string) { return w.program, w.log }

@@ -67,7 +67,7 @@ func Start(t datacenter.T, cluster string, brokers int, set map[string]string) *
 		err = json.Unmarshal(raw, &at)
 	}
 	datacenter.Must(t, err)
-	d.Process = &process.Process{Spec: process.Spec{Cluster: cluster, Dir: dir, Brokers: brokers}, Addresses: at}
+	d.Process = &process.Process{Cluster: cluster, Dir: dir, Brokers: brokers, Addresses: at}
 	if d.Admin, err = admin.New(d.Bootstrap(), kgo.Dialer(d.Dial)); err != nil {
 		t.Fatal(err)
 	}

@@ -55,7 +55,7 @@ func killWestInStep2(t *testing.T, east, west *datacenter) {
 func TestResumedFailbackAsksAboutRecordsThatOnlyTheOldSourceRemoved(t *testing.T) {
 	t.Parallel()
 	east, west := mirroredPair(t, singleBroker("east"), singleBroker("west"), 1)
-	for _, value := range strings.Fields("0 1 2 3 4 5") {
+	for value := range strings.FieldsSeq("0 1 2 3 4 5") {
 		east.writeOrders(t, -1, value)
 	}
 	failOverWithTail(t, east, west, func() { east.mustDeleteRecords(t, "orders", 4) })

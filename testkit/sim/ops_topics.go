@@ -33,7 +33,7 @@ func (o *operatorRun) createTopic(at *site, name, setting string) error {
 	if !slices.Contains(topicNames, name) {
 		topic.NumPartitions = 1
 	}
-	for _, pair := range strings.Fields("segment.ms=1000 min.cleanable.dirty.ratio=0.01 delete.retention.ms=500 " + setting) {
+	for pair := range strings.FieldsSeq("segment.ms=1000 min.cleanable.dirty.ratio=0.01 delete.retention.ms=500 " + setting) {
 		key, value, _ := strings.Cut(pair, "=")
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}

@@ -17,7 +17,7 @@ func denyOf(allow access.Binding, host string) access.Binding {
 func listing(list ...access.Binding) MirrorPolicies {
 	cmd := MirrorPolicies{Source: "east", Kind: PolicyACL, Complete: true}
 	for _, key := range aclKeys(list) {
-		cmd.Policies = append(cmd.Policies, SourcePolicy{Policy: Policy{Key: key, Exists: true}})
+		cmd.Policies = append(cmd.Policies, SourcePolicy{Key: key, Exists: true})
 	}
 	return cmd
 }

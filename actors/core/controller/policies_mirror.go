@@ -205,7 +205,7 @@ func (s *State) withRemovals(c MirrorPolicies) []SourcePolicy {
 	}
 	for _, key := range s.recordedKeys() {
 		if key.Kind == c.Kind && !listed[key] {
-			all = append(all, SourcePolicy{Policy: Policy{Key: key}})
+			all = append(all, SourcePolicy{Key: key})
 		}
 	}
 	return all

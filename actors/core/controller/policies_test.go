@@ -55,7 +55,7 @@ func TestMirrorRevokesOnlyTheACLsItCopied(t *testing.T) {
 	west.createACLs(later)
 	revoked := MirrorPolicies{Source: "east", Kind: PolicyACL}
 	for _, key := range aclKeys([]access.Binding{copied, earlier, later}) {
-		revoked.Policies = append(revoked.Policies, SourcePolicy{Policy: Policy{Key: key}})
+		revoked.Policies = append(revoked.Policies, SourcePolicy{Key: key})
 	}
 	west.do(revoked)
 	if got := west.told(); !got.Equal(access.NewRules([]access.Binding{earlier, later})) {

@@ -8,7 +8,7 @@ import (
 
 func fromSource(offset core.Offset, fresh bool) MirrorOffsets {
 	return MirrorOffsets{Topics: map[string]bool{"t": true}, Groups: []SourceGroup{
-		{Group: "g", Offsets: []SourceOffset{{OffsetToCommit: OffsetToCommit{Topic: "t", Offset: offset}, Fresh: fresh}}}}}
+		{Group: "g", Offsets: []SourceOffset{{Topic: "t", Offset: offset, Fresh: fresh}}}}}
 }
 
 func asFinal(c MirrorOffsets) MirrorOffsets { c.Final = true; return c }
@@ -61,7 +61,7 @@ func TestMembersThatReadOtherTopicsKeepNoOffset(t *testing.T) {
 		return w.do(OffsetFetch{Group: "g", Topics: []TopicPartitions{{Topic: "other", Partitions: []int32{0}}}})[0].(OffsetsFetched).Offsets[0].Offset
 	}
 	for _, offset := range []core.Offset{50, 10} {
-		if got := offsetAfter(SourceOffset{OffsetToCommit: OffsetToCommit{Topic: "other", Offset: offset}, Fresh: true}); got != offset {
+		if got := offsetAfter(SourceOffset{Topic: "other", Offset: offset, Fresh: true}); got != offset {
 			t.Errorf("offset %d, and the source has %d", got, offset)
 		}
 	}

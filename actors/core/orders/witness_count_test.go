@@ -8,9 +8,9 @@ import (
 
 func TestRestartedSiteNoticesARestoredWitness(t *testing.T) { // V4
 	const stored = 7
-	peer := WitnessEntry{WitnessBeat: WitnessBeat{Run: "peer", Beat: 1}}
+	peer := WitnessEntry{Run: "peer", Beat: 1}
 	for beats, refuses := range map[int64]bool{0: false, stored - 1: true, stored: false, stored + 1: false} {
-		own := WitnessEntry{WitnessBeat: WitnessBeat{Run: "first", Beat: 1}, Trusts: true, Beats: beats}
+		own := WitnessEntry{Run: "first", Beat: 1, Trusts: true, Beats: beats}
 		for _, run := range []string{"second", "third"} {
 			series := WitnessSeries{Sent: WitnessBeat{Run: run}}.Next().Recount(own, stored).Resume(own, WitnessEntry{})
 			view := WitnessView{Series: series, Own: own, Peer: peer}

@@ -178,7 +178,7 @@ func TestWriterReleasesAStandbyThatWasRestoredToItsTimeAsTheWriter(t *testing.T)
 		earlier := WitnessEntry{WitnessBeat: beat, ClaimedMs: 5, Destination: WitnessClaim{Alone: tookOver}, History: WitnessHistory{Registered: 2}}
 		restored := WitnessEntry{WitnessBeat: beat, Destination: WitnessClaim{Alone: true, FailedOver: true}}
 		restored.History = earlier.Recall(restored)
-		writer := WitnessEntry{WitnessBeat: WitnessBeat{Run: "east"}, Source: WitnessClaim{AloneFirst: true}}
+		writer := WitnessEntry{Run: "east", Source: WitnessClaim{AloneFirst: true}}
 		refusal := WitnessView{Own: writer, Peer: restored}.RefuseRelease(false)
 		if !restored.History.Behind || (refusal != "") != tookOver || writer.IsOverruledBy(restored) != tookOver {
 			t.Errorf("it had taken over: %t; the release is refused with %q", tookOver, refusal)
@@ -207,7 +207,7 @@ func TestWriterIsBehindIfItsEntryHasALaterRole(t *testing.T) { // V21
 }
 
 func TestNewWriterWithoutAClaimIsNotBehind(t *testing.T) { // V21
-	standby := WitnessEntry{WitnessBeat: WitnessBeat{Run: "r"}, Site: "a", ClaimedMs: 9, History: WitnessHistory{RoleChanges: 3}}
+	standby := WitnessEntry{Run: "r", Site: "a", ClaimedMs: 9, History: WitnessHistory{RoleChanges: 3}}
 	for changes, behind := range map[int64]bool{2: true, 4: false, 6: true} {
 		writer := WitnessEntry{Site: "a", History: WitnessHistory{RoleChanges: changes}, Destination: WitnessClaim{Alone: true}}
 		if h := standby.Recall(writer); h.Behind != behind {

@@ -14,7 +14,7 @@ func TestSourceIsAloneUntilItsStandbyHasReadTheFeed(t *testing.T) { // V41
 
 func TestSourceThatFindsItsEntryAsAStandbyIsAloneUntilConfirmed(t *testing.T) { // V41
 	var s WitnessSettling
-	standby := WitnessEntry{WitnessBeat: WitnessBeat{Run: "earlier"}, Destination: WitnessClaim{Patterns: "app"}}
+	standby := WitnessEntry{Run: "earlier", Destination: WitnessClaim{Patterns: "app"}}
 	next := WitnessEntry{Peer: "id"}
 	if s.Settle(standby, &next, SettlingFacts{HasSyncPattern: true}); !next.Source.Alone || !next.Source.Settling {
 		t.Errorf("the claim is %+v", next.Source)
@@ -29,7 +29,7 @@ func TestNextRunOfASourceStillAwaitsTheConfirmation(t *testing.T) { // V41
 	} {
 		var own WitnessEntry
 		beat := func(s *WitnessSettling, peer string, f SettlingFacts) WitnessClaim {
-			next := WitnessEntry{WitnessBeat: WitnessBeat{Run: "run"}, Peer: peer, Destination: WitnessClaim{Alone: true}}
+			next := WitnessEntry{Run: "run", Peer: peer, Destination: WitnessClaim{Alone: true}}
 			s.Settle(own, &next, f)
 			own = next
 			return next.Source

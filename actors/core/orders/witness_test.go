@@ -52,7 +52,7 @@ func TestSourceIsAloneWhileASelectedTopicIsOpenWithoutARegistration(t *testing.T
 }
 
 func entry(run string, beat int64) WitnessEntry {
-	return WitnessEntry{WitnessBeat: WitnessBeat{Run: run, Beat: beat}}
+	return WitnessEntry{Run: run, Beat: beat}
 }
 
 // trusting has written beats 1 and 2, and saw the other site's beat 7 at the first.
@@ -118,7 +118,7 @@ func TestSiteLearnsFromItsOwnEntryThatItWasRestored(t *testing.T) {
 	if v.Restored(5000, false) || !v.Restored(4000, false) {
 		t.Error("the first beat does not tell a restart from a restore")
 	}
-	v.Own = WitnessEntry{WitnessBeat: WitnessBeat{Run: "new", Beat: 1}, ClaimedMs: 4000, Restored: true}
+	v.Own = WitnessEntry{Run: "new", Beat: 1, ClaimedMs: 4000, Restored: true}
 	if !v.Restored(4000, false) || v.Restored(6000, true) {
 		t.Error("the mark does not last until the source has confirmed the topics")
 	}
@@ -127,7 +127,7 @@ func TestSiteLearnsFromItsOwnEntryThatItWasRestored(t *testing.T) {
 func TestCopyThatOverwritesTheNewestBeatDoesNotBreakTheSeries(t *testing.T) { // C16
 	series := WitnessSeries{Sent: WitnessBeat{Run: "real", Beat: 5}, Confirmed: 5}
 	for beat, broken := range map[int64]bool{5: false, 4: true} {
-		own := WitnessEntry{WitnessBeat: WitnessBeat{Run: "copy", Beat: 1}, Replaced: WitnessBeat{Run: "real", Beat: beat}}
+		own := WitnessEntry{Run: "copy", Beat: 1, Replaced: WitnessBeat{Run: "real", Beat: beat}}
 		if got := series.Read(own); got.Broken != broken {
 			t.Errorf("the copy replaced beat %d: %+v", beat, got)
 		}

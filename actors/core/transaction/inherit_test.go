@@ -15,8 +15,8 @@ var sink = producer{"sink", 7, 3}
 
 // logOf is an armed, opening partition with transaction 10 of sink.
 func logOf(topic byte, outcome partition.Outcome, change ...func(*Log)) Log {
-	note := partition.TxnNote{Outcome: outcome, TransactionNote: records.TransactionNote{TransactionalId: sink.id, ProducerId: sink.pid,
-		ProducerEpoch: sink.epoch, LastEpoch: -1, TimeoutMs: 60_000, Number: 10}}
+	note := partition.TxnNote{Outcome: outcome, TransactionalId: sink.id, ProducerId: sink.pid,
+		ProducerEpoch: sink.epoch, LastEpoch: -1, TimeoutMs: 60_000, Number: 10}
 	log := Log{Partition: part(topic, 0), Opening: true, Armed: true, Notes: []partition.TxnNote{note}}
 	if outcome == partition.Undecided {
 		log.Open = []partition.OpenTxn{{ProducerID: sink.pid, Epoch: sink.epoch}}

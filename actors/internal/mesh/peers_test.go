@@ -105,7 +105,7 @@ func TestOnlyEarlyRepeatsOfAReadAreSuppressed(t *testing.T) {
 		from       core.Offset
 		suppressed bool
 	}{{0, 5, false}, {readRetry - 1, 5, true}, {readRetry, 5, false}, {readRetry, 9, false}} {
-		m := seam.Message{Read: &seam.Read{ReadLeaderLog: partition.ReadLeaderLog{From: step.from}}}
+		m := seam.Message{Read: &seam.Read{From: step.from}}
 		if got := peers.repeatsRead(m, time.Unix(0, int64(step.at))); got != step.suppressed {
 			t.Errorf("%+v: got %t", step, got)
 		}

@@ -24,7 +24,7 @@ func TestAnyLifeKeepsTheTable(t *testing.T) {
 			want, down, written := map[string]string{}, core.NoReplica, 0
 			table := func(replica *node.Replica) map[string]string {
 				got := map[string]string{}
-				for _, line := range strings.Fields(r.shown(replica)) {
+				for line := range strings.FieldsSeq(r.shown(replica)) {
 					_, text, _ := strings.Cut(line, ":")
 					key, value, alive := strings.Cut(text, "=")
 					if delete(got, key); alive {

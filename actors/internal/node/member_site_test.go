@@ -129,7 +129,7 @@ func (s *memberSite) launch(id core.ReplicaID, store *memory.Journal) *memberNod
 	n, clock := &memberNode{store: store, epoch: s.boots}, shell.NewRealClock()
 	s.t.Cleanup(clock.Close)
 	n.Node = node.New(shell.NewSystem(clock, slog.New(slog.DiscardHandler)), s, s, node.Config{
-		Volume: node.Volume{ID: id, Store: store}, Stats: stats.NewRecorder(clock), CacheBytes: 1 << 20,
+		ID: id, Store: store, Stats: stats.NewRecorder(clock), CacheBytes: 1 << 20,
 		Cleaner:    cleaner.Config{RetentionCheckMs: 60_000, Turn: make(chan struct{}, 1)},
 		Member:     &node.Member{Boot: core.Incarnation{byte(s.boots)}, Volume: [16]byte{byte(id)}, Lease: func() (int64, bool) { return n.epoch, !n.expired.Load() }},
 		FloorMoved: func(core.PartitionID, highwater.PublishFloor) {}, GatesChanged: func(core.PartitionID) {},

@@ -105,7 +105,7 @@ func TestLagInSecondsCountsFromTheFirstSightOfWhatIsMissing(t *testing.T) {
 			t.Errorf("step %d: %d s behind, want %d", i, got, step.behind)
 		}
 	}
-	for i := core.Offset(0); i < 10*aheadMost; i++ {
+	for i := range core.Offset(10 * aheadMost) {
 		at(100+int64(i), 1000+i, 0)
 	}
 	if len(tr.ahead) > aheadMost || tr.ahead[0].at != 100e9 {

@@ -10,9 +10,9 @@ import (
 
 func TestPageKeepsNamesAsTextAndNoticesEdits(t *testing.T) {
 	const name = `"></script><img src=x>` + sumStart + dataStart
-	report := audit.Report{History: []audit.Record{{Principal: name, Detail: name}}}
-	report.Topics = []audit.TopicCoverage{{Topic: audit.Topic{Name: name}, FromMs: 1, ToMs: 1e9, Intervals: []audit.Interval{
-		{FromMs: 1, ToMs: 2, State: audit.Unprotected, Reason: name}, {FromMs: 2, ToMs: 1e9, State: audit.Protected}}}}
+	report := audit.Report{History: []audit.Record{{Principal: name, Detail: name}},
+		Topics: []audit.TopicCoverage{{Name: name, FromMs: 1, ToMs: 1e9, Intervals: []audit.Interval{
+			{FromMs: 1, ToMs: 2, State: audit.Unprotected, Reason: name}, {FromMs: 2, ToMs: 1e9, State: audit.Protected}}}}}
 	html, err := Render(report, 1e9)
 	if err != nil || bytes.Contains(html, []byte("<img")) || !bytes.Contains(html, []byte("99.999%")) {
 		t.Fatalf("%v\n%s", err, html)

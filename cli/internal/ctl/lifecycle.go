@@ -168,7 +168,7 @@ func (c *mirrorsCommand) alterConfig(ctx context.Context, w io.Writer, cl *admin
 			return err
 		}
 	}
-	for _, name := range strings.Fields(strings.Join(c.DeleteConfig, " ")) {
+	for name := range strings.FieldsSeq(strings.Join(c.DeleteConfig, " ")) {
 		set[name] = ""
 	}
 	if err := cl.ConfigureMirror(ctx, c.Mirror, set); err != nil {

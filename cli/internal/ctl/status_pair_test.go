@@ -8,7 +8,7 @@ import (
 
 func TestPairVerdictIsNeverBetterThanTheEvidence(t *testing.T) {
 	site := func(name string, role admin.Role, verdict admin.Protection, source, destination string) *admin.Status {
-		return &admin.Status{Site: name, Standing: admin.Standing{Role: role}, Verdict: verdict, Links: []admin.Link{{Source: source, Destination: destination}}}
+		return &admin.Status{Site: name, Role: role, Verdict: verdict, Links: []admin.Link{{Source: source, Destination: destination}}}
 	}
 	serving := func(name string) *admin.Status {
 		s := site(name, admin.RoleWriter, admin.ProtectionBlocked, "east", "west")

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"log/slog"
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -55,12 +56,12 @@ func TestRepliesLeaveInRequestOrder(t *testing.T) {
 	for i := range int32(20) {
 		slots = append(slots, c.slot(i))
 	}
-	for i := len(slots) - 1; i >= 0; i-- {
+	for i, slot := range slices.Backward(slots) {
 		if i%5 == 3 {
-			slots[i].Silent() // acks=0: no answer, and no place taken (compat-P09)
+			slot.Silent() // acks=0: no answer, and no place taken (compat-P09)
 			continue
 		}
-		slots[i].Reply(kmsg.NewPtrHeartbeatResponse())
+		slot.Reply(kmsg.NewPtrHeartbeatResponse())
 	}
 	for i := range int32(20) {
 		if i%5 == 3 {

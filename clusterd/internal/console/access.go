@@ -32,7 +32,7 @@ func (v view) clientProblems() (list []admin.Problem) {
 		if len(entries) == 0 {
 			return
 		}
-		p := v.problem(&finding{findingKey: findingKey{condition: c, route: v.routeOf(m), subject: count(len(entries), noun)}})
+		p := v.problem(&finding{condition: c, route: v.routeOf(m), subject: count(len(entries), noun)})
 		p.Reason = "you need DESCRIBE on the cluster to see the names"
 		if v.asker.May(access.Describe, access.Cluster, access.ClusterName) {
 			p.Reason = strings.Join(entries[:min(len(entries), entriesNamed)], "; ")

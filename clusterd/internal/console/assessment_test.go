@@ -134,12 +134,12 @@ func TestVerdictAtTheSource(t *testing.T) {
 		}},
 		{"PROTECTED", func() {
 			f.image.Patterns = []image.MirrorPatterns{{Key: dr, Selector: everything, Released: true}}
-			f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: "far", SourceCluster: "north"}}}
+			f.mirrors = []mirrorFacts{{Mirror: "far", SourceCluster: "north"}}
 			f.mirrors[0].Patterns.Rules = []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}
 		}},
 		{"PROTECTED", func() {
 			f.image.Patterns = []image.MirrorPatterns{{Key: dr, Selector: everything, Released: true}}
-			f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: "dr", SourceCluster: dr.Cluster}}}
+			f.mirrors = []mirrorFacts{{Mirror: "dr", SourceCluster: dr.Cluster}}
 			f.mirrors[0].Patterns.Rules = []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}
 		}},
 		{"BLOCKED awaiting-mirror", func() {
@@ -249,7 +249,7 @@ func TestTopicPagesAreWorstFirst(t *testing.T) {
 
 func TestCommandsPassNamesThroughAShell(t *testing.T) {
 	const name = "it's $(echo a) `echo b`; {connect} *"
-	f := &finding{findingKey: findingKey{condition: paused, route: route{mirror: name}}}
+	f := &finding{condition: paused, mirror: name}
 	command := view{assessment: assess(newSite())}.remedies(f, []string{"-a.b", "c"})[0].Command
 	got, err := exec.Command("sh", "-c", `clusterctl() { printf '%s|' "$@"; }; `+command).Output()
 	if want := "mirrors|--resume|--mirror|" + name + `|--topics=-a\.b,c|--wait|`; err != nil || string(got) != want {

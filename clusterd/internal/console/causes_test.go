@@ -61,7 +61,7 @@ func TestCausesPageListsEveryCondition(t *testing.T) {
 			continue
 		}
 		remedy := describeSteps(c.remedies)
-		if witnessed := describeSteps(paired.advice(&finding{findingKey: findingKey{condition: c}})); witnessed != remedy {
+		if witnessed := describeSteps(paired.advice(&finding{condition: c})); witnessed != remedy {
 			remedy += " **With a witness:** " + witnessed
 		}
 		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |\n", c.code, cmp.Or(string(c.state), c.severity.String()), c.title, remedy))

@@ -76,7 +76,7 @@ func (v view) preview(m mirrorFacts, report, unfiltered *metadataReport) mirrorP
 		settings = append(settings, admin.SettingDrift(s))
 	}
 	apps := admin.PreviewApplications(report, func(string) bool { return true })
-	commands := &finding{findingKey: findingKey{route: r, condition: failoverCommands}}
+	commands := &finding{route: r, condition: failoverCommands}
 	p := mirrorPreview{Mirror: r.mirror, Source: r.source, Verdict: "CHECK", Topics: excerptOf(topics), Groups: excerptOf(apps.GroupTotals()),
 		Transactions: excerptOf(apps.Transactions), Resolutions: excerptOf(apps.Resolutions), Settings: excerptOf(settings), Principals: excerptOf(apps.Principals),
 		Unknown: excerptOf(apps.Unknown), Commands: v.remedies(commands, nil),

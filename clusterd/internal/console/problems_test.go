@@ -7,10 +7,10 @@ import (
 
 func TestFindingsWithOneCodeKeepTheirOrder(t *testing.T) {
 	want := []findingKey{
-		{condition: notMirrored, route: route{source: "east", destination: "north"}},
-		{condition: notMirrored, route: route{source: "east", destination: "west"}},
-		{condition: notMirrored, route: route{source: "south", destination: "north"}},
-		{condition: noLongerMirrored, route: route{source: "east", destination: "north"}},
+		{condition: notMirrored, source: "east", destination: "north"},
+		{condition: notMirrored, source: "east", destination: "west"},
+		{condition: notMirrored, source: "south", destination: "north"},
+		{condition: noLongerMirrored, source: "east", destination: "north"},
 	}
 	a := &assessment{findings: map[findingKey]*finding{}}
 	for _, key := range slices.Backward(want) {

@@ -26,7 +26,7 @@ func TestPatternsOfAForgottenMirrorAreNoProblem(t *testing.T) {
 
 func TestEndedMirrorIsNamedForNewTopics(t *testing.T) {
 	f := newSite()
-	f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: "dr", SourceCluster: "east", Topics: []mirror.TopicDescription{{Name: "gone", Phase: mirror.Stopped}}}}}
+	f.mirrors = []mirrorFacts{{Mirror: "dr", SourceCluster: "east", Topics: []mirror.TopicDescription{{Name: "gone", Phase: mirror.Stopped}}}}
 	f.mirrors[0].Patterns.Retired = []pattern.Rule{{Pattern: "payments.*", Action: pattern.Sync}}
 	wantVerdict(t, f, "UNPROTECTED no-sync-mirror")
 	f.mirrors[0].Patterns.Retired[0].Pattern = "orders.*"
@@ -49,7 +49,7 @@ func TestSiteWhoseWitnessIsTurnedOffPromisesNothingAutomatic(t *testing.T) {
 func TestAdviceNamesATopicThatTheFormerSourceExcludes(t *testing.T) {
 	f := newSite()
 	taken := mirror.TopicDescription{Topic: orders, Name: "orders", Phase: mirror.Stopped, Verb: mirror.VerbFailover, State: "the old source takes no more writes"}
-	f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: dr.Mirror, SourceCluster: dr.Cluster, Topics: []mirror.TopicDescription{taken}}}}
+	f.mirrors = []mirrorFacts{{Mirror: dr.Mirror, SourceCluster: dr.Cluster, Topics: []mirror.TopicDescription{taken}}}
 	f.image.Mirrors = map[core.TopicID]image.MirrorTopic{orders: {Mirror: dr.Mirror, State: image.MirrorStopped}}
 	f.image.Patterns = []image.MirrorPatterns{{Key: dr, Selector: pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}, Exclude: []string{"orders"}}.Compile()}}
 	wantVerdict(t, f, "UNPROTECTED failed-over")
@@ -63,7 +63,7 @@ func TestPairIsAdvisedIfTheSourceMayHaveFewerPartitions(t *testing.T) {
 		f := newSite()
 		copied := mirror.TopicDescription{Topic: orders, Name: "orders", Phase: mirror.Sync, Desired: mirror.TypeSync, Partial: true,
 			Partitions: []mirror.PartitionDescription{{Armed: true}, {Armed: true, ErrorMessage: lastError}}}
-		f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: dr.Mirror, SourceCluster: dr.Cluster, Topics: []mirror.TopicDescription{copied}}}}
+		f.mirrors = []mirrorFacts{{Mirror: dr.Mirror, SourceCluster: dr.Cluster, Topics: []mirror.TopicDescription{copied}}}
 		if p := (view{assessment: assess(f)}).status().Problems[0]; p.Code != unconfirmed.code || strings.Contains(fmt.Sprint(p.Remedies), "--pair") != advised {
 			t.Errorf("with the error %q: %+v", lastError, p)
 		}
@@ -75,7 +75,7 @@ func TestAsyncCopyWithMorePartitionsThanItsSourceHasARemedy(t *testing.T) {
 		f := newSite()
 		copied := mirror.TopicDescription{Topic: orders, Name: "orders", Phase: mirror.Async,
 			Partitions: []mirror.PartitionDescription{{ErrorMessage: firstError}, {ErrorMessage: "no leader", Failing: true, FailingSinceWall: 1}}}
-		f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: dr.Mirror, SourceCluster: dr.Cluster, Topics: []mirror.TopicDescription{copied}}}}
+		f.mirrors = []mirrorFacts{{Mirror: dr.Mirror, SourceCluster: dr.Cluster, Topics: []mirror.TopicDescription{copied}}}
 		if p := (view{assessment: assess(f)}).status().Problems[0]; p.Code != asyncStalled.code || strings.Contains(fmt.Sprint(p.Remedies), "fewer partitions") != advised {
 			t.Errorf("with the error %q: %+v", firstError, p)
 		}
@@ -97,7 +97,7 @@ func TestStandbyWarnsOfASelectedTopicThatOnlyAThirdSiteProtects(t *testing.T) {
 	for _, excluded := range [][]string{nil, {"orders"}} {
 		f := newSite()
 		f.failover = &witness.Status{Mirror: dr.Mirror, Ready: true, Peer: dr.Cluster, Source: dr.Cluster}
-		f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: dr.Mirror, SourceCluster: dr.Cluster, Topics: []mirror.TopicDescription{{Name: "logs", Phase: mirror.Sync}}}}}
+		f.mirrors = []mirrorFacts{{Mirror: dr.Mirror, SourceCluster: dr.Cluster, Topics: []mirror.TopicDescription{{Name: "logs", Phase: mirror.Sync}}}}
 		f.mirrors[0].Patterns.Selection = pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}, Exclude: excluded}
 		a := assess(f)
 		a.byName["orders"].decisive = newLeg(route{}, protected)
@@ -118,7 +118,7 @@ func TestStandbyReportsNoReleaseOfATopicThatItExcludes(t *testing.T) {
 		everything := pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}}
 		f.image.Patterns, f.ledger.Owners = []image.MirrorPatterns{{Key: dr, Selector: everything.Compile(), Released: true}}, []registration.Owner{{Key: dr}}
 		f.failover = &witness.Status{Mirror: dr.Mirror, Ready: true, Peer: dr.Cluster, Source: row.source}
-		f.mirrors = []mirrorFacts{{Description: mirror.Description{Mirror: dr.Mirror, SourceCluster: dr.Cluster}}}
+		f.mirrors = []mirrorFacts{{Mirror: dr.Mirror, SourceCluster: dr.Cluster}}
 		f.mirrors[0].Patterns.Selection = pattern.Selection{Rules: everything.Rules, Exclude: row.excluded}
 		if reported := assess(f).byName["orders"].decisive.condition == released; reported != row.reported {
 			t.Errorf("%+v: the release is reported: %t", row, reported)
@@ -129,7 +129,7 @@ func TestStandbyReportsNoReleaseOfATopicThatItExcludes(t *testing.T) {
 func TestAdviceForAThirdSyncMirrorBeginsWithThatMirror(t *testing.T) {
 	f := newSite()
 	f.failover = &witness.Status{Mirror: dr.Mirror, Reason: "orders also waits for north, " + admin.OtherMirrorReason}
-	advice := assess(f).advice(&finding{findingKey: findingKey{condition: failoverNotReady, route: route{mirror: string(dr.Mirror)}}})[0].text
+	advice := assess(f).advice(&finding{condition: failoverNotReady, mirror: string(dr.Mirror)})[0].text
 	if !strings.Contains(advice, "--alter --async") {
 		t.Errorf("the advice is %q", advice)
 	}

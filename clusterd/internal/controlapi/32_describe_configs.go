@@ -199,7 +199,7 @@ func (h *Handlers) mirrorSettings(mirrors []mirror.Description, name core.Mirror
 			if properties.Secret(key) || strings.HasSuffix(key, natsURL) && strings.Contains(m.Config[key], "@") { // older releases stored the secret itself
 				kind = controller.Password
 			}
-			s := setting{Setting: controller.Setting{Name: key, Type: kind}, synonyms: []synonym{{value: m.Config[key], source: kmsg.ConfigSourceDynamicTopicConfig}}}
+			s := setting{Name: key, Type: kind, synonyms: []synonym{{value: m.Config[key], source: kmsg.ConfigSourceDynamicTopicConfig}}}
 			s.settle()
 			list = append(list, s)
 		}

@@ -55,7 +55,7 @@ func settingsOfGroup(groups map[string]group.Configured, name string) ([]setting
 	}
 	var list []setting
 	for _, key := range group.GroupSettings {
-		s := setting{Setting: controller.Setting{Name: key, Type: controller.Int, Meaning: groupSettings[key]}}
+		s := setting{Name: key, Type: controller.Int, Meaning: groupSettings[key]}
 		if own, given := c.Settings[key]; given {
 			s.synonyms = append(s.synonyms, synonym{value: own, source: kmsg.ConfigSourceGroupConfig})
 		}

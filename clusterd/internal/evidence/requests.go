@@ -82,7 +82,7 @@ func (r *Recorder) Kafka(req kmsg.Request, principal, address, clientID string) 
 		return nil
 	}
 	api, _ := messages.APIOf(req.Key())
-	p := &request{Record: audit.Record{Action: api.Name, Principal: principal, Client: address + " " + clip(clientID)}, causes: decisions, topics: map[string]bool{}}
+	p := &request{Action: api.Name, Principal: principal, Client: address + " " + clip(clientID), causes: decisions, topics: map[string]bool{}}
 	if dryRun := p.describe(req); dryRun {
 		return nil
 	}
@@ -92,7 +92,7 @@ func (r *Recorder) Kafka(req kmsg.Request, principal, address, clientID string) 
 
 // Broker starts the record of a request to stop or start a broker.
 func (r *Recorder) Broker(path, principal, address string) func(error) {
-	finish := r.begin(&request{Record: audit.Record{Action: "AlterBroker", Principal: principal, Client: address, Detail: clip(path)}, causes: []string{"BrokerChanged", "NodeChanged", "NodeRemoved", "ReassignmentChanged"}})
+	finish := r.begin(&request{Action: "AlterBroker", Principal: principal, Client: address, Detail: clip(path), causes: []string{"BrokerChanged", "NodeChanged", "NodeRemoved", "ReassignmentChanged"}})
 	return func(err error) {
 		if err != nil {
 			finish("FAILED")

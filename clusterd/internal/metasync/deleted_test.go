@@ -17,7 +17,7 @@ func TestOffsetsOfADeletedTopicAreNoLongerHeldByTheMirror(t *testing.T) {
 			return group.MirrorOffsets{Ref: ref, Topics: map[string]bool{"job": true, "live": true}, Groups: []group.SourceGroup{{Group: "billing", Offsets: offsets}}}
 		})
 	}
-	offer(group.SourceOffset{OffsetToCommit: group.OffsetToCommit{Topic: "job", Offset: 1}}, group.SourceOffset{OffsetToCommit: group.OffsetToCommit{Topic: "live", Offset: 1}})
+	offer(group.SourceOffset{Topic: "job", Offset: 1}, group.SourceOffset{Topic: "live", Offset: 1})
 	r := &runner{Service: f.Service}
 	deleted := mirror.Description{Deleted: []mirror.DeletedCopy{{Topic: core.TopicID{1}, SourceName: "job"}, {Topic: core.TopicID{2}, SourceName: "live"}}}
 	testenv.Must(t, r.releaseOffsets(t.Context(), deleted, map[string]*mirroredTopic{"live": {}}))

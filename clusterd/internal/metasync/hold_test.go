@@ -180,7 +180,7 @@ func TestStandbyConfirmsOnlyWhatAFailoverKeeps(t *testing.T) { // V40
 		}, false, false},
 	} {
 		r := newRunner(f.Service, "dr")
-		r.topics["orders"] = &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{1}, Name: "orders", Phase: mirror.Sync}, partitions: 1}
+		r.topics["orders"] = &mirroredTopic{Topic: core.TopicID{1}, Name: "orders", Phase: mirror.Sync, partitions: 1}
 		r.source.topics["orders"] = sourceTopic{id: core.TopicID{1}}
 		r.last = &update{cursor: cursor{sequence: 7}, heldTopics: []messages.FetchMirrorMetadataResponseHeldTopic{{Name: "orders", Partitions: 1}}}
 		c.change(r)
@@ -194,7 +194,7 @@ func TestStandbyConfirmsOnlyWhatAFailoverKeeps(t *testing.T) { // V40
 func TestOnlyATrustedFailoverKeepsCleaning(t *testing.T) { // V42
 	f := newWitnessedSource(t)
 	r := newRunner(f.Service, west.Mirror)
-	topic := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{1}, Phase: mirror.Stopping, Verb: mirror.VerbFailover}}
+	topic := &mirroredTopic{Topic: core.TopicID{1}, Phase: mirror.Stopping, Verb: mirror.VerbFailover}
 	keepsCleaning := func(matched bool) bool {
 		testenv.Must(t, f.store.update(t.Context(), edits{topicKey(topic.Topic): func(c *checkpoint) {
 			c.Settings, c.Matched = topicSettings{"retention.ms": {Value: "1"}}, matched
@@ -220,7 +220,7 @@ func TestReadOfAFormerSourceEndsTheWaitOfARejoin(t *testing.T) { // V12
 func TestSwitchoverFromALostSourceKeepsCleaningIfThatWasSettled(t *testing.T) { // V42
 	f := newWitnessedSource(t)
 	r := newRunner(f.Service, west.Mirror)
-	topic := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{1}, Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}}
+	topic := &mirroredTopic{Topic: core.TopicID{1}, Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}
 	topic.openingAt = time.Now()
 	for since, want := range map[time.Duration]bool{-time.Second: false, time.Second: true} {
 		if f.settledAt.Store(new(topic.openingAt.Add(since))); r.hasAcknowledgedSettings(topic) != want {

@@ -27,7 +27,7 @@ func TestOffsetsStayWithinTheCopy(t *testing.T) {
 }
 
 func TestFormerSourceTakesNoOffsetsBeforeItsTailIsCut(t *testing.T) {
-	topic := mirroredTopic{TopicDescription: mirror.TopicDescription{Partitions: []mirror.PartitionDescription{{LastMirroredEpoch: 7}}}}
+	topic := mirroredTopic{Partitions: []mirror.PartitionDescription{{LastMirroredEpoch: 7}}}
 	uncut := partition.View{Adopted: core.NoEpoch}
 	if topic.aligned(0, uncut) {
 		t.Error("aligned while mirroring starts")
@@ -58,7 +58,7 @@ func TestSourceThatHandsOverOutranksTheOffsetsInOtherLogs(t *testing.T) { // X16
 		final    bool
 	}{{mirror.VerbSwitchover, nil, true}, {mirror.VerbSwitchover, []string{"orders"}, false}, {mirror.VerbFailover, nil, false}} {
 		r.source.groups["g"] = sourceGroup{offsets: map[topicPartition]commit{{topic: "orders"}: {offset: 4}}, unstable: c.unstable}
-		orders := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{1}, Name: "orders", Verb: c.verb}}
+		orders := &mirroredTopic{Topic: core.TopicID{1}, Name: "orders", Verb: c.verb}
 		if got := r.feedIsFinal(orders, "g"); got != c.final {
 			t.Errorf("%+v: the source's offset is final: %t", c, got)
 		}

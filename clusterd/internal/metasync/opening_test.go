@@ -110,8 +110,8 @@ func TestLogThatIsShorterThanAfterTheDrainDoesNotOpen(t *testing.T) { // C8
 	f, id := newFeedSource(t), core.TopicID{7}
 	f.copyFromSilentSource(id)
 	for fencedAt, want := range map[core.Offset]bool{5: true, 4: false} {
-		copied := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: id, Verb: mirror.VerbSwitchover,
-			Partitions: []mirror.PartitionDescription{{SourceEnd: 5, DestinationOffset: fencedAt}}}}
+		copied := &mirroredTopic{Topic: id, Verb: mirror.VerbSwitchover,
+			Partitions: []mirror.PartitionDescription{{SourceEnd: 5, DestinationOffset: fencedAt}}}
 		if got := newRunner(f.Service, "dr").reportShortLog(copied); got != want {
 			t.Errorf("an empty log was fenced at %d of 5, and is reported: %t", fencedAt, got)
 		}
@@ -139,8 +139,8 @@ func TestTopicsWithTransactionsOpenTogether(t *testing.T) {
 		"forced after a while":     {other: mirror.Stopping, hasNotes: true, waited: siblingPatience, forced: true},
 		"forced during a read":     {other: mirror.Stopping, hasNotes: true, waited: siblingPatience, forced: true, awaitsSource: true, waits: true},
 	} {
-		due := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{1}, Name: "due", Phase: mirror.Stopping}, openingAt: time.Now().Add(-c.waited)}
-		other := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{2}, Phase: c.other}}
+		due := &mirroredTopic{Topic: core.TopicID{1}, Name: "due", Phase: mirror.Stopping, openingAt: time.Now().Add(-c.waited)}
+		other := &mirroredTopic{Topic: core.TopicID{2}, Phase: c.other}
 		r := &runner{Service: f.Service, topics: map[string]*mirroredTopic{"due": due, "other": other}}
 		if c.awaitsSource {
 			other.Verb, other.openingAt = mirror.VerbSwitchover, time.Now()
@@ -172,8 +172,8 @@ func TestInterruptedSwitchoverKeepsAnOpenTransactionWhole(t *testing.T) { // X9
 		"only one topic is moved": {west.Mirror, "app-2", inBoth, 0, false},
 		"no witness finishes it":  {"other", "app-.*", inBoth, 0, false},
 	} {
-		due := &mirroredTopic{TopicDescription: mirror.TopicDescription{Name: "app-1", Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}, openingAt: time.Now().Add(-c.waited)}
-		released := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{2}, Name: "app-2", Phase: mirror.CatchingUp}}
+		due := &mirroredTopic{Name: "app-1", Phase: mirror.Stopping, Verb: mirror.VerbSwitchover, openingAt: time.Now().Add(-c.waited)}
+		released := &mirroredTopic{Topic: core.TopicID{2}, Name: "app-2", Phase: mirror.CatchingUp}
 		r := &runner{Service: f.Service, name: c.mirror, topics: map[string]*mirroredTopic{"app-1": due, "app-2": released}}
 		r.mirror.Patterns.Rules = []pattern.Rule{{Pattern: c.pattern, Action: pattern.Sync}}
 		free, err := r.mayOpen([]*mirroredTopic{due}, func() bool { return true }, func() ([]transaction.Log, error) { return c.logs, nil })
@@ -197,7 +197,7 @@ func TestSwitchoverWaitsForAnotherMirrorThatSharesATransaction(t *testing.T) { /
 		"it is draining":         {sibling: mirror.TopicDescription{Phase: mirror.Sync, Moving: true}, waited: siblingPatience, waits: true},
 		"it was handed over":     {sibling: mirror.TopicDescription{Phase: mirror.Stopping, Moving: true}, joins: true},
 	} {
-		due := &mirroredTopic{TopicDescription: mirror.TopicDescription{Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}, openingAt: time.Now().Add(-c.waited)}
+		due := &mirroredTopic{Phase: mirror.Stopping, Verb: mirror.VerbSwitchover, openingAt: time.Now().Add(-c.waited)}
 		r := &runner{Service: f.Service, name: "dr", siblings: []mirror.TopicDescription{c.sibling}}
 		split[1].Joins = c.joins
 		free, err := r.mayOpen([]*mirroredTopic{due}, func() bool { return true }, func() ([]transaction.Log, error) { return split, nil })
@@ -209,7 +209,7 @@ func TestSwitchoverWaitsForAnotherMirrorThatSharesATransaction(t *testing.T) { /
 
 func TestARestartDuringASwitchoverKeepsAnInheritedTransactionOpen(t *testing.T) { // X12
 	f, id := newFeedSource(t), core.TopicID{1}
-	r, due := f.runner("dr"), []*mirroredTopic{{TopicDescription: mirror.TopicDescription{Topic: id}}}
+	r, due := f.runner("dr"), []*mirroredTopic{{Topic: id}}
 	logs := []transaction.Log{{Opening: true, Armed: true, HandedOver: true, Open: []partition.OpenTxn{{}}, Notes: []partition.TxnNote{{}}},
 		{Partition: transaction.PartitionRecord{Name: "writable"}, Open: []partition.OpenTxn{{}}}}
 	if found, _ := r.resolveOnce(due, logs); len(found) != 1 || transaction.Phase(found[0].Record.Phase) != transaction.PrepareAbort {
@@ -241,8 +241,8 @@ func TestSwitchoverWaitsUntilAMissingGroupCountsAsDeleted(t *testing.T) { // X20
 		"the other topic has diverged":   {[]string{"billing"}, mirror.Diverged, 0, false},
 		"the wait is over":               {[]string{"billing"}, mirror.Sync, orders.ComparePatience, false},
 	} {
-		due := &mirroredTopic{TopicDescription: mirror.TopicDescription{Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}, openingAt: time.Now().Add(-c.waited - time.Millisecond)}
-		other := &mirroredTopic{TopicDescription: mirror.TopicDescription{Phase: c.other, Desired: mirror.TypeSync}}
+		due := &mirroredTopic{Phase: mirror.Stopping, Verb: mirror.VerbSwitchover, openingAt: time.Now().Add(-c.waited - time.Millisecond)}
+		other := &mirroredTopic{Phase: c.other, Desired: mirror.TypeSync}
 		r := &runner{Service: f.Service, topics: map[string]*mirroredTopic{"due": due, "other": other}}
 		r.last = &update{started: time.Now()}
 		if r.offsets.missing = c.missing; r.awaitsSource(due, r.unsettledGroups()) != c.waits {
@@ -253,7 +253,7 @@ func TestSwitchoverWaitsUntilAMissingGroupCountsAsDeleted(t *testing.T) { // X20
 
 func TestFailoverShortensASwitchoversWaitForItsSource(t *testing.T) {
 	r, openingAt := &runner{Service: newFeedSource(t).Service, name: "dr", openings: newOpenings()}, time.Now().Add(-10*time.Second)
-	due := &mirroredTopic{TopicDescription: mirror.TopicDescription{Phase: mirror.Stopping, Verb: mirror.VerbSwitchover}, openingAt: openingAt}
+	due := &mirroredTopic{Phase: mirror.Stopping, Verb: mirror.VerbSwitchover, openingAt: openingAt}
 	for before, waits := range map[time.Duration]bool{time.Minute: true, time.Second: false, -time.Second: false} {
 		if r.openings.note(&r.openings.failover, openingAt.Add(-before)); r.awaitsSource(due, unsettledGroups{}) != waits {
 			t.Errorf("with a failover %s before the wait began, it goes on: %t", before, !waits)

@@ -22,8 +22,8 @@ func TestRunnerIsQuietOnlyWhileNoTopicChangesOrWaits(t *testing.T) {
 		change func(*runner)
 		want   bool
 	}{
-		"a group commits":      {reads(update{metadata: metadata{groups: map[string]sourceGroup{"billing": {}}}}), true},
-		"a setting changes":    {reads(update{metadata: metadata{topics: map[string]sourceTopic{"orders": {}}}}), false},
+		"a group commits":      {reads(update{groups: map[string]sourceGroup{"billing": {}}}), true},
+		"a setting changes":    {reads(update{topics: map[string]sourceTopic{"orders": {}}}), false},
 		"a topic is deleted":   {reads(update{deletedTopics: []string{"orders"}}), false},
 		"the feed starts over": {reads(update{complete: true}), false},
 		"the mirror is read":   {func(r *runner) { testenv.Must(t, r.followMirror(t.Context())) }, false},
@@ -34,7 +34,7 @@ func TestRunnerIsQuietOnlyWhileNoTopicChangesOrWaits(t *testing.T) {
 		"a topic is not read yet": {func(r *runner) { r.quiet, r.topics["orders"].since = quiet{}, time.Now().Add(time.Hour) }, false},
 	} {
 		r := newRunner(f.Service, "dr")
-		r.topics["orders"] = &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: core.TopicID{1}, Name: "orders", Phase: mirror.Sync}}
+		r.topics["orders"] = &mirroredTopic{Topic: core.TopicID{1}, Name: "orders", Phase: mirror.Sync}
 		r.last = &update{started: time.Now()}
 		if r.settle(); !r.quiet.on || !r.active() {
 			t.Fatalf("a runner with nothing to do is not quiet and active: %+v", r.quiet)

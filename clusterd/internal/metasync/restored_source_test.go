@@ -107,7 +107,7 @@ func TestCopyPassesOnItsDoubtAboutTheSettings(t *testing.T) { // V45
 	f.copyFromSilentSource(id)
 	r := newRunner(f.Service, "dr")
 	r.last, r.sourceRun.seenAt = newUpdate(time.Now()), time.Now()
-	copied := &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: id, Name: "copy", Phase: mirror.Async}}
+	copied := &mirroredTopic{Topic: id, Name: "copy", Phase: mirror.Async}
 	for _, step := range []struct {
 		policy     string
 		uncompared bool
@@ -158,7 +158,7 @@ func TestOnlyAnAnswerFromAfterTheRestartIsAComparison(t *testing.T) { // V45
 func TestComparisonThatShowsOnlyAfterAStopStillCounts(t *testing.T) {
 	r := newRunner(newFeedSource(t).Service, west.Mirror)
 	for _, failing := range []bool{false, true} {
-		orders := &mirroredTopic{TopicDescription: mirror.TopicDescription{Phase: mirror.Async, Failing: true}}
+		orders := &mirroredTopic{Phase: mirror.Async, Failing: true}
 		r.noteComparison(orders)
 		orders.uncompared, orders.TopicDescription = true, mirror.TopicDescription{Phase: mirror.Stopping, Session: 1, Failing: failing}
 		if r.noteComparison(orders); orders.uncompared != failing {
@@ -209,7 +209,7 @@ func TestTopicFromTheStandbysBackupIsNoSignOfARestore(t *testing.T) { // V45
 
 func TestAsyncMirrorDeletesMissingGroupsOnceItsLogsAreCompared(t *testing.T) { // X20
 	r := newRunner(newFeedSource(t).Service, west.Mirror)
-	orders := &mirroredTopic{TopicDescription: mirror.TopicDescription{Phase: mirror.Async}}
+	orders := &mirroredTopic{Phase: mirror.Async}
 	r.last, r.topics["orders"], r.offsets.missing = newUpdate(time.Now()), orders, []string{"retired"}
 	for _, orders.uncompared = range []bool{true, false} {
 		testenv.Must(t, r.deleteMissingGroups(t.Context()))

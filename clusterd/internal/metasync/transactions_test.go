@@ -14,7 +14,7 @@ import (
 func TestLoggedOffsetsOfADivergedTopic(t *testing.T) { // X16
 	input, output := core.TopicID{1}, core.TopicID{2}
 	logs := []transaction.Log{{Partition: transaction.PartitionRecord{Topic: output},
-		Notes: []partition.TxnNote{{TransactionNote: records.TransactionNote{Offsets: []records.TransactionNoteOffset{{TopicId: input}}}}}}}
+		Notes: []partition.TxnNote{{Offsets: []records.TransactionNoteOffset{{TopicId: input}}}}}}
 	for name, c := range map[string]struct {
 		input, output mirroredTopic
 		count         bool
@@ -38,7 +38,7 @@ func TestLogThatWasCopiedFromAnotherClusterGivesNoOffsets(t *testing.T) { // X16
 		r := newRunner(f.Service, "inputs")
 		r.mirror.SourceCluster = source
 		logs := []transaction.Log{{Partition: transaction.PartitionRecord{Topic: output},
-			Notes: []partition.TxnNote{{TransactionNote: records.TransactionNote{Offsets: []records.TransactionNoteOffset{{TopicId: core.TopicID{1}}}}}}}}
+			Notes: []partition.TxnNote{{Offsets: []records.TransactionNoteOffset{{TopicId: core.TopicID{1}}}}}}}
 		if dropped := r.dropOffsetsOfOtherSources(t.Context(), logs); dropped == count || (len(logs[0].Notes[0].Offsets) == 1) != count {
 			t.Errorf("a mirror of %s takes %+v from a log that came from west", source, logs[0].Notes[0].Offsets)
 		}
@@ -59,13 +59,13 @@ func TestLogThatKeptItsOwnTailGivesNoOffsetsOfARejoinedTopic(t *testing.T) { // 
 		"the input was never writable before": {rejoins: 1, count: true},
 	} {
 		r := newRunner(f.Service, "dr")
-		r.topics["copy"] = &mirroredTopic{TopicDescription: mirror.TopicDescription{Topic: output, Session: 1 << 40, Rejoins: c.rejoins}}
+		r.topics["copy"] = &mirroredTopic{Topic: output, Session: 1 << 40, Rejoins: c.rejoins}
 		testenv.Must(t, r.store.update(t.Context(), edits{
 			topicKey(input):  func(saved *checkpoint) { *saved = c.input },
 			topicKey(output): func(saved *checkpoint) { *saved = c.output },
 		}))
 		logs := r.withoutAbandonedOffsets([]transaction.Log{{Partition: transaction.PartitionRecord{Topic: output, Name: "copy"},
-			Notes: []partition.TxnNote{{TransactionNote: records.TransactionNote{Offsets: []records.TransactionNoteOffset{{TopicId: input}}}}}}})
+			Notes: []partition.TxnNote{{Offsets: []records.TransactionNoteOffset{{TopicId: input}}}}}})
 		if counts := len(logs[0].Notes[0].Offsets) == 1; counts != c.count {
 			t.Errorf("%s: the offset counts: %t", name, counts)
 		}

@@ -3,6 +3,7 @@ package quota
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -19,13 +20,13 @@ func TestTheBestNameDecides(t *testing.T) {
 	img := image.Empty()
 	img.Quotas[image.QuotaEntity{Client: n("b")}] = map[string]float64{controller.ProducerByteRate: 99}
 	img.Quotas[order[0]] = map[string]float64{controller.ConsumerByteRate: 98}
-	for i := len(order) - 1; i >= 0; i-- {
+	for i, o := range slices.Backward(order) {
 		limits := map[string]float64{controller.ProducerByteRate: float64(i)}
-		maps.Copy(limits, img.Quotas[order[i]])
-		img.Quotas[order[i]] = limits
+		maps.Copy(limits, img.Quotas[o])
+		img.Quotas[o] = limits
 		value, key, _ := find(img, controller.ProducerByteRate, Client{"alice", "a"})
-		if want := (bucketKey{controller.ProducerByteRate, map[bool]string{true: "alice"}[order[i].User != none], map[bool]string{true: "a"}[order[i].Client != none]}); value != float64(i) || key != want {
-			t.Errorf("%+v decides %g, shared by %+v", order[i], value, key)
+		if want := (bucketKey{controller.ProducerByteRate, map[bool]string{true: "alice"}[o.User != none], map[bool]string{true: "a"}[o.Client != none]}); value != float64(i) || key != want {
+			t.Errorf("%+v decides %g, shared by %+v", o, value, key)
 		}
 	}
 	if _, _, set := find(img, controller.RequestPercentage, Client{"alice", "a"}); set {

@@ -355,7 +355,7 @@ func TestTopicThatAwaitsAThirdSiteIsNamed(t *testing.T) {
 	img.Sync[orders1] = image.Registrations{Gates: []image.Gate{{Key: pair}}, Settled: []core.MirrorKey{pair}}
 	for _, released := range []bool{false, true} {
 		img.Patterns = []image.MirrorPatterns{{Key: third, Released: released, Selector: everything.Compile()}}
-		if got := (&Service{Options: Options{Mirror: "dr"}}).otherGate(img); strings.Contains(got, "archive") == released {
+		if got := (&Service{Mirror: "dr"}).otherGate(img); strings.Contains(got, "archive") == released {
 			t.Errorf("with the third site released: %v, the reason is %q", released, got)
 		}
 	}
@@ -363,7 +363,7 @@ func TestTopicThatAwaitsAThirdSiteIsNamed(t *testing.T) {
 
 func TestThirdSiteThatANewTopicWouldAwaitIsNamed(t *testing.T) {
 	pair, third := core.MirrorKey{Cluster: "west", Mirror: "dr"}, core.MirrorKey{Cluster: "north", Mirror: "archive"}
-	s, img := &Service{Options: Options{Mirror: "dr"}}, image.Empty()
+	s, img := &Service{Mirror: "dr"}, image.Empty()
 	for _, released := range []bool{true, false} {
 		img.Patterns = []image.MirrorPatterns{{Key: pair, Selector: everything.Compile()}, {Key: third, Released: released, Selector: everything.Compile()}}
 		if got := s.otherGate(img); strings.Contains(got, "a new topic") == released {

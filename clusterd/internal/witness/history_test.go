@@ -257,7 +257,7 @@ func TestRestoredSiteIsNotReadyWhileItHasATopicThatHasNotRejoined(t *testing.T) 
 	for _, behind := range []bool{false, true} {
 		released := &site{pair: &pair{}, id: "east", peer: "west", alone: true}
 		released.selector = everything.Compile()
-		l := loop{term: &term{Service: &Service{Options: Options{Site: released, Mirror: "dr"}}}}
+		l := loop{term: &term{Service: &Service{Site: released, Mirror: "dr"}}}
 		l.history.Behind = behind
 		var restarted observation
 		restarted.next.Destination.Problem, restarted.mirror.Heard = "it has restarted", true
@@ -281,7 +281,7 @@ func TestCopyIsHiddenOnlyUntilTheSiteKnowsItsContact(t *testing.T) {
 		img := image.Empty()
 		img.FeatureLevel, img.Contact = image.FeatureLevel2, contact
 		img.Mirrors[orders1] = image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring}
-		if s := (&Service{Options: Options{Mirror: "dr", Store: &site{}}}); s.HidesCopy(img, orders1) != want {
+		if s := (&Service{Mirror: "dr", Store: &site{}}); s.HidesCopy(img, orders1) != want {
 			t.Errorf("with the contact %v, the copy is hidden: %v", contact, !want)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 func TestStandbyShowsChangesThatTheWitnessHasMissed(t *testing.T) { // V21
 	for _, settled := range []bool{true, false} {
-		s := &Service{Options: Options{Site: &site{}, Store: memory.NewCoordinator(shell.Env{})}}
+		s := &Service{Site: &site{}, Store: memory.NewCoordinator(shell.Env{})}
 		s.term = s.newTerm(t.Context())
 		l := newLoop(s.term)
 		beat := func() (withheld bool) {
@@ -57,7 +57,7 @@ func TestSlowStartDoesNotRuleOutARestore(t *testing.T) { // V21
 
 func TestBackupWithTheSameRegistrationsKeepsOnlyASettledClaim(t *testing.T) { // V21
 	for _, c := range []struct{ settled, served, want bool }{{settled: true, want: true}, {settled: true, served: true}, {}} {
-		h := history{WitnessHistory: orders.WitnessHistory{Behind: true}, claim: orders.WitnessClaim{Settled: c.settled}, served: c.served}
+		h := history{Behind: true, claim: orders.WitnessClaim{Settled: c.settled}, served: c.served}
 		if got := h.keepsClaim(); got != c.want {
 			t.Errorf("%+v: keepsClaim = %t", c, got)
 		}

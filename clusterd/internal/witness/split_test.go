@@ -54,7 +54,7 @@ func TestStandbyFinishesASwitchoverThatItsSourceHasReleased(t *testing.T) { // V
 	var settling orders.WitnessSettling
 	l := newLoop(New(Options{Site: &site{}}).newTerm(t.Context()))
 	for _, released := range []bool{true, false} {
-		source := orders.WitnessEntry{WitnessBeat: orders.WitnessBeat{Run: "east"}, Source: orders.WitnessClaim{Alone: released, Handover: true}}
+		source := orders.WitnessEntry{Run: "east", Source: orders.WitnessClaim{Alone: released, Handover: true}}
 		source.Destination.Alone = true
 		settling.Settle(orders.WitnessEntry{}, &source, orders.SettlingFacts{HasSyncPattern: true, HoldsChanges: true})
 		l.peerSeen, l.series.Confirmed = l.env.Now(), 1

@@ -120,7 +120,7 @@ func describesTakeover(verb mirror.Verb, era int64, err error) func(context.Cont
 }
 
 func TestStandbyWithTopicsDropsThePatternsOfItsWriter(t *testing.T) { // V44
-	s := &site{pair: &pair{}, id: "west", peer: "east", disk: disk{selector: everything.Compile(), mirrored: true}}
+	s := &site{pair: &pair{}, id: "west", peer: "east", selector: everything.Compile(), mirrored: true}
 	l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
 	l.peerID = s.peer
 	for _, c := range []struct{ follows, restored, ended bool }{{ended: true}, {follows: true}, {restored: true}} {

@@ -29,7 +29,7 @@ func TestDemoKeepsALoadedPair(t *testing.T) {
 			t.Fatalf("the demo ended without printing two addresses: %v", demo.Wait())
 		}
 		if found := addresses.FindStringSubmatch(lines.Text()); found != nil {
-			sites = append(sites, site{&datacenter.Datacenter{Process: &process.Process{Addresses: process.Addresses{HTTP: found[1]}}}})
+			sites = append(sites, site{&datacenter.Datacenter{Process: &process.Process{HTTP: found[1]}}})
 			kafka = found[2]
 		}
 	}
