@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto"
+	"crypto/sha1"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -111,11 +112,21 @@ func loadJKS(data []byte, password, setting string) (keystore.KeyStore, error) {
 	if err != nil {
 		return store, err
 	}
-	// Without a password Java skips the integrity check. The library makes that check last, and has no error value for it.
-	if err := store.Load(bytes.NewReader(data), encoded); err != nil && (password != "" || err.Error() != "got invalid digest") {
+	if password == "" {
+		data = withEmptyPassword(data)
+	}
+	if err := store.Load(bytes.NewReader(data), encoded); err != nil {
 		return store, fmt.Errorf("cannot read the JKS store (%w); %s is wrong or the file is damaged", err, setting+quoteHint(password))
 	}
 	return store, nil
+}
+
+// withEmptyPassword replaces the digest that ends a JKS store. Without a password Java skips the integrity check, but the
+// library always makes it.
+func withEmptyPassword(data []byte) []byte {
+	content := data[:max(0, len(data)-sha1.Size)]
+	digest := sha1.Sum(slices.Concat([]byte("Mighty Aphrodite"), content)) // the format's fixed salt
+	return slices.Concat(content, digest[:])
 }
 
 func jksKeyPair(data []byte, storePassword, keyPassword string) (tls.Certificate, error) {
