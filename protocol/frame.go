@@ -139,7 +139,7 @@ func AppendRequest(dst []byte, correlation int32, clientID *string, req kmsg.Req
 	if req.IsFlexible() {
 		dst = append(dst, 0)
 	}
-	return sized(req.AppendTo(dst), at)
+	return sized(appendRequestBody(dst, req), at)
 }
 
 // AppendResponse appends a framed response. ApiVersions has the old header at every version, because a client
@@ -151,7 +151,7 @@ func AppendResponse(dst []byte, correlation int32, resp kmsg.Response) []byte {
 	if taggedHeader(resp) {
 		dst = append(dst, 0)
 	}
-	return sized(resp.AppendTo(dst), at)
+	return sized(appendResponseBody(dst, resp), at)
 }
 
 // AppendFrame appends a frame of bytes that have no header.

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"bytes"
 	"errors"
 	"math"
 	"reflect"
@@ -8,6 +9,7 @@ import (
 	"testing"
 
 	"lockstep/protocol/messages"
+	"lockstep/protocol/wire"
 )
 
 // What one client says others are told, in versions that write lengths as int16: longer texts are taken in none.
@@ -22,20 +24,27 @@ func TestTextsAreAsLongAsEveryVersionCanTell(t *testing.T) {
 			for _, n := range []int{math.MaxInt16, math.MaxInt16 + 1} {
 				req := must(messages.NewRequest(a.Key, a.Max))
 				text, at := strings.Repeat("x", n), reflect.ValueOf(req).Elem().Field(i)
-				switch at.Type() {
-				case reflect.TypeFor[string]():
-					at.SetString(text)
-				case reflect.TypeFor[*string]():
-					at.Set(reflect.ValueOf(&text))
-				case reflect.TypeFor[[]string]():
-					at.Set(reflect.ValueOf([]string{"short", text}))
-				default:
+				set := func(text string) bool {
+					switch at.Type() {
+					case reflect.TypeFor[string]():
+						at.SetString(text)
+					case reflect.TypeFor[*string]():
+						at.Set(reflect.ValueOf(&text))
+					case reflect.TypeFor[[]string]():
+						at.Set(reflect.ValueOf([]string{"short", text}))
+					default:
+						return false
+					}
+					return true
+				}
+				if !set(text) || !req.IsFlexible() {
 					continue
 				}
-				if !req.IsFlexible() {
-					continue
+				body := req.AppendTo([]byte{0})
+				if body == nil { // kmsg refuses to encode the longer text, so it is put in afterwards
+					set(text[1:])
+					body = bytes.Replace(req.AppendTo([]byte{0}), wire.AppendString(nil, text[1:], true), wire.AppendString(nil, text, true), 1)
 				}
-				body := append([]byte{0}, req.AppendTo(nil)...)
 				if len(body) < n {
 					continue // a field of older versions
 				}

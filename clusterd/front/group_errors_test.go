@@ -1,6 +1,7 @@
 package front
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"math"
@@ -9,7 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/protocol"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/wire"
 )
 
 // commitRaw commits one offset of a simple consumer and returns what the partition was told.
@@ -143,7 +146,14 @@ func TestALongNameSpoilsNobodysAnswer(t *testing.T) {
 	h := newHouse(t, 1)
 	h.create("t", 1, 1, nil)
 	c := dial(t, h.addrs[0])
-	sendRequest(t, c, 1, commitRequest(strings.Repeat("g", math.MaxInt16+1), "t", nil), 8)
+	// kmsg refuses to encode such an id, so the longest one is lengthened in the frame.
+	id := strings.Repeat("g", math.MaxInt16)
+	commit := commitRequest(id, "t", nil)
+	commit.SetVersion(8)
+	frame := bytes.Replace(protocol.AppendRequest(nil, 1, nil, commit)[4:], wire.AppendString(nil, id, true), wire.AppendString(nil, id+"g", true), 1)
+	if _, err := c.Write(protocol.AppendFrame(nil, frame)); err != nil {
+		t.Fatal(err)
+	}
 	if n, err := c.Read(make([]byte, 1)); n > 0 || !errors.Is(err, io.EOF) {
 		t.Fatalf("a long group id: %d bytes, %v", n, err)
 	}
