@@ -16,8 +16,10 @@ import (
 
 const serviceListener = "APPS"
 
-// followQuickly shortens franz-go's retries at a dead broker, after which it returns to its seeds.
-var followQuickly = []kgo.Opt{kgo.RetryTimeout(2 * time.Second), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond })}
+// followQuickly shortens franz-go's retries at a dead broker, after which it returns to its seeds. While it ends a
+// transaction, it learns the coordinator's new address only from the periodic refresh of its metadata.
+var followQuickly = []kgo.Opt{kgo.RetryTimeout(2 * time.Second), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
+	kgo.MetadataMaxAge(5 * time.Second)}
 
 // witnessFlags are those of one process with that many brokers. They are empty without --witness.
 func (r *run) witnessFlags(brokers int) ([]string, error) {
