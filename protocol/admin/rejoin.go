@@ -20,6 +20,8 @@ type Rejoin struct {
 	Topics          map[string]RejoinTopic
 	// Idle is set if the mirror has no pattern and copies nothing. Once it runs, its patterns are the operator's to change.
 	Idle bool
+	// WritesNothing is set if this site acknowledges records of none of the pair's topics without the other site.
+	WritesNothing bool
 	// Writable reports whether this site has a topic of that name that is not a copy.
 	Writable func(topic string) bool
 	// Start starts topics at this site.
@@ -123,10 +125,18 @@ func (r Rejoin) plan() (p plan, _ *messages.AddTopicsToMirrorRequest, left error
 	if request.Unattended = true; r.Idle && len(theirs.RetiredPatterns) > 0 {
 		request.IncludePatterns, request.ExcludePatterns = theirs.RetiredPatterns, exclude
 	}
-	// Without a topic to start, the patterns start only if this site has no superseded topic or the other site has no
-	// topic left. If both have some, this site may have taken the writes back, and must not become the standby.
-	if len(names) == 0 && (len(request.IncludePatterns) == 0 || len(theirs.Topics) > 0 && len(r.Topics) > 0) {
+	if len(names) == 0 && (len(request.IncludePatterns) == 0 || r.mayHaveTakenBack(p.home)) {
 		return p, nil, left
 	}
 	return p, request, left
+}
+
+// mayHaveTakenBack reports whether this site may be the newer writer, whose superseded topics are only leftovers. It is
+// not if it writes nothing, and the other site still writes a topic that it took over and that is gone here.
+func (r Rejoin) mayHaveTakenBack(writer *siteState) bool {
+	topics := writer.mirror.Topics
+	return len(r.Topics) > 0 && len(topics) > 0 && (!r.WritesNothing || !slices.ContainsFunc(topics, func(t describedTopic) bool {
+		held := writer.held[t.TopicName]
+		return held.TookOver && held.Holds == standing.HoldsWritable && !r.Writable(t.TopicName)
+	}))
 }

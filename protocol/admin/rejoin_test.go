@@ -37,3 +37,24 @@ func TestRejoinTakesTheRetiredPatternsUnlessRecordsMayBeLost(t *testing.T) {
 		t.Errorf("after the failover of an unarmed partition: %+v, %v", got, err)
 	}
 }
+
+func TestSiteWithOnlyLeftoversRejoinsUnlessItMayHaveTakenTheWritesBack(t *testing.T) {
+	for _, row := range []struct {
+		name                             string
+		verb                             string
+		writesNothing, hasOrders, starts bool
+	}{
+		{"each site has deleted the other's topic", "failover", true, false, true},
+		{"it writes another topic", "failover", false, false, false},
+		{"it has the other site's topic", "failover", true, true, false},
+		{"the other site has only stopped its copy", "stop", true, false, false},
+	} {
+		west := &messages.DescribeClusterMirrorsResponse{Mirrors: []describedMirror{{MirrorName: "dr", SourceClusterId: "east", RetiredPatterns: []string{"o.*"},
+			Topics: []describedTopic{{TopicName: "orders", TopicId: ordersID, Phase: phaseStopped, Verb: row.verb}}}}}
+		_, request, _ := Rejoin{Cluster: "east", Mirror: "dr", Topics: map[string]RejoinTopic{"offers": {Holds: standing.HoldsHandedOver}}, Idle: true,
+			WritesNothing: row.writesNothing, Writable: func(string) bool { return row.hasOrders }, WriterCluster: "west", Described: west}.plan()
+		if (request != nil) != row.starts {
+			t.Errorf("%s: the start is %+v", row.name, request)
+		}
+	}
+}

@@ -156,7 +156,7 @@ func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time, dela
 	return admin.Rejoin{
 		Cluster: string(t.Site.ID()), Mirror: string(t.Mirror), Topics: topics, Idle: idle, Start: t.startWithout(own.Mirror.Exclude),
 		Writer: t.Admin.AskPeer.client(own.Mirror.Config), WriterCluster: string(own.Mirror.SourceCluster), Described: remote,
-		Since: since, Now: t.env.Now, Writable: t.isWritable,
+		Since: since, Now: t.env.Now, Writable: t.isWritable, WritesNothing: len(t.loneTopics(t.Site.Newest())) == 0,
 		Changed: func(format string, args ...any) {
 			t.Log.Info("the automatic rejoin has changed the other site", "mirror", string(t.Mirror), "change", fmt.Sprintf(format, args...))
 		},
