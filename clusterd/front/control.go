@@ -21,7 +21,7 @@ type MirrorDescriber controlapi.MirrorDescriber
 //
 // Deprecated: Use Front.CallController, which authorizes and audits the request.
 func Register(c *broker.Cluster, r *messages.RegisterMirrorSyncTopicRequest, reply func(*messages.RegisterMirrorSyncTopicResponse)) {
-	controlapi.Register(c, registration.Sender{}, access.Asker{}, r, reply)
+	controlapi.Register(c, nil, registration.Sender{}, access.Asker{}, r, reply)
 }
 
 // Unregister is Register for the end of a registration.

@@ -44,6 +44,12 @@ func (s *State) decideRegister(c RegisterTopic) (out outcome) {
 		answer.Epoch, answer.Gates = e.epoch, gateStarts(e.gates)
 		return reply(out, answer)
 	}
+	if c.Unannounced && !e.registered && thirdGateIsAnnounced {
+		// The destination treats this like a lost request and repeats it, so it needs no number.
+		answer.Code, answer.Deferred = perr.RequestTimedOut, true
+		answer.Text = fmt.Sprintf("cluster %s first tells its standby that topic %q will wait for another cluster too: repeat the request", s.cluster, c.Source.Name)
+		return reply(out, answer)
+	}
 	answer.Epoch = s.lastEpoch + 1
 	if !neverReuseEpoch && e.epoch != 0 {
 		answer.Epoch = e.epoch

@@ -50,6 +50,7 @@ type RegisterTopic struct {
 	Path        []core.ClusterID   // the destination and everything that gates behind it (C11)
 	Unsynced    bool               // the destination runs with durability=os
 	CanGate     bool               // this cluster can gate: feature on, Fetch >= 20
+	Unannounced bool               // the topic's standby may still say that the pair survives the loss of any site
 	Source      Source
 	Sender      Sender
 }

@@ -29,6 +29,8 @@ type RegisterAnswered struct {
 	// Newest is set when the command is superseded (code 952): the newest generation known of the key.
 	Newest core.Generation
 	Era    core.Era // under which this cluster takes the topic's writes
+	// Deferred is set if the command would have been admitted, had it not been Unannounced.
+	Deferred bool
 }
 
 // GateStart says from where on a leader gates.

@@ -63,5 +63,6 @@ const (
 	releaseNeedsWitness       = true // V11: a source that once wrote to the witness releases only with its consent
 	failbackReleaseNeedsForce = true // V10: its failover asks no witness, so both sites of the pair would acknowledge records
 	awaitedTopicsStayClosed   = true // V12: a topic that was created in the outage does not open at the former source
+	thirdGateIsAnnounced      = true // V47: the standby would say "ready" although the loss of the third site stops the writes
 	releaseNeedsNewestTicket  = true // V5: a later beat may have withdrawn the write that gave the consent
 )

@@ -9,6 +9,7 @@ import (
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/handler"
+	"lockstep/clusterd/internal/witness"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -19,11 +20,12 @@ func (h *Handlers) RegisterMirrorSyncTopic(r *messages.RegisterMirrorSyncTopicRe
 		call.Fail(perr.ClusterAuthorizationFailed, why)
 		return
 	}
-	Register(h.Cluster, call.Sender(), call.Asker(), r, func(resp *messages.RegisterMirrorSyncTopicResponse) { call.Reply(resp) })
+	Register(h.Cluster, h.Witness, call.Sender(), call.Asker(), r, func(resp *messages.RegisterMirrorSyncTopicResponse) { call.Reply(resp) })
 }
 
 // Register asks the registration ledger once for each topic. reply runs on the ledger's goroutine or on the caller's.
-func Register(c *broker.Cluster, sender registration.Sender, asker access.Asker, r *messages.RegisterMirrorSyncTopicRequest, reply func(*messages.RegisterMirrorSyncTopicResponse)) {
+// The witness may be nil.
+func Register(c *broker.Cluster, w *witness.Service, sender registration.Sender, asker access.Asker, r *messages.RegisterMirrorSyncTopicRequest, reply func(*messages.RegisterMirrorSyncTopicResponse)) {
 	resp := r.ResponseKind().(*messages.RegisterMirrorSyncTopicResponse)
 	resp.ClusterId = string(c.ID())
 	resp.Topics = make([]messages.RegisterMirrorSyncTopicResponseTopicResult, len(r.Topics))
@@ -52,6 +54,7 @@ func Register(c *broker.Cluster, sender registration.Sender, asker access.Asker,
 			Key: key, Topic: t.TopicId, Name: t.TopicName, Sender: sender,
 			Generation: core.Generation(t.Generation), Echo: core.ReleaseNumber(t.EchoRelease),
 			Recovery: t.RecoveryPromotion, Incarnation: t.DataIncarnation, MinISR: t.MinIsr, Partitions: t.Partitions, Unsynced: t.Unsynced, CanGate: c.CanGate(),
+			Unannounced: w.MustAnnounceGate(key, t.TopicId),
 		}
 		for _, id := range t.Path {
 			cmd.Path = append(cmd.Path, core.ClusterID(id))
@@ -61,6 +64,9 @@ func Register(c *broker.Cluster, sender registration.Sender, asker access.Asker,
 			if failed != nil {
 				out.ErrorCode, out.ErrorMessage = int16(perr.CoordinatorNotAvailable), text(failed.Text)
 				return
+			}
+			if e.Deferred {
+				w.AnnounceGate(key, t.TopicName)
 			}
 			out.ErrorCode, out.ErrorMessage = int16(e.Code), text(e.Text)
 			out.RegistrationEpoch, out.ReleaseNumber, out.NewestGeneration = int64(e.Epoch), int64(e.Number), int64(e.Newest)

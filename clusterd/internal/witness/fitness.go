@@ -3,7 +3,6 @@ package witness
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"lockstep/actors/core"
@@ -11,7 +10,6 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
-	"lockstep/actors/core/pattern"
 	"lockstep/protocol/admin"
 )
 
@@ -41,7 +39,7 @@ func (l *loop) ownFitness(b observation) orders.WitnessFitness {
 	settings, timeout := cmp.Or(b.mirror.Config, &mirror.SourceConfig{}).Settings, sharedTimeout(b.mirror.Timeout, b.peer.WitnessEntry)
 	f := orders.WitnessFitness{Reported: true, Fresh: l.env.Since(l.started) < timeout/2, TakeoversMs: b.own.Fitness.TakeoversMs}
 	l.locked(func() { f.Unfit = l.health.unfit })
-	f.AlsoAwaits = l.otherGate(l.Site.Newest())
+	f.AlsoAwaits = l.alsoAwaits(b)
 	if settings[mirror.ReplaceUnfitSetting] != "false" {
 		f.PatienceMs = l.patience(timeout).Milliseconds()
 	}
@@ -172,47 +170,6 @@ func (l *loop) qualify(status Status, own, peer orders.WitnessFitness) Status {
 		status.Ready, status.Reason = false, reason
 	}
 	return status
-}
-
-// otherGate describes the first of the mirror's topics that waits for another mirror too, be it for a record or for
-// its registration, or returns "".
-func (s *Service) otherGate(img *image.Image) (first string) {
-	for id := range img.Topics {
-		others := img.Awaited(id)
-		if !s.gates(img, id) && !slices.ContainsFunc(others, func(key core.MirrorKey) bool { return key.Mirror == s.Mirror }) {
-			continue
-		}
-		for _, g := range img.Sync[id].Gates {
-			if !s.Mirror.Covers(g.Key.Mirror) {
-				others = append(others, g.Key)
-			}
-		}
-		for _, key := range others {
-			if topic, exists := img.Topic(id); exists && !s.Mirror.Covers(key.Mirror) {
-				text := fmt.Sprintf("topic %q also waits for mirror %s of cluster %s", topic.Name, key.Mirror, key.Cluster)
-				first = min(cmp.Or(first, text), text)
-			}
-		}
-	}
-	return cmp.Or(first, s.sharedPattern(img))
-}
-
-// sharedPattern describes a SYNC pattern that both the mirror and another one have registered, or returns "". A client can
-// create a topic for it at any time, and the status would learn of that only with the next beat.
-func (s *Service) sharedPattern(img *image.Image) string {
-	for _, own := range img.Patterns {
-		for _, other := range img.Patterns {
-			if own.Key.Mirror != s.Mirror || s.Mirror.Covers(other.Key.Mirror) || other.Released {
-				continue
-			}
-			for _, p := range own.Selector.Patterns(pattern.Sync) {
-				if slices.Contains(other.Selector.Patterns(pattern.Sync), p) {
-					return fmt.Sprintf("a new topic that matches %q also waits for mirror %s of cluster %s", p, other.Key.Mirror, other.Key.Cluster)
-				}
-			}
-		}
-	}
-	return ""
 }
 
 // blockedPartition says why the site cannot commit records to a topic that it writes or copies for the mirror, or returns "".

@@ -118,6 +118,7 @@ type term struct {
 	takeover       takeoverNews
 	answerIsNew    bool // the mirror has not been told
 	announced      announcement
+	gateNews       gateNews
 	deletedAt      time.Time // when an operator last deleted the mirror
 	stoppedAt      time.Time // when an operator last made a copy writable without a switchover
 	// peerTroubledSince is zero unless every read since then found the other site just started, unfit or without a new beat.

@@ -111,10 +111,12 @@ func (p *pair) after(d time.Duration, f func()) {
 	f()
 }
 
-func (s *site) locked() func()                  { s.pair.Lock(); return s.pair.Unlock }
-func (s *site) ID() core.ClusterID              { return s.id }
-func (s *site) Env() shell.Env                  { return shell.Env{} }
-func (s *site) Now() core.Now                   { return core.Now{Mono: time.Now().UnixNano()} }
+func (s *site) locked() func()     { s.pair.Lock(); return s.pair.Unlock }
+func (s *site) ID() core.ClusterID { return s.id }
+func (s *site) Env() shell.Env     { return shell.Env{} }
+func (s *site) Now() core.Now {
+	return core.Now{Mono: time.Now().UnixNano(), Wall: time.Now().UnixMilli()}
+}
 func (s *site) RunID() (core.Incarnation, bool) { return core.Incarnation{}, false }
 func (s *site) key() core.MirrorKey             { return core.MirrorKey{Cluster: s.peer, Mirror: "dr"} }
 

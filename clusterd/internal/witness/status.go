@@ -131,12 +131,17 @@ func (s *Service) NoteStop(name core.MirrorName) {
 }
 
 // OutwaitReady returns once the other site can no longer say "ready" after a release, a stop or a failover here, even if
-// this site never writes to the witness again. It needs one period to see the last beat, one to notice its age, and one as
-// a margin for its own requests. The status is from before the command.
+// this site never writes to the witness again. The status is from before the command.
 func (s *Service) OutwaitReady(ctx context.Context, before Status) {
 	if before.Ready && commandOutwaitsReadiness {
-		s.env.WaitFor(staleAfter(before.Timeout)+3*period(before.Timeout), ctx.Done())
+		s.env.WaitFor(readyOutlasts(before.Timeout), ctx.Done())
 	}
+}
+
+// readyOutlasts is how long the other site may say "ready" after this one's last beat. It needs one period to see that
+// beat, one to notice its age, and one as a margin for its own requests.
+func readyOutlasts(timeout time.Duration) time.Duration {
+	return staleAfter(timeout) + 3*period(timeout)
 }
 
 func (s *Service) changeTerm(name core.MirrorName, change func(*term)) {
