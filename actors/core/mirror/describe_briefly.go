@@ -21,6 +21,7 @@ func (s *State) describeBriefly(t *topic, now core.Now) TopicDescription {
 		return d
 	}
 	return TopicDescription{Topic: t.Topic, Name: t.Name, Phase: t.phase(), Desired: t.wants(), Paused: t.Paused, Verb: t.verb(),
+		MovedAtMs: t.MovedAtMs, MovedAutomatically: t.MovedAutomatically,
 		Failing: t.failing(), AnsweredAt: t.answeredAt(now),
 		Moving:  t.Pending == pendingSwitchover && t.phase() != Stopping,
 		Session: t.Session, Rejoins: int32(len(t.Rejoins)), Incarnation: t.Incarnation, SourceEpochChanges: t.sourceEpochChanges}

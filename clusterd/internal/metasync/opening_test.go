@@ -78,6 +78,33 @@ func TestFailoverFromASilentSourceSuspendsCleanupBeforeOpening(t *testing.T) {
 	}
 }
 
+func TestCleanupResumesWhenTheSourceOfAnAutomaticFailoverComesBackRestored(t *testing.T) { // V42
+	f, id := newFeedSource(t), core.TopicID{7}
+	f.copyFromSilentSource(id)
+	f.WitnessedMirror = "dr"
+	for name, c := range map[string]struct {
+		automatic, matched bool
+		restoredMs         int64
+		suspended          bool
+	}{
+		"restored since":                   {automatic: true, matched: true, restoredMs: 101},
+		"restored before":                  {automatic: true, matched: true, restoredMs: 99, suspended: true},
+		"an operator failed over":          {matched: true, restoredMs: 101, suspended: true},
+		"the settings were never the same": {automatic: true, restoredMs: 101, suspended: true},
+	} {
+		r := newRunner(f.Service, "dr")
+		testenv.Must(t, r.followMirror(t.Context()))
+		topic := r.topics["copy"]
+		topic.suspended, topic.MovedAutomatically, topic.MovedAtMs = true, c.automatic, 100
+		testenv.Must(t, f.store.update(t.Context(), edits{topicKey(id): func(saved *checkpoint) { saved.Suspended, saved.Matched = true, c.matched }}))
+		f.restoredSourceMs.Store(c.restoredMs)
+		testenv.Must(t, r.resumeCleanup(t.Context(), f.Cluster.Newest()))
+		if got := f.store.get(topicKey(id)).Suspended; got != c.suspended {
+			t.Errorf("%s: suspended is %t", name, got)
+		}
+	}
+}
+
 func TestFinalReadReplacesAReadThatHangs(t *testing.T) { // D22
 	f := newFeedSource(t)
 	f.copyFromSilentSource(core.TopicID{7})

@@ -56,6 +56,8 @@ type Service struct {
 	readAt    atomic.Pointer[time.Time] // see SinceLastRead
 	began     atomic.Pointer[time.Time] // of this controller's term; nil before it
 	restored  atomic.Bool               // see NoteRestore
+	// restoredSourceMs is the wall clock at the last NoteRestoredSource.
+	restoredSourceMs atomic.Int64
 
 	heard      sightings // groups whose members sent a heartbeat here
 	atTwoSites sightings // groups that had live members at a source and its destination

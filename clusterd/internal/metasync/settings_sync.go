@@ -149,12 +149,17 @@ func (s *Service) alterTopic(ctx context.Context, change controller.AlterTopic) 
 	return cmp.Or(err, responseError(int16(done.Code), &done.Text))
 }
 
-// resumeCleanup ends the suspension of the topics whose former source is back and has the same cleanup settings. If it
+// resumeCleanup ends the suspension of the topics whose former source is back with the same cleanup settings, or restored. If it
 // has others, they are shown and the operator decides, since the topic is this cluster's own by now.
 func (r *runner) resumeCleanup(ctx context.Context, img *image.Image) error {
 	changes := edits{}
 	for _, t := range shell.Entries(r.env, r.topics) {
 		if !t.suspended || img.Topics[t.Topic] == nil {
+			continue
+		}
+		if r.outlivedSource(t) {
+			changes[topicKey(t.Topic)], t.suspended = func(c *checkpoint) { c.Suspended = false }, false
+			r.Log.Info("the former source was restored, so the topic's settings here are the newest; retention and compaction resume", "mirror", string(r.name), "topic", t.Name)
 			continue
 		}
 		source, known := r.sourceOf(t)

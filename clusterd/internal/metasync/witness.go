@@ -81,6 +81,9 @@ func (n *Node) AwaitCompleteStandby(ctx context.Context) error {
 // NoteSettledSource says that a read of the witness that began at an instant has shown the source as settled.
 func (n *Node) NoteSettledSource(at time.Time) { n.Service().settledAt.Store(&at) }
 
+// NoteRestoredSource says that the witness shows the other site as restored, and not as having acknowledged changes alone.
+func (n *Node) NoteRestoredSource(wallMs int64) { n.Service().restoredSourceMs.Store(wallMs) }
+
 // SinceLastRead is the time since the standby last read its source's feed, or else since its term began.
 func (n *Node) SinceLastRead() time.Duration {
 	s := n.Service()
@@ -97,6 +100,12 @@ func (t *mirroredTopic) trusted() bool { return t.stopping() && t.HasSettings }
 func (r *runner) settledSinceHandover(t *mirroredTopic) bool {
 	at := r.settledAt.Load()
 	return at != nil && at.After(t.openingAt) && r.name == r.WitnessedMirror && t.Verb == mirror.VerbSwitchover
+}
+
+// outlivedSource reports whether a topic's former source has come back restored since an automatic failover. Its settings
+// are then those of a backup, and the failover would have trusted the ones here had the restore been known (V42).
+func (r *runner) outlivedSource(t *mirroredTopic) bool {
+	return r.name == r.WitnessedMirror && t.MovedAutomatically && r.restoredSourceMs.Load() > t.MovedAtMs && r.store.get(topicKey(t.Topic)).Matched
 }
 
 // hasAcknowledgedSettings reports whether a topic may be cleaned after a move without a final read (V42). One whose

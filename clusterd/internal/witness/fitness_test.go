@@ -316,6 +316,7 @@ func (c waitingChange) WaitingSince() time.Time                                 
 func (waitingChange) NoteBeats(int64)                                            {}
 func (waitingChange) StoredBeats() int64                                         { return 0 }
 func (waitingChange) HoldsChanges() bool                                         { return false }
+func (waitingChange) NoteRestoredSource(int64)                                   {}
 func (waitingChange) NoteSettledSource(time.Time)                                {}
 func (waitingChange) CountChanges(context.Context) (atStart, now int64, _ error) { return 0, 0, nil }
 

@@ -16,6 +16,7 @@ type Metadata interface {
 	WaitingSince() time.Time
 	AwaitCompleteStandby(context.Context) error
 	NoteSettledSource(time.Time)
+	NoteRestoredSource(wallMs int64)
 	SinceLastRead() time.Duration
 	LastServed() time.Time
 	NoteRestore()
@@ -57,6 +58,9 @@ func (l *loop) settle(b *observation, key core.MirrorKey) {
 	if b.peer.Source.IsSettled() && b.next.Trusts {
 		l.Metadata.NoteSettledSource(s.observedAt)
 		s.lastSettled = b.peer.WitnessEntry
+	}
+	if b.peer.History.Behind && !b.peer.Source.Alone {
+		l.Metadata.NoteRestoredSource(b.next.WrittenMs)
 	}
 	if s.observedAt = l.env.Now(); !l.history.keepsClaim() && otherDefaultsUnsettle {
 		b.next.Source.Defaults = l.Metadata.DefaultsDigest()
