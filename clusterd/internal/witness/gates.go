@@ -233,6 +233,9 @@ func (w *gateWatch) contact(scan gateScan, silence, timeout time.Duration) image
 	case isolated && time.Duration(w.heard-w.heardAgain) < period(timeout) && heldReportsDoNotReopen:
 		// A link that returns first delivers what it has held, and only then the news of a takeover.
 		return image.Isolated
+	case sendsHeartbeats && !recent(heartbeat) && !recent(ofFailback) && newControllerNeedsHeartbeat:
+		// The site may have been isolated under the previous controller, and the report a late one.
+		return image.ContactUnknown
 	case w.heard != 0 && time.Duration(w.Site.Now().Mono-w.heard) < timeout:
 		return image.InContact
 	}

@@ -334,16 +334,21 @@ func TestSlowWitnessIsNamedAsTheCause(t *testing.T) {
 }
 
 func TestLateReportsDoNotReopenUnderANewController(t *testing.T) {
-	run(t, func(t *testing.T, p *pair) {
-		p.after(0, func() { p.east.stop(); p.west.alone = true })
-		p.after(time.Second, func() { p.east.contact = image.ContactUnknown })
-		p.east.start(t)
-		p.after(timeout/2, func() {
-			if p.east.contact != image.Isolated {
-				t.Errorf("with reports from before the takeover, the contact is %v", p.east.contact)
-			}
+	for want, change := range map[image.Contact]func(*pair){
+		image.Isolated:       func(p *pair) { p.west.alone = true },
+		image.ContactUnknown: func(p *pair) { p.east.cutOff, p.east.ids = true, &mirror.Pairing{Site: "e", Peer: "w"} },
+	} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.east.stop(); change(p) })
+			p.after(time.Second, func() { p.east.contact = image.ContactUnknown })
+			p.east.start(t)
+			p.after(timeout/2, func() {
+				if p.east.contact != want {
+					t.Errorf("with reports that may predate a takeover, the contact is %v, want %v", p.east.contact, want)
+				}
+			})
 		})
-	})
+	}
 }
 
 func TestSourceWaitsForItsNodeLeaseBeforeItReleases(t *testing.T) { // V30
