@@ -281,10 +281,10 @@ func (r *pairRun) settle(ctx context.Context, p plan) (_ plan, settled bool, _ e
 	case contrary:
 		p = p.reversed()
 	}
-	onceSelected := p.away.onceSelected(p.home)
+	onceSelected, releasedFrom := p.away.onceSelected(p.home), p.away.releasedFrom(p.home)
 	for _, t := range p.topics {
 		// A standby can have topics of its own, but one that the pair has protected is not left behind without a word.
-		wanted := r.names(t.name) || t.away.Gated || t.away.released(p.home) || t.away.record != nil || onceSelected(t.name) ||
+		wanted := r.names(t.name) || t.away.Gated || t.away.released(p.home) || t.away.record != nil || onceSelected(t.name) || releasedFrom(t.name) ||
 			r.Witness && t.home.Holds == standing.HoldsNothing && !t.away.awaited() && p.away.selectedBy(p.home, t.name)
 		if r.Writer == "" && t.home.Holds == standing.HoldsNothing && t.away.Holds == standing.HoldsWritable && wanted && !t.away.deleted {
 			stay := ""

@@ -71,6 +71,21 @@ func (s *siteState) onceSelected(other *siteState) func(string) bool {
 	return matcher(patterns)
 }
 
+// releasedFrom matches the names that a mirror of the other site would protect, had this site not released it. A topic
+// that was created after the release has no record of that mirror.
+func (s *siteState) releasedFrom(other *siteState) func(string) bool {
+	var mirrors []func(string) bool
+	for _, r := range s.RegisteredPatterns {
+		if r.ClusterId == other.cluster && r.Released {
+			included, excluded := matcher(r.IncludePatterns), matcher(r.ExcludePatterns)
+			mirrors = append(mirrors, func(name string) bool { return included(name) && !excluded(name) })
+		}
+	}
+	return func(name string) bool {
+		return slices.ContainsFunc(mirrors, func(selects func(string) bool) bool { return selects(name) })
+	}
+}
+
 // selectedBy reports whether the patterns that a mirror of the other site has registered here select a topic.
 func (s *siteState) selectedBy(other *siteState, topic string) bool {
 	for _, r := range s.RegisteredPatterns {

@@ -281,6 +281,20 @@ func TestPairFreesARestoredStandbyFromPatternsThatHaveEnded(t *testing.T) {
 	}
 }
 
+func TestPairAsksAboutATopicThatTheStandbyCreatedDuringARelease(t *testing.T) {
+	for _, c := range []struct {
+		exclude        []string
+		released, asks bool
+	}{{nil, true, true}, {nil, false, false}, {[]string{"orders"}, true, false}} {
+		east, west := testSite{mirror: &describedMirror{}}.state("east", "west"), testSite{orders: true}.state("west", "east")
+		west.RegisteredPatterns = []messages.DescribeClusterMirrorsResponseRegisteredPattern{
+			{ClusterId: "east", MirrorName: "old", IncludePatterns: []string{".*"}, ExcludePatterns: c.exclude, Released: c.released}}
+		if got := west.releasedFrom(east)("orders"); got != c.asks {
+			t.Errorf("%+v: the topic counts as the pair's: %t", c, got)
+		}
+	}
+}
+
 func TestOnlyAChosenWriterTakesTopicsFromARestoredSource(t *testing.T) {
 	copied := ordersIn("SYNC", "")
 	copied[0].DesiredMirrorType, copied[0].ErrorMessage = Sync, new("switchover refused: cluster west "+standing.RestoredSource)
