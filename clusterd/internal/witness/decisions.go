@@ -96,6 +96,8 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 		}
 		refusal = cmp.Or(refusal, l.refuseEmptyMove(b, wanted.planned))
 		entry.Destination.Alone = entry.Destination.Alone || refusal == ""
+		// A diverged standby counts as following, which it no longer does once it may take over.
+		entry.Destination.Diverged = entry.Destination.Diverged && refusal != ""
 		entry.Destination.TookOverEmpty = entry.Destination.TookOverEmpty || refusal == "" && b.mirror.Empty
 		if wanted.replacesUnfit && refusal == "" {
 			entry.Fitness.TakeoversMs = [2]int64{l.env.Now().UnixMilli(), entry.Fitness.TakeoversMs[0]}

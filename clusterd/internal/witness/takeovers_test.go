@@ -213,3 +213,15 @@ func TestPatternsThatSelectAForgottenTakeoverForbidARelease(t *testing.T) { // V
 		}
 	}
 }
+
+func TestDivergedStandbyStopsFollowingWithTheBeatOfItsFailover(t *testing.T) { // V21
+	for _, sourceAlone := range []bool{false, true} {
+		l := newLoop(New(Options{Site: &site{pair: &pair{}, id: "west", peer: "east"}, Mirror: "dr"}).newTerm(t.Context()))
+		var b observation
+		b.own.Run, b.peer.Run, b.peer.Source.Alone = "west", "east", sourceAlone
+		b.next.Destination = orders.WitnessClaim{Alone: true, Diverged: true}
+		if entry, refusal := l.announce(b, &request{kind: failover}, core.Consent{}); entry.Destination.Follows() != sourceAlone {
+			t.Errorf("with the refusal %q, the entry has %+v", refusal, entry.Destination)
+		}
+	}
+}
