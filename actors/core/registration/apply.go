@@ -1,6 +1,7 @@
 package registration
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -157,6 +158,7 @@ func (s *State) release(ev MirrorReleased) {
 	for _, topic := range ev.Topics {
 		k := LedgerKey{at, topic}
 		e := s.entries[k]
+		e.name = cmp.Or(e.name, s.successions[topic].Name)
 		e.leaving = ev.AfterLease && (e.registered || e.leaving)
 		if !e.leaving {
 			delete(s.leaveBy, k)

@@ -117,6 +117,20 @@ func TestWipedClusterYieldsATopicWithoutARegistration(t *testing.T) { // V21
 	}
 }
 
+func TestForcedReleaseTakesBackATopicThatWasYieldedWithoutARegistration(t *testing.T) {
+	for _, topics := range [][]core.TopicID{{topicA}, nil} {
+		l, notice := newLedger(t), switchover(0)
+		notice.Mode, notice.Era, notice.Wiped = ModeFailover, 1, true
+		if l.do(notice); l.standing() != Superseded {
+			t.Fatalf("the topic is %v before the release", l.standing())
+		}
+		got := last[ReleaseAnswered](t, l.do(ReleaseMirror{Mirror: dst.Mirror, Topics: topics, Force: true}))
+		if l.restart(); l.standing() == Superseded || len(got.Topics) != 1 || got.Topics[0].Code != perr.None || got.Topics[0].Name != "a" {
+			t.Errorf("the release of %v got %+v, and the topic is %v", topics, got, l.standing())
+		}
+	}
+}
+
 // What does not prove that the mirror has everything does not commit.
 func TestASwitchoverIsNotCommittedWithout(t *testing.T) {
 	other := core.MirrorKey{Cluster: "third", Mirror: "n"}

@@ -1,6 +1,7 @@
 package registration
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -179,22 +180,23 @@ func (s *State) releasedBy(c ReleaseMirror) (core.MirrorKey, bool) {
 // mirror has taken over is left out unless the operator forces it: from then on two clusters would take its writes (C8).
 func (s *State) toRelease(at core.MirrorKey, c ReleaseMirror) (rows []ReleasedTopic, released []core.TopicID) {
 	named := setOf(c.Topics)
-	for _, k := range s.keys() {
+	for _, k := range slices.Concat(s.keys(), s.yieldedTo(at)) {
 		if k.Mirror != at || len(named) > 0 && !named[k.Topic] {
 			continue
 		}
+		name := cmp.Or(s.entries[k].name, s.successions[k.Topic].Name)
 		if r := s.successions[k.Topic]; r.is(Superseded, at) && !c.Force && releaseEndsAtSuccession {
 			rows = append(rows, ReleasedTopic{
-				Topic: k.Topic, Name: s.entries[k].name, Gated: true, Code: perr.InvalidClusterMirrorState,
-				Text: fmt.Sprintf("cluster %s has taken over topic %q (era %d): releasing it would let two clusters accept writes; use --force to release it anyway", at.Cluster, s.entries[k].name, r.Next),
+				Topic: k.Topic, Name: name, Gated: true, Code: perr.InvalidClusterMirrorState,
+				Text: fmt.Sprintf("cluster %s has taken over topic %q (era %d): releasing it would let two clusters accept writes; use --force to release it anyway", at.Cluster, name, r.Next),
 			})
 			continue
 		}
 		released = append(released, k.Topic)
-		rows = append(rows, ReleasedTopic{Topic: k.Topic, Name: s.entries[k].name, Gated: s.entries[k].gating(), Held: s.held(k)})
+		rows = append(rows, ReleasedTopic{Topic: k.Topic, Name: name, Gated: s.entries[k].gating(), Held: s.held(k)})
 	}
 	for _, t := range c.Topics {
-		if _, known := s.entries[LedgerKey{at, t}]; !known {
+		if _, known := s.entries[LedgerKey{at, t}]; !known && !s.successions[t].is(Superseded, at) {
 			rows = append(rows, ReleasedTopic{
 				Topic: t, Code: perr.InvalidSyncRegistration,
 				Text: fmt.Sprintf("mirror %q never registered topic %s in cluster %s", at.Mirror, t, s.cluster),
@@ -202,6 +204,16 @@ func (s *State) toRelease(at core.MirrorKey, c ReleaseMirror) (rows []ReleasedTo
 		}
 	}
 	return rows, released
+}
+
+// yieldedTo lists the topics that a wiped or restored site has left to a mirror without a registration of it (V21).
+func (s *State) yieldedTo(at core.MirrorKey) (keys []LedgerKey) {
+	for _, t := range s.known() {
+		if _, registered := s.entries[LedgerKey{at, t}]; !registered && s.successions[t].is(Superseded, at) {
+			keys = append(keys, LedgerKey{at, t})
+		}
+	}
+	return keys
 }
 
 // takenBack ends the successions that a forced release covers, under an era above the successor's.
