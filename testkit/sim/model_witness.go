@@ -116,13 +116,14 @@ func (m *model) checkAlone(r *record) {
 }
 
 // rejoinsAfterRestore reports whether a site has a topic from a backup that is older than the writer's takeover, and has
-// begun to follow that writer with other topics.
+// begun to follow that writer with other topics, or the operator has reopened the writer to that end.
 func (m *model) rejoinsAfterRestore(t *modelTopic, restored, writer *site) bool {
 	restoredAt := m.sites[restored.index].damagedAt
 	older := restored.proc.newest.Mirrors[t.id].Era < writer.proc.newest.Mirrors[t.id].Era
 	return older && restoredAt > m.sites[writer.index].takenOverAt && slices.ContainsFunc(m.topics, func(sibling *modelTopic) bool {
-		c := sibling.copies[restored.index]
-		return c.role == roleCopy && c.upstream == writer && c.since > restoredAt
+		c, at := sibling.copies[restored.index], sibling.copies[writer.index]
+		reopened := at.movedTo == restored && at.movedAt > m.sites[writer.index].takenOverAt && at.movedAt != at.fencedAt
+		return c.role == roleCopy && c.upstream == writer && c.since > restoredAt || reopened
 	})
 }
 
