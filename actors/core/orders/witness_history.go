@@ -154,7 +154,7 @@ func (b *InheritedBits) Keep(own WitnessEntry, next *WitnessEntry, reported, res
 
 // Withholds reports whether a process that may run on a backup must refuse writes to a topic (V21).
 func Withholds(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
-	return (WritesAlone(img, id, mirror) || wasLeftOut(img, id, mirror)) && unclearedSiteRefusesWrites
+	return (WritesAlone(img, id, mirror) || WasLeftOut(img, id, mirror)) && unclearedSiteRefusesWrites
 }
 
 // IsStoppedAtStandby reports whether a standby has made a topic writable. The pair may have protected it again since a backup.
@@ -163,9 +163,9 @@ func IsStoppedAtStandby(img *image.Image, id core.TopicID, mirror core.MirrorNam
 	return own.Mirror == mirror && own.State == image.MirrorStopped && isUngated(img, id, mirror) && hasCopies(img, mirror)
 }
 
-// wasLeftOut reports whether the pair once protected a topic that its patterns no longer select. After the backup they
+// WasLeftOut reports whether the pair once protected a topic that its patterns no longer select. After the backup they
 // may have selected it again, and the other site may have taken it over.
-func wasLeftOut(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
+func WasLeftOut(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
 	return isUngated(img, id, mirror) && slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
 		return p.Key.Mirror == mirror && p.Witnessed && slices.Contains(img.Sync[id].Settled, p.Key)
 	})

@@ -279,7 +279,7 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 	} else if b.peer.WitnessBeat != l.peerBeat {
 		h.followed++
 	}
-	return h.followed >= followedBeats
+	return h.followed >= followedBeats && !l.writesTakenTopic(img, b.mirror)
 }
 
 // allArmed reports whether the standby has compared every log with this site's, and confirmed it.

@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/routing"
@@ -52,6 +53,18 @@ func (l *loop) forgotTakeover(img *image.Image, m mirror.BeatBegun, topics map[s
 		// A failover alone proves no restore, because an operator can force one beside a lone writer.
 		return t.Verb == mirror.VerbSwitchover.String() || l.forgotRegistration(t)
 	})
+}
+
+// writesTakenTopic reports whether the other site has taken over a topic that is still writable here without a gate. Its
+// patterns may have stopped selecting that topic, so the confirmation of the other logs says nothing about it (V21).
+func (l *loop) writesTakenTopic(img *image.Image, m mirror.BeatBegun) bool {
+	names := map[string]bool{}
+	for id, topic := range img.Topics {
+		if orders.WasLeftOut(img, id, l.Mirror) && takenTopicKeepsSiteBehind {
+			names[topic.Name] = true
+		}
+	}
+	return slices.ContainsFunc(l.askForTakeovers(img, m, names), func(t peerTopic) bool { return t.Verb != mirror.VerbStop.String() })
 }
 
 // openingTopics names those that the site is taking over. After a restore it would complete that move a second time.

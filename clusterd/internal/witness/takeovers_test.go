@@ -12,6 +12,7 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
+	"lockstep/actors/core/pattern"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/standing"
@@ -222,6 +223,22 @@ func TestDivergedStandbyStopsFollowingWithTheBeatOfItsFailover(t *testing.T) { /
 		b.next.Destination = orders.WitnessClaim{Alone: true, Diverged: true}
 		if entry, refusal := l.announce(b, &request{kind: failover}, core.Consent{}); entry.Destination.Follows() != sourceAlone {
 			t.Errorf("with the refusal %q, the entry has %+v", refusal, entry.Destination)
+		}
+	}
+}
+
+func TestConfirmedLogsDoNotClearASiteThatStillWritesATakenTopic(t *testing.T) { // V21
+	for verb, cleared := range map[mirror.Verb]bool{mirror.VerbFailover: false, mirror.VerbStop: true} {
+		s := &site{pair: &pair{}, id: "east", peer: "west"}
+		l := newLoop(New(Options{Site: s, Mirror: "dr", Admin: Admin{DescribePeer: describesTakeover(verb, 1, nil)}}).newTerm(t.Context()))
+		img := image.Empty()
+		img.Topics[orders1], img.Names["orders"] = &image.Topic{ID: orders1, Name: "orders", Partitions: make([]image.Partition, 1)}, orders1
+		img.Sync[orders1] = image.Registrations{Settled: []core.MirrorKey{s.key()}}
+		img.Patterns = []image.MirrorPatterns{{Key: s.key(), Witnessed: true, Selector: pattern.Selection{Rules: []pattern.Rule{{Pattern: "other", Action: pattern.Sync}}}.Compile()}}
+		b := observation{mirror: mirror.BeatBegun{Alone: true, Timeout: timeout, Config: &mirror.SourceConfig{}}}
+		b.peer.Run, l.history.followed = "west", followedBeats
+		if got := l.caughtUp(b, img, s.key()); got != cleared {
+			t.Errorf("after a %s at the other site, the site has recovered: %t", verb, got)
 		}
 	}
 }
