@@ -25,6 +25,7 @@ const (
 	formerStandbyDoesNotRelease  = true // V20: its own entry shows a switchover that the entry of the other site has missed
 	newControllerNeedsHeartbeat  = true // V15: one late report would reopen an isolated site after a change of its controller
 	takenTopicKeepsSiteBehind    = true // V21: a restored site would acknowledge records of a topic that the other site now writes
+	isolationOutlastsController  = true // V32: a late report would reopen a node that has no controller
 	listenerAsksPeer             = true // V20: that source would also open its service listener
 	patternsWaitForTakeover      = true // V8: a change that the source cannot confirm would cancel the failover that is due
 	settledClaimOutlastsBackup   = true // V21: a backup from the end of a release would keep a ready standby from taking over

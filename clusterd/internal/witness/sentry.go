@@ -43,6 +43,7 @@ type sentry struct {
 	blockedSince, unfitSince time.Time
 	peer                     orders.WitnessEntry // as read during the current trouble
 	readAt                   time.Time
+	isolatedAt               time.Time // when this process last found the site cut off from the other one
 }
 
 // Start runs the part of the service that needs no controller, until Close.
@@ -77,12 +78,13 @@ func (w *sentry) check() {
 
 	var closed string
 	var yields bool
-	switch lost := headless >= w.timeout/2 && closedWithoutController; {
+	isolated := w.staysIsolated(t)
+	switch lost := (headless >= w.timeout/2 || isolated) && closedWithoutController; {
 	case lost && headless >= w.timeout && w.Site.Fenced() != nil:
 		closed = "this node is cut off from its site"
 	case (lost || unfit != "" || hung != nil) && !w.gated(img):
 	case lost:
-		closed = w.closesWithoutController(img, headless)
+		closed = w.closesWithoutController(img, headless, isolated)
 	case unfit != "" || hung != nil:
 		closed, yields = w.closesWhileUnfit(t, unfit, hung)
 	default:
@@ -109,6 +111,18 @@ func (w *sentry) withoutController() time.Duration {
 	var confirmedAt time.Time
 	w.locked(func() { confirmedAt = w.health.confirmedAt })
 	return now.Sub(confirmedAt)
+}
+
+// staysIsolated reports whether this process has found the site isolated, and no controller has confirmed it since.
+// Reports do not end that, because they may be late. A controller that loses etcd cannot publish what it has found.
+func (w *sentry) staysIsolated(t *term) (stays bool) {
+	w.locked(func() {
+		if t != nil && t.isolated {
+			w.isolatedAt = w.env.Now()
+		}
+		stays = t == nil && w.Store != nil && !w.isolatedAt.Before(w.health.confirmedAt)
+	})
+	return stays && isolationOutlastsController
 }
 
 // learnSettings keeps the timeout and the name of the other site for the time when nobody can be asked.
@@ -176,15 +190,23 @@ func (w *sentry) gated(img *image.Image) bool {
 	return routing.GatesNewTopics(w.Mirror, img)
 }
 
-const takenOver = "the other site has taken over"
+const (
+	takenOver = "the other site has taken over"
+	unheard   = "this node has no controller and does not hear from the other site, which may have taken over"
+)
 
-func (w *sentry) closesWithoutController(img *image.Image, headless time.Duration) (reason string) {
+func (w *sentry) closesWithoutController(img *image.Image, headless time.Duration, isolated bool) (reason string) {
 	read := w.readWitness("")
 	switch overdue := headless >= w.patience(w.timeout); {
 	case !w.peer.Destination.Follows():
 		return takenOver
+	case isolated && !read:
+		return unheard
 	case (headless >= w.timeout || !read && w.Store != nil) && w.silence(img) >= w.timeout:
-		return "this node has no controller and does not hear from the other site, which may have taken over"
+		if !isolated { // a later time would outdate the confirmation that is in flight
+			w.isolatedAt = w.env.Now()
+		}
+		return unheard
 	case overdue && w.Store != nil && (w.peer.Fitness.Replaces || w.env.Since(w.readAt) >= w.timeout):
 		return "this node has no controller, and the other site may have taken over"
 	}
