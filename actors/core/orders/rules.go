@@ -56,6 +56,7 @@ const (
 	waitingRecordsDoNotCount   = true // V21: producers can fill the lost offsets before the site has compared its log
 	behindSiteDoesNotRelease   = true // V21: it would acknowledge other records at their offsets
 	unclearedSiteRefusesWrites = true // V21: a backup from a time when the site was alone would be a second writer
+	partialRejoinIsNoStandby   = true // V21: clients of a restored writer would get acknowledgements for a new topic of the pair
 	aloneUntilConfirmed        = true // V41: a source stays alone until its standby has the changes that it acknowledged alone
 	unconfirmedOutlivesRun     = true // V41: a writer that restarts as the other site rejoins would allow a failover without its admin changes
 	formerStandbyIsOwing       = true // V41: a writer that restarts before its first entry as one would forget that it acted alone

@@ -49,6 +49,18 @@ func TestNoTopicOfAStandbyMayHaveJoinedThePair(t *testing.T) { // V21
 	}
 }
 
+func TestNewTopicMayHaveJoinedThePairUntilTheRejoinIsComplete(t *testing.T) { // V21
+	created, rejoined, left, img := core.TopicID{1}, core.TopicID{2}, core.TopicID{3}, image.Empty()
+	img.Topics[created], img.Topics[rejoined], img.Topics[left] = &image.Topic{Name: "new"}, &image.Topic{Name: "orders"}, &image.Topic{Name: "refunds"}
+	img.Mirrors[rejoined] = image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring, Era: 1}
+	for state, want := range map[image.MirrorState]bool{image.MirrorStopped: true, image.MirrorMirroring: false} {
+		img.Mirrors[left] = image.MirrorTopic{Mirror: "dr", State: state, Era: 1}
+		if got := MayHaveJoinedPair(img, created, "dr"); got != want {
+			t.Errorf("with the last topic in state %v: got %t", state, got)
+		}
+	}
+}
+
 func TestTopicIsWrittenAloneFromTheStartOfItsRelease(t *testing.T) { // V21
 	key, id, img := core.MirrorKey{Cluster: "west", Mirror: "dr"}, core.TopicID{1}, image.Empty()
 	img.Topics[id], img.Patterns = &image.Topic{Name: "orders"}, []image.MirrorPatterns{{Key: key, Witnessed: true}}
