@@ -77,8 +77,7 @@ func (s *siteState) releasedFrom(other *siteState) func(string) bool {
 	var mirrors []func(string) bool
 	for _, r := range s.RegisteredPatterns {
 		if r.ClusterId == other.cluster && r.Released {
-			included, excluded := matcher(r.IncludePatterns), matcher(r.ExcludePatterns)
-			mirrors = append(mirrors, func(name string) bool { return included(name) && !excluded(name) })
+			mirrors = append(mirrors, selection{r.IncludePatterns, r.ExcludePatterns}.matcher())
 		}
 	}
 	return func(name string) bool {
@@ -90,10 +89,16 @@ func (s *siteState) releasedFrom(other *siteState) func(string) bool {
 func (s *siteState) selectedBy(other *siteState, topic string) bool {
 	for _, r := range s.RegisteredPatterns {
 		if r.ClusterId == other.cluster && r.MirrorName == other.name {
-			return matcher(r.IncludePatterns)(topic) && !matcher(r.ExcludePatterns)(topic)
+			return selection{r.IncludePatterns, r.ExcludePatterns}.matcher()(topic)
 		}
 	}
 	return false
+}
+
+// matcher matches the topics that the patterns include and do not exclude.
+func (s selection) matcher() func(string) bool {
+	included, excluded := matcher(s.include), matcher(s.exclude)
+	return func(name string) bool { return included(name) && !excluded(name) }
 }
 
 // awaitsStart matches the topics that the other site took over, and that this one selects but does not copy yet. An

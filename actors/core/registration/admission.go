@@ -47,7 +47,8 @@ func (s *State) decideRegister(c RegisterTopic) (out outcome) {
 	if c.Unannounced && !e.registered && thirdGateIsAnnounced {
 		// The destination treats this like a lost request and repeats it, so it needs no number.
 		answer.Code, answer.Deferred = perr.RequestTimedOut, true
-		answer.Text = fmt.Sprintf("cluster %s first tells its standby that topic %q will wait for another cluster too: repeat the request", s.cluster, c.Source.Name)
+		answer.Text = fmt.Sprintf("cluster %s first tells its standby that topic %q will also wait for mirror %s of cluster %s: repeat the request",
+			s.cluster, c.Source.Name, c.Key.Mirror, c.Key.Cluster)
 		return reply(out, answer)
 	}
 	answer.Epoch = s.lastEpoch + 1

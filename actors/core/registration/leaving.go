@@ -208,11 +208,12 @@ func (s *State) toRelease(at core.MirrorKey, c ReleaseMirror) (rows []ReleasedTo
 
 // yieldedTo lists the topics that a wiped or restored site has left to a mirror without a registration of it (V21).
 func (s *State) yieldedTo(at core.MirrorKey) (keys []LedgerKey) {
-	for _, t := range s.known() {
-		if _, registered := s.entries[LedgerKey{at, t}]; !registered && s.successions[t].is(Superseded, at) {
+	for t, succession := range s.successions {
+		if _, registered := s.entries[LedgerKey{at, t}]; !registered && succession.is(Superseded, at) {
 			keys = append(keys, LedgerKey{at, t})
 		}
 	}
+	slices.SortFunc(keys, compareKeys)
 	return keys
 }
 
