@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/image"
@@ -84,7 +85,7 @@ func (r *runner) syncGroupSettings(ctx context.Context, justRead bool) error {
 	if err != nil {
 		return err
 	}
-	wanted, skipped := r.wantedGroupSettings(local), map[string]string{}
+	wanted, skipped := r.wantedGroupSettings(r.Cluster.Newest(), local), map[string]string{}
 	// The names are stored first, so that a deletion is followed after a crash too.
 	if err := r.saveCopiedGroups(ctx, wanted); err != nil {
 		return err
@@ -119,14 +120,15 @@ func (r *runner) saveCopiedGroups(ctx context.Context, groups map[string]map[str
 
 // wantedGroupSettings has nil for a group that is to lose its settings, and an empty map for one that the source hides.
 // A destination that has never been the writer and has no witness keeps those that it made for itself.
-func (r *runner) wantedGroupSettings(local map[string]map[string]string) map[string]map[string]string {
+func (r *runner) wantedGroupSettings(img *image.Image, local map[string]map[string]string) map[string]map[string]string {
 	wanted, source := map[string]map[string]string{}, r.groupSettings.source
 	paired := r.name == r.WitnessedMirror || slices.ContainsFunc(r.mirror.Topics, mirror.TopicDescription.Rejoined) ||
-		slices.ContainsFunc(r.Cluster.Newest().Patterns, func(p image.MirrorPatterns) bool { return p.Key.Cluster == r.mirror.SourceCluster })
+		slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Key.Cluster == r.mirror.SourceCluster })
 	copied := r.store.get(namesKey(r.name, taskOffsets)).Names
+	foreign := r.groupsOfOtherSources(img)
 	for name, own := range local {
 		switch _, shared := slices.BinarySearch(copied, name); {
-		case !paired && !shared:
+		case !shared && (!paired || foreign[name]):
 		case source.Partial: // an ACL may hide the group
 			wanted[name] = own
 		default:
@@ -141,6 +143,21 @@ func (r *runner) wantedGroupSettings(local map[string]map[string]string) map[str
 	}
 	maps.DeleteFunc(wanted, func(name string, _ map[string]string) bool { return !r.config.followsGroup(name) })
 	return wanted
+}
+
+// groupsOfOtherSources names the groups whose settings come from the source of another mirror that still copies a topic.
+func (r *runner) groupsOfOtherSources(img *image.Image) map[string]bool {
+	groups, seen := map[string]bool{}, map[core.MirrorName]bool{r.name: true}
+	for id, m := range img.Mirrors {
+		if seen[m.Mirror] || m.Deleted || !img.IsCopy(id) {
+			continue
+		}
+		seen[m.Mirror] = true
+		for _, name := range r.store.get(namesKey(m.Mirror, taskOffsets)).Names {
+			groups[name] = true
+		}
+	}
+	return groups
 }
 
 // skippedGroups gives the reason for each group whose offsets or settings are not copied.

@@ -3,7 +3,9 @@ package metasync
 import (
 	"testing"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/group"
+	"lockstep/actors/core/image"
 	"lockstep/actors/shell"
 	"lockstep/testkit/testenv"
 )
@@ -26,6 +28,24 @@ func TestWriterKeepsItsGroupSettingsWhileItsOwnMirrorRuns(t *testing.T) { // V40
 		testenv.Must(t, r.syncGroupSettings(t.Context(), true))
 		if configured, err := f.configuredGroups(t.Context()); err != nil || len(configured) != c.kept {
 			t.Errorf("with the topics %v at the other site, the groups have the settings %v: %v", c.atSource, configured, err)
+		}
+	}
+}
+
+func TestMirrorLeavesTheGroupSettingsThatAnotherOneCopies(t *testing.T) {
+	f := newFeedSource(t)
+	f.WitnessedMirror = "dr"
+	local := map[string]map[string]string{"billing": {"consumer.session.timeout.ms": "60000"}}
+	testenv.Must(t, newRunner(f.Service, "third").saveCopiedGroups(t.Context(), local))
+	r, img := newRunner(f.Service, "dr"), image.Empty()
+	var err error
+	r.config, err = ParseConfig(nil)
+	testenv.Must(t, err)
+	r.groupSettings.source = &groupSettingsList{}
+	for state, want := range map[image.MirrorState]bool{image.MirrorMirroring: false, image.MirrorStopped: true} {
+		img.Mirrors[core.TopicID{1}] = image.MirrorTopic{Mirror: "third", State: state}
+		if _, removes := r.wantedGroupSettings(img, local)["billing"]; removes != want {
+			t.Errorf("the other mirror's topic is in state %v, and the settings are removed: %t", state, removes)
 		}
 	}
 }
