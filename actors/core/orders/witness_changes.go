@@ -51,8 +51,9 @@ func AcknowledgesAlone(img *image.Image, key core.MirrorKey, name string) bool {
 // HasSettings reports whether a standby that takes over has every setting that its source acknowledged (V42).
 // settled is the last entry of the source that this run has read as settled, if any.
 func (v WitnessView) HasSettings(settled WitnessEntry) bool {
-	// A source that restarts at an emptied witness forgets that it was settled. It cannot have been alone since without a new registration.
-	unchanged := settled.Source.IsSettled() && settled.Site == v.Peer.Site && settled.Source.Patterns == v.Peer.Source.Patterns &&
+	// A source that restarts at an emptied witness forgets that it was settled, and so does one whose patterns change.
+	// It can neither have been alone since nor have gated another topic without a new registration.
+	unchanged := settled.Source.IsSettled() && settled.Site == v.Peer.Site &&
 		settled.Source.Defaults == v.Peer.Source.Defaults && settled.History.Registered == v.Peer.History.Registered
 	// A restored source cannot become settled again after a restart of this site, which copies nothing from it (V45).
 	// One whose backup is from before its first registration shows itself as a standby, and not as behind.
