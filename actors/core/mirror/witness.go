@@ -74,6 +74,8 @@ type BeatBegun struct {
 	Undeleted bool
 	// SourceLost is set if Unprotected is only about records that the source has lost and this cluster has.
 	SourceLost bool
+	// Recovering is set while a topic that was released or demoted is on its way back to SYNC.
+	Recovering bool
 	// Handover is set if a switchover awaits its outcome.
 	Handover bool
 	// Patterns is the digest of the selection that the source should have.
@@ -149,6 +151,7 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	answer.Unready, answer.Heard = cmp.Or(answer.Unprotected, unconfirmed), len(topics) > 0 && unconfirmed == ""
 	answer.Diverged = slices.ContainsFunc(topics, s.keepsGate)
 	answer.SourceLost = s.onlySourceLost(topics, patterns.Selector)
+	answer.Recovering = slices.ContainsFunc(topics, func(t *topic) bool { return t.Recovery })
 	answer.Handover = slices.ContainsFunc(topics, func(t *topic) bool { return t.Pending == pendingSwitchover })
 	answer.Ahead = slices.ContainsFunc(topics, func(t *topic) bool { return t.phase() == Diverged || t.phase() == Orphaned })
 	for _, t := range s.topics {

@@ -58,6 +58,8 @@ type WitnessClaim struct {
 	Ahead bool `json:"ahead,omitempty"`
 	// Undeleted is set while a destination sees a topic at its source whose deletion that has confirmed (V46).
 	Undeleted bool `json:"undeleted,omitempty"`
+	// Demoted is set from the demotion of a destination's topic until the source has written again after its promotion (V8).
+	Demoted bool `json:"demoted,omitempty"`
 	// Handover is set if a source has handed a topic over, or a destination awaits the outcome of a switchover.
 	Handover bool `json:"handover,omitempty"`
 	// SwitchedOver names a topic that a destination has taken over in a switchover that has left others at the source (V24).
@@ -248,6 +250,12 @@ type WitnessView struct {
 func (v WitnessView) Restored(claimedMs int64, heard bool) bool {
 	wentBack := v.Own.Run != v.Series.Sent.Run && v.Own.ClaimedMs > claimedMs
 	return (wentBack || v.Own.Restored) && !heard && witnessRemembersClaim
+}
+
+// Demoted returns the bit of that name for a standby's next entry. Release 0.3 states no time with its entries.
+func (v WitnessView) Demoted(recovering bool) bool {
+	unchanged := v.Peer.WrittenMs != 0 && v.Peer.WrittenMs == v.Own.SourceWrittenMs
+	return recovering || v.Own.Destination.Demoted && unchanged && demotionOutdatesSourceEntry
 }
 
 // RefuseRelease says why the site may not announce a release, or returns "".

@@ -133,3 +133,22 @@ func TestCopyThatOverwritesTheNewestBeatDoesNotBreakTheSeries(t *testing.T) { //
 		}
 	}
 }
+
+func TestDemotionLastsUntilTheSourceWritesAgain(t *testing.T) { // V8
+	for name, c := range map[string]struct {
+		recovering, wasDemoted bool
+		readMs, writtenMs      int64
+		want                   bool
+	}{
+		"on its way back":         {true, false, 5, 6, true},
+		"no beat since":           {false, true, 5, 5, true},
+		"the source has written":  {false, true, 5, 6, false},
+		"never demoted":           {false, false, 5, 5, false},
+		"a source of release 0.3": {false, true, 0, 0, false},
+	} {
+		view := WitnessView{Own: WitnessEntry{SourceWrittenMs: c.readMs, Destination: WitnessClaim{Demoted: c.wasDemoted}}, Peer: WitnessEntry{WrittenMs: c.writtenMs}}
+		if got := view.Demoted(c.recovering); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}

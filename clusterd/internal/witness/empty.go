@@ -112,7 +112,8 @@ func (l *loop) noteUnseenFollowing(b observation, observeErr error) {
 func (l *loop) replacedWithoutTopics(b observation, key core.MirrorKey) bool {
 	img, peer := l.Site.Newest(), b.peer.WitnessEntry
 	l.wasFollowed = b.mirror.Alone && (l.wasFollowed || peer.Destination.Follows() && hasSyncPattern(img, key))
-	return l.wasFollowed && !peer.Destination.Follows() && peer.Source.Writes && peer.Destination.Stopped == "" &&
+	restored := peer.History.Behind && backupReplacesNoWriter // its topics come from an earlier time as the writer
+	return l.wasFollowed && !peer.Destination.Follows() && peer.Source.Writes && peer.Destination.Stopped == "" && !restored &&
 		!b.next.Source.Writes && !routing.HasWritableTopic(l.Mirror, img, l.Site.Registrations())
 }
 

@@ -202,6 +202,9 @@ func (l *loop) lacksAcknowledged(b observation) string {
 	if source.AdmitsAnotherCopy(l.pairing) {
 		return displacedText
 	}
+	if b.next.Destination.Demoted && !b.mirror.Recovering && !source.Source.Alone && !source.History.Behind {
+		return demotedText
+	}
 	if name := l.unknownGate(b); name != "" {
 		return fmt.Sprintf("its source waits for it on topic %q, which its patterns leave out: add the topic with clusterctl mirrors --pair --topics, or release it at the source", printable(name))
 	}

@@ -27,6 +27,7 @@ const (
 const (
 	restoredText  = "it was restored from a backup, and may lack acknowledged records until it has caught up with its source"
 	displacedText = "its source was last mirrored by another copy of it, or it was restored from a backup, so it may lack acknowledged records"
+	demotedText   = "its source has not written to the witness since it acknowledged records alone: start that site, repair its connection, or run clusterctl mirrors --pair"
 	shortLogText  = "it lacks records that its source has acknowledged, as after a restore of its disks"
 )
 
@@ -216,6 +217,7 @@ func (l *loop) observe() (b observation, _ error) {
 		Site:        l.pairing.Site, Peer: l.pairing.Peer, AdmittedRun: l.admittedRun(key, b.own.WitnessEntry),
 		ClaimedMs: b.mirror.ClaimedMs, Restored: l.view(b).Restored(b.mirror.ClaimedMs, b.mirror.Heard || l.bothEmpty(b)),
 	}
+	b.next.Destination.Demoted = l.view(b).Demoted(b.mirror.Recovering)
 	b.next.Source.TakesOverBy = cmp.Or(takesOverBy, b.next.Source.TakesOverBy)
 	if b.next.WrittenMs = l.Site.Now().Wall; !b.mirror.Alone {
 		b.next.SourceWrittenMs = b.peer.WrittenMs

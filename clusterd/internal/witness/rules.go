@@ -81,4 +81,5 @@ const (
 	lostEntryAsksPeer            = true // V26: an emptied or restored witness hides a writer that no longer writes to it
 	restoredStopIsDoubted        = true // V21: a restored standby would acknowledge records of a topic that its source writes again
 	standbyLeavesThirdSite       = true // V26: the pair's writer would go on accepting that topic's records
+	backupReplacesNoWriter       = true // V44: a writer without topics would follow a restored standby, and get deleted topics back
 )

@@ -78,7 +78,7 @@ func TestStandbyRemembersThatItsSourceWasSettled(t *testing.T) { // V42
 	}{
 		"it has only forgotten":   {func(*orders.WitnessEntry) {}, true},
 		"it has registered again": {func(e *orders.WitnessEntry) { e.History.Registered++ }, false},
-		"it has other patterns":   {func(e *orders.WitnessEntry) { e.Source.Patterns = "newer" }, false},
+		"it has other patterns":   {func(e *orders.WitnessEntry) { e.Source.Patterns = "newer" }, true},
 		"it has other defaults":   {func(e *orders.WitnessEntry) { e.Source.Defaults = "newer" }, false},
 		"it is alone":             {func(e *orders.WitnessEntry) { e.Source.Alone = true }, false},
 		"it is another site":      {func(e *orders.WitnessEntry) { e.Site = "wiped" }, false},
@@ -285,5 +285,18 @@ func TestSourceWithoutTopicsKeepsThePatternsUntilItHasRejoined(t *testing.T) { /
 	}
 	if !service.WasReplacedBy(s.key()) {
 		t.Error("a topic that the patterns have closed would open when they end")
+	}
+}
+
+func TestRestoredStandbyDoesNotReplaceASourceWithoutTopics(t *testing.T) { // V44
+	s := &site{pair: &pair{}, peer: "west"}
+	for _, restored := range []bool{false, true} {
+		l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
+		var b observation
+		l.wasFollowed, b.mirror.Alone = true, true
+		b.peer.Destination.Alone, b.peer.Source.Writes, b.peer.History.Behind = true, true, restored
+		if replaced := l.replacedWithoutTopics(b, s.key()); replaced == restored {
+			t.Errorf("the other site was restored: %t; this one counts as replaced: %t", restored, replaced)
+		}
 	}
 }
