@@ -82,4 +82,5 @@ const (
 	restoredStopIsDoubted        = true // V21: a restored standby would acknowledge records of a topic that its source writes again
 	standbyLeavesThirdSite       = true // V26: the pair's writer would go on accepting that topic's records
 	backupReplacesNoWriter       = true // V44: a writer without topics would follow a restored standby, and get deleted topics back
+	behindOutlastsMirror         = true // V21: a restored site whose mirror is deleted would serve the clients beside the writer
 )

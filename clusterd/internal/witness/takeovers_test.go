@@ -242,3 +242,17 @@ func TestConfirmedLogsDoNotClearASiteThatStillWritesATakenTopic(t *testing.T) { 
 		}
 	}
 }
+
+func TestDeletingTheMirrorDoesNotClearARestoredSite(t *testing.T) { // V21
+	for _, peerFollows := range []bool{false, true} {
+		s := &site{id: "west", peer: "east", pair: &pair{}, tookOver: true, disk: disk{lastEpoch: 1}}
+		s.described.Topics = []mirror.TopicDescription{{Topic: orders1, Name: "orders"}}
+		l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
+		own := orders.WitnessEntry{Site: "old", History: orders.WitnessHistory{Registered: 1, Behind: true}}
+		l.compareUnpaired(own, orders.WitnessEntry{Peer: "old", Destination: orders.WitnessClaim{Alone: !peerFollows}})
+		// It stays so when --pair creates the mirror again.
+		if l.noteSuccessor(observation{}); l.unpaired.behind == peerFollows || l.history.outlived == peerFollows {
+			t.Errorf("the other site follows: %t; behind %t, and with a new mirror %t", peerFollows, l.unpaired.behind, l.history.outlived)
+		}
+	}
+}

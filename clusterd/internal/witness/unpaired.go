@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/routing"
 	"lockstep/journal"
 	"lockstep/protocol/messages"
 )
@@ -66,8 +67,15 @@ func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
 	suspect := lost && !l.history.served
 	// The backup can also be from between the deletion of the mirror and the next pairing.
 	rewound := paired && !l.history.served && own.History.Registered > u.registered && len(l.loneTopics(img)) > 0 && backupBeforePairingIsBehind
-	u.behind = rewound || suspect && (restored || mayBeWiped && peer.WitnessBeat != u.firstPeer)
+	// An operator can delete the mirror of a site that has found itself behind.
+	wasBehind := paired && !l.history.served && own.History.Behind && !peer.Destination.Follows() && l.takesPairsWrites() && behindOutlastsMirror
+	u.behind = rewound || wasBehind || suspect && (restored || mayBeWiped && peer.WitnessBeat != u.firstPeer)
 	u.undecided = suspect && mayBeWiped && !u.behind && l.env.Since(u.firstRead) < staleAfter(sharedTimeout(0, peer))
+}
+
+// takesPairsWrites is also true of a topic that was taken over by a mirror which has since been deleted.
+func (s *Service) takesPairsWrites() bool {
+	return routing.HasWritableTopic(s.Mirror, s.Site.Newest(), s.Site.Registrations())
 }
 
 // isUnregistered reports whether the journal shows no trace of a pair. Deleting the mirror keeps the registrations' epoch
