@@ -30,6 +30,10 @@ func (d *decision) adopt(c AdoptSource) {
 	case s.refusesLateWrites(c) != "":
 		d.diverged(c, s.refusesLateWrites(c))
 		return
+	case s.cannotBeCompared(c):
+		d.divergedAt(c, fmt.Sprintf("the source was restored or copied again, and its log starts at %d, so it cannot show "+
+			"that it had the records that this mirror confirmed; the local copy is kept", c.SourceStart), s.logStart)
+		return
 	case s.endsBeforeSource(c):
 		d.startOver(c)
 		return
@@ -134,17 +138,17 @@ func (s *State) endsBeforeSource(c AdoptSource) bool {
 	return c.SourceStart > s.leo && followSourceStart
 }
 
+// cannotBeCompared reports whether a source that may have another history has none of the offsets of this log's confirmed records.
+func (s *State) cannotBeCompared(c AdoptSource) bool {
+	confirmed := s.mirroring && s.logStart < min(s.leo, s.highestFloor())
+	return confirmed && c.SourceStart >= s.leo && c.SourceMayReuseEpochs && !c.Accept && !c.FollowUnclean && !s.rejoining(c) && gapProvesNoCleanup
+}
+
 // startOver follows a source whose log begins above our end: retention or DeleteRecords there went further than
 // we had read. What we hold lies behind a gap that nobody can fill, so it moves to quarantine; the data that
 // follows is another incarnation (R2, F52).
 func (d *decision) startOver(c AdoptSource) {
 	s := &d.s
-	confirmed := s.mirroring && s.logStart < min(s.leo, s.highestFloor())
-	if confirmed && c.SourceMayReuseEpochs && !c.Accept && !c.FollowUnclean && !s.rejoining(c) && gapProvesNoCleanup {
-		d.divergedAt(c, fmt.Sprintf("the source was restored or copied again, and its log starts at %d, so it cannot show "+
-			"that it had the records that this mirror confirmed; the local copy is kept", c.SourceStart), s.logStart)
-		return
-	}
 	d.endAdoption()
 	d.emit(AdoptionBegan{Adopt: c, To: s.logStart})
 	if s.leo == s.logStart {

@@ -82,6 +82,11 @@ func TestOnlyAGapAtASourceThatLostItsHistoryNeedsConsent(t *testing.T) { // R11
 	if a := b.do(gap).answer(); a.Outcome != MirrorDiverged || !strings.Contains(a.Text, "offsets 0 to 2") {
 		t.Fatalf("got %+v", a)
 	}
+	adjacent := gap
+	adjacent.SourceStart, adjacent.EndEpoch, adjacent.EndOffset = 3, 7, 3
+	if a := b.do(adjacent).answer(); a.Outcome != MirrorDiverged {
+		t.Errorf("with a source that starts where the copy ends: %+v", a)
+	}
 	gap.Accept = true
 	if q, ok := effect[QuarantineRange](b.do(gap)); !ok || q.From != 0 || q.To != 3 {
 		t.Errorf("after the acceptance: quarantine %+v (%v)", q, ok)
