@@ -26,7 +26,9 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 		// A mirror that follows nothing does not read the feed, so the source was not silent then.
 		b.mirror.Silence = min(b.mirror.Silence, l.env.Since(l.aloneAt))
 	}
-	if b.mirror.Empty && l.Metadata != nil && emptyMirrorHearsTheFeed {
+	// A new run fetches nothing until the source has admitted it (C16), and only its first fetch can reveal a recent restore.
+	notFetching := b.mirror.Empty && emptyMirrorHearsTheFeed || !b.mirror.Contacted && newRunHearsTheFeed
+	if notFetching && l.Metadata != nil {
 		b.mirror.Silence = min(b.mirror.Silence, l.Metadata.SinceLastRead())
 		b.mirror.SinceEvidence = b.mirror.Silence
 	}

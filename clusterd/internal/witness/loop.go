@@ -24,13 +24,6 @@ const (
 	attempts = 4
 )
 
-const (
-	restoredText  = "it was restored from a backup, and may lack acknowledged records until it has caught up with its source"
-	displacedText = "its source was last mirrored by another copy of it, or it was restored from a backup, so it may lack acknowledged records"
-	demotedText   = "its source has not written to the witness since it acknowledged records alone: start that site, repair its connection, or run clusterctl mirrors --pair"
-	shortLogText  = "it lacks records that its source has acknowledged, as after a restore of its disks"
-)
-
 // loop is the goroutine that talks to the witness. It does one thing at a time (V1).
 type loop struct {
 	*term

@@ -83,4 +83,5 @@ const (
 	standbyLeavesThirdSite       = true // V26: the pair's writer would go on accepting that topic's records
 	backupReplacesNoWriter       = true // V44: a writer without topics would follow a restored standby, and get deleted topics back
 	behindOutlastsMirror         = true // V21: a restored site whose mirror is deleted would serve the clients beside the writer
+	newRunHearsTheFeed           = true // V20: a standby that waits for its admission would take over from a source that responds
 )

@@ -144,9 +144,20 @@ func TestSourceStaysAloneUntilTheStandbyHasConfirmed(t *testing.T) { // V41
 func TestEmptyMirrorTimesItsSourceByTheFeed(t *testing.T) { // V44
 	s := slowStandby{site: &site{pair: &pair{}, peer: "east"}}
 	var b observation
-	b.mirror.Empty, b.mirror.Silence = true, time.Hour
+	b.mirror.Empty, b.mirror.Contacted, b.mirror.Silence = true, true, time.Hour
 	if newLoop(New(Options{Site: s, Metadata: s}).newTerm(t.Context())).observeEmpty(&b, s.key()); b.mirror.Silence != time.Second {
 		t.Errorf("the source counts as silent for %s", b.mirror.Silence)
+	}
+}
+
+func TestNewRunTimesItsSourceByTheFeedUntilItHasFetched(t *testing.T) { // V20
+	s := slowStandby{site: &site{pair: &pair{}, peer: "east"}}
+	for contacted, want := range map[bool]time.Duration{false: time.Second, true: time.Hour} {
+		var b observation
+		b.mirror.Contacted, b.mirror.Silence = contacted, time.Hour
+		if newLoop(New(Options{Site: s, Metadata: s}).newTerm(t.Context())).observeEmpty(&b, s.key()); b.mirror.Silence != want {
+			t.Errorf("a fetch was answered: %t; the source counts as silent for %s", contacted, b.mirror.Silence)
+		}
 	}
 }
 
