@@ -270,7 +270,8 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 				if awaitsThird && waitsForThird.MatchString(err.Error()) || fault == commandAndFault && o.justMovedToThird(why) {
 					return // the status had said so, or could not know yet
 				}
-				if throttled && (strings.Contains(why, "cannot read the witness") || o.commitsSlowly(t) || releasedEarly()) {
+				slowThird := len(w.sites) > 2 && waitsForThird.MatchString(err.Error()) && slices.ContainsFunc(mirrorsOf(w.sites[2]), hasThrottle)
+				if slowThird || throttled && (strings.Contains(why, "cannot read the witness") || o.commitsSlowly(t) || releasedEarly()) {
 					return // a throttle is a slow link, so that is a second fault
 				}
 				if len(w.sites) > 2 && fault == "" && o.model.mishaps == nil && o.waitsForThirdSite(t) {
