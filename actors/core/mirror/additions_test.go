@@ -94,6 +94,15 @@ func TestOnlyALostAdditionIsOverlookedIfTheSourceIsBehind(t *testing.T) { // V21
 	d.phase(Stopping)
 }
 
+func TestStandbyWhoseOnlyTopicIsALostAdditionTakesOver(t *testing.T) { // V43, V44
+	d, _ := withNewTopic(t, perr.None)
+	d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true})
+	d.do(ReportSourceTopicGone{Topic: topicNew})
+	if got := last[BeatBegun](t, d.do(BeginBeat{Ticket: "2", SourceBehind: true})); !got.Empty || got.Unready != "" {
+		t.Errorf("the beat got %+v", got)
+	}
+}
+
 func TestAdditionsOutlastARestart(t *testing.T) { // V20, V43
 	newTopic, _ := withNewTopic(t, perr.None)
 	newTopic.reportOfAll(func(r *ReportProgress) { r.ID.Topic, r.LEO, r.SourceHW = topicNew, 0, 0 })

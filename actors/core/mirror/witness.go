@@ -217,8 +217,9 @@ func (s *State) keepsGate(t *topic) bool {
 
 // lacksTopics refuses a mirror without topics, unless the witness shows that the source has acknowledged nothing else (V44).
 func (s *State) lacksTopics(topics []*topic, source sourceEntry) string {
-	// A source that has lost a deletion cannot become settled, because this site copies nothing from it.
-	settled := source.settled || source.behind && s.restore.undeleted
+	// A source that has lost a deletion or a new topic cannot become settled, because this site copies nothing from it.
+	lostTopic := func(t *topic) bool { return t.phase() == Orphaned }
+	settled := source.settled || source.behind && (s.restore.undeleted || slices.ContainsFunc(s.activeTopics(), lostTopic))
 	if len(topics) == 0 && (!settled && emptyNeedsSettledSource || !s.follows()) {
 		return fmt.Sprintf("mirror %s has no topics", s.name)
 	}
