@@ -70,5 +70,5 @@ const (
 	readyNeedsSettledSource     = true // V42: a takeover before the source is settled may suspend retention
 	distrustRestoredSource      = true // V45: nothing is copied from a restarted source until its logs are confirmed
 	lowerEpochIsDoubted         = true // V45: the settings of a backup would arrive before the fetchers have compared the logs
-	demotionOutdatesSourceEntry = true // V8: a source that writes no beats would still count as settled after it has acted alone
+	loneTimeOutdatesSourceEntry = true // V8: a source that writes no beats would still count as settled after it has acted alone
 )

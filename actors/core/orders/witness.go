@@ -58,8 +58,9 @@ type WitnessClaim struct {
 	Ahead bool `json:"ahead,omitempty"`
 	// Undeleted is set while a destination sees a topic at its source whose deletion that has confirmed (V46).
 	Undeleted bool `json:"undeleted,omitempty"`
-	// Demoted is set from the demotion of a destination's topic until the source has written again after its promotion (V8).
-	Demoted bool `json:"demoted,omitempty"`
+	// OutdatedMs is the WrittenMs of the newest entry of the source that a destination has read while it was alone or
+	// demoted. That entry says nothing of what the source has acknowledged without it (V8).
+	OutdatedMs int64 `json:"outdatedMs,omitempty"`
 	// Handover is set if a source has handed a topic over, or a destination awaits the outcome of a switchover.
 	Handover bool `json:"handover,omitempty"`
 	// SwitchedOver names a topic that a destination has taken over in a switchover that has left others at the source (V24).
@@ -252,10 +253,14 @@ func (v WitnessView) Restored(claimedMs int64, heard bool) bool {
 	return (wentBack || v.Own.Restored) && !heard && witnessRemembersClaim
 }
 
-// Demoted returns the bit of that name for a standby's next entry. Release 0.3 states no time with its entries.
-func (v WitnessView) Demoted(recovering bool) bool {
-	unchanged := v.Peer.WrittenMs != 0 && v.Peer.WrittenMs == v.Own.SourceWrittenMs
-	return recovering || v.Own.Destination.Demoted && unchanged && demotionOutdatesSourceEntry
+// Outdated returns the OutdatedMs of the site's next entry, and whether the source has yet to replace that entry. A source
+// that is alone or behind says so itself, and release 0.3 states no time.
+func (v WitnessView) Outdated(m mirror.BeatBegun) (writtenMs int64, stillThere bool) {
+	if m.Alone || m.Recovering {
+		return v.Peer.WrittenMs, false
+	}
+	writtenMs = v.Own.Destination.OutdatedMs
+	return writtenMs, writtenMs != 0 && writtenMs == v.Peer.WrittenMs && !v.Peer.Source.Alone && !v.Peer.History.Behind && loneTimeOutdatesSourceEntry
 }
 
 // RefuseRelease says why the site may not announce a release, or returns "".

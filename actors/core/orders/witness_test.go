@@ -5,6 +5,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 )
@@ -134,20 +135,22 @@ func TestCopyThatOverwritesTheNewestBeatDoesNotBreakTheSeries(t *testing.T) { //
 	}
 }
 
-func TestDemotionLastsUntilTheSourceWritesAgain(t *testing.T) { // V8
+func TestEntryFromBeforeTheStandbyCaughtUpIsOutdated(t *testing.T) { // V8
 	for name, c := range map[string]struct {
-		recovering, wasDemoted bool
-		readMs, writtenMs      int64
-		want                   bool
+		before      mirror.BeatBegun
+		first, next WitnessEntry
+		want        bool
 	}{
-		"on its way back":         {true, false, 5, 6, true},
-		"no beat since":           {false, true, 5, 5, true},
-		"the source has written":  {false, true, 5, 6, false},
-		"never demoted":           {false, false, 5, 5, false},
-		"a source of release 0.3": {false, true, 0, 0, false},
+		"it was demoted":          {mirror.BeatBegun{Recovering: true}, WitnessEntry{WrittenMs: 5}, WitnessEntry{WrittenMs: 5}, true},
+		"it has rejoined":         {mirror.BeatBegun{Alone: true}, WitnessEntry{WrittenMs: 5}, WitnessEntry{WrittenMs: 5}, true},
+		"the source has written":  {mirror.BeatBegun{Alone: true}, WitnessEntry{WrittenMs: 5}, WitnessEntry{WrittenMs: 6}, false},
+		"it has always been SYNC": {mirror.BeatBegun{}, WitnessEntry{WrittenMs: 5}, WitnessEntry{WrittenMs: 5}, false},
+		"a source of release 0.3": {mirror.BeatBegun{Recovering: true}, WitnessEntry{}, WitnessEntry{}, false},
 	} {
-		view := WitnessView{Own: WitnessEntry{SourceWrittenMs: c.readMs, Destination: WitnessClaim{Demoted: c.wasDemoted}}, Peer: WitnessEntry{WrittenMs: c.writtenMs}}
-		if got := view.Demoted(c.recovering); got != c.want {
+		view := WitnessView{Peer: c.first}
+		view.Own.Destination.OutdatedMs, _ = view.Outdated(c.before)
+		view.Peer = c.next
+		if _, got := view.Outdated(mirror.BeatBegun{}); got != c.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}

@@ -210,7 +210,7 @@ func (l *loop) observe() (b observation, _ error) {
 		Site:        l.pairing.Site, Peer: l.pairing.Peer, AdmittedRun: l.admittedRun(key, b.own.WitnessEntry),
 		ClaimedMs: b.mirror.ClaimedMs, Restored: l.view(b).Restored(b.mirror.ClaimedMs, b.mirror.Heard || l.bothEmpty(b)),
 	}
-	b.next.Destination.Demoted = l.view(b).Demoted(b.mirror.Recovering)
+	b.next.Destination.OutdatedMs, _ = l.view(b).Outdated(b.mirror)
 	b.next.Source.TakesOverBy = cmp.Or(takesOverBy, b.next.Source.TakesOverBy)
 	if b.next.WrittenMs = l.Site.Now().Wall; !b.mirror.Alone {
 		b.next.SourceWrittenMs = b.peer.WrittenMs

@@ -12,7 +12,7 @@ import (
 const (
 	restoredText  = "it was restored from a backup, and may lack acknowledged records until it has caught up with its source"
 	displacedText = "its source was last mirrored by another copy of it, or it was restored from a backup, so it may lack acknowledged records"
-	demotedText   = "its source has not written to the witness since it acknowledged records alone: start that site, repair its connection, or run clusterctl mirrors --pair"
+	outdatedText  = "its source has not written to the witness since it acknowledged records alone: start that site, repair its connection, or run clusterctl mirrors --pair"
 	shortLogText  = "it lacks records that its source has acknowledged, as after a restore of its disks"
 )
 
@@ -22,8 +22,8 @@ func (l *loop) lacksAcknowledged(b observation) string {
 	if source.AdmitsAnotherCopy(l.pairing) {
 		return displacedText
 	}
-	if b.next.Destination.Demoted && !b.mirror.Recovering && !source.Source.Alone && !source.History.Behind {
-		return demotedText
+	if _, outdated := l.view(b).Outdated(b.mirror); outdated {
+		return outdatedText
 	}
 	if name := l.unknownGate(b); name != "" {
 		return fmt.Sprintf("its source waits for it on topic %q, which its patterns leave out: add the topic with clusterctl mirrors --pair --topics, or release it at the source", printable(name))
