@@ -354,7 +354,8 @@ type RegisterMirrorSyncTopicResponseTopicResult struct {
 	ErrorCode         int16
 	ErrorMessage      *string
 	RegistrationEpoch int64
-	// Set with MIRROR_SYNC_RELEASED_REQUIRES_FRESH_PROMOTION: what a recovery must echo.
+	// Set with MIRROR_SYNC_RELEASED_REQUIRES_FRESH_PROMOTION: what a recovery must echo. After an
+	// admission: the newest release that is over.
 	ReleaseNumber int64
 	// Set when the command is superseded.
 	NewestGeneration int64

@@ -100,6 +100,7 @@ func (t *topic) apply(ev Event) {
 		t.issue(ev)
 	case TopicAdmitted:
 		t.admit(ev.Epoch)
+		t.Release, t.Echoed = max(t.Release, ev.Ended), max(t.Echoed, ev.Ended)
 	case PartitionArmed:
 		p := &t.Partitions[ev.Partition]
 		p.Armed, p.From, p.GatedIn = true, ev.GateStart, ev.SourceEpoch

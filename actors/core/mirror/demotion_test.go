@@ -37,6 +37,17 @@ func TestK3StaleReleaseIsIgnored(t *testing.T) {
 	d.phase(CatchingUp)
 }
 
+func TestReleaseThatTheAdmissionHasEndedIsIgnored(t *testing.T) { // C3
+	d := registering(t)
+	d.do(RegisterAnswered{Topic: topicA, Generation: 1, Epoch: 1, Number: 3})
+	d.evidenceOfAll(1, 10, 10)
+	d.restart()
+	d.do(ReportReleased{Number: 3})
+	d.phase(Sync)
+	d.do(ReportReleased{Number: 4})
+	d.phase(CatchingUp)
+}
+
 // A release heard of outside a claim is journaled, so that the next Register echoes it.
 func TestReleaseOfAnAsyncTopicIsRemembered(t *testing.T) {
 	d := started(t, TypeAsync)

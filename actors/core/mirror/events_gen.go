@@ -1744,6 +1744,8 @@ type TopicAdmitted struct {
 	Topic core.TopicID
 	// The registration.
 	Epoch core.RegistrationEpoch
+	// The newest release that is over for the topic, or 0.
+	Ended core.ReleaseNumber
 }
 
 // Default sets every field to its default.
@@ -1755,7 +1757,17 @@ func (m *TopicAdmitted) appendTo(b []byte, version int16, flexible bool) []byte 
 	b = wire.AppendUUID(b, [16]byte(m.Topic))
 	b = wire.AppendInt64(b, int64(m.Epoch))
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.Ended != 0 {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Ended != 0 {
+			b = wire.AppendTag(b, 16416, func(b []byte) []byte {
+				b = wire.AppendInt64(b, int64(m.Ended))
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -1765,7 +1777,16 @@ func (m *TopicAdmitted) readFrom(r *wire.Reader, version int16, flexible bool) {
 	m.Topic = core.TopicID(r.UUID())
 	m.Epoch = core.RegistrationEpoch(r.Int64())
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16416:
+				func(r *wire.Reader) {
+					m.Ended = core.ReleaseNumber(r.Int64())
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -88,7 +88,7 @@ func (w *turn) admitted(c RegisterAnswered) {
 		w.refused(RegisterAnswered{Code: perr.MirrorSyncVersionMismatch, Text: belowMinClassText})
 		return
 	}
-	w.happen(TopicAdmitted{Topic: w.t.Topic, Epoch: c.Epoch})
+	w.happen(TopicAdmitted{Topic: w.t.Topic, Epoch: c.Epoch, Ended: c.Number})
 	w.happen(AdmissionNoted{Topic: w.t.Topic, At: w.now.Mono})
 	w.sawEra(c.Era)
 	if countAfterAnswer {

@@ -39,6 +39,9 @@ func (s *State) decideRegister(c RegisterTopic) (out outcome) {
 		}
 		return reply(out, answer)
 	}
+	if admissionNamesLastRelease {
+		answer.Number = max(e.admitted, s.released(k))
+	}
 	if e.registered && e.sameData(content) && e.sameKind(c) {
 		out.Events = s.numbered(k, c.Source.Name, c.Generation, content, perr.None)
 		answer.Epoch, answer.Gates = e.epoch, gateStarts(e.gates)
@@ -46,7 +49,7 @@ func (s *State) decideRegister(c RegisterTopic) (out outcome) {
 	}
 	if c.Unannounced && !e.registered && thirdGateIsAnnounced {
 		// The destination treats this like a lost request and repeats it, so it needs no number.
-		answer.Code, answer.Deferred = perr.RequestTimedOut, true
+		answer.Code, answer.Number, answer.Deferred = perr.RequestTimedOut, 0, true
 		answer.Text = fmt.Sprintf("cluster %s first tells its standby that topic %q will also wait for mirror %s of cluster %s: repeat the request",
 			s.cluster, c.Source.Name, c.Key.Mirror, c.Key.Cluster)
 		return reply(out, answer)

@@ -166,6 +166,15 @@ func TestC1bStaleRecoveryDoesNotUndoTheSecondRelease(t *testing.T) {
 	}
 }
 
+func TestAdmissionNamesTheReleaseThatIsOver(t *testing.T) { // C3
+	l := registered(t)
+	l.release(topicA)
+	l.register(register(2, 1))
+	if got := l.register(register(3, 0)); got.Code != perr.None || got.Number != 1 {
+		t.Fatalf("a mirror that has forgotten the release was answered %+v", got)
+	}
+}
+
 // Model G8: evidence of an ended registration must not pass for the new one.
 func TestG8RegistrationEpochIsNeverReused(t *testing.T) {
 	l := newLedger(t)

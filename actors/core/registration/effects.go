@@ -22,7 +22,7 @@ type RegisterAnswered struct {
 	Text  string
 	Epoch core.RegistrationEpoch
 	Gates []GateStart
-	// Number is the release that a recovery must echo; set with 954.
+	// Number is the release that a recovery must echo; set with 954. After an admission it is the newest one that is over.
 	Number core.ReleaseNumber
 	// Held is set beside Number while an operator refuses recoveries.
 	Held bool

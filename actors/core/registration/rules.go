@@ -65,4 +65,5 @@ const (
 	awaitedTopicsStayClosed   = true // V12: a topic that was created in the outage does not open at the former source
 	thirdGateIsAnnounced      = true // V47: the standby would say "ready" although the loss of the third site stops the writes
 	releaseNeedsNewestTicket  = true // V5: a later beat may have withdrawn the write that gave the consent
+	admissionNamesLastRelease = true // C3: a restored mirror would obey that release again when its source is restored too
 )
