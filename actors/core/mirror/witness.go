@@ -272,11 +272,11 @@ func (s *State) decideWitnessedStop(now core.Now, c StopTopics) outcome {
 	if text := s.refuseUngatedFailback(c); text != "" {
 		return reply(outcome{}, TopicsAnswered{Ref: c.Ref, Code: perr.InvalidClusterMirrorState, Text: text})
 	}
-	// A new mirror has no record of the witness until its first beat. Without topics, nothing else would hold the move back.
-	topics := s.activeTopics()
-	if witnessed := s.witnessed || c.HasWitness && len(topics) == 0; c.Verb == VerbStop || !witnessed || !failoverNeedsWitness {
+	// A new mirror has no record of the witness until its first beat.
+	if witnessed := s.witnessed || c.HasWitness; c.Verb == VerbStop || !witnessed || !failoverNeedsWitness {
 		return s.decideStop(now, c)
 	}
+	topics := s.activeTopics()
 	if c.Consent.Automatic {
 		c.Topics = nil
 		for _, t := range topics {

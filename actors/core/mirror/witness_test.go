@@ -335,6 +335,13 @@ func TestNewMirrorWithoutTopicsNeedsTheWitnessBeforeItsFirstBeat(t *testing.T) {
 	}
 }
 
+func TestNewMirrorWithTopicsNeedsTheWitnessBeforeItsFirstBeat(t *testing.T) { // V10
+	got := last[TopicsAnswered](t, synced(t).do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbFailover, HasWitness: true}))
+	if !got.NeedsWitness {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestFailbackMirrorAtAWipedSiteLearnsOfTheWitness(t *testing.T) {
 	d := synced(t)
 	d.do(StartTopics{WitnessedFailback: true})
