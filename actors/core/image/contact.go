@@ -12,10 +12,12 @@ const (
 	TookOverEmpty Contact = 3
 	// Overruled is a site that acknowledges alone, while the other serves the clients after a forced failover (V25).
 	Overruled Contact = 4
+	// Following is InContact at a standby whose only writable topics have left the pair. It needs FeatureLevel3 (V44).
+	Following Contact = 5
 )
 
 // RulesOutTakeover reports whether the site knows that the other has not taken over.
-func (c Contact) RulesOutTakeover() bool { return c == InContact || c == TookOverEmpty }
+func (c Contact) RulesOutTakeover() bool { return c == InContact || c == TookOverEmpty || c == Following }
 
 // ContactChanged replaces Image.Contact. It needs FeatureLevel2.
 type ContactChanged struct{ Contact Contact }

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 )
@@ -34,6 +35,7 @@ type topics struct {
 	copied   string // read-only here
 	moved    string // another site has taken it over
 	writable string
+	paired   string // writable, and not merely one that the other site's patterns have left out since
 	held     string // writable, and registered or released, so the other site still has it as a copy
 	gated    string
 	taken    string // writable since this site took it over
@@ -52,6 +54,7 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 	t := sortTopics(mirror, img, ledger)
 	// Without a topic, the site may still be taken over by a standby that has missed the last deletion.
 	gated := t.gated != "" || t.writable == "" && (GatesNewTopics(mirror, img) || hasPatterns(mirror, img)) && closedWithoutTopics
+	gated = gated || t.onlyLeftOut() && img.Contact == image.Isolated
 	// A topic that left the pair while this site was the writer has stayed writable here, although the clients have moved.
 	serves := hasPatterns(mirror, img) || img.Contact == image.TookOverEmpty
 	onlyLeftovers := t.wasStandby && t.taken == "" && t.held == "" && t.gated == "" && !serves && leftoversOpenNothing
@@ -66,6 +69,8 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 		return verdict{closePort, "this site is isolated or cannot commit records, and the other may have taken over; restore the link, or release the mirror here", ""}
 	case gated && img.Contact == image.ContactUnknown && closedUntilContact:
 		return verdict{keepPort, "the controller has not heard from the other site since it started; if this lasts, check the link, and that the controller has --failover-mirror too", ""}
+	case img.Contact == image.Following && t.onlyLeftOut():
+		return verdict{closePort, "this site is the standby, and its writable topics have left the pair", ""}
 	case t.chained != "" && t.writable == "":
 		return verdict{closePort, "this site copies the topics " + FromThirdSite, t.chained}
 	case t.writable != "" && !onlyLeftovers || t.followed != "" || serves && t.stopped == "":
@@ -112,6 +117,9 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 			}
 		default:
 			keepFirst(&found.writable, t.Name)
+			if mirrored || takenOver || !orders.WasLeftOut(img, id, mirror) || selects(mirror, img, t.Name) {
+				keepFirst(&found.paired, t.Name)
+			}
 			if mirrored || takenOver {
 				keepFirst(&found.taken, t.Name)
 			}
@@ -128,6 +136,23 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 		}
 	}
 	return found
+}
+
+// onlyLeftOut reports whether the pair has stopped protecting every topic that is writable here. Its standby then has none,
+// and takes over like that of any pair without topics (V44).
+func (t topics) onlyLeftOut() bool {
+	return t.writable != "" && t.paired == "" && t.followed == "" && leftOutTopicsDoNotKeepOpen
+}
+
+// WritesOnlyLeftOut reports whether the site has writable topics of the mirror, and the pair has left all of them out since.
+func WritesOnlyLeftOut(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
+	return sortTopics(mirror, img, ledger).onlyLeftOut()
+}
+
+// WritesForPair is HasWritableTopic without the topics that the pair has left out.
+func WritesForPair(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
+	t := sortTopics(mirror, img, ledger)
+	return t.writable != "" && !t.onlyLeftOut() || t.followed != ""
 }
 
 // ClosedByTopic says which topic keeps the service listener closed although the site is in contact, or returns "".
@@ -224,13 +249,13 @@ func movedAsAWhole(mirror core.MirrorName, img *image.Image, t topics) bool {
 	})
 }
 
-// OpensByPatterns reports whether only the other site's patterns would open the service listener.
+// OpensByPatterns reports whether only the other site's patterns would keep the service listener open.
 func OpensByPatterns(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
 	if !hasPatterns(mirror, img) {
 		return false
 	}
 	t := sortTopics(mirror, img, ledger)
-	return t.writable == "" && t.copied == "" && t.moved == ""
+	return (t.writable == "" || t.onlyLeftOut()) && t.copied == "" && t.moved == ""
 }
 
 // EndsTakeover reports whether another site follows this one, or has taken a topic of the mirror from it.

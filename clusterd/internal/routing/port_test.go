@@ -18,7 +18,7 @@ func (*countingServer) Serve(l net.Listener) { _, _ = l.Accept() }
 func (s *countingServer) Disconnect()        { s.disconnects++ }
 
 func TestPortFollowsTheSite(t *testing.T) {
-	s, server := newSite().gated(dr, orders), &countingServer{}
+	s, server := newSite().gated(dr, ordersID), &countingServer{}
 	busy := errors.New("address already in use")
 	p := &Port{Log: slog.New(slog.DiscardHandler), Board: &Board{}, Broker: 1, Listen: func() (net.Listener, error) {
 		if busy != nil {
@@ -53,14 +53,14 @@ func TestRefusalsCountRequestsAndExpire(t *testing.T) {
 	var b Board
 	at := func(d time.Duration) core.Now { return core.Now{Mono: int64(d)} }
 	for _, d := range []time.Duration{time.Second, time.Second, 2 * time.Second} {
-		b.NoteRefusal(orders, "app", "10.0.0.1", at(d))
+		b.NoteRefusal(ordersID, "app", "10.0.0.1", at(d))
 	}
 	report := b.Report(at(3 * time.Second))
 	report.Add(b.Report(at(3 * time.Second)))
 	if got, want := report.Refusals[orders], (Refusals{4, "app", "10.0.0.1"}); got != want {
 		t.Errorf("two nodes report %+v, want %+v", got, want)
 	}
-	b.NoteRefusal(orders, "app", "10.0.0.1", at(time.Minute))
+	b.NoteRefusal(ordersID, "app", "10.0.0.1", at(time.Minute))
 	if got := b.Report(at(time.Minute)).Refusals[orders].Requests; got != 1 {
 		t.Errorf("%d requests after a pause, want 1", got)
 	}

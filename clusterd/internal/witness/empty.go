@@ -116,7 +116,7 @@ func (l *loop) replacedWithoutTopics(b observation, key core.MirrorKey) bool {
 	l.wasFollowed = b.mirror.Alone && (l.wasFollowed || peer.Destination.Follows() && hasSyncPattern(img, key))
 	restored := peer.History.Behind && backupReplacesNoWriter // its topics come from an earlier time as the writer
 	return l.wasFollowed && !peer.Destination.Follows() && peer.Source.Writes && peer.Destination.Stopped == "" && !restored &&
-		!b.next.Source.Writes && !routing.HasWritableTopic(l.Mirror, img, l.Site.Registrations())
+		!b.next.Source.Writes && !routing.WritesForPair(l.Mirror, img, l.Site.Registrations())
 }
 
 // bothEmpty reports whether a standby without topics has seen its source write that it has none either.

@@ -214,6 +214,8 @@ func (w *gateWatch) contact(scan gateScan, silence, timeout time.Duration) image
 	case peerMayServe && routing.OpensByPatterns(w.Mirror, w.Site.Newest(), w.Site.Registrations()):
 		// An operator has given the writer patterns too, and no topic says which of the two serves the clients.
 		return image.Isolated
+	case peerMayServe && w.writesOnlyLeftOut():
+		return image.Following
 	case rejoined && routing.HasWritableTopic(w.Mirror, w.Site.Newest(), w.Site.Registrations()):
 		// A backup has brought a deleted topic back, which is about to move aside.
 		return image.Isolated
@@ -221,7 +223,7 @@ func (w *gateWatch) contact(scan gateScan, silence, timeout time.Duration) image
 		// The failback mirror fails over without asking the witness, so only its reports rule that out.
 		return image.InContact
 	case !gated && (!routing.GatesNewTopics(w.Mirror, w.Site.Newest()) || heardWithoutTopics && !peerLeads ||
-		routing.HasWritableTopic(w.Mirror, w.Site.Newest(), w.Site.Registrations())):
+		routing.WritesForPair(w.Mirror, w.Site.Newest(), w.Site.Registrations())):
 		return image.InContact
 	case !gated && recent(w.began):
 		return image.ContactUnknown
@@ -240,6 +242,11 @@ func (w *gateWatch) contact(scan gateScan, silence, timeout time.Duration) image
 		return image.InContact
 	}
 	return image.ContactUnknown
+}
+
+func (w *gateWatch) writesOnlyLeftOut() bool {
+	img := w.Site.Newest()
+	return img.Supports(image.FeatureLevel3) && routing.WritesOnlyLeftOut(w.Mirror, img, w.Site.Registrations())
 }
 
 // mayBeHeld reports whether a heartbeat that would end an isolation is the first to do so. A link may have held that one

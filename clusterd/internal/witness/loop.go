@@ -220,7 +220,7 @@ func (l *loop) observe() (b observation, _ error) {
 	}
 	// Patterns end a site's Alone bit, although it copies nothing: an operator gave them to the writer, or a rejoin needs consent.
 	b.next.Destination.Writes = !b.mirror.Alone &&
-		(b.mirror.Empty && routing.HasWritableTopic(l.Mirror, l.Site.Newest(), l.Site.Registrations()) || l.selectsOwnTakeover(ctx))
+		(b.mirror.Empty && routing.WritesForPair(l.Mirror, l.Site.Newest(), l.Site.Registrations()) || l.selectsOwnTakeover(ctx))
 	l.compareHistory(&b, key)
 	l.inherit(&b, key)
 	l.settle(&b, key)
