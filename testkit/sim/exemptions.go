@@ -142,7 +142,8 @@ func (m *model) filtersACLs(s *site) bool {
 func (m *model) doubtsSource(s *site) bool {
 	restarted := s.paired() && (s.partner().multiNode() || s.partner().proc.began > m.world.ops.setUpAt)
 	return m.excuse(doubtedSource, restarted && slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool {
-		return slices.ContainsFunc(d.Topics, func(t mirror.TopicDescription) bool { return t.Phase == mirror.Diverged })
+		restored := m.sites[s.partner().index].damagedAt != 0
+		return slices.ContainsFunc(d.Topics, func(t mirror.TopicDescription) bool { return t.Phase == mirror.Diverged || restored && t.Partial })
 	}))
 }
 
