@@ -336,8 +336,9 @@ func TestNewMirrorWithoutTopicsNeedsTheWitnessBeforeItsFirstBeat(t *testing.T) {
 }
 
 func TestNewMirrorWithTopicsNeedsTheWitnessBeforeItsFirstBeat(t *testing.T) { // V10
-	got := last[TopicsAnswered](t, synced(t).do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbFailover, HasWitness: true}))
-	if !got.NeedsWitness {
+	d := synced(t)
+	d.do(ReportPatterns{Selection: d.s.patterns.registered()})
+	if got := last[TopicsAnswered](t, d.do(StopTopics{Topics: []core.TopicID{topicA}, Verb: VerbFailover, HasWitness: true})); !got.NeedsWitness {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -57,11 +57,11 @@ func TestRefusalsCountRequestsAndExpire(t *testing.T) {
 	}
 	report := b.Report(at(3 * time.Second))
 	report.Add(b.Report(at(3 * time.Second)))
-	if got, want := report.Refusals[orders], (Refusals{4, "app", "10.0.0.1"}); got != want {
+	if got, want := report.Refusals[ordersID], (Refusals{4, "app", "10.0.0.1"}); got != want {
 		t.Errorf("two nodes report %+v, want %+v", got, want)
 	}
 	b.NoteRefusal(ordersID, "app", "10.0.0.1", at(time.Minute))
-	if got := b.Report(at(time.Minute)).Refusals[orders].Requests; got != 1 {
+	if got := b.Report(at(time.Minute)).Refusals[ordersID].Requests; got != 1 {
 		t.Errorf("%d requests after a pause, want 1", got)
 	}
 	if got := b.Report(at(time.Hour)).Refusals; len(got) > 0 {
