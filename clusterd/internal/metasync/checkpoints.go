@@ -15,6 +15,7 @@ import (
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
 )
 
@@ -22,22 +23,23 @@ import (
 // uses one group of fields. The JSON names are stored on disk and must not change.
 type checkpoint struct {
 	// Under topicKey.
-	Settings        topicSettings   `json:"settings,omitempty"` // as last read from the source
-	Matched         bool            `json:"matched,omitempty"`  // the source trusted those settings, and all of them apply here
-	Pinned          pins            `json:"pinned,omitempty"`
-	Opened          bool            `json:"opened,omitempty"`
-	OpenedAt        int64           `json:"openedAt,omitempty"`        // in Unix ms; 0 if an older release opened it
-	KeptOwnTail     bool            `json:"keptOwnTail,omitempty"`     // it opened before its rejoin had cut what this site wrote earlier
-	Suspended       bool            `json:"suspended,omitempty"`       // retention and compaction wait for a confirmation
-	SourceSuspended bool            `json:"sourceSuspended,omitempty"` // they wait at the source or its settings are in doubt, so every copy of this copy must wait
-	OffsetsWarning  string          `json:"offsetsWarning,omitempty"`
-	RejoinedAt      int64           `json:"rejoinedAt,omitempty"`      // when it became a copy again, in Unix ms
-	Resolved        bool            `json:"resolved,omitempty"`        // the coordinators have inherited its transactions
-	Resolutions     []resolution    `json:"resolutions,omitempty"`     // some of them, for the operator
-	Unlisted        int32           `json:"unlisted,omitempty"`        // how many more there were
-	DeletedOffsets  []deletedOffset `json:"deletedOffsets,omitempty"`  // that commit markers still carry
-	OrphanedTrusted bool            `json:"orphanedTrusted,omitempty"` // a trusted run of the source lacked it, so it is no sign of a later restore
-	CleanupStated   bool            `json:"cleanupStated,omitempty"`   // an operator has given a kept copy its retention or policy
+	Settings        topicSettings    `json:"settings,omitempty"` // as last read from the source
+	Matched         bool             `json:"matched,omitempty"`  // the source trusted those settings, and all of them apply here
+	Pinned          pins             `json:"pinned,omitempty"`
+	Opened          bool             `json:"opened,omitempty"`
+	OpenedAt        int64            `json:"openedAt,omitempty"`        // in Unix ms; 0 if an older release opened it
+	OpenedData      core.Incarnation `json:"openedData,omitzero"`       // of the copy that opened; zero if an older release did that
+	KeptOwnTail     bool             `json:"keptOwnTail,omitempty"`     // it opened before its rejoin had cut what this site wrote earlier
+	Suspended       bool             `json:"suspended,omitempty"`       // retention and compaction wait for a confirmation
+	SourceSuspended bool             `json:"sourceSuspended,omitempty"` // they wait at the source or its settings are in doubt, so every copy of this copy must wait
+	OffsetsWarning  string           `json:"offsetsWarning,omitempty"`
+	RejoinedAt      int64            `json:"rejoinedAt,omitempty"`      // when it became a copy again, in Unix ms
+	Resolved        bool             `json:"resolved,omitempty"`        // the coordinators have inherited its transactions
+	Resolutions     []resolution     `json:"resolutions,omitempty"`     // some of them, for the operator
+	Unlisted        int32            `json:"unlisted,omitempty"`        // how many more there were
+	DeletedOffsets  []deletedOffset  `json:"deletedOffsets,omitempty"`  // that commit markers still carry
+	OrphanedTrusted bool             `json:"orphanedTrusted,omitempty"` // a trusted run of the source lacked it, so it is no sign of a later restore
+	CleanupStated   bool             `json:"cleanupStated,omitempty"`   // an operator has given a kept copy its retention or policy
 	// Under namesKey: the source's topics, principals or groups with settings.
 	Names  []string `json:"names,omitempty"`
 	Listed bool     `json:"listed,omitempty"`
@@ -49,6 +51,12 @@ type checkpoint struct {
 	// Under changeCountKey.
 	Changes int64 `json:"changes,omitempty"`
 	Beats   int64 `json:"beats,omitempty"` // see NoteBeats
+}
+
+// predatesRejoin reports whether a topic has become a copy again since it opened. It may be stopping again already.
+func (c checkpoint) predatesRejoin(t *mirroredTopic) bool {
+	otherCopy := t.Phase == mirror.Stopping && c.OpenedData != (core.Incarnation{}) && c.OpenedData != t.Incarnation
+	return c.Opened && (!t.stopping() || otherCopy)
 }
 
 const topicKeyPrefix = "topic/"

@@ -267,6 +267,7 @@ func (r *runner) finalCopy(ctx context.Context, due []*mirroredTopic) error {
 		ownTail := r.keepsOwnTail(t)
 		changes[topicKey(t.Topic)] = func(c *checkpoint) {
 			c.Opened, c.OpenedAt, c.KeptOwnTail, c.Suspended, c.OffsetsWarning = true, r.Cluster.Now().Wall, ownTail, t.suspended, warning
+			c.OpenedData = t.Incarnation
 			inherited.save(t.Name, c)
 		}
 	}

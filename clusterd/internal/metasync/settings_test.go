@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
 )
 
@@ -99,4 +100,23 @@ func TestCleanupWaitsForConfirmedSettings(t *testing.T) {
 	want("a kept copy whose mirror was deleted", 30, core.Unknown)
 	s.store.values[topicKey(id.Topic)] = checkpoint{CleanupStated: true}
 	want("once it has been given a retention", 30, 30)
+}
+
+func TestSettingsFromAnEarlierTimeAsACopyAreForgotten(t *testing.T) {
+	first, second := core.Incarnation{1}, core.Incarnation{2}
+	for name, c := range map[string]struct {
+		opened, now core.Incarnation
+		phase       mirror.Phase
+		want        bool
+	}{
+		"it is a copy again":         {first, second, mirror.CatchingUp, true},
+		"it is stopping again":       {first, second, mirror.Stopping, true},
+		"it is still stopping":       {first, first, mirror.Stopping, false},
+		"an older release opened it": {core.Incarnation{}, first, mirror.Stopping, false},
+	} {
+		topic := &mirroredTopic{TopicDescription: mirror.TopicDescription{Phase: c.phase, Incarnation: c.now}}
+		if got := (checkpoint{Opened: true, OpenedData: c.opened}).predatesRejoin(topic); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
 }

@@ -114,8 +114,8 @@ func (r *runner) followMirror(ctx context.Context) error {
 		} else if saved.OrphanedTrusted {
 			changes[key] = func(c *checkpoint) { c.OrphanedTrusted = false }
 		}
-		if saved.Opened && !t.stopping() {
-			changes[key] = erase
+		if saved.predatesRejoin(t) {
+			changes[key], saved = erase, checkpoint{}
 		}
 		t.partitions = int32(len(img.Topics[t.Topic].Partitions))
 		r.noteComparison(t)
