@@ -42,6 +42,20 @@ func (p plan) lostStandby() (topic string, ok bool) {
 	return "", false
 }
 
+// hasEveryTopic names a topic that home has taken over, for example from a third site, if away has no topic at all.
+// Home may still have the patterns from its time as the standby.
+func (p plan) hasEveryTopic() (topic string, ok bool) {
+	for _, t := range p.topics {
+		if t.home.Holds != standing.HoldsWritable || t.away.Holds != standing.HoldsNothing {
+			return "", false
+		}
+		if !ok && t.home.Era > 0 && !t.home.deleted {
+			topic, ok = t.name, true
+		}
+	}
+	return topic, ok
+}
+
 // direct makes the site that takes the writes home, or says why that is in doubt. The order of the addresses counts only
 // if nothing else does.
 func (p plan) direct() (_ plan, doubt string) {
@@ -53,6 +67,7 @@ func (p plan) direct() (_ plan, doubt string) {
 	for _, leads := range []func(plan) (topic string, ok bool){
 		func(p plan) (string, bool) { return p.led(true) },
 		plan.lostStandby,
+		plan.hasEveryTopic,
 		func(p plan) (string, bool) { return "", p.away.follows() && !p.home.follows() },
 		func(p plan) (string, bool) { return p.led(false) },
 		func(p plan) (string, bool) {
