@@ -23,6 +23,7 @@ type oneCommand struct {
 	Ticks     int64  `default:"60000" help:"Simulated ms with faults; healing comes after."`
 	MultiNode bool   `help:"Make one or more of the sites multi-node."`
 	Operator  bool   `help:"Play a random sequence of operator actions. The seed decides its length and the kinds of site."`
+	Risky     bool   `help:"With --operator, play the seed as sim operator --risky does."`
 	Failure   string `placeholder:"KIND" help:"With --operator, look for this kind of failure instead of the first."`
 	Scenario  string `help:"Play this scripted scenario instead of random faults."`
 	Replay    string `help:"Play this file instead." type:"existingfile"`
@@ -61,7 +62,7 @@ func (c *oneCommand) Run() error {
 	if again, err := withRuleOff(c.Off); again || err != nil {
 		return err
 	}
-	r := Replay{Ticks: c.Ticks, MultiNode: c.MultiNode, Scenario: c.Scenario, Operator: c.Operator, Failure: c.Failure}
+	r := Replay{Ticks: c.Ticks, MultiNode: c.MultiNode, Scenario: c.Scenario, Operator: c.Operator, Risky: c.Risky, Failure: c.Failure}
 	switch {
 	case c.Replay != "":
 		var err error
@@ -75,8 +76,8 @@ func (c *oneCommand) Run() error {
 			return fmt.Errorf("--seed=%q is not a number", c.Seed)
 		}
 	}
-	if c.Failure != "" && !c.Operator {
-		return errors.New("--failure needs --operator")
+	if (c.Failure != "" || c.Risky) && !c.Operator {
+		return errors.New("--failure and --risky need --operator")
 	}
 	if c.Operator && (c.MultiNode || c.Scenario != "") {
 		return errors.New("--operator draws its own sites and actions: leave out --multi-node and --scenario")

@@ -18,6 +18,7 @@ type operatorCommand struct {
 	Off     string        `help:"Disable this rule. Requires a build with -tags mutants."`
 	Shrink  bool          `help:"Shrink the run that is shown for each kind of failure."`
 	Witness bool          `help:"Play only seeds that have a witness, which are the even ones."`
+	Risky   bool          `help:"Prefer restores, wipes and moves, which finds faults sooner. The failure rate then says nothing about ordinary use."`
 	Workers int           `default:"0" help:"Parallel runs; 0 for one per core."`
 }
 
@@ -38,7 +39,9 @@ func (c *operatorCommand) Run() error {
 	t := newTally(c.For)
 	t.most, t.tell = c.Runs, true
 	stop := t.showProgress(15 * time.Second)
-	t.play(workers(c.Workers), func(i int) (Replay, bool) { return Replay{Seed: c.seed(i), Operator: true}, i < c.Runs })
+	t.play(workers(c.Workers), func(i int) (Replay, bool) {
+		return Replay{Seed: c.seed(i), Operator: true, Risky: c.Risky}, i < c.Runs
+	})
 	stop()
 	fmt.Println(t.line())
 	for _, kind := range sortedKeys(t.operators.kinds) {

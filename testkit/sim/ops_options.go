@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -82,6 +83,24 @@ func drawOperatorRun(seed uint64) Options {
 		}
 	}
 	return o
+}
+
+// riskFactors scale the weights of a risky run. Most failures need a restore and a move, and few an outage of a link.
+var riskFactors = map[string]float64{
+	"back-up": 6, "restore-site": 8, "restore-nodes": 3, "wipe-site": 5, "switchover": 3, "failover": 2, "force-failover": 2, "release": 2,
+	"alter-patterns": 3, "stop": 3, "delete-mirror": 3, "create-topic": 2, "delete-topic": 3, "recreate-topic": 2,
+	"links": 0.4, "break-site": 0.2, "suspend-failover": 0.2, "write": 0.3,
+}
+
+// takeRisks gives every action a chance, and leaves out some of the parts that take most of a run's time.
+func (o *Options) takeRisks(seed uint64) {
+	r, op := stream(seed, "options/risks"), o.Operator
+	op.Steps = int(within(r, 10, 25))
+	for _, a := range slices.Concat(actions, witnessActions) {
+		weight := cmp.Or(op.Weights[a.name], a.weight) // an ordinary run has set some to zero
+		op.Weights[a.name] = weight * cmp.Or(riskFactors[a.name], 1)
+	}
+	o.leaveOut(slices.DeleteFunc(slices.Concat([]string{"nodes", "brokers"}, op.Apps), func(string) bool { return chance(r, 0.4) }))
 }
 
 // ordinaryActions leave nothing that only an operator can undo, if the pair has a witness.

@@ -22,6 +22,7 @@ type Replay struct {
 	Scenario  string `json:",omitempty"` // implies MultiNode, and decides how long the faults last
 
 	Operator bool   `json:",omitempty"` // an operator run, whose seed also decides the kinds of site
+	Risky    bool   `json:",omitempty"` // it prefers the actions that most failures need
 	Failure  string `json:",omitempty"` // the kind of failure that it must show
 	Timing   uint64 `json:",omitempty"` // another schedule for the same sites and steps
 	Steps    []Step `json:",omitzero"`  // what its operator does; nil draws them from the seed
@@ -34,6 +35,8 @@ func (r Replay) flags() string {
 	switch {
 	case r.Scenario != "":
 		return fmt.Sprintf("--seed %#x --scenario %s", r.Seed, r.Scenario)
+	case r.Risky:
+		return fmt.Sprintf("--operator --risky --seed %d", r.Seed)
 	case r.Operator:
 		return fmt.Sprintf("--operator --seed %d", r.Seed)
 	case r.MultiNode:
@@ -48,6 +51,9 @@ func (r Replay) options() Options {
 	}
 	if r.Operator {
 		o := drawOperatorRun(r.Seed)
+		if r.Risky {
+			o.takeRisks(r.Seed)
+		}
 		o.leaveOut(r.Dropped)
 		return o
 	}
