@@ -171,7 +171,7 @@ func (l *loop) noteSuccessor(b observation) {
 	}
 	// Creating the mirror again does not end what the site has found out without it.
 	isLone := len(l.loneTopics(l.Site.Newest())) > 0
-	h.outlived = h.outlived || l.unpaired.behind && (isLone || l.takesPairsWrites())
+	h.outlived = h.outlived || l.unpaired.wasBehind || l.unpaired.behind && isLone && !h.compared
 	if h.compared || !isLone || b.own.Peer == "" || b.own.Peer != l.pairing.Peer {
 		return
 	}
@@ -310,7 +310,7 @@ func (l *loop) skipComparison(b observation) {
 	lone := l.loneTopics(l.Site.Newest())
 	// An entry that a stranger has overwritten is as good as lost, so the other site's entry must tell.
 	overtaken := b.read && !b.own.IsOf(l.pairing) && b.peer.IsPeerOf(l.pairing) && b.peerWritesSince() && laterStandbyTakesPrecedence
-	if (l.history.outlived || overtaken) && (len(lone) > 0 || l.unpaired.behind && l.takesPairsWrites()) && !b.noMirror || b.noMirror && l.unpaired.behind {
+	if (l.history.outlived || overtaken) && (len(lone) > 0 || l.unpaired.wasBehind) && !b.noMirror || b.noMirror && l.unpaired.behind {
 		l.setDoubt(behindText)
 	} else if b.noMirror && !l.unpaired.undecided || b.read && !b.noMirror || b.mirror.Exists && (len(lone) == 0 && !b.mirror.ActingWriter || l.peerFollows(b, lone)) {
 		l.setDoubt("")

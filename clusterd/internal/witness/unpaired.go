@@ -19,6 +19,8 @@ import (
 type unpairedWatch struct {
 	// behind is set if the site was wiped, or restored to a time when it had no mirror. No gate covers its topics.
 	behind bool
+	// wasBehind is set too if its entry says so, because an operator deleted the mirror after the restore.
+	wasBehind bool
 	// wasSource is set if it was the settled source. A standby without topics would copy its state, and never take over.
 	wasSource bool
 	// undecided is set while an empty site waits for a beat of the other one. Without that, the entries may be those of
@@ -67,15 +69,10 @@ func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
 	suspect := lost && !l.history.served
 	// The backup can also be from between the deletion of the mirror and the next pairing.
 	rewound := paired && !l.history.served && own.History.Registered > u.registered && len(l.loneTopics(img)) > 0 && backupBeforePairingIsBehind
-	// An operator can delete the mirror of a site that has found itself behind.
-	wasBehind := paired && !l.history.served && own.History.Behind && !peer.Destination.Follows() && l.takesPairsWrites() && behindOutlastsMirror
-	u.behind = rewound || wasBehind || suspect && (restored || mayBeWiped && peer.WitnessBeat != u.firstPeer)
+	u.wasBehind = paired && !l.history.served && own.History.Behind && !peer.Destination.Follows() &&
+		routing.HasWritableTopic(l.Mirror, img, l.Site.Registrations()) && behindOutlastsMirror
+	u.behind = rewound || u.wasBehind || suspect && (restored || mayBeWiped && peer.WitnessBeat != u.firstPeer)
 	u.undecided = suspect && mayBeWiped && !u.behind && l.env.Since(u.firstRead) < staleAfter(sharedTimeout(0, peer))
-}
-
-// takesPairsWrites is also true of a topic that was taken over by a mirror which has since been deleted.
-func (s *Service) takesPairsWrites() bool {
-	return routing.HasWritableTopic(s.Mirror, s.Site.Newest(), s.Site.Registrations())
 }
 
 // isUnregistered reports whether the journal shows no trace of a pair. Deleting the mirror keeps the registrations' epoch
