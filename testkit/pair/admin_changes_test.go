@@ -338,3 +338,19 @@ func TestPairWithoutTopicsReplacesAWipedWriter(t *testing.T) { // V21, V44
 		t.Errorf("west takes the writes with the ACLs %q", got)
 	}
 }
+
+func TestStoppedTopicDoesNotBringTheClientsBackToAStandby(t *testing.T) { // V44
+	east, west := pairedSites(t, true)
+	east.createTopic(t, "orders-old", 1)
+	west.awaitSync(t, "dr", "orders-old")
+	west.runMirrors(t, 0, "--stop --mirror dr --topics orders-old --wait")
+	west.deleteTopic(t, "orders-old")
+	site.AwaitPairReady(t, east.Datacenter, west.Datacenter)
+	west.runMirrors(t, 0, "--switchover --mirror dr --wait")
+	east.awaitSync(t, "dr", "orders")
+
+	west.deleteTopic(t, "orders")
+	east.awaitStatus(t, "its writable topics have left the pair")
+	site.AwaitPairReady(t, west.Datacenter, east.Datacenter)
+	awaitServing(t, west, east)
+}

@@ -18,7 +18,7 @@ type operatorCommand struct {
 	Off     string        `help:"Disable this rule. Requires a build with -tags mutants."`
 	Shrink  bool          `help:"Shrink the run that is shown for each kind of failure."`
 	Witness bool          `help:"Play only seeds that have a witness, which are the even ones."`
-	Risky   bool          `help:"Prefer restores, wipes and moves, which finds faults sooner. The failure rate then says nothing about ordinary use."`
+	Risky   bool          `help:"Prefer restores, wipes and moves, which most faults need. The failure rate then says nothing about ordinary use."`
 	Workers int           `default:"0" help:"Parallel runs; 0 for one per core."`
 }
 
