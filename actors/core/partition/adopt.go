@@ -133,17 +133,6 @@ func (d *decision) quarantine(c AdoptSource, from, dropped core.Offset, reason s
 	})
 }
 
-// endsBeforeSource reports whether there is a gap between this log's end and the start of the source's.
-func (s *State) endsBeforeSource(c AdoptSource) bool {
-	return c.SourceStart > s.leo && followSourceStart
-}
-
-// cannotBeCompared reports whether a source that may have another history has none of the offsets of this log's confirmed records.
-func (s *State) cannotBeCompared(c AdoptSource) bool {
-	confirmed := s.mirroring && s.logStart < min(s.leo, s.highestFloor())
-	return confirmed && c.SourceStart >= s.leo && c.SourceMayReuseEpochs && !c.Accept && !c.FollowUnclean && !s.rejoining(c) && gapProvesNoCleanup
-}
-
 // startOver follows a source whose log begins above our end: retention or DeleteRecords there went further than
 // we had read. What we hold lies behind a gap that nobody can fill, so it moves to quarantine; the data that
 // follows is another incarnation (R2, F52).

@@ -55,3 +55,14 @@ type AdoptSource struct {
 	SourceRemoval    *RemovalMark
 	MissedTombstones bool
 }
+
+// endsBeforeSource reports whether there is a gap between this log's end and the start of the source's.
+func (s *State) endsBeforeSource(c AdoptSource) bool {
+	return c.SourceStart > s.leo && followSourceStart
+}
+
+// cannotBeCompared reports whether a source that may have another history has none of the offsets of this log's confirmed records.
+func (s *State) cannotBeCompared(c AdoptSource) bool {
+	confirmed := s.mirroring && s.logStart < min(s.leo, s.highestFloor())
+	return confirmed && c.SourceStart >= s.leo && c.SourceMayReuseEpochs && !c.Accept && !c.FollowUnclean && !s.rejoining(c) && gapProvesNoCleanup
+}
