@@ -17,7 +17,9 @@ const (
 )
 
 // RulesOutTakeover reports whether the site knows that the other has not taken over.
-func (c Contact) RulesOutTakeover() bool { return c == InContact || c == TookOverEmpty || c == Following }
+func (c Contact) RulesOutTakeover() bool {
+	return c == InContact || c == TookOverEmpty || c == Following
+}
 
 // ContactChanged replaces Image.Contact. It needs FeatureLevel2.
 type ContactChanged struct{ Contact Contact }
