@@ -128,7 +128,7 @@ func (r *runner) wantedGroupSettings(img *image.Image, local map[string]map[stri
 	foreign := r.groupsOfOtherSources(img)
 	for name, own := range local {
 		switch _, shared := slices.BinarySearch(copied, name); {
-		case !shared && (!paired || foreign[name]):
+		case !paired && !shared, foreign[name]:
 		case source.Partial: // an ACL may hide the group
 			wanted[name] = own
 		default:

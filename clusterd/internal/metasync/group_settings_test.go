@@ -38,6 +38,7 @@ func TestMirrorLeavesTheGroupSettingsThatAnotherOneCopies(t *testing.T) {
 	local := map[string]map[string]string{"billing": {"consumer.session.timeout.ms": "60000"}}
 	testenv.Must(t, newRunner(f.Service, "third").saveCopiedGroups(t.Context(), local))
 	r, img := newRunner(f.Service, "dr"), image.Empty()
+	testenv.Must(t, r.saveCopiedGroups(t.Context(), local)) // from a time when its own source had them
 	var err error
 	r.config, err = ParseConfig(nil)
 	testenv.Must(t, err)
