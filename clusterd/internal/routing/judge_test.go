@@ -187,3 +187,20 @@ func TestOnlyFormerTopicsOfThePairAreCopiedForIt(t *testing.T) {
 		}
 	}
 }
+
+func TestTopicThatThePairLeftOutMakesNoWriter(t *testing.T) { // V44
+	for name, row := range map[string]struct {
+		site   *site
+		writes bool
+	}{
+		"the only topic was left out":  {newSite().leftOut(ordersID), false},
+		"another topic is SYNC":        {newSite().leftOut(ordersID).gated(dr, logs), true},
+		"the patterns select it again": {newSite().leftOut(ordersID).patterns(pattern.Rule{Pattern: "orders", Action: pattern.Sync}), true},
+	} {
+		img, ledger := row.site.img, row.site.ledger
+		writes, byPatterns := WritesForPair(dr.Mirror, img, ledger), OpensByPatterns(dr.Mirror, img, ledger)
+		if writes != row.writes || byPatterns == row.writes || !HasWritableTopic(dr.Mirror, img, ledger) {
+			t.Errorf("%s: writes for the pair: %t; opens by its patterns alone: %t", name, writes, byPatterns)
+		}
+	}
+}
