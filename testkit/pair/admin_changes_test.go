@@ -350,7 +350,7 @@ func TestStoppedTopicDoesNotBringTheClientsBackToAStandby(t *testing.T) { // V44
 	east.awaitSync(t, "dr", "orders")
 
 	west.deleteTopic(t, "orders")
-	east.awaitStatus(t, "its writable topics have left the pair")
+	east.awaitStatus(t, "its writable topics were stopped or excluded")
 	site.AwaitPairReady(t, west.Datacenter, east.Datacenter)
 	awaitServing(t, west, east)
 }

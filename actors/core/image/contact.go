@@ -12,7 +12,7 @@ const (
 	TookOverEmpty Contact = 3
 	// Overruled is a site that acknowledges alone, while the other serves the clients after a forced failover (V25).
 	Overruled Contact = 4
-	// Following is InContact at a standby whose only writable topics have left the pair. It needs FeatureLevel3 (V44).
+	// Following is InContact at a standby whose only writable topics were stopped or excluded. It needs FeatureLevel3 (V44).
 	Following Contact = 5
 )
 

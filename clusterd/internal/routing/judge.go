@@ -70,7 +70,7 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 	case gated && img.Contact == image.ContactUnknown && closedUntilContact:
 		return verdict{keepPort, "the controller has not heard from the other site since it started; if this lasts, check the link, and that the controller has --failover-mirror too", ""}
 	case img.Contact == image.Following && t.onlyLeftOut():
-		return verdict{closePort, "this site is the standby, and its writable topics have left the pair", ""}
+		return verdict{closePort, "this site is the standby, and its writable topics were stopped or excluded", ""}
 	case t.chained != "" && t.writable == "":
 		return verdict{closePort, "this site copies the topics " + FromThirdSite, t.chained}
 	case t.writable != "" && !onlyLeftovers || t.followed != "" || serves && t.stopped == "":
