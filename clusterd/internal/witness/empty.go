@@ -20,18 +20,6 @@ import (
 
 // observeEmpty completes the observation of a site whose mirror has, or had, no topic.
 func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
-	if b.mirror.Alone {
-		l.aloneAt = l.env.Now()
-	} else if b.mirror.Empty {
-		// A mirror that follows nothing does not read the feed, so the source was not silent then.
-		b.mirror.Silence = min(b.mirror.Silence, l.env.Since(l.aloneAt))
-	}
-	// A new run fetches nothing until the source has admitted it (C16), and only its first fetch can reveal a recent restore.
-	notFetching := b.mirror.Empty && emptyMirrorHearsTheFeed || !b.mirror.Contacted && newRunHearsTheFeed
-	if notFetching && l.Metadata != nil {
-		b.mirror.Silence = min(b.mirror.Silence, l.Metadata.SinceLastRead())
-		b.mirror.SinceEvidence = b.mirror.Silence
-	}
 	if b.next.Destination.Writes && b.mirror.Empty && b.peer.Destination.Alone {
 		b.next.Destination.Problem = "it takes the writes of a topic and copies none: run clusterctl mirrors --pair"
 	}

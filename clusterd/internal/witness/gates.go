@@ -32,6 +32,11 @@ type gateWatch struct {
 	// awaitedSince is when a new topic began to wait for the mirror.
 	awaitedSince int64
 
+	// onlyLeftOut was computed from leftOutIn and the ledger of version leftOutLedger.
+	onlyLeftOut   bool
+	leftOutIn     *image.Image
+	leftOutLedger int64
+
 	began time.Time
 	// heardAgain is the first report since the site became isolated, or 0.
 	heardAgain int64
@@ -245,8 +250,11 @@ func (w *gateWatch) contact(scan gateScan, silence, timeout time.Duration) image
 }
 
 func (w *gateWatch) writesOnlyLeftOut() bool {
-	img := w.Site.Newest()
-	return img.Supports(image.FeatureLevel3) && routing.WritesOnlyLeftOut(w.Mirror, img, w.Site.Registrations())
+	if img, ledger := w.Site.Newest(), w.Site.Registrations(); img != w.leftOutIn || ledger.Version != w.leftOutLedger {
+		w.leftOutIn, w.leftOutLedger = img, ledger.Version
+		w.onlyLeftOut = img.Supports(image.FeatureLevel3) && routing.WritesOnlyLeftOut(w.Mirror, img, ledger)
+	}
+	return w.onlyLeftOut
 }
 
 // mayBeHeld reports whether a heartbeat that would end an isolation is the first to do so. A link may have held that one

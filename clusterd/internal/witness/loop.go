@@ -129,6 +129,7 @@ type observation struct {
 	next      orders.WitnessEntry // what the site's journal says
 	stranger  error               // why the entry at the other site's key was left out
 	lacks     string              // why the source's entry shows that this site may lack acknowledged records
+	outdated  bool                // the source's entry is from before this site last began to follow it
 	// read is set if the witness has responded, and noMirror if the site has nothing to ask it about.
 	read, noMirror          bool
 	changesAtStart, changes int64
@@ -210,7 +211,7 @@ func (l *loop) observe() (b observation, _ error) {
 		Site:        l.pairing.Site, Peer: l.pairing.Peer, AdmittedRun: l.admittedRun(key, b.own.WitnessEntry),
 		ClaimedMs: b.mirror.ClaimedMs, Restored: l.view(b).Restored(b.mirror.ClaimedMs, b.mirror.Heard || l.bothEmpty(b)),
 	}
-	b.next.Destination.OutdatedMs, _ = l.view(b).Outdated(b.mirror)
+	b.next.Destination.OutdatedMs, b.outdated = l.view(b).Outdated(b.mirror)
 	b.next.Source.TakesOverBy = cmp.Or(takesOverBy, b.next.Source.TakesOverBy)
 	if b.next.WrittenMs = l.Site.Now().Wall; !b.mirror.Alone {
 		b.next.SourceWrittenMs = b.peer.WrittenMs
@@ -224,6 +225,7 @@ func (l *loop) observe() (b observation, _ error) {
 	l.compareHistory(&b, key)
 	l.inherit(&b, key)
 	l.settle(&b, key)
+	l.measureSilence(&b)
 	l.observeEmpty(&b, key)
 	switch b.lacks = l.lacksAcknowledged(b); {
 	case b.mirror.Unprotected != "":

@@ -145,7 +145,7 @@ func TestEmptyMirrorTimesItsSourceByTheFeed(t *testing.T) { // V44
 	s := slowStandby{site: &site{pair: &pair{}, peer: "east"}}
 	var b observation
 	b.mirror.Empty, b.mirror.Contacted, b.mirror.Silence = true, true, time.Hour
-	if newLoop(New(Options{Site: s, Metadata: s}).newTerm(t.Context())).observeEmpty(&b, s.key()); b.mirror.Silence != time.Second {
+	if newLoop(New(Options{Site: s, Metadata: s}).newTerm(t.Context())).measureSilence(&b); b.mirror.Silence != time.Second {
 		t.Errorf("the source counts as silent for %s", b.mirror.Silence)
 	}
 }
@@ -155,7 +155,7 @@ func TestNewRunTimesItsSourceByTheFeedUntilItHasFetched(t *testing.T) { // V20
 	for contacted, want := range map[bool]time.Duration{false: time.Second, true: time.Hour} {
 		var b observation
 		b.mirror.Contacted, b.mirror.Silence = contacted, time.Hour
-		if newLoop(New(Options{Site: s, Metadata: s}).newTerm(t.Context())).observeEmpty(&b, s.key()); b.mirror.Silence != want {
+		if newLoop(New(Options{Site: s, Metadata: s}).newTerm(t.Context())).measureSilence(&b); b.mirror.Silence != want {
 			t.Errorf("a fetch was answered: %t; the source counts as silent for %s", contacted, b.mirror.Silence)
 		}
 	}
@@ -167,10 +167,10 @@ func TestEmptyMirrorTimesItsSourceOnlyWhileItFollows(t *testing.T) { // V44
 		l := newLoop(New(Options{Site: s}).newTerm(t.Context()))
 		var writer, standby observation
 		writer.mirror.Empty, writer.mirror.Alone = true, true
-		l.observeEmpty(&writer, s.key())
+		l.measureSilence(&writer)
 		l.env.WaitFor(time.Second)
 		standby.mirror.Empty, standby.mirror.Silence = true, time.Hour
-		if l.observeEmpty(&standby, s.key()); standby.mirror.Silence != time.Second {
+		if l.measureSilence(&standby); standby.mirror.Silence != time.Second {
 			t.Errorf("a second after the failback, the source counts as silent for %s", standby.mirror.Silence)
 		}
 	})

@@ -22,7 +22,7 @@ func (l *loop) lacksAcknowledged(b observation) string {
 	if source.AdmitsAnotherCopy(l.pairing) {
 		return displacedText
 	}
-	if _, outdated := l.view(b).Outdated(b.mirror); outdated {
+	if b.outdated {
 		return outdatedText
 	}
 	if name := l.unknownGate(b); name != "" {
@@ -66,4 +66,20 @@ func (l *loop) lostSource(b observation, wait time.Duration) string {
 		return ""
 	}
 	return fmt.Sprintf("cluster %s has lost records or was restored from a backup, and this site has them all", l.peerID)
+}
+
+// measureSilence times the source by its feed while the mirror has no fetch to time it by.
+func (l *loop) measureSilence(b *observation) {
+	if b.mirror.Alone {
+		l.aloneAt = l.env.Now()
+	} else if b.mirror.Empty {
+		// A mirror that follows nothing does not read the feed, so the source was not silent then.
+		b.mirror.Silence = min(b.mirror.Silence, l.env.Since(l.aloneAt))
+	}
+	// A new run fetches nothing until the source has admitted it (C16), and only its first fetch can reveal a recent restore.
+	notFetching := b.mirror.Empty && emptyMirrorHearsTheFeed || !b.mirror.Contacted && newRunHearsTheFeed
+	if notFetching && l.Metadata != nil {
+		b.mirror.Silence = min(b.mirror.Silence, l.Metadata.SinceLastRead())
+		b.mirror.SinceEvidence = b.mirror.Silence
+	}
 }
