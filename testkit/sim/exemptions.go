@@ -33,6 +33,7 @@ const (
 	missingGroup
 	chosenWriter
 	unwitnessedSettings
+	ownPolicy
 )
 
 var exemptions = [...]struct{ name, sentence string }{
@@ -56,6 +57,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	missingGroup:        {"groups that a source may have lost", "A group that the source lacks counts as deleted only once all SYNC topics are confirmed."},
 	chosenWriter:        {"settings of the site that --writer rejects", "With `--pair --writer`, the chosen site's settings count too."},
 	unwitnessedSettings: {"cleanup after an outage of the witness", "If the standby restarted while the witness was unreachable, a failover before the pair is ready again suspends retention and compaction."},
+	ownPolicy:           {"policies that two separate clusters made", "If two clusters each made the same one before you paired them, each keeps its own."},
 }
 
 // excuse counts an exemption if it applies.
@@ -138,12 +140,21 @@ func (m *model) filtersACLs(s *site) bool {
 	return m.excuse(aclsFiltered, slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool { return d.Config["acls.include"] != "*" }))
 }
 
+// keepsOwnPolicy reports whether a follower created a user, ACL or quota and its writer changed it too, while no mirror joined them.
+func (m *model) keepsOwnPolicy(f *fact, s, writer *site) bool {
+	first := f.versions[0]
+	return m.excuse(ownPolicy, f.topic == nil && first.site == s && first.alone && !first.owedBy.has(writer) &&
+		slices.ContainsFunc(f.versions, func(v version) bool { return v.site == writer && v.alone }))
+}
+
 // doubtsSource reports whether a standby cannot tell that its source's settings are not those of a backup.
 func (m *model) doubtsSource(s *site) bool {
 	restarted := s.paired() && (s.partner().multiNode() || s.partner().proc.began > m.world.ops.setUpAt)
 	return m.excuse(doubtedSource, restarted && slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool {
-		restored := m.sites[s.partner().index].damagedAt != 0
-		return slices.ContainsFunc(d.Topics, func(t mirror.TopicDescription) bool { return t.Phase == mirror.Diverged || restored && t.Partial })
+		// A restored source refuses the registration of a topic that became SYNC after the backup, and so never confirms it.
+		waits := m.sites[s.partner().index].damagedAt != 0 &&
+			m.world.now < max(s.proc.began, s.partner().proc.began)+int64(orders.ComparePatience)+syncTime
+		return slices.ContainsFunc(d.Topics, func(t mirror.TopicDescription) bool { return t.Phase == mirror.Diverged || waits && t.Partial })
 	}))
 }
 

@@ -48,6 +48,7 @@ type version struct {
 	what    string // for the kind of a failure, if that of the fact is too wide
 	ackedAt int64  // 0 if the outcome is unknown
 	admin   bool   // it is no commit that advances an offset
+	alone   bool   // no site followed the one that it was sent to
 	synced  siteSet
 	owedBy  siteSet // the sites that have owed it
 	site    *site   // that it was sent to
@@ -86,6 +87,12 @@ func (m *model) writes(s *site) bool {
 	})
 }
 
+func (m *model) isFollowed(s *site) bool {
+	return slices.ContainsFunc(m.topics, func(t *modelTopic) bool {
+		return slices.ContainsFunc(t.copies, func(c topicCopy) bool { return c.role == roleCopy && c.upstream == s })
+	})
+}
+
 func (m *model) owns(s *site, f *fact) bool {
 	if f.topic == nil {
 		return m.home() == s
@@ -111,7 +118,7 @@ func (m *model) change(f *fact, at *site, next version, send func() error) error
 		return err
 	}
 	i, sentAt := len(f.versions), m.world.now
-	next.site = at
+	next.site, next.alone = at, !m.isFollowed(at)
 	f.versions = append(f.versions, next)
 	if err := send(); err != nil {
 		return err
@@ -189,7 +196,7 @@ func (m *model) syncFacts() {
 	m.followFacts()
 	settled := m.world.now - syncTime
 	m.eachFollower(func(f *fact, t *modelTopic, s, upstream *site) {
-		if !m.owns(upstream, f) || !m.steady(t, s) || f.kind == aclFact && m.filtersACLs(s) {
+		if !m.owns(upstream, f) || !m.steady(t, s) || f.kind == aclFact && m.filtersACLs(s) || len(f.versions) == 0 || m.keepsOwnPolicy(f, s, upstream) {
 			return
 		}
 		for i := f.owed[upstream.index]; i > f.owed[s.index]; i-- {
