@@ -270,8 +270,7 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 				if awaitsThird && waitsForThird.MatchString(err.Error()) || fault == commandAndFault && o.justMovedToThird(why) {
 					return // the status had said so, or could not know yet
 				}
-				slowThird := len(w.sites) > 2 && waitsForThird.MatchString(err.Error()) && slices.ContainsFunc(mirrorsOf(w.sites[2]), hasThrottle)
-				if slowThird || throttled && (strings.Contains(why, "cannot read the witness") || o.commitsSlowly(t) || releasedEarly()) {
+				if throttled && (strings.Contains(why, "cannot read the witness") || o.commitsSlowly(t) || releasedEarly()) {
 					return // a throttle is a slow link, so that is a second fault
 				}
 				if len(w.sites) > 2 && fault == "" && o.model.mishaps == nil && o.waitsForThirdSite(t) {

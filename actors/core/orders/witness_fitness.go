@@ -6,6 +6,7 @@ type WitnessFitness struct {
 	// Unfit says why the site cannot commit the mirror's records.
 	Unfit string `json:"unfit,omitempty"`
 	// AlsoAwaits names a topic of the mirror whose writes wait for a SYNC mirror at a third site too, and that mirror.
+	// A standby names one that would do so after a takeover.
 	AlsoAwaits string `json:"alsoAwaits,omitempty"`
 	// Fresh is set while the process is too young to show that it stays up.
 	Fresh bool `json:"fresh,omitempty"`

@@ -162,9 +162,10 @@ func (l *loop) qualify(status Status, own, peer orders.WitnessFitness) Status {
 		reason = fmt.Sprintf("cluster %s cannot take over: %s", standbyID, printable(standby.Unfit))
 	case standby.Resting && replacementIsOn(own, peer):
 		reason = fmt.Sprintf("cluster %s has replaced an unfit source twice within %s, and until that has passed takes over only from a lost one", standbyID, restTimeouts*l.currentTimeout())
-	case source.AlsoAwaits != "":
+	case source.AlsoAwaits != "" || standby.AlsoAwaits != "":
 		status.awaitsThirdSite = true
-		reason = fmt.Sprintf("%s, %s, so the loss of that cluster stops the writes: run --alter --async there", printable(source.AlsoAwaits), admin.OtherMirrorReason)
+		reason = fmt.Sprintf("%s, %s, so the loss of that cluster stops the writes: run --alter --async there",
+			printable(cmp.Or(source.AlsoAwaits, standby.AlsoAwaits)), admin.OtherMirrorReason)
 	}
 	if reason != "" {
 		status.Ready, status.Reason = false, reason

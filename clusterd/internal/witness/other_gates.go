@@ -51,7 +51,8 @@ func (s *Service) AnnounceGate(key core.MirrorKey, topicName string) {
 
 // alsoAwaits returns what the next entry says about a third site, and notes whether the standby has read that before.
 func (l *loop) alsoAwaits(b observation) string {
-	text := l.otherGate(l.Site.Newest())
+	img := l.Site.Newest()
+	text := cmp.Or(l.otherGate(img), l.gateAfterTakeover(img))
 	l.locked(func() {
 		news := &l.gateNews
 		if text == "" && l.env.Until(news.deadline) > 0 {
@@ -106,4 +107,21 @@ func (s *Service) sharedPattern(img *image.Image) string {
 		}
 	}
 	return ""
+}
+
+// gateAfterTakeover describes the first copy that a third site's SYNC patterns select, or returns "". That site is refused
+// while the topic is a copy, and registers it as soon as a takeover has made it writable.
+func (s *Service) gateAfterTakeover(img *image.Image) (first string) {
+	for _, other := range img.Patterns {
+		if s.Mirror.Covers(other.Key.Mirror) || other.Released || !standbyNamesThirdSite {
+			continue
+		}
+		for id, topic := range img.Topics {
+			if s.copies(img, id) && other.Selector.Select(topic.Name) == pattern.Sync {
+				text := "after a takeover, " + alsoWaitsText(topic.Name, other.Key)
+				first = min(cmp.Or(first, text), text)
+			}
+		}
+	}
+	return first
 }

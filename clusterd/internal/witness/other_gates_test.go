@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
 )
 
 var archive = core.MirrorKey{Cluster: "north", Mirror: "archive"}
@@ -52,4 +55,33 @@ func TestPairIsReadyAgainIfTheThirdSiteStopsAsking(t *testing.T) { // V47
 			t.Errorf("the announcement has not expired: west shows %+v", status)
 		}
 	})
+}
+
+func TestPairIsNotReadyWhileAThirdSiteSelectsTheStandbysCopies(t *testing.T) { // V47
+	for name, row := range map[string]struct {
+		rule            pattern.Rule
+		released, ready bool
+	}{
+		"as SYNC":               {rule: pattern.Rule{Pattern: "ord.*", Action: pattern.Sync}},
+		"as ASYNC":              {rule: pattern.Rule{Pattern: "ord.*", Action: pattern.Async}, ready: true},
+		"other topics":          {rule: pattern.Rule{Pattern: "local-.*", Action: pattern.Sync}, ready: true},
+		"after it was released": {rule: pattern.Rule{Pattern: "ord.*", Action: pattern.Sync}, released: true, ready: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(t *testing.T, p *pair) {
+				p.after(0, func() {
+					p.west.mirrored, p.west.described.Topics = true, []mirror.TopicDescription{{Topic: orders1, Name: "orders", Phase: mirror.Sync}}
+					selector := pattern.Selection{Rules: []pattern.Rule{row.rule}}.Compile()
+					p.west.thirdSite = []image.MirrorPatterns{{Key: archive, Selector: selector, Released: row.released}}
+				})
+				p.after(timeout, func() {})
+				for _, s := range []*site{p.east, p.west} {
+					status, _ := s.Status()
+					if status.Ready != row.ready || strings.Contains(status.Reason, `after a takeover, topic "orders" also waits for mirror archive`) == row.ready {
+						t.Errorf("%s shows %+v", s.id, status)
+					}
+				}
+			})
+		})
+	}
 }

@@ -84,4 +84,5 @@ const (
 	backupReplacesNoWriter       = true // V44: a writer without topics would follow a restored standby, and get deleted topics back
 	behindOutlastsMirror         = true // V21: a restored site whose mirror is deleted would serve the clients beside the writer
 	newRunHearsTheFeed           = true // V20: a standby that waits for its admission would take over from a source that responds
+	standbyNamesThirdSite        = true // V47: a third site that would gate the standby after a takeover ends "ready"
 )

@@ -59,6 +59,7 @@ type site struct {
 	tookOver     bool // the described topics, by a mirror that was deleted
 	actingWriter bool
 	gatedBy      core.MirrorName // instead of the pair's mirror
+	thirdSite    []image.MirrorPatterns
 	trouble
 	disk
 	stop  context.CancelFunc
@@ -176,6 +177,7 @@ func (s *site) Newest() *image.Image {
 			delete(img.Sync, orders1)
 		}
 	}
+	img.Patterns = append(img.Patterns, s.thirdSite...)
 	return img
 }
 
