@@ -62,3 +62,17 @@ func (l *loop) lacksCopied(b observation, img *image.Image) bool {
 	status, led := l.Site.LeaderStatus(copied.Committed.ID)
 	return led && status.View != nil && status.View.IsLeader && copied.IsAheadOf(*status.View)
 }
+
+// discountOldDivergence lets a source release a standby whose backup has records that an operator has given up since. The
+// source has lost nothing, because that standby confirmed its logs later, in this run. A restored standby takes nothing over.
+func (l *loop) discountOldDivergence(b *observation, key core.MirrorKey) {
+	h, standby := &l.history, &b.peer.Destination
+	switch {
+	case !b.mirror.Alone || h.Behind:
+		h.confirmed = false
+	case !h.confirmed:
+		h.confirmed = h.compared && !standby.Alone && standby.Problem == "" && l.allArmed(l.Site.Newest(), key)
+	case standby.Diverged && b.peer.Restored && oldDivergenceIsReleased:
+		standby.Alone, standby.Diverged, standby.Ahead = false, false, false
+	}
+}

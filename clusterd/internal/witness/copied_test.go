@@ -31,3 +31,38 @@ func TestSourceRestoredToItsLastBeatFindsTheLossAtTheStandby(t *testing.T) { // 
 		})
 	}
 }
+
+func TestSourceReleasesAStandbyWhoseBackupDiverges(t *testing.T) { // V21
+	for claimedMs, restored := range map[int64]bool{4: true, 9: false} {
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.west.claimedMs = 9 })
+			p.after(2*time.Second, func() {})
+			p.restart(t, p.west, func() {
+				p.west.claimedMs, p.west.diverged, p.west.unready, p.stalled = claimedMs, true, "orders is DIVERGED", time.Now()
+			})
+			p.after(3*timeout, func() {
+				if p.east.alone != restored || p.east.behind == restored || p.west.alone {
+					t.Errorf("west was restored: %t; east released: %t, and is behind: %t; west took over: %t", restored, p.east.alone, p.east.behind, p.west.alone)
+				}
+			})
+		})
+	}
+}
+
+func TestFailbackMirrorConfirmsTheLogsOfARestoredSource(t *testing.T) { // V21
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.east.lastEpoch = 2 })
+		p.after(2*time.Second, func() {})
+		p.restart(t, p.east, func() { p.east.lastEpoch, p.east.gatedBy, p.west.unready = 1, "dr-failback", "orders is STOPPED" })
+		p.after(period(timeout), func() {
+			if !p.east.behind {
+				t.Fatal("east has not noticed its restore")
+			}
+		})
+		p.after(timeout, func() {
+			if p.east.behind {
+				t.Error("east is still behind")
+			}
+		})
+	})
+}

@@ -49,6 +49,7 @@ type history struct {
 	inOldMove  bool               // it is completing the takeover of its backup, and so is no standby
 	follows    bool               // the site has been the standby since it was found behind
 	knowsGates bool               // see unknownGate
+	confirmed  bool               // a ready standby has confirmed every log of this source
 
 	lostSince  time.Time // since when the source has been known to lack records
 	watermarks map[core.PartitionID]core.Offset
@@ -265,11 +266,13 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 
 // allArmed reports whether the standby has compared every log with this site's, and confirmed it.
 func (l *loop) allArmed(img *image.Image, key core.MirrorKey) bool {
-	armed := true
+	armed, failback := true, core.MirrorKey{Cluster: key.Cluster, Mirror: key.Mirror.Failback()}
 	l.eachGated(img, func(id core.PartitionID) {
 		status, led := l.Site.LeaderStatus(id)
 		armed = armed && led && status.Gates != nil &&
-			slices.ContainsFunc(status.Gates.Gates, func(g highwater.GateState) bool { return g.Key == key && g.Armed })
+			slices.ContainsFunc(status.Gates.Gates, func(g highwater.GateState) bool {
+				return g.Armed && (g.Key == key || g.Key == failback && failbackConfirmsLogs)
+			})
 	})
 	return armed
 }

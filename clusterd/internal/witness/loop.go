@@ -202,6 +202,7 @@ func (l *loop) observe() (b observation, _ error) {
 		b.unanswered = true
 		return b, err
 	}
+	l.discountOldDivergence(&b, key)
 	l.watchRestoredStop(b)
 	l.noteWriter(l.peerID, b.peer.WitnessEntry)
 	takesOverBy := l.unfinishedTakeover(ctx, b.own.Source.TakesOverBy) // first, so that the claim below shows a finished one

@@ -85,4 +85,6 @@ const (
 	behindOutlastsMirror         = true // V21: a restored site whose mirror is deleted would serve the clients beside the writer
 	newRunHearsTheFeed           = true // V20: a standby that waits for its admission would take over from a source that responds
 	standbyNamesThirdSite        = true // V47: a third site that would gate the standby after a takeover ends "ready"
+	failbackConfirmsLogs         = true // V21: the gates of an interrupted failback confirm a restored site's logs too
+	oldDivergenceIsReleased      = true // V21: a standby that diverges only because of its backup does not stop the writes
 )

@@ -83,6 +83,7 @@ type disk struct {
 	stopped    bool // it is writable here after a stop, and the mirror has no other topic
 	hasSecond  bool // another topic is a copy here
 	reselected bool // the patterns select the stopped topic
+	diverged   bool
 }
 
 func run(t *testing.T, test func(*testing.T, *pair)) {
@@ -237,7 +238,8 @@ func (s *site) ToMirror(core.MirrorName) shell.Target[mirror.Command] {
 			return
 		}
 		if _, beat := cmd.(mirror.BeginBeat); beat {
-			reply(mirror.BeatBegun{Exists: true, Witnessed: true, Source: s.peer, Timeout: timeout, Pairing: cmp.Or(s.ids, &mirror.Pairing{PeerUnnamed: true}), Alone: s.alone || s.id == "east",
+			reply(mirror.BeatBegun{Exists: true, Witnessed: true, Source: s.peer, Timeout: timeout, Pairing: cmp.Or(s.ids, &mirror.Pairing{PeerUnnamed: true}), Alone: s.alone || s.diverged || s.id == "east",
+				Diverged: s.diverged, Ahead: s.diverged,
 				Patterns: pattern.Selection{}.Digest(), Silence: time.Since(s.pair.lastContact()),
 				Heard: s.unready == "", Empty: s.stopped && !s.hasSecond || s.empty, SelectsStopped: s.reselected, Unready: s.unready, Handover: s.id == "west" && s.handedOver,
 				ActingWriter: s.actingWriter, ClaimedMs: s.claimedMs, SinceEvidence: s.pair.unconfirmed(), Config: &mirror.SourceConfig{Settings: s.settings}})
