@@ -143,7 +143,7 @@ func (s *State) describePartition(t *topic, i int, now core.Now, lease int64) Pa
 		Partition: int32(i), State: t.phase().String(), SourceOffset: core.Unknown, DestinationOffset: core.Unknown, Lag: -1,
 		Armed: p.Armed, ZeroRPOFrom: p.From, T: l.claim, RetryAttempt: l.failures, ErrorMessage: l.text,
 		SourceEpoch: core.NoEpoch, GatedIn: p.GatedIn, Refused: l.refusedAt != 0, LastMirroredEpoch: p.LME,
-		Floor: l.floor, SourceEnd: p.StopAt,
+		Floor: l.floor, SourceEnd: p.StopAt, Accepting: p.Accept,
 		Skipped: Skipped{Newest: SkippedRange{p.SkippedFrom, p.SkippedTo}, AtMs: p.SkippedAtMs, Total: p.SkippedTotal},
 	}
 	if c := s.classOf(t); c == ClassReported && reportedIsNotZeroRPO || c == ClassUnsynced {

@@ -102,6 +102,7 @@ type PartitionDescription struct {
 	GatedIn           core.LeaderEpoch // newest source epoch whose leader was seen to gate on us since Armed; NoEpoch: none
 	Refused           bool             // the source has said since that it does not gate
 	SourceEnd         core.Offset      // where the source ended at a stop or switchover; Unknown: not stated
+	Accepting         bool             // an operator has accepted the source's log, and this one does not follow it yet
 	Skipped           Skipped
 	DivergedAt        *core.Offset // nil unless the partition is DIVERGED, or was when it stopped
 }

@@ -56,6 +56,9 @@ func TestADivergedTopicFollowsItsSourceOnAnOperatorsWordOnly(t *testing.T) {
 	if len(accepted()) != 1 {
 		t.Fatal("the word is used up before the partition stands under its source")
 	}
+	if got := d.describe().Partitions; got[0].Accepting || !got[1].Accepting {
+		t.Errorf("the pending acceptance is described as %+v", got)
+	}
 	d.progress(1, 10, 10)
 	if len(accepted()) != 0 {
 		t.Fatal("the word counts for the source's next loss, too")

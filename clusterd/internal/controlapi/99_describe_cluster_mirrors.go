@@ -163,6 +163,8 @@ func (h *Handlers) describeMirroredTopic(t mirror.TopicDescription) messages.Des
 		}
 		h.addRejoin(&at, &t)
 		if t.Phase != mirror.Stopped {
+			// An earlier restore of the source may have left a mark with the number of the new session.
+			at.Aligning = at.Aligning || p.Accepting
 			h.addOwn(&at, core.PartitionID{Topic: t.Topic, Index: p.Partition})
 		}
 		out.Partitions = append(out.Partitions, at)
