@@ -114,7 +114,7 @@ type topicCopy struct {
 	tookFrom    *site    // in its last takeover
 	era         core.Era // of its last takeover
 	dropped     bool     // the operator has deleted the topic here
-	unaware     bool     // it was a former writer then, and did not know that
+	unaware     bool     // it was a former writer when it last deleted the topic, and did not know that
 
 	movedTo       *site   // in the handover of movedAt
 	takenBackFrom siteSet // it has reopened after its last handover to each of these

@@ -65,7 +65,7 @@ func (m *model) pruned(s *site, id core.TopicID) {
 	t := m.topic(id)
 	c := &t.copies[s.index]
 	// A third site follows its own source, which can still take itself for the writer.
-	misled := c.upstream != nil && t.copies[c.upstream.index].dropped && t.copies[c.upstream.index].unaware
+	misled := c.upstream != nil && t.copies[c.upstream.index].unaware
 	if c.dropped = true; !t.deleted && !t.revived && !misled && !t.stillClosed() {
 		m.world.found(ruleRetention, "%s offers to prune %s, which was deleted at no current writer", s.id, t.name)
 	}
