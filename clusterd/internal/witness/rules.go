@@ -87,4 +87,5 @@ const (
 	standbyNamesThirdSite        = true // V47: a third site that would gate the standby after a takeover ends "ready"
 	failbackConfirmsLogs         = true // V21: the gates of an interrupted failback confirm a restored site's logs too
 	oldDivergenceIsReleased      = true // V21: a standby that diverges only because of its backup does not stop the writes
+	wipedSiteLeavesThirdSite     = true // V26: a wiped site takes nothing from a third one while its standby is about to take over
 )

@@ -87,7 +87,7 @@ func (l *loop) unfinishedTakeover(ctx context.Context, announced core.MirrorName
 }
 
 func (s *Service) refusalFor(writer core.ClusterID, name core.MirrorName) string {
-	return fmt.Sprintf("cluster %s, the other site of this pair, takes writes by itself, and both would then serve clients: "+
+	return fmt.Sprintf("cluster %s, the other site of this pair, takes writes by itself or is about to, and both would then serve clients: "+
 		"run --pair --mirror %s at cluster %[1]s first. If it is lost for good, take the topics over here with --failover --force --mirror %[3]s",
 		writer, wire.ShellQuote(s.Mirror), wire.ShellQuote(name))
 }

@@ -49,8 +49,11 @@ func (l *loop) findWriter(ctx context.Context) {
 	}
 	if name, err := url.PathUnescape(strings.TrimPrefix(found.Gets[0][0].Key, prefix)); err == nil {
 		if own, peer, err := l.read(ctx, core.ClusterID(name)); err == nil {
-			l.noteWriter(core.ClusterID(name), peer.WitnessEntry)
 			l.compareUnpaired(own.WitnessEntry, peer.WitnessEntry)
+			// The standby of a site that has lost its data takes over by itself, and no entry of this site would stop it.
+			takesOver := (l.unpaired.behind || l.unpaired.undecided) && wipedSiteLeavesThirdSite
+			peer.Source.Writes = peer.Source.Writes || takesOver
+			l.noteWriter(core.ClusterID(name), peer.WitnessEntry)
 		}
 	}
 }
