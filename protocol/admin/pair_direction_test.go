@@ -1,6 +1,9 @@
 package admin
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestFormerStandbyLeadsIfItHasTakenEveryTopicFromAThirdSite(t *testing.T) {
 	for era, want := range map[int64]string{0: "west", 2: "east"} {
@@ -9,6 +12,18 @@ func TestFormerStandbyLeadsIfItHasTakenEveryTopicFromAThirdSite(t *testing.T) {
 		p.topics = []plannedTopic{planTopic("orders", p.home, p.away)}
 		if got, doubt := p.direct(); got.home.cluster != want || doubt != "" {
 			t.Errorf("with a topic in era %d at east, %s leads (%s)", era, got.home.cluster, doubt)
+		}
+	}
+}
+
+func TestChosenWriterFreesAKeptCopyBeforeTheStandbyTakesOver(t *testing.T) { // V12
+	for source, refused := range map[string]bool{"north": true, "west": false} {
+		p := plan{home: testSite{mirror: &describedMirror{}}.state("east", "west"), away: testSite{orders: true, mirror: &describedMirror{}}.state("west", "east")}
+		kept := DeletedCopy{TopicName: "orders", SourceName: "orders", TopicId: p.away.ids["orders"]}
+		p.home.Mirrors = append(p.home.Mirrors, describedMirror{MirrorName: "other", SourceClusterId: source, DeletedTopics: []DeletedCopy{kept}})
+		err := p.refuseKeptCopies([]plannedTopic{planTopic("orders", p.home, p.away)})
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "--stop --wait --mirror other --topics orders at cluster east first") {
+			t.Errorf("with a copy from %s: %v", source, err)
 		}
 	}
 }

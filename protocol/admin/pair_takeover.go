@@ -10,9 +10,26 @@ import (
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/standing"
+	"lockstep/protocol/wire"
 )
 
 // A chosen writer may have to take its copies over by force. What that gives up is listed first.
+
+// refuseKeptCopies refuses before away takes a topic over that home could not copy back. Both sites would serve clients
+// until the operator had freed it.
+func (p plan) refuseKeptCopies(conflicts []plannedTopic) error {
+	for _, m := range p.home.Mirrors {
+		for _, kept := range m.DeletedTopics {
+			needed := func(t plannedTopic) bool { return t.home.Holds == standing.HoldsNothing && t.away.id == kept.TopicId }
+			if m.SourceClusterId != p.away.cluster && slices.ContainsFunc(conflicts, needed) && keptCopyIsFreedFirst {
+				return stateRefusal("topic %q was deleted at the source of mirror %s, which keeps a copy at cluster %s: "+
+					"run --stop --wait --mirror %[2]s --topics %[4]s at cluster %[3]s first, or --prune to give up its records",
+					kept.SourceName, wire.ShellQuote(m.MirrorName), p.home.cluster, wire.ShellQuote(kept.TopicName))
+			}
+		}
+	}
+	return nil
+}
 
 // askAboutDivergedCopies lists the records that only away has, if both sites are copies.
 func (r *pairRun) askAboutDivergedCopies(p plan, conflicts []plannedTopic) error {

@@ -10,4 +10,5 @@ const (
 	rejoinOnlyIfArmed       = true // V12: after a failover that may have lost records, an operator decides
 	secondWriterStopsFirst  = true // V12: both sites of a pair with a witness would acknowledge records of a topic
 	pairFollowsTheWriter    = true // V12: a pair is set up towards the site that does not take the writes, whatever the order of the addresses
+	keptCopyIsFreedFirst    = true // V12: the standby takes nothing over that the chosen writer cannot copy back
 )
