@@ -111,3 +111,12 @@ func TestConsentEndsWhenTheLogsPartEarlierThanWasListed(t *testing.T) {
 		t.Errorf("after a list from offset 99, the mirror remembers %+v", s.listings)
 	}
 }
+
+func TestListForASourceThatCopiesThisSiteBeginsWhereItsCopyEnds(t *testing.T) { // C14
+	h := History{Cluster: "east", SourceFollows: "east", SharedEnds: map[int32]core.Offset{0: 3},
+		Logs:  []partition.View{{IsLeader: true, Epoch: 1, LEO: 9, HW: 9, Epochs: []partition.EpochStart{{Epoch: 1}}}},
+		Local: Takeover{From: "west", Verb: VerbFailover, Era: 2, Ends: []MirroredEnd{{Epoch: 1, Offset: 9}}}}
+	if got, want := h.Tails("west"), (Tail{From: 3, To: 9, Contested: true}); len(got) != 1 || got[0] != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

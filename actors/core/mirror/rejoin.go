@@ -227,6 +227,9 @@ func (h *History) plan(name string, source core.ClusterID) rejoinPlan {
 		theirs, ours := h.Source.end(i), h.Local.end(i)
 		shared := MirroredEnd{Epoch: core.NoEpoch, Offset: core.Unknown}
 		switch {
+		case h.SourceFollows != "" && h.SourceFollows == h.Cluster && copyOfOursIsUnknown:
+			// The source is about to take its copy over by force. After a restore, that may lack what it once handed over.
+			shared.Offset = 0
 		case h.Source.OwnStarts[i] > log.LogStart && askAboutUncopiedHead:
 			// The source removed these records as a former writer, and took over before it had copied them again.
 			shared.Offset = 0

@@ -134,4 +134,5 @@ const (
 	patternsEndAfterNews       = true // V12: a source that has not heard of the failover would open its new topics
 	takeoverOutlivesMirror     = true // C14: a rejoin would give up records that both sites have
 	forgottenHandoverIsRestore = true // C14: a restored log that has grown to its former end would lose its new records unseen
+	copyOfOursIsUnknown        = true // C14: only a site that copies this one knows how much of the log it has
 )
