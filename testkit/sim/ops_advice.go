@@ -30,11 +30,12 @@ var (
 	liftThere     = regexp.MustCompile(`run (--alter \S+ \S+ --delete-config \S+) at cluster (\S+)`)
 	growFirst     = regexp.MustCompile(`add partitions at the source, cluster (\S+), first`)
 	runThereFirst = regexp.MustCompile(`cluster (\S+) (?:has taken it over .*:|responded: .* to keep its records,) run (.*) there first`)
-	pairFirst     = regexp.MustCompile(`run (--(?:pair|switchover) .*) at cluster (\S+) first`)
+	pairFirst     = regexp.MustCompile(`run (--(?:pair|switchover|stop) .*) at cluster (\S+) first`)
 	inCircle      = regexp.MustCompile(`If cluster (\S+) copies them from cluster (\S+), .* instead run (--stop .* --topics (\S+)) at cluster (\S+)`)
 	deleteThere   = regexp.MustCompile(`topic "(\S+)" and delete it at cluster (\S+),`)
 	recordsBehind = regexp.MustCompile(`([1-9]\d*) records behind`)
 	responder     = regexp.MustCompile(`cluster (\S+) responded: `)
+	createThere   = regexp.MustCompile(`no topic matches .* create one at cluster (\S+),`)
 	freeFirst     = regexp.MustCompile(`keep producers away from cluster (\S+), run (.*) there, and repeat`)
 )
 

@@ -48,6 +48,12 @@ func (o *operatorRun) insist(at *site, text string) error {
 		}
 		return o.insist(at, text)
 	}
+	if advice := createThere.FindStringSubmatch(err.Error()); advice != nil {
+		unused := slices.IndexFunc(topicNames, func(name string) bool {
+			return !slices.ContainsFunc(o.world.sites, func(s *site) bool { return o.model.topicAt(s, name) != nil })
+		})
+		return o.createTopic(o.world.siteNamed(core.ClusterID(advice[1])), topicNames[max(unused, 0)], "")
+	}
 	if list, asks := errors.AsType[*admin.AcceptanceNeeded](err); asks {
 		return o.consent(at, strings.TrimSuffix(text, " --accept-source"), list.Tails)
 	}

@@ -75,7 +75,7 @@ func (l *loop) observeStop(b *observation) {
 	b.next.Destination.Stopped = l.stop.topic
 	if l.stop.topic != "" && b.mirror.Empty && !b.mirror.Alone {
 		// No gate would close the source's service listener, so a takeover would not open this site's (V19).
-		b.next.Destination.Problem = fmt.Sprintf("topic %q was stopped, and the mirror has no other: run clusterctl mirrors --pair", l.stop.topic)
+		b.next.Destination.Problem = fmt.Sprintf("topic %q was stopped, and the mirror has no other: run clusterctl mirrors --pair, or create a topic at the writer", l.stop.topic)
 		b.next.History.TakesOver = false
 	}
 }
