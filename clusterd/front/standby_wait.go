@@ -174,7 +174,8 @@ func (f *Front) acknowledgePolicies(ctx context.Context, req kmsg.Request, resp 
 }
 
 func (f *Front) mayHold() bool {
-	return metasync.MayHold(f.cluster) || f.control.Witness.HoldsChange(f.cluster.Newest(), "")
+	img, witness := f.cluster.Newest(), f.control.Witness
+	return metasync.MayHold(f.cluster) || witness.HoldsChange(img, "") || witness.HoldsDeletion(img)
 }
 
 // awaitClearance waits until a site that would acknowledge changes alone knows that it was not restored (V21).

@@ -174,11 +174,11 @@ func WasLeftOut(img *image.Image, id core.TopicID, mirror core.MirrorName) bool 
 // MayHaveJoinedPair reports whether the pair could have begun to protect a topic that does not wait for it here. The
 // pair itself may be newer than the backup. The other site takes over nothing from a standby.
 func MayHaveJoinedPair(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
-	return isUngated(img, id, mirror) && len(img.Awaited(id)) == 0 && !isWholeStandby(img, mirror) && unclearedSiteRefusesWrites
+	return isUngated(img, id, mirror) && len(img.Awaited(id)) == 0 && !IsWholeStandby(img, mirror) && unclearedSiteRefusesWrites
 }
 
-// isWholeStandby is false while a rejoin has made only some of the pair's topics copies.
-func isWholeStandby(img *image.Image, mirror core.MirrorName) bool {
+// IsWholeStandby reports whether the site has copies, and a rejoin has left none of the pair's topics writable.
+func IsWholeStandby(img *image.Image, mirror core.MirrorName) bool {
 	if !hasCopies(img, mirror) {
 		return false
 	}

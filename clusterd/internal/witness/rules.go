@@ -88,4 +88,5 @@ const (
 	failbackConfirmsLogs         = true // V21: the gates of an interrupted failback confirm a restored site's logs too
 	oldDivergenceIsReleased      = true // V21: a standby that diverges only because of its backup does not stop the writes
 	wipedSiteLeavesThirdSite     = true // V26: a wiped site takes nothing from a third one while its standby is about to take over
+	unclearedSiteHoldsDeletions  = true // V21: a site that may be restored acknowledges the deletion of no topic
 )

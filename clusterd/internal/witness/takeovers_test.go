@@ -40,7 +40,7 @@ func TestRestoredLoneWriterLearnsOfATakeoverFromTheOtherSite(t *testing.T) {
 			go east.Run(t.Context())
 			img := p.east.Newest()
 			p.after(timeout, func() { img.Contact = p.east.contact })
-			if why := east.Withholds(img, orders1); (why != "") != test.behind || east.HoldsChange(img, "") != test.behind {
+			if why := east.Withholds(img, orders1); (why != "") != test.behind || east.HoldsChange(img, "") != test.behind || east.HoldsChange(img, "deleted") != test.behind {
 				t.Errorf("%+v: a write gets %q", test, why)
 			}
 		})
