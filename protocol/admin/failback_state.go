@@ -68,6 +68,7 @@ func (f Failback) observe(ctx context.Context) (state failbackState, err error) 
 			if t.home.Holds == standing.HoldsNothing && !excluded(name) && !t.away.foreign {
 				state.unmatched = append(state.unmatched, name)
 			}
+			state.noteReplaced(t)
 		case t.away.Holds == standing.HoldsInTransit:
 			return state, &Error{Code: perr.MirrorTopicBeingStopped, Text: fmt.Sprintf("topic %q is still being taken over: wait until it is STOPPED", name)}
 		case mirroring(forward) && (reverse == nil || forward.DesiredMirrorType != Sync):
@@ -80,6 +81,14 @@ func (f Failback) observe(ctx context.Context) (state failbackState, err error) 
 		}
 	}
 	return state, nil
+}
+
+// noteReplaced names a topic that the old source keeps read-only, because its successor is left out of the failback.
+func (s *failbackState) noteReplaced(t plannedTopic) {
+	if t.home.Holds == standing.HoldsHandedOver && t.home.source.SuccessorCluster == s.away.cluster && t.home.id != t.away.id {
+		s.skipped[t.name] = fmt.Sprintf("cluster %s has replaced it with a topic that the mirror leaves out, and cluster %s keeps the old one read-only: "+
+			"save what you need and delete it there", s.away.cluster, s.home.cluster)
+	}
 }
 
 // judge adds a topic to the plan, or says why it does not move.

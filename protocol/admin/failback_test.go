@@ -54,6 +54,18 @@ func TestOnlyTopicsWithoutAWriterAreReopened(t *testing.T) {
 	}
 }
 
+func TestFailbackNamesATopicWhoseSuccessorIsLeftOut(t *testing.T) {
+	east := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west", SuccessorMirror: "dr"}}
+	for id, named := range map[[16]byte]bool{ordersID: false, {9}: true} {
+		state := failbackState{home: east.state("east", "west"), away: testSite{orders: true}.state("west", "east"), skipped: map[string]string{}}
+		state.away.ids["orders"] = id
+		state.away.relateTo("east")
+		if state.noteReplaced(planTopic("orders", state.home, state.away)); (state.skipped["orders"] != "") != named {
+			t.Errorf("with the id %v at west, the failback says %q", id, state.skipped["orders"])
+		}
+	}
+}
+
 func TestTopicsThatDoNotComeBackAreListedOnce(t *testing.T) {
 	state := failbackState{home: testSite{}.state("east", "west"), away: testSite{}.state("west", "east"),
 		skipped: map[string]string{"skipped": "it was not selected"}, sourceOnly: []string{"deleted"}, unmatched: []string{"created"}}
