@@ -160,13 +160,13 @@ func Withholds(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
 // IsStoppedAtStandby reports whether a standby has made a topic writable. The pair may have protected it again since a backup.
 func IsStoppedAtStandby(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
 	own := img.Mirrors[id]
-	return own.Mirror == mirror && own.State == image.MirrorStopped && isUngated(img, id, mirror) && hasCopies(img, mirror)
+	return own.Mirror == mirror && own.State == image.MirrorStopped && IsUngated(img, id, mirror) && hasCopies(img, mirror)
 }
 
 // WasLeftOut reports whether the pair once protected a topic that its patterns no longer select. After the backup they
 // may have selected it again, and the other site may have taken it over.
 func WasLeftOut(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
-	return isUngated(img, id, mirror) && slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
+	return IsUngated(img, id, mirror) && slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool {
 		return p.Key.Mirror == mirror && p.Witnessed && slices.Contains(img.Sync[id].Settled, p.Key)
 	})
 }
@@ -174,12 +174,13 @@ func WasLeftOut(img *image.Image, id core.TopicID, mirror core.MirrorName) bool 
 // MayHaveJoinedPair reports whether the pair could have begun to protect a topic that does not wait for it here. The
 // pair itself may be newer than the backup. The other site takes over nothing from a standby.
 func MayHaveJoinedPair(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
-	return isUngated(img, id, mirror) && len(img.Awaited(id)) == 0 && !IsWholeStandby(img, mirror) && unclearedSiteRefusesWrites
+	return IsUngated(img, id, mirror) && len(img.Awaited(id)) == 0 && !IsWholeStandby(img, mirror) && unclearedSiteRefusesWrites
 }
 
 // IsWholeStandby reports whether the site has copies, and a rejoin has left none of the pair's topics writable.
+// A site that is behind cannot tell, because its backup may not show which topics are the pair's.
 func IsWholeStandby(img *image.Image, mirror core.MirrorName) bool {
-	if !hasCopies(img, mirror) {
+	if !hasCopies(img, mirror) || img.Behind && behindSiteIsNoStandby {
 		return false
 	}
 	for id := range img.Topics {
@@ -199,8 +200,8 @@ func hasCopies(img *image.Image, mirror core.MirrorName) bool {
 	return false
 }
 
-// isUngated reports whether a topic is writable here, and its acknowledgements do not wait for the mirror.
-func isUngated(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
+// IsUngated reports whether a topic is writable here, and its acknowledgements do not wait for the mirror.
+func IsUngated(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
 	sync := img.Sync[id]
 	return img.Topics[id] != nil && Role(img, id) == partition.Writable && !sync.Fence.Moved &&
 		!slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return mirror.Covers(g.Key.Mirror) && !g.Leaving })
@@ -208,7 +209,7 @@ func isUngated(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
 
 // WritesAlone reports whether this site would acknowledge a record of one of the pair's topics without the other site.
 func WritesAlone(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
-	if !isUngated(img, id, mirror) {
+	if !IsUngated(img, id, mirror) {
 		return false
 	}
 	topic, sync, own := img.Topics[id], img.Sync[id], img.Mirrors[id]

@@ -59,6 +59,10 @@ func TestNewTopicMayHaveJoinedThePairUntilTheRejoinIsComplete(t *testing.T) { //
 			t.Errorf("with the last topic in state %v: got %t", state, got)
 		}
 	}
+	img.Mirrors[left], img.Behind = img.Mirrors[rejoined], true
+	if !MayHaveJoinedPair(img, created, "dr") {
+		t.Error("a site that is behind takes its rejoin for complete")
+	}
 }
 
 func TestTopicIsWrittenAloneFromTheStartOfItsRelease(t *testing.T) { // V21

@@ -251,7 +251,8 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 	case len(l.loneTopics(img)) > 0:
 		return false
 	case !b.mirror.Alone && !b.peer.Destination.Follows():
-		return !b.next.Destination.Writes // the writer may release such a site only while it is behind
+		// The writer may release a site that takes writes only while it is behind.
+		return !b.next.Destination.Writes && !l.writesTakenTopic(img, b.mirror)
 	case !b.mirror.Alone && !hasGate: // the backup is from before this site became the source
 		return false
 	}

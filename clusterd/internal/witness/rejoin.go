@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
@@ -87,8 +88,9 @@ func (t *term) keepRejoining() {
 func (t *term) superseded(img *image.Image) map[string]admin.RejoinTopic {
 	sides := map[string]admin.RejoinTopic{}
 	var abandoned, behind bool
+	var taken map[core.TopicID]bool
 	t.locked(func() {
-		behind = t.doubt == behindText
+		behind, taken = t.doubt == behindText, t.takenTopics
 		abandoned = !t.peerAloneSince.IsZero() && t.env.Since(t.peerAloneSince) > t.timeout
 	})
 	for id, topic := range img.Topics {
@@ -96,7 +98,7 @@ func (t *term) superseded(img *image.Image) map[string]admin.RejoinTopic {
 		moved := registrations.Fence.Moved && t.Mirror.Covers(registrations.Fence.By.Mirror)
 		untold := abandoned && !registrations.Fence.Moved && slices.ContainsFunc(registrations.Gates, func(g image.Gate) bool { return g.Key.Mirror == t.Mirror })
 		// A site that is behind acknowledges nothing, as if it were gated.
-		untold = untold || abandoned && behind && orders.WritesAlone(img, id, t.Mirror)
+		untold = untold || abandoned && behind && (orders.WritesAlone(img, id, t.Mirror) || taken[id])
 		if (moved || untold) && orders.Role(img, id) == partition.Writable {
 			side := standing.Side{Holds: standing.HoldsHandedOver}
 			if untold {

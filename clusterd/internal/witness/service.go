@@ -121,6 +121,8 @@ type term struct {
 	gateNews       gateNews
 	deletedAt      time.Time // when an operator last deleted the mirror
 	stoppedAt      time.Time // when an operator last made a copy writable without a switchover
+	// takenTopics is the last result of writesTakenTopic. It is never mutated.
+	takenTopics map[core.TopicID]bool
 	// peerTroubledSince is zero unless every read since then found the other site just started, unfit or without a new beat.
 	peerTroubledSince time.Time
 	// loneWriter is the other site, if its entry said last that it acknowledges records without this one.

@@ -55,16 +55,23 @@ func (l *loop) forgotTakeover(img *image.Image, m mirror.BeatBegun, topics map[s
 	})
 }
 
-// writesTakenTopic reports whether the other site has taken over a topic that is still writable here without a gate. Its
-// patterns may have stopped selecting that topic, so the confirmation of the other logs says nothing about it (V21).
+// writesTakenTopic reports whether the other site has taken over a topic that is still writable here without a gate, and
+// notes those for the rejoin. Its patterns may have left the topic out, or the backup may predate them (V21).
 func (l *loop) writesTakenTopic(img *image.Image, m mirror.BeatBegun) bool {
-	names := map[string]bool{}
+	names, taken := map[string]bool{}, map[core.TopicID]bool{}
 	for id, topic := range img.Topics {
-		if orders.WasLeftOut(img, id, l.Mirror) && takenTopicKeepsSiteBehind {
+		if orders.IsUngated(img, id, l.Mirror) && takenTopicKeepsSiteBehind {
 			names[topic.Name] = true
 		}
 	}
-	return slices.ContainsFunc(l.askForTakeovers(img, m, names), func(t peerTopic) bool { return t.Verb != mirror.VerbStop.String() })
+	for _, t := range l.askForTakeovers(img, m, names) {
+		// A topic of this site's own may merely have the same name.
+		if id := img.Names[t.TopicName]; t.Verb != mirror.VerbStop.String() && (id == t.TopicId || orders.WasLeftOut(img, id, l.Mirror)) {
+			taken[t.TopicId] = true
+		}
+	}
+	l.locked(func() { l.takenTopics = taken })
+	return len(taken) > 0
 }
 
 // openingTopics names those that the site is taking over. After a restore it would complete that move a second time.

@@ -243,6 +243,21 @@ func TestConfirmedLogsDoNotClearASiteThatStillWritesATakenTopic(t *testing.T) { 
 	}
 }
 
+func TestRestoredSiteRejoinsWithATopicThatIsOlderThanThePatterns(t *testing.T) { // V21
+	for id, taken := range map[core.TopicID]bool{orders1: true, {9}: false} {
+		s := &site{pair: &pair{}, id: "east", peer: "west"}
+		l := newLoop(New(Options{Site: s, Mirror: "dr", Admin: Admin{DescribePeer: describesTakeover(mirror.VerbFailover, 1, nil)}}).newTerm(t.Context()))
+		l.doubt, l.peerAloneSince = behindText, time.Now().Add(-2*timeout)
+		img := image.Empty()
+		img.Topics[id], img.Names["orders"] = &image.Topic{ID: id, Name: "orders", Partitions: make([]image.Partition, 1)}, id
+		b := observation{mirror: mirror.BeatBegun{Timeout: timeout, Config: &mirror.SourceConfig{}}}
+		b.peer.Destination.Alone = true
+		if recovered, rejoining := l.caughtUp(b, img, s.key()), l.superseded(img); recovered == taken || (len(rejoining) == 1) != taken {
+			t.Errorf("the other site has taken this topic over: %t; recovered: %t; it rejoins with %v", taken, recovered, rejoining)
+		}
+	}
+}
+
 func TestDeletingTheMirrorDoesNotClearARestoredSite(t *testing.T) { // V21
 	for _, peerFollows := range []bool{false, true} {
 		s := &site{id: "west", peer: "east", pair: &pair{}, tookOver: true, disk: disk{lastEpoch: 1}}
