@@ -154,6 +154,9 @@ func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time, dela
 	if err != nil {
 		return fmt.Errorf("cannot describe the mirrors of cluster %s: %w", own.Mirror.SourceCluster, err)
 	}
+	if copiesAll(remote, t.Mirror, topics) {
+		return nil // its entry is from before it followed this site, as after a wipe
+	}
 	t.electLostReplicas(ctx, topics)
 	return admin.Rejoin{
 		Cluster: string(t.Site.ID()), Mirror: string(t.Mirror), Topics: topics, Idle: idle, Start: t.startWithout(own.Mirror.Exclude),
@@ -163,6 +166,20 @@ func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time, dela
 			t.Log.Info("the automatic rejoin has changed the other site", "mirror", string(t.Mirror), "change", fmt.Sprintf(format, args...))
 		},
 	}.Run(ctx)
+}
+
+// copiesAll reports whether the other site copies each of the topics, and this one has handed none of them over.
+func copiesAll(remote *messages.DescribeClusterMirrorsResponse, name core.MirrorName, topics map[string]admin.RejoinTopic) bool {
+	copied := 0
+	for _, m := range remote.Mirrors {
+		for _, theirs := range m.Topics {
+			ours := topics[theirs.TopicName]
+			if m.MirrorName == string(name) && ours.ID == theirs.TopicId && ours.Holds == standing.HoldsWritable && theirs.Phase == mirror.Sync.String() {
+				copied++
+			}
+		}
+	}
+	return copied > 0 && copied == len(topics)
 }
 
 func (t *term) isWritable(name string) bool {
