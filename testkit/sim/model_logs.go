@@ -261,9 +261,16 @@ func (m *model) accept(tail admin.Tail, shown []admin.Tail) {
 	if tail.Contested && slices.ContainsFunc(shown, sameCluster) && !slices.ContainsFunc(shown, covers) {
 		m.world.found(ruleRetention+" a failback exceeds its list", "a failback gives up %+v, and the operator had accepted only %+v", tail, shown)
 	}
+	at := m.world.siteNamed(core.ClusterID(tail.Cluster))
 	for _, r := range m.records {
 		if r.within(tail) {
-			r.accepted.add(m.world.siteNamed(core.ClusterID(tail.Cluster)))
+			r.accepted.add(at)
+		}
+	}
+	// The site has these transactions again once it is SYNC, if the other site has them.
+	for _, x := range m.transactions {
+		if offset, wrote := x.offsets[tail.Topic]; wrote && tail.From <= offset && offset < tail.To {
+			x.exposed.add(at)
 		}
 	}
 }
