@@ -86,6 +86,8 @@ type SupersedeTopic struct {
 	Restored   bool // this cluster knows that it lacks records or changes that it has acknowledged
 	Wiped      bool // it has lost the registrations of this mirror, and must obey without them (V21, C8)
 	More       bool // another topic of the same request follows
+	// NoTakeover is set if the witness shows that the mirror's cluster has not taken over (V21).
+	NoTakeover bool
 	// FeatureLevel is that of this cluster, and decides which events all its nodes can read.
 	FeatureLevel int32
 }

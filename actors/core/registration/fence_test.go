@@ -117,6 +117,20 @@ func TestWipedClusterYieldsATopicWithoutARegistration(t *testing.T) { // V21
 	}
 }
 
+func TestFailoverFromABackupWaitsForTheWitness(t *testing.T) { // V21
+	for _, row := range []struct {
+		generation         core.Generation
+		noTakeover, obeyed bool
+	}{{generation: 2, noTakeover: true}, {generation: 2, obeyed: true}, {generation: 6, noTakeover: true, obeyed: true}} {
+		l, notice := newLedger(t), switchover(row.generation)
+		l.register(register(5, 0))
+		notice.Mode, notice.Era, notice.NoTakeover = ModeFailover, 1, row.noTakeover
+		if l.do(notice); (l.standing() == Superseded) != row.obeyed {
+			t.Errorf("%+v: the topic is %v", row, l.standing())
+		}
+	}
+}
+
 func TestForcedReleaseTakesBackATopicThatWasYieldedWithoutARegistration(t *testing.T) {
 	for _, topics := range [][]core.TopicID{{topicA}, nil} {
 		l, notice := newLedger(t), switchover(0)

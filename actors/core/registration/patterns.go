@@ -41,6 +41,8 @@ type RegisterPatterns struct {
 	TakesNewer bool
 	// Replaced is set if the mirror's cluster has taken the writes, which no topic may show.
 	Replaced bool
+	// NoTakeover is set if the witness shows that it has not (V21).
+	NoTakeover bool
 	// MissesWitness is set if the mirror relies on a witness that this cluster runs without, and may have forgotten in a wipe.
 	MissesWitness bool
 	// FailoverTimeoutMs is the mirror's setting, or 0 if it has none.
@@ -70,8 +72,12 @@ func (s *State) decidePatterns(c RegisterPatterns) (out outcome) {
 		answer.Code = perr.FencedStateEpoch
 		return reply(out, answer)
 	}
-	if c.TakesNewer && c.EditedMs < old.EditedMs && c.Selection.Mirrors() && old.selection().Mirrors() && newerPatternsStay {
+	switch fromBackup := c.TakesNewer && c.EditedMs < old.EditedMs && old.selection().Mirrors(); {
+	case fromBackup && c.Selection.Mirrors() && newerPatternsStay:
 		answer.Code, answer.Newer = perr.FencedStateEpoch, new(old.selection().EditedAt(old.EditedMs, s.syncTopics(c.Key)))
+		return reply(out, answer)
+	case fromBackup && !c.Selection.Mirrors() && c.NoTakeover && oldFailoverNeedsWitness:
+		answer.Code, answer.Text = perr.RequestTimedOut, fmt.Sprintf("the patterns stay, because the witness does not show that cluster %s has taken over", c.Key.Cluster)
 		return reply(out, answer)
 	}
 	if len(c.Selection.Patterns(pattern.Sync)) > 0 {

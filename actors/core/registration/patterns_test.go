@@ -148,6 +148,11 @@ func TestSourceKeepsThePatternsThatARestoredMirrorHasLost(t *testing.T) { // C18
 	if newer := register(10, true, "a"); newer == nil || newer.AtMs != 20 || !slices.Equal(newer.Sync, []string{"a", "b"}) {
 		t.Errorf("the restored mirror is given %+v", newer)
 	}
+	ended := p.request()
+	ended.EditedMs, ended.TakesNewer, ended.Selection.Rules, ended.NoTakeover = 10, true, nil, true
+	if got := last[PatternsAnswered](t, p.run(ended)); got.Code != perr.RequestTimedOut {
+		t.Errorf("the end of the patterns from a backup, without a takeover, gets %+v", got)
+	}
 	if register(30, true, "a") != nil || register(10, true) != nil {
 		t.Error("a later change, or the end of all patterns, is refused")
 	}

@@ -66,4 +66,5 @@ const (
 	thirdGateIsAnnounced      = true // V47: the standby would say "ready" although the loss of the third site stops the writes
 	releaseNeedsNewestTicket  = true // V5: a later beat may have withdrawn the write that gave the consent
 	admissionNamesLastRelease = true // C3: a restored mirror would obey that release again when its source is restored too
+	oldFailoverNeedsWitness   = true // V21: a restored standby repeats the takeover of its backup
 )

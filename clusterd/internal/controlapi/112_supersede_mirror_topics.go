@@ -25,7 +25,8 @@ func (h *Handlers) SupersedeMirrorTopics(r *messages.SupersedeMirrorTopicsReques
 		return
 	}
 	wiped := mode == registration.ModeFailover && h.Witness.NoteFailover(key, r.Topics)
-	supersede(h.Cluster, registration.SupersedeTopic{Sender: call.Sender(), Restored: h.Witness.IsBehind(), Wiped: wiped}, r, func(resp *messages.SupersedeMirrorTopicsResponse) { call.Reply(resp) })
+	cmd := registration.SupersedeTopic{Sender: call.Sender(), Restored: h.Witness.IsBehind(), Wiped: wiped, NoTakeover: h.Witness.ShowsNoTakeover(key)}
+	supersede(h.Cluster, cmd, r, func(resp *messages.SupersedeMirrorTopicsResponse) { call.Reply(resp) })
 }
 
 // takenOverAt is when this site became the writer of a topic in an era, or 0 if it is not that writer.

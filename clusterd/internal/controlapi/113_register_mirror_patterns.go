@@ -98,6 +98,7 @@ func (h *Handlers) patternsToRegister(r *messages.RegisterMirrorPatternsRequest,
 	if r.FailoverTimeoutMs > 0 {
 		cmd.FailoverTimeoutMs = min(max(r.FailoverTimeoutMs, mirror.MinFailoverTimeoutMs), mirror.MaxFailoverTimeoutMs)
 	}
+	cmd.NoTakeover = h.Witness.ShowsNoTakeover(cmd.Key)
 	cmd.MissesWitness = r.ReliesOnWitness && !h.Witness.Decides(cmd.Key.Mirror)
 	texts := slices.Clone(r.ExcludePatterns)
 	for _, rule := range r.Rules {

@@ -32,7 +32,8 @@ func (l *loop) observeEmpty(b *observation, key core.MirrorKey) {
 	l.locked(func() {
 		l.tookOverEmpty, l.peerTookOverEmpty = tookOver, (b.peer.Destination.TookOverEmpty || replaced) && b.mirror.Alone && !tookOver
 		l.peerLeads = (l.peerLeads || l.peerTookOverEmpty) && !b.peer.Destination.Follows()
-		l.takeover = takeoverNews{told: l.takeover.told && b.mirror.Alone, readAt: l.env.Now(), alone: !b.peer.Destination.Follows(), restored: b.peer.History.Behind}
+		l.takeover = takeoverNews{told: l.takeover.told && b.mirror.Alone, readAt: l.env.Now(), alone: !b.peer.Destination.Follows(), restored: b.peer.History.Behind,
+			denied: b.peer.IsRestoredStandby() || b.peer.Destination.Follows() && l.peerIsWriting(*b)}
 		l.followedFirst = !b.mirror.Alone && (l.followedFirst || inherited || !b.peer.Destination.Follows())
 		b.next.Destination.FollowedFirst = l.followedFirst && b.mirror.Empty
 		if l.peerMayServe = b.peer.Destination.Writes || l.peerLeads || l.yieldsClients(*b, key.Cluster); l.peerTookOverEmpty {
@@ -129,6 +130,22 @@ type takeoverNews struct {
 	told            bool      // by the standby itself, until the witness has this site as the standby
 	readAt          time.Time // of the standby's entry
 	alone, restored bool      // what that entry says
+	denied          bool      // it is the current entry of a standby, or of one that was restored to its time as the writer
+}
+
+func (l *loop) peerIsWriting(b observation) bool {
+	return b.peer.Run != "" && (b.peer.WitnessBeat != l.peerBeat || l.env.Since(l.peerSeen) <= staleAfter(sharedTimeout(b.mirror.Timeout, b.peer.WitnessEntry)))
+}
+
+// ShowsNoTakeover reports whether the standby's entry contradicts news of a takeover (V21). The service may be nil.
+func (s *Service) ShowsNoTakeover(standby core.MirrorKey) (denied bool) {
+	if s.Decides(standby.Mirror) {
+		s.locked(func() {
+			t := s.term
+			denied = t != nil && t.peerKey == standby && t.takeover.denied && s.env.Since(t.takeover.readAt) <= staleAfter(t.timeout)
+		})
+	}
+	return denied
 }
 
 // YieldsTo hears from the standby whether it has taken over, and reports whether its patterns must stay for now. They keep

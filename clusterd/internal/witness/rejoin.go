@@ -65,7 +65,7 @@ func (t *term) keepRejoining() {
 			since = t.env.Now()
 		}
 		previous = topics
-		if len(topics) > 0 || t.awaitsPatterns() {
+		if (len(topics) > 0 || t.awaitsPatterns()) && !t.peerIsRestoredStandby() {
 			if err := t.rejoin(topics, since, delay); err != nil {
 				problem = fmt.Sprintf("cluster %s cannot rejoin: %v", t.Site.ID(), err)
 				delay = min(max(delay, period(t.currentTimeout()))*3/2, t.currentTimeout())
@@ -80,6 +80,14 @@ func (t *term) keepRejoining() {
 			t.Log.Warn("the automatic rejoin failed, and is retried", "mirror", string(t.Mirror), "reason", problem)
 		}
 	}
+}
+
+// peerIsRestoredStandby reports whether the other site looks like the writer only because of its backup (V21).
+func (t *term) peerIsRestoredStandby() (restored bool) {
+	t.locked(func() {
+		restored = t.takeover.restored && t.takeover.denied && t.env.Since(t.takeover.readAt) <= staleAfter(t.timeout)
+	})
+	return restored && rejoinSparesRestoredStandby
 }
 
 // superseded returns the topics that the other site has taken over and that this one does not mirror yet. A site that was
