@@ -3,7 +3,10 @@ package witness
 import (
 	"testing"
 
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/standing"
 )
@@ -22,6 +25,51 @@ func TestWriterHasNothingToRejoinWhileItsStandbyIsSync(t *testing.T) {
 		remote.Mirrors[0].Topics[0].Phase = row.phase.String()
 		if got := copiesAll(remote, "dr", map[string]admin.RejoinTopic{"orders": {Side: row.side, ID: orders1}}); got != row.want {
 			t.Errorf("%+v: got %t", row, got)
+		}
+	}
+}
+
+func TestWriterTakesNoNewsFromItsRestoredStandby(t *testing.T) { // V21
+	for name, row := range map[string]struct {
+		peer             orders.WitnessEntry
+		denied, restored bool
+	}{
+		"it follows":        {denied: true},
+		"it has taken over": {peer: orders.WitnessEntry{Destination: orders.WitnessClaim{Alone: true}}},
+		"it was restored": {denied: true, restored: true,
+			peer: orders.WitnessEntry{Destination: orders.WitnessClaim{Alone: true}, History: orders.WitnessHistory{Behind: true, WasStandby: true}}},
+	} {
+		s := &site{pair: &pair{}, id: "east", peer: "west"}
+		service := New(Options{Site: s, Store: s, Mirror: "dr"})
+		service.term = service.newTerm(t.Context())
+		var b observation
+		b.mirror.Alone, b.peer.WitnessEntry, service.term.peerKey = true, row.peer, s.key()
+		b.peer.Run = "west"
+		newLoop(service.term).observeEmpty(&b, s.key())
+		if denied, restored := service.ShowsNoTakeover(s.key()), service.term.peerIsRestoredStandby(); denied != row.denied || restored != row.restored {
+			t.Errorf("%s: a takeover is denied: %t; the rejoin waits: %t", name, denied, restored)
+		}
+	}
+}
+
+// tookOverOrders is a site whose mirror has made topic orders writable.
+type tookOverOrders struct {
+	*site
+	record image.MirrorTopic
+}
+
+func (s tookOverOrders) Newest() *image.Image {
+	img := s.site.Newest()
+	img.Mirrors[orders1] = s.record
+	return img
+}
+
+func TestSiteThatFollowsAgainStillWritesTheTopicThatItTookOver(t *testing.T) { // V3
+	for era, writes := range map[core.Era]bool{1: true, 0: false} {
+		s := tookOverOrders{&site{pair: &pair{}, id: "west", peer: "east"}, image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped, Era: era}}
+		s.described.Topics, s.described.Patterns.Selection = []mirror.TopicDescription{{Topic: orders1, Name: "orders"}}, everything
+		if got := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context())).selectsOwnTakeover(t.Context()); got != writes {
+			t.Errorf("in era %d: got %t", era, got)
 		}
 	}
 }

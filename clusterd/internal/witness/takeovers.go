@@ -120,13 +120,16 @@ func (l *loop) askForTakeovers(img *image.Image, m mirror.BeatBegun, names map[s
 	return slices.DeleteFunc(topics, func(t peerTopic) bool { return !isLaterTakeover(img, t) })
 }
 
-// selectsOwnTakeover reports whether the mirror's patterns select a topic that a deleted mirror took over, and that is still
-// writable here. The other site may not have heard of that, and must not release the topic (V3).
+// selectsOwnTakeover reports whether the mirror's patterns select a topic that it or a deleted mirror took over, and that
+// is still writable here. The other site may not know of that, as after its restore, and must not release the topic (V3).
 func (l *loop) selectsOwnTakeover(ctx context.Context) bool {
 	img := l.Site.Newest()
 	var names []string
 	for id, t := range img.Topics {
-		if _, mirrored := img.Mirrors[id]; !mirrored && routing.WasTakenOver(t) && !img.Sync[id].Fence.Moved && !core.IsOldCopy(t.Name) {
+		own, mirrored := img.Mirrors[id]
+		taken := !mirrored && routing.WasTakenOver(t) && !img.Sync[id].Fence.Moved ||
+			own.Mirror == l.Mirror && own.Era > 0 && !own.Standby && orders.IsUngated(img, id, l.Mirror) && selectedTakeoverForbidsRelease
+		if taken && !core.IsOldCopy(t.Name) {
 			names = append(names, t.Name)
 		}
 	}
