@@ -24,6 +24,15 @@ type gateNews struct {
 	// since is zero unless every beat from then on has named a third site.
 	since time.Time
 	heard bool // the standby has read one of those entries
+	// beatAt is when the site last prepared an entry, or else became the controller.
+	beatAt time.Time
+}
+
+// hasEndedReady reports whether the standby can no longer say "ready" without knowing of the third site. It cannot either
+// if this site has stopped writing entries, and the next one will name that site.
+func (n gateNews) hasEndedReady(now time.Time, outlasts time.Duration) bool {
+	silent := now.Before(n.deadline) && now.Sub(n.beatAt) >= outlasts && silentSourceAdmitsThirdSite
+	return n.heard || silent || !n.since.IsZero() && now.Sub(n.since) >= outlasts
 }
 
 // MustAnnounceGate reports whether a mirror has to wait before it may gate a topic. The service may be nil.
@@ -37,7 +46,7 @@ func (s *Service) MustAnnounceGate(key core.MirrorKey, topic core.TopicID) (must
 	}
 	s.locked(func() {
 		t := s.term
-		must = t == nil || !t.gateNews.heard && (t.gateNews.since.IsZero() || s.env.Since(t.gateNews.since) < readyOutlasts(t.timeout))
+		must = t == nil || !t.gateNews.hasEndedReady(s.env.Now(), readyOutlasts(t.timeout))
 	})
 	return must
 }
@@ -55,7 +64,7 @@ func (l *loop) alsoAwaits(b observation) string {
 	text := cmp.Or(l.otherGate(img), l.gateAfterTakeover(img))
 	l.locked(func() {
 		news := &l.gateNews
-		if text == "" && l.env.Until(news.deadline) > 0 {
+		if news.beatAt = l.env.Now(); text == "" && l.env.Until(news.deadline) > 0 {
 			text = news.announced
 		}
 		noteStart(&news.since, text != "", l.env.Now())

@@ -21,6 +21,7 @@ func TestThirdSiteGatesOnlyAfterTheStandbyHasStoppedSayingReady(t *testing.T) { 
 		"both sites reach the witness": {func(*pair) {}, 3 * period(timeout)},
 		"the standby does not":         {func(p *pair) { p.west.cutOff = true }, timeout},
 		"the source cannot write":      {func(p *pair) { p.east.readOnly = true }, timeout},
+		"the source cannot read":       {func(p *pair) { p.east.cutOff = true }, timeout},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, func(t *testing.T, p *pair) {

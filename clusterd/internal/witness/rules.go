@@ -91,4 +91,5 @@ const (
 	unclearedSiteHoldsDeletions    = true // V21: a site that may be restored acknowledges the deletion of no topic
 	selectedTakeoverForbidsRelease = true // V3: a site that follows again for some topics may still write the others
 	rejoinSparesRestoredStandby    = true // V21: a writer does not follow the backup of its standby
+	silentSourceAdmitsThirdSite    = true // V47: a source without its mirror or its witness would defer a third site for ever
 )

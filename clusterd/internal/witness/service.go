@@ -169,7 +169,8 @@ func (s *Service) Run(ctx context.Context) {
 
 func (s *Service) newTerm(ctx context.Context) *term {
 	t := &term{Service: s, ctx: ctx, wake: make(chan struct{}, 1), asking: make(chan struct{}, 1), requests: make(chan *request, maxRequests),
-		doubtChanged: make(chan struct{}, 1), timeout: mirror.DefaultFailoverTimeoutMs * time.Millisecond, takeover: takeoverNews{readAt: s.env.Now()}}
+		doubtChanged: make(chan struct{}, 1), timeout: mirror.DefaultFailoverTimeoutMs * time.Millisecond,
+		takeover: takeoverNews{readAt: s.env.Now()}, gateNews: gateNews{beatAt: s.env.Now()}}
 	if s.Store != nil {
 		t.doubt = uncheckedText
 	} else if !s.cleared.Load() && turnedOffSiteAsksPeer {
