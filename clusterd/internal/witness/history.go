@@ -256,7 +256,8 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 	case !b.mirror.Alone && !hasGate: // the backup is from before this site became the source
 		return false
 	}
-	followed := !h.LostChanges && b.peer.Run != "" && !b.peer.Destination.Alone && !b.peer.Destination.Ahead && l.allArmed(img, key)
+	followed := !h.LostChanges && b.peer.Run != "" && !b.peer.Destination.Alone && !b.peer.Destination.Ahead && l.allArmed(img, key) &&
+		!hasHandedOverSelected(img, key)
 	if !followed {
 		h.followed = 0
 	} else if b.peer.WitnessBeat != l.peerBeat {

@@ -7,6 +7,7 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
+	"lockstep/actors/core/pattern"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/standing"
 )
@@ -70,6 +71,20 @@ func TestSiteThatFollowsAgainStillWritesTheTopicThatItTookOver(t *testing.T) { /
 		s.described.Topics, s.described.Patterns.Selection = []mirror.TopicDescription{{Topic: orders1, Name: "orders"}}, everything
 		if got := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context())).selectsOwnTakeover(t.Context()); got != writes {
 			t.Errorf("in era %d: got %t", era, got)
+		}
+	}
+}
+
+func TestWriterRestoredToAHandOverStaysBehind(t *testing.T) { // V21
+	for action, recovers := range map[pattern.Action]bool{pattern.Sync: false, pattern.Skip: true} {
+		s, img := &site{pair: &pair{}, id: "east", peer: "west"}, image.Empty()
+		l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
+		img.Topics[orders1], img.Sync[orders1] = &image.Topic{Name: "orders"}, image.Registrations{Fence: image.Fence{Moved: true, By: s.key()}}
+		img.Patterns = []image.MirrorPatterns{{Key: s.key(), Selector: pattern.Selection{Rules: []pattern.Rule{{Pattern: "orders", Action: action}}}.Compile()}}
+		b := observation{mirror: mirror.BeatBegun{Alone: true}}
+		b.peer.Run, l.history.followed = "west", followedBeats
+		if got := l.caughtUp(b, img, s.key()); got != recovers {
+			t.Errorf("with the action %v, the site has recovered: %t", action, got)
 		}
 	}
 }

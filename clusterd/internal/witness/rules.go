@@ -92,4 +92,5 @@ const (
 	selectedTakeoverForbidsRelease = true // V3: a site that follows again for some topics may still write the others
 	rejoinSparesRestoredStandby    = true // V21: a writer does not follow the backup of its standby
 	silentSourceAdmitsThirdSite    = true // V47: a source without its mirror or its witness would defer a third site for ever
+	handedOverLogIsUnconfirmed     = true // V21: a writer that was restored to an old hand-over would count as recovered, and serve nobody
 )

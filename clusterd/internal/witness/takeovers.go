@@ -74,6 +74,18 @@ func (l *loop) writesTakenTopic(img *image.Image, m mirror.BeatBegun) bool {
 	return len(taken) > 0
 }
 
+// hasHandedOverSelected reports whether the standby selects a topic that this site has handed over to it. A backup from
+// that time has no gate for it, so the standby cannot confirm its log (V21).
+func hasHandedOverSelected(img *image.Image, standby core.MirrorKey) bool {
+	selector := img.PatternsOf(standby).Selector
+	for id, topic := range img.Topics {
+		if fence := img.Sync[id].Fence; fence.Moved && fence.By == standby && selector.Select(topic.Name) == pattern.Sync {
+			return handedOverLogIsUnconfirmed
+		}
+	}
+	return false
+}
+
 // openingTopics names those that the site is taking over. After a restore it would complete that move a second time.
 func (s *Service) openingTopics(img *image.Image) map[string]bool {
 	names := map[string]bool{}
