@@ -7,7 +7,7 @@ import (
 )
 
 // DescribeBriefly is Describe for callers that poll. Only a STOPPING topic is described in full; the others have just
-// their identity and phase, and no list of their partitions. So does a STOPPING topic that waits for its
+// their identity, phase and successor, and no list of their partitions. So does a STOPPING topic that waits for its
 // turn and has no recorded error.
 type DescribeBriefly struct{ Ref core.RequestID }
 
@@ -22,7 +22,7 @@ func (s *State) describeBriefly(t *topic, now core.Now) TopicDescription {
 	}
 	return TopicDescription{Topic: t.Topic, Name: t.Name, Phase: t.phase(), Desired: t.wants(), Paused: t.Paused, Verb: t.verb(),
 		MovedAtMs: t.MovedAtMs, MovedAutomatically: t.MovedAutomatically,
-		Failing: t.failing(), AnsweredAt: t.answeredAt(now),
+		Failing: t.failing(), AnsweredAt: t.answeredAt(now), Successor: t.Successor,
 		Moving:  t.Pending == pendingSwitchover && t.phase() != Stopping,
 		Session: t.Session, Rejoins: int32(len(t.Rejoins)), Incarnation: t.Incarnation, SourceEpochChanges: t.sourceEpochChanges}
 }

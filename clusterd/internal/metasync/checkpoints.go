@@ -40,7 +40,7 @@ type checkpoint struct {
 	DeletedOffsets  []deletedOffset  `json:"deletedOffsets,omitempty"`  // that commit markers still carry
 	OrphanedTrusted bool             `json:"orphanedTrusted,omitempty"` // a trusted run of the source lacked it, so it is no sign of a later restore
 	CleanupStated   bool             `json:"cleanupStated,omitempty"`   // an operator has given a kept copy its retention or policy
-	// Under namesKey: the source's topics, principals or groups with settings.
+	// Under namesKey and handedOnKey: the source's topics, principals or groups with settings.
 	Names  []string `json:"names,omitempty"`
 	Listed bool     `json:"listed,omitempty"`
 	// Under successKey.
@@ -66,6 +66,9 @@ func topicKey(id core.TopicID) string { return topicKeyPrefix + hex.EncodeToStri
 func namesKey(mirror core.MirrorName, t task) string {
 	return "mirror/" + string(mirror) + "/" + string(t)
 }
+
+// handedOnKey holds the groups whose settings were copied from a site that has since handed topics to the cluster.
+func handedOnKey(cluster core.ClusterID) string { return "successor/" + string(cluster) }
 
 func successKey(mirror core.MirrorName) string { return "mirror/" + string(mirror) }
 

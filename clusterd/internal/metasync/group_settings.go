@@ -68,6 +68,9 @@ func (r *runner) copiesGroupSettings() bool {
 // syncGroupSettings acts only on a fresh read, because the list may date from before this site last took the writes.
 func (r *runner) syncGroupSettings(ctx context.Context, justRead bool) error {
 	state := &r.groupSettings
+	if err := r.handGroupsOn(ctx); err != nil {
+		return err
+	}
 	if !r.copiesGroupSettings() {
 		state.stored, state.skipped = false, nil
 		return nil
@@ -106,8 +109,28 @@ func (r *runner) syncGroupSettings(ctx context.Context, justRead bool) error {
 	}
 	maps.DeleteFunc(wanted, func(_ string, set map[string]string) bool { return set == nil })
 	err = r.saveCopiedGroups(ctx, wanted)
+	if key := handedOnKey(r.mirror.SourceCluster); err == nil && len(r.store.get(key).Names) > 0 {
+		err = r.store.update(ctx, edits{key: erase})
+	}
 	state.stored, state.skipped = err == nil, skipped
 	return err
+}
+
+// handGroupsOn lets a later mirror of the source's successor follow the deletion of settings that this one has copied.
+func (r *runner) handGroupsOn(ctx context.Context) error {
+	names, changes := r.store.get(namesKey(r.name, taskOffsets)).Names, edits{}
+	if len(names) == 0 {
+		return nil
+	}
+	for _, t := range r.mirror.Topics {
+		if t.Successor == "" || t.Phase == mirror.Stopped {
+			continue
+		}
+		if key := handedOnKey(t.Successor); !slices.Equal(r.store.get(key).Names, names) {
+			changes[key] = func(c *checkpoint) { c.Names = names }
+		}
+	}
+	return r.store.update(ctx, changes)
 }
 
 func (r *runner) saveCopiedGroups(ctx context.Context, groups map[string]map[string]string) error {
@@ -124,7 +147,8 @@ func (r *runner) wantedGroupSettings(img *image.Image, local map[string]map[stri
 	wanted, source := map[string]map[string]string{}, r.groupSettings.source
 	paired := r.name == r.WitnessedMirror || slices.ContainsFunc(r.mirror.Topics, mirror.TopicDescription.Rejoined) ||
 		slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Key.Cluster == r.mirror.SourceCluster })
-	copied := r.store.get(namesKey(r.name, taskOffsets)).Names
+	copied := slices.Concat(r.store.get(namesKey(r.name, taskOffsets)).Names, r.store.get(handedOnKey(r.mirror.SourceCluster)).Names)
+	slices.Sort(copied)
 	foreign := r.groupsOfOtherSources(img)
 	for name, own := range local {
 		switch _, shared := slices.BinarySearch(copied, name); {

@@ -6,6 +6,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
 	"lockstep/testkit/testenv"
 )
@@ -47,6 +48,24 @@ func TestMirrorLeavesTheGroupSettingsThatAnotherOneCopies(t *testing.T) {
 		img.Mirrors[core.TopicID{1}] = image.MirrorTopic{Mirror: "third", State: state}
 		if _, removes := r.wantedGroupSettings(img, local)["billing"]; removes != want {
 			t.Errorf("the other mirror's topic is in state %v, and the settings are removed: %t", state, removes)
+		}
+	}
+}
+
+func TestMirrorOfTheSuccessorFollowsTheDeletionOfCopiedGroupSettings(t *testing.T) {
+	f, local := newFeedSource(t), map[string]map[string]string{"billing": {"consumer.session.timeout.ms": "60000"}}
+	old := newRunner(f.Service, "third")
+	old.mirror.Topics = []mirror.TopicDescription{{Phase: mirror.Async, Successor: "west"}}
+	testenv.Must(t, old.saveCopiedGroups(t.Context(), local))
+	testenv.Must(t, old.handGroupsOn(t.Context()))
+	for source, want := range map[core.ClusterID]bool{"west": true, "unrelated": false} {
+		r := newRunner(f.Service, "other")
+		var err error
+		r.config, err = ParseConfig(nil)
+		testenv.Must(t, err)
+		r.mirror.SourceCluster, r.groupSettings.source = source, &groupSettingsList{}
+		if _, removes := r.wantedGroupSettings(image.Empty(), local)["billing"]; removes != want {
+			t.Errorf("a mirror of cluster %s removes the settings: %t", source, removes)
 		}
 	}
 }
