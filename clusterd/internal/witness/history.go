@@ -180,6 +180,11 @@ func (l *loop) noteSuccessor(b observation) {
 	journal.History.Registered, journal.Destination.Alone = *h.found, b.mirror.Alone
 	// A restored witness can bring back the entry from before a wipe, which is older than this mirror's claim.
 	h.outlived = h.outlived || b.own.WrittenMs >= b.mirror.ClaimedMs && b.own.Recall(journal).Behind
+	// A wipe starts the registrations anew, but the leader epochs go on from those of the other site.
+	committed := b.own.History.Committed
+	if p, exists := l.Site.Newest().Partition(committed.ID); exists && p.LeaderEpoch+1 < committed.NextEpoch && laterEpochShowsRestore {
+		h.outlived = true
+	}
 }
 
 // compareLogs finds a restore that is too recent to show in the journal.
@@ -317,6 +322,8 @@ func (l *loop) skipComparison(b observation) {
 	overtaken := b.read && !b.own.IsOf(l.pairing) && b.peer.IsPeerOf(l.pairing) && b.peerWritesSince() && laterStandbyTakesPrecedence
 	if (l.history.outlived || overtaken) && (len(lone) > 0 || l.unpaired.wasBehind) && !b.noMirror || b.noMirror && l.unpaired.behind {
 		l.setDoubt(behindText)
+	} else if len(lone) > 0 && l.hasSettledPredecessor(b) {
+		return // the standby may take over on the word of that entry, until this site has replaced it
 	} else if b.noMirror && !l.unpaired.undecided || b.read && !b.noMirror || b.mirror.Exists && (len(lone) == 0 && !b.mirror.ActingWriter || l.peerFollows(b, lone)) {
 		l.setDoubt("")
 	}

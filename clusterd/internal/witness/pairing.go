@@ -160,6 +160,11 @@ func (s *strangers) followPredecessor(own orders.WitnessEntry, p mirror.Pairing)
 	return s.predecessorBeats >= beatsOfALiveRun && secondCopyDoesNotWrite
 }
 
+// hasSettledPredecessor reports whether the site's key has a settled source of the same standby under another id (V21).
+func (l *loop) hasSettledPredecessor(b observation) bool {
+	return b.read && !b.own.IsOf(l.pairing) && b.own.Peer != "" && b.own.Peer == l.pairing.Peer && b.own.Source.IsSettled() && loneWriterReplacesEntryFirst
+}
+
 // ownEntry is the entry at the site's key, or none if that is a stranger's.
 func (l *loop) ownEntry(b observation) orders.WitnessEntry {
 	if !b.own.IsOf(l.pairing) {

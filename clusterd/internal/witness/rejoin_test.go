@@ -88,3 +88,31 @@ func TestWriterRestoredToAHandOverStaysBehind(t *testing.T) { // V21
 		}
 	}
 }
+
+func TestBackupFromBeforeAWipeIsBehind(t *testing.T) { // V21
+	for nextEpoch, behind := range map[core.LeaderEpoch]bool{2049: true, 1: false} {
+		s := &site{pair: &pair{}, id: "east", peer: "west", alone: true, selector: everything.Compile(), lastEpoch: 1}
+		l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
+		l.pairing = mirror.Pairing{Site: "before the wipe", Peer: "west"}
+		b := observation{mirror: mirror.BeatBegun{Alone: true}}
+		b.own.WitnessEntry = orders.WitnessEntry{Site: "after it", Peer: "west", Destination: orders.WitnessClaim{Alone: true},
+			History: orders.WitnessHistory{Registered: 1, Committed: orders.WitnessOffset{ID: core.PartitionID{Topic: orders1}, End: 9, NextEpoch: nextEpoch}}}
+		l.noteJournal()
+		if l.noteSuccessor(b); l.history.outlived != behind {
+			t.Errorf("the entry has a record before epoch %d, and the site is behind: %t", nextEpoch, l.history.outlived)
+		}
+	}
+}
+
+func TestLoneWriterServesOnlyOnceItHasReplacedASettledEntry(t *testing.T) { // V21
+	for _, settled := range []bool{true, false} {
+		s := &site{pair: &pair{}, id: "east", peer: "west", alone: true, selector: everything.Compile()}
+		l := newLoop(New(Options{Site: s, Store: s, Mirror: "dr"}).newTerm(t.Context()))
+		l.pairing = mirror.Pairing{Site: "one id", Peer: "west"}
+		b := observation{read: true}
+		b.own.WitnessEntry = orders.WitnessEntry{Site: "another", Peer: "west", Source: orders.WitnessClaim{Settled: settled}}
+		if l.skipComparison(b); (l.doubt != "") != settled {
+			t.Errorf("the entry is settled: %t; the site's doubt is %q", settled, l.doubt)
+		}
+	}
+}

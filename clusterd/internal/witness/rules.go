@@ -93,4 +93,6 @@ const (
 	rejoinSparesRestoredStandby    = true // V21: a writer does not follow the backup of its standby
 	silentSourceAdmitsThirdSite    = true // V47: a source without its mirror or its witness would defer a third site for ever
 	handedOverLogIsUnconfirmed     = true // V21: a writer that was restored to an old hand-over would count as recovered, and serve nobody
+	laterEpochShowsRestore         = true // V21: a backup from before a wipe has no older registration than the site's later entry
+	loneWriterReplacesEntryFirst   = true // V21: the standby would fail over without the records that a lone writer acknowledges meanwhile
 )
