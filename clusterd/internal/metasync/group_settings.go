@@ -24,10 +24,11 @@ const groupSettingsDenied = "to copy its settings, the mirror's principal needs 
 
 // groupSettingsSync holds the source's last list.
 type groupSettingsSync struct {
-	source  *groupSettingsList
-	stored  bool
-	standby bool              // at the last attempt
-	skipped map[string]string // reasons by group
+	source   *groupSettingsList
+	stored   bool
+	standby  bool              // at the last attempt
+	tookOver bool              // at that attempt, this site wrote topics that it had taken over
+	skipped  map[string]string // reasons by group
 }
 
 // configuredGroups returns the settings of each group of this cluster that has any.
@@ -75,9 +76,10 @@ func (r *runner) syncGroupSettings(ctx context.Context, justRead bool) error {
 		state.stored, state.skipped = false, nil
 		return nil
 	}
-	if state.stored && state.standby || !justRead {
+	if !justRead || state.stored && state.standby && (!state.tookOver || r.writesAfterTakeover()) {
 		return nil
 	}
+	state.tookOver = r.writesAfterTakeover()
 	standby, writer := r.pairRole()
 	if state.standby = standby || r.name == r.WitnessedMirror && !writer; !state.standby {
 		state.stored, state.skipped = true, nil
@@ -153,7 +155,7 @@ func (r *runner) wantedGroupSettings(img *image.Image, local map[string]map[stri
 	for name, own := range local {
 		switch _, shared := slices.BinarySearch(copied, name); {
 		case !paired && !shared, foreign[name]:
-		case source.Partial: // an ACL may hide the group
+		case source.Partial, r.groupSettings.tookOver: // an ACL may hide the group, or it may read this site's topics
 			wanted[name] = own
 		default:
 			wanted[name] = nil

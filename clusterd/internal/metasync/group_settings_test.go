@@ -69,3 +69,18 @@ func TestMirrorOfTheSuccessorFollowsTheDeletionOfCopiedGroupSettings(t *testing.
 		}
 	}
 }
+
+func TestSiteThatWritesSomeTopicsKeepsTheGroupSettingsThatItsSourceLacks(t *testing.T) {
+	f, local := newFeedSource(t), map[string]map[string]string{"billing": {"consumer.session.timeout.ms": "60000"}}
+	f.WitnessedMirror = "dr"
+	r := newRunner(f.Service, "dr")
+	var err error
+	r.config, err = ParseConfig(nil)
+	testenv.Must(t, err)
+	for _, tookOver := range []bool{false, true} {
+		r.groupSettings = groupSettingsSync{source: &groupSettingsList{}, tookOver: tookOver}
+		if kept := r.wantedGroupSettings(image.Empty(), local)["billing"]; (kept != nil) != tookOver {
+			t.Errorf("it writes a topic that it took over: %t; the group has %v", tookOver, kept)
+		}
+	}
+}
