@@ -3,12 +3,14 @@ package pair
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/clusterd/process"
@@ -68,9 +70,16 @@ func TestRecordsWithoutTimestampsExpire(t *testing.T) {
 	noError(t, east.Client(t).ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Timestamp: time.UnixMilli(-1)}).FirstErr())
 	east.Kill()
 	east.restart(t)
-	listed, err := kadm.NewClient(east.Client(t)).ListMaxTimestampOffsets(t.Context(), "orders")
-	noError(t, err)
-	if got := listed["orders"][0]; got.Err != nil || got.Timestamp != -1 || east.LogStart(t, "orders", 0) != 0 {
+	// The new leader lists no offset until the mirror has reported.
+	admin := kadm.NewClient(east.Client(t))
+	var got kadm.ListedOffset
+	eventually(t, "the offsets can be listed", func() (string, bool) {
+		listed, err := admin.ListMaxTimestampOffsets(t.Context(), "orders")
+		noError(t, err)
+		got = listed["orders"][0]
+		return "OFFSET_NOT_AVAILABLE", !errors.Is(got.Err, kerr.OffsetNotAvailable)
+	})
+	if got.Err != nil || got.Timestamp != -1 || east.LogStart(t, "orders", 0) != 0 {
 		t.Fatalf("the record has a timestamp, or is gone: %+v", got)
 	}
 	east.alterSetting(t, "orders", "retention.ms", "1000", nil)
