@@ -99,11 +99,12 @@ func (w *forwarder) serve(ctx context.Context, e envelope, req kmsg.Request, cli
 	img := w.cluster.Newest()
 	from := w.forwardedClient(e)
 	from.ID, from.confirmed = clientID, &before
+	arrival := w.cluster.Newest()
 	resp, ok := connection.Respond(w.env, ctx.Done(), func(slot *connection.Slot) { w.handle(req, from, &Slot{slot}) })
 	if !ok {
 		return nil, context.Canceled
 	}
-	w.awaitStandby(ctx, req, resp)
+	w.awaitStandby(ctx, arrival, req, resp)
 	w.acknowledgePolicies(ctx, req, resp)
 	if after, confirmed := w.confirm(ctx, controllerWait); respondWithinTerm && (!confirmed || after.Term != before.Term) {
 		return nil, errTermEnded

@@ -129,9 +129,10 @@ func each[T any](items []T, visit func(*T)) {
 
 // awaitStandby holds the response to an admin change until the standby has that (V40). The items that it lacks when the
 // time is up get REQUEST_TIMED_OUT, which in Kafka too means that the change may have happened.
-func (f *Front) awaitStandby(ctx context.Context, req kmsg.Request, resp kmsg.Response) {
+// arrival is the image from before the change.
+func (f *Front) awaitStandby(ctx context.Context, arrival *image.Image, req kmsg.Request, resp kmsg.Response) {
 	f.failSettingsDuringHandOver(req, resp)
-	if !f.mayHold() {
+	if !f.mayHold() && !f.control.Witness.HoldsChange(arrival, "") {
 		return
 	}
 	results := resultsOf(req, resp)
@@ -146,7 +147,7 @@ func (f *Front) awaitStandby(ctx context.Context, req kmsg.Request, resp kmsg.Re
 		ctx, cancel = f.env.WithTimeout(ctx, time.Duration(results.timeoutMs)*time.Millisecond*9/10) // so that the client hears the reason
 		defer cancel()
 	}
-	f.awaitClearance(ctx, results)
+	f.awaitClearance(ctx, arrival, results)
 	for i, err := range metasync.AwaitStandbyTopics(ctx, f.cluster, results.topics) {
 		if err != nil {
 			results.fail[i](err)
@@ -174,17 +175,20 @@ func (f *Front) acknowledgePolicies(ctx context.Context, req kmsg.Request, resp 
 }
 
 func (f *Front) mayHold() bool {
-	img, witness := f.cluster.Newest(), f.control.Witness
-	return metasync.MayHold(f.cluster) || witness.HoldsChange(img, "") || witness.HoldsDeletion(img)
+	return metasync.MayHold(f.cluster) || f.control.Witness.HoldsChange(f.cluster.Newest(), "")
 }
 
 // awaitClearance waits until a site that would acknowledge changes alone knows that it was not restored (V21).
-func (f *Front) awaitClearance(ctx context.Context, results adminResults) {
+func (f *Front) awaitClearance(ctx context.Context, arrival *image.Image, results adminResults) {
 	const poll = 50 * time.Millisecond
 	ctx, cancel := f.env.WithTimeout(ctx, metasync.MaxStandbyWait)
 	defer cancel()
+	holds := func(name string) bool {
+		img := f.cluster.Newest()
+		return f.control.Witness.HoldsChange(img, name) || f.control.Witness.HoldsDeletion(arrival, img, name)
+	}
 	for i, name := range results.topics {
-		for f.control.Witness.HoldsChange(f.cluster.Newest(), name) {
+		for holds(name) {
 			if f.env.WaitFor(poll, ctx.Done()) != shell.TimedOut {
 				results.fail[i](fmt.Errorf("cluster %s has made the change, but cannot rule out that the other site of its pair takes the writes: "+
 					"see clusterctl status, and repeat the change at the site that does", f.cluster.ID()))
@@ -222,7 +226,7 @@ func (f *Front) replyAfterStandby(req kmsg.Request, resp kmsg.Response, slot *Sl
 		slot.Reply(resp)
 		return
 	}
-	f.replyAfter(slot, resp, func(ctx context.Context) { f.awaitStandby(ctx, req, resp) })
+	f.replyAfter(slot, resp, func(ctx context.Context) { f.awaitStandby(ctx, f.cluster.Newest(), req, resp) })
 }
 
 // replyAfter runs wait on its own goroutine, with a context that ends with the connection.

@@ -174,12 +174,12 @@ func WasLeftOut(img *image.Image, id core.TopicID, mirror core.MirrorName) bool 
 // MayHaveJoinedPair reports whether the pair could have begun to protect a topic that does not wait for it here. The
 // pair itself may be newer than the backup. The other site takes over nothing from a standby.
 func MayHaveJoinedPair(img *image.Image, id core.TopicID, mirror core.MirrorName) bool {
-	return IsUngated(img, id, mirror) && len(img.Awaited(id)) == 0 && !IsWholeStandby(img, mirror) && unclearedSiteRefusesWrites
+	return IsUngated(img, id, mirror) && len(img.Awaited(id)) == 0 && !isWholeStandby(img, mirror) && unclearedSiteRefusesWrites
 }
 
-// IsWholeStandby reports whether the site has copies, and a rejoin has left none of the pair's topics writable.
+// isWholeStandby reports whether the site has copies, and a rejoin has left none of the pair's topics writable.
 // A site that is behind cannot tell, because its backup may not show which topics are the pair's.
-func IsWholeStandby(img *image.Image, mirror core.MirrorName) bool {
+func isWholeStandby(img *image.Image, mirror core.MirrorName) bool {
 	if !hasCopies(img, mirror) || img.Behind && behindSiteIsNoStandby {
 		return false
 	}

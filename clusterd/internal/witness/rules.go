@@ -88,7 +88,7 @@ const (
 	failbackConfirmsLogs           = true // V21: the gates of an interrupted failback confirm a restored site's logs too
 	oldDivergenceIsReleased        = true // V21: a standby that diverges only because of its backup does not stop the writes
 	wipedSiteLeavesThirdSite       = true // V26: a wiped site takes nothing from a third one while its standby is about to take over
-	unclearedSiteHoldsDeletions    = true // V21: a site that may be restored acknowledges the deletion of no topic
+	unclearedSiteHoldsDeletions    = true // V21: a site that may be restored does not acknowledge the deletion of one of the pair's topics
 	selectedTakeoverForbidsRelease = true // V3: a site that follows again for some topics may still write the others
 	rejoinSparesRestoredStandby    = true // V21: a writer does not follow the backup of its standby
 	silentSourceAdmitsThirdSite    = true // V47: a source without its mirror or its witness would defer a third site for ever

@@ -40,7 +40,13 @@ func TestRestoredLoneWriterLearnsOfATakeoverFromTheOtherSite(t *testing.T) {
 			go east.Run(t.Context())
 			img := p.east.Newest()
 			p.after(timeout, func() { img.Contact = p.east.contact })
-			if why := east.Withholds(img, orders1); (why != "") != test.behind || east.HoldsChange(img, "") != test.behind || east.HoldsChange(img, "deleted") != test.behind {
+			img.Names["orders"] = orders1
+			emptied := image.Empty()
+			emptied.FeatureLevel, emptied.Contact = img.FeatureLevel, img.Contact
+			if east.HoldsDeletion(img, emptied, "orders") != test.behind || east.HoldsDeletion(img, emptied, "unknown") {
+				t.Errorf("%+v: the deletion of its last topic is held: %t", test, !test.behind)
+			}
+			if why := east.Withholds(img, orders1); (why != "") != test.behind || east.HoldsChange(img, "") != test.behind {
 				t.Errorf("%+v: a write gets %q", test, why)
 			}
 		})

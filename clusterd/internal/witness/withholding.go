@@ -43,16 +43,14 @@ func (s *Service) HoldsChange(img *image.Image, topic string) bool {
 	if topic == "" {
 		return len(s.loneTopics(img)) > 0 || (img.Behind || s.IsBehind()) && s.hasOnlyStoppedTopics(img)
 	}
-	if id, exists := img.Names[topic]; exists {
-		return s.mayHaveMoved(img, id)
-	}
-	return s.HoldsDeletion(img)
+	return s.mayHaveMoved(img, img.Names[topic])
 }
 
-// HoldsDeletion is HoldsChange for a topic that is gone, so that nothing shows whether it was the pair's. The service may be nil.
-func (s *Service) HoldsDeletion(img *image.Image) bool {
-	return s.mayRunOnBackup(img) && (s.SuspectsRestore(img) || img.Contact == image.ContactUnknown) &&
-		!orders.IsWholeStandby(img, s.Mirror) && unclearedSiteHoldsDeletions
+// HoldsDeletion is HoldsChange for a topic that is gone, so that only the image from before the request shows that it was
+// the pair's. The service may be nil.
+func (s *Service) HoldsDeletion(before, img *image.Image, topic string) bool {
+	id, existed := before.Names[topic]
+	return existed && img.Topics[id] == nil && s.mayRunOnBackup(img) && orders.Withholds(before, id, s.Mirror) && unclearedSiteHoldsDeletions
 }
 
 // hasOnlyStoppedTopics reports whether the site copies nothing, and a topic of its mirror is writable. A stop without a
