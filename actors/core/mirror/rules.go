@@ -135,4 +135,5 @@ const (
 	takeoverOutlivesMirror     = true // C14: a rejoin would give up records that both sites have
 	forgottenHandoverIsRestore = true // C14: a restored log that has grown to its former end would lose its new records unseen
 	copyOfOursIsUnknown        = true // C14: only a site that copies this one knows how much of the log it has
+	youngLeaderShowsNoFitness  = true // V30: a source that keeps restarting may confirm a fetch and end before its first beat
 )

@@ -130,6 +130,9 @@ func (t *topic) confirmed(ev EvidenceReported) {
 		l.gateEpoch, l.gateStart = e.SourceEpoch, e.GateStart
 	}
 	l.highest = max(l.highest, e.SourceEpoch)
+	if e.SourceEpoch != l.sentEpoch {
+		l.sentEpoch, l.epochSince = e.SourceEpoch, e.Sent
+	}
 	if e.Floor != core.Unknown {
 		l.floor = e.Floor
 	}

@@ -96,6 +96,8 @@ type live struct {
 	claim       ClaimTime        // newest T of our registration, since the partition is armed
 	sent        int64            // when the newest confirmed request left; 0: no contact proven
 	sentWall    int64
+	sentEpoch   core.LeaderEpoch  // of the source leader that confirmed it
+	epochSince  int64             // when the first request left that this leader confirmed
 	clocks      core.ClockReading // from the newest evidence that arrived promptly
 	lease       int64             // ns that the source withholds acks for after a release, in its newest evidence; 0: not stated
 	promised    bool              // it does so with every release

@@ -92,6 +92,7 @@ type BeatBegun struct {
 	// Silence is the time since any partition last had a response from the source.
 	Silence time.Duration
 	// SinceEvidence is the time since the source last confirmed any partition, which it can do only with a controller.
+	// A leader counts once it has done so for half the timeout, because each restart in a crash loop brings a new one.
 	SinceEvidence time.Duration
 }
 
@@ -161,8 +162,10 @@ func (s *State) decideBeat(now core.Now, c BeginBeat) (out outcome) {
 	newest, confirmed := s.resumedAt, s.resumedAt
 	for _, t := range topics {
 		for i := range t.live {
-			newest = max(newest, t.live[i].contactAt, t.live[i].at)
-			confirmed = max(confirmed, t.live[i].sent)
+			l := &t.live[i]
+			if newest = max(newest, l.contactAt, l.at); l.sent-l.epochSince >= int64(answer.Timeout/2) || !youngLeaderShowsNoFitness {
+				confirmed = max(confirmed, l.sent)
+			}
 		}
 	}
 	answer.SinceEvidence = time.Duration(now.Mono - confirmed)

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"testing"
+	"time"
 
 	"lockstep/actors/core"
 )
@@ -61,5 +62,25 @@ func TestTopicFromABackupDoesNotDisplaceALostOne(t *testing.T) {
 	d.do(ObserveSource{Topics: []StartTopic{successor}})
 	if got := d.beat("2"); d.topic().movedAside() || !got.SourceLost {
 		t.Fatalf("the copy is named %s, and the beat got %+v", d.topic().Name, got)
+	}
+}
+
+func TestEvidenceOfASourceThatKeepsRestartingDoesNotCount(t *testing.T) { // V30
+	d := witnessed(t)
+	step := d.beat("1").Timeout / 4
+	sinceEvidence := func(sourceEpoch core.LeaderEpoch) time.Duration {
+		d.tick(int64(step))
+		e := evidenceAt(0, 1, d.now.Mono, d.now.Wall)
+		e.SourceEpoch = sourceEpoch
+		d.do(e)
+		return d.beat("1").SinceEvidence
+	}
+	for restarts := range core.LeaderEpoch(4) {
+		if got := sinceEvidence(6 + restarts); got < step {
+			t.Errorf("the leader of restart %d confirmed %s ago", restarts, got)
+		}
+	}
+	if sinceEvidence(9); sinceEvidence(9) != 0 {
+		t.Error("a leader that has lasted for half the timeout does not count")
 	}
 }
