@@ -19,25 +19,30 @@ func (h *Handlers) metadataSync() *metasync.Service { return metasync.Of(h.Clust
 
 // siteRole tells the controller whether a change of an ACL, a quota or a user is made for a pair or for this site.
 func (h *Handlers) siteRole() controller.SiteRole {
-	img, role := h.Cluster.Newest(), controller.SiteAlone
+	sync := h.metadataSync()
+	return roleIn(h.Cluster.Newest(), sync != nil && sync.HoldsChanges())
+}
+
+func roleIn(img *image.Image, holdsChanges bool) controller.SiteRole {
+	role := controller.SiteAlone
 	var hasCopies, tookOver bool
 	for id := range img.Topics {
 		m, mirrored := img.Mirrors[id]
 		switch sync := img.Sync[id]; {
 		case mirrored && m.State != image.MirrorStopped && !m.Opening && !m.Deleted:
 			hasCopies = true
-		case !sync.Fence.Moved && (len(sync.Gates)+len(sync.Released) > 0 || m.Era > 0):
+		case !sync.Fence.Moved && (len(sync.Gates)+len(sync.Released) > 0 || m.Era > 0 || sync.Era > 0): // the era outlasts the mirror
 			role, tookOver = controller.SiteWriter, tookOver || m.Era > 0 && !m.Deleted && !m.Standby
 		case sync.Fence.Moved && role == controller.SiteAlone:
 			role = controller.SiteFormerWriter
 		}
 	}
-	switch sync := h.metadataSync(); {
+	switch {
 	case hasCopies && tookOver:
 		return controller.SitePartialWriter
 	case hasCopies:
 		return controller.SiteStandby
-	case sync != nil && sync.HoldsChanges():
+	case holdsChanges:
 		return controller.SiteWaitingWriter
 	}
 	return role
