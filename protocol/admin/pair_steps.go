@@ -43,7 +43,10 @@ func (r *pairRun) resolve(ctx context.Context, p plan) (acted bool, _ error) {
 		}
 		return true, err
 	}
-	if err := cmp.Or(p.refuseKeptCopies(conflicts), r.askAboutDivergedCopies(p, conflicts)); err != nil {
+	if err := p.refuseKeptCopies(conflicts); err != nil {
+		return false, err
+	}
+	if err := r.askAboutDivergedCopies(p, conflicts); err != nil {
 		return false, err
 	}
 	if acted, err := r.askBeforeTakeover(ctx, p, conflicts); acted || err != nil {

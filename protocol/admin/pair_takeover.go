@@ -70,7 +70,7 @@ func (r *pairRun) askAboutDivergedCopies(p plan, conflicts []plannedTopic) error
 // askBeforeTakeover lists what away would give up once home has taken its conflicting copies over, while nothing has changed yet.
 func (r *pairRun) askBeforeTakeover(ctx context.Context, p plan, conflicts []plannedTopic) (acted bool, _ error) {
 	topics := slices.DeleteFunc(slices.Clone(conflicts), func(t plannedTopic) bool {
-		ownLog := t.away.Holds == standing.HoldsWritable || t.away.Holds == standing.HoldsHandedOver && t.away.Rival
+		ownLog := t.away.Holds == standing.HoldsWritable || t.away.Holds == standing.HoldsHandedOver
 		return t.home.Holds != standing.HoldsCopy || !ownLog || t.home.id != t.away.id
 	})
 	if len(topics) == 0 {
