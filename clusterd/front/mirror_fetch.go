@@ -61,6 +61,9 @@ func (f *Front) takeReports(r *messages.FetchRequest, from Client) *mirrorFetch 
 		for _, p := range t.Partitions {
 			id := core.PartitionID{Topic: t.TopicId, Index: p.Partition}
 			standing := f.standing(img, m.key, t.TopicId, core.RegistrationEpoch(p.RegistrationEpoch))
+			if standing.refusal == perr.None && gatesOtherData(img, m.key, t.TopicId, p.DataIncarnation) {
+				standing.refusal = perr.InvalidSyncRegistration
+			}
 			m.reports[id] = standing
 			if standing.refusal == perr.None || standing.leaving {
 				f.cluster.ReportFloor(id, facts.Report(m.key, &p))
@@ -69,6 +72,12 @@ func (f *Front) takeReports(r *messages.FetchRequest, from Client) *mirrorFetch 
 	}
 	m.takeLogStarts(r)
 	return m
+}
+
+// gatesOtherData reports whether the gate of a mirror is for another copy than the one that reports. A wiped source uses
+// its registration epochs again, so a backup of the destination can have the current one.
+func gatesOtherData(img *image.Image, key core.MirrorKey, topic core.TopicID, data core.Incarnation) bool {
+	return otherDataIsRefused && slices.ContainsFunc(img.Sync[topic].Gates, func(g image.Gate) bool { return g.Key == key && g.Incarnation != data })
 }
 
 // takeLogStarts notes where the copies of a registered mirror begin.

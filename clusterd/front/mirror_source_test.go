@@ -304,3 +304,15 @@ func TestTheEndDoesNotGoBackAfterAnElection(t *testing.T) {
 	})
 	waitFor(t, "the end", func() bool { return end() == perr.None })
 }
+
+func TestReportOfAnotherCopyUnderTheSameEpochIsRefused(t *testing.T) { // C5
+	h := newHouse(t, 1)
+	id := h.fill("t", 1, 10)
+	m := &farMirror{h: h, data: [16]byte{1}}
+	epoch := m.register("t", id, 0).RegistrationEpoch
+	m.awaitGate(1, id, epoch)
+	m.data = [16]byte{2}
+	if code := perr.Code(m.fetch(1, id, epoch, 1, 1, 0).ErrorCode); code != perr.InvalidSyncRegistration {
+		t.Errorf("the fetch got %s", code)
+	}
+}

@@ -22,4 +22,5 @@ const (
 	respondWithinTerm         = true // N7: a forwarded request gets its response only if the term outlasted its handler
 	deposedLeaderEndsNoEpoch  = true // N6: the short log of a deposed leader does not make a mirror truncate or diverge
 	movedMembersJoinAgain     = true // V16: a member that comes from the other site of a mirror is told to join again
+	otherDataIsRefused        = true // C5: the source ignores such floors, so without a refusal the mirror would never register again
 )
