@@ -173,7 +173,7 @@ func (l *loop) noteSuccessor(b observation) {
 	// Creating the mirror again does not end what the site has found out without it.
 	isLone := len(l.loneTopics(l.Site.Newest())) > 0
 	h.outlived = h.outlived || l.unpaired.wasBehind || l.unpaired.behind && isLone && !h.compared
-	if h.compared || !isLone || b.own.Peer == "" || b.own.Peer != l.pairing.Peer {
+	if h.compared || !isLone || !l.namesSamePeer(b) {
 		return
 	}
 	journal := orders.WitnessEntry{ClaimedMs: b.mirror.ClaimedMs}
@@ -257,7 +257,7 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 		return false
 	case !b.mirror.Alone && !b.peer.Destination.Follows():
 		// The writer may release a site that takes writes only while it is behind.
-		return !b.next.Destination.Writes && !l.writesTakenTopic(img, b.mirror)
+		return !b.next.Destination.Writes && !l.findTakenTopics(img, b.mirror)
 	case !b.mirror.Alone && !hasGate: // the backup is from before this site became the source
 		return false
 	}
@@ -268,7 +268,7 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 	} else if b.peer.WitnessBeat != l.peerBeat {
 		h.followed++
 	}
-	return h.followed >= followedBeats && !l.writesTakenTopic(img, b.mirror)
+	return h.followed >= followedBeats && !l.findTakenTopics(img, b.mirror)
 }
 
 // allArmed reports whether the standby has compared every log with this site's, and confirmed it.

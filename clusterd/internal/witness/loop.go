@@ -204,7 +204,7 @@ func (l *loop) observe() (b observation, _ error) {
 	}
 	l.discountOldDivergence(&b, key)
 	l.watchRestoredStop(b)
-	l.noteWriter(l.peerID, b.peer.WitnessEntry)
+	l.noteWriter(l.peerID, b.peer.WitnessEntry, false)
 	takesOverBy := l.unfinishedTakeover(ctx, b.own.Source.TakesOverBy) // first, so that the claim below shows a finished one
 	b.next = orders.WitnessEntry{
 		WitnessBeat: l.series.Sent, Source: l.sourceClaim(key), TimeoutMs: b.mirror.Timeout.Milliseconds(),

@@ -61,7 +61,10 @@ func (s *Service) AnnounceGate(key core.MirrorKey, topicName string) {
 // alsoAwaits returns what the next entry says about a third site, and notes whether the standby has read that before.
 func (l *loop) alsoAwaits(b observation) string {
 	img := l.Site.Newest()
-	text := cmp.Or(l.otherGate(img), l.gateAfterTakeover(img))
+	text := l.otherGate(img)
+	if text == "" {
+		text = l.gateAfterTakeover(img)
+	}
 	l.locked(func() {
 		news := &l.gateNews
 		if news.beatAt = l.env.Now(); text == "" && l.env.Until(news.deadline) > 0 {

@@ -160,9 +160,14 @@ func (s *strangers) followPredecessor(own orders.WitnessEntry, p mirror.Pairing)
 	return s.predecessorBeats >= beatsOfALiveRun && secondCopyDoesNotWrite
 }
 
+// namesSamePeer reports whether the entry at the site's key belongs to a pair with the same other site.
+func (l *loop) namesSamePeer(b observation) bool {
+	return b.own.Peer != "" && b.own.Peer == l.pairing.Peer
+}
+
 // hasSettledPredecessor reports whether the site's key has a settled source of the same standby under another id (V21).
 func (l *loop) hasSettledPredecessor(b observation) bool {
-	return b.read && !b.own.IsOf(l.pairing) && b.own.Peer != "" && b.own.Peer == l.pairing.Peer && b.own.Source.IsSettled() && loneWriterReplacesEntryFirst
+	return b.read && !b.own.IsOf(l.pairing) && l.namesSamePeer(b) && b.own.Source.IsSettled() && loneWriterReplacesEntryFirst
 }
 
 // ownEntry is the entry at the site's key, or none if that is a stranger's.

@@ -82,14 +82,6 @@ func (t *term) keepRejoining() {
 	}
 }
 
-// peerIsRestoredStandby reports whether the other site looks like the writer only because of its backup (V21).
-func (t *term) peerIsRestoredStandby() (restored bool) {
-	t.locked(func() {
-		restored = t.takeover.restored && t.takeover.denied && t.env.Since(t.takeover.readAt) <= staleAfter(t.timeout)
-	})
-	return restored && rejoinSparesRestoredStandby
-}
-
 // superseded returns the topics that the other site has taken over and that this one does not mirror yet. A site that was
 // restored from a backup is not told of a takeover again, so a gated topic counts too once the witness has long shown the
 // other site alone. The start compares the logs in either case, and gives up no acknowledged record.

@@ -95,4 +95,5 @@ const (
 	handedOverLogIsUnconfirmed     = true // V21: a writer that was restored to an old hand-over would count as recovered, and serve nobody
 	laterEpochShowsRestore         = true // V21: a backup from before a wipe has no older registration than the site's later entry
 	loneWriterReplacesEntryFirst   = true // V21: the standby would fail over without the records that a lone writer acknowledges meanwhile
+	emptySiteRemembersWriter       = true // V44: a wiped site that was released would open beside the site that took over
 )

@@ -121,7 +121,7 @@ type term struct {
 	gateNews       gateNews
 	deletedAt      time.Time // when an operator last deleted the mirror
 	stoppedAt      time.Time // when an operator last made a copy writable without a switchover
-	// takenTopics is the last result of writesTakenTopic. It is never mutated.
+	// takenTopics is the last result of findTakenTopics. It is never mutated.
 	takenTopics map[core.TopicID]bool
 	// peerTroubledSince is zero unless every read since then found the other site just started, unfit or without a new beat.
 	peerTroubledSince time.Time

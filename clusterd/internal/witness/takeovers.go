@@ -55,9 +55,9 @@ func (l *loop) forgotTakeover(img *image.Image, m mirror.BeatBegun, topics map[s
 	})
 }
 
-// writesTakenTopic reports whether the other site has taken over a topic that is still writable here without a gate, and
-// notes those for the rejoin. Its patterns may have left the topic out, or the backup may predate them (V21).
-func (l *loop) writesTakenTopic(img *image.Image, m mirror.BeatBegun) bool {
+// findTakenTopics notes for the rejoin which topics the other site has taken over that are still writable here without a
+// gate, and reports whether there is one. Its patterns may have left the topic out, or the backup may predate them (V21).
+func (l *loop) findTakenTopics(img *image.Image, m mirror.BeatBegun) bool {
 	names, taken := map[string]bool{}, map[core.TopicID]bool{}
 	for id, topic := range img.Topics {
 		if orders.IsUngated(img, id, l.Mirror) && takenTopicKeepsSiteBehind {

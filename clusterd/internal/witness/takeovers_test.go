@@ -202,7 +202,7 @@ func TestSiteLacksItsWitnessIfThatHasLostThePeersEntry(t *testing.T) { // V26
 		service := New(Options{Site: s, Mirror: "dr", Store: s})
 		service.term = &term{Service: service, timeout: time.Hour}
 		l := &loop{term: service.term, series: orders.WitnessSeries{Confirmed: 1, PeerAtStart: old, Broken: c.broken}}
-		if l.noteWriter("west", orders.WitnessEntry{WitnessBeat: c.peer}); service.LacksWitness() != c.lacks {
+		if l.noteWriter("west", orders.WitnessEntry{WitnessBeat: c.peer}, false); service.LacksWitness() != c.lacks {
 			t.Errorf("%s: the site asks the other one: %t", name, !c.lacks)
 		}
 	}

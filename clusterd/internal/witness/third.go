@@ -20,8 +20,9 @@ import (
 // A third site knows nothing of the witness, so it can take the pair's topics over while the pair has a writer of its
 // own. If the other site of the pair then took them from there, both would serve the clients (V26).
 
-func (l *loop) noteWriter(peer core.ClusterID, entry orders.WitnessEntry) {
-	if !entry.Source.Writes && entry.Source.TakesOverBy == "" || entry.History.Behind {
+// noteWriter records whether the other site writes alone. takesOver says that it is about to, whatever its entry shows.
+func (l *loop) noteWriter(peer core.ClusterID, entry orders.WitnessEntry, takesOver bool) {
+	if !takesOver && !entry.Source.Writes && entry.Source.TakesOverBy == "" || entry.History.Behind {
 		peer = ""
 	}
 	readAt := l.env.Now()

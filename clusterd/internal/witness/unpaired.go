@@ -52,8 +52,7 @@ func (l *loop) findWriter(ctx context.Context) {
 			l.compareUnpaired(own.WitnessEntry, peer.WitnessEntry)
 			// The standby of a site that has lost its data takes over by itself, and no entry of this site would stop it.
 			takesOver := (l.unpaired.behind || l.unpaired.undecided) && wipedSiteLeavesThirdSite
-			peer.Source.Writes = peer.Source.Writes || takesOver
-			l.noteWriter(core.ClusterID(name), peer.WitnessEntry)
+			l.noteWriter(core.ClusterID(name), peer.WitnessEntry, takesOver)
 		}
 	}
 }

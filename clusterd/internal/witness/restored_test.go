@@ -1,0 +1,98 @@
+package witness
+
+import (
+	"testing"
+
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/pattern"
+)
+
+func TestWriterTakesNoNewsFromItsRestoredStandby(t *testing.T) { // V21
+	for name, row := range map[string]struct {
+		peer             orders.WitnessEntry
+		denied, restored bool
+	}{
+		"it follows":        {denied: true},
+		"it has taken over": {peer: orders.WitnessEntry{Destination: orders.WitnessClaim{Alone: true}}},
+		"it was restored": {denied: true, restored: true,
+			peer: orders.WitnessEntry{Destination: orders.WitnessClaim{Alone: true}, History: orders.WitnessHistory{Behind: true, WasStandby: true}}},
+	} {
+		s := &site{pair: &pair{}, id: "east", peer: "west"}
+		service := New(Options{Site: s, Store: s, Mirror: "dr"})
+		service.term = service.newTerm(t.Context())
+		var b observation
+		b.mirror.Alone, b.peer.WitnessEntry, service.term.peerKey = true, row.peer, s.key()
+		b.peer.Run = "west"
+		newLoop(service.term).observeEmpty(&b, s.key())
+		if denied, restored := service.ShowsNoTakeover(s.key()), service.term.peerIsRestoredStandby(); denied != row.denied || restored != row.restored {
+			t.Errorf("%s: a takeover is denied: %t; the rejoin waits: %t", name, denied, restored)
+		}
+	}
+}
+
+// tookOverOrders is a site whose mirror has made topic orders writable.
+type tookOverOrders struct {
+	*site
+	record image.MirrorTopic
+}
+
+func (s tookOverOrders) Newest() *image.Image {
+	img := s.site.Newest()
+	img.Mirrors[orders1] = s.record
+	return img
+}
+
+func TestSiteThatFollowsAgainStillWritesTheTopicThatItTookOver(t *testing.T) { // V3
+	for era, writes := range map[core.Era]bool{1: true, 0: false} {
+		s := tookOverOrders{&site{pair: &pair{}, id: "west", peer: "east"}, image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped, Era: era}}
+		s.described.Topics, s.described.Patterns.Selection = []mirror.TopicDescription{{Topic: orders1, Name: "orders"}}, everything
+		if got := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context())).selectsOwnTakeover(t.Context()); got != writes {
+			t.Errorf("in era %d: got %t", era, got)
+		}
+	}
+}
+
+func TestWriterRestoredToAHandOverStaysBehind(t *testing.T) { // V21
+	for action, recovers := range map[pattern.Action]bool{pattern.Sync: false, pattern.Skip: true} {
+		s, img := &site{pair: &pair{}, id: "east", peer: "west"}, image.Empty()
+		l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
+		img.Topics[orders1], img.Sync[orders1] = &image.Topic{Name: "orders"}, image.Registrations{Fence: image.Fence{Moved: true, By: s.key()}}
+		img.Patterns = []image.MirrorPatterns{{Key: s.key(), Selector: pattern.Selection{Rules: []pattern.Rule{{Pattern: "orders", Action: action}}}.Compile()}}
+		b := observation{mirror: mirror.BeatBegun{Alone: true}}
+		b.peer.Run, l.history.followed = "west", followedBeats
+		if got := l.caughtUp(b, img, s.key()); got != recovers {
+			t.Errorf("with the action %v, the site has recovered: %t", action, got)
+		}
+	}
+}
+
+func TestBackupFromBeforeAWipeIsBehind(t *testing.T) { // V21
+	for nextEpoch, behind := range map[core.LeaderEpoch]bool{2049: true, 1: false} {
+		s := &site{pair: &pair{}, id: "east", peer: "west", alone: true, selector: everything.Compile(), lastEpoch: 1}
+		l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
+		l.pairing = mirror.Pairing{Site: "before the wipe", Peer: "west"}
+		b := observation{mirror: mirror.BeatBegun{Alone: true}}
+		b.own.WitnessEntry = orders.WitnessEntry{Site: "after it", Peer: "west", Destination: orders.WitnessClaim{Alone: true},
+			History: orders.WitnessHistory{Registered: 1, Committed: orders.WitnessOffset{ID: core.PartitionID{Topic: orders1}, End: 9, NextEpoch: nextEpoch}}}
+		l.noteJournal()
+		if l.noteSuccessor(b); l.history.outlived != behind {
+			t.Errorf("the entry has a record before epoch %d, and the site is behind: %t", nextEpoch, l.history.outlived)
+		}
+	}
+}
+
+func TestLoneWriterServesOnlyOnceItHasReplacedASettledEntry(t *testing.T) { // V21
+	for _, settled := range []bool{true, false} {
+		s := &site{pair: &pair{}, id: "east", peer: "west", alone: true, selector: everything.Compile()}
+		l := newLoop(New(Options{Site: s, Store: s, Mirror: "dr"}).newTerm(t.Context()))
+		l.pairing = mirror.Pairing{Site: "one id", Peer: "west"}
+		b := observation{read: true}
+		b.own.WitnessEntry = orders.WitnessEntry{Site: "another", Peer: "west", Source: orders.WitnessClaim{Settled: settled}}
+		if l.skipComparison(b); (l.doubt != "") != settled {
+			t.Errorf("the entry is settled: %t; the site's doubt is %q", settled, l.doubt)
+		}
+	}
+}
