@@ -57,7 +57,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	missingGroup:        {"groups that a source may have lost", "A group that the source lacks counts as deleted only once all SYNC topics are confirmed."},
 	chosenWriter:        {"settings of the site that --writer rejects", "With `--pair --writer`, the chosen site's settings count too."},
 	unwitnessedSettings: {"cleanup after an outage of the witness", "If the standby restarted while the witness was unreachable, a failover before the pair is ready again suspends retention and compaction."},
-	ownPolicy:           {"policies that two separate clusters made", "If two clusters each made the same one before you paired them, each keeps its own."},
+	ownPolicy:           {"policies that two separate clusters made", "If two clusters each made the same user, ACL or quota before you paired them, each keeps its own."},
 }
 
 // excuse counts an exemption if it applies.
@@ -143,7 +143,7 @@ func (m *model) filtersACLs(s *site) bool {
 // keepsOwnPolicy reports whether a follower created a user, ACL or quota and its writer changed it too, while no mirror joined them.
 func (m *model) keepsOwnPolicy(f *fact, s, writer *site) bool {
 	first := f.versions[0]
-	return m.excuse(ownPolicy, f.topic == nil && first.site == s && first.alone && !first.owedBy.has(writer) &&
+	return m.excuse(ownPolicy, f.topic == nil && f.kind != sessionFact && first.site == s && first.alone && !first.owedBy.has(writer) &&
 		slices.ContainsFunc(f.versions, func(v version) bool { return v.site == writer && v.alone }))
 }
 

@@ -114,7 +114,7 @@ type topicCopy struct {
 	tookFrom    *site    // in its last takeover
 	era         core.Era // of its last takeover
 	dropped     bool     // the operator has deleted the topic here
-	unaware     bool     // it was a former writer when it last deleted the topic, and did not know that
+	misled      bool     // its source has deleted the topic without knowing that it was a former writer, and it has not been PROTECTED since
 
 	movedTo       *site   // in the handover of movedAt
 	takenBackFrom siteSet // it has reopened after its last handover to each of these

@@ -53,7 +53,11 @@ func (m *model) topicDeleted(s *site, name string) (undo func()) {
 	dropped, deleted := c.dropped, t.deleted
 	// A site that has handed the topic over deletes only its own copy, even if the other has yet to open the topic.
 	c.dropped, t.deleted = true, deleted || c.role == roleWriter && !s.proc.newest.Sync[t.id].Fence.Moved
-	c.unaware = c.role == roleFormer && c.knewAt == 0
+	for i, follower := range t.copies {
+		if follower.upstream == s {
+			t.copies[i].misled = c.role == roleFormer && c.knewAt == 0
+		}
+	}
 	if c.role != roleWriter {
 		m.endPromises()
 	}
@@ -65,8 +69,7 @@ func (m *model) pruned(s *site, id core.TopicID) {
 	t := m.topic(id)
 	c := &t.copies[s.index]
 	// A third site follows its own source, which can still take itself for the writer.
-	misled := c.upstream != nil && t.copies[c.upstream.index].unaware
-	if c.dropped = true; !t.deleted && !t.revived && !misled && !t.stillClosed() {
+	if c.dropped = true; !t.deleted && !t.revived && !c.misled && !t.stillClosed() {
 		m.world.found(ruleRetention, "%s offers to prune %s, which was deleted at no current writer", s.id, t.name)
 	}
 }

@@ -220,6 +220,7 @@ func (m *model) noteStates(s *site, states map[core.TopicID]admin.Protection) {
 	for _, t := range m.topics {
 		if c := &t.copies[s.index]; states[t.id] == admin.ProtectionFull {
 			c.protectedAt = cmp.Or(c.protectedAt, m.world.now)
+			c.misled = c.misled && c.upstream != nil && t.copies[c.upstream.index].dropped
 		} else {
 			c.protectedAt = 0
 		}

@@ -72,7 +72,8 @@ func (o *operatorRun) backUp(at *site, _ Step) error {
 		return errors.New("a volume is being refilled")
 	}
 	o.log("%s: back up all volumes", at.id)
-	b := &backup{takenAt: o.world.now, wrote: o.model.writes(at), automatic: o.model.sites[at.index].automatic}
+	opens := slices.ContainsFunc(o.model.topics, func(t *modelTopic) bool { return isOpening(at, t) }) // the restored site completes that move
+	b := &backup{takenAt: o.world.now, wrote: o.model.writes(at) || opens, automatic: o.model.sites[at.index].automatic}
 	for _, f := range o.model.facts {
 		b.owed = append(b.owed, f.owed[at.index])
 	}
