@@ -56,7 +56,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	doubtedSource:       {"changes at a source that may be restored", "Metadata sync may pause until that is resolved."},
 	missingGroup:        {"groups that a source may have lost", "A group that the source lacks counts as deleted only once all SYNC topics are confirmed."},
 	chosenWriter:        {"settings of the site that --writer rejects", "With `--pair --writer`, the chosen site's settings count too."},
-	unwitnessedSettings: {"cleanup after an outage of the witness", "If the standby restarted while the witness was unreachable, a failover before the pair is ready again suspends retention and compaction."},
+	unwitnessedSettings: {"cleanup after a failover before the pair is ready again", "If the standby was restored, or restarted while the witness was unreachable, a failover before the pair is ready again suspends retention and compaction."},
 	ownPolicy:           {"policies that two separate clusters made", "If two clusters each made the same user, ACL or quota before you paired them, each keeps its own."},
 }
 
@@ -126,13 +126,13 @@ func (m *model) witnessed(s *site) bool {
 	return s.paired() && m.oneListener() && !m.excuse(stopped, m.exempt[stopped] > 0)
 }
 
-// missedSettling reports whether the witness has only just returned, and so cannot show that a standby has its source's settings.
+// missedSettling reports whether the witness or the standby's backup has only just returned, so that nothing can show
+// that the standby has its source's settings.
 func (m *model) missedSettling(s *site) bool {
 	w := m.world.witness
-	if !s.paired() || w.awayUntil == 0 || w.awayUntil < m.world.now-m.world.ops.Witness.Timeout-syncTime {
-		return false
-	}
-	return m.excuse(unwitnessedSettings, s.multiNode() || s.proc.began > w.awayFrom)
+	recent := func(at int64) bool { return at != 0 && at >= m.world.now-m.world.ops.Witness.Timeout-syncTime }
+	return s.paired() && m.excuse(unwitnessedSettings,
+		recent(m.sites[s.index].damagedAt) || recent(w.awayUntil) && (s.multiNode() || s.proc.began > w.awayFrom))
 }
 
 // filtersACLs reports whether a site's mirrors copy only some ACLs.
