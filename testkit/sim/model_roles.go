@@ -165,6 +165,7 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 		m.reappeared(t, s)
 		return
 	}
+	m.sites[s.index].automatic = m.sites[s.index].automatic && took.Verb == mirror.VerbFailover
 	if source != nil {
 		if old := &t.copies[source.index]; m.excuse(forced, took.Verb == mirror.VerbSwitchover && (old.reopened() || old.takenBackFrom.has(s))) {
 			took.Verb, t.lossyAt = mirror.VerbFailover, m.world.now // the source has gone on without this site
@@ -174,7 +175,6 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 	followedSince := c.since
 	m.setRole(t, s, roleWriter, nil)
 	c.tookOver, c.tookFrom, c.era = took.Verb != mirror.VerbStop, source, took.Era
-	m.sites[s.index].automatic = m.sites[s.index].automatic && took.Verb == mirror.VerbFailover
 	if c.policies = nil; source == nil {
 		return
 	}
