@@ -58,7 +58,7 @@ type settingsWait struct {
 const MaxSettingsWait = 40 * time.Second
 
 // secondWriterWait replaces MaxSettingsWait while the old source acknowledges writes, all of which it will have to give up.
-const secondWriterWait = 5 * time.Second
+const secondWriterWait = time.Second
 
 // pending is called once per poll, with the topics that are to follow the new source in a step.
 func (w *settingsWait) pending(ctx context.Context, source *siteState, step FailbackStep, topics []plannedTopic) (bool, error) {
