@@ -69,3 +69,14 @@ func TestPartialWriterKeepsAnACLThatARestoredSourceLacks(t *testing.T) { // D22
 		}
 	}
 }
+
+func TestUserOfAThirdSiteOutlivesAWipeOfTheSiteThatPassedItOn(t *testing.T) {
+	north, east, west := site(t, "north"), site(t, "east"), site(t, "west")
+	north.setApp(SiteWriter, 1)
+	east.follow(north, PolicyCredential)
+	west.wantAppAfterFollowing(east, 1, "")
+	west.wantAppAfterFollowing(site(t, "east"), 1, missedByWriter)
+	north.setApp(SiteWriter, 0)
+	east.follow(north, PolicyCredential)
+	west.wantAppAfterFollowing(east, 0, "")
+}

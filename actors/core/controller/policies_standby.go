@@ -112,8 +112,10 @@ func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
 // taken nothing over removes an ACL even so, because a copy never allows more than its source.
 func (p *policyPlan) sourceHasLost(offered SourcePolicy, local Policy) bool {
 	source, keeps := p.command.Source, p.command.Standby && (offered.Key.Kind != PolicyACL || p.command.TookOver) || p.command.Writer
+	// A source that only passed the policy on has no change of its own in the version.
+	relayed := offered.Version == nil && local.copiedFrom() == source && local.Version.newest() > 0 && lostRelayedUsersStay
 	return keeps && !offered.Excluded && !offered.Exists && local.Exists &&
-		local.Version[source] > offered.Version[source] && !offered.Version.hasChangeBeyond(local.Version) && lostUsersStay
+		(local.Version[source] > offered.Version[source] || relayed) && !offered.Version.hasChangeBeyond(local.Version) && lostUsersStay
 }
 
 // shared reports whether the policy was ever copied between the two sites, or was created for both.

@@ -43,4 +43,5 @@ const (
 	refuseOlderNodes      = true // N13: a node below the feature level of the site cannot register
 	ignoreStaleLogEnds    = true // N11: a log end counts only from the current process and the leaderless epoch
 	compareAllThatAreBack = true // N4, R11: the longest log may be the last to be reported
+	lostRelayedUsersStay  = true // D22: a wiped source would take away what it had copied from a third site
 )
