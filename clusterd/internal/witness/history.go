@@ -108,7 +108,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		if !h.served {
 			h.CompareChanges(own, b.changesAtStart)
 			h.inOldMove = l.forgotTakeover(img, b.mirror, l.openingTopics(img))
-			h.Behind = h.Behind || h.inOldMove || l.forgotTakeover(img, b.mirror, l.loneTopics(img))
+			h.Behind = h.Behind || h.inOldMove || b.forgotStandby(own, img, key) || l.forgotTakeover(img, b.mirror, l.loneTopics(img))
 		}
 		lost, wasStandby := own.Run == "" && (l.pairing.Peer != "" || l.pairing.PeerUnnamed), own.Run != "" && !own.Destination.Alone && b.mirror.Alone
 		h.awaitsPeer = (lost || wasStandby) && len(l.loneTopics(img)) > 0 && laterStandbyTakesPrecedence
@@ -122,7 +122,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	// Only the standby knows of a loss that is newer than the last beat.
 	l.compareWithStandby(*b, own)
 	undeleted := b.peer.Destination.Undeleted && l.env.Since(h.began) < mirror.RestorePatience*b.mirror.Timeout && undeletedTopicIsBehind
-	h.Behind = h.Behind || (b.peer.Destination.Diverged || undeleted) && b.peer.WitnessBeat != l.peerBeat && !b.next.Source.Alone || l.lacksCopied(*b, img)
+	h.Behind = h.Behind || (b.standbyHasDiverged() || undeleted) && b.peer.WitnessBeat != l.peerBeat && !b.next.Source.Alone || l.lacksCopied(*b, img)
 	switch {
 	case !h.Behind:
 	case !wasBehind:
@@ -156,6 +156,17 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	}
 	h.RoleChanges, h.Copied = l.pairing.RoleChanges, l.sampleCopies(*b, img)
 	b.next.History = h.WitnessHistory
+}
+
+// forgotStandby reports whether the journal is from before the other site rejoined, which no topic may show.
+func (b observation) forgotStandby(own orders.WitnessEntry, img *image.Image, key core.MirrorKey) bool {
+	return b.mirror.ActingWriter && own.Source.IsSettled() && !hasSyncPattern(img, key) && forgottenStandbyIsRestore
+}
+
+// standbyHasDiverged is false if this site is the standby, and the other was restored to a time when it had diverged.
+func (b observation) standbyHasDiverged() bool {
+	fromBackup := !b.mirror.Alone && b.peer.History.Behind && restoredDivergenceIsOld
+	return b.peer.Destination.Diverged && !fromBackup
 }
 
 // peerWritesSince reports whether the other site follows nothing, and was the standby later than this one.
@@ -258,7 +269,7 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 	case !b.mirror.Alone && !b.peer.Destination.Follows():
 		// The writer may release a site that takes writes only while it is behind.
 		return !b.next.Destination.Writes && !l.findTakenTopics(img, b.mirror)
-	case !b.mirror.Alone && !hasGate: // the backup is from before this site became the source
+	case (!b.mirror.Alone || b.mirror.Diverged && restoredDivergenceIsOld) && !hasGate: // the backup is from before this site became the source
 		return false
 	}
 	followed := !h.LostChanges && b.peer.Run != "" && !b.peer.Destination.Alone && !b.peer.Destination.Ahead && l.allArmed(img, key) &&

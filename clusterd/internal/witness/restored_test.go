@@ -1,6 +1,7 @@
 package witness
 
 import (
+	"log/slog"
 	"testing"
 
 	"lockstep/actors/core"
@@ -93,6 +94,35 @@ func TestLoneWriterServesOnlyOnceItHasReplacedASettledEntry(t *testing.T) { // V
 		b.own.WitnessEntry = orders.WitnessEntry{Site: "another", Peer: "west", Source: orders.WitnessClaim{Settled: settled}}
 		if l.skipComparison(b); (l.doubt != "") != settled {
 			t.Errorf("the entry is settled: %t; the site's doubt is %q", settled, l.doubt)
+		}
+	}
+}
+
+func TestWriterRestoredToADivergedCopyIsTheOneBehind(t *testing.T) { // V21
+	var atStandby observation
+	atStandby.peer.Destination = orders.WitnessClaim{Alone: true, Diverged: true}
+	if !atStandby.standbyHasDiverged() {
+		t.Error("the divergence of a site that was not restored does not count")
+	}
+	if atStandby.peer.History.Behind = true; atStandby.standbyHasDiverged() {
+		t.Error("the divergence in a backup counts")
+	}
+	s := &site{pair: &pair{}, id: "east", peer: "west"}
+	l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
+	b := observation{mirror: mirror.BeatBegun{Alone: true, Diverged: true}}
+	if b.peer.Run, l.history.followed = "west", followedBeats; l.caughtUp(b, image.Empty(), s.key()) {
+		t.Error("the restored site has recovered, although it has no log that the other could confirm")
+	}
+}
+
+func TestWriterRestoredToItsTakeoverIsBehind(t *testing.T) { // V21
+	for _, wasFollowed := range []bool{true, false} {
+		s := &site{pair: &pair{}, id: "east", peer: "west", alone: true, empty: true}
+		l := newLoop(New(Options{Site: s, Mirror: "dr", Log: slog.New(slog.DiscardHandler)}).newTerm(t.Context()))
+		b := observation{mirror: mirror.BeatBegun{Alone: true, ActingWriter: true}}
+		b.own.Run, b.own.Destination.Alone, b.own.Source.Settled = "earlier", true, wasFollowed
+		if l.compareHistory(&b, s.key()); l.history.Behind != wasFollowed {
+			t.Errorf("its entry shows a standby: %t; the site is behind: %t", wasFollowed, l.history.Behind)
 		}
 	}
 }

@@ -96,4 +96,7 @@ const (
 	laterEpochShowsRestore         = true // V21: a backup from before a wipe has no older registration than the site's later entry
 	loneWriterReplacesEntryFirst   = true // V21: the standby would fail over without the records that a lone writer acknowledges meanwhile
 	emptySiteRemembersWriter       = true // V44: a wiped site that was released would open beside the site that took over
+	restoredDivergenceIsOld        = true // V21: the standby would take itself for the site that has lost records, and nobody would take the writes
+	writingStandbyIsNotReady       = true // V3: the source could not release such a standby
+	forgottenStandbyIsRestore      = true // V21: a writer without topics would open its listener by a takeover that has long ended
 )

@@ -251,6 +251,8 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 		status.Reason = fmt.Sprintf("cluster %s does not have the current patterns of the mirror yet", status.Source)
 	case source.Source.Closed != "":
 		status.Reason = fmt.Sprintf("no service listener is open, because cluster %s reports: %s; run clusterctl mirrors --pair", status.Source, printable(source.Source.Closed))
+	case destination.Destination.Writes && writingStandbyIsNotReady:
+		status.Reason = fmt.Sprintf("cluster %s still accepts writes to a topic that it took over, so its loss would stop all writes: run clusterctl mirrors --pair", destinationID)
 	case obstacle == orders.SourceIsUnsettled:
 		status.Reason = fmt.Sprintf("cluster %s has not confirmed that it has every admin change: if this lasts, see --describe there", destinationID)
 	case obstacle != orders.NoObstacle:

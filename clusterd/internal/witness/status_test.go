@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"lockstep/actors/core/orders"
 )
 
 func TestAdviceAfterARestoreDependsOnTheRelease(t *testing.T) {
@@ -19,5 +21,17 @@ func TestAdviceAfterARestoreDependsOnTheRelease(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestPairIsNotReadyWhileItsStandbyWritesATopic(t *testing.T) { // V3
+	l := newLoop(New(Options{Site: &site{pair: &pair{}, id: "east", peer: "west"}}).newTerm(t.Context()))
+	l.peerSeen = time.Now()
+	source := orders.WitnessEntry{Trusts: true, Source: orders.WitnessClaim{Settled: true}, Destination: orders.WitnessClaim{Alone: true}}
+	for _, writes := range []bool{true, false} {
+		standby := orders.WitnessEntry{WitnessBeat: orders.WitnessBeat{Run: "west"}, Trusts: true, Destination: orders.WitnessClaim{Writes: writes}}
+		if status := l.assess(source, standby, timeout); status.Ready == writes {
+			t.Errorf("the standby writes: %t; the status is %+v", writes, status)
+		}
 	}
 }
