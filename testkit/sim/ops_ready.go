@@ -227,6 +227,7 @@ func (o *operatorRun) drill(a action, at *site, s Step) error {
 	if seen := o.model.sites[source.index]; throttled && readyAt < seen.releasedAt && seen.releasedAt < seen.damagedAt {
 		return nil
 	}
+	throttled = throttled || slices.ContainsFunc(w.sites[:2], isThrottled) // a restore can set one
 	limit, fault := o.Witness.Timeout+takeoverTime, ""
 	if s.Action == "break-site" {
 		limit += o.Witness.Timeout
