@@ -95,9 +95,10 @@ func (s *failbackState) noteReplaced(t plannedTopic) {
 func (f Failback) judge(s *failbackState, t plannedTopic, started bool) {
 	forward, reverse, all, rejoins := t.away.record, t.home.record, f.Select == nil, t.step() == FailbackRejoin
 	conflict := func(why string) { s.conflicts, s.skipped[t.name] = append(s.conflicts, t.name), why }
-	// The destination still knows its own topics after the old source has lost its disks.
+	// The destination still knows its own topics after the old source has lost its disks. A pair with a witness moves as a whole.
+	writer := s.away.failover()
 	own := slices.ContainsFunc(t.away.source.Registrations, func(r sourceRegistration) bool {
-		return r.ClusterId == s.home.cluster && r.MirrorName != s.home.name
+		return r.ClusterId == s.home.cluster && r.MirrorName != s.home.name && !(writer.Witness && writer.Mirror == r.MirrorName)
 	})
 	switch {
 	case !all && !f.Select(t.name):

@@ -125,3 +125,16 @@ func TestSwitchoverThatIsRefusedAsAWholeIsPlannedAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestFailbackOfAPairWithAWitnessMovesTheWritersOwnTopicsToo(t *testing.T) {
+	west := testSite{orders: true, source: sourceTopic{Registrations: []sourceRegistration{{ClusterId: "east", MirrorName: "dr"}}}}
+	for _, witness := range []bool{true, false} {
+		state := failbackState{home: testSite{}.state("east", "west"), away: west.state("west", "east"), skipped: map[string]string{}}
+		state.home.name = "dr-failback"
+		state.away.Failover = &messages.DescribeClusterMirrorsResponseFailover{MirrorName: "dr", Witness: witness}
+		Failback{Mirror: "dr"}.judge(&state, planTopic("orders", state.home, state.away), false)
+		if moves := len(state.topics) == 1; moves != witness {
+			t.Errorf("with a witness: %t; the topic moves: %t (%s)", witness, moves, state.skipped["orders"])
+		}
+	}
+}
