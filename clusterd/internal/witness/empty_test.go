@@ -2,6 +2,7 @@ package witness
 
 import (
 	"testing"
+	"time"
 
 	"lockstep/actors/core/orders"
 )
@@ -14,6 +15,16 @@ func TestEmptySiteWithoutAnEntryYieldsToALoneWriter(t *testing.T) { // V44
 		b.mirror.Exists, b.mirror.Empty, b.mirror.Alone = true, true, true
 		if l.noteUnseenFollowing(b, errOldEntry); l.followsUnseen != peerWrites {
 			t.Errorf("west writes alone: %t; east yields: %t", peerWrites, l.followsUnseen)
+		}
+	}
+}
+
+func TestRecreatedTopicGetsTheWholeTimeout(t *testing.T) { // V44
+	for sinceRead, counts := range map[time.Duration]bool{time.Second: true, time.Hour: false} {
+		s := slowStandby{site: &site{pair: &pair{}}, served: time.Now().Add(-sinceRead)}
+		w := gateWatch{term: New(Options{Site: s, Metadata: s}).newTerm(t.Context()), awaitedSince: s.Now().Mono - int64(time.Minute)}
+		if got := w.newTopicSince(gateScan{lacksGates: true}); (got == w.awaitedSince) != counts || w.newTopicSince(gateScan{}) != 0 {
+			t.Errorf("%s after the standby's last read, the wait counts from %d", sinceRead, got)
 		}
 	}
 }

@@ -49,6 +49,7 @@ type gateScan struct {
 	// gated is set if producers wait for the mirror or for its failback mirror, and releasable if a release would end that.
 	gated, releasable bool
 	gatedByFailback   bool
+	lacksGates        bool // only a new topic or an admin change waits
 	lastReport        int64
 	stalledSince      int64
 	stalled, refusing string // a partition of each kind
@@ -135,7 +136,7 @@ func (w *gateWatch) check(timeout time.Duration) {
 	w.locked(func() { troubledSince = w.peerTroubledSince })
 	lasted := func(start time.Time) bool { return !start.IsZero() && w.env.Since(start) >= timeout }
 	w.scanned, w.heard = true, max(w.heard, scan.lastReport)
-	silence := since(max(w.heard, w.waitingSince))
+	silence := since(max(w.heard, w.waitingSince, w.newTopicSince(scan)))
 
 	// Reports also stop when this site loses nodes. It must notice that first, because a release rules out a takeover (V30).
 	patience := timeout
@@ -170,6 +171,16 @@ func (w *gateWatch) check(timeout time.Duration) {
 		w.locked(func() { w.isolated = contact == image.Isolated })
 		w.Site.ReportContact(contact)
 	}
+}
+
+// newTopicSince is when the only topics that wait were created, if the standby has read the feed since. It had nothing to
+// report on before, so the wait for a deletion that it has confirmed does not count. Otherwise it returns 0.
+func (w *gateWatch) newTopicSince(scan gateScan) int64 {
+	waited := time.Duration(w.Site.Now().Mono - w.awaitedSince)
+	if !scan.lacksGates || w.Metadata == nil || w.env.Since(w.Metadata.LastServed()) > waited || !newTopicGetsWholeTimeout {
+		return 0
+	}
+	return w.awaitedSince
 }
 
 // contact says whether the site can rule out a takeover (V15). silence is the time without a report from the mirror.
@@ -305,7 +316,7 @@ func (w *gateWatch) scan() (scan gateScan) {
 		}
 	}
 	if !scan.gated && (w.awaitsTopic(img) || !w.changeWaitsSince().IsZero()) {
-		scan.gated, scan.releasable = true, !handedOver || !handedOverSiteStaysClosed
+		scan.gated, scan.lacksGates, scan.releasable = true, true, !handedOver || !handedOverSiteStaysClosed
 	}
 	return scan
 }

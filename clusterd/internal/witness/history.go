@@ -331,6 +331,8 @@ func (l *loop) skipComparison(b observation) {
 	lone := l.loneTopics(l.Site.Newest())
 	// An entry that a stranger has overwritten is as good as lost, so the other site's entry must tell.
 	overtaken := b.read && !b.own.IsOf(l.pairing) && b.peer.IsPeerOf(l.pairing) && b.peerWritesSince() && laterStandbyTakesPrecedence
+	// If both sites were wiped since the backup, no entry is known to be this pair's.
+	overtaken = overtaken || b.read && !b.own.IsOf(l.pairing) && strangerAsksPeer && l.forgotTakeover(l.Site.Newest(), b.mirror, lone)
 	if (l.history.outlived || overtaken) && (len(lone) > 0 || l.unpaired.wasBehind) && !b.noMirror || b.noMirror && l.unpaired.behind {
 		l.setDoubt(behindText)
 	} else if len(lone) > 0 && l.hasSettledPredecessor(b) {

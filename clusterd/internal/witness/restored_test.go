@@ -126,3 +126,27 @@ func TestWriterRestoredToItsTakeoverIsBehind(t *testing.T) { // V21
 		}
 	}
 }
+
+func TestBackupThatKnowsNeitherEntryAsksThePeer(t *testing.T) { // V21
+	for era, behind := range map[int64]bool{1: true, 0: false} {
+		s := &site{pair: &pair{}, id: "east", peer: "west", alone: true, selector: everything.Compile()}
+		l := newLoop(New(Options{Site: s, Store: s, Mirror: "dr", Admin: Admin{DescribePeer: describesTakeover(mirror.VerbSwitchover, era, nil)}}).newTerm(t.Context()))
+		l.pairing = mirror.Pairing{Site: "old east", Peer: "old west"}
+		b := observation{read: true, mirror: mirror.BeatBegun{Timeout: timeout, Config: &mirror.SourceConfig{}}}
+		b.own.WitnessEntry = orders.WitnessEntry{Site: "new east", Peer: "new west"}
+		if l.skipComparison(b); (l.doubt == behindText) != behind {
+			t.Errorf("the other site took over in era %d; the doubt is %q", era, l.doubt)
+		}
+	}
+}
+
+func TestWipedWriterServesNoChanges(t *testing.T) { // V21
+	for _, wasWriter := range []bool{true, false} {
+		s := wiped{unpaired{unmirrored{&site{pair: &pair{}, id: "east", peer: "west"}}}}
+		l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
+		l.compareUnpaired(orders.WitnessEntry{Site: "old", Destination: orders.WitnessClaim{Alone: wasWriter}}, orders.WitnessEntry{Peer: "old"})
+		if l.unpaired.wasSource != wasWriter {
+			t.Errorf("it was the writer: %t; it withholds its feed: %t", wasWriter, l.unpaired.wasSource)
+		}
+	}
+}

@@ -99,4 +99,6 @@ const (
 	restoredDivergenceIsOld        = true // V21: the standby would take itself for the site that has lost records, and nobody would take the writes
 	writingStandbyIsNotReady       = true // V3: the source could not release such a standby
 	forgottenStandbyIsRestore      = true // V21: a writer without topics would open its listener by a takeover that has long ended
+	strangerAsksPeer               = true // V21: a backup from before a wipe of each site knows neither entry
+	newTopicGetsWholeTimeout       = true // V44: a healthy standby would be released when the only topic is deleted and created again
 )

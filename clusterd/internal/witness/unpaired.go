@@ -21,7 +21,7 @@ type unpairedWatch struct {
 	behind bool
 	// wasBehind is set too if its entry says so, because an operator deleted the mirror after the restore.
 	wasBehind bool
-	// wasSource is set if it was the settled source. A standby without topics would copy its state, and never take over.
+	// wasSource is set if it was the source. A standby without topics would copy its state, and never take over.
 	wasSource bool
 	// undecided is set while an empty site waits for a beat of the other one. Without that, the entries may be those of
 	// an earlier pair with the same names.
@@ -65,7 +65,7 @@ func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
 	}
 	paired := own.Site != "" && peer.Peer == own.Site
 	lost := paired && l.isUnregistered()
-	u.wasSource = lost && own.Source.IsSettled() && wipedSourceServesNoChanges
+	u.wasSource = lost && (own.Source.IsSettled() || !own.Destination.Follows()) && wipedSourceServesNoChanges
 	restored := own.History.Registered > 0 && len(img.Topics) > 0 && backupBeforePairingIsBehind
 	mayBeWiped := own.Source.IsSettled() && own.WitnessBeat == u.firstOwn && wipedSourceIsBehind
 	suspect := lost && !l.history.served

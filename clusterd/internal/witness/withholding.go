@@ -41,7 +41,7 @@ func (s *Service) HoldsChange(img *image.Image, topic string) bool {
 		return false
 	}
 	if topic == "" {
-		return len(s.loneTopics(img)) > 0 || (img.Behind || s.IsBehind()) && s.hasOnlyStoppedTopics(img)
+		return len(s.loneTopics(img)) > 0 || (img.Behind || s.IsBehind()) && s.copiesNothingAndWrites(img)
 	}
 	return s.mayHaveMoved(img, img.Names[topic])
 }
@@ -53,19 +53,18 @@ func (s *Service) HoldsDeletion(before, img *image.Image, topic string) bool {
 	return existed && img.Topics[id] == nil && s.mayRunOnBackup(img) && orders.Withholds(before, id, s.Mirror) && unclearedSiteHoldsDeletions
 }
 
-// hasOnlyStoppedTopics reports whether the site copies nothing, and a topic of its mirror is writable. A stop without a
-// takeover leaves no era, so loneTopics misses it.
-func (s *Service) hasOnlyStoppedTopics(img *image.Image) (stopped bool) {
-	for id, own := range img.Mirrors {
-		if own.Mirror != s.Mirror || own.Deleted || img.Topics[id] == nil {
-			continue
-		}
-		if img.IsCopy(id) {
+// copiesNothingAndWrites reports whether the site copies nothing for the pair, and has an ungated topic that the pair may
+// have. loneTopics misses one that was stopped without a takeover, or created after one. An empty site must be
+// able to get the users for --pair.
+func (s *Service) copiesNothingAndWrites(img *image.Image) (writes bool) {
+	for id := range img.Topics {
+		own := img.Mirrors[id]
+		if own.Mirror == s.Mirror && !own.Deleted && img.IsCopy(id) {
 			return false
 		}
-		stopped = stopped || !img.Sync[id].Fence.Moved && !s.gates(img, id)
+		writes = writes || !own.Deleted && !img.IsCopy(id) && !img.Sync[id].Fence.Moved && !s.gates(img, id)
 	}
-	return stopped
+	return writes
 }
 
 // mayHaveMoved reports whether the other site may write a topic if this process runs on a backup. The pair can have

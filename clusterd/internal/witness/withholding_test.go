@@ -3,6 +3,8 @@ package witness
 import (
 	"testing"
 	"time"
+
+	"lockstep/actors/core/image"
 )
 
 func TestSourceWithoutARecentBeatMayBeReplaced(t *testing.T) { // V40
@@ -16,4 +18,18 @@ func TestSourceWithoutARecentBeatMayBeReplaced(t *testing.T) { // V40
 			t.Error("commits do not wait a timeout after the last beat")
 		}
 	})
+}
+
+func TestSiteThatIsBehindHoldsChangesUnlessItIsEmptyOrAStandby(t *testing.T) { // V21
+	s := &site{pair: &pair{}, id: "east", peer: "west"}
+	service, img := New(Options{Site: s, Store: s, Mirror: "dr"}), image.Empty()
+	if img.FeatureLevel, img.Behind = image.FeatureLevel3, true; service.HoldsChange(img, "") {
+		t.Error("an empty site holds changes")
+	}
+	if img.Topics[orders1] = new(image.Topic); !service.HoldsChange(img, "") {
+		t.Error("a site with a topic of its own acknowledges changes")
+	}
+	if img.Mirrors[orders1] = (image.MirrorTopic{Mirror: "dr", State: image.MirrorMirroring}); service.HoldsChange(img, "") {
+		t.Error("a standby holds changes")
+	}
 }
