@@ -191,7 +191,7 @@ func (m *model) demand(s, source *site, t *modelTopic, has map[*record]bool, unt
 		// What the operator gave up at this site stays given up when its source copies it back from a third site.
 		own = own && (from.role != roleCopy || !r.accepted.has(s) || !m.inQuarantine(s, r))
 		// A restore of the source, or its copy of a third site, brings back records that it had lost or that an operator had given up there.
-		broughtBack := r.lacked.has(source) && own || r.accepted.has(source)
+		broughtBack := own && (r.lacked.has(source) || r.site == source && r.fetchedSince[source.index] > r.ackedAt) || r.accepted.has(source)
 		if (own || inherited) && (!broughtBack || !m.cannotKnow(max(m.sites[source.index].damagedAt, r.fetchedSince[source.index]), until)) {
 			m.world.found(ruleClaim+" a copy lacks what it claims"+m.cause(""), "%s at %s %s, but lacks %s", t.name, s.id, claim, r)
 		}
