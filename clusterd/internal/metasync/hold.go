@@ -24,6 +24,8 @@ const (
 	MaxStandbyWait = 25 * time.Second
 	// holdPoll is how often a held change looks for a release.
 	holdPoll = 50 * time.Millisecond
+	// readerPause is the longest time between two reads of a healthy standby.
+	readerPause = 5 * tick
 	// handOverTime is how long after the standby's last read its final read of a switchover may still come.
 	handOverTime = 5*time.Second + switchoverPatience
 )
@@ -84,7 +86,7 @@ func (s *Service) awaitStandby(ctx context.Context, key core.MirrorKey, topics [
 	return s.awaitConfirmation(ctx, topics, holder{
 		key:      key,
 		changes:  &s.held,
-		released: func(img *image.Image) bool { return img.PatternsOf(key).Released },
+		released: func(img *image.Image) bool { return img.PatternsOf(key).Released || s.hasStoppedReading(img, key) },
 		replaced: func(img *image.Image) bool { return hasRejoined(img, key) && rejoinFailsHeldChanges },
 	})
 }
@@ -147,8 +149,7 @@ func (s *Service) standbyOf(img *image.Image) (key core.MirrorKey, found bool) {
 		if !s.hasWitness(p) || p.Released || !s.store.get(standbyKey(p.Key)).Confirms {
 			continue
 		}
-		// Without a witness of its own, a standby reads the feed only while it has topics.
-		if s.WitnessedMirror == "" && countGated(img, p.Key) == 0 {
+		if s.hasStoppedReading(img, p.Key) {
 			continue
 		}
 		if len(p.Selector.Patterns(pattern.Sync)) > 0 || s.handsOver(img, p.Key) {
@@ -156,6 +157,12 @@ func (s *Service) standbyOf(img *image.Image) (key core.MirrorKey, found bool) {
 		}
 	}
 	return key, false
+}
+
+// hasStoppedReading reports whether the standby of a site without witness flags seems to lack them too. It then reads the
+// feed only while it has topics. One that still reads can confirm the deletion of the last topic.
+func (s *Service) hasStoppedReading(img *image.Image, key core.MirrorKey) bool {
+	return s.WitnessedMirror == "" && countGated(img, key) == 0 && (s.env.Since(s.held.lastHeard()) > readerPause || !lastDeletionIsHeld)
 }
 
 // hasWitness is also true after a restart without the flags, because the standby can still take over by itself.

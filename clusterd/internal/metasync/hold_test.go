@@ -51,6 +51,17 @@ func TestChangeWaitsAfterARestartWithoutTheWitness(t *testing.T) { // V40
 	}
 }
 
+func TestDeletionOfTheLastTopicWaitsAfterARestartWithoutTheWitness(t *testing.T) { // V40
+	f := newWitnessedSource(t)
+	f.WitnessedMirror = ""
+	f.poll(0)
+	expired, cancel := context.WithCancel(t.Context())
+	if cancel(); AwaitStandbyTopics(expired, f.Cluster, []string{"jobs"})[0] == nil {
+		t.Error("the deletion is acknowledged while the standby still reads")
+	}
+	testenv.Must(t, AwaitStandbyTopics(t.Context(), f.Cluster, []string{"jobs"})[0])
+}
+
 func TestChangeWaitsForTheFailbackMirrorOfAPairWithAWitness(t *testing.T) { // V40
 	f, failback := newFeedSource(t), core.MirrorKey{Cluster: west.Cluster, Mirror: west.Mirror.Failback()}
 	_, err := shell.Call(t.Context(), f.env, f.Cluster.ToRegistration(), registration.RegisterTopic{Key: failback, Topic: f.Cluster.Newest().Names["orders"],

@@ -45,4 +45,5 @@ const (
 	restoredStandbyFollows    = true // V45: a topic from its own backup would keep it from copying passwords and ACLs
 	suspendUnlessTrusted      = true // V42: cleanup goes on after a failover only if the witness shows that no acknowledged setting is missing
 	resolvedOnlyOnce          = true // X12: a restart after some topics have opened would abort their open transactions
+	lastDeletionIsHeld        = true // V40: a standby that still has its witness can take the deleted topic over
 )
