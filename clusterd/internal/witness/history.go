@@ -11,6 +11,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/routing"
 	"lockstep/protocol/messages"
 )
 
@@ -100,6 +101,9 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	}
 	b.next.Trusts, b.next.Beats = l.series.Trusts(b.peer.WitnessEntry), l.view(*b).NextCount(b.storedBeats)
 
+	if h.Behind && h.site != l.pairing.Site && routing.HasWritableTopic(l.Mirror, img, l.Site.Registrations()) && behindOutlastsMirror {
+		h.site = l.pairing.Site // the mirror was created again between two beats
+	}
 	if !h.compared || h.site != l.pairing.Site {
 		h.WitnessHistory, h.site, h.compared, h.claim = own.Recall(b.next), l.pairing.Site, true, own.Source
 		undeleted := !h.Deleted.IsZero() && l.gates(img, h.Deleted) && undeletedTopicIsBehind

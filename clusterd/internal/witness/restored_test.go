@@ -150,3 +150,12 @@ func TestWipedWriterServesNoChanges(t *testing.T) { // V21
 		}
 	}
 }
+
+func TestSiteStaysBehindIfItsMirrorIsReplacedBetweenTwoBeats(t *testing.T) { // V21
+	s := tookOverOrders{&site{pair: &pair{}, id: "east", peer: "west"}, image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped, Era: 1}}
+	l := newLoop(New(Options{Site: s, Mirror: "dr", Log: slog.New(slog.DiscardHandler)}).newTerm(t.Context()))
+	l.history.compared, l.history.site, l.history.Behind, l.pairing.Site = true, "old id", true, "new id"
+	if l.compareHistory(&observation{mirror: mirror.BeatBegun{Alone: true}}, s.key()); l.doubt != behindText {
+		t.Errorf("the site's doubt is %q", l.doubt)
+	}
+}
