@@ -34,6 +34,7 @@ const (
 	chosenWriter
 	unwitnessedSettings
 	ownPolicy
+	forgottenAck
 )
 
 var exemptions = [...]struct{ name, sentence string }{
@@ -58,6 +59,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	chosenWriter:        {"settings of the site that --writer rejects", "With `--pair --writer`, the chosen site's settings count too."},
 	unwitnessedSettings: {"cleanup after a failover before the pair is ready again", "If the standby was restored, or restarted while the witness was unreachable, a failover before the pair is ready again suspends retention and compaction."},
 	ownPolicy:           {"policies that two separate clusters made", "If two clusters each made the same user, ACL or quota before you paired them, each keeps its own."},
+	forgottenAck:        {"acks that a restore has erased", "A site without a witness cannot know that it acknowledged a record after the backup that it runs on, and may quarantine that without asking."},
 }
 
 // excuse counts an exemption if it applies.
@@ -247,6 +249,7 @@ func (m *model) goesBack(s *site, b *backup) {
 			r.lacked.add(s)
 		}
 		r.held.remove(s)
+		r.ackForgotten = r.ackForgotten || r.site == s && r.ackedAt > b.takenAt
 	}
 	for _, t := range m.topics {
 		t.lossyAt = m.world.now
@@ -278,6 +281,11 @@ func (m *model) disksGoBack(s *site, b *backup) {
 
 // grace is how long a site may go on showing what it last heard from another.
 func (m *model) grace() int64 { return m.world.options.Lease + 500*ms }
+
+// forgotAck reports whether a site's backup has a record that it acknowledged only later, which nothing else has recorded.
+func (m *model) forgotAck(r *record, s *site) bool {
+	return m.excuse(forgottenAck, r.site == s && r.ackForgotten && !s.paired())
+}
 
 // unheardLoss reports whether a source may not have heard yet that a destination has lost records.
 func (m *model) unheardLoss(d *site, asked int64) bool {

@@ -160,6 +160,7 @@ type record struct {
 	ackedAt int64
 
 	fetchedSince [3]int64 // by site, when it became the copy that last fetched the record
+	ackForgotten bool     // its site was restored to a time before it acknowledged the record
 
 	held     siteSet // the sites that have it and may not simply drop it
 	expired  bool    // retention, compaction or a deletion at a current writer allows its removal

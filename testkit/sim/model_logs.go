@@ -236,6 +236,7 @@ func (m *model) left(r *record, s *site, has []map[*record]bool) {
 	case inQuarantine(s) && r.onlyRead != 0 && r.shownByStop: // no writer has committed it
 	case inQuarantine(s) && s != r.site && t.copies[r.site.index].dropped: // the operator has deleted it where it was acknowledged
 	case inQuarantine(s) && s != r.site && r.held.has(r.site) && r.firstSentAt < t.copies[r.site.index].since: // only the retry was acknowledged, by a successor that has it
+	case inQuarantine(s) && m.forgotAck(r, s):
 	case inQuarantine(s):
 		m.world.found(ruleRetention+" a quarantine without consent"+m.cause(""), "%s moved %s to quarantine, and the operator had not accepted that", s.id, r)
 	default:
