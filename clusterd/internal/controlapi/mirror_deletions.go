@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/controller"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/handler"
@@ -19,9 +20,9 @@ import (
 func (h *Handlers) confirmDeletions(lookups [][16]byte, resp *messages.DescribeClusterMirrorsResponse, call *Call) {
 	var cmd controller.ConfirmDeletions
 	img := h.Cluster.Newest()
+	restored := h.Witness.SuspectsRestore(img)
 	for _, id := range lookups {
-		// A mirror of this cluster's copy learns of the deletion when that copy is moved aside.
-		if t, exists := img.Topic(id); exists && img.Mirrors[id].Deleted && core.IsOldCopy(t.Name) {
+		if passesDeletionOn(img, id, restored) {
 			resp.ConfirmedDeletions = append(resp.ConfirmedDeletions, id)
 		} else {
 			cmd.Topics = append(cmd.Topics, id)
@@ -36,6 +37,13 @@ func (h *Handlers) confirmDeletions(lookups [][16]byte, resp *messages.DescribeC
 		}
 		call.Reply(resp)
 	})
+}
+
+// passesDeletionOn reports whether a mirror of this cluster's copy may learn of the topic's deletion, which it does once
+// that copy is moved aside. The topic of a copy in a backup may have been revived since.
+func passesDeletionOn(img *image.Image, id core.TopicID, restored bool) bool {
+	t, exists := img.Topic(id)
+	return exists && img.Mirrors[id].Deleted && core.IsOldCopy(t.Name) && (!restored || !backupPassesNoDeletionOn)
 }
 
 // deletion asks for a topic's deletion. Once another cluster has taken a topic over, its deletion here ends only this copy.

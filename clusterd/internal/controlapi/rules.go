@@ -9,4 +9,5 @@ const (
 	witnessUpgradesWeakAcks  = true // V9: an automatic failover loses no record that was written with acks=1
 	closedTopicCountsAsGated = true // V43: an unacknowledged record of a new topic would stop the automatic rejoin
 	formerWriterLeavesNames  = true // C11: both sites would create the topic and acknowledge its records
+	backupPassesNoDeletionOn = true // V21: the standby would move aside a topic that the pair has revived since the backup
 )
