@@ -98,7 +98,7 @@ func (f Failback) judge(s *failbackState, t plannedTopic, started bool) {
 	// The destination still knows its own topics after the old source has lost its disks. A pair with a witness moves as a whole.
 	writer := s.away.failover()
 	own := slices.ContainsFunc(t.away.source.Registrations, func(r sourceRegistration) bool {
-		return r.ClusterId == s.home.cluster && r.MirrorName != s.home.name && !(writer.Witness && writer.Mirror == r.MirrorName)
+		return r.ClusterId == s.home.cluster && r.MirrorName != s.home.name && (!writer.Witness || writer.Mirror != r.MirrorName)
 	})
 	switch {
 	case !all && !f.Select(t.name):
