@@ -149,6 +149,10 @@ func TestWipedWriterServesNoChanges(t *testing.T) { // V21
 			t.Errorf("it was the writer: %t; it withholds its feed: %t", wasWriter, l.unpaired.wasSource)
 		}
 	}
+	l := newLoop(New(Options{Site: unpaired{unmirrored{&site{pair: &pair{}, id: "east", peer: "west"}}}, Mirror: "dr"}).newTerm(t.Context()))
+	if l.compareUnpaired(orders.WitnessEntry{Site: "old", Destination: orders.WitnessClaim{Alone: true}}, orders.WitnessEntry{Peer: "old"}); l.unpaired.wasSource {
+		t.Error("a writer that has only deleted its mirror withholds its feed")
+	}
 }
 
 func TestSiteStaysBehindIfItsMirrorIsReplacedBetweenTwoBeats(t *testing.T) { // V21

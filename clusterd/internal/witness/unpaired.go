@@ -65,7 +65,8 @@ func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
 	}
 	paired := own.Site != "" && peer.Peer == own.Site
 	lost := paired && l.isUnregistered()
-	u.wasSource = lost && (own.Source.IsSettled() || !own.Destination.Follows()) && wipedSourceServesNoChanges
+	// A site that took over and then deleted its mirror has no registration either, but it has its topics.
+	u.wasSource = lost && (own.Source.IsSettled() || !own.Destination.Follows() && len(img.Topics) == 0) && wipedSourceServesNoChanges
 	restored := own.History.Registered > 0 && len(img.Topics) > 0 && backupBeforePairingIsBehind
 	mayBeWiped := own.Source.IsSettled() && own.WitnessBeat == u.firstOwn && wipedSourceIsBehind
 	suspect := lost && !l.history.served
