@@ -185,6 +185,9 @@ func (m *model) owedAfterMove(f *fact, from, to *site, verb mirror.Verb) int {
 	}
 	for i := last; i > owed; i-- {
 		v := f.versions[i]
+		if v.site == to && !v.owedBy.has(from) {
+			continue // it was one of two writers, and has followed the other since
+		}
 		if v.ackedAt > m.sites[to.index].damagedAt && (v.synced.has(to) || v.admin && verb == mirror.VerbFailover && from.paired() && m.witnessed(to) &&
 			!m.excuse(chosenWriter, m.exempt[chosenWriter] > 0)) {
 			return i
