@@ -171,11 +171,12 @@ func (r *runner) wantedGroupSettings(img *image.Image, local map[string]map[stri
 	return wanted
 }
 
-// groupsOfOtherSources names the groups whose settings come from the source of another mirror that still copies a topic.
+// groupsOfOtherSources names the groups whose settings come from the source of another mirror, while this site
+// still copies a topic of that mirror or writes one that it has taken over.
 func (r *runner) groupsOfOtherSources(img *image.Image) map[string]bool {
 	groups, seen := map[string]bool{}, map[core.MirrorName]bool{r.name: true}
 	for id, m := range img.Mirrors {
-		if seen[m.Mirror] || m.Deleted || !img.IsCopy(id) {
+		if seen[m.Mirror] || m.Deleted || !img.IsCopy(id) && !writesByTakeover(img, id) {
 			continue
 		}
 		seen[m.Mirror] = true

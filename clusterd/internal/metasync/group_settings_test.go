@@ -44,10 +44,14 @@ func TestMirrorLeavesTheGroupSettingsThatAnotherOneCopies(t *testing.T) {
 	r.config, err = ParseConfig(nil)
 	testenv.Must(t, err)
 	r.groupSettings.source = &groupSettingsList{}
-	for state, want := range map[image.MirrorState]bool{image.MirrorMirroring: false, image.MirrorStopped: true} {
-		img.Mirrors[core.TopicID{1}] = image.MirrorTopic{Mirror: "third", State: state}
-		if _, removes := r.wantedGroupSettings(img, local)["billing"]; removes != want {
-			t.Errorf("the other mirror's topic is in state %v, and the settings are removed: %t", state, removes)
+	for _, c := range []struct {
+		state   image.MirrorState
+		era     core.Era
+		removes bool
+	}{{image.MirrorMirroring, 0, false}, {image.MirrorStopped, 0, true}, {image.MirrorStopped, 1, false}} {
+		img.Mirrors[core.TopicID{1}] = image.MirrorTopic{Mirror: "third", State: c.state, Era: c.era}
+		if _, removes := r.wantedGroupSettings(img, local)["billing"]; removes != c.removes {
+			t.Errorf("the other mirror's topic is in state %v and era %d, and the settings are removed: %t", c.state, c.era, removes)
 		}
 	}
 }

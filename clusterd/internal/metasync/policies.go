@@ -178,11 +178,16 @@ func (r *runner) pairRole() (standby, writer bool) {
 func (r *runner) writesAfterTakeover() bool {
 	img := r.Cluster.Newest()
 	for id, m := range img.Mirrors {
-		if m.Mirror == r.name && m.Era > 0 && !m.Standby && !m.Deleted && !img.IsCopy(id) && !img.Sync[id].Fence.Moved {
+		if m.Mirror == r.name && writesByTakeover(img, id) {
 			return true
 		}
 	}
 	return false
+}
+
+func writesByTakeover(img *image.Image, id core.TopicID) bool {
+	m := img.Mirrors[id]
+	return m.Era > 0 && !m.Standby && !m.Deleted && !img.IsCopy(id) && !img.Sync[id].Fence.Moved
 }
 
 func isDeny(key controller.PolicyKey) bool {
