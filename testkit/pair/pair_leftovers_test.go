@@ -33,6 +33,22 @@ func TestTopicWhoseCreationTimedOutDoesNotOutliveTheRejoin(t *testing.T) {
 	west.sameLogAs(t, east, "orders-late", 1)
 }
 
+func TestEmptyTopicOfTheStandbyGivesWayToTheWriters(t *testing.T) { // C17
+	t.Parallel()
+	witness := site.StartEtcd(t, 1).Endpoints()
+	east, west := startPairSite(t, "east", witness), startPairSite(t, "west", witness)
+	east.createTopic(t, "orders", 1)
+	west.createTopic(t, "payments", 2)
+	west.pairWith(t, east, 0, "--mirror-config", shortTimeout(t))
+	west.runMirrors(t, 0, "--alter --mirror dr --include payments --sync --wait")
+
+	east.createTopic(t, "payments", 1)
+	east.produceOnceOpen(t, "payments", "first")
+	west.awaitDeletedCopies(t, 1)
+	awaitReadyPair(t, east, west)
+	west.sameLogAs(t, east, "payments", 1)
+}
+
 func TestPairSaysHowToFreeATopicOfAnotherMirror(t *testing.T) {
 	t.Parallel()
 	witness := site.StartEtcd(t, 1).Endpoints()

@@ -39,6 +39,7 @@ func (s *State) decideObserve(now core.Now, c ObserveSource) (out outcome) {
 	before := s.currentPatterns()
 	next, selector := before, before.registered().Compile()
 	next.Skipped = nil
+	var unused []Leftover
 	for _, st := range s.withoutRestored(now, c.Topics, &out) {
 		action := selector.Select(st.Source.Name)
 		switch t := s.topics[st.Source.ID]; {
@@ -56,10 +57,13 @@ func (s *State) decideObserve(now core.Now, c ObserveSource) (out outcome) {
 			st.Type = Type(action)
 			s.start(now, st, true, &out)
 			out.Events = append(out.Events, TopicDiscovered{Topic: st.Source.ID, Discovered: true})
+		case s.movesUnused(st.Local):
+			unused = append(unused, st.Local.Unused)
 		case st.Local.ID != st.Source.ID || before.skips(st.Source.ID) && !st.isCopied():
 			next.Skipped = append(next.Skipped, SkippedTopic{Topic: st.Source.ID, Name: st.Source.Name})
 		}
 	}
+	s.moveLeftovers(now, unused, &out)
 	s.setPatterns(next, &out)
 	return out
 }

@@ -35,8 +35,18 @@ func (s *State) decideLeftovers(now core.Now, c MoveLeftovers) (out outcome) {
 	if !s.exists || s.aloneApartFrom(handedOver) && !c.Starting && onlyFollowersMoveLeftovers {
 		return reply(out, answer)
 	}
+	answer.Topics = s.moveLeftovers(now, c.Topics, &out)
+	return reply(out, answer)
+}
+
+// movesUnused reports whether an empty topic of the standby gives its name to the writer's, which it would leave unprotected.
+func (s *State) movesUnused(local LocalTopic) bool {
+	return local.Unused != Leftover{} && s.witnessed && !s.alone() && unusedTopicYieldsName
+}
+
+func (s *State) moveLeftovers(now core.Now, topics []Leftover, out *outcome) (moved []TopicResult) {
 	var rename RenameCopies
-	for _, l := range c.Topics {
+	for _, l := range topics {
 		ev := TopicAdded{Topic: l.Topic, Name: l.Name, Count: l.Partitions, Session: sessionAbove(l.Epoch)}
 		old := s.topics[l.Topic]
 		if old != nil {
@@ -49,13 +59,13 @@ func (s *State) decideLeftovers(now core.Now, c MoveLeftovers) (out outcome) {
 		w.out.Events = append(w.out.Events, ev)
 		w.happen(LocalTopicMade{Topic: l.Topic}, TopicOrphaned{Topic: l.Topic, DeletedMs: max(now.Wall, 1)}, CopyMovedAside{Topic: l.Topic})
 		w.tell()
-		w.into(&out)
+		w.into(out)
 		rename.Topics = append(rename.Topics, l.Topic)
-		answer.Topics = append(answer.Topics, TopicResult{Topic: l.Topic, Name: l.Name})
+		moved = append(moved, TopicResult{Topic: l.Topic, Name: l.Name})
 	}
 	if len(rename.Topics) > 0 {
 		out.Late = append(out.Late, rename)
-		s.watch(&out) // the source may have topics of these names
+		s.watch(out) // the source may have topics of these names
 	}
-	return reply(out, answer)
+	return moved
 }

@@ -31,6 +31,24 @@ func TestLeftoverBecomesADeletedCopyUnderAnotherName(t *testing.T) {
 	}
 }
 
+func TestUnusedTopicGivesItsNameToTheWriters(t *testing.T) { // C17
+	for _, hasWitness := range []bool{true, false} {
+		d := synced(t)
+		d.do(AlterPatterns{Include: []string{".*"}, Type: TypeSync})
+		clash := []StartTopic{{Source: SourceTopic{ID: topicNew, Name: leftover.Name, Partitions: 1},
+			Local: LocalTopic{Exists: true, ID: leftover.Topic, Name: leftover.Name, State: image.MirrorNone, Unused: leftover}}}
+		d.do(ReportPatterns{Selection: d.s.patterns.registered(), Witnessed: hasWitness})
+		d.do(ReportPatterns{Selection: d.s.patterns.registered(), Awaited: clash})
+		if declined := d.s.patterns.skips(topicNew); declined == hasWitness {
+			t.Errorf("with a witness: %t; the source opens its topic unprotected: %t", hasWitness, declined)
+		}
+		d.do(ObserveSource{Topics: clash})
+		if kept := d.s.describeDeleted(); (len(kept) == 1 && core.IsOldCopy(kept[0].Name)) != hasWitness {
+			t.Errorf("with a witness: %t; the mirror keeps %+v", hasWitness, kept)
+		}
+	}
+}
+
 func TestWriterKeepsItsLeftovers(t *testing.T) {
 	d := witnessed(t)
 	if d.moves(Leftover{Topic: topicA, Name: d.topic().Name, Partitions: 2}) {

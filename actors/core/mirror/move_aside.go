@@ -59,9 +59,9 @@ func (s *State) yieldsName(local LocalTopic) bool {
 }
 
 // willYieldName also counts a copy whose deletion the fetchers have yet to report. The source has given its name to
-// another topic, so they will.
+// another topic, so they will. An unused topic moves at the next discovery.
 func (s *State) willYieldName(local LocalTopic) bool {
-	return s.yieldsName(local) || local.Replaceable && local.Mirror == s.name && moveOldCopyAside
+	return s.yieldsName(local) || local.Replaceable && local.Mirror == s.name && moveOldCopyAside || s.movesUnused(local)
 }
 
 func (s *State) moveAside(copies []*topic, out *outcome) {

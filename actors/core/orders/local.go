@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/partition"
+	"lockstep/actors/core/pattern"
 	"lockstep/protocol/perr"
 )
 
@@ -104,8 +105,17 @@ func LocalTopic(img *image.Image, source mirror.SourceTopic, records func(core.P
 	if m, mirrored := img.Mirrors[id]; mirrored {
 		local.Mirror, local.State, local.Deleted = m.Mirror, m.State, m.Deleted
 		local.Replaceable = exists && img.Topics[source.ID] == nil && m.State == image.MirrorMirroring && img.Supports(image.FeatureLevel2)
+	} else if exists && img.Topics[source.ID] == nil && local.Records == 0 && !local.Offline && isUnrelated(img, t) {
+		local.Unused = mirror.Leftover{Topic: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions)), Epoch: t.Partitions[0].LeaderEpoch}
 	}
 	return local
+}
+
+// isUnrelated reports whether a topic was never taken over here, and no mirror has registered it or selects it.
+func isUnrelated(img *image.Image, t *image.Topic) bool {
+	_, registered := img.Sync[t.ID]
+	selected := slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Selector.Select(t.Name) != pattern.Skip })
+	return len(t.Partitions) > 0 && t.Partitions[0].TakeoverEpoch <= 0 && !registered && !selected && img.Supports(image.FeatureLevel2)
 }
 
 // MissedDeletions tells a mirror of the stopped topics that were deleted just before a crash.

@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
 	"lockstep/protocol/perr"
 )
 
@@ -84,6 +85,34 @@ func TestWhichTopicsKeepTheirNameFromANewCopy(t *testing.T) {
 		})
 		if got := KeepsName(img, holder, wanted); got != want {
 			t.Errorf("%+v keeps the name: %t", held, got)
+		}
+	}
+}
+
+func TestOnlyAnEmptyTopicThatNoMirrorKnowsIsUnused(t *testing.T) { // C17
+	id, peer := core.TopicID{1}, core.MirrorKey{Cluster: "east", Mirror: "dr"}
+	selector := pattern.Selection{Rules: []pattern.Rule{{Pattern: "a", Action: pattern.Sync}}}.Compile()
+	for name, c := range map[string]struct {
+		records int64
+		change  func(*image.Image)
+		unused  bool
+	}{
+		"empty":            {unused: true},
+		"with records":     {records: 1},
+		"without a leader": {records: -1},
+		"stopped":          {change: func(img *image.Image) { img.Mirrors[id] = image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped} }},
+		"taken over":       {change: func(img *image.Image) { img.Topics[id].Partitions[0].TakeoverEpoch = 1024 }},
+		"released":         {change: func(img *image.Image) { img.Sync[id] = image.Registrations{Released: []core.MirrorKey{peer}} }},
+		"selected":         {change: func(img *image.Image) { img.Patterns = []image.MirrorPatterns{{Key: peer, Selector: selector}} }},
+	} {
+		img := image.Empty()
+		img.FeatureLevel, img.Names["a"], img.Topics[id] = image.FeatureLevel2, id, &image.Topic{ID: id, Name: "a", Partitions: make([]image.Partition, 1)}
+		if c.change != nil {
+			c.change(img)
+		}
+		got := LocalTopic(img, mirror.SourceTopic{ID: core.TopicID{2}, Name: "a"}, func(core.PartitionID) int64 { return c.records })
+		if (got.Unused.Topic == id) != c.unused {
+			t.Errorf("%s: %+v", name, got)
 		}
 	}
 }
