@@ -88,6 +88,7 @@ func (h *Handlers) startTopics(ctx context.Context, call *Call, r *messages.AddT
 		cmd.Writes = routing.HasWritableTopic(d.Mirror, img, h.Cluster.Registrations()) ||
 			routing.OpensByPatterns(d.Mirror, img, h.Cluster.Registrations()) && !h.Witness.WasReplacedBy(standby)
 	}
+	before, _ := h.Witness.Status()
 	h.askMirrorTopics(d.Mirror, cmd, func(answered mirror.TopicsAnswered) {
 		resp.ErrorCode, resp.ErrorMessage = int16(answered.Code), text(answered.Text)
 		for _, t := range answered.Topics {
@@ -102,6 +103,11 @@ func (h *Handlers) startTopics(ctx context.Context, call *Call, r *messages.AddT
 			resp.Topics = append(resp.Topics, out)
 		}
 		resp.Topics = append(resp.Topics, missing...)
+		// A copy closes the writer's service listener, which ends the pair's readiness.
+		if before.Source == h.Cluster.ID() && anySucceeded(answered) {
+			h.replyOnceNotReady(d.Mirror, before, call, resp)
+			return
+		}
 		call.Reply(resp)
 	})
 }

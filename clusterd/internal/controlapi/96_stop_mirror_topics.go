@@ -130,7 +130,7 @@ func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Desc
 			}
 			add(t.Name, t.Code, t.Text, t.Warning)
 		}
-		if cmd.Verb != mirror.VerbSwitchover && slices.ContainsFunc(answered.Topics, func(t mirror.TopicResult) bool { return t.Code == perr.None }) {
+		if cmd.Verb != mirror.VerbSwitchover && anySucceeded(answered) {
 			h.Witness.NoteStop(d.Mirror)
 			h.replyOnceNotReady(d.Mirror, before, call, resp)
 			return

@@ -2,6 +2,7 @@ package controlapi
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -62,6 +63,10 @@ func (h *Handlers) askToStop(d mirror.Description, cmd mirror.StopTopics, planne
 		}
 		h.detached(call, func(ctx context.Context) { replyOrRefuse(h.Witness.FailOver(ctx, cmd, planned)) })
 	})
+}
+
+func anySucceeded(answered mirror.TopicsAnswered) bool {
+	return slices.ContainsFunc(answered.Topics, func(t mirror.TopicResult) bool { return t.Code == perr.None })
 }
 
 // replyOnceNotReady responds to a command that has ended the pair's readiness. The status is from before the command.

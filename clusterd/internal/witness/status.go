@@ -130,7 +130,7 @@ func (s *Service) NoteStop(name core.MirrorName) {
 	s.changeTerm(name, func(t *term) { t.stoppedAt = s.env.Now() })
 }
 
-// OutwaitReady returns once the other site can no longer say "ready" after a release, a stop or a failover here, even if
+// OutwaitReady returns once the other site can no longer say "ready" after a command here that ends the readiness, even if
 // this site never writes to the witness again. The status is from before the command.
 func (s *Service) OutwaitReady(ctx context.Context, before Status) {
 	if before.Ready && commandOutwaitsReadiness {
