@@ -177,6 +177,18 @@ func MayHaveJoinedPair(img *image.Image, id core.TopicID, mirror core.MirrorName
 	return IsUngated(img, id, mirror) && len(img.Awaited(id)) == 0 && !isWholeStandby(img, mirror) && unclearedSiteRefusesWrites
 }
 
+// WritesWithoutCopies reports whether the site copies nothing for the pair, and has an ungated topic that the pair may
+// have. WritesAlone misses one that was stopped without a takeover, or created after one. It is false at an empty site,
+// which must be able to get the users for --pair.
+func WritesWithoutCopies(img *image.Image, mirror core.MirrorName) bool {
+	for id := range img.Topics {
+		if !img.Mirrors[id].Deleted && IsUngated(img, id, mirror) {
+			return !hasCopies(img, mirror)
+		}
+	}
+	return false
+}
+
 // isWholeStandby reports whether the site has copies, and a rejoin has left none of the pair's topics writable.
 // A site that is behind cannot tell, because its backup may not show which topics are the pair's.
 func isWholeStandby(img *image.Image, mirror core.MirrorName) bool {

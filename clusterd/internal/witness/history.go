@@ -12,7 +12,6 @@ import (
 	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/routing"
-	"lockstep/protocol/messages"
 )
 
 // A site compares its journal and its logs with the entry of its earlier run. If they agree, it has only restarted, and
@@ -40,6 +39,8 @@ type history struct {
 	awaitsPeer bool
 	// outlived is set if the site's key has a later entry of this site, from a mirror that was created after the backup.
 	outlived bool
+	// peerTookOver is the other site's own word, which is kept because asking can take a quarter of the timeout.
+	peerTookOver bool
 	// claim is the earlier run's as a source. It holds while this one has acknowledged nothing.
 	claim      orders.WitnessClaim
 	served     bool
@@ -317,52 +318,6 @@ func (s *Service) loneTopics(img *image.Image) map[string]bool {
 		}
 	}
 	return names
-}
-
-// skipComparison ends the doubt of a site whose beat has failed, unless the comparison is both needed and possible.
-func (l *loop) skipComparison(b observation) {
-	if b.unanswered && slowStartKeepsDoubt {
-		return
-	}
-	l.locked(func() {
-		if l.changesChecked, l.lostChanges = true, l.lostChanges || l.history.outlived; b.noMirror {
-			l.lostChanges = l.unpaired.wasSource
-		}
-	})
-	if l.history.compared && !b.noMirror || l.history.served && !l.history.compared {
-		return
-	}
-	lone := l.loneTopics(l.Site.Newest())
-	// An entry that a stranger has overwritten is as good as lost, so the other site's entry must tell.
-	overtaken := b.read && !b.own.IsOf(l.pairing) && b.peer.IsPeerOf(l.pairing) && b.peerWritesSince() && laterStandbyTakesPrecedence
-	// If both sites were wiped since the backup, no entry is known to be this pair's.
-	overtaken = overtaken || b.read && !b.own.IsOf(l.pairing) && strangerAsksPeer && l.forgotTakeover(l.Site.Newest(), b.mirror, lone)
-	if (l.history.outlived || overtaken) && (len(lone) > 0 || l.unpaired.wasBehind) && !b.noMirror || b.noMirror && l.unpaired.behind {
-		l.setDoubt(behindText)
-	} else if len(lone) > 0 && l.hasSettledPredecessor(b) {
-		return // the standby may take over on the word of that entry, until this site has replaced it
-	} else if b.noMirror && !l.unpaired.undecided || b.read && !b.noMirror || b.mirror.Exists && (len(lone) == 0 && !b.mirror.ActingWriter || l.peerFollows(b, lone)) {
-		l.setDoubt("")
-	}
-}
-
-// peerFollows asks the other site whether it copies this one, and has neither taken over nor more records.
-func (l *loop) peerFollows(b observation, lone map[string]bool) bool {
-	ctx, cancel := l.env.WithTimeout(l.ctx, storeTimeout)
-	defer cancel()
-	remote, err := l.Admin.DescribePeer(ctx, cmp.Or(b.mirror.Config, &mirror.SourceConfig{}).Settings)
-	return err == nil && slices.ContainsFunc(remote.Mirrors, func(m messages.DescribeClusterMirrorsResponseMirror) bool {
-		copied := 0
-		for _, t := range m.Topics {
-			if !lone[t.TopicName] {
-				continue
-			}
-			if copied++; t.Phase != mirror.Async.String() && t.Phase != mirror.CatchingUp.String() {
-				return false
-			}
-		}
-		return m.MirrorName == string(l.Mirror) && m.SourceClusterId == string(l.Site.ID()) && copied > 0
-	})
 }
 
 // refuseRelease says why the site must not release by itself: it would use offsets again that the standby has.

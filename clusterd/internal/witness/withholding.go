@@ -41,7 +41,7 @@ func (s *Service) HoldsChange(img *image.Image, topic string) bool {
 		return false
 	}
 	if topic == "" {
-		return len(s.loneTopics(img)) > 0 || (img.Behind || s.IsBehind()) && s.copiesNothingAndWrites(img)
+		return len(s.loneTopics(img)) > 0 || (img.Behind || s.IsBehind()) && orders.WritesWithoutCopies(img, s.Mirror)
 	}
 	return s.mayHaveMoved(img, img.Names[topic])
 }
@@ -51,20 +51,6 @@ func (s *Service) HoldsChange(img *image.Image, topic string) bool {
 func (s *Service) HoldsDeletion(before, img *image.Image, topic string) bool {
 	id, existed := before.Names[topic]
 	return existed && img.Topics[id] == nil && s.mayRunOnBackup(img) && orders.Withholds(before, id, s.Mirror) && unclearedSiteHoldsDeletions
-}
-
-// copiesNothingAndWrites reports whether the site copies nothing for the pair, and has an ungated topic that the pair may
-// have. loneTopics misses one that was stopped without a takeover, or created after one. An empty site must be
-// able to get the users for --pair.
-func (s *Service) copiesNothingAndWrites(img *image.Image) (writes bool) {
-	for id := range img.Topics {
-		own := img.Mirrors[id]
-		if own.Mirror == s.Mirror && !own.Deleted && img.IsCopy(id) {
-			return false
-		}
-		writes = writes || !own.Deleted && !img.IsCopy(id) && !img.Sync[id].Fence.Moved && !s.gates(img, id)
-	}
-	return writes
 }
 
 // mayHaveMoved reports whether the other site may write a topic if this process runs on a backup. The pair can have
