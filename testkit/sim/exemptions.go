@@ -59,7 +59,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	chosenWriter:        {"settings of the site that --writer rejects", "With `--pair --writer`, the chosen site's settings count too."},
 	unwitnessedSettings: {"cleanup after a failover before the pair is ready again", "If the standby was restored, or restarted while the witness was unreachable, a failover before the pair is ready again suspends retention and compaction."},
 	ownPolicy:           {"policies that two separate clusters made", "If two clusters each made the same user, ACL or quota before you paired them, each keeps its own."},
-	forgottenAck:        {"acks that a restore has erased", "A site without a witness cannot know that it acknowledged a record after the backup that it runs on, and may quarantine that without asking."},
+	forgottenAck:        {"acks that a restore has erased", "A restored site without a witness may quarantine, without asking, a record that its backup holds as unacknowledged and that it acknowledged later."},
 }
 
 // excuse counts an exemption if it applies.
@@ -185,7 +185,7 @@ func (m *model) owedAfterMove(f *fact, from, to *site, verb mirror.Verb) int {
 	}
 	for i := last; i > owed; i-- {
 		v := f.versions[i]
-		if v.site == to && !v.owedBy.has(from) {
+		if v.site == to && v.apartFrom.has(from) && !v.owedBy.has(from) {
 			continue // it was one of two writers, and has followed the other since
 		}
 		if v.ackedAt > m.sites[to.index].damagedAt && (v.synced.has(to) || v.admin && verb == mirror.VerbFailover && from.paired() && m.witnessed(to) &&

@@ -114,6 +114,7 @@ type topicCopy struct {
 	tookFrom    *site    // in its last takeover
 	era         core.Era // of its last takeover
 	dropped     bool     // the operator has deleted the topic here
+	purged      bool     // the operator has deleted records of an output topic here since the site last began to copy it
 	misled      bool     // its source has deleted the topic without knowing that it was a former writer, and it has not been PROTECTED since
 
 	movedTo       *site   // in the handover of movedAt
@@ -162,15 +163,16 @@ type record struct {
 	fetchedSince [3]int64 // by site, when it became the copy that last fetched the record
 	ackForgotten bool     // its site was restored to a time before it acknowledged the record
 
-	held     siteSet // the sites that have it and may not simply drop it
-	expired  bool    // retention, compaction or a deletion at a current writer allows its removal
-	staleAt  siteSet // the former writers at which they allow it
-	accepted siteSet // the operator has agreed that these sites give it up
-	erasing  siteSet // the sites where the operator has deleted its topic, until their disks are seen without it
-	lacked   siteSet // the sites that did not hold it just before their last restore
-	onlyRead siteSet // where consumers have read it, if its producer has no acknowledgement
-	billed   bool
-	indexed  siteSet
+	held      siteSet // the sites that have it and may not simply drop it
+	expired   bool    // retention, compaction or a deletion at a current writer allows its removal
+	staleAt   siteSet // the former writers at which they allow it
+	cleanedAt siteSet // those of staleAt that have been seen without it
+	accepted  siteSet // the operator has agreed that these sites give it up
+	erasing   siteSet // the sites where the operator has deleted its topic, until their disks are seen without it
+	lacked    siteSet // the sites that did not hold it just before their last restore
+	onlyRead  siteSet // where consumers have read it, if its producer has no acknowledgement
+	billed    bool
+	indexed   siteSet
 
 	shownByStop bool // it was read only from the uncommitted tail of a copy that --stop had made readable
 }

@@ -295,8 +295,9 @@ func (m *model) moved(t *modelTopic, from, to *site, verb mirror.Verb) {
 		}
 	}
 	// A site that has handed a topic to a third one deletes only its own copy, so --writer may choose the standby's.
-	ownCopy := m.choosingWriter && t.copies[from.index].movedTo != nil && t.copies[from.index].movedTo != to
-	if t.deletedAt != 0 && t.deletedAt > m.sites[to.index].damagedAt && t.copies[from.index].dropped && t.deletedBy.has(from) && !ownCopy &&
+	c := t.copies[from.index]
+	ownCopy := m.choosingWriter && c.movedTo != nil && c.movedTo != to && c.movedAt != 0 && c.movedAt <= t.deletedAt
+	if t.deletedAt != 0 && t.deletedAt > m.sites[to.index].damagedAt && c.dropped && t.deletedBy.has(from) && !ownCopy &&
 		(verb == mirror.VerbSwitchover || verb == mirror.VerbFailover && from.paired() && m.witnessed(to)) {
 		m.world.fail(fmt.Sprintf("%s a deleted topic is back after a %s", ruleChange, verb), "%s was deleted at %s, and is writable at %s", t.name, from.id, to.id)
 	}

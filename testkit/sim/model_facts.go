@@ -52,6 +52,8 @@ type version struct {
 	synced  siteSet
 	owedBy  siteSet // the sites that have owed it
 	site    *site   // that it was sent to
+
+	apartFrom siteSet // the sites that were no copies of it then
 }
 
 func (f *fact) String() string {
@@ -119,6 +121,11 @@ func (m *model) change(f *fact, at *site, next version, send func() error) error
 	}
 	i, sentAt := len(f.versions), m.world.now
 	next.site, next.alone = at, !m.isFollowed(at)
+	for _, s := range m.world.sites {
+		if s != at && (f.topic == nil && next.alone || f.topic != nil && f.topic.copies[s.index].role != roleCopy) {
+			next.apartFrom.add(s)
+		}
+	}
 	f.versions = append(f.versions, next)
 	if err := send(); err != nil {
 		return err

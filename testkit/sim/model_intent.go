@@ -61,8 +61,8 @@ func (o *operatorRun) checkGroups(s *site) {
 			}
 			offset, _ := o.clients[s.index].committedOffset(group, t.name, 0)
 			for _, r := range t.records {
-				// The indexer belongs to one site, whose own retention may have removed a record that it has since copied again.
-				read := r.billed && group == billingGroup || (r.indexed.has(s) || r.staleAt.has(s)) && group == indexerGroup
+				// The indexer belongs to one site, whose own retention has removed a record that it has since copied again.
+				read := r.billed && group == billingGroup || (r.indexed.has(s) || r.cleanedAt.has(s)) && group == indexerGroup
 				if r.partition == 0 && r.held.has(s) && r.offset < offset && !read && !r.expired && o.model.topicAt(s, t.name) == t {
 					o.world.fail(ruleNoSkip+" a group skips records"+o.model.cause(""), "group %s is at offset %d at %s, and has not read %s", group, offset, s.id, r)
 				}

@@ -94,7 +94,11 @@ func (m *model) checkLogsOf(t *modelTopic) {
 			if !has[s.index][r] {
 				r.erasing.remove(s)
 			}
-			if has[s.index][r] && !r.erasing.has(s) && !m.cleanedAtLeader(s, r) {
+			cleaned := !has[s.index][r] || m.cleanedAtLeader(s, r)
+			if cleaned && r.staleAt.has(s) {
+				r.cleanedAt.add(s)
+			}
+			if !cleaned && !r.erasing.has(s) {
 				if !r.held.has(s) && t.copies[s.index].role == roleCopy {
 					r.fetchedSince[s.index] = t.copies[s.index].since
 				}

@@ -116,7 +116,7 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 		if r == roleCopy && c.role != roleAbsent && upstream != nil {
 			m.givesWay(t, s, upstream)
 			if t.isOutput() {
-				m.exposePurged(s)
+				m.exposePurged(t, s)
 			}
 			if t.revived && (t.deletedBy.has(upstream) && t.copies[upstream.index].dropped || t.revivalLeftNoTrace(upstream, s)) {
 				t.deleted = true // the writer that had kept the topic now follows one that has deleted it

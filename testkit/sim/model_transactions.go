@@ -36,7 +36,6 @@ type txn struct {
 	uncovered        siteSet // the same when it began
 	movedTo          siteSet // since it began
 	exposedUntil     int64
-	purgedAt         siteSet // where an operator has deleted one of its records
 	exempt           bool
 }
 
@@ -70,12 +69,15 @@ func (m *model) handsOver(s *site) {
 	}
 }
 
-// exposePurged is called when a site begins to follow another. It empties a log that it has purged, and copies it again (C14).
-func (m *model) exposePurged(s *site) {
-	for _, x := range m.transactions {
-		if x.purgedAt.has(s) {
-			x.purgedAt.remove(s)
-			x.exposed.add(s)
+// exposePurged is called when a site begins to follow another. It empties the whole of a log that it has purged, and copies
+// it again (C14).
+func (m *model) exposePurged(t *modelTopic, s *site) {
+	if c := &t.copies[s.index]; c.purged {
+		c.purged = false
+		for _, x := range m.transactions {
+			if _, wrote := x.offsets[t.name]; wrote {
+				x.exposed.add(s)
+			}
 		}
 	}
 }

@@ -174,10 +174,8 @@ func (o *operatorRun) deleteRecords(at *site, s Step) error {
 			below = got.LastStableOffset
 			for _, x := range o.model.transactions {
 				x.purged = x.purged || x.endedAt == 0
-				if offset, wrote := x.offsets[t.name]; wrote && offset < below {
-					x.purgedAt.add(at)
-				}
 			}
+			t.copies[at.index].purged = t.copies[at.index].purged || below > 0
 		}
 		o.model.recordsDeleted(at, id, below)
 		request := kmsg.DeleteRecordsRequest{TimeoutMillis: 1000, Topics: []kmsg.DeleteRecordsRequestTopic{
