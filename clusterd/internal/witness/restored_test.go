@@ -85,6 +85,21 @@ func TestBackupFromBeforeAWipeIsBehind(t *testing.T) { // V21
 	}
 }
 
+func TestActingWriterFromBeforeAWipeIsBehind(t *testing.T) { // V21
+	for actingWriter, want := range map[bool]string{true: behindText, false: ""} {
+		s := &site{pair: &pair{}, id: "east", peer: "west"}
+		l := newLoop(New(Options{Site: s, Store: s, Mirror: "dr"}).newTerm(t.Context()))
+		l.pairing = mirror.Pairing{Site: "before the wipe", Peer: "west"}
+		b := observation{read: true, mirror: mirror.BeatBegun{Alone: true, ActingWriter: actingWriter, ClaimedMs: 10}}
+		b.own.WitnessEntry = orders.WitnessEntry{WitnessBeat: orders.WitnessBeat{Run: "later"}, Site: "after it", Peer: "west", ClaimedMs: 20, WrittenMs: 20}
+		l.noteJournal()
+		l.noteSuccessor(b)
+		if l.skipComparison(b); l.doubt != want {
+			t.Errorf("it serves because of a takeover: %t; its doubt is %q", actingWriter, l.doubt)
+		}
+	}
+}
+
 func TestLoneWriterServesOnlyOnceItHasReplacedASettledEntry(t *testing.T) { // V21
 	for _, settled := range []bool{true, false} {
 		s := &site{pair: &pair{}, id: "east", peer: "west", alone: true, selector: everything.Compile()}

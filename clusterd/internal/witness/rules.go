@@ -101,4 +101,5 @@ const (
 	forgottenStandbyIsRestore      = true // V21: a writer without topics would open its listener by a takeover that has long ended
 	strangerAsksPeer               = true // V21: a backup from before a wipe of each site knows neither entry
 	newTopicGetsWholeTimeout       = true // V44: a healthy standby would be released when the only topic is deleted and created again
+	actingWriterComparesSuccessor  = true // V21: a backup from before a wipe would acknowledge the topics that it created after its takeover
 )

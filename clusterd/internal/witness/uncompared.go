@@ -24,10 +24,11 @@ func (l *loop) skipComparison(b observation) {
 		return
 	}
 	lone := l.loneTopics(l.Site.Newest())
-	overtaken := b.read && !b.own.IsOf(l.pairing) && l.isOvertaken(b, lone)
-	if (l.history.outlived || overtaken) && (len(lone) > 0 || l.unpaired.wasBehind) && !b.noMirror || b.noMirror && l.unpaired.behind {
+	overtaken := b.read && !b.own.IsOf(l.pairing) && (len(lone) > 0 || l.unpaired.wasBehind) && l.isOvertaken(b, lone)
+	outlived := l.history.outlived && (l.servesAlone(b) || l.unpaired.wasBehind)
+	if (outlived || overtaken) && !b.noMirror || b.noMirror && l.unpaired.behind {
 		l.setDoubt(behindText)
-	} else if len(lone) > 0 && l.hasSettledPredecessor(b) {
+	} else if l.servesAlone(b) && l.hasSettledPredecessor(b) {
 		return // the standby may take over on the word of that entry, until this site has replaced it
 	} else if b.noMirror && !l.unpaired.undecided || b.read && !b.noMirror || b.mirror.Exists && (len(lone) == 0 && !b.mirror.ActingWriter || l.peerFollows(b, lone)) {
 		l.setDoubt("")
