@@ -62,7 +62,9 @@ func (c *Cleaner) plan(l *Log) (_ *pass, waitMs int64) {
 	}
 	now, keep := c.system.Clock.Now().Wall, settings.Number("delete.retention.ms")
 	end, dirty := l.compacted.Dirty(v.Cleaned, lag, now, limit)
-	end = max(end, v.Cleaned)
+	// A pass stops before a transaction whose marker is beyond its end. It would otherwise read the log again in every round.
+	end = max(v.Txns.LSO(end), v.Cleaned)
+	dirty = dirty && end > v.Cleaned
 	// A removal changes the log's mark, which would restart every copy that is still below the old one (R15).
 	needed := max(end, v.Removal.Below)
 	remove := limit >= v.Cleaned && everywhere >= needed

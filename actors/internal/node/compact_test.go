@@ -119,6 +119,31 @@ func TestTombstonesWaitForAReplicaThatIsDown(t *testing.T) {
 	r.becomes(back, "1:b=1 3:c=1 4:end=1")
 }
 
+func TestCompactionRestsWhileTheNewestSegmentHasOnlyAMarker(t *testing.T) {
+	r := memoryRig(t, 1)
+	leader := r.compacts("t")
+	r.put(leader, "a=1", "a=2")
+	writer := &author{id: 7, in: &outcome{}}
+	r.write(leader.ID(), writer, "b=1")
+	r.end(leader.ID(), writer, true)
+	r.eventually("a stable log", func() bool { return leader.View().LSO == 4 })
+	r.eventually("a pass", func() bool { r.look(); return leader.View().Cleaned == 2 })
+	// Each pass reads the whole log, and ends with an entry in the journal.
+	entries := func() (n int) {
+		streams, err := r.memory(1).Streams("partition/")
+		testenv.Must(t, err)
+		testenv.Must(t, r.memory(1).Replay(streams[0], func([]byte) error { return nil }, func(journal.Seq, core.Entry) error { n++; return nil }))
+		return n
+	}
+	before := entries()
+	for range 20 {
+		r.look()
+	}
+	if added := entries() - before; added >= 20 {
+		t.Errorf("20 rounds added %d entries to the journal of an idle log", added)
+	}
+}
+
 // F52, M04: nothing goes of what a registered mirror has yet to get.
 func TestCompactionStaysBelowRegisteredMirrors(t *testing.T) {
 	r := memoryRig(t, 1)
