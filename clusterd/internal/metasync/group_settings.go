@@ -147,7 +147,7 @@ func (r *runner) saveCopiedGroups(ctx context.Context, groups map[string]map[str
 // A destination that has never been the writer and has no witness keeps those that it made for itself.
 func (r *runner) wantedGroupSettings(img *image.Image, local map[string]map[string]string) map[string]map[string]string {
 	wanted, source := map[string]map[string]string{}, r.groupSettings.source
-	paired := r.name == r.WitnessedMirror || slices.ContainsFunc(r.mirror.Topics, mirror.TopicDescription.Rejoined) ||
+	paired := r.name == r.WitnessedMirror || slices.ContainsFunc(r.mirror.Topics, mirror.TopicDescription.Rejoined) || len(r.mirror.Patterns.Deleted) > 0 ||
 		slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Key.Cluster == r.mirror.SourceCluster })
 	copied := slices.Concat(r.store.get(namesKey(r.name, taskOffsets)).Names, r.store.get(handedOnKey(r.mirror.SourceCluster)).Names)
 	slices.Sort(copied)

@@ -74,6 +74,21 @@ func TestMirrorOfTheSuccessorFollowsTheDeletionOfCopiedGroupSettings(t *testing.
 	}
 }
 
+func TestFormerWriterThatDeletedItsTopicsDropsItsGroupSettings(t *testing.T) {
+	f, local := newFeedSource(t), map[string]map[string]string{"billing": {"consumer.session.timeout.ms": "60000"}}
+	r := newRunner(f.Service, "dr")
+	var err error
+	r.config, err = ParseConfig(nil)
+	testenv.Must(t, err)
+	r.groupSettings.source = &groupSettingsList{}
+	for _, deleted := range [][]mirror.SkippedTopic{nil, {{Name: "orders"}}} {
+		r.mirror.Patterns.Deleted = deleted
+		if _, removes := r.wantedGroupSettings(image.Empty(), local)["billing"]; removes != (deleted != nil) {
+			t.Errorf("it took over and deleted %v; it removes the settings: %t", deleted, removes)
+		}
+	}
+}
+
 func TestSiteThatWritesSomeTopicsKeepsTheGroupSettingsThatItsSourceLacks(t *testing.T) {
 	f, local := newFeedSource(t), map[string]map[string]string{"billing": {"consumer.session.timeout.ms": "60000"}}
 	f.WitnessedMirror = "dr"
