@@ -278,7 +278,7 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 		return false
 	}
 	followed := !h.LostChanges && b.peer.Run != "" && !b.peer.Destination.Alone && !b.peer.Destination.Ahead && l.allArmed(img, key) &&
-		!hasHandedOverSelected(img, key)
+		!hasHandedOverSelected(img, key, h.claim.IsSettled())
 	if !followed {
 		h.followed = 0
 	} else if b.peer.WitnessBeat != l.peerBeat {

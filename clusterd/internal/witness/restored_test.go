@@ -70,6 +70,21 @@ func TestWriterRestoredToAHandOverStaysBehind(t *testing.T) { // V21
 	}
 }
 
+func TestSettledWriterRestoredToAMoveToAThirdSiteStaysBehind(t *testing.T) { // V21
+	for _, settled := range []bool{true, false} {
+		s, img := &site{pair: &pair{}, id: "east", peer: "west"}, image.Empty()
+		l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
+		third := core.MirrorKey{Cluster: "north", Mirror: "third"}
+		img.Topics[orders1], img.Sync[orders1] = &image.Topic{Name: "orders"}, image.Registrations{Fence: image.Fence{Moved: true, By: third}}
+		img.Patterns = []image.MirrorPatterns{{Key: s.key(), Selector: everything.Compile()}}
+		b := observation{mirror: mirror.BeatBegun{Alone: true}}
+		b.peer.Run, l.history.followed, l.history.claim.Settled = "west", followedBeats, settled
+		if got := l.caughtUp(b, img, s.key()); got == settled {
+			t.Errorf("it was settled: %t; it has recovered: %t", settled, got)
+		}
+	}
+}
+
 func TestBackupFromBeforeAWipeIsBehind(t *testing.T) { // V21
 	for nextEpoch, behind := range map[core.LeaderEpoch]bool{2049: true, 1: false} {
 		s := &site{pair: &pair{}, id: "east", peer: "west", alone: true, selector: everything.Compile(), lastEpoch: 1}

@@ -75,11 +75,12 @@ func (l *loop) findTakenTopics(img *image.Image, m mirror.BeatBegun) bool {
 }
 
 // hasHandedOverSelected reports whether the standby selects a topic that this site has handed over to it. A backup from
-// that time has no gate for it, so the standby cannot confirm its log (V21).
-func hasHandedOverSelected(img *image.Image, standby core.MirrorKey) bool {
+// that time has no gate for it, so the standby cannot confirm its log. If the site was settled until the restore, a topic
+// that it had handed to a third site has come back since, and counts too (V21).
+func hasHandedOverSelected(img *image.Image, standby core.MirrorKey, wasSettled bool) bool {
 	selector := img.PatternsOf(standby).Selector
 	for id, topic := range img.Topics {
-		if fence := img.Sync[id].Fence; fence.Moved && fence.By == standby && selector.Select(topic.Name) == pattern.Sync {
+		if fence := img.Sync[id].Fence; fence.Moved && (fence.By == standby || wasSettled) && selector.Select(topic.Name) == pattern.Sync {
 			return handedOverLogIsUnconfirmed
 		}
 	}
