@@ -28,6 +28,9 @@ func (l *loop) lacksAcknowledged(b observation) string {
 	if name := l.unknownGate(b); name != "" {
 		return fmt.Sprintf("its source waits for it on topic %q, which its patterns leave out: add the topic with clusterctl mirrors --pair --topics, or release it at the source", printable(name))
 	}
+	if l.hasUndoneStop(b) {
+		return fmt.Sprintf("its backup has topic %q as stopped, and the pair has protected it again since: run clusterctl mirrors --pair", printable(l.stop.topic))
+	}
 	// A source that has responded has compared the logs, and the status of another node's partition can lag behind its entry.
 	at := source.History.Committed
 	if copied := l.Site.Newest().Mirrors[at.ID.Topic]; heard || copied.Mirror != l.Mirror || copied.State == image.MirrorStopped || copied.Deleted {

@@ -70,6 +70,13 @@ func (l *loop) watchRestoredStop(b observation) {
 	l.locked(func() { l.stopMayBeUndone = doubtful && (l.stopMayBeUndone || restored) })
 }
 
+// hasUndoneStop reports whether a restored standby has learned that the pair selects one of its stopped topics again. A
+// takeover would open that topic without the records that the source has acknowledged since.
+func (l *loop) hasUndoneStop(b observation) (undone bool) {
+	l.locked(func() { undone = l.stopMayBeUndone && b.mirror.SelectsStopped && undoneStopBlocksTakeover })
+	return undone
+}
+
 // observeStop completes an observation with the stopped topic.
 func (l *loop) observeStop(b *observation) {
 	b.next.Destination.Stopped = l.stop.topic

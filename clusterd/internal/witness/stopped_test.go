@@ -1,6 +1,7 @@
 package witness
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -44,6 +45,9 @@ func TestRestoredStandbyWithholdsAStoppedTopicThatThePairProtectsAgain(t *testin
 			p.after(3*timeout, func() { img.Contact = p.west.contact })
 			if why := p.west.Withholds(img, orders1); (why != "") != c.withholds {
 				t.Errorf("%s: it withholds writes: %q", name, why)
+			}
+			if status, _ := p.west.Status(); strings.Contains(status.Reason, "protected it again") != c.withholds || status.Decides && c.withholds {
+				t.Errorf("%s: its status is %+v", name, status)
 			}
 		})
 	}
