@@ -123,7 +123,9 @@ func (m *model) setRole(t *modelTopic, s *site, r role, upstream *site) {
 			}
 		}
 		c.adopts = c.adopts && r == roleAbsent // a change without a response stays undecided if its topic is deleted
-		c.altering, c.changing, c.tookOver, c.since, m.rolesChangedAt = false, false, false, m.world.now, m.world.now
+		// A restore does not decide whether the final copy of a switchover carries a change.
+		c.changing = c.changing && c.role == roleAbsent
+		c.altering, c.tookOver, c.since, m.rolesChangedAt = false, false, m.world.now, m.world.now
 		if r == roleCopy && c.dropped && upstream != nil && t.copies[upstream.index].knewAt == 0 {
 			t.deletedAt = 0 // a second writer has kept the topic, and its records count now
 			if t.deleted && !t.copies[upstream.index].dropped {
