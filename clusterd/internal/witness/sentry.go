@@ -197,6 +197,8 @@ const (
 
 func (w *sentry) closesWithoutController(img *image.Image, headless time.Duration, isolated bool) (reason string) {
 	read := w.readWitness("")
+	// Reports over NATS can be late, so only the witness can keep the listener of such a node open beyond the timeout.
+	blind := !read && headless >= w.timeout && w.env.Since(w.readAt) >= w.timeout/2
 	switch overdue := headless >= w.patience(w.timeout); {
 	case !w.peer.Destination.Follows():
 		return takenOver
@@ -207,7 +209,7 @@ func (w *sentry) closesWithoutController(img *image.Image, headless time.Duratio
 			w.isolatedAt = w.env.Now()
 		}
 		return unheard
-	case overdue && w.Store != nil && (w.peer.Fitness.Replaces || w.env.Since(w.readAt) >= w.timeout):
+	case w.Store != nil && (overdue && w.peer.Fitness.Replaces || blind):
 		return "this node has no controller, and the other site may have taken over"
 	}
 	return ""

@@ -38,3 +38,22 @@ func TestNodeWithoutAControllerDoesNotReopenForALateReport(t *testing.T) { // V3
 		})
 	}
 }
+
+func TestReportsDoNotKeepANodeOpenThatHasNeitherControllerNorWitness(t *testing.T) { // V32
+	runWithSentries(t, func(t *testing.T, p *pair) {
+		p.after(0, func() {
+			p.east.cutOff, p.east.headlessSince = true, time.Now()
+			p.east.stop()
+		})
+		for _, step := range []struct {
+			after  time.Duration
+			closed bool
+		}{{timeout * 3 / 4, false}, {timeout / 2, true}} {
+			p.after(step.after, func() {
+				if (p.east.closed != "") != step.closed {
+					t.Errorf("%s without a controller, the listener is closed: %q", time.Since(p.east.headlessSince), p.east.closed)
+				}
+			})
+		}
+	})
+}
