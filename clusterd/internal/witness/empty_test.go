@@ -23,8 +23,14 @@ func TestRecreatedTopicGetsTheWholeTimeout(t *testing.T) { // V44
 	for sinceRead, counts := range map[time.Duration]bool{time.Second: true, time.Hour: false} {
 		s := slowStandby{site: &site{pair: &pair{}}, served: time.Now().Add(-sinceRead)}
 		w := gateWatch{term: New(Options{Site: s, Metadata: s}).newTerm(t.Context()), awaitedSince: s.Now().Mono - int64(time.Minute)}
-		if got := w.newTopicSince(gateScan{lacksGates: true}); (got == w.awaitedSince) != counts || w.newTopicSince(gateScan{}) != 0 {
+		now := s.Now().Mono
+		if got := w.newTopicSince(gateScan{gated: true, lacksGates: true}, now); (got == w.awaitedSince) != counts {
 			t.Errorf("%s after the standby's last read, the wait counts from %d", sinceRead, got)
+		}
+		for _, later := range []int64{now + 1, now + 2} {
+			if got := w.newTopicSince(gateScan{gated: true}, later); got != now+1 {
+				t.Errorf("the topic was registered at %d, and the wait counts from %d", now+1, got)
+			}
 		}
 	}
 }

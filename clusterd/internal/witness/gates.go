@@ -31,6 +31,9 @@ type gateWatch struct {
 	awaited   bool
 	// awaitedSince is when a new topic began to wait for the mirror.
 	awaitedSince int64
+	// firstGateAt is when the mirror registered a topic after a time in which only new topics or admin changes waited.
+	firstGateAt int64
+	lackedGates bool
 
 	// onlyLeftOut was computed from leftOutIn and the ledger of version leftOutLedger.
 	onlyLeftOut   bool
@@ -136,7 +139,7 @@ func (w *gateWatch) check(timeout time.Duration) {
 	w.locked(func() { troubledSince = w.peerTroubledSince })
 	lasted := func(start time.Time) bool { return !start.IsZero() && w.env.Since(start) >= timeout }
 	w.scanned, w.heard = true, max(w.heard, scan.lastReport)
-	silence := since(max(w.heard, w.waitingSince, w.newTopicSince(scan)))
+	silence := since(max(w.heard, w.waitingSince, w.newTopicSince(scan, now)))
 
 	// Reports also stop when this site loses nodes. It must notice that first, because a release rules out a takeover (V30).
 	patience := timeout
@@ -174,11 +177,16 @@ func (w *gateWatch) check(timeout time.Duration) {
 }
 
 // newTopicSince is when the only topics that wait were created, if the standby has read the feed since. It had nothing to
-// report on before, so the wait for a deletion that it has confirmed does not count. Otherwise it returns 0.
-func (w *gateWatch) newTopicSince(scan gateScan) int64 {
-	waited := time.Duration(w.Site.Now().Mono - w.awaitedSince)
+// report on before, so the wait for a deletion that it has confirmed does not count. Its first report can only follow its
+// registration, so the time counts again from that.
+func (w *gateWatch) newTopicSince(scan gateScan, now int64) int64 {
+	if w.lackedGates && scan.gated && !scan.lacksGates && newTopicGetsWholeTimeout {
+		w.firstGateAt = now
+	}
+	w.lackedGates = scan.lacksGates
+	waited := time.Duration(now - w.awaitedSince)
 	if !scan.lacksGates || w.Metadata == nil || w.env.Since(w.Metadata.LastServed()) > waited || !newTopicGetsWholeTimeout {
-		return 0
+		return w.firstGateAt
 	}
 	return w.awaitedSince
 }
