@@ -43,6 +43,8 @@ type checkpoint struct {
 	// Under namesKey and handedOnKey: the source's topics, principals or groups with settings.
 	Names  []string `json:"names,omitempty"`
 	Listed bool     `json:"listed,omitempty"`
+	// Under handedOnKey: this site has taken topics over from that cluster.
+	TookOver bool `json:"tookOver,omitempty"`
 	// Under successKey.
 	LastSuccess map[task]time.Time `json:"lastSuccess,omitempty"`
 	TrustedFeed uuid.UUID          `json:"trustedFeed,omitzero"` // the newest run of the source that was shown not to be restored

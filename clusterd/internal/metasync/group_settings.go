@@ -1,6 +1,7 @@
 package metasync
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -69,7 +70,7 @@ func (r *runner) copiesGroupSettings() bool {
 // syncGroupSettings acts only on a fresh read, because the list may date from before this site last took the writes.
 func (r *runner) syncGroupSettings(ctx context.Context, justRead bool) error {
 	state := &r.groupSettings
-	if err := r.handGroupsOn(ctx); err != nil {
+	if err := cmp.Or(r.handGroupsOn(ctx), r.noteTakeover(ctx)); err != nil {
 		return err
 	}
 	if !r.copiesGroupSettings() {
@@ -112,7 +113,7 @@ func (r *runner) syncGroupSettings(ctx context.Context, justRead bool) error {
 	maps.DeleteFunc(wanted, func(_ string, set map[string]string) bool { return set == nil })
 	err = r.saveCopiedGroups(ctx, wanted)
 	if key := handedOnKey(r.mirror.SourceCluster); err == nil && len(r.store.get(key).Names) > 0 {
-		err = r.store.update(ctx, edits{key: erase})
+		err = r.store.update(ctx, edits{key: func(c *checkpoint) { c.Names = nil }})
 	}
 	state.stored, state.skipped = err == nil, skipped
 	return err
@@ -135,6 +136,17 @@ func (r *runner) handGroupsOn(ctx context.Context) error {
 	return r.store.update(ctx, changes)
 }
 
+// noteTakeover lets a later mirror of the same source know that this site's own settings were made for the pair. The
+// topics and the mirror that would show it may be deleted by then.
+func (r *runner) noteTakeover(ctx context.Context) error {
+	key := handedOnKey(r.mirror.SourceCluster)
+	tookOver := func(t mirror.TopicDescription) bool { return t.Phase == mirror.Stopped && t.Verb != mirror.VerbStop }
+	if r.store.get(key).TookOver || len(r.mirror.Patterns.Deleted) == 0 && !slices.ContainsFunc(r.mirror.Topics, tookOver) {
+		return nil
+	}
+	return r.store.update(ctx, edits{key: func(c *checkpoint) { c.TookOver = true }})
+}
+
 func (r *runner) saveCopiedGroups(ctx context.Context, groups map[string]map[string]string) error {
 	key, names := namesKey(r.name, taskOffsets), slices.Sorted(maps.Keys(groups))
 	if slices.Equal(names, r.store.get(key).Names) {
@@ -147,7 +159,8 @@ func (r *runner) saveCopiedGroups(ctx context.Context, groups map[string]map[str
 // A destination that has never been the writer and has no witness keeps those that it made for itself.
 func (r *runner) wantedGroupSettings(img *image.Image, local map[string]map[string]string) map[string]map[string]string {
 	wanted, source := map[string]map[string]string{}, r.groupSettings.source
-	paired := r.name == r.WitnessedMirror || slices.ContainsFunc(r.mirror.Topics, mirror.TopicDescription.Rejoined) || len(r.mirror.Patterns.Deleted) > 0 ||
+	paired := r.name == r.WitnessedMirror || slices.ContainsFunc(r.mirror.Topics, mirror.TopicDescription.Rejoined) ||
+		r.store.get(handedOnKey(r.mirror.SourceCluster)).TookOver ||
 		slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Key.Cluster == r.mirror.SourceCluster })
 	copied := slices.Concat(r.store.get(namesKey(r.name, taskOffsets)).Names, r.store.get(handedOnKey(r.mirror.SourceCluster)).Names)
 	slices.Sort(copied)

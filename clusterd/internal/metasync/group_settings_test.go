@@ -83,6 +83,8 @@ func TestFormerWriterThatDeletedItsTopicsDropsItsGroupSettings(t *testing.T) {
 	r.groupSettings.source = &groupSettingsList{}
 	for _, deleted := range [][]mirror.SkippedTopic{nil, {{Name: "orders"}}} {
 		r.mirror.Patterns.Deleted = deleted
+		testenv.Must(t, r.noteTakeover(t.Context()))
+		r.mirror.Patterns.Deleted = nil // the mirror is created again
 		if _, removes := r.wantedGroupSettings(image.Empty(), local)["billing"]; removes != (deleted != nil) {
 			t.Errorf("it took over and deleted %v; it removes the settings: %t", deleted, removes)
 		}
