@@ -1,7 +1,11 @@
 package witness
 
 import (
+	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
+	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/routing"
 )
@@ -16,8 +20,29 @@ func (t *term) watchActingWriter() {
 			own.ActingWriter = false
 			_, err = shell.Call(t.ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.ForgetTakeover{})
 		}
+		var retired pattern.Selector
+		if err == nil && own.ActingWriter && !t.cleared.Load() {
+			var described mirror.Described
+			described, err = shell.Call(t.ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.DescribeBriefly{})
+			retired = pattern.Selection{Rules: described.Mirror.Patterns.Retired, Exclude: described.Mirror.Patterns.Exclude}.Compile()
+		}
 		if err == nil {
-			t.locked(func() { t.actingWriter = own.ActingWriter })
+			t.locked(func() { t.actingWriter, t.retired = own.ActingWriter, retired })
 		}
 	}
+}
+
+// writesSinceTakeover reports whether this process is the controller of an acting writer, and a topic is one that the
+// other site would copy once it rejoins. The image does not show that for a topic that was created after the takeover.
+func (s *Service) writesSinceTakeover(img *image.Image, id core.TopicID) (selected bool) {
+	if !orders.IsUngated(img, id, s.Mirror) || !laterTopicsAreWithheld {
+		return false
+	}
+	s.locked(func() { selected = s.term != nil && s.term.retired.Select(img.Topics[id].Name) == pattern.Sync })
+	return selected
+}
+
+func (s *Service) isActingWriter() (acting bool) {
+	s.locked(func() { acting = s.term != nil && s.term.actingWriter && laterTopicsAreWithheld })
+	return acting
 }

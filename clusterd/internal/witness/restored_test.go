@@ -3,6 +3,7 @@ package witness
 import (
 	"log/slog"
 	"testing"
+	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
@@ -111,6 +112,21 @@ func TestActingWriterFromBeforeAWipeIsBehind(t *testing.T) { // V21
 		l.noteSuccessor(b)
 		if l.skipComparison(b); l.doubt != want {
 			t.Errorf("it serves because of a takeover: %t; its doubt is %q", actingWriter, l.doubt)
+		}
+	}
+}
+
+func TestActingWriterWithholdsItsLaterTopics(t *testing.T) { // V21
+	for name, selected := range map[string]bool{"orders": true, "local": false} {
+		s := &site{pair: &pair{}, id: "east", peer: "west"}
+		service := New(Options{Site: s, Store: s, Mirror: "dr"})
+		service.started, service.term = time.Now().Add(-time.Hour), service.newTerm(t.Context())
+		service.term.actingWriter = true
+		service.term.retired = pattern.Selection{Rules: []pattern.Rule{{Pattern: "orders", Action: pattern.Sync}}}.Compile()
+		img := image.Empty()
+		img.FeatureLevel, img.Topics[orders1] = image.FeatureLevel2, &image.Topic{Name: name}
+		if why := service.Withholds(img, orders1); (why != "") != selected || !service.HoldsChange(img, "") {
+			t.Errorf("topic %s is withheld: %q; a change of an ACL is held: %t", name, why, service.HoldsChange(img, ""))
 		}
 	}
 }

@@ -103,4 +103,5 @@ const (
 	newTopicGetsWholeTimeout       = true // V44: a healthy standby would be released when the only topic is deleted and created again
 	actingWriterComparesSuccessor  = true // V21: a backup from before a wipe would acknowledge the topics that it created after its takeover
 	undoneStopBlocksTakeover       = true // V21: a restored standby would take over with a stopped topic that lacks acknowledged records
+	laterTopicsAreWithheld         = true // V21: a restored writer that reaches nobody would acknowledge the topics that it created after its takeover
 )

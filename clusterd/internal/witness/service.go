@@ -16,6 +16,7 @@ import (
 	"lockstep/actors/core/controller"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/heartbeat"
@@ -134,6 +135,8 @@ type term struct {
 	actingWriter                bool // see watchActingWriter
 	wipedAndReplaced            bool // see NoteFailover
 	stopMayBeUndone             bool // see watchRestoredStop
+
+	retired pattern.Selector // an acting writer's former patterns, until it has ruled out a restore
 }
 
 // New returns a service that does nothing until Run.

@@ -41,7 +41,7 @@ func (s *Service) HoldsChange(img *image.Image, topic string) bool {
 		return false
 	}
 	if topic == "" {
-		return len(s.loneTopics(img)) > 0 || (img.Behind || s.IsBehind()) && orders.WritesWithoutCopies(img, s.Mirror)
+		return len(s.loneTopics(img)) > 0 || s.isActingWriter() || (img.Behind || s.IsBehind()) && orders.WritesWithoutCopies(img, s.Mirror)
 	}
 	return s.mayHaveMoved(img, img.Names[topic])
 }
@@ -57,7 +57,7 @@ func (s *Service) HoldsDeletion(before, img *image.Image, topic string) bool {
 // selected any topic since. One that it never had waits only briefly, unless the restore is certain.
 func (s *Service) mayHaveMoved(img *image.Image, topic core.TopicID) bool {
 	return orders.Withholds(img, topic, s.Mirror) || s.Store != nil && orders.IsStoppedAtStandby(img, topic, s.Mirror) ||
-		s.SuspectsRestore(img) && orders.MayHaveJoinedPair(img, topic, s.Mirror)
+		s.writesSinceTakeover(img, topic) || s.SuspectsRestore(img) && orders.MayHaveJoinedPair(img, topic, s.Mirror)
 }
 
 // hasCompared reports whether this process is the controller, and has found no sign of a restore at its start.
