@@ -209,3 +209,14 @@ func TestSiteStaysBehindIfItsMirrorIsReplacedBetweenTwoBeats(t *testing.T) { // 
 		t.Errorf("the site's doubt is %q", l.doubt)
 	}
 }
+
+func TestRestoredSourceTakesNothingOverFromAThirdSite(t *testing.T) { // V26
+	for doubt, refuses := range map[string]bool{behindText: true, "": false} {
+		service := New(Options{Site: &site{pair: &pair{}, id: "east", peer: "west"}, Mirror: "dr"})
+		service.term = service.newTerm(t.Context())
+		service.term.doubt, service.term.peerKey.Cluster, service.term.status.Source = doubt, "west", "east"
+		if refusal := service.RefuseTakeover("third", "north", true); (refusal != "") != refuses {
+			t.Errorf("with the doubt %q, the refusal is %q", doubt, refusal)
+		}
+	}
+}

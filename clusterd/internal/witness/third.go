@@ -42,6 +42,10 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 	s.locked(func() {
 		if t := s.term; t != nil {
 			writer, peer, followed = t.loneWriter, t.peerKey.Cluster, t.status.Source
+			// The standby of a restored site takes over by itself, with the copies that it has of the third site's topics.
+			if t.doubt == behindText && t.peerAloneSince.IsZero() && followed == s.Site.ID() && restoredSiteLeavesThirdSite {
+				writer = peer
+			}
 		}
 	})
 	if writer == "" || writer == source {
