@@ -24,11 +24,11 @@ func TestRecreatedTopicGetsTheWholeTimeout(t *testing.T) { // V44
 		s := slowStandby{site: &site{pair: &pair{}}, served: time.Now().Add(-sinceRead)}
 		w := gateWatch{term: New(Options{Site: s, Metadata: s}).newTerm(t.Context()), awaitedSince: s.Now().Mono - int64(time.Minute)}
 		now := s.Now().Mono
-		if got := w.newTopicSince(gateScan{gated: true, lacksGates: true}, now); (got == w.awaitedSince) != counts {
+		if got := w.newTopicSince(gateScan{gated: true, lacksGates: true}, now, timeout); (got == w.awaitedSince+int64(timeout)) != counts {
 			t.Errorf("%s after the standby's last read, the wait counts from %d", sinceRead, got)
 		}
 		for _, later := range []int64{now + 1, now + 2} {
-			if got := w.newTopicSince(gateScan{gated: true}, later); got != now+1 {
+			if got := w.newTopicSince(gateScan{gated: true}, later, timeout); got != now+1 {
 				t.Errorf("the topic was registered at %d, and the wait counts from %d", now+1, got)
 			}
 		}

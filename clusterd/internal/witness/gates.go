@@ -139,7 +139,7 @@ func (w *gateWatch) check(timeout time.Duration) {
 	w.locked(func() { troubledSince = w.peerTroubledSince })
 	lasted := func(start time.Time) bool { return !start.IsZero() && w.env.Since(start) >= timeout }
 	w.scanned, w.heard = true, max(w.heard, scan.lastReport)
-	silence := since(max(w.heard, w.waitingSince, w.newTopicSince(scan, now)))
+	silence := since(max(w.heard, w.waitingSince, w.newTopicSince(scan, now, timeout)))
 
 	// Reports also stop when this site loses nodes. It must notice that first, because a release rules out a takeover (V30).
 	patience := timeout
@@ -176,19 +176,22 @@ func (w *gateWatch) check(timeout time.Duration) {
 	}
 }
 
-// newTopicSince is when the only topics that wait were created, if the standby has read the feed since. It had nothing to
-// report on before, so the wait for a deletion that it has confirmed does not count. Its first report can only follow its
-// registration, so the time counts again from that.
-func (w *gateWatch) newTopicSince(scan gateScan, now int64) int64 {
-	if w.lackedGates && scan.gated && !scan.lacksGates && newTopicGetsWholeTimeout {
+// newTopicSince is when the standby last showed progress while only new topics waited for it, or 0. It has nothing to
+// report on then, so its reads of the feed count for a timeout after the creation, and then its registration.
+func (w *gateWatch) newTopicSince(scan gateScan, now int64, timeout time.Duration) int64 {
+	if !newTopicGetsWholeTimeout {
+		return 0
+	}
+	if w.lackedGates && scan.gated && !scan.lacksGates {
 		w.firstGateAt = now
 	}
-	w.lackedGates = scan.lacksGates
-	waited := time.Duration(now - w.awaitedSince)
-	if !scan.lacksGates || w.Metadata == nil || w.env.Since(w.Metadata.LastServed()) > waited || !newTopicGetsWholeTimeout {
+	if w.lackedGates = scan.lacksGates; !scan.lacksGates || w.Metadata == nil || w.awaitedSince == 0 {
 		return w.firstGateAt
 	}
-	return w.awaitedSince
+	if readAt := now - int64(w.env.Since(w.Metadata.LastServed())); readAt >= w.awaitedSince {
+		return min(readAt, w.awaitedSince+int64(timeout))
+	}
+	return w.firstGateAt
 }
 
 // contact says whether the site can rule out a takeover (V15). silence is the time without a report from the mirror.
