@@ -325,5 +325,7 @@ func (m *model) repeatsTakeover(t *modelTopic, s, source *site, took mirror.Topi
 	failover := took.Verb == mirror.VerbFailover && s.paired() && source == s.partner() && old.role == roleWriter && m.sites[source.index].takenOverAt < restoredAt
 	switchover := took.Verb == mirror.VerbSwitchover && old.since < restoredAt &&
 		((old.role == roleCopy || old.role == roleWriter) && t.root(source) != nil || old.role == roleFormer)
-	return (failover || switchover) && took.Era <= t.eraAt(source)
+	// The source can take the topic back between the restore and the repetition.
+	outranked := restoredAt != 0 && old.role == roleWriter && old.tookFrom == s && took.Era < t.eraAt(source)
+	return (failover || switchover) && took.Era <= t.eraAt(source) || outranked
 }
