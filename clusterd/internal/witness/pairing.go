@@ -165,9 +165,14 @@ func (l *loop) namesSamePeer(b observation) bool {
 	return b.own.Peer != "" && b.own.Peer == l.pairing.Peer
 }
 
-// hasSettledPredecessor reports whether the site's key has a settled source of the same standby under another id (V21).
+// hasEntryUnderAnotherID reports whether the site's key has its entry from before or after a wipe.
+func (l *loop) hasEntryUnderAnotherID(b observation) bool {
+	return b.read && !b.own.IsOf(l.pairing) && l.namesSamePeer(b)
+}
+
+// hasSettledPredecessor reports whether that entry is a settled source's (V21).
 func (l *loop) hasSettledPredecessor(b observation) bool {
-	return b.read && !b.own.IsOf(l.pairing) && l.namesSamePeer(b) && b.own.Source.IsSettled() && loneWriterReplacesEntryFirst
+	return l.hasEntryUnderAnotherID(b) && b.own.Source.IsSettled() && loneWriterReplacesEntryFirst
 }
 
 // ownEntry is the entry at the site's key, or none if that is a stranger's.

@@ -105,4 +105,5 @@ const (
 	undoneStopBlocksTakeover       = true // V21: a restored standby would take over with a stopped topic that lacks acknowledged records
 	laterTopicsAreWithheld         = true // V21: a restored writer that reaches nobody would acknowledge the topics that it created after its takeover
 	restoredSiteLeavesThirdSite    = true // V26: its standby is about to take the same topics over
+	stoppedTopicAwaitsBeat         = true // V21: a standby from before a wipe would acknowledge a topic that the pair has protected again
 )

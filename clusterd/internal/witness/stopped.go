@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
 )
 
@@ -44,6 +45,17 @@ func (l *loop) findStop(ctx context.Context, peer core.MirrorKey) error {
 		l.stop = found
 	}
 	return nil
+}
+
+// hasStoppedTopic reports whether the site is a standby that has made a topic writable.
+func (l *loop) hasStoppedTopic() bool {
+	img := l.Site.Newest()
+	for id := range img.Mirrors {
+		if orders.IsStoppedAtStandby(img, id, l.Mirror) {
+			return stoppedTopicAwaitsBeat
+		}
+	}
+	return false
 }
 
 // selectsAllGates reports whether the source has confirmed the mirror, and waits for it on no topic that it leaves out.

@@ -70,3 +70,17 @@ func TestGateFromTheBackupOfTheSourceDoesNotPreventATakeover(t *testing.T) { // 
 		}
 	}
 }
+
+func TestStandbyFromBeforeAWipeWithholdsItsStoppedTopic(t *testing.T) { // V21
+	for _, stopped := range []bool{true, false} {
+		s := &site{pair: &pair{}, id: "west", peer: "east"}
+		s.stopped, s.hasSecond = stopped, true
+		l := newLoop(New(Options{Site: s, Store: s, Mirror: "dr"}).newTerm(t.Context()))
+		l.pairing = mirror.Pairing{Site: "before the wipe", Peer: "east"}
+		b := observation{read: true}
+		b.own.Site, b.own.Peer = "after it", "east"
+		if l.skipComparison(b); (l.doubt != "") != stopped {
+			t.Errorf("it has a stopped topic: %t; its doubt is %q", stopped, l.doubt)
+		}
+	}
+}
