@@ -195,7 +195,7 @@ func TestWipedSourceIsBehindIfItsStandbyIsRunning(t *testing.T) { // V21
 				_ = l.step(nil) // it fails for lack of a mirror
 				east.pair.after(period(timeout), func() {})
 			}
-			if refusal := service.RefuseTakeover("third", "north", true); service.IsBehind() != running || (l.doubt == "") == running || (refusal == "") == running {
+			if refusal := service.RefuseTakeover("third", "north", true); service.IsBehind() != running || (l.doubt == "") == running || refusal == "" {
 				t.Errorf("the standby is running: %t; behind: %t, doubt %q; a takeover from a third site: %q", running, service.IsBehind(), l.doubt, refusal)
 			}
 		})

@@ -51,7 +51,9 @@ func (l *loop) findWriter(ctx context.Context) {
 		if own, peer, err := l.read(ctx, core.ClusterID(name)); err == nil {
 			l.compareUnpaired(own.WitnessEntry, peer.WitnessEntry)
 			// The standby of a site that has lost its data takes over by itself, and no entry of this site would stop it.
-			takesOver := (l.unpaired.behind || l.unpaired.undecided) && wipedSiteLeavesThirdSite
+			// A standby that writes no beats may do so when it returns.
+			wiped := l.unpaired.wasSource && own.Source.IsSettled() && peer.Destination.Follows()
+			takesOver := (l.unpaired.behind || l.unpaired.undecided || wiped) && wipedSiteLeavesThirdSite
 			l.noteWriter(core.ClusterID(name), peer.WitnessEntry, takesOver)
 		}
 	}
