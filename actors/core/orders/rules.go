@@ -72,4 +72,5 @@ const (
 	lowerEpochIsDoubted         = true // V45: the settings of a backup would arrive before the fetchers have compared the logs
 	loneTimeOutdatesSourceEntry = true // V8: a source that writes no beats would still count as settled after it has acted alone
 	behindSiteIsNoStandby       = true // V21: a rejoin may have missed a topic that the backup does not show as the pair's
+	forgottenHandoverIsBehind   = true // V21: a source that was restored to the middle of a switchover would serve beside its successor
 )

@@ -108,7 +108,10 @@ func (e WitnessEntry) Recall(journal WitnessEntry) WitnessHistory {
 	// Neither a registration nor a claim need have followed the rejoin.
 	followedSince := journal.Destination.Alone && e.Site == journal.Site && h.RoleChanges > journal.History.RoleChanges && laterRoleIsBehind
 	wasStandby = wasStandby || followedSince && e.Destination.Follows()
-	h.Behind = h.Behind || h.Rewound || followedSince || wasStandby && olderJournalIsBehind
+	// A switchover needs no witness, so the standby may never have written that it took over.
+	forgotHandover := e.Source.Handover && !journal.Source.Handover && journal.Destination.Alone && e.Site == journal.Site &&
+		h.RoleChanges == journal.History.RoleChanges && h.Registered == journal.History.Registered && forgottenHandoverIsBehind
+	h.Behind = h.Behind || h.Rewound || followedSince || forgotHandover || wasStandby && olderJournalIsBehind
 	h.WasStandby = h.WasStandby || wasStandby
 	return h
 }

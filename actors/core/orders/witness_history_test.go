@@ -250,3 +250,17 @@ func TestCopyIsAheadOnlyOfALeaderThatWroteItsLastRecord(t *testing.T) { // V21
 		}
 	}
 }
+
+func TestSourceThatHasForgottenItsHandoverIsBehind(t *testing.T) { // V21
+	entry := WitnessEntry{WitnessBeat: WitnessBeat{Run: "earlier"}, Source: WitnessClaim{Handover: true}, Destination: WitnessClaim{Alone: true}}
+	for name, c := range map[string]struct {
+		handover    bool
+		roleChanges int64
+		behind      bool
+	}{"restored": {behind: true}, "restarted": {handover: true}, "the writer again": {roleChanges: 2}} {
+		journal := WitnessEntry{Source: WitnessClaim{Handover: c.handover}, Destination: WitnessClaim{Alone: true}, History: WitnessHistory{RoleChanges: c.roleChanges}}
+		if got := entry.Recall(journal).Behind; got != c.behind {
+			t.Errorf("%s: it is behind: %t", name, got)
+		}
+	}
+}
