@@ -101,21 +101,22 @@ type modelTopic struct {
 
 // topicCopy is a topic at one site.
 type topicCopy struct {
-	role        role
-	upstream    *site // what a copy follows, or who took over from a former writer
-	since       int64 // when its role last changed
-	knewAt      int64 // since when the site has known that it is not the writer; 0 if it does not
-	protectedAt int64 // since when the site has shown it as PROTECTED
-	covered     bool  // it was SYNC when it was last a copy
-	fencedAt    int64 // since when it has been handing the topic over
-	movedAt     int64 // the fencedAt of the newest handover that it has committed as the writer
-	switchedTo  *site // in its last handover, if that was a switchover
-	tookOver    bool
-	tookFrom    *site    // in its last takeover
-	era         core.Era // of its last takeover
-	dropped     bool     // the operator has deleted the topic here
-	purged      bool     // the operator has deleted records of an output topic here since the site last began to copy it
-	misled      bool     // its source has deleted the topic without knowing that it was a former writer, and it has not been PROTECTED since
+	role         role
+	upstream     *site // what a copy follows, or who took over from a former writer
+	since        int64 // when its role last changed
+	knewAt       int64 // since when the site has known that it is not the writer; 0 if it does not
+	protectedAt  int64 // since when the site has shown it as PROTECTED
+	covered      bool  // it was SYNC when it was last a copy
+	fencedAt     int64 // since when it has been handing the topic over
+	movedAt      int64 // the fencedAt of the newest handover that it has committed as the writer
+	switchedTo   *site // in its last handover, if that was a switchover
+	tookOver     bool
+	tookFrom     *site    // in its last takeover
+	era          core.Era // of its last takeover
+	dropped      bool     // the operator has deleted the topic here
+	onlyInBackup bool     // the site had a standby and lacked the topic just before its last restore
+	purged       bool     // the operator has deleted records of an output topic here since the site last began to copy it
+	misled       bool     // its source has deleted the topic without knowing that it was a former writer, and it has not been PROTECTED since
 
 	movedTo       *site   // in the handover of movedAt
 	takenBackFrom siteSet // it has reopened after its last handover to each of these

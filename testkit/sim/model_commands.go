@@ -99,9 +99,10 @@ func (m *model) damaged(s *site, b *backup) {
 	if s.paired() && m.world.ops.suspended.has(s) {
 		m.sites[s.partner().index].keptSuspension = true
 	}
+	followed := m.isFollowed(s)
 	for i, t := range m.topics {
 		c := &t.copies[s.index]
-		if c.role == roleWriter {
+		if c.onlyInBackup = followed && c.role == roleAbsent; c.role == roleWriter {
 			c.replaced = append(c.replaced, c.policies...)
 		}
 		if c.role, c.knewAt, c.era, c.dropped, c.policies = roleAbsent, 0, 0, false, nil; i < len(b.policies) {

@@ -56,7 +56,7 @@ func (m *model) checkFailover(s *site, patterns mirror.PatternsDescription, stop
 	movesAll := core.IsAutomatic(stopping.Reason) || !m.choosingWriter
 	for _, t := range m.topics {
 		missing := movesAll && t.copies[s.index].role == roleAbsent && t.copies[source.index].role == roleWriter && selector.Select(t.name) == pattern.Sync
-		if t.id != stopping.Topic && !missing || t.deleted {
+		if t.id != stopping.Topic && (!missing || m.excuse(restoredSite, t.copies[source.index].onlyInBackup)) || t.deleted {
 			continue
 		}
 		if missing && t.created && t.createdAt > m.sites[s.index].damagedAt {

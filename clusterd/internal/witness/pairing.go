@@ -170,6 +170,17 @@ func (l *loop) hasEntryUnderAnotherID(b observation) bool {
 	return b.read && !b.own.IsOf(l.pairing) && l.namesSamePeer(b)
 }
 
+// awaitsPeersID reports whether both keys have entries of unknown sites, this one's a settled source's, and the loop has
+// yet to learn the outcome of asking the other site for its id.
+func (l *loop) awaitsPeersID(b observation) (awaits bool) {
+	if b.read && !b.own.IsOf(l.pairing) && b.own.Source.IsSettled() && b.stranger != nil && loneWriterAwaitsPeersID {
+		l.locked(func() {
+			awaits = l.question != nil && (l.answer == peerAnswer{} || l.answerIsNew && l.answer.id != nil)
+		})
+	}
+	return awaits
+}
+
 // hasSettledPredecessor reports whether that entry is a settled source's (V21).
 func (l *loop) hasSettledPredecessor(b observation) bool {
 	return l.hasEntryUnderAnotherID(b) && b.own.Source.IsSettled() && loneWriterReplacesEntryFirst

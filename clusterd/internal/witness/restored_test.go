@@ -220,3 +220,19 @@ func TestRestoredSourceTakesNothingOverFromAThirdSite(t *testing.T) { // V26
 		}
 	}
 }
+
+func TestLoneWriterAmongStrangersWaitsForItsPeersID(t *testing.T) { // V21
+	for name, c := range map[string]struct {
+		answer peerAnswer
+		serves bool
+	}{"being asked": {}, "unreachable": {peerAnswer{about: "new west", err: errNotAsked}, true}, "of another pair": {peerAnswer{about: "new west", id: new("west")}, true}} {
+		s := &site{pair: &pair{}, id: "east", peer: "west", alone: true, selector: everything.Compile()}
+		l := newLoop(New(Options{Site: s, Store: s, Mirror: "dr"}).newTerm(t.Context()))
+		l.pairing, l.question, l.answer = mirror.Pairing{Site: "east", Peer: "west"}, &peerQuestion{about: "new west"}, c.answer
+		b := observation{read: true, stranger: errNotAsked}
+		b.own.WitnessEntry = orders.WitnessEntry{Site: "new east", Peer: "new west", Source: orders.WitnessClaim{Settled: true}}
+		if l.skipComparison(b); (l.doubt == "") != c.serves {
+			t.Errorf("the other site is %s, and the doubt is %q", name, l.doubt)
+		}
+	}
+}

@@ -106,4 +106,5 @@ const (
 	laterTopicsAreWithheld         = true // V21: a restored writer that reaches nobody would acknowledge the topics that it created after its takeover
 	restoredSiteLeavesThirdSite    = true // V26: its standby is about to take the same topics over
 	stoppedTopicAwaitsBeat         = true // V21: a standby from before a wipe would acknowledge a topic that the pair has protected again
+	loneWriterAwaitsPeersID        = true // V21: a backup from before both sites were wiped would serve while its standby takes over
 )

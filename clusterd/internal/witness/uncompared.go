@@ -30,6 +30,8 @@ func (l *loop) skipComparison(b observation) {
 		l.setDoubt(behindText)
 	} else if l.servesAlone(b) && l.hasSettledPredecessor(b) {
 		return // the standby may take over on the word of that entry, until this site has replaced it
+	} else if l.servesAlone(b) && l.awaitsPeersID(b) {
+		return // if the other site was wiped too, only its new id shows that both entries are this pair's
 	} else if l.hasEntryUnderAnotherID(b) && l.hasStoppedTopic() {
 		return // only a beat can show that the pair has not protected the topic again
 	} else if b.noMirror && !l.unpaired.undecided || b.read && !b.noMirror || b.mirror.Exists && (len(lone) == 0 && !b.mirror.ActingWriter || l.peerFollows(b, lone)) {
