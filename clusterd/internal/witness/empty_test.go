@@ -24,6 +24,9 @@ func TestRecreatedTopicGetsTheWholeTimeout(t *testing.T) { // V44
 		s := slowStandby{site: &site{pair: &pair{}}, served: time.Now().Add(-sinceRead)}
 		w := gateWatch{term: New(Options{Site: s, Metadata: s}).newTerm(t.Context()), awaitedSince: s.Now().Mono - int64(time.Minute)}
 		now := s.Now().Mono
+		if got := w.newTopicSince(gateScan{}, now, timeout); got != 0 {
+			t.Errorf("nothing waits for the standby, and the wait counts from %d", got)
+		}
 		if got := w.newTopicSince(gateScan{gated: true, lacksGates: true}, now, timeout); (got == w.awaitedSince+int64(timeout)) != counts {
 			t.Errorf("%s after the standby's last read, the wait counts from %d", sinceRead, got)
 		}

@@ -187,7 +187,7 @@ func (l *loop) noteSuccessor(b observation) {
 		return
 	}
 	// Creating the mirror again does not end what the site has found out without it.
-	isLone := l.servesAlone(b)
+	isLone := b.servesAlone(l.loneTopics(l.Site.Newest()))
 	h.outlived = h.outlived || l.unpaired.wasBehind || l.unpaired.behind && isLone && !h.compared
 	if h.compared || !isLone || !l.namesSamePeer(b) {
 		return
@@ -309,9 +309,9 @@ func (l *loop) newestRelease(key core.MirrorKey) (newest core.ReleaseNumber) {
 	return newest
 }
 
-// servesAlone also holds for a site that has taken over, and has only topics that were created since.
-func (l *loop) servesAlone(b observation) bool {
-	return b.mirror.ActingWriter && actingWriterComparesSuccessor || len(l.loneTopics(l.Site.Newest())) > 0
+// servesAlone reports whether the site has lone topics or is the acting writer. loneTopics misses those created after a takeover.
+func (b observation) servesAlone(lone map[string]bool) bool {
+	return b.mirror.ActingWriter && actingWriterComparesSuccessor || len(lone) > 0
 }
 
 // loneTopics names the topics that the site would acknowledge without the other.

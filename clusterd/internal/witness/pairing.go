@@ -181,7 +181,7 @@ func (l *loop) awaitsPeersID(b observation) (awaits bool) {
 	return awaits
 }
 
-// hasSettledPredecessor reports whether that entry is a settled source's (V21).
+// hasSettledPredecessor reports whether the site's key has a settled source of the same standby under another id (V21).
 func (l *loop) hasSettledPredecessor(b observation) bool {
 	return l.hasEntryUnderAnotherID(b) && b.own.Source.IsSettled() && loneWriterReplacesEntryFirst
 }

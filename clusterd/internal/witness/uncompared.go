@@ -25,16 +25,15 @@ func (l *loop) skipComparison(b observation) {
 	}
 	lone := l.loneTopics(l.Site.Newest())
 	overtaken := b.read && !b.own.IsOf(l.pairing) && (len(lone) > 0 || l.unpaired.wasBehind) && l.isOvertaken(b, lone)
-	outlived := l.history.outlived && (l.servesAlone(b) || l.unpaired.wasBehind)
-	if (outlived || overtaken) && !b.noMirror || b.noMirror && l.unpaired.behind {
+	alone := b.servesAlone(lone)
+	outlived := l.history.outlived && (alone || l.unpaired.wasBehind)
+	switch {
+	case (outlived || overtaken) && !b.noMirror, b.noMirror && l.unpaired.behind:
 		l.setDoubt(behindText)
-	} else if l.servesAlone(b) && l.hasSettledPredecessor(b) {
-		return // the standby may take over on the word of that entry, until this site has replaced it
-	} else if l.servesAlone(b) && l.awaitsPeersID(b) {
-		return // if the other site was wiped too, only its new id shows that both entries are this pair's
-	} else if l.hasEntryUnderAnotherID(b) && l.hasStoppedTopic() {
-		return // only a beat can show that the pair has not protected the topic again
-	} else if b.noMirror && !l.unpaired.undecided || b.read && !b.noMirror || b.mirror.Exists && (len(lone) == 0 && !b.mirror.ActingWriter || l.peerFollows(b, lone)) {
+	case alone && l.hasSettledPredecessor(b): // the standby may take over on the word of that entry, until this site has replaced it
+	case alone && l.awaitsPeersID(b): // if the other site was wiped too, only its new id shows that both entries are this pair's
+	case l.hasEntryUnderAnotherID(b) && l.hasStoppedTopic(): // only a beat can show that the pair has not protected the topic again
+	case b.noMirror && !l.unpaired.undecided, b.read && !b.noMirror, b.mirror.Exists && (len(lone) == 0 && !b.mirror.ActingWriter || l.peerFollows(b, lone)):
 		l.setDoubt("")
 	}
 }
