@@ -258,6 +258,11 @@ func (m *model) checkGated(r *record) {
 		if since := m.sites[r.site.index].promisedAt[d.index]; since == 0 || since > r.topic.createdAt {
 			continue
 		}
+		// Status at both sites has named the topic that --stop left writable there, and it keeps the name.
+		if own := m.topicAt(d, r.topic.name); own != nil && own != r.topic &&
+			m.excuse(stopped, !d.paired() && tookOver(d, own) && !own.copies[d.index].tookOver) {
+			continue
+		}
 		if has, _ := m.stored(d, r.topic); !has[r] && !r.topic.deleted {
 			// The acknowledgement of a retry can come after cleanup has removed the record.
 			if m.applyPolicies(r.site, r.topic); !r.expired {
