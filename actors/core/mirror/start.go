@@ -29,7 +29,7 @@ type LocalTopic struct {
 	Deleted bool // it is a copy, and its source has confirmed the deletion
 	// Replaceable says that it is the read-only copy of another topic of that name, and that this site can move it aside.
 	Replaceable bool
-	// Unused is set for another topic of that name that has no records, and that no mirror has had anything to do with.
+	// Unused is set for another topic of that name that has never had a record, and that no mirror knows.
 	Unused Leftover
 }
 

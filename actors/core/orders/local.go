@@ -105,17 +105,31 @@ func LocalTopic(img *image.Image, source mirror.SourceTopic, records func(core.P
 	if m, mirrored := img.Mirrors[id]; mirrored {
 		local.Mirror, local.State, local.Deleted = m.Mirror, m.State, m.Deleted
 		local.Replaceable = exists && img.Topics[source.ID] == nil && m.State == image.MirrorMirroring && img.Supports(image.FeatureLevel2)
-	} else if exists && img.Topics[source.ID] == nil && local.Records == 0 && !local.Offline && isUnrelated(img, t) {
-		local.Unused = mirror.Leftover{Topic: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions)), Epoch: t.Partitions[0].LeaderEpoch}
 	}
 	return local
 }
 
-// isUnrelated reports whether a topic was never taken over here, and no mirror has registered it or selects it.
+// UnusedTopic returns another topic with a source topic's name, if it has never had a record and no mirror knows it.
+// One that retention has emptied may still have producers. logEnd is -1 for a partition without a leader.
+func UnusedTopic(img *image.Image, source mirror.SourceTopic, logEnd func(core.PartitionID) core.Offset) mirror.Leftover {
+	t, exists := img.TopicNamed(source.Name)
+	if !exists || img.Topics[source.ID] != nil || !isUnrelated(img, t) {
+		return mirror.Leftover{}
+	}
+	for i := range t.Partitions {
+		if logEnd(core.PartitionID{Topic: t.ID, Index: int32(i)}) != 0 {
+			return mirror.Leftover{}
+		}
+	}
+	return mirror.Leftover{Topic: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions)), Epoch: t.Partitions[0].LeaderEpoch}
+}
+
+// isUnrelated reports whether a topic was never taken over here, and no mirror has copied it, has registered it or selects it.
 func isUnrelated(img *image.Image, t *image.Topic) bool {
+	_, copied := img.Mirrors[t.ID]
 	_, registered := img.Sync[t.ID]
 	selected := slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Selector.Select(t.Name) != pattern.Skip })
-	return len(t.Partitions) > 0 && t.Partitions[0].TakeoverEpoch <= 0 && !registered && !selected && img.Supports(image.FeatureLevel2)
+	return len(t.Partitions) > 0 && t.Partitions[0].TakeoverEpoch <= 0 && !copied && !registered && !selected && img.Supports(image.FeatureLevel2)
 }
 
 // MissedDeletions tells a mirror of the stopped topics that were deleted just before a crash.

@@ -93,13 +93,13 @@ func TestOnlyAnEmptyTopicThatNoMirrorKnowsIsUnused(t *testing.T) { // C17
 	id, peer := core.TopicID{1}, core.MirrorKey{Cluster: "east", Mirror: "dr"}
 	selector := pattern.Selection{Rules: []pattern.Rule{{Pattern: "a", Action: pattern.Sync}}}.Compile()
 	for name, c := range map[string]struct {
-		records int64
-		change  func(*image.Image)
-		unused  bool
+		logEnd core.Offset
+		change func(*image.Image)
+		unused bool
 	}{
 		"empty":            {unused: true},
-		"with records":     {records: 1},
-		"without a leader": {records: -1},
+		"once written":     {logEnd: 1},
+		"without a leader": {logEnd: -1},
 		"stopped":          {change: func(img *image.Image) { img.Mirrors[id] = image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped} }},
 		"taken over":       {change: func(img *image.Image) { img.Topics[id].Partitions[0].TakeoverEpoch = 1024 }},
 		"released":         {change: func(img *image.Image) { img.Sync[id] = image.Registrations{Released: []core.MirrorKey{peer}} }},
@@ -110,8 +110,8 @@ func TestOnlyAnEmptyTopicThatNoMirrorKnowsIsUnused(t *testing.T) { // C17
 		if c.change != nil {
 			c.change(img)
 		}
-		got := LocalTopic(img, mirror.SourceTopic{ID: core.TopicID{2}, Name: "a"}, func(core.PartitionID) int64 { return c.records })
-		if (got.Unused.Topic == id) != c.unused {
+		got := UnusedTopic(img, mirror.SourceTopic{ID: core.TopicID{2}, Name: "a"}, func(core.PartitionID) core.Offset { return c.logEnd })
+		if (got.Topic == id) != c.unused {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

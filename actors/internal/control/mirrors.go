@@ -210,10 +210,18 @@ func (c *Plane) performMirror(name core.MirrorName, f mirror.Effect) {
 
 // LocalTopic describes the topic that has a source topic's name, or else its id, in the newest image.
 func (c *View) LocalTopic(source mirror.SourceTopic) mirror.LocalTopic {
-	return orders.LocalTopic(c.Newest(), source, func(id core.PartitionID) int64 {
+	img := c.Newest()
+	local := orders.LocalTopic(img, source, func(id core.PartitionID) int64 {
 		if _, status, ok := c.leader(id); ok {
 			return int64(status.View.LEO - status.View.LogStart)
 		}
 		return -1
 	})
+	local.Unused = orders.UnusedTopic(img, source, func(id core.PartitionID) core.Offset {
+		if _, status, ok := c.leader(id); ok {
+			return status.View.LEO
+		}
+		return -1
+	})
+	return local
 }
