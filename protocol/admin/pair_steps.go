@@ -46,9 +46,6 @@ func (r *pairRun) resolve(ctx context.Context, p plan) (acted bool, _ error) {
 	if err := p.refuseKeptCopies(conflicts); err != nil {
 		return false, err
 	}
-	if err := r.askAboutDivergedCopies(p, conflicts); err != nil {
-		return false, err
-	}
 	if acted, err := r.askBeforeTakeover(ctx, p, conflicts); acted || err != nil {
 		return acted, err
 	}

@@ -31,9 +31,9 @@ func (p plan) refuseKeptCopies(conflicts []plannedTopic) error {
 	return nil
 }
 
-// askAboutDivergedCopies lists the records that only away has, if both sites are copies.
-func (r *pairRun) askAboutDivergedCopies(p plan, conflicts []plannedTopic) error {
-	var asked tailList
+// listDivergedCopies lists the records that only away has, if both sites are copies.
+func (r *pairRun) listDivergedCopies(p plan, conflicts []plannedTopic) *tailList {
+	asked := &tailList{}
 	for _, t := range conflicts {
 		if t.home.Holds != standing.HoldsCopy || t.away.Holds != standing.HoldsCopy {
 			continue
@@ -60,32 +60,43 @@ func (r *pairRun) askAboutDivergedCopies(p plan, conflicts []plannedTopic) error
 		r.consent(plan{topics: []plannedTopic{t}}, r.AcceptSource && !r.consented)
 		asked.add(&r.mover, p, t, tails)
 	}
-	if err := asked.refusal(); err != nil {
-		return err
-	}
-	r.givenUp = append(r.givenUp, asked.contested...)
-	return nil
+	return asked
 }
 
 // askBeforeTakeover lists what away would give up once home has taken its conflicting copies over, while nothing has changed yet.
+// Its copies and its own logs are in one list, because one --accept-source covers both.
 func (r *pairRun) askBeforeTakeover(ctx context.Context, p plan, conflicts []plannedTopic) (acted bool, _ error) {
+	asked := r.listDivergedCopies(p, conflicts)
+	previewed, acted, err := r.listOwnLogs(ctx, p, conflicts, asked)
+	if acted || err != nil {
+		return acted, err
+	}
+	if err := asked.refusal(); err != nil {
+		return false, err
+	}
+	r.givenUp, r.previewed = append(r.givenUp, asked.contested...), r.previewed || previewed
+	return false, nil
+}
+
+// listOwnLogs adds the tails of the conflicting topics that away has written. It may first have to set up a mirror.
+func (r *pairRun) listOwnLogs(ctx context.Context, p plan, conflicts []plannedTopic, asked *tailList) (listed, acted bool, _ error) {
 	topics := slices.DeleteFunc(slices.Clone(conflicts), func(t plannedTopic) bool {
 		ownLog := t.away.Holds == standing.HoldsWritable || t.away.Holds == standing.HoldsHandedOver
 		return t.home.Holds != standing.HoldsCopy || !ownLog || t.home.id != t.away.id
 	})
 	if len(topics) == 0 {
-		return false, nil
+		return false, false, nil
 	}
 	if changed, err := r.configure(ctx, p, FailbackProtect); changed || err != nil {
-		return true, err
+		return false, true, err
 	}
 	r.consent(p, r.AcceptSource && !r.consented)
 	// Away knows of no takeover yet, so it would list its whole log. Home knows where the logs part.
 	whole, grown, err := r.findTails(ctx, p, FailbackProtect, topics, sharedEnds(topics))
 	if err != nil {
-		return false, err
+		return false, false, err
 	}
-	asked := tailList{grown: grown}
+	asked.grown = grown
 	for _, t := range topics {
 		var tails []Tail
 		for _, tail := range whole[t.name] {
@@ -98,11 +109,7 @@ func (r *pairRun) askBeforeTakeover(ctx context.Context, p plan, conflicts []pla
 		}
 		asked.add(&r.mover, p, t, tails)
 	}
-	if err := asked.refusal(); err != nil {
-		return false, err
-	}
-	r.givenUp, r.previewed = append(r.givenUp, asked.contested...), true
-	return false, nil
+	return true, false, nil
 }
 
 type sharedEnd = messages.AddTopicsToMirrorRequestSharedEnd

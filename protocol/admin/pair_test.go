@@ -189,7 +189,7 @@ func TestTakeoverBetweenTwoCopiesListsTheDivergedRecordsFirst(t *testing.T) {
 		east := testSite{orders: true, mirror: &describedMirror{Topics: home}}.state("east", "west")
 		west := testSite{orders: true, mirror: &describedMirror{Topics: away}}.state("west", "east")
 		p := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}
-		err := new(pairRun).askAboutDivergedCopies(p, p.topics)
+		err := new(pairRun).listDivergedCopies(p, p.topics).refusal()
 		want := Tail{Cluster: "west", Topic: "orders", From: 5, To: 9, Contested: true}
 		if list, asks := errors.AsType[*AcceptanceNeeded](err); !asks || len(list.Tails) != 1 || list.Tails[0] != want {
 			t.Errorf("%s: got %#v, want the list %+v", test.phase, err, want)
