@@ -24,6 +24,7 @@ type oneCommand struct {
 	MultiNode bool   `help:"Make one or more of the sites multi-node."`
 	Operator  bool   `help:"Play a random sequence of operator actions. The seed decides its length and the kinds of site."`
 	Risky     bool   `help:"With --operator, play the seed as sim operator --risky does."`
+	Altered   bool   `help:"With --operator, play the seed as sim operator --altered does."`
 	Failure   string `placeholder:"KIND" help:"With --operator, look for this kind of failure instead of the first."`
 	Scenario  string `help:"Play this scripted scenario instead of random faults."`
 	Replay    string `help:"Play this file instead." type:"existingfile"`
@@ -76,8 +77,15 @@ func (c *oneCommand) Run() error {
 			return fmt.Errorf("--seed=%q is not a number", c.Seed)
 		}
 	}
-	if (c.Failure != "" || c.Risky) && !c.Operator {
-		return errors.New("--failure and --risky need --operator")
+	if (c.Failure != "" || c.Risky || c.Altered) && !c.Operator {
+		return errors.New("--failure, --risky and --altered need --operator")
+	}
+	if c.Altered {
+		if c.Risky || c.Replay != "" {
+			return errors.New("--altered picks its own replay: leave out --risky and --replay")
+		}
+		r = alteredRun(r.Seed)
+		r.Failure = c.Failure
 	}
 	if c.Operator && (c.MultiNode || c.Scenario != "") {
 		return errors.New("--operator draws its own sites and actions: leave out --multi-node and --scenario")

@@ -44,6 +44,8 @@ type Step struct {
 	PauseMs int64  `json:",omitempty"` // before the next step
 }
 
+var stepPauses = []int64{0, 20, 150, 150, 600, 600, 1500, 4000} // ms
+
 // playedStep is a step or a remedy with what the operator saw.
 type playedStep struct {
 	Step
@@ -206,12 +208,12 @@ func (o *operatorRun) begin(s Step, drawn bool) {
 }
 
 func (o *operatorRun) perform(s Step) {
-	actions := o.repertoire()
-	i := slices.IndexFunc(actions, func(a action) bool { return a.name == s.Action })
-	if i < 0 || max(s.Site, s.Peer) >= len(o.world.sites) || min(s.Site, s.Peer) < 0 {
+	if !o.world.options.allows(s) {
 		o.world.found("I65", "the replay file has an invalid step: %+v", s)
 		return
 	}
+	actions := o.repertoire()
+	i := slices.IndexFunc(actions, func(a action) bool { return a.name == s.Action })
 	o.begin(s, true)
 	do := actions[i].do
 	if s.Drill && o.Witness != nil {
@@ -276,7 +278,7 @@ func (o *operatorRun) drawStep(r *rand.Rand) Step {
 			chosen = s
 		}
 	}
-	chosen.PauseMs = pick(r, []int64{0, 20, 150, 150, 600, 600, 1500, 4000})
+	chosen.PauseMs = pick(r, stepPauses)
 	chosen.Drill = chance(r, 0.7) && o.Witness != nil && slices.Contains(singleFaults, chosen.Action)
 	return chosen
 }

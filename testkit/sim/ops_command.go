@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -19,6 +20,7 @@ type operatorCommand struct {
 	Shrink  bool          `help:"Shrink the run that is shown for each kind of failure."`
 	Witness bool          `help:"Play only seeds that have a witness, which are the even ones."`
 	Risky   bool          `help:"Prefer restores, wipes and moves, which most faults need. The failure rate then says nothing about ordinary use."`
+	Altered bool          `help:"Play the stored runs that once failed, each with a few changed steps. This finds the most faults per run."`
 	Workers int           `default:"0" help:"Parallel runs; 0 for one per core."`
 }
 
@@ -27,6 +29,9 @@ func (c *operatorCommand) Run() error {
 	tune()
 	if again, err := withRuleOff(c.Off); again || err != nil {
 		return err
+	}
+	if c.Altered && (c.Risky || c.Witness) {
+		return errors.New("--altered picks its own runs: leave out --risky and --witness")
 	}
 	if c.From == 0 {
 		commit, err := exec.Command("git", "rev-parse", "HEAD").Output()
@@ -40,6 +45,9 @@ func (c *operatorCommand) Run() error {
 	t.most, t.tell = c.Runs, true
 	stop := t.showProgress(15 * time.Second)
 	t.play(workers(c.Workers), func(i int) (Replay, bool) {
+		if c.Altered {
+			return alteredRun(c.seed(i)), i < c.Runs
+		}
 		return Replay{Seed: c.seed(i), Operator: true, Risky: c.Risky}, i < c.Runs
 	})
 	stop()
@@ -128,7 +136,7 @@ func (t *operatorTally) print(out io.Writer) {
 	}
 	b.WriteString("\nRuns that failed, by kind\n")
 	for _, kind := range sortedKeys(t.kinds) {
-		row(t.kinds[kind].runs, fmt.Sprintf("%s (seed %d)", kind, t.kinds[kind].first.Seed))
+		row(t.kinds[kind].runs, fmt.Sprintf("%s (%s)", kind, t.kinds[kind].first.flags()))
 	}
 	fmt.Fprintf(&b, "\n%d operator runs; the median has %d steps and %d acknowledged records\n", t.runs, median(t.steps), median(t.records))
 	row(t.failed, "failed")

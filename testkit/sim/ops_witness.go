@@ -57,7 +57,7 @@ func (o *Options) drawWitness(seed uint64) {
 }
 
 // repertoire lists the actions of this run.
-func (o *operatorRun) repertoire() []action {
+func (o *OperatorOptions) repertoire() []action {
 	if o.Witness == nil {
 		return actions
 	}

@@ -27,7 +27,8 @@ type Replay struct {
 	Timing   uint64 `json:",omitempty"` // another schedule for the same sites and steps
 	Steps    []Step `json:",omitzero"`  // what its operator does; nil draws them from the seed
 
-	until int64 // shrinking gives up on the failure after this instant
+	until     int64   // shrinking gives up on the failure after this instant
+	alteredBy *uint64 // the seed from which alteredRun made it
 }
 
 // flags are the arguments of `testkit sim` that select the run.
@@ -35,6 +36,8 @@ func (r Replay) flags() string {
 	switch {
 	case r.Scenario != "":
 		return fmt.Sprintf("--seed %#x --scenario %s", r.Seed, r.Scenario)
+	case r.alteredBy != nil:
+		return fmt.Sprintf("--operator --altered --seed %d", *r.alteredBy)
 	case r.Risky:
 		return fmt.Sprintf("--operator --risky --seed %d", r.Seed)
 	case r.Operator:
