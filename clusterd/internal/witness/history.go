@@ -108,8 +108,9 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	if !h.compared || h.site != l.pairing.Site {
 		h.WitnessHistory, h.site, h.compared, h.claim = own.Recall(b.next), l.pairing.Site, true, own.Source
 		undeleted := !h.Deleted.IsZero() && l.gates(img, h.Deleted) && undeletedTopicIsBehind
-		h.Behind, h.began, h.pending = h.Behind || undeleted || h.outlived, l.env.Now(), true
-		h.LostChanges, h.outlived = h.LostChanges || h.outlived, false
+		lostChanges := h.outlived || l.isWipedSource(*b)
+		h.Behind, h.began, h.pending = h.Behind || undeleted || lostChanges, l.env.Now(), true
+		h.LostChanges, h.outlived, l.unpaired.wasSource = h.LostChanges || lostChanges, false, false
 		if !h.served {
 			h.CompareChanges(own, b.changesAtStart)
 			h.inOldMove = l.forgotTakeover(img, b.mirror, l.openingTopics(img))
@@ -195,7 +196,8 @@ func (l *loop) noteSuccessor(b observation) {
 	journal := orders.WitnessEntry{ClaimedMs: b.mirror.ClaimedMs}
 	journal.History.Registered, journal.Destination.Alone = *h.found, b.mirror.Alone
 	// A restored witness can bring back the entry from before a wipe, which is older than this mirror's claim.
-	h.outlived = h.outlived || b.own.WrittenMs >= b.mirror.ClaimedMs && b.own.Recall(journal).Behind
+	claimed := b.mirror.ClaimedMs != 0 && entryAfterClaimShowsRestore
+	h.outlived = h.outlived || b.own.WrittenMs >= b.mirror.ClaimedMs && (claimed || b.own.Recall(journal).Behind)
 	// A wipe starts the registrations anew, but the leader epochs go on from those of the other site.
 	committed := b.own.History.Committed
 	if p, exists := l.Site.Newest().Partition(committed.ID); exists && p.LeaderEpoch+1 < committed.NextEpoch && laterEpochShowsRestore {

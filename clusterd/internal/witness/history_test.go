@@ -335,9 +335,9 @@ func TestBackupFromBeforeTheMirrorWasReplacedIsBehind(t *testing.T) {
 			p.restart(t, p.east, func() {
 				p.east.alone, p.east.lastEpoch, p.east.selector, p.east.ids = true, epoch, everything.Compile(), &mirror.Pairing{Site: "old", Peer: "w"}
 			})
-			for _, wait := range []time.Duration{2 * time.Second, timeout} { // before and after it replaces the entry
+			for _, wait := range []time.Duration{2 * time.Second, 2 * timeout} { // before and after it replaces the entry
 				p.after(wait, func() {
-					if serves := p.east.contact == image.InContact; serves == restored {
+					if serves := p.east.contact == image.InContact; serves != (!restored && wait > strangerQuiet) {
 						t.Errorf("restored: %v; its contact is %v", restored, p.east.contact)
 					}
 				})

@@ -165,25 +165,12 @@ func (l *loop) namesSamePeer(b observation) bool {
 	return b.own.Peer != "" && b.own.Peer == l.pairing.Peer
 }
 
-// hasEntryUnderAnotherID reports whether the site's key has its entry from before or after a wipe.
-func (l *loop) hasEntryUnderAnotherID(b observation) bool {
-	return b.read && !b.own.IsOf(l.pairing) && l.namesSamePeer(b)
-}
-
-// awaitsPeersID reports whether both keys have entries of unknown sites, this one's a settled source's, and the loop has
-// yet to learn the outcome of asking the other site for its id.
-func (l *loop) awaitsPeersID(b observation) (awaits bool) {
-	if b.read && !b.own.IsOf(l.pairing) && b.own.Source.IsSettled() && b.stranger != nil && loneWriterAwaitsPeersID {
-		l.locked(func() {
-			awaits = l.question != nil && (l.answer == peerAnswer{} || l.answerIsNew && l.answer.id != nil)
-		})
-	}
-	return awaits
-}
-
-// hasSettledPredecessor reports whether the site's key has a settled source of the same standby under another id (V21).
-func (l *loop) hasSettledPredecessor(b observation) bool {
-	return l.hasEntryUnderAnotherID(b) && b.own.Source.IsSettled() && loneWriterReplacesEntryFirst
+// mayBeLaterEntry reports whether the entry at the site's key may be its own, from after a wipe that a restore has undone.
+// The other site may take over on the word of that entry. If that site was wiped too, only its new id shows whose the entry
+// is, so the site waits for any entry that no running stranger writes (V21).
+func (l *loop) mayBeLaterEntry(b observation) bool {
+	unused := b.own.Run != "" && l.strangers.ownMoved.IsZero() && loneWriterAwaitsPeersID
+	return b.read && !b.own.IsOf(l.pairing) && (l.namesSamePeer(b) || unused) && loneWriterReplacesEntryFirst
 }
 
 // ownEntry is the entry at the site's key, or none if that is a stranger's.

@@ -131,15 +131,16 @@ func TestActingWriterWithholdsItsLaterTopics(t *testing.T) { // V21
 	}
 }
 
-func TestLoneWriterServesOnlyOnceItHasReplacedASettledEntry(t *testing.T) { // V21
-	for _, settled := range []bool{true, false} {
+func TestEntryAfterTheLastClaimShowsARestore(t *testing.T) { // V21
+	for claimedMs, behind := range map[int64]bool{0: false, 10: true, 30: false} {
 		s := &site{pair: &pair{}, id: "east", peer: "west", alone: true, selector: everything.Compile()}
-		l := newLoop(New(Options{Site: s, Store: s, Mirror: "dr"}).newTerm(t.Context()))
+		l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
 		l.pairing = mirror.Pairing{Site: "one id", Peer: "west"}
-		b := observation{read: true}
-		b.own.WitnessEntry = orders.WitnessEntry{Site: "another", Peer: "west", Source: orders.WitnessClaim{Settled: settled}}
-		if l.skipComparison(b); (l.doubt != "") != settled {
-			t.Errorf("the entry is settled: %t; the site's doubt is %q", settled, l.doubt)
+		b := observation{mirror: mirror.BeatBegun{Alone: true, ClaimedMs: claimedMs}}
+		b.own.WitnessEntry = orders.WitnessEntry{Site: "another", Peer: "west", WrittenMs: 20}
+		l.noteJournal()
+		if l.noteSuccessor(b); l.history.outlived != behind {
+			t.Errorf("after a claim at %d ms and an entry from 20 ms, the site is behind: %t", claimedMs, !behind)
 		}
 	}
 }
@@ -201,6 +202,19 @@ func TestWipedWriterServesNoChanges(t *testing.T) { // V21
 	}
 }
 
+func TestWipedSourceServesNoChangesWithANewMirrorEither(t *testing.T) { // V21
+	for standby, withholds := range map[string]bool{"west": true, "a new west": false} {
+		s := &site{pair: &pair{}, id: "east", peer: "west"}
+		l := newLoop(New(Options{Site: s, Mirror: "dr", Log: slog.New(slog.DiscardHandler)}).newTerm(t.Context()))
+		l.unpaired.wasSource, l.pairing = true, mirror.Pairing{Site: "new", Peer: standby}
+		b := observation{mirror: mirror.BeatBegun{Alone: true}}
+		b.own.Site, b.own.Peer, b.peer.Run = "old", "west", "running"
+		if l.compareHistory(&b, s.key()); l.lostChanges != withholds {
+			t.Errorf("its standby is %s, and it withholds its feed: %t", standby, l.lostChanges)
+		}
+	}
+}
+
 func TestSiteStaysBehindIfItsMirrorIsReplacedBetweenTwoBeats(t *testing.T) { // V21
 	s := tookOverOrders{&site{pair: &pair{}, id: "east", peer: "west"}, image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped, Era: 1}}
 	l := newLoop(New(Options{Site: s, Mirror: "dr", Log: slog.New(slog.DiscardHandler)}).newTerm(t.Context()))
@@ -221,18 +235,24 @@ func TestRestoredSourceTakesNothingOverFromAThirdSite(t *testing.T) { // V26
 	}
 }
 
-func TestLoneWriterAmongStrangersWaitsForItsPeersID(t *testing.T) { // V21
+func TestLoneWriterWaitsForAnEntryThatMayBeItsOwn(t *testing.T) { // V21
 	for name, c := range map[string]struct {
-		answer peerAnswer
-		serves bool
-	}{"being asked": {}, "unreachable": {peerAnswer{about: "new west", err: errNotAsked}, true}, "of another pair": {peerAnswer{about: "new west", id: new("west")}, true}} {
+		peer          string
+		moved, serves bool
+	}{
+		"names the same peer": {peer: "west", moved: true},
+		"is unused":           {peer: "new west"},
+		"is another pair's":   {peer: "their west", moved: true, serves: true},
+	} {
 		s := &site{pair: &pair{}, id: "east", peer: "west", alone: true, selector: everything.Compile()}
 		l := newLoop(New(Options{Site: s, Store: s, Mirror: "dr"}).newTerm(t.Context()))
-		l.pairing, l.question, l.answer = mirror.Pairing{Site: "east", Peer: "west"}, &peerQuestion{about: "new west"}, c.answer
-		b := observation{read: true, stranger: errNotAsked}
-		b.own.WitnessEntry = orders.WitnessEntry{Site: "new east", Peer: "new west", Source: orders.WitnessClaim{Settled: true}}
+		if l.pairing = (mirror.Pairing{Site: "east", Peer: "west"}); c.moved {
+			l.strangers.ownMoved = time.Now()
+		}
+		b := observation{read: true}
+		b.own.Run, b.own.Site, b.own.Peer = "later", "new east", c.peer
 		if l.skipComparison(b); (l.doubt == "") != c.serves {
-			t.Errorf("the other site is %s, and the doubt is %q", name, l.doubt)
+			t.Errorf("the entry %s, and the doubt is %q", name, l.doubt)
 		}
 	}
 }

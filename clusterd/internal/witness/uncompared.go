@@ -30,9 +30,7 @@ func (l *loop) skipComparison(b observation) {
 	switch {
 	case (outlived || overtaken) && !b.noMirror, b.noMirror && l.unpaired.behind:
 		l.setDoubt(behindText)
-	case alone && l.hasSettledPredecessor(b): // the standby may take over on the word of that entry, until this site has replaced it
-	case alone && l.awaitsPeersID(b): // if the other site was wiped too, only its new id shows that both entries are this pair's
-	case l.hasEntryUnderAnotherID(b) && l.hasStoppedTopic(): // only a beat can show that the pair has not protected the topic again
+	case l.mayBeLaterEntry(b) && (alone || l.hasStoppedTopic()): // it serves once it has replaced the entry
 	case b.noMirror && !l.unpaired.undecided, b.read && !b.noMirror, b.mirror.Exists && (len(lone) == 0 && !b.mirror.ActingWriter || l.peerFollows(b, lone)):
 		l.setDoubt("")
 	}

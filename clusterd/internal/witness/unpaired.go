@@ -80,6 +80,12 @@ func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
 	u.undecided = suspect && mayBeWiped && !u.behind && l.env.Since(u.firstRead) < staleAfter(sharedTimeout(0, peer))
 }
 
+// isWipedSource reports whether the site has a new mirror since it was wiped, and its old standby still follows it. That
+// standby has the only users and ACLs of the pair.
+func (l *loop) isWipedSource(b observation) bool {
+	return l.unpaired.wasSource && l.namesSamePeer(b) && b.peer.Run != "" && b.peer.Destination.Follows() && newMirrorDoesNotUndoWipe
+}
+
 // isUnregistered reports whether the journal shows no trace of a pair. Deleting the mirror keeps the registrations' epoch
 // and the record of the witness.
 func (s *Service) isUnregistered() bool {
