@@ -222,7 +222,10 @@ func (s *State) keepsGate(t *topic) bool {
 func (s *State) lacksTopics(topics []*topic, source sourceEntry) string {
 	// A source that has lost a deletion or a new topic cannot become settled, because this site copies nothing from it.
 	lostTopic := func(t *topic) bool { return t.phase() == Orphaned }
-	settled := source.settled || source.behind && (s.restore.undeleted || slices.ContainsFunc(s.activeTopics(), lostTopic))
+	lost := source.behind && (s.restore.undeleted || slices.ContainsFunc(s.activeTopics(), lostTopic))
+	// No gate would stop the source from acknowledging the ASYNC topics of its backup.
+	allGated := len(s.compiledPatterns().Patterns(pattern.Async)) == 0 || !asyncSourceIsNotReplaced
+	settled := source.settled || lost && allGated
 	if len(topics) == 0 && (!settled && emptyNeedsSettledSource || !s.follows()) {
 		return fmt.Sprintf("mirror %s has no topics", s.name)
 	}

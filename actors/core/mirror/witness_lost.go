@@ -63,7 +63,10 @@ func (s *State) withoutRestored(now core.Now, topics []StartTopic, out *outcome)
 	case !s.witnessed || !slices.ContainsFunc(topics, s.isFromBackup) || !deletionOutlivesRestore:
 		return topics
 	case s.restore.due == 0:
-		undeleted := slices.ContainsFunc(topics, func(st StartTopic) bool { return s.topics[st.Source.ID] != nil && s.isFromBackup(st) })
+		selector := s.compiledPatterns()
+		undeleted := slices.ContainsFunc(topics, func(st StartTopic) bool {
+			return s.topics[st.Source.ID] != nil && s.isFromBackup(st) && selector.Select(st.Source.Name) == pattern.Sync
+		})
 		out.Events = append(out.Events, restoreSuspected{due: now.Mono + RestorePatience*s.failoverTimeoutNs(), undeleted: undeleted})
 	}
 	return slices.DeleteFunc(slices.Clone(topics), s.isFromBackup)

@@ -56,6 +56,22 @@ func TestStandbyIgnoresTopicsFromABackupUntilItCouldHaveTakenOver(t *testing.T) 
 	d.phase(CatchingUp)
 }
 
+func TestEmptyStandbyReplacesNoSourceThatHasAsyncTopics(t *testing.T) { // V44
+	for _, async := range []bool{false, true} {
+		d := witnessed(t)
+		if d.do(AlterPatterns{Include: []string{"a.*"}, Type: TypeSync}); async {
+			d.do(AlterPatterns{Include: []string{"logs-.*"}, Type: TypeAsync})
+		}
+		d.do(ReportPatterns{Selection: d.s.patterns.registered(), Witnessed: true})
+		d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true})
+		d.unregistered()
+		d.do(ObserveSource{Topics: []StartTopic{startOf(TypeSync)}})
+		if got := last[BeatBegun](t, d.do(BeginBeat{Ticket: "2", SourceBehind: true})); (got.Unready != "") != async {
+			t.Errorf("it has an ASYNC pattern: %t; it is not ready because %q", async, got.Unready)
+		}
+	}
+}
+
 func TestTopicFromABackupDoesNotDisplaceALostOne(t *testing.T) {
 	d := witnessed(t)
 	d.do(ReportSourceTopicGone{Topic: topicA})
