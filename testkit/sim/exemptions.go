@@ -132,9 +132,15 @@ func (m *model) witnessed(s *site) bool {
 // that the standby has its source's settings.
 func (m *model) missedSettling(s *site) bool {
 	w := m.world.witness
-	recent := func(at int64) bool { return at != 0 && at >= m.world.now-m.world.ops.Witness.Timeout-syncTime }
-	return s.paired() && m.excuse(unwitnessedSettings,
-		recent(m.sites[s.index].damagedAt) || recent(w.awayUntil) && (s.multiNode() || s.proc.began > w.awayFrom))
+	justBefore := func(at, end int64) bool { return at != 0 && at <= end && at >= end-m.world.ops.Witness.Timeout-syncTime }
+	if !s.paired() {
+		return false
+	}
+	// The pair cannot become ready after its source was wiped, however late the failover is.
+	restoredAt, sourceWipedAt := m.sites[s.index].damagedAt, m.sites[s.partner().index].wipedAt
+	cutShort := justBefore(restoredAt, sourceWipedAt) && m.mishaps != nil
+	return m.excuse(unwitnessedSettings, justBefore(restoredAt, m.world.now) || cutShort ||
+		justBefore(min(w.awayUntil, m.world.now), m.world.now) && (s.multiNode() || s.proc.began > w.awayFrom))
 }
 
 // filtersACLs reports whether a site's mirrors copy only some ACLs.

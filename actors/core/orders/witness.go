@@ -76,7 +76,7 @@ type WitnessClaim struct {
 	// Writes is set if a source has a topic of the pair that accepts records without the other site (V26).
 	// A destination sets it if it has only patterns, and takes the writes of a topic, or if they select one that it took over (V3).
 	Writes bool `json:"writes,omitempty"`
-	// TakesOverBy names a third site's mirror, from the command that takes the pair's topics over by it until the site no longer
+	// TakesOverBy names a mirror, from the decision to take the pair's topics over by it until the site no longer
 	// serves them alone (V26).
 	TakesOverBy core.MirrorName `json:"takesOverBy,omitempty"`
 	// Closed says why a source's service listener is closed for one of its topics. Only status reads it.

@@ -50,7 +50,7 @@ func (h *Handlers) askToStop(d mirror.Description, cmd mirror.StopTopics, planne
 		}
 		reply(answer)
 	}
-	if isUnforcedTakeover(cmd) && cmd.InWitnessedPair && h.Witness.AnnouncesTakeover(d.SourceCluster) {
+	if isUnforcedTakeover(cmd) && h.Witness.AnnouncesTakeover(d.SourceCluster, cmd.InWitnessedPair) {
 		h.detached(call, func(ctx context.Context) {
 			replyOrRefuse(h.Witness.TakeOver(ctx, core.MirrorKey{Cluster: d.SourceCluster, Mirror: d.Mirror}, cmd))
 		})

@@ -99,6 +99,9 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 		// A diverged standby counts as following, which it no longer does once it may take over.
 		entry.Destination.Diverged = entry.Destination.Diverged && refusal != ""
 		entry.Destination.TookOverEmpty = entry.Destination.TookOverEmpty || refusal == "" && b.mirror.Empty
+		if refusal == "" && failoverCountsAsWriting {
+			entry.Source.TakesOverBy = cmp.Or(entry.Source.TakesOverBy, l.Mirror)
+		}
 		if wanted.replacesUnfit && refusal == "" {
 			entry.Fitness.TakeoversMs = [2]int64{l.env.Now().UnixMilli(), entry.Fitness.TakeoversMs[0]}
 		}

@@ -113,11 +113,28 @@ func TestSiteTakesNothingFromAThirdOneWhileItsPeerWritesAlone(t *testing.T) { //
 	})
 }
 
+func TestFailoverIsAnnouncedLikeATakeoverFromAThirdSite(t *testing.T) { // V26
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() {
+			p.west.described.Topics = []mirror.TopicDescription{{Topic: orders1, Name: "orders", Phase: mirror.Stopping, Verb: mirror.VerbFailover}}
+		})
+		if _, err := p.west.FailOver(t.Context(), mirror.StopTopics{Verb: mirror.VerbFailover}, false); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := p.east.TakeOver(t.Context(), core.MirrorKey{Cluster: "north", Mirror: "third"}, mirror.StopTopics{Verb: mirror.VerbSwitchover}); err == nil {
+			t.Error("east takes topics from a third site while west opens its own")
+		}
+	})
+}
+
 func TestOnlyOneSiteBeginsATakeoverFromAThirdOne(t *testing.T) { // V26
 	run(t, func(t *testing.T, p *pair) {
 		third, switchover := core.MirrorKey{Cluster: "north", Mirror: "third"}, mirror.StopTopics{Verb: mirror.VerbSwitchover}
-		if !p.east.AnnouncesTakeover("north") || p.east.AnnouncesTakeover("west") {
+		if !p.west.AnnouncesTakeover("north", true) || p.east.AnnouncesTakeover("west", true) {
 			t.Fatal("exactly the takeovers from a third site must be announced")
+		}
+		if !p.east.AnnouncesTakeover("north", false) || p.west.AnnouncesTakeover("north", false) {
+			t.Fatal("only a standby can tell that topics are not the pair's")
 		}
 		p.after(0, func() {
 			p.east.described.Topics = []mirror.TopicDescription{{Topic: orders1, Name: "orders", Moving: true}}

@@ -57,11 +57,15 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 	return s.refusalFor(writer, name)
 }
 
-// AnnouncesTakeover reports whether a takeover of the pair's topics from the source must go through TakeOver.
+// AnnouncesTakeover reports whether a takeover from the source must go through TakeOver. ofPair is that of RefuseTakeover.
 // A site without its mirror writes no entry. The service may be nil.
-func (s *Service) AnnouncesTakeover(source core.ClusterID) (announces bool) {
+func (s *Service) AnnouncesTakeover(source core.ClusterID, ofPair bool) (announces bool) {
 	if s != nil && s.Store != nil && !s.LacksWitness() && takeoverIsAnnounced {
-		s.locked(func() { announces = s.term != nil && s.term.peerKey.Cluster != "" && s.term.peerKey.Cluster != source })
+		s.locked(func() {
+			if t := s.term; t != nil && t.peerKey.Cluster != "" && t.peerKey.Cluster != source {
+				announces = ofPair || t.status.Source != t.peerKey.Cluster
+			}
+		})
 	}
 	return announces
 }
