@@ -132,7 +132,9 @@ func (m *model) witnessed(s *site) bool {
 // that the standby has its source's settings.
 func (m *model) missedSettling(s *site) bool {
 	w := m.world.witness
-	justBefore := func(at, end int64) bool { return at != 0 && at <= end && at >= end-m.world.ops.Witness.Timeout-syncTime }
+	justBefore := func(at, end int64) bool {
+		return at != 0 && at <= end && at >= end-m.world.ops.Witness.Timeout-syncTime
+	}
 	if !s.paired() {
 		return false
 	}
@@ -153,6 +155,19 @@ func (m *model) keepsOwnPolicy(f *fact, s, writer *site) bool {
 	first := f.versions[0]
 	return m.excuse(ownPolicy, f.topic == nil && f.kind != sessionFact && first.site == s && first.alone && !first.owedBy.has(writer) &&
 		slices.ContainsFunc(f.versions, func(v version) bool { return v.site == writer && v.alone }))
+}
+
+// followsChosenWriter lets a site that now has patterns for the chosen one take its users and settings, even if the
+// command was refused in a later step.
+func (m *model) followsChosenWriter(chosen *site) {
+	for _, s := range m.world.sites {
+		follows := slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool { return d.SourceCluster == chosen.id && len(d.Include) > 0 })
+		for _, f := range m.facts {
+			if owed := f.owed[chosen.index]; m.excuse(chosenWriter, follows && f.topic == nil && owed < f.owed[s.index]) {
+				f.owe(s, owed, f.since[s.index])
+			}
+		}
+	}
 }
 
 // doubtsSource reports whether a standby cannot tell that its source's settings are not those of a backup.
@@ -193,6 +208,9 @@ func (m *model) owedAfterMove(f *fact, from, to *site, verb mirror.Verb) int {
 		v := f.versions[i]
 		if v.site == to && v.apartFrom.has(from) && !v.owedBy.has(from) {
 			continue // it was one of two writers, and has followed the other since
+		}
+		if m.excuse(restoredSite, v.ackedAt < m.sites[from.index].wipedAt && !v.synced.has(to)) {
+			continue // only a backup of the source has brought it back
 		}
 		if v.ackedAt > m.sites[to.index].damagedAt && (v.synced.has(to) || v.admin && verb == mirror.VerbFailover && from.paired() && m.witnessed(to) &&
 			!m.excuse(chosenWriter, m.exempt[chosenWriter] > 0)) {

@@ -203,7 +203,9 @@ func (m *model) mirrorCommand(at *site, line commandLine) func(accepted bool, li
 	held := slices.DeleteFunc(slices.Clone(consented), func(r *record) bool { return !r.held.has(at) })
 	m.choosingWriter = line.has("--writer")
 	return func(accepted bool, listed []admin.Tail, complete bool) {
-		m.choosingWriter = false
+		if m.choosingWriter = false; line.has("--writer") {
+			m.followsChosenWriter(m.world.siteNamed(core.ClusterID(line.value("--writer"))))
+		}
 		m.checkLogs()
 		switch {
 		case !accepted:

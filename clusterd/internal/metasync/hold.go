@@ -162,7 +162,7 @@ func (s *Service) standbyOf(img *image.Image) (key core.MirrorKey, found bool) {
 // hasStoppedReading reports whether the standby of a site without witness flags seems to lack them too. It then reads the
 // feed only while it has topics. One that still reads can confirm the deletion of the last topic.
 func (s *Service) hasStoppedReading(img *image.Image, key core.MirrorKey) bool {
-	return s.WitnessedMirror == "" && countGated(img, key) == 0 && (s.env.Since(s.held.lastHeard()) > readerPause || !lastDeletionIsHeld)
+	return s.WitnessedMirror == "" && countGated(img, key) == 0 && (s.silenceOf(&s.held) > readerPause || !lastDeletionIsHeld)
 }
 
 // hasWitness is also true after a restart without the flags, because the standby can still take over by itself.

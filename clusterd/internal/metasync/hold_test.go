@@ -59,6 +59,10 @@ func TestDeletionOfTheLastTopicWaitsAfterARestartWithoutTheWitness(t *testing.T)
 	if cancel(); AwaitStandbyTopics(expired, f.Cluster, []string{"jobs"})[0] == nil {
 		t.Error("the deletion is acknowledged while the standby still reads")
 	}
+	f.held = heldChanges{}
+	if f.began.Store(new(time.Now())); AwaitStandbyTopics(expired, f.Cluster, []string{"jobs"})[0] == nil {
+		t.Error("the deletion is acknowledged before the standby could read from this process")
+	}
 	testenv.Must(t, AwaitStandbyTopics(t.Context(), f.Cluster, []string{"jobs"})[0])
 }
 
