@@ -37,7 +37,8 @@ func (s *siteState) withoutUndone(deleted [][16]byte, other *siteState) [][16]by
 	for _, m := range s.Mirrors {
 		for _, own := range m.OwnDeletions {
 			if slices.ContainsFunc(registrations[own.TopicId], func(r sourceRegistration) bool {
-				return r.Registered && r.ClusterId == s.cluster && r.MirrorName == m.MirrorName && r.Generation > own.Generation
+				// The site's last number was that of its takeover. A mirror that was created again can register under the same one.
+				return r.Registered && r.ClusterId == s.cluster && r.MirrorName == m.MirrorName && r.Generation >= own.Generation
 			}) {
 				deleted = slices.DeleteFunc(deleted, func(id [16]byte) bool { return id == own.TopicId })
 			}
