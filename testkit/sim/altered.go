@@ -42,6 +42,12 @@ func alteredRun(seed uint64) Replay {
 	}
 	r := draw()
 	r.Failure, r.Timing, r.Steps, r.alteredBy = "", uint64(random.IntN(1000)), slices.Clone(r.Steps), &seed
+	// Shrinking has left most replays with one broker per site, no faults and no applications.
+	if other := (Replay{Seed: random.Uint64() >> 20, Operator: true, Risky: true}); chance(random, 0.5) {
+		if options := other.options(); !slices.ContainsFunc(r.Steps, func(s Step) bool { return !options.allows(s) }) {
+			r.Seed, r.Risky, r.Dropped = other.Seed, other.Risky, nil
+		}
+	}
 	options := r.options()
 	borrow := func() []Step {
 		for {
