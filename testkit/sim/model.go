@@ -111,12 +111,13 @@ type topicCopy struct {
 	movedAt      int64 // the fencedAt of the newest handover that it has committed as the writer
 	switchedTo   *site // in its last handover, if that was a switchover
 	tookOver     bool
-	tookFrom     *site    // in its last takeover
-	era          core.Era // of its last takeover
-	dropped      bool     // the operator has deleted the topic here
-	onlyInBackup bool     // the site had a standby and lacked the topic just before its last restore
-	purged       bool     // the operator has deleted records of an output topic here since the site last began to copy it
-	misled       bool     // its source has deleted the topic without knowing that it was a former writer, and it has not been PROTECTED since
+	tookFrom     *site           // in its last takeover
+	tookOverBy   core.MirrorName // likewise
+	era          core.Era        // of its last takeover
+	dropped      bool            // the operator has deleted the topic here
+	onlyInBackup bool            // the site had a standby and lacked the topic just before its last restore
+	purged       bool            // the operator has deleted records of an output topic here since the site last began to copy it
+	misled       bool            // its source has deleted the topic without knowing that it was a former writer, and it has not been PROTECTED since
 
 	movedTo       *site   // in the handover of movedAt
 	takenBackFrom siteSet // it has reopened after its last handover to each of these
@@ -161,8 +162,9 @@ type record struct {
 	epoch   int32 // of its acknowledged batch, or -1; an earlier try can have the same offset in a former writer's log
 	ackedAt int64
 
-	fetchedSince [3]int64 // by site, when it became the copy that last fetched the record
-	ackForgotten bool     // its site was restored to a time before it acknowledged the record
+	fetchedSince  [3]int64 // by site, when it became the copy that last fetched the record
+	deletedAtHome bool     // the operator has deleted its topic at the writer that acknowledged it
+	ackForgotten  bool     // its site was restored to a time before it acknowledged the record
 
 	held      siteSet // the sites that have it and may not simply drop it
 	expired   bool    // retention, compaction or a deletion at a current writer allows its removal

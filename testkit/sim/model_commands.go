@@ -61,7 +61,16 @@ func (m *model) topicDeleted(s *site, name string) (undo func()) {
 	if c.role != roleWriter {
 		m.endPromises()
 	}
-	return func() { c.dropped, t.deleted = dropped, deleted }
+	own := slices.DeleteFunc(slices.Clone(t.records), func(r *record) bool { return r.site != s || r.deletedAtHome || c.role != roleWriter })
+	for _, r := range own {
+		r.deletedAtHome = true
+	}
+	return func() {
+		c.dropped, t.deleted = dropped, deleted
+		for _, r := range own {
+			r.deletedAtHome = false
+		}
+	}
 }
 
 // pruned notes that the operator removes a copy because the site has listed its topic as deleted.

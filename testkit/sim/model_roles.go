@@ -176,7 +176,7 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 	}
 	followedSince := c.since
 	m.setRole(t, s, roleWriter, nil)
-	c.tookOver, c.tookFrom, c.era = took.Verb != mirror.VerbStop, source, took.Era
+	c.tookOver, c.tookFrom, c.tookOverBy, c.era = took.Verb != mirror.VerbStop, source, d.Mirror, took.Era
 	if c.policies = nil; source == nil {
 		return
 	}

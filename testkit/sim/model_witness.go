@@ -94,7 +94,8 @@ func (m *model) checkAlone(r *record) {
 	// A topic that the partner has never had counts if the patterns selected it, while the site does not know that it was taken over.
 	unaware := m.sites[s.index].takenPatterns.Select(t.name) == pattern.Sync && t.copies[other.index].role == roleAbsent && slices.ContainsFunc(m.topics, func(moved *modelTopic) bool {
 		c := moved.copies[s.index]
-		return c.role == roleFormer && c.knewAt == 0 && moved.copies[other.index].role == roleWriter
+		return c.role == roleFormer && c.knewAt == 0 && moved.copies[other.index].role == roleWriter &&
+			moved.copies[other.index].tookOverBy == pairMirror // a failback mirror takes only the topics that it names
 	})
 	if !taken && !unaware && (t.copies[s.index].role != roleFormer || t.copies[s.index].upstream != other) {
 		return

@@ -73,4 +73,5 @@ const (
 	loneTimeOutdatesSourceEntry = true // V8: a source that writes no beats would still count as settled after it has acted alone
 	behindSiteIsNoStandby       = true // V21: a rejoin may have missed a topic that the backup does not show as the pair's
 	forgottenHandoverIsBehind   = true // V21: a source that was restored to the middle of a switchover would serve beside its successor
+	partialWriterWasStandby     = true // V21: the writer could not release a standby whose backup has a topic that it had taken over
 )

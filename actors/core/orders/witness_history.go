@@ -101,7 +101,9 @@ func (e WitnessEntry) Recall(journal WitnessEntry) WitnessHistory {
 	h := e.History
 	h.Rewound = h.Rewound || h.Registered > journal.History.Registered && olderJournalIsBehind
 	// A site that has become the standby since an earlier restore has issued no registration that would show this one.
-	wasStandby := e.Run != "" && e.Destination.Follows() && journal.Destination.Alone && e.ClaimedMs > journal.ClaimedMs
+	// Its backup can also be from a time when it wrote some topics and copied the others.
+	writes := journal.Destination.Alone || journal.Source.Writes && !e.Source.Writes && partialWriterWasStandby
+	wasStandby := e.Run != "" && e.Destination.Follows() && writes && e.ClaimedMs > journal.ClaimedMs
 	// A claim ends with its topic, so a site that took over after its last beat and deleted every topic has none.
 	emptied := journal.ClaimedMs == 0 && e.Site == journal.Site && journal.History.RoleChanges == h.RoleChanges+1 && nextRoleIsNotBehind
 	wasStandby = wasStandby && !emptied

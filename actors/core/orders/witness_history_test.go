@@ -202,6 +202,17 @@ func TestWriterReleasesAStandbyThatWasRestoredToItsTimeAsTheWriter(t *testing.T)
 	}
 }
 
+func TestStandbyRestoredToAPartialWriterIsReleased(t *testing.T) { // V21
+	for _, wroteBefore := range []bool{false, true} {
+		earlier := WitnessEntry{Run: "west", ClaimedMs: 5, Source: WitnessClaim{Writes: wroteBefore}}
+		restored := WitnessEntry{Run: "west", Source: WitnessClaim{Writes: true}, Destination: WitnessClaim{Writes: true}}
+		restored.History = earlier.Recall(restored)
+		if refusal := (WitnessView{Own: WitnessEntry{Run: "east"}, Peer: restored}).RefuseRelease(false); (refusal != "") != wroteBefore {
+			t.Errorf("it wrote the topic until the restore: %t; the release is refused with %q", wroteBefore, refusal)
+		}
+	}
+}
+
 func TestWriterIsBehindIfItsEntryHasALaterRole(t *testing.T) { // V21
 	entry := func(site string, changes int64) WitnessEntry {
 		return WitnessEntry{Site: site, History: WitnessHistory{RoleChanges: changes}, Destination: WitnessClaim{Alone: changes%2 == 0}}

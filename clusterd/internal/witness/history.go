@@ -141,7 +141,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	if (h.Behind || b.next.Restored) && !b.mirror.Alone && !b.peer.History.Behind && l.Metadata != nil {
 		l.Metadata.NoteRestore()
 	}
-	h.WasStandby = h.WasStandby && (b.mirror.Alone || b.next.Destination.Writes) // once it follows again, a takeover is a real one
+	h.WasStandby = h.WasStandby && (b.mirror.Alone || b.next.Destination.Writes || b.next.Source.Writes) // once it follows again, a takeover is a real one
 	l.watchChanges(*b)
 	if !h.Rewound {
 		h.Registered = registered
