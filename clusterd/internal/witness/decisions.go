@@ -84,6 +84,7 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 		if refusal == "" {
 			entry.Source.Alone, entry.Source.Problem = true, "the mirror was released: "+consent.Reason
 			entry.Source.AloneFirst, entry.Source.Settling = true, false
+			entry.Source.Writes = entry.Source.Writes || !entry.Source.Empty && releaseCountsAsWriting
 		}
 	case wanted.kind == takeover:
 		if refusal = l.RefuseTakeover(wanted.third.Mirror, wanted.third.Cluster, true); refusal == "" {

@@ -110,4 +110,6 @@ const (
 	entryAfterClaimShowsRestore    = true // V21: the later entry of a site without topics has neither a claim nor a registration
 	failoverCountsAsWriting        = true // V26: until the topics are writable, the old source could take a topic over from a third site
 	newMirrorDoesNotUndoWipe       = true // V21: a standby without topics would delete every user and ACL
+	releaseCountsAsWriting         = true // V26: until the next beat, the standby could take a topic over from a third site
+	unreadKeysMayHidePeer          = true // V26: a wiped site knows of the other one only from the witness
 )

@@ -129,6 +129,7 @@ type term struct {
 	// loneWriter is the other site, if its entry said last that it acknowledges records without this one.
 	loneWriter   core.ClusterID
 	writerReadAt time.Time
+	keysReadAt   time.Time // by a site without its mirror
 	// changesChecked is set once the count of changes has been compared, or the witness could not be read.
 	changesChecked, lostChanges bool
 	standbyHasMore              bool // see NoteStandbyHasMore

@@ -8,6 +8,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/registration"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/shell"
@@ -123,6 +124,18 @@ func TestFailoverIsAnnouncedLikeATakeoverFromAThirdSite(t *testing.T) { // V26
 		}
 		if _, err := p.east.TakeOver(t.Context(), core.MirrorKey{Cluster: "north", Mirror: "third"}, mirror.StopTopics{Verb: mirror.VerbSwitchover}); err == nil {
 			t.Error("east takes topics from a third site while west opens its own")
+		}
+	})
+}
+
+func TestReleaseIsAnnouncedLikeATakeoverFromAThirdSite(t *testing.T) { // V26
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.east.selector = everything.Compile() })
+		if _, err := p.east.Release(t.Context(), registration.ReleaseMirror{Mirror: "dr"}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := p.west.TakeOver(t.Context(), core.MirrorKey{Cluster: "north", Mirror: "third"}, mirror.StopTopics{Verb: mirror.VerbSwitchover}); err == nil {
+			t.Error("west takes topics from a third site just after east has released it")
 		}
 	})
 }

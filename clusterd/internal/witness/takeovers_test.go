@@ -277,3 +277,16 @@ func TestDeletingTheMirrorDoesNotClearARestoredSite(t *testing.T) { // V21
 		}
 	}
 }
+
+func TestWipedSiteTakesNothingFromAThirdOneWithoutTheWitness(t *testing.T) { // V26
+	for _, read := range []bool{true, false} {
+		s := &site{pair: &pair{}, id: "east", peer: "west"}
+		east := New(Options{Site: s, Store: s, Mirror: "dr"})
+		if east.term = east.newTerm(t.Context()); read {
+			east.term.keysReadAt = time.Now()
+		}
+		if why := east.AskBeforeTakeover(t.Context(), mirror.Description{Mirror: "third", SourceCluster: "north"}); (why == "") != read {
+			t.Errorf("it has read the witness: %t; the refusal is %q", read, why)
+		}
+	}
+}

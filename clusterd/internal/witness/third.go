@@ -144,6 +144,10 @@ func (s *Service) AskBeforeTakeover(ctx context.Context, third mirror.Descriptio
 	ctx, cancel := s.env.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	own, err := shell.Call(ctx, s.env, s.Site.ToMirror(s.Mirror), mirror.DescribeBriefly{})
+	if err == nil && !own.Mirror.Exists && s.CannotFindPeer() {
+		return fmt.Sprintf("this site has no mirror %s and cannot read the witness, so it cannot tell whether it was part of a pair whose other site takes the writes: "+
+			"restore the link and repeat the command. If you are sure that no other site serves the clients, add --force", s.Mirror)
+	}
 	if err != nil || !own.Mirror.Exists || own.Mirror.SourceCluster == third.SourceCluster || !peerWriterBlocksTakeover {
 		return ""
 	}
@@ -156,6 +160,14 @@ func (s *Service) AskBeforeTakeover(ctx context.Context, third mirror.Descriptio
 		return ""
 	}
 	return s.refusalFor(own.Mirror.SourceCluster, third.Mirror)
+}
+
+// CannotFindPeer reports whether a site with a witness has no mirror of the pair, and has not read its keys lately.
+func (s *Service) CannotFindPeer() (cannot bool) {
+	s.locked(func() {
+		cannot = s.term == nil || s.term.peerKey.Cluster == "" && s.env.Since(s.term.keysReadAt) > staleAfter(s.term.timeout)
+	})
+	return cannot && s.Store != nil && unreadKeysMayHidePeer
 }
 
 // writesAfterTakeover reports whether a site still takes the writes of a topic that it has taken over by the named

@@ -43,6 +43,7 @@ func (l *loop) findWriter(ctx context.Context) {
 	if err != nil {
 		return
 	}
+	l.locked(func() { l.keysReadAt = l.env.Now() })
 	if len(found.Gets[0]) != 1 {
 		l.unpaired.undecided = false
 		return
