@@ -192,7 +192,7 @@ func (m *model) demand(s, source *site, t *modelTopic, has map[*record]bool, unt
 		own = own && (from.role != roleCopy || !r.accepted.has(s) || !m.inQuarantine(s, r))
 		// A restore of the source, or its copy of a third site, brings back records that it had lost or that an operator had given up there.
 		broughtBack := own && (r.lacked.has(source) || r.site == source && r.fetchedSince[source.index] > r.ackedAt) || r.accepted.has(source)
-		if (own || inherited) && (!broughtBack || !m.cannotKnow(max(m.sites[source.index].damagedAt, r.fetchedSince[source.index]), until)) {
+		if (own || inherited) && (!broughtBack || !m.cannotKnow(max(m.sites[source.index].damagedAt, r.fetchedBy(source, m.grace())), until)) {
 			m.world.found(ruleClaim+" a copy lacks what it claims"+m.cause(""), "%s at %s %s, but lacks %s", t.name, s.id, claim, r)
 		}
 	}
@@ -271,4 +271,12 @@ func (m *model) checkGated(r *record) {
 		}
 		m.world.cover(coverPattern)
 	}
+}
+
+// fetchedBy is the latest instant at which a site that began to copy a record can have lacked it unnoticed, or 0.
+func (r *record) fetchedBy(s *site, grace int64) int64 {
+	if since := r.fetchedSince[s.index]; since != 0 && r.ackForgotten {
+		return since + grace
+	}
+	return r.fetchedSince[s.index]
 }

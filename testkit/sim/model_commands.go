@@ -341,5 +341,6 @@ func (m *model) repeatsTakeover(t *modelTopic, s, source *site, took mirror.Topi
 		((old.role == roleCopy || old.role == roleWriter) && t.root(source) != nil || old.role == roleFormer)
 	// The source can take the topic back between the restore and the repetition.
 	outranked := restoredAt != 0 && old.role == roleWriter && old.tookFrom == s && took.Era < t.eraAt(source)
-	return (failover || switchover) && took.Era <= t.eraAt(source) || outranked
+	// A copy hands nothing over, and may have the eras of a third site.
+	return (failover || switchover) && took.Era <= t.eraAt(source) || outranked || switchover && old.role == roleCopy
 }

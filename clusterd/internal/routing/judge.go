@@ -181,6 +181,20 @@ func ServesAloneBy(mirror core.MirrorName, img *image.Image, ledger registration
 	return ""
 }
 
+// TookOverUnpairedBy names a third site's mirror that has made a topic writable while the other site has no patterns
+// here, so that any topic may be the pair's. Otherwise it returns "".
+func TookOverUnpairedBy(mirror core.MirrorName, img *image.Image) (third core.MirrorName) {
+	for id, own := range img.Mirrors {
+		if own.Era > 0 && !own.Deleted && !mirror.Covers(own.Mirror) && orders.IsUngated(img, id, mirror) {
+			third = max(third, own.Mirror)
+		}
+	}
+	if hasPatterns(mirror, img) || !unpairedTakeoverIsShown {
+		return ""
+	}
+	return third
+}
+
 // CopiesForPair reports whether another mirror copies a topic that the pair's mirror selects, or has protected or taken over here.
 func CopiesForPair(mirror, other core.MirrorName, img *image.Image, ledger registration.Ledger) bool {
 	copied := func(id core.TopicID) bool {

@@ -177,6 +177,17 @@ func TestSiteServesAloneByAThirdSitesMirror(t *testing.T) { // V26
 	}
 }
 
+func TestTakeoverWithoutPatternsMayBeThePairs(t *testing.T) { // V26
+	s := newSite()
+	s.img.Mirrors[ordersID] = image.MirrorTopic{Mirror: north.Mirror, State: image.MirrorStopped, Era: 1}
+	if got := TookOverUnpairedBy(dr.Mirror, s.img); got != north.Mirror {
+		t.Errorf("without patterns, got %q", got)
+	}
+	if got := TookOverUnpairedBy(dr.Mirror, s.patterns(pattern.Rule{Pattern: "logs", Action: pattern.Sync}).img); got != "" {
+		t.Errorf("with patterns that leave the topic out, got %q", got)
+	}
+}
+
 func TestOnlyFormerTopicsOfThePairAreCopiedForIt(t *testing.T) {
 	takenOver := image.PartitionChanged{ID: core.PartitionID{Topic: ordersID}, Partition: image.Partition{TakeoverEpoch: 1024}}
 	for s, want := range map[*site]bool{newSite(): false, newSite().apply(takenOver): true, newSite().entry(dr, ordersID, registration.LedgerEntry{}): true,

@@ -14,4 +14,5 @@ const (
 	closedUntilCleared         = true // V21: a site that starts alone may come from a backup
 	closedUntilContact         = true // V15: a site that restarts may have been taken over while it was down
 	leftOutTopicsDoNotKeepOpen = true // V44: a standby without topics would open a second service listener
+	unpairedTakeoverIsShown    = true // V26: the other site would take the same topic over from the third one
 )

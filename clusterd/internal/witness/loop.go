@@ -40,10 +40,11 @@ type loop struct {
 	observedAt int64     // when the newest beat began to ask the machines, in monotonic ns
 	aloneAt    time.Time // of the last beat at which this site did not follow the other
 
-	source      orders.WitnessClaim // computed from sourceImage and sourceLedger
-	leftBehind  string              // computed from sourceImage
-	thirdCopy   string              // likewise
-	sourceImage *image.Image
+	source           orders.WitnessClaim // computed from sourceImage and sourceLedger
+	leftBehind       string              // computed from sourceImage
+	thirdCopy        string              // likewise
+	unpairedTakeover core.MirrorName     // likewise
+	sourceImage      *image.Image
 	// sourceLedger is the version of the ledger.
 	sourceLedger int64
 	refusal      string // why the automatic decision that is due was refused
@@ -213,7 +214,9 @@ func (l *loop) observe() (b observation, _ error) {
 		ClaimedMs: b.mirror.ClaimedMs, Restored: l.view(b).Restored(b.mirror.ClaimedMs, b.mirror.Heard || l.bothEmpty(b)),
 	}
 	b.next.Destination.OutdatedMs, b.outdated = l.view(b).Outdated(b.mirror)
-	b.next.Source.TakesOverBy = cmp.Or(takesOverBy, b.next.Source.TakesOverBy)
+	if b.next.Source.TakesOverBy = cmp.Or(takesOverBy, b.next.Source.TakesOverBy); b.mirror.Alone {
+		b.next.Source.TakesOverBy = cmp.Or(b.next.Source.TakesOverBy, l.unpairedTakeover)
+	}
 	if b.next.WrittenMs = l.Site.Now().Wall; !b.mirror.Alone {
 		b.next.SourceWrittenMs = b.peer.WrittenMs
 	}
@@ -252,7 +255,7 @@ func (l *loop) sourceClaim(key core.MirrorKey) orders.WitnessClaim {
 	if img, ledger := l.Site.Newest(), l.Site.Registrations(); img != l.sourceImage || ledger.Version != l.sourceLedger {
 		l.source, l.sourceImage, l.sourceLedger = orders.SourceClaim(img, ledger, key), img, ledger.Version
 		l.leftBehind, l.source.Writes = leftBehind(img, key), len(l.loneTopics(img)) > 0
-		l.thirdCopy = routing.OnlyThirdSiteCopy(l.Mirror, img, ledger)
+		l.thirdCopy, l.unpairedTakeover = routing.OnlyThirdSiteCopy(l.Mirror, img, ledger), routing.TookOverUnpairedBy(l.Mirror, img)
 		l.source.TakesOverBy = routing.ServesAloneBy(l.Mirror, img, ledger)
 		l.source.Closed = printable(routing.ClosedByTopic(l.Mirror, img, ledger))
 	}

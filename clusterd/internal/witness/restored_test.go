@@ -203,14 +203,18 @@ func TestWipedWriterServesNoChanges(t *testing.T) { // V21
 }
 
 func TestWipedSourceServesNoChangesWithANewMirrorEither(t *testing.T) { // V21
-	for standby, withholds := range map[string]bool{"west": true, "a new west": false} {
+	for _, c := range []struct {
+		standby     string
+		roleChanges int64
+		withholds   bool
+	}{{"west", 0, true}, {"a new west", 0, false}, {"west", 2, false}} {
 		s := &site{pair: &pair{}, id: "east", peer: "west"}
 		l := newLoop(New(Options{Site: s, Mirror: "dr", Log: slog.New(slog.DiscardHandler)}).newTerm(t.Context()))
-		l.unpaired.wasSource, l.pairing = true, mirror.Pairing{Site: "new", Peer: standby}
+		l.unpaired.wasSource, l.pairing = true, mirror.Pairing{Site: "new", Peer: c.standby, RoleChanges: c.roleChanges}
 		b := observation{mirror: mirror.BeatBegun{Alone: true}}
 		b.own.Site, b.own.Peer, b.peer.Run = "old", "west", "running"
-		if l.compareHistory(&b, s.key()); l.lostChanges != withholds {
-			t.Errorf("its standby is %s, and it withholds its feed: %t", standby, l.lostChanges)
+		if l.compareHistory(&b, s.key()); l.lostChanges != c.withholds {
+			t.Errorf("%+v: it withholds its feed: %t", c, l.lostChanges)
 		}
 	}
 }

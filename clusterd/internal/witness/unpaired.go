@@ -84,7 +84,8 @@ func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
 // isWipedSource reports whether the site has a new mirror since it was wiped, and its old standby still follows it. That
 // standby has the only users and ACLs of the pair.
 func (l *loop) isWipedSource(b observation) bool {
-	return l.unpaired.wasSource && l.namesSamePeer(b) && b.peer.Run != "" && b.peer.Destination.Follows() && newMirrorDoesNotUndoWipe
+	copied := l.pairing.RoleChanges > 0 || b.mirror.ClaimedMs != 0 // it has them back, and may have taken the writes since
+	return l.unpaired.wasSource && !copied && l.namesSamePeer(b) && b.peer.Run != "" && b.peer.Destination.Follows() && newMirrorDoesNotUndoWipe
 }
 
 // isUnregistered reports whether the journal shows no trace of a pair. Deleting the mirror keeps the registrations' epoch
