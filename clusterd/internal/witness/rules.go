@@ -112,4 +112,5 @@ const (
 	newMirrorDoesNotUndoWipe       = true // V21: a standby without topics would delete every user and ACL
 	releaseCountsAsWriting         = true // V26: until the next beat, the standby could take a topic over from a third site
 	unreadKeysMayHidePeer          = true // V26: a wiped site knows of the other one only from the witness
+	wipedStandbyLeavesThirdSite    = true // V26: its source is about to release it, and would then serve beside it
 )

@@ -290,3 +290,12 @@ func TestWipedSiteTakesNothingFromAThirdOneWithoutTheWitness(t *testing.T) { // 
 		}
 	}
 }
+
+func TestSourceOfAWipedStandbyCountsAsAWriter(t *testing.T) { // V26
+	source := orders.WitnessEntry{Peer: "old", Source: orders.WitnessClaim{Settled: true}}
+	for _, tookOver := range []bool{false, true} {
+		if got := servesWithout(source, orders.WitnessEntry{Site: "old", Destination: orders.WitnessClaim{Alone: tookOver}}); got == tookOver {
+			t.Errorf("the standby had taken over: %t; its source counts as a writer: %t", tookOver, got)
+		}
+	}
+}

@@ -54,10 +54,16 @@ func (l *loop) findWriter(ctx context.Context) {
 			// The standby of a site that has lost its data takes over by itself, and no entry of this site would stop it.
 			// A standby that writes no beats may do so when it returns.
 			wiped := l.unpaired.wasSource && own.Source.IsSettled() && peer.Destination.Follows()
-			takesOver := (l.unpaired.behind || l.unpaired.undecided || wiped) && wipedSiteLeavesThirdSite
+			takesOver := (l.unpaired.behind || l.unpaired.undecided || wiped) && wipedSiteLeavesThirdSite || servesWithout(peer.WitnessEntry, own.WitnessEntry)
 			l.noteWriter(core.ClusterID(name), peer.WitnessEntry, takesOver)
 		}
 	}
+}
+
+// servesWithout reports whether a source goes on serving the clients, by a release, now that its standby has no mirror.
+func servesWithout(source, standby orders.WitnessEntry) bool {
+	serves := source.Source.IsSettled() && !source.Source.Empty && source.Source.Closed == ""
+	return serves && standby.Site != "" && source.Peer == standby.Site && standby.Destination.Follows() && wipedStandbyLeavesThirdSite
 }
 
 func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
@@ -74,7 +80,8 @@ func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
 	mayBeWiped := own.Source.IsSettled() && own.WitnessBeat == u.firstOwn && wipedSourceIsBehind
 	suspect := lost && !l.history.served
 	// The backup can also be from between the deletion of the mirror and the next pairing.
-	rewound := paired && !l.history.served && own.History.Registered > u.registered && len(l.loneTopics(img)) > 0 && backupBeforePairingIsBehind
+	rewound := paired && !l.history.served && own.History.Registered > u.registered && backupBeforePairingIsBehind &&
+		(len(l.loneTopics(img)) > 0 || orders.WritesWithoutCopies(img, l.Mirror))
 	u.wasBehind = paired && !l.history.served && own.History.Behind && !peer.Destination.Follows() &&
 		routing.HasWritableTopic(l.Mirror, img, l.Site.Registrations()) && behindOutlastsMirror
 	u.behind = rewound || u.wasBehind || suspect && (restored || mayBeWiped && peer.WitnessBeat != u.firstPeer)
