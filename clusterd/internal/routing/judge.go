@@ -57,7 +57,7 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 	gated = gated || t.onlyLeftOut() && img.Contact == image.Isolated
 	// A topic that left the pair while this site was the writer has stayed writable here, although the clients have moved.
 	serves := hasPatterns(mirror, img) || img.Contact == image.TookOverEmpty
-	onlyLeftovers := t.wasStandby && t.taken == "" && t.held == "" && t.gated == "" && !serves && leftoversOpenNothing
+	onlyLeftovers := t.wasStandby && t.taken == "" && (t.held == "" || t.onlyLeftOut()) && t.gated == "" && !serves && leftoversOpenNothing
 	switch {
 	case t.copied != "" && (closedWhileAnyCopy || t.writable == ""):
 		return verdict{closePort, "this site is the standby: it has a topic that is still a copy", t.copied}

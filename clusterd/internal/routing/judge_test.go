@@ -103,6 +103,7 @@ func TestWhichSiteIsActive(t *testing.T) {
 		{"the same in isolation", newSite().leftOut(ordersID).contact(image.Isolated), closePort},
 		{"the same at a standby", newSite().leftOut(ordersID).patterns().contact(image.Following), closePort},
 		{"the same if the patterns select it again", newSite().leftOut(ordersID).patterns(everything).contact(image.Isolated), openPort},
+		{"stopped beside a released topic that is left out", newSite().leftOut(logs).entry(dr, logs, released).patterns().apply(stopped), closePort},
 		{"retired patterns", newSite().patterns(), closePort},
 		{"source", newSite().gated(dr, ordersID), openPort},
 		{"source that copies other topics", newSite().gated(dr, ordersID).mirrored("other", logs, image.MirrorMirroring), openPort},
