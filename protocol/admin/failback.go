@@ -216,7 +216,7 @@ func (r *failbackRun) advance(ctx context.Context, state failbackState) (done bo
 		}
 		return r.finish(ctx, state)
 	case step == FailbackSwitch && slices.ContainsFunc(topics, func(t plannedTopic) bool { return !t.switching() }):
-		if r.step != FailbackCatchUp {
+		if r.step != FailbackCatchUp && r.step != FailbackSwitch { // a switchover that is retried does not go back a step
 			r.report(FailbackCatchUp, summarize(FailbackCatchUp, topics))
 		}
 		if err := errors.Join(r.askAboutTails(ctx, state.plan), r.listDifferences(ctx, state, topics)); err != nil || r.Prepare {
