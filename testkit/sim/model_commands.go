@@ -78,7 +78,9 @@ func (m *model) pruned(s *site, id core.TopicID) {
 	t := m.topic(id)
 	c := &t.copies[s.index]
 	// A standby's own topic gives its name to the writer's if it has never had a record (C17).
-	unused := s.paired() && t.origin == s.index && !t.isOutput() && !slices.ContainsFunc(t.records, func(r *record) bool { return r.offset >= 0 })
+	namesake := func(other *modelTopic) bool { return other != t && other.name == t.name && other.origin != s.index }
+	unused := s.paired() && t.origin == s.index && !t.isOutput() && slices.ContainsFunc(m.topics, namesake) &&
+		!slices.ContainsFunc(t.records, func(r *record) bool { return r.offset >= 0 })
 	// A third site follows its own source, which can still take itself for the writer.
 	if c.dropped = true; !t.deleted && !t.revived && !c.misled && !t.stillClosed() && !unused {
 		m.world.found(ruleRetention, "%s offers to prune %s, which was deleted at no current writer", s.id, t.name)

@@ -39,7 +39,7 @@ func (s *State) decideLeftovers(now core.Now, c MoveLeftovers) (out outcome) {
 	return reply(out, answer)
 }
 
-// movesUnused reports whether an empty topic of the standby gives its name to the writer's, which it would leave unprotected.
+// movesUnused reports whether a never written topic of the standby gives its name to the writer's, which it would leave unprotected.
 func (s *State) movesUnused(local LocalTopic) bool {
 	return local.Unused != Leftover{} && s.witnessed && !s.alone() && unusedTopicYieldsName
 }

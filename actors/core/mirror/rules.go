@@ -136,6 +136,6 @@ const (
 	forgottenHandoverIsRestore = true // C14: a restored log that has grown to its former end would lose its new records unseen
 	copyOfOursIsUnknown        = true // C14: only a site that copies this one knows how much of the log it has
 	youngLeaderShowsNoFitness  = true // V30: a source that keeps restarting may confirm a fetch and end before its first beat
-	unusedTopicYieldsName      = true // C17: an empty topic at the standby would leave the writer's topic of that name unprotected
+	unusedTopicYieldsName      = true // C17: a never written topic at the standby would leave the writer's topic of that name unprotected
 	asyncSourceIsNotReplaced   = true // V44: the source would go on serving the ASYNC topics of its backup
 )

@@ -89,7 +89,7 @@ func TestWhichTopicsKeepTheirNameFromANewCopy(t *testing.T) {
 	}
 }
 
-func TestOnlyAnEmptyTopicThatNoMirrorKnowsIsUnused(t *testing.T) { // C17
+func TestOnlyANeverWrittenTopicThatNoMirrorKnowsIsUnused(t *testing.T) { // C17
 	id, peer := core.TopicID{1}, core.MirrorKey{Cluster: "east", Mirror: "dr"}
 	selector := pattern.Selection{Rules: []pattern.Rule{{Pattern: "a", Action: pattern.Sync}}}.Compile()
 	for name, c := range map[string]struct {

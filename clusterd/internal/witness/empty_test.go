@@ -24,14 +24,14 @@ func TestRecreatedTopicGetsTheWholeTimeout(t *testing.T) { // V44
 		s := slowStandby{site: &site{pair: &pair{}}, served: time.Now().Add(-sinceRead)}
 		w := gateWatch{term: New(Options{Site: s, Metadata: s}).newTerm(t.Context()), awaitedSince: s.Now().Mono - int64(time.Minute)}
 		now := s.Now().Mono
-		if got := w.newTopicSince(gateScan{}, now, timeout); got != 0 {
+		if got := w.trackNewTopics(gateScan{}, now, timeout); got != 0 {
 			t.Errorf("nothing waits for the standby, and the wait counts from %d", got)
 		}
-		if got := w.newTopicSince(gateScan{gated: true, lacksGates: true}, now, timeout); (got == w.awaitedSince+int64(timeout)) != counts {
+		if got := w.trackNewTopics(gateScan{gated: true, lacksGates: true}, now, timeout); (got == w.awaitedSince+int64(timeout)) != counts {
 			t.Errorf("%s after the standby's last read, the wait counts from %d", sinceRead, got)
 		}
 		for _, later := range []int64{now + 1, now + 2} {
-			if got := w.newTopicSince(gateScan{gated: true}, later, timeout); got != now+1 {
+			if got := w.trackNewTopics(gateScan{gated: true}, later, timeout); got != now+1 {
 				t.Errorf("the topic was registered at %d, and the wait counts from %d", now+1, got)
 			}
 		}

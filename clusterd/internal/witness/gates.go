@@ -139,7 +139,7 @@ func (w *gateWatch) check(timeout time.Duration) {
 	w.locked(func() { troubledSince = w.peerTroubledSince })
 	lasted := func(start time.Time) bool { return !start.IsZero() && w.env.Since(start) >= timeout }
 	w.scanned, w.heard = true, max(w.heard, scan.lastReport)
-	silence := since(max(w.heard, w.waitingSince, w.newTopicSince(scan, now, timeout)))
+	silence := since(max(w.heard, w.waitingSince, w.trackNewTopics(scan, now, timeout)))
 
 	// Reports also stop when this site loses nodes. It must notice that first, because a release rules out a takeover (V30).
 	patience := timeout
@@ -176,9 +176,9 @@ func (w *gateWatch) check(timeout time.Duration) {
 	}
 }
 
-// newTopicSince is when the standby last showed progress while only new topics waited for it, or 0. It has nothing to
+// trackNewTopics returns when the standby last showed progress while only new topics waited for it, or 0. It has nothing to
 // report on then, so its reads of the feed count for a timeout after the creation, and then its registration.
-func (w *gateWatch) newTopicSince(scan gateScan, now int64, timeout time.Duration) int64 {
+func (w *gateWatch) trackNewTopics(scan gateScan, now int64, timeout time.Duration) int64 {
 	if !newTopicGetsWholeTimeout {
 		return 0
 	}
