@@ -17,12 +17,12 @@ func (s *State) describeBriefly(t *topic, now core.Now) TopicDescription {
 	waiting := t.stop.queued && t.step() == StepFence && t.every(func(p PartitionRecord) bool { return p.Text == "" })
 	if t.phase() == Stopping && !waiting {
 		d := s.describeTopic(t, now, Describe{})
-		d.Failing, d.AnsweredAt = t.failing(), t.answeredAt(now)
+		d.Failing, d.AnsweredAt, d.Mirrored = t.failing(), t.answeredAt(now), int32(len(t.Partitions))
 		return d
 	}
 	return TopicDescription{Topic: t.Topic, Name: t.Name, Phase: t.phase(), Desired: t.wants(), Paused: t.Paused, Verb: t.verb(),
 		MovedAtMs: t.MovedAtMs, MovedAutomatically: t.MovedAutomatically,
-		Failing: t.failing(), AnsweredAt: t.answeredAt(now), Successor: t.Successor,
+		Failing: t.failing(), AnsweredAt: t.answeredAt(now), Successor: t.Successor, Mirrored: int32(len(t.Partitions)),
 		Moving:  t.Pending == pendingSwitchover && t.phase() != Stopping,
 		Session: t.Session, Rejoins: int32(len(t.Rejoins)), Incarnation: t.Incarnation, SourceEpochChanges: t.sourceEpochChanges}
 }

@@ -58,6 +58,8 @@ type TopicDescription struct {
 	// AnsweredAt is a time in mono ns. The source has answered a request for each partition that left no earlier. Only
 	// DescribeBriefly sets it.
 	AnsweredAt int64
+	// Mirrored is the number of partitions that are copied. Only DescribeBriefly sets it.
+	Mirrored int32
 
 	// MovedAtMs is when the switchover or failover in Verb took place, in Unix ms, or 0 if that is unknown.
 	MovedAtMs          int64

@@ -1,6 +1,7 @@
 package metasync
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -159,7 +160,8 @@ func (r *runner) isCompared(t *mirroredTopic) bool {
 	if t.stopping() && t.Verb == mirror.VerbSwitchover {
 		return true
 	}
-	for index := range t.partitions {
+	// A partition that was added here just before a rejoin is not at the source, and is never fetched.
+	for index := range min(t.partitions, cmp.Or(t.Mirrored, t.partitions)) {
 		view, led := r.leaderView(core.PartitionID{Topic: t.Topic, Index: index})
 		if !led || max(view.Aligned.Session, view.Rejoined.Session) < t.fetchedIn {
 			return false

@@ -155,6 +155,19 @@ func TestOnlyAnAnswerFromAfterTheRestartIsAComparison(t *testing.T) { // V45
 	}
 }
 
+func TestPartitionThatTheSourceLacksNeedsNoComparison(t *testing.T) {
+	f := newFeedSource(t)
+	r, img := newRunner(f.Service, west.Mirror), f.Cluster.Newest()
+	id := img.Names["orders"]
+	count := int32(len(img.Topics[id].Partitions))
+	for mirrored, want := range map[int32]bool{count: true, count + 1: false} {
+		described := mirror.TopicDescription{Topic: id, Phase: mirror.Sync, Mirrored: mirrored, AnsweredAt: r.Cluster.Now().Mono}
+		if got := r.isCompared(&mirroredTopic{TopicDescription: described, partitions: count + 1}); got != want {
+			t.Errorf("%d partitions are mirrored and %d have a leader; compared: %t", mirrored, count, got)
+		}
+	}
+}
+
 func TestComparisonThatShowsOnlyAfterAStopStillCounts(t *testing.T) {
 	r := newRunner(newFeedSource(t).Service, west.Mirror)
 	for _, failing := range []bool{false, true} {
