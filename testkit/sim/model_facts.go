@@ -41,6 +41,7 @@ type fact struct {
 	owed       [3]int    // by site, the oldest version that it may show
 	since      [3]string // what made the site owe that version
 	verified   [3]bool
+	atCopy     [3]version // the last offset that each site acknowledged while it did not write the topic
 }
 
 type version struct {
@@ -115,6 +116,9 @@ func (f *fact) owe(s *site, i int, since string) {
 func (m *model) change(f *fact, at *site, next version, send func() error) error {
 	if !m.owns(at, f) {
 		err := send()
+		if err == nil && f.kind == offsetFact {
+			f.atCopy[at.index] = version{value: next.value, ackedAt: m.world.now}
+		}
 		f.owe(at, anyVersion, "")
 		m.followFacts()
 		return err
@@ -265,7 +269,9 @@ func (m *model) readFact(f *fact, c *client, report bool) (string, error) {
 		return value, err
 	}
 	m.world.cover(coverFacts[f.kind])
-	if f.verified[s.index] = true; f.allows(owed, value) {
+	// A group that has gone on reading at a copy has committed there later than at the writer.
+	later := f.atCopy[s.index].value == value && f.atCopy[s.index].ackedAt > f.versions[owed].ackedAt
+	if f.verified[s.index] = true; later || f.allows(owed, value) {
 		return value, nil
 	}
 	if f.verified[s.index] = false; report {

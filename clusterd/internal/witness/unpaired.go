@@ -53,7 +53,8 @@ func (l *loop) findWriter(ctx context.Context) {
 			l.compareUnpaired(own.WitnessEntry, peer.WitnessEntry)
 			// The standby of a site that has lost its data takes over by itself, and no entry of this site would stop it.
 			// A standby that writes no beats may do so when it returns.
-			wiped := l.unpaired.wasSource && own.Source.IsSettled() && peer.Destination.Follows()
+			// Any other wiped site cannot announce its takeover, so the other one could make the same.
+			wiped := own.Site != "" && peer.Peer == own.Site && l.isUnregistered()
 			takesOver := (l.unpaired.behind || l.unpaired.undecided || wiped) && wipedSiteLeavesThirdSite || servesWithout(peer.WitnessEntry, own.WitnessEntry)
 			l.noteWriter(core.ClusterID(name), peer.WitnessEntry, takesOver)
 		}
