@@ -189,8 +189,9 @@ func (m *model) opened(t *modelTopic, s *site, d mirror.Description) {
 	undecided := t.copies[source.index].changing || t.copies[source.index].adopts && s.paired() && source.paired() ||
 		took.Verb == mirror.VerbStop && slices.ContainsFunc(c.policies, func(p policy) bool { return p.until != 0 }) // changed after the final read
 	// A source that has become a copy meanwhile may still pass on the settings that were chosen while it was the writer.
+	// An automatic failover shows that the standby has not heard from it lately.
 	relays := t.copies[source.index].role == roleCopy && t.copies[source.index].since > followedSince
-	undecided = undecided || took.Verb == mirror.VerbStop && relays
+	undecided = undecided || relays && (took.Verb == mirror.VerbStop || m.sites[s.index].automatic)
 	c.adopts = c.adopts || len(c.policies) == 0 || undecided // no writer has chosen settings, or either of its settings may have arrived
 	c.policies = append(slices.Clone(t.copies[source.index].replaced), c.policies...)
 	// A site that was restored can repeat an old takeover, which does not outrank what the source has done since.
