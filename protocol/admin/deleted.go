@@ -30,15 +30,16 @@ func (c *Client) ConfirmDeletions(ctx context.Context, ids [][16]byte) ([][16]by
 // withoutUndone returns the confirmed deletions of a site, except those that it has undone. It copied such a topic again
 // from the other site, and was then restored to a time before that. The other site may have acknowledged records since.
 func (s *siteState) withoutUndone(deleted [][16]byte, other *siteState) [][16]byte {
-	registrations := map[[16]byte][]sourceRegistration{}
+	registrations, handedOver := map[[16]byte][]sourceRegistration{}, map[[16]byte]bool{}
 	for _, t := range other.Sources {
-		registrations[t.TopicId] = t.Registrations
+		registrations[t.TopicId], handedOver[t.TopicId] = t.Registrations, t.SuccessorCluster != ""
 	}
 	for _, m := range s.Mirrors {
 		for _, own := range m.OwnDeletions {
 			if slices.ContainsFunc(registrations[own.TopicId], func(r sourceRegistration) bool {
-				// The site's last number was that of its takeover. A mirror that was created again can register under the same one.
-				return r.Registered && r.ClusterId == s.cluster && r.MirrorName == m.MirrorName && r.Generation >= own.Generation
+				// The site's last number was that of its takeover. If that never arrived, a new mirror can register under it.
+				newer := r.Generation > own.Generation || r.Generation == own.Generation && !handedOver[own.TopicId]
+				return r.Registered && r.ClusterId == s.cluster && r.MirrorName == m.MirrorName && newer
 			}) {
 				deleted = slices.DeleteFunc(deleted, func(id [16]byte) bool { return id == own.TopicId })
 			}
