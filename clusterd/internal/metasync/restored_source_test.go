@@ -160,6 +160,14 @@ func TestPartitionThatTheSourceLacksNeedsNoComparison(t *testing.T) {
 	r, img := newRunner(f.Service, west.Mirror), f.Cluster.Newest()
 	id := img.Names["orders"]
 	count := int32(len(img.Topics[id].Partitions))
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
+		if _, led := r.leaderView(core.PartitionID{Topic: id, Index: count - 1}); led {
+			break
+		}
+		if time.Now().After(deadline) {
+			t.Fatal("the topic has no leader")
+		}
+	}
 	for mirrored, want := range map[int32]bool{count: true, count + 1: false} {
 		described := mirror.TopicDescription{Topic: id, Phase: mirror.Sync, Mirrored: mirrored, AnsweredAt: r.Cluster.Now().Mono}
 		if got := r.isCompared(&mirroredTopic{TopicDescription: described, partitions: count + 1}); got != want {
