@@ -160,7 +160,7 @@ func TestPartitionThatTheSourceLacksNeedsNoComparison(t *testing.T) {
 	r, img := newRunner(f.Service, west.Mirror), f.Cluster.Newest()
 	id := img.Names["orders"]
 	count := int32(len(img.Topics[id].Partitions))
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
+	for deadline, poll := time.Now().Add(time.Minute), time.Tick(time.Millisecond); ; <-poll {
 		if _, led := r.leaderView(core.PartitionID{Topic: id, Index: count - 1}); led {
 			break
 		}
