@@ -224,8 +224,7 @@ func (s *State) lacksTopics(topics []*topic, source sourceEntry) string {
 	lostTopic := func(t *topic) bool { return t.phase() == Orphaned }
 	lost := source.behind && (s.restore.undeleted || slices.ContainsFunc(s.activeTopics(), lostTopic))
 	// No gate would stop the source from acknowledging the ASYNC topics of its backup.
-	allGated := len(s.compiledPatterns().Patterns(pattern.Async)) == 0 || !asyncSourceIsNotReplaced
-	settled := source.settled || lost && allGated
+	settled := source.settled || lost && (len(s.compiledPatterns().Patterns(pattern.Async)) == 0 || !asyncSourceIsNotReplaced)
 	if len(topics) == 0 && (!settled && emptyNeedsSettledSource || !s.follows()) {
 		return fmt.Sprintf("mirror %s has no topics", s.name)
 	}

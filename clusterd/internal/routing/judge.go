@@ -184,13 +184,13 @@ func ServesAloneBy(mirror core.MirrorName, img *image.Image, ledger registration
 // TookOverUnpairedBy names a third site's mirror that has made a topic writable while the other site has no patterns
 // here, so that any topic may be the pair's. Otherwise it returns "".
 func TookOverUnpairedBy(mirror core.MirrorName, img *image.Image) (third core.MirrorName) {
+	if hasPatterns(mirror, img) || !unpairedTakeoverIsShown {
+		return ""
+	}
 	for id, own := range img.Mirrors {
 		if own.Era > 0 && !own.Deleted && !mirror.Covers(own.Mirror) && orders.IsUngated(img, id, mirror) {
 			third = max(third, own.Mirror)
 		}
-	}
-	if hasPatterns(mirror, img) || !unpairedTakeoverIsShown {
-		return ""
 	}
 	return third
 }

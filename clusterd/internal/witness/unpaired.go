@@ -54,17 +54,20 @@ func (l *loop) findWriter(ctx context.Context) {
 			// The standby of a site that has lost its data takes over by itself, and no entry of this site would stop it.
 			// A standby that writes no beats may do so when it returns.
 			// Any other wiped site cannot announce its takeover, so the other one could make the same.
-			wiped := own.Site != "" && peer.Peer == own.Site && l.isUnregistered()
+			wiped := isNamedBy(own.WitnessEntry, peer.WitnessEntry) && l.isUnregistered()
 			takesOver := (l.unpaired.behind || l.unpaired.undecided || wiped) && wipedSiteLeavesThirdSite || servesWithout(peer.WitnessEntry, own.WitnessEntry)
 			l.noteWriter(core.ClusterID(name), peer.WitnessEntry, takesOver)
 		}
 	}
 }
 
+// isNamedBy reports whether the other site's entry names the site that wrote own as its peer.
+func isNamedBy(own, peer orders.WitnessEntry) bool { return own.Site != "" && peer.Peer == own.Site }
+
 // servesWithout reports whether a source goes on serving the clients, by a release, now that its standby has no mirror.
 func servesWithout(source, standby orders.WitnessEntry) bool {
 	serves := source.Source.IsSettled() && !source.Source.Empty && source.Source.Closed == ""
-	return serves && standby.Site != "" && source.Peer == standby.Site && standby.Destination.Follows() && wipedStandbyLeavesThirdSite
+	return serves && isNamedBy(standby, source) && standby.Destination.Follows() && wipedStandbyLeavesThirdSite
 }
 
 func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
@@ -73,7 +76,7 @@ func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
 		u.firstRead, u.firstOwn, u.firstPeer = l.env.Now(), own.WitnessBeat, peer.WitnessBeat
 		u.registered = l.Site.Registrations().LastEpoch
 	}
-	paired := own.Site != "" && peer.Peer == own.Site
+	paired := isNamedBy(own, peer)
 	lost := paired && l.isUnregistered()
 	// A site that took over and then deleted its mirror has no registration either, but it has its topics.
 	u.wasSource = lost && (own.Source.IsSettled() || !own.Destination.Follows() && len(img.Topics) == 0) && wipedSourceServesNoChanges
