@@ -25,7 +25,7 @@ var fixedFailures = sync.OnceValue(func() (list []fixedFailure) {
 	return list
 })
 
-// Longer replays take more time and find no more.
+// Short replays play quickly, and one change matters more in them.
 const minAlteredSteps, maxAlteredSteps = 2, 16
 
 // alteredRun changes a few steps of a run that once failed. A fix often misses a similar case, and

@@ -159,19 +159,6 @@ func (m *model) keepsOwnPolicy(f *fact, s, writer *site) bool {
 		slices.ContainsFunc(f.versions, func(v version) bool { return v.site == writer && v.alone }))
 }
 
-// followsChosenWriter lets a site that now has patterns for the chosen one take its users and settings, even if the
-// command was refused in a later step.
-func (m *model) followsChosenWriter(chosen *site) {
-	for _, s := range m.world.sites {
-		follows := slices.ContainsFunc(mirrorsOf(s), func(d mirror.Description) bool { return d.SourceCluster == chosen.id && len(d.Include) > 0 })
-		for _, f := range m.facts {
-			if owed := f.owed[chosen.index]; m.excuse(chosenWriter, follows && f.topic == nil && owed < f.owed[s.index]) {
-				f.owe(s, owed, f.since[s.index])
-			}
-		}
-	}
-}
-
 // doubtsSource reports whether a standby cannot tell that its source's settings are not those of a backup.
 func (m *model) doubtsSource(s *site) bool {
 	restarted := s.paired() && (s.partner().multiNode() || s.partner().proc.began > m.world.ops.setUpAt)

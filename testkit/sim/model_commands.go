@@ -214,9 +214,7 @@ func (m *model) mirrorCommand(at *site, line commandLine) func(accepted bool, li
 	held := slices.DeleteFunc(slices.Clone(consented), func(r *record) bool { return !r.held.has(at) })
 	m.choosingWriter = line.has("--writer")
 	return func(accepted bool, listed []admin.Tail, complete bool) {
-		if m.choosingWriter = false; line.has("--writer") {
-			m.followsChosenWriter(m.world.siteNamed(core.ClusterID(line.value("--writer"))))
-		}
+		m.choosingWriter = false
 		m.checkLogs()
 		switch {
 		case !accepted:
