@@ -13,14 +13,12 @@ func TestStandbyFinishesAnInterruptedSwitchover(t *testing.T) {
 		// This leaves what a kill between the handovers of two topics does, without depending on its timing.
 		p.standby.must(t, "--suspend-failover 1h")
 		p.source.awaitUnready(t, "suspended it until")
-		// A beat between the handover and the kill would forbid the release (V3).
-		p.links(t, up, up, site.LinkResets)
 		results, err := p.standby.admin.ForceTopics(t.Context(), "dr", []string{"orders"}, nil, admin.Switchover)
 		noError(t, err)
 		noError(t, results[0].Err)
 		p.standby.AwaitStopped(t, "dr", "orders")
+		p.standby.must(t, "--suspend-failover 2h") // this writes an entry, which shows the topic that it has taken (V3)
 		p.standby.Kill()
-		p.links(t, up, up, up)
 		p.source.must(t, "--resume-failover")
 		p.source.awaitUnready(t, "acknowledges records alone")
 		p.weak.AwaitMore(t, 10)

@@ -74,4 +74,5 @@ const (
 	behindSiteIsNoStandby       = true // V21: a rejoin may have missed a topic that the backup does not show as the pair's
 	forgottenHandoverIsBehind   = true // V21: a source that was restored to the middle of a switchover would serve beside its successor
 	partialWriterWasStandby     = true // V21: the writer could not release a standby whose backup has a topic that it had taken over
+	knownHandoverAllowsRelease  = true // V3: the loss of the standby during a switchover would stop the writes of the remaining topics
 )

@@ -65,6 +65,9 @@ type WitnessClaim struct {
 	Handover bool `json:"handover,omitempty"`
 	// SwitchedOver names a topic that a destination has taken over in a switchover that has left others at the source (V24).
 	SwitchedOver string `json:"switchedOver,omitempty"`
+	// SwitchedTopics counts the selected topics that a source has handed over. At a destination it counts those that are
+	// the cause of Writes, and is 0 unless a switchover has brought them all.
+	SwitchedTopics int `json:"switchedTopics,omitempty"`
 	// AloneFirst is set if a source was alone when its destination last followed it. FailedOver is set if
 	// a destination serves the clients after a failover, and its source does not follow it yet (V15, V25).
 	AloneFirst bool `json:"aloneFirst,omitempty"`
@@ -127,7 +130,9 @@ func SourceClaim(img *image.Image, ledger registration.Ledger, key core.MirrorKe
 		entry, known := ledger.Look(key, id)
 		claim.Empty = claim.Empty && (img.Mirrors[id].Deleted || entry.Epoch == 0 && patterns.Selector.Select(t.Name) == pattern.Skip)
 		if fence := img.Sync[id].Fence; fence.Moved && fence.By == key {
-			claim.Handover = true
+			if claim.Handover = true; patterns.Selector.Select(t.Name) != pattern.Skip {
+				claim.SwitchedTopics++
+			}
 		}
 		if known && writtenElsewhere(img, id, entry, key) && patterns.Selector.Select(t.Name) == pattern.Sync {
 			moved = min(cmp.Or(moved, t.Name), t.Name)
@@ -244,6 +249,8 @@ func (s WitnessSeries) MayAct() bool { return s.Confirmed == s.Sent.Beat || !act
 type WitnessView struct {
 	Series    WitnessSeries // after Read
 	Own, Peer WitnessEntry
+	// HandedOver is SwitchedTopics by the site's journal, which has fewer than Own after a restore.
+	HandedOver int
 }
 
 // Restored reports whether the site has started on a journal from before its last entry. Such a site may lack acknowledged
@@ -265,7 +272,10 @@ func (v WitnessView) Outdated(m mirror.BeatBegun) (writtenMs int64, stillThere b
 
 // RefuseRelease says why the site may not announce a release, or returns "".
 func (v WitnessView) RefuseRelease(automatic bool) string {
-	if (v.Peer.Destination.Alone || v.Peer.Destination.Writes) && !v.Peer.IsRestoredStandby() && onlyOneSiteAlone {
+	standby := v.Peer.Destination
+	// A release does not reopen the topics that the site has handed over.
+	handedOver := standby.SwitchedTopics > 0 && standby.SwitchedTopics <= v.HandedOver && knownHandoverAllowsRelease
+	if (standby.Alone || standby.Writes && !handedOver) && !v.Peer.IsRestoredStandby() && onlyOneSiteAlone {
 		return "the destination has taken over, does not mirror this site, or has records that this site has lost"
 	}
 	return v.distrust(automatic)

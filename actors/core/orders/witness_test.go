@@ -155,3 +155,21 @@ func TestEntryFromBeforeTheStandbyCaughtUpIsOutdated(t *testing.T) { // V8
 		}
 	}
 }
+
+func TestSourceReleasesAStandbyThatWritesOnlyWhatItHandedOver(t *testing.T) { // V3
+	for name, row := range map[string]struct {
+		switched, handedOver int
+		releases             bool
+	}{
+		"it has opened each topic":        {2, 2, true},
+		"it has yet to open one":          {1, 2, true},
+		"a restore has undone a handover": {2, 1, false},
+		"it took a topic in another way":  {0, 2, false},
+	} {
+		standby := WitnessEntry{Run: "west", Destination: WitnessClaim{Writes: true, SwitchedTopics: row.switched}}
+		view := WitnessView{Own: WitnessEntry{Run: "east"}, Peer: standby, HandedOver: row.handedOver}
+		if refusal := view.RefuseRelease(false); (refusal == "") != row.releases {
+			t.Errorf("%s: the release is refused with %q", name, refusal)
+		}
+	}
+}

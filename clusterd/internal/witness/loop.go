@@ -224,8 +224,11 @@ func (l *loop) observe() (b observation, _ error) {
 		b.next.Replaced = b.own.WitnessBeat
 	}
 	// Patterns end a site's Alone bit, although it copies nothing: an operator gave them to the writer, or a rejoin needs consent.
-	b.next.Destination.Writes = !b.mirror.Alone &&
-		(b.mirror.Empty && routing.WritesForPair(l.Mirror, l.Site.Newest(), l.Site.Registrations()) || l.selectsOwnTakeover(ctx))
+	if destination := &b.next.Destination; !b.mirror.Alone {
+		if destination.Writes = b.mirror.Empty && routing.WritesForPair(l.Mirror, l.Site.Newest(), l.Site.Registrations()); !destination.Writes {
+			destination.Writes, destination.SwitchedTopics = l.selectsOwnTakeover(ctx)
+		}
+	}
 	l.compareHistory(&b, key)
 	l.inherit(&b, key)
 	l.settle(&b, key)
@@ -248,7 +251,7 @@ func (l *loop) observe() (b observation, _ error) {
 }
 
 func (l *loop) view(b observation) orders.WitnessView {
-	return orders.WitnessView{Series: l.series, Own: b.own.WitnessEntry, Peer: b.peer.WitnessEntry}
+	return orders.WitnessView{Series: l.series, Own: b.own.WitnessEntry, Peer: b.peer.WitnessEntry, HandedOver: l.source.SwitchedTopics}
 }
 
 func (l *loop) sourceClaim(key core.MirrorKey) orders.WitnessClaim {

@@ -51,7 +51,7 @@ func TestSiteThatFollowsAgainStillWritesTheTopicThatItTookOver(t *testing.T) { /
 	for era, writes := range map[core.Era]bool{1: true, 0: false} {
 		s := tookOverOrders{&site{pair: &pair{}, id: "west", peer: "east"}, image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped, Era: era}}
 		s.described.Topics, s.described.Patterns.Selection = []mirror.TopicDescription{{Topic: orders1, Name: "orders"}}, everything
-		if got := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context())).selectsOwnTakeover(t.Context()); got != writes {
+		if got, switched := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context())).selectsOwnTakeover(t.Context()); got != writes || switched != 0 {
 			t.Errorf("in era %d: got %t", era, got)
 		}
 	}

@@ -135,7 +135,8 @@ func (l *loop) askForTakeovers(img *image.Image, m mirror.BeatBegun, names map[s
 
 // selectsOwnTakeover reports whether the mirror's patterns select a topic that it or a deleted mirror took over, and that
 // is still writable here. The other site may not know of that, as after its restore, and must not release the topic (V3).
-func (l *loop) selectsOwnTakeover(ctx context.Context) bool {
+// switched is the number of such topics if a switchover has brought them all, and otherwise 0.
+func (l *loop) selectsOwnTakeover(ctx context.Context) (selects bool, switched int) {
 	img := l.Site.Newest()
 	var names []string
 	for id, t := range img.Topics {
@@ -147,9 +148,19 @@ func (l *loop) selectsOwnTakeover(ctx context.Context) bool {
 		}
 	}
 	if len(names) == 0 {
-		return false
+		return false, 0
 	}
 	own, err := shell.Call(ctx, l.env, l.Site.ToMirror(l.Mirror), mirror.DescribeBriefly{})
-	selector := own.Mirror.Patterns.Compile()
-	return err != nil || slices.ContainsFunc(names, func(name string) bool { return selector.Select(name) != pattern.Skip })
+	if err != nil {
+		return true, 0
+	}
+	selector, bySwitchover := own.Mirror.Patterns.Compile(), map[string]bool{}
+	for _, t := range own.Mirror.Topics {
+		bySwitchover[t.Name] = t.Verb == mirror.VerbSwitchover && t.Topic == img.Names[t.Name]
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { return selector.Select(name) == pattern.Skip })
+	if slices.ContainsFunc(names, func(name string) bool { return !bySwitchover[name] }) {
+		return true, 0
+	}
+	return len(names) > 0, len(names)
 }

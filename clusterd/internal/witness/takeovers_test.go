@@ -215,7 +215,7 @@ func TestPatternsThatSelectAForgottenTakeoverForbidARelease(t *testing.T) { // V
 			s.described.Patterns.Selection = everything
 		}
 		l := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()))
-		if got := l.selectsOwnTakeover(t.Context()); got != (c.takenOver && c.selected) {
+		if got, _ := l.selectsOwnTakeover(t.Context()); got != (c.takenOver && c.selected) {
 			t.Errorf("%+v: got %t", c, got)
 		}
 	}
