@@ -24,6 +24,8 @@ type WitnessHistory struct {
 	// Behind is set while the site has less than an earlier run had. Rewound is set too if its journal is that old.
 	Behind  bool `json:"behind,omitempty"`
 	Rewound bool `json:"rewound,omitempty"`
+	// Recovered is set for one timeout after a site that was behind, and not alone, has turned out to be the standby.
+	Recovered bool `json:"recovered,omitempty"`
 	// WasStandby is set too if it was the standby until the restore, and its journal is that of a writer.
 	WasStandby bool `json:"wasStandby,omitempty"`
 	// Changes is a durable count that rises within a second of each admin change or offset commit. LostChanges is set

@@ -33,6 +33,7 @@ type history struct {
 	compared              bool
 	comparedWithStandby   bool
 	began                 time.Time // of the comparison
+	recoveredAt           time.Time // see orders.WitnessHistory.Recovered
 	pending               bool      // Committed is the earlier run's, and its partition has had no leader yet
 	// awaitsPeer is set if the site writes alone, and its entry is lost or is that of a standby. Only the other site's
 	// entry then tells a restore from a takeover just before the restart.
@@ -136,6 +137,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		l.Log.Warn("this site "+behindText+", until it is the standby or the standby has confirmed its logs", "mirror", string(l.Mirror))
 	case l.caughtUp(*b, img, key):
 		l.Log.Info("this site has recovered from its restore", "mirror", string(l.Mirror))
+		h.recoveredAt = l.env.Now()
 		h.Behind, h.Rewound, h.WasStandby, h.follows, h.followed, h.pending = false, false, false, false, 0, false
 	}
 	if (h.Behind || b.next.Restored) && !b.mirror.Alone && !b.peer.History.Behind && l.Metadata != nil {
@@ -161,6 +163,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		l.sampleLogs(img)
 	}
 	h.RoleChanges, h.Copied = l.pairing.RoleChanges, l.sampleCopies(*b, img)
+	h.Recovered = !b.mirror.Alone && !h.claim.Alone && !h.recoveredAt.IsZero() && l.env.Since(h.recoveredAt) < b.mirror.Timeout
 	b.next.History = h.WitnessHistory
 }
 

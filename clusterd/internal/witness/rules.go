@@ -113,4 +113,5 @@ const (
 	releaseCountsAsWriting         = true // V26: until the next beat, the standby could take a topic over from a third site
 	unreadKeysMayHidePeer          = true // V26: a wiped site knows of the other one only from the witness
 	wipedStandbyLeavesThirdSite    = true // V26: its source is about to release it, and would then serve beside it
+	briefRestoreResumesCleanup     = true // V42: a source whose backup is that of a standby is behind for one beat only
 )

@@ -59,7 +59,7 @@ func (l *loop) settle(b *observation, key core.MirrorKey) {
 		l.Metadata.NoteSettledSource(s.observedAt)
 		s.lastSettled = b.peer.WitnessEntry
 	}
-	if b.peer.History.Behind && !b.peer.Source.Alone {
+	if restored := b.peer.History.Behind || b.peer.History.Recovered && briefRestoreResumesCleanup; restored && !b.peer.Source.Alone {
 		l.Metadata.NoteRestoredSource(b.next.WrittenMs)
 	}
 	if s.observedAt = l.env.Now(); !l.history.keepsClaim() && otherDefaultsUnsettle {

@@ -311,3 +311,29 @@ func TestRestoredStandbyDoesNotReplaceASourceWithoutTopics(t *testing.T) { // V4
 		}
 	}
 }
+
+// restoreWatcher counts the beats at which the other site shows a restore.
+type restoreWatcher struct {
+	waitingChange
+	seen *int
+}
+
+func (restoreWatcher) DefaultsDigest() string     { return "" }
+func (w restoreWatcher) NoteRestoredSource(int64) { *w.seen++ }
+
+func TestSiteThatRecoversAsAStandbyShowsItsRestoreForATimeout(t *testing.T) { // V42
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.west.lastEpoch = 2 })
+		p.after(2*time.Second, func() {})
+		p.restart(t, p.west, func() { p.west.lastEpoch = 1 })
+		var seen int
+		reader := newLoop(New(Options{Site: p.east, Store: p.east, Mirror: "dr", Metadata: restoreWatcher{seen: &seen}}).newTerm(t.Context()))
+		for range 2 { // the second read is after the timeout
+			p.after(timeout*3/4, func() {})
+			_, west, err := reader.read(t.Context(), "west")
+			if reader.settle(&observation{peer: west}, p.east.key()); err != nil || west.History.Behind || seen != 1 {
+				t.Fatalf("%d beats have shown the restore, and the entry has %+v (%v)", seen, west.History, err)
+			}
+		}
+	})
+}
