@@ -106,6 +106,7 @@ func (f *Fetchers) needsAdmission() bool {
 func (m *mirrorRun) followAdmission() (changed bool) {
 	v := verdict{admitted: true}
 	if m.all.needsAdmission() {
+		m.idle.Store(!m.busy())
 		m.keepHeartbeat(m.config.Bootstrap != "" && (m.busy() || m.watch.Unconfirmed || m.env.Since(m.commandAt) < commandsKeepHeartbeat))
 		v, _ = m.admission.get()
 	} else {

@@ -104,6 +104,7 @@ func (h *heartbeat) session(ctx context.Context, addr string, pause *backoff) er
 			m.env.WaitFor(refreshGap, ctx.Done())
 			continue
 		}
+		req.Idle = m.idle.Load()
 		call, cancel := m.env.WithTimeout(ctx, heartbeatTimeout)
 		resp, err := do[*messages.MirrorHeartbeatResponse](call, cn, req)
 		cancel()

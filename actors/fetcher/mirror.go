@@ -53,6 +53,7 @@ type mirrorRun struct {
 	lookDeferred bool    // the list of topics waits for a verdict
 	heartbeat    *heartbeat
 	beat         messages.MirrorHeartbeatRequest // the next request, which belongs to the heartbeat while that runs
+	idle         atomic.Bool                     // the opposite of busy, for the heartbeat
 	commandAt    time.Time
 
 	added        []core.TopicID // topics whose leaders have not been looked up

@@ -31,6 +31,9 @@ type MirrorHeartbeatRequest struct {
 	Refused bool
 	// The sender could not reach the source at first, so another run may be about to reconnect.
 	AfterOutage bool
+	// The mirror has neither topics nor patterns, as after a takeover, so the request does not show
+	// that it follows the source.
+	Idle bool
 }
 
 // Default sets every field to its default.
@@ -53,7 +56,17 @@ func (m *MirrorHeartbeatRequest) appendTo(b []byte, version int16, flexible bool
 	b = wire.AppendBool(b, m.Refused)
 	b = wire.AppendBool(b, m.AfterOutage)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.Idle {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.Idle {
+			b = wire.AppendTag(b, 16417, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Idle)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -68,7 +81,16 @@ func (m *MirrorHeartbeatRequest) readFrom(r *wire.Reader, version int16, flexibl
 	m.Refused = r.Bool()
 	m.AfterOutage = r.Bool()
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16417:
+				func(r *wire.Reader) {
+					m.Idle = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

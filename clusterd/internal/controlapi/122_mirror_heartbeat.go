@@ -28,7 +28,7 @@ func (h *Handlers) MirrorHeartbeat(r *messages.MirrorHeartbeatRequest, call *Cal
 	}
 	h.detached(call, func(ctx context.Context) {
 		answer, err := h.Heartbeats.Handle(ctx, key, heartbeat.Beat{Run: r.Run, AdmittedRun: core.Incarnation(r.AdmittedRun),
-			Challenge: r.Challenge, Refused: r.Refused, AfterOutage: r.AfterOutage, Address: call.Addr})
+			Challenge: r.Challenge, Refused: r.Refused, AfterOutage: r.AfterOutage, Idle: r.Idle, Address: call.Addr})
 		if err != nil {
 			call.Fail(perr.RequestTimedOut, err.Error())
 			return

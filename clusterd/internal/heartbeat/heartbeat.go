@@ -29,6 +29,7 @@ type Beat struct {
 	Run, AdmittedRun     core.Incarnation
 	Challenge            int64
 	Refused, AfterOutage bool
+	Idle                 bool
 	Address              string
 }
 
@@ -49,6 +50,7 @@ type holder struct {
 	open              int  // requests that are being held
 	disconnected      bool // the newest of them ended with its connection
 	heardAt           time.Time
+	followedAt        time.Time // of the newest request that was not idle
 	formerSince       time.Time // zero unless only the former run has been heard since then
 	disconnectedAt    time.Time
 	changed           chan struct{} // closed and replaced whenever a waiting request should look again
@@ -64,6 +66,13 @@ func (h *holder) follow(heard core.Incarnation, now time.Time) {
 		h.formerSince = now
 	case now.Sub(h.formerSince) > HoldTime+challengeTime && holderFollowsControl:
 		h.run, h.former, h.formerSince = h.former, h.run, time.Time{}
+	}
+}
+
+func (h *holder) hear(b Beat, now time.Time) {
+	h.heardAt, h.address, h.disconnected = now, b.Address, false
+	if !b.Idle || !idleMirrorDoesNotVouch {
+		h.followedAt = now
 	}
 }
 
@@ -109,7 +118,7 @@ func (r *Registry) Admits(key core.MirrorKey, run core.Incarnation) bool {
 	return h != nil && (run == h.run || run == h.former)
 }
 
-// HeardUntil is the time until which the newest request for a mirror vouches for its sender, or zero if no run was admitted.
+// HeardUntil is the time until which the newest request for a mirror shows that it follows this site, or zero if none has.
 // It does so no longer than its connection lasts. The registry may be nil.
 func (r *Registry) HeardUntil(key core.MirrorKey) (until time.Time) {
 	if r == nil {
@@ -117,8 +126,8 @@ func (r *Registry) HeardUntil(key core.MirrorKey) (until time.Time) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if h := r.holders[key]; h != nil && h.run != (core.Incarnation{}) {
-		if until = h.heardAt.Add(HoldTime); h.disconnectedAt.After(h.heardAt) && h.disconnectedAt.Before(until) {
+	if h := r.holders[key]; h != nil && !h.followedAt.IsZero() {
+		if until = h.followedAt.Add(HoldTime); h.disconnectedAt.After(h.followedAt) && h.disconnectedAt.Before(until) {
 			until = h.disconnectedAt
 		}
 	}
@@ -153,7 +162,8 @@ func (r *Registry) Handle(ctx context.Context, key core.MirrorKey, b Beat) (Answ
 		case alive && oneRunPerMirror:
 			return Answer{Holder: h.run, HolderAddress: h.address}, nil
 		default:
-			h.run, h.former, h.address, h.heardAt, h.disconnected = b.Run, core.Incarnation{}, b.Address, r.env.Now(), false
+			h.run, h.former = b.Run, core.Incarnation{}
+			h.hear(b, r.env.Now())
 			h.notify()
 			return Answer{Admitted: true, Challenge: h.challenge}, nil
 		}
@@ -170,7 +180,7 @@ func (r *Registry) holder(key core.MirrorKey) *holder {
 
 // hold keeps the request of the admitted run until there is a new challenge.
 func (r *Registry) hold(ctx context.Context, h *holder, b Beat) Answer {
-	h.heardAt, h.address, h.disconnected = r.env.Now(), b.Address, false
+	h.hear(b, r.env.Now())
 	if b.Challenge != h.challenge || b.AdmittedRun != b.Run || b.Refused {
 		return Answer{Admitted: true, Challenge: h.challenge}
 	}

@@ -135,3 +135,12 @@ func TestHolderFollowsControlBackToItsNode(t *testing.T) { // C16
 		}
 	})
 }
+
+func TestIdleMirrorIsAdmittedButDoesNotCountAsFollowing(t *testing.T) { // V44
+	run(t, func(t *testing.T, r *Registry) {
+		defer keepBeating(t, r, Beat{Run: original, Idle: true})()
+		if until := r.HeardUntil(key); !until.IsZero() || r.Admitted(key) != original {
+			t.Errorf("run %v is admitted, and follows until %v", r.Admitted(key), until)
+		}
+	})
+}
