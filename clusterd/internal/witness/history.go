@@ -39,7 +39,8 @@ type history struct {
 	// entry then tells a restore from a takeover just before the restart.
 	awaitsPeer bool
 	// outlived is set if the site's key has a later entry of this site, from a mirror that was created after the backup.
-	outlived bool
+	// outlivedAsStandby is set too if that entry is a standby's.
+	outlived, outlivedAsStandby bool
 	// peerTookOver is the other site's own word, which is kept because asking can take a quarter of the timeout.
 	peerTookOver bool
 	// claim is the earlier run's as a source. It holds while this one has acknowledged nothing.
@@ -111,6 +112,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 		undeleted := !h.Deleted.IsZero() && l.gates(img, h.Deleted) && undeletedTopicIsBehind
 		lostChanges := h.outlived || l.isWipedSource(*b)
 		h.Behind, h.began, h.pending = h.Behind || undeleted || lostChanges, l.env.Now(), true
+		h.WasStandby = h.WasStandby || h.outlived && h.outlivedAsStandby && laterEntryShowsStandby
 		h.LostChanges, h.outlived, l.unpaired.wasSource = h.LostChanges || lostChanges, false, false
 		if !h.served {
 			h.CompareChanges(own, b.changesAtStart)
@@ -196,6 +198,7 @@ func (l *loop) noteSuccessor(b observation) {
 	if h.compared || !isLone || !l.namesSamePeer(b) {
 		return
 	}
+	h.outlivedAsStandby = b.own.Destination.Follows()
 	journal := orders.WitnessEntry{ClaimedMs: b.mirror.ClaimedMs}
 	journal.History.Registered, journal.Destination.Alone = *h.found, b.mirror.Alone
 	// A restored witness can bring back the entry from before a wipe, which is older than this mirror's claim.

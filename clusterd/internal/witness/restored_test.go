@@ -260,3 +260,29 @@ func TestLoneWriterWaitsForAnEntryThatMayBeItsOwn(t *testing.T) { // V21
 		}
 	}
 }
+
+func TestStandbyRestoredToBeforeItsWipeDoesNotOverruleTheWriter(t *testing.T) { // V21
+	for _, wasStandby := range []bool{true, false} {
+		s := &site{pair: &pair{}, id: "east", peer: "west"}
+		l := newLoop(New(Options{Site: s, Store: s, Mirror: "dr", Log: slog.New(slog.DiscardHandler)}).newTerm(t.Context()))
+		l.pairing = mirror.Pairing{Site: "before the wipe", Peer: "west"}
+		b := observation{mirror: mirror.BeatBegun{Alone: true, ActingWriter: true, ClaimedMs: 10}}
+		b.own.WitnessEntry = orders.WitnessEntry{Run: "later", Site: "after it", Peer: "west", WrittenMs: 20, Destination: orders.WitnessClaim{Alone: !wasStandby}}
+		l.noteJournal()
+		l.noteSuccessor(b)
+		if l.compareHistory(&b, s.key()); !b.next.History.Behind || b.next.IsRestoredStandby() != wasStandby {
+			t.Errorf("it was the standby: %t; its entry has %+v", wasStandby, b.next.History)
+		}
+	}
+}
+
+func TestNodeWithoutAWitnessWithholdsWhatItsSiteTookOverUntilTheControllerReports(t *testing.T) { // V21
+	s := tookOverOrders{&site{pair: &pair{}, id: "west", peer: "east"}, image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped, Era: 1}}
+	for contact, withheld := range map[image.Contact]bool{image.ContactUnknown: true, image.InContact: false} {
+		img := s.Newest()
+		img.Patterns, img.Contact = nil, contact
+		if why := New(Options{Site: s, Mirror: "dr", NodeLease: time.Second}).Withholds(img, orders1); (why != "") != withheld {
+			t.Errorf("with contact %v, a write gets %q", contact, why)
+		}
+	}
+}

@@ -114,4 +114,6 @@ const (
 	unreadKeysMayHidePeer          = true // V26: a wiped site knows of the other one only from the witness
 	wipedStandbyLeavesThirdSite    = true // V26: its source is about to release it, and would then serve beside it
 	briefRestoreResumesCleanup     = true // V42: a source whose backup is that of a standby is behind for one beat only
+	laterEntryShowsStandby         = true // V21: the writer would close its service listener for a failover that only its standby's backup has
+	formerStandbyNodesWait         = true // V21: the nodes of a restored site without its witness would acknowledge what it once took over
 )

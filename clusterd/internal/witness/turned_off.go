@@ -6,6 +6,7 @@ import (
 
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
 )
 
@@ -64,9 +65,18 @@ func (t *term) findNewerAtPeer() (topic string, _ error) {
 }
 
 // waitsForPeer reports whether a process without a witness must wait for askPeerInstead. Nodes other than the controller
-// know of an earlier witness only from their image.
+// know of an earlier witness only from their image, which has no record of it at a site that was never followed.
 func (s *Service) waitsForPeer(img *image.Image) bool {
-	return turnedOffSiteAsksPeer && (s.NodeLease == 0 || s.hadWitness(img))
+	return turnedOffSiteAsksPeer && (s.NodeLease == 0 || s.hadWitness(img) || img.Contact == image.ContactUnknown && s.tookOver(img))
+}
+
+func (s *Service) tookOver(img *image.Image) bool {
+	for id, own := range img.Mirrors {
+		if own.Mirror == s.Mirror && own.Era > 0 && orders.IsUngated(img, id, s.Mirror) {
+			return formerStandbyNodesWait
+		}
+	}
+	return false
 }
 
 func (s *Service) hadWitness(img *image.Image) bool {
