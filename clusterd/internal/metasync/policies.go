@@ -174,11 +174,17 @@ func (r *runner) pairRole() (standby, writer bool) {
 	return !followed && !writer, writer
 }
 
-// writesAfterTakeover reports whether a switchover or failover has made a topic of the mirror writable here, and it still is.
+// writesAfterTakeover reports whether a switchover or failover has made a topic of the mirror's source writable here, and it
+// still is. Another mirror may have done that, such as the one of a failback.
 func (r *runner) writesAfterTakeover() bool {
 	img := r.Cluster.Newest()
 	for id, m := range img.Mirrors {
 		if m.Mirror == r.name && writesByTakeover(img, id) {
+			return true
+		}
+	}
+	for _, t := range r.source.topics {
+		if writesByTakeover(img, t.id) && !t.isCopy {
 			return true
 		}
 	}
