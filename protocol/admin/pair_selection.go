@@ -199,6 +199,13 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 				third.topics = slices.DeleteFunc(third.topics, func(t plannedTopic) bool { return !r.names(t.name) })
 			}
 		}
+		// A site that has begun to follow goes on with its other topics. Otherwise it would copy the settings and stay a writer.
+		if r.Witness && len(p.topics) > 0 {
+			copied := func(t plannedTopic) bool { return t.home.Holds == standing.HoldsCopy && !t.home.foreign }
+			later := plan{third.home, third.away, slices.DeleteFunc(slices.Clone(third.topics), func(t plannedTopic) bool { return !copied(t) })}
+			r.movedAway = cmp.Or(r.movedAway, later.redirect(func(string) bool { return true }, true))
+			third.topics = slices.DeleteFunc(slices.Clone(third.topics), copied)
+		}
 		// A pair with a witness is not ready while it leaves out a topic that it selects.
 		if err := third.redirect(func(topic string) bool { return r.Witness || wanted(topic) }, r.Witness); err != nil {
 			return err
@@ -206,7 +213,7 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 	}
 	// The other topics come first, because a site takes nothing back from a third one while its peer writes alone.
 	if r.Witness {
-		r.movedAway = cmp.Or(third.movedAway(len(p.topics) == 0), third.reversed().movedAway(len(p.topics) == 0))
+		r.movedAway = cmp.Or(third.movedAway(len(p.topics) == 0), third.reversed().movedAway(len(p.topics) == 0), r.movedAway)
 	}
 	r.leftovers = map[*Client][]string{}
 	for range 2 {
