@@ -138,7 +138,7 @@ func TestHolderFollowsControlBackToItsNode(t *testing.T) { // C16
 
 func TestIdleMirrorIsAdmittedButDoesNotCountAsFollowing(t *testing.T) { // V44
 	run(t, func(t *testing.T, r *Registry) {
-		defer keepBeating(t, r, Beat{Run: original, Idle: true})()
+		wantAnswer(t, r, Beat{Run: original, Idle: true}, true, 0)
 		if until := r.HeardUntil(key); !until.IsZero() || r.Admitted(key) != original {
 			t.Errorf("run %v is admitted, and follows until %v", r.Admitted(key), until)
 		}

@@ -278,9 +278,10 @@ func TestStandbyRestoredToBeforeItsWipeDoesNotOverruleTheWriter(t *testing.T) { 
 
 func TestNodeWithoutAWitnessWithholdsWhatItsSiteTookOverUntilTheControllerReports(t *testing.T) { // V21
 	s := tookOverOrders{&site{pair: &pair{}, id: "west", peer: "east"}, image.MirrorTopic{Mirror: "dr", State: image.MirrorStopped, Era: 1}}
+	s.described.Topics = []mirror.TopicDescription{{Topic: orders1, Name: "orders"}}
 	for contact, withheld := range map[image.Contact]bool{image.ContactUnknown: true, image.InContact: false} {
 		img := s.Newest()
-		img.Patterns, img.Contact = nil, contact
+		img.Contact = contact
 		if why := New(Options{Site: s, Mirror: "dr", NodeLease: time.Second}).Withholds(img, orders1); (why != "") != withheld {
 			t.Errorf("with contact %v, a write gets %q", contact, why)
 		}
