@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/testkit/binaries"
 	"lockstep/testkit/testenv"
 )
 
@@ -74,6 +75,8 @@ func runInside(t *testing.T) {
 	if output, err := exec.Command(unshare[0], slices.Concat(unshare[1:], []string{"sh", "-ec", probe})...).CombinedOutput(); err != nil {
 		testenv.Lacks(t, "needs the privilege to create network namespaces: %v: %s", err, output)
 	}
+	_, err := binaries.Etcd() // the child has no network from which to download it
+	Must(t, err)
 	args := append(unshare[1:], os.Args[0], "-test.v", "-test.run", "^"+strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^")+"$")
 	flag.Visit(func(f *flag.Flag) {
 		if !strings.HasPrefix(f.Name, "test.") || f.Name == "test.timeout" {
