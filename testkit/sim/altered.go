@@ -32,14 +32,10 @@ const minAlteredSteps, maxAlteredSteps = 2, 16
 // such cases are rare among random steps.
 func alteredRun(seed uint64) Replay {
 	random := stream(seed, "altered")
-	draw := func() Replay {
-		for {
-			r := pick(random, fixedFailures()).Replay
-			if len(r.Steps) >= minAlteredSteps && len(r.Steps) <= maxAlteredSteps {
-				return r
-			}
-		}
-	}
+	short := slices.DeleteFunc(slices.Clone(fixedFailures()), func(f fixedFailure) bool {
+		return len(f.Replay.Steps) < minAlteredSteps || len(f.Replay.Steps) > maxAlteredSteps
+	})
+	draw := func() Replay { return pick(random, short).Replay }
 	r := draw()
 	r.Failure, r.Timing, r.Steps, r.alteredBy = "", uint64(random.IntN(1000)), slices.Clone(r.Steps), &seed
 	// Shrinking has left most replays with one broker per site, no faults and no applications.
