@@ -123,6 +123,10 @@ var mirrorRules = []accessRule{
 		r.MirrorName, r.ClusterId, r.Mode, r.Topics = "m", "dc2", 4, append(r.Topics, t)
 		return r
 	}},
+	{key: messages.KeySupersedeMirrorTopics, needs: "ALTER CLUSTER", denied: "-", code: perr.ClusterAuthorizationFailed, ask: func(id core.TopicID, _ int16) kmsg.Request {
+		return &messages.SupersedeMirrorTopicsRequest{MirrorName: "m", ClusterId: "dc2", Mode: 4, ByOperator: true,
+			Topics: []messages.SupersedeMirrorTopicsRequestTopicState{{TopicId: id, TopicName: secretGated, Era: 1}}}
+	}},
 }
 
 func unregisterSecret(mode int8) func(core.TopicID, int16) kmsg.Request {

@@ -20,6 +20,9 @@ const (
 // Modes of API 109.
 const modeRelease int8 = 2
 
+// modeFailover is a mode of API 112.
+const modeFailover int8 = 4
+
 // CreateMirror defines a mirror on the destination and returns the source's cluster id.
 func (c *Client) CreateMirror(ctx context.Context, mirror string, config map[string]string) (string, error) {
 	req := &messages.CreateClusterMirrorRequest{MirrorName: mirror}

@@ -49,6 +49,9 @@ func (r *pairRun) resolve(ctx context.Context, p plan) (acted bool, _ error) {
 	if acted, err := r.askBeforeTakeover(ctx, p, conflicts); acted || err != nil {
 		return acted, err
 	}
+	if err := r.closeUngated(ctx, p, conflicts); err != nil {
+		return false, err
+	}
 	var err error
 	for _, step := range []FailbackStep{FailbackRejoin, FailbackProtect} {
 		at, _ := p.sides(step)

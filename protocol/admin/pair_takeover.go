@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -164,6 +166,34 @@ func (r *pairRun) takeFromRestoredSource(ctx context.Context, p plan, topics []p
 		return r.takeOver(ctx, p.home, mirror, names)
 	})
 	return took, err
+}
+
+// closeUngated stops away from acknowledging the records of topics that home is about to take over, and that do not wait
+// for home. If away refuses, as an older release does, it stops only when it begins to follow.
+func (r *pairRun) closeUngated(ctx context.Context, p plan, conflicts []plannedTopic) error {
+	req := &messages.SupersedeMirrorTopicsRequest{ClusterId: p.home.cluster, MirrorName: p.home.name, Mode: modeFailover, ByOperator: true}
+	for _, t := range conflicts {
+		ungated := t.away.Holds == standing.HoldsWritable && !t.away.Gated && t.away.id == t.home.id
+		if ungated && t.home.Holds == standing.HoldsCopy && t.home.mirror == p.home.name {
+			req.Topics = append(req.Topics, messages.SupersedeMirrorTopicsRequestTopicState{TopicId: t.away.id, TopicName: t.name, Era: t.home.record.Era + 1})
+		}
+	}
+	if len(req.Topics) == 0 || !r.Witness || !loserStopsBeforeTakeover {
+		return nil
+	}
+	res, err := ask[*messages.SupersedeMirrorTopicsResponse](ctx, p.away.client, req)
+	if err != nil {
+		return err
+	}
+	code, why := res.ErrorCode, res.ErrorMessage
+	for _, t := range res.Topics {
+		code, why = cmp.Or(code, t.ErrorCode), cmp.Or(why, t.ErrorMessage)
+	}
+	if err = refusal(code, why); permanent(err) {
+		r.changedOnce(fmt.Sprintf("Warning: cluster %s accepts writes until it follows, so keep the producers away from it: %v", p.away.cluster, err))
+		return nil
+	}
+	return r.did(err, "Closed %d topic(s) for writes at cluster %s", len(req.Topics), p.away.cluster)
 }
 
 func (r *pairRun) takeOver(ctx context.Context, at *siteState, mirror string, names []string) error {

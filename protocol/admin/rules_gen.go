@@ -6,6 +6,7 @@ package admin
 
 import "lockstep/actors/core/rules"
 
+var loserStopsBeforeTakeover = rules.Kept("C8 loserStopsBeforeTakeover")
 var reopenDeletedTopics = rules.Kept("C8 reopenDeletedTopics")
 var failbackKeepsDeletions = rules.Kept("C17 failbackKeepsDeletions")
 var listBeforeMoving = rules.Kept("D22 listBeforeMoving")

@@ -89,6 +89,9 @@ type SupersedeMirrorTopicsRequest struct {
 	// over already.
 	Mode   int8
 	Topics []SupersedeMirrorTopicsRequestTopicState
+	// FAILOVER: an operator closes the topics before the destination takes them over. That needs ALTER
+	// on the cluster, and no registration.
+	ByOperator bool
 }
 
 // Default sets every field to its default.
@@ -111,7 +114,17 @@ func (m *SupersedeMirrorTopicsRequest) appendTo(b []byte, version int16, flexibl
 		b = m.Topics[i].appendTo(b, version, flexible)
 	}
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.ByOperator {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.ByOperator {
+			b = wire.AppendTag(b, 16418, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.ByOperator)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -128,7 +141,16 @@ func (m *SupersedeMirrorTopicsRequest) readFrom(r *wire.Reader, version int16, f
 		}
 	}
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16418:
+				func(r *wire.Reader) {
+					m.ByOperator = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 

@@ -143,11 +143,11 @@ func (s *State) decideClaim(c SupersedeTopic, answer SupersedeAnswered) (out out
 		answer.Outcome, answer.Era = OutcomeSuperseded, c.Era
 		return reply(out, answer)
 	// A backup can hold the news of a failover that has long been undone. The witness shows a new one within a beat.
-	case c.NoTakeover && c.Generation <= s.entries[k].generation && oldFailoverNeedsWitness:
+	case c.NoTakeover && !c.ByOperator && c.Generation <= s.entries[k].generation && oldFailoverNeedsWitness:
 		answer.Code, answer.Text = perr.CoordinatorNotAvailable, fmt.Sprintf("the witness does not show that cluster %s has taken over", c.Key.Cluster)
 		return reply(out, answer)
 	// A mirror that leaves has not been told that its claim is over, and nothing was acknowledged without it yet (C4).
-	case !s.entries[k].gating() && !s.awaitsStandby(k, c.Source.Name) && !c.Wiped && onlyRegisteredTakesOver:
+	case !s.entries[k].gating() && !s.awaitsStandby(k, c.Source.Name) && !c.Wiped && !c.ByOperator && onlyRegisteredTakesOver:
 		answer.Code = perr.InvalidSyncRegistration
 		if answer.Text = s.notRegistered(k, c.Source.Name); !c.Source.Mirrored {
 			answer.Text += ": it continues to accept writes"

@@ -117,6 +117,14 @@ func TestWipedClusterYieldsATopicWithoutARegistration(t *testing.T) { // V21
 	}
 }
 
+func TestOperatorClosesATopicThatHasNoRegistration(t *testing.T) { // C8
+	l, notice := newLedger(t), switchover(0)
+	notice.Mode, notice.Era, notice.ByOperator, notice.NoTakeover = ModeFailover, 1, true, true
+	if l.do(notice); l.standing() != Superseded {
+		t.Errorf("the topic is %v", l.standing())
+	}
+}
+
 func TestFailoverFromABackupWaitsForTheWitness(t *testing.T) { // V21
 	for _, row := range []struct {
 		generation         core.Generation

@@ -5,6 +5,7 @@ import (
 
 	"lockstep/actors/broker"
 	"lockstep/actors/core"
+	"lockstep/actors/core/access"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
@@ -16,7 +17,14 @@ import (
 // SupersedeMirrorTopics v0 tells this source that a destination takes topics over, by a switchover or after a failover (C8).
 func (h *Handlers) SupersedeMirrorTopics(r *messages.SupersedeMirrorTopicsRequest, call *Call) {
 	key, mode := MirrorKey(r.ClusterId, r.MirrorName), registration.Mode(r.Mode)
-	if why := h.ActsFor(call.Caller, key, DeniedTakeover); why != "" {
+	byOperator := r.ByOperator && mode == registration.ModeFailover
+	if byOperator {
+		// The request can name any topic, so the rights on one mirror are not enough.
+		if !call.MayCluster(access.Alter) {
+			call.Fail(perr.ClusterAuthorizationFailed, call.ClusterDenial(access.Alter))
+			return
+		}
+	} else if why := h.ActsFor(call.Caller, key, DeniedTakeover); why != "" {
 		call.Fail(perr.ClusterAuthorizationFailed, why)
 		return
 	}
@@ -25,7 +33,7 @@ func (h *Handlers) SupersedeMirrorTopics(r *messages.SupersedeMirrorTopicsReques
 		return
 	}
 	wiped := mode == registration.ModeFailover && h.Witness.NoteFailover(key, r.Topics)
-	cmd := registration.SupersedeTopic{Sender: call.Sender(), Restored: h.Witness.IsBehind(), Wiped: wiped, NoTakeover: h.Witness.ShowsNoTakeover(key)}
+	cmd := registration.SupersedeTopic{Sender: call.Sender(), Restored: h.Witness.IsBehind(), Wiped: wiped, ByOperator: byOperator, NoTakeover: h.Witness.ShowsNoTakeover(key)}
 	supersede(h.Cluster, cmd, r, func(resp *messages.SupersedeMirrorTopicsResponse) { call.Reply(resp) })
 }
 
