@@ -169,7 +169,7 @@ func (l *loop) namesSamePeer(b observation) bool {
 // The other site may take over on the word of that entry. If that site was wiped too, only its new id shows whose the entry
 // is, so the site waits for any entry that no running stranger writes (V21).
 func (l *loop) mayBeLaterEntry(b observation) bool {
-	unused := b.own.Run != "" && l.strangers.ownMoved.IsZero() && loneWriterAwaitsPeersID
+	unused := b.own.Run != "" && l.strangers.ownMoved.IsZero() && loneWriterAwaitsUnusedEntry
 	return b.read && !b.own.IsOf(l.pairing) && (l.namesSamePeer(b) || unused) && loneWriterReplacesEntryFirst
 }
 

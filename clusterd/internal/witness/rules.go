@@ -106,7 +106,7 @@ const (
 	laterTopicsAreWithheld         = true // V21: a restored writer that reaches nobody would acknowledge the topics that it created after its takeover
 	restoredSiteLeavesThirdSite    = true // V26: its standby is about to take the same topics over
 	stoppedTopicAwaitsBeat         = true // V21: a standby from before a wipe would acknowledge a topic that the pair has protected again
-	loneWriterAwaitsPeersID        = true // V21: a backup from before both sites were wiped would serve while its standby takes over
+	loneWriterAwaitsUnusedEntry    = true // V21: a backup from before both sites were wiped would serve while its standby takes over
 	entryAfterClaimShowsRestore    = true // V21: the later entry of a site without topics has neither a claim nor a registration
 	failoverCountsAsWriting        = true // V26: until the topics are writable, the old source could take a topic over from a third site
 	newMirrorDoesNotUndoWipe       = true // V21: a standby without topics would delete every user and ACL
