@@ -229,7 +229,7 @@ func (m *model) left(r *record, s *site, has []map[*record]bool) {
 	accepted := r.accepted.has(s) || c.role == roleCopy && c.upstream != nil && r.accepted.has(c.upstream)
 	switch {
 	case c.dropped, t.deleted && m.expiresCopies && c.role == roleAbsent:
-	case t.revived && m.expiresCopies && c.role == roleAbsent && r.held != 0: // its kept copy has expired, and another site has the topic again
+	case t.revived && m.expiresCopies && c.role == roleAbsent && (r.held != 0 || r.deletedAtHome): // its kept copy has expired, and another site has the topic again
 	case t.revived && r.deletedAtHome && c.role == roleCopy: // the topic is back from a second writer, which never had the record
 	case r.expired:
 		m.world.cover(coverRetention)
