@@ -280,8 +280,8 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 	case len(l.loneTopics(img)) > 0:
 		return false
 	case !b.mirror.Alone && !b.peer.Destination.Follows():
-		// The writer may release a site that takes writes only while it is behind.
-		return !b.next.Destination.Writes && !l.findTakenTopics(img, b.mirror)
+		// The writer may release a site that takes writes only while it is behind. A gate is left from the backup.
+		return (!hasGate || !gatedTopicKeepsSiteBehind) && !b.next.Destination.Writes && !l.findTakenTopics(img, b.mirror)
 	case (!b.mirror.Alone || b.mirror.Diverged && restoredDivergenceIsOld) && !hasGate: // the backup is from before this site became the source
 		return false
 	}

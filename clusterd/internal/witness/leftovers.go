@@ -1,9 +1,9 @@
 package witness
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -193,13 +193,16 @@ func (l *loop) notACopy() string {
 	return l.leftBehind
 }
 
-// topicFromBackup names the first topic that a site which is behind would acknowledge alone, or returns "".
-func (s *Service) topicFromBackup(behind bool) string {
+// topicFromBackup names the first topic of the pair that is still writable at a site which is behind, or returns "".
+func (s *Service) topicFromBackup(behind bool) (first string) {
 	if !behind {
 		return ""
 	}
-	if lone := s.loneTopics(s.Site.Newest()); len(lone) > 0 {
-		return slices.Min(slices.Collect(maps.Keys(lone)))
+	img := s.Site.Newest()
+	for id, topic := range img.Topics {
+		if orders.WritesAlone(img, id, s.Mirror) || s.gates(img, id) {
+			first = min(cmp.Or(first, topic.Name), topic.Name)
+		}
 	}
-	return ""
+	return first
 }

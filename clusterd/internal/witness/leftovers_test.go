@@ -26,13 +26,15 @@ func TestSwitchoverDoesNotBringADeletedTopicBack(t *testing.T) { // C17
 
 func TestRestoredSiteSwitchesOverOnlyOnceAllTopicsAreCopies(t *testing.T) { // V21
 	east := &site{id: "east", peer: "west", pair: &pair{}}
-	east.alone, east.selector = true, everything.Compile()
+	east.selector = everything.Compile()
 	s := New(Options{Site: east, Mirror: "dr"})
 	s.term = s.newTerm(t.Context())
-	for doubt, refused := range map[string]bool{behindText: true, "": false} {
-		s.term.doubt = doubt
-		if got := s.MoveLeftoversFirst(east.key()); strings.Contains(got, `topic "orders" comes from the backup`) != refused {
-			t.Errorf("with the doubt %q: %q", doubt, got)
+	for _, east.alone = range []bool{true, false} {
+		for doubt, refused := range map[string]bool{behindText: true, "": false} {
+			s.term.doubt = doubt
+			if got := s.MoveLeftoversFirst(east.key()); strings.Contains(got, `topic "orders" comes from the backup`) != refused {
+				t.Errorf("released: %t, with the doubt %q: %q", east.alone, doubt, got)
+			}
 		}
 	}
 }

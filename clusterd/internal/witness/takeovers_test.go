@@ -299,3 +299,14 @@ func TestSourceOfAWipedStandbyCountsAsAWriter(t *testing.T) { // V26
 		}
 	}
 }
+
+func TestPartlyRejoinedSiteStaysBehindWhileItHasAGate(t *testing.T) { // V21
+	for _, gated := range []bool{true, false} {
+		s := &site{pair: &pair{}, id: "east", peer: "west", deleted: !gated}
+		var b observation
+		b.peer.Destination.Alone = true
+		if recovered := newLoop(New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context())).caughtUp(b, s.Newest(), s.key()); recovered == gated {
+			t.Errorf("a topic from its backup waits for the other site: %t; recovered: %t", gated, recovered)
+		}
+	}
+}
