@@ -92,7 +92,8 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 		}
 	default:
 		refusal = view.RefuseFailover(consent.Automatic, b.mirror.Patterns)
-		if consent.Automatic && !entry.History.TakesOver || entry.Restored || b.lacks != "" {
+		partlyRejoined := l.topicFromBackup(l.history.Behind) != "" && partialRejoinDoesNotFailOver
+		if consent.Automatic && !entry.History.TakesOver || entry.Restored || b.lacks != "" || partlyRejoined {
 			refusal = cmp.Or(refusal, entry.Destination.Problem)
 		}
 		refusal = cmp.Or(refusal, l.refuseEmptyMove(b, wanted.planned))

@@ -117,4 +117,5 @@ const (
 	laterEntryShowsStandby         = true // V21: the writer would close its service listener for a failover that only its standby's backup has
 	formerStandbyNodesWait         = true // V21: the nodes of a restored site without its witness would acknowledge what it once took over
 	gatedTopicKeepsSiteBehind      = true // V21: after a switchover of its copies the site would release topics that the other one has taken over
+	partialRejoinDoesNotFailOver   = true // V21: the failover would also open the topics from its backup, which the other site writes
 )

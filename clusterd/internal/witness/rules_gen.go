@@ -51,6 +51,7 @@ var loneWriterReplacesEntryFirst = rules.Kept("V21 loneWriterReplacesEntryFirst"
 var newMirrorDoesNotUndoWipe = rules.Kept("V21 newMirrorDoesNotUndoWipe")
 var newerEpochShowsRestore = rules.Kept("V21 newerEpochShowsRestore")
 var oldDivergenceIsReleased = rules.Kept("V21 oldDivergenceIsReleased")
+var partialRejoinDoesNotFailOver = rules.Kept("V21 partialRejoinDoesNotFailOver")
 var partialRejoinTakesNoWrites = rules.Kept("V21 partialRejoinTakesNoWrites")
 var rejoinSparesRestoredStandby = rules.Kept("V21 rejoinSparesRestoredStandby")
 var restoredDivergenceIsOld = rules.Kept("V21 restoredDivergenceIsOld")

@@ -310,3 +310,14 @@ func TestPartlyRejoinedSiteStaysBehindWhileItHasAGate(t *testing.T) { // V21
 		}
 	}
 }
+
+func TestPartlyRejoinedSiteRefusesAnOperatorsFailover(t *testing.T) { // V21
+	for _, behind := range []bool{true, false} {
+		l := newLoop(New(Options{Site: &site{pair: &pair{}, id: "east", peer: "west"}, Mirror: "dr"}).newTerm(t.Context()))
+		var b observation
+		b.own.Run, b.peer.Run, b.next.Destination.Problem, l.history.Behind = "east", "west", "orders is not a copy", behind
+		if _, refusal := l.announce(b, &request{kind: failover}, core.Consent{}); (refusal != "") != behind {
+			t.Errorf("behind: %t; the failover is refused with %q", behind, refusal)
+		}
+	}
+}
