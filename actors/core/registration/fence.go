@@ -130,7 +130,8 @@ func (s *State) notRegistered(k LedgerKey, name string) string {
 // decideClaim is the news that a mirror has failed over. It is obeyed from the mirror of a standing registration alone,
 // whose floors kept this cluster from acknowledging what the mirror does not have; from anybody else it would let a
 // stranger stop a topic (F18). The era decides, not the generation: a destination whose journal was restored has opened
-// all the same, and two clusters must not go on taking writes.
+// all the same, and two clusters must not go on taking writes. An operator may send it ahead of the failover, and needs
+// no registration.
 func (s *State) decideClaim(c SupersedeTopic, answer SupersedeAnswered) (out outcome) {
 	k := LedgerKey{c.Key, c.Topic}
 	r := s.successions[c.Topic]
