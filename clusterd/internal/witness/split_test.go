@@ -137,6 +137,13 @@ func TestReleaseIsAnnouncedLikeATakeoverFromAThirdSite(t *testing.T) { // V26
 		if _, err := p.west.TakeOver(t.Context(), core.MirrorKey{Cluster: "north", Mirror: "third"}, mirror.StopTopics{Verb: mirror.VerbSwitchover}); err == nil {
 			t.Error("west takes topics from a third site just after east has released it")
 		}
+		// East's next beat may have come first, so the entry of the release is checked too.
+		var b observation
+		b.own.Run, b.peer.Run = "east", "west"
+		entry, refusal := newLoop(New(Options{Site: p.east, Mirror: "dr"}).newTerm(t.Context())).announce(b, &request{kind: release}, core.Consent{})
+		if !entry.Source.Writes {
+			t.Errorf("the entry of a release does not say that east writes alone; the refusal is %q", refusal)
+		}
 	})
 }
 
