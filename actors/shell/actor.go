@@ -291,7 +291,7 @@ func (a *machineActor[S, C, E, F]) arm(at int64) {
 		a.armed = map[int64]bool{}
 	}
 	a.armed[at] = true
-	a.ref.system.Clock.Wake(at, func() { a.ref.system.actors.Root.Send(a.self, tick{at}) })
+	a.ref.system.Clock.Wake(at, func() { a.ref.system.sendLate(a.self, tick{at}) })
 }
 
 // lost fails everybody and tells the owner, once over all restarts.

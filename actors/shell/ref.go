@@ -73,7 +73,7 @@ func (r *Ref[C]) SnapshotDue() bool { return r.tickets.snapshotDue.Load() }
 // nothing queued there would never hear of it, and whoever waits for it would wait for ever.
 func (r *Ref[C]) Poison(err error) {
 	if r.tickets.settle(0, err) {
-		r.system.actors.Root.Send(r.pid, durable{})
+		r.system.sendLate(r.pid, durable{})
 	}
 }
 

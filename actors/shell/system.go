@@ -37,6 +37,8 @@ type System struct {
 	actors  *actor.ActorSystem
 	request atomic.Uint64
 
+	spawning sync.RWMutex // see sendLate
+
 	mu     sync.Mutex
 	props  *actor.Props      // shared by all actors
 	hosted map[string]hosted // by pid id
@@ -95,11 +97,21 @@ func (s *System) spawn(id string, produce func(self *actor.PID) actor.Actor) *ac
 	props := s.props
 	s.hosted[id] = hosted{produce: produce}
 	s.mu.Unlock()
+	s.spawning.Lock()
+	defer s.spawning.Unlock()
 	pid, err := s.actors.Root.SpawnNamed(props, id)
 	if err != nil {
 		panic(fmt.Sprintf("shell: actor %s: %v", id, err))
 	}
 	return pid
+}
+
+// sendLate sends to an actor that may have stopped. Its pid then leads to a new actor of that name, which protoactor
+// registers before its mailbox can take a message.
+func (s *System) sendLate(pid *actor.PID, message any) {
+	s.spawning.RLock()
+	defer s.spawning.RUnlock()
+	s.actors.Root.Send(pid, message)
 }
 
 func (s *System) newProps(id string) *actor.Props {
