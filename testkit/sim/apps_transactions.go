@@ -220,18 +220,13 @@ func (t *transactor) copy(ctx context.Context) error {
 	if topics == nil {
 		what += " without records"
 	}
-	err = m.change(f, c.target, version{value: itoa(x.position), what: what}, func() error {
+	return m.change(f, c.target, version{value: itoa(x.position), what: what}, func() error {
 		err := t.end(c, true)
 		if err == nil && i < len(f.versions) {
 			f.versions[i].synced, t.position = ^x.exposed, x.position
 		}
 		return err
 	})
-	// A restore also moves back the offset that an open transaction holds.
-	if m.sites[c.target.index].damagedAt >= x.beganAt && x.position > logEndAt(c.target, f.topic) {
-		m.acceptsLoss(c.target, f.topic.name)
-	}
-	return err
 }
 
 // commitsAfterMove waits, and sends the commit of a transaction without records to the new writer if there is one.

@@ -181,7 +181,7 @@ func leftBehind(img *image.Image, peer core.MirrorKey) string {
 		"if this lasts, run clusterctl mirrors --pair, or save its records and delete it", found[0].Name, peer.Cluster)
 }
 
-// notACopy adds the topics that a restored site would acknowledge alone. A takeover ends the refusal of their writes,
+// notACopy adds the topics that are still writable at a restored site. A takeover ends the refusal of their writes,
 // and they lack what the other site has acknowledged since the backup (V21).
 func (l *loop) notACopy() string {
 	if name := l.topicFromBackup(l.history.Behind); l.leftBehind == "" && name != "" {
