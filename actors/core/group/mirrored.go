@@ -70,6 +70,7 @@ const (
 	SkippedLiveMembers SkipReason = iota + 1
 	SkippedLocalCommit
 	SkippedShardFull
+	SkippedOpenTransaction
 )
 
 // OffsetsMirrored answers MirrorOffsets and TruncateOffsets.
@@ -89,6 +90,9 @@ type TruncateOffsets struct {
 	// is the number of its other partitions.
 	Deleted core.TopicID
 	Further int32
+	// KeepPending leaves the offsets of open transactions, and reports their groups as SkippedOpenTransaction. The caller
+	// aborts those transactions, which have read records that are lost, and repeats the command without it.
+	KeepPending bool
 }
 
 // ExportOffsets reads the committed offsets of many groups at once. Answered by OffsetsExported.
@@ -273,6 +277,7 @@ func (c *committed) affectedBy(cut TruncateOffsets) (offsets []OffsetRecord) {
 }
 
 func (s *State) truncateOffsets(c TruncateOffsets) (out outcome) {
+	skipped := map[string]SkipReason{}
 	for _, name := range slices.Sorted(maps.Keys(s.groups)) {
 		for _, o := range s.groups[name].affectedBy(c) {
 			// A removal would also drop what a transaction holds for a new topic of that name.
@@ -285,12 +290,16 @@ func (s *State) truncateOffsets(c TruncateOffsets) (out outcome) {
 		}
 		for _, pending := range s.pending[name].list() {
 			if o := pending.Offset; o.Topic == c.Topic && o.Partition == c.Partition && o.Offset > c.End && c.Deleted.IsZero() && offsetsFollowTruncation {
+				if c.KeepPending && cutAbortsItsReaders {
+					skipped[name] = SkippedOpenTransaction
+					continue
+				}
 				o.Offset, o.LeaderEpoch = c.End, core.NoEpoch
 				out.Events = append(out.Events, TxnOffsetsStored{Group: name, ProducerID: pending.ProducerID, Offsets: []OffsetRecord{o}})
 			}
 		}
 	}
-	answer(&out, OffsetsMirrored{Ref: c.Ref})
+	answer(&out, OffsetsMirrored{Ref: c.Ref, Skipped: skipped})
 	return out
 }
 

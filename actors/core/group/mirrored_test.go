@@ -151,6 +151,20 @@ func TestTruncationLowersOffsetsOfOpenTransactions(t *testing.T) {
 	w.wantOffset(80)
 }
 
+func TestTruncationNamesTheGroupsWhoseTransactionsMustAbort(t *testing.T) {
+	w := small(t)
+	w.do(TxnOffsetCommit{Group: "g", ProducerID: 7, Generation: -1, Offsets: []OffsetToCommit{{Topic: "t", Offset: 90}}})
+	w.do(TxnOffsetCommit{Group: "below", ProducerID: 8, Generation: -1, Offsets: []OffsetToCommit{{Topic: "t", Offset: 80}}})
+	// The second request follows a crash before the abort.
+	for range 2 {
+		skipped := w.do(TruncateOffsets{Topic: "t", End: 80, KeepPending: true})[0].(OffsetsMirrored).Skipped
+		if len(skipped) != 1 || skipped["g"] != SkippedOpenTransaction {
+			t.Fatalf("skipped %v, want only group g", skipped)
+		}
+		w.restart()
+	}
+}
+
 func TestMembersFromBeforeARejoinDoNotBlockARewind(t *testing.T) {
 	w := small(t)
 	w.topics("t:1")

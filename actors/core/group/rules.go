@@ -30,4 +30,5 @@ const (
 	keepMirroredOffsets     = true // D22: a copied offset does not expire while the source has it
 	offsetsFollowTruncation = true // D22: no offset stays beyond the point where its log is cut
 	revisionsOutrankMarkers = true // X7: a commit after a takeover is newer than every marker in the logs, whatever the clocks say
+	cutAbortsItsReaders     = true // R12: a transaction that has read lost records would commit with a lower offset than it sent
 )

@@ -6,6 +6,7 @@ package group
 
 import "lockstep/actors/core/rules"
 
+var cutAbortsItsReaders = rules.Kept("R12 cutAbortsItsReaders")
 var ageByUptime = rules.Kept("D1 ageByUptime")
 var keepMirroredOffsets = rules.Kept("D22 keepMirroredOffsets")
 var neverRewindLiveGroups = rules.Kept("D22 neverRewindLiveGroups")

@@ -7,8 +7,8 @@ import (
 	"lockstep/actors/core"
 )
 
-// AbortInGroups aborts the open transactions of groups that now follow another cluster. That cluster's offsets replace the
-// pending ones, so a later commit would succeed without them (X20). Answered by AbortedInGroups.
+// AbortInGroups aborts the open transactions of groups whose pending offsets are about to be replaced, by those of another
+// cluster or by the end of a cut log. A later commit would succeed without them (X20, R12). Answered by AbortedInGroups.
 type AbortInGroups struct {
 	Ref    core.RequestID
 	Groups map[string]bool

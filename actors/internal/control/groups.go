@@ -1,6 +1,7 @@
 package control
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/transaction"
 	"lockstep/actors/shell"
 )
 
@@ -37,16 +39,42 @@ func (c Server) TruncateOffsets(id core.PartitionID, end core.Offset) (err error
 	if end, err = c.belowRestoredTail(id, end); err != nil {
 		return err
 	}
-	results := make(chan *shell.Failed, len(c.groups))
-	for _, shard := range c.groups {
-		shell.Ask(shard, group.TruncateOffsets{Topic: topic.Name, Partition: id.Index, End: end}, func(_ group.OffsetsMirrored, failed *shell.Failed) { results <- failed })
+	cut := group.TruncateOffsets{Topic: topic.Name, Partition: id.Index, End: end, KeepPending: true}
+	abort, err := c.truncateInShards(cut)
+	if err != nil || len(abort.Groups) == 0 {
+		return err
 	}
-	for range c.groups {
-		if failed, _ := shell.Recv(c.Env(), results, nil); failed != nil {
-			err = errors.New("lower the group offsets to the cut: " + failed.Text)
+	for _, shard := range c.transactions {
+		if _, err := shell.Call(context.Background(), c.Env(), shard, abort); err != nil {
+			return fmt.Errorf("abort the transactions that have read beyond the cut: %w", err)
 		}
 	}
+	cut.KeepPending = false // a commit that was decided before the abort must be lowered too
+	_, err = c.truncateInShards(cut)
 	return err
+}
+
+// truncateInShards gives a truncation to every shard, and returns the abort of the groups that it skipped. It blocks.
+func (c Server) truncateInShards(cut group.TruncateOffsets) (abort transaction.AbortInGroups, err error) {
+	type result struct {
+		skipped map[string]group.SkipReason
+		failed  *shell.Failed
+	}
+	results := make(chan result, len(c.groups))
+	for _, shard := range c.groups {
+		shell.Ask(shard, cut, func(a group.OffsetsMirrored, failed *shell.Failed) { results <- result{a.Skipped, failed} })
+	}
+	abort.Groups = map[string]bool{}
+	for range c.groups {
+		r, _ := shell.Recv(c.Env(), results, nil)
+		if r.failed != nil {
+			err = errors.New("lower the group offsets to the cut: " + r.failed.Text)
+		}
+		for name := range r.skipped {
+			abort.Groups[name] = true
+		}
+	}
+	return abort, err
 }
 
 // removeOffsetsOf removes the offsets of a deleted topic. Hidden ones would show again if a mirror brought the topic back.
