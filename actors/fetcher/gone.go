@@ -25,17 +25,21 @@ func (m *mirrorRun) findGone(ctx context.Context, conn *Conn, md metadata, liste
 	if !known {
 		return err // the next refresh asks again
 	}
-	missing = slices.DeleteFunc(missing, func(id core.TopicID) bool { return slices.Contains(deleted, id) })
+	missing = slices.DeleteFunc(missing, func(id core.TopicID) bool { return deleted.has(id) })
 	if othersMustAgree {
 		missing = m.othersDeny(ctx, conn, all, missing)
 	}
 	if !listed && len(deleted)+len(missing) > 0 {
 		m.inbox.put(discover{}) // a source that announces no new topics may have created one of them again
 	}
-	for i, id := range slices.Concat(deleted, missing) {
-		name := m.topic(id).Name
-		m.home().Tell(m.name, mirror.ReportSourceTopicGone{Topic: id, Deleted: i < len(deleted),
-			Text: fmt.Sprintf("source cluster %s has no topic %s with id %s%s", all.cluster, name, id, namesake(all, name))})
+	reports := deleted
+	for _, id := range missing {
+		reports = append(reports, mirror.ReportSourceTopicGone{Topic: id})
+	}
+	for _, report := range reports {
+		name := m.topic(report.Topic).Name
+		report.Text = fmt.Sprintf("source cluster %s has no topic %s with id %s%s", all.cluster, name, report.Topic, namesake(all, name))
+		m.home().Tell(m.name, report)
 	}
 	return nil
 }
@@ -70,9 +74,15 @@ func (m *mirrorRun) topic(id core.TopicID) mirror.FetchTopic {
 	return m.unfetched[id]
 }
 
+type deletions []mirror.ReportSourceTopicGone
+
+func (d deletions) has(id core.TopicID) bool {
+	return slices.ContainsFunc(d, func(r mirror.ReportSourceTopicGone) bool { return r.Topic == id })
+}
+
 // confirmDeletions returns the topics that the source's controller remembers deleting. Kafka and older releases confirm
 // none. known is false if the source could not tell just now.
-func confirmDeletions(ctx context.Context, conn *Conn, ids []core.TopicID) (deleted []core.TopicID, known bool, err error) {
+func confirmDeletions(ctx context.Context, conn *Conn, ids []core.TopicID) (deleted deletions, known bool, err error) {
 	req := messages.NewPtrDescribeClusterMirrorsRequest()
 	if len(ids) == 0 || conn.newest(req.Key()) < 0 {
 		return nil, true, nil
@@ -84,7 +94,16 @@ func confirmDeletions(ctx context.Context, conn *Conn, ids []core.TopicID) (dele
 	if err != nil || perr.Code(resp.ErrorCode).Retriable() {
 		return nil, false, err
 	}
-	return slices.DeleteFunc(slices.Clone(ids), func(id core.TopicID) bool { return !slices.Contains(resp.ConfirmedDeletions, [16]byte(id)) }), true, nil
+	times := map[core.TopicID]messages.DescribeClusterMirrorsResponseDeletionTime{}
+	for _, t := range resp.DeletionTimes {
+		times[t.TopicId] = t
+	}
+	for _, id := range ids {
+		if slices.Contains(resp.ConfirmedDeletions, [16]byte(id)) {
+			deleted = append(deleted, mirror.ReportSourceTopicGone{Topic: id, Deleted: true, DeletedAtMs: times[id].AtMs, DeletedAgoMs: times[id].AgeMs})
+		}
+	}
+	return deleted, true, nil
 }
 
 // withoutDeleted drops the deleted topics that a lagging broker still lists, where starting one would resume its copy or
@@ -97,10 +116,9 @@ func withoutDeleted(ctx context.Context, conn *Conn, topics []mirror.StartTopic)
 		}
 	}
 	deleted, known, err := confirmDeletions(ctx, conn, doubtful)
-	if !known {
-		deleted = doubtful
-	}
-	return slices.DeleteFunc(topics, func(t mirror.StartTopic) bool { return slices.Contains(deleted, t.Source.ID) }), err
+	return slices.DeleteFunc(topics, func(t mirror.StartTopic) bool {
+		return deleted.has(t.Source.ID) || !known && slices.Contains(doubtful, t.Source.ID)
+	}), err
 }
 
 // othersDeny returns the topics that every broker which answers denies, if those are more than half of the source's.

@@ -2145,6 +2145,48 @@ func (m *DescribeClusterMirrorsResponseRegisteredPattern) readFrom(r *wire.Reade
 	}
 }
 
+// DescribeClusterMirrorsResponseDeletionTime the times of those ConfirmedDeletions for which one is
+// recorded.
+type DescribeClusterMirrorsResponseDeletionTime struct {
+	// The deleted topic.
+	TopicId [16]byte
+	// When it was deleted, by this cluster's clock, in Unix ms.
+	AtMs int64
+	// How long ago that was.
+	AgeMs int64
+}
+
+// Default sets every field to its default.
+func (m *DescribeClusterMirrorsResponseDeletionTime) Default() {
+	*m = DescribeClusterMirrorsResponseDeletionTime{}
+}
+
+// NewDescribeClusterMirrorsResponseDeletionTime makes one with every field at its default.
+func NewDescribeClusterMirrorsResponseDeletionTime() (m DescribeClusterMirrorsResponseDeletionTime) {
+	m.Default()
+	return m
+}
+
+func (m *DescribeClusterMirrorsResponseDeletionTime) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendUUID(b, m.TopicId)
+	b = wire.AppendInt64(b, m.AtMs)
+	b = wire.AppendInt64(b, m.AgeMs)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *DescribeClusterMirrorsResponseDeletionTime) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.TopicId = r.UUID()
+	m.AtMs = r.Int64()
+	m.AgeMs = r.Int64()
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // DescribeClusterMirrorsResponseLookupPartition is a part of the message that contains it.
 type DescribeClusterMirrorsResponseLookupPartition struct {
 	PartitionIndex  int32
@@ -2243,7 +2285,9 @@ type DescribeClusterMirrorsResponse struct {
 	RegisteredPatterns []DescribeClusterMirrorsResponseRegisteredPattern
 	// The DeletionLookups that were deleted at the cluster that took their writes.
 	ConfirmedDeletions [][16]byte
-	LookupResults      []DescribeClusterMirrorsResponseLookupResult
+	// The times of those ConfirmedDeletions for which one is recorded.
+	DeletionTimes []DescribeClusterMirrorsResponseDeletionTime
+	LookupResults []DescribeClusterMirrorsResponseLookupResult
 }
 
 // Default sets every field to its default.
@@ -2280,6 +2324,9 @@ func (m *DescribeClusterMirrorsResponse) appendTo(b []byte, version int16, flexi
 			tags++
 		}
 		if len(m.RegisteredPatterns) > 0 {
+			tags++
+		}
+		if len(m.DeletionTimes) > 0 {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -2325,6 +2372,15 @@ func (m *DescribeClusterMirrorsResponse) appendTo(b []byte, version int16, flexi
 				b = wire.AppendArrayLen(b, len(m.RegisteredPatterns), flexible)
 				for i := range m.RegisteredPatterns {
 					b = m.RegisteredPatterns[i].appendTo(b, version, flexible)
+				}
+				return b
+			})
+		}
+		if len(m.DeletionTimes) > 0 {
+			b = wire.AppendTag(b, 16419, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.DeletionTimes), flexible)
+				for i := range m.DeletionTimes {
+					b = m.DeletionTimes[i].appendTo(b, version, flexible)
 				}
 				return b
 			})
@@ -2392,6 +2448,16 @@ func (m *DescribeClusterMirrorsResponse) readFrom(r *wire.Reader, version int16,
 						m.RegisteredPatterns = make([]DescribeClusterMirrorsResponseRegisteredPattern, n)
 						for i := range m.RegisteredPatterns {
 							m.RegisteredPatterns[i].readFrom(r, version, flexible)
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16419:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 33); n > 0 {
+						m.DeletionTimes = make([]DescribeClusterMirrorsResponseDeletionTime, n)
+						for i := range m.DeletionTimes {
+							m.DeletionTimes[i].readFrom(r, version, flexible)
 						}
 					}
 				}(&body)

@@ -36,9 +36,9 @@ func decide(s *State, now core.Now, cmd Command) outcome {
 	case CreateTopic:
 		return s.createTopic(c)
 	case DeleteTopic:
-		return s.deleteTopic(c)
+		return s.deleteTopic(c, now)
 	case ConfirmDeletions:
-		return s.confirmDeletions(c)
+		return s.confirmDeletions(c, now)
 	case MoveBack:
 		return s.moveBack(c)
 	case MoveAside:

@@ -23,6 +23,13 @@ type ConfirmDeletions struct {
 type DeletionsConfirmed struct {
 	Ref    core.RequestID
 	Topics []core.TopicID
+	Times  []DeletionTime // of those for which one is recorded
+}
+
+// DeletionTime says when a topic was deleted.
+type DeletionTime struct {
+	Topic       core.TopicID
+	AtMs, AgeMs int64
 }
 
 // MoveAside renames topics to their core.OldCopyName. It skips those that do not exist or have that name already.
@@ -47,24 +54,39 @@ func (DeletionsConfirmed) isEffect() {}
 // ReplyTo implements core.Reply.
 func (e DeletionsConfirmed) ReplyTo() core.RequestID { return e.Ref }
 
-func (s *State) confirmDeletions(c ConfirmDeletions) outcome {
+func (s *State) confirmDeletions(c ConfirmDeletions, now core.Now) outcome {
 	asked, answer := make(map[core.TopicID]bool, len(c.Topics)), DeletionsConfirmed{Ref: c.Ref}
 	for _, id := range c.Topics {
 		asked[id] = s.topics[id] == nil // a mirror can bring a deleted topic back under its id
 	}
-	for _, id := range s.deletions {
-		if asked[id] {
-			answer.Topics = append(answer.Topics, id)
+	for i, id := range s.deletions {
+		if !asked[id] {
+			continue
+		}
+		answer.Topics = append(answer.Topics, id)
+		if at := s.deletedAtMs[i]; at != 0 {
+			answer.Times = append(answer.Times, DeletionTime{Topic: id, AtMs: at, AgeMs: now.Wall - at})
 		}
 	}
 	return reply(outcome{}, answer)
 }
 
 func (s *State) noteDeletion(ev TopicDeleted) {
-	s.deletions = slices.DeleteFunc(s.deletions, func(id core.TopicID) bool { return id == ev.Topic })
-	if ev.AtWriter {
-		s.deletions = append(s.deletions[max(0, len(s.deletions)+1-maxDeletions):], ev.Topic)
+	if i := slices.Index(s.deletions, ev.Topic); i >= 0 {
+		s.deletions, s.deletedAtMs = slices.Delete(s.deletions, i, i+1), slices.Delete(s.deletedAtMs, i, i+1)
 	}
+	if ev.AtWriter {
+		first := max(0, len(s.deletions)+1-maxDeletions)
+		s.deletions, s.deletedAtMs = append(s.deletions[first:], ev.Topic), append(s.deletedAtMs[first:], ev.AtMs)
+	}
+}
+
+// deletionTimes leaves the times out of a snapshot if none is known, so that the snapshots of earlier releases keep their bytes.
+func (s *State) deletionTimes() []int64 {
+	if slices.ContainsFunc(s.deletedAtMs, func(at int64) bool { return at != 0 }) {
+		return s.deletedAtMs
+	}
+	return nil
 }
 
 func (s *State) moveAside(c MoveAside) (out outcome) {

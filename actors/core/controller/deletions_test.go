@@ -66,3 +66,15 @@ func TestMoveBackNeedsTheFormerNameToBeFree(t *testing.T) {
 	want(back, perr.None, "t")
 	want(back, perr.None, "t")
 }
+
+func TestConfirmedDeletionStatesItsTime(t *testing.T) {
+	s := newSite(t)
+	for _, ev := range Machine().Decide(s.s, core.Now{Wall: 1000}, DeleteTopic{ID: part.Topic, AtWriter: true}).Events {
+		s.apply(ev)
+	}
+	s.replay()
+	out := Machine().Decide(s.s, core.Now{Wall: 1700}, ConfirmDeletions{Topics: []core.TopicID{part.Topic}})
+	if got := find[DeletionsConfirmed](t, out.Late).Times; !slices.Equal(got, []DeletionTime{{Topic: part.Topic, AtMs: 1000, AgeMs: 700}}) {
+		t.Fatalf("got %v", got)
+	}
+}

@@ -784,6 +784,8 @@ type TopicDeleted struct {
 	Topic core.TopicID
 	// See DeleteTopic.AtWriter.
 	AtWriter bool
+	// When, in Unix ms; 0 if unknown.
+	AtMs int64
 }
 
 // Default sets every field to its default.
@@ -798,10 +800,19 @@ func (m *TopicDeleted) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.AtWriter {
 			tags++
 		}
+		if m.AtMs != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.AtWriter {
 			b = wire.AppendTag(b, 11830, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.AtWriter)
+				return b
+			})
+		}
+		if m.AtMs != 0 {
+			b = wire.AppendTag(b, 16419, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.AtMs)
 				return b
 			})
 		}
@@ -819,6 +830,11 @@ func (m *TopicDeleted) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 11830:
 				func(r *wire.Reader) {
 					m.AtWriter = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16419:
+				func(r *wire.Reader) {
+					m.AtMs = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}
@@ -2132,6 +2148,8 @@ type Snapshot struct {
 	Deletions []core.TopicID
 	// The recent earlier processes of a single-process site, oldest first.
 	Former []core.Incarnation
+	// TopicDeleted.AtMs of each of Deletions; empty if none is known.
+	DeletionTimes []int64
 }
 
 // Default sets every field to its default.
@@ -2227,6 +2245,9 @@ func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
 		if len(m.Former) > 0 {
 			tags++
 		}
+		if len(m.DeletionTimes) > 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Term != 0 {
 			b = wire.AppendTag(b, 11800, func(b []byte) []byte {
@@ -2263,6 +2284,15 @@ func (m *Snapshot) appendTo(b []byte, version int16, flexible bool) []byte {
 				b = wire.AppendArrayLen(b, len(m.Former), flexible)
 				for i := range m.Former {
 					b = wire.AppendUUID(b, [16]byte(m.Former[i]))
+				}
+				return b
+			})
+		}
+		if len(m.DeletionTimes) > 0 {
+			b = wire.AppendTag(b, 16419, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.DeletionTimes), flexible)
+				for i := range m.DeletionTimes {
+					b = wire.AppendInt64(b, m.DeletionTimes[i])
 				}
 				return b
 			})
@@ -2404,6 +2434,16 @@ func (m *Snapshot) readFrom(r *wire.Reader, version int16, flexible bool) {
 						m.Former = make([]core.Incarnation, n)
 						for i := range m.Former {
 							m.Former[i] = core.Incarnation(r.UUID())
+						}
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16419:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 8); n > 0 {
+						m.DeletionTimes = make([]int64, n)
+						for i := range m.DeletionTimes {
+							m.DeletionTimes[i] = r.Int64()
 						}
 					}
 				}(&body)

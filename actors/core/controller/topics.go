@@ -130,7 +130,7 @@ func (s *State) checkSettings(c CreateTopic) (records []SettingRecord, note stri
 	return records, note, problem{}
 }
 
-func (s *State) deleteTopic(c DeleteTopic) outcome {
+func (s *State) deleteTopic(c DeleteTopic, now core.Now) outcome {
 	id := c.ID
 	if id.IsZero() {
 		named, known := s.names[c.Name]
@@ -149,7 +149,7 @@ func (s *State) deleteTopic(c DeleteTopic) outcome {
 	}
 	slices.Sort(lossy)
 	facts := s.whole(slices.Compact(lossy), func(o PartitionRecord) bool { return o.Topic != id })
-	out := publish(outcome{Events: []Event{TopicDeleted{Topic: id, AtWriter: c.AtWriter}}}, append([]image.Fact{image.TopicGone{ID: id}}, facts...)...)
+	out := publish(outcome{Events: []Event{TopicDeleted{Topic: id, AtWriter: c.AtWriter, AtMs: now.Wall}}}, append([]image.Fact{image.TopicGone{ID: id}}, facts...)...)
 	for _, p := range t.partitions {
 		for _, r := range p.Replicas {
 			out.Late = append(out.Late, DropReplica{ID: core.PartitionID{Topic: id, Index: p.Index}, Replica: r})

@@ -214,6 +214,7 @@ func (t *topic) issue(ev CommandIssued) {
 
 func (t *topic) admit(epoch core.RegistrationEpoch) {
 	t.Pending, t.Phase, t.Unadmitted = pendingNone, int8(Arming), false
+	t.AdmittedMs = t.IssuedAtMs
 	if epoch != t.Epoch || epoch == 0 || !armedUnderOneEpoch {
 		if armedUnderOneEpoch {
 			t.disarm()

@@ -197,6 +197,8 @@ type ReportSourceTopicGone struct {
 	Topic   core.TopicID
 	Text    string
 	Deleted bool // the source confirms that the topic was deleted
+	// DeletedAtMs is when, by the source's clock, and DeletedAgoMs how long ago. Both are 0 if the source does not say.
+	DeletedAtMs, DeletedAgoMs int64
 }
 
 // RequestEpoch asks to raise our leader epoch, since the source's comes too close (D23).

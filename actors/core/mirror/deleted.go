@@ -41,7 +41,14 @@ func (t *topic) unfetched() bool {
 	return t.active() && t.phase() != Orphaned && t.fetchMode() == FetchOff
 }
 
+// outlived reports whether the source had the topic after the deletion that it confirms. It then got the topic back, and was
+// restored to a time before that. Each cluster's clock must show it, because either may have been set.
+func (t *topic) outlived(c ReportSourceTopicGone, now core.Now) bool {
+	return c.DeletedAtMs != 0 && t.Clock > c.DeletedAtMs && t.AdmittedMs > now.Wall-c.DeletedAgoMs && undoneDeletionIsNoDeletion
+}
+
 func (s *State) decideGone(now core.Now, t *topic, c ReportSourceTopicGone) outcome {
+	c.Deleted = c.Deleted && !t.outlived(c, now)
 	// A topic that was never created here has no records for an operator to decide about.
 	confirmed := (c.Deleted || !t.Created && t.neverRegistered() || !onlyConfirmedDeletions) && quietDeletions
 	if !t.active() || t.phase() == Orphaned && !confirmed {

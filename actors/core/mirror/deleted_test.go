@@ -242,3 +242,25 @@ func TestTopicWhoseNameAClientTookFirstIsForgotten(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletionFromBeforeTheRegistrationIsNotConfirmed(t *testing.T) {
+	for name, c := range map[string]struct {
+		beforeClaimMs, agoMs int64
+		confirmed            bool
+	}{
+		"the source got the topic back and was restored": {beforeClaimMs: 1, agoMs: 60_000},
+		"a lagging leader served it after the deletion":  {beforeClaimMs: 1, agoMs: 500, confirmed: true},
+		"a clock was set after the deletion":             {beforeClaimMs: -1, agoMs: 60_000, confirmed: true},
+	} {
+		d := synced(t)
+		d.pass(1e9)
+		d.restart()
+		report := ReportSourceTopicGone{Topic: topicA, Deleted: true, DeletedAtMs: d.topic().Clock - c.beforeClaimMs, DeletedAgoMs: c.agoMs}
+		d.do(report)
+		d.unregistered()
+		d.do(report)
+		if got := d.description(); (len(got.Deleted) == 1) != c.confirmed || d.topic().phase() != Orphaned {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}

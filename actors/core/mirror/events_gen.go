@@ -662,6 +662,8 @@ type TopicRecord struct {
 	HasSettings bool
 	// What a failover from a settled source need not wait for.
 	Addition Addition
+	// IssuedAtMs of the newest Register that the source admitted.
+	AdmittedMs int64
 }
 
 // Default sets every field to its default.
@@ -758,6 +760,9 @@ func (m *TopicRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.IssuedAtMs != 0 {
 			tags++
 		}
+		if m.AdmittedMs != 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Successor != "" {
 			b = wire.AppendTag(b, 10450, func(b []byte) []byte {
@@ -816,6 +821,12 @@ func (m *TopicRecord) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.IssuedAtMs != 0 {
 			b = wire.AppendTag(b, 16407, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.IssuedAtMs)
+				return b
+			})
+		}
+		if m.AdmittedMs != 0 {
+			b = wire.AppendTag(b, 16419, func(b []byte) []byte {
+				b = wire.AppendInt64(b, m.AdmittedMs)
 				return b
 			})
 		}
@@ -938,6 +949,11 @@ func (m *TopicRecord) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 16407:
 				func(r *wire.Reader) {
 					m.IssuedAtMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16419:
+				func(r *wire.Reader) {
+					m.AdmittedMs = r.Int64()
 				}(&body)
 				r.EndTag(tag, &body)
 			}
@@ -1686,7 +1702,7 @@ type CommandIssued struct {
 	Echo core.ReleaseNumber
 	// Pinned by a Register.
 	MinISR int32
-	// When a switchover was requested, in Unix ms; 0 for other commands.
+	// When a Register or a switchover was issued, in Unix ms; 0 for other commands.
 	AtMs int64
 }
 

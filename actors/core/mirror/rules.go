@@ -138,4 +138,5 @@ const (
 	youngLeaderShowsNoFitness  = true // V30: a source that keeps restarting may confirm a fetch and end before its first beat
 	unusedTopicYieldsName      = true // C17: a never written topic at the standby would leave the writer's topic of that name unprotected
 	asyncSourceIsNotReplaced   = true // V44: the source would go on serving the ASYNC topics of its backup
+	undoneDeletionIsNoDeletion = true // C10: a restored source remembers a deletion from before it got the topic back
 )

@@ -92,7 +92,7 @@ func (w *turn) issue(kind int8) {
 			ev.Echo = w.t.Release
 		}
 	}
-	if kind == pendingSwitchover {
+	if kind == pendingSwitchover || kind == pendingRegister {
 		ev.AtMs = w.now.Wall
 	}
 	w.happen(ev)

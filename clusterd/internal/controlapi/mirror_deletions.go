@@ -35,6 +35,9 @@ func (h *Handlers) confirmDeletions(lookups [][16]byte, resp *messages.DescribeC
 		for _, id := range confirmed.Topics {
 			resp.ConfirmedDeletions = append(resp.ConfirmedDeletions, id)
 		}
+		for _, t := range confirmed.Times {
+			resp.DeletionTimes = append(resp.DeletionTimes, messages.DescribeClusterMirrorsResponseDeletionTime{TopicId: t.Topic, AtMs: t.AtMs, AgeMs: t.AgeMs})
+		}
 		call.Reply(resp)
 	})
 }
