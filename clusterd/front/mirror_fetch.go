@@ -136,6 +136,8 @@ func (f *Front) standing(img *image.Image, key core.MirrorKey, topic core.TopicI
 		f.cluster.TellRegistration(told)
 	case entry.Yielded && 0 < epoch && epoch <= ledger.LastEpoch && orders.Role(img, topic) == partition.Writable:
 		return report{epoch: epoch, refusal: perr.InvalidSyncRegistration, ended: epoch}
+	case 0 < epoch && epoch < entry.Epoch && replacedRegistrationEnds:
+		return report{epoch: epoch, refusal: perr.InvalidSyncRegistration, ended: epoch}
 	default:
 		f.log.Warn("mirror reported progress under an unknown registration", "mirror", key.String(),
 			"topic", topic.String(), "registration_epoch", int64(epoch))

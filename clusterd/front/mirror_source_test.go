@@ -316,3 +316,18 @@ func TestReportOfAnotherCopyUnderTheSameEpochIsRefused(t *testing.T) { // C5
 		t.Errorf("the fetch got %s", code)
 	}
 }
+
+func TestAReplacedRegistrationIsToldThatItHasEnded(t *testing.T) {
+	h := newHouse(t, 1)
+	id := h.fill("t", 1, 10)
+	m := &farMirror{h: h, data: [16]byte{1}}
+	first := m.register("t", id, 0).RegistrationEpoch
+	m.data = [16]byte{2}
+	second := m.register("t", id, 0).RegistrationEpoch
+	m.awaitGate(1, id, second)
+	for epoch, want := range map[int64]int64{first: first, second + 1: 0} { // the latter is what a restored source is asked
+		if p := m.fetch(1, id, epoch, 1, 1, 0); perr.Code(p.ErrorCode) != perr.InvalidSyncRegistration || p.EndedRegistration != want {
+			t.Errorf("epoch %d: %s, ended %d, want %d", epoch, perr.Code(p.ErrorCode), p.EndedRegistration, want)
+		}
+	}
+}

@@ -23,4 +23,5 @@ const (
 	deposedLeaderEndsNoEpoch  = true // N6: the short log of a deposed leader does not make a mirror truncate or diverge
 	movedMembersJoinAgain     = true // V16: a member that comes from the other site of a mirror is told to join again
 	otherDataIsRefused        = true // C5: the source ignores such floors, so without a refusal the mirror would never register again
+	replacedRegistrationEnds  = true // C5: a restored mirror would hold up the acks, and its metadata sync, until its demotion timeout
 )

@@ -282,7 +282,7 @@ type FetchResponsePartition struct {
 	// Beside INVALID_SYNC_REGISTRATION: the release that is in force, 0 if none.
 	ReleaseNumber int64
 	// Beside INVALID_SYNC_REGISTRATION: the reported registration epoch, if the topic has been a copy
-	// here since; otherwise 0.
+	// here since, or the mirror has a later one; otherwise 0.
 	EndedRegistration int64
 	// CRC of the leader's batch that ends at CompareOffset; -2: none ends there; -1: nothing is
 	// stated.

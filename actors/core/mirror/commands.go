@@ -211,7 +211,7 @@ type RequestEpoch struct {
 // Topics: the whole mirror.
 type ReportReleased struct {
 	Number core.ReleaseNumber
-	Ended  core.RegistrationEpoch // instead of Number: a registration that ended when the writes moved
+	Ended  core.RegistrationEpoch // instead of Number: a registration that ended when the writes moved, or was replaced
 	Topics []core.TopicID
 }
 

@@ -49,7 +49,7 @@ func (s *State) decideReleased(now core.Now, c ReportReleased) (out outcome) {
 	for _, t := range s.among(c.Topics) {
 		if c.Ended != 0 && c.Ended == t.Epoch && (t.phase() == Arming || t.phase() == Sync) {
 			w := s.turn(now, t)
-			w.demote(reasonFailing, 0, "the writes have moved since this registration, recovering")
+			w.demote(reasonFailing, 0, "the writes have moved since this registration, or a later one has replaced it, recovering")
 			w.into(&out)
 		}
 		if c.Ended != 0 || c.Number <= t.Echoed && ignoreStaleRelease || t.phase() == Stopped {
