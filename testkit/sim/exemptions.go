@@ -27,6 +27,7 @@ const (
 	notHeardYet
 	restoredUnseen
 	briefRollback
+	restoreWithoutBeat
 	copiedAgain
 	loweredOffset
 	doubtedSource
@@ -52,6 +53,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	notHeardYet:         {"PROTECTED within the claim lease", "until it hears otherwise, or for the claim lease after the last report that arrived"},
 	restoredUnseen:      {"ARMED after a restore or release", "A destination that is cut off cannot know whether the source has released it."},
 	briefRollback:       {"claims after a rollback of under 5 s", "it notices only at its next contact with the source"},
+	restoreWithoutBeat:  {"records since the last beats before a restore", "or the backup is from the last few seconds before both sites failed or lost the witness"},
 	copiedAgain:         {"records that a copy fetches again", "A site that starts to follow another first copies again whatever it has removed by itself"},
 	loweredOffset:       {"offsets beyond an accepted loss", "When a log loses its end, groups that had committed beyond it are moved back"},
 	doubtedSource:       {"changes at a source that may be restored", "Metadata sync may pause until that is resolved."},
@@ -257,6 +259,9 @@ func (m *model) goesBack(s *site, b *backup) {
 	// Until the next check, no record counts as held after an earlier restore, so that cannot show what the site lacked.
 	checked := m.sites[s.index].logsCheckedAt >= m.sites[s.index].damagedAt
 	m.sites[s.index].damagedAt = m.world.now
+	if w := m.world.witness; w != nil && s.paired() {
+		m.sites[s.index].lastBeatBeforeDamage = w.confirmedAt[s.index]
+	}
 	m.endPromises()
 	for _, r := range m.records {
 		if checked && r.held.has(s) {
@@ -320,6 +325,15 @@ func (m *model) cannotKnow(eventAt, until int64) bool {
 // missedRollback reports whether a site's disks went back too little for its etcd to notice, after a claim's time T.
 func (m *model) missedRollback(s *site, until int64) bool {
 	return m.excuse(briefRollback, m.sites[s.index].briefRollbackAt != 0 && m.sites[s.index].briefRollbackAt > until)
+}
+
+// missedByBeats reports whether a standby lost a record that was acknowledged around the last beats of both sites. Its disks
+// and the witness are then the same as after a power failure at that time, which must not prevent a takeover.
+func (m *model) missedByBeats(s *site, r *record) bool {
+	w, seen := m.world, m.sites[s.index]
+	toldBy := r.ackedAt + w.ops.Witness.Timeout/5
+	return w.witness.confirmedAt[s.partner().index] < toldBy &&
+		(m.missedRollback(s, r.ackedAt) || m.excuse(restoreWithoutBeat, seen.damagedAt > r.ackedAt && seen.lastBeatBeforeDamage < toldBy))
 }
 
 // fetchesAgain reports whether a site may drop a record, because it follows one that has it or soon will.

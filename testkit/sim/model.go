@@ -62,15 +62,17 @@ type siteHistory struct {
 	logsCheckedAt   int64
 	wipedAt         int64
 	briefRollbackAt int64
-	switchedTo      *site            // in its last handover, if that was a switchover
-	automatic       bool             // its last failover was
-	keptSuspension  bool             // of cleanup, which it copied from a writer that was then restored or wiped
-	releasedAt      int64            // as a source, it released a mirror
-	releaseEndedAt  int64            // a release that waited for the lease took effect
-	failoverAskedAt int64            // by an operator
-	takenOverAt     int64            // its partner failed over
-	takenPatterns   pattern.Selector // of the mirror that took over
-	promisedAt      [3]int64         // since when each other site has gated its new topics
+	// lastBeatBeforeDamage is when the site last wrote to the witness before damagedAt.
+	lastBeatBeforeDamage int64
+	switchedTo           *site            // in its last handover, if that was a switchover
+	automatic            bool             // its last failover was
+	keptSuspension       bool             // of cleanup, which it copied from a writer that was then restored or wiped
+	releasedAt           int64            // as a source, it released a mirror
+	releaseEndedAt       int64            // a release that waited for the lease took effect
+	failoverAskedAt      int64            // by an operator
+	takenOverAt          int64            // its partner failed over
+	takenPatterns        pattern.Selector // of the mirror that took over
+	promisedAt           [3]int64         // since when each other site has gated its new topics
 }
 
 type role int8

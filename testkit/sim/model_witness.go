@@ -67,8 +67,7 @@ func (m *model) checkFailover(s *site, patterns mirror.PatternsDescription, stop
 		atSource, _ := m.stored(source, t)
 		for _, r := range t.records {
 			if (r.held.has(source) || r.acks1 && atSource[r]) && !r.expired && !r.stale() && r.accepted == 0 && !has[r] {
-				// Nothing tells of a record that was acknowledged around the source's last beat.
-				if w := m.world; w.witness.confirmedAt[source.index] < r.ackedAt+w.ops.Witness.Timeout/5 && m.missedRollback(s, r.ackedAt) {
+				if m.missedByBeats(s, r) {
 					continue
 				}
 				cause := ""
