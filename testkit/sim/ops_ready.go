@@ -39,7 +39,7 @@ const commandAndFault = "a command and a fault"
 
 var (
 	downReason    = regexp.MustCompile(`it is down \(says \w+\)`)
-	waitsForThird = regexp.MustCompile(`(not yet durable on|matches a SYNC pattern of mirror) (dc\d-dc3|` + mirrorNames[2][0] + ")")
+	waitsForThird = regexp.MustCompile(`(not yet durable on|matches a SYNC pattern of mirror|once synchronous mirror) (dc\d-dc3|` + mirrorNames[2][0] + ")")
 )
 
 // breakSite causes a fault that leaves the site partly alive.
