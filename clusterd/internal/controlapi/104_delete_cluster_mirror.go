@@ -17,11 +17,15 @@ func (h *Handlers) DeleteClusterMirror(r *messages.DeleteClusterMirrorRequest, c
 				call.Fail(perr.CoordinatorNotAvailable, failed.Text)
 				return
 			}
+			before, _ := h.Witness.Status()
 			h.askMirror(d.Mirror, mirror.DeleteMirror{}, func(code perr.Code, why string) {
-				if code == perr.None {
-					h.Witness.NoteDeletion(d.Mirror)
+				resp := &messages.DeleteClusterMirrorResponse{Version: r.Version, ErrorCode: int16(code), ErrorMessage: text(why)}
+				if code != perr.None {
+					call.Reply(resp)
+					return
 				}
-				call.Reply(&messages.DeleteClusterMirrorResponse{Version: r.Version, ErrorCode: int16(code), ErrorMessage: text(why)})
+				h.Witness.NoteDeletion(d.Mirror)
+				h.replyOnceNotReady(d.Mirror, before, call, resp)
 			})
 		})
 	})
