@@ -137,6 +137,13 @@ func (t *turn) complete() {
 	t.used()
 	waiters := t.waiters
 	t.waiters = nil
+	if t.record.Replaced {
+		for _, w := range waiters {
+			t.tell(w, perr.ConcurrentTransactions, replacedText)
+		}
+		t.happen(TransactionalIDExpired{ID: t.id})
+		return
+	}
 	// Whoever asked for this end is told of this end, before a successor moves on: what it is told is what it writes with.
 	if successorsLast {
 		slices.SortStableFunc(waiters, func(a, b waiter) int { return cmp.Compare(a.kind(), b.kind()) })

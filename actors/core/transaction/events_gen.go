@@ -354,6 +354,9 @@ type TransactionRecord struct {
 	// The epoch was granted while another cluster wrote the id's mirrored topics, and no commit under
 	// it has reached them.
 	EpochIsLocal bool
+	// The id has had a later producer at another cluster. The record remains only until its abort is
+	// complete.
+	Replaced bool
 }
 
 // Default sets every field to its default.
@@ -407,6 +410,9 @@ func (m *TransactionRecord) appendTo(b []byte, version int16, flexible bool) []b
 			tags++
 		}
 		if m.EpochIsLocal {
+			tags++
+		}
+		if m.Replaced {
 			tags++
 		}
 		b = wire.AppendUvarint(b, tags)
@@ -464,6 +470,12 @@ func (m *TransactionRecord) appendTo(b []byte, version int16, flexible bool) []b
 		if m.EpochIsLocal {
 			b = wire.AppendTag(b, 16402, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.EpochIsLocal)
+				return b
+			})
+		}
+		if m.Replaced {
+			b = wire.AppendTag(b, 16420, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.Replaced)
 				return b
 			})
 		}
@@ -547,6 +559,11 @@ func (m *TransactionRecord) readFrom(r *wire.Reader, version int16, flexible boo
 			case tag == 16402:
 				func(r *wire.Reader) {
 					m.EpochIsLocal = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16420:
+				func(r *wire.Reader) {
+					m.Replaced = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

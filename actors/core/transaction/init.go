@@ -23,6 +23,9 @@ func (t *turn) init(c InitProducerID) {
 	case c.TimeoutMs <= 0 || int64(c.TimeoutMs) > t.s.settings.MaxTimeoutMs:
 		refuse(perr.InvalidTransactionTimeout, fmt.Sprintf("transaction.timeout.ms is %d; it must be positive and at most transaction.max.timeout.ms (%d)", c.TimeoutMs, t.s.settings.MaxTimeoutMs))
 		return
+	case r != nil && r.Replaced:
+		refuse(perr.ConcurrentTransactions, replacedText)
+		return
 	case r == nil:
 		if code, text := t.s.noRoom(idCost + int64(len(c.ID))); code != 0 {
 			refuse(code, text)

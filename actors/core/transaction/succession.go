@@ -8,6 +8,8 @@ import (
 // Each site gives a transactional id its own producer id, so epochs cannot tell which producer is the latest. The site's own
 // record stands for it if there is one, and otherwise the inherited record with the highest number (X23).
 
+const replacedText = "this cluster was still aborting a transaction of the id's former producer"
+
 func (s *State) newestInherited(id string) (newest *TransactionRecord) {
 	for _, key := range s.inherited[id] {
 		if r := s.txns[key]; newest == nil || r.Number > newest.Number {
@@ -17,6 +19,14 @@ func (s *State) newestInherited(id string) (newest *TransactionRecord) {
 	return newest
 }
 
+// ownProducer returns this site's record of an id, unless that only finishes the abort of a replaced producer.
+func (s *State) ownProducer(id string) *TransactionRecord {
+	if own := s.txns[ownKey(id)]; own != nil && !own.Replaced {
+		return own
+	}
+	return nil
+}
+
 // replacedInMove reports whether a producer that asks for a new epoch has a successor. It must be refused before it
 // aborts the successor's inherited transaction.
 func (s *State) replacedInMove(c InitProducerID) bool {
@@ -24,7 +34,7 @@ func (s *State) replacedInMove(c InitProducerID) bool {
 	if c.ExpectedID < 0 || latest == nil || !fenceSurvivesMove {
 		return false
 	}
-	if own := s.txns[c.ID]; own != nil {
+	if own := s.ownProducer(c.ID); own != nil {
 		latest = own
 	}
 	if c.ExpectedID != latest.ProducerID {
@@ -44,7 +54,7 @@ func (s *State) changedProducerID(r *TransactionRecord, c InitProducerID) bool {
 // unknownProducer is the error for a producer that has no record to continue with. One that was replaced is fenced, as in one
 // cluster, where it would have its successor's producer id. Any other gets the error of an expired id, and can ask for a new epoch.
 func (s *State) unknownProducer(id string, producer int64, epoch int16, mirrored bool) perr.Code {
-	if own := s.txns[ownKey(id)]; own != nil && mirrored && !exhausted(epoch) || s.replacedInMove(InitProducerID{ID: id, ExpectedID: producer, ExpectedEpoch: epoch}) {
+	if own := s.ownProducer(id); own != nil && mirrored && !exhausted(epoch) || s.replacedInMove(InitProducerID{ID: id, ExpectedID: producer, ExpectedEpoch: epoch}) {
 		return perr.ProducerFenced
 	}
 	return perr.InvalidProducerIdMapping
@@ -55,7 +65,7 @@ func (s *State) hasSuccessor(r *TransactionRecord) bool {
 	if r.InheritedID == "" || !r.ended() {
 		return false
 	}
-	own := s.txns[r.InheritedID]
+	own := s.ownProducer(r.InheritedID)
 	return own != nil && own.Number >= r.Number && !r.replaces(own) || s.newestInherited(r.InheritedID).Number > r.Number
 }
 
@@ -85,14 +95,14 @@ func (s *State) retireReplaced(c Inherit, now core.Now, out *outcome) (first int
 		switch {
 		case own.ended():
 			t.happen(TransactionalIDExpired{ID: own.ID})
-		case own.phase() == Ongoing && own.ProducerID != f.Record.ProducerID:
-			// The transaction has none of the topics that moved, so nothing has aborted it yet.
-			t.prepare(false, min(own.Epoch, lastUsed)+1, -1, -1)
-		case own.phase() == PrepareAbort && own.ProducerID != f.Record.ProducerID:
-			// The record still owes markers, so it only loses the epoch with which its producer could return.
+		case own.phase() != PrepareCommit && own.ProducerID != f.Record.ProducerID:
+			// The record still owes markers, so for now it only loses the epoch with which its producer could return.
 			fenced := *own
-			fenced.LastEpoch = -1
+			fenced.LastEpoch, fenced.Replaced = -1, replacedEndsWithItsAbort
 			t.happen(TransactionInherited{Record: fenced})
+			if own.phase() == Ongoing { // it has none of the topics that moved, so nothing has aborted it yet
+				t.prepare(false, min(own.Epoch, lastUsed)+1, -1, -1)
+			}
 		}
 		t.finish()
 		first = t.join(out, first)

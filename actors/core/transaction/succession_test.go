@@ -41,9 +41,30 @@ func TestOwnProducerThatWasReplacedElsewhereStaysFenced(t *testing.T) {
 		if _, code := w.reinit(own); code != perr.ProducerFenced || w.add(own, part(1, 0)) == perr.None {
 			t.Errorf("the replaced producer got %v", code)
 		}
-		if _, code := w.reinit(sink); code != perr.None && !owesMarkers {
+		if _, code := w.reinit(sink); code != perr.None {
 			t.Errorf("its successor got %v", code)
 		}
+	}
+}
+
+func TestReplacedProducerWithAnOpenLocalTransactionFencesNoSuccessor(t *testing.T) { // X23
+	w := newWorld(t)
+	own := w.init(sink.id)
+	w.add(own, part(9, 0))
+	found, _ := Resolve([]Log{logOf(1, partition.Committed, numbered(1))}) // the clock here is fast
+	w.do(Inherit{Ref: w.next(), Transactions: found, RejoinedMs: w.s.txns[sink.id].StartMs + 1})
+	for _, want := range []perr.Code{perr.ConcurrentTransactions, perr.None} { // during the abort, and after it
+		if code := w.code(w.end(sink, true, false)); code != perr.None {
+			t.Fatalf("the successor's repeated commit got %v", code)
+		}
+		if _, code := w.reinit(own); code != perr.ProducerFenced {
+			t.Fatalf("the replaced producer got %v", code)
+		}
+		if _, code := w.reinit(sink); code != want {
+			t.Fatalf("its successor got %v, want %v", code, want)
+		}
+		w.restart()
+		w.settle(MarkerCommitted)
 	}
 }
 
