@@ -297,15 +297,17 @@ func (l *loop) caughtUp(b observation, img *image.Image, key core.MirrorKey) boo
 
 // allArmed reports whether the standby has compared every log with this site's, and confirmed it.
 func (l *loop) allArmed(img *image.Image, key core.MirrorKey) bool {
-	armed, failback := true, core.MirrorKey{Cluster: key.Cluster, Mirror: key.Mirror.Failback()}
-	l.eachGated(img, func(id core.PartitionID) {
-		status, led := l.Site.LeaderStatus(id)
-		armed = armed && led && status.Gates != nil &&
-			slices.ContainsFunc(status.Gates.Gates, func(g highwater.GateState) bool {
-				return g.Armed && (g.Key == key || g.Key == failback && failbackConfirmsLogs)
-			})
-	})
+	armed := true
+	l.eachGated(img, func(id core.PartitionID) { armed = armed && l.isArmed(id, key) })
 	return armed
+}
+
+func (s *Service) isArmed(id core.PartitionID, key core.MirrorKey) bool {
+	failback := core.MirrorKey{Cluster: key.Cluster, Mirror: key.Mirror.Failback()}
+	status, led := s.Site.LeaderStatus(id)
+	return led && status.Gates != nil && slices.ContainsFunc(status.Gates.Gates, func(g highwater.GateState) bool {
+		return g.Armed && (g.Key == key || g.Key == failback && failbackConfirmsLogs)
+	})
 }
 
 func (l *loop) newestRelease(key core.MirrorKey) (newest core.ReleaseNumber) {

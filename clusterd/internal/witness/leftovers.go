@@ -87,7 +87,7 @@ func findLeftovers(img *image.Image, peer core.MirrorKey) (found leftovers) {
 // or returns "". They would become writable again, and may hide new topics of the same name. The background check may not
 // have run yet, and needs the witness. It also refuses a restored site that has only partly become the standby (V21).
 func (s *Service) MoveLeftoversFirst(key core.MirrorKey) string {
-	if name := s.topicFromBackup(s.IsBehind()); name != "" && partialRejoinTakesNoWrites {
+	if name := s.topicFromBackup(s.IsBehind(), func(t *image.Topic) bool { return s.isFollowed(t, key) }); name != "" && partialRejoinTakesNoWrites {
 		return fmt.Sprintf("cluster %s was restored, and its topic %q %s: first run clusterctl mirrors --pair --writer %s",
 			s.Site.ID(), name, standing.RestoredDestination, wire.ShellQuote(string(key.Cluster)))
 	}
@@ -184,7 +184,7 @@ func leftBehind(img *image.Image, peer core.MirrorKey) string {
 // notACopy adds the topics that are still writable at a restored site. A takeover ends the refusal of their writes,
 // and they lack what the other site has acknowledged since the backup (V21).
 func (l *loop) notACopy() string {
-	if name := l.topicFromBackup(l.history.Behind); l.leftBehind == "" && name != "" {
+	if name := l.topicFromBackup(l.history.Behind, nil); l.leftBehind == "" && name != "" {
 		return fmt.Sprintf("topic %q comes from its backup and is not a copy yet: run clusterctl mirrors --pair", name)
 	}
 	if l.leftBehind == "" && l.thirdCopy != "" {
@@ -194,15 +194,27 @@ func (l *loop) notACopy() string {
 }
 
 // topicFromBackup names the first topic of the pair that is still writable at a site which is behind, or returns "".
-func (s *Service) topicFromBackup(behind bool) (first string) {
+// isCurrent, which may be nil, excepts topics that wait for the other site.
+func (s *Service) topicFromBackup(behind bool, isCurrent func(*image.Topic) bool) (first string) {
 	if !behind {
 		return ""
 	}
 	img := s.Site.Newest()
 	for id, topic := range img.Topics {
-		if orders.WritesAlone(img, id, s.Mirror) || s.gates(img, id) {
+		if orders.WritesAlone(img, id, s.Mirror) || s.gates(img, id) && (isCurrent == nil || !isCurrent(topic)) {
 			first = min(cmp.Or(first, topic.Name), topic.Name)
 		}
 	}
 	return first
+}
+
+// isFollowed reports whether the other site has confirmed every log of a topic since the restore, and has no newer settings or offsets.
+func (s *Service) isFollowed(t *image.Topic, key core.MirrorKey) bool {
+	for i := range t.Partitions {
+		if !s.isArmed(core.PartitionID{Topic: t.ID, Index: int32(i)}, key) {
+			return false
+		}
+	}
+	status, _ := s.Status()
+	return !status.LostChanges && followedTopicIsCurrent
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestSwitchoverDoesNotBringADeletedTopicBack(t *testing.T) { // C17
@@ -25,10 +26,8 @@ func TestSwitchoverDoesNotBringADeletedTopicBack(t *testing.T) { // C17
 }
 
 func TestRestoredSiteSwitchesOverOnlyOnceAllTopicsAreCopies(t *testing.T) { // V21
-	east := &site{id: "east", peer: "west", pair: &pair{}}
-	east.selector = everything.Compile()
-	s := New(Options{Site: east, Mirror: "dr"})
-	s.term = s.newTerm(t.Context())
+	east, s := restoredSource(t)
+	east.pair.linkDown = time.Now()
 	for _, east.alone = range []bool{true, false} {
 		for doubt, refused := range map[string]bool{behindText: true, "": false} {
 			s.term.doubt = doubt
@@ -37,4 +36,21 @@ func TestRestoredSiteSwitchesOverOnlyOnceAllTopicsAreCopies(t *testing.T) { // V
 			}
 		}
 	}
+}
+
+func TestRestoredSiteMaySwitchOverOnceItsTopicsAreFollowed(t *testing.T) { // V21
+	east, s := restoredSource(t)
+	if got := s.MoveLeftoversFirst(east.key()); strings.Contains(got, "comes from the backup") {
+		t.Errorf("although the other site has confirmed its logs: %q", got)
+	}
+}
+
+func restoredSource(t *testing.T) (*site, *Service) {
+	t.Helper()
+	east := &site{id: "east", peer: "west", pair: &pair{}}
+	east.selector = everything.Compile()
+	s := New(Options{Site: east, Mirror: "dr"})
+	s.term = s.newTerm(t.Context())
+	s.term.doubt = behindText
+	return east, s
 }

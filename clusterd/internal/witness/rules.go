@@ -118,4 +118,5 @@ const (
 	formerStandbyNodesWait         = true // V21: the nodes of a restored site without its witness would acknowledge what it once took over
 	gatedTopicKeepsSiteBehind      = true // V21: after a switchover of its copies the site would release topics that the other one has taken over
 	partialRejoinDoesNotFailOver   = true // V21: the failover would also open the topics from its backup, which the other site writes
+	followedTopicIsCurrent         = true // V21: a restored site that the operator chose as the writer could never take its remaining topics
 )
