@@ -220,19 +220,13 @@ func (t *transactor) copy(ctx context.Context) error {
 	if topics == nil {
 		what += " without records"
 	}
-	// A restored site learns what a log has lost from its leader. A commit that it gets earlier precedes the loss.
-	restoring := m.sites[c.target.index].damagedAt >= x.beganAt && c.target.serving() == nil
-	err = m.change(f, c.target, version{value: itoa(x.position), what: what}, func() error {
+	return m.change(f, c.target, version{value: itoa(x.position), what: what}, func() error {
 		err := t.end(c, true)
 		if err == nil && i < len(f.versions) {
 			f.versions[i].synced, t.position = ^x.exposed, x.position
 		}
 		return err
 	})
-	if restoring && err == nil && x.position > logEndAt(c.target, f.topic) {
-		m.acceptsLoss(c.target, f.topic.name)
-	}
-	return err
 }
 
 // commitsAfterMove waits, and sends the commit of a transaction without records to the new writer if there is one.

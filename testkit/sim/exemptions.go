@@ -343,7 +343,7 @@ func (m *model) fetchesAgain(r *record, s *site, has []map[*record]bool) bool {
 		c.role == roleCopy && (writer != nil && has[writer.index][r] || c.upstream != nil && has[c.upstream.index][r]))
 }
 
-// acceptsLoss notes that a site goes on without the end of a topic.
+// acceptsLoss notes that the operator lets a site go on without the end of a topic.
 func (m *model) acceptsLoss(s *site, topic string) {
 	for _, f := range m.facts {
 		if m.excuse(loweredOffset, f.kind == offsetFact && f.topic.name == topic) {
