@@ -134,9 +134,8 @@ func (f *Front) standing(img *image.Image, key core.MirrorKey, topic core.TopicI
 	case known && entry.Released != 0:
 		told := registration.ReportTold{Key: key, Topic: topic, Number: entry.Released}
 		f.cluster.TellRegistration(told)
-	case entry.Yielded && 0 < epoch && epoch <= ledger.LastEpoch && orders.Role(img, topic) == partition.Writable:
-		return report{epoch: epoch, refusal: perr.InvalidSyncRegistration, ended: epoch}
-	case 0 < epoch && epoch < entry.Epoch && replacedRegistrationEnds:
+	case entry.Yielded && 0 < epoch && epoch <= ledger.LastEpoch && orders.Role(img, topic) == partition.Writable,
+		0 < epoch && epoch < entry.Epoch && replacedRegistrationEnds:
 		return report{epoch: epoch, refusal: perr.InvalidSyncRegistration, ended: epoch}
 	default:
 		f.log.Warn("mirror reported progress under an unknown registration", "mirror", key.String(),
