@@ -243,6 +243,8 @@ type View struct {
 	Blocking []int64
 	// Recopying says that the log is shorter than it was before a truncation.
 	Recopying bool
+	// Lowering says that the leader waits for the group offsets beyond its log end to be lowered.
+	Lowering bool
 	// Removal is the newest removal of tombstones or markers, and Sparse the end of the last batch that arrived compacted.
 	Removal RemovalMark
 	Sparse  core.Offset

@@ -72,6 +72,7 @@ func (d *decision) offsetsLowered(c OffsetsLowered) {
 		d.early(ArmTimer{At: d.now.Mono + loweringRetry})
 	default:
 		d.emit(LoweringChanged{To: loweringDone})
+		d.publish()
 	}
 }
 

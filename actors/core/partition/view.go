@@ -12,7 +12,7 @@ func Describe(s *State) View {
 		blocking = s.blockingProducers()
 	}
 	return View{
-		HasNotes: len(s.notes) > 0 || len(s.txns.Open) > 0, Blocking: blocking, Recopying: s.leo < s.truncatedFrom,
+		HasNotes: len(s.notes) > 0 || len(s.txns.Open) > 0, Blocking: blocking, Recopying: s.leo < s.truncatedFrom, Lowering: s.lowering != loweringDone,
 		Leader: s.leader, Epoch: s.epoch, IsLeader: s.leading(), Term: s.term, Role: s.role,
 		LogStart: s.logStart, Forgotten: s.forgotten, HW: s.readable(), LSO: s.txns.LSO(s.readable()), Coming: s.hw, LEO: s.leo, Adopted: s.adopted, AdoptedIncarnation: s.adoptedOf, Mirroring: s.mirroring,
 		// A mirror journals its high watermark, so it need not wait for its source to confirm it.

@@ -73,6 +73,8 @@ type EndTxn struct {
 	Topics TopicClasses // orders the markers of a commit; nil writes them all at once
 	// Mirrored says that a producer may have come from another cluster. The control plane fills it in.
 	Mirrored bool
+	// LeadersStarting says that a leader may yet find that its log has lost records. The control plane fills it in.
+	LeadersStarting bool
 }
 
 // MarkerAnswered reports what became of WriteMarker or EndOffsets. Any code but those of a partition that is gone makes

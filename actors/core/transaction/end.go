@@ -60,6 +60,8 @@ func (t *turn) endTxn(c EndTxn) {
 	switch {
 	case phase == Ongoing && c.Commit && r.movesInPart(c.Topics) && noCommitBesideMovedPart:
 		refuse(perr.NotCoordinator, movedText)
+	case phase == Ongoing && c.Commit && len(r.Groups) > 0 && c.LeadersStarting && offsetsAwaitLeaders:
+		refuse(perr.CoordinatorLoadInProgress, "the partition leaders are still checking their logs")
 	case phase == Ongoing:
 		t.decided(c)
 	case phase.prepared():

@@ -48,4 +48,5 @@ const (
 	boundShards              = true // I61: ids and open transactions are bounded per shard
 	abortOpenAtHandover      = true // C8: what is open when a topic moves is aborted, else nothing would move
 	replacedEndsWithItsAbort = true // X23: the record of a replaced producer would fence its successor from the other cluster
+	offsetsAwaitLeaders      = true // R12: a restored leader would lower the offsets of a commit that was just acknowledged
 )

@@ -6,6 +6,7 @@ package transaction
 
 import "lockstep/actors/core/rules"
 
+var offsetsAwaitLeaders = rules.Kept("R12 offsetsAwaitLeaders")
 var abortOpenAtHandover = rules.Kept("C8 abortOpenAtHandover")
 var answerWhenEnded = rules.Kept("C12 answerWhenEnded")
 var commitProgressLast = rules.Kept("C12 commitProgressLast")

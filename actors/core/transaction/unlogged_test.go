@@ -154,3 +154,28 @@ func TestSuccessorElsewhereFencesAnUnloggedTransaction(t *testing.T) { // X23
 		t.Errorf("its request for a new epoch got %v", code)
 	}
 }
+
+func TestCommitOfOffsetsWaitsForStartingLeaders(t *testing.T) { // R12
+	for _, c := range []struct {
+		places AddPartitions
+		commit bool
+		want   perr.Code
+	}{
+		{AddPartitions{Groups: []string{"g"}}, true, perr.CoordinatorLoadInProgress},
+		{AddPartitions{Groups: []string{"g"}}, false, perr.None},
+		{AddPartitions{Partitions: []PartitionRecord{part(1, 0)}}, true, perr.None},
+	} {
+		w := newWorld(t)
+		p := w.init("app")
+		w.useAsOlderClient(p, c.places)
+		ref := w.next()
+		w.do(EndTxn{Ref: ref, ID: p.id, ProducerID: p.pid, Epoch: p.epoch, Commit: c.commit, LeadersStarting: true})
+		if w.settle(MarkerCommitted); w.code(ref) != c.want {
+			t.Errorf("%+v: got %v", c, w.code(ref))
+		}
+		retry := w.end(p, c.commit, false)
+		if w.settle(MarkerCommitted); w.code(retry) != perr.None {
+			t.Errorf("%+v: the retry got %v", c, w.code(retry))
+		}
+	}
+}

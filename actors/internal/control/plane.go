@@ -70,7 +70,9 @@ type Plane struct {
 	changes changeLog
 
 	deletions      pendingDeletions
-	producersNamed atomic.Bool // see nameProducers
+	producersNamed atomic.Bool  // see nameProducers
+	leadersStarted atomic.Bool  // see leadersStarting
+	servingSince   atomic.Int64 // mono ns
 
 	publishing     sync.Mutex
 	creatingMirror sync.Mutex
@@ -144,6 +146,7 @@ func (c *Plane) publishMirroring(replayed *image.Image) error {
 
 // Serve starts the work that needs leaders.
 func (c Server) Serve() {
+	c.servingSince.Store(c.system.Clock.Now().Mono)
 	for _, g := range c.groups {
 		g.Tell(group.Resume{Settings: c.config.Groups})
 	}

@@ -2,10 +2,12 @@ package control
 
 import (
 	"slices"
+	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/transaction"
 	"lockstep/actors/internal/seam"
@@ -103,4 +105,24 @@ func (c *View) ToLeaderAmong(hosts seam.Hosts, id core.PartitionID) shell.Target
 	return shell.Route[partition.Command]{System: c.system, Send: func(_ core.RequestID, _ partition.Command, reply func(any)) {
 		reply(shell.Failed{Code: perr.LeaderNotAvailable, Text: noLeader(id)})
 	}}
+}
+
+// maxLeaderStart bounds the wait for leaders, so that one which cannot start does not stop every application.
+const maxLeaderStart = 10 * time.Second
+
+// leadersStarting reports whether a leader has yet to check its log since this control plane started.
+func (c *Plane) leadersStarting() bool {
+	if c.leadersStarted.Load() {
+		return false
+	}
+	view := func(id core.PartitionID) *partition.View {
+		_, status, _ := c.leader(id)
+		return status.View
+	}
+	overdue := c.system.Clock.Now().Mono-c.servingSince.Load() > int64(maxLeaderStart)
+	if overdue || orders.LeadersHaveCheckedLogs(c.Newest(), view) {
+		c.leadersStarted.Store(true)
+		return false
+	}
+	return true
 }
