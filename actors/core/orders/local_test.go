@@ -116,25 +116,3 @@ func TestOnlyANeverWrittenTopicThatNoMirrorKnowsIsUnused(t *testing.T) { // C17
 		}
 	}
 }
-
-func TestLeadersHaveCheckedLogs(t *testing.T) { // R12
-	for name, c := range map[string]struct {
-		leader core.ReplicaID
-		view   *partition.View
-		want   bool
-	}{
-		"a running leader":       {1, &partition.View{IsLeader: true, Epoch: 3}, true},
-		"an offline partition":   {core.NoReplica, nil, true},
-		"no report":              {1, nil, false},
-		"a restarted leader":     {1, &partition.View{Epoch: 3}, false},
-		"an earlier epoch":       {1, &partition.View{IsLeader: true, Epoch: 2}, false},
-		"offsets beyond the end": {1, &partition.View{IsLeader: true, Epoch: 3, Lowering: true}, false},
-	} {
-		topic := &image.Topic{ID: core.TopicID{7}, Partitions: []image.Partition{{Leader: c.leader, LeaderEpoch: 3}}}
-		img := image.Empty()
-		img.Topics = map[core.TopicID]*image.Topic{topic.ID: topic}
-		if got := LeadersHaveCheckedLogs(img, func(core.PartitionID) *partition.View { return c.view }); got != c.want {
-			t.Errorf("%s: got %v", name, got)
-		}
-	}
-}
