@@ -14,8 +14,8 @@ func (s *State) snapshot() []byte {
 		Placed: s.placed, Prefix: s.prefix, Next: s.nextID, Features: s.features, Quotas: s.quotasInOrder(), Reassignments: s.movingInOrder(),
 		BrokerSettings: s.brokerSetsInOrder(), ACLs: aclRecords(s.acls.Selected(access.Everything())), Credentials: s.credentialsInOrder(),
 		Origins: s.originsInOrder(), Checkpoints: s.checkpointsInOrder(), Term: s.term, Controller: s.controller, FeatureLevel: s.raisedLevel,
-		Deletions: s.deletions, DeletionTimes: s.deletionTimes(),
 	}
+	out.Deletions, out.DeletionTimes = s.deletionLists()
 	for _, id := range s.brokerIDs() {
 		out.Brokers = append(out.Brokers, s.brokers[id])
 		if n, ok := s.nodes[id]; ok {
@@ -68,9 +68,7 @@ func restore(_ string, b []byte) (*State, error) {
 	for _, d := range in.Deleted {
 		s.deleted[d.Topic] = d
 	}
-	s.deletions = in.Deletions
-	s.deletedAtMs = append(s.deletedAtMs, make([]int64, len(in.Deletions))...)
-	copy(s.deletedAtMs, in.DeletionTimes)
+	s.setDeletions(in.Deletions, in.DeletionTimes)
 	s.setOrigins(in.Origins)
 	for _, r := range in.Checkpoints {
 		s.setCheckpoint(r)

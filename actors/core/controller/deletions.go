@@ -59,34 +59,56 @@ func (s *State) confirmDeletions(c ConfirmDeletions, now core.Now) outcome {
 	for _, id := range c.Topics {
 		asked[id] = s.topics[id] == nil // a mirror can bring a deleted topic back under its id
 	}
-	for i, id := range s.deletions {
-		if !asked[id] {
+	for _, d := range s.deletions {
+		if !asked[d.topic] {
 			continue
 		}
-		answer.Topics = append(answer.Topics, id)
-		if at := s.deletedAtMs[i]; at != 0 {
-			answer.Times = append(answer.Times, DeletionTime{Topic: id, AtMs: at, AgeMs: now.Wall - at})
+		answer.Topics = append(answer.Topics, d.topic)
+		if d.atMs != 0 {
+			answer.Times = append(answer.Times, DeletionTime{Topic: d.topic, AtMs: d.atMs, AgeMs: now.Wall - d.atMs})
 		}
 	}
 	return reply(outcome{}, answer)
 }
 
+type deletion struct {
+	topic core.TopicID
+	atMs  int64 // 0 if unknown
+}
+
+func (s *State) deletionIndex(id core.TopicID) int {
+	return slices.IndexFunc(s.deletions, func(d deletion) bool { return d.topic == id })
+}
+
 func (s *State) noteDeletion(ev TopicDeleted) {
-	if i := slices.Index(s.deletions, ev.Topic); i >= 0 {
-		s.deletions, s.deletedAtMs = slices.Delete(s.deletions, i, i+1), slices.Delete(s.deletedAtMs, i, i+1)
+	if i := s.deletionIndex(ev.Topic); i >= 0 {
+		s.deletions = slices.Delete(s.deletions, i, i+1)
 	}
 	if ev.AtWriter {
-		first := max(0, len(s.deletions)+1-maxDeletions)
-		s.deletions, s.deletedAtMs = append(s.deletions[first:], ev.Topic), append(s.deletedAtMs[first:], ev.AtMs)
+		s.deletions = append(s.deletions[max(0, len(s.deletions)+1-maxDeletions):], deletion{ev.Topic, ev.AtMs})
 	}
 }
 
-// deletionTimes leaves the times out of a snapshot if none is known, so that the snapshots of earlier releases keep their bytes.
-func (s *State) deletionTimes() []int64 {
-	if slices.ContainsFunc(s.deletedAtMs, func(at int64) bool { return at != 0 }) {
-		return s.deletedAtMs
+// deletionLists returns the deletions as a snapshot has them. It has no times if none is known, so that the snapshots of
+// earlier releases keep their bytes.
+func (s *State) deletionLists() (topics []core.TopicID, times []int64) {
+	timed := slices.ContainsFunc(s.deletions, func(d deletion) bool { return d.atMs != 0 })
+	for _, d := range s.deletions {
+		if topics = append(topics, d.topic); timed {
+			times = append(times, d.atMs)
+		}
 	}
-	return nil
+	return topics, times
+}
+
+func (s *State) setDeletions(topics []core.TopicID, times []int64) {
+	for i, id := range topics {
+		d := deletion{topic: id}
+		if i < len(times) {
+			d.atMs = times[i]
+		}
+		s.deletions = append(s.deletions, d)
+	}
 }
 
 func (s *State) moveAside(c MoveAside) (out outcome) {

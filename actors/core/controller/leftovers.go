@@ -17,7 +17,7 @@ func (s *State) dropLeftovers(out outcome, logs []ReplicaLog) outcome {
 	for _, l := range logs {
 		// A volume that is restored later brings back logs that were dropped already.
 		_, gone := s.deleted[l.ID.Topic]
-		gone = gone || s.topics[l.ID.Topic] == nil && slices.Contains(s.deletions, l.ID.Topic)
+		gone = gone || s.topics[l.ID.Topic] == nil && s.deletionIndex(l.ID.Topic) >= 0
 		if gone || s.takenAway(l.ID, l.Replica) {
 			out.Late = append(out.Late, DropReplica{ID: l.ID, Replica: l.Replica})
 		}

@@ -23,8 +23,7 @@ type State struct {
 	names       map[string]core.TopicID
 	similar     map[string][]string               // the names that contain . or _, by their form with only _; follows from names
 	deleted     map[core.TopicID]DeletedRecord    // topics whose logs may still lie on volumes
-	deletions   []core.TopicID                    // topics that were deleted at their writer, oldest first
-	deletedAtMs []int64                           // of each of deletions; 0 if unknown
+	deletions   []deletion                        // topics that were deleted at their writer, oldest first
 	placed      int64                             // partitions ever placed: where the next topic's leaders start
 	features    []FeatureRecord                   // changed by an operator, by name; others are at their highest level
 	quotas      map[image.QuotaEntity]QuotaRecord // of clients
