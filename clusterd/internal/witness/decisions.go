@@ -92,7 +92,7 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 		}
 	default:
 		refusal = view.RefuseFailover(consent.Automatic, b.mirror.Patterns)
-		partlyRejoined := l.topicFromBackup(l.history.Behind, nil) != "" && partialRejoinDoesNotFailOver
+		partlyRejoined := len(l.topicsFromBackup(l.history.Behind)) > 0 && partialRejoinDoesNotFailOver
 		if consent.Automatic && !entry.History.TakesOver || entry.Restored || b.lacks != "" || partlyRejoined {
 			refusal = cmp.Or(refusal, entry.Destination.Problem)
 		}

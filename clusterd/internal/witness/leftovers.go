@@ -1,7 +1,6 @@
 package witness
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -87,9 +86,13 @@ func findLeftovers(img *image.Image, peer core.MirrorKey) (found leftovers) {
 // or returns "". They would become writable again, and may hide new topics of the same name. The background check may not
 // have run yet, and needs the witness. It also refuses a restored site that has only partly become the standby (V21).
 func (s *Service) MoveLeftoversFirst(key core.MirrorKey) string {
-	if name := s.topicFromBackup(s.IsBehind(), func(t *image.Topic) bool { return s.isFollowed(t, key) }); name != "" && partialRejoinTakesNoWrites {
+	outdated := s.topicsFromBackup(s.IsBehind())
+	if status, _ := s.Status(); !status.LostChanges && followedTopicIsCurrent {
+		outdated = slices.DeleteFunc(outdated, func(t *image.Topic) bool { return s.isFollowed(t, key) })
+	}
+	if len(outdated) > 0 && partialRejoinTakesNoWrites {
 		return fmt.Sprintf("cluster %s was restored, and its topic %q %s: first run clusterctl mirrors --pair --writer %s",
-			s.Site.ID(), name, standing.RestoredDestination, wire.ShellQuote(string(key.Cluster)))
+			s.Site.ID(), outdated[0].Name, standing.RestoredDestination, wire.ShellQuote(string(key.Cluster)))
 	}
 	if !switchoverWaitsForLeftovers {
 		return ""
@@ -177,15 +180,15 @@ func leftBehind(img *image.Image, peer core.MirrorKey) string {
 	if len(found) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("topic %q is left from the time when it took the writes, and cluster %s has not confirmed its deletion: "+
+	return fmt.Sprintf("topic %q is left from the time when it took the writes, and is not a copy of cluster %s: "+
 		"if this lasts, run clusterctl mirrors --pair, or save its records and delete it", found[0].Name, peer.Cluster)
 }
 
 // notACopy adds the topics that are still writable at a restored site. A takeover ends the refusal of their writes,
 // and they lack what the other site has acknowledged since the backup (V21).
 func (l *loop) notACopy() string {
-	if name := l.topicFromBackup(l.history.Behind, nil); l.leftBehind == "" && name != "" {
-		return fmt.Sprintf("topic %q comes from its backup and is not a copy yet: run clusterctl mirrors --pair", name)
+	if topics := l.topicsFromBackup(l.history.Behind); l.leftBehind == "" && len(topics) > 0 {
+		return fmt.Sprintf("topic %q comes from its backup and is not a copy yet: run clusterctl mirrors --pair", topics[0].Name)
 	}
 	if l.leftBehind == "" && l.thirdCopy != "" {
 		return fmt.Sprintf("it copies topic %q %s, so its service listener would stay closed: run clusterctl mirrors --pair", l.thirdCopy, routing.FromThirdSite)
@@ -193,28 +196,27 @@ func (l *loop) notACopy() string {
 	return l.leftBehind
 }
 
-// topicFromBackup names the first topic of the pair that is still writable at a site which is behind, or returns "".
-// isCurrent, which may be nil, excepts topics that wait for the other site.
-func (s *Service) topicFromBackup(behind bool, isCurrent func(*image.Topic) bool) (first string) {
+// topicsFromBackup returns the topics of the pair that are still writable at a site which is behind, sorted by name.
+func (s *Service) topicsFromBackup(behind bool) (topics []*image.Topic) {
 	if !behind {
-		return ""
+		return nil
 	}
 	img := s.Site.Newest()
 	for id, topic := range img.Topics {
-		if orders.WritesAlone(img, id, s.Mirror) || s.gates(img, id) && (isCurrent == nil || !isCurrent(topic)) {
-			first = min(cmp.Or(first, topic.Name), topic.Name)
+		if orders.WritesAlone(img, id, s.Mirror) || s.gates(img, id) {
+			topics = append(topics, topic)
 		}
 	}
-	return first
+	slices.SortFunc(topics, func(a, b *image.Topic) int { return strings.Compare(a.Name, b.Name) })
+	return topics
 }
 
-// isFollowed reports whether the other site has confirmed every log of a topic since the restore, and has no newer settings or offsets.
+// isFollowed reports whether a topic waits for the other site, which has confirmed all its logs since the restore.
 func (s *Service) isFollowed(t *image.Topic, key core.MirrorKey) bool {
 	for i := range t.Partitions {
 		if !s.isArmed(core.PartitionID{Topic: t.ID, Index: int32(i)}, key) {
 			return false
 		}
 	}
-	status, _ := s.Status()
-	return !status.LostChanges && followedTopicIsCurrent
+	return !orders.WritesAlone(s.Site.Newest(), t.ID, s.Mirror)
 }
