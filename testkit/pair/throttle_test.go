@@ -21,6 +21,7 @@ func TestPairNamesTheThrottleThatProducersWaitFor(t *testing.T) {
 	if out := east.pairWith(t, west.datacenter, 0); !hasAll(out, []string{"throttled to 200000 bytes per second", lift + " at cluster west"}) {
 		t.Errorf("with a throttle: %s", out)
 	}
+	west.awaitStatus(t, `"code": "throttled"`, "200000 bytes per second")
 	west.runMirrors(t, 0, lift)
 	if out := east.pairWith(t, west.datacenter, 0); strings.Contains(out, "throttled") {
 		t.Errorf("without one: %s", out)

@@ -213,7 +213,7 @@ func (o *operatorRun) remedyFor(at *site, p admin.Problem) func() error {
 	if slices.Equal(p.Topics, []string{localTopic}) && p.Code != "unavailable" {
 		return nil
 	}
-	if p.Code == "unreported" && !o.paused { // its remedy is for a gap that lasts
+	if (p.Code == "unreported" || p.Code == "throttled") && !o.paused { // their remedies are for trouble that lasts
 		return nil
 	}
 	for _, r := range slices.Backward(p.Remedies) {

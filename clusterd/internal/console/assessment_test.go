@@ -191,6 +191,8 @@ func TestVerdictAtTheDestination(t *testing.T) {
 		{"DEGRADED metadata-stale", "CHECK", func() { m.metadata.Tasks[0].State = "FAILING" }},
 		{"DEGRADED offsets-skipped", "CHECK", func() { m.metadata.Tasks[0].SkippedCount = 1 }},
 		{"PARTIAL not-mirrored", "LOSS_POSSIBLE", func() { m.metadata.UnprotectedTopics = missing }},
+		{"PROTECTED throttled", "READY", func() { m.Config = map[string]string{throttleSetting: "100"} }},
+		{"PROTECTED", "READY", func() { m.Config = map[string]string{throttleSetting: "9223372036854775807"} }},
 		{"PROTECTED records-skipped", "CHECK", func() { d.Partitions[0].Skipped = mirror.Skipped{Total: 1, AtMs: f.now.Wall} }},
 		{"PROTECTED", "READY", func() {
 			m.metadata.UnprotectedTopics = []messages.DescribeMirrorMetadataResponseUnprotectedTopic{{Topic: "logs", Reason: metasync.CopyAtSource}}

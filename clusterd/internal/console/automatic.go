@@ -42,6 +42,10 @@ const throttleSetting = "replication.throttled.rate"
 var liftThrottle = step{"The mirror is throttled, and never catches up if producers write faster. If its lag does not fall, raise or remove the limit.",
 	mirrorsHere + "--alter {--mirror} --delete-config " + throttleSetting}
 
+var throttledSync = &condition{code: "throttled", severity: info, title: "Mirror {mirror} is throttled, which also limits the producers of its SYNC topics",
+	detail:   "Their acks=all writes wait for the mirror, and time out if they are faster than its limit.",
+	remedies: []step{{"If the limit was meant only for catching up, remove it.", liftThrottle.command}}}
+
 var pairIfShrunk = step{"If {source} was restored from a time when they had fewer partitions, run this command. It names the next step.", pairHere}
 
 var growIfShrunk = step{text: "If {source} has fewer partitions of them, as after a restore or a failover, add the missing ones at the site that takes the writes."}
@@ -148,7 +152,7 @@ func (a *assessment) assessFailover() {
 func (a *assessment) advice(f *finding) []step {
 	switch m := a.mirrorNamed(f.mirror); {
 	case m == nil:
-	case f.condition == catchingUp && m.Config[throttleSetting] != "":
+	case f.condition == catchingUp && m.throttledRate() != "":
 		return append(slices.Clip(f.remedies), liftThrottle)
 	case f.condition == unconfirmed && slices.ContainsFunc(f.topics, mayHaveShrunk):
 		return append(slices.Clip(a.adviceWithWitness(f)), pairIfShrunk)
