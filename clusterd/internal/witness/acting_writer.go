@@ -26,9 +26,11 @@ func (t *term) watchActingWriter() {
 			described, err = shell.Call(t.ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.DescribeBriefly{})
 			retired = pattern.Selection{Rules: described.Mirror.Patterns.Retired, Exclude: described.Mirror.Patterns.Exclude}.Compile()
 		}
-		if err == nil {
-			t.locked(func() { t.actingWriter, t.retired = own.ActingWriter, retired })
-		}
+		t.locked(func() {
+			if t.askedMirror = true; err == nil {
+				t.actingWriter, t.retired = own.ActingWriter, retired
+			}
+		})
 	}
 }
 
@@ -42,7 +44,10 @@ func (s *Service) writesSinceTakeover(img *image.Image, id core.TopicID) (select
 	return selected
 }
 
-func (s *Service) isActingWriter() (acting bool) {
-	s.locked(func() { acting = s.term != nil && s.term.actingWriter && laterTopicsAreWithheld })
+// mayBeActingWriter is also true until the controller has asked the mirror for the first time.
+func (s *Service) mayBeActingWriter() (acting bool) {
+	s.locked(func() {
+		acting = s.term != nil && (s.term.actingWriter || !s.term.askedMirror && startingSiteHoldsChanges) && laterTopicsAreWithheld
+	})
 	return acting
 }

@@ -119,4 +119,5 @@ const (
 	gatedTopicKeepsSiteBehind      = true // V21: after a switchover of its copies the site would release topics that the other one has taken over
 	partialRejoinDoesNotFailOver   = true // V21: the failover would also open the topics from its backup, which the other site writes
 	followedTopicIsCurrent         = true // V21: a restored site that the operator chose as the writer could never take its remaining topics
+	startingSiteHoldsChanges       = true // V21: a restored writer would acknowledge admin changes before it has read its own takeover
 )

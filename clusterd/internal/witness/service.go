@@ -133,7 +133,7 @@ type term struct {
 	// changesChecked is set once the count of changes has been compared, or the witness could not be read.
 	changesChecked, lostChanges bool
 	standbyHasMore              bool // see NoteStandbyHasMore
-	actingWriter                bool // see watchActingWriter
+	actingWriter, askedMirror   bool // see watchActingWriter
 	wipedAndReplaced            bool // see NoteFailover
 	stopMayBeUndone             bool // see watchRestoredStop
 

@@ -41,7 +41,8 @@ func (s *Service) HoldsChange(img *image.Image, topic string) bool {
 		return false
 	}
 	if topic == "" {
-		return len(s.loneTopics(img)) > 0 || s.isActingWriter() || (img.Behind || s.IsBehind()) && orders.WritesWithoutCopies(img, s.Mirror)
+		suspected := img.Behind || s.IsBehind() || s.SuspectsRestore(img) && startingSiteHoldsChanges
+		return len(s.loneTopics(img)) > 0 || s.mayBeActingWriter() || suspected && orders.WritesWithoutCopies(img, s.Mirror)
 	}
 	return s.mayHaveMoved(img, img.Names[topic])
 }

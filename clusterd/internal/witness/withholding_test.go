@@ -33,3 +33,18 @@ func TestSiteThatIsBehindHoldsChangesUnlessItIsEmptyOrAStandby(t *testing.T) { /
 		t.Error("a standby holds changes")
 	}
 }
+
+func TestStartingSiteHoldsChanges(t *testing.T) { // V21
+	s := &site{pair: &pair{}, id: "east", peer: "west"}
+	service, img := New(Options{Site: s, Store: s, Mirror: "dr"}), image.Empty()
+	img.FeatureLevel, service.term = image.FeatureLevel3, &term{}
+	if !service.HoldsChange(img, "") {
+		t.Error("a controller acknowledges changes before it knows whether it has taken over")
+	}
+	if service.term.askedMirror = true; service.HoldsChange(img, "") {
+		t.Error("an empty site that has not taken over holds changes")
+	}
+	if service.term, img.Topics[orders1] = nil, new(image.Topic); !service.HoldsChange(img, "") {
+		t.Error("another node acknowledges changes, although the topic may have been created after a takeover")
+	}
+}
