@@ -71,7 +71,7 @@ func anySucceeded(answered mirror.TopicsAnswered) bool {
 
 // replyOnceNotReady responds to a command that has ended the pair's readiness. The status is from before the command.
 func (h *Handlers) replyOnceNotReady(name core.MirrorName, before witness.Status, call *Call, resp kmsg.Response) {
-	if !before.Ready || !h.Witness.Decides(name) {
+	if !before.MayBeReadyAtPeer() || !h.Witness.Decides(name) {
 		call.Reply(resp)
 		return
 	}

@@ -120,4 +120,5 @@ const (
 	partialRejoinDoesNotFailOver   = true // V21: the failover would also open the topics from its backup, which the other site writes
 	followedTopicIsCurrent         = true // V21: a restored site that the operator chose as the writer could never take its remaining topics
 	startingSiteHoldsChanges       = true // V21: a restored writer would acknowledge admin changes before it has read its own takeover
+	peerMayBeReadyFirst            = true // V10: the other site would say "ready" after a command that came one beat before this one was ready
 )

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"lockstep/actors/core"
@@ -53,6 +54,7 @@ type Status struct {
 	sourcePatterns  string // the digest of the other site's patterns, as this one had them then
 	handedOver      bool   // that write knew of a topic that this site has handed over
 	awaitsThirdSite bool   // nothing else keeps the pair from being ready
+	nearlyReady     bool   // the other site may be ready, because its next beat may remove the obstacle
 }
 
 // Status is that of the newest beat. It returns false if the site has no witness, unless that keeps it from serving.
@@ -130,10 +132,15 @@ func (s *Service) NoteStop(name core.MirrorName) {
 	s.changeTerm(name, func(t *term) { t.stoppedAt = s.env.Now() })
 }
 
+// MayBeReadyAtPeer reports whether the other site may say "ready". It can be one beat ahead of this one.
+func (s Status) MayBeReadyAtPeer() bool {
+	return s.Ready || s.nearlyReady && peerMayBeReadyFirst
+}
+
 // OutwaitReady returns once the other site can no longer say "ready" after a command here that ends the readiness, even if
 // this site never writes to the witness again. The status is from before the command.
 func (s *Service) OutwaitReady(ctx context.Context, before Status) {
-	if before.Ready && commandOutwaitsReadiness {
+	if before.MayBeReadyAtPeer() && commandOutwaitsReadiness {
 		s.env.WaitFor(readyOutlasts(before.Timeout), ctx.Done())
 	}
 }
@@ -213,7 +220,10 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 	var rejoin string
 	l.locked(func() { rejoin = l.rejoined })
 	quiet := l.env.Since(l.peerSeen) > staleAfter(timeout)
-	switch obstacle := orders.ObstacleTo(source, destination, quiet); {
+	obstacle := orders.ObstacleTo(source, destination, quiet)
+	status.nearlyReady = status.Source != "" && own.Trusts &&
+		slices.Contains([]orders.Obstacle{orders.NoObstacle, orders.PatternsDiffer, orders.TrustIsMissing, orders.SourceIsUnsettled}, obstacle)
+	switch {
 	case peer.Run == "":
 		status.Reason = fmt.Sprintf("the witness has no entry of cluster %s: start it with the same --failover-mirror, --witness-etcd and prefix, and a mirror %s", l.peerID, l.Mirror)
 	case status.Source == "" && quiet:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
 )
 
@@ -64,6 +65,20 @@ func TestCommandOutwaitsTheOtherSitesReadiness(t *testing.T) { // V10
 			t.Errorf("the standby before: %+v; the source after: %+v", before, source)
 		}
 	})
+}
+
+func TestCommandWaitsWheneverTheOtherSiteMayBeReady(t *testing.T) { // V10
+	for silence, want := range map[time.Duration]bool{0: true, timeout: false} {
+		s := &site{pair: &pair{}, id: "west", peer: "east"}
+		l := newLoop(New(Options{Site: s, Store: s, Mirror: "dr"}).newTerm(t.Context()))
+		l.peerID, l.peerSeen = "east", time.Now().Add(-silence)
+		var own, source orders.WitnessEntry
+		own.Trusts, own.Destination.Patterns = true, "digest"
+		source.Run, source.Source.Patterns = "run", "digest" // its next beat will trust the witness
+		if status := l.assess(own, source, timeout); status.Ready || status.MayBeReadyAtPeer() != want {
+			t.Errorf("the source has been silent for %s: %+v", silence, status)
+		}
+	}
 }
 
 func (s *site) PatternsChangedAt(core.MirrorName) int64 {
