@@ -16,6 +16,7 @@ import (
 	"lockstep/actors/core/registration"
 	"lockstep/actors/histogram"
 	"lockstep/clusterd/internal/metasync"
+	"lockstep/clusterd/internal/witness"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
 )
@@ -191,6 +192,11 @@ func TestVerdictAtTheDestination(t *testing.T) {
 		{"DEGRADED metadata-stale", "CHECK", func() { m.metadata.Tasks[0].State = "FAILING" }},
 		{"DEGRADED offsets-skipped", "CHECK", func() { m.metadata.Tasks[0].SkippedCount = 1 }},
 		{"PARTIAL not-mirrored", "LOSS_POSSIBLE", func() { m.metadata.UnprotectedTopics = missing }},
+		{"DEGRADED standby-writes", "CHECK", func() {
+			f.addTopic(core.TopicID{2}, "logs")
+			f.failover, m.Patterns.Rules = &witness.Status{Mirror: "dr", Peer: "east", Ready: true}, []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}
+			m.Former = []mirror.FormerTopic{{Source: "east", Topic: mirror.TopicDescription{Topic: core.TopicID{2}, Verb: mirror.VerbFailover}}}
+		}},
 		{"PROTECTED throttled", "READY", func() { m.Config = map[string]string{throttleSetting: "100"} }},
 		{"PROTECTED", "READY", func() { m.Config = map[string]string{throttleSetting: "9223372036854775807"} }},
 		{"PROTECTED records-skipped", "CHECK", func() { d.Partitions[0].Skipped = mirror.Skipped{Total: 1, AtMs: f.now.Wall} }},

@@ -32,6 +32,10 @@ var standbyWrites = &condition{code: "standby-writes", severity: warning, title:
 	detail:   "They match the patterns of mirror {mirror}, but only a third site protects them. A topic of the same name at {source} would not be mirrored.",
 	remedies: []step{{"To keep them here, leave them out of the pair.", mirrorsHere + "--alter {--mirror} {--exclude}"}}}
 
+var standbyTookOver = &condition{code: standbyWrites.code, severity: warning, title: "The standby {site} has taken {topics} over",
+	detail:   "It did so with a mirror that was deleted since, and may have records that {source} lacks. Nothing protects them now.",
+	remedies: []step{pairAgain}}
+
 var stranded = &condition{"stranded", warning, admin.ProtectionMoved, "Created during the outage",
 	"{destination} took over without {topics}",
 	"They were created at {site} after mirror {mirror} had lost contact. They are empty, and stay closed until {destination} mirrors {site} again.",
@@ -135,10 +139,15 @@ func (a *assessment) assessFailover() {
 		if m.Mirror != s.Mirror || !m.copying() {
 			continue
 		}
-		selector := m.Patterns.Compile()
+		selector, tookOver := m.Patterns.Compile(), map[core.TopicID]bool{}
+		for _, former := range m.Former {
+			tookOver[former.Topic.Topic] = former.Source == m.SourceCluster
+		}
 		for _, t := range a.topics {
 			switch {
 			case t.readOnly, selector.Select(t.name) == pattern.Skip:
+			case t.copied == nil && t.decisive.condition == localOnly && tookOver[t.id]:
+				a.report(findingKey{condition: standbyTookOver, route: a.routeOf(m)}, t, "")
 			case t.copied == nil && t.decisive.condition == localOnly:
 				a.report(findingKey{condition: standbyTopic, route: a.routeOf(m)}, t, "")
 			case s.Ready && a.standby() && t.decisive.state == admin.ProtectionFull:

@@ -90,7 +90,7 @@ func (a *assessment) assessUnmirrored() {
 	named := map[*topic]bool{}
 	for _, f := range a.findings {
 		for _, t := range f.topics {
-			named[t] = named[t] || f.condition == stopped || f.condition == mirrorEnded || f.condition == standbyTopic
+			named[t] = named[t] || f.condition == stopped || f.condition == mirrorEnded || f.condition == standbyTopic || f.condition == standbyTookOver
 		}
 	}
 	for _, t := range a.topics {

@@ -84,7 +84,7 @@ func (c *Console) gather(ctx context.Context) *facts {
 		f.ledger = ledger.Ledger
 	}
 	for _, name := range c.Cluster.Mirrors() {
-		described, err := shell.Call(ctx, c.Cluster.Env(), c.Cluster.ToMirror(name), mirror.Describe{})
+		described, err := shell.Call(ctx, c.Cluster.Env(), c.Cluster.ToMirror(name), mirror.Describe{Former: true})
 		if responded("mirror "+string(name), err) && described.Mirror.Exists {
 			f.mirrors = append(f.mirrors, mirrorFacts{Description: described.Mirror})
 		}
