@@ -138,7 +138,7 @@ func (h *Handlers) addHistories(ctx context.Context, d mirror.Description, topic
 				Local: ours[id], Source: theirs[id], SourceFollows: follows[id], SourceSuccessor: successors[id],
 				Released: released || wasAlone, Gated: gated, HandedOver: img.Sync[id].Fence.Moved,
 				ReleasedEarlier: released && img.Sync[id].Fence.Number == 0 && max(img.Sync[id].Era, ours[id].Era) < theirs[id].Era,
-				OtherSuccessor:  img.Sync[id].Fence.Moved && img.Sync[id].Fence.By.Cluster != d.SourceCluster,
+				OtherSuccessor:  mayHaveOtherSuccessor(img, id, d.SourceCluster),
 				AcceptSource:    r.AcceptSource, Shown: !r.Unattended && img.Supports(image.FeatureLevel3), Command: r.CommandId, Listings: listings[id],
 				SharedEnds: shared[t.Source.Name],
 			}
@@ -334,4 +334,13 @@ func waitsFor(img *image.Image, id core.TopicID, cluster core.ClusterID) (gated,
 		}
 	}
 	return slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return isCluster(g.Key) }), slices.ContainsFunc(sync.Released, isCluster)
+}
+
+// mayHaveOtherSuccessor reports whether a cluster besides source may have taken a topic over. The standby of a pair with a
+// witness does that by itself, and this site need not have heard of it.
+func mayHaveOtherSuccessor(img *image.Image, id core.TopicID, source core.ClusterID) bool {
+	sync := img.Sync[id]
+	unheard := !img.Contact.RulesOutTakeover() && silentStandbyMayHaveAcked &&
+		slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return g.Key.Cluster != source && img.PatternsOf(g.Key).Witnessed })
+	return unheard || sync.Fence.Moved && sync.Fence.By.Cluster != source
 }

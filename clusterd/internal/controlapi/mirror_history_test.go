@@ -32,3 +32,19 @@ func TestReleaseOfAnEarlierMirrorDoesNotCountBehindAnotherGate(t *testing.T) {
 		}
 	}
 }
+
+func TestSilentStandbyCountsAsAnotherSuccessor(t *testing.T) {
+	id, standby := core.TopicID{1}, core.MirrorKey{Cluster: "west", Mirror: "dr"}
+	for _, c := range []struct {
+		source  core.ClusterID
+		contact image.Contact
+		want    bool
+	}{{"north", image.Isolated, true}, {"north", image.InContact, false}, {"west", image.Isolated, false}} {
+		img := image.Empty()
+		img.Contact, img.Sync[id] = c.contact, image.Registrations{Gates: []image.Gate{{Key: standby}}}
+		img.Patterns = []image.MirrorPatterns{{Key: standby, Witnessed: true}}
+		if got := mayHaveOtherSuccessor(img, id, c.source); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
