@@ -210,6 +210,17 @@ func isWholeStandby(img *image.Image, mirror core.MirrorName) bool {
 	return true
 }
 
+// UnfollowedSuccessor returns the cluster that has ended the mirror's patterns by a takeover, unless this site copies it.
+// At a wiped site that is the only trace of the pair.
+func UnfollowedSuccessor(img *image.Image, mirror core.MirrorName) core.ClusterID {
+	for _, p := range img.Patterns {
+		if p.Key.Mirror == mirror && p.Moved.Mirrors() && !hasCopies(img, mirror) {
+			return p.Key.Cluster
+		}
+	}
+	return ""
+}
+
 func hasCopies(img *image.Image, mirror core.MirrorName) bool {
 	for _, own := range img.Mirrors {
 		if own.Mirror == mirror && own.State == image.MirrorMirroring && !own.Deleted {

@@ -48,6 +48,9 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 			}
 		}
 	})
+	if s.Store == nil && s.Site.Registrations().LastEpoch == 0 && wipedSiteKnowsSuccessor {
+		writer = orders.UnfollowedSuccessor(s.Site.Newest(), s.Mirror)
+	}
 	if writer == "" || writer == source {
 		return ""
 	}
