@@ -12,6 +12,7 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
@@ -337,10 +338,11 @@ func waitsFor(img *image.Image, id core.TopicID, cluster core.ClusterID) (gated,
 }
 
 // mayHaveOtherSuccessor reports whether a cluster besides source may have taken a topic over. The standby of a pair with a
-// witness does that by itself, and this site need not have heard of it.
+// witness does that by itself. This site need not have heard of it, and a restore can make the standby forget it.
 func mayHaveOtherSuccessor(img *image.Image, id core.TopicID, source core.ClusterID) bool {
 	sync := img.Sync[id]
-	unheard := !img.Contact.RulesOutTakeover() && silentStandbyMayHaveAcked &&
-		slices.ContainsFunc(sync.Gates, func(g image.Gate) bool { return g.Key.Cluster != source && img.PatternsOf(g.Key).Witnessed })
-	return unheard || sync.Fence.Moved && sync.Fence.By.Cluster != source
+	isStandby := func(p image.MirrorPatterns) bool {
+		return p.Witnessed && p.Key.Cluster != source && (slices.Contains(sync.Settled, p.Key) || orders.IsGated(img, p.Key, id))
+	}
+	return sync.Fence.Moved && sync.Fence.By.Cluster != source || slices.ContainsFunc(img.Patterns, isStandby) && standbyMayHaveAcked
 }

@@ -33,18 +33,18 @@ func TestReleaseOfAnEarlierMirrorDoesNotCountBehindAnotherGate(t *testing.T) {
 	}
 }
 
-func TestSilentStandbyCountsAsAnotherSuccessor(t *testing.T) {
+func TestStandbyWithAWitnessCountsAsAnotherSuccessor(t *testing.T) { // C14
 	id, standby := core.TopicID{1}, core.MirrorKey{Cluster: "west", Mirror: "dr"}
 	for _, c := range []struct {
-		source  core.ClusterID
-		contact image.Contact
-		want    bool
-	}{{"north", image.Isolated, true}, {"north", image.InContact, false}, {"west", image.Isolated, false}} {
-		img := image.Empty()
-		img.Contact, img.Sync[id] = c.contact, image.Registrations{Gates: []image.Gate{{Key: standby}}}
-		img.Patterns = []image.MirrorPatterns{{Key: standby, Witnessed: true}}
-		if got := mayHaveOtherSuccessor(img, id, c.source); got != c.want {
-			t.Errorf("%+v: got %t", c, got)
+		source          core.ClusterID
+		witnessed, want bool
+	}{{"north", true, true}, {"north", false, false}, {"west", true, false}} {
+		for _, sync := range []image.Registrations{{Gates: []image.Gate{{Key: standby}}}, {Settled: []core.MirrorKey{standby}}} {
+			img := image.Empty()
+			img.Sync[id], img.Patterns = sync, []image.MirrorPatterns{{Key: standby, Witnessed: c.witnessed}}
+			if got := mayHaveOtherSuccessor(img, id, c.source); got != c.want {
+				t.Errorf("%+v with %+v: got %t", c, sync, got)
+			}
 		}
 	}
 }

@@ -8,7 +8,7 @@ import "lockstep/actors/core/rules"
 
 var formerWriterLeavesNames = rules.Kept("C11 formerWriterLeavesNames")
 var refuseSharedPrefix = rules.Kept("C13 refuseSharedPrefix")
-var silentStandbyMayHaveAcked = rules.Kept("C14 silentStandbyMayHaveAcked")
+var standbyMayHaveAcked = rules.Kept("C14 standbyMayHaveAcked")
 var reverseInheritsSettings = rules.Kept("D22 reverseInheritsSettings")
 var witnessUpgradesWeakAcks = rules.Kept("V9 witnessUpgradesWeakAcks")
 var backupPassesNoDeletionOn = rules.Kept("V21 backupPassesNoDeletionOn")
