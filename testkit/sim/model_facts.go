@@ -41,7 +41,7 @@ type fact struct {
 	owed       [3]int    // by site, the oldest version that it may show
 	since      [3]string // what made the site owe that version
 	verified   [3]bool
-	atCopy     [3]version // the last offset that each site acknowledged while it did not write the topic
+	atCopy     [3]version // by site, the last offset that it acknowledged without writing the topic, or setting sent to the former writer that it copied
 }
 
 type version struct {
@@ -115,6 +115,11 @@ func (f *fact) owe(s *site, i int, since string) {
 // change sends a new version of a fact to a site.
 func (m *model) change(f *fact, at *site, next version, send func() error) error {
 	if !m.owns(at, f) {
+		m.eachFollower(func(copied *fact, _ *modelTopic, s, upstream *site) {
+			if copied == f && upstream == at && f.kind == settingFact {
+				f.atCopy[s.index] = version{value: next.value, ackedAt: m.world.now}
+			}
+		})
 		err := send()
 		if err == nil && f.kind == offsetFact {
 			f.atCopy[at.index] = version{value: next.value, ackedAt: m.world.now}
@@ -269,7 +274,8 @@ func (m *model) readFact(f *fact, c *client, report bool) (string, error) {
 		return value, err
 	}
 	m.world.cover(coverFacts[f.kind])
-	// A group that has gone on reading at a copy has committed there later than at the writer.
+	// A group that has gone on reading at a copy has committed there later than at the writer. A standby also has the
+	// settings that its source accepted before it heard of a third site's takeover.
 	later := f.atCopy[s.index].value == value && f.atCopy[s.index].ackedAt > f.versions[owed].ackedAt
 	if f.verified[s.index] = true; later || f.allows(owed, value) {
 		return value, nil
