@@ -187,6 +187,17 @@ func TestBackupThatKnowsNeitherEntryAsksThePeer(t *testing.T) { // V21
 	}
 }
 
+func TestEntryFromBeforeATakeoverShowsNoRestore(t *testing.T) { // V21
+	img := image.Empty()
+	img.Mirrors[orders1] = image.MirrorTopic{Mirror: "dr-failback", State: image.MirrorStopped, MovedAtMs: 20}
+	service := New(Options{Site: &site{pair: &pair{}, id: "east", peer: "west"}, Mirror: "dr"})
+	for writtenMs, outdated := range map[int64]bool{0: false, 10: true, 30: false} {
+		if got := service.tookOverAfter(img, orders.WitnessEntry{WrittenMs: writtenMs}); got != outdated {
+			t.Errorf("the entry was written at %d, and counts as outdated: %t", writtenMs, got)
+		}
+	}
+}
+
 func TestWipedWriterServesNoChanges(t *testing.T) { // V21
 	for _, wasWriter := range []bool{true, false} {
 		s := wiped{unpaired{unmirrored{&site{pair: &pair{}, id: "east", peer: "west"}}}}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/actors/core"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/routing"
@@ -76,7 +77,7 @@ func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
 		u.firstRead, u.firstOwn, u.firstPeer = l.env.Now(), own.WitnessBeat, peer.WitnessBeat
 		u.registered = l.Site.Registrations().LastEpoch
 	}
-	paired := isNamedBy(own, peer)
+	paired := isNamedBy(own, peer) && !l.tookOverAfter(img, own)
 	lost := paired && l.isUnregistered()
 	// A site that took over and then deleted its mirror has no registration either, but it has its topics.
 	u.wasSource = lost && (own.Source.IsSettled() || !own.Destination.Follows() && len(img.Topics) == 0) && wipedSourceServesNoChanges
@@ -90,6 +91,17 @@ func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
 		routing.HasWritableTopic(l.Mirror, img, l.Site.Registrations()) && behindOutlastsMirror
 	u.behind = rewound || u.wasBehind || suspect && (restored || mayBeWiped && peer.WitnessBeat != u.firstPeer)
 	u.undecided = suspect && mayBeWiped && !u.behind && l.env.Since(u.firstRead) < staleAfter(sharedTimeout(0, peer))
+}
+
+// tookOverAfter reports whether the site has taken topics back from the other since it wrote an entry, as it can without
+// its witness flags. That entry is then no sign of a restore.
+func (s *Service) tookOverAfter(img *image.Image, entry orders.WitnessEntry) bool {
+	for _, own := range img.Mirrors {
+		if own.Mirror == s.Mirror.Failback() && entry.WrittenMs != 0 && own.MovedAtMs > entry.WrittenMs {
+			return laterTakeoverOutdatesEntry
+		}
+	}
+	return false
 }
 
 // isWipedSource reports whether the site has a new mirror since it was wiped, and its old standby still follows it. That
