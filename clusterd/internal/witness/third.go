@@ -1,6 +1,7 @@
 package witness
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -49,7 +50,7 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 		}
 	})
 	if s.Store == nil && s.Site.Registrations().LastEpoch == 0 && wipedSiteKnowsSuccessor {
-		writer = orders.UnfollowedSuccessor(s.Site.Newest(), s.Mirror)
+		writer = cmp.Or(writer, orders.UnfollowedSuccessor(s.Site.Newest(), s.Mirror))
 	}
 	if writer == "" || writer == source {
 		return ""
