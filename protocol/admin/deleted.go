@@ -39,7 +39,9 @@ func (s *siteState) withoutUndone(deleted [][16]byte, other *siteState) [][16]by
 			if slices.ContainsFunc(registrations[own.TopicId], func(r sourceRegistration) bool {
 				// The site's last number was that of its takeover. If that never arrived, a new mirror can register under it.
 				newer := r.Generation > own.Generation || r.Generation == own.Generation && !handedOver[own.TopicId]
-				return r.Registered && r.ClusterId == s.cluster && r.MirrorName == m.MirrorName && newer
+				// The numbers start again if both sites have forgotten them, but each new copy has another incarnation.
+				anotherCopy := own.DataIncarnation != [16]byte{} && r.DataIncarnation != [16]byte{} && r.DataIncarnation != own.DataIncarnation
+				return r.Registered && r.ClusterId == s.cluster && r.MirrorName == m.MirrorName && (newer || anotherCopy)
 			}) {
 				deleted = slices.DeleteFunc(deleted, func(id [16]byte) bool { return id == own.TopicId })
 			}

@@ -176,7 +176,7 @@ func (f *goField) notDefault() string {
 		}
 		return x
 	case f.scalar.goType == "[16]byte":
-		return x + " != " + f.scalar.spelled() + "{}"
+		return x + " != [16]byte{}" // the literal of a named type would not parse in an if
 	case f.scalar.goType == "string" && lit == "":
 		return x + ` != ""`
 	case lit == "":

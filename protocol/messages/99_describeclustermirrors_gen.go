@@ -1176,6 +1176,8 @@ type DescribeClusterMirrorsResponseOwnDeletion struct {
 	TopicId [16]byte
 	// The newest command number that the mirror had used for the topic.
 	Generation int64
+	// Of the copy that was deleted.
+	DataIncarnation [16]byte
 }
 
 // Default sets every field to its default.
@@ -1193,7 +1195,17 @@ func (m *DescribeClusterMirrorsResponseOwnDeletion) appendTo(b []byte, version i
 	b = wire.AppendUUID(b, m.TopicId)
 	b = wire.AppendInt64(b, m.Generation)
 	if flexible {
-		b = append(b, 0)
+		tags := uint64(0)
+		if m.DataIncarnation != [16]byte{} {
+			tags++
+		}
+		b = wire.AppendUvarint(b, tags)
+		if m.DataIncarnation != [16]byte{} {
+			b = wire.AppendTag(b, 16421, func(b []byte) []byte {
+				b = wire.AppendUUID(b, m.DataIncarnation)
+				return b
+			})
+		}
 	}
 	return b
 }
@@ -1203,7 +1215,16 @@ func (m *DescribeClusterMirrorsResponseOwnDeletion) readFrom(r *wire.Reader, ver
 	m.TopicId = r.UUID()
 	m.Generation = r.Int64()
 	if flexible {
-		r.SkipTags()
+		for n := r.Uvarint(); n > 0 && r.Err() == nil; n-- {
+			tag, body := r.Tag()
+			switch {
+			case tag == 16421:
+				func(r *wire.Reader) {
+					m.DataIncarnation = r.UUID()
+				}(&body)
+				r.EndTag(tag, &body)
+			}
+		}
 	}
 }
 
@@ -1731,6 +1752,8 @@ type DescribeClusterMirrorsResponseRegistration struct {
 	Principal string
 	// How long it has kept some partition's acks waiting; -1: it does not.
 	HoldsMs int64
+	// Of the copy that is registered.
+	DataIncarnation [16]byte
 }
 
 // Default sets every field to its default.
@@ -1774,6 +1797,9 @@ func (m *DescribeClusterMirrorsResponseRegistration) appendTo(b []byte, version 
 		if m.Principal != "" {
 			tags++
 		}
+		if m.DataIncarnation != [16]byte{} {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Leaving {
 			b = wire.AppendTag(b, 10000, func(b []byte) []byte {
@@ -1808,6 +1834,12 @@ func (m *DescribeClusterMirrorsResponseRegistration) appendTo(b []byte, version 
 		if m.Principal != "" {
 			b = wire.AppendTag(b, 10600, func(b []byte) []byte {
 				b = wire.AppendString(b, m.Principal, flexible)
+				return b
+			})
+		}
+		if m.DataIncarnation != [16]byte{} {
+			b = wire.AppendTag(b, 16422, func(b []byte) []byte {
+				b = wire.AppendUUID(b, m.DataIncarnation)
 				return b
 			})
 		}
@@ -1855,6 +1887,11 @@ func (m *DescribeClusterMirrorsResponseRegistration) readFrom(r *wire.Reader, ve
 			case tag == 10600:
 				func(r *wire.Reader) {
 					m.Principal = r.String(flexible)
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16422:
+				func(r *wire.Reader) {
+					m.DataIncarnation = r.UUID()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

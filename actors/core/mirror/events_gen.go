@@ -1027,6 +1027,8 @@ type SkippedTopic struct {
 	// Only in Deleted: the newest command number that this mirror used for it, or 0 if that is
 	// unknown.
 	Generation core.Generation
+	// Only in Deleted: that of the mirrored data, or zero if it is unknown.
+	Incarnation core.Incarnation
 }
 
 // Default sets every field to its default.
@@ -1042,10 +1044,19 @@ func (m *SkippedTopic) appendTo(b []byte, version int16, flexible bool) []byte {
 		if m.Generation != 0 {
 			tags++
 		}
+		if m.Incarnation != [16]byte{} {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Generation != 0 {
 			b = wire.AppendTag(b, 16415, func(b []byte) []byte {
 				b = wire.AppendInt64(b, int64(m.Generation))
+				return b
+			})
+		}
+		if m.Incarnation != [16]byte{} {
+			b = wire.AppendTag(b, 16421, func(b []byte) []byte {
+				b = wire.AppendUUID(b, [16]byte(m.Incarnation))
 				return b
 			})
 		}
@@ -1064,6 +1075,11 @@ func (m *SkippedTopic) readFrom(r *wire.Reader, version int16, flexible bool) {
 			case tag == 16415:
 				func(r *wire.Reader) {
 					m.Generation = core.Generation(r.Int64())
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16421:
+				func(r *wire.Reader) {
+					m.Incarnation = core.Incarnation(r.UUID())
 				}(&body)
 				r.EndTag(tag, &body)
 			}

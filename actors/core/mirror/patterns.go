@@ -150,7 +150,7 @@ func (s *State) keepDeleted(t *topic, out *outcome) {
 	}
 	p := s.currentPatterns() // the topic may be all that shows the end of a switchover
 	if Heard(t.Heard) != HeardRefused && !s.witnessed {
-		p = p.withDeleted(SkippedTopic{Topic: t.Topic, Name: t.Name, Generation: t.Generation})
+		p = p.withDeleted(SkippedTopic{Topic: t.Topic, Name: t.Name, Generation: t.Generation, Incarnation: t.Incarnation})
 		out.Late = append(out.Late, TakenTopicDeleted{Source: s.source, Topic: SkippedTopic{Topic: t.Topic, Name: t.Name}})
 	}
 	s.setPatterns(p, out)

@@ -90,7 +90,7 @@ func describePatterns(out *messages.DescribeClusterMirrorsResponseMirror, d mirr
 	out.PatternsUnconfirmed, out.PatternGaps = d.Unconfirmed, d.Gaps
 	for _, t := range d.Deleted {
 		if t.Generation != 0 {
-			out.OwnDeletions = append(out.OwnDeletions, messages.DescribeClusterMirrorsResponseOwnDeletion{TopicId: t.Topic, Generation: int64(t.Generation)})
+			out.OwnDeletions = append(out.OwnDeletions, messages.DescribeClusterMirrorsResponseOwnDeletion{TopicId: t.Topic, Generation: int64(t.Generation), DataIncarnation: t.Incarnation})
 		}
 	}
 }

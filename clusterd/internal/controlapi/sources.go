@@ -38,7 +38,7 @@ func (h *Handlers) describeSources(d registration.Description) []messages.Descri
 		out := messages.NewDescribeClusterMirrorsResponseRegistration()
 		out.ClusterId, out.MirrorName, out.Registered = wire.Escape(r.Key.Cluster), wire.Escape(r.Key.Mirror), r.Registered
 		out.RegistrationEpoch, out.Generation, out.ReleaseNumber = int64(r.Epoch), int64(r.Generation), int64(r.Released)
-		out.Leaving, out.Principal = r.Leaving, string(principals[r.Key])
+		out.Leaving, out.Principal, out.DataIncarnation = r.Leaving, string(principals[r.Key]), r.Incarnation
 		if r.LeaveBy != 0 {
 			out.LeaveMs = max(0, r.LeaveBy-now) / 1e6
 		}
