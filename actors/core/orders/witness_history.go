@@ -210,15 +210,18 @@ func isWholeStandby(img *image.Image, mirror core.MirrorName) bool {
 	return true
 }
 
-// UnfollowedSuccessor returns the cluster that has ended the mirror's patterns by a takeover, unless this site copies it.
-// At a wiped site that is the only trace of the pair.
-func UnfollowedSuccessor(img *image.Image, mirror core.MirrorName) core.ClusterID {
+// UnfollowedPeer returns the cluster whose mirror of this site has a witness, or else reporter, unless this site copies
+// that cluster. At a wiped site, what that mirror has sent since is the only trace of the pair.
+func UnfollowedPeer(img *image.Image, mirror core.MirrorName, reporter core.ClusterID) core.ClusterID {
+	if hasCopies(img, mirror) {
+		return ""
+	}
 	for _, p := range img.Patterns {
-		if p.Key.Mirror == mirror && p.Moved.Mirrors() && !hasCopies(img, mirror) {
+		if p.Key.Mirror == mirror && p.Witnessed {
 			return p.Key.Cluster
 		}
 	}
-	return ""
+	return reporter
 }
 
 func hasCopies(img *image.Image, mirror core.MirrorName) bool {

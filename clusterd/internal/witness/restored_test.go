@@ -241,7 +241,8 @@ func TestSiteStaysBehindIfItsMirrorIsReplacedBetweenTwoBeats(t *testing.T) { // 
 
 func TestRestoredSourceTakesNothingOverFromAThirdSite(t *testing.T) { // V26
 	for doubt, refuses := range map[string]bool{behindText: true, "": false} {
-		service := New(Options{Site: &site{pair: &pair{}, id: "east", peer: "west"}, Mirror: "dr"})
+		s := &site{pair: &pair{}, id: "east", peer: "west"}
+		service := New(Options{Site: s, Store: s, Mirror: "dr"})
 		service.term = service.newTerm(t.Context())
 		service.term.doubt, service.term.peerKey.Cluster, service.term.status.Source = doubt, "west", "east"
 		if refusal := service.RefuseTakeover("third", "north", true); (refusal != "") != refuses {

@@ -121,6 +121,6 @@ const (
 	followedTopicIsCurrent         = true // V21: a restored site that the operator chose as the writer could never take its remaining topics
 	startingSiteHoldsChanges       = true // V21: a restored writer would acknowledge admin changes before it has read its own takeover
 	peerMayBeReadyFirst            = true // V10: the other site would say "ready" after a command that came one beat before this one was ready
-	wipedSiteKnowsSuccessor        = true // V26: a wiped site without its witness flags would take topics from a third site beside its successor
+	wipedSiteKnowsItsPeer          = true // V26: a wiped site without its witness flags would take topics from a third site beside its successor
 	laterTakeoverOutdatesEntry     = true // V21: a wiped site that has failed back would count as restored once it has its witness again
 )

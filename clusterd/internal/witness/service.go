@@ -71,9 +71,10 @@ type Service struct {
 	sentry     shell.Group
 	cleared    atomic.Bool // a controller has ruled out that this process runs on a backup (V21)
 
-	mu     sync.Mutex
-	term   *term // nil unless this process is the controller
-	health health
+	mu              sync.Mutex
+	term            *term // nil unless this process is the controller
+	health          health
+	unknownReporter core.ClusterID // see NoteUnknownRegistration
 }
 
 // term is the state of one controller. Each of its goroutines keeps the rest to itself.

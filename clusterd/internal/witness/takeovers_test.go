@@ -291,20 +291,21 @@ func TestWipedSiteTakesNothingFromAThirdOneWithoutTheWitness(t *testing.T) { // 
 	}
 }
 
-// replacedSite has been told that the other site has ended its patterns by a takeover.
-type replacedSite struct{ *site }
-
-func (s replacedSite) Newest() *image.Image {
-	img, moved := image.Empty(), pattern.Selection{Rules: []pattern.Rule{{Pattern: ".*", Action: pattern.Sync}}}
-	img.Patterns = []image.MirrorPatterns{{Key: s.key(), Moved: moved.Compile()}}
-	return img
-}
-
 func TestWipedSiteWithoutItsWitnessLeavesTheThirdSiteAlone(t *testing.T) { // V26
 	for lastEpoch, refused := range map[core.RegistrationEpoch]bool{0: true, 1: false} {
-		east := New(Options{Site: replacedSite{&site{pair: &pair{}, id: "east", peer: "west", lastEpoch: lastEpoch}}, Mirror: "dr"})
+		east := New(Options{Site: &site{pair: &pair{}, id: "east", peer: "west", lastEpoch: lastEpoch}, Mirror: "dr"})
 		if why := east.RefuseTakeover("third", "north", false); (why != "") != refused {
 			t.Errorf("its last registration is %d; the refusal is %q", lastEpoch, why)
+		}
+	}
+}
+
+func TestReportShowsAWipedSiteItsPeer(t *testing.T) { // V26
+	for name, refused := range map[core.MirrorName]bool{"dr": true, "another": false} {
+		east := New(Options{Site: unpaired{unmirrored{&site{pair: &pair{}, id: "east", peer: "west"}}}, Mirror: "dr"})
+		east.NoteUnknownRegistration(core.MirrorKey{Cluster: "west", Mirror: name})
+		if why := east.RefuseTakeover("third", "north", false); (why != "") != refused {
+			t.Errorf("after a report of mirror %s, the refusal is %q", name, why)
 		}
 	}
 }

@@ -39,8 +39,9 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 	if s == nil || !peerWriterBlocksTakeover {
 		return ""
 	}
-	var writer, peer, followed core.ClusterID
+	var writer, peer, followed, reporter core.ClusterID
 	s.locked(func() {
+		reporter = s.unknownReporter
 		if t := s.term; t != nil {
 			writer, peer, followed = t.loneWriter, t.peerKey.Cluster, t.status.Source
 			// The standby of a restored site takes over by itself, with the copies that it has of the third site's topics.
@@ -49,8 +50,8 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 			}
 		}
 	})
-	if s.Store == nil && s.Site.Registrations().LastEpoch == 0 && wipedSiteKnowsSuccessor {
-		writer = cmp.Or(writer, orders.UnfollowedSuccessor(s.Site.Newest(), s.Mirror))
+	if s.Store == nil && s.Site.Registrations().LastEpoch == 0 && wipedSiteKnowsItsPeer {
+		writer = cmp.Or(writer, orders.UnfollowedPeer(s.Site.Newest(), s.Mirror, reporter))
 	}
 	if writer == "" || writer == source {
 		return ""
@@ -59,6 +60,13 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 		return ""
 	}
 	return s.refusalFor(writer, name)
+}
+
+// NoteUnknownRegistration hears that a mirror has reported under a registration that this site lacks. The service may be nil.
+func (s *Service) NoteUnknownRegistration(key core.MirrorKey) {
+	if s != nil && key.Mirror == s.Mirror {
+		s.locked(func() { s.unknownReporter = key.Cluster })
+	}
 }
 
 // AnnouncesTakeover reports whether a takeover from the source must go through TakeOver. ofPair is that of RefuseTakeover.
