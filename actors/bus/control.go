@@ -123,7 +123,7 @@ func (b *Bus) Supersede(cmd mirror.SendSupersede) {
 	}
 	t := messages.NewSupersedeMirrorTopicsRequestTopicState()
 	t.TopicId, t.TopicName, t.Generation, t.Era = cmd.Topic, cmd.Name, int64(cmd.Generation), int64(cmd.Era)
-	t.AgeMs = cmd.AgeMs
+	t.AgeMs, t.DataIncarnation = cmd.AgeMs, cmd.Incarnation
 	req.Topics = append(req.Topics, t)
 	b.attempt(cmd.Attempt, cmd.Attempt%2 == 1, command{
 		about: question{cmd.Mirror, cmd.Topic}, generation: cmd.Generation, config: cmd.Config, request: req, more: cmd.More,

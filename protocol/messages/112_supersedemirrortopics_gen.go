@@ -22,6 +22,8 @@ type SupersedeMirrorTopicsRequestTopicState struct {
 	Era int64
 	// SWITCHOVER: the time since an operator requested it; 0 if unknown.
 	AgeMs int64
+	// FAILOVER: of the copy that has taken over; zero if unknown.
+	DataIncarnation [16]byte
 }
 
 // Default sets every field to its default.
@@ -45,10 +47,19 @@ func (m *SupersedeMirrorTopicsRequestTopicState) appendTo(b []byte, version int1
 		if m.AgeMs != 0 {
 			tags++
 		}
+		if m.DataIncarnation != [16]byte{} {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.AgeMs != 0 {
 			b = wire.AppendTag(b, 16408, func(b []byte) []byte {
 				b = wire.AppendInt64(b, m.AgeMs)
+				return b
+			})
+		}
+		if m.DataIncarnation != [16]byte{} {
+			b = wire.AppendTag(b, 16423, func(b []byte) []byte {
+				b = wire.AppendUUID(b, m.DataIncarnation)
 				return b
 			})
 		}
@@ -69,6 +80,11 @@ func (m *SupersedeMirrorTopicsRequestTopicState) readFrom(r *wire.Reader, versio
 			case tag == 16408:
 				func(r *wire.Reader) {
 					m.AgeMs = r.Int64()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16423:
+				func(r *wire.Reader) {
+					m.DataIncarnation = r.UUID()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -166,16 +166,17 @@ type SendUnregister struct {
 // SendSupersede asks the source to hand a topic over, or tells it that this cluster has failed over. Repeated like
 // SendRegister, a failover for as long as it takes.
 type SendSupersede struct {
-	Mirror     core.MirrorName
-	Config     map[string]string
-	Topic      core.TopicID
-	Name       string
-	Generation core.Generation
-	Failover   bool     // else a switchover
-	Era        core.Era // a failover's; the least that a switchover may begin
-	Attempt    int32
-	AgeMs      int64 // since an operator requested the switchover
-	More       bool  // another topic of the switchover follows at once, and belongs in the same request
+	Mirror      core.MirrorName
+	Config      map[string]string
+	Topic       core.TopicID
+	Name        string
+	Generation  core.Generation
+	Failover    bool     // else a switchover
+	Era         core.Era // a failover's; the least that a switchover may begin
+	Attempt     int32
+	Incarnation core.Incarnation // of the copy that has failed over
+	AgeMs       int64            // since an operator requested the switchover
+	More        bool             // another topic of the switchover follows at once, and belongs in the same request
 }
 
 // YieldTopic has the local registrations hand a topic to the source, as the news of that one's failover would. Once they

@@ -133,7 +133,7 @@ func (w *turn) message() Effect {
 		}
 		return send
 	case pendingFailover:
-		return SendSupersede{Mirror: w.s.name, Config: w.s.config, Topic: t.Topic, Name: t.Name, Generation: t.Generation, Era: t.Era, Failover: true, Attempt: t.attempt}
+		return SendSupersede{Mirror: w.s.name, Config: w.s.config, Topic: t.Topic, Name: t.Name, Generation: t.Generation, Era: t.Era, Failover: true, Attempt: t.attempt, Incarnation: t.Incarnation}
 	case pendingRegister:
 		return SendRegister{
 			Mirror: w.s.name, Config: w.s.config, Topic: t.Topic, Name: t.Name, Generation: t.Generation,

@@ -89,6 +89,10 @@ type SupersedeTopic struct {
 	More       bool // another topic of the same request follows
 	// NoTakeover is set if the witness shows that the mirror's cluster has not taken over (V21).
 	NoTakeover bool
+	// TakeoverUnconfirmed is set if the witness can be read, and shows no takeover by a site that has its data.
+	TakeoverUnconfirmed bool
+	// Incarnation is that of the copy that has failed over, or zero if the mirror does not say.
+	Incarnation core.Incarnation
 	// FeatureLevel is that of this cluster, and decides which events all its nodes can read.
 	FeatureLevel int32
 }

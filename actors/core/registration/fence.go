@@ -144,7 +144,8 @@ func (s *State) decideClaim(c SupersedeTopic, answer SupersedeAnswered) (out out
 		answer.Outcome, answer.Era = OutcomeSuperseded, c.Era
 		return reply(out, answer)
 	// A backup can hold the news of a failover that has long been undone. The witness shows a new one within a beat.
-	case c.NoTakeover && !c.ByOperator && c.Generation <= s.entries[k].generation && oldFailoverNeedsWitness:
+	case c.NoTakeover && !c.ByOperator && c.Generation <= s.entries[k].generation && oldFailoverNeedsWitness,
+		c.TakeoverUnconfirmed && s.hasAnotherCopy(k, c.Incarnation):
 		answer.Code, answer.Text = perr.CoordinatorNotAvailable, fmt.Sprintf("the witness does not show that cluster %s has taken over", c.Key.Cluster)
 		return reply(out, answer)
 	// A mirror that leaves has not been told that its claim is over, and nothing was acknowledged without it yet (C4).
@@ -176,6 +177,13 @@ func (s *State) decideClaim(c SupersedeTopic, answer SupersedeAnswered) (out out
 		out.Events = append(out.Events, FailoverContested{Cluster: c.Key.Cluster, Mirror: c.Key.Mirror, Topic: c.Topic})
 	}
 	return reply(out, answer)
+}
+
+// hasAnotherCopy reports whether a mirror is registered with other data than the given. The command numbers of a wiped
+// site start again, so they cannot show that.
+func (s *State) hasAnotherCopy(k LedgerKey, data core.Incarnation) bool {
+	e := s.entries[k]
+	return e.registered && data != core.Incarnation{} && data != e.incarnation && replacedCopyNeedsWitness
 }
 
 // decideFenced collects what the leaders of a fenced topic report. In the step in which the mirror's floor has reached

@@ -139,6 +139,19 @@ func TestFailoverFromABackupWaitsForTheWitness(t *testing.T) { // V21
 	}
 }
 
+func TestFailoverOfAReplacedCopyWaitsForTheWitness(t *testing.T) { // V21
+	for _, row := range []struct {
+		data                core.Incarnation
+		unconfirmed, obeyed bool
+	}{{core.Incarnation{99}, true, false}, {core.Incarnation{99}, false, true}, {data1, true, true}, {core.Incarnation{}, true, true}} {
+		l, notice := registered(t), switchover(2)
+		notice.Mode, notice.Era, notice.Incarnation, notice.TakeoverUnconfirmed = ModeFailover, 1, row.data, row.unconfirmed
+		if l.do(notice); (l.standing() == Superseded) != row.obeyed {
+			t.Errorf("%+v: the topic is %v", row, l.standing())
+		}
+	}
+}
+
 func TestForcedReleaseTakesBackATopicThatWasYieldedWithoutARegistration(t *testing.T) {
 	for _, topics := range [][]core.TopicID{{topicA}, nil} {
 		l, notice := newLedger(t), switchover(0)

@@ -67,4 +67,5 @@ const (
 	releaseNeedsNewestTicket  = true // V5: a later beat may have withdrawn the write that gave the consent
 	admissionNamesLastRelease = true // C3: a restored mirror would obey that release again when its source is restored too
 	oldFailoverNeedsWitness   = true // V21: a restored standby repeats the takeover of its backup
+	replacedCopyNeedsWitness  = true // V21: a standby that is restored to a failover from before its wipe would stop the writer
 )

@@ -33,7 +33,8 @@ func (h *Handlers) SupersedeMirrorTopics(r *messages.SupersedeMirrorTopicsReques
 		return
 	}
 	wiped := mode == registration.ModeFailover && h.Witness.NoteFailover(key, r.Topics)
-	cmd := registration.SupersedeTopic{Sender: call.Sender(), Restored: h.Witness.IsBehind(), Wiped: wiped, ByOperator: byOperator, NoTakeover: h.Witness.ShowsNoTakeover(key)}
+	cmd := registration.SupersedeTopic{Sender: call.Sender(), Restored: h.Witness.IsBehind(), Wiped: wiped, ByOperator: byOperator,
+		NoTakeover: h.Witness.ShowsNoTakeover(key), TakeoverUnconfirmed: h.Witness.LacksTakeover(key)}
 	supersede(h.Cluster, cmd, r, func(resp *messages.SupersedeMirrorTopicsResponse) { call.Reply(resp) })
 }
 
@@ -82,7 +83,7 @@ func supersede(c *broker.Cluster, cmd registration.SupersedeTopic, r *messages.S
 		*out = messages.NewSupersedeMirrorTopicsResponseTopicResult()
 		out.TopicId, out.TopicName = t.TopicId, t.TopicName
 		cmd.Topic, cmd.Name, cmd.Generation, cmd.Era = t.TopicId, t.TopicName, core.Generation(t.Generation), core.Era(t.Era)
-		cmd.AgeMs, cmd.More = t.AgeMs, i < len(r.Topics)-1
+		cmd.AgeMs, cmd.Incarnation, cmd.More = t.AgeMs, t.DataIncarnation, i < len(r.Topics)-1
 		shell.Ask(c.ToRegistration(), cmd, func(e registration.SupersedeAnswered, failed *shell.Failed) {
 			defer done()
 			if failed != nil {

@@ -29,14 +29,27 @@ func (l *loop) peerIsWriting(b observation) bool {
 }
 
 // ShowsNoTakeover reports whether the standby's entry contradicts news of a takeover (V21). The service may be nil.
-func (s *Service) ShowsNoTakeover(standby core.MirrorKey) (denied bool) {
+func (s *Service) ShowsNoTakeover(standby core.MirrorKey) bool {
+	news, current := s.newsOf(standby)
+	return current && news.denied
+}
+
+// LacksTakeover is also true if the standby's entry is old, or says that it was restored. The service may be nil.
+func (s *Service) LacksTakeover(standby core.MirrorKey) bool {
+	news, current := s.newsOf(standby)
+	return current && (!news.alone || news.restored)
+}
+
+// newsOf returns what the entry of a standby says, and whether it was read lately.
+func (s *Service) newsOf(standby core.MirrorKey) (news takeoverNews, current bool) {
 	if s.Decides(standby.Mirror) {
 		s.locked(func() {
-			t := s.term
-			denied = t != nil && t.peerKey == standby && t.takeover.denied && !t.takeover.isStale(s.env.Now(), t.timeout)
+			if t := s.term; t != nil && t.peerKey == standby {
+				news, current = t.takeover, !t.takeover.isStale(s.env.Now(), t.timeout)
+			}
 		})
 	}
-	return denied
+	return news, current
 }
 
 // YieldsTo hears from the standby whether it has taken over, and reports whether its patterns must stay for now. They keep
