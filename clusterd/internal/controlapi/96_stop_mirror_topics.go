@@ -43,7 +43,8 @@ func (h *Handlers) StopMirrorTopics(r *messages.StopMirrorTopicsRequest, call *C
 				return h.Witness.MoveLeftoversFirst(core.MirrorKey{Cluster: d.SourceCluster, Mirror: d.Mirror})
 			}
 		case verb != mirror.VerbStop && !r.Force && h.Witness.LacksWitness() && !h.Witness.Mirror.Covers(d.Mirror) &&
-			(h.Witness.CannotFindPeer() || routing.CopiesForPair(h.Witness.Mirror, d.Mirror, h.Broker.Image(), h.Cluster.Registrations())):
+			(h.Witness.CannotFindPeer() || h.Witness.ConcernsPair(d.SourceCluster, false) ||
+				routing.CopiesForPair(h.Witness.Mirror, d.Mirror, h.Broker.Image(), h.Cluster.Registrations())):
 			refuse = func(ctx context.Context) string {
 				why := h.Witness.AskBeforeTakeover(ctx, d)
 				if why == "" && verb == mirror.VerbFailover && h.hasWitness() {

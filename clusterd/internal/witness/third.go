@@ -71,15 +71,19 @@ func (s *Service) NoteUnknownRegistration(key core.MirrorKey) {
 
 // AnnouncesTakeover reports whether a takeover from the source must go through TakeOver. ofPair is that of RefuseTakeover.
 // A site without its mirror writes no entry. The service may be nil.
-func (s *Service) AnnouncesTakeover(source core.ClusterID, ofPair bool) (announces bool) {
-	if s != nil && s.Store != nil && !s.LacksWitness() && takeoverIsAnnounced {
-		s.locked(func() {
-			if t := s.term; t != nil && t.peerKey.Cluster != "" && t.peerKey.Cluster != source {
-				announces = ofPair || t.status.Source != t.peerKey.Cluster
-			}
-		})
-	}
-	return announces
+func (s *Service) AnnouncesTakeover(source core.ClusterID, ofPair bool) bool {
+	return s != nil && s.Store != nil && !s.LacksWitness() && takeoverIsAnnounced && s.ConcernsPair(source, ofPair)
+}
+
+// ConcernsPair reports whether a takeover from the source may bring topics of the pair from a third site. Any site but a
+// standby must assume that of every topic.
+func (s *Service) ConcernsPair(source core.ClusterID, ofPair bool) (concerns bool) {
+	s.locked(func() {
+		if t := s.term; t != nil && t.peerKey.Cluster != "" && t.peerKey.Cluster != source {
+			concerns = ofPair || t.status.Source != t.peerKey.Cluster
+		}
+	})
+	return concerns
 }
 
 // TakeOver runs an operator's switchover or failover from a third site, once the witness has stored that it begins.
