@@ -48,7 +48,7 @@ func (f *fetcher) receiveCheck(m checked, now time.Time) {
 				LastUnclean: r.unclean, Stated: r.stated, FollowUnclean: f.followsUnclean(c), Accept: c.Accept, Claimed: c.Claimed,
 				ListedFrom: c.ListedFrom, Unarmed: c.Unarmed, SourceRemoval: r.removal, MissedTombstones: recopy,
 				Rejoin: c.Rejoin, Compared: r.compared, Matched: r.matched, Recopy: r.recopy, SourceCompaction: r.compaction, SourceWroteTail: r.wroteTail,
-				SourceMayBeRestored: r.mayBeRestored, SourceMayReuseEpochs: r.mayReuseEpochs, Unverified: r.unverified}
+				SourceMayBeRestored: r.mayBeRestored, SourceMayReuseEpochs: r.mayReuseEpochs, Unverified: r.unverified, SourceIsCopy: r.copyEnd != core.Unknown}
 		}, now)
 	}
 }

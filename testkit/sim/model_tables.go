@@ -73,7 +73,18 @@ func (m *model) lacksReplacements(t *modelTopic, s *site, id core.PartitionID) b
 		c.behindAt[id.Index] = end
 		return true
 	}
-	return c.behindAt[id.Index] == end && c.protectedAt == 0
+	return (c.behindAt[id.Index] == end || awaitsComparison(s, c.upstream, id)) && c.protectedAt == 0
+}
+
+// awaitsComparison reports whether a copy has yet to compare its log with that of its source's present leader epoch.
+func awaitsComparison(s, source *site, id core.PartitionID) bool {
+	p := s.serving()
+	if p == nil {
+		return false
+	}
+	status, led := p.cluster.LeaderStatus(id)
+	theirs, _ := source.proc.newest.Partition(id)
+	return led && status.View.Adopted < theirs.LeaderEpoch
 }
 
 func (m *model) compareTables(partition string, a, b replicaLog) {

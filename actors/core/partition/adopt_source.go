@@ -45,6 +45,8 @@ type AdoptSource struct {
 	SourceMayBeRestored bool
 	// SourceMayReuseEpochs is stronger: unlike one that has only restarted, the source has no record of that incarnation.
 	SourceMayReuseEpochs bool
+	// SourceIsCopy says that the source mirrors the topic itself.
+	SourceIsCopy bool
 	// Unverified: the source may reuse epochs, and compaction prevents a comparison of the last batch that they show as shared.
 	Unverified bool
 	// Claimed says that the mirror may still claim to hold acknowledged records.

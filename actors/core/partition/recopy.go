@@ -49,7 +49,9 @@ func (s *State) copiesAgain(c AdoptSource, shared core.Offset) bool {
 	// The mirror has followed what its source removed as a former writer, and the source has since copied that again.
 	moved := s.mirroring && c.Stated && MovedBetween(s.adopted, c.SourceEpoch) && s.refusesCut(c, shared) == "" && recopyAfterSourceMoved
 	newSource := s.rejoining(c) || s.acceptancePending(c, shared < s.leo) || nothingToKeep || moved
-	if s.lacksReplacements(shared) && (newSource || s.sourceMayHaveGoneBack(c) && shared == s.leo) {
+	// A copy can give up its tail for another site's without an unclean election, and under any epoch.
+	relayChanged := c.SourceIsCopy && s.mirroring && c.SourceEpoch != s.adopted && recopyAfterRelayChanged
+	if s.lacksReplacements(shared) && (newSource || (s.sourceMayHaveGoneBack(c) || relayChanged) && shared == s.leo) {
 		return true
 	}
 	// No record is left to show that the epochs mean the same at both sites, and the source's log may begin with an older one.

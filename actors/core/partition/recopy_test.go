@@ -141,9 +141,10 @@ func TestEmptiedMirrorNoticesARestoredSourceThatHasFilledItsOffsets(t *testing.T
 
 func TestPartialCopyOfACompactedLogStartsAgainAfterARestore(t *testing.T) { // C14
 	for name, c := range map[string]struct {
-		statedHW, want   core.Offset
-		restored, accept bool
+		statedHW, want          core.Offset
+		restored, accept, relay bool
 	}{
+		"election at a copy": {statedHW: 9, relay: true},
 		"election":           {statedHW: 9, want: 3},
 		"restore":            {statedHW: 9, restored: true},
 		"accepted restore":   {statedHW: 9, accept: true},
@@ -153,7 +154,7 @@ func TestPartialCopyOfACompactedLogStartsAgainAfterARestore(t *testing.T) { // C
 		b := mirrored(t).do(AppendMirrored{Session: 1, SourceEpoch: 7, Batches: compacted, SourceHW: 3, StatedHW: c.statedHW}).restarted()
 		b.do(Lead{Epoch: 101, Role: Mirroring, Session: 2, Replicas: []core.ReplicaID{1}})
 		b.do(AdoptSource{Session: 2, SourceEpoch: 8, EndEpoch: 7, EndOffset: 5, Stated: true, LastUnclean: core.NoEpoch,
-			SourceMayBeRestored: c.restored, Accept: c.accept, SourceCompaction: Compaction{Enabled: true}})
+			SourceMayBeRestored: c.restored, Accept: c.accept, SourceIsCopy: c.relay, SourceCompaction: Compaction{Enabled: true}})
 		if a := b.answer(); a.Outcome != MirrorOK || a.LEO != c.want {
 			t.Errorf("%s: %+v, want to fetch from %d", name, a, c.want)
 		}

@@ -108,4 +108,5 @@ const (
 	lowerOffsetsAfterLoss         = true // R12: a group beyond the end of a shortened log would skip the next records
 	verificationGuard             = true // N3: a verified batch can arrive after the marker that ended its transaction
 	fenceOldCoordinators          = true // N3: a delayed marker of a former coordinator would end the next transaction
+	recopyAfterRelayChanged       = true // C14: a source that is a copy may have given up the records that replaced the compacted ones
 )
