@@ -63,6 +63,7 @@ func newLoop(t *term) *loop {
 }
 
 func (l *loop) run() {
+	l.unpaired.startedEmpty = len(l.Site.Newest().Topics) == 0
 	for l.ctx.Err() == nil {
 		var operator *request
 		select {

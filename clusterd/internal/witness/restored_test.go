@@ -198,6 +198,17 @@ func TestEntryFromBeforeATakeoverShowsNoRestore(t *testing.T) { // V21
 	}
 }
 
+func TestTopicThatIsCreatedAfterTheStartShowsNoRestore(t *testing.T) { // V21
+	for _, startedEmpty := range []bool{true, false} {
+		l := newLoop(New(Options{Site: unpaired{unmirrored{&site{pair: &pair{}, id: "east", peer: "west"}}}, Mirror: "dr"}).newTerm(t.Context()))
+		l.unpaired.startedEmpty = startedEmpty
+		l.compareUnpaired(orders.WitnessEntry{Site: "old", History: orders.WitnessHistory{Registered: 1}}, orders.WitnessEntry{Peer: "old"})
+		if l.unpaired.behind == startedEmpty {
+			t.Errorf("it started empty: %t; it counts as restored: %t", startedEmpty, l.unpaired.behind)
+		}
+	}
+}
+
 func TestWipedWriterServesNoChanges(t *testing.T) { // V21
 	for _, wasWriter := range []bool{true, false} {
 		s := wiped{unpaired{unmirrored{&site{pair: &pair{}, id: "east", peer: "west"}}}}

@@ -30,6 +30,7 @@ type unpairedWatch struct {
 	firstRead           time.Time
 	firstOwn, firstPeer orders.WitnessBeat
 	registered          core.RegistrationEpoch // the newest in the journal at the first read
+	startedEmpty        bool                   // its topics are then new, and no sign of a backup
 }
 
 // findWriter serves a site whose mirror was deleted or wiped. The key of its last entry still names the other site.
@@ -81,11 +82,11 @@ func (l *loop) compareUnpaired(own, peer orders.WitnessEntry) {
 	lost := paired && l.isUnregistered()
 	// A site that took over and then deleted its mirror has no registration either, but it has its topics.
 	u.wasSource = lost && (own.Source.IsSettled() || !own.Destination.Follows() && len(img.Topics) == 0) && wipedSourceServesNoChanges
-	restored := own.History.Registered > 0 && len(img.Topics) > 0 && backupBeforePairingIsBehind
+	restored := own.History.Registered > 0 && len(img.Topics) > 0 && !u.startedEmpty && backupBeforePairingIsBehind
 	mayBeWiped := own.Source.IsSettled() && own.WitnessBeat == u.firstOwn && wipedSourceIsBehind
 	suspect := lost && !l.history.served
 	// The backup can also be from between the deletion of the mirror and the next pairing.
-	rewound := paired && !l.history.served && own.History.Registered > u.registered && backupBeforePairingIsBehind &&
+	rewound := paired && !l.history.served && own.History.Registered > u.registered && !u.startedEmpty && backupBeforePairingIsBehind &&
 		(len(l.loneTopics(img)) > 0 || orders.WritesWithoutCopies(img, l.Mirror))
 	u.wasBehind = paired && !l.history.served && own.History.Behind && !peer.Destination.Follows() &&
 		routing.HasWritableTopic(l.Mirror, img, l.Site.Registrations()) && behindOutlastsMirror
