@@ -1993,6 +1993,9 @@ type DescribeClusterMirrorsResponseFailover struct {
 	Clash bool
 	// The reason is that the site waits to replace an unused entry at the witness.
 	OldEntry bool
+	// The site runs without the witness that its pair has had, and acknowledges records alone. Witness
+	// is false then.
+	WritesAlone bool
 	// Empty if the cluster has no such mirror.
 	PeerClusterId string
 	// The site that the other one mirrors; empty if there is none or that is unknown.
@@ -2031,6 +2034,9 @@ func (m *DescribeClusterMirrorsResponseFailover) appendTo(b []byte, version int1
 		if m.OldEntry {
 			tags++
 		}
+		if m.WritesAlone {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Clash {
 			b = wire.AppendTag(b, 13000, func(b []byte) []byte {
@@ -2047,6 +2053,12 @@ func (m *DescribeClusterMirrorsResponseFailover) appendTo(b []byte, version int1
 		if m.OldEntry {
 			b = wire.AppendTag(b, 16102, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.OldEntry)
+				return b
+			})
+		}
+		if m.WritesAlone {
+			b = wire.AppendTag(b, 16424, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.WritesAlone)
 				return b
 			})
 		}
@@ -2080,6 +2092,11 @@ func (m *DescribeClusterMirrorsResponseFailover) readFrom(r *wire.Reader, versio
 			case tag == 16102:
 				func(r *wire.Reader) {
 					m.OldEntry = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16424:
+				func(r *wire.Reader) {
+					m.WritesAlone = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

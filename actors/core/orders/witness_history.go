@@ -1,6 +1,7 @@
 package orders
 
 import (
+	"cmp"
 	"slices"
 
 	"lockstep/actors/core"
@@ -216,12 +217,17 @@ func UnfollowedPeer(img *image.Image, mirror core.MirrorName, reporter core.Clus
 	if hasCopies(img, mirror) {
 		return ""
 	}
+	return cmp.Or(WitnessedPeer(img, mirror), reporter)
+}
+
+// WitnessedPeer returns the cluster whose mirror of this site has a witness, or "".
+func WitnessedPeer(img *image.Image, mirror core.MirrorName) core.ClusterID {
 	for _, p := range img.Patterns {
 		if p.Key.Mirror == mirror && p.Witnessed {
 			return p.Key.Cluster
 		}
 	}
-	return reporter
+	return ""
 }
 
 func hasCopies(img *image.Image, mirror core.MirrorName) bool {

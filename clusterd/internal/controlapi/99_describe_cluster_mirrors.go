@@ -109,7 +109,7 @@ func (h *Handlers) describeFailover(call *Call) *messages.DescribeClusterMirrors
 	}
 	s, _ := h.Witness.Status()
 	return &messages.DescribeClusterMirrorsResponseFailover{MirrorName: string(h.Witness.Mirror), Witness: h.hasWitness(), Ready: s.Ready, Reason: s.Reason, Clash: s.Clash, LostChanges: s.LostChanges,
-		OldEntry: s.OldEntry, PeerClusterId: string(s.Peer), SourceClusterId: string(s.Source), TimeoutMs: s.Timeout.Milliseconds()}
+		OldEntry: s.OldEntry, PeerClusterId: string(s.Peer), SourceClusterId: string(s.Source), TimeoutMs: s.Timeout.Milliseconds(), WritesAlone: h.Witness.WritesWithoutWitness()}
 }
 
 func (h *Handlers) describeMirror(d mirror.Description) messages.DescribeClusterMirrorsResponseMirror {

@@ -96,7 +96,9 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 		if consent.Automatic && !entry.History.TakesOver || entry.Restored || b.lacks != "" || partlyRejoined {
 			refusal = cmp.Or(refusal, entry.Destination.Problem)
 		}
-		refusal = cmp.Or(refusal, l.refuseEmptyMove(b, wanted.planned))
+		if refusal = cmp.Or(refusal, l.refuseEmptyMove(b, wanted.planned)); refusal == "" {
+			refusal = l.refuseBesideTurnedOff(b)
+		}
 		entry.Destination.Alone = entry.Destination.Alone || refusal == ""
 		// A diverged standby counts as following, which it no longer does once it may take over.
 		entry.Destination.Diverged = entry.Destination.Diverged && refusal != ""

@@ -123,4 +123,5 @@ const (
 	peerMayBeReadyFirst            = true // V10: the other site would say "ready" after a command that came one beat before this one was ready
 	wipedSiteKnowsItsPeer          = true // V26: a wiped site without its witness flags would take topics from a third site beside its successor
 	laterTakeoverOutdatesEntry     = true // V21: a wiped site that has failed back would count as restored once it has its witness again
+	standbyAsksRestoredSource      = true // V21: a source that starts without its witness while the standby is away writes alone, and no entry shows that
 )

@@ -2,7 +2,6 @@ package witness
 
 import (
 	"fmt"
-	"slices"
 
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
@@ -80,5 +79,26 @@ func (s *Service) tookOver(img *image.Image) bool {
 }
 
 func (s *Service) hadWitness(img *image.Image) bool {
-	return slices.ContainsFunc(img.Patterns, func(p image.MirrorPatterns) bool { return p.Key.Mirror == s.Mirror && p.Witnessed })
+	return orders.WitnessedPeer(img, s.Mirror) != ""
+}
+
+// WritesWithoutWitness reports whether the site acknowledges records of its pair alone, which no entry at the witness shows.
+func (s *Service) WritesWithoutWitness() bool {
+	img := s.Site.Newest()
+	return s.Store == nil && !s.mayRunOnBackup(img) && len(s.loneTopics(img)) > 0
+}
+
+// refuseBesideTurnedOff asks a source that has lost records before the standby replaces it. It may have started without
+// its witness while this site was away. Silence counts as no, because a failover is for a source that does not respond.
+func (l *loop) refuseBesideTurnedOff(b observation) string {
+	lost := b.peer.History.Behind || b.mirror.SourceLost || b.mirror.Diverged
+	if !lost || l.Admin.DescribePeer == nil || b.mirror.Config == nil || !standbyAsksRestoredSource {
+		return ""
+	}
+	ctx, cancel := l.env.WithTimeout(l.ctx, min(b.mirror.Timeout/4, storeTimeout))
+	defer cancel()
+	if remote, err := l.Admin.DescribePeer(ctx, b.mirror.Config.Settings); err != nil || remote.Failover == nil || !remote.Failover.WritesAlone {
+		return ""
+	}
+	return "the source runs without its witness and acknowledges records alone"
 }
