@@ -142,7 +142,7 @@ func (c *Plane) ToTransactions(shard int32) shell.Target[transaction.Command] {
 			add.Topics, add.Mirrored = gatedTopics{img}, mirrored
 			cmd = add
 		} else if end, ok := cmd.(transaction.EndTxn); ok {
-			end.Mirrored, end.LeadersStarting = mirrored, c.leadersStarting()
+			end.Mirrored, end.LeadersStarting = mirrored, end.Commit && c.leadersStarting()
 			cmd = end
 		} else if start, ok := cmd.(transaction.InitProducerID); ok {
 			start.Topics, start.Moving = img, c.clientsMayMove(img)
