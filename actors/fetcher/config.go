@@ -178,12 +178,8 @@ type settings struct {
 
 // text finds key under its present name or under the older one with the prefix "mirror.".
 func (s *settings) text(key string) string {
-	for _, k := range []string{key, "mirror." + key} {
-		if v, ok := s.kv[k]; ok {
-			return strings.TrimSpace(v)
-		}
-	}
-	return ""
+	value, _ := properties.MirrorSetting(s.kv, key)
+	return value
 }
 
 func (s *settings) number(key string, def, least, most int64) int64 {

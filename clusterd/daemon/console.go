@@ -19,7 +19,7 @@ func (h *httpServer) serveConsole(onController *controllerRoutes) {
 	d := h.daemon
 	// Remedies name the Kafka listener on which the console's own login is most likely to work.
 	listener := d.listeners[max(0, slices.IndexFunc(d.listeners, func(l front.Listener) bool { return l.Protocol == h.guard.Policy.Protocol && !l.Service }))]
-	o := console.Options{Cluster: d.cluster, Metadata: d.metadata, Witness: d.witness, Routing: &d.routing, Bootstrap: map[core.ReplicaID]string{}, Secured: listener.Protocol != security.Plaintext}
+	o := console.Options{Cluster: d.cluster, Metadata: d.metadata, Witness: d.witness, ThrottledRate: d.throttledRate(), Routing: &d.routing, Bootstrap: map[core.ReplicaID]string{}, Secured: listener.Protocol != security.Plaintext}
 	for id, at := range listener.Addresses {
 		o.Bootstrap[id] = net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port)))
 	}

@@ -12,7 +12,7 @@ type Report = console.Report
 
 // Inspect returns what the console shows, for a site that Host started. In a multi-node site, call it on the controller.
 func (d *Daemon) Inspect(ctx context.Context) Report {
-	return console.Inspect(ctx, console.Options{Cluster: d.cluster, Metadata: d.metadata, Witness: d.witness})
+	return console.Inspect(ctx, console.Options{Cluster: d.cluster, Metadata: d.metadata, Witness: d.witness, ThrottledRate: d.throttledRate()})
 }
 
 // Monitor returns the topics that /health/mirrors lists as unhealthy, and the gauges of [metrics.Process.Protection].

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/protocol/perr"
+	"lockstep/protocol/properties"
 )
 
 // InheritedSetting is a setting that the reverse mirror takes from the original one.
@@ -36,14 +37,6 @@ var (
 
 type mirrorSettings map[string]string
 
-// lookup also finds a setting under its older name.
-func (m mirrorSettings) lookup(name string) (value string, given bool) {
-	if value, given = m[name]; !given {
-		value, given = m["mirror."+name]
-	}
-	return value, given
-}
-
 // inherit returns the settings that the reverse mirror should have instead of current. Those in chosen win.
 func inherit(forward, current, chosen mirrorSettings, starting bool) (next mirrorSettings, changes []InheritedSetting) {
 	next = mirrorSettings{}
@@ -52,14 +45,14 @@ func inherit(forward, current, chosen mirrorSettings, starting bool) (next mirro
 		return next, nil
 	}
 	for _, name := range slices.Concat(policySettings, tuningSettings) {
-		old, had := current.lookup(name)
-		value, wanted := chosen.lookup(name)
+		old, had := properties.MirrorSetting(current, name)
+		value, wanted := properties.MirrorSetting(chosen, name)
 		inherited := !wanted
 		if inherited && slices.Contains(tuningSettings, name) && (had || !starting) {
 			continue
 		}
 		if inherited {
-			value, wanted = forward.lookup(name)
+			value, wanted = properties.MirrorSetting(forward, name)
 		}
 		announce := inherited && (wanted || had)
 		if !wanted {
@@ -113,11 +106,11 @@ func (r *failbackRun) configureReverse(ctx context.Context, state failbackState)
 // inheritOptionalCopies brings the users and quotas of the outage back. It is a request of its own, because an older
 // release or a missing permission must not stop the failback.
 func (r *failbackRun) inheritOptionalCopies(ctx context.Context, forward, current mirrorSettings) error {
-	value, chosen := mirrorSettings(r.ReverseConfig).lookup(copyIfAllowedSetting)
+	value, chosen := properties.MirrorSetting(r.ReverseConfig, copyIfAllowedSetting)
 	if !chosen {
-		value, _ = forward.lookup(copyIfAllowedSetting)
+		value, _ = properties.MirrorSetting(forward, copyIfAllowedSetting)
 	}
-	if old, _ := current.lookup(copyIfAllowedSetting); old == value {
+	if old, _ := properties.MirrorSetting(current, copyIfAllowedSetting); old == value {
 		return nil
 	}
 	err := r.Source.alterMirror(ctx, r.ReverseMirror(), []settingChange{{Name: copyIfAllowedSetting, Value: &value}})
@@ -149,7 +142,7 @@ func (f Failback) returnTuning(ctx context.Context) error {
 	}
 	next := maps.Clone(current)
 	for _, name := range tuningSettings {
-		if value, given := forward.lookup(name); given && current[name] == value {
+		if value, given := properties.MirrorSetting(forward, name); given && current[name] == value {
 			delete(next, name)
 		}
 	}

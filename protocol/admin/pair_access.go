@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"lockstep/protocol/messages"
+	"lockstep/protocol/properties"
 )
 
 const copyIfAllowedSetting = "lockstep.copy.if.allowed"
@@ -13,12 +14,12 @@ const copyIfAllowedSetting = "lockstep.copy.if.allowed"
 // copyIfAllowed makes a mirror that was just created copy the users and quotas that its settings do not mention.
 // Each kind takes a permission of its own, and release 0.3 refuses the setting, so a refusal only warns.
 func (r *pairRun) copyIfAllowed(ctx context.Context, at *siteState, settings mirrorSettings) {
-	if _, given := settings.lookup(copyIfAllowedSetting); given {
+	if _, given := properties.MirrorSetting(settings, copyIfAllowedSetting); given {
 		return
 	}
 	var granted []string
 	for _, kind := range []struct{ name, setting string }{{"quotas", "lockstep.quotas.sync"}, {"users", "lockstep.scram.users.include"}} {
-		if _, given := settings.lookup(kind.setting); given {
+		if _, given := properties.MirrorSetting(settings, kind.setting); given {
 			continue
 		}
 		wanted := strings.Join(append(granted, kind.name), ",")

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"lockstep/protocol/perr"
+	"lockstep/protocol/properties"
 )
 
 // configure gives both sites the mirror, with the policy of the one that was in force last. The writer's is idle, and
@@ -57,7 +58,7 @@ func (r *pairRun) given(s *siteState) PairSite {
 func (r *pairRun) configureSite(ctx context.Context, at, other *siteState, policy mirrorSettings) (err error) {
 	name, chosen := at.name, mirrorSettings{}
 	for _, setting := range policySettings {
-		if value, given := mirrorSettings(r.given(other).Config).lookup(setting); given {
+		if value, given := properties.MirrorSetting(r.given(other).Config, setting); given {
 			chosen[setting] = value
 		}
 	}
@@ -74,7 +75,7 @@ func (r *pairRun) configureSite(ctx context.Context, at, other *siteState, polic
 		next, _ = inherit(policy, next, chosen, !copies(at.patterns())) // an operator may have removed a borrowed throttle since
 	}
 	for setting, implicit := range implicitSettings {
-		if _, given := current.lookup(setting); !given && at.mirror != nil && next[setting] == implicit {
+		if _, given := properties.MirrorSetting(current, setting); !given && at.mirror != nil && next[setting] == implicit {
 			delete(next, setting) // it would change nothing
 		}
 	}
@@ -83,7 +84,7 @@ func (r *pairRun) configureSite(ctx context.Context, at, other *siteState, polic
 		next["source.cluster.id"] = other.cluster
 		if _, err = at.client.CreateMirror(ctx, name, next); err == nil {
 			r.changed("Created mirror %s at cluster %s", name, at.cluster)
-			if _, inherited := policy.lookup(copyIfAllowedSetting); inherited || other.mirror == nil {
+			if _, inherited := properties.MirrorSetting(policy, copyIfAllowedSetting); inherited || other.mirror == nil {
 				r.copyIfAllowed(ctx, at, next)
 			}
 		}
@@ -127,7 +128,7 @@ func (c *Client) DifferingPolicy(ctx context.Context, mirror string, settings ma
 		return nil, err
 	}
 	value := func(m mirrorSettings, name string) string {
-		if value, given := m.lookup(name); given {
+		if value, given := properties.MirrorSetting(m, name); given {
 			return value
 		}
 		return implicitSettings[name]

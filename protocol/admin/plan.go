@@ -5,13 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/properties"
 	"lockstep/protocol/standing"
 	"lockstep/protocol/wire"
 )
@@ -287,7 +290,15 @@ func (p plan) throttle(ctx context.Context, step FailbackStep, topics []plannedT
 // throttledRate is "" if the mirror has no limit. It only adds to a message, so settings that cannot be read count as none.
 func (s *siteState) throttledRate(ctx context.Context, mirror string) string {
 	settings, _ := s.client.mirrorSettings(ctx, mirror)
-	return settings[throttleSetting]
+	return ThrottledRate(settings)
+}
+
+// ThrottledRate returns the limit in a mirror's settings, or "" if it has none. Kafka's tools write that as the largest number.
+func ThrottledRate(settings map[string]string) string {
+	if rate, _ := properties.MirrorSetting(settings, throttleSetting); rate != strconv.FormatInt(math.MaxInt64, 10) {
+		return rate
+	}
+	return ""
 }
 
 func stateRefusal(format string, args ...any) error {

@@ -42,11 +42,8 @@ func IsNATSSetting(name string) bool {
 func ReadNATS(kv map[string]string, places *Places) (NATS, error) {
 	places = places.For(kv)
 	get := func(name string) string {
-		value, set := kv[name]
-		if !set {
-			value = kv["mirror."+name]
-		}
-		return strings.TrimSpace(value)
+		value, _ := MirrorSetting(kv, name)
+		return value
 	}
 	n := NATS{URL: get(NATSURLSetting)}
 	for _, f := range n.fields() {

@@ -72,6 +72,7 @@ func TestAThrottledMirrorIsLateAndKeepsItsClaim(t *testing.T) {
 			if late < 2 {
 				t.Errorf("T moved on %d times while the copy was late: the claim waits for records", late)
 			}
+			destination.awaitStatus(t, "replication.throttled.rate is 200000 bytes per second")
 			if n := destination.metric(t, "lockstep_fetcher_throttled_total"); n == 0 {
 				t.Error("no metric says that reads are held back")
 			}

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"lockstep/protocol/admin"
+	"lockstep/protocol/properties"
 )
 
 func (c *mirrorsCommand) rebind(ctx context.Context, w io.Writer, cl *admin.Client) error {
@@ -30,10 +31,8 @@ func (c *mirrorsCommand) rebind(ctx context.Context, w io.Writer, cl *admin.Clie
 
 // warnIfOffsetsOff reports that the cluster turned offset sync off because of the creator's ACLs.
 func (c *mirrorsCommand) warnIfOffsetsOff(ctx context.Context, cl *admin.Client, config map[string]string) {
-	for _, name := range []string{"groups.include", "mirror.groups.include"} {
-		if _, chosen := config[name]; chosen {
-			return
-		}
+	if _, chosen := properties.MirrorSetting(config, "groups.include"); chosen {
+		return
 	}
 	status, err := cl.DescribeMetadata(ctx, c.Mirror, false)
 	if err != nil || status == nil {

@@ -199,6 +199,8 @@ func TestVerdictAtTheDestination(t *testing.T) {
 		}},
 		{"PROTECTED throttled", "READY", func() { m.Config = map[string]string{throttleSetting: "100"} }},
 		{"PROTECTED", "READY", func() { m.Config = map[string]string{throttleSetting: "9223372036854775807"} }},
+		{"PROTECTED brokers-throttled", "READY", func() { f.brokerThrottle = 100 }},
+		{"PROTECTED", "READY", func() { m.Config = map[string]string{throttleSetting: "9223372036854775807"} }},
 		{"PROTECTED records-skipped", "CHECK", func() { d.Partitions[0].Skipped = mirror.Skipped{Total: 1, AtMs: f.now.Wall} }},
 		{"PROTECTED", "READY", func() {
 			m.metadata.UnprotectedTopics = []messages.DescribeMirrorMetadataResponseUnprotectedTopic{{Topic: "logs", Reason: metasync.CopyAtSource}}

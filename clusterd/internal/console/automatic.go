@@ -41,15 +41,6 @@ var stranded = &condition{"stranded", warning, admin.ProtectionMoved, "Created d
 	"They were created at {site} after mirror {mirror} had lost contact. They are empty, and stay closed until {destination} mirrors {site} again.",
 	[]step{{"To use them now, delete them here and create them at the site that takes the writes.", standbyTopic.remedies[0].command}}}
 
-const throttleSetting = "replication.throttled.rate"
-
-var liftThrottle = step{"The mirror is throttled, and never catches up if producers write faster. If its lag does not fall, raise or remove the limit.",
-	mirrorsHere + "--alter {--mirror} --delete-config " + throttleSetting}
-
-var throttledSync = &condition{code: "throttled", severity: info, title: "Mirror {mirror} is throttled, which also limits the producers of its SYNC topics",
-	detail:   "Their acks=all writes wait for the mirror, and time out if they are faster than its limit.",
-	remedies: []step{{"If the limit was meant only for catching up, remove it.", liftThrottle.command}}}
-
 var pairIfShrunk = step{"If {source} was restored from a time when they had fewer partitions, run this command. It names the next step.", pairHere}
 
 var growIfShrunk = step{text: "If {source} has fewer partitions of them, as after a restore or a failover, add the missing ones at the site that takes the writes."}
@@ -161,7 +152,7 @@ func (a *assessment) assessFailover() {
 func (a *assessment) advice(f *finding) []step {
 	switch m := a.mirrorNamed(f.mirror); {
 	case m == nil:
-	case f.condition == catchingUp && m.throttledRate() != "":
+	case f.condition == catchingUp && admin.ThrottledRate(m.Config) != "":
 		return append(slices.Clip(f.remedies), liftThrottle)
 	case f.condition == unconfirmed && slices.ContainsFunc(f.topics, mayHaveShrunk):
 		return append(slices.Clip(a.adviceWithWitness(f)), pairIfShrunk)

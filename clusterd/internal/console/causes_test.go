@@ -25,7 +25,7 @@ var allConditions = []*condition{
 	unregisterDenied, paused, diverged, orphaned, failed, stopping, failedOver, switchedOver, splitBrain, patternGap,
 	patternsReleased, recordsSkipped, metadataStale, aclsFailing, offsetsOff, offsetsSkipped, cleanupSuspended, cleanupLeftSuspended, weakAcks,
 	mixedTransactions, mixedStreams, brokerDown, nodeDown, brokerLossy, volumeFull, unreadable, deletedAtSource, mirrorEnded,
-	unmirrored, keptCopy, stopped, twoWriters, stoppedAtPeer, onlyAsync, failoverCommands, keptCopiesLost, noLongerMirrored, skippedBeforeSync, throttledSync,
+	unmirrored, keptCopy, stopped, twoWriters, stoppedAtPeer, onlyAsync, failoverCommands, keptCopiesLost, noLongerMirrored, skippedBeforeSync, throttledSync, throttledBrokers,
 }
 
 const causesIntro = `# Causes and remedies

@@ -34,6 +34,8 @@ type Options struct {
 	Bootstrap map[core.ReplicaID]string
 	// Secured is set if clients of those addresses need TLS or SASL settings.
 	Secured bool
+	// ThrottledRate limits what each broker fetches from mirror sources, in bytes per second. It is 0 without a limit.
+	ThrottledRate int64
 }
 
 // Console serves the routes. It is safe for concurrent use.

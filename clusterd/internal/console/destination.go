@@ -3,9 +3,7 @@ package console
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -28,14 +26,6 @@ func (a *assessment) routeOf(m mirrorFacts) route {
 
 func (m mirrorFacts) copying() bool {
 	return slices.ContainsFunc(m.Topics, func(t mirror.TopicDescription) bool { return t.Phase != mirror.Stopped && t.Phase != mirror.Stopping })
-}
-
-// throttledRate is "" if the mirror has no limit, which Kafka's tools write as the largest number.
-func (m mirrorFacts) throttledRate() string {
-	if rate := m.Config[throttleSetting]; rate != strconv.FormatInt(math.MaxInt64, 10) {
-		return rate
-	}
-	return ""
 }
 
 // assessCopies gives every topic that this site mirrors its first leg.
@@ -124,9 +114,6 @@ func (a *assessment) assessMirror(m mirrorFacts) {
 			reason += fmt.Sprintf(" (and %d more)", len(gaps)-1)
 		}
 		a.report(findingKey{condition: patternGap, route: r}, nil, reason)
-	}
-	if rate := m.throttledRate(); rate != "" && slices.ContainsFunc(m.Topics, func(t mirror.TopicDescription) bool { return t.Phase == mirror.Sync }) {
-		a.report(findingKey{condition: throttledSync, route: r}, nil, fmt.Sprintf("%s is %s bytes per second", throttleSetting, rate))
 	}
 	for _, w := range m.metadata.Warnings {
 		if t := a.byName[w.Topic]; t != nil && w.CleanupSuspended {

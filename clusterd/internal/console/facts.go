@@ -35,6 +35,7 @@ type facts struct {
 	hungVolume       error    // of a single process; a node gives up its lease instead
 	latencies        map[stageKey]*admin.Latency
 	routing          routing.Report
+	brokerThrottle   int64
 	groupsAtTwoSites []string
 	failover         *witness.Status // nil without a witness
 	// These two are read only at a site that has Kafka Streams topics or transactions.
@@ -68,7 +69,7 @@ func (c *Console) gather(ctx context.Context) *facts {
 	routed := c.siteRouting(nodes)
 	f := &facts{now: c.Cluster.Now(), image: c.Cluster.Newest(), fullVolumes: c.Cluster.FullVolumes(),
 		lease: time.Duration(c.Cluster.Registrations().Lease) * time.Millisecond, partitions: map[core.TopicID][]partitionFacts{},
-		latencies: latencies, routing: routed, groupsAtTwoSites: c.Metadata.Service().GroupsAtTwoSites(), suspended: c.Metadata.Service().SuspendedTopics()}
+		latencies: latencies, routing: routed, brokerThrottle: c.ThrottledRate, groupsAtTwoSites: c.Metadata.Service().GroupsAtTwoSites(), suspended: c.Metadata.Service().SuspendedTopics()}
 	if !f.image.MultiNode() {
 		f.hungVolume = c.Cluster.HungVolume(broker.HungWrite)
 	}

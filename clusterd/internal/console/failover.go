@@ -81,7 +81,7 @@ func (v view) preview(m mirrorFacts, report, unfiltered *metadataReport) mirrorP
 		Transactions: excerptOf(apps.Transactions), Resolutions: excerptOf(apps.Resolutions), Settings: excerptOf(settings), Principals: excerptOf(apps.Principals),
 		Unknown: excerptOf(apps.Unknown), Commands: v.remedies(commands, nil),
 		Warnings: v.problems(v.sortedFindings(func(f *finding) bool {
-			return f.route == r && f.condition != throttledSync && (f.state == "" || f.rootCause()) || f.condition == unreadable
+			return f.route == r && (f.state == "" || f.rootCause()) || f.condition == unreadable
 		}))}
 	switch {
 	case exposed > 0:

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/actors/core/access"
 	"lockstep/protocol/admin"
+	"lockstep/protocol/properties"
 )
 
 const (
@@ -141,7 +142,8 @@ func (v view) otherSite(mirror string) (flags string) {
 	m, secured := v.mirrorNamed(mirror), strings.Contains(v.kafkaFlags, admin.ClientProperties)
 	otherSecured := secured
 	if m != nil {
-		otherSecured = !strings.EqualFold(cmp.Or(m.Config["security.protocol"], "PLAINTEXT"), "PLAINTEXT")
+		protocol, _ := properties.MirrorSetting(m.Config, "security.protocol")
+		otherSecured = !strings.EqualFold(cmp.Or(protocol, "PLAINTEXT"), "PLAINTEXT")
 	} else {
 		flags = ` --source-server "${OTHER_SITE:?}"`
 	}

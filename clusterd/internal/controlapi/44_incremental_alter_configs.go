@@ -3,7 +3,6 @@ package controlapi
 import (
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -187,11 +186,7 @@ func (h *Handlers) alterMirror(rr *kmsg.IncrementalAlterConfigsRequestResource, 
 	name := core.MirrorName(rr.ResourceName)
 	h.withMirror(name, answer, func(d mirror.Description) {
 		set, deleted, why := altered(d.Config, rr.Configs)
-		config := maps.Clone(d.Config)
-		maps.Copy(config, set)
-		for _, key := range deleted {
-			delete(config, key)
-		}
+		config := properties.AlterMirrorSettings(d.Config, set, deleted)
 		if config[sourceClusterID] != d.Config[sourceClusterID] {
 			why = sourceClusterID + " cannot be changed: stop the mirror's topics and create another one"
 		}

@@ -10,9 +10,9 @@ import (
 	"lockstep/actors/core"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
-	"lockstep/clusterd/internal/metasync"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/properties"
 )
 
 type describedMirror = messages.DescribeClusterMirrorsResponseMirror
@@ -22,7 +22,7 @@ var filterSettings = []string{groupsInclude, "groups.exclude", "topic.properties
 
 func mirrorFilters(config map[string]string) (filters []messages.DescribeClusterMirrorsResponseFilter) {
 	for _, name := range filterSettings {
-		if value, given := metasync.Lookup(config, name); given {
+		if value, given := properties.MirrorSetting(config, name); given {
 			filters = append(filters, messages.DescribeClusterMirrorsResponseFilter{Name: name, Value: value})
 		}
 	}
@@ -33,7 +33,7 @@ func mirrorFilters(config map[string]string) (filters []messages.DescribeCluster
 func withFilters(config map[string]string, filters []messages.DescribeClusterMirrorsResponseFilter) (_ map[string]string, added []string) {
 	config = maps.Clone(config)
 	for _, filter := range filters {
-		if _, given := metasync.Lookup(config, filter.Name); !given && slices.Contains(filterSettings, filter.Name) && reverseInheritsSettings {
+		if _, given := properties.MirrorSetting(config, filter.Name); !given && slices.Contains(filterSettings, filter.Name) && reverseInheritsSettings {
 			config[filter.Name], added = filter.Value, append(added, fmt.Sprintf("%s=%.200s", filter.Name, filter.Value))
 		}
 	}

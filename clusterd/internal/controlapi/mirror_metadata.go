@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/clusterd/internal/metasync"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/properties"
 )
 
 const noMetadataSync = "this cluster runs without metadata sync"
@@ -51,7 +52,7 @@ func roleIn(img *image.Image, holdsChanges bool) controller.SiteRole {
 // defaultACLSync turns ACL sync on in the settings of a new mirror. The default is written into them because its
 // absence marks the mirrors of older releases, which must not start to copy ACLs after an upgrade.
 func (call *Call) defaultACLSync(config map[string]string) {
-	if _, given := metasync.Lookup(config, metasync.ACLsInclude); !given && call.Access.On && call.SeesCluster(access.Alter) {
+	if _, given := properties.MirrorSetting(config, metasync.ACLsInclude); !given && call.Access.On && call.SeesCluster(access.Alter) {
 		config[metasync.ACLsInclude] = "*"
 	}
 }
@@ -60,7 +61,7 @@ func (call *Call) defaultACLSync(config map[string]string) {
 // users and quotas it copies, so that takes the permission to change them directly.
 func (call *Call) checkMetadataSync(img *image.Image, before, config map[string]string) (perr.Code, string) {
 	c, err := metasync.ParseConfig(config)
-	_, optional := metasync.Lookup(config, metasync.CopyIfAllowed)
+	_, optional := properties.MirrorSetting(config, metasync.CopyIfAllowed)
 	switch {
 	case err != nil:
 		return perr.InvalidConfig, err.Error()

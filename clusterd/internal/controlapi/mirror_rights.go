@@ -12,7 +12,6 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
-	"lockstep/clusterd/internal/metasync"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/properties"
 	"lockstep/protocol/wire"
@@ -90,7 +89,7 @@ func (h *Handlers) missingToStart(call *Call, t mirror.SourceTopic) string {
 }
 
 func (call *Call) missingForGroups(config map[string]string) string {
-	include, given := metasync.Lookup(config, groupsInclude)
+	include, given := properties.MirrorSetting(config, groupsInclude)
 	if !given {
 		include = ".*"
 	}
@@ -104,7 +103,7 @@ func (call *Call) missingForGroups(config map[string]string) string {
 
 // defaultGroupSync turns offset sync off for a creator who named no groups and may not commit for all of them.
 func (call *Call) defaultGroupSync(config map[string]string) {
-	if _, given := metasync.Lookup(config, groupsInclude); !given && call.missingForGroups(config) != "" {
+	if _, given := properties.MirrorSetting(config, groupsInclude); !given && call.missingForGroups(config) != "" {
 		config[groupsInclude] = ""
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"lockstep/protocol/client"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/properties"
 	"lockstep/protocol/standing"
 )
 
@@ -163,7 +164,7 @@ func (m Mirror) rights(ctx context.Context, conn *client.Conn) (findings []Findi
 		findings = append(findings, checkACLs.problem(Fail, fmt.Sprintf("the mirror's user cannot copy %d topic(s): %.300s", len(denied), strings.Join(denied, ", ")),
 			"at the source, allow it READ and DESCRIBE_CONFIGS on these topics with clusterctl acls add"))
 	}
-	if m.Settings["acls.include"] != "" && !allows(md.AuthorizedOperations, kmsg.ACLOperationDescribe) {
+	if acls, _ := properties.MirrorSetting(m.Settings, "acls.include"); acls != "" && !allows(md.AuthorizedOperations, kmsg.ACLOperationDescribe) {
 		findings = append(findings, checkACLs.problem(Warn, "the mirror's user cannot copy ACLs",
 			"at the source, allow it DESCRIBE on the cluster, or set acls.include to an empty value"))
 	}

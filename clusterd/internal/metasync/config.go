@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"lockstep/actors/core/pattern"
+	"lockstep/protocol/properties"
 )
 
 // Settings of a mirror that control metadata sync. Each is also read with the prefix "mirror.".
@@ -42,7 +43,7 @@ type Config struct {
 // read, because a mirror of an older release may hold values that were never checked.
 func ParseConfig(settings map[string]string) (c Config, err error) {
 	read := func(key, fallback string) patterns {
-		value, given := Lookup(settings, key)
+		value, given := properties.MirrorSetting(settings, key)
 		if !given || value == "" && key == settingsExclude {
 			value = fallback
 		}
@@ -52,14 +53,14 @@ func ParseConfig(settings map[string]string) (c Config, err error) {
 	}
 	c.groupsInclude, c.groupsExclude = read(groupsInclude, ".*"), read(groupsExclude, "")
 	c.settingsExclude, c.users = read(settingsExclude, defaultSettingsExclude), read(UsersInclude, "")
-	switch value, _ := Lookup(settings, SyncQuotas); strings.ToLower(value) {
+	switch value, _ := properties.MirrorSetting(settings, SyncQuotas); strings.ToLower(value) {
 	case "true":
 		c.quotas = true
 	case "false", "":
 	default:
 		err = fmt.Errorf("%s=%.80q: use true or false", SyncQuotas, value)
 	}
-	value, _ := Lookup(settings, ACLsInclude)
+	value, _ := properties.MirrorSetting(settings, ACLsInclude)
 	rules, problem := parseACLRules(value)
 	c.acls = rules
 	optionalProblem := c.readOptional(settings)
@@ -68,9 +69,9 @@ func ParseConfig(settings map[string]string) (c Config, err error) {
 
 // readOptional turns on the tasks that CopyIfAllowed names, unless their own setting is given.
 func (c *Config) readOptional(settings map[string]string) (err error) {
-	value, _ := Lookup(settings, CopyIfAllowed)
-	_, quotasGiven := Lookup(settings, SyncQuotas)
-	_, usersGiven := Lookup(settings, UsersInclude)
+	value, _ := properties.MirrorSetting(settings, CopyIfAllowed)
+	_, quotasGiven := properties.MirrorSetting(settings, SyncQuotas)
+	_, usersGiven := properties.MirrorSetting(settings, UsersInclude)
 	c.optional, c.declined = map[task]bool{}, map[task]bool{}
 	for _, kind := range pattern.SplitAtCommas(value) {
 		switch {
@@ -86,14 +87,6 @@ func (c *Config) readOptional(settings map[string]string) (err error) {
 }
 
 var everyName = regexp.MustCompile("")
-
-// Lookup finds a mirror setting under its current name or its older, prefixed one.
-func Lookup(settings map[string]string, key string) (value string, given bool) {
-	if value, given = settings[key]; !given {
-		value, given = settings["mirror."+key]
-	}
-	return strings.TrimSpace(value), given
-}
 
 // CopiesAccess reports whether the mirror can change who may log in or what they may do.
 func (c Config) CopiesAccess() bool { return c.enabled(taskACLs) || c.enabled(taskUsers) }

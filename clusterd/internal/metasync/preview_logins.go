@@ -10,6 +10,7 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/clusterd/security"
 	"lockstep/protocol/messages"
+	"lockstep/protocol/properties"
 )
 
 func (r *runner) previewPrincipals(asker access.Asker, resp *report) {
@@ -61,7 +62,7 @@ func (r *runner) findLockedOut(settings access.Settings, resp *report) {
 
 // logsInAs reports whether the principal is the mirror's own, which has no use for this cluster.
 func (r *runner) logsInAs(who access.Principal) bool {
-	user, _ := Lookup(r.mirror.Config, "sasl.username")
+	user, _ := properties.MirrorSetting(r.mirror.Config, "sasl.username")
 	return user != "" && who == access.UserNamed(user)
 }
 

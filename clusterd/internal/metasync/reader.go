@@ -22,6 +22,7 @@ import (
 	"lockstep/actors/shell"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
+	"lockstep/protocol/properties"
 )
 
 const defaultPollInterval = 5 * time.Second
@@ -69,7 +70,7 @@ func (s *Service) newReader(d mirror.Description, config Config) (*reader, error
 	}
 	config.declined = nil // it keeps asking, and so notices when the source allows a task
 	r := &reader{env: s.env, cluster: d.SourceCluster, config: config, timeout: c.RequestTimeout, pollInterval: defaultPollInterval}
-	if _, given := Lookup(d.Config, "metadata.refresh.interval.ms"); given {
+	if _, given := properties.MirrorSetting(d.Config, "metadata.refresh.interval.ms"); given {
 		r.pollInterval = c.MetadataRefresh
 	}
 	if s.Client != nil {
