@@ -138,7 +138,7 @@ func (f *Front) standing(img *image.Image, key core.MirrorKey, topic core.TopicI
 		0 < epoch && epoch < entry.Epoch && replacedRegistrationEnds:
 		return report{epoch: epoch, refusal: perr.InvalidSyncRegistration, ended: epoch}
 	default:
-		f.control.Witness.NoteUnknownRegistration(key)
+		f.control.Witness.NotePeer(key)
 		f.log.Warn("mirror reported progress under an unknown registration", "mirror", key.String(),
 			"topic", topic.String(), "registration_epoch", int64(epoch))
 	}

@@ -70,6 +70,9 @@ type DescribeClusterMirrorsRequest struct {
 	DeletionLookups [][16]byte
 	// The response has Failover and nothing else.
 	FailoverOnly bool
+	// With FailoverOnly: the sender's cluster, which has a witness for the one named mirror and does
+	// not follow this site. It needs CLUSTER_ACTION.
+	PairedClusterId string
 	// The mirrors' topics may come without their partitions.
 	OmitPartitions bool
 	// Also list the deleted mirrors whose stopped topics still exist.
@@ -117,6 +120,9 @@ func (m *DescribeClusterMirrorsRequest) appendTo(b []byte, version int16, flexib
 		if m.IncludeDeleted {
 			tags++
 		}
+		if m.PairedClusterId != "" {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.ClusterId != nil {
 			b = wire.AppendTag(b, 0, func(b []byte) []byte {
@@ -157,6 +163,12 @@ func (m *DescribeClusterMirrorsRequest) appendTo(b []byte, version int16, flexib
 		if m.IncludeDeleted {
 			b = wire.AppendTag(b, 12601, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.IncludeDeleted)
+				return b
+			})
+		}
+		if m.PairedClusterId != "" {
+			b = wire.AppendTag(b, 16425, func(b []byte) []byte {
+				b = wire.AppendString(b, m.PairedClusterId, flexible)
 				return b
 			})
 		}
@@ -215,6 +227,11 @@ func (m *DescribeClusterMirrorsRequest) readFrom(r *wire.Reader, version int16, 
 			case tag == 12601:
 				func(r *wire.Reader) {
 					m.IncludeDeleted = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16425:
+				func(r *wire.Reader) {
+					m.PairedClusterId = r.String(flexible)
 				}(&body)
 				r.EndTag(tag, &body)
 			}

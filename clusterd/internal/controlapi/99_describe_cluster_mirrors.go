@@ -26,6 +26,9 @@ func (h *Handlers) DescribeClusterMirrors(r *messages.DescribeClusterMirrorsRequ
 		return
 	}
 	if r.FailoverOnly {
+		if r.PairedClusterId != "" && len(r.MirrorNames) == 1 && call.SeesCluster(access.ClusterAction) {
+			h.Witness.NotePeer(core.MirrorKey{Cluster: core.ClusterID(wire.Escape(r.PairedClusterId)), Mirror: core.MirrorName(r.MirrorNames[0])})
+		}
 		resp.Failover = h.describeFailover(call)
 		call.Reply(resp)
 		return

@@ -56,6 +56,18 @@ func (h *Handlers) askToStop(d mirror.Description, cmd mirror.StopTopics, planne
 		})
 		return
 	}
+	if wait := h.Witness.UntilReminded(d.Mirror); wait > 0 && isUnforcedTakeover(cmd) {
+		h.detached(call, func(ctx context.Context) {
+			if h.Env.WaitFor(wait, ctx.Done()) != shell.TimedOut {
+				replyOrRefuse(mirror.TopicsAnswered{}, context.Cause(ctx))
+			} else if why := h.Witness.RefuseTakeover(d.Mirror, d.SourceCluster, cmd.InWitnessedPair); why != "" {
+				replyOrRefuse(mirror.TopicsAnswered{}, witness.Refusal(why))
+			} else {
+				h.askMirrorTopics(d.Mirror, cmd, reply)
+			}
+		})
+		return
+	}
 	h.askMirrorTopics(d.Mirror, cmd, func(refused mirror.TopicsAnswered) {
 		if !refused.NeedsWitness || !h.Witness.Decides(d.Mirror) {
 			reply(refused)

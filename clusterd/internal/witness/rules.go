@@ -124,4 +124,6 @@ const (
 	wipedSiteKnowsItsPeer          = true // V26: a wiped site without its witness flags would take topics from a third site beside its successor
 	laterTakeoverOutdatesEntry     = true // V21: a wiped site that has failed back would count as restored once it has its witness again
 	standbyAsksRestoredSource      = true // V21: a source that starts without its witness while the standby is away writes alone, and no entry shows that
+	writerRemindsPeer              = true // V26: a wiped site without its flags would take topics from a third site while this one writes
+	takeoverAwaitsReminder         = true // V26: a script can take topics over at a wiped site before the other has reached it
 )

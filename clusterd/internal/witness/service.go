@@ -71,10 +71,10 @@ type Service struct {
 	sentry     shell.Group
 	cleared    atomic.Bool // a controller has ruled out that this process runs on a backup (V21)
 
-	mu              sync.Mutex
-	term            *term // nil unless this process is the controller
-	health          health
-	unknownReporter core.ClusterID // see NoteUnknownRegistration
+	mu        sync.Mutex
+	term      *term // nil unless this process is the controller
+	health    health
+	heardPeer core.ClusterID // see NotePeer
 }
 
 // term is the state of one controller. Each of its goroutines keeps the rest to itself.
@@ -161,6 +161,7 @@ func (s *Service) Run(ctx context.Context) {
 	}
 	if s.Store != nil && s.Admin.AskPeer != nil {
 		running.Go(s.env, t.keepCheckingWayBack)
+		running.Go(s.env, t.keepRemindingPeer)
 	}
 	running.Go(s.env, t.watchActingWriter)
 	t.watchGates()

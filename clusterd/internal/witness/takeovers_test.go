@@ -303,7 +303,7 @@ func TestWipedSiteWithoutItsWitnessLeavesTheThirdSiteAlone(t *testing.T) { // V2
 func TestReportShowsAWipedSiteItsPeer(t *testing.T) { // V26
 	for name, refused := range map[core.MirrorName]bool{"dr": true, "another": false} {
 		east := New(Options{Site: unpaired{unmirrored{&site{pair: &pair{}, id: "east", peer: "west"}}}, Mirror: "dr"})
-		east.NoteUnknownRegistration(core.MirrorKey{Cluster: "west", Mirror: name})
+		east.NotePeer(core.MirrorKey{Cluster: "west", Mirror: name})
 		if why := east.RefuseTakeover("third", "north", false); (why != "") != refused {
 			t.Errorf("after a report of mirror %s, the refusal is %q", name, why)
 		}

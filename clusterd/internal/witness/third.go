@@ -39,9 +39,9 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 	if s == nil || !peerWriterBlocksTakeover {
 		return ""
 	}
-	var writer, peer, followed, reporter core.ClusterID
+	var writer, peer, followed, heard core.ClusterID
 	s.locked(func() {
-		reporter = s.unknownReporter
+		heard = s.heardPeer
 		if t := s.term; t != nil {
 			writer, peer, followed = t.loneWriter, t.peerKey.Cluster, t.status.Source
 			// The standby of a restored site takes over by itself, with the copies that it has of the third site's topics.
@@ -50,8 +50,8 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 			}
 		}
 	})
-	if s.Store == nil && s.Site.Registrations().LastEpoch == 0 && wipedSiteKnowsItsPeer {
-		writer = cmp.Or(writer, orders.UnfollowedPeer(s.Site.Newest(), s.Mirror, reporter))
+	if s.mayHaveLostPair() && wipedSiteKnowsItsPeer {
+		writer = cmp.Or(writer, orders.UnfollowedPeer(s.Site.Newest(), s.Mirror, heard))
 	}
 	if writer == "" || writer == source {
 		return ""
@@ -60,13 +60,6 @@ func (s *Service) RefuseTakeover(name core.MirrorName, source core.ClusterID, of
 		return ""
 	}
 	return s.refusalFor(writer, name)
-}
-
-// NoteUnknownRegistration hears that a mirror has reported under a registration that this site lacks. The service may be nil.
-func (s *Service) NoteUnknownRegistration(key core.MirrorKey) {
-	if s != nil && key.Mirror == s.Mirror {
-		s.locked(func() { s.unknownReporter = key.Cluster })
-	}
 }
 
 // AnnouncesTakeover reports whether a takeover from the source must go through TakeOver. ofPair is that of RefuseTakeover.
