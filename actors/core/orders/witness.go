@@ -88,6 +88,8 @@ type WitnessClaim struct {
 	Unselected string `json:"unselected,omitempty"`
 	// Stopped names a topic that a stop has made writable at a destination. Only status reads it.
 	Stopped string `json:"stopped,omitempty"`
+	// StopMayBeUndone is set while a restored destination doubts that stop. Only the site's next run reads it (V21).
+	StopMayBeUndone bool `json:"stopMayBeUndone,omitempty"`
 	// TookOverEmpty is set from a destination's failover without topics until the other site follows it (V44).
 	TookOverEmpty bool `json:"tookOverEmpty,omitempty"`
 	// FollowedFirst is set if a destination without topics followed the other site while that did not follow it (V44).

@@ -126,4 +126,5 @@ const (
 	standbyAsksRestoredSource      = true // V21: a source that starts without its witness while the standby is away writes alone, and no entry shows that
 	writerRemindsPeer              = true // V26: a wiped site without its flags would take topics from a third site while this one writes
 	takeoverAwaitsReminder         = true // V26: a script can take topics over at a wiped site before the other has reached it
+	doubtedStopOutlastsRestart     = true // V21: the first beat after a restore replaces the entry that showed it
 )

@@ -78,7 +78,7 @@ func (l *loop) unknownGate(b observation) string {
 func (l *loop) watchRestoredStop(b observation) {
 	stillStopped := b.selectsAllGates() && !b.mirror.SelectsStopped
 	doubtful := l.stop.topic != "" && !b.mirror.Alone && !b.mirror.Empty && !stillStopped && restoredStopIsDoubted
-	restored := l.view(b).Restored(b.mirror.ClaimedMs, false)
+	restored := l.view(b).Restored(b.mirror.ClaimedMs, false) || b.own.Destination.StopMayBeUndone && doubtedStopOutlastsRestart
 	l.locked(func() { l.stopMayBeUndone = doubtful && (l.stopMayBeUndone || restored) })
 }
 
@@ -92,6 +92,7 @@ func (l *loop) hasUndoneStop(b observation) (undone bool) {
 // observeStop completes an observation with the stopped topic.
 func (l *loop) observeStop(b *observation) {
 	b.next.Destination.Stopped = l.stop.topic
+	l.locked(func() { b.next.Destination.StopMayBeUndone = l.stopMayBeUndone })
 	if l.stop.topic != "" && b.mirror.Empty && !b.mirror.Alone {
 		// No gate would close the source's service listener, so a takeover would not open this site's (V19).
 		b.next.Destination.Problem = fmt.Sprintf("topic %q was stopped, and the mirror has no other: run clusterctl mirrors --pair, or create a topic at the writer", l.stop.topic)

@@ -38,6 +38,9 @@ func TestRestoredStandbyWithholdsAStoppedTopicThatThePairProtectsAgain(t *testin
 				p.west.stopped, p.west.hasSecond = true, true
 				p.west.described.Topics = []mirror.TopicDescription{{Topic: orders1, Name: "orders", Phase: mirror.Stopped, Verb: mirror.VerbStop}}
 			})
+			p.after(timeout, func() { p.west.claimedMs = 3 })
+			p.after(timeout, func() {})
+			p.restart(t, p.west, func() {})
 			img := p.west.Newest()
 			if p.west.Withholds(img, orders1) == "" {
 				t.Errorf("%s: it accepts writes before it has read the witness", name)
