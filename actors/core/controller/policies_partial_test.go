@@ -56,16 +56,16 @@ func TestPartialWriterThatKeepsReadingTakesALaterChange(t *testing.T) { // D22
 
 func TestPartialWriterKeepsAnACLThatARestoredSourceLacks(t *testing.T) { // D22
 	allow := access.Binding{Pattern: access.Pattern{Type: access.Topic, Name: "orders", Kind: access.Literal}, Principal: "User:shop", Host: "*", Operation: access.Write, Permission: access.Allow}
-	for _, tookOver := range []bool{false, true} {
+	for _, test := range []struct{ standby, tookOver bool }{{true, false}, {true, true}, {false, true}} {
 		east, west := site(t, "east"), site(t, "west")
 		restore := east.backup()
 		east.do(CreateACLs{Role: SiteWriter, Bindings: []access.Binding{allow}})
 		west.follow(east, PolicyACL)
 		restore()
 		cmd := west.listingOf(east, PolicyACL)
-		cmd.Standby, cmd.TookOver = true, tookOver
-		if west.do(cmd); west.s.acls.Has(allow) != tookOver {
-			t.Errorf("west has taken topics over: %t; it has the ACL: %t", tookOver, !tookOver)
+		cmd.Standby, cmd.TookOver = test.standby, test.tookOver
+		if west.do(cmd); west.s.acls.Has(allow) != test.tookOver {
+			t.Errorf("%+v: west has the ACL: %t", test, !test.tookOver)
 		}
 	}
 }

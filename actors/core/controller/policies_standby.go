@@ -111,7 +111,7 @@ func (p *policyPlan) precedence(offered SourcePolicy, local Policy) precedence {
 // sourceHasLost reports whether the source lacks a policy without having deleted it, as after a restore. A standby that has
 // taken nothing over removes an ACL even so, because a copy never allows more than its source.
 func (p *policyPlan) sourceHasLost(offered SourcePolicy, local Policy) bool {
-	source, keeps := p.command.Source, p.command.Standby && (offered.Key.Kind != PolicyACL || p.command.TookOver) || p.command.Writer
+	source, keeps := p.command.Source, p.command.Standby && offered.Key.Kind != PolicyACL || p.command.TookOver || p.command.Writer
 	// A source that only passed the policy on has no change of its own in the version.
 	relayed := offered.Version == nil && local.copiedFrom() == source && local.Version.newest() > 0 && lostRelayedUsersStay
 	return keeps && !offered.Excluded && !offered.Exists && local.Exists &&
