@@ -56,20 +56,24 @@ func (s *State) isFromBackup(st StartTopic) bool {
 
 // withoutRestored returns the topics of the source that the mirror may act on now.
 func (s *State) withoutRestored(now core.Now, topics []StartTopic, out *outcome) []StartTopic {
+	selector, lost := s.compiledPatterns(), s.witnessed && slices.ContainsFunc(s.activeTopics(), s.outlivedSource) && unknownTopicsWaitForTakeover
+	// This cluster may have forgotten a deletion, and a takeover would open such a topic as if it were new.
+	suspect := func(st StartTopic) bool {
+		return s.isFromBackup(st) || lost && s.topics[st.Source.ID] == nil && selector.Select(st.Source.Name) == pattern.Sync
+	}
 	switch {
 	case s.restore.expired:
 		out.Events = append(out.Events, restoreSuspected{})
 		return topics
-	case !s.witnessed || !slices.ContainsFunc(topics, s.isFromBackup) || !deletionOutlivesRestore:
+	case !s.witnessed || !slices.ContainsFunc(topics, suspect) || !deletionOutlivesRestore:
 		return topics
 	case s.restore.due == 0:
-		selector := s.compiledPatterns()
 		undeleted := slices.ContainsFunc(topics, func(st StartTopic) bool {
 			return s.topics[st.Source.ID] != nil && s.isFromBackup(st) && selector.Select(st.Source.Name) == pattern.Sync
 		})
 		out.Events = append(out.Events, restoreSuspected{due: now.Mono + RestorePatience*s.failoverTimeoutNs(), undeleted: undeleted})
 	}
-	return slices.DeleteFunc(slices.Clone(topics), s.isFromBackup)
+	return slices.DeleteFunc(slices.Clone(topics), suspect)
 }
 
 // expireSuspicion looks at the source again if it has kept the writes. While a topic is DIVERGED that is still undecided.

@@ -81,6 +81,20 @@ func TestTopicFromABackupDoesNotDisplaceALostOne(t *testing.T) {
 	}
 }
 
+func TestUnknownTopicOfASourceThatHasLostOneWaits(t *testing.T) { // V46
+	unknown := StartTopic{Source: SourceTopic{ID: core.TopicID{2}, Name: "b", Partitions: 1}}
+	for _, lost := range []bool{false, true} {
+		d := witnessed(t)
+		d.do(StartTopics{Include: []string{".*"}, Type: TypeSync})
+		if lost {
+			d.do(ReportSourceTopicGone{Topic: topicA})
+		}
+		if d.do(ObserveSource{Topics: []StartTopic{unknown}}); (d.s.topics[unknown.Source.ID] == nil) != lost {
+			t.Errorf("the source has lost a topic: %t; the other one was started: %t", lost, lost)
+		}
+	}
+}
+
 func TestEvidenceOfASourceThatKeepsRestartingDoesNotCount(t *testing.T) { // V30
 	d := witnessed(t)
 	step := d.beat("1").Timeout / 4
