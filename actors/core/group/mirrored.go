@@ -32,6 +32,8 @@ type MirrorOffsets struct {
 	// Existing lists the topics of this cluster if a group is Deleted. Its offsets of any other topic would keep it alive.
 	Existing map[core.TopicID]bool
 	Move     Move
+	// Unlimited says that the source holds its clients to a limit of its own, and tells them that the copy is complete.
+	Unlimited bool
 }
 
 // SourceGroup holds all offsets that one group has at the source for the topics of the command.
@@ -205,7 +207,7 @@ func (c *offsetCopy) copyGroup(g SourceGroup, atSource bool) {
 			c.skipped[g.Group] = SkippedLiveMembers
 		case rewinds && !outdated && !old.mirrored() && !o.Fresh:
 			c.skipped[g.Group] = SkippedLocalCommit
-		case growth > 0 && growth > c.room:
+		case growth > 0 && growth > c.room && !c.cmd.Unlimited:
 			c.skipped[g.Group] = SkippedShardFull
 		default:
 			c.room, overhead, written[at] = c.room-growth, 0, true

@@ -128,6 +128,8 @@ func TestMirroredOffsetsRespectTheShardLimit(t *testing.T) {
 	c := fromSource(50, true)
 	c.Groups[0].Offsets[0].Metadata = string(make([]byte, w.settings.MaxShardBytes))
 	w.mirror(c, core.Unknown, SkippedShardFull)
+	c.Unlimited = true
+	w.mirror(c, 50, 0)
 }
 
 func TestTruncationLowersOffsetsBeyondTheCut(t *testing.T) {

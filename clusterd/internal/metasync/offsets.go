@@ -170,6 +170,7 @@ func (r *runner) waitedTooLong(name string, cmd group.MirrorOffsets) bool {
 // storeOffsets sends the named groups to their coordinators, and returns the reason for each that is not stored as the
 // source has it.
 func (r *runner) storeOffsets(ctx context.Context, cmd group.MirrorOffsets, names []string) (map[string]string, error) {
+	cmd.Unlimited = r.name == r.WitnessedMirror
 	skipped := map[string]string{}
 	var byShard [group.Shards][]group.SourceGroup
 	for _, name := range names {
