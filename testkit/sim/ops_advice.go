@@ -159,7 +159,7 @@ func (o *operatorRun) advance(reports []daemon.Report, tried map[string]int) boo
 		for _, p := range report.Problems {
 			key := fmt.Sprint(s.id, p.Code, p.Mirror, p.Topics, quotedTopic.FindString(p.Reason))
 			own := tried[key]
-			if slices.Contains([]string{"stale-copy", "catching-up", "pattern-gap", "moved", "mirror-ended", "destination-silent", "left-behind", "released", "mirror-holds-acks", "awaiting-mirror", "no-sync-mirror", "not-gated", "missing", notReady}, p.Code) {
+			if slices.Contains([]string{"stale-copy", "catching-up", "pattern-gap", "moved", "mirror-ended", "destination-silent", "left-behind", "replaced", "released", "mirror-holds-acks", "awaiting-mirror", "no-sync-mirror", "not-gated", "missing", notReady}, p.Code) {
 				own += attempts // the remedy of another problem may end these too
 			}
 			if do := o.remedyFor(s, p); do != nil && tried[key] < attempts && own < rank {

@@ -86,6 +86,13 @@ func TestVerdictAtTheSource(t *testing.T) {
 		{"BLOCKED destination-silent", func() {
 			gate.LastReport, f.partitions[orders][0].hw, f.partitions[orders][0].end = now-int64(5*time.Second), 5, 6
 		}},
+		{"UNKNOWN replaced failover-not-ready", func() { f.failover = &witness.Status{Mirror: dr.Mirror, Peer: dr.Cluster, Replaced: true} }},
+		{"BLOCKED replaced failover-not-ready", func() {
+			gate.LastReport, f.failover = 1, &witness.Status{Mirror: dr.Mirror, Peer: dr.Cluster, Replaced: true, ReplacedFor: time.Second}
+		}},
+		{"DEGRADED failover-not-ready", func() { // it has taken over only other topics, and goes on reporting
+			f.failover = &witness.Status{Mirror: dr.Mirror, Peer: dr.Cluster, Replaced: true, ReplacedFor: time.Minute}
+		}},
 		{"BLOCKED unavailable", func() { f.partitions[orders][0].diskFull = true }},
 		{"UNKNOWN unreported", func() { gate.Floor = core.Unknown }},
 		{"UNKNOWN unreadable", func() { f.unreadable = []string{"mirror back"} }},

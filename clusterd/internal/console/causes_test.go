@@ -25,7 +25,7 @@ var allConditions = []*condition{
 	unregisterDenied, paused, diverged, orphaned, failed, stopping, failedOver, switchedOver, splitBrain, patternGap,
 	patternsReleased, recordsSkipped, metadataStale, aclsFailing, offsetsOff, offsetsSkipped, cleanupSuspended, cleanupLeftSuspended, weakAcks,
 	mixedTransactions, mixedStreams, brokerDown, nodeDown, brokerLossy, volumeFull, unreadable, deletedAtSource, mirrorEnded,
-	unmirrored, keptCopy, stopped, twoWriters, stoppedAtPeer, onlyAsync, failoverCommands, keptCopiesLost, noLongerMirrored, skippedBeforeSync, throttledSync, throttledBrokers,
+	unmirrored, keptCopy, stopped, twoWriters, stoppedAtPeer, onlyAsync, failoverCommands, keptCopiesLost, noLongerMirrored, skippedBeforeSync, replacedBlocked, replacedUnknown, throttledSync, throttledBrokers,
 }
 
 const causesIntro = `# Causes and remedies
@@ -48,7 +48,7 @@ func TestCausesPageListsEveryCondition(t *testing.T) {
 	for _, name := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
 		source, err := os.ReadFile(name)
 		testenv.Must(t, err)
-		defined += len(regexp.MustCompile(`= (&condition\{|obscured\()`).FindAll(source, -1))
+		defined += len(regexp.MustCompile(`= (&condition\{|obscured\(|replaced\()`).FindAll(source, -1))
 	}
 	if defined != len(allConditions) {
 		t.Fatalf("the package defines %d conditions, and allConditions lists %d", defined, len(allConditions))

@@ -227,7 +227,8 @@ var (
 		detail: "After a failover, these groups would not resume where they stopped, or would have other timeouts.",
 		remedies: []step{describeMirror, {text: "If a group has read the copy, move its consumers to {source} and delete its offsets of the copied topics here. " +
 			"If it is to stay, add it to the mirror's groups.exclude."},
-			{text: "If a group's settings are skipped, grant the mirror's user DESCRIBE_CONFIGS on that group at {source}."}}}
+			{text: "If a group's settings are skipped, grant the mirror's user DESCRIBE_CONFIGS on that group at {source}."},
+			{text: "If the group coordinator is full, raise lockstep.group.shard.max.bytes at {site}."}}}
 	cleanupSuspended = &condition{code: "cleanup-suspended", severity: warning, title: "Retention and compaction are suspended for {topics}",
 		detail:   "{source} may have changed their settings just before the failover. Disk use grows until you confirm them.",
 		remedies: []step{{"Check cleanup.policy and the retention settings, then confirm.", mirrorsHere + "--confirm-settings {--mirror}"}}}

@@ -54,6 +54,8 @@ func (a *assessment) assessSources() {
 				l := a.gatedLeg(t, r, a.ageMs(lastReports[r.Key]))
 				if l.condition == destinationSilent && (successors[r.Key] || a.standby() && a.witnessed(l.route)) {
 					l.condition = leftBehind
+				} else if !t.readOnly {
+					l = a.afterFailoverAtWitness(l, a.ageMs(lastReports[r.Key]))
 				}
 				t.legs, t.sync = append(t.legs, l), t.sync || !t.readOnly
 			}

@@ -26,10 +26,10 @@ import (
 //
 // A condition gives its topic one of these states, listed from worst to best with the name of its constant:
 //
-//	BLOCKED      Blocked   acks=all writes wait or fail: destinationSilent, holdsAcks, unregisterDenied, awaited, a switchover, a local fault
+//	BLOCKED      Blocked   acks=all writes wait or fail: destinationSilent, replacedBlocked, holdsAcks, unregisterDenied, awaited, a switchover, a local fault
 //	UNPROTECTED  Lost      meant to be SYNC, and is not: arming, catchingUp, paused, diverged, orphaned, failed, staleCopy, stopping,
 //	                       released (--release-sync), held (--hold), ignoredFailover, damaged, and every result of takeoverCondition
-//	UNKNOWN      Unknown   unconfirmed, unreported, or an actor or node of this site did not respond (view.unreadable)
+//	UNKNOWN      Unknown   unconfirmed, unreported, replacedUnknown, or an actor or node of this site did not respond (view.unreadable)
 //	MOVED        Moved     another site has taken the topic over
 //	UNPROVEN     Unproven  unproven, which is also a warning
 //	NOT_SYNC     NotSync   localOnly, left out by the mirror, or notGated, which is also a warning

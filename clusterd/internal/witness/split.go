@@ -112,7 +112,10 @@ func (l *loop) resolveSplit(own, peer orders.WitnessEntry, timeout time.Duration
 	if own.IsOverruledBy(peer) {
 		overruledAt = l.peerSeen
 	}
-	l.locked(func() { l.overruledAt, l.replacedAt = overruledAt, replacedAt })
+	l.locked(func() {
+		l.overruledAt, l.replacedAt = overruledAt, replacedAt
+		noteStart(&l.replacedSince, !replacedAt.IsZero(), l.env.Now())
+	})
 	if own.Destination.SwitchedOver == "" {
 		l.finishing = finishing{}
 	} else if l.mayFinishSwitchover(own, peer, timeout) && standbyFinishesSwitchover {

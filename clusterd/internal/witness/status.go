@@ -40,6 +40,9 @@ type Status struct {
 	StandbyAhead bool
 	// LostChanges is set at a restored source that waits for a takeover, because its standby has newer settings or offsets.
 	LostChanges bool
+	// Replaced is set if the other site's entry shows a failover, and ReplacedFor is the time since this site first read that.
+	Replaced    bool
+	ReplacedFor time.Duration
 	// StoppedAtPeer names a topic that --stop has made writable at the other site.
 	StoppedAtPeer string
 	Timeout       time.Duration
@@ -79,6 +82,9 @@ func (s *Service) Status() (status Status, _ bool) {
 			announced, deleted, stopped = t.announced.lasts(s.env.Now()), recent(t.deletedAt), recent(t.stoppedAt)
 			if status, status.Timeout, status.Latency = t.status, t.timeout, t.latency; status.Ready && status.Source != status.Peer {
 				status.NoWayBack = t.noWayBack
+			}
+			if status.Replaced = !t.replacedSince.IsZero(); status.Replaced {
+				status.ReplacedFor = s.env.Since(t.replacedSince)
 			}
 		})
 		// Another mirror is named only if nothing else is in the way.
