@@ -204,6 +204,9 @@ func (m *model) followFacts() {
 		if owed := f.owed[upstream.index]; owed < f.owed[s.index] {
 			f.owe(s, owed, f.since[s.index])
 		}
+		if later := f.atCopy[upstream.index]; f.kind == settingFact && later.ackedAt > f.atCopy[s.index].ackedAt {
+			f.atCopy[s.index] = later
+		}
 	})
 }
 
