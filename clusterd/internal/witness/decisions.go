@@ -89,6 +89,7 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 	case wanted.kind == takeover:
 		if refusal = l.RefuseTakeover(wanted.third.Mirror, wanted.third.Cluster, true); refusal == "" {
 			entry.Source.TakesOverBy = wanted.third.Mirror
+			forbidRelease(&entry.Destination)
 		}
 	default:
 		refusal = view.RefuseFailover(consent.Automatic, b.mirror.Patterns)

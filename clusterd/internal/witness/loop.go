@@ -230,6 +230,9 @@ func (l *loop) observe() (b observation, _ error) {
 			destination.Writes, destination.SwitchedTopics = l.selectsOwnTakeover(ctx)
 		}
 	}
+	if takesOverBy != "" {
+		forbidRelease(&b.next.Destination)
+	}
 	l.compareHistory(&b, key)
 	l.inherit(&b, key)
 	l.settle(&b, key)

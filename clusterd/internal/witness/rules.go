@@ -127,4 +127,5 @@ const (
 	writerRemindsPeer              = true // V26: a wiped site without its flags would take topics from a third site while this one writes
 	takeoverAwaitsReminder         = true // V26: a script can take topics over at a wiped site before the other has reached it
 	doubtedStopOutlastsRestart     = true // V21: the first beat after a restore replaces the entry that showed it
+	takeoverForbidsRelease         = true // V26: both sites would serve once the takeover has opened its topics
 )

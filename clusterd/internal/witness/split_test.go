@@ -176,6 +176,23 @@ func TestOnlyOneSiteBeginsATakeoverFromAThirdOne(t *testing.T) { // V26
 	})
 }
 
+func TestSourceDoesNotReleaseWhileItsStandbyTakesOverFromAThirdSite(t *testing.T) { // V26
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() {
+			p.west.described.Topics = []mirror.TopicDescription{{Topic: orders1, Name: "orders", Moving: true}}
+		})
+		if _, err := p.west.TakeOver(t.Context(), core.MirrorKey{Cluster: "north", Mirror: "third"}, mirror.StopTopics{Verb: mirror.VerbSwitchover}); err != nil {
+			t.Fatal(err)
+		}
+		for _, wait := range []time.Duration{0, timeout} {
+			p.after(wait, func() {})
+			if _, err := p.east.Release(t.Context(), registration.ReleaseMirror{Mirror: "dr"}); err == nil {
+				t.Errorf("%s after the takeover began, east released the mirror", wait)
+			}
+		}
+	})
+}
+
 func TestOnlyAFailoverAfterTheReleaseOverrulesTheSource(t *testing.T) {
 	for name, row := range map[string]struct {
 		verb         mirror.Verb

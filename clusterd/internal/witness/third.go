@@ -87,6 +87,13 @@ func (s *Service) TakeOver(ctx context.Context, third core.MirrorKey, cmd mirror
 	})
 }
 
+// forbidRelease keeps the source of a standby from acting alone while that standby takes topics from a third site.
+func forbidRelease(standby *orders.WitnessClaim) {
+	if !standby.Alone && takeoverForbidsRelease {
+		standby.Writes, standby.SwitchedTopics = true, 0
+	}
+}
+
 // unfinishedTakeover returns the mirror that the site's last entry names, or "" once none of its topics is about to become writable.
 func (l *loop) unfinishedTakeover(ctx context.Context, announced core.MirrorName) core.MirrorName {
 	if announced == "" {
