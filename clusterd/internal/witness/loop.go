@@ -40,6 +40,8 @@ type loop struct {
 	observedAt int64     // when the newest beat began to ask the machines, in monotonic ns
 	aloneAt    time.Time // of the last beat at which this site did not follow the other
 
+	sourceAskedAt time.Time // when refuseBesideTurnedOff last found no reason to refuse
+
 	source           orders.WitnessClaim // computed from sourceImage and sourceLedger
 	leftBehind       string              // computed from sourceImage
 	thirdCopy        string              // likewise

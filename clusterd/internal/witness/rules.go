@@ -128,4 +128,5 @@ const (
 	takeoverAwaitsReminder         = true // V26: a script can take topics over at a wiped site before the other has reached it
 	doubtedStopOutlastsRestart     = true // V21: the first beat after a restore replaces the entry that showed it
 	takeoverForbidsRelease         = true // V26: both sites would serve once the takeover has opened its topics
+	answerServesNextAttempt        = true // V21: over a slow link the standby would never take over from a restored source
 )

@@ -95,9 +95,14 @@ func (l *loop) refuseBesideTurnedOff(b observation) string {
 	if !lost || l.Admin.DescribePeer == nil || b.mirror.Config == nil || !standbyAsksRestoredSource {
 		return ""
 	}
+	// A source that writes to the witness during the question makes this beat fail, so the next attempt must not ask again.
+	if l.env.Since(l.sourceAskedAt) <= staleAfter(b.mirror.Timeout) && answerServesNextAttempt {
+		return ""
+	}
 	ctx, cancel := l.env.WithTimeout(l.ctx, min(b.mirror.Timeout/4, storeTimeout))
 	defer cancel()
 	if remote, err := l.Admin.DescribePeer(ctx, b.mirror.Config.Settings); err != nil || remote.Failover == nil || !remote.Failover.WritesAlone {
+		l.sourceAskedAt = l.env.Now()
 		return ""
 	}
 	return "the source runs without its witness and acknowledges records alone"
