@@ -52,3 +52,16 @@ func TestReleasedSourceClosesAfterAForcedFailover(t *testing.T) {
 		p.source.AwaitServiceListener(t, true)
 	})
 }
+
+func TestPausedSourceReadsOfItsReplacementAtTheWitness(t *testing.T) {
+	withWitness(t, 0, func(p *witnessedPair) {
+		p.source.Freeze(t)
+		p.standby.AwaitServiceListener(t, true)
+		p.standby.Freeze(t)
+		p.source.Thaw(t)
+		p.source.awaitStatus(t, `"code": "replaced"`)
+		p.standby.Thaw(t)
+		p.swap()
+		p.awaitReady(t)
+	})
+}

@@ -16,7 +16,7 @@ var (
 
 func replaced(state admin.Protection) *condition {
 	return &condition{"replaced", critical, state, "Replaced by the standby",
-		"The witness shows that {destination} has failed over",
+		"The witness shows that {destination} has taken the writes",
 		"{source} cannot acknowledge writes to {topics}, and may lack their newest records and changes.",
 		[]step{{text: "Point clients at {destination}. If it is down, start it. {source} becomes its standby when it can reach it."},
 			{"If both sites run and {source} does not rejoin, pair them again.", pairHere},

@@ -94,7 +94,7 @@ type term struct {
 	peerAloneSince time.Time // zero unless the other site follows this one no longer
 	overruledAt    time.Time // when the other site last wrote that it has taken over by force (V25)
 	replacedAt     time.Time // when it last wrote that it has failed over (V15)
-	replacedSince  time.Time // when this site first read that
+	replacedSince  time.Time // since when its entries have shown that it has taken the writes
 	status         Status
 	rejoined       string         // why the last rejoin failed
 	noWayBack      string         // why the writer cannot connect to its standby

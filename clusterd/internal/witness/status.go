@@ -40,7 +40,7 @@ type Status struct {
 	StandbyAhead bool
 	// LostChanges is set at a restored source that waits for a takeover, because its standby has newer settings or offsets.
 	LostChanges bool
-	// Replaced is set if the other site's entry shows a failover, and ReplacedFor is the time since this site first read that.
+	// Replaced is set if the other site's entry shows a takeover, and ReplacedFor is the time since this site first read that.
 	Replaced    bool
 	ReplacedFor time.Duration
 	// StoppedAtPeer names a topic that --stop has made writable at the other site.
