@@ -75,7 +75,7 @@ func (f *Front) fetch(r *messages.FetchRequest, from Client, slot *Slot) {
 		late: now.Add(time.Duration(max(r.MaxWaitMs, 0)) * time.Millisecond), grace: now.Add(showGrace)}
 	// A report counts when it arrives, not when the answer's turn comes: acks may hang on it.
 	q.mirror = f.takeReports(r, from)
-	slot.Unthrottled = q.mirror.gates() || f.checksSyncTopic(r, from)
+	slot.Unthrottled = q.mirror.gates() || f.checksSyncTopic(r, from) || f.catchesUpAfterRelease(r, from)
 	if q.mirror.reportsAgain() {
 		q.late = sooner(q.late, now.Add(listWait))
 	}

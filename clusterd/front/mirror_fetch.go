@@ -13,6 +13,7 @@ import (
 	"lockstep/actors/core/partition"
 	"lockstep/actors/core/registration"
 	"lockstep/clusterd/internal/controlapi"
+	"lockstep/clusterd/internal/quota"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
@@ -173,6 +174,20 @@ func (f *Front) checksSyncTopic(r *messages.FetchRequest, from Client) bool {
 	img := f.broker.Image()
 	gated := slices.ContainsFunc(r.Topics, func(t messages.FetchRequestTopic) bool { return len(img.Sync[t.TopicId].Gates) > 0 })
 	return gated && f.caller(from).SeesCluster(access.ClusterAction)
+}
+
+// catchesUpAfterRelease reports whether a fetch may be that of a mirror on its way back to SYNC. A default quota is meant
+// for consumers, and one below the producers' rate would leave the topic unprotected for good.
+func (f *Front) catchesUpAfterRelease(r *messages.FetchRequest, from Client) bool {
+	img := f.broker.Image()
+	if r.Version < 20 || len(img.Quotas) == 0 {
+		return false
+	}
+	isSender := func(key core.MirrorKey) bool { return f.cluster.Registrations().Admits(key, from.Principal) }
+	released := slices.ContainsFunc(r.Topics, func(t messages.FetchRequestTopic) bool {
+		return slices.ContainsFunc(img.Sync[t.TopicId].Released, isSender)
+	})
+	return released && f.caller(from).SeesCluster(access.ClusterAction) && !quota.HasOwnFetchQuota(img, quota.Client{User: from.Principal.Name(), ID: from.ID})
 }
 
 // unnamed stands for the registration of a peer that speaks only the KIP, which names none.

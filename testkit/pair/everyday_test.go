@@ -43,6 +43,15 @@ func TestSyncFetchesAreExemptFromQuotasFromTheFirstAck(t *testing.T) {
 	east.Kill()
 	east.restart(t)
 	east.wantAnswer(t, "orders", 0, acksAll(20*time.Second, "after a divergence check"), perr.None)
+
+	t.Log("the backlog of a release would take 15 minutes at that rate")
+	west.Kill()
+	east.runMirrors(t, 0, "--release-sync --mirror dr")
+	for range 10 {
+		east.mustProduce(t, "orders", 0, strings.Repeat("x", 900_000))
+	}
+	west.restart(t)
+	east.awaitStatus(t, `"verdict": "PROTECTED"`)
 }
 
 func TestARecordOf110MiBIsMirrored(t *testing.T) {

@@ -88,6 +88,18 @@ func LimitFetch(img *image.Image, c Client, maxBytes int) int {
 	return maxBytes
 }
 
+// HasOwnFetchQuota reports whether a consumer quota names the client's user or its id, and is not a default for all.
+func HasOwnFetchQuota(img *image.Image, c Client) bool {
+	for entity, limits := range img.Quotas {
+		_, limited := limits[controller.ConsumerByteRate]
+		user, id := entity.User.Kind == image.QuotaNamed, entity.Client.Kind == image.QuotaNamed
+		if limited && (user || id) && (!user || entity.User.Name == c.User) && (!id || entity.Client.Name == c.ID) {
+			return true
+		}
+	}
+	return false
+}
+
 // find returns the most specific quota that applies to a client, in Kafka's order of precedence.
 func find(img *image.Image, quota string, c Client) (rate float64, key bucketKey, ok bool) {
 	if len(img.Quotas) == 0 {

@@ -78,3 +78,18 @@ func TestDebtIsPaidWithTime(t *testing.T) {
 		t.Errorf("%d clients are remembered that took nothing for long", n)
 	}
 }
+
+func TestOnlyAQuotaThatNamesAClientIsItsOwn(t *testing.T) {
+	named := func(name string) image.QuotaName { return image.QuotaName{Kind: image.QuotaNamed, Name: name} }
+	fallback := image.QuotaName{Kind: image.QuotaDefault}
+	for entity, want := range map[image.QuotaEntity]bool{
+		{User: fallback}: false, {Client: fallback}: false, {User: named("shop")}: false, {User: named("mirror"), Client: named("other")}: false,
+		{User: named("mirror")}: true, {Client: named("dr")}: true, {User: fallback, Client: named("dr")}: true,
+	} {
+		img := image.Empty()
+		img.Quotas = map[image.QuotaEntity]map[string]float64{entity: {controller.ConsumerByteRate: 1}}
+		if got := HasOwnFetchQuota(img, Client{User: "mirror", ID: "dr"}); got != want {
+			t.Errorf("%+v: got %t", entity, got)
+		}
+	}
+}
