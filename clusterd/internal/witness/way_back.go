@@ -3,6 +3,7 @@ package witness
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/shell"
@@ -15,17 +16,20 @@ const wayBackInterval = 3
 // keepCheckingWayBack has the writer of a ready pair connect to its standby as it would to rejoin. Nothing else uses that
 // address and login before a failover, so a changed password or firewall would go unnoticed until then.
 func (t *term) keepCheckingWayBack() {
-	failures := 0
-	for pause := t.currentTimeout(); t.env.WaitFor(pause, t.ctx.Done()) == shell.TimedOut; {
-		var err error
-		if status, _ := t.Status(); status.Ready && status.Source == t.Site.ID() {
-			err = t.reachStandby()
-		}
+	var failures int
+	var due time.Time
+	for t.env.WaitFor(period(t.currentTimeout()), t.ctx.Done()) == shell.TimedOut {
 		problem := ""
-		if pause = t.currentTimeout(); err == nil {
-			pause, failures = wayBackInterval*pause, 0
+		if status, _ := t.Status(); !status.Ready || status.Source != t.Site.ID() {
+			failures, due = 0, time.Time{} // the first check follows as soon as the pair is ready
+		} else if t.env.Now().Before(due) {
+			continue
+		} else if err := t.reachStandby(); err == nil {
+			failures, due = 0, t.env.Now().Add(wayBackInterval*t.currentTimeout())
 		} else if failures++; failures > 1 { // one failure may be a restart of the standby
-			problem = err.Error()
+			problem, due = err.Error(), t.env.Now().Add(t.currentTimeout())
+		} else {
+			due = t.env.Now().Add(staleAfter(t.currentTimeout())) // by then a standby that is down has ended the readiness
 		}
 		t.locked(func() { t.noWayBack = problem })
 	}

@@ -112,3 +112,14 @@ func TestStandbyIsNotReadyOnceItHasHeardOfARelease(t *testing.T) {
 		}
 	})
 }
+
+func TestWriterChecksItsWayBackAsSoonAsThePairIsReady(t *testing.T) {
+	run(t, func(t *testing.T, p *pair) {
+		p.after(timeout, func() { p.west.unready, p.east.loginErr = "it is catching up", errors.New("invalid password") })
+		p.after(timeout/2, func() { p.west.unready = "" })
+		p.after(timeout, func() {})
+		if status, _ := p.east.Status(); status.NoWayBack != "invalid password" {
+			t.Errorf("got %+v", status)
+		}
+	})
+}
