@@ -804,6 +804,43 @@ func (m *FetchMirrorMetadataResponseGroupSettings) readFrom(r *wire.Reader, vers
 	}
 }
 
+// FetchMirrorMetadataResponseBrokerLimit Broker settings that decide which requests of clients
+// succeed. A complete response has them, for a principal with CLUSTER_ACTION or DESCRIBE_CONFIGS on
+// the cluster.
+type FetchMirrorMetadataResponseBrokerLimit struct {
+	Name  string
+	Value string
+}
+
+// Default sets every field to its default.
+func (m *FetchMirrorMetadataResponseBrokerLimit) Default() {
+	*m = FetchMirrorMetadataResponseBrokerLimit{}
+}
+
+// NewFetchMirrorMetadataResponseBrokerLimit makes one with every field at its default.
+func NewFetchMirrorMetadataResponseBrokerLimit() (m FetchMirrorMetadataResponseBrokerLimit) {
+	m.Default()
+	return m
+}
+
+func (m *FetchMirrorMetadataResponseBrokerLimit) appendTo(b []byte, version int16, flexible bool) []byte {
+	b = wire.AppendString(b, m.Name, flexible)
+	b = wire.AppendString(b, m.Value, flexible)
+	if flexible {
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (m *FetchMirrorMetadataResponseBrokerLimit) readFrom(r *wire.Reader, version int16, flexible bool) {
+	m.Default()
+	m.Name = r.String(flexible)
+	m.Value = r.String(flexible)
+	if flexible {
+		r.SkipTags()
+	}
+}
+
 // FetchMirrorMetadataResponseHeldTopic Topics whose changes wait for the destination.
 type FetchMirrorMetadataResponseHeldTopic struct {
 	Name string
@@ -1295,6 +1332,9 @@ type FetchMirrorMetadataResponse struct {
 	ChangeCount int64
 	// Sent in a complete response, and when a group's settings have changed.
 	GroupSettings *FetchMirrorMetadataResponseGroupSettings
+	// Broker settings that decide which requests of clients succeed. A complete response has them, for
+	// a principal with CLUSTER_ACTION or DESCRIBE_CONFIGS on the cluster.
+	BrokerLimits []FetchMirrorMetadataResponseBrokerLimit
 	// Topics whose changes wait for the destination.
 	HeldTopics []FetchMirrorMetadataResponseHeldTopic
 	Acls       []FetchMirrorMetadataResponseAcl
@@ -1370,6 +1410,9 @@ func (m *FetchMirrorMetadataResponse) appendTo(b []byte, version int16, flexible
 		if m.GroupSettings != nil {
 			tags++
 		}
+		if len(m.BrokerLimits) > 0 {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.LiveGroups) > 0 {
 			b = wire.AppendTag(b, 10460, func(b []byte) []byte {
@@ -1413,6 +1456,15 @@ func (m *FetchMirrorMetadataResponse) appendTo(b []byte, version int16, flexible
 					b = wire.AppendInt8(b, -1)
 				} else {
 					b = m.GroupSettings.appendTo(wire.AppendInt8(b, 1), version, flexible)
+				}
+				return b
+			})
+		}
+		if len(m.BrokerLimits) > 0 {
+			b = wire.AppendTag(b, 16426, func(b []byte) []byte {
+				b = wire.AppendArrayLen(b, len(m.BrokerLimits), flexible)
+				for i := range m.BrokerLimits {
+					b = m.BrokerLimits[i].appendTo(b, version, flexible)
 				}
 				return b
 			})
@@ -1514,6 +1566,16 @@ func (m *FetchMirrorMetadataResponse) readFrom(r *wire.Reader, version int16, fl
 					if m.GroupSettings = nil; r.Int8() >= 0 {
 						m.GroupSettings = new(FetchMirrorMetadataResponseGroupSettings)
 						m.GroupSettings.readFrom(r, version, flexible)
+					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16426:
+				func(r *wire.Reader) {
+					if n := r.ArrayLen(flexible, 3); n > 0 {
+						m.BrokerLimits = make([]FetchMirrorMetadataResponseBrokerLimit, n)
+						for i := range m.BrokerLimits {
+							m.BrokerLimits[i].readFrom(r, version, flexible)
+						}
 					}
 				}(&body)
 				r.EndTag(tag, &body)

@@ -57,3 +57,11 @@ func TestStandbyNamesADefaultThatNewTopicsWouldLose(t *testing.T) {
 		return out, strings.Contains(out, isStandby) && !strings.Contains(out, "defaults-differ")
 	})
 }
+
+func TestStandbyNamesALimitThatClientsWouldMeetAfterAMove(t *testing.T) {
+	t.Parallel()
+	strict := singleBroker("west")
+	strict.Args = append(strict.Args, "--set", "transaction.max.timeout.ms=2000", "--set", "allow.everyone.if.no.acl.found=true")
+	_, west := mirroredPair(t, singleBroker("east"), strict, 1)
+	west.awaitStatus(t, `"code": "limits-differ"`, "2 broker settings", `transaction.max.timeout.ms: \"900000\" at the source, \"2000\" here`, "allow.everyone.if.no.acl.found")
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"lockstep/actors/core/access"
+	"lockstep/clusterd/internal/metasync"
 	"lockstep/protocol/admin"
 )
 
@@ -14,7 +15,7 @@ const entriesNamed = 8
 // These concern what clients meet after a failover. Every record is as safe as without them, so they change no verdict.
 var (
 	lockedOut = &condition{code: "locked-out", severity: info, title: "After a failover, {subject} of {source} could not log in or write",
-		detail: "{site} lacks their users or ACLs.",
+		detail: "{site} lacks their users, their SASL mechanism or their ACLs.",
 		remedies: []step{{text: "Create them at {site}, or let the mirror copy them with its settings acls.include and lockstep.scram.users.include."},
 			{"List them all.", mirrorsHere + "--failover {--mirror} --preview"}}}
 	accessDiffers = &condition{code: "access-differs", severity: info, title: "{site} and {source} differ in {subject}",
@@ -24,6 +25,9 @@ var (
 	defaultsDiffer = &condition{code: "defaults-differ", severity: info, title: "{site} and {source} differ in {subject}",
 		detail:   "Mirrored topics keep the values of {source}. A topic that is created at {site} after a move would get the defaults of {site}.",
 		remedies: []step{{text: "Give the brokers of both sites the same defaults."}}}
+	limitsDiffer = &condition{code: "limits-differ", severity: info, title: "{site} and {source} differ in {subject}",
+		detail:   "These are not copied. After a move, a login or request that succeeds at one site can fail at the other.",
+		remedies: []step{{text: "Give the brokers of both sites the same values."}}}
 )
 
 // clientProblems are what clients would meet after a failover. They name principals and policies only to a client that may describe the cluster.
@@ -43,13 +47,15 @@ func (v view) clientProblems() (list []admin.Problem) {
 		list = append(list, p)
 	}
 	for _, m := range v.mirrors {
-		var principals, policies, defaults []string
+		var principals, policies, defaults, limits []string
 		for _, p := range m.metadata.Principals {
 			principals = append(principals, p.Principal+": "+p.Reason)
 		}
 		for _, d := range m.metadata.Differences {
 			if noun, isPolicy := policyNouns[d.Kind]; isPolicy {
 				policies = append(policies, noun+" "+d.Name+": "+d.Text)
+			} else if d.Kind == metasync.KindBrokerLimit {
+				limits = append(limits, d.Name+": "+d.Text)
 			} else {
 				defaults = append(defaults, d.Name+": "+d.Text)
 			}
@@ -57,6 +63,7 @@ func (v view) clientProblems() (list []admin.Problem) {
 		add(lockedOut, m, "principal", principals)
 		add(accessDiffers, m, "access rule", policies)
 		add(defaultsDiffer, m, "topic default", defaults)
+		add(limitsDiffer, m, "broker setting", limits)
 	}
 	return list
 }

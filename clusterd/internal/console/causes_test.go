@@ -18,7 +18,7 @@ import (
 var update = goflag.Bool("update", false, "rewrite docs/reference/causes.md")
 
 var allConditions = []*condition{
-	keptCopiesFillDisk, lockedOut, accessDiffers, defaultsDiffer, failoverNotReady, emptyPair, noWayBack, standbyTopic, standbyWrites, standbyTookOver, stranded, writingToCopy, groupAtTwoSites, servicePortFailed, protected,
+	keptCopiesFillDisk, lockedOut, accessDiffers, defaultsDiffer, limitsDiffer, failoverNotReady, emptyPair, noWayBack, standbyTopic, standbyWrites, standbyTookOver, stranded, writingToCopy, groupAtTwoSites, servicePortFailed, protected,
 	localOnly, undescribed, unproven, unavailable, replicasDown, diskHangs, damaged, canMove, obscuredBlocked, obscuredUnknown, asyncSource, destinationSilent,
 	leftBehind, holdsAcks, awaited, unreported, arming, released, held, notGated, switchingOver, moved, ignoredFailover, asyncCopy,
 	notMirrored, selectedButMissing, asyncStalled, unconfirmed, belowPinnedISR, catchingUp, staleCopy, forgottenTakeover, copiedBothWays,

@@ -104,7 +104,7 @@ var (
 	released = &condition{"released", critical, admin.ProtectionLost, "Released",
 		"Mirror {mirror} was released",
 		"Acks no longer wait for {destination}. Losing {source} now can lose every record written since the release, unless another mirror is still SYNC.",
-		[]step{{"Bring {destination} back. It catches up and returns to SYNC by itself. This shows when it has.", mirrorsHere + "--describe --sources"},
+		[]step{{"If {destination} is down, bring it back. It catches up and returns to SYNC by itself. This shows when it has.", mirrorsHere + "--describe --sources"},
 			{"If it is running and does not return, for example because it has lost its disks or its mirror, pair the sites again.", pairHere}}}
 	held = &condition{"held", critical, admin.ProtectionLost, "Released and held",
 		"Mirror {mirror} was released with --hold", released.detail,
@@ -227,7 +227,7 @@ var (
 		detail: "After a failover, these groups would not resume where they stopped, or would have other timeouts.",
 		remedies: []step{describeMirror, {text: "If a group has read the copy, move its consumers to {source} and delete its offsets of the copied topics here. " +
 			"If it is to stay, add it to the mirror's groups.exclude."},
-			{text: "If a group's settings are skipped, grant the mirror's user DESCRIBE_CONFIGS on that group at {source}."},
+			{text: "The mirror's user needs DESCRIBE on the groups at {source} for their offsets, and DESCRIBE_CONFIGS for their settings."},
 			{text: "If the group coordinator is full, raise lockstep.group.shard.max.bytes at {site}."}}}
 	cleanupSuspended = &condition{code: "cleanup-suspended", severity: warning, title: "Retention and compaction are suspended for {topics}",
 		detail:   "{source} may have changed their settings just before the failover. Disk use grows until you confirm them.",

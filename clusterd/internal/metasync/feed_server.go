@@ -79,6 +79,9 @@ func (s *Service) serveFeed(ctx context.Context, req *messages.FetchMirrorMetada
 	if resp.Complete {
 		topics = img.TopicNames()
 	}
+	if resp.Complete && mayReadLimits(asker) {
+		resp.BrokerLimits = s.brokerLimits(img)
+	}
 	for _, name := range topics {
 		s.addTopic(resp, img, asker, name)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // Overview is the part of Describe that is cheap enough to poll: the tasks, suspended cleanups, unprotected topics,
-// the principals that a failover would lock out, and the shared ACLs, quotas, users and topic defaults that differ.
+// the principals that a failover would lock out, and the shared ACLs, quotas, users, topic defaults and broker limits that differ.
 // It does not wait for the runner to catch up, and applies no ACLs.
 func (s *Service) Overview(ctx context.Context, name core.MirrorName) (report, error) {
 	if err := s.awaitStart(ctx); err != nil {
@@ -36,6 +36,7 @@ func (s *Service) Overview(ctx context.Context, name core.MirrorName) (report, e
 			r.findLockedOut(r.Access, &resp)
 			r.listDifferingPolicies(&resp)
 			r.listDifferingDefaults(&resp)
+			r.listDifferingLimits(&resp)
 		}
 		close(done)
 	})

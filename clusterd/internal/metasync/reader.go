@@ -162,7 +162,7 @@ func (r *reader) readFeed(ctx context.Context, q query, u *update) error {
 	}
 	r.cursor = cursor{resp.FeedId, resp.Sequence}
 	u.cursor, u.holds, u.heldTopics = r.cursor, resp.Holds && q.report != nil, resp.HeldTopics
-	u.newestFence, u.changeCount, u.groupSettings = resp.NewestFence, resp.ChangeCount, resp.GroupSettings
+	u.newestFence, u.changeCount, u.groupSettings, u.limits = resp.NewestFence, resp.ChangeCount, resp.GroupSettings, resp.BrokerLimits
 	u.complete, u.deletedTopics = resp.Complete, resp.DeletedTopics
 	u.atTwoSites = slices.DeleteFunc(resp.LiveGroups, func(name string) bool { return !slices.Contains(q.live, name) })
 	for _, t := range resp.Topics {

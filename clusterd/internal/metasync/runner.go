@@ -65,6 +65,7 @@ type session struct {
 
 	offsets       offsetSync
 	groupSettings groupSettingsSync
+	sourceLimits  []brokerLimit
 	policies      policySync
 	settingsDirty bool
 	namesDirty    map[task]bool
@@ -205,6 +206,9 @@ func (r *runner) receive(u *update) {
 	}
 	if u.complete {
 		r.offsets.all, r.offsets.missing = true, u.missingGroups
+	}
+	if u.complete {
+		r.sourceLimits = u.limits
 	}
 	if u.complete || u.groupSettings != nil {
 		r.groupSettings.source, r.groupSettings.stored = u.groupSettings, false

@@ -84,6 +84,7 @@ type update struct {
 	changeCount   int64
 	heldTopics    []messages.FetchMirrorMetadataResponseHeldTopic
 	groupSettings *groupSettingsList // nil if they have not changed
+	limits        []brokerLimit      // only if complete
 	deletedTopics []string
 	missingGroups []string // of a complete read: those of this cluster that the source neither has nor hides
 	atTwoSites    []string // groups of query.live that have live members at the source
