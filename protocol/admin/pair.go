@@ -247,6 +247,9 @@ func (r *pairRun) advance(ctx context.Context, p plan) (done bool, _ error) {
 		if took, err := r.takeFromRestoredSource(ctx, p, topics); took || err != nil {
 			return false, err
 		}
+		if err := r.refuseChainedSwitchover(p); err != nil {
+			return false, err
+		}
 		r.wait(fmt.Sprintf("switching %d topic(s) over to cluster %s", len(topics), p.home.cluster))
 		err := r.switchOver(ctx, p, topics)
 		r.protectFirst = r.protectFirst || r.Writer == p.home.cluster && err != nil && strings.Contains(err.Error(), standing.RestoredDestination)
@@ -285,7 +288,7 @@ func (r *pairRun) settle(ctx context.Context, p plan) (_ plan, settled bool, _ e
 	for _, t := range p.topics {
 		// A standby can have topics of its own, but one that the pair has protected is not left behind without a word.
 		wanted := r.names(t.name) || t.away.Gated || t.away.released(p.home) || t.away.record != nil || onceSelected(t.name) || releasedFrom(t.name) ||
-			r.Witness && t.home.Holds == standing.HoldsNothing && !t.away.awaited() && p.away.selectedBy(p.home, t.name)
+			r.Witness && t.home.Holds == standing.HoldsNothing && !t.away.awaited() && (p.away.selectedBy(p.home, t.name) || p.away.stoppedByDeletedMirror(p.home, t.away.id))
 		if r.Writer == "" && t.home.Holds == standing.HoldsNothing && t.away.Holds == standing.HoldsWritable && wanted && !t.away.deleted {
 			stay := ""
 			if !leadsShared {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"errors"
 	"strings"
 	"testing"
 )
@@ -24,6 +25,34 @@ func TestChosenWriterFreesAKeptCopyBeforeTheStandbyTakesOver(t *testing.T) { // 
 		err := p.refuseKeptCopies([]plannedTopic{planTopic("orders", p.home, p.away)})
 		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "--stop --wait --mirror other --topics orders at cluster east first") {
 			t.Errorf("with a copy from %s: %v", source, err)
+		}
+	}
+}
+
+func TestPairNamesTheOtherWriterIfAChainedCopyPreventsTheSwitchover(t *testing.T) {
+	east := testSite{orders: true}.state("east", "west")
+	east.Mirrors = []describedMirror{{MirrorName: "third", SourceClusterId: "north", Topics: ordersIn("SYNC", "")}}
+	east.relateTo("west")
+	west := testSite{orders: true, mirror: &describedMirror{Topics: ordersIn("CATCHING_UP", "")}}.state("west", "east")
+	for _, witness := range []bool{true, false} {
+		r := &pairRun{chained: []plannedTopic{planTopic("orders", east, west)}}
+		r.Witness = witness
+		if err := r.refuseChainedSwitchover(plan{home: west, away: east}); (err != nil) != witness || witness && !strings.Contains(err.Error(), "--writer east") {
+			t.Errorf("with a witness: %t; got %v", witness, err)
+		}
+	}
+}
+
+func TestPairAsksAboutATopicThatADeletedMirrorTookOver(t *testing.T) {
+	for source, asks := range map[string]bool{"east": true, "north": false} {
+		east := testSite{}.state("east", "west")
+		west := testSite{orders: true, mirror: &describedMirror{IncludePatterns: []string{".*"}}}.state("west", "east")
+		west.deletedMirrors = []describedMirror{{MirrorName: "dr", SourceClusterId: source, Deleted: true, Topics: ordersIn(phaseStopped, "failover")}}
+		r := &pairRun{}
+		r.Witness = true
+		_, _, err := r.settle(t.Context(), plan{east, west, []plannedTopic{planTopic("orders", east, west)}})
+		if _, needed := errors.AsType[*WriterNeeded](err); needed != asks {
+			t.Errorf("the mirror copied cluster %s: got %v", source, err)
 		}
 	}
 }

@@ -116,6 +116,13 @@ func (s *siteState) tookOverBy(mirror string, other *siteState, topic string) bo
 	return h.TookOver && h.mirror == mirror && other.held[topic].Holds == standing.HoldsHandedOver
 }
 
+// stoppedByDeletedMirror reports whether a mirror of the other site made a topic writable here, and was then deleted.
+func (s *siteState) stoppedByDeletedMirror(other *siteState, id [16]byte) bool {
+	return slices.ContainsFunc(s.deletedMirrors, func(m describedMirror) bool {
+		return m.SourceClusterId == other.cluster && slices.ContainsFunc(m.Topics, func(t describedTopic) bool { return t.TopicId == id })
+	})
+}
+
 // isCopying reports whether the pair's mirror at this site copies a topic.
 func (s *siteState) isCopying(topic string) bool {
 	h := s.held[topic]

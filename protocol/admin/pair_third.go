@@ -102,6 +102,17 @@ func (p plan) movedAway(noOthers bool) error {
 	return nil
 }
 
+// refuseChainedSwitchover names the other writer if home cannot take the writes. Its mirror moves as a whole, and a topic
+// that away copies from a third site never becomes SYNC.
+func (r *pairRun) refuseChainedSwitchover(p plan) error {
+	i := slices.IndexFunc(r.chained, func(t plannedTopic) bool { return p.away.held[t.name].foreign && p.home.isCopying(t.name) })
+	if i < 0 || !r.Witness {
+		return nil
+	}
+	return &WriterNeeded{fmt.Sprintf("cluster %s cannot take the writes while it copies topic %q, which cluster %s copies from a third site: "+
+		"repeat the command with --writer %s, and switch over once the pair is ready", p.home.cluster, r.chained[i].name, p.away.cluster, wire.ShellQuote(p.away.cluster))}
+}
+
 // withOldEntry returns a site whose new mirror has not written to the witness yet, or nil. Until it has, the other site may
 // take it for a writer, and refuse the switchover that movedAway advises.
 func (p plan) withOldEntry() *siteState {

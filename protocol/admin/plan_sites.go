@@ -44,6 +44,8 @@ type siteState struct {
 	// name is that of the mirror by which it follows the other site. mirror is nil if that does not exist yet.
 	name   string
 	mirror *describedMirror
+	// deletedMirrors have the topics that they had stopped. They are not among Mirrors.
+	deletedMirrors []describedMirror
 }
 
 // holding is one topic at one site.
@@ -79,11 +81,13 @@ func (c *Client) observe(ctx context.Context) (*siteState, error) {
 	if err != nil {
 		return nil, err
 	}
-	res, err := ask[*messages.DescribeClusterMirrorsResponse](ctx, c, &messages.DescribeClusterMirrorsRequest{})
+	res, err := ask[*messages.DescribeClusterMirrorsResponse](ctx, c, &messages.DescribeClusterMirrorsRequest{IncludeDeleted: true})
 	if err != nil {
 		return nil, err
 	}
 	s := &siteState{DescribeClusterMirrorsResponse: res, client: c, cluster: text(topics.ClusterID), ids: map[string][16]byte{}, counts: map[string]int{}}
+	s.deletedMirrors = slices.DeleteFunc(slices.Clone(res.Mirrors), func(m describedMirror) bool { return !m.Deleted })
+	res.Mirrors = slices.DeleteFunc(res.Mirrors, func(m describedMirror) bool { return m.Deleted })
 	for _, t := range topics.Topics {
 		if !t.IsInternal {
 			s.ids[text(t.Topic)], s.counts[text(t.Topic)] = t.TopicID, len(t.Partitions)
