@@ -274,13 +274,18 @@ func (v WitnessView) Outdated(m mirror.BeatBegun) (writtenMs int64, stillThere b
 
 // RefuseRelease says why the site may not announce a release, or returns "".
 func (v WitnessView) RefuseRelease(automatic bool) string {
-	standby := v.Peer.Destination
-	// A release does not reopen the topics that the site has handed over.
-	handedOver := standby.SwitchedTopics > 0 && standby.SwitchedTopics <= v.HandedOver && knownHandoverAllowsRelease
-	if (standby.Alone || standby.Writes && !handedOver) && !v.Peer.IsRestoredStandby() && onlyOneSiteAlone {
+	if (v.Peer.Destination.Alone || v.StandbyWrites()) && !v.Peer.IsRestoredStandby() && onlyOneSiteAlone {
 		return "the destination has taken over, does not mirror this site, or has records that this site has lost"
 	}
 	return v.distrust(automatic)
+}
+
+// StandbyWrites reports whether the standby takes the writes of a topic that this site has not handed over to it. A
+// release does not reopen one that it has.
+func (v WitnessView) StandbyWrites() bool {
+	standby := v.Peer.Destination
+	handedOver := standby.SwitchedTopics > 0 && standby.SwitchedTopics <= v.HandedOver && knownHandoverAllowsRelease
+	return standby.Writes && !handedOver
 }
 
 // RefuseFailover says why the site may not announce a failover, or returns "". patterns is the digest of its mirror's.

@@ -307,7 +307,8 @@ func (l *loop) beat(b observation, operator *request) error {
 	if !l.series.MayAct() {
 		return fmt.Errorf("this site cannot write to the witness (%w)", err)
 	}
-	vouches := entry.Trusts && !entry.History.Behind && !orders.HandoverStalls(entry, b.peer.WitnessEntry) && (!b.peer.Destination.Alone && !b.peer.Source.Writes || !vouchOnlyIfFollowed)
+	followed := !b.peer.Destination.Alone && !b.peer.Source.Writes && (!l.view(b).StandbyWrites() || !writingStandbyEndsVouching)
+	vouches := entry.Trusts && !entry.History.Behind && !orders.HandoverStalls(entry, b.peer.WitnessEntry) && (followed || !vouchOnlyIfFollowed)
 	// The witness may hide a takeover, so the other site is asked before the listener opens and after a refused release.
 	hidden := vouches && (l.vouched.IsZero() || refusal != "") && listenerAsksPeer && l.refuseAfterTakeover(b) != ""
 	l.locked(func() {

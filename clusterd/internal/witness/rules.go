@@ -129,4 +129,5 @@ const (
 	doubtedStopOutlastsRestart     = true // V21: the first beat after a restore replaces the entry that showed it
 	takeoverForbidsRelease         = true // V26: both sites would serve once the takeover has opened its topics
 	answerServesNextAttempt        = true // V21: over a slow link the standby would never take over from a restored source
+	writingStandbyEndsVouching     = true // V15: a standby that writes a topic serves the clients as soon as it has no copy
 )

@@ -176,7 +176,7 @@ func TestOnlyOneSiteBeginsATakeoverFromAThirdOne(t *testing.T) { // V26
 	})
 }
 
-func TestSourceDoesNotReleaseWhileItsStandbyTakesOverFromAThirdSite(t *testing.T) { // V26
+func TestSourceClosesAndDoesNotReleaseWhileItsStandbyTakesOverFromAThirdSite(t *testing.T) { // V26
 	run(t, func(t *testing.T, p *pair) {
 		p.after(0, func() {
 			p.west.described.Topics = []mirror.TopicDescription{{Topic: orders1, Name: "orders", Moving: true}}
@@ -190,6 +190,12 @@ func TestSourceDoesNotReleaseWhileItsStandbyTakesOverFromAThirdSite(t *testing.T
 				t.Errorf("%s after the takeover began, east released the mirror", wait)
 			}
 		}
+		p.after(0, func() { p.linkDown = time.Now() })
+		p.after(2*timeout, func() {
+			if p.east.contact == image.InContact {
+				t.Error("east's writes to the witness keep its service listener open")
+			}
+		})
 	})
 }
 
