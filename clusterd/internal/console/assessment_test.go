@@ -42,6 +42,9 @@ func (f *facts) addTopic(id core.TopicID, name string) {
 func wantVerdict(t *testing.T, f *facts, want string) {
 	t.Helper()
 	status := view{assessment: assess(f)}.status()
+	if status.Problems == nil {
+		t.Error("the JSON would have null in place of an empty list of problems")
+	}
 	got := []string{string(status.Verdict)}
 	for _, p := range status.Problems {
 		got = append(got, p.Code)

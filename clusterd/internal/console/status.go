@@ -35,7 +35,7 @@ func (v view) status() admin.Status {
 		}
 	}
 	findings := v.sortedFindings(func(*finding) bool { return true })
-	s.Problems = slices.Concat(v.problems(findings), v.throttles(), v.clientProblems())
+	s.Problems = append(v.problems(findings), slices.Concat(v.throttles(), v.clientProblems())...)
 	s.Verdict, s.Headline = v.verdict(s.Topics, findings)
 	s.Detail, s.AutomaticFailover = v.explain(s), v.automaticFailover()
 	s.Standing, s.LastMove = v.standing(s), v.lastMove()
