@@ -112,7 +112,7 @@ func TestMirrorSettingsGrantNoRights(t *testing.T) {
 	}
 	for key, value := range map[string]string{
 		"sasl.password": "${env:P}", "mirror.sasl.username": "${env:P}", "ssl.keystore.location": "/k", "sasl.oauthbearer.token.endpoint.url": "file:///t",
-		"mirror.acls.include": "*", "lockstep.scram.users.include": ".*", "lockstep.quotas.sync": "true", groupsInclude: "own-a,other",
+		"mirror.acls.include": "TOPIC;.*", "lockstep.scram.users.include": ".*", "lockstep.quotas.sync": "true", groupsInclude: "own-a,other",
 	} {
 		want := perr.ClusterAuthorizationFailed
 		if key == groupsInclude {
