@@ -14,7 +14,7 @@ func TestAnAckIsTimedFromItsAppendToEachThingItWaitsFor(t *testing.T) {
 	r.eventually("the leader gates", func() bool { return r.vouched(id) })
 	waiting := r.send(leader, -1, "gated")
 	r.eventually("it waits for nothing but the mirror", func() bool {
-		return r.AckStage(broker.StageLeader).Count == 1 && r.AckStage(broker.StageISR).Count == 1
+		return r.AckStage(broker.StageLeader).Count == 1 && r.AckStage(broker.StageISR).Count == 1 && leader.View().LEO == 1
 	})
 	if n := r.AckStage(broker.StageMirrors).Count + r.AckStage(broker.StageTotal).Count; n != 0 {
 		t.Fatalf("%d counted before the floor", n)
