@@ -57,6 +57,7 @@ func TestPausedSourceReadsOfItsReplacementAtTheWitness(t *testing.T) {
 	withWitness(t, 0, func(p *witnessedPair) {
 		p.source.Freeze(t)
 		p.standby.AwaitServiceListener(t, true)
+		p.standby.must(t, "--resume-failover") // this writes an entry, so the source reads one from after the failover
 		p.standby.Freeze(t)
 		p.source.Thaw(t)
 		p.source.awaitStatus(t, `"code": "replaced"`)

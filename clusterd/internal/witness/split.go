@@ -112,7 +112,7 @@ func (l *loop) resolveSplit(own, peer orders.WitnessEntry, timeout time.Duration
 	if own.IsOverruledBy(peer) {
 		overruledAt = l.peerSeen
 	}
-	tookOver := !peer.Destination.Follows() && l.Mirror.Covers(peer.Source.TakesOverBy) && !peer.History.Behind
+	tookOver := !peer.Destination.Follows() && (peer.Source.Writes || l.Mirror.Covers(peer.Source.TakesOverBy)) && !peer.History.Behind
 	l.locked(func() {
 		l.overruledAt, l.replacedAt = overruledAt, replacedAt
 		noteStart(&l.replacedSince, tookOver, l.env.Now())

@@ -287,3 +287,21 @@ func TestSourceClosesOnceTheWitnessShowsAFailover(t *testing.T) { // V15
 		})
 	}
 }
+
+func TestSourceKnowsOfATakeoverDuringAndAfterIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		peer     orders.WitnessClaim
+		replaced bool
+	}{
+		"it has begun":          {orders.WitnessClaim{TakesOverBy: "dr"}, true},
+		"its topics are open":   {orders.WitnessClaim{Writes: true}, true},
+		"it only stops copying": {},
+	} {
+		s := &site{pair: &pair{}, id: "east", peer: "west"}
+		l := newLoop(New(Options{Site: s, Store: s, Mirror: "dr"}).newTerm(t.Context()))
+		l.resolveSplit(orders.WitnessEntry{}, orders.WitnessEntry{Source: c.peer, Destination: orders.WitnessClaim{Alone: true}}, timeout)
+		if l.replacedSince.IsZero() == c.replaced {
+			t.Errorf("%s: the source counts itself as replaced: %t", name, !c.replaced)
+		}
+	}
+}
