@@ -132,8 +132,8 @@ func TestLimitsRefuseOnlyWhatIsNew(t *testing.T) {
 	dc.startSync(t, "dr", "orders")
 	dc.awaitTopic(t, "dr", "orders", "held up by the limit", func(now described) bool { return strings.Contains(sight(now), "lockstep.max.topics") })
 	setLimits("10")
-	dc.runMirrors(t, 0, "--recover --mirror dr --topics orders")
 	dc.awaitSync(t, "dr", "orders")
+	dc.runMirrors(t, 0, "--recover --mirror dr --topics orders") // scripts written for 0.3 do this
 
 	dc.mustProduce(t, "b", 1, "kept")
 	setLimits("1")

@@ -238,6 +238,11 @@ func (w *turn) recoverOnRequest(c RecoverTopics, limited bool) TopicResult {
 			result.Text = "more records are at stake than the last list showed, so check this list and repeat the command: " + result.Text
 		}
 	default:
+		if t.healed { // a script that raises a limit and then runs --recover may come second
+			w.happen(healingNoted{Topic: t.Topic})
+			result.Warning = fmt.Sprintf("topic %q has already recovered by itself", t.Name)
+			break
+		}
 		result.Code, result.Text = perr.InvalidClusterMirrorState, fmt.Sprintf("topic %q is %s: only a FAILED, ORPHANED or DIVERGED topic needs to be recovered", t.Name, t.phase())
 	}
 	return result

@@ -40,8 +40,6 @@ func apply(s *State, ev Event) {
 		s.listings[ev.Listing.Topic], s.lastListedMs = ev.Listing, ev.Listing.WallMs
 	case ClockArmed:
 		s.nextTick = ev.At
-	case roomMade:
-		s.recreateDue = ev.due
 	case namesDeferred:
 		s.namesDue = ev.due
 	case restoreSuspected:

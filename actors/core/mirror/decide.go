@@ -258,7 +258,6 @@ func (s *State) decideTick(now core.Now) (out outcome) {
 		w.into(&out)
 	}
 	s.renameDeferred(now, topics, &out)
-	s.retryCreations(now, topics, &out)
 	s.expireSuspicion(now, topics, &out)
 	s.removeExpired(now, topics, &out)
 	return out
@@ -273,7 +272,7 @@ func (w *turn) tick() {
 		w.tellOldSource()
 		w.tickStop()
 		return
-	case !t.Created && !t.Gone && w.now.Mono >= t.driveDue:
+	case !t.Created && (!t.Gone || t.phase() == Failed) && w.now.Mono >= t.driveDue:
 		w.create()
 	case t.Growing && w.now.Mono >= t.driveDue:
 		w.grow()

@@ -17,7 +17,6 @@ const DeletedRetentionSetting = "lockstep.deleted.topic.retention.ms"
 const (
 	removalsPerTick = 100
 	removalRetryNs  = int64(30e9)
-	creationRetryNs = int64(1e9)
 )
 
 // DeletedCopy is the copy of a topic whose deletion the source has confirmed.
@@ -62,9 +61,6 @@ func (s *State) decideGone(now core.Now, t *topic, c ReportSourceTopicGone) outc
 		}
 		w.happen(TopicOrphaned{Topic: t.Topic, DeletedMs: max(now.Wall, 1)})
 		w.freeLeavingName()
-		if s.recreateDue == 0 {
-			w.out.Events = append(w.out.Events, roomMade{due: now.Mono + creationRetryNs})
-		}
 	case goneIsOrphaned:
 		w.happen(TopicOrphaned{Topic: t.Topic, Text: c.Text + s.orphanedRemedy()})
 	default:
@@ -90,28 +86,6 @@ func (w *turn) recover() {
 		w.create()
 	}
 	w.tell()
-}
-
-// roomMade sets or, with zero, clears the time at which copies that could not be created are tried again.
-type roomMade struct{ due int64 }
-
-func (roomMade) isEvent()    {}
-func (roomMade) isVolatile() {}
-
-// retryCreations follows deletions, because a new topic can reach this cluster's limits before the mirror has learned
-// that the source deleted others to make room for it.
-func (s *State) retryCreations(now core.Now, topics []*topic, out *outcome) {
-	if s.recreateDue == 0 || now.Mono < s.recreateDue {
-		return
-	}
-	out.Events = append(out.Events, roomMade{})
-	for _, t := range topics {
-		if t.phase() == Failed && !t.Created {
-			w := s.turn(now, t)
-			w.recover()
-			w.into(out)
-		}
-	}
 }
 
 // removeExpired deletes the copies that are past their retention, and forgets deleted topics that never got a copy.

@@ -184,7 +184,7 @@ func TestTopicDeletedBeforeItsCopyExistsIsForgotten(t *testing.T) {
 		t.Fatal("nothing watches the failed topic")
 	}
 	d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true})
-	d.do(LocalTopicDeleted{Topic: last[DeleteLocalTopic](t, d.tick(2*driveNs)).Topic})
+	d.do(LocalTopicDeleted{Topic: last[DeleteLocalTopic](t, d.tick(refusalRetryNs+tickNs)).Topic})
 	if len(d.s.topics) > 0 {
 		t.Fatalf("%+v", d.topic())
 	}
@@ -217,18 +217,6 @@ func TestOrphanedTopicResumesWhenTheSourceHasItAgain(t *testing.T) {
 	d.phase(Orphaned)
 	d.do(again)
 	d.phase(CatchingUp)
-}
-
-func TestDeletionMakesRoomForACopyThatExceededTheLimit(t *testing.T) {
-	d := synced(t)
-	next := startOf(TypeSync)
-	next.Source.ID, next.Source.Name = core.TopicID{9}, "next"
-	d.do(StartTopics{Topics: []StartTopic{next}})
-	d.do(LocalTopicAnswered{Topic: next.Source.ID, Code: perr.PolicyViolation})
-	d.do(ReportSourceTopicGone{Topic: topicA, Deleted: true})
-	if got := last[CreateLocalTopic](t, d.tick(2*creationRetryNs)); got.Topic.ID != next.Source.ID {
-		t.Errorf("created %+v", got)
-	}
 }
 
 func TestTopicWhoseNameAClientTookFirstIsForgotten(t *testing.T) {

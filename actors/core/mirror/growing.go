@@ -51,10 +51,12 @@ func (s *State) decideGrown(now core.Now, c LocalTopicGrown) (out outcome) {
 		return out // asked again: the stop goes on
 	}
 	if c.Code != perr.None {
-		w.happen(TopicFailed{Topic: t.Topic, Text: fmt.Sprintf("topic %q cannot be expanded to %d partitions on this cluster: %s (%s)", t.Name, c.Count, c.Text, c.Code)})
-		w.withdraw()
+		if w.noteRefusal(fmt.Sprintf("topic %q cannot be expanded to %d partitions on this cluster: %s (%s)", t.Name, c.Count, c.Text, c.Code)) {
+			w.withdraw()
+		}
 		return w.out
 	}
+	w.heal()
 	w.happen(PartitionsMade{Topic: c.Topic, Count: c.Count})
 	w.fetch()
 	return w.out

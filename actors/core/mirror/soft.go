@@ -37,6 +37,8 @@ func (t *topic) applySoft(ev softEvent) {
 		}
 	case TopicDiscovered:
 		t.discovered = ev.Discovered
+	case healingNoted:
+		t.healed = ev.healed
 	case unregisterDenied:
 		t.denial = ev.text
 	case AdmissionNoted:

@@ -153,11 +153,12 @@ func (s *State) decideMade(now core.Now, c LocalTopicAnswered) outcome {
 	w := s.turn(now, t)
 	switch {
 	case c.Code == perr.None:
+		w.heal()
 		w.happen(LocalTopicMade{Topic: t.Topic})
 	case c.Code == perr.InconsistentTopicId || t.deleted():
 		// The name is taken, perhaps by this topic's successor. The fetchers find out whether the source still has it.
-	default:
-		w.happen(TopicFailed{Topic: t.Topic, Text: fmt.Sprintf("topic %q cannot be created on this cluster: %s (%s)", t.Name, c.Text, c.Code)})
+	case !w.noteRefusal(fmt.Sprintf("topic %q cannot be created on this cluster: %s (%s)", t.Name, c.Text, c.Code)):
+		return w.out
 	}
 	w.fetch()
 	return w.out

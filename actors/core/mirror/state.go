@@ -41,7 +41,6 @@ type State struct {
 	nextTick       int64 // mono ns
 	resumedAt      int64
 	renameDeadline int64 // 0: no rename is deferred
-	recreateDue    int64 // 0: no deletion has made room since the last attempt
 	restore        restoreSuspected
 }
 
@@ -61,6 +60,7 @@ type topic struct {
 	live       []live
 	denial     string // why the source has denied the pending Unregister
 	discovered bool
+	healed     bool // it left FAILED without a command, and no --recover has come since
 	stop       stopSlot
 	// failingAtStop is what failing reported when the stop began.
 	failingAtStop bool
