@@ -23,7 +23,7 @@ type mirrorStream struct {
 	// Owned by the connection's reader.
 	key     *core.MirrorKey // named by the first request
 	reports bool            // some request has reported floors
-	gates   bool            // acks have waited for some request, or will once the mirror has caught up
+	exempt  bool            // from quotas: acks have waited for some request, or will once the mirror has caught up
 
 	mu      sync.Mutex
 	waiting []*fetch // not answered yet, oldest first
@@ -55,9 +55,9 @@ func (f *Front) streamFetch(r *messages.FetchRequest, from Client, slot *Slot) {
 	code := s.admit(q)
 	if code == perr.None {
 		q.mirror = f.takeReports(r, from)
-		s.gates = s.gates || q.mirror.gates() || f.catchesUpAfterRelease(r, from)
+		s.exempt = s.exempt || q.mirror.gates() || f.catchesUpAfterRelease(r, from)
 	}
-	slot.Unthrottled = s.gates
+	slot.Unthrottled = s.exempt
 	s.mu.Lock()
 	if s.refusal == perr.None {
 		s.refusal = code

@@ -88,39 +88,41 @@ func LimitFetch(img *image.Image, c Client, maxBytes int) int {
 	return maxBytes
 }
 
-// HasOwnFetchQuota reports whether a consumer quota names the client's user or its id, and is not a default for all.
+// HasOwnFetchQuota reports whether the consumer quota that applies to a client names its user or its id.
 func HasOwnFetchQuota(img *image.Image, c Client) bool {
-	for entity, limits := range img.Quotas {
-		_, limited := limits[controller.ConsumerByteRate]
-		user, id := entity.User.Kind == image.QuotaNamed, entity.Client.Kind == image.QuotaNamed
-		if limited && (user || id) && (!user || entity.User.Name == c.User) && (!id || entity.Client.Name == c.ID) {
-			return true
-		}
-	}
-	return false
+	entity, ok := applying(img, controller.ConsumerByteRate, c)
+	return ok && (entity.User.Kind == image.QuotaNamed || entity.Client.Kind == image.QuotaNamed)
 }
 
-// find returns the most specific quota that applies to a client, in Kafka's order of precedence.
-func find(img *image.Image, quota string, c Client) (rate float64, key bucketKey, ok bool) {
+// applying returns the most specific entity that gives a client a quota, in Kafka's order of precedence.
+func applying(img *image.Image, quota string, c Client) (entity image.QuotaEntity, ok bool) {
 	if len(img.Quotas) == 0 {
-		return 0, key, false
+		return entity, false
 	}
 	fallback, absent := image.QuotaName{Kind: image.QuotaDefault}, image.QuotaName{}
-	for _, user := range [...]image.QuotaName{{Kind: image.QuotaNamed, Name: c.User}, fallback, absent} {
-		for _, id := range [...]image.QuotaName{{Kind: image.QuotaNamed, Name: c.ID}, fallback, absent} {
-			if rate, ok = img.Quotas[image.QuotaEntity{User: user, Client: id}][quota]; !ok || user == absent && id == absent {
-				continue
+	for _, entity.User = range [...]image.QuotaName{{Kind: image.QuotaNamed, Name: c.User}, fallback, absent} {
+		for _, entity.Client = range [...]image.QuotaName{{Kind: image.QuotaNamed, Name: c.ID}, fallback, absent} {
+			if _, ok = img.Quotas[entity][quota]; ok && entity != (image.QuotaEntity{}) {
+				return entity, true
 			}
-			if key.quota = quota; user != absent {
-				key.user = c.User[:min(len(c.User), maxNameLength)]
-			}
-			if id != absent {
-				key.clientID = c.ID[:min(len(c.ID), maxNameLength)]
-			}
-			return rate, key, true
 		}
 	}
-	return 0, key, false
+	return entity, false
+}
+
+// find returns a client's quota and the bucket that it draws on.
+func find(img *image.Image, quota string, c Client) (rate float64, key bucketKey, ok bool) {
+	entity, ok := applying(img, quota, c)
+	if !ok {
+		return 0, key, false
+	}
+	if key.quota = quota; entity.User != (image.QuotaName{}) {
+		key.user = c.User[:min(len(c.User), maxNameLength)]
+	}
+	if entity.Client != (image.QuotaName{}) {
+		key.clientID = c.ID[:min(len(c.ID), maxNameLength)]
+	}
+	return img.Quotas[entity][quota], key, true
 }
 
 // take charges n units and returns the time until the client is out of debt.

@@ -93,3 +93,13 @@ func TestOnlyAQuotaThatNamesAClientIsItsOwn(t *testing.T) {
 		}
 	}
 }
+
+func TestNamedQuotaThatADefaultOverridesIsNotAClientsOwn(t *testing.T) {
+	img, limit := image.Empty(), map[string]float64{controller.ConsumerByteRate: 1}
+	img.Quotas = map[image.QuotaEntity]map[string]float64{
+		{User: image.QuotaName{Kind: image.QuotaDefault}}: limit, {Client: image.QuotaName{Kind: image.QuotaNamed, Name: "dr"}}: limit,
+	}
+	if HasOwnFetchQuota(img, Client{User: "mirror", ID: "dr"}) {
+		t.Error("the default for users applies, and counts as the client's own")
+	}
+}
