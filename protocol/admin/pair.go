@@ -354,7 +354,7 @@ func (r *pairRun) conclude(p plan) bool {
 	switch {
 	case !r.Protected || !r.Witness:
 		return r.Protected
-	case strings.Contains(standby.Reason, OtherMirrorReason):
+	case strings.Contains(standby.Reason, OtherMirrorReason), strings.Contains(standby.Reason, ClientObstacleReason):
 		r.Reason = standby.Reason
 		return true
 	case strings.Contains(writer.Reason, SuspendedReason):

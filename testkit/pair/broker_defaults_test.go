@@ -4,6 +4,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"lockstep/clusterd/process"
+	site "lockstep/testkit/datacenter"
+	"lockstep/testkit/testenv"
 )
 
 func TestCopiedDefaultDoesNotComeBackAsAnOverride(t *testing.T) {
@@ -64,4 +68,21 @@ func TestStandbyNamesALimitThatClientsWouldMeetAfterAMove(t *testing.T) {
 	strict.Args = append(strict.Args, "--set", "transaction.max.timeout.ms=2000", "--set", "allow.everyone.if.no.acl.found=true")
 	_, west := mirroredPair(t, singleBroker("east"), strict, 1)
 	west.awaitStatus(t, `"code": "limits-differ"`, "2 broker settings", `transaction.max.timeout.ms: \"900000\" at the source, \"2000\" here`, "allow.everyone.if.no.acl.found")
+}
+
+func TestPairWithAStricterStandbyIsNotReadyButFailsOver(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	witness := site.StartEtcd(t, 1).Endpoints()
+	east := startPairSite(t, "east", witness)
+	west := start(t, process.Spec{Cluster: "west", Brokers: 1, Args: append(pairFlags(witness), "--set", "transaction.max.timeout.ms=2000")})
+	east.createTopic(t, "orders", 1)
+	wantText(t, west.pairWith(t, east, 2, "--mirror-config", shortTimeout(t)), "transaction.max.timeout.ms")
+	for _, d := range []*datacenter{east, west} {
+		d.awaitStatus(t, `"ready": false`, "cluster west would take over, but clients could fail there", "transaction.max.timeout.ms")
+	}
+	east.Kill()
+	west.produceOnceOpen(t, "orders", "after the failover")
+	east.restart(t)
+	site.AwaitPairReady(t, west.Datacenter, east.Datacenter) // the new standby accepts more than its writer
 }

@@ -8,6 +8,8 @@ type WitnessFitness struct {
 	// AlsoAwaits names a topic of the mirror whose writes wait for a SYNC mirror at a third site too, and that mirror.
 	// A standby names one that would do so after a takeover.
 	AlsoAwaits string `json:"alsoAwaits,omitempty"`
+	// ClientObstacle says why clients of the writer could fail at this standby. It ends the readiness, but prevents no takeover.
+	ClientObstacle string `json:"clientObstacle,omitempty"`
 	// Fresh is set while the process is too young to show that it stays up.
 	Fresh bool `json:"fresh,omitempty"`
 	// PatienceMs is how long the site may be unfit before it is replaced. It is 0 if that is turned off.

@@ -180,6 +180,9 @@ func (a *assessment) adviceWithWitness(f *finding) []step {
 		if a.failover.StandbyAhead {
 			return []step{decideAtStandby}
 		}
+		if strings.Contains(a.failover.Reason, admin.ClientObstacleReason) {
+			return []step{{text: "Make the change that the reason names. A broker setting may need a restart."}}
+		}
 		if strings.Contains(a.failover.Reason, admin.OtherMirrorReason) {
 			return append([]step{relaxThirdSite}, f.remedies...)
 		}

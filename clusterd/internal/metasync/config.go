@@ -31,6 +31,7 @@ const defaultSettingsExclude = "min.insync.replicas,unclean.leader.election.enab
 // Config says which metadata a mirror copies.
 type Config struct {
 	groupsInclude, groupsExclude patterns
+	includesAllGroups            bool
 	settingsExclude              patterns
 	users                        patterns
 	acls                         []aclRule
@@ -52,6 +53,8 @@ func ParseConfig(settings map[string]string) (c Config, err error) {
 		return list
 	}
 	c.groupsInclude, c.groupsExclude = read(groupsInclude, ".*"), read(groupsExclude, "")
+	include, given := properties.MirrorSetting(settings, groupsInclude)
+	c.includesAllGroups = !given || include == ".*"
 	c.settingsExclude, c.users = read(settingsExclude, defaultSettingsExclude), read(UsersInclude, "")
 	switch value, _ := properties.MirrorSetting(settings, SyncQuotas); strings.ToLower(value) {
 	case "true":

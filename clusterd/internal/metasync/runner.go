@@ -65,7 +65,7 @@ type session struct {
 
 	offsets       offsetSync
 	groupSettings groupSettingsSync
-	sourceLimits  []brokerLimit
+	limits        limitComparison
 	policies      policySync
 	settingsDirty bool
 	namesDirty    map[task]bool
@@ -206,9 +206,7 @@ func (r *runner) receive(u *update) {
 	}
 	if u.complete {
 		r.offsets.all, r.offsets.missing = true, u.missingGroups
-	}
-	if u.complete {
-		r.sourceLimits = u.limits
+		r.limits = limitComparison{source: u.limits}
 	}
 	if u.complete || u.groupSettings != nil {
 		r.groupSettings.source, r.groupSettings.stored = u.groupSettings, false

@@ -139,3 +139,21 @@ func countGated(img *image.Image, key core.MirrorKey) (n int32) {
 	}
 	return n
 }
+
+// ClientObstacle says why clients that work at the source could fail at this standby, and what to do. Otherwise it is "".
+func (n *Node) ClientObstacle() string {
+	if text := n.Service().obstacle.Load(); text != nil {
+		return *text
+	}
+	return ""
+}
+
+func (r *runner) clientObstacle() string {
+	if !r.active() || r.last == nil {
+		return ""
+	}
+	if r.last.feed && r.config.includesAllGroups && r.last.notes[taskOffsets][anyHiddenGroup] != "" {
+		return "it may not read the offsets of all groups: grant the mirror's user DESCRIBE on the group * at the source, or name its groups in groups.include"
+	}
+	return r.stricterLimit()
+}

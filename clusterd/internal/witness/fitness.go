@@ -39,7 +39,9 @@ func (l *loop) ownFitness(b observation) orders.WitnessFitness {
 	settings, timeout := cmp.Or(b.mirror.Config, &mirror.SourceConfig{}).Settings, sharedTimeout(b.mirror.Timeout, b.peer.WitnessEntry)
 	f := orders.WitnessFitness{Reported: true, Fresh: l.env.Since(l.started) < timeout/2, TakeoversMs: b.own.Fitness.TakeoversMs}
 	l.locked(func() { f.Unfit = l.health.unfit })
-	f.AlsoAwaits = l.alsoAwaits(b)
+	if f.AlsoAwaits = l.alsoAwaits(b); l.Metadata != nil && b.next.Destination.Follows() {
+		f.ClientObstacle = l.Metadata.ClientObstacle()
+	}
 	if settings[mirror.ReplaceUnfitSetting] != "false" {
 		f.PatienceMs = l.patience(timeout).Milliseconds()
 	}
@@ -162,8 +164,11 @@ func (l *loop) qualify(status Status, own, peer orders.WitnessFitness) Status {
 		reason = fmt.Sprintf("cluster %s cannot take over: %s", standbyID, printable(standby.Unfit))
 	case standby.Resting && replacementIsOn(own, peer):
 		reason = fmt.Sprintf("cluster %s has replaced an unfit source twice within %s, and until that has passed takes over only from a lost one", standbyID, restTimeouts*l.currentTimeout())
+	case standby.ClientObstacle != "":
+		status.readyOtherwise = true
+		reason = fmt.Sprintf("cluster %s would take over, but %s, because %s", standbyID, admin.ClientObstacleReason, printable(standby.ClientObstacle))
 	case source.AlsoAwaits != "" || standby.AlsoAwaits != "":
-		status.awaitsThirdSite = true
+		status.readyOtherwise = true
 		reason = fmt.Sprintf("%s, %s, so the loss of that cluster stops the writes: run --alter --async there",
 			printable(cmp.Or(source.AlsoAwaits, standby.AlsoAwaits)), admin.OtherMirrorReason)
 	}

@@ -13,6 +13,7 @@ import (
 type Metadata interface {
 	HoldsChanges() bool
 	DefaultsDigest() string
+	ClientObstacle() string
 	WaitingSince() time.Time
 	AwaitCompleteStandby(context.Context) error
 	NoteSettledSource(time.Time)

@@ -26,6 +26,7 @@ type slowStandby struct {
 func (s slowStandby) SinceLastRead() time.Duration { return time.Second }
 func (s slowStandby) LastServed() time.Time        { return s.served }
 func (s slowStandby) DefaultsDigest() string       { return s.defaults }
+func (s slowStandby) ClientObstacle() string       { return "" }
 func (s slowStandby) HoldsChanges() bool           { return true }
 
 func (s slowStandby) AwaitCompleteStandby(ctx context.Context) error {

@@ -53,11 +53,11 @@ type Status struct {
 	// At is when this site last wrote to the witness, or failed to.
 	At time.Time
 
-	observedAt      int64  // when that write read the site's state, in monotonic ns
-	sourcePatterns  string // the digest of the other site's patterns, as this one had them then
-	handedOver      bool   // that write knew of a topic that this site has handed over
-	awaitsThirdSite bool   // nothing else keeps the pair from being ready
-	nearlyReady     bool   // the other site may be ready, because its next beat may remove the obstacle
+	observedAt     int64  // when that write read the site's state, in monotonic ns
+	sourcePatterns string // the digest of the other site's patterns, as this one had them then
+	handedOver     bool   // that write knew of a topic that this site has handed over
+	readyOtherwise bool   // nothing else keeps the pair from being ready
+	nearlyReady    bool   // the other site may be ready, because its next beat may remove the obstacle
 }
 
 // Status is that of the newest beat. It returns false if the site has no witness, unless that keeps it from serving.
@@ -88,7 +88,7 @@ func (s *Service) Status() (status Status, _ bool) {
 			}
 		})
 		// Another mirror is named only if nothing else is in the way.
-		readyAlone := status.Ready || status.awaitsThirdSite
+		readyAlone := status.Ready || status.readyOtherwise
 		switch status.Mirror = s.Mirror; {
 		case status.At.IsZero():
 			status.Reason = "this site has not reached the witness yet"
