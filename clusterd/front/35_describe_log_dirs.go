@@ -80,7 +80,9 @@ func (f *Front) replicasAsked(img *image.Image, r *kmsg.DescribeLogDirsRequest) 
 		}
 	}
 	list := slices.DeleteFunc(f.broker.Replicas(), func(replica *broker.Replica) bool {
-		return img.Topics[replica.ID().Topic] == nil || r.Topics != nil && !asked[replica.ID()]
+		topic := img.Topics[replica.ID().Topic]
+		// Tools match this list against that of Metadata, which leaves out the old copies.
+		return topic == nil || !asked[replica.ID()] && (r.Topics != nil || core.IsOldCopy(topic.Name))
 	})
 	slices.SortFunc(list, func(a, b *broker.Replica) int { return cmp.Compare(a.ID().Index, b.ID().Index) })
 	return list

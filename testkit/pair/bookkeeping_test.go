@@ -1,7 +1,9 @@
 package pair
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -111,6 +113,14 @@ func TestNoPatternSelectsAKeptCopy(t *testing.T) {
 	noError(t, err)
 	if assigned := described.AssignedPartitions().Topics(); !slices.Equal(assigned, []string{"eu.orders"}) {
 		t.Errorf("the coordinator assigns %v", assigned)
+	}
+
+	dirs, err := destination.kadm().DescribeAllLogDirs(soon(t), nil)
+	noError(t, err)
+	resources, err := (&kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(kmsg.ConfigResourceTypeTopic)}}).RequestWith(soon(t), destination.admin.Kafka)
+	noError(t, err)
+	if listed := fmt.Sprint(dirs, resources.ConfigResources); strings.Contains(listed, kept) || !strings.Contains(listed, "eu.orders") {
+		t.Errorf("admin tools list %s", listed)
 	}
 
 	out, _ := clusterctl(t, "topics", "list", "--bootstrap-server", destination.Bootstrap()[0])

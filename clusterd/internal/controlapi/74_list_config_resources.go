@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/access"
 	"lockstep/actors/core/group"
 	"lockstep/actors/core/image"
@@ -49,7 +50,7 @@ func (h *Handlers) ListConfigResources(r *kmsg.ListConfigResourcesRequest, call 
 	}
 	img := h.Broker.Image()
 	if kinds[kmsg.ConfigResourceTypeTopic] {
-		add(kmsg.ConfigResourceTypeTopic, img.TopicNames()...)
+		add(kmsg.ConfigResourceTypeTopic, slices.DeleteFunc(img.TopicNames(), core.IsOldCopy)...)
 	}
 	if kinds[kmsg.ConfigResourceTypeBroker] {
 		add(kmsg.ConfigResourceTypeBroker, brokerNames(img)...)
