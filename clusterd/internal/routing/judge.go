@@ -78,7 +78,7 @@ func judge(mirror core.MirrorName, img *image.Image, ledger registration.Ledger)
 	case t.stopped != "":
 		return verdict{closePort, "the mirror was stopped here, and the other site may still serve the clients; if it does not, repeat --stop with --force", t.stopped}
 	default:
-		return verdict{closePort, "this site has no topic of the mirror; mirror one as SYNC, or fail over if this site has lost its data", ""}
+		return verdict{closePort, "this site has no topic of the mirror; run clusterctl mirrors --pair, and if this site has lost its data, fail over to the other one first", ""}
 	}
 }
 
