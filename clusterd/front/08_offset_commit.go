@@ -75,7 +75,7 @@ func (f *Front) offsetCommit(r *kmsg.OffsetCommitRequest, from Client, slot *Slo
 			case reply.Codes[i] == perr.None && metasync.HandsOver(f.cluster, now, cmd.Offsets[i].TopicID):
 				at.ErrorCode = int16(perr.NotCoordinator)
 			case reply.Codes[i] == perr.None && len(now.Sync[cmd.Offsets[i].TopicID].Gates) > 0:
-				gated, restarts = append(gated, at), restarts || f.restartsGroup(cmd.Offsets[i], reply.Replaced[i])
+				gated, restarts = append(gated, at), restarts || reply.Reset || f.restartsGroup(cmd.Offsets[i], reply.Replaced[i])
 			default:
 				at.ErrorCode = int16(f.forMovedMember(reply.Codes[i]))
 			}

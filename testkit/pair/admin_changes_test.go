@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/clusterd/process"
 	"lockstep/protocol/admin"
@@ -61,6 +62,20 @@ func TestFirstOrLowerOffsetSurvivesAFailover(t *testing.T) { // V40
 	west.awaitStopped(t, "dr", "orders")
 	west.wantGroupOffset(t, "billing", "orders", 1)
 	west.wantGroupOffset(t, "shipping", "orders", 2)
+}
+
+func TestForwardResetSurvivesAFailover(t *testing.T) { // V40
+	t.Parallel()
+	east, west := readyPair(t, site.StartEtcd(t, 1).Endpoints())
+	east.appendRecords(t, "orders", 9)
+	member := east.eagerClient(t, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+	noError(t, member.CommitRecords(soon(t), member.PollRecords(soon(t), 1).Records()...))
+	member.Close()
+	east.commitOffset(t, "billing", "orders", 9)
+	east.Kill()
+
+	west.awaitStopped(t, "dr", "orders")
+	west.wantGroupOffset(t, "billing", "orders", 9)
 }
 
 func TestAcknowledgedAdminChangesSurviveAFailoverOfTheFailbackMirror(t *testing.T) { // V40

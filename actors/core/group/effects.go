@@ -68,6 +68,8 @@ type OffsetsCommitted struct {
 	Text  string // why the whole group was refused, for the log
 	// Replaced has the offset that each one of an OffsetCommit has replaced, or a negative one if there was none.
 	Replaced []core.Offset
+	// Reset says that a tool has set the offsets of a group of consumers, none of which is running.
+	Reset bool
 }
 
 // OffsetsFetched answers OffsetFetch, in the order asked; for "all" sorted by topic and partition.

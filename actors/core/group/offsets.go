@@ -55,7 +55,8 @@ func (s *State) commit(c OffsetCommit, now core.Now) outcome {
 	if l := s.live[c.Group]; l != nil && l.members[c.MemberID] != nil {
 		out.Events = append(out.Events, MemberSeen{Group: c.Group, Member: c.MemberID, Deadline: now.Mono + l.members[c.MemberID].sessionMs*ms})
 	}
-	answer(&out, OffsetsCommitted{Ref: c.Ref, Codes: codes, Replaced: replaced})
+	reset := c.Generation < 0 && s.groups[c.Group] != nil && s.groups[c.Group].hadConsumers()
+	answer(&out, OffsetsCommitted{Ref: c.Ref, Codes: codes, Replaced: replaced, Reset: reset})
 	return out
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // A failover may lose the last offset commits, and the group then reads records again. Losing a group's first valid offset
-// of a partition, or a lower one, could make it skip records instead. Those commits wait for the standby like admin changes (V40).
+// of a partition, or a lower one, could make it skip records instead. Those commits, and resets by a tool, wait for the standby like admin changes (V40).
 
 // maxCommitWait is the default of Kafka's offsets.commit.timeout.ms. A member's heartbeats share the connection.
 const maxCommitWait = 5 * time.Second
@@ -46,8 +46,8 @@ func (h *heldCommits) confirm(number int64) {
 	maps.DeleteFunc(h.groups, func(_ string, n int64) bool { return n <= number })
 }
 
-// HoldCommit is called for a stored commit of a SYNC topic. restarts says that it has a first or a lower offset, or may follow
-// a takeover. It does not block, and returns nil if the commit may be acknowledged. Otherwise the caller must first wait
+// HoldCommit is called for a stored commit of a SYNC topic. restarts says that it has a first or a lower offset, is a reset, or may
+// follow a takeover. It does not block, and returns nil if the commit may be acknowledged. Otherwise the caller must first wait
 // with the result.
 func HoldCommit(c *broker.Cluster, group string, restarts bool) (wait func(context.Context) error) {
 	s := Of(c)
