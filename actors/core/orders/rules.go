@@ -75,4 +75,5 @@ const (
 	forgottenHandoverIsBehind   = true // V21: a source that was restored to the middle of a switchover would serve beside its successor
 	partialWriterWasStandby     = true // V21: the writer could not release a standby whose backup has a topic that it had taken over
 	knownHandoverAllowsRelease  = true // V3: the loss of the standby during a switchover would stop the writes of the remaining topics
+	switchoverMayHaveHappened   = true // V24: a source that is restored before its beat shows the handover would release its successor
 )

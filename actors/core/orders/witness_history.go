@@ -35,6 +35,10 @@ type WitnessHistory struct {
 	LostChanges bool  `json:"lostChanges,omitempty"`
 	// StandbyDiverged is set, during LostChanges, once the standby has had records that this site lacks.
 	StandbyDiverged bool `json:"standbyDiverged,omitempty"`
+	// Switching is set at a source from the standby's first request for a switchover until the handover.
+	// MayHaveHandedOver is set in a later run that has not heard from the standby: its journal may be a backup of that time.
+	Switching         bool `json:"switching,omitempty"`
+	MayHaveHandedOver bool `json:"mayHaveHandedOver,omitempty"`
 	// TakesOver is set at a standby that may take over in spite of its Problem, because it has every acknowledged record.
 	TakesOver bool `json:"takesOver,omitempty"`
 }
@@ -118,6 +122,7 @@ func (e WitnessEntry) Recall(journal WitnessEntry) WitnessHistory {
 		h.RoleChanges == journal.History.RoleChanges && h.Registered == journal.History.Registered && forgottenHandoverIsBehind
 	h.Behind = h.Behind || h.Rewound || followedSince || forgotHandover || wasStandby && olderJournalIsBehind
 	h.WasStandby = h.WasStandby || wasStandby
+	h.MayHaveHandedOver = h.MayHaveHandedOver || h.Switching && !journal.Source.Handover && switchoverMayHaveHappened
 	return h
 }
 

@@ -78,7 +78,9 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 		if refusal = view.RefuseRelease(consent.Automatic); consent.Automatic {
 			refusal = cmp.Or(refusal, l.history.refuseRelease())
 		}
-		if refusal == "" {
+		if refusal == "" && entry.History.MayHaveHandedOver {
+			refusal = "this site " + mayHaveHandedOverText
+		} else if refusal == "" {
 			refusal = l.refuseAfterTakeover(b)
 		}
 		if refusal == "" {

@@ -55,6 +55,7 @@ type history struct {
 	knowsGates bool               // see unknownGate
 	confirmed  bool               // a ready standby has confirmed every log of this source
 
+	peerBeats  int       // new ones that this run has seen
 	lostSince  time.Time // since when the source has been known to lack records
 	watermarks map[core.PartitionID]core.Offset
 
@@ -147,6 +148,7 @@ func (l *loop) compareHistory(b *observation, key core.MirrorKey) {
 	}
 	h.WasStandby = h.WasStandby && (b.mirror.Alone || b.next.Destination.Writes || b.next.Source.Writes) // once it follows again, a takeover is a real one
 	l.watchChanges(*b)
+	l.watchSwitchover(*b, img, key)
 	if !h.Rewound {
 		h.Registered = registered
 	}

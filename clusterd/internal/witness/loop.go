@@ -302,13 +302,18 @@ func (l *loop) beat(b observation, operator *request) error {
 		if l.Metadata != nil {
 			l.Metadata.NoteBeats(entry.Beats)
 		}
-		l.locked(func() { l.wasAlone, l.hasPeerEntry = l.aloneFirst || entry.Source.WasAlone, b.peer.Run != "" })
+		l.locked(func() {
+			l.wasAlone, l.hasPeerEntry = l.aloneFirst || entry.Source.WasAlone, b.peer.Run != ""
+			if entry.History.Switching {
+				l.announced.recordBy = time.Time{}
+			}
+		})
 	}
 	if !l.series.MayAct() {
 		return fmt.Errorf("this site cannot write to the witness (%w)", err)
 	}
 	followed := !b.peer.Destination.Alone && !b.peer.Source.Writes && (!l.view(b).StandbyWrites() || !writingStandbyEndsVouching)
-	vouches := entry.Trusts && !entry.History.Behind && !orders.HandoverStalls(entry, b.peer.WitnessEntry) && (followed || !vouchOnlyIfFollowed)
+	vouches := entry.Trusts && !entry.History.Behind && !entry.History.MayHaveHandedOver && !orders.HandoverStalls(entry, b.peer.WitnessEntry) && (followed || !vouchOnlyIfFollowed)
 	// The witness may hide a takeover, so the other site is asked before the listener opens and after a refused release.
 	hidden := vouches && (l.vouched.IsZero() || refusal != "") && listenerAsksPeer && l.refuseAfterTakeover(b) != ""
 	l.locked(func() {

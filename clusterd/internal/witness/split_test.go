@@ -82,6 +82,7 @@ func TestSourceHandsOverOnlyAfterItHasShownThatItIsNotReady(t *testing.T) { // V
 			if status, _ := p.east.Status(); !deferred || status.Ready {
 				t.Errorf("the first request is deferred: %v, and east shows %+v", deferred, status)
 			}
+			p.after(0, func() {}) // the beat that records it
 			if p.east.DefersSwitchover(p.east.key(), request) {
 				t.Error("the repeated request is deferred")
 			}
@@ -89,6 +90,39 @@ func TestSourceHandsOverOnlyAfterItHasShownThatItIsNotReady(t *testing.T) { // V
 			if status, _ := p.east.Status(); !status.Ready {
 				t.Errorf("after the standby has stopped asking, east shows %+v", status)
 			}
+		}
+	})
+}
+
+func TestSourceThatRestartsInASwitchoverAwaitsItsStandby(t *testing.T) { // V24
+	run(t, func(t *testing.T, p *pair) {
+		p.east.DefersSwitchover(p.east.key(), []messages.SupersedeMirrorTopicsRequestTopicState{{TopicId: orders1, Generation: 4}})
+		p.after(0, func() { p.west.cutOff, p.east.unheard, p.linkDown = true, true, time.Now() })
+		for range 2 {
+			p.restart(t, p.east, func() {})
+			p.after(2*timeout, func() {})
+		}
+		if status, _ := p.east.Status(); p.east.alone || status.Decides || !strings.Contains(status.Reason, "during a switchover") {
+			t.Errorf("east has released: %t, and shows %+v", p.east.alone, status)
+		}
+		p.after(0, func() { p.west.cutOff = false })
+		p.after(timeout, func() {
+			if !p.east.alone {
+				t.Error("east has not released a standby whose entry shows that it has not taken over")
+			}
+		})
+	})
+}
+
+func TestSwitchoverWaitsOnlyBrieflyForTheWitness(t *testing.T) { // V24
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.east.cutOff = true })
+		request := []messages.SupersedeMirrorTopicsRequestTopicState{{TopicId: orders1, Generation: 4}}
+		for i, want := range []bool{true, true, false} {
+			if p.east.DefersSwitchover(p.east.key(), request) != want {
+				t.Errorf("request %d is deferred: %t", i+1, !want)
+			}
+			p.after(recordPatience/2, func() {})
 		}
 	})
 }

@@ -297,7 +297,10 @@ func (l *loop) explainHistory(status Status, own, peer orders.WitnessEntry) Stat
 			status.Reason = adviceAfterRestore(behind, other, claim.Alone)
 		}
 		status.Ready, status.LostChanges = false, own.History.LostChanges && !own.History.StandbyDiverged
-	case status.Ready && !l.series.Saw(peer):
+	case own.History.MayHaveHandedOver:
+		status.Ready, status.Decides = false, false
+		status.Reason = fmt.Sprintf("cluster %s %s: start cluster %s, or run --release-sync --force if it is lost for good", l.Site.ID(), mayHaveHandedOverText, l.peerID)
+	case peer.History.MayHaveHandedOver && status.Ready, status.Ready && !l.series.Saw(peer):
 		status.Ready, status.Reason = false, justStartedText
 	}
 	return status
