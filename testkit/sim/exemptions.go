@@ -157,8 +157,8 @@ func (m *model) filtersACLs(s *site) bool {
 // keepsOwnPolicy reports whether a follower created a user, ACL or quota and its writer changed it too, while no mirror joined them.
 func (m *model) keepsOwnPolicy(f *fact, s, writer *site) bool {
 	first := f.versions[0]
-	return m.excuse(ownPolicy, f.topic == nil && f.kind != sessionFact && first.site == s && first.alone && !first.owedBy.has(writer) &&
-		slices.ContainsFunc(f.versions, func(v version) bool { return v.site == writer && v.alone }))
+	return m.excuse(ownPolicy, f.topic == nil && f.kind != sessionFact && first.site == s && !first.followers.has(writer) && !first.owedBy.has(writer) &&
+		slices.ContainsFunc(f.versions, func(v version) bool { return v.site == writer && !v.followers.has(s) }))
 }
 
 // doubtsSource reports whether a standby cannot tell that its source's settings are not those of a backup.

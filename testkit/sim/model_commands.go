@@ -112,7 +112,7 @@ func (m *model) damaged(s *site, b *backup) {
 	if s.paired() && m.world.ops.suspended.has(s) {
 		m.sites[s.partner().index].keptSuspension = true
 	}
-	followed := m.isFollowed(s)
+	followed := m.followers(s) != 0
 	for i, t := range m.topics {
 		c := &t.copies[s.index]
 		if c.onlyInBackup = followed && c.role == roleAbsent; c.role == roleWriter {

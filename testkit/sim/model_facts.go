@@ -49,11 +49,11 @@ type version struct {
 	what    string // for the kind of a failure, if that of the fact is too wide
 	ackedAt int64  // 0 if the outcome is unknown
 	admin   bool   // it is no commit that advances an offset
-	alone   bool   // no site followed the one that it was sent to
 	synced  siteSet
 	owedBy  siteSet // the sites that have owed it
 	site    *site   // that it was sent to
 
+	followers siteSet // the sites that copied some topic from it then
 	apartFrom siteSet // the sites that were no copies of it then
 }
 
@@ -90,10 +90,15 @@ func (m *model) writes(s *site) bool {
 	})
 }
 
-func (m *model) isFollowed(s *site) bool {
-	return slices.ContainsFunc(m.topics, func(t *modelTopic) bool {
-		return slices.ContainsFunc(t.copies, func(c topicCopy) bool { return c.role == roleCopy && c.upstream == s })
-	})
+func (m *model) followers(s *site) (followers siteSet) {
+	for _, t := range m.topics {
+		for i, c := range t.copies {
+			if c.role == roleCopy && c.upstream == s {
+				followers.add(m.world.sites[i])
+			}
+		}
+	}
+	return followers
 }
 
 func (m *model) owns(s *site, f *fact) bool {
@@ -129,9 +134,9 @@ func (m *model) change(f *fact, at *site, next version, send func() error) error
 		return err
 	}
 	i, sentAt := len(f.versions), m.world.now
-	next.site, next.alone = at, !m.isFollowed(at)
+	next.site, next.followers = at, m.followers(at)
 	for _, s := range m.world.sites {
-		if s != at && (f.topic == nil && next.alone || f.topic != nil && f.topic.copies[s.index].role != roleCopy) {
+		if s != at && (f.topic == nil && next.followers == 0 || f.topic != nil && f.topic.copies[s.index].role != roleCopy) {
 			next.apartFrom.add(s)
 		}
 	}
