@@ -42,7 +42,7 @@ func (h *Handlers) StopMirrorTopics(r *messages.StopMirrorTopicsRequest, call *C
 			refuse = func(context.Context) string {
 				return h.Witness.MoveLeftoversFirst(core.MirrorKey{Cluster: d.SourceCluster, Mirror: d.Mirror})
 			}
-		case verb != mirror.VerbStop && !r.Force && h.Witness.LacksWitness() && !h.Witness.Mirror.Covers(d.Mirror) &&
+		case verb != mirror.VerbStop && !r.Force && h.Witness.MustAskPeer() && !h.Witness.Mirror.Covers(d.Mirror) &&
 			(h.Witness.CannotFindPeer() || h.Witness.ConcernsPair(d.SourceCluster, false) ||
 				routing.CopiesForPair(h.Witness.Mirror, d.Mirror, h.Broker.Image(), h.Cluster.Registrations())):
 			refuse = func(ctx context.Context) string {

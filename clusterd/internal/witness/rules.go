@@ -130,4 +130,5 @@ const (
 	takeoverForbidsRelease         = true // V26: both sites would serve once the takeover has opened its topics
 	answerServesNextAttempt        = true // V21: over a slow link the standby would never take over from a restored source
 	writingStandbyEndsVouching     = true // V15: a standby that writes a topic serves the clients as soon as it has no copy
+	quietPeerIsAsked               = true // V26: a site that has deleted its mirror takes over from a third site without an entry
 )

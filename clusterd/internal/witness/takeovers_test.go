@@ -94,6 +94,23 @@ func TestSiteWithoutItsWitnessTakesNothingFromAThirdOneIfItsPeerIsSilent(t *test
 	}
 }
 
+func TestSiteAsksAQuietPeerBeforeItTakesOverFromAThirdSite(t *testing.T) { // V26
+	run(t, func(t *testing.T, p *pair) {
+		p.east.stop()
+		p.after(3*period(timeout), func() {})
+		if !p.west.MustAskPeer() || p.west.LacksWitness() {
+			t.Errorf("west must ask: %t; it lacks the witness: %t", p.west.MustAskPeer(), p.west.LacksWitness())
+		}
+		p.after(0, func() {
+			p.west.described = mirror.Description{Exists: true, SourceCluster: "east"}
+			p.west.Admin.DescribePeer = describesTakeover(mirror.VerbStop, 0, context.DeadlineExceeded)
+		})
+		if why := p.west.AskBeforeTakeover(t.Context(), mirror.Description{Mirror: "third", SourceCluster: "north"}); why != "" {
+			t.Errorf("with east lost: %s", why)
+		}
+	})
+}
+
 func TestPeerThatTookAWantedTopicByAnotherMirrorIsAWriter(t *testing.T) { // V26
 	remote, _ := describesTakeover(mirror.VerbFailover, 1, nil)(t.Context(), nil)
 	remote.Mirrors[0].MirrorName = "third"

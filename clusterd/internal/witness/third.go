@@ -155,7 +155,16 @@ func (s *Service) LacksWitness() (lacks bool) {
 	return lacks && unreadWitnessAsksPeer
 }
 
-// AskBeforeTakeover is RefuseTakeover for a site that lacks its witness, and so must ask the other site.
+// MustAskPeer reports whether the witness may not show a takeover by the other site. That writes no entry if it has
+// deleted its mirror. The service may be nil.
+func (s *Service) MustAskPeer() (must bool) {
+	if s != nil && quietPeerIsAsked {
+		s.locked(func() { must = s.term != nil && !s.term.peerTroubledSince.IsZero() })
+	}
+	return must || s.LacksWitness()
+}
+
+// AskBeforeTakeover is RefuseTakeover for a site that must ask the other one. A site that the witness shows as quiet may be lost.
 func (s *Service) AskBeforeTakeover(ctx context.Context, third mirror.Description) string {
 	ctx, cancel := s.env.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -168,7 +177,7 @@ func (s *Service) AskBeforeTakeover(ctx context.Context, third mirror.Descriptio
 		return ""
 	}
 	remote, err := s.Admin.DescribePeer(ctx, own.Mirror.Config)
-	if err != nil && silentPeerMayWrite {
+	if err != nil && (s.Store == nil || s.LacksWitness()) && silentPeerMayWrite {
 		return fmt.Sprintf("this site has no current entry of cluster %s from the witness, and cannot ask it whether it takes the writes (%v): "+
 			"restore the link and repeat the command. If you are sure that it serves no clients, add --force", own.Mirror.SourceCluster, err)
 	}
