@@ -183,7 +183,7 @@ func (s *State) decideClaim(c SupersedeTopic, answer SupersedeAnswered) (out out
 // site start again, so they cannot show that.
 func (s *State) hasAnotherCopy(k LedgerKey, data core.Incarnation) bool {
 	e := s.entries[k]
-	return e.registered && data != core.Incarnation{} && data != e.incarnation && replacedCopyNeedsWitness
+	return e.gating() && data != core.Incarnation{} && data != e.incarnation && replacedCopyNeedsWitness
 }
 
 // decideFenced collects what the leaders of a fenced topic report. In the step in which the mirror's floor has reached

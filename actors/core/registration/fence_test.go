@@ -152,6 +152,15 @@ func TestFailoverOfAReplacedCopyWaitsForTheWitness(t *testing.T) { // V21
 	}
 }
 
+func TestFailoverOfAReplacedCopyWaitsForTheWitnessDuringARelease(t *testing.T) {
+	l, notice := registered(t), switchover(2)
+	l.releaseAfterLease()
+	notice.Mode, notice.Era, notice.Incarnation, notice.TakeoverUnconfirmed = ModeFailover, 1, core.Incarnation{99}, true
+	if l.do(notice); l.standing() == Superseded || l.gates(topicA) != 1 {
+		t.Errorf("the topic is %v, with %d gates", l.standing(), l.gates(topicA))
+	}
+}
+
 func TestForcedReleaseTakesBackATopicThatWasYieldedWithoutARegistration(t *testing.T) {
 	for _, topics := range [][]core.TopicID{{topicA}, nil} {
 		l, notice := newLedger(t), switchover(0)
