@@ -131,4 +131,5 @@ const (
 	answerServesNextAttempt        = true // V21: over a slow link the standby would never take over from a restored source
 	writingStandbyEndsVouching     = true // V15: a standby that writes a topic serves the clients as soon as it has no copy
 	quietPeerIsAsked               = true // V26: a site that has deleted its mirror takes over from a third site without an entry
+	turnedOffSiteDoubtsOldMove     = true // V21: a site without its witness would complete the takeover of its backup, and write beside the current writer
 )

@@ -2,6 +2,7 @@ package witness
 
 import (
 	"fmt"
+	"maps"
 
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
@@ -46,6 +47,9 @@ func (t *term) findNewerAtPeer() (topic string, _ error) {
 	defer cancel()
 	img := t.Site.Newest()
 	lone := t.loneTopics(img)
+	if turnedOffSiteDoubtsOldMove {
+		maps.Copy(lone, t.openingTopics(img)) // a backup can be from the middle of a takeover, which the site now completes
+	}
 	if len(lone) == 0 {
 		return "", nil
 	}

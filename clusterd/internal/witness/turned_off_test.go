@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
 	"lockstep/protocol/messages"
 )
 
@@ -59,4 +61,25 @@ func restartStandby(t *testing.T, p *pair, describe func(context.Context, map[st
 	p.west.stop()
 	p.after(0, func() { p.west.cutOff = false })
 	go New(Options{Site: p.west, Store: p.west, Mirror: "dr", Admin: Admin{DescribePeer: describe}, Log: slog.New(slog.DiscardHandler)}).Run(t.Context())
+}
+
+// openingSite is in the middle of a takeover of orders.
+type openingSite struct{ *site }
+
+func (s openingSite) Newest() *image.Image {
+	img := s.site.Newest()
+	img.Topics[orders1] = &image.Topic{ID: orders1, Name: "orders"}
+	img.Mirrors[orders1] = image.MirrorTopic{Mirror: "dr", State: image.MirrorStopping, Era: 1}
+	return img
+}
+
+func TestSiteWithoutItsWitnessDoubtsTheTakeoverOfItsBackup(t *testing.T) { // V21
+	for era, want := range map[int64]string{1: "", 2: "orders"} {
+		run(t, func(t *testing.T, p *pair) {
+			west := New(Options{Site: openingSite{p.west}, Mirror: "dr", Admin: Admin{DescribePeer: describesTakeover(mirror.VerbFailover, era, nil)}})
+			if got, err := west.newTerm(t.Context()).findNewerAtPeer(); got != want || err != nil {
+				t.Errorf("with era %d at the other site, the newer topic is %q (%v)", era, got, err)
+			}
+		})
+	}
 }
