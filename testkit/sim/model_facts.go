@@ -195,7 +195,11 @@ func (m *model) eachFollower(see func(f *fact, t *modelTopic, s, upstream *site)
 	for _, f := range m.facts {
 		for _, t := range m.topics {
 			for i, c := range t.copies {
-				if c.role == roleCopy && c.upstream != nil && (f.topic == t || f.topic == nil && !t.deleted) {
+				if c.role != roleCopy || c.upstream == nil {
+					continue
+				}
+				// A restore can bring a deleted topic back.
+				if source := t.copies[c.upstream.index]; f.topic == t || f.topic == nil && (!t.deleted || source.role == roleWriter && !source.dropped) {
 					see(f, t, m.world.sites[i], c.upstream)
 				}
 			}

@@ -96,6 +96,10 @@ func (m *model) checkAlone(r *record) {
 		return c.role == roleFormer && c.knewAt == 0 && moved.copies[other.index].role == roleWriter &&
 			moved.copies[other.index].tookOverBy == pairMirror // a failback mirror takes only the topics that it names
 	})
+	// An operator who has since told the partner to copy the topic asynchronously wants it written here.
+	unaware = unaware && !slices.ContainsFunc(mirrorsOf(other), func(d mirror.Description) bool {
+		return d.SourceCluster == s.id && d.Patterns.Compile().Select(t.name) == pattern.Async
+	})
 	if !taken && !unaware && (t.copies[s.index].role != roleFormer || t.copies[s.index].upstream != other) {
 		return
 	}
