@@ -96,7 +96,8 @@ func (r Rejoin) sites() plan {
 // plan returns the topics that can rejoin without an operator and their start, which may be nil. The error is about the others.
 func (r Rejoin) plan() (p plan, _ *messages.AddTopicsToMirrorRequest, left error) {
 	if p = r.sites(); p.home.mirror == nil {
-		return p, nil, fmt.Errorf("cluster %s reports no mirror %s of this cluster: give this site's mirror user DESCRIBE on it, or see docs/reference/failback.md", r.WriterCluster, r.Mirror)
+		return p, nil, fmt.Errorf("cluster %s reports no mirror %s of this cluster: run clusterctl mirrors --pair if it has lost its data, "+
+			"or give this site's mirror user DESCRIBE on it", r.WriterCluster, r.Mirror)
 	}
 	theirs := p.home.mirror
 	exclude := slices.Clone(theirs.ExcludePatterns)
@@ -118,7 +119,7 @@ func (r Rejoin) plan() (p plan, _ *messages.AddTopicsToMirrorRequest, left error
 			p.topics, names = append(p.topics, t), append(names, name)
 		default:
 			left = cmp.Or(left, fmt.Errorf("mirror %[2]s at cluster %[3]s has no record of a failover or switchover of topic %[1]q: "+
-				"if it was deleted there, delete it here too; otherwise run clusterctl mirrors --pair there", name, r.Mirror, r.WriterCluster))
+				"if this lasts, run clusterctl mirrors --pair there", name, r.Mirror, r.WriterCluster))
 		}
 	}
 	request := SyncStart(r.Mirror, names)

@@ -180,6 +180,9 @@ func (a *assessment) adviceWithWitness(f *finding) []step {
 		if a.failover.StandbyAhead {
 			return []step{decideAtStandby}
 		}
+		if a.failover.WitnessFails {
+			return []step{{"Repair the witness or the connection to it. This tests it from every node.", "clusterctl doctor {connect}"}}
+		}
 		if strings.Contains(a.failover.Reason, admin.ClientObstacleReason) {
 			return []step{{text: "Make the change that the reason names. A broker setting may need a restart."}}
 		}

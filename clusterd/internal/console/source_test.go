@@ -2,6 +2,7 @@ package console
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -132,6 +133,17 @@ func TestAdviceForAThirdSyncMirrorBeginsWithThatMirror(t *testing.T) {
 	advice := assess(f).advice(&finding{condition: failoverNotReady, mirror: string(dr.Mirror)})[0].text
 	if !strings.Contains(advice, "--alter --async") {
 		t.Errorf("the advice is %q", advice)
+	}
+}
+
+func TestPairingIsNotAdvisedWhereItCannotHelp(t *testing.T) {
+	for _, status := range []witness.Status{{WitnessFails: true}, {Reason: admin.ClientObstacleReason}} {
+		f := newSite()
+		status.Mirror, f.failover = dr.Mirror, &status
+		advice := assess(f).advice(&finding{condition: failoverNotReady, mirror: string(dr.Mirror)})
+		if len(advice) == 0 || slices.Contains(advice, pairAgain) {
+			t.Errorf("for %+v the advice is %q", status, advice)
+		}
 	}
 }
 

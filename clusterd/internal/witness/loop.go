@@ -195,7 +195,7 @@ func (l *loop) observe() (b observation, _ error) {
 		l.peerID, l.sourceImage = b.mirror.Source, nil
 		return b, errConflict
 	case readErr != nil:
-		return b, fmt.Errorf("this site cannot read the witness (%w)", readErr)
+		return b, fmt.Errorf("%w (%w)", errUnread, readErr)
 	case l.Refusal != nil && l.Refusal(l.Mirror) != "" && secondCopyDoesNotWrite:
 		return b, clash(l.Refusal(l.Mirror))
 	}
@@ -310,7 +310,7 @@ func (l *loop) beat(b observation, operator *request) error {
 		})
 	}
 	if !l.series.MayAct() {
-		return fmt.Errorf("this site cannot write to the witness (%w)", err)
+		return fmt.Errorf("%w (%w)", errUnwritten, err)
 	}
 	followed := !b.peer.Destination.Alone && !b.peer.Source.Writes && (!l.view(b).StandbyWrites() || !writingStandbyEndsVouching)
 	vouches := entry.Trusts && !entry.History.Behind && !entry.History.MayHaveHandedOver && !orders.HandoverStalls(entry, b.peer.WitnessEntry) && (followed || !vouchOnlyIfFollowed)

@@ -3,6 +3,7 @@ package witness
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,6 +21,7 @@ import (
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
+	"lockstep/protocol/properties"
 	"lockstep/protocol/standing"
 )
 
@@ -151,6 +153,9 @@ func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time, dela
 	describing, cancel := t.env.WithTimeout(ctx, t.currentTimeout()+2*delay)
 	defer cancel()
 	remote, err := t.Admin.DescribePeer(describing, own.Mirror.Config)
+	if _, refused := errors.AsType[*properties.Refused](err); refused {
+		return fmt.Errorf("cluster %s refuses the login of mirror %s, so update its password here if that has changed there: %w", own.Mirror.SourceCluster, t.Mirror, err)
+	}
 	if err != nil {
 		return fmt.Errorf("cannot describe the mirrors of cluster %s: %w", own.Mirror.SourceCluster, err)
 	}

@@ -17,6 +17,11 @@ const (
 	noMirrorText    = "this site has no mirror %s: both sites need one, so run clusterctl mirrors --pair"
 )
 
+var (
+	errUnread    = errors.New("this site cannot read the witness")
+	errUnwritten = errors.New("this site cannot write to the witness")
+)
+
 // Status says whether the pair would survive the loss of either site without an operator.
 type Status struct {
 	Mirror core.MirrorName
@@ -32,6 +37,8 @@ type Status struct {
 	NoWayBack string
 	// Clash is set if the reason is that another running site uses this pair's keys at the witness.
 	Clash bool
+	// WitnessFails is set if the reason is that the site cannot read the witness or write to it.
+	WitnessFails bool
 	// OldEntry is set if the reason is that the site waits to replace an unused entry at the witness.
 	OldEntry bool
 	// Decides is set if the site would release the mirror, or take over, by itself should the other stay silent.
@@ -181,7 +188,8 @@ func (s *Service) SiteID() (id string) {
 // notReady is the status of a site whose beat failed, or found an entry that does not count.
 func (l *loop) notReady(err error) Status {
 	_, clashes := errors.AsType[clash](err)
-	status := Status{Peer: l.peerID, Reason: err.Error(), Clash: clashes, OldEntry: errors.Is(err, errOldEntry)}
+	status := Status{Peer: l.peerID, Reason: err.Error(), Clash: clashes, OldEntry: errors.Is(err, errOldEntry),
+		WitnessFails: errors.Is(err, errUnread) || errors.Is(err, errUnwritten)}
 	l.locked(func() {
 		if l.doubt != "" {
 			status.Reason += "; it " + l.doubt
