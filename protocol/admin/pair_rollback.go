@@ -29,6 +29,9 @@ func (r *pairRun) settleLostChanges(ctx context.Context, p plan) (waits bool, _ 
 		r.rollback = rollback{}
 		return false, nil
 	}
+	if r.outlived != nil { // the witness allows no release while the standby writes that topic
+		return true, r.outlived
+	}
 	if r.rollback.foundAt.IsZero() {
 		r.rollback.foundAt = r.Now()
 	}
