@@ -176,13 +176,7 @@ func TestWipedSourceIsBehindIfItsStandbyIsRunning(t *testing.T) { // V21
 	for _, running := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			east := &site{id: "east", peer: "west", pair: &pair{}, Coordinator: memory.NewCoordinator(shell.Env{})}
-			put := func(key string, entry orders.WitnessEntry) {
-				value, _ := json.Marshal(entry)
-				if _, err := east.Txn(t.Context(), journal.Txn{Puts: []journal.Put{{Key: key, Value: value}}}); err != nil {
-					t.Fatal(err)
-				}
-			}
-			put(entryKey("dr", "east", "west"), orders.WitnessEntry{Site: "old", Source: orders.WitnessClaim{Settled: true}})
+			east.putEntry(t, "east", "west", orders.WitnessEntry{Site: "old", Source: orders.WitnessClaim{Settled: true}})
 			standby := orders.WitnessEntry{Peer: "old", TimeoutMs: timeout.Milliseconds()}
 			service := New(Options{Site: wiped{unpaired{unmirrored{east}}}, Mirror: "dr", Store: east, Log: slog.New(slog.DiscardHandler)})
 			service.term = service.newTerm(t.Context())
@@ -191,7 +185,7 @@ func TestWipedSourceIsBehindIfItsStandbyIsRunning(t *testing.T) { // V21
 				if running {
 					standby.Beat++
 				}
-				put(entryKey("dr", "west", "east"), standby)
+				east.putEntry(t, "west", "east", standby)
 				_ = l.step(nil) // it fails for lack of a mirror
 				east.pair.after(period(timeout), func() {})
 			}

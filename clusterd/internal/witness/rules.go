@@ -132,4 +132,5 @@ const (
 	writingStandbyEndsVouching     = true // V15: a standby that writes a topic serves the clients as soon as it has no copy
 	quietPeerIsAsked               = true // V26: a site that has deleted its mirror takes over from a third site without an entry
 	turnedOffSiteDoubtsOldMove     = true // V21: a site without its witness would complete the takeover of its backup, and write beside the current writer
+	unpairedSiteLeavesThirdSite    = true // V26: a site without its mirror cannot announce a takeover, and the other site may be unable to ask it
 )

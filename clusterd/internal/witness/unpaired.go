@@ -29,6 +29,8 @@ type unpairedWatch struct {
 	undecided           bool
 	firstRead           time.Time
 	firstOwn, firstPeer orders.WitnessBeat
+	lastPeer            orders.WitnessBeat
+	lastPeerAt          time.Time
 	registered          core.RegistrationEpoch // the newest in the journal at the first read
 	startedEmpty        bool                   // its topics are then new, and no sign of a backup
 }
@@ -58,9 +60,20 @@ func (l *loop) findWriter(ctx context.Context) {
 			// Any other wiped site cannot announce its takeover, so the other one could make the same.
 			wiped := isNamedBy(own.WitnessEntry, peer.WitnessEntry) && l.isUnregistered()
 			takesOver := (l.unpaired.behind || l.unpaired.undecided || wiped) && wipedSiteLeavesThirdSite || servesWithout(peer.WitnessEntry, own.WitnessEntry)
+			// Nor can one that has deleted its mirror, which matters while the other site is still in the pair.
+			takesOver = takesOver || l.peerStaysPaired(own.WitnessEntry, peer.WitnessEntry) && unpairedSiteLeavesThirdSite
 			l.noteWriter(core.ClusterID(name), peer.WitnessEntry, takesOver)
 		}
 	}
+}
+
+// peerStaysPaired reports whether the other site still writes beats that name this one.
+func (l *loop) peerStaysPaired(own, peer orders.WitnessEntry) bool {
+	u := &l.unpaired
+	if peer.WitnessBeat != u.lastPeer {
+		u.lastPeer, u.lastPeerAt = peer.WitnessBeat, l.env.Now()
+	}
+	return isNamedBy(own, peer) && l.env.Since(u.lastPeerAt) <= staleAfter(sharedTimeout(0, peer))
 }
 
 // isNamedBy reports whether the other site's entry names the site that wrote own as its peer.
