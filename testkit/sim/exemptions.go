@@ -143,8 +143,8 @@ func (m *model) missedSettling(s *site) bool {
 		return false
 	}
 	// The pair cannot become ready after its source was wiped, however late the failover is.
-	restoredAt, sourceWipedAt := m.sites[s.index].damagedAt, m.sites[s.partner().index].wipedAt
-	cutShort := justBefore(restoredAt, sourceWipedAt) && m.mishaps != nil
+	restoredAt, source := m.sites[s.index].damagedAt, m.sites[s.partner().index]
+	cutShort := (justBefore(restoredAt, source.wipedAt) || justBefore(restoredAt, source.wipedAsWriterAt)) && m.mishaps != nil
 	return m.excuse(unwitnessedSettings, justBefore(restoredAt, m.world.now) || cutShort ||
 		justBefore(min(w.awayUntil, m.world.now), m.world.now) && (s.multiNode() || s.proc.began > w.awayFrom))
 }

@@ -61,6 +61,7 @@ type siteHistory struct {
 	damagedAt       int64 // restored or wiped as a whole
 	logsCheckedAt   int64
 	wipedAt         int64
+	wipedAsWriterAt int64
 	briefRollbackAt int64
 	// lastBeatBeforeDamage is when the site last wrote to the witness before damagedAt.
 	lastBeatBeforeDamage int64

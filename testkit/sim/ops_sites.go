@@ -188,7 +188,10 @@ func (o *operatorRun) acceptLoss(at *site, topic string) error {
 func (o *operatorRun) wipeSite(at *site, _ Step) error {
 	o.log("%s: kill -9, wipe the whole site", at.id)
 	o.model.mishap(wipe)
-	o.model.sites[at.index].wipedAt = o.world.now
+	seen := &o.model.sites[at.index]
+	if seen.wipedAt = o.world.now; o.model.writes(at) {
+		seen.wipedAsWriterAt = o.world.now
+	}
 	empty := &backup{volumes: make([][]written, len(at.volumes))}
 	for _, d := range at.volumes {
 		empty.replacements = append(empty.replacements, d.replacements+1)
