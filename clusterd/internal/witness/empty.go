@@ -3,14 +3,17 @@ package witness
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
 	"lockstep/actors/shell"
 	"lockstep/clusterd/internal/routing"
+	"lockstep/protocol/messages"
 	"lockstep/protocol/perr"
 )
 
@@ -57,11 +60,29 @@ func (l *loop) dropEndedPatterns(ctx context.Context, b observation, key core.Mi
 	if !l.hasEndedPatterns(b) || !l.series.Saw(b.peer.WitnessEntry) {
 		return nil
 	}
+	return l.dropPatterns(ctx, key)
+}
+
+// dropAfterRejoin does the same on the other site's own word. That site may be lost before its entry shows the takeover.
+func (t *term) dropAfterRejoin(ctx context.Context, remote *messages.DescribeClusterMirrorsResponse) error {
+	ended := slices.ContainsFunc(remote.Mirrors, func(m messages.DescribeClusterMirrorsResponseMirror) bool {
+		return m.MirrorName == string(t.Mirror) && len(m.IncludePatterns) == 0
+	})
+	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.DescribeBriefly{})
+	img, key := t.Site.Newest(), core.MirrorKey{Cluster: own.Mirror.SourceCluster, Mirror: t.Mirror}
+	follows := len(own.Mirror.Include) > 0 && !routing.HasWritableTopic(t.Mirror, img, t.Site.Registrations())
+	if err != nil || !ended || !follows || !hasSyncPattern(img, key) || !rejoinDropsEndedPatterns {
+		return err
+	}
+	return t.dropPatterns(ctx, key)
+}
+
+func (s *Service) dropPatterns(ctx context.Context, key core.MirrorKey) error {
 	drop := registration.RegisterPatterns{Key: key, Replaced: true}
-	answer, err := shell.Call(ctx, l.env, l.Site.ToRegistration(), drop)
+	answer, err := shell.Call(ctx, s.env, s.Site.ToRegistration(), drop)
 	if err == nil && answer.Code == perr.FencedStateEpoch {
 		drop.Revision = answer.Revision
-		_, err = shell.Call(ctx, l.env, l.Site.ToRegistration(), drop)
+		_, err = shell.Call(ctx, s.env, s.Site.ToRegistration(), drop)
 	}
 	return err
 }

@@ -163,7 +163,7 @@ func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time, dela
 		return nil // its entry is from before it followed this site, as after a wipe
 	}
 	t.electLostReplicas(ctx, topics)
-	return admin.Rejoin{
+	err = admin.Rejoin{
 		Cluster: string(t.Site.ID()), Mirror: string(t.Mirror), Topics: topics, Idle: idle, Start: t.startWithout(own.Mirror.Exclude),
 		Writer: t.Admin.AskPeer.client(own.Mirror.Config), WriterCluster: string(own.Mirror.SourceCluster), Described: remote,
 		Since: since, Now: t.env.Now, Writable: t.isWritable, WritesNothing: len(t.loneTopics(t.Site.Newest())) == 0,
@@ -171,6 +171,10 @@ func (t *term) rejoin(topics map[string]admin.RejoinTopic, since time.Time, dela
 			t.Log.Info("the automatic rejoin has changed the other site", "mirror", string(t.Mirror), "change", fmt.Sprintf(format, args...))
 		},
 	}.Run(ctx)
+	if err != nil || !idle {
+		return err
+	}
+	return t.dropAfterRejoin(ctx, remote)
 }
 
 // copiesAll reports whether the other site copies each of the topics, and this one has handed none of them over.

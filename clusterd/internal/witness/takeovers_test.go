@@ -13,6 +13,8 @@ import (
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/pattern"
+	"lockstep/actors/core/registration"
+	"lockstep/actors/shell"
 	"lockstep/protocol/admin"
 	"lockstep/protocol/messages"
 	"lockstep/protocol/standing"
@@ -152,6 +154,30 @@ func TestStandbyWithTopicsDropsThePatternsOfItsWriter(t *testing.T) { // V44
 		b.peer.Destination.Alone, b.peer.History.Behind = !c.follows, c.restored
 		if got := l.hasEndedPatterns(b); got != c.ended {
 			t.Errorf("%+v: the patterns have ended: %t", c, got)
+		}
+	}
+}
+
+// droppingSite counts the commands that end the other site's patterns.
+type droppingSite struct {
+	*site
+	drops *int
+}
+
+func (s droppingSite) ToRegistration() shell.Target[registration.Command] {
+	return shell.Route[registration.Command]{System: &shell.System{}, Send: func(_ core.RequestID, _ registration.Command, reply func(any)) {
+		*s.drops++
+		reply(registration.PatternsAnswered{})
+	}}
+}
+
+func TestRejoinDropsThePatternsOfTheNewWriter(t *testing.T) { // V44
+	for want, include := range [][]string{{"orders.*"}, nil} {
+		s := droppingSite{&site{pair: &pair{}, id: "west", peer: "east", selector: everything.Compile(), mirrored: true}, new(int)}
+		s.described = mirror.Description{SourceCluster: "east", Include: []string{"orders.*"}}
+		remote := &messages.DescribeClusterMirrorsResponse{Mirrors: []messages.DescribeClusterMirrorsResponseMirror{{MirrorName: "dr", IncludePatterns: include}}}
+		if err := New(Options{Site: s, Mirror: "dr"}).newTerm(t.Context()).dropAfterRejoin(t.Context(), remote); err != nil || *s.drops != want {
+			t.Errorf("with the patterns %q at the other site, they were dropped %d times (%v)", include, *s.drops, err)
 		}
 	}
 }
