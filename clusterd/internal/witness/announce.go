@@ -51,7 +51,7 @@ func (s *Service) DefersSwitchover(mirror core.MirrorKey, topics []messages.Supe
 			// A site that has just started is about to learn whether it was restored.
 			deferred = t != nil && (t.peerKey == mirror && !t.announced.note(topics, s.env.Now(), staleAfter(t.timeout)) ||
 				t.doubt == uncheckedText && s.env.Since(s.started) < t.timeout)
-			if deferred {
+			if deferred && s.env.Now().Before(t.announced.recordBy) {
 				shell.Signal(t.wake)
 			}
 		})

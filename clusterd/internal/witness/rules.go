@@ -133,5 +133,5 @@ const (
 	quietPeerIsAsked               = true // V26: a site that has deleted its mirror takes over from a third site without an entry
 	turnedOffSiteDoubtsOldMove     = true // V21: a site without its witness would complete the takeover of its backup, and write beside the current writer
 	unpairedSiteLeavesThirdSite    = true // V26: a site without its mirror cannot announce a takeover, and the other site may be unable to ask it
-	rejoinDropsEndedPatterns = true // V44: with those patterns, a standby that loses its last copy would serve beside its writer
+	rejoinDropsEndedPatterns       = true // V44: with those patterns, a standby that loses its last copy would serve beside its writer
 )
