@@ -1335,6 +1335,9 @@ type FetchMirrorMetadataResponse struct {
 	// Broker settings that decide which requests of clients succeed. A complete response has them, for
 	// a principal with CLUSTER_ACTION or DESCRIBE_CONFIGS on the cluster.
 	BrokerLimits []FetchMirrorMetadataResponseBrokerLimit
+	// A group that the principal may not see was left out, and has an offset of a topic that it may
+	// see. Only for a principal that gets BrokerLimits.
+	HidesOffsets bool
 	// Topics whose changes wait for the destination.
 	HeldTopics []FetchMirrorMetadataResponseHeldTopic
 	Acls       []FetchMirrorMetadataResponseAcl
@@ -1413,6 +1416,9 @@ func (m *FetchMirrorMetadataResponse) appendTo(b []byte, version int16, flexible
 		if len(m.BrokerLimits) > 0 {
 			tags++
 		}
+		if m.HidesOffsets {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if len(m.LiveGroups) > 0 {
 			b = wire.AppendTag(b, 10460, func(b []byte) []byte {
@@ -1466,6 +1472,12 @@ func (m *FetchMirrorMetadataResponse) appendTo(b []byte, version int16, flexible
 				for i := range m.BrokerLimits {
 					b = m.BrokerLimits[i].appendTo(b, version, flexible)
 				}
+				return b
+			})
+		}
+		if m.HidesOffsets {
+			b = wire.AppendTag(b, 16427, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.HidesOffsets)
 				return b
 			})
 		}
@@ -1577,6 +1589,11 @@ func (m *FetchMirrorMetadataResponse) readFrom(r *wire.Reader, version int16, fl
 							m.BrokerLimits[i].readFrom(r, version, flexible)
 						}
 					}
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16427:
+				func(r *wire.Reader) {
+					m.HidesOffsets = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

@@ -9,7 +9,8 @@ func TestOnlyAStricterLimitOrHiddenGroupsAreAnObstacleToClients(t *testing.T) {
 	f := newFeedSource(t)
 	obstacle := func(settings map[string]string, u *update, source ...brokerLimit) string {
 		r := &runner{Service: f.Service, config: mustParse(t, settings), quiet: quiet{on: true, followed: true}}
-		r.last, r.limits = u, limitComparison{source: source}
+		r.last, r.limits, r.name = u, limitComparison{source: source}, f.WitnessedMirror
+		r.noteHiddenOffsets(u)
 		return r.clientObstacle()
 	}
 	for source, want := range map[brokerLimit]bool{
@@ -22,7 +23,7 @@ func TestOnlyAStricterLimitOrHiddenGroupsAreAnObstacleToClients(t *testing.T) {
 			t.Errorf("with %+v at the source, the obstacle is %q", source, got)
 		}
 	}
-	hides := &update{feed: true, notes: map[task]map[string]string{taskOffsets: {anyHiddenGroup: groupDenied}}}
+	hides := &update{hidesOffsets: true}
 	if got := obstacle(nil, hides); !strings.Contains(got, "DESCRIBE") {
 		t.Errorf("with hidden groups, the obstacle is %q", got)
 	}

@@ -86,7 +86,11 @@ func (s *Service) serveFeed(ctx context.Context, req *messages.FetchMirrorMetada
 		s.addTopic(resp, img, asker, name)
 	}
 	for _, g := range withDeleted(exportedGroups, changedGroups) {
-		addGroup(resp, img, asker, g)
+		if asker.May(access.Describe, access.Group, g.Group) {
+			addGroup(resp, img, asker, g)
+		} else {
+			resp.HidesOffsets = resp.HidesOffsets || hasVisibleOffset(img, asker, g) && mayReadLimits(asker)
+		}
 	}
 	if listsGroupSettings {
 		resp.GroupSettings = listGroupSettings(configured, asker)
@@ -155,9 +159,6 @@ func (s *Service) addTopic(resp *feedResponse, img *image.Image, asker access.As
 }
 
 func addGroup(resp *feedResponse, img *image.Image, asker access.Asker, g group.ExportedGroup) {
-	if !asker.May(access.Describe, access.Group, g.Group) {
-		return
-	}
 	hidden := func(topic string) bool { return !asker.May(access.Describe, access.Topic, topic) }
 	out := messages.FetchMirrorMetadataResponseGroup{GroupId: g.Group, HadConsumers: g.HadConsumers, Deleted: g.Deleted, UnstableTopics: slices.DeleteFunc(g.UnstableTopics, hidden)}
 	for i, o := range g.Offsets {
@@ -174,6 +175,12 @@ func addGroup(resp *feedResponse, img *image.Image, asker access.Asker, g group.
 			Revision: g.Versions[i].Revision, Transactional: g.Versions[i].Transactional, SourceEpoch: int32(p.LeaderEpoch)})
 	}
 	resp.Groups = append(resp.Groups, out)
+}
+
+func hasVisibleOffset(img *image.Image, asker access.Asker, g group.ExportedGroup) bool {
+	return slices.ContainsFunc(g.Offsets, func(o group.FetchedOffset) bool {
+		return belongsToTopic(img, o) && asker.May(access.Describe, access.Topic, o.Topic)
+	})
 }
 
 // belongsToTopic is false for an offset that was committed for a deleted topic, even if the name is in use again.

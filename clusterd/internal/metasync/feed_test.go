@@ -153,6 +153,23 @@ func TestFeedObeysTheSourcesACLs(t *testing.T) {
 	}
 }
 
+func TestFeedTellsAMirrorThatItHidesOffsets(t *testing.T) {
+	f := newFeedSource(t)
+	f.asker.Settings.On = true
+	cluster := readACL(access.Cluster, access.ClusterName, "User:dr")
+	cluster.Operation = access.ClusterAction
+	apply(f, f.Cluster.CreateACLs, controller.CreateACLs{Bindings: []access.Binding{cluster, readACL(access.Topic, "orders", "User:dr"), readACL(access.Group, "billing", "User:dr")}})
+	f.commit("billing", "orders", 1)
+	f.commit("hr", "payroll", 1)
+	if r := f.next(); r.HidesOffsets {
+		t.Errorf("while only a hidden topic has a hidden group: %+v", r)
+	}
+	f.commit("hr", "orders", 1)
+	if r := f.next(); !r.HidesOffsets || len(r.Groups) != 0 {
+		t.Errorf("after a hidden group has committed: %+v", r)
+	}
+}
+
 func TestFeedExportsCredentialsOnlyByGrant(t *testing.T) {
 	f := newFeedSource(t)
 	f.request.IncludeCredentials = true

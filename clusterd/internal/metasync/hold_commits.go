@@ -10,7 +10,8 @@ import (
 )
 
 // A failover may lose the last offset commits, and the group then reads records again. Losing a group's first valid offset
-// of a partition, or a lower one, could make it skip records instead. Those commits, and resets by a tool, wait for the standby like admin changes (V40).
+// of a partition, or a lower one, could make it skip records instead. Those commits, and resets by a tool, wait for the
+// standby like admin changes (V40).
 
 // maxCommitWait is the default of Kafka's offsets.commit.timeout.ms. A member's heartbeats share the connection.
 const maxCommitWait = 5 * time.Second

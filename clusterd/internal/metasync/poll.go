@@ -148,7 +148,7 @@ func (r *reader) pollGroups(ctx context.Context, q query, u *update) error {
 		}
 	}
 	if len(u.groups) == 0 && failure == nil {
-		u.note(taskOffsets, anyHiddenGroup, "the source lists no groups; if it has some, "+groupDenied)
+		u.note(taskOffsets, "any group that the source hides", "the source lists no groups; if it has some, "+groupDenied)
 	}
 	return failure
 }

@@ -35,7 +35,6 @@ var (
 
 const (
 	settingsDenied = "the mirror's principal needs DESCRIBE_CONFIGS on the topic at the source"
-	anyHiddenGroup = "any group that the source hides"
 	groupDenied    = "the mirror's principal needs DESCRIBE on the group at the source"
 )
 
@@ -188,7 +187,8 @@ func (r *reader) readFeed(ctx context.Context, q query, u *update) error {
 		u.groups[g.GroupId] = source
 	}
 	if !resp.AllGroupsAllowed {
-		u.note(taskOffsets, anyHiddenGroup, groupDenied)
+		u.note(taskOffsets, "any group that the source hides", groupDenied)
+		u.hidesOffsets = resp.HidesOffsets
 	}
 	u.addFeedPolicies(resp)
 	return nil

@@ -66,12 +66,13 @@ type session struct {
 	offsets       offsetSync
 	groupSettings groupSettingsSync
 	limits        limitComparison
+	hiddenSince   time.Time // when a read first left out a group's offsets, unless a complete one has left out none since
 	policies      policySync
 	settingsDirty bool
 	namesDirty    map[task]bool
-	// missedDeletions asks for a complete read. The feed names a deleted group once, and a topic that did not follow then keeps its offsets.
-	missedDeletions bool
-	switchedOver    bool // a switchover has made its final copy, so the source is told when the reads end
+	// wantsComplete asks for a complete read. For example, the feed names a deleted group once, and a topic that did not follow then keeps its offsets.
+	wantsComplete bool
+	switchedOver  bool // a switchover has made its final copy, so the source is told when the reads end
 }
 
 type read struct {
@@ -208,6 +209,7 @@ func (r *runner) receive(u *update) {
 		r.offsets.all, r.offsets.missing = true, u.missingGroups
 		r.limits = limitComparison{source: u.limits}
 	}
+	r.noteHiddenOffsets(u)
 	if u.complete || u.groupSettings != nil {
 		r.groupSettings.source, r.groupSettings.stored = u.groupSettings, false
 	}
@@ -265,8 +267,8 @@ func (r *runner) startRead(ctx context.Context) {
 		r.readErr, r.nextRead = err, r.env.Now().Add(retryInterval)
 		return
 	}
-	if r.missedDeletions {
-		r.reader.cursor, r.missedDeletions = cursor{}, false
+	if r.wantsComplete {
+		r.reader.cursor, r.wantsComplete = cursor{}, false
 	}
 	q.live, q.report = r.liveMirroredGroups(ctx), r.standbyReport(urgent)
 	reader, next := r.reader, &read{started: r.env.Now(), from: r.reader.cursor, final: q.final, done: make(chan struct{})}

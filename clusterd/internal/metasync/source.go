@@ -85,6 +85,7 @@ type update struct {
 	heldTopics    []messages.FetchMirrorMetadataResponseHeldTopic
 	groupSettings *groupSettingsList // nil if they have not changed
 	limits        []brokerLimit      // only if complete
+	hidesOffsets  bool               // of a group that this read would otherwise have had
 	deletedTopics []string
 	missingGroups []string // of a complete read: those of this cluster that the source neither has nor hides
 	atTwoSites    []string // groups of query.live that have live members at the source

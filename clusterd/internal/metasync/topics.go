@@ -176,7 +176,7 @@ func (r *runner) followTopic(d mirror.TopicDescription) *mirroredTopic {
 	}
 	if t == nil || t.Topic != d.Topic || t.Incarnation != d.Incarnation || !next.stopping() && t.follows() != next.follows() {
 		r.cleanup.revoke(d.Topic)
-		r.missedDeletions = r.missedDeletions || t != nil && !t.stopping() && !t.follows() && next.follows()
+		r.wantsComplete = r.wantsComplete || t != nil && !t.stopping() && !t.follows() && next.follows()
 		next.uncompared = t != nil && t.Topic == d.Topic && (t.foreign || t.uncompared || t.Paused && next.follows())
 		// Only a restored source has a deleted topic again.
 		next.uncompared = next.uncompared || slices.ContainsFunc(r.mirror.Deleted, func(c mirror.DeletedCopy) bool { return c.Topic == d.Topic }) && undeletedIsUncompared

@@ -152,8 +152,22 @@ func (r *runner) clientObstacle() string {
 	if !r.active() || r.last == nil {
 		return ""
 	}
-	if r.last.feed && r.config.includesAllGroups && r.last.notes[taskOffsets][anyHiddenGroup] != "" {
-		return "it may not read the offsets of all groups: grant the mirror's user DESCRIBE on the group * at the source, or name its groups in groups.include"
+	if r.config.includesAllGroups && !r.hiddenSince.IsZero() {
+		return "it may not read the offsets of some groups: grant the mirror's user DESCRIBE on the group * at the source, or name its groups in groups.include"
 	}
 	return r.stricterLimit()
+}
+
+// noteHiddenOffsets asks for a complete read now and then, because only that shows that a hidden group is gone.
+func (r *runner) noteHiddenOffsets(u *update) {
+	if u.complete {
+		r.hiddenSince = time.Time{}
+	}
+	switch {
+	case r.name != r.WitnessedMirror:
+	case u.hidesOffsets && r.hiddenSince.IsZero():
+		r.hiddenSince = r.env.Now()
+	case !r.hiddenSince.IsZero() && r.env.Since(r.hiddenSince) > repairInterval:
+		r.wantsComplete = true
+	}
 }
