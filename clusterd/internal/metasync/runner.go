@@ -34,6 +34,7 @@ type runner struct {
 	openings openings
 	stepNow  chan struct{}
 	summary  atomic.Pointer[[]TaskStatus]
+	obstacle atomic.Pointer[string] // see ClientObstacle
 
 	mu           sync.Mutex // guards the rest; Describe reads it
 	mirror       mirror.Description

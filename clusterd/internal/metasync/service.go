@@ -55,7 +55,6 @@ type Service struct {
 	settledAt atomic.Pointer[time.Time] // of the last NoteSettledSource
 	readAt    atomic.Pointer[time.Time] // see SinceLastRead
 	began     atomic.Pointer[time.Time] // of this controller's term; nil before it
-	obstacle  atomic.Pointer[string]    // see ClientObstacle
 	restored  atomic.Bool               // see NoteRestore
 	// restoredSourceMs is the wall clock at the last NoteRestoredSource.
 	restoredSourceMs atomic.Int64

@@ -69,9 +69,7 @@ func (r *runner) publishSummary() {
 		summary = append(summary, r.status(t))
 	}
 	r.summary.Store(&summary)
-	if r.name == r.WitnessedMirror {
-		r.obstacle.Store(new(r.clientObstacle()))
-	}
+	r.obstacle.Store(new(r.clientObstacle()))
 }
 
 func (r *runner) status(t task) TaskStatus {

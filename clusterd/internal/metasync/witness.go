@@ -142,8 +142,11 @@ func countGated(img *image.Image, key core.MirrorKey) (n int32) {
 
 // ClientObstacle says why clients that work at the source could fail at this standby, and what to do. Otherwise it is "".
 func (n *Node) ClientObstacle() string {
-	if text := n.Service().obstacle.Load(); text != nil {
-		return *text
+	s := n.Service()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r := s.runners[n.limits.Load().WitnessedMirror]; r != nil && r.obstacle.Load() != nil {
+		return *r.obstacle.Load()
 	}
 	return ""
 }
