@@ -111,7 +111,7 @@ func (m *model) watchTurnedOff() {
 			slices.ContainsFunc(m.topics, func(t *modelTopic) bool { return orders.WritesAlone(s.proc.newest, t.id, pairMirror) })
 		// A wiped site without its flags has no record of the pair, and asks nobody before it takes topics from a third site.
 		asks = asks || restored && w.witness.without[s.index] && m.sites[s.index].wipedAt == m.sites[s.index].damagedAt && m.writes(s)
-		if other := s.partner().serving(); m.excuse(turnedOff, asks && (!w.ops.connected() || other == nil || other.pausedUntil > w.now || w.ops.broken[1-s.index])) {
+		if m.excuse(turnedOff, asks && (!w.ops.connected() || s.partner().serving() == nil || w.ops.broken[1-s.index])) {
 			m.exempt[forced] = max(m.exempt[forced], 1)
 		}
 	}
