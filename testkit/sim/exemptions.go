@@ -45,7 +45,7 @@ var exemptions = [...]struct{ name, sentence string }{
 	witnessRestored:     {"two writers with a restored witness", "A backup from between one site's last write and the other's decision can let both win."},
 	turnedOff:           {"two writers after the witness is turned off", "or if you turn the witness off while the other site is away"},
 	aclsFiltered:        {"ACLs that a filter withholds", "A copy never allows more than its source: no ALLOW is copied while a DENY is missing"},
-	unsyncedChange:      {"offsets and changes since the last sync", "| Final offsets | As of the last sync; a first, lowered or reset one is final with a witness | As of the last sync |"},
+	unsyncedChange:      {"offsets and changes since the last sync", "| Final offsets | As of the last sync; a first or lowered one is final with a witness | As of the last sync |"},
 	changeAfterHandover: {"users changed at a source that has handed over", "Without a witness, a user, ACL or quota that you change at the old source after it has handed over changes only there."},
 	unsyncedTransaction: {"transactions of topics that are not SYNC", "| Transactions | Whole or not at all | Whole or not at all | May be partial |"},
 	unsyncedRetry:       {"retries at topics that are not SYNC", "| Deduplicated | Deduplicated | May be duplicated |"},

@@ -155,7 +155,7 @@ func (s *Service) LacksWitness() (lacks bool) {
 	return lacks && unreadWitnessAsksPeer
 }
 
-// MustAskPeer reports whether the witness may not show a takeover by the other site. That writes no entry if it has
+// MustAskPeer reports whether the witness may miss a takeover by the other site, which writes no entry once it has
 // deleted its mirror. The service may be nil.
 func (s *Service) MustAskPeer() (must bool) {
 	if s != nil && quietPeerIsAsked {
