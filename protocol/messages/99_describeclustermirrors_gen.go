@@ -2013,6 +2013,9 @@ type DescribeClusterMirrorsResponseFailover struct {
 	// The site runs without the witness that its pair has had, and acknowledges records alone. Witness
 	// is false then.
 	WritesAlone bool
+	// The site serves the clients because it has taken over, and the other site does not follow it
+	// yet.
+	TookOver bool
 	// Empty if the cluster has no such mirror.
 	PeerClusterId string
 	// The site that the other one mirrors; empty if there is none or that is unknown.
@@ -2054,6 +2057,9 @@ func (m *DescribeClusterMirrorsResponseFailover) appendTo(b []byte, version int1
 		if m.WritesAlone {
 			tags++
 		}
+		if m.TookOver {
+			tags++
+		}
 		b = wire.AppendUvarint(b, tags)
 		if m.Clash {
 			b = wire.AppendTag(b, 13000, func(b []byte) []byte {
@@ -2076,6 +2082,12 @@ func (m *DescribeClusterMirrorsResponseFailover) appendTo(b []byte, version int1
 		if m.WritesAlone {
 			b = wire.AppendTag(b, 16424, func(b []byte) []byte {
 				b = wire.AppendBool(b, m.WritesAlone)
+				return b
+			})
+		}
+		if m.TookOver {
+			b = wire.AppendTag(b, 16428, func(b []byte) []byte {
+				b = wire.AppendBool(b, m.TookOver)
 				return b
 			})
 		}
@@ -2114,6 +2126,11 @@ func (m *DescribeClusterMirrorsResponseFailover) readFrom(r *wire.Reader, versio
 			case tag == 16424:
 				func(r *wire.Reader) {
 					m.WritesAlone = r.Bool()
+				}(&body)
+				r.EndTag(tag, &body)
+			case tag == 16428:
+				func(r *wire.Reader) {
+					m.TookOver = r.Bool()
 				}(&body)
 				r.EndTag(tag, &body)
 			}

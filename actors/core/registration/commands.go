@@ -84,7 +84,7 @@ type SupersedeTopic struct {
 	AgeMs      int64 // since an operator requested the switchover
 	Sender     Sender
 	Restored   bool // this cluster knows that it lacks records or changes that it has acknowledged
-	Wiped      bool // it has lost the registrations of this mirror, and must obey without them (V21, C8)
+	Wiped      bool // it may have lost the registrations of this mirror in a wipe or restore, and must obey without them (V21, C8)
 	ByOperator bool // an operator closes the topic before a failover, which needs no registration either
 	More       bool // another topic of the same request follows
 	// NoTakeover is set if the witness shows that the mirror's cluster has not taken over (V21).

@@ -32,8 +32,8 @@ func (h *Handlers) SupersedeMirrorTopics(r *messages.SupersedeMirrorTopicsReques
 		call.Reply(askAgain(h.Cluster.ID(), r))
 		return
 	}
-	wiped := mode == registration.ModeFailover && h.Witness.NoteFailover(key, r.Topics)
-	cmd := registration.SupersedeTopic{Sender: call.Sender(), Restored: h.Witness.IsBehind(), Wiped: wiped, ByOperator: byOperator,
+	lostRegistrations := mode == registration.ModeFailover && h.Witness.NoteFailover(key, r.Topics)
+	cmd := registration.SupersedeTopic{Sender: call.Sender(), Restored: h.Witness.IsBehind(), Wiped: lostRegistrations, ByOperator: byOperator,
 		NoTakeover: h.Witness.ShowsNoTakeover(key), TakeoverUnconfirmed: h.Witness.LacksTakeover(key)}
 	supersede(h.Cluster, cmd, r, func(resp *messages.SupersedeMirrorTopicsResponse) { call.Reply(resp) })
 }

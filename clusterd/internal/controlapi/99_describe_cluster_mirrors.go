@@ -6,6 +6,7 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/access"
+	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/pattern"
 	"lockstep/actors/core/registration"
@@ -112,7 +113,8 @@ func (h *Handlers) describeFailover(call *Call) *messages.DescribeClusterMirrors
 	}
 	s, _ := h.Witness.Status()
 	return &messages.DescribeClusterMirrorsResponseFailover{MirrorName: string(h.Witness.Mirror), Witness: h.hasWitness(), Ready: s.Ready, Reason: s.Reason, Clash: s.Clash, LostChanges: s.LostChanges,
-		OldEntry: s.OldEntry, PeerClusterId: string(s.Peer), SourceClusterId: string(s.Source), TimeoutMs: s.Timeout.Milliseconds(), WritesAlone: h.Witness.WritesWithoutWitness()}
+		OldEntry: s.OldEntry, PeerClusterId: string(s.Peer), SourceClusterId: string(s.Source), TimeoutMs: s.Timeout.Milliseconds(),
+		WritesAlone: h.Witness.WritesWithoutWitness(), TookOver: h.Cluster.Newest().Contact == image.TookOverEmpty}
 }
 
 func (h *Handlers) describeMirror(d mirror.Description) messages.DescribeClusterMirrorsResponseMirror {

@@ -134,4 +134,6 @@ const (
 	turnedOffSiteDoubtsOldMove     = true // V21: a site without its witness would complete the takeover of its backup, and write beside the current writer
 	unpairedSiteLeavesThirdSite    = true // V26: a site without its mirror cannot announce a takeover, and the other site may be unable to ask it
 	rejoinDropsEndedPatterns       = true // V44: with those patterns, a standby that loses its last copy would serve beside its writer
+	restoredSiteObeysStandby       = true // V21: a backup can lack the registration of the standby that has since taken over
+	turnedOffSiteSeesEmptyTakeover = true // V44: no topic shows that the other site has taken over without any
 )

@@ -17,12 +17,8 @@ import (
 
 type peerTopic = messages.DescribeClusterMirrorsResponseTopic
 
-// askAbout returns what the other site's mirror says of the named topics.
-func (s *Service) askAbout(ctx context.Context, config map[string]string, names map[string]bool) (topics []peerTopic, _ error) {
-	remote, err := s.Admin.DescribePeer(ctx, config)
-	if err != nil {
-		return nil, err
-	}
+// topicsOf returns what the other site's mirror says of the named topics.
+func (s *Service) topicsOf(remote *messages.DescribeClusterMirrorsResponse, names map[string]bool) (topics []peerTopic) {
 	for _, m := range remote.Mirrors {
 		for _, theirs := range m.Topics {
 			if m.MirrorName == string(s.Mirror) && names[theirs.TopicName] {
@@ -30,7 +26,7 @@ func (s *Service) askAbout(ctx context.Context, config map[string]string, names 
 			}
 		}
 	}
-	return topics, nil
+	return topics
 }
 
 // isLaterTakeover reports whether the other site took a topic over in an era that this one does not know.
@@ -129,8 +125,11 @@ func (l *loop) askForTakeovers(img *image.Image, m mirror.BeatBegun, names map[s
 	}
 	ctx, cancel := l.env.WithTimeout(l.ctx, min(m.Timeout/4, storeTimeout))
 	defer cancel()
-	topics, _ := l.askAbout(ctx, m.Config.Settings, names)
-	return slices.DeleteFunc(topics, func(t peerTopic) bool { return !isLaterTakeover(img, t) })
+	remote, err := l.Admin.DescribePeer(ctx, m.Config.Settings)
+	if err != nil {
+		return nil
+	}
+	return slices.DeleteFunc(l.topicsOf(remote, names), func(t peerTopic) bool { return !isLaterTakeover(img, t) })
 }
 
 // selectsOwnTakeover reports whether the mirror's patterns select a topic that it or a deleted mirror took over, and that

@@ -3,11 +3,14 @@ package witness
 import (
 	"fmt"
 	"maps"
+	"slices"
 
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/actors/core/orders"
 	"lockstep/actors/shell"
+	"lockstep/clusterd/internal/routing"
+	"lockstep/protocol/messages"
 )
 
 // A site that starts without its witness may have been restored to a time when it wrote alone, so it asks the other site
@@ -18,17 +21,17 @@ const askingPeerText = "runs without its witness, and is asking the other site f
 // askPeerInstead takes the place of the loop's comparison. It returns when the site may serve.
 func (t *term) askPeerInstead() {
 	for began, newer := t.env.Now(), ""; ; {
-		topic, err := t.findNewerAtPeer()
+		found, err := t.findNewerAtPeer()
 		if err == nil {
-			newer = topic
+			newer = found
 		}
 		if newer == "" && (err == nil || t.env.Since(began) >= t.currentTimeout()) {
 			break
 		}
 		if newer != "" {
 			t.locked(func() {
-				t.status.Reason = fmt.Sprintf("cluster %s runs without its witness and acknowledges nothing alone, because the other site has a newer "+
-					"state of topic %q, as after a restore of this site: run clusterctl mirrors --pair", t.Site.ID(), newer)
+				t.status.Reason = fmt.Sprintf("cluster %s runs without its witness and acknowledges nothing alone, because the other site %s: "+
+					"run clusterctl mirrors --pair", t.Site.ID(), newer)
 			})
 		}
 		if t.env.WaitFor(period(t.currentTimeout()), t.ctx.Done()) != shell.TimedOut {
@@ -40,9 +43,9 @@ func (t *term) askPeerInstead() {
 	shell.Signal(t.doubtChanged)
 }
 
-// findNewerAtPeer names a topic that this site would write alone although the other has a later state of it. It looks
+// findNewerAtPeer says what the other site has done that keeps this one from serving alone, or returns "". It looks
 // only if the mirror has had a witness.
-func (t *term) findNewerAtPeer() (topic string, _ error) {
+func (t *term) findNewerAtPeer() (newer string, _ error) {
 	ctx, cancel := t.env.WithTimeout(t.ctx, storeTimeout)
 	defer cancel()
 	img := t.Site.Newest()
@@ -50,21 +53,35 @@ func (t *term) findNewerAtPeer() (topic string, _ error) {
 	if turnedOffSiteDoubtsOldMove {
 		maps.Copy(lone, t.openingTopics(img)) // a backup can be from the middle of a takeover, which the site now completes
 	}
-	if len(lone) == 0 {
+	if len(lone) == 0 && !routing.OpensByPatterns(t.Mirror, img, t.Site.Registrations()) {
 		return "", nil
 	}
 	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.BeginBeat{})
 	if err != nil || !own.Witnessed {
 		return "", err
 	}
-	topics, err := t.askAbout(ctx, own.Config.Settings, lone)
-	for _, theirs := range topics {
+	remote, err := t.Admin.DescribePeer(ctx, own.Config.Settings)
+	if err != nil {
+		return "", err
+	}
+	for _, theirs := range t.topicsOf(remote, lone) {
 		// A standby that has registered since the backup has newer records, and may take over because of that.
 		if isLaterTakeover(img, theirs) || theirs.Phase != mirror.Stopped.String() && t.forgotRegistration(theirs) {
-			return theirs.TopicName, nil
+			return fmt.Sprintf("has a newer state of topic %q, as after a restore of this site", theirs.TopicName), nil
 		}
 	}
-	return "", err
+	if t.isSuccessor(remote) && turnedOffSiteSeesEmptyTakeover {
+		return "has taken over and serves the clients", nil
+	}
+	return "", nil
+}
+
+// isSuccessor reports whether the other site serves the clients because it has taken over from this one.
+func (s *Service) isSuccessor(remote *messages.DescribeClusterMirrorsResponse) bool {
+	tookOver := remote.Failover != nil && remote.Failover.TookOver && remote.Failover.MirrorName == string(s.Mirror)
+	return tookOver && slices.ContainsFunc(remote.Mirrors, func(m messages.DescribeClusterMirrorsResponseMirror) bool {
+		return m.MirrorName == string(s.Mirror) && m.SourceClusterId == string(s.Site.ID())
+	})
 }
 
 // waitsForPeer reports whether a process without a witness must wait for askPeerInstead. Nodes other than the controller

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/actors/core"
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/messages"
@@ -74,12 +75,49 @@ func (s openingSite) Newest() *image.Image {
 }
 
 func TestSiteWithoutItsWitnessDoubtsTheTakeoverOfItsBackup(t *testing.T) { // V21
-	for era, want := range map[int64]string{1: "", 2: "orders"} {
+	for era, want := range map[int64]string{1: "", 2: `has a newer state of topic "orders", as after a restore of this site`} {
 		run(t, func(t *testing.T, p *pair) {
 			west := New(Options{Site: openingSite{p.west}, Mirror: "dr", Admin: Admin{DescribePeer: describesTakeover(mirror.VerbFailover, era, nil)}})
 			if got, err := west.newTerm(t.Context()).findNewerAtPeer(); got != want || err != nil {
-				t.Errorf("with era %d at the other site, the newer topic is %q (%v)", era, got, err)
+				t.Errorf("with era %d at the other site, it finds %q (%v)", era, got, err)
 			}
 		})
 	}
+}
+
+func TestSiteWithoutItsWitnessLeavesTheClientsToItsSuccessor(t *testing.T) { // V44
+	for _, test := range []struct {
+		tookOver, waits bool
+		from            string
+	}{{true, true, "east"}, {true, false, "north"}, {false, false, "east"}} {
+		describe := func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
+			return &messages.DescribeClusterMirrorsResponse{
+				Mirrors:  []messages.DescribeClusterMirrorsResponseMirror{{MirrorName: "dr", SourceClusterId: test.from}},
+				Failover: &messages.DescribeClusterMirrorsResponseFailover{MirrorName: "dr", TookOver: test.tookOver},
+			}, nil
+		}
+		run(t, func(t *testing.T, p *pair) {
+			p.after(0, func() { p.east.selector, p.east.deleted = everything.Compile(), true })
+			east := New(Options{Site: p.east, Mirror: "dr", Admin: Admin{DescribePeer: describe}})
+			if newer, err := east.newTerm(t.Context()).findNewerAtPeer(); (newer != "") != test.waits || err != nil {
+				t.Errorf("%+v: a source without topics finds %q (%v)", test, newer, err)
+			}
+		})
+	}
+}
+
+func TestRestoredSourceYieldsToItsOwnStandbyOnly(t *testing.T) { // V21
+	run(t, func(t *testing.T, p *pair) {
+		p.after(2*time.Second, func() {})
+		if p.east.NoteFailover(p.east.key(), nil) {
+			t.Error("a source that has all its registrations yields without one")
+		}
+		restoreSource(t, p)
+		if !p.east.NoteFailover(p.east.key(), nil) {
+			t.Error("a restored source asks its standby for a registration")
+		}
+		if p.east.NoteFailover(core.MirrorKey{Cluster: "north", Mirror: "dr"}, nil) {
+			t.Error("a restored source yields to a third site")
+		}
+	})
 }

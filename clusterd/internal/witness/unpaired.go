@@ -131,19 +131,27 @@ func (s *Service) isUnregistered() bool {
 	return s.Site.Registrations().LastEpoch == 0 && !s.hadWitness(s.Site.Newest())
 }
 
-// NoteFailover hears that a mirror has taken topics of this site over. The site was wiped if that is the pair's mirror, and
-// it knows neither of a pair nor of one of those topics. The service may be nil.
-func (s *Service) NoteFailover(standby core.MirrorKey, topics []messages.SupersedeMirrorTopicsRequestTopicState) (wiped bool) {
-	if !s.Decides(standby.Mirror) || !s.isUnregistered() {
+// NoteFailover hears that a mirror has taken topics of this site over, and reports whether the site may have lost that
+// mirror's registrations. The site was wiped if that is the pair's mirror, and it knows neither of a pair nor of one of
+// those topics. The service may be nil.
+func (s *Service) NoteFailover(standby core.MirrorKey, topics []messages.SupersedeMirrorTopicsRequestTopicState) (lost bool) {
+	if !s.Decides(standby.Mirror) {
 		return false
+	}
+	// Only its journal keeps a restored site closed if it is restarted without the witness.
+	s.locked(func() {
+		lost = s.term != nil && s.term.doubt == behindText && s.term.peerKey == standby && restoredSiteObeysStandby
+	})
+	if !s.isUnregistered() {
+		return lost
 	}
 	img := s.Site.Newest()
 	lacks := slices.ContainsFunc(topics, func(t messages.SupersedeMirrorTopicsRequestTopicState) bool { return img.Topics[t.TopicId] == nil })
 	s.locked(func() {
 		if t := s.term; t != nil && t.doubt != "" && (lacks || t.wipedAndReplaced) {
-			wiped, t.wipedAndReplaced, t.doubt = true, true, behindText
+			lost, t.wipedAndReplaced, t.doubt = true, true, behindText
 			shell.Signal(t.doubtChanged)
 		}
 	})
-	return wiped
+	return lost
 }
