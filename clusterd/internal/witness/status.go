@@ -267,7 +267,7 @@ func (l *loop) assess(own, peer orders.WitnessEntry, timeout time.Duration) Stat
 	case obstacle == orders.PeerIsQuiet:
 		status.Reason = fmt.Sprintf("cluster %s does not write to the witness: start it, or repair its connection", l.peerID)
 	case obstacle == orders.SwitchoverIsInterrupted:
-		status.Reason = fmt.Sprintf("a switchover has moved topic %q to cluster %s and left others behind: if they do not follow within a minute, run clusterctl mirrors --switchover there",
+		status.Reason = fmt.Sprintf("a switchover has moved topic %q to cluster %s and left others behind, so clients of the service listener cannot write to that topic: if the others do not follow within a minute, run clusterctl mirrors --switchover there",
 			printable(destination.Destination.SwitchedOver), destinationID)
 	case obstacle == orders.SwitchoverIsUnderWay:
 		status.Reason = fmt.Sprintf(switchingText, destinationID)
