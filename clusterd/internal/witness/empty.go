@@ -68,10 +68,13 @@ func (t *term) dropAfterRejoin(ctx context.Context, remote *messages.DescribeClu
 	ended := slices.ContainsFunc(remote.Mirrors, func(m messages.DescribeClusterMirrorsResponseMirror) bool {
 		return m.MirrorName == string(t.Mirror) && len(m.IncludePatterns) == 0
 	})
+	if !ended || !rejoinDropsEndedPatterns {
+		return nil
+	}
 	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.DescribeBriefly{})
 	img, key := t.Site.Newest(), core.MirrorKey{Cluster: own.Mirror.SourceCluster, Mirror: t.Mirror}
 	follows := len(own.Mirror.Include) > 0 && !routing.HasWritableTopic(t.Mirror, img, t.Site.Registrations())
-	if err != nil || !ended || !follows || !hasSyncPattern(img, key) || !rejoinDropsEndedPatterns {
+	if err != nil || !follows || !hasSyncPattern(img, key) {
 		return err
 	}
 	return t.dropPatterns(ctx, key)
