@@ -13,6 +13,7 @@ import (
 // These faults need so many steps that no smaller test shows them.
 func TestFixedFailuresStayFixed(t *testing.T) {
 	testenv.Long(t)
+	tune()
 	for _, f := range fixedFailures() {
 		t.Run(f.Replay.Failure, func(t *testing.T) {
 			t.Parallel()
