@@ -53,12 +53,12 @@ func (t *term) findNewerAtPeer() (newer string, _ error) {
 	if turnedOffSiteDoubtsOldMove {
 		maps.Copy(lone, t.openingTopics(img)) // a backup can be from the middle of a takeover, which the site now completes
 	}
-	if len(lone) == 0 && !routing.OpensByPatterns(t.Mirror, img, t.Site.Registrations()) {
-		return "", nil
-	}
 	own, err := shell.Call(ctx, t.env, t.Site.ToMirror(t.Mirror), mirror.BeginBeat{})
 	if err != nil || !own.Witnessed {
 		return "", err
+	}
+	if len(lone) == 0 && !own.ActingWriter && !routing.OpensByPatterns(t.Mirror, img, t.Site.Registrations()) {
+		return "", nil
 	}
 	remote, err := t.Admin.DescribePeer(ctx, own.Config.Settings)
 	if err != nil {

@@ -87,9 +87,14 @@ func TestSiteWithoutItsWitnessDoubtsTheTakeoverOfItsBackup(t *testing.T) { // V2
 
 func TestSiteWithoutItsWitnessLeavesTheClientsToItsSuccessor(t *testing.T) { // V44
 	for _, test := range []struct {
-		tookOver, waits bool
-		from            string
-	}{{true, true, "east"}, {true, false, "north"}, {false, false, "east"}} {
+		from                                 string
+		tookOver, tookOverInItsBackup, waits bool
+	}{
+		{from: "east", tookOver: true, waits: true},
+		{from: "east", tookOver: true, tookOverInItsBackup: true, waits: true},
+		{from: "north", tookOver: true},
+		{from: "east"},
+	} {
 		describe := func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
 			return &messages.DescribeClusterMirrorsResponse{
 				Mirrors:  []messages.DescribeClusterMirrorsResponseMirror{{MirrorName: "dr", SourceClusterId: test.from}},
@@ -97,10 +102,14 @@ func TestSiteWithoutItsWitnessLeavesTheClientsToItsSuccessor(t *testing.T) { // 
 			}, nil
 		}
 		run(t, func(t *testing.T, p *pair) {
-			p.after(0, func() { p.east.selector, p.east.deleted = everything.Compile(), true })
+			p.after(0, func() {
+				if p.east.deleted, p.east.actingWriter = true, test.tookOverInItsBackup; !test.tookOverInItsBackup {
+					p.east.selector = everything.Compile()
+				}
+			})
 			east := New(Options{Site: p.east, Mirror: "dr", Admin: Admin{DescribePeer: describe}})
 			if newer, err := east.newTerm(t.Context()).findNewerAtPeer(); (newer != "") != test.waits || err != nil {
-				t.Errorf("%+v: a source without topics finds %q (%v)", test, newer, err)
+				t.Errorf("%+v: a writer without topics finds %q (%v)", test, newer, err)
 			}
 		})
 	}
