@@ -136,4 +136,5 @@ const (
 	rejoinDropsEndedPatterns       = true // V44: with those patterns, a standby that loses its last copy would serve beside its writer
 	restoredSiteObeysStandby       = true // V21: a backup can lack the registration of the standby that has since taken over
 	turnedOffSiteSeesEmptyTakeover = true // V44: no topic shows that the other site has taken over without any
+	emptyStandbyLeavesThirdSite    = true // V26: a standby may not have copied the topic yet that its writer has
 )

@@ -126,10 +126,13 @@ func TestPeerThatTookAWantedTopicByAnotherMirrorIsAWriter(t *testing.T) { // V26
 func TestStandbyFailsOverNoTopicOfThePairFromAThirdSite(t *testing.T) { // V26
 	third := mirror.Description{SourceCluster: "north", Topics: []mirror.TopicDescription{{Name: "payments", Phase: mirror.Async}}}
 	for _, c := range []struct {
-		own              mirror.Phase
+		own              []mirror.Phase
 		selected, refuse bool
-	}{{mirror.Sync, true, true}, {mirror.Sync, false, false}, {mirror.Stopped, true, false}} {
-		own := mirror.Description{SourceCluster: "east", Topics: []mirror.TopicDescription{{Name: "orders", Phase: c.own}}}
+	}{{[]mirror.Phase{mirror.Sync}, true, true}, {[]mirror.Phase{mirror.Sync}, false, false}, {[]mirror.Phase{mirror.Stopped}, true, false}, {nil, true, true}} {
+		own := mirror.Description{SourceCluster: "east"}
+		for _, phase := range c.own {
+			own.Topics = append(own.Topics, mirror.TopicDescription{Name: "orders", Phase: phase})
+		}
 		own.Patterns.Selection = everything
 		west := New(Options{Site: &site{pair: &pair{}, id: "west", described: own}, Mirror: "dr"})
 		if why := west.RefuseFailoverAtStandby(t.Context(), third, func(string) bool { return c.selected }); (why != "") != c.refuse {

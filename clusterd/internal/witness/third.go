@@ -127,7 +127,8 @@ func (s *Service) RefuseFailoverAtStandby(ctx context.Context, third mirror.Desc
 		return fmt.Sprintf("cannot read mirror %s, which may select the same topics (%v): repeat the command, or use --force", s.Mirror, err)
 	}
 	copied := func(t mirror.TopicDescription) bool { return t.Phase != mirror.Stopped && t.Phase != mirror.Stopping }
-	if own.Mirror.SourceCluster == third.SourceCluster || !slices.ContainsFunc(own.Mirror.Topics, copied) || !standbyLeavesThirdSite {
+	isStandby := slices.ContainsFunc(own.Mirror.Topics, copied) || len(own.Mirror.Topics) == 0 && emptyStandbyLeavesThirdSite
+	if own.Mirror.SourceCluster == third.SourceCluster || !isStandby || !standbyLeavesThirdSite {
 		return ""
 	}
 	selector := own.Mirror.Patterns.Compile()
