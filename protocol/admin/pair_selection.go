@@ -153,11 +153,12 @@ func (r *pairRun) selectTopics(ctx context.Context, p *plan) error {
 			s, other := pair[0], pair[1]
 			for _, name := range sorted(s.held) {
 				h := s.held[name]
-				if h.Holds == standing.HoldsHandedOver && !h.Rival || h.Gated && other.held[name].Holds != standing.HoldsCopy || s.isCopying(name) {
+				// A copy that a failback has left behind would keep the site's service listener closed.
+				leftByFailback := r.Witness && h.mirror == s.name+failbackSuffix && mirroring(h.record)
+				if h.Holds == standing.HoldsHandedOver && !h.Rival || h.Gated && other.held[name].Holds != standing.HoldsCopy || s.isCopying(name) || leftByFailback {
 					had.exclude = slices.DeleteFunc(slices.Clone(had.exclude), func(e string) bool { return e == name || e == regexp.QuoteMeta(name) })
 				}
-				// A copy that a failback has left behind would keep the site's service listener closed.
-				if r.Witness && h.mirror == s.name+failbackSuffix && mirroring(h.record) && !selected(name) {
+				if leftByFailback && !selected(name) {
 					had.include = union(had.include, []string{regexp.QuoteMeta(name)})
 				}
 			}

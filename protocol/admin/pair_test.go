@@ -229,6 +229,17 @@ func TestPairOfNamedTopicsLeavesOutOneThatAThirdSiteHasTakenOver(t *testing.T) {
 	}
 }
 
+func TestPairIncludesAnExcludedTopicThatAFailbackMirrorCopies(t *testing.T) {
+	east := testSite{orders: true}.state("east", "west")
+	west := testSite{orders: true, mirror: &describedMirror{IncludePatterns: []string{".*"}, ExcludePatterns: []string{"orders"}}}.state("west", "east")
+	west.Mirrors = append(west.Mirrors, describedMirror{MirrorName: "dr-failback", SourceClusterId: "east", Topics: ordersIn("SYNC", "")})
+	west.relateTo("east")
+	r, p := &pairRun{Witness: true}, &plan{home: east, away: west}
+	if err := r.selectTopics(t.Context(), p); err != nil || len(p.topics) != 1 {
+		t.Errorf("%d topics are selected (%v)", len(p.topics), err)
+	}
+}
+
 func TestPairTakesItsSettingsFromTheMirrorThatWasInForceLast(t *testing.T) {
 	idle, running := &describedMirror{}, &describedMirror{IncludePatterns: []string{"orders"}}
 	tookOver := &describedMirror{Topics: ordersIn(phaseStopped, "failover")}
