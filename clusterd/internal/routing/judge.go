@@ -43,6 +43,8 @@ type topics struct {
 	followed string // stopped, but the other site has mirrored it since
 	chained  string // the pair had it or selects it, and it is now the copy of a third site's topic
 
+	copiedByFailback string // copied, and not by the failover mirror itself
+
 	takenBy core.MirrorName // a third site's mirror that has made a topic writable
 
 	wasStandby  bool // a stopped topic was a copy of the other site's
@@ -107,6 +109,9 @@ func sortTopics(mirror core.MirrorName, img *image.Image, ledger registration.Le
 			keepFirst(&found.chained, t.Name) // no move within the pair makes it writable
 		case img.IsCopy(id):
 			keepFirst(&found.copied, t.Name)
+			if own.Mirror != mirror {
+				keepFirst(&found.copiedByFailback, t.Name)
+			}
 		case sync.Fence.Moved:
 			keepFirst(&found.moved, t.Name)
 		case own.Standby && !gated:
@@ -163,11 +168,14 @@ func ClosedByTopic(mirror core.MirrorName, img *image.Image, ledger registration
 	return ""
 }
 
-// OnlyThirdSiteCopy names a copy of a third site's topic that would keep the service listener closed after a takeover,
-// because the site has no other topic of the mirror. Otherwise it returns "".
-func OnlyThirdSiteCopy(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) string {
-	if t := sortTopics(mirror, img, ledger); t.copied == "" && t.writable == "" {
-		return t.chained
+// CopyAfterTakeover describes a copy that a takeover by the mirror would not make writable, and that would keep the
+// service listener closed. One of a third site's topic does so only if the mirror has no other. Otherwise it returns "".
+func CopyAfterTakeover(mirror core.MirrorName, img *image.Image, ledger registration.Ledger) string {
+	switch t := sortTopics(mirror, img, ledger); {
+	case t.copiedByFailback != "" && failbackCopyIsNotReady:
+		return fmt.Sprintf("topic %q by mirror %s, which has no witness", t.copiedByFailback, mirror.Failback())
+	case t.chained != "" && t.copied == "" && t.writable == "":
+		return fmt.Sprintf("topic %q %s", t.chained, FromThirdSite)
 	}
 	return ""
 }

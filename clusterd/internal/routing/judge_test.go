@@ -149,13 +149,16 @@ func TestWhichSiteIsActive(t *testing.T) {
 	}
 }
 
-func TestOnlyACopyOfAThirdSiteKeepsTheListenerClosed(t *testing.T) {
+func TestOnlyACopyByAnotherMirrorKeepsTheListenerClosed(t *testing.T) {
 	s := newSite().entry(dr, ordersID, registration.LedgerEntry{}).mirrored("other", ordersID, image.MirrorMirroring)
-	if OnlyThirdSiteCopy("dr", s.img, s.ledger) == "" {
+	if CopyAfterTakeover("dr", s.img, s.ledger) == "" {
 		t.Error("a site whose only topic follows a third site could take over")
 	}
-	if s.mirrored("dr", ordersID, image.MirrorMirroring); OnlyThirdSiteCopy("dr", s.img, s.ledger) != "" {
+	if s.mirrored("dr", ordersID, image.MirrorMirroring); CopyAfterTakeover("dr", s.img, s.ledger) != "" {
 		t.Error("a copy of the pair counts as a third site's")
+	}
+	if s.mirrored(dr.Mirror.Failback(), ordersID, image.MirrorMirroring); CopyAfterTakeover("dr", s.img, s.ledger) == "" {
+		t.Error("a site with a copy by the failback mirror could take over")
 	}
 }
 

@@ -15,4 +15,5 @@ const (
 	closedUntilContact         = true // V15: a site that restarts may have been taken over while it was down
 	leftOutTopicsDoNotKeepOpen = true // V44: a standby without topics would open a second service listener
 	unpairedTakeoverIsShown    = true // V26: the other site would take the same topic over from the third one
+	failbackCopyIsNotReady     = true // V8: a failover leaves that copy read-only, and no service listener open
 )

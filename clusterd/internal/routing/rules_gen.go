@@ -6,6 +6,7 @@ package routing
 
 import "lockstep/actors/core/rules"
 
+var failbackCopyIsNotReady = rules.Kept("V8 failbackCopyIsNotReady")
 var closeConnections = rules.Kept("V14 closeConnections")
 var closedAfterTakeover = rules.Kept("V14 closedAfterTakeover")
 var closedAfterWholeMove = rules.Kept("V14 closedAfterWholeMove")

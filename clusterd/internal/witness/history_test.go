@@ -268,7 +268,7 @@ func TestRestoredSiteIsNotReadyWhileItHasATopicThatHasNotRejoined(t *testing.T) 
 }
 
 func TestStandbyWhoseListenerWouldStayClosedIsNotReady(t *testing.T) {
-	l := loop{term: &term{Service: &Service{}}, thirdCopy: "orders"}
+	l := loop{term: &term{Service: &Service{}}, closingCopy: `topic "orders" from a third site`}
 	var heard observation
 	heard.next.Destination.Problem, heard.mirror.Heard = l.notACopy(), true
 	if heard.next.Destination.Problem == "" || l.takesOverAnyway(heard) {

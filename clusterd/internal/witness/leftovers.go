@@ -14,7 +14,6 @@ import (
 	"lockstep/actors/core/orders"
 	"lockstep/actors/core/partition"
 	"lockstep/actors/shell"
-	"lockstep/clusterd/internal/routing"
 	"lockstep/protocol/perr"
 	"lockstep/protocol/standing"
 	"lockstep/protocol/wire"
@@ -190,8 +189,8 @@ func (l *loop) notACopy() string {
 	if topics := l.topicsFromBackup(l.history.Behind); l.leftBehind == "" && len(topics) > 0 {
 		return fmt.Sprintf("topic %q comes from its backup and is not a copy yet: run clusterctl mirrors --pair", topics[0].Name)
 	}
-	if l.leftBehind == "" && l.thirdCopy != "" {
-		return fmt.Sprintf("it copies topic %q %s, so its service listener would stay closed: run clusterctl mirrors --pair", l.thirdCopy, routing.FromThirdSite)
+	if l.leftBehind == "" && l.closingCopy != "" {
+		return fmt.Sprintf("it copies %s, so its service listener would stay closed: run clusterctl mirrors --pair", l.closingCopy)
 	}
 	return l.leftBehind
 }

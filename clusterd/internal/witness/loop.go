@@ -44,7 +44,7 @@ type loop struct {
 
 	source           orders.WitnessClaim // computed from sourceImage and sourceLedger
 	leftBehind       string              // computed from sourceImage
-	thirdCopy        string              // likewise
+	closingCopy      string              // likewise
 	unpairedTakeover core.MirrorName     // likewise
 	sourceImage      *image.Image
 	// sourceLedger is the version of the ledger.
@@ -264,7 +264,7 @@ func (l *loop) sourceClaim(key core.MirrorKey) orders.WitnessClaim {
 	if img, ledger := l.Site.Newest(), l.Site.Registrations(); img != l.sourceImage || ledger.Version != l.sourceLedger {
 		l.source, l.sourceImage, l.sourceLedger = orders.SourceClaim(img, ledger, key), img, ledger.Version
 		l.leftBehind, l.source.Writes = leftBehind(img, key), len(l.loneTopics(img)) > 0
-		l.thirdCopy, l.unpairedTakeover = routing.OnlyThirdSiteCopy(l.Mirror, img, ledger), routing.TookOverUnpairedBy(l.Mirror, img)
+		l.closingCopy, l.unpairedTakeover = routing.CopyAfterTakeover(l.Mirror, img, ledger), routing.TookOverUnpairedBy(l.Mirror, img)
 		l.source.TakesOverBy = routing.ServesAloneBy(l.Mirror, img, ledger)
 		l.source.Closed = printable(routing.ClosedByTopic(l.Mirror, img, ledger))
 	}
