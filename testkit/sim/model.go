@@ -74,8 +74,6 @@ type siteHistory struct {
 	takenOverAt          int64            // its partner failed over
 	takenPatterns        pattern.Selector // of the mirror that took over
 	promisedAt           [3]int64         // since when each other site has gated its new topics
-
-	quarantinedBeforeRecovery []batch.Batch // when a mirror last accepted its source
 }
 
 type role int8

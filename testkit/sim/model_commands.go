@@ -9,7 +9,6 @@ import (
 	"lockstep/actors/core/image"
 	"lockstep/actors/core/mirror"
 	"lockstep/protocol/admin"
-	"lockstep/protocol/batch"
 )
 
 // settingsChange is called before the operator changes or confirms settings. Without the answer, the change may come at any time.
@@ -238,30 +237,11 @@ func (m *model) mirrorCommand(at *site, line commandLine) func(accepted bool, li
 			if accepted && !complete || slices.ContainsFunc(listed, r.within) {
 				continue
 			}
-			if r.accepted.remove(at); line.has("--recover") && m.followedUpstream(at, r) {
-				continue
-			}
-			if slices.Contains(held, r) && m.inQuarantine(at, r) && !r.held.has(at) && !r.expired && r.held&^(1<<at.index) == 0 {
+			if r.accepted.remove(at); slices.Contains(held, r) && m.inQuarantine(at, r) && !r.held.has(at) && !r.expired && r.held&^(1<<at.index) == 0 {
 				m.world.fail(ruleRetention+" records are given up without being printed", "%s has moved %s to quarantine, and the command listed %+v", at.id, r, listed)
 			}
 		}
 	}
-}
-
-func (m *model) watchRecoveries(a *mirrorActor) {
-	before(&a.spec.Observe, func(ev mirror.Event) {
-		if _, accepted := ev.(mirror.SourceAccepted); accepted {
-			m.sites[a.home.site.index].quarantinedBeforeRecovery = a.home.site.quarantined
-		}
-	})
-}
-
-// followedUpstream reports whether a copy gave a record up before a --recover reached its mirror, with the consent
-// that its source had. That command has not moved the record.
-func (m *model) followedUpstream(at *site, r *record) bool {
-	upstream := r.topic.copies[at.index].upstream
-	return upstream != nil && r.accepted.has(upstream) &&
-		slices.ContainsFunc(m.sites[at.index].quarantinedBeforeRecovery, func(b batch.Batch) bool { return m.recordIn(b) == r })
 }
 
 // noteSelected notes the topics that --prune removes, and those whose settings the operator confirms.

@@ -151,7 +151,6 @@ func (p *process) watchMirror(a *mirrorActor) {
 				p.published(e.Facts)
 			}
 		})
-		p.world.ops.model.watchRecoveries(a)
 		if p.site.paired() && name == pairMirror {
 			p.world.ops.model.watchFailovers(a)
 		}
