@@ -38,7 +38,7 @@ func (s *State) describeWith(now core.Now, describeTopic func(*topic, core.Now) 
 func (s *State) describeTopic(t *topic, now core.Now, c Describe) TopicDescription {
 	d := TopicDescription{
 		Topic: t.Topic, Name: t.Name, Phase: t.phase(), Desired: t.wants(), Created: t.Created, Recovery: t.Recovery, Reporting: t.Standing,
-		Epoch: t.Epoch, Generation: t.Generation, Release: t.Release, Incarnation: t.Incarnation, Session: t.Session, Rejoins: int32(len(t.Rejoins)),
+		Epoch: t.Epoch, Generation: t.Generation, Release: t.Release, Incarnation: t.Incarnation, Session: t.Session, SourceAccepted: t.acceptedIn == t.Session, Rejoins: int32(len(t.Rejoins)),
 		Armed: t.armed(), T: ClaimTime{t.Clock, t.Index}, RetryAttempt: t.RetryAttempt, ErrorMessage: t.Text, Step: t.step(),
 		Verb: t.verb(), Era: t.Era, Moving: t.Pending == pendingSwitchover && t.phase() != Stopping, Telling: t.Pending == pendingFailover, Heard: Heard(t.Heard),
 		SourceEpochChanges: t.sourceEpochChanges, MovedAtMs: t.MovedAtMs, MovedAutomatically: t.MovedAutomatically, HasSettings: t.HasSettings,

@@ -80,6 +80,9 @@ type TopicDescription struct {
 	// restore that lasts until the fetchers believe the lower one.
 	EpochDisputed bool
 
+	// SourceAccepted is set if --accept-source began Session. A restart may clear it.
+	SourceAccepted bool
+
 	// SourceEpochChanges grows whenever the SourceEpoch of a partition changes. It restarts with the process.
 	SourceEpochChanges int64
 }

@@ -61,6 +61,7 @@ func (t *topic) acceptSource(ev SourceAccepted) {
 	}
 	t.newData(ev.Incarnation)
 	t.recover(ev.Session)
+	t.acceptedIn = ev.Session
 }
 
 func (t *topic) accepting() (list []int32) {

@@ -67,6 +67,8 @@ type topic struct {
 
 	sourceEpochChanges int64
 	successorAt        int64 // mono ns when Successor was learned
+
+	acceptedIn core.MirrorSession // the newest session that --accept-source began
 }
 
 // live is what was measured of one partition since the process started.

@@ -288,6 +288,16 @@ func TestGroupsAreLoweredOnlyIfOtherRecordsTakeTheirOffsets(t *testing.T) {
 	}
 }
 
+func TestViewKeepsTheRangeThatMovedBeforeAGap(t *testing.T) {
+	for sourceStart, want := range map[core.Offset]Alignment{0: {}, 10: {Session: 1, TailTo: 3}} {
+		b := mirrored(t, 5, 6, 7).do(AdoptSource{Session: 1, SourceEpoch: 9, EndEpoch: 6, EndOffset: 2, SourceStart: sourceStart, LastUnclean: core.NoEpoch, Stated: true})
+		saved, _ := effect[QuarantineRange](b)
+		if got := Describe(b.do(Quarantined{Session: 1, From: saved.From, To: saved.To}).s).BeforeGap; got != want {
+			t.Errorf("the source starts at %d: got %+v, want %+v", sourceStart, got, want)
+		}
+	}
+}
+
 // A full disk takes no copy: nothing is cut, and the fetcher hears of it, or it would wait for ever.
 func TestACutThatCannotBeSavedIsGivenUp(t *testing.T) { // R11, F43
 	adopt := AdoptSource{Ref: 9, Session: 1, SourceEpoch: 9, EndEpoch: 6, EndOffset: 2, LastUnclean: core.NoEpoch, Stated: true}

@@ -218,8 +218,12 @@ func (s *State) follow(c Follow) {
 func (s *State) beginTerm(e TermBegan) {
 	s.term, s.session, s.current, s.adopting = e.Term, e.Session, true, nil
 	s.trouble, s.heardStart, s.heardForgotten = "", 0, 0
+	outcome := Alignment{Session: e.Session, TailFrom: e.TailFrom, TailTo: e.TailTo}
 	if e.Session != s.aligned.Session {
-		s.aligned = Alignment{Session: e.Session, TailFrom: e.TailFrom, TailTo: e.TailTo}
+		s.aligned = outcome
+	}
+	if e.Cut && e.LEO > e.TailTo {
+		s.beforeGap = outcome
 	}
 	if !realignFollowersEachTerm {
 		return

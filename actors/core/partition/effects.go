@@ -232,6 +232,8 @@ type View struct {
 	// Rejoined is where the log was last truncated to become a mirror again.
 	Rejoined RejoinMark
 	Aligned  Alignment
+	// BeforeGap is the newest comparison that moved the whole log to quarantine, because the source's begins above it.
+	BeforeGap Alignment
 	// SourceHW is the highest high watermark that a source has stated for this log; Unknown: none.
 	SourceHW core.Offset
 	// WholeEpochs are recent epochs that this replica led, with no truncation and no other leader's batch since. It holds

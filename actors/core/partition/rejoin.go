@@ -181,7 +181,7 @@ func (d *decision) alignAcrossRejoin(c JoinLeader) bool {
 	return true
 }
 
-// Alignment is the outcome of this leader's first comparison with the source in a mirror session.
+// Alignment is the outcome of a comparison with the source. View.Aligned is this leader's first one in a mirror session.
 type Alignment struct {
 	Session core.MirrorSession
 	// TailFrom and TailTo are the range that it moved to quarantine.

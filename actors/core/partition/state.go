@@ -116,6 +116,7 @@ type soft struct {
 	term      core.MirrorTerm
 	current   bool // this leader adopted the source epoch itself, in this session (R3)
 	aligned   Alignment
+	beforeGap Alignment
 	adopting  *adoption   // nil unless a cut waits for its quarantine; never mutated
 	floorMark core.Offset // R as far as known here: own LEO at the start, then what the HW actor says
 	heardHW   core.Offset // source HW of answers without batches

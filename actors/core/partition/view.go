@@ -18,7 +18,7 @@ func Describe(s *State) View {
 		// A mirror journals its high watermark, so it need not wait for its source to confirm it.
 		Confirms: s.leading() && (s.role == Mirroring || s.readable() >= s.epochStart),
 		Fence:    s.fence.Number, Epochs: s.epochs, Txns: s.txns, Cleaned: s.cleaned, Horizon: s.horizon, Text: s.trouble,
-		Rejoined: s.rejoined, Aligned: s.aligned, SourceHW: s.trackedHW(), WholeEpochs: s.wholeEpochs, Removal: s.removal, Sparse: s.sparse, resets: s.resets,
+		Rejoined: s.rejoined, Aligned: s.aligned, BeforeGap: s.beforeGap, SourceHW: s.trackedHW(), WholeEpochs: s.wholeEpochs, Removal: s.removal, Sparse: s.sparse, resets: s.resets,
 	}
 }
 

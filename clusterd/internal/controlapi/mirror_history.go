@@ -309,10 +309,20 @@ func (h *Handlers) addRejoin(at *messages.DescribeClusterMirrorsResponsePartitio
 	case mark.Session == t.Session: // every replica has this mark, so it survives an election
 		at.GaveUpFrom, at.GaveUpTo = at.QuarantinedFrom, at.QuarantinedTo
 	case view.Aligned.Session == t.Session:
-		at.GaveUpFrom, at.GaveUpTo = int64(view.Aligned.TailFrom), int64(view.Aligned.TailTo)
+		moved := givenUp(view, t)
+		at.GaveUpFrom, at.GaveUpTo = int64(moved.TailFrom), int64(moved.TailTo)
 	default:
 		at.Aligning = true
 	}
+}
+
+// givenUp returns the range that a partition has moved to quarantine to follow its source. The other partitions of a DIVERGED
+// topic are still copied, so one of them may have skipped a gap before the operator accepted the source.
+func givenUp(view *partition.View, t *mirror.TopicDescription) partition.Alignment {
+	if first := view.Aligned; first.TailFrom == first.TailTo && t.SourceAccepted && view.BeforeGap.Session >= t.Session-1 && acceptanceListsGaps {
+		return view.BeforeGap
+	}
+	return view.Aligned
 }
 
 // namesTopic reports whether a request asks for a topic by its literal name.

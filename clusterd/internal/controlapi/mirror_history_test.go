@@ -5,6 +5,8 @@ import (
 
 	"lockstep/actors/core"
 	"lockstep/actors/core/image"
+	"lockstep/actors/core/mirror"
+	"lockstep/actors/core/partition"
 )
 
 func TestClosedTopicHasAcknowledgedNothingAlone(t *testing.T) { // V43
@@ -45,6 +47,19 @@ func TestStandbyWithAWitnessCountsAsAnotherSuccessor(t *testing.T) { // C14
 			if got := mayHaveOtherSuccessor(img, id, c.source); got != c.want {
 				t.Errorf("%+v with %+v: got %t", c, sync, got)
 			}
+		}
+	}
+}
+
+func TestAcceptanceListsWhatMovedBeforeAGap(t *testing.T) { // I71
+	view := &partition.View{BeforeGap: partition.Alignment{Session: 4, TailFrom: 3, TailTo: 5}}
+	for _, c := range []struct {
+		session  core.MirrorSession
+		accepted bool
+		want     core.Offset
+	}{{5, true, 5}, {5, false, 0}, {6, true, 0}} {
+		if got := givenUp(view, &mirror.TopicDescription{Session: c.session, SourceAccepted: c.accepted}); got.TailTo != c.want {
+			t.Errorf("%+v: got %+v", c, got)
 		}
 	}
 }

@@ -11,4 +11,5 @@ const (
 	formerWriterLeavesNames  = true // C11: both sites would create the topic and acknowledge its records
 	backupPassesNoDeletionOn = true // V21: the standby would move aside a topic that the pair has revived since the backup
 	standbyMayHaveAcked      = true // C14: a standby that took over may have acknowledged the retry of a record that a third site lacks
+	acceptanceListsGaps      = true // I71: the operator would take the list of --accept-source for all that the topic has lost
 )
