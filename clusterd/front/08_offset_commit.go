@@ -61,13 +61,14 @@ func (f *Front) offsetCommit(r *kmsg.OffsetCommitRequest, from Client, slot *Slo
 		slot.Reply(resp)
 		return
 	}
+	reset := from.firstCommit() && r.Generation < 0
 	askGroup(f, r.Group, cmd, func(reply group.OffsetsCommitted, code perr.Code) {
 		if reply.Text != "" {
 			f.control.OverLimit.Warn("offset commit rejected", "group", r.Group, "reason", reply.Text)
 		}
 		now := f.cluster.Newest()
 		var gated []*kmsg.OffsetCommitResponseTopicPartition
-		restarts := false
+		restarts := reset || reply.Reset
 		for i, at := range places {
 			switch {
 			case code != perr.None:
@@ -75,7 +76,7 @@ func (f *Front) offsetCommit(r *kmsg.OffsetCommitRequest, from Client, slot *Slo
 			case reply.Codes[i] == perr.None && metasync.HandsOver(f.cluster, now, cmd.Offsets[i].TopicID):
 				at.ErrorCode = int16(perr.NotCoordinator)
 			case reply.Codes[i] == perr.None && len(now.Sync[cmd.Offsets[i].TopicID].Gates) > 0:
-				gated, restarts = append(gated, at), restarts || reply.Reset || f.restartsGroup(cmd.Offsets[i], reply.Replaced[i])
+				gated, restarts = append(gated, at), restarts || f.restartsGroup(cmd.Offsets[i], reply.Replaced[i])
 			default:
 				at.ErrorCode = int16(f.forMovedMember(reply.Codes[i]))
 			}
@@ -108,3 +109,7 @@ func (f *Front) restartsGroup(o group.OffsetToCommit, replaced core.Offset) bool
 	view, _ := f.cluster.LeaderView(core.PartitionID{Topic: o.TopicID, Index: o.Partition})
 	return o.Offset < replaced || replaced < view.LogStart
 }
+
+// firstCommit reports whether the connection has not committed offsets before. A tool that resets offsets sends the same
+// request as a consumer that assigns its partitions itself, but only the consumer goes on using its connection.
+func (c Client) firstCommit() bool { return c.conn != nil && !c.conn.hasCommitted.Swap(true) }

@@ -39,12 +39,13 @@ func NewSlot() *Slot { return &Slot{connection.NewSlot()} }
 // clientConn is the connection.Handler that passes a connection's requests to the API handlers.
 type clientConn struct {
 	*connection.Conn
-	front       *Front
-	listener    *Listener
-	stream      mirrorStream
-	produces    produceRouter
-	readAhead   atomic.Pointer[readAhead]
-	unthrottled bool // owned by the writer
+	front        *Front
+	listener     *Listener
+	stream       mirrorStream
+	produces     produceRouter
+	readAhead    atomic.Pointer[readAhead]
+	unthrottled  bool        // owned by the writer
+	hasCommitted atomic.Bool // offsets of any group
 }
 
 func (c *clientConn) Supports(key, version int16) bool {

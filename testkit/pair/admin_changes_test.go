@@ -72,10 +72,15 @@ func TestForwardResetSurvivesAFailover(t *testing.T) { // V40
 	noError(t, member.CommitRecords(soon(t), member.PollRecords(soon(t), 1).Records()...))
 	member.Close()
 	east.commitOffset(t, "billing", "orders", 9)
+	east.commitOffset(t, "shipping", "orders", 1) // it never has members
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: "orders", At: 9, LeaderEpoch: -1})
+	noError(t, kadm.NewClient(east.eagerClient(t)).CommitAllOffsets(soon(t), "shipping", offsets))
 	east.Kill()
 
 	west.awaitStopped(t, "dr", "orders")
 	west.wantGroupOffset(t, "billing", "orders", 9)
+	west.wantGroupOffset(t, "shipping", "orders", 9)
 }
 
 func TestAcknowledgedAdminChangesSurviveAFailoverOfTheFailbackMirror(t *testing.T) { // V40
