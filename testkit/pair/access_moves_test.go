@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"lockstep/clusterd/process"
+	site "lockstep/testkit/datacenter"
 )
 
 // loginSite is a site with an authorizer and a SCRAM listener for applications.
@@ -124,6 +125,24 @@ func TestNewPairCopiesUsersOnceItIsAllowedTo(t *testing.T) {
 
 	east.alterBrokers(t, "lockstep.scram.export.principals", "User:ANONYMOUS")
 	west.awaitPassword(t, "first-password")
+}
+
+func TestPairIsNotReadyWhileItsStandbyWouldRefuseAClient(t *testing.T) {
+	east, west := sitesToPair(t, true)
+	pairSites(t, east, west)
+	file := filepath.Join(t.TempDir(), "filter.properties")
+	noError(t, os.WriteFile(file, []byte("acls.include=\nlockstep.copy.if.allowed=quotas\n"), 0o600))
+	west.mustCLI(t, "--alter", "--mirror", "dr", "--mirror-config", file)
+
+	east.setPassword(t, "shop", "first-password")
+	east.allowWriters(t, "User:shop")
+	east.setPassword(t, "east-admin", "another-password") // no application, because it has no ACL
+	east.awaitStatus(t, `"ready": false`, "it lacks users")
+	west.awaitStatus(t, "User:shop: no listener here has a credential")
+	west.setPassword(t, "shop", "first-password")
+	east.awaitStatus(t, `"ready": false`, "it lacks ACLs")
+	west.allowWriters(t, "User:shop")
+	site.AwaitPairReady(t, east.Datacenter, west.Datacenter)
 }
 
 func TestChangesOfAccessThatAFailoverWouldUndoAreReported(t *testing.T) {

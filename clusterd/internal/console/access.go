@@ -12,7 +12,8 @@ import (
 // entriesNamed bounds the principals and policies that one problem names.
 const entriesNamed = 8
 
-// These concern what clients meet after a failover. Every record is as safe as without them, so they change no verdict.
+// These concern what clients meet after a failover. Every record is as safe as without them, so they are notices.
+// Those that end the readiness of a pair are also its ClientObstacle.
 var (
 	lockedOut = &condition{code: "locked-out", severity: info, title: "After a failover, {subject} of {source} could not log in or write",
 		detail: "{site} lacks their users, their SASL mechanism or their ACLs.",

@@ -41,7 +41,7 @@ func (r *runner) findLockedOut(settings access.Settings, resp *report) {
 		_, usesSCRAM := slices.BinarySearch(scram.Names, name)
 		_, hasACLs := slices.BinarySearch(inACLs.Names, name)
 		var reason string
-		switch known := slices.ContainsFunc(r.Listeners, func(l security.Policy) bool { return knowsUser(l, img, who) }); {
+		switch known := r.hasCredential(img, who); {
 		case r.logsInAs(who):
 		case !known && (usesSCRAM || !slices.ContainsFunc(r.Listeners, trustsAnIssuer)):
 			reason = "no listener here has a credential for it"
@@ -58,6 +58,32 @@ func (r *runner) findLockedOut(settings access.Settings, resp *report) {
 			resp.Principals = append(resp.Principals, messages.DescribeMirrorMetadataResponsePrincipal{Principal: name, Reason: reason})
 		}
 	}
+}
+
+// lacksUser reports whether the mirror copies no users, and one of the source's could not log in here. If the source has
+// ACLs, a user without any is no application. A filter that leaves a user out is the operator's choice.
+func (r *runner) lacksUser() bool {
+	if r.config.enabled(taskUsers) || !slices.ContainsFunc(r.Listeners, func(l security.Policy) bool { return l.Protocol.SASL() }) {
+		return false
+	}
+	img, inACLs := r.Cluster.Newest(), r.sourceNames(taskACLs)
+	return slices.ContainsFunc(r.sourceNames(taskUsers), func(name string) bool {
+		_, hasACLs := slices.BinarySearch(inACLs, name)
+		return (hasACLs || len(inACLs) == 0) && !r.logsInAs(access.Principal(name)) && !r.hasCredential(img, access.Principal(name))
+	})
+}
+
+// lacksACL is lacksUser for the ACLs that open a mirrored topic.
+func (r *runner) lacksACL() bool {
+	if r.config.enabled(taskACLs) {
+		return false
+	}
+	refused := slices.Collect(maps.Keys(r.refusedTopics(r.Cluster.Newest(), r.Access)))
+	return slices.ContainsFunc(refused, func(who access.Principal) bool { return !r.logsInAs(who) })
+}
+
+func (r *runner) hasCredential(img *image.Image, who access.Principal) bool {
+	return slices.ContainsFunc(r.Listeners, func(l security.Policy) bool { return knowsUser(l, img, who) })
 }
 
 // logsInAs reports whether the principal is the mirror's own, which has no use for this cluster.

@@ -158,6 +158,13 @@ func (r *runner) clientObstacle() string {
 	if r.config.includesAllGroups && !r.hiddenSince.IsZero() {
 		return "it may not read the offsets of some groups: grant the mirror's user DESCRIBE on the group * at the source, or name its groups in groups.include"
 	}
+	// The reason is shown to callers who may not see the names of principals.
+	switch {
+	case r.lacksUser():
+		return "it lacks users of the writer, which its status names: create them there, or set " + ExportCredentialsTo + " at the writer and " + UsersInclude + " for the mirror"
+	case r.lacksACL():
+		return "it lacks ACLs of the writer, for principals that its status names: create them there, or set " + ACLsInclude + "=* for the mirror"
+	}
 	return r.stricterLimit()
 }
 
