@@ -1,6 +1,7 @@
 package controlapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -36,36 +37,38 @@ func (h *Handlers) StopMirrorTopics(r *messages.StopMirrorTopicsRequest, call *C
 		return
 	}
 	h.withMirror(core.MirrorName(r.MirrorName), call.Fail, func(d mirror.Description) {
-		var refuse func(context.Context) string
+		var check func(context.Context) (ofPair bool, refusal string)
 		switch verb := mirror.Verb(r.Verb); {
 		case verb == mirror.VerbSwitchover && h.Witness.Decides(d.Mirror):
-			refuse = func(context.Context) string {
-				return h.Witness.MoveLeftoversFirst(core.MirrorKey{Cluster: d.SourceCluster, Mirror: d.Mirror})
+			check = func(context.Context) (bool, string) {
+				return false, h.Witness.MoveLeftoversFirst(core.MirrorKey{Cluster: d.SourceCluster, Mirror: d.Mirror})
 			}
-		case verb != mirror.VerbStop && !r.Force && h.Witness.MustAskPeer() && !h.Witness.Mirror.Covers(d.Mirror) &&
-			(h.Witness.CannotFindPeer() || h.Witness.ConcernsPair(d.SourceCluster, false) ||
-				routing.CopiesForPair(h.Witness.Mirror, d.Mirror, h.Broker.Image(), h.Cluster.Registrations())):
-			refuse = func(ctx context.Context) string {
-				why := h.Witness.AskBeforeTakeover(ctx, d)
-				if why == "" && verb == mirror.VerbFailover && h.hasWitness() {
-					why = h.Witness.RefuseFailoverAtStandby(ctx, d, selectedBy(r))
-				}
-				return why
-			}
-		case verb == mirror.VerbFailover && !r.Force && h.hasWitness() && !h.Witness.Mirror.Covers(d.Mirror):
-			refuse = func(ctx context.Context) string { return h.Witness.RefuseFailoverAtStandby(ctx, d, selectedBy(r)) }
+		case verb != mirror.VerbStop && !r.Force && (h.hasWitness() || h.Witness.MustAskPeer()) && !h.Witness.Mirror.Covers(d.Mirror):
+			check = func(ctx context.Context) (bool, string) { return h.checkTakeoverFromThirdSite(ctx, r, d) }
 		default:
-			h.stopTopics(r, d, call)
+			h.stopTopics(r, d, false, call)
 			return
 		}
 		h.detached(call, func(ctx context.Context) {
-			if why := refuse(ctx); why != "" {
+			if ofPair, why := check(ctx); why != "" {
 				call.Fail(perr.InvalidClusterMirrorState, why)
-				return
+			} else {
+				h.stopTopics(r, d, ofPair, call)
 			}
-			h.stopTopics(r, d, call)
 		})
 	})
+}
+
+// checkTakeoverFromThirdSite makes the checks of V26 that can block. ofPair is that of witness.Service.CheckAtStandby.
+func (h *Handlers) checkTakeoverFromThirdSite(ctx context.Context, r *messages.StopMirrorTopicsRequest, d mirror.Description) (ofPair bool, refusal string) {
+	w := h.Witness
+	if h.hasWitness() {
+		ofPair, refusal = w.CheckAtStandby(ctx, d, mirror.Verb(r.Verb), selectedBy(r))
+	}
+	if w.MustAskPeer() && (w.CannotFindPeer() || w.ConcernsPair(d.SourceCluster, ofPair) || routing.CopiesForPair(w.Mirror, d.Mirror, h.Broker.Image(), h.Cluster.Registrations())) {
+		refusal = cmp.Or(w.AskBeforeTakeover(ctx, d), refusal)
+	}
+	return ofPair, refusal
 }
 
 func selectedBy(r *messages.StopMirrorTopicsRequest) func(name string) bool {
@@ -76,10 +79,10 @@ func selectedBy(r *messages.StopMirrorTopicsRequest) func(name string) bool {
 	return func(name string) bool { return named[name] || patterns.Match(name) }
 }
 
-func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Description, call *Call) {
+func (h *Handlers) stopTopics(r *messages.StopMirrorTopicsRequest, d mirror.Description, ofPair bool, call *Call) {
 	resp := r.ResponseKind().(*messages.StopMirrorTopicsResponse)
 	cmd := mirror.StopTopics{Exclude: r.Patterns, Verb: mirror.Verb(r.Verb), Force: r.Force, HasWitness: h.Witness.Decides(d.Mirror)}
-	cmd.InWitnessedPair, cmd.WitnessedFailback = h.inWitnessedPair(d.Mirror), h.isWitnessedFailback(d.Mirror)
+	cmd.InWitnessedPair, cmd.WitnessedFailback = ofPair || h.inWitnessedPair(d.Mirror), h.isWitnessedFailback(d.Mirror)
 	cmd.MovesClients = h.Witness != nil && h.Witness.Mirror.Covers(d.Mirror)
 	add := func(name string, code perr.Code, why, warning string) {
 		out := messages.NewStopMirrorTopicsResponseTopicResult()

@@ -137,4 +137,5 @@ const (
 	restoredSiteObeysStandby       = true // V21: a backup can lack the registration of the standby that has since taken over
 	turnedOffSiteSeesEmptyTakeover = true // V44: no topic shows that the other site has taken over without any
 	emptyStandbyLeavesThirdSite    = true // V26: a standby may not have copied the topic yet that its writer has
+	ownPatternsCountAsPair         = true // V26: a standby would switch a topic over from a third site while its writer acknowledges that topic alone
 )

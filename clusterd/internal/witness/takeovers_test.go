@@ -135,8 +135,11 @@ func TestStandbyFailsOverNoTopicOfThePairFromAThirdSite(t *testing.T) { // V26
 		}
 		own.Patterns.Selection = everything
 		west := New(Options{Site: &site{pair: &pair{}, id: "west", described: own}, Mirror: "dr"})
-		if why := west.RefuseFailoverAtStandby(t.Context(), third, func(string) bool { return c.selected }); (why != "") != c.refuse {
-			t.Errorf("%+v: %q", c, why)
+		for _, verb := range []mirror.Verb{mirror.VerbFailover, mirror.VerbSwitchover} {
+			ofPair, why := west.CheckAtStandby(t.Context(), third, verb, func(string) bool { return c.selected })
+			if ofPair != c.refuse || (why != "") != (c.refuse && verb == mirror.VerbFailover) {
+				t.Errorf("%s, %+v: a topic of the pair: %t; refusal %q", verb, c, ofPair, why)
+			}
 		}
 	}
 }

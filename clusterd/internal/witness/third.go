@@ -117,28 +117,29 @@ func (s *Service) refusalFor(writer core.ClusterID, name core.MirrorName) string
 		writer, wire.ShellQuote(s.Mirror), wire.ShellQuote(name))
 }
 
-// RefuseFailoverAtStandby says why a standby must not fail over the selected topics of a third site's mirror, or returns "".
-// The pair's writer hears nothing of that failover, and may have a topic that the pair's patterns select.
-func (s *Service) RefuseFailoverAtStandby(ctx context.Context, third mirror.Description, selected func(name string) bool) string {
+// CheckAtStandby reports whether this site is a standby whose SYNC patterns select a topic that a command would take over
+// from a third site. The pair's writer may have that topic too. It would hear nothing of a failover, so that is refused.
+func (s *Service) CheckAtStandby(ctx context.Context, third mirror.Description, verb mirror.Verb, wanted func(name string) bool) (ofPair bool, refusal string) {
 	ctx, cancel := s.env.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	own, err := shell.Call(ctx, s.env, s.Site.ToMirror(s.Mirror), mirror.DescribeBriefly{})
 	if err != nil {
-		return fmt.Sprintf("cannot read mirror %s, which may select the same topics (%v): repeat the command, or use --force", s.Mirror, err)
+		return false, fmt.Sprintf("cannot read mirror %s, which may select the same topics (%v): repeat the command, or use --force", s.Mirror, err)
 	}
 	copied := func(t mirror.TopicDescription) bool { return t.Phase != mirror.Stopped && t.Phase != mirror.Stopping }
 	isStandby := slices.ContainsFunc(own.Mirror.Topics, copied) || len(own.Mirror.Topics) == 0 && emptyStandbyLeavesThirdSite
 	if own.Mirror.SourceCluster == third.SourceCluster || !isStandby || !standbyLeavesThirdSite {
-		return ""
+		return false, ""
 	}
 	selector := own.Mirror.Patterns.Compile()
-	for _, t := range third.Topics {
-		if copied(t) && selected(t.Name) && selector.Select(t.Name) == pattern.Sync {
-			return fmt.Sprintf("this site is the standby of cluster %s, which may accept writes to topic %q too: "+
-				"if that site is lost, run --failover --mirror %s first. If you are sure that it does not have the topic, use --force", own.Mirror.SourceCluster, t.Name, wire.ShellQuote(s.Mirror))
-		}
+	i := slices.IndexFunc(third.Topics, func(t mirror.TopicDescription) bool {
+		return copied(t) && wanted(t.Name) && selector.Select(t.Name) == pattern.Sync
+	})
+	if i >= 0 && verb == mirror.VerbFailover {
+		refusal = fmt.Sprintf("this site is the standby of cluster %s, which may accept writes to topic %q too: "+
+			"if that site is lost, run --failover --mirror %s first. If you are sure that it does not have the topic, use --force", own.Mirror.SourceCluster, third.Topics[i].Name, wire.ShellQuote(s.Mirror))
 	}
-	return ""
+	return i >= 0 && ownPatternsCountAsPair, refusal
 }
 
 // IsTurnedOff reports whether the site runs without the witness that its pair has had. The service may be nil.
