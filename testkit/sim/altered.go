@@ -54,7 +54,16 @@ func alteredRun(seed uint64) Replay {
 		}
 	}
 	for range 1 + random.IntN(3) {
-		r.Steps = alterSteps(random, r.Steps, borrow())
+		if chance(random, 0.4) {
+			// The last steps are usually those that the fix was about.
+			i := max(random.IntN(len(r.Steps)), random.IntN(len(r.Steps)))
+			r.Steps[i] = similarStep(random, options.Operator.repertoire(), r.Steps[i])
+		} else {
+			r.Steps = alterSteps(random, r.Steps, borrow())
+		}
+	}
+	if drill := (Step{Action: "lose-site", Site: random.IntN(2), Variant: "kill", Drill: true}); options.allows(drill) && chance(random, 0.3) {
+		r.Steps = append(r.Steps, drill) // it checks a "ready" that the last steps have left
 	}
 	return r
 }
@@ -77,6 +86,31 @@ func alterSteps(random *rand.Rand, steps, other []Step) []Step {
 		steps[i].PauseMs = pick(random, stepPauses)
 	}
 	return steps
+}
+
+// similarActions take the same arguments, and often need the same guard.
+var similarActions = [][]string{
+	{"switchover", "failover", "force-failover", "stop", "failback", "failback-cut-short", "duel"},
+	{"create-topic", "grow-topic", "delete-topic", "recreate-topic", "delete-records"},
+	{"password", "permission", "quota", "group-setting"},
+	{"kill-site", "lose-site", "pause-site", "break-site", "restart", "restore-site", "wipe-site"},
+}
+
+// similarStep keeps the arguments of a step, and gives it a similar action or another variant.
+func similarStep(random *rand.Rand, repertoire []action, s Step) Step {
+	if s.Site > 1 {
+		repertoire = actions // the third site has no witness
+	}
+	names := []string{s.Action}
+	if i := slices.IndexFunc(similarActions, func(group []string) bool { return slices.Contains(group, s.Action) }); i >= 0 {
+		names = similarActions[i]
+	}
+	a := pick(random, slices.DeleteFunc(slices.Clone(repertoire), func(a action) bool { return !slices.Contains(names, a.name) }))
+	if s.Action, s.Variant = a.name, ""; len(a.variants) > 0 {
+		s.Variant = pick(random, a.variants)
+	}
+	s.Drill = s.Drill && slices.Contains(singleFaults, a.name)
+	return s
 }
 
 // allows reports whether a run has the sites and the action that a step names.
