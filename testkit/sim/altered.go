@@ -91,7 +91,7 @@ func alterSteps(random *rand.Rand, steps, other []Step) []Step {
 // similarActions take the same arguments, and often need the same guard.
 var similarActions = [][]string{
 	{"switchover", "failover", "force-failover", "stop", "failback", "failback-cut-short", "duel"},
-	{"create-topic", "grow-topic", "delete-topic", "recreate-topic", "delete-records"},
+	{"create-topic", "grow-topic", "delete-topic", "recreate-topic"},
 	{"password", "permission", "quota", "group-setting"},
 	{"kill-site", "lose-site", "pause-site", "break-site", "restart", "restore-site", "wipe-site"},
 }
