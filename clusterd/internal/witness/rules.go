@@ -138,4 +138,5 @@ const (
 	turnedOffSiteSeesEmptyTakeover = true // V44: no topic shows that the other site has taken over without any
 	emptyStandbyLeavesThirdSite    = true // V26: a standby may not have copied the topic yet that its writer has
 	ownPatternsCountAsPair         = true // V26: a standby would switch a topic over from a third site while its writer acknowledges that topic alone
+	turnedOffSiteHearsTakeover     = true // V44: a topic that the pair has left out would keep its service listener open beside the new writer's
 )

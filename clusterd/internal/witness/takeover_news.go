@@ -55,6 +55,13 @@ func (s *Service) newsOf(standby core.MirrorKey) (news takeoverNews, current boo
 // YieldsTo hears from the standby whether it has taken over, and reports whether its patterns must stay for now. They keep
 // new topics closed and admin changes unacknowledged until this site has rejoined. The service may be nil.
 func (s *Service) YieldsTo(ctx context.Context, standby core.MirrorKey, tookOver bool) bool {
+	if s.IsTurnedOff() && standby.Mirror == s.Mirror && turnedOffSiteHearsTakeover {
+		s.locked(func() {
+			if s.term != nil {
+				s.term.peerMayServe = tookOver // no beat can tell it
+			}
+		})
+	}
 	if !s.Decides(standby.Mirror) || !emptySourceYieldsFirst {
 		return false
 	}

@@ -115,6 +115,19 @@ func TestSiteWithoutItsWitnessLeavesTheClientsToItsSuccessor(t *testing.T) { // 
 	}
 }
 
+func TestSiteWithoutItsWitnessHearsOfALaterTakeover(t *testing.T) { // V44
+	run(t, func(t *testing.T, p *pair) {
+		p.after(0, func() { p.east.selector = everything.Compile() })
+		east := New(Options{Site: p.east, Mirror: "dr"})
+		east.term = east.newTerm(t.Context())
+		for _, tookOver := range []bool{true, false} {
+			if east.YieldsTo(t.Context(), core.MirrorKey{Cluster: "west", Mirror: "dr"}, tookOver); east.term.peerMayServe != tookOver {
+				t.Errorf("the standby took over: %t; it counts as serving: %t", tookOver, east.term.peerMayServe)
+			}
+		}
+	})
+}
+
 func TestRestoredSourceYieldsToItsOwnStandbyOnly(t *testing.T) { // V21
 	run(t, func(t *testing.T, p *pair) {
 		p.after(2*time.Second, func() {})
