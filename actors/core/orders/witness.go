@@ -25,6 +25,8 @@ type WitnessEntry struct {
 	AdmittedRun string `json:"admittedRun,omitempty"`
 	// Replaced is the last beat of another run of this site that the writer overwrote.
 	Replaced WitnessBeat `json:"replaced,omitzero"`
+	// PeerTurnedOff is the other site's last beat, if that has since said that it acknowledges records without its witness.
+	PeerTurnedOff WitnessBeat `json:"peerTurnedOff,omitzero"`
 	// Source and Destination describe the site in its two possible roles.
 	Source      WitnessClaim `json:"source"`
 	Destination WitnessClaim `json:"destination"`

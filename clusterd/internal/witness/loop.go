@@ -40,7 +40,8 @@ type loop struct {
 	observedAt int64     // when the newest beat began to ask the machines, in monotonic ns
 	aloneAt    time.Time // of the last beat at which this site did not follow the other
 
-	sourceAskedAt time.Time // when refuseBesideTurnedOff last found no reason to refuse
+	sourceAskedAt time.Time          // when refuseBesideTurnedOff last found no reason to refuse
+	peerTurnedOff orders.WitnessBeat // see the field of the entry
 
 	source           orders.WitnessClaim // computed from sourceImage and sourceLedger
 	leftBehind       string              // computed from sourceImage
@@ -251,6 +252,7 @@ func (l *loop) observe() (b observation, _ error) {
 	}
 	b.next.History.TakesOver = l.takesOverAnyway(b)
 	l.observeStop(&b)
+	l.observeTurnedOff(&b)
 	b.next.Fitness = l.ownFitness(b)
 	err = cmp.Or(l.observeSplit(ctx, &b, key), l.dropEndedPatterns(ctx, b, key))
 	return b, err

@@ -139,4 +139,5 @@ const (
 	emptyStandbyLeavesThirdSite    = true // V26: a standby may not have copied the topic yet that its writer has
 	ownPatternsCountAsPair         = true // V26: a standby would switch a topic over from a third site while its writer acknowledges that topic alone
 	turnedOffSiteHearsTakeover     = true // V44: a topic that the pair has left out would keep its service listener open beside the new writer's
+	turnedOffSourceIsRemembered    = true // V21: the standby would take over without those records once the source is lost
 )

@@ -1,6 +1,7 @@
 package witness
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -16,7 +17,10 @@ import (
 // A site that starts without its witness may have been restored to a time when it wrote alone, so it asks the other site
 // first. It serves if that does not respond, because turning the witness off is the way out when both are lost (V21).
 
-const askingPeerText = "runs without its witness, and is asking the other site for a newer state of its topics"
+const (
+	askingPeerText    = "runs without its witness, and is asking the other site for a newer state of its topics"
+	peerTurnedOffText = "the source has acknowledged records alone since it started without its witness"
+)
 
 // askPeerInstead takes the place of the loop's comparison. It returns when the site may serve.
 func (t *term) askPeerInstead() {
@@ -112,6 +116,9 @@ func (s *Service) WritesWithoutWitness() bool {
 // refuseBesideTurnedOff asks a source that has lost records before the standby replaces it. It may have started without
 // its witness while this site was away. Silence counts as no, because a failover is for a source that does not respond.
 func (l *loop) refuseBesideTurnedOff(b observation) string {
+	if l.peerTurnedOff.Run != "" && turnedOffSourceIsRemembered {
+		return peerTurnedOffText
+	}
 	lost := b.peer.History.Behind || b.mirror.SourceLost || b.mirror.Diverged
 	if !lost || l.Admin.DescribePeer == nil || b.mirror.Config == nil || !standbyAsksRestoredSource {
 		return ""
@@ -126,5 +133,15 @@ func (l *loop) refuseBesideTurnedOff(b observation) string {
 		l.sourceAskedAt = l.env.Now()
 		return ""
 	}
-	return "the source runs without its witness and acknowledges records alone"
+	l.peerTurnedOff = b.peer.WitnessBeat
+	return peerTurnedOffText
+}
+
+// observeTurnedOff keeps that answer, also across a restart, until the source writes to the witness again and no
+// longer counts as restored. Until then its entry would let this site take over.
+func (l *loop) observeTurnedOff(b *observation) {
+	if l.peerTurnedOff = cmp.Or(l.peerTurnedOff, b.own.PeerTurnedOff); l.peerTurnedOff != b.peer.WitnessBeat && !b.peer.History.Behind {
+		l.peerTurnedOff = orders.WitnessBeat{}
+	}
+	b.next.PeerTurnedOff = l.peerTurnedOff
 }

@@ -22,7 +22,7 @@ func TestStandbyLeavesASourceThatWritesWithoutItsWitness(t *testing.T) { // V21
 		run(t, func(t *testing.T, p *pair) {
 			restoreSource(t, p)
 			p.east.stop()
-			restartStandby(t, p, func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
+			restartStandby(t.Context(), p, func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
 				return &messages.DescribeClusterMirrorsResponse{Failover: &messages.DescribeClusterMirrorsResponseFailover{WritesAlone: test.writesAlone}}, test.err
 			})
 			p.after(3*timeout, func() {
@@ -34,6 +34,24 @@ func TestStandbyLeavesASourceThatWritesWithoutItsWitness(t *testing.T) { // V21
 	}
 }
 
+func TestStandbyRemembersThatItsSourceWroteWithoutItsWitness(t *testing.T) { // V21
+	run(t, func(t *testing.T, p *pair) {
+		restoreSource(t, p)
+		p.east.stop()
+		first, stop := context.WithCancel(t.Context())
+		restartStandby(first, p, func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
+			return &messages.DescribeClusterMirrorsResponse{Failover: &messages.DescribeClusterMirrorsResponseFailover{WritesAlone: true}}, nil
+		})
+		p.after(3*timeout, stop)
+		restartStandby(t.Context(), p, describesTakeover(mirror.VerbFailover, 1, io.EOF))
+		p.after(3*timeout, func() {
+			if p.west.alone {
+				t.Error("west has taken over")
+			}
+		})
+	})
+}
+
 func TestSlowAnswerOfARestoredSourceDoesNotPreventTheFailover(t *testing.T) { // V21
 	run(t, func(t *testing.T, p *pair) {
 		hang := func(ctx context.Context, _ map[string]string) (*messages.DescribeClusterMirrorsResponse, error) {
@@ -41,7 +59,7 @@ func TestSlowAnswerOfARestoredSourceDoesNotPreventTheFailover(t *testing.T) { //
 			return nil, ctx.Err()
 		}
 		restoreSource(t, p)
-		restartStandby(t, p, hang)
+		restartStandby(t.Context(), p, hang)
 		p.after(3*timeout, func() {
 			if !p.west.alone {
 				t.Error("west has not taken over")
@@ -58,10 +76,10 @@ func restoreSource(t *testing.T, p *pair) {
 	p.after(timeout, func() {})
 }
 
-func restartStandby(t *testing.T, p *pair, describe func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error)) {
+func restartStandby(ctx context.Context, p *pair, describe func(context.Context, map[string]string) (*messages.DescribeClusterMirrorsResponse, error)) {
 	p.west.stop()
 	p.after(0, func() { p.west.cutOff = false })
-	go New(Options{Site: p.west, Store: p.west, Mirror: "dr", Admin: Admin{DescribePeer: describe}, Log: slog.New(slog.DiscardHandler)}).Run(t.Context())
+	go New(Options{Site: p.west, Store: p.west, Mirror: "dr", Admin: Admin{DescribePeer: describe}, Log: slog.New(slog.DiscardHandler)}).Run(ctx)
 }
 
 // openingSite is in the middle of a takeover of orders.
