@@ -261,6 +261,7 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 	for _, t := range topics {
 		for err := errNoSite; err != nil; {
 			ctx, cancel := o.env.WithTimeout(context.Background(), commandTimeout/4)
+			committed := o.committed(t)
 			if o.prober.at = nil; o.prober.connect(t.name) != nil {
 				err = o.writeOne(ctx, o.prober.at, t.name)
 			}
@@ -271,7 +272,7 @@ func (o *operatorRun) demandWrites(topics []*modelTopic, deadline int64, fault s
 				if awaitsThird && waitsForThird.MatchString(err.Error()) || fault == commandAndFault && o.justMovedToThird(why) {
 					return // the status had said so, or could not know yet
 				}
-				if throttled && (strings.Contains(why, "cannot read the witness") || o.commitsSlowly(t) || releasedEarly()) {
+				if throttled && (strings.Contains(why, "cannot read the witness") || o.commitsSlowly(t, committed) || releasedEarly()) {
 					return // a throttle is a slow link, so that is a second fault
 				}
 				if len(w.sites) > 2 && fault == "" && o.model.mishaps == nil && o.waitsForThirdSite(t) {
@@ -302,10 +303,9 @@ func (o *operatorRun) justMovedToThird(why string) bool {
 	})
 }
 
-// commitsSlowly reports whether the writer goes on committing records of a topic. Behind a throttle's backlog that can
-// take longer than a produce waits.
-func (o *operatorRun) commitsSlowly(t *modelTopic) bool {
-	before := o.committed(t)
+// commitsSlowly reports whether the writer goes on committing records of a topic, counted from before the last produce.
+// Behind a throttle's backlog that can take longer than a produce waits.
+func (o *operatorRun) commitsSlowly(t *modelTopic, before core.Offset) bool {
 	o.sleep(o.Witness.Timeout)
 	return o.committed(t) > before
 }
