@@ -110,7 +110,8 @@ func (p plan) markLostHandovers(writer string) {
 		if writer == p.away.cluster {
 			chosen, other = &p.topics[i].away, p.topics[i].home
 		}
-		if writer != "" && chosen.Holds == standing.HoldsHandedOver && other.Holds == standing.HoldsWritable && other.Era < chosen.source.SuccessorEra {
+		if writer != "" && chosen.Holds == standing.HoldsHandedOver && other.Holds == standing.HoldsWritable &&
+			other.Era < chosen.source.SuccessorEra && (other.foreignEra < chosen.source.SuccessorEra || !thirdSiteTakeoverCounts) {
 			chosen.Ahead = true
 		}
 	}

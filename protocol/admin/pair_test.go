@@ -101,6 +101,16 @@ func TestChosenWriterKeepsWhatItsSuccessorHasLost(t *testing.T) {
 	}
 }
 
+func TestSuccessorThatTookATopicFromAThirdSiteDoesNotCountAsRestored(t *testing.T) { // V12
+	east := testSite{orders: true, source: sourceTopic{Standing: standingSuperseded, SuccessorCluster: "west", SuccessorEra: 1}}.state("east", "west")
+	west := testSite{orders: true, mirror: &describedMirror{Topics: ordersIn(phaseStopped, "failover")}}.state("west", "north")
+	west.relateTo("east")
+	p := plan{home: east, away: west, topics: []plannedTopic{planTopic("orders", east, west)}}
+	if p.markLostHandovers("east"); p.topics[0].home.Ahead {
+		t.Error("east would reopen the topic while west accepts its writes")
+	}
+}
+
 func TestTakeoverOfARevivedTopicDoesNotCountAgainstItsSuccessor(t *testing.T) {
 	for kept, want := range map[[16]byte]standing.Order{ordersID: standing.Conflict, {9}: standing.Follow} {
 		east := testSite{mirror: &describedMirror{DeletedTopics: []DeletedCopy{{TopicId: kept}}}}.state("east", "west")

@@ -53,11 +53,12 @@ type holding struct {
 	standing.Side
 	id [16]byte
 	// record is the topic in the mirror that copies it from the other site, or that did so last.
-	record  *describedTopic
-	mirror  string
-	source  sourceTopic
-	foreign bool // it is a copy of a third site's topic
-	deleted bool // it is writable, and the other site has deleted it
+	record     *describedTopic
+	mirror     string
+	source     sourceTopic
+	foreign    bool  // it is a copy of a third site's topic
+	foreignEra int64 // of its newest takeover from a third site
+	deleted    bool  // it is writable, and the other site has deleted it
 }
 
 func mirroring(t *describedTopic) bool { return t != nil && t.Phase != phaseStopped }
@@ -137,7 +138,9 @@ func (s *siteState) relateTo(peer string) {
 			case strings.HasPrefix(t.TopicName, oldCopyPrefix), !exists && !mirroring(&t):
 				continue
 			case m.SourceClusterId != peer:
-				h.foreign = h.foreign || mirroring(&t)
+				if h.foreign = h.foreign || mirroring(&t); !mirroring(&t) && t.TopicId == h.id {
+					h.foreignEra = max(h.foreignEra, t.Era)
+				}
 			case h.record == nil || mirroring(&t) || !mirroring(h.record) && t.Era > h.record.Era:
 				h.record, h.mirror, h.Side = &t, m.MirrorName, withRecord(h.Side, &t)
 				if mirroring(&t) {

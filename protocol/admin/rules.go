@@ -12,4 +12,5 @@ const (
 	pairFollowsTheWriter     = true // V12: a pair is set up towards the site that does not take the writes, whatever the order of the addresses
 	keptCopyIsFreedFirst     = true // V12: the standby takes nothing over that the chosen writer cannot copy back
 	loserStopsBeforeTakeover = true // C8: a source that does not wait for the chosen writer would acknowledge records beside it
+	thirdSiteTakeoverCounts  = true // V12: --writer would reopen a topic beside a successor that has since taken it from a third site
 )
