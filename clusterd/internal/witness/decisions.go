@@ -101,6 +101,7 @@ func (l *loop) announce(b observation, wanted *request, consent core.Consent) (e
 		}
 		if refusal = cmp.Or(refusal, l.refuseEmptyMove(b, wanted.planned)); refusal == "" {
 			refusal = l.refuseBesideTurnedOff(b)
+			entry.PeerTurnedOff = l.peerTurnedOff
 		}
 		entry.Destination.Alone = entry.Destination.Alone || refusal == ""
 		// A diverged standby counts as following, which it no longer does once it may take over.
