@@ -3,6 +3,10 @@ package metasync
 import (
 	"strings"
 	"testing"
+
+	"lockstep/actors/core/access"
+	"lockstep/actors/core/controller"
+	"lockstep/clusterd/security"
 )
 
 func TestOnlyAStricterLimitOrHiddenGroupsAreAnObstacleToClients(t *testing.T) {
@@ -29,5 +33,32 @@ func TestOnlyAStricterLimitOrHiddenGroupsAreAnObstacleToClients(t *testing.T) {
 	}
 	if got := obstacle(map[string]string{groupsInclude: "shop-.*"}, hides); got != "" {
 		t.Errorf("with chosen groups, the obstacle is %q", got)
+	}
+}
+
+func TestUsersAndACLsThatAreNotCopiedAreAnObstacleToClients(t *testing.T) {
+	f := newFeedSource(t)
+	f.Listeners, f.Access.On = []security.Policy{{Protocol: security.SASLSSL}}, true
+	user := policySet{{Kind: controller.PolicyCredential, User: access.UserMechanism{User: "shop"}}: {}}
+	aclOf := func(who access.Principal) policySet {
+		return policySet{{Kind: controller.PolicyACL, ACL: readACL(access.Topic, "orders", who)}: {}}
+	}
+	for name, c := range map[string]struct {
+		settings    map[string]string
+		users, acls policySet
+		want        string
+	}{
+		"no ACLs at the source": {users: user, want: "lacks users"},
+		"a user with an ACL":    {users: user, acls: aclOf("User:shop"), want: "lacks users"},
+		"a user without an ACL": {settings: map[string]string{ACLsInclude: "*"}, users: user, acls: aclOf("User:other")},
+		"a filter of users":     {settings: map[string]string{UsersInclude: "other"}, users: user},
+		"an ACL":                {acls: aclOf("User:shop"), want: "lacks ACLs"},
+		"the mirror's own user": {settings: map[string]string{"sasl.username": "shop"}, users: user, acls: aclOf("User:shop")},
+	} {
+		r := &runner{Service: f.Service, config: mustParse(t, c.settings), quiet: quiet{on: true, followed: true}, topics: map[string]*mirroredTopic{"orders": {}}}
+		r.last, r.mirror.Config, r.source.policies = &update{}, c.settings, map[task]policySet{taskUsers: c.users, taskACLs: c.acls}
+		if got := r.clientObstacle(); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: the obstacle is %q", name, got)
+		}
 	}
 }
