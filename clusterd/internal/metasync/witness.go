@@ -152,7 +152,7 @@ func (n *Node) ClientObstacle() string {
 }
 
 func (r *runner) clientObstacle() string {
-	if !r.active() || r.last == nil {
+	if !r.active() || r.last == nil || r.name != r.WitnessedMirror {
 		return ""
 	}
 	if r.config.includesAllGroups && !r.hiddenSince.IsZero() {
